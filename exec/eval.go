@@ -15,8 +15,9 @@ import (
 // Evaluator computes one expression over batches. It owns scratch memory, so
 // it serves one goroutine at a time.
 type Evaluator struct {
-	root node
-	text string // the expression, for errors
+	root  node
+	nodes []node       // every compiled node
+	expr  planner.Expr // for errors
 }
 
 // node is one compiled expression.
@@ -45,7 +46,7 @@ func Compile(e planner.Expr, input *arrow.Schema) (*Evaluator, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Evaluator{root: root, text: e.String()}, nil
+	return &Evaluator{root: root, nodes: c.nodes, expr: e}, nil
 }
 
 // Type is the physical type of the results.
@@ -65,7 +66,7 @@ func (e *Evaluator) Eval(b *columnar.Batch) (v *columnar.Vector, err error) {
 func (e *Evaluator) Filter(b *columnar.Batch, sel []int32) (out []int32, err error) {
 	defer e.recover(&err)
 	if e.root.typ().ID() != arrow.BOOL {
-		return nil, internalf("the filter %s is not boolean", e.text)
+		return nil, internalf("the filter %s is not boolean", e.expr)
 	}
 	return choose(e.root, b, b.Sel, sel)
 }
@@ -74,7 +75,7 @@ func (e *Evaluator) Filter(b *columnar.Batch, sel []int32) (out []int32, err err
 // defect fails one query instead of the process.
 func (e *Evaluator) recover(err *error) {
 	if r := recover(); r != nil {
-		*err = sqlstate.New(sqlstate.InternalError, "evaluating %s: %v", e.text, r).
+		*err = sqlstate.New(sqlstate.InternalError, "evaluating %s: %v", e.expr, r).
 			WithDetail("%s", debug.Stack())
 	}
 }
@@ -122,10 +123,21 @@ func dropNulls(valid []byte, dst []int32, base int) []int32 {
 }
 
 type compiler struct {
-	input *arrow.Schema
+	input  *arrow.Schema
+	values []*letValue // of the innermost let
+	nodes  []node
 }
 
 func (c *compiler) compile(e planner.Expr) (node, error) {
+	n, err := c.newNode(e)
+	// A lowered expression returns the node that was added last.
+	if err == nil && (len(c.nodes) == 0 || c.nodes[len(c.nodes)-1] != n) {
+		c.nodes = append(c.nodes, n)
+	}
+	return n, err
+}
+
+func (c *compiler) newNode(e planner.Expr) (node, error) {
 	switch x := e.(type) {
 	case *planner.Column:
 		return c.column(x)
@@ -215,15 +227,11 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 	case "coalesce":
 		return c.coalesce(x)
 	case "nullif":
-		if len(x.Args) != 2 {
-			return nil, internalf("nullif takes two arguments, not %d", len(x.Args))
-		}
-		equal := &planner.Call{Func: "=", Args: x.Args, DataType: catalog.Boolean, Null: true}
-		return c.caseWhen(&planner.Case{
-			Whens:    []planner.When{{Cond: equal, Then: &planner.Literal{DataType: x.DataType}}},
-			Else:     x.Args[0],
-			DataType: x.DataType,
-		})
+		return c.nullIf(x)
+	case planner.LetFunc:
+		return c.let(x)
+	case planner.LetValueFunc:
+		return c.letValue(x)
 	}
 	f := functions()[x.Func]
 	if f == nil {

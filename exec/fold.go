@@ -30,20 +30,45 @@ func EvalConst(e planner.Expr) (*planner.Literal, error) {
 // comparisons of the column itself. A subtree whose evaluation fails stays as
 // it is, so that its error is raised only if a row reaches it at run time.
 // The type of the result is that of e.
-func Fold(e planner.Expr) (planner.Expr, error) {
+func Fold(e planner.Expr) (planner.Expr, error) { return letConstants(nil).fold(e) }
+
+// letConstants are the values of the innermost let expression, if all of them are
+// short constants. Folding inlines them and removes the let.
+type letConstants []planner.Expr
+
+func (lets letConstants) foldLet(x *planner.Call) (planner.Expr, error) {
+	values := make([]planner.Expr, len(x.Args)-1)
+	inlined := letConstants(values)
+	for i := range values {
+		var err error
+		if values[i], err = lets.fold(x.Args[i]); err != nil {
+			return nil, err
+		}
+		if _, ok := values[i].(*planner.Literal); !ok || planner.ExprSize(values[i]) > 1 {
+			inlined = nil
+		}
+	}
+	body, err := inlined.fold(x.Args[len(values)])
+	if _, constant := body.(*planner.Literal); err != nil || constant || inlined != nil {
+		return body, err
+	}
+	return planner.Let(values, body), nil
+}
+
+func (lets letConstants) fold(e planner.Expr) (planner.Expr, error) {
 	switch x := e.(type) {
 	case *planner.Call:
-		return foldCall(x)
+		return lets.foldCall(x)
 	case *planner.Cast:
-		arg, err := Fold(x.Arg)
+		arg, err := lets.fold(x.Arg)
 		if err != nil {
 			return nil, err
 		}
 		return constantOr(&planner.Cast{Arg: arg, DataType: x.DataType}, arg), nil
 	case *planner.Case:
-		return foldCase(x)
+		return lets.foldCase(x)
 	case *planner.InList:
-		arg, err := Fold(x.Arg)
+		arg, err := lets.fold(x.Arg)
 		if err != nil {
 			return nil, err
 		}
@@ -65,10 +90,16 @@ func constantOr(e planner.Expr, args ...planner.Expr) planner.Expr {
 	return e
 }
 
-func foldCall(x *planner.Call) (planner.Expr, error) {
+func (lets letConstants) foldCall(x *planner.Call) (planner.Expr, error) {
+	if x.Func == planner.LetFunc && len(x.Args) > 0 {
+		return lets.foldLet(x)
+	}
+	if at, ok := letPosition(x, len(lets)); ok && x.Func == planner.LetValueFunc {
+		return lets[at], nil
+	}
 	args := make([]planner.Expr, len(x.Args))
 	for i, a := range x.Args {
-		folded, err := Fold(a)
+		folded, err := lets.fold(a)
 		if err != nil {
 			return nil, err
 		}
@@ -118,18 +149,18 @@ func foldLogic(c *planner.Call) planner.Expr {
 
 // foldCase removes branches that constants rule out and everything after one
 // that is always taken.
-func foldCase(x *planner.Case) (planner.Expr, error) {
-	otherwise, err := Fold(x.Else)
+func (lets letConstants) foldCase(x *planner.Case) (planner.Expr, error) {
+	otherwise, err := lets.fold(x.Else)
 	if err != nil {
 		return nil, err
 	}
 	c := &planner.Case{Else: otherwise, DataType: x.DataType}
 	for _, w := range x.Whens {
-		cond, err := Fold(w.Cond)
+		cond, err := lets.fold(w.Cond)
 		if err != nil {
 			return nil, err
 		}
-		then, err := Fold(w.Then)
+		then, err := lets.fold(w.Then)
 		if err != nil {
 			return nil, err
 		}

@@ -50,15 +50,40 @@ func (p *distributor) planCommonScan(n *CommonScan) (*stage, error) {
 		c.stage = s
 	}
 	out := &stage{schema: c.stage.schema, est: c.stage.est, placement: c.stage.placement, sites: c.stage.sites}
-	for _, producer := range c.stage.producers {
-		b := p.newFragment(producer.Assignment, producer.EstimatedRows, producer.EstimatedBytes)
-		p.wire(&stage{producers: []*building{producer}, schema: c.stage.schema}, []*building{b}, SharedExchange, nil, false)
+	groups := readerGroups(c.stage.producers)
+	if len(groups) < len(c.stage.producers) {
+		out = &stage{schema: out.schema, est: out.est, sites: out.sites}
+	}
+	for _, group := range groups {
+		var rows, bytes uint64
+		for _, producer := range group {
+			rows, bytes = saturatingAdd(rows, producer.EstimatedRows), saturatingAdd(bytes, producer.EstimatedBytes)
+		}
+		b := p.newFragment(group[0].Assignment, rows, bytes)
+		p.wire(&stage{producers: group, schema: c.stage.schema}, []*building{b}, SharedExchange, nil, false)
 		out.producers = append(out.producers, b)
 		if !b.onCoordinator() {
 			out.tablets = append(out.tablets, b.Assignment.Tablet)
 		}
 	}
 	return p.onlyColumns(out, n.Columns), nil
+}
+
+// readerGroups groups the producers of a common table by tablet. A scan reads each
+// group with one fragment. With one fragment per producer, every union of two scans
+// in a chain of common tables would double the fragments.
+func readerGroups(producers []*building) [][]*building {
+	var groups [][]*building
+	index := make(map[Assignment]int)
+	for _, b := range producers {
+		i, ok := index[b.Assignment]
+		if !ok {
+			i = len(groups)
+			index[b.Assignment], groups = i, append(groups, nil)
+		}
+		groups[i] = append(groups[i], b)
+	}
+	return groups
 }
 
 // onlyColumns projects a stage to some of its columns.
@@ -106,7 +131,11 @@ func (p *distributor) relocate(b *building, tablet catalog.TabletID) {
 
 // movable reports whether a fragment on the coordinator could run elsewhere.
 // Recursions, and scans of tables that only the coordinator has, cannot.
-func (p *distributor) movable(b *building) bool {
+func (p *distributor) movable(b *building) bool { return p.allMovable(b, make(map[*building]bool)) }
+
+// allMovable checks a fragment and its producers, each of them once.
+func (p *distributor) allMovable(b *building, seen map[*building]bool) bool {
+	seen[b] = true
 	for _, op := range b.Operators {
 		switch op := op.(type) {
 		case *RecursiveOp:
@@ -118,7 +147,7 @@ func (p *distributor) movable(b *building) bool {
 		}
 	}
 	for _, e := range p.edges {
-		if e.consumer == b && e.producer.onCoordinator() && !p.movable(e.producer) {
+		if e.consumer == b && e.producer.onCoordinator() && !seen[e.producer] && !p.allMovable(e.producer, seen) {
 			return false
 		}
 	}

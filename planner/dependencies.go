@@ -65,7 +65,7 @@ func (d *dependencies) columns(n Node) []int {
 	case *Join:
 		return d.join(n)
 	}
-	return d.freshColumns(len(outputFields(n)))
+	return d.freshColumns(outputWidth(n))
 }
 
 func picks(list, at []int) []int {

@@ -24,7 +24,12 @@ func (e *Literal) Nullable() bool { return e.Value == nil }
 func (e *Call) Type() arrow.DataType { return e.DataType }
 
 // Nullable reports whether the call may yield NULL.
-func (e *Call) Nullable() bool { return e.Null }
+func (e *Call) Nullable() bool {
+	if e.Func == LetFunc && len(e.Args) > 0 {
+		return e.Args[len(e.Args)-1].Nullable()
+	}
+	return e.Null
+}
 
 // Type returns the type converted to.
 func (e *Cast) Type() arrow.DataType { return e.DataType }
@@ -70,7 +75,8 @@ func (e *Param) Nullable() bool { return true }
 
 // ColumnOf is the expression that reads column i of a schema.
 func ColumnOf(schema *arrow.Schema, i int) *Column {
-	return columnOf(schema.Fields(), i)
+	f := schema.Field(i)
+	return &Column{Index: i, Name: f.Name, DataType: f.Type, Null: f.Nullable}
 }
 
 func columnOf(fields []arrow.Field, i int) *Column {

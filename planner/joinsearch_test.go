@@ -120,9 +120,9 @@ func TestJoinSearchFindsTheCheapestTree(t *testing.T) {
 // searchOf runs the search over a tree of joins that keys connect.
 func searchOf(t *rapid.T, w *world, root Node) *joinSearch {
 	r := &joinRegion{}
-	r.collect(root, maxRegionLeaves)
+	r.collect(root)
 	conds := r.distributeConditions()
-	if err := r.planLeaves(&pushdown{estimator: newEstimator(w)}); err != nil {
+	if err := r.planLeaves(newPushdown(t.Context(), newEstimator(w), 0)); err != nil {
 		t.Fatal(err)
 	}
 	groups := r.connected(r.components())
@@ -189,4 +189,10 @@ func BenchmarkJoinSearch(b *testing.B) {
 			})
 		}
 	}
+}
+
+func countLeaves(n Node) int {
+	r := &joinRegion{}
+	r.collect(n)
+	return len(r.leaves)
 }

@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"context"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -17,21 +19,35 @@ import (
 // into sorts; subtrees without rows collapse; columns that nobody reads are
 // dropped; and equal subtrees become common tables.
 func Optimize(root Node, metadata Metadata) (Node, error) {
+	return OptimizeContext(context.Background(), root, metadata)
+}
+
+// OptimizeContext is Optimize with cancellation: it returns the error of a
+// context that has ended.
+func OptimizeContext(ctx context.Context, root Node, metadata Metadata) (Node, error) {
 	before, err := newValidator(true).node(root)
 	if err != nil {
 		return nil, err
 	}
 	estimator := newEstimator(metadata)
 	n := splitDistinct(inlineCommons(root))
+	size, err := planSize(n)
+	if err != nil {
+		return nil, err
+	}
 	if err := estimator.addCommons(n); err != nil {
 		return nil, err
 	}
-	if n, err = (&pushdown{estimator: estimator}).push(n, nil); err != nil {
+	if n, err = newPushdown(ctx, estimator, size).push(n, nil); err != nil {
 		return nil, err
 	}
-	n = inlineCommons(collapseEmpty(pushLimits(n)))
-	n = pruneColumns(reduceGroupKeys(n))
-	if n, err = estimator.shareEqual(n); err != nil {
+	for _, rewrite := range []func(Node) Node{pushLimits, collapseEmpty, inlineCommons, reduceGroupKeys, pruneColumns} {
+		n = rewrite(n)
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+	}
+	if n, err = estimator.shareEqual(ctx, n); err != nil {
 		return nil, err
 	}
 	if err := sameOutput(before, outputFields(n)); err != nil {
@@ -102,10 +118,10 @@ func newProject(input Node, exprs []Expr, names []string) Node {
 			return newProject(below.Input, folded, names)
 		}
 	}
-	fields := outputFields(input)
-	if len(fields) != len(exprs) {
+	if outputWidth(input) != len(exprs) {
 		return &Project{Input: input, Exprs: exprs, Names: names}
 	}
+	fields := outputFields(input)
 	for i, e := range exprs {
 		c, ok := e.(*Column)
 		if !ok || c.Index != i || names[i] != fields[i].Name || c.Null != fields[i].Nullable {
@@ -137,7 +153,8 @@ func nullableAs(e, before Expr) Expr {
 	return e
 }
 
-// foldable reports whether substituting the lower expressions repeats no work.
+// foldable reports whether substituting the lower expressions repeats no work
+// and builds no deep expression.
 func foldable(upper, lower []Expr) bool {
 	uses := make([]int, len(lower))
 	for _, e := range upper {
@@ -153,6 +170,11 @@ func foldable(upper, lower []Expr) bool {
 			continue
 		}
 		if uses[i] > 1 || isVolatile(e) {
+			return false
+		}
+	}
+	for _, e := range upper {
+		if _, ok := Inlining(e, lower); !ok {
 			return false
 		}
 	}

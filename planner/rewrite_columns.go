@@ -11,7 +11,7 @@ func pruneColumns(root Node) Node {
 	if w, ok := root.(*With); ok {
 		return pruneCommons(w)
 	}
-	need := make([]bool, len(outputFields(root)))
+	need := make([]bool, outputWidth(root))
 	if len(need) == 0 {
 		return root
 	}
@@ -79,7 +79,7 @@ func trim(n Node, mapping []int, need []bool) Node {
 func trimmed(n Node, need []bool) (Node, []int) {
 	in, mapping := prune(n, need)
 	out := trim(in, mapping, need)
-	if len(outputFields(out)) == len(outputFields(in)) {
+	if outputWidth(out) == outputWidth(in) {
 		return out, mapping
 	}
 	return out, densely(need)
@@ -136,7 +136,7 @@ func anyOf(set []bool) bool {
 }
 
 func pruneProject(n *Project, need []bool) (Node, []int) {
-	below := make([]bool, len(outputFields(n.Input)))
+	below := make([]bool, outputWidth(n.Input))
 	for i, e := range n.Exprs {
 		if need[i] {
 			markColumns(e, below)
@@ -161,7 +161,7 @@ func pruneProject(n *Project, need []bool) (Node, []int) {
 // an aggregate that has no groups.
 func pruneAggregate(n *Aggregate, need []bool) (Node, []int) {
 	keep := append([]bool(nil), need...)
-	below := make([]bool, len(outputFields(n.Input)))
+	below := make([]bool, outputWidth(n.Input))
 	for i, g := range n.GroupBy {
 		keep[i] = true
 		below[g] = true
@@ -191,8 +191,8 @@ func pruneAggregate(n *Aggregate, need []bool) (Node, []int) {
 }
 
 func pruneJoin(n *Join, need []bool) (Node, []int) {
-	width := len(outputFields(n.Left))
-	keep := make([]bool, width+len(outputFields(n.Right)))
+	width := outputWidth(n.Left)
+	keep := make([]bool, width+outputWidth(n.Right))
 	pairs := n.Kind != SemiJoin && n.Kind != AntiJoin && n.Kind != MarkJoin
 	if pairs {
 		copy(keep, need)
@@ -205,7 +205,7 @@ func pruneJoin(n *Join, need []bool) (Node, []int) {
 	}
 	left, fromLeft := trimmed(n.Left, keep[:width])
 	right, fromRight := trimmed(n.Right, keep[width:])
-	shifted := len(outputFields(left))
+	shifted := outputWidth(left)
 	mapping := append([]int(nil), fromLeft...)
 	for _, m := range fromRight {
 		if m >= 0 {
@@ -256,7 +256,7 @@ func pruneUnion(n *Union, need []bool) (Node, []int) {
 
 // pruneWindow drops the calls that nobody reads, and the window with the last.
 func pruneWindow(n *Window, need []bool) (Node, []int) {
-	width := len(outputFields(n.Input))
+	width := outputWidth(n.Input)
 	below := append([]bool(nil), need[:width]...)
 	var calls []WindowCall
 	for i, c := range n.Calls {
@@ -287,7 +287,7 @@ func pruneWindow(n *Window, need []bool) (Node, []int) {
 		calls[i].Args = remapColumns(calls[i].Args, mapping)
 	}
 	out := &Window{Input: in, PartitionBy: remapColumns(n.PartitionBy, mapping), OrderBy: remapKeys(n.OrderBy, mapping), Calls: calls}
-	at := len(outputFields(in))
+	at := outputWidth(in)
 	mapping = append([]int(nil), mapping...)
 	for i := range n.Calls {
 		if need[width+i] {

@@ -155,7 +155,8 @@ func (p *pushdown) throughWith(n *With, conds []Expr) (Node, error) {
 	out.Commons = make([]*Common, len(n.Commons))
 	for i := len(n.Commons) - 1; i >= 0; i-- {
 		c := *n.Commons[i]
-		if c.Input, err = p.push(c.Input, wanted[c.ID].conds(&c)); err != nil {
+		implied, _ := partition(wanted[c.ID].conds(&c), func(e Expr) bool { return p.grow(ExprSize(e)) })
+		if c.Input, err = p.push(c.Input, implied); err != nil {
 			return nil, err
 		}
 		collectWanted(c.Input, nil, wanted)
@@ -190,7 +191,7 @@ func collectWanted(n Node, filter Expr, into map[CommonID]*wantedRows) {
 			w.all = true
 			return
 		}
-		w.terms = append(w.terms, transform(filter, func(c *Column) Expr { return columnOf(scan.Fields.Fields(), scan.Columns[c.Index]) }))
+		w.terms = append(w.terms, transform(filter, func(c *Column) Expr { return ColumnOf(scan.Fields, scan.Columns[c.Index]) }))
 		return
 	}
 	if f, ok := n.(*Filter); ok {

@@ -82,7 +82,7 @@ func simplifyOr(e *Call) Expr {
 		return BoolLiteral(false)
 	}
 	var common []Expr
-	for _, factor := range branches[0] {
+	for _, factor := range branches[0][:min(len(branches[0]), maxCompared)] {
 		inAll := !isVolatile(factor)
 		for _, b := range branches[1:] {
 			inAll = inAll && slices.ContainsFunc(b, func(x Expr) bool { return equalExpr(x, factor) })

@@ -59,7 +59,7 @@ func collapseJoin(n *Join) Node {
 	case noRight && (n.Kind == LeftJoin || n.Kind == SingleJoin || n.Kind == FullJoin):
 		return filledIn(n, n.Left, 0)
 	case noLeft && (n.Kind == RightJoin || n.Kind == FullJoin):
-		return filledIn(n, n.Right, len(outputFields(n.Left)))
+		return filledIn(n, n.Right, outputWidth(n.Left))
 	}
 	return n
 }

@@ -1,27 +1,23 @@
 package planner
 
 import (
-	"math/bits"
+	"context"
 	"slices"
 )
 
-// leafSet is a set of a region's leaves, by bit.
-type leafSet uint64
-
-func (s leafSet) single() bool            { return bits.OnesCount64(uint64(s)) == 1 }
-func (s leafSet) first() int              { return bits.TrailingZeros64(uint64(s)) }
-func (s leafSet) covers(t leafSet) bool   { return t&^s == 0 }
-func (s leafSet) overlaps(t leafSet) bool { return s&t != 0 }
-
 // columnClasses groups global columns that the region makes equal.
 type columnClasses struct {
-	members [][]int
+	members [][]int     // by class; empty once merged into another
+	class   map[int]int // by column
 }
 
-func newColumnClasses() *columnClasses { return &columnClasses{} }
+func newColumnClasses() *columnClasses { return &columnClasses{class: make(map[int]int)} }
 
 func (c *columnClasses) find(column int) int {
-	return slices.IndexFunc(c.members, func(m []int) bool { return slices.Contains(m, column) })
+	if i, ok := c.class[column]; ok {
+		return i
+	}
+	return -1
 }
 
 // merge makes two columns members of one class.
@@ -29,14 +25,20 @@ func (c *columnClasses) merge(a, b int) {
 	i, j := c.find(a), c.find(b)
 	switch {
 	case i < 0 && j < 0:
+		c.class[a], c.class[b] = len(c.members), len(c.members)
 		c.members = append(c.members, []int{a, b})
 	case i < 0:
 		c.members[j] = append(c.members[j], a)
+		c.class[a] = j
 	case j < 0:
 		c.members[i] = append(c.members[i], b)
+		c.class[b] = i
 	case i != j:
-		c.members[min(i, j)] = append(c.members[min(i, j)], c.members[max(i, j)]...)
-		c.members = slices.Delete(c.members, max(i, j), max(i, j)+1)
+		to, from := min(i, j), max(i, j)
+		for _, column := range c.members[from] {
+			c.class[column] = to
+		}
+		c.members[to], c.members[from] = append(c.members[to], c.members[from]...), nil
 	}
 }
 
@@ -53,10 +55,11 @@ func (c *columnClasses) all() [][]int { return c.members }
 // component is a set of leaves that have been joined already.
 type component struct {
 	node    Node
-	leaves  leafSet
+	leaves  []int
 	columns []int // global column of each output
 	est     estimate
-	pending []Expr // of the last component: conditions left for the top
+	keys    []classKey // cached by keysOf
+	pending []Expr     // of the last component: conditions left for the top
 }
 
 // positions maps global columns to outputs, -1 for those of other components.
@@ -77,34 +80,22 @@ func (c *component) positions(columns int) []int {
 // joined only when no connected pair is left, so a cross join appears only where
 // the conditions ask for one. conds are checked as soon as their columns have
 // come together.
-func (r *joinRegion) order(conds []Expr) *component {
+func (r *joinRegion) order(ctx context.Context, conds []Expr) (*component, error) {
 	parts, conds := r.search(r.components(), conds)
-	for len(parts) > 1 {
-		var best *candidate
-		for i, a := range parts {
-			for j := i + 1; j < len(parts); j++ {
-				next := r.candidate(a, parts[j], conds)
-				next.i, next.j = i, j
-				if best == nil || next.before(best) {
-					best = next
-				}
-			}
+	if len(parts) > 1 {
+		if err := newGreedyOrder(r, parts, conds).run(ctx); err != nil {
+			return nil, err
 		}
-		// The component with the earlier leaf stays on the left, so inputs keep
-		// their order where it does not matter.
-		parts[best.i] = r.join(parts[best.i], parts[best.j], best)
-		parts = slices.Delete(parts, best.j, best.j+1)
-		conds = best.remaining
 	}
-	parts[0].pending = conds
-	return parts[0]
+	_, parts[0].pending = partition(conds, func(e Expr) bool { return r.decided(e, parts[0].leaves) })
+	return parts[0], nil
 }
 
 // components are the leaves, not joined yet.
 func (r *joinRegion) components() []*component {
 	var parts []*component
 	for i, l := range r.leaves {
-		c := &component{node: l.node, leaves: 1 << i, est: l.est, columns: make([]int, l.width+len(l.extra))}
+		c := &component{node: l.node, leaves: []int{i}, est: l.est, columns: make([]int, l.width+len(l.extra))}
 		for g, column := range r.columns {
 			if column.leaf == i {
 				c.columns[column.local] = g
@@ -117,56 +108,70 @@ func (r *joinRegion) components() []*component {
 
 // candidate is a possible next join.
 type candidate struct {
-	i, j      int
-	on        []JoinKey
-	residual  []Expr // over global columns
-	remaining []Expr
-	est       estimate
-	input     uint64 // bytes of the inputs
-}
-
-// linked ranks how the two inputs are connected: by keys, by other conditions
-// or not at all.
-func (c *candidate) linked() int {
-	switch {
-	case len(c.on) > 0:
-		return 2
-	case len(c.residual) > 0:
-		return 1
-	}
-	return 0
-}
-
-func (c *candidate) before(d *candidate) bool {
-	if c.linked() != d.linked() {
-		return c.linked() > d.linked()
-	}
-	if c.est.rows != d.est.rows {
-		return c.est.rows < d.est.rows
-	}
-	return c.input < d.input
+	on       []JoinKey
+	residual []Expr // over global columns
+	est      estimate
 }
 
 func (r *joinRegion) candidate(a, b *component, conds []Expr) *candidate {
-	c := &candidate{input: saturatingAdd(a.est.bytes, b.est.bytes)}
-	for _, members := range r.classes.all() {
-		left := slices.IndexFunc(a.columns, func(g int) bool { return slices.Contains(members, g) })
-		right := slices.IndexFunc(b.columns, func(g int) bool { return slices.Contains(members, g) })
-		if left >= 0 && right >= 0 {
-			c.on = append(c.on, JoinKey{Left: left, Right: right})
-		}
-	}
-	both := a.leaves | b.leaves
+	c := &candidate{on: matchKeys(r.keysOf(a), r.keysOf(b))}
 	for _, cond := range conds {
-		set := r.leavesOf(cond)
-		if both.covers(set) && set.overlaps(a.leaves) && set.overlaps(b.leaves) && !isVolatile(cond) {
+		if spans(r.leavesOf(cond), a, b) && !isVolatile(cond) {
 			c.residual = append(c.residual, cond)
-		} else {
-			c.remaining = append(c.remaining, cond)
 		}
 	}
 	c.est = a.est.joined(b.est, c.on, r.restate(c.residual, a, b))
 	return c
+}
+
+// spans reports whether the leaves lie in both components and in no other.
+func spans(leaves []int, a, b *component) bool {
+	inA, inB := false, false
+	for _, l := range leaves {
+		switch {
+		case slices.Contains(a.leaves, l):
+			inA = true
+		case slices.Contains(b.leaves, l):
+			inB = true
+		default:
+			return false
+		}
+	}
+	return inA && inB
+}
+
+// classKey is the first output of a component that belongs to a class.
+type classKey struct{ class, output int }
+
+// keysOf lists the classes that a component can be joined on, in ascending order.
+func (r *joinRegion) keysOf(c *component) []classKey {
+	if c.keys == nil {
+		for output, g := range c.columns {
+			if class := r.classes.find(g); class >= 0 {
+				c.keys = append(c.keys, classKey{class, output})
+			}
+		}
+		slices.SortStableFunc(c.keys, func(a, b classKey) int { return a.class - b.class })
+		c.keys = slices.CompactFunc(c.keys, func(a, b classKey) bool { return a.class == b.class })
+	}
+	return c.keys
+}
+
+// matchKeys pairs the keys of equal classes.
+func matchKeys(left, right []classKey) []JoinKey {
+	var on []JoinKey
+	for len(left) > 0 && len(right) > 0 {
+		l, r := left[0], right[0]
+		if l.class == r.class {
+			on = append(on, JoinKey{Left: l.output, Right: r.output})
+		}
+		if l.class <= r.class {
+			left = left[1:]
+		} else {
+			right = right[1:]
+		}
+	}
+	return on
 }
 
 // restate is the conjunction of conditions over the join of two components.
@@ -180,11 +185,11 @@ func (r *joinRegion) restate(conds []Expr, a, b *component) Expr {
 
 func (r *joinRegion) join(a, b *component, c *candidate) *component {
 	n := &Join{Kind: InnerJoin, Left: a.node, Right: b.node, On: c.on, Residual: r.restate(c.residual, a, b)}
-	if c.linked() == 0 {
+	if len(c.on) == 0 && len(c.residual) == 0 {
 		n.Kind = CrossJoin
 	}
 	return &component{
-		node: n, leaves: a.leaves | b.leaves, est: c.est,
+		node: n, leaves: slices.Concat(a.leaves, b.leaves), est: c.est,
 		columns: append(slices.Clip(a.columns), b.columns...),
 	}
 }

@@ -6,10 +6,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 )
 
-// maxRegionLeaves bounds how many inputs are ordered together, at most the
-// bits of a leafSet; ordering takes time cubic in it.
-const maxRegionLeaves = 32
-
 // joinRegion is a tree of inner and cross joins taken apart: its inputs
 // ("leaves") and every condition on them, over global columns, which number
 // the leaves' outputs one after another.
@@ -40,7 +36,7 @@ type globalColumn struct {
 // throughJoins pushes conditions into a tree of joins and orders it.
 func (p *pushdown) throughJoins(n *Join, conds []Expr) (Node, error) {
 	r := &joinRegion{}
-	out := r.collect(n, maxRegionLeaves)
+	out := r.collect(n)
 	for _, c := range conds {
 		r.conds = append(r.conds, substitute(c, out))
 	}
@@ -52,7 +48,10 @@ func (p *pushdown) throughJoins(n *Join, conds []Expr) (Node, error) {
 	if err := r.planLeaves(p); err != nil {
 		return nil, err
 	}
-	joined := r.order(top)
+	joined, err := r.order(p.ctx, top)
+	if err != nil {
+		return nil, err
+	}
 	exprs := make([]Expr, len(out))
 	position := joined.positions(len(r.columns))
 	for i, e := range out {
@@ -70,21 +69,15 @@ func (p *pushdown) throughJoins(n *Join, conds []Expr) (Node, error) {
 	return newProject(filterBy(joined.node, above), exprs, names), nil
 }
 
-// collect takes the joins below n apart into at most budget leaves and returns
+// collect takes the joins below n apart into leaves and returns
 // n's outputs as expressions over global columns.
-func (r *joinRegion) collect(n Node, budget int) []Expr {
-	if budget < 2 {
-		return r.addLeaf(n)
-	}
+func (r *joinRegion) collect(n Node) []Expr {
 	switch n := n.(type) {
 	case *Join:
 		if !regional(n) {
 			break
 		}
-		ours, theirs := countLeaves(n.Left), countLeaves(n.Right)
-		ours = min(ours, budget-min(theirs, budget/2))
-		left := r.collect(n.Left, ours)
-		right := r.collect(n.Right, min(theirs, budget-ours))
+		left, right := r.collect(n.Left), r.collect(n.Right)
 		for _, k := range n.On {
 			r.conds = append(r.conds, Equal(left[k.Left], right[k.Right]))
 		}
@@ -95,7 +88,7 @@ func (r *joinRegion) collect(n Node, budget int) []Expr {
 		return out
 	case *Filter:
 		if containsJoin(n.Input) && !isVolatile(n.Predicate) {
-			out := r.collect(n.Input, budget)
+			out := r.collect(n.Input)
 			for _, c := range conjuncts(n.Predicate) {
 				r.conds = append(r.conds, substitute(c, out))
 			}
@@ -103,7 +96,7 @@ func (r *joinRegion) collect(n Node, budget int) []Expr {
 		}
 	case *Project:
 		if containsJoin(n.Input) && onlyColumns(n.Exprs) {
-			in := r.collect(n.Input, budget)
+			in := r.collect(n.Input)
 			out := make([]Expr, len(n.Exprs))
 			for i, e := range n.Exprs {
 				out[i] = nullableAs(substitute(e, in), e)
@@ -126,22 +119,6 @@ func regional(n *Join) bool {
 		}
 	}
 	return true
-}
-
-// countLeaves is how many leaves collect would make of n.
-func countLeaves(n Node) int {
-	switch n := n.(type) {
-	case *Join:
-		if !regional(n) {
-			return 1
-		}
-		return countLeaves(n.Left) + countLeaves(n.Right)
-	case *Filter:
-		return countLeaves(n.Input)
-	case *Project:
-		return countLeaves(n.Input)
-	}
-	return 1
 }
 
 // containsJoin reports whether n is a join under filters and projections that
@@ -181,15 +158,16 @@ func (r *joinRegion) addLeaf(n Node) []Expr {
 	return out
 }
 
-// leavesOf is the set of leaves whose columns e reads.
-func (r *joinRegion) leavesOf(e Expr) leafSet {
-	var set leafSet
+// leavesOf lists the leaves whose columns e reads, in ascending order.
+func (r *joinRegion) leavesOf(e Expr) []int {
+	var leaves []int
 	walk(e, func(x Expr) {
 		if c, ok := x.(*Column); ok {
-			set |= 1 << r.columns[c.Index].leaf
+			leaves = append(leaves, r.columns[c.Index].leaf)
 		}
 	})
-	return set
+	slices.Sort(leaves)
+	return slices.Compact(leaves)
 }
 
 // local restates an expression over one leaf's global columns over the leaf.
@@ -214,8 +192,8 @@ func (r *joinRegion) distributeConditions() []Expr {
 			r.classes.merge(a, b)
 			continue
 		}
-		if set := r.leavesOf(c); set.single() {
-			l := r.leaves[set.first()]
+		if set := r.leavesOf(c); len(set) == 1 {
+			l := r.leaves[set[0]]
 			l.conds = append(l.conds, r.local(c))
 			continue
 		}
@@ -240,10 +218,10 @@ func (r *joinRegion) equiJoin(e Expr) (a, b int, ok bool) {
 		return 0, 0, false
 	}
 	left, right := r.leavesOf(x), r.leavesOf(y)
-	if !left.single() || !right.single() || left == right {
+	if len(left) != 1 || len(right) != 1 || left[0] == right[0] {
 		return 0, 0, false
 	}
-	return r.asColumn(x, left.first()), r.asColumn(y, right.first()), true
+	return r.asColumn(x, left[0]), r.asColumn(y, right[0]), true
 }
 
 // asColumn returns the global column that holds an expression over one leaf.
@@ -272,10 +250,11 @@ func (r *joinRegion) implyFromOr(e Expr) {
 	if len(branches) < 2 {
 		return
 	}
-	for i, l := range r.leaves {
+	for _, i := range r.leavesOf(branches[0]) {
+		l := r.leaves[i]
 		var alternatives []Expr
 		for _, b := range branches {
-			own, _ := partition(conjuncts(b), func(x Expr) bool { return r.leavesOf(x) == 1<<i })
+			own, _ := partition(conjuncts(b), func(x Expr) bool { return slices.Equal(r.leavesOf(x), []int{i}) })
 			if len(own) == 0 {
 				break
 			}
@@ -290,8 +269,12 @@ func (r *joinRegion) implyFromOr(e Expr) {
 // shareConstants copies comparisons of a column with constants to the columns
 // that equal it, so that each scan can use them.
 func (r *joinRegion) shareConstants() {
+	own := make([][]Expr, len(r.leaves))
 	for i, l := range r.leaves {
-		for _, c := range slices.Clone(l.conds) {
+		own[i] = l.conds
+	}
+	for i, l := range r.leaves {
+		for _, c := range own[i] {
 			column, ok := comparedWithConstant(c)
 			if !ok {
 				continue
@@ -300,6 +283,9 @@ func (r *joinRegion) shareConstants() {
 				other := r.columns[g]
 				target := r.leaves[other.leaf]
 				if other.leaf == i || other.local >= target.width || !arrow.TypeEqual(other.field.Type, r.columns[l.first+column].field.Type) {
+					continue
+				}
+				if len(target.conds)-len(own[other.leaf]) >= maxCompared {
 					continue
 				}
 				copied := transform(c, func(x *Column) Expr {

@@ -1,5 +1,17 @@
 package planner
 
+import (
+	"math/bits"
+	"slices"
+)
+
+// leafSet is a set of the leaves of a joinSearch, one bit per position.
+type leafSet uint64
+
+func (s leafSet) single() bool            { return bits.OnesCount64(uint64(s)) == 1 }
+func (s leafSet) first() int              { return bits.TrailingZeros64(uint64(s)) }
+func (s leafSet) overlaps(t leafSet) bool { return s&t != 0 }
+
 // maxSearchedLeaves bounds how many leaves that keys connect are ordered by
 // exhaustive search: there are up to 2^n sets of n leaves and 3^n/2 ways to make
 // one of two others. Larger regions are ordered greedily.
@@ -45,21 +57,22 @@ func (r *joinRegion) search(parts []*component, conds []Expr) ([]*component, []E
 }
 
 // decided reports whether joins within a set of leaves have checked a condition.
-func (r *joinRegion) decided(e Expr, within leafSet) bool {
+func (r *joinRegion) decided(e Expr, within []int) bool {
 	set := r.leavesOf(e)
-	return set != 0 && within.covers(set) && !isVolatile(e)
+	outside := func(leaf int) bool { return !slices.Contains(within, leaf) }
+	return len(set) > 0 && !slices.ContainsFunc(set, outside) && !isVolatile(e)
 }
 
 // connected groups components that keys connect, each group and all groups in
-// the order of their leaves.
+// the order of their leaves. Part i must be leaf i.
 func (r *joinRegion) connected(parts []*component) [][]*component {
 	group := make([]int, len(parts))
 	for i := range group {
 		group[i] = i
 	}
-	for _, set := range r.links(parts) {
-		for rest := set; rest != 0; rest &= rest - 1 {
-			from, to := group[rest.first()], group[set.first()]
+	for _, members := range r.classes.all() {
+		for _, m := range members {
+			from, to := group[r.columns[m].leaf], group[r.columns[members[0]].leaf]
 			for i, g := range group {
 				if g == max(from, to) {
 					group[i] = min(from, to)
@@ -92,12 +105,14 @@ func (r *joinRegion) links(parts []*component) []leafSet {
 		var set leafSet
 		for i, part := range parts {
 			for _, g := range members {
-				if part.leaves.overlaps(1 << r.columns[g].leaf) {
+				if slices.Contains(part.leaves, r.columns[g].leaf) {
 					set |= 1 << i
 				}
 			}
 		}
-		out = append(out, set)
+		if set != 0 {
+			out = append(out, set)
+		}
 	}
 	return out
 }
@@ -185,7 +200,7 @@ func (s *joinSearch) linked(left, right leafSet) bool {
 func (s *joinSearch) joined(a, b *component) *component {
 	next := s.region.candidate(a, b, s.conds)
 	return &component{
-		leaves: a.leaves | b.leaves, est: next.est,
+		leaves: slices.Concat(a.leaves, b.leaves), est: next.est,
 		columns: append(append(make([]int, 0, len(a.columns)+len(b.columns)), a.columns...), b.columns...),
 	}
 }

@@ -44,8 +44,8 @@ func mirrored(n *Join) Node {
 // anyway, nil when they reject none: a left join whose filled-in rows go becomes
 // an inner join, a full join a left, right or inner one.
 func simplerOuter(n *Join, conds []Expr) Node {
-	width := len(outputFields(n.Left))
-	total := width + len(outputFields(n.Right))
+	width := outputWidth(n.Left)
+	total := width + outputWidth(n.Right)
 	kind := n.Kind
 	switch n.Kind {
 	case LeftJoin:
@@ -87,8 +87,8 @@ func withNullability(n Node, fields []arrow.Field) Node {
 // rows without a left side; the join's own condition may restrict the right
 // side, and for a semi join the left one too.
 func (p *pushdown) throughOneSided(n *Join, conds []Expr) (Node, error) {
-	width := len(outputFields(n.Left))
-	total := width + len(outputFields(n.Right))
+	width := outputWidth(n.Left)
+	total := width + outputWidth(n.Right)
 	moved, kept := partition(conds, func(e Expr) bool {
 		return n.Kind != FullJoin && hasColumns(e) && columnsWithin(e, 0, width) && !isVolatile(e)
 	})
@@ -230,7 +230,7 @@ func ownerOf(n Node, columns []int) (owner Node, at []int, rebuild func(Node) No
 		if n.Kind != InnerJoin && n.Kind != CrossJoin {
 			break
 		}
-		width := len(outputFields(n.Left))
+		width := outputWidth(n.Left)
 		var ofRight []int
 		for _, c := range columns {
 			if c >= width {

@@ -1,13 +1,44 @@
 package planner
 
+import "context"
+
+const (
+	// minGrowthBudget is how many terms pushdown may add to the smallest tree.
+	minGrowthBudget = 1 << 13
+	// freeCopyTerms is the size up to which copies of a condition for the branches of
+	// a union are not charged to the growth budget.
+	freeCopyTerms = 256
+)
+
 // pushdown moves conditions towards the scans. Joins are handed to
 // joinRegion, which also orders them.
 type pushdown struct {
+	ctx       context.Context
 	estimator *estimator
+	// budget is how many terms conditions may still gain by inlining and copying.
+	// A condition that exceeds it stays where it is.
+	budget int
+}
+
+// newPushdown prepares the pushdown for a tree of the given planSize.
+func newPushdown(ctx context.Context, estimator *estimator, size int) *pushdown {
+	return &pushdown{ctx: ctx, estimator: estimator, budget: minGrowthBudget + 8*size}
+}
+
+// grow takes terms from the budget and reports whether it had enough.
+func (p *pushdown) grow(terms int) bool {
+	if terms > p.budget {
+		return false
+	}
+	p.budget -= terms
+	return true
 }
 
 // push returns a node with n's output, filtered by conds over it.
 func (p *pushdown) push(n Node, conds []Expr) (Node, error) {
+	if err := p.ctx.Err(); err != nil {
+		return nil, err
+	}
 	conds = simplify(conds)
 	if neverTrue(conds) {
 		return emptyOf(n), nil
@@ -79,13 +110,17 @@ func (p *pushdown) throughFilter(n *Filter, conds []Expr) (Node, error) {
 // throughProject restates conditions over the projection's input.
 func (p *pushdown) throughProject(n *Project, conds []Expr) (Node, error) {
 	moved, kept := partition(conds, func(e Expr) bool {
+		growth, ok := Inlining(e, n.Exprs)
+		if !ok {
+			return false
+		}
 		stays := isVolatile(e)
 		walk(e, func(x Expr) {
 			if c, ok := x.(*Column); ok && isVolatile(n.Exprs[c.Index]) {
 				stays = true
 			}
 		})
-		return !stays
+		return !stays && p.grow(growth)
 	})
 	for i, e := range moved {
 		moved[i] = substitute(e, n.Exprs)
@@ -112,7 +147,10 @@ func (p *pushdown) throughAggregate(n *Aggregate, conds []Expr) (Node, error) {
 
 // throughUnion pushes conditions into every branch.
 func (p *pushdown) throughUnion(n *Union, conds []Expr) (Node, error) {
-	moved, kept := partition(conds, func(e Expr) bool { return !isVolatile(e) })
+	moved, kept := partition(conds, func(e Expr) bool {
+		size := ExprSize(e)
+		return !isVolatile(e) && (size <= freeCopyTerms || p.grow(size*(len(n.Branches)-1)))
+	})
 	branches := make([]Node, len(n.Branches))
 	for i, b := range n.Branches {
 		var err error
@@ -126,7 +164,7 @@ func (p *pushdown) throughUnion(n *Union, conds []Expr) (Node, error) {
 // throughWindow pushes conditions on the columns that rows are partitioned by:
 // they drop partitions as a whole.
 func (p *pushdown) throughWindow(n *Window, conds []Expr) (Node, error) {
-	whole := make([]bool, len(outputFields(n)))
+	whole := make([]bool, outputWidth(n))
 	for _, c := range n.PartitionBy {
 		whole[c] = true
 	}

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"context"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -8,7 +9,7 @@ import (
 
 // shareEqual makes a common table of subtrees that are equal, the largest ones
 // that there are, where keeping their rows costs less than computing them again.
-func (s *estimator) shareEqual(root Node) (Node, error) {
+func (s *estimator) shareEqual(ctx context.Context, root Node) (Node, error) {
 	shapes := &treeShapes{of: make(map[Node]uint64), trees: make(map[uint64][]Node)}
 	shapes.add(root)
 	if !shapes.repeat() {
@@ -18,7 +19,7 @@ func (s *estimator) shareEqual(root Node) (Node, error) {
 	if !ok {
 		w = &With{Main: root}
 	}
-	sh := &sharing{estimator: s, shapes: shapes, next: nextCommonID(root)}
+	sh := &sharing{ctx: ctx, estimator: s, shapes: shapes, next: nextCommonID(root)}
 	out := &With{}
 	for _, c := range w.Commons {
 		copied := *c
@@ -42,6 +43,7 @@ func (s *estimator) shareEqual(root Node) (Node, error) {
 
 // sharing is one pass over a tree that shares its equal subtrees.
 type sharing struct {
+	ctx       context.Context
 	estimator *estimator
 	shapes    *treeShapes
 	next      CommonID
@@ -65,6 +67,9 @@ func (s *sharing) flush() []*Common {
 
 // replace puts scans of common tables in place of subtrees that have a like.
 func (s *sharing) replace(n Node) (Node, error) {
+	if err := s.ctx.Err(); err != nil {
+		return nil, err
+	}
 	if s.shapes.hasLike(n) {
 		for _, f := range s.found {
 			if sameNode(f.node, n) {
@@ -223,10 +228,12 @@ func (t *treeShapes) hasLike(n Node) bool {
 	copies := 0
 	for _, other := range t.trees[shape] {
 		if sameNode(other, n) {
-			copies++
+			if copies++; copies > 1 {
+				return true
+			}
 		}
 	}
-	return copies > 1
+	return false
 }
 
 // add enters a subtree and what is below it. A subtree that may have other rows
@@ -234,7 +241,7 @@ func (t *treeShapes) hasLike(n Node) bool {
 func (t *treeShapes) add(n Node) (hash uint64, shareable bool) {
 	mix := func(v uint64) { hash = (hash ^ v) * 0x100000001b3 }
 	hash = 0xcbf29ce484222325
-	mix(uint64(len(outputFields(n))))
+	mix(uint64(outputWidth(n)))
 	shareable = !slices.ContainsFunc(nodeExprs(n), isVolatile)
 	works := false
 	switch n := n.(type) {
@@ -290,7 +297,11 @@ func sameNode(a, b Node) bool {
 	if a == b {
 		return true
 	}
-	if !sameFields(outputFields(a), outputFields(b)) || !sameOperation(a, b) {
+	if !sameOperation(a, b) {
+		return false
+	}
+	// The fields of a join follow from those of its inputs.
+	if _, join := a.(*Join); !join && !sameFields(outputFields(a), outputFields(b)) {
 		return false
 	}
 	return slices.EqualFunc(a.Inputs(), b.Inputs(), sameNode)

@@ -87,7 +87,7 @@ func outputFields(n Node) []arrow.Field {
 	case *Aggregate:
 		return aggregateFields(outputFields(n.Input), n.GroupBy, n.Calls)
 	case *Join:
-		return joinFields(n.Kind, outputFields(n.Left), outputFields(n.Right))
+		return appendFields(make([]arrow.Field, 0, outputWidth(n)), n)
 	case *Union:
 		branches := make([][]arrow.Field, len(n.Branches))
 		for i, b := range n.Branches {
@@ -104,6 +104,52 @@ func outputFields(n Node) []arrow.Field {
 		return n.fields()
 	}
 	return n.Schema().Fields()
+}
+
+// appendFields appends the output of a node. A tree of joins fills one slice, so
+// the cost is linear in its columns.
+func appendFields(fields []arrow.Field, n Node) []arrow.Field {
+	switch n := n.(type) {
+	case *Filter:
+		return appendFields(fields, n.Input)
+	case *Join:
+		start := len(fields)
+		fields = appendFields(fields, n.Left)
+		switch n.Kind {
+		case SemiJoin, AntiJoin, MarkJoin:
+			return append(fields, joinFields(n.Kind, nil, nil)...)
+		}
+		middle := len(fields)
+		fields = appendFields(fields, n.Right)
+		nullExtend(n.Kind, fields[start:middle], fields[middle:])
+		return fields
+	}
+	return append(fields, outputFields(n)...)
+}
+
+// outputWidth is the number of a node's output columns.
+func outputWidth(n Node) int {
+	switch n := n.(type) {
+	case *Scan:
+		return len(n.Projection)
+	case *Project:
+		return len(n.Exprs)
+	case *Aggregate:
+		return len(n.GroupBy) + len(n.Calls)
+	case *Filter:
+		return outputWidth(n.Input)
+	case *Window:
+		return outputWidth(n.Input) + len(n.Calls)
+	case *Join:
+		switch n.Kind {
+		case SemiJoin, AntiJoin:
+			return outputWidth(n.Left)
+		case MarkJoin:
+			return outputWidth(n.Left) + 1
+		}
+		return outputWidth(n.Left) + outputWidth(n.Right)
+	}
+	return len(outputFields(n))
 }
 
 func scanFields(table *catalog.Table, projection []int) []arrow.Field {
@@ -149,13 +195,22 @@ func joinFields(kind JoinKind, left, right []arrow.Field) []arrow.Field {
 			arrow.Field{Name: MarkColumn, Type: catalog.Boolean, Nullable: true})
 	}
 	fields := pairFields(left, right)
-	for i := range fields {
-		ofLeft := i < len(left)
-		if ofLeft && (kind == RightJoin || kind == FullJoin) || !ofLeft && (kind == LeftJoin || kind == FullJoin || kind == SingleJoin) {
-			fields[i].Nullable = true
+	nullExtend(kind, fields[:len(left)], fields[len(left):])
+	return fields
+}
+
+// nullExtend makes the fields nullable of each side that a join may fill with NULLs.
+func nullExtend(kind JoinKind, left, right []arrow.Field) {
+	if kind == RightJoin || kind == FullJoin {
+		for i := range left {
+			left[i].Nullable = true
 		}
 	}
-	return fields
+	if kind == LeftJoin || kind == FullJoin || kind == SingleJoin {
+		for i := range right {
+			right[i].Nullable = true
+		}
+	}
 }
 
 // pairFields is what the residual of a join reads: a row of each input.

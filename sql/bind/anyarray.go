@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -46,6 +47,8 @@ func (b *binder) anyArray(e *pgquery.A_Expr, c *exprContext) (planner.Expr, erro
 	default:
 		return nil, b.unsupported(e.Location, "operator %s before ANY or ALL", op)
 	}
+	shared := let{b: b}
+	subject = shared.share(subject, len(values))
 	conds := make([]planner.Expr, len(values))
 	for i, v := range values {
 		if conds[i], err = b.compare(op, subject, v, e.Location); err != nil {
@@ -53,9 +56,9 @@ func (b *binder) anyArray(e *pgquery.A_Expr, c *exprContext) (planner.Expr, erro
 		}
 	}
 	if all {
-		return b.connect("and", conds, e.Location), nil
+		return shared.around(b.connect("and", conds, e.Location)), nil
 	}
-	return b.connect("or", conds, e.Location), nil
+	return shared.around(b.connect("or", conds, e.Location)), nil
 }
 
 // arrayElements are the elements of an array that is written out, each cast to
@@ -65,7 +68,7 @@ func (b *binder) arrayElements(n *pgquery.Node, as *pgquery.TypeName) (elements 
 		return b.arrayElements(cast.Arg, elementType(cast.TypeName))
 	}
 	if array := n.GetAArrayExpr(); array != nil {
-		elements = array.Elements
+		elements = slices.Clone(array.Elements) // the syntax tree may be bound again
 	} else {
 		text := n.GetAConst().GetSval()
 		if text == nil {

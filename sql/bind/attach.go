@@ -161,7 +161,7 @@ func (b *binder) attach(node planner.Node, e planner.Expr) (planner.Node, planne
 		if node, value, err = b.value(node, s); err != nil {
 			return nil, b.place(err, b.where(x))
 		}
-		return value, nil
+		return value, b.checkPlan(node)
 	}
 	out, err := walk(e)
 	return node, out, err
@@ -197,6 +197,9 @@ func (b *binder) markValue(node planner.Node, s *subqueryRef, p *pulled) (planne
 	if compared, ok := allEqualities(cond, width); ok {
 		node = b.markJoin(node, p.node, chosen, compared)
 		return node, planner.ColumnOf(node.Schema(), width), nil
+	}
+	if cond.Nullable() {
+		p.node = b.sharePlan(p.node)
 	}
 	found := b.markJoin(node, p.node, append(append([]planner.Expr(nil), chosen...), cond), nil)
 	value := isTrue(planner.ColumnOf(found.Schema(), width))

@@ -31,8 +31,11 @@ type binder struct {
 	clock     bool              // the time of execution is asked for
 	frame     *frame            // of the subquery that is being bound; nil outside
 	refs      int
-	loc       map[planner.Expr]int32 // where expressions stand in the text
-	limits    map[*planner.Limit]limitExprs
+	bound     int // expressions so far
+	// operandTypes are the types that retyped found for an operand of a set operation.
+	operandTypes map[*pgquery.SelectStmt][]arrow.DataType
+	loc          map[planner.Expr]int32 // where expressions stand in the text
+	limits       map[*planner.Limit]limitExprs
 }
 
 // Bind resolves a statement against the catalog. params gives the types of

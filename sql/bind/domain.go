@@ -52,6 +52,9 @@ func (b *binder) byDomain(node planner.Node, s *subqueryRef) (planner.Node, *pul
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := b.checkPlan(carried); err != nil {
+		return nil, nil, err
+	}
 	width := s.query.node.Schema().NumFields()
 	schema := carried.Schema()
 	p := &pulled{node: carried, unique: b.atMostOneRow(s.query.node)}
@@ -144,6 +147,9 @@ func (d *domain) needs(n planner.Node) bool {
 // carry returns the rows of n for each row of the domain: n's columns, then the
 // domain's.
 func (d *domain) carry(n planner.Node) (planner.Node, error) {
+	if err := d.ctx.Err(); err != nil {
+		return nil, err
+	}
 	if !d.needs(n) {
 		return &planner.Join{Kind: planner.CrossJoin, Left: n, Right: d.node}, nil
 	}

@@ -31,6 +31,9 @@ type exprContext struct {
 
 // expr binds a scalar expression. The result may be untyped.
 func (b *binder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error) {
+	if err := b.step(1); err != nil {
+		return nil, err
+	}
 	switch e := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
 		if c.noColumns != "" {
@@ -193,6 +196,7 @@ func (b *binder) variadic(name, shown string, nodes []*pgquery.Node, location in
 
 // caseExpr binds both forms of CASE as the searched one.
 func (b *binder) caseExpr(e *pgquery.CaseExpr, c *exprContext) (planner.Expr, error) {
+	shared := let{b: b}
 	var subject planner.Expr
 	var err error
 	if e.Arg != nil {
@@ -205,6 +209,7 @@ func (b *binder) caseExpr(e *pgquery.CaseExpr, c *exprContext) (planner.Expr, er
 		if err := b.repeatable(subject, e.Location, "the operand of CASE"); err != nil {
 			return nil, err
 		}
+		subject = shared.share(subject, len(e.Args))
 	}
 	out := &planner.Case{Whens: make([]planner.When, len(e.Args))}
 	results := make([]planner.Expr, len(e.Args)+1)
@@ -231,7 +236,7 @@ func (b *binder) caseExpr(e *pgquery.CaseExpr, c *exprContext) (planner.Expr, er
 		out.Whens[i].Then = converted[i]
 	}
 	out.Else, out.DataType = converted[last], common
-	return b.at(out, e.Location), nil
+	return shared.around(b.at(out, e.Location)), nil
 }
 
 func (b *binder) whenCondition(subject planner.Expr, when *pgquery.CaseWhen, c *exprContext) (planner.Expr, error) {

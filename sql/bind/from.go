@@ -58,6 +58,9 @@ func oneRow() *source {
 }
 
 func (b *binder) fromItem(n *pgquery.Node) (*source, error) {
+	if err := b.ctx.Err(); err != nil {
+		return nil, err
+	}
 	if b.refs++; b.refs > MaxTableRefs {
 		return nil, b.errorAt(sqlstate.ProgramLimitExceeded, locationOf(n),
 			"the statement refers to tables more than %d times, counting inside its WITH queries", MaxTableRefs)

@@ -23,6 +23,8 @@ type grouping struct {
 	// sets are the grouping sets, each the keys it has by index; nil for plain
 	// GROUP BY.
 	sets [][]int
+	// setsOf lists, for each key, the numbers of the sets that have it.
+	setsOf [][]*planner.Literal
 }
 
 // node aggregates the input by the keys. Keys and arguments that are not
@@ -104,6 +106,12 @@ func argumentName(e planner.Expr, i int) string {
 // rewrite turns an expression over the input rows into one over the groups: keys
 // and aggregates become columns, and no other column may remain.
 func (g *grouping) rewrite(e planner.Expr) (planner.Expr, error) {
+	if c, ok := e.(*planner.Call); ok && c.Func == planner.LetValueFunc {
+		return e, nil // its argument is a position, even if a key is the same constant
+	}
+	if err := g.b.ctx.Err(); err != nil {
+		return nil, err
+	}
 	location := g.b.where(e)
 	for i, k := range g.keys {
 		if equal(k, e) {

@@ -49,39 +49,43 @@ func (g *grouping) groupingValue(r *groupingRef) (planner.Expr, error) {
 			return nil, g.b.errorAt(sqlstate.GroupingError, g.b.where(a), "arguments of GROUPING must be expressions of GROUP BY")
 		}
 	}
-	value := func(set []int) planner.Expr {
-		bits := int64(0)
-		for _, k := range keys {
-			bits <<= 1
-			if !slices.Contains(set, k) {
-				bits |= 1
-			}
-		}
-		return &planner.Literal{Value: bits, DataType: catalog.Integer}
-	}
 	if g.sets == nil {
-		all := make([]int, len(g.keys))
-		for i := range all {
-			all[i] = i
+		return integer(0), nil
+	}
+	var sum planner.Expr
+	for i, k := range keys {
+		bit := g.ifGrouped(k, g.setColumn(len(g.keys)), integer(0), integer(1<<(len(keys)-1-i)))
+		if sum == nil {
+			sum = bit
+		} else {
+			sum = &planner.Call{Func: "+", Args: []planner.Expr{sum, bit}, DataType: catalog.Integer}
 		}
-		return value(all), nil
 	}
-	out := &planner.Case{DataType: catalog.Integer, Else: value(nil)}
-	for i, set := range g.sets {
-		out.Whens = append(out.Whens, planner.When{Cond: setIs(g.setColumn(len(g.keys)), i), Then: value(set)})
-	}
-	return out, nil
+	return sum, nil
+}
+
+func integer(i int) *planner.Literal {
+	return &planner.Literal{Value: int64(i), DataType: catalog.Integer}
 }
 
 func (g *grouping) setColumn(at int) *planner.Column {
 	return &planner.Column{Index: at, Name: "grouping_set", DataType: catalog.Integer}
 }
 
-func setIs(column *planner.Column, set int) planner.Expr {
-	return &planner.Call{
-		Func: "=", DataType: catalog.Boolean,
-		Args: []planner.Expr{column, &planner.Literal{Value: int64(set), DataType: catalog.Integer}},
+// ifGrouped chooses by whether a row's grouping set, whose number is in a column,
+// has a key. The cost per row does not depend on the number of sets.
+func (g *grouping) ifGrouped(key int, set *planner.Column, then, otherwise planner.Expr) planner.Expr {
+	if g.setsOf == nil {
+		g.setsOf = make([][]*planner.Literal, len(g.keys))
+		for i, keys := range g.sets {
+			number := integer(i)
+			for _, k := range keys {
+				g.setsOf[k] = append(g.setsOf[k], number)
+			}
+		}
 	}
+	in := &planner.InList{Arg: set, List: g.setsOf[key]}
+	return &planner.Case{Whens: []planner.When{{Cond: in, Then: then}}, Else: otherwise, DataType: then.Type()}
 }
 
 // firstCall is where the aggregates' results begin in the grouped node.
@@ -100,34 +104,50 @@ func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.No
 	if len(p.Exprs) == 0 {
 		p.Exprs, p.Names = []planner.Expr{planner.BoolLiteral(true)}, []string{"one"}
 	}
-	number := func(i int) planner.Expr { return &planner.Literal{Value: int64(i), DataType: catalog.Integer} }
-	field := arrow.Field{Name: "grouping_set", Type: catalog.Integer}
-	values := &planner.Values{Fields: arrow.NewSchema([]arrow.Field{field}, nil)}
-	var branches []planner.Node
+	var filled, empty []int
 	for i, set := range g.sets {
 		if len(set) > 0 {
-			values.Rows = append(values.Rows, []planner.Expr{number(i)})
-			continue
+			filled = append(filled, i)
+		} else {
+			empty = append(empty, i)
 		}
-		global := &planner.Aggregate{Input: p, Calls: a.Calls}
-		out := &planner.Project{Input: global}
-		for k, key := range g.keys {
-			out.Exprs, out.Names = append(out.Exprs, &planner.Literal{DataType: key.Type()}), append(out.Names, g.names[k])
-		}
-		out.Exprs, out.Names = append(out.Exprs, number(i)), append(out.Names, field.Name)
-		schema := global.Schema()
-		for c := range a.Calls {
-			out.Exprs, out.Names = append(out.Exprs, planner.ColumnOf(schema, c)), append(out.Names, a.Calls[c].Name)
-		}
-		branches = append(branches, out)
 	}
-	if len(values.Rows) > 0 {
-		branches = append([]planner.Node{g.expanded(a, p, values)}, branches...)
+	switch {
+	case len(empty) == 0:
+		return g.expanded(a, p, setNumbers(filled))
+	case len(filled) == 0:
+		return g.totals(a, p, empty)
 	}
-	if len(branches) == 1 {
-		return branches[0]
+	p.Input = g.b.sharePlan(p.Input)
+	return &planner.Union{Branches: []planner.Node{g.expanded(a, p, setNumbers(filled)), g.totals(a, p, empty)}}
+}
+
+// setNumbers is a table of the numbers of grouping sets.
+func setNumbers(sets []int) *planner.Values {
+	values := &planner.Values{Fields: arrow.NewSchema([]arrow.Field{{Name: "grouping_set", Type: catalog.Integer}}, nil)}
+	for _, i := range sets {
+		values.Rows = append(values.Rows, []planner.Expr{integer(i)})
 	}
-	return &planner.Union{Branches: branches}
+	return values
+}
+
+// totals aggregates all of p's rows once and repeats the result for each empty set.
+func (g *grouping) totals(a *planner.Aggregate, p *planner.Project, sets []int) planner.Node {
+	out := &planner.Project{Input: &planner.Aggregate{Input: p, Calls: a.Calls}}
+	var number planner.Expr = integer(sets[0])
+	if len(sets) > 1 {
+		out.Input = &planner.Join{Kind: planner.CrossJoin, Left: out.Input, Right: setNumbers(sets)}
+		number = g.setColumn(len(a.Calls))
+	}
+	for k, key := range g.keys {
+		out.Exprs, out.Names = append(out.Exprs, &planner.Literal{DataType: key.Type()}), append(out.Names, g.names[k])
+	}
+	out.Exprs, out.Names = append(out.Exprs, number), append(out.Names, "grouping_set")
+	schema := out.Input.Schema()
+	for c := range a.Calls {
+		out.Exprs, out.Names = append(out.Exprs, planner.ColumnOf(schema, c)), append(out.Names, a.Calls[c].Name)
+	}
+	return out
 }
 
 // expanded aggregates p's rows once per set that values lists.
@@ -138,16 +158,7 @@ func (g *grouping) expanded(a *planner.Aggregate, p *planner.Project, values *pl
 	out := &planner.Project{Input: crossed}
 	for i, at := range a.GroupBy {
 		key := planner.ColumnOf(schema, at)
-		masked := &planner.Case{DataType: key.DataType, Else: &planner.Literal{DataType: key.DataType}}
-		for s, set := range g.sets {
-			if slices.Contains(set, i) {
-				masked.Whens = append(masked.Whens, planner.When{Cond: setIs(g.setColumn(width), s), Then: key})
-			}
-		}
-		var e planner.Expr = masked
-		if len(masked.Whens) == 0 {
-			e = masked.Else
-		}
+		e := g.ifGrouped(i, g.setColumn(width), key, &planner.Literal{DataType: key.DataType})
 		out.Exprs, out.Names = append(out.Exprs, e), append(out.Names, g.names[i])
 	}
 	out.Exprs, out.Names = append(out.Exprs, g.setColumn(width)), append(out.Names, "grouping_set")
@@ -180,6 +191,7 @@ func (g *grouping) expanded(a *planner.Aggregate, p *planner.Project, values *pl
 // list of them, its grouping sets.
 func (s *selection) groupBy(g *grouping) error {
 	sets := [][]int{{}}
+	var always []int // keys of every set
 	special := false
 	for _, n := range s.stmt.GroupClause {
 		next, err := s.groupingSets(g, n)
@@ -188,14 +200,26 @@ func (s *selection) groupBy(g *grouping) error {
 		}
 		special = special || n.GetGroupingSet() != nil
 		if len(sets)*len(next) > maxGroupingSets {
-			return s.errorAt(sqlstate.ProgramLimitExceeded, locationOf(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)
+			return s.tooManySets(n)
 		}
-		sets = product(sets, next)
+		if len(next) == 1 {
+			always = append(always, next[0]...)
+		} else {
+			sets = product(sets, next)
+		}
 	}
-	if special {
-		g.sets = sets
+	if !special {
+		return nil
 	}
+	if err := s.step(len(sets) * len(always)); err != nil {
+		return err
+	}
+	g.sets = product(sets, [][]int{always})
 	return nil
+}
+
+func (s *selection) tooManySets(n *pgquery.Node) error {
+	return s.errorAt(sqlstate.ProgramLimitExceeded, locationOf(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)
 }
 
 func product(a, b [][]int) [][]int {
@@ -209,16 +233,9 @@ func product(a, b [][]int) [][]int {
 }
 
 func union(x, y []int) []int {
-	out := slices.Clone(x)
-	for _, k := range y {
-		if !slices.Contains(out, k) {
-			out = append(out, k)
-		}
-	}
-	if out == nil {
-		out = []int{}
-	}
-	return out
+	out := slices.Concat(x, y)
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // groupingSets are the sets that one entry of GROUP BY stands for.
@@ -238,7 +255,9 @@ func (s *selection) groupingSets(g *grouping, n *pgquery.Node) ([][]int, error) 
 			if err != nil {
 				return nil, err
 			}
-			out = append(out, inner...)
+			if out = append(out, inner...); len(out) > maxGroupingSets {
+				return nil, s.tooManySets(n)
+			}
 		}
 		return out, nil
 	}
@@ -252,14 +271,14 @@ func (s *selection) groupingSets(g *grouping, n *pgquery.Node) ([][]int, error) 
 	if set.Kind == pgquery.GroupingSetKind_GROUPING_SET_CUBE {
 		return s.cube(parts, set.Location)
 	}
-	var out [][]int
-	for kept := len(parts); kept >= 0; kept-- {
-		one := []int{}
-		for _, p := range parts[:kept] {
-			one = union(one, p)
-		}
-		out = append(out, one)
+	if len(parts) >= maxGroupingSets {
+		return nil, s.tooManySets(n)
 	}
+	out := [][]int{{}}
+	for i, p := range parts {
+		out = append(out, union(out[i], p))
+	}
+	slices.Reverse(out)
 	return out, nil
 }
 

@@ -47,7 +47,7 @@ func (b *binder) inSubject(subject planner.Expr, elements []planner.Expr) (plann
 }
 
 func (b *binder) membership(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {
-	in := &planner.InList{Arg: subject, Negate: negate}
+	in := &planner.InList{Negate: negate}
 	if len(elements) > 1 {
 		if err := b.repeatable(subject, location, "the left side of IN"); err != nil {
 			return nil, err
@@ -69,11 +69,15 @@ func (b *binder) membership(subject planner.Expr, elements []planner.Expr, negat
 		case l != nil:
 			in.List = append(in.List, l)
 		default:
-			part, err := b.compare(op, subject, e, location)
-			if err != nil {
-				return nil, err
-			}
-			parts = append(parts, part)
+			parts = append(parts, e)
+		}
+	}
+	shared := let{b: b}
+	in.Arg = shared.share(subject, len(parts)+min(len(in.List), 1))
+	for i, e := range parts {
+		var err error
+		if parts[i], err = b.compare(op, in.Arg, e, location); err != nil {
+			return nil, err
 		}
 	}
 	if len(in.List) > 0 {
@@ -87,7 +91,7 @@ func (b *binder) membership(subject planner.Expr, elements []planner.Expr, negat
 		// x IN (..., NULL) is NULL where it is not true.
 		parts = append(parts, b.at(&planner.Literal{DataType: catalog.Boolean}, location))
 	}
-	return b.connect(connective, parts, location), nil
+	return shared.around(b.connect(connective, parts, location)), nil
 }
 
 func (b *binder) foldIn(in *planner.InList, location int32) (planner.Expr, error) {

@@ -303,14 +303,16 @@ func (b *binder) nullIf(e *pgquery.A_Expr, c *exprContext) (planner.Expr, error)
 	if arrow.TypeEqual(left.Type(), right.Type()) {
 		return b.call("nullif", []planner.Expr{left, right}, e.Location)
 	}
+	shared := let{b: b}
+	left = shared.share(left, 2)
 	equals, err := b.compare("=", left, right, e.Location)
 	if err != nil {
 		return nil, err
 	}
 	null := &planner.Literal{DataType: left.Type()}
-	return b.at(&planner.Case{
+	return shared.around(b.at(&planner.Case{
 		Whens: []planner.When{{Cond: equals, Then: null}}, Else: left, DataType: left.Type(),
-	}, e.Location), nil
+	}, e.Location)), nil
 }
 
 // like binds LIKE and ILIKE with an optional ESCAPE.
@@ -372,9 +374,18 @@ func (b *binder) between(e *pgquery.A_Expr, c *exprContext) (planner.Expr, error
 	}
 	negate := e.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN || e.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM
 	symmetric := e.Kind == pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM || e.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM
+	shared, uses := let{b: b}, 1
+	if symmetric {
+		uses = 2
+	}
+	subject = shared.share(subject, 2*uses)
+	bounds[0], bounds[1] = shared.share(bounds[0], uses), shared.share(bounds[1], uses)
 	within, err := b.within(subject, bounds[0], bounds[1], negate, e.Location)
-	if err != nil || !symmetric {
-		return within, err
+	if err != nil {
+		return nil, err
+	}
+	if !symmetric {
+		return shared.around(within), nil
 	}
 	reverse, err := b.within(subject, bounds[1], bounds[0], negate, e.Location)
 	if err != nil {
@@ -384,7 +395,7 @@ func (b *binder) between(e *pgquery.A_Expr, c *exprContext) (planner.Expr, error
 	if negate {
 		op = "and"
 	}
-	return b.connect(op, []planner.Expr{within, reverse}, e.Location), nil
+	return shared.around(b.connect(op, []planner.Expr{within, reverse}, e.Location)), nil
 }
 
 // within is low <= e AND e <= high, or its negation.

@@ -28,6 +28,9 @@ type pulled struct {
 
 // pull takes the references to the query around out of a subquery's node.
 func (b *binder) pull(n planner.Node) (*pulled, error) {
+	if err := b.ctx.Err(); err != nil {
+		return nil, err
+	}
 	if !correlated(n) {
 		return plainPulled(n, b.atMostOneRow(n)), nil
 	}
@@ -132,6 +135,29 @@ func (p *pulled) over(e planner.Expr) planner.Expr {
 	})
 }
 
+// maxInlinedTerms bounds what an expression may gain from the outputs of a subquery.
+const maxInlinedTerms = 512
+
+// boundInlining turns p's outputs into columns if inlining them would make one of
+// the expressions large. If it cannot, its error selects unnesting by domain.
+func (b *binder) boundInlining(p *pulled, exprs ...planner.Expr) error {
+	if !slices.ContainsFunc(exprs, func(e planner.Expr) bool {
+		growth, ok := planner.Inlining(e, p.outputs)
+		return !ok || growth > maxInlinedTerms
+	}) {
+		return nil
+	}
+	if p.global {
+		return b.tooCorrelated("below large expressions over an aggregate")
+	}
+	node, conds, err := b.materialize(p)
+	if err != nil {
+		return err
+	}
+	p.node, p.conds, p.outputs = node, conds, plainPulled(node, false).outputs[:len(p.outputs)]
+	return nil
+}
+
 func (b *binder) pullValues(n *planner.Values) (*pulled, error) {
 	if len(n.Rows) != 1 {
 		return nil, b.tooCorrelated("in VALUES of several rows")
@@ -142,6 +168,9 @@ func (b *binder) pullValues(n *planner.Values) (*pulled, error) {
 func (b *binder) pullFilter(n *planner.Filter) (*pulled, error) {
 	p, err := b.pull(n.Input)
 	if err != nil {
+		return nil, err
+	}
+	if err := b.boundInlining(p, n.Predicate); err != nil {
 		return nil, err
 	}
 	cond := p.over(n.Predicate)
@@ -169,6 +198,9 @@ func (b *binder) pullFilter(n *planner.Filter) (*pulled, error) {
 func (b *binder) pullProject(n *planner.Project) (*pulled, error) {
 	p, err := b.pull(n.Input)
 	if err != nil {
+		return nil, err
+	}
+	if err := b.boundInlining(p, n.Exprs...); err != nil {
 		return nil, err
 	}
 	outputs := make([]planner.Expr, len(n.Exprs))

@@ -45,25 +45,18 @@ func (b *binder) compareRows(op string, e *pgquery.A_Expr, c *exprContext) (plan
 
 // rowComparisonOf compares two rows of values.
 func (b *binder) rowComparisonOf(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
-	pairs := func(op string) ([]planner.Expr, error) {
-		out := make([]planner.Expr, len(left))
-		for i := range left {
-			var err error
-			if out[i], err = b.compare(op, left[i], right[i], location); err != nil {
-				return nil, err
-			}
-		}
-		return out, nil
-	}
 	connective := "and"
 	switch op {
 	case "<>":
 		connective = "or"
 		fallthrough
 	case "=":
-		conds, err := pairs(op)
-		if err != nil {
-			return nil, err
+		conds := make([]planner.Expr, len(left))
+		for i := range left {
+			var err error
+			if conds[i], err = b.compare(op, left[i], right[i], location); err != nil {
+				return nil, err
+			}
 		}
 		return b.connect(connective, conds, location), nil
 	case "<", "<=", ">", ">=":
@@ -75,24 +68,37 @@ func (b *binder) rowComparisonOf(op string, left, right []planner.Expr, location
 			return nil, err
 		}
 	}
-	equal, err := pairs("=")
+	if len(left) > maxOrderedFields {
+		return nil, b.errorAt(sqlstate.ProgramLimitExceeded, location, "operator %s compares rows of %d fields, the limit is %d", op, len(left), maxOrderedFields).
+			WithHint("Compare fewer fields.")
+	}
+	return b.rowOrder(op, left, right, location)
+}
+
+// maxOrderedFields bounds the rows of rowOrder, which nests two levels per field.
+const maxOrderedFields = 2500
+
+// rowOrder compares the first fields, and the others where the first are equal.
+func (b *binder) rowOrder(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
+	if len(left) == 1 {
+		return b.compare(op, left[0], right[0], location)
+	}
+	shared := let{b: b}
+	l, r := shared.share(left[0], 2), shared.share(right[0], 2)
+	equal, err := b.compare("=", l, r, location)
 	if err != nil {
 		return nil, err
 	}
-	strict, err := pairs(op[:1])
+	strict, err := b.compare(op[:1], l, r, location)
 	if err != nil {
 		return nil, err
 	}
-	last, err := b.compare(op, left[len(left)-1], right[len(right)-1], location)
+	rest, err := b.rowOrder(op, left[1:], right[1:], location)
 	if err != nil {
 		return nil, err
 	}
-	value := last
-	for i := len(left) - 2; i >= 0; i-- {
-		rest := b.connect("and", []planner.Expr{equal[i], value}, location)
-		value = b.connect("or", []planner.Expr{strict[i], rest}, location)
-	}
-	return value, nil
+	rest = b.connect("and", []planner.Expr{equal, rest}, location)
+	return shared.around(b.connect("or", []planner.Expr{strict, rest}, location)), nil
 }
 
 // rowIn binds (a, b) [NOT] IN ((c, d), ...).
@@ -107,15 +113,26 @@ func (b *binder) rowIn(op string, e *pgquery.A_Expr, items []*pgquery.Node, c *e
 			return nil, err
 		}
 	}
+	shared := let{b: b}
+	for i, x := range left {
+		left[i] = shared.share(x, len(items))
+	}
 	for i, item := range items {
-		var err error
-		each := &pgquery.A_Expr{Kind: pgquery.A_Expr_Kind_AEXPR_OP, Name: e.Name, Lexpr: e.Lexpr, Rexpr: item, Location: e.Location}
-		if conds[i], err = b.compareRows(op, each, c); err != nil {
+		if fields := item.GetRowExpr().GetArgs(); len(fields) > 0 && len(fields) == len(left) {
+			var right []planner.Expr
+			if right, err = b.exprs(fields, c); err == nil {
+				conds[i], err = b.rowComparisonOf(op, left, right, e.Location)
+			}
+		} else { // a subquery, or an error
+			each := &pgquery.A_Expr{Kind: pgquery.A_Expr_Kind_AEXPR_OP, Name: e.Name, Lexpr: e.Lexpr, Rexpr: item, Location: e.Location}
+			conds[i], err = b.compareRows(op, each, c)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
 	if op == "<>" {
-		return b.connect("and", conds, e.Location), nil
+		return shared.around(b.connect("and", conds, e.Location)), nil
 	}
-	return b.connect("or", conds, e.Location), nil
+	return shared.around(b.connect("or", conds, e.Location)), nil
 }

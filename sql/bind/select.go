@@ -130,6 +130,9 @@ func (s *selection) finish(visible int) (*output, error) {
 	if s.node, err = s.limit(s.stmt, s.node); err != nil {
 		return nil, err
 	}
+	if err := s.checkPlan(s.node); err != nil {
+		return nil, err
+	}
 	schema := s.node.Schema()
 	out := &output{node: s.node, fields: schema.Fields()[:visible:visible]}
 	if schema.NumFields() > visible {
@@ -162,6 +165,9 @@ func (s *selection) filterRows() error {
 // selectList binds the output columns, expanding stars.
 func (s *selection) selectList(wanted []arrow.DataType) error {
 	for _, n := range s.stmt.TargetList {
+		if len(s.targets) > maxOutputColumns {
+			break
+		}
 		t := n.GetResTarget()
 		if err := s.onlyFields(t, "name", "val"); err != nil {
 			return err
@@ -169,6 +175,9 @@ func (s *selection) selectList(wanted []arrow.DataType) error {
 		if ref, ok := isStar(t.Val); ok {
 			columns, err := s.star(ref, s.from.scope)
 			if err != nil {
+				return err
+			}
+			if err := s.step(len(columns)); err != nil {
 				return err
 			}
 			for _, c := range columns {
@@ -193,6 +202,10 @@ func (s *selection) selectList(wanted []arrow.DataType) error {
 			name = outputName(t.Val)
 		}
 		s.targets = append(s.targets, target{e, name})
+	}
+	if len(s.targets) > maxOutputColumns {
+		return s.errorAt(sqlstate.ProgramLimitExceeded, locationOf(s.stmt.TargetList[0]), "the select list has more than %d columns", maxOutputColumns).
+			WithHint("Select fewer columns.")
 	}
 	return nil
 }

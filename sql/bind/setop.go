@@ -50,9 +50,11 @@ func (b *binder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (le
 		first, second = second, first
 		sides[0], sides[1] = sides[1], sides[0]
 	}
-	if *first, err = b.selectStmt(sides[0], wanted); err != nil {
+	refs := b.refs
+	if *first, err = b.selectStmt(sides[0], overlaid(b.operandTypes[sides[0]], wanted)); err != nil {
 		return nil, nil, err
 	}
+	refs = b.refs - refs
 	types := typesOf((*first).fields)
 	for i, open := range untypedColumns(sides[0]) {
 		if open && i < len(types) {
@@ -67,31 +69,48 @@ func (b *binder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (le
 	if *second, err = b.selectStmt(sides[1], types); err != nil {
 		return nil, nil, err
 	}
-	err = b.retyped(first, sides, (*second).fields, wanted)
+	if found := retyped(sides, (*first).fields, (*second).fields, wanted); found != nil {
+		// An enclosing operation may bind this one again. It then starts from these types,
+		// or each level would double the work.
+		if b.operandTypes == nil {
+			b.operandTypes = make(map[*pgquery.SelectStmt][]arrow.DataType)
+		}
+		b.operandTypes[sides[0]] = found
+		b.refs -= refs
+		*first, err = b.selectStmt(sides[0], overlaid(found, wanted))
+	}
 	return left, right, err
 }
 
-// retyped binds the first side of a set operation anew if it has constants
-// without a type where the other side's columns have one.
-func (b *binder) retyped(first **output, sides [2]*pgquery.SelectStmt, other []arrow.Field, wanted []arrow.DataType) error {
-	types := slices.Clone(wanted)
+// overlaid returns the types of base, replaced by those of top that are not nil.
+func overlaid(base, top []arrow.DataType) []arrow.DataType {
+	types := make([]arrow.DataType, max(len(base), len(top)))
+	copy(types, base)
+	for i, dt := range top {
+		if dt != nil {
+			types[i] = dt
+		}
+	}
+	return types
+}
+
+// retyped returns the types that the untyped constants of a set operation's first
+// side take from the other side. It returns nil if they have these types already.
+func retyped(sides [2]*pgquery.SelectStmt, first, other []arrow.Field, wanted []arrow.DataType) []arrow.DataType {
+	types := make([]arrow.DataType, len(other))
 	again := false
 	typed := untypedColumns(sides[1])
 	for i, open := range untypedColumns(sides[0]) {
 		if !open || i >= len(other) || i < len(typed) && typed[i] || i < len(wanted) && wanted[i] != nil {
 			continue
 		}
-		for len(types) <= i {
-			types = append(types, nil)
-		}
-		types[i], again = other[i].Type, true
+		types[i] = other[i].Type
+		again = again || i < len(first) && !arrow.TypeEqual(first[i].Type, types[i])
 	}
 	if !again {
 		return nil
 	}
-	var err error
-	*first, err = b.selectStmt(sides[0], types)
-	return err
+	return types
 }
 
 // untypedColumns tells which columns of a query are plain constants without a
