@@ -7,6 +7,7 @@ import (
 
 // Splitter divides the rows of a tablet between two others by their partition
 // key: the upper one gets the buckets from Bucket on, or the keys from Key on.
+// A Splitter without Columns divides a keyless tablet into equal runs of rows.
 type Splitter struct {
 	// Columns are the ids of the partition columns in key order.
 	Columns []int `json:"columns"`
@@ -14,6 +15,43 @@ type Splitter struct {
 	Buckets uint32 `json:"buckets,omitempty"`
 	Bucket  uint32 `json:"bucket,omitempty"`
 	Key     []byte `json:"key,omitempty"` // encoded
+	// Next divides the upper part again. It is nil for a split in two.
+	Next *Splitter `json:"next,omitempty"`
+}
+
+// MaxSplitParts bounds the tablets that one split makes.
+const MaxSplitParts = 16
+
+// Parts is the number of tablets that the split makes.
+func (s *Splitter) Parts() int {
+	n := 1
+	for ; s != nil; s = s.Next {
+		n++
+	}
+	return n
+}
+
+// Part is the index of the tablet that gets a row with an encoded partition key.
+func (s *Splitter) Part(key []byte) int {
+	n := 0
+	for ; s != nil && s.Upper(key); s = s.Next {
+		n++
+	}
+	return n
+}
+
+// EvenSplitter divides a hashed tablet into equal runs of buckets, or a keyless
+// tablet into equal runs of rows. It is nil if fewer than two parts result.
+func (t *Table) EvenSplitter(tablet *Tablet, parts int) *Splitter {
+	buckets := int(tablet.BucketHigh - tablet.BucketLow)
+	if !t.Keyless() {
+		parts = min(parts, buckets)
+	}
+	var at *Splitter
+	for i := parts - 1; i > 0; i-- {
+		at = &Splitter{Columns: t.PartitionIDs(), Buckets: t.Partitioning.Buckets, Bucket: tablet.BucketLow + uint32(buckets*i/parts), Next: at}
+	}
+	return at
 }
 
 // Upper reports whether a row with an encoded partition key goes to the upper
@@ -43,6 +81,9 @@ func (t *Table) PartitionIDs() []int {
 // Divide returns the descriptors, without ids, of the two tablets that a tablet
 // of the table is divided into. It fails if one of them would own nothing.
 func (t *Table) Divide(tablet *Tablet, at *Splitter) (lower, upper Tablet, err error) {
+	if t.Keyless() {
+		return lower, upper, nil
+	}
 	if at.Buckets > 0 {
 		if at.Bucket <= tablet.BucketLow || at.Bucket >= tablet.BucketHigh {
 			return lower, upper, fmt.Errorf("bucket %d is not inside buckets %d to %d of tablet %d", at.Bucket, tablet.BucketLow, tablet.BucketHigh-1, tablet.ID)
@@ -59,10 +100,29 @@ func (t *Table) Divide(tablet *Tablet, at *Splitter) (lower, upper Tablet, err e
 	return lower, upper, nil
 }
 
+// DivideAll applies Divide for a Splitter and for each one that follows it.
+func (t *Table) DivideAll(tablet *Tablet, at *Splitter) ([]Tablet, error) {
+	var parts []Tablet
+	rest := *tablet
+	for ; at != nil; at = at.Next {
+		rest.ID = tablet.ID // for errors
+		lower, upper, err := t.Divide(&rest, at)
+		if err != nil {
+			return nil, err
+		}
+		parts, rest = append(parts, lower), upper
+	}
+	return append(parts, rest), nil
+}
+
 // Join returns the descriptor, without ids, of the tablet that two neighbours
 // are merged into. It fails if the upper one does not follow the lower one.
+// Any two tablets of a keyless table are neighbours.
 func (t *Table) Join(lower, upper *Tablet) (Tablet, error) {
 	var joined Tablet
+	if t.Keyless() {
+		return joined, nil
+	}
 	switch t.Partitioning.Kind {
 	case Hash, Tenant:
 		if lower.BucketHigh != upper.BucketLow {

@@ -125,6 +125,10 @@ type Tablet struct {
 	// Founders are the replicas that the Raft group began with, when they are not
 	// those of now.
 	Founders []Replica `json:"founders,omitempty"`
+	// Added is the metadata version that added the tablet to a visible keyless
+	// table, or 0. A plan made from older metadata would miss the tablet's rows.
+	// Splits and merges pass the value on.
+	Added uint64 `json:"added,omitempty"`
 }
 
 // Replica is one copy of a tablet on one node.
@@ -140,6 +144,21 @@ type Replica struct {
 // QualifiedName is schema.name, quoted where SQL needs it.
 func (t *Table) QualifiedName() string {
 	return QuoteIdent(t.Schema) + "." + QuoteIdent(t.Name)
+}
+
+// Keyless reports whether the table has neither a primary key nor partition
+// columns. Any tablet of a keyless table may hold any row.
+func (t *Table) Keyless() bool {
+	return len(t.PrimaryKey) == 0 && len(t.Partitioning.Columns) == 0
+}
+
+// LastAdded is the greatest Tablet.Added of the table.
+func (t *Table) LastAdded() uint64 {
+	version := uint64(0)
+	for i := range t.Tablets {
+		version = max(version, t.Tablets[i].Added)
+	}
+	return version
 }
 
 // Column returns the ordinal of the named column, or -1.

@@ -18,6 +18,8 @@ const (
 	SettingSplitBytes   = "split_bytes"
 	SettingSplitLoad    = "split_load"
 	SettingReshapePause = "reshape_pause"
+	SettingSpreadRows   = "spread_rows"
+	SettingSpreadBytes  = "spread_bytes"
 )
 
 // reshapeSettings are the settings of this file. A table may turn the first off
@@ -26,6 +28,8 @@ var reshapeSettings = []Setting{
 	{SettingAutoSplit, "true", "split tablets that are large or busy, and merge neighbours that splits made and that are small again", boolValue},
 	{SettingSplitBytes, "4294967296", "encoded bytes of a tablet above which it is split; two that have an eighth of it together may be merged", intValue(1<<10, 1<<50)},
 	{SettingSplitLoad, "20000", "reads and writes of a tablet in a second, for half a minute, above which it is split; 0 for never", intValue(0, 1<<40)},
+	{SettingSpreadRows, "2097152", "rows from which a table is spread over the workers", intValue(1<<10, 1<<50)},
+	{SettingSpreadBytes, "67108864", "encoded bytes from which a table is spread over the workers", intValue(1<<10, 1<<50)},
 	{SettingReshapePause, "10m0s", "how long after a split or merge its tablets are left as they are", durationValue(time.Second, 24*time.Hour)},
 }
 
@@ -80,14 +84,19 @@ func (r *reshaper) survey(ctx context.Context, snapshot *MetaSnapshot) {
 	}
 	r.loads = loads
 	maps.DeleteFunc(r.refused, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
-	if snapshot.value(SettingAutoSplit) != "true" {
-		return
+	maps.DeleteFunc(r.indivisible, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
+	reported := map[catalog.TabletID]uint64{}
+	for _, reports := range snapshot.Reports {
+		for _, report := range reports {
+			reported[report.Tablet] = max(reported[report.Tablet], uint64(report.Bytes))
+		}
 	}
 	for _, t := range snapshot.Tables {
-		if t.ManualSplit || snapshot.reshaping(t.ID) {
+		policy, automatic := snapshot.SpreadPolicy(t)
+		if !automatic || snapshot.reshaping(t.ID) {
 			continue
 		}
-		if err := r.suggest(ctx, snapshot, t); err != nil && ctx.Err() == nil && sqlstate.CodeOf(err) != sqlstate.ObjectInUse {
+		if err := r.suggest(ctx, snapshot, t, policy, r.tableSize(t, reported)); err != nil && ctx.Err() == nil && sqlstate.CodeOf(err) != sqlstate.ObjectInUse {
 			r.host.log.Warn("a tablet could not be split or merged", "table", t.QualifiedName(), "error", err)
 		}
 	}
@@ -121,11 +130,17 @@ func (s *MetaSnapshot) reshaping(table catalog.TableID) bool {
 // rests reports whether a tablet was made by a split or merge too lately, or has
 // had one given up, to be reshaped again.
 func (s *MetaSnapshot) rests(id catalog.TabletID) bool {
+	return s.reshapedLately(id, func(*Job, Reshape) bool { return true })
+}
+
+// reshapedLately reports whether a matching split or merge involved a tablet
+// within reshape_pause.
+func (s *MetaSnapshot) reshapedLately(id catalog.TabletID, match func(*Job, Reshape) bool) bool {
 	pause, _ := time.ParseDuration(s.value(SettingReshapePause)) // checked when it was set
 	for i := range s.Jobs {
 		job := &s.Jobs[i]
 		r, ok := job.Reshape()
-		if !ok || time.Since(time.UnixMilli(job.UpdatedUnixMS)) >= pause {
+		if !ok || time.Since(time.UnixMilli(job.UpdatedUnixMS)) >= pause || !match(job, r) {
 			continue
 		}
 		for _, tablet := range append(r.Sources, r.Targets...) {
@@ -138,11 +153,14 @@ func (s *MetaSnapshot) rests(id catalog.TabletID) bool {
 }
 
 // suggest begins a split or else a merge of tablets of a table, if one is due.
-func (r *reshaper) suggest(ctx context.Context, snapshot *MetaSnapshot, t *catalog.Table) error {
+func (r *reshaper) suggest(ctx context.Context, snapshot *MetaSnapshot, t *catalog.Table, policy SpreadPolicy, total Size) error {
 	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
 	defer cancel()
-	if len(t.PartitionIDs()) == 0 || len(t.Tablets) >= maxTablets {
+	if len(t.Tablets) >= maxTablets {
 		return nil
+	}
+	if tried, err := r.spread(ctx, snapshot, t, policy, total); tried {
+		return err
 	}
 	large := snapshot.number(SettingSplitBytes)
 	for i := range t.Tablets {
@@ -151,7 +169,8 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *MetaSnapshot, t *catal
 		if load == nil || snapshot.rests(tablet.ID) || r.refused[tablet.ID] == t.Layout+1 {
 			continue
 		}
-		busy := load.busy >= busySurveys && len(t.Tablets) < autoTablets*len(snapshot.Nodes)
+		// Every query reads all tablets of a keyless table, so a split sheds no load.
+		busy := !t.Keyless() && load.busy >= busySurveys && len(t.Tablets) < autoTablets*len(snapshot.Nodes)
 		if r.bytes(tablet.ID) <= large && !busy {
 			continue
 		}
@@ -165,7 +184,7 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *MetaSnapshot, t *catal
 		return err
 	}
 	for i := range t.Tablets[:len(t.Tablets)-1] {
-		if lower, upper := &t.Tablets[i], &t.Tablets[i+1]; r.small(snapshot, lower, upper, large) {
+		if lower, upper := &t.Tablets[i], &t.Tablets[i+1]; r.small(snapshot, lower, upper, large) && r.staysSpread(t, lower, upper, policy, total) {
 			_, err := r.meta.ReshapeTablets(ctx, ReshapeTablets{
 				RequestID: uuid.NewString(), Kind: JobMerge, Tablets: []catalog.TabletID{lower.ID, upper.ID}, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
 			})
@@ -193,6 +212,24 @@ func (r *reshaper) small(snapshot *MetaSnapshot, lower, upper *catalog.Tablet, l
 	}
 	busy := snapshot.number(SettingSplitLoad)
 	return r.loads[lower.ID] != nil && r.bytes(lower.ID)+r.bytes(upper.ID) <= large/mergeShare && (busy == 0 || rate <= busy/mergeShare)
+}
+
+// staysSpread reports whether two tablets can be merged without undoing the
+// spreading of their table, even after the table has doubled.
+func (r *reshaper) staysSpread(t *catalog.Table, lower, upper *catalog.Tablet, policy SpreadPolicy, total Size) bool {
+	if policy.Workers < 2 {
+		return true
+	}
+	var both Size
+	for _, tablet := range []*catalog.Tablet{lower, upper} {
+		replica, here := r.host.Tablet(tablet.ID)
+		if !here || len(replica.Staged()) > 0 { // an ingest may be filling it
+			return false
+		}
+		both = both.Plus(Size{replica.Rows(), replica.Bytes()})
+	}
+	want := policy.Tablets(total.Plus(total))
+	return want == 1 || len(t.Tablets) > want && policy.Weight(both)*float64(want) <= policy.Weight(total)
 }
 
 // follows reports whether a tablet took the place of others.

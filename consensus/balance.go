@@ -27,6 +27,8 @@ const (
 	loadSpan = time.Minute
 	// movesPerNode is how many replicas go to one node at once.
 	movesPerNode = 2
+	// transfersPerRound is how many leaderships a node hands over in one round.
+	transfersPerRound = 3
 	// transferRest is how long a tablet's leadership is left alone after an attempt to
 	// transfer it: each holds its writers up for a moment.
 	transferRest = time.Minute
@@ -69,12 +71,53 @@ func newBalancer(h *Host, m *Meta) *balancer {
 // run works until ctx ends.
 func (b *balancer) run(ctx context.Context) {
 	every := b.host.cfg.BalanceEvery
-	for wait(ctx, every/2+rand.N(every)) {
+	for b.pause(ctx, every/2+rand.N(every)) {
 		if err := b.report(ctx); err != nil && ctx.Err() == nil {
 			b.host.log.Debug("telling what this node leads", "error", err)
 		}
 		b.round(ctx)
 	}
+}
+
+// pause waits for the next round and reports false when ctx ends. Meanwhile the
+// meta group's leader adds and removes replicas after each metadata change,
+// because an ALTER TABLE waits for them.
+func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	for {
+		changed := b.meta.sm.version.wait()
+		if snapshot := b.meta.Local(); b.meta.IsLeader() && slices.ContainsFunc(snapshot.Tables, resizing) {
+			b.listen(snapshot)
+			plan, _ := b.plan(snapshot)
+			for _, m := range plan.Moves {
+				if m.Reason == placement.Resize {
+					b.move(ctx, m)
+				}
+			}
+		}
+		select {
+		case <-changed:
+		case <-timer.C:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// resizing reports whether a tablet has more or fewer replicas than its table asks for.
+func resizing(t *catalog.Table) bool {
+	return slices.ContainsFunc(t.Tablets, func(tablet catalog.Tablet) bool { return len(tablet.Replicas) != t.Replicas })
+}
+
+// plan makes a plan and reports whether its optional steps should be taken.
+func (b *balancer) plan(snapshot *MetaSnapshot) (plan placement.Plan, even bool) {
+	nodes, tablets := b.describe(snapshot)
+	plan = placement.Make(nodes, tablets, placement.Limits{
+		Moves: int(snapshot.SettingInt(SettingRebalanceMoves)) - len(snapshot.Moves), PerNode: movesPerNode, Transfers: len(tablets),
+	})
+	return plan, snapshot.SettingBool(SettingRebalance) && known(tablets)
 }
 
 // report tells the meta group what this node leads, if that is not what it knows.
@@ -115,17 +158,13 @@ func (b *balancer) round(ctx context.Context) {
 	if leads {
 		b.giveUp(ctx, snapshot)
 	}
-	nodes, tablets := b.describe(snapshot)
-	plan := placement.Make(nodes, tablets, placement.Limits{
-		Moves: int(snapshot.SettingInt(SettingRebalanceMoves)) - len(snapshot.Moves), PerNode: movesPerNode, Transfers: len(tablets),
-	})
-	even := snapshot.SettingBool(SettingRebalance) && known(tablets)
+	plan, even := b.plan(snapshot)
 	if leads {
 		for _, m := range plan.Stuck {
 			b.host.log.Debug("a replica has nowhere to go", "tablet", uint64(m.Tablet), "node", uint64(m.From))
 		}
 		for _, m := range plan.Moves {
-			if even || m.Reason == placement.Evacuate {
+			if even || m.Reason == placement.Evacuate || m.Reason == placement.Resize {
 				b.move(ctx, m)
 			}
 		}
@@ -170,7 +209,7 @@ func (b *balancer) describe(snapshot *MetaSnapshot) ([]placement.Node, []placeme
 		quiet := b.silent(n.ID) >= silentAfter || b.host.transport.isAway(n.RaftAddress)
 		gone[n.ID] = lost || quiet
 		nodes = append(nodes, placement.Node{
-			ID: n.ID, Zone: n.Zone, Capacity: n.Capacity,
+			ID: n.ID, Zone: n.Zone, Capacity: n.Capacity, Unreachable: gone[n.ID],
 			Takes: n.Status() == NodeActive && !quiet && !lost, Keeps: n.State != NodeDraining && !lost,
 		})
 	}
@@ -190,10 +229,25 @@ func (b *balancer) describe(snapshot *MetaSnapshot) ([]placement.Node, []placeme
 	var tablets []placement.Tablet
 	snapshot.all(func(t *catalog.Table) {
 		for i := range t.Tablets {
-			tablets = append(tablets, describeTablet(snapshot, &t.Tablets[i], reports, leaders, gone))
+			tablet := describeTablet(snapshot, &t.Tablets[i], reports, leaders, gone)
+			tablet.Want, tablet.Set = t.Replicas, setOf(t, i, len(nodes))
+			tablets = append(tablets, tablet)
 		}
 	})
 	return nodes, tablets
+}
+
+// setOf is the placement set of a table's tablet. Only tables that have grown
+// have sets. A keyless table grows by one tablet per node, and each such group
+// is a set, because its tablets have similar sizes.
+func setOf(t *catalog.Table, ordinal, nodes int) catalog.TabletID {
+	switch {
+	case t.Layout == 0:
+		return 0
+	case t.Keyless():
+		return t.Tablets[ordinal-ordinal%max(nodes, 1)].ID
+	}
+	return t.Tablets[0].ID
 }
 
 func describeTablet(snapshot *MetaSnapshot, tablet *catalog.Tablet, reports map[catalog.TabletID]TabletReport,
@@ -215,6 +269,9 @@ func describeTablet(snapshot *MetaSnapshot, tablet *catalog.Tablet, reports map[
 			there++
 		}
 	}
+	if moving && move.Old.Node == 0 && (move.Phase == MoveJoining || move.Phase == MovePromoting) {
+		out.Replicas = append(out.Replicas, move.New.Node)
+	}
 	// Without a majority nothing can be changed until the nodes are back.
 	out.Busy = out.Busy || there <= len(tablet.Replicas)/2
 	return out
@@ -224,9 +281,12 @@ func describeTablet(snapshot *MetaSnapshot, tablet *catalog.Tablet, reports map[
 func (b *balancer) move(ctx context.Context, m placement.Move) {
 	ctx, cancel := context.WithTimeout(ctx, balancePatience)
 	defer cancel()
-	_, err := b.meta.MoveReplica(ctx, MoveReplica{
-		RequestID: uuid.NewString(), Tablet: m.Tablet, From: m.From, To: m.To, Cause: string(m.Reason), StartedUnixMS: time.Now().UnixMilli(),
-	})
+	var err error
+	if id, now := uuid.NewString(), time.Now().UnixMilli(); m.Reason == placement.Resize {
+		_, err = b.meta.command(ctx, metaResizeGroup, resizeGroup{RequestID: id, Tablet: m.Tablet, Node: max(m.From, m.To), AtUnixMS: now})
+	} else {
+		_, err = b.meta.MoveReplica(ctx, MoveReplica{RequestID: id, Tablet: m.Tablet, From: m.From, To: m.To, Cause: string(m.Reason), StartedUnixMS: now})
+	}
 	if err != nil {
 		b.host.log.Info("a planned move was not started", "tablet", uint64(m.Tablet), "from", uint64(m.From), "to", uint64(m.To), "error", err)
 		return
@@ -258,9 +318,10 @@ func (b *balancer) giveUp(ctx context.Context, snapshot *MetaSnapshot) {
 	}
 }
 
-// transfer hands one leadership on that this node has, if the plan wants any to.
+// transfer carries out a few of the planned transfers of this node's leaderships.
 func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) {
 	maps.DeleteFunc(b.transferred, func(_ catalog.TabletID, at time.Time) bool { return time.Since(at) > transferRest })
+	left := transfersPerRound
 	for _, m := range transfers {
 		r, ok := b.host.replica(m.Tablet)
 		if _, rests := b.transferred[m.Tablet]; rests || m.From != b.host.cfg.NodeID || !ok || !r.leads() {
@@ -271,6 +332,8 @@ func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) {
 		if err != nil && ctx.Err() == nil {
 			b.host.log.Info("a planned change of leaders did not come about", "tablet", uint64(m.Tablet), "to", uint64(m.To), "error", err)
 		}
-		return
+		if left--; left == 0 {
+			return
+		}
 	}
 }

@@ -270,6 +270,8 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, m.DropTable)
 	case MetaAlterTable:
 		return handle(ctx, command, body, m.AlterTable)
+	case MetaAddTablets:
+		return handle(ctx, command, body, m.AddTablets)
 	case MetaCreateSchema:
 		return handle(ctx, command, body, m.CreateSchema)
 	case MetaDropSchema:

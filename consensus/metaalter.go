@@ -30,6 +30,7 @@ const (
 	AlterRenameTable  AlterKind = "rename_table"
 	AlterSetSchema    AlterKind = "set_schema"
 	AlterAutoSplit    AlterKind = "auto_split" // whether tablets are split and merged unasked
+	AlterReplicas     AlterKind = "replicas"   // how many replicas each tablet should have
 )
 
 // AlterAction is one step of an AlterTable.
@@ -42,6 +43,8 @@ type AlterAction struct {
 	// nothing.
 	Quiet bool `json:"quiet,omitempty"`
 	On    bool `json:"on,omitempty"` // of AlterAutoSplit
+	// Replicas is the count of AlterReplicas.
+	Replicas int `json:"replicas,omitempty"`
 }
 
 // AlterTable changes a table. Workers follow soon after; a statement planned
@@ -54,6 +57,9 @@ func (m *Meta) AlterTable(ctx context.Context, r AlterTable) (TableReply, error)
 		if _, err := catalog.ParseType(catalog.TypeName(a.Column.Type)); err != nil {
 			return TableReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "column %q: type %s cannot be stored", a.Column.Name, catalog.TypeName(a.Column.Type))
 		}
+	}
+	if err := m.Local().roomForColumns(r.Actions); err != nil {
+		return TableReply{}, err
 	}
 	return m.command(ctx, MetaAlterTable, r)
 }
@@ -81,7 +87,10 @@ func (s *metaState) alterTable(r *AlterTable) metaAnswer {
 		return rejected(err)
 	}
 	s.counters.Version++
-	t.Version = s.counters.Version
+	// Running plans and writes do not depend on the number of replicas.
+	if slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Kind != AlterReplicas }) {
+		t.Version = s.counters.Version
+	}
 	delete(s.names, tableName{record.Table.Schema, record.Table.Name})
 	s.putTable(&tableRecord{Table: &t, CreatedUnixMS: record.CreatedUnixMS})
 	return s.accepted(&t)
@@ -106,6 +115,8 @@ func (s *metaState) alter(t *catalog.Table, a *AlterAction) (bool, *sqlstate.Err
 		return true, nil
 	case AlterSetSchema:
 		return s.setSchema(t, a.NewName)
+	case AlterReplicas:
+		return s.setReplicas(t, a.Replicas)
 	case AlterAutoSplit:
 		changed := t.ManualSplit == a.On
 		t.ManualSplit = !a.On

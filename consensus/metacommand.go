@@ -19,8 +19,20 @@ import (
 const (
 	metaMagic      = "SKMC"
 	metaFormat     = 1
+	metaFormat2    = 2
 	metaHeaderSize = len(metaMagic) + 1 + 4
 )
+
+// formatOf is the format version that a command is written in. Format 2 adds
+// two commands, the replicas option, splits into many parts and the spread
+// settings. All other commands stay readable by workers that know format 1 only.
+func formatOf(command string) byte {
+	switch command {
+	case MetaAddTablets, metaResizeGroup, MetaAlterTable, MetaReshape, MetaSetSetting:
+		return metaFormat2
+	}
+	return metaFormat
+}
 
 // maxMetaCommand bounds one command's encoding; a table of 1,600 columns and a
 // thousand tablets is far below it.
@@ -49,7 +61,7 @@ func encodeMetaCommand(command string, request any) ([]byte, error) {
 	}
 	out := make([]byte, 0, metaHeaderSize+len(payload))
 	out = append(out, metaMagic...)
-	out = append(out, metaFormat)
+	out = append(out, formatOf(command))
 	out = binary.LittleEndian.AppendUint32(out, crc32.Checksum(payload, castagnoli))
 	return append(out, payload...), nil
 }
@@ -59,8 +71,9 @@ func decodeMetaCommand(entry []byte) (MetaCommand, error) {
 	if len(entry) < metaHeaderSize || string(entry[:len(metaMagic)]) != metaMagic {
 		return c, fmt.Errorf("%w: no header", errBadMetaEntry)
 	}
-	if v := entry[len(metaMagic)]; v != metaFormat {
-		return c, fmt.Errorf("%w: format %d, this release reads %d", errBadMetaEntry, v, metaFormat)
+	format := entry[len(metaMagic)]
+	if format < metaFormat || format > metaFormat2 {
+		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat2)
 	}
 	payload := entry[metaHeaderSize:]
 	if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(entry[len(metaMagic)+1:]) {
@@ -69,12 +82,15 @@ func decodeMetaCommand(entry []byte) (MetaCommand, error) {
 	if err := decodeStrict(payload, &c); err != nil {
 		return c, fmt.Errorf("%w: %v", errBadMetaEntry, err)
 	}
+	if format > formatOf(c.Command) {
+		return c, fmt.Errorf("%w: command %q has no format %d", errBadMetaEntry, c.Command, format)
+	}
 	switch c.Command {
 	case MetaCreateTable, MetaPublishTable, MetaDropTable, MetaAlterTable, MetaRegisterNode, MetaAddKey,
 		MetaRepairReplica, MetaAskRepair, MetaVouchRepair, MetaFinishRepair,
 		MetaCreateJob, MetaClaimJob, MetaAdvanceJob, MetaEndJob, MetaCancelJob, MetaReshape, MetaPublishReshape,
 		MetaMoveReplica, MetaAdvanceMove, MetaAskMove, MetaVouchMove, MetaAbortMove, MetaFinishMove, MetaReportTablets,
-		MetaPutUser, MetaDropUser,
+		MetaPutUser, MetaDropUser, MetaAddTablets, metaResizeGroup,
 		MetaSetNodeState, MetaSetSeat, MetaHeartbeat, MetaAddToken, MetaRedeemToken, MetaSetSetting,
 		MetaCreateSchema, MetaDropSchema, MetaLeaseGateway, MetaEndSessions:
 		return c, nil

@@ -46,7 +46,8 @@ const (
 )
 
 // Move is the way of one replica of a tablet to another node. A tablet has one at
-// a time.
+// a time. A move that only adds a replica has a zero Old. A move that only removes
+// one starts as leaving, and its New has no node: the id just identifies the move.
 type Move struct {
 	Table         catalog.TableID  `json:"table"`
 	Tablet        catalog.TabletID `json:"tablet"`
@@ -57,6 +58,20 @@ type Move struct {
 	StartedUnixMS int64            `json:"started_unix_ms"` // by the clock of who asked for it
 	Job           uint64           `json:"job"`             // the record of it that stays
 	Vouching
+}
+
+// Resizes reports whether the move changes the number of replicas.
+func (m Move) Resizes() bool { return m.Old.Node == 0 || m.New.Node == 0 }
+
+// route describes the move for messages.
+func (m Move) route() string {
+	switch {
+	case m.Old.Node == 0:
+		return fmt.Sprintf("to node %d", m.New.Node)
+	case m.New.Node == 0:
+		return fmt.Sprintf("off node %d", m.Old.Node)
+	}
+	return fmt.Sprintf("from node %d to node %d", m.Old.Node, m.New.Node)
 }
 
 // MoveReplica asks for the move of a tablet's replica from one node to another,
@@ -196,7 +211,7 @@ func (s *MetaSnapshot) Holds(node catalog.NodeID) int {
 // description itself, not to be modified, where there is none.
 func (s *MetaSnapshot) Running(tablet *catalog.Tablet) *catalog.Tablet {
 	move, ok := s.Move(tablet.ID)
-	if !ok || move.Phase == MoveAborting {
+	if !ok || move.Phase == MoveAborting || (move.Phase == MoveLeaving && move.Old.Node == 0) {
 		return tablet
 	}
 	t := *tablet
@@ -257,8 +272,8 @@ func (s *metaState) moveReplica(r *MoveReplica) metaAnswer {
 			answer.Job = &job
 			return answer
 		}
-		return rejected(sqlstate.New(sqlstate.ObjectInUse, "a replica of tablet %d is being moved from node %d to node %d",
-			r.Tablet, under.Old.Node, under.New.Node).WithHint("Retry when that is done."))
+		return rejected(sqlstate.New(sqlstate.ObjectInUse, "a replica of tablet %d is being moved %s",
+			r.Tablet, under.route()).WithHint("Retry when that is done."))
 	}
 	if busy := s.tabletBusy(r.Tablet); busy != nil {
 		return rejected(busy)
@@ -273,22 +288,26 @@ func (s *metaState) moveReplica(r *MoveReplica) metaAnswer {
 	if err := s.mayHost(r.To); err != nil {
 		return rejected(err)
 	}
-	s.counters.NextJob++
-	job := Job{
-		ID: s.counters.NextJob, Kind: JobMove, Table: record.Table.ID, Tablets: []catalog.TabletID{r.Tablet}, State: JobRunning,
-		Phase: string(MoveJoining), Note: fmt.Sprintf("from node %d to node %d: %s", r.From, r.To, cmp.Or(r.Cause, "asked for")),
-		CreatedUnixMS: r.StartedUnixMS, UpdatedUnixMS: r.StartedUnixMS,
-	}
-	s.forgetJobs()
-	s.putMove(Move{
-		Table: record.Table.ID, Tablet: r.Tablet, Old: old, Job: job.ID,
-		New:   catalog.Replica{ID: s.counters.NextReplica, Node: r.To, Joined: true, Learner: true},
+	answer := s.startMove(Move{
+		Table: record.Table.ID, Tablet: r.Tablet, Old: old, New: catalog.Replica{Node: r.To, Joined: true, Learner: true},
 		Phase: MoveJoining, Cause: r.Cause, StartedUnixMS: r.StartedUnixMS,
 	})
-	s.counters.NextReplica++
-	answer := s.acceptedJob(job)
 	answer.Table = record.Table
 	return answer
+}
+
+// startMove assigns the ids of a move's job and new replica, and records both.
+func (s *metaState) startMove(m Move) metaAnswer {
+	s.counters.NextJob++
+	m.Job, m.New.ID = s.counters.NextJob, s.counters.NextReplica
+	s.counters.NextReplica++
+	s.forgetJobs()
+	s.putMove(m)
+	return s.acceptedJob(Job{
+		ID: m.Job, Kind: JobMove, Table: m.Table, Tablets: []catalog.TabletID{m.Tablet}, State: JobRunning,
+		Phase: string(m.Phase), Note: m.route() + ": " + cmp.Or(m.Cause, "asked for"),
+		CreatedUnixMS: m.StartedUnixMS, UpdatedUnixMS: m.StartedUnixMS,
+	})
 }
 
 // noteJob keeps the job of a move in step with it.
@@ -356,7 +375,8 @@ func (s *metaState) advanceMove(r *AdvanceMove) metaAnswer {
 }
 
 // replaceReplica puts a new replica into a tablet's description in place of an
-// old one and returns the table's new description.
+// old one and returns the table's new description. An old id of 0 only adds,
+// and a zero replica only removes.
 func (s *metaState) replaceReplica(id catalog.TabletID, old uint64, replica catalog.Replica) *catalog.Table {
 	record, at := s.tabletRecord(id)
 	t := *record.Table
@@ -371,6 +391,10 @@ func (s *metaState) replaceReplica(id catalog.TabletID, old uint64, replica cata
 			tablet.Replicas[i] = replica
 		}
 	}
+	if old == 0 {
+		tablet.Replicas = append(tablet.Replicas, replica)
+	}
+	tablet.Replicas = slices.DeleteFunc(tablet.Replicas, func(r catalog.Replica) bool { return r.ID == 0 })
 	tablet.Generation++
 	s.putTable(&tableRecord{Table: &t, Hidden: record.Hidden, CreatedUnixMS: record.CreatedUnixMS})
 	return &t
@@ -410,8 +434,8 @@ func (s *metaState) abortMove(r *AbortMove) metaAnswer {
 	case under.Phase == MoveAborting:
 		return s.accepted(nil)
 	case under.Phase != MoveJoining:
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "the move of tablet %d to node %d cannot be aborted any more: it is %s",
-			r.Tablet, under.New.Node, under.Phase).WithHint("Move the replica back when that is done."))
+		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "the move of tablet %d %s cannot be aborted any more: it is %s",
+			r.Tablet, under.route(), under.Phase).WithHint("Move the replica back when that is done."))
 	}
 	under.Phase, under.Vouching = MoveAborting, Vouching{Round: under.Round + 1}
 	s.counters.Version++

@@ -220,13 +220,15 @@ func checkReshape(t *catalog.Table, kind JobKind, at []int, r *Reshape) *sqlstat
 	}
 	switch {
 	case kind == JobSplit && len(at) == 1 && r.At != nil:
-		if len(t.Tablets) >= maxTablets {
-			return no("it has %d tablets, which is the limit", len(t.Tablets))
+		if parts := r.At.Parts(); parts > catalog.MaxSplitParts || len(t.Tablets)+parts-1 > maxTablets {
+			return no("one of its %d tablets cannot be split into %d: the limits are %d parts and %d tablets", len(t.Tablets), parts, catalog.MaxSplitParts, maxTablets)
 		}
-		if !slices.Equal(t.PartitionIDs(), r.At.Columns) || len(r.At.Columns) == 0 || t.Partitioning.Buckets != r.At.Buckets {
-			return no("it is not partitioned by what the tablet is to be split at")
+		for cut := r.At; cut != nil; cut = cut.Next {
+			if !slices.Equal(t.PartitionIDs(), cut.Columns) || t.Partitioning.Buckets != cut.Buckets {
+				return no("it is not partitioned by what the tablet is to be split at")
+			}
 		}
-		if _, _, err := t.Divide(&t.Tablets[at[0]], r.At); err != nil {
+		if _, err := t.DivideAll(&t.Tablets[at[0]], r.At); err != nil {
 			return wrong(err)
 		}
 	case kind == JobMerge && len(at) == 2 && r.At == nil:
@@ -286,14 +288,14 @@ func (s *metaState) beginReshape(job *Job) *sqlstate.Error {
 		return err
 	}
 	r.Sources, r.Targets = nil, nil
-	generation := uint64(0)
+	var generation, added uint64
 	for _, ordinal := range at {
 		r.Sources = append(r.Sources, t.Tablets[ordinal])
 		generation = max(generation, t.Tablets[ordinal].Generation)
+		added = max(added, t.Tablets[ordinal].Added)
 	}
 	if job.Kind == JobSplit {
-		lower, upper, _ := t.Divide(&r.Sources[0], r.At)
-		r.Targets = []catalog.Tablet{lower, upper}
+		r.Targets, _ = t.DivideAll(&r.Sources[0], r.At)
 	} else {
 		joined, _ := t.Join(&r.Sources[0], &r.Sources[1])
 		r.Targets = []catalog.Tablet{joined}
@@ -304,7 +306,12 @@ func (s *metaState) beginReshape(job *Job) *sqlstate.Error {
 	}
 	for i := range r.Targets {
 		s.assign(&r.Targets[i], nodes)
-		r.Targets[i].Generation = generation + 1
+		r.Targets[i].Generation, r.Targets[i].Added = generation+1, added
+		// Rotation gives each target another first leader. A split in two must not
+		// rotate: replaying a log of format 1 must assign the same replica ids.
+		if len(r.Targets) > 2 {
+			nodes = append(nodes[1:], nodes[0])
+		}
 	}
 	return job.record(PhaseBuilding, r)
 }
@@ -330,7 +337,7 @@ func (s *metaState) publishReshape(r *PublishReshape) metaAnswer {
 		return rejected(sqlstate.New(sqlstate.UndefinedObject, "job %d has no tablets to publish", r.ID))
 	}
 	t := *record.Table
-	if t.Partitioning.Kind == catalog.Unpartitioned || t.Partitioning.Kind == "" {
+	if len(t.Partitioning.Columns) == 0 && !t.Keyless() {
 		t.Partitioning = catalog.Partitioning{Kind: catalog.Range, Columns: slices.Clone(t.PrimaryKey)}
 	}
 	first := slices.Min(at)

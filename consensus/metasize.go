@@ -2,6 +2,8 @@ package consensus
 
 import (
 	"encoding/json"
+	"fmt"
+	"slices"
 
 	"skein/sqlstate"
 )
@@ -34,4 +36,21 @@ func (s *metaState) roomForTable() *sqlstate.Error {
 	}
 	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all %d tables takes %d MiB, at most %d are possible", len(s.tables), size>>20, MaxTableBytes>>20).
 		WithHint("Drop tables that are not needed, or make them with fewer tablets.")
+}
+
+// roomForColumns refuses new columns above twice MaxTableBytes. It runs before the
+// proposal, so that entries in existing logs replay with their original outcome.
+func (s *MetaSnapshot) roomForColumns(actions []AlterAction) error {
+	if !slices.ContainsFunc(actions, func(a AlterAction) bool { return a.Kind == AlterAddColumn }) {
+		return nil
+	}
+	encoded, err := json.Marshal([]any{s.Tables, s.Hidden, actions})
+	if err != nil {
+		return fmt.Errorf("measuring the table descriptions: %w", err)
+	}
+	if len(encoded) <= 2*MaxTableBytes {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "with the new column the description of all tables would exceed %d MiB", 2*MaxTableBytes>>20).
+		WithHint("Drop tables or columns that are not needed, or use shorter defaults.")
 }

@@ -151,6 +151,14 @@ func (s *metaState) apply(c MetaCommand) ([]byte, error) {
 		id, answer = dispatch(s, c.Body, func(r *AlterTable) (string, func() metaAnswer) {
 			return r.RequestID, func() metaAnswer { return s.alterTable(r) }
 		})
+	case MetaAddTablets:
+		id, answer = dispatch(s, c.Body, func(r *AddTablets) (string, func() metaAnswer) {
+			return r.RequestID, func() metaAnswer { return s.addTablets(r) }
+		})
+	case metaResizeGroup:
+		id, answer = dispatch(s, c.Body, func(r *resizeGroup) (string, func() metaAnswer) {
+			return r.RequestID, func() metaAnswer { return s.resizeGroup(r) }
+		})
 	case MetaCreateSchema:
 		id, answer = dispatch(s, c.Body, func(r *CreateSchema) (string, func() metaAnswer) {
 			return r.RequestID, func() metaAnswer { return s.createSchema(r) }
@@ -260,6 +268,9 @@ func (s *metaState) createTable(r *CreateTable) metaAnswer {
 		return rejected(err)
 	}
 	t := *r.Table
+	if t.Keyless() && len(t.Tablets) > 1 {
+		return rejected(sqlstate.New(sqlstate.InvalidTableDefinition, "keyless table %s must be created with one tablet", t.QualifiedName()))
+	}
 	if err := s.checkSchema(&t); err != nil {
 		return rejected(err)
 	}

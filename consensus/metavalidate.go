@@ -106,8 +106,8 @@ func validateLayout(t *catalog.Table) *sqlstate.Error {
 	p := t.Partitioning
 	switch p.Kind {
 	case catalog.Unpartitioned:
-		if n != 1 || len(p.Columns) != 0 {
-			return bad("an unpartitioned table has one tablet and no partition columns")
+		if (n != 1 && !t.Keyless()) || len(p.Columns) != 0 {
+			return bad("an unpartitioned table has no partition columns, and one tablet if it has a primary key")
 		}
 	case catalog.Hash, catalog.Tenant:
 		if len(p.Columns) == 0 || p.Buckets == 0 {

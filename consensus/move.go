@@ -15,7 +15,9 @@ import (
 	"github.com/lni/dragonboat/v4"
 	"golang.org/x/sync/errgroup"
 
+	"skein/consensus/placement"
 	"skein/sqlstate"
+	"skein/storage"
 )
 
 const (
@@ -61,6 +63,14 @@ const (
 //     does the latter. The reconciler of the node that it leaves deletes it.
 //
 // A group never has fewer members than the tablet should have replicas.
+//
+// Adding a replica ends after step 4. Removing one starts there.
+//
+// Membership changes carry no config change index. They need none: replica ids are
+// never reused, Raft refuses to add a removed id or to demote a voter, and each
+// promotion or removal follows a decision that is never taken back. So a late or
+// repeated change has no effect. OrderedConfigChange must stay off, because it
+// would reject the changes in existing logs when they are replayed.
 type mover struct {
 	host  *Host
 	meta  *Meta
@@ -68,10 +78,12 @@ type mover struct {
 
 	mu      sync.Mutex
 	leaving map[uint64]time.Time // by new replica: since when the old one is known to leave
+	// staged has, by new replica, the transactions that were open when the move was first seen.
+	staged map[uint64][]storage.StagedTxn
 }
 
 func newMover(h *Host, m *Meta) *mover {
-	return &mover{host: h, meta: m, asked: newVouchers(), leaving: map[uint64]time.Time{}}
+	return &mover{host: h, meta: m, asked: newVouchers(), leaving: map[uint64]time.Time{}, staged: map[uint64][]storage.StagedTxn{}}
 }
 
 // run works until ctx ends.
@@ -115,6 +127,9 @@ func (m *mover) pass(ctx context.Context) bool {
 func (m *mover) forget(moves []Move) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	maps.DeleteFunc(m.staged, func(joins uint64, _ []storage.StagedTxn) bool {
+		return !slices.ContainsFunc(moves, func(under Move) bool { return under.New.ID == joins })
+	})
 	maps.DeleteFunc(m.leaving, func(joins uint64, _ time.Time) bool {
 		over := !slices.ContainsFunc(moves, func(under Move) bool { return under.New.ID == joins })
 		if over {
@@ -237,6 +252,9 @@ func (s *moveStep) join(ctx context.Context) error {
 		}
 		s.host.reached(moveAdded)
 	}
+	if s.move.Cause == string(placement.Even) && s.interruptsWrite() {
+		return nil
+	}
 	well, err := s.well(ctx, append(s.voters(0), joins.ID))
 	if err != nil || !well || !slices.Contains(s.move.Vouched, joins.ID) {
 		return err
@@ -244,6 +262,22 @@ func (s *moveStep) join(ctx context.Context) error {
 	err = s.advance(ctx, MovePromoting)
 	s.host.reached(moveDecided)
 	return err
+}
+
+// interruptsWrite reports whether a transaction is still open that was open when
+// the move began. Its stream may go through the old replica, and a move that only
+// balances load must not cut off a long ingest.
+func (s *moveStep) interruptsWrite() bool {
+	now := s.leader.sm.tablet.Staged()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	first, ok := s.staged[s.move.New.ID]
+	if !ok {
+		first, s.staged[s.move.New.ID] = now, now
+	}
+	return slices.ContainsFunc(now, func(a storage.StagedTxn) bool {
+		return slices.ContainsFunc(first, func(b storage.StagedTxn) bool { return a.Txn == b.Txn })
+	})
 }
 
 // promote gives the new replica its vote and makes it known.

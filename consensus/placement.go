@@ -26,6 +26,8 @@ type placedNode struct {
 	silent   int // 1 if nothing is heard of it
 	replicas int
 	firsts   int
+	// siblings and siblingsLed count replicas and leaders of the table that grows.
+	siblings, siblingsLed int
 }
 
 // newPlacer counts what the nodes, in any order, already carry.
@@ -55,6 +57,16 @@ func (p *placer) count(replicas []catalog.Replica) {
 		if i == 0 {
 			p.nodes[at].firsts++
 		}
+	}
+}
+
+// countSibling counts a tablet of the table that grows. Spreading that table
+// takes priority over the nodes' totals.
+func (p *placer) countSibling(tablet *catalog.Tablet, leader catalog.NodeID) {
+	for i := range p.nodes {
+		n := &p.nodes[i]
+		n.siblings += b2i(hosts(tablet, n.id))
+		n.siblingsLed += b2i(n.id == leader)
 	}
 }
 
@@ -102,7 +114,8 @@ func (p *placer) place(want int) []catalog.NodeID {
 	order := make([]placedNode, len(p.nodes))
 	copy(order, p.nodes)
 	slices.SortStableFunc(order, func(a, b placedNode) int {
-		return cmp.Or(cmp.Compare(a.silent, b.silent), cmp.Compare(a.replicas, b.replicas))
+		return cmp.Or(cmp.Compare(a.silent, b.silent), cmp.Compare(a.siblings, b.siblings), cmp.Compare(a.siblingsLed, b.siblingsLed),
+			cmp.Compare(a.replicas, b.replicas))
 	})
 	zones := map[string]int{}
 	for i := range want {
@@ -119,7 +132,7 @@ func (p *placer) place(want int) []catalog.NodeID {
 	}
 	order = order[:want]
 	slices.SortStableFunc(order, func(a, b placedNode) int {
-		return cmp.Or(cmp.Compare(a.silent, b.silent), cmp.Compare(a.firsts, b.firsts), cmp.Compare(a.id, b.id))
+		return cmp.Or(cmp.Compare(a.silent, b.silent), cmp.Compare(a.siblingsLed, b.siblingsLed), cmp.Compare(a.firsts, b.firsts), cmp.Compare(a.id, b.id))
 	})
 	ids := make([]catalog.NodeID, want)
 	replicas := make([]catalog.Replica, want)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -91,12 +92,16 @@ type reshaper struct {
 	surveyed    time.Time
 	loads       map[catalog.TabletID]*tabletLoad
 	refused     map[catalog.TabletID]uint64
+	// indivisible has the row counts of tablets whose rows had one partition key
+	// or bucket. Such a tablet is sampled again when it has doubled.
+	indivisible map[catalog.TabletID]uint64
 }
 
 func newReshaper(h *Host, m *Meta) *reshaper {
 	return &reshaper{
 		host: h, meta: m, driving: map[uint64]bool{}, failed: map[uint64]time.Time{},
 		surveyEvery: cmp.Or(h.cfg.surveyEvery, surveyEvery), refused: map[catalog.TabletID]uint64{},
+		indivisible: map[catalog.TabletID]uint64{},
 	}
 }
 
@@ -399,6 +404,13 @@ func (d *reshape) adopt(ctx context.Context, step storage.CopyStep) error {
 	command := step.Adopt
 	command.Txn = fmt.Sprintf("adopt-%d-%d-%d", d.job.ID, d.job.Epoch, d.adopts)
 	d.adopts++
+	if step.Target > 0 { // a repeated write adds up the row counts of all tablets
+		command.Finished = slices.Clone(command.Finished)
+		for i := range command.Finished {
+			r := &command.Finished[i].Result
+			r.Inserted, r.Replaced, r.Ignored, r.Deleted = 0, 0, 0, 0
+		}
+	}
 	if step.Segment != nil {
 		// A replica stops where it cannot write, so a disk that fills up ends the job.
 		if err := d.host.cfg.Store.CheckSpaceFor(reshapeSpace); err != nil {

@@ -35,11 +35,18 @@ func (m *Meta) SplitTablet(ctx context.Context, r SplitTablet) (TableReply, erro
 		if !ok {
 			return TableReply{}, fmt.Errorf("splitting tablet %d: %w", r.Tablet, ErrTabletNotHere)
 		}
-		at, err := replica.Midpoint(ctx, table, described)
+		var err error
+		switch {
+		case !table.Keyless():
+			r.At, err = replica.Midpoint(ctx, table, described)
+		case replica.Rows() < 2:
+			err = sqlstate.New(sqlstate.FeatureNotSupported, "tablet %d of table %s has fewer than two rows and cannot be split", r.Tablet, table.QualifiedName())
+		default:
+			r.At = table.EvenSplitter(described, 2)
+		}
 		if err != nil {
 			return TableReply{}, err
 		}
-		r.At = at
 	}
 	return m.ReshapeTablets(ctx, ReshapeTablets{
 		RequestID: r.RequestID, Kind: JobSplit, Tablets: []catalog.TabletID{r.Tablet}, At: r.At, Automatic: r.Automatic, AtUnixMS: r.AtUnixMS,

@@ -36,7 +36,11 @@ func (w *tableWriter) decide(ctx context.Context, parts []*writePart) error {
 			return causeOf(ctx, err)
 		}
 	}
-	if err := ctx.Err(); err != nil {
+	err := ctx.Err()
+	if err == nil && w.beforeCommit != nil {
+		err = w.beforeCommit(ctx)
+	}
+	if err != nil {
 		w.Abort()
 		return causeOf(ctx, err)
 	}

@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -231,14 +232,18 @@ func (s *sqlService) ingestRows(ctx context.Context, target *ingestTarget, r fli
 			return 0, sqlstate.New(sqlstate.InvalidParameter, "an ingest that creates its table has no %s", ingestWriteID).
 				WithHint("create the table first")
 		}
-		done, rows, err := target.write.earlier(ctx, s.gw, w.snap, table)
+		done, rows, err := target.write.earlier(ctx, s.gw, table)
 		if done || err != nil {
 			return rows, err
 		}
-		w.txn = target.write.transaction(table, target.write.attempt)
+		w.named, w.txn = target.write, target.write.transactions(table, target.write.attempt)[0]
+		w.follow(s.gw.directory.Current()) // if the table was altered, sending fails
 	}
 	if err := copyRows(ctx, convert, w, r); err != nil {
 		w.Abort()
+		if errors.Is(err, errAttemptCommitted) {
+			return w.named.storedRows(ctx, s.gw, table)
+		}
 		return 0, err
 	}
 	rows, err := w.Commit(ctx)

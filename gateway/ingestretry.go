@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -14,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
 )
@@ -31,7 +34,7 @@ const (
 	ingestWriteAttempt = "skein.write_attempt"
 	// ingestWriteTablets are the ids of the table's tablets as the client knew them
 	// before the first attempt, separated by commas. What became of an attempt is
-	// known to the tablets that it was for, so a repetition needs the same.
+	// known to these tablets, to their successors and to tablets added since.
 	ingestWriteTablets = "skein.write_tablets"
 )
 
@@ -107,21 +110,69 @@ func ingestOptions(options map[string]string) (ingestSettings, error) {
 	return settings, nil
 }
 
-// transaction is the id of the transaction of an attempt.
-func (c *clientWrite) transaction(table *catalog.Table, attempt int) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", table.ID, attempt, c.id))
-	return hex.EncodeToString(sum[:idBytes])
+// transactions are the two ids that an attempt may use. It takes the second one
+// when it starts again after a split or merge.
+func (c *clientWrite) transactions(table *catalog.Table, attempt int) [2]string {
+	first := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", table.ID, attempt, c.id))
+	second := sha256.Sum256(first[:])
+	return [2]string{hex.EncodeToString(first[:idBytes]), hex.EncodeToString(second[:idBytes])}
+}
+
+// anchor is the ordinal of the tablet of a keyless table that gets the write's
+// first rows. It depends only on the write's options, so all attempts meet there.
+func (c *clientWrite) anchor(meta *consensus.MetaSnapshot, table *catalog.Table, fenced uint64) (int, bool) {
+	start := int(crc32.ChecksumIEEE([]byte(c.id)) % uint32(len(c.tablets)))
+	for i := range c.tablets {
+		now := meta.Follow(c.tablets[(start+i)%len(c.tablets)])
+		at := slices.IndexFunc(table.Tablets, func(t catalog.Tablet) bool { return t.Added <= fenced && slices.Contains(now, t.ID) })
+		if at >= 0 {
+			return at, true
+		}
+	}
+	return 0, false
+}
+
+// errAttemptCommitted says that a client has sent a committed attempt again.
+var errAttemptCommitted = errors.New("this attempt of the write has already committed")
+
+// storedRows is the row count of the attempt after errAttemptCommitted.
+func (c *clientWrite) storedRows(ctx context.Context, g *Server, table *catalog.Table) (int64, error) {
+	next := *c
+	next.attempt++
+	_, rows, err := next.earlier(ctx, g, table)
+	return rows, err
+}
+
+// traceable reports whether the table's tablets know the outcome of every attempt.
+// That holds if tablets were only added or split since the client listed them.
+// A merge keeps just one of two tablets' outcomes.
+func (c *clientWrite) traceable(meta *consensus.MetaSnapshot, table *catalog.Table) bool {
+	known := map[catalog.TabletID]bool{}
+	for i := range table.Tablets {
+		known[table.Tablets[i].ID] = true
+	}
+	for _, s := range meta.Successors {
+		if s.Table != table.ID {
+			continue
+		}
+		known[s.Tablet] = true
+		// Ids only grow, so a tablet above all listed ones was made later.
+		if len(s.Followers) == 1 && (s.Followers[0] > slices.Max(c.tablets) || slices.Contains(c.tablets, s.Tablet)) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(c.tablets, func(id catalog.TabletID) bool { return !known[id] })
 }
 
 // earlier reports whether an attempt before this one has stored the rows, and how
 // many. Otherwise none of them ever will: they are ended.
-func (c *clientWrite) earlier(ctx context.Context, g *Server, snap *snapshot, table *catalog.Table) (done bool, rows int64, err error) {
+func (c *clientWrite) earlier(ctx context.Context, g *Server, table *catalog.Table) (done bool, rows int64, err error) {
+	snap := g.directory.Current()
 	tablets := make([]catalog.TabletID, len(table.Tablets))
 	for i := range table.Tablets {
 		tablets[i] = table.Tablets[i].ID
 	}
-	slices.Sort(tablets)
-	if !slices.Equal(tablets, c.tablets) {
+	if !c.traceable(snap.meta, table) {
 		if c.attempt == 0 {
 			return false, 0, sqlstate.New(sqlstate.SerializationFailure, "table %s has other tablets than the write is for", table.QualifiedName()).
 				WithHint("read the ids of its tablets again and repeat the write under another id")
@@ -130,10 +181,30 @@ func (c *clientWrite) earlier(ctx context.Context, g *Server, snap *snapshot, ta
 			"the tablets of %s have changed since the write was first tried, so its outcome is not known", table.QualifiedName()).
 			WithHint("check whether the rows are there before you repeat the write")
 	}
+	if c.attempt == 0 {
+		return false, 0, nil
+	}
+	if done, rows, err = c.endAttempts(ctx, g, snap, table, tablets); err != nil {
+		return false, 0, err
+	}
+	// An earlier attempt may have committed on tablets that were not asked.
+	now, err := g.directory.latestTable(ctx, table)
+	if err != nil {
+		return false, 0, err
+	}
+	if now.Layout != table.Layout {
+		return c.earlier(ctx, g, now)
+	}
+	return done, rows, nil
+}
+
+// endAttempts ends all earlier attempts, up to one that has committed.
+func (c *clientWrite) endAttempts(ctx context.Context, g *Server, snap *snapshot, table *catalog.Table, tablets []catalog.TabletID) (done bool, rows int64, err error) {
 	for attempt := range c.attempt {
-		done, rows, err = g.endWrite(ctx, snap, tablets, c.transaction(table, attempt))
-		if done || err != nil {
-			return done, rows, err
+		for _, txn := range c.transactions(table, attempt) {
+			if done, rows, err = g.endWrite(ctx, snap, tablets, txn); done || err != nil {
+				return done, rows, err
+			}
 		}
 	}
 	return false, 0, nil

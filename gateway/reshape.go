@@ -75,7 +75,8 @@ func splitKeyOf(ctx context.Context, t *catalog.Table, key *planner.Literal) (*c
 	}
 	at := &catalog.Splitter{Columns: t.PartitionIDs(), Buckets: t.Partitioning.Buckets}
 	if len(at.Columns) == 0 {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "table %s has neither partition columns nor a primary key by which a tablet could be divided", t.QualifiedName())
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "table %s has neither partition columns nor a primary key to split at", t.QualifiedName()).
+			WithHint("Leave the key out.")
 	}
 	if at.Buckets > 0 {
 		bucket, err := strconv.ParseUint(strings.TrimSpace(text), 10, 32)
@@ -117,15 +118,21 @@ func (d *directory) awaitJob(ctx context.Context, begun consensus.TableReply) er
 	if begun.Job == nil {
 		return sqlstate.New(sqlstate.InternalError, "the command has begun no job")
 	}
+	return d.await(ctx, func(meta *consensus.MetaSnapshot) (bool, error) {
+		job, ok := meta.Job(begun.Job.ID)
+		if ok && job.State == consensus.JobAborted {
+			return true, sqlstate.New(sqlstate.ObjectNotInState, "job %d, the %s of tablets %v, was given up: %s", job.ID, job.Kind, job.Tablets, job.Error)
+		}
+		return ok && job.State == consensus.JobDone, nil
+	})
+}
+
+// await follows the metadata until done reports true, and returns done's error.
+func (d *directory) await(ctx context.Context, done func(*consensus.MetaSnapshot) (bool, error)) error {
 	for {
 		meta := d.Current().meta
-		if job, ok := meta.Job(begun.Job.ID); ok && meta.Version >= begun.Version {
-			switch job.State {
-			case consensus.JobDone:
-				return nil
-			case consensus.JobAborted:
-				return sqlstate.New(sqlstate.ObjectNotInState, "job %d, the %s of tablets %v, was given up: %s", job.ID, job.Kind, job.Tablets, job.Error)
-			}
+		if over, err := done(meta); over {
+			return err
 		}
 		asking, cancel := context.WithTimeout(ctx, jobWait+metaTimeout)
 		var reply consensus.WatchReply
@@ -135,7 +142,7 @@ func (d *directory) awaitJob(ctx context.Context, begun consensus.TableReply) er
 		}
 		cancel()
 		if err != nil && ctx.Err() == nil {
-			d.log.Debug("waiting for a job", "job", begun.Job.ID, "err", err)
+			d.log.Debug("waiting for a metadata change", "err", err)
 			sleep(ctx, jitter(watchBackoff))
 		}
 		if err := ctx.Err(); err != nil {

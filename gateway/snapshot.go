@@ -20,6 +20,7 @@ type snapshot struct {
 	tablets map[catalog.TabletID]*catalog.Tablet
 	leaders map[catalog.TabletID]catalog.NodeID
 	stats   map[catalog.TableID]planner.TableStats
+	sizes   map[catalog.TabletID]consensus.Size
 }
 
 func newSnapshot(meta *consensus.MetaSnapshot, reports []report) *snapshot {
@@ -32,6 +33,7 @@ func newSnapshot(meta *consensus.MetaSnapshot, reports []report) *snapshot {
 		tablets: make(map[catalog.TabletID]*catalog.Tablet),
 		leaders: make(map[catalog.TabletID]catalog.NodeID),
 		stats:   make(map[catalog.TableID]planner.TableStats),
+		sizes:   make(map[catalog.TabletID]consensus.Size),
 	}
 	for _, t := range all {
 		for i := range t.Tablets {
@@ -61,6 +63,7 @@ func (s *snapshot) addStatus() {
 		if _, listed := s.tablets[t.Tablet]; !listed {
 			continue // a split or merge is building it, or has replaced it
 		}
+		s.sizes[t.Tablet] = consensus.Size{Rows: t.Rows, Bytes: t.Bytes}
 		if sums[t.Table] == nil {
 			sums[t.Table] = &tableSum{}
 		}

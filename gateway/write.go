@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
@@ -34,8 +36,8 @@ type tableWriter struct {
 	gw     *Server
 	snap   *snapshot
 	table  *catalog.Table
-	schema *arrow.Schema // physical
-	router *catalog.Router
+	schema *arrow.Schema   // physical
+	router *catalog.Router // nil for a keyless table
 	txn    string
 	rows   int64
 
@@ -55,6 +57,13 @@ type tableWriter struct {
 	alive    lifeSign     // while something is staged
 
 	ordinals []int32 // scratch of route
+
+	named   *clientWrite // nil unless the client may repeat the write
+	renewed time.Time    // when renew last ran
+	run     keylessRun
+	replay  replayBuffer
+	// beforeCommit, if set, runs just before the commit point and may veto it.
+	beforeCommit func(context.Context) error
 }
 
 // writePart is the stream to one tablet.
@@ -64,7 +73,8 @@ type writePart struct {
 	stream *flightproto.Writer
 	sel    []int32
 	result *pb.WriteResult
-	begun  bool // the tablet knows the transaction
+	begun  bool           // the tablet knows the transaction
+	sent   consensus.Size // estimated; kept for keyless tables only
 	// deletes are rows to delete that no worker has been told of yet; lists is
 	// how many lists of such rows a stream of their own has staged.
 	deletes []uint64
@@ -72,7 +82,7 @@ type writePart struct {
 }
 
 func (g *Server) newTableWriter(snap *snapshot, table *catalog.Table) (*tableWriter, error) {
-	router, err := catalog.NewRouter(table)
+	router, err := routerOf(table)
 	if err != nil {
 		return nil, fmt.Errorf("routing rows of table %s: %w", table.QualifiedName(), err)
 	}
@@ -82,8 +92,16 @@ func (g *Server) newTableWriter(snap *snapshot, table *catalog.Table) (*tableWri
 	}
 	return &tableWriter{
 		gw: g, snap: snap, table: table, schema: arrow.NewSchema(fields, nil), router: router,
-		txn: newID(), parts: make([]*writePart, len(table.Tablets)),
+		txn: newID(), parts: make([]*writePart, len(table.Tablets)), renewed: time.Now(),
 	}, nil
+}
+
+// routerOf returns nil for a keyless table, whose rows the writer places itself.
+func routerOf(table *catalog.Table) (*catalog.Router, error) {
+	if table.Keyless() {
+		return nil, nil
+	}
+	return catalog.NewRouter(table)
 }
 
 // Write adds rows: one physical vector per column of the table. The batch is
@@ -99,7 +117,7 @@ func (w *tableWriter) Write(ctx context.Context, b *columnar.Batch) error {
 	}
 	w.rows += int64(b.Rows())
 	if w.held == nil && w.streaming() {
-		return w.send(ctx, b)
+		return w.stream(ctx, b)
 	}
 	w.held = append(w.held, b.Clone())
 	w.heldRows += b.Rows()
@@ -107,7 +125,7 @@ func (w *tableWriter) Write(ctx context.Context, b *columnar.Batch) error {
 		return nil
 	}
 	for _, h := range w.held {
-		if err := w.send(ctx, h); err != nil {
+		if err := w.stream(ctx, h); err != nil {
 			return err
 		}
 	}
@@ -169,55 +187,109 @@ func firstRow(b *columnar.Batch, has func(row int) bool) int {
 	return -1
 }
 
+// stream sends one batch of a write that is too large to hold.
+func (w *tableWriter) stream(ctx context.Context, b *columnar.Batch) error {
+	if err := w.renew(ctx); err != nil {
+		return err
+	}
+	if err := w.presplit(ctx, b); err != nil {
+		return err
+	}
+	return w.send(ctx, b)
+}
+
+// renewEvery is well below the time after which a worker drops a transaction
+// that has staged nothing on a tablet.
+const renewEvery = time.Minute
+
+// renew repeats Begin on all participants while rows arrive. A tablet may get
+// no rows for a long time while the others are filled.
+func (w *tableWriter) renew(ctx context.Context) error {
+	if time.Since(w.renewed) < renewEvery {
+		return nil
+	}
+	w.renewed, w.snap = time.Now(), w.gw.directory.Current()
+	for _, p := range w.parts {
+		if p != nil && p.begun {
+			if err := w.begin(ctx, p); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // send routes one batch to the streams of its tablets.
 func (w *tableWriter) send(ctx context.Context, b *columnar.Batch) error {
-	for attempt := 1; ; attempt++ {
-		err := w.openFor(ctx, b)
-		if err == nil {
-			break
-		}
-		if attempt == maxAttempts || w.reroute(ctx, attempt, err) != nil {
-			return err
-		}
+	if w.table.Keyless() {
+		return w.sendKeyless(ctx, b)
+	}
+	if err := w.rerouting(ctx, func() error { return w.openFor(ctx, b) }); err != nil {
+		return err
 	}
 	if len(w.table.Tablets) == 1 {
-		return w.sendTo(ctx, 0, b)
+		return w.sendTo(w.parts[0], b)
 	}
-	for t, p := range w.parts {
+	for _, p := range w.parts {
 		if p == nil || len(p.sel) == 0 {
 			continue
 		}
-		if err := w.sendTo(ctx, t, &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: p.sel}); err != nil {
+		if err := w.sendTo(p, &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: p.sel}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// openFor routes a batch and opens the streams that it needs. The tablets get to
-// know the transaction first: they are not split or merged before it is over, for
-// what has been sent is gone from here.
+// rerouting calls open, and calls it again if its tablets were split or merged.
+func (w *tableWriter) rerouting(ctx context.Context, open func() error) error {
+	for attempt := 1; ; attempt++ {
+		err := open()
+		if err == nil || attempt == maxAttempts || w.reroute(ctx, attempt, err) != nil {
+			return err
+		}
+	}
+}
+
+// openFor routes a batch and opens the streams that it needs.
 func (w *tableWriter) openFor(ctx context.Context, b *columnar.Batch) error {
 	if len(w.table.Tablets) == 1 {
-		w.part(0).sel = nil
-	} else if err := w.route(b); err != nil {
+		return w.openStream(ctx, w.part(0))
+	}
+	if err := w.route(b); err != nil {
 		return err
 	}
 	for _, p := range w.parts {
-		if p == nil || p.stream != nil || (len(p.sel) == 0 && len(w.table.Tablets) > 1) {
-			continue
-		}
-		if _, err := w.gw.transact(ctx, w.snap, &pb.TransactRequest{
-			Step: pb.TransactRequest_BEGIN, TransactionId: w.txn, TabletId: uint64(p.tablet),
-		}); err != nil {
-			return err
-		}
-		p.begun = true
-		if err := w.open(ctx, p, w.header(p, false)); err != nil {
-			return err
+		if p != nil && len(p.sel) > 0 {
+			if err := w.openStream(ctx, p); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// openStream opens a part's stream unless it is open. Streamed rows cannot be
+// sent again, so Begin first keeps the tablet from being split or merged.
+func (w *tableWriter) openStream(ctx context.Context, p *writePart) error {
+	if p.stream != nil {
+		return nil
+	}
+	if err := w.begin(ctx, p); err != nil {
+		return err
+	}
+	p.begun = true
+	return w.open(ctx, p, w.header(p, false))
+}
+
+func (w *tableWriter) begin(ctx context.Context, p *writePart) error {
+	resp, err := w.gw.transact(ctx, w.snap, &pb.TransactRequest{
+		Step: pb.TransactRequest_BEGIN, TransactionId: w.txn, TabletId: uint64(p.tablet),
+	})
+	if w.named != nil && resp.GetOutcome() == pb.TransactResponse_COMMITTED {
+		return errAttemptCommitted
+	}
+	return err
 }
 
 // route sets each part's selection to the batch's rows that belong to it.
@@ -251,17 +323,7 @@ func (w *tableWriter) route(b *columnar.Batch) error {
 	return nil
 }
 
-func (w *tableWriter) sendTo(ctx context.Context, ordinal int, b *columnar.Batch) error {
-	p := w.parts[ordinal]
-	if p == nil {
-		p = &writePart{tablet: w.table.Tablets[ordinal].ID}
-		w.parts[ordinal] = p
-	}
-	if p.stream == nil {
-		if err := w.open(ctx, p, w.header(p, false)); err != nil {
-			return err
-		}
-	}
+func (w *tableWriter) sendTo(p *writePart, b *columnar.Batch) error {
 	if err := p.stream.Send(b); err != nil {
 		w.gw.workers.failed(p.addr, err)
 		return fmt.Errorf("sending rows of table %s to worker %s: %w", w.table.QualifiedName(), p.addr, err)
@@ -302,6 +364,7 @@ func (w *tableWriter) Commit(ctx context.Context) (int64, error) {
 	if w.rows == 0 && w.deleted == 0 {
 		return 0, nil
 	}
+	w.dropReplay()
 	defer w.alive.end()
 	small, err := w.settleDeletes(ctx)
 	if err != nil {
@@ -363,33 +426,62 @@ func (w *tableWriter) reroute(ctx context.Context, attempt int, cause error) err
 	if err := w.gw.directory.recover(ctx, attempt, cause); err != nil {
 		return cause
 	}
-	snap := w.gw.directory.Current()
+	if !w.streaming() && !w.restart() || !w.follow(w.gw.directory.Current()) {
+		return cause
+	}
+	return nil
+}
+
+// restart aborts the transaction and continues under a new id. It does nothing
+// and reports false if a named write has used its second id already.
+func (w *tableWriter) restart() bool {
+	txn := newID()
+	if w.named != nil {
+		if txn = w.named.transactions(w.table, w.named.attempt)[1]; txn == w.txn {
+			return false
+		}
+	}
+	w.Abort()
+	w.txn, w.parts, w.autoCommit, w.unheard = txn, make([]*writePart, len(w.parts)), false, false
+	w.run = keylessRun{}
+	return true
+}
+
+// follow switches the writer to the table's tablets in a snapshot. It does
+// nothing and reports false if the table was altered or a participant is gone.
+func (w *tableWriter) follow(snap *snapshot) bool {
 	table, ok := snap.tableByID(w.table.ID)
 	if !ok || table.Version != w.table.Version {
-		return cause
+		return false
 	}
-	router, err := catalog.NewRouter(table)
+	router, err := routerOf(table)
 	if err != nil {
-		return cause
+		return false
 	}
 	parts := make([]*writePart, len(table.Tablets))
-	streaming := false
 	for _, p := range w.parts {
-		if p == nil || p.stream == nil {
+		if !p.participates() {
 			continue
 		}
 		at := slices.IndexFunc(table.Tablets, func(t catalog.Tablet) bool { return t.ID == p.tablet })
 		if at < 0 {
-			return cause
+			return false
 		}
-		parts[at], streaming = p, true
+		parts[at] = p
 	}
-	if !streaming {
-		w.Abort() // it may have begun in some of the tablets
-		w.txn = newID()
-	}
-	w.snap, w.table, w.router, w.parts, w.autoCommit, w.unheard = snap, table, router, parts, false, false
-	return nil
+	w.snap, w.table, w.router, w.parts = snap, table, router, parts
+	return true
+}
+
+// participates reports whether the transaction involves the part's tablet.
+func (p *writePart) participates() bool {
+	return p != nil && (p.begun || p.stream != nil || len(p.deletes) > 0 || p.lists > 0)
+}
+
+// tabletsChanged makes the gateway bind and run a statement again.
+func tabletsChanged(t *catalog.Table) error {
+	return asStale(sqlstate.New(sqlstate.SerializationFailure, "the tablets of table %s changed while the statement ran", t.QualifiedName()).
+		WithHint("Run the statement again."))
 }
 
 // settle ends a small write that failed. When the failure leaves open whether
@@ -458,9 +550,17 @@ func (w *tableWriter) sendHeldOnce(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("gathering the rows of a write: %w", err)
 	}
-	if len(w.table.Tablets) == 1 {
-		w.part(0)
-	} else if rows.Len > 0 {
+	var whole *writePart // gets all rows, where they are not routed by key
+	switch {
+	case rows.Len == 0:
+	case w.table.Keyless():
+		if w.run.part == nil { // a repetition must reach the same tablet
+			w.startRun(ctx, true)
+		}
+		whole = w.run.part
+	case len(w.table.Tablets) == 1:
+		whole = w.part(0)
+	default:
 		if err := w.route(rows); err != nil {
 			return err
 		}
@@ -472,7 +572,7 @@ func (w *tableWriter) sendHeldOnce(ctx context.Context) error {
 		}
 	}
 	w.autoCommit = count == 1
-	for t, p := range w.parts {
+	for _, p := range w.parts {
 		if p == nil {
 			continue
 		}
@@ -481,14 +581,14 @@ func (w *tableWriter) sendHeldOnce(ctx context.Context) error {
 		if err := w.open(ctx, p, header); err != nil {
 			return err
 		}
-		if rows.Len == 0 || (len(w.table.Tablets) > 1 && len(p.sel) == 0) {
+		if p != whole && len(p.sel) == 0 {
 			continue // it only deletes
 		}
 		part := rows
-		if len(w.table.Tablets) > 1 {
+		if p != whole {
 			part = &columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: p.sel}
 		}
-		if err := w.sendTo(ctx, t, part); err != nil {
+		if err := w.sendTo(p, part); err != nil {
 			return err
 		}
 	}
@@ -526,6 +626,7 @@ func (p *writePart) close() {
 // Abort drops everything that was staged. It never fails: what it cannot reach
 // expires on the workers.
 func (w *tableWriter) Abort() {
+	w.dropReplay()
 	w.alive.end()
 	snap, txn := w.snap, w.txn
 	for _, p := range w.parts {

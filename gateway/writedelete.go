@@ -12,7 +12,6 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/planner"
-	"skein/sqlstate"
 )
 
 // inlineDeletes is how many rows to delete may go with a small write in one
@@ -60,7 +59,7 @@ func (w *tableWriter) Delete(b *columnar.Batch) error {
 		if tablet := catalog.TabletID(of[row]); p == nil || tablet != last {
 			ordinal := slices.IndexFunc(w.table.Tablets, func(t catalog.Tablet) bool { return t.ID == tablet })
 			if ordinal < 0 {
-				return sqlstate.New(sqlstate.InternalError, "a row to delete is in tablet %d, which is not of table %s", tablet, w.table.QualifiedName())
+				return tabletsChanged(w.table)
 			}
 			last, p = tablet, w.part(ordinal)
 		}

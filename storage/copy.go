@@ -11,7 +11,7 @@ import (
 	"skein/columnar"
 )
 
-// Copy follows a tablet and describes its rows as Adopts of one or two others,
+// Copy follows a tablet and describes its rows as Adopts of one or more others,
 // which take its place. The first round is of all rows, each further one of what
 // the log has changed since: new rows, new marks and outcomes of transactions.
 // Rows get new RowIDs, in the order of the old ones.
@@ -23,6 +23,8 @@ type Copy struct {
 	splitter *catalog.Splitter
 	next     []uint64
 	since    uint64
+	// A keyless split deals runs of run rows to the targets in turn.
+	run, dealt uint64
 
 	pin      *copyPin
 	segments []*copiedSegment
@@ -65,8 +67,8 @@ type copiedSegment struct {
 	route []uint8 // by row
 	// first is the RowID of the first row in each target, and counts how many rows
 	// went there before each copyBlock rows.
-	first  [2]uint64
-	counts [2][]uint32
+	first  []uint64
+	counts [][]uint32
 }
 
 const copyBlock = 512
@@ -89,13 +91,14 @@ const (
 	copyFinished = 1 << 12
 )
 
-// NewCopy follows the tablet for targets whose next RowIDs are next: two if there
-// is a splitter, one if not. The slice is shared by the copies of several tablets
+// NewCopy follows the tablet for targets whose next RowIDs are next: one for each
+// part of the splitter, or one without. The slice is shared by the copies of several tablets
 // into one target, whose rounds must not overlap. Readers of the targets below
 // since, a timestamp that may be now, will be refused, so row times up to there
 // are not kept.
 func (t *Tablet) NewCopy(splitter *catalog.Splitter, next []uint64, since uint64) *Copy {
 	c := &Copy{source: t, splitter: splitter, next: next, since: since}
+	c.run = max((t.Rows()+uint64(len(next))-1)/uint64(len(next)), 1)
 	for i := range next {
 		c.targets = append(c.targets, &copyTarget{index: i})
 	}
@@ -193,6 +196,7 @@ func (c *Copy) newRows(ctx context.Context, v *view, from uint64, done *CopyRoun
 // copySegment copies the rows of a segment from one on and returns how many.
 func (c *Copy) copySegment(v *view, table *catalog.Table, seg *segmentRef, first int) (int, error) {
 	done := &copiedSegment{ref: seg, from: seg.rowID(first), route: make([]uint8, seg.meta.rows)}
+	done.first, done.counts = make([]uint64, len(c.targets)), make([][]uint32, len(c.targets))
 	died := c.deaths(seg)
 	live := 0
 	for row := range done.route {
@@ -255,6 +259,15 @@ func (c *Copy) deaths(seg *segmentRef) []uint64 {
 
 // divide routes the rows that are copied.
 func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columnar.Vector) error {
+	if len(c.splitter.Columns) == 0 {
+		for row, route := range done.route {
+			if route != copyNone {
+				done.route[row] = uint8(c.dealt / c.run % uint64(len(c.targets)))
+				c.dealt++
+			}
+		}
+		return nil
+	}
 	key := make([]*columnar.Vector, len(c.splitter.Columns))
 	for i, id := range c.splitter.Columns {
 		at := table.ColumnByID(id)
@@ -269,8 +282,8 @@ func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columna
 	}
 	keys := catalog.EncodeKeys(key, done.ref.meta.rows)
 	for row, route := range done.route {
-		if route != copyNone && c.splitter.Upper(keys.Key(row)) {
-			done.route[row] = 1
+		if route != copyNone {
+			done.route[row] = uint8(c.splitter.Part(keys.Key(row)))
 		}
 	}
 	return nil

@@ -26,6 +26,8 @@ type resolver struct {
 
 	mu   sync.Mutex
 	kept map[string]time.Time // transactions whose coordinators have been heard of
+	// renewed has the transactions that sent Begin since the last round.
+	renewed []waiting
 }
 
 // maxKept bounds the transactions that coordinators are known to live for. Those
@@ -44,6 +46,16 @@ func (r *resolver) keep(txn string) {
 	}
 	if len(r.kept) < maxKept {
 		r.kept[txn] = now
+	}
+}
+
+// renew counts a Begin as progress. A coordinator repeats Begin while the rows
+// of its transaction go to other tablets.
+func (r *resolver) renew(tablet catalog.TabletID, txn string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.renewed) < maxKept {
+		r.renewed = append(r.renewed, waiting{tablet, txn, storage.Staged})
 	}
 }
 
@@ -92,6 +104,12 @@ func (r *resolver) run() {
 // round looks at all tablets led here once.
 func (r *resolver) round(ctx context.Context) {
 	now := r.server.cfg.Now()
+	r.mu.Lock()
+	for _, w := range r.renewed {
+		delete(r.seen, w)
+	}
+	r.renewed = nil
+	r.mu.Unlock()
 	seen := map[waiting]sighting{}
 	for _, status := range r.server.cfg.Node.Tablets() {
 		id := status.Tablet

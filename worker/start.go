@@ -40,6 +40,9 @@ func (s *Server) register(ctx context.Context, request *pb.StartRequest) (*query
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := checkAddedTablets(fragments, request.GetMetadataVersion()); err != nil {
+		return nil, nil, err
+	}
 	q := s.newQuery(request)
 	registered, err := s.registry.add(q, fragments, s.cfg.Now().Add(s.lease(request)))
 	if err != nil || registered != q {
@@ -50,6 +53,22 @@ func (s *Server) register(ctx context.Context, request *pb.StartRequest) (*query
 	}
 	s.log.DebugContext(ctx, "fragments started", "query_id", q.id, "fragments", len(fragments), "snapshot", q.snapshot)
 	return registered, fragments, nil
+}
+
+// checkAddedTablets refuses a plan that is older than a tablet of a table that
+// it scans. Such a plan would miss rows. Gateways write to an added tablet only
+// after this worker has reported metadata that makes this check fail.
+func checkAddedTablets(fragments []*fragment, planned uint64) error {
+	for _, f := range fragments {
+		for _, op := range f.plan.Operators {
+			if scan, ok := op.(*planner.TabletScan); ok && scan.Table.Layout > planned && scan.Table.LastAdded() > planned {
+				return flightproto.WithReason(flightproto.StaleMetadata,
+					sqlstate.New(sqlstate.SerializationFailure, "tablets were added to table %s after the statement was planned", scan.Table.QualifiedName()).
+						WithHint("Run the statement again."))
+			}
+		}
+	}
+	return nil
 }
 
 func (s *Server) newQuery(request *pb.StartRequest) *query {

@@ -24,6 +24,9 @@ func (s *Server) transact(ctx context.Context, request *pb.TransactRequest) (*pb
 		return nil, err
 	}
 	tablet := catalog.TabletID(request.GetTabletId())
+	if begin, ok := command.(storage.Begin); ok {
+		s.resolver.renew(tablet, begin.Txn)
+	}
 	result, err := s.cfg.Node.Propose(ctx, tablet, command)
 	if err != nil {
 		return nil, unsettled(err)

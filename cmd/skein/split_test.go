@@ -146,10 +146,15 @@ func TestSplitAndMergeUnderStatements(t *testing.T) {
 		{"CALL skein.split_tablet(" + tabletsOf(t, c, "hashed")[0] + ", 'x')", "22P02"},
 		{"CALL skein.split_tablet(" + tabletsOf(t, c, "ranged")[0] + ", '900000')", "22023"},
 	})
-	mustExec(t, c, "INSERT INTO keyless VALUES (1), (2)")
+	mustExec(t, c, "INSERT INTO keyless VALUES (1)")
 	if _, stderr, code := command(t, "", "admin", "split", "--addr", server.flight, tabletsOf(t, c, "keyless")[0]); code == 0 || !strings.Contains(stderr, "0A000") {
 		t.Fatalf("admin split: %d, %s", code, stderr)
 	}
+	mustExec(t, c, "INSERT INTO keyless VALUES (2)")
+	mustExec(t, c, "CALL skein.split_tablet("+tabletsOf(t, c, "keyless")[0]+")")
+	until(t, c, "SELECT row_count FROM skein.tablets WHERE table_name = 'keyless'", "1", "1")
+	mustExec(t, c, "CALL skein.merge_tablets("+strings.Join(tabletsOf(t, c, "keyless"), ", ")+")")
+	until(t, c, "SELECT v FROM keyless ORDER BY v", "1", "2")
 }
 
 // The same in a cluster with three replicas of each tablet, of whose workers one

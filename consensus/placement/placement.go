@@ -14,6 +14,7 @@
 // Every move that is made to even out lessens the sum over the nodes of the square
 // of what they carry, and every transfer the same sum of what they lead, so that
 // carrying out plan after plan comes to an end and nothing moves back and forth.
+// The same sum over the tablets of each set (Tablet.Set) takes priority.
 package placement
 
 import (
@@ -35,6 +36,8 @@ type Node struct {
 	Capacity int64
 	// Arriving is how many replicas are on their way to the node.
 	Arriving int
+	// Unreachable says that the node has not been heard from lately.
+	Unreachable bool
 }
 
 // Tablet is a tablet and where its replicas are.
@@ -47,6 +50,11 @@ type Tablet struct {
 	// Busy tablets are left alone: something else happens to them. Their replicas
 	// count, those on their way included.
 	Busy bool
+	// Want is how many replicas the tablet should have. 0 keeps the count.
+	Want int
+	// Set identifies tablets that queries scan together, by one of their ids. Their
+	// replicas and leaders are kept even over the nodes. 0 is no set.
+	Set catalog.TabletID
 }
 
 // Limits bounds a plan.
@@ -62,12 +70,14 @@ type Reason string
 // The reasons, the most urgent first.
 const (
 	Evacuate Reason = "the node gives up its replicas"
+	Resize   Reason = "the table asks for another number of replicas"
 	Spread   Reason = "its zone has another replica"
 	Even     Reason = "the node carries more than others"
 	Lead     Reason = "the node leads more than others"
 )
 
 // Move says that the replica of a tablet on one node should be on another.
+// For Resize, From is 0 to add a replica, and To is 0 to remove one.
 type Move struct {
 	Tablet   catalog.TabletID
 	From, To catalog.NodeID
@@ -111,12 +121,15 @@ type planner struct {
 	tablets []*Tablet  // by id, copies
 	cost    map[catalog.TabletID]int64
 	plan    Plan
+
+	held, led setCounts
 }
 
 // Make plans what should be elsewhere. Nodes and tablets may come in any order.
 func Make(nodes []Node, tablets []Tablet, limits Limits) Plan {
 	p := newPlanner(nodes, tablets, limits)
 	p.evacuate()
+	p.resize()
 	p.spread()
 	p.even()
 	p.lead()
@@ -124,7 +137,7 @@ func Make(nodes []Node, tablets []Tablet, limits Limits) Plan {
 }
 
 func newPlanner(nodes []Node, tablets []Tablet, limits Limits) *planner {
-	p := &planner{limits: limits, cost: make(map[catalog.TabletID]int64, len(tablets))}
+	p := &planner{limits: limits, cost: make(map[catalog.TabletID]int64, len(tablets)), held: setCounts{}, led: setCounts{}}
 	for _, n := range nodes {
 		p.nodes = append(p.nodes, &carrier{Node: n})
 	}
@@ -141,7 +154,9 @@ func newPlanner(nodes []Node, tablets []Tablet, limits Limits) *planner {
 	for _, t := range p.tablets {
 		cost := share/int64(len(tablets)) + part(t.Bytes, bytes) + part(t.Load, load)
 		p.cost[t.ID] = cost
+		p.led.shift(t, 0, t.Leader)
 		for _, id := range t.Replicas {
+			p.held.shift(t, 0, id)
 			if n := p.node(id); n != nil {
 				n.carries += cost
 				n.bytes += max(t.Bytes, 0)
@@ -194,7 +209,7 @@ func (p *planner) addZone(zones map[string]int, id catalog.NodeID) {
 }
 
 // target finds the best node for a tablet's replica that leaves another: the one
-// that shares zones least and then carries least.
+// that shares zones least, then has least of the tablet's set, then carries least.
 func (p *planner) target(t *Tablet, from catalog.NodeID) *carrier {
 	var best *carrier
 	fewest := 0
@@ -203,7 +218,7 @@ func (p *planner) target(t *Tablet, from catalog.NodeID) *carrier {
 			continue
 		}
 		pairs := p.crowded(t, from, n.ID)
-		if best == nil || pairs < fewest || pairs == fewest && n.carries < best.carries {
+		if best == nil || cmp.Or(pairs-fewest, p.held.excess(t, n.ID, best.ID), cmp.Compare(n.carries, best.carries)) < 0 {
 			best, fewest = n, pairs
 		}
 	}
@@ -230,6 +245,7 @@ func (p *planner) move(t *Tablet, from, to *carrier, id catalog.NodeID, why Reas
 	to.carries += p.cost[t.ID]
 	to.bytes += t.Bytes
 	to.Arriving++
+	p.held.shift(t, id, to.ID)
 	for i := range t.Replicas {
 		if t.Replicas[i] == id {
 			t.Replicas[i] = to.ID
@@ -244,7 +260,7 @@ func (p *planner) full() bool { return len(p.plan.Moves) >= p.limits.Moves }
 // evacuate moves replicas away from nodes that do not keep theirs.
 func (p *planner) evacuate() {
 	for _, t := range p.tablets {
-		if t.Busy {
+		if t.Busy || (t.Want > 0 && len(t.Replicas) > t.Want) { // resize removes the replica
 			continue
 		}
 		for _, id := range t.Replicas {
@@ -315,7 +331,7 @@ func (p *planner) even() {
 					continue
 				}
 				for _, to := range p.nodes {
-					gain := from.carries - to.carries - p.cost[t.ID]
+					gain := p.held.weigh(from.carries-to.carries-p.cost[t.ID], t, id, to.ID)
 					if gain > best.gain && gain > max(p.slack(), p.cost[t.ID]/worth) && p.mayTake(to, t) && p.crowded(t, id, to.ID) <= crowded {
 						best.gain, best.tablet, best.from, best.to = gain, t, from, to
 					}
@@ -367,7 +383,7 @@ func (p *planner) lead() {
 				if to == nil || !to.Takes || !to.Keeps || to == from {
 					continue
 				}
-				if gain := from.leads - to.leads - p.cost[t.ID]; gain > best.gain && gain > max(slack, p.cost[t.ID]/worth) {
+				if gain := p.led.weigh(from.leads-to.leads-p.cost[t.ID], t, from.ID, id); gain > best.gain && gain > max(slack, p.cost[t.ID]/worth) {
 					best.gain, best.tablet, best.from, best.to = gain, t, from, to
 				}
 			}
@@ -379,6 +395,7 @@ func (p *planner) lead() {
 		p.plan.Transfers = append(p.plan.Transfers, Move{Tablet: t.ID, From: best.from.ID, To: best.to.ID, Reason: Lead})
 		best.from.leads -= p.cost[t.ID]
 		best.to.leads += p.cost[t.ID]
+		p.led.shift(t, t.Leader, best.to.ID)
 		t.Leader = best.to.ID
 		moved[t.ID] = true
 	}

@@ -30,7 +30,12 @@ func (b *binder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error) {
 			err = b.onlyFields(cmd, "subtype", "name", "behavior", "missing_ok")
 			action = AlterAction{Kind: DropColumn, Name: cmd.Name, Quiet: cmd.MissingOk}
 		case pgquery.AlterTableType_AT_SetRelOptions:
-			action, err = b.setOption(cmd)
+			actions, err := b.setOptions(cmd)
+			if err != nil {
+				return nil, err
+			}
+			out.Actions = append(out.Actions, actions...)
+			continue
 		default:
 			err = b.unsupported(stmt.Relation.Location, "ALTER TABLE ... %s", nodeName(cmd.GetSubtype().String()[len("AT_"):]))
 		}
@@ -42,17 +47,34 @@ func (b *binder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error) {
 	return out, nil
 }
 
-// setOption binds SET (auto_split = ...), the one option that can be changed.
-func (b *binder) setOption(cmd *pgquery.AlterTableCmd) (AlterAction, error) {
+// setOptions binds SET (auto_split = ..., replicas = ...).
+func (b *binder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterAction, err error) {
 	if err := b.onlyFields(cmd, "subtype", "def", "behavior"); err != nil {
-		return AlterAction{}, err
+		return nil, err
 	}
-	list := cmd.Def.GetList().GetItems()
-	if len(list) != 1 || list[0].GetDefElem().GetDefname() != "auto_split" || list[0].GetDefElem().GetDefnamespace() != "" {
-		return AlterAction{}, b.unsupported(-1, "ALTER TABLE ... SET of other options than auto_split")
+	given := map[string]bool{}
+	for _, item := range cmd.Def.GetList().GetItems() {
+		var action AlterAction
+		def := item.GetDefElem()
+		switch plain := def.Defnamespace == ""; {
+		case given[def.Defname]:
+			err = b.errorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
+		case plain && def.Defname == "auto_split":
+			action.Kind = SetAutoSplit
+			action.On, err = b.boolOption(def)
+		case plain && def.Defname == "replicas":
+			action.Kind = SetReplicas
+			action.Replicas, err = b.intOption(def, 1, maxReplicas)
+		default:
+			err = b.unsupported(-1, "ALTER TABLE ... SET of other options than auto_split and replicas")
+		}
+		if err != nil {
+			return nil, err
+		}
+		given[def.Defname] = true
+		actions = append(actions, action)
 	}
-	on, err := b.boolOption(list[0].GetDefElem())
-	return AlterAction{Kind: SetAutoSplit, On: on}, err
+	return actions, nil
 }
 
 // alteration names the table of an ALTER TABLE, without looking it up.

@@ -78,6 +78,7 @@ const (
 	RenameTable  AlterKind = "rename"
 	SetSchema    AlterKind = "set schema"
 	SetAutoSplit AlterKind = "set auto_split"
+	SetReplicas  AlterKind = "set replicas"
 )
 
 // AlterAction is one step of an AlterTable.
@@ -89,6 +90,8 @@ type AlterAction struct {
 	// Quiet is IF NOT EXISTS or IF EXISTS.
 	Quiet bool
 	On    bool // of SetAutoSplit
+	// Replicas is the count of SetReplicas.
+	Replicas int
 }
 
 func (*Update) statement()     {}

@@ -43,6 +43,8 @@ func FormatCreateTable(t *catalog.Table) string {
 			options[0] = "tablets = 1" // cut where no value of one column is
 		}
 		options = append(options, splits...)
+	default:
+		options[0] = "tablets = 1" // a keyless table gets more as it grows
 	}
 	if p.Kind == catalog.Tenant || p.Kind == catalog.TimeRange {
 		options = append(options, "partition_kind = "+quoteText(string(p.Kind)))

@@ -66,10 +66,10 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 	return err
 }
 
-func (c *creation) intOption(def *pgquery.DefElem, low, high int) (int, error) {
+func (b *binder) intOption(def *pgquery.DefElem, low, high int) (int, error) {
 	v := def.GetArg().GetInteger()
 	if v == nil || int(v.Ival) < low || int(v.Ival) > high {
-		return 0, c.errorAt(sqlstate.InvalidParameter, def.Location, "option %s must be an integer from %d to %d", def.Defname, low, high)
+		return 0, b.errorAt(sqlstate.InvalidParameter, def.Location, "option %s must be an integer from %d to %d", def.Defname, low, high)
 	}
 	return int(v.Ival), nil
 }
@@ -99,7 +99,7 @@ func (b *binder) boolOption(def *pgquery.DefElem) (bool, error) {
 }
 
 // partition decides how the table is cut. Without PARTITION BY a table is hashed on
-// the first column of its primary key; without a key it stays whole.
+// the first column of its primary key; without a key it starts as one tablet.
 func (c *creation) partition() error {
 	c.out.Replicas = c.options.replicas
 	c.table.Replicas = c.options.replicas

@@ -1,0 +1,70 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/sqlstate"
+)
+
+// MetaAddTablets adds empty tablets to a keyless table: AddTablets -> TableReply.
+const MetaAddTablets = "add_tablets"
+
+// AddTablets raises the number of tablets of a keyless table, which may be
+// hidden. It does nothing if the table has that many, so writers may race.
+type AddTablets struct {
+	RequestID string          `json:"request_id"`
+	Table     catalog.TableID `json:"table"`
+	Total     int             `json:"total"`
+	// Leaders are the known leaders of the table's tablets. Other nodes lead the new ones.
+	Leaders map[catalog.TabletID]catalog.NodeID `json:"leaders,omitempty"`
+	// Unreachable lists nodes that get a replica only if no other node can.
+	Unreachable []catalog.NodeID `json:"unreachable,omitempty"`
+}
+
+// AddTablets adds empty tablets to a keyless table.
+func (m *Meta) AddTablets(ctx context.Context, r AddTablets) (TableReply, error) {
+	return m.command(ctx, MetaAddTablets, r)
+}
+
+func (s *metaState) addTablets(r *AddTablets) metaAnswer {
+	record, ok := s.tables[r.Table]
+	if !ok {
+		return rejected(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", r.Table))
+	}
+	t := *record.Table
+	switch {
+	case !t.Keyless():
+		return rejected(sqlstate.New(sqlstate.FeatureNotSupported, "table %s has a key, so tablets cannot be added to it", t.QualifiedName()).
+			WithHint("Split one of its tablets."))
+	case r.Total > maxTablets:
+		return rejected(sqlstate.New(sqlstate.ProgramLimitExceeded, "table %s cannot have %d tablets, the limit is %d", t.QualifiedName(), r.Total, maxTablets))
+	case r.Total <= len(t.Tablets):
+		return s.accepted(nil)
+	}
+	p := newPlacer(s.placeable(), s.tableList(), func(node catalog.NodeID) bool {
+		return s.silent(node) || slices.Contains(r.Unreachable, node)
+	})
+	replicas, err := p.replicas(t.QualifiedName(), t.Replicas)
+	if err != nil {
+		return rejected(err)
+	}
+	for i := range t.Tablets {
+		p.countSibling(&t.Tablets[i], cmp.Or(r.Leaders[t.Tablets[i].ID], t.Tablets[i].Replicas[0].Node))
+	}
+	s.counters.Version++
+	t.Tablets, t.Layout = slices.Clone(t.Tablets), s.counters.Version
+	for len(t.Tablets) < r.Total {
+		var tablet catalog.Tablet
+		if !record.Hidden { // no plan reads a hidden table
+			tablet.Added = t.Layout
+		}
+		s.assign(&tablet, p.place(replicas))
+		p.countSibling(&tablet, tablet.Replicas[0].Node)
+		t.Tablets = append(t.Tablets, tablet)
+	}
+	s.putTable(&tableRecord{Table: &t, Hidden: record.Hidden, CreatedUnixMS: record.CreatedUnixMS})
+	return s.accepted(nil)
+}
