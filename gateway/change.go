@@ -206,7 +206,7 @@ func (c *change) eachSet(f func(context.Context, sql.Bound) error) func(context.
 // query runs a plan at the statement's snapshot.
 func (c *change) query(ctx context.Context, root planner.Node, emit sink) error {
 	c.queries++
-	optimized, err := c.s.optimize(root)
+	optimized, err := c.s.optimize(ctx, root)
 	if err != nil {
 		return err
 	}

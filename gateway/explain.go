@@ -37,13 +37,13 @@ type explainedPlan struct {
 }
 
 // explain plans a statement and draws the plan.
-func (s *sqlService) explain(e *sql.Explain) ([]string, error) {
+func (s *sqlService) explain(ctx context.Context, e *sql.Explain) ([]string, error) {
 	out, node, err := s.explained(e)
 	if err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	root, err := s.optimize(node)
+	root, err := s.optimize(ctx, node)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func (s *sqlService) analyze(ctx context.Context, id, text string, e *sql.Explai
 // analyzeQuery runs a query and returns how long planning it took.
 func (s *sqlService) analyzeQuery(ctx context.Context, id string, node planner.Node, a *analysis) (time.Duration, error) {
 	began := time.Now()
-	root, err := s.optimize(node)
+	root, err := s.optimize(ctx, node)
 	if err != nil {
 		return 0, err
 	}

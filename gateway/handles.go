@@ -21,10 +21,11 @@ type handles[T any] struct {
 	// lost, when not nil, is told of values that nobody took.
 	lost func(T)
 
-	mu      sync.Mutex
-	entries map[string]*handleEntry[T]
-	owned   map[string]int // entries by session
-	swept   time.Time      // of what has expired
+	mu       sync.Mutex
+	entries  map[string]*handleEntry[T]
+	owned    map[string]int // entries by session
+	reserved int            // places held for entries to come
+	swept    time.Time      // of what has expired
 }
 
 type handleEntry[T any] struct {
@@ -47,9 +48,17 @@ func newID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// put stores a value of a session, "" for none, under a new handle. What has
-// expired is dropped now and then, and before a full table refuses with 53400.
+// put stores a value of a session, "" for none, under a new handle.
 func (h *handles[T]) put(owner string, v T) (string, error) {
+	if err := h.reserve(owner); err != nil {
+		return "", err
+	}
+	return h.fill(owner, v), nil
+}
+
+// reserve holds a place, which does not expire, until fill or release. Expired
+// entries are dropped now and then, and before a full table refuses with 53400.
+func (h *handles[T]) reserve(owner string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if now := h.now(); now.Sub(h.swept) > h.ttl/8 {
@@ -59,23 +68,48 @@ func (h *handles[T]) put(owner string, v T) (string, error) {
 	if owner != "" && h.each > 0 && h.owned[owner] >= h.each {
 		h.expireLocked()
 		if h.owned[owner] >= h.each {
-			return "", sqlstate.New(sqlstate.TooManyRequests, "the session has already %d open %ss", h.each, h.what).
+			return sqlstate.New(sqlstate.TooManyRequests, "the session has already %d open %ss", h.each, h.what).
 				WithHint("fetch or close the ones that are open")
 		}
 	}
-	if len(h.entries) >= h.limit {
+	if len(h.entries)+h.reserved >= h.limit {
 		h.expireLocked()
-		if len(h.entries) >= h.limit {
-			return "", sqlstate.New(sqlstate.TooManyRequests, "there are already %d open %ss", h.limit, h.what).
+		if len(h.entries)+h.reserved >= h.limit {
+			return sqlstate.New(sqlstate.TooManyRequests, "there are already %d open %ss", h.limit, h.what).
 				WithHint("fetch or close the ones that are open")
 		}
 	}
-	id := newID()
-	h.entries[id] = &handleEntry[T]{value: v, used: h.now(), owner: owner}
+	h.reserved++
 	if owner != "" {
 		h.owned[owner]++
 	}
-	return id, nil
+	return nil
+}
+
+// fill stores a value in a reserved place and returns its handle.
+func (h *handles[T]) fill(owner string, v T) string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	id := newID()
+	h.reserved--
+	h.entries[id] = &handleEntry[T]{value: v, used: h.now(), owner: owner}
+	return id
+}
+
+// release gives up a reserved place.
+func (h *handles[T]) release(owner string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.reserved--
+	h.disownLocked(owner)
+}
+
+func (h *handles[T]) disownLocked(owner string) {
+	if owner != "" {
+		if h.owned[owner]--; h.owned[owner] == 0 {
+			delete(h.owned, owner)
+		}
+	}
 }
 
 func (h *handles[T]) expireLocked() {
@@ -145,11 +179,7 @@ func (h *handles[T]) forgetLocked(id string) *handleEntry[T] {
 		return nil
 	}
 	delete(h.entries, id)
-	if e.owner != "" {
-		if h.owned[e.owner]--; h.owned[e.owner] == 0 {
-			delete(h.owned, e.owner)
-		}
-	}
+	h.disownLocked(e.owner)
 	return e
 }
 

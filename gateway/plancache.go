@@ -99,11 +99,11 @@ type tableSize struct {
 
 // open returns the tree of a query, optimized anew when tables have grown or
 // shrunk much since it was.
-func (s *sqlService) open(st *statement, q *sql.Query, snap *snapshot) (*openPlan, error) {
+func (s *sqlService) open(ctx context.Context, st *statement, q *sql.Query, snap *snapshot) (*openPlan, error) {
 	if o := st.opened.Load(); o != nil && o.stillGood(snap) {
 		return o, nil
 	}
-	root, err := planner.Optimize(q.Node, snap)
+	root, err := planner.OptimizeContext(ctx, q.Node, snap)
 	if err != nil {
 		return nil, fmt.Errorf("optimizing the plan: %w", err)
 	}
@@ -148,39 +148,39 @@ func (j *job) bind() planner.Binder {
 }
 
 // job makes a query ready to run with one set of parameters.
-func (s *sqlService) job(st *statement, q *sql.Query, set []*planner.Literal) (*job, error) {
+func (s *sqlService) job(ctx context.Context, st *statement, q *sql.Query, set []*planner.Literal) (*job, error) {
 	snap := s.gw.directory.Current()
 	if st.version != snap.Version() || !st.bound.Templatable() {
-		return s.customJob(st, set)
+		return s.customJob(ctx, st, set)
 	}
-	open, err := s.open(st, q, snap)
+	open, err := s.open(ctx, st, q, snap)
 	if err != nil {
 		return nil, err
 	}
 	if open.steers {
-		return s.customJob(st, set)
+		return s.customJob(ctx, st, set)
 	}
 	j := &job{root: open.root, set: set}
 	if j.values, err = st.bound.Arguments(set); err != nil {
 		return nil, err
 	}
-	j.template, err = s.template(open, j, snap, st)
+	j.template, err = s.template(ctx, open, j, snap, st)
 	return j, err
 }
 
 // customJob plans a query for these values only.
-func (s *sqlService) customJob(st *statement, set []*planner.Literal) (*job, error) {
+func (s *sqlService) customJob(ctx context.Context, st *statement, set []*planner.Literal) (*job, error) {
 	s.plans.custom.Add(1)
 	bound, err := st.with(set)
 	if err != nil {
 		return nil, err
 	}
-	root, err := s.optimize(bound.(*sql.Query).Node)
+	root, err := s.optimize(ctx, bound.(*sql.Query).Node)
 	return &job{root: root, set: set}, err
 }
 
 // template finds or makes the plan of a job.
-func (s *sqlService) template(open *openPlan, j *job, snap *snapshot, st *statement) (*template, error) {
+func (s *sqlService) template(ctx context.Context, open *openPlan, j *job, snap *snapshot, st *statement) (*template, error) {
 	bind := j.bind()
 	tablets, err := planner.PrunedTablets(open.root, bind, snap)
 	if err != nil {

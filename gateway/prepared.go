@@ -113,11 +113,7 @@ func (s *sqlService) executePrepared(ctx context.Context, handle string, d *flig
 		return nil, err
 	}
 	if !stmt.isQuery() {
-		done, err := s.runUpdate(ctx, stmt, args)
-		if err != nil {
-			return nil, err
-		}
-		return s.updated(ctx, stmt, done, d)
+		return s.updateInfo(ctx, stmt, args, d)
 	}
 	q, err := s.plan(ctx, stmt, args)
 	if err != nil {

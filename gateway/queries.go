@@ -80,21 +80,34 @@ func (q *queries) start(ctx context.Context, id, user, text string, settings *se
 	if _, ok := q.running[id]; ok {
 		return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "query %s is already running", id)
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := func() {}
-	if timeout := settings.Timeout; timeout > 0 {
-		ctx, stop = context.WithTimeoutCause(ctx, timeout, sqlstate.New(sqlstate.QueryCanceled,
-			"the statement ran longer than the statement timeout of %s", timeout))
-	}
+	ctx, cancel, release := statementContext(ctx, settings.Timeout)
 	r := &runningQuery{id: id, user: user, text: text, settings: settings, started: time.Now(), cancel: cancel, admitted: new(atomic.Int32), runs: new(atomic.Pointer[run])}
 	q.running[id] = r
 	return context.WithValue(ctx, runningKey{}, r), func() {
+		release()
+		q.remove(id)
+	}, nil
+}
+
+func (q *queries) remove(id string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	delete(q.running, id)
+}
+
+// statementContext derives a context that ends on cancel or after the statement
+// timeout, 0 for none. The caller calls release when it is done.
+func statementContext(parent context.Context, timeout time.Duration) (ctx context.Context, cancel context.CancelCauseFunc, release func()) {
+	ctx, cancel = context.WithCancelCause(parent)
+	stop := func() {}
+	if timeout > 0 {
+		ctx, stop = context.WithTimeoutCause(ctx, timeout, sqlstate.New(sqlstate.QueryCanceled,
+			"the statement ran longer than the statement timeout of %s", timeout))
+	}
+	return ctx, cancel, func() {
 		stop()
 		cancel(nil)
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		delete(q.running, id)
-	}, nil
+	}
 }
 
 // textFor is the statement as a user may see it: that of others is for superusers.
@@ -151,10 +164,10 @@ func (q *queries) list() []runningQuery {
 }
 
 // causeOf replaces the bare context errors by why the context ended: a
-// cancelled statement says so, a broken client connection stays as it is. That a
-// statement may have been committed is not to be taken for its cancel.
+// cancelled statement says so, a broken client connection stays as it is. An error
+// that reports a possible or partial commit is kept.
 func causeOf(ctx context.Context, err error) error {
-	if err == nil || ctx.Err() == nil || sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome {
+	if err == nil || ctx.Err() == nil || sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome || errors.As(err, new(partial)) {
 		return err
 	}
 	cause := context.Cause(ctx)

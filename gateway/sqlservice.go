@@ -98,14 +98,23 @@ func (s *sqlService) info(ctx context.Context, q *plannedQuery, d *flight.Flight
 	if info, err := s.directInfo(ctx, found, q, d); info != nil || err != nil {
 		return info, err
 	}
-	owner := ""
-	if found != nil {
-		owner = found.ID
-	}
-	handle, err := s.planned.put(owner, q)
+	handle, err := s.planned.put(sessionID(found), q)
 	if err != nil {
 		return nil, err
 	}
+	return q.info(handle, d)
+}
+
+// sessionID is "" for no session.
+func sessionID(in *session.Session) string {
+	if in == nil {
+		return ""
+	}
+	return in.ID
+}
+
+// info describes a query that is stored under a handle.
+func (q *plannedQuery) info(handle string, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	ticket, err := flightsql.CreateStatementQueryTicket([]byte(handle))
 	if err != nil {
 		return nil, err
@@ -119,12 +128,31 @@ func (s *sqlService) info(ctx context.Context, q *plannedQuery, d *flight.Flight
 	}, nil
 }
 
-// updated describes the end of a statement that was run: the rows it changed
-// as the record count, and a stream of RETURNING's rows or nothing.
-func (s *sqlService) updated(ctx context.Context, st *statement, done changed, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	info, err := s.info(ctx, &plannedQuery{id: newID(), text: st.text, schema: st.encodedSchema(), held: done.result}, d)
+// updateInfo runs a statement for its effect. The answer has the changed rows as its
+// record count, and a stream of RETURNING's rows or nothing. The result's handle is
+// reserved first, so that nothing refuses the statement after its commit.
+func (s *sqlService) updateInfo(ctx context.Context, st *statement, args [][]*planner.Literal, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	in, err := s.session(ctx)
 	if err != nil {
-		done.result.close()
+		return nil, err
+	}
+	owner, handle := sessionID(in), ""
+	if err := s.planned.reserve(owner); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if handle == "" {
+			s.planned.release(owner)
+		}
+	}()
+	done, err := s.runUpdate(ctx, st, args)
+	if err != nil {
+		return nil, err
+	}
+	q := &plannedQuery{id: newID(), text: st.text, schema: st.encodedSchema(), held: done.result}
+	handle = s.planned.fill(owner, q)
+	info, err := q.info(handle, d)
+	if err != nil {
 		return nil, err
 	}
 	info.TotalRecords = done.rows
@@ -156,11 +184,7 @@ func (s *sqlService) execute(ctx context.Context, text string, d *flight.FlightD
 		return nil, err
 	}
 	if !stmt.isQuery() {
-		done, err := s.runUpdate(ctx, stmt, nil)
-		if err != nil {
-			return nil, err
-		}
-		return s.updated(ctx, stmt, done, d)
+		return s.updateInfo(ctx, stmt, nil, d)
 	}
 	q, err := s.plan(ctx, stmt, nil)
 	if err != nil {

@@ -134,7 +134,17 @@ func (s *sqlService) bind(ctx context.Context, in *scope, text string, version u
 		return nil, sqlstate.New(sqlstate.SyntaxError, "the request holds %d statements, one is allowed", len(statements)).
 			WithHint("send them one by one")
 	}
-	bound, err := sql.BindIn(ctx, statements[0], in.Session, bindCatalog{s, in}, nil)
+	var bound *sql.BoundStatement
+	bind := func(ctx context.Context) (err error) {
+		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{s, in}, nil)
+		return err
+	}
+	// SET must be able to lift any timeout, and a password must not be listed.
+	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetCreateRoleStmt() != nil || tree.GetAlterRoleStmt() != nil {
+		err = bind(ctx)
+	} else {
+		err = s.planning(ctx, newID(), text, bind)
+	}
 	if err == nil {
 		err = s.checkSetting(bound.Statement)
 	}
@@ -171,41 +181,51 @@ func (st *statement) argSets(args [][]*planner.Literal) [][]*planner.Literal {
 // plan makes a query ready to run.
 func (s *sqlService) plan(ctx context.Context, st *statement, args [][]*planner.Literal) (*plannedQuery, error) {
 	q := &plannedQuery{id: newID(), text: st.text, schema: st.encodedSchema(), stmt: st, args: args}
-	for _, set := range st.argSets(args) {
-		switch b := st.bound.Statement.(type) {
-		case *sql.Explain:
-			bound, err := st.with(set)
-			if err != nil {
-				return nil, err
+	return q, s.planning(ctx, q.id, q.text, func(ctx context.Context) error {
+		for _, set := range st.argSets(args) {
+			if err := s.planSet(ctx, q, set); err != nil {
+				return err
 			}
-			explain := bound.(*sql.Explain)
-			if explain.Analyze {
-				q.analyze = append(q.analyze, explain)
-				continue
-			}
-			lines, err := s.explain(explain)
-			if err != nil {
-				return nil, err
-			}
-			q.lines = append(q.lines, lines...)
-		case *sql.Show:
-			var err error
-			if q.ready, err = s.show(ctx, b); err != nil {
-				return nil, err
-			}
-		case *sql.Query:
-			j, err := s.job(st, b, set)
-			if err != nil {
-				return nil, err
-			}
-			q.jobs = append(q.jobs, j)
 		}
-	}
-	return q, ctx.Err()
+		return nil
+	})
 }
 
-func (s *sqlService) optimize(node planner.Node) (planner.Node, error) {
-	root, err := planner.Optimize(node, s.gw.directory.Current())
+// planSet adds to a query what it runs for one set of parameters.
+func (s *sqlService) planSet(ctx context.Context, q *plannedQuery, set []*planner.Literal) error {
+	switch b := q.stmt.bound.Statement.(type) {
+	case *sql.Explain:
+		bound, err := q.stmt.with(set)
+		if err != nil {
+			return err
+		}
+		explain := bound.(*sql.Explain)
+		if explain.Analyze {
+			q.analyze = append(q.analyze, explain)
+			break
+		}
+		lines, err := s.explain(ctx, explain)
+		if err != nil {
+			return err
+		}
+		q.lines = append(q.lines, lines...)
+	case *sql.Show:
+		var err error
+		if q.ready, err = s.show(ctx, b); err != nil {
+			return err
+		}
+	case *sql.Query:
+		j, err := s.job(ctx, q.stmt, b, set)
+		if err != nil {
+			return err
+		}
+		q.jobs = append(q.jobs, j)
+	}
+	return ctx.Err()
+}
+
+func (s *sqlService) optimize(ctx context.Context, node planner.Node) (planner.Node, error) {
+	root, err := planner.OptimizeContext(ctx, node, s.gw.directory.Current())
 	if err != nil {
 		return nil, fmt.Errorf("optimizing the plan: %w", err)
 	}

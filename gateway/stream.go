@@ -49,10 +49,11 @@ func (s *service) send(q *plannedQuery, stream flight.FlightService_DoGetServer)
 	if !q.isKept() {
 		defer q.held.close()
 	}
-	if q.jobs == nil && q.lines == nil && q.analyze == nil && q.held == nil && q.ready == nil {
-		return flightproto.NewStreamWriter(stream, q.schema.stream, nil).Close()
-	}
 	var rows int64
+	if q.jobs == nil && q.lines == nil && q.analyze == nil && q.ready == nil {
+		// The statement has committed. No limit on running statements may refuse its result.
+		return s.sql.fail(ctx, s.sql.stream(ctx, q, stream, &rows))
+	}
 	err := s.sql.statement(ctx, q.id, "query", q.text, &rows, func(ctx context.Context) error {
 		return s.sql.stream(ctx, q, stream, &rows)
 	})

@@ -41,11 +41,15 @@ func OptimizeContext(ctx context.Context, root Node, metadata Metadata) (Node, e
 	if n, err = newPushdown(ctx, estimator, size).push(n, nil); err != nil {
 		return nil, err
 	}
-	for _, rewrite := range []func(Node) Node{pushLimits, collapseEmpty, inlineCommons, reduceGroupKeys, pruneColumns} {
+	reduceKeys := func(n Node) Node { return reduceGroupKeys(ctx, n) }
+	for _, rewrite := range []func(Node) Node{pushLimits, collapseEmpty, inlineCommons, reduceKeys, pruneColumns} {
 		n = rewrite(n)
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
+	}
+	if err := checkColumns(n); err != nil {
+		return nil, err
 	}
 	if n, err = estimator.shareEqual(ctx, n); err != nil {
 		return nil, err

@@ -12,16 +12,16 @@ type Origin struct {
 // Origins tells where the output columns of a tree come from, one by one. NULLs
 // that outer joins fill in do not make a column another one.
 func Origins(n Node) []Origin {
-	commons := map[CommonID]Node{}
+	commons := map[CommonID][]Origin{}
 	if with, ok := n.(*With); ok {
 		for _, c := range with.Commons {
-			commons[c.ID] = c.Input
+			commons[c.ID] = origins(c.Input, commons)
 		}
 	}
 	return origins(n, commons)
 }
 
-func origins(n Node, commons map[CommonID]Node) []Origin {
+func origins(n Node, commons map[CommonID][]Origin) []Origin {
 	switch n := n.(type) {
 	case *Scan:
 		out := make([]Origin, len(n.Projection))
@@ -61,11 +61,10 @@ func origins(n Node, commons map[CommonID]Node) []Origin {
 	case *With:
 		return origins(n.Main, commons)
 	case *CommonScan:
-		input, ok := commons[n.ID]
+		in, ok := commons[n.ID]
 		if !ok {
 			break
 		}
-		in := origins(input, commons)
 		out := make([]Origin, len(n.Columns))
 		for i, c := range n.Columns {
 			out[i] = in[c]

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"context"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -12,17 +13,17 @@ import (
 // primary key does the columns of its table and, over joins on keys, those of
 // other tables; the others are carried along as any value of the group. Keys
 // are then narrow, and equal rows are found by hashing and comparing less.
-func reduceGroupKeys(root Node) Node {
+func reduceGroupKeys(ctx context.Context, root Node) Node {
 	return mapNodes(root, func(n Node) Node {
 		a, ok := n.(*Aggregate)
-		if !ok || len(a.GroupBy) < 2 {
+		if !ok || len(a.GroupBy) < 2 || ctx.Err() != nil {
 			return n
 		}
-		return reducedGroup(a)
+		return reducedGroup(ctx, a)
 	})
 }
 
-func reducedGroup(n *Aggregate) Node {
+func reducedGroup(ctx context.Context, n *Aggregate) Node {
 	d := &dependencies{}
 	in := d.columns(n.Input)
 	if len(d.fds) == 0 {
@@ -31,6 +32,9 @@ func reducedGroup(n *Aggregate) Node {
 	fields := outputFields(n.Input)
 	keys := slices.Clone(n.GroupBy)
 	for _, g := range dearestFirst(n.GroupBy, fields) {
+		if ctx.Err() != nil {
+			return n
+		}
 		if !carried(fields[g].Type) {
 			continue
 		}

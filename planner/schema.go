@@ -86,7 +86,7 @@ func outputFields(n Node) []arrow.Field {
 		return projectFields(n.Exprs, n.Names)
 	case *Aggregate:
 		return aggregateFields(outputFields(n.Input), n.GroupBy, n.Calls)
-	case *Join:
+	case *Join, *Window:
 		return appendFields(make([]arrow.Field, 0, outputWidth(n)), n)
 	case *Union:
 		branches := make([][]arrow.Field, len(n.Branches))
@@ -94,8 +94,6 @@ func outputFields(n Node) []arrow.Field {
 			branches[i] = outputFields(b)
 		}
 		return unionFields(branches)
-	case *Window:
-		return windowFields(outputFields(n.Input), n.Calls)
 	case *Values:
 		return n.Fields.Fields()
 	case *With:
@@ -112,6 +110,8 @@ func appendFields(fields []arrow.Field, n Node) []arrow.Field {
 	switch n := n.(type) {
 	case *Filter:
 		return appendFields(fields, n.Input)
+	case *Window:
+		return append(appendFields(fields, n.Input), windowFields(nil, n.Calls)...)
 	case *Join:
 		start := len(fields)
 		fields = appendFields(fields, n.Left)

@@ -5,6 +5,8 @@ import "skein/sqlstate"
 const (
 	// maxPlanTerms bounds the total ExprSize of a tree.
 	maxPlanTerms = 1 << 22
+	// maxPlanColumns bounds the sum of the output columns of all nodes of a tree.
+	maxPlanColumns = 1 << 22
 	// maxInlinedDepth bounds the depth of an expression that inlining builds.
 	maxInlinedDepth = 256
 	// maxRepeatedTerms bounds the work that inlining may repeat in one expression.
@@ -86,6 +88,20 @@ func planSize(n Node) (int, error) {
 		}
 	}
 	return size, nil
+}
+
+// checkColumns refuses a tree above maxPlanColumns: every operator gets a schema.
+func checkColumns(root Node) error {
+	columns := 0
+	mapNodes(root, func(n Node) Node {
+		columns += outputWidth(n)
+		return n
+	})
+	if columns > maxPlanColumns {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the operators of the plan have %d columns in all, the limit is %d", columns, maxPlanColumns).
+			WithHint("Select fewer columns, or use fewer joins and windows.")
+	}
+	return nil
 }
 
 func planTooLarge() error {

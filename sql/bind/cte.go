@@ -49,15 +49,17 @@ func (b *binder) with(w *pgquery.WithClause) (restore func(), err error) {
 	if err := b.onlyFields(w, "ctes", "recursive"); err != nil {
 		return restore, err
 	}
+	named := make(map[string]bool, len(w.Ctes))
 	entries := make([]*cte, len(w.Ctes))
 	for i, n := range w.Ctes {
 		c := n.GetCommonTableExpr()
 		if err := b.onlyFields(c, "ctename", "aliascolnames", "ctequery", "ctematerialized", "cterecursive", "cterefcount"); err != nil {
 			return restore, err
 		}
-		if slices.ContainsFunc(entries[:i], func(e *cte) bool { return e.name == c.Ctename }) {
+		if named[c.Ctename] {
 			return restore, b.errorAt(sqlstate.DuplicateAlias, c.Location, "the WITH query name %q is used more than once", c.Ctename)
 		}
+		named[c.Ctename] = true
 		sel := c.Ctequery.GetSelectStmt()
 		if sel == nil {
 			return restore, b.refuseNode(c.Ctequery, "WITH over ")

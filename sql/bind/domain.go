@@ -44,7 +44,7 @@ func (b *binder) byDomain(node planner.Node, s *subqueryRef) (planner.Node, *pul
 		values.Exprs = append(values.Exprs, s.argument(r))
 		values.Names = append(values.Names, r.name)
 	}
-	d.node = distinctRows(values, len(d.refs))
+	d.node = distinctRows(domainSource(values), len(d.refs))
 	if !correlated(d.node) {
 		d.node = b.newCommon("", d.node).Scan()
 	}
@@ -65,6 +65,60 @@ func (b *binder) byDomain(node planner.Node, s *subqueryRef) (planner.Node, *pul
 		p.conds = append(p.conds, sameValue(planner.ColumnOf(schema, width+i), r))
 	}
 	return node, p, nil
+}
+
+// domainSource moves the projection of a domain below the operators that earlier
+// subqueries added to a correlated input. Such an input cannot be shared, so every
+// subquery would otherwise copy all those before it. Operators that drop rows are
+// skipped only in a large input: the domain then has values that no row asks for.
+func domainSource(values *planner.Project) *planner.Project {
+	for {
+		var below planner.Node
+		exprs, drops := values.Exprs, false
+		switch n := values.Input.(type) {
+		case *planner.Project:
+			exprs, below = throughProjection(exprs, n), n.Input
+		case *planner.Filter:
+			below, drops = n.Input, true
+		case *planner.Join:
+			if n.Kind == planner.RightJoin || n.Kind == planner.FullJoin {
+				return values
+			}
+			below, drops = n.Left, n.Kind != planner.LeftJoin && n.Kind != planner.SingleJoin && n.Kind != planner.MarkJoin
+		}
+		if below == nil || exprs == nil || !correlated(below) || drops && countNodes(values.Input, maxDomainNodes) <= maxDomainNodes {
+			return values
+		}
+		columns := width(below)
+		if slices.ContainsFunc(exprs, func(e planner.Expr) bool { return !readsOnly(e, 0, columns) }) {
+			return values
+		}
+		values = &planner.Project{Input: below, Exprs: exprs, Names: values.Names}
+	}
+}
+
+// maxDomainNodes is the largest correlated input that is copied for an exact domain.
+const maxDomainNodes = 64
+
+// throughProjection restates expressions over the input of a projection. It returns
+// nil if one of them reads a computed column.
+func throughProjection(exprs []planner.Expr, p *planner.Project) []planner.Expr {
+	out := make([]planner.Expr, len(exprs))
+	computed := false
+	for i, e := range exprs {
+		out[i] = mapColumns(e, func(c *planner.Column) planner.Expr {
+			source, ok := p.Exprs[c.Index].(*planner.Column)
+			if !ok {
+				computed = true
+				return c
+			}
+			return &planner.Column{Index: source.Index, Name: source.Name, DataType: c.DataType, Null: c.Null}
+		})
+	}
+	if computed {
+		return nil
+	}
+	return out
 }
 
 // steady refuses correlated subqueries that draw random values: what SQL
@@ -201,7 +255,12 @@ func (d *domain) carry(n planner.Node) (planner.Node, error) {
 	return nil, d.tooCorrelated("")
 }
 
-func width(n planner.Node) int { return n.Schema().NumFields() }
+func width(n planner.Node) int {
+	if p, ok := n.(*planner.Project); ok {
+		return len(p.Exprs)
+	}
+	return n.Schema().NumFields()
+}
 
 // withDomain projects a node to some expressions and the domain's columns,
 // which begin at an ordinal of the node.
@@ -211,6 +270,12 @@ func (d *domain) withDomain(n planner.Node, exprs []planner.Expr, names []string
 	for i, r := range d.refs {
 		p.Exprs = append(p.Exprs, planner.ColumnOf(schema, at+i))
 		p.Names = append(p.Names, r.name)
+	}
+	// Each level of nested subqueries would add one projection per operator.
+	if below, ok := n.(*planner.Project); ok {
+		if merged := throughProjection(p.Exprs, below); merged != nil {
+			p.Input, p.Exprs = below.Input, merged
+		}
 	}
 	return p
 }

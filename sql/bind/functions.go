@@ -33,15 +33,10 @@ func evaluate(e planner.Expr) (*planner.Literal, error) {
 
 // volatile reports whether an expression has another value each time.
 func volatile(e planner.Expr) bool {
-	call, ok := e.(*planner.Call)
-	found := ok && planner.Volatile(call.Func)
-	if !found {
-		_, _ = rebuild(e, func(a planner.Expr) (planner.Expr, error) { // for the walk
-			found = found || volatile(a)
-			return a, nil
-		})
-	}
-	return found
+	return contains(e, func(x planner.Expr) bool {
+		call, ok := x.(*planner.Call)
+		return ok && planner.Volatile(call.Func)
+	})
 }
 
 // repeatable refuses an expression that is going to be evaluated several times

@@ -29,7 +29,7 @@ type grouping struct {
 
 // node aggregates the input by the keys. Keys and arguments that are not
 // plain columns are computed by a Project below.
-func (g *grouping) node(input planner.Node) planner.Node {
+func (g *grouping) node(input planner.Node) (planner.Node, error) {
 	p := &planner.Project{Input: input}
 	plain := true
 	place := func(e planner.Expr, name string) int {
@@ -47,9 +47,15 @@ func (g *grouping) node(input planner.Node) planner.Node {
 	}
 	a := &planner.Aggregate{}
 	for i, k := range g.computed {
+		if err := g.b.ctx.Err(); err != nil {
+			return nil, err
+		}
 		a.GroupBy = append(a.GroupBy, place(k, g.names[i]))
 	}
 	for i, c := range g.calls {
+		if err := g.b.ctx.Err(); err != nil {
+			return nil, err
+		}
 		call := planner.AggCall{Func: c.fn, Arg: -1, Distinct: c.distinct, DataType: c.dt, Name: g.callNames[i]}
 		for k, e := range c.args {
 			at := place(e, argumentName(e, i))
@@ -67,14 +73,14 @@ func (g *grouping) node(input planner.Node) planner.Node {
 		a.Calls = append(a.Calls, call)
 	}
 	if g.sets != nil {
-		return g.setsNode(a, p)
+		return g.setsNode(a, p), nil
 	}
 	if len(p.Exprs) == 0 {
 		plain = true
 	}
 	if !plain {
 		a.Input = p
-		return a
+		return a, nil
 	}
 	a.Input = input
 	at := func(i int) int { return p.Exprs[i].(*planner.Column).Index }
@@ -93,7 +99,7 @@ func (g *grouping) node(input planner.Node) planner.Node {
 			c.OrderBy[k].Column = at(c.OrderBy[k].Column)
 		}
 	}
-	return a
+	return a, nil
 }
 
 func argumentName(e planner.Expr, i int) string {

@@ -199,8 +199,8 @@ func (s *selection) groupBy(g *grouping) error {
 			return err
 		}
 		special = special || n.GetGroupingSet() != nil
-		if len(sets)*len(next) > maxGroupingSets {
-			return s.tooManySets(n)
+		if err := s.checkSets(g, len(sets)*len(next), n); err != nil {
+			return err
 		}
 		if len(next) == 1 {
 			always = append(always, next[0]...)
@@ -211,15 +211,20 @@ func (s *selection) groupBy(g *grouping) error {
 	if !special {
 		return nil
 	}
-	if err := s.step(len(sets) * len(always)); err != nil {
-		return err
-	}
 	g.sets = product(sets, [][]int{always})
 	return nil
 }
 
-func (s *selection) tooManySets(n *pgquery.Node) error {
-	return s.errorAt(sqlstate.ProgramLimitExceeded, locationOf(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)
+// checkSets refuses count grouping sets over the keys bound so far if they exceed a limit.
+func (s *selection) checkSets(g *grouping, count int, n *pgquery.Node) error {
+	if count > maxGroupingSets {
+		return s.errorAt(sqlstate.ProgramLimitExceeded, locationOf(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)
+	}
+	if count*len(g.keys) > maxGroupingKeys {
+		return s.errorAt(sqlstate.ProgramLimitExceeded, locationOf(n), "GROUP BY has %d grouping sets times %d keys, the limit is %d", count, len(g.keys), maxGroupingKeys).
+			WithHint("Group by fewer keys.")
+	}
+	return nil
 }
 
 func product(a, b [][]int) [][]int {
@@ -255,11 +260,19 @@ func (s *selection) groupingSets(g *grouping, n *pgquery.Node) ([][]int, error) 
 			if err != nil {
 				return nil, err
 			}
-			if out = append(out, inner...); len(out) > maxGroupingSets {
-				return nil, s.tooManySets(n)
+			out = append(out, inner...)
+			if err := s.checkSets(g, len(out), n); err != nil {
+				return nil, err
 			}
 		}
 		return out, nil
+	}
+	count := len(set.Content) + 1
+	if set.Kind == pgquery.GroupingSetKind_GROUPING_SET_CUBE {
+		if len(set.Content) > 12 {
+			return nil, s.errorAt(sqlstate.ProgramLimitExceeded, set.Location, "CUBE takes at most 12 elements")
+		}
+		count = 1 << len(set.Content)
 	}
 	parts := make([][]int, len(set.Content))
 	for i, c := range set.Content {
@@ -267,12 +280,12 @@ func (s *selection) groupingSets(g *grouping, n *pgquery.Node) ([][]int, error) 
 		if parts[i], err = s.groupingKeys(g, c); err != nil {
 			return nil, err
 		}
+		if err := s.checkSets(g, count, n); err != nil {
+			return nil, err
+		}
 	}
 	if set.Kind == pgquery.GroupingSetKind_GROUPING_SET_CUBE {
-		return s.cube(parts, set.Location)
-	}
-	if len(parts) >= maxGroupingSets {
-		return nil, s.tooManySets(n)
+		return cube(parts), nil
 	}
 	out := [][]int{{}}
 	for i, p := range parts {
@@ -282,10 +295,7 @@ func (s *selection) groupingSets(g *grouping, n *pgquery.Node) ([][]int, error) 
 	return out, nil
 }
 
-func (s *selection) cube(parts [][]int, location int32) ([][]int, error) {
-	if len(parts) > 12 {
-		return nil, s.errorAt(sqlstate.ProgramLimitExceeded, location, "CUBE takes at most 12 elements")
-	}
+func cube(parts [][]int) [][]int {
 	var out [][]int
 	for left := 1<<len(parts) - 1; left >= 0; left-- {
 		one := []int{}
@@ -296,7 +306,7 @@ func (s *selection) cube(parts [][]int, location int32) ([][]int, error) {
 		}
 		out = append(out, one)
 	}
-	return out, nil
+	return out
 }
 
 // groupingKeys binds an expression, or several in parentheses, as keys.

@@ -11,6 +11,10 @@ const (
 	maxBoundExprs = 1 << 21
 	// maxPlanNodes bounds the operators of one query after decorrelation.
 	maxPlanNodes = 1 << 15
+	// maxWindows bounds the different PARTITION BY and ORDER BY clauses of one SELECT.
+	maxWindows = 2048
+	// maxGroupingKeys bounds the grouping sets of one SELECT times its grouping keys.
+	maxGroupingKeys = 1 << 20
 	// maxOutputColumns bounds a select list. No Arrow message may have more fields.
 	maxOutputColumns = 1 << 16
 )

@@ -233,7 +233,9 @@ func (s *selection) group() error {
 	if err := g.attach(s); err != nil {
 		return err
 	}
-	s.node = g.node(s.node)
+	if s.node, err = g.node(s.node); err != nil {
+		return err
+	}
 	if having != nil {
 		if having, err = g.rewrite(having); err != nil {
 			return err

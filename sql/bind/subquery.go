@@ -276,6 +276,9 @@ func contains(e planner.Expr, test func(planner.Expr) bool) bool {
 	if test(e) {
 		return true
 	}
+	if c, ok := e.(*planner.Call); ok { // the common case, without a copy
+		return slices.ContainsFunc(c.Args, func(a planner.Expr) bool { return contains(a, test) })
+	}
 	found := false
 	_, _ = rebuild(e, func(a planner.Expr) (planner.Expr, error) {
 		found = found || contains(a, test)

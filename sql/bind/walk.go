@@ -97,7 +97,7 @@ func equal(a, b planner.Expr) bool {
 	if a == b {
 		return true
 	}
-	if !arrow.TypeEqual(a.Type(), b.Type()) {
+	if x, y := a.Type(), b.Type(); x != y && !arrow.TypeEqual(x, y) {
 		return false
 	}
 	switch x := a.(type) {

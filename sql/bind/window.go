@@ -388,6 +388,9 @@ func (b *binder) frameOffset(w *windowRef, mode planner.FrameMode, kind planner.
 func (s *selection) planWindows() error {
 	var refs []*windowRef
 	for _, t := range s.targets {
+		if err := s.ctx.Err(); err != nil {
+			return err
+		}
 		contains(t.expr, func(e planner.Expr) bool {
 			if w, ok := e.(*windowRef); ok && !slices.ContainsFunc(refs, w.equal) {
 				refs = append(refs, w)
@@ -412,9 +415,15 @@ func (s *selection) planWindows() error {
 	var heads []*windowRef
 	at := make(map[*windowRef][2]int) // window, call
 	for _, r := range refs {
+		if err := s.ctx.Err(); err != nil {
+			return err
+		}
 		i := slices.IndexFunc(heads, r.sameWindow)
 		if i < 0 {
-			i = len(heads)
+			if i = len(heads); i == maxWindows {
+				return s.errorAt(sqlstate.ProgramLimitExceeded, s.where(r), "the query has more than %d different windows", maxWindows).
+					WithHint("Split the statement.")
+			}
 			heads = append(heads, r)
 			w := &planner.Window{}
 			for _, e := range r.partition {
@@ -444,6 +453,9 @@ func (s *selection) planWindows() error {
 		next += len(w.Calls)
 	}
 	for i, t := range s.targets {
+		if err := s.ctx.Err(); err != nil {
+			return err
+		}
 		s.targets[i].expr = replaceLeaves(t.expr, func(e planner.Expr) planner.Expr {
 			w, ok := e.(*windowRef)
 			if !ok {
