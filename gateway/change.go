@@ -144,7 +144,7 @@ func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (changed
 		one, err := c.s.changeRows(ctx, fmt.Sprintf("%s.%d", c.id, i+1), c.st, [][]*planner.Literal{set})
 		if err != nil {
 			all.result.close()
-			return changed{}, partial{fmt.Errorf("parameter set %d of %d, those before it are executed: %w", i+1, len(sets), err)}
+			return changed{}, failedSet(err, i+1, len(sets))
 		}
 		all.rows += one.rows
 		all.result = all.result.join(one.result)
@@ -157,6 +157,20 @@ func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (changed
 type partial struct{ error }
 
 func (e partial) Unwrap() error { return e.error }
+
+// failedSet is the error of the nth of count parameter sets. Clients see only the
+// sqlstate.Error of a chain, so its message has to name the committed sets.
+func failedSet(err error, n, count int) error {
+	if n == 1 {
+		return partial{err}
+	}
+	told := sqlstate.New(sqlstate.CodeOf(err), "%w", err)
+	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
+		*told = *cause
+	}
+	told.Message += fmt.Sprintf(" (parameter set %d of %d; the earlier sets are committed)", n, count)
+	return partial{told}
+}
 
 // together runs the statement for all sets in one transaction.
 func (c *change) together(ctx context.Context, table *catalog.Table, sets [][]*planner.Literal, body func(context.Context, [][]*planner.Literal) error) (changed, error) {

@@ -7,6 +7,9 @@ const (
 	maxPlanTerms = 1 << 22
 	// maxPlanColumns bounds the sum of the output columns of all nodes of a tree.
 	maxPlanColumns = 1 << 22
+	// maxExprDepth keeps an encoded expression within the 10,000 levels that
+	// protobuf decodes. An operator takes two levels, a CASE three.
+	maxExprDepth = 4096
 	// maxInlinedDepth bounds the depth of an expression that inlining builds.
 	maxInlinedDepth = 256
 	// maxRepeatedTerms bounds the work that inlining may repeat in one expression.
@@ -67,12 +70,16 @@ func Inlining(e Expr, exprs []Expr) (growth int, ok bool) {
 	return growth, growth == 0 || repeated <= maxRepeatedTerms && exprDepth(e)+depth <= maxInlinedDepth
 }
 
-// planSize returns the total ExprSize of a tree, or 54000 above maxPlanTerms.
+// planSize returns the total ExprSize of a tree, or 54000 above a limit.
 // Rows of Values are data and do not count.
 func planSize(n Node) (int, error) {
 	size := 0
 	if _, data := n.(*Values); !data {
 		for _, e := range nodeExprs(n) {
+			if exprDepth(e) > maxExprDepth {
+				return 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "an expression is more than %d operators deep", maxExprDepth).
+					WithHint("Compute its inner parts in a subquery in FROM.")
+			}
 			if size += ExprSize(e); size > maxPlanTerms {
 				return 0, planTooLarge()
 			}

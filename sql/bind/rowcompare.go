@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -68,15 +69,36 @@ func (b *binder) rowComparisonOf(op string, left, right []planner.Expr, location
 			return nil, err
 		}
 	}
-	if len(left) > maxOrderedFields {
-		return nil, b.errorAt(sqlstate.ProgramLimitExceeded, location, "operator %s compares rows of %d fields, the limit is %d", op, len(left), maxOrderedFields).
-			WithHint("Compare fewer fields.")
+	if len(left) > maxChain {
+		return b.wideRowOrder(op, left, right, location)
 	}
 	return b.rowOrder(op, left, right, location)
 }
 
-// maxOrderedFields bounds the rows of rowOrder, which nests two levels per field.
-const maxOrderedFields = 2500
+// wideRowOrder is rowOrder as one CASE, whose depth does not grow with the fields.
+// The first pair that is not equal decides.
+func (b *binder) wideRowOrder(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
+	shared, last := let{b: b}, len(left)-1
+	out := &planner.Case{Whens: make([]planner.When, last), DataType: catalog.Boolean}
+	for i := range out.Whens {
+		l, r := shared.share(left[i], 2), shared.share(right[i], 2)
+		equal, err := b.compare("=", l, r, location)
+		if err != nil {
+			return nil, err
+		}
+		if out.Whens[i].Cond, err = b.predicate("is not true", location, false, equal); err != nil {
+			return nil, err
+		}
+		if out.Whens[i].Then, err = b.compare(op, l, r, location); err != nil {
+			return nil, err
+		}
+	}
+	var err error
+	if out.Else, err = b.compare(op, left[last], right[last], location); err != nil {
+		return nil, err
+	}
+	return shared.around(b.at(out, location)), nil
+}
 
 // rowOrder compares the first fields, and the others where the first are equal.
 func (b *binder) rowOrder(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
