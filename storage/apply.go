@@ -5,27 +5,17 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/dgraph-io/badger/v4"
-
 	"skein/sqlstate"
 )
 
-// A Badger transaction is cut between two commands when it has grown to these.
-const (
-	applyBytes = 1 << 20
-	applyOps   = 4096
-)
-
-// applier applies commands inside one Badger transaction. Memory is changed as
-// it goes and readers see nothing of that before the transaction is committed;
-// if that fails the tablet is done for.
+// applier applies commands in one atomic batch. It changes the tablet's state in
+// memory as it goes. Readers see none of that before the batch is committed. If
+// the batch fails, the tablet stops.
 type applier struct {
 	t     *Tablet
 	st    *tabletState
 	index uint64
-	txn   *badger.Txn
-	bytes int
-	ops   int
+	batch *writeBatch
 	dead  []deadSegment
 	// grown says that rows were committed, so compaction may have work.
 	grown bool
@@ -36,7 +26,8 @@ type applier struct {
 
 // Apply applies the commands of the log entries up to index, in order, and
 // returns one result per command. The effect and the index become visible and
-// reach Badger together. An error is not a command's: the replica must stop.
+// survive a crash together, whatever their size. An error comes from the disk,
+// never from a command: the replica must stop.
 func (t *Tablet) Apply(index uint64, commands ...Command) ([]Result, error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
@@ -46,18 +37,10 @@ func (t *Tablet) Apply(index uint64, commands ...Command) ([]Result, error) {
 	if err := t.store.CheckSpace(); err != nil {
 		return nil, err // nothing was changed: the tablet itself is fine
 	}
-	a := &applier{t: t, st: t.state, index: index, txn: t.store.db.NewTransaction(true)}
-	defer func() { a.txn.Discard() }()
+	a := &applier{t: t, st: t.state, index: index, batch: t.store.newAtomicBatch()}
+	defer a.batch.discard()
 	results := make([]Result, len(commands))
 	for i, c := range commands {
-		if a.bytes > applyBytes || a.ops > applyOps {
-			// The index stays behind: after a crash here the log repeats all
-			// commands, and those already applied answer as before.
-			if err := a.flush(t.state.counters.applied); err != nil {
-				return nil, t.fail(err)
-			}
-			t.store.opts.fault(FaultApplyFlush)
-		}
 		res, err := a.apply(c)
 		if err != nil {
 			return nil, t.fail(fmt.Errorf("applying a command to tablet %d at index %d: %w", t.id, index, err))
@@ -80,39 +63,27 @@ func (t *Tablet) Apply(index uint64, commands ...Command) ([]Result, error) {
 	return results, nil
 }
 
-// flush commits what was written so far and starts another transaction.
+// flush commits the batch together with the applied index.
 func (a *applier) flush(applied uint64) error {
 	a.st.counters.applied = applied
 	if err := a.set([]byte{keyApplied}, a.st.counters.encode()); err != nil {
 		return err
 	}
-	if err := a.txn.Commit(); err != nil {
-		return ioError(err, "writing tablet %d", a.t.id)
-	}
-	a.txn = a.t.store.db.NewTransaction(true)
-	a.bytes, a.ops = 0, 0
-	return nil
+	return ioError(a.batch.commit(), "writing tablet %d", a.t.id)
 }
 
 func (a *applier) set(key, value []byte) error {
-	a.ops++
-	a.bytes += len(key)
-	if len(value) < valueThreshold {
-		a.bytes += len(value)
-	}
-	return ioError(a.txn.SetEntry(entryOf(a.st.space.key(key), value)), "writing tablet %d", a.t.id)
+	return ioError(a.batch.set(entryOf(a.st.space.key(key), value)), "writing tablet %d", a.t.id)
 }
 
 func (a *applier) delete(key []byte) error {
-	a.ops++
-	a.bytes += len(key)
-	return ioError(a.txn.Delete(a.st.space.key(key)), "writing tablet %d", a.t.id)
+	return ioError(a.batch.delete(a.st.space.key(key)), "writing tablet %d", a.t.id)
 }
 
-// read is a keyReader that sees what the transaction wrote.
+// read is a keyReader that sees what the batch wrote.
 func (a *applier) read(key []byte, read func([]byte) error) error {
 	var empty bool
-	err := viewItem(a.txn, key, &empty, read)
+	err := viewItem(a.batch.txn, key, &empty, read)
 	if err == nil && empty {
 		return a.t.store.view(key, read)
 	}

@@ -279,8 +279,8 @@ func (c *checker) records(sp *space) error {
 		return err
 	}
 	return sp.scan(c.txn, []byte{keyRecord}, func(key, value []byte) error {
-		if value[0] != recordVersion {
-			c.problem("record group %d: key %x has version %d", sp.id, key, value[0])
+		if _, err := sp.recordValue(key[1:], value, c.read); err != nil {
+			c.problem("record group %d, key %x: %v", sp.id, key, err)
 		}
 		return nil
 	})

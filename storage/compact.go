@@ -189,8 +189,8 @@ func (t *Tablet) replace(v *view, m *merge) error {
 		return nil // replaced or truncated meanwhile: look again
 	}
 	at := sort.Search(len(st.manifest), func(i int) bool { return st.manifest[i].firstRow >= run[0].firstRow })
-	a := &applier{t: t, st: st, txn: t.store.db.NewTransaction(true)}
-	defer func() { a.txn.Discard() }()
+	a := &applier{t: t, st: st, batch: t.store.newAtomicBatch()}
+	defer a.batch.discard()
 	dead := make([]deadSegment, len(run))
 	for i, s := range run {
 		if err := a.delete(manifestKey(s.firstRow)); err != nil {
@@ -408,13 +408,13 @@ func (t *Tablet) trimRuns() error {
 	if err := t.failure(); err != nil {
 		return err
 	}
-	a := &applier{t: t, st: t.state, txn: t.store.db.NewTransaction(true)}
-	defer func() { a.txn.Discard() }()
+	a := &applier{t: t, st: t.state, batch: t.store.newAtomicBatch()}
+	defer a.batch.discard()
 	manifest := slices.Clone(t.state.manifest)
 	var latest uint64
 	changed := false
 	for i, s := range manifest {
-		if !s.worthTrimming(old) || a.bytes > applyBytes {
+		if !s.worthTrimming(old) {
 			continue
 		}
 		runs, horizon := shorten(s.runs, old)

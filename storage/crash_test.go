@@ -131,7 +131,7 @@ func scriptOptions(dir, boot string) Options {
 		Now:  func() time.Time { return time.UnixMicro(1 << 50) },
 		Boot: func() string { return boot },
 		tune: func(b badger.Options) badger.Options {
-			return b.WithValueLogFileSize(4 << 20).WithMemTableSize(8 << 20)
+			return b.WithValueLogFileSize(4 << 20).WithMemTableSize(2 << 20)
 		},
 	}
 }
@@ -266,9 +266,7 @@ func (c *crashMatrix) verify(t *testing.T, w childWork, least uint64) {
 	if applied < least {
 		t.Fatalf("the store is at index %d, %d was promised", applied, least)
 	}
-	// Between the transactions of one group the store is ahead of its index.
-	want, known := c.digests[applied]
-	if between := w.Point == FaultApplyFlush && w.Boot == c.work.Boot; !known || (!between && digest(t, tab) != want) {
+	if want, known := c.digests[applied]; !known || digest(t, tab) != want {
 		t.Fatalf("at index %d the store differs from the log (known index: %t)", applied, known)
 	}
 	if err := c.script.replay(tab, nil); err != nil {

@@ -237,7 +237,7 @@ func (a *applier) mark(rows []uint64, ts uint64) (err error) {
 // saveMarks writes the pages of a segment's marks that changed. Records count
 // against the size of a transaction, so many pages share one.
 func (a *applier) saveMarks(ref *segmentRef, pages []int) error {
-	if len(pages) > manyPages || a.ops > applyOps {
+	if len(pages) > manyPages {
 		return a.set(deletesKey(ref.id), ref.deletes.encode())
 	}
 	for _, k := range pages {

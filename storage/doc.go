@@ -4,7 +4,7 @@
 // A Store owns the database, the cache of decoded column chunks and the
 // background work (compaction, reclaiming of space). A Tablet is one replica
 // of one tablet: it applies replicated Commands in log order, keeps the applied
-// index in the same Badger transaction as the effect, and serves Snapshots of
+// index in the same atomic write as the effect, and serves Snapshots of
 // what was committed at or before a timestamp. Records is a small ordered map
 // for state machines that hold no table rows.
 //

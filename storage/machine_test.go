@@ -376,6 +376,7 @@ func (mc *machine) reopen(rt *rapid.T) {
 
 func (mc *machine) start() {
 	mc.store = openQuiet(mc.t, mc.dir, Options{
+		tune:         tinyTransactions,
 		CompactAfter: 4, QuietAfter: 4 * time.Microsecond, History: 3 * time.Microsecond, DeletedHistory: 2 * time.Microsecond,
 		Now: func() time.Time { return time.UnixMicro(mc.now) }, DefaultOf: modelDefaultOf,
 	})

@@ -21,7 +21,8 @@ type syncMark struct {
 	// Version is the last durable one, while the store is open.
 	Version uint64 `json:"version"`
 	// Boot is the run of the machine that the store was opened in: while it goes
-	// on, nothing that was written is lost even if the process dies.
+	// on, nothing that was written is lost even if the process dies. It is empty
+	// while an atomic batch is partly written; see armRollback.
 	Boot string `json:"boot"`
 	// Logs are the durable bytes of the log files that were growing.
 	Logs map[string]int64 `json:"logs"`

@@ -11,7 +11,19 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/dgraph-io/badger/v4"
 )
+
+// powerOptions fit every entry of a script into one Badger transaction, so the
+// store syncs only when the test asks.
+func powerOptions(dir, boot string) Options {
+	opts := scriptOptions(dir, boot)
+	opts.tune = func(b badger.Options) badger.Options {
+		return b.WithValueLogFileSize(4 << 20).WithMemTableSize(12 << 20)
+	}
+	return opts
+}
 
 // TestPowerFailure builds what a disk may hold after a power failure: tables,
 // which are synced as they are written, and of the logs all that was there at
@@ -42,7 +54,7 @@ func TestPowerFailure(t *testing.T) {
 			if lost == 0 {
 				t.Fatal("no page was lost")
 			}
-			s := openQuiet(t, dir, scriptOptions(dir, "second"))
+			s := openQuiet(t, dir, powerOptions(dir, "second"))
 			tab := mustTablet(t, s, scriptTable())
 			if tab.Applied() != durable || digest(t, tab) != digests[durable] {
 				t.Fatalf("%d pages lost: the store is at %d and differs from the log: %t; the last sync was at %d",
@@ -77,7 +89,7 @@ func TestPowerFailureWhileClosing(t *testing.T) {
 	log := newScript(t, seed, 20)
 	digests := log.digests()
 	dir, failed := t.TempDir(), t.TempDir()
-	s := openQuiet(t, dir, scriptOptions(dir, "first"))
+	s := openQuiet(t, dir, powerOptions(dir, "first"))
 	tab := mustTablet(t, s, scriptTable())
 	var durable uint64
 	err := log.replay(tab, func(e logEntry) error {
@@ -100,7 +112,7 @@ func TestPowerFailureWhileClosing(t *testing.T) {
 		t.Fatal(err)
 	}
 	copyStill(t, dir, failed)
-	s = openQuiet(t, failed, scriptOptions(failed, "second"))
+	s = openQuiet(t, failed, powerOptions(failed, "second"))
 	tab = mustTablet(t, s, scriptTable())
 	if tab.Applied() != durable || digest(t, tab) != digests[durable] {
 		t.Fatalf("the store is at %d, the last sync was at %d", tab.Applied(), durable)
@@ -113,7 +125,7 @@ func TestPowerFailureWhileClosing(t *testing.T) {
 // indexes of the tablet and the records at the sync.
 func writeAndFail(t *testing.T, log *script, synced, failed string) (durable, records uint64) {
 	dir := t.TempDir()
-	s := openQuiet(t, dir, scriptOptions(dir, "first"))
+	s := openQuiet(t, dir, powerOptions(dir, "first"))
 	tab := mustTablet(t, s, scriptTable())
 	n := 0
 	err := log.replay(tab, func(e logEntry) error {
@@ -140,7 +152,7 @@ func writeAndFail(t *testing.T, log *script, synced, failed string) (durable, re
 
 // flushMemtable writes more than a memtable of small values.
 func flushMemtable(r *Records, n int) error {
-	for i := range 40 {
+	for i := range 50 {
 		var puts []Record
 		for k := range 64 {
 			puts = append(puts, Record{Key: fmt.Appendf(nil, "%d-%d-%d", n, i, k), Value: bytes.Repeat([]byte{byte(k)}, valueThreshold-10)})

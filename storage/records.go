@@ -97,25 +97,23 @@ func (r *Records) Update(applied uint64, puts []Record, deletes [][]byte) error 
 	if err := r.usable(); err != nil {
 		return err
 	}
-	txn := r.store.db.NewTransaction(true)
-	defer txn.Discard()
+	batch := r.store.newAtomicBatch()
+	defer batch.discard()
 	for _, p := range puts {
-		// The stored value has a version in front, so it is never empty.
-		value := append([]byte{recordVersion}, p.Value...)
-		if err := txn.SetEntry(entryOf(r.space.key([]byte{keyRecord}, p.Key), value)); err != nil {
+		if err := r.put(batch, p); err != nil {
 			return ioError(err, "updating record group %d", r.id)
 		}
 	}
 	for _, k := range deletes {
-		if err := txn.Delete(r.space.key([]byte{keyRecord}, k)); err != nil {
+		if err := errors.Join(batch.delete(r.space.key([]byte{keyRecord}, k)), r.deleteChunks(batch, k, 0)); err != nil {
 			return ioError(err, "updating record group %d", r.id)
 		}
 	}
 	value := binary.BigEndian.AppendUint64([]byte{recordVersion}, applied)
-	if err := txn.Set(r.space.key([]byte{keyApplied}), value); err != nil {
+	if err := batch.set(entryOf(r.space.key([]byte{keyApplied}), value)); err != nil {
 		return ioError(err, "updating record group %d", r.id)
 	}
-	if err := txn.Commit(); err != nil {
+	if err := batch.commit(); err != nil {
 		return ioError(err, "updating record group %d", r.id)
 	}
 	r.applied = applied
@@ -129,17 +127,15 @@ func (r *Records) Get(key []byte) ([]byte, bool, error) {
 	if err := r.usable(); err != nil {
 		return nil, false, err
 	}
-	value, err := r.store.get(r.space.key([]byte{keyRecord}, key))
+	stored, err := r.store.get(r.space.key([]byte{keyRecord}, key))
 	if errors.Is(err, badger.ErrKeyNotFound) {
 		return nil, false, nil
 	}
 	if err != nil {
 		return nil, false, ioError(err, "reading record group %d", r.id)
 	}
-	if value[0] != recordVersion {
-		return nil, false, fmt.Errorf("reading record group %d: version %d is unknown to this release", r.id, value[0])
-	}
-	return value[1:], true, nil
+	value, err := r.space.recordValue(key, stored, r.store.view)
+	return value, err == nil, ioError(err, "reading record group %d", r.id)
 }
 
 // Scan calls visit for every record whose key has the prefix, in key order, as
@@ -152,11 +148,12 @@ func (r *Records) Scan(prefix []byte, visit func(key, value []byte) error) error
 	}
 	txn := r.store.db.NewTransaction(false)
 	defer txn.Discard()
-	return r.space.scan(txn, append([]byte{keyRecord}, prefix...), func(key, value []byte) error {
-		if value[0] != recordVersion {
-			return fmt.Errorf("record version %d is unknown to this release", value[0])
+	return r.space.scan(txn, append([]byte{keyRecord}, prefix...), func(key, stored []byte) error {
+		value, err := r.space.recordValue(key[1:], stored, r.store.view)
+		if err != nil {
+			return err
 		}
-		return visit(bytes.Clone(key[1:]), bytes.Clone(value[1:]))
+		return visit(bytes.Clone(key[1:]), value)
 	})
 }
 

@@ -295,19 +295,19 @@ func rollBack(opts Options, version uint64) (err error) {
 	all.AllVersions, all.PrefetchValues = true, false
 	it := txn.NewIterator(all)
 	defer it.Close()
-	batch := db.NewWriteBatch()
-	defer batch.Cancel()
+	batch := (&Store{db: db}).newBulkBatch()
+	defer batch.discard()
 	for it.Rewind(); it.Valid(); {
 		if err := rollBackKey(it, batch, version); err != nil {
 			return err
 		}
 		opts.fault(FaultRollback)
 	}
-	return batch.Flush()
+	return batch.commit()
 }
 
 // rollBackKey handles one key, whose versions come latest first.
-func rollBackKey(it *badger.Iterator, batch *badger.WriteBatch, version uint64) error {
+func rollBackKey(it *badger.Iterator, batch *writeBatch, version uint64) error {
 	key := it.Item().KeyCopy(nil)
 	changed, restored := it.Item().Version() > version, false
 	for ; it.Valid() && string(it.Item().Key()) == string(key); it.Next() {
@@ -317,7 +317,7 @@ func rollBackKey(it *badger.Iterator, batch *badger.WriteBatch, version uint64) 
 		}
 		restored = true
 		if item.IsDeletedOrExpired() {
-			if err := batch.Delete(key); err != nil {
+			if err := batch.delete(key); err != nil {
 				return err
 			}
 			continue
@@ -329,12 +329,12 @@ func rollBackKey(it *badger.Iterator, batch *badger.WriteBatch, version uint64) 
 		if len(value) == 0 {
 			return errors.New("the value is missing from the value log")
 		}
-		if err := batch.SetEntry(badger.NewEntry(key, value).WithMeta(item.UserMeta())); err != nil {
+		if err := batch.set(badger.NewEntry(key, value).WithMeta(item.UserMeta())); err != nil {
 			return err
 		}
 	}
 	if changed && !restored {
-		return batch.Delete(key)
+		return batch.delete(key)
 	}
 	return nil
 }

@@ -148,20 +148,20 @@ func (s *Store) deleteKeys(ctx context.Context, prefix []byte, doomed func(key [
 	opts.Prefix = prefix
 	it := txn.NewIterator(opts)
 	defer it.Close()
-	batch := s.db.NewWriteBatch()
-	defer batch.Cancel()
+	batch := s.newBulkBatch()
+	defer batch.discard()
 	for it.Rewind(); it.Valid(); it.Next() {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		if item := it.Item(); doomed == nil || doomed(item.Key()) {
 			s.deleted.Add(item.EstimatedSize())
-			if err := batch.Delete(item.KeyCopy(nil)); err != nil {
+			if err := batch.delete(item.KeyCopy(nil)); err != nil {
 				return ioError(err, "deleting data")
 			}
 		}
 	}
-	return ioError(batch.Flush(), "deleting data")
+	return ioError(batch.commit(), "deleting data")
 }
 
 // get returns a copy of one value, badger.ErrKeyNotFound if there is none.

@@ -187,16 +187,16 @@ func (sp *space) installStream(r io.Reader, stop <-chan struct{}) (*space, error
 	if err != nil {
 		return nil, err
 	}
-	batch := sp.store.db.NewWriteBatch()
-	defer batch.Cancel()
+	batch := sp.store.newBulkBatch()
+	defer batch.discard()
 	err = readStream(r, next, stop, func(key, value []byte) error {
 		e := entryOf(next.key(key), bytes.Clone(value))
-		return ioError(batch.SetEntry(e), "writing a snapshot")
+		return ioError(batch.set(e), "writing a snapshot")
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := batch.Flush(); err != nil {
+	if err := batch.commit(); err != nil {
 		return nil, ioError(err, "writing a snapshot")
 	}
 	return next, nil

@@ -33,6 +33,34 @@ func (s *Store) sync(force bool) error {
 	d := &s.durable
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	return s.syncLocked(force, d.boot)
+}
+
+// armRollback syncs the store and writes a mark that names no run of the machine.
+// If the process dies now, the next start treats that as a power failure: it rolls
+// the store back to the mark, and the Raft logs replay the rest. That makes several
+// Badger transactions atomic. On success the caller must call disarmRollback.
+// Syncs wait until then, and other writes go on.
+func (s *Store) armRollback() error {
+	s.durable.mu.Lock()
+	err := s.syncLocked(true, "")
+	if err != nil {
+		s.durable.mu.Unlock()
+	}
+	return err
+}
+
+// disarmRollback makes the writes since armRollback durable. If they have failed,
+// the mark stays, and every later Sync fails.
+func (s *Store) disarmRollback(failure error) error {
+	d := &s.durable
+	defer d.mu.Unlock()
+	d.failed = ioError(failure, "writing to the store in %s", s.opts.Dir)
+	return s.syncLocked(true, d.boot)
+}
+
+func (s *Store) syncLocked(force bool, boot string) error {
+	d := &s.durable
 	if d.failed != nil {
 		return d.failed
 	}
@@ -44,7 +72,7 @@ func (s *Store) sync(force bool) error {
 		pin.Discard()
 		return nil
 	}
-	if err := s.moveMark(pin); err != nil {
+	if err := s.moveMark(pin, boot); err != nil {
 		pin.Discard()
 		d.failed = ioError(err, "syncing the store in %s", s.opts.Dir)
 		return d.failed
@@ -57,7 +85,7 @@ func (s *Store) sync(force bool) error {
 // moveMark syncs the files that hold the versions up to the pin's and marks
 // that version as durable. Tables and the manifest Badger syncs itself. Values
 // go before the logs that refer to them.
-func (s *Store) moveMark(pin *badger.Txn) error {
+func (s *Store) moveMark(pin *badger.Txn, boot string) error {
 	s.opts.fault(FaultSyncFiles)
 	files, err := listStore(s.opts.Dir)
 	if err != nil {
@@ -82,7 +110,7 @@ func (s *Store) moveMark(pin *badger.Txn) error {
 		return err
 	}
 	s.opts.fault(FaultSyncMark)
-	mark := syncMark{Version: pin.ReadTs(), Boot: s.durable.boot, Logs: ends, Manifest: size, First: first}
+	mark := syncMark{Version: pin.ReadTs(), Boot: boot, Logs: ends, Manifest: size, First: first}
 	if err := writeMark(s.opts.Dir, mark); err != nil {
 		return err
 	}
@@ -134,11 +162,15 @@ func (s *Store) openMark(boot string) error {
 	s.opts.fault(FaultOpenMark)
 	s.durable.boot = boot
 	s.durable.pin = s.db.NewTransaction(false)
-	return s.moveMark(s.durable.pin)
+	return s.moveMark(s.durable.pin, boot)
 }
 
-// closeMark follows the closing of the database.
+// closeMark follows the closing of the database. After a failed sync or a partly
+// written batch it leaves the last mark for the next start.
 func (s *Store) closeMark() error {
+	if s.durable.failed != nil {
+		return nil
+	}
 	s.opts.fault(FaultCloseMark)
 	return markClosed(s.opts.Dir)
 }

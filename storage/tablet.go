@@ -541,11 +541,11 @@ func (t *Tablet) deleteDead(d deadData) error {
 		t.store.cache.dropInstance(d.instance)
 		return d.space.clear()
 	}
-	batch := t.store.db.NewWriteBatch()
-	defer batch.Cancel()
+	batch := t.store.newBulkBatch()
+	defer batch.discard()
 	for _, s := range d.segments {
 		for p := range s.parts {
-			if err := batch.Delete(d.space.key(partKey(s.id, p))); err != nil {
+			if err := batch.delete(d.space.key(partKey(s.id, p))); err != nil {
 				return ioError(err, "deleting segment %d", s.id)
 			}
 		}
@@ -557,18 +557,18 @@ func (t *Tablet) deleteDead(d deadData) error {
 		t.store.cache.dropSegment(d.instance, s.id, s.chunks)
 		t.store.deleted.Add(int64(s.bytes))
 	}
-	return ioError(batch.Flush(), "deleting segments")
+	return ioError(batch.commit(), "deleting segments")
 }
 
-func deleteMarkRecords(batch *badger.WriteBatch, sp *space, s deadSegment) error {
-	if err := batch.Delete(sp.key(deletesKey(s.id))); err != nil {
+func deleteMarkRecords(batch *writeBatch, sp *space, s deadSegment) error {
+	if err := batch.delete(sp.key(deletesKey(s.id))); err != nil {
 		return ioError(err, "deleting the marks of segment %d", s.id)
 	}
 	for k, p := range s.deletes.pages {
 		if p == nil {
 			continue
 		}
-		if err := batch.Delete(sp.key(deletePageKey(s.id, k))); err != nil {
+		if err := batch.delete(sp.key(deletePageKey(s.id, k))); err != nil {
 			return ioError(err, "deleting the marks of segment %d", s.id)
 		}
 	}
