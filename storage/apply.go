@@ -82,12 +82,7 @@ func (a *applier) delete(key []byte) error {
 
 // read is a keyReader that sees what the batch wrote.
 func (a *applier) read(key []byte, read func([]byte) error) error {
-	var empty bool
-	err := viewItem(a.batch.txn, key, &empty, read)
-	if err == nil && empty {
-		return a.t.store.view(key, read)
-	}
-	return err
+	return viewItem(a.batch.txn, key, read)
 }
 
 func (a *applier) apply(c Command) (Result, error) {
@@ -419,7 +414,7 @@ func (a *applier) forget(tx *transaction, dropData bool) error {
 			if s.meta != nil {
 				chunks = len(s.meta.columns)
 			}
-			a.dead = append(a.dead, deadSegment{id: s.id, parts: int(s.parts), chunks: chunks, bytes: int(s.bytes)})
+			a.dead = append(a.dead, deadSegment{id: s.id, parts: int(s.parts), chunks: chunks})
 		}
 	}
 	return nil

@@ -22,8 +22,9 @@ type writeBatch struct {
 	bytes int // of the values in txn
 	limit int // of bytes
 
-	atomic bool
-	armed  bool // the batch has called armRollback and not yet disarmRollback
+	deletes bool // the batch has deleted a key
+	atomic  bool
+	armed   bool // the batch has called armRollback and not yet disarmRollback
 }
 
 // newAtomicBatch returns a batch that a crash leaves whole or absent. A batch that
@@ -45,6 +46,7 @@ func (b *writeBatch) set(e *badger.Entry) error {
 
 // delete removes a key, which the caller must not change afterwards.
 func (b *writeBatch) delete(key []byte) error {
+	b.deletes = true
 	return b.add(0, func() error { return b.txn.Delete(key) })
 }
 
@@ -72,7 +74,13 @@ func (b *writeBatch) add(bytes int, write func() error) error {
 }
 
 func (b *writeBatch) commitTxn() error {
-	return b.txn.Commit()
+	b.store.commitMu.RLock()
+	defer b.store.commitMu.RUnlock()
+	err := b.txn.Commit()
+	if b.deletes || b.bytes >= valueThreshold {
+		b.store.garbage.Store(true)
+	}
+	return err
 }
 
 // commit writes the rest of the batch.

@@ -266,12 +266,7 @@ func (c *checker) get(key []byte) (out []byte, err error) {
 
 // read is the checker's keyReader.
 func (c *checker) read(key []byte, read func([]byte) error) error {
-	empty := false
-	err := viewItem(c.txn, key, &empty, read)
-	if err == nil && empty {
-		return errors.New("the value is missing from the value log")
-	}
-	return err
+	return viewItem(c.txn, key, read)
 }
 
 func (c *checker) records(sp *space) error {

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -62,7 +63,11 @@ func (t *Tablet) compactOnce(stop <-chan struct{}) (done bool, err error) {
 		}
 		m := newMerge(run, p.old)
 		if m.rows > 0 {
-			if m.segment, err = t.encodeMerged(v, table, m, p.defaults); err != nil {
+			m.segment, err = t.encodeMerged(v, table, m, p.defaults)
+			if errors.Is(err, errMergeTooLarge) {
+				continue
+			}
+			if err != nil {
 				return false, err
 			}
 		}
@@ -131,6 +136,10 @@ func (m *merge) remaining(s *segmentRef, old uint64) []int32 {
 	return keep
 }
 
+// errMergeTooLarge says that a run decodes to more than maxMergedBytes. The sizes
+// are recorded, so the next pick chooses a shorter run.
+var errMergeTooLarge = errors.New("the segments are too large to merge")
+
 // encodeMerged encodes the rows that remain as one segment. It reads past the
 // cache, as nobody will ask for these chunks again.
 func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults *columnDefaults) (*Segment, error) {
@@ -140,6 +149,7 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 	}
 	present, ordinals := presentColumns(table, m.run)
 	var batches []*columnar.Batch
+	var total int64
 	for i, seg := range m.run {
 		if m.keep[i] != nil && len(m.keep[i]) == 0 {
 			continue
@@ -147,6 +157,14 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 		cols, err := r.decodeColumns(seg.id, seg.meta, ordinals)
 		if err != nil {
 			return nil, err
+		}
+		var size int64
+		for _, col := range cols {
+			size += flatSize(col)
+		}
+		seg.meta.decoded.Store(max(size, seg.meta.decoded.Load()))
+		if total += size; total > maxMergedBytes && len(m.run) > 1 {
+			return nil, errMergeTooLarge
 		}
 		batches = append(batches, &columnar.Batch{Len: seg.meta.rows, Cols: cols, Sel: m.keep[i]})
 	}
@@ -197,7 +215,7 @@ func (t *Tablet) replace(v *view, m *merge) error {
 			return t.fail(err)
 		}
 		dead[i] = deadSegment{
-			id: s.id, parts: s.meta.parts, chunks: len(s.meta.columns), bytes: s.meta.head + s.meta.bytes, deletes: s.deletes,
+			id: s.id, parts: s.meta.parts, chunks: len(s.meta.columns), deletes: s.deletes,
 		}
 	}
 	var merged []*segmentRef
@@ -436,4 +454,20 @@ func (t *Tablet) trimRuns() error {
 		return t.fail(err)
 	}
 	return nil
+}
+
+// flatSize is the memory of a decoded column once its dictionary or constant is
+// expanded.
+func flatSize(v *columnar.Vector) int64 {
+	if v.Const {
+		return int64(v.Len) * int64(len(v.Data))
+	}
+	size := int64(len(v.Data) + 4*len(v.Offsets))
+	for _, code := range v.Codes {
+		size += 4 + int64(v.Dict.Offsets[code+1]-v.Dict.Offsets[code])
+	}
+	for _, child := range v.Children {
+		size += flatSize(child)
+	}
+	return size
 }

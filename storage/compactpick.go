@@ -15,6 +15,8 @@ const (
 	tidyShare = 8
 	// tidyDeadShare is deadShare in a quiet tablet.
 	tidyDeadShare = 1024
+	// maxMergedBytes bounds the decoded input of a merge of several segments.
+	maxMergedBytes = 64 << 20
 )
 
 // picker chooses what to compact.
@@ -24,7 +26,46 @@ type picker struct {
 	least    int    // segments to merge
 	old      uint64 // rows deleted at or before can be left out
 	defaults *columnDefaults
-	quiet    bool // nobody writes
+	quiet    bool    // nobody writes
+	before   []int64 // before[i] is the memory that decoding manifest[:i] takes
+}
+
+// fits reports whether a run that begins at first may include last.
+func (p *picker) fits(first, last int) bool {
+	return first == last || (last-first < maxMergedInputs && p.before[last+1]-p.before[first] <= maxMergedBytes)
+}
+
+// ahead reports whether a segment has a column that this replica's metadata does
+// not know yet. Rewriting the segment would lose that column.
+func (p *picker) ahead(s *segmentRef) bool {
+	for i := range s.meta.columns {
+		if id := s.meta.columns[i].id; id >= p.table.NextColumnID && !p.hasColumn(i, id) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasColumn reports whether the table has a column id, probably at an ordinal.
+func (p *picker) hasColumn(ordinal, id int) bool {
+	return (ordinal < len(p.table.Columns) && p.table.ColumnID(ordinal) == id) || p.table.ColumnByID(id) >= 0
+}
+
+// droppedBytes is how much of a segment belongs to dropped columns. It is 0 if
+// no other column remains, since a segment needs one.
+func (p *picker) droppedBytes(s *segmentRef) (bytes int) {
+	remains := false
+	for i := range s.meta.columns {
+		if c := &s.meta.columns[i]; p.hasColumn(i, c.id) {
+			remains = true
+		} else {
+			bytes += int(c.chunk.size)
+		}
+	}
+	if !remains {
+		return 0
+	}
+	return bytes
 }
 
 // droppable is how many rows of a segment can be left out.
@@ -44,9 +85,16 @@ func (p *picker) droppable(s *segmentRef) int {
 // more had piled up, the dearer each merge would be.
 func (p *picker) pick() [][]*segmentRef {
 	rows := make([]int, len(p.manifest)) // that remain
+	p.before = make([]int64, len(p.manifest)+1)
 	for i, s := range p.manifest {
-		gone := p.droppable(s)
-		rows[i] = s.meta.rows - gone
+		if p.ahead(s) {
+			return nil // until the metadata has caught up
+		}
+		rows[i] = s.meta.rows - p.droppable(s)
+		p.before[i+1] = p.before[i]
+		if rows[i] > 0 {
+			p.before[i+1] += max(int64(s.meta.bytes), s.meta.decoded.Load())
+		}
 	}
 	taken := make([]bool, len(p.manifest))
 	runs := p.ofClass(sizeClassRatio, rows, taken)
@@ -76,7 +124,7 @@ func (p *picker) heavyRuns(rows []int, taken []bool) (runs [][]*segmentRef) {
 			continue
 		}
 		end, total := i+1, rows[i]
-		for end < len(p.manifest) && end-i < maxMergedInputs && heavy(end) &&
+		for end < len(p.manifest) && p.fits(i, end) && heavy(end) &&
 			total+rows[end] <= SegmentRows && p.mergeable(p.manifest[i], p.manifest[end]) {
 			total, end = total+rows[end], end+1
 		}
@@ -90,7 +138,7 @@ func (p *picker) heavyRuns(rows []int, taken []bool) (runs [][]*segmentRef) {
 func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*segmentRef) {
 	for i := 0; i < len(p.manifest); {
 		total, largest, end, full := 0, 0, i, false
-		for end < len(p.manifest) && end-i < maxMergedInputs && rows[end] <= class && p.mergeable(p.manifest[i], p.manifest[end]) {
+		for end < len(p.manifest) && p.fits(i, end) && rows[end] <= class && p.mergeable(p.manifest[i], p.manifest[end]) {
 			if full = total+rows[end] > SegmentRows; full {
 				break
 			}
@@ -112,7 +160,7 @@ func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*segment
 func (p *picker) tidy(rows []int) []*segmentRef {
 	for i := 0; i < len(p.manifest); {
 		total, largest, end := 0, 0, i
-		for end < len(p.manifest) && end-i < maxMergedInputs && total+rows[end] <= SegmentRows && p.mergeable(p.manifest[i], p.manifest[end]) {
+		for end < len(p.manifest) && p.fits(i, end) && total+rows[end] <= SegmentRows && p.mergeable(p.manifest[i], p.manifest[end]) {
 			total, largest, end = total+rows[end], max(largest, rows[end]), end+1
 		}
 		if end-i > 1 && (end-i >= p.least || total-largest >= largest/tidyShare) {
@@ -128,10 +176,11 @@ func (p *picker) tidy(rows []int) []*segmentRef {
 	return nil
 }
 
-// heavy reports whether enough of a segment's rows can be left out to rewrite
-// it for that alone.
+// heavy reports whether enough of a segment's rows or columns can be left out
+// to rewrite it for that alone.
 func (p *picker) heavy(s *segmentRef, remain int) bool {
-	return (s.meta.rows-remain)*deadShare > s.meta.rows
+	return (s.meta.rows-remain)*deadShare > s.meta.rows ||
+		(s.dropped == 0 && p.droppedBytes(s)*deadShare > s.meta.bytes)
 }
 
 // mergeable reports whether two segments can become one: where rows that lack a

@@ -172,11 +172,11 @@ func crashScript(t *childT, w childWork) error {
 			continue
 		case 3:
 			err = tab.InstallSnapshot(bytes.NewReader(saved(t, tab)), nil)
-		case 4: // what is deleted counts once it has left the memtable
+		case 4:
 			settle(t, tab)
 			if err = s.Close(); err == nil {
 				s, tab = open()
-				s.reclaim()
+				reclaim(t, s)
 			}
 		default:
 			continue

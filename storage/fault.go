@@ -25,6 +25,7 @@ const (
 	FaultCollect        FaultPoint = "compact: before replaced segments are deleted"
 	FaultCollected      FaultPoint = "compact: after replaced segments are deleted"
 	FaultReclaim        FaultPoint = "reclaim: values are moved, their old file is there"
+	FaultReclaimed      FaultPoint = "reclaim: an old file is removed"
 
 	// A snapshot is saved and installed.
 	FaultSaveFrame     FaultPoint = "snapshot: a frame is saved"
@@ -45,7 +46,7 @@ func FaultPoints() []FaultPoint {
 	return []FaultPoint{
 		FaultApplyFlush, FaultApplyCommit, FaultApplied, FaultStagePart,
 		FaultSyncFiles, FaultSyncMark, FaultSynced,
-		FaultMerged, FaultManifestSwitch, FaultSwitched, FaultCollect, FaultCollected, FaultReclaim,
+		FaultMerged, FaultManifestSwitch, FaultSwitched, FaultCollect, FaultCollected, FaultReclaim, FaultReclaimed,
 		FaultSaveFrame, FaultInstallFrame, FaultInstallStaged, FaultInstallHead, FaultInstalled,
 		FaultRollback, FaultRolledBack, FaultOpenMark, FaultCloseMark,
 	}

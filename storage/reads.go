@@ -29,11 +29,7 @@ func (r *reads) read(key []byte, read func([]byte) error) error {
 	if err != nil {
 		return err
 	}
-	empty := false
-	if err := readItem(item, &empty, read); err != nil || !empty {
-		return err
-	}
-	return r.store.view(key, read) // it has moved since
+	return itemValue(item, false, read)
 }
 
 func (r *reads) find(key []byte) (*badger.Item, error) {

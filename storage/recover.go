@@ -16,6 +16,7 @@ import (
 	"github.com/dgraph-io/badger/v4/table"
 
 	"skein/sqlstate"
+	"skein/storage/internal/valuelog"
 )
 
 func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
@@ -40,6 +41,9 @@ func recoverStore(opts Options, boot string) error {
 		return err
 	}
 	if err := dropEmpty(opts.Dir); err != nil {
+		return err
+	}
+	if err := valuelog.ResetStatistics(opts.Dir); err != nil {
 		return err
 	}
 	if err := guardValues(opts, mark); err != nil {

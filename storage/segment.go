@@ -104,6 +104,8 @@ type segmentMeta struct {
 	parts    int
 	head     int // bytes of the first part before the first chunk
 	bytes    int // of all chunks
+	// decoded is the memory that all columns take, 0 until compaction has read them.
+	decoded atomic.Int64
 }
 
 // EncodeSegment encodes the selected rows of the batches, in order, into one

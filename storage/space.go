@@ -155,7 +155,6 @@ func (s *Store) deleteKeys(ctx context.Context, prefix []byte, doomed func(key [
 			return err
 		}
 		if item := it.Item(); doomed == nil || doomed(item.Key()) {
-			s.deleted.Add(item.EstimatedSize())
 			if err := batch.delete(item.KeyCopy(nil)); err != nil {
 				return ioError(err, "deleting data")
 			}
@@ -174,40 +173,20 @@ func (s *Store) get(key []byte) ([]byte, error) {
 	return out, err
 }
 
-// view passes a value to read, which must not keep it. Values are never empty:
-// Badger answers with nothing when a value log file is rewritten between the
-// look-up and the read, so an empty value is looked up again.
+// view passes a value to read, which must not keep it.
 func (s *Store) view(key []byte, read func([]byte) error) error {
-	const attempts = 3
-	for range attempts {
-		if s.closed.Load() {
-			return ErrClosed
-		}
-		empty := false
-		err := s.db.View(func(txn *badger.Txn) error { return viewItem(txn, key, &empty, read) })
-		if err != nil || !empty {
-			return err
-		}
+	if s.closed.Load() {
+		return ErrClosed
 	}
-	return errors.New("the value is missing from the value log")
+	return s.db.View(func(txn *badger.Txn) error { return viewItem(txn, key, read) })
 }
 
-func viewItem(txn *badger.Txn, key []byte, empty *bool, read func([]byte) error) error {
+func viewItem(txn *badger.Txn, key []byte, read func([]byte) error) error {
 	item, err := txn.Get(key)
 	if err != nil {
 		return err
 	}
-	return readItem(item, empty, read)
-}
-
-// readItem passes an item's value to read, unless it is empty.
-func readItem(item *badger.Item, empty *bool, read func([]byte) error) error {
-	return itemValue(item, false, func(value []byte) error {
-		if *empty = len(value) == 0; *empty {
-			return nil
-		}
-		return read(value)
-	})
+	return itemValue(item, false, read)
 }
 
 // scan calls read with the key, less the space's prefix, and the value of
@@ -222,9 +201,6 @@ func (sp *space) scan(txn *badger.Txn, prefix []byte, read func(key, value []byt
 	for it.Rewind(); it.Valid(); it.Next() {
 		item := it.Item()
 		err := itemValue(item, true, func(value []byte) error {
-			if len(value) == 0 {
-				return fmt.Errorf("the value of key %x is missing from the value log", item.Key())
-			}
 			return read(item.Key()[len(sp.prefix):], value)
 		})
 		if err != nil {

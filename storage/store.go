@@ -62,15 +62,13 @@ const (
 	// valueThreshold sends larger values to the value log. Segments of a few
 	// rows stay in the LSM tree, which reclaims their space cheaply.
 	valueThreshold = 4 << 10
-	valueLogBytes  = 64 << 20
-	blockCache     = 8 << 20
-	maintainEvery  = 15 * time.Second
-	// reclaimBytes of deleted values make a pass over the value log worthwhile.
-	reclaimBytes = 64 << 20
+	// valueLogBytes also bounds the garbage in the file that is being written.
+	valueLogBytes = 32 << 20
+	maintainEvery = 10 * time.Second
 )
 
 // Store is the data of one worker: one Badger database, one cache, and the
-// goroutine that compacts tablets and reclaims space. It is safe for
+// goroutines that compact tablets and reclaim space. It is safe for
 // concurrent use.
 type Store struct {
 	db    *badger.DB
@@ -80,6 +78,9 @@ type Store struct {
 	lock  *flock.Flock
 
 	durable durability
+	// commitMu is shared by commits. Garbage collection holds it alone while it
+	// copies a value, so that the copy cannot overwrite a newer write.
+	commitMu sync.RWMutex
 
 	mu      sync.Mutex
 	tablets map[catalog.TabletID]*Tablet
@@ -87,7 +88,7 @@ type Store struct {
 	closed  atomic.Bool // set under mu; read without where a late look is harmless
 
 	instances atomic.Uint64 // numbers tablet states for cache keys
-	deleted   atomic.Int64  // bytes deleted since the last reclaim
+	garbage   atomic.Bool   // a write since the last garbage collection may have left garbage
 	work      chan catalog.TabletID
 	stop      chan struct{}
 	done      sync.WaitGroup
@@ -107,8 +108,8 @@ func Open(opts Options) (*Store, error) {
 	if err != nil {
 		return nil, ioError(err, "opening the store in %s", opts.Dir)
 	}
-	s.done.Add(1)
-	go s.maintain()
+	s.done.Go(s.maintain)
+	s.done.Go(s.collectGarbage)
 	return s, nil
 }
 
@@ -185,14 +186,14 @@ func badgerOptions(opts Options) badger.Options {
 		WithNumVersionsToKeep(1).
 		WithMemTableSize(memTableBytes).
 		WithNumMemtables(2).
-		WithNumLevelZeroTables(4).
+		WithNumLevelZeroTables(2).
 		WithNumLevelZeroTablesStall(12).
 		WithNumCompactors(2).
 		WithNumGoroutines(2).
 		WithBaseTableSize(4 << 20).
 		WithValueThreshold(valueThreshold).
 		WithValueLogFileSize(valueLogBytes).
-		WithBlockCacheSize(blockCache).
+		WithBlockCacheSize(0).         // uncompressed blocks are read from the memory map
 		WithCompression(options.None). // chunks are compressed already
 		WithMetricsEnabled(false).
 		WithLogger(badgerLog{opts.Logger})
@@ -310,7 +311,6 @@ func (s *Store) kick(id catalog.TabletID) {
 }
 
 func (s *Store) maintain() {
-	defer s.done.Done()
 	ticker := time.NewTicker(maintainEvery)
 	defer ticker.Stop()
 	for {
@@ -326,9 +326,6 @@ func (s *Store) maintain() {
 			for _, t := range s.openTablets() {
 				s.maintainTablet(t)
 			}
-		}
-		if s.deleted.Load() > reclaimBytes {
-			s.reclaim()
 		}
 	}
 }
@@ -350,50 +347,4 @@ func (s *Store) maintainTablet(t *Tablet) {
 	if err := t.compact(s.stop); err != nil && !errors.Is(err, ErrClosed) {
 		s.log.Warn("tablet maintenance failed", "tablet", uint64(t.id), "error", err)
 	}
-}
-
-// reclaim lets Badger notice deleted values and rewrite the value log files
-// that are mostly dead.
-func (s *Store) reclaim() {
-	s.deleted.Store(0)
-	// Syncing moves the mark, whose version holds deleted values in place.
-	if err := s.Sync(); err != nil {
-		s.log.Warn("syncing the store before reclaiming space failed", "error", err)
-		return
-	}
-	if err := s.db.Flatten(1); err != nil {
-		s.log.Warn("flattening the LSM tree failed", "error", err)
-		return
-	}
-	for !isStopped(s.stop) {
-		err := s.reclaimFile()
-		if err == nil {
-			continue
-		}
-		if !errors.Is(err, badger.ErrNoRewrite) && !errors.Is(err, badger.ErrRejected) {
-			s.log.Warn("reclaiming value log space failed", "error", err)
-		}
-		return
-	}
-}
-
-// reclaimFile rewrites one value log file. Badger deletes it at once, though
-// what was moved is not durable: an open iterator puts that off until it is. If
-// it cannot be made so the iterator stays, and the store takes no more writes
-// that count.
-func (s *Store) reclaimFile() error {
-	txn := s.db.NewTransaction(false)
-	opts := badger.DefaultIteratorOptions
-	opts.PrefetchValues = false
-	it := txn.NewIterator(opts)
-	err := s.db.RunValueLogGC(0.5)
-	if err == nil {
-		s.opts.fault(FaultReclaim)
-		if err := s.sync(true); err != nil {
-			return err
-		}
-	}
-	it.Close()
-	txn.Discard()
-	return err
 }

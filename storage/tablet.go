@@ -2,7 +2,6 @@ package storage
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -94,7 +93,6 @@ type deadSegment struct {
 	id      uint64
 	parts   int
 	chunks  int
-	bytes   int
 	deletes *deleteMarks // whose records go with it
 }
 
@@ -429,16 +427,12 @@ func (st *tabletState) transaction(id string) *transaction {
 // loadMetas reads the metadata of all segments.
 func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match func(*segmentMeta) error) error {
 	read := func(id uint64) (meta *segmentMeta, err error) {
-		var empty bool
-		err = viewItem(txn, st.space.key(partKey(id, 0)), &empty, func(part []byte) error {
+		err = viewItem(txn, st.space.key(partKey(id, 0)), func(part []byte) error {
 			if meta, err = decodeSegmentMeta(part); err == nil {
 				err = match(meta)
 			}
 			return err
 		})
-		if err == nil && empty {
-			err = errors.New("the value is missing from the value log")
-		}
 		if err != nil {
 			return nil, corrupted(tablet, id, "metadata", err)
 		}
@@ -555,7 +549,6 @@ func (t *Tablet) deleteDead(d deadData) error {
 			}
 		}
 		t.store.cache.dropSegment(d.instance, s.id, s.chunks)
-		t.store.deleted.Add(int64(s.bytes))
 	}
 	return ioError(batch.commit(), "deleting segments")
 }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"runtime/debug"
@@ -32,23 +33,11 @@ func isPart(key []byte) bool {
 }
 
 // itemValue passes an item's value to read, which must not keep it; whole asks
-// for the checksum of parts, too. Badger answers with nothing when a value log
-// file is rewritten between the look-up and the read. On damaged files it
-// panics, or meets a memory fault, which become errors.
-func itemValue(item *badger.Item, whole bool, read func([]byte) error) (err error) {
-	reading := false
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if reading {
-			return // not Badger's: an ordinary return, or a panic of read
-		}
-		if r := recover(); r != nil {
-			err = fmt.Errorf("the value log does not parse: %v", r)
-		}
-	}()
-	return item.Value(func(value []byte) error {
-		if item.UserMeta()&valueSummed != 0 && len(value) > 0 {
-			if len(value) < crc32.Size {
+// for the checksum of parts, too.
+func itemValue(item *badger.Item, whole bool, read func([]byte) error) error {
+	return rawValue(item, func(value []byte) error {
+		if item.UserMeta()&valueSummed != 0 {
+			if len(value) <= crc32.Size {
 				return errChecksum
 			}
 			sum := binary.BigEndian.Uint32(value[len(value)-crc32.Size:])
@@ -56,6 +45,29 @@ func itemValue(item *badger.Item, whole bool, read func([]byte) error) (err erro
 			if (whole || !isPart(item.Key())) && crc32.Checksum(value, castagnoli) != sum {
 				return fmt.Errorf("the value in the value log: %w", errChecksum)
 			}
+		}
+		return read(value)
+	})
+}
+
+// rawValue passes an item's value to read as it is stored. Stored values are never
+// empty. On damaged files Badger answers with nothing, panics, or meets a memory
+// fault; all of these become errors.
+func rawValue(item *badger.Item, read func([]byte) error) (err error) {
+	reading := false
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		r := recover()
+		if _, fault := r.(interface{ Addr() uintptr }); r != nil && reading && !fault {
+			panic(r) // a bug in read
+		}
+		if r != nil {
+			err = fmt.Errorf("the value log does not parse: %v", r)
+		}
+	}()
+	return item.Value(func(value []byte) error {
+		if len(value) == 0 {
+			return errors.New("the value is missing from the value log")
 		}
 		reading = true
 		return read(value)

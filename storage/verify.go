@@ -78,14 +78,7 @@ func (s *TabletSnapshot) verify() error {
 
 // verifySegment reads a segment's metadata and chunks and checks their sums.
 func verifySegment(txn *badger.Txn, sp *space, table *catalog.Table, id uint64) error {
-	read := func(key []byte, read func([]byte) error) error {
-		empty := false
-		err := viewItem(txn, key, &empty, read)
-		if err == nil && empty {
-			return sp.store.view(key, read)
-		}
-		return err
-	}
+	read := func(key []byte, read func([]byte) error) error { return viewItem(txn, key, read) }
 	r := &chunkReader{store: sp.store, table: table, tablet: catalog.TabletID(sp.id), space: sp, read: read}
 	var meta *segmentMeta
 	err := read(sp.key(partKey(id, 0)), func(part []byte) (err error) {

@@ -1,0 +1,241 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"skein/catalog"
+)
+
+// reclaim collects the garbage of a store that has no long readers.
+func reclaim(t testing.TB, s *Store) {
+	t.Helper()
+	finishPass(t, &reclaimer{store: s})
+}
+
+func finishPass(t testing.TB, r *reclaimer) {
+	t.Helper()
+	err := r.pass()
+	for i := 0; i < 60 && errors.Is(err, context.DeadlineExceeded); i++ {
+		err = r.pass()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+const smallValueLog = 1 << 20
+
+func reclaimOptions(boot string) Options {
+	opts := scriptOptions("", boot)
+	opts.CompactAfter = 1000
+	opts.tune = func(b badger.Options) badger.Options {
+		return b.WithValueLogFileSize(smallValueLog).WithMemTableSize(2 << 20)
+	}
+	return opts
+}
+
+// valueLogSize leaves out the file that is being written.
+func valueLogSize(t *testing.T, s *Store) (size uint64) {
+	t.Helper()
+	files, err := listStore(s.opts.Dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range files.values[:len(files.values)-1] {
+		info, err := os.Stat(filepath.Join(s.opts.Dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		size += uint64(info.Size())
+	}
+	return size
+}
+
+const (
+	otherTablet     = testTablet + 1
+	interleavedRows = 2000
+)
+
+// interleave fills two tablets in turns, so that they share every value log file.
+func interleave(t *testing.T, s *Store) (kept, other *Tablet) {
+	log := newScript(t, 1, 0)
+	kept = mustTablet(t, s, scriptTable())
+	other, err := s.OpenTablet(scriptTable(), otherTablet)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range interleavedRows / 100 {
+		for _, tab := range []*Tablet{kept, other} {
+			mustOutcome(t, tab, Committed, Commit{Txn: log.txn(), Timestamp: log.tick(), Inline: log.rows(100, 1500).Parts()[0]})
+		}
+	}
+	return kept, other
+}
+
+func dropOther(t *testing.T, other *Tablet) uint64 {
+	if err := other.store.DropTablet(t.Context(), otherTablet); err != nil {
+		t.Fatal(err)
+	}
+	return 0
+}
+
+func TestSpaceComesBack(t *testing.T) {
+	t.Parallel()
+	// Each removal returns about how many bytes of the tablet stay live.
+	for name, remove := range map[string]func(*testing.T, *Tablet) uint64{
+		"drop": dropOther,
+		"truncate": func(t *testing.T, tab *Tablet) uint64 {
+			mustOutcome(t, tab, Committed, Truncate{Txn: "x", Timestamp: 1 << 40})
+			settle(t, tab)
+			return 0
+		},
+		"delete": func(t *testing.T, tab *Tablet) uint64 {
+			var rows []uint64
+			for id := range uint64(interleavedRows) {
+				if id%4 != 0 {
+					rows = append(rows, id)
+				}
+			}
+			live := tab.Bytes() / 4
+			mustOutcome(t, tab, Committed, Commit{Txn: "x", InlineDelete: rows, Timestamp: 1 << 40})
+			settle(t, tab)
+			return live
+		},
+		"drop column": func(t *testing.T, tab *Tablet) uint64 {
+			narrow := tableOf([]int{0}, catalog.BigInt, catalog.BigInt, catalog.Text)
+			narrow.AssignColumnIDs()
+			narrow.Columns = narrow.Columns[:2]
+			if err := tab.SetTable(narrow); err != nil {
+				t.Fatal(err)
+			}
+			settle(t, tab)
+			return 16 * interleavedRows
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := openQuiet(t, t.TempDir(), reclaimOptions("first"))
+			kept, other := interleave(t, s)
+			want := digest(t, kept)
+			bound := (kept.Bytes()+remove(t, other))*11/10 + smallValueLog/4
+			killed := t.TempDir()
+			copyStill(t, s.opts.Dir, killed)
+			for _, s := range []*Store{s, openQuiet(t, killed, reclaimOptions("first"))} {
+				before := valueLogSize(t, s)
+				reclaim(t, s)
+				if after := valueLogSize(t, s); before <= bound || after > bound {
+					t.Errorf("the value log went from %d to %d bytes, the bound is %d", before, after, bound)
+				}
+				tab := mustTablet(t, s, scriptTable())
+				s.cache.dropInstance(tab.state.instance)
+				if digest(t, tab) != want {
+					t.Error("the other tablet's rows changed")
+				}
+			}
+		})
+	}
+}
+
+func TestReclaimWaitsForReaders(t *testing.T) {
+	t.Parallel()
+	s := openQuiet(t, t.TempDir(), reclaimOptions("first"))
+	_, other := interleave(t, s)
+	want := saved(t, other)
+	pinned, err := other.PrepareSnapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pinned.Release()
+	before := valueLogSize(t, s)
+	dropOther(t, other)
+	r := &reclaimer{store: s}
+	if err := r.pass(); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("the pass did not wait for the reader: %v", err)
+	}
+	var got bytes.Buffer
+	if err := pinned.Save(&got, nil); err != nil || !bytes.Equal(got.Bytes(), want) {
+		t.Fatalf("the reader lost its values: %v", err)
+	}
+	pinned.Release()
+	finishPass(t, r)
+	if after := valueLogSize(t, s); after > before*2/3 {
+		t.Fatalf("the value log went from %d to %d bytes", before, after)
+	}
+}
+
+// TestPowerFailureDuringReclaim loses the copies of values after the pointers to
+// them have reached Badger's tables, which are synced.
+func TestPowerFailureDuringReclaim(t *testing.T) {
+	t.Parallel()
+	dir, synced, failed := t.TempDir(), t.TempDir(), t.TempDir()
+	var s *Store
+	var once sync.Once
+	opts := reclaimOptions("first")
+	opts.Fault = func(p FaultPoint) {
+		if p == FaultReclaim {
+			once.Do(func() {
+				if err := errors.Join(flushMemtable(s.Records(1), 1), s.db.Flatten(1)); err != nil {
+					t.Fatal(err)
+				}
+				copyStill(t, dir, failed)
+			})
+		}
+	}
+	s = openQuiet(t, dir, opts)
+	kept, other := interleave(t, s)
+	dropOther(t, other)
+	if err := s.Sync(); err != nil {
+		t.Fatal(err)
+	}
+	copyStill(t, dir, synced)
+	reclaim(t, s)
+	if loseUnsynced(t, failed, synced, func(name string) bool { return !strings.HasSuffix(name, valueSuffix) }) == 0 {
+		t.Fatal("no page was lost")
+	}
+	s = openQuiet(t, failed, reclaimOptions("second"))
+	reclaim(t, s)
+	if digest(t, mustTablet(t, s, scriptTable())) != digest(t, kept) {
+		t.Fatal("rows changed")
+	}
+	if size := valueLogSize(t, s); size > kept.Bytes()*13/10 {
+		t.Fatalf("%d bytes of value log for %d live ones", size, kept.Bytes())
+	}
+}
+
+// TestReclaimBesideWriters checks that a copy never replaces a newer value.
+func TestReclaimBesideWriters(t *testing.T) {
+	t.Parallel()
+	s := openQuiet(t, t.TempDir(), reclaimOptions("first"))
+	records, rng := s.Records(1), newScript(t, 1, 0).rng
+	var done atomic.Bool
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(func() {
+		defer done.Store(true)
+		var want [100][]byte
+		for n := range uint64(2000) {
+			k := rng.Uint64N(uint64(len(want)))
+			if got, _, err := records.Get(be64(k)); err != nil || !bytes.Equal(got, want[k]) {
+				t.Errorf("record %d is stale at step %d: %v", k, n, err)
+				return
+			}
+			want[k] = bytes.Repeat(be64(n), 2000)
+			if err := records.Update(n+1, []Record{{be64(k), want[k]}}, nil); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	for r := (&reclaimer{store: s}); !done.Load(); {
+		finishPass(t, r)
+	}
+}
