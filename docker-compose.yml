@@ -36,19 +36,19 @@ x-gateway: &gateway
 services:
   worker-1:
     <<: *skein
-    hostname: worker-1 # the Raft log is kept under the host's name: it must not change
+    hostname: worker-1
     command: [worker]
     environment: {<<: *worker, SKEIN_NODE_ID: "1"}
     volumes: ["worker-1:/var/lib/skein"]
   worker-2:
     <<: *skein
-    hostname: worker-2 # the Raft log is kept under the host's name: it must not change
+    hostname: worker-2
     command: [worker]
     environment: {<<: *worker, SKEIN_NODE_ID: "2"}
     volumes: ["worker-2:/var/lib/skein"]
   worker-3:
     <<: *skein
-    hostname: worker-3 # the Raft log is kept under the host's name: it must not change
+    hostname: worker-3
     command: [worker]
     environment: {<<: *worker, SKEIN_NODE_ID: "3"}
     volumes: ["worker-3:/var/lib/skein"]

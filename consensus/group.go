@@ -52,6 +52,9 @@ type group struct {
 
 	// installed counts the snapshots that brought this replica up to date.
 	installed atomic.Uint64
+	// streaming counts the snapshots that this replica is sending, streams those that it has sent.
+	streaming atomic.Int64
+	streams   atomic.Uint64
 
 	// logged and mark measure the log's growth; only Update touches them.
 	logged int64

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"skein/catalog"
+	"skein/consensus/internal/raftdir"
 	"skein/storage"
 )
 
@@ -144,6 +146,7 @@ func (c *Config) space() string { return Identity{Cluster: c.Cluster, ClusterID:
 // use.
 type Host struct {
 	cfg        Config
+	hostname   string // names the directory of the Raft logs
 	log        *slog.Logger
 	clock      *Clock
 	book       *addressBook
@@ -211,7 +214,7 @@ func OpenHost(cfg Config) (*Host, error) {
 	h.succession = newSuccession(h)
 	h.transport = &transport{certs: cfg.Certificates, book: book, log: h.log, lost: h.succession.lost, alter: cfg.alter}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
-	if h.raft, err = newNodeHost(h.raftConfig()); err != nil {
+	if err := h.openRaft(); err != nil {
 		h.cancel()
 		err = fmt.Errorf("opening Raft host in %s at %s: %w", cfg.DataDir, cfg.RaftAddress, err)
 		return nil, errors.Join(err, lock.release())
@@ -219,7 +222,20 @@ func OpenHost(cfg Config) (*Host, error) {
 	h.logged = h.logs()
 	h.background(h.restIdle)
 	h.background(h.outlive)
+	h.background(h.trimLogs)
 	return h, nil
+}
+
+// openRaft starts the Raft library, whatever host name the directory was written under.
+func (h *Host) openRaft() (err error) {
+	if h.hostname, err = os.Hostname(); err != nil {
+		return err
+	}
+	if err := raftdir.SetHostname(h.cfg.DataDir, h.hostname); err != nil {
+		return err
+	}
+	h.raft, err = newNodeHost(h.raftConfig())
+	return err
 }
 
 // raftConfig is the configuration of the Raft library.

@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"skein/catalog"
+	"skein/consensus/internal/raftdir"
 )
 
 const (
@@ -197,7 +198,7 @@ func noteStarted(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, startedFile)); err == nil {
 		return nil
 	}
-	if err := writeFileDurably(dir, startedFile, []byte("1\n")); err != nil {
+	if err := raftdir.ReplaceFile(filepath.Join(dir, startedFile), []byte("1\n")); err != nil {
 		return fmt.Errorf("noting the node's first start: %w", err)
 	}
 	return nil
@@ -242,7 +243,7 @@ func writeIdentity(dir string, id Identity) error {
 	if err != nil {
 		return fmt.Errorf("encoding node identity: %w", err)
 	}
-	if err := writeFileDurably(dir, identityFile, append(data, '\n')); err != nil {
+	if err := raftdir.ReplaceFile(filepath.Join(dir, identityFile), append(data, '\n')); err != nil {
 		return fmt.Errorf("writing node identity: %w", err)
 	}
 	return nil
@@ -270,27 +271,4 @@ func checkEmpty(dir string) error {
 		}
 	}
 	return nil
-}
-
-// writeFileDurably replaces a file so that after a crash it has either the old
-// or the new content.
-func writeFileDurably(dir, name string, data []byte) (err error) {
-	temporary := filepath.Join(dir, name+".tmp")
-	f, err := os.Create(temporary)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, filepath.Join(dir, name)); err != nil {
-		return err
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -31,15 +31,28 @@ func (s *storeLooks) lookAgain(h *Host, group uint64) {
 		return
 	}
 	h.log.Info("writes are refused for long, looking at the Raft log's store again", "group", group)
-	h.background(func(context.Context) {
-		// Removing a log writes a little, also where there is none, and a compaction of
-		// what was removed has that flushed.
-		err := h.raft.RemoveData(group|absentLog, 1)
-		if err == nil {
-			_, err = h.raft.RequestCompaction(group|absentLog, 1)
-		}
-		if err != nil {
+	h.background(func(ctx context.Context) {
+		if err := h.flushLogStore(ctx, group); err != nil {
 			h.log.Debug("looking at the Raft log's store", "error", err)
 		}
 	})
+}
+
+// flushLogStore flushes the memtable of the store that holds a group's log.
+// Removing a log writes a little, even where there is none, and compacting the
+// removed range flushes that write.
+func (h *Host) flushLogStore(ctx context.Context, group uint64) error {
+	if err := h.raft.RemoveData(group|absentLog, 1); err != nil {
+		return err
+	}
+	compaction, err := h.raft.RequestCompaction(group|absentLog, 1)
+	if err != nil {
+		return err
+	}
+	select {
+	case <-compaction.ResultC():
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

@@ -125,15 +125,12 @@ func (m *metaSM) Sync() error { return m.sync(m.records.Sync) }
 
 // PrepareSnapshot implements statemachine.IOnDiskStateMachine.
 func (m *metaSM) PrepareSnapshot() (any, error) {
-	if m.err() != nil {
-		return nil, sm.ErrSnapshotAborted
-	}
-	return m.records.PrepareSnapshot()
+	return m.prepareSnapshot(m.records.PrepareSnapshot()), nil
 }
 
 // SaveSnapshot implements statemachine.IOnDiskStateMachine.
 func (m *metaSM) SaveSnapshot(view any, w io.Writer, stopc <-chan struct{}) error {
-	return m.saveSnapshot(view, w, stopc)
+	return m.saveSnapshot(view, w, stopc, func(error) {})
 }
 
 // RecoverFromSnapshot implements statemachine.IOnDiskStateMachine.

@@ -103,10 +103,7 @@ func (t *tabletSM) Sync() error { return t.sync(t.host.cfg.Store.Sync) }
 
 // PrepareSnapshot implements statemachine.IOnDiskStateMachine.
 func (t *tabletSM) PrepareSnapshot() (any, error) {
-	if t.err() != nil {
-		return nil, sm.ErrSnapshotAborted
-	}
-	return t.tablet.PrepareSnapshot()
+	return t.prepareSnapshot(t.tablet.PrepareSnapshot()), nil
 }
 
 // reportDamage has the replica rebuilt if that is what an error calls for.
@@ -118,12 +115,7 @@ func (t *tabletSM) reportDamage(err error) {
 
 // SaveSnapshot implements statemachine.IOnDiskStateMachine.
 func (t *tabletSM) SaveSnapshot(view any, w io.Writer, stopc <-chan struct{}) error {
-	err := t.saveSnapshot(view, w, stopc)
-	t.reportDamage(err)
-	if err != nil && sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
-		return sm.ErrSnapshotAborted
-	}
-	return err
+	return t.saveSnapshot(view, w, stopc, t.reportDamage)
 }
 
 // RecoverFromSnapshot implements statemachine.IOnDiskStateMachine.
@@ -137,14 +129,34 @@ type snapshotView interface {
 	Release()
 }
 
-// saveSnapshot streams a pinned state to a follower and releases it. A stream
-// that fails only leaves the follower behind, so it never stops this replica.
-func (g *group) saveSnapshot(view any, w io.Writer, stopc <-chan struct{}) error {
-	pinned, ok := view.(snapshotView)
-	if !ok {
-		return fmt.Errorf("snapshot of group %d: unexpected view %T", g.id, view)
+// failedView is a state that could not be pinned.
+type failedView struct{ err error }
+
+func (v failedView) Save(io.Writer, <-chan struct{}) error { return v.err }
+func (failedView) Release()                                {}
+
+// prepareSnapshot defers a failure to saveSnapshot. The library panics on most
+// errors of PrepareSnapshot, and leaves the follower's stream open on the others.
+func (g *group) prepareSnapshot(view snapshotView, err error) snapshotView {
+	if err != nil {
+		return failedView{err}
 	}
+	if err := g.err(); err != nil {
+		view.Release()
+		return failedView{err}
+	}
+	return view
+}
+
+// saveSnapshot streams a pinned state to a follower and releases it. A failed
+// stream only leaves the follower behind, so the result is always an error that
+// the library survives. The cause goes to the log and to report.
+func (g *group) saveSnapshot(view any, w io.Writer, stopc <-chan struct{}, report func(error)) error {
+	pinned := view.(snapshotView)
 	defer pinned.Release()
+	g.streaming.Add(1)
+	defer g.streaming.Add(-1)
+	defer g.streams.Add(1)
 	err := pinned.Save(w, stopc)
 	switch {
 	case err == nil:
@@ -153,9 +165,8 @@ func (g *group) saveSnapshot(view any, w io.Writer, stopc <-chan struct{}) error
 		return sm.ErrSnapshotStopped
 	case errors.Is(err, sm.ErrSnapshotStreaming):
 		return sm.ErrSnapshotStreaming
-	case sqlstate.CodeOf(err) == sqlstate.DataCorrupted:
-		return err
 	}
+	report(err)
 	g.log.Warn("streaming a snapshot failed", "error", err)
 	return sm.ErrSnapshotAborted
 }

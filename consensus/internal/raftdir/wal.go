@@ -1,0 +1,98 @@
+package raftdir
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/cockroachdb/pebble/record"
+)
+
+// LogStore is the directory of one Pebble database that holds Raft logs.
+type LogStore string
+
+// Store returns where the library keeps a log store.
+func Store(dir, hostname string, deployment uint64, number int) LogStore {
+	return LogStore(filepath.Join(dir, hostname, fmt.Sprintf("%020d", deployment), fmt.Sprint("logdb-", number)))
+}
+
+// Size is the bytes of the store's files.
+func (s LogStore) Size() (size int64, err error) {
+	entries, err := os.ReadDir(string(s))
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil { // else it was deleted meanwhile
+			size += info.Size()
+		}
+	}
+	return size, err
+}
+
+// FreeRecycledLogs empties the write-ahead logs whose content is flushed. Pebble
+// keeps several for reuse, each at the largest size that it ever had. The store
+// may be in use.
+func (s LogStore) FreeRecycledLogs() error {
+	unflushed, err := s.firstUnflushedLog()
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(string(s))
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		name, isLog := strings.CutSuffix(e.Name(), ".log")
+		number, err := strconv.ParseUint(name, 10, 64)
+		if !isLog || err != nil || number >= unflushed {
+			continue
+		}
+		if info, err := e.Info(); err != nil || info.Size() == 0 {
+			continue
+		}
+		// Pebble renames a log before it reuses it. Truncating could race with
+		// that. Replacing the old name cannot: at worst it leaves an empty file,
+		// which Pebble deletes at its next start.
+		if err := ReplaceFile(filepath.Join(string(s), e.Name()), nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tagLogNumber begins the manifest record of a flush, as in LevelDB's format.
+const tagLogNumber = 2
+
+// firstUnflushedLog returns a log number below which recovery needs no log.
+func (s LogStore) firstUnflushedLog() (number uint64, err error) {
+	current, err := os.ReadFile(filepath.Join(string(s), "CURRENT"))
+	if err != nil {
+		return 0, err
+	}
+	manifest, err := os.Open(filepath.Join(string(s), strings.TrimSpace(string(current))))
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = manifest.Close() }() // read only
+	for records := record.NewReader(manifest, 0); ; {
+		var edit []byte
+		r, err := records.Next()
+		if err == nil {
+			edit, err = io.ReadAll(r)
+		}
+		if err == io.EOF || record.IsInvalidRecord(err) { // Pebble may be writing the last record
+			break
+		}
+		if err != nil {
+			return 0, err
+		}
+		if len(edit) > 0 && edit[0] == tagLogNumber {
+			number, _ = binary.Uvarint(edit[1:])
+		}
+	}
+	// What was read must be durable before logs go, and so must CURRENT.
+	return number, errors.Join(manifest.Sync(), syncDir(string(s)))
+}

@@ -1,0 +1,170 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"skein/consensus/internal/raftdir"
+	"skein/storage"
+)
+
+// A log that grows is cut by size; see group.grew. That leaves tens of MiB behind
+// for every tablet whose writes have stopped, so logs are also cut by age.
+const (
+	// trimEvery is the least age of the entries that are cut. A follower that lags
+	// by more may need a snapshot. Two rounds fit before a sole replica rests.
+	trimEvery = 25 * time.Second
+	// Old entries may take sharedLogBytes over all tablets of a node, plus one part
+	// in tabletLogShare of each tablet's size.
+	sharedLogBytes = 16 << 20
+	tabletLogShare = 32
+	// smallLogStore is the size up to which a log store is left alone.
+	smallLogStore = 8 << 20
+)
+
+// logTrimmer frees the disk space of old log entries. One goroutine uses it.
+type logTrimmer struct {
+	host  *Host
+	seen  map[*replica]logPosition // in the last round
+	sizes [logStores]int64         // after the last shrinking
+}
+
+type logPosition struct {
+	applied uint64
+	// The entries up to checked were found to take at most allowed bytes.
+	checked, allowed uint64
+	// streams is group.streams.
+	streams uint64
+}
+
+// trimLogs runs rounds until ctx ends.
+func (h *Host) trimLogs(ctx context.Context) {
+	t := &logTrimmer{host: h}
+	ticker := time.NewTicker(trimEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			t.round(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (t *logTrimmer) round(ctx context.Context) {
+	h := t.host
+	h.mu.Lock()
+	replicas := slices.Collect(maps.Values(h.tablets))
+	h.mu.Unlock()
+	seen := make(map[*replica]logPosition, len(replicas))
+	for _, r := range replicas {
+		if ctx.Err() != nil {
+			return
+		}
+		if r.isOpen() && r.err() == nil && !r.rest.resting.Load() {
+			seen[r] = r.trimLog(ctx, t.seen[r], sharedLogBytes/uint64(len(replicas)))
+		}
+	}
+	t.seen = seen
+	for number := range logStores {
+		if err := t.shrinkStore(ctx, number); err != nil && ctx.Err() == nil {
+			h.log.Warn("freeing disk space of the Raft log failed, will retry", "error", err)
+		}
+	}
+}
+
+// trimLog cuts the entries that were applied in the last round if they take more
+// than the replica's allowance.
+func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64) logPosition {
+	now := last
+	now.applied, now.streams = r.sm.tablet.Applied(), r.streams.Load()
+	if r.streaming.Load() > 0 || now.streams != last.streams {
+		return now // the receiver of a snapshot needs the entries that follow it
+	}
+	old, allowed := last.applied, share+r.sm.tablet.Bytes()/tabletLogShare
+	if r.lone.Load() {
+		old, allowed = now.applied, 0 // nobody catches up, and a resting replica cannot be cut
+	}
+	if old == last.checked && allowed >= last.allowed {
+		return now
+	}
+	exceeds, err := r.logExceeds(old, max(allowed, smallEntry))
+	if exceeds {
+		err = r.cutIdle(ctx, old)
+	} else if err == nil {
+		now.checked, now.allowed = old, allowed
+	}
+	if err != nil {
+		r.log.Debug("trimming the log", "error", err)
+	}
+	return now
+}
+
+// logExceeds reports whether the entries up to an index take more than limit bytes.
+func (g *group) logExceeds(upTo, limit uint64) (bool, error) {
+	reader, err := g.host.raft.GetLogReader(g.id)
+	if err != nil {
+		return false, err
+	}
+	const pageEntries, pageBytes = 1024, 1 << 20
+	next, last := reader.GetRange()
+	size := uint64(0)
+	for end := min(upTo, last) + 1; next < end && size <= limit; {
+		entries, err := reader.Entries(next, min(end, next+pageEntries), pageBytes)
+		if err != nil {
+			return false, err
+		}
+		for i := range entries {
+			size += uint64(entries[i].Size())
+		}
+		next += uint64(len(entries))
+	}
+	return size > limit, nil
+}
+
+// cutIdle cuts a log that may not have grown since its last cut. The library cuts
+// only below a new snapshot's index, so an entry without effect goes first.
+func (r *replica) cutIdle(ctx context.Context, upTo uint64) error {
+	if r.sm.tablet.Applied() == upTo {
+		if r.leaderReplica() == 0 {
+			return ErrUnavailable
+		}
+		entry, err := storage.EncodeCommand(storage.Hold{})
+		if err != nil {
+			return err
+		}
+		brief, cancel := context.WithTimeout(ctx, minPatience)
+		defer cancel()
+		if _, err := r.propose(brief, entry); err != nil {
+			return err
+		}
+	}
+	r.cut(ctx, upTo)
+	return nil
+}
+
+// shrinkStore flushes and compacts a log store whose size has changed, and frees its
+// recycled write-ahead logs.
+func (t *logTrimmer) shrinkStore(ctx context.Context, number int) error {
+	h := t.host
+	store := h.logStore(number)
+	size, err := store.Size()
+	change := size - t.sizes[number]
+	if err != nil || size < smallLogStore || (change >= 0 && change < smallLogStore/8) {
+		return err
+	}
+	// The flush swaps the current write-ahead log, which may be large, for an emptied one.
+	if err := errors.Join(store.FreeRecycledLogs(), h.flushLogStore(ctx, uint64(number)), store.FreeRecycledLogs()); err != nil {
+		return err
+	}
+	t.sizes[number], err = store.Size()
+	return err
+}
+
+func (h *Host) logStore(number int) raftdir.LogStore {
+	return raftdir.Store(h.cfg.DataDir, h.hostname, deploymentID(h.cfg.space()), number)
+}
