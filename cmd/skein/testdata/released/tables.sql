@@ -1,0 +1,15 @@
+CREATE TABLE keyless (id BIGINT, name TEXT, price DECIMAL(10, 2));
+INSERT INTO keyless SELECT i, 'name ' || i, i % 100 FROM generate_series(1, 2000) g(i);
+DELETE FROM keyless WHERE id % 10 = 0;
+UPDATE keyless SET price = 0.5 WHERE id <= 5;
+ALTER TABLE keyless ADD COLUMN added INTEGER DEFAULT 7;
+CREATE SCHEMA other;
+CREATE TABLE other.keyed (k INTEGER PRIMARY KEY, v TEXT) WITH (tablets = 3);
+INSERT INTO other.keyed SELECT i, 'v' || i FROM generate_series(1, 300) g(i);
+CREATE TABLE truncated (a INTEGER);
+INSERT INTO truncated VALUES (1), (2);
+TRUNCATE truncated;
+INSERT INTO truncated VALUES (3);
+CREATE TABLE dropped (a INTEGER);
+INSERT INTO dropped VALUES (1);
+DROP TABLE dropped;
