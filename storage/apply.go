@@ -338,7 +338,7 @@ func (a *applier) checkUnprepared(tx *transaction, c Commit, segments uint32) (*
 		if tx.deletes[c.Deletes] != nil {
 			return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s has staged more than %d lists of rows to delete", c.Txn, c.Deletes), nil
 		}
-		tx.deletes[c.Deletes] = &stagedDelete{rows: c.InlineDelete, index: a.index}
+		tx.deletes[c.Deletes] = &stagedDelete{rows: rowSetOf(c.InlineDelete), index: a.index}
 		lists++
 	}
 	if c.Timestamp <= tx.snapshot() {

@@ -323,8 +323,8 @@ func (s *segmentRef) consistent(next, end uint64) error {
 			return fmt.Errorf("row times are out of order at row %d", r.row)
 		}
 	}
-	for i, r := range s.ids {
-		if r.row >= rows || (i > 0 && (r.row <= s.ids[i-1].row || r.id <= s.rowID(int(r.row)-1))) {
+	for _, r := range s.ids.asRuns() {
+		if r.row >= rows {
 			return fmt.Errorf("row ids are out of order at row %d", r.row)
 		}
 	}

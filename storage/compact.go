@@ -269,7 +269,7 @@ func (a *applier) writeMerged(m *merge, run []*segmentRef) (*segmentRef, uint64,
 	a.st.local++
 	ref := newSegmentRef(localSegment|a.st.local, m.segment.meta, ids[0].id, runs)
 	if len(ids) > 1 {
-		ref.ids = ids
+		ref.ids = newRowIDs(ids)
 	}
 	ref.deletes = marksOf(m.rows, marks)
 	for p, part := range m.segment.parts {
@@ -317,24 +317,19 @@ func (m *merge) rowDetails(run []*segmentRef) (times []tsRun, ids []idRun, marks
 // appendDetails appends the runs of times and ids of a segment's rows, or of
 // those in keep if it is not nil, which become rows from base on.
 func appendDetails(times []tsRun, ids []idRun, s *segmentRef, keep []int32, base uint32) ([]tsRun, []idRun) {
-	addID := func(row uint32, id uint64) {
-		if n := len(ids); n == 0 || ids[n-1].id+uint64(row-ids[n-1].row) != id {
-			ids = append(ids, idRun{row, id})
-		}
-	}
 	if keep == nil {
 		for _, r := range s.runs {
 			times = append(times, tsRun{base + r.row, r.ts})
 		}
 		if s.ids == nil {
-			addID(base, s.firstRow)
+			ids = appendID(ids, base, s.firstRow)
 		}
-		for _, r := range s.ids {
-			addID(base+r.row, r.id)
+		for _, r := range s.ids.asRuns() {
+			ids = appendID(ids, base+r.row, r.id)
 		}
 		return times, ids
 	}
-	run, idRun := 0, 0
+	run, all := 0, s.appendRowIDs(make([]int64, 0, s.meta.rows), 0, s.meta.rows)
 	for i, row := range keep {
 		for run+1 < len(s.runs) && int32(s.runs[run+1].row) <= row {
 			run++
@@ -342,14 +337,7 @@ func appendDetails(times []tsRun, ids []idRun, s *segmentRef, keep []int32, base
 		if n := len(times); n == 0 || times[n-1].ts != s.runs[run].ts {
 			times = append(times, tsRun{base + uint32(i), s.runs[run].ts})
 		}
-		id := s.firstRow + uint64(row)
-		if s.ids != nil {
-			for idRun+1 < len(s.ids) && int32(s.ids[idRun+1].row) <= row {
-				idRun++
-			}
-			id = s.ids[idRun].id + uint64(row) - uint64(s.ids[idRun].row)
-		}
-		addID(base+uint32(i), id)
+		ids = appendID(ids, base+uint32(i), uint64(all[row]))
 	}
 	return times, ids
 }

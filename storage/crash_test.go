@@ -174,9 +174,9 @@ func crashScript(t *childT, w childWork) error {
 			err = tab.InstallSnapshot(bytes.NewReader(saved(t, tab)), nil)
 		case 4:
 			settle(t, tab)
+			reclaim(t, s)
 			if err = s.Close(); err == nil {
 				s, tab = open()
-				reclaim(t, s)
 			}
 		default:
 			continue

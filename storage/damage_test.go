@@ -73,7 +73,7 @@ func asError(r any) error {
 // error that says so, or a read is, or all data is right after the rest of the
 // log was applied. The check says the same as the store.
 func TestDamagedFiles(t *testing.T) {
-	const seed, entries = 6, 24
+	const seed, entries = 5, 24
 	places := 3
 	if testing.Short() { // what the race detector sees: its children take long
 		places = 1

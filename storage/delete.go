@@ -25,7 +25,7 @@ func (a *applier) stageDelete(c StageDelete) (Result, error) {
 			WithHint("delete the rows in several transactions"))
 	}
 	tx = a.st.transaction(c.Txn)
-	return Result{Outcome: Staged}, a.keepDelete(tx, c.Seq, &stagedDelete{snapshot: c.Snapshot, index: a.index, rows: c.Rows})
+	return Result{Outcome: Staged}, a.keepDelete(tx, c.Seq, &stagedDelete{snapshot: c.Snapshot, index: a.index, rows: rowSetOf(c.Rows)})
 }
 
 func (a *applier) keepDelete(tx *transaction, seq uint32, d *stagedDelete) error {
@@ -60,20 +60,33 @@ func (a *applier) truncate(c Truncate) (Result, error) {
 // held by another transaction.
 func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 	e := tx.effect
-	e.deleted = uint64(len(e.rows))
+	e.deleted = e.rows.GetCardinality()
 	for _, other := range a.st.txns {
 		if other == tx || !other.prepared {
 			continue
 		}
-		if tx.truncates() || other.truncates() || intersects(e.rows, other.effect.rows) {
+		if tx.truncates() || other.truncates() || e.rows.Intersects(&other.effect.rows) {
 			return a.concurrentDelete()
 		}
 	}
-	if n := len(e.rows); n > 0 && e.rows[n-1] >= a.st.counters.nextRow {
-		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s deletes row %d, which never was", tx.id, e.rows[n-1])
+	if e.deleted > 0 && e.rows.Maximum() >= a.st.counters.nextRow {
+		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s deletes row %d, which never was", tx.id, e.rows.Maximum())
 	}
+	for ids := range rowChunks(&e.rows, MaxDeleteRows) {
+		if a.anyGone(ids) {
+			return a.concurrentDelete()
+		}
+	}
+	if tx.truncates() {
+		e.deleted = a.st.rows
+	}
+	return nil
+}
+
+// anyGone reports whether a row with one of the ascending ids is deleted.
+func (a *applier) anyGone(ids []uint64) bool {
 	gone := false
-	missing := locate(a.st.manifest, e.rows, func(i int, rows []uint32) {
+	missing := locate(a.st.manifest, ids, func(i int, rows []uint32) {
 		seg := a.st.manifest[i]
 		if gone = gone || seg.dropped != 0; gone || seg.deletes == nil {
 			return
@@ -85,13 +98,7 @@ func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 			}
 		}
 	})
-	if gone || missing > 0 {
-		return a.concurrentDelete()
-	}
-	if tx.truncates() {
-		e.deleted = a.st.rows
-	}
-	return nil
+	return gone || missing > 0
 }
 
 func (a *applier) concurrentDelete() *sqlstate.Error {
@@ -150,8 +157,10 @@ func (a *applier) land(tx *transaction, ts uint64) (Result, error) {
 			return Result{}, err
 		}
 	}
-	if err := a.mark(e.rows, ts); err != nil {
-		return Result{}, err
+	for ids := range rowChunks(&e.rows, MaxDeleteRows) {
+		if err := a.mark(ids, ts); err != nil {
+			return Result{}, err
+		}
 	}
 	segments, why := tx.inOrder(uint32(len(tx.segments)))
 	if why != nil {

@@ -149,7 +149,7 @@ func TestDeletesOutliveRestarts(t *testing.T) {
 	now = time.UnixMicro(5500)
 	settle(t, tab)
 	check(tab, "compacted", 5000<<12, 6000<<12)
-	if seg := tab.view.Load().manifest[0]; seg.meta.rows != n-len(third) || len(seg.ids) == 0 {
+	if seg := tab.view.Load().manifest[0]; seg.meta.rows != n-len(third) || seg.ids == nil {
 		t.Errorf("%d rows in the segment", seg.meta.rows)
 	}
 	if _, err := tab.Snapshot(10); sqlstate.CodeOf(err) != sqlstate.SerializationFailure {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
-	"slices"
 )
 
 // Rows are deleted by marks next to their segment, which itself never changes.
@@ -354,37 +353,4 @@ func deletesFrom(total int, pages map[int]*deletePage) (*deleteMarks, error) {
 		list[k] = p
 	}
 	return newDeleteMarks(list), nil
-}
-
-// mergeRows returns the ascending union of lists of row ids.
-func mergeRows(lists ...[]uint64) []uint64 {
-	out := slices.Concat(lists...)
-	if !slices.IsSorted(out) {
-		slices.Sort(out)
-	}
-	return slices.Compact(out)
-}
-
-// containsRow looks an id up in an ascending list.
-func containsRow(rows []uint64, id uint64) bool {
-	_, ok := slices.BinarySearch(rows, id)
-	return ok
-}
-
-// intersects reports whether two ascending lists share an id.
-func intersects(a, b []uint64) bool {
-	if len(a) > len(b) {
-		a, b = b, a
-	}
-	if len(a) == 0 || a[len(a)-1] < b[0] || b[len(b)-1] < a[0] {
-		return false
-	}
-	for _, id := range a {
-		i, ok := slices.BinarySearch(b, id)
-		if ok {
-			return true
-		}
-		b = b[i:]
-	}
-	return false
 }

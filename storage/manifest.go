@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
-	"sort"
 
 	"skein/catalog"
 )
@@ -54,19 +53,12 @@ type tsRun struct {
 	ts  uint64
 }
 
-// idRun says that rows from row on, up to the next run, have the RowIDs from id
-// on.
-type idRun struct {
-	row uint32
-	id  uint64
-}
-
 // segmentRef is a committed segment. It is immutable.
 type segmentRef struct {
 	id       uint64
 	meta     *segmentMeta
 	firstRow uint64  // RowID of its first row
-	ids      []idRun // nil when the other rows follow without holes
+	ids      *rowIDs // nil when the other rows follow without holes
 	runs     []tsRun // the first starts at row 0
 	minTS    uint64
 	maxTS    uint64
@@ -87,8 +79,7 @@ func (s *segmentRef) rowID(row int) uint64 {
 	if s.ids == nil {
 		return s.firstRow + uint64(row)
 	}
-	i := sort.Search(len(s.ids), func(i int) bool { return int(s.ids[i].row) > row }) - 1
-	return s.ids[i].id + uint64(row) - uint64(s.ids[i].row)
+	return s.ids.id(row)
 }
 
 // lastRow is the id of the last row.
@@ -102,13 +93,7 @@ func (s *segmentRef) row(id uint64) (row int, ok bool) {
 	if s.ids == nil {
 		return int(id - s.firstRow), id-s.firstRow < uint64(s.meta.rows)
 	}
-	i := sort.Search(len(s.ids), func(i int) bool { return s.ids[i].id > id }) - 1
-	end := s.meta.rows
-	if i+1 < len(s.ids) {
-		end = int(s.ids[i+1].row)
-	}
-	at := uint64(s.ids[i].row) + id - s.ids[i].id
-	return int(at), at < uint64(end)
+	return s.ids.row(id, s.meta.rows)
 }
 
 // live is how many rows nobody deleted, at whatever time.
@@ -174,9 +159,10 @@ func (s *segmentRef) encode() []byte {
 		b = binary.AppendVarint(b, int64(r.ts-last.ts))
 		last = r
 	}
-	b = binary.AppendUvarint(b, uint64(len(s.ids)))
+	ids := s.ids.asRuns()
+	b = binary.AppendUvarint(b, uint64(len(ids)))
 	var before idRun
-	for _, r := range s.ids {
+	for _, r := range ids {
 		b = binary.AppendUvarint(b, uint64(r.row-before.row))
 		b = binary.AppendUvarint(b, r.id-before.id)
 		before = r
@@ -240,11 +226,14 @@ func decodeManifest(firstRow uint64, value []byte) (*segmentRef, error) {
 	if len(runs) == 0 || runs[0].row != 0 {
 		return nil, fmt.Errorf("manifest: row times do not start at the first row")
 	}
-	if ids != nil && (ids[0].row != 0 || ids[0].id != firstRow) {
-		return nil, fmt.Errorf("manifest: row ids do not start at the first row")
+	if ids != nil && (ids[0].row != 0 || ids[0].id != firstRow || !ascending(ids)) {
+		return nil, fmt.Errorf("manifest: row ids do not ascend from the first row")
 	}
 	s := newSegmentRef(id, nil, firstRow, runs)
-	s.dropped, s.ids = dropped, ids
+	s.dropped = dropped
+	if ids != nil {
+		s.ids = newRowIDs(ids)
+	}
 	return s, nil
 }
 

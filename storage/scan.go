@@ -599,12 +599,5 @@ func (s *segmentRef) appendRowIDs(dst []int64, from, to int) []int64 {
 		}
 		return dst
 	}
-	i := sort.Search(len(s.ids), func(i int) bool { return int(s.ids[i].row) > from }) - 1
-	for row := from; row < to; row++ {
-		for i+1 < len(s.ids) && int(s.ids[i+1].row) <= row {
-			i++
-		}
-		dst = append(dst, int64(s.ids[i].id)+int64(row)-int64(s.ids[i].row))
-	}
-	return dst
+	return s.ids.append(dst, from, to)
 }

@@ -201,7 +201,7 @@ func (t *Tablet) Staged() []StagedTxn {
 		}
 		info := StagedTxn{Txn: tx.id, Segments: len(tx.segments), Deletes: len(tx.deletes), Index: ^uint64(0)}
 		for _, d := range tx.deletes {
-			info.Bytes += 8 * uint64(len(d.rows))
+			info.Bytes += 8 * d.rows.GetCardinality()
 			info.Index = min(info.Index, d.index)
 		}
 		for _, s := range tx.segments {
@@ -312,7 +312,8 @@ func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match 
 	}
 	for _, tx := range st.txns {
 		if tx.prepared {
-			tx.effect.rows = mergeRows(tx.doomed(), tx.effect.replaced)
+			tx.effect.rows = tx.doomed()
+			tx.effect.rows.Or(&tx.effect.replaced)
 		}
 	}
 	for _, s := range st.manifest {

@@ -3,7 +3,9 @@ package storage
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 
 	"skein/catalog"
 )
@@ -68,7 +70,7 @@ func decodeStaged(seq uint32, value []byte) (*stagedSegment, error) {
 type stagedDelete struct {
 	snapshot uint64
 	index    uint64 // as of a stagedSegment
-	rows     []uint64
+	rows     rowSet
 	saved    bool // has a 'z' record
 }
 
@@ -77,7 +79,7 @@ const truncateSeq = math.MaxUint32
 
 func (d *stagedDelete) encode() []byte {
 	b := append([]byte{stagedVersion}, be64(d.snapshot)...)
-	return appendRowIDs(append(b, be64(d.index)...), d.rows)
+	return appendRowIDs(append(b, be64(d.index)...), d.rows.ToArray())
 }
 
 func decodeStagedDelete(value []byte) (*stagedDelete, error) {
@@ -86,16 +88,16 @@ func decodeStagedDelete(value []byte) (*stagedDelete, error) {
 		return nil, fmt.Errorf("staged deletes version %d, this release reads %d", v, stagedVersion)
 	}
 	d := &stagedDelete{snapshot: readBE64(r), index: readBE64(r), saved: true}
-	d.rows = readRowIDs(r)
+	d.rows = rowSetOf(readRowIDs(r))
 	return d, r.done()
 }
 
 // effect is what a checked transaction does besides adding its segments.
 type effect struct {
-	rows []uint64 // it deletes, ascending; all of them exist
+	rows rowSet // it deletes; all of them exist
 	// dead lists, by segment, rows of its own that nobody gets to see, ascending.
 	dead     map[uint32][]uint32
-	replaced []uint64 // those of rows that make room for a key
+	replaced rowSet // those of rows that make room for a key
 	inserted uint64
 	replaces uint64 // incoming rows whose key existed
 	ignored  uint64
@@ -156,13 +158,12 @@ func (t *transaction) snapshot() uint64 {
 	return ts
 }
 
-// doomed are the rows of all lists, ascending.
-func (t *transaction) doomed() []uint64 {
-	lists := make([][]uint64, 0, len(t.deletes))
-	for _, d := range t.deletes {
-		lists = append(lists, d.rows)
+// doomed are the rows of all lists.
+func (t *transaction) doomed() (rows rowSet) {
+	for _, seq := range slices.Sorted(maps.Keys(t.deletes)) {
+		rows.Or(&t.deletes[seq].rows)
 	}
-	return mergeRows(lists...)
+	return rows
 }
 
 // encode returns the 'x' record of a prepared transaction.
@@ -205,13 +206,12 @@ func (t *transaction) decided() *effect {
 
 // decidedRecords lists the 'w' records of a checked transaction.
 func (t *transaction) decidedRecords(put func(number uint32, value []byte) error) error {
-	rows := t.effect.replaced
-	for n := uint32(0); len(rows) > 0; n++ {
-		chunk := rows[:min(len(rows), decidedChunk)]
+	n := uint32(0)
+	for chunk := range rowChunks(&t.effect.replaced, decidedChunk) {
 		if err := put(n, appendRowIDs([]byte{stagedVersion}, chunk)); err != nil {
 			return err
 		}
-		rows = rows[len(chunk):]
+		n++
 	}
 	for seq := range t.promised {
 		dead := t.effect.dead[seq]
@@ -238,7 +238,7 @@ func (t *transaction) loadDecided(number uint32, value []byte) error {
 	rows := readRowIDs(r)
 	e := t.decided()
 	if number&decidedDead == 0 {
-		e.replaced = append(e.replaced, rows...)
+		e.replaced.AddMany(rows)
 		return r.done()
 	}
 	dead := make([]uint32, len(rows))

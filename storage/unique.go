@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math/bits"
-	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -26,8 +25,8 @@ type keyCheck struct {
 	a    *applier
 	tx   *transaction
 	e    *effect
-	held [][]uint64 // rows that prepared transactions delete
-	sets []*keySet  // of the new segments, those checked so far and the current
+	held []*rowSet // rows that prepared transactions delete
+	sets []*keySet // of the new segments, those checked so far and the current
 	// waits is the smallest key whose conflict depends on a prepared
 	// transaction.
 	waits []byte
@@ -38,8 +37,8 @@ type keyCheck struct {
 func (a *applier) checkKeys(tx *transaction, segments []*stagedSegment) (*sqlstate.Error, error) {
 	c := &keyCheck{a: a, tx: tx, e: tx.effect}
 	for _, other := range a.st.txns {
-		if other != tx && other.prepared && len(other.effect.rows) > 0 {
-			c.held = append(c.held, other.effect.rows)
+		if other != tx && other.prepared && !other.effect.rows.IsEmpty() {
+			c.held = append(c.held, &other.effect.rows)
 		}
 	}
 	for _, s := range segments {
@@ -67,8 +66,7 @@ func (a *applier) checkKeys(tx *transaction, segments []*stagedSegment) (*sqlsta
 			c.e.dead[set.seq] = dead
 		}
 	}
-	slices.Sort(c.e.replaced)
-	c.e.rows = mergeRows(c.e.rows, c.e.replaced)
+	c.e.rows.Or(&c.e.replaced)
 	return nil, nil
 }
 
@@ -175,7 +173,7 @@ func (c *keyCheck) lenient(set *keySet, mode ConflictMode) error {
 			return true
 		}
 		if replace {
-			c.e.replaced = append(c.e.replaced, seg.rowID(other))
+			c.e.replaced.Add(seg.rowID(other))
 			exists(row)
 		} else {
 			set.dead.set(row, set.meta.rows)
@@ -211,11 +209,11 @@ func (c *keyCheck) state(seg *segmentRef, row int) rowState {
 		return rowGone
 	}
 	id := seg.rowID(row)
-	if containsRow(c.e.rows, id) {
+	if c.e.rows.Contains(id) {
 		return rowGone
 	}
 	for _, rows := range c.held {
-		if containsRow(rows, id) {
+		if rows.Contains(id) {
 			return rowHeld
 		}
 	}
