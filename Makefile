@@ -58,6 +58,11 @@ bench-tpch: build ## TPC-H against DuckDB at SF=1; also needs python3 with venv
 bench-cluster: build ## Three workers against one with TPC-H, joins over exchanges, and 100 clients at once
 	cd bench && $(GO) build -o bin/cluster ./cmd/cluster && ./bin/cluster --sf $(SF) --skein ../bin/skein $(BENCH_FLAGS)
 
+.PHONY: bench-lifecycle
+bench-lifecycle: SF = 10
+bench-lifecycle: build ## A keyless table of SF=10 on three workers of 2 GiB: changes, kills, a sort; checks rows, disk and memory
+	cd bench && $(GO) build -o bin/lifecycle ./cmd/lifecycle && ./bin/lifecycle --sf $(SF) --skein ../bin/skein $(BENCH_FLAGS)
+
 .PHONY: bench-soak
 bench-soak: build ## CLIENTS=100 read, write, ingest and cancel at once for SECONDS=60, twice; nothing may stay behind
 	cd bench && $(GO) build -o bin/cluster ./cmd/cluster && ./bin/cluster --only soak --sf 0.1 --clients $(CLIENTS) --soak $(SECONDS)s --skein ../bin/skein $(BENCH_FLAGS)

@@ -56,7 +56,22 @@ const ingestRows = 64 << 10
 
 // Load streams a Parquet file into an existing table with a Flight SQL ingest
 // and returns the rows stored.
-func (c *Client) Load(ctx context.Context, table, parquet string) (rows int64, err error) {
+func (c *Client) Load(ctx context.Context, table, parquet string) (int64, error) {
+	return c.load(ctx, table, parquet, &flightsql.TableDefinitionOptions{
+		IfNotExist: flightsql.TableDefinitionOptionsTableNotExistOptionFail,
+		IfExists:   flightsql.TableDefinitionOptionsTableExistsOptionAppend,
+	})
+}
+
+// Replace is Load into a table that the ingest creates or replaces.
+func (c *Client) Replace(ctx context.Context, table, parquet string) (int64, error) {
+	return c.load(ctx, table, parquet, &flightsql.TableDefinitionOptions{
+		IfNotExist: flightsql.TableDefinitionOptionsTableNotExistOptionCreate,
+		IfExists:   flightsql.TableDefinitionOptionsTableExistsOptionReplace,
+	})
+}
+
+func (c *Client) load(ctx context.Context, table, parquet string, mode *flightsql.TableDefinitionOptions) (rows int64, err error) {
 	f, err := os.Open(parquet)
 	if err != nil {
 		return 0, err
@@ -76,13 +91,7 @@ func (c *Client) Load(ctx context.Context, table, parquet string) (rows int64, e
 		return 0, err
 	}
 	defer batches.Release()
-	return c.sql.ExecuteIngest(ctx, batches, &flightsql.ExecuteIngestOpts{
-		Table: table,
-		TableDefinitionOptions: &flightsql.TableDefinitionOptions{
-			IfNotExist: flightsql.TableDefinitionOptionsTableNotExistOptionFail,
-			IfExists:   flightsql.TableDefinitionOptionsTableExistsOptionAppend,
-		},
-	})
+	return c.sql.ExecuteIngest(ctx, batches, &flightsql.ExecuteIngestOpts{Table: table, TableDefinitionOptions: mode})
 }
 
 // Query runs a query and returns all rows and the time until the last batch

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -23,6 +24,7 @@ type Cluster struct {
 	Address string        // host:port of Flight SQL
 	Startup time.Duration // until it answered
 	data    string
+	mu      sync.Mutex  // guards procs between Restart and AnonymousMemory
 	procs   []*exec.Cmd // the workers, then the gateway, then workers that came later
 	workers int         // of those that it began with
 	metrics []string    // where each process tells its metrics
@@ -119,8 +121,15 @@ func (c *Cluster) Restart(worker int) error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("starting worker %d again: %w", worker, err)
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.procs[worker-1] = cmd
 	return nil
+}
+
+// Ready reports whether a worker, counted from 1, answers that it is ready.
+func (c *Cluster) Ready(ctx context.Context, worker int) bool {
+	return exec.CommandContext(ctx, c.binary, "health", "--http", c.metrics[worker-1]).Run() == nil
 }
 
 // await asks the gateway for something that takes all workers until it answers.
@@ -151,6 +160,17 @@ func (c *Cluster) PeakMemory() int64 {
 		total += procStatus(cmd.Process.Pid, "VmHWM:")
 	}
 	return total
+}
+
+// AnonymousMemory is what each process has resident apart from mapped files, in
+// bytes: the workers, then the gateway. It may be called during Kill and Restart.
+func (c *Cluster) AnonymousMemory() (bytes []int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, cmd := range c.procs {
+		bytes = append(bytes, procStatus(cmd.Process.Pid, "RssAnon:"))
+	}
+	return bytes
 }
 
 // Usage is what the processes of a cluster use together at one moment.
@@ -238,6 +258,11 @@ func metric(ctx context.Context, address, name string) (int64, error) {
 
 // DiskBytes is the space that the data directories' files take on disk.
 func (c *Cluster) DiskBytes() (int64, error) { return diskBytes(c.data) }
+
+// WorkerDiskBytes is DiskBytes of one worker, counted from 1.
+func (c *Cluster) WorkerDiskBytes(worker int) (int64, error) {
+	return diskBytes(filepath.Join(c.data, fmt.Sprint(worker)))
+}
 
 // Stop ends all processes, the gateway first.
 func (c *Cluster) Stop() error {

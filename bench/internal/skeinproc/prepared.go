@@ -30,29 +30,36 @@ func (c *Client) Ingest(ctx context.Context, table string, rows array.RecordRead
 // Drain runs a query, drops its rows as they come, and returns their number and
 // bytes of Arrow data.
 func (c *Client) Drain(ctx context.Context, query string) (rows, bytes int64, err error) {
+	err = c.Each(ctx, query, func(b arrow.RecordBatch) {
+		rows += b.NumRows()
+		for _, column := range b.Columns() {
+			bytes += int64(column.Data().SizeInBytes())
+		}
+	})
+	return rows, bytes, err
+}
+
+// Each runs a query and passes its batches to visit, which must not keep them.
+func (c *Client) Each(ctx context.Context, query string, visit func(arrow.RecordBatch)) error {
 	info, err := c.sql.Execute(ctx, query)
 	if err != nil {
-		return 0, 0, err
+		return err
 	}
 	for _, endpoint := range info.Endpoint {
 		reader, err := c.sql.DoGet(ctx, endpoint.Ticket)
 		if err != nil {
-			return 0, 0, err
+			return err
 		}
 		for reader.Next() {
-			b := reader.RecordBatch()
-			rows += b.NumRows()
-			for _, column := range b.Columns() {
-				bytes += int64(column.Data().SizeInBytes())
-			}
+			visit(reader.RecordBatch())
 		}
 		err = reader.Err()
 		reader.Release()
 		if err != nil {
-			return 0, 0, err
+			return err
 		}
 	}
-	return rows, bytes, nil
+	return nil
 }
 
 // Prepared is a prepared statement with two parameters, BIGINT and INTEGER.

@@ -150,10 +150,10 @@ func (p *Process) DiskBytes() (int64, error) { return diskBytes(p.data) }
 func diskBytes(dir string) (int64, error) {
 	var total int64
 	err := filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
+		var info fs.FileInfo
+		if err == nil {
+			info, err = d.Info()
 		}
-		info, err := d.Info()
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil // removed by the running server meanwhile
 		}
