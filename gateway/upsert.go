@@ -57,6 +57,7 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 		}
 	default:
 		c.upserts, c.affected = true, make(map[string]bool)
+		c.w.dropReplay() // the lookups read at the snapshot, which tablets made by a split cannot serve
 		for i, root := range roots {
 			// Later sets see the keys of earlier ones as those of a statement before.
 			u, err := c.newUpsert(bound[i].Conflict, i > 0)
