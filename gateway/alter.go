@@ -47,7 +47,10 @@ func (s *sqlService) alterTable(ctx context.Context, b *sql.AlterTable) error {
 	if !slices.ContainsFunc(b.Actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetReplicas }) {
 		return nil
 	}
-	return s.gw.directory.awaitReplicas(ctx, reply.Table)
+	if err = s.gw.directory.awaitReplicas(ctx, reply.Table); err != nil && ctx.Err() != nil {
+		return afterCommit(err)
+	}
+	return err
 }
 
 // awaitReplicas waits until every tablet has as many replicas as its table asks for.

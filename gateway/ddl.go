@@ -34,10 +34,13 @@ func (g *Server) createTable(ctx context.Context, t *catalog.Table, hidden bool)
 	if err != nil {
 		return nil, err
 	}
-	if err := g.directory.waitVersion(ctx, reply.Version); err != nil {
-		return nil, err
+	if err = g.directory.reachVersion(ctx, reply.Version); err == nil {
+		err = g.waitTablets(ctx, reply.Table, reply.Version)
 	}
-	if err := g.waitTablets(ctx, reply.Table, reply.Version); err != nil {
+	if err != nil && !hidden && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
+		err = afterCommit(err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return reply.Table, nil
@@ -154,8 +157,28 @@ func (g *Server) waitTablets(ctx context.Context, t *catalog.Table, version uint
 	}
 }
 
-// waitVersion makes the directory at least as new as a metadata version.
+// afterCommit marks the failure of a wait that follows a committed change. The
+// error keeps its SQLSTATE.
+func afterCommit(err error) error {
+	var cause *sqlstate.Error
+	if !errors.As(err, &cause) {
+		cause = sqlstate.New(sqlstate.CodeOf(err), "%w", err)
+	}
+	marked := *cause
+	marked.Message = "the change is committed, but waiting for it failed: " + cause.Message
+	return partial{&marked}
+}
+
+// waitVersion is reachVersion for a statement that has committed that version.
 func (d *directory) waitVersion(ctx context.Context, version uint64) error {
+	if err := d.reachVersion(ctx, version); err != nil {
+		return sqlstate.New(sqlstate.UnknownTxnOutcome, "the change is committed, but this gateway could not read the new metadata: %v", err)
+	}
+	return nil
+}
+
+// reachVersion makes the directory at least as new as a metadata version.
+func (d *directory) reachVersion(ctx context.Context, version uint64) error {
 	for attempt := 1; d.Current().Version() < version; attempt++ {
 		if err := d.refresh(ctx, false); err != nil {
 			return err
