@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
 	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/errgroup"
 
@@ -77,7 +78,7 @@ type writePart struct {
 	sent   consensus.Size // estimated; kept for keyless tables only
 	// deletes are rows to delete that no worker has been told of yet; lists is
 	// how many lists of such rows a stream of their own has staged.
-	deletes []uint64
+	deletes roaring64.Bitmap
 	lists   uint32
 }
 
@@ -475,7 +476,7 @@ func (w *tableWriter) follow(snap *snapshot) bool {
 
 // participates reports whether the transaction involves the part's tablet.
 func (p *writePart) participates() bool {
-	return p != nil && (p.begun || p.stream != nil || len(p.deletes) > 0 || p.lists > 0)
+	return p != nil && (p.begun || p.stream != nil || !p.deletes.IsEmpty() || p.lists > 0)
 }
 
 // tabletsChanged makes the gateway bind and run a statement again.
@@ -577,7 +578,7 @@ func (w *tableWriter) sendHeldOnce(ctx context.Context) error {
 			continue
 		}
 		header := w.header(p, w.autoCommit)
-		header.DeletedRows = p.deletes
+		header.DeletedRows = p.deletes.ToArray()
 		if err := w.open(ctx, p, header); err != nil {
 			return err
 		}

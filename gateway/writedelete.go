@@ -63,7 +63,7 @@ func (w *tableWriter) Delete(b *columnar.Batch) error {
 			}
 			last, p = tablet, w.part(ordinal)
 		}
-		p.deletes = append(p.deletes, uint64(id[row]))
+		p.deletes.Add(uint64(id[row]))
 		w.deleted++
 		return nil
 	}
@@ -88,16 +88,14 @@ func eachRow(b *columnar.Batch, f func(row int) error) error {
 	return nil
 }
 
-// settleDeletes sorts the rows to delete and reports whether the whole write is
+// settleDeletes counts the rows to delete and reports whether the whole write is
 // still small enough to go to each tablet in one message. If not, what was held
 // back is streamed, and the rows to delete by streams of their own.
 func (w *tableWriter) settleDeletes(ctx context.Context) (small bool, err error) {
 	w.deleted = 0
 	for _, p := range w.parts {
 		if p != nil {
-			slices.Sort(p.deletes)
-			p.deletes = slices.Compact(p.deletes)
-			w.deleted += len(p.deletes)
+			w.deleted += int(p.deletes.GetCardinality())
 		}
 	}
 	if !w.streaming() && w.deleted <= inlineDeletes {
@@ -106,7 +104,7 @@ func (w *tableWriter) settleDeletes(ctx context.Context) (small bool, err error)
 	w.keep(ctx) // beyond the streams
 	group, sending := errgroup.WithContext(ctx)
 	for _, p := range w.parts {
-		if p != nil && len(p.deletes) > 0 {
+		if p != nil && !p.deletes.IsEmpty() {
 			group.Go(func() error { return w.sendDeletes(sending, p) })
 		}
 	}
@@ -130,10 +128,10 @@ func (w *tableWriter) sendDeletes(ctx context.Context, p *writePart) error {
 	if err := w.open(ctx, list, header); err != nil {
 		return err
 	}
-	for rows := range slices.Chunk(p.deletes, holdRows) {
-		ids := make([]int64, len(rows))
-		for i, row := range rows {
-			ids[i] = int64(row)
+	for rows := p.deletes.Iterator(); rows.HasNext(); {
+		ids := make([]int64, 0, holdRows)
+		for len(ids) < holdRows && rows.HasNext() {
+			ids = append(ids, int64(rows.Next()))
 		}
 		v := &columnar.Vector{Type: catalog.BigInt, Len: len(ids), Data: columnar.Bytes(ids)}
 		if err := list.stream.Send(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: len(ids)}); err != nil {
@@ -147,7 +145,8 @@ func (w *tableWriter) sendDeletes(ctx context.Context, p *writePart) error {
 		return fmt.Errorf("deleting from table %s on worker %s: %w", w.table.QualifiedName(), list.addr, err)
 	}
 	w.gw.observe(res.GetClock())
-	p.addr, p.deletes, p.lists = list.addr, nil, res.GetDeletes()
+	p.deletes.Clear()
+	p.addr, p.lists = list.addr, res.GetDeletes()
 	if p.result == nil {
 		p.result = &pb.WriteResult{} // a participant, with rows or without
 	}

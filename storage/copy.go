@@ -80,6 +80,7 @@ type copyTarget struct {
 	columns []int          // their ids
 	batches []*columnar.Batch
 	rows    int
+	bytes   int64 // of batches
 	first   uint64
 	times   []RowTime
 	dead    []RowTime
@@ -90,6 +91,9 @@ const (
 	copyDetails  = 1 << 15 // times and marks
 	copyFinished = 1 << 12
 )
+
+// copyBytes bounds the decoded rows that all targets of a Copy gather together.
+const copyBytes = 64 << 20
 
 // NewCopy follows the tablet for targets whose next RowIDs are next: one for each
 // part of the splitter, or one without. The slice is shared by the copies of several tablets
@@ -317,10 +321,17 @@ func (c *Copy) gather(target *copyTarget, done *copiedSegment, table *catalog.Ta
 	for len(sel) > 0 { // times of single rows may need several Adopts
 		n := c.describe(target, done, sel, died)
 		target.table, target.columns = table, ids
-		target.batches = append(target.batches, &columnar.Batch{Len: done.ref.meta.rows, Cols: cols, Sel: sel[:n]})
+		batch := &columnar.Batch{Len: done.ref.meta.rows, Cols: cols, Sel: sel[:n]}
+		if n < batch.Len { // a selection would keep the whole decoded segment in memory
+			batch = batch.Clone()
+		}
+		for _, v := range batch.Cols {
+			target.bytes += flatSize(v)
+		}
+		target.batches = append(target.batches, batch)
 		target.rows += n
 		c.next[target.index] += uint64(n)
-		if sel = sel[n:]; len(sel) > 0 {
+		if sel = sel[n:]; len(sel) > 0 || target.bytes >= copyBytes/int64(len(c.targets)) {
 			if err := c.flush(target); err != nil {
 				return err
 			}
