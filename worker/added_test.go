@@ -59,3 +59,18 @@ func TestBeginRenewsAnIdleTransaction(t *testing.T) {
 		t.Error("the renewed transaction was dropped")
 	}
 }
+
+// Scarce memory shortens segments, except those of a write that may be sent again.
+func TestOnlyBegunWritesEndSegmentsEarly(t *testing.T) {
+	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.WriteBytes = 8 << 20 })
+	n := c.nodes[0]
+	table := c.createTable("t", nil, 0)
+	if _, err := n.transact(pb.TransactRequest_BEGIN, table.Tablets[0].ID, "begun", nil); err != nil {
+		t.Fatal(err)
+	}
+	for txn, early := range map[string]bool{"begun": true, "repeatable": false} {
+		if r, err := n.write(table, 0, txn, false, 0, 120_000); err != nil || (r.GetSegments() > 1) != early {
+			t.Errorf("%s: %v, %v", txn, r, err)
+		}
+	}
+}

@@ -3,6 +3,8 @@ package worker
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/flight"
@@ -12,6 +14,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
+	"skein/storage"
 )
 
 // DoPut receives the rows of one transaction for one tablet and answers with
@@ -68,6 +71,7 @@ func (s *Server) receive(ctx context.Context, first *flight.FlightData, stream f
 	if header.GetDeletes() {
 		schema = rowIDSchema()
 	}
+	sentOnce := sync.OnceValue(w.sentOnce)
 	incoming := s.read(ctx, &replay{first: first, rest: stream}, schema)
 	for {
 		select {
@@ -80,7 +84,9 @@ func (s *Server) receive(ctx context.Context, first *flight.FlightData, stream f
 			case header.GetDeletes():
 				in.err = w.addDeletes(in.batch)
 			default:
-				in.err = w.add(in.batch)
+				if in.err = w.add(in.batch); in.err == nil && w.bytes >= s.pendingShare() && sentOnce() {
+					in.err = w.flush()
+				}
 			}
 			if in.err != nil {
 				return nil, w.fail(in.err)
@@ -89,6 +95,23 @@ func (s *Server) receive(ctx context.Context, first *flight.FlightData, stream f
 			return nil, w.fail(w.cause())
 		}
 	}
+}
+
+// pendingShare is how many bytes a stream may gather for its next segment. One
+// stream gets an eighth of WriteBytes at most, and all streams together half.
+func (s *Server) pendingShare() int64 {
+	const least = 1 << 20
+	return max(s.cfg.WriteBytes/int64(max(2*len(s.writes), 8)), least)
+}
+
+// sentOnce reports whether the transaction started with Begin, which the tablet
+// records as a list of deletes. The gateway may send other writes again through
+// another worker, so their segments must end at the same rows on every worker.
+func (w *write) sentOnce() bool {
+	tablet, ok := w.server.cfg.Node.Tablet(w.tablet)
+	return ok && len(w.header.GetDeletedRows()) == 0 && slices.ContainsFunc(tablet.Staged(), func(t storage.StagedTxn) bool {
+		return t.Txn == w.header.GetTransactionId() && t.Deletes > 0
+	})
 }
 
 // incoming is one batch of a stream, its end (neither), or its failure.
