@@ -54,7 +54,7 @@ func (t *Tablet) compactOnce(stop <-chan struct{}) (done bool, err error) {
 	v, table := t.view.Load(), t.Table()
 	p := picker{
 		manifest: v.manifest, table: table, least: t.store.opts.CompactAfter, old: t.deletesStart(),
-		defaults: t.store.defaultsOf(table), quiet: t.quiet(),
+		defaults: t.store.defaultsOf(table), quiet: t.quiet(), maxBytes: t.store.opts.mergeBytes(),
 	}
 	runs := p.pick()
 	for _, run := range runs {
@@ -136,7 +136,7 @@ func (m *merge) remaining(s *segmentRef, old uint64) []int32 {
 	return keep
 }
 
-// errMergeTooLarge says that a run decodes to more than maxMergedBytes. The sizes
+// errMergeTooLarge says that a run decodes to more than mergeBytes. The sizes
 // are recorded, so the next pick chooses a shorter run.
 var errMergeTooLarge = errors.New("the segments are too large to merge")
 
@@ -163,7 +163,7 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 			size += flatSize(col)
 		}
 		seg.meta.decoded.Store(max(size, seg.meta.decoded.Load()))
-		if total += size; total > maxMergedBytes && len(m.run) > 1 {
+		if total += size; total > t.store.opts.mergeBytes() && len(m.run) > 1 {
 			return nil, errMergeTooLarge
 		}
 		batches = append(batches, &columnar.Batch{Len: seg.meta.rows, Cols: cols, Sel: m.keep[i]})

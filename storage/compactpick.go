@@ -15,9 +15,11 @@ const (
 	tidyShare = 8
 	// tidyDeadShare is deadShare in a quiet tablet.
 	tidyDeadShare = 1024
-	// maxMergedBytes bounds the decoded input of a merge of several segments.
-	maxMergedBytes = 64 << 20
 )
+
+// mergeBytes bounds the decoded input of a merge of several segments. Scans decode
+// a segment's column as a whole, so the bound follows the cache.
+func (o *Options) mergeBytes() int64 { return min(max(o.CacheBytes/4, 8<<20), 64<<20) }
 
 // picker chooses what to compact.
 type picker struct {
@@ -26,13 +28,14 @@ type picker struct {
 	least    int    // segments to merge
 	old      uint64 // rows deleted at or before can be left out
 	defaults *columnDefaults
+	maxBytes int64   // see Options.mergeBytes
 	quiet    bool    // nobody writes
 	before   []int64 // before[i] is the memory that decoding manifest[:i] takes
 }
 
 // fits reports whether a run that begins at first may include last.
 func (p *picker) fits(first, last int) bool {
-	return first == last || (last-first < maxMergedInputs && p.before[last+1]-p.before[first] <= maxMergedBytes)
+	return first == last || (last-first < maxMergedInputs && p.before[last+1]-p.before[first] <= p.maxBytes)
 }
 
 // ahead reports whether a segment has a column that this replica's metadata does

@@ -47,7 +47,7 @@ func TestCompactionOfWideRows(t *testing.T) {
 	}
 	settle(t, tab)
 	manifest := tab.view.Load().manifest
-	if len(manifest) != 2 || manifest[0].meta.rows*width > maxMergedBytes || tab.Rows() != segments*rows {
+	if len(manifest) != 2 || manifest[0].meta.rows*width > int(tab.store.opts.mergeBytes()) || tab.Rows() != segments*rows {
 		t.Fatalf("%d rows in %d segments, %d in the first", tab.Rows(), len(manifest), manifest[0].meta.rows)
 	}
 }
