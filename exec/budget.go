@@ -20,6 +20,7 @@ type Budget struct {
 	used   atomic.Int64
 	peak   atomic.Int64
 	ended  func() error // why nothing more is to be had, nil while there is
+	sharing
 }
 
 // NewBudget returns a budget of limit bytes below parent, which may be nil. A
@@ -137,7 +138,17 @@ func (b *Budget) whole() int64 {
 func (b *Budget) exhausted(operator string, bytes int64) error {
 	return sqlstate.New(sqlstate.OutOfMemory, "%s needs %s more memory, but the %s budget of %s has only %s left",
 		operator, formatBytes(bytes), b.name, formatBytes(b.limit), formatBytes(max(0, b.limit-b.used.Load()))).
-		WithHint("Raise the %s memory budget, or make the query keep fewer rows: filter earlier, select fewer columns, add a LIMIT.", b.name)
+		WithHint("Raise %s, or %s.", b.setting(), keepFewerRows)
+}
+
+const keepFewerRows = "make the query keep fewer rows: filter earlier, select fewer columns, add a LIMIT"
+
+// setting names what a user changes to get a larger budget.
+func (b *Budget) setting() string {
+	if b.name == "query" {
+		return "the node's memory_limit (or query_memory and the session's skein.query_memory, if set)"
+	}
+	return "the node's memory_limit (or node_memory, if set)"
 }
 
 // Release gives back bytes that Reserve took.
@@ -193,6 +204,7 @@ type Account struct {
 	operator string
 	held     int64
 	granted  int64     // bytes that are never refused
+	ceiling  int64     // most that it holds beyond what is granted; 0 leaves that to the budget
 	overflow *overflow // memory to go on with when the budget is exhausted, or nil
 }
 
@@ -203,10 +215,13 @@ func (a *Account) Reserve(bytes int64) error {
 	}
 	if a.held+bytes <= a.granted {
 		a.budget.charge(bytes)
+	} else if a.ceiling > 0 && a.held+bytes > a.ceiling {
+		return sqlstate.New(sqlstate.OutOfMemory, "%s needs more than its %s share of the memory budget", a.operator, formatBytes(a.ceiling))
 	} else if err := a.budget.Reserve(a.operator, bytes); err != nil {
 		return err
 	}
 	a.held += bytes
+	collectBefore(bytes)
 	return nil
 }
 
@@ -215,9 +230,9 @@ func (a *Account) Reserve(bytes int64) error {
 // others hold everything: they may wait for its rows before they give anything back.
 // What it takes counts, so the others make room as soon as they want to grow.
 func (a *Account) insist(f func() error) error {
-	granted := a.granted
-	a.granted = max(granted, a.budget.whole())
-	defer func() { a.granted = granted }()
+	granted, ceiling := a.granted, a.ceiling
+	a.granted, a.ceiling = max(granted, a.budget.whole()), 0
+	defer func() { a.granted, a.ceiling = granted, ceiling }()
 	return f()
 }
 

@@ -21,7 +21,7 @@ import (
 // context of the first Next governs all goroutines of the tree.
 func Build(ctx context.Context, ops []planner.Operator, env *Env) (Operator, error) {
 	b := &builder{env: env.withSpill(), parallelism: max(1, env.Parallelism), profile: env.Profile}
-	b.whole = b.env
+	b.whole, b.scans.root = b.env, env.Budget.root()
 	if b.profile != nil {
 		b.profile.begin(env, len(ops))
 	}
@@ -34,9 +34,10 @@ func Build(ctx context.Context, ops []planner.Operator, env *Env) (Operator, err
 		for _, s := range b.stack {
 			_ = closeAll(s.parts) // the first error is the one to report
 		}
+		b.scans.release()
 		return nil, err
 	}
-	return &rootOp{input: root, keys: env.Keys}, nil
+	return &rootOp{input: root, keys: env.Keys, scans: b.scans}, nil
 }
 
 // stream is an entry of the stack: parts that share the rows.
@@ -57,6 +58,9 @@ type builder struct {
 	profile     *Profile // nil: nothing is measured
 	whole       *Env     // env is one operator's view of it while that is measured
 	at          int      // the operator being made
+	scans       scanLease
+	// scanOnly says that the operators so far only read, filter and project a tablet.
+	scanOnly bool
 }
 
 func (b *builder) run(ctx context.Context, ops []planner.Operator) (Operator, error) {
@@ -70,6 +74,7 @@ func (b *builder) run(ctx context.Context, ops []planner.Operator) (Operator, er
 		if err := b.metered(ctx, i, op); err != nil {
 			return nil, err
 		}
+		b.after(i, op)
 	}
 	if len(b.stack) != 1 {
 		return nil, malformed("the program leaves %d streams instead of one", len(b.stack))
@@ -83,6 +88,43 @@ func (b *builder) run(ctx context.Context, ops []planner.Operator) (Operator, er
 		b.meterParts(slices.IndexFunc(ops, isSink))
 	}
 	return b.profile.union(b.stack[0].parts), nil
+}
+
+// after bounds the batches of operator i, and updates scanOnly.
+func (b *builder) after(i int, op planner.Operator) {
+	switch op.(type) {
+	case *planner.TabletScan:
+		b.scanOnly = i == 0
+		b.split()
+	case *planner.ProjectOp:
+		b.split()
+	case *planner.HashJoin:
+		b.scanOnly = false
+		b.split()
+	case *planner.FilterOp:
+	default:
+		b.scanOnly = false
+	}
+}
+
+func (b *builder) split() {
+	if parts := b.top().parts; hasVariableWidth(parts[0].Schema()) {
+		for i, part := range parts {
+			parts[i] = &splitOp{input: part}
+		}
+	}
+}
+
+// sortEnv is the environment of a sort of the top stream. Sorts of tablets take
+// turns, so that a query over many tablets does not decode all at once. Other sorts
+// cannot: their input may wait for a sort that has no turn.
+func (b *builder) sortEnv() *Env {
+	if !b.scanOnly {
+		return b.env
+	}
+	env := *b.env
+	env.loading = b.whole.Budget.loadSlots(b.parallelism)
+	return &env
 }
 
 func isSink(op planner.Operator) bool {
@@ -152,9 +194,9 @@ func (b *builder) unary(op planner.Operator) error {
 	budget := b.env.Budget
 	switch op := op.(type) {
 	case *planner.FilterOp:
-		return b.each(func(in Operator) (Operator, error) { return newFilter(in, op.Predicate) })
+		return b.filter(op.Predicate)
 	case *planner.ProjectOp:
-		return b.each(func(in Operator) (Operator, error) { return newProject(in, op) })
+		return b.project(op)
 	case *planner.PartialAggregate:
 		return b.each(func(in Operator) (Operator, error) { return newPartialAggregate(in, op, budget) })
 	case *planner.FinalAggregate:
@@ -162,7 +204,7 @@ func (b *builder) unary(op planner.Operator) error {
 	case *planner.CompleteAggregate:
 		return b.sharded(op.GroupBy, func(in Operator) (Operator, error) { return newCompleteAggregate(in, op, b.env, 0) })
 	case *planner.WindowOp:
-		return b.single(func(in Operator) (Operator, error) { return newWindow(in, op, b.env) })
+		return b.single(func(in Operator) (Operator, error) { return newWindow(in, op, b.sortEnv()) })
 	case *planner.MergeSort:
 		return b.mergeSort(op)
 	case *planner.TopK:
@@ -171,6 +213,26 @@ func (b *builder) unary(op planner.Operator) error {
 		return b.single(func(in Operator) (Operator, error) { return newLimit(in, op.Limit, op.Offset), nil })
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "operator %T cannot be executed", op)
+}
+
+func (b *builder) filter(predicate planner.Expr) error {
+	return b.each(func(in Operator) (Operator, error) {
+		f, err := newFilter(in, predicate)
+		if err == nil {
+			f.quota.budget = b.env.Budget
+		}
+		return f, err
+	})
+}
+
+func (b *builder) project(op *planner.ProjectOp) error {
+	return b.each(func(in Operator) (Operator, error) {
+		p, err := newProject(in, op)
+		if err == nil {
+			p.quota.budget = b.env.Budget
+		}
+		return p, err
+	})
 }
 
 func (b *builder) push(s *stream) { b.stack = append(b.stack, s) }
@@ -223,7 +285,7 @@ func (b *builder) sorted(keys []planner.SortKey, limit int64) error {
 	if limit >= 0 {
 		return b.limited(rankTies(keys, b.top().parts[0].Schema()), len(keys), limit)
 	}
-	if err := b.each(func(in Operator) (Operator, error) { return newSort(in, keys, b.env) }); err != nil {
+	if err := b.each(func(in Operator) (Operator, error) { return newSort(in, keys, b.sortEnv()) }); err != nil {
 		return err
 	}
 	return b.merge(keys, limit)
@@ -289,7 +351,7 @@ func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 	if b.env.Tables == nil {
 		return malformed("tablet %d of %s cannot be scanned here", op.Tablet, op.Table.QualifiedName())
 	}
-	parts, err := b.env.Tables.OpenScan(ctx, op, b.parallelism)
+	parts, err := b.env.Tables.OpenScan(ctx, op, b.scans.parts(op, b.parallelism))
 	if err != nil {
 		return err
 	}
@@ -311,7 +373,7 @@ func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 			b.top().parts[k] = b.profile.meterScan(b.at, part)
 		}
 	}
-	return b.each(func(in Operator) (Operator, error) { return newFilter(in, op.Filter) })
+	return b.filter(op.Filter)
 }
 
 func (b *builder) checkScan(op *planner.TabletScan, got *arrow.Schema) error {
@@ -390,6 +452,7 @@ func (b *builder) unionAll(op *planner.UnionAll) error {
 type rootOp struct {
 	input  Operator
 	keys   func(context.Context) *KeyUnion // nil once it was called
+	scans  scanLease
 	closed bool
 }
 
@@ -429,6 +492,7 @@ func (r *rootOp) Close() error {
 		return nil
 	}
 	r.closed = true
+	r.scans.release()
 	return guard("closing a query", r.input.Close)
 }
 

@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
@@ -19,6 +21,9 @@ type callNode struct {
 	mem   scratch
 	f     frame
 	entry *entryCache
+	// fixed says that out holds the result for every batch: the call is of constants
+	// that were too large to fold.
+	fixed bool
 }
 
 func (n *callNode) typ() arrow.DataType { return n.dt }
@@ -78,6 +83,9 @@ func (n *callNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error
 
 // run calls the kernel on the loaded frame.
 func (n *callNode) run() (*columnar.Vector, error) {
+	if err := n.f.interrupted(); err != nil {
+		return nil, err
+	}
 	n.out = columnar.Vector{Type: n.dt, Len: n.f.n}
 	if !n.fn.nonStrict {
 		n.out.Valid = n.jointValidity()
@@ -109,13 +117,29 @@ func (n *callNode) jointValidity() []byte {
 
 // evalConst computes one row and repeats it.
 func (n *callNode) evalConst(rows int) (*columnar.Vector, error) {
+	if n.fixed {
+		n.out.Len = rows
+		return &n.out, nil
+	}
 	n.f.n, n.f.sel = 1, nil
 	v, err := n.run()
 	if err != nil {
 		return nil, err
 	}
 	v.Const, v.Len = true, rows
+	n.fixed = !slices.ContainsFunc(n.args, varies)
 	return v, nil
+}
+
+// varies reports whether a node may have another value in the next batch.
+func varies(n node) bool {
+	switch n := n.(type) {
+	case *literalNode:
+		return false
+	case *callNode:
+		return !n.fixed
+	}
+	return true
 }
 
 // choose narrows a selection by a comparison or any other boolean function.
@@ -257,7 +281,7 @@ func (n *callNode) fillEntries(k int) error {
 	c.dict, c.result = dict, nil
 	args := append([]*columnar.Vector(nil), n.f.args...)
 	args[k] = dict
-	f := frame{args: args, n: dict.Len, out: &columnar.Vector{Type: n.dt, Len: dict.Len}, mem: &scratch{}}
+	f := frame{args: args, n: dict.Len, out: &columnar.Vector{Type: n.dt, Len: dict.Len}, mem: &scratch{}, caller: &n.f}
 	if err := n.kern(&f); err != nil {
 		return err
 	}

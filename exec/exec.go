@@ -53,7 +53,7 @@ type Env struct {
 	Budget      *Budget // accounts the memory of hash tables and sorts
 	// SpillDir is where operators that run out of Budget put rows aside, empty
 	// to let them fail instead; MaxSpill bounds the bytes that one Build may have
-	// there at once, 0 for no bound. The files are gone when the tree is closed,
+	// there at once, 0 for four fifths of the free disk space. The files are gone when the tree is closed,
 	// and do not outlive the process.
 	SpillDir string
 	MaxSpill uint64
@@ -65,6 +65,7 @@ type Env struct {
 	// consumers look for; nil for all. It is closed by the caller, after the tree.
 	Keys func(context.Context) *KeyUnion
 
-	spill  *spillSpace // made by Build
-	stored []*rowLog   // what StoredSources read
+	spill   *spillSpace // made by Build
+	stored  []*rowLog   // what StoredSources read
+	loading semaphore   // held by a sort while it reads its input
 }

@@ -32,7 +32,7 @@ func charFunctions() []*function {
 			intForm(func(a []*columnar.Vector, i int) int32 { return int32(len(a[0].BytesAt(i))) * 8 }, kBytea)}},
 		{name: "split_part", doc: "The n-th part between separators; a negative n counts from the end.", overloads: []overload{textForm(splitPart, kText, kText, kInt4)}},
 		{name: "translate", doc: "Replaces each character of the second argument by that at its place in the third, or leaves it out.",
-			overloads: []overload{textForm(translateText, kText, kText, kText)}},
+			overloads: []overload{growingForm(translateText, kText, kText, kText)}},
 		{name: "initcap", total: true, doc: "The first letter of each word in upper case, the others in lower case.", overloads: []overload{textForm(initcapText, kText)}},
 		{name: "overlay", doc: "Replaces characters from a position by the second argument, as many as that has or the fourth argument says.",
 			overloads: []overload{textForm(overlayText, kText, kText, kInt4), textForm(overlayText, kText, kText, kInt4, kInt4)}},
@@ -90,9 +90,15 @@ func splitPart(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 	return append(dst, p...), nil
 }
 
-func translateText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
-	p, from, to := args[0].BytesAt(i), args[1].BytesAt(i), args[2].BytesAt(i)
-	for len(p) > 0 {
+func translateText(f *frame, dst []byte, i int) ([]byte, error) {
+	p, from, to := f.args[0].BytesAt(i), f.args[1].BytesAt(i), f.args[2].BytesAt(i)
+	for work := 0; len(p) > 0; {
+		if work += 1 + len(from); work > pieceBytes {
+			if err := f.interrupted(); err != nil {
+				return dst, err
+			}
+			work = 0
+		}
 		_, n := utf8.DecodeRune(p)
 		k := bytes.Index(from, p[:n])
 		if k < 0 {
@@ -151,17 +157,7 @@ func makeConcatWithSeparator(*callSite) (kernel, error) {
 			}
 		}
 		return f.text(func(dst []byte, i int) ([]byte, error) {
-			first := true
-			for _, v := range f.args[1:] {
-				if v.Type.ID() == arrow.NULL || v.IsNull(i) {
-					continue
-				}
-				if !first {
-					dst = append(dst, separator.BytesAt(i)...)
-				}
-				dst, first = append(dst, v.BytesAt(i)...), false
-			}
-			return dst, nil
+			return appendJoined(f, dst, f.args[1:], separator.BytesAt(i), i)
 		})
 	}, nil
 }

@@ -84,6 +84,9 @@ func escapeOf(p []byte) (rune, error) {
 	return r, nil
 }
 
+// longPattern is the length from which one match may take long enough to cancel.
+const longPattern = 64
+
 func makeLike(fold, negate bool) func(*callSite) (kernel, error) {
 	return func(*callSite) (kernel, error) {
 		l := &liker{fold: fold}
@@ -106,9 +109,15 @@ func makeLike(fold, negate bool) func(*callSite) (kernel, error) {
 					if err := l.prepare(pattern.BytesAt(i), escape); err != nil {
 						return err
 					}
+					if len(l.source) > longPattern {
+						l.pattern.cancelled = func() bool { return f.interrupted() != nil }
+					}
 					ready = fixed
 				}
 				out[i] = b2u(l.match(text.BytesAt(i))) ^ flip
+				if !l.pattern.goesOn() {
+					return f.interrupted()
+				}
 				return nil
 			})
 		}, nil

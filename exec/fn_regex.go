@@ -57,12 +57,13 @@ type regexCache struct {
 	pattern, flags []byte
 	global         bool
 	re             *regexp.Regexp
+	resumed        *regexp.Regexp // re behind any one character; made on demand
 }
 
-// compile returns the expression of a pattern with PostgreSQL's flags.
-func (c *regexCache) compile(pattern, flags []byte, fold bool) (*regexp.Regexp, error) {
+// compile prepares a pattern with PostgreSQL's flags.
+func (c *regexCache) compile(pattern, flags []byte, fold bool) error {
 	if c.re != nil && bytes.Equal(c.pattern, pattern) && bytes.Equal(c.flags, flags) {
-		return c.re, nil
+		return nil
 	}
 	// The dot matches newlines, ^ and $ only the ends of the text.
 	mode, quoted := "s", false
@@ -82,7 +83,7 @@ func (c *regexCache) compile(pattern, flags []byte, fold bool) (*regexp.Regexp, 
 		case 's':
 			mode = "s"
 		default:
-			return nil, sqlstate.New(sqlstate.InvalidParameter, "invalid regular expression option: %q", f)
+			return sqlstate.New(sqlstate.InvalidParameter, "invalid regular expression option: %q", f)
 		}
 	}
 	if fold {
@@ -95,11 +96,12 @@ func (c *regexCache) compile(pattern, flags []byte, fold bool) (*regexp.Regexp, 
 	re, err := regexp.Compile("(?" + mode + ")" + text)
 	if err != nil {
 		text = strings.TrimPrefix(err.Error(), "error parsing regexp: ")
-		return nil, sqlstate.New(invalidRegexp, "invalid regular expression: %s", text).
+		return sqlstate.New(invalidRegexp, "invalid regular expression: %s", text).
 			WithHint("Regular expressions have RE2's syntax, without back references and look-around.")
 	}
 	c.pattern, c.flags, c.re = append(c.pattern[:0], pattern...), append(c.flags[:0], flags...), re
-	return re, nil
+	c.resumed = nil
+	return nil
 }
 
 // flagsAt is the optional flags argument of row i.
@@ -116,12 +118,13 @@ func makeRegexMatch(fold, negate bool) func(*callSite) (kernel, error) {
 		return func(f *frame) error {
 			out := fixedOut[byte](f)
 			return f.each(func(i int) error {
-				re, err := c.compile(f.args[1].BytesAt(i), flagsAt(f.args, 2, i), fold)
+				err := c.compile(f.args[1].BytesAt(i), flagsAt(f.args, 2, i), fold)
 				if err != nil {
 					return err
 				}
-				out[i] = b2u(re.Match(f.args[0].BytesAt(i)) != negate)
-				return nil
+				found, err := c.matches(f, f.args[0].BytesAt(i))
+				out[i] = b2u(found != negate)
+				return err
 			})
 		}, nil
 	}
@@ -132,12 +135,12 @@ func makeRegexCount(*callSite) (kernel, error) {
 	return func(f *frame) error {
 		out := fixedOut[int32](f)
 		return f.each(func(i int) error {
-			re, err := c.compile(f.args[1].BytesAt(i), nil, false)
+			err := c.compile(f.args[1].BytesAt(i), nil, false)
 			if err != nil {
 				return err
 			}
-			out[i] = int32(len(re.FindAllIndex(f.args[0].BytesAt(i), -1)))
-			return nil
+			out[i] = 0
+			return c.each(f, f.args[0].BytesAt(i), func([]int) error { out[i]++; return nil })
 		})
 	}, nil
 }
@@ -152,11 +155,14 @@ func makeRegexSubstr(*callSite) (kernel, error) {
 				columnar.ClearBit(valid, i)
 				return dst, nil
 			}
-			re, err := c.compile(f.args[1].BytesAt(i), nil, false)
+			err := c.compile(f.args[1].BytesAt(i), nil, false)
 			if err != nil {
 				return dst, err
 			}
-			m := re.FindIndex(f.args[0].BytesAt(i))
+			m, err := c.first(f, f.args[0].BytesAt(i))
+			if err != nil {
+				return dst, err
+			}
 			if m == nil {
 				columnar.ClearBit(valid, i)
 				return dst, nil
@@ -170,54 +176,67 @@ func makeRegexReplace(*callSite) (kernel, error) {
 	c := &regexCache{}
 	return func(f *frame) error {
 		return f.text(func(dst []byte, i int) ([]byte, error) {
-			re, err := c.compile(f.args[1].BytesAt(i), flagsAt(f.args, 3, i), false)
+			err := c.compile(f.args[1].BytesAt(i), flagsAt(f.args, 3, i), false)
 			if err != nil {
 				return dst, err
 			}
-			return replaceMatches(dst, re, f.args[0].BytesAt(i), f.args[2].BytesAt(i), c.global)
+			return c.replace(f, dst, f.args[0].BytesAt(i), f.args[2].BytesAt(i))
 		})
 	}, nil
 }
 
-func replaceMatches(dst []byte, re *regexp.Regexp, p, with []byte, global bool) ([]byte, error) {
-	limit := 1
-	if global {
-		limit = -1
-	}
+func (c *regexCache) replace(f *frame, dst, p, with []byte) (_ []byte, err error) {
 	start, last := len(dst), 0
-	for _, m := range re.FindAllSubmatchIndex(p, limit) {
-		dst = expandMatch(append(dst, p[last:m[0]]...), with, p, m)
-		last = m[1]
-		if len(dst)-start > maxText {
-			return dst, tooLong("regexp_replace")
+	one := func(m []int) (err error) {
+		size := m[0] - last
+		expandMatch(with, p, m, func(part []byte) { size += len(part) })
+		if len(dst)-start+size > maxText {
+			return tooLong("regexp_replace")
 		}
+		if dst, err = f.grow(dst, size); err != nil {
+			return err
+		}
+		dst = append(dst, p[last:m[0]]...)
+		expandMatch(with, p, m, func(part []byte) { dst = append(dst, part...) })
+		last = m[1]
+		return f.interrupted()
+	}
+	var m []int
+	if c.global {
+		err = c.each(f, p, one)
+	} else if m, err = c.first(f, p); m != nil && err == nil {
+		err = one(m)
+	}
+	if err != nil {
+		return dst, err
 	}
 	return append(dst, p[last:]...), nil
 }
 
-// expandMatch appends a replacement in which \0 to \9 and \& are parts of the
-// match and \\ is a backslash.
-func expandMatch(dst, with, p []byte, m []int) []byte {
-	for k := 0; k < len(with); k++ {
-		if with[k] != '\\' || k+1 == len(with) {
-			dst = append(dst, with[k])
-			continue
+// expandMatch emits the parts of a replacement in which \1 to \9 and \& are parts of
+// the match and \\ is a backslash.
+func expandMatch(with, p []byte, m []int, emit func([]byte)) {
+	for {
+		k := bytes.IndexByte(with, '\\')
+		if k < 0 || k+1 == len(with) {
+			emit(with)
+			return
 		}
-		k++
-		switch c := with[k]; {
+		switch c := with[k+1]; {
 		case c == '&' || c >= '1' && c <= '9':
+			emit(with[:k])
 			group := 0
 			if c != '&' {
 				group = int(c - '0')
 			}
 			if 2*group+1 < len(m) && m[2*group] >= 0 {
-				dst = append(dst, p[m[2*group]:m[2*group+1]]...)
+				emit(p[m[2*group]:m[2*group+1]])
 			}
 		case c == '\\':
-			dst = append(dst, c)
+			emit(with[:k+1])
 		default:
-			dst = append(dst, '\\', c)
+			emit(with[:k+2])
 		}
+		with = with[k+2:]
 	}
-	return dst
 }

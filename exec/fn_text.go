@@ -2,7 +2,8 @@ package exec
 
 import (
 	"bytes"
-	"math"
+	"encoding/binary"
+	"math/bits"
 	"unicode"
 	"unicode/utf8"
 
@@ -13,7 +14,7 @@ import (
 	"skein/sqlstate"
 )
 
-// maxText bounds the text that one call may produce.
+// maxText bounds the text that one call may add to its argument.
 const maxText = 64 << 20
 
 // rowText computes row i of a text function from its arguments.
@@ -27,6 +28,20 @@ func textKernel(fn rowText) func(*callSite) (kernel, error) {
 
 func textForm(fn rowText, params ...kind) overload {
 	return overload{params: params, result: returns(catalog.Text), make: textKernel(fn)}
+}
+
+// growingText is a rowText whose result can be much larger than its arguments, or
+// take much longer than reading them. It asks the frame for room.
+type growingText func(f *frame, dst []byte, i int) ([]byte, error)
+
+func growingKernel(fn growingText) func(*callSite) (kernel, error) {
+	return plain(func(f *frame) error {
+		return f.text(func(dst []byte, i int) ([]byte, error) { return fn(f, dst, i) })
+	})
+}
+
+func growingForm(fn growingText, params ...kind) overload {
+	return overload{params: params, result: returns(catalog.Text), make: growingKernel(fn)}
 }
 
 func intForm(fn func(args []*columnar.Vector, i int) int32, params ...kind) overload {
@@ -44,8 +59,8 @@ func textFunctions() []*function {
 	charLength := func(args []*columnar.Vector, i int) int32 { return int32(countRunes(args[0].BytesAt(i))) }
 	fs := []*function{
 		{name: "||", infix: true, doc: "Concatenation; values that are not text are printed first.", overloads: []overload{
-			textForm(concatText, kText, kText), textForm(concatText, kText, pPrintable), textForm(concatText, pPrintable, kText),
-			{params: []kind{kBytea, kBytea}, result: returns(catalog.Bytea), make: textKernel(concatText)},
+			growingForm(concatText, kText, kText), growingForm(concatText, kText, pPrintable), growingForm(concatText, pPrintable, kText),
+			{params: []kind{kBytea, kBytea}, result: returns(catalog.Bytea), make: growingKernel(concatText)},
 		}},
 		{name: "concat", nonStrict: true, neverNull: true, doc: "Concatenation of all arguments, NULLs left out.", overloads: []overload{
 			{params: []kind{pPrintable}, variadic: true, result: returns(catalog.Text), make: makeConcat}}},
@@ -59,7 +74,7 @@ func textFunctions() []*function {
 		{name: "btrim", aliases: []string{"trim"}, total: true, doc: "Strips spaces, or the given characters, from both ends.", overloads: trimForms(true, true)},
 		{name: "ltrim", total: true, doc: "Strips spaces, or the given characters, from the start.", overloads: trimForms(true, false)},
 		{name: "rtrim", total: true, doc: "Strips spaces, or the given characters, from the end.", overloads: trimForms(false, true)},
-		{name: "replace", doc: "Replaces every occurrence of the second argument by the third.", overloads: []overload{textForm(replaceText, kText, kText, kText)}},
+		{name: "replace", doc: "Replaces every occurrence of the second argument by the third.", overloads: []overload{growingForm(replaceText, kText, kText, kText)}},
 		{name: "position", total: true, doc: "Position of the first argument in the second, 0 if it does not occur.", overloads: []overload{
 			intForm(func(a []*columnar.Vector, i int) int32 { return positionOf(a[1].BytesAt(i), a[0].BytesAt(i)) }, kText, kText)}},
 		{name: "strpos", total: true, doc: "Position of the second argument in the first, 0 if it does not occur.", overloads: []overload{
@@ -69,28 +84,46 @@ func textFunctions() []*function {
 		{name: "lpad", doc: "Fills up on the left to a length, with spaces or the given text; cuts what is longer.", overloads: padForms(true)},
 		{name: "rpad", doc: "Fills up on the right to a length, with spaces or the given text; cuts what is longer.", overloads: padForms(false)},
 		{name: "reverse", total: true, doc: "The characters in reverse order.", overloads: []overload{textForm(reverseText, kText)}},
-		{name: "repeat", doc: "The text a number of times.", overloads: []overload{textForm(repeatText, kText, kInt4)}},
+		{name: "repeat", doc: "The text a number of times.", overloads: []overload{growingForm(repeatText, kText, kInt4)}},
 	}
 	return fs
 }
 
-func concatText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
-	dst = append(dst, args[0].BytesAt(i)...)
-	return append(dst, args[1].BytesAt(i)...), nil
+func concatText(f *frame, dst []byte, i int) ([]byte, error) {
+	a, b := f.args[0].BytesAt(i), f.args[1].BytesAt(i)
+	dst, err := f.grow(dst, len(a)+len(b))
+	if err != nil {
+		return dst, err
+	}
+	return append(append(dst, a...), b...), nil
 }
 
 func makeConcat(*callSite) (kernel, error) {
 	return func(f *frame) error {
 		f.out.Valid = nil
-		return f.text(func(dst []byte, i int) ([]byte, error) {
-			for _, v := range f.args {
-				if v.Type.ID() != arrow.NULL && !v.IsNull(i) {
-					dst = append(dst, v.BytesAt(i)...)
-				}
-			}
-			return dst, nil
-		})
+		return f.text(func(dst []byte, i int) ([]byte, error) { return appendJoined(f, dst, f.args, nil, i) })
 	}, nil
+}
+
+// appendJoined appends the values in row i that are not NULL, with a separator between.
+func appendJoined(f *frame, dst []byte, values []*columnar.Vector, separator []byte, i int) ([]byte, error) {
+	size := 0
+	for _, v := range values {
+		if v.Type.ID() != arrow.NULL && !v.IsNull(i) {
+			size += len(separator) + len(v.BytesAt(i))
+		}
+	}
+	dst, err := f.grow(dst, max(0, size-len(separator)))
+	if err != nil {
+		return dst, err
+	}
+	var between []byte
+	for _, v := range values {
+		if v.Type.ID() != arrow.NULL && !v.IsNull(i) {
+			dst, between = append(append(dst, between...), v.BytesAt(i)...), separator
+		}
+	}
+	return dst, nil
 }
 
 func mapCase(fn func(rune) rune) rowText {
@@ -121,6 +154,10 @@ func appendMapped(dst, p []byte, fn func(rune) rune) []byte {
 // countRunes counts characters: the bytes that do not continue one.
 func countRunes(p []byte) int {
 	n := 0
+	for ; len(p) >= 8; p = p[8:] {
+		w := binary.LittleEndian.Uint64(p)
+		n += 8 - bits.OnesCount64(w&^(w<<1)&0x8080808080808080)
+	}
 	for _, c := range p {
 		n += b2i(c&0xC0 != 0x80)
 	}
@@ -188,12 +225,21 @@ func trimForms(left, right bool) []overload {
 	}
 }
 
-func replaceText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
-	p, old, with := args[0].BytesAt(i), args[1].BytesAt(i), args[2].BytesAt(i)
+func replaceText(f *frame, dst []byte, i int) (_ []byte, err error) {
+	p, old, with := f.args[0].BytesAt(i), f.args[1].BytesAt(i), f.args[2].BytesAt(i)
 	if len(old) == 0 {
 		return append(dst, p...), nil
 	}
-	start := len(dst)
+	added := 0
+	if len(with) > len(old) {
+		added = bytes.Count(p, old) * (len(with) - len(old))
+	}
+	if added > maxText {
+		return dst, tooLong("replace")
+	}
+	if dst, err = f.grow(dst, len(p)+added); err != nil {
+		return dst, err
+	}
 	for {
 		k := bytes.Index(p, old)
 		if k < 0 {
@@ -201,14 +247,12 @@ func replaceText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 		}
 		dst = append(append(dst, p[:k]...), with...)
 		p = p[k+len(old):]
-		if len(dst)-start > maxText {
-			return dst, tooLong("replace")
-		}
 	}
 }
 
 func tooLong(name string) error {
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the text returned by %s exceeds %d bytes", name, maxText)
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the text returned by %s exceeds %d bytes", name, maxText).
+		WithHint("Compute a shorter value.")
 }
 
 func positionOf(p, sub []byte) int32 {
@@ -236,19 +280,20 @@ func rightText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 }
 
 func padForms(left bool) []overload {
-	form := func(fillAt int) rowText {
-		return func(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
+	form := func(fillAt int) growingText {
+		return func(f *frame, dst []byte, i int) ([]byte, error) {
+			args := f.args
 			fill := []byte{' '}
 			if fillAt > 0 {
 				fill = args[fillAt].BytesAt(i)
 			}
-			return pad(dst, args[0].BytesAt(i), intArg(args[1], i), fill, left)
+			return pad(f, dst, args[0].BytesAt(i), intArg(args[1], i), fill, left)
 		}
 	}
-	return []overload{textForm(form(0), kText, kInt4), textForm(form(2), kText, kInt4, kText)}
+	return []overload{growingForm(form(0), kText, kInt4), growingForm(form(2), kText, kInt4, kText)}
 }
 
-func pad(dst, p []byte, length int, fill []byte, left bool) ([]byte, error) {
+func pad(f *frame, dst, p []byte, length int, fill []byte, left bool) ([]byte, error) {
 	have := countRunes(p)
 	if length <= have || len(fill) == 0 {
 		return append(dst, p[:skipRunes(p, length)]...), nil
@@ -257,13 +302,19 @@ func pad(dst, p []byte, length int, fill []byte, left bool) ([]byte, error) {
 	if missing > maxText/len(fill) {
 		return dst, tooLong("padding")
 	}
+	times := 0
+	if width > 0 {
+		times, missing = missing/width, missing%width
+	}
+	rest := fill[:skipRunes(fill, missing)]
+	dst, err := f.grow(dst, len(p)+times*len(fill)+len(rest))
+	if err != nil {
+		return dst, err
+	}
 	if !left {
 		dst = append(dst, p...)
 	}
-	for ; missing >= width && width > 0; missing -= width {
-		dst = append(dst, fill...)
-	}
-	dst = append(dst, fill[:skipRunes(fill, missing)]...)
+	dst = append(appendRepeated(dst, fill, times), rest...)
 	if left {
 		dst = append(dst, p...)
 	}
@@ -280,16 +331,29 @@ func reverseText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 	return dst, nil
 }
 
-func repeatText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
-	p, n := args[0].BytesAt(i), intArg(args[1], i)
+func repeatText(f *frame, dst []byte, i int) ([]byte, error) {
+	p, n := f.args[0].BytesAt(i), intArg(f.args[1], i)
 	if n <= 0 || len(p) == 0 {
 		return dst, nil
 	}
-	if len(p) > maxText/min(n, math.MaxInt32) {
+	if len(p) > maxText/n {
 		return dst, tooLong("repeat")
 	}
-	for range n {
-		dst = append(dst, p...)
+	dst, err := f.grow(dst, n*len(p))
+	if err != nil {
+		return dst, err
 	}
-	return dst, nil
+	return appendRepeated(dst, p, n), nil
+}
+
+// appendRepeated appends n copies of p, doubling what it has written.
+func appendRepeated(dst, p []byte, n int) []byte {
+	if n == 0 {
+		return dst
+	}
+	start, end := len(dst), len(dst)+n*len(p)
+	for dst = append(dst, p...); len(dst) < end; {
+		dst = append(dst, dst[start:start+min(len(dst)-start, end-len(dst))]...)
+	}
+	return dst
 }

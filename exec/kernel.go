@@ -1,8 +1,6 @@
 package exec
 
 import (
-	"math"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
@@ -32,6 +30,9 @@ type frame struct {
 	sel  []int32 // nil: all n rows
 	out  *columnar.Vector
 	mem  *scratch
+	room int // most bytes of a text result; set by text
+	// caller is the frame for whose dictionary this one runs, else nil.
+	caller *frame
 }
 
 // scratch is the memory behind a node's result, reused from batch to batch.
@@ -40,6 +41,8 @@ type scratch struct {
 	offsets []int32
 	codes   []int32
 	valid   []byte
+	quota   *textQuota // of text results, or nil
+	held    int        // bytes of data that quota accounts for
 }
 
 // fixedOut sizes the result for n values of T and returns them for writing.
@@ -104,6 +107,7 @@ func (f *frame) ownValid() []byte {
 func (f *frame) text(write func(dst []byte, i int) ([]byte, error)) error {
 	f.mem.offsets = sized(f.mem.offsets, f.n+1)
 	offsets, data := f.mem.offsets, f.mem.data[:0]
+	f.room = f.textRoom()
 	next := 0
 	at := 0
 	offsets[0] = 0
@@ -113,14 +117,12 @@ func (f *frame) text(write func(dst []byte, i int) ([]byte, error)) error {
 			if data, err = write(data, i); err != nil {
 				return err
 			}
-			if len(data) > math.MaxInt32 {
-				return textTooLarge()
+			if len(data) > f.room {
+				return f.noRoom()
 			}
 			offsets[i+1] = int32(len(data))
 		}
-		f.mem.data = data
-		f.out.Data, f.out.Offsets = data, offsets
-		return nil
+		return f.finishText(data)
 	}
 	err := f.each(func(i int) error {
 		for ; next <= i; next++ {
@@ -129,21 +131,18 @@ func (f *frame) text(write func(dst []byte, i int) ([]byte, error)) error {
 		var err error
 		data, err = write(data, i)
 		at = len(data)
-		if at > math.MaxInt32 {
-			return textTooLarge()
+		if at > f.room && err == nil {
+			return f.noRoom()
 		}
 		return err
 	})
 	for ; next <= f.n; next++ {
 		offsets[next] = int32(at)
 	}
-	f.mem.data = data
-	f.out.Data, f.out.Offsets = data, offsets
-	return err
-}
-
-func textTooLarge() error {
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the text computed for one batch exceeds 2 GiB")
+	if err != nil {
+		return err
+	}
+	return f.finishText(data)
 }
 
 // operand gives kernels dense slices of one argument: of a constant it keeps

@@ -17,7 +17,11 @@ type likePattern struct {
 	// the text.
 	anchorStart, anchorEnd bool
 	single                 bool // some run has a "_"
+	// cancelled, if not nil, ends a search early. Its result is then meaningless.
+	cancelled func() bool
 }
+
+func (p *likePattern) goesOn() bool { return p.cancelled == nil || !p.cancelled() }
 
 // likeRun is what must occur contiguously between two "%".
 type likeRun struct {
@@ -128,10 +132,10 @@ func (p *likePattern) matchChars(s []byte) bool {
 			continue
 		}
 		if last && p.anchorEnd {
-			return r.matchEnd(s)
+			return p.matchEnd(r, s)
 		}
 		found := false
-		for from := 0; from <= len(s); from += runeStep(s[from:]) {
+		for from := 0; from <= len(s) && p.goesOn(); from += runeStep(s[from:]) {
 			if n := r.matchAt(s[from:]); n >= 0 {
 				s, found = s[from+n:], true
 				break
@@ -176,8 +180,8 @@ func (r *likeRun) matchAt(s []byte) int {
 }
 
 // matchEnd tries every start that leaves the run ending exactly at the end.
-func (r *likeRun) matchEnd(s []byte) bool {
-	for from := 0; from < len(s); from += runeStep(s[from:]) {
+func (p *likePattern) matchEnd(r *likeRun, s []byte) bool {
+	for from := 0; from < len(s) && p.goesOn(); from += runeStep(s[from:]) {
 		if n := r.matchAt(s[from:]); n == len(s)-from && n >= 0 {
 			return true
 		}

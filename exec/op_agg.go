@@ -249,7 +249,7 @@ func aggAccount(env *Env, depth int) *Account {
 	if depth >= maxSpillDepth {
 		return env.overflowAccount("aggregation")
 	}
-	return env.spillingAccount("aggregation")
+	return env.spillingAccount("aggregation", depth)
 }
 
 func newAggregate(input Operator, groupBy []int, schema *arrow.Schema, acct *Account) (*aggregateOp, error) {
@@ -341,14 +341,7 @@ func (a *aggregateOp) Next(ctx context.Context) (*columnar.Batch, error) {
 				return b, err
 			}
 			a.emits = false
-			if a.done && a.rest.started() {
-				a.startAfresh()
-				return a.rest.next(ctx)
-			}
-			if a.done {
-				return nil, nil
-			}
-			a.startAfresh()
+			a.startAfresh() // also at the end: the operators above may need the memory
 		}
 		if a.done && a.rest.started() {
 			return a.rest.next(ctx)
@@ -512,20 +505,29 @@ func (a *aggregateOp) startAfresh() {
 	}
 }
 
+// batchEnd is the end of the batch of groups that begins with lo.
+func (a *aggregateOp) batchEnd(lo int) (hi int, err error) {
+	hi = a.len()
+	if a.groups != nil {
+		hi = batchEnd(a.groups.keys.cols, lo, hi)
+	}
+	for _, s := range a.states {
+		if c, ok := s.(cutter); ok && err == nil {
+			hi, err = c.cut(lo, hi)
+		}
+	}
+	return hi, err
+}
+
 // emit returns the next groups, nil when there are no more.
 func (a *aggregateOp) emit(ctx context.Context) (*columnar.Batch, error) {
 	lo := a.at
-	hi := min(lo+columnar.BatchRows, a.len())
-	if lo >= hi {
+	if lo >= a.len() {
 		return nil, nil
 	}
-	for _, s := range a.states {
-		if c, ok := s.(cutter); ok {
-			var err error
-			if hi, err = c.cut(lo, hi); err != nil {
-				return nil, err
-			}
-		}
+	hi, err := a.batchEnd(lo)
+	if err != nil {
+		return nil, err
 	}
 	if err := canceled(ctx); err != nil {
 		return nil, err

@@ -152,6 +152,7 @@ type collectState struct {
 	gids   []int32 // by stored row
 	coder  *sortKeyCoder
 	groups int
+	sizes  []int // by group: bytes of its result; nil while the store is small
 	sel    []int32
 	picked []*columnar.Vector
 	// The rows of group g, in their order, are rows[starts[g]:starts[g+1]];
@@ -222,7 +223,7 @@ func (s *collectState) reserve(n int) error {
 
 func (s *collectState) free() {
 	s.store.free()
-	s.gids = freeSlice(s.acct, s.gids)
+	s.gids, s.sizes = freeSlice(s.acct, s.gids), freeSlice(s.acct, s.sizes)
 	s.forgetOrder()
 	s.groups = 0
 }
@@ -257,7 +258,10 @@ func (s *collectState) fold(b *columnar.Batch, ids []int32) error {
 	if err := checkKeyCount(s.store.rows + len(s.sel)); err != nil {
 		return err
 	}
-	return s.store.append(s.picked, s.sel, len(s.sel))
+	if err := s.store.append(s.picked, s.sel, len(s.sel)); err != nil {
+		return err
+	}
+	return s.weigh(len(s.sel))
 }
 
 // arrange lists the rows of each group in their order.
@@ -310,12 +314,47 @@ func (s *collectState) cut(lo, hi int) (int, error) {
 	if err := s.arrange(); err != nil {
 		return 0, err
 	}
-	for g := lo + 1; g < hi; g++ {
-		if s.starts[g+1]-s.starts[lo] > collectedRows {
+	size := 0
+	for g := lo; g < hi; g++ {
+		size += s.resultBytes(s.group(g))
+		if g > lo && (size > batchBytes || s.starts[g+1]-s.starts[lo] > collectedRows) {
 			return g, nil
 		}
 	}
 	return hi, nil
+}
+
+// resultBytes bounds the size of the results that consist of the given rows.
+func (s *collectState) resultBytes(rows []int32) int {
+	if s.call.Func == planner.PercentileCont {
+		return 0
+	}
+	return len(rows)*s.store.cols[0].width + storedBytes(s.store.cols[:1+len(s.call.Args)], rows)
+}
+
+// weigh adds the rows that were stored last to the sizes of their groups. A group that
+// is too large then fails before the rest of the input is read.
+func (s *collectState) weigh(rows int) error {
+	if s.call.Func == planner.PercentileCont || s.store.held() < maxText {
+		return nil
+	}
+	from := s.store.rows - rows
+	if s.sizes == nil {
+		from = 0
+	}
+	if err := growState(s.acct, &s.sizes, s.groups); err != nil {
+		return err
+	}
+	largest := 0
+	for row := from; row < s.store.rows; row++ {
+		size := &s.sizes[s.gids[row]]
+		*size += s.resultBytes([]int32{int32(row)})
+		largest = max(largest, *size)
+	}
+	if limit := s.acct.budget.valueLimit(); largest > limit {
+		return valueTooLarge("a result of "+string(s.call.Func), limit)
+	}
+	return nil
 }
 
 // emitState is never called: there are no partial states.
@@ -338,6 +377,12 @@ func (s *collectState) emitResult(lo, hi int, out *columnar.Vector) error {
 func (s *collectState) emitStrings(lo, hi int, out *columnar.Vector) error {
 	out.Len, out.Valid, out.Const, out.Dict, out.Codes = hi-lo, nil, false, nil, nil
 	out.Data, out.Offsets = out.Data[:0], append(out.Offsets[:0], 0)
+	if size := s.resultBytes(s.rows[s.starts[lo]:s.starts[hi]]); size > cap(out.Data) {
+		size = max(size, min(2*cap(out.Data), batchBytes))
+		s.acct.charge(int64(size - cap(out.Data)))
+		collectBefore(int64(size))
+		out.Data = make([]byte, 0, size)
+	}
 	text, separator := s.store.cols[0], s.store.cols[1]
 	for g := lo; g < hi; g++ {
 		rows := s.group(g)
@@ -349,9 +394,6 @@ func (s *collectState) emitStrings(lo, hi int, out *columnar.Vector) error {
 				out.Data = append(out.Data, separator.bytesAt(int(row))...) // empty for NULL
 			}
 			out.Data = append(out.Data, text.bytesAt(int(row))...)
-		}
-		if len(out.Data) > math.MaxInt32 {
-			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the results of string_agg exceed 2 GiB")
 		}
 		out.Offsets = append(out.Offsets, int32(len(out.Data)))
 	}

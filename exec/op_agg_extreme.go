@@ -222,7 +222,27 @@ type extremeBytesState struct {
 	held    int64 // reserved for the strings themselves
 }
 
-func (s *extremeBytesState) reserve(n int) error { return growState(s.acct, &s.vals, n) }
+// reserve fails when the values so far have overdrawn the budget, so that the
+// operator spills.
+func (s *extremeBytesState) reserve(n int) error {
+	if n > 1 && s.held > batchBytes && s.acct.overflow == nil {
+		if err := s.acct.Reserve(1); err != nil {
+			return err
+		}
+		s.acct.Release(1)
+	}
+	return growState(s.acct, &s.vals, n)
+}
+
+func (s *extremeBytesState) cut(lo, hi int) (int, error) {
+	size := 0
+	for g := lo; g < hi; g++ {
+		if size += len(s.vals[g]); size > batchBytes && g > lo {
+			return g, nil
+		}
+	}
+	return hi, nil
+}
 
 func (s *extremeBytesState) free() {
 	s.vals = freeSlice(s.acct, s.vals)

@@ -32,11 +32,13 @@ func (s *aggSpill) start(ctx context.Context, a *aggregateOp) error {
 	}
 	s.feed = s.set.feed()
 	out := outVectors(schema)
-	for lo := 0; lo < a.len(); lo += columnar.BatchRows {
+	for lo, hi := 0, 0; lo < a.len(); lo = hi {
 		if err := canceled(ctx); err != nil {
 			return err
 		}
-		hi := min(lo+columnar.BatchRows, a.len())
+		if hi, err = a.batchEnd(lo); err != nil {
+			return err
+		}
 		for i, c := range a.groups.keys.cols {
 			c.view(lo, hi, out[s.op.GroupBy[i]])
 		}

@@ -48,7 +48,7 @@ func (c *compactOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		c.held = nil
 		return b, nil
 	}
-	for !c.done && c.store.rows < columnar.BatchRows/2 {
+	for bytes := 0; !c.done && c.store.rows < columnar.BatchRows/2; {
 		b, err := c.input.Next(ctx)
 		if err != nil {
 			return nil, err
@@ -57,7 +57,13 @@ func (c *compactOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			c.done = true
 			break
 		}
-		if b.Rows() >= columnar.BatchRows/4 {
+		large := b.Rows() >= columnar.BatchRows/4
+		if !large {
+			size := batchSize(b)
+			bytes += size
+			large = size >= batchBytes/4 || bytes > batchBytes
+		}
+		if large {
 			if c.store.rows == 0 {
 				return b, nil
 			}

@@ -19,10 +19,24 @@ const (
 	unreadPatience = 10
 )
 
+// minMessageBytes is the least that a repartition gathers for one consumer.
+const minMessageBytes = 32 << 10
+
+// queueBytes is how much may wait for one consumer. The other half of its share is
+// for the batches that are being filled and read.
+func (f *Fanout) queueBytes() int64 {
+	return max(2*minMessageBytes, min(f.env.Budget.share(queues)/bufferPart/2, 16*batchBytes))
+}
+
+// messageBytes is how much a repartition gathers for one consumer.
+func (f *Fanout) messageBytes() int {
+	return int(max(minMessageBytes, min(f.queueBytes()/4, batchBytes)))
+}
+
 // send puts a batch into the queues of the given outputs, first into those that
 // have room.
 func (f *Fanout) send(b *ownedBatch, outputs []*fanoutOutput) error {
-	b.refs = len(outputs)
+	b.refs, b.bytes = len(outputs), b.acct.Held()
 	f.full = f.full[:0]
 	for _, o := range outputs {
 		if !o.offer(b) {
@@ -123,11 +137,12 @@ type fanoutOutput struct {
 
 	// Guarded by the fanout's mutex.
 	queue     []*ownedBatch
-	logged    int  // entries of the log that were not read
-	waiting   bool // the consumer has nothing to read
-	left      bool // it is not interested any more
-	taken     int  // batches, in all
-	stalledAt int  // of taken, when the producer gave up waiting
+	queued    int64 // bytes of queue
+	logged    int   // entries of the log that were not read
+	waiting   bool  // the consumer has nothing to read
+	left      bool  // it is not interested any more
+	taken     int   // batches, in all
+	stalledAt int   // of taken, when the producer gave up waiting
 
 	// aside guards the log while both sides use it. It is taken alone.
 	aside chan struct{}
@@ -144,7 +159,8 @@ func (o *fanoutOutput) offer(b *ownedBatch) bool {
 	switch {
 	case o.left:
 		b.release()
-	case o.logged == 0 && len(o.queue) < f.limit:
+	case o.logged == 0 && len(o.queue) < f.limit && o.queued < f.queueBytes():
+		o.queued += b.bytes
 		o.queue = append(o.queue, b)
 		o.notify()
 	default:
@@ -176,7 +192,7 @@ func (o *fanoutOutput) putAside(b *ownedBatch) error {
 	}
 	if o.log == nil {
 		o.log = newRowLog("an exchange", o.Schema(), f.env)
-		o.log.most /= int64(len(f.outputs))
+		o.log.most = min(o.log.most/int64(len(f.outputs)), f.env.Budget.share(queues)/bufferPart)
 	}
 	if err := o.log.append(f.logged.Rows(&b.batch, 0, b.batch.Len)); err != nil {
 		return err
@@ -260,6 +276,7 @@ func (o *fanoutOutput) take() (b *ownedBatch, logged, over bool, err error) {
 	switch {
 	case len(o.queue) > 0:
 		b = o.queue[0]
+		o.queued -= b.bytes
 		o.queue[0] = nil
 		o.queue = o.queue[1:]
 		o.taken++
@@ -317,6 +334,7 @@ func (o *fanoutOutput) Close() error {
 	o.closed = true
 	err := o.drop()
 	f := o.fanout
+	f.env.Budget.register(queues, -1)
 	f.mu.Lock()
 	f.open--
 	last, running := f.open == 0, f.running

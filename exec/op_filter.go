@@ -14,41 +14,44 @@ import (
 type filterOp struct {
 	input     Operator
 	predicate *Evaluator
+	quota     textQuota
+	rows      batchCursor
 	sel       []int32
 	out       columnar.Batch
 }
 
-func newFilter(input Operator, predicate planner.Expr) (Operator, error) {
+func newFilter(input Operator, predicate planner.Expr) (*filterOp, error) {
 	ev, err := Compile(predicate, input.Schema())
 	if err != nil {
 		return nil, err
 	}
-	return &filterOp{input: input, predicate: ev}, nil
+	f := &filterOp{input: input, predicate: ev}
+	f.quota.watch(ev)
+	return f, nil
 }
 
 func (f *filterOp) Schema() *arrow.Schema { return f.input.Schema() }
-func (f *filterOp) Close() error          { return f.input.Close() }
+
+func (f *filterOp) Close() error {
+	f.quota.close()
+	return f.input.Close()
+}
 
 func (f *filterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	for {
-		b, err := f.input.Next(ctx)
-		if b == nil || err != nil {
+		ok, err := f.rows.fill(ctx, f.input)
+		if !ok {
+			f.out, f.quota.filtered = columnar.Batch{}, batchCursor{}
 			return nil, err
 		}
-		rows := b.Rows()
-		if rows == 0 {
-			continue
-		}
-		if f.sel, err = f.predicate.Filter(b, f.sel[:0]); err != nil {
+		b := f.rows.take(f.rows.left, batchBytes)
+		if f.sel, err = f.quota.filter(ctx, f.predicate, b, f.sel[:0]); err != nil {
 			return nil, err
 		}
 		switch len(f.sel) {
 		case 0:
-			if err := canceled(ctx); err != nil {
-				return nil, err
-			}
 			continue
-		case rows:
+		case b.Rows():
 			return b, nil
 		}
 		f.out = columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: f.sel}

@@ -88,7 +88,7 @@ func (s *joinSpec) account(env *Env, depth int) *Account {
 	case s.kind == planner.MarkJoin, depth >= maxSpillDepth:
 		return env.overflowAccount("hash join")
 	}
-	return env.spillingAccount("hash join")
+	return env.spillingAccount("hash join", depth)
 }
 
 func newJoinSpec(op *planner.HashJoin, left, right *arrow.Schema) (*joinSpec, error) {

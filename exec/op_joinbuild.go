@@ -185,7 +185,7 @@ func (s *buildSide) loadKeyed(ctx context.Context) error {
 	if err != nil || s.spill != nil {
 		return err
 	}
-	if s.store.rows <= columnar.BatchRows {
+	if batchEnd(s.store.cols, 0, s.store.rows) == s.store.rows {
 		// Smaller partitions would not help against others who hold everything.
 		err = s.acct.insist(func() error { return s.finish(ctx) })
 	} else {

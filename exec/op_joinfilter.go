@@ -250,6 +250,9 @@ func pushFilter(op Operator, col int, f *joinFilter) Operator {
 	case *rootOp:
 		op.input = pushFilter(op.input, col, f)
 		return op
+	case *splitOp:
+		op.input = pushFilter(op.input, col, f)
+		return op
 	case *compactOp:
 		op.input = pushFilter(op.input, col, f)
 		return op
@@ -270,6 +273,8 @@ func pushFilter(op Operator, col int, f *joinFilter) Operator {
 func descends(op Operator) bool {
 	switch op := op.(type) {
 	case *meterOp:
+		return descends(op.input)
+	case *splitOp:
 		return descends(op.input)
 	case *filterOp, *projectOp, *joinOp, *joinFilterOp, *aggregateOp, *aggShard, *unionOp, *askingOp:
 		return true

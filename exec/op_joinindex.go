@@ -57,11 +57,11 @@ func newIndexer(s *buildSide) (*indexer, error) {
 // [lo, hi), of which sel, or all when it is nil, count from lo and have keys.
 func (x *indexer) each(ctx context.Context, f func(lo, hi int, sel []int32) error) error {
 	s := x.side
-	for lo := 0; lo < s.store.rows; lo += columnar.BatchRows {
+	for lo, hi := 0, 0; lo < s.store.rows; lo = hi {
 		if err := canceled(ctx); err != nil {
 			return err
 		}
-		hi := min(lo+columnar.BatchRows, s.store.rows)
+		hi = batchEnd(s.store.cols, lo, s.store.rows)
 		for _, k := range s.spec.buildKeys {
 			s.store.cols[k].view(lo, hi, x.cols[k])
 		}

@@ -11,7 +11,7 @@ import (
 // join emits of single rows rather than of pairs.
 
 // matchProbeBlock pairs the whole probe batch with the next build row.
-func (j *joinOp) matchProbeBlock() (*columnar.Batch, error) {
+func (j *joinOp) matchProbeBlock(ctx context.Context) (*columnar.Batch, error) {
 	b := j.batch
 	row := int32(j.skip)
 	j.skip++
@@ -29,7 +29,7 @@ func (j *joinOp) matchProbeBlock() (*columnar.Batch, error) {
 	if j.residual != nil {
 		j.setBlock(b.Cols, j.buildView, b.Len, j.sel)
 		var err error
-		if j.chosen, err = j.residual.Filter(&j.block, j.chosen[:0]); err != nil {
+		if j.chosen, err = j.quota.filter(ctx, j.residual, &j.block, j.chosen[:0]); err != nil {
 			return nil, err
 		}
 		if chosen = j.chosen; len(chosen) == 0 {
@@ -83,7 +83,7 @@ func (j *joinOp) matchBuildBlocks(ctx context.Context) (*columnar.Batch, error) 
 			return nil, err
 		}
 		probe := int32(rowAt(j.sel, j.at))
-		lo, hi := j.skip, min(j.skip+columnar.BatchRows, j.build.store.rows)
+		lo, hi := j.skip, batchEnd(j.build.store.cols, j.skip, j.build.store.rows)
 		for i, v := range j.batch.Cols {
 			j.probeOut[i] = constRow(v, int(probe), hi-lo)
 		}
@@ -92,7 +92,7 @@ func (j *joinOp) matchBuildBlocks(ctx context.Context) (*columnar.Batch, error) 
 			j.advance(hi)
 			return j.emit(j.probeOut, j.buildView, hi-lo, nil), nil
 		}
-		if err := j.tryBlock(hi - lo); err != nil {
+		if err := j.tryBlock(ctx, hi-lo); err != nil {
 			return nil, err
 		}
 		for _, i := range j.chosen {
@@ -109,13 +109,13 @@ func (j *joinOp) matchBuildBlocks(ctx context.Context) (*columnar.Batch, error) 
 }
 
 // tryBlock chooses the build rows of a block that match the probe row.
-func (j *joinOp) tryBlock(n int) (err error) {
+func (j *joinOp) tryBlock(ctx context.Context, n int) (err error) {
 	if j.residual == nil {
 		j.chosen = appendRows(j.chosen[:0], nil, n)
 		return nil
 	}
 	j.setBlock(j.probeOut, j.buildView, n, nil)
-	j.chosen, err = j.residual.Filter(&j.block, j.chosen[:0])
+	j.chosen, err = j.quota.filter(ctx, j.residual, &j.block, j.chosen[:0])
 	return err
 }
 
@@ -130,9 +130,8 @@ func (j *joinOp) advance(next int) {
 	}
 }
 
-// viewBuild makes buildView show rows [lo, hi) of the build side, of which lo
-// is a multiple of 8. The store is shared, so its scratch memory may not be
-// used.
+// viewBuild makes buildView show rows [lo, hi) of the build side. The store is
+// shared, so its scratch memory may not be used.
 func (j *joinOp) viewBuild(lo, hi int) {
 	j.rest = j.rest[:0]
 	for row := lo; row < hi; row++ {
@@ -140,6 +139,9 @@ func (j *joinOp) viewBuild(lo, hi int) {
 	}
 	for i, c := range j.build.store.cols {
 		switch {
+		case c.width > 0 && c.valid != nil && lo&7 != 0:
+			j.buildView[i] = &columnar.Vector{} // the last one may share the store's memory
+			c.gather(j.rest, j.buildView[i])
 		case c.width > 0:
 			c.view(lo, hi, j.buildView[i])
 		case j.spec.pairs || j.spec.usedBuild[i]:
@@ -253,7 +255,7 @@ func (j *joinOp) noteNulls(ctx context.Context) error {
 	if len(j.probeRows) == 0 {
 		return nil
 	}
-	if err := j.filterPairs(j.nullable); err != nil {
+	if err := j.filterPairs(ctx, j.nullable); err != nil {
 		return err
 	}
 	for i, row := range j.probeRows {
@@ -281,6 +283,9 @@ func (j *joinOp) tail() *columnar.Batch {
 	if len(j.rest) == 0 {
 		j.phase = joinDone
 		return nil
+	}
+	if n := len(batchRows(side.store.cols, j.rest)); n < len(j.rest) {
+		j.tailAt, j.rest = j.rest[n], j.rest[:n]
 	}
 	side.store.gather(j.rest, j.buildOut)
 	switch {

@@ -35,6 +35,7 @@ type mergeHead struct {
 	keys    sortKeys
 	at      int    // position in the selection
 	word    uint64 // first bytes of the key at that position
+	width   int    // mean bytes of the variable-length values in a row of batch
 	pending []int32
 	copied  int32 // row in store of the first pending row, while copying
 }
@@ -122,10 +123,14 @@ func (m *mergeOp) unshare() {
 	}
 }
 
-// collect copies the next want rows, or all that are left, to the store.
+// collect copies the next want rows to the store, or as many as fit a batch.
 func (m *mergeOp) collect(ctx context.Context, want int) error {
-	for len(m.perm)+len(m.turns) < want && len(m.heap) > 0 {
+	for bytes := 0; len(m.perm)+len(m.turns) < want && len(m.heap) > 0; {
 		h := m.heap[0]
+		if bytes > 0 && bytes+h.width > batchBytes {
+			break
+		}
+		bytes += h.width
 		h.pending = append(h.pending, int32(rowAt(h.batch.Sel, h.at)))
 		m.turns = append(m.turns, int32(h.input))
 		h.at++
@@ -189,6 +194,7 @@ func (m *mergeOp) refill(ctx context.Context, h *mergeHead) error {
 	if h.batch == nil {
 		return nil
 	}
+	h.width = batchSize(h.batch) / h.batch.Rows()
 	h.keys.reset()
 	if err := m.coder.encode(&h.keys, h.batch.Cols, h.batch.Sel, h.batch.Len, m.acct); err != nil {
 		return err

@@ -150,6 +150,7 @@ func NewTee(ctx context.Context, input Operator, consumers, queue int, env *Env)
 func newFanout(ctx context.Context, input Operator, route router, n, queue int, env *Env) *Fanout {
 	f := &Fanout{input: input, route: route, open: n, env: env.withSpill(), limit: max(1, queue), patience: spillAfter, changed: make(chan struct{}, 1)}
 	f.ctx, f.cancel = context.WithCancelCause(ctx)
+	env.Budget.register(queues, n)
 	for range n {
 		f.outputs = append(f.outputs, &fanoutOutput{
 			fanout: f, wake: make(chan struct{}, 1), stalledAt: -1, aside: make(chan struct{}, 1),
@@ -190,6 +191,7 @@ type ownedBatch struct {
 	spare *spareStores // where that goes for reuse; nil to leave both to the collector
 	mu    sync.Mutex
 	refs  int
+	bytes int64 // that acct held when the batch was sent
 }
 
 func (b *ownedBatch) release() {

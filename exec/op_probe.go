@@ -21,6 +21,7 @@ type joinOp struct {
 	coder    *keyCoder // nil without keys
 	residual *Evaluator
 	nullable *Evaluator
+	quota    textQuota // of both
 	phase    joinPhase
 	closed   bool
 
@@ -38,6 +39,7 @@ type joinOp struct {
 	sub       Operator        // its join
 
 	probeRows, buildRows []int32 // pairs of the next output batch
+	unsent               int     // pairs at the end of those that did not fit the last batch
 	selBuf, chosen, rest []int32
 	narrowed             []int32
 	block                columnar.Batch // pairs that the residual looks at
@@ -81,6 +83,8 @@ func (j *joinOp) prepare() error {
 			return err
 		}
 	}
+	j.quota.budget = j.build.env.Budget
+	j.quota.watch(j.residual, j.nullable)
 	// The build side's columns are gathered from its store; rejecting what it
 	// cannot hold now spares a failure in the middle of the query.
 	if _, err := newRowStore(j.build.input.Schema(), &Account{}); err != nil {
@@ -110,6 +114,7 @@ func (j *joinOp) Close() error {
 		return nil
 	}
 	j.closed = true
+	j.quota.close()
 	var err error
 	if j.sub != nil {
 		err = j.sub.Close()
@@ -127,6 +132,9 @@ func (j *joinOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	for j.phase != joinDone {
 		if err := canceled(ctx); err != nil {
 			return nil, err
+		}
+		if j.unsent > 0 {
+			return j.assemble(), nil
 		}
 		var out *columnar.Batch
 		var err error
@@ -230,13 +238,13 @@ func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
 	case j.byBuild:
 		return j.matchBuildBlocks(ctx)
 	case j.coder == nil:
-		return j.matchProbeBlock()
+		return j.matchProbeBlock(ctx)
 	case !j.spec.pairs && j.residual == nil:
 		j.matchKeys()
 	case j.build.starts == nil:
 		j.matchUnique()
 	case !j.spec.pairs && j.spec.markProbe:
-		return nil, j.matchAny()
+		return nil, j.matchAny(ctx)
 	case !j.spec.pairs:
 		j.matchOpen()
 	default:
@@ -245,7 +253,7 @@ func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
 	if j.at >= j.count {
 		j.phase = joinRest // the batch itself stays valid until probe.Next
 	}
-	return j.settle()
+	return j.settle(ctx)
 }
 
 // matchKeys notes which rows have a match where nothing else is asked for.
@@ -313,42 +321,60 @@ func (j *joinOp) addPairs(probe int32, rows []int32) {
 }
 
 // settle drops the pairs that the residual refuses and emits the others.
-func (j *joinOp) settle() (*columnar.Batch, error) {
+func (j *joinOp) settle(ctx context.Context) (*columnar.Batch, error) {
 	if len(j.probeRows) == 0 {
 		return nil, nil
 	}
 	if j.residual != nil {
-		if err := j.filterPairs(j.residual); err != nil {
+		if err := j.filterPairs(ctx, j.residual); err != nil {
 			return nil, err
 		}
 	}
 	return j.finish()
 }
 
+// pairsFrom returns the collected pairs from one on, as many as make a batch.
+func (j *joinOp) pairsFrom(from int) (probe, build []int32) {
+	probe, build = j.probeRows[from:], j.buildRows[from:]
+	repeats := j.coder == nil || j.build.starts != nil || j.nullable != nil
+	n := fit(len(probe), batchBytes, func(k int) int {
+		size := storedBytes(j.build.store.cols, build[:k])
+		if repeats { // otherwise the probe rows are part of one batch
+			size += rowsBytes(j.batch.Cols, probe[:k])
+		}
+		return size
+	})
+	return probe[:n], build[:n]
+}
+
 // filterPairs keeps the collected pairs that a condition accepts.
-func (j *joinOp) filterPairs(condition *Evaluator) error {
-	b := j.batch
-	probe, build := j.probeOut, j.buildOut
-	for i, v := range b.Cols {
-		probe[i] = v
-		if j.spec.usedProbe[i] {
-			probe[i] = columnar.Gather(v, j.probeRows, j.gathers[i])
+func (j *joinOp) filterPairs(ctx context.Context, condition *Evaluator) error {
+	kept := 0
+	for from := 0; from < len(j.probeRows); {
+		probeRows, buildRows := j.pairsFrom(from)
+		from += len(probeRows)
+		for i, v := range j.batch.Cols {
+			j.probeOut[i] = v
+			if j.spec.usedProbe[i] {
+				j.probeOut[i] = columnar.Gather(v, probeRows, j.gathers[i])
+			}
+		}
+		for i, c := range j.build.store.cols {
+			if j.spec.usedBuild[i] {
+				c.gather(buildRows, j.buildOut[i])
+			}
+		}
+		j.setBlock(j.probeOut, j.buildOut, len(probeRows), nil)
+		var err error
+		if j.chosen, err = j.quota.filter(ctx, condition, &j.block, j.chosen[:0]); err != nil {
+			return err
+		}
+		for _, i := range j.chosen {
+			j.probeRows[kept], j.buildRows[kept] = probeRows[i], buildRows[i]
+			kept++
 		}
 	}
-	for i, c := range j.build.store.cols {
-		if j.spec.usedBuild[i] {
-			c.gather(j.buildRows, build[i])
-		}
-	}
-	j.setBlock(probe, build, len(j.probeRows), nil)
-	var err error
-	if j.chosen, err = condition.Filter(&j.block, j.chosen[:0]); err != nil {
-		return err
-	}
-	for k, i := range j.chosen {
-		j.probeRows[k], j.buildRows[k] = j.probeRows[i], j.buildRows[i]
-	}
-	j.probeRows, j.buildRows = j.probeRows[:len(j.chosen)], j.buildRows[:len(j.chosen)]
+	j.probeRows, j.buildRows = j.probeRows[:kept], j.buildRows[:kept]
 	return nil
 }
 
@@ -369,6 +395,7 @@ func (j *joinOp) finish() (*columnar.Batch, error) {
 	if err := j.note(); err != nil || !j.spec.pairs {
 		return nil, err
 	}
+	j.unsent = len(j.probeRows)
 	return j.assemble(), nil
 }
 
@@ -401,18 +428,20 @@ func tooManyRows() error {
 		WithHint("Make the subquery return one row: add a condition, an aggregate or LIMIT 1.")
 }
 
-// assemble makes the output batch of the collected pairs.
+// assemble makes the next output batch of the collected pairs.
 func (j *joinOp) assemble() *columnar.Batch {
-	n := len(j.probeRows)
-	whole := n == j.batch.Len && isIdentity(j.probeRows)
+	probeRows, buildRows := j.pairsFrom(len(j.probeRows) - j.unsent)
+	n := len(probeRows)
+	j.unsent -= n
+	whole := n == j.batch.Len && isIdentity(probeRows)
 	for i, v := range j.batch.Cols {
 		if whole {
 			j.probeOut[i] = v
 			continue
 		}
-		j.probeOut[i] = columnar.Gather(v, j.probeRows, j.gathers[i])
+		j.probeOut[i] = columnar.Gather(v, probeRows, j.gathers[i])
 	}
-	j.build.store.gather(j.buildRows, j.buildOut)
+	j.build.store.gather(buildRows, j.buildOut)
 	return j.emit(j.probeOut, j.buildOut, n, nil)
 }
 

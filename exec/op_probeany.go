@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"context"
 	"sync/atomic"
 
 	"skein/columnar"
@@ -16,7 +17,7 @@ const firstCandidates = 8
 
 // matchAny pairs the probe rows that have no match yet with their next candidates:
 // in each round with as many as they have been paired with before.
-func (j *joinOp) matchAny() error {
+func (j *joinOp) matchAny(ctx context.Context) error {
 	starts := j.build.starts
 	until := j.skip + min(max(j.skip, firstCandidates), columnar.BatchRows)
 	for ; j.at < j.count; j.at++ {
@@ -31,7 +32,7 @@ func (j *joinOp) matchAny() error {
 		}
 		j.addPairs(int32(rowAt(j.sel, j.at)), candidates)
 	}
-	if _, err := j.settle(); err != nil {
+	if _, err := j.settle(ctx); err != nil {
 		return err
 	}
 	if j.at == j.count {

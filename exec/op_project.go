@@ -16,10 +16,12 @@ type projectOp struct {
 	schema *arrow.Schema
 	exprs  []*Evaluator // nil where the column at the same place in direct is passed through
 	direct []int
+	quota  textQuota
+	rows   batchCursor
 	out    columnar.Batch
 }
 
-func newProject(input Operator, op *planner.ProjectOp) (Operator, error) {
+func newProject(input Operator, op *planner.ProjectOp) (*projectOp, error) {
 	p := &projectOp{
 		input:  input,
 		schema: physicalSchema(op.Schema),
@@ -44,26 +46,38 @@ func newProject(input Operator, op *planner.ProjectOp) (Operator, error) {
 		p.exprs[i] = ev
 	}
 	p.out.Cols = make([]*columnar.Vector, len(op.Exprs))
+	p.quota.watch(p.exprs...)
 	return p, nil
 }
 
 func (p *projectOp) Schema() *arrow.Schema { return p.schema }
-func (p *projectOp) Close() error          { return p.input.Close() }
+
+func (p *projectOp) Close() error {
+	p.quota.close()
+	return p.input.Close()
+}
 
 func (p *projectOp) Next(ctx context.Context) (*columnar.Batch, error) {
-	b, err := p.input.Next(ctx)
-	if b == nil || err != nil {
+	if ok, err := p.rows.fill(ctx, p.input); !ok {
+		clear(p.out.Cols)
 		return nil, err
 	}
+	if err := p.quota.run(ctx, &p.rows, p.eval); err != nil {
+		return nil, err
+	}
+	return &p.out, nil
+}
+
+func (p *projectOp) eval(b *columnar.Batch) (err error) {
 	for i, ev := range p.exprs {
 		if ev == nil {
 			p.out.Cols[i] = b.Cols[p.direct[i]]
 			continue
 		}
 		if p.out.Cols[i], err = ev.Eval(b); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	p.out.Len, p.out.Sel = b.Len, b.Sel
-	return &p.out, nil
+	return nil
 }

@@ -123,10 +123,10 @@ func (r *refillOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		r.done = true
 	}
-	n := min(len(r.ranked)-r.at, columnar.BatchRows)
-	if n == 0 {
+	if r.at >= len(r.ranked) {
 		return nil, nil
 	}
+	n := len(batchRows(r.store.cols, r.ranked[r.at:]))
 	r.store.gather(r.ranked[r.at:r.at+n], r.out.Cols)
 	r.out.Len = n
 	r.at += n

@@ -202,7 +202,7 @@ func (r *hashRouter) settle(f *Fanout, p int, gone bool) error {
 	case gone:
 		r.stores[p].free()
 		return nil
-	case r.stores[p].rows < routedRows:
+	case r.stores[p].rows < routedRows && r.stores[p].size() < f.messageBytes():
 		return nil
 	}
 	return r.send(f, p)
@@ -287,7 +287,7 @@ func (r *hashRouter) send(f *Fanout, p int) error {
 	}
 	next.pack(f.outputs[p].packs.Load())
 	r.stores[p] = next
-	if fresh {
+	if fresh && full.rows >= routedRows {
 		if err := next.presize(routedRows + columnar.BatchRows); err != nil {
 			return err
 		}
@@ -298,7 +298,11 @@ func (r *hashRouter) send(f *Fanout, p int) error {
 // handOver sends the rows of a store with their memory.
 func (r *hashRouter) handOver(f *Fanout, p int, full *rowStore) error {
 	acct := r.acct.split(full.held())
-	return f.send(&ownedBatch{batch: full.packedBatch(), acct: acct, store: full, spare: r.spare}, f.outputs[p:p+1])
+	b := &ownedBatch{batch: full.packedBatch(), acct: acct}
+	if acct.Held() <= f.queueBytes() { // a store that grew for large rows is not reused
+		b.store, b.spare = full, r.spare
+	}
+	return f.send(b, f.outputs[p:p+1])
 }
 
 // end sends what is left.

@@ -2,19 +2,16 @@ package exec
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
 	"skein/planner"
-	"skein/sqlstate"
 )
 
 // sortOp reads its whole input, orders the rows and emits them. The sort is
-// stable. All memory is reserved from the budget; when it runs out, what has
-// come so far is sorted and put on disk as a run, and the runs are merged.
+// stable. When the rows outgrow the sort's share of the budget, they are sorted and
+// written as a run, and the runs are merged.
 type sortOp struct {
 	input  Operator
 	keys   []planner.SortKey
@@ -25,6 +22,9 @@ type sortOp struct {
 	order  []int32
 	runs   []*spillFile
 	merge  Operator // of the runs
+	work   int64    // of acct: set aside for ordering the stored rows
+	block  int      // bytes of the largest block in a run
+	shares bool     // the budget counts the sort as a spiller
 	sorted bool
 	at     int
 	closed bool
@@ -36,7 +36,7 @@ func newSort(input Operator, keys []planner.SortKey, env *Env) (Operator, error)
 	if err != nil {
 		return nil, err
 	}
-	s := &sortOp{input: input, keys: keys, coder: coder, env: env, acct: env.spillingAccount("sort")}
+	s := &sortOp{input: input, keys: keys, coder: coder, env: env, acct: env.spillingAccount("sort", 0)}
 	if s.store, err = newRowStore(input.Schema(), s.acct); err != nil {
 		return nil, err
 	}
@@ -62,6 +62,10 @@ func (s *sortOp) Close() error {
 func (s *sortOp) free() error {
 	s.store, s.order, s.at = nil, nil, 0
 	s.acct.Close()
+	if s.shares {
+		s.env.Budget.register(spillers, -1)
+		s.shares = false
+	}
 	var err error
 	if s.merge != nil {
 		err = s.merge.Close()
@@ -85,7 +89,10 @@ func (s *sortOp) Next(ctx context.Context) (*columnar.Batch, error) {
 
 func (s *sortOp) next(ctx context.Context) (*columnar.Batch, error) {
 	if !s.sorted {
-		if err := s.consume(ctx); err != nil {
+		if s.shares = s.env.spills(); s.shares {
+			s.env.Budget.register(spillers, 1)
+		}
+		if err := s.env.loading.do(ctx, s.consume); err != nil {
 			return nil, err
 		}
 		s.sorted = true
@@ -98,13 +105,13 @@ func (s *sortOp) next(ctx context.Context) (*columnar.Batch, error) {
 
 // emit returns the next rows of the store in order.
 func (s *sortOp) emit(ctx context.Context) (*columnar.Batch, error) {
-	n := min(len(s.order)-s.at, columnar.BatchRows)
-	if n == 0 {
+	if s.at == len(s.order) {
 		return nil, nil
 	}
 	if err := canceled(ctx); err != nil {
 		return nil, err
 	}
+	n := len(batchRows(s.store.cols, s.order[s.at:]))
 	s.store.gather(s.order[s.at:s.at+n], s.out.Cols)
 	s.out.Len = n
 	s.at += n
@@ -125,138 +132,75 @@ func (s *sortOp) consume(ctx context.Context) error {
 		}
 	}
 	if len(s.runs) == 0 {
-		var err error
-		s.order, err = sortStore(ctx, s.store, s.coder, s.acct)
-		if err == nil || !s.maySpill(err) {
-			return err
-		}
+		return s.arrange(ctx)
 	}
 	if err := s.spillRun(ctx); err != nil {
 		return err
 	}
-	var err error
-	s.merge, err = s.mergeRuns(s.runs)
-	return err
+	s.out.Cols = nil
+	return s.mergeAll(ctx)
 }
 
 // add stores a batch, after making room on disk if need be. One batch is kept in any
 // case, or a sort could not go on while another one has all memory.
 func (s *sortOp) add(ctx context.Context, b *columnar.Batch) error {
-	before := s.store.rows
+	if s.shares {
+		s.acct.granted, s.acct.ceiling = s.env.Budget.guaranteed(), s.env.Budget.share(spillers)
+	}
+	before, work := s.store.rows, s.workFor(b)
+	keep := func() error { return s.store.append(b.Cols, b.Sel, b.Len) }
 	err := checkKeyCount(before + b.Rows())
 	if err == nil {
-		err = s.store.append(b.Cols, b.Sel, b.Len)
+		err = keep()
 	}
-	if err == nil || !s.maySpill(err) {
-		return err
+	if err == nil {
+		err = s.acct.Reserve(work)
 	}
-	s.store.truncate(before)
-	if err := s.spillRun(ctx); err != nil {
-		return err
-	}
-	return s.acct.insist(func() error { return s.store.append(b.Cols, b.Sel, b.Len) })
-}
-
-func (s *sortOp) maySpill(err error) bool {
-	return sqlstate.CodeOf(err) == sqlstate.OutOfMemory && s.env.spills()
-}
-
-// spillRun sorts the stored rows and moves them to disk, in pieces that can be
-// sorted in the memory that is left.
-func (s *sortOp) spillRun(ctx context.Context) error {
-	if s.store.rows == 0 {
-		return nil
-	}
-	// What sorting itself takes is not refused here: it is bounded by the rows
-	// that found room, and goes back at once.
-	work := s.env.Budget.workingAccount("sort")
-	defer work.Close()
-	order, err := sortStore(ctx, s.store, s.coder, work)
-	if err != nil {
-		return err
-	}
-	run, err := s.env.spill.create("sort", s.input.Schema())
-	if err != nil {
-		return err
-	}
-	s.runs = append(s.runs, run)
-	for s.order, s.at = order, 0; ; {
-		b, err := s.emit(ctx)
-		if err != nil {
+	if outOfMemory(err) && s.env.spills() {
+		s.store.truncate(before)
+		if err := s.spillRun(ctx); err != nil {
 			return err
 		}
-		if b == nil {
-			break
-		}
-		if err := run.write(b); err != nil {
-			return err
-		}
+		err = s.acct.insist(keep)
+		s.acct.charge(work)
 	}
-	s.order = nil
-	s.store.free()
-	if err := run.finish(); err != nil {
-		return err
-	}
-	if len(s.runs) < maxRuns {
-		return nil
-	}
-	return s.compactRuns(ctx)
+	s.work += work
+	return err
 }
 
-// maxRuns bounds how many runs are merged at a time, each with a batch in memory.
-const maxRuns = 64
+// sortRowBytes is what ordering takes for a row besides its key: two entries, the end
+// of the key and the row's place in the result.
+const sortRowBytes = 2*16 + 8 + 4
 
-// compactRuns merges runs to one, which takes their place in the order of arrival.
-// The first ones stay as they are while each is larger than all after it together: so
-// rows are not written again and again where runs are small.
-func (s *sortOp) compactRuns(ctx context.Context) error {
-	old, from, after := s.runs, 0, int64(0)
-	for _, run := range old[1:] {
-		after += run.rows
+// keyOverhead is the most that a key column adds to its value: a byte for NULL and
+// the terminator of a text.
+const keyOverhead = 3
+
+// workFor is the memory that ordering the rows of a batch will take.
+func (s *sortOp) workFor(b *columnar.Batch) int64 {
+	n := b.Rows()
+	if n == 0 {
+		return 0
 	}
-	for old[from].rows > after { // ends early: rows double from run to run
-		from++
-		after -= old[from].rows
-	}
-	merged, err := s.mergeRuns(old[from:])
-	if err != nil {
-		return err
-	}
-	whole, err := s.env.spill.create("sort", s.input.Schema())
-	if err != nil {
-		return errors.Join(err, merged.Close())
-	}
-	s.runs = append(slices.Clone(old), whole) // all are closed, whatever happens
-	for {
-		b, err := merged.Next(ctx)
-		if err != nil {
-			return errors.Join(err, merged.Close())
-		}
-		if b == nil {
-			break
-		}
-		if err := whole.write(b); err != nil {
-			return errors.Join(err, merged.Close())
+	total := n * sortRowBytes
+	for _, k := range s.keys {
+		v := b.Cols[k.Column]
+		width := columnar.Width(v.Type)
+		if total += n * (width + keyOverhead); width == 0 {
+			total += selectedBytes(v, b.Sel, n)
 		}
 	}
-	if err := merged.Close(); err != nil {
-		return err
-	}
-	s.runs = append(old[:from], whole)
-	return whole.finish()
+	return int64(total)
 }
 
-// mergeRuns opens runs; equal keys come in the order of the runs, which is that of
-// arrival.
-func (s *sortOp) mergeRuns(runs []*spillFile) (Operator, error) {
-	inputs := make([]Operator, len(runs))
-	for i, run := range runs {
-		var err error
-		if inputs[i], err = run.open(); err != nil {
-			return nil, err
-		}
-	}
-	return newMerge(inputs, s.keys, -1, s.env.Budget)
+// arrange orders the stored rows in the memory that add has set aside.
+func (s *sortOp) arrange(ctx context.Context) (err error) {
+	work := (*Budget)(nil).workingAccount("sort") // s.acct holds these bytes
+	s.order, err = sortStore(ctx, s.store, s.coder, work)
+	s.acct.Release(s.work)
+	s.acct.charge(work.Held())
+	s.work, s.at = 0, 0
+	return err
 }
 
 // sortStore returns the rows of a store in the order of the coder's keys, equal
@@ -295,12 +239,18 @@ func encodeStore(ctx context.Context, store *rowStore, coder *sortKeyCoder, entr
 	short := width > 0 && width <= 8
 	keys := &sortKeys{}
 	cols := make([]*columnar.Vector, len(store.cols))
-	for lo := 0; lo < store.rows; lo += columnar.BatchRows {
+	if !short {
+		if err := keys.presize(store, coder, acct); err != nil {
+			keys.free(acct)
+			return nil, err
+		}
+	}
+	for lo, hi := 0, 0; lo < store.rows; lo = hi {
 		if err := canceled(ctx); err != nil {
 			keys.free(acct)
 			return nil, err
 		}
-		hi := min(lo+columnar.BatchRows, store.rows)
+		hi = batchEnd(store.cols, lo, store.rows)
 		for _, k := range coder.keys {
 			if cols[k.Column] == nil {
 				cols[k.Column] = &columnar.Vector{Type: store.cols[k.Column].typ}
@@ -324,6 +274,20 @@ func encodeStore(ctx context.Context, store *rowStore, coder *sortKeyCoder, entr
 		keys = nil
 	}
 	return keys, nil
+}
+
+// presize makes room for the keys of all stored rows. Doubling would take up to three
+// times their size.
+func (s *sortKeys) presize(store *rowStore, coder *sortKeyCoder, acct *Account) (err error) {
+	size := 0
+	for _, k := range coder.keys {
+		c := store.cols[k.Column]
+		size += store.rows*(c.width+keyOverhead) + c.rangeBytes(0, store.rows)
+	}
+	if s.data, err = growSlice(acct, s.data, size); err == nil {
+		s.ends, err = growSlice(acct, s.ends, store.rows)
+	}
+	return err
 }
 
 // sortSpace is the working memory of one sort.

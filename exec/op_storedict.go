@@ -13,10 +13,11 @@ import (
 // codes into a dictionary of its own, so that copying a row moves four bytes and
 // the operators above work on codes, too.
 type dictColumn struct {
-	codes []int32          // by row; of nulls unspecified
-	pool  *columnar.Vector // the values; never changed, only replaced by a longer one
-	known map[string]int32 // by value: its code
-	bytes int64            // charged for pool and known
+	codes   []int32          // by row; of nulls unspecified
+	pool    *columnar.Vector // the values; never changed, only replaced by a longer one
+	known   map[string]int32 // by value: its code
+	bytes   int64            // charged for pool and known
+	longest int              // bytes of the longest value
 
 	// The last dictionary seen, by content since operators reuse their memory,
 	// and the codes of its values here, -1 for those that have none yet.
@@ -27,10 +28,15 @@ type dictColumn struct {
 
 // Bounds of what is stored as codes.
 const (
-	maxDictionary = 1 << 10 // values of an incoming dictionary
-	maxPool       = 1 << 12 // values of the column's own
-	poolEntry     = 64      // bytes that a value takes besides its own
+	maxDictionary = 1 << 10   // values of an incoming dictionary
+	maxPool       = 1 << 12   // values of the column's own
+	poolEntry     = 64        // bytes that a value takes besides its own
+	maxPoolBytes  = 256 << 10 // of either dictionary
 )
+
+func smallDictionary(dict *columnar.Vector) bool {
+	return dict.Len <= maxDictionary && len(dict.Data) <= maxPoolBytes
+}
 
 func newDictColumn(dt arrow.DataType) *dictColumn {
 	return &dictColumn{pool: &columnar.Vector{Type: dt, Offsets: []int32{0}}, known: map[string]int32{}}
@@ -40,9 +46,9 @@ func newDictColumn(dt arrow.DataType) *dictColumn {
 func (d *dictColumn) takes(v *columnar.Vector, n int) bool {
 	switch {
 	case v.Dict != nil:
-		return v.Dict.Len <= maxDictionary && d.pool.Len+min(n, v.Dict.Len) <= maxPool
+		return smallDictionary(v.Dict) && len(d.pool.Data) <= maxPoolBytes && d.pool.Len+min(n, v.Dict.Len) <= maxPool
 	case v.Const:
-		return d.pool.Len < maxPool
+		return d.pool.Len < maxPool && len(d.pool.Data) <= maxPoolBytes
 	}
 	return false
 }
@@ -52,7 +58,7 @@ func (d *dictColumn) takes(v *columnar.Vector, n int) bool {
 // and has then changed nothing.
 func (c *colStore) prepareText(v *columnar.Vector, n int) error {
 	if c.dict == nil {
-		if c.n == 0 && !c.plain && v.Dict != nil && v.Dict.Len <= maxDictionary {
+		if c.n == 0 && !c.plain && v.Dict != nil && smallDictionary(v.Dict) {
 			c.dict = newDictColumn(c.typ)
 		}
 		return nil
@@ -110,7 +116,7 @@ func (s *rowStore) encodeTexts() error {
 		return nil
 	}
 	for _, c := range s.cols {
-		if !c.isText() || c.dict != nil {
+		if !c.isText() || c.dict != nil || len(c.data) > maxPoolBytes {
 			continue
 		}
 		d := newDictColumn(c.typ)
@@ -140,7 +146,7 @@ func (d *dictColumn) code(value []byte, acct *Account) int32 {
 	longer.Data = append(longer.Data, value...)
 	longer.Offsets = append(longer.Offsets, int32(len(longer.Data)))
 	longer.Len++
-	d.pool = &longer
+	d.pool, d.longest = &longer, max(d.longest, len(value))
 	code := int32(longer.Len - 1)
 	d.known[string(value)] = code
 	size := int64(poolEntry + 2*len(value))

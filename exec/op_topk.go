@@ -113,7 +113,7 @@ func (t *topKOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		t.done = true
 	}
-	n := min(t.store.rows-t.at, columnar.BatchRows)
+	n := batchEnd(t.store.cols, t.at, t.store.rows) - t.at
 	if n == 0 {
 		return nil, nil
 	}
@@ -136,7 +136,7 @@ func (t *topKOp) consume(ctx context.Context) error {
 		if err := t.add(b); err != nil {
 			return err
 		}
-		if t.store.rows >= pruneAt {
+		if t.store.rows >= pruneAt || t.store.rows >= 2*t.k && t.store.held() > 4*batchBytes {
 			if err := t.prune(ctx); err != nil {
 				return err
 			}
@@ -267,8 +267,12 @@ func (t *topKOp) replace(rows []int32) error {
 		return err
 	}
 	t.store, t.keys = store, sortKeys{}
-	for lo := 0; lo < len(rows); lo += columnar.BatchRows {
-		part := rows[lo:min(lo+columnar.BatchRows, len(rows))]
+	for lo := 0; lo < len(rows); {
+		if err := t.acct.interrupted(); err != nil {
+			return err
+		}
+		part := batchRows(old.cols, rows[lo:])
+		lo += len(part)
 		old.gather(part, t.out.Cols)
 		if err := t.store.append(t.out.Cols, nil, len(part)); err != nil {
 			return err

@@ -9,7 +9,7 @@ import (
 	"skein/planner"
 )
 
-// valuesOp emits constant rows, BatchRows at a time.
+// valuesOp emits constant rows, one batch at a time.
 type valuesOp struct {
 	schema *arrow.Schema
 	rows   [][]planner.Expr
@@ -41,33 +41,40 @@ func (v *valuesOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if err := canceled(ctx); err != nil {
 		return nil, err
 	}
-	n := min(len(v.rows), columnar.BatchRows)
-	rows := v.rows[:n]
-	v.rows = v.rows[n:]
 	v.acct.Close()
-	cols := outVectors(v.schema)
-	one := &columnar.Batch{Len: 1}
-	empty := arrow.NewSchema(nil, nil)
-	for i, out := range cols {
-		store, err := newColStore(out.Type, v.acct)
-		if err != nil {
+	store, err := newRowStore(v.schema, v.acct)
+	if err != nil {
+		return nil, err
+	}
+	for len(v.rows) > 0 && store.rows < columnar.BatchRows && store.size() < batchBytes {
+		if err := v.evalRow(ctx, store); err != nil {
 			return nil, err
 		}
-		for _, row := range rows {
-			ev, err := Compile(row[i], empty)
-			if err != nil {
-				return nil, err
-			}
-			value, err := ev.Eval(one)
-			if err != nil {
-				return nil, err
-			}
-			if err := store.append(value, nil, 1); err != nil {
-				return nil, err
-			}
-		}
-		store.view(0, n, out)
 	}
-	v.out = columnar.Batch{Cols: cols, Len: n}
+	v.out = *store.batch()
 	return &v.out, nil
+}
+
+// evalRow appends the next row to store.
+func (v *valuesOp) evalRow(ctx context.Context, store *rowStore) error {
+	quota := &textQuota{budget: v.acct.budget, ctx: ctx}
+	defer quota.close()
+	one := &columnar.Batch{Len: 1}
+	for i, e := range v.rows[0] {
+		ev, err := Compile(e, nil)
+		if err != nil {
+			return err
+		}
+		quota.watch(ev)
+		value, err := ev.Eval(one)
+		if err != nil {
+			return err
+		}
+		if err := store.cols[i].append(value, nil, 1); err != nil {
+			return err
+		}
+	}
+	store.rows++
+	v.rows = v.rows[1:]
+	return nil
 }

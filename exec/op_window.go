@@ -129,7 +129,7 @@ func (w *windowOp) Next(ctx context.Context) (*columnar.Batch, error) {
 }
 
 func (w *windowOp) emit() *columnar.Batch {
-	lo, hi := w.at, min(w.at+columnar.BatchRows, w.ready)
+	lo, hi := w.at, batchEnd(w.results, w.at, batchEnd(w.store.cols, w.at, w.ready))
 	w.at = hi
 	n := len(w.store.cols)
 	w.store.view(lo, hi, w.out.Cols[:n])
@@ -148,8 +148,8 @@ func (w *windowOp) dropReady() error {
 	}
 	rest := w.store.successor()
 	out := outVectors(w.input.Schema())
-	for lo := w.ready; lo < w.store.rows; lo += columnar.BatchRows {
-		hi := min(lo+columnar.BatchRows, w.store.rows)
+	for lo, hi := w.ready, 0; lo < w.store.rows; lo = hi {
+		hi = batchEnd(w.store.cols, lo, w.store.rows)
 		w.chunk = appendRange(w.chunk[:0], lo, hi)
 		w.store.gather(w.chunk, out)
 		if err := rest.append(out, nil, hi-lo); err != nil {
@@ -171,6 +171,7 @@ func (w *windowOp) dropReady() error {
 // gather reads until the store has enough complete partitions, and counts
 // their rows in ready.
 func (w *windowOp) gather(ctx context.Context) error {
+	searched := 0 // no partition begins in rows 1 to this one
 	for !w.ended {
 		b, err := w.input.Next(ctx)
 		if err != nil {
@@ -186,15 +187,16 @@ func (w *windowOp) gather(ctx context.Context) error {
 		if err := w.add(b); err != nil {
 			return err
 		}
-		if w.store.rows < columnar.BatchRows {
+		if w.store.rows < columnar.BatchRows && w.store.size() < batchBytes {
 			continue
 		}
-		for row := w.store.rows - 1; row > 0; row-- {
+		for row := w.store.rows - 1; row > searched; row-- {
 			if w.bounds[row] == newPartition {
 				w.ready = row
 				return nil
 			}
 		}
+		searched = w.store.rows - 1
 	}
 	w.ready = w.store.rows
 	return nil
@@ -295,8 +297,8 @@ func (w *windowOp) compute(ctx context.Context) error {
 	return nil
 }
 
-// column is a whole column of the store as a vector that is valid until the
-// partitions are dropped.
+// column is a whole fixed-width column of the store, as a vector that shares its
+// memory. It is valid until the partitions are dropped.
 func (w *windowOp) column(c int) *columnar.Vector {
 	if w.views[c] == nil {
 		v := &columnar.Vector{Type: w.store.cols[c].typ}
@@ -373,18 +375,21 @@ func appendRange(dst []int32, lo, hi int) []int32 {
 
 // windowCall is one function, prepared.
 type windowCall struct {
-	call  *planner.WindowCall
-	out   arrow.DataType
-	frame *framer
-	state aggState // of aggregates
-	exact bool     // sums that can be taken apart again
-	order bool     // a smallest or greatest value
-	acct  *Account
-	value columnar.Vector // scratch: one result
+	call   *planner.WindowCall
+	out    arrow.DataType
+	frame  *framer
+	state  aggState // of aggregates
+	exact  bool     // sums that can be taken apart again
+	order  bool     // a smallest or greatest value
+	acct   *Account
+	value  columnar.Vector // scratch: one result
+	picked columnar.Vector // scratch: values on their way to the result
+	args   columnar.Batch  // scratch: arguments of some rows
 }
 
 func newWindowCall(call *planner.WindowCall, op *planner.WindowOp, in *arrow.Schema, out arrow.DataType, acct *Account) (*windowCall, error) {
 	c := &windowCall{call: call, out: out, acct: acct, value: columnar.Vector{Type: out}}
+	c.args.Cols = outVectors(in)
 	if err := checkOrdinals(string(call.Func), call.Args, in); err != nil {
 		return nil, err
 	}

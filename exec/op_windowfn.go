@@ -241,13 +241,13 @@ func nthOf(spans []span, n int64) int32 {
 // pick appends the first argument's values at the given rows to result; the
 // default is the third argument's in the row itself.
 func (c *windowCall) pick(p *partition, picks []int32, result *colStore) error {
-	values := p.w.column(c.call.Args[0])
+	values := p.w.store.cols[c.call.Args[0]]
 	for lo := 0; lo < len(picks); {
 		hi := lo
 		for hi < len(picks) && picks[hi] >= 0 {
 			hi++
 		}
-		if err := result.append(values, picks[lo:hi], hi-lo); err != nil {
+		if err := c.copyRows(values, picks[lo:hi], result); err != nil {
 			return err
 		}
 		if hi == len(picks) {
@@ -260,20 +260,53 @@ func (c *windowCall) pick(p *partition, picks []int32, result *colStore) error {
 			}
 			continue
 		}
-		if err := result.append(p.w.column(c.call.Args[2]), []int32{int32(p.lo + hi)}, 1); err != nil {
+		if err := c.copyRows(p.w.store.cols[c.call.Args[2]], p.w.iota[p.lo+hi:][:1], result); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// batch is a partition's rows [s, e) with the columns that the function reads.
-func (c *windowCall) batch(p *partition, s, e int) *columnar.Batch {
-	cols := make([]*columnar.Vector, len(p.w.views))
-	for _, a := range c.call.Args {
-		cols[a] = p.w.column(a)
+// copyRows appends stored values to result, one batch at a time.
+func (c *windowCall) copyRows(from *colStore, rows []int32, result *colStore) error {
+	for len(rows) > 0 {
+		if err := c.acct.interrupted(); err != nil {
+			return err
+		}
+		batch := batchRows([]*colStore{from}, rows)
+		rows = rows[len(batch):]
+		from.gather(batch, &c.picked)
+		if err := result.append(&c.picked, nil, len(batch)); err != nil {
+			return err
+		}
 	}
-	return &columnar.Batch{Cols: cols, Len: p.w.ready, Sel: p.w.iota[s:e]}
+	return nil
+}
+
+// batches calls f with the function's arguments in rows [s, e), one batch at a time,
+// and with the batch's first row.
+func (c *windowCall) batches(p *partition, s, e int, f func(b *columnar.Batch, first int) error) error {
+	cols := p.w.store.cols
+	for s < e {
+		end := batchEnd(cols, s, e)
+		for _, a := range c.call.Args {
+			cols[a].gather(p.w.iota[s:end], c.args.Cols[a])
+		}
+		c.args.Len = end - s
+		if err := f(&c.args, s); err != nil || end == e {
+			return err
+		}
+		if err := c.acct.interrupted(); err != nil {
+			return err
+		}
+		s = end
+	}
+	return nil
+}
+
+// fold adds rows [s, e) to group 0 of the state.
+func (c *windowCall) fold(p *partition, s, e int) error {
+	return c.batches(p, s, e, func(b *columnar.Batch, _ int) error { return c.state.fold(b, nil) })
 }
 
 func (c *windowCall) aggregate(ctx context.Context, p *partition, result *colStore) error {
@@ -304,7 +337,9 @@ func (c *windowCall) differences(ctx context.Context, p *partition, result *colS
 	if err := c.state.reserve(n); err != nil {
 		return err
 	}
-	if err := c.state.fold(c.batch(p, p.lo, p.hi), p.w.iota[:n]); err != nil {
+	if err := c.batches(p, p.lo, p.hi, func(b *columnar.Batch, first int) error {
+		return c.state.fold(b, p.w.iota[first-p.lo:][:b.Len])
+	}); err != nil {
 		return err
 	}
 	totals, err := growSlice[exactSum](c.acct, nil, n+1)
@@ -372,16 +407,19 @@ func (s *exactSum) shift(o *exactSum, sign int64) {
 // extremes keeps, while the frame moves on, the rows that are or may become its
 // smallest or greatest: each is better than all that come after it.
 func (c *windowCall) extremes(ctx context.Context, p *partition, result *colStore) error {
-	v := p.w.column(c.call.Args[0])
+	arg := c.call.Args[0]
+	v := p.w.store.cols[arg]
 	largest := c.call.Func == planner.WindowFunc(planner.Max) || c.call.Func == planner.WindowFunc(planner.BoolOr)
-	in := arrow.NewSchema([]arrow.Field{{Type: v.Type, Nullable: true}}, nil)
+	in := arrow.NewSchema([]arrow.Field{{Type: v.typ, Nullable: true}}, nil)
 	coder, err := newSortKeyCoder(in, []planner.SortKey{{Descending: largest}})
 	if err != nil {
 		return err
 	}
 	var keys sortKeys
 	defer func() { keys.free(c.acct) }()
-	if err := coder.encode(&keys, []*columnar.Vector{v}, p.w.iota[p.lo:p.hi], p.rows(), c.acct); err != nil {
+	if err := c.batches(p, p.lo, p.hi, func(b *columnar.Batch, _ int) error {
+		return coder.encode(&keys, b.Cols[arg:], nil, b.Len, c.acct)
+	}); err != nil {
 		return err
 	}
 	picks, err := c.picks(p)
@@ -407,7 +445,7 @@ func (c *windowCall) extremes(ctx context.Context, p *partition, result *colStor
 			return err
 		}
 		for next = max(next, s); next < e; next++ {
-			if v.IsNull(next) {
+			if v.isNull(next) {
 				continue
 			}
 			key := keys.key(next - p.lo)
@@ -455,7 +493,7 @@ func (c *windowCall) running(ctx context.Context, p *partition, result *colStore
 		}
 		for _, s := range spans {
 			if s.s = max(s.s, from); s.s < s.e {
-				if err := c.state.fold(c.batch(p, s.s, s.e), nil); err != nil {
+				if err := c.fold(p, s.s, s.e); err != nil {
 					return err
 				}
 			}
@@ -500,7 +538,7 @@ func (c *windowCall) shrinking(ctx context.Context, p *partition, result *colSto
 			return err
 		}
 		if s < from {
-			if err := c.state.fold(c.batch(p, s, from), nil); err != nil {
+			if err := c.fold(p, s, from); err != nil {
 				return err
 			}
 			from = s
@@ -513,7 +551,5 @@ func (c *windowCall) shrinking(ctx context.Context, p *partition, result *colSto
 			return err
 		}
 	}
-	values := &columnar.Vector{Type: c.out}
-	backward.view(0, backward.n, values)
-	return result.append(values, order, len(order))
+	return c.copyRows(backward, order, result)
 }

@@ -33,10 +33,14 @@ func (e *Env) overflowAccount(operator string) *Account {
 }
 
 // spillingAccount opens an account of an operator that makes room by writing
-// rows to disk, if the fragment may spill.
-func (e *Env) spillingAccount(operator string) *Account {
+// rows to disk, if the fragment may spill. depth is how often its input has been
+// partitioned.
+func (e *Env) spillingAccount(operator string, depth int) *Account {
 	a := e.Budget.Account(operator)
-	if e.spills() {
+	switch {
+	case depth > 0:
+		a.granted = e.Budget.guaranteed()
+	case e.spills():
 		a.granted = e.Budget.grant()
 	}
 	return a
@@ -118,7 +122,10 @@ func growMapped[T any](acct *Account, s []T, capacity int) ([]T, error) {
 	at := unsafe.Pointer(unsafe.SliceData(region))
 	acct.overflow.regions[at] = region
 	grown := unsafe.Slice((*T)(at), len(region)/size)[:len(s)]
-	copy(grown, s)
+	if err := inPieces(acct, s, func(from int, piece []T) { copy(grown[from:], piece) }); err != nil {
+		acct.overflow.free(at)
+		return s, err
+	}
 	freeSlice(acct, s)
 	return grown, nil
 }
@@ -150,6 +157,9 @@ func (s *spillSpace) mapBytes(operator string, size int) (region []byte, err err
 	}()
 	zeros := make([]byte, min(size, 1<<20))
 	for at := 0; at < size; at += len(zeros) {
+		if err := s.budget.over(); err != nil {
+			return nil, err
+		}
 		if _, err := file.Write(zeros[:min(len(zeros), size-at)]); err != nil {
 			return nil, ioError(operator, err)
 		}

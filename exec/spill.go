@@ -21,10 +21,11 @@ import (
 // spillSpace is where the operators of one fragment put rows that do not fit in
 // memory.
 type spillSpace struct {
-	dir    string
-	limit  uint64 // bytes, 0 for no limit
-	used   *atomic.Int64
-	budget *Budget // of the buffers
+	dir     string
+	limit   uint64 // bytes, 0 to derive it from the free space
+	measure func(dir string) (volume, error)
+	used    *atomic.Int64
+	budget  *Budget // of the buffers
 	// total and written count the bytes that were ever written, by all and by one
 	// operator; nil when nobody asks.
 	total, written *atomic.Int64
@@ -47,7 +48,7 @@ func (e *Env) Shared() *Env { return e.withSpill() }
 func (e *Env) withSpill() *Env {
 	own := *e
 	if own.SpillDir != "" && own.spill == nil {
-		own.spill = &spillSpace{dir: own.SpillDir, limit: own.MaxSpill, used: new(atomic.Int64), budget: own.Budget, total: own.Spilled}
+		own.spill = &spillSpace{dir: own.SpillDir, limit: own.MaxSpill, measure: volumeOf, used: new(atomic.Int64), budget: own.Budget, total: own.Spilled}
 	}
 	return &own
 }
@@ -96,23 +97,6 @@ func (s *spillSpace) temporary(operator string) (*os.File, error) {
 		return nil, errors.Join(fmt.Errorf("unlinking a spill file: %w", err), file.Close())
 	}
 	return file, nil
-}
-
-// take counts bytes on disk against the limit.
-func (s *spillSpace) take(operator string, bytes int) error {
-	used := s.used.Add(int64(bytes))
-	if s.limit == 0 || uint64(used) <= s.limit {
-		for _, count := range []*atomic.Int64{s.total, s.written} {
-			if count != nil {
-				count.Add(int64(bytes))
-			}
-		}
-		return nil
-	}
-	s.used.Add(-int64(bytes))
-	return sqlstate.New(sqlstate.DiskFull, "%s has more rows than fit in memory and in the spill budget of %s",
-		operator, formatBytes(int64(s.limit))).
-		WithHint("Raise the memory or the spill budget, or make the query keep fewer rows: filter earlier, select fewer columns, add a LIMIT.")
 }
 
 func ioError(operator string, err error) error {
@@ -248,6 +232,7 @@ type spillSet struct {
 	schema *arrow.Schema
 	keys   []int
 	depth  int
+	budget *Budget // that counts the set as a spiller; nil if none does
 	mu     [spillFanout]sync.Mutex
 	files  [spillFanout]*spillFile
 	stores [spillFanout]*rowStore // rows that are not written yet
@@ -255,6 +240,10 @@ type spillSet struct {
 
 func newSpillSet(space *spillSpace, operator string, schema *arrow.Schema, keys []int, depth int) (*spillSet, error) {
 	s := &spillSet{schema: schema, keys: keys, depth: depth}
+	if depth == 0 {
+		s.budget = space.budget
+		s.budget.register(spillers, 1)
+	}
 	for p := range s.files {
 		var err error
 		if s.files[p], err = space.create(operator, schema); err != nil {
@@ -307,7 +296,7 @@ func (s *spillSet) append(p int, b *columnar.Batch, sel []int32) error {
 	if err := s.stores[p].append(b.Cols, sel, len(sel)); err != nil {
 		return err
 	}
-	if s.stores[p].rows < spillGather && s.stores[p].held() < spillGatherBytes {
+	if s.stores[p].rows < spillGather && s.stores[p].size() < spillGatherBytes {
 		return nil
 	}
 	return s.flush(p)
@@ -321,6 +310,9 @@ func (s *spillSet) flush(p int) error {
 	out := outVectors(s.schema)
 	store.view(0, store.rows, out)
 	err := s.files[p].write(&columnar.Batch{Cols: out, Len: store.rows})
+	if store.held() > 4*spillGatherBytes {
+		store.free() // it grew for a large row
+	}
 	store.reset()
 	return err
 }
@@ -343,6 +335,8 @@ func (s *spillSet) close() error {
 	if s == nil {
 		return nil
 	}
+	s.budget.register(spillers, -1)
+	s.budget = nil
 	var first error
 	for p, f := range s.files {
 		if s.stores[p] != nil {
@@ -374,11 +368,11 @@ func (s *spillSet) nextDepth(p int) int {
 // addStore adds all rows of a store.
 func (f *spillFeed) addStore(ctx context.Context, store *rowStore) error {
 	out := outVectors(f.set.schema)
-	for lo := 0; lo < store.rows; lo += columnar.BatchRows {
+	for lo, hi := 0, 0; lo < store.rows; lo = hi {
 		if err := canceled(ctx); err != nil {
 			return err
 		}
-		hi := min(lo+columnar.BatchRows, store.rows)
+		hi = batchEnd(store.cols, lo, store.rows)
 		store.view(lo, hi, out)
 		if err := f.add(&columnar.Batch{Cols: out, Len: hi - lo}); err != nil {
 			return err
