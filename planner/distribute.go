@@ -30,7 +30,8 @@ type Options struct {
 	// statistics tell, and the most rows that it pulls for a union with its own. More
 	// are handled next to the tablets.
 	GatheredRows uint64
-	// MaxSpill is stamped on every fragment: the bytes it may spill to disk.
+	// MaxSpill is stamped on every fragment: the bytes it may spill to disk. 0 leaves
+	// the bound to the node that runs the fragment.
 	MaxSpill uint64
 	// AwaitingRows is the fewest rows that the fragments behind an exchange are
 	// expected to work on for them to wait for a join's keys; 0 lets none wait.

@@ -100,8 +100,8 @@ func (p *Plan) explainFragment(b *strings.Builder, f *Fragment) {
 	if f.Assignment != Coordinator {
 		where = fmt.Sprintf("tablet %d", f.Assignment.Tablet)
 	}
-	fmt.Fprintf(b, "Fragment %d on %s: %d rows, %d bytes, spill up to %d bytes\n",
-		f.ID, where, f.EstimatedRows, f.EstimatedBytes, f.MaxSpill)
+	fmt.Fprintf(b, "Fragment %d on %s: %d rows, %d bytes, spill up to %s\n",
+		f.ID, where, f.EstimatedRows, f.EstimatedBytes, spillLimit(f.MaxSpill))
 	// A stack that does not work out is cut short here; ValidatePlan says why.
 	_, _ = runStack(f.Operators, func(op Operator, stack []*arrow.Schema) {
 		fmt.Fprintf(b, "  %s\n", p.operatorLine(op, stack))
@@ -404,4 +404,11 @@ func fieldNames(fields []arrow.Field) string {
 		out[i] = columnName(fields, i)
 	}
 	return strings.Join(out, ", ")
+}
+
+func spillLimit(bytes uint64) string {
+	if bytes == 0 {
+		return "the node's limit"
+	}
+	return fmt.Sprintf("%d bytes", bytes)
 }

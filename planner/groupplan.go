@@ -58,7 +58,9 @@ func (p *distributor) planAggregate(n *Aggregate) (*stage, error) {
 	}
 	b := p.toCoordinator(s, est, kind, keys)
 	b.push(final)
-	return s.moved(schema, est, b), nil
+	s = s.moved(schema, est, b)
+	s.fewGroups = true
+	return s, nil
 }
 
 // planWindow lowers a window: partitions that are whole in each fragment are
@@ -77,7 +79,14 @@ func (p *distributor) planWindow(n *Window) (*stage, error) {
 	for range n.Calls {
 		origin = append(origin, -1)
 	}
-	return p.gathered(s, n.PartitionBy, []Operator{op}, schema, s.est.windowed(n.Calls), origin), nil
+	ops, est := []Operator{op}, s.est.windowed(n.Calls)
+	if len(n.PartitionBy) == 0 && (len(s.producers) > 1 || !p.large(s)) {
+		s = p.gather(s)
+	}
+	if len(s.producers) == 1 {
+		return p.offload(s).inPlace(ops, schema, est, origin), nil
+	}
+	return p.gathered(s, n.PartitionBy, ops, schema, est, origin), nil
 }
 
 // gathered runs operators that need all rows which agree on keys in one

@@ -22,6 +22,8 @@ type stage struct {
 	// sites are the tablets next to which its rows meet when they are
 	// repartitioned; nil: tablets.
 	sites []catalog.TabletID
+	// fewGroups marks groups that were gathered because statistics show few or none.
+	fewGroups bool
 }
 
 // placement says which rows of a stage come out of which producer: those that

@@ -141,6 +141,7 @@ func (p *distributor) planSort(n *Sort) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
+	s = p.offload(s)
 	// Producers sort, also what they read from exchanges themselves.
 	local := &MergeSort{Keys: n.Keys, Limit: n.Limit}
 	final := &MergeSort{Keys: n.Keys, Limit: n.Limit, Sorted: s.coordinator() == nil}

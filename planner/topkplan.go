@@ -17,6 +17,9 @@ func (p *distributor) planTopK(n *Sort) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
+	if uint64(n.Limit) > p.options.GatheredRows {
+		s = p.offload(s)
+	}
 	est := s.est.limited(n.Limit, 0)
 	top := &TopK{K: n.Limit, Keys: n.Keys}
 	if known {
