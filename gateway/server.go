@@ -96,6 +96,12 @@ type Config struct {
 	// SpillDir is where the coordinator's operators put rows aside that do not
 	// fit in memory (the system's directory for temporary files).
 	SpillDir string
+	// SpillLimit bounds the bytes that one fragment of this gateway's queries has on
+	// disk. With 0, the node that runs the fragment decides.
+	SpillLimit uint64
+	// ProcessMemory, if not nil, bounds Memory together with that of a worker in the
+	// same process.
+	ProcessMemory *exec.Budget
 
 	startPatience time.Duration // see startingLine; 0 for the default
 }
@@ -161,6 +167,7 @@ func (c *Config) setDefaults() {
 // planning are the options of plans.
 func (c *Config) planning() planner.Options {
 	o := planner.DefaultOptions()
+	o.MaxSpill = c.SpillLimit
 	if c.BroadcastThreshold > 0 {
 		o.BroadcastThreshold, o.GatheredRows = c.BroadcastThreshold, c.BroadcastThreshold/bytesPerRow
 		o.AwaitingRows, o.FrequentRows = min(o.AwaitingRows, max(1, o.GatheredRows)), min(o.FrequentRows, max(1, o.GatheredRows))
@@ -210,7 +217,7 @@ func New(cfg Config) (*Server, error) {
 	g := &Server{
 		id: newID(), cfg: cfg, log: cfg.Logger, clock: consensus.NewClock(), queries: newQueries(cfg.MaxStatements),
 		creating: newCreating(),
-		budget:   exec.NewBudget("gateway", cfg.Memory, nil),
+		budget:   exec.NewBudget("gateway", cfg.Memory, cfg.ProcessMemory),
 		planner:  cfg.planning(),
 		plans:    newPlanCache(cfg.PlanMemory),
 		workers:  newWorkers(flightproto.NewPool(cfg.DialOptions...).WithLocal(cfg.Local)),

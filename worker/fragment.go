@@ -27,7 +27,7 @@ func (s *Server) env(f *fragment) *exec.Env {
 		Parallelism: s.cfg.Parallelism,
 		Budget:      f.query.budget,
 		SpillDir:    s.cfg.SpillDir,
-		MaxSpill:    f.plan.MaxSpill,
+		MaxSpill:    lowerLimit(f.plan.MaxSpill, s.cfg.SpillLimit),
 		Spilled:     &s.metrics.spilled,
 	}
 	if f.query.measured {
@@ -38,6 +38,14 @@ func (s *Server) env(f *fragment) *exec.Env {
 		env.Keys = func(ctx context.Context) *exec.KeyUnion { return f.keys.wait(ctx, s.cfg.JoinKeyWait) }
 	}
 	return env.Shared()
+}
+
+// lowerLimit is the lower of two limits, where 0 means that a limit is not set.
+func lowerLimit(a, b uint64) uint64 {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
 }
 
 // open builds a fragment's operators, which start pulling their inputs.

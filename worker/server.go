@@ -37,6 +37,8 @@ type Config struct {
 	MemoryBytes      int64         // of all queries, default 2 GiB
 	QueryMemoryBytes int64         // of one query, default MemoryBytes
 	SpillDir         string        // where operators out of memory put rows aside; empty: they fail
+	SpillLimit       uint64        // bytes on disk of one fragment, default 80 % of the free space
+	ProcessMemory    *exec.Budget  // shared with a gateway in the same process, or nil
 	DefaultLease     time.Duration // of queries that ask for none, default 10 min
 	MaxLease         time.Duration // default 24 h
 	SweepInterval    time.Duration // of the lease check, default 1 s
@@ -142,7 +144,7 @@ func New(cfg Config) (*Server, error) {
 		log:      cfg.Logger.With("component", "worker", "node", cfg.Node.ID()),
 		registry: newRegistry(cfg.MaxFragments, cfg.Now),
 		plans:    newPlans(cfg.MaxPlans, cfg.PlanBytes),
-		budget:   exec.NewBudget("node", cfg.MemoryBytes, nil),
+		budget:   exec.NewBudget("node", cfg.MemoryBytes, cfg.ProcessMemory),
 		pool:     flightproto.NewPool(cfg.DialOptions...),
 		encoders: make(chan struct{}, cfg.EncodeWorkers),
 		writes:   make(chan struct{}, cfg.MaxWrites),

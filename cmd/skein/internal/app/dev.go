@@ -15,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/config"
 	"skein/consensus"
+	"skein/exec"
 	"skein/storage"
 	"skein/worker"
 )
@@ -29,6 +30,7 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
 	p.cacheBytes = c.Bytes(&c.Memory)
+	p.operators = exec.NewBudget("process", c.DevOperators(p.cacheBytes), nil)
 	p.fragments = math.MaxInt // its gateway is the only one, and knows which are to wait
 	data, err := p.devDirectory(c.Data)
 	if err != nil {

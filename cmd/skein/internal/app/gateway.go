@@ -50,20 +50,17 @@ func RunGateway(ctx context.Context, c config.Gateway, version string, logger *s
 	return p.wait(ctx)
 }
 
-// The operators of a gateway get so much memory where there is plenty.
-const (
-	gatewayMemory      = 1 << 30
-	gatewayQueryMemory = 512 << 20
-)
-
 // startGateway starts a gateway over the workers and serves it on l.
 func (p *process) startGateway(l net.Listener, workers []string, statements config.Statements, clients config.Clients, secret string, certificates *nodeTLS, version string) (*gateway.Server, error) {
 	transport, err := p.clientTLS(clients)
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
+	if err := p.makeSpillDir(); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
 	var started atomic.Pointer[gateway.Server]
-	memory := p.settings.Operators(gatewayMemory, p.cacheBytes)
+	memory, queryMemory := p.settings.GatewayOperators(p.cacheBytes)
 	g, err := gateway.New(gateway.Config{
 		DialOptions: certificates.dialOptions(func(address string) catalog.NodeID {
 			if g := started.Load(); g != nil {
@@ -74,7 +71,8 @@ func (p *process) startGateway(l net.Listener, workers []string, statements conf
 		Local:        p.workers,
 		Authenticate: clients.Auth == config.AuthUsers, TokenLife: clients.TokenLife,
 		Workers: workers, Logger: p.logger.With("role", "gateway"), Registerer: p.registry, Version: version,
-		Memory: memory, QueryMemory: p.settings.QueryOperators(gatewayQueryMemory, memory),
+		Memory: memory, QueryMemory: queryMemory, ProcessMemory: p.operators,
+		SpillDir: p.settings.SpillDir, SpillLimit: uint64(p.settings.SpillLimit),
 		SlowStatement: statements.SlowStatement, StatementTimeout: statements.StatementTimeout, ClusterSecret: secret,
 		FragmentLease: statements.FragmentLease, DirectLife: statements.DirectTicketLife, ClosedWorkers: certificates != nil,
 		SessionIdle: statements.SessionIdle, MaxSessions: statements.MaxSessions, BroadcastThreshold: uint64(statements.BroadcastThreshold),

@@ -17,6 +17,7 @@ import (
 
 	"skein/cmd/skein/internal/config"
 	"skein/cmd/skein/internal/ops"
+	"skein/exec"
 	"skein/flightproto"
 	"skein/internal/certfiles"
 )
@@ -41,6 +42,8 @@ type process struct {
 	drain func(context.Context) error
 	// cacheBytes are what the worker's cache may hold, 0 of a gateway alone.
 	cacheBytes int64
+	// operators bounds a worker and a gateway together, nil where there is only one.
+	operators *exec.Budget
 	// fragments are how many the worker runs at a time, 0 for its default.
 	fragments int
 	// workers are those that this process serves, by the address of their Flight

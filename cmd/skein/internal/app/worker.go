@@ -93,9 +93,6 @@ func workerNode(ctx context.Context, c config.Worker, version string, logger *sl
 	return out, c.NodeID, c.CheckPlaintext(out.Self.RaftAddress, out.Self.FlightAddress, c.Flight, c.RaftListen)
 }
 
-// workerMemory is what the operators of a worker get where there is plenty.
-const workerMemory = 2 << 30
-
 // startWorker starts a node and serves its worker on l.
 func (p *process) startWorker(ctx context.Context, l net.Listener, secret string, certificates *nodeTLS, nodeConfig consensus.NodeConfig) (*consensus.Node, error) {
 	logger := p.logger.With("role", "worker")
@@ -121,16 +118,17 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 	started.Store(node)
 	p.onStop("node", node.Close)
 	p.watch(node)
-	spill := filepath.Join(nodeConfig.DataDir, "spill")
-	if err := os.MkdirAll(spill, 0o700); err != nil {
-		return nil, errors.Join(fmt.Errorf("making the spill directory: %w", err), l.Close())
+	p.settings.SpillDir = cmp.Or(p.settings.SpillDir, filepath.Join(nodeConfig.DataDir, "spill"))
+	if err := p.makeSpillDir(); err != nil {
+		return nil, errors.Join(err, l.Close())
 	}
-	memory := p.settings.Operators(workerMemory, p.cacheBytes)
+	memory, queryMemory := p.settings.WorkerOperators(p.cacheBytes)
 	w, err := worker.New(worker.Config{
 		Authority: authority, Version: nodeConfig.Version,
-		Node: worker.NodeOf(node), Logger: logger, SpillDir: spill, Registerer: p.registry,
+		Node: worker.NodeOf(node), Logger: logger, Registerer: p.registry,
+		SpillDir: p.settings.SpillDir, SpillLimit: uint64(p.settings.SpillLimit), ProcessMemory: p.operators,
 		DialOptions: certificates.dialOptions(func(address string) catalog.NodeID { return metadata().NodeAt(address) }),
-		MemoryBytes: memory, QueryMemoryBytes: p.settings.QueryOperators(memory, memory), MaxFragments: p.fragments,
+		MemoryBytes: memory, QueryMemoryBytes: queryMemory, WriteBytes: p.settings.Writes(), MaxFragments: p.fragments,
 	})
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
@@ -151,6 +149,17 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 	}
 	p.workers = map[string]*flightproto.Local{l.Addr().String(): flightproto.NewLocal(w, rpc, rpc.Intercept)}
 	return node, nil
+}
+
+// makeSpillDir creates the directory of temporary files, unless it is the system's.
+func (p *process) makeSpillDir() error {
+	if p.settings.SpillDir == "" {
+		return nil
+	}
+	if err := os.MkdirAll(p.settings.SpillDir, 0o700); err != nil {
+		return fmt.Errorf("making the spill directory: %w; give another with spill_dir", err)
+	}
+	return nil
 }
 
 // watch ends the process when the cluster refuses its node.

@@ -2,6 +2,7 @@ package config
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -41,15 +42,19 @@ type Memory struct {
 	// GCPercent is how much the heap may grow over what is live before it is
 	// collected, as GOGC has it.
 	GCPercent int `koanf:"gc_percent"`
-	// MemoryLimit is where collecting becomes eager, as GOMEMLIMIT has it; 0
+	// MemoryLimit is the anonymous memory that the process stays below; 0
 	// takes four fifths of what the machine or the container has, or less where
 	// that leaves too little for what the runtime does not count.
 	MemoryLimit Size `koanf:"memory_limit"`
 	// NodeMemory and QueryMemory bound what the operators of all queries and of
-	// one query hold: sorts, hash tables, windows; 0 takes what Operators and
-	// QueryOperators say. Beyond them rows go to temporary files.
+	// one query hold: sorts, hash tables, windows; 0 derives them from the
+	// memory limit. Beyond them rows go to temporary files.
 	NodeMemory  Size `koanf:"node_memory"`
 	QueryMemory Size `koanf:"query_memory"`
+	// SpillLimit bounds the temporary files of one fragment; 0 derives it from the
+	// free disk space. SpillDir is where they are, "" for the default.
+	SpillLimit Size   `koanf:"spill_limit"`
+	SpillDir   string `koanf:"spill_dir"`
 	// PProf serves the runtime's profiles on the HTTP address.
 	PProf bool `koanf:"pprof"`
 }
@@ -66,8 +71,10 @@ const defaultGCPercent = 100
 func memoryFlags(fs *pflag.FlagSet) {
 	fs.Int("gc-percent", defaultGCPercent, "growth of the heap before it is collected, in percent")
 	fs.String("memory-limit", "0", "memory the process aims to stay below, for example 4GiB; 0 for 80 % of what there is, less below 2GiB")
-	fs.String("node-memory", "0", "memory for the operators of all queries, for example 4GiB; 0 for 2GiB, and 1GiB of a gateway, less below a small memory limit")
-	fs.String("query-memory", "0", "memory for the operators of one query, for example 256MiB; 0 for that of all, and 512MiB of a gateway")
+	fs.String("node-memory", "0", "memory for the operators of all queries, for example 4GiB; 0 for about a third of the memory limit, half on a gateway")
+	fs.String("query-memory", "0", "memory for the operators of one query, for example 256MiB; 0 for that of all, on a gateway half of it above 512MiB")
+	fs.String("spill-limit", "0", "temporary files of one fragment of a query, for example 20GiB; 0 for 80 % of the free disk space")
+	fs.String("spill-dir", "", "directory of temporary files; empty for spill/ in the data directory, on a gateway the system's")
 	fs.Bool("pprof", false, "serve the runtime's profiles at /debug/pprof/ of the HTTP address")
 }
 
@@ -109,26 +116,44 @@ func defaultLimit(total int64) int64 {
 	return max(min(total/5*4, total-uncounted), total/2)
 }
 
-// Operators is what the operators of all queries may hold on a node, of whose
-// memory cache bytes are used otherwise: most, or half of what is left below the
-// memory limit if that is less.
-func (m *Memory) Operators(most, cache int64) int64 {
-	if m.NodeMemory > 0 {
-		return int64(m.NodeMemory)
-	}
-	if limit := m.Limit(); limit > 0 {
-		return max(min(most, (limit-cache)/2), 2*minQueryMemory)
-	}
-	return most
+// assumedLimit stands for the memory limit where the system does not tell its memory.
+const assumedLimit = 5 << 30
+
+// WorkerOperators is what the operators of all queries, and of one query, may hold on
+// a worker with a cache of the given size.
+func (m *Memory) WorkerOperators(cache int64) (all, query int64) {
+	all = m.operators(m.heap() - cache)
+	return all, cmp.Or(int64(m.QueryMemory), all)
 }
 
-// QueryOperators is what the operators of one query may hold: most, or what all
-// may if that is less.
-func (m *Memory) QueryOperators(most, all int64) int64 {
-	if m.QueryMemory > 0 {
-		return int64(m.QueryMemory)
-	}
-	return min(most, all)
+// GatewayOperators is WorkerOperators for a gateway. cache is that of a worker in the
+// same process.
+func (m *Memory) GatewayOperators(cache int64) (all, query int64) {
+	all = m.operators(cmp.Or(m.Limit(), assumedLimit) - cache)
+	return all, cmp.Or(int64(m.QueryMemory), max(all/2, min(all, 512<<20)))
+}
+
+// DevOperators is what the operators of a worker and a gateway in one process may
+// hold together.
+func (m *Memory) DevOperators(cache int64) int64 {
+	return cmp.Or(2*int64(m.NodeMemory), m.operators(cmp.Or(m.Limit(), assumedLimit)-cache))
+}
+
+func (m *Memory) operators(available int64) int64 {
+	return cmp.Or(int64(m.NodeMemory), max(available/2, 2*minQueryMemory))
+}
+
+// Writes is what the rows that a worker is encoding and replicating may take.
+func (m *Memory) Writes() int64 { return min(cmp.Or(m.Limit(), assumedLimit)/8, 512<<20) }
+
+// foreignBytes is the memory that C code may hold, mostly memtables of the Raft log.
+const foreignBytes = 224 << 20
+
+// heap is the part of the memory limit that the Go runtime aims at. The rest is for C
+// code and for what is allocated during a collection.
+func (m *Memory) heap() int64 {
+	limit := cmp.Or(m.Limit(), assumedLimit)
+	return limit - max(limit/5, min(foreignBytes, limit/8*3))
 }
 
 // Apply sets the runtime's limits. GOGC and GOMEMLIMIT, where set, go before
@@ -137,12 +162,12 @@ func (m *Memory) Apply() {
 	if os.Getenv("GOGC") == "" || m.GCPercent != defaultGCPercent {
 		debug.SetGCPercent(m.GCPercent)
 	}
-	if limit := m.Limit(); limit > 0 && (os.Getenv("GOMEMLIMIT") == "" || m.MemoryLimit > 0) {
-		debug.SetMemoryLimit(limit)
+	if m.Limit() > 0 && (os.Getenv("GOMEMLIMIT") == "" || m.MemoryLimit > 0) {
+		debug.SetMemoryLimit(m.heap())
 	}
 }
 
-// minCache is the least default of the cache.
+// minCache is the least default of the cache, up to a quarter of the memory limit.
 const minCache = 256 << 20
 
 // Bytes is the cache's budget.
@@ -150,7 +175,7 @@ func (c *Cache) Bytes(m *Memory) int64 {
 	if c.CacheBytes > 0 {
 		return int64(c.CacheBytes)
 	}
-	return max(m.Limit()/8, minCache)
+	return max(m.Limit()/8, min(minCache, cmp.Or(m.Limit(), assumedLimit)/4))
 }
 
 // physicalMemory is the machine's memory or, if less, that of a control group

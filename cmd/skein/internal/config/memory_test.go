@@ -31,6 +31,7 @@ func TestCacheFollowsTheMemoryLimit(t *testing.T) {
 	}{
 		{Cache{}, 8 << 30, 1 << 30},
 		{Cache{}, 1 << 30, minCache},
+		{Cache{}, 256 << 20, 64 << 20},
 		{Cache{CacheBytes: 5 << 20}, 8 << 30, 5 << 20},
 	} {
 		m.MemoryLimit = tc.limit
@@ -53,17 +54,19 @@ func TestMemoryLimitLeavesRoom(t *testing.T) {
 func TestOperatorsStayBelowTheLimit(t *testing.T) {
 	const mib = 1 << 20
 	for _, tc := range []struct {
-		memory                   Memory
-		most, cache, all, single int64
+		memory Memory
+		cache  int64
+		want   [5]int64 // MiB: worker, its query, gateway, its query, both in one process
 	}{
-		{Memory{MemoryLimit: 16 << 30}, 2 << 30, 2 << 30, 2 << 30, 512 * mib},
-		{Memory{MemoryLimit: 624 * mib}, 2 << 30, 256 * mib, 184 * mib, 184 * mib},
-		{Memory{MemoryLimit: 256 * mib}, 2 << 30, 256 * mib, 32 * mib, 32 * mib},
-		{Memory{MemoryLimit: 624 * mib, NodeMemory: 3 << 30, QueryMemory: 1 << 30}, 2 << 30, 256 * mib, 3 << 30, 1 << 30},
+		{Memory{MemoryLimit: 22000 * mib}, 2000 * mib, [5]int64{7800, 7800, 10000, 5000, 10000}},
+		{Memory{MemoryLimit: 1456 * mib}, 256 * mib, [5]int64{454, 454, 600, 512, 600}},
+		{Memory{MemoryLimit: 256 * mib}, 256 * mib, [5]int64{32, 32, 32, 32, 32}},
+		{Memory{MemoryLimit: 624 * mib, NodeMemory: 3000 * mib, QueryMemory: 100 * mib}, 0, [5]int64{3000, 100, 3000, 100, 6000}},
 	} {
-		all := tc.memory.Operators(tc.most, tc.cache)
-		if single := tc.memory.QueryOperators(512*mib, all); all != tc.all || single != tc.single {
-			t.Errorf("%+v: %d for all queries and %d for one, want %d and %d", tc.memory, all, single, tc.all, tc.single)
+		w, wq := tc.memory.WorkerOperators(tc.cache)
+		g, gq := tc.memory.GatewayOperators(tc.cache)
+		if got := [5]int64{w / mib, wq / mib, g / mib, gq / mib, tc.memory.DevOperators(tc.cache) / mib}; got != tc.want {
+			t.Errorf("%+v: %v MiB, want %v", tc.memory, got, tc.want)
 		}
 	}
 }
