@@ -149,18 +149,18 @@ func asStale(err error) error {
 
 // template is the plan that a job is run with: its own, unless metadata has
 // moved on since that was made.
-func (g *Server) template(j *job, snap *snapshot, public *arrow.Schema) (*template, error) {
+func (g *Server) template(ctx context.Context, j *job, snap *snapshot, public *arrow.Schema) (*template, error) {
 	if t := j.template; t != nil && t.plan.MetadataVersion == snap.Version() {
 		return t, nil
 	}
-	return g.newTemplate(j.root, j.bind(), snap, public)
+	return g.newTemplate(ctx, j.root, j.bind(), snap, public)
 }
 
 // attempt runs one distributed plan from start to end, once it is admitted and
 // for as long as its workers are heard of.
 func (g *Server) attempt(ctx context.Context, id string, j *job, to clientSink) error {
 	snap := g.directory.Current()
-	t, err := g.template(j, snap, to.schema)
+	t, err := g.template(ctx, j, snap, to.schema)
 	if err != nil {
 		return err
 	}

@@ -71,7 +71,7 @@ func (s *sqlService) directInfo(ctx context.Context, in *session.Session, q *pla
 		return nil, nil
 	}
 	j := q.jobs[0]
-	t, err := s.gw.template(j, s.gw.directory.Current(), q.schema.stream.Schema())
+	t, err := s.gw.template(ctx, j, s.gw.directory.Current(), q.schema.stream.Schema())
 	if err != nil || !t.direct() {
 		return nil, err
 	}

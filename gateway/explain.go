@@ -48,7 +48,7 @@ func (s *sqlService) explain(ctx context.Context, e *sql.Explain) ([]string, err
 		return nil, err
 	}
 	snap := s.gw.directory.Current()
-	plan, err := planner.Distribute(planner.Description{QueryID: "explain", Root: root, Options: s.gw.planner}, snap, snap)
+	plan, err := planner.DistributeContext(ctx, planner.Description{QueryID: "explain", Root: root, Options: s.gw.planner}, snap, snap)
 	if err != nil {
 		return nil, fmt.Errorf("distributing the plan: %w", err)
 	}

@@ -192,7 +192,7 @@ func (s *sqlService) template(ctx context.Context, open *openPlan, j *job, snap 
 		return t, nil
 	}
 	s.plans.misses.Add(1)
-	t, err := s.gw.newTemplate(open.root, bind, snap, st.schema())
+	t, err := s.gw.newTemplate(ctx, open.root, bind, snap, st.schema())
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -36,8 +37,8 @@ type template struct {
 
 // newTemplate distributes a tree. Bind is nil for one without parameters, public
 // the schema of its client, nil for none.
-func (g *Server) newTemplate(root planner.Node, bind planner.Binder, snap *snapshot, public *arrow.Schema) (*template, error) {
-	plan, err := planner.Distribute(planner.Description{Root: root, Options: g.planner, Bind: bind}, snap, snap)
+func (g *Server) newTemplate(ctx context.Context, root planner.Node, bind planner.Binder, snap *snapshot, public *arrow.Schema) (*template, error) {
+	plan, err := planner.DistributeContext(ctx, planner.Description{Root: root, Options: g.planner, Bind: bind}, snap, snap)
 	if err != nil {
 		return nil, fmt.Errorf("distributing the plan: %w", err)
 	}

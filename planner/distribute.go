@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"context"
 	"encoding/binary"
 	"hash/fnv"
 	"math"
@@ -61,10 +62,15 @@ func DefaultOptions() Options {
 // coordinator), colocated, following (one side's rows are divided by the keys, the
 // other's go after them) or broadcast, whichever costs less, or repartitioned.
 func Distribute(d Description, locator Locator, metadata Metadata) (*Plan, error) {
+	return DistributeContext(context.Background(), d, locator, metadata)
+}
+
+// DistributeContext is Distribute, and returns the cause of ctx when that ends.
+func DistributeContext(ctx context.Context, d Description, locator Locator, metadata Metadata) (*Plan, error) {
 	if _, err := newValidator(d.Bind != nil).node(d.Root); err != nil {
 		return nil, err
 	}
-	p := &distributor{locator: locator, metadata: metadata, options: d.Options, bind: d.Bind}
+	p := &distributor{ctx: ctx, locator: locator, metadata: metadata, options: d.Options, bind: d.Bind}
 	s, err := p.plan(d.Root)
 	if err != nil {
 		return nil, err
@@ -76,6 +82,7 @@ func Distribute(d Description, locator Locator, metadata Metadata) (*Plan, error
 // distributor builds one plan. Fragments and edges are appended as they come
 // to be and numbered at the end, because colocated joins fuse fragments.
 type distributor struct {
+	ctx      context.Context
 	locator  Locator
 	metadata Metadata
 	options  Options
@@ -137,6 +144,17 @@ type edge struct {
 }
 
 func (p *distributor) plan(n Node) (*stage, error) {
+	if err := context.Cause(p.ctx); err != nil {
+		return nil, err
+	}
+	s, err := p.lowerNode(n)
+	if err != nil {
+		return nil, err
+	}
+	return s, context.Cause(p.ctx)
+}
+
+func (p *distributor) lowerNode(n Node) (*stage, error) {
 	switch n := n.(type) {
 	case *Scan:
 		return p.planScan(n)
