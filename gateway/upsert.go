@@ -276,30 +276,33 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 		both.Cols = append(both.Cols, columnar.Gather(incoming.Cols[i], with, nil))
 	}
 	if u.where != nil {
-		sel, err := u.where.Filter(both, nil)
-		if err != nil {
+		var sel []int32
+		err := exec.EvalInPieces(ctx, u.c.s.gw.budget, []*exec.Evaluator{u.where}, both, func(b *columnar.Batch) error {
+			holds, err := b.Cols[0].Flatten()
+			if err != nil {
+				return err
+			}
+			return eachRow(b, func(row int) error {
+				if !holds.IsNull(row) && holds.Data[row] != 0 {
+					sel = append(sel, int32(row))
+				}
+				return nil
+			})
+		})
+		if err != nil || len(sel) == 0 {
 			return err
 		}
-		both.Sel = append([]int32{}, sel...)
-		if len(sel) == 0 {
-			return nil
-		}
+		both.Sel = sel
 	}
-	return u.update(ctx, both, stored, match, func(row int) { mark(with[row]) })
+	return exec.EvalInPieces(ctx, u.c.s.gw.budget, u.set, both, func(rows *columnar.Batch) error {
+		return u.update(ctx, rows, stored, match, func(row int) { mark(with[row]) })
+	})
 }
 
-// update replaces stored rows by what SET makes of them.
-func (u *upsert) update(ctx context.Context, both, stored *columnar.Batch, match []int32, mark func(row int)) error {
+// update replaces stored rows by the results of SET.
+func (u *upsert) update(ctx context.Context, row, stored *columnar.Batch, match []int32, mark func(row int)) error {
 	n := len(u.table.Columns)
-	row := &columnar.Batch{Len: both.Len, Sel: both.Sel, Cols: make([]*columnar.Vector, n)}
-	for i, eval := range u.set {
-		v, err := eval.Eval(both)
-		if err != nil {
-			return err
-		}
-		row.Cols[i] = v
-	}
-	gone := &columnar.Batch{Len: both.Len, Sel: both.Sel, Cols: []*columnar.Vector{
+	gone := &columnar.Batch{Len: row.Len, Sel: row.Sel, Cols: []*columnar.Vector{
 		columnar.Gather(stored.Cols[n], match, nil), columnar.Gather(stored.Cols[n+1], match, nil),
 	}}
 	if err := u.c.w.Delete(gone); err != nil {

@@ -49,3 +49,17 @@ func TestSpillLimitSetting(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+// TestWideChanges computes more text for one batch of a write than is evaluated at once.
+func TestWideChanges(t *testing.T) {
+	t.Parallel()
+	c := dial(t, startDev(t, t.TempDir()).flight)
+	const insert = "INSERT INTO t SELECT g, 'a' FROM generate_series(1, 100) AS s(g)"
+	const sums = "SELECT count(*), sum(length(s)) FROM t"
+	mustExec(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY, s TEXT)")
+	mustExec(t, c, insert)
+	mustExec(t, c, insert+" ON CONFLICT (id) DO UPDATE SET s = lpad(t.s, 100000) WHERE length(lpad(t.s, 100000 + t.id::int)) > 100010")
+	until(t, c, sums, "100,9000010")
+	mustExec(t, c, "UPDATE t SET s = rpad(s, 60000)")
+	until(t, c, sums, "100,6000000")
+}
