@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto/pb"
@@ -282,7 +284,7 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 }
 
 // rowSet remembers rows, to take each only once. A nil one takes all.
-type rowSet map[[2]int64]struct{}
+type rowSet map[int64]*roaring64.Bitmap // row ids by tablet
 
 func newRowSet(needed bool) rowSet {
 	if !needed {
@@ -308,9 +310,12 @@ func (s rowSet) first(b *columnar.Batch) (*columnar.Batch, error) {
 	of, id := columnar.Values[int64](tablets), columnar.Values[int64](ids)
 	sel := make([]int32, 0, b.Rows())
 	err = eachRow(b, func(row int) error {
-		key := [2]int64{of[row], id[row]}
-		if _, met := s[key]; !met {
-			s[key] = struct{}{}
+		met := s[of[row]]
+		if met == nil {
+			met = roaring64.New()
+			s[of[row]] = met
+		}
+		if met.CheckedAdd(uint64(id[row])) {
 			sel = append(sel, int32(row))
 		}
 		return nil
