@@ -25,9 +25,10 @@ const (
 	reclaimEvery = 5 * time.Second
 	// Garbage of up to one part in garbageShare of the live bytes stays.
 	garbageShare = 10
-	// reclaimRound is how many files' worth of values a round copies. It bounds
-	// the extra disk space that a pass needs.
-	reclaimRound = 8
+	// A round copies roundFiles files' worth of values, plus one file in roundShare.
+	// That bounds the extra disk space that a pass needs.
+	roundFiles = 2
+	roundShare = 64
 	// readerPatience is how long a pass waits for readers of old versions.
 	readerPatience = time.Second
 )
@@ -179,7 +180,7 @@ func pickVictims(files []valueFile, fileBytes int64) map[uint32]bool {
 	})
 	copied := int64(0)
 	for _, f := range files {
-		if excess <= 0 || copied >= reclaimRound*fileBytes {
+		if excess <= 0 || copied >= int64(roundFiles+len(files)/roundShare)*fileBytes {
 			break
 		}
 		victims[f.id] = true
