@@ -208,3 +208,23 @@ func (s *rowStore) size() int {
 	}
 	return total
 }
+
+// widest bounds the variable-length bytes of one stored row.
+func (s *rowStore) widest() int {
+	total := 0
+	for _, c := range s.cols {
+		switch {
+		case c.dict != nil:
+			total += c.dict.longest
+		case c.isText():
+			var start, longest int64
+			for _, end := range c.ends {
+				start, longest = end, max(longest, end-start)
+			}
+			total += int(longest)
+		default:
+			total += c.rangeBytes(0, c.n)
+		}
+	}
+	return total
+}

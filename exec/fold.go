@@ -7,11 +7,15 @@ import (
 
 // EvalConst evaluates an expression without columns, such as a DEFAULT, and
 // returns its value as a literal of the expression's type.
-func EvalConst(e planner.Expr) (*planner.Literal, error) {
+func EvalConst(e planner.Expr) (*planner.Literal, error) { return evalWithin(e, 2*maxText) }
+
+// evalWithin is EvalConst with a limit on the bytes of each computed value.
+func evalWithin(e planner.Expr, maxValue int) (*planner.Literal, error) {
 	ev, err := Compile(e, nil)
 	if err != nil {
 		return nil, err
 	}
+	(&textQuota{maxValue: maxValue}).watch(ev)
 	v, err := ev.Eval(&columnar.Batch{Len: 1})
 	if err != nil {
 		return nil, err
@@ -84,7 +88,8 @@ func constantOr(e planner.Expr, args ...planner.Expr) planner.Expr {
 			return e
 		}
 	}
-	if l, err := EvalConst(e); err == nil {
+	// A larger value is left to the operator, which computes it once within its budget.
+	if l, err := evalWithin(e, batchBytes); err == nil {
 		return l
 	}
 	return e

@@ -27,8 +27,9 @@ type buildSide struct {
 	probing int           // parts whose probe input has not ended
 	err     error
 
-	store *rowStore
-	table keyTable
+	store  *rowStore
+	widest int // bounds the variable-length bytes of one stored row
+	table  keyTable
 	// The rows with key id k are rows[starts[k]:starts[k+1]], in the order of
 	// their arrival. Both are nil when keys are unique: row k then has key k.
 	starts []int32
@@ -113,6 +114,7 @@ func (s *buildSide) load(ctx context.Context) error {
 		return err
 	}
 	if s.spill == nil {
+		s.widest = s.store.widest()
 		s.makeFilters()
 		if err := s.store.encodeTexts(); err != nil && !outOfMemory(err) {
 			return err // without memory the strings stay as they are

@@ -338,7 +338,10 @@ func (j *joinOp) pairsFrom(from int) (probe, build []int32) {
 	probe, build = j.probeRows[from:], j.buildRows[from:]
 	repeats := j.coder == nil || j.build.starts != nil || j.nullable != nil
 	n := fit(len(probe), batchBytes, func(k int) int {
-		size := storedBytes(j.build.store.cols, build[:k])
+		size := k * j.build.widest
+		if size > batchBytes/2 {
+			size = storedBytes(j.build.store.cols, build[:k])
+		}
 		if repeats { // otherwise the probe rows are part of one batch
 			size += rowsBytes(j.batch.Cols, probe[:k])
 		}

@@ -256,7 +256,7 @@ func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 		if err := c.w.Delete(rows); err != nil {
 			return err
 		}
-		return c.result.add(&columnar.Batch{Cols: rows.Cols[2:], Len: rows.Len, Sel: rows.Sel})
+		return c.result.add(ctx, &columnar.Batch{Cols: rows.Cols[2:], Len: rows.Len, Sel: rows.Sel})
 	})
 }
 
@@ -279,7 +279,7 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 		if err := c.w.Write(ctx, &columnar.Batch{Cols: row[:len(b.Table.Columns)], Len: rows.Len, Sel: rows.Sel}); err != nil {
 			return err
 		}
-		return c.result.add(&columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel})
+		return c.result.add(ctx, &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel})
 	})
 }
 

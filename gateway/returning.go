@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -19,6 +20,7 @@ type heldRows struct {
 	evals   []*exec.Evaluator
 	batches []*columnar.Batch
 	rows    int64
+	budget  *exec.Budget
 	memory  *exec.Account
 	more    []*exec.Account // of joined ones
 }
@@ -36,7 +38,8 @@ func (c *change) returning(r *sql.Returning, fields []arrow.Field) error {
 	schema := arrow.NewSchema(physical, nil)
 	held := c.result
 	if held == nil {
-		held = &heldRows{memory: exec.NewBudget("query", c.s.gw.queryMemory(c.memory), c.s.gw.budget).Account("RETURNING")}
+		budget := exec.NewBudget("query", c.s.gw.queryMemory(c.memory), c.s.gw.budget)
+		held = &heldRows{budget: c.s.gw.budget, memory: budget.Account("RETURNING")}
 	}
 	held.evals = nil // those of another set of parameters
 	for _, e := range r.Exprs {
@@ -54,18 +57,15 @@ func (c *change) returning(r *sql.Returning, fields []arrow.Field) error {
 func tableFields(t *catalog.Table) []arrow.Field { return t.ArrowSchema().Fields() }
 
 // add computes the result of some rows. They are the caller's again afterwards.
-func (h *heldRows) add(b *columnar.Batch) error {
+func (h *heldRows) add(ctx context.Context, b *columnar.Batch) error {
 	if h == nil || b.Rows() == 0 {
 		return nil
 	}
-	out := &columnar.Batch{Len: b.Len, Sel: b.Sel, Cols: make([]*columnar.Vector, len(h.evals))}
-	for i, eval := range h.evals {
-		v, err := eval.Eval(b)
-		if err != nil {
-			return err
-		}
-		out.Cols[i] = v
-	}
+	return exec.EvalInPieces(ctx, h.budget, h.evals, b, h.keep)
+}
+
+// keep copies result rows.
+func (h *heldRows) keep(out *columnar.Batch) error {
 	out = out.Clone()
 	if err := h.memory.Reserve(vectorBytes(out.Cols)); err != nil {
 		return err

@@ -85,7 +85,7 @@ func (c *change) insertRows(ctx context.Context, b *columnar.Batch) error {
 	if err := c.w.Write(ctx, b); err != nil {
 		return err
 	}
-	return c.result.add(b)
+	return c.result.add(ctx, b)
 }
 
 // onceEach refuses rows with a key that the statement has written before.

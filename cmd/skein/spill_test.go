@@ -62,4 +62,9 @@ func TestWideChanges(t *testing.T) {
 	until(t, c, sums, "100,9000010")
 	mustExec(t, c, "UPDATE t SET s = rpad(s, 60000)")
 	until(t, c, sums, "100,6000000")
+	until(t, c, "SELECT length(repeat('x', 20000000) || s) FROM t WHERE id = 1", "20060000")
+	rows, err := query(testContext(t), c, "DELETE FROM t RETURNING length(repeat(s, 10))")
+	if got := strings.Count(strings.Join(rows, " "), "600000"); err != nil || got != 100 {
+		t.Errorf("RETURNING gave %d of 100 values, error %v", got, err)
+	}
 }
