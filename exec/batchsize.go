@@ -108,8 +108,9 @@ func rowsBytes(cols []*columnar.Vector, rows []int32) int {
 	return total
 }
 
-// batchSize is rangeBytes for the selected rows of a batch.
-func batchSize(b *columnar.Batch) int {
+// VariableBytes bounds the size of the variable-length values in the selected rows
+// of a batch. Constants and dictionary entries count once for each row.
+func VariableBytes(b *columnar.Batch) int {
 	if b.Sel != nil {
 		return rowsBytes(b.Cols, b.Sel)
 	}

@@ -59,7 +59,7 @@ func (c *compactOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		large := b.Rows() >= columnar.BatchRows/4
 		if !large {
-			size := batchSize(b)
+			size := VariableBytes(b)
 			bytes += size
 			large = size >= batchBytes/4 || bytes > batchBytes
 		}

@@ -194,7 +194,7 @@ func (m *mergeOp) refill(ctx context.Context, h *mergeHead) error {
 	if h.batch == nil {
 		return nil
 	}
-	h.width = batchSize(h.batch) / h.batch.Rows()
+	h.width = VariableBytes(h.batch) / h.batch.Rows()
 	h.keys.reset()
 	if err := m.coder.encode(&h.keys, h.batch.Cols, h.batch.Sel, h.batch.Len, m.acct); err != nil {
 		return err

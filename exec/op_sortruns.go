@@ -68,7 +68,7 @@ func (s *sortOp) writeRun(ctx context.Context, next func(context.Context) (*colu
 		}
 		for rows.reset(b); rows.left > 0; {
 			block := rows.take(max(1, limit/fixed), limit)
-			s.block = max(s.block, fixed*block.Rows()+batchSize(block))
+			s.block = max(s.block, fixed*block.Rows()+VariableBytes(block))
 			if err := run.write(block); err != nil {
 				return nil, err
 			}

@@ -14,6 +14,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/consensus"
+	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
@@ -52,10 +53,11 @@ type tableWriter struct {
 	deleted    int        // rows to delete, over all parts
 	changes    pb.Changes // what the commit did
 
-	held     []*columnar.Batch // own copies, in order, while streams are not open
-	heldRows int
-	parts    []*writePart // per tablet ordinal; nil until a row goes there
-	alive    lifeSign     // while something is staged
+	held      []*columnar.Batch // own copies, in order, while streams are not open
+	heldRows  int
+	heldBytes int          // of variable-length values
+	parts     []*writePart // per tablet ordinal; nil until a row goes there
+	alive     lifeSign     // while something is staged
 
 	ordinals []int32 // scratch of route
 
@@ -122,7 +124,8 @@ func (w *tableWriter) Write(ctx context.Context, b *columnar.Batch) error {
 	}
 	w.held = append(w.held, b.Clone())
 	w.heldRows += b.Rows()
-	if w.heldRows < holdRows {
+	w.heldBytes += exec.VariableBytes(b)
+	if w.heldRows < holdRows && w.heldBytes < holdBytes {
 		return nil
 	}
 	for _, h := range w.held {
@@ -130,9 +133,12 @@ func (w *tableWriter) Write(ctx context.Context, b *columnar.Batch) error {
 			return err
 		}
 	}
-	w.held, w.heldRows = nil, 0
+	w.held, w.heldRows, w.heldBytes = nil, 0, 0
 	return nil
 }
+
+// holdBytes is the size from which a write of few rows is streamed too.
+const holdBytes = 8 << 20
 
 func (w *tableWriter) streaming() bool {
 	for _, p := range w.parts {

@@ -116,7 +116,7 @@ func (w *tableWriter) settleDeletes(ctx context.Context) (small bool, err error)
 			return false, err
 		}
 	}
-	w.held, w.heldRows = nil, 0
+	w.held, w.heldRows, w.heldBytes = nil, 0, 0
 	return false, nil
 }
 
