@@ -80,7 +80,7 @@ func TestAdmission(t *testing.T) {
 	const wait = 3 * time.Second
 	c := startCluster(t)
 	setup := dial(t, c.flight)
-	cancelTables(t, setup)
+	cancelTables(t, setup, len(c.members))
 	var workers []string
 	for _, conn := range watch(t, c).conns {
 		workers = append(workers, conn.Address())

@@ -95,9 +95,17 @@ func (w *watcher) await(ctx context.Context, what string, condition func(busy, i
 }
 
 // cancelTables makes tables that the queries of shapes run long on.
-func cancelTables(t *testing.T, c *client.Client) {
+func cancelTables(t *testing.T, c *client.Client, workers int) {
 	t.Helper()
 	ctx := testContext(t)
+	// Tablets go only to workers that have registered.
+	eventually(t, "the registration of all workers", func(ctx context.Context) error {
+		rows, err := query(ctx, c, "SELECT node_id FROM skein.nodes WHERE state = 'active' AND reachable")
+		if err == nil && len(rows) < workers {
+			err = fmt.Errorf("only %v are there", rows)
+		}
+		return err
+	})
 	eventually(t, "creating a table", func(ctx context.Context) error {
 		_, err := c.Exec(ctx, `CREATE TABLE IF NOT EXISTS a (id BIGINT NOT NULL PRIMARY KEY, g INTEGER, v TEXT) PARTITION BY HASH (id) WITH (tablets = 6, replicas = 1)`)
 		return err
@@ -330,7 +338,7 @@ func TestWorkersAreIdleSoonAfterACancel(t *testing.T) {
 	c := startCluster(t, "--query-memory", "64MiB")
 	c.awaitWorkers()
 	other := dial(t, c.flight)
-	cancelTables(t, other)
+	cancelTables(t, other, len(c.members))
 	w := watch(t, c)
 	var workers []string
 	for _, conn := range w.conns {

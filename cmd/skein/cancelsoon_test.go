@@ -21,7 +21,7 @@ func TestWorkersAreSoonIdleAfterMostCancels(t *testing.T) {
 	c := startCluster(t, "--query-memory", "64MiB")
 	c.awaitWorkers()
 	own := dial(t, c.flight)
-	cancelTables(t, own)
+	cancelTables(t, own, len(c.members))
 	w := watch(t, c)
 	for name, statement := range map[string]string{
 		"scan":        shapes["scan"],

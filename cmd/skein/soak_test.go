@@ -26,7 +26,7 @@ const (
 // after the second one. `make bench-soak` is the long form, on several workers.
 func TestNothingStaysBehindManyClients(t *testing.T) {
 	s := startDev(t, t.TempDir())
-	cancelTables(t, dial(t, s.flight))
+	cancelTables(t, dial(t, s.flight), 1)
 	if _, err := dial(t, s.flight).Exec(testContext(t), `CREATE TABLE c (client BIGINT NOT NULL, id BIGINT NOT NULL, PRIMARY KEY (client, id)) PARTITION BY HASH (client) WITH (tablets = 3)`); err != nil {
 		t.Fatal(err)
 	}
