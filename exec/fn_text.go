@@ -204,8 +204,27 @@ func substringFor(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 	return append(dst, p[skipRunes(p, from-1):]...), nil
 }
 
+// trimLarge takes linear time. Package bytes searches the set for each character.
+func trimLarge(p, set []byte, left, right bool) []byte {
+	members := map[rune]bool{}
+	for _, r := range string(set) {
+		members[r] = true
+	}
+	member := func(r rune) bool { return members[r] }
+	if left {
+		p = bytes.TrimLeftFunc(p, member)
+	}
+	if right {
+		p = bytes.TrimRightFunc(p, member)
+	}
+	return p
+}
+
 func trimForms(left, right bool) []overload {
 	trim := func(dst, p, set []byte) []byte {
+		if len(set) > 64 && len(p) > 1024 {
+			return append(dst, trimLarge(p, set, left, right)...)
+		}
 		cut := string(set)
 		if left {
 			p = bytes.TrimLeft(p, cut)

@@ -120,7 +120,27 @@ func (lets letConstants) foldCall(x *planner.Call) (planner.Expr, error) {
 	if n, ok := narrowComparison(c); ok {
 		return n, nil
 	}
+	if costly(args) {
+		return c, nil
+	}
 	return constantOr(c, args...), nil
+}
+
+// costly reports whether two arguments are texts so long that matching one against
+// the other may take seconds. Folding cannot be cancelled, so an operator does that.
+func costly(args []planner.Expr) bool {
+	const maxFoldedWork = 1 << 18
+	longest := 0
+	for _, a := range args {
+		if l, ok := a.(*planner.Literal); ok {
+			text, _ := l.Value.(string)
+			if longest*len(text) > maxFoldedWork {
+				return true
+			}
+			longest = max(longest, len(text))
+		}
+	}
+	return false
 }
 
 // foldLogic drops neutral constants and stops at a decisive one. A constant
