@@ -104,7 +104,7 @@ func (p *placer) copies(table string, requested int) (int, *sqlstate.Error) {
 	case requested > len(p.nodes):
 		return 0, sqlstate.New(sqlstate.InvalidParameter,
 			"table %s asks for %d replicas, each on a worker of its own, and the cluster has %d", table, requested, len(p.nodes)).
-			WithHint("Ask for fewer replicas, or add workers.")
+			WithHint("Ask for fewer replicas, or add workers. A new worker counts once skein.nodes shows it as active.")
 	}
 	return requested, nil
 }
