@@ -33,6 +33,9 @@ func (t *Tablet) compact(stop <-chan struct{}) error {
 	if err := t.trimRuns(); err != nil {
 		return fmt.Errorf("forgetting row times of tablet %d: %w", t.id, err)
 	}
+	if err := t.weighDeleted(stop); err != nil {
+		return fmt.Errorf("weighing deleted rows of tablet %d: %w", t.id, err)
+	}
 	for !isStopped(stop) {
 		done, err := t.compactOnce(stop)
 		if err != nil {
@@ -442,20 +445,4 @@ func (t *Tablet) trimRuns() error {
 		return t.fail(err)
 	}
 	return nil
-}
-
-// flatSize is the memory of a decoded column once its dictionary or constant is
-// expanded.
-func flatSize(v *columnar.Vector) int64 {
-	if v.Const {
-		return int64(v.Len) * int64(len(v.Data))
-	}
-	size := int64(len(v.Data) + 4*len(v.Offsets))
-	for _, code := range v.Codes {
-		size += 4 + int64(v.Dict.Offsets[code+1]-v.Dict.Offsets[code])
-	}
-	for _, child := range v.Children {
-		size += flatSize(child)
-	}
-	return size
 }

@@ -179,11 +179,11 @@ func (p *picker) tidy(rows []int) []*segmentRef {
 	return nil
 }
 
-// heavy reports whether enough of a segment's rows or columns can be left out
+// heavy reports whether enough of a segment's rows or bytes can be left out
 // to rewrite it for that alone.
 func (p *picker) heavy(s *segmentRef, remain int) bool {
 	return (s.meta.rows-remain)*deadShare > s.meta.rows ||
-		(s.dropped == 0 && p.droppedBytes(s)*deadShare > s.meta.bytes)
+		(s.dropped == 0 && (p.droppedBytes(s)+int(s.meta.dead.bytes))*deadShare > s.meta.bytes)
 }
 
 // mergeable reports whether two segments can become one: where rows that lack a

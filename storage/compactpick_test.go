@@ -3,8 +3,11 @@ package storage
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -49,5 +52,33 @@ func TestCompactionOfWideRows(t *testing.T) {
 	manifest := tab.view.Load().manifest
 	if len(manifest) != 2 || manifest[0].meta.rows*width > int(tab.store.opts.mergeBytes()) || tab.Rows() != segments*rows {
 		t.Fatalf("%d rows in %d segments, %d in the first", tab.Rows(), len(manifest), manifest[0].meta.rows)
+	}
+}
+
+// TestCompactionWeighsDeletedRows deletes single rows, of which one holds most of
+// the segment's bytes.
+func TestCompactionWeighsDeletedRows(t *testing.T) {
+	const rows, large = 5000, 1 << 20
+	data := make([]byte, large+8*rows)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(data) // never fails
+	texts := &columnar.Vector{Type: arrow.BinaryTypes.Binary, Len: rows, Data: data, Offsets: []int32{0}}
+	lists := &columnar.Vector{Type: arrow.ListOf(catalog.BigInt), Len: rows, Offsets: []int32{0},
+		Children: []*columnar.Vector{{Type: catalog.BigInt, Len: len(data) / 8, Data: data}}}
+	for row := range int32(rows) {
+		texts.Offsets = append(texts.Offsets, large+8*(row+1))
+		lists.Offsets = append(lists.Offsets, large/8+row+1)
+	}
+	for _, v := range []*columnar.Vector{texts, lists} {
+		tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{}), tableOf(nil, v.Type))
+		insert(t, tab, "load", 1, batchOf(v))
+		for _, step := range []struct{ row, stored int }{{7, rows}, {0, rows - 2}} {
+			mustOutcome(t, tab, Committed, Commit{Txn: fmt.Sprint(step), Timestamp: 2, InlineDelete: []uint64{uint64(step.row)}})
+			if err := tab.compact(nil); err != nil {
+				t.Fatal(err)
+			}
+			if got := tab.view.Load().manifest[0].meta.rows; got != step.stored {
+				t.Fatalf("%s: %d rows are stored after deleting row %d, want %d", v.Type, got, step.row, step.stored)
+			}
+		}
 	}
 }

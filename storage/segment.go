@@ -106,6 +106,7 @@ type segmentMeta struct {
 	bytes    int // of all chunks
 	// decoded is the memory that all columns take, 0 until compaction has read them.
 	decoded atomic.Int64
+	dead    deadWeight // guarded by the tablet's compactMu
 }
 
 // EncodeSegment encodes the selected rows of the batches, in order, into one
