@@ -24,34 +24,28 @@ import (
 // longRuns of row times are shortened by themselves when they are old.
 const longRuns = 64
 
-// compact merges until nothing is left to merge or stop is closed, and deletes
-// what no reader needs any more. It reads segments of a view that it does not
-// pin, so one at a time does either.
-func (t *Tablet) compact(stop <-chan struct{}) error {
+// turnBytes of merged segments end a tablet's turn.
+const turnBytes = 8 << 20
+
+// compact takes one turn of merges and deletes what no reader needs any more. It
+// reports whether there was nothing to merge. It reads segments of a view that it
+// does not pin, so one at a time does either.
+func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 	t.compactMu.Lock()
 	defer t.compactMu.Unlock()
 	if err := t.trimRuns(); err != nil {
-		return fmt.Errorf("forgetting row times of tablet %d: %w", t.id, err)
+		return false, fmt.Errorf("forgetting row times of tablet %d: %w", t.id, err)
 	}
 	if err := t.weighDeleted(stop); err != nil {
-		return fmt.Errorf("weighing deleted rows of tablet %d: %w", t.id, err)
+		return false, fmt.Errorf("weighing deleted rows of tablet %d: %w", t.id, err)
 	}
-	for !isStopped(stop) {
-		done, err := t.compactOnce(stop)
-		if err != nil {
-			return fmt.Errorf("compacting tablet %d: %w", t.id, err)
-		}
-		if done {
-			break
-		}
-		if err := t.collect(); err != nil {
-			return err
-		}
+	if done, err = t.compactOnce(stop); err != nil {
+		return false, fmt.Errorf("compacting tablet %d: %w", t.id, err)
 	}
-	return t.collect()
+	return done, t.collect()
 }
 
-// compactOnce does the most worthwhile pieces of work, until stop is closed, and
+// compactOnce does the most worthwhile pieces of work, up to turnBytes, and
 // reports whether there were none.
 func (t *Tablet) compactOnce(stop <-chan struct{}) (done bool, err error) {
 	v, table := t.view.Load(), t.Table()
@@ -59,9 +53,9 @@ func (t *Tablet) compactOnce(stop <-chan struct{}) (done bool, err error) {
 		manifest: v.manifest, table: table, least: t.store.opts.CompactAfter, old: t.deletesStart(),
 		defaults: t.store.defaultsOf(table), quiet: t.quiet(), maxBytes: t.store.opts.mergeBytes(),
 	}
-	runs := p.pick()
+	runs, written := p.pick(), 0
 	for _, run := range runs {
-		if isStopped(stop) {
+		if isStopped(stop) || written >= turnBytes {
 			break
 		}
 		m := newMerge(run, p.old)
@@ -73,6 +67,7 @@ func (t *Tablet) compactOnce(stop <-chan struct{}) (done bool, err error) {
 			if err != nil {
 				return false, err
 			}
+			written += m.segment.meta.bytes
 		}
 		t.store.opts.fault(FaultMerged)
 		if err := t.replace(v, m); err != nil {

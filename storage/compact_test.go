@@ -16,7 +16,7 @@ import (
 // settle compacts until nothing is left to do.
 func settle(t testing.TB, tab *Tablet) {
 	t.Helper()
-	if err := tab.compact(tab.store.stop); err != nil {
+	if err := compactFully(tab); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -232,12 +232,12 @@ func TestCompactionsTakeTurns(t *testing.T) {
 	for range 3 {
 		compactors.Go(func() error {
 			for {
-				if err := tab.compact(s.stop); err != nil {
+				if err := compactFully(tab); err != nil {
 					return err
 				}
 				select {
 				case <-inserted:
-					return tab.compact(s.stop)
+					return compactFully(tab)
 				default:
 				}
 			}

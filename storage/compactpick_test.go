@@ -73,12 +73,21 @@ func TestCompactionWeighsDeletedRows(t *testing.T) {
 		insert(t, tab, "load", 1, batchOf(v))
 		for _, step := range []struct{ row, stored int }{{7, rows}, {0, rows - 2}} {
 			mustOutcome(t, tab, Committed, Commit{Txn: fmt.Sprint(step), Timestamp: 2, InlineDelete: []uint64{uint64(step.row)}})
-			if err := tab.compact(nil); err != nil {
+			if err := compactFully(tab); err != nil {
 				t.Fatal(err)
 			}
 			if got := tab.view.Load().manifest[0].meta.rows; got != step.stored {
 				t.Fatalf("%s: %d rows are stored after deleting row %d, want %d", v.Type, got, step.row, step.stored)
 			}
+		}
+	}
+}
+
+// compactFully takes turns until nothing is left to merge.
+func compactFully(tab *Tablet) error {
+	for {
+		if done, err := tab.compact(nil); done || err != nil {
+			return err
 		}
 	}
 }

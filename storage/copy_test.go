@@ -94,7 +94,7 @@ func copyFollows(t *testing.T, seed uint64) {
 		case op == 0:
 			apply(t, source, Truncate{Txn: id, Timestamp: tick()})
 		case op == 1:
-			if err := source.compact(nil); err != nil {
+			if err := compactFully(source); err != nil {
 				t.Fatal(err)
 			}
 		default:
@@ -134,7 +134,7 @@ func copyFollows(t *testing.T, seed uint64) {
 				times = append(times, uint64(now.UnixMicro())<<12)
 			}
 			if rng.IntN(4) == 0 {
-				if err := c.targets[0].compact(nil); err != nil {
+				if err := compactFully(c.targets[0]); err != nil {
 					t.Fatal(err)
 				}
 			}

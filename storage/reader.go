@@ -211,7 +211,8 @@ func (r *chunkReader) sortedKeys(id uint64, meta *segmentMeta) (*sortedKeys, err
 
 // failed classifies what went wrong while reading part of a segment.
 func (r *chunkReader) failed(id uint64, what string, err error) error {
-	if errors.Is(err, badger.ErrDBClosed) || errors.Is(err, ErrClosed) {
+	dropped := errors.Is(err, badger.ErrKeyNotFound) && r.store.tablet(r.tablet) == nil
+	if dropped || errors.Is(err, badger.ErrDBClosed) || errors.Is(err, ErrClosed) {
 		return ErrClosed
 	}
 	return corrupted(r.tablet, id, what, err)

@@ -24,7 +24,7 @@ import (
 const (
 	reclaimEvery = 5 * time.Second
 	// Garbage of up to one part in garbageShare of the live bytes stays.
-	garbageShare = 10
+	garbageShare = 16
 	// A round copies roundFiles files' worth of values, plus one file in roundShare.
 	// That bounds the extra disk space that a pass needs.
 	roundFiles = 2
@@ -63,7 +63,9 @@ func (s *Store) collectGarbage() {
 		if !s.garbage.Swap(false) && !again {
 			continue
 		}
+		s.reclaiming.Store(true)
 		err := r.pass()
+		s.reclaiming.Store(false)
 		if again = err != nil; again && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errStopped) {
 			s.log.Warn("reclaiming disk space failed, will retry", "error", err)
 		}

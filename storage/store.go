@@ -64,7 +64,6 @@ const (
 	valueThreshold = 4 << 10
 	// valueLogBytes also bounds the garbage in the file that is being written.
 	valueLogBytes = 32 << 20
-	maintainEvery = 10 * time.Second
 )
 
 // Store is the data of one worker: one Badger database, one cache, and the
@@ -87,11 +86,12 @@ type Store struct {
 	records map[uint64]*Records
 	closed  atomic.Bool // set under mu; read without where a late look is harmless
 
-	instances atomic.Uint64 // numbers tablet states for cache keys
-	garbage   atomic.Bool   // a write since the last garbage collection may have left garbage
-	work      chan catalog.TabletID
-	stop      chan struct{}
-	done      sync.WaitGroup
+	instances  atomic.Uint64 // numbers tablet states for cache keys
+	garbage    atomic.Bool   // a write since the last garbage collection may have left garbage
+	reclaiming atomic.Bool   // a pass of garbage collection runs
+	work       chan catalog.TabletID
+	stop       chan struct{}
+	done       sync.WaitGroup
 }
 
 // Open opens or creates the store in opts.Dir, after it has verified the files
@@ -299,52 +299,4 @@ func (s *Store) DropTablet(ctx context.Context, id catalog.TabletID) error {
 		t.close()
 	}
 	return s.dropSpace(ctx, spaceTablet, uint64(id))
-}
-
-// kick asks the maintenance goroutine to look at a tablet; a full queue means
-// it will look at all of them soon anyway.
-func (s *Store) kick(id catalog.TabletID) {
-	select {
-	case s.work <- id:
-	default:
-	}
-}
-
-func (s *Store) maintain() {
-	ticker := time.NewTicker(maintainEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-s.stop:
-			return
-		case id := <-s.work:
-			s.mu.Lock()
-			t := s.tablets[id]
-			s.mu.Unlock()
-			s.maintainTablet(t)
-		case <-ticker.C:
-			for _, t := range s.openTablets() {
-				s.maintainTablet(t)
-			}
-		}
-	}
-}
-
-func (s *Store) openTablets() []*Tablet {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	out := make([]*Tablet, 0, len(s.tablets))
-	for _, t := range s.tablets {
-		out = append(out, t)
-	}
-	return out
-}
-
-func (s *Store) maintainTablet(t *Tablet) {
-	if t == nil || t.failure() != nil {
-		return
-	}
-	if err := t.compact(s.stop); err != nil && !errors.Is(err, ErrClosed) {
-		s.log.Warn("tablet maintenance failed", "tablet", uint64(t.id), "error", err)
-	}
 }

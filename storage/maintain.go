@@ -1,0 +1,86 @@
+package storage
+
+import (
+	"errors"
+	"time"
+
+	"skein/catalog"
+)
+
+const (
+	maintainEvery = 10 * time.Second
+	// reclaimPause is the wait between two rounds of compaction while garbage is
+	// being collected. Compaction would otherwise make garbage faster than it goes.
+	reclaimPause = time.Second
+)
+
+// kick asks the maintenance goroutine to look at a tablet; a full queue means
+// it will look at all of them soon anyway.
+func (s *Store) kick(id catalog.TabletID) {
+	select {
+	case s.work <- id:
+	default:
+	}
+}
+
+// maintain compacts tablets until the store closes. Tablets with much work take
+// turns. Those that were loaded together share value log files, so turns empty
+// whole files, and garbage collection has little to copy.
+func (s *Store) maintain() {
+	ticker, round := time.NewTicker(maintainEvery), time.NewTimer(0)
+	defer ticker.Stop()
+	defer round.Stop()
+	pending := map[catalog.TabletID]bool{}
+	turn := func(id catalog.TabletID) {
+		if pending[id] = !isStopped(s.stop) && s.compactTablet(id); !pending[id] {
+			delete(pending, id)
+		}
+	}
+	for scheduled := true; ; {
+		select {
+		case <-s.stop:
+			return
+		case id := <-s.work:
+			turn(id)
+		case <-ticker.C:
+			s.mu.Lock()
+			for id := range s.tablets {
+				pending[id] = true
+			}
+			s.mu.Unlock()
+		case <-round.C:
+			scheduled = false
+			for id := range pending {
+				turn(id)
+			}
+		}
+		if len(pending) > 0 && !scheduled {
+			var pause time.Duration
+			if s.reclaiming.Load() {
+				pause = reclaimPause
+			}
+			round.Reset(pause)
+			scheduled = true
+		}
+	}
+}
+
+// tablet returns an open tablet, or nil.
+func (s *Store) tablet(id catalog.TabletID) *Tablet {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.tablets[id]
+}
+
+// compactTablet gives a tablet one turn and reports whether it needs another.
+func (s *Store) compactTablet(id catalog.TabletID) bool {
+	t := s.tablet(id)
+	if t == nil || t.failure() != nil {
+		return false
+	}
+	done, err := t.compact(s.stop)
+	if err != nil && !errors.Is(err, ErrClosed) {
+		s.log.Warn("tablet maintenance failed", "tablet", uint64(id), "error", err)
+	}
+	return !done && err == nil
+}
