@@ -101,3 +101,10 @@ func (b *writeBatch) discard() {
 		_ = b.store.disarmRollback(errors.New("a large write was abandoned")) // the caller reports the cause
 	}
 }
+
+// update commits a write that is known to fit into one transaction.
+func (s *Store) update(write func(*badger.Txn) error) error {
+	s.commitMu.RLock()
+	defer s.commitMu.RUnlock()
+	return s.db.Update(write)
+}

@@ -266,11 +266,21 @@ func (r *reclaimer) removeObsolete() error {
 		}
 		file := r.obsolete[0]
 		r.obsolete = r.obsolete[1:] // after a failure, the next survey finds the file again
-		if err := valuelog.Remove(s.db, file); err != nil {
+		if err := s.removeValueFile(file); err != nil {
 			return fmt.Errorf("removing value log file %d: %w", file, err)
 		}
 		r.removed[file] = true
 		s.opts.fault(FaultReclaimed)
 	}
 	return nil
+}
+
+func (s *Store) removeValueFile(file uint32) error {
+	// The open iterator defers the unlinking, which is slow, until commits go on.
+	txn := s.db.NewTransaction(false)
+	defer txn.Discard()
+	defer txn.NewIterator(badger.IteratorOptions{}).Close()
+	s.commitMu.Lock()
+	defer s.commitMu.Unlock()
+	return valuelog.Remove(s.db, file)
 }

@@ -116,7 +116,7 @@ func (sp *space) makeCurrent() error {
 	}
 	s.opts.fault(FaultInstallHead)
 	head := binary.BigEndian.AppendUint64([]byte{headVersion}, sp.epoch)
-	err := s.db.Update(func(txn *badger.Txn) error { return txn.Set(headKey(sp.kind, sp.id), head) })
+	err := s.update(func(txn *badger.Txn) error { return txn.Set(headKey(sp.kind, sp.id), head) })
 	if err == nil {
 		err = s.sync(true)
 	}
@@ -134,7 +134,7 @@ func (s *Store) dropSpace(ctx context.Context, kind spaceKind, id uint64) error 
 	if err := s.deleteKeys(ctx, spacePrefix(kind, id), nil); err != nil {
 		return err
 	}
-	err := s.db.Update(func(txn *badger.Txn) error { return txn.Delete(headKey(kind, id)) })
+	err := s.update(func(txn *badger.Txn) error { return txn.Delete(headKey(kind, id)) })
 	return ioError(err, "dropping %c%d", kind, id)
 }
 

@@ -78,7 +78,8 @@ type Store struct {
 
 	durable durability
 	// commitMu is shared by commits. Garbage collection holds it alone while it
-	// copies a value, so that the copy cannot overwrite a newer write.
+	// copies a value, so that the copy cannot overwrite a newer write, and while
+	// it removes a file.
 	commitMu sync.RWMutex
 
 	mu      sync.Mutex

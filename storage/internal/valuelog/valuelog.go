@@ -54,7 +54,8 @@ func WaitForReaders(ctx context.Context, db *badger.DB, version uint64) error {
 
 // Remove deletes a file that no transaction can read any more. The file must not be
 // the one that Badger appends to. Badger unlinks it when no iterator is open.
-// Calls must not overlap.
+// A call must not overlap another one or a commit: Badger's collector reads the
+// memtable's version without synchronization.
 func Remove(db *badger.DB, file uint32) error {
 	// Only Badger's collector unmaps and forgets a file. It finds nothing to move
 	// in an emptied file, and it picks the file with the most discarded bytes.
