@@ -3,8 +3,9 @@ package sql_test
 import (
 	"cmp"
 	"context"
-	"embed"
 	"errors"
+	"io/fs"
+	"os"
 	"sync"
 	"testing"
 
@@ -15,8 +16,8 @@ import (
 	"skein/sqlstate"
 )
 
-//go:embed testdata/tpch/*.sql
-var tpch embed.FS
+// tpch holds the schema and the queries that the benchmarks run.
+var tpch = os.DirFS("../bench/tpch")
 
 // memoryCatalog is a Catalog over a fixed set of tables.
 type memoryCatalog map[string]*catalog.Table
@@ -93,7 +94,7 @@ func testCatalog(t testing.TB) memoryCatalog {
 
 func readTPCH(t testing.TB, name string) []byte {
 	t.Helper()
-	text, err := tpch.ReadFile("testdata/tpch/" + name)
+	text, err := fs.ReadFile(tpch, name)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ func TestBindGolden(t *testing.T) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			text := d.Input
 			if d.Cmd == "tpch" {
-				text = string(readTPCH(t, d.CmdArgs[0].String()+".sql"))
+				text = string(readTPCH(t, "queries/"+d.CmdArgs[0].String()+".sql"))
 			}
 			var session sql.Session
 			if d.HasArg("zone") {
@@ -99,12 +99,12 @@ func describeError(text string, err error) string {
 }
 
 func TestTPCHParses(t *testing.T) {
-	names, err := fs.Glob(tpch, "testdata/tpch/q*.sql")
+	names, err := fs.Glob(tpch, "queries/q*.sql")
 	if err != nil || len(names) != 22 {
 		t.Fatalf("found %d queries, %v", len(names), err)
 	}
 	for _, name := range names {
-		text, err := tpch.ReadFile(name)
+		text, err := fs.ReadFile(tpch, name)
 		if err != nil {
 			t.Fatal(err)
 		}

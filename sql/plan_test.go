@@ -45,7 +45,7 @@ func TestTPCHPlans(t *testing.T) {
 				d.ScanArgs(t, "tablets", &tablets)
 			}
 			cluster := newTPCHCluster(t, tablets)
-			node := optimized(t, string(readTPCH(t, d.CmdArgs[0].String()+".sql")), cluster.tables, cluster)
+			node := optimized(t, string(readTPCH(t, "queries/"+d.CmdArgs[0].String()+".sql")), cluster.tables, cluster)
 			if d.Cmd == "optimize" {
 				return planner.ExplainLite(node)
 			}
@@ -148,7 +148,7 @@ func newTPCHCluster(t *testing.T, tablets int) tpchCluster {
 // TestTPCHBinds binds all 22 queries.
 func TestTPCHBinds(t *testing.T) {
 	for n := 1; n <= 22; n++ {
-		text := string(readTPCH(t, fmt.Sprintf("q%02d.sql", n)))
+		text := string(readTPCH(t, fmt.Sprintf("queries/q%02d.sql", n)))
 		checkContract(t, text, mustBind(t, text))
 	}
 }
