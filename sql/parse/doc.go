@@ -7,5 +7,5 @@
 // positions counted in characters of the text the client sent, and limits on size
 // and nesting, so that no text can exhaust a stack.
 //
-// It may import sqlstate; it must never know of tables, types or plans.
+// It may import sqlstate and sqllex; it must never know of tables, types or plans.
 package parse

@@ -3,6 +3,8 @@ package parse
 import (
 	"sort"
 	"strings"
+
+	"skein/internal/sqllex"
 )
 
 // Description is what a statement asks about a table or query. PostgreSQL's grammar
@@ -29,57 +31,37 @@ type opening struct {
 // begin looks at how the statement that starts here begins. Of one that describes a
 // table the grammar sees REINDEX TABLE instead, since that takes one name and nothing
 // else: what is wrong behind it is then a syntax error in its place.
-func (s *scanner) begin() {
-	ahead := scanner{text: s.text, pos: s.pos}
-	o := opening{offset: s.pos, word: ahead.next()}
-	e := edit{from: ahead.lastOffset, to: ahead.pos, text: "REINDEX TABLE"}
+func (s *scanner) begin(offset int) {
+	ahead := s.lexer
+	var last sqllex.Token
+	next := func() string {
+		last = ahead.Next()
+		return strings.ToLower(last.Text)
+	}
+	o := opening{offset: offset, word: next()}
+	e := edit{from: last.Start, to: last.End(), text: "REINDEX TABLE"}
 	switch o.word {
 	case "describe", "desc":
 		o.describes = Columns
-		switch ahead.next() {
+		switch next() {
 		case "table":
-			e.to = ahead.pos
+			e.to = last.End()
 		case "select", "values", "with", "(":
 			e.text = " "
 		}
 	case "show":
-		switch ahead.next() + " " + ahead.next() {
+		switch next() + " " + next() {
 		case "columns from":
 			o.describes = Columns
 		case "create table":
 			o.describes = Definition
 		}
-		e.to = ahead.pos
+		e.to = last.End()
 	}
 	if o.describes != Nothing {
 		s.edits = append(s.edits, e)
 	}
 	s.openings = append(s.openings, o)
-}
-
-// next consumes the next word, which it returns in lower case, or sign; white space
-// and comments are passed over.
-func (s *scanner) next() string {
-	for s.pos < len(s.text) {
-		s.lastOffset = s.pos
-		switch rest := s.text[s.pos:]; {
-		case isSpace(rest[0]):
-			s.pos++
-		case strings.HasPrefix(rest, "--"):
-			s.skipLine()
-		case strings.HasPrefix(rest, "/*"):
-			s.skipComment()
-		case isWordStart(rest[0]):
-			for s.pos < len(s.text) && isWordPart(s.text[s.pos]) {
-				s.pos++
-			}
-			return strings.ToLower(s.text[s.lastOffset:s.pos])
-		default:
-			s.pos++
-			return rest[:1]
-		}
-	}
-	return ""
 }
 
 // opening is that of the statement around an offset.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"skein/internal/sqllex"
 	"skein/sqlstate"
 )
 
@@ -30,14 +31,13 @@ const bracketLevels = 4
 // the grammar has to see as something else and to bound nesting before it runs.
 type scanner struct {
 	text         string
-	pos          int
+	lexer        sqllex.Lexer
 	openings     []opening // in order
 	edits        []edit    // in order
 	placeholders []int     // offsets of the lone `?`s, which are among the edits
 	numbered     bool      // the text has a $n parameter
 	frames       []frame
 	depth        int
-	lastOffset   int // first byte of the last token
 }
 
 // edit puts text for the grammar in the place of some bytes.
@@ -70,18 +70,18 @@ func scan(text string) (*scanner, error) {
 		return nil, sqlstate.New(sqlstate.InvalidByteSequence, "the statement contains a NUL character").
 			At(characters(text, i))
 	}
-	s := &scanner{text: text, frames: []frame{{}}}
-	s.begin()
-	for s.pos < len(s.text) {
-		s.token()
-		if n := identifierBytes(s.text[s.lastOffset:s.pos]); n > MaxNameBytes {
+	s := &scanner{text: text, lexer: sqllex.New(text), frames: []frame{{}}}
+	s.begin(0)
+	for t := s.lexer.Next(); t.Kind != sqllex.EOF; t = s.lexer.Next() {
+		s.token(t)
+		if n := identifierBytes(t); n > MaxNameBytes {
 			return nil, sqlstate.New(sqlstate.NameTooLong, "a name has %d bytes, %d are possible", n, MaxNameBytes).
-				At(characters(text, s.lastOffset)).
+				At(characters(text, t.Start)).
 				WithHint("Give it a shorter name.")
 		}
 		if s.depth > maxNesting {
 			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement is nested too deeply").
-				At(characters(text, s.lastOffset)).
+				At(characters(text, t.Start)).
 				WithHint("Simplify the expression, or split the statement.")
 		}
 	}
@@ -89,177 +89,30 @@ func scan(text string) (*scanner, error) {
 }
 
 // identifierBytes is the length of the name that a token is, 0 if it is none.
-func identifierBytes(token string) int {
-	switch {
-	case token == "":
-		return 0
-	case token[0] == '"':
-		return len(token) - strings.Count(token[1:], `"`) + strings.Count(token[1:], `""`) - 1
-	case !isWordStart(token[0]):
-		return 0
+func identifierBytes(t sqllex.Token) int {
+	switch t.Kind {
+	case sqllex.Word:
+		return len(t.Text)
+	case sqllex.QuotedName:
+		return len(t.Text) - strings.Count(t.Text[1:], `"`) + strings.Count(t.Text[1:], `""`) - 1
 	}
-	for i := range len(token) {
-		if !isWordPart(token[i]) {
-			return 0 // a word that begins a string
-		}
-	}
-	return len(token)
+	return 0
 }
 
-// token consumes one token, comment or run of white space.
-func (s *scanner) token() {
-	s.lastOffset = s.pos
-	c := s.text[s.pos]
-	switch {
-	case isSpace(c):
-		s.pos++
-	case strings.HasPrefix(s.text[s.pos:], "--"):
-		s.skipLine()
-	case strings.HasPrefix(s.text[s.pos:], "/*"):
-		s.skipComment()
-	case c == '\'':
-		s.skipString(false)
-	case c == '"':
-		s.skipQuoted('"')
+// token records the nesting and the parameters that one token adds.
+func (s *scanner) token(t sqllex.Token) {
+	switch t.Kind {
+	case sqllex.Word:
+		s.keyword(strings.ToLower(t.Text))
+	case sqllex.QuotedName:
 		s.link()
-	case c == '$':
-		s.dollar()
-	case isWordStart(c):
-		s.word()
-	case isDigit(c):
-		s.number()
-	case isOperator(c):
-		s.operator()
-	default:
-		s.pos++
-		s.punctuation(c)
-	}
-}
-
-func (s *scanner) skipLine() {
-	if i := strings.IndexAny(s.text[s.pos:], "\n\r"); i >= 0 {
-		s.pos += i
-		return
-	}
-	s.pos = len(s.text)
-}
-
-// skipComment skips a block comment; they nest.
-func (s *scanner) skipComment() {
-	s.pos += 2
-	for open := 1; open > 0 && s.pos < len(s.text); {
-		switch {
-		case strings.HasPrefix(s.text[s.pos:], "/*"):
-			open++
-			s.pos += 2
-		case strings.HasPrefix(s.text[s.pos:], "*/"):
-			open--
-			s.pos += 2
-		default:
-			s.pos++
-		}
-	}
-}
-
-// skipQuoted skips to the closing quote, which a doubled one does not close.
-func (s *scanner) skipQuoted(quote byte) {
-	s.pos++
-	for s.pos < len(s.text) {
-		if s.text[s.pos] != quote {
-			s.pos++
-			continue
-		}
-		if s.pos+1 < len(s.text) && s.text[s.pos+1] == quote {
-			s.pos += 2
-			continue
-		}
-		s.pos++
-		return
-	}
-}
-
-// skipString skips a string constant; in an escape string a backslash takes
-// the next character, also in its continuations on later lines.
-func (s *scanner) skipString(escapes bool) {
-	if !escapes {
-		s.skipQuoted('\'')
-		return
-	}
-	for {
-		s.pos++
-		for s.pos < len(s.text) && s.text[s.pos] != '\'' {
-			if s.text[s.pos] == '\\' {
-				s.pos++
-			}
-			s.pos++
-		}
-		s.pos = min(s.pos+1, len(s.text))
-		next := s.pos
-		newline := false
-		for next < len(s.text) && isSpace(s.text[next]) {
-			newline = newline || s.text[next] == '\n' || s.text[next] == '\r'
-			next++
-		}
-		if next >= len(s.text) || s.text[next] != '\'' || (!newline && next != s.pos) {
-			return
-		}
-		s.pos = next
-	}
-}
-
-// dollar consumes a $n parameter or a dollar-quoted string.
-func (s *scanner) dollar() {
-	rest := s.text[s.pos+1:]
-	if rest != "" && isDigit(rest[0]) {
+	case sqllex.Parameter:
 		s.numbered = true
-		s.pos++
-		for s.pos < len(s.text) && isDigit(s.text[s.pos]) {
-			s.pos++
-		}
-		return
+	case sqllex.Operator:
+		s.operator(t.Text, t.Start)
+	case sqllex.Punctuation:
+		s.punctuation(t)
 	}
-	tag := 0
-	for tag < len(rest) && isWordPart(rest[tag]) && rest[tag] != '$' && (tag > 0 || isWordStart(rest[tag])) {
-		tag++
-	}
-	if tag >= len(rest) || rest[tag] != '$' {
-		s.pos++
-		return
-	}
-	quote := s.text[s.pos : s.pos+tag+2]
-	s.pos += len(quote)
-	if i := strings.Index(s.text[s.pos:], quote); i >= 0 {
-		s.pos += i + len(quote)
-		return
-	}
-	s.pos = len(s.text)
-}
-
-// number consumes a numeric constant. A sign is not part of it, but one after
-// an exponent's e is.
-func (s *scanner) number() {
-	for s.pos < len(s.text) {
-		c := s.text[s.pos]
-		exponent := (c == '+' || c == '-') && (s.text[s.pos-1] == 'e' || s.text[s.pos-1] == 'E')
-		if !isWordPart(c) && c != '.' && !exponent {
-			return
-		}
-		s.pos++
-	}
-}
-
-// word consumes a keyword or identifier, or a string constant with a prefix.
-func (s *scanner) word() {
-	start := s.pos
-	for s.pos < len(s.text) && isWordPart(s.text[s.pos]) {
-		s.pos++
-	}
-	word := s.text[start:s.pos]
-	if s.pos < len(s.text) && s.text[s.pos] == '\'' && len(word) == 1 {
-		s.skipString(word == "e" || word == "E")
-		return
-	}
-	s.keyword(strings.ToLower(word))
 }
 
 // keyword accounts for a word in the nesting estimate.
@@ -285,18 +138,10 @@ func (s *scanner) keyword(word string) {
 	}
 }
 
-// operator consumes a run of operator characters, which ends where a comment
-// starts, and takes a `?` in it for a placeholder if the rest of the run is made of
-// SQL's own operators: "=?" is, "?|" and "@?" are operators of their own.
-func (s *scanner) operator() {
-	start := s.pos
-	for s.pos < len(s.text) && isOperator(s.text[s.pos]) {
-		if rest := s.text[s.pos:]; strings.HasPrefix(rest, "--") || strings.HasPrefix(rest, "/*") {
-			break
-		}
-		s.pos++
-	}
-	run := s.text[start:s.pos]
+// operator takes a `?` in a run of operator characters for a placeholder if the
+// rest of the run is made of SQL's own operators. "=?" holds a placeholder; "?|"
+// and "@?" do not.
+func (s *scanner) operator(run string, start int) {
 	s.link()
 	if !strings.Contains(run, "?") {
 		return
@@ -326,8 +171,8 @@ func plainOperator(op string) bool {
 	return false
 }
 
-func (s *scanner) punctuation(c byte) {
-	switch c {
+func (s *scanner) punctuation(t sqllex.Token) {
+	switch c := t.Text[0]; c {
 	case '(', '[':
 		s.open(c)
 	case ')':
@@ -339,7 +184,7 @@ func (s *scanner) punctuation(c byte) {
 	case ';':
 		s.frames = append(s.frames[:0], frame{})
 		s.depth = 0
-		s.begin()
+		s.begin(t.End())
 	case ':':
 		s.link()
 	}
@@ -386,13 +231,13 @@ func (s *scanner) rewrite() (string, offsets) {
 	last := 0
 	for _, e := range s.edits {
 		out.WriteString(s.text[last:e.from])
-		if e.from > 0 && isWordPart(s.text[e.from-1]) {
+		if e.from > 0 && sqllex.IsWordPart(s.text[e.from-1]) {
 			out.WriteByte(' ')
 		}
 		moved = append(moved, offset{out.Len(), e.from})
 		out.WriteString(e.text)
 		last = e.to
-		if last < len(s.text) && isWordPart(s.text[last]) {
+		if last < len(s.text) && sqllex.IsWordPart(s.text[last]) {
 			out.WriteByte(' ')
 		}
 		moved = append(moved, offset{out.Len(), last})
@@ -422,20 +267,6 @@ func (o offsets) original(at int) int {
 func characters(text string, at int) int {
 	return utf8.RuneCountInString(text[:min(max(at, 0), len(text))]) + 1
 }
-
-func isSpace(c byte) bool {
-	return c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f' || c == '\v'
-}
-
-func isDigit(c byte) bool { return c >= '0' && c <= '9' }
-
-func isWordStart(c byte) bool {
-	return c == '_' || c >= 0x80 || (c|0x20 >= 'a' && c|0x20 <= 'z')
-}
-
-func isWordPart(c byte) bool { return isWordStart(c) || isDigit(c) || c == '$' }
-
-func isOperator(c byte) bool { return strings.IndexByte("~!@#^&|`?+-*/%<>=", c) >= 0 }
 
 // byteOffset is the byte offset of a 1-based character position.
 func byteOffset(text string, position int) int {
