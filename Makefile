@@ -14,7 +14,7 @@ LDFLAGS := $(if $(VERSION),-X main.release=$(VERSION))
 # Packages with goroutines of their own: `make test RACE=1`, as .ci/run calls it,
 # runs their tests with the race detector too. Those of consensus, which has elections,
 # run by themselves: with the detector several nodes are enough for two cores.
-CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./flightproto/... ./cmd/skein/internal/client/... ./cmd/skein/internal/ops/...
+CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./flightproto/... ./internal/cli/client/... ./internal/server/ops/...
 
 .PHONY: help
 help: ## List the targets
@@ -35,8 +35,8 @@ test: ## Run all tests; with RACE=1 those of concurrent packages under the race 
 	$(if $(RACE),CGO_ENABLED=1 $(GO) test -race -short -timeout 20m $(CONCURRENT))
 
 .PHONY: test-slt
-test-slt: ## Run the SQL suites of cmd/skein/testdata/slt against servers of their own
-	$(GO) test ./cmd/skein -run '^TestSLT$$' -count=1
+test-slt: ## Run the SQL suites of e2e/testdata/slt against servers of their own
+	$(GO) test ./e2e -run '^TestSLT$$' -count=1
 
 .PHONY: lint
 lint: ## Check formatting, vet and staticcheck, of bench too
@@ -73,7 +73,7 @@ bench-rebalance: build ## A fourth worker joins three with 24 tablets of TPC-H a
 
 .PHONY: chaos
 chaos: ## A cluster suffers for SECONDS=60 while clients change and read it; SEED=1 says how, 0 is another one each time
-	$(GO) test ./cmd/skein -run '^TestChaos$$' -count=1 -v -timeout 24h -args -chaos.lasts=$(SECONDS)s -chaos.seed=$(SEED)
+	$(GO) test ./e2e -run '^TestChaos$$' -count=1 -v -timeout 24h -args -chaos.lasts=$(SECONDS)s -chaos.seed=$(SEED)
 
 .PHONY: bench-failover
 bench-failover: build ## The worker that leads all tablets is killed 20 times while clients write and read
@@ -116,7 +116,7 @@ fuzz: ## Run each fuzz target for FUZZ=10s
 
 .PHONY: fuzz-protocol
 fuzz-protocol: ## N=10000 calls with spoilt Flight messages of SEED=1 against a server
-	$(GO) test ./cmd/skein -run '^TestProtocol$$' -count=1 -v -timeout 60m -args -protocol.calls=$(N) -protocol.seed=$(SEED)
+	$(GO) test ./e2e -run '^TestProtocol$$' -count=1 -v -timeout 60m -args -protocol.calls=$(N) -protocol.seed=$(SEED)
 
 .PHONY: clean
 clean: ## Remove what the other targets made

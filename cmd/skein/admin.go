@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/cmd/skein/internal/client"
-	"skein/cmd/skein/internal/render"
-	"skein/cmd/skein/internal/shell"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
+	"skein/internal/cli/shell"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/cmd/skein/internal/app"
-	"skein/cmd/skein/internal/client"
-	"skein/cmd/skein/internal/config"
-	"skein/cmd/skein/internal/render"
-	"skein/cmd/skein/internal/shell"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
+	"skein/internal/cli/shell"
+	"skein/internal/server/app"
+	"skein/internal/server/config"
 )
 
 func newCluster() *cobra.Command {

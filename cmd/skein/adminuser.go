@@ -8,11 +8,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"skein/catalog"
-	"skein/cmd/skein/internal/app"
-	"skein/cmd/skein/internal/client"
-	"skein/cmd/skein/internal/config"
 	"skein/consensus"
 	"skein/gateway/auth"
+	"skein/internal/cli/client"
+	"skein/internal/server/app"
+	"skein/internal/server/config"
 )
 
 func newUser() *cobra.Command {

@@ -2,5 +2,5 @@
 // Flight SQL clients (sql, load).
 //
 // This package owns the command line; what the commands do lives in the
-// packages below it. It stands at the top of the import order.
+// packages of internal/server and internal/cli. Package e2e tests it.
 package main

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/cmd/skein/internal/client"
-	"skein/cmd/skein/internal/config"
+	"skein/internal/cli/client"
+	"skein/internal/server/config"
 )
 
 func newHealth() *cobra.Command {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"skein/cmd/skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // journal keeps in a file how far a load has come, so that another process can go

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/cmd/skein/internal/client"
-	"skein/cmd/skein/internal/source"
+	"skein/internal/cli/client"
+	"skein/internal/cli/source"
 )
 
 type loadOptions struct {

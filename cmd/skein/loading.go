@@ -15,8 +15,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/progress"
 	"golang.org/x/sync/errgroup"
 
-	"skein/cmd/skein/internal/client"
-	"skein/cmd/skein/internal/source"
+	"skein/internal/cli/client"
+	"skein/internal/cli/source"
 )
 
 // loading is one run of `skein load`.

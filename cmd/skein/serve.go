@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/cmd/skein/internal/app"
-	"skein/cmd/skein/internal/client"
-	"skein/cmd/skein/internal/config"
-	"skein/cmd/skein/internal/demo"
+	"skein/internal/cli/client"
+	"skein/internal/cli/demo"
+	"skein/internal/server/app"
+	"skein/internal/server/config"
 )
 
 func newDev() *cobra.Command {

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"skein/cmd/skein/internal/client"
-	"skein/cmd/skein/internal/render"
-	"skein/cmd/skein/internal/shell"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
+	"skein/internal/cli/shell"
 )
 
 type sqlOptions struct {

@@ -148,7 +148,7 @@ func TestViolation(t *testing.T) {
 	}{
 		{"skein/gateway", "skein/exec", true},
 		{"skein/cmd/skein", "skein/worker", true},
-		{"skein/cmd/skein", "skein/cmd/skein/internal/app", true},
+		{"skein/cmd/skein", "skein/internal/server/app", true},
 		{"skein/exec", "google.golang.org/grpc", true},
 		{"skein/gateway", "skein/worker", false},
 		{"skein/worker", "skein/gateway", false},
@@ -157,7 +157,7 @@ func TestViolation(t *testing.T) {
 		{"skein/gateway", "skein/cmd/skein", false},
 		{"skein/gateway", "skein/internal/archtest", false},
 		{"skein/cmd/skein", "skein/internal/archtest", false},
-		{"skein/cmd/skein/internal/app", "skein/internal/certfiles", true},
+		{"skein/internal/server/app", "skein/internal/certfiles", true},
 		{"skein/consensus", "skein/internal/certfiles", false},
 		{"skein/gateway", "skein/utils", false},
 	} {

@@ -1,0 +1,309 @@
+package e2e
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"skein/internal/cli/client"
+	"skein/internal/faultproxy"
+	"skein/internal/linear"
+)
+
+var (
+	chaosLasts = flag.Duration("chaos.lasts", 15*time.Second, "how long TestChaos lets a cluster suffer")
+	chaosSeed  = flag.Uint64("chaos.seed", 0, "what TestChaos makes its choices from, 0 for another one each time")
+	chaosNodes = flag.Int("chaos.workers", fleetWorkers, "how many workers TestChaos has")
+)
+
+// chaosFleet is a fleet whose processes reach workers by way of links, and whose
+// workers have clocks of their own.
+type chaosFleet struct {
+	*fleet
+	links  *faultproxy.Links
+	clocks []*clockHand
+}
+
+func newChaosFleet(t *testing.T) *chaosFleet {
+	t.Helper()
+	f := &chaosFleet{links: faultproxy.NewLinks()}
+	t.Cleanup(func() {
+		if err := f.links.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	behind := freePorts(t, 2**chaosNodes)
+	nodes := make([]nodePorts, *chaosNodes)
+	for i := range nodes {
+		front := func(address string) string {
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			f.links.Serve(l, workerName(i), address)
+			return l.Addr().String()
+		}
+		nodes[i] = nodePorts{raftListen: behind[2*i], flightHere: behind[2*i+1]}
+		nodes[i].raft, nodes[i].flight = front(behind[2*i]), front(behind[2*i+1])
+	}
+	f.fleet = planFleet(t, nodes, chaosGateways)
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range nodes {
+		f.clocks = append(f.clocks, newClockHand(t))
+		f.workerArgs[i] = append([]string{turnedWorker, f.clocks[i].path}, f.workerArgs[i][1:]...)
+	}
+	for i := range nodes {
+		f.start(workerName(i), self)
+	}
+	for i := range chaosGateways {
+		f.start(gatewayName(i), binary)
+	}
+	return f
+}
+
+func workerName(i int) string  { return fmt.Sprintf("w%d", i) }
+func gatewayName(i int) string { return fmt.Sprintf("g%d", i) }
+
+// place is where the fleet keeps a process, and the arguments to start it with.
+func (f *chaosFleet) place(name string) (at **process, args []string) {
+	i, err := strconv.Atoi(name[1:])
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	if name[0] == 'w' {
+		return &f.workers[i], f.workerArgs[i]
+	}
+	return &f.gateways[i], f.gateArgs[i]
+}
+
+func (f *chaosFleet) start(name, program string) {
+	at, args := f.place(name)
+	*at = startProgram(f.t, program, args...)
+	f.links.Know(name, (*at).cmd.Process.Pid)
+}
+
+func (f *chaosFleet) signal(name string, s syscall.Signal) {
+	at, _ := f.place(name)
+	if err := (*at).cmd.Process.Signal(s); err != nil {
+		f.t.Errorf("signalling %s: %v\n%s", name, err, (*at).stderr.String())
+	}
+}
+
+// strike begins a blow.
+func (f *chaosFleet) strike(b blow) {
+	switch b.kind {
+	case blowKill:
+		at, _ := f.place(b.on)
+		(*at).kill()
+	case blowPause:
+		f.signal(b.on, syscall.SIGSTOP)
+	case blowTurn:
+		f.clocks[b.on[1]-'0'].turn(b.amount)
+	case blowBreak:
+		f.links.Break(b.on, b.peer)
+	case blowSlow:
+		f.links.Slow(b.on, b.peer, b.amount)
+		f.links.Slow(b.peer, b.on, b.amount)
+	default:
+		for _, way := range f.ways(b) {
+			f.links.Cut(way[0], way[1])
+		}
+	}
+}
+
+// soothe ends it.
+func (f *chaosFleet) soothe(b blow) {
+	switch b.kind {
+	case blowKill:
+		at, _ := f.place(b.on)
+		f.start(b.on, (*at).cmd.Path)
+	case blowPause:
+		f.signal(b.on, syscall.SIGCONT)
+	case blowTurn:
+		f.clocks[b.on[1]-'0'].turn(0)
+	case blowBreak:
+	default:
+		for _, way := range f.ways(b) {
+			f.links.Mend(way[0], way[1])
+		}
+	}
+}
+
+// ways lists the directions that a blow to links is about.
+func (f *chaosFleet) ways(b blow) (ways [][2]string) {
+	var others []string
+	for i := range f.workers {
+		others = append(others, workerName(i))
+	}
+	for i := range f.gateways {
+		others = append(others, gatewayName(i))
+	}
+	if b.peer != "" {
+		others = []string{b.peer}
+	}
+	for _, other := range others {
+		if other == b.on {
+			continue
+		}
+		if b.kind != blowDeaf {
+			ways = append(ways, [2]string{b.on, other})
+		}
+		if b.kind != blowMute && b.kind != blowCut {
+			ways = append(ways, [2]string{other, b.on})
+		}
+	}
+	return ways
+}
+
+// suffer has planned blows come and go.
+func (f *chaosFleet) suffer(began time.Time, blows []blow) {
+	for _, b := range blows {
+		time.Sleep(time.Until(began.Add(b.at)))
+		f.strike(b)
+		time.Sleep(time.Until(began.Add(b.at + b.lasts)))
+		f.soothe(b)
+	}
+}
+
+// reshape splits, merges and moves tablets of the load's tables until ctx ends. It
+// returns how many of its statements succeeded, by procedure.
+func (f *chaosFleet) reshape(ctx context.Context, seed uint64) map[string]int {
+	random, done := rand.New(rand.NewPCG(seed, 0)), map[string]int{}
+	g := f.dialAny(0)
+	for ctx.Err() == nil {
+		table := chaosTables[random.IntN(len(chaosTables))].name
+		choice := random.IntN(4)
+		asking, cancel := context.WithTimeout(ctx, chaosPatience)
+		call, err := f.nextReshape(asking, g.clients[g.at], table, choice, random)
+		if err == nil && call != "" {
+			_, err = g.clients[g.at].Exec(asking, "CALL skein."+call)
+			if name, _, _ := strings.Cut(call, "("); err == nil {
+				done[name]++
+			}
+		}
+		cancel()
+		if err != nil {
+			f.t.Logf("%s: %v", call, err)
+			g.at = random.IntN(len(g.clients))
+		}
+		pauseFor(ctx, 50*time.Millisecond)
+	}
+	return done
+}
+
+// nextReshape chooses a procedure and its arguments for what a table's tablets are,
+// "" for none.
+func (f *chaosFleet) nextReshape(ctx context.Context, c *client.Client, table string, choice int, random *rand.Rand) (string, error) {
+	rows, err := query(ctx, c, "SELECT r.tablet_id, r.node_id FROM skein.replicas AS r JOIN skein.tablets AS t ON r.tablet_id = t.tablet_id "+
+		"WHERE t.table_name = '"+table+"' ORDER BY 1, 2")
+	if err != nil || len(rows) == 0 {
+		return "", err
+	}
+	var tablets []string
+	nodes := map[string][]string{}
+	for _, row := range rows {
+		tablet, node, _ := strings.Cut(row, ",")
+		if !slices.Contains(tablets, tablet) {
+			tablets = append(tablets, tablet)
+		}
+		nodes[tablet] = append(nodes[tablet], node)
+	}
+	at := random.IntN(len(tablets))
+	tablet, from, to := tablets[at], nodes[tablets[at]][0], strconv.Itoa(random.IntN(len(f.workers))+1)
+	switch {
+	case choice == 0 && len(tablets) < 5:
+		return fmt.Sprintf("split_tablet(%s)", tablet), nil
+	case choice <= 1 && at > 0 && len(tablets) > 2:
+		return fmt.Sprintf("merge_tablets(%s, %s)", tablets[at-1], tablet), nil
+	case choice == 2 && !slices.Contains(nodes[tablet], to):
+		return fmt.Sprintf("move_replica(%s, %s, %s)", tablet, from, to), nil
+	case choice == 3 && slices.Contains(nodes[tablet], to):
+		return fmt.Sprintf("transfer_leader(%s, %s)", tablet, to), nil
+	}
+	return "", nil
+}
+
+// TestChaos lets the processes of a cluster die, stand still, lose each other and
+// have wrong clocks, while clients change and read rows through two gateways and
+// tablets are split, merged and moved. What the clients saw must be possible with one
+// row after the other in one place, and all must be well again afterwards.
+func TestChaos(t *testing.T) {
+	t.Parallel()
+	seed := *chaosSeed
+	if seed == 0 {
+		seed = rand.Uint64N(1_000_000) + 1
+	}
+	toProcesses, toLinks := planBlows(seed, *chaosLasts, *chaosNodes, chaosGateways)
+	t.Logf("-chaos.seed=%d -chaos.lasts=%v", seed, *chaosLasts)
+	for _, b := range slices.Concat(toProcesses, toLinks) {
+		t.Log(b)
+	}
+	f := newChaosFleet(t)
+	f.awaitAll()
+	c := dial(t, f.flights[0])
+	awaitNodes(t, c, *chaosNodes)
+	for _, table := range chaosTables {
+		mustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v TEXT) PARTITION BY RANGE (k) WITH (splits = '%d', %s)",
+			table.name, chaosKeys, table.with))
+	}
+	load := newChaosLoad(f.fleet)
+	for i := range chaosClients {
+		load.start(i, seed)
+	}
+	suffering, end := context.WithCancel(context.Background())
+	var hands sync.WaitGroup
+	began := time.Now()
+	hands.Go(func() { f.suffer(began, toProcesses) })
+	hands.Go(func() { f.suffer(began, toLinks) })
+	var reshaped map[string]int
+	var reshaper sync.WaitGroup
+	reshaper.Go(func() { reshaped = f.reshape(suffering, seed) })
+	hands.Wait()
+	time.Sleep(time.Until(began.Add(*chaosLasts)))
+	end()
+	reshaper.Wait()
+	f.recovers()
+	load.stop()
+	t.Logf("operations %v, errors %v, reshapes %v", load.record.Counts(), load.states, reshaped)
+	load.agree(t)
+	if load.wrong != nil {
+		t.Error(load.wrong)
+	}
+	for _, kind := range []linear.Kind{linear.Insert, linear.Upsert, linear.Append, linear.Delete, linear.Read} {
+		if load.record.Counts()[kind] == 0 {
+			t.Errorf("no %s succeeded", kind)
+		}
+	}
+	if err := load.record.Check(os.TempDir(), time.Minute); err != nil { // its drawing outlives the test
+		t.Error(err)
+	}
+}
+
+// recovers waits until all processes are ready and no job runs.
+func (f *chaosFleet) recovers() {
+	f.t.Helper()
+	f.awaitAll()
+	for _, address := range f.flights {
+		c := dial(f.t, address)
+		eventually(f.t, "the end of all jobs", func(ctx context.Context) error {
+			rows, err := query(ctx, c, "SELECT job_id, kind, phase, note FROM skein.jobs WHERE state = 'running'")
+			if err == nil && len(rows) > 0 {
+				err = fmt.Errorf("these still run: %v", rows)
+			}
+			return err
+		})
+	}
+}

@@ -1,0 +1,176 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/internal/cli/client"
+)
+
+// ingestSeries ingests the ids from 1 to n in batches of 10,000.
+func ingestSeries(t *testing.T, c *client.Client, table string, mode client.Mode, n int64, options map[string]string) {
+	t.Helper()
+	schema := arrow.NewSchema([]arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64}}, nil)
+	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
+	var batches []arrow.RecordBatch
+	for id := int64(1); id <= n; id++ {
+		b.Field(0).(*array.Int64Builder).Append(id)
+		if id%10_000 == 0 || id == n {
+			batches = append(batches, b.NewRecordBatch())
+		}
+	}
+	rows, err := array.NewRecordReader(schema, batches)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rows.Release()
+	if got, err := c.IngestWithOptions(testContext(t), client.Table{Name: table}, mode, options, rows); err != nil || got != n {
+		t.Fatalf("ingest of %d rows into %s with %v: %d, %v", n, table, options, got, err)
+	}
+}
+
+// wantSeries checks that a table holds some copies of the ids from 1 to n.
+func wantSeries(t *testing.T, c *client.Client, table string, copies, n int64) {
+	t.Helper()
+	got, err := query(testContext(t), c, "SELECT count(*), sum(id), count(DISTINCT id) FROM "+table)
+	if want := fmt.Sprintf("%d,%d,%d", copies*n, copies*n*(n+1)/2, n); err != nil || got[0] != want {
+		t.Fatalf("table %s: %v, %v; want %s", table, got, err, want)
+	}
+}
+
+// awaitSpread waits until each of three workers leads a fifth of a table's rows or more.
+func awaitSpread(t *testing.T, c *client.Client, table string, rows int64) {
+	t.Helper()
+	until(t, c, fmt.Sprintf(`SELECT count(*), sum(n) FROM (SELECT sum(row_count) n FROM skein.tablets
+		WHERE table_name = '%s' GROUP BY leader_node) WHERE n >= %d`, table, rows/5), fmt.Sprint("3,", rows))
+}
+
+func TestTablesSpread(t *testing.T) {
+	t.Parallel()
+	const rows = 400_000
+	f := startFleet(t, 2)
+	f.awaitAll()
+	c, other := dial(t, f.flights[0]), dial(t, f.flights[1])
+	awaitNodes(t, c, 3)
+	mustExec(t, c, "CALL skein.set_setting('spread_rows', '50000')")
+	wantTablets := func(t *testing.T, table string, n int) {
+		t.Helper()
+		if got := tabletsOf(t, c, table); len(got) != n {
+			t.Fatalf("table %s has tablets %v, want %d", table, got, n)
+		}
+	}
+	// These two are split in the background while the other cases run.
+	stored := map[string]string{"stored": "", "stored_keyed": "PRIMARY KEY"}
+	if testing.Short() {
+		clear(stored)
+	}
+	for table, key := range stored {
+		mustExec(t, c, fmt.Sprintf("CREATE TABLE %s (id BIGINT %s) WITH (auto_split = off)", table, key))
+		ingestSeries(t, c, table, client.Append, rows, nil)
+		wantTablets(t, table, 1)
+		mustExec(t, c, "ALTER TABLE "+table+" SET (auto_split = on)")
+	}
+	t.Run("ingest and change", func(t *testing.T) {
+		ingestSeries(t, c, "t", client.Create, 40_000, nil)
+		wantTablets(t, "t", 1)
+		ingestSeries(t, c, "t", client.Replace, rows, nil)
+		wantTablets(t, "t", 3)
+		awaitSpread(t, c, "t", rows)
+		mustExec(t, c, "INSERT INTO t SELECT -id FROM t")
+		wantTablets(t, "t", 6)
+		mustExec(t, c, "UPDATE t SET id = -id WHERE id < 0")
+		mustExec(t, c, "DELETE FROM t WHERE id > 300000")
+		wantSeries(t, c, "t", 2, 300_000)
+		mustExec(t, other, "TRUNCATE t")
+		until(t, c, "SELECT count(*) FROM t", "0")
+	})
+	for table, key := range map[string]string{"named": "", "named_keyed": "PRIMARY KEY"} {
+		t.Run(table, func(t *testing.T) {
+			mustExec(t, c, fmt.Sprintf("CREATE TABLE %s (id BIGINT %s)", table, key))
+			options := map[string]string{"skein.write_id": "w", "skein.write_tablets": tabletsOf(t, c, table)[0]}
+			ingestSeries(t, c, table, client.Append, rows, options)
+			wantTablets(t, table, 3)
+			awaitSpread(t, c, table, rows)
+			if key == "" {
+				ingestSeries(t, c, table, client.Append, rows, options) // the same attempt
+				mustExec(t, c, "CALL skein.split_tablet("+options["skein.write_tablets"]+")")
+			}
+			options["skein.write_attempt"] = "1"
+			ingestSeries(t, other, table, client.Append, rows, options)
+			wantSeries(t, other, table, 1, rows)
+		})
+	}
+	t.Run("small appends", func(t *testing.T) {
+		mustExec(t, c, "CREATE TABLE small (id BIGINT)")
+		for i := range 7 {
+			ingestSeries(t, c, "small", client.Append, 25_000, nil)
+			until(t, c, "SELECT sum(row_count) FROM skein.tablets WHERE table_name = 'small'", fmt.Sprint((i+1)*25_000))
+		}
+		awaitSpread(t, c, "small", 175_000)
+		wantSeries(t, c, "small", 7, 25_000)
+	})
+	t.Run("atomic", func(t *testing.T) {
+		mustExec(t, c, "CREATE TABLE whole (id BIGINT NOT NULL)")
+		until(t, other, "SELECT count(*) FROM whole", "0")
+		var writers sync.WaitGroup
+		defer writers.Wait()
+		for _, null := range []int{0, rows, 0} { // one write fails at its last row
+			conn := dial(t, f.flights[0])
+			writers.Go(func() {
+				_, err := conn.Exec(testContext(t), fmt.Sprintf("INSERT INTO whole SELECT nullif(g, %d) FROM generate_series(1, %d) s(g)", null, rows))
+				if (err != nil) != (null != 0) {
+					t.Errorf("insert with NULL at %d: %v", null, err)
+				}
+			})
+		}
+		for ctx, count := testContext(t), ""; count != fmt.Sprint(2*rows); {
+			got, err := query(ctx, other, "SELECT count(*) FROM whole")
+			if count = strings.Join(got, ""); err != nil || count != "0" && count != fmt.Sprint(rows) && count != fmt.Sprint(2*rows) {
+				t.Fatalf("a reader sees %s rows, %v", count, err)
+			}
+		}
+	})
+	for table := range stored {
+		awaitSpread(t, c, table, rows)
+		wantSeries(t, c, table, 1, rows)
+	}
+}
+
+// A cluster begins with one worker, replicates its table, and loses that worker.
+func TestAlterReplicas(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for new workers to get their votes")
+	}
+	t.Parallel()
+	c := newGrownCluster(t)
+	c.found(1)
+	c.start(1)
+	conn := c.gateway(1)
+	awaitNodes(t, conn, 1)
+	ingestSeries(t, conn, "t", client.Create, 50_000, nil)
+	for option, code := range map[string]string{"3": "22023", "0": "22023", "'x'": "22023", "1, replicas = 1": "42601"} {
+		if _, err := conn.Exec(testContext(t), "ALTER TABLE t SET (replicas = "+option+")"); err == nil || stateOf(err) != code {
+			t.Errorf("replicas = %s: %v, want %s", option, err, code)
+		}
+	}
+	for _, id := range []int{2, 3} {
+		c.place(id)
+		c.admin(c.joining(id, c.token(1))...)
+		c.start(id)
+	}
+	until(t, conn, "SELECT count(*) FROM skein.nodes WHERE state = 'active'", "3")
+	mustExec(t, conn, "ALTER TABLE t SET (replicas = 3)")
+	c.workers[1].kill()
+	until(t, conn, "SELECT count(*) FROM t", "50000")
+	ingestSeries(t, conn, "t", client.Append, 50_000, nil)
+	mustExec(t, conn, "ALTER TABLE t SET (replicas = 1, auto_split = off)")
+	until(t, conn, "SELECT count(*), count(*) FILTER (WHERE node_id = 1) FROM skein.replicas", "1,0")
+	ingestSeries(t, conn, "t", client.Append, 50_000, nil)
+	wantSeries(t, conn, "t", 3, 50_000)
+}

@@ -1,0 +1,156 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
+
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/internal/cli/client"
+	"skein/internal/faultproxy"
+)
+
+// isStep matches a step of a transaction.
+func isStep(step pb.TransactRequest_Step) func(string, []byte) bool {
+	return func(method string, request []byte) bool {
+		action, r := &flight.Action{}, &pb.TransactRequest{}
+		return method == "DoAction" && proto.Unmarshal(request, action) == nil && action.GetType() == flightproto.ActionTransact &&
+			flightproto.Decode(action.GetBody(), r, flightproto.MaxMessageBytes) == nil && r.GetStep() == step
+	}
+}
+
+func isPut(method string, _ []byte) bool { return method == "DoPut" }
+
+const tornRows = 600
+
+// tornWrite is a statement to be spoiled, and the rows of its table after it: all, and
+// those that were changed.
+type tornWrite struct {
+	run   func(ctx context.Context, c *client.Client, table string) error
+	after string
+}
+
+// tornWrites begin and end with an empty table.
+func tornWrites() []tornWrite {
+	exec := func(format string) func(context.Context, *client.Client, string) error {
+		return func(ctx context.Context, c *client.Client, table string) error {
+			_, err := c.Exec(ctx, fmt.Sprintf(format, table))
+			return err
+		}
+	}
+	ingest := func(ctx context.Context, c *client.Client, table string) error {
+		return batch{table: table, tag: "new", rows: tornRows}.ingest(ctx, c)
+	}
+	none, all, changed := "0,0", fmt.Sprintf("%d,0", tornRows), fmt.Sprintf("%d,%d", tornRows, tornRows)
+	return []tornWrite{
+		{exec(fmt.Sprintf("INSERT INTO %%s SELECT 'new', n FROM generate_series(1, %d) AS s(n)", tornRows)), all},
+		{exec("UPDATE %s SET tag = 'changed'"), changed},
+		{exec("DELETE FROM %s"), none},
+		{ingest, all},
+		{exec("DELETE FROM %s"), none},
+	}
+}
+
+// tornFaults spoil answers in each way that a network or a proxy may.
+func tornFaults() []faultproxy.Fault {
+	list := []faultproxy.Fault{{Kind: faultproxy.Reset, Code: codes.Internal}, {Kind: faultproxy.Reset, Code: codes.Canceled}}
+	for _, kind := range []faultproxy.Kind{faultproxy.Truncate, faultproxy.Duplicate, faultproxy.Drop, faultproxy.Finish, faultproxy.Reset} {
+		list = append(list, faultproxy.Fault{Kind: kind})
+	}
+	for i := range list {
+		list[i].Place = faultproxy.Response
+	}
+	return list
+}
+
+// armOnce spoils the next matching call at whichever proxy it comes by.
+func armOnce(proxies []*faultproxy.Proxy, f faultproxy.Fault, match func(string, []byte) bool) (fired func() bool) {
+	var done atomic.Bool
+	f.Match = func(method string, request []byte) bool {
+		return match(method, request) && done.CompareAndSwap(false, true)
+	}
+	for _, p := range proxies {
+		p.Arm(&f)
+	}
+	return func() bool {
+		for _, p := range proxies {
+			p.Arm(nil)
+		}
+		return done.Load()
+	}
+}
+
+// An answer to a step of a write that is lost or damaged does not tear the write: it is
+// found out what became of it, so each statement succeeds and is wholly there. Reads
+// wait for transactions in doubt, of which none may be left.
+func TestClusterWriteFaults(t *testing.T) {
+	t.Parallel()
+	cluster, proxies := startFaultyCluster(t)
+	c := dial(t, cluster.flight)
+	awaitNodes(t, c, 3)
+	mustExec(t, c, "CREATE TABLE torn (tag TEXT, n BIGINT) PARTITION BY HASH (n) WITH (tablets = 3, replicas = 1)")
+	mustExec(t, c, "CREATE TABLE whole (tag TEXT, n BIGINT) WITH (replicas = 1)")
+	writes, next := tornWrites(), map[string]int{}
+	for _, step := range []struct {
+		name, table string
+		match       func(string, []byte) bool
+	}{
+		{"rows", "torn", isPut},
+		{"prepare", "torn", isStep(pb.TransactRequest_PREPARE)},
+		{"commit", "torn", isStep(pb.TransactRequest_COMMIT)}, // the first, which is the primary's
+		{"rows and commit", "whole", isPut},
+	} {
+		for _, f := range tornFaults() {
+			w := writes[next[step.table]%len(writes)]
+			what := fmt.Sprintf("write %d with answer to %s spoiled by %s %s", next[step.table]%len(writes), step.name, f.Kind, f.Code)
+			next[step.table]++
+			fired := armOnce(proxies, f, step.match)
+			err := w.run(testContext(t), c, step.table)
+			if !fired() {
+				t.Errorf("%s: it was not spoiled", what)
+			}
+			rows, readErr := query(testContext(t), c, "SELECT count(*), count(CASE WHEN tag = 'changed' THEN 1 END) FROM "+step.table)
+			if err != nil || readErr != nil || !slices.Equal(rows, []string{w.after}) {
+				t.Fatalf("%s: error %v; rows %v instead of %s, error %v", what, err, rows, w.after, readErr)
+			}
+		}
+	}
+}
+
+// An ingest that replaces its table publishes the new one in a step whose answer is
+// spoiled: the table is the new one, not none, though it must not be published twice.
+func TestSpoiledPublication(t *testing.T) {
+	t.Parallel()
+	cluster, proxies := startFaultyCluster(t)
+	c := dial(t, cluster.flight)
+	awaitNodes(t, c, 3)
+	publishes := func(method string, request []byte) bool {
+		action, r := &flight.Action{}, &pb.MetaRequest{}
+		return method == "DoAction" && proto.Unmarshal(request, action) == nil && action.GetType() == flightproto.ActionMeta &&
+			flightproto.Decode(action.GetBody(), r, flightproto.MaxMessageBytes) == nil && r.GetCommand() == consensus.MetaPublishTable
+	}
+	for i, f := range tornFaults() {
+		rows, err := batch{tag: "new", rows: i + 1}.reader()
+		if err != nil {
+			t.Fatal(err)
+		}
+		fired := armOnce(proxies, f, publishes)
+		_, err = c.Ingest(testContext(t), client.Table{Name: "replaced"}, client.Replace, rows)
+		rows.Release()
+		if !fired() {
+			t.Errorf("%s %s: the publication was not spoiled", f.Kind, f.Code)
+		}
+		count, readErr := query(testContext(t), c, "SELECT count(*) FROM replaced")
+		if err != nil || readErr != nil || !slices.Equal(count, []string{fmt.Sprint(i + 1)}) {
+			t.Fatalf("%s %s: error %v; %v rows instead of %d, error %v", f.Kind, f.Code, err, count, i+1, readErr)
+		}
+	}
+}
