@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
 )
@@ -52,15 +53,6 @@ type Claims struct {
 	// Pull is the one exchange that a client may pull with it, and that is all;
 	// empty in what nodes hold.
 	Pull string
-}
-
-// UnknownKeyError refuses an envelope of a key that this node does not know,
-// perhaps not yet.
-type UnknownKeyError struct{ ID uint64 }
-
-// Error names the key.
-func (e *UnknownKeyError) Error() string {
-	return fmt.Sprintf("the authorization is signed with key %d, which this node does not know", e.ID)
 }
 
 // Authority signs and checks envelopes with a cluster's keys. It is safe for
@@ -133,7 +125,7 @@ func (a *Authority) Closed() bool { return a.cluster != nil }
 func (a *Authority) Sign(c Claims) ([]byte, error) {
 	keys := a.keys()
 	if len(keys) == 0 && a.cluster == nil {
-		return nil, WithReason(Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "the cluster's signing key is not known yet").
+		return nil, wire.WithReason(wire.Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "the cluster's signing key is not known yet").
 			WithHint("Retry when the cluster has started."))
 	}
 	if len(keys) == 0 {
@@ -162,8 +154,8 @@ func (a *Authority) sign(key catalog.SigningKey, c Claims) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encoding an authorization: %w", err)
 	}
-	if len(out) > MaxAuthorizationBytes {
-		return nil, &SizeError{What: authorizationPart, Size: len(out), Limit: MaxAuthorizationBytes}
+	if len(out) > wire.MaxAuthorizationBytes {
+		return nil, &wire.SizeError{What: wire.AuthorizationPart, Size: len(out), Limit: wire.MaxAuthorizationBytes}
 	}
 	out[0] = envelopeFormat
 	binary.LittleEndian.PutUint64(out[1:], key.ID)
@@ -201,8 +193,8 @@ func (a *Authority) Open(envelope []byte) (*Claims, error) {
 	case n == 0:
 		return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request carries no authorization").
 			WithHint("Only the cluster's own nodes may ask this; connect to a gateway.")
-	case n > MaxAuthorizationBytes:
-		return nil, &SizeError{What: authorizationPart, Size: n, Limit: MaxAuthorizationBytes}
+	case n > wire.MaxAuthorizationBytes:
+		return nil, &wire.SizeError{What: wire.AuthorizationPart, Size: n, Limit: wire.MaxAuthorizationBytes}
 	case n < envelopeHeader || envelope[0] != envelopeFormat:
 		return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request's authorization is not an envelope")
 	}
@@ -247,5 +239,5 @@ func (a *Authority) secret(id uint64) ([]byte, error) {
 		}
 		return k.Secret, nil
 	}
-	return nil, &UnknownKeyError{ID: id}
+	return nil, &wire.UnknownKeyError{ID: id}
 }

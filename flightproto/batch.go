@@ -15,6 +15,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/flightproto/internal/arrowipc"
+	"skein/flightproto/internal/wire"
 	"skein/sqlstate"
 )
 
@@ -256,14 +258,14 @@ func NewBatchReader(from flight.DataStreamReader, schema *arrow.Schema) *BatchRe
 	for _, f := range schema.Fields() {
 		plain = plain && columnar.Width(f.Type) > 0
 	}
-	return &BatchReader{schema: schema, from: &counted{from: from, check: NewDataCheck(MaxMessageBytes), plain: plain}}
+	return &BatchReader{schema: schema, from: &counted{from: from, check: arrowipc.NewDataCheck(wire.MaxMessageBytes), plain: plain}}
 }
 
 // counted counts the messages that it passes on, unpacks those that are packed, and
 // refuses those for which Arrow's reader would allocate more than a message may have.
 type counted struct {
 	from    flight.DataStreamReader
-	check   *DataCheck
+	check   *arrowipc.DataCheck
 	came    tally
 	unpacks bool // bodies may be packed
 	plain   bool // all columns have values of one size, and Arrow's reader looks at none

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/columnar"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
 )
@@ -148,7 +149,7 @@ func (c *Conn) Renew(ctx context.Context, request *pb.RenewRequest) error {
 // Unavailable the step may have been taken; steps are idempotent, so the caller may
 // repeat it.
 func (c *Conn) Transact(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
-	body, err := Encode(request, MaxMessageBytes)
+	body, err := wire.Encode(request, wire.MaxMessageBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +172,7 @@ func (c *Conn) Status(ctx context.Context, authorization []byte) (*WorkerStatus,
 }
 
 func (c *Conn) call(ctx context.Context, action string, request, response proto.Message) error {
-	body, err := Encode(request, MaxMessageBytes)
+	body, err := wire.Encode(request, wire.MaxMessageBytes)
 	if err != nil {
 		return err
 	}
@@ -182,10 +183,10 @@ func (c *Conn) call(ctx context.Context, action string, request, response proto.
 // worker may have done what it was asked for, and its answer was lost or damaged. An
 // error that comes of the caller's own context stays.
 func (c *Conn) unheard(ctx context.Context, err error) error {
-	if err == nil || ctx.Err() != nil || refusal(err) || ReasonOf(err) == Unavailable {
+	if err == nil || ctx.Err() != nil || wire.IsRefusal(err) || wire.ReasonOf(err) == wire.Unavailable {
 		return err
 	}
-	return WithReason(Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s gave no answer that can be read: %w", c.address, err))
+	return wire.WithReason(wire.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s gave no answer that can be read: %w", c.address, err))
 }
 
 func (c *Conn) exchange(ctx context.Context, action string, body []byte, response proto.Message) error {
@@ -193,7 +194,7 @@ func (c *Conn) exchange(ctx context.Context, action string, body []byte, respons
 	if err != nil {
 		return err
 	}
-	if err := Decode(raw, response, MaxMessageBytes); err != nil {
+	if err := wire.Decode(raw, response, wire.MaxMessageBytes); err != nil {
 		return fmt.Errorf("worker %s: response to %s: %w", c.address, action, err)
 	}
 	return nil
@@ -205,13 +206,13 @@ func (c *Conn) action(ctx context.Context, action string, body []byte) ([]byte, 
 	answered := false
 	err := c.results(ctx, action, body, func(result []byte) error {
 		if answered {
-			return malformed("worker %s answered %s twice", c.address, action)
+			return wire.Malformed("worker %s answered %s twice", c.address, action)
 		}
 		answer, answered = result, true
 		return nil
 	})
 	if err == nil && !answered {
-		err = malformed("worker %s did not answer %s", c.address, action)
+		err = wire.Malformed("worker %s did not answer %s", c.address, action)
 	}
 	return answer, err
 }
@@ -240,7 +241,7 @@ func (c *Conn) results(ctx context.Context, action string, body []byte, take fun
 
 // failed restores a worker's error; those of the transport are told where.
 func (c *Conn) failed(err error) error {
-	err = FromStatus(err)
+	err = wire.FromStatus(err)
 	var user *sqlstate.Error
 	if errors.As(err, &user) && user.Code == sqlstate.ConnectionFailure && user.Detail == "" {
 		user.Detail = "worker " + c.address
@@ -256,7 +257,7 @@ func (c *Conn) unread(ctx context.Context, err error) error {
 	if transport || ctx.Err() != nil || errors.As(err, &user) {
 		return c.failed(err)
 	}
-	return malformed("worker %s sent rows that cannot be decoded: %v", c.address, err)
+	return wire.Malformed("worker %s sent rows that cannot be decoded: %v", c.address, err)
 }
 
 // Fetch pulls one exchange of a registered fragment, whose plan says it sends
@@ -275,7 +276,7 @@ func (c *Conn) Fetch(ctx context.Context, ticket *pb.Ticket, schema *arrow.Schem
 }
 
 func (c *Conn) get(ctx context.Context, ticket *pb.Ticket) (flight.FlightService_DoGetClient, context.CancelFunc, error) {
-	raw, err := Encode(ticket, MaxTicketBytes)
+	raw, err := wire.Encode(ticket, wire.MaxTicketBytes)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -338,18 +339,18 @@ func (s *Stream) Unseen() ([]byte, error) {
 		return nil, nil
 	}
 	unseen := &pb.Unseen{}
-	if err := Decode(raw, unseen, MaxTicketBytes); err != nil {
+	if err := wire.Decode(raw, unseen, wire.MaxTicketBytes); err != nil {
 		return nil, fmt.Errorf("worker %s: bound of a top-k: %w", s.conn.address, err)
 	}
 	if len(unseen.GetBound()) == 0 {
-		return nil, malformed("worker %s: the bound of a top-k is empty", s.conn.address)
+		return nil, wire.Malformed("worker %s: the bound of a top-k is empty", s.conn.address)
 	}
 	return unseen.GetBound(), nil
 }
 
 // EncodeUnseen is the app_metadata that tells a bound.
 func EncodeUnseen(bound []byte) ([]byte, error) {
-	return Encode(&pb.Unseen{Bound: bound}, MaxTicketBytes)
+	return wire.Encode(&pb.Unseen{Bound: bound}, wire.MaxTicketBytes)
 }
 
 // envelope is the authorization for the stream's query.
@@ -386,7 +387,7 @@ func (s *Stream) Close() error {
 // the schema's types in public or physical form. Ctx bounds the whole stream.
 // The caller ends it with Finish or Abort.
 func (c *Conn) Write(ctx context.Context, header *pb.WriteHeader, schema *arrow.Schema) (*Writer, error) {
-	raw, err := Encode(header, MaxMessageBytes)
+	raw, err := wire.Encode(header, wire.MaxMessageBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -450,12 +451,12 @@ func (w *Writer) answer() (*pb.WriteResult, error) {
 		return nil, w.failed(err)
 	}
 	result := &pb.WriteResult{}
-	if err := Decode(answer.GetAppMetadata(), result, MaxMessageBytes); err != nil {
+	if err := wire.Decode(answer.GetAppMetadata(), result, wire.MaxMessageBytes); err != nil {
 		return nil, fmt.Errorf("worker %s: result of a write: %w", w.conn.address, err)
 	}
 	if _, err := w.put.Recv(); !errors.Is(err, io.EOF) {
 		if err == nil {
-			err = malformed("worker %s answered a write twice", w.conn.address)
+			err = wire.Malformed("worker %s answered a write twice", w.conn.address)
 		}
 		return nil, w.failed(err)
 	}
@@ -476,7 +477,7 @@ func (w *Writer) failed(err error) error {
 			}
 		}
 		if errors.Is(err, io.EOF) {
-			err = malformed("worker %s ended a write early", w.conn.address)
+			err = wire.Malformed("worker %s ended a write early", w.conn.address)
 		}
 		err = w.conn.unheard(w.caller, w.conn.failed(err))
 		w.cancel()

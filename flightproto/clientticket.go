@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/planner"
 	"skein/sqlstate"
@@ -25,7 +26,7 @@ func (a *Authority) ClientTicket(t *pb.Ticket, c Claims) ([]byte, error) {
 	if t.Authorization, err = a.Sign(c); err != nil {
 		return nil, err
 	}
-	return Encode(t, MaxTicketBytes)
+	return wire.Encode(t, wire.MaxTicketBytes)
 }
 
 // VerifyTicket checks the authorization of a ticket, a client's or a node's, and
@@ -45,7 +46,7 @@ func ExchangeStream(x *planner.Exchange, sent []byte) (*StreamSchema, error) {
 	}
 	schema, err := ReadSchema(sent)
 	if err != nil {
-		return nil, malformed("exchange %d: its stream's schema: %v", x.ID, err)
+		return nil, wire.Malformed("exchange %d: its stream's schema: %v", x.ID, err)
 	}
 	same := x.Public && schema.NumFields() == x.Schema.NumFields()
 	for i := 0; same && i < schema.NumFields(); i++ {

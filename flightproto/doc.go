@@ -12,5 +12,3 @@
 // know of how fragments are executed, of the store or of Raft; packages gateway
 // and worker meet here and nowhere else.
 package flightproto
-
-//go:generate ./generate.sh

@@ -3,7 +3,6 @@ package flightproto
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"io"
 
@@ -13,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"skein/flightproto/internal/arrowipc"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 )
 
@@ -54,7 +55,7 @@ func (p *passing) parted() (rest *passing, metadata []byte, err error) {
 	for r.Remaining() > 0 {
 		field, size, err := nextField(r)
 		if err != nil {
-			return &passing{}, nil, malformed("a FlightData: %v", err)
+			return &passing{}, nil, wire.Malformed("a FlightData: %v", err)
 		}
 		switch field {
 		case fieldMetadata:
@@ -70,7 +71,7 @@ func (p *passing) parted() (rest *passing, metadata []byte, err error) {
 			_, err = r.Discard(size)
 		}
 		if err != nil {
-			return &passing{}, nil, malformed("a FlightData: %v", err)
+			return &passing{}, nil, wire.Malformed("a FlightData: %v", err)
 		}
 	}
 	return &passing{data: mem.BufferSlice{mem.SliceBuffer(out)}}, metadata, nil
@@ -84,13 +85,13 @@ func (p *passing) header() (header []byte, body, appMetadata int, err error) {
 	for r.Remaining() > 0 {
 		field, size, err := nextField(r)
 		if err != nil {
-			return nil, 0, 0, malformed("a FlightData: %v", err)
+			return nil, 0, 0, wire.Malformed("a FlightData: %v", err)
 		}
 		switch field {
 		case fieldHeader:
 			header = make([]byte, size)
 			if _, err := io.ReadFull(r, header); err != nil {
-				return nil, 0, 0, malformed("a FlightData: %v", err)
+				return nil, 0, 0, wire.Malformed("a FlightData: %v", err)
 			}
 			continue
 		case fieldBody:
@@ -99,7 +100,7 @@ func (p *passing) header() (header []byte, body, appMetadata int, err error) {
 			appMetadata = size
 		}
 		if _, err := r.Discard(size); err != nil {
-			return nil, 0, 0, malformed("a FlightData: %v", err)
+			return nil, 0, 0, wire.Malformed("a FlightData: %v", err)
 		}
 	}
 	return header, body, appMetadata, nil
@@ -109,7 +110,7 @@ func (p *passing) header() (header []byte, body, appMetadata int, err error) {
 func (p *passing) decoded() (*flight.FlightData, error) {
 	m := &flight.FlightData{}
 	if err := proto.Unmarshal(p.data.Materialize(), m); err != nil {
-		return nil, malformed("a FlightData: %v", err)
+		return nil, wire.Malformed("a FlightData: %v", err)
 	}
 	return m, nil
 }
@@ -145,7 +146,7 @@ func (f *Forwarder) Next() (*Message, error) {
 			if err := f.came.check(f.conn.address, f.get.Trailer()); err != nil || f.opened {
 				return nil, err
 			}
-			return nil, malformed("worker %s sent a stream without a schema", f.conn.address)
+			return nil, wire.Malformed("worker %s sent a stream without a schema", f.conn.address)
 		case err != nil:
 			return nil, f.conn.failed(err)
 		}
@@ -174,9 +175,9 @@ func (f *Forwarder) accept(raw *passing) (int64, error) {
 		f.opened = true
 		return 0, f.open(header)
 	}
-	kind, rows, err := messageHeader(header)
-	if err == nil && kind != headerRecordBatch {
-		err = malformed("worker %s sent a message of kind %d where rows were expected", f.conn.address, kind)
+	kind, rows, err := arrowipc.ReadHeader(header)
+	if err == nil && kind != arrowipc.KindRecordBatch {
+		err = wire.Malformed("worker %s sent a message of kind %d where rows were expected", f.conn.address, kind)
 	}
 	return rows, err
 }
@@ -188,7 +189,7 @@ func (f *Forwarder) open(header []byte) error {
 	}
 	schema, err := schemaOf(header)
 	if err != nil {
-		return malformed("worker %s began a stream without a schema: %v", f.conn.address, err)
+		return wire.Malformed("worker %s began a stream without a schema: %v", f.conn.address, err)
 	}
 	return checkSchema(schema, f.schema.schema)
 }
@@ -226,78 +227,4 @@ func (w *BatchWriter) Forward(m *Message) error {
 		return err
 	}
 	return w.payloads.to.Send(data)
-}
-
-// Kinds of IPC messages, as the format's schema numbers them.
-const headerRecordBatch = 3
-
-// messageHeader reads the kind of an IPC message and, of a record batch, its
-// rows, from the flatbuffer that heads it.
-func messageHeader(raw []byte) (kind byte, rows int64, err error) {
-	message, ok := rootTable(raw)
-	if !ok {
-		return 0, 0, malformed("the header of an Arrow message is damaged")
-	}
-	const headerType, header, length = 1, 2, 0
-	kindAt, ok := message.field(headerType, 1)
-	if !ok {
-		return 0, 0, malformed("an Arrow message has no kind")
-	}
-	kind = raw[kindAt]
-	if kind != headerRecordBatch {
-		return kind, 0, nil
-	}
-	at, ok := message.field(header, 4)
-	if !ok {
-		return 0, 0, malformed("an Arrow message has no header")
-	}
-	batch, ok := tableAt(raw, at)
-	if !ok {
-		return 0, 0, malformed("the header of an Arrow record batch is damaged")
-	}
-	if at, ok = batch.field(length, 8); ok { // absent means 0
-		rows = int64(binary.LittleEndian.Uint64(raw[at:]))
-	}
-	return kind, rows, nil
-}
-
-// table is a flatbuffer table: the positions of it and of its vtable, both
-// within the bytes.
-type table struct {
-	raw           []byte
-	at, vtable    int
-	vtableEntries int
-}
-
-func rootTable(raw []byte) (table, bool) { return tableAt(raw, 0) }
-
-// tableAt follows the offset at a position to a table.
-func tableAt(raw []byte, position int) (t table, ok bool) {
-	if position < 0 || position+4 > len(raw) {
-		return t, false
-	}
-	at := position + int(binary.LittleEndian.Uint32(raw[position:]))
-	if at < 0 || at+4 > len(raw) {
-		return t, false
-	}
-	vtable := at - int(int32(binary.LittleEndian.Uint32(raw[at:])))
-	if vtable < 0 || vtable+4 > len(raw) {
-		return t, false
-	}
-	size := int(binary.LittleEndian.Uint16(raw[vtable:]))
-	// Other readers take a slot that begins within an odd size, so there must be none.
-	if size < 4 || size%2 != 0 || vtable+size > len(raw) {
-		return t, false
-	}
-	return table{raw: raw, at: at, vtable: vtable, vtableEntries: (size - 4) / 2}, true
-}
-
-// field is the position of a field of some bytes, false if it is absent.
-func (t table) field(index, size int) (int, bool) {
-	if index >= t.vtableEntries {
-		return 0, false
-	}
-	offset := int(binary.LittleEndian.Uint16(t.raw[t.vtable+4+2*index:]))
-	at := t.at + offset
-	return at, offset != 0 && at+size <= len(t.raw)
 }

@@ -16,6 +16,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/flightproto/internal/arrowipc"
 )
 
 var forwardSchema = arrow.NewSchema([]arrow.Field{{Name: "a", Type: arrow.PrimitiveTypes.Int64}}, nil)
@@ -99,11 +100,11 @@ func forwardOne(out *BatchWriter, rows int) error {
 		return err
 	}
 	for _, m := range encoded.sent {
-		kind, n, err := messageHeader(m.DataHeader)
+		kind, n, err := arrowipc.ReadHeader(m.DataHeader)
 		if err != nil {
 			return err
 		}
-		if kind != headerRecordBatch {
+		if kind != arrowipc.KindRecordBatch {
 			continue
 		}
 		if n != int64(rows) {
@@ -133,7 +134,7 @@ func FuzzMessageHeader(f *testing.F) {
 	}
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		kind, _, err := messageHeader(raw)
+		kind, _, err := arrowipc.ReadHeader(raw)
 		if err != nil {
 			return
 		}

@@ -16,6 +16,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/flightproto"
+	"skein/flightproto/internal/wiretest"
 	"skein/flightproto/pb"
 	"skein/planner"
 )
@@ -93,7 +94,7 @@ func FuzzMeta(f *testing.F) {
 // FuzzKeys feeds arbitrary sets of keys to the producer of an exchange: it refuses them
 // or can unite them with others, whose keys stay.
 func FuzzKeys(f *testing.F) {
-	schema := flightproto.PhysicalSchema(sampleTable().ArrowSchema())
+	schema := flightproto.PhysicalSchema(wiretest.SampleTable().ArrowSchema())
 	known := exec.KeySet{Exact: true, Low: 64, Words: []uint64{1 << 5}}
 	fuzzMessage(f, flightproto.MaxMessageBytes, func(t *testing.T, m proto.Message) {
 		sets := m.(*pb.KeysRequest).GetSets()
@@ -144,7 +145,7 @@ func FuzzReport(f *testing.F) {
 // decoders of plans: they may refuse but not panic, and what they accept must
 // encode again.
 func FuzzFragment(f *testing.F) {
-	table := sampleTable()
+	table := wiretest.SampleTable()
 	for _, op := range []planner.Operator{
 		&planner.TabletScan{Table: table, Tablet: 21, Projection: []int{0, 2}, Filter: &planner.InList{
 			Arg:  &planner.Column{Index: 0, Name: "a", DataType: catalog.BigInt},
@@ -167,7 +168,7 @@ func FuzzFragment(f *testing.F) {
 		if proto.Unmarshal(body, p) != nil {
 			return
 		}
-		fragment, err := flightproto.DecodeFragment(p, resolver(table))
+		fragment, err := flightproto.DecodeFragment(p, wiretest.Resolver(table))
 		if err != nil {
 			return
 		}
@@ -223,7 +224,7 @@ func FuzzProgram(f *testing.F) {
 
 func FuzzParameters(f *testing.F) {
 	var list []*planner.Literal
-	for _, dt := range sampleTypes() {
+	for _, dt := range wiretest.SampleTypes() {
 		list = append(list, &planner.Literal{DataType: dt})
 	}
 	list = append(list, &planner.Literal{Value: int64(1), DataType: catalog.BigInt}, &planner.Literal{Value: "x", DataType: catalog.Text})
@@ -250,7 +251,7 @@ func FuzzParameters(f *testing.F) {
 			t.Fatalf("%v decoded but does not encode: %v", values, err)
 		}
 		again, err := flightproto.DecodeParameters(encoded)
-		if diff := cmp.Diff(values, again, samePlan()); err != nil || diff != "" {
+		if diff := cmp.Diff(values, again, wiretest.SamePlan()); err != nil || diff != "" {
 			t.Fatalf("%v: %s", err, diff)
 		}
 	})

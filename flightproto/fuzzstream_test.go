@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/flightproto/internal/wiretest"
 	"skein/planner"
 )
 
@@ -29,9 +30,9 @@ func FuzzExchangeStream(f *testing.F) {
 	damaged[7] = 0x7f // of the length
 	f.Add(damaged)
 	f.Fuzz(func(t *testing.T, sent []byte) {
-		start := allocated()
+		start := wiretest.Allocated()
 		stream, err := ExchangeStream(x, sent)
-		if took := allocated() - start; took > mostAllocated {
+		if took := wiretest.Allocated() - start; took > mostAllocated {
 			t.Fatalf("a schema of %d bytes took %d", len(sent), took)
 		}
 		if err == nil && !arrow.TypeEqual(stream.Schema().Field(0).Type, field.Type) {
@@ -69,7 +70,7 @@ func FuzzBatchReader(f *testing.F) {
 	for _, m := range sound {
 		f.Add(m.DataHeader, m.DataBody, m.GetFlightDescriptor().GetCmd())
 	}
-	for _, m := range withLength(sound[0], 2, 1<<22, 4) { // a schema of two fields that says there are millions
+	for _, m := range wiretest.WithLength(sound[0], 2, 1<<22, 4) { // a schema of two fields that says there are millions
 		f.Add(m.DataHeader, m.DataBody, []byte(nil))
 	}
 	f.Fuzz(func(t *testing.T, header, body, size []byte) {
@@ -83,14 +84,14 @@ func FuzzBatchReader(f *testing.F) {
 				m.FlightDescriptor = &flight.FlightDescriptor{Cmd: size}
 			}
 			from.sent = append(from.sent, m)
-			start := allocated()
+			start := wiretest.Allocated()
 			in := NewBatchReader(from, schema)
 			in.from.unpacks = true
 			for b, err := in.Next(); b != nil && err == nil; b, err = in.Next() {
 				continue
 			}
 			in.Close()
-			if took := allocated() - start; took > mostAllocated {
+			if took := wiretest.Allocated() - start; took > mostAllocated {
 				t.Fatalf("a message of %d and %d bytes took %d", len(header), len(body), took)
 			}
 		}

@@ -18,6 +18,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/flightproto/internal/wiretest"
 	"skein/flightproto/pb"
 	"skein/planner"
 )
@@ -128,7 +129,7 @@ func everyOperator() *planner.Fragment {
 		Func: planner.Sum, Arg: 6, Args: []int{7}, Distinct: true, OrderBy: keys, DataType: catalog.BigInt, Name: "total",
 	}}}
 	partial, complete := planner.PartialAggregate(aggregate), planner.CompleteAggregate(aggregate)
-	table := sampleTable()
+	table := wiretest.SampleTable()
 	table.Version = 17
 	bound := func(kind planner.BoundKind) planner.FrameBound { return planner.FrameBound{Kind: kind, Offset: number} }
 	return &planner.Fragment{
@@ -166,7 +167,7 @@ func TestPlanGolden(t *testing.T) {
 	}
 	exchange, err := flightproto.EncodeExchange(&planner.Exchange{
 		ID: 1, Producer: 2, Consumer: 3, Kind: planner.HashRepartitionExchange, Keys: []int{4}, Partition: 5, Partitions: 6,
-		Schema: sampleTable().ArrowSchema(), Fingerprint: 7, Public: true, Grain: 9,
+		Schema: wiretest.SampleTable().ArrowSchema(), Fingerprint: 7, Public: true, Grain: 9,
 	}, "127.0.0.1:1")
 	if err != nil {
 		t.Fatal(err)
@@ -174,7 +175,7 @@ func TestPlanGolden(t *testing.T) {
 	exchange.StreamSchema, exchange.ProducerGeneration = []byte("schema"), 8 // which gateways add
 	byTablet, err := flightproto.EncodeExchange(&planner.Exchange{
 		ID: 1, Producer: 2, Consumer: 3, Kind: planner.HashRepartitionExchange, Keys: []int{4}, Partition: 5, Partitions: 6,
-		Schema: sampleTable().ArrowSchema(), Buckets: 256, BucketLow: 10, BucketHigh: 11, AwaitsKeys: true, SpreadsNulls: true,
+		Schema: wiretest.SampleTable().ArrowSchema(), Buckets: 256, BucketLow: 10, BucketHigh: 11, AwaitsKeys: true, SpreadsNulls: true,
 		Spread: []*planner.Literal{{Value: int64(11), DataType: catalog.BigInt}}, Copied: []*planner.Literal{{Value: "b", DataType: catalog.Text}},
 	}, "")
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"skein/flightproto/internal/arrowipc"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 )
 
@@ -41,7 +43,7 @@ func (c *Conn) pullLocal(ctx context.Context, ticket *pb.Ticket) *Puller {
 	if errors.Is(err, errManyRows) {
 		return nil
 	}
-	p.failure = c.failed(ToStatus(err))
+	p.failure = c.failed(wire.ToStatus(err))
 	return p
 }
 
@@ -59,11 +61,11 @@ func (r *keptRows) SendMsg(m any) error {
 	if o, ok := m.(*outgoing); ok {
 		return r.take(m, o.DataHeader)
 	}
-	return malformed("a pull answers with a %T", m)
+	return wire.Malformed("a pull answers with a %T", m)
 }
 
 func (r *keptRows) take(m any, header []byte) error {
-	_, rows, err := messageHeader(header)
+	_, rows, err := arrowipc.ReadHeader(header)
 	if err != nil {
 		return err
 	}

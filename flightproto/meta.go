@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 )
 
@@ -19,13 +20,13 @@ const (
 func EncodeMeta(response *pb.MetaResponse) ([][]byte, error) {
 	rest := response.GetBody()
 	if len(rest) > MaxMetaBytes {
-		return nil, &SizeError{What: "MetaResponse", Size: len(rest), Limit: MaxMetaBytes}
+		return nil, &wire.SizeError{What: "MetaResponse", Size: len(rest), Limit: MaxMetaBytes}
 	}
 	var results [][]byte
 	for {
 		body := rest[:min(len(rest), metaPart)]
 		rest = rest[len(body):]
-		result, err := Encode(&pb.MetaResponse{Body: body, Clock: response.GetClock()}, MaxMessageBytes)
+		result, err := wire.Encode(&pb.MetaResponse{Body: body, Clock: response.GetClock()}, wire.MaxMessageBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -40,28 +41,28 @@ func EncodeMeta(response *pb.MetaResponse) ([][]byte, error) {
 // SubjectMeta; reads need none in a cluster without a secret. Errors are as for
 // Transact: a command may be repeated with its request id.
 func (c *Conn) Meta(ctx context.Context, command string, body, authorization []byte) (*pb.MetaResponse, error) {
-	request, err := Encode(&pb.MetaRequest{Command: command, Body: body, Authorization: authorization}, MaxMessageBytes)
+	request, err := wire.Encode(&pb.MetaRequest{Command: command, Body: body, Authorization: authorization}, wire.MaxMessageBytes)
 	if err != nil {
 		return nil, err
 	}
 	whole, over := &pb.MetaResponse{}, false
 	err = c.results(ctx, ActionMeta, request, func(result []byte) error {
 		part := &pb.MetaResponse{}
-		if err := Decode(result, part, MaxMessageBytes); err != nil {
+		if err := wire.Decode(result, part, wire.MaxMessageBytes); err != nil {
 			return fmt.Errorf("worker %s: response to %s: %w", c.address, ActionMeta, err)
 		}
 		if over {
-			return malformed("worker %s answered %s twice", c.address, ActionMeta)
+			return wire.Malformed("worker %s answered %s twice", c.address, ActionMeta)
 		}
 		if size := len(whole.Body) + len(part.Body); size > MaxMetaBytes {
-			return &SizeError{What: "MetaResponse", Size: size, Limit: MaxMetaBytes}
+			return &wire.SizeError{What: "MetaResponse", Size: size, Limit: MaxMetaBytes}
 		}
 		whole.Body, whole.Clock = append(whole.Body, part.Body...), part.Clock
 		over = len(part.Body) != metaPart // former releases send all at once
 		return nil
 	})
 	if err == nil && !over {
-		err = malformed("worker %s did not answer %s, or not all of it", c.address, ActionMeta)
+		err = wire.Malformed("worker %s did not answer %s, or not all of it", c.address, ActionMeta)
 	}
 	return whole, c.unheard(ctx, err)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/flightproto/internal/arrowipc"
 	"skein/planner"
 )
 
@@ -144,9 +145,9 @@ func (w *payloadWriter) send(p *ipc.Payload, metadata []byte) error {
 		return err
 	}
 	if w.raw != nil && (w.packs && size >= leastPackedBytes || len(w.ready) > 0) {
-		if kind, _, err := messageHeader(message.DataHeader); err != nil {
+		if kind, _, err := arrowipc.ReadHeader(message.DataHeader); err != nil {
 			return err
-		} else if kind == headerRecordBatch {
+		} else if kind == arrowipc.KindRecordBatch {
 			return w.sendPacked(p, message, int(size))
 		}
 	}

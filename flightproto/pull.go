@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"skein/flightproto/internal/arrowipc"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
 )
@@ -38,7 +40,7 @@ func (c *Conn) Pull(ctx context.Context, ticket *pb.Ticket, schema *StreamSchema
 			return p, nil
 		}
 	}
-	raw, err := Encode(ticket, MaxTicketBytes)
+	raw, err := wire.Encode(ticket, wire.MaxTicketBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +88,7 @@ func (p *Puller) send() error {
 		}
 		if errors.Is(err, io.EOF) { // Recv knows why
 			if err = p.session.stream.RecvMsg(&passing{}); err == nil {
-				err = malformed("worker %s answered before it was asked", p.conn.address)
+				err = wire.Malformed("worker %s answered before it was asked", p.conn.address)
 			}
 		}
 		p.session.cancel()
@@ -101,7 +103,7 @@ func (p *Puller) send() error {
 // failed is the Conn's failed for an error of the session.
 func (p *Puller) failed(err error) error {
 	if errors.Is(err, io.EOF) {
-		return WithReason(Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s ended a session before it answered", p.conn.address).
+		return wire.WithReason(wire.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s ended a session before it answered", p.conn.address).
 			WithHint("Run the query again."))
 	}
 	return p.conn.failed(err)
@@ -160,8 +162,8 @@ func (p *Puller) accept(raw *passing) (*Message, error) {
 	if len(header) > 0 || body > 0 {
 		p.came.add(header, body, 0)
 		var kind byte
-		if kind, rows, err = messageHeader(header); err == nil && kind != headerRecordBatch {
-			err = malformed("worker %s sent a message of kind %d where rows were expected", p.conn.address, kind)
+		if kind, rows, err = arrowipc.ReadHeader(header); err == nil && kind != arrowipc.KindRecordBatch {
+			err = wire.Malformed("worker %s sent a message of kind %d where rows were expected", p.conn.address, kind)
 		}
 	}
 	if err == nil && metadata > 0 {
@@ -180,12 +182,12 @@ func (p *Puller) accept(raw *passing) (*Message, error) {
 // end checks what came against what was sent.
 func (p *Puller) end(encoded []byte) error {
 	end := &pb.PullEnd{}
-	if err := Decode(encoded, end, MaxTicketBytes); err != nil {
-		return WithReason(Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s: the end of a pull: %w", p.conn.address, err))
+	if err := wire.Decode(encoded, end, wire.MaxTicketBytes); err != nil {
+		return wire.WithReason(wire.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s: the end of a pull: %w", p.conn.address, err))
 	}
 	sent := tally{messages: end.GetMessages(), bytes: end.GetBytes(), headers: end.GetHeaders()}
 	if end.GetQueryId() != p.query || len(end.GetFailure()) == 0 && (sent != p.came || end.GetSchema() != p.schema.sum()) {
-		return WithReason(Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "the rows from worker %s are incomplete or damaged", p.conn.address).
+		return wire.WithReason(wire.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "the rows from worker %s are incomplete or damaged", p.conn.address).
 			WithDetail("Messages, bytes and checksum are %s of query %s where %s of query %s were sent.", p.came, p.query, sent, end.GetQueryId()).
 			WithHint("Run the query again; check the network if this happens more than once."))
 	}
@@ -196,10 +198,10 @@ func (p *Puller) end(encoded []byte) error {
 	}
 	failure := status.New(codes.OK, "").Proto()
 	if err := proto.Unmarshal(end.GetFailure(), failure); err != nil {
-		return malformed("worker %s: the failure of a pull: %v", p.conn.address, err)
+		return wire.Malformed("worker %s: the failure of a pull: %v", p.conn.address, err)
 	}
 	if failure.GetCode() == int32(codes.OK) { // which would pass for the end of all rows
-		return malformed("worker %s: a pull failed without a reason", p.conn.address)
+		return wire.Malformed("worker %s: a pull failed without a reason", p.conn.address)
 	}
 	return p.conn.failed(status.ErrorProto(failure))
 }
@@ -258,17 +260,17 @@ func FailPull(to flight.DataStreamWriter, query string, failure error) error {
 
 func endOfPull(end *pb.PullEnd, failure error) ([]byte, error) {
 	if failure != nil {
-		raw, err := proto.Marshal(status.Convert(ToStatus(failure)).Proto())
+		raw, err := proto.Marshal(status.Convert(wire.ToStatus(failure)).Proto())
 		if err != nil {
 			return nil, fmt.Errorf("encoding the failure of a query: %w", err)
 		}
 		end.Failure = raw
 	}
-	return Encode(end, MaxTicketBytes)
+	return wire.Encode(end, wire.MaxTicketBytes)
 }
 
 // sum is a checksum of the schema's encoding.
-func (s *StreamSchema) sum() uint32 { return crc32.Checksum(s.header, castagnoli) }
+func (s *StreamSchema) sum() uint32 { return crc32.Checksum(s.header, wire.Castagnoli) }
 
 // session is a DoExchange that serves one pull at a time.
 type session struct {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/planner"
 )
@@ -52,13 +53,13 @@ func unsigned[T ~int | ~int64](n T) uint64 { return uint64(max(n, 0)) }
 // with a *MalformedError or *SizeError.
 func DecodeReport(p *pb.ReportResponse) ([]planner.FragmentStats, error) {
 	if n := len(p.GetFragments()); n > maxReported {
-		return nil, &SizeError{What: "number of fragments in a report", Size: n, Limit: maxReported}
+		return nil, &wire.SizeError{What: "number of fragments in a report", Size: n, Limit: maxReported}
 	}
 	var d reportDecoder
 	out := make([]planner.FragmentStats, len(p.GetFragments()))
 	for i, f := range p.GetFragments() {
 		if n := len(f.GetOperators()); n > maxReported {
-			return nil, &SizeError{What: "number of operators in a report", Size: n, Limit: maxReported}
+			return nil, &wire.SizeError{What: "number of operators in a report", Size: n, Limit: maxReported}
 		}
 		out[i] = planner.FragmentStats{
 			Fragment: planner.FragmentID(f.GetFragment()), Node: f.GetNode(),
@@ -77,7 +78,7 @@ type reportDecoder struct{ err error }
 
 func (d *reportDecoder) signed(n uint64) int64 {
 	if n > math.MaxInt64 {
-		d.err = malformed("a report has the count %d", n)
+		d.err = wire.Malformed("a report has the count %d", n)
 		return 0
 	}
 	return int64(n)
@@ -85,7 +86,7 @@ func (d *reportDecoder) signed(n uint64) int64 {
 
 func (d *reportDecoder) small(n uint64) int {
 	if n > math.MaxInt32 {
-		d.err = malformed("a report has the count %d", n)
+		d.err = wire.Malformed("a report has the count %d", n)
 		return 0
 	}
 	return int(n)
@@ -133,7 +134,7 @@ func (c *Conn) Progress(ctx context.Context, queryID string, authorization []byt
 	}
 	p := response.GetProgress()
 	if p.GetBlocksDone() > p.GetBlocks() {
-		return ScanProgress{}, malformed("%d of %d blocks are said to be read", p.GetBlocksDone(), p.GetBlocks())
+		return ScanProgress{}, wire.Malformed("%d of %d blocks are said to be read", p.GetBlocksDone(), p.GetBlocks())
 	}
 	return ScanProgress{Scans: p.GetScans(), Blocks: p.GetBlocks(), Done: p.GetBlocksDone(), Fragments: uint64(p.GetFragments())}, nil
 }

@@ -7,6 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/flightproto/internal/arrowipc"
+	"skein/flightproto/internal/wire"
 )
 
 // ReadSchema reads a schema as a FlightInfo has it, which is as a stream of Arrow's
@@ -14,11 +17,11 @@ import (
 func ReadSchema(sent []byte) (*arrow.Schema, error) {
 	const mark, prefix = 0xffffffff, 8
 	if len(sent) < prefix || binary.LittleEndian.Uint32(sent) != mark {
-		return nil, malformed("a schema does not begin as an Arrow stream does")
+		return nil, wire.Malformed("a schema does not begin as an Arrow stream does")
 	}
 	size := binary.LittleEndian.Uint32(sent[4:])
 	if uint64(size) > uint64(len(sent)-prefix) {
-		return nil, malformed("a schema is said to have %d bytes, there are %d", size, len(sent)-prefix)
+		return nil, wire.Malformed("a schema is said to have %d bytes, there are %d", size, len(sent)-prefix)
 	}
 	return schemaOf(sent[prefix : prefix+size])
 }
@@ -26,7 +29,7 @@ func ReadSchema(sent []byte) (*arrow.Schema, error) {
 // schemaOf is the schema of a stream that begins with a message with this header.
 func schemaOf(header []byte) (*arrow.Schema, error) {
 	first := &flight.FlightData{DataHeader: header}
-	if err := NewDataCheck(MaxMessageBytes).Check(first); err != nil {
+	if err := arrowipc.NewDataCheck(wire.MaxMessageBytes).Check(first); err != nil {
 		return nil, err
 	}
 	reader, err := flight.NewRecordReader(&single{first}, ipc.WithAllocator(memory.DefaultAllocator))

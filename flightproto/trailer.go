@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc/metadata"
 
+	"skein/flightproto/internal/wire"
 	"skein/sqlstate"
 )
 
@@ -48,7 +49,7 @@ type tally struct {
 func (t *tally) add(header []byte, body, appMetadata int) {
 	t.messages++
 	t.bytes += uint64(len(header) + body + appMetadata)
-	t.headers = crc32.Update(t.headers, castagnoli, header)
+	t.headers = crc32.Update(t.headers, wire.Castagnoli, header)
 }
 
 func (t *tally) addData(m *flight.FlightData) {
@@ -73,5 +74,5 @@ func (t tally) check(address string, trailer metadata.MD) error {
 	} else {
 		failure = failure.WithDetail("It ended without its end marker after %d messages.", t.messages)
 	}
-	return WithReason(Unavailable, failure.WithHint("Run the query again; check the network if this happens more than once."))
+	return wire.WithReason(wire.Unavailable, failure.WithHint("Run the query again; check the network if this happens more than once."))
 }

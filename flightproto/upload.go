@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"skein/columnar"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
 )
@@ -19,7 +20,7 @@ import (
 
 // endOf is the last message of a stream of rows to a worker.
 func (t tally) endOf() (*flight.FlightData, error) {
-	raw, err := Encode(&pb.WriteEnd{Messages: t.messages, Bytes: t.bytes, Headers: t.headers}, MaxTicketBytes)
+	raw, err := wire.Encode(&pb.WriteEnd{Messages: t.messages, Bytes: t.bytes, Headers: t.headers}, wire.MaxTicketBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -46,10 +47,10 @@ func (r *UploadReader) Next() (*columnar.Batch, error) {
 		return b, nil
 	}
 	var user *sqlstate.Error
-	if _, transport := status.FromError(err); transport || errors.As(err, &user) || isProtocolError(err) {
+	if _, transport := status.FromError(err); transport || errors.As(err, &user) || wire.IsProtocolError(err) {
 		return nil, err
 	}
-	return nil, malformed("rows of a write cannot be decoded: %v", err)
+	return nil, wire.Malformed("rows of a write cannot be decoded: %v", err)
 }
 
 // upload is a stream of rows that must end with its end.
@@ -68,13 +69,13 @@ func (u *upload) Recv() (*flight.FlightData, error) {
 	case err != nil:
 		return nil, err
 	case u.over:
-		return nil, malformed("a write goes on behind its end")
+		return nil, wire.Malformed("a write goes on behind its end")
 	case len(m.GetDataHeader()) > 0:
 		u.came.addData(m)
 		return m, nil
 	}
 	end := &pb.WriteEnd{}
-	if err := Decode(m.GetAppMetadata(), end, MaxTicketBytes); err != nil {
+	if err := wire.Decode(m.GetAppMetadata(), end, wire.MaxTicketBytes); err != nil {
 		return nil, err
 	}
 	sent := tally{messages: end.GetMessages(), bytes: end.GetBytes(), headers: end.GetHeaders()}
@@ -86,7 +87,7 @@ func (u *upload) Recv() (*flight.FlightData, error) {
 }
 
 func (u *upload) incomplete(format string, args ...any) error {
-	return WithReason(Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "the stream of rows to this worker is incomplete or damaged").
+	return wire.WithReason(wire.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "the stream of rows to this worker is incomplete or damaged").
 		WithDetail(format, args...).
 		WithHint("Run the statement again; check the network if this happens more than once."))
 }

@@ -1,4 +1,4 @@
-package flightproto
+package arrowipc
 
 // Arrow's reader takes as many entries of a batch's vectors as the types of the schema
 // need, without looking how many there are: behind a vector that is too short, it takes

@@ -1,4 +1,4 @@
-package flightproto
+package arrowipc
 
 import "encoding/binary"
 

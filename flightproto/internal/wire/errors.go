@@ -1,4 +1,4 @@
-package flightproto
+package wire
 
 import (
 	"context"
@@ -119,7 +119,7 @@ func classify(err error) *sqlstate.Error {
 		return sqlstate.New(sqlstate.InvalidAuthorization, "%w", err)
 	case isUnknownKey(err):
 		return sqlstate.New(sqlstate.InvalidAuthorization, "%w", err)
-	case isProtocolError(err):
+	case IsProtocolError(err):
 		return sqlstate.New(sqlstate.ProtocolViolation, "%w", err)
 	}
 	return sqlstate.New(sqlstate.InternalError, "%w", err)
@@ -127,7 +127,7 @@ func classify(err error) *sqlstate.Error {
 
 func isOversizedAuthorization(err error) bool {
 	var size *SizeError
-	return errors.As(err, &size) && size.What == authorizationPart
+	return errors.As(err, &size) && size.What == AuthorizationPart
 }
 
 func isUnknownKey(err error) bool {
@@ -135,7 +135,8 @@ func isUnknownKey(err error) bool {
 	return errors.As(err, &key)
 }
 
-func isProtocolError(err error) bool {
+// IsProtocolError reports whether err describes an invalid frame or message.
+func IsProtocolError(err error) bool {
 	var version *VersionError
 	var size *SizeError
 	var sum *ChecksumError
@@ -237,9 +238,9 @@ func fromDetail(st *status.Status, detail *pb.ErrorDetail) error {
 	return &ReasonError{Reason: Reason(detail.GetReason()), Err: e, told: true}
 }
 
-// refusal reports whether an error is a peer's word that it has not done what it was
-// asked for. One whose own call was cancelled cannot know.
-func refusal(err error) bool {
+// IsRefusal reports whether the peer confirmed that it did not apply the request.
+// A canceled call is ambiguous and does not count.
+func IsRefusal(err error) bool {
 	var e *ReasonError
 	return errors.As(err, &e) && e.told && e.Reason != Unavailable && sqlstate.CodeOf(err) != sqlstate.QueryCanceled
 }
@@ -273,4 +274,13 @@ func clip(s string) string {
 		end--
 	}
 	return s[:end] + "..."
+}
+
+// UnknownKeyError refuses an envelope of a key that this node does not know,
+// perhaps not yet.
+type UnknownKeyError struct{ ID uint64 }
+
+// Error names the key.
+func (e *UnknownKeyError) Error() string {
+	return fmt.Sprintf("the authorization is signed with key %d, which this node does not know", e.ID)
 }

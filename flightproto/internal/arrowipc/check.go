@@ -1,4 +1,4 @@
-package flightproto
+package arrowipc
 
 import (
 	"encoding/binary"
@@ -88,7 +88,7 @@ func (s *DataCheck) Check(d *flight.FlightData) error {
 		if data, ok := c.inner(header, dictionaryData); ok && known {
 			return c.batch(data, want)
 		}
-	case headerRecordBatch:
+	case KindRecordBatch:
 		want := s.rows
 		if at, ok := message.field(slotVersion, sizeShort); !ok || binary.LittleEndian.Uint16(c.buf[at:]) < version5 {
 			want.buffers += want.before5

@@ -1,4 +1,4 @@
-package flightproto_test
+package plancodec
 
 import (
 	"fmt"
@@ -8,30 +8,11 @@ import (
 	"pgregory.net/rapid"
 
 	"skein/catalog"
+	"skein/flightproto/internal/wiretest"
 	"skein/planner"
 )
 
-// sampleTypes are SQL types of every form the wire must carry.
-func sampleTypes() []arrow.DataType {
-	types := []arrow.DataType{
-		catalog.Boolean, catalog.SmallInt, catalog.Integer, catalog.BigInt, catalog.Real, catalog.Double,
-		catalog.Text, catalog.Bytea, catalog.Date, catalog.Time, catalog.Timestamp, catalog.TimestampTZ,
-		catalog.Interval, catalog.UUID, catalog.Null, catalog.Decimal(10, 2), catalog.Decimal(38, 10),
-		catalog.PhysicalType(catalog.Decimal(15, 3)), arrow.ListOf(catalog.Text), arrow.ListOf(arrow.ListOf(catalog.BigInt)),
-	}
-	for _, digits := range []int{0, 3, 9} {
-		for _, zone := range []bool{false, true} {
-			dt, err := catalog.TimestampOf(digits, zone)
-			if err != nil {
-				panic(err)
-			}
-			types = append(types, dt)
-		}
-	}
-	return types
-}
-
-func genType() *rapid.Generator[arrow.DataType] { return rapid.SampledFrom(sampleTypes()) }
+func genType() *rapid.Generator[arrow.DataType] { return rapid.SampledFrom(wiretest.SampleTypes()) }
 
 func genSchema() *rapid.Generator[*arrow.Schema] {
 	return rapid.Custom(func(t *rapid.T) *arrow.Schema {
@@ -133,18 +114,6 @@ func genOrdinals() *rapid.Generator[[]int] {
 		}
 		return list
 	})
-}
-
-// sampleTable is the one table that generated scans read.
-func sampleTable() *catalog.Table {
-	return &catalog.Table{
-		ID: 11, Schema: "public", Name: "t",
-		Columns: []catalog.Column{
-			{Name: "a", Type: catalog.BigInt}, {Name: "b", Type: catalog.Text, Nullable: true},
-			{Name: "c", Type: catalog.Decimal(12, 2)}, {Name: "d", Type: catalog.Date},
-		},
-		Tablets: []catalog.Tablet{{ID: 21, Generation: 1}, {ID: 22, Generation: 1}},
-	}
 }
 
 func genOperator(table *catalog.Table) *rapid.Generator[planner.Operator] {

@@ -1,4 +1,4 @@
-package flightproto
+package plancodec
 
 import (
 	"crypto/sha256"
@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/planner"
 )
@@ -23,8 +24,8 @@ func EncodeProgram(program *pb.Program) ([]byte, Digest, error) {
 	if err != nil {
 		return nil, Digest{}, fmt.Errorf("encoding a plan: %w", err)
 	}
-	if len(raw) > MaxMessageBytes {
-		return nil, Digest{}, &SizeError{What: "plan", Size: len(raw), Limit: MaxMessageBytes}
+	if len(raw) > wire.MaxMessageBytes {
+		return nil, Digest{}, &wire.SizeError{What: "plan", Size: len(raw), Limit: wire.MaxMessageBytes}
 	}
 	return raw, DigestOf(raw), nil
 }
@@ -33,20 +34,20 @@ func EncodeProgram(program *pb.Program) ([]byte, Digest, error) {
 // digest.
 func DecodeProgram(raw []byte, digest Digest) (*pb.Program, error) {
 	if got := DigestOf(raw); got != digest {
-		return nil, malformed("a plan has the digest %x, not %x", got[:8], digest[:8])
+		return nil, wire.Malformed("a plan has the digest %x, not %x", got[:8], digest[:8])
 	}
 	program := &pb.Program{}
 	if err := proto.Unmarshal(raw, program); err != nil {
-		return nil, malformed("Program: %v", err)
+		return nil, wire.Malformed("Program: %v", err)
 	}
-	return program, refuseUnknown(program.ProtoReflect())
+	return program, wire.RefuseUnknown(program.ProtoReflect())
 }
 
 // DigestFrom reads a digest off the wire.
 func DigestFrom(raw []byte) (Digest, error) {
 	var d Digest
 	if len(raw) != len(d) {
-		return d, malformed("a plan's digest has %d bytes instead of %d", len(raw), len(d))
+		return d, wire.Malformed("a plan's digest has %d bytes instead of %d", len(raw), len(d))
 	}
 	copy(d[:], raw)
 	return d, nil

@@ -1,4 +1,4 @@
-package flightproto
+package plancodec
 
 import (
 	"skein/flightproto/pb"

@@ -1,9 +1,10 @@
-package flightproto
+package plancodec
 
 import (
 	"fmt"
 
 	"skein/catalog"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/planner"
 )
@@ -112,7 +113,7 @@ func DecodeExchange(p *pb.Exchange) (*planner.Exchange, error) {
 	switch kind {
 	case planner.HashRepartitionExchange, planner.BroadcastExchange, planner.MergeExchange, planner.SharedExchange:
 	default:
-		return nil, malformed("exchange %d has unknown kind %q", p.GetId(), p.GetKind())
+		return nil, wire.Malformed("exchange %d has unknown kind %q", p.GetId(), p.GetKind())
 	}
 	spread, err := decodeLiterals(p.GetSpread())
 	if err != nil {

@@ -1,8 +1,9 @@
-package flightproto
+package plancodec
 
 import (
 	"fmt"
 
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/planner"
 )
@@ -58,7 +59,7 @@ func decodeAggregate(p *pb.Aggregate) (*planner.FinalAggregate, error) {
 			return nil, err
 		}
 		if c.GetArg() < -1 {
-			return nil, malformed("argument %d of %s is out of range", c.GetArg(), c.GetFunc())
+			return nil, wire.Malformed("argument %d of %s is out of range", c.GetArg(), c.GetFunc())
 		}
 		out.Calls = append(out.Calls, planner.AggCall{
 			Func: planner.AggFunc(c.GetFunc()), Arg: int(c.GetArg()), Args: decodeOrdinals(c.GetArgs()),

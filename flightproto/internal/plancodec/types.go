@@ -1,4 +1,4 @@
-package flightproto
+package plancodec
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
 )
@@ -28,14 +29,14 @@ func EncodeType(dt arrow.DataType) (*pb.Type, error) {
 func DecodeType(t *pb.Type) (arrow.DataType, error) {
 	dt, err := catalog.ParseType(t.GetName())
 	if err != nil {
-		return nil, malformed("%v", err)
+		return nil, wire.Malformed("%v", err)
 	}
 	if !t.GetPhysical() {
 		return dt, nil
 	}
 	physical := catalog.PhysicalType(dt)
 	if physical.ID() != arrow.DECIMAL64 {
-		return nil, malformed("type %q has no physical form of its own", t.GetName())
+		return nil, wire.Malformed("type %q has no physical form of its own", t.GetName())
 	}
 	return physical, nil
 }

@@ -1,4 +1,4 @@
-package flightproto
+package wire
 
 import (
 	"fmt"
@@ -34,8 +34,8 @@ func (e *VersionError) Error() string {
 	return fmt.Sprintf("protocol version %d is not supported, this build speaks version %d", e.Got, Version)
 }
 
-// authorizationPart names the envelope in a SizeError.
-const authorizationPart = "authorization"
+// AuthorizationPart names the envelope in a SizeError.
+const AuthorizationPart = "authorization"
 
 // SizeError refuses an oversized message or part of one.
 type SizeError struct {
@@ -67,11 +67,13 @@ type MalformedError struct {
 // Error says what is wrong with the bytes.
 func (e *MalformedError) Error() string { return "malformed message: " + e.Reason }
 
-func malformed(format string, args ...any) error {
+// Malformed returns a *MalformedError with a formatted reason.
+func Malformed(format string, args ...any) error {
 	return &MalformedError{Reason: fmt.Sprintf(format, args...)}
 }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+// Castagnoli is the CRC-32C table of all checksums in the protocol.
+var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Numbers of Frame's fields in skein.proto.
 const (
@@ -98,7 +100,7 @@ func Encode(m proto.Message, limit int) ([]byte, error) {
 	}
 	body := out[start:]
 	out = protowire.AppendTag(out, frameChecksum, protowire.Fixed32Type)
-	out = protowire.AppendFixed32(out, crc32.Checksum(body, castagnoli))
+	out = protowire.AppendFixed32(out, crc32.Checksum(body, Castagnoli))
 	if len(out) > limit {
 		return nil, &SizeError{What: string(m.ProtoReflect().Descriptor().Name()), Size: len(out), Limit: limit}
 	}
@@ -118,9 +120,9 @@ func Decode(data []byte, m proto.Message, limit int) error {
 		return err
 	}
 	if err := proto.Unmarshal(body, m); err != nil {
-		return malformed("%s: %v", name, err)
+		return Malformed("%s: %v", name, err)
 	}
-	if err := refuseUnknown(m.ProtoReflect()); err != nil {
+	if err := RefuseUnknown(m.ProtoReflect()); err != nil {
 		return err
 	}
 	return checkAuthorization(m)
@@ -136,7 +138,7 @@ func unwrap(data []byte) ([]byte, error) {
 	}
 	version, n := protowire.ConsumeVarint(rest)
 	if n < 0 {
-		return nil, malformed("truncated version")
+		return nil, Malformed("truncated version")
 	}
 	if version != Version {
 		return nil, &VersionError{Got: version}
@@ -146,19 +148,19 @@ func unwrap(data []byte) ([]byte, error) {
 	}
 	body, n := protowire.ConsumeBytes(rest)
 	if n < 0 {
-		return nil, malformed("truncated body")
+		return nil, Malformed("truncated body")
 	}
 	if rest, err = frameField(rest[n:], frameChecksum, protowire.Fixed32Type); err != nil {
 		return nil, err
 	}
 	want, n := protowire.ConsumeFixed32(rest)
 	if n < 0 {
-		return nil, malformed("truncated checksum")
+		return nil, Malformed("truncated checksum")
 	}
 	if trailing := len(rest) - n; trailing > 0 {
-		return nil, malformed("%d bytes after the frame", trailing)
+		return nil, Malformed("%d bytes after the frame", trailing)
 	}
-	if got := crc32.Checksum(body, castagnoli); got != want {
+	if got := crc32.Checksum(body, Castagnoli); got != want {
 		return nil, &ChecksumError{Got: got, Want: want}
 	}
 	return body, nil
@@ -172,11 +174,11 @@ func EnvelopeIn(data []byte, m proto.Message) (envelope []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	field := m.ProtoReflect().Descriptor().Fields().ByName(authorizationPart)
+	field := m.ProtoReflect().Descriptor().Fields().ByName(AuthorizationPart)
 	for len(body) > 0 {
 		number, wireType, n := protowire.ConsumeField(body)
 		if n < 0 {
-			return nil, malformed("truncated field")
+			return nil, Malformed("truncated field")
 		}
 		if field != nil && number == field.Number() && wireType == protowire.BytesType {
 			_, _, tag := protowire.ConsumeTag(body)
@@ -190,20 +192,20 @@ func EnvelopeIn(data []byte, m proto.Message) (envelope []byte, err error) {
 func frameField(data []byte, want protowire.Number, wantType protowire.Type) ([]byte, error) {
 	number, wireType, n := protowire.ConsumeTag(data)
 	if n < 0 {
-		return nil, malformed("truncated frame")
+		return nil, Malformed("truncated frame")
 	}
 	if number != want || wireType != wantType {
-		return nil, malformed("frame field %d of wire type %d where field %d was expected", number, wireType, want)
+		return nil, Malformed("frame field %d of wire type %d where field %d was expected", number, wireType, want)
 	}
 	return data[n:], nil
 }
 
-// refuseUnknown walks a message for fields that this build does not know: a
-// newer peer that depends on them must not be half obeyed.
-func refuseUnknown(m protoreflect.Message) error {
+// RefuseUnknown returns an error if a message has a field that this build does
+// not know. Ignoring such a field could change the meaning of a request.
+func RefuseUnknown(m protoreflect.Message) error {
 	if raw := m.GetUnknown(); len(raw) > 0 {
 		number, _, _ := protowire.ConsumeTag(raw)
-		return malformed("unknown field %d of %s", number, m.Descriptor().Name())
+		return Malformed("unknown field %d of %s", number, m.Descriptor().Name())
 	}
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
@@ -212,14 +214,14 @@ func refuseUnknown(m protoreflect.Message) error {
 			continue
 		}
 		if !f.IsList() {
-			if err := refuseUnknown(m.Get(f).Message()); err != nil {
+			if err := RefuseUnknown(m.Get(f).Message()); err != nil {
 				return err
 			}
 			continue
 		}
 		list := m.Get(f).List()
 		for k := range list.Len() {
-			if err := refuseUnknown(list.Get(k).Message()); err != nil {
+			if err := RefuseUnknown(list.Get(k).Message()); err != nil {
 				return err
 			}
 		}
@@ -235,7 +237,7 @@ func checkAuthorization(m proto.Message) error {
 		return nil
 	}
 	if n := len(carrier.GetAuthorization()); n > MaxAuthorizationBytes {
-		return &SizeError{What: authorizationPart, Size: n, Limit: MaxAuthorizationBytes}
+		return &SizeError{What: AuthorizationPart, Size: n, Limit: MaxAuthorizationBytes}
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package flightproto
+package arrowipc
 
 import (
 	"encoding/binary"
@@ -16,8 +16,8 @@ import (
 // nil where the message is not like that, well-formed or not: a reader then knows.
 func FixedRecord(schema *arrow.Schema, m *flight.FlightData) arrow.RecordBatch {
 	raw, body := m.GetDataHeader(), m.GetDataBody()
-	kind, rows, err := messageHeader(raw)
-	if err != nil || kind != headerRecordBatch || rows < 0 || rows > int64(len(body)) {
+	kind, rows, err := ReadHeader(raw)
+	if err != nil || kind != KindRecordBatch || rows < 0 || rows > int64(len(body)) {
 		return nil
 	}
 	message, _ := rootTable(raw)

@@ -1,78 +1,57 @@
-package flightproto_test
+package plancodec
 
 import (
 	"errors"
 	"math"
-	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
 	"skein/catalog"
-	"skein/flightproto"
+	"skein/flightproto/internal/wire"
+	"skein/flightproto/internal/wiretest"
 	"skein/flightproto/pb"
 	"skein/planner"
 	"skein/sqlstate"
 )
-
-// samePlan compares plans by content: types by meaning, NaN equal to itself.
-func samePlan() cmp.Options {
-	return cmp.Options{
-		cmp.Comparer(func(a, b *arrow.Schema) bool { return a == b || a != nil && b != nil && a.Equal(b) }),
-		cmp.Comparer(func(a, b arrow.DataType) bool { return arrow.TypeEqual(a, b) }),
-		cmp.Comparer(func(a, b *catalog.Table) bool { return a == b }),
-		cmpopts.EquateNaNs(),
-		cmp.Exporter(func(reflect.Type) bool { return true }),
-	}
-}
 
 // genLiterals is a short list, nil if there are none.
 func genLiterals() *rapid.Generator[[]*planner.Literal] {
 	return rapid.OneOf(rapid.Just[[]*planner.Literal](nil), rapid.SliceOfN(genLiteral(), 1, 3))
 }
 
-func resolver(table *catalog.Table) flightproto.TableResolver {
-	return func(id catalog.TableID) (*catalog.Table, error) {
-		if id != table.ID {
-			return nil, sqlstate.New(sqlstate.UndefinedTable, "no table %d", id)
-		}
-		return table, nil
-	}
-}
-
 // Fragments survive the wire unchanged, frame included.
 func TestFragmentRoundTrip(t *testing.T) {
-	table := sampleTable()
+	table := wiretest.SampleTable()
 	rapid.Check(t, func(t *rapid.T) {
 		f := &planner.Fragment{
 			ID: planner.FragmentID(rapid.Uint32().Draw(t, "id")), Assignment: planner.Assignment{Tablet: catalog.TabletID(rapid.Uint64().Draw(t, "tablet"))},
 			Operators:     rapid.SliceOfN(genOperator(table), 1, 5).Draw(t, "operators"),
 			EstimatedRows: rapid.Uint64().Draw(t, "rows"), EstimatedBytes: rapid.Uint64().Draw(t, "bytes"), MaxSpill: rapid.Uint64().Draw(t, "spill"),
 		}
-		encoded, err := flightproto.EncodeFragment(f, 3)
+		encoded, err := EncodeFragment(f, 3)
 		if err != nil {
 			t.Fatal(err)
 		}
-		raw, err := flightproto.Encode(&pb.StartRequest{Fragments: []*pb.Fragment{encoded}}, flightproto.MaxMessageBytes)
+		raw, err := wire.Encode(&pb.StartRequest{Fragments: []*pb.Fragment{encoded}}, wire.MaxMessageBytes)
 		if err != nil {
 			t.Fatal(err)
 		}
 		request := &pb.StartRequest{}
-		if err := flightproto.Decode(raw, request, flightproto.MaxMessageBytes); err != nil {
+		if err := wire.Decode(raw, request, wire.MaxMessageBytes); err != nil {
 			t.Fatal(err)
 		}
 		if got := request.GetFragments()[0].GetTabletGeneration(); got != 3 {
 			t.Fatalf("generation is %d", got)
 		}
-		back, err := flightproto.DecodeFragment(request.GetFragments()[0], resolver(table))
+		back, err := DecodeFragment(request.GetFragments()[0], wiretest.Resolver(table))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(f, back, samePlan()); diff != "" {
+		if diff := cmp.Diff(f, back, wiretest.SamePlan()); diff != "" {
 			t.Fatal(diff)
 		}
 	})
@@ -93,36 +72,36 @@ func TestExchangeRoundTrip(t *testing.T) {
 			x.BucketHigh = rapid.Uint32Range(1, x.Buckets).Draw(t, "high")
 			x.BucketLow = rapid.Uint32Range(0, x.BucketHigh-1).Draw(t, "low")
 		}
-		encoded, err := flightproto.EncodeExchange(x, "127.0.0.1:1")
+		encoded, err := EncodeExchange(x, "127.0.0.1:1")
 		if err != nil {
 			t.Fatal(err)
 		}
 		if encoded.GetProducerAddress() != "127.0.0.1:1" {
 			t.Fatalf("address is %q", encoded.GetProducerAddress())
 		}
-		back, err := flightproto.DecodeExchange(encoded)
+		back, err := DecodeExchange(encoded)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(x, back, samePlan()); diff != "" {
+		if diff := cmp.Diff(x, back, wiretest.SamePlan()); diff != "" {
 			t.Fatal(diff)
 		}
 	})
 }
 
 func TestEveryTypeCrosses(t *testing.T) {
-	for _, dt := range sampleTypes() {
-		p, err := flightproto.EncodeType(dt)
+	for _, dt := range wiretest.SampleTypes() {
+		p, err := EncodeType(dt)
 		if err != nil {
 			t.Fatal(err)
 		}
-		back, err := flightproto.DecodeType(p)
+		back, err := DecodeType(p)
 		if err != nil || !arrow.TypeEqual(dt, back) {
 			t.Errorf("%s came back as %v, %v", dt, back, err)
 		}
 	}
 	for _, dt := range []arrow.DataType{arrow.PrimitiveTypes.Uint8, arrow.StructOf(arrow.Field{Name: "a", Type: catalog.Text}), &arrow.FixedSizeBinaryType{ByteWidth: 3}} {
-		if _, err := flightproto.EncodeType(dt); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
+		if _, err := EncodeType(dt); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
 			t.Errorf("%s: %v", dt, err)
 		}
 	}
@@ -130,11 +109,11 @@ func TestEveryTypeCrosses(t *testing.T) {
 
 func TestSpecialLiterals(t *testing.T) {
 	for _, v := range []float64{math.NaN(), math.Inf(1), math.Copysign(0, -1), math.MaxFloat64} {
-		e, err := flightproto.EncodeExpr(&planner.Literal{Value: v, DataType: catalog.Double})
+		e, err := EncodeExpr(&planner.Literal{Value: v, DataType: catalog.Double})
 		if err != nil {
 			t.Fatal(err)
 		}
-		back, err := flightproto.DecodeExpr(e)
+		back, err := DecodeExpr(e)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -158,14 +137,14 @@ func TestEncodeRefusesBadPlans(t *testing.T) {
 		"no type":           &planner.FilterOp{Predicate: &planner.Column{}},
 		"no table":          &planner.TabletScan{Tablet: 1},
 	} {
-		if _, err := flightproto.EncodeFragment(&planner.Fragment{Operators: []planner.Operator{op}}, 0); err == nil {
+		if _, err := EncodeFragment(&planner.Fragment{Operators: []planner.Operator{op}}, 0); err == nil {
 			t.Errorf("%s was encoded", name)
 		}
 	}
 }
 
 func TestDecodeRefusesBadPlans(t *testing.T) {
-	table := sampleTable()
+	table := wiretest.SampleTable()
 	version := table.Version
 	boolean := &pb.Type{Name: "boolean"}
 	filter := func(e *pb.Expr) *pb.Operator {
@@ -191,21 +170,21 @@ func TestDecodeRefusesBadPlans(t *testing.T) {
 		"aggregate argument": {Kind: &pb.Operator_PartialAggregate{PartialAggregate: &pb.Aggregate{
 			Calls: []*pb.AggCall{{Func: "sum", Arg: -2, Type: boolean}}}}},
 	} {
-		_, err := flightproto.DecodeFragment(&pb.Fragment{Operators: []*pb.Operator{op}}, resolver(table))
-		var form *flightproto.MalformedError
+		_, err := DecodeFragment(&pb.Fragment{Operators: []*pb.Operator{op}}, wiretest.Resolver(table))
+		var form *wire.MalformedError
 		if !errors.As(err, &form) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	_, err := flightproto.DecodeFragment(&pb.Fragment{Operators: []*pb.Operator{scan(404, 1)}}, resolver(table))
+	_, err := DecodeFragment(&pb.Fragment{Operators: []*pb.Operator{scan(404, 1)}}, wiretest.Resolver(table))
 	if sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
 		t.Errorf("the resolver's error became %v", err)
 	}
-	_, err = flightproto.DecodeFragment(&pb.Fragment{Operators: []*pb.Operator{scan(uint64(table.ID), 99)}}, resolver(table))
-	if sqlstate.CodeOf(err) != sqlstate.SerializationFailure || flightproto.ReasonOf(err) != flightproto.TabletSplit {
+	_, err = DecodeFragment(&pb.Fragment{Operators: []*pb.Operator{scan(uint64(table.ID), 99)}}, wiretest.Resolver(table))
+	if sqlstate.CodeOf(err) != sqlstate.SerializationFailure || wire.ReasonOf(err) != wire.TabletSplit {
 		t.Errorf("a tablet that the table has no more: %v", err)
 	}
-	if _, err := flightproto.DecodeExchange(&pb.Exchange{Kind: "teleport"}); err == nil || !strings.Contains(err.Error(), "teleport") {
+	if _, err := DecodeExchange(&pb.Exchange{Kind: "teleport"}); err == nil || !strings.Contains(err.Error(), "teleport") {
 		t.Errorf("unknown exchange kind: %v", err)
 	}
 }

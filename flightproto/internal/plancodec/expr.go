@@ -1,4 +1,4 @@
-package flightproto
+package plancodec
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/planner"
 )
@@ -261,12 +262,12 @@ func DecodeExpr(e *pb.Expr) (planner.Expr, error) {
 		}
 		return &planner.Param{Ordinal: int(k.Param.GetOrdinal()), DataType: dt}, nil
 	}
-	return nil, malformed("expression without a kind")
+	return nil, wire.Malformed("expression without a kind")
 }
 
 func decodeOperand(e *pb.Expr) (planner.Expr, error) {
 	if e == nil {
-		return nil, malformed("expression lacks an operand")
+		return nil, wire.Malformed("expression lacks an operand")
 	}
 	return DecodeExpr(e)
 }
@@ -338,7 +339,7 @@ func decodeLiteral(l *pb.Literal) (*planner.Literal, error) {
 		return nil, err
 	}
 	if !literalFits(dt, l) {
-		return nil, malformed("literal of type %s holds a %T", l.GetType().GetName(), l.GetValue())
+		return nil, wire.Malformed("literal of type %s holds a %T", l.GetType().GetName(), l.GetValue())
 	}
 	out := &planner.Literal{DataType: dt}
 	switch v := l.GetValue().(type) {

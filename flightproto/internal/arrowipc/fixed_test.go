@@ -1,4 +1,4 @@
-package flightproto
+package arrowipc
 
 import (
 	"math/rand/v2"
@@ -9,12 +9,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/flightproto/internal/wiretest"
 )
 
 // written is what arrow-go sends of a record: the schema and the rows.
 func written(t testing.TB, record arrow.RecordBatch, options ...ipc.Option) []*flight.FlightData {
 	t.Helper()
-	to := &forwardStream{}
+	to := &wiretest.Stream{}
 	w := flight.NewRecordWriter(to, append(options, ipc.WithSchema(record.Schema()))...)
 	if err := w.Write(record); err != nil {
 		t.Fatal(err)
@@ -22,7 +24,7 @@ func written(t testing.TB, record arrow.RecordBatch, options ...ipc.Option) []*f
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return to.sent
+	return to.Sent
 }
 
 func parameters(t testing.TB, mem memory.Allocator) arrow.RecordBatch {

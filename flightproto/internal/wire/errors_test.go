@@ -1,4 +1,4 @@
-package flightproto_test
+package wire
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"skein/flightproto"
 	"skein/sqlstate"
 )
 
@@ -46,14 +45,14 @@ func TestErrorsSurviveTheWire(t *testing.T) {
 	} {
 		original := sqlstate.New(c.code, "relation %q is odd", "t").WithDetail("the detail").WithHint("the hint").At(17)
 		wrapped := fmt.Errorf("running fragment 3: %w", original)
-		st := flightproto.ToStatus(flightproto.WithReason(flightproto.TabletMoved, wrapped))
+		st := ToStatus(WithReason(TabletMoved, wrapped))
 		if got := status.Code(st); got != c.want {
 			t.Errorf("%s became %s, want %s", c.code, got, c.want)
 		}
 		if text := st.Error(); !strings.Contains(text, string(c.code)) || !strings.Contains(text, "is odd") {
 			t.Errorf("%s: text is %q", c.code, text)
 		}
-		back := flightproto.FromStatus(st)
+		back := FromStatus(st)
 		var e *sqlstate.Error
 		if !errors.As(back, &e) {
 			t.Fatalf("%s came back as %T", c.code, back)
@@ -62,10 +61,10 @@ func TestErrorsSurviveTheWire(t *testing.T) {
 			e.Hint != original.Hint || e.Position != original.Position || e.Error() != original.Error() {
 			t.Errorf("%s came back as %+v", c.code, e)
 		}
-		if flightproto.ReasonOf(back) != flightproto.TabletMoved {
-			t.Errorf("%s: reason is %q", c.code, flightproto.ReasonOf(back))
+		if ReasonOf(back) != TabletMoved {
+			t.Errorf("%s: reason is %q", c.code, ReasonOf(back))
 		}
-		if again := flightproto.ToStatus(back); again.Error() != st.Error() {
+		if again := ToStatus(back); again.Error() != st.Error() {
 			t.Errorf("%s was forwarded as %v, was %v", c.code, again, st)
 		}
 	}
@@ -81,7 +80,7 @@ func TestStatusOfOtherErrors(t *testing.T) {
 		"cancelled":  {fmt.Errorf("reading: %w", context.Canceled), codes.Canceled, sqlstate.QueryCanceled, context.Canceled},
 		"timeout":    {context.DeadlineExceeded, codes.DeadlineExceeded, sqlstate.QueryCanceled, context.DeadlineExceeded},
 		"internal":   {errors.New("nil map"), codes.Internal, sqlstate.InternalError, nil},
-		"oversize":   {&flightproto.SizeError{What: "x", Size: 2, Limit: 1}, codes.InvalidArgument, sqlstate.ProtocolViolation, nil},
+		"oversize":   {&SizeError{What: "x", Size: 2, Limit: 1}, codes.InvalidArgument, sqlstate.ProtocolViolation, nil},
 		"bad utf-8":  {sqlstate.New(sqlstate.InvalidByteSequence, "bad \xff byte"), codes.InvalidArgument, sqlstate.InvalidByteSequence, nil},
 		"long":       {sqlstate.New(sqlstate.InvalidText, "%s", strings.Repeat("é", 1<<20)), codes.InvalidArgument, sqlstate.InvalidText, nil},
 		"bare grpc":  {status.Error(codes.Unavailable, "connection refused"), codes.Unavailable, sqlstate.ConnectionFailure, nil},
@@ -89,8 +88,8 @@ func TestStatusOfOtherErrors(t *testing.T) {
 		"too large":  {status.Error(codes.ResourceExhausted, "message"), codes.ResourceExhausted, sqlstate.TooManyRequests, nil},
 		"unknown":    {status.Error(codes.FailedPrecondition, "hm"), codes.FailedPrecondition, sqlstate.InternalError, nil},
 	} {
-		st := flightproto.ToStatus(c.err)
-		back := flightproto.FromStatus(st)
+		st := ToStatus(c.err)
+		back := FromStatus(st)
 		if status.Code(st) != c.code || sqlstate.CodeOf(back) != c.state || c.is != nil && !errors.Is(back, c.is) {
 			t.Errorf("%s: status %s, came back as %v", name, status.Code(st), back)
 		}
@@ -98,13 +97,13 @@ func TestStatusOfOtherErrors(t *testing.T) {
 			t.Errorf("%s: status is %d bytes", name, len(st.Error()))
 		}
 	}
-	if flightproto.ToStatus(nil) != nil || flightproto.FromStatus(nil) != nil || flightproto.FromStatus(io.EOF) != io.EOF {
+	if ToStatus(nil) != nil || FromStatus(nil) != nil || FromStatus(io.EOF) != io.EOF {
 		t.Error("nil and the end of a stream are not errors of a peer")
 	}
-	if local := errors.New("local"); flightproto.FromStatus(local) != local {
+	if local := errors.New("local"); FromStatus(local) != local {
 		t.Error("local errors are not the peer's")
 	}
-	if got := flightproto.ReasonOf(flightproto.FromStatus(status.Error(codes.Unavailable, "gone"))); got != flightproto.Unavailable {
+	if got := ReasonOf(FromStatus(status.Error(codes.Unavailable, "gone"))); got != Unavailable {
 		t.Errorf("reason of a lost connection is %q", got)
 	}
 }

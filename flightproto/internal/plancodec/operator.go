@@ -1,9 +1,10 @@
-package flightproto
+package plancodec
 
 import (
 	"fmt"
 
 	"skein/catalog"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/planner"
 	"skein/sqlstate"
@@ -247,7 +248,7 @@ func decodeOperator(p *pb.Operator, tables TableResolver) (planner.Operator, err
 	case *pb.Operator_Limit:
 		return &planner.LimitOp{Limit: k.Limit.GetLimit(), Offset: k.Limit.GetOffset()}, nil
 	}
-	return nil, malformed("operator without a kind")
+	return nil, wire.Malformed("operator without a kind")
 }
 
 func decodeScan(p *pb.TabletScan, tables TableResolver) (planner.Operator, error) {
@@ -256,17 +257,17 @@ func decodeScan(p *pb.TabletScan, tables TableResolver) (planner.Operator, error
 		return nil, err
 	}
 	if _, ok := table.Tablet(catalog.TabletID(p.GetTabletId())); !ok {
-		return nil, TabletReplaced(table, catalog.TabletID(p.GetTabletId()))
+		return nil, wire.TabletReplaced(table, catalog.TabletID(p.GetTabletId()))
 	}
 	if v := p.GetTableVersion(); v != table.Version {
-		return nil, WithReason(StaleMetadata, sqlstate.New(sqlstate.SerializationFailure,
+		return nil, wire.WithReason(wire.StaleMetadata, sqlstate.New(sqlstate.SerializationFailure,
 			"the plan is for version %d of table %s, which is at version %d here", v, table.QualifiedName(), table.Version).
 			WithHint("Run the statement again."))
 	}
 	var projection []int
 	for _, c := range p.GetProjection() {
 		if !planner.ValidProjection(table, int(c)) {
-			return nil, malformed("scan of column %d of table %s, which has %d", c, table.QualifiedName(), len(table.Columns))
+			return nil, wire.Malformed("scan of column %d of table %s, which has %d", c, table.QualifiedName(), len(table.Columns))
 		}
 		projection = append(projection, int(c))
 	}
@@ -285,7 +286,7 @@ func decodeValues(p *pb.ValuesSource) (planner.Operator, error) {
 		return nil, err
 	}
 	if schema == nil {
-		return nil, malformed("values without a schema")
+		return nil, wire.Malformed("values without a schema")
 	}
 	out := &planner.ValuesSource{Schema: schema}
 	for i, row := range p.GetRows() {
@@ -294,7 +295,7 @@ func decodeValues(p *pb.ValuesSource) (planner.Operator, error) {
 			return nil, err
 		}
 		if len(values) != schema.NumFields() {
-			return nil, malformed("row %d of values has %d columns instead of %d", i, len(values), schema.NumFields())
+			return nil, wire.Malformed("row %d of values has %d columns instead of %d", i, len(values), schema.NumFields())
 		}
 		out.Rows = append(out.Rows, values)
 	}
@@ -311,7 +312,7 @@ func decodeProject(p *pb.ProjectOp) (planner.Operator, error) {
 		return nil, err
 	}
 	if schema == nil || schema.NumFields() != len(exprs) {
-		return nil, malformed("projection of %d expressions has another schema", len(exprs))
+		return nil, wire.Malformed("projection of %d expressions has another schema", len(exprs))
 	}
 	return &planner.ProjectOp{Exprs: exprs, Schema: schema}, nil
 }

@@ -1,0 +1,3 @@
+// Package wiretest provides sample plans and Arrow messages for the tests of
+// flightproto and its internal packages.
+package wiretest
