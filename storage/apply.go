@@ -6,6 +6,11 @@ import (
 	"slices"
 
 	"skein/sqlstate"
+	"skein/storage/internal/command"
+	"skein/storage/internal/disk"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
 )
 
 // applier applies commands in one atomic batch. It changes the tablet's state in
@@ -15,7 +20,7 @@ type applier struct {
 	t     *Tablet
 	st    *tabletState
 	index uint64
-	batch *writeBatch
+	batch *kv.Batch
 	dead  []deadSegment
 	// grown says that rows were committed, so compaction may have work.
 	grown bool
@@ -28,7 +33,7 @@ type applier struct {
 // returns one result per command. The effect and the index become visible and
 // survive a crash together, whatever their size. An error comes from the disk,
 // never from a command: the replica must stop.
-func (t *Tablet) Apply(index uint64, commands ...Command) ([]Result, error) {
+func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Result, error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
 	if err := t.failure(); err != nil {
@@ -37,9 +42,9 @@ func (t *Tablet) Apply(index uint64, commands ...Command) ([]Result, error) {
 	if err := t.store.CheckSpace(); err != nil {
 		return nil, err // nothing was changed: the tablet itself is fine
 	}
-	a := &applier{t: t, st: t.state, index: index, batch: t.store.newAtomicBatch()}
-	defer a.batch.discard()
-	results := make([]Result, len(commands))
+	a := &applier{t: t, st: t.state, index: index, batch: t.store.db.NewAtomicBatch()}
+	defer a.batch.Discard()
+	results := make([]command.Result, len(commands))
 	for i, c := range commands {
 		res, err := a.apply(c)
 		if err != nil {
@@ -47,11 +52,11 @@ func (t *Tablet) Apply(index uint64, commands ...Command) ([]Result, error) {
 		}
 		results[i] = res
 	}
-	t.store.opts.fault(FaultApplyCommit)
+	t.store.opts.fault(kv.FaultApplyCommit)
 	if err := a.flush(max(index, t.state.counters.applied)); err != nil {
 		return nil, t.fail(err)
 	}
-	t.store.opts.fault(FaultApplied)
+	t.store.opts.fault(kv.FaultApplied)
 	t.publish()
 	t.bury(deadData{space: a.st.space, instance: a.st.instance, segments: a.dead})
 	if a.grown {
@@ -69,94 +74,94 @@ func (a *applier) flush(applied uint64) error {
 	if err := a.set([]byte{keyApplied}, a.st.counters.encode()); err != nil {
 		return err
 	}
-	return ioError(a.batch.commit(), "writing tablet %d", a.t.id)
+	return disk.WrapError(a.batch.Commit(), "writing tablet %d", a.t.id)
 }
 
 func (a *applier) set(key, value []byte) error {
-	return ioError(a.batch.set(entryOf(a.st.space.key(key), value)), "writing tablet %d", a.t.id)
+	return disk.WrapError(a.batch.Set(a.st.space.Key(key), value), "writing tablet %d", a.t.id)
 }
 
 func (a *applier) delete(key []byte) error {
-	return ioError(a.batch.delete(a.st.space.key(key)), "writing tablet %d", a.t.id)
+	return disk.WrapError(a.batch.Delete(a.st.space.Key(key)), "writing tablet %d", a.t.id)
 }
 
-// read is a keyReader that sees what the batch wrote.
+// read is a ReadFunc that sees what the batch wrote.
 func (a *applier) read(key []byte, read func([]byte) error) error {
-	return viewItem(a.batch.txn, key, read)
+	return kv.Read(a.batch.Txn(), key, read)
 }
 
-func (a *applier) apply(c Command) (Result, error) {
-	if res, ok := a.st.finished[c.txn()]; ok {
+func (a *applier) apply(c command.Command) (command.Result, error) {
+	if res, ok := a.st.finished[command.TxnOf(c)]; ok {
 		return repeated(c, res), nil
 	}
 	if res, refused := a.refused(c); refused {
 		return res, nil
 	}
 	switch c := c.(type) {
-	case Stage:
+	case command.Stage:
 		return a.stage(c)
-	case Prepare:
+	case command.Prepare:
 		return a.prepare(c)
-	case Commit:
+	case command.Commit:
 		return a.commit(c)
-	case Abort:
+	case command.Abort:
 		res, err := a.finish(c.Txn, abortedResult(c.Txn))
 		return repeated(c, res), err
-	case Resolve:
+	case command.Resolve:
 		return a.resolve(c)
-	case StageDelete:
+	case command.StageDelete:
 		return a.stageDelete(c)
-	case Truncate:
+	case command.Truncate:
 		return a.truncate(c)
-	case Hold:
+	case command.Hold:
 		a.st.counters.hold(c)
-		return Result{}, nil
-	case Begin:
+		return command.Result{}, nil
+	case command.Begin:
 		return a.begin(c)
-	case Seal:
+	case command.Seal:
 		return a.seal(c), nil
-	case Adopt:
+	case command.Adopt:
 		return a.adopt(c)
 	}
-	return Result{}, fmt.Errorf("unknown command %T", c)
+	return command.Result{}, fmt.Errorf("unknown command %T", c)
 }
 
-func abortedResult(txn string) Result {
-	return Result{Outcome: Aborted, Err: sqlstate.New(sqlstate.SerializationFailure,
+func abortedResult(txn string) command.Result {
+	return command.Result{Outcome: command.Aborted, Err: sqlstate.New(sqlstate.SerializationFailure,
 		"transaction %s was aborted", txn).WithHint("run the transaction again")}
 }
 
 // repeated is the answer to a command of a finished transaction. Whoever wants
 // a transaction aborted is told why only if it is not.
-func repeated(c Command, res Result) Result {
-	_, aborts := c.(Abort)
-	_, asks := c.(Resolve)
+func repeated(c command.Command, res command.Result) command.Result {
+	_, aborts := c.(command.Abort)
+	_, asks := c.(command.Resolve)
 	switch {
-	case res.Outcome == Aborted && (aborts || asks):
+	case res.Outcome == command.Aborted && (aborts || asks):
 		res.Err = nil
-	case res.Outcome == Committed && aborts:
-		res.Err = sqlstate.New(sqlstate.UnknownTxnOutcome, "transaction %s is committed and cannot be aborted", c.txn())
+	case res.Outcome == command.Committed && aborts:
+		res.Err = sqlstate.New(sqlstate.UnknownTxnOutcome, "transaction %s is committed and cannot be aborted", command.TxnOf(c))
 	}
 	return res
 }
 
 // refuse answers a step that makes no sense, leaving the transaction alone.
-func refuse(o Outcome, format string, args ...any) Result {
-	return Result{Outcome: o, Err: sqlstate.New(sqlstate.ProtocolViolation, format, args...)}
+func refuse(o command.Outcome, format string, args ...any) command.Result {
+	return command.Result{Outcome: o, Err: sqlstate.New(sqlstate.ProtocolViolation, format, args...)}
 }
 
 // abort finishes a transaction because of an error.
-func (a *applier) abort(txn string, why *sqlstate.Error) (Result, error) {
-	return a.finish(txn, Result{Outcome: Aborted, Err: why})
+func (a *applier) abort(txn string, why *sqlstate.Error) (command.Result, error) {
+	return a.finish(txn, command.Result{Outcome: command.Aborted, Err: why})
 }
 
-func (a *applier) stage(c Stage) (Result, error) {
+func (a *applier) stage(c command.Stage) (command.Result, error) {
 	tx := a.st.txns[c.Txn]
 	if tx != nil && tx.prepared {
 		if s := tx.segments[c.Seq]; s != nil && c.Part < s.parts && s.has(c.Part) {
-			return Result{Outcome: Prepared}, nil
+			return command.Result{Outcome: command.Prepared}, nil
 		}
-		return refuse(Prepared, "transaction %s is prepared: it cannot stage segment %d", c.Txn, c.Seq), nil
+		return refuse(command.Prepared, "transaction %s is prepared: it cannot stage segment %d", c.Txn, c.Seq), nil
 	}
 	if err := checkStage(c, tx); err != nil {
 		return a.abort(c.Txn, err)
@@ -167,27 +172,27 @@ func (a *applier) stage(c Stage) (Result, error) {
 		s = a.newStaged(tx, c.Seq, c.Parts, c.OnConflict)
 	}
 	if s.has(c.Part) {
-		return Result{Outcome: Staged}, nil
+		return command.Result{Outcome: command.Staged}, nil
 	}
 	if why, err := a.addPart(s, c.Part, c.Data); why != nil || err != nil {
 		if why != nil {
 			return a.abort(c.Txn, why)
 		}
-		return Result{}, err
+		return command.Result{}, err
 	}
-	a.t.store.opts.fault(FaultStagePart)
+	a.t.store.opts.fault(kv.FaultStagePart)
 	s.saved = true
-	return Result{Outcome: Staged}, a.set(stagedKey(c.Txn, c.Seq), s.encode())
+	return command.Result{Outcome: command.Staged}, a.set(stagedKey(c.Txn, c.Seq), s.encode())
 }
 
-func checkStage(c Stage, tx *transaction) *sqlstate.Error {
+func checkStage(c command.Stage, tx *transaction) *sqlstate.Error {
 	switch {
-	case c.Parts == 0 || c.Parts > maxParts || c.Part >= c.Parts:
+	case c.Parts == 0 || c.Parts > command.MaxParts || c.Part >= c.Parts:
 		return sqlstate.New(sqlstate.ProtocolViolation, "part %d of %d of a segment", c.Part, c.Parts)
-	case len(c.Data) == 0 || len(c.Data) > 2*MaxPartBytes:
+	case len(c.Data) == 0 || len(c.Data) > 2*segment.MaxPartBytes:
 		return sqlstate.New(sqlstate.ProtocolViolation, "a segment part of %d bytes", len(c.Data))
-	case c.Seq >= maxSegments:
-		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a transaction stages more than %d segments in one tablet", maxSegments).
+	case c.Seq >= command.MaxSegments:
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a transaction stages more than %d segments in one tablet", command.MaxSegments).
 			WithHint("load the data in several transactions")
 	}
 	if tx != nil && tx.segments[c.Seq] != nil && tx.segments[c.Seq].parts != c.Parts {
@@ -199,7 +204,7 @@ func checkStage(c Stage, tx *transaction) *sqlstate.Error {
 	return nil
 }
 
-func (a *applier) newStaged(tx *transaction, seq, parts uint32, mode ConflictMode) *stagedSegment {
+func (a *applier) newStaged(tx *transaction, seq, parts uint32, mode command.ConflictMode) *stagedSegment {
 	s := &stagedSegment{
 		id: a.st.counters.nextSegment, seq: seq, parts: parts, mode: mode,
 		got: make([]byte, (parts+7)/8), index: a.index,
@@ -213,12 +218,12 @@ func (a *applier) newStaged(tx *transaction, seq, parts uint32, mode ConflictMod
 // sender's fault, not the store's.
 func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate.Error, error) {
 	if part == 0 {
-		meta, err := decodeSegmentMeta(data)
+		meta, err := segment.DecodeMeta(data)
 		if err == nil {
-			err = meta.matches(a.t.Table())
+			err = meta.CheckTable(a.t.Table())
 		}
-		if err == nil && meta.parts != int(s.parts) {
-			err = fmt.Errorf("a segment of %d parts came in %d", meta.parts, s.parts)
+		if err == nil && meta.Parts != int(s.parts) {
+			err = fmt.Errorf("a segment of %d parts came in %d", meta.Parts, s.parts)
 		}
 		if err != nil {
 			return sqlstate.New(sqlstate.ProtocolViolation, "staging rows: %w", err), nil
@@ -230,14 +235,14 @@ func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate
 	return nil, a.set(partKey(s.id, int(part)), data)
 }
 
-func (a *applier) prepare(c Prepare) (Result, error) {
+func (a *applier) prepare(c command.Prepare) (command.Result, error) {
 	tx := a.st.transaction(c.Txn)
 	if tx.prepared {
-		return Result{Outcome: Prepared}, nil
+		return command.Result{Outcome: command.Prepared}, nil
 	}
 	why, err := a.check(tx, c.Segments, c.Deletes)
 	if err != nil {
-		return Result{}, err
+		return command.Result{}, err
 	}
 	if why != nil {
 		return a.abort(c.Txn, why)
@@ -245,9 +250,9 @@ func (a *applier) prepare(c Prepare) (Result, error) {
 	tx.prepared, tx.primary, tx.floor, tx.promised = true, c.Primary, max(c.Floor, a.st.counters.floor(c.Bounds)), c.Segments
 	err = tx.decidedRecords(func(number uint32, value []byte) error { return a.set(decidedKey(c.Txn, number), value) })
 	if err != nil {
-		return Result{}, err
+		return command.Result{}, err
 	}
-	return Result{Outcome: Prepared}, a.set(preparedKey(c.Txn), tx.encode())
+	return command.Result{Outcome: command.Prepared}, a.set(preparedKey(c.Txn), tx.encode())
 }
 
 // check decides what a transaction will do, or reports why it cannot commit:
@@ -271,7 +276,7 @@ func (a *applier) check(tx *transaction, promised, lists uint32) (*sqlstate.Erro
 		return a.checkKeys(tx, segments)
 	}
 	for _, s := range segments {
-		e.inserted += uint64(s.meta.rows)
+		e.inserted += uint64(s.meta.Rows)
 	}
 	return nil, nil
 }
@@ -293,7 +298,7 @@ func (t *transaction) inOrder(promised uint32) ([]*stagedSegment, *sqlstate.Erro
 	return out, nil
 }
 
-func (a *applier) commit(c Commit) (Result, error) {
+func (a *applier) commit(c command.Commit) (command.Result, error) {
 	tx := a.st.transaction(c.Txn)
 	if c.Timestamp == 0 {
 		return refuse(tx.outcome(), "transaction %s commits without a timestamp", c.Txn), nil
@@ -305,16 +310,16 @@ func (a *applier) commit(c Commit) (Result, error) {
 	if tx.prepared {
 		switch least := max(tx.floor, tx.snapshot()); {
 		case segments != tx.promised || len(c.InlineDelete) > 0:
-			return refuse(Prepared, "transaction %s prepared %d segments, not %d", c.Txn, tx.promised, segments), nil
+			return refuse(command.Prepared, "transaction %s prepared %d segments, not %d", c.Txn, tx.promised, segments), nil
 		case c.Timestamp <= least:
-			return refuse(Prepared, "transaction %s was to commit above %d, not at %d", c.Txn, least, c.Timestamp), nil
+			return refuse(command.Prepared, "transaction %s was to commit above %d, not at %d", c.Txn, least, c.Timestamp), nil
 		}
 		return a.land(tx, c.Timestamp)
 	}
 	c.Timestamp = max(c.Timestamp, a.st.counters.floor(c.Bounds)+1)
 	why, err := a.checkUnprepared(tx, c, segments)
 	if err != nil {
-		return Result{}, err
+		return command.Result{}, err
 	}
 	if why != nil {
 		return a.abort(c.Txn, why)
@@ -323,9 +328,9 @@ func (a *applier) commit(c Commit) (Result, error) {
 }
 
 // checkUnprepared stages what the command carries and does what Prepare does.
-func (a *applier) checkUnprepared(tx *transaction, c Commit, segments uint32) (*sqlstate.Error, error) {
+func (a *applier) checkUnprepared(tx *transaction, c command.Commit, segments uint32) (*sqlstate.Error, error) {
 	if len(c.Inline) > 0 {
-		if tx.segments[c.Segments] != nil || segments > maxSegments {
+		if tx.segments[c.Segments] != nil || segments > command.MaxSegments {
 			return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s has staged more than %d segments", c.Txn, c.Segments), nil
 		}
 		why, err := a.addPart(a.newStaged(tx, c.Segments, 1, c.OnConflict), 0, c.Inline)
@@ -338,7 +343,7 @@ func (a *applier) checkUnprepared(tx *transaction, c Commit, segments uint32) (*
 		if tx.deletes[c.Deletes] != nil {
 			return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s has staged more than %d lists of rows to delete", c.Txn, c.Deletes), nil
 		}
-		tx.deletes[c.Deletes] = &stagedDelete{rows: rowSetOf(c.InlineDelete), index: a.index}
+		tx.deletes[c.Deletes] = &stagedDelete{rows: manifest.NewRowSet(c.InlineDelete), index: a.index}
 		lists++
 	}
 	if c.Timestamp <= tx.snapshot() {
@@ -350,24 +355,24 @@ func (a *applier) checkUnprepared(tx *transaction, c Commit, segments uint32) (*
 	return a.check(tx, segments, lists)
 }
 
-func (a *applier) resolve(c Resolve) (Result, error) {
+func (a *applier) resolve(c command.Resolve) (command.Result, error) {
 	if tx := a.st.txns[c.Txn]; tx != nil && tx.prepared && tx.primary != a.t.id {
-		return Result{Outcome: Prepared}, nil
+		return command.Result{Outcome: command.Prepared}, nil
 	}
 	res, err := a.finish(c.Txn, abortedResult(c.Txn))
 	return repeated(c, res), err
 }
 
 // finish records the outcome of a transaction and forgets the rest of it.
-func (a *applier) finish(txn string, res Result) (Result, error) {
+func (a *applier) finish(txn string, res command.Result) (command.Result, error) {
 	if tx := a.st.txns[txn]; tx != nil {
-		if err := a.forget(tx, res.Outcome == Aborted); err != nil {
-			return Result{}, err
+		if err := a.forget(tx, res.Outcome == command.Aborted); err != nil {
+			return command.Result{}, err
 		}
 	}
 	st := a.st
-	if err := a.set(finishedKey(st.counters.finished), encodeFinished(txn, res)); err != nil {
-		return Result{}, err
+	if err := a.set(finishedKey(st.counters.finished), command.EncodeFinished(txn, res)); err != nil {
+		return command.Result{}, err
 	}
 	st.finished[txn] = res
 	st.order = append(st.order, txn)
@@ -375,7 +380,7 @@ func (a *applier) finish(txn string, res Result) (Result, error) {
 	if len(st.order) > maxFinished {
 		oldest := st.counters.finished - uint64(len(st.order))
 		if err := a.delete(finishedKey(oldest)); err != nil {
-			return Result{}, err
+			return command.Result{}, err
 		}
 		delete(st.finished, st.order[0])
 		st.order = st.order[1:]
@@ -412,7 +417,7 @@ func (a *applier) forget(tx *transaction, dropData bool) error {
 		if dropData {
 			chunks := 0
 			if s.meta != nil {
-				chunks = len(s.meta.columns)
+				chunks = len(s.meta.Columns)
 			}
 			a.dead = append(a.dead, deadSegment{id: s.id, parts: int(s.parts), chunks: chunks})
 		}

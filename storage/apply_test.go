@@ -9,11 +9,13 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/command"
+	"skein/storage/internal/vectortest"
 )
 
 func TestRepeatedStepsAnswerAlike(t *testing.T) {
-	tab := mustTablet(t, openTest(t, t.TempDir()), intsTable())
-	seg := encoded(t, tab.Table(), intsBatch(1, 2, 3))
+	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
+	seg := encoded(t, tab.Table(), vectortest.IntsBatch(1, 2, 3))
 	stage := stages("a", 0, seg)[0]
 	for range 2 {
 		mustOutcome(t, tab, Staged, stage)
@@ -42,9 +44,9 @@ func TestRepeatedStepsAnswerAlike(t *testing.T) {
 }
 
 func TestRefusedSteps(t *testing.T) {
-	tab := mustTablet(t, openTest(t, t.TempDir()), intsTable())
-	seg := func(keys ...int64) *Segment { return encoded(t, tab.Table(), intsBatch(keys...)) }
-	other := encoded(t, tableOf(nil, catalog.Text), batchOf(columnar.NewConst(catalog.Text, []byte("x"), 1)))
+	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
+	seg := func(keys ...int64) *Segment { return encoded(t, tab.Table(), vectortest.IntsBatch(keys...)) }
+	other := encoded(t, vectortest.TableOf(nil, catalog.Text), vectortest.BatchOf(columnar.NewConst(catalog.Text, []byte("x"), 1)))
 	mustOutcome(t, tab, Staged, stages("short", 0, seg(1))...)
 	mustOutcome(t, tab, Staged, stages("hole", 1, seg(2))...)
 	mustOutcome(t, tab, Staged, stages("fixed", 0, seg(3))...)
@@ -63,7 +65,7 @@ func TestRefusedSteps(t *testing.T) {
 		"another table's segment":      {stages("alien", 0, other)[0], Aborted, sqlstate.ProtocolViolation},
 		"garbage":                      {Stage{Txn: "junk", Parts: 1, Data: []byte("junk")}, Aborted, sqlstate.ProtocolViolation},
 		"part out of range":            {Stage{Txn: "part", Part: 1, Parts: 1, Data: []byte("x")}, Aborted, sqlstate.ProtocolViolation},
-		"too many segments":            {Stage{Txn: "many", Seq: maxSegments, Parts: 1, Data: []byte("x")}, Aborted, sqlstate.ProgramLimitExceeded},
+		"too many segments":            {Stage{Txn: "many", Seq: command.MaxSegments, Parts: 1, Data: []byte("x")}, Aborted, sqlstate.ProgramLimitExceeded},
 	} {
 		r := apply(t, tab, tc.command)[0]
 		if r.Outcome != tc.want || r.Err == nil || r.Err.Code != tc.code {
@@ -77,7 +79,7 @@ func TestRefusedSteps(t *testing.T) {
 }
 
 func TestDuplicateKeys(t *testing.T) {
-	table := tableOf([]int{1, 0}, catalog.BigInt, catalog.Text)
+	table := vectortest.TableOf([]int{1, 0}, catalog.BigInt, catalog.Text)
 	table.Columns[1].Name = "Name"
 	row := func(pairs ...any) *columnar.Batch {
 		nums, err := columnar.NewBuilder(catalog.BigInt)
@@ -94,7 +96,7 @@ func TestDuplicateKeys(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		return batchOf(nums.Finish(), names.Finish())
+		return vectortest.BatchOf(nums.Finish(), names.Finish())
 	}
 	tab := mustTablet(t, openTest(t, t.TempDir()), table)
 	if r := insert(t, tab, "base", 1, row(1, "a", 2, "b", 1, "b")); r.Outcome != Committed {
@@ -133,11 +135,11 @@ func TestDuplicateKeys(t *testing.T) {
 }
 
 func TestLargeSegmentsWithInterleavedKeys(t *testing.T) {
-	tab := mustTablet(t, openTest(t, t.TempDir()), intsTable())
+	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
 	keys := make([]int64, 20000)
 	commit := func(txn string, extra ...int64) Result {
 		all := append(slices.Clone(keys), extra...)
-		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, tab.Table(), intsBatch(all...)))...)
+		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, tab.Table(), vectortest.IntsBatch(all...)))...)
 		return apply(t, tab, Commit{Txn: txn, Segments: 1, Timestamp: 1})[0]
 	}
 	for lane := range int64(3) {
@@ -159,9 +161,9 @@ func TestLargeSegmentsWithInterleavedKeys(t *testing.T) {
 
 func TestResolve(t *testing.T) {
 	s := openTest(t, t.TempDir())
-	tab := mustTablet(t, s, intsTable())
+	tab := mustTablet(t, s, vectortest.IntsTable())
 	prepare := func(txn string, key int64, primary catalog.TabletID) {
-		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, tab.Table(), intsBatch(key)))...)
+		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, tab.Table(), vectortest.IntsBatch(key)))...)
 		mustOutcome(t, tab, Prepared, Prepare{Txn: txn, Segments: 1, Primary: primary, Floor: 20})
 	}
 	prepare("mine", 1, testTablet)
@@ -199,8 +201,8 @@ func TestResolve(t *testing.T) {
 func TestOutcomesAreForgottenByLogOrder(t *testing.T) {
 	dir := t.TempDir()
 	s := openTest(t, dir)
-	tab := mustTablet(t, s, intsTable())
-	if r := insert(t, tab, "first", 1, intsBatch(1)); r.Outcome != Committed {
+	tab := mustTablet(t, s, vectortest.IntsTable())
+	if r := insert(t, tab, "first", 1, vectortest.IntsBatch(1)); r.Outcome != Committed {
 		t.Fatal(r.Err)
 	}
 	var batch []Command
@@ -220,80 +222,8 @@ func TestOutcomesAreForgottenByLogOrder(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	again := mustTablet(t, openTest(t, dir), intsTable())
+	again := mustTablet(t, openTest(t, dir), vectortest.IntsTable())
 	if !slices.Equal(again.state.order, tab.state.order) || again.state.counters != tab.state.counters {
 		t.Error("the outcomes differ after opening again")
 	}
-}
-
-func TestCommandRoundTrip(t *testing.T) {
-	for _, c := range []Command{
-		Stage{Txn: "a", Seq: 1, Part: 2, Parts: 3, Data: []byte("data")},
-		Prepare{Txn: "b", Segments: 4, Primary: 5, Floor: 6},
-		Commit{Txn: "c", Segments: 7, Timestamp: 1 << 60, Inline: []byte("inline")},
-		Abort{Txn: "d"},
-		Resolve{Txn: "e"},
-		Stage{Txn: "f", Parts: 1, Data: []byte("x"), OnConflict: OnConflictReplace},
-		StageDelete{Txn: "g", Seq: 3, Snapshot: 1 << 61, Rows: []uint64{5, 4, 1 << 63, 0}},
-		Truncate{Txn: "h", Timestamp: 9},
-		Prepare{Txn: "i", Deletes: 2},
-		Commit{Txn: "j", Timestamp: 1, OnConflict: OnConflictIgnore, Deletes: 8, InlineDelete: []uint64{1, 2}},
-	} {
-		b, err := EncodeCommand(c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := DecodeCommand(b)
-		if err != nil || fmt.Sprint(got) != fmt.Sprint(c) {
-			t.Errorf("%T: %+v, %v", c, got, err)
-		}
-		for i := range b {
-			damaged := slices.Clone(b)
-			damaged[i] ^= 4
-			if _, err := DecodeCommand(damaged); err == nil {
-				t.Errorf("%T: damage at byte %d is not noticed", c, i)
-			}
-			if _, err := DecodeCommand(b[:i]); err == nil {
-				t.Errorf("%T: truncation to %d bytes is not noticed", c, i)
-			}
-		}
-	}
-	for _, bad := range []Command{
-		Abort{}, Stage{Txn: "a", OnConflict: 3}, StageDelete{Txn: "a", Rows: make([]uint64, MaxDeleteRows+1)},
-	} {
-		if _, err := EncodeCommand(bad); err == nil {
-			t.Errorf("%T was encoded", bad)
-		}
-	}
-}
-
-func TestResultRoundTrip(t *testing.T) {
-	for _, r := range []Result{
-		{Outcome: Committed, Timestamp: 1 << 50, Rows: 9, Inserted: 4, Replaced: 5, Ignored: 6, Deleted: 7},
-		{Outcome: Aborted, Err: sqlstate.New(sqlstate.UniqueViolation, "m").WithDetail("d").WithHint("h")},
-	} {
-		got, err := DecodeResult(EncodeResult(r))
-		if err != nil || fmt.Sprint(got) != fmt.Sprint(r) {
-			t.Errorf("%+v, %v; want %+v", got, err, r)
-		}
-	}
-}
-
-func FuzzDecodeCommand(f *testing.F) {
-	for _, c := range []Command{Stage{Txn: "a", Parts: 1, Data: []byte("x")}, Prepare{Txn: "b"}, Commit{Txn: "c"}, Abort{Txn: "d"}, StageDelete{Txn: "e", Rows: []uint64{3, 1}}, Truncate{Txn: "f"}} {
-		b, err := EncodeCommand(c)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(b)
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		c, err := DecodeCommand(b)
-		if err != nil {
-			return
-		}
-		if again, err := EncodeCommand(c); err != nil || string(again) != string(b) {
-			t.Fatalf("%+v encodes to other bytes: %v", c, err)
-		}
-	})
 }

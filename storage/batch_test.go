@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"skein/storage/internal/wire"
 )
 
 // tinyTransactions limits a Badger transaction to about ten keys.
@@ -118,7 +120,7 @@ func TestOversizedRecordUpdate(t *testing.T) {
 	s := openQuiet(t, images.dir, opts)
 	var puts []Record
 	for i := range uint64(100) {
-		puts = append(puts, Record{Key: be64(i), Value: be64(i)})
+		puts = append(puts, Record{Key: wire.BigEndian64(i), Value: wire.BigEndian64(i)})
 	}
 	for _, dir := range images.take(FaultApplyFlush, func() {
 		if err := s.Records(1).Update(1, puts, nil); err != nil {
@@ -149,8 +151,8 @@ func TestRecordLargerThanValueLogFile(t *testing.T) {
 	r := openQuiet(t, t.TempDir(), tinyOptions()).Records(1)
 	key := []byte("table")
 	chunks := func() (n int) {
-		err := r.store.db.View(func(txn *badger.Txn) error {
-			return r.space.scanKeys(txn, []byte{keyRecordChunk}, func([]byte) error { n++; return nil })
+		err := r.store.db.Badger().View(func(txn *badger.Txn) error {
+			return r.space.ScanKeys(txn, []byte{keyRecordChunk}, func([]byte) error { n++; return nil })
 		})
 		if err != nil {
 			t.Fatal(err)

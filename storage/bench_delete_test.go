@@ -11,11 +11,13 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/vectortest"
 )
 
 // ordersTable is a key, a customer, a price, a date, a status and a comment.
 func ordersTable() *catalog.Table {
-	return tableOf([]int{0}, catalog.BigInt, catalog.BigInt, catalog.Decimal(15, 2), catalog.Date, catalog.Text, catalog.Text)
+	return vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt, catalog.Decimal(15, 2), catalog.Date, catalog.Text, catalog.Text)
 }
 
 // ordersBatch has the given keys.
@@ -37,7 +39,7 @@ func ordersBatch(b testing.TB, rng *rand.Rand, keys []int64) *columnar.Batch {
 			}
 		}
 	}
-	return batchOf(ints(keys...), ints(customers...),
+	return vectortest.BatchOf(vectortest.Ints(keys...), vectortest.Ints(customers...),
 		&columnar.Vector{Type: catalog.PhysicalType(catalog.Decimal(15, 2)), Len: n, Data: columnar.Bytes(prices)},
 		&columnar.Vector{Type: catalog.Date, Len: n, Data: columnar.Bytes(dates)}, texts[0].Finish(), texts[1].Finish())
 }
@@ -50,7 +52,7 @@ func readPoint(b testing.TB, tab *Tablet, ts uint64, key int64) int {
 	}
 	defer snap.Release()
 	scanners, err := snap.Scan(ScanOptions{
-		Columns: []int{0, 1, 2, 3, 4, 5}, Parallelism: 1, Predicates: []Predicate{{0, OpEqual, []any{key}}},
+		Columns: []int{0, 1, 2, 3, 4, 5}, Parallelism: 1, Predicates: []Predicate{{Column: 0, Op: OpEqual, Values: []any{key}}},
 	})
 	if err != nil {
 		b.Fatal(err)
@@ -79,8 +81,8 @@ func BenchmarkPointRead(b *testing.B) {
 		b.Run(order, func(b *testing.B) {
 			tab := mustTablet(b, openTest(b, b.TempDir()), ordersTable())
 			rng := rand.New(rand.NewPCG(3, 4))
-			for from := int64(0); from < rows; from += SegmentRows {
-				keys := sequence(from, min(SegmentRows, rows-from))
+			for from := int64(0); from < rows; from += segment.MaxRows {
+				keys := vectortest.Sequence(from, min(segment.MaxRows, rows-from))
 				if order == "shuffled" {
 					for i := range keys {
 						keys[i] = from + (int64(i)*7919)%int64(len(keys))
@@ -152,7 +154,7 @@ var upsertCount = flag.Int("upserts", 1_000_000, "rows that BenchmarkUpsert repl
 // one of a table that was loaded at once.
 func BenchmarkUpsert(b *testing.B) {
 	const keys = 100_000
-	table := intsTable()
+	table := vectortest.IntsTable()
 	for b.Loop() {
 		dir := b.TempDir()
 		s, err := Open(Options{Dir: dir, DeletedHistory: time.Millisecond})
@@ -162,12 +164,12 @@ func BenchmarkUpsert(b *testing.B) {
 		tab := mustTablet(b, s, table)
 		rng := rand.New(rand.NewPCG(5, 6))
 		ts := func() uint64 { return uint64(time.Now().UnixMicro()) << 12 }
-		mustOutcome(b, tab, Committed, Commit{Txn: "load", Timestamp: ts(), Inline: encoded(b, table, intsBatch(sequence(0, keys)...)).Parts()[0]})
+		mustOutcome(b, tab, Committed, Commit{Txn: "load", Timestamp: ts(), Inline: encoded(b, table, vectortest.IntsBatch(vectortest.Sequence(0, keys)...)).Parts()[0]})
 		start := time.Now()
 		group := make([]Command, 0, 64)
 		most := 0
 		for i := range *upsertCount {
-			seg := encoded(b, table, intsBatch(rng.Int64N(keys)))
+			seg := encoded(b, table, vectortest.IntsBatch(rng.Int64N(keys)))
 			group = append(group, Commit{Txn: fmt.Sprint(i), Timestamp: ts(), Inline: seg.Parts()[0], OnConflict: OnConflictReplace})
 			if len(group) == cap(group) {
 				mustOutcome(b, tab, Committed, group...)
@@ -190,7 +192,7 @@ func BenchmarkUpsert(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		mustOutcome(b, fresh, Committed, Commit{Txn: "load", Timestamp: ts(), Inline: encoded(b, table, intsBatch(sequence(0, keys)...)).Parts()[0]})
+		mustOutcome(b, fresh, Committed, Commit{Txn: "load", Timestamp: ts(), Inline: encoded(b, table, vectortest.IntsBatch(vectortest.Sequence(0, keys)...)).Parts()[0]})
 		compare := func(tab *Tablet) time.Duration {
 			best := time.Hour
 			for range 20 {

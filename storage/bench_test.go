@@ -10,13 +10,16 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/vectortest"
 )
 
 // wideTable resembles an order line: two key columns, decimals, dates, flags
 // and a comment.
 func wideTable() *catalog.Table {
 	dec := catalog.Decimal(15, 2)
-	return tableOf([]int{0, 3}, []arrow.DataType{
+	return vectortest.TableOf([]int{0, 3}, []arrow.DataType{
 		catalog.BigInt, catalog.BigInt, catalog.BigInt, catalog.Integer, dec, dec, dec, dec,
 		catalog.Text, catalog.Text, catalog.Date, catalog.Date, catalog.Date, catalog.Text, catalog.Text, catalog.Text,
 	}...)
@@ -77,34 +80,41 @@ func rowsPerSecond(b *testing.B, rows int) {
 }
 
 func BenchmarkEncodeSegment(b *testing.B) {
-	table, batches := wideTable(), wideBatches(b, SegmentRows)
+	table, batches := wideTable(), wideBatches(b, segment.MaxRows)
 	var size int
 	for b.Loop() {
 		size = encoded(b, table, batches...).Bytes()
 	}
-	rowsPerSecond(b, SegmentRows)
-	b.ReportMetric(float64(size)/SegmentRows, "bytes/row")
+	rowsPerSecond(b, segment.MaxRows)
+	b.ReportMetric(float64(size)/segment.MaxRows, "bytes/row")
 }
 
 func BenchmarkDecodeColumn(b *testing.B) {
 	table := wideTable()
-	batches := wideBatches(b, SegmentRows)
+	batches := wideBatches(b, segment.MaxRows)
 	for _, c := range []int{0, 1, 3, 5, 8, 10, 15} {
 		b.Run(fmt.Sprintf("%s_%d", catalog.TypeName(table.Columns[c].Type), c), func(b *testing.B) {
-			v, err := gatherColumn(table, batches, c, SegmentRows)
+			var vectors []*columnar.Vector
+			for _, batch := range batches {
+				vectors = append(vectors, batch.Cols[c])
+			}
+			v, err := columnar.Concat(vectors[0].Type, vectors)
+			if err == nil {
+				v, err = v.Flatten()
+			}
 			if err != nil {
 				b.Fatal(err)
 			}
-			chunk, err := encodeChunk(nil, v)
+			chunk, err := encoding.Encode(nil, v)
 			if err != nil {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				if _, err := decodeChunk(v.Type, SegmentRows, chunk); err != nil {
+				if _, err := encoding.Decode(v.Type, segment.MaxRows, chunk); err != nil {
 					b.Fatal(err)
 				}
 			}
-			b.ReportMetric(float64(len(chunk))/SegmentRows, "bytes/row")
+			b.ReportMetric(float64(len(chunk))/segment.MaxRows, "bytes/row")
 		})
 	}
 }
@@ -113,8 +123,8 @@ func loadWide(b *testing.B, segments int) *Tablet {
 	s := openTest(b, b.TempDir())
 	table := wideTable()
 	tab := mustTablet(b, s, table)
-	batches := wideBatches(b, segments*SegmentRows)
-	per := SegmentRows / columnar.BatchRows
+	batches := wideBatches(b, segments*segment.MaxRows)
+	per := segment.MaxRows / columnar.BatchRows
 	for i := range segments {
 		mustOutcome(b, tab, Staged, stages("load", uint32(i), encoded(b, table, batches[i*per:(i+1)*per]...))...)
 	}
@@ -129,7 +139,7 @@ func BenchmarkScan(b *testing.B) {
 		b.Run(mode, func(b *testing.B) {
 			for b.Loop() {
 				if mode == "cold" {
-					tab.store.cache.dropInstance(tab.state.instance)
+					tab.store.cache.DropInstance(tab.state.instance)
 				}
 				snap := mustSnapshot(b, tab, 1)
 				scanners, err := snap.Scan(ScanOptions{Columns: []int{4, 5, 6, 10}, Parallelism: 1})
@@ -146,7 +156,7 @@ func BenchmarkScan(b *testing.B) {
 					}
 				}
 			}
-			rowsPerSecond(b, segments*SegmentRows)
+			rowsPerSecond(b, segments*segment.MaxRows)
 		})
 	}
 }
@@ -155,7 +165,7 @@ func BenchmarkScan(b *testing.B) {
 // committing encoded segments in key order, keys checked.
 func BenchmarkCommit(b *testing.B) {
 	table := wideTable()
-	seg := encoded(b, table, wideBatches(b, SegmentRows)...)
+	seg := encoded(b, table, wideBatches(b, segment.MaxRows)...)
 	s := openTest(b, b.TempDir())
 	n := 0
 	for b.Loop() {
@@ -167,16 +177,16 @@ func BenchmarkCommit(b *testing.B) {
 		mustOutcome(b, tab, Staged, stages("a", 0, seg)...)
 		mustOutcome(b, tab, Committed, Commit{Txn: "a", Segments: 1, Timestamp: 1})
 	}
-	rowsPerSecond(b, SegmentRows)
+	rowsPerSecond(b, segment.MaxRows)
 }
 
 func BenchmarkInsertOneRow(b *testing.B) {
 	s := openTest(b, b.TempDir())
-	tab := mustTablet(b, s, intsTable())
+	tab := mustTablet(b, s, vectortest.IntsTable())
 	i := int64(0)
 	for b.Loop() {
 		i++
-		if r := insert(b, tab, fmt.Sprint(i), uint64(i), intsBatch(i)); r.Outcome != Committed {
+		if r := insert(b, tab, fmt.Sprint(i), uint64(i), vectortest.IntsBatch(i)); r.Outcome != Committed {
 			b.Fatal(r.Err)
 		}
 	}
@@ -186,15 +196,15 @@ func BenchmarkInsertOneRow(b *testing.B) {
 // of four committed ones.
 func BenchmarkCheckRandomKeys(b *testing.B) {
 	s := openTest(b, b.TempDir())
-	table := intsTable()
+	table := vectortest.IntsTable()
 	tab := mustTablet(b, s, table)
 	random := func(lane int64) *Segment {
 		rng := rand.New(rand.NewPCG(uint64(lane), 1))
-		keys := make([]int64, SegmentRows)
+		keys := make([]int64, segment.MaxRows)
 		for i := range keys {
 			keys[i] = rng.Int64()&^7 | lane
 		}
-		return encoded(b, table, intsBatch(keys...))
+		return encoded(b, table, vectortest.IntsBatch(keys...))
 	}
 	for lane := range int64(4) {
 		txn := fmt.Sprint("base", lane)

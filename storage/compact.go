@@ -9,6 +9,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/wire"
 )
 
 // Compaction merges adjacent small segments, in RowID order, so that inserts of
@@ -55,7 +59,7 @@ func (t *Tablet) compactOnce(stop <-chan struct{}) (done bool, err error) {
 	}
 	runs, written := p.pick(), 0
 	for _, run := range runs {
-		if isStopped(stop) || written >= turnBytes {
+		if kv.Stopped(stop) || written >= turnBytes {
 			break
 		}
 		m := newMerge(run, p.old)
@@ -67,9 +71,9 @@ func (t *Tablet) compactOnce(stop <-chan struct{}) (done bool, err error) {
 			if err != nil {
 				return false, err
 			}
-			written += m.segment.meta.bytes
+			written += segment.MetaOf(m.segment).ChunkBytes
 		}
-		t.store.opts.fault(FaultMerged)
+		t.store.opts.fault(kv.FaultMerged)
 		if err := t.replace(v, m); err != nil {
 			return false, err
 		}
@@ -79,23 +83,23 @@ func (t *Tablet) compactOnce(stop <-chan struct{}) (done bool, err error) {
 
 // merge is the work of making one segment of a run.
 type merge struct {
-	run     []*segmentRef
+	run     []*manifest.Entry
 	keep    [][]int32 // the rows that remain, by segment; nil for all
 	rows    int
-	horizon uint64   // readers below it miss rows that were left out
-	segment *Segment // nil when no rows remain
+	horizon uint64           // readers below it miss rows that were left out
+	segment *segment.Segment // nil when no rows remain
 }
 
-func newMerge(run []*segmentRef, old uint64) *merge {
+func newMerge(run []*manifest.Entry, old uint64) *merge {
 	m := &merge{run: run, keep: make([][]int32, len(run))}
 	for i, s := range run {
-		if s.dropped != 0 && s.dropped <= old {
+		if s.Dropped != 0 && s.Dropped <= old {
 			m.keep[i] = []int32{}
-			m.horizon = max(m.horizon, s.dropped)
+			m.horizon = max(m.horizon, s.Dropped)
 			continue
 		}
-		if s.deletes.countAt(old, 0, s.meta.rows) == 0 && !s.stillborn() {
-			m.rows += s.meta.rows
+		if s.Deletes.CountAt(old, 0, s.Meta.Rows) == 0 && !stillborn(s) {
+			m.rows += s.Meta.Rows
 			continue
 		}
 		m.keep[i] = m.remaining(s, old)
@@ -106,29 +110,29 @@ func newMerge(run []*segmentRef, old uint64) *merge {
 
 // stillborn reports whether rows may have been deleted as they were inserted,
 // so that nobody ever saw them.
-func (s *segmentRef) stillborn() bool { return s.deletes != nil && s.deletes.minTS <= s.maxTS }
+func stillborn(s *manifest.Entry) bool { return s.Deletes != nil && s.Deletes.MinTS <= s.MaxTS }
 
 // remaining lists the rows of a segment that are not left out.
-func (m *merge) remaining(s *segmentRef, old uint64) []int32 {
-	keep := make([]int32, 0, s.meta.rows)
+func (m *merge) remaining(s *manifest.Entry, old uint64) []int32 {
+	keep := make([]int32, 0, s.Meta.Rows)
 	next, run := int32(0), 0
-	s.deletes.each(func(d deleteMark) {
-		for run+1 < len(s.runs) && s.runs[run+1].row <= d.row {
+	s.Deletes.Each(func(d manifest.Tombstone) {
+		for run+1 < len(s.Commits) && s.Commits[run+1].Row <= d.Row {
 			run++
 		}
 		switch {
-		case d.ts == s.runs[run].ts: // never seen
-		case d.ts <= old:
-			m.horizon = max(m.horizon, d.ts)
+		case d.TS == s.Commits[run].TS: // never seen
+		case d.TS <= old:
+			m.horizon = max(m.horizon, d.TS)
 		default:
 			return
 		}
-		for ; next < int32(d.row); next++ {
+		for ; next < int32(d.Row); next++ {
 			keep = append(keep, next)
 		}
 		next++
 	})
-	for ; next < int32(s.meta.rows); next++ {
+	for ; next < int32(s.Meta.Rows); next++ {
 		keep = append(keep, next)
 	}
 	return keep
@@ -140,9 +144,9 @@ var errMergeTooLarge = errors.New("the segments are too large to merge")
 
 // encodeMerged encodes the rows that remain as one segment. It reads past the
 // cache, as nobody will ask for these chunks again.
-func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults *columnDefaults) (*Segment, error) {
+func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults *columnDefaults) (*segment.Segment, error) {
 	r := &chunkReader{
-		store: t.store, table: table, tablet: t.id, space: v.space, instance: v.instance, read: t.store.view,
+		store: t.store, table: table, tablet: t.id, space: v.space, instance: v.instance, read: t.store.db.Read,
 		defaultOf: func(c int) *columnar.Vector { return defaults.values[c] },
 	}
 	present, ordinals := presentColumns(table, m.run)
@@ -152,7 +156,7 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 		if m.keep[i] != nil && len(m.keep[i]) == 0 {
 			continue
 		}
-		cols, err := r.decodeColumns(seg.id, seg.meta, ordinals)
+		cols, err := r.decodeColumns(seg.ID, seg.Meta, ordinals)
 		if err != nil {
 			return nil, err
 		}
@@ -160,24 +164,24 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 		for _, col := range cols {
 			size += flatSize(col)
 		}
-		seg.meta.decoded.Store(max(size, seg.meta.decoded.Load()))
+		seg.Meta.DecodedBytes.Store(max(size, seg.Meta.DecodedBytes.Load()))
 		if total += size; total > t.store.opts.mergeBytes() && len(m.run) > 1 {
 			return nil, errMergeTooLarge
 		}
-		batches = append(batches, &columnar.Batch{Len: seg.meta.rows, Cols: cols, Sel: m.keep[i]})
+		batches = append(batches, &columnar.Batch{Len: seg.Meta.Rows, Cols: cols, Sel: m.keep[i]})
 	}
-	return EncodeSegment(present, batches)
+	return segment.Encode(present, batches)
 }
 
 // presentColumns returns the table less the columns that no segment of a run
 // has, and the ordinals of the others.
-func presentColumns(table *catalog.Table, run []*segmentRef) (*catalog.Table, []int) {
+func presentColumns(table *catalog.Table, run []*manifest.Entry) (*catalog.Table, []int) {
 	present := *table
 	present.Columns, present.PrimaryKey = nil, make([]int, len(table.PrimaryKey))
 	var ordinals []int
 	for i, c := range table.Columns {
 		c.ID = table.ColumnID(i)
-		if !slices.ContainsFunc(run, func(s *segmentRef) bool { return s.meta.find(c.ID) >= 0 }) {
+		if !slices.ContainsFunc(run, func(s *manifest.Entry) bool { return s.Meta.ColumnIndex(c.ID) >= 0 }) {
 			continue
 		}
 		for k, ord := range table.PrimaryKey {
@@ -204,55 +208,55 @@ func (t *Tablet) replace(v *view, m *merge) error {
 	if run == nil {
 		return nil // replaced or truncated meanwhile: look again
 	}
-	at := sort.Search(len(st.manifest), func(i int) bool { return st.manifest[i].firstRow >= run[0].firstRow })
-	a := &applier{t: t, st: st, batch: t.store.newAtomicBatch()}
-	defer a.batch.discard()
+	at := sort.Search(len(st.manifest), func(i int) bool { return st.manifest[i].FirstRow >= run[0].FirstRow })
+	a := &applier{t: t, st: st, batch: t.store.db.NewAtomicBatch()}
+	defer a.batch.Discard()
 	dead := make([]deadSegment, len(run))
 	for i, s := range run {
-		if err := a.delete(manifestKey(s.firstRow)); err != nil {
+		if err := a.delete(manifestKey(s.FirstRow)); err != nil {
 			return t.fail(err)
 		}
 		dead[i] = deadSegment{
-			id: s.id, parts: s.meta.parts, chunks: len(s.meta.columns), deletes: s.deletes,
+			id: s.ID, parts: s.Meta.Parts, chunks: len(s.Meta.Columns), deletes: s.Deletes,
 		}
 	}
-	var merged []*segmentRef
+	var merged []*manifest.Entry
 	horizon := m.horizon
 	if m.segment != nil {
 		ref, forgotten, err := a.writeMerged(m, run)
 		if err != nil {
 			return t.fail(err)
 		}
-		merged = []*segmentRef{ref}
+		merged = []*manifest.Entry{ref}
 		horizon = max(horizon, forgotten)
 	}
 	manifest := slices.Concat(st.manifest[:at], merged, st.manifest[at+len(run):])
 	keys := st.keys
 	for _, s := range run {
-		keys = keys.remove(s)
+		keys = keys.Remove(s)
 	}
 	for _, s := range merged {
-		keys = keys.add(s)
+		keys = keys.Add(s)
 	}
-	t.store.opts.fault(FaultManifestSwitch)
+	t.store.opts.fault(kv.FaultManifestSwitch)
 	if err := a.switchManifest(manifest, keys, horizon); err != nil {
 		return t.fail(err)
 	}
-	t.store.opts.fault(FaultSwitched)
+	t.store.opts.fault(kv.FaultSwitched)
 	t.bury(deadData{space: st.space, instance: st.instance, segments: dead})
 	return nil
 }
 
 // current returns the run as it is now, with marks made since, or nil if it can
 // no longer be replaced.
-func (m *merge) current(v *view, st *tabletState) []*segmentRef {
-	at := sort.Search(len(st.manifest), func(i int) bool { return st.manifest[i].firstRow >= m.run[0].firstRow })
+func (m *merge) current(v *view, st *tabletState) []*manifest.Entry {
+	at := sort.Search(len(st.manifest), func(i int) bool { return st.manifest[i].FirstRow >= m.run[0].FirstRow })
 	if st.instance != v.instance || at+len(m.run) > len(st.manifest) {
 		return nil
 	}
 	run := st.manifest[at : at+len(m.run)]
 	for i, s := range run {
-		if s.id != m.run[i].id || s.dropped != m.run[i].dropped {
+		if s.ID != m.run[i].ID || s.Dropped != m.run[i].Dropped {
 			return nil
 		}
 	}
@@ -261,50 +265,50 @@ func (m *merge) current(v *view, st *tabletState) []*segmentRef {
 
 // writeMerged writes the merged segment and its manifest record. It returns the
 // latest row time that was forgotten on the way.
-func (a *applier) writeMerged(m *merge, run []*segmentRef) (*segmentRef, uint64, error) {
+func (a *applier) writeMerged(m *merge, run []*manifest.Entry) (*manifest.Entry, uint64, error) {
 	times, ids, marks := m.rowDetails(run)
 	runs, forgotten := shorten(times, a.t.historyStart())
 	a.st.local++
-	ref := newSegmentRef(localSegment|a.st.local, m.segment.meta, ids[0].id, runs)
+	ref := manifest.NewEntry(localSegment|a.st.local, segment.MetaOf(m.segment), ids[0].ID, runs)
 	if len(ids) > 1 {
-		ref.ids = newRowIDs(ids)
+		ref.RowIDs = manifest.NewRowIDs(ids)
 	}
-	ref.deletes = marksOf(m.rows, marks)
-	for p, part := range m.segment.parts {
-		if err := a.set(partKey(ref.id, p), part); err != nil {
+	ref.Deletes = manifest.NewDeleteBitmap(m.rows, marks)
+	for p, part := range m.segment.Parts() {
+		if err := a.set(partKey(ref.ID, p), part); err != nil {
 			return nil, 0, err
 		}
 	}
-	if ref.deletes != nil {
-		if err := a.set(deletesKey(ref.id), ref.deletes.encode()); err != nil {
+	if ref.Deletes != nil {
+		if err := a.set(deletesKey(ref.ID), ref.Deletes.Encode()); err != nil {
 			return nil, 0, err
 		}
 	}
-	return ref, forgotten, a.set(manifestKey(ref.firstRow), ref.encode())
+	return ref, forgotten, a.set(manifestKey(ref.FirstRow), ref.Encode())
 }
 
 // rowDetails lists the times, ids and marks of the rows that remain, numbered
 // as in the merged segment.
-func (m *merge) rowDetails(run []*segmentRef) (times []tsRun, ids []idRun, marks []deleteMark) {
+func (m *merge) rowDetails(run []*manifest.Entry) (times []manifest.CommitRun, ids []manifest.IDRun, marks []manifest.Tombstone) {
 	base := uint32(0)
 	for i, s := range run {
 		keep := m.keep[i]
 		times, ids = appendDetails(times, ids, s, keep, base)
 		next := 0
-		s.deletes.each(func(d deleteMark) {
+		s.Deletes.Each(func(d manifest.Tombstone) {
 			if keep == nil {
-				marks = append(marks, deleteMark{base + d.row, d.ts})
+				marks = append(marks, manifest.Tombstone{Row: base + d.Row, TS: d.TS})
 				return
 			}
-			for next < len(keep) && keep[next] < int32(d.row) {
+			for next < len(keep) && keep[next] < int32(d.Row) {
 				next++
 			}
-			if next < len(keep) && keep[next] == int32(d.row) {
-				marks = append(marks, deleteMark{base + uint32(next), d.ts})
+			if next < len(keep) && keep[next] == int32(d.Row) {
+				marks = append(marks, manifest.Tombstone{Row: base + uint32(next), TS: d.TS})
 			}
 		})
 		if keep == nil {
-			base += uint32(s.meta.rows)
+			base += uint32(s.Meta.Rows)
 		} else {
 			base += uint32(len(keep))
 		}
@@ -314,36 +318,36 @@ func (m *merge) rowDetails(run []*segmentRef) (times []tsRun, ids []idRun, marks
 
 // appendDetails appends the runs of times and ids of a segment's rows, or of
 // those in keep if it is not nil, which become rows from base on.
-func appendDetails(times []tsRun, ids []idRun, s *segmentRef, keep []int32, base uint32) ([]tsRun, []idRun) {
+func appendDetails(times []manifest.CommitRun, ids []manifest.IDRun, s *manifest.Entry, keep []int32, base uint32) ([]manifest.CommitRun, []manifest.IDRun) {
 	if keep == nil {
-		for _, r := range s.runs {
-			times = append(times, tsRun{base + r.row, r.ts})
+		for _, r := range s.Commits {
+			times = append(times, manifest.CommitRun{Row: base + r.Row, TS: r.TS})
 		}
-		if s.ids == nil {
-			ids = appendID(ids, base, s.firstRow)
+		if s.RowIDs == nil {
+			ids = manifest.AppendID(ids, base, s.FirstRow)
 		}
-		for _, r := range s.ids.asRuns() {
-			ids = appendID(ids, base+r.row, r.id)
+		for _, r := range s.RowIDs.Runs() {
+			ids = manifest.AppendID(ids, base+r.Row, r.ID)
 		}
 		return times, ids
 	}
-	run, all := 0, s.appendRowIDs(make([]int64, 0, s.meta.rows), 0, s.meta.rows)
+	run, all := 0, s.AppendRowIDs(make([]int64, 0, s.Meta.Rows), 0, s.Meta.Rows)
 	for i, row := range keep {
-		for run+1 < len(s.runs) && int32(s.runs[run+1].row) <= row {
+		for run+1 < len(s.Commits) && int32(s.Commits[run+1].Row) <= row {
 			run++
 		}
-		if n := len(times); n == 0 || times[n-1].ts != s.runs[run].ts {
-			times = append(times, tsRun{base + uint32(i), s.runs[run].ts})
+		if n := len(times); n == 0 || times[n-1].TS != s.Commits[run].TS {
+			times = append(times, manifest.CommitRun{Row: base + uint32(i), TS: s.Commits[run].TS})
 		}
-		ids = appendID(ids, base+uint32(i), uint64(all[row]))
+		ids = manifest.AppendID(ids, base+uint32(i), uint64(all[row]))
 	}
 	return times, ids
 }
 
 // switchManifest commits a local change and publishes it.
-func (a *applier) switchManifest(manifest []*segmentRef, keys *keyTree, horizon uint64) error {
+func (a *applier) switchManifest(manifest []*manifest.Entry, keys *manifest.KeyTree, horizon uint64) error {
 	if horizon > a.st.horizon {
-		if err := a.set([]byte{keyHorizon}, be64(horizon)); err != nil {
+		if err := a.set([]byte{keyHorizon}, wire.BigEndian64(horizon)); err != nil {
 			return err
 		}
 		a.st.horizon = horizon
@@ -376,16 +380,16 @@ func (o Options) before(d time.Duration) uint64 {
 // shorten joins neighbours with equal times, and those at or below old into one
 // with the latest of their times: readers at that time and later see the same.
 // It returns that latest time, 0 if no times were forgotten.
-func shorten(runs []tsRun, old uint64) (out []tsRun, horizon uint64) {
+func shorten(runs []manifest.CommitRun, old uint64) (out []manifest.CommitRun, horizon uint64) {
 	for _, r := range runs {
 		if n := len(out); n > 0 {
 			last := &out[n-1]
-			if last.ts == r.ts {
+			if last.TS == r.TS {
 				continue
 			}
-			if last.ts <= old && r.ts <= old {
-				last.ts = max(last.ts, r.ts)
-				horizon = max(horizon, last.ts)
+			if last.TS <= old && r.TS <= old {
+				last.TS = max(last.TS, r.TS)
+				horizon = max(horizon, last.TS)
 				continue
 			}
 		}
@@ -396,15 +400,15 @@ func shorten(runs []tsRun, old uint64) (out []tsRun, horizon uint64) {
 
 // worthTrimming reports whether there are many row times of which about half
 // are old: rows come nearly in the order of their times.
-func (s *segmentRef) worthTrimming(old uint64) bool {
-	return len(s.runs) > longRuns && s.runs[len(s.runs)/2].ts <= old
+func worthTrimming(s *manifest.Entry, old uint64) bool {
+	return len(s.Commits) > longRuns && s.Commits[len(s.Commits)/2].TS <= old
 }
 
 // trimRuns rewrites the manifest records of segments with many row times that
 // nobody needs any more.
 func (t *Tablet) trimRuns() error {
 	old := t.historyStart()
-	if !slices.ContainsFunc(t.view.Load().manifest, func(s *segmentRef) bool { return s.worthTrimming(old) }) {
+	if !slices.ContainsFunc(t.view.Load().manifest, func(s *manifest.Entry) bool { return worthTrimming(s, old) }) {
 		return nil
 	}
 	t.applyMu.Lock()
@@ -412,31 +416,31 @@ func (t *Tablet) trimRuns() error {
 	if err := t.failure(); err != nil {
 		return err
 	}
-	a := &applier{t: t, st: t.state, batch: t.store.newAtomicBatch()}
-	defer a.batch.discard()
-	manifest := slices.Clone(t.state.manifest)
+	a := &applier{t: t, st: t.state, batch: t.store.db.NewAtomicBatch()}
+	defer a.batch.Discard()
+	entries := slices.Clone(t.state.manifest)
 	var latest uint64
 	changed := false
-	for i, s := range manifest {
-		if !s.worthTrimming(old) {
+	for i, s := range entries {
+		if !worthTrimming(s, old) {
 			continue
 		}
-		runs, horizon := shorten(s.runs, old)
-		if len(runs) > len(s.runs)/2 {
+		runs, horizon := shorten(s.Commits, old)
+		if len(runs) > len(s.Commits)/2 {
 			continue
 		}
 		changed, latest = true, max(latest, horizon)
-		ref := newSegmentRef(s.id, s.meta, s.firstRow, runs)
-		ref.ids, ref.dropped, ref.deletes = s.ids, s.dropped, s.deletes
-		manifest[i] = ref
-		if err := a.set(manifestKey(s.firstRow), manifest[i].encode()); err != nil {
+		ref := manifest.NewEntry(s.ID, s.Meta, s.FirstRow, runs)
+		ref.RowIDs, ref.Dropped, ref.Deletes = s.RowIDs, s.Dropped, s.Deletes
+		entries[i] = ref
+		if err := a.set(manifestKey(s.FirstRow), entries[i].Encode()); err != nil {
 			return t.fail(err)
 		}
 	}
 	if !changed {
 		return nil
 	}
-	if err := a.switchManifest(manifest, t.state.keys, latest); err != nil {
+	if err := a.switchManifest(entries, t.state.keys, latest); err != nil {
 		return t.fail(err)
 	}
 	return nil

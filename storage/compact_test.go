@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/vectortest"
 )
 
 // settle compacts until nothing is left to do.
@@ -43,10 +44,10 @@ func openQuiet(t testing.TB, dir string, opts Options) *Store {
 
 func partCount(t testing.TB, tab *Tablet) int {
 	t.Helper()
-	txn := tab.store.db.NewTransaction(false)
+	txn := tab.store.db.Badger().NewTransaction(false)
 	defer txn.Discard()
 	n := 0
-	err := tab.state.space.scanKeys(txn, []byte{keyPart}, func([]byte) error { n++; return nil })
+	err := tab.state.space.ScanKeys(txn, []byte{keyPart}, func([]byte) error { n++; return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,12 +58,12 @@ func TestCompaction(t *testing.T) {
 	now := time.UnixMicro(1 << 40)
 	dir := t.TempDir()
 	s := openQuiet(t, dir, Options{Now: func() time.Time { return now }, History: time.Second})
-	tab := mustTablet(t, s, intsTable())
+	tab := mustTablet(t, s, vectortest.IntsTable())
 	base := uint64(now.UnixMicro()) << 12
 	const n = 300
 	pinned := []*Snapshot(nil)
 	for i := range int64(n) {
-		if r := insert(t, tab, fmt.Sprint(i), base+uint64(i), intsBatch((i*7)%n)); r.Outcome != Committed {
+		if r := insert(t, tab, fmt.Sprint(i), base+uint64(i), vectortest.IntsBatch((i*7)%n)); r.Outcome != Committed {
 			t.Fatal(r.Err)
 		}
 		if i == 150 {
@@ -89,13 +90,13 @@ func TestCompaction(t *testing.T) {
 			t.Errorf("at %d: %d rows", at, got)
 		}
 	}
-	if r := insert(t, tab, "dup", base+1000, intsBatch(5)); sqlstate.CodeOf(r.Err) != sqlstate.UniqueViolation {
+	if r := insert(t, tab, "dup", base+1000, vectortest.IntsBatch(5)); sqlstate.CodeOf(r.Err) != sqlstate.UniqueViolation {
 		t.Errorf("duplicate of a compacted row: %+v", r)
 	}
 	// Later, row times are forgotten and readers of the far past are refused.
 	now = now.Add(time.Hour)
 	for i := range int64(n) {
-		insert(t, tab, fmt.Sprint("more", i), base+2000+uint64(i), intsBatch(1000+i))
+		insert(t, tab, fmt.Sprint("more", i), base+2000+uint64(i), vectortest.IntsBatch(1000+i))
 	}
 	settle(t, tab)
 	if _, err := tab.Snapshot(base + 10); sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
@@ -122,7 +123,7 @@ func TestCompaction(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	checkRows(mustTablet(t, openTest(t, dir), intsTable()))
+	checkRows(mustTablet(t, openTest(t, dir), vectortest.IntsTable()))
 }
 
 func TestBackgroundCompactionRuns(t *testing.T) {
@@ -131,16 +132,16 @@ func TestBackgroundCompactionRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	tab := mustTablet(t, s, intsTable())
+	tab := mustTablet(t, s, vectortest.IntsTable())
 	for i := range int64(200) {
-		insert(t, tab, fmt.Sprint(i), uint64(i+1), intsBatch(i))
+		insert(t, tab, fmt.Sprint(i), uint64(i+1), vectortest.IntsBatch(i))
 	}
 	deadline := time.Now().Add(10 * time.Second)
 	for len(tab.view.Load().manifest) > 60 {
 		if time.Now().After(deadline) {
 			t.Fatalf("still %d segments", len(tab.view.Load().manifest))
 		}
-		insert(t, tab, fmt.Sprint("more", time.Now().UnixNano()), 1000, intsBatch(time.Now().UnixNano()))
+		insert(t, tab, fmt.Sprint("more", time.Now().UnixNano()), 1000, vectortest.IntsBatch(time.Now().UnixNano()))
 	}
 	if got := len(keysAt(t, tab, 300)); got != 200 {
 		t.Errorf("%d rows", got)
@@ -165,17 +166,17 @@ func TestCompactionAcrossAddedColumns(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := openQuiet(t, t.TempDir(), Options{CompactAfter: 4, DefaultOf: tc.of, Now: func() time.Time { return time.Unix(0, 0) }})
-			tab := mustTablet(t, s, intsTable())
-			insert(t, tab, "a", 1, intsBatch(1))
-			insert(t, tab, "b", 1, intsBatch(2))
-			wider := *intsTable()
+			tab := mustTablet(t, s, vectortest.IntsTable())
+			insert(t, tab, "a", 1, vectortest.IntsBatch(1))
+			insert(t, tab, "b", 1, vectortest.IntsBatch(2))
+			wider := *vectortest.IntsTable()
 			wider.Columns = append(wider.Columns, catalog.Column{Name: "extra", Type: catalog.BigInt, Nullable: true, Default: tc.byDefault})
 			wider.AssignColumnIDs()
 			if err := tab.SetTable(&wider); err != nil {
 				t.Fatal(err)
 			}
 			for _, k := range []int64{3, 4} {
-				insert(t, tab, fmt.Sprint(k), 1, batchOf(ints(k), ints(k), ints(k)))
+				insert(t, tab, fmt.Sprint(k), 1, vectortest.BatchOf(vectortest.Ints(k), vectortest.Ints(k), vectortest.Ints(k)))
 			}
 			settle(t, tab)
 			if n := len(tab.view.Load().manifest); n != tc.segments {
@@ -202,10 +203,10 @@ func TestQuietTabletsAreTidied(t *testing.T) {
 	s := openQuiet(t, t.TempDir(), Options{
 		CompactAfter: 8, DeletedHistory: time.Second, QuietAfter: time.Minute, Now: func() time.Time { return now },
 	})
-	tab := mustTablet(t, s, intsTable())
+	tab := mustTablet(t, s, vectortest.IntsTable())
 	ts := func() uint64 { return uint64(now.UnixMicro()) << 12 }
-	insert(t, tab, "a", ts(), intsBatch(sequence(0, 1000)...))
-	insert(t, tab, "b", ts(), intsBatch(sequence(1000, 900)...))
+	insert(t, tab, "a", ts(), vectortest.IntsBatch(vectortest.Sequence(0, 1000)...))
+	insert(t, tab, "b", ts(), vectortest.IntsBatch(vectortest.Sequence(1000, 900)...))
 	mustOutcome(t, tab, Committed, Commit{Txn: "c", Timestamp: ts() + 1, InlineDelete: []uint64{1, 2, 3}, Deletes: 0})
 	settle(t, tab)
 	if n := len(tab.view.Load().manifest); n != 2 {
@@ -214,8 +215,8 @@ func TestQuietTabletsAreTidied(t *testing.T) {
 	now = now.Add(2 * time.Minute)
 	settle(t, tab)
 	manifest := tab.view.Load().manifest
-	if len(manifest) != 1 || manifest[0].deletes != nil || manifest[0].meta.rows != 1897 {
-		t.Errorf("%d segments, the first of %d rows", len(manifest), manifest[0].meta.rows)
+	if len(manifest) != 1 || manifest[0].Deletes != nil || manifest[0].Meta.Rows != 1897 {
+		t.Errorf("%d segments, the first of %d rows", len(manifest), manifest[0].Meta.Rows)
 	}
 }
 
@@ -225,7 +226,7 @@ func TestCompactionsTakeTurns(t *testing.T) {
 	t.Parallel()
 	const rounds, rows = 40, 50
 	s := openQuiet(t, t.TempDir(), Options{CompactAfter: 2})
-	table := intsTable()
+	table := vectortest.IntsTable()
 	tab := mustTablet(t, s, table)
 	inserted := make(chan struct{})
 	var compactors errgroup.Group
@@ -249,7 +250,7 @@ func TestCompactionsTakeTurns(t *testing.T) {
 			keys[k] = i*rows + int64(k)
 		}
 		txn := fmt.Sprint("t", i)
-		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, table, intsBatch(keys...)))...)
+		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, table, vectortest.IntsBatch(keys...)))...)
 		mustOutcome(t, tab, Committed, Commit{Txn: txn, Segments: 1, Timestamp: uint64(i + 1)})
 	}
 	close(inserted)

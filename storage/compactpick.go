@@ -3,6 +3,8 @@ package storage
 import (
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
 )
 
 const (
@@ -23,7 +25,7 @@ func (o *Options) mergeBytes() int64 { return min(max(o.CacheBytes/4, 8<<20), 64
 
 // picker chooses what to compact.
 type picker struct {
-	manifest []*segmentRef
+	manifest []*manifest.Entry
 	table    *catalog.Table
 	least    int    // segments to merge
 	old      uint64 // rows deleted at or before can be left out
@@ -40,9 +42,9 @@ func (p *picker) fits(first, last int) bool {
 
 // ahead reports whether a segment has a column that this replica's metadata does
 // not know yet. Rewriting the segment would lose that column.
-func (p *picker) ahead(s *segmentRef) bool {
-	for i := range s.meta.columns {
-		if id := s.meta.columns[i].id; id >= p.table.NextColumnID && !p.hasColumn(i, id) {
+func (p *picker) ahead(s *manifest.Entry) bool {
+	for i := range s.Meta.Columns {
+		if id := s.Meta.Columns[i].ID; id >= p.table.NextColumnID && !p.hasColumn(i, id) {
 			return true
 		}
 	}
@@ -56,13 +58,13 @@ func (p *picker) hasColumn(ordinal, id int) bool {
 
 // droppedBytes is how much of a segment belongs to dropped columns. It is 0 if
 // no other column remains, since a segment needs one.
-func (p *picker) droppedBytes(s *segmentRef) (bytes int) {
+func (p *picker) droppedBytes(s *manifest.Entry) (bytes int) {
 	remains := false
-	for i := range s.meta.columns {
-		if c := &s.meta.columns[i]; p.hasColumn(i, c.id) {
+	for i := range s.Meta.Columns {
+		if c := &s.Meta.Columns[i]; p.hasColumn(i, c.ID) {
 			remains = true
 		} else {
-			bytes += int(c.chunk.size)
+			bytes += int(c.Chunk.Size)
 		}
 	}
 	if !remains {
@@ -72,31 +74,31 @@ func (p *picker) droppedBytes(s *segmentRef) (bytes int) {
 }
 
 // droppable is how many rows of a segment can be left out.
-func (p *picker) droppable(s *segmentRef) int {
-	if s.dropped != 0 {
-		if s.dropped <= p.old {
-			return s.meta.rows
+func (p *picker) droppable(s *manifest.Entry) int {
+	if s.Dropped != 0 {
+		if s.Dropped <= p.old {
+			return s.Meta.Rows
 		}
 		return 0
 	}
-	return s.deletes.countAt(p.old, 0, s.meta.rows)
+	return s.Deletes.CountAt(p.old, 0, s.Meta.Rows)
 }
 
 // pick returns disjoint runs of adjacent segments to merge each, or of one to
 // rewrite, or nil. It looks at all segments, so it returns all runs of a kind,
 // and smallest ones go before those of which rows can be left out: else the
 // more had piled up, the dearer each merge would be.
-func (p *picker) pick() [][]*segmentRef {
+func (p *picker) pick() [][]*manifest.Entry {
 	rows := make([]int, len(p.manifest)) // that remain
 	p.before = make([]int64, len(p.manifest)+1)
 	for i, s := range p.manifest {
 		if p.ahead(s) {
 			return nil // until the metadata has caught up
 		}
-		rows[i] = s.meta.rows - p.droppable(s)
+		rows[i] = s.Meta.Rows - p.droppable(s)
 		p.before[i+1] = p.before[i]
 		if rows[i] > 0 {
-			p.before[i+1] += max(int64(s.meta.bytes), s.meta.decoded.Load())
+			p.before[i+1] += max(int64(s.Meta.ChunkBytes), s.Meta.DecodedBytes.Load())
 		}
 	}
 	taken := make([]bool, len(p.manifest))
@@ -104,14 +106,14 @@ func (p *picker) pick() [][]*segmentRef {
 	if runs = append(runs, p.heavyRuns(rows, taken)...); runs != nil {
 		return runs
 	}
-	for class := sizeClassRatio * sizeClassRatio; class <= SegmentRows/2; class *= sizeClassRatio {
+	for class := sizeClassRatio * sizeClassRatio; class <= segment.MaxRows/2; class *= sizeClassRatio {
 		if runs := p.ofClass(class, rows, taken); runs != nil {
 			return runs
 		}
 	}
 	if p.quiet {
 		if run := p.tidy(rows); run != nil {
-			return [][]*segmentRef{run}
+			return [][]*manifest.Entry{run}
 		}
 	}
 	return nil
@@ -119,7 +121,7 @@ func (p *picker) pick() [][]*segmentRef {
 
 // heavyRuns returns the segments, of those not taken, that are worth rewriting
 // for what can be left out, together with neighbours of the kind.
-func (p *picker) heavyRuns(rows []int, taken []bool) (runs [][]*segmentRef) {
+func (p *picker) heavyRuns(rows []int, taken []bool) (runs [][]*manifest.Entry) {
 	heavy := func(i int) bool { return !taken[i] && p.heavy(p.manifest[i], rows[i]) }
 	for i := 0; i < len(p.manifest); {
 		if !heavy(i) {
@@ -128,7 +130,7 @@ func (p *picker) heavyRuns(rows []int, taken []bool) (runs [][]*segmentRef) {
 		}
 		end, total := i+1, rows[i]
 		for end < len(p.manifest) && p.fits(i, end) && heavy(end) &&
-			total+rows[end] <= SegmentRows && p.mergeable(p.manifest[i], p.manifest[end]) {
+			total+rows[end] <= segment.MaxRows && p.mergeable(p.manifest[i], p.manifest[end]) {
 			total, end = total+rows[end], end+1
 		}
 		runs = append(runs, p.manifest[i:end:end])
@@ -138,16 +140,16 @@ func (p *picker) heavyRuns(rows []int, taken []bool) (runs [][]*segmentRef) {
 }
 
 // ofClass returns runs of segments of at most class rows and takes them.
-func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*segmentRef) {
+func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*manifest.Entry) {
 	for i := 0; i < len(p.manifest); {
 		total, largest, end, full := 0, 0, i, false
 		for end < len(p.manifest) && p.fits(i, end) && rows[end] <= class && p.mergeable(p.manifest[i], p.manifest[end]) {
-			if full = total+rows[end] > SegmentRows; full {
+			if full = total+rows[end] > segment.MaxRows; full {
 				break
 			}
 			total, largest, end = total+rows[end], max(largest, rows[end]), end+1
 		}
-		if total >= 2*largest && (end-i >= p.least || (full && end-i > 1 && total >= SegmentRows/2)) {
+		if total >= 2*largest && (end-i >= p.least || (full && end-i > 1 && total >= segment.MaxRows/2)) {
 			runs = append(runs, p.manifest[i:end:end])
 			for k := i; k < end; k++ {
 				taken[k] = true
@@ -160,10 +162,10 @@ func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*segment
 
 // tidy returns neighbours that fit into one segment, if that is worth
 // rewriting the largest of them, or a segment with more than a few dead rows.
-func (p *picker) tidy(rows []int) []*segmentRef {
+func (p *picker) tidy(rows []int) []*manifest.Entry {
 	for i := 0; i < len(p.manifest); {
 		total, largest, end := 0, 0, i
-		for end < len(p.manifest) && p.fits(i, end) && total+rows[end] <= SegmentRows && p.mergeable(p.manifest[i], p.manifest[end]) {
+		for end < len(p.manifest) && p.fits(i, end) && total+rows[end] <= segment.MaxRows && p.mergeable(p.manifest[i], p.manifest[end]) {
 			total, largest, end = total+rows[end], max(largest, rows[end]), end+1
 		}
 		if end-i > 1 && (end-i >= p.least || total-largest >= largest/tidyShare) {
@@ -172,7 +174,7 @@ func (p *picker) tidy(rows []int) []*segmentRef {
 		i = max(end, i+1)
 	}
 	for i, s := range p.manifest {
-		if gone := s.meta.rows - rows[i]; gone > 0 && gone >= s.meta.rows/tidyDeadShare {
+		if gone := s.Meta.Rows - rows[i]; gone > 0 && gone >= s.Meta.Rows/tidyDeadShare {
 			return p.manifest[i : i+1 : i+1]
 		}
 	}
@@ -181,36 +183,23 @@ func (p *picker) tidy(rows []int) []*segmentRef {
 
 // heavy reports whether enough of a segment's rows or bytes can be left out
 // to rewrite it for that alone.
-func (p *picker) heavy(s *segmentRef, remain int) bool {
-	return (s.meta.rows-remain)*deadShare > s.meta.rows ||
-		(s.dropped == 0 && (p.droppedBytes(s)+int(s.meta.dead.bytes))*deadShare > s.meta.bytes)
+func (p *picker) heavy(s *manifest.Entry, remain int) bool {
+	return (s.Meta.Rows-remain)*deadShare > s.Meta.Rows ||
+		(s.Dropped == 0 && (p.droppedBytes(s)+int(s.Meta.Garbage.Bytes))*deadShare > s.Meta.ChunkBytes)
 }
 
 // mergeable reports whether two segments can become one: where rows that lack a
 // column meet rows that have it, its default must be known.
-func (p *picker) mergeable(a, b *segmentRef) bool {
-	if a.dropped != 0 || b.dropped != 0 {
+func (p *picker) mergeable(a, b *manifest.Entry) bool {
+	if a.Dropped != 0 || b.Dropped != 0 {
 		return false // a dropped segment goes by itself
 	}
-	if a.meta.sameColumns(b.meta) {
+	if a.Meta.SameColumns(b.Meta) {
 		return true
 	}
 	for c := range p.table.Columns {
 		id := p.table.ColumnID(c)
-		if (a.meta.find(id) < 0) != (b.meta.find(id) < 0) && !p.defaults.known(c) {
-			return false
-		}
-	}
-	return true
-}
-
-// sameColumns reports whether two segments have the same columns in order.
-func (m *segmentMeta) sameColumns(o *segmentMeta) bool {
-	if len(m.columns) != len(o.columns) {
-		return false
-	}
-	for i := range m.columns {
-		if m.columns[i].id != o.columns[i].id {
+		if (a.Meta.ColumnIndex(id) < 0) != (b.Meta.ColumnIndex(id) < 0) && !p.defaults.known(c) {
 			return false
 		}
 	}

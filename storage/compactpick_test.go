@@ -11,18 +11,19 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/vectortest"
 )
 
 // TestCompactionKeepsUnknownColumns has a replica receive rows with a new column
 // before its metadata knows that column.
 func TestCompactionKeepsUnknownColumns(t *testing.T) {
-	tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{CompactAfter: 2}), intsTable())
-	wider := intsTable()
+	tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{CompactAfter: 2}), vectortest.IntsTable())
+	wider := vectortest.IntsTable()
 	wider.Columns = append(wider.Columns, catalog.Column{Name: "extra", Type: catalog.BigInt, Nullable: true})
 	wider.AssignColumnIDs()
 	want := []int64{1, 2, 3, 4}
 	for _, k := range want {
-		part := encoded(t, wider, batchOf(ints(k), ints(k), ints(k))).Parts()[0]
+		part := encoded(t, wider, vectortest.BatchOf(vectortest.Ints(k), vectortest.Ints(k), vectortest.Ints(k))).Parts()[0]
 		mustOutcome(t, tab, Committed, Commit{Txn: fmt.Sprint(k), Timestamp: 1, Inline: part})
 	}
 	settle(t, tab)
@@ -39,19 +40,19 @@ func TestCompactionKeepsUnknownColumns(t *testing.T) {
 // TestCompactionOfWideRows merges segments that are tiny until they are decoded.
 func TestCompactionOfWideRows(t *testing.T) {
 	const segments, rows, width = 8, 200, 60 << 10
-	tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{CompactAfter: 2}), tableOf(nil, catalog.Text))
+	tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{CompactAfter: 2}), vectortest.TableOf(nil, catalog.Text))
 	texts := &columnar.Vector{Type: catalog.Text, Len: rows, Data: bytes.Repeat([]byte("x"), rows*width)}
 	for row := range int32(rows + 1) {
 		texts.Offsets = append(texts.Offsets, row*width)
 	}
-	part := encoded(t, tab.Table(), batchOf(texts)).Parts()[0]
+	part := encoded(t, tab.Table(), vectortest.BatchOf(texts)).Parts()[0]
 	for i := range segments {
 		mustOutcome(t, tab, Committed, Commit{Txn: fmt.Sprint(i), Timestamp: 1, Inline: part})
 	}
 	settle(t, tab)
 	manifest := tab.view.Load().manifest
-	if len(manifest) != 2 || manifest[0].meta.rows*width > int(tab.store.opts.mergeBytes()) || tab.Rows() != segments*rows {
-		t.Fatalf("%d rows in %d segments, %d in the first", tab.Rows(), len(manifest), manifest[0].meta.rows)
+	if len(manifest) != 2 || manifest[0].Meta.Rows*width > int(tab.store.opts.mergeBytes()) || tab.Rows() != segments*rows {
+		t.Fatalf("%d rows in %d segments, %d in the first", tab.Rows(), len(manifest), manifest[0].Meta.Rows)
 	}
 }
 
@@ -69,14 +70,14 @@ func TestCompactionWeighsDeletedRows(t *testing.T) {
 		lists.Offsets = append(lists.Offsets, large/8+row+1)
 	}
 	for _, v := range []*columnar.Vector{texts, lists} {
-		tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{}), tableOf(nil, v.Type))
-		insert(t, tab, "load", 1, batchOf(v))
+		tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{}), vectortest.TableOf(nil, v.Type))
+		insert(t, tab, "load", 1, vectortest.BatchOf(v))
 		for _, step := range []struct{ row, stored int }{{7, rows}, {0, rows - 2}} {
 			mustOutcome(t, tab, Committed, Commit{Txn: fmt.Sprint(step), Timestamp: 2, InlineDelete: []uint64{uint64(step.row)}})
 			if err := compactFully(tab); err != nil {
 				t.Fatal(err)
 			}
-			if got := tab.view.Load().manifest[0].meta.rows; got != step.stored {
+			if got := tab.view.Load().manifest[0].Meta.Rows; got != step.stored {
 				t.Fatalf("%s: %d rows are stored after deleting row %d, want %d", v.Type, got, step.row, step.stored)
 			}
 		}

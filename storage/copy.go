@@ -9,6 +9,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/command"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
 )
 
 // Copy follows a tablet and describes its rows as Adopts of one or more others,
@@ -36,8 +39,8 @@ type Copy struct {
 // Txn yet, and neither Inline nor Segments for its Segment, nil for none.
 type CopyStep struct {
 	Target  int
-	Segment *Segment
-	Adopt   Adopt
+	Segment *segment.Segment
+	Adopt   command.Adopt
 }
 
 // CopyRound is what a round of a Copy has found.
@@ -62,7 +65,7 @@ const (
 
 // copiedSegment is where the rows of a segment went, or of its end.
 type copiedSegment struct {
-	ref   *segmentRef
+	ref   *manifest.Entry
 	from  uint64  // RowID of the first row that was new; those before are in another one
 	route []uint8 // by row
 	// first is the RowID of the first row in each target, and counts how many rows
@@ -82,8 +85,8 @@ type copyTarget struct {
 	rows    int
 	bytes   int64 // of batches
 	first   uint64
-	times   []RowTime
-	dead    []RowTime
+	times   []command.RowTime
+	dead    []command.RowTime
 }
 
 // Bounds of one Adopt, besides those of a segment.
@@ -152,7 +155,7 @@ func (c *Copy) Round(ctx context.Context, emit func(CopyStep) error) (CopyRound,
 }
 
 // take pins the current state and lists the outcomes since the last round.
-func (c *Copy) take() (*copyPin, []FinishedTxn, error) {
+func (c *Copy) take() (*copyPin, []command.FinishedTxn, error) {
 	t := c.source
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
@@ -165,9 +168,9 @@ func (c *Copy) take() (*copyPin, []FinishedTxn, error) {
 		known = c.pin.finished
 	}
 	count := min(st.counters.finished-known, uint64(len(st.order)))
-	outcomes := make([]FinishedTxn, 0, count)
+	outcomes := make([]command.FinishedTxn, 0, count)
 	for _, id := range st.order[uint64(len(st.order))-count:] {
-		outcomes = append(outcomes, FinishedTxn{id, st.finished[id]})
+		outcomes = append(outcomes, command.FinishedTxn{Txn: id, Result: st.finished[id]})
 	}
 	return &copyPin{view: t.pinView(), nextRow: st.counters.nextRow, finished: st.counters.finished}, outcomes, nil
 }
@@ -176,13 +179,13 @@ func (c *Copy) take() (*copyPin, []FinishedTxn, error) {
 func (c *Copy) newRows(ctx context.Context, v *view, from uint64, done *CopyRound) error {
 	table := c.source.Table()
 	for _, seg := range v.manifest {
-		if seg.lastRow() < from {
+		if seg.LastRow() < from {
 			continue
 		}
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
 		}
-		first := sort.Search(seg.meta.rows, func(row int) bool { return seg.rowID(row) >= from })
+		first := sort.Search(seg.Meta.Rows, func(row int) bool { return seg.RowID(row) >= from })
 		n, err := c.copySegment(v, table, seg, first)
 		if err != nil {
 			return err
@@ -198,8 +201,8 @@ func (c *Copy) newRows(ctx context.Context, v *view, from uint64, done *CopyRoun
 }
 
 // copySegment copies the rows of a segment from one on and returns how many.
-func (c *Copy) copySegment(v *view, table *catalog.Table, seg *segmentRef, first int) (int, error) {
-	done := &copiedSegment{ref: seg, from: seg.rowID(first), route: make([]uint8, seg.meta.rows)}
+func (c *Copy) copySegment(v *view, table *catalog.Table, seg *manifest.Entry, first int) (int, error) {
+	done := &copiedSegment{ref: seg, from: seg.RowID(first), route: make([]uint8, seg.Meta.Rows)}
 	done.first, done.counts = make([]uint64, len(c.targets)), make([][]uint32, len(c.targets))
 	died := c.deaths(seg)
 	live := 0
@@ -214,11 +217,11 @@ func (c *Copy) copySegment(v *view, table *catalog.Table, seg *segmentRef, first
 	if live == 0 {
 		return 0, nil
 	}
-	present, ordinals := presentColumns(table, []*segmentRef{seg})
+	present, ordinals := presentColumns(table, []*manifest.Entry{seg})
 	r := &chunkReader{
-		store: c.source.store, table: table, tablet: c.source.id, space: v.space, instance: v.instance, read: c.source.store.view,
+		store: c.source.store, table: table, tablet: c.source.id, space: v.space, instance: v.instance, read: c.source.store.db.Read,
 	}
-	cols, err := r.decodeColumns(seg.id, seg.meta, ordinals)
+	cols, err := r.decodeColumns(seg.ID, seg.Meta, ordinals)
 	if err != nil {
 		return 0, err
 	}
@@ -240,22 +243,22 @@ const rowAlive = math.MaxUint64 - 1
 
 // deaths lists when the rows of a segment died: rowAlive for those that live and
 // MaxUint64 for those that nobody ever saw.
-func (c *Copy) deaths(seg *segmentRef) []uint64 {
-	died := make([]uint64, seg.meta.rows)
+func (c *Copy) deaths(seg *manifest.Entry) []uint64 {
+	died := make([]uint64, seg.Meta.Rows)
 	for row := range died {
 		died[row] = rowAlive
-		if seg.dropped != 0 {
-			died[row] = seg.dropped
+		if seg.Dropped != 0 {
+			died[row] = seg.Dropped
 		}
 	}
 	run := 0
-	seg.deletes.each(func(d deleteMark) {
-		for run+1 < len(seg.runs) && seg.runs[run+1].row <= d.row {
+	seg.Deletes.Each(func(d manifest.Tombstone) {
+		for run+1 < len(seg.Commits) && seg.Commits[run+1].Row <= d.Row {
 			run++
 		}
-		died[d.row] = min(died[d.row], d.ts)
-		if d.ts == seg.runs[run].ts {
-			died[d.row] = math.MaxUint64
+		died[d.Row] = min(died[d.Row], d.TS)
+		if d.TS == seg.Commits[run].TS {
+			died[d.Row] = math.MaxUint64
 		}
 	})
 	return died
@@ -276,7 +279,7 @@ func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columna
 	for i, id := range c.splitter.Columns {
 		at := table.ColumnByID(id)
 		if at < 0 {
-			return fmt.Errorf("segment %d has no column with the id %d to be divided by", done.ref.id, id)
+			return fmt.Errorf("segment %d has no column with the id %d to be divided by", done.ref.ID, id)
 		}
 		flat, err := cols[at].Flatten()
 		if err != nil {
@@ -284,7 +287,7 @@ func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columna
 		}
 		key[i] = flat
 	}
-	keys := catalog.EncodeKeys(key, done.ref.meta.rows)
+	keys := catalog.EncodeKeys(key, done.ref.Meta.Rows)
 	for row, route := range done.route {
 		if route != copyNone {
 			done.route[row] = uint8(c.splitter.Part(keys.Key(row)))
@@ -313,7 +316,7 @@ func (c *Copy) gather(target *copyTarget, done *copiedSegment, table *catalog.Ta
 	for i := range ids {
 		ids[i] = table.ColumnID(i)
 	}
-	if target.rows+len(sel) > SegmentRows || len(target.times)+len(target.dead) > copyDetails || !slices.Equal(ids, target.columns) {
+	if target.rows+len(sel) > segment.MaxRows || len(target.times)+len(target.dead) > copyDetails || !slices.Equal(ids, target.columns) {
 		if err := c.flush(target); err != nil {
 			return err
 		}
@@ -321,7 +324,7 @@ func (c *Copy) gather(target *copyTarget, done *copiedSegment, table *catalog.Ta
 	for len(sel) > 0 { // times of single rows may need several Adopts
 		n := c.describe(target, done, sel, died)
 		target.table, target.columns = table, ids
-		batch := &columnar.Batch{Len: done.ref.meta.rows, Cols: cols, Sel: sel[:n]}
+		batch := &columnar.Batch{Len: done.ref.Meta.Rows, Cols: cols, Sel: sel[:n]}
 		if n < batch.Len { // a selection would keep the whole decoded segment in memory
 			batch = batch.Clone()
 		}
@@ -351,15 +354,15 @@ func (c *Copy) describe(target *copyTarget, done *copiedSegment, sel []int32, di
 		if len(target.times)+len(target.dead) >= 2*copyDetails {
 			return i
 		}
-		for run+1 < len(seg.runs) && int32(seg.runs[run+1].row) <= row {
+		for run+1 < len(seg.Commits) && int32(seg.Commits[run+1].Row) <= row {
 			run++
 		}
-		at, ts := uint64(target.rows+i), max(seg.runs[run].ts, c.since)
+		at, ts := uint64(target.rows+i), max(seg.Commits[run].TS, c.since)
 		if n := len(target.times); n == 0 || target.times[n-1].Time != ts {
-			target.times = append(target.times, RowTime{at, ts})
+			target.times = append(target.times, command.RowTime{Row: at, Time: ts})
 		}
 		if died[row] != rowAlive {
-			target.dead = append(target.dead, RowTime{at, died[row]})
+			target.dead = append(target.dead, command.RowTime{Row: at, Time: died[row]})
 			done.route[row] |= copyDead
 		}
 	}
@@ -371,11 +374,11 @@ func (c *Copy) flush(target *copyTarget) error {
 	if target.rows == 0 {
 		return nil
 	}
-	segment, err := EncodeSegment(target.table, target.batches)
+	segment, err := segment.Encode(target.table, target.batches)
 	if err != nil {
 		return err
 	}
-	step := CopyStep{Target: target.index, Segment: segment, Adopt: Adopt{First: target.first, Times: target.times, Dead: target.dead}}
+	step := CopyStep{Target: target.index, Segment: segment, Adopt: command.Adopt{First: target.first, Times: target.times, Dead: target.dead}}
 	*target = copyTarget{index: target.index}
 	return c.emit(step)
 }
@@ -383,26 +386,26 @@ func (c *Copy) flush(target *copyTarget) error {
 // newMarks finds the rows copied before that have died since: they are marked,
 // or compaction has left them out.
 func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, copied []*copiedSegment, done *CopyRound) error {
-	marks := make([][]RowTime, len(c.targets))
+	marks := make([][]command.RowTime, len(c.targets))
 	mark := func(id, ts uint64) {
 		if target, row, ok := c.bury(copied, id); ok {
-			marks[target] = append(marks[target], RowTime{row, ts})
+			marks[target] = append(marks[target], command.RowTime{Row: row, Time: ts})
 		}
 	}
-	same := make(map[uint64]*segmentRef)
+	same := make(map[uint64]*manifest.Entry)
 	if before.instance == now.instance {
 		for _, seg := range before.manifest {
-			same[seg.id] = seg
+			same[seg.ID] = seg
 		}
 	}
 	kept := make(map[uint64]bool)
 	for _, seg := range now.manifest {
-		if seg.firstRow >= from {
+		if seg.FirstRow >= from {
 			break
 		}
-		old := same[seg.id]
-		kept[seg.id] = old != nil
-		if old != nil && old.deletes == seg.deletes && old.dropped == seg.dropped {
+		old := same[seg.ID]
+		kept[seg.ID] = old != nil
+		if old != nil && old.Deletes == seg.Deletes && old.Dropped == seg.Dropped {
 			continue
 		}
 		if err := ctx.Err(); err != nil {
@@ -410,16 +413,16 @@ func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, cop
 		}
 		for row, ts := range c.deaths(seg) {
 			if ts < rowAlive {
-				mark(seg.rowID(row), max(ts, c.since))
+				mark(seg.RowID(row), max(ts, c.since))
 			}
 		}
 	}
 	c.leftOut(before, now, kept, mark)
 	for target, list := range marks {
-		slices.SortFunc(list, func(a, b RowTime) int { return cmpUint(a.Row, b.Row) })
+		slices.SortFunc(list, func(a, b command.RowTime) int { return cmpUint(a.Row, b.Row) })
 		done.Marks += uint64(len(list))
 		for chunk := range slices.Chunk(list, 2*copyDetails) {
-			if err := c.emit(CopyStep{Target: target, Adopt: Adopt{Marks: chunk}}); err != nil {
+			if err := c.emit(CopyStep{Target: target, Adopt: command.Adopt{Marks: chunk}}); err != nil {
 				return err
 			}
 		}
@@ -441,14 +444,14 @@ func cmpUint(a, b uint64) int {
 // more. They died by the horizon, where compaction has put it.
 func (c *Copy) leftOut(before, now *view, kept map[uint64]bool, mark func(id, ts uint64)) {
 	for _, seg := range before.manifest {
-		if kept[seg.id] {
+		if kept[seg.ID] {
 			continue
 		}
-		for row := range seg.meta.rows {
-			id := seg.rowID(row)
-			i := sort.Search(len(now.manifest), func(i int) bool { return now.manifest[i].firstRow > id }) - 1
+		for row := range seg.Meta.Rows {
+			id := seg.RowID(row)
+			i := sort.Search(len(now.manifest), func(i int) bool { return now.manifest[i].FirstRow > id }) - 1
 			if i >= 0 {
-				if _, there := now.manifest[i].row(id); there {
+				if _, there := now.manifest[i].Row(id); there {
 					continue
 				}
 			}
@@ -465,7 +468,7 @@ func (c *Copy) bury(copied []*copiedSegment, id uint64) (target int, row uint64,
 		return 0, 0, false
 	}
 	done := copied[i]
-	at, there := done.ref.row(id)
+	at, there := done.ref.Row(id)
 	if !there || done.route[at] == copyNone || done.route[at]&copyDead != 0 {
 		return 0, 0, false
 	}
@@ -481,19 +484,19 @@ func (c *Copy) bury(copied []*copiedSegment, id uint64) (target int, row uint64,
 }
 
 // settle emits the outcomes of transactions and the horizon to all targets.
-func (c *Copy) settle(v *view, outcomes []FinishedTxn) error {
+func (c *Copy) settle(v *view, outcomes []command.FinishedTxn) error {
 	horizon := max(v.horizon, c.since)
 	for i := range c.targets {
 		if len(outcomes) == 0 && c.pin != nil && c.pin.view.horizon == v.horizon {
 			continue
 		}
 		if len(outcomes) == 0 {
-			if err := c.emit(CopyStep{Target: i, Adopt: Adopt{Horizon: horizon}}); err != nil {
+			if err := c.emit(CopyStep{Target: i, Adopt: command.Adopt{Horizon: horizon}}); err != nil {
 				return err
 			}
 		}
 		for chunk := range slices.Chunk(outcomes, copyFinished) {
-			if err := c.emit(CopyStep{Target: i, Adopt: Adopt{Finished: chunk, Horizon: horizon}}); err != nil {
+			if err := c.emit(CopyStep{Target: i, Adopt: command.Adopt{Finished: chunk, Horizon: horizon}}); err != nil {
 				return err
 			}
 		}

@@ -11,6 +11,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/command"
+	"skein/storage/internal/vectortest"
 )
 
 // copied applies the steps of copies to targets, each of which is given twice
@@ -37,12 +39,12 @@ func (c *copied) take(step CopyStep) error {
 			adopt.Segments = 1
 		}
 	}
-	raw, err := EncodeCommand(adopt)
+	raw, err := command.Encode(adopt)
 	if err != nil {
 		return err
 	}
 	for range 1 + c.rng.IntN(2) {
-		decoded, err := DecodeCommand(raw)
+		decoded, err := command.Decode(raw)
 		if err != nil {
 			return err
 		}
@@ -75,7 +77,7 @@ func TestCopyFollowsATablet(t *testing.T) {
 
 func copyFollows(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 11))
-	table := tableOf([]int{0}, catalog.BigInt, catalog.BigInt)
+	table := vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt)
 	now := time.UnixMicro(1 << 30)
 	s := openQuiet(t, t.TempDir(), Options{
 		CompactAfter: 2, QuietAfter: time.Nanosecond, DeletedHistory: 40 * time.Microsecond, History: time.Millisecond,
@@ -102,7 +104,7 @@ func copyFollows(t *testing.T, seed uint64) {
 			for i := range keys {
 				keys[i] = rng.Int64N(300)
 			}
-			seg := encoded(t, table, batchOf(ints(keys...), ints(slices.Repeat([]int64{int64(txns)}, len(keys))...)))
+			seg := encoded(t, table, vectortest.BatchOf(vectortest.Ints(keys...), vectortest.Ints(slices.Repeat([]int64{int64(txns)}, len(keys))...)))
 			apply(t, source, Commit{Txn: id, Timestamp: tick(), Inline: seg.Parts()[0], OnConflict: OnConflictReplace})
 		}
 	}
@@ -113,7 +115,7 @@ func copyFollows(t *testing.T, seed uint64) {
 	kinds := []*catalog.Splitter{
 		nil,
 		{Columns: []int{1}, Buckets: 16, Bucket: 7},
-		{Columns: []int{1}, Key: catalog.AppendKey(nil, []*columnar.Vector{ints(120)}, 0)},
+		{Columns: []int{1}, Key: catalog.AppendKey(nil, []*columnar.Vector{vectortest.Ints(120)}, 0)},
 	}
 	splitter = kinds[seed%3]
 	c := &copied{t: t, rng: rng, targets: []*Tablet{numberedTablet(t, s, table, 2)}}
@@ -158,7 +160,7 @@ func copyFollows(t *testing.T, seed uint64) {
 		for i, target := range c.targets {
 			rows := rowsAt(t, target, ts)
 			for _, r := range rows {
-				if splitter != nil && splitter.Upper(catalog.AppendKey(nil, []*columnar.Vector{ints(r[0])}, 0)) != (i == 1) {
+				if splitter != nil && splitter.Upper(catalog.AppendKey(nil, []*columnar.Vector{vectortest.Ints(r[0])}, 0)) != (i == 1) {
 					t.Fatalf("key %d is in the wrong tablet %d", r[0], i)
 				}
 			}
@@ -189,16 +191,16 @@ func copyFollows(t *testing.T, seed uint64) {
 }
 
 func TestAdoptRefusesWhatDoesNotFit(t *testing.T) {
-	table := tableOf([]int{0}, catalog.BigInt, catalog.BigInt)
+	table := vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt)
 	tab := numberedTablet(t, openQuiet(t, t.TempDir(), Options{}), table, 1)
-	part := encoded(t, table, intsBatch(1, 2, 3)).Parts()[0]
+	part := encoded(t, table, vectortest.IntsBatch(1, 2, 3)).Parts()[0]
 	for name, c := range map[string]Adopt{
-		"a lost step":      {First: 4, Inline: part, Times: []RowTime{{0, 5}}},
+		"a lost step":      {First: 4, Inline: part, Times: []RowTime{{Row: 0, Time: 5}}},
 		"no times":         {Inline: part},
-		"a late time":      {Inline: part, Times: []RowTime{{1, 5}}},
-		"rows beyond":      {Inline: part, Times: []RowTime{{0, 5}, {3, 6}}},
-		"marks unordered":  {Inline: part, Times: []RowTime{{0, 5}}, Dead: []RowTime{{1, 6}, {1, 7}}},
-		"marks of nothing": {Marks: []RowTime{{9, 6}}},
+		"a late time":      {Inline: part, Times: []RowTime{{Row: 1, Time: 5}}},
+		"rows beyond":      {Inline: part, Times: []RowTime{{Row: 0, Time: 5}, {Row: 3, Time: 6}}},
+		"marks unordered":  {Inline: part, Times: []RowTime{{Row: 0, Time: 5}}, Dead: []RowTime{{Row: 1, Time: 6}, {Row: 1, Time: 7}}},
+		"marks of nothing": {Marks: []RowTime{{Row: 9, Time: 6}}},
 		"nothing staged":   {Segments: 1},
 	} {
 		c.Txn = name
@@ -212,12 +214,12 @@ func TestAdoptRefusesWhatDoesNotFit(t *testing.T) {
 }
 
 func TestSealLetsKnownTransactionsFinish(t *testing.T) {
-	table := tableOf([]int{0}, catalog.BigInt, catalog.BigInt)
+	table := vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt)
 	dir := t.TempDir()
 	s := openQuiet(t, dir, Options{})
 	tab := numberedTablet(t, s, table, 1)
-	part := func(keys ...int64) []byte { return encoded(t, table, intsBatch(keys...)).Parts()[0] }
-	insert(t, tab, "before", 10, intsBatch(1))
+	part := func(keys ...int64) []byte { return encoded(t, table, vectortest.IntsBatch(keys...)).Parts()[0] }
+	insert(t, tab, "before", 10, vectortest.IntsBatch(1))
 	apply(t, tab, Begin{Txn: "begun"}, Begin{Txn: "begun"}, Hold{Session: 3, Until: 90})
 	seal := func(c Seal) Result { t.Helper(); return apply(t, tab, c)[0] }
 	r := seal(Seal{Job: 2, Number: 1, Timestamp: 50})
@@ -277,7 +279,7 @@ func isSealed(err error) bool {
 
 func TestMidpointHalvesTheRows(t *testing.T) {
 	ctx := context.Background()
-	table := tableOf([]int{0}, catalog.BigInt, catalog.BigInt)
+	table := vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt)
 	table.Partitioning = catalog.Partitioning{Kind: catalog.Unpartitioned}
 	tab := numberedTablet(t, openQuiet(t, t.TempDir(), Options{}), table, 1)
 	if _, err := tab.Midpoint(ctx, table, &catalog.Tablet{ID: 1}); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
@@ -287,12 +289,12 @@ func TestMidpointHalvesTheRows(t *testing.T) {
 	for i := range keys {
 		keys[i] = int64(i * i)
 	}
-	insert(t, tab, "t", 10, intsBatch(keys...))
+	insert(t, tab, "t", 10, vectortest.IntsBatch(keys...))
 	at, err := tab.Midpoint(ctx, table, &catalog.Tablet{ID: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := catalog.AppendKey(nil, []*columnar.Vector{ints(500 * 500)}, 0); !slices.Equal(at.Key, want) {
+	if want := catalog.AppendKey(nil, []*columnar.Vector{vectortest.Ints(500 * 500)}, 0); !slices.Equal(at.Key, want) {
 		t.Fatalf("the middle is %x, not %x", at.Key, want)
 	}
 	hashed := *table
@@ -303,7 +305,7 @@ func TestMidpointHalvesTheRows(t *testing.T) {
 	}
 	upper := 0
 	for _, k := range keys {
-		if at.Upper(catalog.AppendKey(nil, []*columnar.Vector{ints(k)}, 0)) {
+		if at.Upper(catalog.AppendKey(nil, []*columnar.Vector{vectortest.Ints(k)}, 0)) {
 			upper++
 		}
 	}

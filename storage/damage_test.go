@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"skein/storage/internal/disk"
 )
 
 // damages are what may happen to a file; at is a position in it.
@@ -111,17 +113,17 @@ func TestDamagedFiles(t *testing.T) {
 // expects that all are there.
 func damageable(t *testing.T, dir string, killed bool) []string {
 	t.Helper()
-	files, err := listStore(dir)
+	files, err := disk.List(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := []string{manifestName, markName, "KEYREGISTRY", "DISCARD"}
-	if len(files.tables) == 0 || len(files.values) < 2 || killed != (len(files.mems) > 0) {
+	out := []string{"MANIFEST", "SYNCED", "KEYREGISTRY", "DISCARD"}
+	if len(files.Tables) == 0 || len(files.ValueLogs) < 2 || killed != (len(files.MemLogs) > 0) {
 		t.Fatalf("the store has %+v", files)
 	}
-	out = append(out, files.tables[len(files.tables)/2])
-	out = append(out, files.values[0])
-	return append(append(out, files.values[len(files.values)-1]), files.mems...)
+	out = append(out, files.Tables[len(files.Tables)/2])
+	out = append(out, files.ValueLogs[0])
+	return append(append(out, files.ValueLogs[len(files.ValueLogs)-1]), files.MemLogs...)
 }
 
 // damageOne damages a copy of the store and returns what became of it.

@@ -4,6 +4,8 @@ import (
 	"sort"
 
 	"skein/sqlstate"
+	"skein/storage/internal/command"
+	"skein/storage/internal/manifest"
 )
 
 // manyPages is how many changed pages of delete marks are written as a record
@@ -11,21 +13,21 @@ import (
 const manyPages = 8
 
 // stageDelete keeps a list of rows to delete.
-func (a *applier) stageDelete(c StageDelete) (Result, error) {
+func (a *applier) stageDelete(c command.StageDelete) (command.Result, error) {
 	tx := a.st.txns[c.Txn]
 	if tx != nil && tx.deletes[c.Seq] != nil {
-		return Result{Outcome: tx.outcome()}, nil
+		return command.Result{Outcome: tx.outcome()}, nil
 	}
 	if tx != nil && tx.prepared {
-		return refuse(Prepared, "transaction %s is prepared: it cannot stage further deletes", c.Txn), nil
+		return refuse(command.Prepared, "transaction %s is prepared: it cannot stage further deletes", c.Txn), nil
 	}
-	if c.Seq >= maxSegments || len(c.Rows) > MaxDeleteRows {
+	if c.Seq >= command.MaxSegments || len(c.Rows) > command.MaxDeleteRows {
 		return a.abort(c.Txn, sqlstate.New(sqlstate.ProgramLimitExceeded,
-			"a transaction deletes more than %d lists of %d rows in one tablet", maxSegments, MaxDeleteRows).
+			"a transaction deletes more than %d lists of %d rows in one tablet", command.MaxSegments, command.MaxDeleteRows).
 			WithHint("delete the rows in several transactions"))
 	}
 	tx = a.st.transaction(c.Txn)
-	return Result{Outcome: Staged}, a.keepDelete(tx, c.Seq, &stagedDelete{snapshot: c.Snapshot, index: a.index, rows: rowSetOf(c.Rows)})
+	return command.Result{Outcome: command.Staged}, a.keepDelete(tx, c.Seq, &stagedDelete{snapshot: c.Snapshot, index: a.index, rows: manifest.NewRowSet(c.Rows)})
 }
 
 func (a *applier) keepDelete(tx *transaction, seq uint32, d *stagedDelete) error {
@@ -35,23 +37,23 @@ func (a *applier) keepDelete(tx *transaction, seq uint32, d *stagedDelete) error
 }
 
 // truncate stages the deletion of all rows and, given a timestamp, commits.
-func (a *applier) truncate(c Truncate) (Result, error) {
+func (a *applier) truncate(c command.Truncate) (command.Result, error) {
 	tx := a.st.transaction(c.Txn)
 	if tx.prepared {
 		if tx.truncates() && c.Timestamp == 0 {
-			return Result{Outcome: Prepared}, nil
+			return command.Result{Outcome: command.Prepared}, nil
 		}
-		return refuse(Prepared, "transaction %s is prepared: it cannot truncate", c.Txn), nil
+		return refuse(command.Prepared, "transaction %s is prepared: it cannot truncate", c.Txn), nil
 	}
 	if !tx.truncates() {
 		if err := a.keepDelete(tx, truncateSeq, &stagedDelete{index: a.index}); err != nil {
-			return Result{}, err
+			return command.Result{}, err
 		}
 	}
 	if c.Timestamp == 0 {
-		return Result{Outcome: Staged}, nil
+		return command.Result{Outcome: command.Staged}, nil
 	}
-	return a.commit(Commit{
+	return a.commit(command.Commit{
 		Txn: c.Txn, Timestamp: c.Timestamp, Segments: uint32(len(tx.segments)), Deletes: tx.lists(), Bounds: c.Bounds,
 	})
 }
@@ -72,7 +74,7 @@ func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 	if e.deleted > 0 && e.rows.Maximum() >= a.st.counters.nextRow {
 		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s deletes row %d, which never was", tx.id, e.rows.Maximum())
 	}
-	for ids := range rowChunks(&e.rows, MaxDeleteRows) {
+	for ids := range manifest.RowChunks(&e.rows, command.MaxDeleteRows) {
 		if a.anyGone(ids) {
 			return a.concurrentDelete()
 		}
@@ -88,11 +90,11 @@ func (a *applier) anyGone(ids []uint64) bool {
 	gone := false
 	missing := locate(a.st.manifest, ids, func(i int, rows []uint32) {
 		seg := a.st.manifest[i]
-		if gone = gone || seg.dropped != 0; gone || seg.deletes == nil {
+		if gone = gone || seg.Dropped != 0; gone || seg.Deletes == nil {
 			return
 		}
 		for _, row := range rows {
-			if _, dead := seg.deletes.at(int(row)); dead {
+			if _, dead := seg.Deletes.DeletedAt(int(row)); dead {
 				gone = true
 				return
 			}
@@ -110,20 +112,20 @@ func (a *applier) concurrentDelete() *sqlstate.Error {
 // locate finds the rows with the given ascending ids and passes them, by
 // segment, to visit; the slice is reused. It returns how many were not found:
 // compaction has dropped them.
-func locate(manifest []*segmentRef, ids []uint64, visit func(segment int, rows []uint32)) (missing int) {
+func locate(manifest []*manifest.Entry, ids []uint64, visit func(segment int, rows []uint32)) (missing int) {
 	var rows []uint32
 	for len(ids) > 0 {
-		i := sort.Search(len(manifest), func(i int) bool { return manifest[i].firstRow > ids[0] }) - 1
+		i := sort.Search(len(manifest), func(i int) bool { return manifest[i].FirstRow > ids[0] }) - 1
 		if i < 0 {
 			missing++
 			ids = ids[1:]
 			continue
 		}
-		last := manifest[i].lastRow()
+		last := manifest[i].LastRow()
 		rows = rows[:0]
 		start := len(ids)
 		for len(ids) > 0 && ids[0] <= last {
-			if row, ok := manifest[i].row(ids[0]); ok {
+			if row, ok := manifest[i].Row(ids[0]); ok {
 				rows = append(rows, uint32(row))
 			} else {
 				missing++
@@ -144,31 +146,31 @@ func locate(manifest []*segmentRef, ids []uint64, visit func(segment int, rows [
 // that was published.
 func (a *applier) own() {
 	if !a.owned {
-		a.st.manifest = append(make([]*segmentRef, 0, len(a.st.manifest)+16), a.st.manifest...)
+		a.st.manifest = append(make([]*manifest.Entry, 0, len(a.st.manifest)+16), a.st.manifest...)
 		a.owned = true
 	}
 }
 
 // land makes a checked transaction's effect visible at ts and finishes it.
-func (a *applier) land(tx *transaction, ts uint64) (Result, error) {
+func (a *applier) land(tx *transaction, ts uint64) (command.Result, error) {
 	st, e := a.st, tx.effect
 	if tx.truncates() {
 		if err := a.dropAll(ts); err != nil {
-			return Result{}, err
+			return command.Result{}, err
 		}
 	}
-	for ids := range rowChunks(&e.rows, MaxDeleteRows) {
+	for ids := range manifest.RowChunks(&e.rows, command.MaxDeleteRows) {
 		if err := a.mark(ids, ts); err != nil {
-			return Result{}, err
+			return command.Result{}, err
 		}
 	}
 	segments, why := tx.inOrder(uint32(len(tx.segments)))
 	if why != nil {
-		return Result{}, why
+		return command.Result{}, why
 	}
 	for _, s := range segments {
 		if err := a.landSegment(s, e.dead[s.seq], ts); err != nil {
-			return Result{}, err
+			return command.Result{}, err
 		}
 	}
 	st.counters.lastTS = max(st.counters.lastTS, ts)
@@ -176,31 +178,31 @@ func (a *applier) land(tx *transaction, ts uint64) (Result, error) {
 		st.counters.sealed = max(st.counters.sealed, ts)
 	}
 	a.grown = true
-	return a.finish(tx.id, Result{
-		Outcome: Committed, Timestamp: ts, Rows: e.inserted + e.replaces,
+	return a.finish(tx.id, command.Result{
+		Outcome: command.Committed, Timestamp: ts, Rows: e.inserted + e.replaces,
 		Inserted: e.inserted, Replaced: e.replaces, Ignored: e.ignored, Deleted: e.deleted,
 	})
 }
 
 func (a *applier) landSegment(s *stagedSegment, dead []uint32, ts uint64) error {
 	st := a.st
-	ref := newSegmentRef(s.id, s.meta, st.counters.nextRow, []tsRun{{0, ts}})
+	ref := manifest.NewEntry(s.id, s.meta, st.counters.nextRow, []manifest.CommitRun{{Row: 0, TS: ts}})
 	if len(dead) > 0 {
 		var pages []int
-		ref.deletes, pages = ref.deletes.with(s.meta.rows, dead, ts)
+		ref.Deletes, pages = ref.Deletes.With(s.meta.Rows, dead, ts)
 		if err := a.saveMarks(ref, pages); err != nil {
 			return err
 		}
 	}
-	if err := a.set(manifestKey(ref.firstRow), ref.encode()); err != nil {
+	if err := a.set(manifestKey(ref.FirstRow), ref.Encode()); err != nil {
 		return err
 	}
-	st.counters.nextRow += uint64(s.meta.rows)
-	st.rows += uint64(ref.live())
+	st.counters.nextRow += uint64(s.meta.Rows)
+	st.rows += uint64(ref.LiveRows())
 	// Readers hold shorter slices of the same array; appending past their
 	// ends does not disturb them.
 	st.manifest = append(st.manifest, ref)
-	st.keys = st.keys.add(ref)
+	st.keys = st.keys.Add(ref)
 	return nil
 }
 
@@ -208,13 +210,13 @@ func (a *applier) landSegment(s *stagedSegment, dead []uint32, ts uint64) error 
 func (a *applier) dropAll(ts uint64) error {
 	a.own()
 	for i, seg := range a.st.manifest {
-		if seg.dropped != 0 {
+		if seg.Dropped != 0 {
 			continue
 		}
 		ref := *seg
-		ref.dropped = ts
+		ref.Dropped = ts
 		a.st.manifest[i] = &ref
-		if err := a.set(manifestKey(ref.firstRow), ref.encode()); err != nil {
+		if err := a.set(manifestKey(ref.FirstRow), ref.Encode()); err != nil {
 			return err
 		}
 	}
@@ -230,14 +232,14 @@ func (a *applier) mark(rows []uint64, ts uint64) (err error) {
 	a.own()
 	locate(a.st.manifest, rows, func(i int, rows []uint32) {
 		seg := a.st.manifest[i]
-		if err != nil || seg.dropped != 0 {
+		if err != nil || seg.Dropped != 0 {
 			return
 		}
 		ref := *seg
 		var pages []int
-		ref.deletes, pages = seg.deletes.with(seg.meta.rows, rows, ts)
+		ref.Deletes, pages = seg.Deletes.With(seg.Meta.Rows, rows, ts)
 		a.st.manifest[i] = &ref
-		a.st.rows -= uint64(seg.live() - ref.live())
+		a.st.rows -= uint64(seg.LiveRows() - ref.LiveRows())
 		err = a.saveMarks(&ref, pages)
 	})
 	return err
@@ -245,12 +247,12 @@ func (a *applier) mark(rows []uint64, ts uint64) (err error) {
 
 // saveMarks writes the pages of a segment's marks that changed. Records count
 // against the size of a transaction, so many pages share one.
-func (a *applier) saveMarks(ref *segmentRef, pages []int) error {
+func (a *applier) saveMarks(ref *manifest.Entry, pages []int) error {
 	if len(pages) > manyPages {
-		return a.set(deletesKey(ref.id), ref.deletes.encode())
+		return a.set(deletesKey(ref.ID), ref.Deletes.Encode())
 	}
 	for _, k := range pages {
-		if err := a.set(deletePageKey(ref.id, k), ref.deletes.encodePages([]int{k})); err != nil {
+		if err := a.set(deletePageKey(ref.ID, k), ref.Deletes.EncodePages([]int{k})); err != nil {
 			return err
 		}
 	}

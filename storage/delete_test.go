@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
-	"pgregory.net/rapid"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/vectortest"
 )
 
 func pairs(t testing.TB, kv ...int64) *Segment {
@@ -21,7 +22,7 @@ func pairs(t testing.TB, kv ...int64) *Segment {
 	for i := 0; i < len(kv); i += 2 {
 		keys, values = append(keys, kv[i]), append(values, kv[i+1])
 	}
-	return encoded(t, intsTable(), batchOf(ints(keys...), ints(values...)))
+	return encoded(t, vectortest.IntsTable(), vectortest.BatchOf(vectortest.Ints(keys...), vectortest.Ints(values...)))
 }
 
 func valuesAt(t testing.TB, tab *Tablet, ts uint64) map[int64]int64 {
@@ -43,7 +44,7 @@ func TestConflictModes(t *testing.T) {
 		"ignore":  {OnConflictIgnore, "2 inserted, 0 replaced, 4 ignored", map[int64]int64{1: 1, 2: 2, 3: 30, 4: 40}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tab := mustTablet(t, openTest(t, t.TempDir()), intsTable())
+			tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
 			mustOutcome(t, tab, Committed, Commit{Txn: "base", Timestamp: 10, Inline: pairs(t, 1, 1, 2, 2).Parts()[0]})
 			c := Commit{
 				Txn: "a", Timestamp: 20, OnConflict: tc.mode,
@@ -69,7 +70,7 @@ func TestConflictModes(t *testing.T) {
 }
 
 func TestDeleteConflicts(t *testing.T) {
-	tab := mustTablet(t, openTest(t, t.TempDir()), intsTable())
+	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
 	mustOutcome(t, tab, Committed, Commit{Txn: "base", Timestamp: 10, Inline: pairs(t, 1, 1, 2, 2, 3, 3).Parts()[0]})
 	mustOutcome(t, tab, Staged, StageDelete{Txn: "held", Rows: []uint64{1}, Snapshot: 15})
 	mustOutcome(t, tab, Prepared, Prepare{Txn: "held", Deletes: 1, Primary: testTablet})
@@ -108,9 +109,9 @@ func TestDeletesOutliveRestarts(t *testing.T) {
 	now := time.UnixMicro(1000)
 	opts := Options{Now: func() time.Time { return now }, DeletedHistory: time.Microsecond, History: time.Microsecond}
 	s := openQuiet(t, dir, opts)
-	tab := mustTablet(t, s, intsTable())
+	tab := mustTablet(t, s, vectortest.IntsTable())
 	const n = 20000
-	mustOutcome(t, tab, Committed, Commit{Txn: "base", Timestamp: 10, Inline: encoded(t, intsTable(), intsBatch(sequence(0, n)...)).Parts()[0]})
+	mustOutcome(t, tab, Committed, Commit{Txn: "base", Timestamp: 10, Inline: encoded(t, vectortest.IntsTable(), vectortest.IntsBatch(vectortest.Sequence(0, n)...)).Parts()[0]})
 	var third []uint64
 	for id := uint64(0); id < n; id += 3 {
 		third = append(third, id)
@@ -144,13 +145,13 @@ func TestDeletesOutliveRestarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = openQuiet(t, dir, opts)
-	tab = mustTablet(t, s, intsTable())
+	tab = mustTablet(t, s, vectortest.IntsTable())
 	check(tab, "reopened", all...)
 	now = time.UnixMicro(5500)
 	settle(t, tab)
 	check(tab, "compacted", 5000<<12, 6000<<12)
-	if seg := tab.view.Load().manifest[0]; seg.meta.rows != n-len(third) || seg.ids == nil {
-		t.Errorf("%d rows in the segment", seg.meta.rows)
+	if seg := tab.view.Load().manifest[0]; seg.Meta.Rows != n-len(third) || seg.RowIDs == nil {
+		t.Errorf("%d rows in the segment", seg.Meta.Rows)
 	}
 	if _, err := tab.Snapshot(10); sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
 		t.Errorf("a reader of what is gone: %v", err)
@@ -177,8 +178,8 @@ func TestDeletesOutliveRestarts(t *testing.T) {
 func TestCheck(t *testing.T) {
 	dir := t.TempDir()
 	s := openQuiet(t, dir, Options{})
-	tab := mustTablet(t, s, intsTable())
-	mustOutcome(t, tab, Committed, Commit{Txn: "base", Timestamp: 10, Inline: encoded(t, intsTable(), intsBatch(sequence(0, 5000)...)).Parts()[0]})
+	tab := mustTablet(t, s, vectortest.IntsTable())
+	mustOutcome(t, tab, Committed, Commit{Txn: "base", Timestamp: 10, Inline: encoded(t, vectortest.IntsTable(), vectortest.IntsBatch(vectortest.Sequence(0, 5000)...)).Parts()[0]})
 	mustOutcome(t, tab, Committed, Commit{Txn: "del", Timestamp: 11, InlineDelete: []uint64{1, 2}})
 	if err := s.Records(1).Update(1, []Record{{Key: []byte("a"), Value: []byte("b")}}, nil); err != nil {
 		t.Fatal(err)
@@ -191,14 +192,14 @@ func TestCheck(t *testing.T) {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	s = openQuiet(t, dir, Options{})
-	tab = mustTablet(t, s, intsTable())
-	key := tab.state.space.key(partKey(0, 0))
-	value, err := s.get(key)
+	tab = mustTablet(t, s, vectortest.IntsTable())
+	key := tab.state.space.Key(partKey(0, 0))
+	value, err := s.db.Get(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	value[tab.state.manifest[0].meta.head+50] ^= 1
-	if err := s.db.Update(func(txn *badger.Txn) error { return txn.Set(key, value) }); err != nil {
+	value[tab.state.manifest[0].Meta.HeaderBytes+50] ^= 1
+	if err := s.db.Badger().Update(func(txn *badger.Txn) error { return txn.Set(key, value) }); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {
@@ -212,75 +213,26 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// inPieces cuts a chunk as parts do.
-func inPieces(chunk []byte, cuts []int) *chunkBytes {
-	slices.Sort(cuts)
-	out, last := &chunkBytes{}, 0
-	for _, at := range append(cuts, len(chunk)) {
-		if at > last {
-			out.add(chunk[last:at])
-			last = at
-		}
-	}
-	return out
-}
-
-func TestRangesDecodeLikeWholes(t *testing.T) {
-	rng := rand.New(rand.NewPCG(7, 7))
-	types := everyType()
-	rapid.Check(t, func(rt *rapid.T) {
-		dt := rapid.SampledFrom(types).Draw(rt, "type")
-		rows := rapid.IntRange(1, 6000).Draw(rt, "rows")
-		v := randomVector(t, rng, dt, rows, rapid.SampledFrom([]int{1, 9, 100000}).Draw(rt, "spread"), rapid.SampledFrom([]int{0, 3}).Draw(rt, "nulls"))
-		chunk, err := encodeChunk(nil, v)
-		if err != nil {
-			rt.Fatal(err)
-		}
-		from := rapid.IntRange(0, rows).Draw(rt, "from")
-		to := rapid.IntRange(from, rows).Draw(rt, "to")
-		src := inPieces(chunk, rapid.SliceOfN(rapid.IntRange(0, len(chunk)), 0, 3).Draw(rt, "cuts"))
-		got, err := decodeRange(v.Type, rows, src, from, to, func(at, entries int) (*columnar.Vector, error) {
-			return decodeDictionary(v.Type, src, at, entries)
-		})
-		if err != nil {
-			rt.Fatal(err)
-		}
-		if got == nil {
-			return // this encoding is decoded whole
-		}
-		if err := sameValues(got, v.Slice(from, to)); err != nil {
-			rt.Fatalf("rows %d to %d of %d: %v", from, to, rows, err)
-		}
-		whole, err := decodeChunk(v.Type, rows, chunk)
-		if err != nil {
-			rt.Fatal(err)
-		}
-		if err := sameValues(whole, v); err != nil {
-			rt.Fatal(err)
-		}
-	})
-}
-
 func TestBlocksAreSkipped(t *testing.T) {
-	table := tableOf(nil, catalog.BigInt, catalog.Double)
+	table := vectortest.TableOf(nil, catalog.BigInt, catalog.Double)
 	tab := mustTablet(t, openTest(t, t.TempDir()), table)
-	const n = 10 * blockRows
+	const n = 10 * segment.BlockRows
 	doubles := make([]float64, n)
 	for i := range doubles {
 		doubles[i] = float64(i) / 2
 	}
-	seg := encoded(t, table, batchOf(ints(sequence(0, n)...), &columnar.Vector{Type: catalog.Double, Len: n, Data: columnar.Bytes(doubles)}))
+	seg := encoded(t, table, vectortest.BatchOf(vectortest.Ints(vectortest.Sequence(0, n)...), &columnar.Vector{Type: catalog.Double, Len: n, Data: columnar.Bytes(doubles)}))
 	mustOutcome(t, tab, Staged, stages("a", 0, seg)...)
 	mustOutcome(t, tab, Committed, Commit{Txn: "a", Segments: 1, Timestamp: 1})
 	for name, tc := range map[string]struct {
 		where []Predicate
 		want  int
 	}{
-		"one value":  {[]Predicate{{0, OpEqual, []any{int64(5)}}}, blockRows},
-		"two blocks": {[]Predicate{{0, OpIn, []any{int64(5), int64(9 * blockRows)}}}, 2 * blockRows},
-		"range":      {[]Predicate{{0, OpLess, []any{int64(2 * blockRows)}}}, 2 * blockRows},
-		"doubles":    {[]Predicate{{1, OpGreaterEqual, []any{float64(n-1) / 2}}}, blockRows},
-		"disjoint":   {[]Predicate{{0, OpLess, []any{int64(5)}}, {1, OpGreater, []any{float64(blockRows)}}}, 0},
+		"one value":  {[]Predicate{{Column: 0, Op: OpEqual, Values: []any{int64(5)}}}, segment.BlockRows},
+		"two blocks": {[]Predicate{{Column: 0, Op: OpIn, Values: []any{int64(5), int64(9 * segment.BlockRows)}}}, 2 * segment.BlockRows},
+		"range":      {[]Predicate{{Column: 0, Op: OpLess, Values: []any{int64(2 * segment.BlockRows)}}}, 2 * segment.BlockRows},
+		"doubles":    {[]Predicate{{Column: 1, Op: OpGreaterEqual, Values: []any{float64(n-1) / 2}}}, segment.BlockRows},
+		"disjoint":   {[]Predicate{{Column: 0, Op: OpLess, Values: []any{int64(5)}}, {Column: 1, Op: OpGreater, Values: []any{float64(segment.BlockRows)}}}, 0},
 	} {
 		if got := readAll(t, tab, 1, tc.where...).Len; got != tc.want {
 			t.Errorf("%s: read %d rows, want %d", name, got, tc.want)
@@ -289,12 +241,12 @@ func TestBlocksAreSkipped(t *testing.T) {
 }
 
 func TestDistinctEstimates(t *testing.T) {
-	table := tableOf(nil, catalog.BigInt, catalog.Text)
+	table := vectortest.TableOf(nil, catalog.BigInt, catalog.Text)
 	tab := mustTablet(t, openTest(t, t.TempDir()), table)
 	for i := range int64(3) {
 		rng := rand.New(rand.NewPCG(uint64(i), 1))
-		few := randomVector(t, rng, catalog.Text, 20000, 5, 0)
-		mustOutcome(t, tab, Staged, stages(fmt.Sprint(i), 0, encoded(t, table, batchOf(ints(sequence(i*20000, 20000)...), few)))...)
+		few := vectortest.Random(t, rng, catalog.Text, 20000, 5, 0)
+		mustOutcome(t, tab, Staged, stages(fmt.Sprint(i), 0, encoded(t, table, vectortest.BatchOf(vectortest.Ints(vectortest.Sequence(i*20000, 20000)...), few)))...)
 		mustOutcome(t, tab, Committed, Commit{Txn: fmt.Sprint(i), Segments: 1, Timestamp: 1})
 	}
 	for range 2 { // merged sketches are kept

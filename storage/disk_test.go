@@ -156,7 +156,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	if err := log.replay(tab, nil); err != nil {
 		t.Fatal(err)
 	}
-	obstacle := filepath.Join(dir, markName+".new")
+	obstacle := filepath.Join(dir, "SYNCED.new")
 	if err := os.Mkdir(obstacle, 0o755); err != nil {
 		t.Fatal(err)
 	}

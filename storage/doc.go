@@ -8,6 +8,20 @@
 // what was committed at or before a timestamp. Records is a small ordered map
 // for state machines that hold no table rows.
 //
+// # Internal packages
+//
+// A package imports only packages above it in this list.
+//
+//	wire      primitives of binary records
+//	encoding  column chunks
+//	segment   segment format, zone maps, key index, sketches
+//	manifest  committed segments, delete bitmaps, MVCC visibility
+//	command   entries of a tablet's Raft log
+//	cache     decoded chunks
+//	valuelog  access to Badger's value log
+//	disk      lock, checkpoint, verification and repair of files
+//	kv        batches, key spaces, snapshot streams, garbage collection
+//
 // # Determinism
 //
 // Every replica applies the same commands, so everything Apply decides is a

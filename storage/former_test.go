@@ -18,11 +18,13 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/vectortest"
 )
 
 // formerTable is what the stores of former releases hold.
 func formerTable() *catalog.Table {
-	return tableOf([]int{0}, catalog.BigInt, catalog.Text, catalog.Decimal(15, 2), catalog.Double, catalog.Date, catalog.Boolean)
+	return vectortest.TableOf([]int{0}, catalog.BigInt, catalog.Text, catalog.Decimal(15, 2), catalog.Double, catalog.Date, catalog.Boolean)
 }
 
 // formerRows are the rows with keys from first on, of which every seventh has
@@ -56,7 +58,7 @@ func formerRows(t testing.TB, first, n int) *columnar.Batch {
 		}
 		cols[c] = b.Finish()
 	}
-	return batchOf(cols...)
+	return vectortest.BatchOf(cols...)
 }
 
 // formerStore makes a store of the records that a former release wrote: lines of
@@ -73,7 +75,7 @@ func formerStore(t *testing.T, file string, change func(key, value []byte)) *Sto
 		t.Fatal(err)
 	}
 	s := openQuiet(t, t.TempDir(), Options{CompactAfter: 2, QuietAfter: time.Nanosecond})
-	err = s.db.Update(func(txn *badger.Txn) error {
+	err = s.db.Badger().Update(func(txn *badger.Txn) error {
 		lines := bufio.NewScanner(z)
 		lines.Buffer(nil, 1<<20)
 		for lines.Scan() {
@@ -120,7 +122,7 @@ func TestFormerReleases(t *testing.T) {
 			heads, records := 0, 0
 			s := formerStore(t, filepath.Join("testdata", "former", tc.name+".gz"), func(_, value []byte) {
 				switch {
-				case len(value) > 4 && binary.LittleEndian.Uint32(value) == segmentMagic:
+				case isSegment(value):
 					heads++
 					if value[4] != tc.segments {
 						t.Fatalf("a segment of version %d", value[4])
@@ -184,7 +186,7 @@ func sameFormer(t *testing.T, tab *Tablet, keys []uint64) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := sameValues(got.Cols[c], want); err != nil {
+		if err := vectortest.SameValues(got.Cols[c], want); err != nil {
 			t.Fatalf("column %d: %v", c, err)
 		}
 	}
@@ -192,20 +194,21 @@ func sameFormer(t *testing.T, tab *Tablet, keys []uint64) {
 
 // TestLaterReleases: what a later release wrote is refused, not misread.
 func TestLaterReleases(t *testing.T) {
+	current := encoded(t, vectortest.IntsTable(), vectortest.IntsBatch(1)).Parts()[0][4] // the segment version
 	file := filepath.Join("testdata", "former", "segments2-records3.gz")
 	for name, change := range map[string]func(key, value []byte){
 		"segment": func(_, value []byte) {
-			if len(value) > 4 && binary.LittleEndian.Uint32(value) == segmentMagic {
-				value[4] = segmentVersion + 1
-				end := segmentHead + binary.LittleEndian.Uint32(value[5:])
+			if isSegment(value) {
+				value[4] = current + 1
+				end := 9 + binary.LittleEndian.Uint32(value[5:]) // magic, version, length, metadata
 				binary.LittleEndian.PutUint64(value[end:], xxhash.Sum64(value[:end]))
 			}
 		},
 		"manifest": func(key, value []byte) {
 			if len(key) > 18 && key[0] == 'd' && key[18] == keyManifest {
-				value[0] = manifestVersion + 1
+				value[0] = manifest.Version + 1
 				end := len(value) - 4
-				copy(value, appendSum(value[:end:end]))
+				copy(value, manifest.AppendChecksum(value[:end:end]))
 			}
 		},
 	} {
@@ -218,3 +221,6 @@ func TestLaterReleases(t *testing.T) {
 		})
 	}
 }
+
+// isSegment reports whether a stored value is the first part of a segment.
+func isSegment(value []byte) bool { return len(value) > 4 && string(value[:4]) == "SKSG" }

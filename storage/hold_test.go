@@ -9,6 +9,9 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/sqlstate"
+	"skein/storage/internal/command"
+	"skein/storage/internal/vectortest"
+	"skein/storage/internal/wire"
 )
 
 func TestHoldsKeepTheirPromises(t *testing.T) {
@@ -46,7 +49,7 @@ func TestHoldsKeepTheirPromises(t *testing.T) {
 func TestHoldsBoundCommands(t *testing.T) {
 	dir := t.TempDir()
 	store := openTest(t, dir)
-	table := intsTable()
+	table := vectortest.IntsTable()
 	tablet, err := store.OpenTablet(table, 1)
 	if err != nil {
 		t.Fatal(err)
@@ -55,11 +58,11 @@ func TestHoldsBoundCommands(t *testing.T) {
 	apply := func(c Command) Result {
 		t.Helper()
 		index++
-		encoded, err := EncodeCommand(c)
+		encoded, err := command.Encode(c)
 		if err != nil {
 			t.Fatal(err)
 		}
-		decoded, err := DecodeCommand(encoded)
+		decoded, err := command.Decode(encoded)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,7 +72,7 @@ func TestHoldsBoundCommands(t *testing.T) {
 		}
 		return results[0]
 	}
-	row := func(key int64) []byte { return encoded(t, table, intsBatch(key)).Parts()[0] }
+	row := func(key int64) []byte { return encoded(t, table, vectortest.IntsBatch(key)).Parts()[0] }
 	apply(Stage{Txn: "p", Parts: 1, Data: row(1)})
 	if r := apply(Prepare{Txn: "p", Segments: 1, Primary: 1, Floor: 10}); r.Outcome != Prepared {
 		t.Fatal(r)
@@ -111,12 +114,12 @@ func TestVerifyFindsDamage(t *testing.T) {
 	for name, letter := range map[string]byte{"values": keyPart, "manifest": keyManifest, "counters": keyApplied} {
 		t.Run(name, func(t *testing.T) {
 			store := openTest(t, t.TempDir())
-			table := intsTable()
+			table := vectortest.IntsTable()
 			tablet, err := store.OpenTablet(table, 1)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := tablet.Apply(1, Commit{Txn: "a", Timestamp: 5, Inline: encoded(t, table, intsBatch(1)).Parts()[0]}); err != nil {
+			if _, err := tablet.Apply(1, Commit{Txn: "a", Timestamp: 5, Inline: encoded(t, table, vectortest.IntsBatch(1)).Parts()[0]}); err != nil {
 				t.Fatal(err)
 			}
 			read := 0
@@ -124,14 +127,14 @@ func TestVerifyFindsDamage(t *testing.T) {
 			if err := tablet.Verify(t.Context(), pace); err != nil || read == 0 {
 				t.Fatalf("%d bytes, %v", read, err)
 			}
-			if err := tablet.Verify(t.Context(), func(context.Context, int) error { return errChecksum }); !errors.Is(err, errChecksum) {
+			if err := tablet.Verify(t.Context(), func(context.Context, int) error { return wire.ErrChecksum }); !errors.Is(err, wire.ErrChecksum) {
 				t.Fatalf("a pace that gives up: %v", err)
 			}
-			err = store.db.Update(func(txn *badger.Txn) error {
-				return tablet.state.space.scan(txn, []byte{letter}, func(key, value []byte) error {
+			err = store.db.Badger().Update(func(txn *badger.Txn) error {
+				return tablet.state.space.Scan(txn, []byte{letter}, func(key, value []byte) error {
 					bad := append([]byte(nil), value...)
 					bad[len(bad)-1] ^= 1
-					return txn.Set(tablet.state.space.key(key), bad)
+					return txn.Set(tablet.state.space.Key(key), bad)
 				})
 			})
 			if err != nil {

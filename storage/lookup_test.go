@@ -8,9 +8,12 @@ import (
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/vectortest"
 )
 
 // TestKeysAreFoundWhereTheyAreStored looks keys of every type and shape up in
@@ -45,10 +48,10 @@ func findAll(t *testing.T, s *Store, tablet catalog.TabletID, rng *rand.Rand, ty
 	for i := range order {
 		order[i] = i
 	}
-	table := tableOf(order, types...)
+	table := vectortest.TableOf(order, types...)
 	cols := make([]*columnar.Vector, len(types))
 	for i, dt := range types {
-		cols[i] = randomVector(t, rng, dt, rows, spread, 0)
+		cols[i] = vectortest.Random(t, rng, dt, rows, spread, 0)
 	}
 	if sorted {
 		perm, keys := make([]int32, rows), make([][]byte, rows)
@@ -60,13 +63,13 @@ func findAll(t *testing.T, s *Store, tablet catalog.TabletID, rng *rand.Rand, ty
 			cols[i] = columnar.Gather(cols[i], perm, nil)
 		}
 	}
-	seg := encoded(t, table, batchOf(cols...))
+	seg := encoded(t, table, vectortest.BatchOf(cols...))
 	tab, err := s.OpenTablet(table, tablet)
 	if err != nil {
 		t.Fatal(err)
 	}
 	mustOutcome(t, tab, Staged, stages("a", 0, seg)...)
-	r := &chunkReader{store: s, table: table, tablet: tab.id, space: tab.state.space, instance: tab.state.instance, read: s.view}
+	r := &chunkReader{store: s, table: table, tablet: tab.id, space: tab.state.space, instance: tab.state.instance, read: s.db.Read}
 	meta := tab.state.txns["a"].segments[0].meta
 	id := tab.state.txns["a"].segments[0].id
 	where := make(map[string][]int)
@@ -82,7 +85,7 @@ func findAll(t *testing.T, s *Store, tablet catalog.TabletID, rng *rand.Rand, ty
 		case 1:
 			key = append(key, 1)
 		}
-		got, err := r.keyRows(id, meta, &keyProbe{key, hashOf(key)})
+		got, err := r.keyRows(id, meta, &segment.KeyProbe{Key: key, Hash: xxhash.Sum64(key)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,35 +93,5 @@ func findAll(t *testing.T, s *Store, tablet catalog.TabletID, rng *rand.Rand, ty
 		if want := where[string(key)]; !slices.Equal(got, want) {
 			t.Fatalf("key %x: rows %v, want %v", key, got, want)
 		}
-	}
-}
-
-// TestFormerTextBlocks reads blocks as earlier releases wrote them: of 2,048
-// rows, whose number the chunk does not say.
-func TestFormerTextBlocks(t *testing.T) {
-	rng := rand.New(rand.NewPCG(5, 9))
-	v := randomVector(t, rng, catalog.Text, 2*firstTextBlock+77, 1<<20, 0)
-	chunk := []byte{byte(encTextBlocks), 0}
-	var blocks []byte
-	for from := 0; from < v.Len; from += firstTextBlock {
-		at := len(blocks)
-		blocks = appendStringBlock(blocks, v.Slice(from, min(from+firstTextBlock, v.Len)))
-		size := uint32(len(blocks) - at)
-		chunk = append(chunk, byte(size), byte(size>>8), byte(size>>16), byte(size>>24))
-	}
-	chunk = append(chunk, blocks...)
-	whole, err := decodeChunk(catalog.Text, v.Len, chunk)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := sameValues(whole, v); err != nil {
-		t.Error(err)
-	}
-	part, err := decodeRange(catalog.Text, v.Len, wholeChunk(chunk), 2000, 2100, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := sameValues(part, v.Slice(2000, 2100)); err != nil {
-		t.Error(err)
 	}
 }

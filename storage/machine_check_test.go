@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/vectortest"
 )
 
 // modelResult is rows by column: key, value, the added column, row id.
@@ -96,25 +98,25 @@ func (mc *machine) query(rt *rapid.T) (keep func(modelRow) bool, where []Predica
 	switch rapid.IntRange(0, 4).Draw(rt, "query") {
 	case 0:
 		k := key("key")
-		return func(r modelRow) bool { return r.key == k }, []Predicate{{0, OpEqual, []any{k}}}
+		return func(r modelRow) bool { return r.key == k }, []Predicate{{Column: 0, Op: OpEqual, Values: []any{k}}}
 	case 1:
 		keys := rapid.SliceOfN(rapid.Int64Range(0, modelKeys), 1, 6).Draw(rt, "in")
 		values := make([]any, len(keys))
 		for i, k := range keys {
 			values[i] = k
 		}
-		return func(r modelRow) bool { return slices.Contains(keys, r.key) }, []Predicate{{0, OpIn, values}}
+		return func(r modelRow) bool { return slices.Contains(keys, r.key) }, []Predicate{{Column: 0, Op: OpIn, Values: values}}
 	case 2:
 		lo, hi := key("from"), key("to")
 		return func(r modelRow) bool { return r.key >= lo && r.key < hi },
-			[]Predicate{{0, OpGreaterEqual, []any{lo}}, {0, OpLess, []any{hi}}}
+			[]Predicate{{Column: 0, Op: OpGreaterEqual, Values: []any{lo}}, {Column: 0, Op: OpLess, Values: []any{hi}}}
 	case 3:
 		v := rapid.Int64Range(0, 9).Draw(rt, "equal")
-		return func(r modelRow) bool { return r.value == v }, []Predicate{{1, OpEqual, []any{v}}}
+		return func(r modelRow) bool { return r.value == v }, []Predicate{{Column: 1, Op: OpEqual, Values: []any{v}}}
 	}
 	k, v := key("key"), rapid.Int64Range(0, 9).Draw(rt, "least")
 	return func(r modelRow) bool { return r.key == k && r.value >= v },
-		[]Predicate{{0, OpEqual, []any{k}}, {1, OpGreaterEqual, []any{v}}}
+		[]Predicate{{Column: 0, Op: OpEqual, Values: []any{k}}, {Column: 1, Op: OpGreaterEqual, Values: []any{v}}}
 }
 
 // check compares what a reader at some timestamp sees with the model.
@@ -218,17 +220,17 @@ func TestAgainstModel(t *testing.T) {
 	rapidFlag(t, "checks", fmt.Sprint(checks))
 	rapidFlag(t, "steps", fmt.Sprint(modelSteps))
 	peers := openQuiet(t, t.TempDir(), Options{Now: func() time.Time { return time.Unix(0, 0) }})
-	mc := &machine{t: t, dir: t.TempDir(), table: intsTable()}
+	mc := &machine{t: t, dir: t.TempDir(), table: vectortest.IntsTable()}
 	mc.start()
 	rapid.Check(t, func(rt *rapid.T) {
 		defer mc.unpin()
 		for _, s := range []*Store{mc.store, peers} {
-			if err := s.DropTablet(noCancel, testTablet); err != nil {
+			if err := s.DropTablet(context.Background(), testTablet); err != nil {
 				rt.Fatal(err)
 			}
 		}
 		mc.m = &model{txns: make(map[string]*modelTxn), outcomes: make(map[string]Result)}
-		mc.nextID, mc.now, mc.table = 0, 0, intsTable()
+		mc.nextID, mc.now, mc.table = 0, 0, vectortest.IntsTable()
 		mc.tab, mc.peer = mustTablet(t, mc.store, mc.table), mustTablet(t, peers, mc.table)
 		rt.Repeat(map[string]func(*rapid.T){
 			"stage": mc.stage, "delete": mc.stageDelete, "prepare": mc.prepare, "commit": mc.commit, "commit more": mc.commit,

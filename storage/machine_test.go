@@ -12,6 +12,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/command"
+	"skein/storage/internal/vectortest"
 )
 
 // modelTick is a microsecond of timestamps.
@@ -44,11 +46,11 @@ type machine struct {
 }
 
 func (mc *machine) apply(rt *rapid.T, c Command) Result {
-	b, err := EncodeCommand(c)
+	b, err := command.Encode(c)
 	if err != nil {
 		rt.Fatal(err)
 	}
-	decoded, err := DecodeCommand(b)
+	decoded, err := command.Decode(b)
 	if err != nil {
 		rt.Fatal(err)
 	}
@@ -131,9 +133,9 @@ func (mc *machine) rowsOf(rt *rapid.T, mode ConflictMode, keys ...int64) (modelS
 	}
 	vectors := make([]*columnar.Vector, len(cols))
 	for i, c := range cols {
-		vectors[i] = ints(c...)
+		vectors[i] = vectortest.Ints(c...)
 	}
-	return seg, encoded(mc.t, mc.table, batchOf(vectors...))
+	return seg, encoded(mc.t, mc.table, vectortest.BatchOf(vectors...))
 }
 
 func (mc *machine) ids(rt *rapid.T) []uint64 {
@@ -303,6 +305,7 @@ func (mc *machine) bulk(rt *rapid.T) {
 	if rapid.IntRange(0, 3).Draw(rt, "really") > 0 {
 		return
 	}
+	const bloomMinRows = 64 // smaller segments have no Bloom filter
 	keys := make([]int64, bloomMinRows+rapid.IntRange(0, 250).Draw(rt, "more"))
 	start, step := rapid.Int64Range(0, modelKeys).Draw(rt, "start"), rapid.Int64Range(1, 50).Draw(rt, "step")
 	for i := range keys {

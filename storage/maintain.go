@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/storage/internal/kv"
 )
 
 const (
@@ -32,7 +33,7 @@ func (s *Store) maintain() {
 	defer round.Stop()
 	pending := map[catalog.TabletID]bool{}
 	turn := func(id catalog.TabletID) {
-		if pending[id] = !isStopped(s.stop) && s.compactTablet(id); !pending[id] {
+		if pending[id] = !kv.Stopped(s.stop) && s.compactTablet(id); !pending[id] {
 			delete(pending, id)
 		}
 	}
@@ -56,7 +57,7 @@ func (s *Store) maintain() {
 		}
 		if len(pending) > 0 && !scheduled {
 			var pause time.Duration
-			if s.reclaiming.Load() {
+			if s.db.Collecting() {
 				pause = reclaimPause
 			}
 			round.Reset(pause)
@@ -79,7 +80,7 @@ func (s *Store) compactTablet(id catalog.TabletID) bool {
 		return false
 	}
 	done, err := t.compact(s.stop)
-	if err != nil && !errors.Is(err, ErrClosed) {
+	if err != nil && !errors.Is(err, kv.ErrClosed) {
 		s.log.Warn("tablet maintenance failed", "tablet", uint64(id), "error", err)
 	}
 	return !done && err == nil

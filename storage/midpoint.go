@@ -47,11 +47,11 @@ type midpoint struct {
 // each passes the partition keys of every stride-th row that lives to visit.
 func (m *midpoint) each(ctx context.Context, stride int, visit func(key []byte)) error {
 	r := &chunkReader{
-		store: m.tablet.store, table: m.table, tablet: m.tablet.id, space: m.view.space, instance: m.view.instance, read: m.tablet.store.view,
+		store: m.tablet.store, table: m.table, tablet: m.tablet.id, space: m.view.space, instance: m.view.instance, read: m.tablet.store.db.Read,
 	}
 	at := 0
 	for _, seg := range m.view.manifest {
-		if seg.live() == 0 {
+		if seg.LiveRows() == 0 {
 			continue
 		}
 		if err := ctx.Err(); err != nil {
@@ -59,7 +59,7 @@ func (m *midpoint) each(ctx context.Context, stride int, visit func(key []byte))
 		}
 		cols := make([]*columnar.Vector, len(m.at.Columns))
 		for i, id := range m.at.Columns {
-			v, err := r.decodeColumn(seg.id, seg.meta, m.table.ColumnByID(id))
+			v, err := r.decodeColumn(seg.ID, seg.Meta, m.table.ColumnByID(id))
 			if err != nil {
 				return err
 			}
@@ -67,9 +67,9 @@ func (m *midpoint) each(ctx context.Context, stride int, visit func(key []byte))
 				return err
 			}
 		}
-		keys := catalog.EncodeKeys(cols, seg.meta.rows)
-		for row := range seg.meta.rows {
-			if _, dead := seg.deletes.at(row); dead {
+		keys := catalog.EncodeKeys(cols, seg.Meta.Rows)
+		for row := range seg.Meta.Rows {
+			if _, dead := seg.Deletes.DeletedAt(row); dead {
 				continue
 			}
 			if at%stride == 0 {

@@ -13,6 +13,10 @@ import (
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"skein/internal/testtier"
+	"skein/storage/internal/disk"
+	"skein/storage/internal/kv"
 )
 
 // powerOptions fit every entry of a script into one Badger transaction, so the
@@ -30,6 +34,7 @@ func powerOptions(dir, boot string) Options {
 // the last Sync and any of the pages that were written since. The store must
 // come back as of that Sync and take the rest of the log again.
 func TestPowerFailure(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const seed = 3
 	t.Logf("seed %d", seed)
@@ -39,8 +44,8 @@ func TestPowerFailure(t *testing.T) {
 	durable, records := writeAndFail(t, log, synced, failed)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	keep := map[string]func(name string) bool{
-		"values are lost":      func(name string) bool { return !strings.HasSuffix(name, valueSuffix) },
-		"memtables are lost":   func(name string) bool { return !strings.HasSuffix(name, memSuffix) },
+		"values are lost":      func(name string) bool { return !strings.HasSuffix(name, ".vlog") },
+		"memtables are lost":   func(name string) bool { return !strings.HasSuffix(name, ".mem") },
 		"all is lost":          func(string) bool { return false },
 		"half is lost":         func(string) bool { return rng.IntN(2) == 0 },
 		"one in ten is lost":   func(string) bool { return rng.IntN(10) > 0 },
@@ -84,6 +89,7 @@ func TestPowerFailure(t *testing.T) {
 // Sync a store can have, as it may until its database is closed: the versions
 // of that Sync must outlive it.
 func TestPowerFailureWhileClosing(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const seed = 4
 	log := newScript(t, seed, 20)
@@ -102,13 +108,13 @@ func TestPowerFailureWhileClosing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.durable.end()
+	s.db.StopCheckpoints()
 	for n := range 8 { // tables that Badger finds too many
 		if err := flushMemtable(s.Records(1), n+1); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := s.db.Flatten(1); err != nil {
+	if err := s.db.Badger().Flatten(1); err != nil {
 		t.Fatal(err)
 	}
 	copyStill(t, dir, failed)
@@ -155,7 +161,7 @@ func flushMemtable(r *Records, n int) error {
 	for i := range 50 {
 		var puts []Record
 		for k := range 64 {
-			puts = append(puts, Record{Key: fmt.Appendf(nil, "%d-%d-%d", n, i, k), Value: bytes.Repeat([]byte{byte(k)}, valueThreshold-10)})
+			puts = append(puts, Record{Key: fmt.Appendf(nil, "%d-%d-%d", n, i, k), Value: bytes.Repeat([]byte{byte(k)}, kv.ValueThreshold-10)})
 		}
 		if err := r.Update(uint64(n), puts, nil); err != nil {
 			return err
@@ -169,16 +175,16 @@ func flushMemtable(r *Records, n int) error {
 func copyStill(t *testing.T, from, to string) {
 	t.Helper()
 	for {
-		before, err := listStore(from)
+		before, err := disk.List(from)
 		if err != nil {
 			t.Fatal(err)
 		}
 		copyStore(t, from, to)
-		after, err := listStore(from)
+		after, err := disk.List(from)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if slices.Equal(before.mems, after.mems) && slices.Equal(before.tables, after.tables) && slices.Equal(before.values, after.values) {
+		if slices.Equal(before.MemLogs, after.MemLogs) && slices.Equal(before.Tables, after.Tables) && slices.Equal(before.ValueLogs, after.ValueLogs) {
 			return
 		}
 		entries, err := os.ReadDir(to)
@@ -197,11 +203,11 @@ func copyStill(t *testing.T, from, to string) {
 // they are kept, and returns how many.
 func loseUnsynced(t *testing.T, dir, synced string, kept func(name string) bool) (lost int) {
 	t.Helper()
-	files, err := listStore(dir)
+	files, err := disk.List(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range slices.Concat(files.mems, files.values, []string{"DISCARD"}) {
+	for _, name := range slices.Concat(files.MemLogs, files.ValueLogs, []string{"DISCARD"}) {
 		now, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/manifest"
 )
 
 // TabletSnapshot is a pinned state of a tablet, to be written to another
@@ -17,7 +19,7 @@ import (
 type TabletSnapshot struct {
 	tablet  *Tablet
 	txn     *badger.Txn
-	space   *space
+	space   *kv.Space
 	applied uint64
 	release sync.Once
 }
@@ -30,7 +32,7 @@ func (t *Tablet) PrepareSnapshot() (*TabletSnapshot, error) {
 		return nil, err
 	}
 	return &TabletSnapshot{
-		tablet: t, txn: t.store.db.NewTransaction(false),
+		tablet: t, txn: t.store.db.Badger().NewTransaction(false),
 		space: t.state.space, applied: t.state.counters.applied,
 	}, nil
 }
@@ -59,18 +61,18 @@ func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 	if err != nil {
 		return fail(err)
 	}
-	out, err := newStreamWriter(w, s.space, stop)
+	out, err := kv.NewSnapshotWriter(w, s.space, stop)
 	if err != nil {
 		return fail(err)
 	}
-	err = s.space.scan(s.txn, nil, func(key, value []byte) error {
+	err = s.space.Scan(s.txn, nil, func(key, value []byte) error {
 		if (key[0] == keyPart || key[0] == keyDeletes) && !live[binary.BigEndian.Uint64(key[1:])] {
 			return nil // replaced by compaction or aborted, not deleted yet
 		}
-		return out.put(key, value)
+		return out.Put(key, value)
 	})
 	if err == nil {
-		err = out.finish()
+		err = out.Finish()
 	}
 	if err != nil {
 		return fail(err)
@@ -80,17 +82,17 @@ func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 
 func (s *TabletSnapshot) liveSegments() (map[uint64]bool, error) {
 	live := make(map[uint64]bool)
-	err := s.space.scan(s.txn, []byte{keyManifest}, func(key, value []byte) error {
-		seg, err := decodeManifest(binary.BigEndian.Uint64(key[1:]), value)
+	err := s.space.Scan(s.txn, []byte{keyManifest}, func(key, value []byte) error {
+		seg, err := manifest.DecodeEntry(binary.BigEndian.Uint64(key[1:]), value)
 		if err == nil {
-			live[seg.id] = true
+			live[seg.ID] = true
 		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return live, s.space.scan(s.txn, []byte{keyStaged}, func(_, value []byte) error {
+	return live, s.space.Scan(s.txn, []byte{keyStaged}, func(_, value []byte) error {
 		seg, err := decodeStaged(0, value)
 		if err == nil {
 			live[seg.id] = true
@@ -112,15 +114,15 @@ func (t *Tablet) InstallSnapshot(r io.Reader, stop <-chan struct{}) error {
 	st, err := t.receive(r, stop)
 	if err != nil {
 		// What was written is not current; free it now rather than at the next open.
-		if _, cleanup := old.space.next(); cleanup != nil && !errors.Is(cleanup, badger.ErrDBClosed) {
+		if _, cleanup := old.space.NextEpoch(); cleanup != nil && !errors.Is(cleanup, badger.ErrDBClosed) {
 			t.store.log.Warn("deleting a rejected snapshot failed", "tablet", uint64(t.id), "error", cleanup)
 		}
 		return fmt.Errorf("installing a snapshot of tablet %d: %w", t.id, err)
 	}
-	if err := st.space.makeCurrent(); err != nil {
+	if err := st.space.MakeCurrent(); err != nil {
 		return t.fail(err) // which of the two is current on disk is unknown
 	}
-	t.store.opts.fault(FaultInstalled)
+	t.store.opts.fault(kv.FaultInstalled)
 	t.state = st
 	t.publish()
 	t.bury(deadData{space: old.space, instance: old.instance, whole: true})
@@ -130,7 +132,7 @@ func (t *Tablet) InstallSnapshot(r io.Reader, stop <-chan struct{}) error {
 
 // receive writes a stream under the next epoch and loads the state from there.
 func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error) {
-	next, err := t.state.space.installStream(r, stop)
+	next, err := t.state.space.ReceiveSnapshot(r, stop)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +140,7 @@ func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error
 	if err != nil {
 		return nil, err
 	}
-	txn := t.store.db.NewTransaction(false)
+	txn := t.store.db.Badger().NewTransaction(false)
 	defer txn.Discard()
 	return st, st.checkParts(txn, t.id)
 }
@@ -146,7 +148,7 @@ func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error
 // checkParts verifies that every committed segment has all its parts.
 func (st *tabletState) checkParts(txn *badger.Txn, id catalog.TabletID) error {
 	parts := make(map[uint64]int)
-	err := st.space.scanKeys(txn, []byte{keyPart}, func(key []byte) error {
+	err := st.space.ScanKeys(txn, []byte{keyPart}, func(key []byte) error {
 		if len(key) != 11 {
 			return fmt.Errorf("part key of %d bytes", len(key))
 		}
@@ -157,8 +159,8 @@ func (st *tabletState) checkParts(txn *badger.Txn, id catalog.TabletID) error {
 		return err
 	}
 	for _, s := range st.manifest {
-		if parts[s.id] != s.meta.parts {
-			return corrupted(id, s.id, "the set of parts", fmt.Errorf("%d of %d are there", parts[s.id], s.meta.parts))
+		if parts[s.ID] != s.Meta.Parts {
+			return corrupted(id, s.ID, "the set of parts", fmt.Errorf("%d of %d are there", parts[s.ID], s.Meta.Parts))
 		}
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"skein/sqlstate"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/vectortest"
 )
 
 func saved(t testing.TB, tab *Tablet) []byte {
@@ -24,17 +26,17 @@ func saved(t testing.TB, tab *Tablet) []byte {
 }
 
 func TestRaftSnapshot(t *testing.T) {
-	from := mustTablet(t, openTest(t, t.TempDir()), intsTable())
-	insert(t, from, "a", 1, intsBatch(sequence(0, 20000)...))
-	mustOutcome(t, from, Staged, stages("p", 0, encoded(t, from.Table(), intsBatch(-1)))...)
+	from := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
+	insert(t, from, "a", 1, vectortest.IntsBatch(vectortest.Sequence(0, 20000)...))
+	mustOutcome(t, from, Staged, stages("p", 0, encoded(t, from.Table(), vectortest.IntsBatch(-1)))...)
 	mustOutcome(t, from, Prepared, Prepare{Txn: "p", Segments: 1, Primary: 3})
-	mustOutcome(t, from, Staged, stages("s", 0, encoded(t, from.Table(), intsBatch(-2)))...)
+	mustOutcome(t, from, Staged, stages("s", 0, encoded(t, from.Table(), vectortest.IntsBatch(-2)))...)
 	pinned, err := from.PrepareSnapshot()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer pinned.Release()
-	insert(t, from, "later", 2, intsBatch(50000))
+	insert(t, from, "later", 2, vectortest.IntsBatch(50000))
 	var stream bytes.Buffer
 	if err := pinned.Save(&stream, nil); err != nil {
 		t.Fatal(err)
@@ -42,8 +44,8 @@ func TestRaftSnapshot(t *testing.T) {
 
 	dir := t.TempDir()
 	s := openTest(t, dir)
-	to := mustTablet(t, s, intsTable())
-	insert(t, to, "old", 1, intsBatch(7, 8))
+	to := mustTablet(t, s, vectortest.IntsTable())
+	insert(t, to, "old", 1, vectortest.IntsBatch(7, 8))
 	reader := mustSnapshot(t, to, 1)
 	good := stream.Bytes()
 	for _, cut := range []int{0, 10, 18, 30, len(good) / 2, len(good) - 17, len(good) - 1} {
@@ -60,7 +62,7 @@ func TestRaftSnapshot(t *testing.T) {
 	}
 	stopped := make(chan struct{})
 	close(stopped)
-	if err := to.InstallSnapshot(bytes.NewReader(good), stopped); !errors.Is(err, errStopped) {
+	if err := to.InstallSnapshot(bytes.NewReader(good), stopped); !errors.Is(err, kv.ErrStopped) {
 		t.Errorf("stopped: %v", err)
 	}
 	if got := keysAt(t, to, 1); !slices.Equal(got, []int64{7, 8}) || to.Applied() != 1 {
@@ -83,13 +85,13 @@ func TestRaftSnapshot(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	to = mustTablet(t, openTest(t, dir), intsTable())
+	to = mustTablet(t, openTest(t, dir), vectortest.IntsTable())
 	check(to)
 	mustOutcome(t, to, Committed, Commit{Txn: "p", Segments: 1, Timestamp: 5}, Commit{Txn: "s", Segments: 1, Timestamp: 5})
 	if got := readAll(t, to, 5).Len; got != 20002 {
 		t.Errorf("%d rows", got)
 	}
-	if r := insert(t, to, "dup", 6, intsBatch(123)); sqlstate.CodeOf(r.Err) != sqlstate.UniqueViolation {
+	if r := insert(t, to, "dup", 6, vectortest.IntsBatch(123)); sqlstate.CodeOf(r.Err) != sqlstate.UniqueViolation {
 		t.Errorf("%+v", r)
 	}
 	if err := to.InstallSnapshot(bytes.NewReader(saved(t, to)), nil); err != nil {

@@ -10,6 +10,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/cache"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/wire"
 )
 
 // chunkReader reads decoded chunks of one tablet state through the cache.
@@ -17,36 +22,37 @@ type chunkReader struct {
 	store    *Store
 	table    *catalog.Table // whose column ordinals are asked for
 	tablet   catalog.TabletID
-	space    *space
+	space    *kv.Space
 	instance uint64
-	read     keyReader
+	read     kv.ReadFunc
 	// defaultOf is ScanOptions.DefaultOf.
 	defaultOf func(column int) *columnar.Vector
 }
 
-// keyReader passes the value of a database key to read, which must not keep it.
-type keyReader func(key []byte, read func([]byte) error) error
+func (r *chunkReader) cacheKey(id uint64, column int32) cache.Key {
+	return cache.Key{Instance: r.instance, Segment: id, Column: column}
+}
 
 // column returns a whole column of a segment; it is immutable.
-func (r *chunkReader) column(id uint64, meta *segmentMeta, col int) (*columnar.Vector, error) {
+func (r *chunkReader) column(id uint64, meta *segment.Meta, col int) (*columnar.Vector, error) {
 	v, _, err := r.columnFor(id, meta, col, false)
 	return v, err
 }
 
-// columnFor is column for a scan, which is larger than the cache or not. It
+// columnFor is column for a scan, which may be larger than half the cache. It
 // returns the column's size unless the cache keeps it.
-func (r *chunkReader) columnFor(id uint64, meta *segmentMeta, col int, large bool) (*columnar.Vector, int64, error) {
-	at := meta.find(r.table.ColumnID(col))
+func (r *chunkReader) columnFor(id uint64, meta *segment.Meta, col int, large bool) (*columnar.Vector, int64, error) {
+	at := meta.ColumnIndex(r.table.ColumnID(col))
 	if at < 0 {
-		v, err := r.missing(col, meta.rows)
+		v, err := r.missing(col, meta.Rows)
 		return v, 0, err
 	}
-	v, unkept, err := r.store.cache.getFor(chunkKey{r.instance, id, int32(at)}, large, func() (any, int64, error) {
+	v, unkept, err := r.store.cache.GetForScan(r.cacheKey(id, int32(at)), large, func() (any, int64, error) {
 		v, err := r.decodeColumn(id, meta, col)
 		if err != nil {
 			return nil, 0, err
 		}
-		return v, vectorSize(v), nil
+		return v, cache.VectorSize(v), nil
 	})
 	if err != nil {
 		return nil, 0, err
@@ -55,14 +61,14 @@ func (r *chunkReader) columnFor(id uint64, meta *segmentMeta, col int, large boo
 }
 
 // decodeColumn is column without the cache.
-func (r *chunkReader) decodeColumn(id uint64, meta *segmentMeta, col int) (v *columnar.Vector, err error) {
+func (r *chunkReader) decodeColumn(id uint64, meta *segment.Meta, col int) (v *columnar.Vector, err error) {
 	c := &r.table.Columns[col]
-	at := meta.find(r.table.ColumnID(col))
+	at := meta.ColumnIndex(r.table.ColumnID(col))
 	if at < 0 {
-		return r.missing(col, meta.rows)
+		return r.missing(col, meta.Rows)
 	}
-	err = r.withChunk(id, meta, meta.columns[at].chunk, func(src []byte) error {
-		v, err = decodeChunk(catalog.PhysicalType(c.Type), meta.rows, src)
+	err = r.withChunk(id, meta, meta.Columns[at].Chunk, func(src []byte) error {
+		v, err = encoding.Decode(catalog.PhysicalType(c.Type), meta.Rows, src)
 		return err
 	})
 	if err != nil {
@@ -73,9 +79,9 @@ func (r *chunkReader) decodeColumn(id uint64, meta *segmentMeta, col int) (v *co
 
 // decodeColumns is decodeColumn for several. A small segment is looked up once
 // for all of them.
-func (r *chunkReader) decodeColumns(id uint64, meta *segmentMeta, ordinals []int) ([]*columnar.Vector, error) {
+func (r *chunkReader) decodeColumns(id uint64, meta *segment.Meta, ordinals []int) ([]*columnar.Vector, error) {
 	cols := make([]*columnar.Vector, len(ordinals))
-	if meta.parts > 1 {
+	if meta.Parts > 1 {
 		for i, col := range ordinals {
 			var err error
 			if cols[i], err = r.decodeColumn(id, meta, col); err != nil {
@@ -85,7 +91,7 @@ func (r *chunkReader) decodeColumns(id uint64, meta *segmentMeta, ordinals []int
 		return cols, nil
 	}
 	var failed error
-	err := r.read(r.space.key(partKey(id, 0)), func(part []byte) error {
+	err := r.read(r.space.Key(partKey(id, 0)), func(part []byte) error {
 		once := *r
 		once.read = func(_ []byte, read func([]byte) error) error { return read(part) }
 		for i, col := range ordinals {
@@ -103,21 +109,21 @@ func (r *chunkReader) decodeColumns(id uint64, meta *segmentMeta, ordinals []int
 
 // columnRange returns the rows [from, to) of a column. Unless the column is in
 // the cache it decodes no more than it must, and keeps nothing.
-func (r *chunkReader) columnRange(id uint64, meta *segmentMeta, col, from, to int) (*columnar.Vector, error) {
-	at := meta.find(r.table.ColumnID(col))
+func (r *chunkReader) columnRange(id uint64, meta *segment.Meta, col, from, to int) (*columnar.Vector, error) {
+	at := meta.ColumnIndex(r.table.ColumnID(col))
 	if at < 0 {
 		return r.missing(col, to-from)
 	}
-	if v, ok := r.store.cache.peek(chunkKey{r.instance, id, int32(at)}); ok {
+	if v, ok := r.store.cache.Peek(r.cacheKey(id, int32(at))); ok {
 		return v.(*columnar.Vector).Slice(from, to), nil
 	}
 	c := &r.table.Columns[col]
-	m := &meta.columns[at]
+	m := &meta.Columns[at]
 	dt := catalog.PhysicalType(c.Type)
 	var v *columnar.Vector
-	err := r.withBytes(id, meta, m.chunk, &m.verified, func(chunk *chunkBytes) (err error) {
-		v, err = decodeRange(dt, meta.rows, chunk, from, to, func(at2, entries int) (*columnar.Vector, error) {
-			return r.dictionary(chunkKey{r.instance, id, int32(at) | chunkDictionary}, dt, chunk, at2, entries)
+	err := r.withBytes(id, meta, m.Chunk, &m.Verified, func(chunk *encoding.Buffer) (err error) {
+		v, err = encoding.DecodeRange(dt, meta.Rows, chunk, from, to, func(at2, entries int) (*columnar.Vector, error) {
+			return r.dictionary(r.cacheKey(id, int32(at)|cache.Dictionary), dt, chunk, at2, entries)
 		})
 		return err
 	})
@@ -135,13 +141,13 @@ func (r *chunkReader) columnRange(id uint64, meta *segmentMeta, col, from, to in
 
 // dictionary returns the decoded dictionary of a chunk, which starts at a
 // position in it.
-func (r *chunkReader) dictionary(k chunkKey, dt arrow.DataType, chunk *chunkBytes, at, entries int) (*columnar.Vector, error) {
-	v, err := r.store.cache.get(k, func() (any, int64, error) {
-		v, err := decodeDictionary(dt, chunk, at, entries)
+func (r *chunkReader) dictionary(k cache.Key, dt arrow.DataType, chunk *encoding.Buffer, at, entries int) (*columnar.Vector, error) {
+	v, err := r.store.cache.Get(k, func() (any, int64, error) {
+		v, err := encoding.DecodeDictionary(dt, chunk, at, entries)
 		if err != nil {
 			return nil, 0, err
 		}
-		return v, vectorSize(v), nil
+		return v, cache.VectorSize(v), nil
 	})
 	if err != nil {
 		return nil, err
@@ -168,28 +174,28 @@ func (r *chunkReader) missing(col, rows int) (*columnar.Vector, error) {
 	return &out, nil
 }
 
-// keyIndex returns the decoded key index of a segment.
-func (r *chunkReader) keyIndex(id uint64, meta *segmentMeta) (*keyIndex, error) {
-	x, err := r.store.cache.get(chunkKey{r.instance, id, chunkKeyIndex}, func() (any, int64, error) {
-		var x *keyIndex
-		err := r.withChunk(id, meta, meta.key.chunk, func(src []byte) (err error) {
-			x, err = decodeKeyIndex(meta, src)
+// KeyIndex returns the decoded key index of a segment.
+func (r *chunkReader) keyIndex(id uint64, meta *segment.Meta) (*segment.KeyIndex, error) {
+	x, err := r.store.cache.Get(r.cacheKey(id, cache.KeyIndex), func() (any, int64, error) {
+		var x *segment.KeyIndex
+		err := r.withChunk(id, meta, meta.Key.Chunk, func(src []byte) (err error) {
+			x, err = segment.DecodeKeyIndex(meta, src)
 			return err
 		})
 		if err != nil {
 			return nil, 0, r.failed(id, "the key index", err)
 		}
-		return x, int64(x.size()), nil
+		return x, int64(x.Size()), nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	return x.(*keyIndex), nil
+	return x.(*segment.KeyIndex), nil
 }
 
-// sortedKeys returns the keys of a segment in order.
-func (r *chunkReader) sortedKeys(id uint64, meta *segmentMeta) (*sortedKeys, error) {
-	k, err := r.store.cache.get(chunkKey{r.instance, id, chunkSortedKeys}, func() (any, int64, error) {
+// SortedKeys returns the keys of a segment in order.
+func (r *chunkReader) sortedKeys(id uint64, meta *segment.Meta) (*segment.SortedKeys, error) {
+	k, err := r.store.cache.Get(r.cacheKey(id, cache.SortedKeys), func() (any, int64, error) {
 		index, err := r.keyIndex(id, meta)
 		if err != nil {
 			return nil, 0, err
@@ -200,31 +206,31 @@ func (r *chunkReader) sortedKeys(id uint64, meta *segmentMeta) (*sortedKeys, err
 				return nil, 0, err
 			}
 		}
-		keys := catalog.EncodeKeys(cols, meta.rows)
-		return &sortedKeys{keys: keys, perm: index.perm}, int64(keys.Size() + 4*len(index.perm)), nil
+		keys := index.Sort(catalog.EncodeKeys(cols, meta.Rows))
+		return keys, int64(keys.Size()), nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	return k.(*sortedKeys), nil
+	return k.(*segment.SortedKeys), nil
 }
 
 // failed classifies what went wrong while reading part of a segment.
 func (r *chunkReader) failed(id uint64, what string, err error) error {
 	dropped := errors.Is(err, badger.ErrKeyNotFound) && r.store.tablet(r.tablet) == nil
-	if dropped || errors.Is(err, badger.ErrDBClosed) || errors.Is(err, ErrClosed) {
-		return ErrClosed
+	if dropped || errors.Is(err, badger.ErrDBClosed) || errors.Is(err, kv.ErrClosed) {
+		return kv.ErrClosed
 	}
 	return corrupted(r.tablet, id, what, err)
 }
 
 // withBytes passes the bytes of a chunk as the database holds them to use. They
 // are checked the first time, which verified remembers.
-func (r *chunkReader) withBytes(id uint64, meta *segmentMeta, c chunkRef, verified *atomic.Bool, use func(*chunkBytes) error) error {
-	return r.pieces(id, meta, c, int(c.part), &chunkBytes{}, func(chunk *chunkBytes) error {
+func (r *chunkReader) withBytes(id uint64, meta *segment.Meta, c segment.ChunkRef, verified *atomic.Bool, use func(*encoding.Buffer) error) error {
+	return r.pieces(id, meta, c, int(c.Part), &encoding.Buffer{}, func(chunk *encoding.Buffer) error {
 		if !verified.Load() {
-			if chunk.sum() != c.sum {
-				return errChecksum
+			if chunk.Checksum() != c.Checksum {
+				return wire.ErrChecksum
 			}
 			verified.Store(true)
 		}
@@ -234,23 +240,23 @@ func (r *chunkReader) withBytes(id uint64, meta *segmentMeta, c chunkRef, verifi
 
 // pieces collects a chunk's pieces from a part on. Calls nest, so that all of
 // them stay valid.
-func (r *chunkReader) pieces(id uint64, meta *segmentMeta, c chunkRef, part int, chunk *chunkBytes, use func(*chunkBytes) error) error {
-	if part >= meta.parts {
-		return errShort
+func (r *chunkReader) pieces(id uint64, meta *segment.Meta, c segment.ChunkRef, part int, chunk *encoding.Buffer, use func(*encoding.Buffer) error) error {
+	if part >= meta.Parts {
+		return wire.ErrShort
 	}
-	return r.read(r.space.key(partKey(id, part)), func(value []byte) error {
-		if part == int(c.part) {
-			offset := uint64(c.offset)
+	return r.read(r.space.Key(partKey(id, part)), func(value []byte) error {
+		if part == int(c.Part) {
+			offset := uint64(c.Offset)
 			if part == 0 {
-				offset += uint64(meta.head)
+				offset += uint64(meta.HeaderBytes)
 			}
 			if offset > uint64(len(value)) {
-				return errShort
+				return wire.ErrShort
 			}
 			value = value[offset:]
 		}
-		chunk.add(value[:min(len(value), int(c.size)-chunk.size)])
-		if chunk.size == int(c.size) {
+		chunk.Add(value[:min(len(value), int(c.Size)-chunk.Len())])
+		if chunk.Len() == int(c.Size) {
 			return use(chunk)
 		}
 		return r.pieces(id, meta, c, part+1, chunk, use)
@@ -259,12 +265,12 @@ func (r *chunkReader) pieces(id uint64, meta *segmentMeta, c chunkRef, part int,
 
 // withChunk passes the bytes of a chunk, checked, to use, which must not keep
 // them: they lie in the database's memory unless the chunk spans parts.
-func (r *chunkReader) withChunk(id uint64, meta *segmentMeta, c chunkRef, use func([]byte) error) error {
-	return r.pieces(id, meta, c, int(c.part), &chunkBytes{}, func(chunk *chunkBytes) error {
-		if chunk.sum() != c.sum {
-			return errChecksum
+func (r *chunkReader) withChunk(id uint64, meta *segment.Meta, c segment.ChunkRef, use func([]byte) error) error {
+	return r.pieces(id, meta, c, int(c.Part), &encoding.Buffer{}, func(chunk *encoding.Buffer) error {
+		if chunk.Checksum() != c.Checksum {
+			return wire.ErrChecksum
 		}
-		whole, err := chunk.slice(0, chunk.size)
+		whole, err := chunk.Slice(0, chunk.Len())
 		if err != nil {
 			return err
 		}

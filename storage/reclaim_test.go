@@ -14,19 +14,23 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/storage/internal/disk"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/vectortest"
+	"skein/storage/internal/wire"
 )
 
 // reclaim collects the garbage of a store that has no long readers.
 func reclaim(t testing.TB, s *Store) {
 	t.Helper()
-	finishPass(t, &reclaimer{store: s})
+	finishPass(t, s.db.NewCollector(s.stop))
 }
 
-func finishPass(t testing.TB, r *reclaimer) {
+func finishPass(t testing.TB, r *kv.Collector) {
 	t.Helper()
-	err := r.pass()
+	err := r.Pass()
 	for i := 0; i < 60 && errors.Is(err, context.DeadlineExceeded); i++ {
-		err = r.pass()
+		err = r.Pass()
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -47,11 +51,11 @@ func reclaimOptions(boot string) Options {
 // valueLogSize leaves out the file that is being written.
 func valueLogSize(t *testing.T, s *Store) (size uint64) {
 	t.Helper()
-	files, err := listStore(s.opts.Dir)
+	files, err := disk.List(s.opts.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range files.values[:len(files.values)-1] {
+	for _, name := range files.ValueLogs[:len(files.ValueLogs)-1] {
 		info, err := os.Stat(filepath.Join(s.opts.Dir, name))
 		if err != nil {
 			t.Fatal(err)
@@ -112,7 +116,7 @@ func TestSpaceComesBack(t *testing.T) {
 			return live
 		},
 		"drop column": func(t *testing.T, tab *Tablet) uint64 {
-			narrow := tableOf([]int{0}, catalog.BigInt, catalog.BigInt, catalog.Text)
+			narrow := vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt, catalog.Text)
 			narrow.AssignColumnIDs()
 			narrow.Columns = narrow.Columns[:2]
 			if err := tab.SetTable(narrow); err != nil {
@@ -136,7 +140,7 @@ func TestSpaceComesBack(t *testing.T) {
 					t.Errorf("the value log went from %d to %d bytes, the bound is %d", before, after, bound)
 				}
 				tab := mustTablet(t, s, scriptTable())
-				s.cache.dropInstance(tab.state.instance)
+				s.cache.DropInstance(tab.state.instance)
 				if digest(t, tab) != want {
 					t.Error("the other tablet's rows changed")
 				}
@@ -157,8 +161,8 @@ func TestReclaimWaitsForReaders(t *testing.T) {
 	defer pinned.Release()
 	before := valueLogSize(t, s)
 	dropOther(t, other)
-	r := &reclaimer{store: s}
-	if err := r.pass(); !errors.Is(err, context.DeadlineExceeded) {
+	r := s.db.NewCollector(s.stop)
+	if err := r.Pass(); !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("the pass did not wait for the reader: %v", err)
 	}
 	var got bytes.Buffer
@@ -183,7 +187,7 @@ func TestPowerFailureDuringReclaim(t *testing.T) {
 	opts.Fault = func(p FaultPoint) {
 		if p == FaultReclaim {
 			once.Do(func() {
-				if err := errors.Join(flushMemtable(s.Records(1), 1), s.db.Flatten(1)); err != nil {
+				if err := errors.Join(flushMemtable(s.Records(1), 1), s.db.Badger().Flatten(1)); err != nil {
 					t.Fatal(err)
 				}
 				copyStill(t, dir, failed)
@@ -198,7 +202,7 @@ func TestPowerFailureDuringReclaim(t *testing.T) {
 	}
 	copyStill(t, dir, synced)
 	reclaim(t, s)
-	if loseUnsynced(t, failed, synced, func(name string) bool { return !strings.HasSuffix(name, valueSuffix) }) == 0 {
+	if loseUnsynced(t, failed, synced, func(name string) bool { return !strings.HasSuffix(name, ".vlog") }) == 0 {
 		t.Fatal("no page was lost")
 	}
 	s = openQuiet(t, failed, reclaimOptions("second"))
@@ -224,18 +228,18 @@ func TestReclaimBesideWriters(t *testing.T) {
 		var want [100][]byte
 		for n := range uint64(2000) {
 			k := rng.Uint64N(uint64(len(want)))
-			if got, _, err := records.Get(be64(k)); err != nil || !bytes.Equal(got, want[k]) {
+			if got, _, err := records.Get(wire.BigEndian64(k)); err != nil || !bytes.Equal(got, want[k]) {
 				t.Errorf("record %d is stale at step %d: %v", k, n, err)
 				return
 			}
-			want[k] = bytes.Repeat(be64(n), 2000)
-			if err := records.Update(n+1, []Record{{be64(k), want[k]}}, nil); err != nil {
+			want[k] = bytes.Repeat(wire.BigEndian64(n), 2000)
+			if err := records.Update(n+1, []Record{{wire.BigEndian64(k), want[k]}}, nil); err != nil {
 				t.Error(err)
 				return
 			}
 		}
 	})
-	for r := (&reclaimer{store: s}); !done.Load(); {
+	for r := s.db.NewCollector(s.stop); !done.Load(); {
 		finishPass(t, r)
 	}
 }

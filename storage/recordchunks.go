@@ -8,6 +8,9 @@ import (
 	"slices"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"skein/storage/internal/kv"
+	"skein/storage/internal/wire"
 )
 
 // Badger refuses a value that is larger than a value log file, so a large record
@@ -22,41 +25,41 @@ const (
 	recordChunkBytes     = 2 << 20
 )
 
-func (sp *space) chunkKey(key []byte, number uint64) []byte {
-	return sp.key(appendBytes([]byte{keyRecordChunk}, key), be64(number))
+func recordChunkKey(sp *kv.Space, key []byte, number uint64) []byte {
+	return sp.Key(wire.AppendBytes([]byte{keyRecordChunk}, key), wire.BigEndian64(number))
 }
 
 // put adds a record of any size to a batch.
-func (r *Records) put(batch *writeBatch, p Record) error {
+func (r *Records) put(batch *kv.Batch, p Record) error {
 	var stored []byte
 	var chunks uint64
 	if len(p.Value) <= recordChunkBytes {
 		stored = append([]byte{recordVersion}, p.Value...)
 	} else {
 		for chunk := range slices.Chunk(p.Value, recordChunkBytes) {
-			if err := batch.set(entryOf(r.space.chunkKey(p.Key, chunks), chunk)); err != nil {
+			if err := batch.Set(recordChunkKey(r.space, p.Key, chunks), chunk); err != nil {
 				return err
 			}
 			chunks++
 		}
 		stored = binary.BigEndian.AppendUint64([]byte{chunkedRecordVersion}, chunks)
 	}
-	if err := batch.set(entryOf(r.space.key([]byte{keyRecord}, p.Key), stored)); err != nil {
+	if err := batch.Set(r.space.Key([]byte{keyRecord}, p.Key), stored); err != nil {
 		return err
 	}
 	return r.deleteChunks(batch, p.Key, chunks)
 }
 
 // deleteChunks deletes a record's chunks from a number on.
-func (r *Records) deleteChunks(batch *writeBatch, key []byte, from uint64) error {
+func (r *Records) deleteChunks(batch *kv.Batch, key []byte, from uint64) error {
 	for number := from; ; number++ {
-		chunk := r.space.chunkKey(key, number)
-		_, err := batch.txn.Get(chunk)
+		chunk := recordChunkKey(r.space, key, number)
+		_, err := batch.Txn().Get(chunk)
 		if errors.Is(err, badger.ErrKeyNotFound) {
 			return nil
 		}
 		if err == nil {
-			err = batch.delete(chunk)
+			err = batch.Delete(chunk)
 		}
 		if err != nil {
 			return err
@@ -65,7 +68,7 @@ func (r *Records) deleteChunks(batch *writeBatch, key []byte, from uint64) error
 }
 
 // recordValue returns a copy of a record's value, given what its 'k' key stores.
-func (sp *space) recordValue(key, stored []byte, read keyReader) (value []byte, err error) {
+func recordValue(sp *kv.Space, key, stored []byte, read kv.ReadFunc) (value []byte, err error) {
 	if stored[0] == recordVersion {
 		return bytes.Clone(stored[1:]), nil
 	}
@@ -73,7 +76,7 @@ func (sp *space) recordValue(key, stored []byte, read keyReader) (value []byte, 
 		return nil, fmt.Errorf("record version %d is unknown to this release", stored[0])
 	}
 	for number := range binary.BigEndian.Uint64(stored[1:]) {
-		err := read(sp.chunkKey(key, number), func(chunk []byte) error {
+		err := read(recordChunkKey(sp, key, number), func(chunk []byte) error {
 			value = append(value, chunk...)
 			return nil
 		})

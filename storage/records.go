@@ -9,6 +9,9 @@ import (
 	"sync"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"skein/storage/internal/disk"
+	"skein/storage/internal/kv"
 )
 
 // Record is one pair of a Records group.
@@ -22,7 +25,7 @@ type Records struct {
 	id    uint64
 
 	mu      sync.RWMutex
-	space   *space
+	space   *kv.Space
 	applied uint64
 	err     error // why the group cannot be used
 }
@@ -38,17 +41,17 @@ const (
 func (s *Store) Records(id uint64) *Records {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed.Load() {
-		return &Records{store: s, id: id, err: ErrClosed}
+	if s.db.Closed() {
+		return &Records{store: s, id: id, err: kv.ErrClosed}
 	}
 	if r := s.records[id]; r != nil && r.err == nil {
 		return r
 	}
 	r := &Records{store: s, id: id}
-	sp, err := s.openSpace(spaceRecords, id)
+	sp, err := s.db.OpenSpace(kv.RecordSpace, id)
 	if err == nil {
 		r.space = sp
-		r.applied, err = readAppliedIndex(sp)
+		r.applied, err = r.readApplied(sp)
 	}
 	if err != nil {
 		r.err = fmt.Errorf("opening record group %d: %w", id, err)
@@ -57,8 +60,8 @@ func (s *Store) Records(id uint64) *Records {
 	return r
 }
 
-func readAppliedIndex(sp *space) (uint64, error) {
-	return appliedFrom(sp.store.get(sp.key([]byte{keyApplied})))
+func (r *Records) readApplied(sp *kv.Space) (uint64, error) {
+	return appliedFrom(r.store.db.Get(sp.Key([]byte{keyApplied})))
 }
 
 // appliedFrom reads the record of the applied index, 0 if there is none.
@@ -84,8 +87,8 @@ func (r *Records) Applied() uint64 {
 
 // usable is why the group cannot be used, if so. The caller holds mu.
 func (r *Records) usable() error {
-	if r.err == nil && r.store.closed.Load() {
-		return ErrClosed
+	if r.err == nil && r.store.db.Closed() {
+		return kv.ErrClosed
 	}
 	return r.err
 }
@@ -97,24 +100,24 @@ func (r *Records) Update(applied uint64, puts []Record, deletes [][]byte) error 
 	if err := r.usable(); err != nil {
 		return err
 	}
-	batch := r.store.newAtomicBatch()
-	defer batch.discard()
+	batch := r.store.db.NewAtomicBatch()
+	defer batch.Discard()
 	for _, p := range puts {
 		if err := r.put(batch, p); err != nil {
-			return ioError(err, "updating record group %d", r.id)
+			return disk.WrapError(err, "updating record group %d", r.id)
 		}
 	}
 	for _, k := range deletes {
-		if err := errors.Join(batch.delete(r.space.key([]byte{keyRecord}, k)), r.deleteChunks(batch, k, 0)); err != nil {
-			return ioError(err, "updating record group %d", r.id)
+		if err := errors.Join(batch.Delete(r.space.Key([]byte{keyRecord}, k)), r.deleteChunks(batch, k, 0)); err != nil {
+			return disk.WrapError(err, "updating record group %d", r.id)
 		}
 	}
 	value := binary.BigEndian.AppendUint64([]byte{recordVersion}, applied)
-	if err := batch.set(entryOf(r.space.key([]byte{keyApplied}), value)); err != nil {
-		return ioError(err, "updating record group %d", r.id)
+	if err := batch.Set(r.space.Key([]byte{keyApplied}), value); err != nil {
+		return disk.WrapError(err, "updating record group %d", r.id)
 	}
-	if err := batch.commit(); err != nil {
-		return ioError(err, "updating record group %d", r.id)
+	if err := batch.Commit(); err != nil {
+		return disk.WrapError(err, "updating record group %d", r.id)
 	}
 	r.applied = applied
 	return nil
@@ -127,15 +130,15 @@ func (r *Records) Get(key []byte) ([]byte, bool, error) {
 	if err := r.usable(); err != nil {
 		return nil, false, err
 	}
-	stored, err := r.store.get(r.space.key([]byte{keyRecord}, key))
+	stored, err := r.store.db.Get(r.space.Key([]byte{keyRecord}, key))
 	if errors.Is(err, badger.ErrKeyNotFound) {
 		return nil, false, nil
 	}
 	if err != nil {
-		return nil, false, ioError(err, "reading record group %d", r.id)
+		return nil, false, disk.WrapError(err, "reading record group %d", r.id)
 	}
-	value, err := r.space.recordValue(key, stored, r.store.view)
-	return value, err == nil, ioError(err, "reading record group %d", r.id)
+	value, err := recordValue(r.space, key, stored, r.store.db.Read)
+	return value, err == nil, disk.WrapError(err, "reading record group %d", r.id)
 }
 
 // Scan calls visit for every record whose key has the prefix, in key order, as
@@ -146,10 +149,10 @@ func (r *Records) Scan(prefix []byte, visit func(key, value []byte) error) error
 	if err := r.usable(); err != nil {
 		return err
 	}
-	txn := r.store.db.NewTransaction(false)
+	txn := r.store.db.Badger().NewTransaction(false)
 	defer txn.Discard()
-	return r.space.scan(txn, append([]byte{keyRecord}, prefix...), func(key, stored []byte) error {
-		value, err := r.space.recordValue(key[1:], stored, r.store.view)
+	return r.space.Scan(txn, append([]byte{keyRecord}, prefix...), func(key, stored []byte) error {
+		value, err := recordValue(r.space, key[1:], stored, r.store.db.Read)
 		if err != nil {
 			return err
 		}
@@ -163,7 +166,7 @@ func (r *Records) Sync() error { return r.store.Sync() }
 // RecordsSnapshot is a pinned state of a Records group. Release it.
 type RecordsSnapshot struct {
 	txn     *badger.Txn
-	space   *space
+	space   *kv.Space
 	release sync.Once
 }
 
@@ -174,19 +177,19 @@ func (r *Records) PrepareSnapshot() (*RecordsSnapshot, error) {
 	if err := r.usable(); err != nil {
 		return nil, err
 	}
-	return &RecordsSnapshot{txn: r.store.db.NewTransaction(false), space: r.space}, nil
+	return &RecordsSnapshot{txn: r.store.db.Badger().NewTransaction(false), space: r.space}, nil
 }
 
 // Save writes the pinned state until it is through or stop is closed.
 func (s *RecordsSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
-	out, err := newStreamWriter(w, s.space, stop)
+	out, err := kv.NewSnapshotWriter(w, s.space, stop)
 	if err != nil {
 		return err
 	}
-	if err := s.space.scan(s.txn, nil, out.put); err != nil {
+	if err := s.space.Scan(s.txn, nil, out.Put); err != nil {
 		return err
 	}
-	return out.finish()
+	return out.Finish()
 }
 
 // Release lets go of the pinned state; repeating it is fine.
@@ -200,17 +203,17 @@ func (r *Records) InstallSnapshot(in io.Reader, stop <-chan struct{}) error {
 	if err := r.usable(); err != nil {
 		return err
 	}
-	next, err := r.space.installStream(in, stop)
+	next, err := r.space.ReceiveSnapshot(in, stop)
 	if err != nil {
 		return fmt.Errorf("installing a snapshot of record group %d: %w", r.id, err)
 	}
-	applied, err := readAppliedIndex(next)
+	applied, err := r.readApplied(next)
 	if err != nil {
 		return fmt.Errorf("installing a snapshot of record group %d: %w", r.id, err)
 	}
-	if err := next.makeCurrent(); err != nil {
+	if err := next.MakeCurrent(); err != nil {
 		return err
 	}
 	r.space, r.applied = next, applied
-	return r.store.deleteOthers(next)
+	return r.store.db.DeleteOtherEpochs(next)
 }

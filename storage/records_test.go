@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+
+	"skein/storage/internal/kv"
 )
 
 func TestRecords(t *testing.T) {
@@ -11,7 +13,7 @@ func TestRecords(t *testing.T) {
 	s := openTest(t, dir)
 	r := s.Records(1)
 	other := s.Records(2)
-	big := bytes.Repeat([]byte("v"), 3*valueThreshold)
+	big := bytes.Repeat([]byte("v"), 3*kv.ValueThreshold)
 	if err := r.Update(3, []Record{{[]byte("a"), []byte("1")}, {[]byte("b"), big}, {[]byte("c"), nil}}, nil); err != nil {
 		t.Fatal(err)
 	}

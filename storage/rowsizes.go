@@ -3,6 +3,9 @@ package storage
 import (
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
 )
 
 // flatSize is the memory of a decoded column once its dictionary or constant is
@@ -38,58 +41,49 @@ func flatRange(v *columnar.Vector, from, to int) (size int64) {
 // weighedChunkBytes is the size from which a column's rows are weighed one by one.
 const weighedChunkBytes = 64 << 10
 
-// deadWeight is what a segment's deleted rows take in its large columns of
-// variable width. A few rows may hold most of the bytes, so their count does not
-// tell whether a rewrite pays. Sizes are encoded bytes, estimated from decoded ones.
-type deadWeight struct {
-	rows   int // that were deleted at the weighing
-	bytes  float64
-	widest float64 // no row takes more
-}
-
 // weighDeleted updates the segments whose deleted rows may have become heavy. The
 // caller holds compactMu.
 func (t *Tablet) weighDeleted(stop <-chan struct{}) error {
 	v, table, old := t.view.Load(), t.Table(), t.deletesStart()
-	r := &chunkReader{store: t.store, table: table, tablet: t.id, space: v.space, instance: v.instance, read: t.store.view}
+	r := &chunkReader{store: t.store, table: table, tablet: t.id, space: v.space, instance: v.instance, read: t.store.db.Read}
 	for _, s := range v.manifest {
-		if isStopped(stop) {
+		if kv.Stopped(stop) {
 			break
 		}
-		rows, last := s.deletes.countAt(old, 0, s.meta.rows), s.meta.dead
-		if s.dropped != 0 || rows == last.rows || rows*deadShare > s.meta.rows {
+		rows, last := s.Deletes.CountAt(old, 0, s.Meta.Rows), s.Meta.Garbage
+		if s.Dropped != 0 || rows == last.Rows || rows*deadShare > s.Meta.Rows {
 			continue
 		}
-		if most := last.bytes + float64(rows-last.rows)*last.widest; last.rows > 0 && most*deadShare <= float64(s.meta.bytes) {
+		if most := last.Bytes + float64(rows-last.Rows)*last.MaxRowBytes; last.Rows > 0 && most*deadShare <= float64(s.Meta.ChunkBytes) {
 			continue
 		}
-		s.meta.dead = deadWeight{rows: rows} // a damaged segment is not read again and again
+		s.Meta.Garbage = segment.Garbage{Rows: rows} // a damaged segment is not read again and again
 		for col := range table.Columns {
-			at := s.meta.find(table.ColumnID(col))
-			if at < 0 || s.meta.columns[at].chunk.size < weighedChunkBytes || columnar.Width(catalog.PhysicalType(table.Columns[col].Type)) > 0 {
+			at := s.Meta.ColumnIndex(table.ColumnID(col))
+			if at < 0 || s.Meta.Columns[at].Chunk.Size < weighedChunkBytes || columnar.Width(catalog.PhysicalType(table.Columns[col].Type)) > 0 {
 				continue
 			}
-			values, err := r.decodeColumn(s.id, s.meta, col)
+			values, err := r.decodeColumn(s.ID, s.Meta, col)
 			if err != nil {
 				return err
 			}
-			s.meta.dead.add(values, s.meta.columns[at].chunk.size, s.deletes, old)
+			weighColumn(&s.Meta.Garbage, values, s.Meta.Columns[at].Chunk.Size, s.Deletes, old)
 		}
 	}
 	return nil
 }
 
-// add weighs the rows of one column that were deleted at or before old.
-func (w *deadWeight) add(v *columnar.Vector, encoded uint32, deletes *deleteMarks, old uint64) {
+// weighColumn adds to w the rows of one column that were deleted at or before old.
+func weighColumn(w *segment.Garbage, v *columnar.Vector, encoded uint32, deletes *manifest.DeleteBitmap, old uint64) {
 	var dead, widest int64
 	for row := range v.Len {
 		widest = max(widest, flatRange(v, row, row+1))
 	}
-	deletes.each(func(d deleteMark) {
-		if d.ts <= old {
-			dead += flatRange(v, int(d.row), int(d.row)+1)
+	deletes.Each(func(d manifest.Tombstone) {
+		if d.TS <= old {
+			dead += flatRange(v, int(d.Row), int(d.Row)+1)
 		}
 	})
 	scale := float64(encoded) / float64(max(flatSize(v), 1))
-	w.bytes, w.widest = w.bytes+float64(dead)*scale, w.widest+float64(widest)*scale
+	w.Bytes, w.MaxRowBytes = w.Bytes+float64(dead)*scale, w.MaxRowBytes+float64(widest)*scale
 }

@@ -1,18 +1,17 @@
 package storage
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"math/bits"
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/sqlstate"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
 )
 
 // ScanOptions say what to read of a snapshot.
@@ -24,7 +23,7 @@ type ScanOptions struct {
 	// None is fine: batches then only have a length.
 	Columns []int
 	// Predicates are joined by AND and used to skip rows only.
-	Predicates []Predicate
+	Predicates []segment.Predicate
 	// Parallelism is how many scanners to return at most; at least one is.
 	Parallelism int
 	// RowIDs appends a BIGINT column with the rows' ids.
@@ -33,10 +32,6 @@ type ScanOptions struct {
 	// of a column (its ordinal in the table) in rows that were written before
 	// the column was added. Nil, or a nil answer, is NULL.
 	DefaultOf func(column int) *columnar.Vector
-}
-
-func errPredicate(format string, args ...any) error {
-	return sqlstate.New(sqlstate.InternalError, "scan predicate: %w", fmt.Errorf(format, args...))
 }
 
 // scan is what the scanners of one Scan call share.
@@ -64,9 +59,9 @@ func (s *Scanner) ScanStats() ScanStats {
 	var stats ScanStats
 	for _, seg := range s.scan.snap.segments() {
 		stats.Segments++
-		stats.Blocks += (seg.meta.rows + blockRows - 1) / blockRows
+		stats.Blocks += (seg.Meta.Rows + segment.BlockRows - 1) / segment.BlockRows
 	}
-	var last *segmentRef
+	var last *manifest.Entry
 	for _, u := range s.scan.units {
 		if u.segment != last {
 			last = u.segment
@@ -82,7 +77,7 @@ func (s *Scanner) ScanStats() ScanStats {
 // taken by now. It may be asked at any time, also by other goroutines.
 func (s *Scanner) Progress() (done, blocks int) {
 	for _, u := range s.scan.units {
-		first := int64(u.from / blockRows)
+		first := int64(u.from / segment.BlockRows)
 		end := int64(u.end)
 		blocks += int(end - first)
 		done += int(min(max(int64(u.next.Load()), first), end) - first)
@@ -97,7 +92,7 @@ func (s *Scanner) Parts() int { return len(s.scan.units) }
 // blocks is how many blocks of the unit are read.
 func (u *scanUnit) blocks() int {
 	n := 0
-	for b := u.from / blockRows; b < int(u.end); b++ {
+	for b := u.from / segment.BlockRows; b < int(u.end); b++ {
 		if u.skip == nil || !u.skip[b] {
 			n++
 		}
@@ -108,7 +103,7 @@ func (u *scanUnit) blocks() int {
 // scanUnit is the wanted rows of one segment. Scanners take a block at a time,
 // so those that run out of segments help with others' last ones.
 type scanUnit struct {
-	segment  *segmentRef
+	segment  *manifest.Entry
 	from, to int // rows
 	skip     []bool
 	next     atomic.Int64       // first block nobody took
@@ -129,10 +124,10 @@ type decodedUnit struct {
 // sparseShare: units that want fewer than one row in so many are sparse.
 const sparseShare = 4
 
-func newScanUnit(seg *segmentRef, from, to int, skip []bool) *scanUnit {
-	u := &scanUnit{segment: seg, from: from, to: to, skip: skip, end: int64((to + blockRows - 1) / blockRows)}
-	u.next.Store(int64(from / blockRows))
-	u.sparse = u.wanted()*sparseShare < seg.meta.rows
+func newScanUnit(seg *manifest.Entry, from, to int, skip []bool) *scanUnit {
+	u := &scanUnit{segment: seg, from: from, to: to, skip: skip, end: int64((to + segment.BlockRows - 1) / segment.BlockRows)}
+	u.next.Store(int64(from / segment.BlockRows))
+	u.sparse = u.wanted()*sparseShare < seg.Meta.Rows
 	return u
 }
 
@@ -141,7 +136,7 @@ func (u *scanUnit) wanted() int {
 	n := u.to - u.from
 	for b, skip := range u.skip {
 		if skip {
-			n -= max(0, min(u.to, (b+1)*blockRows)-max(u.from, b*blockRows))
+			n -= max(0, min(u.to, (b+1)*segment.BlockRows)-max(u.from, b*segment.BlockRows))
 		}
 	}
 	return n
@@ -161,15 +156,15 @@ func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
 			return nil, fmt.Errorf("scanning tablet %d: column %d of %d", s.tablet.id, c, len(table.Columns))
 		}
 	}
-	filters, err := compilePredicates(table, opts.Predicates)
+	filters, err := segment.CompilePredicates(table, opts.Predicates)
 	if err != nil {
 		return nil, err
 	}
 	sc := &scan{reader: s.chunks(opts.DefaultOf, table), ts: s.ts, columns: opts.Columns, rowIDs: opts.RowIDs, snap: s}
-	database := &reads{store: s.tablet.store}
-	defer database.end()
+	database := s.tablet.store.db.NewReader()
+	defer database.Close()
 	planning := *sc.reader
-	planning.read = database.read
+	planning.read = database.Read
 	if sc.units, err = s.plan(&planning, filters); err != nil {
 		return nil, err
 	}
@@ -181,9 +176,9 @@ func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
 		}
 	}
 	batches := 0
-	sc.large = sc.decodedSize() > s.tablet.store.cache.budget/2
+	sc.large = s.tablet.store.cache.IsLarge(sc.decodedSize())
 	for _, u := range sc.units {
-		batches += (u.wanted() + blockRows - 1) / blockRows
+		batches += (u.wanted() + segment.BlockRows - 1) / segment.BlockRows
 	}
 	scanners := make([]*Scanner, max(1, min(opts.Parallelism, batches)))
 	for i := range scanners {
@@ -196,7 +191,7 @@ func (s *Snapshot) chunks(defaultOf func(int) *columnar.Vector, table *catalog.T
 	t := s.tablet
 	return &chunkReader{
 		store: t.store, table: table, tablet: t.id, space: s.view.space, instance: s.view.instance,
-		read: t.store.view, defaultOf: defaultOf,
+		read: t.store.db.Read, defaultOf: defaultOf,
 	}
 }
 
@@ -204,12 +199,12 @@ func (s *Snapshot) chunks(defaultOf func(int) *columnar.Vector, table *catalog.T
 const rowsPerProbe = 64
 
 // plan lists the segments that survive the filters, with the rows to read.
-func (s *Snapshot) plan(r *chunkReader, filters []filter) ([]*scanUnit, error) {
-	if slices.ContainsFunc(filters, func(f filter) bool { return f.never }) {
+func (s *Snapshot) plan(r *chunkReader, filters []segment.Filter) ([]*scanUnit, error) {
+	if segment.Unsatisfiable(filters) {
 		return nil, nil
 	}
 	// A few rows are read faster than many keys are looked up among them.
-	if probes := newKeyProbes(r.table, filters); len(probes) == 1 || (probes != nil && uint64(len(probes)*rowsPerProbe) < s.view.rows) {
+	if probes := segment.KeyProbes(r.table, filters); len(probes) == 1 || (probes != nil && uint64(len(probes)*rowsPerProbe) < s.view.rows) {
 		return s.lookUp(r, filters, probes)
 	}
 	var units []*scanUnit
@@ -222,33 +217,24 @@ func (s *Snapshot) plan(r *chunkReader, filters []filter) ([]*scanUnit, error) {
 	return units, nil
 }
 
-func excluded(table *catalog.Table, m *segmentMeta, filters []filter) bool {
-	for i := range filters {
-		if filters[i].excludes(table, m) {
-			return true
-		}
-	}
-	return false
-}
-
 // lookUp lists the rows that have one of the keys. No two rows of a snapshot
 // have the same.
-func (s *Snapshot) lookUp(r *chunkReader, filters []filter, probes []keyProbe) ([]*scanUnit, error) {
+func (s *Snapshot) lookUp(r *chunkReader, filters []segment.Filter, probes []segment.KeyProbe) ([]*scanUnit, error) {
 	units := make([]*scanUnit, 0, min(len(probes), 64))
 	var err error
 	for i := range probes {
 		probe := &probes[i]
-		s.view.keys.overlapping(probe.key, probe.key, func(first uint64) bool {
-			seg := segmentOf(s.view.manifest, first)
-			if seg.minTS > s.ts || seg.hidden(s.ts) || excluded(r.table, seg.meta, filters) {
+		s.view.keys.Overlapping(probe.Key, probe.Key, func(first uint64) bool {
+			seg := manifest.Find(s.view.manifest, first)
+			if seg.MinTS > s.ts || seg.AllDeleted(s.ts) || segment.Prune(r.table, seg.Meta, filters) {
 				return true
 			}
 			var rows []int
-			if rows, err = r.keyRows(seg.id, seg.meta, probe); err != nil {
+			if rows, err = r.keyRows(seg.ID, seg.Meta, probe); err != nil {
 				return false
 			}
 			for _, row := range slices.Backward(rows) {
-				if seg.visible(row, s.ts) {
+				if seg.Visible(row, s.ts) {
 					units = append(units, newScanUnit(seg, row, row+1, nil))
 					return false
 				}
@@ -263,16 +249,16 @@ func (s *Snapshot) lookUp(r *chunkReader, filters []filter, probes []keyProbe) (
 }
 
 // wantedRows appends the rows of a segment that may satisfy the filters.
-func wantedRows(units []*scanUnit, r *chunkReader, seg *segmentRef, filters []filter) ([]*scanUnit, error) {
-	if excluded(r.table, seg.meta, filters) {
+func wantedRows(units []*scanUnit, r *chunkReader, seg *manifest.Entry, filters []segment.Filter) ([]*scanUnit, error) {
+	if segment.Prune(r.table, seg.Meta, filters) {
 		return units, nil
 	}
-	from, to := 0, seg.meta.rows
-	skip, left := skippedBlocks(r.table, seg.meta, filters)
+	from, to := 0, seg.Meta.Rows
+	skip, left := segment.PruneBlocks(r.table, seg.Meta, filters)
 	if left == 0 {
 		return units, nil
 	}
-	if seg.meta.key != nil && seg.meta.key.sorted && to >= blockRows {
+	if seg.Meta.Key != nil && seg.Meta.Key.Sorted && to >= segment.BlockRows {
 		var err error
 		if from, to, err = narrowByKey(r, seg, filters, skip); err != nil || from >= to {
 			return units, err
@@ -281,50 +267,26 @@ func wantedRows(units []*scanUnit, r *chunkReader, seg *segmentRef, filters []fi
 	return append(units, newScanUnit(seg, from, to, skip)), nil
 }
 
-// skippedBlocks lists the blocks in which no row satisfies the filters, nil for
-// none, and tells how many are left.
-func skippedBlocks(table *catalog.Table, m *segmentMeta, filters []filter) (skip []bool, left int) {
-	blocks := (m.rows + blockRows - 1) / blockRows
-	left = blocks
-	for i := range filters {
-		c := filters[i].column
-		at := m.find(table.ColumnID(c))
-		if at < 0 {
-			continue
-		}
-		filters[i].skipBlocks(table.Columns[c].Type, m, &m.columns[at], func(b int) {
-			if skip == nil {
-				skip = make([]bool, blocks)
-			}
-			if !skip[b] {
-				skip[b] = true
-				left--
-			}
-		})
-	}
-	return skip, left
-}
-
 // narrowByKey bounds the rows of a segment in key order by the filters on the
 // first key column.
-func narrowByKey(r *chunkReader, seg *segmentRef, filters []filter, skip []bool) (from, to int, err error) {
-	from, to = 0, seg.meta.rows
-	for from < to && skip != nil && skip[from/blockRows] {
-		from = (from/blockRows + 1) * blockRows
+func narrowByKey(r *chunkReader, seg *manifest.Entry, filters []segment.Filter, skip []bool) (from, to int, err error) {
+	from, to = 0, seg.Meta.Rows
+	for from < to && skip != nil && skip[from/segment.BlockRows] {
+		from = (from/segment.BlockRows + 1) * segment.BlockRows
 	}
-	for from < to && skip != nil && skip[(to-1)/blockRows] {
-		to = (to - 1) / blockRows * blockRows
+	for from < to && skip != nil && skip[(to-1)/segment.BlockRows] {
+		to = (to - 1) / segment.BlockRows * segment.BlockRows
 	}
 	to = max(from, to)
 	lead := r.table.PrimaryKey[0]
-	at := seg.meta.find(r.table.ColumnID(lead))
+	at := seg.Meta.ColumnIndex(r.table.ColumnID(lead))
 	for i := range filters {
 		f := &filters[i]
-		if f.column != lead || f.op == OpNotEqual || len(f.keys) == 0 || f.covers(&seg.meta.columns[at].zone) {
+		if !f.Narrows(lead, &seg.Meta.Columns[at].Zone) {
 			continue
 		}
-		w := frameWindow{reader: r, segment: seg.id, meta: seg.meta, column: lead}
-		from, to = f.narrow(&w, from, to)
+		w := frameWindow{reader: r, segment: seg.ID, meta: seg.Meta, column: lead}
+		from, to = f.Narrow(w.appendKey, from, to)
 		if w.err != nil {
 			return 0, 0, w.err
 		}
@@ -336,21 +298,21 @@ func narrowByKey(r *chunkReader, seg *segmentRef, filters []filter, skip []bool)
 type frameWindow struct {
 	reader  *chunkReader
 	segment uint64
-	meta    *segmentMeta
+	meta    *segment.Meta
 	column  int
 	start   int
 	frame   *columnar.Vector
 	err     error
 }
 
-// appendKey appends the key of a row; after an error it appends nothing.
+// AppendKey appends the key of a row; after an error it appends nothing.
 func (w *frameWindow) appendKey(dst []byte, row int) []byte {
 	if w.err != nil {
 		return dst
 	}
 	if w.frame == nil || row < w.start || row >= w.start+w.frame.Len {
-		w.start = row / packBlock * packBlock
-		w.frame, w.err = w.reader.columnRange(w.segment, w.meta, w.column, w.start, min(w.start+packBlock, w.meta.rows))
+		w.start = row / encoding.FrameRows * encoding.FrameRows
+		w.frame, w.err = w.reader.columnRange(w.segment, w.meta, w.column, w.start, min(w.start+encoding.FrameRows, w.meta.Rows))
 		if w.err != nil {
 			return dst
 		}
@@ -358,38 +320,11 @@ func (w *frameWindow) appendKey(dst []byte, row int) []byte {
 	return catalog.AppendKey(dst, []*columnar.Vector{w.frame}, row-w.start)
 }
 
-// narrow bounds the rows of an ascending column that may satisfy the filter.
-func (f *filter) narrow(w *frameWindow, from, to int) (int, int) {
-	var key []byte
-	// below is how many of the rows are less than, or with equal at most, want.
-	below := func(want []byte, equal bool) int {
-		return from + sort.Search(to-from, func(i int) bool {
-			key = w.appendKey(key[:0], from+i)
-			c := bytes.Compare(key, want)
-			return c > 0 || (c == 0 && !equal)
-		})
-	}
-	first, last := f.keys[0], f.keys[len(f.keys)-1]
-	switch f.op {
-	case OpEqual, OpIn:
-		return below(first, false), below(last, true)
-	case OpLess:
-		return from, below(first, false)
-	case OpLessEqual:
-		return from, below(first, true)
-	case OpGreater:
-		return below(first, true), to
-	case OpGreaterEqual:
-		return below(first, false), to
-	}
-	return from, to
-}
-
 // Scanner returns part of a scan's rows.
 type Scanner struct {
 	scan *scan
 	unit *scanUnit
-	dead []uint64 // scratch: bitmap of a batch's deleted rows
+	rows manifest.Selector
 }
 
 // Next returns the next batch of at most columnar.BatchRows rows, nil at the
@@ -414,8 +349,8 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 		if s.unit.skip != nil && s.unit.skip[block] {
 			continue
 		}
-		from := max(int(block)*blockRows, s.unit.from)
-		to := min((int(block)+1)*blockRows, s.unit.to)
+		from := max(int(block)*segment.BlockRows, s.unit.from)
+		to := min((int(block)+1)*segment.BlockRows, s.unit.to)
 		batch, err := s.batch(s.unit, from, to)
 		if err != nil {
 			return nil, err
@@ -442,7 +377,7 @@ func (s *scan) take() *scanUnit {
 
 // batch returns the rows [from, to) of a unit, nil when none is visible.
 func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
-	sel, all := s.visible(u.segment, from, to)
+	sel, all := s.rows.Visible(u.segment, s.scan.ts, from, to)
 	if !all && len(sel) == 0 {
 		return nil, nil
 	}
@@ -451,10 +386,10 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 	case u.row != nil:
 		b.Cols = u.row
 	case u.sparse:
-		database := &reads{store: s.scan.reader.store}
-		defer database.end()
+		database := s.scan.reader.store.db.NewReader()
+		defer database.Close()
 		reader := *s.scan.reader
-		reader.read = database.read
+		reader.read = database.Read
 		var err error
 		if b.Cols, err = s.scan.rowsOf(&reader, u, from, to); err != nil {
 			return nil, err
@@ -470,7 +405,7 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		}
 	}
 	if s.scan.rowIDs {
-		ids := u.segment.appendRowIDs(make([]int64, 0, b.Len), from, to)
+		ids := u.segment.AppendRowIDs(make([]int64, 0, b.Len), from, to)
 		b.Cols = append(b.Cols, &columnar.Vector{Type: catalog.BigInt, Len: b.Len, Data: columnar.Bytes(ids)})
 	}
 	return b, nil
@@ -481,7 +416,7 @@ func (s *scan) rowsOf(r *chunkReader, u *scanUnit, from, to int) ([]*columnar.Ve
 	columns := make([]*columnar.Vector, len(s.columns), len(s.columns)+1)
 	for i, c := range s.columns {
 		var err error
-		if columns[i], err = r.columnRange(u.segment.id, u.segment.meta, c, from, to); err != nil {
+		if columns[i], err = r.columnRange(u.segment.ID, u.segment.Meta, c, from, to); err != nil {
 			return nil, err
 		}
 	}
@@ -501,7 +436,7 @@ func (s *scan) decoded(u *scanUnit) (*decodedUnit, error) {
 	}
 	d := &decodedUnit{columns: make([]*columnar.Vector, len(s.columns))}
 	for i, c := range s.columns {
-		v, unkept, err := s.reader.columnFor(u.segment.id, u.segment.meta, c, s.large)
+		v, unkept, err := s.reader.columnFor(u.segment.ID, u.segment.Meta, c, s.large)
 		if err != nil {
 			return nil, err
 		}
@@ -528,76 +463,13 @@ func (s *scan) decodedSize() (n int64) {
 			continue
 		}
 		for _, c := range s.columns {
-			at := u.segment.meta.find(table.ColumnID(c))
+			at := u.segment.Meta.ColumnIndex(table.ColumnID(c))
 			if at < 0 {
 				continue
 			}
 			width := max(columnar.Width(catalog.PhysicalType(table.Columns[c].Type)), 4)
-			n += max(int64(u.segment.meta.columns[at].chunk.size), int64(width*u.segment.meta.rows))
+			n += max(int64(u.segment.Meta.Columns[at].Chunk.Size), int64(width*u.segment.Meta.Rows))
 		}
 	}
 	return n
-}
-
-// visible lists, relative to from, the rows of [from, to) that the scan's
-// timestamp sees, or reports that it sees all.
-func (s *Scanner) visible(seg *segmentRef, from, to int) (sel []int32, all bool) {
-	ts := s.scan.ts
-	start := from &^ (deletePageRows - 1) // of the bitmap
-	dead := false
-	if d := seg.deletes; d != nil && d.minTS <= ts {
-		need := (to - start + deletePageRows - 1) / deletePageRows * deletePageBits
-		if cap(s.dead) < need {
-			s.dead = make([]uint64, need)
-		}
-		s.dead = s.dead[:need]
-		dead = d.bitmap(ts, start, to, s.dead)
-	}
-	if seg.maxTS <= ts {
-		if !dead {
-			return nil, true
-		}
-		return appendLive(make([]int32, 0, to-from), s.dead, start, from, to, from), false
-	}
-	if !dead {
-		s.dead = nil
-	}
-	sel = make([]int32, 0, to-from)
-	first := sort.Search(len(seg.runs), func(i int) bool { return int(seg.runs[i].row) > from }) - 1
-	for i := first; i < len(seg.runs) && int(seg.runs[i].row) < to; i++ {
-		if seg.runs[i].ts > ts {
-			continue
-		}
-		sel = appendLive(sel, s.dead, start, max(int(seg.runs[i].row), from), min(seg.runEnd(i), to), from)
-	}
-	return sel, len(sel) == to-from
-}
-
-// appendLive appends the rows of [lo, hi), relative to from, that are not set
-// in a bitmap that starts at row start; nil has none set.
-func appendLive(sel []int32, dead []uint64, start, lo, hi, from int) []int32 {
-	if dead == nil {
-		for row := lo; row < hi; row++ {
-			sel = append(sel, int32(row-from))
-		}
-		return sel
-	}
-	for k := (lo - start) >> 6; start+k<<6 < hi; k++ {
-		base := start + k<<6
-		for live := ^dead[k] & wordMask(base, lo, hi); live != 0; live &= live - 1 {
-			sel = append(sel, int32(base+bits.TrailingZeros64(live)-from))
-		}
-	}
-	return sel
-}
-
-// appendRowIDs appends the ids of the rows [from, to).
-func (s *segmentRef) appendRowIDs(dst []int64, from, to int) []int64 {
-	if s.ids == nil {
-		for row := from; row < to; row++ {
-			dst = append(dst, int64(s.firstRow)+int64(row))
-		}
-		return dst
-	}
-	return s.ids.append(dst, from, to)
 }

@@ -4,16 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/cache"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/vectortest"
 )
 
 func TestScanSkips(t *testing.T) {
-	table := tableOf([]int{0}, catalog.BigInt, catalog.Text)
+	table := vectortest.TableOf([]int{0}, catalog.BigInt, catalog.Text)
 	tab := mustTablet(t, openTest(t, t.TempDir()), table)
 	for i := range int64(4) {
 		names, err := columnar.NewBuilder(catalog.Text)
@@ -27,7 +33,7 @@ func TestScanSkips(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		b := batchOf(ints(sequence(i*10000, 10000)...), names.Finish())
+		b := vectortest.BatchOf(vectortest.Ints(vectortest.Sequence(i*10000, 10000)...), names.Finish())
 		if r := insert(t, tab, fmt.Sprint(i), 1, b); r.Outcome != Committed {
 			t.Fatal(r.Err)
 		}
@@ -38,26 +44,26 @@ func TestScanSkips(t *testing.T) {
 		least int // rows that match
 	}{
 		"all":              {nil, 40000, 40000},
-		"key equality":     {[]Predicate{{0, OpEqual, []any{int64(12345)}}}, 1, 1},
-		"absent key":       {[]Predicate{{0, OpEqual, []any{int64(40001)}}}, 0, 0},
-		"key range":        {[]Predicate{{0, OpGreaterEqual, []any{int64(15000)}}, {0, OpLess, []any{int64(15010)}}}, 10, 10},
-		"open range":       {[]Predicate{{0, OpGreater, []any{int64(39989)}}}, 10, 10},
-		"up to":            {[]Predicate{{0, OpLessEqual, []any{int64(4)}}}, 5, 5},
-		"in":               {[]Predicate{{0, OpIn, []any{int64(5), int64(9), nil}}}, 5, 2},
-		"in null":          {[]Predicate{{0, OpIn, []any{nil}}}, 0, 0},
-		"text":             {[]Predicate{{1, OpEqual, []any{"name 1"}}}, 10000, 10000},
-		"text between":     {[]Predicate{{1, OpEqual, []any{"name 11"}}}, 0, 0},
-		"text not equal":   {[]Predicate{{1, OpNotEqual, []any{"name 1"}}}, 20000, 20000},
-		"null":             {[]Predicate{{1, OpIsNull, nil}}, 10000, 10000},
-		"not null":         {[]Predicate{{1, OpIsNotNull, nil}}, 30000, 30000},
-		"compared to null": {[]Predicate{{0, OpLess, []any{nil}}}, 0, 0},
+		"key equality":     {[]Predicate{{Column: 0, Op: OpEqual, Values: []any{int64(12345)}}}, 1, 1},
+		"absent key":       {[]Predicate{{Column: 0, Op: OpEqual, Values: []any{int64(40001)}}}, 0, 0},
+		"key range":        {[]Predicate{{Column: 0, Op: OpGreaterEqual, Values: []any{int64(15000)}}, {Column: 0, Op: OpLess, Values: []any{int64(15010)}}}, 10, 10},
+		"open range":       {[]Predicate{{Column: 0, Op: OpGreater, Values: []any{int64(39989)}}}, 10, 10},
+		"up to":            {[]Predicate{{Column: 0, Op: OpLessEqual, Values: []any{int64(4)}}}, 5, 5},
+		"in":               {[]Predicate{{Column: 0, Op: OpIn, Values: []any{int64(5), int64(9), nil}}}, 5, 2},
+		"in null":          {[]Predicate{{Column: 0, Op: OpIn, Values: []any{nil}}}, 0, 0},
+		"text":             {[]Predicate{{Column: 1, Op: OpEqual, Values: []any{"name 1"}}}, 10000, 10000},
+		"text between":     {[]Predicate{{Column: 1, Op: OpEqual, Values: []any{"name 11"}}}, 0, 0},
+		"text not equal":   {[]Predicate{{Column: 1, Op: OpNotEqual, Values: []any{"name 1"}}}, 20000, 20000},
+		"null":             {[]Predicate{{Column: 1, Op: OpIsNull, Values: nil}}, 10000, 10000},
+		"not null":         {[]Predicate{{Column: 1, Op: OpIsNotNull, Values: nil}}, 30000, 30000},
+		"compared to null": {[]Predicate{{Column: 0, Op: OpLess, Values: []any{nil}}}, 0, 0},
 	} {
 		if got := readAll(t, tab, 1, tc.where...).Len; got > tc.most || got < tc.least {
 			t.Errorf("%s: read %d rows, want %d to %d", name, got, tc.least, tc.most)
 		}
 	}
 	s := mustSnapshot(t, tab, 1)
-	for _, bad := range []Predicate{{5, OpEqual, []any{int64(1)}}, {0, OpEqual, nil}, {0, OpEqual, []any{"x"}}, {0, 0, nil}, {0, OpIsNull, []any{nil}}} {
+	for _, bad := range []Predicate{{Column: 5, Op: OpEqual, Values: []any{int64(1)}}, {Column: 0, Op: OpEqual, Values: nil}, {Column: 0, Op: OpEqual, Values: []any{"x"}}, {Column: 0, Op: 0, Values: nil}, {Column: 0, Op: OpIsNull, Values: []any{nil}}} {
 		if _, err := s.Scan(ScanOptions{Predicates: []Predicate{bad}}); err == nil {
 			t.Errorf("predicate %+v was accepted", bad)
 		}
@@ -69,11 +75,11 @@ func TestScanSkips(t *testing.T) {
 }
 
 func TestParallelScannersShareRows(t *testing.T) {
-	tab := mustTablet(t, openTest(t, t.TempDir()), intsTable())
+	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
 	const segments, each = 3, 30000
 	for i := range int64(segments) {
 		txn := fmt.Sprint(i)
-		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, tab.Table(), intsBatch(sequence(i*each, each)...)))...)
+		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, tab.Table(), vectortest.IntsBatch(vectortest.Sequence(i*each, each)...)))...)
 		mustOutcome(t, tab, Committed, Commit{Txn: txn, Segments: 1, Timestamp: 1})
 	}
 	scanners, err := mustSnapshot(t, tab, 1).Scan(ScanOptions{Columns: []int{1, 0}, Parallelism: 4})
@@ -104,7 +110,7 @@ func TestParallelScannersShareRows(t *testing.T) {
 	}
 	wg.Wait()
 	slices.Sort(all)
-	if !slices.Equal(all, sequence(0, segments*each)) {
+	if !slices.Equal(all, vectortest.Sequence(0, segments*each)) {
 		t.Errorf("%d rows", len(all))
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -115,5 +121,130 @@ func TestParallelScannersShareRows(t *testing.T) {
 	}
 	if _, err := scanners[0].Next(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("after cancel: %v", err)
+	}
+}
+
+// TestLargeScansLeaveTheCacheAlone scans more than the cache holds: part of it
+// stays for the next scan, chunks that were there stay, too, and what a scan
+// holds counts until it is let go of.
+func TestLargeScansLeaveTheCacheAlone(t *testing.T) {
+	const budget = 4 << 20
+	s := openQuiet(t, t.TempDir(), Options{CacheBytes: budget, Now: func() time.Time { return time.Unix(0, 0) }})
+	table := vectortest.IntsTable()
+	tab := mustTablet(t, s, table)
+	const segments, rows = 20, 60_000 // 960 KB each
+	for i := range int64(segments) {
+		txn := fmt.Sprint(i)
+		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, table, vectortest.IntsBatch(vectortest.Sequence(i*rows, rows)...)))...)
+		mustOutcome(t, tab, Committed, Commit{Txn: txn, Segments: 1, Timestamp: 1})
+	}
+	s.cache.DropInstance(tab.state.instance)
+	hot := cache.Key{Instance: 99, Segment: 1}
+	get := func() (loaded bool) {
+		if _, err := s.cache.Get(hot, func() (any, int64, error) { loaded = true; return 1, 1000, nil }); err != nil {
+			t.Fatal(err)
+		}
+		return loaded
+	}
+	get()
+	for range 3 {
+		snap := mustSnapshot(t, tab, 1)
+		if n := drain(t, snap, ScanOptions{Columns: []int{0, 1}}).Len; n != segments*rows {
+			t.Fatalf("%d rows", n)
+		}
+		if used := s.cache.Used(); used > budget {
+			t.Errorf("%d bytes used after a scan", used)
+		}
+		if get() {
+			t.Error("the scan evicted what was in use")
+		}
+	}
+	if used := s.cache.Used(); used < budget/2 {
+		t.Errorf("only %d bytes are left in the cache", used)
+	}
+	before := s.cache.Used()
+	snap := mustSnapshot(t, tab, 1)
+	scanners, err := snap.Scan(ScanOptions{Columns: []int{0, 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for snap.held.Load() == 0 {
+		if b, err := scanners[0].Next(context.Background()); err != nil || b == nil {
+			t.Fatalf("nothing was held: %v", err)
+		}
+	}
+	if s.cache.Used() > budget {
+		t.Errorf("%d bytes used while a scan holds %d", s.cache.Used(), snap.held.Load())
+	}
+	snap.Release() // the scan was not read to its end
+	if used := s.cache.Used(); used > before || snap.held.Load() != 0 {
+		t.Errorf("%d bytes used, %d held after all is released; %d before", used, snap.held.Load(), before)
+	}
+}
+
+func TestSegmentParts(t *testing.T) {
+	// One column far larger than a part, between small ones.
+	rng := rand.New(rand.NewPCG(5, 5))
+	table := vectortest.TableOf(nil, catalog.BigInt, catalog.Bytea, catalog.BigInt)
+	big, err := columnar.NewBuilder(catalog.Bytea)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const rows = 1000
+	noise := make([]byte, 5000)
+	for range rows {
+		for i := range noise {
+			noise[i] = byte(rng.Uint32())
+		}
+		if err := big.AppendBytes(noise); err != nil {
+			t.Fatal(err)
+		}
+	}
+	in := vectortest.BatchOf(vectortest.Random(t, rng, catalog.BigInt, rows, 1<<40, 0), big.Finish(), vectortest.Random(t, rng, catalog.BigInt, rows, 9, 0))
+	seg := encoded(t, table, in)
+	if len(seg.Parts()) < 3 {
+		t.Fatalf("%d parts", len(seg.Parts()))
+	}
+	for i, p := range seg.Parts() {
+		if len(p) > MaxPartBytes {
+			t.Errorf("part %d has %d bytes", i, len(p))
+		}
+	}
+	s := openTest(t, t.TempDir())
+	tab := mustTablet(t, s, table)
+	mustOutcome(t, tab, Staged, stages("a", 0, seg)...)
+	mustOutcome(t, tab, Committed, Commit{Txn: "a", Segments: 1, Timestamp: 5})
+	got := readAll(t, tab, 5)
+	for c := range in.Cols {
+		if err := vectortest.SameValues(in.Cols[c], got.Cols[c]); err != nil {
+			t.Errorf("column %d: %v", c, err)
+		}
+	}
+}
+
+func TestLongTextsShareTheirStart(t *testing.T) {
+	b, err := columnar.NewBuilder(catalog.Text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := strings.Repeat("https://skein.example/", 1)
+	for i := range 3 * segment.BlockRows {
+		if err := b.AppendBytes([]byte(start + string(rune('a'+i/segment.BlockRows)) + strings.Repeat("x", 40))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	table := vectortest.TableOf(nil, catalog.Text)
+	tab := mustTablet(t, openTest(t, t.TempDir()), table)
+	mustOutcome(t, tab, Staged, stages("a", 0, encoded(t, table, vectortest.BatchOf(b.Finish())))...)
+	mustOutcome(t, tab, Committed, Commit{Txn: "a", Segments: 1, Timestamp: 1})
+	for value, want := range map[string]int{start + "b": 0, start + "b" + strings.Repeat("x", 40): segment.BlockRows, "a": 0, start + "zz": 0} {
+		if got := readAll(t, tab, 1, Predicate{Column: 0, Op: OpEqual, Values: []any{value}}).Len; got != want {
+			t.Errorf("= %s: %d rows read, want %d", value, got, want)
+		}
+	}
+	for value, want := range map[string]int{start + "b": 2 * segment.BlockRows, "a": 3 * segment.BlockRows, "z": 0, start + "c": segment.BlockRows} {
+		if got := readAll(t, tab, 1, Predicate{Column: 0, Op: OpGreaterEqual, Values: []any{value}}).Len; got != want {
+			t.Errorf(">= %s: %d rows read, want %d", value, got, want)
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/vectortest"
 )
 
 // logEntry is a group of commands that a Raft log hands out together; index is
@@ -23,7 +24,7 @@ type logEntry struct {
 
 // scriptTable has a key, a number and a text that makes rows as large as wanted.
 func scriptTable() *catalog.Table {
-	return tableOf([]int{0}, catalog.BigInt, catalog.BigInt, catalog.Text)
+	return vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt, catalog.Text)
 }
 
 // script is a log of all kinds of commands, the same for equal seeds.
@@ -82,7 +83,7 @@ func (s *script) rows(n, text int) *Segment {
 			s.t.Fatal(err)
 		}
 	}
-	return encoded(s.t, scriptTable(), batchOf(ints(keys...), ints(values...), texts.Finish()))
+	return encoded(s.t, scriptTable(), vectortest.BatchOf(vectortest.Ints(keys...), vectortest.Ints(values...), texts.Finish()))
 }
 
 func (s *script) rowIDs(n int) []uint64 {

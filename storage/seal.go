@@ -1,59 +1,13 @@
 package storage
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 
 	"skein/catalog"
 	"skein/sqlstate"
+	"skein/storage/internal/command"
 )
-
-// Begin makes a transaction known to the tablet before it stages anything. A
-// tablet that is to be split or merged lets those finish that it knows, and
-// refuses others: whoever cannot repeat its rows begins before it sends them.
-type Begin struct{ Txn string }
-
-// Seal ends a tablet's life as one that is written to: other tablets take its
-// rows over. From then on it refuses transactions that it does not know, with
-// the outcome Sealed, and once those that it knows are over nothing in it ever
-// changes. Readers above the timestamp of the seal are refused, for the tablets
-// that follow commit above it.
-//
-// The answer has the outcome Sealed, the timestamp of the seal, and as its Rows
-// the number of transactions that are not over.
-type Seal struct {
-	// Job and Number give Seals an order; one that comes before another that was
-	// applied is refused with 40001, so that a late repetition does no harm.
-	Job, Number uint64
-	// Timestamp is the least that the seal has. It gets one above all that has
-	// been read or committed.
-	Timestamp uint64
-	// Release opens the tablet again, which is as if it had not been sealed.
-	Release bool
-	Bounds
-}
-
-func (Begin) kind() commandKind          { return kindBegin }
-func (Seal) kind() commandKind           { return kindSeal }
-func (c Begin) txn() string              { return c.Txn }
-func (Seal) txn() string                 { return "" }
-func (c Begin) append(dst []byte) []byte { return appendString(dst, c.Txn) }
-
-func (c Seal) append(dst []byte) []byte {
-	for _, v := range []uint64{c.Job, c.Number, c.Timestamp} {
-		dst = binary.LittleEndian.AppendUint64(dst, v)
-	}
-	dst = append(dst, flagByte(c.Release))
-	return c.Bounds.append(dst)
-}
-
-func flagByte(set bool) byte {
-	if set {
-		return 1
-	}
-	return 0
-}
 
 // beginSeq is the number of the list of no rows that stands for a Begin.
 const beginSeq = math.MaxUint32 - 1
@@ -93,18 +47,18 @@ func (t *Tablet) Seal() SealState {
 	}
 }
 
-func (a *applier) begin(c Begin) (Result, error) {
+func (a *applier) begin(c command.Begin) (command.Result, error) {
 	tx := a.st.transaction(c.Txn)
 	if tx.prepared || tx.deletes[beginSeq] != nil {
-		return Result{Outcome: tx.outcome()}, nil
+		return command.Result{Outcome: tx.outcome()}, nil
 	}
-	return Result{Outcome: Staged}, a.keepDelete(tx, beginSeq, &stagedDelete{index: a.index})
+	return command.Result{Outcome: command.Staged}, a.keepDelete(tx, beginSeq, &stagedDelete{index: a.index})
 }
 
-func (a *applier) seal(c Seal) Result {
+func (a *applier) seal(c command.Seal) command.Result {
 	s := &a.st.counters.sealCounters
 	if c.Job < s.sealJob || (c.Job == s.sealJob && c.Number < s.sealNumber) {
-		return Result{Outcome: Sealed, Err: sqlstate.New(sqlstate.SerializationFailure,
+		return command.Result{Outcome: command.Sealed, Err: sqlstate.New(sqlstate.SerializationFailure,
 			"tablet %d was sealed or opened by job %d, step %d, after job %d, step %d", a.t.id, s.sealJob, s.sealNumber, c.Job, c.Number)}
 	}
 	s.sealJob, s.sealNumber = c.Job, c.Number
@@ -117,15 +71,15 @@ func (a *applier) seal(c Seal) Result {
 		// Nothing of others' reads is lost when the lease is: it ends below.
 		h.closed = max(h.closed, h.until)
 	}
-	return Result{Outcome: Sealed, Timestamp: s.sealed, Rows: uint64(len(a.st.txns))}
+	return command.Result{Outcome: command.Sealed, Timestamp: s.sealed, Rows: uint64(len(a.st.txns))}
 }
 
 // refused answers a command of a transaction that a sealed tablet does not know.
-func (a *applier) refused(c Command) (Result, bool) {
-	id := c.txn()
+func (a *applier) refused(c command.Command) (command.Result, bool) {
+	id := command.TxnOf(c)
 	if a.st.counters.sealed == 0 || id == "" || a.st.txns[id] != nil {
-		return Result{}, false
+		return command.Result{}, false
 	}
-	return Result{Outcome: Sealed, Err: sqlstate.New(sqlstate.SerializationFailure,
+	return command.Result{Outcome: command.Sealed, Err: sqlstate.New(sqlstate.SerializationFailure,
 		"tablet %d is sealed: others take its rows over", a.t.id).WithHint("run the transaction again")}, true
 }

@@ -1,12 +1,12 @@
 package storage
 
 import (
-	"sort"
 	"sync"
 	"sync/atomic"
 
 	"skein/catalog"
 	"skein/sqlstate"
+	"skein/storage/internal/manifest"
 )
 
 // Snapshot is the rows of a tablet that were committed at or before one
@@ -16,7 +16,7 @@ type Snapshot struct {
 	ts      uint64
 	view    *view
 	list    sync.Once
-	listed  []*segmentRef // see segments
+	listed  []*manifest.Entry // see segments
 	release sync.Once
 	held    atomic.Int64 // bytes of decoded chunks that scans hold and the cache does not keep
 }
@@ -40,10 +40,10 @@ func (t *Tablet) Snapshot(ts uint64) (*Snapshot, error) {
 
 // segments lists those with at least one visible row, in row order. It is made
 // when it is first needed: a look-up by key does without.
-func (s *Snapshot) segments() []*segmentRef {
+func (s *Snapshot) segments() []*manifest.Entry {
 	s.list.Do(func() {
 		for _, seg := range s.view.manifest {
-			if seg.minTS <= s.ts && !seg.hidden(s.ts) {
+			if seg.MinTS <= s.ts && !seg.AllDeleted(s.ts) {
 				s.listed = append(s.listed, seg)
 			}
 		}
@@ -85,7 +85,7 @@ func (s *Snapshot) Release() {
 func (s *Snapshot) hold(n int64) {
 	if n != 0 {
 		s.held.Add(n)
-		s.tablet.store.cache.hold(n)
+		s.tablet.store.cache.Charge(n)
 	}
 }
 
@@ -103,50 +103,7 @@ func (s *Snapshot) Applied() uint64 { return s.view.applied }
 func (s *Snapshot) Rows() uint64 {
 	var n uint64
 	for _, seg := range s.segments() {
-		n += uint64(seg.visibleRows(s.ts))
+		n += uint64(seg.VisibleRows(s.ts))
 	}
 	return n
-}
-
-// visibleRows is how many rows of the segment were committed and not deleted
-// by ts; the segment is not hidden.
-func (s *segmentRef) visibleRows(ts uint64) int {
-	if s.maxTS <= ts {
-		return s.meta.rows - s.deletes.countAt(ts, 0, s.meta.rows)
-	}
-	n := 0
-	for i, r := range s.runs {
-		if r.ts <= ts {
-			n += s.runEnd(i) - int(r.row) - s.deletes.countAt(ts, int(r.row), s.runEnd(i))
-		}
-	}
-	return n
-}
-
-// hidden reports that all rows were deleted by ts.
-func (s *segmentRef) hidden(ts uint64) bool {
-	return (s.dropped != 0 && s.dropped <= ts) ||
-		(s.deletes != nil && s.deletes.count == s.meta.rows && s.deletes.maxTS <= ts)
-}
-
-// visible reports that a row was committed and not deleted by ts.
-func (s *segmentRef) visible(row int, ts uint64) bool {
-	if s.minTS > ts || (s.dropped != 0 && s.dropped <= ts) {
-		return false
-	}
-	if s.maxTS > ts {
-		i := sort.Search(len(s.runs), func(i int) bool { return int(s.runs[i].row) > row }) - 1
-		if s.runs[i].ts > ts {
-			return false
-		}
-	}
-	died, dead := s.deletes.at(row)
-	return !dead || died > ts
-}
-
-func (s *segmentRef) runEnd(i int) int {
-	if i+1 < len(s.runs) {
-		return int(s.runs[i+1].row)
-	}
-	return s.meta.rows
 }

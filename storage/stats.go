@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"skein/catalog"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
 )
 
 // Stats describes the data of a snapshot for the planner. Columns are in table
@@ -32,7 +34,7 @@ type ColumnStats struct {
 	MinKey, MaxKey []byte
 	// Frequent are at most 16 values that one row in a hundred has, or more, the
 	// most frequent first. Their keys must not be modified.
-	Frequent []FrequentValue
+	Frequent []segment.FrequentValue
 }
 
 // Stats gathers the statistics from segment metadata and sketches; of segments
@@ -44,29 +46,29 @@ func (s *Snapshot) Stats() Stats {
 	for c := range table.Columns {
 		col := &out.Columns[c]
 		id := table.ColumnID(c)
-		var z zone
+		var z segment.ZoneMap
 		known := true
 		for _, seg := range s.segments() {
-			at := seg.meta.find(id)
+			at := seg.Meta.ColumnIndex(id)
 			if at < 0 {
 				known = false
 				continue
 			}
-			m := &seg.meta.columns[at]
-			col.Nulls += uint64(m.nulls)
-			col.Bytes += uint64(m.chunk.size)
-			if m.nulls == seg.meta.rows {
+			m := &seg.Meta.Columns[at]
+			col.Nulls += uint64(m.Nulls)
+			col.Bytes += uint64(m.Chunk.Size)
+			if m.Nulls == seg.Meta.Rows {
 				continue
 			}
-			known = known && len(m.zone.min) > 0
-			if len(z.min) == 0 {
-				z = m.zone
+			known = known && m.Zone.HasMin()
+			if !z.HasMin() {
+				z = m.Zone
 				continue
 			}
-			z.extend(&m.zone)
+			z.Extend(&m.Zone)
 		}
 		if known {
-			col.Min, col.Max = z.values(table.Columns[c])
+			col.Min, col.Max = z.Bounds(table.Columns[c])
 			col.MinKey, col.MaxKey = encodedBound(table.Columns[c], col.Min), encodedBound(table.Columns[c], col.Max)
 		}
 		col.Distinct = min(sketched[id].distinct, out.Rows)
@@ -101,18 +103,21 @@ type sketches struct {
 
 // columnSketch describes the values of a column in the segments seen.
 type columnSketch struct {
-	sketch
-	frequent []FrequentValue // the most frequent first
+	segment.Sketch
+	frequent []segment.FrequentValue // the most frequent first
 }
+
+// leastFrequent is the share of a tablet's rows that have a frequent value.
+const leastFrequent = 0.01
 
 // rememberedFrequent is how many values of a column are added up over segments.
 // It leaves room for those that are frequent in later ones.
-const rememberedFrequent = 4 * maxFrequent
+const rememberedFrequent = 4 * segment.MaxMostCommon
 
 // sketchedColumn is what sketches say of a column.
 type sketchedColumn struct {
 	distinct uint64
-	frequent []FrequentValue // among rows
+	frequent []segment.FrequentValue // among rows
 	rows     uint64
 }
 
@@ -127,51 +132,51 @@ func (s *Snapshot) sketched() map[int]sketchedColumn {
 	}
 	r := s.chunks(nil, s.tablet.Table())
 	for _, seg := range s.segments() {
-		if k.seen[seg.id] || seg.meta.rows < sketchRows {
+		if k.seen[seg.ID] || seg.Meta.Rows < segment.MinSketchRows {
 			continue
 		}
 		if err := k.add(r, seg); err != nil {
 			// The planner does without; a scan will report damaged data.
-			s.tablet.store.log.Warn("reading the sketches of a segment failed", "tablet", uint64(s.tablet.id), "segment", seg.id, "error", err)
+			s.tablet.store.log.Warn("reading the sketches of a segment failed", "tablet", uint64(s.tablet.id), "segment", seg.ID, "error", err)
 		}
-		k.seen[seg.id], k.summary = true, nil
-		k.rows += uint64(seg.meta.rows)
+		k.seen[seg.ID], k.summary = true, nil
+		k.rows += uint64(seg.Meta.Rows)
 	}
 	if k.summary == nil {
 		k.summary = make(map[int]sketchedColumn, len(k.columns))
 		for id, c := range k.columns {
-			most := c.frequent[:min(len(c.frequent), maxFrequent)]
-			k.summary[id] = sketchedColumn{distinct: c.estimate(), frequent: slices.Clone(most), rows: k.rows}
+			most := c.frequent[:min(len(c.frequent), segment.MaxMostCommon)]
+			k.summary[id] = sketchedColumn{distinct: c.Estimate(), frequent: slices.Clone(most), rows: k.rows}
 		}
 	}
 	return k.summary
 }
 
 // stale reports whether more has been replaced than is left.
-func (k *sketches) stale(segments []*segmentRef) bool {
+func (k *sketches) stale(segments []*manifest.Entry) bool {
 	rows := uint64(0)
 	for _, seg := range segments {
-		rows += uint64(seg.meta.rows)
+		rows += uint64(seg.Meta.Rows)
 	}
 	return k.rows > 2*rows || len(k.seen) > 2*len(segments)+64
 }
 
 // add reads the sketches of a segment, of which old ones have none.
-func (k *sketches) add(r *chunkReader, seg *segmentRef) error {
-	if seg.meta.sketch.size == 0 {
+func (k *sketches) add(r *chunkReader, seg *manifest.Entry) error {
+	if seg.Meta.Sketches.Size == 0 {
 		return nil
 	}
-	err := r.withChunk(seg.id, seg.meta, seg.meta.sketch, func(src []byte) error {
-		return readSketches(src, seg.meta, func(c int, s *sketch, frequent []FrequentValue) {
+	err := r.withChunk(seg.ID, seg.Meta, seg.Meta.Sketches, func(src []byte) error {
+		return segment.ReadSketches(src, seg.Meta, func(c int, s *segment.Sketch, frequent []segment.FrequentValue) {
 			if s == nil {
 				return
 			}
-			id := seg.meta.columns[c].id
+			id := seg.Meta.Columns[c].ID
 			if k.columns[id] == nil {
 				k.columns[id] = &columnSketch{}
 			}
-			k.columns[id].merge(s)
-			k.columns[id].frequent = addFrequent(k.columns[id].frequent, frequent, rememberedFrequent)
+			k.columns[id].Merge(s)
+			k.columns[id].frequent = segment.MergeMostCommon(k.columns[id].frequent, frequent, rememberedFrequent)
 		})
 	})
 	if err != nil {
@@ -182,11 +187,11 @@ func (k *sketches) add(r *chunkReader, seg *segmentRef) error {
 
 // frequentOf scales the frequent values to the rows there are. Those of segments
 // without a list count as different.
-func (c sketchedColumn) frequentOf(rows uint64) []FrequentValue {
-	var out []FrequentValue
+func (c sketchedColumn) frequentOf(rows uint64) []segment.FrequentValue {
+	var out []segment.FrequentValue
 	for _, f := range c.frequent {
 		if share := float64(f.Rows) / float64(c.rows); share >= leastFrequent && rows > 0 {
-			out = append(out, FrequentValue{Key: f.Key, Rows: uint64(share * float64(rows))})
+			out = append(out, segment.FrequentValue{Key: f.Key, Rows: uint64(share * float64(rows))})
 		}
 	}
 	return out

@@ -5,18 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
-	"github.com/dgraph-io/badger/v4/options"
-	"github.com/gofrs/flock"
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/sqlstate"
+	"skein/storage/internal/cache"
+	"skein/storage/internal/disk"
+	"skein/storage/internal/kv"
 )
 
 // Options configure a Store. The zero value of every field but Dir has a
@@ -52,47 +51,28 @@ type Options struct {
 	// written in another one, and not synced, is taken for lost.
 	Boot func() string
 	// Fault is called where a crash would be most inconvenient, for tests.
-	Fault func(FaultPoint)
+	Fault func(kv.FaultPoint)
 
 	tune func(badger.Options) badger.Options // for tests that need small files
 }
-
-const (
-	memTableBytes = 16 << 20
-	// valueThreshold sends larger values to the value log. Segments of a few
-	// rows stay in the LSM tree, which reclaims their space cheaply.
-	valueThreshold = 4 << 10
-	// valueLogBytes also bounds the garbage in the file that is being written.
-	valueLogBytes = 32 << 20
-)
 
 // Store is the data of one worker: one Badger database, one cache, and the
 // goroutines that compact tablets and reclaim space. It is safe for
 // concurrent use.
 type Store struct {
-	db    *badger.DB
+	db    *kv.DB
 	opts  Options
 	log   *slog.Logger
-	cache *chunkCache
-	lock  *flock.Flock
-
-	durable durability
-	// commitMu is shared by commits. Garbage collection holds it alone while it
-	// copies a value, so that the copy cannot overwrite a newer write, and while
-	// it removes a file.
-	commitMu sync.RWMutex
+	cache *cache.Cache
 
 	mu      sync.Mutex
 	tablets map[catalog.TabletID]*Tablet
 	records map[uint64]*Records
-	closed  atomic.Bool // set under mu; read without where a late look is harmless
 
-	instances  atomic.Uint64 // numbers tablet states for cache keys
-	garbage    atomic.Bool   // a write since the last garbage collection may have left garbage
-	reclaiming atomic.Bool   // a pass of garbage collection runs
-	work       chan catalog.TabletID
-	stop       chan struct{}
-	done       sync.WaitGroup
+	instances atomic.Uint64 // numbers tablet states for cache keys
+	work      chan catalog.TabletID
+	stop      chan struct{}
+	done      sync.WaitGroup
 }
 
 // Open opens or creates the store in opts.Dir, after it has verified the files
@@ -105,45 +85,20 @@ func Open(opts Options) (*Store, error) {
 	if opts.Dir == "" {
 		return nil, errors.New("opening the store: no directory given")
 	}
-	s, err := open(opts)
+	db, err := kv.Open(opts.database(), opts.Boot())
 	if err != nil {
-		return nil, ioError(err, "opening the store in %s", opts.Dir)
+		return nil, disk.WrapError(err, "opening the store in %s", opts.Dir)
 	}
-	s.done.Go(s.maintain)
-	s.done.Go(s.collectGarbage)
-	return s, nil
-}
-
-func open(opts Options) (s *Store, err error) {
-	lock, err := lockStore(opts.Dir)
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, lock.Unlock())
-		}
-	}()
-	boot := opts.Boot()
-	if err := recoverStore(opts, boot); err != nil {
-		return nil, err
-	}
-	db, err := badger.Open(badgerOptions(opts))
-	if err != nil {
-		return nil, err
-	}
-	s = &Store{
-		db: db, opts: opts, log: opts.Logger, lock: lock,
-		cache:   newChunkCache(opts.CacheBytes),
+	s := &Store{
+		db: db, opts: opts, log: opts.Logger,
+		cache:   cache.New(opts.CacheBytes),
 		tablets: make(map[catalog.TabletID]*Tablet),
 		records: make(map[uint64]*Records),
 		work:    make(chan catalog.TabletID, 256),
 		stop:    make(chan struct{}),
 	}
-	if err = s.openMark(boot); err != nil {
-		s.durable.end()
-		return nil, errors.Join(err, db.Close())
-	}
+	s.done.Go(s.maintain)
+	s.done.Go(db.NewCollector(s.stop).Run)
 	return s, nil
 }
 
@@ -174,46 +129,21 @@ func (o Options) withDefaults() Options {
 		o.Now = time.Now
 	}
 	if o.Boot == nil {
-		o.Boot = bootID
+		o.Boot = disk.BootID
 	}
 	return o
 }
 
-func badgerOptions(opts Options) badger.Options {
-	b := badger.DefaultOptions(opts.Dir).
-		WithSyncWrites(false).
-		WithBypassLockGuard(true).  // the store has a lock of its own
-		WithDetectConflicts(false). // one writer per key: applyMu of its tablet
-		WithNumVersionsToKeep(1).
-		WithMemTableSize(memTableBytes).
-		WithNumMemtables(2).
-		WithNumLevelZeroTables(2).
-		WithNumLevelZeroTablesStall(12).
-		WithNumCompactors(2).
-		WithNumGoroutines(2).
-		WithBaseTableSize(4 << 20).
-		WithValueThreshold(valueThreshold).
-		WithValueLogFileSize(valueLogBytes).
-		WithBlockCacheSize(0).         // uncompressed blocks are read from the memory map
-		WithCompression(options.None). // chunks are compressed already
-		WithMetricsEnabled(false).
-		WithLogger(badgerLog{opts.Logger})
-	if opts.tune != nil {
-		b = opts.tune(b)
-	}
-	return b
+// database returns the options that concern the key-value store.
+func (o *Options) database() kv.Options {
+	return kv.Options{Dir: o.Dir, Logger: o.Logger, ReserveBytes: o.ReserveBytes, Fault: o.Fault, Tune: o.tune}
 }
 
-// badgerLog passes Badger's messages on: its information is our debugging.
-type badgerLog struct{ log *slog.Logger }
-
-func (l badgerLog) Errorf(f string, a ...any)   { l.log.Error(badgerText(f, a)) }
-func (l badgerLog) Warningf(f string, a ...any) { l.log.Warn(badgerText(f, a)) }
-func (l badgerLog) Infof(f string, a ...any)    { l.log.Debug(badgerText(f, a)) }
-func (l badgerLog) Debugf(string, ...any)       {}
-
-func badgerText(format string, args []any) string {
-	return "badger: " + strings.TrimSpace(fmt.Sprintf(format, args...))
+// fault tells a test that a place is reached.
+func (o *Options) fault(p kv.FaultPoint) {
+	if o.Fault != nil {
+		o.Fault(p)
+	}
 }
 
 // CheckSpace returns error 53100 when less than the reserve is free on the
@@ -223,27 +153,18 @@ func (s *Store) CheckSpace() error { return s.CheckSpaceFor(0) }
 
 // CheckSpaceFor is CheckSpace for bytes more than the reserve.
 func (s *Store) CheckSpaceFor(bytes int64) error {
-	if s.opts.ReserveBytes < 0 {
-		return nil
-	}
-	free, err := freeBytes(s.opts.Dir)
-	if err != nil {
-		return ioError(err, "looking up the free space of %s", s.opts.Dir)
-	}
-	need := s.opts.ReserveBytes + bytes
-	if free >= uint64(need) {
-		return nil
-	}
-	return sqlstate.New(sqlstate.DiskFull, "only %d MiB are free on the volume of %s, %d MiB must stay free",
-		free>>20, s.opts.Dir, need>>20).
-		WithHint("free space on the volume or move the data directory to a larger one")
+	return s.db.CheckSpace(bytes)
 }
+
+// Sync makes everything applied so far durable. Once it has failed it always
+// fails: the operating system may have dropped what it could not write.
+func (s *Store) Sync() error { return s.db.Sync() }
 
 // Close stops the background work, waits for it and closes the database.
 // Snapshots must have been released; tablets and records are unusable after.
 func (s *Store) Close() error {
 	s.mu.Lock()
-	if s.closed.Swap(true) {
+	if !s.db.BeginClose() {
 		s.mu.Unlock()
 		return nil
 	}
@@ -257,12 +178,7 @@ func (s *Store) Close() error {
 	for _, t := range tablets {
 		t.close()
 	}
-	s.durable.end()
-	err := s.db.Close()
-	if err == nil {
-		err = s.closeMark()
-	}
-	return ioError(errors.Join(err, s.lock.Unlock()), "closing the store in %s", s.opts.Dir)
+	return disk.WrapError(s.db.Close(), "closing the store in %s", s.opts.Dir)
 }
 
 // OpenTablet opens or creates this worker's replica of a tablet. Opening an
@@ -270,8 +186,8 @@ func (s *Store) Close() error {
 func (s *Store) OpenTablet(table *catalog.Table, id catalog.TabletID) (*Tablet, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed.Load() {
-		return nil, ErrClosed
+	if s.db.Closed() {
+		return nil, kv.ErrClosed
 	}
 	if t := s.tablets[id]; t != nil && t.failure() == nil {
 		return t, t.SetTable(table)
@@ -289,9 +205,9 @@ func (s *Store) OpenTablet(table *catalog.Table, id catalog.TabletID) (*Tablet, 
 // Dropping a tablet that does not exist is fine.
 func (s *Store) DropTablet(ctx context.Context, id catalog.TabletID) error {
 	s.mu.Lock()
-	if s.closed.Load() {
+	if s.db.Closed() {
 		s.mu.Unlock()
-		return ErrClosed
+		return kv.ErrClosed
 	}
 	t := s.tablets[id]
 	delete(s.tablets, id)
@@ -299,5 +215,5 @@ func (s *Store) DropTablet(ctx context.Context, id catalog.TabletID) error {
 	if t != nil {
 		t.close()
 	}
-	return s.dropSpace(ctx, spaceTablet, uint64(id))
+	return s.db.DropSpace(ctx, kv.TabletSpace, uint64(id))
 }

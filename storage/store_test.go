@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
 	"go.uber.org/goleak"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/segment"
 )
 
 func TestMain(m *testing.M) {
@@ -21,8 +21,6 @@ func TestMain(m *testing.M) {
 		// Badger's dependency starts these for the life of the process.
 		goleak.IgnoreTopFunction("github.com/golang/glog.(*fileSink).flushDaemon"))
 }
-
-func hashOf(key []byte) uint64 { return xxhash.Sum64(key) }
 
 // openTest opens a store that is closed when the test ends.
 // openTest opens a store whose clock stands at the epoch: the tests commit at
@@ -157,4 +155,13 @@ func drain(t testing.TB, s *Snapshot, opts ScanOptions) *columnar.Batch {
 func keysAt(t testing.TB, tab *Tablet, ts uint64, predicates ...Predicate) []int64 {
 	t.Helper()
 	return columnar.Values[int64](readAll(t, tab, ts, predicates...).Cols[0])
+}
+
+func encoded(t testing.TB, table *catalog.Table, batches ...*columnar.Batch) *Segment {
+	t.Helper()
+	seg, err := segment.Encode(table, batches)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return seg
 }

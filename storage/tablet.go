@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -12,6 +13,12 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/storage/internal/command"
+	"skein/storage/internal/disk"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/wire"
 )
 
 // maxFinished is how many outcomes of finished transactions a tablet remembers.
@@ -49,13 +56,13 @@ type Tablet struct {
 
 // tabletState is what the log and compaction change.
 type tabletState struct {
-	space    *space
+	space    *kv.Space
 	instance uint64 // of the cache keys
 	counters counters
-	manifest []*segmentRef // ascending firstRow; appended to, never changed in place
-	keys     *keyTree      // of the manifest's segments
+	manifest []*manifest.Entry // ascending FirstRow; appended to, never changed in place
+	keys     *manifest.KeyTree // of the manifest's segments
 	txns     map[string]*transaction
-	finished map[string]Result
+	finished map[string]command.Result
 	order    []string // finished transactions, oldest first
 	horizon  uint64   // readers below it cannot be served
 	local    uint64   // last number of a local segment
@@ -65,11 +72,11 @@ type tabletState struct {
 // view is what readers see. It is immutable.
 type view struct {
 	seq      uint64
-	space    *space
+	space    *kv.Space
 	instance uint64
 	applied  uint64
-	manifest []*segmentRef
-	keys     *keyTree
+	manifest []*manifest.Entry
+	keys     *manifest.KeyTree
 	prepared []InDoubt
 	horizon  uint64
 	rows     uint64
@@ -83,7 +90,7 @@ type view struct {
 // deadData is what no reader of a view numbered seq or later needs.
 type deadData struct {
 	seq      uint64
-	space    *space
+	space    *kv.Space
 	instance uint64
 	segments []deadSegment
 	whole    bool // all of the space
@@ -93,7 +100,7 @@ type deadSegment struct {
 	id      uint64
 	parts   int
 	chunks  int
-	deletes *deleteMarks // whose records go with it
+	deletes *manifest.DeleteBitmap // whose records go with it
 }
 
 // InDoubt is a transaction that is prepared and undecided.
@@ -115,7 +122,7 @@ type StagedTxn struct {
 }
 
 func newTablet(s *Store, table *catalog.Table, id catalog.TabletID) (*Tablet, error) {
-	sp, err := s.openSpace(spaceTablet, uint64(id))
+	sp, err := s.db.OpenSpace(kv.TabletSpace, uint64(id))
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +176,7 @@ func (t *Tablet) Rows() uint64 { return t.view.Load().rows }
 func (t *Tablet) Bytes() uint64 {
 	n := uint64(0)
 	for _, s := range t.view.Load().manifest {
-		n += uint64(s.meta.head + s.meta.bytes)
+		n += uint64(s.Meta.HeaderBytes + s.Meta.ChunkBytes)
 	}
 	return n
 }
@@ -231,8 +238,8 @@ func (t *Tablet) failure() error {
 func (t *Tablet) close() {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	_ = t.fail(ErrClosed)
-	t.store.cache.dropInstance(t.state.instance)
+	_ = t.fail(kv.ErrClosed)
+	t.store.cache.DropInstance(t.state.instance)
 }
 
 // publish lets readers see the state. The caller holds applyMu or is alone.
@@ -258,8 +265,8 @@ func (t *Tablet) publish() {
 }
 
 // load reads the state of a space.
-func (t *Tablet) load(sp *space) (*tabletState, error) {
-	txn := t.store.db.NewTransaction(false)
+func (t *Tablet) load(sp *kv.Space) (*tabletState, error) {
+	txn := t.store.db.Badger().NewTransaction(false)
 	defer txn.Discard()
 	st, err := readState(txn, sp)
 	if err != nil {
@@ -270,7 +277,7 @@ func (t *Tablet) load(sp *space) (*tabletState, error) {
 		return nil, fmt.Errorf("the tablet belongs to table %d, not %d", have, t.Table().ID)
 	}
 	st.counters.table = t.Table().ID
-	err = st.loadSegments(txn, t.id, func(m *segmentMeta) error { return m.matches(t.Table()) })
+	err = st.loadSegments(txn, t.id, func(m *segment.Meta) error { return m.CheckTable(t.Table()) })
 	if err != nil {
 		return nil, err
 	}
@@ -279,8 +286,8 @@ func (t *Tablet) load(sp *space) (*tabletState, error) {
 
 // readState reads the records of a tablet's space; segments have no metadata
 // yet.
-func readState(txn *badger.Txn, sp *space) (*tabletState, error) {
-	st := &tabletState{space: sp, txns: make(map[string]*transaction), finished: make(map[string]Result)}
+func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
+	st := &tabletState{space: sp, txns: make(map[string]*transaction), finished: make(map[string]command.Result)}
 	steps := []struct {
 		prefix byte
 		read   func(key, value []byte) error
@@ -295,7 +302,7 @@ func readState(txn *badger.Txn, sp *space) (*tabletState, error) {
 		{keyPrepared, st.loadPrepared},
 	}
 	for _, step := range steps {
-		if err := sp.scan(txn, []byte{step.prefix}, step.read); err != nil {
+		if err := sp.Scan(txn, []byte{step.prefix}, step.read); err != nil {
 			return nil, damagedRecords(sp, fmt.Sprintf("the %q records", step.prefix), err)
 		}
 	}
@@ -303,7 +310,7 @@ func readState(txn *badger.Txn, sp *space) (*tabletState, error) {
 }
 
 // loadSegments completes the state by the segments' metadata and delete marks.
-func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match func(*segmentMeta) error) error {
+func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match func(*segment.Meta) error) error {
 	if err := st.loadMetas(txn, id, match); err != nil {
 		return err
 	}
@@ -317,15 +324,15 @@ func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match 
 		}
 	}
 	for _, s := range st.manifest {
-		st.rows += uint64(s.live())
-		st.keys = st.keys.add(s)
-		st.counters.lastTS = max(st.counters.lastTS, s.maxTS, s.dropped)
+		st.rows += uint64(s.LiveRows())
+		st.keys = st.keys.Add(s)
+		st.counters.lastTS = max(st.counters.lastTS, s.MaxTS, s.Dropped)
 	}
 	return nil
 }
 
 func (st *tabletState) loadFinished(_, value []byte) error {
-	id, res, err := decodeFinished(value)
+	id, res, err := command.DecodeFinished(value)
 	if err != nil {
 		return err
 	}
@@ -335,16 +342,16 @@ func (st *tabletState) loadFinished(_, value []byte) error {
 }
 
 func (st *tabletState) loadHorizon(_, value []byte) error {
-	r := &reader{b: value}
-	st.horizon = readBE64(r)
-	return r.done()
+	r := wire.NewReader(value)
+	st.horizon = r.BigEndian64()
+	return r.Done()
 }
 
 func (st *tabletState) loadManifest(key, value []byte) error {
 	if len(key) != 9 {
 		return fmt.Errorf("manifest key of %d bytes", len(key))
 	}
-	seg, err := decodeManifest(binary.BigEndian.Uint64(key[1:]), value)
+	seg, err := manifest.DecodeEntry(binary.BigEndian.Uint64(key[1:]), value)
 	if err != nil {
 		return err
 	}
@@ -389,23 +396,23 @@ func (st *tabletState) loadDecided(key, value []byte) error {
 // loadDeletes reads the delete marks of the committed segments, whose metadata
 // is there. Those of segments that compaction replaced are left alone.
 func (st *tabletState) loadDeletes(txn *badger.Txn) error {
-	pages := make(map[uint64]map[int]*deletePage)
-	err := st.space.scan(txn, []byte{keyDeletes}, func(key, value []byte) error {
+	pages := make(map[uint64]manifest.DeletePages)
+	err := st.space.Scan(txn, []byte{keyDeletes}, func(key, value []byte) error {
 		if len(key) != 9 && len(key) != 11 {
 			return fmt.Errorf("key of delete marks of %d bytes", len(key))
 		}
 		id := binary.BigEndian.Uint64(key[1:])
 		if pages[id] == nil {
-			pages[id] = make(map[int]*deletePage)
+			pages[id] = make(manifest.DeletePages)
 		}
-		return readDeletePages(value, pages[id])
+		return manifest.ReadDeletePages(value, pages[id])
 	})
 	if err != nil {
 		return damagedRecords(st.space, "the delete marks", err)
 	}
 	for _, s := range st.manifest {
-		if s.deletes, err = deletesFrom(s.meta.rows, pages[s.id]); err != nil {
-			return corrupted(catalog.TabletID(st.space.id), s.id, "the set of delete marks", err)
+		if s.Deletes, err = manifest.AssembleDeleteBitmap(s.Meta.Rows, pages[s.ID]); err != nil {
+			return corrupted(catalog.TabletID(st.space.ID()), s.ID, "the set of delete marks", err)
 		}
 	}
 	return nil
@@ -426,10 +433,10 @@ func (st *tabletState) transaction(id string) *transaction {
 }
 
 // loadMetas reads the metadata of all segments.
-func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match func(*segmentMeta) error) error {
-	read := func(id uint64) (meta *segmentMeta, err error) {
-		err = viewItem(txn, st.space.key(partKey(id, 0)), func(part []byte) error {
-			if meta, err = decodeSegmentMeta(part); err == nil {
+func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match func(*segment.Meta) error) error {
+	read := func(id uint64) (meta *segment.Meta, err error) {
+		err = kv.Read(txn, st.space.Key(partKey(id, 0)), func(part []byte) error {
+			if meta, err = segment.DecodeMeta(part); err == nil {
 				err = match(meta)
 			}
 			return err
@@ -441,11 +448,11 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 	}
 	var err error
 	for _, s := range st.manifest {
-		if s.meta, err = read(s.id); err != nil {
+		if s.Meta, err = read(s.ID); err != nil {
 			return err
 		}
-		if s.id&localSegment != 0 {
-			st.local = max(st.local, s.id&^localSegment)
+		if s.ID&localSegment != 0 {
+			st.local = max(st.local, s.ID&^localSegment)
 		}
 	}
 	for _, tx := range st.txns {
@@ -466,8 +473,8 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 func (t *Tablet) deleteOrphans() error {
 	live := t.state.liveSegments()
 	for _, kind := range []byte{keyPart, keyDeletes} {
-		prefix := t.state.space.key([]byte{kind})
-		err := t.store.deleteKeys(noCancel, prefix, func(key []byte) bool {
+		prefix := t.state.space.Key([]byte{kind})
+		err := t.store.db.DeleteKeys(context.Background(), prefix, func(key []byte) bool {
 			key = key[len(prefix):]
 			return len(key) < 8 || !live[binary.BigEndian.Uint64(key)]
 		})
@@ -481,7 +488,7 @@ func (t *Tablet) deleteOrphans() error {
 func (st *tabletState) liveSegments() map[uint64]bool {
 	live := make(map[uint64]bool, len(st.manifest))
 	for _, s := range st.manifest {
-		live[s.id] = true
+		live[s.ID] = true
 	}
 	for _, tx := range st.txns {
 		for _, s := range tx.segments {
@@ -522,26 +529,26 @@ func (t *Tablet) collect() error {
 	t.dead = keep
 	t.pinMu.Unlock()
 	for _, d := range free {
-		t.store.opts.fault(FaultCollect)
+		t.store.opts.fault(kv.FaultCollect)
 		if err := t.deleteDead(d); err != nil {
 			return fmt.Errorf("deleting dead data of tablet %d: %w", t.id, err)
 		}
-		t.store.opts.fault(FaultCollected)
+		t.store.opts.fault(kv.FaultCollected)
 	}
 	return nil
 }
 
 func (t *Tablet) deleteDead(d deadData) error {
 	if d.whole {
-		t.store.cache.dropInstance(d.instance)
-		return d.space.clear()
+		t.store.cache.DropInstance(d.instance)
+		return d.space.Clear()
 	}
-	batch := t.store.newBulkBatch()
-	defer batch.discard()
+	batch := t.store.db.NewBulkBatch()
+	defer batch.Discard()
 	for _, s := range d.segments {
 		for p := range s.parts {
-			if err := batch.delete(d.space.key(partKey(s.id, p))); err != nil {
-				return ioError(err, "deleting segment %d", s.id)
+			if err := batch.Delete(d.space.Key(partKey(s.id, p))); err != nil {
+				return disk.WrapError(err, "deleting segment %d", s.id)
 			}
 		}
 		if s.deletes != nil {
@@ -549,21 +556,18 @@ func (t *Tablet) deleteDead(d deadData) error {
 				return err
 			}
 		}
-		t.store.cache.dropSegment(d.instance, s.id, s.chunks)
+		t.store.cache.DropSegment(d.instance, s.id, s.chunks)
 	}
-	return ioError(batch.commit(), "deleting segments")
+	return disk.WrapError(batch.Commit(), "deleting segments")
 }
 
-func deleteMarkRecords(batch *writeBatch, sp *space, s deadSegment) error {
-	if err := batch.delete(sp.key(deletesKey(s.id))); err != nil {
-		return ioError(err, "deleting the marks of segment %d", s.id)
+func deleteMarkRecords(batch *kv.Batch, sp *kv.Space, s deadSegment) error {
+	if err := batch.Delete(sp.Key(deletesKey(s.id))); err != nil {
+		return disk.WrapError(err, "deleting the marks of segment %d", s.id)
 	}
-	for k, p := range s.deletes.pages {
-		if p == nil {
-			continue
-		}
-		if err := batch.delete(sp.key(deletePageKey(s.id, k))); err != nil {
-			return ioError(err, "deleting the marks of segment %d", s.id)
+	for _, k := range s.deletes.PageNumbers() {
+		if err := batch.Delete(sp.Key(deletePageKey(s.id, k))); err != nil {
+			return disk.WrapError(err, "deleting the marks of segment %d", s.id)
 		}
 	}
 	return nil

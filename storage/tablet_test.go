@@ -12,22 +12,15 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/vectortest"
 )
 
-func sequence(from, n int64) []int64 {
-	out := make([]int64, n)
-	for i := range out {
-		out[i] = from + int64(i)
-	}
-	return out
-}
-
 func TestSnapshotsSeeTheirTimestamp(t *testing.T) {
-	tab := mustTablet(t, openTest(t, t.TempDir()), intsTable())
-	insert(t, tab, "a", 10, intsBatch(1, 2))
+	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
+	insert(t, tab, "a", 10, vectortest.IntsBatch(1, 2))
 	old := mustSnapshot(t, tab, 100)
-	insert(t, tab, "b", 20, intsBatch(3))
-	insert(t, tab, "c", 15, intsBatch(4)) // commit order is not timestamp order
+	insert(t, tab, "b", 20, vectortest.IntsBatch(3))
+	insert(t, tab, "c", 15, vectortest.IntsBatch(4)) // commit order is not timestamp order
 	for ts, want := range map[uint64][]int64{9: nil, 10: {1, 2}, 15: {1, 2, 4}, 19: {1, 2, 4}, 20: {1, 2, 3, 4}} {
 		if got := keysAt(t, tab, ts); !slices.Equal(got, want) {
 			t.Errorf("at %d: %v, want %v", ts, got, want)
@@ -46,12 +39,12 @@ func TestSnapshotsSeeTheirTimestamp(t *testing.T) {
 func TestReopenKeepsUnfinishedTransactions(t *testing.T) {
 	dir := t.TempDir()
 	s := openTest(t, dir)
-	tab := mustTablet(t, s, intsTable())
-	insert(t, tab, "done", 5, intsBatch(1))
-	mustOutcome(t, tab, Staged, stages("staged", 0, encoded(t, tab.Table(), intsBatch(2)))...)
-	mustOutcome(t, tab, Staged, stages("prepared", 0, encoded(t, tab.Table(), intsBatch(3)))...)
+	tab := mustTablet(t, s, vectortest.IntsTable())
+	insert(t, tab, "done", 5, vectortest.IntsBatch(1))
+	mustOutcome(t, tab, Staged, stages("staged", 0, encoded(t, tab.Table(), vectortest.IntsBatch(2)))...)
+	mustOutcome(t, tab, Staged, stages("prepared", 0, encoded(t, tab.Table(), vectortest.IntsBatch(3)))...)
 	mustOutcome(t, tab, Prepared, Prepare{Txn: "prepared", Segments: 1, Primary: 9})
-	mustOutcome(t, tab, Staged, stages("gone", 0, encoded(t, tab.Table(), intsBatch(4)))...)
+	mustOutcome(t, tab, Staged, stages("gone", 0, encoded(t, tab.Table(), vectortest.IntsBatch(4)))...)
 	mustOutcome(t, tab, Aborted, Abort{Txn: "gone"})
 	applied, staged, doubt := tab.Applied(), tab.Staged(), tab.InDoubt()
 	if err := s.Close(); err != nil {
@@ -60,7 +53,7 @@ func TestReopenKeepsUnfinishedTransactions(t *testing.T) {
 	if _, err := tab.Snapshot(5); !errors.Is(err, ErrClosed) {
 		t.Errorf("snapshot of a closed store: %v", err)
 	}
-	tab = mustTablet(t, openTest(t, dir), intsTable())
+	tab = mustTablet(t, openTest(t, dir), vectortest.IntsTable())
 	if tab.Applied() != applied || !slices.Equal(tab.Staged(), staged) || !slices.Equal(tab.InDoubt(), doubt) {
 		t.Errorf("applied %d, staged %+v, in doubt %+v", tab.Applied(), tab.Staged(), tab.InDoubt())
 	}
@@ -77,16 +70,16 @@ func TestReopenKeepsUnfinishedTransactions(t *testing.T) {
 }
 
 func TestCorruptionIsNamed(t *testing.T) {
-	tab := mustTablet(t, openTest(t, t.TempDir()), intsTable())
-	insert(t, tab, "a", 1, intsBatch(sequence(0, 3000)...))
-	key := tab.state.space.key(partKey(0, 0))
-	value, err := tab.store.get(key)
+	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
+	insert(t, tab, "a", 1, vectortest.IntsBatch(vectortest.Sequence(0, 3000)...))
+	key := tab.state.space.Key(partKey(0, 0))
+	value, err := tab.store.db.Get(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	meta := tab.state.manifest[0].meta
-	value[meta.head+int(meta.columns[1].chunk.offset)+5] ^= 1
-	if err := tab.store.db.Update(func(txn *badger.Txn) error { return txn.Set(key, value) }); err != nil {
+	meta := tab.state.manifest[0].Meta
+	value[meta.HeaderBytes+int(meta.Columns[1].Chunk.Offset)+5] ^= 1
+	if err := tab.store.db.Badger().Update(func(txn *badger.Txn) error { return txn.Set(key, value) }); err != nil {
 		t.Fatal(err)
 	}
 	scanners, err := mustSnapshot(t, tab, 1).Scan(ScanOptions{Columns: []int{0, 1}})
@@ -104,7 +97,7 @@ func TestCorruptionIsNamed(t *testing.T) {
 
 func TestFullVolume(t *testing.T) {
 	s := openQuiet(t, t.TempDir(), Options{ReserveBytes: 1 << 62})
-	tab := mustTablet(t, s, intsTable())
+	tab := mustTablet(t, s, vectortest.IntsTable())
 	if _, err := tab.Apply(1, Abort{Txn: "a"}); sqlstate.CodeOf(err) != sqlstate.DiskFull {
 		t.Errorf("applying on a full volume: %v", err)
 	}
@@ -115,21 +108,21 @@ func TestFullVolume(t *testing.T) {
 
 func TestSetTable(t *testing.T) {
 	s := openTest(t, t.TempDir())
-	tab := mustTablet(t, s, intsTable())
-	insert(t, tab, "a", 1, intsBatch(1))
-	renamed := intsTable()
+	tab := mustTablet(t, s, vectortest.IntsTable())
+	insert(t, tab, "a", 1, vectortest.IntsBatch(1))
+	renamed := vectortest.IntsTable()
 	renamed.Name = "other"
 	if again, err := s.OpenTablet(renamed, testTablet); err != nil || again != tab {
 		t.Fatalf("opening again: %v", err)
 	}
-	if r := insert(t, tab, "b", 1, intsBatch(1)); r.Err == nil || r.Err.Message != `duplicate key value violates unique constraint "other_pkey"` {
+	if r := insert(t, tab, "b", 1, vectortest.IntsBatch(1)); r.Err == nil || r.Err.Message != `duplicate key value violates unique constraint "other_pkey"` {
 		t.Errorf("%+v", r)
 	}
 	for name, bad := range map[string]*catalog.Table{
-		"another type":  tableOf([]int{0}, catalog.BigInt, catalog.Text),
-		"another key":   tableOf([]int{1}, catalog.BigInt, catalog.BigInt),
-		"no key":        tableOf(nil, catalog.BigInt, catalog.BigInt),
-		"another table": {ID: 99, Columns: intsTable().Columns, PrimaryKey: []int{0}},
+		"another type":  vectortest.TableOf([]int{0}, catalog.BigInt, catalog.Text),
+		"another key":   vectortest.TableOf([]int{1}, catalog.BigInt, catalog.BigInt),
+		"no key":        vectortest.TableOf(nil, catalog.BigInt, catalog.BigInt),
+		"another table": {ID: 99, Columns: vectortest.IntsTable().Columns, PrimaryKey: []int{0}},
 	} {
 		if err := tab.SetTable(bad); err == nil {
 			t.Errorf("%s was accepted", name)
@@ -143,7 +136,7 @@ func TestClosedStore(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	_, openErr := s.OpenTablet(intsTable(), 1)
+	_, openErr := s.OpenTablet(vectortest.IntsTable(), 1)
 	for name, err := range map[string]error{
 		"sync": s.Sync(), "update": r.Update(1, nil, nil), "open": openErr, "close": s.Close(),
 		"drop": s.DropTablet(context.Background(), 1), "scan": s.Records(2).Scan(nil, nil),
@@ -156,8 +149,8 @@ func TestClosedStore(t *testing.T) {
 
 func TestDropTablet(t *testing.T) {
 	s := openTest(t, t.TempDir())
-	tab := mustTablet(t, s, intsTable())
-	insert(t, tab, "a", 1, intsBatch(1))
+	tab := mustTablet(t, s, vectortest.IntsTable())
+	insert(t, tab, "a", 1, vectortest.IntsBatch(1))
 	for range 2 {
 		if err := s.DropTablet(context.Background(), testTablet); err != nil {
 			t.Fatal(err)
@@ -166,7 +159,7 @@ func TestDropTablet(t *testing.T) {
 	if _, err := tab.Apply(99, Abort{Txn: "x"}); !errors.Is(err, ErrClosed) {
 		t.Errorf("applying to a dropped tablet: %v", err)
 	}
-	again := mustTablet(t, s, intsTable())
+	again := mustTablet(t, s, vectortest.IntsTable())
 	if again == tab || again.Applied() != 0 || again.Rows() != 0 {
 		t.Errorf("applied %d, %d rows", again.Applied(), again.Rows())
 	}

@@ -8,6 +8,10 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/storage/internal/command"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/wire"
 )
 
 // Versions of the records of unfinished transactions; the first knew no
@@ -25,9 +29,9 @@ type stagedSegment struct {
 	got   []byte // bitmap of the parts that are here
 	bytes uint64 // of those
 	index uint64 // about the log index of the first: that of the group of entries it came in
-	mode  ConflictMode
-	meta  *segmentMeta // nil until part 0 is here
-	saved bool         // has a 'y' record
+	mode  command.ConflictMode
+	meta  *segment.Meta // nil until part 0 is here
+	saved bool          // has a 'y' record
 }
 
 func (s *stagedSegment) has(part uint32) bool { return s.got[part>>3]&(1<<(part&7)) != 0 }
@@ -42,35 +46,35 @@ func (s *stagedSegment) complete() bool {
 }
 
 func (s *stagedSegment) encode() []byte {
-	b := append([]byte{stagedVersion}, be64(s.id)...)
+	b := append([]byte{stagedVersion}, wire.BigEndian64(s.id)...)
 	b = binary.BigEndian.AppendUint32(b, s.parts)
-	b = append(append(b, be64(s.bytes)...), be64(s.index)...)
+	b = append(append(b, wire.BigEndian64(s.bytes)...), wire.BigEndian64(s.index)...)
 	return append(append(b, byte(s.mode)), s.got...)
 }
 
 func decodeStaged(seq uint32, value []byte) (*stagedSegment, error) {
-	r := &reader{b: value}
-	version := r.byte()
+	r := wire.NewReader(value)
+	version := r.Byte()
 	if version < firstStagedVersion || version > stagedVersion {
 		return nil, fmt.Errorf("staged segment version %d, this release reads up to %d", version, stagedVersion)
 	}
-	s := &stagedSegment{seq: seq, id: readBE64(r), saved: true}
-	if b := r.take(4); b != nil {
+	s := &stagedSegment{seq: seq, id: r.BigEndian64(), saved: true}
+	if b := r.Take(4); b != nil {
 		s.parts = binary.BigEndian.Uint32(b)
 	}
-	s.bytes, s.index = readBE64(r), readBE64(r)
+	s.bytes, s.index = r.BigEndian64(), r.BigEndian64()
 	if version > firstStagedVersion {
-		s.mode = ConflictMode(r.byte())
+		s.mode = command.ConflictMode(r.Byte())
 	}
-	s.got = append(s.got, r.take(uint64(s.parts+7)/8)...)
-	return s, r.done()
+	s.got = append(s.got, r.Take(uint64(s.parts+7)/8)...)
+	return s, r.Done()
 }
 
 // stagedDelete is a list of rows that an unfinished transaction deletes.
 type stagedDelete struct {
 	snapshot uint64
 	index    uint64 // as of a stagedSegment
-	rows     rowSet
+	rows     manifest.RowSet
 	saved    bool // has a 'z' record
 }
 
@@ -78,26 +82,26 @@ type stagedDelete struct {
 const truncateSeq = math.MaxUint32
 
 func (d *stagedDelete) encode() []byte {
-	b := append([]byte{stagedVersion}, be64(d.snapshot)...)
-	return appendRowIDs(append(b, be64(d.index)...), d.rows.ToArray())
+	b := append([]byte{stagedVersion}, wire.BigEndian64(d.snapshot)...)
+	return command.AppendRowIDs(append(b, wire.BigEndian64(d.index)...), d.rows.ToArray())
 }
 
 func decodeStagedDelete(value []byte) (*stagedDelete, error) {
-	r := &reader{b: value}
-	if v := r.byte(); v != stagedVersion {
+	r := wire.NewReader(value)
+	if v := r.Byte(); v != stagedVersion {
 		return nil, fmt.Errorf("staged deletes version %d, this release reads %d", v, stagedVersion)
 	}
-	d := &stagedDelete{snapshot: readBE64(r), index: readBE64(r), saved: true}
-	d.rows = rowSetOf(readRowIDs(r))
-	return d, r.done()
+	d := &stagedDelete{snapshot: r.BigEndian64(), index: r.BigEndian64(), saved: true}
+	d.rows = manifest.NewRowSet(command.ReadRowIDs(r))
+	return d, r.Done()
 }
 
 // effect is what a checked transaction does besides adding its segments.
 type effect struct {
-	rows rowSet // it deletes; all of them exist
+	rows manifest.RowSet // it deletes; all of them exist
 	// dead lists, by segment, rows of its own that nobody gets to see, ascending.
 	dead     map[uint32][]uint32
-	replaced rowSet // those of rows that make room for a key
+	replaced manifest.RowSet // those of rows that make room for a key
 	inserted uint64
 	replaces uint64 // incoming rows whose key existed
 	ignored  uint64
@@ -127,11 +131,11 @@ func newTransaction(id string) *transaction {
 	return &transaction{id: id, segments: make(map[uint32]*stagedSegment), deletes: make(map[uint32]*stagedDelete)}
 }
 
-func (t *transaction) outcome() Outcome {
+func (t *transaction) outcome() command.Outcome {
 	if t.prepared {
-		return Prepared
+		return command.Prepared
 	}
-	return Staged
+	return command.Staged
 }
 
 // truncates reports whether the transaction deletes all rows first.
@@ -159,7 +163,7 @@ func (t *transaction) snapshot() uint64 {
 }
 
 // doomed are the rows of all lists.
-func (t *transaction) doomed() (rows rowSet) {
+func (t *transaction) doomed() (rows manifest.RowSet) {
 	for _, seq := range slices.Sorted(maps.Keys(t.deletes)) {
 		rows.Or(&t.deletes[seq].rows)
 	}
@@ -168,8 +172,8 @@ func (t *transaction) doomed() (rows rowSet) {
 
 // encode returns the 'x' record of a prepared transaction.
 func (t *transaction) encode() []byte {
-	b := append([]byte{stagedVersion}, be64(uint64(t.primary))...)
-	b = append(b, be64(t.floor)...)
+	b := append([]byte{stagedVersion}, wire.BigEndian64(uint64(t.primary))...)
+	b = append(b, wire.BigEndian64(t.floor)...)
 	b = binary.BigEndian.AppendUint32(b, t.promised)
 	e := t.effect
 	for _, n := range []uint64{e.inserted, e.replaces, e.ignored, e.deleted} {
@@ -179,21 +183,21 @@ func (t *transaction) encode() []byte {
 }
 
 func (t *transaction) decode(value []byte) error {
-	r := &reader{b: value}
-	version := r.byte()
+	r := wire.NewReader(value)
+	version := r.Byte()
 	if version < firstStagedVersion || version > stagedVersion {
 		return fmt.Errorf("transaction version %d, this release reads up to %d", version, stagedVersion)
 	}
 	t.prepared = true
-	t.primary, t.floor = catalog.TabletID(readBE64(r)), readBE64(r)
-	if b := r.take(4); b != nil {
+	t.primary, t.floor = catalog.TabletID(r.BigEndian64()), r.BigEndian64()
+	if b := r.Take(4); b != nil {
 		t.promised = binary.BigEndian.Uint32(b)
 	}
 	e := t.decided()
 	if version > firstStagedVersion {
-		e.inserted, e.replaces, e.ignored, e.deleted = r.uvarint(), r.uvarint(), r.uvarint(), r.uvarint()
+		e.inserted, e.replaces, e.ignored, e.deleted = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint()
 	}
-	return r.done()
+	return r.Done()
 }
 
 // decided returns the effect, made if missing.
@@ -207,8 +211,8 @@ func (t *transaction) decided() *effect {
 // decidedRecords lists the 'w' records of a checked transaction.
 func (t *transaction) decidedRecords(put func(number uint32, value []byte) error) error {
 	n := uint32(0)
-	for chunk := range rowChunks(&t.effect.replaced, decidedChunk) {
-		if err := put(n, appendRowIDs([]byte{stagedVersion}, chunk)); err != nil {
+	for chunk := range manifest.RowChunks(&t.effect.replaced, decidedChunk) {
+		if err := put(n, command.AppendRowIDs([]byte{stagedVersion}, chunk)); err != nil {
 			return err
 		}
 		n++
@@ -222,7 +226,7 @@ func (t *transaction) decidedRecords(put func(number uint32, value []byte) error
 		for i, row := range dead {
 			list[i] = uint64(row)
 		}
-		if err := put(decidedDead|seq, appendRowIDs([]byte{stagedVersion}, list)); err != nil {
+		if err := put(decidedDead|seq, command.AppendRowIDs([]byte{stagedVersion}, list)); err != nil {
 			return err
 		}
 	}
@@ -231,20 +235,20 @@ func (t *transaction) decidedRecords(put func(number uint32, value []byte) error
 
 // loadDecided reverses decidedRecords for one record.
 func (t *transaction) loadDecided(number uint32, value []byte) error {
-	r := &reader{b: value}
-	if v := r.byte(); v != stagedVersion {
+	r := wire.NewReader(value)
+	if v := r.Byte(); v != stagedVersion {
 		return fmt.Errorf("decided rows version %d, this release reads %d", v, stagedVersion)
 	}
-	rows := readRowIDs(r)
+	rows := command.ReadRowIDs(r)
 	e := t.decided()
 	if number&decidedDead == 0 {
 		e.replaced.AddMany(rows)
-		return r.done()
+		return r.Done()
 	}
 	dead := make([]uint32, len(rows))
 	for i, row := range rows {
 		dead[i] = uint32(row)
 	}
 	e.dead[number&^decidedDead] = dead
-	return r.done()
+	return r.Done()
 }

@@ -11,6 +11,9 @@ import (
 
 	"skein/catalog"
 	"skein/sqlstate"
+	"skein/storage/internal/command"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
 )
 
 // keyCheck compares the keys of a transaction's segments with committed rows,
@@ -25,8 +28,8 @@ type keyCheck struct {
 	a    *applier
 	tx   *transaction
 	e    *effect
-	held []*rowSet // rows that prepared transactions delete
-	sets []*keySet // of the new segments, those checked so far and the current
+	held []*manifest.RowSet // rows that prepared transactions delete
+	sets []*keySet          // of the new segments, those checked so far and the current
 	// waits is the smallest key whose conflict depends on a prepared
 	// transaction.
 	waits []byte
@@ -45,7 +48,7 @@ func (a *applier) checkKeys(tx *transaction, segments []*stagedSegment) (*sqlsta
 		set := &keySet{a: a, id: s.id, meta: s.meta, seq: s.seq}
 		c.sets = append(c.sets, set)
 		check := c.strict
-		if s.mode != OnConflictError {
+		if s.mode != command.OnConflictError {
 			check = func(set *keySet) ([]byte, error) { return nil, c.lenient(set, s.mode) }
 		}
 		if dup, err := check(set); err != nil || len(dup) > 0 {
@@ -80,9 +83,9 @@ func smaller(a, b []byte) []byte {
 
 // strict returns the smallest key of the set that exists, empty for none.
 func (c *keyCheck) strict(set *keySet) (best []byte, err error) {
-	best = set.meta.key.dup
-	c.e.inserted += uint64(set.meta.rows)
-	err = c.committed(set, func(seg *segmentRef, key []byte, _, other int) bool {
+	best = set.meta.Key.Duplicate
+	c.e.inserted += uint64(set.meta.Rows)
+	err = c.committed(set, func(seg *manifest.Entry, key []byte, _, other int) bool {
 		if len(best) > 0 && bytes.Compare(key, best) >= 0 {
 			return false
 		}
@@ -113,33 +116,33 @@ func (c *keyCheck) strict(set *keySet) (best []byte, err error) {
 }
 
 // lenient resolves equal keys by the mode instead of reporting them.
-func (c *keyCheck) lenient(set *keySet, mode ConflictMode) error {
+func (c *keyCheck) lenient(set *keySet, mode command.ConflictMode) error {
 	if err := set.load(); err != nil {
 		return err
 	}
-	replace := mode == OnConflictReplace
+	replace := mode == command.OnConflictReplace
 	var known bitset            // rows whose key existed, so that each counts once
 	firsts := make(map[int]int) // of repeated keys: first row by last row
-	if len(set.meta.key.dup) > 0 {
+	if len(set.meta.Key.Duplicate) > 0 {
 		set.repeated(func(first, last, row int) {
 			switch {
 			case replace:
 				if row != last {
-					set.dead.set(row, set.meta.rows)
+					set.dead.set(row, set.meta.Rows)
 				}
 				if row != first {
-					known.set(row, set.meta.rows)
+					known.set(row, set.meta.Rows)
 				}
 				firsts[last] = first
 			case row != first:
-				set.dead.set(row, set.meta.rows)
+				set.dead.set(row, set.meta.Rows)
 			}
 		})
 	}
 	exists := func(row int) {
-		known.set(row, set.meta.rows)
+		known.set(row, set.meta.Rows)
 		if first, ok := firsts[row]; ok {
-			known.set(first, set.meta.rows)
+			known.set(first, set.meta.Rows)
 		}
 	}
 	var settled bitset // rows whose key an earlier row of the transaction has
@@ -148,12 +151,12 @@ func (c *keyCheck) lenient(set *keySet, mode ConflictMode) error {
 			if set.dead.has(row) || earlier.dead.has(other) {
 				return true
 			}
-			settled.set(row, set.meta.rows)
+			settled.set(row, set.meta.Rows)
 			if replace {
-				earlier.dead.set(other, earlier.meta.rows)
+				earlier.dead.set(other, earlier.meta.Rows)
 				exists(row)
 			} else {
-				set.dead.set(row, set.meta.rows)
+				set.dead.set(row, set.meta.Rows)
 			}
 			return true
 		})
@@ -161,7 +164,7 @@ func (c *keyCheck) lenient(set *keySet, mode ConflictMode) error {
 			return err
 		}
 	}
-	err := c.committed(set, func(seg *segmentRef, key []byte, row, other int) bool {
+	err := c.committed(set, func(seg *manifest.Entry, key []byte, row, other int) bool {
 		if set.dead.has(row) || settled.has(row) {
 			return true
 		}
@@ -173,10 +176,10 @@ func (c *keyCheck) lenient(set *keySet, mode ConflictMode) error {
 			return true
 		}
 		if replace {
-			c.e.replaced.Add(seg.rowID(other))
+			c.e.replaced.Add(seg.RowID(other))
 			exists(row)
 		} else {
-			set.dead.set(row, set.meta.rows)
+			set.dead.set(row, set.meta.Rows)
 		}
 		return true
 	})
@@ -186,12 +189,12 @@ func (c *keyCheck) lenient(set *keySet, mode ConflictMode) error {
 	if replace {
 		n := uint64(known.count())
 		c.e.replaces += n
-		c.e.inserted += uint64(set.meta.rows) - n
+		c.e.inserted += uint64(set.meta.Rows) - n
 		return nil
 	}
 	n := uint64(set.dead.count())
 	c.e.ignored += n
-	c.e.inserted += uint64(set.meta.rows) - n
+	c.e.inserted += uint64(set.meta.Rows) - n
 	return nil
 }
 
@@ -204,11 +207,11 @@ const (
 	rowHeld           // a prepared transaction deletes it
 )
 
-func (c *keyCheck) state(seg *segmentRef, row int) rowState {
-	if _, dead := seg.deletes.at(row); dead {
+func (c *keyCheck) state(seg *manifest.Entry, row int) rowState {
+	if _, dead := seg.Deletes.DeletedAt(row); dead {
 		return rowGone
 	}
-	id := seg.rowID(row)
+	id := seg.RowID(row)
 	if c.e.rows.Contains(id) {
 		return rowGone
 	}
@@ -223,18 +226,18 @@ func (c *keyCheck) state(seg *segmentRef, row int) rowState {
 // committed passes the pairs of rows of the set and of committed segments that
 // have equal keys to visit, which ends a segment by returning false. Deleted
 // rows are among them.
-func (c *keyCheck) committed(set *keySet, visit func(seg *segmentRef, key []byte, row, other int) bool) error {
+func (c *keyCheck) committed(set *keySet, visit func(seg *manifest.Entry, key []byte, row, other int) bool) error {
 	if c.tx.truncates() {
 		return nil
 	}
-	if set.meta.rows <= fewKeys {
+	if set.meta.Rows <= fewKeys {
 		if err := set.load(); err != nil {
 			return err
 		}
-		for i := range set.meta.rows {
-			key, row := set.sorted.at(i)
-			err := c.overlapping(key, key, func(old *segmentRef) error {
-				return set.probe(&keySet{a: c.a, id: old.id, meta: old.meta}, i, i+1, func(key []byte, _, other int) bool {
+		for i := range set.meta.Rows {
+			key, row := set.sorted.At(i)
+			err := c.overlapping(key, key, func(old *manifest.Entry) error {
+				return set.probe(&keySet{a: c.a, id: old.ID, meta: old.Meta}, i, i+1, func(key []byte, _, other int) bool {
 					return visit(old, key, row, other)
 				})
 			})
@@ -244,8 +247,8 @@ func (c *keyCheck) committed(set *keySet, visit func(seg *segmentRef, key []byte
 		}
 		return nil
 	}
-	return c.overlapping(set.meta.key.min, set.meta.key.max, func(old *segmentRef) error {
-		return set.each(&keySet{a: c.a, id: old.id, meta: old.meta}, func(key []byte, row, other int) bool {
+	return c.overlapping(set.meta.Key.Min, set.meta.Key.Max, func(old *manifest.Entry) error {
+		return set.each(&keySet{a: c.a, id: old.ID, meta: old.Meta}, func(key []byte, row, other int) bool {
 			return visit(old, key, row, other)
 		})
 	})
@@ -256,11 +259,11 @@ const fewKeys = 64
 
 // overlapping passes the committed segments with rows that live and keys from
 // lo to hi to visit.
-func (c *keyCheck) overlapping(lo, hi []byte, visit func(*segmentRef) error) (err error) {
+func (c *keyCheck) overlapping(lo, hi []byte, visit func(*manifest.Entry) error) (err error) {
 	st := c.a.st
-	st.keys.overlapping(lo, hi, func(first uint64) bool {
-		old := segmentOf(st.manifest, first)
-		if old.dropped != 0 || (old.deletes != nil && old.deletes.count == old.meta.rows) {
+	st.keys.Overlapping(lo, hi, func(first uint64) bool {
+		old := manifest.Find(st.manifest, first)
+		if old.Dropped != 0 || (old.Deletes != nil && old.Deletes.Count == old.Meta.Rows) {
 			return true
 		}
 		err = visit(old)
@@ -278,7 +281,7 @@ func (c *keyCheck) againstPrepared() error {
 		for _, s := range other.segments {
 			held := &keySet{a: c.a, id: s.id, meta: s.meta}
 			for _, row := range other.effect.dead[s.seq] {
-				held.dead.set(int(row), s.meta.rows)
+				held.dead.set(int(row), s.meta.Rows)
 			}
 			for _, set := range c.sets {
 				err := set.each(held, func(key []byte, row, other int) bool {
@@ -332,9 +335,9 @@ func (b bitset) list() []uint32 {
 type keySet struct {
 	a      *applier
 	id     uint64
-	meta   *segmentMeta
-	index  *keyIndex
-	sorted *sortedKeys
+	meta   *segment.Meta
+	index  *segment.KeyIndex
+	sorted *segment.SortedKeys
 	hashes []uint64 // by sorted position, 0 when not computed yet
 
 	seq  uint32 // of a new segment
@@ -344,19 +347,19 @@ type keySet struct {
 // repeated lists the rows of keys that occur more than once in the set, each
 // with the first and the last row of its key.
 func (s *keySet) repeated(visit func(first, last, row int)) {
-	n := s.meta.rows
+	n := s.meta.Rows
 	for i := 0; i < n; {
-		key, first := s.sorted.at(i)
+		key, first := s.sorted.At(i)
 		end, last := i+1, first
 		for end < n {
-			next, row := s.sorted.at(end)
+			next, row := s.sorted.At(end)
 			if !bytes.Equal(key, next) {
 				break
 			}
 			end, last = end+1, row
 		}
 		for j := i; end > i+1 && j < end; j++ {
-			_, row := s.sorted.at(j)
+			_, row := s.sorted.At(j)
 			visit(first, last, row)
 		}
 		i = end
@@ -367,39 +370,39 @@ func (s *keySet) repeated(visit func(first, last, row int)) {
 // in key order, until that returns false. The key is valid during the call.
 // Sets whose ranges do not overlap cost two comparisons.
 func (s *keySet) each(o *keySet, visit func(key []byte, row, other int) bool) error {
-	lo, hi := s.meta.key, o.meta.key
-	if !lo.overlaps(hi) {
+	lo, hi := s.meta.Key, o.meta.Key
+	if !lo.Overlaps(hi) {
 		return nil
 	}
 	if err := s.load(); err != nil {
 		return err
 	}
-	first, last := s.sorted.span(hi.min, hi.max)
+	first, last := s.sorted.Span(hi.Min, hi.Max)
 	if first >= last {
 		return nil
 	}
-	if o.meta.rows >= last-first {
+	if o.meta.Rows >= last-first {
 		return s.probe(o, first, last, visit)
 	}
 	if err := o.load(); err != nil {
 		return err
 	}
-	first, last = o.sorted.span(lo.min, lo.max)
+	first, last = o.sorted.Span(lo.Min, lo.Max)
 	return o.probe(s, first, last, func(key []byte, row, other int) bool { return visit(key, other, row) })
 }
 
 // probe looks the keys at sorted positions [first, last) of s up in o.
 func (s *keySet) probe(o *keySet, first, last int, visit func(key []byte, row, other int) bool) error {
-	few := (last-first)*fewKeys <= o.meta.rows || o.meta.rows == 1
+	few := (last-first)*fewKeys <= o.meta.Rows || o.meta.Rows == 1
 	if !few {
 		if err := o.loadIndex(); err != nil {
 			return err
 		}
 	}
 	for i := first; i < last; i++ {
-		key, row := s.sorted.at(i)
+		key, row := s.sorted.At(i)
 		if few {
-			rows, err := o.a.chunks().keyRows(o.id, o.meta, &keyProbe{key, s.hash(i, key)})
+			rows, err := o.a.chunks().keyRows(o.id, o.meta, &segment.KeyProbe{Key: key, Hash: s.hash(i, key)})
 			if err != nil {
 				return err
 			}
@@ -410,14 +413,14 @@ func (s *keySet) probe(o *keySet, first, last int, visit func(key []byte, row, o
 			}
 			continue
 		}
-		if !o.index.mayContain(s.hash(i, key)) {
+		if !o.index.MayContain(s.hash(i, key)) {
 			continue
 		}
 		if err := o.load(); err != nil {
 			return err
 		}
-		for j := o.sorted.search(key); j < o.meta.rows; j++ {
-			k, other := o.sorted.at(j)
+		for j := o.sorted.Search(key); j < o.meta.Rows; j++ {
+			k, other := o.sorted.At(j)
 			if !bytes.Equal(k, key) {
 				break
 			}
@@ -433,17 +436,12 @@ func (s *keySet) probe(o *keySet, first, last int, visit func(key []byte, row, o
 // however many segments it is looked up in.
 func (s *keySet) hash(i int, key []byte) uint64 {
 	if s.hashes == nil {
-		s.hashes = make([]uint64, s.meta.rows)
+		s.hashes = make([]uint64, s.meta.Rows)
 	}
 	if s.hashes[i] == 0 {
 		s.hashes[i] = xxhash.Sum64(key)
 	}
 	return s.hashes[i]
-}
-
-// overlaps reports whether the key ranges of two segments have keys in common.
-func (m *keyMeta) overlaps(o *keyMeta) bool {
-	return bytes.Compare(m.max, o.min) >= 0 && bytes.Compare(o.max, m.min) >= 0
 }
 
 func (s *keySet) loadIndex() (err error) {
@@ -456,8 +454,8 @@ func (s *keySet) loadIndex() (err error) {
 func (s *keySet) load() (err error) {
 	switch {
 	case s.sorted != nil:
-	case s.meta.rows == 1:
-		s.sorted = &sortedKeys{keys: catalog.KeysOf(s.meta.key.min)}
+	case s.meta.Rows == 1:
+		s.sorted = segment.SingleKey(s.meta.Key.Min)
 	default:
 		s.sorted, err = s.a.chunks().sortedKeys(s.id, s.meta)
 	}

@@ -7,6 +7,9 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
 )
 
 // Verify reads all that the tablet holds from disk, past the cache, and compares
@@ -25,12 +28,12 @@ func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, byte
 	pin := &Snapshot{tablet: t, view: v}
 	defer pin.Release()
 	// One transaction per segment: a long one would keep old values alive.
-	err := t.store.db.View(func(txn *badger.Txn) error {
+	err := t.store.db.Badger().View(func(txn *badger.Txn) error {
 		if _, err := readState(txn, v.space); err != nil {
 			return err
 		}
-		err := v.space.scan(txn, []byte{keyDeletes}, func(_, value []byte) error {
-			return readDeletePages(value, map[int]*deletePage{})
+		err := v.space.Scan(txn, []byte{keyDeletes}, func(_, value []byte) error {
+			return manifest.ReadDeletePages(value, manifest.DeletePages{})
 		})
 		if err != nil {
 			return damagedRecords(v.space, "the delete marks", err)
@@ -41,13 +44,13 @@ func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, byte
 		return t.verifyFailed(err)
 	}
 	for _, seg := range v.manifest {
-		err := t.store.db.View(func(txn *badger.Txn) error {
-			return verifySegment(txn, v.space, t.Table(), seg.id)
+		err := t.store.db.Badger().View(func(txn *badger.Txn) error {
+			return t.verifySegment(txn, v.space, seg.ID)
 		})
 		if err != nil {
 			return t.verifyFailed(err)
 		}
-		if err := pace(ctx, seg.meta.head+seg.meta.bytes); err != nil {
+		if err := pace(ctx, seg.Meta.HeaderBytes+seg.Meta.ChunkBytes); err != nil {
 			return err
 		}
 	}
@@ -69,7 +72,7 @@ func (s *TabletSnapshot) verify() error {
 		return err
 	}
 	for _, seg := range st.manifest {
-		if err := verifySegment(s.txn, s.space, s.tablet.Table(), seg.id); err != nil {
+		if err := s.tablet.verifySegment(s.txn, s.space, seg.ID); err != nil {
 			return err
 		}
 	}
@@ -77,30 +80,31 @@ func (s *TabletSnapshot) verify() error {
 }
 
 // verifySegment reads a segment's metadata and chunks and checks their sums.
-func verifySegment(txn *badger.Txn, sp *space, table *catalog.Table, id uint64) error {
-	read := func(key []byte, read func([]byte) error) error { return viewItem(txn, key, read) }
-	r := &chunkReader{store: sp.store, table: table, tablet: catalog.TabletID(sp.id), space: sp, read: read}
-	var meta *segmentMeta
-	err := read(sp.key(partKey(id, 0)), func(part []byte) (err error) {
-		meta, err = decodeSegmentMeta(part)
+func (t *Tablet) verifySegment(txn *badger.Txn, sp *kv.Space, id uint64) error {
+	table := t.Table()
+	read := func(key []byte, read func([]byte) error) error { return kv.Read(txn, key, read) }
+	r := &chunkReader{store: t.store, table: table, tablet: catalog.TabletID(sp.ID()), space: sp, read: read}
+	var meta *segment.Meta
+	err := read(sp.Key(partKey(id, 0)), func(part []byte) (err error) {
+		meta, err = segment.DecodeMeta(part)
 		return err
 	})
 	if err != nil {
 		return r.failed(id, "metadata", err)
 	}
 	nothing := func([]byte) error { return nil }
-	for i := range meta.columns {
-		if err := r.withChunk(id, meta, meta.columns[i].chunk, nothing); err != nil {
-			return r.failed(id, columnName(table, meta.columns[i].id), err)
+	for i := range meta.Columns {
+		if err := r.withChunk(id, meta, meta.Columns[i].Chunk, nothing); err != nil {
+			return r.failed(id, columnName(table, meta.Columns[i].ID), err)
 		}
 	}
-	if meta.key != nil {
-		if err := r.withChunk(id, meta, meta.key.chunk, nothing); err != nil {
+	if meta.Key != nil {
+		if err := r.withChunk(id, meta, meta.Key.Chunk, nothing); err != nil {
 			return r.failed(id, "the key index", err)
 		}
 	}
-	if meta.sketch.size > 0 {
-		if err := r.withChunk(id, meta, meta.sketch, nothing); err != nil {
+	if meta.Sketches.Size > 0 {
+		if err := r.withChunk(id, meta, meta.Sketches, nothing); err != nil {
 			return r.failed(id, "the set of sketches", err)
 		}
 	}

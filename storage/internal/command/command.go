@@ -1,0 +1,372 @@
+package command
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+
+	"skein/catalog"
+	"skein/storage/internal/wire"
+)
+
+// Command is one replicated step of a transaction on one tablet: Begin, Stage,
+// StageDelete, Truncate, Prepare, Commit, Abort, Resolve or Adopt. Txn is an id
+// the coordinator made up, unique for ever; repeating a step returns the first
+// answer. Hold is about time and Seal about the tablet: they belong to no
+// transaction.
+//
+// A transaction first deletes what its StageDeletes and its Truncate name, then
+// inserts its segments in the order of their numbers, all at one timestamp.
+type Command interface {
+	kind() commandKind
+	txn() string
+	append(dst []byte) []byte
+}
+
+// TxnOf returns the id of a command's transaction. It returns "" for Hold and Seal.
+func TxnOf(c Command) string { return c.txn() }
+
+// ConflictMode says what becomes of an incoming row whose primary key exists.
+// On a table without a key all modes are the same.
+type ConflictMode byte
+
+// The modes. Keys are compared with the rows committed before, less those that
+// the transaction deletes, and with the transaction's earlier rows.
+const (
+	// OnConflictError aborts the transaction with error 23505.
+	OnConflictError ConflictMode = 0
+	// OnConflictIgnore leaves the incoming row out: of equal keys in one
+	// transaction the first stays.
+	OnConflictIgnore ConflictMode = 1
+	// OnConflictReplace deletes the existing row: of equal keys in one
+	// transaction the last stays.
+	OnConflictReplace ConflictMode = 2
+)
+
+// Stage stores one part of one segment of a transaction. The parts of a
+// segment and the segments of a transaction may come in any order.
+type Stage struct {
+	Txn   string
+	Seq   uint32 // segment, numbered from 0
+	Part  uint32 // of Parts
+	Parts uint32
+	Data  []byte // Segment.Parts()[Part]
+	// OnConflict is of the whole segment: all its parts must say the same.
+	OnConflict ConflictMode
+}
+
+// StageDelete stores a list of rows that the transaction deletes. A row that
+// another transaction has deleted, or is prepared to delete, by the time of the
+// Prepare or Commit aborts the transaction with error 40001. Naming a row twice
+// within a transaction is fine.
+type StageDelete struct {
+	Txn string
+	Seq uint32 // list, numbered from 0; segments have numbers of their own
+	// Snapshot is the timestamp at which the rows were read.
+	Snapshot uint64
+	// Rows are RowIDs, at most MaxDeleteRows; ascending ones encode smallest.
+	Rows []uint64
+}
+
+// Truncate deletes all rows, as the first thing that the transaction does. With
+// a Timestamp it also is the commit, of all that the transaction has staged;
+// without one a Prepare or Commit follows. It aborts with error 40001 while
+// another transaction is prepared on the tablet, and prepared it makes others
+// abort.
+type Truncate struct {
+	Txn       string
+	Timestamp uint64
+	Bounds
+}
+
+// Prepare checks the staged rows' keys and promises to commit: until its
+// outcome is known the transaction holds its keys and the rows it deletes.
+type Prepare struct {
+	Txn      string
+	Segments uint32 // staged, to detect a lost one
+	// Primary is the tablet whose Commit decides the transaction.
+	Primary catalog.TabletID
+	// Floor is a timestamp that the commit timestamp will exceed, 0 if
+	// unknown: readers at or below it need not wait for the outcome.
+	Floor uint64
+	// Deletes is how many StageDelete lists are staged, to detect a lost one.
+	Deletes uint32
+	Bounds
+}
+
+// Commit makes the rows visible to readers at Timestamp and later. Of a
+// transaction that is not prepared it first does what Prepare does.
+type Commit struct {
+	Txn       string
+	Segments  uint32 // staged, Inline not counted
+	Timestamp uint64
+	// Inline, when not empty, is the only part of one more segment, the last
+	// of the transaction.
+	Inline []byte
+	// OnConflict is of the inline segment.
+	OnConflict ConflictMode
+	// Deletes is how many StageDelete lists are staged, InlineDelete not
+	// counted. It is not looked at when the transaction is prepared.
+	Deletes uint32
+	// InlineDelete are RowIDs of further rows to delete. It must be empty when
+	// the transaction is prepared, as must Inline.
+	InlineDelete []uint64
+	Bounds
+}
+
+// Abort drops what the transaction staged, prepared or not.
+type Abort struct{ Txn string }
+
+// Resolve asks the primary for the outcome of a transaction and records an
+// abort if there is none yet. On a participant that is not the primary it
+// changes nothing for a prepared transaction.
+type Resolve struct{ Txn string }
+
+type commandKind byte
+
+const (
+	kindStage       commandKind = 1
+	kindPrepare     commandKind = 2
+	kindCommit      commandKind = 3
+	kindAbort       commandKind = 4
+	kindResolve     commandKind = 5
+	kindStageDelete commandKind = 6
+	kindTruncate    commandKind = 7
+	kindHold        commandKind = 8
+	kindBegin       commandKind = 9
+	kindSeal        commandKind = 10
+	kindAdopt       commandKind = 11
+)
+
+func (Stage) kind() commandKind       { return kindStage }
+func (StageDelete) kind() commandKind { return kindStageDelete }
+func (Truncate) kind() commandKind    { return kindTruncate }
+func (Prepare) kind() commandKind     { return kindPrepare }
+func (Commit) kind() commandKind      { return kindCommit }
+func (Abort) kind() commandKind       { return kindAbort }
+func (Resolve) kind() commandKind     { return kindResolve }
+func (Hold) kind() commandKind        { return kindHold }
+
+func (c Stage) txn() string       { return c.Txn }
+func (c StageDelete) txn() string { return c.Txn }
+func (c Truncate) txn() string    { return c.Txn }
+func (c Prepare) txn() string     { return c.Txn }
+func (c Commit) txn() string      { return c.Txn }
+func (c Abort) txn() string       { return c.Txn }
+func (c Resolve) txn() string     { return c.Txn }
+func (c Hold) txn() string        { return "" }
+
+const (
+	// firstCommandVersion had no deletes and no conflict modes.
+	firstCommandVersion = 1
+	// deletesCommandVersion had no bounds of timestamps.
+	deletesCommandVersion = 2
+	commandVersion        = 3
+	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
+	MaxDeleteRows = 1 << 18
+	// maxTxnID bounds the bytes of a transaction id.
+	maxTxnID = 256
+	// MaxParts is the maximum number of parts in a segment.
+	MaxParts = 1 << 12
+	// MaxSegments is the maximum number of segments, and of delete lists, in a
+	// transaction.
+	MaxSegments = 1 << 13
+)
+
+// Encode returns version, kind, fields and a CRC-32C of all of them. It
+// refuses commands without a transaction id or with one over 256 bytes, and
+// delete lists of more than MaxDeleteRows.
+func Encode(c Command) ([]byte, error) {
+	if c == nil {
+		return nil, fmt.Errorf("encoding a nil command")
+	}
+	size := 64
+	switch c := c.(type) {
+	case Stage:
+		size += len(c.Data)
+	case StageDelete:
+		size += 2 * len(c.Rows)
+	case Commit:
+		size += len(c.Inline) + 2*len(c.InlineDelete)
+	case Adopt:
+		size += len(c.Inline) + 8*(len(c.Times)+len(c.Dead)+len(c.Marks)) + 64*len(c.Finished)
+	}
+	if err := checkCommand(c); err != nil {
+		return nil, fmt.Errorf("encoding a command: %w", err)
+	}
+	b := append(make([]byte, 0, size+len(c.txn())), commandVersion, byte(c.kind()))
+	b = c.append(b)
+	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, wire.Castagnoli)), nil
+}
+
+// checkCommand bounds what every replica would have to carry.
+func checkCommand(c Command) error {
+	switch c.(type) {
+	case Hold, Seal:
+		return nil // of no transaction
+	}
+	if n := len(c.txn()); n == 0 || n > maxTxnID {
+		return fmt.Errorf("a transaction id of %d bytes, the bounds are 1 and %d", n, maxTxnID)
+	}
+	rows, mode := 0, OnConflictError
+	switch c := c.(type) {
+	case Stage:
+		mode = c.OnConflict
+	case StageDelete:
+		rows = len(c.Rows)
+	case Commit:
+		rows, mode = len(c.InlineDelete), c.OnConflict
+	}
+	if rows > MaxDeleteRows {
+		return fmt.Errorf("a list of %d rows to delete, the bound is %d", rows, MaxDeleteRows)
+	}
+	if mode > OnConflictReplace {
+		return fmt.Errorf("unknown conflict mode %d", mode)
+	}
+	return nil
+}
+
+// Decode reverses Encode. Byte fields of the result alias b.
+// Damaged bytes, unknown versions and trailing bytes are errors.
+func Decode(b []byte) (Command, error) {
+	if len(b) < 6 {
+		return nil, fmt.Errorf("command of %d bytes", len(b))
+	}
+	body, sum := b[:len(b)-4], binary.LittleEndian.Uint32(b[len(b)-4:])
+	if crc32.Checksum(body, wire.Castagnoli) != sum {
+		return nil, fmt.Errorf("command fails its checksum")
+	}
+	version := body[0]
+	if version < firstCommandVersion || version > commandVersion {
+		return nil, fmt.Errorf("command version %d, this release reads up to %d", version, commandVersion)
+	}
+	r := wire.NewReader(body[2:])
+	c := readCommand(r, version, commandKind(body[1]))
+	if c == nil {
+		return nil, fmt.Errorf("unknown command kind %d", body[1])
+	}
+	if err := r.Done(); err != nil {
+		return nil, fmt.Errorf("command: %w", err)
+	}
+	if err := checkCommand(c); err != nil {
+		return nil, fmt.Errorf("command: %w", err)
+	}
+	return c, nil
+}
+
+// readCommand returns nil for an unknown kind.
+func readCommand(r *wire.Reader, version byte, kind commandKind) Command {
+	modes := version > firstCommandVersion
+	bounds := func() (b Bounds) {
+		if version > deletesCommandVersion {
+			b = Bounds{Session: r.Uint64(), After: r.Uvarint()}
+		}
+		return b
+	}
+	switch kind {
+	case kindStage:
+		c := Stage{Txn: r.Text(), Seq: r.Uint32(), Part: r.Uint32(), Parts: r.Uint32(), Data: r.Bytes()}
+		if modes {
+			c.OnConflict = ConflictMode(r.Byte())
+		}
+		return c
+	case kindStageDelete:
+		return StageDelete{Txn: r.Text(), Seq: r.Uint32(), Snapshot: r.Uint64(), Rows: ReadRowIDs(r)}
+	case kindTruncate:
+		return Truncate{Txn: r.Text(), Timestamp: r.Uint64(), Bounds: bounds()}
+	case kindPrepare:
+		c := Prepare{Txn: r.Text(), Segments: r.Uint32(), Primary: catalog.TabletID(r.Uint64()), Floor: r.Uint64()}
+		if modes {
+			c.Deletes = r.Uint32()
+		}
+		c.Bounds = bounds()
+		return c
+	case kindCommit:
+		c := Commit{Txn: r.Text(), Segments: r.Uint32(), Timestamp: r.Uint64(), Inline: r.Bytes()}
+		if modes {
+			c.OnConflict, c.Deletes, c.InlineDelete = ConflictMode(r.Byte()), r.Uint32(), ReadRowIDs(r)
+		}
+		c.Bounds = bounds()
+		return c
+	case kindAbort:
+		return Abort{Txn: r.Text()}
+	case kindResolve:
+		return Resolve{Txn: r.Text()}
+	case kindBegin:
+		return Begin{Txn: r.Text()}
+	case kindSeal:
+		c := Seal{Job: r.Uint64(), Number: r.Uint64(), Timestamp: r.Uint64(), Release: r.Byte() == 1}
+		c.Bounds = bounds()
+		return c
+	case kindAdopt:
+		return readAdopt(r)
+	case kindHold:
+		return Hold{Session: r.Uint64(), Until: r.Uint64(), Closed: r.Uint64(), Release: r.Byte() == 1}
+	}
+	return nil
+}
+
+func (c Stage) append(dst []byte) []byte {
+	dst = wire.AppendString(dst, c.Txn)
+	dst = binary.LittleEndian.AppendUint32(dst, c.Seq)
+	dst = binary.LittleEndian.AppendUint32(dst, c.Part)
+	dst = binary.LittleEndian.AppendUint32(dst, c.Parts)
+	return append(wire.AppendBytes(dst, c.Data), byte(c.OnConflict))
+}
+
+func (c StageDelete) append(dst []byte) []byte {
+	dst = wire.AppendString(dst, c.Txn)
+	dst = binary.LittleEndian.AppendUint32(dst, c.Seq)
+	dst = binary.LittleEndian.AppendUint64(dst, c.Snapshot)
+	return AppendRowIDs(dst, c.Rows)
+}
+
+func (c Truncate) append(dst []byte) []byte {
+	return c.Bounds.append(binary.LittleEndian.AppendUint64(wire.AppendString(dst, c.Txn), c.Timestamp))
+}
+
+func (c Prepare) append(dst []byte) []byte {
+	dst = wire.AppendString(dst, c.Txn)
+	dst = binary.LittleEndian.AppendUint32(dst, c.Segments)
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(c.Primary))
+	dst = binary.LittleEndian.AppendUint64(dst, c.Floor)
+	return c.Bounds.append(binary.LittleEndian.AppendUint32(dst, c.Deletes))
+}
+
+func (c Commit) append(dst []byte) []byte {
+	dst = wire.AppendString(dst, c.Txn)
+	dst = binary.LittleEndian.AppendUint32(dst, c.Segments)
+	dst = binary.LittleEndian.AppendUint64(dst, c.Timestamp)
+	dst = append(wire.AppendBytes(dst, c.Inline), byte(c.OnConflict))
+	dst = binary.LittleEndian.AppendUint32(dst, c.Deletes)
+	return c.Bounds.append(AppendRowIDs(dst, c.InlineDelete))
+}
+
+func (c Abort) append(dst []byte) []byte   { return wire.AppendString(dst, c.Txn) }
+func (c Resolve) append(dst []byte) []byte { return wire.AppendString(dst, c.Txn) }
+
+// AppendRowIDs appends a delta-encoded list of RowIDs.
+func AppendRowIDs(dst []byte, rows []uint64) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(rows)))
+	last := uint64(0)
+	for _, row := range rows {
+		dst = binary.AppendVarint(dst, int64(row-last))
+		last = row
+	}
+	return dst
+}
+
+// ReadRowIDs reverses AppendRowIDs. It returns nil for an empty list.
+func ReadRowIDs(r *wire.Reader) []uint64 {
+	n := r.Count(uint64(r.Len())) // an id takes at least a byte
+	if n == 0 {
+		return nil
+	}
+	rows := make([]uint64, n)
+	last := uint64(0)
+	for i := range rows {
+		last += uint64(r.Varint())
+		rows[i] = last
+	}
+	return rows
+}

@@ -1,0 +1,81 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"skein/sqlstate"
+)
+
+func TestCommandRoundTrip(t *testing.T) {
+	for _, c := range []Command{
+		Stage{Txn: "a", Seq: 1, Part: 2, Parts: 3, Data: []byte("data")},
+		Prepare{Txn: "b", Segments: 4, Primary: 5, Floor: 6},
+		Commit{Txn: "c", Segments: 7, Timestamp: 1 << 60, Inline: []byte("inline")},
+		Abort{Txn: "d"},
+		Resolve{Txn: "e"},
+		Stage{Txn: "f", Parts: 1, Data: []byte("x"), OnConflict: OnConflictReplace},
+		StageDelete{Txn: "g", Seq: 3, Snapshot: 1 << 61, Rows: []uint64{5, 4, 1 << 63, 0}},
+		Truncate{Txn: "h", Timestamp: 9},
+		Prepare{Txn: "i", Deletes: 2},
+		Commit{Txn: "j", Timestamp: 1, OnConflict: OnConflictIgnore, Deletes: 8, InlineDelete: []uint64{1, 2}},
+	} {
+		b, err := Encode(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := Decode(b)
+		if err != nil || fmt.Sprint(got) != fmt.Sprint(c) {
+			t.Errorf("%T: %+v, %v", c, got, err)
+		}
+		for i := range b {
+			damaged := slices.Clone(b)
+			damaged[i] ^= 4
+			if _, err := Decode(damaged); err == nil {
+				t.Errorf("%T: damage at byte %d is not noticed", c, i)
+			}
+			if _, err := Decode(b[:i]); err == nil {
+				t.Errorf("%T: truncation to %d bytes is not noticed", c, i)
+			}
+		}
+	}
+	for _, bad := range []Command{
+		Abort{}, Stage{Txn: "a", OnConflict: 3}, StageDelete{Txn: "a", Rows: make([]uint64, MaxDeleteRows+1)},
+	} {
+		if _, err := Encode(bad); err == nil {
+			t.Errorf("%T was encoded", bad)
+		}
+	}
+}
+
+func TestResultRoundTrip(t *testing.T) {
+	for _, r := range []Result{
+		{Outcome: Committed, Timestamp: 1 << 50, Rows: 9, Inserted: 4, Replaced: 5, Ignored: 6, Deleted: 7},
+		{Outcome: Aborted, Err: sqlstate.New(sqlstate.UniqueViolation, "m").WithDetail("d").WithHint("h")},
+	} {
+		got, err := DecodeResult(EncodeResult(r))
+		if err != nil || fmt.Sprint(got) != fmt.Sprint(r) {
+			t.Errorf("%+v, %v; want %+v", got, err, r)
+		}
+	}
+}
+
+func FuzzDecodeCommand(f *testing.F) {
+	for _, c := range []Command{Stage{Txn: "a", Parts: 1, Data: []byte("x")}, Prepare{Txn: "b"}, Commit{Txn: "c"}, Abort{Txn: "d"}, StageDelete{Txn: "e", Rows: []uint64{3, 1}}, Truncate{Txn: "f"}} {
+		b, err := Encode(c)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(b)
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		c, err := Decode(b)
+		if err != nil {
+			return
+		}
+		if again, err := Encode(c); err != nil || string(again) != string(b) {
+			t.Fatalf("%+v encodes to other bytes: %v", c, err)
+		}
+	})
+}

@@ -1,0 +1,219 @@
+package disk
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"skein/storage/internal/wire"
+)
+
+// Checkpoint records the last database version that is fully durable. Badger does
+// not sync its writes, and its files reach the disk in any order. After a power
+// failure, a table may therefore point to missing values. Recover rolls back to the
+// checkpoint, and the Raft log replays the rest.
+type Checkpoint struct {
+	// Closed means that the store was shut down cleanly and all its files are durable.
+	Closed bool `json:"closed"`
+	// Version is the last durable version of an open store.
+	Version uint64 `json:"version"`
+	// Boot is the boot id under which the store was opened. A process crash within the
+	// same boot loses no write. Boot is empty while an atomic batch is partly written,
+	// which forces a rollback.
+	Boot string `json:"boot"`
+	// Logs maps each active log file to its durable length.
+	Logs map[string]int64 `json:"logs"`
+	// Manifest is the size of Badger's manifest.
+	Manifest int64  `json:"manifest"`
+	First    uint64 `json:"first"` // header of the manifest's first record; changes when Badger rewrites the file
+}
+
+// lost reports whether the files of a store that was not closed may lack some
+// of what was written after the mark.
+func (m *Checkpoint) lost(torn bool, boot string) bool { return torn || boot == "" || m.Boot != boot }
+
+const (
+	markName   = "SYNCED"
+	markFormat = 1
+)
+
+// markJSON is the file: a format's version, the mark and a CRC-32C, in
+// hexadecimal, of the mark's own JSON.
+type markJSON struct {
+	Format   int             `json:"format"`
+	Mark     json.RawMessage `json:"mark"`
+	Checksum string          `json:"checksum"`
+}
+
+// readCheckpoint returns a store's checkpoint, or nil if it has none.
+func readCheckpoint(dir string) (*Checkpoint, error) {
+	b, err := os.ReadFile(filepath.Join(dir, markName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var file markJSON
+	if err := json.Unmarshal(b, &file); err != nil {
+		return nil, damagedFile(dir, markName, err)
+	}
+	if file.Format != markFormat {
+		return nil, damagedFile(dir, markName, fmt.Errorf("format %d, this release reads %d", file.Format, markFormat))
+	}
+	if file.Checksum != markSum(file.Mark) {
+		return nil, damagedFile(dir, markName, wire.ErrChecksum)
+	}
+	m := new(Checkpoint)
+	if err := json.Unmarshal(file.Mark, m); err != nil {
+		return nil, damagedFile(dir, markName, err)
+	}
+	return m, nil
+}
+
+func markSum(b []byte) string { return fmt.Sprintf("%08x", crc32.Checksum(b, wire.Castagnoli)) }
+
+// WriteCheckpoint replaces the checkpoint atomically and durably.
+func WriteCheckpoint(dir string, m Checkpoint) error {
+	mark, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	b, err := json.Marshal(markJSON{Format: markFormat, Mark: mark, Checksum: markSum(mark)})
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(dir, markName)
+	f, err := os.Create(path + ".new")
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(b)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(path+".new", path); err != nil {
+		return err
+	}
+	return syncPath(dir)
+}
+
+// syncPath makes a file or directory durable. It does not matter that another
+// descriptor or a memory map wrote it. A file that is gone is fine.
+func syncPath(path string) error {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// syncAll makes all files of a store durable.
+func syncAll(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !e.Type().IsRegular() {
+			continue
+		}
+		if err := syncPath(filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	return syncPath(dir)
+}
+
+// SyncLogs syncs the log files that grew since the previous checkpoint, whose Logs
+// are given in before. It returns the next checkpoint without Version and Boot.
+func SyncLogs(dir string, before map[string]int64) (Checkpoint, error) {
+	files, err := List(dir)
+	if err != nil {
+		return Checkpoint{}, err
+	}
+	ends, values, err := growingLogs(dir, files, before)
+	if err != nil {
+		return Checkpoint{}, err
+	}
+	size, first, err := manifestHead(dir)
+	if err != nil {
+		return Checkpoint{}, err
+	}
+	for _, names := range [][]string{values, files.MemLogs} {
+		for _, name := range names {
+			if err := syncPath(filepath.Join(dir, name)); err != nil {
+				return Checkpoint{}, err
+			}
+		}
+	}
+	if err := syncPath(dir); err != nil {
+		return Checkpoint{}, err
+	}
+	return Checkpoint{Logs: ends, Manifest: size, First: first}, nil
+}
+
+// growingLogs returns where the entries of the memtables' logs and of the last
+// value log end, given where they ended before, and the value logs that may
+// have grown since.
+func growingLogs(dir string, files Files, before map[string]int64) (ends map[string]int64, grown []string, err error) {
+	ends = make(map[string]int64, len(files.MemLogs)+1)
+	scan := func(name string) error {
+		end, err := scanLog(filepath.Join(dir, name), before[name])
+		if isGone(err) {
+			return nil // flushed meanwhile
+		}
+		ends[name] = end.offset
+		return err
+	}
+	for _, name := range files.MemLogs {
+		if err := scan(name); err != nil {
+			return nil, nil, err
+		}
+	}
+	first := uint32(0)
+	for name := range before {
+		if strings.HasSuffix(name, valueSuffix) {
+			first = max(first, FileNumber(name))
+		}
+	}
+	for _, name := range files.ValueLogs {
+		if FileNumber(name) >= first {
+			grown = append(grown, name)
+		}
+	}
+	if n := len(files.ValueLogs); n > 0 {
+		if err := scan(files.ValueLogs[n-1]); err != nil {
+			return nil, nil, err
+		}
+	}
+	return ends, grown, nil
+}
+
+// MarkClosed syncs all files of a closed database and records a clean shutdown.
+func MarkClosed(dir string) error {
+	if err := syncAll(dir); err != nil {
+		return err
+	}
+	files, err := List(dir)
+	if err != nil {
+		return err
+	}
+	ends, _, err := growingLogs(dir, files, nil)
+	if err != nil {
+		return err
+	}
+	size, first, err := manifestHead(dir)
+	if err != nil {
+		return err
+	}
+	return WriteCheckpoint(dir, Checkpoint{Closed: true, Logs: ends, Manifest: size, First: first})
+}

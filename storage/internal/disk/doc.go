@@ -1,0 +1,7 @@
+// Package disk works on the files in a store's directory, bypassing Badger. It locks
+// the directory, writes the checkpoint, verifies the files and repairs them after a
+// crash. It also maps I/O errors to SQLSTATEs.
+//
+// The package parses Badger's log and manifest formats. Review it when upgrading
+// Badger.
+package disk

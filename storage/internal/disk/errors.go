@@ -1,0 +1,65 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"syscall"
+
+	"skein/sqlstate"
+	"skein/storage/internal/wire"
+)
+
+// oneLine makes a line of an error's text, and not too long a one.
+type oneLine struct{ error }
+
+func (e oneLine) Error() string {
+	const most = 600
+	text := strings.Join(strings.FieldsFunc(e.error.Error(), func(r rune) bool { return r == '\n' }), "; ")
+	if len(text) > most {
+		text = text[:most] + " ..."
+	}
+	return text
+}
+
+func (e oneLine) Unwrap() error { return e.error }
+
+// WrapError gives an error of Badger or the file system a SQLSTATE and a hint. The
+// format describes the failed operation, as in "writing tablet 7". A nil error stays
+// nil.
+func WrapError(err error, format string, args ...any) error {
+	if err == nil {
+		return nil
+	}
+	doing := fmt.Sprintf(format, args...)
+	err = oneLine{err}
+	var known *sqlstate.Error
+	switch text := err.Error(); {
+	case errors.As(err, &known):
+		return fmt.Errorf("%s: %w", doing, err)
+	case errors.Is(err, wire.ErrChecksum):
+		return sqlstate.New(sqlstate.DataCorrupted, "%s: %w", doing, err).
+			WithHint(RebuildHint)
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EFBIG),
+		strings.Contains(text, "no space left on device"), strings.Contains(text, "file too large"):
+		return sqlstate.New(sqlstate.DiskFull, "%s: %w", doing, err).WithHint("free space on the data directory's volume")
+	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
+		return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err).
+			WithHint("let the user that runs the node write the data directory")
+	case errors.Is(err, syscall.EROFS), errors.Is(err, syscall.EIO), strings.Contains(text, "read-only file system"):
+		return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err).WithHint("check the data directory's volume")
+	}
+	return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err)
+}
+
+// RebuildHint is the hint of errors that report a corrupt replica.
+const RebuildHint = "one of several replicas is rebuilt from the others; restore the only one from a backup"
+
+// damagedFile says which file of a store is damaged.
+func damagedFile(dir, name string, err error) error {
+	return sqlstate.New(sqlstate.DataCorrupted, "the store in %s is damaged, file %s: %w", dir, name, oneLine{err}).
+		WithHint("restore the whole cluster from a backup, or let the other workers go on without this one")
+}
+
+func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) }

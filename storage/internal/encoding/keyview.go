@@ -1,0 +1,105 @@
+package encoding
+
+import (
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+)
+
+// KeyView gives random access to the values of a primary key column's chunk.
+type KeyView struct {
+	encoding encoding
+	packed   PackedView
+	plain    *Buffer
+	dict     *columnar.Vector
+	word     [2]uint64 // the value
+	one      columnar.Vector
+	cols     [1]*columnar.Vector
+}
+
+// Reset points the view at a chunk. It returns false if the encoding has no random
+// access. The dict callback is that of DecodeRange.
+func (c *KeyView) Reset(dt arrow.DataType, rows int, chunk *Buffer, dict func(at, entries int) (*columnar.Vector, error)) (ok bool, err error) {
+	head, err := chunk.Slice(0, 2)
+	if err != nil {
+		return false, err
+	}
+	c.encoding = encoding(head[0])
+	c.one = columnar.Vector{Type: dt, Len: 1}
+	c.cols[0] = &c.one
+	w := columnar.Width(dt)
+	switch {
+	case head[1]&flagHasNulls != 0:
+		return false, fmt.Errorf("a key column with nulls")
+	case c.encoding == encPacked && w <= 8:
+		c.one.Data = columnar.Bytes(c.word[:])[:w]
+		return true, c.packed.Reset(chunk, 2, rows)
+	case c.encoding == encPlain && head[1]&flagCompressed == 0 && w > 0 && w <= 16:
+		if chunk.size != 2+rows*w {
+			return false, fmt.Errorf("%d values of %d bytes in %d bytes", rows, w, chunk.size-2)
+		}
+		c.plain, c.one.Data = chunk, columnar.Bytes(c.word[:])[:w]
+		return true, nil
+	case c.encoding == encDict && w == 0:
+		return true, c.resetDict(dt, rows, chunk, dict)
+	case c.encoding == encConst:
+		body, err := chunk.Slice(2, chunk.size)
+		if err != nil {
+			return false, err
+		}
+		v, err := decodeConst(dt, 1, body)
+		if err == nil {
+			c.one = *v
+		}
+		return true, err
+	}
+	return false, nil
+}
+
+func (c *KeyView) resetDict(dt arrow.DataType, rows int, chunk *Buffer, dict func(at, entries int) (*columnar.Vector, error)) error {
+	n, err := chunk.Uint32(2)
+	if err != nil {
+		return err
+	}
+	if n == 0 || n > maxDictionary {
+		return fmt.Errorf("dictionary of %d entries of type %s", n, dt)
+	}
+	if err := c.packed.Reset(chunk, 6, rows); err != nil {
+		return err
+	}
+	c.dict, err = dict(c.packed.end(), int(n))
+	return err
+}
+
+// AppendKey appends the key encoding of a row's value.
+func (c *KeyView) AppendKey(dst []byte, row int) ([]byte, error) {
+	switch c.encoding {
+	case encPlain:
+		w := len(c.one.Data)
+		b, err := c.plain.Slice(2+row*w, 2+row*w+w)
+		if err != nil {
+			return nil, err
+		}
+		copy(c.one.Data, b)
+	case encPacked:
+		x, err := c.packed.At(row)
+		if err != nil {
+			return nil, err
+		}
+		c.word[0] = uint64(x) // little endian: the low bytes are the value
+	case encDict:
+		x, err := c.packed.At(row)
+		if err != nil {
+			return nil, err
+		}
+		if x < 0 || int(x) >= c.dict.Len {
+			return nil, fmt.Errorf("code %d of a dictionary of %d", x, c.dict.Len)
+		}
+		c.cols[0] = c.dict
+		return catalog.AppendKey(dst, c.cols[:], int(x)), nil
+	}
+	return catalog.AppendKey(dst, c.cols[:], 0), nil
+}

@@ -1,0 +1,117 @@
+package kv
+
+import (
+	"errors"
+
+	"github.com/dgraph-io/badger/v4"
+)
+
+// Badger limits the keys and small values of a transaction, but keeps any amount
+// of large values in memory until the commit. These constants bound that memory.
+const (
+	bulkBatchBytes   = 8 << 20
+	atomicBatchBytes = 128 << 20
+)
+
+// Batch writes any number of keys. It starts another Badger transaction whenever the
+// current one is full, so no write fails because of the batch's size. One goroutine
+// uses it and must call Discard.
+type Batch struct {
+	db    *DB
+	txn   *badger.Txn
+	bytes int // of the values in txn
+	limit int // of bytes
+
+	deletes bool // the batch has deleted a key
+	atomic  bool
+	armed   bool // the batch has called armRollback and not yet disarmRollback
+}
+
+// NewAtomicBatch returns a batch that a crash leaves whole or absent. A batch that
+// outgrows one transaction costs two syncs; see armRollback. The batch is not
+// isolated: the caller must keep readers away from its keys until commit returns.
+func (db *DB) NewAtomicBatch() *Batch {
+	return &Batch{db: db, txn: db.badger.NewTransaction(true), limit: atomicBatchBytes, atomic: true}
+}
+
+// NewBulkBatch returns a batch of which a crash may leave any prefix.
+func (db *DB) NewBulkBatch() *Batch {
+	return &Batch{db: db, txn: db.badger.NewTransaction(true), limit: bulkBatchBytes}
+}
+
+// Set stores a value. The caller must not change the key or the value afterwards.
+func (b *Batch) Set(key, value []byte) error { return b.setEntry(entryOf(key, value)) }
+
+// Txn returns the current transaction, for reads that must see the batch's writes.
+// It is valid until the next write.
+func (b *Batch) Txn() *badger.Txn { return b.txn }
+
+// setEntry stores an entry, which the caller must not change afterwards.
+func (b *Batch) setEntry(e *badger.Entry) error {
+	return b.add(len(e.Value), func() error { return b.txn.SetEntry(e) })
+}
+
+// Delete removes a key, which the caller must not change afterwards.
+func (b *Batch) Delete(key []byte) error {
+	b.deletes = true
+	return b.add(0, func() error { return b.txn.Delete(key) })
+}
+
+func (b *Batch) add(bytes int, write func() error) error {
+	if b.bytes < b.limit {
+		if err := write(); !errors.Is(err, badger.ErrTxnTooBig) {
+			b.bytes += bytes
+			return err
+		}
+	}
+	if b.atomic && !b.armed {
+		if err := b.db.armRollback(); err != nil {
+			return err
+		}
+		b.armed = true
+	}
+	if err := b.commitTxn(); err != nil {
+		return err
+	}
+	if b.atomic {
+		b.db.opts.fault(FaultApplyFlush)
+	}
+	b.txn, b.bytes = b.db.badger.NewTransaction(true), bytes
+	return write()
+}
+
+func (b *Batch) commitTxn() error {
+	b.db.commitMu.RLock()
+	defer b.db.commitMu.RUnlock()
+	err := b.txn.Commit()
+	if b.deletes || b.bytes >= ValueThreshold {
+		b.db.garbage.Store(true)
+	}
+	return err
+}
+
+// Commit writes the rest of the batch.
+func (b *Batch) Commit() error {
+	err := b.commitTxn()
+	if b.armed {
+		b.armed = false
+		return b.db.disarmRollback(err)
+	}
+	return err
+}
+
+// Discard drops the writes that are not committed yet. It does nothing after Commit.
+func (b *Batch) Discard() {
+	b.txn.Discard()
+	if b.armed {
+		b.armed = false
+		_ = b.db.disarmRollback(errors.New("a large write was abandoned")) // the caller reports the cause
+	}
+}
+
+// update commits a write that is known to fit into one transaction.
+func (db *DB) update(write func(*badger.Txn) error) error {
+	db.commitMu.RLock()
+	defer db.commitMu.RUnlock()
+	return db.badger.Update(write)
+}

@@ -1,0 +1,71 @@
+package kv
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/options"
+)
+
+// Options configure a DB.
+type Options struct {
+	Dir    string       // created if missing
+	Logger *slog.Logger // must not be nil
+	// ReserveBytes of the volume must stay free. A negative value turns the check off.
+	ReserveBytes int64
+	// Fault, if not nil, is called at each fault injection point.
+	Fault func(FaultPoint)
+	// Tune, if not nil, adjusts Badger's options.
+	Tune func(badger.Options) badger.Options
+}
+
+const (
+	memTableBytes = 16 << 20
+	// ValueThreshold sends larger values to the value log. Segments of a few
+	// rows stay in the LSM tree, which reclaims their space cheaply.
+	ValueThreshold = 4 << 10
+	// valueLogBytes also bounds the garbage in the file that is being written.
+	valueLogBytes = 32 << 20
+)
+
+func badgerOptions(opts Options) badger.Options {
+	b := badger.DefaultOptions(opts.Dir).
+		WithSyncWrites(false).
+		WithBypassLockGuard(true).  // the store has a lock of its own
+		WithDetectConflicts(false). // one writer per key: applyMu of its tablet
+		WithNumVersionsToKeep(1).
+		WithMemTableSize(memTableBytes).
+		WithNumMemtables(2).
+		WithNumLevelZeroTables(2).
+		WithNumLevelZeroTablesStall(12).
+		WithNumCompactors(2).
+		WithNumGoroutines(2).
+		WithBaseTableSize(4 << 20).
+		WithValueThreshold(ValueThreshold).
+		WithValueLogFileSize(valueLogBytes).
+		WithBlockCacheSize(0).         // uncompressed blocks are read from the memory map
+		WithCompression(options.None). // chunks are compressed already
+		WithMetricsEnabled(false).
+		WithLogger(badgerLog{opts.Logger})
+	if opts.Tune != nil {
+		b = opts.Tune(b)
+	}
+	return b
+}
+
+// badgerLog passes Badger's messages on: its information is our debugging.
+type badgerLog struct{ log *slog.Logger }
+
+func (l badgerLog) Errorf(f string, a ...any) { l.log.Error(badgerText(f, a)) }
+
+func (l badgerLog) Warningf(f string, a ...any) { l.log.Warn(badgerText(f, a)) }
+
+func (l badgerLog) Infof(f string, a ...any) { l.log.Debug(badgerText(f, a)) }
+
+func (l badgerLog) Debugf(string, ...any) {}
+
+func badgerText(format string, args []any) string {
+	return "badger: " + strings.TrimSpace(fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,70 @@
+package kv
+
+import (
+	"errors"
+	"math"
+
+	"github.com/dgraph-io/badger/v4"
+)
+
+// rollBack restores every key to what it was at a version: Badger has kept
+// that, and keeps it here until all is done. A crash on the way is harmless,
+// the next start does it again.
+func rollBack(opts Options, version uint64) (err error) {
+	db, err := badger.Open(badgerOptions(opts).
+		WithNumCompactors(0).
+		WithNumVersionsToKeep(math.MaxInt).
+		WithNumLevelZeroTablesStall(math.MaxInt32))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	txn := db.NewTransaction(false)
+	defer txn.Discard()
+	all := badger.DefaultIteratorOptions
+	all.AllVersions, all.PrefetchValues = true, false
+	it := txn.NewIterator(all)
+	defer it.Close()
+	batch := (&DB{badger: db}).NewBulkBatch()
+	defer batch.Discard()
+	for it.Rewind(); it.Valid(); {
+		if err := rollBackKey(it, batch, version); err != nil {
+			return err
+		}
+		opts.fault(FaultRollback)
+	}
+	return batch.Commit()
+}
+
+// rollBackKey handles one key, whose versions come latest first.
+func rollBackKey(it *badger.Iterator, batch *Batch, version uint64) error {
+	key := it.Item().KeyCopy(nil)
+	changed, restored := it.Item().Version() > version, false
+	for ; it.Valid() && string(it.Item().Key()) == string(key); it.Next() {
+		item := it.Item()
+		if !changed || restored || item.Version() > version {
+			continue
+		}
+		restored = true
+		if item.IsDeletedOrExpired() {
+			if err := batch.Delete(key); err != nil {
+				return err
+			}
+			continue
+		}
+		value, err := item.ValueCopy(nil)
+		if err != nil {
+			return err
+		}
+		if len(value) == 0 {
+			return errors.New("the value is missing from the value log")
+		}
+		if err := batch.setEntry(badger.NewEntry(key, value).WithMeta(item.UserMeta())); err != nil {
+			return err
+		}
+	}
+	if changed && !restored {
+		return batch.Delete(key)
+	}
+	return nil
+}

@@ -1,0 +1,376 @@
+package manifest
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"math/bits"
+
+	"skein/storage/internal/segment"
+	"skein/storage/internal/wire"
+)
+
+// Rows are deleted by marks next to their segment, which itself never changes.
+// Marks are immutable and kept in pages of deletePageRows rows, so that adding
+// one copies one page and readers of older views are not disturbed.
+
+const (
+	deletePageRows = 512
+	deletePageBits = deletePageRows / 64
+	deletesVersion = 1
+)
+
+// deletePage is the marks of deletePageRows consecutive rows.
+type deletePage struct {
+	rows  [deletePageBits]uint64 // bitmap of the deleted rows
+	times []uint64               // when, in row order; a single one is for all of them
+	minTS uint64
+	maxTS uint64
+}
+
+func (p *deletePage) count() int {
+	n := 0
+	for _, w := range p.rows {
+		n += bits.OnesCount64(w)
+	}
+	return n
+}
+
+// at returns when a row of the page was deleted.
+func (p *deletePage) at(row int) (ts uint64, ok bool) {
+	w := p.rows[row>>6]
+	if w>>(row&63)&1 == 0 {
+		return 0, false
+	}
+	if len(p.times) == 1 {
+		return p.times[0], true
+	}
+	rank := bits.OnesCount64(w & (1<<(row&63) - 1))
+	for _, w := range p.rows[:row>>6] {
+		rank += bits.OnesCount64(w)
+	}
+	return p.times[rank], true
+}
+
+// deadAt is the bitmap of the rows deleted at or before ts.
+func (p *deletePage) deadAt(ts uint64) [deletePageBits]uint64 {
+	if p.maxTS <= ts {
+		return p.rows
+	}
+	var out [deletePageBits]uint64
+	if p.minTS > ts {
+		return out
+	}
+	i := 0
+	for k, w := range p.rows {
+		for ; w != 0; w &= w - 1 {
+			if p.times[i] <= ts {
+				out[k] |= w & -w
+			}
+			i++
+		}
+	}
+	return out
+}
+
+// with returns the page with further rows deleted at ts. Rows that are marked
+// already keep their time.
+func (p *deletePage) with(rows []uint32, ts uint64) *deletePage {
+	out := &deletePage{minTS: ts, maxTS: ts}
+	for _, r := range rows {
+		out.rows[r>>6] |= 1 << (r & 63)
+	}
+	if p == nil {
+		out.times = []uint64{ts}
+		return out
+	}
+	added := out.rows
+	for k := range out.rows {
+		added[k] &^= p.rows[k]
+		out.rows[k] |= p.rows[k]
+	}
+	out.minTS, out.maxTS = min(p.minTS, ts), max(p.maxTS, ts)
+	if out.minTS == out.maxTS {
+		out.times = []uint64{ts}
+		return out
+	}
+	out.times = make([]uint64, 0, out.count())
+	i := 0
+	for k, w := range out.rows {
+		for ; w != 0; w &= w - 1 {
+			if added[k]&(w&-w) != 0 {
+				out.times = append(out.times, ts)
+				continue
+			}
+			out.times = append(out.times, p.times[min(i, len(p.times)-1)])
+			i++
+		}
+	}
+	return out
+}
+
+// DeleteBitmap holds the deleted rows of a segment with their timestamps. It is
+// immutable. A nil bitmap is empty.
+type DeleteBitmap struct {
+	pages []*deletePage // by row / deletePageRows, nil for none
+	Count int           // number of deleted rows
+	MinTS uint64        // timestamp of the earliest deletion
+	maxTS uint64
+}
+
+// Tombstone records the deletion of one row.
+type Tombstone struct {
+	Row uint32 // position in the segment
+	TS  uint64 // commit timestamp of the deletion
+}
+
+func bitmapOfPages(pages []*deletePage) *DeleteBitmap {
+	d := &DeleteBitmap{pages: pages, MinTS: math.MaxUint64}
+	for _, p := range pages {
+		if p != nil {
+			d.Count += p.count()
+			d.MinTS, d.maxTS = min(d.MinTS, p.minTS), max(d.maxTS, p.maxTS)
+		}
+	}
+	if d.Count == 0 {
+		return nil
+	}
+	return d
+}
+
+// DeletedAt returns the timestamp at which a row was deleted.
+func (d *DeleteBitmap) DeletedAt(row int) (ts uint64, ok bool) {
+	if d == nil {
+		return 0, false
+	}
+	if k := row / deletePageRows; k < len(d.pages) && d.pages[k] != nil {
+		return d.pages[k].at(row % deletePageRows)
+	}
+	return 0, false
+}
+
+// With returns a copy in which rows are also deleted at ts, and the pages that
+// changed. rows must ascend. total is the segment's row count.
+func (d *DeleteBitmap) With(total int, rows []uint32, ts uint64) (out *DeleteBitmap, changed []int) {
+	pages := make([]*deletePage, (total+deletePageRows-1)/deletePageRows)
+	if d != nil {
+		copy(pages, d.pages)
+	}
+	var local [deletePageRows]uint32
+	for len(rows) > 0 {
+		k := int(rows[0] / deletePageRows)
+		in := local[:0]
+		for len(rows) > 0 && int(rows[0]/deletePageRows) == k {
+			in = append(in, rows[0]%deletePageRows)
+			rows = rows[1:]
+		}
+		pages[k] = pages[k].with(in, ts)
+		changed = append(changed, k)
+	}
+	return bitmapOfPages(pages), changed
+}
+
+// CountAt returns the number of rows in [from, to) that were deleted at or before
+// ts.
+func (d *DeleteBitmap) CountAt(ts uint64, from, to int) int {
+	if d == nil || d.MinTS > ts || from >= to {
+		return 0
+	}
+	n := 0
+	for k := from / deletePageRows; k*deletePageRows < to && k < len(d.pages); k++ {
+		if d.pages[k] == nil || d.pages[k].minTS > ts {
+			continue
+		}
+		dead := d.pages[k].deadAt(ts)
+		base := k * deletePageRows
+		for i, w := range dead {
+			n += bits.OnesCount64(w & wordMask(base+64*i, from, to))
+		}
+	}
+	return n
+}
+
+// wordMask selects, of 64 rows from base on, those in [from, to).
+func wordMask(base, from, to int) uint64 {
+	mask := ^uint64(0)
+	if from > base {
+		if from-base >= 64 {
+			return 0
+		}
+		mask <<= from - base
+	}
+	if end := to - base; end < 64 {
+		if end <= 0 {
+			return 0
+		}
+		mask &= 1<<end - 1
+	}
+	return mask
+}
+
+// bitmap writes the rows deleted at or before ts to out, which has room for
+// whole pages, and returns whether there are any.
+func (d *DeleteBitmap) bitmap(ts uint64, from, to int, out []uint64) bool {
+	any := false
+	clear(out)
+	first := from / deletePageRows
+	for k := first; k*deletePageRows < to && k < len(d.pages); k++ {
+		if d.pages[k] == nil || d.pages[k].minTS > ts {
+			continue
+		}
+		dead := d.pages[k].deadAt(ts)
+		copy(out[(k-first)*deletePageBits:], dead[:])
+		any = true
+	}
+	return any
+}
+
+// Each visits the tombstones in row order.
+func (d *DeleteBitmap) Each(visit func(Tombstone)) {
+	if d == nil {
+		return
+	}
+	for k, p := range d.pages {
+		if p == nil {
+			continue
+		}
+		i := 0
+		for j, w := range p.rows {
+			for ; w != 0; w &= w - 1 {
+				row := k*deletePageRows + j*64 + bits.TrailingZeros64(w)
+				visit(Tombstone{uint32(row), p.times[min(i, len(p.times)-1)]})
+				i++
+			}
+		}
+	}
+}
+
+// NewDeleteBitmap builds the bitmap of a segment of total rows. The tombstones must
+// be in row order.
+func NewDeleteBitmap(total int, marks []Tombstone) *DeleteBitmap {
+	if len(marks) == 0 {
+		return nil
+	}
+	pages := make([]*deletePage, (total+deletePageRows-1)/deletePageRows)
+	for len(marks) > 0 {
+		k := int(marks[0].Row / deletePageRows)
+		p := &deletePage{minTS: math.MaxUint64}
+		for len(marks) > 0 && int(marks[0].Row/deletePageRows) == k {
+			m := marks[0]
+			r := m.Row % deletePageRows
+			p.rows[r>>6] |= 1 << (r & 63)
+			p.times = append(p.times, m.TS)
+			p.minTS, p.maxTS = min(p.minTS, m.TS), max(p.maxTS, m.TS)
+			marks = marks[1:]
+		}
+		if p.minTS == p.maxTS {
+			p.times = []uint64{p.minTS}
+		}
+		pages[k] = p
+	}
+	return bitmapOfPages(pages)
+}
+
+// append appends the encoded page: its number, bitmap, and times as differences
+// to the earliest.
+func (p *deletePage) append(dst []byte, number int) []byte {
+	dst = binary.AppendUvarint(dst, uint64(number))
+	for _, w := range p.rows {
+		dst = binary.LittleEndian.AppendUint64(dst, w)
+	}
+	dst = binary.AppendUvarint(dst, p.minTS)
+	dst = binary.AppendUvarint(dst, uint64(len(p.times)))
+	for _, ts := range p.times {
+		dst = binary.AppendUvarint(dst, ts-p.minTS)
+	}
+	return dst
+}
+
+// PageNumbers returns the pages that have deleted rows.
+func (d *DeleteBitmap) PageNumbers() (numbers []int) {
+	for k, p := range d.pages {
+		if p != nil {
+			numbers = append(numbers, k)
+		}
+	}
+	return numbers
+}
+
+// EncodePages returns a record of the pages with the given numbers.
+func (d *DeleteBitmap) EncodePages(numbers []int) []byte {
+	b := []byte{deletesVersion}
+	for _, k := range numbers {
+		b = d.pages[k].append(b, k)
+	}
+	return b
+}
+
+// Encode returns a record of all pages.
+func (d *DeleteBitmap) Encode() []byte {
+	b := []byte{deletesVersion}
+	for k, p := range d.pages {
+		if p != nil {
+			b = p.append(b, k)
+		}
+	}
+	return b
+}
+
+// DeletePages collects the pages of one delete bitmap, by page number, while its
+// records are read.
+type DeletePages map[int]*deletePage
+
+// ReadDeletePages adds the pages of a record to pages. Of two versions of a page it
+// keeps the one with more deleted rows, because a deletion is never undone.
+func ReadDeletePages(value []byte, pages DeletePages) error {
+	r := wire.NewReader(value)
+	if v := r.Byte(); v != deletesVersion {
+		return fmt.Errorf("delete marks of version %d, this release reads %d", v, deletesVersion)
+	}
+	for r.Len() > 0 && r.Err() == nil {
+		k := r.Count(segment.MaxRows / deletePageRows)
+		p := &deletePage{}
+		for i := range p.rows {
+			p.rows[i] = r.Uint64()
+		}
+		p.minTS = r.Uvarint()
+		p.times = make([]uint64, r.Count(deletePageRows))
+		for i := range p.times {
+			p.times[i] = p.minTS + r.Uvarint()
+			p.maxTS = max(p.maxTS, p.times[i])
+		}
+		n := p.count()
+		if r.Err() == nil && (n == 0 || (len(p.times) != 1 && len(p.times) != n)) {
+			return fmt.Errorf("delete marks: %d times of %d rows", len(p.times), n)
+		}
+		if old := pages[k]; old == nil || old.count() < n {
+			pages[k] = p
+		}
+	}
+	if err := r.Done(); err != nil {
+		return fmt.Errorf("delete marks: %w", err)
+	}
+	return nil
+}
+
+// AssembleDeleteBitmap builds the bitmap of a segment of total rows from its pages.
+func AssembleDeleteBitmap(total int, pages DeletePages) (*DeleteBitmap, error) {
+	if len(pages) == 0 {
+		return nil, nil
+	}
+	list := make([]*deletePage, (total+deletePageRows-1)/deletePageRows)
+	for k, p := range pages {
+		if k >= len(list) {
+			return nil, fmt.Errorf("delete marks in page %d of a segment of %d rows", k, total)
+		}
+		if k == len(list)-1 && total%deletePageRows != 0 {
+			for i, w := range p.rows {
+				if w&^wordMask(i*64, 0, total%deletePageRows) != 0 {
+					return nil, fmt.Errorf("delete marks after the last of %d rows", total)
+				}
+			}
+		}
+		list[k] = p
+	}
+	return bitmapOfPages(list), nil
+}

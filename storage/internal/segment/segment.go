@@ -1,0 +1,448 @@
+package segment
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/cespare/xxhash/v2"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/sqlstate"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/wire"
+)
+
+const (
+	// MaxRows is the maximum number of rows in a segment.
+	MaxRows = encoding.MaxRows
+	// MaxPartBytes is the most bytes of one part of a segment, and so about
+	// the largest command.
+	MaxPartBytes = 2 << 20
+
+	segmentMagic = 0x47534b53 // "SKSG"
+	// firstSegmentVersion had no column ids, block zones or sketches.
+	firstSegmentVersion = 1
+	// secondSegmentVersion had no null counts of blocks.
+	secondSegmentVersion = 2
+	// thirdSegmentVersion had no frequent values.
+	thirdSegmentVersion = 3
+	segmentVersion      = 4
+	segmentHead         = 4 + 1 + 4 // magic, version, length of the metadata
+	segmentSum          = 8         // checksum of head and metadata
+)
+
+// Segment is an encoded, immutable run of rows. It is cut into parts of at
+// most MaxPartBytes, which are replicated and stored verbatim; the first holds
+// the metadata, and a column chunk lies within one part unless it is larger
+// than that, in which case it runs on at the start of the following ones.
+type Segment struct {
+	meta  *Meta
+	parts [][]byte
+}
+
+// Rows is how many rows the segment holds.
+func (s *Segment) Rows() int { return s.meta.Rows }
+
+// Parts are the bytes to replicate, in order; they belong to the segment.
+func (s *Segment) Parts() [][]byte { return s.parts }
+
+// Bytes is the encoded size.
+func (s *Segment) Bytes() int {
+	n := 0
+	for _, p := range s.parts {
+		n += len(p)
+	}
+	return n
+}
+
+// ChunkRef locates a chunk in the parts of a segment.
+type ChunkRef struct {
+	Part     uint16 // the part in which the chunk starts
+	Offset   uint32 // within that part; in part 0, counted from the end of the metadata
+	Size     uint32 // in bytes
+	Checksum uint32 // low half of the chunk's xxHash64
+}
+
+// ZoneMap holds the minimum and maximum of a column as encoded keys
+// (catalog.AppendKey). An empty bound is unknown. The bounds of long strings are
+// truncated.
+type ZoneMap struct {
+	min, max           []byte
+	minExact, maxExact bool
+}
+
+// ColumnMeta describes one column of a segment.
+type ColumnMeta struct {
+	ID     int         // catalog.Table.ColumnID
+	Nulls  int         // number of NULLs
+	Zone   ZoneMap     // bounds of the other values
+	blocks []blockZone // nil when the type or a small segment has none
+	// blockNulls counts the nulls of each block, nil when none or all of the
+	// segment's values are null.
+	blockNulls []int
+	Chunk      ChunkRef    // location of the values
+	Verified   atomic.Bool // set once the chunk has passed its checksum
+}
+
+// KeyMeta describes the primary key index of a segment.
+type KeyMeta struct {
+	Sorted    bool        // rows are in strictly ascending key order
+	Min, Max  []byte      // smallest and largest encoded key
+	Duplicate []byte      // smallest key that two rows share; empty for none
+	Chunk     ChunkRef    // location of the index
+	Verified  atomic.Bool // set once the chunk has passed its checksum
+}
+
+// Meta is the decoded metadata of a segment.
+type Meta struct {
+	Rows     int          // number of rows, deleted ones included
+	Columns  []ColumnMeta // in the table's order at the time of encoding
+	Key      *KeyMeta     // nil for tables without a primary key
+	Sketches ChunkRef     // location of the sketches of all columns; zero for none
+	// frequent says that the sketches come with frequent values.
+	frequent    bool
+	Parts       int // number of parts
+	HeaderBytes int // size of part 0 up to the first chunk
+	ChunkBytes  int // total size of the chunks
+	// DecodedBytes is the in-memory size of all columns. It is 0 until compaction has
+	// read them.
+	DecodedBytes atomic.Int64
+	Garbage      Garbage // guarded by the tablet's compaction lock
+}
+
+// Garbage estimates the encoded size of a segment's deleted rows in its large
+// variable-width columns. A few rows may hold most of the bytes, so the row count
+// alone does not show whether a rewrite pays.
+type Garbage struct {
+	Rows        int     // number of deleted rows at the time of the estimate
+	Bytes       float64 // size of those rows
+	MaxRowBytes float64 // upper bound on the size of any row
+}
+
+// MetaOf returns the metadata of a segment. It is not a method because Segment is
+// public and Meta is not.
+func MetaOf(s *Segment) *Meta { return s.meta }
+
+// Encode encodes the selected rows of the batches, in order, into one
+// segment. Batches hold the table's columns in table order with physical
+// types. It is safe for concurrent use and keeps nothing of the batches.
+//
+// Errors are *sqlstate.Error for data the table cannot hold (a null in a key
+// column); a key that occurs twice is no error here, the commit reports it.
+func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
+	rows := 0
+	for _, b := range batches {
+		rows += b.Rows()
+	}
+	if rows == 0 || rows > MaxRows {
+		return nil, fmt.Errorf("encoding a segment of %d rows: the bounds are 1 and %d", rows, MaxRows)
+	}
+	meta := &Meta{Rows: rows, Columns: make([]ColumnMeta, len(table.Columns)), frequent: true}
+	// All chunks share one buffer: they are copied into parts when their sizes
+	// are known.
+	arena := make([]byte, 0, rows*len(table.Columns)*3+4096)
+	ends := make([]int, 0, len(table.Columns)+2)
+	var sketches []byte
+	frequent := newSampler(rows)
+	keyCols := make([]*columnar.Vector, len(table.PrimaryKey))
+	for c := range table.Columns {
+		v, err := gatherColumn(table, batches, c, rows)
+		if err != nil {
+			return nil, err
+		}
+		if arena, err = encoding.Encode(arena, v); err != nil {
+			return nil, fmt.Errorf("encoding column %q: %w", table.Columns[c].Name, err)
+		}
+		ends = append(ends, len(arena))
+		meta.Columns[c].Nulls = v.NullCount()
+		meta.Columns[c].ID = table.ColumnID(c)
+		meta.Columns[c].Zone, meta.Columns[c].blocks = zonesOf(v)
+		meta.Columns[c].blockNulls = blockNulls(v, meta.Columns[c].Nulls)
+		if rows >= MinSketchRows {
+			sketches = appendSketch(sketches, v, frequent)
+		}
+		for k, ord := range table.PrimaryKey {
+			if ord == c {
+				keyCols[k] = v
+			}
+		}
+	}
+	if len(keyCols) > 0 {
+		if err := checkKeyColumns(table, keyCols); err != nil {
+			return nil, err
+		}
+		meta.Key, arena = buildKeyIndex(arena, catalog.EncodeKeys(keyCols, rows))
+		ends = append(ends, len(arena))
+	}
+	arena = append(arena, sketches...)
+	ends = append(ends, len(arena))
+	return layOut(meta, arena, ends), nil
+}
+
+// gatherColumn returns one flat vector of the selected rows of all batches.
+func gatherColumn(table *catalog.Table, batches []*columnar.Batch, c, rows int) (*columnar.Vector, error) {
+	want := catalog.PhysicalType(table.Columns[c].Type)
+	for _, b := range batches {
+		if len(b.Cols) != len(table.Columns) {
+			return nil, fmt.Errorf("encoding table %s: batch of %d columns, the table has %d",
+				table.QualifiedName(), len(b.Cols), len(table.Columns))
+		}
+		if got := b.Cols[c].Type; !arrow.TypeEqual(got, want) {
+			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but the batch has %s",
+				table.Columns[c].Name, want, got)
+		}
+	}
+	if len(batches) == 1 && batches[0].Sel == nil {
+		return batches[0].Cols[c].Flatten()
+	}
+	return gatherVectors(want, batches, c, rows)
+}
+
+func checkKeyColumns(table *catalog.Table, keyCols []*columnar.Vector) error {
+	for k, v := range keyCols {
+		col := table.Columns[table.PrimaryKey[k]]
+		if v.NullCount() > 0 {
+			return sqlstate.New(sqlstate.NotNullViolation,
+				"null value in column %q of relation %q violates not-null constraint", col.Name, table.Name)
+		}
+		if v.Valid != nil {
+			c := *v // the vector may be the caller's
+			c.Valid = nil
+			keyCols[k] = &c
+		}
+		if !catalog.KeyableType(v.Type) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "column %q of type %s cannot be part of a primary key",
+				col.Name, catalog.TypeName(col.Type))
+		}
+	}
+	return nil
+}
+
+// layOut assigns chunks to parts and puts the metadata in front.
+// Chunk i is the bytes of arena up to ends[i].
+func layOut(meta *Meta, arena []byte, ends []int) *Segment {
+	refs := meta.refs()
+	chunks := make([][]byte, len(ends))
+	start := 0
+	for i, end := range ends {
+		chunks[i], start = arena[start:end], end
+	}
+	for i, c := range chunks {
+		refs[i].Size = uint32(len(c))
+		refs[i].Checksum = uint32(xxhash.Sum64(c))
+		meta.ChunkBytes += len(c)
+	}
+	// Positions are of fixed width, so the metadata's size is known before them.
+	meta.HeaderBytes = segmentHead + len(meta.append(nil)) + segmentSum
+	parts := [][]byte{make([]byte, meta.HeaderBytes, meta.HeaderBytes+min(meta.ChunkBytes, MaxPartBytes))}
+	for i, c := range chunks {
+		last := len(parts) - 1
+		if len(parts[last])+len(c) > MaxPartBytes && len(c) <= MaxPartBytes && len(parts[last]) > meta.HeaderBytes {
+			parts = append(parts, make([]byte, 0, min(meta.ChunkBytes, MaxPartBytes)))
+			last++
+		}
+		refs[i].Part = uint16(last)
+		refs[i].Offset = uint32(len(parts[last]))
+		if last == 0 {
+			refs[i].Offset -= uint32(meta.HeaderBytes)
+		}
+		for len(c) > 0 {
+			last = len(parts) - 1
+			n := min(len(c), max(MaxPartBytes-len(parts[last]), 0))
+			if n == 0 {
+				parts = append(parts, nil)
+				continue
+			}
+			parts[last] = append(parts[last], c[:n]...)
+			c = c[n:]
+		}
+	}
+	meta.Parts = len(parts)
+	head := binary.LittleEndian.AppendUint32(nil, segmentMagic)
+	head = append(head, segmentVersion)
+	body := meta.append(nil)
+	head = binary.LittleEndian.AppendUint32(head, uint32(len(body)))
+	head = append(head, body...)
+	head = binary.LittleEndian.AppendUint64(head, xxhash.Sum64(head))
+	copy(parts[0], head)
+	return &Segment{meta: meta, parts: parts}
+}
+
+// refs lists the chunk references in chunk order: columns, then the key index,
+// then the sketches.
+func (m *Meta) refs() []*ChunkRef {
+	refs := make([]*ChunkRef, 0, len(m.Columns)+2)
+	for i := range m.Columns {
+		refs = append(refs, &m.Columns[i].Chunk)
+	}
+	if m.Key != nil {
+		refs = append(refs, &m.Key.Chunk)
+	}
+	return append(refs, &m.Sketches)
+}
+
+const (
+	zoneMinExact = 1 << 0
+	zoneMaxExact = 1 << 1
+)
+
+// append appends the metadata record.
+func (m *Meta) append(dst []byte) []byte {
+	dst = binary.AppendUvarint(dst, uint64(m.Rows))
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(m.Parts))
+	dst = binary.AppendUvarint(dst, uint64(len(m.Columns)))
+	for i := range m.Columns {
+		c := &m.Columns[i]
+		dst = binary.AppendUvarint(dst, uint64(c.ID))
+		dst = binary.AppendUvarint(dst, uint64(c.Nulls))
+		var flags byte
+		if c.Zone.minExact {
+			flags |= zoneMinExact
+		}
+		if c.Zone.maxExact {
+			flags |= zoneMaxExact
+		}
+		dst = append(dst, flags)
+		dst = wire.AppendBytes(wire.AppendBytes(dst, c.Zone.min), c.Zone.max)
+		dst = appendBlockZones(dst, c.blocks)
+		dst = appendBlockNulls(dst, c.blockNulls)
+		dst = c.Chunk.append(dst)
+	}
+	dst = m.Sketches.append(dst)
+	if m.Key == nil {
+		return append(dst, 0)
+	}
+	flags := byte(1)
+	if m.Key.Sorted {
+		flags |= 2
+	}
+	dst = append(dst, flags)
+	dst = wire.AppendBytes(wire.AppendBytes(wire.AppendBytes(dst, m.Key.Min), m.Key.Max), m.Key.Duplicate)
+	return m.Key.Chunk.append(dst)
+}
+
+func (c ChunkRef) append(dst []byte) []byte {
+	dst = binary.LittleEndian.AppendUint16(dst, c.Part)
+	dst = binary.LittleEndian.AppendUint32(dst, c.Offset)
+	dst = binary.LittleEndian.AppendUint32(dst, c.Size)
+	return binary.LittleEndian.AppendUint32(dst, c.Checksum)
+}
+
+// DecodeMeta decodes the metadata at the start of a segment's first part. The result
+// does not alias part.
+func DecodeMeta(part []byte) (*Meta, error) {
+	if len(part) < segmentHead+segmentSum || binary.LittleEndian.Uint32(part) != segmentMagic {
+		return nil, fmt.Errorf("not a segment")
+	}
+	size := uint64(binary.LittleEndian.Uint32(part[5:]))
+	if size > uint64(len(part)-segmentHead-segmentSum) {
+		return nil, wire.ErrShort
+	}
+	end := segmentHead + int(size)
+	if xxhash.Sum64(part[:end]) != binary.LittleEndian.Uint64(part[end:]) {
+		return nil, fmt.Errorf("segment metadata fails its checksum")
+	}
+	if part[4] < firstSegmentVersion || part[4] > segmentVersion {
+		return nil, fmt.Errorf("%w: segment version %d, this release reads up to %d", wire.ErrVersion, part[4], segmentVersion)
+	}
+	m := &Meta{HeaderBytes: end + segmentSum}
+	r := wire.NewReader(append([]byte(nil), part[segmentHead:end]...))
+	m.read(r, part[4])
+	if err := r.Done(); err != nil {
+		return nil, fmt.Errorf("segment metadata: %w", err)
+	}
+	if m.Rows == 0 || m.Parts == 0 {
+		return nil, fmt.Errorf("segment of %d rows in %d parts", m.Rows, m.Parts)
+	}
+	for _, c := range m.refs() {
+		m.ChunkBytes += int(c.Size)
+	}
+	return m, nil
+}
+
+func (m *Meta) read(r *wire.Reader, version byte) {
+	const leastColumn = 4 + 14 // at least, bytes of a column's record
+	m.Rows = r.Count(MaxRows)
+	m.Parts = int(r.Uint32())
+	m.Columns = make([]ColumnMeta, r.Count(uint64(r.Len()/leastColumn)))
+	for i := range m.Columns {
+		c := &m.Columns[i]
+		c.ID = i + 1
+		if version > firstSegmentVersion {
+			c.ID = r.Count(math.MaxInt32)
+		}
+		c.Nulls = r.Count(uint64(m.Rows))
+		flags := r.Byte()
+		c.Zone = ZoneMap{min: r.Bytes(), max: r.Bytes(), minExact: flags&zoneMinExact != 0, maxExact: flags&zoneMaxExact != 0}
+		if version > firstSegmentVersion {
+			c.blocks = readBlockZones(r, m.Rows)
+		}
+		if version > secondSegmentVersion {
+			c.blockNulls = readBlockNulls(r, m.Rows)
+		}
+		c.Chunk = readChunkRef(r)
+	}
+	if version > firstSegmentVersion {
+		m.Sketches = readChunkRef(r)
+	}
+	m.frequent = version > thirdSegmentVersion
+	flags := r.Byte()
+	if flags == 0 {
+		return
+	}
+	m.Key = &KeyMeta{Sorted: flags&2 != 0, Min: r.Bytes(), Max: r.Bytes(), Duplicate: r.Bytes()}
+	m.Key.Chunk = readChunkRef(r)
+}
+
+func readChunkRef(r *wire.Reader) ChunkRef {
+	var c ChunkRef
+	if b := r.Take(2); b != nil {
+		c.Part = binary.LittleEndian.Uint16(b)
+	}
+	c.Offset, c.Size, c.Checksum = r.Uint32(), r.Uint32(), r.Uint32()
+	return c
+}
+
+// CheckTable returns an error if the segment cannot belong to any version of the
+// table. It accepts other versions because replicas learn of a schema change at
+// different log entries.
+func (m *Meta) CheckTable(table *catalog.Table) error {
+	fits := (m.Key != nil) == (len(table.PrimaryKey) > 0)
+	for _, c := range table.PrimaryKey {
+		fits = fits && m.ColumnIndex(table.ColumnID(c)) >= 0
+	}
+	if !fits {
+		return fmt.Errorf("a segment of %d columns does not fit table %s", len(m.Columns), table.QualifiedName())
+	}
+	return nil
+}
+
+// ColumnIndex returns the index in Columns of the column with an id, or -1.
+func (m *Meta) ColumnIndex(id int) int {
+	if id > 0 && id <= len(m.Columns) && m.Columns[id-1].ID == id {
+		return id - 1
+	}
+	for i := range m.Columns {
+		if m.Columns[i].ID == id {
+			return i
+		}
+	}
+	return -1
+}
+
+// SameColumns reports whether two segments have the same columns in the same order.
+func (m *Meta) SameColumns(o *Meta) bool {
+	if len(m.Columns) != len(o.Columns) {
+		return false
+	}
+	for i := range m.Columns {
+		if m.Columns[i].ID != o.Columns[i].ID {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,82 @@
+package storage
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"skein/storage/internal/kv"
+	"skein/storage/internal/wire"
+)
+
+// Keys of a tablet's space, after the epoch:
+//
+//	'a'                    applied index and counters
+//	'f' number             a finished transaction and its result, by log order
+//	'h'                    the horizon: the oldest readable timestamp (local)
+//	'm' first row          a committed segment
+//	'd' segment [page]     rows deleted from a segment: all, or of one page
+//	'p' segment part       the bytes of a segment, as replicated
+//	'w' txn 0 number       what a prepared transaction's keys decided
+//	'x' txn                a prepared transaction
+//	'y' txn 0 seq          a staged segment
+//	'z' txn 0 seq          a staged list of rows to delete
+//
+// Numbers are big endian, so keys sort by them.
+const (
+	keyDeletes      = 'd'
+	keyFinished     = 'f'
+	keyHorizon      = 'h'
+	keyManifest     = 'm'
+	keyPart         = kv.PartTag
+	keyDecided      = 'w'
+	keyPrepared     = 'x'
+	keyStaged       = 'y'
+	keyStagedDelete = 'z'
+
+	// localSegment marks the ids of segments that compaction made; all others
+	// are numbered by the log.
+	localSegment = 1 << 63
+)
+
+func manifestKey(firstRow uint64) []byte {
+	return append([]byte{keyManifest}, wire.BigEndian64(firstRow)...)
+}
+
+func partKey(segment uint64, part int) []byte {
+	return binary.BigEndian.AppendUint16(append([]byte{keyPart}, wire.BigEndian64(segment)...), uint16(part))
+}
+
+func stagedKey(txn string, seq uint32) []byte {
+	k := append([]byte{keyStaged}, txn...)
+	return binary.BigEndian.AppendUint32(append(k, 0), seq)
+}
+
+func stagedDeleteKey(txn string, seq uint32) []byte {
+	k := append([]byte{keyStagedDelete}, txn...)
+	return binary.BigEndian.AppendUint32(append(k, 0), seq)
+}
+
+func decidedKey(txn string, number uint32) []byte {
+	k := append([]byte{keyDecided}, txn...)
+	return binary.BigEndian.AppendUint32(append(k, 0), number)
+}
+
+// txnAndNumber splits the keys of the two above and of stagedKey.
+func txnAndNumber(key []byte) (txn string, number uint32, err error) {
+	if len(key) < 6 {
+		return "", 0, fmt.Errorf("key of %d bytes with a transaction and a number", len(key))
+	}
+	return string(key[1 : len(key)-5]), binary.BigEndian.Uint32(key[len(key)-4:]), nil
+}
+
+func deletesKey(segment uint64) []byte {
+	return append([]byte{keyDeletes}, wire.BigEndian64(segment)...)
+}
+
+func deletePageKey(segment uint64, page int) []byte {
+	return binary.BigEndian.AppendUint16(deletesKey(segment), uint16(page))
+}
+
+func preparedKey(txn string) []byte { return append([]byte{keyPrepared}, txn...) }
+
+func finishedKey(n uint64) []byte { return append([]byte{keyFinished}, wire.BigEndian64(n)...) }

@@ -1,0 +1,105 @@
+package storage
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"skein/catalog"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/vectortest"
+)
+
+// sharesOf are the frequent values of column c1 and their percentages.
+func sharesOf(t *testing.T, tab *Tablet) map[int64]int {
+	t.Helper()
+	st := mustSnapshot(t, tab, 1<<60).Stats()
+	shares := make(map[int64]int)
+	for i, f := range st.Columns[1].Frequent {
+		if i > 0 && f.Rows > st.Columns[1].Frequent[i-1].Rows {
+			t.Error("a value is more frequent than the one before")
+		}
+		shares[catalog.KeyValue(catalog.BigInt, f.Key).(int64)] = int((100*f.Rows + st.Rows/2) / st.Rows)
+	}
+	return shares
+}
+
+// Segments have values of their own and in common; what is frequent in all of them
+// together is kept when they are merged, and when the store is opened again.
+func TestFrequentValuesOfTablet(t *testing.T) {
+	dir := t.TempDir()
+	s := openQuiet(t, dir, Options{CompactAfter: 2})
+	tab := mustTablet(t, s, vectortest.IntsTable())
+	const segments, rows = 8, 2000
+	for n := range int64(segments) {
+		values := vectortest.Sequence(1_000_000+n*rows, rows)
+		for i := range values {
+			switch {
+			case i%10 < 4:
+				values[i] = 7
+			case i%10 == 4:
+				values[i] = 100 + n // a tenth of one segment, not much of all
+			case i%20 == 9 && n == 0:
+				values[i] = 50 // less than a hundredth of all
+			}
+		}
+		insert(t, tab, fmt.Sprint(n), uint64(n+1), vectortest.BatchOf(vectortest.Ints(vectortest.Sequence(n*rows, rows)...), vectortest.Ints(values...)))
+	}
+	if shares := sharesOf(t, tab); len(shares) != 1+segments || shares[7] < 36 || shares[7] > 44 || shares[100] != 1 {
+		t.Errorf("eight segments: %v", shares)
+	}
+	settle(t, tab)
+	if n := len(tab.view.Load().manifest); n != 1 {
+		t.Fatalf("%d segments after compaction", n)
+	}
+	if shares := sharesOf(t, tab); len(shares) != 1 || shares[7] < 36 || shares[7] > 44 {
+		t.Errorf("after they were merged: %v", shares)
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	tab = mustTablet(t, openQuiet(t, dir, Options{}), vectortest.IntsTable())
+	if shares := sharesOf(t, tab); len(shares) != 1 || shares[7] < 36 || shares[7] > 44 {
+		t.Errorf("after it was opened again: %v", shares)
+	}
+	mustOutcome(t, tab, Committed, Commit{Txn: "gone", Timestamp: 100, InlineDelete: []uint64{1, 2, 3}})
+	st := mustSnapshot(t, tab, 100).Stats()
+	if f := st.Columns[1].Frequent[0]; f.Rows > st.Rows/2 || f.Rows < st.Rows/3 {
+		t.Errorf("%d rows of %d", f.Rows, st.Rows)
+	}
+}
+
+// Where most rows have been replaced the values of the old ones are forgotten.
+func TestFrequentValuesAreReplaced(t *testing.T) {
+	s := openQuiet(t, t.TempDir(), Options{})
+	tab := mustTablet(t, s, vectortest.IntsTable())
+	fill := func(txn string, ts uint64, value int64) {
+		insert(t, tab, txn, ts, vectortest.BatchOf(vectortest.Ints(vectortest.Sequence(0, 1000)...), vectortest.Ints(slices.Repeat([]int64{value}, 1000)...)))
+	}
+	for i := range uint64(5) {
+		fill(fmt.Sprint("fill", i), 2*i+1, int64(i))
+		shares := sharesOf(t, tab)
+		if shares[int64(i)] < 50 || len(shares) > 2 {
+			t.Errorf("after %d replacements: %v", i, shares)
+		}
+		mustOutcome(t, tab, Committed, Truncate{Txn: fmt.Sprint("empty", i), Timestamp: 2*i + 2})
+		if got := mustSnapshot(t, tab, 1<<60).Stats().Columns[1].Frequent; got != nil {
+			t.Errorf("an empty tablet has %v", got)
+		}
+	}
+}
+
+// What is remembered of a column has a bound, and the most frequent stay.
+func TestRememberedValuesAreBounded(t *testing.T) {
+	var sum []FrequentValue
+	for i := range uint64(1000) {
+		more := []FrequentValue{{Key: []byte("often"), Rows: 3}, {Key: fmt.Append(nil, "other ", i), Rows: 10}}
+		sum = segment.MergeMostCommon(sum, more, rememberedFrequent)
+		if len(sum) > rememberedFrequent {
+			t.Fatalf("%d values", len(sum))
+		}
+	}
+	if string(sum[0].Key) != "often" || sum[0].Rows != 3000 {
+		t.Errorf("%s has %d rows", sum[0].Key, sum[0].Rows)
+	}
+}
