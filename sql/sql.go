@@ -19,10 +19,7 @@ type (
 	Catalog = bind.Catalog
 	// BoundStatement is a bound statement with the types of its parameters.
 	BoundStatement = bind.Bound
-	// Bound is one of *Query, *Insert, *Update, *Delete, *Truncate,
-	// *CreateTable, *AlterTable, *DropTable, *CreateSchema, *DropSchema, *CreateUser,
-	// *AlterUser, *DropUser, *Set,
-	// *Show, *Call, *Explain.
+	// Bound is a bound statement of any type. Package bind declares the types.
 	Bound = bind.Statement
 	// Query is a bound SELECT or VALUES, or what describes or lists what there is.
 	Query = bind.Query

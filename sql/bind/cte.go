@@ -1,12 +1,13 @@
 package bind
 
 import (
-	"slices"
-
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -46,27 +47,27 @@ func (b *binder) with(w *pgquery.WithClause) (restore func(), err error) {
 	if w == nil {
 		return restore, nil
 	}
-	if err := b.onlyFields(w, "ctes", "recursive"); err != nil {
+	if err := b.OnlyFields(w, "ctes", "recursive"); err != nil {
 		return restore, err
 	}
 	named := make(map[string]bool, len(w.Ctes))
 	entries := make([]*cte, len(w.Ctes))
 	for i, n := range w.Ctes {
 		c := n.GetCommonTableExpr()
-		if err := b.onlyFields(c, "ctename", "aliascolnames", "ctequery", "ctematerialized", "cterecursive", "cterefcount"); err != nil {
+		if err := b.OnlyFields(c, "ctename", "aliascolnames", "ctequery", "ctematerialized", "cterecursive", "cterefcount"); err != nil {
 			return restore, err
 		}
 		if named[c.Ctename] {
-			return restore, b.errorAt(sqlstate.DuplicateAlias, c.Location, "the WITH query name %q is used more than once", c.Ctename)
+			return restore, b.ErrorAt(sqlstate.DuplicateAlias, c.Location, "the WITH query name %q is used more than once", c.Ctename)
 		}
 		named[c.Ctename] = true
 		sel := c.Ctequery.GetSelectStmt()
 		if sel == nil {
-			return restore, b.refuseNode(c.Ctequery, "WITH over ")
+			return restore, b.UnsupportedNode(c.Ctequery, "WITH over ")
 		}
 		entries[i] = &cte{
-			name: c.Ctename, query: sel, columns: stringsOf(c.Aliascolnames), location: c.Location,
-			mode: c.Ctematerialized, frame: b.frame, recursive: w.Recursive,
+			name: c.Ctename, query: sel, columns: syntax.Strings(c.Aliascolnames), location: c.Location,
+			mode: c.Ctematerialized, frame: b.scalar.frame, recursive: w.Recursive,
 		}
 	}
 	visible := append(outer[:len(outer):len(outer)], entries...)
@@ -98,47 +99,20 @@ func (b *binder) bindCTE(c *cte) error {
 	}
 	c.state = cteBound
 	_, recursive := out.node.(*planner.Recursive)
-	if correlated(out.node) || c.mode == pgquery.CTEMaterialize_CTEMaterializeNever && !recursive {
+	if decorrelate.Correlated(out.node) || c.mode == pgquery.CTEMaterialize_CTEMaterializeNever && !recursive {
 		return nil
 	}
-	c.common = b.newCommon(c.name, firstColumns(out.node, len(out.fields)))
+	c.common = b.build.NewCTE(c.name, ir.FirstColumns(out.node, len(out.fields)))
 	c.common.Keep = c.mode == pgquery.CTEMaterialize_CTEMaterializeAlways
 	c.fields = out.fields
 	return nil
 }
 
-// newCommon makes a common table of a node that does not refer to any query
-// around it.
-func (b *binder) newCommon(name string, node planner.Node) *planner.Common {
-	c := &planner.Common{ID: b.newCommonID(), Name: name, Input: node}
-	b.commons = append(b.commons, c)
-	return c
-}
-
-// commonInput is what a scan of a common table reads.
-func (b *binder) commonInput(n *planner.CommonScan) planner.Node {
-	at := slices.IndexFunc(b.commons, func(c *planner.Common) bool { return c.ID == n.ID })
-	return b.commons[at].Input
-}
-
-func (b *binder) newCommonID() planner.CommonID {
-	b.commonIDs++
-	return b.commonIDs
-}
-
-// withCommons puts the statement's common tables around its plan.
-func (b *binder) withCommons(node planner.Node) planner.Node {
-	if len(b.commons) == 0 {
-		return node
-	}
-	return &planner.With{Commons: b.commons, Main: node}
-}
-
 // cteQuery binds the text of a WITH query.
 func (b *binder) cteQuery(c *cte) (*output, error) {
-	visible, frame, state := b.ctes, b.frame, c.state
-	b.ctes, b.frame, c.state = c.outer, c.frame, cteBinding
-	defer func() { b.ctes, b.frame, c.state = visible, frame, state }()
+	visible, frame, state := b.ctes, b.scalar.frame, c.state
+	b.ctes, b.scalar.frame, c.state = c.outer, c.frame, cteBinding
+	defer func() { b.ctes, b.scalar.frame, c.state = visible, frame, state }()
 	var out *output
 	recursive, err := b.isRecursive(c)
 	switch {
@@ -158,7 +132,7 @@ func (b *binder) cteQuery(c *cte) (*output, error) {
 // renameFields applies the column list of a WITH query.
 func (b *binder) renameFields(c *cte, fields []arrow.Field) error {
 	if len(c.columns) > len(fields) {
-		return b.errorAt(sqlstate.InvalidColumnReference, c.location,
+		return b.ErrorAt(sqlstate.InvalidColumnReference, c.location,
 			"%q has %d columns, but %d names are given", c.name, len(fields), len(c.columns))
 	}
 	for i, name := range c.columns {
@@ -172,7 +146,7 @@ func (b *binder) cteReference(c *cte, r *pgquery.RangeVar) (*source, error) {
 	rel := &relation{alias: c.name, location: r.Location}
 	if c.state == cteBinding {
 		if c.working == nil {
-			return nil, b.unsupported(r.Location, "mutual recursion between WITH queries")
+			return nil, b.Unsupported(r.Location, "mutual recursion between WITH queries")
 		}
 		return b.subquery(c.working.scan(), rel, r.Alias)
 	}

@@ -1,13 +1,46 @@
 package bind
 
 import (
+	"context"
+
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
+
+// exprBinder binds the scalar expressions of one statement.
+type exprBinder struct {
+	*syntax.Reporter
+	ctx          context.Context
+	session      Session
+	types        *typecheck.Checker
+	build        *ir.Builder
+	bindSubquery subqueryBinder // may be nil if no exprContext allows subqueries
+
+	frame *frame // of the subquery that is being bound; nil outside
+	bound int    // expressions so far
+	clock bool   // an expression reads the time of execution
+}
+
+// subqueryBinder binds the SELECT of a subquery in an expression.
+type subqueryBinder func(stmt *pgquery.SelectStmt, location int32) (*output, error)
+
+func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, params []arrow.DataType, subquery subqueryBinder) *exprBinder {
+	report := syntax.NewReporter(stmt)
+	build := ir.NewBuilder(report)
+	return &exprBinder{
+		Reporter: report, ctx: ctx, session: session, build: build, bindSubquery: subquery,
+		types: typecheck.New(report, build, session.Zone, params),
+	}
+}
 
 // exprContext is where an expression stands.
 type exprContext struct {
@@ -30,20 +63,20 @@ type exprContext struct {
 }
 
 // expr binds a scalar expression. The result may be untyped.
-func (b *binder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error) {
+func (b *exprBinder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error) {
 	if err := b.step(1); err != nil {
 		return nil, err
 	}
 	switch e := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
 		if c.noColumns != "" {
-			return nil, b.errorAt(sqlstate.InvalidColumnReference, e.ColumnRef.Location, "%s must not refer to columns", c.noColumns)
+			return nil, b.ErrorAt(sqlstate.InvalidColumnReference, e.ColumnRef.Location, "%s must not refer to columns", c.noColumns)
 		}
 		return b.columnRef(e.ColumnRef, c.scope)
 	case *pgquery.Node_AConst:
 		return b.constant(e.AConst)
 	case *pgquery.Node_ParamRef:
-		return b.param(e.ParamRef)
+		return b.types.Param(e.ParamRef)
 	case *pgquery.Node_AExpr:
 		return b.operator(e.AExpr, c)
 	case *pgquery.Node_BoolExpr:
@@ -72,12 +105,12 @@ func (b *binder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error) {
 	case *pgquery.Node_SubLink:
 		return b.sublink(e.SubLink, c)
 	case *pgquery.Node_SetToDefault:
-		return nil, b.errorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "DEFAULT is not allowed here")
+		return nil, b.ErrorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "DEFAULT is not allowed here")
 	}
-	return nil, b.refuseNode(n, "")
+	return nil, b.UnsupportedNode(n, "")
 }
 
-func (b *binder) exprs(nodes []*pgquery.Node, c *exprContext) ([]planner.Expr, error) {
+func (b *exprBinder) exprs(nodes []*pgquery.Node, c *exprContext) ([]planner.Expr, error) {
 	out := make([]planner.Expr, len(nodes))
 	for i, n := range nodes {
 		var err error
@@ -88,21 +121,7 @@ func (b *binder) exprs(nodes []*pgquery.Node, c *exprContext) ([]planner.Expr, e
 	return out, nil
 }
 
-func (b *binder) param(p *pgquery.ParamRef) (planner.Expr, error) {
-	n := int(p.Number)
-	if n < 1 || n > parse.MaxParams {
-		return nil, b.errorAt(sqlstate.UndefinedParameter, p.Location, "there is no parameter $%d", n)
-	}
-	for len(b.params) < n {
-		b.params = append(b.params, nil)
-	}
-	if known := b.params[n-1]; known != nil {
-		return b.at(&planner.Param{Ordinal: n, DataType: known}, p.Location), nil
-	}
-	return b.at(&untyped{param: n}, p.Location), nil
-}
-
-func (b *binder) boolExpr(e *pgquery.BoolExpr, c *exprContext) (planner.Expr, error) {
+func (b *exprBinder) boolExpr(e *pgquery.BoolExpr, c *exprContext) (planner.Expr, error) {
 	args, err := b.exprs(e.Args, c)
 	if err != nil {
 		return nil, err
@@ -115,35 +134,35 @@ func (b *binder) boolExpr(e *pgquery.BoolExpr, c *exprContext) (planner.Expr, er
 		name = "NOT"
 	}
 	for i, a := range args {
-		if args[i], err = b.toBoolean(a, name); err != nil {
+		if args[i], err = b.types.ToBoolean(a, name); err != nil {
 			return nil, err
 		}
 	}
 	switch name {
 	case "AND":
-		return b.connect("and", args, e.Location), nil
+		return b.build.Combine("and", args, e.Location), nil
 	case "OR":
-		return b.connect("or", args, e.Location), nil
+		return b.build.Combine("or", args, e.Location), nil
 	}
-	return b.predicate("not", e.Location, args[0].Nullable(), args[0])
+	return b.build.Predicate("not", e.Location, args[0].Nullable(), args[0])
 }
 
-func (b *binder) nullTest(t *pgquery.NullTest, c *exprContext) (planner.Expr, error) {
+func (b *exprBinder) nullTest(t *pgquery.NullTest, c *exprContext) (planner.Expr, error) {
 	arg, err := b.expr(t.Arg, c)
 	if err != nil {
 		return nil, err
 	}
-	if arg, err = b.settled(arg); err != nil {
+	if arg, err = b.types.DefaultToText(arg); err != nil {
 		return nil, err
 	}
 	name := "is null"
 	if t.Nulltesttype == pgquery.NullTestType_IS_NOT_NULL {
 		name = "is not null"
 	}
-	return b.predicate(name, t.Location, false, arg)
+	return b.build.Predicate(name, t.Location, false, arg)
 }
 
-func (b *binder) booleanTest(t *pgquery.BooleanTest, c *exprContext) (planner.Expr, error) {
+func (b *exprBinder) booleanTest(t *pgquery.BooleanTest, c *exprContext) (planner.Expr, error) {
 	names := map[pgquery.BoolTestType]string{
 		pgquery.BoolTestType_IS_TRUE:        "is true",
 		pgquery.BoolTestType_IS_NOT_TRUE:    "is not true",
@@ -154,20 +173,20 @@ func (b *binder) booleanTest(t *pgquery.BooleanTest, c *exprContext) (planner.Ex
 	}
 	name, ok := names[t.Booltesttype]
 	if !ok {
-		return nil, b.unsupported(t.Location, "this test of a boolean")
+		return nil, b.Unsupported(t.Location, "this test of a boolean")
 	}
 	arg, err := b.expr(t.Arg, c)
 	if err != nil {
 		return nil, err
 	}
-	if arg, err = b.toBoolean(arg, "IS TRUE and its like"); err != nil {
+	if arg, err = b.types.ToBoolean(arg, "IS TRUE and its like"); err != nil {
 		return nil, err
 	}
-	return b.predicate(name, t.Location, false, arg)
+	return b.build.Predicate(name, t.Location, false, arg)
 }
 
-func (b *binder) typeCast(t *pgquery.TypeCast, c *exprContext) (planner.Expr, error) {
-	target, err := b.typeName(t.TypeName)
+func (b *exprBinder) typeCast(t *pgquery.TypeCast, c *exprContext) (planner.Expr, error) {
+	target, err := sqltype.Resolve(b.Reporter, t.TypeName)
 	if err != nil {
 		return nil, err
 	}
@@ -179,23 +198,23 @@ func (b *binder) typeCast(t *pgquery.TypeCast, c *exprContext) (planner.Expr, er
 	if location < 0 {
 		location = t.TypeName.Location
 	}
-	return b.explicitCast(arg, target, location)
+	return b.types.ExplicitCast(arg, target, location)
 }
 
 // variadic binds COALESCE, GREATEST and LEAST, whose arguments share one type.
-func (b *binder) variadic(name, shown string, nodes []*pgquery.Node, location int32, c *exprContext) (planner.Expr, error) {
+func (b *exprBinder) variadic(name, shown string, nodes []*pgquery.Node, location int32, c *exprContext) (planner.Expr, error) {
 	args, err := b.exprs(nodes, c)
 	if err != nil {
 		return nil, err
 	}
-	if args, _, err = b.unify(shown, args); err != nil {
+	if args, _, err = b.types.Unify(shown, args); err != nil {
 		return nil, err
 	}
-	return b.call(name, args, location)
+	return b.types.Call(name, args, location)
 }
 
 // caseExpr binds both forms of CASE as the searched one.
-func (b *binder) caseExpr(e *pgquery.CaseExpr, c *exprContext) (planner.Expr, error) {
+func (b *exprBinder) caseExpr(e *pgquery.CaseExpr, c *exprContext) (planner.Expr, error) {
 	shared := let{b: b}
 	var subject planner.Expr
 	var err error
@@ -203,7 +222,7 @@ func (b *binder) caseExpr(e *pgquery.CaseExpr, c *exprContext) (planner.Expr, er
 		if subject, err = b.expr(e.Arg, c); err != nil {
 			return nil, err
 		}
-		if subject, err = b.settled(subject); err != nil {
+		if subject, err = b.types.DefaultToText(subject); err != nil {
 			return nil, err
 		}
 		if err := b.repeatable(subject, e.Location, "the operand of CASE"); err != nil {
@@ -224,11 +243,11 @@ func (b *binder) caseExpr(e *pgquery.CaseExpr, c *exprContext) (planner.Expr, er
 	}
 	last := len(e.Args)
 	if e.Defresult == nil {
-		results[last] = b.at(&untyped{null: true}, e.Location)
+		results[last] = b.At(typecheck.UntypedNull(), e.Location)
 	} else if results[last], err = b.expr(e.Defresult, c); err != nil {
 		return nil, err
 	}
-	converted, common, err := b.unify("CASE", results)
+	converted, common, err := b.types.Unify("CASE", results)
 	if err != nil {
 		return nil, err
 	}
@@ -236,28 +255,61 @@ func (b *binder) caseExpr(e *pgquery.CaseExpr, c *exprContext) (planner.Expr, er
 		out.Whens[i].Then = converted[i]
 	}
 	out.Else, out.DataType = converted[last], common
-	return shared.around(b.at(out, e.Location)), nil
+	return shared.around(b.At(out, e.Location)), nil
 }
 
-func (b *binder) whenCondition(subject planner.Expr, when *pgquery.CaseWhen, c *exprContext) (planner.Expr, error) {
+func (b *exprBinder) whenCondition(subject planner.Expr, when *pgquery.CaseWhen, c *exprContext) (planner.Expr, error) {
 	cond, err := b.expr(when.Expr, c)
 	if err != nil {
 		return nil, err
 	}
 	if subject != nil {
-		return b.compare("=", subject, cond, when.Location)
+		return b.types.Compare("=", subject, cond, when.Location)
 	}
-	return b.toBoolean(cond, "CASE/WHEN")
+	return b.types.ToBoolean(cond, "CASE/WHEN")
 }
 
 // constantExpr binds an expression that must have a value now, of a type.
-func (b *binder) constantExpr(n *pgquery.Node, dt arrow.DataType, what string) (planner.Expr, error) {
+func (b *exprBinder) constantExpr(n *pgquery.Node, dt arrow.DataType, what string) (planner.Expr, error) {
 	e, err := b.expr(n, &exprContext{scope: &scope{}, clause: what, noColumns: what})
 	if err != nil {
 		return nil, err
 	}
-	if !isUntyped(e) && !implicit(e.Type(), dt) && !(isNumeric(e.Type()) && isNumeric(dt)) {
-		return nil, b.errorAt(sqlstate.DatatypeMismatch, locationOf(n), "%s must be of type %s, not %s", what, typesNamed(dt), typesNamed(e.Type()))
+	if !typecheck.IsUntyped(e) && !sqltype.Implicit(e.Type(), dt) && !(sqltype.IsNumeric(e.Type()) && sqltype.IsNumeric(dt)) {
+		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, syntax.Location(n), "%s must be of type %s, not %s", what, sqltype.JoinNames(dt), sqltype.JoinNames(e.Type()))
 	}
-	return b.convert(e, dt)
+	return b.types.Convert(e, dt)
+}
+
+// constant binds a constant of the grammar. Strings and NULL are untyped.
+func (b *exprBinder) constant(c *pgquery.A_Const) (planner.Expr, error) {
+	if c.Isnull {
+		return b.At(typecheck.UntypedNull(), c.Location), nil
+	}
+	switch v := c.Val.(type) {
+	case *pgquery.A_Const_Ival:
+		return b.At(&planner.Literal{Value: int64(v.Ival.Ival), DataType: catalog.Integer}, c.Location), nil
+	case *pgquery.A_Const_Boolval:
+		return b.At(&planner.Literal{Value: v.Boolval.Boolval, DataType: catalog.Boolean}, c.Location), nil
+	case *pgquery.A_Const_Sval:
+		return b.At(typecheck.UntypedString(v.Sval.Sval), c.Location), nil
+	case *pgquery.A_Const_Fval:
+		l, ok := sqltype.ParseNumber(v.Fval.Fval)
+		if !ok {
+			return nil, b.ErrorAt(sqlstate.NumericOutOfRange, c.Location,
+				"the number %s has more than %d digits", v.Fval.Fval, catalog.MaxDecimalPrecision).
+				WithHint("Write it with an exponent or as a string cast to double precision.")
+		}
+		return b.At(l, c.Location), nil
+	}
+	return nil, b.Unsupported(c.Location, "a bit string constant")
+}
+
+// repeatable refuses an expression that is going to be evaluated several times
+// where SQL means once, if that makes a difference.
+func (b *exprBinder) repeatable(e planner.Expr, location int32, what string) error {
+	if !ir.Volatile(e) {
+		return nil
+	}
+	return b.Unsupported(location, "a random value as %s", what).WithHint("Compute it in a subquery in FROM.")
 }

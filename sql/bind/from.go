@@ -1,11 +1,12 @@
 package bind
 
 import (
-	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -21,7 +22,7 @@ type source struct {
 // name for it.
 func (b *binder) from(items []*pgquery.Node) (*source, error) {
 	if len(items) == 0 {
-		return oneRow(), nil
+		return &source{node: ir.OneRow(), scope: &scope{}, width: 1}, nil
 	}
 	left, err := b.fromItem(items[0])
 	if err != nil {
@@ -51,18 +52,12 @@ func (b *binder) from(items []*pgquery.Node) (*source, error) {
 	return left, nil
 }
 
-func oneRow() *source {
-	fields := arrow.NewSchema([]arrow.Field{{Name: "", Type: catalog.Boolean}}, nil)
-	row := []planner.Expr{planner.BoolLiteral(true)}
-	return &source{node: &planner.Values{Fields: fields, Rows: [][]planner.Expr{row}}, scope: &scope{}, width: 1}
-}
-
 func (b *binder) fromItem(n *pgquery.Node) (*source, error) {
 	if err := b.ctx.Err(); err != nil {
 		return nil, err
 	}
 	if b.refs++; b.refs > MaxTableRefs {
-		return nil, b.errorAt(sqlstate.ProgramLimitExceeded, locationOf(n),
+		return nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n),
 			"the statement refers to tables more than %d times, counting inside its WITH queries", MaxTableRefs)
 	}
 	switch item := n.GetNode().(type) {
@@ -75,11 +70,11 @@ func (b *binder) fromItem(n *pgquery.Node) (*source, error) {
 	case *pgquery.Node_RangeFunction:
 		return b.rangeFunction(item.RangeFunction)
 	}
-	return nil, b.refuseNode(n, "")
+	return nil, b.UnsupportedNode(n, "")
 }
 
 func (b *binder) rangeVar(r *pgquery.RangeVar) (*source, error) {
-	if err := b.plainTable(r, "alias"); err != nil {
+	if err := b.CheckTableRef(r, "alias"); err != nil {
 		return nil, err
 	}
 	if r.Schemaname == "" {
@@ -106,25 +101,11 @@ func (b *binder) rangeVar(r *pgquery.RangeVar) (*source, error) {
 	return &source{scan, &scope{[]*relation{rel}, rel.columns}, len(projection)}, nil
 }
 
-// plainTable refuses what a table reference may say besides a name.
-func (b *binder) plainTable(r *pgquery.RangeVar, handled ...string) error {
-	if !r.Inh {
-		return b.unsupported(r.Location, "ONLY")
-	}
-	switch r.Relpersistence {
-	case "t":
-		return b.unsupported(r.Location, "a temporary table")
-	case "u":
-		return b.unsupported(r.Location, "an unlogged table")
-	}
-	return b.onlyFields(r, append(handled, "schemaname", "relname", "inh", "relpersistence")...)
-}
-
 // target looks up a table that the statement changes.
 func (b *binder) target(r *pgquery.RangeVar) (*catalog.Table, error) {
 	t, err := b.table(r)
 	if err == nil && t.System {
-		return nil, b.errorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: it can only be read", t.QualifiedName())
+		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: it can only be read", t.QualifiedName())
 	}
 	return t, err
 }
@@ -143,8 +124,8 @@ func (b *binder) table(r *pgquery.RangeVar) (*catalog.Table, error) {
 	if r.Schemaname != "" {
 		shown = r.Schemaname + "." + r.Relname
 	}
-	missing := b.errorAt(sqlstate.UndefinedTable, r.Location, "table %q does not exist", shown)
-	if near := nearest(r.Relname, b.tables.TableNames(b.ctx, schema)); near != "" {
+	missing := b.ErrorAt(sqlstate.UndefinedTable, r.Location, "table %q does not exist", shown)
+	if near := syntax.Suggest(r.Relname, b.tables.TableNames(b.ctx, schema)); near != "" {
 		missing = missing.WithHint("Perhaps you meant %q.", near)
 	}
 	return nil, missing
@@ -156,12 +137,12 @@ func (b *binder) applyAlias(rel *relation, alias *pgquery.Alias) error {
 		return nil
 	}
 	rel.alias, rel.schema = alias.Aliasname, ""
-	return b.renameColumns(rel, stringsOf(alias.Colnames))
+	return b.renameColumns(rel, syntax.Strings(alias.Colnames))
 }
 
 func (b *binder) renameColumns(rel *relation, names []string) error {
 	if len(names) > len(rel.columns) {
-		return b.errorAt(sqlstate.InvalidColumnReference, rel.location,
+		return b.ErrorAt(sqlstate.InvalidColumnReference, rel.location,
 			"%q has %d columns, but %d names are given", rel.alias, len(rel.columns), len(names))
 	}
 	for i, name := range names {
@@ -173,12 +154,12 @@ func (b *binder) renameColumns(rel *relation, names []string) error {
 // derived binds (SELECT ...) AS alias. It cannot see its siblings; with LATERAL,
 // it has none to see.
 func (b *binder) derived(r *pgquery.RangeSubselect) (*source, error) {
-	if err := b.onlyFields(r, "subquery", "alias", "lateral"); err != nil {
+	if err := b.OnlyFields(r, "subquery", "alias", "lateral"); err != nil {
 		return nil, err
 	}
 	sel := r.Subquery.GetSelectStmt()
 	if sel == nil {
-		return nil, b.refuseNode(r.Subquery, "")
+		return nil, b.UnsupportedNode(r.Subquery, "")
 	}
 	out, err := b.selectStmt(sel, nil)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sqlstate"
 )
 
@@ -34,7 +35,7 @@ func (g *grouping) node(input planner.Node) (planner.Node, error) {
 	plain := true
 	place := func(e planner.Expr, name string) int {
 		for i, known := range p.Exprs {
-			if equal(known, e) && !volatile(e) {
+			if ir.Equal(known, e) && !ir.Volatile(e) {
 				return i
 			}
 		}
@@ -118,26 +119,26 @@ func (g *grouping) rewrite(e planner.Expr) (planner.Expr, error) {
 	if err := g.b.ctx.Err(); err != nil {
 		return nil, err
 	}
-	location := g.b.where(e)
+	location := g.b.LocationOf(e)
 	for i, k := range g.keys {
-		if equal(k, e) {
-			return g.b.at(&planner.Column{Index: i, Name: g.names[i], DataType: k.Type(), Null: k.Nullable() || g.sets != nil}, location), nil
+		if ir.Equal(k, e) {
+			return g.b.At(&planner.Column{Index: i, Name: g.names[i], DataType: k.Type(), Null: k.Nullable() || g.sets != nil}, location), nil
 		}
 	}
 	switch x := e.(type) {
 	case *aggregateRef:
-		return g.b.at(&planner.Column{Index: g.firstCall() + x.index, Name: g.callNames[x.index], DataType: x.dt, Null: x.null}, location), nil
+		return g.b.At(&planner.Column{Index: g.firstCall() + x.index, Name: g.callNames[x.index], DataType: x.dt, Null: x.null}, location), nil
 	case *groupingRef:
 		return g.groupingValue(x)
 	case *planner.Column:
-		return nil, g.b.errorAt(sqlstate.GroupingError, location,
+		return nil, g.b.ErrorAt(sqlstate.GroupingError, location,
 			"column %q must appear in GROUP BY or be used in an aggregate function", g.qualified(x))
 	}
-	out, err := rebuild(e, g.rewrite)
+	out, err := ir.Rebuild(e, g.rewrite)
 	if err != nil {
 		return nil, err
 	}
-	return g.b.at(out, location), nil
+	return g.b.At(out, location), nil
 }
 
 // dependentKeys adds the columns of tables whose primary key is among the keys:
@@ -159,7 +160,7 @@ func (s *selection) dependentKeys(g *grouping, having planner.Expr) {
 		return
 	}
 	read := func(e planner.Expr) {
-		contains(e, func(x planner.Expr) bool {
+		ir.Contains(e, func(x planner.Expr) bool {
 			if c, ok := x.(*planner.Column); ok && free[c.Index] != "" {
 				g.add(c, free[c.Index])
 			}
@@ -205,7 +206,7 @@ func hasAggregate(e planner.Expr) bool {
 		return true
 	}
 	found := false
-	_, _ = rebuild(e, func(a planner.Expr) (planner.Expr, error) {
+	_, _ = ir.Rebuild(e, func(a planner.Expr) (planner.Expr, error) {
 		found = found || hasAggregate(a)
 		return a, nil
 	})

@@ -8,6 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -26,27 +28,25 @@ func (g *groupingRef) Nullable() bool { return false }
 // String is the function's name.
 func (g *groupingRef) String() string { return "grouping" }
 
-func (b *binder) groupingFunc(f *pgquery.GroupingFunc, c *exprContext) (planner.Expr, error) {
-	if c.aggregates == nil {
-		return nil, b.errorAt(sqlstate.GroupingError, f.Location, "GROUPING is not allowed in %s", c.clause)
-	}
-	if len(f.Args) > 31 {
-		return nil, b.errorAt(sqlstate.ProgramLimitExceeded, f.Location, "GROUPING takes at most 31 arguments")
-	}
-	args, err := b.exprs(f.Args, inAggregate(c))
-	if err != nil {
-		return nil, err
-	}
-	return b.at(&groupingRef{args}, f.Location), nil
+// Equal reports whether other is the same GROUPING call.
+func (g *groupingRef) Equal(other planner.Expr) bool {
+	y, ok := other.(*groupingRef)
+	return ok && slices.EqualFunc(g.args, y.args, ir.Equal)
+}
+
+// Rebuild returns a copy with the operands replaced.
+func (g *groupingRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
+	args, err := ir.RebuildList(g.args, replace)
+	return &groupingRef{args}, err
 }
 
 // groupingValue is the bits of the arguments that a row's grouping set lacks.
 func (g *grouping) groupingValue(r *groupingRef) (planner.Expr, error) {
 	keys := make([]int, len(r.args))
 	for i, a := range r.args {
-		keys[i] = slices.IndexFunc(g.keys, func(k planner.Expr) bool { return equal(k, a) })
+		keys[i] = slices.IndexFunc(g.keys, func(k planner.Expr) bool { return ir.Equal(k, a) })
 		if keys[i] < 0 {
-			return nil, g.b.errorAt(sqlstate.GroupingError, g.b.where(a), "arguments of GROUPING must be expressions of GROUP BY")
+			return nil, g.b.ErrorAt(sqlstate.GroupingError, g.b.LocationOf(a), "arguments of GROUPING must be expressions of GROUP BY")
 		}
 	}
 	if g.sets == nil {
@@ -118,7 +118,7 @@ func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.No
 	case len(filled) == 0:
 		return g.totals(a, p, empty)
 	}
-	p.Input = g.b.sharePlan(p.Input)
+	p.Input = g.b.decorrelator.Share(p.Input)
 	return &planner.Union{Branches: []planner.Node{g.expanded(a, p, setNumbers(filled)), g.totals(a, p, empty)}}
 }
 
@@ -218,10 +218,10 @@ func (s *selection) groupBy(g *grouping) error {
 // checkSets refuses count grouping sets over the keys bound so far if they exceed a limit.
 func (s *selection) checkSets(g *grouping, count int, n *pgquery.Node) error {
 	if count > maxGroupingSets {
-		return s.errorAt(sqlstate.ProgramLimitExceeded, locationOf(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)
+		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)
 	}
 	if count*len(g.keys) > maxGroupingKeys {
-		return s.errorAt(sqlstate.ProgramLimitExceeded, locationOf(n), "GROUP BY has %d grouping sets times %d keys, the limit is %d", count, len(g.keys), maxGroupingKeys).
+		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n), "GROUP BY has %d grouping sets times %d keys, the limit is %d", count, len(g.keys), maxGroupingKeys).
 			WithHint("Group by fewer keys.")
 	}
 	return nil
@@ -270,7 +270,7 @@ func (s *selection) groupingSets(g *grouping, n *pgquery.Node) ([][]int, error) 
 	count := len(set.Content) + 1
 	if set.Kind == pgquery.GroupingSetKind_GROUPING_SET_CUBE {
 		if len(set.Content) > 12 {
-			return nil, s.errorAt(sqlstate.ProgramLimitExceeded, set.Location, "CUBE takes at most 12 elements")
+			return nil, s.ErrorAt(sqlstate.ProgramLimitExceeded, set.Location, "CUBE takes at most 12 elements")
 		}
 		count = 1 << len(set.Content)
 	}

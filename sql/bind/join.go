@@ -4,6 +4,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -20,7 +23,7 @@ func (b *binder) cross(left, right *source) (*source, error) {
 // join binds a JOIN of any spelling. Unless before is nil, its first entry is
 // crossed with that.
 func (b *binder) join(j *pgquery.JoinExpr, before *source) (*source, error) {
-	if err := b.onlyFields(j, "jointype", "is_natural", "larg", "rarg", "using_clause", "quals"); err != nil {
+	if err := b.OnlyFields(j, "jointype", "is_natural", "larg", "rarg", "using_clause", "quals"); err != nil {
 		return nil, err
 	}
 	kind := planner.InnerJoin
@@ -33,7 +36,7 @@ func (b *binder) join(j *pgquery.JoinExpr, before *source) (*source, error) {
 	case pgquery.JoinType_JOIN_FULL:
 		kind = planner.FullJoin
 	default:
-		return nil, b.unsupported(fromLocation(j.Rarg), "this kind of join")
+		return nil, b.Unsupported(fromLocation(j.Rarg), "this kind of join")
 	}
 	left, err := b.firstItem(j.Larg, before)
 	if err != nil {
@@ -44,15 +47,15 @@ func (b *binder) join(j *pgquery.JoinExpr, before *source) (*source, error) {
 			return b.lateral(kind, left, r, j.Quals)
 		}
 		if kind != planner.InnerJoin && kind != planner.LeftJoin {
-			return nil, b.unsupported(fromLocation(j.Rarg), "LATERAL on the right of a RIGHT or FULL JOIN")
+			return nil, b.Unsupported(fromLocation(j.Rarg), "LATERAL on the right of a RIGHT or FULL JOIN")
 		}
-		return nil, b.unsupported(fromLocation(j.Rarg), "LATERAL in a join with USING or NATURAL")
+		return nil, b.Unsupported(fromLocation(j.Rarg), "LATERAL in a join with USING or NATURAL")
 	}
 	right, err := b.fromItem(j.Rarg)
 	if err != nil {
 		return nil, err
 	}
-	names := stringsOf(j.UsingClause)
+	names := syntax.Strings(j.UsingClause)
 	switch {
 	case j.IsNatural:
 		for _, c := range left.scope.columns {
@@ -92,7 +95,7 @@ func fromLocation(n *pgquery.Node) int32 {
 	if j := n.GetJoinExpr(); j != nil {
 		return fromLocation(j.Larg)
 	}
-	return locationOf(n)
+	return syntax.Location(n)
 }
 
 func (b *binder) joinOn(kind planner.JoinKind, left, right *source, quals *pgquery.Node) (*source, error) {
@@ -104,18 +107,22 @@ func (b *binder) joinOn(kind planner.JoinKind, left, right *source, quals *pgque
 	if err != nil {
 		return nil, err
 	}
-	plain, hard := splitSubqueries(conds)
+	plain, hard := decorrelate.SplitConditions(conds)
 	if len(hard) > 0 && kind != planner.InnerJoin {
-		return b.outerJoinOn(kind, left, right, s, plain, hard)
+		node, err := b.decorrelator.OuterJoin(kind, left.node, right.node, left.width, right.width, plain, hard)
+		if err != nil {
+			return nil, err
+		}
+		return &source{node, s.filledBy(kind, left.width), left.width + right.width}, nil
 	}
-	out := &source{b.joinOf(kind, left.node, right.node, plain), s.filledBy(kind, left.width), left.width + right.width}
+	out := &source{b.build.Join(kind, left.node, right.node, plain), s.filledBy(kind, left.width), left.width + right.width}
 	if len(hard) == 0 {
 		return out, nil
 	}
-	if out.node, err = b.filter(out.node, b.connect("and", hard, locationOf(quals))); err != nil {
+	if out.node, err = b.decorrelator.Filter(out.node, b.build.Combine("and", hard, syntax.Location(quals))); err != nil {
 		return nil, err
 	}
-	out.node = firstColumns(out.node, out.width)
+	out.node = ir.FirstColumns(out.node, out.width)
 	return out, nil
 }
 
@@ -124,156 +131,14 @@ func (b *binder) joinCondition(s *scope, quals *pgquery.Node, kind planner.JoinK
 	if quals == nil {
 		return nil, nil
 	}
-	cond, err := b.expr(quals, &exprContext{scope: s, clause: "JOIN conditions", subqueries: true})
+	cond, err := b.scalar.expr(quals, &exprContext{scope: s, clause: "JOIN conditions", subqueries: true})
 	if err != nil {
 		return nil, err
 	}
-	if cond, err = b.toBoolean(cond, "JOIN/ON"); err != nil {
+	if cond, err = b.types.ToBoolean(cond, "JOIN/ON"); err != nil {
 		return nil, err
 	}
-	return conjuncts(cond), nil
-}
-
-// outerJoinOn joins with subqueries in the condition of an outer join. One that
-// refers to a single side is computed there; for one that refers to both, the
-// pairs that match are found first and then joined to the rows that are kept.
-func (b *binder) outerJoinOn(kind planner.JoinKind, left, right *source, s *scope, plain, hard []planner.Expr) (*source, error) {
-	out := &source{nil, s.filledBy(kind, left.width), left.width + right.width}
-	sides := [2]planner.Node{left.node, right.node}
-	low := [2]int{0, left.width}
-	var both []planner.Expr
-	for _, c := range hard {
-		side := -1
-		for i, high := range [2]int{left.width, out.width} {
-			if readsOnly(c, low[i], high) {
-				side = i
-			}
-		}
-		if side < 0 {
-			both = append(both, c)
-			continue
-		}
-		node, value, err := b.attach(sides[side], shiftColumns(c, -low[side]))
-		if err != nil {
-			return nil, err
-		}
-		var at int
-		sides[side], at = withColumn(node, value)
-		// Columns behind a side's own are out of the way until the join is made.
-		plain = append(plain, &planner.Column{Index: outOfTheWay + side*outOfTheWay + at, Name: "condition", DataType: value.Type(), Null: value.Nullable()})
-	}
-	lw := width(sides[0])
-	for i, c := range plain {
-		plain[i] = mapColumns(c, func(c *planner.Column) planner.Expr {
-			switch {
-			case c.Index >= 2*outOfTheWay:
-				return moved(c, lw-2*outOfTheWay)
-			case c.Index >= outOfTheWay:
-				return moved(c, -outOfTheWay)
-			case c.Index >= left.width:
-				return moved(c, lw-left.width)
-			}
-			return c
-		})
-	}
-	if len(both) > 0 {
-		for i, c := range both {
-			both[i] = mapColumns(c, func(c *planner.Column) planner.Expr {
-				if c.Index >= left.width {
-					return moved(c, lw-left.width)
-				}
-				return c
-			})
-		}
-		node, err := b.matchedFirst(kind, sides[0], sides[1], plain, both)
-		if err != nil {
-			return nil, err
-		}
-		out.node = pickColumns(node, append(interval(0, left.width), interval(lw, lw+right.width)...))
-		return out, nil
-	}
-	joined := b.joinOf(kind, sides[0], sides[1], plain)
-	out.node = pickColumns(joined, append(interval(0, left.width), interval(lw, lw+right.width)...))
-	return out, nil
-}
-
-// outOfTheWay is beyond the ordinals of any join's columns.
-const outOfTheWay = 1 << 24
-
-// readsOnly reports whether an expression reads columns in [low, high) only.
-func readsOnly(e planner.Expr, low, high int) bool {
-	return !contains(e, func(x planner.Expr) bool {
-		c, ok := x.(*planner.Column)
-		return ok && (c.Index < low || c.Index >= high)
-	})
-}
-
-// pickColumns projects a node to some of its columns.
-func pickColumns(n planner.Node, columns []int) planner.Node {
-	schema := n.Schema()
-	p := &planner.Project{Input: n}
-	for _, c := range columns {
-		p.Exprs, p.Names = append(p.Exprs, planner.ColumnOf(schema, c)), append(p.Names, schema.Field(c).Name)
-	}
-	return p
-}
-
-// matchedFirst is a left or right join on conditions of which the last ones hold
-// subqueries over both sides: the rows of the kept side are numbered, the pairs
-// that match found by an inner join, and these joined to the kept rows by number.
-func (b *binder) matchedFirst(kind planner.JoinKind, left, right planner.Node, plain, hard []planner.Expr) (planner.Node, error) {
-	kept, width := left, width(left)
-	if kind == planner.RightJoin {
-		kept = right
-	}
-	if kind == planner.FullJoin || correlated(kept) {
-		return nil, b.unsupported(b.where(hard[0]), "a subquery over both sides of an outer join of this kind")
-	}
-	numbered := b.newCommon("", &planner.Window{Input: kept, Calls: []planner.WindowCall{rowNumber()}}).Scan()
-	own := kept.Schema().NumFields()
-	number := fieldColumn(own, numbered.Schema().Field(own))
-	if kind == planner.LeftJoin {
-		shift := func(c *planner.Column) planner.Expr {
-			if c.Index >= width {
-				return moved(c, 1)
-			}
-			return c
-		}
-		for i, c := range plain {
-			plain[i] = mapColumns(c, shift)
-		}
-		for i, c := range hard {
-			hard[i] = mapColumns(c, shift)
-		}
-		left = numbered
-	} else {
-		right = numbered
-	}
-	inner := b.joinOf(planner.InnerJoin, left, right, plain)
-	total := inner.Schema().NumFields()
-	matched, err := b.filter(inner, b.connect("and", hard, -1))
-	if err != nil {
-		return nil, err
-	}
-	matched = firstColumns(matched, total)
-	if kind == planner.LeftJoin {
-		key := planner.JoinKey{Left: own, Right: own}
-		join := &planner.Join{Kind: planner.LeftJoin, Left: numbered, Right: matched, On: []planner.JoinKey{key}}
-		return pickColumns(join, append(interval(0, own), interval(own+1+own+1, own+1+total)...)), nil
-	}
-	key := planner.JoinKey{Left: total - 1, Right: number.Index}
-	join := &planner.Join{Kind: planner.RightJoin, Left: matched, Right: numbered, On: []planner.JoinKey{key}}
-	return pickColumns(join, append(interval(0, width), interval(total, total+own)...)), nil
-}
-
-// firstColumns drops the columns behind the first width ones.
-func firstColumns(n planner.Node, width int) planner.Node {
-	p := identity(n)
-	if len(p.Exprs) == width {
-		return n
-	}
-	p.Exprs, p.Names = p.Exprs[:width], p.Names[:width]
-	return p
+	return ir.Conjuncts(cond), nil
 }
 
 // filledBy is the scope of a join of the given kind: the columns of a side that
@@ -315,7 +180,7 @@ func (b *binder) joinUsing(kind planner.JoinKind, left, right *source, names []s
 	used := make(map[string]bool, len(names))
 	for _, name := range names {
 		if used[name] {
-			return nil, b.errorAt(sqlstate.DuplicateColumn, location, "column %q is twice in USING", name)
+			return nil, b.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is twice in USING", name)
 		}
 		used[name] = true
 		l, err := b.usingColumn(left.scope.columns, name, "left", location)
@@ -327,14 +192,14 @@ func (b *binder) joinUsing(kind planner.JoinKind, left, right *source, names []s
 			return nil, err
 		}
 		r.index += left.width
-		equal, err := b.compare("=", b.column(l, location), b.column(r, location), location)
+		equal, err := b.types.Compare("=", b.scalar.column(l, location), b.scalar.column(r, location), location)
 		if err != nil {
 			return nil, err
 		}
 		conds = append(conds, equal)
 		pairs = append(pairs, [2]scopeColumn{l, r})
 	}
-	out := &source{b.joinOf(kind, left.node, right.node, conds), s.filledBy(kind, left.width), left.width + right.width}
+	out := &source{b.build.Join(kind, left.node, right.node, conds), s.filledBy(kind, left.width), left.width + right.width}
 	var merged []scopeColumn
 	for _, pair := range pairs {
 		column, err := b.mergedColumn(kind, out, pair[0], pair[1], location)
@@ -363,15 +228,15 @@ func (b *binder) mergedColumn(kind planner.JoinKind, out *source, l, r scopeColu
 		return l, nil
 	}
 	schema := out.node.Schema()
-	args, _, err := b.unify("USING", []planner.Expr{planner.ColumnOf(schema, l.index), planner.ColumnOf(schema, r.index)})
+	args, _, err := b.types.Unify("USING", []planner.Expr{planner.ColumnOf(schema, l.index), planner.ColumnOf(schema, r.index)})
 	if err != nil {
 		return scopeColumn{}, err
 	}
-	value, err := b.call("coalesce", args, location)
+	value, err := b.types.Call("coalesce", args, location)
 	if err != nil {
 		return scopeColumn{}, err
 	}
-	p := identity(out.node)
+	p := ir.Identity(out.node)
 	p.Exprs, p.Names = append(p.Exprs, value), append(p.Names, l.name)
 	out.node = p
 	out.width++
@@ -383,136 +248,102 @@ func (b *binder) usingColumn(columns []scopeColumn, name, side string, location 
 	case 1:
 		return matches[0], nil
 	case 0:
-		return scopeColumn{}, b.errorAt(sqlstate.UndefinedColumn, location, "column %q of USING does not exist in the %s table", name, side)
+		return scopeColumn{}, b.ErrorAt(sqlstate.UndefinedColumn, location, "column %q of USING does not exist in the %s table", name, side)
 	}
-	return scopeColumn{}, b.errorAt(sqlstate.AmbiguousColumn, location, "column %q of USING is ambiguous in the %s table", name, side)
+	return scopeColumn{}, b.ErrorAt(sqlstate.AmbiguousColumn, location, "column %q of USING is ambiguous in the %s table", name, side)
 }
 
-// joinSide is an input of a join under construction: its columns, then the
-// computed join keys.
-type joinSide struct {
-	node  planner.Node
-	exprs []planner.Expr
-	names []string
-	width int
-}
-
-func newJoinSide(s *source) *joinSide {
-	side := &joinSide{node: s.node, width: s.width}
-	schema := s.node.Schema()
-	for i, f := range schema.Fields() {
-		side.exprs = append(side.exprs, planner.ColumnOf(schema, i))
-		side.names = append(side.names, f.Name)
+// lateral binds LATERAL (SELECT ...) AS alias, which sees the FROM entries to
+// the left of it, and joins it to them. quals is the ON condition, nil for none.
+func (b *binder) lateral(kind planner.JoinKind, left *source, r *pgquery.RangeSubselect, quals *pgquery.Node) (*source, error) {
+	if err := b.OnlyFields(r, "lateral", "subquery", "alias"); err != nil {
+		return nil, err
 	}
-	return side
-}
-
-// key returns the ordinal of an expression over the side's own columns.
-func (s *joinSide) key(e planner.Expr) int {
-	if c, ok := e.(*planner.Column); ok {
-		return c.Index
+	sel := r.Subquery.GetSelectStmt()
+	if sel == nil {
+		return nil, b.UnsupportedNode(r.Subquery, "")
 	}
-	for i := s.width; i < len(s.exprs); i++ {
-		if equal(s.exprs[i], e) {
-			return i
-		}
-	}
-	s.exprs = append(s.exprs, e)
-	s.names = append(s.names, "join_key")
-	return len(s.exprs) - 1
-}
-
-func (s *joinSide) build() planner.Node {
-	if len(s.exprs) == s.width {
-		return s.node
-	}
-	return &planner.Project{Input: s.node, Exprs: s.exprs, Names: s.names}
-}
-
-// dropKeys projects a join to what it would be of its sides without keys.
-func dropKeys(join *planner.Join, l, r *joinSide) planner.Node {
-	p := &planner.Project{Input: join}
-	schema := join.Schema()
-	keep := func(at int) {
-		p.Exprs = append(p.Exprs, planner.ColumnOf(schema, at))
-		p.Names = append(p.Names, schema.Field(at).Name)
-	}
-	for i := range l.width {
-		keep(i)
-	}
-	switch join.Kind {
-	case planner.SemiJoin, planner.AntiJoin:
-	case planner.MarkJoin:
-		keep(len(l.exprs))
-	default:
-		for i := range r.width {
-			keep(len(l.exprs) + i)
-		}
-	}
-	if len(p.Exprs) == schema.NumFields() {
-		return join
-	}
-	return p
-}
-
-// splitEquality recognises x = y with x over the left and y over the right
-// columns, in either order, and returns them as join keys.
-func splitEquality(e planner.Expr, width int) (x, y planner.Expr, ok bool) {
-	call, isCall := e.(*planner.Call)
-	if !isCall || call.Func != "=" || len(call.Args) != 2 {
-		return nil, nil, false
-	}
-	if x, y, ok = planner.AsKeys(call.Args[0], call.Args[1]); !ok {
-		return nil, nil, false
-	}
-	if onSide(y, 0, width) {
-		x, y = y, x
-	}
-	return x, y, onSide(x, 0, width) && onSide(y, width, 1<<31)
-}
-
-// splitKey is splitEquality that also takes IS NOT DISTINCT FROM; safe says which
-// of both it is.
-func splitKey(e planner.Expr, width int) (x, y planner.Expr, safe, ok bool) {
-	if call, is := e.(*planner.Call); is && call.Func == "is not distinct from" && len(call.Args) == 2 {
-		x, y, ok = splitEquality(&planner.Call{Func: "=", Args: call.Args, DataType: call.DataType}, width)
-		return x, y, true, ok
-	}
-	x, y, ok = splitEquality(e, width)
-	return x, y, false, ok
-}
-
-// onSide reports whether an expression reads columns, all in [low, high).
-func onSide(e planner.Expr, low, high int) bool {
-	some, all := false, true
-	mapColumns(e, func(c *planner.Column) planner.Expr {
-		some = true
-		all = all && c.Index >= low && c.Index < high
-		return c
+	out, outer, err := b.scalar.nested(&exprContext{scope: left.scope, clause: "FROM"}, func() (*output, error) {
+		return b.selectStmt(sel, nil)
 	})
-	return some && all
-}
-
-// conjuncts splits a condition at its ANDs.
-func conjuncts(e planner.Expr) []planner.Expr {
-	call, ok := e.(*planner.Call)
-	if !ok || call.Func != "and" {
-		return []planner.Expr{e}
+	if err != nil {
+		return nil, err
 	}
-	var out []planner.Expr
-	for _, a := range call.Args {
-		out = append(out, conjuncts(a)...)
+	right, err := b.subquery(out, &relation{location: -1}, r.Alias)
+	if err != nil {
+		return nil, err
 	}
-	return out
-}
-
-func withoutTrue(conds []planner.Expr) []planner.Expr {
-	var out []planner.Expr
-	for _, c := range conds {
-		if l, ok := c.(*planner.Literal); ok && l.Value == true {
-			continue
+	if !decorrelate.Correlated(out.node) {
+		if quals == nil {
+			return b.cross(left, right)
 		}
-		out = append(out, c)
+		return b.joinOn(kind, left, right, quals)
 	}
-	return out
+	s, err := b.joined(left.scope, right.scope, left.width)
+	if err != nil {
+		return nil, err
+	}
+	conds, err := b.joinCondition(s, quals, kind)
+	if err != nil {
+		return nil, err
+	}
+	plain, hard := decorrelate.SplitConditions(conds)
+	if len(hard) > 0 && kind != planner.InnerJoin {
+		return nil, b.Unsupported(syntax.Location(quals), "a subquery in the condition of an outer join with LATERAL")
+	}
+	node, rows, pairs, err := b.decorrelator.Lateral(left.node, out.node, outer)
+	if err != nil {
+		return nil, err
+	}
+	joined := b.build.Join(kind, node, rows, append(pairs, plain...))
+	width := left.width + right.width
+	result := &source{ir.FirstColumns(joined, width), s.filledBy(kind, left.width), width}
+	if len(hard) == 0 {
+		return result, nil
+	}
+	if result.node, err = b.decorrelator.Filter(result.node, b.build.Combine("and", hard, syntax.Location(quals))); err != nil {
+		return nil, err
+	}
+	result.node = ir.FirstColumns(result.node, width)
+	return result, nil
+}
+
+// hasLateral reports whether a JOIN tree has a LATERAL entry, which may refer to
+// FROM entries before the tree.
+func hasLateral(n *pgquery.Node) bool {
+	if j := n.GetJoinExpr(); j != nil {
+		return hasLateral(j.Larg) || hasLateral(j.Rarg)
+	}
+	return n.GetRangeSubselect().GetLateral()
+}
+
+// startsFrom reports whether a JOIN tree keeps all rows of its first entry next
+// to those before it: then it may as well begin with these.
+func startsFrom(j *pgquery.JoinExpr) bool {
+	if len(j.UsingClause) > 0 || j.IsNatural || j.Jointype != pgquery.JoinType_JOIN_INNER && j.Jointype != pgquery.JoinType_JOIN_LEFT {
+		return false
+	}
+	inner := j.Larg.GetJoinExpr()
+	return inner == nil || startsFrom(inner)
+}
+
+// joined is the scope of left and right side by side.
+func (b *binder) joined(left, right *scope, width int) (*scope, error) {
+	out := &scope{
+		relations: append([]*relation(nil), left.relations...),
+		columns:   append([]scopeColumn(nil), left.columns...),
+	}
+	for _, r := range right.relations {
+		for _, l := range left.relations {
+			if r.alias != "" && l.alias == r.alias && (l.schema == r.schema || l.schema == "" || r.schema == "") {
+				return nil, b.ErrorAt(sqlstate.DuplicateAlias, r.location, "the table name %q is used more than once", r.alias).
+					WithHint("Give one of them another alias.")
+			}
+		}
+		out.relations = append(out.relations, &relation{
+			alias: r.alias, schema: r.schema, columns: shifted(r.columns, width), location: r.location, table: r.table,
+		})
+	}
+	out.columns = append(out.columns, shifted(right.columns, width)...)
+	return out, nil
 }

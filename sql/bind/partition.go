@@ -2,7 +2,6 @@ package bind
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -10,6 +9,9 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -26,7 +28,7 @@ func (c *creation) readOptions() error {
 	for _, n := range c.stmt.Options {
 		def := n.GetDefElem()
 		if _, twice := c.options.at[def.Defname]; twice {
-			return c.errorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
+			return c.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
 		}
 		c.options.at[def.Defname] = def.Location
 		if err := c.readOption(def); err != nil {
@@ -38,64 +40,32 @@ func (c *creation) readOptions() error {
 
 func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 	if def.Defnamespace != "" {
-		return c.unsupported(def.Location, "table option %s.%s", def.Defnamespace, def.Defname)
+		return c.Unsupported(def.Location, "table option %s.%s", def.Defnamespace, def.Defname)
 	}
 	switch def.Defname {
 	case "tablets":
-		c.options.tablets, err = c.intOption(def, 1, maxTablets)
+		c.options.tablets, err = c.IntOption(def, 1, maxTablets)
 	case "replicas":
-		c.options.replicas, err = c.intOption(def, 1, maxReplicas)
+		c.options.replicas, err = c.IntOption(def, 1, maxReplicas)
 	case "buckets":
-		c.options.buckets, err = c.intOption(def, 1, maxBuckets)
+		c.options.buckets, err = c.IntOption(def, 1, maxBuckets)
 	case "splits":
 		c.options.splits = def
 	case "auto_split":
 		var on bool
-		on, err = c.boolOption(def)
+		on, err = c.BoolOption(def)
 		c.table.ManualSplit = !on
 	case "partition_kind":
 		c.options.kind = def.GetArg().GetString_().GetSval()
 	default:
-		e := c.unsupported(def.Location, "table option %s", def.Defname)
+		e := c.Unsupported(def.Location, "table option %s", def.Defname)
 		known := []string{"tablets", "replicas", "buckets", "splits", "partition_kind", "auto_split"}
-		if near := nearest(def.Defname, known); near != "" {
+		if near := syntax.Suggest(def.Defname, known); near != "" {
 			return e.WithHint("Perhaps you meant %s.", near)
 		}
 		return e.WithHint("The options are %s.", strings.Join(known, ", "))
 	}
 	return err
-}
-
-func (b *binder) intOption(def *pgquery.DefElem, low, high int) (int, error) {
-	v := def.GetArg().GetInteger()
-	if v == nil || int(v.Ival) < low || int(v.Ival) > high {
-		return 0, b.errorAt(sqlstate.InvalidParameter, def.Location, "option %s must be an integer from %d to %d", def.Defname, low, high)
-	}
-	return int(v.Ival), nil
-}
-
-// boolOption reads an option such as EXPLAIN's: bare, or a boolean in any
-// spelling that PostgreSQL takes.
-func (b *binder) boolOption(def *pgquery.DefElem) (bool, error) {
-	if def.Arg == nil {
-		return true, nil
-	}
-	text := def.Arg.GetString_().GetSval()
-	switch v := def.Arg.GetNode().(type) {
-	case *pgquery.Node_Integer:
-		text = strconv.Itoa(int(v.Integer.Ival))
-	case *pgquery.Node_Boolean:
-		text = strconv.FormatBool(v.Boolean.Boolval)
-	case *pgquery.Node_TypeName: // as the grammar takes bare words that are not reserved
-		text = strings.Join(stringsOf(v.TypeName.Names), ".")
-	}
-	switch strings.ToLower(text) {
-	case "true", "on", "1":
-		return true, nil
-	case "false", "off", "0":
-		return false, nil
-	}
-	return false, b.errorAt(sqlstate.SyntaxError, def.Location, "option %s takes a boolean", def.Defname)
 }
 
 // partition decides how the table is cut. Without PARTITION BY a table is hashed on
@@ -130,7 +100,7 @@ func (c *creation) partition() error {
 
 // declared binds PARTITION BY HASH or RANGE (columns).
 func (c *creation) declared(spec *pgquery.PartitionSpec) error {
-	if err := c.onlyFields(spec, "strategy", "part_params"); err != nil {
+	if err := c.OnlyFields(spec, "strategy", "part_params"); err != nil {
 		return err
 	}
 	kind := catalog.Hash
@@ -139,12 +109,12 @@ func (c *creation) declared(spec *pgquery.PartitionSpec) error {
 	case pgquery.PartitionStrategy_PARTITION_STRATEGY_RANGE:
 		kind = catalog.Range
 	default:
-		return c.unsupported(spec.Location, "PARTITION BY LIST")
+		return c.Unsupported(spec.Location, "PARTITION BY LIST")
 	}
 	var names []string
 	for _, n := range spec.PartParams {
 		p := n.GetPartitionElem()
-		if err := c.onlyFields(p, "name"); err != nil {
+		if err := c.OnlyFields(p, "name"); err != nil {
 			return err
 		}
 		names = append(names, p.Name)
@@ -155,11 +125,11 @@ func (c *creation) declared(spec *pgquery.PartitionSpec) error {
 	}
 	for _, at := range columns {
 		column := &c.table.Columns[at]
-		if !isKeyType(column.Type) {
-			return c.unsupported(spec.Location, "column %q of type %s in PARTITION BY", column.Name, catalog.TypeName(column.Type))
+		if !sqltype.IsKey(column.Type) {
+			return c.Unsupported(spec.Location, "column %q of type %s in PARTITION BY", column.Name, catalog.TypeName(column.Type))
 		}
 		if len(c.table.PrimaryKey) > 0 && !slices.Contains(c.table.PrimaryKey, at) {
-			return c.errorAt(sqlstate.InvalidTableDefinition, spec.Location,
+			return c.ErrorAt(sqlstate.InvalidTableDefinition, spec.Location,
 				"partition column %q is not part of the primary key", column.Name).
 				WithHint("A key is checked within a tablet: add the column to the primary key, or partition by columns of the key.")
 		}
@@ -176,7 +146,7 @@ func (c *creation) partitionKind() error {
 	switch {
 	case c.options.kind == "":
 		if _, given := c.options.at["partition_kind"]; given {
-			return c.errorAt(sqlstate.InvalidParameter, location, "option partition_kind must be 'tenant' or 'time_range'")
+			return c.ErrorAt(sqlstate.InvalidParameter, location, "option partition_kind must be 'tenant' or 'time_range'")
 		}
 	case c.options.kind == string(catalog.Tenant) && p.Kind == catalog.Hash:
 		p.Kind = catalog.Tenant
@@ -185,10 +155,10 @@ func (c *creation) partitionKind() error {
 		case arrow.DATE32, arrow.TIMESTAMP:
 			p.Kind = catalog.TimeRange
 		default:
-			return c.errorAt(sqlstate.InvalidTableDefinition, location, "partition_kind 'time_range' needs a date or timestamp as first column")
+			return c.ErrorAt(sqlstate.InvalidTableDefinition, location, "partition_kind 'time_range' needs a date or timestamp as first column")
 		}
 	default:
-		return c.errorAt(sqlstate.InvalidParameter, location,
+		return c.ErrorAt(sqlstate.InvalidParameter, location,
 			"option partition_kind must be 'tenant' with PARTITION BY HASH, or 'time_range' with PARTITION BY RANGE")
 	}
 	return nil
@@ -204,7 +174,7 @@ func (c *creation) hashLayout() error {
 	}
 	c.out.Tablets = max(c.options.tablets, 1)
 	if c.out.Tablets > buckets {
-		return c.errorAt(sqlstate.InvalidParameter, c.options.at["tablets"], "%d tablets need at least as many buckets, not %d", c.out.Tablets, buckets)
+		return c.ErrorAt(sqlstate.InvalidParameter, c.options.at["tablets"], "%d tablets need at least as many buckets, not %d", c.out.Tablets, buckets)
 	}
 	c.out.Buckets = uint32(buckets)
 	c.table.Partitioning.Buckets = c.out.Buckets
@@ -221,7 +191,7 @@ func (c *creation) rangeLayout() error {
 	}
 	c.out.Tablets = len(c.out.Splits) + 1
 	if n := c.options.tablets; n != 0 && n != c.out.Tablets {
-		return c.errorAt(sqlstate.InvalidParameter, c.options.at["tablets"], "%d range tablets need %d splits, not %d", n, n-1, len(c.out.Splits)).
+		return c.ErrorAt(sqlstate.InvalidParameter, c.options.at["tablets"], "%d range tablets need %d splits, not %d", n, n-1, len(c.out.Splits)).
 			WithHint("Give the lowest key of every tablet but the first, as in WITH (splits = '1000, 2000').")
 	}
 	return nil
@@ -237,7 +207,7 @@ func (c *creation) wholeLayout() error {
 		}
 	}
 	if c.options.tablets > 1 {
-		return c.errorAt(sqlstate.InvalidParameter, c.options.at["tablets"], "a table that is not partitioned has one tablet").
+		return c.ErrorAt(sqlstate.InvalidParameter, c.options.at["tablets"], "a table that is not partitioned has one tablet").
 			WithHint("Declare a primary key, or PARTITION BY HASH (columns).")
 	}
 	c.out.Tablets = 1
@@ -246,7 +216,7 @@ func (c *creation) wholeLayout() error {
 
 func (c *creation) optionUnused(name, why string) error {
 	if location, given := c.options.at[name]; given {
-		return c.errorAt(sqlstate.InvalidParameter, location, "option %s does not apply: %s", name, why)
+		return c.ErrorAt(sqlstate.InvalidParameter, location, "option %s does not apply: %s", name, why)
 	}
 	return nil
 }
@@ -259,35 +229,35 @@ func (c *creation) readSplits() error {
 		return nil
 	}
 	if len(c.table.Partitioning.Columns) != 1 {
-		return c.unsupported(def.Location, "splits of more than one partition column")
+		return c.Unsupported(def.Location, "splits of more than one partition column")
 	}
 	list := def.GetArg().GetString_()
 	if list == nil {
-		return c.errorAt(sqlstate.InvalidParameter, def.Location, "option splits must be a string, as in splits = '1000, 2000'")
+		return c.ErrorAt(sqlstate.InvalidParameter, def.Location, "option splits must be a string, as in splits = '1000, 2000'")
 	}
 	column := &c.table.Columns[c.table.Partitioning.Columns[0]]
 	var last []byte
 	for text := range strings.SplitSeq(list.Sval, ",") {
-		e, err := c.settle(&untyped{text: strings.TrimSpace(text)}, column.Type)
+		e, err := c.types.Convert(typecheck.UntypedString(strings.TrimSpace(text)), column.Type)
 		if err != nil {
-			return c.place(err, def.Location)
+			return c.WithLocation(err, def.Location)
 		}
 		l, ok := e.(*planner.Literal)
 		if !ok {
-			return c.errorAt(sqlstate.InvalidParameter, def.Location, "split %q is not a constant", text)
+			return c.ErrorAt(sqlstate.InvalidParameter, def.Location, "split %q is not a constant", text)
 		}
 		key, err := catalog.AppendKeyValue(nil, column.Type, l.Value)
 		if err != nil {
-			return c.errorAt(sqlstate.InvalidParameter, def.Location, "split %q: %w", text, err)
+			return c.ErrorAt(sqlstate.InvalidParameter, def.Location, "split %q: %w", text, err)
 		}
 		if last != nil && string(key) <= string(last) {
-			return c.errorAt(sqlstate.InvalidParameter, def.Location, "splits must ascend: %s does not", l)
+			return c.ErrorAt(sqlstate.InvalidParameter, def.Location, "splits must ascend: %s does not", l)
 		}
 		last = key
 		c.out.Splits = append(c.out.Splits, l)
 	}
 	if len(c.out.Splits) >= maxTablets {
-		return c.errorAt(sqlstate.InvalidParameter, def.Location, "there are %d splits, the limit is %d", len(c.out.Splits), maxTablets-1)
+		return c.ErrorAt(sqlstate.InvalidParameter, def.Location, "there are %d splits, the limit is %d", len(c.out.Splits), maxTablets-1)
 	}
 	return nil
 }

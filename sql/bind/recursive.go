@@ -7,6 +7,9 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -29,14 +32,14 @@ func (b *binder) isRecursive(c *cte) (bool, error) {
 	if !c.recursive {
 		return false, nil
 	}
-	anywhere := &selfReferences{binder: b, name: c.name, counting: true}
+	anywhere := &selfReferences{Reporter: b.Reporter, name: c.name, counting: true}
 	_ = anywhere.search(c.query.ProtoReflect(), "")
 	if anywhere.count == 0 {
 		return false, nil
 	}
 	q := c.query
 	if q.Op != pgquery.SetOperation_SETOP_UNION {
-		return false, b.errorAt(sqlstate.InvalidRecursion, c.location,
+		return false, b.ErrorAt(sqlstate.InvalidRecursion, c.location,
 			"the recursive query %q must have the form: non-recursive term UNION [ALL] recursive term", c.name)
 	}
 	for clause, there := range map[string]bool{
@@ -44,10 +47,10 @@ func (b *binder) isRecursive(c *cte) (bool, error) {
 		"FOR UPDATE or FOR SHARE": len(q.LockingClause) > 0,
 	} {
 		if there {
-			return false, b.unsupported(c.location, "%s in a recursive query", clause)
+			return false, b.Unsupported(c.location, "%s in a recursive query", clause)
 		}
 	}
-	check := &selfReferences{binder: b, name: c.name}
+	check := &selfReferences{Reporter: b.Reporter, name: c.name}
 	if err := check.search(q.Larg.ProtoReflect(), "its non-recursive term"); err != nil {
 		return false, err
 	}
@@ -64,7 +67,7 @@ func (b *binder) isRecursive(c *cte) (bool, error) {
 
 // selfReferences looks for a WITH query's name in its own text.
 type selfReferences struct {
-	*binder
+	*syntax.Reporter
 	name     string
 	counting bool // wherever they are
 	count    int
@@ -124,9 +127,9 @@ func (s *selfReferences) reference(r *pgquery.RangeVar, place string) error {
 	case s.counting:
 		return nil
 	case place != "":
-		return s.errorAt(sqlstate.InvalidRecursion, r.Location, "the recursive reference to query %q must not be within %s", s.name, place)
+		return s.ErrorAt(sqlstate.InvalidRecursion, r.Location, "the recursive reference to query %q must not be within %s", s.name, place)
 	case s.count > 1:
-		return s.errorAt(sqlstate.InvalidRecursion, r.Location, "there must not be more than one recursive reference to query %q", s.name)
+		return s.ErrorAt(sqlstate.InvalidRecursion, r.Location, "there must not be more than one recursive reference to query %q", s.name)
 	}
 	return nil
 }
@@ -208,7 +211,7 @@ func (b *binder) recursion(c *cte) (*output, error) {
 		fields[i].Nullable = true
 		fields[i].Type = recursiveType(fields[i].Type)
 	}
-	c.working = &workingTable{id: b.newCommonID(), name: c.name, fields: fields}
+	c.working = &workingTable{id: b.build.NewCTEID(), name: c.name, fields: fields}
 	step, err := b.selectStmt(q.Rarg, typesOf(fields))
 	working := c.working
 	c.working = nil
@@ -216,7 +219,7 @@ func (b *binder) recursion(c *cte) (*output, error) {
 		return nil, err
 	}
 	if len(step.fields) != width {
-		return nil, b.errorAt(sqlstate.SyntaxError, c.location, "each UNION query must have the same number of columns")
+		return nil, b.ErrorAt(sqlstate.SyntaxError, c.location, "each UNION query must have the same number of columns")
 	}
 	node := &planner.Recursive{ID: working.id, Name: c.name, Distinct: !q.All, Fields: arrow.NewSchema(fields, nil)}
 	if node.Seed, err = b.asColumns(c, seed, fields); err != nil {
@@ -232,10 +235,10 @@ func (b *binder) recursion(c *cte) (*output, error) {
 // a DECIMAL gets all the digits that there may be before the point, and some more
 // behind it, for the rounds to come.
 func recursiveType(dt arrow.DataType) arrow.DataType {
-	if !isDecimal(dt) {
+	if !sqltype.IsDecimal(dt) {
 		return dt
 	}
-	return catalog.Decimal(catalog.MaxDecimalPrecision, max(int(asDecimal(dt).Scale), defaultScale))
+	return catalog.Decimal(catalog.MaxDecimalPrecision, max(int(sqltype.AsDecimal(dt).Scale), sqltype.DefaultScale))
 }
 
 func typesOf(fields []arrow.Field) []arrow.DataType {
@@ -251,14 +254,14 @@ func typesOf(fields []arrow.Field) []arrow.DataType {
 func (b *binder) asColumns(c *cte, rows *output, fields []arrow.Field) (planner.Node, error) {
 	p := &planner.Project{Input: rows.node}
 	for i, f := range rows.fields {
-		e := planner.Expr(fieldColumn(i, f))
-		if common, ok := commonType(f.Type, fields[i].Type); !ok || !isDecimal(common) && !arrow.TypeEqual(common, fields[i].Type) {
-			return nil, b.errorAt(sqlstate.DatatypeMismatch, c.location,
+		e := planner.Expr(ir.Column(i, f))
+		if common, ok := sqltype.Common(f.Type, fields[i].Type); !ok || !sqltype.IsDecimal(common) && !arrow.TypeEqual(common, fields[i].Type) {
+			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, c.location,
 				"column %d of the recursive query %q has type %s in its non-recursive term but %s in its recursive term",
 				i+1, c.name, catalog.TypeName(fields[i].Type), catalog.TypeName(f.Type)).
 				WithHint("Cast the column of the non-recursive term to the type that both can have.")
 		}
-		converted, err := b.convert(e, fields[i].Type)
+		converted, err := b.types.Convert(e, fields[i].Type)
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -36,27 +37,6 @@ type scope struct {
 	columns   []scopeColumn
 }
 
-// joined is the scope of left and right side by side.
-func (b *binder) joined(left, right *scope, width int) (*scope, error) {
-	out := &scope{
-		relations: append([]*relation(nil), left.relations...),
-		columns:   append([]scopeColumn(nil), left.columns...),
-	}
-	for _, r := range right.relations {
-		for _, l := range left.relations {
-			if r.alias != "" && l.alias == r.alias && (l.schema == r.schema || l.schema == "" || r.schema == "") {
-				return nil, b.errorAt(sqlstate.DuplicateAlias, r.location, "the table name %q is used more than once", r.alias).
-					WithHint("Give one of them another alias.")
-			}
-		}
-		out.relations = append(out.relations, &relation{
-			alias: r.alias, schema: r.schema, columns: shifted(r.columns, width), location: r.location, table: r.table,
-		})
-	}
-	out.columns = append(out.columns, shifted(right.columns, width)...)
-	return out, nil
-}
-
 func shifted(columns []scopeColumn, by int) []scopeColumn {
 	out := append([]scopeColumn(nil), columns...)
 	for i := range out {
@@ -65,8 +45,8 @@ func shifted(columns []scopeColumn, by int) []scopeColumn {
 	return out
 }
 
-func (b *binder) column(c scopeColumn, location int32) planner.Expr {
-	return b.at(&planner.Column{Index: c.index, Name: c.name, DataType: c.dt, Null: c.null}, location)
+func (b *exprBinder) column(c scopeColumn, location int32) planner.Expr {
+	return b.At(&planner.Column{Index: c.index, Name: c.name, DataType: c.dt, Null: c.null}, location)
 }
 
 // find returns the columns of a name, without those that are the same column.
@@ -81,10 +61,10 @@ func find(columns []scopeColumn, name string) []scopeColumn {
 }
 
 // columnRef resolves a possibly qualified column name.
-func (b *binder) columnRef(ref *pgquery.ColumnRef, s *scope) (planner.Expr, error) {
+func (b *exprBinder) columnRef(ref *pgquery.ColumnRef, s *scope) (planner.Expr, error) {
 	for _, f := range ref.Fields {
 		if f.GetString_() == nil {
-			return nil, b.unsupported(ref.Location, "* as a value")
+			return nil, b.Unsupported(ref.Location, "* as a value")
 		}
 	}
 	found, err := b.ownColumn(ref, s)
@@ -107,8 +87,8 @@ func (b *binder) columnRef(ref *pgquery.ColumnRef, s *scope) (planner.Expr, erro
 }
 
 // ownColumn resolves a column name within one query.
-func (b *binder) ownColumn(ref *pgquery.ColumnRef, s *scope) (planner.Expr, error) {
-	parts := stringsOf(ref.Fields)
+func (b *exprBinder) ownColumn(ref *pgquery.ColumnRef, s *scope) (planner.Expr, error) {
+	parts := syntax.Strings(ref.Fields)
 	if len(parts) == 1 {
 		return b.plainColumn(parts[0], s, ref.Location)
 	}
@@ -123,42 +103,42 @@ func (b *binder) ownColumn(ref *pgquery.ColumnRef, s *scope) (planner.Expr, erro
 	case 0:
 		return nil, b.noColumn(r.alias+"."+name, name, r.columns, ref.Location)
 	}
-	return nil, b.errorAt(sqlstate.AmbiguousColumn, ref.Location, "the column reference %q is ambiguous", r.alias+"."+name)
+	return nil, b.ErrorAt(sqlstate.AmbiguousColumn, ref.Location, "the column reference %q is ambiguous", r.alias+"."+name)
 }
 
-func (b *binder) plainColumn(name string, s *scope, location int32) (planner.Expr, error) {
+func (b *exprBinder) plainColumn(name string, s *scope, location int32) (planner.Expr, error) {
 	switch matches := find(s.columns, name); len(matches) {
 	case 1:
 		return b.column(matches[0], location), nil
 	case 0:
 	default:
-		return nil, b.errorAt(sqlstate.AmbiguousColumn, location, "the column reference %q is ambiguous", name).
+		return nil, b.ErrorAt(sqlstate.AmbiguousColumn, location, "the column reference %q is ambiguous", name).
 			WithHint("Qualify it with the name of its table.")
 	}
 	for _, r := range s.relations {
 		if r.alias == name {
-			return nil, b.unsupported(location, "a whole row as a value")
+			return nil, b.Unsupported(location, "a whole row as a value")
 		}
 	}
 	return nil, b.noColumn(name, name, s.columns, location)
 }
 
-func (b *binder) noColumn(shown, name string, columns []scopeColumn, location int32) error {
-	err := b.errorAt(sqlstate.UndefinedColumn, location, "column %q does not exist", shown)
+func (b *exprBinder) noColumn(shown, name string, columns []scopeColumn, location int32) error {
+	err := b.ErrorAt(sqlstate.UndefinedColumn, location, "column %q does not exist", shown)
 	names := make([]string, len(columns))
 	for i, c := range columns {
 		names[i] = c.name
 	}
-	if near := nearest(name, names); near != "" {
+	if near := syntax.Suggest(name, names); near != "" {
 		err = err.WithHint("Perhaps you meant %q.", near)
 	}
 	return err
 }
 
 // relation finds the FROM entry that [schema.]alias names.
-func (b *binder) relation(parts []string, s *scope, location int32) (*relation, error) {
+func (b *exprBinder) relation(parts []string, s *scope, location int32) (*relation, error) {
 	if len(parts) > 2 {
-		return nil, b.unsupported(location, "a column of another database")
+		return nil, b.Unsupported(location, "a column of another database")
 	}
 	alias := parts[len(parts)-1]
 	names := make([]string, 0, len(s.relations))
@@ -169,7 +149,7 @@ func (b *binder) relation(parts []string, s *scope, location int32) (*relation, 
 			continue
 		}
 		if found != nil {
-			return nil, b.errorAt(sqlstate.AmbiguousAlias, location, "table reference %q is ambiguous", alias).
+			return nil, b.ErrorAt(sqlstate.AmbiguousAlias, location, "table reference %q is ambiguous", alias).
 				WithHint("Qualify it with the schema, or give the tables aliases.")
 		}
 		found = r
@@ -177,8 +157,8 @@ func (b *binder) relation(parts []string, s *scope, location int32) (*relation, 
 	if found != nil {
 		return found, nil
 	}
-	err := b.errorAt(sqlstate.UndefinedTable, location, "there is no FROM entry for table %q", strings.Join(parts, "."))
-	if near := nearest(alias, names); near != "" {
+	err := b.ErrorAt(sqlstate.UndefinedTable, location, "there is no FROM entry for table %q", strings.Join(parts, "."))
+	if near := syntax.Suggest(alias, names); near != "" {
 		err = err.WithHint("Perhaps you meant %q.", near)
 	}
 	return nil, err
@@ -190,11 +170,11 @@ func (r *relation) in(schema string) bool {
 }
 
 // star expands * or alias.* into columns.
-func (b *binder) star(ref *pgquery.ColumnRef, s *scope) ([]scopeColumn, error) {
-	qualifier := stringsOf(ref.Fields[:len(ref.Fields)-1])
+func (b *exprBinder) star(ref *pgquery.ColumnRef, s *scope) ([]scopeColumn, error) {
+	qualifier := syntax.Strings(ref.Fields[:len(ref.Fields)-1])
 	if len(qualifier) == 0 {
 		if len(s.relations) == 0 {
-			return nil, b.errorAt(sqlstate.SyntaxError, ref.Location, "SELECT * without FROM has no columns")
+			return nil, b.ErrorAt(sqlstate.SyntaxError, ref.Location, "SELECT * without FROM has no columns")
 		}
 		return s.columns, nil
 	}

@@ -2,13 +2,48 @@ package bind
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
+
+func init() {
+	register((*binder).query)
+}
+
+// Query is a SELECT or VALUES statement, or one that describes or lists what there is.
+type Query struct {
+	Node planner.Node
+	// Schema is what the client is told and what must be streamed to it. It
+	// does not change when parameters get values, while Node's nullability may
+	// become stricter.
+	Schema *arrow.Schema
+}
+
+func (*Query) explainable() {}
+
+func (q *Query) substitute(s *substitution) (Statement, error) {
+	node, err := s.node(q.Node)
+	return &Query{Node: node, Schema: q.Schema}, err
+}
+
+func (b *binder) query(s *pgquery.SelectStmt) (*Query, error) {
+	out, err := b.selectStmt(s, nil)
+	if err != nil {
+		return nil, err
+	}
+	if len(out.fields) == 0 {
+		return nil, b.Unsupported(-1, "a SELECT without output columns")
+	}
+	return &Query{Node: b.build.WithCTEs(out.node), Schema: arrow.NewSchema(out.fields, nil)}, nil
+}
 
 // output is a bound query: its node and the columns it shows.
 type output struct {
@@ -40,12 +75,12 @@ type selection struct {
 // missing ones are text.
 func (b *binder) selectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*output, error) {
 	if stmt.Op != pgquery.SetOperation_SETOP_NONE {
-		if err := b.onlyFields(stmt, "op", "all", "larg", "rarg", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause"); err != nil {
+		if err := b.OnlyFields(stmt, "op", "all", "larg", "rarg", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause"); err != nil {
 			return nil, err
 		}
 		return b.setOperation(stmt, wanted)
 	}
-	if err := b.onlyFields(stmt, "distinct_clause", "target_list", "from_clause", "where_clause", "group_clause",
+	if err := b.OnlyFields(stmt, "distinct_clause", "target_list", "from_clause", "where_clause", "group_clause",
 		"having_clause", "values_lists", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause", "window_clause"); err != nil {
 		return nil, err
 	}
@@ -69,6 +104,14 @@ func (b *binder) selectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 	return s.bind(wanted)
 }
 
+// exprSubquery binds the SELECT of a subquery in an expression.
+func (b *binder) exprSubquery(stmt *pgquery.SelectStmt, location int32) (*output, error) {
+	if b.refs++; b.refs > MaxTableRefs {
+		return nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, location, "the statement has more than %d subqueries and table references", MaxTableRefs)
+	}
+	return b.selectStmt(stmt, nil)
+}
+
 // bind runs the clauses in the order of their meaning.
 func (s *selection) bind(wanted []arrow.DataType) (*output, error) {
 	if err := s.filterRows(); err != nil {
@@ -89,7 +132,7 @@ func (s *selection) bind(wanted []arrow.DataType) (*output, error) {
 	}
 	for i, t := range s.targets {
 		var err error
-		if s.node, s.targets[i].expr, err = s.attach(s.node, t.expr); err != nil {
+		if s.node, s.targets[i].expr, err = s.decorrelator.Attach(s.node, t.expr); err != nil {
 			return nil, err
 		}
 	}
@@ -97,7 +140,7 @@ func (s *selection) bind(wanted []arrow.DataType) (*output, error) {
 		return nil, err
 	}
 	for i, t := range s.targets {
-		folded, err := s.fold(t.expr)
+		folded, err := s.build.Fold(t.expr)
 		if err != nil {
 			return nil, err
 		}
@@ -109,7 +152,7 @@ func (s *selection) bind(wanted []arrow.DataType) (*output, error) {
 	}
 	s.project()
 	if distinct {
-		s.node = distinctRows(s.node, s.visible)
+		s.node = ir.Distinct(s.node, s.visible)
 	}
 	s.distinctOn()
 	return s.finish(s.visible)
@@ -130,7 +173,7 @@ func (s *selection) finish(visible int) (*output, error) {
 	if s.node, err = s.limit(s.stmt, s.node); err != nil {
 		return nil, err
 	}
-	if err := s.checkPlan(s.node); err != nil {
+	if err := s.decorrelator.CheckSize(s.node); err != nil {
 		return nil, err
 	}
 	schema := s.node.Schema()
@@ -151,14 +194,14 @@ func (s *selection) filterRows() error {
 	if s.stmt.WhereClause == nil {
 		return nil
 	}
-	cond, err := s.expr(s.stmt.WhereClause, &exprContext{scope: s.from.scope, clause: "WHERE", subqueries: true})
+	cond, err := s.scalar.expr(s.stmt.WhereClause, &exprContext{scope: s.from.scope, clause: "WHERE", subqueries: true})
 	if err != nil {
 		return err
 	}
-	if cond, err = s.toBoolean(cond, "WHERE"); err != nil {
+	if cond, err = s.types.ToBoolean(cond, "WHERE"); err != nil {
 		return err
 	}
-	s.node, err = s.filter(s.node, cond)
+	s.node, err = s.decorrelator.Filter(s.node, cond)
 	return err
 }
 
@@ -169,42 +212,42 @@ func (s *selection) selectList(wanted []arrow.DataType) error {
 			break
 		}
 		t := n.GetResTarget()
-		if err := s.onlyFields(t, "name", "val"); err != nil {
+		if err := s.OnlyFields(t, "name", "val"); err != nil {
 			return err
 		}
 		if ref, ok := isStar(t.Val); ok {
-			columns, err := s.star(ref, s.from.scope)
+			columns, err := s.scalar.star(ref, s.from.scope)
 			if err != nil {
 				return err
 			}
-			if err := s.step(len(columns)); err != nil {
+			if err := s.scalar.step(len(columns)); err != nil {
 				return err
 			}
 			for _, c := range columns {
-				s.targets = append(s.targets, target{s.column(c, ref.Location), c.name})
+				s.targets = append(s.targets, target{s.scalar.column(c, ref.Location), c.name})
 			}
 			continue
 		}
-		e, err := s.expr(t.Val, s.context)
+		e, err := s.scalar.expr(t.Val, s.context)
 		if err != nil {
 			return err
 		}
-		if at := len(s.targets); isUntyped(e) && at < len(wanted) && wanted[at] != nil {
-			e, err = s.convert(e, wanted[at])
+		if at := len(s.targets); typecheck.IsUntyped(e) && at < len(wanted) && wanted[at] != nil {
+			e, err = s.types.Convert(e, wanted[at])
 		} else {
-			e, err = s.settled(e)
+			e, err = s.types.DefaultToText(e)
 		}
 		if err != nil {
 			return err
 		}
 		name := t.Name
 		if name == "" {
-			name = outputName(t.Val)
+			name = syntax.ColumnName(t.Val)
 		}
 		s.targets = append(s.targets, target{e, name})
 	}
 	if len(s.targets) > maxOutputColumns {
-		return s.errorAt(sqlstate.ProgramLimitExceeded, locationOf(s.stmt.TargetList[0]), "the select list has more than %d columns", maxOutputColumns).
+		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(s.stmt.TargetList[0]), "the select list has more than %d columns", maxOutputColumns).
 			WithHint("Select fewer columns.")
 	}
 	return nil
@@ -227,7 +270,7 @@ func (s *selection) group() error {
 		return nil
 	}
 	if len(g.calls) > 0 && s.readsItself(s.stmt.FromClause) {
-		return s.errorAt(sqlstate.InvalidRecursion, -1, "aggregate functions are not allowed in the recursive term of a recursive query")
+		return s.ErrorAt(sqlstate.InvalidRecursion, -1, "aggregate functions are not allowed in the recursive term of a recursive query")
 	}
 	s.dependentKeys(g, having)
 	if err := g.attach(s); err != nil {
@@ -240,7 +283,7 @@ func (s *selection) group() error {
 		if having, err = g.rewrite(having); err != nil {
 			return err
 		}
-		if s.node, err = s.filter(s.node, having); err != nil {
+		if s.node, err = s.decorrelator.Filter(s.node, having); err != nil {
 			return err
 		}
 	}
@@ -256,7 +299,7 @@ func (s *selection) group() error {
 func (g *grouping) attach(s *selection) error {
 	for _, k := range g.keys {
 		var err error
-		if s.node, k, err = s.binder.attach(s.node, k); err != nil {
+		if s.node, k, err = s.decorrelator.Attach(s.node, k); err != nil {
 			return err
 		}
 		g.computed = append(g.computed, k)
@@ -265,13 +308,13 @@ func (g *grouping) attach(s *selection) error {
 		c := &g.calls[i]
 		for k := range c.args {
 			var err error
-			if s.node, c.args[k], err = s.binder.attach(s.node, c.args[k]); err != nil {
+			if s.node, c.args[k], err = s.decorrelator.Attach(s.node, c.args[k]); err != nil {
 				return err
 			}
 		}
 		for k := range c.order {
 			var err error
-			if s.node, c.order[k].expr, err = s.binder.attach(s.node, c.order[k].expr); err != nil {
+			if s.node, c.order[k].expr, err = s.decorrelator.Attach(s.node, c.order[k].expr); err != nil {
 				return err
 			}
 		}
@@ -282,7 +325,7 @@ func (g *grouping) attach(s *selection) error {
 // add makes an expression a key, once, and returns its index.
 func (g *grouping) add(key planner.Expr, name string) int {
 	for i, k := range g.keys {
-		if equal(k, key) {
+		if ir.Equal(k, key) {
 			return i
 		}
 	}
@@ -311,11 +354,11 @@ func (s *selection) having() (planner.Expr, error) {
 		return nil, nil
 	}
 	c := &exprContext{scope: s.from.scope, aggregates: s.context.aggregates, clause: "HAVING", subqueries: true}
-	e, err := s.expr(s.stmt.HavingClause, c)
+	e, err := s.scalar.expr(s.stmt.HavingClause, c)
 	if err != nil {
 		return nil, err
 	}
-	return s.toBoolean(e, "HAVING")
+	return s.types.ToBoolean(e, "HAVING")
 }
 
 // groupKey binds one entry of GROUP BY: an output column's number, a column of
@@ -327,7 +370,7 @@ func (s *selection) groupKey(n *pgquery.Node) (planner.Expr, string, error) {
 			return nil, "", err
 		}
 		if hasAggregate(t.expr) {
-			return nil, "", s.errorAt(sqlstate.GroupingError, c.Location, "aggregate functions are not allowed in GROUP BY")
+			return nil, "", s.ErrorAt(sqlstate.GroupingError, c.Location, "aggregate functions are not allowed in GROUP BY")
 		}
 		return t.expr, t.name, nil
 	}
@@ -338,27 +381,27 @@ func (s *selection) groupKey(n *pgquery.Node) (planner.Expr, string, error) {
 		}
 		if i >= 0 {
 			if hasAggregate(s.targets[i].expr) {
-				return nil, "", s.errorAt(sqlstate.GroupingError, ref.Location, "aggregate functions are not allowed in GROUP BY")
+				return nil, "", s.ErrorAt(sqlstate.GroupingError, ref.Location, "aggregate functions are not allowed in GROUP BY")
 			}
 			return s.targets[i].expr, name, nil
 		}
 	}
-	e, err := s.expr(n, &exprContext{scope: s.from.scope, clause: "GROUP BY", subqueries: true})
+	e, err := s.scalar.expr(n, &exprContext{scope: s.from.scope, clause: "GROUP BY", subqueries: true})
 	if err != nil {
 		return nil, "", err
 	}
-	e, err = s.settled(e)
-	return e, outputName(n), err
+	e, err = s.types.DefaultToText(e)
+	return e, syntax.ColumnName(n), err
 }
 
 // ordinal is the output column that an integer in GROUP BY or ORDER BY names.
 func (s *selection) ordinal(c *pgquery.A_Const, clause string) (*target, error) {
 	if c.Isnull || c.GetIval() == nil {
-		return nil, s.errorAt(sqlstate.SyntaxError, c.Location, "a constant in %s must be the number of an output column", clause)
+		return nil, s.ErrorAt(sqlstate.SyntaxError, c.Location, "a constant in %s must be the number of an output column", clause)
 	}
 	i := int(c.GetIval().Ival)
 	if i < 1 || i > s.visible {
-		return nil, s.errorAt(sqlstate.InvalidColumnReference, c.Location, "%s position %d is not in the select list", clause, i)
+		return nil, s.ErrorAt(sqlstate.InvalidColumnReference, c.Location, "%s position %d is not in the select list", clause, i)
 	}
 	return &s.targets[i-1], nil
 }
@@ -370,8 +413,8 @@ func (s *selection) outputNamed(name string, location int32) (int, error) {
 		if t.name != name {
 			continue
 		}
-		if found >= 0 && !equal(s.targets[found].expr, t.expr) {
-			return -1, s.errorAt(sqlstate.AmbiguousColumn, location, "%q names several output columns", name)
+		if found >= 0 && !ir.Equal(s.targets[found].expr, t.expr) {
+			return -1, s.ErrorAt(sqlstate.AmbiguousColumn, location, "%q names several output columns", name)
 		}
 		if found < 0 {
 			found = i
@@ -428,4 +471,56 @@ func (s *selection) projected() bool {
 		}
 	}
 	return true
+}
+
+// distinct checks SELECT DISTINCT.
+func (s *selection) distinct() (bool, error) {
+	if len(s.stmt.DistinctClause) == 0 {
+		return false, nil
+	}
+	if s.stmt.DistinctClause[0].GetNode() != nil {
+		return false, nil // DISTINCT ON
+	}
+	if len(s.targets) > s.visible {
+		hidden := s.targets[s.visible].expr
+		return false, s.ErrorAt(sqlstate.InvalidColumnReference, s.LocationOf(hidden),
+			"with SELECT DISTINCT, ORDER BY expressions must be in the select list")
+	}
+	return true, nil
+}
+
+// bindDistinctOn binds the expressions of DISTINCT ON like those of ORDER BY,
+// which must begin with them.
+func (s *selection) bindDistinctOn() error {
+	for _, n := range s.stmt.DistinctClause {
+		if n.GetNode() == nil {
+			return nil
+		}
+		at, err := s.sortColumn(n)
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(s.on, at) {
+			s.on = append(s.on, at)
+		}
+	}
+	for i, k := range s.keys {
+		if i < len(s.on) && !slices.Contains(s.on, k.Column) {
+			return s.ErrorAt(sqlstate.InvalidColumnReference, syntax.Location(s.stmt.DistinctClause[0]),
+				"SELECT DISTINCT ON expressions must match the first expressions of ORDER BY")
+		}
+	}
+	return nil
+}
+
+// distinctOn keeps, of the rows that agree on the DISTINCT ON columns, the
+// first in the order of ORDER BY.
+func (s *selection) distinctOn() {
+	if len(s.on) == 0 {
+		return
+	}
+	width := len(s.targets)
+	w := &planner.Window{Input: s.node, PartitionBy: s.on, OrderBy: s.keys, Calls: []planner.WindowCall{ir.RowNumber()}}
+	position := planner.ColumnOf(w.Schema(), width)
+	s.node = ir.FirstColumns(&planner.Filter{Input: w, Predicate: ir.CompareInt("=", position, 1)}, width)
 }

@@ -8,6 +8,10 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -25,31 +29,31 @@ func (b *binder) rangeFunction(r *pgquery.RangeFunction) (*source, error) {
 	items := r.Functions[0].GetList().GetItems()
 	f := items[0].GetFuncCall()
 	if f == nil {
-		return nil, b.unsupported(locationOf(items[0]), "a function in FROM that is not called by its name")
+		return nil, b.Unsupported(syntax.Location(items[0]), "a function in FROM that is not called by its name")
 	}
-	name, err := b.functionName(f)
+	name, err := b.scalar.functionName(f)
 	if err != nil {
 		return nil, err
 	}
 	if name != "generate_series" {
-		return nil, b.unsupported(f.Location, "function %s in FROM", name)
+		return nil, b.Unsupported(f.Location, "function %s in FROM", name)
 	}
-	if err := b.onlyFields(r, "functions", "alias"); err != nil {
+	if err := b.OnlyFields(r, "functions", "alias"); err != nil {
 		return nil, err
 	}
-	if err := b.onlyFields(f, "funcname", "args"); err != nil {
+	if err := b.OnlyFields(f, "funcname", "args"); err != nil {
 		return nil, err
 	}
 	if len(f.Args) < 2 || len(f.Args) > 3 {
-		return nil, b.errorAt(sqlstate.UndefinedFunction, f.Location, "function generate_series takes two or three arguments")
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function generate_series takes two or three arguments")
 	}
 	args := make([]planner.Expr, len(f.Args))
 	for i, a := range f.Args {
-		if args[i], err = b.expr(a, &exprContext{scope: &scope{}, clause: "FROM", noColumns: "arguments of generate_series"}); err != nil {
+		if args[i], err = b.scalar.expr(a, &exprContext{scope: &scope{}, clause: "FROM", noColumns: "arguments of generate_series"}); err != nil {
 			return nil, err
 		}
-		if u, ok := args[i].(*untyped); ok && u.param != 0 || hasParam(args[i]) {
-			return nil, b.unsupported(locationOf(a), "a parameter in generate_series")
+		if typecheck.IsUntypedParam(args[i]) || ir.HasParam(args[i]) {
+			return nil, b.Unsupported(syntax.Location(a), "a parameter in generate_series")
 		}
 	}
 	node, dt, err := b.series(args, f.Location)
@@ -71,12 +75,12 @@ func (b *binder) rangeFunction(r *pgquery.RangeFunction) (*source, error) {
 func (b *binder) series(args []planner.Expr, location int32) (planner.Node, arrow.DataType, error) {
 	first := args[0].Type()
 	switch {
-	case isUntyped(args[0]) || isInteger(first):
+	case typecheck.IsUntyped(args[0]) || sqltype.IsInteger(first):
 		return b.integerSeries(args, location)
 	case first.ID() == arrow.DATE32 || first.ID() == arrow.TIMESTAMP:
 		return b.timeSeries(args, location)
 	}
-	return nil, nil, b.unsupported(location, "generate_series of %s", typesNamed(first))
+	return nil, nil, b.Unsupported(location, "generate_series of %s", sqltype.JoinNames(first))
 }
 
 // seriesArgs evaluates the arguments in the given types; ok is false when one
@@ -84,16 +88,16 @@ func (b *binder) series(args []planner.Expr, location int32) (planner.Node, arro
 func (b *binder) seriesArgs(args []planner.Expr, types ...arrow.DataType) (out []*planner.Literal, ok bool, err error) {
 	ok = true
 	for i, a := range args {
-		if !isUntyped(a) && !implicit(a.Type(), types[i]) {
-			return nil, false, b.errorAt(sqlstate.UndefinedFunction, b.where(a), "generate_series cannot take an argument of type %s here", typesNamed(a.Type()))
+		if !typecheck.IsUntyped(a) && !sqltype.Implicit(a.Type(), types[i]) {
+			return nil, false, b.ErrorAt(sqlstate.UndefinedFunction, b.LocationOf(a), "generate_series cannot take an argument of type %s here", sqltype.JoinNames(a.Type()))
 		}
-		e, err := b.convert(a, types[i])
+		e, err := b.types.Convert(a, types[i])
 		if err != nil {
 			return nil, false, err
 		}
-		l, err := evaluate(e)
+		l, err := ir.Evaluate(e)
 		if err != nil {
-			return nil, false, b.place(err, b.where(a))
+			return nil, false, b.WithLocation(err, b.LocationOf(a))
 		}
 		ok = ok && l.Value != nil
 		out = append(out, l)
@@ -104,7 +108,7 @@ func (b *binder) seriesArgs(args []planner.Expr, types ...arrow.DataType) (out [
 func (b *binder) integerSeries(args []planner.Expr, location int32) (planner.Node, arrow.DataType, error) {
 	dt := catalog.Integer
 	for _, a := range args {
-		if !isUntyped(a) && a.Type().ID() == arrow.INT64 {
+		if !typecheck.IsUntyped(a) && a.Type().ID() == arrow.INT64 {
 			dt = catalog.BigInt
 		}
 	}
@@ -121,7 +125,7 @@ func (b *binder) integerSeries(args []planner.Expr, location int32) (planner.Nod
 	}
 	switch {
 	case step == 0:
-		return nil, nil, b.errorAt(sqlstate.InvalidParameter, location, "step size cannot equal zero")
+		return nil, nil, b.ErrorAt(sqlstate.InvalidParameter, location, "step size cannot equal zero")
 	case step > 0 && from > to, step < 0 && from < to:
 		return list(dt, nil), dt, nil
 	}
@@ -145,11 +149,11 @@ func (b *binder) longSeries(from, step int64, count uint64, dt arrow.DataType, l
 		lists++
 	}
 	if lists > maxSeriesLists || count == 0 {
-		return nil, nil, b.errorAt(sqlstate.ProgramLimitExceeded, location, "generate_series has more than 2^40 rows")
+		return nil, nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, location, "generate_series has more than 2^40 rows")
 	}
 	// Of a step and its negative, the smaller unsigned number is its size.
 	if count-1 > math.MaxInt64/min(uint64(step), -uint64(step)) {
-		return nil, nil, b.errorAt(sqlstate.ProgramLimitExceeded, location, "generate_series spans more than 2^63")
+		return nil, nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, location, "generate_series spans more than 2^63")
 	}
 	var node planner.Node
 	var index planner.Expr
@@ -167,26 +171,26 @@ func (b *binder) longSeries(from, step int64, count uint64, dt arrow.DataType, l
 			continue
 		}
 		node = &planner.Join{Kind: planner.CrossJoin, Left: node, Right: digits}
-		if index, err = b.call("*", []planner.Expr{index, bigint(seriesRadix)}, location); err == nil {
-			index, err = b.call("+", []planner.Expr{index, &planner.Column{Index: k, Name: "digit", DataType: catalog.BigInt}}, location)
+		if index, err = b.types.Call("*", []planner.Expr{index, bigint(seriesRadix)}, location); err == nil {
+			index, err = b.types.Call("+", []planner.Expr{index, &planner.Column{Index: k, Name: "digit", DataType: catalog.BigInt}}, location)
 		}
 		if err != nil {
 			return nil, nil, err
 		}
 	}
-	within, err := b.call("<", []planner.Expr{index, bigint(int64(count))}, location)
+	within, err := b.types.Call("<", []planner.Expr{index, bigint(int64(count))}, location)
 	if err != nil {
 		return nil, nil, err
 	}
-	value, err := b.call("*", []planner.Expr{index, bigint(step)}, location)
+	value, err := b.types.Call("*", []planner.Expr{index, bigint(step)}, location)
 	if err == nil {
-		value, err = b.call("+", []planner.Expr{value, bigint(from)}, location)
+		value, err = b.types.Call("+", []planner.Expr{value, bigint(from)}, location)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
 	if !arrow.TypeEqual(dt, catalog.BigInt) {
-		value = b.at(&planner.Cast{Arg: value, DataType: dt}, location)
+		value = b.At(&planner.Cast{Arg: value, DataType: dt}, location)
 	}
 	kept := &planner.Filter{Input: node, Predicate: within}
 	return &planner.Project{Input: kept, Exprs: []planner.Expr{value}, Names: []string{"generate_series"}}, dt, nil
@@ -214,7 +218,7 @@ func list(dt arrow.DataType, values []int64) *planner.Values {
 // timeSeries adds the step again and again, as a month is not always as long.
 func (b *binder) timeSeries(args []planner.Expr, location int32) (planner.Node, arrow.DataType, error) {
 	if len(args) != 3 {
-		return nil, nil, b.errorAt(sqlstate.UndefinedFunction, location, "generate_series of times needs a step of type interval")
+		return nil, nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "generate_series of times needs a step of type interval")
 	}
 	dt := catalog.Timestamp
 	if t, ok := args[0].Type().(*arrow.TimestampType); ok && t.TimeZone != "" {
@@ -231,12 +235,12 @@ func (b *binder) timeSeries(args []planner.Expr, location int32) (planner.Node, 
 	var times []int64
 	up := 0
 	for now := at.Value.(int64); ; {
-		next, err := b.call("+", []planner.Expr{&planner.Literal{Value: now, DataType: dt}, step}, location)
+		next, err := b.types.Call("+", []planner.Expr{&planner.Literal{Value: now, DataType: dt}, step}, location)
 		if err == nil {
-			next, err = evaluate(next)
+			next, err = ir.Evaluate(next)
 		}
 		if err != nil {
-			return nil, nil, b.place(err, location)
+			return nil, nil, b.WithLocation(err, location)
 		}
 		moved := next.(*planner.Literal).Value.(int64)
 		if up == 0 {
@@ -246,14 +250,14 @@ func (b *binder) timeSeries(args []planner.Expr, location int32) (planner.Node, 
 			case moved < now:
 				up = -1
 			default:
-				return nil, nil, b.errorAt(sqlstate.InvalidParameter, location, "step size cannot equal zero")
+				return nil, nil, b.ErrorAt(sqlstate.InvalidParameter, location, "step size cannot equal zero")
 			}
 		}
 		if up > 0 && now > to || up < 0 && now < to {
 			return list(dt, times), dt, nil
 		}
 		if len(times) == maxSeriesTimes {
-			return nil, nil, b.errorAt(sqlstate.ProgramLimitExceeded, location, "generate_series of times has more than %d rows", maxSeriesTimes)
+			return nil, nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, location, "generate_series of times has more than %d rows", maxSeriesTimes)
 		}
 		times = append(times, now)
 		now = moved

@@ -7,6 +7,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -29,9 +31,9 @@ func (b *binder) setOperation(stmt *pgquery.SelectStmt, wanted []arrow.DataType)
 	if len(left.fields) != len(right.fields) {
 		location := int32(-1)
 		if targets := stmt.Rarg.GetTargetList(); len(targets) > 0 {
-			location = locationOf(targets[0])
+			location = syntax.Location(targets[0])
 		}
-		return nil, b.errorAt(sqlstate.SyntaxError, location, "each %s query must have the same number of columns", name)
+		return nil, b.ErrorAt(sqlstate.SyntaxError, location, "each %s query must have the same number of columns", name)
 	}
 	l, r, err := b.sameColumns(name, left, right)
 	if err != nil {
@@ -153,7 +155,7 @@ func (b *binder) sameColumns(what string, left, right *output) (l, r planner.Nod
 	projections := [2]*planner.Project{{Input: left.node}, {Input: right.node}}
 	changed := [2]bool{}
 	for i := range width {
-		pair, _, err := b.unify(what, []planner.Expr{fieldColumn(i, left.fields[i]), fieldColumn(i, right.fields[i])})
+		pair, _, err := b.types.Unify(what, []planner.Expr{ir.Column(i, left.fields[i]), ir.Column(i, right.fields[i])})
 		if err != nil {
 			return nil, nil, err
 		}
@@ -183,7 +185,7 @@ func (b *binder) combined(op pgquery.SetOperation, all bool, l, r planner.Node) 
 	if op == pgquery.SetOperation_SETOP_UNION {
 		node := planner.Node(&planner.Union{Branches: []planner.Node{l, r}})
 		if !all {
-			node = distinctRows(node, width)
+			node = ir.Distinct(node, width)
 		}
 		return node
 	}
@@ -196,21 +198,21 @@ func (b *binder) combined(op pgquery.SetOperation, all bool, l, r planner.Node) 
 		l, r = numbered(l), numbered(r)
 		keys++
 	} else {
-		l = distinctRows(l, width)
+		l = ir.Distinct(l, width)
 	}
 	join := &planner.Join{Kind: kind, Left: l, Right: r}
 	for i := range keys {
 		join.On = append(join.On, planner.JoinKey{Left: i, Right: i, NullSafe: true})
 	}
 	if all {
-		return firstColumns(join, width)
+		return ir.FirstColumns(join, width)
 	}
 	return join
 }
 
 // numbered adds a column that tells equal rows apart.
 func numbered(n planner.Node) planner.Node {
-	w := &planner.Window{Input: n, Calls: []planner.WindowCall{rowNumber()}}
+	w := &planner.Window{Input: n, Calls: []planner.WindowCall{ir.RowNumber()}}
 	for i := range n.Schema().NumFields() {
 		w.PartitionBy = append(w.PartitionBy, i)
 	}

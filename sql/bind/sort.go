@@ -5,6 +5,8 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -13,7 +15,7 @@ import (
 func (s *selection) orderBy() error {
 	for _, n := range s.stmt.SortClause {
 		by := n.GetSortBy()
-		key, err := s.sortKey(by)
+		key, err := s.scalar.sortKey(by)
 		if err != nil {
 			return err
 		}
@@ -23,26 +25,6 @@ func (s *selection) orderBy() error {
 		s.keys = append(s.keys, key)
 	}
 	return nil
-}
-
-// sortKey is the direction of an ORDER BY entry; NULLs sort as if larger than
-// any value.
-func (b *binder) sortKey(by *pgquery.SortBy) (planner.SortKey, error) {
-	if err := b.onlyFields(by, "node", "sortby_dir", "sortby_nulls"); err != nil {
-		return planner.SortKey{}, err
-	}
-	key := planner.SortKey{Descending: by.SortbyDir == pgquery.SortByDir_SORTBY_DESC}
-	if by.SortbyDir == pgquery.SortByDir_SORTBY_USING {
-		return key, b.unsupported(by.Location, "ORDER BY ... USING")
-	}
-	switch by.SortbyNulls {
-	case pgquery.SortByNulls_SORTBY_NULLS_FIRST:
-		key.NullsFirst = true
-	case pgquery.SortByNulls_SORTBY_NULLS_LAST:
-	default:
-		key.NullsFirst = key.Descending
-	}
-	return key, nil
 }
 
 func (s *selection) sortColumn(n *pgquery.Node) (int, error) {
@@ -58,19 +40,19 @@ func (s *selection) sortColumn(n *pgquery.Node) (int, error) {
 			return i, err
 		}
 	}
-	e, err := s.expr(n, s.context)
+	e, err := s.scalar.expr(n, s.context)
 	if err != nil {
 		return 0, err
 	}
-	if e, err = s.settled(e); err != nil {
+	if e, err = s.types.DefaultToText(e); err != nil {
 		return 0, err
 	}
 	for i, t := range s.targets {
-		if equal(t.expr, e) {
+		if ir.Equal(t.expr, e) {
 			return i, nil
 		}
 	}
-	s.targets = append(s.targets, target{e, outputName(n)})
+	s.targets = append(s.targets, target{e, syntax.ColumnName(n)})
 	return len(s.targets) - 1, nil
 }
 
@@ -81,7 +63,7 @@ type limitExprs struct{ limit, offset planner.Expr }
 // limit applies LIMIT, OFFSET and FETCH FIRST.
 func (b *binder) limit(stmt *pgquery.SelectStmt, input planner.Node) (planner.Node, error) {
 	if stmt.LimitOption == pgquery.LimitOption_LIMIT_OPTION_WITH_TIES {
-		return nil, b.errorAt(sqlstate.SyntaxError, locationOf(stmt.LimitCount), "WITH TIES needs an ORDER BY clause")
+		return nil, b.ErrorAt(sqlstate.SyntaxError, syntax.Location(stmt.LimitCount), "WITH TIES needs an ORDER BY clause")
 	}
 	if stmt.LimitCount == nil && stmt.LimitOffset == nil {
 		return input, nil
@@ -116,7 +98,7 @@ func (b *binder) limit(stmt *pgquery.SelectStmt, input planner.Node) (planner.No
 // to the nth and the ones that are equal to it in the order.
 func (s *selection) limitWithTies() error {
 	if len(s.keys) == 0 {
-		return s.errorAt(sqlstate.SyntaxError, locationOf(s.stmt.LimitCount), "WITH TIES needs an ORDER BY clause")
+		return s.ErrorAt(sqlstate.SyntaxError, syntax.Location(s.stmt.LimitCount), "WITH TIES needs an ORDER BY clause")
 	}
 	count, open, err := s.rowCount(s.stmt.LimitCount, "LIMIT", -1)
 	if err != nil {
@@ -129,38 +111,38 @@ func (s *selection) limitWithTies() error {
 		}
 	}
 	if open != nil {
-		return s.unsupported(locationOf(s.stmt.LimitCount), "WITH TIES over a number of rows that is a parameter")
+		return s.Unsupported(syntax.Location(s.stmt.LimitCount), "WITH TIES over a number of rows that is a parameter")
 	}
 	at := s.node.Schema().NumFields()
-	rank := rowNumber()
+	rank := ir.RowNumber()
 	rank.Func, rank.Name = planner.Rank, "rank"
-	w := &planner.Window{Input: s.node, OrderBy: s.keys, Calls: []planner.WindowCall{rowNumber(), rank}}
+	w := &planner.Window{Input: s.node, OrderBy: s.keys, Calls: []planner.WindowCall{ir.RowNumber(), rank}}
 	schema := w.Schema()
-	kept := compareCount(">", planner.ColumnOf(schema, at), offset)
+	kept := ir.CompareInt(">", planner.ColumnOf(schema, at), offset)
 	if count >= 0 {
-		upTo := compareCount("<=", planner.ColumnOf(schema, at+1), saturated(offset, count))
-		kept = s.connect("and", []planner.Expr{kept, upTo}, -1)
+		upTo := ir.CompareInt("<=", planner.ColumnOf(schema, at+1), ir.SaturatingAdd(offset, count))
+		kept = s.build.Combine("and", []planner.Expr{kept, upTo}, -1)
 	}
-	s.node = firstColumns(&planner.Filter{Input: w, Predicate: kept}, at)
+	s.node = ir.FirstColumns(&planner.Filter{Input: w, Predicate: kept}, at)
 	return nil
 }
 
 // rowCount is the value of a LIMIT or OFFSET, or the expression that parameters
 // will decide. NULL means absent.
 func (b *binder) rowCount(n *pgquery.Node, what string, absent int64) (int64, planner.Expr, error) {
-	e, err := b.constantExpr(n, catalog.BigInt, what)
+	e, err := b.scalar.constantExpr(n, catalog.BigInt, what)
 	if err != nil {
 		return 0, nil, err
 	}
-	if hasParam(e) {
+	if ir.HasParam(e) {
 		return absent, e, nil
 	}
-	l, err := evaluate(e)
+	l, err := ir.Evaluate(e)
 	if err != nil {
-		return 0, nil, b.place(err, locationOf(n))
+		return 0, nil, b.WithLocation(err, syntax.Location(n))
 	}
 	count, err := countValue(l, what, absent)
-	return count, nil, b.place(err, locationOf(n))
+	return count, nil, b.WithLocation(err, syntax.Location(n))
 }
 
 func countValue(l *planner.Literal, what string, absent int64) (int64, error) {
@@ -176,16 +158,4 @@ func countValue(l *planner.Literal, what string, absent int64) (int64, error) {
 		return 0, sqlstate.New(code, "%s must not be negative", what)
 	}
 	return count, nil
-}
-
-func hasParam(e planner.Expr) bool {
-	if _, ok := e.(*planner.Param); ok {
-		return true
-	}
-	found := false
-	_, _ = rebuild(e, func(a planner.Expr) (planner.Expr, error) {
-		found = found || hasParam(a)
-		return a, nil
-	})
-	return found
 }

@@ -6,6 +6,9 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -28,7 +31,7 @@ func (s *Bound) Substitute(values []*planner.Literal) (*Bound, error) {
 			return nil, err
 		}
 	}
-	statement, err := sub.statement(s.Statement)
+	statement, err := s.Statement.substitute(sub)
 	if err != nil {
 		return nil, err
 	}
@@ -41,14 +44,14 @@ func parameterValue(v *planner.Literal, dt arrow.DataType, zone string) (*planne
 	if v == nil || v.Value == nil {
 		return &planner.Literal{DataType: dt}, nil
 	}
-	if same, ok := exactly(v, dt); ok {
+	if same, ok := sqltype.ConvertExact(v, dt); ok {
 		return same, nil
 	}
 	if !exec.CanCast(v.DataType, dt, true) {
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "a parameter of type %s cannot take a value of type %s",
 			catalog.TypeName(dt), catalog.TypeName(v.DataType))
 	}
-	return evaluate(CastIn(zone, v, dt))
+	return ir.Evaluate(typecheck.CastIn(zone, v, dt))
 }
 
 type substitution struct {
@@ -56,77 +59,6 @@ type substitution struct {
 	limits map[*planner.Limit]limitExprs
 	zone   string
 	now    *planner.Literal
-}
-
-func (s *substitution) statement(stmt Statement) (Statement, error) {
-	switch stmt := stmt.(type) {
-	case *Query:
-		node, err := s.node(stmt.Node)
-		if err != nil {
-			return nil, err
-		}
-		return &Query{Node: node, Schema: stmt.Schema}, nil
-	case *Insert:
-		node, err := s.node(stmt.Source)
-		if err != nil {
-			return nil, err
-		}
-		out := *stmt
-		out.Source = node
-		if out.Conflict, err = s.conflict(stmt.Conflict); err != nil {
-			return nil, err
-		}
-		out.Returning, err = s.returning(stmt.Returning)
-		return &out, err
-	case *Update:
-		out := *stmt
-		var err error
-		if out.Source, err = s.node(stmt.Source); err != nil {
-			return nil, err
-		}
-		out.Returning, err = s.returning(stmt.Returning)
-		return &out, err
-	case *Delete:
-		out := *stmt
-		var err error
-		if out.Source, err = s.node(stmt.Source); err != nil {
-			return nil, err
-		}
-		out.Returning, err = s.returning(stmt.Returning)
-		return &out, err
-	case *Call:
-		args, err := s.exprs(stmt.Args)
-		return &Call{Procedure: stmt.Procedure, Args: args}, err
-	case *Explain:
-		inner, err := s.statement(stmt.Statement)
-		if err != nil {
-			return nil, err
-		}
-		out := *stmt
-		out.Statement = inner
-		return &out, nil
-	}
-	return stmt, nil
-}
-
-func (s *substitution) conflict(c *OnConflict) (*OnConflict, error) {
-	if c == nil || c.Set == nil {
-		return c, nil
-	}
-	out := *c
-	var err error
-	if out.Set, err = s.exprs(c.Set); err == nil && c.Where != nil {
-		out.Where, err = s.expr(c.Where)
-	}
-	return &out, err
-}
-
-func (s *substitution) returning(r *Returning) (*Returning, error) {
-	if r == nil {
-		return nil, nil
-	}
-	exprs, err := s.exprs(r.Exprs)
-	return &Returning{Exprs: exprs, Schema: r.Schema}, err
 }
 
 // node rebuilds a plan with the parameters replaced.
@@ -210,7 +142,7 @@ func (s *substitution) count(e planner.Expr, what string, absent int64) (int64, 
 	if err != nil {
 		return 0, err
 	}
-	l, err := evaluate(e)
+	l, err := ir.Evaluate(e)
 	if err != nil {
 		return 0, err
 	}
@@ -241,7 +173,7 @@ func (s *substitution) exprs(exprs []planner.Expr) ([]planner.Expr, error) {
 
 // expr replaces parameters and folds what has become constant.
 func (s *substitution) expr(e planner.Expr) (planner.Expr, error) {
-	if !hasParam(e) {
+	if !ir.HasParam(e) {
 		return e, nil
 	}
 	replaced, err := s.replace(e)
@@ -265,5 +197,30 @@ func (s *substitution) replace(e planner.Expr) (planner.Expr, error) {
 		}
 		return l, nil
 	}
-	return rebuild(e, s.replace)
+	return ir.Rebuild(e, s.replace)
 }
+
+// Arguments converts values, one per entry of Params, to the parameters' types
+// as Substitute would. Index n of the result is the value of every Param with
+// ordinal n; index 0, where the statement asks for it, is the time of this
+// execution, else NULL.
+func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error) {
+	if len(values) != len(s.Params) {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation,
+			"the statement has %d parameters, but %d values are given", len(s.Params), len(values))
+	}
+	out := make([]*planner.Literal, len(values)+1)
+	out[clockParam] = clockValue()
+	for i, v := range values {
+		var err error
+		if out[i+1], err = parameterValue(v, s.Params[i], s.zone); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// Templatable reports whether a plan of the statement can be made once for all
+// values of its parameters. How many rows LIMIT and OFFSET let through is part
+// of a plan.
+func (s *Bound) Templatable() bool { return len(s.limits) == 0 }

@@ -7,6 +7,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -42,7 +44,7 @@ func (b *binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*out
 func (b *binder) valuesColumn(column []planner.Expr, i int, wanted []arrow.DataType) ([]planner.Expr, arrow.DataType, error) {
 	if i < len(wanted) && wanted[i] != nil && allUntyped(column) {
 		for r, e := range column {
-			converted, err := b.convert(e, wanted[i])
+			converted, err := b.types.Convert(e, wanted[i])
 			if err != nil {
 				return nil, nil, err
 			}
@@ -50,12 +52,12 @@ func (b *binder) valuesColumn(column []planner.Expr, i int, wanted []arrow.DataT
 		}
 		return column, wanted[i], nil
 	}
-	return b.unify("VALUES", column)
+	return b.types.Unify("VALUES", column)
 }
 
 func allUntyped(exprs []planner.Expr) bool {
 	for _, e := range exprs {
-		if !isUntyped(e) {
+		if !typecheck.IsUntyped(e) {
 			return false
 		}
 	}
@@ -69,7 +71,7 @@ func (b *binder) valuesRows(lists []*pgquery.Node, c *exprContext) ([][]planner.
 		if i > 0 && len(items) != len(rows[0]) {
 			return nil, b.unevenRows(items)
 		}
-		row, err := b.exprs(items, c)
+		row, err := b.scalar.exprs(items, c)
 		if err != nil {
 			return nil, err
 		}
@@ -81,9 +83,9 @@ func (b *binder) valuesRows(lists []*pgquery.Node, c *exprContext) ([][]planner.
 func (b *binder) unevenRows(items []*pgquery.Node) error {
 	location := int32(-1)
 	if len(items) > 0 {
-		location = locationOf(items[0])
+		location = syntax.Location(items[0])
 	}
-	return b.errorAt(sqlstate.SyntaxError, location, "VALUES lists must all be the same length")
+	return b.ErrorAt(sqlstate.SyntaxError, location, "VALUES lists must all be the same length")
 }
 
 // orderedRows sorts and limits rows whose columns ORDER BY sees as a SELECT's,
@@ -105,7 +107,7 @@ func (b *binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node) (*outp
 		context: &exprContext{scope: names, clause: "ORDER BY"},
 	}
 	for _, c := range rel.columns {
-		s.targets = append(s.targets, target{b.column(c, -1), c.name})
+		s.targets = append(s.targets, target{b.scalar.column(c, -1), c.name})
 	}
 	s.visible = len(s.targets)
 	if err := s.orderBy(); err != nil {

@@ -1,0 +1,306 @@
+package bind
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	registerDDL((*ddlBinder).createTable)
+}
+
+// CreateTable describes a new table. Its Table has no ids, tablets or version;
+// Replicas and Partitioning.Buckets hold the values of this struct.
+type CreateTable struct {
+	Table       *catalog.Table
+	IfNotExists bool
+	// Temporary tables are the session's own; their schema, which is empty here, is
+	// for whoever runs the statement to give.
+	Temporary bool
+	// Tablets is how many tablets to cut the table into: for hash partitioning
+	// even runs of buckets, for ranges len(Splits)+1, else 1.
+	Tablets int
+	// Replicas of each tablet; 0 leaves the choice to the cluster.
+	Replicas int
+	// Buckets of the hash space, 0 when the table is not hash partitioned.
+	Buckets uint32
+	// Splits are the lowest keys of the second and later range tablets, one
+	// literal of the partition column's type each, ascending.
+	Splits []*planner.Literal
+}
+
+func (c *CreateTable) substitute(*substitution) (Statement, error) { return c, nil }
+
+// Bounds and defaults of a new table.
+const (
+	defaultBuckets = 256
+	maxBuckets     = 1 << 16
+	maxTablets     = 4096
+	maxReplicas    = 9
+
+	// MaxColumns bounds the columns of a table.
+	MaxColumns = 1600
+)
+
+// creation is a CREATE TABLE while it is bound.
+type creation struct {
+	*ddlBinder
+	stmt    *pgquery.CreateStmt
+	out     *CreateTable
+	table   *catalog.Table
+	keyed   bool // a primary key has been declared
+	options tableOptions
+}
+
+// createTable binds CREATE TABLE.
+func (b *ddlBinder) createTable(stmt *pgquery.CreateStmt) (*CreateTable, error) {
+	if stmt.Partbound != nil {
+		return nil, b.Unsupported(stmt.Relation.GetLocation(), "PARTITION OF")
+	}
+	handled := []string{"relation", "table_elts", "partspec", "options", "if_not_exists"}
+	if stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_PRESERVE_ROWS {
+		handled = append(handled, "oncommit") // what temporary tables do anyway
+	}
+	if err := b.OnlyFields(stmt, handled...); err != nil {
+		return nil, err
+	}
+	schema, temporary, err := b.newTableSchema(stmt.Relation)
+	if err != nil {
+		return nil, err
+	}
+	if stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_PRESERVE_ROWS && !temporary {
+		return nil, b.ErrorAt(sqlstate.InvalidTableDefinition, stmt.Relation.Location, "ON COMMIT can only be used on temporary tables")
+	}
+	c := &creation{
+		ddlBinder: b, stmt: stmt,
+		table: &catalog.Table{Schema: schema, Name: stmt.Relation.Relname},
+	}
+	c.out = &CreateTable{Table: c.table, IfNotExists: stmt.IfNotExists, Temporary: temporary}
+	for _, step := range []func() error{c.columns, c.tableConstraints, c.checkKey, c.readOptions, c.partition} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return c.out, nil
+}
+
+// columns binds the column definitions, so that table constraints can refer
+// to columns that follow them.
+func (c *creation) columns() error {
+	for _, n := range c.stmt.TableElts {
+		switch e := n.GetNode().(type) {
+		case *pgquery.Node_ColumnDef:
+			if err := c.column(e.ColumnDef); err != nil {
+				return err
+			}
+		case *pgquery.Node_Constraint:
+		case *pgquery.Node_TableLikeClause:
+			return c.Unsupported(e.TableLikeClause.GetRelation().GetLocation(), "LIKE in CREATE TABLE")
+		default:
+			return c.UnsupportedNode(n, "")
+		}
+	}
+	switch n := len(c.table.Columns); {
+	case n == 0:
+		return c.ErrorAt(sqlstate.InvalidTableDefinition, c.stmt.Relation.Location, "table %q has no columns", c.table.Name)
+	case n > MaxColumns:
+		return c.ErrorAt(sqlstate.ProgramLimitExceeded, c.stmt.Relation.Location, "table %q has %d columns, the limit is %d", c.table.Name, n, MaxColumns)
+	}
+	return nil
+}
+
+func (c *creation) column(def *pgquery.ColumnDef) error {
+	if err := c.OnlyFields(def, "colname", "type_name", "is_local", "constraints"); err != nil {
+		return err
+	}
+	if c.table.Column(def.Colname) >= 0 {
+		return c.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q is defined twice", def.Colname)
+	}
+	if def.TypeName == nil {
+		return c.ErrorAt(sqlstate.SyntaxError, def.Location, "column %q has no type", def.Colname)
+	}
+	t, err := c.columnType(def.TypeName)
+	if err != nil {
+		return err
+	}
+	if t.IntervalField != "" {
+		return c.Unsupported(def.TypeName.Location, "an interval of a single field as a column type")
+	}
+	c.table.Columns = append(c.table.Columns, catalog.Column{
+		Name: def.Colname, Type: t.DataType, Nullable: true, MaxLength: t.MaxLength,
+	})
+	return c.columnConstraints(def, len(c.table.Columns)-1)
+}
+
+// columnType resolves the type of a column, which may be an array of another
+// type; PostgreSQL ignores the lengths that are written, too.
+func (c *creation) columnType(t *pgquery.TypeName) (sqltype.Type, error) {
+	if len(t.ArrayBounds) == 0 {
+		return sqltype.Resolve(c.Reporter, t)
+	}
+	if err := c.OnlyFields(t, "names", "typmods", "typemod", "array_bounds"); err != nil {
+		return sqltype.Type{}, err
+	}
+	element, err := sqltype.Resolve(c.Reporter, sqltype.ElementName(t))
+	if err != nil {
+		return sqltype.Type{}, err
+	}
+	if element.MaxLength > 0 || element.IntervalField != "" {
+		return sqltype.Type{}, c.Unsupported(t.Location, "an array of a type with such a modifier")
+	}
+	array := sqltype.Type{DataType: element.DataType}
+	for range t.ArrayBounds {
+		array.DataType = arrow.ListOf(array.DataType)
+	}
+	return array, nil
+}
+
+// columnConstraints applies NULL, NOT NULL, DEFAULT and PRIMARY KEY.
+func (c *creation) columnConstraints(def *pgquery.ColumnDef, at int) error {
+	column := &c.table.Columns[at]
+	declaredNull, declaredNotNull := false, false
+	for _, n := range def.Constraints {
+		k := n.GetConstraint()
+		switch k.Contype {
+		case pgquery.ConstrType_CONSTR_NULL:
+			declaredNull = true
+		case pgquery.ConstrType_CONSTR_NOTNULL:
+			declaredNotNull = true
+			column.Nullable = false
+		case pgquery.ConstrType_CONSTR_DEFAULT:
+			if column.Default != "" {
+				return c.ErrorAt(sqlstate.SyntaxError, k.Location, "column %q has two defaults", column.Name)
+			}
+			e, err := c.scalar.defaultValue(k.RawExpr, column)
+			if err != nil {
+				return err
+			}
+			column.Default = sqltype.FormatLiteral(e.(*planner.Literal))
+		case pgquery.ConstrType_CONSTR_PRIMARY:
+			if err := c.primaryKey(k, []int{at}); err != nil {
+				return err
+			}
+			declaredNotNull = true
+		default:
+			return c.Unsupported(k.Location, "%s", constraintName(k.Contype))
+		}
+		if declaredNull && declaredNotNull {
+			return c.ErrorAt(sqlstate.SyntaxError, k.Location, "column %q is declared both NULL and NOT NULL", column.Name)
+		}
+	}
+	return nil
+}
+
+func constraintName(t pgquery.ConstrType) string {
+	switch t {
+	case pgquery.ConstrType_CONSTR_CHECK:
+		return "a CHECK constraint"
+	case pgquery.ConstrType_CONSTR_UNIQUE:
+		return "a UNIQUE constraint beside the primary key"
+	case pgquery.ConstrType_CONSTR_FOREIGN:
+		return "a foreign key (REFERENCES)"
+	case pgquery.ConstrType_CONSTR_IDENTITY:
+		return "GENERATED AS IDENTITY"
+	case pgquery.ConstrType_CONSTR_GENERATED:
+		return "a generated column"
+	case pgquery.ConstrType_CONSTR_EXCLUSION:
+		return "an exclusion constraint"
+	}
+	return "a deferrable constraint"
+}
+
+func (c *creation) tableConstraints() error {
+	for _, n := range c.stmt.TableElts {
+		k := n.GetConstraint()
+		if k == nil {
+			continue
+		}
+		if k.Contype != pgquery.ConstrType_CONSTR_PRIMARY {
+			return c.Unsupported(k.Location, "%s", constraintName(k.Contype))
+		}
+		ordinals, err := c.ordinals(syntax.Strings(k.Keys), k.Location)
+		if err != nil {
+			return err
+		}
+		if err := c.primaryKey(k, ordinals); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *creation) primaryKey(k *pgquery.Constraint, ordinals []int) error {
+	if err := c.OnlyFields(k, "contype", "keys"); err != nil {
+		if k.Conname == "" {
+			return err
+		}
+		return c.Unsupported(k.Location, "a named PRIMARY KEY constraint")
+	}
+	if c.keyed {
+		return c.ErrorAt(sqlstate.InvalidTableDefinition, k.Location, "table %q has two primary keys", c.table.Name)
+	}
+	c.keyed = true
+	c.table.PrimaryKey = ordinals
+	for _, at := range ordinals {
+		c.table.Columns[at].Nullable = false
+	}
+	return nil
+}
+
+// ordinals resolves the columns of a key.
+func (c *creation) ordinals(names []string, location int32) ([]int, error) {
+	columns := make([]scopeColumn, len(c.table.Columns))
+	for i, column := range c.table.Columns {
+		columns[i].name = column.Name
+	}
+	out := make([]int, len(names))
+	seen := make(map[int]bool, len(names))
+	for i, name := range names {
+		at := c.table.Column(name)
+		if at < 0 {
+			return nil, c.scalar.noColumn(name, name, columns, location)
+		}
+		if seen[at] {
+			return nil, c.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is named twice in a key", name)
+		}
+		seen[at] = true
+		out[i] = at
+	}
+	return out, nil
+}
+
+// checkKey checks that the key's columns can be encoded as one.
+func (c *creation) checkKey() error {
+	for _, at := range c.table.PrimaryKey {
+		if column := &c.table.Columns[at]; !sqltype.IsKey(column.Type) {
+			return c.Unsupported(c.stmt.Relation.Location, "column %q of type %s in a primary key", column.Name, catalog.TypeName(column.Type))
+		}
+	}
+	return nil
+}
+
+// newTableSchema is the schema that a CREATE TABLE puts its table into, none for
+// a temporary one.
+func (b *ddlBinder) newTableSchema(r *pgquery.RangeVar) (schema string, temporary bool, err error) {
+	handled := []string{"schemaname", "relname", "inh", "relpersistence"}
+	if err := b.OnlyFields(r, handled...); err != nil {
+		return "", false, err
+	}
+	switch {
+	case r.Relpersistence == "u":
+		return "", false, b.Unsupported(r.Location, "an unlogged table")
+	case r.Relpersistence == "t" && r.Schemaname != "" && r.Schemaname != tempSchema:
+		return "", false, b.ErrorAt(sqlstate.InvalidTableDefinition, r.Location, "cannot create temporary relation in non-temporary schema")
+	case r.Relpersistence == "t" || r.Schemaname == tempSchema:
+		return "", true, nil
+	case r.Schemaname != "":
+		return r.Schemaname, false, nil
+	}
+	return b.session.currentSchema(), false, nil
+}

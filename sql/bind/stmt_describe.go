@@ -1,0 +1,236 @@
+package bind
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// columnFields are the result of DESCRIBE, named as in skein.columns. Of a query's
+// columns the first few say all.
+var columnFields = []arrow.Field{
+	{Name: "column_name", Type: catalog.Text},
+	{Name: "type", Type: catalog.Text},
+	{Name: "nullable", Type: catalog.Boolean},
+	{Name: "default_value", Type: catalog.Text, Nullable: true},
+	{Name: "primary_key", Type: catalog.BigInt, Nullable: true}, // the place in it, from 1
+}
+
+// describe binds the statements that describe the table or query in the tree.
+func (b *binder) describe(n *pgquery.Node) (*Query, error) {
+	switch s := n.GetNode().(type) {
+	case *pgquery.Node_SelectStmt:
+		q, err := b.query(s.SelectStmt)
+		if err != nil {
+			return nil, err
+		}
+		return describeQuery(q), nil
+	case *pgquery.Node_ReindexStmt: // see parse.Description
+		if err := b.OnlyFields(s.ReindexStmt, "kind", "relation"); err != nil {
+			return nil, err
+		}
+		return b.describeTable(s.ReindexStmt.Relation)
+	}
+	return nil, b.Unsupported(-1, "DESCRIBE of this statement")
+}
+
+func describeQuery(q *Query) *Query {
+	fields := q.Schema.Fields()
+	rows := make([][]any, len(fields))
+	for i, f := range fields {
+		rows[i] = []any{f.Name, catalog.TypeName(f.Type), f.Nullable}
+	}
+	return constants(columnFields[:3], rows)
+}
+
+func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
+	if err := b.CheckTableRef(r); err != nil {
+		return nil, err
+	}
+	t, err := b.table(r)
+	if err != nil {
+		return nil, err
+	}
+	if b.describes == parse.Definition {
+		if t.System {
+			return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: no statement creates it", t.QualifiedName())
+		}
+		return constants([]arrow.Field{{Name: "ddl", Type: catalog.Text}}, [][]any{{FormatCreateTable(t)}}), nil
+	}
+	rows := make([][]any, len(t.Columns))
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		rows[i] = []any{c.Name, columnType(c), c.Nullable, nil, nil}
+		if c.Default != "" {
+			rows[i][3] = c.Default
+		}
+		if place := slices.Index(t.PrimaryKey, i); place >= 0 {
+			rows[i][4] = int64(place + 1)
+		}
+	}
+	return constants(columnFields, rows), nil
+}
+
+// constants is a query with these rows.
+func constants(fields []arrow.Field, rows [][]any) *Query {
+	values := &planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: make([][]planner.Expr, len(rows))}
+	for i, row := range rows {
+		for column, value := range row {
+			values.Rows[i] = append(values.Rows[i], &planner.Literal{Value: value, DataType: fields[column].Type})
+		}
+	}
+	return &Query{Node: values, Schema: values.Fields}
+}
+
+// listing is the query that a SHOW of more than settings stands for, "" for none.
+// Temporary tables have the schema by which their session can name them.
+func listing(name string) string {
+	switch name {
+	case "tables":
+		return `SELECT CASE WHEN table_schema LIKE 'pg\_temp\_%' THEN 'pg_temp' ELSE table_schema END AS table_schema, table_name
+			FROM information_schema.tables WHERE table_type = 'BASE TABLE' ORDER BY 1, 2`
+	case "schemas":
+		return `SELECT schema_name FROM information_schema.schemata
+			WHERE schema_name NOT IN ('skein', 'information_schema') AND schema_name NOT LIKE 'pg\_%' ORDER BY 1`
+	case "databases":
+		return `SELECT catalog_name AS database_name FROM information_schema.information_schema_catalog_name`
+	}
+	return ""
+}
+
+// list binds a query of ours.
+func (b *binder) list(query string) (Statement, error) {
+	statements, err := parse.Parse(query)
+	if err != nil {
+		return nil, err
+	}
+	bound, err := Bind(b.ctx, statements[0], b.session, b.tables, nil)
+	if err != nil {
+		return nil, err
+	}
+	return bound.Statement, nil
+}
+
+// FormatCreateTable writes the canonical CREATE TABLE statement of a table,
+// with every default visible. Binding it yields the same table without ids;
+// a table that is not placed yet counts as one tablet.
+func FormatCreateTable(t *catalog.Table) string {
+	var out strings.Builder
+	if t.Schema == "" || t.Temporary != nil {
+		fmt.Fprintf(&out, "CREATE TEMPORARY TABLE %s (\n", quoteIdent(t.Name))
+	} else {
+		fmt.Fprintf(&out, "CREATE TABLE %s (\n", quoteIdent(t.Schema)+"."+quoteIdent(t.Name))
+	}
+	for i := range t.Columns {
+		if i > 0 {
+			out.WriteString(",\n")
+		}
+		out.WriteString("    " + formatColumn(&t.Columns[i]))
+	}
+	if len(t.PrimaryKey) > 0 {
+		fmt.Fprintf(&out, ",\n    PRIMARY KEY (%s)", columnNames(t, t.PrimaryKey))
+	}
+	out.WriteString("\n)")
+	p := &t.Partitioning
+	options := []string{fmt.Sprintf("tablets = %d", max(len(t.Tablets), 1))}
+	switch p.Kind {
+	case catalog.Hash, catalog.Tenant:
+		fmt.Fprintf(&out, " PARTITION BY HASH (%s)", columnNames(t, p.Columns))
+		options = append(options, fmt.Sprintf("buckets = %d", p.Buckets))
+	case catalog.Range, catalog.TimeRange:
+		fmt.Fprintf(&out, " PARTITION BY RANGE (%s)", columnNames(t, p.Columns))
+		splits := formatSplits(t)
+		if splits == nil {
+			options[0] = "tablets = 1" // cut where no value of one column is
+		}
+		options = append(options, splits...)
+	default:
+		options[0] = "tablets = 1" // a keyless table gets more as it grows
+	}
+	if p.Kind == catalog.Tenant || p.Kind == catalog.TimeRange {
+		options = append(options, "partition_kind = "+sqltype.Quote(string(p.Kind)))
+	}
+	if t.Replicas > 0 {
+		options = append(options, fmt.Sprintf("replicas = %d", t.Replicas))
+	}
+	if t.ManualSplit {
+		options = append(options, "auto_split = false")
+	}
+	fmt.Fprintf(&out, " WITH (%s)", strings.Join(options, ", "))
+	return out.String()
+}
+
+func formatColumn(c *catalog.Column) string {
+	out := quoteIdent(c.Name) + " " + columnType(c)
+	if !c.Nullable {
+		out += " NOT NULL"
+	}
+	if c.Default != "" {
+		out += " DEFAULT " + c.Default
+	}
+	return out
+}
+
+// columnType is the type of a column as CREATE TABLE has it.
+func columnType(c *catalog.Column) string {
+	if c.MaxLength > 0 {
+		return fmt.Sprintf("varchar(%d)", c.MaxLength)
+	}
+	return catalog.TypeName(c.Type)
+}
+
+func columnNames(t *catalog.Table, ordinals []int) string {
+	names := make([]string, len(ordinals))
+	for i, at := range ordinals {
+		names[i] = quoteIdent(t.Columns[at].Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// quoteIdent quotes a name that is no bare identifier, keywords included.
+func quoteIdent(name string) string {
+	if slices.Contains(reservedWords, name) {
+		return `"` + name + `"`
+	}
+	return catalog.QuoteIdent(name)
+}
+
+// ReservedWords lists the keywords that cannot name a table or column, sorted.
+func ReservedWords() []string { return slices.Clone(reservedWords) }
+
+// reservedWords are the keywords that cannot name a table or column.
+var reservedWords = strings.Fields(`
+all analyse analyze and any array as asc asymmetric authorization binary both case cast check collate collation
+column concurrently constraint create cross current_catalog current_date current_role current_schema current_time
+current_timestamp current_user default deferrable desc distinct do else end except false fetch for foreign freeze
+from full grant group having ilike in initially inner intersect into is isnull join lateral leading left like limit
+localtime localtimestamp natural not notnull null offset on only or order outer overlaps placing primary references
+returning right select session_user similar some symmetric system_user table tablesample then to trailing true union
+unique user using variadic verbose when where window with`)
+
+// formatSplits shows where range tablets are cut, when it is on the values of
+// one column.
+func formatSplits(t *catalog.Table) []string {
+	if len(t.Partitioning.Columns) != 1 || len(t.Tablets) < 2 {
+		return nil
+	}
+	dt := t.Columns[t.Partitioning.Columns[0]].Type
+	var splits []string
+	for _, tablet := range t.Tablets[1:] {
+		text, err := catalog.KeyText([]arrow.DataType{dt}, tablet.KeyLow)
+		if err != nil || len(text) != 1 {
+			return nil
+		}
+		splits = append(splits, text[0])
+	}
+	return []string{"splits = " + sqltype.Quote(strings.Join(splits, ", "))}
+}

@@ -1,0 +1,449 @@
+package bind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	register((*binder).insert)
+}
+
+// Insert appends the rows of Source to Table. Source has one column per column
+// of the table, in table order, of exactly the column's type: expressions are
+// cast, defaults filled in, other unnamed columns NULL. What depends on
+// values (NOT NULL, MaxLength, keys) is for the writer to check.
+type Insert struct {
+	Table *catalog.Table
+	// Columns are the ordinals that the statement names, in its order.
+	Columns []int
+	Source  planner.Node
+	// Conflict is nil when a taken key is an error.
+	Conflict *OnConflict
+	// Returning is over the columns of the table, of the rows as stored.
+	Returning *Returning
+}
+
+func (*Insert) explainable() {}
+
+func (i *Insert) substitute(s *substitution) (Statement, error) {
+	out := *i
+	var err error
+	if out.Source, err = s.node(i.Source); err != nil {
+		return nil, err
+	}
+	if out.Conflict, err = s.conflict(i.Conflict); err != nil {
+		return nil, err
+	}
+	out.Returning, err = s.returning(i.Returning)
+	return &out, err
+}
+
+// insert binds INSERT in all its forms.
+func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
+	if err := b.OnlyFields(stmt, "relation", "cols", "select_stmt", "with_clause", "on_conflict_clause", "returning_list"); err != nil {
+		return nil, err
+	}
+	if err := b.CheckTableRef(stmt.Relation, "alias"); err != nil {
+		return nil, err
+	}
+	restore, err := b.with(stmt.WithClause)
+	defer restore()
+	if err != nil {
+		return nil, err
+	}
+	t, err := b.target(stmt.Relation)
+	if err != nil {
+		return nil, err
+	}
+	into := &insertion{binder: b, table: t, location: stmt.Relation.Location}
+	if err := into.namedColumns(stmt.Cols); err != nil {
+		return nil, err
+	}
+	var node planner.Node
+	switch sel := stmt.SelectStmt.GetSelectStmt(); {
+	case sel == nil:
+		node, err = into.defaultRow()
+	case plainValues(sel):
+		node, err = into.rows(sel.ValuesLists)
+	default:
+		node, err = into.query(sel)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := &Insert{Table: t, Columns: into.columns, Source: b.build.WithCTEs(node)}
+	if out.Conflict, err = into.onConflict(stmt.OnConflictClause, stmt.Relation.Alias); err != nil {
+		return nil, err
+	}
+	if len(stmt.ReturningList) > 0 {
+		rel, _ := tableRelation(t, stmt.Relation.Location)
+		if err := b.applyAlias(rel, stmt.Relation.Alias); err != nil {
+			return nil, err
+		}
+		out.Returning, err = b.returning(stmt.ReturningList, &scope{[]*relation{rel}, rel.columns})
+	}
+	return out, err
+}
+
+// plainValues reports a bare VALUES list, where DEFAULT may stand.
+func plainValues(s *pgquery.SelectStmt) bool {
+	return len(s.ValuesLists) > 0 && len(s.SortClause) == 0 && s.LimitCount == nil && s.LimitOffset == nil && s.WithClause == nil
+}
+
+// insertion is an INSERT while it is bound.
+type insertion struct {
+	*binder
+	table    *catalog.Table
+	location int32
+	columns  []int // ordinals named, or all
+	explicit bool
+	fill     []planner.Expr // by ordinal: what a column gets by default
+}
+
+// namedColumns resolves the column list.
+func (n *insertion) namedColumns(cols []*pgquery.Node) error {
+	n.fill = make([]planner.Expr, len(n.table.Columns))
+	n.explicit = len(cols) > 0
+	seen := make(map[int]bool, len(cols))
+	names := make([]scopeColumn, len(n.table.Columns))
+	for i, c := range n.table.Columns {
+		names[i].name = c.Name
+		if !n.explicit {
+			n.columns = append(n.columns, i)
+		}
+	}
+	for _, c := range cols {
+		t := c.GetResTarget()
+		if err := n.OnlyFields(t, "name"); err != nil {
+			return err
+		}
+		at := n.table.Column(t.Name)
+		if at < 0 {
+			return n.scalar.noColumn(t.Name, t.Name, names, t.Location)
+		}
+		if seen[at] {
+			return n.ErrorAt(sqlstate.DuplicateColumn, t.Location, "column %q is named twice", t.Name)
+		}
+		seen[at] = true
+		n.columns = append(n.columns, at)
+	}
+	return nil
+}
+
+// width checks how many values a row gives; with the columns implied, the last ones
+// may be missing.
+func (n *insertion) width(values int, location int32) error {
+	switch {
+	case values > len(n.columns):
+		return n.ErrorAt(sqlstate.SyntaxError, location, "INSERT has %d values for %d columns of %s", values, len(n.columns), n.table.QualifiedName())
+	case values < len(n.columns) && n.explicit:
+		return n.ErrorAt(sqlstate.SyntaxError, n.location, "INSERT names %d columns of %s but gives %d values", len(n.columns), n.table.QualifiedName(), values)
+	}
+	n.columns = n.columns[:min(values, len(n.columns))]
+	return nil
+}
+
+// row is a full row of the table: values for the named columns, the defaults
+// for the others. A nil value is the default too.
+func (n *insertion) row(values []planner.Expr) ([]planner.Expr, error) {
+	out := make([]planner.Expr, len(n.table.Columns))
+	for i, at := range n.columns {
+		if values[i] == nil {
+			continue
+		}
+		e, err := n.types.Assign(values[i], &n.table.Columns[at])
+		if err != nil {
+			return nil, err
+		}
+		out[at] = e
+	}
+	for at := range out {
+		if out[at] == nil {
+			e, err := n.defaultOf(at)
+			if err != nil {
+				return nil, err
+			}
+			out[at] = e
+		}
+	}
+	return out, nil
+}
+
+// defaultOf is the default value of a column, NULL when it has none.
+func (n *insertion) defaultOf(at int) (planner.Expr, error) {
+	if n.fill[at] != nil {
+		return n.fill[at], nil
+	}
+	c := &n.table.Columns[at]
+	e := planner.Expr(&planner.Literal{DataType: c.Type})
+	if c.Default != "" {
+		var err error
+		if e, err = storedDefault(n.ctx, c); err != nil {
+			return nil, err
+		}
+	}
+	n.fill[at] = e
+	return e, nil
+}
+
+// defaultRow is INSERT ... DEFAULT VALUES.
+func (n *insertion) defaultRow() (planner.Node, error) {
+	n.columns = nil
+	row, err := n.row(nil)
+	if err != nil {
+		return nil, err
+	}
+	return n.valuesNode([][]planner.Expr{row}), nil
+}
+
+func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
+	rows := make([][]planner.Expr, len(lists))
+	c := &exprContext{scope: &scope{}, clause: "VALUES"}
+	for i, l := range lists {
+		items := l.GetList().GetItems()
+		if i == 0 {
+			location := int32(-1)
+			if extra := len(n.columns); len(items) > extra {
+				location = syntax.Location(items[extra])
+			}
+			if err := n.width(len(items), location); err != nil {
+				return nil, err
+			}
+		}
+		if len(items) != len(n.columns) {
+			return nil, n.unevenRows(items)
+		}
+		values := make([]planner.Expr, len(items))
+		for j, item := range items {
+			if item.GetSetToDefault() != nil {
+				continue
+			}
+			e, err := n.scalar.expr(item, c)
+			if err != nil {
+				return nil, err
+			}
+			values[j] = e
+		}
+		row, err := n.row(values)
+		if err != nil {
+			return nil, err
+		}
+		rows[i] = row
+	}
+	return n.valuesNode(rows), nil
+}
+
+// valuesNode makes rows of the table a node; its columns are nullable where a
+// value is.
+func (n *insertion) valuesNode(rows [][]planner.Expr) planner.Node {
+	fields := make([]arrow.Field, len(n.table.Columns))
+	for i, c := range n.table.Columns {
+		fields[i] = arrow.Field{Name: c.Name, Type: c.Type}
+		for _, row := range rows {
+			fields[i].Nullable = fields[i].Nullable || row[i].Nullable()
+		}
+	}
+	return &planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: rows}
+}
+
+// query is INSERT ... SELECT: a Project over the query makes the table's rows.
+func (n *insertion) query(sel *pgquery.SelectStmt) (planner.Node, error) {
+	wanted := make([]arrow.DataType, len(n.columns))
+	for i, at := range n.columns {
+		wanted[i] = n.table.Columns[at].Type
+	}
+	out, err := n.selectStmt(sel, wanted)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.width(len(out.fields), n.location); err != nil {
+		return nil, err
+	}
+	values := make([]planner.Expr, len(out.fields))
+	schema := arrow.NewSchema(out.fields, nil)
+	for i := range values {
+		location := n.location
+		if targets := sel.TargetList; len(targets) == len(values) {
+			location = targets[i].GetResTarget().GetLocation()
+		}
+		values[i] = n.At(planner.ColumnOf(schema, i), location)
+	}
+	exprs, err := n.row(values)
+	if err != nil {
+		return nil, err
+	}
+	p := &planner.Project{Input: out.node, Exprs: exprs}
+	same := len(exprs) == len(out.fields)
+	for i, c := range n.table.Columns {
+		p.Names = append(p.Names, c.Name)
+		column, ok := exprs[i].(*planner.Column)
+		same = same && ok && column.Index == i && out.fields[i].Name == c.Name
+	}
+	if same {
+		return out.node, nil
+	}
+	return p, nil
+}
+
+// OnConflict says what an INSERT does with a row whose primary key is taken:
+// leave it out (Set is nil), or change the stored row.
+type OnConflict struct {
+	// Set are the values of the changed row, one per column of the table, of
+	// exactly the column's type. They and Where are over the columns of the
+	// stored row followed by those of the row that was to be inserted.
+	Set []planner.Expr
+	// Where, when not nil, says which stored rows are changed; rows in conflict
+	// with others are left out.
+	Where planner.Expr
+	// Replace says that the changed row is the row that was to be inserted, so
+	// that the stored one need not be read.
+	Replace bool
+}
+
+// onConflict binds ON CONFLICT. The rows that its expressions are over are a
+// stored row's columns followed by those of the row that was to be inserted.
+func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.Alias) (*OnConflict, error) {
+	if clause == nil {
+		return nil, nil
+	}
+	if err := n.OnlyFields(clause, "action", "infer", "target_list", "where_clause"); err != nil {
+		return nil, err
+	}
+	if err := n.conflictTarget(clause.Infer); err != nil {
+		return nil, err
+	}
+	if clause.Action == pgquery.OnConflictAction_ONCONFLICT_NOTHING {
+		return &OnConflict{}, nil
+	}
+	if clause.Infer == nil {
+		return nil, n.ErrorAt(sqlstate.SyntaxError, clause.Location, "ON CONFLICT DO UPDATE needs the conflicting columns").
+			WithHint("For example, ON CONFLICT (column_name).")
+	}
+	c, err := n.conflictContext(alias)
+	if err != nil {
+		return nil, err
+	}
+	out := &OnConflict{}
+	set, err := n.assignments(n.table, clause.TargetList, func(val *pgquery.Node, wanted arrow.DataType) (planner.Expr, error) {
+		return n.scalar.expr(val, c)
+	})
+	if err != nil {
+		return nil, err
+	}
+	out.Set = set
+	for i, e := range set {
+		if e == nil {
+			out.Set[i] = n.scalar.column(c.scope.relations[0].columns[i], -1)
+		}
+	}
+	if clause.WhereClause != nil {
+		if out.Where, err = n.scalar.expr(clause.WhereClause, c); err != nil {
+			return nil, err
+		}
+		if out.Where, err = n.types.ToBoolean(out.Where, "WHERE"); err != nil {
+			return nil, err
+		}
+		if out.Where, err = n.build.Fold(out.Where); err != nil {
+			return nil, err
+		}
+	}
+	out.Replace = out.Where == nil && n.replaces(set)
+	return out, nil
+}
+
+// conflictContext is where the expressions of DO UPDATE stand.
+func (n *insertion) conflictContext(alias *pgquery.Alias) (*exprContext, error) {
+	stored, _ := tableRelation(n.table, n.location)
+	if err := n.applyAlias(stored, alias); err != nil {
+		return nil, err
+	}
+	excluded, _ := tableRelation(n.table, n.location)
+	excluded.alias, excluded.schema = "excluded", ""
+	both, err := n.joined(&scope{[]*relation{stored}, stored.columns}, &scope{[]*relation{excluded}, excluded.columns}, len(n.table.Columns))
+	if err != nil {
+		return nil, err
+	}
+	return &exprContext{scope: both, clause: "ON CONFLICT DO UPDATE"}, nil
+}
+
+// replaces reports whether SET makes a stored row be the row that was to be
+// inserted: every column outside the key is assigned EXCLUDED's.
+func (n *insertion) replaces(set []planner.Expr) bool {
+	width := len(n.table.Columns)
+	for i, e := range set {
+		c, ok := e.(*planner.Column)
+		if !ok {
+			return false
+		}
+		if c.Index != width+i && !(c.Index == i && slices.Contains(n.table.PrimaryKey, i)) {
+			return false
+		}
+	}
+	return true
+}
+
+// conflictTarget checks that the columns or the constraint named are the
+// primary key, the only one there is.
+func (n *insertion) conflictTarget(infer *pgquery.InferClause) error {
+	if infer == nil {
+		return nil
+	}
+	if err := n.OnlyFields(infer, "index_elems", "conname"); err != nil {
+		return err
+	}
+	if infer.Conname != "" {
+		if len(n.table.PrimaryKey) > 0 && infer.Conname == n.table.Name+"_pkey" {
+			return nil
+		}
+		return n.ErrorAt(sqlstate.UndefinedObject, infer.Location, "constraint %q for table %q does not exist", infer.Conname, n.table.Name)
+	}
+	named := make(map[int]bool)
+	names := make([]scopeColumn, len(n.table.Columns))
+	for i, c := range n.table.Columns {
+		names[i].name = c.Name
+	}
+	for _, node := range infer.IndexElems {
+		elem := node.GetIndexElem()
+		if elem.GetName() == "" {
+			return n.Unsupported(infer.Location, "an expression in ON CONFLICT (...)")
+		}
+		if err := n.OnlyFields(elem, "name", "ordering", "nulls_ordering"); err != nil {
+			return err
+		}
+		at := n.table.Column(elem.Name)
+		if at < 0 {
+			return n.scalar.noColumn(elem.Name, elem.Name, names, infer.Location)
+		}
+		named[at] = true
+	}
+	match := len(named) == len(n.table.PrimaryKey)
+	for _, at := range n.table.PrimaryKey {
+		match = match && named[at]
+	}
+	if !match {
+		return n.ErrorAt(sqlstate.InvalidColumnReference, infer.Location,
+			"there is no unique constraint on the columns of ON CONFLICT").
+			WithHint("Only the primary key of a table is unique: name all its columns.")
+	}
+	return nil
+}
+
+func (s *substitution) conflict(c *OnConflict) (*OnConflict, error) {
+	if c == nil || c.Set == nil {
+		return c, nil
+	}
+	out := *c
+	var err error
+	if out.Set, err = s.exprs(c.Set); err == nil && c.Where != nil {
+		out.Where, err = s.expr(c.Where)
+	}
+	return &out, err
+}

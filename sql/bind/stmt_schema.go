@@ -1,0 +1,55 @@
+package bind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/sql/internal/syntax"
+)
+
+func init() {
+	registerDDL((*ddlBinder).createSchema)
+	registerDDL((*ddlBinder).dropSchema, pgquery.ObjectType_OBJECT_SCHEMA)
+}
+
+// tempSchema is what a session calls the schema of its temporary tables.
+const tempSchema = "pg_temp"
+
+// CreateSchema makes a schema.
+type CreateSchema struct {
+	Name        string
+	IfNotExists bool
+}
+
+func (c *CreateSchema) substitute(*substitution) (Statement, error) { return c, nil }
+
+// DropSchema removes schemas, with Cascade also the tables in them. Without
+// IfExists all must exist before any goes.
+type DropSchema struct {
+	Names    []string
+	IfExists bool
+	Cascade  bool
+}
+
+func (d *DropSchema) substitute(*substitution) (Statement, error) { return d, nil }
+
+func (b *ddlBinder) createSchema(stmt *pgquery.CreateSchemaStmt) (*CreateSchema, error) {
+	switch {
+	case stmt.Authrole != nil:
+		return nil, b.Unsupported(stmt.Authrole.Location, "CREATE SCHEMA ... AUTHORIZATION")
+	case len(stmt.SchemaElts) > 0:
+		return nil, b.Unsupported(-1, "creating tables in CREATE SCHEMA").WithHint("Create them afterwards.")
+	}
+	if err := b.OnlyFields(stmt, "schemaname", "if_not_exists"); err != nil {
+		return nil, err
+	}
+	return &CreateSchema{Name: stmt.Schemaname, IfNotExists: stmt.IfNotExists}, nil
+}
+
+func (b *ddlBinder) dropSchema(s *pgquery.DropStmt) (*DropSchema, error) {
+	if err := b.OnlyFields(s, "objects", "remove_type", "behavior", "missing_ok"); err != nil {
+		return nil, err
+	}
+	return &DropSchema{
+		Names: syntax.Strings(s.Objects), IfExists: s.MissingOk, Cascade: s.Behavior == pgquery.DropBehavior_DROP_CASCADE,
+	}, nil
+}

@@ -1,0 +1,93 @@
+package bind
+
+import (
+	"strconv"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/sql/internal/syntax"
+)
+
+func init() {
+	register((*binder).set)
+	register((*binder).show)
+}
+
+// Set changes settings of the session.
+type Set struct {
+	// Name is the setting, in lower case; "" is all of them, with Reset.
+	Name string
+	// Values are the constants given, as text: one unless the setting is a list.
+	Values []string
+	// Reset gives back the value that the session began with.
+	Reset bool
+}
+
+func (s *Set) substitute(*substitution) (Statement, error) { return s, nil }
+
+// Show asks for the value of a setting.
+type Show struct {
+	Name string // in lower case; "" is all of them
+}
+
+func (s *Show) substitute(*substitution) (Statement, error) { return s, nil }
+
+// set binds SET and RESET. Which settings there are, and what values they take, is
+// for whoever runs it to say.
+func (b *binder) set(stmt *pgquery.VariableSetStmt) (*Set, error) {
+	if err := b.OnlyFields(stmt, "kind", "name", "args", "is_local"); err != nil {
+		return nil, err
+	}
+	if stmt.IsLocal {
+		return nil, b.Unsupported(-1, "SET LOCAL").WithHint("SET lasts until the session ends.")
+	}
+	name := strings.ToLower(stmt.Name)
+	switch stmt.Kind {
+	case pgquery.VariableSetKind_VAR_RESET_ALL:
+		return &Set{Reset: true}, nil
+	case pgquery.VariableSetKind_VAR_RESET, pgquery.VariableSetKind_VAR_SET_DEFAULT:
+		return &Set{Name: name, Reset: true}, nil
+	case pgquery.VariableSetKind_VAR_SET_VALUE:
+	default:
+		return nil, b.Unsupported(-1, "SET %s", strings.ToUpper(name))
+	}
+	out := &Set{Name: name}
+	for _, n := range stmt.Args {
+		value, ok := settingText(n.GetAConst())
+		if !ok {
+			return nil, b.Unsupported(syntax.Location(n), "this form of a value in SET %s", stmt.Name).WithHint("Write it as a string.")
+		}
+		out.Values = append(out.Values, value)
+	}
+	return out, nil
+}
+
+// settingText is a constant of SET as text.
+func settingText(c *pgquery.A_Const) (string, bool) {
+	switch v := c.GetVal().(type) {
+	case *pgquery.A_Const_Sval:
+		return v.Sval.Sval, true
+	case *pgquery.A_Const_Ival:
+		return strconv.Itoa(int(v.Ival.Ival)), true
+	case *pgquery.A_Const_Fval:
+		return v.Fval.Fval, true
+	case *pgquery.A_Const_Boolval:
+		return strconv.FormatBool(v.Boolval.Boolval), true
+	}
+	return "", false
+}
+
+func (b *binder) show(stmt *pgquery.VariableShowStmt) (Statement, error) {
+	if err := b.OnlyFields(stmt, "name"); err != nil {
+		return nil, err
+	}
+	name := strings.ToLower(stmt.Name)
+	if query := listing(name); query != "" {
+		return b.list(query)
+	}
+	if name == "all" {
+		name = ""
+	}
+	return &Show{Name: name}, nil
+}

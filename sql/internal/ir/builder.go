@@ -1,0 +1,135 @@
+package ir
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/exec"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+)
+
+// Builder builds the conditions and joins of one statement, and holds its shared
+// subplans.
+type Builder struct {
+	report    *syntax.Reporter
+	commons   []*planner.Common // each precedes the subplans that read it
+	commonIDs planner.CommonID  // the last one allocated
+}
+
+// NewBuilder returns a Builder that records the locations of new expressions in report.
+func NewBuilder(report *syntax.Reporter) *Builder { return &Builder{report: report} }
+
+// Fold evaluates the constant parts of e. A part that fails is kept, so that it fails
+// only if a row reaches it.
+func (b *Builder) Fold(e planner.Expr) (planner.Expr, error) {
+	folded, err := exec.Fold(e)
+	if err != nil {
+		return nil, b.report.WithLocation(err, b.report.LocationOf(e))
+	}
+	if folded != e {
+		b.report.At(folded, b.report.LocationOf(e))
+	}
+	return folded, nil
+}
+
+// Predicate builds a boolean call without overload resolution. It folds a call on
+// literals.
+func (b *Builder) Predicate(name string, location int32, null bool, args ...planner.Expr) (planner.Expr, error) {
+	e := b.report.At(&planner.Call{Func: name, Args: args, DataType: catalog.Boolean, Null: null}, location)
+	for _, a := range args {
+		if _, ok := a.(*planner.Literal); !ok {
+			return e, nil
+		}
+	}
+	return b.Fold(e)
+}
+
+// MaxChain is the longest left-deep chain of ANDs or ORs. Longer chains are balanced to
+// bound recursion.
+const MaxChain = 32
+
+// Combine combines conditions with op, which is "and" or "or".
+func (b *Builder) Combine(op string, conds []planner.Expr, location int32) planner.Expr {
+	if len(conds) == 1 {
+		return conds[0]
+	}
+	cut := len(conds) - 1
+	if len(conds) > MaxChain {
+		cut = len(conds) / 2
+	}
+	left, right := b.Combine(op, conds[:cut], location), b.Combine(op, conds[cut:], location)
+	return b.report.At(&planner.Call{
+		Func: op, Args: []planner.Expr{left, right}, DataType: catalog.Boolean,
+		Null: left.Nullable() || right.Nullable(),
+	}, location)
+}
+
+// WithinLimit returns the condition that a row number passes LIMIT and OFFSET. A
+// negative limit means none.
+func (b *Builder) WithinLimit(number planner.Expr, limit, offset int64) planner.Expr {
+	kept := CompareInt(">", number, offset)
+	if limit >= 0 {
+		kept = b.Combine("and", []planner.Expr{kept, CompareInt("<=", number, SaturatingAdd(offset, limit))}, -1)
+	}
+	return kept
+}
+
+// NewCTE registers an uncorrelated node as a shared subplan.
+func (b *Builder) NewCTE(name string, node planner.Node) *planner.Common {
+	c := &planner.Common{ID: b.NewCTEID(), Name: name, Input: node}
+	b.commons = append(b.commons, c)
+	return c
+}
+
+// commonInput is what a scan of a common table reads.
+func (b *Builder) commonInput(n *planner.CommonScan) planner.Node {
+	at := slices.IndexFunc(b.commons, func(c *planner.Common) bool { return c.ID == n.ID })
+	return b.commons[at].Input
+}
+
+// NewCTEID allocates the id of a shared subplan or a recursion.
+func (b *Builder) NewCTEID() planner.CommonID {
+	b.commonIDs++
+	return b.commonIDs
+}
+
+// WithCTEs wraps the statement's plan in the definitions of its shared subplans.
+func (b *Builder) WithCTEs(node planner.Node) planner.Node {
+	if len(b.commons) == 0 {
+		return node
+	}
+	return &planner.With{Commons: b.commons, Main: node}
+}
+
+// ExactlyOneRow reports whether n is known to return exactly one row.
+func (b *Builder) ExactlyOneRow(n planner.Node) bool {
+	switch n := n.(type) {
+	case *planner.Aggregate:
+		return len(n.GroupBy) == 0
+	case *planner.Project:
+		return b.ExactlyOneRow(n.Input)
+	case *planner.CommonScan:
+		return b.ExactlyOneRow(b.commonInput(n))
+	case *planner.Values:
+		return len(n.Rows) == 1
+	}
+	return false
+}
+
+// AtMostOneRow reports whether n is known to return at most one row.
+func (b *Builder) AtMostOneRow(n planner.Node) bool {
+	switch n := n.(type) {
+	case *planner.Filter:
+		return b.AtMostOneRow(n.Input)
+	case *planner.Project:
+		return b.AtMostOneRow(n.Input)
+	case *planner.Limit:
+		return n.Limit == 0 || n.Limit == 1 || b.AtMostOneRow(n.Input)
+	case *planner.Sort:
+		return b.AtMostOneRow(n.Input)
+	case *planner.CommonScan:
+		return b.AtMostOneRow(b.commonInput(n))
+	}
+	return b.ExactlyOneRow(n)
+}

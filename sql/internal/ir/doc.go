@@ -1,0 +1,6 @@
+// Package ir builds and traverses the lite IR while a statement is bound.
+//
+// At that stage an expression may contain placeholders that package planner does not
+// know, such as subqueries and aggregate calls. A placeholder must have an Equal method,
+// and a Rebuild method if it has operands. No function changes an expression in place.
+package ir

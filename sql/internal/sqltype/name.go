@@ -1,0 +1,236 @@
+package sqltype
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// What NUMERIC means where PostgreSQL has no bound.
+const (
+	defaultPrecision = catalog.MaxDecimalPrecision
+	DefaultScale     = 9
+)
+
+// maxVarchar is PostgreSQL's bound of VARCHAR(n).
+const maxVarchar = 10485760
+
+// Type is a declared SQL type: an Arrow type and the modifiers that Arrow cannot
+// express.
+type Type struct {
+	arrow.DataType
+	MaxLength     int    // of VARCHAR(n) and CHAR(n), 0 for none
+	Unbounded     bool   // NUMERIC without precision
+	IntervalField string // "day" for INTERVAL DAY, "" for none
+}
+
+// typeNames are the scalar types by every name the grammar yields: its own
+// spellings ("pg_catalog.int4") and what users write as plain identifiers.
+func typeNames(name string) (arrow.DataType, bool) {
+	switch name {
+	case "bool", "boolean":
+		return catalog.Boolean, true
+	case "int2", "smallint":
+		return catalog.SmallInt, true
+	case "int4", "int", "integer":
+		return catalog.Integer, true
+	case "int8", "bigint":
+		return catalog.BigInt, true
+	case "float4", "real":
+		return catalog.Real, true
+	case "float8", "double":
+		return catalog.Double, true
+	case "text", "varchar", "bpchar", "string":
+		return catalog.Text, true
+	case "bytea":
+		return catalog.Bytea, true
+	case "date":
+		return catalog.Date, true
+	case "time":
+		return catalog.Time, true
+	case "timestamp":
+		return catalog.Timestamp, true
+	case "timestamptz":
+		return catalog.TimestampTZ, true
+	case "interval":
+		return catalog.Interval, true
+	case "uuid":
+		return catalog.UUID, true
+	case "numeric", "decimal":
+		return catalog.Decimal(defaultPrecision, DefaultScale), true
+	}
+	return nil, false
+}
+
+var knownTypeNames = []string{
+	"boolean", "smallint", "integer", "bigint", "real", "double precision", "numeric", "decimal", "text", "varchar",
+	"bytea", "date", "time", "timestamp", "timestamptz", "interval", "uuid",
+	"int2", "int4", "int8", "float4", "float8", "bool",
+}
+
+// foreignTypes are PostgreSQL's types that the language does not have.
+var foreignTypes = []string{
+	"serial", "bigserial", "smallserial", "serial2", "serial4", "serial8", "json", "jsonb", "jsonpath", "xml", "money",
+	"inet", "cidr", "macaddr", "macaddr8", "bit", "varbit", "char", "name", "oid", "regclass", "regtype", "timetz", "point",
+	"line", "lseg", "box", "path", "polygon", "circle", "tsvector", "tsquery", "int4range", "int8range", "numrange",
+	"daterange", "tsrange", "tstzrange", "hstore", "citext", "geometry", "vector", "record", "void", "any", "pg_lsn",
+}
+
+// Resolve returns the type that t names.
+func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
+	if err := r.OnlyFields(t, "names", "typmods", "typemod"); err != nil {
+		return Type{}, err
+	}
+	parts := syntax.Strings(t.Names)
+	name := parts[len(parts)-1]
+	system := len(parts) == 2 && parts[0] == "pg_catalog"
+	if len(parts) > 1 && !system {
+		return Type{}, r.ErrorAt(sqlstate.UndefinedObject, t.Location, "type %q does not exist", strings.Join(parts, "."))
+	}
+	dt, ok := typeNames(name)
+	if !ok {
+		return Type{}, unknownType(r, name, t.Location)
+	}
+	if name == "interval" {
+		return intervalType(r, t)
+	}
+	mods, err := typeModifiers(r, t)
+	if err != nil {
+		return Type{}, err
+	}
+	return applyModifiers(r, name, dt, mods, t.Location)
+}
+
+func unknownType(r *syntax.Reporter, name string, location int32) error {
+	if slices.Contains(foreignTypes, name) {
+		return r.Unsupported(location, "type %s", name)
+	}
+	err := r.ErrorAt(sqlstate.UndefinedObject, location, "type %q does not exist", name)
+	if near := syntax.Suggest(name, knownTypeNames); near != "" {
+		err = err.WithHint("Perhaps you meant %s.", near)
+	}
+	return err
+}
+
+// typeModifiers are the integers in parentheses after a type's name.
+func typeModifiers(r *syntax.Reporter, t *pgquery.TypeName) ([]int, error) {
+	mods := make([]int, len(t.Typmods))
+	for i, m := range t.Typmods {
+		c := m.GetAConst()
+		if c == nil || c.GetIval() == nil {
+			return nil, r.ErrorAt(sqlstate.InvalidParameter, syntax.Location(m), "a type modifier must be an integer")
+		}
+		mods[i] = int(c.GetIval().Ival)
+	}
+	return mods, nil
+}
+
+func applyModifiers(r *syntax.Reporter, name string, dt arrow.DataType, mods []int, location int32) (Type, error) {
+	switch name {
+	case "varchar", "bpchar":
+		return characterType(r, name, mods, location)
+	case "numeric", "decimal":
+		return decimalType(r, mods, location)
+	case "timestamp", "timestamptz":
+		if len(mods) == 1 {
+			precise, err := catalog.TimestampOf(mods[0], name == "timestamptz")
+			if err != nil {
+				return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location, "%w", err)
+			}
+			return Type{DataType: precise}, nil
+		}
+	case "time":
+		if len(mods) == 1 && mods[0] != 6 {
+			return Type{}, r.Unsupported(location, "time(%d), other than time(6),", mods[0])
+		}
+		return Type{DataType: dt}, nil
+	}
+	if len(mods) > 0 {
+		return Type{}, r.ErrorAt(sqlstate.SyntaxError, location, "type %s takes no such modifier", name)
+	}
+	return Type{DataType: dt}, nil
+}
+
+func characterType(r *syntax.Reporter, name string, mods []int, location int32) (Type, error) {
+	if len(mods) == 0 {
+		return Type{DataType: catalog.Text}, nil
+	}
+	if len(mods) != 1 || mods[0] < 1 || mods[0] > maxVarchar {
+		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location, "the length of type %s must be 1 to %d", name, maxVarchar)
+	}
+	return Type{DataType: catalog.Text, MaxLength: mods[0]}, nil
+}
+
+func decimalType(r *syntax.Reporter, mods []int, location int32) (Type, error) {
+	switch len(mods) {
+	case 0:
+		return Type{DataType: catalog.Decimal(defaultPrecision, DefaultScale), Unbounded: true}, nil
+	case 1:
+		mods = append(mods, 0)
+	case 2:
+	default:
+		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location, "type numeric takes a precision and a scale")
+	}
+	precision, scale := mods[0], mods[1]
+	if precision < 1 || precision > catalog.MaxDecimalPrecision || scale < 0 || scale > precision {
+		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location,
+			"numeric(%d,%d): the precision must be 1 to %d and the scale 0 to the precision", precision, scale, catalog.MaxDecimalPrecision)
+	}
+	return Type{DataType: catalog.Decimal(precision, scale)}, nil
+}
+
+// The grammar encodes the fields of INTERVAL ... YEAR and its like as a bit mask.
+const allIntervalFields = 0x7fff
+
+func intervalField(mask int) string {
+	switch mask {
+	case 1 << 1:
+		return "month"
+	case 1 << 2:
+		return "year"
+	case 1 << 3:
+		return "day"
+	case 1 << 10:
+		return "hour"
+	case 1 << 11:
+		return "minute"
+	case 1 << 12:
+		return "second"
+	}
+	return ""
+}
+
+func intervalType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
+	mods, err := typeModifiers(r, t)
+	if err != nil || len(mods) == 0 {
+		return Type{DataType: catalog.Interval}, err
+	}
+	if len(mods) > 1 {
+		return Type{}, r.Unsupported(t.Location, "the precision of an interval")
+	}
+	field := intervalField(mods[0])
+	if field == "" && mods[0] != allIntervalFields {
+		return Type{}, r.Unsupported(t.Location, "an interval of several fields (such as YEAR TO MONTH)")
+	}
+	return Type{DataType: catalog.Interval, IntervalField: field}, nil
+}
+
+// JoinNames joins the names of types with "and", for error messages.
+func JoinNames(dt ...arrow.DataType) string {
+	names := make([]string, len(dt))
+	for i, t := range dt {
+		names[i] = catalog.TypeName(t)
+	}
+	return strings.Join(names, " and ")
+}
+
+// ElementName returns an array type's name without the array bounds.
+func ElementName(t *pgquery.TypeName) *pgquery.TypeName {
+	return &pgquery.TypeName{Names: t.Names, Typmods: t.Typmods, Typemod: t.Typemod, Location: t.Location}
+}

@@ -1,0 +1,153 @@
+package sqltype
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/exec"
+	"skein/planner"
+)
+
+// numericRank orders the numeric types by PostgreSQL's preference; 0 is not
+// numeric.
+func numericRank(dt arrow.DataType) int {
+	switch dt.ID() {
+	case arrow.INT16:
+		return 1
+	case arrow.INT32:
+		return 2
+	case arrow.INT64:
+		return 3
+	case arrow.DECIMAL128:
+		return 4
+	case arrow.FLOAT32:
+		return 5
+	case arrow.FLOAT64:
+		return 6
+	}
+	return 0
+}
+
+// IsNumeric reports whether dt is an integer, decimal or floating-point type.
+func IsNumeric(dt arrow.DataType) bool { return numericRank(dt) > 0 }
+
+// IsInteger reports whether dt is SMALLINT, INTEGER or BIGINT.
+func IsInteger(dt arrow.DataType) bool { r := numericRank(dt); return r >= 1 && r <= 3 }
+
+// IsDecimal reports whether dt is a DECIMAL type.
+func IsDecimal(dt arrow.DataType) bool { return dt.ID() == arrow.DECIMAL128 }
+
+// IsFloat reports whether dt is REAL or DOUBLE PRECISION.
+func IsFloat(dt arrow.DataType) bool { return numericRank(dt) >= 5 }
+
+// IsText reports whether dt is TEXT.
+func IsText(dt arrow.DataType) bool { return dt.ID() == arrow.STRING }
+
+// IsKey reports whether a key column may have type dt. Arrays and structs may not.
+func IsKey(dt arrow.DataType) bool { return catalog.KeyableType(dt) && !arrow.IsNested(dt.ID()) }
+
+// IntegerDecimal returns the DECIMAL type that holds every value of an integer type.
+func IntegerDecimal(dt arrow.DataType) *arrow.Decimal128Type {
+	switch dt.ID() {
+	case arrow.INT16:
+		return &arrow.Decimal128Type{Precision: 5}
+	case arrow.INT32:
+		return &arrow.Decimal128Type{Precision: 10}
+	}
+	return &arrow.Decimal128Type{Precision: 19}
+}
+
+// Common returns the type to which CASE, UNION and comparisons convert a and b. It
+// reports false if there is none.
+func Common(a, b arrow.DataType) (arrow.DataType, bool) {
+	switch {
+	case arrow.TypeEqual(a, b):
+		return a, true
+	case IsNumeric(a) && IsNumeric(b):
+		return CommonNumeric(a, b), true
+	}
+	return commonTemporal(a, b)
+}
+
+// CommonNumeric returns the common type of two numeric types.
+func CommonNumeric(a, b arrow.DataType) arrow.DataType {
+	switch {
+	case IsFloat(a) || IsFloat(b):
+		return catalog.Double
+	case IsDecimal(a) || IsDecimal(b):
+		x, y := AsDecimal(a), AsDecimal(b)
+		scale := max(x.Scale, y.Scale)
+		whole := max(x.Precision-x.Scale, y.Precision-y.Scale)
+		return &arrow.Decimal128Type{Precision: min(whole+scale, catalog.MaxDecimalPrecision), Scale: scale}
+	case numericRank(a) > numericRank(b):
+		return a
+	}
+	return b
+}
+
+// AsDecimal returns a DECIMAL type unchanged, and IntegerDecimal of an integer type.
+func AsDecimal(dt arrow.DataType) *arrow.Decimal128Type {
+	if d, ok := dt.(*arrow.Decimal128Type); ok {
+		return d
+	}
+	return IntegerDecimal(dt)
+}
+
+// commonTemporal joins DATE, TIMESTAMP and TIMESTAMPTZ, in this order, at the
+// finer of their units.
+func commonTemporal(a, b arrow.DataType) (arrow.DataType, bool) {
+	x, xStamp := a.(*arrow.TimestampType)
+	y, yStamp := b.(*arrow.TimestampType)
+	switch {
+	case xStamp && yStamp:
+		out := &arrow.TimestampType{Unit: max(x.Unit, y.Unit), TimeZone: x.TimeZone}
+		if out.TimeZone == "" {
+			out.TimeZone = y.TimeZone
+		}
+		return out, true
+	case xStamp && b.ID() == arrow.DATE32:
+		return a, true
+	case yStamp && a.ID() == arrow.DATE32:
+		return b, true
+	}
+	return nil, false
+}
+
+// Implicit reports whether there is an implicit cast between two types.
+func Implicit(from, to arrow.DataType) bool {
+	if arrow.TypeEqual(from, to) || from.ID() == arrow.NULL {
+		return true
+	}
+	if IsNumeric(from) && IsNumeric(to) {
+		return numericRank(from) <= numericRank(to)
+	}
+	joined, ok := commonTemporal(from, to)
+	return ok && arrow.TypeEqual(joined, to)
+}
+
+// Assignable reports whether a column of type to accepts values of type from.
+func Assignable(from, to arrow.DataType) bool {
+	switch {
+	case Implicit(from, to), IsNumeric(from) && IsNumeric(to):
+		return true
+	case IsText(to):
+		return exec.CanCast(from, to, false) || exec.CanCast(from, to, true)
+	}
+	_, temporal := commonTemporal(from, to)
+	return temporal
+}
+
+// UnboundedNumeric returns the result type of CAST(e AS NUMERIC). Integers and decimals
+// keep their digits.
+func UnboundedNumeric(e planner.Expr) arrow.DataType {
+	switch dt := e.Type(); {
+	case IsDecimal(dt):
+		return dt
+	case IsInteger(dt):
+		if l, ok := e.(*planner.Literal); ok {
+			return MinimalDecimal(l).DataType
+		}
+		return IntegerDecimal(dt)
+	}
+	return catalog.Decimal(defaultPrecision, DefaultScale)
+}

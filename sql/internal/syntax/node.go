@@ -1,0 +1,94 @@
+package syntax
+
+import (
+	"strconv"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"skein/sqlstate"
+)
+
+// Strings returns the values of a list of String nodes.
+func Strings(nodes []*pgquery.Node) []string {
+	out := make([]string, len(nodes))
+	for i, n := range nodes {
+		out[i] = n.GetString_().GetSval()
+	}
+	return out
+}
+
+// Location returns the location of a node's own token, or -1.
+func Location(n *pgquery.Node) int32 {
+	if n.GetNode() == nil {
+		return -1
+	}
+	location := int32(-1)
+	n.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+		inner := v.Message()
+		if l := inner.Descriptor().Fields().ByName("location"); l != nil {
+			location = int32(inner.Get(l).Int())
+		}
+		return false
+	})
+	return location
+}
+
+// messageLocation is the location of a node or of what it wraps.
+func messageLocation(m protoreflect.Message) int32 {
+	if f := m.Descriptor().Fields().ByName("location"); f != nil {
+		return int32(m.Get(f).Int())
+	}
+	if n, ok := m.Interface().(*pgquery.Node); ok {
+		return Location(n)
+	}
+	return -1
+}
+
+// fieldLocation is where the first node in a field stands, -1 if unknown.
+func fieldLocation(f protoreflect.FieldDescriptor, v protoreflect.Value) int32 {
+	if f.Kind() != protoreflect.MessageKind {
+		return -1
+	}
+	if f.IsList() {
+		if v.List().Len() == 0 {
+			return -1
+		}
+		v = v.List().Get(0)
+	}
+	return messageLocation(v.Message())
+}
+
+// IntOption reads an integer option that must be in [low, high].
+func (r *Reporter) IntOption(def *pgquery.DefElem, low, high int) (int, error) {
+	v := def.GetArg().GetInteger()
+	if v == nil || int(v.Ival) < low || int(v.Ival) > high {
+		return 0, r.ErrorAt(sqlstate.InvalidParameter, def.Location, "option %s must be an integer from %d to %d", def.Defname, low, high)
+	}
+	return int(v.Ival), nil
+}
+
+// BoolOption reads a boolean option in any spelling that PostgreSQL accepts. An option
+// without a value is true.
+func (r *Reporter) BoolOption(def *pgquery.DefElem) (bool, error) {
+	if def.Arg == nil {
+		return true, nil
+	}
+	text := def.Arg.GetString_().GetSval()
+	switch v := def.Arg.GetNode().(type) {
+	case *pgquery.Node_Integer:
+		text = strconv.Itoa(int(v.Integer.Ival))
+	case *pgquery.Node_Boolean:
+		text = strconv.FormatBool(v.Boolean.Boolval)
+	case *pgquery.Node_TypeName: // as the grammar takes bare words that are not reserved
+		text = strings.Join(Strings(v.TypeName.Names), ".")
+	}
+	switch strings.ToLower(text) {
+	case "true", "on", "1":
+		return true, nil
+	case "false", "off", "0":
+		return false, nil
+	}
+	return false, r.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s takes a boolean", def.Defname)
+}

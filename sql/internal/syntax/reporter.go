@@ -1,0 +1,71 @@
+package syntax
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/agnivade/levenshtein"
+
+	"skein/planner"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// Reporter creates errors that point into the text of one statement. It also records the
+// location of each bound expression. A location is a byte offset from the syntax tree,
+// or -1 if unknown.
+type Reporter struct {
+	stmt *parse.Statement
+	loc  map[planner.Expr]int32
+}
+
+// NewReporter returns a Reporter for stmt.
+func NewReporter(stmt *parse.Statement) *Reporter {
+	return &Reporter{stmt: stmt, loc: make(map[planner.Expr]int32)}
+}
+
+// ErrorAt returns an error at a location.
+func (r *Reporter) ErrorAt(code sqlstate.Code, location int32, format string, args ...any) *sqlstate.Error {
+	return sqlstate.New(code, format, args...).At(r.stmt.Position(location))
+}
+
+// Unsupported returns the FeatureNotSupported error for the construct that format names.
+func (r *Reporter) Unsupported(location int32, format string, args ...any) *sqlstate.Error {
+	return r.ErrorAt(sqlstate.FeatureNotSupported, location, "%s is not supported", fmt.Sprintf(format, args...))
+}
+
+// At records the location of e, unless it has one, and returns e.
+func (r *Reporter) At(e planner.Expr, location int32) planner.Expr {
+	if _, known := r.loc[e]; !known {
+		r.loc[e] = location
+	}
+	return e
+}
+
+// LocationOf returns the recorded location of e, or -1.
+func (r *Reporter) LocationOf(e planner.Expr) int32 {
+	if location, ok := r.loc[e]; ok {
+		return location
+	}
+	return -1
+}
+
+// WithLocation adds a location to a *sqlstate.Error that has none. It returns other
+// errors unchanged.
+func (r *Reporter) WithLocation(err error, location int32) error {
+	if e, ok := err.(*sqlstate.Error); ok && e.Position == 0 {
+		return e.At(r.stmt.Position(location))
+	}
+	return err
+}
+
+// Suggest returns the candidate closest to a misspelt name, or "" if none is close.
+func Suggest(name string, candidates []string) string {
+	best, distance := "", min(max(len(name)/3, 1)+1, len(name))
+	for _, c := range candidates {
+		if d := levenshtein.ComputeDistance(strings.ToLower(name), strings.ToLower(c)); d < distance {
+			best, distance = c, d
+		}
+	}
+	return best
+}

@@ -1,0 +1,73 @@
+package typecheck
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/exec"
+	"skein/planner"
+)
+
+// Call resolves a scalar function and converts the arguments to its signature. It folds
+// an immutable call on literals.
+func (c *Checker) Call(name string, args []planner.Expr, location int32) (planner.Expr, error) {
+	types := make([]arrow.DataType, len(args))
+	for i, a := range args {
+		types[i] = a.Type()
+	}
+	signature, err := exec.ResolveScalar(name, types)
+	if err != nil {
+		return nil, c.report.WithLocation(err, location)
+	}
+	converted := make([]planner.Expr, len(args))
+	constant := true
+	for i, a := range args {
+		if converted[i], err = c.Convert(a, signature.Args[i]); err != nil {
+			return nil, err
+		}
+		_, literal := converted[i].(*planner.Literal)
+		constant = constant && literal
+	}
+	if e, ok, err := c.inZone(signature, converted, location); ok || err != nil {
+		return e, err
+	}
+	e := c.report.At(&planner.Call{
+		Func: signature.Name, Args: converted, DataType: signature.Result,
+		Null: callNullable(signature, converted),
+	}, location)
+	if constant && signature.Volatility == exec.Immutable {
+		return c.build.Fold(e)
+	}
+	return e, nil
+}
+
+// callNullable says whether a call may yield NULL, from its signature.
+func callNullable(s exec.Signature, args []planner.Expr) bool {
+	some, all := false, true
+	for _, a := range args {
+		some = some || a.Nullable()
+		all = all && a.Nullable()
+	}
+	switch {
+	case s.NeverNull:
+		return false
+	case s.Name == "coalesce" || s.Name == "greatest" || s.Name == "least":
+		return all
+	case s.Strict || s.Name == "and" || s.Name == "or":
+		return some
+	}
+	return true
+}
+
+// ExtractFunction returns the name of the scalar function that computes EXTRACT of a
+// field.
+func (c *Checker) ExtractFunction(field planner.Expr) (string, error) {
+	text := ""
+	switch f := field.(type) {
+	case *untyped:
+		text = f.text
+	case *planner.Literal:
+		text, _ = f.Value.(string)
+	}
+	name, err := exec.ExtractFunction(text)
+	return name, c.report.WithLocation(err, c.report.LocationOf(field))
+}

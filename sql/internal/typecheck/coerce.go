@@ -1,0 +1,154 @@
+package typecheck
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/exec"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+	"skein/sqlstate"
+)
+
+// Unify converts expressions to their common type. what names the construct in errors.
+func (c *Checker) Unify(what string, exprs []planner.Expr) ([]planner.Expr, arrow.DataType, error) {
+	var common arrow.DataType
+	decimals := anyDecimal(exprs)
+	for _, e := range exprs {
+		if IsUntyped(e) {
+			continue
+		}
+		dt := e.Type()
+		if l, ok := e.(*planner.Literal); ok && sqltype.IsInteger(dt) && (common != nil && sqltype.IsDecimal(common) || decimals) {
+			dt = sqltype.MinimalDecimal(l).DataType
+		}
+		if common == nil {
+			common = dt
+			continue
+		}
+		joined, ok := sqltype.Common(common, dt)
+		if !ok {
+			return nil, nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e), "%s types %s cannot be matched", what, sqltype.JoinNames(common, dt))
+		}
+		common = joined
+	}
+	if common == nil {
+		common = catalog.Text
+	}
+	out := make([]planner.Expr, len(exprs))
+	for i, e := range exprs {
+		var err error
+		if out[i], err = c.Convert(e, common); err != nil {
+			return nil, nil, err
+		}
+	}
+	return out, common, nil
+}
+
+func anyDecimal(exprs []planner.Expr) bool {
+	for _, e := range exprs {
+		if !IsUntyped(e) && sqltype.IsDecimal(e.Type()) {
+			return true
+		}
+	}
+	return false
+}
+
+// Convert converts e to dt. The caller checks that the conversion is allowed.
+func (c *Checker) Convert(e planner.Expr, dt arrow.DataType) (planner.Expr, error) {
+	if u, ok := e.(*untyped); ok {
+		settled, err := c.settle(u, dt)
+		if err != nil {
+			return nil, err
+		}
+		e = settled
+	}
+	if arrow.TypeEqual(e.Type(), dt) || dt.ID() == arrow.NULL {
+		return e, nil
+	}
+	location := c.report.LocationOf(e)
+	if l, ok := e.(*planner.Literal); ok {
+		if same, ok := sqltype.ConvertExact(l, dt); ok {
+			return c.report.At(same, location), nil
+		}
+	}
+	cast := c.Cast(e, dt, location)
+	if _, ok := e.(*planner.Literal); ok {
+		return c.build.Fold(cast)
+	}
+	return cast, nil
+}
+
+// Assign converts e to the type of a column by an assignment cast.
+func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
+	if !IsUntyped(e) && !sqltype.Assignable(e.Type(), column.Type) {
+		return nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e),
+			"column %q is of type %s but the expression is of type %s", column.Name, catalog.TypeName(column.Type), catalog.TypeName(e.Type())).
+			WithHint("Cast the expression, as in CAST(... AS %s).", catalog.TypeName(column.Type))
+	}
+	return c.Convert(e, column.Type)
+}
+
+// ToBoolean checks that e is a condition. what names the clause in errors.
+func (c *Checker) ToBoolean(e planner.Expr, what string) (planner.Expr, error) {
+	if !IsUntyped(e) && e.Type().ID() != arrow.BOOL {
+		return nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e),
+			"the argument of %s must be of type boolean, not %s", what, catalog.TypeName(e.Type()))
+	}
+	return c.Convert(e, catalog.Boolean)
+}
+
+// ExplicitCast checks and builds CAST(e AS t).
+func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
+	dt := t.DataType
+	if u, ok := e.(*untyped); ok {
+		if u.text != "" && t.IntervalField != "" {
+			text, err := c.intervalText(u.text, t.IntervalField, location)
+			if err != nil {
+				return nil, err
+			}
+			e = c.report.At(&untyped{text: text}, c.report.LocationOf(u))
+		}
+	} else {
+		if t.Unbounded {
+			dt = sqltype.UnboundedNumeric(e)
+		}
+		if !arrow.TypeEqual(e.Type(), dt) && !exec.CanCast(e.Type(), dt, true) {
+			return nil, c.report.ErrorAt(sqlstate.CannotCoerce, location, "type %s cannot be cast to %s", catalog.TypeName(e.Type()), catalog.TypeName(dt))
+		}
+		if t.IntervalField != "" {
+			return nil, c.report.Unsupported(location, "a cast to a single field of an interval")
+		}
+	}
+	if u, ok := e.(*untyped); ok && t.Unbounded && u.param == 0 && !u.null {
+		if l, ok := sqltype.ParseDecimal(u.text); ok {
+			return c.report.At(l, location), nil
+		}
+	}
+	converted, err := c.Convert(e, dt)
+	if err != nil {
+		return nil, err
+	}
+	if t.MaxLength > 0 {
+		// A cast to VARCHAR(n) cuts, unlike storing into such a column.
+		length := &planner.Literal{Value: int64(t.MaxLength), DataType: catalog.Integer}
+		return c.Call("left", []planner.Expr{converted, c.report.At(length, location)}, location)
+	}
+	return converted, nil
+}
+
+// intervalText gives a bare number the unit that the type names, so that
+// INTERVAL '90' DAY reads as '90 day'.
+func (c *Checker) intervalText(text, field string, location int32) (string, error) {
+	if field == "" {
+		return text, nil
+	}
+	number := strings.TrimSpace(text)
+	if _, err := strconv.ParseFloat(number, 64); err != nil {
+		return "", c.report.Unsupported(location, "interval %s with a unit of its own before %s", sqltype.Quote(text), strings.ToUpper(field))
+	}
+	return number + " " + field, nil
+}

@@ -1,0 +1,95 @@
+package typecheck
+
+import (
+	"strconv"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+)
+
+// untyped is a constant or parameter whose type its surroundings decide: a
+// string constant, NULL, or $n. It lives during binding only.
+type untyped struct {
+	text  string
+	null  bool
+	param int // 1-based, 0 for a constant
+}
+
+// Type is "unknown", which the function registry takes for any type.
+func (u *untyped) Type() arrow.DataType { return catalog.Null }
+
+// Nullable holds for NULL and for parameters.
+func (u *untyped) Nullable() bool { return u.null || u.param > 0 }
+
+// String prints the constant as SQL.
+func (u *untyped) String() string {
+	switch {
+	case u.param > 0:
+		return "$" + strconv.Itoa(u.param)
+	case u.null:
+		return "NULL"
+	}
+	return sqltype.Quote(u.text)
+}
+
+// Equal reports whether other is the same constant or parameter.
+func (u *untyped) Equal(other planner.Expr) bool {
+	y, ok := other.(*untyped)
+	return ok && *u == *y
+}
+
+// IsUntyped reports whether e still awaits a type from its context.
+func IsUntyped(e planner.Expr) bool {
+	_, ok := e.(*untyped)
+	return ok
+}
+
+// UntypedString returns a string constant that takes its type from its context.
+func UntypedString(text string) planner.Expr { return &untyped{text: text} }
+
+// UntypedNull returns a NULL that takes its type from its context.
+func UntypedNull() planner.Expr { return &untyped{null: true} }
+
+// IsUntypedParam reports whether e is a parameter that has no type yet.
+func IsUntypedParam(e planner.Expr) bool {
+	u, ok := e.(*untyped)
+	return ok && u.param != 0
+}
+
+// settle gives an untyped expression a type. A parameter keeps the first type
+// it gets.
+func (c *Checker) settle(u *untyped, dt arrow.DataType) (planner.Expr, error) {
+	location := c.report.LocationOf(u)
+	switch {
+	case u.param > 0:
+		known := c.params[u.param-1]
+		if known == nil {
+			c.params[u.param-1] = dt
+			known = dt
+		}
+		return c.report.At(&planner.Param{Ordinal: u.param, DataType: known}, location), nil
+	case u.null:
+		return c.report.At(&planner.Literal{DataType: dt}, location), nil
+	}
+	text := &planner.Literal{Value: u.text, DataType: catalog.Text}
+	if arrow.TypeEqual(dt, catalog.Text) {
+		return c.report.At(text, location), nil
+	}
+	literal, err := ir.Evaluate(CastIn(c.timeZone, text, dt))
+	if err != nil {
+		return nil, c.report.WithLocation(err, location)
+	}
+	return c.report.At(literal, location), nil
+}
+
+// DefaultToText gives an untyped expression the type text. It returns others unchanged.
+func (c *Checker) DefaultToText(e planner.Expr) (planner.Expr, error) {
+	if u, ok := e.(*untyped); ok {
+		return c.settle(u, catalog.Text)
+	}
+	return e, nil
+}
