@@ -197,7 +197,7 @@ func TestPlanGolden(t *testing.T) {
 		fmt.Fprintf(&out, "%s %x\n", name, raw)
 	}
 	for i, op := range fragment.GetOperators() {
-		line(strings.TrimPrefix(fmt.Sprintf("%T", everyOperator().Operators[i]), "*planner."), op)
+		line(strings.TrimPrefix(fmt.Sprintf("%T", everyOperator().Operators[i]), "*physical."), op)
 	}
 	fragment.Operators = nil
 	line("Fragment", fragment)

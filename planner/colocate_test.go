@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/plantest"
 )
 
 // strategies lists the joins of a plan in fragment order, once per fragment.
@@ -20,49 +22,49 @@ func strategies(p *Plan) []JoinStrategy {
 	return out
 }
 
-func colocationWorld(t *testing.T) *world {
-	big := uint64(64 * mib)
-	return newWorld(t,
-		tableSpec{name: "o", columns: []string{"ok bigint", "ck bigint", "od bigint"}, hash: []string{"ok"}, tablets: ids(11, 12), rows: 1000, bytes: big},
-		tableSpec{name: "l", columns: []string{"lk bigint", "pk bigint", "q bigint"}, hash: []string{"lk"}, tablets: ids(21, 22), rows: 4000, bytes: 4 * big},
-		tableSpec{name: "x", columns: []string{"xk bigint", "xv bigint"}, hash: []string{"xk"}, tablets: ids(31, 32), rows: 500, bytes: big},
-		tableSpec{name: "wide", columns: []string{"k1 bigint", "k2 bigint"}, hash: []string{"k1", "k2"}, tablets: ids(41, 42), rows: 500, bytes: big},
-		tableSpec{name: "wide2", columns: []string{"j1 bigint", "j2 bigint"}, hash: []string{"j1", "j2"}, tablets: ids(51, 52), rows: 500, bytes: big},
-		tableSpec{name: "small", columns: []string{"k integer"}, hash: []string{"k"}, tablets: ids(61, 62), rows: 500, bytes: big},
-		tableSpec{name: "three", columns: []string{"tk bigint"}, hash: []string{"tk"}, tablets: ids(71, 72, 73), rows: 500, bytes: big},
-		tableSpec{name: "one", columns: []string{"u bigint"}, tablets: ids(81), rows: 500, bytes: big},
-		tableSpec{name: "other", columns: []string{"z bigint"}, tablets: ids(91), rows: 500, bytes: big},
+func colocationWorld(t *testing.T) *plantest.Catalog {
+	big := uint64(64 * plantest.MiB)
+	return plantest.NewCatalog(t,
+		plantest.Table{Name: "o", Columns: []string{"ok bigint", "ck bigint", "od bigint"}, Hash: []string{"ok"}, Tablets: plantest.IDs(11, 12), Rows: 1000, Bytes: big},
+		plantest.Table{Name: "l", Columns: []string{"lk bigint", "pk bigint", "q bigint"}, Hash: []string{"lk"}, Tablets: plantest.IDs(21, 22), Rows: 4000, Bytes: 4 * big},
+		plantest.Table{Name: "x", Columns: []string{"xk bigint", "xv bigint"}, Hash: []string{"xk"}, Tablets: plantest.IDs(31, 32), Rows: 500, Bytes: big},
+		plantest.Table{Name: "wide", Columns: []string{"k1 bigint", "k2 bigint"}, Hash: []string{"k1", "k2"}, Tablets: plantest.IDs(41, 42), Rows: 500, Bytes: big},
+		plantest.Table{Name: "wide2", Columns: []string{"j1 bigint", "j2 bigint"}, Hash: []string{"j1", "j2"}, Tablets: plantest.IDs(51, 52), Rows: 500, Bytes: big},
+		plantest.Table{Name: "small", Columns: []string{"k integer"}, Hash: []string{"k"}, Tablets: plantest.IDs(61, 62), Rows: 500, Bytes: big},
+		plantest.Table{Name: "three", Columns: []string{"tk bigint"}, Hash: []string{"tk"}, Tablets: plantest.IDs(71, 72, 73), Rows: 500, Bytes: big},
+		plantest.Table{Name: "one", Columns: []string{"u bigint"}, Tablets: plantest.IDs(81), Rows: 500, Bytes: big},
+		plantest.Table{Name: "other", Columns: []string{"z bigint"}, Tablets: plantest.IDs(91), Rows: 500, Bytes: big},
 	)
 }
 
 func TestColocation(t *testing.T) {
 	w := colocationWorld(t)
-	project := func(n Node, columns ...int) Node { return selectColumns(n, columns) }
+	project := func(n Node, columns ...int) Node { return logical.SelectColumns(n, columns) }
 	for _, c := range []struct {
 		name  string
 		root  Node
 		apart [][2]catalog.TabletID
 		want  JoinStrategy
 	}{
-		{name: "same ranges, partition columns paired", root: join(w.scan("o"), w.scan("l"), "ok", "lk"), want: Colocated},
-		{name: "further keys do no harm", root: join(w.scan("o"), w.scan("l"), "od", "q", "ok", "lk"), want: Colocated},
-		{name: "another key", root: join(w.scan("o"), w.scan("l"), "ck", "lk"), want: Repartition},
-		{name: "no common worker", root: join(w.scan("o"), w.scan("l"), "ok", "lk"), apart: [][2]catalog.TabletID{{12, 22}}, want: Repartition},
-		{name: "both partition columns", root: join(w.scan("wide"), w.scan("wide2"), "k1", "j1", "k2", "j2"), want: Colocated},
-		{name: "crossed partition columns", root: join(w.scan("wide"), w.scan("wide2"), "k1", "j2", "k2", "j1"), want: Repartition},
-		{name: "one of two partition columns", root: join(w.scan("wide"), w.scan("wide2"), "k1", "j1"), want: Repartition},
-		{name: "another number of tablets", root: join(w.scan("o"), w.scan("three"), "ok", "tk"), want: Repartition},
-		{name: "single tablets on one worker", root: join(w.scan("one"), w.scan("other"), "u", "z"), want: Colocated},
-		{name: "single tablets apart", root: join(w.scan("one"), w.scan("other"), "u", "z"), apart: [][2]catalog.TabletID{{81, 91}}, want: Repartition},
+		{name: "same ranges, partition columns paired", root: plantest.Join(w.Scan("o"), w.Scan("l"), "ok", "lk"), want: Colocated},
+		{name: "further keys do no harm", root: plantest.Join(w.Scan("o"), w.Scan("l"), "od", "q", "ok", "lk"), want: Colocated},
+		{name: "another key", root: plantest.Join(w.Scan("o"), w.Scan("l"), "ck", "lk"), want: Repartition},
+		{name: "no common worker", root: plantest.Join(w.Scan("o"), w.Scan("l"), "ok", "lk"), apart: [][2]catalog.TabletID{{12, 22}}, want: Repartition},
+		{name: "both partition columns", root: plantest.Join(w.Scan("wide"), w.Scan("wide2"), "k1", "j1", "k2", "j2"), want: Colocated},
+		{name: "crossed partition columns", root: plantest.Join(w.Scan("wide"), w.Scan("wide2"), "k1", "j2", "k2", "j1"), want: Repartition},
+		{name: "one of two partition columns", root: plantest.Join(w.Scan("wide"), w.Scan("wide2"), "k1", "j1"), want: Repartition},
+		{name: "another number of tablets", root: plantest.Join(w.Scan("o"), w.Scan("three"), "ok", "tk"), want: Repartition},
+		{name: "single tablets on one worker", root: plantest.Join(w.Scan("one"), w.Scan("other"), "u", "z"), want: Colocated},
+		{name: "single tablets apart", root: plantest.Join(w.Scan("one"), w.Scan("other"), "u", "z"), apart: [][2]catalog.TabletID{{81, 91}}, want: Repartition},
 		{name: "through filter and projection", want: Colocated,
-			root: join(&Filter{Input: project(w.scan("o"), 2, 0), Predicate: lit(true)}, project(w.scan("l"), 1, 0), "ok", "lk")},
-		{name: "partition column projected away", root: join(project(w.scan("o"), 1), w.scan("l"), "ck", "lk"), want: Repartition},
-		{name: "scan without the partition column", root: join(w.scan("o", "ck"), w.scan("l"), "ck", "lk"), want: Repartition},
+			root: plantest.Join(&Filter{Input: project(w.Scan("o"), 2, 0), Predicate: plantest.Lit(true)}, project(w.Scan("l"), 1, 0), "ok", "lk")},
+		{name: "partition column projected away", root: plantest.Join(project(w.Scan("o"), 1), w.Scan("l"), "ck", "lk"), want: Repartition},
+		{name: "scan without the partition column", root: plantest.Join(w.Scan("o", "ck"), w.Scan("l"), "ck", "lk"), want: Repartition},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w.apart = make(map[[2]catalog.TabletID]bool)
+			w.Apart = make(map[[2]catalog.TabletID]bool)
 			for _, pair := range c.apart {
-				w.apart[pair] = true
+				w.Apart[pair] = true
 			}
 			plan := mustDistribute(t, w, c.root)
 			got := strategies(plan)
@@ -79,10 +81,10 @@ func TestChainsStayColocated(t *testing.T) {
 		name string
 		root Node
 	}{
-		{"on the left key", join(join(w.scan("o"), w.scan("l"), "ok", "lk"), w.scan("x"), "ok", "xk")},
-		{"on the right key", join(join(w.scan("o"), w.scan("l"), "ok", "lk"), w.scan("x"), "lk", "xk")},
-		{"from the right", join(w.scan("x"), join(w.scan("o"), w.scan("l"), "ok", "lk"), "xk", "lk")},
-		{"when only the right key is kept", join(selectColumns(join(w.scan("o"), w.scan("l"), "ok", "lk"), []int{3, 4}), w.scan("x"), "lk", "xk")},
+		{"on the left key", plantest.Join(plantest.Join(w.Scan("o"), w.Scan("l"), "ok", "lk"), w.Scan("x"), "ok", "xk")},
+		{"on the right key", plantest.Join(plantest.Join(w.Scan("o"), w.Scan("l"), "ok", "lk"), w.Scan("x"), "lk", "xk")},
+		{"from the right", plantest.Join(w.Scan("x"), plantest.Join(w.Scan("o"), w.Scan("l"), "ok", "lk"), "xk", "lk")},
+		{"when only the right key is kept", plantest.Join(logical.SelectColumns(plantest.Join(w.Scan("o"), w.Scan("l"), "ok", "lk"), []int{3, 4}), w.Scan("x"), "lk", "xk")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			plan := mustDistribute(t, w, c.root)
@@ -98,9 +100,9 @@ func TestChainsStayColocated(t *testing.T) {
 
 func TestBroadcastKeepsThePlacementOfTheLargeSide(t *testing.T) {
 	w := colocationWorld(t)
-	w.stats[w.tables["x"].ID] = TableStats{Rows: 10, Bytes: 1000}
-	first := join(w.scan("x"), w.scan("o"), "xv", "ck")
-	plan := mustDistribute(t, w, join(w.scan("l"), first, "lk", "ok"))
+	w.Stats[w.Tables["x"].ID] = TableStats{Rows: 10, Bytes: 1000}
+	first := plantest.Join(w.Scan("x"), w.Scan("o"), "xv", "ck")
+	plan := mustDistribute(t, w, plantest.Join(w.Scan("l"), first, "lk", "ok"))
 	if got := fmt.Sprint(strategies(plan)); got != "[broadcast colocated broadcast colocated]" {
 		t.Errorf("%s\n%s", got, Explain(plan))
 	}
@@ -115,13 +117,13 @@ func TestColocationNeedsOneCommonWorker(t *testing.T) {
 	// Every two of the three tablets share a worker, but no worker has all.
 	hosts := map[string][]catalog.NodeID{"o": {1, 2}, "l": {2, 3}, "x": {1, 3}}
 	for name, nodes := range hosts {
-		for i := range w.tables[name].Tablets {
+		for i := range w.Tables[name].Tablets {
 			for _, n := range nodes {
-				w.tables[name].Tablets[i].Replicas = append(w.tables[name].Tablets[i].Replicas, catalog.Replica{Node: n})
+				w.Tables[name].Tablets[i].Replicas = append(w.Tables[name].Tablets[i].Replicas, catalog.Replica{Node: n})
 			}
 		}
 	}
-	plan := mustDistribute(t, w, join(join(w.scan("o"), w.scan("l"), "ok", "lk"), w.scan("x"), "ok", "xk"))
+	plan := mustDistribute(t, w, plantest.Join(plantest.Join(w.Scan("o"), w.Scan("l"), "ok", "lk"), w.Scan("x"), "ok", "xk"))
 	if got := strategies(plan); got[0] != Colocated || got[len(got)-1] != Repartition {
 		t.Errorf("%v\n%s", got, Explain(plan))
 	}
@@ -129,7 +131,7 @@ func TestColocationNeedsOneCommonWorker(t *testing.T) {
 
 func TestSelfJoinOnThePartitionColumn(t *testing.T) {
 	w := colocationWorld(t)
-	plan := mustDistribute(t, w, join(w.scan("o"), w.scan("o"), "ok", "ok"))
+	plan := mustDistribute(t, w, plantest.Join(w.Scan("o"), w.Scan("o"), "ok", "ok"))
 	if got := fmt.Sprint(strategies(plan)); got != "[colocated colocated]" {
 		t.Error(Explain(plan))
 	}
@@ -139,10 +141,10 @@ func TestSelfJoinOnThePartitionColumn(t *testing.T) {
 }
 
 func TestRepartitionedStageFusedWithASingleScanRunsAtTheScan(t *testing.T) {
-	w := newWorld(t, append(pair(ids(1), ids(2), 64*mib, 64*mib),
-		tableSpec{name: "s", columns: []string{"c bigint"}, tablets: ids(9), rows: 5, bytes: 64 * mib})...)
-	w.apart = map[[2]catalog.TabletID]bool{{1, 2}: true, {1, 9}: true}
-	plan := mustDistribute(t, w, join(join(w.scan("l"), w.scan("r"), "x", "y"), w.scan("s"), "x", "c"))
+	w := plantest.NewCatalog(t, append(pair(plantest.IDs(1), plantest.IDs(2), 64*plantest.MiB, 64*plantest.MiB),
+		plantest.Table{Name: "s", Columns: []string{"c bigint"}, Tablets: plantest.IDs(9), Rows: 5, Bytes: 64 * plantest.MiB})...)
+	w.Apart = map[[2]catalog.TabletID]bool{{1, 2}: true, {1, 9}: true}
+	plan := mustDistribute(t, w, plantest.Join(plantest.Join(w.Scan("l"), w.Scan("r"), "x", "y"), w.Scan("s"), "x", "c"))
 	if got := fmt.Sprint(strategies(plan)); got != "[repartition colocated]" {
 		t.Fatal(Explain(plan))
 	}

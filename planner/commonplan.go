@@ -6,20 +6,23 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
 // commonTable is a common table being distributed.
 type commonTable struct {
-	common *Common
+	common *logical.Common
 	scans  int
 	stage  *stage // what computes it; nil before the first of several scans
 }
 
 // planWith makes the common tables known to their scans.
-func (p *distributor) planWith(n *With) (*stage, error) {
-	counts := make(map[CommonID]int)
-	references(n, counts)
-	p.commons = make(map[CommonID]*commonTable, len(n.Commons))
+func (p *distributor) planWith(n *logical.With) (*stage, error) {
+	counts := make(map[logical.CommonID]int)
+	logical.CountCTERefs(n, counts)
+	p.commons = make(map[logical.CommonID]*commonTable, len(n.Commons))
 	for _, c := range n.Commons {
 		p.commons[c.ID] = &commonTable{common: c, scans: counts[c.ID]}
 	}
@@ -30,10 +33,10 @@ func (p *distributor) planWith(n *With) (*stage, error) {
 // in its fragments. Otherwise each scan gets fragments of its own, one next to
 // each of those that compute the table, which keep their rows until all scans
 // have read them: no scan waits for another.
-func (p *distributor) planCommonScan(n *CommonScan) (*stage, error) {
+func (p *distributor) planCommonScan(n *logical.CommonScan) (*stage, error) {
 	c := p.commons[n.ID]
 	if c == nil {
-		return nil, invalid("there is no common table %d", n.ID)
+		return nil, logical.Invalidf("there is no common table %d", n.ID)
 	}
 	if c.scans == 1 {
 		s, err := p.plan(c.common.Input)
@@ -57,10 +60,10 @@ func (p *distributor) planCommonScan(n *CommonScan) (*stage, error) {
 	for _, group := range groups {
 		var rows, bytes uint64
 		for _, producer := range group {
-			rows, bytes = saturatingAdd(rows, producer.EstimatedRows), saturatingAdd(bytes, producer.EstimatedBytes)
+			rows, bytes = cost.SaturatingAdd(rows, producer.EstimatedRows), cost.SaturatingAdd(bytes, producer.EstimatedBytes)
 		}
 		b := p.newFragment(group[0].Assignment, rows, bytes)
-		p.wire(&stage{producers: group, schema: c.stage.schema}, []*building{b}, SharedExchange, nil, false)
+		p.wire(&stage{producers: group, schema: c.stage.schema}, []*building{b}, physical.SharedExchange, nil, false)
 		out.producers = append(out.producers, b)
 		if !b.onCoordinator() {
 			out.tablets = append(out.tablets, b.Assignment.Tablet)
@@ -74,7 +77,7 @@ func (p *distributor) planCommonScan(n *CommonScan) (*stage, error) {
 // in a chain of common tables would double the fragments.
 func readerGroups(producers []*building) [][]*building {
 	var groups [][]*building
-	index := make(map[Assignment]int)
+	index := make(map[physical.Assignment]int)
 	for _, b := range producers {
 		i, ok := index[b.Assignment]
 		if !ok {
@@ -96,32 +99,23 @@ func (p *distributor) onlyColumns(s *stage, columns []int) *stage {
 	if all {
 		return s
 	}
-	exprs := make([]Expr, len(columns))
+	exprs := make([]logical.Expr, len(columns))
 	for i, c := range columns {
-		exprs[i] = columnOf(fields, c)
+		exprs[i] = logical.ColumnAt(fields, c)
 	}
 	before := s.est
-	s.est = s.est.projected(exprs)
-	s.schema = arrow.NewSchema(picked(fields, columns), nil)
-	s.push(&ProjectOp{Exprs: exprs, Schema: s.schema})
+	s.est = s.est.Project(exprs)
+	s.schema = arrow.NewSchema(logical.SelectFields(fields, columns), nil)
+	s.push(&physical.ProjectOp{Exprs: exprs, Schema: s.schema})
 	s.rescale(before)
 	s.placement = s.placement.remapped(columns)
 	return s
 }
 
-// picked are some of a list of fields.
-func picked(fields []arrow.Field, columns []int) []arrow.Field {
-	out := make([]arrow.Field, len(columns))
-	for i, c := range columns {
-		out[i] = fields[c]
-	}
-	return out
-}
-
 // relocate moves a fragment from the coordinator to a tablet's worker, with
 // those on the coordinator that it reads from: a worker pulls from workers only.
 func (p *distributor) relocate(b *building, tablet catalog.TabletID) {
-	b.Assignment = Assignment{Tablet: tablet}
+	b.Assignment = physical.Assignment{Tablet: tablet}
 	for _, e := range p.edges {
 		if e.consumer == b && e.producer.onCoordinator() {
 			p.relocate(e.producer, tablet)
@@ -138,9 +132,9 @@ func (p *distributor) allMovable(b *building, seen map[*building]bool) bool {
 	seen[b] = true
 	for _, op := range b.Operators {
 		switch op := op.(type) {
-		case *RecursiveOp:
+		case *physical.RecursiveOp:
 			return false
-		case *TabletScan:
+		case *physical.TabletScan:
 			if op.Table.System {
 				return false
 			}
@@ -157,13 +151,13 @@ func (p *distributor) allMovable(b *building, seen map[*building]bool) bool {
 // planRecursive lowers a recursion onto the coordinator. Subtrees of the step
 // that do not depend on the rows of the last round are inputs, which are read
 // once; the rest is a program that is run for each round.
-func (p *distributor) planRecursive(n *Recursive) (*stage, error) {
+func (p *distributor) planRecursive(n *logical.Recursive) (*stage, error) {
 	seed, err := p.plan(n.Seed)
 	if err != nil {
 		return nil, err
 	}
 	seed.rename(n.Fields)
-	est := seed.est.repeated(n.Fields)
+	est := seed.est.Recursive(n.Fields)
 	seed = p.gather(seed)
 	root := seed.coordinator()
 	r := &recursionPlan{distributor: p, node: n, inputs: []*stage{seed}}
@@ -177,35 +171,35 @@ func (p *distributor) planRecursive(n *Recursive) (*stage, error) {
 	for _, in := range r.inputs[1:] {
 		p.fuse(root, in.coordinator())
 	}
-	root.push(&RecursiveOp{Name: n.Name, Inputs: len(r.inputs) - 1, Step: program, Distinct: n.Distinct, Schema: n.Fields})
-	root.EstimatedRows, root.EstimatedBytes = est.rows, est.bytes
+	root.push(&physical.RecursiveOp{Name: n.Name, Inputs: len(r.inputs) - 1, Step: program, Distinct: n.Distinct, Schema: n.Fields})
+	root.EstimatedRows, root.EstimatedBytes = est.Rows, est.Bytes
 	return seed.moved(n.Fields, est, root), nil
 }
 
 // recursionPlan lowers the step of one recursion.
 type recursionPlan struct {
 	*distributor
-	node   *Recursive
+	node   *logical.Recursive
 	inputs []*stage // of the recursion: the seed, then those of the step
 }
 
 // program is the operators that compute a subtree of the step, and their
 // output.
-func (r *recursionPlan) program(n Node) ([]Operator, *arrow.Schema, error) {
-	if !readsWorking(n, r.node.ID) {
+func (r *recursionPlan) program(n logical.Node) ([]physical.Operator, *arrow.Schema, error) {
+	if !logical.ReadsWorkingTable(n, r.node.ID) {
 		return r.input(n)
 	}
 	switch n := n.(type) {
-	case *WorkingScan:
-		return []Operator{&StoredSource{Index: 0, Schema: r.node.Fields}}, r.node.Fields, nil
-	case *Join:
+	case *logical.WorkingScan:
+		return []physical.Operator{&physical.StoredSource{Index: 0, Schema: r.node.Fields}}, r.node.Fields, nil
+	case *logical.Join:
 		return r.join(n)
-	case *Union:
+	case *logical.Union:
 		return r.union(n)
 	}
 	inputs := n.Inputs()
 	if len(inputs) != 1 {
-		return nil, nil, invalid("%T cannot be part of a recursion's step", n)
+		return nil, nil, logical.Invalidf("%T cannot be part of a recursion's step", n)
 	}
 	ops, in, err := r.program(inputs[0])
 	if err != nil {
@@ -216,19 +210,19 @@ func (r *recursionPlan) program(n Node) ([]Operator, *arrow.Schema, error) {
 }
 
 // input makes a subtree an input of the recursion.
-func (r *recursionPlan) input(n Node) ([]Operator, *arrow.Schema, error) {
+func (r *recursionPlan) input(n logical.Node) ([]physical.Operator, *arrow.Schema, error) {
 	s, err := r.plan(n)
 	if err != nil {
 		return nil, nil, err
 	}
 	s = r.gather(s)
 	r.inputs = append(r.inputs, s)
-	return []Operator{&StoredSource{Index: len(r.inputs) - 1, Schema: s.schema}}, s.schema, nil
+	return []physical.Operator{&physical.StoredSource{Index: len(r.inputs) - 1, Schema: s.schema}}, s.schema, nil
 }
 
 // join puts the side that depends on the last round, the smaller one as a rule,
 // into the hash table.
-func (r *recursionPlan) join(n *Join) ([]Operator, *arrow.Schema, error) {
+func (r *recursionPlan) join(n *logical.Join) ([]physical.Operator, *arrow.Schema, error) {
 	left, l, err := r.program(n.Left)
 	if err != nil {
 		return nil, nil, err
@@ -237,19 +231,19 @@ func (r *recursionPlan) join(n *Join) ([]Operator, *arrow.Schema, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	build := BuildRight
-	if !readsWorking(n.Right, r.node.ID) {
-		build = BuildLeft
+	build := logical.BuildRight
+	if !logical.ReadsWorkingTable(n.Right, r.node.ID) {
+		build = logical.BuildLeft
 	}
-	schema := arrow.NewSchema(joinFields(n.Kind, l.Fields(), rs.Fields()), nil)
-	return append(append(left, right...), &HashJoin{
-		Strategy: Gathered, Kind: n.Kind, On: n.On, Residual: n.Residual, Build: build, Schema: schema,
+	schema := arrow.NewSchema(logical.JoinFields(n.Kind, l.Fields(), rs.Fields()), nil)
+	return append(append(left, right...), &physical.HashJoin{
+		Strategy: physical.Gathered, Kind: n.Kind, On: n.On, Residual: n.Residual, Build: build, Schema: schema,
 	}), schema, nil
 }
 
-func (r *recursionPlan) union(n *Union) ([]Operator, *arrow.Schema, error) {
+func (r *recursionPlan) union(n *logical.Union) ([]physical.Operator, *arrow.Schema, error) {
 	schema := n.Schema()
-	var program []Operator
+	var program []physical.Operator
 	for _, b := range n.Branches {
 		ops, in, err := r.program(b)
 		if err != nil {
@@ -260,47 +254,47 @@ func (r *recursionPlan) union(n *Union) ([]Operator, *arrow.Schema, error) {
 			program = append(program, renaming(in, schema))
 		}
 	}
-	return append(program, &UnionAll{Inputs: len(n.Branches), Schema: schema}), schema, nil
+	return append(program, &physical.UnionAll{Inputs: len(n.Branches), Schema: schema}), schema, nil
 }
 
 // renaming gives columns the names and nullability of another schema.
-func renaming(from, to *arrow.Schema) Operator {
+func renaming(from, to *arrow.Schema) physical.Operator {
 	fields := from.Fields()
-	exprs := make([]Expr, len(fields))
+	exprs := make([]logical.Expr, len(fields))
 	for i := range fields {
-		exprs[i] = columnOf(fields, i)
+		exprs[i] = logical.ColumnAt(fields, i)
 	}
-	return &ProjectOp{Exprs: exprs, Schema: to}
+	return &physical.ProjectOp{Exprs: exprs, Schema: to}
 }
 
 // unaryOperators run a node of one input where all rows of that are.
-func unaryOperators(n Node, in *arrow.Schema) ([]Operator, *arrow.Schema, error) {
+func unaryOperators(n logical.Node, in *arrow.Schema) ([]physical.Operator, *arrow.Schema, error) {
 	switch n := n.(type) {
-	case *Filter:
-		return []Operator{&FilterOp{Predicate: n.Predicate}}, in, nil
-	case *Project:
-		schema := arrow.NewSchema(projectFields(n.Exprs, n.Names), nil)
-		return []Operator{&ProjectOp{Exprs: n.Exprs, Schema: schema}}, schema, nil
-	case *Aggregate:
-		schema := arrow.NewSchema(aggregateFields(in.Fields(), n.GroupBy, n.Calls), nil)
-		if slices.ContainsFunc(n.Calls, func(c AggCall) bool { return !c.Decomposable() }) {
-			return []Operator{&CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}}, schema, nil
+	case *logical.Filter:
+		return []physical.Operator{&physical.FilterOp{Predicate: n.Predicate}}, in, nil
+	case *logical.Project:
+		schema := arrow.NewSchema(logical.ProjectFields(n.Exprs, n.Names), nil)
+		return []physical.Operator{&physical.ProjectOp{Exprs: n.Exprs, Schema: schema}}, schema, nil
+	case *logical.Aggregate:
+		schema := arrow.NewSchema(logical.AggregateFields(in.Fields(), n.GroupBy, n.Calls), nil)
+		if slices.ContainsFunc(n.Calls, func(c logical.AggCall) bool { return !c.Decomposable() }) {
+			return []physical.Operator{&physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}}, schema, nil
 		}
 		groups := make([]int, len(n.GroupBy))
 		for i := range groups {
 			groups[i] = i
 		}
-		return []Operator{
-			&PartialAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: PartialSchema(in, n.GroupBy, n.Calls)},
-			&FinalAggregate{GroupBy: groups, Calls: n.Calls, Schema: schema},
+		return []physical.Operator{
+			&physical.PartialAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: logical.PartialSchema(in, n.GroupBy, n.Calls)},
+			&physical.FinalAggregate{GroupBy: groups, Calls: n.Calls, Schema: schema},
 		}, schema, nil
-	case *Window:
-		schema := arrow.NewSchema(windowFields(in.Fields(), n.Calls), nil)
-		return []Operator{&WindowOp{PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: n.Calls, Schema: schema}}, schema, nil
-	case *Sort:
-		return []Operator{&MergeSort{Keys: n.Keys, Limit: n.Limit}}, in, nil
-	case *Limit:
-		return []Operator{&LimitOp{Limit: n.Limit, Offset: n.Offset}}, in, nil
+	case *logical.Window:
+		schema := arrow.NewSchema(logical.WindowFields(in.Fields(), n.Calls), nil)
+		return []physical.Operator{&physical.WindowOp{PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: n.Calls, Schema: schema}}, schema, nil
+	case *logical.Sort:
+		return []physical.Operator{&physical.MergeSort{Keys: n.Keys, Limit: n.Limit}}, in, nil
+	case *logical.Limit:
+		return []physical.Operator{&physical.LimitOp{Limit: n.Limit, Offset: n.Offset}}, in, nil
 	}
-	return nil, nil, invalid("%T cannot be part of a recursion's step", n)
+	return nil, nil, logical.Invalidf("%T cannot be part of a recursion's step", n)
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/binary"
 	"hash/fnv"
-	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
 // Description is what Distribute builds a Plan from.
@@ -45,8 +47,8 @@ type Options struct {
 // DefaultOptions are the Options to use when nothing else is asked for.
 func DefaultOptions() Options {
 	return Options{
-		BroadcastThreshold: DefaultBroadcastThreshold, GatheredRows: DefaultGatheredRows,
-		MaxSpill: DefaultMaxSpill, AwaitingRows: DefaultAwaitingRows, FrequentRows: DefaultFrequentRows,
+		BroadcastThreshold: physical.DefaultBroadcastThreshold, GatheredRows: physical.DefaultGatheredRows,
+		MaxSpill: physical.DefaultMaxSpill, AwaitingRows: physical.DefaultAwaitingRows, FrequentRows: physical.DefaultFrequentRows,
 	}
 }
 
@@ -67,7 +69,7 @@ func Distribute(d Description, locator Locator, metadata Metadata) (*Plan, error
 
 // DistributeContext is Distribute, and returns the cause of ctx when that ends.
 func DistributeContext(ctx context.Context, d Description, locator Locator, metadata Metadata) (*Plan, error) {
-	if _, err := newValidator(d.Bind != nil).node(d.Root); err != nil {
+	if _, err := logical.Validate(d.Root, d.Bind != nil); err != nil {
 		return nil, err
 	}
 	p := &distributor{ctx: ctx, locator: locator, metadata: metadata, options: d.Options, bind: d.Bind}
@@ -83,20 +85,20 @@ func DistributeContext(ctx context.Context, d Description, locator Locator, meta
 // to be and numbered at the end, because colocated joins fuse fragments.
 type distributor struct {
 	ctx      context.Context
-	locator  Locator
-	metadata Metadata
+	locator  logical.Locator
+	metadata logical.Metadata
 	options  Options
-	bind     Binder
+	bind     physical.Binder
 
 	fragments []*building
 	edges     []*edge // index: exchange id
 	inputs    int     // groups of exchange sources so far
-	commons   map[CommonID]*commonTable
+	commons   map[logical.CommonID]*commonTable
 }
 
 // building is a fragment under construction.
 type building struct {
-	Fragment
+	physical.Fragment
 	// tablets are those that the fragment scans, nodes the workers known to
 	// host all of them (nil: not known).
 	tablets []catalog.TabletID
@@ -104,9 +106,9 @@ type building struct {
 	fused   bool // into another fragment: not part of the plan
 }
 
-func (b *building) onCoordinator() bool { return b.Assignment == Coordinator }
+func (b *building) onCoordinator() bool { return b.Assignment == physical.Coordinator }
 
-func (b *building) push(ops ...Operator) {
+func (b *building) push(ops ...physical.Operator) {
 	b.settle()
 	b.Operators = append(b.Operators, ops...)
 }
@@ -139,11 +141,11 @@ func (b *building) expects(rows uint64) {
 
 // edge is an exchange whose ends may still be fused into other fragments.
 type edge struct {
-	Exchange
+	physical.Exchange
 	producer, consumer *building
 }
 
-func (p *distributor) plan(n Node) (*stage, error) {
+func (p *distributor) plan(n logical.Node) (*stage, error) {
 	if err := context.Cause(p.ctx); err != nil {
 		return nil, err
 	}
@@ -154,40 +156,40 @@ func (p *distributor) plan(n Node) (*stage, error) {
 	return s, context.Cause(p.ctx)
 }
 
-func (p *distributor) lowerNode(n Node) (*stage, error) {
+func (p *distributor) lowerNode(n logical.Node) (*stage, error) {
 	switch n := n.(type) {
-	case *Scan:
+	case *logical.Scan:
 		return p.planScan(n)
-	case *Values:
+	case *logical.Values:
 		return p.planValues(n), nil
-	case *Filter:
+	case *logical.Filter:
 		return p.planFilter(n)
-	case *Project:
+	case *logical.Project:
 		return p.planProject(n)
-	case *Aggregate:
+	case *logical.Aggregate:
 		return p.planAggregate(n)
-	case *Join:
+	case *logical.Join:
 		return p.planJoin(n)
-	case *Union:
+	case *logical.Union:
 		return p.planUnion(n)
-	case *Window:
+	case *logical.Window:
 		return p.planWindow(n)
-	case *Sort:
+	case *logical.Sort:
 		return p.planSort(n)
-	case *Limit:
+	case *logical.Limit:
 		return p.planLimit(n)
-	case *With:
+	case *logical.With:
 		return p.planWith(n)
-	case *CommonScan:
+	case *logical.CommonScan:
 		return p.planCommonScan(n)
-	case *Recursive:
+	case *logical.Recursive:
 		return p.planRecursive(n)
 	}
-	return nil, invalid("%T cannot be distributed", n)
+	return nil, logical.Invalidf("%T cannot be distributed", n)
 }
 
-func (p *distributor) newFragment(at Assignment, rows, bytes uint64, ops ...Operator) *building {
-	b := &building{Fragment: Fragment{
+func (p *distributor) newFragment(at physical.Assignment, rows, bytes uint64, ops ...physical.Operator) *building {
+	b := &building{Fragment: physical.Fragment{
 		Assignment: at, Operators: ops, EstimatedRows: rows, EstimatedBytes: bytes, MaxSpill: p.options.MaxSpill,
 	}}
 	p.fragments = append(p.fragments, b)
@@ -197,24 +199,24 @@ func (p *distributor) newFragment(at Assignment, rows, bytes uint64, ops ...Oper
 // wire connects every producer of s to every consumer. The consumers' sources
 // form one input of theirs; sources are appended to a consumer's operators or,
 // with front, put before them.
-func (p *distributor) wire(s *stage, consumers []*building, kind ExchangeKind, keys []int, front bool) {
+func (p *distributor) wire(s *stage, consumers []*building, kind physical.ExchangeKind, keys []int, front bool) {
 	input := p.inputs
 	p.inputs++
 	names := fingerprint(s.schema)
-	sources := make([][]Operator, len(consumers))
+	sources := make([][]physical.Operator, len(consumers))
 	rows := make([][]uint64, len(consumers))
 	for _, producer := range s.producers {
 		sent := producer.output()
 		for i, consumer := range consumers {
-			id := ExchangeID(len(p.edges))
-			x := Exchange{ID: id, Kind: kind, Keys: keys, Partitions: 1, Schema: s.schema, Fingerprint: names}
-			if kind == HashRepartitionExchange {
+			id := physical.ExchangeID(len(p.edges))
+			x := physical.Exchange{ID: id, Kind: kind, Keys: keys, Partitions: 1, Schema: s.schema, Fingerprint: names}
+			if kind == physical.HashRepartitionExchange {
 				x.Partition, x.Partitions = i, len(consumers)
 			}
 			p.edges = append(p.edges, &edge{Exchange: x, producer: producer, consumer: consumer})
-			producer.push(&ExchangeSink{Exchange: id})
-			sources[i] = append(sources[i], &ExchangeSource{Exchange: id, Input: input, Schema: s.schema})
-			rows[i] = append(rows[i], ceilDiv(sent, uint64(x.Partitions)))
+			producer.push(&physical.ExchangeSink{Exchange: id})
+			sources[i] = append(sources[i], &physical.ExchangeSource{Exchange: id, Input: input, Schema: s.schema})
+			rows[i] = append(rows[i], cost.CeilDiv(sent, uint64(x.Partitions)))
 		}
 	}
 	for i, consumer := range consumers {
@@ -233,15 +235,15 @@ func (p *distributor) wire(s *stage, consumers []*building, kind ExchangeKind, k
 // the rows of one partition of the keys.
 func (p *distributor) wireByHash(s *stage, consumers []*building, keys []int, grain uint, front bool) {
 	before := len(p.edges)
-	p.wire(s, consumers, HashRepartitionExchange, keys, front)
+	p.wire(s, consumers, physical.HashRepartitionExchange, keys, front)
 	for _, e := range p.edges[before:] {
 		e.Grain = grain
 	}
 }
 
 // toCoordinator pulls a stage into a new coordinator fragment.
-func (p *distributor) toCoordinator(s *stage, est estimate, kind ExchangeKind, keys []int) *building {
-	b := p.newFragment(Coordinator, est.rows, est.bytes)
+func (p *distributor) toCoordinator(s *stage, est cost.Estimate, kind physical.ExchangeKind, keys []int) *building {
+	b := p.newFragment(physical.Coordinator, est.Rows, est.Bytes)
 	p.wire(s, []*building{b}, kind, keys, false)
 	return b
 }
@@ -251,19 +253,19 @@ func (p *distributor) gather(s *stage) *stage {
 	if s.coordinator() != nil {
 		return s
 	}
-	b := p.toCoordinator(s, s.est, MergeExchange, nil)
+	b := p.toCoordinator(s, s.est, physical.MergeExchange, nil)
 	return s.moved(s.schema, s.est, b)
 }
 
 // finish numbers what is left of the fragments, the exchanges between them and
 // the inputs of each.
-func (p *distributor) finish(d Description, root *stage) *Plan {
-	plan := &Plan{QueryID: d.QueryID, MetadataVersion: p.metadata.Version(), Schema: root.schema}
+func (p *distributor) finish(d Description, root *stage) *physical.Plan {
+	plan := &physical.Plan{QueryID: d.QueryID, MetadataVersion: p.metadata.Version(), Schema: root.schema}
 	for _, b := range p.fragments {
 		if b.fused {
 			continue
 		}
-		b.ID = FragmentID(len(plan.Fragments))
+		b.ID = physical.FragmentID(len(plan.Fragments))
 		b.settle()
 		numberInputs(b.Operators)
 		plan.Fragments = append(plan.Fragments, &b.Fragment)
@@ -277,10 +279,10 @@ func (p *distributor) finish(d Description, root *stage) *Plan {
 }
 
 // numberInputs renumbers the inputs of one fragment from 0 in operator order.
-func numberInputs(ops []Operator) {
+func numberInputs(ops []physical.Operator) {
 	numbers := make(map[int]int)
 	for _, op := range ops {
-		if s, ok := op.(*ExchangeSource); ok {
+		if s, ok := op.(*physical.ExchangeSource); ok {
 			n, seen := numbers[s.Input]
 			if !seen {
 				n = len(numbers)
@@ -301,15 +303,4 @@ func fingerprint(schema *arrow.Schema) uint64 {
 		h.Write([]byte(f.Name))
 	}
 	return h.Sum64()
-}
-
-// addLimit is limit + offset without overflow, -1 when there is no limit.
-func addLimit(limit, offset int64) int64 {
-	switch {
-	case limit < 0:
-		return -1
-	case limit > math.MaxInt64-offset:
-		return math.MaxInt64
-	}
-	return limit + offset
 }

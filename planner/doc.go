@@ -9,5 +9,8 @@
 //
 // It may import catalog, columnar and sqlstate; it must never know of gRPC,
 // Badger, Raft or how an operator is executed. What it has to know of the
-// cluster comes through Locator and Metadata. One rewrite lives in one file.
+// cluster comes through Locator and Metadata.
+//
+// This package implements Distribute. It re-exports the rest from its internal packages
+// logical, cost, physical, explain and rewrite.
 package planner

@@ -4,26 +4,17 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
-
-// Costs of moving rows, in bytes that could move instead.
-const (
-	// rowCost is what handling a row takes, however narrow it is.
-	rowCost = 16
-	// dividingCost is for the many small messages that a division of few rows makes:
-	// a small side is better copied.
-	dividingCost = 128 << 10
-)
-
-// transport is the cost of sending all rows once.
-func (e estimate) transport() uint64 { return saturatingAdd(e.bytes, saturatingMul(e.rows, rowCost)) }
 
 // stayingSide chooses the side whose rows stay where they are while each row of the
 // other one goes to the fragment that holds its matches: the larger side if it can.
 // keys are the moving side's columns that say where; nil if neither should stay. A
 // smaller side in few tablets should not: all of the larger one would be joined there.
-func (j *joinPlan) stayingSide() (stays BuildSide, keys []int) {
-	small, large := j.smaller(), j.smaller().other()
+func (j *joinPlan) stayingSide() (stays logical.BuildSide, keys []int) {
+	small, large := j.smaller(), otherSide(j.smaller())
 	if keys := j.partners(large); keys != nil {
 		return large, keys
 	}
@@ -37,40 +28,40 @@ func (j *joinPlan) stayingSide() (stays BuildSide, keys []int) {
 // is better than moving each row of the side that does not stay once. Rows that leave
 // the tablets of their table are no longer next to others with the same keys: what
 // the join makes of them is likely to move again.
-func (j *joinPlan) cheaperCopied(copied, stays BuildSide) bool {
-	moves := j.side(stays.other())
-	copies := saturatingMul(j.side(copied).est.transport(), uint64(len(j.side(copied.other()).producers)))
-	once := saturatingAdd(moves.est.transport(), dividingCost)
+func (j *joinPlan) cheaperCopied(copied, stays logical.BuildSide) bool {
+	moves := j.side(otherSide(stays))
+	copies := cost.SaturatingMul(j.side(copied).est.NetworkCost(), uint64(len(j.side(otherSide(copied)).producers)))
+	once := cost.SaturatingAdd(moves.est.NetworkCost(), cost.ShuffleOverhead)
 	if copied == stays && moves.divided() {
-		once = saturatingAdd(once, j.est.transport())
+		once = cost.SaturatingAdd(once, j.est.NetworkCost())
 	}
 	return copies <= once
 }
 
-func (s BuildSide) other() BuildSide {
-	if s == BuildLeft {
-		return BuildRight
+func otherSide(s logical.BuildSide) logical.BuildSide {
+	if s == logical.BuildLeft {
+		return logical.BuildRight
 	}
-	return BuildLeft
+	return logical.BuildLeft
 }
 
 // partners are the columns of the other side by which its rows are sent to those
 // of one side that they may match, where an exchange or the hash of its table has
 // divided these by join keys; nil if there are none.
-func (j *joinPlan) partners(stays BuildSide) []int {
+func (j *joinPlan) partners(stays logical.BuildSide) []int {
 	side := j.side(stays)
 	if !side.divided() || !j.splits() {
 		return nil
 	}
 	keys := make([]int, len(side.placement.columns))
 	for i, set := range side.placement.columns {
-		at := slices.IndexFunc(j.node.On, func(k JoinKey) bool {
-			return stays == BuildLeft && slices.Contains(set, k.Left) || stays == BuildRight && slices.Contains(set, k.Right)
+		at := slices.IndexFunc(j.node.On, func(k logical.JoinKey) bool {
+			return stays == logical.BuildLeft && slices.Contains(set, k.Left) || stays == logical.BuildRight && slices.Contains(set, k.Right)
 		})
 		if at < 0 {
 			return nil
 		}
-		if keys[i] = j.node.On[at].Right; stays == BuildRight {
+		if keys[i] = j.node.On[at].Right; stays == logical.BuildRight {
 			keys[i] = j.node.On[at].Left
 		}
 	}
@@ -89,15 +80,15 @@ func (s *stage) divided() bool {
 
 // followingJoin sends one side to the fragments of the other one, by the hash of
 // the keys by which that has been divided.
-func (p *distributor) followingJoin(j *joinPlan, stays BuildSide, keys []int) *stage {
-	placed, moves := j.side(stays), j.side(stays.other())
+func (p *distributor) followingJoin(j *joinPlan, stays logical.BuildSide, keys []int) *stage {
+	placed, moves := j.side(stays), j.side(otherSide(stays))
 	build, from := j.smaller(), len(p.edges)
-	est := j.plainEstimate(saturatingAdd(placed.est.bytes, moves.est.bytes))
-	j.dropNullKeys(stays.other())
-	p.wireAfter(moves, placed, keys, stays == BuildRight)
-	placed.push(j.operator(Repartition, build))
+	est := j.plainEstimate(cost.SaturatingAdd(placed.est.Bytes, moves.est.Bytes))
+	j.dropNullKeys(otherSide(stays))
+	p.wireAfter(moves, placed, keys, stays == logical.BuildRight)
+	placed.push(j.operator(physical.Repartition, build))
 	moves.placement = placed.placement.followed(keys)
-	p.spreadNullKeys(j, stays.other(), keys, from)
+	p.spreadNullKeys(j, otherSide(stays), keys, from)
 	s := &stage{
 		producers: placed.producers, schema: j.schema, tablets: placed.tablets, placement: j.placedAnywhere(),
 		est: est,
@@ -129,48 +120,4 @@ func (p *placement) followed(keys []int) *placement {
 		out.columns[i] = []int{k}
 	}
 	return &out
-}
-
-// checkBuckets fails with an *InvalidPlanError unless the exchange follows no tablets
-// or has some buckets of a table.
-func (x *Exchange) checkBuckets() error {
-	valid := x.Kind == HashRepartitionExchange && x.Grain == 0 && len(x.Keys) > 0 &&
-		x.BucketLow < x.BucketHigh && x.BucketHigh <= x.Buckets && x.Buckets <= catalog.MaxBuckets
-	if valid || x.Buckets == 0 && x.BucketLow == 0 && x.BucketHigh == 0 {
-		return nil
-	}
-	return invalid("%s exchange %d gets buckets [%d, %d) of %d", x.Kind, x.ID, x.BucketLow, x.BucketHigh, x.Buckets)
-}
-
-// BucketOwners are, by bucket, the partitions of the exchanges that leave a fragment
-// whose rows follow the tablets of a table; nil if they do not. Rows whose bucket
-// nobody has match nothing, but a join may keep them: they are spread evenly. It fails
-// with an *InvalidPlanError if the exchanges do not fit together.
-func BucketOwners(exchanges []*Exchange) ([]int32, error) {
-	const nobody = -1
-	buckets := exchanges[0].Buckets
-	var owners []int32
-	for i, x := range exchanges {
-		if err := x.checkBuckets(); err != nil {
-			return nil, err
-		}
-		if x.Buckets != buckets {
-			return nil, invalid("exchange %d has %d buckets, others have %d", x.ID, x.Buckets, buckets)
-		}
-		if i == 0 && buckets > 0 {
-			owners = slices.Repeat([]int32{nobody}, int(buckets))
-		}
-		for b := x.BucketLow; b < x.BucketHigh; b++ {
-			if owners[b] != nobody {
-				return nil, invalid("exchange %d gets bucket %d, which another one has", x.ID, b)
-			}
-			owners[b] = int32(x.Partition)
-		}
-	}
-	for b, owner := range owners {
-		if owner == nobody {
-			owners[b] = int32(b % len(exchanges))
-		}
-	}
-	return owners, nil
 }

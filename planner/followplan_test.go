@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"skein/catalog"
+	"skein/planner/internal/plantest"
 )
 
 // followers lists which tables' rows follow the tablets of which, with the kind of
@@ -40,17 +41,17 @@ func tablesOf(f *Fragment) string {
 }
 
 func TestRowsFollowTablets(t *testing.T) {
-	const small, middle, large = 60_000, 4 * mib, 640 * mib
-	w := newWorld(t,
-		tableSpec{name: "big", columns: []string{"b1 bigint", "b2 bigint", "b3 bigint?"}, hash: []string{"b1"}, tablets: ids(11, 12, 13), rows: 9000, bytes: large},
-		tableSpec{name: "twin", columns: []string{"t1 bigint", "t2 bigint"}, hash: []string{"t1"}, tablets: ids(21, 22, 23), rows: 9000, bytes: large},
-		tableSpec{name: "mid", columns: []string{"m1 bigint", "m2 bigint"}, hash: []string{"m1"}, tablets: ids(31, 32), rows: 900, bytes: middle},
-		tableSpec{name: "tiny", columns: []string{"s1 bigint", "s2 bigint"}, hash: []string{"s1"}, tablets: ids(41, 42), rows: 9, bytes: small},
-		tableSpec{name: "wide", columns: []string{"w1 bigint", "w2 bigint"}, hash: []string{"w1", "w2"}, tablets: ids(51, 52), rows: 9000, bytes: large},
-		tableSpec{name: "single", columns: []string{"u1 bigint"}, hash: []string{"u1"}, tablets: ids(61), rows: 9000, bytes: large},
+	const small, middle, large = 60_000, 4 * plantest.MiB, 640 * plantest.MiB
+	w := plantest.NewCatalog(t,
+		plantest.Table{Name: "big", Columns: []string{"b1 bigint", "b2 bigint", "b3 bigint?"}, Hash: []string{"b1"}, Tablets: plantest.IDs(11, 12, 13), Rows: 9000, Bytes: large},
+		plantest.Table{Name: "twin", Columns: []string{"t1 bigint", "t2 bigint"}, Hash: []string{"t1"}, Tablets: plantest.IDs(21, 22, 23), Rows: 9000, Bytes: large},
+		plantest.Table{Name: "mid", Columns: []string{"m1 bigint", "m2 bigint"}, Hash: []string{"m1"}, Tablets: plantest.IDs(31, 32), Rows: 900, Bytes: middle},
+		plantest.Table{Name: "tiny", Columns: []string{"s1 bigint", "s2 bigint"}, Hash: []string{"s1"}, Tablets: plantest.IDs(41, 42), Rows: 9, Bytes: small},
+		plantest.Table{Name: "wide", Columns: []string{"w1 bigint", "w2 bigint"}, Hash: []string{"w1", "w2"}, Tablets: plantest.IDs(51, 52), Rows: 9000, Bytes: large},
+		plantest.Table{Name: "single", Columns: []string{"u1 bigint"}, Hash: []string{"u1"}, Tablets: plantest.IDs(61), Rows: 9000, Bytes: large},
 	)
 	as := func(kind JoinKind, left, right string, pairs ...string) Node {
-		j := join(w.scan(left), w.scan(right), pairs...)
+		j := plantest.Join(w.Scan(left), w.Scan(right), pairs...)
 		j.Kind = kind
 		return j
 	}
@@ -85,17 +86,17 @@ func TestRowsFollowTablets(t *testing.T) {
 // followed others: nothing moves again but groups to the gateway.
 func TestFollowersStayWithTheirKeys(t *testing.T) {
 	w := colocationWorld(t)
-	w.stats[w.tables["x"].ID] = TableStats{Rows: 500, Bytes: 8 * mib}
-	followed := join(w.scan("o"), w.scan("x"), "ok", "xv")
+	w.Stats[w.Tables["x"].ID] = TableStats{Rows: 500, Bytes: 8 * plantest.MiB}
+	followed := plantest.Join(w.Scan("o"), w.Scan("x"), "ok", "xv")
 	for name, c := range map[string]struct {
 		root Node
 		want string
 	}{
-		"a join with a table that lies alike": {join(followed, w.scan("l"), "xv", "lk"),
+		"a join with a table that lies alike": {plantest.Join(followed, w.Scan("l"), "xv", "lk"),
 			"scan o, source 0, source 0, repartition join build right, scan l, colocated join build left, sink"},
-		"another follower": {join(followed, w.scan("three"), "xv", "tk"),
+		"another follower": {plantest.Join(followed, w.Scan("three"), "xv", "tk"),
 			"scan o, source 0, source 0, repartition join build right, source 1, source 1, source 1, repartition join build right, sink"},
-		"groups": {&Aggregate{Input: followed, GroupBy: []int{ordinal(followed, "xv")}, Calls: []AggCall{countStar()}},
+		"groups": {&Aggregate{Input: followed, GroupBy: []int{plantest.Ordinal(followed, "xv")}, Calls: []AggCall{plantest.CountStar()}},
 			"scan o, source 0, source 0, repartition join build right, partialaggregate, finalaggregate, sink"},
 	} {
 		plan := mustDistribute(t, w, c.root)
@@ -166,21 +167,21 @@ func TestFollowingKeepsResults(t *testing.T) {
 
 // followingJoinOf joins two of the tables of randomWorld by the partition column of
 // one, of which a condition may leave tablets out.
-func followingJoinOf(t *rapid.T, w *world, kind JoinKind) Node {
-	scan := w.scan("a")
+func followingJoinOf(t *rapid.T, w *plantest.Catalog, kind JoinKind) Node {
+	scan := w.Scan("a")
 	if rapid.Bool().Draw(t, "some tablets") {
-		list := &InList{Arg: col(scan, "a1")}
+		list := &InList{Arg: plantest.Col(scan, "a1")}
 		for _, v := range rapid.SliceOfNDistinct(rapid.IntRange(0, 4), 2, 3, rapid.ID).Draw(t, "keys") {
-			list.List = append(list.List, lit(v))
+			list.List = append(list.List, plantest.Lit(v))
 		}
 		scan.Filter = list
 	}
-	other := w.scan(rapid.SampledFrom([]string{"b", "c"}).Draw(t, "other"))
+	other := w.Scan(rapid.SampledFrom([]string{"b", "c"}).Draw(t, "other"))
 	columns := integerColumns(other)
 	key := rapid.SampledFrom(columns[1:]).Draw(t, "key")
 	j := &Join{Kind: kind, Left: scan, Right: other, On: []JoinKey{{Left: 0, Right: key, NullSafe: rapid.Bool().Draw(t, "null safe")}}}
 	if kind == SingleJoin {
-		j.Right = &Aggregate{Input: other, GroupBy: []int{key}, Calls: []AggCall{countStar()}}
+		j.Right = &Aggregate{Input: other, GroupBy: []int{key}, Calls: []AggCall{plantest.CountStar()}}
 		j.On[0].Right = 0
 	} else if rapid.Bool().Draw(t, "other way round") {
 		j.Left, j.Right = j.Right, j.Left

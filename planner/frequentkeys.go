@@ -1,8 +1,8 @@
 package planner
 
 import (
-	"math"
-	"slices"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
 )
 
 // A key that many rows share would send them all to the fragment that its hash
@@ -16,64 +16,16 @@ import (
 // crowdedShare is how much of a fragment's fair part of the work one key must make.
 const crowdedShare = 0.5
 
-// keyRows is how many rows of both sides of a join are expected to have a key.
-type keyRows struct {
-	value       any
-	left, right float64
-}
-
-// frequentRows returns the frequent values of a join's key, nil where none are known of
-// either side or nothing of one.
-func frequentRows(l, r estimate, key JoinKey) []keyRows {
-	left, right := &l.columns[key.Left], &r.columns[key.Right]
-	var keys []keyRows
-	for _, f := range slices.Concat(left.frequent, right.frequent) {
-		if slices.ContainsFunc(keys, func(k keyRows) bool { return equalValue(k.value, f.value) }) {
-			continue
-		}
-		ofLeft, ok := left.shareOrMean(f.value)
-		ofRight, also := right.shareOrMean(f.value)
-		if !ok || !also {
-			return nil
-		}
-		keys = append(keys, keyRows{f.value, ofLeft * float64(l.rows), ofRight * float64(r.rows)})
-	}
-	return keys
-}
-
-// shareOrMean is shareOf, or the mean share of a value where none is frequent.
-func (c *columnEstimate) shareOrMean(value any) (float64, bool) {
-	if share, ok := c.shareOf(value); ok {
-		return share, true
-	}
-	if c.distinct == 0 {
-		return 0, false
-	}
-	return 1 / float64(c.distinct), true
-}
-
-// pairedByKey is the rows of a join by one key, of which the larger side has so many
-// values: those with frequent ones, and of the others as many as by chance.
-func pairedByKey(l, r estimate, keys []keyRows, distinct uint64) uint64 {
-	left, right, pairs := float64(l.rows), float64(r.rows), 0.0
-	for _, k := range keys {
-		pairs += k.left * k.right
-		left, right = left-k.left, right-k.right
-	}
-	others := max(float64(distinct)-float64(len(keys)), 1)
-	return toCount(math.Ceil(pairs + max(left, 0)*max(right, 0)/others))
-}
-
 // crowd is the keys that are spread over the fragments of a join.
 type crowd struct {
-	left, right []*Literal // by the side whose rows go anywhere
-	spared      float64    // rows that the fullest fragments need not handle
+	left, right []*logical.Literal // by the side whose rows go anywhere
+	spared      float64            // rows that the fullest fragments need not handle
 }
 
 // of returns the keys whose rows of a side go anywhere, and those whose rows go
 // everywhere.
-func (c *crowd) of(side BuildSide) (spread, copied []*Literal) {
-	if side == BuildLeft {
+func (c *crowd) of(side logical.BuildSide) (spread, copied []*logical.Literal) {
+	if side == logical.BuildLeft {
 		return c.left, c.right
 	}
 	return c.right, c.left
@@ -87,31 +39,31 @@ func (p *distributor) crowdOf(j *joinPlan, fragments int) *crowd {
 		return out
 	}
 	key, n := j.node.On[0], float64(fragments)
-	all := float64(j.left.est.rows) + float64(j.right.est.rows)
+	all := float64(j.left.est.Rows) + float64(j.right.est.Rows)
 	if j.pairsRows() {
-		all += float64(j.est.rows)
+		all += float64(j.est.Rows)
 	}
-	for _, k := range frequentRows(j.left.est, j.right.est, key) {
-		work := k.left + k.right
+	for _, k := range cost.MostCommonKeys(j.left.est, j.right.est, key) {
+		work := k.Left + k.Right
 		if j.pairsRows() {
-			work += k.left * k.right
+			work += k.Left * k.Right
 		}
 		if work < float64(p.options.FrequentRows) || work*n < crowdedShare*all {
 			continue
 		}
-		side, copies := BuildLeft, k.right
-		if !j.copyable(BuildRight) || j.copyable(BuildLeft) && k.left < k.right {
-			side, copies = BuildRight, k.left
+		side, copies := logical.BuildLeft, k.Right
+		if !j.copyable(logical.BuildRight) || j.copyable(logical.BuildLeft) && k.Left < k.Right {
+			side, copies = logical.BuildRight, k.Left
 		}
 		spared := work*(1-1/n) - copies*(n-1)
-		if spared <= 0 || !j.copyable(side.other()) {
+		if spared <= 0 || !j.copyable(otherSide(side)) {
 			continue
 		}
 		out.spared += spared
-		if side == BuildLeft {
-			out.left = append(out.left, &Literal{Value: k.value, DataType: j.left.schema.Field(key.Left).Type})
+		if side == logical.BuildLeft {
+			out.left = append(out.left, &logical.Literal{Value: k.Value, DataType: j.left.schema.Field(key.Left).Type})
 		} else {
-			out.right = append(out.right, &Literal{Value: k.value, DataType: j.right.schema.Field(key.Right).Type})
+			out.right = append(out.right, &logical.Literal{Value: k.Value, DataType: j.right.schema.Field(key.Right).Type})
 		}
 	}
 	return out
@@ -120,7 +72,7 @@ func (p *distributor) crowdOf(j *joinPlan, fragments int) *crowd {
 // pairsRows reports whether the join looks at each pair of rows with the same key.
 func (j *joinPlan) pairsRows() bool {
 	switch j.node.Kind {
-	case SemiJoin, AntiJoin, MarkJoin:
+	case logical.SemiJoin, logical.AntiJoin, logical.MarkJoin:
 		return j.node.Residual != nil
 	}
 	return true
@@ -128,14 +80,14 @@ func (j *joinPlan) pairsRows() bool {
 
 // crowds reports whether so many rows of one side would follow to few fragments of the
 // other, which stays, that it is better to move both.
-func (p *distributor) crowds(j *joinPlan, stays BuildSide) bool {
+func (p *distributor) crowds(j *joinPlan, stays logical.BuildSide) bool {
 	fragments := len(j.side(stays).producers)
-	return p.crowdOf(j, fragments).spared*rowCost > float64(j.side(stays).est.transport())/float64(fragments)
+	return p.crowdOf(j, fragments).spared*cost.RowOverhead > float64(j.side(stays).est.NetworkCost())/float64(fragments)
 }
 
 // spreadFrequent has the exchanges from one on, which divide a side, treat the keys of
 // a crowd as that side should. Those of one producer have their lists once.
-func (p *distributor) spreadFrequent(j *joinPlan, side BuildSide, c *crowd, from int) {
+func (p *distributor) spreadFrequent(j *joinPlan, side logical.BuildSide, c *crowd, from int) {
 	spread, copied := c.of(side)
 	if len(spread)+len(copied) == 0 {
 		return
@@ -146,15 +98,4 @@ func (p *distributor) spreadFrequent(j *joinPlan, side BuildSide, c *crowd, from
 		}
 	}
 	j.side(side).placement = nil
-}
-
-// FrequentKeys are the frequent keys of the exchanges that leave a fragment: Spread and
-// Copied of the first partition's.
-func FrequentKeys(exchanges []*Exchange) (spread, copied []*Literal) {
-	for _, x := range exchanges {
-		if x.Partition == 0 {
-			return x.Spread, x.Copied
-		}
-	}
-	return nil, nil
 }

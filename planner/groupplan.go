@@ -6,6 +6,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
 // planAggregate lowers an aggregate. Groups that are whole in each fragment, as
@@ -13,48 +16,48 @@ import (
 // other groups are folded to partial states first, which the coordinator
 // combines or, where they are many, fragments among which they are divided. Calls
 // without partial states need the rows of a group in one place.
-func (p *distributor) planAggregate(n *Aggregate) (*stage, error) {
+func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	s, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err
 	}
-	est := s.est.aggregated(n.GroupBy, n.Calls)
-	schema := arrow.NewSchema(aggregateFields(s.schema.Fields(), n.GroupBy, n.Calls), nil)
+	est := s.est.Aggregate(n.GroupBy, n.Calls)
+	schema := arrow.NewSchema(logical.AggregateFields(s.schema.Fields(), n.GroupBy, n.Calls), nil)
 	origin := append([]int(nil), n.GroupBy...)
 	for range n.Calls {
 		origin = append(origin, -1)
 	}
-	complete := slices.ContainsFunc(n.Calls, func(c AggCall) bool { return !c.Decomposable() })
+	complete := slices.ContainsFunc(n.Calls, func(c logical.AggCall) bool { return !c.Decomposable() })
 	if complete {
-		op := &CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
-		return p.gathered(s, n.GroupBy, []Operator{op}, schema, est, origin), nil
+		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
+		return p.gathered(s, n.GroupBy, []physical.Operator{op}, schema, est, origin), nil
 	}
 	groups := make([]int, len(n.GroupBy))
 	for i := range groups {
 		groups[i] = i
 	}
-	partial := &PartialAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: PartialSchema(s.schema, n.GroupBy, n.Calls)}
-	final := &FinalAggregate{GroupBy: groups, Calls: n.Calls, Schema: schema}
+	partial := &physical.PartialAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: logical.PartialSchema(s.schema, n.GroupBy, n.Calls)}
+	final := &physical.FinalAggregate{GroupBy: groups, Calls: n.Calls, Schema: schema}
 	if s.whole(n.GroupBy) {
-		return s.inPlace([]Operator{partial, final}, schema, est, origin), nil
+		return s.inPlace([]physical.Operator{partial, final}, schema, est, origin), nil
 	}
-	many := len(groups) > 0 && s.est.knownGroups(n.GroupBy) > p.options.GatheredRows
-	if many && s.est.hardlyGrouped(n.GroupBy, len(s.producers)) {
-		op := &CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
-		return p.repartitioned(s, n.GroupBy).inPlace([]Operator{op}, schema, est, origin), nil
+	many := len(groups) > 0 && s.est.KnownGroups(n.GroupBy) > p.options.GatheredRows
+	if many && s.est.LowReduction(n.GroupBy, len(s.producers)) {
+		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
+		return p.repartitioned(s, n.GroupBy).inPlace([]physical.Operator{op}, schema, est, origin), nil
 	}
 	s.push(partial)
 	for _, b := range s.producers {
-		b.expects(min(b.EstimatedRows, est.rows))
+		b.expects(min(b.EstimatedRows, est.Rows))
 	}
 	s.schema = partial.Schema
 	if many {
 		s.est = est
-		return p.repartitioned(s, groups).inPlace([]Operator{final}, schema, est, groups), nil
+		return p.repartitioned(s, groups).inPlace([]physical.Operator{final}, schema, est, groups), nil
 	}
-	kind, keys := MergeExchange, []int(nil)
+	kind, keys := physical.MergeExchange, []int(nil)
 	if len(groups) > 0 {
-		kind, keys = HashRepartitionExchange, groups
+		kind, keys = physical.HashRepartitionExchange, groups
 	}
 	b := p.toCoordinator(s, est, kind, keys)
 	b.push(final)
@@ -65,13 +68,13 @@ func (p *distributor) planAggregate(n *Aggregate) (*stage, error) {
 
 // planWindow lowers a window: partitions that are whole in each fragment are
 // computed there, others where the rows of each come together.
-func (p *distributor) planWindow(n *Window) (*stage, error) {
+func (p *distributor) planWindow(n *logical.Window) (*stage, error) {
 	s, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err
 	}
-	schema := arrow.NewSchema(windowFields(s.schema.Fields(), n.Calls), nil)
-	op := &WindowOp{PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: n.Calls, Schema: schema}
+	schema := arrow.NewSchema(logical.WindowFields(s.schema.Fields(), n.Calls), nil)
+	op := &physical.WindowOp{PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: n.Calls, Schema: schema}
 	var origin []int
 	for i := range s.schema.NumFields() {
 		origin = append(origin, i)
@@ -79,7 +82,7 @@ func (p *distributor) planWindow(n *Window) (*stage, error) {
 	for range n.Calls {
 		origin = append(origin, -1)
 	}
-	ops, est := []Operator{op}, s.est.windowed(n.Calls)
+	ops, est := []physical.Operator{op}, s.est.Window(n.Calls)
 	if len(n.PartitionBy) == 0 && (len(s.producers) > 1 || !p.large(s)) {
 		s = p.gather(s)
 	}
@@ -91,14 +94,14 @@ func (p *distributor) planWindow(n *Window) (*stage, error) {
 
 // gathered runs operators that need all rows which agree on keys in one
 // fragment, bringing them together if they are not.
-func (p *distributor) gathered(s *stage, keys []int, ops []Operator, schema *arrow.Schema, est estimate, origin []int) *stage {
+func (p *distributor) gathered(s *stage, keys []int, ops []physical.Operator, schema *arrow.Schema, est cost.Estimate, origin []int) *stage {
 	if s.whole(keys) {
 		return s.inPlace(ops, schema, est, origin)
 	}
 	if len(keys) == 0 {
-		b := p.toCoordinator(s, s.est, MergeExchange, nil)
+		b := p.toCoordinator(s, s.est, physical.MergeExchange, nil)
 		b.push(ops...)
-		b.EstimatedRows, b.EstimatedBytes = est.rows, est.bytes
+		b.EstimatedRows, b.EstimatedBytes = est.Rows, est.Bytes
 		return s.moved(schema, est, b)
 	}
 	return p.repartitioned(s, keys).inPlace(ops, schema, est, origin)
@@ -122,7 +125,7 @@ func (s *stage) whole(keys []int) bool {
 
 // inPlace runs operators in every fragment. origin says which input columns
 // the outputs copy.
-func (s *stage) inPlace(ops []Operator, schema *arrow.Schema, est estimate, origin []int) *stage {
+func (s *stage) inPlace(ops []physical.Operator, schema *arrow.Schema, est cost.Estimate, origin []int) *stage {
 	for _, op := range ops {
 		s.push(op)
 	}
@@ -138,7 +141,7 @@ func (p *distributor) repartitioned(s *stage, keys []int) *stage {
 	out.schema, out.est = s.schema, s.est
 	out.placement = exchanged(s.schema, keys, len(out.producers), 0)
 	out.share()
-	p.wire(s, out.producers, HashRepartitionExchange, keys, false)
+	p.wire(s, out.producers, physical.HashRepartitionExchange, keys, false)
 	return out
 }
 
@@ -154,17 +157,17 @@ func (s *stage) meetingPoints() []catalog.TabletID {
 func (p *distributor) meeting(tablets []catalog.TabletID) *stage {
 	out := &stage{tablets: tablets}
 	for _, t := range tablets {
-		out.producers = append(out.producers, p.newFragment(Assignment{Tablet: t}, 0, 0))
+		out.producers = append(out.producers, p.newFragment(physical.Assignment{Tablet: t}, 0, 0))
 	}
 	return out
 }
 
 // planUnion lowers a union: the fragments of all branches together, or one on
 // the coordinator when a branch is there and cannot join larger ones elsewhere.
-func (p *distributor) planUnion(n *Union) (*stage, error) {
+func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 	schema := n.Schema()
 	branches := make([]*stage, len(n.Branches))
-	estimates := make([]estimate, len(n.Branches))
+	estimates := make([]cost.Estimate, len(n.Branches))
 	for i, b := range n.Branches {
 		s, err := p.plan(b)
 		if err != nil {
@@ -184,7 +187,7 @@ func (p *distributor) planUnion(n *Union) (*stage, error) {
 			}
 		}
 	}
-	est := unioned(estimates)
+	est := cost.Union(estimates)
 	if root == nil {
 		out := &stage{schema: schema, est: est}
 		for _, s := range branches {
@@ -198,13 +201,13 @@ func (p *distributor) planUnion(n *Union) (*stage, error) {
 	}
 	for _, s := range branches {
 		if s.coordinator() == nil {
-			p.wire(s, []*building{root}, MergeExchange, nil, false)
+			p.wire(s, []*building{root}, physical.MergeExchange, nil, false)
 		}
 	}
 	if len(branches) > 1 {
-		root.push(&UnionAll{Inputs: len(branches), Schema: schema})
+		root.push(&physical.UnionAll{Inputs: len(branches), Schema: schema})
 	}
-	root.EstimatedRows, root.EstimatedBytes = est.rows, est.bytes
+	root.EstimatedRows, root.EstimatedBytes = est.Rows, est.Bytes
 	return branches[0].moved(schema, est, root), nil
 }
 
@@ -218,12 +221,12 @@ func (p *distributor) spreadBranches(branches []*stage) {
 		c := s.coordinator()
 		switch {
 		case c == nil:
-			there = saturatingAdd(there, s.est.rows)
+			there = cost.SaturatingAdd(there, s.est.Rows)
 			tablets = append(tablets, s.tablets...)
 		case !p.movable(c):
 			return
 		default:
-			here = saturatingAdd(here, s.est.rows)
+			here = cost.SaturatingAdd(here, s.est.Rows)
 		}
 	}
 	if there <= max(p.options.GatheredRows, here) {
@@ -242,10 +245,10 @@ func (s *stage) rename(schema *arrow.Schema) {
 		return
 	}
 	fields := schema.Fields()
-	exprs := make([]Expr, len(fields))
+	exprs := make([]logical.Expr, len(fields))
 	for i := range fields {
-		exprs[i] = columnOf(fields, i)
+		exprs[i] = logical.ColumnAt(fields, i)
 	}
-	s.push(&ProjectOp{Exprs: exprs, Schema: schema})
+	s.push(&physical.ProjectOp{Exprs: exprs, Schema: schema})
 	s.schema = schema
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
 // A row-at-a-time interpreter of trees and of distributed plans. It is as
@@ -294,7 +296,7 @@ func evalNode(n Node, db database) []row {
 	case *Project:
 		return projectRows(evalNode(n.Input, db), n.Exprs)
 	case *Join:
-		return joinRows(n.Kind, len(outputFields(n)), evalNode(n.Left, db), evalNode(n.Right, db), n.On, n.Residual)
+		return joinRows(n.Kind, len(logical.OutputFields(n)), evalNode(n.Left, db), evalNode(n.Right, db), n.On, n.Residual)
 	case *Union:
 		var out []row
 		for _, b := range n.Branches {
@@ -408,7 +410,7 @@ func (r *planRun) run(ops []Operator, stored [][]row) []row {
 			r.checkSortedInputs(ops[:i], op)
 			stack[top] = sortRows(stack[top], op.Keys, op.Limit)
 		case *TopK:
-			stack[top] = sortRows(stack[top], op.order(), op.K)
+			stack[top] = sortRows(stack[top], physical.TopKOrder(op), op.K)
 		case *LimitOp:
 			stack[top] = limitRows(stack[top], op.Limit, op.Offset)
 		}
@@ -453,7 +455,7 @@ func (r *planRun) exchange(id ExchangeID) []row {
 			}
 			continue
 		}
-		with := func(l *Literal) bool { return equalValue(l.Value, v[x.Keys[0]]) }
+		with := func(l *Literal) bool { return logical.EqualValue(l.Value, v[x.Keys[0]]) }
 		if slices.ContainsFunc(copied, with) {
 			out = append(out, v)
 			continue

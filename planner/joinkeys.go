@@ -6,6 +6,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
 const (
@@ -27,27 +30,13 @@ func HasKeySets(dt arrow.DataType) bool {
 	return false
 }
 
-// DropsUnmatched reports whether rows without a match leave no trace where they are
-// looked up in a stored side.
-func (k JoinKind) DropsUnmatched(stored BuildSide) bool {
-	switch k {
-	case InnerJoin, SemiJoin:
-		return true
-	case RightJoin:
-		return stored == BuildRight
-	case LeftJoin, SingleJoin, AntiJoin:
-		return stored == BuildLeft
-	}
-	return false
-}
-
 // keySearch finds the exchanges whose rows are looked up in a join's stored side
 // that is small and soon there: what produces them had better know the keys first,
 // and drop the others where it reads them. To be wrong costs time only, for every
 // consumer says what it looks for, be it anything.
 type keySearch struct {
-	plan     *Plan
-	metadata Metadata
+	plan     *physical.Plan
+	metadata logical.Metadata
 	least    uint64 // Options.AwaitingRows
 	done     map[joinPlace]bool
 }
@@ -55,12 +44,12 @@ type keySearch struct {
 // joinPlace is a join in all fragments of a stage: by a fragment that sends rows
 // there and the join's place in the program.
 type joinPlace struct {
-	producer FragmentID
+	producer physical.FragmentID
 	at       int
 }
 
 // awaitKeys marks the exchanges of a plan that await keys.
-func (p *distributor) awaitKeys(plan *Plan) {
+func (p *distributor) awaitKeys(plan *physical.Plan) {
 	if p.options.AwaitingRows == 0 {
 		return
 	}
@@ -72,13 +61,13 @@ func (p *distributor) awaitKeys(plan *Plan) {
 	}
 }
 
-func joinsReceived(ops []Operator) bool {
+func joinsReceived(ops []physical.Operator) bool {
 	receives, joins := false, false
 	for _, op := range ops {
 		switch op.(type) {
-		case *ExchangeSource:
+		case *physical.ExchangeSource:
 			receives = true
-		case *HashJoin:
+		case *physical.HashJoin:
 			joins = true
 		}
 	}
@@ -90,12 +79,12 @@ func joinsReceived(ops []Operator) bool {
 type received struct {
 	first   int    // operator of the stream
 	rows    uint64 // expected
-	sources []*ExchangeSource
+	sources []*physical.ExchangeSource
 	columns []int // of the sources, by column of the stream; -1 for others
 }
 
-func newReceived(first int, op *ExchangeSource) *received {
-	r := &received{first: first, sources: []*ExchangeSource{op}}
+func newReceived(first int, op *physical.ExchangeSource) *received {
+	r := &received{first: first, sources: []*physical.ExchangeSource{op}}
 	for c := range op.Schema.NumFields() {
 		r.columns = append(r.columns, c)
 	}
@@ -115,28 +104,28 @@ func (r *received) passes(from []int) {
 }
 
 // fragment follows the streams of a program to its joins.
-func (s *keySearch) fragment(f *Fragment) {
+func (s *keySearch) fragment(f *physical.Fragment) {
 	var stack []*received
 	for i, op := range f.Operators {
 		switch op := op.(type) {
-		case *ExchangeSink:
+		case *physical.ExchangeSink:
 			return
-		case *TabletScan, *ValuesSource:
+		case *physical.TabletScan, *physical.ValuesSource:
 			stack = append(stack, &received{first: i})
-		case *ExchangeSource:
-			if continuesInput(f.Operators, i) {
+		case *physical.ExchangeSource:
+			if physical.ContinuesInput(f.Operators, i) {
 				top := stack[len(stack)-1]
-				top.sources, top.rows = append(top.sources, op), saturatingAdd(top.rows, f.OperatorRows[i])
+				top.sources, top.rows = append(top.sources, op), cost.SaturatingAdd(top.rows, f.OperatorRows[i])
 				continue
 			}
 			stack = append(stack, newReceived(i, op))
-		case *UnionAll:
+		case *physical.UnionAll:
 			stack = stack[:len(stack)-op.Inputs+1]
 			stack[len(stack)-1].columns = nil
-		case *RecursiveOp:
+		case *physical.RecursiveOp:
 			stack = stack[:len(stack)-op.Inputs]
 			stack[len(stack)-1].columns = nil
-		case *HashJoin:
+		case *physical.HashJoin:
 			left, right := stack[len(stack)-2], stack[len(stack)-1]
 			stack = append(stack[:len(stack)-2], s.join(f, i, op, left, right))
 		default:
@@ -147,23 +136,23 @@ func (s *keySearch) fragment(f *Fragment) {
 }
 
 // unary follows the columns through an operator with one input.
-func (r *received) unary(op Operator) {
+func (r *received) unary(op physical.Operator) {
 	switch op := op.(type) {
-	case *FilterOp:
-	case *ProjectOp:
+	case *physical.FilterOp:
+	case *physical.ProjectOp:
 		from := make([]int, len(op.Exprs))
 		for i, e := range op.Exprs {
 			from[i] = -1
-			if c, ok := e.(*Column); ok {
+			if c, ok := e.(*logical.Column); ok {
 				from[i] = c.Index
 			}
 		}
 		r.passes(from)
-	case *PartialAggregate:
+	case *physical.PartialAggregate:
 		r.passes(op.GroupBy)
-	case *FinalAggregate:
+	case *physical.FinalAggregate:
 		r.passes(op.GroupBy)
-	case *CompleteAggregate:
+	case *physical.CompleteAggregate:
 		r.passes(op.GroupBy)
 	default:
 		r.columns = nil // it may need the rows that are dropped
@@ -171,23 +160,23 @@ func (r *received) unary(op Operator) {
 }
 
 // join looks at one join, operator at of a fragment, and returns its output.
-func (s *keySearch) join(f *Fragment, at int, op *HashJoin, left, right *received) *received {
+func (s *keySearch) join(f *physical.Fragment, at int, op *physical.HashJoin, left, right *received) *received {
 	probe, stored, end := left, right, at
-	if op.Build == BuildLeft {
+	if op.Build == logical.BuildLeft {
 		probe, stored, end = right, left, right.first
 	}
 	if op.Kind.DropsUnmatched(op.Build) && selective(f.OperatorRows[at], stored.rows, probe.rows) && probe.hasKeySet(op) {
 		s.mark(f, at, probe.sources, stored.first, end)
 	}
-	return &received{first: left.first, sources: probe.sources, columns: op.passed(probe.columns)}
+	return &received{first: left.first, sources: probe.sources, columns: passedColumns(op, probe.columns)}
 }
 
 // hasKeySet reports whether a runtime filter of a join that looks the rows up can be
 // followed to the exchange that they come from.
-func (r *received) hasKeySet(op *HashJoin) bool {
-	return slices.ContainsFunc(op.On, func(key JoinKey) bool {
+func (r *received) hasKeySet(op *physical.HashJoin) bool {
+	return slices.ContainsFunc(op.On, func(key logical.JoinKey) bool {
 		column := key.Left
-		if op.Build == BuildLeft {
+		if op.Build == logical.BuildLeft {
 			column = key.Right
 		}
 		if key.NullSafe || column >= len(r.columns) || r.columns[column] < 0 {
@@ -197,15 +186,15 @@ func (r *received) hasKeySet(op *HashJoin) bool {
 	})
 }
 
-// passed are the columns of a join's output where those of the input that it looks up
+// passedColumns are the columns of a join's output where those of the input that it looks up
 // are known, and -1 for the others.
-func (op *HashJoin) passed(probe []int) []int {
+func passedColumns(op *physical.HashJoin, probe []int) []int {
 	others := slices.Repeat([]int{-1}, max(0, op.Schema.NumFields()-len(probe)))
-	if op.Build == BuildRight {
+	if op.Build == logical.BuildRight {
 		return append(slices.Clip(probe), others...)
 	}
 	switch op.Kind {
-	case SemiJoin, AntiJoin, MarkJoin: // the output has no columns of the right input
+	case logical.SemiJoin, logical.AntiJoin, logical.MarkJoin: // the output has no columns of the right input
 		return nil
 	}
 	return append(others, probe...)
@@ -218,27 +207,27 @@ func selective(kept, stored, probed uint64) bool {
 
 // mark has the producers of a join's probe side wait for the keys of its stored side,
 // which operators from up to end of a fragment compute, where that is worth it.
-func (s *keySearch) mark(f *Fragment, at int, probe []*ExchangeSource, from, end int) {
+func (s *keySearch) mark(f *physical.Fragment, at int, probe []*physical.ExchangeSource, from, end int) {
 	first := s.plan.Exchanges[probe[0].Exchange]
 	place := joinPlace{producer: first.Producer, at: at}
 	if s.done[place] || first.AwaitsKeys {
 		return
 	}
 	s.done[place] = true
-	sending, seen := uint64(0), map[FragmentID]bool{}
+	sending, seen := uint64(0), map[physical.FragmentID]bool{}
 	for _, source := range probe {
 		x := s.plan.Exchanges[source.Exchange]
-		if x.Kind == SharedExchange || s.plan.Fragments[x.Producer].Assignment == Coordinator {
+		if x.Kind == physical.SharedExchange || s.plan.Fragments[x.Producer].Assignment == physical.Coordinator {
 			return
 		}
-		sending = saturatingAdd(sending, s.below(x.Producer, seen))
+		sending = cost.SaturatingAdd(sending, s.below(x.Producer, seen))
 	}
 	siblings := uint64(len(s.plan.ExchangesFrom(first.Producer)))
-	storing := saturatingMul(s.work(f, from, end), siblings)
-	seen = map[FragmentID]bool{}
+	storing := cost.SaturatingMul(s.work(f, from, end), siblings)
+	seen = map[physical.FragmentID]bool{}
 	for _, op := range f.Operators[from:end] {
-		if source, ok := op.(*ExchangeSource); ok {
-			storing = saturatingAdd(storing, s.below(s.plan.Exchanges[source.Exchange].Producer, seen))
+		if source, ok := op.(*physical.ExchangeSource); ok {
+			storing = cost.SaturatingAdd(storing, s.below(s.plan.Exchanges[source.Exchange].Producer, seen))
 		}
 	}
 	if sending < s.least || storing > sending {
@@ -253,7 +242,7 @@ func (s *keySearch) mark(f *Fragment, at int, probe []*ExchangeSource, from, end
 
 // below is the work of a fragment and of those that it reads from, without what has
 // been seen.
-func (s *keySearch) below(id FragmentID, seen map[FragmentID]bool) uint64 {
+func (s *keySearch) below(id physical.FragmentID, seen map[physical.FragmentID]bool) uint64 {
 	if seen[id] {
 		return 0
 	}
@@ -261,8 +250,8 @@ func (s *keySearch) below(id FragmentID, seen map[FragmentID]bool) uint64 {
 	f := s.plan.Fragments[id]
 	sum := s.work(f, 0, len(f.Operators))
 	for _, op := range f.Operators {
-		if source, ok := op.(*ExchangeSource); ok {
-			sum = saturatingAdd(sum, s.below(s.plan.Exchanges[source.Exchange].Producer, seen))
+		if source, ok := op.(*physical.ExchangeSource); ok {
+			sum = cost.SaturatingAdd(sum, s.below(s.plan.Exchanges[source.Exchange].Producer, seen))
 		}
 	}
 	return sum
@@ -270,16 +259,16 @@ func (s *keySearch) below(id FragmentID, seen map[FragmentID]bool) uint64 {
 
 // work is the rows that operators of a fragment put out, and a share of those that
 // its scans look at.
-func (s *keySearch) work(f *Fragment, from, end int) uint64 {
+func (s *keySearch) work(f *physical.Fragment, from, end int) uint64 {
 	sum := uint64(0)
 	for i, op := range f.Operators[from:end] {
-		if _, sink := op.(*ExchangeSink); sink {
+		if _, sink := op.(*physical.ExchangeSink); sink {
 			break
 		}
-		sum = saturatingAdd(sum, f.OperatorRows[from+i])
-		if scan, ok := op.(*TabletScan); ok && scan.Filter != nil {
+		sum = cost.SaturatingAdd(sum, f.OperatorRows[from+i])
+		if scan, ok := op.(*physical.TabletScan); ok && scan.Filter != nil {
 			if stats, err := s.metadata.TableStats(scan.Table); err == nil {
-				sum = saturatingAdd(sum, stats.Rows/uint64(max(1, len(scan.Table.Tablets)))/readRows)
+				sum = cost.SaturatingAdd(sum, stats.Rows/uint64(max(1, len(scan.Table.Tablets)))/readRows)
 			}
 		}
 	}

@@ -7,43 +7,45 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/plantest"
 )
 
 // perPart are the lines of each part, in groups that lie elsewhere than the parts.
-func perPart(w *world) Node {
-	l := w.scan("lineitem")
-	return &Aggregate{Input: l, GroupBy: by(l, "l_partkey"), Calls: []AggCall{countStar()}}
+func perPart(w *plantest.Catalog) Node {
+	l := w.Scan("lineitem")
+	return &Aggregate{Input: l, GroupBy: plantest.Ordinals(l, "l_partkey"), Calls: []AggCall{plantest.CountStar()}}
 }
 
 // fewParts are the parts of one brand in one container.
-func fewParts(w *world) Node {
-	p := w.scan("part")
-	return selectColumns(where(p, call("=", col(p, "p_brand"), lit("Brand#23")), call("=", col(p, "p_container"), lit("MED BOX"))), []int{0})
+func fewParts(w *plantest.Catalog) Node {
+	p := w.Scan("part")
+	return logical.SelectColumns(plantest.Where(p, plantest.Call("=", plantest.Col(p, "p_brand"), plantest.Lit("Brand#23")), plantest.Call("=", plantest.Col(p, "p_container"), plantest.Lit("MED BOX"))), []int{0})
 }
 
 // busySuppliers takes as long as all that it might be joined with.
-func busySuppliers(w *world) Node {
-	l := w.scan("lineitem")
-	lines := &Aggregate{Input: l, GroupBy: by(l, "l_suppkey"), Calls: []AggCall{countStar()}}
-	return selectColumns(where(lines, call("=", col(lines, "count"), lit(1))), []int{0})
+func busySuppliers(w *plantest.Catalog) Node {
+	l := w.Scan("lineitem")
+	lines := &Aggregate{Input: l, GroupBy: plantest.Ordinals(l, "l_suppkey"), Calls: []AggCall{plantest.CountStar()}}
+	return logical.SelectColumns(plantest.Where(lines, plantest.Call("=", plantest.Col(lines, "count"), plantest.Lit(1))), []int{0})
 }
 
 // TestProducersAwaitTheKeysOfSmallSides says which joins have the producers of their
 // large side wait.
 func TestProducersAwaitTheKeysOfSmallSides(t *testing.T) {
-	w := tpchWorld(t, 3)
-	lines := w.tables["lineitem"]
-	known := w.stats[lines.ID]
+	w := plantest.TPCH(t, 3)
+	lines := w.Tables["lineitem"]
+	known := w.Stats[lines.ID]
 	known.Columns = make([]ColumnStats, len(lines.Columns))
 	known.Columns[lines.Column("l_partkey")].Distinct = 200_000
-	w.stats[lines.ID] = known
+	w.Stats[lines.ID] = known
 	joined := func(kind JoinKind, left, right Node, pairs ...string) Node {
-		return &Join{Kind: kind, Left: left, Right: right, On: keys(left, right, pairs...)}
+		return &Join{Kind: kind, Left: left, Right: right, On: plantest.Keys(left, right, pairs...)}
 	}
-	customers := w.scan("customer")
-	orders := w.scan("orders")
-	orderCounts := &Aggregate{Input: orders, GroupBy: by(orders, "o_custkey"), Calls: []AggCall{countStar()}}
-	best := &Sort{Input: customers, Keys: []SortKey{{Column: ordinal(customers, "c_acctbal")}}, Limit: 10}
+	customers := w.Scan("customer")
+	orders := w.Scan("orders")
+	orderCounts := &Aggregate{Input: orders, GroupBy: plantest.Ordinals(orders, "o_custkey"), Calls: []AggCall{plantest.CountStar()}}
+	best := &Sort{Input: customers, Keys: []SortKey{{Column: plantest.Ordinal(customers, "c_acctbal")}}, Limit: 10}
 	nullSafe := joined(InnerJoin, fewParts(w), perPart(w), "p_partkey", "l_partkey").(*Join)
 	nullSafe.On[0].NullSafe = true
 	for name, c := range map[string]struct {
@@ -55,7 +57,7 @@ func TestProducersAwaitTheKeysOfSmallSides(t *testing.T) {
 		"the other way round":               {root: joined(SemiJoin, perPart(w), fewParts(w), "l_partkey", "p_partkey"), awaits: true},
 		"for the gateway": {root: joined(InnerJoin, best, orders, "c_custkey", "o_custkey"), awaits: true,
 			options: Options{BroadcastThreshold: 1 << 40, AwaitingRows: 1}},
-		"all parts":              {root: joined(InnerJoin, w.scan("part"), perPart(w), "p_partkey", "l_partkey")},
+		"all parts":              {root: joined(InnerJoin, w.Scan("part"), perPart(w), "p_partkey", "l_partkey")},
 		"groups that stay":       {root: joined(LeftJoin, perPart(w), fewParts(w), "l_partkey", "p_partkey")},
 		"NULLs that match":       {root: nullSafe},
 		"a side that takes long": {root: joined(InnerJoin, busySuppliers(w), orderCounts, "l_suppkey", "o_custkey")},
@@ -112,7 +114,7 @@ func TestColumnsAreFollowedThroughJoins(t *testing.T) {
 		{HashJoin{Kind: SemiJoin, Build: BuildLeft}, 2, nil},
 	} {
 		c.join.Schema = arrow.NewSchema(slices.Repeat([]arrow.Field{{Type: catalog.BigInt}}, c.width), nil)
-		if got := c.join.passed(known); !slices.Equal(got, c.want) {
+		if got := passedColumns(&c.join, known); !slices.Equal(got, c.want) {
 			t.Errorf("%s join with the %s side stored: %v, want %v", c.join.Kind, c.join.Build, got, c.want)
 		}
 	}

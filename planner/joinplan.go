@@ -4,17 +4,20 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
 // joinPlan is one join being lowered.
 type joinPlan struct {
-	node        *Join
+	node        *logical.Join
 	left, right *stage
 	schema      *arrow.Schema
-	est         estimate
+	est         cost.Estimate
 }
 
-func (p *distributor) planJoin(n *Join) (*stage, error) {
+func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 	left, err := p.plan(n.Left)
 	if err != nil {
 		return nil, err
@@ -25,8 +28,8 @@ func (p *distributor) planJoin(n *Join) (*stage, error) {
 	}
 	j := &joinPlan{
 		node: n, left: left, right: right,
-		schema: arrow.NewSchema(joinFields(n.Kind, left.schema.Fields(), right.schema.Fields()), nil),
-		est:    left.est.joinedAs(n.Kind, right.est, n.On, n.Residual),
+		schema: arrow.NewSchema(logical.JoinFields(n.Kind, left.schema.Fields(), right.schema.Fields()), nil),
+		est:    left.est.Join(n.Kind, right.est, n.On, n.Residual),
 	}
 	l, r := left.coordinator(), right.coordinator()
 	switch {
@@ -65,7 +68,7 @@ func (p *distributor) joinWithGathered(j *joinPlan) (*stage, error) {
 	if j.left.coordinator() != nil {
 		there, here = j.right, j.left
 	}
-	if there.est.bytes <= max(p.options.BroadcastThreshold, here.est.bytes) || !p.movable(here.producers[0]) {
+	if there.est.Bytes <= max(p.options.BroadcastThreshold, here.est.Bytes) || !p.movable(here.producers[0]) {
 		return p.gatheredJoin(j), nil
 	}
 	side, ok := p.broadcastSide(j)
@@ -84,20 +87,20 @@ func (p *distributor) move(s *stage, tablet catalog.TabletID) {
 
 // gatherBoth joins on the coordinator with both sides pulled in.
 func (p *distributor) gatherBoth(j *joinPlan) *stage {
-	b := p.toCoordinator(j.left, j.left.est, MergeExchange, nil)
+	b := p.toCoordinator(j.left, j.left.est, physical.MergeExchange, nil)
 	j.left = j.left.moved(j.left.schema, j.left.est, b)
 	return p.gatheredJoin(j)
 }
 
-func (j *joinPlan) sideOf(s *stage) BuildSide {
+func (j *joinPlan) sideOf(s *stage) logical.BuildSide {
 	if s == j.left {
-		return BuildLeft
+		return logical.BuildLeft
 	}
-	return BuildRight
+	return logical.BuildRight
 }
 
-func (j *joinPlan) side(s BuildSide) *stage {
-	if s == BuildLeft {
+func (j *joinPlan) side(s logical.BuildSide) *stage {
+	if s == logical.BuildLeft {
 		return j.left
 	}
 	return j.right
@@ -107,7 +110,7 @@ func (j *joinPlan) side(s BuildSide) *stage {
 // of both sides that agree on the keys. A mark over keys that may be NULL has
 // to look at all right rows.
 func (j *joinPlan) splits() bool {
-	if j.node.Kind != MarkJoin {
+	if j.node.Kind != logical.MarkJoin {
 		return true
 	}
 	for _, k := range j.node.On {
@@ -120,34 +123,34 @@ func (j *joinPlan) splits() bool {
 
 // copyable reports whether rows of a side may be in several fragments. Those of one
 // whose rows are kept, or filled in, must not: they would come out of each.
-func (j *joinPlan) copyable(side BuildSide) bool {
+func (j *joinPlan) copyable(side logical.BuildSide) bool {
 	switch j.node.Kind {
-	case InnerJoin, CrossJoin:
+	case logical.InnerJoin, logical.CrossJoin:
 		return true
-	case RightJoin:
-		return side == BuildLeft
-	case FullJoin:
+	case logical.RightJoin:
+		return side == logical.BuildLeft
+	case logical.FullJoin:
 		return false
 	}
-	return side == BuildRight
+	return side == logical.BuildRight
 }
 
 // broadcastSide chooses the side to send to all fragments of the other one.
-func (p *distributor) broadcastSide(j *joinPlan) (BuildSide, bool) {
+func (p *distributor) broadcastSide(j *joinPlan) (logical.BuildSide, bool) {
 	side := j.smaller()
 	if !j.copyable(side) {
-		side = side.other()
+		side = otherSide(side)
 	}
 	if !j.copyable(side) {
 		return "", false
 	}
 	must := len(j.node.On) == 0 || !j.splits()
-	return side, must || j.side(side).est.bytes <= p.options.BroadcastThreshold
+	return side, must || j.side(side).est.Bytes <= p.options.BroadcastThreshold
 }
 
 // operator is the join itself.
-func (j *joinPlan) operator(strategy JoinStrategy, build BuildSide) *HashJoin {
-	return &HashJoin{
+func (j *joinPlan) operator(strategy physical.JoinStrategy, build logical.BuildSide) *physical.HashJoin {
+	return &physical.HashJoin{
 		Strategy: strategy, Kind: j.node.Kind, On: j.node.On, Residual: j.node.Residual,
 		Build: build, Schema: j.schema,
 	}
@@ -162,15 +165,15 @@ func (j *joinPlan) grain(partitions int) uint {
 	if !arrow.IsInteger(j.left.schema.Field(k.Left).Type.ID()) || !arrow.IsInteger(j.right.schema.Field(k.Right).Type.ID()) {
 		return 0
 	}
-	return min(j.left.est.grain(k.Left, partitions), j.right.est.grain(k.Right, partitions))
+	return min(j.left.est.Grain(k.Left, partitions), j.right.est.Grain(k.Right, partitions))
 }
 
 // smaller is the side to build the hash table from; the right one in a tie.
-func (j *joinPlan) smaller() BuildSide {
-	if j.right.est.bytes <= j.left.est.bytes {
-		return BuildRight
+func (j *joinPlan) smaller() logical.BuildSide {
+	if j.right.est.Bytes <= j.left.est.Bytes {
+		return logical.BuildRight
 	}
-	return BuildLeft
+	return logical.BuildLeft
 }
 
 // pairs are the join keys as ordinals of the output.
@@ -185,20 +188,20 @@ func (j *joinPlan) pairs() [][2]int {
 
 // plainEstimate is the join's estimate with the given bytes when only table
 // sizes are known, else what the cost model says.
-func (j *joinPlan) plainEstimate(bytes uint64) estimate {
+func (j *joinPlan) plainEstimate(bytes uint64) cost.Estimate {
 	e := j.est
 	if j.plain() {
-		e.bytes = bytes
+		e.Bytes = bytes
 	}
 	return e
 }
 
 // plain reports that nothing but table sizes is known of the join.
 func (j *joinPlan) plain() bool {
-	if j.node.Kind != InnerJoin {
+	if j.node.Kind != logical.InnerJoin {
 		return false
 	}
-	return plainJoin(j.left.est, j.right.est, j.node.On, j.node.Residual)
+	return cost.OnlySizesKnown(j.left.est, j.right.est, j.node.On, j.node.Residual)
 }
 
 // gatheredJoin joins on the coordinator, pulling in the side that is not there.
@@ -208,15 +211,15 @@ func (p *distributor) gatheredJoin(j *joinPlan) *stage {
 	case b != nil && other != nil:
 		p.fuse(b, other)
 	case b != nil:
-		p.wire(j.right, []*building{b}, MergeExchange, nil, false)
+		p.wire(j.right, []*building{b}, physical.MergeExchange, nil, false)
 	default:
 		// The stack takes the left input first.
 		b = other
-		p.wire(j.left, []*building{b}, MergeExchange, nil, true)
+		p.wire(j.left, []*building{b}, physical.MergeExchange, nil, true)
 	}
-	b.push(j.operator(Gathered, j.smaller()))
-	est := j.plainEstimate(saturatingAdd(j.left.est.bytes, j.right.est.bytes))
-	b.EstimatedRows, b.EstimatedBytes = est.rows, est.bytes
+	b.push(j.operator(physical.Gathered, j.smaller()))
+	est := j.plainEstimate(cost.SaturatingAdd(j.left.est.Bytes, j.right.est.Bytes))
+	b.EstimatedRows, b.EstimatedBytes = est.Rows, est.Bytes
 	return j.left.moved(j.schema, est, b)
 }
 
@@ -240,14 +243,14 @@ func (p *distributor) colocated(j *joinPlan) bool {
 
 // colocatedJoin fuses the fragments pairwise: no rows move.
 func (p *distributor) colocatedJoin(j *joinPlan) *stage {
-	op := j.operator(Colocated, j.smaller())
+	op := j.operator(physical.Colocated, j.smaller())
 	for i, b := range j.left.producers {
 		p.fuse(b, j.right.producers[i])
 		b.push(op)
 	}
 	s := &stage{
 		producers: j.left.producers, schema: j.schema, tablets: j.left.tablets, placement: j.placedAnywhere(),
-		est: j.plainEstimate(max(j.left.est.bytes, j.right.est.bytes)),
+		est: j.plainEstimate(max(j.left.est.Bytes, j.right.est.Bytes)),
 	}
 	s.share()
 	return s
@@ -256,28 +259,28 @@ func (p *distributor) colocatedJoin(j *joinPlan) *stage {
 // placedAnywhere is the placement of the join's output where both sides' rows are
 // in the same fragments.
 func (j *joinPlan) placedAnywhere() *placement {
-	if placed := j.placed(BuildLeft); placed != nil {
+	if placed := j.placed(logical.BuildLeft); placed != nil {
 		return placed
 	}
-	return j.placed(BuildRight)
+	return j.placed(logical.BuildRight)
 }
 
 // placed is the placement of the join's output in the fragments of one side.
-func (j *joinPlan) placed(side BuildSide) *placement {
+func (j *joinPlan) placed(side logical.BuildSide) *placement {
 	width := j.left.schema.NumFields()
 	switch j.node.Kind {
-	case InnerJoin, CrossJoin:
-		if side == BuildLeft {
+	case logical.InnerJoin, logical.CrossJoin:
+		if side == logical.BuildLeft {
 			return j.left.placement.joined(0, j.pairs())
 		}
 		return j.right.placement.joined(width, j.pairs())
-	case FullJoin:
-	case RightJoin:
-		if side == BuildRight {
+	case logical.FullJoin:
+	case logical.RightJoin:
+		if side == logical.BuildRight {
 			return j.right.placement.joined(width, nil)
 		}
 	default:
-		if side == BuildLeft {
+		if side == logical.BuildLeft {
 			return j.left.placement.joined(0, nil)
 		}
 	}
@@ -285,14 +288,14 @@ func (j *joinPlan) placed(side BuildSide) *placement {
 }
 
 // broadcastJoin sends one side to every fragment of the other one.
-func (p *distributor) broadcastJoin(j *joinPlan, side BuildSide) *stage {
-	stays := side.other()
+func (p *distributor) broadcastJoin(j *joinPlan, side logical.BuildSide) *stage {
+	stays := otherSide(side)
 	big, small := j.side(stays), j.side(side)
-	p.wire(small, big.producers, BroadcastExchange, nil, side == BuildLeft)
-	big.push(j.operator(Broadcast, j.smaller()))
+	p.wire(small, big.producers, physical.BroadcastExchange, nil, side == logical.BuildLeft)
+	big.push(j.operator(physical.Broadcast, j.smaller()))
 	s := &stage{
 		producers: big.producers, schema: j.schema, tablets: big.tablets, sites: big.sites,
-		est:       j.plainEstimate(saturatingAdd(big.est.bytes, small.est.bytes)),
+		est:       j.plainEstimate(cost.SaturatingAdd(big.est.Bytes, small.est.Bytes)),
 		placement: j.placed(stays),
 	}
 	if !j.plain() { // else the large side's own estimates stand
@@ -309,28 +312,28 @@ func (p *distributor) repartitionJoin(j *joinPlan) (*stage, error) {
 		tablets = others
 	}
 	if len(tablets) == 0 {
-		return nil, invalid("a repartitioned join needs an input on tablets")
+		return nil, logical.Invalidf("a repartitioned join needs an input on tablets")
 	}
 	s := p.meeting(tablets)
-	s.schema, s.est = j.schema, j.plainEstimate(saturatingAdd(l.est.bytes, r.est.bytes))
+	s.schema, s.est = j.schema, j.plainEstimate(cost.SaturatingAdd(l.est.Bytes, r.est.Bytes))
 	s.share()
 	crowd := p.crowdOf(j, len(tablets))
 	grain, build := j.grain(len(tablets)), j.smaller()
 	if crowd.spared > 0 {
 		grain = 0
 	}
-	for _, side := range []BuildSide{BuildLeft, BuildRight} {
+	for _, side := range []logical.BuildSide{logical.BuildLeft, logical.BuildRight} {
 		from := len(p.edges)
 		p.repartition(j, side, s.producers, grain)
 		p.spreadFrequent(j, side, crowd, from)
 	}
-	s.push(j.operator(Repartition, build))
+	s.push(j.operator(physical.Repartition, build))
 	s.placement = j.placedAnywhere()
 	return s, nil
 }
 
 // repartition sends one side of a join to the consumers by the hash of its keys.
-func (p *distributor) repartition(j *joinPlan, side BuildSide, to []*building, grain uint) {
+func (p *distributor) repartition(j *joinPlan, side logical.BuildSide, to []*building, grain uint) {
 	s, keys, from := j.side(side), j.keys(side), len(p.edges)
 	j.dropNullKeys(side)
 	p.wireByHash(s, to, keys, grain, false)

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
 // A row whose key is NULL has no match, unless NULLs match. The hash of its key would
@@ -16,15 +18,15 @@ import (
 const spreadShare = 0.25
 
 // nullsMatch reports whether a row may have a match although one of its keys is NULL.
-func (n *Join) nullsMatch() bool {
-	return slices.ContainsFunc(n.On, func(k JoinKey) bool { return k.NullSafe })
+func nullsMatch(n *logical.Join) bool {
+	return slices.ContainsFunc(n.On, func(k logical.JoinKey) bool { return k.NullSafe })
 }
 
 // keys are the join's key columns on one side.
-func (j *joinPlan) keys(side BuildSide) []int {
+func (j *joinPlan) keys(side logical.BuildSide) []int {
 	keys := make([]int, len(j.node.On))
 	for i, k := range j.node.On {
-		if keys[i] = k.Left; side == BuildRight {
+		if keys[i] = k.Left; side == logical.BuildRight {
 			keys[i] = k.Right
 		}
 	}
@@ -33,29 +35,29 @@ func (j *joinPlan) keys(side BuildSide) []int {
 
 // dropNullKeys has a side that is about to move leave the rows behind that have no
 // match for a NULL, if the join drops them.
-func (j *joinPlan) dropNullKeys(side BuildSide) {
-	if j.node.nullsMatch() || !j.node.Kind.DropsUnmatched(side.other()) {
+func (j *joinPlan) dropNullKeys(side logical.BuildSide) {
+	if nullsMatch(j.node) || !j.node.Kind.DropsUnmatched(otherSide(side)) {
 		return
 	}
 	s := j.side(side)
 	for _, c := range j.keys(side) {
-		if s.est.columns[c].nulls == 0 || !s.schema.Field(c).Nullable {
+		if s.est.Columns[c].NullFraction == 0 || !s.schema.Field(c).Nullable {
 			continue
 		}
 		before := s.est
-		present := &Call{Func: "is not null", Args: []Expr{columnOf(s.schema.Fields(), c)}, DataType: catalog.Boolean}
-		s.est = s.est.filtered(present)
-		s.push(&FilterOp{Predicate: present})
+		present := &logical.Call{Func: "is not null", Args: []logical.Expr{logical.ColumnAt(s.schema.Fields(), c)}, DataType: catalog.Boolean}
+		s.est = s.est.Filter(present)
+		s.push(&physical.FilterOp{Predicate: present})
 		s.rescale(before)
 	}
 }
 
 // spreadNullKeys lets rows without a key go anywhere, if the join keeps them and they
 // are many: keys are the columns by whose hash the exchanges from one on divide a side.
-func (p *distributor) spreadNullKeys(j *joinPlan, side BuildSide, keys []int, from int) {
+func (p *distributor) spreadNullKeys(j *joinPlan, side logical.BuildSide, keys []int, from int) {
 	s := j.side(side)
-	many := slices.ContainsFunc(keys, func(c int) bool { return s.est.columns[c].nulls >= spreadShare })
-	if !many || j.node.nullsMatch() || j.node.Kind.DropsUnmatched(side.other()) {
+	many := slices.ContainsFunc(keys, func(c int) bool { return s.est.Columns[c].NullFraction >= spreadShare })
+	if !many || nullsMatch(j.node) || j.node.Kind.DropsUnmatched(otherSide(side)) {
 		return
 	}
 	for _, e := range p.edges[from:] {

@@ -5,16 +5,17 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/planner/internal/plantest"
 )
 
 // TestRowsWithoutAKeyDoNotMeet repartitions two tables of which half of the rows have
 // no key: a join that drops them has them stay behind, another one sends them anywhere.
 func TestRowsWithoutAKeyDoNotMeet(t *testing.T) {
 	half := []ColumnStats{{Distinct: 1000}, {Distinct: 1000, Nulls: 500}}
-	side := func(name string, tablets ...catalog.TabletID) tableSpec {
-		return tableSpec{
-			name: name, columns: []string{"id bigint", "ref bigint?"}, hash: []string{"id"}, tablets: tablets,
-			rows: 1000, bytes: 100 * mib, columnStats: half,
+	side := func(name string, tablets ...catalog.TabletID) plantest.Table {
+		return plantest.Table{
+			Name: name, Columns: []string{"id bigint", "ref bigint?"}, Hash: []string{"id"}, Tablets: tablets,
+			Rows: 1000, Bytes: 100 * plantest.MiB, ColumnStats: half,
 		}
 	}
 	const stay, anywhere, hashed = "stay", "go anywhere", "go by their hash"
@@ -31,9 +32,9 @@ func TestRowsWithoutAKeyDoNotMeet(t *testing.T) {
 		{FullJoin, false, anywhere, anywhere},
 		{AntiJoin, false, anywhere, stay},
 	} {
-		w := newWorld(t, side("l", 1, 2), side("r", 3, 4))
-		l, r := w.scan("l"), w.scan("r")
-		join := &Join{Kind: c.kind, Left: l, Right: r, On: keys(l, r, "ref", "ref")}
+		w := plantest.NewCatalog(t, side("l", 1, 2), side("r", 3, 4))
+		l, r := w.Scan("l"), w.Scan("r")
+		join := &Join{Kind: c.kind, Left: l, Right: r, On: plantest.Keys(l, r, "ref", "ref")}
 		join.On[0].NullSafe = c.nullSafe
 		plan := mustDistributeWith(t, w, join, Options{})
 		for name, want := range map[string]string{"l": c.left, "r": c.right} {

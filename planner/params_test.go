@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/plantest"
 )
 
 func param(n int) *Param { return &Param{Ordinal: n, DataType: catalog.BigInt} }
@@ -14,38 +16,38 @@ func valued(values ...any) Binder {
 	return func(e Expr) (Expr, error) {
 		return ReplaceParams(e, func(p *Param) (Expr, error) {
 			if p.Ordinal > len(values) {
-				return nil, invalid("no $%d", p.Ordinal)
+				return nil, logical.Invalidf("no $%d", p.Ordinal)
 			}
 			return &Literal{Value: values[p.Ordinal-1], DataType: p.DataType}, nil
 		})
 	}
 }
 
-func cacheWorld(t *testing.T) *world {
-	return newWorld(t,
-		tableSpec{name: "t", columns: []string{"v bigint", "id bigint"}, hash: []string{"id"}, tablets: ids(1, 2, 3, 4, 5), rows: 100, bytes: 100},
-		tableSpec{name: "u", columns: []string{"v bigint", "id bigint"}, tablets: ids(9), rows: 100, bytes: 100})
+func cacheWorld(t *testing.T) *plantest.Catalog {
+	return plantest.NewCatalog(t,
+		plantest.Table{Name: "t", Columns: []string{"v bigint", "id bigint"}, Hash: []string{"id"}, Tablets: plantest.IDs(1, 2, 3, 4, 5), Rows: 100, Bytes: 100},
+		plantest.Table{Name: "u", Columns: []string{"v bigint", "id bigint"}, Tablets: plantest.IDs(9), Rows: 100, Bytes: 100})
 }
 
 // A plan with open parameters reads the tablets that a plan with their values
 // would, and has the same operators once they are given.
 func TestOpenPlansArePrunedByValues(t *testing.T) {
 	w := cacheWorld(t)
-	s := w.scan("t")
+	s := w.Scan("t")
 	for _, filter := range []Expr{
-		call("=", col(s, "id"), param(1)),
-		And(call("=", param(1), col(s, "id")), call("<", col(s, "v"), param(2))),
-		call("<", col(s, "id"), param(1)),
+		plantest.Call("=", plantest.Col(s, "id"), param(1)),
+		And(plantest.Call("=", param(1), plantest.Col(s, "id")), plantest.Call("<", plantest.Col(s, "v"), param(2))),
+		plantest.Call("<", plantest.Col(s, "id"), param(1)),
 	} {
 		for v := range int64(30) {
 			bind := valued(v, v)
-			open := &Sort{Input: withFilter(s, filter), Keys: []SortKey{{}}, Limit: -1}
+			open := &Sort{Input: plantest.WithFilter(s, filter), Keys: []SortKey{{}}, Limit: -1}
 			closed, err := bind(filter)
 			if err != nil {
 				t.Fatal(err)
 			}
 			got := distributeOpen(t, w, open, bind)
-			want := distributeOpen(t, w, &Sort{Input: withFilter(s, closed), Keys: []SortKey{{}}, Limit: -1}, nil)
+			want := distributeOpen(t, w, &Sort{Input: plantest.WithFilter(s, closed), Keys: []SortKey{{}}, Limit: -1}, nil)
 			if !slices.Equal(scanned(got), scanned(want)) {
 				t.Fatalf("%s with %d: tablets %v, want %v", filter, v, scanned(got), scanned(want))
 			}
@@ -64,15 +66,15 @@ func TestOpenPlansArePrunedByValues(t *testing.T) {
 			}
 		}
 	}
-	if tablets, err := PrunedTablets(w.scan("t"), valued(), w); err != nil || len(tablets) != 0 {
+	if tablets, err := PrunedTablets(w.Scan("t"), valued(), w); err != nil || len(tablets) != 0 {
 		t.Errorf("a scan without parameters is pruned to %v, %v", tablets, err)
 	}
-	if _, err := Distribute(Description{Root: withFilter(s, call("=", col(s, "id"), param(1)))}, w, w); err == nil {
+	if _, err := Distribute(Description{Root: plantest.WithFilter(s, plantest.Call("=", plantest.Col(s, "id"), param(1)))}, w, w); err == nil {
 		t.Error("parameters without values were distributed")
 	}
 }
 
-func distributeOpen(t *testing.T, w *world, root Node, bind Binder) *Plan {
+func distributeOpen(t *testing.T, w *plantest.Catalog, root Node, bind Binder) *Plan {
 	t.Helper()
 	p, err := Distribute(Description{Root: root, Bind: bind}, w, w)
 	if err != nil {
@@ -87,11 +89,11 @@ func TestReplaceParams(t *testing.T) {
 		e    Expr
 		want string
 	}{
-		{call("+", c, param(1)), call("+", c, lit(5)).String()},
-		{&Cast{Arg: param(1), DataType: catalog.Double}, (&Cast{Arg: lit(5), DataType: catalog.Double}).String()},
-		{&InList{Arg: param(1), List: []*Literal{lit(1)}, Negate: true}, (&InList{Arg: lit(5), List: []*Literal{lit(1)}, Negate: true}).String()},
-		{&Case{Whens: []When{{Cond: call("=", c, param(1)), Then: param(1)}}, Else: param(1), DataType: catalog.BigInt},
-			(&Case{Whens: []When{{Cond: call("=", c, lit(5)), Then: lit(5)}}, Else: lit(5), DataType: catalog.BigInt}).String()},
+		{plantest.Call("+", c, param(1)), plantest.Call("+", c, plantest.Lit(5)).String()},
+		{&Cast{Arg: param(1), DataType: catalog.Double}, (&Cast{Arg: plantest.Lit(5), DataType: catalog.Double}).String()},
+		{&InList{Arg: param(1), List: []*Literal{plantest.Lit(1)}, Negate: true}, (&InList{Arg: plantest.Lit(5), List: []*Literal{plantest.Lit(1)}, Negate: true}).String()},
+		{&Case{Whens: []When{{Cond: plantest.Call("=", c, param(1)), Then: param(1)}}, Else: param(1), DataType: catalog.BigInt},
+			(&Case{Whens: []When{{Cond: plantest.Call("=", c, plantest.Lit(5)), Then: plantest.Lit(5)}}, Else: plantest.Lit(5), DataType: catalog.BigInt}).String()},
 	} {
 		got, err := valued(int64(5))(tc.e)
 		if err != nil || got.String() != tc.want || HasParams(got) || !HasParams(tc.e) {
@@ -101,14 +103,14 @@ func TestReplaceParams(t *testing.T) {
 	if same, err := valued()(c); err != nil || same != Expr(c) {
 		t.Errorf("an expression without parameters became %v, %v", same, err)
 	}
-	if _, err := valued()(call("+", c, &Case{Whens: []When{{Cond: lit(true), Then: param(3)}}, Else: c, DataType: catalog.BigInt})); err == nil {
+	if _, err := valued()(plantest.Call("+", c, &Case{Whens: []When{{Cond: plantest.Lit(true), Then: param(3)}}, Else: c, DataType: catalog.BigInt})); err == nil {
 		t.Error("a parameter without a value was replaced")
 	}
 }
 
 func TestParamsSteer(t *testing.T) {
 	w := cacheWorld(t)
-	s, u := w.scan("t"), w.scan("u")
+	s, u := w.Scan("t"), w.Scan("u")
 	join := func(left Node, residual Expr) Node {
 		return &Join{Kind: InnerJoin, Left: left, Right: u, On: []JoinKey{{Left: 1, Right: 1}}, Residual: residual}
 	}
@@ -118,15 +120,15 @@ func TestParamsSteer(t *testing.T) {
 		want bool
 	}{
 		{"no parameter", join(s, nil), false},
-		{"equality", withFilter(s, call("=", col(s, "id"), param(1))), false},
-		{"range of one table", withFilter(s, call("<", col(s, "id"), param(1))), false},
-		{"a switch", withFilter(s, call("=", param(1), param(2))), true},
-		{"a switch beside", withFilter(s, And(call("=", col(s, "id"), lit(1)), call("is null", param(1)))), true},
-		{"a switch above", &Filter{Input: &Limit{Input: s, Limit: 3}, Predicate: call("is null", param(1))}, true},
-		{"an alternative", withFilter(s, Or(call("is null", param(1)), call("=", col(s, "id"), param(1)))), false},
-		{"equality below a join", join(withFilter(s, call("=", param(1), col(s, "id"))), nil), false},
-		{"range below a join", join(withFilter(s, call("<", col(s, "id"), param(1))), nil), true},
-		{"range in a residual", join(s, call("<", col(s, "v"), param(1))), true},
+		{"equality", plantest.WithFilter(s, plantest.Call("=", plantest.Col(s, "id"), param(1))), false},
+		{"range of one table", plantest.WithFilter(s, plantest.Call("<", plantest.Col(s, "id"), param(1))), false},
+		{"a switch", plantest.WithFilter(s, plantest.Call("=", param(1), param(2))), true},
+		{"a switch beside", plantest.WithFilter(s, And(plantest.Call("=", plantest.Col(s, "id"), plantest.Lit(1)), plantest.Call("is null", param(1)))), true},
+		{"a switch above", &Filter{Input: &Limit{Input: s, Limit: 3}, Predicate: plantest.Call("is null", param(1))}, true},
+		{"an alternative", plantest.WithFilter(s, Or(plantest.Call("is null", param(1)), plantest.Call("=", plantest.Col(s, "id"), param(1)))), false},
+		{"equality below a join", join(plantest.WithFilter(s, plantest.Call("=", param(1), plantest.Col(s, "id"))), nil), false},
+		{"range below a join", join(plantest.WithFilter(s, plantest.Call("<", plantest.Col(s, "id"), param(1))), nil), true},
+		{"range in a residual", join(s, plantest.Call("<", plantest.Col(s, "v"), param(1))), true},
 		{"output", &Project{Input: join(s, nil), Exprs: []Expr{param(1)}, Names: []string{"p"}}, false},
 	} {
 		if got := ParamsSteer(tc.n); got != tc.want {

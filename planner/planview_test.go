@@ -9,11 +9,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/plantest"
 )
 
 func TestPlanNavigation(t *testing.T) {
-	w := newWorld(t, pair(ids(1, 2, 3), ids(4, 5), 64*mib, mib)...)
-	plan := mustDistribute(t, w, join(w.scan("l"), w.scan("r"), "a", "b"))
+	w := plantest.NewCatalog(t, pair(plantest.IDs(1, 2, 3), plantest.IDs(4, 5), 64*plantest.MiB, plantest.MiB)...)
+	plan := mustDistribute(t, w, plantest.Join(w.Scan("l"), w.Scan("r"), "a", "b"))
 	var into, from []string
 	for _, x := range plan.ExchangesInto(0) {
 		into = append(into, fmt.Sprint(x.ID, "<", x.Producer))
@@ -74,7 +75,7 @@ func TestCatalogLocator(t *testing.T) {
 }
 
 func TestValidatePlanRejects(t *testing.T) {
-	w := newWorld(t, pair(ids(1, 2), ids(4, 5), 64*mib, mib)...)
+	w := plantest.NewCatalog(t, pair(plantest.IDs(1, 2), plantest.IDs(4, 5), 64*plantest.MiB, plantest.MiB)...)
 	for _, c := range []struct {
 		name  string
 		spoil func(p *Plan)
@@ -87,7 +88,7 @@ func TestValidatePlanRejects(t *testing.T) {
 		{"missing stream", func(p *Plan) { p.Fragments[0].Operators = p.Fragments[0].Operators[1:] }, "finds 1 streams instead of 2"},
 		{"missing sink", func(p *Plan) { p.Fragments[2].Operators = p.Fragments[2].Operators[:1] }, "do not agree"},
 		{"operator after sink", func(p *Plan) { p.Fragments[0].Operators = append(p.Fragments[0].Operators, &LimitOp{}) }, "after a sink"},
-		{"other schema", func(p *Plan) { p.Exchanges[0].Schema = w.scan("l", "x").Schema() }, "of that schema"},
+		{"other schema", func(p *Plan) { p.Exchanges[0].Schema = w.Scan("l", "x").Schema() }, "of that schema"},
 		{"foreign source", func(p *Plan) {
 			p.Fragments[4].Operators = append(p.Fragments[4].Operators, &ExchangeSource{Exchange: 0, Schema: p.Exchanges[0].Schema})
 		}, "to consume"},
@@ -99,7 +100,7 @@ func TestValidatePlanRejects(t *testing.T) {
 			p.Fragments = append(p.Fragments, &Fragment{ID: 5, Operators: []Operator{&ValuesSource{Schema: p.Schema}}})
 		}, "2 root fragments"},
 	} {
-		plan := mustDistribute(t, w, join(w.scan("l"), w.scan("r"), "x", "b"))
+		plan := mustDistribute(t, w, plantest.Join(w.Scan("l"), w.Scan("r"), "x", "b"))
 		c.spoil(plan)
 		err := ValidatePlan(plan)
 		var invalid *InvalidPlanError
@@ -113,8 +114,8 @@ func TestValidatePlanRejects(t *testing.T) {
 }
 
 func TestPlansAreReproducible(t *testing.T) {
-	w := tpchWorld(t, 3)
-	for name, root := range tpchQueries(w) {
+	w := plantest.TPCH(t, 3)
+	for name, root := range plantest.TPCHQueries(w) {
 		var first string
 		for range 3 {
 			n, err := Optimize(root, w)

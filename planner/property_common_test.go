@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/plantest"
 )
 
 // with is a tree with common tables at its root, which may read each other and
@@ -64,7 +65,7 @@ func (g *generator) recursive() Node {
 	in := g.leaf()
 	r := &Recursive{
 		ID: g.id(), Name: "r", Distinct: g.pick(2, "distinct") == 0, Fields: fields,
-		Seed: &Project{Input: in, Exprs: []Expr{lit(g.pick(2, "start")), g.integer(in, 1)}, Names: []string{"n", "v"}},
+		Seed: &Project{Input: in, Exprs: []Expr{plantest.Lit(g.pick(2, "start")), g.integer(in, 1)}, Names: []string{"n", "v"}},
 	}
 	r.Step = g.step(r)
 	if g.pick(4, "two") == 0 {
@@ -75,7 +76,7 @@ func (g *generator) recursive() Node {
 
 func (g *generator) step(r *Recursive) Node {
 	working := &WorkingScan{ID: r.ID, Name: "r", Fields: r.Fields}
-	n := where(working, call("<", col(working, "n"), lit(1+g.pick(2, "bound"))))
+	n := plantest.Where(working, plantest.Call("<", plantest.Col(working, "n"), plantest.Lit(1+g.pick(2, "bound"))))
 	switch g.pick(4, "step") {
 	case 0:
 		g.leaves = 1
@@ -94,6 +95,6 @@ func (g *generator) step(r *Recursive) Node {
 		}
 		n = j
 	}
-	next := typed(catalog.BigInt, "+", col(n, "n"), lit(1))
+	next := plantest.TypedCall(catalog.BigInt, "+", plantest.Col(n, "n"), plantest.Lit(1))
 	return &Project{Input: n, Exprs: []Expr{next, g.integer(n, 1)}, Names: []string{"n", "v"}}
 }

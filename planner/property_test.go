@@ -8,21 +8,23 @@ import (
 	"pgregory.net/rapid"
 
 	"skein/catalog"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/plantest"
 )
 
 // randomWorld has tables whose tablets line up in some pairs and not in others,
 // small enough that every plan over them can be interpreted.
-func randomWorld(t *rapid.T, tb testing.TB) (*world, database) {
-	w := newWorld(tb,
-		tableSpec{name: "a", columns: []string{"a1 bigint", "a2 bigint?", "a3 bigint"}, key: []string{"a1"}, hash: []string{"a1"}, tablets: ids(11, 12, 13)},
-		tableSpec{name: "b", columns: []string{"b1 bigint", "b2 bigint?"}, hash: []string{"b1"}, tablets: ids(21, 22, 23)},
-		tableSpec{name: "c", columns: []string{"c1 bigint", "c2 bigint", "c3 bigint?"}, hash: []string{"c1", "c2"}, tablets: ids(31, 32)},
-		tableSpec{name: "d", columns: []string{"d1 bigint"}, tablets: ids(41)},
+func randomWorld(t *rapid.T, tb testing.TB) (*plantest.Catalog, database) {
+	w := plantest.NewCatalog(tb,
+		plantest.Table{Name: "a", Columns: []string{"a1 bigint", "a2 bigint?", "a3 bigint"}, Key: []string{"a1"}, Hash: []string{"a1"}, Tablets: plantest.IDs(11, 12, 13)},
+		plantest.Table{Name: "b", Columns: []string{"b1 bigint", "b2 bigint?"}, Hash: []string{"b1"}, Tablets: plantest.IDs(21, 22, 23)},
+		plantest.Table{Name: "c", Columns: []string{"c1 bigint", "c2 bigint", "c3 bigint?"}, Hash: []string{"c1", "c2"}, Tablets: plantest.IDs(31, 32)},
+		plantest.Table{Name: "d", Columns: []string{"d1 bigint"}, Tablets: plantest.IDs(41)},
 	)
-	w.apart = map[[2]catalog.TabletID]bool{{13, 23}: rapid.Bool().Draw(t, "apart")}
+	w.Apart = map[[2]catalog.TabletID]bool{{13, 23}: rapid.Bool().Draw(t, "apart")}
 	db := make(database)
 	for _, name := range []string{"a", "b", "c", "d"} {
-		table := w.tables[name]
+		table := w.Tables[name]
 		for range rapid.IntRange(0, 7).Draw(t, name) {
 			var r row
 			for _, c := range table.Columns {
@@ -47,7 +49,7 @@ func randomWorld(t *rapid.T, tb testing.TB) (*world, database) {
 				s.Columns = append(s.Columns, c)
 			}
 		}
-		w.stats[table.ID] = s
+		w.Stats[table.ID] = s
 	}
 	return w, db
 }
@@ -63,7 +65,7 @@ func hasKey(rows []row, table *catalog.Table, r row) bool {
 // rows of cross joins.
 type generator struct {
 	t       *rapid.T
-	w       *world
+	w       *plantest.Catalog
 	leaves  int
 	commons []*Common // that leaves may read
 	made    []madeNode
@@ -136,14 +138,14 @@ func (g *generator) leaf() Node {
 	}
 	g.leaves--
 	if g.pick(12, "leaf") == 0 {
-		fields := g.w.scan("d").Schema()
+		fields := g.w.Scan("d").Schema()
 		v := &Values{Fields: fields}
 		for range g.pick(3, "rows") {
-			v.Rows = append(v.Rows, []Expr{lit(g.pick(5, "value"))})
+			v.Rows = append(v.Rows, []Expr{plantest.Lit(g.pick(5, "value"))})
 		}
 		return v
 	}
-	n := g.w.scan([]string{"a", "b", "c", "d"}[g.pick(4, "table")])
+	n := g.w.Scan([]string{"a", "b", "c", "d"}[g.pick(4, "table")])
 	if g.pick(3, "reorder") == 0 {
 		all := n.Projection
 		n.Projection = nil
@@ -189,7 +191,7 @@ func (g *generator) join(depth int) Node {
 func (g *generator) joinAs(kind JoinKind, left, right Node) Node {
 	j := &Join{Kind: kind, Left: left, Right: right}
 	if kind == SingleJoin {
-		a := &Aggregate{Input: right, Calls: []AggCall{countStar()}}
+		a := &Aggregate{Input: right, Calls: []AggCall{plantest.CountStar()}}
 		if r := integerColumns(right); len(r) > 0 && len(integerColumns(left)) > 0 {
 			a.GroupBy = []int{r[g.pick(len(r), "unique")]}
 			l := integerColumns(left)
@@ -241,7 +243,7 @@ func (g *generator) window(in Node) Node {
 			Func: WindowFunc(Sum), Args: []int{columns[g.pick(len(columns), "arg")]}, Frame: whole, DataType: catalog.BigInt, Name: "total",
 		})
 	}
-	for i := range outputFields(in) {
+	for i := range logical.OutputFields(in) {
 		w.OrderBy = append(w.OrderBy, SortKey{Column: i})
 	}
 	return w
@@ -249,7 +251,7 @@ func (g *generator) window(in Node) Node {
 
 func integerColumns(n Node) []int {
 	var out []int
-	for i, f := range outputFields(n) {
+	for i, f := range logical.OutputFields(n) {
 		if f.Type.ID() == catalog.BigInt.ID() {
 			out = append(out, i)
 		}
@@ -272,7 +274,7 @@ func (g *generator) project(in Node) Node {
 
 func (g *generator) aggregate(in Node) Node {
 	columns := integerColumns(in)
-	a := &Aggregate{Input: in, Calls: []AggCall{countStar()}}
+	a := &Aggregate{Input: in, Calls: []AggCall{plantest.CountStar()}}
 	if len(columns) == 0 {
 		return a
 	}
@@ -297,7 +299,7 @@ func (g *generator) aggregate(in Node) Node {
 // sorted orders by all columns, so that a limit always keeps the same rows.
 func (g *generator) sorted(in Node) Node {
 	s := &Sort{Input: in, Limit: int64(g.pick(6, "limit")) - 1}
-	for i := range outputFields(in) {
+	for i := range logical.OutputFields(in) {
 		desc := g.pick(2, "desc") == 0
 		s.Keys = append(s.Keys, SortKey{Column: i, Descending: desc, NullsFirst: desc != (g.pick(4, "nulls") == 0)})
 	}
@@ -315,15 +317,15 @@ func (g *generator) integer(in Node, depth int) Expr {
 	columns := integerColumns(in)
 	if len(columns) == 0 || g.pick(5, "integer") == 0 {
 		if g.pick(6, "null") == 0 {
-			return lit(nil)
+			return plantest.Lit(nil)
 		}
-		return lit(g.pick(5, "constant"))
+		return plantest.Lit(g.pick(5, "constant"))
 	}
-	c := columnOf(outputFields(in), columns[g.pick(len(columns), "column")])
+	c := logical.ColumnAt(logical.OutputFields(in), columns[g.pick(len(columns), "column")])
 	if depth == 0 || g.pick(4, "arithmetic") > 0 {
 		return c
 	}
-	return typed(catalog.BigInt, []string{"+", "-"}[g.pick(2, "sign")], c, g.integer(in, depth-1))
+	return plantest.TypedCall(catalog.BigInt, []string{"+", "-"}[g.pick(2, "sign")], c, g.integer(in, depth-1))
 }
 
 func (g *generator) condition(in Node, depth int) Expr {
@@ -333,25 +335,25 @@ func (g *generator) condition(in Node, depth int) Expr {
 	}
 	switch kind {
 	case 3:
-		return call("is null", g.integer(in, 0))
+		return plantest.Call("is null", g.integer(in, 0))
 	case 4:
 		list := &InList{Arg: g.integer(in, 0), Negate: g.pick(3, "negate") == 0}
 		for range 1 + g.pick(3, "list") {
-			list.List = append(list.List, lit(g.pick(5, "element")))
+			list.List = append(list.List, plantest.Lit(g.pick(5, "element")))
 		}
 		return list
 	case 5:
-		return lit(g.pick(4, "true") > 0)
+		return plantest.Lit(g.pick(4, "true") > 0)
 	case 6, 7:
-		return call("and", g.condition(in, depth-1), g.condition(in, depth-1))
+		return plantest.Call("and", g.condition(in, depth-1), g.condition(in, depth-1))
 	case 8:
 		common := g.condition(in, depth-1)
-		return call("or", call("and", common, g.condition(in, depth-1)), call("and", g.condition(in, depth-1), common))
+		return plantest.Call("or", plantest.Call("and", common, g.condition(in, depth-1)), plantest.Call("and", g.condition(in, depth-1), common))
 	case 9:
-		return call("not", g.condition(in, depth-1))
+		return plantest.Call("not", g.condition(in, depth-1))
 	}
 	op := []string{"=", "=", "=", "<>", "<", "<=", ">", ">="}[g.pick(8, "op")]
-	return call(op, g.integer(in, 1), g.integer(in, 1))
+	return plantest.Call(op, g.integer(in, 1), g.integer(in, 1))
 }
 
 func TestOptimizeAndDistributeKeepResults(t *testing.T) {

@@ -7,6 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
 // stage is the output of a planned subtree: fragments whose outputs together
@@ -14,7 +17,7 @@ import (
 type stage struct {
 	producers []*building
 	schema    *arrow.Schema
-	est       estimate
+	est       cost.Estimate
 	// tablets are where the stage runs: one per producer for scans and what is
 	// fused onto them; empty on the coordinator.
 	tablets   []catalog.TabletID
@@ -61,12 +64,12 @@ func (s *stage) coordinator() *building {
 }
 
 // moved is a stage in one new place.
-func (s *stage) moved(schema *arrow.Schema, est estimate, b *building) *stage {
+func (s *stage) moved(schema *arrow.Schema, est cost.Estimate, b *building) *stage {
 	return &stage{producers: []*building{b}, schema: schema, est: est}
 }
 
 // push appends an operator to all producers.
-func (s *stage) push(op Operator) {
+func (s *stage) push(op physical.Operator) {
 	for _, b := range s.producers {
 		b.push(op)
 	}
@@ -119,13 +122,13 @@ func (p *placement) joined(offset int, pairs [][2]int) *placement {
 
 // alignedWith reports whether rows of both sides that agree on the join keys
 // come out of producers with the same index.
-func (p *placement) alignedWith(q *placement, on []JoinKey) bool {
+func (p *placement) alignedWith(q *placement, on []logical.JoinKey) bool {
 	if p == nil || q == nil || p.kind != q.kind || p.buckets != q.buckets || p.partitions != q.partitions || p.grain != q.grain ||
 		len(p.columns) == 0 || len(p.columns) != len(q.columns) || len(p.ranges) != len(q.ranges) {
 		return false
 	}
 	for k := range p.columns {
-		if !sameKeyType(p.types[k], q.types[k]) || !pairsUp(p.columns[k], q.columns[k], on) {
+		if !logical.SameKeyType(p.types[k], q.types[k]) || !pairsUp(p.columns[k], q.columns[k], on) {
 			return false
 		}
 	}
@@ -139,31 +142,15 @@ func (p *placement) alignedWith(q *placement, on []JoinKey) bool {
 	return true
 }
 
-func pairsUp(left, right []int, on []JoinKey) bool {
-	return slices.ContainsFunc(on, func(k JoinKey) bool {
+func pairsUp(left, right []int, on []logical.JoinKey) bool {
+	return slices.ContainsFunc(on, func(k logical.JoinKey) bool {
 		return slices.Contains(left, k.Left) && slices.Contains(right, k.Right)
 	})
 }
 
-// sameKeyType reports whether equal values of two types are represented, and
-// so hashed, alike.
-func sameKeyType(a, b arrow.DataType) bool {
-	a, b = catalog.PhysicalType(a), catalog.PhysicalType(b)
-	if a.ID() != b.ID() {
-		return false
-	}
-	switch x := a.(type) {
-	case *arrow.Decimal64Type:
-		return x.Scale == b.(*arrow.Decimal64Type).Scale
-	case *arrow.Decimal128Type:
-		return x.Scale == b.(*arrow.Decimal128Type).Scale
-	}
-	return arrow.TypeEqual(a, b)
-}
-
 // together reports whether one worker can run both fragments' scans.
 func (p *distributor) together(a, b *building) bool {
-	if a.nodes != nil && b.nodes != nil && len(intersectNodes(a.nodes, b.nodes)) == 0 {
+	if a.nodes != nil && b.nodes != nil && len(logical.IntersectNodes(a.nodes, b.nodes)) == 0 {
 		return false
 	}
 	for _, x := range a.tablets {
@@ -193,7 +180,7 @@ func (p *distributor) fuse(a, b *building) {
 	case a.nodes == nil:
 		a.nodes = b.nodes
 	case b.nodes != nil:
-		a.nodes = intersectNodes(a.nodes, b.nodes)
+		a.nodes = logical.IntersectNodes(a.nodes, b.nodes)
 	}
 	b.fused = true
 	for _, e := range p.edges {

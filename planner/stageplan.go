@@ -4,13 +4,16 @@ import (
 	"math"
 
 	"skein/catalog"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
-func (p *distributor) planScan(n *Scan) (*stage, error) {
+func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	if n.Table.System {
 		return p.planSystemScan(n)
 	}
-	tablets, partitioning, err := scanTablets(n, p.bind, p.locator)
+	tablets, partitioning, err := physical.ScanTablets(n, p.bind, p.locator)
 	if err != nil {
 		return nil, err
 	}
@@ -18,15 +21,15 @@ func (p *distributor) planScan(n *Scan) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stage{schema: n.Schema(), est: scanEstimate(n.Table, n.Projection, stats).filtered(n.Filter)}
+	s := &stage{schema: n.Schema(), est: cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)}
 	count := uint64(len(tablets))
 	for i := range tablets {
 		t := &tablets[i]
-		b := p.newFragment(Assignment{Tablet: t.ID}, ceilDiv(s.est.rows, count), ceilDiv(s.est.bytes, count),
-			&TabletScan{Table: n.Table, Tablet: t.ID, Projection: n.Projection, Filter: n.Filter})
+		b := p.newFragment(physical.Assignment{Tablet: t.ID}, cost.CeilDiv(s.est.Rows, count), cost.CeilDiv(s.est.Bytes, count),
+			&physical.TabletScan{Table: n.Table, Tablet: t.ID, Projection: n.Projection, Filter: n.Filter})
 		b.tablets = []catalog.TabletID{t.ID}
 		if len(t.Replicas) > 0 {
-			b.nodes = replicaNodes(t)
+			b.nodes = logical.ReplicaNodes(t)
 		}
 		s.producers = append(s.producers, b)
 		s.tablets = append(s.tablets, t.ID)
@@ -36,19 +39,19 @@ func (p *distributor) planScan(n *Scan) (*stage, error) {
 }
 
 // planSystemScan reads a table that only the coordinator has, as tablet 0.
-func (p *distributor) planSystemScan(n *Scan) (*stage, error) {
+func (p *distributor) planSystemScan(n *logical.Scan) (*stage, error) {
 	stats, err := p.metadata.TableStats(n.Table)
 	if err != nil {
 		return nil, err
 	}
-	est := scanEstimate(n.Table, n.Projection, stats).filtered(n.Filter)
-	b := p.newFragment(Coordinator, est.rows, est.bytes,
-		&TabletScan{Table: n.Table, Projection: n.Projection, Filter: n.Filter})
+	est := cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)
+	b := p.newFragment(physical.Coordinator, est.Rows, est.Bytes,
+		&physical.TabletScan{Table: n.Table, Projection: n.Projection, Filter: n.Filter})
 	return &stage{producers: []*building{b}, schema: n.Schema(), est: est}, nil
 }
 
 // scanPlacement is nil when a partition column is not part of the output.
-func scanPlacement(n *Scan, tablets []catalog.Tablet, partitioning catalog.Partitioning) *placement {
+func scanPlacement(n *logical.Scan, tablets []catalog.Tablet, partitioning catalog.Partitioning) *placement {
 	if len(partitioning.Columns) == 0 {
 		return nil
 	}
@@ -69,38 +72,38 @@ func scanPlacement(n *Scan, tablets []catalog.Tablet, partitioning catalog.Parti
 	return out
 }
 
-func (p *distributor) planValues(n *Values) *stage {
-	est := valuesEstimate(n)
-	b := p.newFragment(Coordinator, est.rows, est.bytes, &ValuesSource{Schema: n.Fields, Rows: n.Rows})
+func (p *distributor) planValues(n *logical.Values) *stage {
+	est := cost.Values(n)
+	b := p.newFragment(physical.Coordinator, est.Rows, est.Bytes, &physical.ValuesSource{Schema: n.Fields, Rows: n.Rows})
 	return &stage{producers: []*building{b}, schema: n.Fields, est: est}
 }
 
-func (p *distributor) planFilter(n *Filter) (*stage, error) {
+func (p *distributor) planFilter(n *logical.Filter) (*stage, error) {
 	s, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err
 	}
 	before := s.est
-	s.est = s.est.filtered(n.Predicate)
-	s.push(&FilterOp{Predicate: n.Predicate})
+	s.est = s.est.Filter(n.Predicate)
+	s.push(&physical.FilterOp{Predicate: n.Predicate})
 	s.rescale(before)
 	return s, nil
 }
 
-func (p *distributor) planProject(n *Project) (*stage, error) {
+func (p *distributor) planProject(n *logical.Project) (*stage, error) {
 	s, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err
 	}
 	before := s.est
-	s.est = s.est.projected(n.Exprs)
+	s.est = s.est.Project(n.Exprs)
 	s.schema = n.Schema()
-	s.push(&ProjectOp{Exprs: n.Exprs, Schema: s.schema})
+	s.push(&physical.ProjectOp{Exprs: n.Exprs, Schema: s.schema})
 	s.rescale(before)
 	origin := make([]int, len(n.Exprs))
 	for i, e := range n.Exprs {
 		origin[i] = -1
-		if c, ok := e.(*Column); ok {
+		if c, ok := e.(*logical.Column); ok {
 			origin[i] = c.Index
 		}
 	}
@@ -110,10 +113,10 @@ func (p *distributor) planProject(n *Project) (*stage, error) {
 
 // rescale brings the producers' estimates in line with a change of the
 // stage's by an operator fused onto them.
-func (s *stage) rescale(before estimate) {
+func (s *stage) rescale(before cost.Estimate) {
 	for _, b := range s.producers {
-		b.EstimatedRows = rescaled(b.EstimatedRows, before.rows, s.est.rows)
-		b.EstimatedBytes = rescaled(b.EstimatedBytes, before.bytes, s.est.bytes)
+		b.EstimatedRows = rescaled(b.EstimatedRows, before.Rows, s.est.Rows)
+		b.EstimatedBytes = rescaled(b.EstimatedBytes, before.Bytes, s.est.Bytes)
 	}
 }
 
@@ -122,18 +125,18 @@ func rescaled(n, from, to uint64) uint64 {
 	if from == to || from == 0 {
 		return n
 	}
-	return toCount(math.Ceil(float64(n) * (float64(to) / float64(from))))
+	return cost.ToCount(math.Ceil(float64(n) * (float64(to) / float64(from))))
 }
 
 // share spreads the stage's estimate evenly over its producers.
 func (s *stage) share() {
 	count := uint64(len(s.producers))
 	for _, b := range s.producers {
-		b.EstimatedRows, b.EstimatedBytes = ceilDiv(s.est.rows, count), ceilDiv(s.est.bytes, count)
+		b.EstimatedRows, b.EstimatedBytes = cost.CeilDiv(s.est.Rows, count), cost.CeilDiv(s.est.Bytes, count)
 	}
 }
 
-func (p *distributor) planSort(n *Sort) (*stage, error) {
+func (p *distributor) planSort(n *logical.Sort) (*stage, error) {
 	if n.Limit >= 0 {
 		return p.planTopK(n)
 	}
@@ -143,40 +146,40 @@ func (p *distributor) planSort(n *Sort) (*stage, error) {
 	}
 	s = p.offload(s)
 	// Producers sort, also what they read from exchanges themselves.
-	local := &MergeSort{Keys: n.Keys, Limit: n.Limit}
-	final := &MergeSort{Keys: n.Keys, Limit: n.Limit, Sorted: s.coordinator() == nil}
-	return p.inTwoHalves(s, s.est.limited(n.Limit, 0), local, final), nil
+	local := &physical.MergeSort{Keys: n.Keys, Limit: n.Limit}
+	final := &physical.MergeSort{Keys: n.Keys, Limit: n.Limit, Sorted: s.coordinator() == nil}
+	return p.inTwoHalves(s, s.est.Limit(n.Limit, 0), local, final), nil
 }
 
-func (p *distributor) planLimit(n *Limit) (*stage, error) {
+func (p *distributor) planLimit(n *logical.Limit) (*stage, error) {
 	s, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err
 	}
-	est := s.est.limited(n.Limit, n.Offset)
+	est := s.est.Limit(n.Limit, n.Offset)
 	// Any producer may hold all the skipped rows, so only the coordinator skips.
-	var local Operator
-	if reach := addLimit(n.Limit, n.Offset); reach >= 0 {
-		local = &LimitOp{Limit: reach}
+	var local physical.Operator
+	if reach := logical.AddLimit(n.Limit, n.Offset); reach >= 0 {
+		local = &physical.LimitOp{Limit: reach}
 	}
-	return p.inTwoHalves(s, est, local, &LimitOp{Limit: n.Limit, Offset: n.Offset}), nil
+	return p.inTwoHalves(s, est, local, &physical.LimitOp{Limit: n.Limit, Offset: n.Offset}), nil
 }
 
 // inTwoHalves runs local on every producer and final over their merged
 // outputs; a stage on the coordinator only needs final.
-func (p *distributor) inTwoHalves(s *stage, est estimate, local, final Operator) *stage {
+func (p *distributor) inTwoHalves(s *stage, est cost.Estimate, local, final physical.Operator) *stage {
 	if b := s.coordinator(); b != nil {
 		b.push(final)
-		b.expects(est.rows)
+		b.expects(est.Rows)
 		return s.moved(s.schema, est, b)
 	}
 	if local != nil {
 		s.push(local)
 		for _, b := range s.producers {
-			b.expects(min(b.EstimatedRows, est.rows))
+			b.expects(min(b.EstimatedRows, est.Rows))
 		}
 	}
-	b := p.toCoordinator(s, est, MergeExchange, nil)
+	b := p.toCoordinator(s, est, physical.MergeExchange, nil)
 	b.push(final)
 	return s.moved(s.schema, est, b)
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/plantest"
 )
 
 func scanned(p *Plan) []catalog.TabletID {
@@ -15,18 +17,6 @@ func scanned(p *Plan) []catalog.TabletID {
 		out = append(out, f.Tablets()...)
 	}
 	return out
-}
-
-func withFilter(n *Scan, filter Expr) *Scan {
-	return &Scan{Table: n.Table, Projection: n.Projection, Filter: filter}
-}
-
-func in(arg Expr, values ...any) *InList {
-	e := &InList{Arg: arg}
-	for _, v := range values {
-		e.List = append(e.List, lit(v))
-	}
-	return e
 }
 
 // owner is where the router puts a row with the given partition key.
@@ -46,57 +36,57 @@ func owner(t *testing.T, table *catalog.Table, values ...any) catalog.TabletID {
 }
 
 func TestHashPruningMatchesTheRouter(t *testing.T) {
-	w := newWorld(t,
-		tableSpec{name: "t", columns: []string{"v bigint", "id bigint"}, hash: []string{"id"}, tablets: ids(1, 2, 3, 4, 5), rows: 100, bytes: 100},
-		tableSpec{name: "p", columns: []string{"a bigint", "b text"}, hash: []string{"a", "b"}, tablets: ids(11, 12, 13), rows: 100, bytes: 100})
-	s := w.scan("t")
+	w := plantest.NewCatalog(t,
+		plantest.Table{Name: "t", Columns: []string{"v bigint", "id bigint"}, Hash: []string{"id"}, Tablets: plantest.IDs(1, 2, 3, 4, 5), Rows: 100, Bytes: 100},
+		plantest.Table{Name: "p", Columns: []string{"a bigint", "b text"}, Hash: []string{"a", "b"}, Tablets: plantest.IDs(11, 12, 13), Rows: 100, Bytes: 100})
+	s := w.Scan("t")
 	for v := range 40 {
-		want := ids(owner(t, w.tables["t"], int64(v)))
+		want := plantest.IDs(owner(t, w.Tables["t"], int64(v)))
 		for _, filter := range []Expr{
-			call("=", col(s, "id"), lit(v)),
-			call("=", lit(v), col(s, "id")),
-			And(call("<", col(s, "v"), lit(3)), call("=", col(s, "id"), lit(v))),
-			in(col(s, "id"), v, nil),
+			plantest.Call("=", plantest.Col(s, "id"), plantest.Lit(v)),
+			plantest.Call("=", plantest.Lit(v), plantest.Col(s, "id")),
+			And(plantest.Call("<", plantest.Col(s, "v"), plantest.Lit(3)), plantest.Call("=", plantest.Col(s, "id"), plantest.Lit(v))),
+			plantest.In(plantest.Col(s, "id"), v, nil),
 		} {
-			if got := scanned(mustDistribute(t, w, withFilter(s, filter))); !slices.Equal(got, want) {
+			if got := scanned(mustDistribute(t, w, plantest.WithFilter(s, filter))); !slices.Equal(got, want) {
 				t.Errorf("%s scans tablets %v, want %v", filter, got, want)
 			}
 		}
 	}
-	p := w.scan("p")
-	both := And(call("=", col(p, "b"), lit("x")), call("=", col(p, "a"), lit(3)))
-	if got := scanned(mustDistribute(t, w, withFilter(p, both))); !slices.Equal(got, ids(owner(t, w.tables["p"], int64(3), "x"))) {
+	p := w.Scan("p")
+	both := And(plantest.Call("=", plantest.Col(p, "b"), plantest.Lit("x")), plantest.Call("=", plantest.Col(p, "a"), plantest.Lit(3)))
+	if got := scanned(mustDistribute(t, w, plantest.WithFilter(p, both))); !slices.Equal(got, plantest.IDs(owner(t, w.Tables["p"], int64(3), "x"))) {
 		t.Errorf("two columns: %v", got)
 	}
 	for _, filter := range []Expr{
-		call("=", col(p, "a"), lit(3)),
-		call("<", col(s, "id"), lit(3)),
-		call("or", call("=", col(s, "id"), lit(1)), call("=", col(s, "v"), lit(1))),
-		&InList{Arg: col(s, "id"), List: []*Literal{lit(1)}, Negate: true},
+		plantest.Call("=", plantest.Col(p, "a"), plantest.Lit(3)),
+		plantest.Call("<", plantest.Col(s, "id"), plantest.Lit(3)),
+		plantest.Call("or", plantest.Call("=", plantest.Col(s, "id"), plantest.Lit(1)), plantest.Call("=", plantest.Col(s, "v"), plantest.Lit(1))),
+		&InList{Arg: plantest.Col(s, "id"), List: []*Literal{plantest.Lit(1)}, Negate: true},
 	} {
 		target, all := s, 5
-		if columnsWithin(filter, 0, 1) {
+		if logical.ColumnsWithin(filter, 0, 1) {
 			target, all = p, 3
 		}
-		if got := scanned(mustDistribute(t, w, withFilter(target, filter))); len(got) != all {
+		if got := scanned(mustDistribute(t, w, plantest.WithFilter(target, filter))); len(got) != all {
 			t.Errorf("%s scans tablets %v", filter, got)
 		}
 	}
 }
 
 func TestPruningKeepsAtLeastOneFragment(t *testing.T) {
-	w := newWorld(t, threeTablets(100, 100))
-	s := w.scan("t")
-	plan := mustDistribute(t, w, withFilter(s, in(col(s, "id"), nil)))
+	w := plantest.NewCatalog(t, plantest.ThreeTablets(100, 100))
+	s := w.Scan("t")
+	plan := mustDistribute(t, w, plantest.WithFilter(s, plantest.In(plantest.Col(s, "id"), nil)))
 	if len(scanned(plan)) == 0 {
 		t.Error(Explain(plan))
 	}
 }
 
 func TestPrunedJoinIsColocated(t *testing.T) {
-	w := newWorld(t, pair(ids(1, 2, 3), ids(4, 5, 6), 640*mib, 640*mib)...)
-	l, r := w.scan("l"), w.scan("r")
-	root := &Filter{Input: join(l, r, "a", "b"), Predicate: call("=", col(l, "a"), lit(3))}
+	w := plantest.NewCatalog(t, pair(plantest.IDs(1, 2, 3), plantest.IDs(4, 5, 6), 640*plantest.MiB, 640*plantest.MiB)...)
+	l, r := w.Scan("l"), w.Scan("r")
+	root := &Filter{Input: plantest.Join(l, r, "a", "b"), Predicate: plantest.Call("=", plantest.Col(l, "a"), plantest.Lit(3))}
 	optimized, err := Optimize(root, w)
 	if err != nil {
 		t.Fatal(err)
@@ -122,39 +112,39 @@ func TestRangePruning(t *testing.T) {
 			{ID: 1, KeyHigh: key(10)}, {ID: 2, KeyLow: key(10), KeyHigh: key(20, 5)},
 			{ID: 3, KeyLow: key(20, 5), KeyHigh: key(30)}, {ID: 4, KeyLow: key(30)},
 		}}
-	w := &world{CatalogLocator: NewCatalogLocator(table), tables: map[string]*catalog.Table{"r": table}, stats: map[catalog.TableID]TableStats{1: {}}}
-	s := w.scan("r")
-	a, b, c := col(s, "a"), col(s, "b"), col(s, "c")
+	w := &plantest.Catalog{CatalogLocator: NewCatalogLocator(table), Tables: map[string]*catalog.Table{"r": table}, Stats: map[catalog.TableID]TableStats{1: {}}}
+	s := w.Scan("r")
+	a, b, c := plantest.Col(s, "a"), plantest.Col(s, "b"), plantest.Col(s, "c")
 	for _, test := range []struct {
 		filter Expr
 		want   []catalog.TabletID
 	}{
-		{call("=", a, lit(9)), ids(1)},
-		{call("=", a, lit(10)), ids(2)},
-		{call("=", a, lit(20)), ids(2, 3)},
-		{And(call("=", a, lit(20)), call("=", b, lit(4))), ids(2)},
-		{And(call("=", a, lit(20)), call("=", b, lit(5))), ids(3)},
-		{And(call("=", a, lit(20)), call(">=", b, lit(6))), ids(3)},
-		{call("<", a, lit(10)), ids(1)},
-		{call("<=", a, lit(10)), ids(1, 2)},
-		{call(">", a, lit(30)), ids(4)},
-		{And(call(">=", a, lit(12)), call("<", a, lit(20))), ids(2)},
-		{And(call(">=", lit(12), a), call(">", a, lit(3))), ids(1, 2)},
-		{call("=", b, lit(1)), ids(1, 2, 3, 4)},
-		{call("=", c, lit(1)), ids(1, 2, 3, 4)},
-		{And(call(">", a, lit(12)), call("<", a, lit(1))), ids(1)},
+		{plantest.Call("=", a, plantest.Lit(9)), plantest.IDs(1)},
+		{plantest.Call("=", a, plantest.Lit(10)), plantest.IDs(2)},
+		{plantest.Call("=", a, plantest.Lit(20)), plantest.IDs(2, 3)},
+		{And(plantest.Call("=", a, plantest.Lit(20)), plantest.Call("=", b, plantest.Lit(4))), plantest.IDs(2)},
+		{And(plantest.Call("=", a, plantest.Lit(20)), plantest.Call("=", b, plantest.Lit(5))), plantest.IDs(3)},
+		{And(plantest.Call("=", a, plantest.Lit(20)), plantest.Call(">=", b, plantest.Lit(6))), plantest.IDs(3)},
+		{plantest.Call("<", a, plantest.Lit(10)), plantest.IDs(1)},
+		{plantest.Call("<=", a, plantest.Lit(10)), plantest.IDs(1, 2)},
+		{plantest.Call(">", a, plantest.Lit(30)), plantest.IDs(4)},
+		{And(plantest.Call(">=", a, plantest.Lit(12)), plantest.Call("<", a, plantest.Lit(20))), plantest.IDs(2)},
+		{And(plantest.Call(">=", plantest.Lit(12), a), plantest.Call(">", a, plantest.Lit(3))), plantest.IDs(1, 2)},
+		{plantest.Call("=", b, plantest.Lit(1)), plantest.IDs(1, 2, 3, 4)},
+		{plantest.Call("=", c, plantest.Lit(1)), plantest.IDs(1, 2, 3, 4)},
+		{And(plantest.Call(">", a, plantest.Lit(12)), plantest.Call("<", a, plantest.Lit(1))), plantest.IDs(1)},
 	} {
-		if got := scanned(mustDistribute(t, w, withFilter(s, test.filter))); !slices.Equal(got, test.want) {
+		if got := scanned(mustDistribute(t, w, plantest.WithFilter(s, test.filter))); !slices.Equal(got, test.want) {
 			t.Errorf("%s scans tablets %v, want %v", test.filter, got, test.want)
 		}
 	}
 }
 
 func TestConstantsOfAnotherTypeDoNotPrune(t *testing.T) {
-	w := newWorld(t, threeTablets(100, 100))
-	s := w.scan("t")
+	w := plantest.NewCatalog(t, plantest.ThreeTablets(100, 100))
+	s := w.Scan("t")
 	double := &Literal{Value: 1.0, DataType: arrow.PrimitiveTypes.Float64}
-	if got := scanned(mustDistribute(t, w, withFilter(s, call("=", col(s, "id"), double)))); len(got) != 3 {
+	if got := scanned(mustDistribute(t, w, plantest.WithFilter(s, plantest.Call("=", plantest.Col(s, "id"), double)))); len(got) != 3 {
 		t.Errorf("scans tablets %v", got)
 	}
 }

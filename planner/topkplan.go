@@ -3,6 +3,9 @@ package planner
 import (
 	"math"
 	"slices"
+
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
 )
 
 // maxRefilled is the largest k of a distributed top-k with refill, whose
@@ -11,7 +14,7 @@ const maxRefilled = 1 << 20
 
 // planTopK plans a sort with a limit. Rows that come straight from a table's
 // tablets carry their identity along, so that ties rank by tablet and row id.
-func (p *distributor) planTopK(n *Sort) (*stage, error) {
+func (p *distributor) planTopK(n *logical.Sort) (*stage, error) {
 	in, known := identified(n.Input)
 	s, err := p.plan(in)
 	if err != nil {
@@ -20,17 +23,17 @@ func (p *distributor) planTopK(n *Sort) (*stage, error) {
 	if uint64(n.Limit) > p.options.GatheredRows {
 		s = p.offload(s)
 	}
-	est := s.est.limited(n.Limit, 0)
-	top := &TopK{K: n.Limit, Keys: n.Keys}
+	est := s.est.Limit(n.Limit, 0)
+	top := &physical.TopK{K: n.Limit, Keys: n.Keys}
 	if known {
 		last := in.Schema().NumFields() - 1
-		top.Ties = []SortKey{{Column: last - 1}, {Column: last}}
+		top.Ties = []logical.SortKey{{Column: last - 1}, {Column: last}}
 	}
 	switch {
 	case s.coordinator() != nil:
 		s = p.inTwoHalves(s, est, top, top)
 	case n.Limit > maxRefilled:
-		s = p.inTwoHalves(s, est, top, &MergeSort{Keys: top.order(), Limit: n.Limit, Sorted: true})
+		s = p.inTwoHalves(s, est, top, &physical.MergeSort{Keys: physical.TopKOrder(top), Limit: n.Limit, Sorted: true})
 	default:
 		top.First = firstPortion(n.Limit, len(s.producers))
 		final := *top
@@ -39,15 +42,12 @@ func (p *distributor) planTopK(n *Sort) (*stage, error) {
 	}
 	if known {
 		before, exprs := s.est, leading(n)
-		s.est, s.schema = s.est.projected(exprs), n.Schema()
-		s.push(&ProjectOp{Exprs: exprs, Schema: s.schema})
+		s.est, s.schema = s.est.Project(exprs), n.Schema()
+		s.push(&physical.ProjectOp{Exprs: exprs, Schema: s.schema})
 		s.rescale(before)
 	}
 	return s, nil
 }
-
-// order is all that the operator was told to order by.
-func (t *TopK) order() []SortKey { return slices.Concat(t.Keys, t.Ties) }
 
 // firstPortion is how many rows each of several producers sends unasked: its
 // share of k if winners are spread evenly, and four standard deviations, so that
@@ -61,37 +61,37 @@ func firstPortion(k int64, producers int) int64 {
 }
 
 // leading are the columns of a node's output as expressions.
-func leading(n Node) []Expr {
+func leading(n logical.Node) []logical.Expr {
 	schema := n.Schema()
-	exprs := make([]Expr, schema.NumFields())
+	exprs := make([]logical.Expr, schema.NumFields())
 	for i := range exprs {
-		exprs[i] = ColumnOf(schema, i)
+		exprs[i] = logical.ColumnOf(schema, i)
 	}
 	return exprs
 }
 
 // identified appends the tablet and row id of each row to a tree that passes the
 // rows of one stored table on; it returns other trees as they are, and false.
-func identified(n Node) (Node, bool) {
+func identified(n logical.Node) (logical.Node, bool) {
 	switch n := n.(type) {
-	case *Scan:
+	case *logical.Scan:
 		if n.Table.System {
 			return n, false
 		}
 		scan := *n
-		scan.Projection = append(slices.Clone(n.Projection), TabletColumn, RowIDColumn)
+		scan.Projection = append(slices.Clone(n.Projection), logical.TabletColumn, logical.RowIDColumn)
 		return &scan, true
-	case *Filter:
+	case *logical.Filter:
 		in, ok := identified(n.Input)
-		return &Filter{Input: in, Predicate: n.Predicate}, ok
-	case *Project:
+		return &logical.Filter{Input: in, Predicate: n.Predicate}, ok
+	case *logical.Project:
 		in, ok := identified(n.Input)
 		if !ok {
 			return n, false
 		}
 		last := in.Schema().NumFields() - 1
-		exprs := append(slices.Clone(n.Exprs), ColumnOf(in.Schema(), last-1), ColumnOf(in.Schema(), last))
-		return &Project{Input: in, Exprs: exprs, Names: append(slices.Clone(n.Names), TabletName, RowIDName)}, true
+		exprs := append(slices.Clone(n.Exprs), logical.ColumnOf(in.Schema(), last-1), logical.ColumnOf(in.Schema(), last))
+		return &logical.Project{Input: in, Exprs: exprs, Names: append(slices.Clone(n.Names), logical.TabletName, logical.RowIDName)}, true
 	}
 	return n, false
 }

@@ -4,16 +4,18 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"skein/planner/internal/plantest"
 )
 
 // TestTopKCarriesIdentity checks which trees rank ties by tablet and row id, and
 // how much their tablets send at first.
 func TestTopKCarriesIdentity(t *testing.T) {
-	w := newWorld(t, threeTablets(90_000, 900_000))
-	in := w.scan("t")
+	w := plantest.NewCatalog(t, plantest.ThreeTablets(90_000, 900_000))
+	in := w.Scan("t")
 	keys := []SortKey{{Column: 1, Descending: true, NullsFirst: true}}
-	filter := &Filter{Input: in, Predicate: call("=", col(in, "v"), lit(1))}
-	project := &Project{Input: filter, Exprs: []Expr{col(in, "v"), col(in, "score")}, Names: []string{"v", "score"}}
+	filter := &Filter{Input: in, Predicate: plantest.Call("=", plantest.Col(in, "v"), plantest.Lit(1))}
+	project := &Project{Input: filter, Exprs: []Expr{plantest.Col(in, "v"), plantest.Col(in, "score")}, Names: []string{"v", "score"}}
 	distinct := &Aggregate{Input: in, GroupBy: []int{0, 1}}
 	for name, c := range map[string]struct {
 		root  Node

@@ -1,0 +1,100 @@
+package cost
+
+import (
+	"math"
+
+	"skein/planner/internal/logical"
+)
+
+// Aggregate estimates a grouping. Without statistics it assumes half as many groups as
+// rows.
+func (e Estimate) Aggregate(groupBy []int, calls []logical.AggCall) Estimate {
+	rows := uint64(1)
+	if len(groupBy) > 0 {
+		rows = max(e.Rows/2, 1)
+		if groups, ok := e.groups(groupBy); ok {
+			rows = max(min(groups, e.Rows), 1)
+		}
+	}
+	perRow := max(e.Bytes/max(e.Rows, 1), 1)
+	out := Estimate{Rows: rows, Bytes: SaturatingMul(rows, perRow), base: rows, fraction: 1}
+	for _, g := range groupBy {
+		c := e.Columns[g]
+		c.Distinct, c.frequent = min(c.Distinct, rows), nil
+		if len(groupBy) == 1 {
+			c.Distinct = rows
+		}
+		out.Columns = append(out.Columns, c)
+	}
+	for _, c := range calls {
+		out.Columns = append(out.Columns, Column{width: TypeWidth(c.DataType), NullFraction: -1})
+	}
+	return out
+}
+
+// KnownGroups estimates the number of groups, ignoring columns without statistics.
+func (e Estimate) KnownGroups(groupBy []int) uint64 {
+	groups := uint64(1)
+	for _, g := range groupBy {
+		groups = SaturatingMul(groups, max(e.Columns[g].values(), 1))
+	}
+	return min(groups, e.Rows)
+}
+
+// values is the distinct values of a column or else their bound.
+func (c *Column) values() uint64 {
+	if c.Distinct > 0 {
+		return c.Distinct
+	}
+	return c.atMost
+}
+
+// combinations are the distinct combinations of the columns that an expression
+// reads, and so the most values it can have; 0 when they are not known.
+func (e Estimate) combinations(x logical.Expr) uint64 {
+	used := make([]bool, len(e.Columns))
+	logical.MarkColumns(x, used)
+	n := uint64(1)
+	for i := range used {
+		if used[i] {
+			n = SaturatingMul(n, e.Columns[i].values())
+		}
+	}
+	if logical.IsVolatile(x) {
+		return 0
+	}
+	return min(n, e.Rows)
+}
+
+// LowReduction reports whether partial aggregation on the given number of producers
+// would leave most rows. Correlations are unknown, so it uses the distinct count of one
+// column, scaled by the selectivity of earlier filters.
+func (e Estimate) LowReduction(groupBy []int, producers int) bool {
+	var groups uint64
+	for _, g := range groupBy {
+		groups = max(groups, min(scaled(e.Columns[g].Distinct, e.fraction), e.Rows))
+	}
+	if groups == 0 {
+		return false
+	}
+	// A producer has no row of a group of n rows with probability (1-1/producers)^n.
+	of, n := float64(producers), float64(e.Rows)/float64(groups)
+	return of*(1-math.Pow(1-1/of, n)) > n*hardlyLess
+}
+
+// hardlyLess is the share of rows that have to remain for moving them all to cost
+// less than grouping them twice.
+const hardlyLess = 0.7
+
+// groups multiplies the distinct values of the group columns, if all are known.
+func (e Estimate) groups(groupBy []int) (uint64, bool) {
+	groups := uint64(1)
+	for _, g := range groupBy {
+		values := e.Columns[g].values()
+		if values == 0 {
+			return 0, false
+		}
+		groups = SaturatingMul(groups, values)
+	}
+	return groups, true
+}

@@ -1,0 +1,354 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/physical"
+)
+
+// Explained is a plan as EXPLAIN shows it: fragments that do the same next to
+// different tablets are one stage. Its fields are those of EXPLAIN's JSON form.
+type Explained struct {
+	MetadataVersion uint64            `json:"metadata_version"`
+	FragmentCount   int               `json:"fragments"`
+	ExchangeCount   int               `json:"exchanges"`
+	Stages          []*ExplainedStage `json:"stages"` // the root first, each before what it reads
+}
+
+// ExplainedStage is fragments that run the same operators.
+type ExplainedStage struct {
+	ID            int                   `json:"stage"` // from 1
+	Place         string                `json:"place"` // gateway or tablets
+	Fragments     []physical.FragmentID `json:"fragments"`
+	Tablets       []catalog.TabletID    `json:"tablets,omitempty"` // parallel to Fragments
+	Workers       []string              `json:"workers,omitempty"` // parallel to Fragments
+	EstimatedRows *uint64               `json:"estimated_rows,omitempty"`
+	EstimatedSize *uint64               `json:"estimated_bytes,omitempty"`
+	MaxSpill      uint64                `json:"spill_limit_bytes"` // of each fragment
+	Sends         []*ExplainedExchange  `json:"sends,omitempty"`
+	Root          *ExplainedOperator    `json:"plan"`
+	Actual        *ActualStage          `json:"actual,omitempty"`
+}
+
+// ExplainedExchange is the edges from one stage to an input of another.
+type ExplainedExchange struct {
+	To   int                   `json:"to_stage"`
+	Kind physical.ExchangeKind `json:"kind"`
+	Keys []string              `json:"keys,omitempty"`
+	// ByTablet says that each row goes to where a table would have one with its keys.
+	ByTablet bool     `json:"by_tablet,omitempty"`
+	Columns  []string `json:"columns"`
+	Edges    int      `json:"edges"`
+	// SpreadsNulls says that rows without a key go anywhere.
+	SpreadsNulls bool `json:"spreads_nulls,omitempty"`
+	// Spread are keys whose rows go anywhere, Copied those whose rows go everywhere.
+	Spread []string `json:"spread,omitempty"`
+	Copied []string `json:"copied,omitempty"`
+	// AwaitsKeys says that the stage waits for the keys that a join there looks for.
+	AwaitsKeys bool `json:"awaits_keys,omitempty"`
+}
+
+// ExplainedOperator is an operator of a stage with those it reads.
+type ExplainedOperator struct {
+	Name          string               `json:"operator"`
+	Detail        string               `json:"detail,omitempty"`
+	From          int                  `json:"from_stage,omitempty"`     // of an Exchange
+	EstimatedRows *uint64              `json:"estimated_rows,omitempty"` // of all fragments
+	Actual        *ActualOperator      `json:"actual,omitempty"`
+	Inputs        []*ExplainedOperator `json:"inputs,omitempty"`
+
+	at []int // positions in the fragments' programs
+}
+
+// ExplainOptions choose what an explanation has.
+type ExplainOptions struct {
+	Costs bool // estimates
+	// Worker names the place of a fragment that does not run in the gateway; nil
+	// leaves it out.
+	Worker func(physical.FragmentID) string
+	// Measured adds what fragments did; those that are missing did not run. Timing
+	// says whether times were measured, Verbose asks for the fragments one by one.
+	Measured        map[physical.FragmentID]*physical.FragmentStats
+	Timing, Verbose bool
+}
+
+// ExplainStages arranges a valid plan by stages.
+func ExplainStages(p *physical.Plan, o ExplainOptions) *Explained {
+	e := &explainer{plan: p, options: o, byKey: map[string]*ExplainedStage{}, of: map[physical.FragmentID]*ExplainedStage{}}
+	for _, f := range p.Fragments {
+		e.stage(f.ID)
+	}
+	out := &Explained{MetadataVersion: p.MetadataVersion, FragmentCount: len(p.Fragments), ExchangeCount: len(p.Exchanges)}
+	e.number(out)
+	for _, s := range out.Stages {
+		e.describe(s)
+	}
+	return out
+}
+
+type explainer struct {
+	plan    *physical.Plan
+	options ExplainOptions
+	byKey   map[string]*ExplainedStage
+	of      map[physical.FragmentID]*ExplainedStage
+	order   []*ExplainedStage
+}
+
+// stage finds the stage of a fragment: that of the others that run the same
+// and send it to the same inputs.
+func (e *explainer) stage(id physical.FragmentID) *ExplainedStage {
+	if s, ok := e.of[id]; ok {
+		return s
+	}
+	f := e.plan.Fragments[id]
+	var to []string
+	for _, x := range e.plan.ExchangesFrom(id) {
+		s := fmt.Sprintf("%p/%d/%s", e.stage(x.Consumer), e.inputOf(x), x.Kind)
+		if !slices.Contains(to, s) {
+			to = append(to, s)
+		}
+	}
+	key := fmt.Sprintf("%t|%s|%s", f.Assignment == physical.Coordinator, strings.Join(to, ","), e.program(f))
+	s, ok := e.byKey[key]
+	if !ok {
+		s = &ExplainedStage{}
+		e.byKey[key] = s
+		e.order = append(e.order, s)
+	}
+	s.Fragments = append(s.Fragments, id)
+	e.of[id] = s
+	return s
+}
+
+// inputOf is the input of its consumer that an exchange belongs to.
+func (e *explainer) inputOf(x *physical.Exchange) int {
+	for _, op := range e.plan.Fragments[x.Consumer].Operators {
+		if s, ok := op.(*physical.ExchangeSource); ok && s.Exchange == x.ID {
+			return s.Input
+		}
+	}
+	return -1
+}
+
+// program prints a fragment's operators without what differs between fragments
+// of a stage.
+func (e *explainer) program(f *physical.Fragment) string {
+	var b strings.Builder
+	_, _ = physical.WalkOperators(f.Operators, func(op physical.Operator, stack []*arrow.Schema) {
+		switch op := op.(type) {
+		case *physical.ExchangeSource:
+			fmt.Fprintf(&b, "source %d\n", op.Input)
+		case *physical.ExchangeSink:
+			b.WriteString("sink\n")
+		default:
+			name, detail := e.operator(op, stack)
+			fmt.Fprintf(&b, "%s %s\n", name, detail)
+		}
+	})
+	return b.String()
+}
+
+// operator splits an operator's line into its name and the rest.
+func (e *explainer) operator(op physical.Operator, stack []*arrow.Schema) (name, detail string) {
+	if scan, ok := op.(*physical.TabletScan); ok {
+		if scan.Table.System {
+			return "SystemScan", scanTarget(scan.Table, scan.Projection, scan.Filter)
+		}
+		return "TabletScan", scanTarget(scan.Table, scan.Projection, scan.Filter)
+	}
+	name, detail, _ = strings.Cut(operatorLine(e.plan, op, stack), " ")
+	return name, detail
+}
+
+// number orders the stages from the root down and names them.
+func (e *explainer) number(out *Explained) {
+	done := map[*ExplainedStage]bool{}
+	var visit func(s *ExplainedStage)
+	visit = func(s *ExplainedStage) {
+		done[s] = true
+		out.Stages = append(out.Stages, s)
+		s.ID = len(out.Stages)
+		for _, op := range e.plan.Fragments[s.Fragments[0]].Operators {
+			source, ok := op.(*physical.ExchangeSource)
+			if !ok {
+				continue
+			}
+			if from := e.of[e.plan.Exchanges[source.Exchange].Producer]; !done[from] {
+				visit(from)
+			}
+		}
+	}
+	if root := e.plan.Root(); root != nil {
+		visit(e.of[root.ID])
+	}
+	for _, s := range e.order {
+		if !done[s] {
+			visit(s)
+		}
+	}
+}
+
+// describe fills in a stage whose fragments are known.
+func (e *explainer) describe(s *ExplainedStage) {
+	slices.Sort(s.Fragments)
+	first := e.plan.Fragments[s.Fragments[0]]
+	s.Place, s.MaxSpill = "gateway", first.MaxSpill
+	var rows, bytes uint64
+	for _, id := range s.Fragments {
+		f := e.plan.Fragments[id]
+		rows, bytes = cost.SaturatingAdd(rows, f.EstimatedRows), cost.SaturatingAdd(bytes, f.EstimatedBytes)
+		if f.Assignment == physical.Coordinator {
+			continue
+		}
+		s.Place = "tablets"
+		s.Tablets = append(s.Tablets, f.Assignment.Tablet)
+		if e.options.Worker != nil {
+			s.Workers = append(s.Workers, e.options.Worker(id))
+		}
+	}
+	if e.options.Costs {
+		s.EstimatedRows, s.EstimatedSize = &rows, &bytes
+	}
+	s.Sends = e.sends(s)
+	s.Root = e.tree(first, s)
+	if e.options.Measured != nil {
+		e.measure(s)
+	}
+}
+
+// sends merges the exchanges from a stage by where they go.
+func (e *explainer) sends(s *ExplainedStage) []*ExplainedExchange {
+	type end struct{ stage, input int }
+	found := map[end]*ExplainedExchange{}
+	var ends []end
+	for _, id := range s.Fragments {
+		for _, x := range e.plan.ExchangesFrom(id) {
+			to := end{e.of[x.Consumer].ID, e.inputOf(x)}
+			if found[to] == nil {
+				out := explainedExchange(x)
+				out.To = to.stage
+				for i := range x.Schema.NumFields() {
+					out.Columns = append(out.Columns, columnName(x.Schema.Fields(), i))
+				}
+				found[to], ends = out, append(ends, to)
+			}
+			found[to].Edges++
+		}
+	}
+	slices.SortFunc(ends, func(a, b end) int {
+		return cmp.Or(cmp.Compare(a.stage, b.stage), cmp.Compare(a.input, b.input))
+	})
+	out := make([]*ExplainedExchange, len(ends))
+	for i, to := range ends {
+		out[i] = found[to]
+	}
+	return out
+}
+
+// tree makes the operator tree of a stage from the program of one fragment.
+func (e *explainer) tree(f *physical.Fragment, s *ExplainedStage) *ExplainedOperator {
+	var stack []*ExplainedOperator
+	next := 0 // position in the program
+	_, _ = physical.WalkOperators(f.Operators, func(op physical.Operator, schemas []*arrow.Schema) {
+		at := next
+		next++
+		pops := 1
+		switch op := op.(type) {
+		case *physical.ExchangeSink:
+			return
+		case *physical.ExchangeSource:
+			if n := len(stack); n > 0 && physical.ContinuesInput(f.Operators, at) {
+				stack[n-1].at = append(stack[n-1].at, at)
+				return
+			}
+			stack = append(stack, e.source(op, at))
+			return
+		case *physical.TabletScan, *physical.ValuesSource:
+			pops = 0
+		case *physical.HashJoin:
+			pops = 2
+		case *physical.UnionAll:
+			pops = op.Inputs
+		}
+		node := &ExplainedOperator{at: []int{at}}
+		node.Name, node.Detail = e.operator(op, schemas)
+		if pops > len(stack) {
+			return // WalkOperators refuses it
+		}
+		node.Inputs = slices.Clone(stack[len(stack)-pops:])
+		stack = append(stack[:len(stack)-pops], node)
+	})
+	if len(stack) == 0 {
+		return &ExplainedOperator{Name: "nothing"}
+	}
+	root := stack[len(stack)-1]
+	if e.options.Costs {
+		e.estimate(root, s)
+	}
+	return root
+}
+
+func (e *explainer) source(op *physical.ExchangeSource, at int) *ExplainedOperator {
+	x := e.plan.Exchanges[op.Exchange]
+	node := &ExplainedOperator{Name: "Exchange", From: e.of[x.Producer].ID, at: []int{at}}
+	node.Detail = explainedExchange(x).text() + " [" + fieldNames(op.Schema.Fields()) + "]"
+	return node
+}
+
+func keyNames(x *physical.Exchange) []string {
+	var keys []string
+	for _, k := range x.Keys {
+		keys = append(keys, columnName(x.Schema.Fields(), k))
+	}
+	return keys
+}
+
+func explainedExchange(x *physical.Exchange) *ExplainedExchange {
+	return &ExplainedExchange{
+		Kind: x.Kind, Keys: keyNames(x), ByTablet: x.Buckets > 0, SpreadsNulls: x.SpreadsNulls, AwaitsKeys: x.AwaitsKeys,
+		Spread: literalNames(x.Spread), Copied: literalNames(x.Copied),
+	}
+}
+
+// text says how rows cross the exchange.
+func (x *ExplainedExchange) text() string {
+	text := string(x.Kind)
+	if len(x.Keys) > 0 {
+		text += "(" + strings.Join(x.Keys, ", ") + ")"
+	}
+	if x.ByTablet {
+		text += " by tablet"
+	}
+	if x.SpreadsNulls {
+		text += spreadingText
+	}
+	text += frequentText(x.Spread, x.Copied)
+	if x.AwaitsKeys {
+		text += awaitingText
+	}
+	return text
+}
+
+// estimate adds up what the fragments of a stage are expected to put out.
+func (e *explainer) estimate(op *ExplainedOperator, s *ExplainedStage) {
+	var rows uint64
+	for _, id := range s.Fragments {
+		known := e.plan.Fragments[id].OperatorRows
+		for _, at := range op.at {
+			if at < len(known) {
+				rows = cost.SaturatingAdd(rows, known[at])
+			}
+		}
+	}
+	op.EstimatedRows = &rows
+	for _, in := range op.Inputs {
+		e.estimate(in, s)
+	}
+}

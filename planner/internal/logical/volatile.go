@@ -1,0 +1,58 @@
+package logical
+
+// Volatile reports whether a function may give another result each time with
+// the same arguments. Calls of it are neither repeated nor moved nor folded.
+func Volatile(function string) bool {
+	return function == "random" || function == "gen_random_uuid"
+}
+
+// IsVolatile reports whether e calls a function that is Volatile.
+func IsVolatile(e Expr) bool {
+	found := false
+	Walk(e, func(x Expr) {
+		if c, ok := x.(*Call); ok && Volatile(c.Func) {
+			found = true
+		}
+	})
+	return found
+}
+
+// IsVolatileNode reports whether a subtree calls a function that is Volatile.
+func IsVolatileNode(n Node) bool {
+	for _, e := range NodeExprs(n) {
+		if IsVolatile(e) {
+			return true
+		}
+	}
+	for _, in := range n.Inputs() {
+		if IsVolatileNode(in) {
+			return true
+		}
+	}
+	return false
+}
+
+// NodeExprs returns the scalar expressions of n, without those of its inputs.
+func NodeExprs(n Node) []Expr {
+	switch n := n.(type) {
+	case *Scan:
+		if n.Filter != nil {
+			return []Expr{n.Filter}
+		}
+	case *Filter:
+		return []Expr{n.Predicate}
+	case *Project:
+		return n.Exprs
+	case *Join:
+		if n.Residual != nil {
+			return []Expr{n.Residual}
+		}
+	case *Values:
+		var out []Expr
+		for _, row := range n.Rows {
+			out = append(out, row...)
+		}
+		return out
+	}
+	return nil
+}

@@ -1,0 +1,52 @@
+package physical
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/planner/internal/logical"
+)
+
+// checkBuckets fails with an *InvalidPlanError unless the exchange follows no tablets
+// or has some buckets of a table.
+func (x *Exchange) checkBuckets() error {
+	valid := x.Kind == HashRepartitionExchange && x.Grain == 0 && len(x.Keys) > 0 &&
+		x.BucketLow < x.BucketHigh && x.BucketHigh <= x.Buckets && x.Buckets <= catalog.MaxBuckets
+	if valid || x.Buckets == 0 && x.BucketLow == 0 && x.BucketHigh == 0 {
+		return nil
+	}
+	return logical.Invalidf("%s exchange %d gets buckets [%d, %d) of %d", x.Kind, x.ID, x.BucketLow, x.BucketHigh, x.Buckets)
+}
+
+// BucketOwners are, by bucket, the partitions of the exchanges that leave a fragment
+// whose rows follow the tablets of a table; nil if they do not. Rows whose bucket
+// nobody has match nothing, but a join may keep them: they are spread evenly. It fails
+// with an *InvalidPlanError if the exchanges do not fit together.
+func BucketOwners(exchanges []*Exchange) ([]int32, error) {
+	const nobody = -1
+	buckets := exchanges[0].Buckets
+	var owners []int32
+	for i, x := range exchanges {
+		if err := x.checkBuckets(); err != nil {
+			return nil, err
+		}
+		if x.Buckets != buckets {
+			return nil, logical.Invalidf("exchange %d has %d buckets, others have %d", x.ID, x.Buckets, buckets)
+		}
+		if i == 0 && buckets > 0 {
+			owners = slices.Repeat([]int32{nobody}, int(buckets))
+		}
+		for b := x.BucketLow; b < x.BucketHigh; b++ {
+			if owners[b] != nobody {
+				return nil, logical.Invalidf("exchange %d gets bucket %d, which another one has", x.ID, b)
+			}
+			owners[b] = int32(x.Partition)
+		}
+	}
+	for b, owner := range owners {
+		if owner == nobody {
+			owners[b] = int32(b % len(exchanges))
+		}
+	}
+	return owners, nil
+}

@@ -1,0 +1,109 @@
+package rewrite
+
+import (
+	"slices"
+
+	"skein/planner/internal/logical"
+)
+
+// maxCompared bounds the conditions among which repetitions are looked for.
+const maxCompared = 64
+
+// simplify returns the conditions that a WHERE, HAVING or ON condition
+// requires, where NULL counts as false: split at ANDs, with constants folded,
+// repetitions dropped and factors common to all branches of an OR taken out.
+// A condition that cannot hold comes back as the one literal FALSE.
+func simplify(conds []logical.Expr) []logical.Expr {
+	var out []logical.Expr
+	for _, c := range conds {
+		for _, part := range logical.Conjuncts(c) {
+			for _, s := range logical.Conjuncts(simplifyCondition(part)) {
+				switch {
+				case isConstant(s, true):
+				case neverTrue([]logical.Expr{s}):
+					return []logical.Expr{logical.BoolLiteral(false)}
+				case len(out) > maxCompared || logical.IsVolatile(s) || !slices.ContainsFunc(out, func(o logical.Expr) bool { return logical.EqualExpr(o, s) }):
+					out = append(out, s)
+				}
+			}
+		}
+	}
+	return out
+}
+
+// neverTrue reports whether a condition among conds is the constant FALSE or
+// NULL.
+func neverTrue(conds []logical.Expr) bool {
+	return slices.ContainsFunc(conds, func(e logical.Expr) bool {
+		l, ok := e.(*logical.Literal)
+		return ok && l.Value != true
+	})
+}
+
+func isConstant(e logical.Expr, value bool) bool {
+	l, ok := e.(*logical.Literal)
+	return ok && l.Value == value
+}
+
+// simplifyCondition simplifies one condition for which NULL counts as false.
+func simplifyCondition(e logical.Expr) logical.Expr {
+	c, ok := e.(*logical.Call)
+	if !ok {
+		return e
+	}
+	switch c.Func {
+	case "and":
+		parts := simplify(c.Args)
+		if len(parts) == 0 {
+			return logical.BoolLiteral(true)
+		}
+		return logical.And(parts...)
+	case "or":
+		return simplifyOr(c)
+	case "not":
+		// Below NOT, NULL and FALSE differ: only literals are folded.
+		if l, ok := c.Args[0].(*logical.Literal); ok {
+			b, known := l.Value.(bool)
+			return logical.BoolLiteral(known && !b)
+		}
+	}
+	return e
+}
+
+// simplifyOr turns (a and x) or (a and y) into a and (x or y).
+func simplifyOr(e *logical.Call) logical.Expr {
+	var branches [][]logical.Expr
+	for _, d := range logical.Disjuncts(e) {
+		parts := simplify([]logical.Expr{d})
+		if len(parts) == 0 {
+			return logical.BoolLiteral(true)
+		}
+		if !neverTrue(parts) {
+			branches = append(branches, parts)
+		}
+	}
+	if len(branches) == 0 {
+		return logical.BoolLiteral(false)
+	}
+	var common []logical.Expr
+	for _, factor := range branches[0][:min(len(branches[0]), maxCompared)] {
+		inAll := !logical.IsVolatile(factor)
+		for _, b := range branches[1:] {
+			inAll = inAll && slices.ContainsFunc(b, func(x logical.Expr) bool { return logical.EqualExpr(x, factor) })
+		}
+		if inAll {
+			common = append(common, factor)
+		}
+	}
+	var alternatives []logical.Expr
+	for _, b := range branches {
+		rest := slices.DeleteFunc(slices.Clone(b), func(x logical.Expr) bool {
+			return slices.ContainsFunc(common, func(f logical.Expr) bool { return logical.EqualExpr(f, x) })
+		})
+		if len(rest) == 0 { // this branch adds nothing to the common factors
+			return logical.And(common...)
+		}
+		alternatives = append(alternatives, logical.And(rest...))
+	}
+	return logical.And(append(common, logical.Or(alternatives...))...)
+}

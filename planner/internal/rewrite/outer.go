@@ -1,0 +1,256 @@
+package rewrite
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/planner/internal/logical"
+)
+
+// throughJoin pushes conditions into a join of any kind.
+func (p *pushdown) throughJoin(n *logical.Join, conds []logical.Expr) (logical.Node, error) {
+	switch n.Kind {
+	case logical.InnerJoin, logical.CrossJoin:
+		if regional(n) {
+			return p.throughJoins(n, conds)
+		}
+	case logical.RightJoin:
+		return p.push(mirrored(n), conds)
+	}
+	if simpler := simplerOuter(n, conds); simpler != nil {
+		return p.push(simpler, conds)
+	}
+	return p.throughOneSided(n, conds)
+}
+
+// mirrored is a right join as the left join of the swapped inputs.
+func mirrored(n *logical.Join) logical.Node {
+	left, right := logical.OutputFields(n.Left), logical.OutputFields(n.Right)
+	swapped := make([]int, len(left)+len(right))
+	for i := range swapped {
+		swapped[i] = i + len(right)
+		if i >= len(left) {
+			swapped[i] = i - len(left)
+		}
+	}
+	on := make([]logical.JoinKey, len(n.On))
+	for i, k := range n.On {
+		on[i] = logical.JoinKey{Left: k.Right, Right: k.Left, NullSafe: k.NullSafe}
+	}
+	join := &logical.Join{Kind: logical.LeftJoin, Left: n.Right, Right: n.Left, On: on, Residual: logical.Remap(n.Residual, swapped)}
+	return logical.SelectColumns(join, swapped)
+}
+
+// simplerOuter is the join without the rows that the conditions above reject
+// anyway, nil when they reject none: a left join whose filled-in rows go becomes
+// an inner join, a full join a left, right or inner one.
+func simplerOuter(n *logical.Join, conds []logical.Expr) logical.Node {
+	width := logical.OutputWidth(n.Left)
+	total := width + logical.OutputWidth(n.Right)
+	kind := n.Kind
+	switch n.Kind {
+	case logical.LeftJoin:
+		if logical.RejectsNulls(conds, width, total) {
+			kind = logical.InnerJoin
+		}
+	case logical.FullJoin:
+		noLeft, noRight := logical.RejectsNulls(conds, 0, width), logical.RejectsNulls(conds, width, total)
+		switch {
+		case noLeft && noRight:
+			kind = logical.InnerJoin
+		case noLeft:
+			kind = logical.LeftJoin
+		case noRight:
+			kind = logical.RightJoin
+		}
+	}
+	if kind == n.Kind {
+		return nil
+	}
+	if kind == logical.InnerJoin && len(n.On) == 0 && n.Residual == nil {
+		kind = logical.CrossJoin
+	}
+	return withNullability(&logical.Join{Kind: kind, Left: n.Left, Right: n.Right, On: n.On, Residual: n.Residual}, logical.OutputFields(n))
+}
+
+// withNullability is a node whose columns count as nullable where the fields
+// say so.
+func withNullability(n logical.Node, fields []arrow.Field) logical.Node {
+	exprs, names := make([]logical.Expr, len(fields)), make([]string, len(fields))
+	for i := range fields {
+		exprs[i], names[i] = logical.ColumnAt(fields, i), fields[i].Name
+	}
+	return logical.NewProject(n, exprs, names)
+}
+
+// throughOneSided pushes conditions into a join that keeps or fills in rows. On
+// the left side may go what reads only the left's columns, unless the join makes
+// rows without a left side; the join's own condition may restrict the right
+// side, and for a semi join the left one too.
+func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logical.Node, error) {
+	width := logical.OutputWidth(n.Left)
+	total := width + logical.OutputWidth(n.Right)
+	moved, kept := partition(conds, func(e logical.Expr) bool {
+		return n.Kind != logical.FullJoin && logical.HasColumns(e) && logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e)
+	})
+	residual := simplifyResidual(n.Residual)
+	on := slices.Clone(n.On)
+	var rightConds []logical.Expr
+	if n.Kind != logical.FullJoin {
+		own, rest := partition(residual, func(e logical.Expr) bool {
+			return logical.HasColumns(e) && logical.ColumnsWithin(e, width, total) && !logical.IsVolatile(e)
+		})
+		for _, e := range own {
+			rightConds = append(rightConds, shiftedColumns(e, -width))
+		}
+		residual = rest
+		for _, e := range moved {
+			rightConds = append(rightConds, impliedRight(n, e)...)
+		}
+	}
+	if n.Kind == logical.SemiJoin {
+		own, rest := partition(residual, func(e logical.Expr) bool { return logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e) })
+		moved, residual = append(moved, own...), rest
+	}
+	if n.Kind == logical.SemiJoin || n.Kind == logical.AntiJoin {
+		sunk, err := p.sink(n, on, residual, rightConds, moved)
+		if sunk != nil || err != nil {
+			if err != nil {
+				return nil, err
+			}
+			return filterBy(sunk, kept), nil
+		}
+	}
+	left, err := p.push(n.Left, moved)
+	if err != nil {
+		return nil, err
+	}
+	right, err := p.push(n.Right, rightConds)
+	if err != nil {
+		return nil, err
+	}
+	out := &logical.Join{Kind: n.Kind, Left: left, Right: right, On: on}
+	if len(residual) > 0 {
+		out.Residual = logical.And(residual...)
+	}
+	return filterBy(out, kept), nil
+}
+
+func simplifyResidual(e logical.Expr) []logical.Expr {
+	if e == nil {
+		return nil
+	}
+	return simplify([]logical.Expr{e})
+}
+
+func shiftedColumns(e logical.Expr, by int) logical.Expr {
+	return logical.MapColumns(e, func(c *logical.Column) logical.Expr {
+		return &logical.Column{Index: c.Index + by, Name: c.Name, DataType: c.DataType, Null: c.Null}
+	})
+}
+
+// impliedRight restates a comparison of a left key with constants over the
+// right key: only right rows that satisfy it can match a row that does. For a mark
+// join those with a NULL count as well.
+func impliedRight(n *logical.Join, e logical.Expr) []logical.Expr {
+	column, ok := comparedWithConstant(e)
+	if !ok {
+		return nil
+	}
+	fields := logical.OutputFields(n.Right)
+	var out []logical.Expr
+	for _, k := range n.On {
+		f := fields[k.Right]
+		if k.Left != column || n.Kind == logical.MarkJoin && f.Nullable {
+			continue
+		}
+		same := true
+		implied := logical.MapColumns(e, func(c *logical.Column) logical.Expr {
+			same = same && arrow.TypeEqual(c.DataType, f.Type)
+			return &logical.Column{Index: k.Right, Name: f.Name, DataType: f.Type, Null: f.Nullable}
+		})
+		if same {
+			out = append(out, implied)
+		}
+	}
+	return out
+}
+
+// sink moves a semi or anti join into the one input of the inner joins on its
+// left that it is about, if it is expected to drop many of its rows there: the
+// joins above then see fewer. It returns nil to leave the join where it is.
+func (p *pushdown) sink(n *logical.Join, on []logical.JoinKey, residual, rightConds, leftConds []logical.Expr) (logical.Node, error) {
+	if len(residual) > 0 || len(on) == 0 {
+		return nil, nil
+	}
+	columns := make([]int, len(on))
+	for i, k := range on {
+		columns[i] = k.Left
+	}
+	target, at, rebuild := ownerOf(n.Left, columns)
+	if target == n.Left {
+		return nil, nil
+	}
+	sunk := &logical.Join{Kind: n.Kind, Left: target, Right: filterBy(n.Right, rightConds)}
+	for i, k := range on {
+		sunk.On = append(sunk.On, logical.JoinKey{Left: at[i], Right: k.Right, NullSafe: k.NullSafe})
+	}
+	before, err := p.estimator.Estimate(target)
+	if err != nil {
+		return nil, err
+	}
+	after, err := p.estimator.Estimate(sunk)
+	if err != nil {
+		return nil, err
+	}
+	if after.Rows > before.Rows/2 {
+		return nil, nil
+	}
+	return p.push(rebuild(sunk), leftConds)
+}
+
+// ownerOf finds the input below inner joins, filters and renamings that has all
+// the given output columns of n, where it has them, and what n is with another
+// node of the same output in that place. (The same node may be in others, too.)
+func ownerOf(n logical.Node, columns []int) (owner logical.Node, at []int, rebuild func(logical.Node) logical.Node) {
+	switch n := n.(type) {
+	case *logical.Filter:
+		if containsJoin(n.Input) {
+			return within(n.Input, columns, func(in logical.Node) logical.Node { return &logical.Filter{Input: in, Predicate: n.Predicate} })
+		}
+	case *logical.Project:
+		if !containsJoin(n) {
+			break
+		}
+		below := make([]int, len(columns))
+		for i, c := range columns {
+			below[i] = n.Exprs[c].(*logical.Column).Index
+		}
+		return within(n.Input, below, func(in logical.Node) logical.Node { return &logical.Project{Input: in, Exprs: n.Exprs, Names: n.Names} })
+	case *logical.Join:
+		if n.Kind != logical.InnerJoin && n.Kind != logical.CrossJoin {
+			break
+		}
+		width := logical.OutputWidth(n.Left)
+		var ofRight []int
+		for _, c := range columns {
+			if c >= width {
+				ofRight = append(ofRight, c-width)
+			}
+		}
+		switch len(ofRight) {
+		case 0:
+			return within(n.Left, columns, func(in logical.Node) logical.Node { return logical.WithInputs(n, []logical.Node{in, n.Right}) })
+		case len(columns):
+			return within(n.Right, ofRight, func(in logical.Node) logical.Node { return logical.WithInputs(n, []logical.Node{n.Left, in}) })
+		}
+	}
+	return n, columns, func(in logical.Node) logical.Node { return in }
+}
+
+// within is ownerOf for the input of a node that around makes.
+func within(input logical.Node, columns []int, around func(logical.Node) logical.Node) (logical.Node, []int, func(logical.Node) logical.Node) {
+	owner, at, rebuild := ownerOf(input, columns)
+	return owner, at, func(in logical.Node) logical.Node { return around(rebuild(in)) }
+}

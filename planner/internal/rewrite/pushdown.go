@@ -1,0 +1,198 @@
+package rewrite
+
+import (
+	"context"
+
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+)
+
+const (
+	// minGrowthBudget is how many terms pushdown may add to the smallest tree.
+	minGrowthBudget = 1 << 13
+	// freeCopyTerms is the size up to which copies of a condition for the branches of
+	// a union are not charged to the growth budget.
+	freeCopyTerms = 256
+)
+
+// pushdown moves conditions towards the scans. Joins are handed to
+// joinRegion, which also orders them.
+type pushdown struct {
+	ctx       context.Context
+	estimator *cost.Estimator
+	// budget is how many terms conditions may still gain by inlining and copying.
+	// A condition that exceeds it stays where it is.
+	budget int
+}
+
+// newPushdown prepares the pushdown for a tree of the given planSize.
+func newPushdown(ctx context.Context, estimator *cost.Estimator, size int) *pushdown {
+	return &pushdown{ctx: ctx, estimator: estimator, budget: minGrowthBudget + 8*size}
+}
+
+// grow takes terms from the budget and reports whether it had enough.
+func (p *pushdown) grow(terms int) bool {
+	if terms > p.budget {
+		return false
+	}
+	p.budget -= terms
+	return true
+}
+
+// push returns a node with n's output, filtered by conds over it.
+func (p *pushdown) push(n logical.Node, conds []logical.Expr) (logical.Node, error) {
+	if err := p.ctx.Err(); err != nil {
+		return nil, err
+	}
+	conds = simplify(conds)
+	if neverTrue(conds) {
+		return emptyOf(n), nil
+	}
+	switch n := n.(type) {
+	case *logical.Scan:
+		return pushIntoScan(n, conds), nil
+	case *logical.Filter:
+		return p.throughFilter(n, conds)
+	case *logical.Project:
+		return p.throughProject(n, conds)
+	case *logical.Aggregate:
+		return p.throughAggregate(n, conds)
+	case *logical.Join:
+		return p.throughJoin(n, conds)
+	case *logical.Union:
+		return p.throughUnion(n, conds)
+	case *logical.Window:
+		return p.throughWindow(n, conds)
+	case *logical.Sort:
+		if n.Limit < 0 {
+			moved, kept := partition(conds, func(e logical.Expr) bool { return !logical.IsVolatile(e) })
+			return p.around(n, n.Input, moved, kept)
+		}
+		return p.around(n, n.Input, nil, conds)
+	case *logical.Limit:
+		return p.around(n, n.Input, nil, conds)
+	case *logical.With:
+		return p.throughWith(n, conds)
+	case *logical.Recursive:
+		return p.aroundRecursive(n, conds)
+	}
+	return filterBy(n, conds), nil
+}
+
+// around pushes moved below n and filters n by kept.
+func (p *pushdown) around(n, input logical.Node, moved, kept []logical.Expr) (logical.Node, error) {
+	in, err := p.push(input, moved)
+	if err != nil {
+		return nil, err
+	}
+	return filterBy(logical.WithInput(n, in), kept), nil
+}
+
+func pushIntoScan(n *logical.Scan, conds []logical.Expr) logical.Node {
+	if n.Filter != nil {
+		conds = simplify(append([]logical.Expr{n.Filter}, conds...))
+	}
+	switch {
+	case neverTrue(conds):
+		return emptyOf(n)
+	case len(conds) == 0:
+		return &logical.Scan{Table: n.Table, Alias: n.Alias, Projection: n.Projection}
+	}
+	return &logical.Scan{Table: n.Table, Alias: n.Alias, Projection: n.Projection, Filter: logical.And(conds...)}
+}
+
+// throughFilter dissolves a filter into conditions on its input; what is
+// volatile stays, evaluated once per row that the others let through.
+func (p *pushdown) throughFilter(n *logical.Filter, conds []logical.Expr) (logical.Node, error) {
+	moved, kept := partition(simplify(append(logical.Conjuncts(n.Predicate), conds...)), func(e logical.Expr) bool { return !logical.IsVolatile(e) })
+	in, err := p.push(n.Input, moved)
+	if err != nil {
+		return nil, err
+	}
+	return filterBy(in, kept), nil
+}
+
+// throughProject restates conditions over the projection's input.
+func (p *pushdown) throughProject(n *logical.Project, conds []logical.Expr) (logical.Node, error) {
+	moved, kept := partition(conds, func(e logical.Expr) bool {
+		growth, ok := logical.Inlining(e, n.Exprs)
+		if !ok {
+			return false
+		}
+		stays := logical.IsVolatile(e)
+		logical.Walk(e, func(x logical.Expr) {
+			if c, ok := x.(*logical.Column); ok && logical.IsVolatile(n.Exprs[c.Index]) {
+				stays = true
+			}
+		})
+		return !stays && p.grow(growth)
+	})
+	for i, e := range moved {
+		moved[i] = logical.Substitute(e, n.Exprs)
+	}
+	return p.around(n, n.Input, moved, kept)
+}
+
+// throughAggregate pushes conditions on group columns. Without groups none may
+// move: the aggregate has a row even when its input is empty.
+func (p *pushdown) throughAggregate(n *logical.Aggregate, conds []logical.Expr) (logical.Node, error) {
+	fields := logical.OutputFields(n.Input)
+	moved, kept := partition(conds, func(e logical.Expr) bool {
+		return logical.HasColumns(e) && logical.ColumnsWithin(e, 0, len(n.GroupBy)) && !logical.IsVolatile(e)
+	})
+	groups := make([]logical.Expr, len(n.GroupBy))
+	for i, g := range n.GroupBy {
+		groups[i] = logical.ColumnAt(fields, g)
+	}
+	for i, e := range moved {
+		moved[i] = logical.Substitute(e, groups)
+	}
+	return p.around(n, n.Input, moved, kept)
+}
+
+// throughUnion pushes conditions into every branch.
+func (p *pushdown) throughUnion(n *logical.Union, conds []logical.Expr) (logical.Node, error) {
+	moved, kept := partition(conds, func(e logical.Expr) bool {
+		size := logical.ExprSize(e)
+		return !logical.IsVolatile(e) && (size <= freeCopyTerms || p.grow(size*(len(n.Branches)-1)))
+	})
+	branches := make([]logical.Node, len(n.Branches))
+	for i, b := range n.Branches {
+		var err error
+		if branches[i], err = p.push(b, moved); err != nil {
+			return nil, err
+		}
+	}
+	return filterBy(&logical.Union{Branches: branches}, kept), nil
+}
+
+// throughWindow pushes conditions on the columns that rows are partitioned by:
+// they drop partitions as a whole.
+func (p *pushdown) throughWindow(n *logical.Window, conds []logical.Expr) (logical.Node, error) {
+	whole := make([]bool, logical.OutputWidth(n))
+	for _, c := range n.PartitionBy {
+		whole[c] = true
+	}
+	moved, kept := partition(conds, func(e logical.Expr) bool {
+		drops := logical.HasColumns(e) && !logical.IsVolatile(e)
+		logical.Walk(e, func(x logical.Expr) {
+			if c, ok := x.(*logical.Column); ok && !whole[c.Index] {
+				drops = false
+			}
+		})
+		return drops
+	})
+	return p.around(n, n.Input, moved, kept)
+}
+
+// partition splits conditions by a test, keeping their order.
+func partition(conds []logical.Expr, test func(logical.Expr) bool) (yes, no []logical.Expr) {
+	for _, c := range conds {
+		if test(c) {
+			yes = append(yes, c)
+		} else {
+			no = append(no, c)
+		}
+	}
+	return yes, no
+}

@@ -1,0 +1,384 @@
+package rewrite
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+)
+
+// shareEqual makes a common table of subtrees that are equal, the largest ones
+// that there are, where keeping their rows costs less than computing them again.
+func shareEqual(ctx context.Context, s *cost.Estimator, root logical.Node) (logical.Node, error) {
+	shapes := &treeShapes{of: make(map[logical.Node]uint64), trees: make(map[uint64][]logical.Node)}
+	shapes.add(root)
+	if !shapes.repeat() {
+		return root, nil
+	}
+	w, ok := root.(*logical.With)
+	if !ok {
+		w = &logical.With{Main: root}
+	}
+	sh := &sharing{ctx: ctx, estimator: s, shapes: shapes, next: nextCommonID(root)}
+	out := &logical.With{}
+	for _, c := range w.Commons {
+		copied := *c
+		var err error
+		if copied.Input, err = sh.replace(c.Input); err != nil {
+			return nil, err
+		}
+		out.Commons = append(append(out.Commons, sh.flush()...), &copied)
+	}
+	main, err := sh.replace(w.Main)
+	if err != nil {
+		return nil, err
+	}
+	out.Main = main
+	out.Commons = append(out.Commons, sh.flush()...)
+	if n, ok := sh.withoutSingles(out); ok {
+		return n, nil
+	}
+	return root, nil
+}
+
+// sharing is one pass over a tree that shares its equal subtrees.
+type sharing struct {
+	ctx       context.Context
+	estimator *cost.Estimator
+	shapes    *treeShapes
+	next      logical.CommonID
+	found     []*sharedTree
+	fresh     []*logical.Common // of found, not yet placed
+}
+
+// sharedTree is a subtree that occurs again, unless that is within others.
+type sharedTree struct {
+	node   logical.Node
+	common *logical.Common
+	uses   int
+}
+
+// flush hands out the common tables that were made since the last call.
+func (s *sharing) flush() []*logical.Common {
+	out := s.fresh
+	s.fresh = nil
+	return out
+}
+
+// replace puts scans of common tables in place of subtrees that have a like.
+func (s *sharing) replace(n logical.Node) (logical.Node, error) {
+	if err := s.ctx.Err(); err != nil {
+		return nil, err
+	}
+	if s.shapes.hasLike(n) {
+		for _, f := range s.found {
+			if sameNode(f.node, n) {
+				f.uses++
+				return f.common.Scan(), nil
+			}
+		}
+		pays, err := s.pays(n)
+		if err != nil {
+			return nil, err
+		}
+		if pays {
+			return s.share(n)
+		}
+	}
+	return s.replaceBelow(n)
+}
+
+func (s *sharing) share(n logical.Node) (logical.Node, error) {
+	input, err := s.replaceBelow(n)
+	if err != nil {
+		return nil, err
+	}
+	f := &sharedTree{node: n, uses: 1, common: &logical.Common{ID: s.next, Input: input}}
+	s.next++
+	s.found = append(s.found, f)
+	s.fresh = append(s.fresh, f.common)
+	est, err := s.estimator.Estimate(n)
+	s.estimator.SetCTE(f.common.ID, est)
+	return f.common.Scan(), err
+}
+
+func (s *sharing) replaceBelow(n logical.Node) (logical.Node, error) {
+	inputs := n.Inputs()
+	built := make([]logical.Node, len(inputs))
+	same := true
+	for i, in := range inputs {
+		var err error
+		if built[i], err = s.replace(in); err != nil {
+			return nil, err
+		}
+		same = same && built[i] == in
+	}
+	if same {
+		return n, nil
+	}
+	return logical.WithInputs(n, built), nil
+}
+
+// minSharedRead is how much a subtree reads, at least, for sharing it to be worth
+// an exchange of its own.
+const minSharedRead = 4 << 20
+
+// pays reports whether keeping a subtree's rows beats computing them twice:
+// what it reads is not little, and at least twice what it yields.
+func (s *sharing) pays(n logical.Node) (bool, error) {
+	est, err := s.estimator.Estimate(n)
+	if err != nil {
+		return false, err
+	}
+	read, err := s.read(n)
+	return read >= minSharedRead && est.Bytes <= read/2, err
+}
+
+// read is how many bytes a subtree takes from tables.
+func (s *sharing) read(n logical.Node) (uint64, error) {
+	inputs := n.Inputs()
+	if len(inputs) == 0 {
+		est, err := s.estimator.Estimate(n)
+		return est.Bytes, err
+	}
+	total := uint64(0)
+	for _, in := range inputs {
+		bytes, err := s.read(in)
+		if err != nil {
+			return 0, err
+		}
+		total = cost.SaturatingAdd(total, bytes)
+	}
+	return total, nil
+}
+
+// withoutSingles puts subtrees that turned out to be read once back in their
+// place. It reports whether any is left.
+func (s *sharing) withoutSingles(w *logical.With) (logical.Node, bool) {
+	single := make(map[logical.CommonID]logical.Node)
+	shared := false
+	for _, f := range s.found {
+		if f.uses == 1 {
+			single[f.common.ID] = f.common.Input
+		} else {
+			shared = true
+		}
+	}
+	if !shared {
+		return nil, false
+	}
+	var restore func(n logical.Node) logical.Node
+	restore = func(n logical.Node) logical.Node {
+		return logical.MapNodes(n, func(n logical.Node) logical.Node {
+			if scan, ok := n.(*logical.CommonScan); ok && single[scan.ID] != nil {
+				return restore(single[scan.ID])
+			}
+			return n
+		})
+	}
+	out := &logical.With{Main: restore(w.Main)}
+	for _, c := range w.Commons {
+		if single[c.ID] == nil {
+			copied := *c
+			copied.Input = restore(c.Input)
+			out.Commons = append(out.Commons, &copied)
+		}
+	}
+	return out, true
+}
+
+func nextCommonID(n logical.Node) logical.CommonID {
+	next := logical.CommonID(1)
+	switch n := n.(type) {
+	case *logical.With:
+		for _, c := range n.Commons {
+			next = max(next, c.ID+1)
+		}
+	case *logical.Recursive:
+		next = n.ID + 1
+	}
+	for _, in := range n.Inputs() {
+		next = max(next, nextCommonID(in))
+	}
+	return next
+}
+
+// treeShapes finds equal subtrees: of holds a number for each one that does some
+// work, which is the same for equal ones, and trees those of a number.
+type treeShapes struct {
+	of    map[logical.Node]uint64
+	trees map[uint64][]logical.Node
+}
+
+// repeat reports whether there may be equal subtrees.
+func (t *treeShapes) repeat() bool {
+	for _, list := range t.trees {
+		if len(list) > 1 {
+			return true
+		}
+	}
+	return false
+}
+
+// hasLike reports whether another subtree is equal to n.
+func (t *treeShapes) hasLike(n logical.Node) bool {
+	shape, ok := t.of[n]
+	if !ok {
+		return false
+	}
+	copies := 0
+	for _, other := range t.trees[shape] {
+		if sameNode(other, n) {
+			if copies++; copies > 1 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// add enters a subtree and what is below it. A subtree that may have other rows
+// each time, or that is part of a recursion's round, is not shareable.
+func (t *treeShapes) add(n logical.Node) (hash uint64, shareable bool) {
+	mix := func(v uint64) { hash = (hash ^ v) * 0x100000001b3 }
+	hash = 0xcbf29ce484222325
+	mix(uint64(logical.OutputWidth(n)))
+	shareable = !slices.ContainsFunc(logical.NodeExprs(n), logical.IsVolatile)
+	works := false
+	switch n := n.(type) {
+	case *logical.Scan:
+		mix(uint64(n.Table.ID) + 1)
+		for _, c := range n.Projection {
+			mix(uint64(c + 2))
+		}
+	case *logical.Filter:
+		mix(11)
+	case *logical.Project:
+		mix(12)
+	case *logical.Aggregate:
+		mix(13)
+		mix(uint64(len(n.GroupBy)))
+		works = true
+	case *logical.Join:
+		mix(14)
+		mix(uint64(len(n.On)))
+		works = true
+	case *logical.Union:
+		mix(15)
+	case *logical.Window:
+		mix(16)
+		works = true
+	case *logical.Sort:
+		mix(17)
+		works = true
+	case *logical.Limit:
+		mix(18)
+	case *logical.CommonScan:
+		mix(19 + uint64(n.ID)<<8)
+	case *logical.Values:
+		mix(20)
+	default: // a recursion has names of its own, a root is no subtree
+		shareable = false
+	}
+	for _, in := range n.Inputs() {
+		h, ok := t.add(in)
+		mix(h)
+		shareable = shareable && ok
+	}
+	if works && shareable {
+		t.of[n] = hash
+		t.trees[hash] = append(t.trees[hash], n)
+	}
+	return hash, shareable
+}
+
+// sameNode reports whether two subtrees yield the same rows under the same
+// names.
+func sameNode(a, b logical.Node) bool {
+	if a == b {
+		return true
+	}
+	if !sameOperation(a, b) {
+		return false
+	}
+	// The fields of a join follow from those of its inputs.
+	if _, join := a.(*logical.Join); !join && !sameFields(logical.OutputFields(a), logical.OutputFields(b)) {
+		return false
+	}
+	return slices.EqualFunc(a.Inputs(), b.Inputs(), sameNode)
+}
+
+func sameFields(a, b []arrow.Field) bool {
+	return slices.EqualFunc(a, b, func(x, y arrow.Field) bool {
+		return x.Name == y.Name && x.Nullable == y.Nullable && arrow.TypeEqual(x.Type, y.Type)
+	})
+}
+
+// sameOperation compares two nodes without their inputs.
+func sameOperation(a, b logical.Node) bool {
+	switch a := a.(type) {
+	case *logical.Scan:
+		b, ok := b.(*logical.Scan)
+		return ok && a.Table.ID == b.Table.ID && slices.Equal(a.Projection, b.Projection) && sameOptional(a.Filter, b.Filter)
+	case *logical.Filter:
+		b, ok := b.(*logical.Filter)
+		return ok && logical.EqualExpr(a.Predicate, b.Predicate)
+	case *logical.Project:
+		b, ok := b.(*logical.Project)
+		return ok && logical.EqualExprs(a.Exprs, b.Exprs)
+	case *logical.Aggregate:
+		b, ok := b.(*logical.Aggregate)
+		return ok && slices.Equal(a.GroupBy, b.GroupBy) && slices.EqualFunc(a.Calls, b.Calls, sameCall)
+	case *logical.Join:
+		b, ok := b.(*logical.Join)
+		return ok && a.Kind == b.Kind && slices.Equal(a.On, b.On) && sameOptional(a.Residual, b.Residual)
+	case *logical.Union:
+		_, ok := b.(*logical.Union)
+		return ok
+	case *logical.Window:
+		b, ok := b.(*logical.Window)
+		return ok && slices.Equal(a.PartitionBy, b.PartitionBy) && slices.Equal(a.OrderBy, b.OrderBy) &&
+			slices.EqualFunc(a.Calls, b.Calls, sameWindowCall)
+	case *logical.Sort:
+		b, ok := b.(*logical.Sort)
+		return ok && a.Limit == b.Limit && slices.Equal(a.Keys, b.Keys)
+	case *logical.Limit:
+		b, ok := b.(*logical.Limit)
+		return ok && a.Limit == b.Limit && a.Offset == b.Offset
+	case *logical.CommonScan:
+		b, ok := b.(*logical.CommonScan)
+		return ok && a.ID == b.ID && slices.Equal(a.Columns, b.Columns)
+	case *logical.Values:
+		b, ok := b.(*logical.Values)
+		return ok && slices.EqualFunc(a.Rows, b.Rows, logical.EqualExprs)
+	}
+	return false
+}
+
+func sameOptional(a, b logical.Expr) bool {
+	if a == nil || b == nil {
+		return a == nil && b == nil
+	}
+	return logical.EqualExpr(a, b)
+}
+
+func sameCall(a, b logical.AggCall) bool {
+	return a.Func == b.Func && a.Arg == b.Arg && a.Distinct == b.Distinct && a.Name == b.Name &&
+		arrow.TypeEqual(a.DataType, b.DataType) && slices.Equal(a.Args, b.Args) && slices.Equal(a.OrderBy, b.OrderBy)
+}
+
+func sameWindowCall(a, b logical.WindowCall) bool {
+	return a.Func == b.Func && a.Name == b.Name && arrow.TypeEqual(a.DataType, b.DataType) && slices.Equal(a.Args, b.Args) &&
+		a.Frame.Mode == b.Frame.Mode && a.Frame.Exclude == b.Frame.Exclude &&
+		sameBound(a.Frame.Start, b.Frame.Start) && sameBound(a.Frame.End, b.Frame.End)
+}
+
+func sameBound(a, b logical.FrameBound) bool {
+	if a.Kind != b.Kind || (a.Offset == nil) != (b.Offset == nil) {
+		return false
+	}
+	return a.Offset == nil || logical.EqualExpr(a.Offset, b.Offset)
+}
