@@ -1,9 +1,8 @@
 package catalog
 
 import (
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/columnar"
+	"skein/internal/coltype"
 )
 
 // MaxBuckets bounds the hash space of a table.
@@ -62,12 +61,12 @@ func (r *BucketRouter) routeColumn(v *columnar.Vector, sel []int32, rows int, ds
 	case v.Dict != nil && v.Dict.Len <= rows:
 		return r.routeCodes(v, sel, rows, dst), true
 	}
-	switch v.Type.ID() {
-	case arrow.INT16:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Int16:
 		dst = routeInts(r.owner, columnar.Values[int16](v), sel, rows, dst)
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		dst = routeInts(r.owner, columnar.Values[int32](v), sel, rows, dst)
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		dst = routeInts(r.owner, columnar.Values[int64](v), sel, rows, dst)
 	default:
 		return dst, false

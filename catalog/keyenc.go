@@ -3,13 +3,12 @@ package catalog
 import (
 	"bytes"
 	"encoding/binary"
-	"math"
-	"math/bits"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -59,33 +58,33 @@ func appendKeyColumn(dst []byte, v *columnar.Vector, row int) []byte {
 	if v.Const {
 		i = 0
 	}
-	switch v.Type.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bool:
 		return append(dst, v.Data[i])
-	case arrow.INT16:
+	case coltype.Int16:
 		return appendKeyInt(dst, int64(columnar.Values[int16](v)[i]))
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		return appendKeyInt(dst, int64(columnar.Values[int32](v)[i]))
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		return appendKeyInt(dst, columnar.Values[int64](v)[i])
-	case arrow.FLOAT32:
+	case coltype.Float32:
 		return appendKeyFloat(dst, float64(columnar.Values[float32](v)[i]))
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		return appendKeyFloat(dst, columnar.Values[float64](v)[i])
-	case arrow.DECIMAL128:
+	case coltype.Int128:
 		d := columnar.Values[decimal128.Num](v)[i]
 		return appendKeyInt128(dst, d.HighBits(), d.LowBits())
-	case arrow.INTERVAL_MONTH_DAY_NANO:
+	case coltype.Interval:
 		return appendKeyInterval(dst, columnar.Values[arrow.MonthDayNanoInterval](v)[i])
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		w := columnar.Width(v.Type)
 		return append(dst, v.Data[i*w:(i+1)*w]...)
-	case arrow.LIST:
+	case coltype.List:
 		for at := v.Offsets[i]; at < v.Offsets[i+1]; at++ {
 			dst = appendKeyColumn(dst, v.Children[0], int(at))
 		}
 		return append(dst, keyListEnd)
-	case arrow.STRUCT:
+	case coltype.Struct:
 		for _, c := range v.Children {
 			dst = appendKeyColumn(dst, c, i)
 		}
@@ -104,19 +103,7 @@ func appendKeyFloat(dst []byte, f float64) []byte {
 }
 
 // floatKey maps floats to integers of the same order.
-func floatKey(f float64) uint64 {
-	switch {
-	case f == 0:
-		f = 0 // -0 and 0 are one value
-	case f != f:
-		return math.MaxUint64
-	}
-	b := math.Float64bits(f)
-	if b&signBit != 0 {
-		return ^b
-	}
-	return b | signBit
-}
+func floatKey(f float64) uint64 { return uint64(coltype.FloatKey(f)) ^ signBit }
 
 func appendKeyInt128(dst []byte, hi int64, lo uint64) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(hi)^signBit)
@@ -126,22 +113,8 @@ func appendKeyInt128(dst []byte, hi int64, lo uint64) []byte {
 // appendKeyInterval orders intervals by their length with months of 30 days
 // and days of 24 hours, as comparison does.
 func appendKeyInterval(dst []byte, iv arrow.MonthDayNanoInterval) []byte {
-	const dayNanos = 86400 * 1_000_000_000
-	days := int64(iv.Months)*30 + int64(iv.Days)
-	neg := days < 0
-	abs := uint64(days)
-	if neg {
-		abs = -abs
-	}
-	hi, lo := bits.Mul64(abs, dayNanos)
-	if neg {
-		var borrow uint64
-		lo, borrow = bits.Sub64(0, lo, 0)
-		hi, _ = bits.Sub64(0, hi, borrow)
-	}
-	lo, carry := bits.Add64(lo, uint64(iv.Nanoseconds), 0)
-	hi, _ = bits.Add64(hi, uint64(iv.Nanoseconds>>63), carry)
-	return appendKeyInt128(dst, int64(hi), lo)
+	hi, lo := coltype.IntervalKey(iv)
+	return appendKeyInt128(dst, hi, lo)
 }
 
 func appendKeyBytes(dst, b []byte) []byte {
@@ -178,10 +151,10 @@ func AppendKeyValue(dst []byte, dt arrow.DataType, value any) ([]byte, error) {
 			return append(dst, 0), nil
 		}
 	case int64:
-		switch dt.ID() {
-		case arrow.INT16, arrow.INT32, arrow.INT64, arrow.DATE32, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+		switch coltype.LayoutOf(dt) {
+		case coltype.Int16, coltype.Int32, coltype.Int64:
 			return appendKeyInt(dst, x), nil
-		case arrow.DECIMAL128:
+		case coltype.Int128:
 			return appendKeyInt128(dst, x>>63, uint64(x)), nil
 		}
 	case float64:
@@ -211,10 +184,10 @@ func AppendKeyValue(dst []byte, dt arrow.DataType, value any) ([]byte, error) {
 }
 
 func appendKeyRaw(dst []byte, dt arrow.DataType, b []byte) ([]byte, error) {
-	switch dt.ID() {
-	case arrow.STRING, arrow.BINARY:
+	switch coltype.LayoutOf(dt) {
+	case coltype.Bytes:
 		return appendKeyBytes(dst, b), nil
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		if len(b) == columnar.Width(dt) {
 			return append(dst, b...), nil
 		}

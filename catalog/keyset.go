@@ -4,9 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/columnar"
+	"skein/internal/coltype"
 )
 
 // Keys holds the encoded keys of consecutive rows in one allocation.
@@ -77,27 +76,26 @@ func fixedKeyWidth(v *columnar.Vector) int {
 	if v.Valid != nil || v.Const {
 		return 0
 	}
-	switch v.Type.ID() {
-	case arrow.INT16, arrow.INT32, arrow.DATE32, arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64,
-		arrow.FLOAT32, arrow.FLOAT64:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Int16, coltype.Int32, coltype.Int64, coltype.Float32, coltype.Float64:
 		return 8
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		return columnar.Width(v.Type)
 	}
 	return 0
 }
 
 func fillKeyColumn(dst []byte, stride, at int, v *columnar.Vector, rows int) {
-	switch v.Type.ID() {
-	case arrow.INT16:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Int16:
 		fillKeyInts(dst, stride, at, columnar.Values[int16](v)[:rows])
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		fillKeyInts(dst, stride, at, columnar.Values[int32](v)[:rows])
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		fillKeyInts(dst, stride, at, columnar.Values[int64](v)[:rows])
-	case arrow.FLOAT32:
+	case coltype.Float32:
 		fillKeyFloats(dst, stride, at, columnar.Values[float32](v)[:rows])
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		fillKeyFloats(dst, stride, at, columnar.Values[float64](v)[:rows])
 	default:
 		w := columnar.Width(v.Type)

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 )
 
 var errKeyTruncated = errors.New("encoded key ends early")
@@ -55,8 +56,8 @@ func keyColumnText(dt arrow.DataType, key []byte) (string, []byte, error) {
 	case *arrow.StructType:
 		return keyStructText(t, key)
 	}
-	switch dt.ID() {
-	case arrow.STRING, arrow.BINARY:
+	switch coltype.LayoutOf(dt) {
+	case coltype.Bytes:
 		raw, rest, err := keyBytes(key)
 		if err != nil {
 			return "", nil, err
@@ -220,8 +221,8 @@ func KeyValue(dt arrow.DataType, key []byte) any {
 		return nil
 	}
 	key = key[1:]
-	switch dt.ID() {
-	case arrow.STRING, arrow.BINARY:
+	switch coltype.LayoutOf(dt) {
+	case coltype.Bytes:
 		raw, rest, err := keyBytes(key)
 		switch {
 		case err != nil || len(rest) > 0:

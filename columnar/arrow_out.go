@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -77,7 +78,7 @@ func toData(v *Vector, sel []int32, dt arrow.DataType) (*array.Data, error) {
 		buffers = append(buffers, memory.NewBufferBytes(packBits(v.Data[:v.Len])))
 	case Width(dt) > 0:
 		buffers = append(buffers, memory.NewBufferBytes(v.Data))
-	case dt.ID() == arrow.STRING || dt.ID() == arrow.BINARY:
+	case coltype.LayoutOf(dt) == coltype.Bytes:
 		buffers = append(buffers, memory.NewBufferBytes(Bytes(v.Offsets)), memory.NewBufferBytes(v.Data))
 	default:
 		if dt.ID() == arrow.LIST {

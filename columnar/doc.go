@@ -3,7 +3,7 @@
 // Flight record batches share memory instead of being copied between layers.
 //
 // It owns the vector and batch types and their conversion to and from Arrow.
-// It may import Arrow and sqlstate only; it must never know of SQL, tables, the network or the store. Packages storage, exec and merge
+// It may import Arrow, coltype and sqlstate only; it must never know of SQL, tables, the network or the store. Packages storage, exec and merge
 // build on it.
 //
 // # Memory

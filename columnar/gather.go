@@ -4,13 +4,15 @@ import (
 	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/coltype"
 )
 
 // NewConst returns a constant vector of n rows. data is the one value's bytes:
 // its text for utf8 and binary, else its little-endian image. It is not copied.
 func NewConst(dt arrow.DataType, data []byte, n int) *Vector {
 	v := &Vector{Type: dt, Len: n, Const: true, Data: data}
-	if id := dt.ID(); id == arrow.STRING || id == arrow.BINARY {
+	if coltype.LayoutOf(dt) == coltype.Bytes {
 		v.Offsets = []int32{0, int32(len(data))}
 	}
 	return v
@@ -81,7 +83,7 @@ func Gather(v *Vector, sel []int32, dst *Vector) *Vector {
 	case width > 0:
 		dst.Data = resize(reuse.Data, len(sel)*width)
 		gatherFixed(dst.Data, v.Data, width, sel)
-	case v.Type.ID() == arrow.STRING || v.Type.ID() == arrow.BINARY:
+	case coltype.LayoutOf(v.Type) == coltype.Bytes:
 		gatherStrings(dst, v, sel, &reuse)
 		dst.Codes = reuse.Codes
 	case v.Type.ID() == arrow.LIST:

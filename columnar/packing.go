@@ -5,6 +5,8 @@ import (
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/coltype"
 )
 
 // Packing tells how integers are kept in fewer bytes: as unsigned differences from
@@ -17,8 +19,8 @@ type Packing struct {
 
 // Packable reports whether values of a physical type are integers that can be packed.
 func Packable(dt arrow.DataType) bool {
-	switch dt.ID() {
-	case arrow.INT32, arrow.DATE32, arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	switch coltype.LayoutOf(dt) {
+	case coltype.Int32, coltype.Int64:
 		return true
 	}
 	return false

@@ -4,6 +4,8 @@ import (
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/coltype"
 )
 
 // BatchRows is how many rows operators aim for per batch: enough to amortise
@@ -110,20 +112,4 @@ func (v *Vector) BytesAt(row int) []byte {
 
 // Width is the bytes per value of a fixed-width physical type, 0 for others.
 // Booleans are one byte here, not one bit as in Arrow.
-func Width(dt arrow.DataType) int {
-	switch dt.ID() {
-	case arrow.BOOL:
-		return 1
-	case arrow.INT16:
-		return 2
-	case arrow.INT32, arrow.DATE32, arrow.FLOAT32:
-		return 4
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64, arrow.FLOAT64:
-		return 8
-	case arrow.DECIMAL128, arrow.INTERVAL_MONTH_DAY_NANO:
-		return 16
-	case arrow.FIXED_SIZE_BINARY:
-		return dt.(*arrow.FixedSizeBinaryType).ByteWidth
-	}
-	return 0
-}
+func Width(dt arrow.DataType) int { return coltype.Of(dt).Width }

@@ -17,6 +17,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto/internal/arrowipc"
 	"skein/flightproto/internal/wire"
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -447,7 +448,7 @@ func checkSchema(got, want *arrow.Schema) error {
 	}
 	for i := range want.NumFields() {
 		g, w := got.Field(i), want.Field(i)
-		text := w.Type.ID() == arrow.STRING || w.Type.ID() == arrow.BINARY
+		text := coltype.LayoutOf(w.Type) == coltype.Bytes
 		if !arrow.TypeEqual(g.Type, w.Type) && !(text && arrow.TypeEqual(g.Type, codesOf(w.Type))) {
 			return sqlstate.New(sqlstate.ProtocolViolation, "stream column %q is of type %s, expected %s", g.Name, g.Type, w.Type)
 		}
