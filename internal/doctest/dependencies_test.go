@@ -1,0 +1,38 @@
+package doctest
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/mod/modfile"
+)
+
+func TestDependenciesMatchGoMod(t *testing.T) {
+	required := map[string]bool{}
+	for _, name := range []string{"go.mod", "bench/go.mod"} {
+		file, err := modfile.Parse(name, []byte(read(t, name)), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range file.Require {
+			providesTool := func(tool *modfile.Tool) bool { return strings.HasPrefix(tool.Path, r.Mod.Path+"/") }
+			if !r.Indirect || slices.ContainsFunc(file.Tool, providesTool) {
+				required[r.Mod.Path] = true
+			}
+		}
+	}
+	listed := map[string]bool{}
+	for _, m := range regexp.MustCompile("`([a-z0-9.-]+\\.[a-z]+/[^`]+)`").FindAllStringSubmatch(read(t, "docs/dependencies.md"), -1) {
+		listed[m[1]] = true
+		if !required[m[1]] {
+			t.Errorf("docs/dependencies.md lists %s, which no go.mod requires directly", m[1])
+		}
+	}
+	for module := range required {
+		if !listed[module] {
+			t.Errorf("docs/dependencies.md does not list %s", module)
+		}
+	}
+}
