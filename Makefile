@@ -11,10 +11,15 @@ CLIENTS ?= 100
 VERSION ?=
 LDFLAGS := $(if $(VERSION),-X main.release=$(VERSION))
 
-# Packages with goroutines of their own: `make test RACE=1`, as .ci/run calls it,
-# runs their tests with the race detector too. Those of consensus, which has elections,
-# run by themselves: with the detector several nodes are enough for two cores.
-CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./flightproto/... ./internal/cli/client/... ./internal/server/ops/...
+RELEASE := 5dc2c47
+SHELL   := bash
+
+# The packages that start goroutines. `make test-long` runs them with the race detector.
+CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... \
+	./flightproto/... ./internal/cli/client/... ./internal/server/ops/...
+
+# The Python code that ruff and mypy check.
+PYTHON := bench/python
 
 .PHONY: help
 help: ## List the targets
@@ -26,13 +31,28 @@ run: build ## Run Skein on this machine with sample tables, until Ctrl-C
 
 .PHONY: build
 build: ## Build bin/skein
+	@test -x bin/skein || echo "The first build takes some minutes: it downloads the dependencies and compiles PostgreSQL's parser."
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/skein ./cmd/skein
 
+# The end-to-end tests are one package, so they print a line per test to show progress.
 .PHONY: test
-test: ## Run all tests; with RACE=1 those of concurrent packages under the race detector too
+test: ## Run the quick tests; RACE=1 adds test-race
+	@echo "Unit tests. The first run compiles for some minutes."
+	@set -o pipefail; $(GO) test -short $$($(GO) list ./... | grep -vx skein/e2e) | grep --line-buffered -v 'no test files'
+	@echo "End-to-end tests."
+	@set -o pipefail; $(GO) test -short -v ./e2e | grep --line-buffered -Ev '^=== |^ +--- PASS|: long test: '
+	$(if $(RACE),$(MAKE) test-race)
+
+.PHONY: test-long
+test-long: ## Run all tests at full size, with the crash and chaos tests, and then test-race
 	$(GO) test -timeout 30m ./...
-	$(if $(RACE),CGO_ENABLED=1 $(GO) test -race -short -timeout 20m ./consensus/...)
-	$(if $(RACE),CGO_ENABLED=1 $(GO) test -race -short -timeout 20m $(CONCURRENT))
+	$(MAKE) test-race
+
+# The consensus tests run alone: under the detector, their elections need two cores.
+.PHONY: test-race
+test-race: ## Run the concurrent packages with the race detector
+	CGO_ENABLED=1 $(GO) test -race -short -timeout 20m -p 1 ./consensus/...
+	CGO_ENABLED=1 $(GO) test -race -short -timeout 20m $(CONCURRENT)
 
 .PHONY: test-slt
 test-slt: ## Run the SQL suites of e2e/testdata/slt against servers of their own
@@ -46,6 +66,22 @@ lint: ## Check formatting, vet and staticcheck, of bench too
 	$(GO) tool staticcheck ./...
 	cd bench && $(GO) vet ./...
 
+.PHONY: lint-python
+lint-python: .cache/venv/.ci/installed ## Run ruff and mypy; also needs python3 with venv
+	$(<D)/bin/ruff check --no-cache $(PYTHON)
+	$(<D)/bin/ruff format --no-cache --check $(PYTHON)
+	$(<D)/bin/mypy --cache-dir .cache/mypy --strict --ignore-missing-imports $(PYTHON)
+
+# One Python environment for each requirements.txt.
+.cache/venv/%/installed: %/requirements.txt
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check -r $<
+	touch $@
+
+.PHONY: apidiff
+apidiff: ## Check that the exported Go names of the release still compile; needs the git history
+	.ci/apidiff $(RELEASE)
+
 .PHONY: cluster
 cluster: build ## Run three workers and a gateway on this machine, until Ctrl-C
 	./examples/cluster/run.sh
@@ -53,6 +89,10 @@ cluster: build ## Run three workers and a gateway on this machine, until Ctrl-C
 .PHONY: bench-tpch
 bench-tpch: build ## TPC-H against DuckDB at SF=1; also needs python3 with venv
 	cd bench && $(GO) build -o bin/tpch ./cmd/tpch && ./bin/tpch --sf $(SF) --skein ../bin/skein $(BENCH_FLAGS)
+
+.PHONY: bench-python
+bench-python: .cache/venv/bench/python/installed build ## TPC-H from Python against DuckDB at SF=1, on tables without keys
+	$(<D)/bin/python bench/python/tpch.py --sf $(SF) $(BENCH_FLAGS)
 
 .PHONY: bench-cluster
 bench-cluster: build ## Three workers against one with TPC-H, joins over exchanges, and 100 clients at once
@@ -120,4 +160,4 @@ fuzz-protocol: ## N=10000 calls with spoilt Flight messages of SEED=1 against a 
 
 .PHONY: clean
 clean: ## Remove what the other targets made
-	rm -rf bin .cluster bench/bin bench/.data bench/results examples/.cache examples/java_jdbc/target
+	rm -rf bin .cache .cluster bench/bin bench/.data bench/results examples/.cache examples/java_jdbc/target
