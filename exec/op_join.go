@@ -4,7 +4,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/columnar"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -261,34 +260,4 @@ func nullComparison(op *planner.HashJoin, left, right *arrow.Schema) planner.Exp
 		e = call("and", e, more)
 	}
 	return e
-}
-
-// constRow is row i of v, repeated n times.
-func constRow(v *columnar.Vector, i, n int) *columnar.Vector {
-	if v.Const {
-		out := *v
-		out.Len = n
-		return &out
-	}
-	out := &columnar.Vector{Type: v.Type, Len: n, Const: true, Dict: v.Dict, Data: v.Data}
-	if v.Valid != nil {
-		out.Valid = []byte{1}
-		if v.IsNull(i) {
-			out.Valid[0] = 0
-		}
-	}
-	width := columnar.Width(v.Type)
-	switch {
-	case v.Dict != nil:
-		out.Codes = v.Codes[i : i+1]
-	case width > 0:
-		out.Data = v.Data[i*width : (i+1)*width]
-	case v.Offsets != nil:
-		out.Offsets, out.Children = v.Offsets[i:i+2], v.Children
-	default:
-		for _, c := range v.Children {
-			out.Children = append(out.Children, c.Slice(i, i+1))
-		}
-	}
-	return out
 }

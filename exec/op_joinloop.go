@@ -12,24 +12,24 @@ import (
 
 // matchProbeBlock pairs the whole probe batch with the next build row.
 func (j *joinOp) matchProbeBlock(ctx context.Context) (*columnar.Batch, error) {
-	b := j.batch
-	row := int32(j.skip)
-	j.skip++
-	if j.skip >= j.build.store.rows {
+	b := j.cur.batch
+	row := int32(j.cur.skip)
+	j.cur.skip++
+	if j.cur.skip >= j.build.store.rows {
 		j.phase = joinRest
 	}
 	if !j.spec.pairs && j.spec.markBuild && j.build.hits.has(row) {
 		return nil, nil
 	}
 	for i, c := range j.build.store.cols {
-		c.gather([]int32{row}, j.buildOut[i])
-		j.buildView[i] = constRow(j.buildOut[i], 0, b.Len)
+		c.gather([]int32{row}, j.out.build[i])
+		j.out.buildView[i] = constRow(j.out.build[i], 0, b.Len)
 	}
-	chosen := j.sel
+	chosen := j.cur.sel
 	if j.residual != nil {
-		j.setBlock(b.Cols, j.buildView, b.Len, j.sel)
+		block := j.out.candidates(b.Cols, j.out.buildView, b.Len, j.cur.sel)
 		var err error
-		if j.chosen, err = j.quota.filter(ctx, j.residual, &j.block, j.chosen[:0]); err != nil {
+		if j.chosen, err = j.quota.filter(ctx, j.residual, block, j.chosen[:0]); err != nil {
 			return nil, err
 		}
 		if chosen = j.chosen; len(chosen) == 0 {
@@ -44,31 +44,18 @@ func (j *joinOp) matchProbeBlock(ctx context.Context) (*columnar.Batch, error) {
 		return nil, nil
 	}
 	for _, i := range chosen {
-		j.probeRows, j.buildRows = append(j.probeRows, i), append(j.buildRows, row)
+		j.pairs.add(i, row)
 	}
 	if err := j.note(); err != nil {
 		return nil, err
 	}
 	if !j.spec.pairs {
-		j.dropMatched()
+		if !j.cur.dropMatched() {
+			j.phase = joinRest
+		}
 		return nil, nil
 	}
-	return j.emit(b.Cols, j.buildView, b.Len, chosen), nil
-}
-
-// dropMatched narrows the candidates to the rows without a match: one is enough
-// for rows that are chosen by whether they have any.
-func (j *joinOp) dropMatched() {
-	kept := j.narrowed[:0] // may be j.sel itself, which is read ahead of writing
-	for i := range j.count {
-		if row := rowAt(j.sel, i); !j.matched[row] {
-			kept = append(kept, int32(row))
-		}
-	}
-	j.narrowed, j.sel, j.count = kept, kept, len(kept)
-	if len(kept) == 0 {
-		j.phase = joinRest
-	}
+	return j.out.emit(b.Cols, j.out.buildView, b.Len, chosen), nil
 }
 
 // maxLoopBlocks bounds how many pairs are tried for one batch of output.
@@ -82,26 +69,26 @@ func (j *joinOp) matchBuildBlocks(ctx context.Context) (*columnar.Batch, error) 
 		if err := canceled(ctx); err != nil {
 			return nil, err
 		}
-		probe := int32(rowAt(j.sel, j.at))
-		lo, hi := j.skip, batchEnd(j.build.store.cols, j.skip, j.build.store.rows)
-		for i, v := range j.batch.Cols {
-			j.probeOut[i] = constRow(v, int(probe), hi-lo)
+		probe := j.cur.row()
+		lo, hi := j.cur.skip, batchEnd(j.build.store.cols, j.cur.skip, j.build.store.rows)
+		for i, v := range j.cur.batch.Cols {
+			j.out.probe[i] = constRow(v, int(probe), hi-lo)
 		}
-		j.viewBuild(lo, hi)
+		j.out.viewBuild(j.build.store, lo, hi)
 		if plain {
 			j.advance(hi)
-			return j.emit(j.probeOut, j.buildView, hi-lo, nil), nil
+			return j.out.emit(j.out.probe, j.out.buildView, hi-lo, nil), nil
 		}
 		if err := j.tryBlock(ctx, hi-lo); err != nil {
 			return nil, err
 		}
 		for _, i := range j.chosen {
-			j.probeRows, j.buildRows = append(j.probeRows, probe), append(j.buildRows, int32(lo)+i)
+			j.pairs.add(probe, int32(lo)+i)
 		}
 		if !j.spec.pairs && j.spec.markProbe && len(j.chosen) > 0 {
 			hi = j.build.store.rows // the row has a match, so the other blocks do not matter
 		}
-		if j.advance(hi); j.phase == joinRest || len(j.probeRows) >= columnar.BatchRows/2 {
+		if j.advance(hi); j.phase == joinRest || j.pairs.len() >= columnar.BatchRows/2 {
 			break
 		}
 	}
@@ -114,39 +101,18 @@ func (j *joinOp) tryBlock(ctx context.Context, n int) (err error) {
 		j.chosen = appendRows(j.chosen[:0], nil, n)
 		return nil
 	}
-	j.setBlock(j.probeOut, j.buildView, n, nil)
-	j.chosen, err = j.quota.filter(ctx, j.residual, &j.block, j.chosen[:0])
+	block := j.out.candidates(j.out.probe, j.out.buildView, n, nil)
+	j.chosen, err = j.quota.filter(ctx, j.residual, block, j.chosen[:0])
 	return err
 }
 
 // advance moves on to build row next, or to the next probe row.
 func (j *joinOp) advance(next int) {
-	if j.skip = next; next < j.build.store.rows {
+	if j.cur.skip = next; next < j.build.store.rows {
 		return
 	}
-	j.at, j.skip = j.at+1, 0
-	if j.at >= j.count {
+	if j.cur.nextRow(); j.cur.at >= j.cur.count {
 		j.phase = joinRest
-	}
-}
-
-// viewBuild makes buildView show rows [lo, hi) of the build side. The store is
-// shared, so its scratch memory may not be used.
-func (j *joinOp) viewBuild(lo, hi int) {
-	j.rest = j.rest[:0]
-	for row := lo; row < hi; row++ {
-		j.rest = append(j.rest, int32(row))
-	}
-	for i, c := range j.build.store.cols {
-		switch {
-		case c.width > 0 && c.valid != nil && lo&7 != 0:
-			j.buildView[i] = &columnar.Vector{} // the last one may share the store's memory
-			c.gather(j.rest, j.buildView[i])
-		case c.width > 0:
-			c.view(lo, hi, j.buildView[i])
-		case j.spec.pairs || j.spec.usedBuild[i]:
-			c.gather(j.rest, j.buildView[i])
-		}
 	}
 }
 
@@ -167,7 +133,7 @@ func (j *joinOp) restOf(ctx context.Context, b *columnar.Batch) (*columnar.Batch
 	want := j.spec.kind == planner.SemiJoin
 	j.rest = j.rest[:0]
 	for i := range b.Rows() {
-		if row := rowAt(b.Sel, i); j.matched[row] == want {
+		if row := rowAt(b.Sel, i); j.cur.matched[row] == want {
 			j.rest = append(j.rest, int32(row))
 		}
 	}
@@ -175,35 +141,26 @@ func (j *joinOp) restOf(ctx context.Context, b *columnar.Batch) (*columnar.Batch
 	case len(j.rest) == 0:
 		return nil, nil
 	case j.spec.keepProbe:
-		return j.emit(b.Cols, j.nullBuild, b.Len, j.rest), nil
+		return j.out.emit(b.Cols, j.out.nullBuild, b.Len, j.rest), nil
 	}
-	return j.emit(b.Cols, nil, b.Len, j.rest), nil
+	return j.out.emit(b.Cols, nil, b.Len, j.rest), nil
 }
 
 // markBatch emits a probe batch with the value of its rows' marks.
 func (j *joinOp) markBatch(b *columnar.Batch) *columnar.Batch {
-	v := j.resetMark(b.Len)
+	v := j.out.resetMark(b.Len)
 	nullable := j.nullable == nil && len(j.spec.strictProbe) > 0 && j.build.store.rows > 0
 	for i := range b.Rows() {
 		row := rowAt(b.Sel, i)
 		switch {
-		case j.matched[row]:
+		case j.cur.matched[row]:
 			v.Data[row] = 1
-		case j.nullable != nil && j.maybe[row],
+		case j.nullable != nil && j.cur.maybe[row],
 			nullable && (len(j.build.nulls) > 0 || b.Cols[j.spec.strictProbe[0]].IsNull(row)):
 			setNull(v, row)
 		}
 	}
-	cols := append(append(j.out.Cols[:0], b.Cols...), v)
-	j.out = columnar.Batch{Cols: cols, Len: b.Len, Sel: b.Sel}
-	return &j.out
-}
-
-// resetMark prepares the mark column for n rows, all false.
-func (j *joinOp) resetMark(n int) *columnar.Vector {
-	v := fixedOutput(j.mark, n)
-	clear(v.Data)
-	return v
+	return j.out.emitMarked(b.Cols, b.Len, b.Sel)
 }
 
 // compareNulls finds the left rows of a mark join whose comparison with some
@@ -211,13 +168,13 @@ func (j *joinOp) resetMark(n int) *columnar.Vector {
 // rows with one, and those of other probe rows with the build side's.
 func (j *joinOp) compareNulls(ctx context.Context, b *columnar.Batch) error {
 	if j.spec.markProbe {
-		j.maybe = resize(j.maybe, b.Len)
-		clear(j.maybe)
+		j.cur.maybe = resize(j.cur.maybe, b.Len)
+		clear(j.cur.maybe)
 	}
-	j.probeRows, j.buildRows = j.probeRows[:0], j.buildRows[:0]
+	j.pairs.truncate(0)
 	for i := range b.Rows() {
 		row := int32(rowAt(b.Sel, i))
-		if j.spec.markProbe && j.matched[row] {
+		if j.spec.markProbe && j.cur.matched[row] {
 			continue
 		}
 		n, all := len(j.build.nulls), false
@@ -234,12 +191,12 @@ func (j *joinOp) compareNulls(ctx context.Context, b *columnar.Batch) error {
 			if !j.spec.markProbe && (j.build.hits.has(other) || j.build.maybe.has(other)) {
 				continue
 			}
-			j.probeRows, j.buildRows = append(j.probeRows, row), append(j.buildRows, other)
-			if len(j.probeRows) == columnar.BatchRows {
+			j.pairs.add(row, other)
+			if j.pairs.len() == columnar.BatchRows {
 				if err := j.noteNulls(ctx); err != nil {
 					return err
 				}
-				if j.spec.markProbe && j.maybe[row] {
+				if j.spec.markProbe && j.cur.maybe[row] {
 					break
 				}
 			}
@@ -252,20 +209,20 @@ func (j *joinOp) noteNulls(ctx context.Context) error {
 	if err := canceled(ctx); err != nil {
 		return err
 	}
-	if len(j.probeRows) == 0 {
+	if j.pairs.len() == 0 {
 		return nil
 	}
 	if err := j.filterPairs(ctx, j.nullable); err != nil {
 		return err
 	}
-	for i, row := range j.probeRows {
+	for i, row := range j.pairs.probe {
 		if j.spec.markProbe {
-			j.maybe[row] = true
+			j.cur.maybe[row] = true
 		} else {
-			j.build.maybe.add(j.buildRows[i])
+			j.build.maybe.add(j.pairs.build[i])
 		}
 	}
-	j.probeRows, j.buildRows = j.probeRows[:0], j.buildRows[:0]
+	j.pairs.truncate(0)
 	return nil
 }
 
@@ -287,12 +244,12 @@ func (j *joinOp) tail() *columnar.Batch {
 	if n := len(batchRows(side.store.cols, j.rest)); n < len(j.rest) {
 		j.tailAt, j.rest = j.rest[n], j.rest[:n]
 	}
-	side.store.gather(j.rest, j.buildOut)
+	side.store.gather(j.rest, j.out.build)
 	switch {
 	case j.spec.pairs:
-		return j.emit(j.nullProbe, j.buildOut, len(j.rest), nil)
+		return j.out.emit(j.out.nullProbe, j.out.build, len(j.rest), nil)
 	case j.spec.kind != planner.MarkJoin:
-		return j.emit(nil, j.buildOut, len(j.rest), nil)
+		return j.out.emit(nil, j.out.build, len(j.rest), nil)
 	}
 	return j.tailMarks()
 }
@@ -300,18 +257,16 @@ func (j *joinOp) tail() *columnar.Batch {
 // tailMarks adds the marks to the build rows of the final pass.
 func (j *joinOp) tailMarks() *columnar.Batch {
 	side := j.build
-	v := j.resetMark(len(j.rest))
+	v := j.out.resetMark(len(j.rest))
 	simple := j.nullable == nil && len(j.spec.strictBuild) > 0 && side.probedRows.Load()
 	for i, row := range j.rest {
 		switch {
 		case side.hits.has(row):
 			v.Data[i] = 1
 		case j.nullable != nil && side.maybe.has(row),
-			simple && (side.probedNull.Load() || j.buildOut[j.spec.strictBuild[0]].IsNull(i)):
+			simple && (side.probedNull.Load() || j.out.build[j.spec.strictBuild[0]].IsNull(i)):
 			setNull(v, i)
 		}
 	}
-	cols := append(append(j.out.Cols[:0], j.buildOut...), v)
-	j.out = columnar.Batch{Cols: cols, Len: len(j.rest)}
-	return &j.out
+	return j.out.emitMarked(j.out.build, len(j.rest), nil)
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/catalog"
 	"skein/columnar"
 	"skein/planner"
 	"skein/sqlstate"
@@ -25,30 +24,15 @@ type joinOp struct {
 	phase    joinPhase
 	closed   bool
 
-	batch     *columnar.Batch // probe batch being joined
-	sel       []int32         // its rows that may match; nil for all
-	count     int             // how many rows that are
-	ids       []int32         // their keys in the build side, -1 for none
-	byBuild   bool            // without keys: probe rows are paired with blocks of build rows
-	at        int             // row that is being matched
-	skip      int             // candidates of that row that are done
-	matched   []bool          // by row of the batch, when the join is to know
-	maybe     []bool          // of a mark join: a comparison was NULL
-	tailAt    int32           // build row that the final pass has come to
-	partition int             // spilled partition being joined
-	sub       Operator        // its join
+	cur    probeState
+	pairs  pairList
+	out    outputBuffers
+	chosen []int32 // scratch: rows that a condition accepted
+	rest   []int32 // scratch: rows that are emitted without a partner
 
-	probeRows, buildRows []int32 // pairs of the next output batch
-	unsent               int     // pairs at the end of those that did not fit the last batch
-	selBuf, chosen, rest []int32
-	narrowed             []int32
-	block                columnar.Batch // pairs that the residual looks at
-	probeOut, buildOut   []*columnar.Vector
-	buildView            []*columnar.Vector // may share the store's memory
-	gathers              []*columnar.Vector // reusable vectors behind probeOut
-	nullProbe, nullBuild []*columnar.Vector // constants for missing rows
-	mark                 *columnar.Vector
-	out                  columnar.Batch
+	tailAt    int32    // build row that the final pass has come to
+	partition int      // spilled partition being joined
+	sub       Operator // its join
 }
 
 // joinPhase is what a joinOp does next.
@@ -90,21 +74,8 @@ func (j *joinOp) prepare() error {
 	if _, err := newRowStore(j.build.input.Schema(), &Account{}); err != nil {
 		return err
 	}
-	j.buildOut, j.buildView = outVectors(j.build.input.Schema()), outVectors(j.build.input.Schema())
-	j.gathers = outVectors(j.probe.Schema())
-	j.probeOut = make([]*columnar.Vector, len(j.gathers))
-	j.nullProbe, j.nullBuild = nullVectors(j.probe.Schema()), nullVectors(j.build.input.Schema())
-	j.mark = &columnar.Vector{Type: catalog.Boolean}
+	j.out = newOutputBuffers(j.probe.Schema(), j.build.input.Schema(), j.spec)
 	return nil
-}
-
-// nullVectors has one constant NULL per column.
-func nullVectors(schema *arrow.Schema) []*columnar.Vector {
-	out := make([]*columnar.Vector, schema.NumFields())
-	for i, f := range schema.Fields() {
-		out[i] = columnar.NewNull(f.Type, 0)
-	}
-	return out
 }
 
 func (j *joinOp) Schema() *arrow.Schema { return j.spec.schema }
@@ -133,7 +104,7 @@ func (j *joinOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		if err := canceled(ctx); err != nil {
 			return nil, err
 		}
-		if j.unsent > 0 {
+		if j.pairs.unsent > 0 {
 			return j.assemble(), nil
 		}
 		var out *columnar.Batch
@@ -146,8 +117,8 @@ func (j *joinOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		case joinMatch:
 			out, err = j.match(ctx)
 		case joinRest:
-			out, err = j.restOf(ctx, j.batch)
-			j.batch, j.phase = nil, joinFetch
+			out, err = j.restOf(ctx, j.cur.batch)
+			j.cur.batch, j.phase = nil, joinFetch
 		case joinTail:
 			out, err = j.tail(), nil
 		case joinDivert:
@@ -201,41 +172,30 @@ func (j *joinOp) fetch(ctx context.Context) error {
 	if rows == 0 {
 		return nil
 	}
-	j.batch, j.sel, j.count = b, b.Sel, rows
-	if j.spec.markProbe {
-		j.matched = resize(j.matched, b.Len)
-		clear(j.matched)
-	}
-	if j.coder != nil {
-		if j.sel = selectKeyed(b.Cols, j.spec.strictProbe, b.Sel, b.Len, &j.selBuf); j.sel != nil {
-			j.count = len(j.sel)
-		}
-	}
+	j.cur.load(b, j.spec)
 	if j.spec.kind == planner.MarkJoin && j.spec.buildLeft {
 		j.build.probedRows.Store(true)
-		if j.count < rows {
+		if j.cur.count < rows {
 			j.build.probedNull.Store(true)
 		}
 	}
-	j.at, j.skip, j.phase = 0, 0, joinRest
-	if j.count == 0 || j.build.store.rows == 0 {
+	j.phase = joinRest
+	if j.cur.count == 0 || j.build.store.rows == 0 {
 		return nil
 	}
 	j.phase = joinMatch
-	j.byBuild = j.coder == nil && j.build.store.rows > j.count
+	j.cur.byBuild = j.coder == nil && j.build.store.rows > j.cur.count
 	if j.coder != nil {
-		j.coder.encode(b.Cols, j.sel, b.Len)
-		j.ids = resize(j.ids, j.count)
-		j.build.table.find(j.coder, j.ids)
+		j.cur.lookUp(j.coder, j.build.table)
 	}
 	return nil
 }
 
 // match pairs the next rows of the probe batch.
 func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
-	j.probeRows, j.buildRows = j.probeRows[:0], j.buildRows[:0]
+	j.pairs.truncate(0)
 	switch {
-	case j.byBuild:
+	case j.cur.byBuild:
 		return j.matchBuildBlocks(ctx)
 	case j.coder == nil:
 		return j.matchProbeBlock(ctx)
@@ -250,7 +210,7 @@ func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
 	default:
 		j.matchChains()
 	}
-	if j.at >= j.count {
+	if j.cur.at >= j.cur.count {
 		j.phase = joinRest // the batch itself stays valid until probe.Next
 	}
 	return j.settle(ctx)
@@ -259,11 +219,11 @@ func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
 // matchKeys notes which rows have a match where nothing else is asked for.
 func (j *joinOp) matchKeys() {
 	var one [1]int32
-	for i, id := range j.ids[:j.count] {
+	for i, id := range j.cur.ids[:j.cur.count] {
 		switch {
 		case id < 0:
 		case j.spec.markProbe:
-			j.matched[rowAt(j.sel, i)] = true
+			j.cur.matched[rowAt(j.cur.sel, i)] = true
 		default:
 			for _, row := range j.build.matches(id, &one) {
 				if j.build.hits.add(row) {
@@ -272,24 +232,23 @@ func (j *joinOp) matchKeys() {
 			}
 		}
 	}
-	j.at = j.count
+	j.cur.at = j.cur.count
 }
 
 // matchUnique pairs rows with the one build row of their key.
 func (j *joinOp) matchUnique() {
-	for i, id := range j.ids[:j.count] {
+	for i, id := range j.cur.ids[:j.cur.count] {
 		if id >= 0 {
-			j.probeRows = append(j.probeRows, int32(rowAt(j.sel, i)))
-			j.buildRows = append(j.buildRows, id)
+			j.pairs.add(int32(rowAt(j.cur.sel, i)), id)
 		}
 	}
-	j.at = j.count
+	j.cur.at = j.cur.count
 }
 
 func (j *joinOp) matchChains() {
 	starts := j.build.starts
-	for ; j.at < j.count; j.at, j.skip = j.at+1, 0 {
-		id := j.ids[j.at]
+	for ; j.cur.at < j.cur.count; j.cur.nextRow() {
+		id := j.cur.ids[j.cur.at]
 		if id < 0 {
 			continue
 		}
@@ -299,30 +258,23 @@ func (j *joinOp) matchChains() {
 	}
 }
 
-// pair pairs the row at j.at with build rows after the first j.skip of them. It
+// pair pairs the row at j.cur.at with build rows after the first j.cur.skip of them. It
 // returns false when the output is full before the end.
 func (j *joinOp) pair(rows []int32) bool {
-	rows = rows[j.skip:]
-	room := columnar.BatchRows - len(j.probeRows)
+	rows = rows[j.cur.skip:]
+	room := columnar.BatchRows - j.pairs.len()
 	full := len(rows) > room
 	if full {
 		rows = rows[:room]
 	}
-	j.addPairs(int32(rowAt(j.sel, j.at)), rows)
-	j.skip += len(rows)
+	j.pairs.addAll(j.cur.row(), rows)
+	j.cur.skip += len(rows)
 	return !full
-}
-
-func (j *joinOp) addPairs(probe int32, rows []int32) {
-	for range rows {
-		j.probeRows = append(j.probeRows, probe)
-	}
-	j.buildRows = append(j.buildRows, rows...)
 }
 
 // settle drops the pairs that the residual refuses and emits the others.
 func (j *joinOp) settle(ctx context.Context) (*columnar.Batch, error) {
-	if len(j.probeRows) == 0 {
+	if j.pairs.len() == 0 {
 		return nil, nil
 	}
 	if j.residual != nil {
@@ -335,7 +287,7 @@ func (j *joinOp) settle(ctx context.Context) (*columnar.Batch, error) {
 
 // pairsFrom returns the collected pairs from one on, as many as make a batch.
 func (j *joinOp) pairsFrom(from int) (probe, build []int32) {
-	probe, build = j.probeRows[from:], j.buildRows[from:]
+	probe, build = j.pairs.probe[from:], j.pairs.build[from:]
 	repeats := j.coder == nil || j.build.starts != nil || j.nullable != nil
 	n := fit(len(probe), batchBytes, func(k int) int {
 		size := k * j.build.widest
@@ -343,7 +295,7 @@ func (j *joinOp) pairsFrom(from int) (probe, build []int32) {
 			size = storedBytes(j.build.store.cols, build[:k])
 		}
 		if repeats { // otherwise the probe rows are part of one batch
-			size += rowsBytes(j.batch.Cols, probe[:k])
+			size += rowsBytes(j.cur.batch.Cols, probe[:k])
 		}
 		return size
 	})
@@ -353,52 +305,32 @@ func (j *joinOp) pairsFrom(from int) (probe, build []int32) {
 // filterPairs keeps the collected pairs that a condition accepts.
 func (j *joinOp) filterPairs(ctx context.Context, condition *Evaluator) error {
 	kept := 0
-	for from := 0; from < len(j.probeRows); {
+	for from := 0; from < j.pairs.len(); {
 		probeRows, buildRows := j.pairsFrom(from)
 		from += len(probeRows)
-		for i, v := range j.batch.Cols {
-			j.probeOut[i] = v
-			if j.spec.usedProbe[i] {
-				j.probeOut[i] = columnar.Gather(v, probeRows, j.gathers[i])
-			}
-		}
-		for i, c := range j.build.store.cols {
-			if j.spec.usedBuild[i] {
-				c.gather(buildRows, j.buildOut[i])
-			}
-		}
-		j.setBlock(j.probeOut, j.buildOut, len(probeRows), nil)
+		block := j.out.gatherCandidates(j.cur.batch, probeRows, j.build.store, buildRows)
 		var err error
-		if j.chosen, err = j.quota.filter(ctx, condition, &j.block, j.chosen[:0]); err != nil {
+		if j.chosen, err = j.quota.filter(ctx, condition, block, j.chosen[:0]); err != nil {
 			return err
 		}
 		for _, i := range j.chosen {
-			j.probeRows[kept], j.buildRows[kept] = probeRows[i], buildRows[i]
+			j.pairs.probe[kept], j.pairs.build[kept] = probeRows[i], buildRows[i]
 			kept++
 		}
 	}
-	j.probeRows, j.buildRows = j.probeRows[:kept], j.buildRows[:kept]
+	j.pairs.truncate(kept)
 	return nil
-}
-
-// setBlock arranges columns of both sides as the pairs' schema has them.
-func (j *joinOp) setBlock(probe, build []*columnar.Vector, n int, sel []int32) {
-	if j.spec.buildLeft {
-		probe, build = build, probe
-	}
-	j.block.Cols = append(append(j.block.Cols[:0], probe...), build...)
-	j.block.Len, j.block.Sel = n, sel
 }
 
 // finish notes the collected pairs, which match, and emits them.
 func (j *joinOp) finish() (*columnar.Batch, error) {
-	if len(j.probeRows) == 0 {
+	if j.pairs.len() == 0 {
 		return nil, nil
 	}
 	if err := j.note(); err != nil || !j.spec.pairs {
 		return nil, err
 	}
-	j.unsent = len(j.probeRows)
+	j.pairs.unsent = j.pairs.len()
 	return j.assemble(), nil
 }
 
@@ -406,9 +338,9 @@ func (j *joinOp) finish() (*columnar.Batch, error) {
 func (j *joinOp) note() error {
 	if j.spec.markProbe {
 		twice := false
-		for _, row := range j.probeRows {
-			twice = twice || j.matched[row]
-			j.matched[row] = true
+		for _, row := range j.pairs.probe {
+			twice = twice || j.cur.matched[row]
+			j.cur.matched[row] = true
 		}
 		if twice && j.spec.single && !j.spec.buildLeft {
 			return tooManyRows()
@@ -416,7 +348,7 @@ func (j *joinOp) note() error {
 	}
 	if j.spec.markBuild {
 		twice := false
-		for _, row := range j.buildRows {
+		for _, row := range j.pairs.build {
 			twice = j.build.hits.add(row) || twice
 		}
 		if twice && j.spec.single && j.spec.buildLeft {
@@ -433,44 +365,7 @@ func tooManyRows() error {
 
 // assemble makes the next output batch of the collected pairs.
 func (j *joinOp) assemble() *columnar.Batch {
-	probeRows, buildRows := j.pairsFrom(len(j.probeRows) - j.unsent)
-	n := len(probeRows)
-	j.unsent -= n
-	whole := n == j.batch.Len && isIdentity(probeRows)
-	for i, v := range j.batch.Cols {
-		if whole {
-			j.probeOut[i] = v
-			continue
-		}
-		j.probeOut[i] = columnar.Gather(v, probeRows, j.gathers[i])
-	}
-	j.build.store.gather(buildRows, j.buildOut)
-	return j.emit(j.probeOut, j.buildOut, n, nil)
-}
-
-// emit arranges columns of both sides as the output; constants may have any
-// length.
-func (j *joinOp) emit(probe, build []*columnar.Vector, n int, sel []int32) *columnar.Batch {
-	if j.spec.buildLeft {
-		probe, build = build, probe
-	}
-	j.out.Cols = append(append(j.out.Cols[:0], probe...), build...)
-	j.out.Len, j.out.Sel = n, sel
-	for i, v := range j.out.Cols {
-		if v.Const && v.Len != n {
-			repeated := *v
-			repeated.Len = n
-			j.out.Cols[i] = &repeated
-		}
-	}
-	return &j.out
-}
-
-func isIdentity(rows []int32) bool {
-	for i, row := range rows {
-		if int(row) != i {
-			return false
-		}
-	}
-	return true
+	probeRows, buildRows := j.pairsFrom(j.pairs.len() - j.pairs.unsent)
+	j.pairs.unsent -= len(probeRows)
+	return j.out.gatherPairs(j.cur.batch, probeRows, j.build.store, buildRows)
 }

@@ -19,63 +19,44 @@ const firstCandidates = 8
 // in each round with as many as they have been paired with before.
 func (j *joinOp) matchAny(ctx context.Context) error {
 	starts := j.build.starts
-	until := j.skip + min(max(j.skip, firstCandidates), columnar.BatchRows)
-	for ; j.at < j.count; j.at++ {
-		id := j.ids[j.at]
+	until := j.cur.skip + min(max(j.cur.skip, firstCandidates), columnar.BatchRows)
+	for ; j.cur.at < j.cur.count; j.cur.at++ {
+		id := j.cur.ids[j.cur.at]
 		if id < 0 {
 			continue
 		}
 		candidates := j.build.rows[starts[id]:starts[id+1]]
-		candidates = candidates[j.skip:min(until, len(candidates))]
-		if len(j.probeRows)+len(candidates) > columnar.BatchRows {
+		candidates = candidates[j.cur.skip:min(until, len(candidates))]
+		if j.pairs.len()+len(candidates) > columnar.BatchRows {
 			break
 		}
-		j.addPairs(int32(rowAt(j.sel, j.at)), candidates)
+		j.pairs.addAll(j.cur.row(), candidates)
 	}
 	if _, err := j.settle(ctx); err != nil {
 		return err
 	}
-	if j.at == j.count {
-		j.keepOpen(until)
-	}
-	return nil
-}
-
-// keepOpen begins a round with the probe rows that have no match among their first
-// candidates, and have more than these.
-func (j *joinOp) keepOpen(tried int) {
-	starts := j.build.starts
-	kept := j.narrowed[:0] // may be j.sel itself, which is read ahead of writing
-	for i, id := range j.ids[:j.count] {
-		row := rowAt(j.sel, i)
-		if id >= 0 && !j.matched[row] && int(starts[id+1]-starts[id]) > tried {
-			j.ids[len(kept)] = id
-			kept = append(kept, int32(row))
-		}
-	}
-	j.narrowed, j.sel, j.count = kept, kept, len(kept)
-	j.at, j.skip = 0, tried
-	if len(kept) == 0 {
+	if j.cur.at == j.cur.count && !j.cur.nextRound(starts, until) {
 		j.phase = joinRest
 	}
+	return nil
 }
 
 // matchOpen pairs probe rows with those of their candidates that have no match yet,
 // where these are what the join asks about.
 func (j *joinOp) matchOpen() {
 	side := j.build
-	for ; j.at < j.count; j.at, j.skip = j.at+1, 0 {
-		id := j.ids[j.at]
+	for ; j.cur.at < j.cur.count; j.cur.nextRow() {
+		id := j.cur.ids[j.cur.at]
 		if id < 0 {
 			continue
 		}
-		probe, end := int32(rowAt(j.sel, j.at)), side.starts[id+1]
-		for at := side.open(side.starts[id]+int32(j.skip), end); at < end; at = side.open(at+1, end) {
-			if len(j.probeRows) == columnar.BatchRows {
-				j.skip = int(at - side.starts[id])
+		probe, end := j.cur.row(), side.starts[id+1]
+		for at := side.open(side.starts[id]+int32(j.cur.skip), end); at < end; at = side.open(at+1, end) {
+			if j.pairs.len() == columnar.BatchRows {
+				j.cur.skip = int(at - side.starts[id])
 				return
 			}
-			j.probeRows, j.buildRows = append(j.probeRows, probe), append(j.buildRows, side.rows[at])
+			j.pairs.add(probe, side.rows[at])
 		}
 	}
 }
