@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/merge"
 	"skein/planner"
 )
 
@@ -17,7 +18,7 @@ type mergeOp struct {
 	crew
 	acct   *Account
 	heads  []*mergeHead
-	heap   []*mergeHead // by key, then by input; the smallest first
+	merger *merge.Merger // nil before the first Next
 	coder  *sortKeyCoder
 	store  *rowStore // rows of the output batch, by the turn they were copied in
 	turns  []int32   // input of each output row that is not copied yet
@@ -33,9 +34,8 @@ type mergeHead struct {
 	input   int
 	batch   *columnar.Batch
 	keys    sortKeys
-	at      int    // position in the selection
-	word    uint64 // first bytes of the key at that position
-	width   int    // mean bytes of the variable-length values in a row of batch
+	at      int // position in the selection
+	width   int // mean bytes of the variable-length values in a row of batch
 	pending []int32
 	copied  int32 // row in store of the first pending row, while copying
 }
@@ -86,8 +86,8 @@ func (m *mergeOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			if err := m.refill(ctx, h); err != nil {
 				return nil, err
 			}
-			m.push(h)
 		}
+		m.merger = merge.NewMerger(len(m.heads), m.prefix, m.compare)
 	}
 	m.store.reset()
 	m.perm, m.plain = m.perm[:0], true
@@ -125,8 +125,12 @@ func (m *mergeOp) unshare() {
 
 // collect copies the next want rows to the store, or as many as fit a batch.
 func (m *mergeOp) collect(ctx context.Context, want int) error {
-	for bytes := 0; len(m.perm)+len(m.turns) < want && len(m.heap) > 0; {
-		h := m.heap[0]
+	for bytes := 0; len(m.perm)+len(m.turns) < want; {
+		input, ok := m.merger.Min()
+		if !ok {
+			break
+		}
+		h := m.heads[input]
 		if bytes > 0 && bytes+h.width > batchBytes {
 			break
 		}
@@ -135,8 +139,7 @@ func (m *mergeOp) collect(ctx context.Context, want int) error {
 		m.turns = append(m.turns, int32(h.input))
 		h.at++
 		if h.at < len(h.keys.ends) {
-			h.word = h.keys.word(h.at, 0)
-			m.sink(0)
+			m.merger.Advance(h.keys.word(h.at, 0))
 			continue
 		}
 		// The batch is about to be given back: copy what was taken from it.
@@ -146,12 +149,11 @@ func (m *mergeOp) collect(ctx context.Context, want int) error {
 		if err := m.refill(ctx, h); err != nil {
 			return err
 		}
-		if h.batch == nil {
-			last := len(m.heap) - 1
-			m.heap[0] = m.heap[last]
-			m.heap = m.heap[:last]
+		if prefix, ok := m.prefix(input); ok {
+			m.merger.Advance(prefix)
+		} else {
+			m.merger.Remove()
 		}
-		m.sink(0)
 	}
 	return m.copyPending()
 }
@@ -196,52 +198,20 @@ func (m *mergeOp) refill(ctx context.Context, h *mergeHead) error {
 	}
 	h.width = VariableBytes(h.batch) / h.batch.Rows()
 	h.keys.reset()
-	if err := m.coder.encode(&h.keys, h.batch.Cols, h.batch.Sel, h.batch.Len, m.acct); err != nil {
-		return err
-	}
-	h.word = h.keys.word(0, 0)
-	return nil
+	return m.coder.encode(&h.keys, h.batch.Cols, h.batch.Sel, h.batch.Len, m.acct)
 }
 
-func (m *mergeOp) less(a, b *mergeHead) bool {
-	if a.word != b.word {
-		return a.word < b.word
-	}
-	if c := bytes.Compare(a.keys.key(a.at), b.keys.key(b.at)); c != 0 {
-		return c < 0
-	}
-	return a.input < b.input
-}
-
-// push adds a head that has a row to the heap.
-func (m *mergeOp) push(h *mergeHead) {
+// prefix returns the first bytes of an input's current key, or false if the input has ended.
+func (m *mergeOp) prefix(input int) (uint64, bool) {
+	h := m.heads[input]
 	if h.batch == nil {
-		return
+		return 0, false
 	}
-	m.heap = append(m.heap, h)
-	for i := len(m.heap) - 1; i > 0; {
-		parent := (i - 1) / 2
-		if !m.less(m.heap[i], m.heap[parent]) {
-			break
-		}
-		m.heap[i], m.heap[parent] = m.heap[parent], m.heap[i]
-		i = parent
-	}
+	return h.keys.word(h.at, 0), true
 }
 
-// sink restores the heap after the head at i has moved on.
-func (m *mergeOp) sink(i int) {
-	for {
-		least := i
-		for child := 2*i + 1; child <= 2*i+2 && child < len(m.heap); child++ {
-			if m.less(m.heap[child], m.heap[least]) {
-				least = child
-			}
-		}
-		if least == i {
-			return
-		}
-		m.heap[i], m.heap[least] = m.heap[least], m.heap[i]
-		i = least
-	}
+// compare orders the current rows of two inputs.
+func (m *mergeOp) compare(i, j int) int {
+	a, b := m.heads[i], m.heads[j]
+	return bytes.Compare(a.keys.key(a.at), b.keys.key(b.at))
 }

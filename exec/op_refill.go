@@ -2,15 +2,16 @@ package exec
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math"
-	"sort"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/errgroup"
 
 	"skein/columnar"
+	"skein/merge"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -43,26 +44,26 @@ func (e *RefillError) Unwrap() error {
 	return sqlstate.New(sqlstate.InternalError, "%s", e.Error())
 }
 
-// refillOp is the coordinator's half of a distributed top-k. Every input first
-// sends a portion of its best rows and a bound on the keys of the others. The
-// first k of the rows received are those of all rows once no input withholds
-// rows whose bound is below the k-th; until then the inputs that do are asked
-// for more, each for no more than could still win. Which rows come out, and
-// which inputs are asked for how many, depends on the rows alone.
+// refillOp is the coordinator's half of a distributed top-k. It stores the pages that
+// its inputs send and runs merge.ExactTopK over references to the stored rows. The
+// result and the refills depend only on the rows, not on timing.
+//
+// A reference of 0 or more is a row of the store. The reference ^i is the bound of input i.
 type refillOp struct {
-	lanes  []*refillLane
-	schema *arrow.Schema
-	k      int
-	first  int
-	coder  *sortKeyCoder
-	acct   *Account
-	store  *rowStore // candidates, in order of arrival
-	keys   sortKeys  // of the candidates
-	ranked []int32   // the best k candidates, best first
-	done   bool
-	at     int // of ranked: rows that were put out
-	closed bool
-	out    columnar.Batch
+	lanes   []*refillLane
+	schema  *arrow.Schema
+	k       int
+	first   int
+	coder   *sortKeyCoder
+	acct    *Account
+	store   *rowStore // candidates, in order of arrival
+	keys    sortKeys  // of the candidates
+	ranked  []int32   // the best k candidates, best first
+	charged int64     // bytes of acct that cover references
+	done    bool
+	at      int // of ranked: rows that were put out
+	closed  bool
+	out     columnar.Batch
 }
 
 // refillLane is one input.
@@ -135,36 +136,89 @@ func (r *refillOp) Next(ctx context.Context) (*columnar.Batch, error) {
 
 // settle receives rows until the first k are certain, and lets the producers go.
 func (r *refillOp) settle(ctx context.Context) error {
-	reading := make([]int, len(r.lanes))
-	for i := range reading {
-		reading[i] = i
-	}
-	for len(reading) > 0 {
-		// All producers are at work by now; their rows are taken in turn.
-		for _, i := range reading {
-			if err := r.receive(ctx, i); err != nil {
-				return err
-			}
-		}
-		if err := r.rank(ctx); err != nil {
+	defer func() { r.acct.Release(r.charged - refBytes*int64(len(r.ranked))) }()
+	first := make([]merge.Page[int32], len(r.lanes))
+	var err error
+	for i := range first { // all producers are running; their pages are read in turn
+		if first[i], err = r.page(ctx, i); err != nil {
 			return err
 		}
-		reading = reading[:0]
-		group, ctx := errgroup.WithContext(ctx)
-		for i, l := range r.lanes {
-			l.asked = min(r.useful(l.bound), max(r.first, l.rows))
-			if l.asked == 0 {
-				continue
-			}
-			reading = append(reading, i)
-			cursor := l.source.(Cursor) // or it would have no bound
-			group.Go(func() error { return cursor.Refill(ctx, l.asked) })
-		}
-		if err := group.Wait(); err != nil {
-			return fmt.Errorf("refilling a top-k: %w", err)
-		}
+	}
+	r.ranked, err = merge.ExactTopK(first, r.k, r.compare, func(refills []merge.Refill) ([]merge.Page[int32], error) {
+		return r.fetch(ctx, refills)
+	})
+	if err != nil {
+		return err
 	}
 	return r.closeLanes()
+}
+
+// fetch requests the next pages concurrently and reads them. A request at most doubles
+// the rows that an input has sent.
+func (r *refillOp) fetch(ctx context.Context, refills []merge.Refill) ([]merge.Page[int32], error) {
+	if err := canceled(ctx); err != nil {
+		return nil, err
+	}
+	group, groupCtx := errgroup.WithContext(ctx)
+	for _, refill := range refills {
+		l := r.lanes[refill.Shard]
+		l.asked = min(refill.Limit, max(r.first, l.rows))
+		cursor := l.source.(Cursor) // or it would have no bound
+		group.Go(func() error { return cursor.Refill(groupCtx, l.asked) })
+	}
+	if err := group.Wait(); err != nil {
+		return nil, fmt.Errorf("refilling a top-k: %w", err)
+	}
+	pages := make([]merge.Page[int32], len(refills))
+	for i, refill := range refills {
+		var err error
+		if pages[i], err = r.page(ctx, refill.Shard); err != nil {
+			return nil, err
+		}
+	}
+	return pages, nil
+}
+
+// refBytes is the size of a reference. A row has at most refCopies of them at a time:
+// in its page, and among the winners of two rounds.
+const (
+	refBytes  = 4
+	refCopies = 3
+)
+
+// page stores the next page of input i and returns its references.
+func (r *refillOp) page(ctx context.Context, i int) (page merge.Page[int32], err error) {
+	from := r.store.rows
+	if err := r.receive(ctx, i); err != nil {
+		return page, err
+	}
+	n := r.store.rows - from
+	// References cannot spill. The planner's limit on k bounds their size.
+	size := int64(n) * refBytes * refCopies
+	r.acct.charge(size)
+	r.charged += size
+	page.Rows = appendRange(make([]int32, 0, n), from, r.store.rows)
+	if r.lanes[i].bound != nil {
+		page.Bound = new(^int32(i))
+	}
+	return page, nil
+}
+
+// compare orders references by sort key, then by arrival. A bound ranks after the
+// stored rows with the same key, because the rows behind it would arrive later.
+func (r *refillOp) compare(a, b int32) int {
+	if c := bytes.Compare(r.key(a), r.key(b)); c != 0 {
+		return c
+	}
+	return cmp.Compare(uint32(a), uint32(b))
+}
+
+// key returns the sort key of a reference.
+func (r *refillOp) key(ref int32) []byte {
+	if ref < 0 {
+		return r.lanes[^ref].bound
+	}
+	return r.keys.key(int(ref))
 }
 
 // receive reads one portion of an input.
@@ -214,40 +268,4 @@ func (r *refillOp) receive(ctx context.Context, i int) error {
 		}
 		return nil
 	}
-}
-
-// rank puts the best k candidates in order.
-func (r *refillOp) rank(ctx context.Context) error {
-	work := sortSpace{acct: r.acct}
-	defer work.free()
-	if err := work.alloc(r.store.rows); err != nil {
-		return err
-	}
-	for i := range work.entries {
-		work.entries[i] = sortEntry{word: r.keys.word(i, 0), row: int32(i)}
-	}
-	if err := sortEntries(ctx, work.entries, work.scratch, &r.keys); err != nil {
-		return err
-	}
-	keep := min(r.k, len(work.entries))
-	var err error
-	if r.ranked, err = growSlice(r.acct, r.ranked[:0], keep); err != nil {
-		return err
-	}
-	for _, e := range work.entries[:keep] {
-		r.ranked = append(r.ranked, e.row)
-	}
-	return nil
-}
-
-// useful is how many rows whose keys are not below a bound could be among the
-// first k: none where there is no bound, that is, where there are no more rows.
-func (r *refillOp) useful(bound []byte) int {
-	if bound == nil {
-		return 0
-	}
-	ahead := sort.Search(len(r.ranked), func(i int) bool {
-		return bytes.Compare(r.keys.key(int(r.ranked[i])), bound) > 0
-	})
-	return r.k - ahead
 }
