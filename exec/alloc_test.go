@@ -8,6 +8,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/exec/aggtest"
+	"skein/internal/exec/exectest"
+	"skein/internal/exec/join"
+	"skein/internal/exec/operator"
+	"skein/internal/exec/vectest"
 	"skein/planner"
 )
 
@@ -16,33 +21,33 @@ import (
 func steadyQueries() map[string]func(times int) Operator {
 	const batches, n = 4, columnar.BatchRows
 	short := catalog.PhysicalType(catalog.Decimal(12, 2))
-	flags := opSchema(catalog.Text, catalog.Text, catalog.Date, short)
-	keys := opSchema(catalog.BigInt, catalog.BigInt, short)
+	flags := vectest.Schema(catalog.Text, catalog.Text, catalog.Date, short)
+	keys := vectest.Schema(catalog.BigInt, catalog.BigInt, short)
 	var flagRows, keyRows []*columnar.Batch
 	for k := range batches {
-		flagRows = append(flagRows, &columnar.Batch{Len: n, Cols: []*columnar.Vector{benchFlags(n, "ANR"), benchFlags(n, "FO"),
-			benchInts(catalog.Date, n, func(i int) int64 { return int64(8000 + i%2500) }), benchInts(short, n, func(i int) int64 { return int64(i * k) })}})
+		flagRows = append(flagRows, &columnar.Batch{Len: n, Cols: []*columnar.Vector{vectest.Flags(n, "ANR"), vectest.Flags(n, "FO"),
+			vectest.Ints(catalog.Date, n, func(i int) int64 { return int64(8000 + i%2500) }), vectest.Ints(short, n, func(i int) int64 { return int64(i * k) })}})
 		keyRows = append(keyRows, &columnar.Batch{Len: n, Cols: []*columnar.Vector{
-			benchInts(catalog.BigInt, n, func(i int) int64 { return int64((i + k*n) * 37 % 9000) }),
-			benchInts(catalog.BigInt, n, func(i int) int64 { return int64(i % 25) }), benchInts(short, n, func(i int) int64 { return int64(i) })}})
+			vectest.Ints(catalog.BigInt, n, func(i int) int64 { return int64((i + k*n) * 37 % 9000) }),
+			vectest.Ints(catalog.BigInt, n, func(i int) int64 { return int64(i % 25) }), vectest.Ints(short, n, func(i int) int64 { return int64(i) })}})
 	}
 	sum := []planner.AggCall{{Func: planner.Sum, Arg: 3, DataType: catalog.Decimal(38, 2)}, {Func: planner.Avg, Arg: 3, DataType: catalog.Double}}
 	in := func(schema *arrow.Schema, rows []*columnar.Batch, times int) Operator {
-		return &replayOp{memOp: memOp{schema: schema, batches: rows}, times: times}
+		return &replayOp{Source: exectest.Source{Output: schema, Batches: rows}, times: times}
 	}
-	before := &planner.Call{Func: "<", Args: []planner.Expr{column(flags, 2), &planner.Literal{Value: int64(9000), DataType: catalog.Date}}, DataType: catalog.Boolean, Null: true}
+	before := &planner.Call{Func: "<", Args: []planner.Expr{exectest.Column(flags, 2), &planner.Literal{Value: int64(9000), DataType: catalog.Date}}, DataType: catalog.Boolean, Null: true}
 	return map[string]func(times int) Operator{
 		"Q1": func(times int) Operator {
-			return must(aggFragment([]Operator{in(flags, flagRows, times)}, []int{0, 1}, sum, nil))
+			return vectest.Must(aggtest.TwoPhase([]Operator{in(flags, flagRows, times)}, []int{0, 1}, sum, nil))
 		},
 		"Q6": func(times int) Operator {
-			return must(aggFragment([]Operator{must(newFilter(in(flags, flagRows, times), before))}, nil, sum, nil))
+			return vectest.Must(aggtest.TwoPhase([]Operator{vectest.Must(operator.NewFilter(in(flags, flagRows, times), before, nil))}, nil, sum, nil))
 		},
 		"Q9": func(times int) Operator {
-			join := &planner.HashJoin{Kind: planner.InnerJoin, On: []planner.JoinKey{{}}, Build: planner.BuildRight, Schema: joinSchema(keys, keys)}
-			parts := must(newJoinParts(join, []Operator{in(keys, keyRows, times)}, []Operator{in(keys, keyRows[:2], 1)}, &Env{}))
+			hashJoin := &planner.HashJoin{Kind: planner.InnerJoin, On: []planner.JoinKey{{}}, Build: planner.BuildRight, Schema: exectest.JoinSchema(keys, keys)}
+			parts := vectest.Must(join.New(hashJoin, []Operator{in(keys, keyRows, times)}, []Operator{in(keys, keyRows[:2], 1)}, &Env{}))
 			calls := []planner.AggCall{{Func: planner.Sum, Arg: 2, DataType: catalog.Decimal(38, 2)}}
-			return must(aggFragment(parts, []int{1, 4}, calls, nil))
+			return vectest.Must(aggtest.TwoPhase(parts, []int{1, 4}, calls, nil))
 		},
 	}
 }

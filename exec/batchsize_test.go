@@ -11,9 +11,17 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/exec/aggtest"
+	"skein/internal/exec/exectest"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
+	"skein/internal/exec/vectest"
 	"skein/planner"
 	"skein/sqlstate"
 )
+
+// textQuotaBytes is the text that one operator may compute for a batch.
+const textQuotaBytes = 4 * vec.BatchBytes
 
 const (
 	wideRows   = 400
@@ -36,45 +44,45 @@ func paddedTo(e planner.Expr, n int64) planner.Expr {
 type numberedSource struct{}
 
 func (numberedSource) OpenExchange(_ context.Context, s *planner.ExchangeSource) (Operator, error) {
-	schema, batches := numberedBy(columnar.BatchRows, int(s.Exchange), func(i int) int64 { return int64(i % 200) })
-	return &memOp{schema: schema, batches: batches}, nil
+	schema, batches := exectest.NumberedBy(columnar.BatchRows, int(s.Exchange), func(i int) int64 { return int64(i % 200) })
+	return &exectest.Source{Output: schema, Batches: batches}, nil
 }
 
-var numberedSchema = opSchema(catalog.BigInt, catalog.BigInt, catalog.Text)
+var numberedSchema = vectest.Schema(catalog.BigInt, catalog.BigInt, catalog.Text)
 
 // withText is a program of numbered rows whose text is computed, and more operators.
 func withText(rows int, text planner.Expr, more ...planner.Operator) []planner.Operator {
 	s := numberedSchema
 	return append([]planner.Operator{
 		&planner.ExchangeSource{Exchange: planner.ExchangeID(rows), Schema: s},
-		&planner.ProjectOp{Exprs: []planner.Expr{column(s, 0), column(s, 1), text}, Schema: s},
+		&planner.ProjectOp{Exprs: []planner.Expr{exectest.Column(s, 0), exectest.Column(s, 1), text}, Schema: s},
 	}, more...)
 }
 
 // widePrograms work on texts of the given width.
 func widePrograms(width int64) map[string][]planner.Operator {
 	s := numberedSchema
-	short := column(s, 2)
+	short := exectest.Column(s, 2)
 	wide := paddedTo(short, width)
 	constant := paddedTo(textOf("c"), width)
 	less := func(a, b planner.Expr) planner.Expr {
 		return &planner.Call{Func: "<", Args: []planner.Expr{a, b}, DataType: catalog.Boolean, Null: true}
 	}
 	aggregate := func(by []int, calls ...planner.AggCall) []planner.Operator {
-		partial, final := aggStages(s, by, calls)
+		partial, final := aggtest.Stages(s, by, calls)
 		return withText(wideRows, wide, partial, final)
 	}
 	join := func(kind planner.JoinKind, probe, build []planner.Operator, residual planner.Expr, on ...planner.JoinKey) []planner.Operator {
 		return append(slices.Concat(probe, build),
-			&planner.HashJoin{Kind: kind, On: on, Residual: residual, Build: planner.BuildRight, Schema: joinOutput(kind, s, s)})
+			&planner.HashJoin{Kind: kind, On: on, Residual: residual, Build: planner.BuildRight, Schema: exectest.JoinOutput(kind, s, s)})
 	}
 	all, byText := withText(wideRows, wide), []planner.SortKey{{Column: 2}}
-	residual := less(wide, paddedTo(column(joinSchema(s, s), 5), width))
+	residual := less(wide, paddedTo(exectest.Column(exectest.JoinSchema(s, s), 5), width))
 	return map[string][]planner.Operator{
 		"projection": withText(wideRows, wide, &planner.ExchangeSink{}),
 		"constant":   withText(wideRows, constant, &planner.ExchangeSink{}),
 		"case": withText(wideRows, &planner.Case{
-			Whens: []planner.When{{Cond: less(column(s, 0), column(s, 1)), Then: constant}}, Else: short, DataType: catalog.Text,
+			Whens: []planner.When{{Cond: less(exectest.Column(s, 0), exectest.Column(s, 1)), Then: constant}}, Else: short, DataType: catalog.Text,
 		}),
 		"concat":         withText(wideRows, textCall("concat_ws", constant, short, short)),
 		"replace":        withText(wideRows, textCall("replace", short, textOf(" "), constant)),
@@ -85,11 +93,11 @@ func widePrograms(width int64) map[string][]planner.Operator {
 		"distinct":       aggregate([]int{2}),
 		"max":            aggregate([]int{1}, planner.AggCall{Func: planner.Max, Arg: 2, DataType: catalog.Text, Name: "m"}),
 		"string_agg": withText(wideRows, wide, &planner.CompleteAggregate{
-			GroupBy: []int{0}, Schema: opSchema(catalog.BigInt, catalog.Text),
+			GroupBy: []int{0}, Schema: vectest.Schema(catalog.BigInt, catalog.Text),
 			Calls: []planner.AggCall{{Func: planner.StringAgg, Arg: 2, Args: []int{2}, DataType: catalog.Text}},
 		}),
 		"window": withText(wideRows, wide, &planner.WindowOp{
-			OrderBy: byText, Schema: opSchema(catalog.BigInt, catalog.BigInt, catalog.Text, catalog.Text),
+			OrderBy: byText, Schema: vectest.Schema(catalog.BigInt, catalog.BigInt, catalog.Text, catalog.Text),
 			Calls: []planner.WindowCall{{Func: planner.Lag, Args: []int{2, 0, 2}, DataType: catalog.Text}},
 		}),
 		"join on text":      join(planner.InnerJoin, all, all, nil, planner.JoinKey{Left: 2, Right: 2}),
@@ -118,10 +126,10 @@ func runWide(ctx context.Context, program []planner.Operator, env *Env) (rows []
 		}
 		size := 0
 		for i := range b.Rows() {
-			at, text := rowAt(b.Sel, i), ""
+			at, text := vec.RowAt(b.Sel, i), ""
 			for _, v := range b.Cols {
 				if v.Type.ID() != arrow.STRING || v.IsNull(at) {
-					text += fmt.Sprint(cell(v, at), ",")
+					text += fmt.Sprint(vectest.Cell(v, at), ",")
 					continue
 				}
 				size += len(v.BytesAt(at))
@@ -150,16 +158,17 @@ func TestWideRows(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			equalTexts(t, got, want)
-			if largest > 2*batchBytes {
+			vectest.EqualTexts(t, got, want)
+			if largest > 2*vec.BatchBytes {
 				t.Errorf("a batch has %d bytes", largest)
 			}
-			if peak := env.Budget.Peak(); peak < wideBytes || peak > wideBudget+3*quotaBytes {
+			if peak := env.Budget.Peak(); peak < wideBytes || peak > wideBudget+3*textQuotaBytes {
 				t.Errorf("%d bytes were accounted for", peak)
 			}
-			mustBeEmpty(t, env.Budget)
-			if n := env.Budget.consumers[spillers].Load(); n != 0 {
-				t.Errorf("%d spillers stay registered", n)
+			vectest.MustBeEmpty(t, env.Budget)
+			mem.Register(env.Budget, mem.Spillers, 2)
+			if n := mem.Limit(env.Budget)/mem.FairShare(env.Budget, mem.Spillers) - 2; n != 0 {
+				t.Errorf("%d spillers are still registered", n)
 			}
 		})
 	}
@@ -167,7 +176,7 @@ func TestWideRows(t *testing.T) {
 
 // TestOversizedValues expects an error before the value is allocated.
 func TestOversizedValues(t *testing.T) {
-	s := column(numberedSchema, 2)
+	s := exectest.Column(numberedSchema, 2)
 	for name, e := range map[string]planner.Expr{
 		"lpad":           paddedTo(s, 1<<30),
 		"concat":         textCall("concat", slices.Repeat([]planner.Expr{s}, 1000)...),
@@ -177,37 +186,20 @@ func TestOversizedValues(t *testing.T) {
 	} {
 		env := &Env{Budget: NewBudget("node", 100<<20, nil)}
 		_, _, err := runWide(t.Context(), withText(10, paddedTo(s, wideBytes), withText(0, e)[1]), env)
-		if sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded || env.Budget.Peak() > quotaBytes {
+		if sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded || env.Budget.Peak() > textQuotaBytes {
 			t.Errorf("%s: error %v after %d bytes", name, err, env.Budget.Peak())
 		}
 	}
 }
 
-func TestLargeValuesShareTheNode(t *testing.T) {
-	node := NewBudget("node", 200<<20, nil)
-	a, b := textQuota{budget: NewBudget("query", 1<<20, node)}, textQuota{budget: node}
-	if err := a.hold(150 << 20); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.hold(150 << 20); !outOfMemory(err) {
-		t.Errorf("a second large value: error %v", err)
-	}
-	a.close()
-	if err := b.hold(150 << 20); err != nil {
-		t.Error(err)
-	}
-	b.close()
-	mustBeEmpty(t, node)
-}
-
 func TestEvalInPieces(t *testing.T) {
-	schema, batches := numberedBy(wideRows, wideRows, func(int) int64 { return 0 })
-	ev := must(Compile(paddedTo(column(schema, 2), wideBytes), schema))
+	schema, batches := exectest.NumberedBy(wideRows, wideRows, func(int) int64 { return 0 })
+	ev := vectest.Must(Compile(paddedTo(exectest.Column(schema, 2), wideBytes), schema))
 	budget, rows := NewBudget("query", 0, nil), 0
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	err := EvalInPieces(ctx, budget, []*Evaluator{ev}, batches[0], func(b *columnar.Batch) error {
-		if rowAt(b.Sel, 0) != rows || b.Rows()*wideBytes > batchBytes {
+		if vec.RowAt(b.Sel, 0) != rows || b.Rows()*wideBytes > vec.BatchBytes {
 			t.Errorf("after %d rows come rows %v", rows, b.Sel)
 		}
 		if rows += b.Rows(); rows > wideRows/2 {
@@ -218,5 +210,5 @@ func TestEvalInPieces(t *testing.T) {
 	if sqlstate.CodeOf(err) != sqlstate.QueryCanceled || rows == wideRows {
 		t.Errorf("%d rows, error %v", rows, err)
 	}
-	mustBeEmpty(t, budget)
+	vectest.MustBeEmpty(t, budget)
 }

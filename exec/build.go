@@ -8,6 +8,15 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/exec/agg"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/join"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/operator"
+	"skein/internal/exec/sorting"
+	"skein/internal/exec/spill"
+	"skein/internal/exec/vec"
+	"skein/internal/exec/window"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -19,56 +28,62 @@ import (
 //
 // A panic anywhere in the tree comes out of Next as an internal error. The
 // context of the first Next governs all goroutines of the tree.
-func Build(ctx context.Context, ops []planner.Operator, env *Env) (Operator, error) {
-	b := &builder{env: env.withSpill(), parallelism: max(1, env.Parallelism), profile: env.Profile}
-	b.whole, b.scans.root = b.env, env.Budget.root()
+func Build(ctx context.Context, ops []planner.Operator, env *operator.Env) (operator.Operator, error) {
+	return buildOver(ctx, ops, env, nil)
+}
+
+// buildOver is Build for a program that may read stored rows: the step of a recursive query.
+func buildOver(ctx context.Context, ops []planner.Operator, env *operator.Env, stored []*spill.Log) (operator.Operator, error) {
+	b := &builder{stored: stored, env: env.Shared(), parallelism: max(1, env.Parallelism), profile: env.Profile}
+	b.whole, b.scans = b.env, mem.NewScanLease(env.Budget)
 	if b.profile != nil {
-		b.profile.begin(env, len(ops))
+		operator.BeginProfile(b.profile, env, len(ops))
 	}
-	var root Operator
-	err := guard("preparing a query", func() (err error) {
+	var root operator.Operator
+	err := execerr.Guard("preparing a query", func() (err error) {
 		root, err = b.run(ctx, ops)
 		return err
 	})
 	if err != nil {
 		for _, s := range b.stack {
-			_ = closeAll(s.parts) // the first error is the one to report
+			_ = operator.CloseAll(s.parts) // the first error is the one to report
 		}
-		b.scans.release()
+		b.scans.Release()
 		return nil, err
 	}
-	return &rootOp{input: root, keys: env.Keys, scans: b.scans}, nil
+	return operator.NewRoot(root, env.Keys, b.scans), nil
 }
 
 // stream is an entry of the stack: parts that share the rows.
 type stream struct {
-	parts []Operator
+	parts []operator.Operator
 	// group is set while the parts are exchange sources and nothing else, so
 	// that a MergeSort may merge them; input is their Input.
 	group bool
 	input int
 	// sources are the parts of a group without the meters on them.
-	sources []Operator
+	sources []operator.Operator
 }
 
 type builder struct {
-	env         *Env
+	env         *operator.Env
 	parallelism int
 	stack       []*stream
-	profile     *Profile // nil: nothing is measured
-	whole       *Env     // env is one operator's view of it while that is measured
-	at          int      // the operator being made
-	scans       scanLease
+	profile     *operator.Profile // nil: nothing is measured
+	whole       *operator.Env     // env is one operator's view of it while that is measured
+	at          int               // the operator being made
+	scans       mem.ScanLease
+	stored      []*spill.Log // what StoredSources read
 	// scanOnly says that the operators so far only read, filter and project a tablet.
 	scanOnly bool
 }
 
-func (b *builder) run(ctx context.Context, ops []planner.Operator) (Operator, error) {
+func (b *builder) run(ctx context.Context, ops []planner.Operator) (operator.Operator, error) {
 	sinks := false
 	for i, op := range ops {
 		_, isSink := op.(*planner.ExchangeSink)
 		if sinks && !isSink {
-			return nil, malformed("operator %d (%T) follows an exchange sink", i, op)
+			return nil, execerr.Malformed("operator %d (%T) follows an exchange sink", i, op)
 		}
 		sinks = isSink
 		if err := b.metered(ctx, i, op); err != nil {
@@ -77,17 +92,17 @@ func (b *builder) run(ctx context.Context, ops []planner.Operator) (Operator, er
 		b.after(i, op)
 	}
 	if len(b.stack) != 1 {
-		return nil, malformed("the program leaves %d streams instead of one", len(b.stack))
+		return nil, execerr.Malformed("the program leaves %d streams instead of one", len(b.stack))
 	}
 	if sinks {
-		if err := b.each(func(in Operator) (Operator, error) { return newCompact(in, b.env.Budget) }); err != nil {
+		if err := b.each(func(in operator.Operator) (operator.Operator, error) { return operator.NewCompact(in, b.env.Budget) }); err != nil {
 			return nil, err
 		}
 	}
 	if b.profile != nil && sinks {
 		b.meterParts(slices.IndexFunc(ops, isSink))
 	}
-	return b.profile.union(b.stack[0].parts), nil
+	return operator.MeteredUnion(b.profile, b.stack[0].parts), nil
 }
 
 // after bounds the batches of operator i, and updates scanOnly.
@@ -108,9 +123,9 @@ func (b *builder) after(i int, op planner.Operator) {
 }
 
 func (b *builder) split() {
-	if parts := b.top().parts; hasVariableWidth(parts[0].Schema()) {
+	if parts := b.top().parts; vec.HasVariableWidth(parts[0].Schema()) {
 		for i, part := range parts {
-			parts[i] = &splitOp{input: part}
+			parts[i] = operator.NewSplit(part)
 		}
 	}
 }
@@ -118,13 +133,11 @@ func (b *builder) split() {
 // sortEnv is the environment of a sort of the top stream. Sorts of tablets take
 // turns, so that a query over many tablets does not decode all at once. Other sorts
 // cannot: their input may wait for a sort that has no turn.
-func (b *builder) sortEnv() *Env {
+func (b *builder) sortEnv() *operator.Env {
 	if !b.scanOnly {
 		return b.env
 	}
-	env := *b.env
-	env.loading = b.whole.Budget.loadSlots(b.parallelism)
-	return &env
+	return operator.WithLoadSlots(b.env, mem.LoadSlots(b.whole.Budget, b.parallelism))
 }
 
 func isSink(op planner.Operator) bool {
@@ -139,14 +152,14 @@ func (b *builder) metered(ctx context.Context, i int, op planner.Operator) error
 	if b.profile == nil || isSink(op) {
 		return b.step(ctx, op)
 	}
-	b.env = b.profile.env(b.whole, i)
+	b.env = operator.MeteredEnv(b.profile, b.whole, i)
 	defer func() { b.env = b.whole }()
 	if err := b.step(ctx, op); err != nil {
 		return err
 	}
 	if _, ok := op.(*planner.ExchangeSource); ok { // the others of its group have theirs
 		parts := b.top().parts
-		parts[len(parts)-1] = b.profile.meter(i, parts[len(parts)-1])
+		parts[len(parts)-1] = operator.Meter(b.profile, i, parts[len(parts)-1])
 		return nil
 	}
 	b.meterParts(i)
@@ -155,7 +168,7 @@ func (b *builder) metered(ctx context.Context, i int, op planner.Operator) error
 
 func (b *builder) meterParts(i int) {
 	for k, part := range b.top().parts {
-		b.top().parts[k] = b.profile.meter(i, part)
+		b.top().parts[k] = operator.Meter(b.profile, i, part)
 	}
 }
 
@@ -164,11 +177,11 @@ func (b *builder) step(ctx context.Context, op planner.Operator) error {
 	case *planner.TabletScan:
 		return b.scan(ctx, op)
 	case *planner.ValuesSource:
-		values, err := newValues(op, b.env.Budget)
+		values, err := operator.NewValues(op, b.env.Budget)
 		if err != nil {
 			return err
 		}
-		b.push(&stream{parts: []Operator{values}})
+		b.push(&stream{parts: []operator.Operator{values}})
 		return nil
 	case *planner.ExchangeSource:
 		return b.exchange(ctx, op)
@@ -184,7 +197,7 @@ func (b *builder) step(ctx context.Context, op planner.Operator) error {
 		return b.recursive(op)
 	}
 	if len(b.stack) == 0 {
-		return malformed("%T has no input", op)
+		return execerr.Malformed("%T has no input", op)
 	}
 	return b.unary(op)
 }
@@ -196,42 +209,30 @@ func (b *builder) unary(op planner.Operator) error {
 	case *planner.FilterOp:
 		return b.filter(op.Predicate)
 	case *planner.ProjectOp:
-		return b.project(op)
+		return b.each(func(in operator.Operator) (operator.Operator, error) { return operator.NewProject(in, op, budget) })
 	case *planner.PartialAggregate:
-		return b.each(func(in Operator) (Operator, error) { return newPartialAggregate(in, op, budget) })
+		return b.each(func(in operator.Operator) (operator.Operator, error) { return agg.NewPartial(in, op, budget) })
 	case *planner.FinalAggregate:
-		return b.sharded(op.GroupBy, func(in Operator) (Operator, error) { return newFinalAggregate(in, op, b.env, 0) })
+		return b.sharded(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewFinal(in, op, b.env, 0) })
 	case *planner.CompleteAggregate:
-		return b.sharded(op.GroupBy, func(in Operator) (Operator, error) { return newCompleteAggregate(in, op, b.env, 0) })
+		return b.sharded(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewComplete(in, op, b.env, 0) })
 	case *planner.WindowOp:
-		return b.single(func(in Operator) (Operator, error) { return newWindow(in, op, b.sortEnv()) })
+		return b.single(func(in operator.Operator) (operator.Operator, error) { return window.New(in, op, b.sortEnv()) })
 	case *planner.MergeSort:
 		return b.mergeSort(op)
 	case *planner.TopK:
 		return b.topK(op)
 	case *planner.LimitOp:
-		return b.single(func(in Operator) (Operator, error) { return newLimit(in, op.Limit, op.Offset), nil })
+		return b.single(func(in operator.Operator) (operator.Operator, error) {
+			return operator.NewLimit(in, op.Limit, op.Offset), nil
+		})
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "operator %T cannot be executed", op)
 }
 
 func (b *builder) filter(predicate planner.Expr) error {
-	return b.each(func(in Operator) (Operator, error) {
-		f, err := newFilter(in, predicate)
-		if err == nil {
-			f.quota.budget = b.env.Budget
-		}
-		return f, err
-	})
-}
-
-func (b *builder) project(op *planner.ProjectOp) error {
-	return b.each(func(in Operator) (Operator, error) {
-		p, err := newProject(in, op)
-		if err == nil {
-			p.quota.budget = b.env.Budget
-		}
-		return p, err
+	return b.each(func(in operator.Operator) (operator.Operator, error) {
+		return operator.NewFilter(in, predicate, b.env.Budget)
 	})
 }
 
@@ -240,7 +241,7 @@ func (b *builder) push(s *stream) { b.stack = append(b.stack, s) }
 func (b *builder) top() *stream { return b.stack[len(b.stack)-1] }
 
 // each puts an operator on top of every part.
-func (b *builder) each(wrap func(Operator) (Operator, error)) error {
+func (b *builder) each(wrap func(operator.Operator) (operator.Operator, error)) error {
 	s := b.top()
 	s.group = false
 	for i, part := range s.parts {
@@ -254,23 +255,23 @@ func (b *builder) each(wrap func(Operator) (Operator, error)) error {
 }
 
 // single puts an operator on top of the union of the parts.
-func (b *builder) single(wrap func(Operator) (Operator, error)) error {
+func (b *builder) single(wrap func(operator.Operator) (operator.Operator, error)) error {
 	s := b.top()
-	s.parts = []Operator{b.profile.union(s.parts)}
+	s.parts = []operator.Operator{operator.MeteredUnion(b.profile, s.parts)}
 	return b.each(wrap)
 }
 
 // sharded puts an aggregate on top of all parts, divided by group among as many
 // parts as may run in parallel.
-func (b *builder) sharded(groupBy []int, wrap func(Operator) (Operator, error)) error {
+func (b *builder) sharded(groupBy []int, wrap func(operator.Operator) (operator.Operator, error)) error {
 	s := b.top()
 	if len(groupBy) == 0 || len(s.parts) == 1 || b.parallelism == 1 {
 		return b.single(wrap)
 	}
-	if err := checkOrdinals("GROUP BY", groupBy, s.parts[0].Schema()); err != nil {
+	if err := execerr.CheckOrdinals("GROUP BY", groupBy, s.parts[0].Schema()); err != nil {
 		return err
 	}
-	parts, err := newAggShards(s.parts, groupBy, b.parallelism, wrap)
+	parts, err := agg.NewShards(s.parts, groupBy, b.parallelism, wrap)
 	if err != nil {
 		return err
 	}
@@ -283,9 +284,9 @@ func (b *builder) sharded(groupBy []int, wrap func(Operator) (Operator, error)) 
 // do not depend on which part reads what when.
 func (b *builder) sorted(keys []planner.SortKey, limit int64) error {
 	if limit >= 0 {
-		return b.limited(rankTies(keys, b.top().parts[0].Schema()), len(keys), limit)
+		return b.limited(sorting.WithTieBreakers(keys, b.top().parts[0].Schema()), len(keys), limit)
 	}
-	if err := b.each(func(in Operator) (Operator, error) { return newSort(in, keys, b.sortEnv()) }); err != nil {
+	if err := b.each(func(in operator.Operator) (operator.Operator, error) { return sorting.NewSort(in, keys, b.sortEnv()) }); err != nil {
 		return err
 	}
 	return b.merge(keys, limit)
@@ -294,7 +295,9 @@ func (b *builder) sorted(keys []planner.SortKey, limit int64) error {
 // limited keeps the first rows in the order of keys, by the first few of which
 // most rows are told apart.
 func (b *builder) limited(keys []planner.SortKey, few int, limit int64) error {
-	if err := b.each(func(in Operator) (Operator, error) { return newTopK(in, keys, few, limit, b.env) }); err != nil {
+	if err := b.each(func(in operator.Operator) (operator.Operator, error) {
+		return sorting.NewTopK(in, keys, few, limit, b.env)
+	}); err != nil {
 		return err
 	}
 	return b.merge(keys, limit)
@@ -302,45 +305,45 @@ func (b *builder) limited(keys []planner.SortKey, few int, limit int64) error {
 
 func (b *builder) topK(op *planner.TopK) error {
 	if len(op.Keys) == 0 {
-		return malformed("a top-k has no key")
+		return execerr.Malformed("a top-k has no key")
 	}
 	s := b.top()
-	keys := topKOrder(op, s.parts[0].Schema())
+	keys := sorting.TopKOrder(op, s.parts[0].Schema())
 	if !op.Refill {
 		return b.limited(keys, len(op.Keys), max(0, op.K))
 	}
 	if !s.group || op.First <= 0 {
-		return malformed("a refilled top-k does not follow exchanges")
+		return execerr.Malformed("a refilled top-k does not follow exchanges")
 	}
 	if len(s.parts) == 1 && op.First >= op.K {
 		s.group = false // it is sorted and no longer than that
 		return nil
 	}
-	refilled, err := newRefill(s.parts, s.sources, keys, op, b.env)
+	refilled, err := sorting.NewRefill(s.parts, s.sources, keys, op, b.env)
 	if err != nil {
 		return err
 	}
-	*s = stream{parts: []Operator{refilled}}
+	*s = stream{parts: []operator.Operator{refilled}}
 	return nil
 }
 
 func (b *builder) merge(keys []planner.SortKey, limit int64) error {
 	s := b.top()
-	merged, err := newMerge(s.parts, keys, limit, b.env.Budget)
+	merged, err := sorting.NewMerge(s.parts, keys, limit, b.env.Budget)
 	if err != nil {
 		return err
 	}
-	*s = stream{parts: []Operator{merged}}
+	*s = stream{parts: []operator.Operator{merged}}
 	return nil
 }
 
 func (b *builder) mergeSort(op *planner.MergeSort) error {
 	if len(op.Keys) == 0 {
-		return malformed("a sort has no key")
+		return execerr.Malformed("a sort has no key")
 	}
 	if op.Sorted {
 		if !b.top().group {
-			return malformed("a merge does not follow exchanges")
+			return execerr.Malformed("a merge does not follow exchanges")
 		}
 		return b.merge(op.Keys, op.Limit)
 	}
@@ -349,14 +352,14 @@ func (b *builder) mergeSort(op *planner.MergeSort) error {
 
 func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 	if b.env.Tables == nil {
-		return malformed("tablet %d of %s cannot be scanned here", op.Tablet, op.Table.QualifiedName())
+		return execerr.Malformed("tablet %d of %s cannot be scanned here", op.Tablet, op.Table.QualifiedName())
 	}
-	parts, err := b.env.Tables.OpenScan(ctx, op, b.scans.parts(op, b.parallelism))
+	parts, err := b.env.Tables.OpenScan(ctx, op, b.scans.Acquire(scanPartBytes(op), b.parallelism))
 	if err != nil {
 		return err
 	}
 	if len(parts) == 0 {
-		return malformed("the scan of tablet %d has no parts", op.Tablet)
+		return execerr.Malformed("the scan of tablet %d has no parts", op.Tablet)
 	}
 	b.push(&stream{parts: slices.Clone(parts)})
 	if err := b.checkScan(op, parts[0].Schema()); err != nil {
@@ -370,7 +373,7 @@ func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 	}
 	if b.profile != nil {
 		for k, part := range b.top().parts {
-			b.top().parts[k] = b.profile.meterScan(b.at, part)
+			b.top().parts[k] = operator.MeterScan(b.profile, b.at, part)
 		}
 	}
 	return b.filter(op.Filter)
@@ -378,15 +381,15 @@ func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 
 func (b *builder) checkScan(op *planner.TabletScan, got *arrow.Schema) error {
 	if got.NumFields() != len(op.Projection) {
-		return malformed("the scan of %s has %d columns instead of %d", op.Table.QualifiedName(), got.NumFields(), len(op.Projection))
+		return execerr.Malformed("the scan of %s has %d columns instead of %d", op.Table.QualifiedName(), got.NumFields(), len(op.Projection))
 	}
 	for i, c := range op.Projection {
 		if !planner.ValidProjection(op.Table, c) {
-			return malformed("%s has no column %d", op.Table.QualifiedName(), c)
+			return execerr.Malformed("%s has no column %d", op.Table.QualifiedName(), c)
 		}
 		want := catalog.PhysicalType(planner.ProjectedColumn(op.Table, c).Type)
 		if !arrow.TypeEqual(want, got.Field(i).Type) {
-			return malformed("the scan of %s.%s has type %s instead of %s", op.Table.QualifiedName(),
+			return execerr.Malformed("the scan of %s.%s has type %s instead of %s", op.Table.QualifiedName(),
 				planner.ProjectedColumn(op.Table, c).Name, got.Field(i).Type, want)
 		}
 	}
@@ -395,31 +398,31 @@ func (b *builder) checkScan(op *planner.TabletScan, got *arrow.Schema) error {
 
 func (b *builder) exchange(ctx context.Context, op *planner.ExchangeSource) error {
 	if b.env.Exchanges == nil {
-		return malformed("exchange %d cannot be read here", op.Exchange)
+		return execerr.Malformed("exchange %d cannot be read here", op.Exchange)
 	}
 	source, err := b.env.Exchanges.OpenExchange(ctx, op)
 	if err != nil {
 		return err
 	}
-	if awaiting, ok := source.(KeyAwaiter); ok {
-		source = &askingOp{input: awaiting}
+	if awaiting, ok := source.(operator.KeyAwaiter); ok {
+		source = operator.NewKeyAnnouncer(awaiting)
 	}
 	if len(b.stack) > 0 && b.top().group && b.top().input == op.Input {
 		b.top().parts = append(b.top().parts, source)
 		b.top().sources = append(b.top().sources, source)
 	} else {
-		b.push(&stream{parts: []Operator{source}, sources: []Operator{source}, group: true, input: op.Input})
+		b.push(&stream{parts: []operator.Operator{source}, sources: []operator.Operator{source}, group: true, input: op.Input})
 	}
-	return checkTypes(source.Schema(), physicalSchema(op.Schema))
+	return checkTypes(source.Schema(), vec.PhysicalSchema(op.Schema))
 }
 
 func (b *builder) join(op *planner.HashJoin) error {
 	if len(b.stack) < 2 {
-		return malformed("a join has %d inputs", len(b.stack))
+		return execerr.Malformed("a join has %d inputs", len(b.stack))
 	}
 	n := len(b.stack)
 	left, right := b.stack[n-2], b.stack[n-1]
-	parts, err := newJoinParts(op, left.parts, right.parts, b.env)
+	parts, err := join.New(op, left.parts, right.parts, b.env)
 	if err != nil {
 		return err
 	}
@@ -431,10 +434,10 @@ func (b *builder) join(op *planner.HashJoin) error {
 func (b *builder) unionAll(op *planner.UnionAll) error {
 	n := len(b.stack) - op.Inputs
 	if op.Inputs < 1 || n < 0 {
-		return malformed("a union of %d inputs has %d", op.Inputs, len(b.stack))
+		return execerr.Malformed("a union of %d inputs has %d", op.Inputs, len(b.stack))
 	}
 	all := &stream{}
-	want := physicalSchema(op.Schema)
+	want := vec.PhysicalSchema(op.Schema)
 	for _, s := range b.stack[n:] {
 		for _, part := range s.parts {
 			if err := checkTypes(part.Schema(), want); err != nil {
@@ -447,87 +450,37 @@ func (b *builder) unionAll(op *planner.UnionAll) error {
 	return nil
 }
 
-// rootOp is the top of a fragment: it turns panics into errors, and waits for what
-// consumers look for.
-type rootOp struct {
-	input  Operator
-	keys   func(context.Context) *KeyUnion // nil once it was called
-	scans  scanLease
-	closed bool
-}
-
-func (r *rootOp) Schema() *arrow.Schema { return r.input.Schema() }
-
-func (r *rootOp) Next(ctx context.Context) (*columnar.Batch, error) {
-	if err := canceled(ctx); err != nil {
-		return nil, err
-	}
-	var b *columnar.Batch
-	err := guard("running a query", func() (err error) {
-		if err = r.awaitKeys(ctx); err == nil {
-			b, err = r.input.Next(ctx)
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return b, nil
-}
-
-func (r *rootOp) awaitKeys(ctx context.Context) error {
-	if r.keys == nil {
-		return nil
-	}
-	keys := r.keys(ctx)
-	r.keys = nil
-	if keys != nil {
-		r.input = keys.push(r.input)
-	}
-	return canceled(ctx)
-}
-
-func (r *rootOp) Close() error {
-	if r.closed {
-		return nil
-	}
-	r.closed = true
-	r.scans.release()
-	return guard("closing a query", r.input.Close)
-}
-
-// physicalSchema maps a schema of public SQL types to what operators use.
-func physicalSchema(s *arrow.Schema) *arrow.Schema {
-	fields := s.Fields()
-	for i := range fields {
-		fields[i].Type = catalog.PhysicalType(fields[i].Type)
-	}
-	return arrow.NewSchema(fields, nil)
-}
-
 func checkTypes(got, want *arrow.Schema) error {
 	if got.NumFields() != want.NumFields() {
-		return malformed("an exchange has %d columns instead of %d", got.NumFields(), want.NumFields())
+		return execerr.Malformed("an exchange has %d columns instead of %d", got.NumFields(), want.NumFields())
 	}
 	for i := range want.NumFields() {
 		if !arrow.TypeEqual(got.Field(i).Type, want.Field(i).Type) {
-			return malformed("exchange column %s has type %s instead of %s", want.Field(i).Name, got.Field(i).Type, want.Field(i).Type)
+			return execerr.Malformed("exchange column %s has type %s instead of %s", want.Field(i).Name, got.Field(i).Type, want.Field(i).Type)
 		}
 	}
 	return nil
 }
 
-// checkOrdinals makes sure that columns exist.
-func checkOrdinals(what string, columns []int, schema *arrow.Schema) error {
-	for _, c := range columns {
-		if c < 0 || c >= schema.NumFields() {
-			return malformed("%s column %d is not one of the input's %d", what, c, schema.NumFields())
-		}
-	}
-	return nil
-}
+// Each part of a scan holds one decoded segment. These are its assumed rows and the
+// assumed size of a variable-length value.
+const (
+	segmentRows  = 128 << 10
+	assumedWidth = 24
+)
 
-// malformed is the error for a fragment that no planner should produce.
-func malformed(format string, args ...any) error {
-	return sqlstate.New(sqlstate.InternalError, "malformed plan fragment: "+format, args...)
+// scanPartBytes estimates the memory that one part of a scan holds.
+func scanPartBytes(scan *planner.TabletScan) int64 {
+	each := int64(1)
+	for _, c := range scan.Projection {
+		if !planner.ValidProjection(scan.Table, c) {
+			continue // checkScan reports it
+		}
+		width := columnar.Width(catalog.PhysicalType(planner.ProjectedColumn(scan.Table, c).Type))
+		if width == 0 {
+			width = assumedWidth
+		}
+		each += int64(width) * segmentRows
+	}
+	return each
 }

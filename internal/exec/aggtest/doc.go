@@ -1,0 +1,2 @@
+// Package aggtest provides aggregation plans and reference implementations for tests.
+package aggtest

@@ -1,0 +1,2 @@
+// Package evaltest builds expressions and checks their results in tests.
+package evaltest

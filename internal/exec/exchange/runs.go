@@ -1,0 +1,146 @@
+package exchange
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/hashing"
+	"skein/internal/exec/vec"
+)
+
+// Rows that lie in the order of their keys come in runs whose keys differ in none of
+// the bits that an exchange's grain lets count. A run is hashed once, and a long one
+// is copied in one piece.
+
+// keyRun is rows of a batch, one after the other, that go to one partition.
+type keyRun struct {
+	part int32
+	end  int32
+}
+
+const (
+	runSample = 64 // how many rows of a batch tell whether their keys come in runs
+	longRun   = 32 // how many rows are copied faster in one piece than one by one
+)
+
+// findRuns lists the runs of a batch. It returns false where most keys differ from
+// the one before.
+func (r *hashRouter) findRuns(b *columnar.Batch) bool {
+	sample := columnar.Batch{Cols: b.Cols, Len: min(b.Len, runSample)}
+	if b.Sel != nil {
+		sample.Len, sample.Sel = b.Len, b.Sel[:min(len(b.Sel), runSample)]
+	}
+	if !inRuns(r.hasher.Grains(&sample, r.grain)) {
+		return false
+	}
+	v := b.Cols[r.hasher.Keys[0]]
+	plain := b.Sel == nil && v.Valid == nil && !v.Const
+	switch id := v.Type.ID(); {
+	case plain && id == arrow.INT32:
+		r.runs = listRuns(r.runs[:0], columnar.Values[int32](v)[:b.Len], r.grain, r.place)
+	case plain && id == arrow.INT64:
+		r.runs = listRuns(r.runs[:0], columnar.Values[int64](v)[:b.Len], r.grain, r.place)
+	default:
+		r.runs = listRuns(r.runs[:0], r.hasher.Grains(b, r.grain), 0, r.place)
+	}
+	return true
+}
+
+// listRuns appends the runs of keys, of which so many of the lowest bits do not count.
+func listRuns[T int32 | int64 | uint64](runs []keyRun, keys []T, grain uint, place modulus) []keyRun {
+	for i := 0; i < len(keys); {
+		word := uint64(keys[i]) >> (grain & 63)
+		for i++; i < len(keys) && uint64(keys[i])>>(grain&63) == word; i++ {
+		}
+		part := int32(place.of(hashing.Mix64(word, hashing.PartitionSeed)))
+		if n := len(runs); n > 0 && runs[n-1].part == part {
+			runs[n-1].end = int32(i)
+			continue
+		}
+		runs = append(runs, keyRun{part: part, end: int32(i)})
+	}
+	return runs
+}
+
+// inRuns reports whether most words equal their neighbours.
+func inRuns(words []uint64) bool {
+	changes := 0
+	for i := 1; i < len(words); i++ {
+		if words[i] != words[i-1] {
+			changes++
+		}
+	}
+	return 2*changes < len(words)
+}
+
+// long reports whether the runs of a batch are so long that copying each in one piece
+// is faster. A store compares the dictionary of texts with the last one each time.
+func (r *hashRouter) long(b *columnar.Batch) bool {
+	each := longRun
+	for _, v := range b.Cols {
+		if v.Dict != nil {
+			each += v.Dict.Len
+		}
+	}
+	return b.Sel == nil && each*len(r.runs) <= b.Len
+}
+
+// addRuns gathers the rows of a batch without a selection run by run: one column after
+// the other, for memory is read fastest from front to back.
+func (r *hashRouter) addRuns(f *Fanout, b *columnar.Batch) error {
+	for p := range r.stores {
+		r.gone[p] = f.outputs[p].isGone()
+	}
+	var view columnar.Vector
+	for i, v := range b.Cols {
+		from := 0
+		for _, run := range r.runs {
+			to := int(run.end)
+			if !r.gone[run.part] {
+				v.SliceTo(&view, from, to)
+				if err := r.stores[run.part].Cols[i].Append(&view, nil, to-from); err != nil {
+					return err
+				}
+			}
+			from = to
+		}
+	}
+	from := int32(0)
+	for _, run := range r.runs {
+		r.stores[run.part].CountRows(int(run.end - from))
+		from = run.end
+	}
+	for p := range r.stores {
+		if err := r.settle(f, p, r.gone[p]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// divideRuns sorts the rows of a batch into sel by partition and returns where those
+// of each end.
+func (r *hashRouter) divideRuns(b *columnar.Batch) []int32 {
+	r.sel = vec.Resize(r.sel, b.Rows())
+	clear(r.ends)
+	from := int32(0)
+	for _, run := range r.runs {
+		r.ends[run.part] += run.end - from
+		from = run.end
+	}
+	toStarts(r.ends)
+	from = 0
+	for _, run := range r.runs {
+		to := r.sel[r.ends[run.part]:][:run.end-from]
+		r.ends[run.part] += int32(len(to))
+		if b.Sel != nil {
+			copy(to, b.Sel[from:])
+		} else {
+			for k := range to {
+				to[k] = from + int32(k)
+			}
+		}
+		from = run.end
+	}
+	return r.ends
+}

@@ -1,0 +1,3 @@
+// Package exectest provides in-memory inputs, plan helpers and reference implementations
+// for operator tests.
+package exectest

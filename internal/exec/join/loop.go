@@ -1,0 +1,275 @@
+package join
+
+import (
+	"context"
+
+	"skein/columnar"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/rowstore"
+	"skein/internal/exec/vec"
+	"skein/planner"
+)
+
+// This file is joins without keys, where every pair is a candidate, and what a
+// join emits of single rows rather than of pairs.
+
+// matchProbeBlock pairs the whole probe batch with the next build row.
+func (j *joinOp) matchProbeBlock(ctx context.Context) (*columnar.Batch, error) {
+	b := j.cur.batch
+	row := int32(j.cur.skip)
+	j.cur.skip++
+	if j.cur.skip >= j.build.store.Len() {
+		j.phase = joinRest
+	}
+	if !j.spec.pairs && j.spec.markBuild && j.build.hits.has(row) {
+		return nil, nil
+	}
+	for i, c := range j.build.store.Cols {
+		c.Gather([]int32{row}, j.out.build[i])
+		j.out.buildView[i] = constRow(j.out.build[i], 0, b.Len)
+	}
+	chosen := j.cur.sel
+	if j.residual != nil {
+		block := j.out.candidates(b.Cols, j.out.buildView, b.Len, j.cur.sel)
+		var err error
+		if j.chosen, err = j.quota.Filter(ctx, j.residual, block, j.chosen[:0]); err != nil {
+			return nil, err
+		}
+		if chosen = j.chosen; len(chosen) == 0 {
+			return nil, nil
+		}
+	} else if chosen == nil {
+		j.chosen = vec.AppendRows(j.chosen[:0], nil, b.Len)
+		chosen = j.chosen
+	}
+	if !j.spec.pairs && j.spec.markBuild {
+		j.build.hits.add(row)
+		return nil, nil
+	}
+	for _, i := range chosen {
+		j.pairs.add(i, row)
+	}
+	if err := j.note(); err != nil {
+		return nil, err
+	}
+	if !j.spec.pairs {
+		if !j.cur.dropMatched() {
+			j.phase = joinRest
+		}
+		return nil, nil
+	}
+	return j.out.emit(b.Cols, j.out.buildView, b.Len, chosen), nil
+}
+
+// maxLoopBlocks bounds how many pairs are tried for one batch of output.
+const maxLoopBlocks = 64
+
+// matchBuildBlocks pairs probe rows, one by one, with blocks of the build side,
+// until the output is about full or the batch ends.
+func (j *joinOp) matchBuildBlocks(ctx context.Context) (*columnar.Batch, error) {
+	plain := j.residual == nil && j.spec.pairs && !j.spec.markBuild && !j.spec.markProbe
+	for range maxLoopBlocks {
+		if err := execerr.Canceled(ctx); err != nil {
+			return nil, err
+		}
+		probe := j.cur.row()
+		lo, hi := j.cur.skip, rowstore.BatchEnd(j.build.store.Cols, j.cur.skip, j.build.store.Len())
+		for i, v := range j.cur.batch.Cols {
+			j.out.probe[i] = constRow(v, int(probe), hi-lo)
+		}
+		j.out.viewBuild(j.build.store, lo, hi)
+		if plain {
+			j.advance(hi)
+			return j.out.emit(j.out.probe, j.out.buildView, hi-lo, nil), nil
+		}
+		if err := j.tryBlock(ctx, hi-lo); err != nil {
+			return nil, err
+		}
+		for _, i := range j.chosen {
+			j.pairs.add(probe, int32(lo)+i)
+		}
+		if !j.spec.pairs && j.spec.markProbe && len(j.chosen) > 0 {
+			hi = j.build.store.Len() // the row has a match, so the other blocks do not matter
+		}
+		if j.advance(hi); j.phase == joinRest || j.pairs.len() >= columnar.BatchRows/2 {
+			break
+		}
+	}
+	return j.finish()
+}
+
+// tryBlock chooses the build rows of a block that match the probe row.
+func (j *joinOp) tryBlock(ctx context.Context, n int) (err error) {
+	if j.residual == nil {
+		j.chosen = vec.AppendRows(j.chosen[:0], nil, n)
+		return nil
+	}
+	block := j.out.candidates(j.out.probe, j.out.buildView, n, nil)
+	j.chosen, err = j.quota.Filter(ctx, j.residual, block, j.chosen[:0])
+	return err
+}
+
+// advance moves on to build row next, or to the next probe row.
+func (j *joinOp) advance(next int) {
+	if j.cur.skip = next; next < j.build.store.Len() {
+		return
+	}
+	if j.cur.nextRow(); j.cur.at >= j.cur.count {
+		j.phase = joinRest
+	}
+}
+
+// restOf emits the rows of a probe batch that are chosen by whether they have a
+// match.
+func (j *joinOp) restOf(ctx context.Context, b *columnar.Batch) (*columnar.Batch, error) {
+	if j.nullable != nil {
+		if err := j.compareNulls(ctx, b); err != nil {
+			return nil, err
+		}
+	}
+	if !j.spec.markProbe {
+		return nil, nil
+	}
+	if j.spec.kind == planner.MarkJoin {
+		return j.markBatch(b), nil
+	}
+	want := j.spec.kind == planner.SemiJoin
+	j.rest = j.rest[:0]
+	for i := range b.Rows() {
+		if row := vec.RowAt(b.Sel, i); j.cur.matched[row] == want {
+			j.rest = append(j.rest, int32(row))
+		}
+	}
+	switch {
+	case len(j.rest) == 0:
+		return nil, nil
+	case j.spec.keepProbe:
+		return j.out.emit(b.Cols, j.out.nullBuild, b.Len, j.rest), nil
+	}
+	return j.out.emit(b.Cols, nil, b.Len, j.rest), nil
+}
+
+// markBatch emits a probe batch with the value of its rows' marks.
+func (j *joinOp) markBatch(b *columnar.Batch) *columnar.Batch {
+	v := j.out.resetMark(b.Len)
+	nullable := j.nullable == nil && len(j.spec.strictProbe) > 0 && j.build.store.Len() > 0
+	for i := range b.Rows() {
+		row := vec.RowAt(b.Sel, i)
+		switch {
+		case j.cur.matched[row]:
+			v.Data[row] = 1
+		case j.nullable != nil && j.cur.maybe[row],
+			nullable && (len(j.build.nulls) > 0 || b.Cols[j.spec.strictProbe[0]].IsNull(row)):
+			vec.SetNull(v, row)
+		}
+	}
+	return j.out.emitMarked(b.Cols, b.Len, b.Sel)
+}
+
+// compareNulls finds the left rows of a mark join whose comparison with some
+// right row is NULL, among the pairs that have a null in a key: those of probe
+// rows with one, and those of other probe rows with the build side's.
+func (j *joinOp) compareNulls(ctx context.Context, b *columnar.Batch) error {
+	if j.spec.markProbe {
+		j.cur.maybe = vec.Resize(j.cur.maybe, b.Len)
+		clear(j.cur.maybe)
+	}
+	j.pairs.truncate(0)
+	for i := range b.Rows() {
+		row := int32(vec.RowAt(b.Sel, i))
+		if j.spec.markProbe && j.cur.matched[row] {
+			continue
+		}
+		n, all := len(j.build.nulls), false
+		for _, k := range j.spec.strictProbe {
+			if b.Cols[k].IsNull(int(row)) {
+				n, all = j.build.store.Len(), true
+			}
+		}
+		for k := range n {
+			other := int32(k)
+			if !all {
+				other = j.build.nulls[k]
+			}
+			if !j.spec.markProbe && (j.build.hits.has(other) || j.build.maybe.has(other)) {
+				continue
+			}
+			j.pairs.add(row, other)
+			if j.pairs.len() == columnar.BatchRows {
+				if err := j.noteNulls(ctx); err != nil {
+					return err
+				}
+				if j.spec.markProbe && j.cur.maybe[row] {
+					break
+				}
+			}
+		}
+	}
+	return j.noteNulls(ctx)
+}
+
+func (j *joinOp) noteNulls(ctx context.Context) error {
+	if err := execerr.Canceled(ctx); err != nil {
+		return err
+	}
+	if j.pairs.len() == 0 {
+		return nil
+	}
+	if err := j.filterPairs(ctx, j.nullable); err != nil {
+		return err
+	}
+	for i, row := range j.pairs.probe {
+		if j.spec.markProbe {
+			j.cur.maybe[row] = true
+		} else {
+			j.build.maybe.add(j.pairs.build[i])
+		}
+	}
+	j.pairs.truncate(0)
+	return nil
+}
+
+// tail emits, once all parts have read their inputs, the build rows that are
+// chosen by whether they have a match.
+func (j *joinOp) tail() *columnar.Batch {
+	side := j.build
+	j.rest = j.rest[:0]
+	want := j.spec.kind == planner.SemiJoin
+	for ; int(j.tailAt) < side.store.Len() && len(j.rest) < columnar.BatchRows; j.tailAt++ {
+		if j.spec.kind == planner.MarkJoin || side.hits.has(j.tailAt) == want {
+			j.rest = append(j.rest, j.tailAt)
+		}
+	}
+	if len(j.rest) == 0 {
+		j.phase = joinDone
+		return nil
+	}
+	if n := len(rowstore.BatchRows(side.store.Cols, j.rest)); n < len(j.rest) {
+		j.tailAt, j.rest = j.rest[n], j.rest[:n]
+	}
+	side.store.Gather(j.rest, j.out.build)
+	switch {
+	case j.spec.pairs:
+		return j.out.emit(j.out.nullProbe, j.out.build, len(j.rest), nil)
+	case j.spec.kind != planner.MarkJoin:
+		return j.out.emit(nil, j.out.build, len(j.rest), nil)
+	}
+	return j.tailMarks()
+}
+
+// tailMarks adds the marks to the build rows of the final pass.
+func (j *joinOp) tailMarks() *columnar.Batch {
+	side := j.build
+	v := j.out.resetMark(len(j.rest))
+	simple := j.nullable == nil && len(j.spec.strictBuild) > 0 && side.probedRows.Load()
+	for i, row := range j.rest {
+		switch {
+		case side.hits.has(row):
+			v.Data[i] = 1
+		case j.nullable != nil && side.maybe.has(row),
+			simple && (side.probedNull.Load() || j.out.build[j.spec.strictBuild[0]].IsNull(i)):
+			vec.SetNull(v, i)
+		}
+	}
+	return j.out.emitMarked(j.out.build, len(j.rest), nil)
+}

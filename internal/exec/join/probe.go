@@ -1,0 +1,379 @@
+package join
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/eval"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/hashing"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/operator"
+	"skein/internal/exec/rowstore"
+	"skein/internal/exec/vec"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// joinOp is one probing part of a join: it looks its input's rows up in the
+// shared build side and emits what the kind of join asks for, at most about
+// BatchRows rows at a time.
+type joinOp struct {
+	spec     *joinSpec
+	build    *buildSide
+	probe    operator.Operator
+	coder    *hashing.KeyEncoder // nil without keys
+	residual *eval.Evaluator
+	nullable *eval.Evaluator
+	quota    kernel.TextQuota // of both
+	phase    joinPhase
+	closed   bool
+
+	cur    probeState
+	pairs  pairList
+	out    outputBuffers
+	chosen []int32 // scratch: rows that a condition accepted
+	rest   []int32 // scratch: rows that are emitted without a partner
+
+	tailAt    int32             // build row that the final pass has come to
+	partition int               // spilled partition being joined
+	sub       operator.Operator // its join
+}
+
+// joinPhase is what a joinOp does next.
+type joinPhase uint8
+
+const (
+	joinStart   joinPhase = iota
+	joinFetch             // take a probe batch
+	joinMatch             // pair its rows
+	joinRest              // emit its rows that are chosen by their matches
+	joinTail              // emit build rows that are chosen by their matches
+	joinDivert            // write the probe input to the spilled partitions
+	joinSpilled           // join the spilled partitions
+	joinDone
+)
+
+// prepare compiles what the part needs for itself.
+func (j *joinOp) prepare() error {
+	var err error
+	if len(j.spec.probeKeys) > 0 {
+		if j.coder, err = hashing.NewKeyEncoder(j.spec.probeKeys, j.spec.keyTypes, j.build.seed); err != nil {
+			return err
+		}
+	}
+	if j.spec.residual != nil {
+		if j.residual, err = eval.Compile(j.spec.residual, j.spec.pairSchema); err != nil {
+			return err
+		}
+	}
+	if j.spec.nullable != nil {
+		if j.nullable, err = eval.Compile(j.spec.nullable, j.spec.pairSchema); err != nil {
+			return err
+		}
+	}
+	j.quota.Budget = j.build.env.Budget
+	eval.SetQuota(&j.quota, j.residual, j.nullable)
+	// The build side's columns are gathered from its store; rejecting what it
+	// cannot hold now spares a failure in the middle of the query.
+	if _, err := rowstore.New(j.build.input.Schema(), &mem.Account{}); err != nil {
+		return err
+	}
+	j.out = newOutputBuffers(j.probe.Schema(), j.build.input.Schema(), j.spec)
+	return nil
+}
+
+func (j *joinOp) Schema() *arrow.Schema { return j.spec.schema }
+
+func (j *joinOp) Close() error {
+	if j.closed {
+		return nil
+	}
+	j.closed = true
+	j.quota.Close()
+	var err error
+	if j.sub != nil {
+		err = j.sub.Close()
+	}
+	if e := j.probe.Close(); err == nil {
+		err = e
+	}
+	if e := j.build.release(); err == nil {
+		err = e
+	}
+	return err
+}
+
+func (j *joinOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	for j.phase != joinDone {
+		if err := execerr.Canceled(ctx); err != nil {
+			return nil, err
+		}
+		if j.pairs.unsent > 0 {
+			return j.assemble(), nil
+		}
+		var out *columnar.Batch
+		var err error
+		switch j.phase {
+		case joinStart:
+			err = j.start(ctx)
+		case joinFetch:
+			err = j.fetch(ctx)
+		case joinMatch:
+			out, err = j.match(ctx)
+		case joinRest:
+			out, err = j.restOf(ctx, j.cur.batch)
+			j.cur.batch, j.phase = nil, joinFetch
+		case joinTail:
+			out, err = j.tail(), nil
+		case joinDivert:
+			err = j.divert(ctx)
+		case joinSpilled:
+			out, err = j.joinPartitions(ctx)
+		}
+		if out != nil || err != nil {
+			return out, err
+		}
+	}
+	return nil, nil
+}
+
+func (j *joinOp) start(ctx context.Context) error {
+	if err := j.build.await(ctx); err != nil {
+		return err
+	}
+	if j.coder != nil && j.build.spill == nil {
+		dense := hashing.IsDense(j.build.table)
+		j.coder.SkipHashes(dense)
+	}
+	switch {
+	case j.build.spill != nil:
+		j.phase = joinDivert
+	case j.build.store.Len() == 0 && !j.spec.markProbe:
+		// Nothing can come of any probe row. Whoever sends them need not wait for what
+		// this part looks for.
+		j.phase = joinDone
+		return j.probe.Close()
+	default:
+		j.phase = joinFetch
+	}
+	return nil
+}
+
+// fetch takes the next probe batch and looks its keys up.
+func (j *joinOp) fetch(ctx context.Context) error {
+	b, err := j.probe.Next(ctx)
+	if err != nil {
+		return err
+	}
+	if b == nil {
+		j.phase = joinDone
+		if j.build.endProbe() && j.spec.markBuild {
+			j.phase = joinTail
+		}
+		return nil
+	}
+	rows := b.Rows()
+	if rows == 0 {
+		return nil
+	}
+	j.cur.load(b, j.spec)
+	if j.spec.kind == planner.MarkJoin && j.spec.buildLeft {
+		j.build.probedRows.Store(true)
+		if j.cur.count < rows {
+			j.build.probedNull.Store(true)
+		}
+	}
+	j.phase = joinRest
+	if j.cur.count == 0 || j.build.store.Len() == 0 {
+		return nil
+	}
+	j.phase = joinMatch
+	j.cur.byBuild = j.coder == nil && j.build.store.Len() > j.cur.count
+	if j.coder != nil {
+		j.cur.lookUp(j.coder, j.build.table)
+	}
+	return nil
+}
+
+// match pairs the next rows of the probe batch.
+func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
+	j.pairs.truncate(0)
+	switch {
+	case j.cur.byBuild:
+		return j.matchBuildBlocks(ctx)
+	case j.coder == nil:
+		return j.matchProbeBlock(ctx)
+	case !j.spec.pairs && j.residual == nil:
+		j.matchKeys()
+	case j.build.starts == nil:
+		j.matchUnique()
+	case !j.spec.pairs && j.spec.markProbe:
+		return nil, j.matchAny(ctx)
+	case !j.spec.pairs:
+		j.matchOpen()
+	default:
+		j.matchChains()
+	}
+	if j.cur.at >= j.cur.count {
+		j.phase = joinRest // the batch itself stays valid until probe.Next
+	}
+	return j.settle(ctx)
+}
+
+// matchKeys notes which rows have a match where nothing else is asked for.
+func (j *joinOp) matchKeys() {
+	var one [1]int32
+	for i, id := range j.cur.ids[:j.cur.count] {
+		switch {
+		case id < 0:
+		case j.spec.markProbe:
+			j.cur.matched[vec.RowAt(j.cur.sel, i)] = true
+		default:
+			for _, row := range j.build.matches(id, &one) {
+				if j.build.hits.add(row) {
+					break // whoever added the first row of a key adds all of them
+				}
+			}
+		}
+	}
+	j.cur.at = j.cur.count
+}
+
+// matchUnique pairs rows with the one build row of their key.
+func (j *joinOp) matchUnique() {
+	for i, id := range j.cur.ids[:j.cur.count] {
+		if id >= 0 {
+			j.pairs.add(int32(vec.RowAt(j.cur.sel, i)), id)
+		}
+	}
+	j.cur.at = j.cur.count
+}
+
+func (j *joinOp) matchChains() {
+	starts := j.build.starts
+	for ; j.cur.at < j.cur.count; j.cur.nextRow() {
+		id := j.cur.ids[j.cur.at]
+		if id < 0 {
+			continue
+		}
+		if !j.pair(j.build.rows[starts[id]:starts[id+1]]) {
+			return
+		}
+	}
+}
+
+// pair pairs the row at j.cur.at with build rows after the first j.cur.skip of them. It
+// returns false when the output is full before the end.
+func (j *joinOp) pair(rows []int32) bool {
+	rows = rows[j.cur.skip:]
+	room := columnar.BatchRows - j.pairs.len()
+	full := len(rows) > room
+	if full {
+		rows = rows[:room]
+	}
+	j.pairs.addAll(j.cur.row(), rows)
+	j.cur.skip += len(rows)
+	return !full
+}
+
+// settle drops the pairs that the residual refuses and emits the others.
+func (j *joinOp) settle(ctx context.Context) (*columnar.Batch, error) {
+	if j.pairs.len() == 0 {
+		return nil, nil
+	}
+	if j.residual != nil {
+		if err := j.filterPairs(ctx, j.residual); err != nil {
+			return nil, err
+		}
+	}
+	return j.finish()
+}
+
+// pairsFrom returns the collected pairs from one on, as many as make a batch.
+func (j *joinOp) pairsFrom(from int) (probe, build []int32) {
+	probe, build = j.pairs.probe[from:], j.pairs.build[from:]
+	repeats := j.coder == nil || j.build.starts != nil || j.nullable != nil
+	n := vec.Fit(len(probe), vec.BatchBytes, func(k int) int {
+		size := k * j.build.widest
+		if size > vec.BatchBytes/2 {
+			size = rowstore.StoredBytes(j.build.store.Cols, build[:k])
+		}
+		if repeats { // otherwise the probe rows are part of one batch
+			size += vec.RowsBytes(j.cur.batch.Cols, probe[:k])
+		}
+		return size
+	})
+	return probe[:n], build[:n]
+}
+
+// filterPairs keeps the collected pairs that a condition accepts.
+func (j *joinOp) filterPairs(ctx context.Context, condition *eval.Evaluator) error {
+	kept := 0
+	for from := 0; from < j.pairs.len(); {
+		probeRows, buildRows := j.pairsFrom(from)
+		from += len(probeRows)
+		block := j.out.gatherCandidates(j.cur.batch, probeRows, j.build.store, buildRows)
+		var err error
+		if j.chosen, err = j.quota.Filter(ctx, condition, block, j.chosen[:0]); err != nil {
+			return err
+		}
+		for _, i := range j.chosen {
+			j.pairs.probe[kept], j.pairs.build[kept] = probeRows[i], buildRows[i]
+			kept++
+		}
+	}
+	j.pairs.truncate(kept)
+	return nil
+}
+
+// finish notes the collected pairs, which match, and emits them.
+func (j *joinOp) finish() (*columnar.Batch, error) {
+	if j.pairs.len() == 0 {
+		return nil, nil
+	}
+	if err := j.note(); err != nil || !j.spec.pairs {
+		return nil, err
+	}
+	j.pairs.unsent = j.pairs.len()
+	return j.assemble(), nil
+}
+
+// note remembers which rows have a match.
+func (j *joinOp) note() error {
+	if j.spec.markProbe {
+		twice := false
+		for _, row := range j.pairs.probe {
+			twice = twice || j.cur.matched[row]
+			j.cur.matched[row] = true
+		}
+		if twice && j.spec.single && !j.spec.buildLeft {
+			return tooManyRows()
+		}
+	}
+	if j.spec.markBuild {
+		twice := false
+		for _, row := range j.pairs.build {
+			twice = j.build.hits.add(row) || twice
+		}
+		if twice && j.spec.single && j.spec.buildLeft {
+			return tooManyRows()
+		}
+	}
+	return nil
+}
+
+func tooManyRows() error {
+	return sqlstate.New(sqlstate.CardinalityViolation, "more than one row returned by a subquery used as an expression").
+		WithHint("Make the subquery return one row: add a condition, an aggregate or LIMIT 1.")
+}
+
+// assemble makes the next output batch of the collected pairs.
+func (j *joinOp) assemble() *columnar.Batch {
+	probeRows, buildRows := j.pairsFrom(j.pairs.len() - j.pairs.unsent)
+	j.pairs.unsent -= len(probeRows)
+	return j.out.gatherPairs(j.cur.batch, probeRows, j.build.store, buildRows)
+}

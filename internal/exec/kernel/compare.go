@@ -1,0 +1,500 @@
+package kernel
+
+import (
+	"bytes"
+	"math"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/i128"
+	"skein/internal/exec/vec"
+)
+
+// Comparison is one of the six comparison operators.
+type Comparison uint8
+
+// The comparisons =, <>, <, <=, > and >=.
+const (
+	EQ Comparison = iota
+	NE
+	LT
+	LE
+	GT
+	GE
+)
+
+// ComparisonOf returns the comparison with the given operator symbol, or false if there
+// is none.
+func ComparisonOf(name string) (Comparison, bool) {
+	switch name {
+	case "=":
+		return EQ, true
+	case "<>":
+		return NE, true
+	case "<":
+		return LT, true
+	case "<=":
+		return LE, true
+	case ">":
+		return GT, true
+	case ">=":
+		return GE, true
+	}
+	return 0, false
+}
+
+// Flip returns the equivalent comparison for swapped operands.
+func (c Comparison) Flip() Comparison {
+	switch c {
+	case LT:
+		return GT
+	case LE:
+		return GE
+	case GT:
+		return LT
+	case GE:
+		return LE
+	}
+	return c
+}
+
+// holds tells whether the operator accepts a three-way result.
+func (c Comparison) holds(order int) bool {
+	switch c {
+	case EQ:
+		return order == 0
+	case NE:
+		return order != 0
+	case LT:
+		return order < 0
+	case LE:
+		return order <= 0
+	case GT:
+		return order > 0
+	}
+	return order >= 0
+}
+
+// Comparer compares the two arguments of a frame. It ignores their validity, so the
+// caller must handle NULLs.
+type Comparer interface {
+	Values(f *Frame, out []byte)          // writes 0 or 1 for each row
+	Select(f *Frame, dst []int32) []int32 // appends the selected rows that satisfy the comparison
+}
+
+// BoolToInt returns 1 for true and 0 for false. It compiles without a branch.
+func BoolToInt(b bool) int {
+	var x int
+	if b {
+		x = 1
+	}
+	return x
+}
+
+// BoolToByte returns 1 for true and 0 for false.
+func BoolToByte(b bool) byte {
+	var x byte
+	if b {
+		x = 1
+	}
+	return x
+}
+
+type number interface {
+	~uint8 | ~int16 | ~int32 | ~int64 | ~float32 | ~float64
+}
+
+// valuesConst compares a column with one value. Greater is spelled as not
+// less-or-equal so that NaN sorts above every number, as PostgreSQL has it;
+// c itself must not be NaN.
+func valuesConst[T number](op Comparison, a []T, c T, out []byte) {
+	out = out[:len(a)]
+	switch op {
+	case EQ:
+		for i, x := range a {
+			out[i] = BoolToByte(x == c)
+		}
+	case NE:
+		for i, x := range a {
+			out[i] = BoolToByte(x != c)
+		}
+	case LT:
+		for i, x := range a {
+			out[i] = BoolToByte(x < c)
+		}
+	case LE:
+		for i, x := range a {
+			out[i] = BoolToByte(x <= c)
+		}
+	case GT:
+		for i, x := range a {
+			out[i] = BoolToByte(!(x <= c))
+		}
+	case GE:
+		for i, x := range a {
+			out[i] = BoolToByte(!(x < c))
+		}
+	}
+}
+
+func valuesPair[T number](op Comparison, a, b []T, out []byte) {
+	if op == GT || op == GE {
+		a, b, op = b, a, op.Flip()
+	}
+	b, out = b[:len(a)], out[:len(a)]
+	switch op {
+	case EQ:
+		for i, x := range a {
+			out[i] = BoolToByte(x == b[i])
+		}
+	case NE:
+		for i, x := range a {
+			out[i] = BoolToByte(x != b[i])
+		}
+	case LT:
+		for i, x := range a {
+			out[i] = BoolToByte(x < b[i])
+		}
+	case LE:
+		for i, x := range a {
+			out[i] = BoolToByte(x <= b[i])
+		}
+	}
+}
+
+// chooseAll appends the rows of a whole column that compare true with c.
+func chooseAll[T number](op Comparison, a []T, c T, dst []int32) []int32 {
+	base := len(dst)
+	dst = vec.Extend(dst, len(a))
+	out := dst[base : base+len(a)]
+	k := 0
+	switch op {
+	case EQ:
+		for i, x := range a {
+			out[k] = int32(i)
+			k += BoolToInt(x == c)
+		}
+	case NE:
+		for i, x := range a {
+			out[k] = int32(i)
+			k += BoolToInt(x != c)
+		}
+	case LT:
+		for i, x := range a {
+			out[k] = int32(i)
+			k += BoolToInt(x < c)
+		}
+	case LE:
+		for i, x := range a {
+			out[k] = int32(i)
+			k += BoolToInt(x <= c)
+		}
+	case GT:
+		for i, x := range a {
+			out[k] = int32(i)
+			k += BoolToInt(!(x <= c))
+		}
+	case GE:
+		for i, x := range a {
+			out[k] = int32(i)
+			k += BoolToInt(!(x < c))
+		}
+	}
+	return dst[:base+k]
+}
+
+// chooseSome is chooseAll over selected rows.
+func chooseSome[T number](op Comparison, a []T, c T, sel, dst []int32) []int32 {
+	base := len(dst)
+	dst = vec.Extend(dst, len(sel))
+	out := dst[base : base+len(sel)]
+	k := 0
+	switch op {
+	case EQ:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(a[i] == c)
+		}
+	case NE:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(a[i] != c)
+		}
+	case LT:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(a[i] < c)
+		}
+	case LE:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(a[i] <= c)
+		}
+	case GT:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(!(a[i] <= c))
+		}
+	case GE:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(!(a[i] < c))
+		}
+	}
+	return dst[:base+k]
+}
+
+// choosePair appends the rows where a and b compare true.
+func choosePair[T number](op Comparison, a, b []T, sel, dst []int32) []int32 {
+	if op == GT || op == GE {
+		a, b, op = b, a, op.Flip()
+	}
+	base, n := len(dst), len(a)
+	if sel != nil {
+		n = len(sel)
+	}
+	dst = vec.Extend(dst, n)
+	out := dst[base : base+n]
+	k := 0
+	if sel == nil {
+		b := b[:len(a)]
+		switch op {
+		case LT:
+			for i, x := range a {
+				out[k] = int32(i)
+				k += BoolToInt(x < b[i])
+			}
+		case LE:
+			for i, x := range a {
+				out[k] = int32(i)
+				k += BoolToInt(x <= b[i])
+			}
+		case EQ:
+			for i, x := range a {
+				out[k] = int32(i)
+				k += BoolToInt(x == b[i])
+			}
+		case NE:
+			for i, x := range a {
+				out[k] = int32(i)
+				k += BoolToInt(x != b[i])
+			}
+		}
+		return dst[:base+k]
+	}
+	switch op {
+	case LT:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(a[i] < b[i])
+		}
+	case LE:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(a[i] <= b[i])
+		}
+	case EQ:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(a[i] == b[i])
+		}
+	case NE:
+		for _, i := range sel {
+			out[k] = i
+			k += BoolToInt(a[i] != b[i])
+		}
+	}
+	return dst[:base+k]
+}
+
+// numberComparer compares values that are stored as T.
+type numberComparer[T number] struct {
+	op   Comparison
+	a, b operand[T]
+}
+
+// constOperand finds a constant that is not NaN: the other column, the
+// operator for "column op constant", and the constant.
+func (c *numberComparer[T]) constOperand(f *Frame) (col []T, op Comparison, value T, ok bool) {
+	x, y, op := f.Args[0], f.Args[1], c.op
+	if x.Const {
+		x, y, op = y, x, op.Flip()
+	}
+	if !y.Const || x.Const {
+		return nil, op, value, false
+	}
+	value = columnar.Values[T](y)[0]
+	return columnar.Values[T](x)[:f.N], op, value, value == value
+}
+
+func (c *numberComparer[T]) Values(f *Frame, out []byte) {
+	if col, op, v, ok := c.constOperand(f); ok {
+		valuesConst(op, col, v, out)
+		return
+	}
+	valuesPair(c.op, c.a.of(f.Args[0], f.N, nil), c.b.of(f.Args[1], f.N, nil), out)
+}
+
+func (c *numberComparer[T]) Select(f *Frame, dst []int32) []int32 {
+	if col, op, v, ok := c.constOperand(f); ok {
+		if f.Sel == nil {
+			return chooseAll(op, col, v, dst)
+		}
+		return chooseSome(op, col, v, f.Sel, dst)
+	}
+	return choosePair(c.op, c.a.of(f.Args[0], f.N, nil), c.b.of(f.Args[1], f.N, nil), f.Sel, dst)
+}
+
+// FloatKey maps doubles to integers of the same order: both zeros are equal,
+// and all NaNs are equal and above infinity.
+func FloatKey(x float64) int64 {
+	switch {
+	case x != x:
+		return math.MaxInt64
+	case x == 0:
+		return 0
+	}
+	b := int64(math.Float64bits(x))
+	return b ^ (b>>63)&math.MaxInt64
+}
+
+// floatComparer compares columns of real or double pairwise; with a constant
+// it leaves the work to numberComparer.
+type floatComparer[T Float] struct {
+	direct numberComparer[T]
+	keys   [2][]int64
+}
+
+func (c *floatComparer[T]) prepare(f *Frame) (a, b []int64) {
+	for k := range c.keys {
+		v := f.Args[k]
+		in, mask := columnar.Values[T](v), RowMask(v)
+		c.keys[k] = Sized(c.keys[k], f.N)
+		for i := range c.keys[k] {
+			c.keys[k][i] = FloatKey(float64(in[i&mask]))
+		}
+	}
+	return c.keys[0], c.keys[1]
+}
+
+func (c *floatComparer[T]) Values(f *Frame, out []byte) {
+	if _, _, _, ok := c.direct.constOperand(f); ok {
+		c.direct.Values(f, out)
+		return
+	}
+	a, b := c.prepare(f)
+	valuesPair(c.direct.op, a, b, out)
+}
+
+func (c *floatComparer[T]) Select(f *Frame, dst []int32) []int32 {
+	if _, _, _, ok := c.direct.constOperand(f); ok {
+		return c.direct.Select(f, dst)
+	}
+	a, b := c.prepare(f)
+	return choosePair(c.direct.op, a, b, f.Sel, dst)
+}
+
+// orderComparer compares through a three-way function of the row.
+type orderComparer struct {
+	op    Comparison
+	order func(f *Frame) func(i int) int
+}
+
+func (c *orderComparer) Values(f *Frame, out []byte) {
+	order := c.order(f)
+	if f.Sel == nil {
+		for i := range f.N {
+			out[i] = BoolToByte(c.op.holds(order(i)))
+		}
+		return
+	}
+	for _, i := range f.Sel {
+		out[i] = BoolToByte(c.op.holds(order(int(i))))
+	}
+}
+
+func (c *orderComparer) Select(f *Frame, dst []int32) []int32 {
+	order := c.order(f)
+	if f.Sel == nil {
+		for i := range f.N {
+			if c.op.holds(order(i)) {
+				dst = append(dst, int32(i))
+			}
+		}
+		return dst
+	}
+	for _, i := range f.Sel {
+		if c.op.holds(order(int(i))) {
+			dst = append(dst, i)
+		}
+	}
+	return dst
+}
+
+// textOrder compares utf8, binary and dictionary columns bytewise.
+func textOrder(f *Frame) func(i int) int {
+	a, b := f.Args[0], f.Args[1]
+	if b.Const {
+		c := b.BytesAt(0)
+		return func(i int) int { return bytes.Compare(a.BytesAt(i), c) }
+	}
+	return func(i int) int { return bytes.Compare(a.BytesAt(i), b.BytesAt(i)) }
+}
+
+// fixedBytesOrder compares 16-byte values such as uuids bytewise.
+func fixedBytesOrder(f *Frame) func(i int) int {
+	a, b := f.Args[0], f.Args[1]
+	ma, mb := RowMask(a), RowMask(b)
+	return func(i int) int {
+		j, k := i&ma*16, i&mb*16
+		return bytes.Compare(a.Data[j:j+16], b.Data[k:k+16])
+	}
+}
+
+// IntervalKey orders intervals as PostgreSQL does: a month is 30 days and a day
+// 24 hours.
+func IntervalKey(x arrow.MonthDayNanoInterval) i128.Int {
+	days := int64(x.Months)*30 + int64(x.Days)
+	return i128.Mul64(days, 86_400_000_000_000).Add(i128.From64(x.Nanoseconds))
+}
+
+func intervalOrder(f *Frame) func(i int) int {
+	a, b := f.Args[0], f.Args[1]
+	return func(i int) int {
+		return IntervalKey(At[arrow.MonthDayNanoInterval](a, i)).Cmp(IntervalKey(At[arrow.MonthDayNanoInterval](b, i)))
+	}
+}
+
+// NewComparer returns the comparer for a pair of physical types, nil when the
+// types cannot be compared.
+func NewComparer(op Comparison, site *CallSite) Comparer {
+	a, b := site.Args[0], site.Args[1]
+	if _, s1, ok := DecimalParts(a); ok {
+		return decimalComparer(op, site, s1)
+	}
+	if a.ID() != b.ID() {
+		return nil
+	}
+	switch a.ID() {
+	case arrow.BOOL:
+		return &numberComparer[uint8]{op: op}
+	case arrow.INT16:
+		return &numberComparer[int16]{op: op}
+	case arrow.INT32, arrow.DATE32:
+		return &numberComparer[int32]{op: op}
+	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP:
+		return &numberComparer[int64]{op: op}
+	case arrow.FLOAT32:
+		return &floatComparer[float32]{direct: numberComparer[float32]{op: op}}
+	case arrow.FLOAT64:
+		return &floatComparer[float64]{direct: numberComparer[float64]{op: op}}
+	case arrow.STRING, arrow.BINARY:
+		return &orderComparer{op: op, order: textOrder}
+	case arrow.FIXED_SIZE_BINARY:
+		return &orderComparer{op: op, order: fixedBytesOrder}
+	case arrow.INTERVAL_MONTH_DAY_NANO:
+		return &orderComparer{op: op, order: intervalOrder}
+	}
+	return nil
+}

@@ -1,0 +1,354 @@
+package kernel
+
+import (
+	"math/big"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/i128"
+	"skein/sqlstate"
+)
+
+// DecimalParts returns precision and scale of a decimal type, physical or not.
+func DecimalParts(dt arrow.DataType) (precision, scale int, ok bool) {
+	switch t := dt.(type) {
+	case *arrow.Decimal64Type:
+		return int(t.Precision), int(t.Scale), true
+	case *arrow.Decimal128Type:
+		return int(t.Precision), int(t.Scale), true
+	}
+	return 0, 0, false
+}
+
+// DecimalRangeError returns the overflow error for a decimal type.
+func DecimalRangeError(precision, scale int) error {
+	return sqlstate.New(sqlstate.NumericOutOfRange, "numeric field overflow").
+		WithDetail("A field with precision %d, scale %d must round to an absolute value less than 10^%d.", precision, scale, precision-scale)
+}
+
+// InPrecision reports |x| < 10^precision.
+func InPrecision(x i128.Int, precision int) bool {
+	limit := i128.Pow10[min(precision, 38)]
+	return x.Less(limit) && limit.Neg().Less(x)
+}
+
+// wideOperand reads a decimal of either width as 128-bit values.
+type wideOperand struct {
+	narrow operand[int64]
+	wide   operand[i128.Int]
+	buf    []i128.Int
+}
+
+func (o *wideOperand) of(v *columnar.Vector, n int, rows []int32) []i128.Int {
+	if v.Type.ID() == arrow.DECIMAL128 {
+		return o.wide.of(v, n, rows)
+	}
+	in := o.narrow.of(v, n, rows)
+	o.buf = Sized(o.buf, len(in))
+	for i, x := range in {
+		o.buf[i] = i128.From64(x)
+	}
+	return o.buf
+}
+
+// WideBinary returns a kernel that applies fn to two decimals, widened to 128 bits.
+func WideBinary(fn func(a, b i128.Int) (i128.Int, error)) Func {
+	var oa, ob wideOperand
+	return func(f *Frame) error {
+		a, b := oa.of(f.Args[0], f.N, nil), ob.of(f.Args[1], f.N, nil)
+		if f.Out.Type.ID() == arrow.DECIMAL64 {
+			out := FixedOut[int64](f)
+			return f.Each(func(i int) error {
+				r, err := fn(a[i], b[i])
+				out[i] = int64(r.Lo)
+				return err
+			})
+		}
+		out := FixedOut[i128.Int](f)
+		return f.Each(func(i int) (err error) {
+			out[i], err = fn(a[i], b[i])
+			return err
+		})
+	}
+}
+
+// DecimalArith makes the kernel of + - * / % over decimals.
+func DecimalArith(op string, site *CallSite) (Func, error) {
+	_, s1, _ := DecimalParts(site.Args[0])
+	_, s2, _ := DecimalParts(site.Args[1])
+	p, s, ok := DecimalParts(site.Result)
+	if !ok {
+		return nil, execerr.Internalf("operator %s over decimals yields %s", op, site.Result)
+	}
+	switch op {
+	case "+", "-":
+		return decimalSum(op == "-", site, s-s1, s-s2, p, s), nil
+	case "*":
+		return decimalProduct(site, p, s), nil
+	case "/":
+		return decimalQuotient(s+s2-s1, p, s)
+	case "%":
+		return decimalModulo(max(s1, s2)-s1, max(s1, s2)-s2, p, s), nil
+	}
+	return nil, execerr.Internalf("no decimal operator %s", op)
+}
+
+// IsDecimal64 reports whether dt is a decimal stored in 64 bits.
+func IsDecimal64(dt arrow.DataType) bool { return dt.ID() == arrow.DECIMAL64 }
+
+// decimalSum adds values scaled up by 10^k1 and 10^k2. Within 18 digits of the
+// result nothing can overflow; in 128 bits only a capped precision can.
+func decimalSum(minus bool, site *CallSite, k1, k2, p, s int) Func {
+	if IsDecimal64(site.Result) && IsDecimal64(site.Args[0]) && IsDecimal64(site.Args[1]) {
+		m1, m2 := i128.Pow10Int64[k1], i128.Pow10Int64[k2]
+		if minus {
+			m2 = -m2
+		}
+		return binaryLoop(shortSumLoop(m1, m2), func(_, _ int64) error { return nil })
+	}
+	return WideBinary(func(a, b i128.Int) (i128.Int, error) {
+		x, ok1 := a.Mul(i128.Pow10[k1])
+		y, ok2 := b.Mul(i128.Pow10[k2])
+		if minus {
+			y = y.Neg()
+		}
+		r := x.Add(y)
+		if !ok1 || !ok2 || !InPrecision(r, p) {
+			return r, DecimalRangeError(p, s)
+		}
+		return r, nil
+	})
+}
+
+func shortSumLoop(m1, m2 int64) func(a, b, out []int64) bool {
+	if m1 == 1 && m2 == -1 {
+		return func(a, b, out []int64) bool {
+			b, out = b[:len(a)], out[:len(a)]
+			for i, x := range a {
+				out[i] = x - b[i]
+			}
+			return false
+		}
+	}
+	return func(a, b, out []int64) bool {
+		b, out = b[:len(a)], out[:len(a)]
+		for i, x := range a {
+			out[i] = x*m1 + b[i]*m2
+		}
+		return false
+	}
+}
+
+// decimalProduct multiplies the unscaled values.
+func decimalProduct(site *CallSite, p, s int) Func {
+	p1, _, _ := DecimalParts(site.Args[0])
+	p2, _, _ := DecimalParts(site.Args[1])
+	short1, short2 := IsDecimal64(site.Args[0]), IsDecimal64(site.Args[1])
+	never64 := func(_, _ int64) error { return nil }
+	switch {
+	case short1 && short2 && IsDecimal64(site.Result):
+		return binaryLoop(func(a, b, out []int64) bool {
+			b, out = b[:len(a)], out[:len(a)]
+			for i, x := range a {
+				out[i] = x * b[i]
+			}
+			return false
+		}, never64)
+	case short1 && short2: // 36 digits at most: cannot overflow
+		return binaryLoop(func(a, b []int64, out []i128.Int) bool {
+			b, out = b[:len(a)], out[:len(a)]
+			for i, x := range a {
+				out[i] = i128.Mul64(x, b[i])
+			}
+			return false
+		}, never64)
+	case short2:
+		return binaryLoop(wideProductLoop(p1+p2 > 38), func(a i128.Int, b int64) error {
+			return checkProduct(a, i128.From64(b), p, s)
+		})
+	}
+	return WideBinary(func(a, b i128.Int) (i128.Int, error) {
+		r, _ := a.Mul(b)
+		return r, checkProduct(a, b, p, s)
+	})
+}
+
+// wideProductLoop multiplies 128-bit by 64-bit values; capped asks for a check
+// that the product has at most 38 digits.
+func wideProductLoop(capped bool) func(a []i128.Int, b []int64, out []i128.Int) bool {
+	return func(a []i128.Int, b []int64, out []i128.Int) bool {
+		b, out = b[:len(a)], out[:len(a)]
+		bad := false
+		for i, x := range a {
+			y := b[i]
+			if n := int64(x.Lo); n>>63 == x.Hi { // 126 bits are less than 38 digits
+				out[i] = i128.Mul64(n, y)
+				continue
+			}
+			r, exact := x.Mul(i128.From64(y))
+			out[i] = r
+			bad = bad || !exact || (capped && !InPrecision(r, 38))
+		}
+		return bad
+	}
+}
+
+func checkProduct(a, b i128.Int, p, s int) error {
+	if r, exact := a.Mul(b); !exact || !InPrecision(r, p) {
+		return DecimalRangeError(p, s)
+	}
+	return nil
+}
+
+// decimalQuotient computes round(a * 10^shift / b), half away from zero.
+func decimalQuotient(shift, p, s int) (Func, error) {
+	if shift < 0 {
+		return nil, execerr.Internalf("decimal division with a negative shift of %d digits", shift)
+	}
+	var scale *big.Int
+	if shift > 38 {
+		scale = new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(shift)), nil)
+	}
+	return WideBinary(func(a, b i128.Int) (i128.Int, error) {
+		if b.IsZero() {
+			return b, DivisionByZero()
+		}
+		var q i128.Int
+		var ok bool
+		if scale == nil {
+			q, ok = mulDiv128(a, i128.Pow10[shift], b)
+		} else {
+			q, ok = divRounded(new(big.Int).Mul(a.Big(), scale), b.Big())
+		}
+		if !ok || !InPrecision(q, p) {
+			return q, DecimalRangeError(p, s)
+		}
+		return q, nil
+	}), nil
+}
+
+func mulDivBig(x, m, d i128.Int) (i128.Int, bool) {
+	return divRounded(new(big.Int).Mul(x.Big(), m.Big()), d.Big())
+}
+
+// divRounded is a/b rounded half away from zero, false when it exceeds 127 bits.
+func divRounded(a, b *big.Int) (i128.Int, bool) {
+	q, r := new(big.Int).QuoRem(a, b, new(big.Int))
+	r.Abs(r).Lsh(r, 1)
+	if r.CmpAbs(b) >= 0 {
+		if (a.Sign() < 0) == (b.Sign() < 0) {
+			q.Add(q, big.NewInt(1))
+		} else {
+			q.Sub(q, big.NewInt(1))
+		}
+	}
+	return i128.FromBig(q)
+}
+
+// decimalModulo has the sign of the dividend, as in PostgreSQL. The scaled
+// operands may exceed 128 bits, so those few go through big integers.
+func decimalModulo(k1, k2, p, s int) Func {
+	return WideBinary(func(a, b i128.Int) (i128.Int, error) {
+		if b.IsZero() {
+			return b, DivisionByZero()
+		}
+		x, ok1 := a.Mul(i128.Pow10[k1])
+		y, ok2 := b.Mul(i128.Pow10[k2])
+		xs, n1 := x.Int64()
+		ys, n2 := y.Int64()
+		if ok1 && ok2 && n1 && n2 && ys != -1 {
+			return i128.From64(xs % ys), nil
+		}
+		bx := new(big.Int).Mul(a.Big(), i128.Pow10[k1].Big())
+		r, ok := i128.FromBig(bx.Rem(bx, new(big.Int).Mul(b.Big(), i128.Pow10[k2].Big())))
+		if !ok || !InPrecision(r, p) {
+			return r, DecimalRangeError(p, s)
+		}
+		return r, nil
+	})
+}
+
+// RoundTo divides x by 10^digits and rounds the result by mode.
+func RoundTo(x i128.Int, digits int, mode RoundMode) i128.Int {
+	if digits <= 0 {
+		return x
+	}
+	if digits > 38 {
+		digits = 38 // all of them, as the value has no more
+	}
+	var q i128.Int
+	var rest int // of 2*remainder against the divisor
+	var sign int
+	if digits <= 18 {
+		d := i128.Pow10Int64[digits]
+		var r int64
+		q, r = x.DivMod64(uint64(d))
+		if r != 0 {
+			sign = 1
+			if r < 0 {
+				sign, r = -1, -r
+			}
+			rest = i128.From64(r).Add(i128.From64(r)).Cmp(i128.From64(d))
+		}
+	} else {
+		bq, br := new(big.Int).QuoRem(x.Big(), i128.Pow10[digits].Big(), new(big.Int))
+		q, _ = i128.FromBig(bq)
+		sign = br.Sign()
+		rest = br.Abs(br).Lsh(br, 1).Cmp(i128.Pow10[digits].Big())
+	}
+	if sign == 0 {
+		return q
+	}
+	return adjust(q, rest, sign, mode)
+}
+
+// adjust moves a truncated quotient with a remainder of the given sign.
+func adjust(q i128.Int, rest, sign int, mode RoundMode) i128.Int {
+	away := false
+	switch mode {
+	case RoundHalfAway:
+		away = rest >= 0
+	case RoundCeil:
+		away = sign > 0
+	case RoundFloor:
+		away = sign < 0
+	}
+	if away {
+		return q.Add(i128.From64(int64(sign)))
+	}
+	return q
+}
+
+// RoundMode selects how RoundTo rounds.
+type RoundMode uint8
+
+// The rounding modes: half away from zero, toward zero, up and down.
+const (
+	RoundHalfAway RoundMode = iota
+	RoundTruncate
+	RoundCeil
+	RoundFloor
+)
+
+// WideUnary returns a kernel that applies fn to one decimal, widened to 128 bits.
+func WideUnary(fn func(a i128.Int) (i128.Int, error)) Func {
+	var oa wideOperand
+	return func(f *Frame) error {
+		a := oa.of(f.Args[0], f.N, nil)
+		if f.Out.Type.ID() == arrow.DECIMAL64 {
+			out := FixedOut[int64](f)
+			return f.Each(func(i int) error {
+				r, err := fn(a[i])
+				out[i] = int64(r.Lo)
+				return err
+			})
+		}
+		out := FixedOut[i128.Int](f)
+		return f.Each(func(i int) (err error) {
+			out[i], err = fn(a[i])
+			return err
+		})
+	}
+}

@@ -1,0 +1,214 @@
+package kernel
+
+import (
+	"bytes"
+	"unicode"
+	"unicode/utf8"
+
+	"skein/sqlstate"
+)
+
+// LikePattern is a compiled LIKE pattern: literal runs between wildcards. The
+// common shapes (exact, prefix, suffix, contains, several runs in order) need
+// only byte searches; patterns with "_" are matched character by character.
+type LikePattern struct {
+	runs []likeRun
+	// anchored tell whether the first run must start, and the last must end,
+	// the text.
+	anchorStart, anchorEnd bool
+	single                 bool // some run has a "_"
+	// Cancelled, if not nil, ends a search early. Its result is then meaningless.
+	Cancelled func() bool
+}
+
+// Active reports whether the search has not been canceled.
+func (p *LikePattern) Active() bool { return p.Cancelled == nil || !p.Cancelled() }
+
+// likeRun is what must occur contiguously between two "%".
+type likeRun struct {
+	text []byte
+	any  []bool // per byte of text: this position is "_" (one character)
+}
+
+// CompileLike parses a pattern. escape is the escape character, 0 for none.
+func CompileLike(pattern []byte, escape rune) (*LikePattern, error) {
+	p := &LikePattern{anchorStart: true}
+	run := likeRun{}
+	ended := false // the last thing seen was a "%"
+	flush := func() {
+		if len(run.text) > 0 {
+			p.runs = append(p.runs, run)
+			run = likeRun{}
+		}
+	}
+	for i := 0; i < len(pattern); {
+		r, n := utf8.DecodeRune(pattern[i:])
+		switch {
+		case escape != 0 && r == escape:
+			i += n
+			if i >= len(pattern) {
+				return nil, sqlstate.New(sqlstate.InvalidEscape, "LIKE pattern must not end with escape character")
+			}
+			_, n = utf8.DecodeRune(pattern[i:])
+			run.append(pattern[i:i+n], false)
+			ended = false
+		case pattern[i] == '%':
+			flush()
+			if i == 0 {
+				p.anchorStart = false
+			}
+			ended = true
+		case pattern[i] == '_':
+			run.append(pattern[i:i+1], true)
+			p.single, ended = true, false
+		default:
+			run.append(pattern[i:i+n], false)
+			ended = false
+		}
+		i += n
+	}
+	flush()
+	p.anchorEnd = !ended
+	return p, nil
+}
+
+func (r *likeRun) append(text []byte, any bool) {
+	r.text = append(r.text, text...)
+	for range text {
+		r.any = append(r.any, any)
+	}
+}
+
+// Match reports whether the whole text matches.
+func (p *LikePattern) Match(s []byte) bool {
+	if len(p.runs) == 0 {
+		// "" matches only the empty text, "%" everything.
+		return !p.anchorStart || !p.anchorEnd || len(s) == 0
+	}
+	if p.single {
+		return p.matchChars(s)
+	}
+	runs := p.runs
+	if p.anchorStart {
+		if !bytes.HasPrefix(s, runs[0].text) {
+			return false
+		}
+		s, runs = s[len(runs[0].text):], runs[1:]
+		if len(runs) == 0 {
+			return !p.anchorEnd || len(s) == 0
+		}
+	}
+	if p.anchorEnd {
+		last := runs[len(runs)-1].text
+		if !bytes.HasSuffix(s, last) {
+			return false
+		}
+		s, runs = s[:len(s)-len(last)], runs[:len(runs)-1]
+	}
+	for i := range runs {
+		k := bytes.Index(s, runs[i].text)
+		if k < 0 {
+			return false
+		}
+		s = s[k+len(runs[i].text):]
+	}
+	return true
+}
+
+// matchChars places the runs from left to right, each as early as possible,
+// the last one at the end when it is anchored there.
+func (p *LikePattern) matchChars(s []byte) bool {
+	for k := range p.runs {
+		r := &p.runs[k]
+		last := k == len(p.runs)-1
+		if k == 0 && p.anchorStart {
+			n := r.matchAt(s)
+			if n < 0 {
+				return false
+			}
+			if last && p.anchorEnd {
+				return n == len(s)
+			}
+			s = s[n:]
+			continue
+		}
+		if last && p.anchorEnd {
+			return p.matchEnd(r, s)
+		}
+		found := false
+		for from := 0; from <= len(s) && p.Active(); from += runeStep(s[from:]) {
+			if n := r.matchAt(s[from:]); n >= 0 {
+				s, found = s[from+n:], true
+				break
+			}
+			if from == len(s) {
+				break
+			}
+		}
+		if !found {
+			return false
+		}
+	}
+	return true
+}
+
+func runeStep(s []byte) int {
+	if len(s) == 0 {
+		return 1
+	}
+	_, n := utf8.DecodeRune(s)
+	return n
+}
+
+// matchAt matches the run at the start of s and returns its length, -1 if it
+// does not match.
+func (r *likeRun) matchAt(s []byte) int {
+	at := 0
+	for i, c := range r.text {
+		if at >= len(s) {
+			return -1
+		}
+		if r.any[i] {
+			at += runeStep(s[at:])
+			continue
+		}
+		if s[at] != c {
+			return -1
+		}
+		at++
+	}
+	return at
+}
+
+// matchEnd tries every start that leaves the run ending exactly at the end.
+func (p *LikePattern) matchEnd(r *likeRun, s []byte) bool {
+	for from := 0; from < len(s) && p.Active(); from += runeStep(s[from:]) {
+		if n := r.matchAt(s[from:]); n == len(s)-from && n >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Lower returns a lower-case copy of p, for ILIKE.
+func Lower(p []byte) []byte { return AppendMapped(nil, p, unicode.ToLower) }
+
+// AppendMapped appends p to dst with fn applied to each rune. Invalid UTF-8 is copied
+// unchanged.
+func AppendMapped(dst, p []byte, fn func(rune) rune) []byte {
+	for len(p) > 0 {
+		if p[0] < utf8.RuneSelf {
+			dst = append(dst, byte(fn(rune(p[0]))))
+			p = p[1:]
+			continue
+		}
+		r, n := utf8.DecodeRune(p)
+		if r == utf8.RuneError && n <= 1 {
+			dst = append(dst, p[0])
+		} else {
+			dst = utf8.AppendRune(dst, fn(r))
+		}
+		p = p[n:]
+	}
+	return dst
+}

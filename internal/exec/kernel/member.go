@@ -1,0 +1,141 @@
+package kernel
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/i128"
+)
+
+// smallList is up to how many values a list is searched one by one.
+const smallList = 8
+
+// Membership returns the kernel of IN for an argument of type dt. List values that dt
+// cannot represent never match.
+func Membership(dt arrow.DataType, list []*columnar.Vector) (Func, error) {
+	switch dt.ID() {
+	case arrow.BOOL:
+		return memberOf(literalValues[uint8](list)), nil
+	case arrow.INT16:
+		return memberOf(literalValues[int16](list)), nil
+	case arrow.INT32, arrow.DATE32:
+		return memberOf(literalValues[int32](list)), nil
+	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP:
+		return memberOf(literalValues[int64](list)), nil
+	case arrow.DECIMAL64, arrow.DECIMAL128:
+		return decimalMember(dt, list)
+	case arrow.FLOAT32:
+		return floatMember(literalValues[float32](list)), nil
+	case arrow.FLOAT64:
+		return floatMember(literalValues[float64](list)), nil
+	case arrow.STRING, arrow.BINARY:
+		return textMember(list), nil
+	case arrow.FIXED_SIZE_BINARY:
+		return memberOf(literalValues[[16]byte](list)), nil
+	case arrow.INTERVAL_MONTH_DAY_NANO:
+		return intervalMember(literalValues[arrow.MonthDayNanoInterval](list)), nil
+	}
+	return nil, execerr.Internalf("IN over values of %s", dt)
+}
+
+func literalValues[T any](list []*columnar.Vector) []T {
+	out := make([]T, 0, len(list))
+	for _, v := range list {
+		if vs := columnar.Values[T](v); len(vs) > 0 {
+			out = append(out, vs[0])
+		}
+	}
+	return out
+}
+
+func memberOf[T comparable](list []T) Func {
+	if len(list) <= smallList {
+		return UnaryLoop(func(a []T, out []byte) bool {
+			out = out[:len(a)]
+			for i, x := range a {
+				out[i] = BoolToByte(slices.Contains(list, x))
+			}
+			return false
+		}, func(T) error { return nil })
+	}
+	set := make(map[T]struct{}, len(list))
+	for _, x := range list {
+		set[x] = struct{}{}
+	}
+	return UnaryLoop(func(a []T, out []byte) bool {
+		out = out[:len(a)]
+		for i, x := range a {
+			_, hit := set[x]
+			out[i] = BoolToByte(hit)
+		}
+		return false
+	}, func(T) error { return nil })
+}
+
+func decimalMember(dt arrow.DataType, list []*columnar.Vector) (Func, error) {
+	_, scale, _ := DecimalParts(dt)
+	var wide []i128.Int
+	for _, v := range list {
+		_, s, ok := DecimalParts(v.Type)
+		if !ok {
+			return nil, execerr.Internalf("IN compares %s with %s", dt, v.Type)
+		}
+		x := WideAt(v, 0)
+		if s > scale {
+			y := RoundTo(x, s-scale, RoundTruncate)
+			if back, _ := y.Mul(i128.Pow10[s-scale]); back != x {
+				continue
+			}
+			x = y
+		} else if x, ok = x.Mul(i128.Pow10[scale-s]); !ok {
+			continue
+		}
+		wide = append(wide, x)
+	}
+	if dt.ID() == arrow.DECIMAL128 {
+		return memberOf(wide), nil
+	}
+	var short []int64
+	for _, x := range wide {
+		if n, ok := x.Int64(); ok {
+			short = append(short, n)
+		}
+	}
+	return memberOf(short), nil
+}
+
+func floatMember[T Float](list []T) Func {
+	set := make(map[int64]struct{}, len(list))
+	for _, x := range list {
+		set[FloatKey(float64(x))] = struct{}{}
+	}
+	return PerRow(func(x T) (byte, error) {
+		_, hit := set[FloatKey(float64(x))]
+		return BoolToByte(hit), nil
+	})
+}
+
+func intervalMember(list []arrow.MonthDayNanoInterval) Func {
+	set := make(map[i128.Int]struct{}, len(list))
+	for _, x := range list {
+		set[IntervalKey(x)] = struct{}{}
+	}
+	return PerRow(func(x arrow.MonthDayNanoInterval) (byte, error) {
+		_, hit := set[IntervalKey(x)]
+		return BoolToByte(hit), nil
+	})
+}
+
+func textMember(list []*columnar.Vector) Func {
+	set := make(map[string]struct{}, len(list))
+	for _, v := range list {
+		set[string(v.BytesAt(0))] = struct{}{}
+	}
+	return PerText(func(p []byte) (byte, error) {
+		_, hit := set[string(p)]
+		return BoolToByte(hit), nil
+	})
+}

@@ -1,0 +1,91 @@
+package kernel
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/i128"
+)
+
+// MergePicks builds the result whose row i is row i of vectors[pick[i]], NULL
+// where pick is negative. Vectors have the result's type.
+func MergePicks(f *Frame, vectors []*columnar.Vector, pick []int32) error {
+	f.Out.Valid = nil
+	if mayPickNull(vectors, pick) {
+		valid := f.WritableValid()
+		for i, p := range pick {
+			if p < 0 || vectors[p].IsNull(i) {
+				columnar.ClearBit(valid, i)
+			}
+		}
+	}
+	switch w := columnar.Width(f.Out.Type); {
+	case w == 1:
+		mergeFixed[uint8](f, vectors, pick)
+	case w == 2:
+		mergeFixed[uint16](f, vectors, pick)
+	case w == 4:
+		mergeFixed[uint32](f, vectors, pick)
+	case w == 8:
+		mergeFixed[uint64](f, vectors, pick)
+	case w == 16:
+		mergeFixed[i128.Int](f, vectors, pick)
+	case f.Out.Type.ID() == arrow.STRING || f.Out.Type.ID() == arrow.BINARY:
+		f.Sel = nil
+		if err := f.Text(func(dst []byte, i int) ([]byte, error) {
+			return append(dst, vectors[pick[i]].BytesAt(i)...), nil
+		}); err != nil {
+			return err
+		}
+	default:
+		return mergeNested(f, vectors, pick)
+	}
+	return nil
+}
+
+// mayPickNull reports whether some row may be NULL.
+func mayPickNull(vectors []*columnar.Vector, pick []int32) bool {
+	for _, v := range vectors {
+		if v.Valid != nil {
+			return true
+		}
+	}
+	low := int32(0)
+	for _, p := range pick {
+		low = min(low, p)
+	}
+	return low < 0
+}
+
+func mergeFixed[T any](f *Frame, vectors []*columnar.Vector, pick []int32) {
+	out := FixedOut[T](f)
+	sources := make([][]T, len(vectors))
+	masks := make([]int, len(vectors))
+	for k, v := range vectors {
+		sources[k], masks[k] = columnar.Values[T](v), RowMask(v)
+	}
+	var zero T
+	for i, p := range pick {
+		if p < 0 {
+			out[i] = zero
+			continue
+		}
+		out[i] = sources[p][i&masks[p]]
+	}
+}
+
+func mergeNested(f *Frame, vectors []*columnar.Vector, pick []int32) error {
+	b, err := columnar.NewBuilder(f.Out.Type)
+	if err != nil {
+		return err
+	}
+	for i, p := range pick {
+		if p < 0 {
+			b.AppendNull()
+		} else if err := b.AppendRow(vectors[p], i); err != nil {
+			return err
+		}
+	}
+	*f.Out = *b.Finish()
+	return nil
+}

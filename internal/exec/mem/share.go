@@ -1,0 +1,135 @@
+package mem
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+
+	"skein/internal/exec/execerr"
+)
+
+// Consumer is a kind of memory user. Users of one kind get equal shares of a budget.
+type Consumer int
+
+// The kinds of consumers.
+const (
+	Spillers Consumer = iota // sorts, and joins and aggregates that have spilled
+	Queues                   // outputs of repartitions and broadcasts
+	consumerKinds
+)
+
+// A spiller may always hold one in guaranteedPart of its share. Queues together,
+// and scans together, get one in bufferPart of a budget.
+const (
+	guaranteedPart = 4
+	bufferPart     = 4
+)
+
+// sharing is the state by which the users of a budget adapt to each other.
+type sharing struct {
+	consumers [consumerKinds]atomic.Int64
+	scanBytes atomic.Int64 // of the root: estimated for the open scans
+	textBytes atomic.Int64 // of the root: buffers of large computed values
+
+	once    sync.Once
+	loading chan struct{} // one token for each sort that reads a tablet
+}
+
+// Register adds n consumers to the budget and its ancestors. A negative n removes
+// consumers.
+func Register(b *Budget, kind Consumer, n int) {
+	for at := b; at != nil; at = at.parent {
+		at.consumers[kind].Add(int64(n))
+	}
+}
+
+// FairShare returns the bytes available to each registered consumer of a kind.
+func FairShare(b *Budget, kind Consumer) int64 {
+	share := int64(math.MaxInt64)
+	for at := b; at != nil; at = at.parent {
+		if at.limit > 0 {
+			share = min(share, at.limit/max(1, at.consumers[kind].Load()))
+		}
+	}
+	return share
+}
+
+// QueueShare returns the bytes available to one exchange queue.
+func QueueShare(b *Budget) int64 { return FairShare(b, Queues) / bufferPart }
+
+// guaranteed is what a spiller may hold when others have taken the whole budget.
+// Without it, the spiller would write a file for every few rows.
+func (b *Budget) guaranteed() int64 {
+	if Limit(b) == math.MaxInt64 {
+		return b.grant()
+	}
+	return max(b.grant(), FairShare(b, Spillers)/guaranteedPart)
+}
+
+// root is the outermost budget that has a limit, nil if none has.
+func (b *Budget) root() *Budget {
+	var root *Budget
+	for at := b; at != nil; at = at.parent {
+		if at.limit > 0 {
+			root = at
+		}
+	}
+	return root
+}
+
+// LoadSlots returns the budget's semaphore for sorts that read a tablet. The first call
+// sets its size to n.
+func LoadSlots(b *Budget, n int) Semaphore {
+	if b == nil {
+		return nil
+	}
+	b.once.Do(func() { b.loading = make(chan struct{}, n) })
+	return b.loading
+}
+
+// Semaphore bounds concurrent work. A nil semaphore has no bound.
+type Semaphore chan struct{}
+
+// Do waits for a slot and runs f. It fails if ctx ends first.
+func (s Semaphore) Do(ctx context.Context, f func(context.Context) error) error {
+	if s != nil {
+		select {
+		case s <- struct{}{}:
+			defer func() { <-s }()
+		case <-ctx.Done():
+			return execerr.Canceled(ctx)
+		}
+	}
+	return f(ctx)
+}
+
+// ScanLease tracks the estimated memory of one fragment's scans. It limits their
+// parallelism, and does not reserve from the budget.
+type ScanLease struct {
+	root  *Budget
+	bytes int64
+}
+
+// NewScanLease returns an empty lease on the outermost limited ancestor of b.
+func NewScanLease(b *Budget) ScanLease { return ScanLease{root: b.root()} }
+
+// Acquire returns how many parallel parts a scan may use, from 1 to most. It adds each
+// bytes per part to the lease.
+func (l *ScanLease) Acquire(each int64, most int) int {
+	if l.root == nil {
+		return most
+	}
+	n := max(1, min(int64(most), (l.root.limit/bufferPart-l.root.scanBytes.Load())/each))
+	l.root.scanBytes.Add(n * each)
+	l.bytes += n * each
+	return int(n)
+}
+
+// Release returns all memory of the lease.
+func (l *ScanLease) Release() {
+	if l.bytes > 0 {
+		l.root.scanBytes.Add(-l.bytes)
+		l.bytes = 0
+	}
+}

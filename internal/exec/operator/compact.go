@@ -1,0 +1,87 @@
+package operator
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/rowstore"
+	"skein/internal/exec/vec"
+)
+
+// compactOp gathers small batches, as selective filters and joins leave them,
+// into ones of about BatchRows rows, in the same order. Batches that are large
+// already are passed on.
+type compactOp struct {
+	input  Operator
+	acct   *mem.Account
+	store  *rowstore.Store
+	held   *columnar.Batch // input batch to pass on after the stored rows
+	done   bool
+	closed bool
+	out    columnar.Batch
+}
+
+// NewCompact returns an operator that combines small batches and keeps the row order.
+func NewCompact(input Operator, budget *mem.Budget) (Operator, error) {
+	c := &compactOp{input: input, acct: mem.NewWorkingAccount(budget, "batch compaction")}
+	var err error
+	if c.store, err = rowstore.New(input.Schema(), c.acct); err != nil {
+		return nil, err
+	}
+	c.out.Cols = vec.ForSchema(input.Schema())
+	return c, nil
+}
+
+func (c *compactOp) Schema() *arrow.Schema { return c.input.Schema() }
+
+func (c *compactOp) Close() error {
+	if c.closed {
+		return nil
+	}
+	c.closed = true
+	c.acct.Close()
+	return c.input.Close()
+}
+
+func (c *compactOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	c.store.Reset()
+	if b := c.held; b != nil {
+		c.held = nil
+		return b, nil
+	}
+	for bytes := 0; !c.done && c.store.Len() < columnar.BatchRows/2; {
+		b, err := c.input.Next(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if b == nil {
+			c.done = true
+			break
+		}
+		large := b.Rows() >= columnar.BatchRows/4
+		if !large {
+			size := vec.VariableBytes(b)
+			bytes += size
+			large = size >= vec.BatchBytes/4 || bytes > vec.BatchBytes
+		}
+		if large {
+			if c.store.Len() == 0 {
+				return b, nil
+			}
+			c.held = b
+			break
+		}
+		if err := c.store.Append(b.Cols, b.Sel, b.Len); err != nil {
+			return nil, err
+		}
+	}
+	if c.store.Len() == 0 {
+		return nil, nil
+	}
+	c.store.View(0, c.store.Len(), c.out.Cols)
+	c.out.Len = c.store.Len()
+	return &c.out, nil
+}

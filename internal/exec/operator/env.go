@@ -1,0 +1,67 @@
+package operator
+
+import (
+	"context"
+	"sync/atomic"
+
+	"skein/internal/exec/mem"
+)
+
+// Env is what a fragment runs with.
+type Env struct {
+	Tables      TableReader
+	Exchanges   ExchangeReader
+	Parallelism int         // goroutines for one pipeline, at least 1
+	Budget      *mem.Budget // accounts the memory of hash tables and sorts
+	// SpillDir is where operators that run out of Budget put rows aside, empty
+	// to let them fail instead; MaxSpill bounds the bytes that one Build may have
+	// there at once, 0 for four fifths of the free disk space. The files are gone when the tree is closed,
+	// and do not outlive the process.
+	SpillDir string
+	MaxSpill uint64
+	// Spilled, if not nil, counts the bytes that operators put aside.
+	Spilled *atomic.Int64
+	// Profile, if not nil, measures the operators. It serves one Build.
+	Profile *Profile
+	// Keys, if not nil, is called before anything is read, and tells which rows the
+	// consumers look for; nil for all. It is closed by the caller, after the tree.
+	Keys func(context.Context) *KeyUnion
+
+	spill   *mem.SpillSpace // made by Build
+	loading mem.Semaphore   // held by a sort while it reads its input
+}
+
+// SpillSpace returns the spill space that Env.Shared created, or nil.
+func SpillSpace(e *Env) *mem.SpillSpace { return e.spill }
+
+// CanSpill reports whether the environment has a spill space.
+func CanSpill(e *Env) bool { return e.spill != nil }
+
+// OverflowAccount opens an account that uses mapped files once the budget is exhausted,
+// if the environment can spill.
+func OverflowAccount(e *Env, operator string) *mem.Account {
+	return mem.NewOverflowAccount(e.Budget, operator, e.spill)
+}
+
+// SpillingAccount opens the account of an operator that spills if the environment allows
+// it. depth is the number of times that its input was partitioned.
+func SpillingAccount(e *Env, operator string, depth int) *mem.Account {
+	if depth == 0 && !CanSpill(e) {
+		return e.Budget.Account(operator)
+	}
+	return mem.NewSpillingAccount(e.Budget, operator, depth)
+}
+
+// WithLoadSlots returns a copy of e in which slots limits concurrent calls of
+// LoadInTurn.
+func WithLoadSlots(e *Env, slots mem.Semaphore) *Env {
+	own := *e
+	own.loading = slots
+	return &own
+}
+
+// LoadInTurn runs load while it holds one of the environment's load slots, if there are
+// any.
+func LoadInTurn(ctx context.Context, e *Env, load func(context.Context) error) error {
+	return e.loading.Do(ctx, load)
+}

@@ -1,0 +1,67 @@
+package operator
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/eval"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
+	"skein/planner"
+)
+
+// filterOp narrows the selection of its input's batches to the rows for which
+// a predicate is true; columns are passed on as they are.
+type filterOp struct {
+	input     Operator
+	predicate *eval.Evaluator
+	quota     kernel.TextQuota
+	rows      vec.BatchCursor
+	sel       []int32
+	out       columnar.Batch
+}
+
+// NewFilter returns an operator that keeps the rows for which predicate is true.
+func NewFilter(input Operator, predicate planner.Expr, budget *mem.Budget) (Operator, error) {
+	ev, err := eval.Compile(predicate, input.Schema())
+	if err != nil {
+		return nil, err
+	}
+	f := &filterOp{input: input, predicate: ev}
+	f.quota.Budget = budget
+	eval.SetQuota(&f.quota, ev)
+	return f, nil
+}
+
+func (f *filterOp) Schema() *arrow.Schema { return f.input.Schema() }
+
+func (f *filterOp) Close() error {
+	f.quota.Close()
+	return f.input.Close()
+}
+
+func (f *filterOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	for {
+		ok, err := fillCursor(ctx, &f.rows, f.input)
+		if !ok {
+			f.out = columnar.Batch{}
+			f.quota.DropInput()
+			return nil, err
+		}
+		b := f.rows.Take(f.rows.Left(), vec.BatchBytes)
+		if f.sel, err = f.quota.Filter(ctx, f.predicate, b, f.sel[:0]); err != nil {
+			return nil, err
+		}
+		switch len(f.sel) {
+		case 0:
+			continue
+		case b.Rows():
+			return b, nil
+		}
+		f.out = columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: f.sel}
+		return &f.out, nil
+	}
+}

@@ -1,0 +1,50 @@
+package operator
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/planner"
+)
+
+// Operator is a pull-based stream of batches.
+//
+// Next returns nil, nil at the end and after an error must not be called
+// again. The batch belongs to the operator and is valid until its next Next or
+// Close. A call of Next honours ctx. Operators are used by one goroutine at a
+// time. Close releases everything, inputs included, may be called at any
+// time between Next calls, and once is enough.
+type Operator interface {
+	// Schema is the output with physical types (catalog.PhysicalType).
+	Schema() *arrow.Schema
+	Next(ctx context.Context) (*columnar.Batch, error)
+	Close() error
+}
+
+// TableReader opens scans over tablets; the worker implements it.
+type TableReader interface {
+	// OpenScan pins the tablet at env.Snapshot and returns at least one and at
+	// most parallelism operators that share its rows: each row comes out of
+	// exactly one. The scan's filter may be used to skip data, but the rows
+	// returned may still include ones that do not match, unless the operators
+	// have a method Exact that says otherwise.
+	OpenScan(ctx context.Context, scan *planner.TabletScan, parallelism int) ([]Operator, error)
+}
+
+// ExchangeReader opens the consuming end of an exchange.
+type ExchangeReader interface {
+	OpenExchange(ctx context.Context, source *planner.ExchangeSource) (Operator, error)
+}
+
+// Shared returns a copy of the environment that has a spill space, if SpillDir is set.
+// MaxSpill then bounds all work that uses the copy together.
+func (e *Env) Shared() *Env {
+	own := *e
+	if own.SpillDir != "" && own.spill == nil {
+		own.spill = mem.NewSpillSpace(own.SpillDir, own.MaxSpill, own.Budget, own.Spilled)
+	}
+	return &own
+}

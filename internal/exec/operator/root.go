@@ -1,0 +1,67 @@
+package operator
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/mem"
+)
+
+// rootOp is the top of a fragment: it turns panics into errors, and waits for what
+// consumers look for.
+type rootOp struct {
+	input  Operator
+	keys   func(context.Context) *KeyUnion // nil once it was called
+	scans  mem.ScanLease
+	closed bool
+}
+
+// NewRoot returns the top operator of a fragment, which converts panics to errors.
+// Before its first read it calls keys, if not nil, and pushes the result down as dynamic
+// filters. Closing it releases scans.
+func NewRoot(input Operator, keys func(context.Context) *KeyUnion, scans mem.ScanLease) Operator {
+	return &rootOp{input: input, keys: keys, scans: scans}
+}
+
+func (r *rootOp) Schema() *arrow.Schema { return r.input.Schema() }
+
+func (r *rootOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	if err := execerr.Canceled(ctx); err != nil {
+		return nil, err
+	}
+	var b *columnar.Batch
+	err := execerr.Guard("running a query", func() (err error) {
+		if err = r.awaitKeys(ctx); err == nil {
+			b, err = r.input.Next(ctx)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return b, nil
+}
+
+func (r *rootOp) awaitKeys(ctx context.Context) error {
+	if r.keys == nil {
+		return nil
+	}
+	keys := r.keys(ctx)
+	r.keys = nil
+	if keys != nil {
+		r.input = pushKeys(keys, r.input)
+	}
+	return execerr.Canceled(ctx)
+}
+
+func (r *rootOp) Close() error {
+	if r.closed {
+		return nil
+	}
+	r.closed = true
+	r.scans.Release()
+	return execerr.Guard("closing a query", r.input.Close)
+}

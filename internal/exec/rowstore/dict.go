@@ -1,0 +1,218 @@
+package rowstore
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
+)
+
+// dictColumn is a column of strings that came with dictionaries and is stored as
+// codes into a dictionary of its own, so that copying a row moves four bytes and
+// the operators above work on codes, too.
+type dictColumn struct {
+	codes   []int32          // by row; of nulls unspecified
+	pool    *columnar.Vector // the values; never changed, only replaced by a longer one
+	known   map[string]int32 // by value: its code
+	bytes   int64            // charged for pool and known
+	longest int              // bytes of the longest value
+
+	// The last dictionary seen, by content since operators reuse their memory,
+	// and the codes of its values here, -1 for those that have none yet.
+	offsets []int32
+	data    []byte
+	remap   []int32
+}
+
+// Bounds of what is stored as codes.
+const (
+	MaxDictionaryLen = 1 << 10   // most entries of an input dictionary
+	MaxPoolLen       = 1 << 12   // most entries of a column's own dictionary
+	poolEntry        = 64        // bytes that a value takes besides its own
+	maxPoolBytes     = 256 << 10 // of either dictionary
+)
+
+func smallDictionary(dict *columnar.Vector) bool {
+	return dict.Len <= MaxDictionaryLen && len(dict.Data) <= maxPoolBytes
+}
+
+func newDictColumn(dt arrow.DataType) *dictColumn {
+	return &dictColumn{pool: &columnar.Vector{Type: dt, Offsets: []int32{0}}, known: map[string]int32{}}
+}
+
+// takes reports whether n rows of v can be stored as codes.
+func (d *dictColumn) takes(v *columnar.Vector, n int) bool {
+	switch {
+	case v.Dict != nil:
+		return smallDictionary(v.Dict) && len(d.pool.Data) <= maxPoolBytes && d.pool.Len+min(n, v.Dict.Len) <= MaxPoolLen
+	case v.Const:
+		return d.pool.Len < MaxPoolLen && len(d.pool.Data) <= maxPoolBytes
+	}
+	return false
+}
+
+// prepareText decides, before n rows of v are stored, whether the column keeps
+// codes or bytes. It fails when there is no memory to turn one into the other,
+// and has then changed nothing.
+func (c *Column) prepareText(v *columnar.Vector, n int) error {
+	if c.dict == nil {
+		if c.n == 0 && !c.plain && v.Dict != nil && smallDictionary(v.Dict) {
+			c.dict = newDictColumn(c.typ)
+		}
+		return nil
+	}
+	if c.dict.takes(v, n) {
+		return nil
+	}
+	return c.spellOut()
+}
+
+// spellOut replaces codes by bytes.
+func (c *Column) spellOut() error {
+	size := 0
+	for i := range c.n {
+		if !c.IsNull(i) {
+			size += len(c.dict.value(i))
+		}
+	}
+	ends, err := mem.Grow[int64](c.acct, nil, c.n)
+	if err != nil {
+		return err
+	}
+	data, err := mem.Grow[byte](c.acct, nil, size)
+	if err != nil {
+		mem.Free(c.acct, ends)
+		return err
+	}
+	for i := range c.n {
+		if !c.IsNull(i) {
+			data = append(data, c.dict.value(i)...)
+		}
+		ends = append(ends, int64(len(data)))
+	}
+	c.freeDict()
+	c.ends, c.data, c.plain = ends, data, true
+	return nil
+}
+
+func (c *Column) freeDict() {
+	if c.dict == nil {
+		return
+	}
+	mem.Free(c.acct, c.dict.codes)
+	c.acct.Release(c.dict.bytes)
+	c.dict = nil
+}
+
+// value is the value of row i, which is not null.
+func (d *dictColumn) value(i int) []byte { return d.pool.BytesAt(int(d.codes[i])) }
+
+// EncodeDictionaries dictionary-encodes the text columns of a small store. That makes
+// its rows cheaper to copy.
+func (s *Store) EncodeDictionaries() error {
+	if s.n == 0 || s.n > MaxDictionaryLen {
+		return nil
+	}
+	for _, c := range s.Cols {
+		if !c.isText() || c.dict != nil || len(c.data) > maxPoolBytes {
+			continue
+		}
+		d := newDictColumn(c.typ)
+		var err error
+		if d.codes, err = mem.Grow[int32](c.acct, nil, c.n); err != nil {
+			return err
+		}
+		for i := range c.n {
+			code := int32(0)
+			if !c.IsNull(i) {
+				code = d.code(c.BytesAt(i), c.acct)
+			}
+			d.codes = append(d.codes, code)
+		}
+		c.ends, c.data = mem.Free(c.acct, c.ends), mem.Free(c.acct, c.data)
+		c.dict = d
+	}
+	return nil
+}
+
+// code is the code of a value, which is new unless it is known.
+func (d *dictColumn) code(value []byte, acct *mem.Account) int32 {
+	if code, ok := d.known[string(value)]; ok {
+		return code
+	}
+	longer := *d.pool
+	longer.Data = append(longer.Data, value...)
+	longer.Offsets = append(longer.Offsets, int32(len(longer.Data)))
+	longer.Len++
+	d.pool, d.longest = &longer, max(d.longest, len(value))
+	code := int32(longer.Len - 1)
+	d.known[string(value)] = code
+	size := int64(poolEntry + 2*len(value))
+	mem.Charge(acct, size) // bounded by MaxPoolLen, so it is not worth a failure
+	d.bytes += size
+	return code
+}
+
+// load makes remap that of a dictionary.
+func (d *dictColumn) load(dict *columnar.Vector) {
+	if slices.Equal(d.offsets, dict.Offsets[:dict.Len+1]) && bytes.Equal(d.data, dict.Data) {
+		return
+	}
+	d.offsets, d.data = append(d.offsets[:0], dict.Offsets[:dict.Len+1]...), append(d.data[:0], dict.Data...)
+	d.remap = vec.Resize(d.remap, dict.Len)
+	vec.FillMissing(d.remap, dict.Len)
+}
+
+// appendCodes stores n rows of v, those at sel or the first n.
+func (c *Column) appendCodes(v *columnar.Vector, sel []int32, n int) error {
+	d := c.dict
+	var err error
+	if d.codes, err = mem.Grow(c.acct, d.codes, n); err != nil {
+		return err
+	}
+	if v.Const {
+		code := int32(0)
+		if !v.IsNull(0) {
+			code = d.code(v.BytesAt(0), c.acct)
+		}
+		for range n {
+			d.codes = append(d.codes, code)
+		}
+		return nil
+	}
+	d.load(v.Dict)
+	for i := range n {
+		row := vec.RowAt(sel, i)
+		if v.Valid != nil && v.IsNull(row) {
+			d.codes = append(d.codes, 0)
+			continue
+		}
+		from := v.Codes[row]
+		code := d.remap[from]
+		if code < 0 {
+			code = d.code(v.Dict.BytesAt(int(from)), c.acct)
+			d.remap[from] = code
+		}
+		d.codes = append(d.codes, code)
+	}
+	return nil
+}
+
+// gatherCodes fills out, whose buffer for codes is reused.
+func (d *dictColumn) gatherCodes(rows, buffer []int32, out *columnar.Vector) {
+	out.Dict, out.Codes = d.pool, vec.Resize(buffer, len(rows))
+	for i, row := range rows {
+		out.Codes[i] = d.codes[row]
+	}
+}
+
+// DisableDictionaries makes an empty store keep all text values without a dictionary.
+func (s *Store) DisableDictionaries() {
+	for _, c := range s.Cols {
+		c.plain = true
+	}
+}

@@ -1,0 +1,98 @@
+package rowstore
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/vec"
+)
+
+// RangeBytes bounds the size of the variable-length values [lo, hi).
+func (c *Column) RangeBytes(lo, hi int) int {
+	total := 0
+	switch {
+	case c.width > 0:
+	case c.dict != nil && c.dict.longest <= vec.ShortValue:
+		total = c.dict.longest * (hi - lo)
+	case c.dict != nil:
+		for i := lo; i < hi; i++ {
+			total += len(c.BytesAt(i))
+		}
+	case c.isText():
+		total = int(c.startOf(hi) - c.startOf(lo))
+	case c.typ.ID() == arrow.LIST:
+		from, to, elems := int(c.startOf(lo)), int(c.startOf(hi)), c.kids[0]
+		total = (to-from)*max(4, elems.width) + elems.RangeBytes(from, to)
+	default:
+		for _, field := range c.kids {
+			total += field.RangeBytes(lo, hi)
+		}
+	}
+	return total
+}
+
+// StoredBytes bounds the size of the variable-length values of stored rows.
+func StoredBytes(cols []*Column, rows []int32) int {
+	total := 0
+	for _, c := range cols {
+		switch {
+		case c.width > 0:
+		case c.dict != nil && c.dict.longest <= vec.ShortValue:
+			total += c.dict.longest * len(rows)
+		case c.dict == nil && c.isText():
+			for _, row := range rows {
+				total += int(c.ends[row] - c.startOf(int(row)))
+			}
+		default:
+			for _, row := range rows {
+				total += c.RangeBytes(int(row), int(row)+1)
+			}
+		}
+	}
+	return total
+}
+
+// BatchRows returns the prefix of rows that fits in one batch.
+func BatchRows(cols []*Column, rows []int32) []int32 {
+	return rows[:vec.Fit(min(len(rows), columnar.BatchRows), vec.BatchBytes, func(k int) int { return StoredBytes(cols, rows[:k]) })]
+}
+
+// BatchEnd returns the end of the prefix of rows [lo, hi) that fits in one batch.
+func BatchEnd(cols []*Column, lo, hi int) int {
+	return lo + vec.Fit(min(hi-lo, columnar.BatchRows), vec.BatchBytes, func(k int) int {
+		total := 0
+		for _, c := range cols {
+			total += c.RangeBytes(lo, lo+k)
+		}
+		return total
+	})
+}
+
+// Size returns the bytes of all values, with dictionary entries expanded.
+func (s *Store) Size() int {
+	total := 0
+	for _, c := range s.Cols {
+		total += len(c.fixed) + c.RangeBytes(0, c.n)
+	}
+	return total
+}
+
+// MaxRowBytes bounds the variable-length bytes of one stored row.
+func (s *Store) MaxRowBytes() int {
+	total := 0
+	for _, c := range s.Cols {
+		switch {
+		case c.dict != nil:
+			total += c.dict.longest
+		case c.isText():
+			var start, longest int64
+			for _, end := range c.ends {
+				start, longest = end, max(longest, end-start)
+			}
+			total += int(longest)
+		default:
+			total += c.RangeBytes(0, c.n)
+		}
+	}
+	return total
+}

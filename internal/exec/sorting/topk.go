@@ -1,0 +1,290 @@
+package sorting
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/operator"
+	"skein/internal/exec/rowstore"
+	"skein/internal/exec/vec"
+	"skein/planner"
+)
+
+// topKOp keeps the first k rows of its input in key order and emits them
+// sorted. Rows with equal keys rank in the order of their arrival. It keeps at
+// most about twice k rows: candidates that beat the worst of the best k rows
+// known so far gather until they are many enough to be pruned.
+type topKOp struct {
+	input     operator.Operator
+	k         int
+	coder     *KeyEncoder // of all keys
+	first     *KeyEncoder // of those that most rows are told apart by; nil when these are all
+	acct      *mem.Account
+	store     *rowstore.Store // candidates, in order of arrival
+	keys      Keys            // of the candidates
+	scratch   Keys            // of the current batch
+	threshold []byte          // key that a new row must be below, nil while unknown
+	bar       []byte          // the same row's first keys, which a new row must not be above
+	passed    []int32         // rows of the batch that are not
+	sel       []int32
+	pos       []int32
+	done      bool
+	at        int
+	closed    bool
+	out       columnar.Batch
+}
+
+// WithTieBreakers extends keys to a deterministic order. It adds the tablet and row id
+// if the rows have them, and all other sortable columns otherwise.
+func WithTieBreakers(keys []planner.SortKey, schema *arrow.Schema) []planner.SortKey {
+	ranked := slices.Clone(keys)
+	tablet, rowID := schema.FieldIndices(planner.TabletName), schema.FieldIndices(planner.RowIDName)
+	if len(tablet) == 1 && len(rowID) == 1 {
+		return append(ranked, planner.SortKey{Column: tablet[0]}, planner.SortKey{Column: rowID[0]})
+	}
+	for c := range schema.NumFields() {
+		key := planner.SortKey{Column: c}
+		if slices.ContainsFunc(keys, func(k planner.SortKey) bool { return k.Column == c }) {
+			continue
+		}
+		if _, err := NewKeyEncoder(schema, []planner.SortKey{key}); err == nil {
+			ranked = append(ranked, key)
+		}
+	}
+	return ranked
+}
+
+// TopKOrder returns the sort keys of a top-k, including its tie breakers.
+func TopKOrder(op *planner.TopK, schema *arrow.Schema) []planner.SortKey {
+	if len(op.Ties) > 0 {
+		return slices.Concat(op.Keys, op.Ties)
+	}
+	return WithTieBreakers(op.Keys, schema)
+}
+
+// NewTopK returns an operator that emits the first k rows in the order of keys. It uses
+// keys[:few] to reject most rows early.
+func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, env *operator.Env) (operator.Operator, error) {
+	coder, err := NewKeyEncoder(input.Schema(), keys)
+	if err != nil {
+		return nil, err
+	}
+	if k <= 0 {
+		return operator.NewLimit(input, 0, 0), nil
+	}
+	if k >= 1<<30 {
+		sorted, err := NewSort(input, keys, env)
+		if err != nil {
+			return nil, err
+		}
+		return operator.NewLimit(sorted, k, 0), nil
+	}
+	t := &topKOp{input: input, k: int(k), coder: coder, acct: operator.OverflowAccount(env, "top-k")}
+	if few < len(keys) {
+		if t.first, err = NewKeyEncoder(input.Schema(), keys[:few]); err != nil {
+			return nil, err
+		}
+	}
+	if t.store, err = rowstore.New(input.Schema(), t.acct); err != nil {
+		return nil, err
+	}
+	t.out.Cols = vec.ForSchema(input.Schema())
+	return t, nil
+}
+
+func (t *topKOp) Schema() *arrow.Schema { return t.input.Schema() }
+
+func (t *topKOp) Close() error {
+	if t.closed {
+		return nil
+	}
+	t.closed = true
+	t.store, t.keys, t.scratch = nil, Keys{}, Keys{}
+	t.acct.Close()
+	return t.input.Close()
+}
+
+func (t *topKOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	if !t.done {
+		if err := t.consume(ctx); err != nil {
+			return nil, err
+		}
+		t.done = true
+	}
+	n := rowstore.BatchEnd(t.store.Cols, t.at, t.store.Len()) - t.at
+	if n == 0 {
+		return nil, nil
+	}
+	t.store.View(t.at, t.at+n, t.out.Cols)
+	t.out.Len = n
+	t.at += n
+	return &t.out, nil
+}
+
+func (t *topKOp) consume(ctx context.Context) error {
+	pruneAt := t.k + max(t.k, columnar.BatchRows)
+	for {
+		b, err := t.input.Next(ctx)
+		if err != nil {
+			return err
+		}
+		if b == nil {
+			return t.prune(ctx)
+		}
+		if err := t.add(b); err != nil {
+			return err
+		}
+		if t.store.Len() >= pruneAt || t.store.Len() >= 2*t.k && t.store.Held() > 4*vec.BatchBytes {
+			if err := t.prune(ctx); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// add appends the rows of a batch that may be among the best k.
+func (t *topKOp) add(b *columnar.Batch) error {
+	sel := b.Sel
+	if t.first != nil && t.threshold != nil {
+		var err error
+		if sel, err = t.pass(b); len(sel) == 0 || err != nil {
+			return err
+		}
+	}
+	t.scratch.Reset()
+	if err := t.coder.Encode(&t.scratch, b.Cols, sel, b.Len, t.acct); err != nil {
+		return err
+	}
+	t.sel, t.pos = t.sel[:0], t.pos[:0]
+	limit := keyWord(t.threshold, 0)
+	for i := range t.scratch.ends {
+		if t.threshold != nil {
+			if w := t.scratch.word(i, 0); w > limit || w == limit && bytes.Compare(t.scratch.Key(i), t.threshold) >= 0 {
+				continue
+			}
+		}
+		t.sel = append(t.sel, int32(vec.RowAt(sel, i)))
+		t.pos = append(t.pos, int32(i))
+	}
+	if len(t.sel) == 0 {
+		return nil
+	}
+	if err := t.store.Append(b.Cols, t.sel, len(t.sel)); err != nil {
+		return err
+	}
+	return t.keepKeys(&t.scratch, t.pos)
+}
+
+// pass returns the rows of a batch whose first keys are not above the bar.
+func (t *topKOp) pass(b *columnar.Batch) ([]int32, error) {
+	t.scratch.Reset()
+	if err := t.first.Encode(&t.scratch, b.Cols, b.Sel, b.Len, t.acct); err != nil {
+		return nil, err
+	}
+	t.passed = t.passed[:0]
+	limit := keyWord(t.bar, 0)
+	for i := range t.scratch.ends {
+		if w := t.scratch.word(i, 0); w < limit || w == limit && bytes.Compare(t.scratch.Key(i), t.bar) <= 0 {
+			t.passed = append(t.passed, int32(vec.RowAt(b.Sel, i)))
+		}
+	}
+	return t.passed, nil
+}
+
+// setBar raises the threshold to the k-th of the rows that are kept.
+func (t *topKOp) setBar() error {
+	t.threshold = append(t.threshold[:0], t.keys.Key(t.k-1)...)
+	if t.first == nil {
+		return nil
+	}
+	t.store.View(t.k-1, t.k, t.out.Cols)
+	t.scratch.Reset()
+	if err := t.first.Encode(&t.scratch, t.out.Cols, nil, 1, t.acct); err != nil {
+		return err
+	}
+	t.bar = append(t.bar[:0], t.scratch.Key(0)...)
+	t.out.Cols = vec.ForSchema(t.input.Schema()) // what view shows is the store's
+	return nil
+}
+
+// keepKeys appends the keys at pos to those of the candidates.
+func (t *topKOp) keepKeys(from *Keys, pos []int32) error {
+	size := 0
+	for _, i := range pos {
+		size += len(from.Key(int(i)))
+	}
+	var err error
+	if t.keys.data, err = mem.Grow(t.acct, t.keys.data, size); err != nil {
+		return err
+	}
+	if t.keys.ends, err = mem.Grow(t.acct, t.keys.ends, len(pos)); err != nil {
+		return err
+	}
+	for _, i := range pos {
+		t.keys.data = append(t.keys.data, from.Key(int(i))...)
+		t.keys.ends = append(t.keys.ends, int64(len(t.keys.data)))
+	}
+	return nil
+}
+
+// prune sorts the candidates and keeps the best k. That the kept rows are then
+// in key order does not disturb ties: among equal keys it is still the order
+// of arrival.
+func (t *topKOp) prune(ctx context.Context) error {
+	n := t.store.Len()
+	work := sortSpace{acct: t.acct}
+	defer work.free()
+	if err := work.alloc(n); err != nil {
+		return err
+	}
+	for i := range work.entries {
+		work.entries[i] = sortEntry{word: t.keys.word(i, 0), row: int32(i)}
+	}
+	if err := sortEntries(ctx, work.entries, work.scratch, &t.keys); err != nil {
+		return err
+	}
+	keep := min(n, t.k)
+	rows := make([]int32, keep)
+	for i := range rows {
+		rows[i] = work.entries[i].row
+	}
+	if err := t.replace(rows); err != nil {
+		return err
+	}
+	if keep == t.k {
+		return t.setBar()
+	}
+	return nil
+}
+
+// replace makes the candidates the given ones of the present ones.
+func (t *topKOp) replace(rows []int32) error {
+	old, oldKeys := t.store, t.keys
+	store, err := rowstore.New(t.input.Schema(), t.acct)
+	if err != nil {
+		return err
+	}
+	t.store, t.keys = store, Keys{}
+	for lo := 0; lo < len(rows); {
+		if err := mem.Interrupted(t.acct); err != nil {
+			return err
+		}
+		part := rowstore.BatchRows(old.Cols, rows[lo:])
+		lo += len(part)
+		old.Gather(part, t.out.Cols)
+		if err := t.store.Append(t.out.Cols, nil, len(part)); err != nil {
+			return err
+		}
+	}
+	if err := t.keepKeys(&oldKeys, rows); err != nil {
+		return err
+	}
+	old.Free()
+	oldKeys.Free(t.acct)
+	return nil
+}

@@ -1,0 +1,3 @@
+// Package vectest generates vectors and batches for tests, and converts them to
+// comparable Go values.
+package vectest
