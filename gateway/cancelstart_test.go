@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"skein/flightproto/pb"
+	"skein/gateway/internal/admission"
+	"skein/gateway/internal/gatewaytest"
 	"skein/sqlstate"
 )
 
@@ -14,11 +16,11 @@ import (
 func TestCancelWhileFragmentsAreStarted(t *testing.T) {
 	for kind, query := range fakeQueries {
 		t.Run(kind, func(t *testing.T) {
-			f := newFakes(t, 3, nil)
-			f.eventually("all workers are heard of", f.knows) // so that each gets a fragment
-			starting := make(chan string, 3*len(f.workers))
-			for i, w := range f.workers {
-				w.start = func(ctx context.Context, r *pb.StartRequest) error {
+			f := newFixture(t, 3, nil)
+			f.Eventually("all workers are heard of", f.knows) // so that each gets a fragment
+			starting := make(chan string, 3*len(f.Workers))
+			for i, w := range f.Workers {
+				w.OnStart = func(ctx context.Context, r *pb.StartRequest) error {
 					starting <- r.GetQueryId()
 					if i == 0 {
 						<-ctx.Done()
@@ -34,21 +36,19 @@ func TestCancelWhileFragmentsAreStarted(t *testing.T) {
 				done <- err
 			}()
 			var id string
-			for range f.workers {
+			for range f.Workers {
 				id = <-starting
 			}
 			cancel()
 			if err := <-done; sqlstate.CodeOf(err) != sqlstate.QueryCanceled {
 				t.Errorf("the query ended with %v", err)
 			}
-			f.eventually("all workers are told", func() bool {
-				return !slices.ContainsFunc(f.workers, func(w *fakeWorker) bool {
-					w.mu.Lock()
-					defer w.mu.Unlock()
-					return !slices.Contains(w.cancelled, id)
+			f.Eventually("all workers are told", func() bool {
+				return !slices.ContainsFunc(f.Workers, func(w *gatewaytest.Worker) bool {
+					return !w.Cancelled(id)
 				})
 			})
-			f.eventually("nothing is reserved", func() bool { return f.gateway.ledger.state().held == need{} })
+			f.Eventually("nothing is reserved", func() bool { return f.gateway.ledger.Stats().Held == admission.Cost{} })
 		})
 	}
 }

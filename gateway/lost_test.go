@@ -10,59 +10,35 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/gatewaytest"
 	"skein/sqlstate"
 )
 
 // The first cancel that a worker gets is lost: the fragments of a query that has failed
 // end all the same, long before their lease.
 func TestLostCancelsAreRepeated(t *testing.T) {
-	f := newFakes(t, 3, nil)
-	f.eventually("all workers are heard of", f.knows) // so that each gets a fragment
+	f := newFixture(t, 3, nil)
+	f.Eventually("all workers are heard of", f.knows) // so that each gets a fragment
 	var lost atomic.Int32
-	for _, w := range f.workers {
+	for _, w := range f.Workers {
 		var once sync.Once
-		w.cancel = func(string) (err error) {
+		w.OnCancel = func(string) (err error) {
 			once.Do(func() {
 				lost.Add(1)
-				err = errFake
+				err = gatewaytest.ErrWorkerLost
 			})
 			return err
 		}
-		w.get = func(catalog.TabletID, string) (int, error) {
+		w.OnGet = func(catalog.TabletID, string) (int, error) {
 			return 0, sqlstate.New(sqlstate.InternalError, "it cannot read that")
 		}
 	}
 	if ids, err := f.ids(t.Context(), fakeQueries["merged"]); sqlstate.CodeOf(err) != sqlstate.InternalError {
 		t.Errorf("%d ids, error %v", len(ids), err)
 	}
-	f.mustEndAll()
+	f.MustEndAll()
 	if n := lost.Load(); n != 3 {
 		t.Errorf("%d cancels were lost", n)
-	}
-}
-
-// A cancel is repeated a bounded number of times, and only where the worker may hear it
-// yet.
-func TestCancelsAreNotRepeatedInVain(t *testing.T) {
-	f := newFakes(t, 1, nil)
-	for name, c := range map[string]struct {
-		worker *fakeWorker
-		answer error
-		want   int32
-	}{
-		"an unreachable worker": {f.workers[0], errFake, maxAttempts},
-		"a refusal":             {f.workers[0], sqlstate.New(sqlstate.InvalidAuthorization, "who asks?"), 1},
-		"a removed worker":      {f.serve(9), errFake, 1},
-	} {
-		var asked atomic.Int32
-		c.worker.cancel = func(string) error {
-			asked.Add(1)
-			return c.answer
-		}
-		f.gateway.cancelAt(startedQuery{addr: c.worker.address, id: "some.1"})
-		if n := asked.Load(); n != c.want {
-			t.Errorf("%s: the cancel was sent %d times instead of %d", name, n, c.want)
-		}
 	}
 }
 
@@ -70,10 +46,10 @@ func TestCancelsAreNotRepeatedInVain(t *testing.T) {
 func TestFullWorkersAreAskedAgain(t *testing.T) {
 	for kind, query := range fakeQueries {
 		t.Run(kind, func(t *testing.T) {
-			f := newFakes(t, 2, nil)
-			f.eventually("all workers are heard of", f.knows) // so that each gets fragments
+			f := newFixture(t, 2, nil)
+			f.Eventually("all workers are heard of", f.knows) // so that each gets fragments
 			var refused atomic.Bool
-			f.workers[0].start = func(context.Context, *pb.StartRequest) error {
+			f.Workers[0].OnStart = func(context.Context, *pb.StartRequest) error {
 				if refused.CompareAndSwap(false, true) {
 					return flightproto.WithReason(flightproto.Reservation, sqlstate.New(sqlstate.TooManyRequests, "there is no room"))
 				}
@@ -87,7 +63,7 @@ func TestFullWorkersAreAskedAgain(t *testing.T) {
 			if !refused.Load() {
 				t.Error("the full worker was not asked")
 			}
-			f.mustEndAll()
+			f.MustEndAll()
 		})
 	}
 }
@@ -95,21 +71,21 @@ func TestFullWorkersAreAskedAgain(t *testing.T) {
 // Tickets, and exchanges between workers, say which generation of a tablet the plan was
 // made for, so that no worker takes another one for it.
 func TestWorkersAreToldGenerations(t *testing.T) {
-	f := newFakes(t, 3, nil)
-	f.change(func(table *catalog.Table) {
+	f := newFixture(t, 3, nil)
+	f.ChangeTable(func(table *catalog.Table) {
 		for i := range table.Tablets {
 			table.Tablets[i].Generation = 10 + uint64(table.Tablets[i].ID)
 		}
 	})
-	if _, err := f.gateway.directory.Fresh(t.Context()); err != nil {
+	if _, err := f.gateway.cluster.Fresh(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if ids, err := f.ids(t.Context(), fakeQueries["merged"]); err != nil || len(ids) != 3*fakeRows {
+	if ids, err := f.ids(t.Context(), fakeQueries["merged"]); err != nil || len(ids) != 3*gatewaytest.TabletRows {
 		t.Fatalf("%d ids, error %v", len(ids), err)
 	}
 	want := map[uint32]uint64{} // by fragment
 	var tickets, exchanges int
-	for _, r := range f.starts() {
+	for _, r := range f.Starts() {
 		for _, fragment := range r.GetFragments() {
 			want[fragment.GetId()] = 10 + fragment.GetTabletId()
 		}
@@ -120,15 +96,13 @@ func TestWorkersAreToldGenerations(t *testing.T) {
 			}
 		}
 	}
-	for _, w := range f.workers {
-		w.mu.Lock()
-		for _, ticket := range w.pulled {
+	for _, w := range f.Workers {
+		for _, ticket := range w.Pulled() {
 			tickets++
 			if got := ticket.GetTabletGeneration(); got != want[ticket.GetFragment()] {
 				t.Errorf("the ticket for fragment %d is of generation %d instead of %d", ticket.GetFragment(), got, want[ticket.GetFragment()])
 			}
 		}
-		w.mu.Unlock()
 	}
 	if tickets != 3 || exchanges != 3 {
 		t.Errorf("there were %d tickets and %d exchanges", tickets, exchanges)

@@ -1,10 +1,9 @@
 package gateway
 
 import (
-	"sync/atomic"
-	"time"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"skein/gateway/internal/admission"
 )
 
 // metrics are the gateway's counters, by kind of statement.
@@ -18,7 +17,7 @@ type metrics struct {
 	logins     *prometheus.CounterVec
 }
 
-func newMetrics(reg prometheus.Registerer, g *Server) (*metrics, error) {
+func newMetrics() *metrics {
 	m := &metrics{
 		statements: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "skein_gateway_statements_total", Help: "Statements ended, by kind and SQLSTATE (00000: success).",
@@ -44,47 +43,53 @@ func newMetrics(reg prometheus.Registerer, g *Server) (*metrics, error) {
 	m.logins = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "skein_gateway_logins_total", Help: "Logins with a password, by result: ok, failed, or refused as too many.",
 	}, []string{"result"})
+	return m
+}
+
+// register adds the counters, and gauges that read a gateway's state, to a
+// registry. Reg may be nil.
+func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 	if reg == nil {
-		return m, nil
+		return nil
 	}
 	for _, c := range []prometheus.Collector{
 		m.statements, m.duration, m.slow, m.rowsSent, m.rowsWrote, m.admission, m.logins,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_admission_queue", Help: "Queries that wait to be admitted.",
-		}, func() float64 { return float64(g.ledger.state().waiting) }),
+		}, func() float64 { return float64(g.ledger.Stats().Waiting) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_admitted_fragments", Help: "Fragments of the queries that are admitted.",
-		}, func() float64 { return float64(g.ledger.state().held.fragments) }),
+		}, func() float64 { return float64(g.ledger.Stats().Held.Fragments) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_admitted_bytes", Help: "Estimated bytes of the queries that are admitted.",
-		}, func() float64 { return float64(g.ledger.state().held.bytes) }),
-		denials(g, limitFragments), denials(g, limitBytes), denials(g, limitQueue), denials(g, limitQueueDelay),
+		}, func() float64 { return float64(g.ledger.Stats().Held.Bytes) }),
+		denials(g, admission.LimitFragments), denials(g, admission.LimitBytes), denials(g, admission.LimitQueue), denials(g, admission.LimitWait),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_running_statements", Help: "Statements running now.",
-		}, func() float64 { return float64(len(g.queries.list())) }),
+		}, func() float64 { return float64(len(g.queries.List())) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_memory_bytes", Help: "Bytes reserved by coordinator operators.",
 		}, func() float64 { return float64(g.budget.Used()) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_sessions", Help: "Sessions of clients.",
 		}, func() float64 { return float64(g.sessions.Count()) }),
-		planRequests("hit", &g.plans.hits),
-		planRequests("miss", &g.plans.misses),
-		planRequests("custom", &g.plans.custom),
+		planRequests("hit", func() uint64 { return g.compiler.CacheStats().Hits }),
+		planRequests("miss", func() uint64 { return g.compiler.CacheStats().Misses }),
+		planRequests("custom", func() uint64 { return g.compiler.CacheStats().Custom }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "skein_gateway_plan_cache_evictions_total", Help: "Statements and plans dropped to make room for others.",
 		}, func() float64 {
-			return float64(g.plans.statements.Stats().Evictions + g.plans.templates.Stats().Evictions)
+			return float64(g.compiler.CacheStats().Evictions)
 		}),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_plan_cache_bytes", Help: "Estimated bytes of the statements and plans kept.",
-		}, func() float64 { return float64(g.plans.statements.Stats().Bytes + g.plans.templates.Stats().Bytes) }),
+		}, func() float64 { return float64(g.compiler.CacheStats().Bytes) }),
 	} {
 		if err := reg.Register(c); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return m, nil
+	return nil
 }
 
 // denials counts the queries that were not admitted, by the setting that was the
@@ -93,20 +98,14 @@ func denials(g *Server, limit string) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "skein_gateway_admission_denied_total", Help: "Queries that were not admitted, by the setting that bounds them.",
 		ConstLabels: prometheus.Labels{"limit": limit},
-	}, func() float64 { return float64(g.ledger.state().denied[limit]) })
+	}, func() float64 { return float64(g.ledger.Stats().Denied[limit]) })
 }
 
 // planRequests counts the executions of queries whose plan was kept, was made and
 // kept, or depends on the values of its parameters and is made each time.
-func planRequests(result string, count *atomic.Uint64) prometheus.Collector {
+func planRequests(result string, count func() uint64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "skein_gateway_plan_cache_requests_total", Help: "Executions of queries, by where their plan came from.",
 		ConstLabels: prometheus.Labels{"result": result},
-	}, func() float64 { return float64(count.Load()) })
-}
-
-// ended records one statement.
-func (m *metrics) ended(kind, sqlstate string, took time.Duration) {
-	m.statements.WithLabelValues(kind, sqlstate).Inc()
-	m.duration.WithLabelValues(kind).Observe(took.Seconds())
+	}, func() float64 { return float64(count()) })
 }

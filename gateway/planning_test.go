@@ -12,39 +12,30 @@ import (
 
 func TestPlanningEnds(t *testing.T) {
 	for reason, timeout := range map[string]time.Duration{"statement timeout": time.Millisecond, "on request": 0} {
-		f := newFakes(t, 1, func(c *Config) { c.StatementTimeout = timeout })
+		f := newFixture(t, 1, func(c *Config) { c.StatementTimeout = timeout })
 		done := make(chan error, 1)
 		go func() {
-			done <- (&sqlService{gw: f.gateway}).planning(t.Context(), "id", "SELECT", func(ctx context.Context) error {
+			done <- f.gateway.compiler.Planning(t.Context(), "id", "SELECT", func(ctx context.Context) error {
 				<-ctx.Done()
 				return ctx.Err()
 			})
 		}()
 		if timeout == 0 {
-			f.eventually("the statement is listed", func() bool { return f.gateway.queries.cancel("id") })
+			f.Eventually("the statement is listed", func() bool { return f.gateway.queries.Cancel("id") })
 		}
 		if err := <-done; sqlstate.CodeOf(err) != sqlstate.QueryCanceled || !strings.Contains(err.Error(), reason) {
 			t.Errorf("got %v, want %s", err, reason)
 		}
-		if left := f.gateway.queries.list(); len(left) > 0 {
+		if left := f.gateway.queries.List(); len(left) > 0 {
 			t.Errorf("still listed: %v", left)
 		}
 	}
 }
 
 func TestPrepareObeysTheTimeout(t *testing.T) {
-	f := newFakes(t, 1, func(c *Config) { c.StatementTimeout = time.Nanosecond })
+	f := newFixture(t, 1, func(c *Config) { c.StatementTimeout = time.Nanosecond })
 	_, err := f.client.Prepare(t.Context(), "SELECT 1"+strings.Repeat(", 1 + 1", 5000))
 	if sqlstate.CodeOf(flightproto.FromStatus(err)) != sqlstate.QueryCanceled {
 		t.Errorf("got %v, want 57014", err)
-	}
-}
-
-func TestCancelReportsCommittedSets(t *testing.T) {
-	ctx, cancel := context.WithCancelCause(t.Context())
-	cancel(errCancelledByUser)
-	err := causeOf(ctx, failedSet(errCancelledByUser, 2, 3))
-	if sent := flightproto.ToStatus(err); !strings.Contains(sent.Error(), "earlier sets") {
-		t.Errorf("the client gets %v", sent)
 	}
 }

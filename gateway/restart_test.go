@@ -14,13 +14,11 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/gatewaytest"
+	"skein/gateway/internal/retry"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 )
-
-var errFake = flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "the worker went away"))
-
-// fakeQueries gather what the workers send, encoded as it comes and in order.
-var fakeQueries = map[string]string{"forwarded": "SELECT id FROM t", "merged": "SELECT id FROM t ORDER BY id"}
 
 // nodeList is filled by several workers.
 type nodeList struct {
@@ -42,31 +40,22 @@ func (l *nodeList) all() []catalog.NodeID {
 	return slices.Clone(l.list)
 }
 
-// stopClock has workers that were lost left alone for as long as the test takes.
-func (f *fakes) stopClock() {
-	w, now := f.gateway.workers, time.Now()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.now = func() time.Time { return now }
-}
-
 // A fragment that fails before it has sent anything is started again, alone, while
 // the others go on, elsewhere if its worker is lost; what was started is ended everywhere.
 func TestFragmentsAreStartedAgain(t *testing.T) {
 	for name, failure := range map[string]error{
-		"a lost worker":   errFake,
+		"a lost worker":   gatewaytest.ErrWorkerLost,
 		"a moved tablet":  flightproto.WithReason(flightproto.TabletMoved, sqlstate.New(sqlstate.ConnectionFailure, "it is elsewhere")),
 		"a forgetful one": flightproto.WithReason(flightproto.NotStarted, sqlstate.New(sqlstate.UndefinedObject, "never heard of it")),
 	} {
 		for kind, query := range fakeQueries {
 			t.Run(name+"/"+kind, func(t *testing.T) {
-				f := newFakes(t, 3, nil)
+				f := newFixture(t, 3, func(c *Config) { c.now = gatewaytest.StoppedClock })
 				f.set("skein.query_memory", "5MB")
-				f.stopClock()
 				var asked nodeList // for the rows of tablet 2
-				for _, w := range f.workers {
-					w.get = func(tablet catalog.TabletID, _ string) (int, error) {
-						if tablet == 2 && asked.add(w.id) == 1 {
+				for _, w := range f.Workers {
+					w.OnGet = func(tablet catalog.TabletID, _ string) (int, error) {
+						if tablet == 2 && asked.add(w.ID) == 1 {
 							return 0, failure
 						}
 						return 0, nil
@@ -80,14 +69,14 @@ func TestFragmentsAreStartedAgain(t *testing.T) {
 				if !slices.Equal(ids, wantIDs(1, 2, 3)) {
 					t.Errorf("%d ids", len(ids))
 				}
-				again := f.restarts()
+				again := f.Restarts()
 				if len(again) != 1 || len(again[0].Fragments) != 1 || again[0].Fragments[0].TabletId != 2 {
 					t.Errorf("started again: %v", again)
 				}
-				if at := asked.all(); len(at) != 2 || failure == errFake && at[0] == at[1] {
+				if at := asked.all(); len(at) != 2 || failure == gatewaytest.ErrWorkerLost && at[0] == at[1] {
 					t.Errorf("the fragment was on workers %v", at)
 				}
-				for _, r := range f.starts() {
+				for _, r := range f.Starts() {
 					if !strings.Contains(r.GetQueryId(), ".1") {
 						t.Errorf("another attempt %s was made", r.GetQueryId())
 					}
@@ -98,7 +87,7 @@ func TestFragmentsAreStartedAgain(t *testing.T) {
 						t.Errorf("query %s may take %d bytes", r.GetQueryId(), r.GetMemoryBytes())
 					}
 				}
-				f.mustEndAll()
+				f.MustEndAll()
 			})
 		}
 	}
@@ -107,17 +96,17 @@ func TestFragmentsAreStartedAgain(t *testing.T) {
 // A tablet that moves while its query runs is read where it is now, by its newer
 // generation.
 func TestMovedFragmentsFollowTheirTablet(t *testing.T) {
-	f := newFakes(t, 2, nil)
-	f.change(func(table *catalog.Table) { table.Tablets[1].Replicas = []catalog.Replica{{ID: 1, Node: 1}} })
-	if _, err := f.gateway.directory.Fresh(t.Context()); err != nil {
+	f := newFixture(t, 2, nil)
+	f.ChangeTable(func(table *catalog.Table) { table.Tablets[1].Replicas = []catalog.Replica{{ID: 1, Node: 1}} })
+	if _, err := f.gateway.cluster.Fresh(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for _, w := range f.workers {
-		w.get = func(tablet catalog.TabletID, _ string) (int, error) {
-			if tablet != 2 || w.id == 2 {
+	for _, w := range f.Workers {
+		w.OnGet = func(tablet catalog.TabletID, _ string) (int, error) {
+			if tablet != 2 || w.ID == 2 {
 				return 0, nil
 			}
-			f.change(func(table *catalog.Table) {
+			f.ChangeTable(func(table *catalog.Table) {
 				table.Tablets[1].Generation, table.Tablets[1].Replicas = 5, []catalog.Replica{{ID: 9, Node: 2}}
 			})
 			return 0, flightproto.WithReason(flightproto.TabletMoved, sqlstate.New(sqlstate.ConnectionFailure, "it has moved"))
@@ -127,25 +116,24 @@ func TestMovedFragmentsFollowTheirTablet(t *testing.T) {
 	if err != nil || !slices.Equal(ids, wantIDs(1, 2, 3)) {
 		t.Errorf("%d ids, error %v", len(ids), err)
 	}
-	again := f.restarts()
-	if len(again) != 1 || again[0].Fragments[0].TabletGeneration != 5 || again[0].MetadataVersion != f.metadata.Load().Version {
+	again := f.Restarts()
+	if len(again) != 1 || again[0].Fragments[0].TabletGeneration != 5 || again[0].MetadataVersion != f.Metadata.Load().Version {
 		t.Errorf("started again: %v", again)
 	}
-	f.mustEndAll()
+	f.MustEndAll()
 }
 
 // What fails for good is tried a bounded number of times; a stream that breaks
 // within its rows is not started again, and rows are never sent twice.
 func TestRestartsAreBounded(t *testing.T) {
-	f := newFakes(t, 2, nil)
+	testtier.Long(t)
+	f := newFixture(t, 2, nil)
 	fail := func(cut int) {
-		for _, w := range f.workers {
-			w.mu.Lock()
-			w.started = nil
-			w.mu.Unlock()
-			w.get = func(tablet catalog.TabletID, _ string) (int, error) {
+		for _, w := range f.Workers {
+			w.ForgetStarts()
+			w.OnGet = func(tablet catalog.TabletID, _ string) (int, error) {
 				if tablet == 3 {
-					return cut, errFake
+					return cut, gatewaytest.ErrWorkerLost
 				}
 				return 0, nil
 			}
@@ -157,10 +145,10 @@ func TestRestartsAreBounded(t *testing.T) {
 		if sqlstate.CodeOf(err) != sqlstate.ConnectionFailure {
 			t.Errorf("%s: %d ids, error %v", kind, len(ids), err)
 		}
-		if n := len(f.restarts()); n == 0 || n > maxRestarts*maxAttempts {
+		if n := len(f.Restarts()); n == 0 || n > retry.MaxRestarts*retry.MaxAttempts {
 			t.Errorf("%s: %d restarts", kind, n)
 		}
-		f.mustEndAll()
+		f.MustEndAll()
 	}
 	fail(10)
 	ids, err := f.ids(t.Context(), fakeQueries["forwarded"])
@@ -168,16 +156,17 @@ func TestRestartsAreBounded(t *testing.T) {
 	if sqlstate.CodeOf(err) != sqlstate.ConnectionFailure || len(slices.Compact(slices.Clone(ids))) != len(ids) {
 		t.Errorf("%d ids, error %v", len(ids), err)
 	}
-	if again := f.restarts(); len(again) != 0 {
+	if again := f.Restarts(); len(again) != 0 {
 		t.Errorf("started again: %v", again)
 	}
-	f.mustEndAll()
+	f.MustEndAll()
 }
 
 // A worker that knows of newer metadata than the gateway, when fragments are started
 // or when their rows are claimed, makes it ask the quorum and plan again, and the
 // answer is that of the newer layout.
 func TestWorkersThatKnowMoreAreFollowed(t *testing.T) {
+	t.Parallel()
 	reason := func(r flightproto.Reason, code sqlstate.Code) error {
 		return flightproto.WithReason(r, sqlstate.New(code, "the gateway is behind"))
 	}
@@ -200,34 +189,34 @@ func TestWorkersThatKnowMoreAreFollowed(t *testing.T) {
 		for kind, query := range fakeQueries {
 			for _, when := range []string{"start", "claim"} {
 				t.Run(name+"/"+kind+"/"+when, func(t *testing.T) {
-					f := newFakes(t, 2, nil)
-					f.change(c.change)
+					f := newFixture(t, 2, nil)
+					f.ChangeTable(c.change)
 					check := func(r *pb.StartRequest) error {
-						if r.GetMetadataVersion() < f.metadata.Load().Version {
+						if r.GetMetadataVersion() < f.Metadata.Load().Version {
 							return c.answer
 						}
 						return nil
 					}
-					for _, w := range f.workers {
+					for _, w := range f.Workers {
 						if when == "start" {
-							w.start = func(_ context.Context, r *pb.StartRequest) error { return check(r) }
+							w.OnStart = func(_ context.Context, r *pb.StartRequest) error { return check(r) }
 							continue
 						}
-						w.get = func(_ catalog.TabletID, query string) (int, error) {
-							all := f.starts()
+						w.OnGet = func(_ catalog.TabletID, query string) (int, error) {
+							all := f.Starts()
 							return 0, check(all[slices.IndexFunc(all, func(r *pb.StartRequest) bool { return r.GetQueryId() == query })])
 						}
 					}
-					before := f.quorum.Load()
+					before := f.QuorumReads.Load()
 					ids, err := f.ids(t.Context(), query)
 					slices.Sort(ids)
 					if err != nil || !slices.Equal(ids, c.want) {
 						t.Errorf("%d ids, error %v", len(ids), err)
 					}
-					if f.quorum.Load() == before {
+					if f.QuorumReads.Load() == before {
 						t.Error("the quorum was not asked")
 					}
-					f.mustEndAll()
+					f.MustEndAll()
 				})
 			}
 		}
@@ -236,10 +225,11 @@ func TestWorkersThatKnowMoreAreFollowed(t *testing.T) {
 
 // Metadata that never catches up ends the query, soon and with what a worker said.
 func TestStaleMetadataIsNotFollowedForEver(t *testing.T) {
-	f := newFakes(t, 2, nil)
+	testtier.Long(t)
+	f := newFixture(t, 2, nil)
 	var asked atomic.Int32
-	for _, w := range f.workers {
-		w.start = func(context.Context, *pb.StartRequest) error {
+	for _, w := range f.Workers {
+		w.OnStart = func(context.Context, *pb.StartRequest) error {
 			asked.Add(1)
 			return flightproto.WithReason(flightproto.TabletSplit, sqlstate.New(sqlstate.SerializationFailure, "it was split"))
 		}
@@ -248,7 +238,7 @@ func TestStaleMetadataIsNotFollowedForEver(t *testing.T) {
 	if sqlstate.CodeOf(err) != sqlstate.SerializationFailure || !strings.Contains(err.Error(), "it was split") {
 		t.Errorf("error %v", err)
 	}
-	if n := int(asked.Load()); n < 2 || n > 2*maxAttempts {
+	if n := int(asked.Load()); n < 2 || n > 2*retry.MaxAttempts {
 		t.Errorf("%d starts", n)
 	}
 }
@@ -256,9 +246,9 @@ func TestStaleMetadataIsNotFollowedForEver(t *testing.T) {
 // A worker that takes the request and never answers is tried no longer than the
 // time of a start; another one takes its place.
 func TestStartsHaveADeadline(t *testing.T) {
-	f := newFakes(t, 2, func(c *Config) { c.StartTimeout = 300 * time.Millisecond })
+	f := newFixture(t, 2, func(c *Config) { c.StartTimeout = 300 * time.Millisecond })
 	var hung atomic.Int32
-	f.workers[0].start = func(ctx context.Context, _ *pb.StartRequest) error {
+	f.Workers[0].OnStart = func(ctx context.Context, _ *pb.StartRequest) error {
 		hung.Add(1)
 		<-ctx.Done()
 		return errors.New("nobody waits for this")
@@ -272,7 +262,7 @@ func TestStartsHaveADeadline(t *testing.T) {
 	if hung.Load() == 0 {
 		t.Error("the slow worker was not asked")
 	}
-	f.mustEndAll()
+	f.MustEndAll()
 }
 
 // A tablet that turns out to be split has the query planned anew while no row is
@@ -280,26 +270,26 @@ func TestStartsHaveADeadline(t *testing.T) {
 func TestRowsAreNotSentTwiceAfterASplit(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		t.Run(fmt.Sprint("late ", late), func(t *testing.T) {
-			f := newFakes(t, 2, func(cfg *Config) {
+			f := newFixture(t, 2, func(cfg *Config) {
 				if !late { // the rows wait until the split is known, however long that takes
 					cfg.startPatience = time.Hour
 				}
 			})
 			begun := make(chan struct{})
-			for _, w := range f.workers {
-				w.get = func(tablet catalog.TabletID, _ string) (int, error) {
+			for _, w := range f.Workers {
+				w.OnGet = func(tablet catalog.TabletID, _ string) (int, error) {
 					if tablet != 3 {
 						return 0, nil
 					}
 					if late {
 						<-begun
 					}
-					f.change(func(table *catalog.Table) {
+					f.ChangeTable(func(table *catalog.Table) {
 						low, high := table.Tablets[2], table.Tablets[2]
 						low.ID, high.ID, low.BucketHigh, high.BucketLow = 11, 12, 5, 5
 						table.Tablets, table.Layout = append(table.Tablets[:2:2], low, high), 2
 					})
-					if _, err := f.gateway.directory.Fresh(context.Background()); err != nil { // it hears of that
+					if _, err := f.gateway.cluster.Fresh(context.Background()); err != nil { // it hears of that
 						return 0, err
 					}
 					return 0, flightproto.WithReason(flightproto.TabletSplit, sqlstate.New(sqlstate.SerializationFailure, "it was split"))
@@ -322,10 +312,10 @@ func TestRowsAreNotSentTwiceAfterASplit(t *testing.T) {
 				rows += r.RecordBatch().NumRows()
 			}
 			err = flightproto.FromStatus(r.Err())
-			if late && (rows != 2*fakeRows || sqlstate.CodeOf(err) != sqlstate.SerializationFailure) || !late && (rows != 4*fakeRows || err != nil) {
-				t.Errorf("%d rows of %d, and error %v", rows, fakeRows, err)
+			if late && (rows != 2*gatewaytest.TabletRows || sqlstate.CodeOf(err) != sqlstate.SerializationFailure) || !late && (rows != 4*gatewaytest.TabletRows || err != nil) {
+				t.Errorf("%d rows of %d, and error %v", rows, gatewaytest.TabletRows, err)
 			}
-			f.mustEndAll()
+			f.MustEndAll()
 		})
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/gateway/internal/admission"
+	"skein/gateway/internal/gatewaytest"
 	"skein/sqlstate"
 )
 
@@ -17,24 +19,25 @@ import (
 // fragments are given up. The query is answered by the others, or fails where its
 // client has rows already, and nothing stays reserved.
 func TestFragmentsOnHungWorkersAreGivenUp(t *testing.T) {
+	t.Parallel()
 	const lease = time.Second
 	for kind, fails := range map[string]bool{"merged": false, "forwarded": true} {
 		t.Run(kind, func(t *testing.T) {
-			f := newFakes(t, 3, func(c *Config) { c.WorkerLease = lease })
-			f.eventually("all workers are heard of", f.knows)
+			f := newFixture(t, 3, func(c *Config) { c.WorkerLease = lease })
+			f.Eventually("all workers are heard of", f.knows)
 			awake := make(chan struct{})
 			defer close(awake)
 			var hangs atomic.Bool
-			f.workers[0].first(func(ctx context.Context) error {
+			f.Workers[0].BeforeStatus(func(ctx context.Context) error {
 				if hangs.Load() {
 					<-ctx.Done()
 				}
 				return ctx.Err()
 			})
-			f.workers[0].get = func(catalog.TabletID, string) (int, error) {
+			f.Workers[0].OnGet = func(catalog.TabletID, string) (int, error) {
 				hangs.Store(true)
 				<-awake
-				return 0, errFake
+				return 0, gatewaytest.ErrWorkerLost
 			}
 			type answer struct {
 				ids []int64
@@ -45,14 +48,14 @@ func TestFragmentsOnHungWorkersAreGivenUp(t *testing.T) {
 				ids, err := f.ids(t.Context(), fakeQueries[kind])
 				done <- answer{ids, err}
 			}()
-			f.eventually("a worker hangs and the others have answered", func() bool { return hangs.Load() && f.delivered() == 2 })
+			f.Eventually("a worker hangs and the others have answered", func() bool { return hangs.Load() && f.Delivered() == 2 })
 			g := f.gateway
-			if held := g.ledger.state().held.fragments; held != 3 {
+			if held := g.ledger.Stats().Held.Fragments; held != 3 {
 				t.Errorf("%d fragments are reserved while 3 run", held)
 			}
 			var got answer
-			f.eventually("the query ends", func() bool {
-				g.directory.Kick()
+			f.Eventually("the query ends", func() bool {
+				g.cluster.RequestStatus()
 				select {
 				case got = <-done:
 					return true
@@ -65,13 +68,32 @@ func TestFragmentsOnHungWorkersAreGivenUp(t *testing.T) {
 			}
 			slices.Sort(got.ids)
 			switch {
-			case fails && (sqlstate.CodeOf(got.err) != sqlstate.ConnectionFailure || !strings.Contains(got.err.Error(), f.workers[0].address)):
+			case fails && (sqlstate.CodeOf(got.err) != sqlstate.ConnectionFailure || !strings.Contains(got.err.Error(), f.Workers[0].Address)):
 				t.Errorf("%d ids, error %v", len(got.ids), got.err)
 			case !fails && (got.err != nil || !slices.Equal(got.ids, wantIDs(1, 2, 3))):
 				t.Errorf("%d ids, error %v", len(got.ids), got.err)
 			}
-			f.eventually("nothing is reserved", func() bool { return g.ledger.state().held == need{} })
-			f.mustEndAll()
+			f.Eventually("nothing is reserved", func() bool { return g.ledger.Stats().Held == admission.Cost{} })
+			f.MustEndAll()
 		})
+	}
+}
+
+// Of two workers that say that they lead a tablet the one heard of last is right.
+func TestLeadersAreTheNewest(t *testing.T) {
+	f := newFixture(t, 3, nil)
+	f.Eventually("all workers are heard of", f.knows)
+	f.Workers[0].BeforeStatus(func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	f.ChangeTable(func(table *catalog.Table) {
+		table.Tablets[0].Replicas = []catalog.Replica{table.Tablets[0].Replicas[1], table.Tablets[0].Replicas[0]}
+	})
+	d := f.gateway.cluster
+	d.RequestStatus()
+	f.Eventually("the worker leads that said so last", func() bool { return d.Current().Leaders[1] == 2 })
+	if _, err := f.ids(t.Context(), fakeQueries["merged"]); err != nil {
+		t.Error(err)
 	}
 }

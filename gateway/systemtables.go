@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/system"
 	"skein/planner"
 	"skein/sqlstate"
@@ -17,7 +18,7 @@ import (
 // the tables that describe the cluster.
 type systemTables struct {
 	gw   *Server
-	snap *snapshot
+	snap *cluster.Snapshot
 }
 
 // OpenScan makes the rows of a system table.
@@ -40,16 +41,12 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 }
 
 func (s systemTables) state(ctx context.Context) *system.State {
-	state := &system.State{Meta: s.snap.meta, Status: s.snap.status(), Stats: func(t *catalog.Table) planner.TableStats { return s.snap.stats[t.ID] }}
+	state := &system.State{Meta: s.snap.Meta, Status: s.snap.Status(), Stats: func(t *catalog.Table) planner.TableStats { return s.snap.Stats[t.ID] }}
 	who := s.gw.cfg.Identify(ctx)
 	state.Version, state.User = s.gw.cfg.Version, who.User
-	if token, ok := incomingToken(ctx); ok {
-		if found := s.gw.sessions.Find(token, who.User); found != nil && found.Temporary() {
-			state.Temporary = s.gw.temporaryOf(found)
-		}
-	}
-	for _, q := range s.gw.queries.list() {
-		state.Queries = append(state.Queries, system.Query{ID: q.id, User: q.user, Text: q.textFor(who), Started: q.started})
+	state.Temporary = s.gw.sessions.TemporaryOwner(ctx)
+	for _, q := range s.gw.queries.List() {
+		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started})
 	}
 	return state
 }

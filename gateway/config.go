@@ -1,0 +1,197 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+
+	"skein/exec"
+	"skein/flightproto"
+	"skein/gateway/internal/admission"
+	"skein/planner"
+)
+
+// Config configures a gateway. The zero values of limits stand for defaults.
+type Config struct {
+	// Workers are Flight addresses (host:port) of workers to find the cluster
+	// with; the others are learnt from the meta group.
+	Workers []string
+	Logger  *slog.Logger
+	// Registerer receives the gateway's metrics; nil for none.
+	Registerer prometheus.Registerer
+	// ClusterSecret is what workers and gateways know each other by; workers that
+	// have one tell the cluster's metadata to nobody without it.
+	ClusterSecret string
+	// Authenticate lets only users of the cluster in, who log in with passwords and
+	// then show tokens, which are good for TokenLife (8 hours).
+	Authenticate bool
+	TokenLife    time.Duration
+	// Identify tells who makes a call. Nil is what Authenticate has found out, without
+	// it all are AnonymousUser, who is a superuser.
+	Identify func(context.Context) Identity
+	// DialOptions are for connections to workers.
+	DialOptions []grpc.DialOption
+	// Local are workers in this process, by address; they are not connected to but
+	// called.
+	Local map[string]*flightproto.Local
+	// Version is told to clients as the server's version.
+	Version string
+	// StatementTimeout ends statements that run longer; 0 is no limit.
+	StatementTimeout time.Duration
+	// SlowStatement is from how long on a statement is logged as slow; 0 is never.
+	SlowStatement time.Duration
+	// MaxStatements bounds the statements running at a time (1,024).
+	MaxStatements int
+	// MaxHandles bounds planned queries not fetched yet, and prepared
+	// statements, each (10,000).
+	MaxHandles int
+	// MaxSessions bounds the clients' sessions (10,000), and MaxPrepared the
+	// prepared statements of one (1,000).
+	MaxSessions int
+	MaxPrepared int
+	// SessionIdle is how long a session is kept that its client does not use (1
+	// hour).
+	SessionIdle time.Duration
+	// HandleTTL is how long an unused handle is kept (15 minutes).
+	HandleTTL time.Duration
+	// Memory and QueryMemory bound the bytes that the coordinator's operators
+	// hold, of all queries and of one (1 GiB and 512 MiB).
+	Memory      int64
+	QueryMemory int64
+	// BroadcastThreshold is the estimated size, in bytes, up to which a join's input is
+	// copied to all workers, or gathered here, and not divided among them; groups are
+	// gathered up to a row for each 128 bytes of it (8 MiB).
+	BroadcastThreshold uint64
+	// Admission bounds what runs on the workers at a time.
+	Admission Admission
+	// WorkerLease is for how long a worker may not answer before queries that have
+	// fragments there are tried elsewhere or fail (30 seconds).
+	WorkerLease time.Duration
+	// StartTimeout bounds handing fragments to a worker, which waits a little for
+	// metadata that it does not know yet (15 seconds).
+	StartTimeout time.Duration
+	// FragmentLease is how long workers keep fragments that nobody pulls or cancels,
+	// as when this gateway dies (5 minutes).
+	FragmentLease time.Duration
+	// DirectLife is for how long the tickets of direct endpoints are good (1
+	// minute).
+	DirectLife time.Duration
+	// ClosedWorkers says that workers take connections from nodes only: there are
+	// no direct endpoints.
+	ClosedWorkers bool
+	// PlanMemory bounds, roughly, the bytes of statements and plans kept for
+	// further executions (64 MiB).
+	PlanMemory int64
+	// SpillDir is where the coordinator's operators put rows aside that do not
+	// fit in memory (the system's directory for temporary files).
+	SpillDir string
+	// SpillLimit bounds the bytes that one fragment of this gateway's queries has on
+	// disk. With 0, the node that runs the fragment decides.
+	SpillLimit uint64
+	// ProcessMemory, if not nil, bounds Memory together with that of a worker in the
+	// same process.
+	ProcessMemory *exec.Budget
+
+	startPatience time.Duration    // see coordinator.Config.FirstRowsWait
+	now           func() time.Time // see cluster.Config.Now; nil is time.Now
+}
+
+func (c *Config) setDefaults() {
+	if c.now == nil {
+		c.now = time.Now
+	}
+	if c.SpillDir == "" {
+		c.SpillDir = os.TempDir()
+	}
+	if c.Identify == nil && c.Authenticate {
+		c.Identify = authenticated
+	}
+	if c.Identify == nil {
+		c.Identify = anonymous
+	}
+	if c.TokenLife == 0 {
+		c.TokenLife = 8 * time.Hour
+	}
+	if c.Logger == nil {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.MaxStatements == 0 {
+		c.MaxStatements = 1024
+	}
+	if c.MaxHandles == 0 {
+		c.MaxHandles = 10_000
+	}
+	if c.MaxSessions == 0 {
+		c.MaxSessions = 10_000
+	}
+	if c.MaxPrepared == 0 {
+		c.MaxPrepared = 1000
+	}
+	if c.SessionIdle == 0 {
+		c.SessionIdle = time.Hour
+	}
+	if c.HandleTTL == 0 {
+		c.HandleTTL = 15 * time.Minute
+	}
+	if c.Memory == 0 {
+		c.Memory = 1 << 30
+	}
+	if c.QueryMemory == 0 {
+		c.QueryMemory = 512 << 20
+	}
+	if c.WorkerLease == 0 {
+		c.WorkerLease = 30 * time.Second
+	}
+	if c.StartTimeout == 0 {
+		c.StartTimeout = 15 * time.Second
+	}
+	if c.FragmentLease == 0 {
+		c.FragmentLease = 5 * time.Minute
+	}
+	if c.DirectLife == 0 {
+		c.DirectLife = time.Minute
+	}
+	if c.PlanMemory == 0 {
+		c.PlanMemory = 64 << 20
+	}
+}
+
+// planning are the options of plans.
+func (c *Config) planning() planner.Options {
+	o := planner.DefaultOptions()
+	o.MaxSpill = c.SpillLimit
+	if c.BroadcastThreshold > 0 {
+		o.BroadcastThreshold, o.GatheredRows = c.BroadcastThreshold, c.BroadcastThreshold/bytesPerRow
+		o.AwaitingRows, o.FrequentRows = min(o.AwaitingRows, max(1, o.GatheredRows)), min(o.FrequentRows, max(1, o.GatheredRows))
+	}
+	return o
+}
+
+// bytesPerRow is how large a row is thought to be where a size stands for a number of
+// rows.
+const bytesPerRow = planner.DefaultBroadcastThreshold / planner.DefaultGatheredRows
+
+// Admission is the configuration of a gateway's admission of queries. The zero
+// values stand for defaults.
+type Admission struct {
+	MaxFragments      int           // on workers, of all queries (1,024)
+	MaxBytes          uint64        // that plans are estimated to read and exchange, of all queries (16 GiB)
+	MaxQueryFragments int           // of one query (MaxFragments)
+	MaxQueryBytes     uint64        // of one query (any number: one above MaxBytes runs alone)
+	Queue             int           // queries that wait (256)
+	Wait              time.Duration // of one query (30 seconds)
+}
+
+func (a Admission) limits() admission.Limits {
+	l := admission.Limits{
+		Fragments: cmp.Or(a.MaxFragments, 1024), Bytes: cmp.Or(a.MaxBytes, 16<<30), QueryBytes: a.MaxQueryBytes,
+		Queue: cmp.Or(a.Queue, 256), Wait: cmp.Or(a.Wait, 30*time.Second),
+	}
+	l.QueryFragments = min(cmp.Or(a.MaxQueryFragments, l.Fragments), l.Fragments)
+	return l
+}

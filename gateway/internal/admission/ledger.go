@@ -1,0 +1,220 @@
+package admission
+
+import (
+	"container/list"
+	"context"
+	"sync"
+	"time"
+
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// Cost is what a plan uses on the workers.
+type Cost struct {
+	// Fragments is the number of worker fragments.
+	Fragments int
+	// Bytes is their estimated output.
+	Bytes uint64
+}
+
+// CostOf sums the worker fragments of a plan.
+func CostOf(plan *planner.Plan) Cost {
+	var n Cost
+	for _, f := range plan.Fragments {
+		if f.Assignment == planner.Coordinator {
+			continue
+		}
+		n.Fragments++
+		if sum := n.Bytes + f.EstimatedBytes; sum >= n.Bytes {
+			n.Bytes = sum
+		}
+	}
+	return n
+}
+
+// Ledger admits plans while their total cost is within the limits. Plans that do
+// not fit wait in arrival order, so small plans cannot starve a large one. It is
+// safe for concurrent use.
+type Ledger struct {
+	limits Limits
+
+	mu      sync.Mutex
+	held    Cost
+	waiting list.List // of *waiter, the first come first
+	denied  map[string]uint64
+}
+
+// Limits are the bounds that a Ledger enforces.
+type Limits struct {
+	// Fragments bounds the fragments of all plans.
+	Fragments int
+	// Bytes bounds the bytes of all plans. A larger plan runs alone.
+	Bytes uint64
+	// QueryFragments bounds the fragments of one plan.
+	QueryFragments int
+	// QueryBytes bounds the bytes of one plan; 0 is no limit.
+	QueryBytes uint64
+	// Queue bounds the number of waiting plans.
+	Queue int
+	// Wait bounds the wait of one plan.
+	Wait time.Duration
+}
+
+type waiter struct {
+	cost     Cost
+	admitted chan struct{} // closed with the reservation made
+}
+
+// Names of limits, as settings and metrics spell them.
+const (
+	LimitFragments = "max_query_fragments"
+	LimitBytes     = "max_query_bytes"
+	LimitQueue     = "admission_queue"
+	LimitWait      = "admission_wait"
+)
+
+// NewLedger returns an empty Ledger.
+func NewLedger(limits Limits) *Ledger {
+	return &Ledger{limits: limits, denied: make(map[string]uint64)}
+}
+
+// Permit is the reservation of an admitted plan.
+type Permit struct {
+	ledger *Ledger
+	cost   Cost
+	// Waited is the time that the plan spent in the queue.
+	Waited time.Duration
+}
+
+// Reserve admits a plan, waiting if necessary. A plan that needs no worker never
+// waits. Neither does a plan within an admitted statement, which could deadlock.
+// An error is ctx's, or has SQLSTATE 53400 and names the limit.
+func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, error) {
+	if err := l.check(n); err != nil {
+		return nil, err
+	}
+	n.Bytes = min(n.Bytes, l.limits.Bytes)
+	l.mu.Lock()
+	if within || n == (Cost{}) || l.waiting.Len() == 0 && l.fits(n) {
+		l.take(n)
+		l.mu.Unlock()
+		return &Permit{ledger: l, cost: n}, nil
+	}
+	if l.waiting.Len() >= l.limits.Queue {
+		l.denied[LimitQueue]++
+		held := l.held
+		l.mu.Unlock()
+		return nil, sqlstate.New(sqlstate.TooManyRequests,
+			"the gateway runs %d fragments over an estimated %d bytes, and %d queries are waiting already, which is the limit of %s",
+			held.Fragments, held.Bytes, l.limits.Queue, LimitQueue).WithHint("Retry later, use another gateway, or raise %s.", LimitQueue)
+	}
+	w := &waiter{cost: n, admitted: make(chan struct{})}
+	place := l.waiting.PushBack(w)
+	l.mu.Unlock()
+	return l.await(ctx, w, place)
+}
+
+// check refuses plans that are never admitted.
+func (l *Ledger) check(n Cost) error {
+	var limit string
+	var got, most uint64
+	switch {
+	case n.Fragments > l.limits.QueryFragments:
+		limit, got, most = LimitFragments, uint64(n.Fragments), uint64(l.limits.QueryFragments)
+	case l.limits.QueryBytes > 0 && n.Bytes > l.limits.QueryBytes:
+		limit, got, most = LimitBytes, n.Bytes, l.limits.QueryBytes
+	default:
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.denied[limit]++
+	return sqlstate.New(sqlstate.TooManyRequests, "the query needs %d where %s allows %d", got, limit, most).
+		WithHint("Restrict the query to fewer tablets or rows, or raise %s.", limit)
+}
+
+// await waits for a place in the queue to come up.
+func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Permit, error) {
+	began := time.Now()
+	timer := time.NewTimer(l.limits.Wait)
+	defer timer.Stop()
+	late := false
+	select {
+	case <-w.admitted:
+		return &Permit{ledger: l, cost: w.cost, Waited: time.Since(began)}, nil
+	case <-timer.C:
+		late = true
+	case <-ctx.Done():
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	select {
+	case <-w.admitted: // at the last moment
+		return &Permit{ledger: l, cost: w.cost, Waited: time.Since(began)}, nil
+	default:
+	}
+	l.waiting.Remove(place)
+	l.admit() // this one may have held up others
+	if !late {
+		return nil, context.Cause(ctx)
+	}
+	l.denied[LimitWait]++
+	return nil, sqlstate.New(sqlstate.TooManyRequests,
+		"the query waited %s for other queries to end, which is the limit of %s: it needs %d fragments over an estimated %d bytes, and %d of %d fragments and %d of %d bytes are taken",
+		l.limits.Wait, LimitWait, w.cost.Fragments, w.cost.Bytes, l.held.Fragments, l.limits.Fragments, l.held.Bytes, l.limits.Bytes).
+		WithHint("Retry later, use another gateway, or raise max_fragments, max_bytes or %s.", LimitWait)
+}
+
+func (l *Ledger) fits(n Cost) bool {
+	return l.held.Fragments+n.Fragments <= l.limits.Fragments && l.held.Bytes+n.Bytes <= l.limits.Bytes
+}
+
+func (l *Ledger) take(n Cost) {
+	l.held.Fragments += n.Fragments
+	l.held.Bytes += n.Bytes
+}
+
+// admit lets those at the head of the queue in that fit.
+func (l *Ledger) admit() {
+	for first := l.waiting.Front(); first != nil; first = l.waiting.Front() {
+		w := first.Value.(*waiter)
+		if !l.fits(w.cost) {
+			return
+		}
+		l.take(w.cost)
+		l.waiting.Remove(first)
+		close(w.admitted)
+	}
+}
+
+// Release returns the reservation. Call it exactly once.
+func (p *Permit) Release() {
+	l := p.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.held.Fragments -= p.cost.Fragments
+	l.held.Bytes -= p.cost.Bytes
+	l.admit()
+}
+
+// Stats is the state of a Ledger at one moment.
+type Stats struct {
+	// Held is the total cost of the admitted plans.
+	Held Cost
+	// Waiting is the length of the queue.
+	Waiting int
+	// Denied counts refused plans by the name of the limit.
+	Denied map[string]uint64
+}
+
+// Stats returns the current usage and the denial counts.
+func (l *Ledger) Stats() Stats {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := Stats{Held: l.held, Waiting: l.waiting.Len(), Denied: make(map[string]uint64, len(l.denied))}
+	for limit, n := range l.denied {
+		s.Denied[limit] = n
+	}
+	return s
+}

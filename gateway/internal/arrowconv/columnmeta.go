@@ -1,0 +1,92 @@
+package arrowconv
+
+import (
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+
+	"skein/catalog"
+	"skein/gateway/system"
+	"skein/planner"
+)
+
+// TableSchema returns a table's schema with Flight SQL column metadata.
+func TableSchema(t *catalog.Table) *arrow.Schema {
+	fields := t.ArrowSchema().Fields()
+	for i := range fields {
+		fields[i].Metadata = ColumnMetadata(fields[i].Type, planner.Origin{Table: t, Column: i})
+	}
+	return arrow.NewSchema(fields, nil)
+}
+
+// ColumnMetadata returns the Flight SQL metadata of a result column. A column is
+// read-only unless it comes from a user table.
+func ColumnMetadata(dt arrow.DataType, from planner.Origin) arrow.Metadata {
+	md := flightsql.NewColumnMetadataBuilder().TypeName(BaseTypeName(dt))
+	size, scale := ColumnSize(dt)
+	if from.Table != nil {
+		md = md.CatalogName(system.Catalog).SchemaName(from.Table.Schema).TableName(from.Table.Name)
+		if n := from.Table.Columns[from.Column].MaxLength; n > 0 {
+			size = int32(n)
+		}
+	}
+	if size > 0 {
+		md = md.Precision(size).Scale(scale)
+	}
+	return md.IsAutoIncrement(false).IsCaseSensitive(dt.ID() == arrow.STRING).
+		IsReadOnly(from.Table == nil || from.Table.System).IsSearchable(searchable(dt)).Metadata()
+}
+
+// searchable reports whether values can stand in a WHERE clause's comparison.
+func searchable(dt arrow.DataType) bool { return !arrow.IsNested(dt.ID()) }
+
+// BaseTypeName returns the SQL name of a type without its parameters.
+func BaseTypeName(dt arrow.DataType) string {
+	name := catalog.TypeName(dt)
+	if arrow.IsNested(dt.ID()) {
+		return name
+	}
+	name, _, _ = strings.Cut(name, "(")
+	return name
+}
+
+// ColumnSize returns JDBC's column size and scale of a type. The size counts
+// digits for numbers and characters otherwise. It is 0 for unbounded types.
+func ColumnSize(dt arrow.DataType) (size, scale int32) {
+	switch t := dt.(type) {
+	case *arrow.Decimal128Type:
+		return t.Precision, t.Scale
+	case *arrow.TimestampType:
+		digits := int32(t.Unit) * 3
+		size = int32(len("2006-01-02 15:04:05")) + digits
+		if digits > 0 {
+			size++ // the point
+		}
+		if t.TimeZone != "" {
+			size += int32(len("+00:00"))
+		}
+		return size, digits
+	}
+	switch dt.ID() {
+	case arrow.BOOL:
+		return 1, 0
+	case arrow.INT16:
+		return 5, 0
+	case arrow.INT32:
+		return 10, 0
+	case arrow.INT64:
+		return 19, 0
+	case arrow.FLOAT32:
+		return 8, 8
+	case arrow.FLOAT64:
+		return 17, 17
+	case arrow.DATE32:
+		return int32(len("2006-01-02")), 0
+	case arrow.TIME64:
+		return int32(len("15:04:05.000000")), 6
+	case arrow.FIXED_SIZE_BINARY:
+		return int32(len("00000000-0000-0000-0000-000000000000")), 0
+	}
+	return 0, 0
+}

@@ -1,0 +1,211 @@
+package arrowconv
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/planner"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// Converter turns a client's record batches into batches of a table's columns. It
+// matches fields by name and refuses lossy conversions. Missing columns get their
+// default. It is not safe for concurrent use.
+type Converter struct {
+	table    *catalog.Table
+	incoming *arrow.Schema // what the client sends
+	physical *arrow.Schema // the same, in physical types
+	columns  []columnConverter
+	// parameters: the columns are the parameters of a statement.
+	parameters bool
+}
+
+type columnConverter struct {
+	column *catalog.Column
+	source int // field sent, -1 for a default
+	eval   *exec.Evaluator
+	lossy  *exec.Evaluator // true where the conversion lost something; nil if it cannot
+}
+
+// NewConverter returns a Converter for batches of the incoming schema. Values
+// without a time zone are read in zone, where "" is UTC. With parameters set,
+// errors speak of parameters instead of columns.
+func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema, zone string, parameters bool) (*Converter, error) {
+	c := &Converter{table: t, incoming: incoming, parameters: parameters}
+	fields := make([]arrow.Field, incoming.NumFields())
+	public := make([]arrow.DataType, len(fields))
+	sources := make(map[string]int, len(fields))
+	for i, f := range incoming.Fields() {
+		dt, err := sqlTypeOf(f.Type)
+		if err != nil {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be stored: %w", c.what(f.Name), err)
+		}
+		at := t.Column(f.Name)
+		if at < 0 {
+			return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", f.Name, t.Name).
+				WithHint("the table has the columns %s", columnList(t))
+		}
+		if to := t.Columns[at].Type; f.Type.ID() == arrow.NULL || arrow.IsNested(to.ID()) && dt.ID() == to.ID() {
+			dt = to // NULLs are of any type; what is in lists and structs is converted as it is read
+		}
+		if _, ok := sources[f.Name]; ok {
+			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q is sent more than once", f.Name)
+		}
+		sources[f.Name] = i
+		public[i] = dt
+		fields[i] = arrow.Field{Name: f.Name, Type: catalog.PhysicalType(dt), Nullable: true}
+	}
+	c.physical = arrow.NewSchema(fields, nil)
+	for i := range t.Columns {
+		col := &t.Columns[i]
+		cc := columnConverter{column: col, source: -1}
+		source, sent := sources[col.Name]
+		var err error
+		if sent {
+			cc.source = source
+			err = c.compile(&cc, &planner.Column{Index: source, Name: col.Name, DataType: public[source], Null: true}, zone)
+		} else {
+			var def planner.Expr
+			if def, err = sql.Default(ctx, col); err == nil {
+				cc.eval, err = exec.Compile(def, c.physical)
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		c.columns = append(c.columns, cc)
+	}
+	return c, nil
+}
+
+func columnList(t *catalog.Table) string {
+	s := ""
+	for i, c := range t.Columns {
+		if i > 0 {
+			s += ", "
+		}
+		s += catalog.QuoteIdent(c.Name)
+	}
+	return s
+}
+
+// compile prepares the conversion of one field: a cast, and where that could
+// round or cut, a check that casting back gives the value sent.
+func (c *Converter) compile(cc *columnConverter, from *planner.Column, zone string) error {
+	to := cc.column.Type
+	var value planner.Expr = from
+	if !arrow.TypeEqual(from.DataType, to) {
+		if !exec.CanCast(from.DataType, to, true) {
+			return sqlstate.New(sqlstate.DatatypeMismatch, "%s is of type %s but the data sent is of type %s",
+				c.what(cc.column.Name), catalog.TypeName(to), catalog.TypeName(from.DataType)).
+				WithHint("convert it before sending it")
+		}
+		value = sql.CastIn(zone, from, to)
+		if from.DataType.ID() != arrow.STRING && exec.CanCast(to, from.DataType, true) { // parsing text loses nothing
+			var err error
+			cc.lossy, err = exec.Compile(&planner.Call{
+				Func:     "is distinct from",
+				Args:     []planner.Expr{from, sql.CastIn(zone, value, from.DataType)},
+				DataType: catalog.Boolean,
+			}, c.physical)
+			if err != nil {
+				return fmt.Errorf("checking the conversion of %s: %w", c.what(cc.column.Name), err)
+			}
+		}
+	}
+	var err error
+	if cc.eval, err = exec.Compile(value, c.physical); err != nil {
+		return fmt.Errorf("converting %s: %w", c.what(cc.column.Name), err)
+	}
+	return nil
+}
+
+// Convert returns the rows as the table's physical columns. The batch is valid
+// until the next call.
+func (c *Converter) Convert(rec arrow.RecordBatch) (*columnar.Batch, error) {
+	in := &columnar.Batch{Len: int(rec.NumRows()), Cols: make([]*columnar.Vector, rec.NumCols())}
+	for i := range in.Cols {
+		if err := columnar.Validate(rec.Column(i)); err != nil {
+			return nil, c.in(c.physical.Field(i).Name, damaged(err))
+		}
+		v, err := columnar.FromArrow(rec.Column(i), c.physical.Field(i).Type)
+		if err != nil {
+			return nil, c.in(c.physical.Field(i).Name, err)
+		}
+		if err := checkValues(v); err != nil {
+			return nil, c.in(c.physical.Field(i).Name, err)
+		}
+		in.Cols[i] = v
+	}
+	out := &columnar.Batch{Len: in.Len, Cols: make([]*columnar.Vector, len(c.columns))}
+	for i := range c.columns {
+		cc := &c.columns[i]
+		v, err := cc.eval.Eval(in)
+		if err != nil {
+			return nil, c.in(cc.column.Name, err)
+		}
+		if cc.lossy != nil {
+			rows, err := cc.lossy.Filter(in, nil)
+			if err != nil {
+				return nil, c.in(cc.column.Name, err)
+			}
+			if len(rows) > 0 {
+				return nil, sqlstate.New(sqlstate.NumericOutOfRange, "value %s does not fit %s of type %s without loss",
+					rec.Column(cc.source).ValueStr(int(rows[0])), c.what(cc.column.Name), catalog.TypeName(cc.column.Type))
+			}
+		}
+		out.Cols[i] = v
+	}
+	return out, nil
+}
+
+// damaged is what is wrong with an array that a client has sent. Texts inside
+// other layouts are only found out there.
+func damaged(err error) error {
+	code := sqlstate.ProtocolViolation
+	if strings.Contains(err.Error(), "utf8") {
+		code = sqlstate.InvalidByteSequence
+	}
+	return sqlstate.New(code, "the data sent is damaged: %w", err)
+}
+
+// checkValues refuses what an Arrow array can hold and its SQL type cannot.
+func checkValues(v *columnar.Vector) error {
+	for _, c := range v.Children {
+		if err := checkValues(c); err != nil {
+			return err
+		}
+	}
+	if v.Type.ID() == arrow.TIME64 {
+		return columnar.CheckTime(v)
+	}
+	return columnar.CheckUTF8(v)
+}
+
+// what is a column, or a parameter, as errors call it.
+func (c *Converter) what(name string) string {
+	if c.parameters {
+		return "parameter " + name
+	}
+	return fmt.Sprintf("column %q", name)
+}
+
+// in says which column or parameter an error is about.
+func (c *Converter) in(name string, err error) error {
+	what := c.what(name)
+	var user *sqlstate.Error
+	if !errors.As(err, &user) {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	named := *user
+	named.Message = what + ": " + user.Message
+	return &named
+}

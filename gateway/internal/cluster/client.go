@@ -1,0 +1,294 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/gateway/auth"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+const (
+	watchWait    = 20 * time.Second // one long poll of the metadata version
+	watchBackoff = 200 * time.Millisecond
+	// MetaTimeout bounds one request to the meta group.
+	MetaTimeout = 10 * time.Second
+	// quorumTimeout bounds asking the quorum where any replica's answer may do.
+	quorumTimeout = 2 * time.Second
+)
+
+// Config configures a Client.
+type Config struct {
+	// Seeds are the Flight addresses through which the client finds the cluster.
+	Seeds []string
+	// Pool holds the connections to workers. The caller closes it.
+	Pool *flightproto.Pool
+	// Secret is the cluster secret, if the cluster has one.
+	Secret string
+	// WorkerLease is how long a worker may be silent before its queries are abandoned.
+	WorkerLease time.Duration
+	// Identify returns the user who makes a call.
+	Identify func(context.Context) auth.Identity
+	// Now is the clock by which the down mark of a failed worker expires.
+	Now func() time.Time
+	// Logger must not be nil.
+	Logger *slog.Logger
+}
+
+// Client is the gateway's connection to the cluster. It follows the meta group and
+// polls the workers. Each change replaces the current Snapshot as a whole. It is
+// safe for concurrent use.
+type Client struct {
+	workers   *Workers
+	seeds     []string
+	log       *slog.Logger
+	clock     *consensus.Clock
+	identify  func(context.Context) auth.Identity
+	leases    *leases
+	authority *flightproto.Authority
+
+	current atomic.Pointer[Snapshot]
+
+	// Failures come in crowds: all statements on a lost worker want to know what is
+	// there now.
+	quorum, replicas *coalescer // reads of the metadata
+	statuses         *coalescer // of the workers
+	liveness         liveness
+
+	mu      sync.Mutex // serialises updates of current
+	stop    context.CancelFunc
+	running sync.WaitGroup
+	kick    chan struct{} // asks for a status round soon
+}
+
+// New returns a Client that starts to follow the cluster in the background. The
+// caller ends it with Close.
+func New(cfg Config) *Client {
+	ctx, stop := context.WithCancel(context.Background())
+	c := &Client{
+		workers: newWorkers(cfg.Pool, cfg.Now), seeds: slices.Clone(cfg.Seeds), log: cfg.Logger, clock: consensus.NewClock(),
+		identify: cfg.Identify, leases: newLeases(cfg.WorkerLease), stop: stop, kick: make(chan struct{}, 1),
+	}
+	c.liveness.latest = make(map[catalog.NodeID]*report)
+	c.current.Store(newSnapshot(&consensus.MetaSnapshot{}, nil))
+	c.authority = flightproto.NewAuthority(func() []catalog.SigningKey { return c.Current().Meta.Keys }, cfg.Secret, time.Now)
+	c.statuses = newCoalescer(ctx, c.askWorkers)
+	c.quorum = newCoalescer(ctx, c.refreshWithin(quorumTimeout, false))
+	c.replicas = newCoalescer(ctx, c.refreshWithin(MetaTimeout, true))
+	for _, r := range []*coalescer{c.statuses, c.quorum, c.replicas} {
+		c.running.Go(r.run)
+	}
+	c.running.Go(func() { c.watch(ctx) })
+	c.running.Go(func() { c.poll(ctx) })
+	return c
+}
+
+// Close stops the background work and waits for it.
+func (c *Client) Close() {
+	c.stop()
+	c.running.Wait()
+}
+
+// Current returns the latest snapshot. It is empty before the first contact.
+func (c *Client) Current() *Snapshot { return c.current.Load() }
+
+// Ready returns nil once the metadata is known and a worker is reachable.
+func (c *Client) Ready() error {
+	snap := c.Current()
+	if len(snap.Meta.Nodes) == 0 {
+		return fmt.Errorf("no worker of %v has told the cluster's metadata yet", c.seeds)
+	}
+	for _, n := range snap.Meta.InUse() {
+		if !c.workers.IsDown(n.FlightAddress) {
+			return nil
+		}
+	}
+	return fmt.Errorf("none of the %d workers can be reached", len(snap.Meta.Nodes))
+}
+
+// addresses lists the workers to ask: known ones and seeds, likely ones first.
+func (c *Client) addresses() []string {
+	var list []string
+	for _, n := range c.Current().Meta.InUse() {
+		list = append(list, n.FlightAddress)
+	}
+	for _, s := range c.seeds {
+		if !slices.Contains(list, s) {
+			list = append(list, s)
+		}
+	}
+	return c.workers.order(list)
+}
+
+// Meta sends a command to the meta group, trying the workers in turn. Requests
+// carry ids, so repeating one is harmless. The error is ambiguous (see
+// retry.IsAmbiguous) if a worker may have applied the command.
+func (c *Client) Meta(ctx context.Context, command string, request, reply any) error {
+	return c.MetaAt(ctx, c.addresses(), command, request, reply)
+}
+
+// MetaAt is Meta restricted to the given workers.
+func (c *Client) MetaAt(ctx context.Context, addresses []string, command string, request, reply any) error {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return fmt.Errorf("encoding %s: %w", command, err)
+	}
+	envelope, err := c.authority.SignMeta(gatewayUser)
+	if err != nil {
+		return err
+	}
+	last, lost := error(sqlstate.New(sqlstate.CannotConnectNow, "no worker is known")), false
+	for _, addr := range addresses {
+		conn, err := c.workers.Conn(addr)
+		if err != nil {
+			last = err
+			continue
+		}
+		resp, err := conn.Meta(ctx, command, body, envelope)
+		if err == nil {
+			c.Observe(resp.GetClock())
+			if err := json.Unmarshal(resp.GetBody(), reply); err != nil {
+				return retry.Ambiguous(fmt.Errorf("decoding the reply to %s: %w", command, err))
+			}
+			return nil
+		}
+		last = err
+		if ctx.Err() != nil || flightproto.ReasonOf(err) != flightproto.Unavailable {
+			break
+		}
+		lost = true
+		c.workers.ReportError(addr, err)
+		c.RequestStatus() // others lead what it led
+	}
+	if lost {
+		last = retry.Ambiguous(last)
+	}
+	return fmt.Errorf("asking the meta group to %s: %w", command, last)
+}
+
+// Fresh reads the metadata from the meta group's quorum. Without a quorum it
+// returns the last known snapshot, so that reads can continue. It fails if no
+// metadata is known.
+func (c *Client) Fresh(ctx context.Context) (*Snapshot, error) {
+	asking, cancel := context.WithTimeout(ctx, MetaTimeout)
+	defer cancel()
+	err := c.Refresh(asking, false)
+	snap := c.Current()
+	if err != nil && len(snap.Meta.Nodes) == 0 {
+		return nil, err
+	}
+	if err != nil {
+		c.log.Warn("metadata could not be refreshed, serving the last known", "version", snap.Meta.Version, "err", err)
+	}
+	return snap, ctx.Err()
+}
+
+// Refresh reads the metadata once. With stale set any replica may answer;
+// otherwise the quorum does.
+func (c *Client) Refresh(ctx context.Context, stale bool) error {
+	reply := &consensus.MetaSnapshot{}
+	if err := c.Meta(ctx, consensus.MetaReadSnapshot, consensus.SnapshotRequest{Stale: stale}, reply); err != nil {
+		return err
+	}
+	c.update(func(old *Snapshot) *Snapshot {
+		if reply.Version < old.Meta.Version {
+			return old // a slower answer than one already here
+		}
+		if old.Meta.Version == 0 {
+			c.RequestStatus() // for the sizes of tables, which plans depend on
+		}
+		return newSnapshot(reply, old.reports)
+	})
+	return nil
+}
+
+func (c *Client) update(change func(old *Snapshot) *Snapshot) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.current.Store(change(c.current.Load()))
+}
+
+// watch keeps the snapshot's metadata at the newest version.
+func (c *Client) watch(ctx context.Context) {
+	for ctx.Err() == nil {
+		if err := c.watchOnce(ctx); err != nil && ctx.Err() == nil {
+			c.log.Debug("following the metadata", "err", err)
+			retry.Sleep(ctx, retry.Jitter(watchBackoff))
+		}
+	}
+}
+
+func (c *Client) watchOnce(ctx context.Context) error {
+	asking, cancel := context.WithTimeout(ctx, watchWait+MetaTimeout)
+	defer cancel()
+	known := c.Current().Meta.Version
+	if known == 0 {
+		return c.Refresh(asking, false)
+	}
+	var reply consensus.WatchReply
+	err := c.Meta(asking, consensus.MetaWatch, consensus.WatchRequest{After: known, WaitMillis: watchWait.Milliseconds()}, &reply)
+	if err != nil || reply.Version <= known {
+		return err
+	}
+	// Any replica that has the announced version will do.
+	return c.Refresh(asking, true)
+}
+
+// Backoff waits before a retry, and refreshes the metadata and the workers'
+// status. If cause shows stale metadata, it reads from the quorum, since another
+// replica may be stale too. It fails only when ctx ends.
+func (c *Client) Backoff(ctx context.Context, attempt int, cause error) error {
+	retry.Sleep(ctx, retry.Jitter(retry.BaseDelay<<attempt))
+	if err := ctx.Err(); err != nil {
+		return retry.Cause(ctx, err)
+	}
+	if !retry.IsStale(cause) || c.quorum.ask(ctx) != nil {
+		if err := c.replicas.ask(ctx); err != nil {
+			c.log.Debug("refreshing metadata before another attempt", "err", err)
+		}
+	}
+	_ = c.statuses.ask(ctx) // fails only when ctx ends
+	return nil
+}
+
+// refreshWithin makes a bounded refresh.
+func (c *Client) refreshWithin(limit time.Duration, stale bool) func(context.Context) error {
+	return func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		return c.Refresh(ctx, stale)
+	}
+}
+
+// Observe advances the gateway's clock to a worker's. Later reads then see what
+// that worker has committed.
+func (c *Client) Observe(clock uint64) {
+	if clock == 0 {
+		return
+	}
+	if err := c.clock.Observe(clock); err != nil {
+		c.log.Warn("a worker's clock is too far ahead", "err", err)
+	}
+}
+
+// Now returns a timestamp of the gateway's hybrid logical clock.
+func (c *Client) Now() uint64 { return c.clock.Now() }
+
+// Workers returns the connections to the workers and their health.
+func (c *Client) Workers() *Workers { return c.workers }
+
+// HoldLease calls abandon if one of the workers stays silent for the worker
+// lease. The watch lasts until release is called.
+func (c *Client) HoldLease(addresses []string, abandon context.CancelCauseFunc) (release func()) {
+	return c.leases.hold(addresses, abandon)
+}

@@ -1,0 +1,115 @@
+package cluster
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"skein/flightproto"
+	"skein/gateway/internal/gatewaytest"
+	"skein/gateway/internal/retry"
+)
+
+// connect returns a client that has heard of all workers.
+func connect(t *testing.T, f *gatewaytest.Cluster) *Client {
+	t.Helper()
+	pool := flightproto.NewPool()
+	c := New(Config{
+		Seeds: f.Addresses(), Pool: pool, WorkerLease: time.Minute, Now: time.Now, Logger: slog.New(slog.DiscardHandler),
+	})
+	t.Cleanup(func() {
+		c.Close()
+		if err := pool.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	f.Eventually("all workers are heard of", func() bool { return knows(c) })
+	return c
+}
+
+// knows reports whether a client knows leaders and sizes of all tablets.
+func knows(c *Client) bool {
+	snap := c.Current()
+	return len(snap.Leaders) == 3 && snap.Stats[7].Rows == 3*gatewaytest.TabletRows
+}
+
+// What workers told of themselves outlasts statements that go away while they are
+// asked, and workers that do not answer for a while.
+func TestSilentWorkersAreRemembered(t *testing.T) {
+	t.Parallel()
+	f := gatewaytest.NewCluster(t, 3)
+	d := connect(t, f)
+	for i := range 100 {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(i)*20*time.Microsecond)
+		_ = d.statuses.ask(ctx)
+		cancel()
+		if !knows(d) || len(d.Current().Status()) != 3 {
+			t.Fatalf("%d workers are known after a statement has left", len(d.Current().Status()))
+		}
+	}
+	awake := make(chan struct{})
+	f.Workers[1].BeforeStatus(func(ctx context.Context) error {
+		select {
+		case <-awake:
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	})
+	began := time.Now()
+	if err := d.statuses.ask(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if took := time.Since(began); took > statusTimeout {
+		t.Errorf("a worker that does not answer held a round up for %s", took)
+	}
+	f.Eventually("it shows that a worker does not answer", func() bool { return len(d.Current().Status()) == 2 })
+	if !knows(d) {
+		t.Errorf("leaders %v and %d rows are left", d.Current().Leaders, d.Current().Stats[7].Rows)
+	}
+	close(awake)
+	d.RequestStatus()
+	f.Eventually("it answers again", func() bool { return len(d.Current().Status()) == 3 })
+}
+
+// Workers are asked for their status now and then, however much is written, and once
+// for all statements that fail together.
+func TestRoundsAreShared(t *testing.T) {
+	t.Parallel()
+	f := gatewaytest.NewCluster(t, 2)
+	w, d := f.Workers[0], connect(t, f)
+	before, began := w.StatusRequests.Load(), time.Now()
+	writes := time.NewTicker(time.Millisecond)
+	defer writes.Stop()
+	for time.Since(began) < 2*statusPause {
+		<-writes.C
+		d.RequestStatus()
+	}
+	if n, most := w.StatusRequests.Load()-before, int32(time.Since(began)/statusPause)+2; n > most {
+		t.Errorf("%d questions in %s", n, time.Since(began))
+	}
+
+	const slow = 50 * time.Millisecond
+	w.BeforeStatus(func(ctx context.Context) error {
+		retry.Sleep(ctx, slow)
+		return ctx.Err()
+	})
+	before, began = w.StatusRequests.Load(), time.Now()
+	quorum := f.QuorumReads.Load()
+	var all sync.WaitGroup
+	for range 100 {
+		all.Go(func() {
+			if err := d.Backoff(t.Context(), 0, gatewaytest.ErrWorkerLost); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	if n, most := w.StatusRequests.Load()-before, int32(time.Since(began)/slow)+1; n > most {
+		t.Errorf("%d questions in %s for statements that fail together", n, time.Since(began))
+	}
+	if f.QuorumReads.Load() != quorum {
+		t.Error("the quorum was asked for what any replica knows")
+	}
+}

@@ -1,0 +1,168 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/gateway/internal/retry"
+)
+
+const (
+	statusEvery = 2 * time.Second // how often sizes and leaders are read
+	// statusPause is between two rounds that nobody waits for, as after writes.
+	statusPause   = 250 * time.Millisecond
+	statusTimeout = 2 * time.Second
+	// statusPatience is for how long a round waits for workers that are slow to
+	// answer; what they say counts when it comes.
+	statusPatience = 500 * time.Millisecond
+)
+
+// liveness holds the last status of each worker. A status is kept when its worker
+// falls silent, because its sizes remain good estimates.
+type liveness struct {
+	mu     sync.Mutex
+	latest map[catalog.NodeID]*report
+}
+
+// report is the last answer of one worker.
+type report struct {
+	*flightproto.WorkerStatus // nil before the first one
+	at                        time.Time
+	silent                    bool // it has not answered since
+	asked                     bool // it is to answer
+}
+
+// ask notes that a worker is asked, unless it is being asked already.
+func (h *liveness) ask(id catalog.NodeID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.latest[id]
+	if r == nil {
+		r = &report{}
+		h.latest[id] = r
+	}
+	if r.asked {
+		return false
+	}
+	r.asked = true
+	return true
+}
+
+// answer ends what ask began; nil is no answer.
+func (h *liveness) answer(id catalog.NodeID, status *flightproto.WorkerStatus) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.latest[id]
+	r.asked, r.silent = false, status == nil
+	if status != nil {
+		r.WorkerStatus, r.at = status, time.Now()
+	}
+}
+
+// of lists the reports of some workers, the newest last.
+func (h *liveness) of(nodes []consensus.NodeInfo) []report {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var list []report
+	for _, n := range nodes {
+		if r := h.latest[n.ID]; r != nil && r.WorkerStatus != nil {
+			list = append(list, *r)
+		}
+	}
+	slices.SortFunc(list, func(a, b report) int { return a.at.Compare(b.at) })
+	return list
+}
+
+// poll keeps leaders and sizes current.
+func (c *Client) poll(ctx context.Context) {
+	timer := time.NewTicker(statusEvery)
+	defer timer.Stop()
+	for {
+		_ = c.statuses.ask(ctx) // fails only when ctx ends
+		retry.Sleep(ctx, statusPause)
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		case <-c.kick:
+		}
+	}
+}
+
+// RequestStatus schedules an early status poll, for example after a write has
+// changed sizes.
+func (c *Client) RequestStatus() {
+	select {
+	case c.kick <- struct{}{}:
+	default:
+	}
+}
+
+// askWorkers has all workers tell how they are.
+func (c *Client) askWorkers(ctx context.Context) error {
+	answers, over := make(chan struct{}), make(chan struct{})
+	defer close(over)
+	waiting := 0
+	for _, n := range c.Current().Meta.InUse() {
+		if !c.liveness.ask(n.ID) {
+			continue
+		}
+		waiting++
+		c.running.Go(func() {
+			c.liveness.answer(n.ID, c.askWorker(ctx, n.FlightAddress))
+			select {
+			case answers <- struct{}{}:
+			case <-over:
+				c.publish()
+			}
+		})
+	}
+	patience := time.NewTimer(statusPatience)
+	defer patience.Stop()
+	for waiting > 0 {
+		select {
+		case <-answers:
+			waiting--
+		case <-patience.C:
+			waiting = 0
+		}
+	}
+	for _, addr := range c.leases.sweep() {
+		c.log.Warn("a worker has not been heard of for long, its fragments are given up", "worker", addr)
+		c.workers.suspect(addr)
+	}
+	c.publish()
+	return nil
+}
+
+// publish makes what was heard of the workers current.
+func (c *Client) publish() {
+	c.update(func(old *Snapshot) *Snapshot { return newSnapshot(old.Meta, c.liveness.of(old.Meta.InUse())) })
+}
+
+// askWorker is the status of one worker, nil if it gives none.
+func (c *Client) askWorker(ctx context.Context, addr string) *flightproto.WorkerStatus {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	conn, err := c.workers.Conn(addr)
+	if err != nil {
+		return nil
+	}
+	envelope, err := c.authority.Sign(flightproto.Claims{User: gatewayUser, Subject: flightproto.SubjectStatus, Expires: time.Now().Add(time.Minute)})
+	if err != nil {
+		return nil // a snapshot without keys has no workers to ask for long
+	}
+	status, err := conn.Status(ctx, envelope)
+	if err != nil {
+		c.workers.ReportError(addr, err)
+		return nil
+	}
+	c.Observe(status.Clock)
+	c.leases.renew(addr)
+	return status
+}

@@ -1,0 +1,48 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/gateway/auth"
+)
+
+// gatewayUser is in the envelopes of what a gateway asks on its own behalf.
+const gatewayUser = "gateway"
+
+// envelopeLife is how long workers do as an envelope says: above it no query is
+// kept by a worker either.
+const envelopeLife = 24 * time.Hour
+
+// keyOverlap is how long a key that is replaced is valid: as long as envelopes are
+// that are signed with it, by gateways too that hear of the new one late.
+const keyOverlap = envelopeLife + time.Hour
+
+// Sign returns the caller's authorization envelope for a query or transaction id.
+func (c *Client) Sign(ctx context.Context, subject string) ([]byte, error) {
+	who := c.Caller(ctx)
+	return c.authority.Sign(flightproto.Claims{
+		User: who.User, Roles: who.Roles, Subject: subject, Expires: time.Now().Add(envelopeLife),
+	})
+}
+
+// RotateKey makes the cluster sign with a new key.
+func (c *Client) RotateKey(ctx context.Context) error {
+	request := consensus.AddKey{
+		RequestID: NewID(), Secret: consensus.NewSecret(), Unix: time.Now().UnixMilli(), Keep: keyOverlap.Milliseconds(),
+	}
+	var reply consensus.TableReply
+	if err := c.Meta(ctx, consensus.MetaAddKey, request, &reply); err != nil {
+		return err
+	}
+	c.log.Info("the key that authorizations are signed with was replaced", "metadata_version", reply.Version)
+	return c.Refresh(ctx, false)
+}
+
+// Caller returns the user who makes the call.
+func (c *Client) Caller(ctx context.Context) auth.Identity { return c.identify(ctx) }
+
+// Authority signs and verifies envelopes and tickets with the cluster's keys.
+func (c *Client) Authority() *flightproto.Authority { return c.authority }

@@ -1,0 +1,215 @@
+package cluster
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/planner"
+)
+
+// Snapshot is the cluster at one metadata version, with the last reported sizes
+// and leaders. It is immutable. It implements the planner's Locator and Metadata.
+type Snapshot struct {
+	*planner.CatalogLocator
+	// Meta is the meta group's state.
+	Meta    *consensus.MetaSnapshot
+	reports []report // the newest last
+	// TabletsByID has the tablets of all tables, including hidden ones.
+	TabletsByID map[catalog.TabletID]*catalog.Tablet
+	// Leaders has the last reported leader of each tablet.
+	Leaders map[catalog.TabletID]catalog.NodeID
+	// Stats has the statistics of each table.
+	Stats map[catalog.TableID]planner.TableStats
+	// Sizes has the last reported size of each tablet.
+	Sizes map[catalog.TabletID]consensus.Size
+}
+
+func newSnapshot(meta *consensus.MetaSnapshot, reports []report) *Snapshot {
+	all := slices.Clone(meta.Tables)
+	for _, h := range meta.Hidden {
+		all = append(all, h.Table)
+	}
+	s := &Snapshot{
+		CatalogLocator: planner.NewCatalogLocator(all...), Meta: meta, reports: reports,
+		TabletsByID: make(map[catalog.TabletID]*catalog.Tablet),
+		Leaders:     make(map[catalog.TabletID]catalog.NodeID),
+		Stats:       make(map[catalog.TableID]planner.TableStats),
+		Sizes:       make(map[catalog.TabletID]consensus.Size),
+	}
+	for _, t := range all {
+		for i := range t.Tablets {
+			s.TabletsByID[t.Tablets[i].ID] = &t.Tablets[i]
+		}
+	}
+	s.addStatus()
+	return s
+}
+
+// addStatus takes sizes from the replica that has applied most of each tablet.
+func (s *Snapshot) addStatus() {
+	best := make(map[catalog.TabletID]*flightproto.TabletStatus)
+	for _, w := range s.reports {
+		for i := range w.Tablets {
+			t := &w.Tablets[i]
+			if b := best[t.Tablet]; b == nil || t.Applied >= b.Applied {
+				best[t.Tablet] = t
+			}
+			if t.Leader == w.Node { // a leader knows best that it is one
+				s.Leaders[t.Tablet] = t.Leader
+			}
+		}
+	}
+	sums := make(map[catalog.TableID]*tableSum)
+	for _, t := range best {
+		if _, listed := s.TabletsByID[t.Tablet]; !listed {
+			continue // a split or merge is building it, or has replaced it
+		}
+		s.Sizes[t.Tablet] = consensus.Size{Rows: t.Rows, Bytes: t.Bytes}
+		if sums[t.Table] == nil {
+			sums[t.Table] = &tableSum{}
+		}
+		sums[t.Table].add(t)
+	}
+	for id, sum := range sums {
+		if table, known := s.TableByID(id); known {
+			s.Stats[id] = sum.stats(table)
+		}
+	}
+}
+
+// Status returns the status of the responsive workers, ordered by node id.
+func (s *Snapshot) Status() []*flightproto.WorkerStatus {
+	list := make([]*flightproto.WorkerStatus, 0, len(s.reports))
+	for _, r := range s.reports {
+		if !r.silent {
+			list = append(list, r.WorkerStatus)
+		}
+	}
+	slices.SortFunc(list, func(a, b *flightproto.WorkerStatus) int { return cmp.Compare(a.Node, b.Node) })
+	return list
+}
+
+// TableByID finds a table, which may be hidden.
+func (s *Snapshot) TableByID(id catalog.TableID) (*catalog.Table, bool) {
+	if t, ok := s.Meta.Table(id); ok {
+		return t, true
+	}
+	for _, h := range s.Meta.Hidden {
+		if h.Table.ID == id {
+			return h.Table, true
+		}
+	}
+	return nil, false
+}
+
+// Version is the metadata version.
+func (s *Snapshot) Version() uint64 { return s.Meta.Version }
+
+// systemTableRows is the guess for a table that is only made when it is read.
+const systemTableRows = 100
+
+// TableStats returns the last reported statistics of a table.
+func (s *Snapshot) TableStats(t *catalog.Table) (planner.TableStats, error) {
+	if t.System {
+		return planner.TableStats{Rows: systemTableRows}, nil
+	}
+	if _, ok := s.Meta.Table(t.ID); !ok {
+		return planner.TableStats{}, &planner.UnknownTableError{Table: t.Name}
+	}
+	return s.Stats[t.ID], nil
+}
+
+// Tables returns the visible tables.
+func (s *Snapshot) Tables() []*catalog.Table { return s.Meta.Tables }
+
+// Generation returns a tablet's generation, or 0 for an unknown tablet.
+func (s *Snapshot) Generation(id catalog.TabletID) uint64 {
+	if t, ok := s.TabletsByID[id]; ok {
+		return t.Generation
+	}
+	return 0
+}
+
+// ReplicaAddresses returns the workers that have a replica of every given tablet.
+// They are in the replica order of the first tablet.
+func (s *Snapshot) ReplicaAddresses(ids ...catalog.TabletID) []string {
+	var nodes []catalog.NodeID
+	for i, id := range ids {
+		t, ok := s.TabletsByID[id]
+		if !ok {
+			return nil
+		}
+		var here []catalog.NodeID
+		for _, r := range t.Replicas {
+			if i == 0 || slices.Contains(nodes, r.Node) {
+				here = append(here, r.Node)
+			}
+		}
+		nodes = here
+	}
+	var addresses []string
+	for _, id := range nodes {
+		if n, ok := s.Meta.Node(id); ok && n.FlightAddress != "" {
+			addresses = append(addresses, n.FlightAddress)
+		}
+	}
+	return addresses
+}
+
+// LeaderAddress returns the address of a tablet's leader, if it is known.
+func (s *Snapshot) LeaderAddress(id catalog.TabletID) (string, bool) {
+	node, ok := s.Leaders[id]
+	if !ok {
+		return "", false
+	}
+	n, ok := s.Meta.Node(node)
+	return n.FlightAddress, ok && n.FlightAddress != ""
+}
+
+// ReplicasLeaderFirst returns the addresses of a tablet's replicas, starting with
+// the leader.
+func (s *Snapshot) ReplicasLeaderFirst(id catalog.TabletID) []string {
+	list := s.ReplicaAddresses(id)
+	if leader, ok := s.LeaderAddress(id); ok {
+		list = slices.DeleteFunc(list, func(a string) bool { return a == leader })
+		list = slices.Insert(list, 0, leader)
+	}
+	return list
+}
+
+// FencedVersion is the greatest Tablet.Added that may be written to. Every
+// worker with a replica of the table has that metadata version and refuses
+// older plans. The workers' reports have also advanced the gateway's clock, so
+// the write commits above the snapshots of all older plans that they accepted.
+func (s *Snapshot) FencedVersion(t *catalog.Table) uint64 {
+	versions := make(map[catalog.NodeID]uint64, len(s.reports))
+	for _, r := range s.reports {
+		versions[r.Node] = r.MetadataVersion
+	}
+	everywhere, oldest, written := uint64(math.MaxUint64), uint64(math.MaxUint64), uint64(0)
+	for i := range t.Tablets {
+		tablet := &t.Tablets[i]
+		for _, replica := range s.Meta.Running(tablet).Replicas {
+			everywhere = min(everywhere, versions[replica.Node])
+		}
+		oldest = min(oldest, tablet.Added) // older plans find none of their tablets
+		if s.Sizes[tablet.ID].Rows > 0 {   // an earlier write has passed this check
+			written = max(written, tablet.Added)
+		}
+	}
+	return max(everywhere, oldest, written)
+}
+
+// Unreachable lists the workers that did not answer the last status request.
+func (s *Snapshot) Unreachable() (nodes []catalog.NodeID) {
+	for _, n := range s.Meta.InUse() {
+		if !slices.ContainsFunc(s.reports, func(r report) bool { return r.Node == n.ID && !r.silent }) {
+			nodes = append(nodes, n.ID)
+		}
+	}
+	return nodes
+}

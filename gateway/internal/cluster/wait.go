@@ -1,0 +1,111 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// Apply sends a command to the meta group and waits until the current snapshot
+// includes its effect.
+func (c *Client) Apply(ctx context.Context, command string, request any) error {
+	var reply consensus.TableReply
+	if err := c.Meta(ctx, command, request, &reply); err != nil {
+		return err
+	}
+	return c.SyncCommitted(ctx, reply.Version)
+}
+
+// SyncCommitted is SyncVersion for a version that the caller has committed. Its
+// error has SQLSTATE 40003.
+func (c *Client) SyncCommitted(ctx context.Context, version uint64) error {
+	if err := c.SyncVersion(ctx, version); err != nil {
+		return sqlstate.New(sqlstate.UnknownTxnOutcome, "the change is committed, but this gateway could not read the new metadata: %v", err)
+	}
+	return nil
+}
+
+// SyncVersion refreshes the metadata until it has at least the given version.
+func (c *Client) SyncVersion(ctx context.Context, version uint64) error {
+	for attempt := 1; c.Current().Version() < version; attempt++ {
+		if err := c.Refresh(ctx, false); err != nil {
+			return err
+		}
+		if attempt > retry.MaxAttempts {
+			return sqlstate.New(sqlstate.InternalError, "metadata version %d is not readable after it was written", version)
+		}
+	}
+	return nil
+}
+
+// jobWait is one long poll while a statement waits for the end of a job.
+const jobWait = 5 * time.Second
+
+// Await follows the metadata until done reports true, and returns done's error.
+func (c *Client) Await(ctx context.Context, done func(*consensus.MetaSnapshot) (bool, error)) error {
+	for {
+		meta := c.Current().Meta
+		if over, err := done(meta); over {
+			return err
+		}
+		asking, cancel := context.WithTimeout(ctx, jobWait+MetaTimeout)
+		var reply consensus.WatchReply
+		err := c.Meta(asking, consensus.MetaWatch, consensus.WatchRequest{After: meta.Version, WaitMillis: jobWait.Milliseconds()}, &reply)
+		if err == nil && reply.Version > c.Current().Meta.Version {
+			err = c.Refresh(asking, true)
+		}
+		cancel()
+		if err != nil && ctx.Err() == nil {
+			c.log.Debug("waiting for a metadata change", "err", err)
+			retry.Sleep(ctx, retry.Jitter(watchBackoff))
+		}
+		if err := ctx.Err(); err != nil {
+			return retry.Cause(ctx, err)
+		}
+	}
+}
+
+// tabletsTimeout bounds waiting until the tablets of a new table serve.
+const tabletsTimeout = 30 * time.Second
+
+// WaitTablets waits until every current tablet of a table has a leader. It fails
+// at once if the table is missing from metadata of the given version or later.
+func (c *Client) WaitTablets(ctx context.Context, t *catalog.Table, version uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, tabletsTimeout)
+	defer cancel()
+	for wait := 10 * time.Millisecond; ; wait = min(2*wait, 250*time.Millisecond) {
+		_ = c.statuses.ask(ctx) // fails only when ctx ends
+		snap := c.Current()
+		now, ok := snap.TableByID(t.ID)
+		if !ok && snap.Version() >= version {
+			return sqlstate.New(sqlstate.UndefinedTable, "table %s was dropped while it was being created", t.QualifiedName()).
+				WithHint("create it again if it is still wanted")
+		}
+		if ok {
+			t = now
+		}
+		ready := 0
+		for _, tablet := range t.Tablets {
+			if _, ok := snap.Leaders[tablet.ID]; ok {
+				ready++
+			}
+		}
+		if ready == len(t.Tablets) {
+			return nil
+		}
+		retry.Sleep(ctx, retry.Jitter(wait))
+		if err := ctx.Err(); errors.Is(err, context.DeadlineExceeded) {
+			return flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow,
+				"table %s was created, but only %d of its %d tablets have a leader after %s", t.QualifiedName(), ready, len(t.Tablets), tabletsTimeout).
+				WithHint("check that a majority of its replicas' workers is up"))
+		} else if err != nil {
+			return retry.Cause(ctx, err)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package cluster
+
+import (
+	"hash/fnv"
+	"slices"
+	"sync"
+	"time"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// downFor is how long a worker that could not be reached is left alone while
+// another replica can serve.
+const downFor = 2 * time.Second
+
+// Workers holds the connections to workers and remembers which workers failed
+// recently. It is safe for concurrent use.
+type Workers struct {
+	pool *flightproto.Pool
+	now  func() time.Time
+
+	mu   sync.Mutex
+	down map[string]time.Time // address -> when it may be tried first again
+}
+
+func newWorkers(pool *flightproto.Pool, now func() time.Time) *Workers {
+	return &Workers{pool: pool, now: now, down: make(map[string]time.Time)}
+}
+
+// Conn returns the shared connection to a worker.
+func (w *Workers) Conn(addr string) (*flightproto.Conn, error) { return w.pool.Conn(addr) }
+
+// ReportError marks a worker as down for a short time if err says that it is
+// unavailable.
+func (w *Workers) ReportError(addr string, err error) {
+	if flightproto.ReasonOf(err) != flightproto.Unavailable {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.down[addr] = w.now().Add(downFor)
+}
+
+// suspect leaves a worker alone for a while that gives no sign of life.
+func (w *Workers) suspect(addr string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.down[addr] = w.now().Add(downFor)
+}
+
+// IsDown reports whether a worker is marked as down.
+func (w *Workers) IsDown(addr string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	until, ok := w.down[addr]
+	if ok && w.now().After(until) {
+		delete(w.down, addr)
+		return false
+	}
+	return ok
+}
+
+// Place chooses a worker that has a replica of every given tablet. It prefers the
+// first tablet's leader, which answers read barriers without a hop. Otherwise the
+// tablet's hash picks a replica, to spread the load. A worker that is marked as
+// down is the last resort.
+func (w *Workers) Place(snap *Snapshot, tablets ...catalog.TabletID) (string, error) {
+	replicas := snap.ReplicaAddresses(tablets...)
+	if len(replicas) == 0 {
+		return "", flightproto.WithReason(flightproto.StaleMetadata,
+			sqlstate.New(sqlstate.CannotConnectNow, "no known worker has a replica of tablets %v", tablets))
+	}
+	leader, ok := snap.LeaderAddress(tablets[0])
+	if ok && slices.Contains(replicas, leader) && !w.IsDown(leader) {
+		return leader, nil
+	}
+	h := fnv.New32a()
+	for shift := range 8 {
+		h.Write([]byte{byte(tablets[0] >> (8 * shift))})
+	}
+	start := int(h.Sum32() % uint32(len(replicas)))
+	for i := range replicas {
+		if addr := replicas[(start+i)%len(replicas)]; !w.IsDown(addr) {
+			return addr, nil
+		}
+	}
+	return replicas[start], nil
+}
+
+// order lists addresses with those thought down at the end.
+func (w *Workers) order(addresses []string) []string {
+	up := make([]string, 0, len(addresses))
+	var down []string
+	for _, a := range addresses {
+		if w.IsDown(a) {
+			down = append(down, a)
+		} else {
+			up = append(up, a)
+		}
+	}
+	return append(up, down...)
+}
+
+// PlaceFragment chooses the worker for a fragment. It returns "" for a fragment
+// that runs on the gateway.
+func (w *Workers) PlaceFragment(snap *Snapshot, f *planner.Fragment) (string, error) {
+	if f.Assignment == planner.Coordinator {
+		return "", nil
+	}
+	tablets := f.Tablets()
+	if len(tablets) == 0 { // it only works on what it receives
+		tablets = append(tablets, f.Assignment.Tablet)
+	}
+	return w.Place(snap, tablets...)
+}

@@ -1,0 +1,162 @@
+package compiler
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/sessionctx"
+	"skein/planner"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// Config holds the dependencies of a Compiler.
+type Config struct {
+	Cluster     *cluster.Client          // reaches the workers and the meta group
+	Sessions    *sessionctx.Manager      // finds the session of a call
+	Coordinator *coordinator.Coordinator // distributes plans
+	Registry    *coordinator.Registry    // lists statements that are slow to plan
+	Describe    Describer                // describes bound statements
+	CacheBytes  int64                    // approximate size limit of the plan cache
+}
+
+// Compiler parses, binds and optimizes statements, and caches the results.
+// It is safe for concurrent use.
+type Compiler struct {
+	cluster     *cluster.Client
+	sessions    *sessionctx.Manager
+	coordinator *coordinator.Coordinator
+	queries     *coordinator.Registry
+	describe    Describer
+	plans       *planCache
+}
+
+// New returns a Compiler.
+func New(cfg Config) *Compiler {
+	return &Compiler{
+		cluster:     cfg.Cluster,
+		sessions:    cfg.Sessions,
+		coordinator: cfg.Coordinator,
+		queries:     cfg.Registry,
+		describe:    cfg.Describe,
+		plans:       newPlanCache(cfg.CacheBytes),
+	}
+}
+
+// Compile parses and binds exactly one statement in the caller's scope. The result
+// may come from the plan cache.
+func (c *Compiler) Compile(ctx context.Context, text string) (*Statement, error) {
+	in, err := c.sessions.Scope(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.CompileIn(ctx, in, text)
+}
+
+// CompileIn is Compile for a given scope.
+func (c *Compiler) CompileIn(ctx context.Context, in *sessionctx.Scope, text string) (*Statement, error) {
+	version := c.cluster.Current().Version()
+	if st, ok := c.plans.statement(in, text, version); ok {
+		return st, nil
+	}
+	st, err := c.bind(ctx, in, text, version)
+	if err == nil {
+		c.plans.keep(st)
+	}
+	return st, err
+}
+
+// bind parses and binds a request that must hold exactly one statement.
+func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, version uint64) (*Statement, error) {
+	statements, err := sql.Parse(text)
+	if err != nil {
+		return nil, withoutPassword(text, err)
+	}
+	switch len(statements) {
+	case 1:
+	case 0:
+		return nil, sqlstate.New(sqlstate.SyntaxError, "the request holds no SQL statement")
+	default:
+		return nil, sqlstate.New(sqlstate.SyntaxError, "the request holds %d statements, one is allowed", len(statements)).
+			WithHint("send them one by one")
+	}
+	var bound *sql.BoundStatement
+	bind := func(ctx context.Context) (err error) {
+		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in}, nil)
+		return err
+	}
+	// SET must be able to lift any timeout, and a password must not be listed.
+	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetCreateRoleStmt() != nil || tree.GetAlterRoleStmt() != nil {
+		err = bind(ctx)
+	} else {
+		err = c.Planning(ctx, cluster.NewID(), text, bind)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d, err := c.describe(bound.Statement)
+	if err != nil {
+		return nil, err
+	}
+	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, version: version, Scope: in}, nil
+}
+
+// withoutPassword keeps a password from being shown by the error of a statement
+// that cannot be parsed, whose message repeats part of it.
+func withoutPassword(text string, err error) error {
+	e, ok := err.(*sqlstate.Error)
+	upper := strings.ToUpper(text)
+	if !ok || !strings.Contains(upper, "PASSWORD") || !(strings.Contains(upper, "USER") || strings.Contains(upper, "ROLE")) {
+		return err
+	}
+	return sqlstate.New(e.Code, "syntax error in a statement that may hold a password").At(e.Position)
+}
+
+// Rebind backs off after cause and compiles a statement again with fresh metadata.
+// It fails if the result or parameter types have changed.
+func (c *Compiler) Rebind(ctx context.Context, st *Statement, attempt int, cause error) (*Statement, error) {
+	if err := c.cluster.Backoff(ctx, attempt, cause); err != nil {
+		return nil, err
+	}
+	fresh, err := c.CompileIn(ctx, st.Scope, st.Text)
+	if err != nil {
+		return nil, err
+	}
+	if !fresh.Schema().Equal(st.Schema()) || !fresh.ParameterSchema().Equal(st.ParameterSchema()) {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
+			WithHint("a table of the statement was changed: run or prepare it again")
+	}
+	return fresh, nil
+}
+
+// Optimize optimizes a tree with the current statistics, bypassing the plan cache.
+func (c *Compiler) Optimize(ctx context.Context, node planner.Node) (planner.Node, error) {
+	root, err := planner.OptimizeContext(ctx, node, c.cluster.Current())
+	if err != nil {
+		return nil, fmt.Errorf("optimizing the plan: %w", err)
+	}
+	return root, nil
+}
+
+// Planning runs f, which binds or plans a statement, under the session's statement
+// timeout. If f is slow, the statement is listed and can be cancelled by its id.
+func (c *Compiler) Planning(ctx context.Context, id, text string, f func(context.Context) error) error {
+	if coordinator.InStatement(ctx) {
+		return f(ctx)
+	}
+	settings, err := c.sessions.Settings(ctx)
+	if err != nil {
+		return err
+	}
+	return c.queries.Planning(ctx, id, text, settings, c.cluster.Caller, f)
+}
+
+// IsCurrent reports whether a statement was bound against the current metadata
+// and in an equivalent scope.
+func (c *Compiler) IsCurrent(st *Statement, in *sessionctx.Scope) bool {
+	return st.version == c.cluster.Current().Version() && st.Scope.Key == in.Key
+}

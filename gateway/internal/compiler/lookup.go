@@ -1,0 +1,66 @@
+package compiler
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/system"
+	"skein/sqlstate"
+)
+
+// bindCatalog lets the binder see the cluster's tables as a session does.
+type bindCatalog struct {
+	compiler *Compiler
+	in       *sessionctx.Scope
+}
+
+func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
+	return c.compiler.lookup(ctx, c.in, schema, name)
+}
+
+func (c bindCatalog) TableNames(_ context.Context, schema string) []string {
+	schemas := c.in.Schemas(schema)
+	var names []string
+	for _, t := range append(system.Tables(), c.compiler.cluster.Current().Tables()...) {
+		if slices.Contains(schemas, t.Schema) && c.in.Visible(t) {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// lookup finds a table that a session sees. One that is not there may have been
+// made through another gateway a moment ago, so the meta group is asked before
+// the answer is no.
+func (c *Compiler) lookup(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
+	if t, ok := in.Find(c.cluster.Current(), schema, name); ok {
+		return t, nil
+	}
+	snap, err := c.cluster.Fresh(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if t, ok := in.Find(snap, schema, name); ok {
+		return t, nil
+	}
+	return nil, UndefinedTable(schema, name)
+}
+
+// LookupTarget finds a table that a statement is about to change. It refuses
+// system tables.
+func (c *Compiler) LookupTarget(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
+	t, err := c.lookup(ctx, in, schema, name)
+	if err == nil && t.System {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a system table: it can only be read", t.QualifiedName())
+	}
+	return t, err
+}
+
+// UndefinedTable returns the error for a table that does not exist.
+func UndefinedTable(schema, name string) error {
+	return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", cluster.DisplayName(schema, name))
+}

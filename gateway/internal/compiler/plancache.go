@@ -1,0 +1,213 @@
+package compiler
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"sync/atomic"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/sessionctx"
+	"skein/planner"
+	"skein/sql"
+)
+
+// Bounds of what a gateway keeps of statements.
+const (
+	maxStatements = 4096
+	// maxTemplates is larger: a statement has one for each set of tablets that its
+	// parameters may lead to.
+	maxTemplates = 8192
+	// maxCachedText is the largest statement that is kept.
+	maxCachedText = 16 << 10
+	// treeFactor estimates the memory of a bound statement from its text.
+	treeFactor    = 32
+	statementBase = 4 << 10
+	// growth is by what factor the rows of a table may change before its plans are
+	// made anew.
+	growth = 2
+	// fewRows is a size below which growth changes no plan.
+	fewRows = 1000
+)
+
+// planCache keeps bound statements by their text, and distributed plans by
+// statement and tablets, both with their parameters open. What it holds is good
+// for one metadata version. It is safe for concurrent use.
+type planCache struct {
+	statements *flightproto.Cache[string, *Statement]
+	templates  *flightproto.Cache[templateKey, *coordinator.Template]
+
+	hits, misses, custom atomic.Uint64 // of executions that asked for a template
+}
+
+func newPlanCache(bytes int64) *planCache {
+	return &planCache{
+		statements: flightproto.NewCache[string, *Statement](maxStatements, bytes/2),
+		templates:  flightproto.NewCache[templateKey, *coordinator.Template](maxTemplates, bytes/2),
+	}
+}
+
+// templateKey names a template: the plan of a statement over certain tablets.
+type templateKey struct {
+	open    *openPlan
+	tablets string
+}
+
+// statementKey names a statement: its text and what names in it mean.
+func statementKey(in *sessionctx.Scope, text string) string {
+	if in.Key == "" {
+		return text
+	}
+	return in.Key + "\x01" + text
+}
+
+// statement returns the kept statement of a text in a scope, if it was bound
+// against that metadata version.
+func (c *planCache) statement(in *sessionctx.Scope, text string, version uint64) (*Statement, bool) {
+	st, ok := c.statements.Get(statementKey(in, text))
+	if !ok || st.version != version {
+		return nil, false
+	}
+	return st, true
+}
+
+// keep stores a bound statement. Those that define tables are run once.
+func (c *planCache) keep(st *Statement) {
+	if st.Cacheable && len(st.Text) <= maxCachedText {
+		c.statements.Put(statementKey(st.Scope, st.Text), st, statementBase+treeFactor*int64(len(st.Text)))
+	}
+}
+
+// openPlan is a query's tree, optimized with its parameters open.
+type openPlan struct {
+	root   planner.Node
+	steers bool // parameters decide what the best plan is
+	sizes  []tableSize
+	// fresh is the newest snapshot whose sizes were near enough to sizes.
+	fresh atomic.Pointer[cluster.Snapshot]
+}
+
+// tableSize is the number of rows that a table was thought to have.
+type tableSize struct {
+	table catalog.TableID
+	rows  uint64
+}
+
+// open returns the tree of a query, optimized anew when tables have grown or
+// shrunk much since it was.
+func (c *Compiler) open(ctx context.Context, st *Statement, q *sql.Query, snap *cluster.Snapshot) (*openPlan, error) {
+	if o := st.opened.Load(); o != nil && o.stillGood(snap) {
+		return o, nil
+	}
+	root, err := planner.OptimizeContext(ctx, q.Node, snap)
+	if err != nil {
+		return nil, fmt.Errorf("optimizing the plan: %w", err)
+	}
+	o := &openPlan{root: root, steers: planner.ParamsSteer(root)}
+	for _, t := range coordinator.ScannedTables(root, nil) {
+		o.sizes = append(o.sizes, tableSize{t.ID, snap.Stats[t.ID].Rows})
+	}
+	o.fresh.Store(snap)
+	st.opened.Store(o)
+	return o, nil
+}
+
+func (o *openPlan) stillGood(snap *cluster.Snapshot) bool {
+	if o.fresh.Load() == snap {
+		return true
+	}
+	for _, size := range o.sizes {
+		rows := snap.Stats[size.table].Rows
+		if rows > growth*max(size.rows, fewRows) || size.rows > growth*max(rows, fewRows) {
+			return false
+		}
+	}
+	o.fresh.Store(snap)
+	return true
+}
+
+// Plan returns the job that runs a query with one parameter set. It uses a cached
+// plan unless the best plan depends on the values.
+func (c *Compiler) Plan(ctx context.Context, st *Statement, q *sql.Query, set []*planner.Literal) (*coordinator.Job, error) {
+	snap := c.cluster.Current()
+	if st.version != snap.Version() || !st.Bound.Templatable() {
+		return c.customJob(ctx, st, set)
+	}
+	open, err := c.open(ctx, st, q, snap)
+	if err != nil {
+		return nil, err
+	}
+	if open.steers {
+		return c.customJob(ctx, st, set)
+	}
+	j := &coordinator.Job{Root: open.root, Args: set}
+	if j.Values, err = st.Bound.Arguments(set); err != nil {
+		return nil, err
+	}
+	j.Template, err = c.template(ctx, open, j, snap, st)
+	return j, err
+}
+
+// customJob plans a query for these values only.
+func (c *Compiler) customJob(ctx context.Context, st *Statement, set []*planner.Literal) (*coordinator.Job, error) {
+	c.plans.custom.Add(1)
+	bound, err := st.Substitute(set)
+	if err != nil {
+		return nil, err
+	}
+	root, err := c.Optimize(ctx, bound.(*sql.Query).Node)
+	return &coordinator.Job{Root: root, Args: set}, err
+}
+
+// template finds or makes the plan of a job.
+func (c *Compiler) template(ctx context.Context, open *openPlan, j *coordinator.Job, snap *cluster.Snapshot, st *Statement) (*coordinator.Template, error) {
+	bind := j.Binder()
+	tablets, err := planner.PrunedTablets(open.root, bind, snap)
+	if err != nil {
+		return nil, fmt.Errorf("choosing tablets: %w", err)
+	}
+	key := templateKey{open: open, tablets: tabletsKey(tablets)}
+	if t, ok := c.plans.templates.Get(key); ok {
+		c.plans.hits.Add(1)
+		return t, nil
+	}
+	c.plans.misses.Add(1)
+	t, err := c.coordinator.Prepare(ctx, j, snap, st.Schema())
+	if err != nil {
+		return nil, err
+	}
+	c.plans.templates.Put(key, t, t.Bytes())
+	return t, nil
+}
+
+func tabletsKey(list []catalog.TabletID) string {
+	if len(list) == 0 {
+		return ""
+	}
+	key := make([]byte, 0, 8*len(list))
+	for _, id := range list {
+		key = binary.LittleEndian.AppendUint64(key, uint64(id))
+	}
+	return string(key)
+}
+
+// CacheStats are the counters of the plan cache.
+type CacheStats struct {
+	Hits      uint64 // executions that reused a plan
+	Misses    uint64 // executions that made a plan and cached it
+	Custom    uint64 // executions planned for their parameter values alone
+	Evictions uint64 // statements and plans dropped to make room
+	Bytes     int64  // estimated size of the cache
+}
+
+// CacheStats returns the counters of the plan cache.
+func (c *Compiler) CacheStats() CacheStats {
+	statements, templates := c.plans.statements.Stats(), c.plans.templates.Stats()
+	return CacheStats{
+		Hits: c.plans.hits.Load(), Misses: c.plans.misses.Load(), Custom: c.plans.custom.Load(),
+		Evictions: statements.Evictions + templates.Evictions, Bytes: statements.Bytes + templates.Bytes,
+	}
+}

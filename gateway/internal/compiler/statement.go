@@ -1,0 +1,134 @@
+package compiler
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/sessionctx"
+	"skein/planner"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// Description holds the properties that depend on the kind of a statement.
+type Description struct {
+	// Result is the schema of the returned rows. It is nil if there is no result set.
+	Result *arrow.Schema
+	// Origins returns the table column behind each result column. It may be nil.
+	Origins func() []planner.Origin
+	// Target is the table whose rows the statement changes, or nil.
+	Target *catalog.Table
+	// Redacted, if not empty, replaces the statement's text in logs and listings.
+	Redacted string
+	// Cacheable lets the plan cache keep the statement.
+	Cacheable bool
+	// IsQuery says that the statement runs when its result is fetched. Other
+	// statements run at once, even with RETURNING.
+	IsQuery bool
+}
+
+// Describer describes a bound statement. An error refuses the statement.
+type Describer func(sql.Bound) (Description, error)
+
+// Statement is a compiled statement. Calls share it through the plan cache, so
+// callers must not modify it.
+type Statement struct {
+	Description
+
+	// Text is the SQL text without passwords.
+	Text string
+	// Bound is the binder's output.
+	Bound   *sql.BoundStatement
+	version uint64 // metadata it was bound against
+	// Scope is the scope in which the names were resolved.
+	Scope *sessionctx.Scope
+
+	opened atomic.Pointer[openPlan]                 // of a query
+	result atomic.Pointer[coordinator.ResultSchema] // encoded when first asked for
+}
+
+// EncodedSchema returns the result schema in its wire encodings.
+func (st *Statement) EncodedSchema() *coordinator.ResultSchema {
+	if r := st.result.Load(); r != nil {
+		return r
+	}
+	r := &coordinator.ResultSchema{
+		Info:   flight.SerializeSchema(st.SchemaWithMetadata(), memory.DefaultAllocator),
+		Stream: flightproto.NewStreamSchema(st.Schema()),
+	}
+	st.result.Store(r)
+	return r
+}
+
+// Schema returns the public result schema. It has no fields if there is no result
+// set.
+func (st *Statement) Schema() *arrow.Schema {
+	if st.Result != nil {
+		return st.Result
+	}
+	return emptySchema
+}
+
+// Params returns the types of the parameters.
+func (st *Statement) Params() []arrow.DataType { return st.Bound.Params }
+
+// ParameterSchema returns the parameters as fields named $1, $2 and so on.
+func (st *Statement) ParameterSchema() *arrow.Schema {
+	fields := make([]arrow.Field, len(st.Bound.Params))
+	for i, dt := range st.Bound.Params {
+		fields[i] = arrow.Field{Name: fmt.Sprintf("$%d", i+1), Type: dt, Nullable: true}
+	}
+	return arrow.NewSchema(fields, nil)
+}
+
+// Substitute returns the bound statement with values in place of its parameters.
+func (st *Statement) Substitute(args []*planner.Literal) (sql.Bound, error) {
+	if len(args) != len(st.Bound.Params) {
+		return nil, sqlstate.New(sqlstate.UndefinedParameter, "the statement takes %d parameters, %d are bound", len(st.Bound.Params), len(args))
+	}
+	if st.Bound.Timeless() {
+		return st.Bound.Statement, nil
+	}
+	bound, err := st.Bound.Substitute(args)
+	if err != nil {
+		return nil, err
+	}
+	return bound.Statement, nil
+}
+
+// ParameterSets returns the parameter sets to run with. Without parameters or
+// arguments, that is one empty set.
+func (st *Statement) ParameterSets(args [][]*planner.Literal) [][]*planner.Literal {
+	if len(st.Bound.Params) == 0 || len(args) == 0 {
+		return [][]*planner.Literal{nil}
+	}
+	return args
+}
+
+// SchemaWithMetadata returns the result schema with Flight SQL column metadata,
+// which JDBC and ADBC show to their users.
+func (st *Statement) SchemaWithMetadata() *arrow.Schema {
+	schema := st.Schema()
+	var from []planner.Origin
+	if st.Origins != nil {
+		from = st.Origins()
+	} else {
+		from = make([]planner.Origin, schema.NumFields())
+	}
+	fields := schema.Fields()
+	for i := range fields {
+		fields[i].Metadata = arrowconv.ColumnMetadata(fields[i].Type, from[i])
+	}
+	return arrow.NewSchema(fields, nil)
+}
+
+// emptySchema is the result of statements that return no rows.
+var emptySchema = arrow.NewSchema(nil, nil)

@@ -1,0 +1,112 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"skein/flightproto"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// cancelTimeout bounds one attempt to tell a worker that a query is over.
+const cancelTimeout = 5 * time.Second
+
+// Cancel cancels a statement on any gateway and reports whether it was running.
+// Only superusers may cancel the statements of other users.
+func (c *Coordinator) Cancel(ctx context.Context, id string) (bool, error) {
+	if found, err := c.cfg.Registry.CancelAs(c.cluster.Caller(ctx), id); found || err != nil {
+		return found, err
+	}
+	return c.CancelRemote(ctx, id)
+}
+
+// CancelRemote cancels another gateway's statement through the workers that run
+// its fragments. It reports whether any worker knew the statement. If none did and
+// one was unreachable, it returns an error.
+func (c *Coordinator) CancelRemote(ctx context.Context, id string) (bool, error) {
+	if !cluster.IsID(id) {
+		return false, nil
+	}
+	envelope, err := c.cluster.Sign(ctx, id)
+	if err != nil {
+		return false, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, cancelTimeout)
+	defer cancel()
+	var found atomic.Int64
+	var group errgroup.Group
+	for _, n := range c.cluster.Current().Meta.InUse() {
+		group.Go(func() error {
+			conn, err := c.cluster.Workers().Conn(n.FlightAddress)
+			if err != nil {
+				return err
+			}
+			fragments, err := conn.CancelStatement(ctx, id, errCancelledByUser.Message, envelope)
+			if err != nil {
+				return fmt.Errorf("asking worker %s to cancel statement %s: %w", n.FlightAddress, id, err)
+			}
+			found.Add(int64(fragments))
+			return nil
+		})
+	}
+	err = group.Wait()
+	if found.Load() > 0 {
+		return true, nil
+	}
+	if sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+		return false, err
+	}
+	if err != nil {
+		return false, sqlstate.New(sqlstate.ConnectionFailure, "whether statement %s runs is not known: %w", id, err).
+			WithHint("Cancel it through the gateway that runs it, or retry.")
+	}
+	return false, nil
+}
+
+// cancelAt tells a worker that a query is over, and again where that is lost on its
+// way: fragments that nobody has pulled would stay until their lease runs out. A
+// gateway that closes does not wait to try again.
+func (c *Coordinator) cancelAt(q startedQuery) {
+	for attempt := 1; ; attempt++ {
+		err := c.tryCancel(q)
+		if err == nil {
+			return
+		}
+		if attempt < retry.MaxAttempts && unheard(err) && c.cluster.Current().Meta.NodeAt(q.addr) != 0 {
+			retry.Sleep(c.life, retry.Jitter(retry.BaseDelay<<attempt))
+			if c.life.Err() == nil {
+				continue
+			}
+		}
+		if !errors.Is(err, context.Canceled) {
+			c.log.LogAttrs(c.life, slog.LevelDebug, "cancel did not reach the worker", slog.Int("attempts", attempt),
+				slog.String("query_id", q.id), slog.String("worker", q.addr), slog.Any("err", err))
+		}
+		return
+	}
+}
+
+func (c *Coordinator) tryCancel(q startedQuery) error {
+	ctx, cancel := context.WithTimeout(context.Background(), cancelTimeout)
+	defer cancel()
+	conn, err := c.cluster.Workers().Conn(q.addr)
+	if err != nil {
+		return err
+	}
+	_, err = conn.Cancel(ctx, q.id, "the coordinator ended the query", q.authorization)
+	return err
+}
+
+// unheard reports whether a worker may not have heard what it was asked, rather than
+// refused it.
+func unheard(err error) bool {
+	return flightproto.ReasonOf(err) == flightproto.Unavailable || errors.Is(err, context.DeadlineExceeded)
+}

@@ -1,0 +1,192 @@
+package coordinator
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"skein/exec"
+	"skein/flightproto"
+	"skein/gateway/internal/admission"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/planner"
+)
+
+// Config configures a Coordinator.
+type Config struct {
+	Cluster  *cluster.Client   // reaches the workers and the meta group
+	Ledger   *admission.Ledger // admits plans
+	Registry *Registry         // lists the running statements
+	Planner  planner.Options   // for distributing plans
+	Logger   *slog.Logger      // must not be nil
+	// SystemTables returns the reader of the system tables at a snapshot.
+	SystemTables func(*cluster.Snapshot) exec.TableReader
+	// AdmissionWait receives the seconds that each queued plan has waited.
+	AdmissionWait prometheus.Observer
+
+	Budget      *exec.Budget // memory of all fragments on the gateway
+	QueryMemory int64        // bytes of Budget that one query may use
+	SpillDir    string       // where the gateway's fragments spill
+
+	StartTimeout  time.Duration // bounds starting fragments on one worker
+	FragmentLease time.Duration // how long workers keep fragments that nobody pulls
+	FirstRowsWait time.Duration // how long forwarded rows wait for all producers to start; 0 is the default
+	DirectLife    time.Duration // how long the tickets of direct endpoints are valid
+	ClosedWorkers bool          // clients cannot connect to workers
+
+	// Background tracks tasks that outlive their query, such as cancel requests.
+	Background *sync.WaitGroup
+}
+
+// Coordinator runs distributed queries. It is safe for concurrent use.
+type Coordinator struct {
+	cfg     Config
+	cluster *cluster.Client
+	log     *slog.Logger
+	life    context.Context // of the background tasks
+}
+
+// New returns a Coordinator. Its background tasks stop retrying when life ends.
+func New(life context.Context, cfg Config) *Coordinator {
+	cfg.FirstRowsWait = cmp.Or(cfg.FirstRowsWait, defaultStartPatience)
+	return &Coordinator{cfg: cfg, cluster: cfg.Cluster, log: cfg.Logger, life: life}
+}
+
+// Run executes a job and sends its rows to a sink. It retries after a lost worker
+// or stale metadata, but only while the sink has received no rows.
+func (c *Coordinator) Run(ctx context.Context, id string, j *Job, to Sink) error {
+	for attempt := 1; ; attempt++ {
+		emitted := false
+		once := to.TrackOutput(&emitted)
+		once.resend = attempt > 1
+		err := c.attempt(ctx, id+"."+strconv.Itoa(attempt), j, once)
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return retry.Cause(ctx, err)
+		}
+		if emitted || attempt == retry.MaxAttempts || !retry.IsTransient(err) {
+			return err
+		}
+		if flightproto.ReasonOf(err) == flightproto.UnknownPlan {
+			continue // the next attempt sends it along
+		}
+		if c.altered(j.Root) {
+			return err
+		}
+		c.log.Info("query attempt failed, trying again", "query_id", id, "attempt", attempt, "err", err)
+		if rerr := c.cluster.Backoff(ctx, attempt, err); rerr != nil {
+			return rerr
+		}
+		if retry.IsStale(err) && c.altered(j.Root) {
+			return retry.AsStale(err) // the plan must be bound anew
+		}
+	}
+}
+
+// altered reports whether a table of a plan is known to have changed since the
+// plan was bound.
+func (c *Coordinator) altered(root planner.Node) bool {
+	if scan, ok := root.(*planner.Scan); ok {
+		now, known := c.cluster.Current().Meta.Table(scan.Table.ID)
+		return known && (now.Version != scan.Table.Version || now.Layout != scan.Table.Layout)
+	}
+	return slices.ContainsFunc(root.Inputs(), c.altered)
+}
+
+// template is the plan that a job is run with: its own, unless metadata has
+// moved on since that was made.
+func (c *Coordinator) template(ctx context.Context, j *Job, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
+	if t := j.Template; t != nil && t.plan.MetadataVersion == snap.Version() {
+		return t, nil
+	}
+	return c.newTemplate(ctx, j.Root, j.Binder(), snap, public)
+}
+
+// attempt runs one distributed plan from start to end, once it is admitted and
+// for as long as its workers are heard of.
+func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) error {
+	snap := c.cluster.Current()
+	t, err := c.template(ctx, j, snap, to.Schema)
+	if err != nil {
+		return err
+	}
+	release, err := c.admit(ctx, t.cost)
+	if err != nil {
+		return err
+	}
+	defer release()
+	placed, err := t.place(c.cluster.Workers(), snap)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer c.cluster.HoldLease(placed.workers, cancel)()
+	r := &run{owner: c, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: to.Snapshot, analysis: to.Analysis, abandon: cancel, job: j, memory: queryMemory(ctx)}
+	r.resend = to.resend
+	if r.values, err = t.parameters(j); err != nil {
+		return err
+	}
+	if r.authorization, err = c.cluster.Sign(ctx, id); err != nil {
+		return err
+	}
+	if to.direct != nil {
+		err = to.direct(ctx, r, t)
+	} else {
+		err = r.execute(ctx, t, j, to)
+	}
+	if lost := context.Cause(ctx); err != nil && flightproto.ReasonOf(lost) == flightproto.Unavailable {
+		return lost
+	}
+	return err
+}
+
+// NeedsRebind reports whether a query failed because its tables have changed since
+// it was bound.
+func (c *Coordinator) NeedsRebind(err error, root planner.Node) bool {
+	reason := flightproto.ReasonOf(err)
+	return reason == flightproto.StaleMetadata || (reason == flightproto.TabletSplit && c.altered(root))
+}
+
+// admit reserves what a plan needs for the statement of ctx. The caller calls the
+// function returned when the plan has ended.
+func (c *Coordinator) admit(ctx context.Context, n admission.Cost) (release func(), err error) {
+	statement := runningIn(ctx)
+	p, err := c.cfg.Ledger.Reserve(ctx, n, statement != nil && statement.admitted.Load() > 0)
+	if err != nil {
+		return nil, err
+	}
+	if p.Waited > 0 {
+		c.cfg.AdmissionWait.Observe(p.Waited.Seconds())
+	}
+	if statement != nil {
+		statement.admitted.Add(1)
+	}
+	return func() {
+		if statement != nil {
+			statement.admitted.Add(-1)
+		}
+		p.Release()
+	}, nil
+}
+
+// queryMemory is how much the gateway holds for a statement at most.
+func (c *Coordinator) queryMemory(asked int64) int64 {
+	if asked > 0 {
+		return min(asked, c.cfg.QueryMemory)
+	}
+	return c.cfg.QueryMemory
+}
+
+// MemoryLimit returns the bytes that the statement of ctx may hold on the gateway.
+func (c *Coordinator) MemoryLimit(ctx context.Context) int64 { return c.queryMemory(queryMemory(ctx)) }

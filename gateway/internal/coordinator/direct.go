@@ -1,0 +1,301 @@
+package coordinator
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/retry"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+const (
+	// directScheme is how clients reach workers: those that speak TLS do so to nodes
+	// only, and have no direct endpoints.
+	directScheme = "grpc+tcp://"
+	// directPace is the first and longest wait between two looks at whether clients
+	// have fetched what workers hold for them.
+	directPace, directSlowest = 50 * time.Millisecond, time.Second
+)
+
+// directRun is a query whose rows clients fetch from the workers themselves.
+type directRun struct {
+	id            string
+	workers       []string
+	authorization []byte
+	began         time.Time
+	timeout       time.Duration // of the statement, 0 for none
+}
+
+// direct reports whether the rows of a plan may come from the workers themselves:
+// the coordinator only gathers, from several fragments, what scans yield row by row.
+func (t *Template) direct() bool {
+	if !t.forwards || len(t.plan.Root().Operators) < 2 {
+		return false
+	}
+	for _, op := range t.plan.Root().Operators {
+		x := t.plan.Exchanges[op.(*planner.ExchangeSource).Exchange]
+		if len(t.plan.ExchangesFrom(x.Producer)) != 1 {
+			return false
+		}
+		for _, op := range t.plan.Fragments[x.Producer].Operators {
+			switch op.(type) {
+			case *planner.TabletScan, *planner.FilterOp, *planner.ProjectOp, *planner.ExchangeSink:
+			default:
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// PrepareDirect reports whether clients can fetch a job's rows from the workers.
+// If so, it stores the plan in the job.
+func (c *Coordinator) PrepareDirect(ctx context.Context, j *Job, schema *ResultSchema) (bool, error) {
+	t, err := c.template(ctx, j, c.cluster.Current(), schema.Stream.Schema())
+	if err != nil || !t.direct() {
+		return false, err
+	}
+	if c.cfg.ClosedWorkers {
+		return false, sqlstate.New(sqlstate.FeatureNotSupported, "direct endpoints are not supported where workers take connections from nodes only").
+			WithHint("SET skein.direct_endpoints = off, or run the workers without node certificates.")
+	}
+	j.Template = t
+	return true, nil
+}
+
+// DirectSink returns a sink that leaves the rows on the workers and stores their
+// endpoints. It stores none if the plan has changed since PrepareDirect and no
+// longer qualifies. Timeout is the statement timeout, or 0.
+func DirectSink(schema *ResultSchema, timeout time.Duration, endpoints *[]*flight.FlightEndpoint) Sink {
+	return Sink{Schema: schema.Stream.Schema(), direct: func(ctx context.Context, r *run, t *Template) (err error) {
+		if t.direct() {
+			*endpoints, err = r.startDirect(ctx, t, schema, timeout)
+		}
+		return err
+	}}
+}
+
+// startDirect registers the fragments of a plan with their workers, all at one
+// snapshot that they pin until the tickets expire, and returns what pulls them. Its
+// reservation lasts for as long as workers hold something.
+func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema, timeout time.Duration) ([]*flight.FlightEndpoint, error) {
+	c := r.owner
+	r.at = c.cluster.Now()
+	q := &directRun{id: r.id, workers: r.placed.workers, authorization: r.authorization, began: time.Now(), timeout: timeout}
+	requests, endpoints, err := r.encodeDirect(ctx, schema, q.began.Add(c.cfg.DirectLife))
+	if err != nil {
+		return nil, err
+	}
+	// The statement is admitted already, and its permit ends with this call.
+	p, err := c.cfg.Ledger.Reserve(ctx, t.cost, true)
+	if err != nil {
+		return nil, err
+	}
+	group, starting := errgroup.WithContext(ctx)
+	for addr, request := range requests {
+		group.Go(func() error { return r.startAt(starting, addr, request) })
+	}
+	if err := group.Wait(); err != nil {
+		p.Release()
+		r.finish()
+		return nil, err
+	}
+	c.cfg.Background.Go(func() {
+		defer p.Release()
+		c.attend(q)
+	})
+	return endpoints, nil
+}
+
+// encodeDirect makes the start requests by worker, and the endpoints, of which each
+// has one fragment.
+func (r *run) encodeDirect(ctx context.Context, schema *ResultSchema, expires time.Time) (map[string]*pb.StartRequest, []*flight.FlightEndpoint, error) {
+	requests := make(map[string]*pb.StartRequest)
+	var endpoints []*flight.FlightEndpoint
+	who := r.cluster.Caller(ctx)
+	for _, op := range r.plan.Root().Operators {
+		x := r.plan.Exchanges[op.(*planner.ExchangeSource).Exchange]
+		f, addr := r.plan.Fragments[x.Producer], r.placed.address[x.Producer]
+		fragments, exchanges, err := r.encodeAlone(f, x, r.snap.Generation(f.Assignment.Tablet))
+		if err != nil {
+			return nil, nil, err
+		}
+		exchanges[0].StreamSchema = schema.Info
+		request := requests[addr]
+		if request == nil {
+			request = r.newRequest(r.id, r.authorization, r.plan.MetadataVersion)
+			request.LeaseMillis = uint32(r.owner.cfg.DirectLife.Milliseconds())
+			requests[addr] = request
+		}
+		request.Fragments, request.Exchanges = append(request.Fragments, fragments...), append(request.Exchanges, exchanges...)
+		ticket, err := r.cluster.Authority().ClientTicket(&pb.Ticket{
+			QueryId: r.id, Fragment: uint32(f.ID), Exchange: uint32(x.ID), MetadataVersion: r.plan.MetadataVersion,
+			TabletGeneration: r.snap.Generation(f.Assignment.Tablet),
+		}, flightproto.Claims{User: who.User, Roles: who.Roles, Expires: expires})
+		if err != nil {
+			return nil, nil, fmt.Errorf("making the ticket of fragment %d: %w", f.ID, err)
+		}
+		endpoints = append(endpoints, &flight.FlightEndpoint{
+			Ticket: &flight.Ticket{Ticket: ticket}, Location: []*flight.Location{{Uri: directScheme + addr}},
+			ExpirationTime: timestamppb.New(expires),
+		})
+	}
+	return requests, endpoints, nil
+}
+
+// ParseDirectTicket decodes the ticket of a direct endpoint. It returns nil for
+// any other ticket.
+func ParseDirectTicket(t *flight.Ticket) *pb.Ticket {
+	ticket := &pb.Ticket{}
+	if flightproto.Decode(t.GetTicket(), ticket, flightproto.MaxTicketBytes) != nil || !ticket.GetClient() {
+		return nil
+	}
+	return ticket
+}
+
+// RenewDirect extends the lease of a direct endpoint and returns the endpoint with
+// a new ticket. Any gateway can renew any endpoint.
+func (c *Coordinator) RenewDirect(ctx context.Context, e *flight.FlightEndpoint, ticket *pb.Ticket) (*flight.FlightEndpoint, error) {
+	authority := c.cluster.Authority()
+	claims, err := authority.VerifyTicket(ticket)
+	if err != nil {
+		return nil, err
+	}
+	if who := c.cluster.Caller(ctx); who.User != claims.User {
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the endpoint is another user's").WithHint("Its user may renew it.")
+	}
+	addr, err := c.workerAt(e.GetLocation())
+	if err != nil {
+		return nil, err
+	}
+	conn, err := c.cluster.Workers().Conn(addr)
+	if err != nil {
+		return nil, err
+	}
+	authorization, err := c.cluster.Sign(ctx, ticket.GetQueryId())
+	if err != nil {
+		return nil, err
+	}
+	claims.Expires = time.Now().Add(c.cfg.DirectLife)
+	err = conn.Renew(ctx, &pb.RenewRequest{
+		QueryId: ticket.GetQueryId(), Fragment: ticket.GetFragment(), LeaseMillis: uint32(c.cfg.DirectLife.Milliseconds()), Authorization: authorization,
+	})
+	if err != nil {
+		return nil, err
+	}
+	renewed, err := authority.ClientTicket(ticket, *claims)
+	if err != nil {
+		return nil, err
+	}
+	return &flight.FlightEndpoint{
+		Ticket: &flight.Ticket{Ticket: renewed}, Location: e.GetLocation(), AppMetadata: e.GetAppMetadata(), ExpirationTime: timestamppb.New(claims.Expires),
+	}, nil
+}
+
+// workerAt is the address of the worker that a client says an endpoint is at.
+func (c *Coordinator) workerAt(locations []*flight.Location) (string, error) {
+	for _, l := range locations {
+		for _, n := range c.cluster.Current().Meta.InUse() {
+			if l.GetUri() == directScheme+n.FlightAddress {
+				return n.FlightAddress, nil
+			}
+		}
+	}
+	return "", sqlstate.New(sqlstate.InvalidParameter, "the endpoint is at none of the cluster's workers").
+		WithHint("Send it as it came in the FlightInfo, with its location.")
+}
+
+// attend waits until the workers hold nothing of a query, which they drop unless
+// it is fetched or renewed before the tickets expire, or the gateway closes. What takes longer
+// than the statement may is cancelled.
+func (c *Coordinator) attend(q *directRun) {
+	answered := make(map[string]time.Time, len(q.workers))
+	for _, addr := range q.workers {
+		answered[addr] = time.Now()
+	}
+	for pace, ended := directPace, false; c.holds(q, answered); pace = min(2*pace, directSlowest) {
+		retry.Sleep(c.life, retry.Jitter(pace))
+		if c.life.Err() != nil {
+			return
+		}
+		if !ended && q.timeout > 0 && time.Since(q.began) > q.timeout {
+			ended = c.endDirect(q, fmt.Sprintf("the statement ran longer than the statement timeout of %s", q.timeout))
+		}
+	}
+}
+
+// holds reports whether a worker may have fragments of a query. One that has not
+// answered for as long as they are kept unasked for has lost them, and is forgotten.
+func (c *Coordinator) holds(q *directRun, answered map[string]time.Time) bool {
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	held := false
+	for addr, last := range maps.Clone(answered) {
+		asked.Go(func() {
+			fragments, err := c.heldAt(q, addr)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case err == nil:
+				answered[addr] = time.Now()
+				held = held || fragments > 0
+			case time.Since(last) > c.cfg.DirectLife:
+				delete(answered, addr)
+			default:
+				c.log.Debug("a worker did not tell what it holds of a query", "query_id", q.id, "worker", addr, "err", err)
+				held = true
+			}
+		})
+	}
+	asked.Wait()
+	return held
+}
+
+// heldAt is how many fragments of a query a worker has.
+func (c *Coordinator) heldAt(q *directRun, addr string) (uint64, error) {
+	ctx, cancel := context.WithTimeout(c.life, progressTimeout)
+	defer cancel()
+	conn, err := c.cluster.Workers().Conn(addr)
+	if err != nil {
+		return 0, err
+	}
+	p, err := conn.Progress(ctx, q.id, q.authorization)
+	if err != nil {
+		return 0, err
+	}
+	return p.Fragments, nil
+}
+
+// endDirect has the workers end a query for a reason, and reports whether all of them
+// have heard of it.
+func (c *Coordinator) endDirect(q *directRun, reason string) bool {
+	var missed atomic.Bool
+	var told sync.WaitGroup
+	for _, addr := range q.workers {
+		told.Go(func() {
+			ctx, cancel := context.WithTimeout(c.life, cancelTimeout)
+			defer cancel()
+			conn, err := c.cluster.Workers().Conn(addr)
+			if err == nil {
+				_, err = conn.Cancel(ctx, q.id, reason, q.authorization)
+			}
+			if err != nil {
+				missed.Store(true)
+				c.log.Warn("a cancel did not reach the worker", "query_id", q.id, "worker", addr, "err", err)
+			}
+		})
+	}
+	told.Wait()
+	return !missed.Load()
+}

@@ -1,0 +1,69 @@
+package coordinator
+
+import (
+	"skein/catalog"
+	"skein/exec"
+	"skein/flightproto"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// Job is a query that is ready to run. It is either a template with parameter
+// values or a tree without parameters.
+type Job struct {
+	// Root is the optimized tree.
+	Root planner.Node
+	// Template is the distributed plan. If it is nil or stale, Root is distributed
+	// again.
+	Template *Template
+	// Values are the values of the template's parameters, by ordinal.
+	Values []*planner.Literal
+	// Args are the parameters as the client sent them, for error messages.
+	Args []*planner.Literal
+}
+
+// Binder returns the binder that substitutes Values, or nil if there are none.
+func (j *Job) Binder() planner.Binder {
+	if j.Values == nil {
+		return nil
+	}
+	return exec.Binder(j.Values)
+}
+
+// ScannedTables appends the tables that a tree reads to list.
+func ScannedTables(n planner.Node, list []*catalog.Table) []*catalog.Table {
+	if scan, ok := n.(*planner.Scan); ok {
+		list = append(list, scan.Table)
+	}
+	for _, input := range n.Inputs() {
+		list = ScannedTables(input, list)
+	}
+	return list
+}
+
+// tooLarge is the error of a query that does not fit into a message to a worker. Only a
+// parameter makes one that long, as a rule, for texts of statements are bounded.
+func (j *Job) tooLarge(size *flightproto.SizeError) error {
+	err := sqlstate.New(sqlstate.ProgramLimitExceeded, "the query takes %d bytes with its parameters, at most %d are possible", size.Size, size.Limit)
+	longest, most := 0, 0
+	for i, value := range j.Args {
+		if n := textBytes(value); n > most {
+			longest, most = i+1, n
+		}
+	}
+	if longest == 0 {
+		return err
+	}
+	return err.WithDetail("Parameter $%d has %d bytes.", longest, most)
+}
+
+// textBytes is the length of a text or of bytes, 0 for other values.
+func textBytes(l *planner.Literal) int {
+	switch v := l.Value.(type) {
+	case string:
+		return len(v)
+	case []byte:
+		return len(v)
+	}
+	return 0
+}

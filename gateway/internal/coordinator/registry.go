@@ -1,0 +1,200 @@
+package coordinator
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"skein/gateway/auth"
+	"skein/gateway/internal/retry"
+	"skein/gateway/session"
+	"skein/sqlstate"
+)
+
+// Registry holds the running statements by id, so that they can be listed and
+// cancelled. It is safe for concurrent use.
+type Registry struct {
+	limit int
+
+	mu      sync.Mutex
+	running map[string]*RunningStatement
+}
+
+// RunningStatement is an entry of the Registry.
+type RunningStatement struct {
+	// ID identifies the statement to clients.
+	ID   string
+	text string
+	// User is the user who runs it.
+	User string
+	// Started is when it began.
+	Started time.Time
+	// settings are those of its session when it began.
+	settings *session.Settings
+	cancel   context.CancelCauseFunc
+	// admitted counts its plans that have a permit now.
+	admitted *atomic.Int32
+	// runs is its last attempt that was started, nil before.
+	runs *atomic.Pointer[run]
+}
+
+type runningKey struct{}
+
+// runningIn is the statement that a context belongs to, nil for none.
+func runningIn(ctx context.Context) *RunningStatement {
+	r, _ := ctx.Value(runningKey{}).(*RunningStatement)
+	return r
+}
+
+// queryMemory is what the statement's session lets each node hold for it; 0 leaves
+// it to the node.
+func queryMemory(ctx context.Context) int64 {
+	if r := runningIn(ctx); r != nil && r.settings != nil {
+		return r.settings.QueryMemory
+	}
+	return 0
+}
+
+// errCancelledByUser is the cause of contexts cancelled on request.
+var errCancelledByUser = sqlstate.New(sqlstate.QueryCanceled, "the query was cancelled on request")
+
+// NewRegistry returns a Registry that allows limit statements at a time.
+func NewRegistry(limit int) *Registry {
+	return &Registry{limit: limit, running: make(map[string]*RunningStatement)}
+}
+
+// Start registers a statement and returns its context. The caller calls the
+// returned function when the statement ends. Beyond the limit, Start fails with
+// SQLSTATE 53400.
+func (q *Registry) Start(ctx context.Context, id, user, text string, settings *session.Settings) (context.Context, func(), error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.running) >= q.limit {
+		return nil, nil, sqlstate.New(sqlstate.TooManyRequests, "%d statements are already running on this gateway", q.limit).
+			WithHint("retry when some have ended")
+	}
+	if _, ok := q.running[id]; ok {
+		return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "query %s is already running", id)
+	}
+	ctx, cancel, release := statementContext(ctx, settings.Timeout)
+	r := &RunningStatement{ID: id, User: user, text: text, settings: settings, Started: time.Now(), cancel: cancel, admitted: new(atomic.Int32), runs: new(atomic.Pointer[run])}
+	q.running[id] = r
+	return context.WithValue(ctx, runningKey{}, r), func() {
+		release()
+		q.remove(id)
+	}, nil
+}
+
+func (q *Registry) remove(id string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	delete(q.running, id)
+}
+
+// statementContext derives a context that ends on cancel or after the statement
+// timeout, 0 for none. The caller calls release when it is done.
+func statementContext(parent context.Context, timeout time.Duration) (ctx context.Context, cancel context.CancelCauseFunc, release func()) {
+	ctx, cancel = context.WithCancelCause(parent)
+	stop := func() {}
+	if timeout > 0 {
+		ctx, stop = context.WithTimeoutCause(ctx, timeout, sqlstate.New(sqlstate.QueryCanceled,
+			"the statement ran longer than the statement timeout of %s", timeout))
+	}
+	return ctx, cancel, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// TextFor returns the SQL text if who is the statement's user or a superuser, and
+// a placeholder otherwise.
+func (r *RunningStatement) TextFor(who auth.Identity) string {
+	if who.Superuser || r.User == who.User {
+		return r.text
+	}
+	return "<insufficient privilege>"
+}
+
+// Cancel cancels a statement and reports whether it was running.
+func (q *Registry) Cancel(id string) bool {
+	q.mu.Lock()
+	r, ok := q.running[id]
+	q.mu.Unlock()
+	if ok {
+		r.cancel(errCancelledByUser)
+	}
+	return ok
+}
+
+// CancelAs is Cancel on behalf of a user. Only superusers may cancel the
+// statements of other users (SQLSTATE 42501).
+func (q *Registry) CancelAs(who auth.Identity, id string) (bool, error) {
+	q.mu.Lock()
+	r, ok := q.running[id]
+	q.mu.Unlock()
+	if ok && !who.Superuser && r.User != who.User {
+		return false, sqlstate.New(sqlstate.InsufficientPrivilege, "statement %s is another user's", id).
+			WithHint("Its user may cancel it, and a superuser.")
+	}
+	return q.Cancel(id), nil
+}
+
+// attempt is the last attempt of a running statement, nil if there is none.
+func (q *Registry) attempt(id string) *run {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if r, ok := q.running[id]; ok {
+		return r.runs.Load()
+	}
+	return nil
+}
+
+// List returns the running statements in no particular order.
+func (q *Registry) List() []RunningStatement {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	out := make([]RunningStatement, 0, len(q.running))
+	for _, r := range q.running {
+		out = append(out, *r)
+	}
+	return out
+}
+
+// listPlanningAfter is how long a statement is bound or planned before it is listed
+// among the running ones. Most statements are planned sooner and are listed only
+// once, under the id that they execute with.
+const listPlanningAfter = 250 * time.Millisecond
+
+// Planning runs f, which binds or plans a statement, under the statement timeout.
+// If f is slow, the statement is listed and can be cancelled by its id.
+func (q *Registry) Planning(ctx context.Context, id, text string, settings *session.Settings, identify func(context.Context) auth.Identity, f func(context.Context) error) error {
+	ctx, cancel, release := statementContext(ctx, settings.Timeout)
+	defer release()
+	started, listed := time.Now(), make(chan struct{})
+	timer := time.AfterFunc(listPlanningAfter, func() {
+		defer close(listed)
+		user := identify(ctx).User
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.running[id] = &RunningStatement{
+			ID: id, User: user, text: text, settings: settings, Started: started, cancel: cancel,
+			admitted: new(atomic.Int32), runs: new(atomic.Pointer[run]),
+		}
+	})
+	defer func() {
+		if !timer.Stop() {
+			<-listed
+			q.remove(id)
+		}
+	}()
+	err := f(ctx)
+	if err == nil {
+		err = ctx.Err()
+	}
+	return retry.Cause(ctx, err)
+}
+
+// InStatement reports whether ctx belongs to a statement that Registry.Start has
+// registered.
+func InStatement(ctx context.Context) bool { return runningIn(ctx) != nil }

@@ -1,0 +1,322 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/proto"
+
+	"skein/exec"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// run is one attempt of one query.
+type run struct {
+	owner         *Coordinator
+	cluster       *cluster.Client
+	id            string // of the attempt
+	snap          *cluster.Snapshot
+	plan          *planner.Plan
+	placed        *placement
+	streams       []*flightproto.StreamSchema        // of the exchanges, where they are forwarded
+	values        []*pb.Literal                      // of the plan's parameters
+	bind          planner.Binder                     // of those in coordinator fragments; nil for none
+	at            uint64                             // snapshot that all tablets are read at
+	resend        bool                               // see Sink
+	authorization []byte                             // envelope for the workers
+	brief         bool                               // see template
+	riding        *pb.StartRequest                   // set where a ticket takes the place of the start action
+	spools        map[planner.FragmentID]*exec.Spool // of coordinator fragments with several consumers
+	complete      atomic.Bool                        // every row was read: nothing is left to cancel
+	reported      atomic.Bool                        // reports have ended the query on the workers
+	finishing     sync.Once
+	analysis      *Analysis
+	memory        int64    // that the session lets each node hold; 0 leaves it to the node
+	profiles      profiles // of an analyzed query
+	job           *Job
+	abandon       context.CancelCauseFunc // ends the attempt
+	restarts      restarted
+}
+
+// execute starts the fragments and passes the root's rows on.
+func (r *run) execute(ctx context.Context, t *Template, j *Job, to Sink) error {
+	began := time.Now()
+	if r.at == 0 {
+		r.at = r.cluster.Now()
+	}
+	if statement := runningIn(ctx); statement != nil {
+		statement.runs.Store(r)
+	}
+	defer r.finish()
+	// Whatever holds this up, a client that does not read say, workers are told of a
+	// cancel at once.
+	r.owner.cfg.Background.Add(1)
+	stop := context.AfterFunc(ctx, func() {
+		defer r.owner.cfg.Background.Done()
+		r.finish()
+	})
+	defer func() {
+		if stop() {
+			r.owner.cfg.Background.Done()
+		}
+	}()
+	if err := r.start(ctx); err != nil {
+		return err
+	}
+	if to.Message != nil && t.forwards {
+		err := r.passOn(ctx, to.Message)
+		r.complete.Store(err == nil)
+		return err
+	}
+	if t.openHere {
+		r.bind = j.Binder()
+	}
+	defer r.closeSpools()
+	op, err := r.build(ctx, t.plan.Root())
+	if err != nil {
+		return fmt.Errorf("building the root fragment: %w", err)
+	}
+	defer op.Close()
+	rows, err := emitAll(ctx, op, to.Batch)
+	if err != nil {
+		return err
+	}
+	r.complete.Store(true)
+	if to.Analysis == nil {
+		return nil
+	}
+	if err := op.Close(); err != nil {
+		return fmt.Errorf("closing the root fragment: %w", err)
+	}
+	to.Analysis.add(r.collect(ctx, j.Root, rows, began))
+	return nil
+}
+
+// emitAll passes an operator's rows on and counts them.
+func emitAll(ctx context.Context, op exec.Operator, emit BatchFunc) (rows uint64, err error) {
+	for {
+		b, err := op.Next(ctx)
+		if err != nil || b == nil {
+			return rows, err
+		}
+		if b.Rows() == 0 {
+			continue
+		}
+		rows += uint64(b.Rows())
+		if err := emit(b); err != nil {
+			return rows, err
+		}
+	}
+}
+
+// start registers the fragments with their workers, all workers at once.
+func (r *run) start(ctx context.Context) error {
+	// A query that is analyzed is started for sure, for it will be asked about.
+	if r.analysis == nil {
+		r.riding = r.rides()
+	}
+	if r.riding != nil {
+		return nil
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	for addr, s := range r.placed.starts {
+		group.Go(func() error {
+			if err := r.startAt(ctx, addr, r.request(s)); err != nil {
+				return err
+			}
+			s.known.Store(s.program != nil)
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+// startAt registers fragments with a worker. Nothing is computed by that, so a
+// worker that does not answer soon is as good as lost.
+func (r *run) startAt(ctx context.Context, addr string, request *pb.StartRequest) error {
+	conn, err := r.cluster.Workers().Conn(addr)
+	if err != nil {
+		return err
+	}
+	bounded, cancel := context.WithTimeout(ctx, r.owner.cfg.StartTimeout)
+	defer cancel()
+	deadline, _ := bounded.Deadline()
+	resp, err := conn.StartFragments(bounded, request)
+	if size := (*flightproto.SizeError)(nil); errors.As(err, &size) && size.Limit == flightproto.MaxMessageBytes {
+		return r.job.tooLarge(size)
+	}
+	// The worker, which knows the deadline, may end the call just before it is over here.
+	if err != nil && ctx.Err() == nil && (bounded.Err() != nil || time.Until(deadline) < r.owner.cfg.StartTimeout/10) {
+		err = flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure,
+			"worker %s has not taken fragments within %s", addr, r.owner.cfg.StartTimeout).
+			WithHint("Look after the worker and the network to it."))
+	}
+	if err != nil {
+		r.lost(addr, err)
+		return fmt.Errorf("starting fragments on worker %s: %w", addr, err)
+	}
+	r.cluster.Observe(resp.GetClock())
+	return nil
+}
+
+// request is what starts the fragments of one worker.
+func (r *run) request(s *start) *pb.StartRequest {
+	req := r.newRequest(r.id, r.authorization, r.plan.MetadataVersion)
+	if s.program == nil {
+		req.Fragments, req.Exchanges = s.fragments, s.exchanges
+		return req
+	}
+	req.PlanDigest, req.Parameters = s.digest[:], r.values
+	if r.resend || !s.known.Load() {
+		req.Plan = s.program
+	}
+	return req
+}
+
+// newRequest is what all requests of a run have in common, whatever they start: the
+// run's fragments are known to workers by an id and pinned to a metadata version.
+func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.StartRequest {
+	return &pb.StartRequest{
+		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at,
+		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.memory),
+		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
+	}
+}
+
+// lost notes what an error says of a worker.
+func (r *run) lost(addr string, err error) {
+	r.cluster.Workers().ReportError(addr, err)
+	switch s := r.placed.starts[addr]; flightproto.ReasonOf(err) {
+	case flightproto.UnknownPlan, flightproto.NotStarted: // it may have been restarted
+		if s != nil {
+			s.known.Store(false)
+		}
+	}
+}
+
+// maxRiding is the largest start request that a ticket takes along; it is well
+// below what a ticket may have.
+const maxRiding = 32 << 10
+
+// rides is the start request where it needs no round trip of its own but goes
+// with the ticket for an exchange. Keys that the exchange awaits could come first.
+func (r *run) rides() *pb.StartRequest {
+	if r.placed.single == nil || r.placed.single.AwaitsKeys {
+		return nil
+	}
+	for _, s := range r.placed.starts {
+		if req := r.request(s); proto.Size(req) <= maxRiding {
+			return req
+		}
+	}
+	return nil
+}
+
+// build makes the operators of a coordinator fragment.
+func (r *run) build(ctx context.Context, f *planner.Fragment) (exec.Operator, error) {
+	return r.buildIn(ctx, f, r.env(ctx, f))
+}
+
+func (r *run) buildIn(ctx context.Context, f *planner.Fragment, env *exec.Env) (exec.Operator, error) {
+	operators := f.Operators
+	if r.bind != nil {
+		var err error
+		if operators, err = planner.BindOperators(operators, r.bind); err != nil {
+			return nil, err
+		}
+	}
+	return exec.Build(ctx, operators, env)
+}
+
+// env is what a coordinator fragment runs with.
+func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
+	return &exec.Env{
+		Tables:      r.owner.cfg.SystemTables(r.snap),
+		Exchanges:   r,
+		Parallelism: 1,
+		Budget:      exec.NewBudget("query", r.owner.queryMemory(r.memory), r.owner.cfg.Budget).Until(ctx),
+		SpillDir:    r.owner.cfg.SpillDir,
+		MaxSpill:    f.MaxSpill,
+		Profile:     r.profile(f),
+	}
+}
+
+// shared is one end of a coordinator fragment with several consumers, which is
+// built once.
+func (r *run) shared(ctx context.Context, x *planner.Exchange) (exec.Operator, error) {
+	f := r.plan.Fragments[x.Producer]
+	outgoing := r.plan.ExchangesFrom(f.ID)
+	spool := r.spools[f.ID]
+	if spool == nil {
+		env := r.env(ctx, f)
+		op, err := r.buildIn(ctx, f, env)
+		if err != nil {
+			return nil, err
+		}
+		if spool, err = exec.NewSpool(ctx, op, len(outgoing), env); err != nil {
+			return nil, errors.Join(err, op.Close())
+		}
+		if r.spools == nil {
+			r.spools = make(map[planner.FragmentID]*exec.Spool)
+		}
+		r.spools[f.ID] = spool
+	}
+	at := slices.IndexFunc(outgoing, func(o *planner.Exchange) bool { return o.ID == x.ID })
+	return spool.Outputs()[at], nil
+}
+
+// closeSpools closes the ends that nobody opened; the others are closed by what
+// read them.
+func (r *run) closeSpools() {
+	for id, s := range r.spools {
+		if err := s.Close(); err != nil {
+			r.owner.log.Warn("closing a shared fragment failed", "query_id", r.id, "fragment", id, "err", err)
+		}
+	}
+}
+
+// finish tells the workers, once, that a query is over when fragments may be left
+// there. It does not hold up the client: the server owns the goroutine and
+// waits for it on Close.
+func (r *run) finish() {
+	if r.complete.Load() && (r.reported.Load() || r.readsAll()) && !r.restarts.any() {
+		return
+	}
+	r.finishing.Do(func() {
+		for _, addr := range r.placed.workers {
+			r.owner.cfg.Background.Go(func() { r.owner.cancelAt(startedQuery{addr, r.id, r.authorization}) })
+		}
+		for _, q := range r.restarts.disown() {
+			r.owner.cfg.Background.Go(func() { r.owner.cancelAt(q) })
+		}
+	})
+}
+
+// readsAll reports whether a root that came to its end has pulled every fragment
+// to its end, so that none is left registered: limits and joins may stop
+// early, and fragments between workers are not the root's to read.
+func (r *run) readsAll() bool {
+	root := r.plan.Root()
+	for _, op := range root.Operators {
+		switch op.(type) {
+		case *planner.LimitOp, *planner.HashJoin, *planner.TopK, *planner.MergeSort, *planner.RecursiveOp:
+			return false
+		}
+	}
+	for _, x := range r.plan.Exchanges {
+		if x.Consumer != root.ID {
+			return false
+		}
+	}
+	return true
+}

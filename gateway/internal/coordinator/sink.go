@@ -1,0 +1,59 @@
+package coordinator
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/flightproto"
+)
+
+// BatchFunc receives a query's batches in order. A batch is valid only during the
+// call.
+type BatchFunc func(*columnar.Batch) error
+
+// Sink says where the rows of a query go and how they are read.
+type Sink struct {
+	// Snapshot is the read timestamp. With 0, each attempt takes a new one.
+	Snapshot uint64
+	// Schema is the schema that Message expects.
+	Schema *arrow.Schema
+	// Batch receives decoded batches.
+	Batch BatchFunc
+	// Message may be nil. It receives the workers' encoded batches if the gateway need
+	// not process them.
+	Message func(*flightproto.Message) error
+	// Analysis receives measurements. It may be nil.
+	Analysis *Analysis
+	// direct, if not nil, runs an attempt in place of all that.
+	direct func(context.Context, *run, *Template) error
+	// resend has the plan sent along also to workers that are thought to know it: in
+	// a changing cluster one after the other may turn out not to.
+	resend bool
+}
+
+// TrackOutput returns a sink that also sets *begun when it receives rows.
+func (to Sink) TrackOutput(begun *bool) Sink {
+	batch, message := to.Batch, to.Message
+	to.Batch = func(b *columnar.Batch) error {
+		*begun = true
+		return batch(b)
+	}
+	if message != nil {
+		to.Message = func(m *flightproto.Message) error {
+			*begun = true
+			return message(m)
+		}
+	}
+	return to
+}
+
+// ResultSchema is a result's schema in its two wire encodings.
+type ResultSchema struct {
+	// Info is for a FlightInfo. It includes column metadata.
+	Info []byte
+	// Stream starts a stream. It omits the metadata, which would outweigh a small
+	// result.
+	Stream *flightproto.StreamSchema
+}

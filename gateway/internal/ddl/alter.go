@@ -1,0 +1,68 @@
+package ddl
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// AlterTable applies the actions in one step of the meta group. It rewrites no
+// rows. If the replica count changes, it waits until the workers have followed.
+func (e *Executor) AlterTable(ctx context.Context, id catalog.TableID, actions []consensus.AlterAction) error {
+	request := consensus.AlterTable{RequestID: cluster.NewID(), ID: id, Actions: actions}
+	var reply consensus.TableReply
+	if err := e.cluster.Meta(ctx, consensus.MetaAlterTable, request, &reply); err != nil {
+		return err
+	}
+	if err := e.cluster.SyncCommitted(ctx, reply.Version); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(actions, func(a consensus.AlterAction) bool { return a.Kind == consensus.AlterReplicas }) {
+		return nil
+	}
+	err := e.awaitReplicas(ctx, reply.Table)
+	if err != nil && ctx.Err() != nil {
+		return retry.AfterCommit(err)
+	}
+	return err
+}
+
+// awaitReplicas waits until every tablet has as many replicas as its table asks for.
+func (e *Executor) awaitReplicas(ctx context.Context, t *catalog.Table) error {
+	defer e.cluster.RequestStatus()
+	return e.cluster.Await(ctx, func(meta *consensus.MetaSnapshot) (bool, error) {
+		now, ok := meta.Table(t.ID)
+		switch {
+		case !ok:
+			return true, sqlstate.New(sqlstate.UndefinedTable, "table %s was dropped while its replicas were changed", t.QualifiedName())
+		case now.Replicas != t.Replicas:
+			return true, sqlstate.New(sqlstate.ObjectNotInState, "another statement has set the replicas of table %s to %d", t.QualifiedName(), now.Replicas)
+		}
+		if now.Replicas >= 3 && e.votersPending(meta) {
+			return false, nil
+		}
+		return !slices.ContainsFunc(now.Tablets, func(tablet catalog.Tablet) bool {
+			move, moving := meta.Move(tablet.ID)
+			return len(tablet.Replicas) != now.Replicas || moving && move.Resizes()
+		}), nil
+	})
+}
+
+// votersPending reports whether reachable workers are about to give the meta
+// group three voters. Until then the cluster cannot lose its first worker.
+func (e *Executor) votersPending(meta *consensus.MetaSnapshot) bool {
+	away, voters, eligible := e.cluster.Current().Unreachable(), 0, 0
+	for _, n := range meta.InUse() {
+		if n.Voter {
+			voters++
+		} else if n.Status() == consensus.NodeActive && !slices.Contains(away, n.ID) {
+			eligible++
+		}
+	}
+	return voters < 3 && voters+eligible >= 3 && meta.SettingInt(consensus.SettingMetaVoters) >= 3
+}

@@ -1,0 +1,141 @@
+package ddl
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/system"
+	"skein/sqlstate"
+)
+
+// Config holds the dependencies of an Executor.
+type Config struct {
+	Cluster    *cluster.Client // reaches the workers and the meta group
+	Background *sync.WaitGroup // tracks drops that outlive their statement
+	Logger     *slog.Logger    // must not be nil
+}
+
+// Executor creates, alters, publishes and drops tables. It is safe for concurrent use.
+type Executor struct {
+	cluster    *cluster.Client
+	background *sync.WaitGroup
+	log        *slog.Logger
+}
+
+// New returns an Executor.
+func New(cfg Config) *Executor {
+	return &Executor{
+		cluster:    cfg.Cluster,
+		background: cfg.Background,
+		log:        cfg.Logger,
+	}
+}
+
+// CreateTable creates a table and waits until its tablets have leaders. A hidden
+// table is invisible until PublishTable.
+func (e *Executor) CreateTable(ctx context.Context, t *catalog.Table, hidden bool) (*catalog.Table, error) {
+	switch {
+	case t.Schema == sessionctx.NoSchema:
+		return nil, sqlstate.New(sqlstate.InvalidSchemaName, "no schema has been selected to create in").
+			WithHint("name a schema, or set search_path")
+	case slices.Contains(system.Schemas(), t.Schema):
+		return nil, sqlstate.New(sqlstate.ReservedName, "schema %q is for system tables", t.Schema).WithHint("name another schema")
+	}
+	var reply consensus.TableReply
+	err := e.cluster.Meta(ctx, consensus.MetaCreateTable, consensus.CreateTable{
+		RequestID: cluster.NewID(), Table: t, Hidden: hidden, CreatedUnixMS: time.Now().UnixMilli(),
+	}, &reply)
+	if err != nil {
+		return nil, err
+	}
+	if err = e.cluster.SyncVersion(ctx, reply.Version); err == nil {
+		err = e.cluster.WaitTablets(ctx, reply.Table, reply.Version)
+	}
+	if err != nil && !hidden && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
+		err = retry.AfterCommit(err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return reply.Table, nil
+}
+
+// PublishTable makes a hidden table visible. With replace set, it drops the table
+// that has the name. This is a commit point: PublishTable determines the outcome
+// even if replies are lost or ctx ends. If it cannot, the error has SQLSTATE
+// 40003.
+func (e *Executor) PublishTable(ctx context.Context, t *catalog.Table, replace bool) error {
+	if err := ctx.Err(); err != nil {
+		return retry.Cause(ctx, err)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
+	defer cancel()
+	request := consensus.PublishTable{RequestID: cluster.NewID(), ID: t.ID, Schema: t.Schema, Name: t.Name, Replace: replace}
+	lost := false // an answer
+	for attempt := 1; ; attempt++ {
+		version, err := e.publishOnce(ctx, request)
+		if err == nil {
+			if err := e.cluster.SyncCommitted(ctx, version); err != nil {
+				e.log.Warn("a table was published, which this gateway has yet to hear of", "table", t.QualifiedName(), "err", err)
+			}
+			return nil
+		}
+		lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable
+		if !lost || groupRefuses(err) {
+			return err
+		}
+		if attempt == retry.MaxAttempts || e.cluster.Backoff(ctx, attempt, err) != nil {
+			return sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether table %s was published: %v", t.QualifiedName(), err).
+				WithHint("see whether it is there before you repeat the statement")
+		}
+	}
+}
+
+// groupRefuses reports whether the meta group, which knows what it has done by the request's
+// id, says that a table cannot have its name. Other errors are a worker's own, which may
+// refuse to ask for what another one has done.
+func groupRefuses(err error) bool {
+	code := string(sqlstate.CodeOf(err))
+	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "3F")
+}
+
+// publishOnce sends the request once and returns the metadata version that has the table.
+// Errors are Unavailable where it may have been carried out.
+func (e *Executor) publishOnce(ctx context.Context, request consensus.PublishTable) (version uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
+	defer cancel()
+	var reply consensus.TableReply
+	if err := e.cluster.Meta(ctx, consensus.MetaPublishTable, request, &reply); err != nil {
+		if ctx.Err() != nil || retry.IsAmbiguous(err) {
+			err = flightproto.WithReason(flightproto.Unavailable, err)
+		}
+		return 0, err
+	}
+	return reply.Version, nil
+}
+
+// DropTable removes a table by id.
+func (e *Executor) DropTable(ctx context.Context, id catalog.TableID) error {
+	return e.cluster.Apply(ctx, consensus.MetaDropTable, consensus.DropTable{RequestID: cluster.NewID(), ID: id})
+}
+
+// DiscardTable drops a hidden table whose statement failed, in the background.
+func (e *Executor) DiscardTable(t *catalog.Table) {
+	e.background.Go(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), cluster.MetaTimeout)
+		defer cancel()
+		if err := e.DropTable(ctx, t.ID); err != nil {
+			e.log.Warn("a table that was never published could not be dropped and will expire", "table", t.Name, "table_id", uint64(t.ID), "err", err)
+		}
+	})
+}

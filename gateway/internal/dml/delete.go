@@ -1,0 +1,58 @@
+package dml
+
+import (
+	"context"
+
+	"skein/columnar"
+	"skein/planner"
+	"skein/sql"
+)
+
+// Delete runs a DELETE. The parameter sets share one transaction if their order
+// cannot matter.
+func (e *Executor) Delete(ctx context.Context, r Request) (Result, error) {
+	return e.changeRows(ctx, r, attemptDelete)
+}
+
+func attemptDelete(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
+	b := c.st.Bound.Statement.(*sql.Delete)
+	if len(sets) > 1 && (b.Returning != nil || scans(b.Source) != 1) {
+		return c.inTurn(ctx, sets)
+	}
+	done, err := c.together(ctx, b.Table, sets, c.eachSet(c.deleteRows))
+	if err == nil {
+		done.Rows = c.w.Deleted()
+	}
+	return done, err
+}
+
+// deleteRows deletes the rows that a DELETE finds.
+func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
+	b := bound.(*sql.Delete)
+	once := newRowSet(b.Joined && b.Returning != nil)
+	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
+		return err
+	}
+	return c.query(ctx, b.Source, func(rows *columnar.Batch) error {
+		rows, err := once.first(rows)
+		if err != nil {
+			return err
+		}
+		if err := c.w.Delete(rows); err != nil {
+			return err
+		}
+		return c.result.add(ctx, &columnar.Batch{Cols: rows.Cols[2:], Len: rows.Len, Sel: rows.Sel})
+	})
+}
+
+// scans counts the table scans of a plan.
+func scans(n planner.Node) int {
+	if _, ok := n.(*planner.Scan); ok {
+		return 1
+	}
+	count := 0
+	for _, in := range n.Inputs() {
+		count += scans(in)
+	}
+	return count
+}

@@ -1,0 +1,160 @@
+package dml
+
+import (
+	"context"
+	"errors"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/batchutil"
+	"skein/planner"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// Insert runs an INSERT. All parameter sets share one transaction, unless a later
+// set depends on an earlier one.
+func (e *Executor) Insert(ctx context.Context, r Request) (Result, error) {
+	return e.changeRows(ctx, r, attemptInsert)
+}
+
+func attemptInsert(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
+	b := c.st.Bound.Statement.(*sql.Insert)
+	done, err := c.together(ctx, b.Table, sets, c.insertSets)
+	if errors.Is(err, errSetsOverlap) {
+		return c.inTurn(ctx, sets)
+	}
+	if err == nil && b.Conflict != nil && c.w.OnConflict != pb.WriteHeader_ERROR {
+		done.Rows = c.w.Stored()
+	}
+	return done, err
+}
+
+// insertSets writes the rows of an INSERT, those of all sets of parameters in
+// one transaction.
+func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) error {
+	var bound []*sql.Insert
+	var roots []planner.Node
+	for _, set := range sets {
+		b, err := c.st.Substitute(set)
+		if err != nil {
+			return err
+		}
+		bound = append(bound, b.(*sql.Insert))
+		roots = append(roots, b.(*sql.Insert).Source)
+	}
+	first := bound[0]
+	for _, b := range bound[1:] {
+		if !sameReturning(first.Returning, b.Returning) {
+			return errSetsOverlap
+		}
+	}
+	if err := c.returning(first.Returning, tableFields(first.Table)); err != nil {
+		return err
+	}
+	conflict := first.Conflict
+	if len(first.Table.PrimaryKey) == 0 {
+		conflict = nil // nothing to be in conflict with
+	}
+	write := c.insertRows
+	switch {
+	case conflict == nil:
+	case first.Returning == nil && conflict.Set == nil:
+		c.w.OnConflict = pb.WriteHeader_IGNORE
+	case first.Returning == nil && conflict.Replace:
+		c.w.OnConflict = pb.WriteHeader_REPLACE
+		if len(sets) == 1 {
+			write = c.onceEach(write)
+		}
+	default:
+		c.upserts, c.affected = true, make(map[string]bool)
+		c.w.DisablePresplit() // the lookups read at the snapshot, which tablets made by a split cannot serve
+		for i, root := range roots {
+			// Later sets see the keys of earlier ones as those of a statement before.
+			u, err := c.newUpsert(bound[i].Conflict, i > 0)
+			if err != nil {
+				return err
+			}
+			if err := c.query(ctx, root, func(b *columnar.Batch) error { return u.add(ctx, b) }); err != nil {
+				return err
+			}
+			if err := u.flush(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	for _, root := range mergeValues(roots) {
+		if err := c.query(ctx, root, func(b *columnar.Batch) error { return write(ctx, b) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *change) insertRows(ctx context.Context, b *columnar.Batch) error {
+	if err := c.w.Write(ctx, b); err != nil {
+		return err
+	}
+	return c.result.add(ctx, b)
+}
+
+// onceEach refuses rows with a key that the statement has written before.
+func (c *change) onceEach(write func(context.Context, *columnar.Batch) error) func(context.Context, *columnar.Batch) error {
+	seen := make(map[string]struct{})
+	return func(ctx context.Context, b *columnar.Batch) error {
+		key := keyColumns(c.w.Table(), b.Cols)
+		var buf []byte
+		err := batchutil.EachRow(b, func(row int) error {
+			buf = catalog.AppendKey(buf[:0], key, row)
+			if _, twice := seen[string(buf)]; twice {
+				return errSecondTime()
+			}
+			seen[string(buf)] = struct{}{}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		return write(ctx, b)
+	}
+}
+
+// mergeValues turns many VALUES lists of the same shape, as repeated execution
+// with parameters makes them, into one.
+func mergeValues(roots []planner.Node) []planner.Node {
+	if len(roots) < 2 {
+		return roots
+	}
+	first, ok := roots[0].(*planner.Values)
+	if !ok {
+		return roots
+	}
+	all := &planner.Values{Fields: first.Fields}
+	for _, root := range roots {
+		v, ok := root.(*planner.Values)
+		if !ok {
+			return roots
+		}
+		all.Rows = append(all.Rows, v.Rows...)
+	}
+	return []planner.Node{all}
+}
+
+// errSetsOverlap ends an attempt to run several sets of parameters in one
+// transaction when a later one is about a row that an earlier one wrote.
+var errSetsOverlap = sqlstate.New(sqlstate.CardinalityViolation, "sets of parameters have the same key")
+
+// sameReturning reports whether two sets of parameters leave RETURNING alike.
+func sameReturning(a, b *sql.Returning) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	for i, e := range a.Exprs {
+		if e.String() != b.Exprs[i].String() {
+			return false
+		}
+	}
+	return true
+}

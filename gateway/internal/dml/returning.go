@@ -1,0 +1,110 @@
+package dml
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/gateway/internal/batchutil"
+	"skein/sql"
+)
+
+// RowBuffer holds RETURNING rows until the client fetches them after the commit.
+// The rows count against the query's memory limit. A nil RowBuffer is empty.
+type RowBuffer struct {
+	evals   []*exec.Evaluator
+	batches []*columnar.Batch
+	rows    int64
+	budget  *exec.Budget
+	memory  *exec.Account
+	more    []*exec.Account // of joined ones
+}
+
+// returning prepares the statement's RETURNING over rows with the given public
+// fields.
+func (c *change) returning(r *sql.Returning, fields []arrow.Field) error {
+	if r == nil {
+		return nil
+	}
+	physical := make([]arrow.Field, len(fields))
+	for i, f := range fields {
+		physical[i] = arrow.Field{Name: f.Name, Type: catalog.PhysicalType(f.Type), Nullable: f.Nullable}
+	}
+	schema := arrow.NewSchema(physical, nil)
+	held := c.result
+	if held == nil {
+		budget := exec.NewBudget("query", c.memory, c.executor.budget)
+		held = &RowBuffer{budget: c.executor.budget, memory: budget.Account("RETURNING")}
+	}
+	held.evals = nil // those of another set of parameters
+	for _, e := range r.Exprs {
+		eval, err := exec.Compile(e, schema)
+		if err != nil {
+			return fmt.Errorf("compiling RETURNING: %w", err)
+		}
+		held.evals = append(held.evals, eval)
+	}
+	c.result = held
+	return nil
+}
+
+// tableFields are a table's columns as fields.
+func tableFields(t *catalog.Table) []arrow.Field { return t.ArrowSchema().Fields() }
+
+// add computes the result of some rows. They are the caller's again afterwards.
+func (h *RowBuffer) add(ctx context.Context, b *columnar.Batch) error {
+	if h == nil || b.Rows() == 0 {
+		return nil
+	}
+	return exec.EvalInPieces(ctx, h.budget, h.evals, b, h.keep)
+}
+
+// keep copies result rows.
+func (h *RowBuffer) keep(out *columnar.Batch) error {
+	out = out.Clone()
+	if err := h.memory.Reserve(batchutil.VectorBytes(out.Cols)); err != nil {
+		return err
+	}
+	h.batches = append(h.batches, out)
+	h.rows += int64(out.Rows())
+	return nil
+}
+
+// join appends the rows of other, whose memory it takes over.
+func (h *RowBuffer) join(other *RowBuffer) *RowBuffer {
+	switch {
+	case h == nil:
+		return other
+	case other == nil:
+		return h
+	}
+	h.batches = append(h.batches, other.batches...)
+	h.rows += other.rows
+	h.more = append(h.more, other.memory)
+	h.more = append(h.more, other.more...)
+	return h
+}
+
+// Close releases the memory. It may be called more than once.
+func (h *RowBuffer) Close() {
+	if h == nil {
+		return
+	}
+	h.memory.Close()
+	for _, m := range h.more {
+		m.Close()
+	}
+	h.batches = nil
+}
+
+// Batches returns the rows. They are valid until Close.
+func (h *RowBuffer) Batches() []*columnar.Batch {
+	if h == nil {
+		return nil
+	}
+	return h.batches
+}

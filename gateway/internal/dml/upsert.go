@@ -1,0 +1,286 @@
+package dml
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/batchutil"
+	"skein/planner"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// lookupRows is how many rows of an INSERT ... ON CONFLICT have their keys
+// looked up at a time.
+const lookupRows = 16 << 10
+
+func errSecondTime() error {
+	return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
+		WithHint("make sure that no rows to be inserted by one statement have the same key")
+}
+
+func keyColumns(t *catalog.Table, cols []*columnar.Vector) []*columnar.Vector {
+	out := make([]*columnar.Vector, len(t.PrimaryKey))
+	for i, at := range t.PrimaryKey {
+		out[i] = cols[at]
+	}
+	return out
+}
+
+// upsert runs ON CONFLICT where stored rows must be read: rows are gathered,
+// their keys looked up at the statement's snapshot, and each is inserted, left
+// out, or changes the row that is there.
+type upsert struct {
+	c     *change
+	table *catalog.Table
+	set   []*exec.Evaluator // over stored and incoming columns; nil: DO NOTHING
+	where *exec.Evaluator   // nil: all
+	// later says that other sets of parameters came before this statement.
+	later bool
+
+	held     []*columnar.Batch
+	heldRows int
+}
+
+func (c *change) newUpsert(conflict *sql.OnConflict, later bool) (*upsert, error) {
+	u := &upsert{c: c, table: c.w.Table(), later: later}
+	fields := make([]arrow.Field, 0, 2*len(u.table.Columns))
+	for range 2 {
+		fields = append(fields, c.w.Schema().Fields()...)
+	}
+	both := arrow.NewSchema(fields, nil)
+	for i, e := range conflict.Set {
+		eval, err := exec.Compile(e, both)
+		if err != nil {
+			return nil, fmt.Errorf("compiling the new value of column %q: %w", u.table.Columns[i].Name, err)
+		}
+		u.set = append(u.set, eval)
+	}
+	if conflict.Where != nil {
+		var err error
+		if u.where, err = exec.Compile(conflict.Where, both); err != nil {
+			return nil, fmt.Errorf("compiling the condition of ON CONFLICT: %w", err)
+		}
+	}
+	return u, nil
+}
+
+func (u *upsert) add(ctx context.Context, b *columnar.Batch) error {
+	u.held = append(u.held, b.Clone())
+	u.heldRows += b.Rows()
+	if u.heldRows < lookupRows {
+		return nil
+	}
+	return u.flush(ctx)
+}
+
+// flush works off the rows gathered. Rows that repeat a key wait for the next
+// round, as if they came later.
+func (u *upsert) flush(ctx context.Context) error {
+	if u.heldRows == 0 {
+		return nil
+	}
+	rows, err := batchutil.Concat(u.held)
+	if err != nil {
+		return err
+	}
+	if rows, err = batchutil.Compact(rows); err != nil {
+		return err
+	}
+	u.held, u.heldRows = nil, 0
+	pending := make([]int32, rows.Len)
+	for i := range pending {
+		pending[i] = int32(i)
+	}
+	for len(pending) > 0 {
+		if pending, err = u.round(ctx, rows, pending); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// round works off the first row of each key and returns the others.
+func (u *upsert) round(ctx context.Context, rows *columnar.Batch, pending []int32) ([]int32, error) {
+	key := keyColumns(u.table, rows.Cols)
+	places := make(map[string]int, len(pending))
+	var now, rest []int32
+	for _, row := range pending {
+		k := string(catalog.AppendKey(nil, key, int(row)))
+		if _, twice := places[k]; twice {
+			rest = append(rest, row)
+			continue
+		}
+		if affected, met := u.c.affected[k]; met && affected {
+			if u.set == nil {
+				continue // DO NOTHING
+			}
+			if u.later {
+				return nil, errSetsOverlap
+			}
+			return nil, errSecondTime()
+		}
+		places[k] = len(now)
+		now = append(now, row)
+	}
+	if len(now) == 0 {
+		return rest, nil
+	}
+	incoming, err := batchutil.Compact(&columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: now})
+	if err != nil {
+		return nil, err
+	}
+	stored, err := u.lookup(ctx, incoming)
+	if err != nil {
+		return nil, err
+	}
+	return rest, u.apply(ctx, incoming, stored, places)
+}
+
+// apply inserts the rows that have no stored one and changes stored ones.
+// places says which incoming row has a key.
+func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, places map[string]int) error {
+	n := len(u.table.Columns)
+	taken := make([]bool, incoming.Len)
+	var match, with []int32 // rows of stored, and the incoming ones of the same key
+	if stored.Len > 0 {
+		key := keyColumns(u.table, stored.Cols)
+		for row := range stored.Len {
+			at, ok := places[string(catalog.AppendKey(nil, key, row))]
+			if !ok {
+				continue // the lookup finds too much for keys of several columns
+			}
+			taken[at] = true
+			match, with = append(match, int32(row)), append(with, int32(at))
+		}
+	}
+	var fresh []int32
+	for row := range taken {
+		if !taken[row] {
+			fresh = append(fresh, int32(row))
+		}
+	}
+	key := keyColumns(u.table, incoming.Cols)
+	mark := func(row int32) { u.c.affected[string(catalog.AppendKey(nil, key, int(row)))] = true }
+	if len(fresh) > 0 {
+		for _, row := range fresh {
+			mark(row)
+		}
+		if err := u.c.insertRows(ctx, &columnar.Batch{Cols: incoming.Cols, Len: incoming.Len, Sel: fresh}); err != nil {
+			return err
+		}
+	}
+	if u.set == nil || len(match) == 0 {
+		return nil
+	}
+	both := &columnar.Batch{Len: len(match), Cols: make([]*columnar.Vector, 0, 2*n)}
+	for i := range n {
+		both.Cols = append(both.Cols, columnar.Gather(stored.Cols[i], match, nil))
+	}
+	for i := range n {
+		both.Cols = append(both.Cols, columnar.Gather(incoming.Cols[i], with, nil))
+	}
+	if u.where != nil {
+		var sel []int32
+		err := exec.EvalInPieces(ctx, u.c.executor.budget, []*exec.Evaluator{u.where}, both, func(b *columnar.Batch) error {
+			holds, err := b.Cols[0].Flatten()
+			if err != nil {
+				return err
+			}
+			return batchutil.EachRow(b, func(row int) error {
+				if !holds.IsNull(row) && holds.Data[row] != 0 {
+					sel = append(sel, int32(row))
+				}
+				return nil
+			})
+		})
+		if err != nil || len(sel) == 0 {
+			return err
+		}
+		both.Sel = sel
+	}
+	return exec.EvalInPieces(ctx, u.c.executor.budget, u.set, both, func(rows *columnar.Batch) error {
+		return u.update(ctx, rows, stored, match, func(row int) { mark(with[row]) })
+	})
+}
+
+// update replaces stored rows by the results of SET.
+func (u *upsert) update(ctx context.Context, row, stored *columnar.Batch, match []int32, mark func(row int)) error {
+	n := len(u.table.Columns)
+	gone := &columnar.Batch{Len: row.Len, Sel: row.Sel, Cols: []*columnar.Vector{
+		columnar.Gather(stored.Cols[n], match, nil), columnar.Gather(stored.Cols[n+1], match, nil),
+	}}
+	if err := u.c.w.Delete(gone); err != nil {
+		return err
+	}
+	if err := batchutil.EachRow(row, func(at int) error { mark(at); return nil }); err != nil {
+		return err
+	}
+	return u.c.insertRows(ctx, row)
+}
+
+// lookup reads the stored rows that may have one of the keys: all columns, then
+// tablet and row id.
+func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch) (*columnar.Batch, error) {
+	projection := make([]int, len(u.table.Columns), len(u.table.Columns)+2)
+	for i := range projection {
+		projection[i] = i
+	}
+	projection = append(projection, planner.TabletColumn, planner.RowIDColumn)
+	scan := &planner.Scan{Table: u.table, Alias: u.table.Name, Projection: projection}
+	var conditions []planner.Expr
+	for _, at := range u.table.PrimaryKey {
+		condition, err := keyCondition(u.table, at, incoming)
+		if err != nil {
+			return nil, err
+		}
+		conditions = append(conditions, condition)
+	}
+	var found []*columnar.Batch
+	err := u.c.query(ctx, &planner.Filter{Input: scan, Predicate: planner.And(conditions...)}, func(b *columnar.Batch) error {
+		found = append(found, b.Clone())
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	stored, err := batchutil.Concat(found)
+	if err != nil {
+		return nil, err
+	}
+	return batchutil.Compact(stored)
+}
+
+// keyCondition says that a key column has one of the values of some rows.
+func keyCondition(t *catalog.Table, at int, rows *columnar.Batch) (planner.Expr, error) {
+	c := &t.Columns[at]
+	column := &planner.Column{Index: at, Name: c.Name, DataType: c.Type}
+	seen := make(map[string]bool)
+	var list []*planner.Literal
+	for row := range rows.Len {
+		k := string(catalog.AppendKey(nil, rows.Cols[at:at+1], row))
+		if seen[k] {
+			continue
+		}
+		seen[k] = true
+		l, err := arrowconv.LiteralAt(rows.Cols[at], row, c.Type)
+		if err != nil {
+			return nil, err
+		}
+		if l.Value == nil {
+			return nil, sqlstate.New(sqlstate.NotNullViolation,
+				"null value in column %q of relation %q violates not-null constraint", c.Name, t.Name)
+		}
+		list = append(list, l)
+	}
+	if len(list) == 1 {
+		return &planner.Call{Func: "=", Args: []planner.Expr{column, list[0]}, DataType: catalog.Boolean}, nil
+	}
+	return &planner.InList{Arg: column, List: list}, nil
+}

@@ -1,0 +1,123 @@
+package flightserver
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/flightproto"
+	"skein/gateway/auth"
+	"skein/sqlstate"
+)
+
+// The actions beyond Flight SQL's, with JSON bodies and results.
+const (
+	actionCancelQuery   = "skein.cancel_query"   // {"query_id": "..."} -> {"cancelled": true}
+	actionClusterStatus = "skein.cluster_status" // "" -> clusterStatus
+)
+
+// clusterStatus is what skein.cluster_status tells.
+type clusterStatus struct {
+	MetadataVersion uint64                      `json:"metadata_version"`
+	Queries         []queryStatus               `json:"queries"`
+	Workers         []*flightproto.WorkerStatus `json:"workers"`
+}
+
+type queryStatus struct {
+	ID            string `json:"query_id"`
+	User          string `json:"user"`
+	Text          string `json:"text"`
+	StartedUnixMS int64  `json:"started_unix_ms"`
+}
+
+// ListFlights lists the tables: a path to get their rows by, schema and rows.
+func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_ListFlightsServer) error {
+	ctx := stream.Context()
+	tables, err := s.sql.visibleTables(ctx)
+	if err != nil {
+		return s.sql.fail(ctx, err)
+	}
+	snap := s.sql.cfg.Cluster.Current()
+	for _, t := range tables {
+		stats := snap.Stats[t.ID]
+		err := stream.Send(&flight.FlightInfo{
+			Schema:           flight.SerializeSchema(t.ArrowSchema(), memory.DefaultAllocator),
+			FlightDescriptor: &flight.FlightDescriptor{Type: flight.DescriptorPATH, Path: []string{t.Schema, t.Name}},
+			TotalRecords:     int64(stats.Rows), TotalBytes: int64(stats.Bytes),
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// actionTypes are the actions that do something here: transactions, savepoints and
+// Substrait plans have some in Flight SQL, too.
+var actionTypes = []*flight.ActionType{
+	{Type: flightsql.CreatePreparedStatementActionType, Description: "prepare a statement"},
+	{Type: flightsql.ClosePreparedStatementActionType, Description: "forget a prepared statement"},
+	{Type: flight.CancelFlightInfoActionType, Description: "end the query of a FlightInfo"},
+	{Type: flightsql.CancelQueryActionType, Description: "the same for older clients"},
+	{Type: flight.RenewFlightEndpointActionType, Description: "keep a result for another while"},
+	{Type: flight.SetSessionOptionsActionType, Description: "change settings of the session"},
+	{Type: flight.GetSessionOptionsActionType, Description: "tell the session's settings"},
+	{Type: flight.CloseSessionActionType, Description: "end the session and drop its temporary tables"},
+	{Type: actionCancelQuery, Description: `cancel a running query: {"query_id": "..."}`},
+	{Type: actionClusterStatus, Description: "workers, tablets and running queries as JSON"},
+}
+
+// ListActions lists the actions of Flight and Flight SQL that there are, and Skein's own.
+func (s *Service) ListActions(_ *flight.Empty, stream flight.FlightService_ListActionsServer) error {
+	for _, a := range actionTypes {
+		if err := stream.Send(a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// DoAction runs Skein's own actions and passes the others on.
+func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActionServer) error {
+	switch a.GetType() {
+	case flightsql.CreatePreparedStatementActionType, flight.GetSessionOptionsActionType:
+		s.sql.cfg.Sessions.OfferCookie(stream.Context())
+	}
+	var result any
+	switch a.GetType() {
+	case actionCancelQuery:
+		var request struct {
+			QueryID string `json:"query_id"`
+		}
+		if err := json.Unmarshal(a.GetBody(), &request); err != nil || request.QueryID == "" {
+			return s.sql.fail(stream.Context(), sqlstate.New(sqlstate.ProtocolViolation, `the body of %s must be {"query_id": "..."}`, actionCancelQuery))
+		}
+		cancelled, err := s.sql.cfg.Coordinator.Cancel(stream.Context(), request.QueryID)
+		if err != nil {
+			return s.sql.fail(stream.Context(), err)
+		}
+		result = map[string]bool{"cancelled": cancelled}
+	case actionClusterStatus:
+		result = s.sql.status(s.sql.cfg.Cluster.Caller(stream.Context()))
+	default:
+		return stated(s.FlightServer.DoAction(a, stream))
+	}
+	body, err := json.Marshal(result)
+	if err != nil {
+		return s.sql.fail(stream.Context(), err)
+	}
+	return stream.Send(&flight.Result{Body: body})
+}
+
+func (s *sqlService) status(who auth.Identity) *clusterStatus {
+	snap := s.cfg.Cluster.Current()
+	st := &clusterStatus{MetadataVersion: snap.Version(), Queries: []queryStatus{}, Workers: snap.Status()}
+	for _, q := range s.cfg.Registry.List() {
+		st.Queries = append(st.Queries, queryStatus{ID: q.ID, User: q.User, Text: q.TextFor(who), StartedUnixMS: q.Started.UnixMilli()})
+	}
+	slices.SortFunc(st.Queries, func(a, b queryStatus) int { return int(a.StartedUnixMS - b.StartedUnixMS) })
+	return st
+}

@@ -1,0 +1,237 @@
+package flightserver
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"skein/flightproto"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/ingest"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/statement"
+	"skein/gateway/session"
+	"skein/sqlstate"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster     *cluster.Client          // provides the metadata
+	Sessions    *sessionctx.Manager      // finds the session of a call
+	Compiler    *compiler.Compiler       // compiles SQL text
+	Executor    *statement.Executor      // runs statements
+	Loader      *ingest.Loader           // runs bulk ingests
+	Coordinator *coordinator.Coordinator // cancels queries, reports progress and renews direct endpoints
+	Registry    *coordinator.Registry    // lists the running statements
+	Background  *sync.WaitGroup          // tracks polled queries
+
+	Version          string        // reported to clients
+	StatementTimeout time.Duration // reported to clients
+	MaxStatements    int           // bounds polled queries
+	MaxHandles       int           // bounds unfetched queries, and prepared statements
+	MaxPrepared      int           // bounds the prepared statements of one session
+	HandleTTL        time.Duration // how long an unused handle is kept
+	QueryMemory      int64         // bounds the decoded size of an uploaded message
+}
+
+// Service is the gateway's Flight service. It passes Flight SQL messages to the
+// flightsql adapter. It reads any other descriptor command as SQL text and a
+// descriptor path as a table name, so plain Flight clients work too.
+type Service struct {
+	flight.FlightServer // the flightsql adapter over sqlService
+	sql                 *sqlService
+}
+
+// New returns a Service.
+func New(cfg Config) (*Service, error) {
+	handlers, err := newSQLService(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return &Service{FlightServer: flightsql.NewFlightServer(handlers), sql: handlers}, nil
+}
+
+// ReleaseSession frees the handles of a session that has ended.
+func (s *Service) ReleaseSession(ended *session.Session) {
+	s.sql.prepared.dropOwned(ended.ID)
+	s.sql.planned.dropOwned(ended.ID)
+}
+
+// commandIsFlightSQL reports whether a descriptor command or ticket is a
+// packed Flight SQL message.
+func commandIsFlightSQL(cmd []byte) bool {
+	var packed anypb.Any
+	if proto.Unmarshal(cmd, &packed) != nil {
+		return false
+	}
+	_, err := packed.UnmarshalNew()
+	return err == nil
+}
+
+// preparedQuery is in the type of the command that executes a prepared statement.
+var preparedQuery = []byte("CommandPreparedStatementQuery")
+
+// statementText returns the SQL that a plain Flight descriptor stands for.
+func (s *Service) statementText(d *flight.FlightDescriptor) (string, error) {
+	switch {
+	case d.GetType() == flight.DescriptorPATH:
+		schema, name, err := tableOfPath(d.GetPath())
+		if err != nil {
+			return "", err
+		}
+		return "SELECT * FROM " + quotedName(schema, name), nil
+	case len(d.GetCmd()) == 0:
+		return "", sqlstate.New(sqlstate.ProtocolViolation, "the flight descriptor has neither a command nor a path").
+			WithHint("put SQL text in the command or a table name in the path")
+	case !utf8.Valid(d.GetCmd()):
+		return "", sqlstate.New(sqlstate.ProtocolViolation, "the descriptor's command is neither a Flight SQL message nor UTF-8 SQL text")
+	}
+	return string(d.GetCmd()), nil
+}
+
+// GetFlightInfo plans a query, or runs a statement that has no result set.
+func (s *Service) GetFlightInfo(ctx context.Context, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	if d.GetType() == flight.DescriptorCMD && commandIsFlightSQL(d.GetCmd()) {
+		if !bytes.Contains(d.GetCmd(), preparedQuery) { // it had its chance when it was prepared
+			s.sql.cfg.Sessions.OfferCookie(ctx)
+		}
+		info, err := s.FlightServer.GetFlightInfo(ctx, d)
+		return info, stated(err)
+	}
+	s.sql.cfg.Sessions.OfferCookie(ctx)
+	text, err := s.statementText(d)
+	if err != nil {
+		return nil, flightproto.ToStatus(err)
+	}
+	return s.sql.plainInfo(ctx, text, d)
+}
+
+// PollFlightInfo starts a query and does not wait for its end.
+func (s *Service) PollFlightInfo(ctx context.Context, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
+	if d.GetType() == flight.DescriptorCMD {
+		if bytes.HasPrefix(d.GetCmd(), retryPrefix) {
+			return s.sql.PollFlightInfo(ctx, d)
+		}
+		if commandIsFlightSQL(d.GetCmd()) {
+			info, err := s.FlightServer.PollFlightInfo(ctx, d)
+			return info, stated(err)
+		}
+	}
+	text, err := s.statementText(d)
+	if err != nil {
+		return nil, flightproto.ToStatus(err)
+	}
+	return s.sql.pollText(ctx, text, d)
+}
+
+// GetSchema answers the schema of a statement's result without running it.
+func (s *Service) GetSchema(ctx context.Context, d *flight.FlightDescriptor) (*flight.SchemaResult, error) {
+	if d.GetType() == flight.DescriptorCMD && commandIsFlightSQL(d.GetCmd()) {
+		schema, err := s.FlightServer.GetSchema(ctx, d)
+		return schema, stated(err)
+	}
+	text, err := s.statementText(d)
+	if err != nil {
+		return nil, flightproto.ToStatus(err)
+	}
+	return s.sql.statementSchema(ctx, text)
+}
+
+// getListing answers a ticket that is not a statement's.
+func (s *Service) getListing(t *flight.Ticket, stream flight.FlightService_DoGetServer) error {
+	switch {
+	case commandIsFlightSQL(t.GetTicket()):
+		return stated(s.FlightServer.DoGet(t, stream))
+	case coordinator.ParseDirectTicket(t) != nil:
+		return flightproto.ToStatus(sqlstate.New(sqlstate.ProtocolViolation, "the ticket is for a worker, not for a gateway").
+			WithHint("take it to the location of its endpoint, or SET skein.direct_endpoints = off"))
+	}
+	return s.getQuery(t.GetTicket(), stream)
+}
+
+// stated gives a SQLSTATE to errors of the adapter that have none: what Skein does
+// not support, and messages that cannot be read.
+func stated(err error) error {
+	st, ok := status.FromError(err)
+	if !ok || len(st.Details()) > 0 || (st.Code() != codes.Unimplemented && st.Code() != codes.InvalidArgument) {
+		return err
+	}
+	return flightproto.ToStatus(flightproto.FromStatus(err))
+}
+
+// DoPut receives the rows of an ingest or the parameters of a statement. Rows
+// sent to a path are appended to that table, which must exist.
+func (s *Service) DoPut(stream flight.FlightService_DoPutServer) error {
+	first, err := stream.Recv()
+	if errors.Is(err, io.EOF) {
+		// Drivers that send the schema with the first batch send nothing at all
+		// for an ingest of no batches, so there is not even a table's name here.
+		return flightproto.ToStatus(sqlstate.New(sqlstate.ProtocolViolation,
+			"the stream of rows ended before its first message, so neither a table nor columns are known").
+			WithHint("to ingest no rows, send one empty record batch"))
+	}
+	if err != nil {
+		return err
+	}
+	check := flightproto.NewDataCheck(s.sql.cfg.QueryMemory)
+	if err := check.Check(first); err != nil {
+		return flightproto.ToStatus(err)
+	}
+	put := &checkedPut{FlightService_DoPutServer: stream, first: first, check: check}
+	d := first.GetFlightDescriptor()
+	if d.GetType() == flight.DescriptorPATH && len(d.GetPath()) > 0 {
+		return s.sql.plainPut(put, d)
+	}
+	if handle, ok := boundQuery(d.GetCmd()); ok && len(first.GetDataHeader()) > 0 {
+		return s.sql.bindQuery(handle, first, &checkedPut{FlightService_DoPutServer: stream, check: check})
+	}
+	if d == nil || !commandIsFlightSQL(d.GetCmd()) {
+		return flightproto.ToStatus(sqlstate.New(sqlstate.ProtocolViolation,
+			"the first message of a DoPut carries no descriptor that Skein knows").
+			WithHint("send a Flight SQL command, or a path that names a table"))
+	}
+	return stated(s.FlightServer.DoPut(put))
+}
+
+// checkedPut hands out the first message, already read, once more, and checks
+// all that follow.
+type checkedPut struct {
+	flight.FlightService_DoPutServer
+	first *flight.FlightData // nil once it was handed out
+	check *flightproto.DataCheck
+}
+
+func (r *checkedPut) Recv() (*flight.FlightData, error) {
+	if r.first != nil {
+		data := r.first
+		r.first = nil
+		return data, nil
+	}
+	data, err := r.FlightService_DoPutServer.Recv()
+	if err != nil {
+		return nil, err
+	}
+	if err := r.check.Check(data); err != nil {
+		return nil, flightproto.ToStatus(err)
+	}
+	return data, nil
+}
+
+// DoExchange is not part of Flight SQL.
+func (s *Service) DoExchange(flight.FlightService_DoExchangeServer) error {
+	return flightproto.ToStatus(sqlstate.New(sqlstate.FeatureNotSupported, "DoExchange is not supported").
+		WithHint("use DoGet to read and DoPut to write"))
+}

@@ -1,0 +1,126 @@
+package flightserver
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	pb "github.com/apache/arrow-go/v18/arrow/flight/gen/flight"
+
+	"skein/catalog"
+	"skein/gateway/session"
+	"skein/sqlstate"
+)
+
+// Names of session options that are no settings: Flight SQL's own.
+const (
+	catalogOption = "catalog"
+	schemaOption  = "schema"
+)
+
+// SetSessionOptions changes settings, "catalog" and "schema" among them. It makes
+// a session for a client that has none, whose cookie comes with the answer.
+func (s *sqlService) SetSessionOptions(ctx context.Context, req *flight.SetSessionOptionsRequest) (*flight.SetSessionOptionsResult, error) {
+	opened, err := s.cfg.Sessions.Open(ctx)
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	failed := make(map[string]*flight.SetSessionOptionsResultError)
+	for name, value := range req.GetSessionOptions() {
+		err := opened.Change(func(to *session.Settings) error { return s.setOption(to, name, value) })
+		if err != nil {
+			failed[name] = &flight.SetSessionOptionsResultError{Value: optionError(err)}
+		}
+	}
+	return &flight.SetSessionOptionsResult{Errors: failed}, nil
+}
+
+func (s *sqlService) setOption(to *session.Settings, name string, value *flight.SessionOptionValue) error {
+	values, err := optionTexts(value)
+	if err != nil {
+		return err
+	}
+	switch {
+	case name == catalogOption:
+		if len(values) > 0 && (len(values) > 1 || values[0] != catalogName) {
+			return sqlstate.New(sqlstate.InvalidParameter, "the catalog is %q", catalogName)
+		}
+		return nil
+	case name == schemaOption && len(values) > 0:
+		if len(values) > 1 || !s.schemaExists(values[0]) {
+			return sqlstate.New(sqlstate.InvalidParameter, "schema %q does not exist", values)
+		}
+		return to.Set("search_path", values...)
+	case name == schemaOption:
+		name = "search_path"
+	}
+	if values == nil {
+		return to.Reset(name, s.cfg.Sessions.Defaults())
+	}
+	return to.Set(name, values...)
+}
+
+// optionTexts are the values of an option, nil for one that is to be reset.
+func optionTexts(value *flight.SessionOptionValue) ([]string, error) {
+	switch v := value.GetOptionValue().(type) {
+	case nil:
+		return nil, nil
+	case *pb.SessionOptionValue_StringValue:
+		return []string{v.StringValue}, nil
+	case *pb.SessionOptionValue_BoolValue:
+		return []string{strconv.FormatBool(v.BoolValue)}, nil
+	case *pb.SessionOptionValue_Int64Value:
+		return []string{strconv.FormatInt(v.Int64Value, 10)}, nil
+	case *pb.SessionOptionValue_DoubleValue:
+		return []string{strconv.FormatFloat(v.DoubleValue, 'g', -1, 64)}, nil
+	case *pb.SessionOptionValue_StringListValue_:
+		return append([]string{}, v.StringListValue.GetValues()...), nil
+	}
+	return nil, sqlstate.New(sqlstate.InvalidParameter, "a session option cannot be a %T", value.GetOptionValue())
+}
+
+func optionError(err error) pb.SetSessionOptionsResult_ErrorValue {
+	switch sqlstate.CodeOf(err) {
+	case sqlstate.UndefinedObject:
+		return flight.SetSessionOptionsResultErrorInvalidName
+	case sqlstate.InvalidParameter:
+		return flight.SetSessionOptionsResultErrorInvalidValue
+	}
+	return flight.SetSessionOptionsResultErrorError
+}
+
+// GetSessionOptions lists the settings, those of a client without a session too.
+func (s *sqlService) GetSessionOptions(ctx context.Context, _ *flight.GetSessionOptionsRequest) (*flight.GetSessionOptionsResult, error) {
+	scope, err := s.cfg.Sessions.Scope(ctx)
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	settings, err := s.cfg.Sessions.Settings(ctx)
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	current := scope.CreateIn
+	if current == "" {
+		current = catalog.DefaultSchema
+	}
+	values := map[string]any{catalogOption: catalogName, schemaOption: current}
+	for _, v := range settings.All() {
+		values[v.Name] = v.Value
+	}
+	values["search_path"] = settings.SearchPath
+	values["skein.direct_endpoints"] = settings.Direct
+	options, err := flight.NewSessionOptionValues(values)
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	return &flight.GetSessionOptionsResult{SessionOptions: options}, nil
+}
+
+// CloseSession ends the session, its handles and temporary tables. A client
+// without one has nothing to close.
+func (s *sqlService) CloseSession(ctx context.Context, _ *flight.CloseSessionRequest) (*flight.CloseSessionResult, error) {
+	if err := s.cfg.Sessions.End(ctx); err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	return &flight.CloseSessionResult{Status: flight.CloseSessionResultClosed}, nil
+}

@@ -1,0 +1,249 @@
+package flightserver
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/statement"
+	"skein/gateway/internal/txn"
+	"skein/gateway/session"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// sqlService implements Flight SQL's methods.
+type sqlService struct {
+	flightsql.BaseServer
+	cfg Config
+
+	planned  *handles[*statement.Query]
+	prepared *handles[*preparedStatement]
+	polled   *handles[*polledQuery]
+}
+
+func newSQLService(cfg Config) (*sqlService, error) {
+	s := &sqlService{
+		cfg:      cfg,
+		planned:  newHandles[*statement.Query]("query", cfg.MaxHandles, cfg.HandleTTL),
+		prepared: newHandles[*preparedStatement]("prepared statement", cfg.MaxHandles, cfg.HandleTTL),
+	}
+	s.polled = newHandles[*polledQuery]("polled query", cfg.MaxStatements, 2*polledTTL) // each has a timer of its own
+	s.prepared.each = cfg.MaxPrepared
+	s.planned.lost = func(q *statement.Query) { q.Close() }
+	return s, registerSqlInfo(s, &cfg)
+}
+
+// info registers a planned query and describes it. The one endpoint has no
+// location: results come over the same connection, unless the session takes them
+// from the workers.
+func (s *sqlService) info(ctx context.Context, q *statement.Query, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	found, err := s.cfg.Sessions.Session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	endpoints, err := s.cfg.Executor.StartDirect(ctx, found, q)
+	if err != nil {
+		return nil, err
+	}
+	if endpoints != nil {
+		return flightInfo(q, d, endpoints...), nil
+	}
+	handle, err := s.planned.put(sessionID(found), q)
+	if err != nil {
+		return nil, err
+	}
+	return handleInfo(q, handle, d)
+}
+
+// sessionID is "" for no session.
+func sessionID(in *session.Session) string {
+	if in == nil {
+		return ""
+	}
+	return in.ID
+}
+
+// handleInfo describes a query that is stored under a handle.
+func handleInfo(q *statement.Query, handle string, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	ticket, err := flightsql.CreateStatementQueryTicket([]byte(handle))
+	if err != nil {
+		return nil, err
+	}
+	return flightInfo(q, d, &flight.FlightEndpoint{Ticket: &flight.Ticket{Ticket: ticket}}), nil
+}
+
+// flightInfo describes a query with its endpoints.
+func flightInfo(q *statement.Query, d *flight.FlightDescriptor, endpoints ...*flight.FlightEndpoint) *flight.FlightInfo {
+	return &flight.FlightInfo{
+		Schema: q.Schema.Info, FlightDescriptor: d, Endpoint: endpoints,
+		TotalRecords: -1, TotalBytes: -1, AppMetadata: []byte(q.ID),
+	}
+}
+
+// updateInfo runs a statement for its effect. The answer has the changed rows as its
+// record count, and a stream of RETURNING's rows or nothing. The result's handle is
+// reserved first, so that nothing refuses the statement after its commit.
+func (s *sqlService) updateInfo(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	in, err := s.cfg.Sessions.Session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	owner, handle := sessionID(in), ""
+	if err := s.planned.reserve(owner); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if handle == "" {
+			s.planned.release(owner)
+		}
+	}()
+	done, err := s.cfg.Executor.Update(ctx, st, args)
+	if err != nil {
+		return nil, err
+	}
+	q := statement.ResultOf(st, done)
+	handle = s.planned.fill(owner, q)
+	info, err := handleInfo(q, handle, d)
+	if err != nil {
+		return nil, err
+	}
+	info.TotalRecords = done.Rows
+	return info, nil
+}
+
+// GetFlightInfoStatement plans a query; other statements run here and now, so
+// that their errors are the call's and clients that never fetch still get
+// what they asked for.
+func (s *sqlService) GetFlightInfoStatement(ctx context.Context, cmd flightsql.StatementQuery, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	if len(cmd.GetTransactionId()) > 0 {
+		return nil, s.fail(ctx, txn.ExplicitUnsupported())
+	}
+	info, err := s.execute(ctx, cmd.GetQuery(), d)
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	return info, nil
+}
+
+func (s *sqlService) execute(ctx context.Context, text string, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	stmt, err := s.cfg.Compiler.Compile(ctx, text)
+	if err != nil {
+		return nil, err
+	}
+	if !stmt.IsQuery {
+		return s.updateInfo(ctx, stmt, nil, d)
+	}
+	q, err := s.cfg.Executor.Plan(ctx, stmt, nil)
+	if err != nil {
+		return nil, err
+	}
+	return s.info(ctx, q, d)
+}
+
+// plainInfo is GetFlightInfo for SQL text outside Flight SQL.
+func (s *sqlService) plainInfo(ctx context.Context, text string, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	info, err := s.execute(ctx, text, d)
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	return info, nil
+}
+
+// statementSchema answers GetSchema for SQL text.
+func (s *sqlService) statementSchema(ctx context.Context, text string) (*flight.SchemaResult, error) {
+	stmt, err := s.cfg.Compiler.Compile(ctx, text)
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	return &flight.SchemaResult{Schema: stmt.EncodedSchema().Info}, nil
+}
+
+// GetSchemaStatement answers the schema of a statement's result.
+func (s *sqlService) GetSchemaStatement(ctx context.Context, cmd flightsql.StatementQuery, _ *flight.FlightDescriptor) (*flight.SchemaResult, error) {
+	return s.statementSchema(ctx, cmd.GetQuery())
+}
+
+// DoPutCommandStatementUpdate runs a statement for its effect.
+func (s *sqlService) DoPutCommandStatementUpdate(ctx context.Context, cmd flightsql.StatementUpdate) (int64, error) {
+	if len(cmd.GetTransactionId()) > 0 {
+		return 0, s.fail(ctx, txn.ExplicitUnsupported())
+	}
+	stmt, err := s.cfg.Compiler.Compile(ctx, cmd.GetQuery())
+	if err != nil {
+		return 0, s.fail(ctx, err)
+	}
+	done, err := s.cfg.Executor.Update(ctx, stmt, nil)
+	if err != nil {
+		return 0, s.fail(ctx, err)
+	}
+	done.Returning.Close()
+	return done.Rows, nil
+}
+
+// CancelFlightInfo cancels the query that a FlightInfo stands for.
+func (s *sqlService) CancelFlightInfo(ctx context.Context, req *flight.CancelFlightInfoRequest) (flight.CancelFlightInfoResult, error) {
+	id := string(req.GetInfo().GetAppMetadata())
+	if found, err := s.cfg.Registry.CancelAs(s.cfg.Cluster.Caller(ctx), id); found || err != nil {
+		return flight.CancelFlightInfoResult{Status: flight.CancelStatusCancelled}, s.fail(ctx, err)
+	}
+	for _, e := range req.GetInfo().GetEndpoint() {
+		handle, ok := statementHandle(e.GetTicket())
+		if !ok {
+			continue
+		}
+		if q, err := s.planned.take(handle); err == nil {
+			q.Close()
+			return flight.CancelFlightInfoResult{Status: flight.CancelStatusCancelled}, nil
+		}
+	}
+	if cancelled, err := s.cfg.Coordinator.CancelRemote(ctx, id); err != nil || cancelled {
+		return flight.CancelFlightInfoResult{Status: flight.CancelStatusCancelled}, s.fail(ctx, err)
+	}
+	return flight.CancelFlightInfoResult{Status: flight.CancelStatusNotCancellable}, nil
+}
+
+// statementHandle is the handle in the ticket of a statement's rows; false for
+// other tickets and none.
+func statementHandle(t *flight.Ticket) (string, bool) {
+	if t == nil {
+		return "", false
+	}
+	query, err := flightsql.GetStatementQueryTicket(t)
+	if err != nil {
+		return "", false
+	}
+	return string(query.GetStatementHandle()), true
+}
+
+// tableOfPath reads the table a descriptor path names, with an empty schema for
+// a name without one.
+func tableOfPath(path []string) (schema, name string, err error) {
+	switch len(path) {
+	case 1:
+		return "", path[0], nil
+	case 2:
+		return path[0], path[1], nil
+	}
+	return "", "", sqlstate.New(sqlstate.ProtocolViolation, "a descriptor path must be [table] or [schema, table], not %q", path)
+}
+
+func quotedName(schema, name string) string {
+	if schema == "" {
+		return catalog.QuoteIdent(name)
+	}
+	return catalog.QuoteIdent(schema) + "." + catalog.QuoteIdent(name)
+}
+
+// fail makes the gRPC error of a failed call and logs what is the server's
+// fault.
+func (s *sqlService) fail(ctx context.Context, err error) error {
+	err = retry.Cause(ctx, err)
+	s.cfg.Executor.LogFault(ctx, err)
+	return flightproto.ToStatus(err)
+}

@@ -1,0 +1,280 @@
+package gatewaytest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/sqlstate"
+)
+
+// Worker is a fake worker. A test sets its hooks before it sends requests.
+type Worker struct {
+	flight.BaseFlightServer
+	all *Cluster
+	// ID is the node id.
+	ID catalog.NodeID
+	// Address is the Flight address.
+	Address string
+	server  *grpc.Server
+
+	status atomic.Pointer[func(ctx context.Context) error]
+	// OnStart may delay or fail a start request.
+	OnStart func(ctx context.Context, r *pb.StartRequest) error
+	// OnTransact answers transaction steps.
+	OnTransact func(*pb.TransactRequest) (*pb.TransactResponse, error)
+	// OnPublish may fail the publication of a table.
+	OnPublish func() error
+	// OnGet may fail a stream. If cut is above 0, the stream fails after that many
+	// rows.
+	OnGet func(tablet catalog.TabletID, query string) (cut int, err error)
+	// OnReport may edit the status that the worker reports. Set it before a client connects.
+	OnReport func(*flightproto.WorkerStatus)
+	// OnCancel may fail a cancel request.
+	OnCancel func(query string) error
+
+	// StatusRequests counts the status requests.
+	StatusRequests atomic.Int32
+	mu             sync.Mutex
+	started        []*pb.StartRequest
+	pulled         []*pb.Ticket
+	cancelled      []string
+	delivered      map[string]int    // fragments read to their end, by query
+	plans          map[string][]byte // by digest
+}
+
+// DoAction implements the worker's actions.
+func (w *Worker) DoAction(a *flight.Action, stream flight.FlightService_DoActionServer) error {
+	body, err := w.act(stream.Context(), a)
+	if err != nil {
+		return flightproto.ToStatus(err)
+	}
+	return stream.Send(&flight.Result{Body: body})
+}
+
+// BeforeStatus makes the worker call f before it reports its status.
+func (w *Worker) BeforeStatus(f func(ctx context.Context) error) { w.status.Store(&f) }
+
+func (w *Worker) act(ctx context.Context, a *flight.Action) ([]byte, error) {
+	decode := func(m proto.Message) error { return flightproto.Decode(a.GetBody(), m, flightproto.MaxMessageBytes) }
+	encode := func(m proto.Message) ([]byte, error) { return flightproto.Encode(m, flightproto.MaxMessageBytes) }
+	switch a.GetType() {
+	case flightproto.ActionStatus:
+		w.StatusRequests.Add(1)
+		if first := w.status.Load(); first != nil {
+			if err := (*first)(ctx); err != nil {
+				return nil, err
+			}
+		}
+		return json.Marshal(w.tell())
+	case flightproto.ActionMeta:
+		request := &pb.MetaRequest{}
+		if err := decode(request); err != nil {
+			return nil, err
+		}
+		reply, err := w.meta(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		return encode(&pb.MetaResponse{Body: reply})
+	case flightproto.ActionStart:
+		request := &pb.StartRequest{}
+		if err := decode(request); err != nil {
+			return nil, err
+		}
+		if err := w.register(ctx, request); err != nil {
+			return nil, err
+		}
+		return encode(&pb.StartResponse{})
+	case flightproto.ActionCancel:
+		request := &pb.CancelRequest{}
+		if err := decode(request); err != nil {
+			return nil, err
+		}
+		if w.OnCancel != nil {
+			if err := w.OnCancel(request.GetQueryId()); err != nil {
+				return nil, err
+			}
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.cancelled = append(w.cancelled, request.GetQueryId())
+		return encode(&pb.CancelResponse{})
+	case flightproto.ActionTransact:
+		request := &pb.TransactRequest{}
+		if err := decode(request); err != nil {
+			return nil, err
+		}
+		response, err := w.OnTransact(request)
+		if err != nil {
+			return nil, err
+		}
+		return encode(response)
+	}
+	return nil, fmt.Errorf("a fake has no action %s", a.GetType())
+}
+
+// tell is a worker's status: it leads the tablets that it has the first replica of.
+func (w *Worker) tell() *flightproto.WorkerStatus {
+	status := &flightproto.WorkerStatus{Node: w.ID}
+	for _, table := range w.all.Metadata.Load().Tables {
+		for _, tablet := range table.Tablets {
+			if tablet.Replicas[0].Node == w.ID {
+				status.Tablets = append(status.Tablets, flightproto.TabletStatus{Tablet: tablet.ID, Table: table.ID, Leader: w.ID, Applied: 1, Rows: TabletRows})
+			}
+		}
+	}
+	if w.OnReport != nil {
+		w.OnReport(status)
+	}
+	return status
+}
+
+func (w *Worker) meta(ctx context.Context, request *pb.MetaRequest) ([]byte, error) {
+	switch request.GetCommand() {
+	case consensus.MetaReadSnapshot:
+		var r consensus.SnapshotRequest
+		if err := json.Unmarshal(request.GetBody(), &r); err != nil {
+			return nil, err
+		}
+		if !r.Stale {
+			w.all.QuorumReads.Add(1)
+		}
+		return json.Marshal(w.all.Metadata.Load())
+	case consensus.MetaWatch:
+		<-ctx.Done() // nothing is ever announced
+		return nil, ctx.Err()
+	case consensus.MetaPublishTable:
+		if err := w.OnPublish(); err != nil {
+			return nil, err
+		}
+		return json.Marshal(consensus.TableReply{Version: w.all.Metadata.Load().Version})
+	}
+	return nil, fmt.Errorf("a fake has no meta command %s", request.GetCommand())
+}
+
+func (w *Worker) register(ctx context.Context, r *pb.StartRequest) error {
+	if w.OnStart != nil {
+		if err := w.OnStart(ctx, r); err != nil {
+			return err
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if digest := string(r.GetPlanDigest()); digest != "" {
+		if len(r.GetPlan()) > 0 {
+			w.plans[digest] = r.GetPlan()
+		}
+		program := &pb.Program{}
+		if err := proto.Unmarshal(w.plans[digest], program); err != nil {
+			return err
+		}
+		r.Fragments, r.Exchanges = program.GetFragments(), program.GetExchanges()
+	}
+	w.started = append(w.started, r)
+	return nil
+}
+
+// DoGet sends the ids of the fragment's tablet.
+func (w *Worker) DoGet(t *flight.Ticket, stream flight.FlightService_DoGetServer) error {
+	ticket := &pb.Ticket{}
+	if err := flightproto.Decode(t.GetTicket(), ticket, flightproto.MaxTicketBytes); err != nil {
+		return flightproto.ToStatus(err)
+	}
+	return flightproto.ToStatus(w.deliver(ticket, stream))
+}
+
+func (w *Worker) deliver(ticket *pb.Ticket, stream flight.FlightService_DoGetServer) error {
+	w.mu.Lock()
+	w.pulled = append(w.pulled, ticket)
+	w.mu.Unlock()
+	tablet, ok := w.tablet(ticket)
+	if !ok {
+		return flightproto.WithReason(flightproto.NotStarted, fmt.Errorf("fragment %d of %s is not started", ticket.GetFragment(), ticket.GetQueryId()))
+	}
+	cut := 0
+	if w.OnGet != nil {
+		var err error
+		if cut, err = w.OnGet(tablet, ticket.GetQueryId()); err != nil && cut == 0 {
+			return err
+		}
+	}
+	schema := arrow.NewSchema([]arrow.Field{{Name: "id", Type: catalog.BigInt}}, nil)
+	out := flightproto.NewBatchWriter(stream, flightproto.PhysicalSchema(schema), nil)
+	b, err := columnar.NewBuilder(catalog.BigInt)
+	if err != nil {
+		return err
+	}
+	for i := range int64(TabletRows) {
+		if int64(cut) == i && cut > 0 {
+			break
+		}
+		columnar.AppendFixed(b, int64(tablet)*TabletRows+i)
+	}
+	v := b.Finish()
+	if err := out.Write(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len}); err != nil {
+		return err
+	}
+	if err := out.Close(); err != nil {
+		return err
+	}
+	if cut > 0 {
+		return ErrWorkerLost
+	}
+	stream.SetTrailer(out.Trailer())
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.delivered[ticket.GetQueryId()]++
+	return nil
+}
+
+// tablet is the tablet of the fragment that a ticket is for.
+func (w *Worker) tablet(ticket *pb.Ticket) (catalog.TabletID, bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, r := range w.started {
+		for _, f := range r.GetFragments() {
+			if r.GetQueryId() == ticket.GetQueryId() && f.GetId() == ticket.GetFragment() {
+				return catalog.TabletID(f.GetTabletId()), true
+			}
+		}
+	}
+	return 0, false
+}
+
+// ErrWorkerLost is the error of an unreachable worker.
+var ErrWorkerLost = flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "the worker went away"))
+
+// Cancelled reports whether the worker was told to cancel a query.
+func (w *Worker) Cancelled(query string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Contains(w.cancelled, query)
+}
+
+// Pulled returns the tickets that the worker has received.
+func (w *Worker) Pulled() []*pb.Ticket {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Clone(w.pulled)
+}
+
+// ForgetStarts clears the record of start requests.
+func (w *Worker) ForgetStarts() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.started = nil
+}

@@ -1,0 +1,289 @@
+package ingest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"skein/catalog"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
+	"skein/gateway/session"
+	"skein/gateway/system"
+	"skein/sqlstate"
+)
+
+// Config holds the dependencies of a Loader.
+type Config struct {
+	Cluster      *cluster.Client     // reaches the workers and the meta group
+	Sessions     *sessionctx.Manager // finds the session of a call
+	Compiler     *compiler.Compiler  // resolves table names
+	DDL          *ddl.Executor       // creates and publishes tables
+	Transactions *txn.Manager        // writes rows
+	RowsWritten  prometheus.Counter  // counts committed rows
+}
+
+// Loader runs bulk ingests. It is safe for concurrent use.
+type Loader struct {
+	cluster     *cluster.Client
+	sessions    *sessionctx.Manager
+	compiler    *compiler.Compiler
+	ddl         *ddl.Executor
+	txns        *txn.Manager
+	rowsWritten prometheus.Counter
+	pending     *pendingTables
+}
+
+// New returns a Loader.
+func New(cfg Config) *Loader {
+	return &Loader{
+		cluster:     cfg.Cluster,
+		sessions:    cfg.Sessions,
+		compiler:    cfg.Compiler,
+		ddl:         cfg.DDL,
+		txns:        cfg.Transactions,
+		rowsWritten: cfg.RowsWritten,
+		pending:     newPendingTables(),
+	}
+}
+
+// Load runs a Flight SQL ingest in one transaction and returns the rows stored.
+// A table that it creates or replaces becomes visible together with its rows.
+func (l *Loader) Load(ctx context.Context, cmd flightsql.StatementIngest, r flight.MessageReader) (int64, error) {
+	settings, err := ingestOptions(cmd.GetOptions())
+	if err != nil {
+		return 0, err
+	}
+	name, err := l.ingestName(ctx, cmd)
+	if err != nil {
+		return 0, err
+	}
+	release, err := l.pending.claim(ctx, tableKey{name.created.Schema, name.created.Name}, cmd.GetTableDefinitionOptions())
+	if err != nil {
+		return 0, err
+	}
+	defer release()
+	target, err := l.ingestTarget(ctx, name, cmd, r)
+	if err != nil {
+		return 0, err
+	}
+	if !target.created {
+		release()
+	}
+	target.ingestSettings = settings
+	return l.ingest(ctx, target, r)
+}
+
+// Append adds rows to an existing table in one transaction and returns their number.
+func (l *Loader) Append(ctx context.Context, schema, name string, r flight.MessageReader) (int64, error) {
+	in, err := l.sessions.Scope(ctx)
+	if err != nil {
+		return 0, err
+	}
+	table, err := l.compiler.LookupTarget(ctx, in, schema, name)
+	if err != nil {
+		return 0, err
+	}
+	return l.ingest(ctx, &ingestTarget{table: table}, r)
+}
+
+// ingestTarget is what an ingest writes to and what happens when it ends.
+type ingestTarget struct {
+	table   *catalog.Table
+	created bool // hidden until published
+	replace bool // publishing drops the table of that name
+	// owner is the session of a temporary table that is created.
+	owner *session.Session
+	ingestSettings
+}
+
+// ingestTarget checks the request and finds or creates its table.
+func (l *Loader) ingestTarget(ctx context.Context, name *ingestName, cmd flightsql.StatementIngest, r flight.MessageReader) (*ingestTarget, error) {
+	exists, missing, err := ingestModes(cmd.GetTableDefinitionOptions())
+	if err != nil {
+		return nil, err
+	}
+	table, err := l.compiler.LookupTarget(ctx, name.scope, name.schema, cmd.GetTable())
+	switch {
+	case err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable:
+		return nil, err
+	case err != nil && missing == flightsql.TableDefinitionOptionsTableNotExistOptionFail:
+		return nil, err
+	case err == nil && exists == flightsql.TableDefinitionOptionsTableExistsOptionFail:
+		return nil, sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", cmd.GetTable()).
+			WithHint("use the append, replace or create_append mode")
+	case err == nil && exists == flightsql.TableDefinitionOptionsTableExistsOptionAppend:
+		return &ingestTarget{table: table}, nil
+	}
+	replace := err == nil
+	sent, err := sentSchema(r)
+	if err != nil {
+		return nil, err
+	}
+	definition := name.created
+	if replace { // what is replaced stays where it is
+		definition.Schema, definition.Temporary = table.Schema, table.Temporary
+	}
+	definition.Partitioning, definition.Tablets = catalog.Partitioning{Kind: catalog.Unpartitioned}, []catalog.Tablet{{}}
+	if definition.Columns, err = arrowconv.Columns(sent); err != nil {
+		return nil, err
+	}
+	created, err := l.ddl.CreateTable(ctx, definition, true)
+	if err != nil {
+		return nil, err
+	}
+	return &ingestTarget{table: created, created: true, replace: replace, owner: name.owner}, nil
+}
+
+// ingestName is what an ingest calls its table.
+type ingestName struct {
+	scope  *sessionctx.Scope
+	schema string // where to look for it, as for Scope.Find
+	// created is the table to be made if there is none, without columns.
+	created *catalog.Table
+	owner   *session.Session // of a temporary one
+}
+
+func (l *Loader) ingestName(ctx context.Context, cmd flightsql.StatementIngest) (*ingestName, error) {
+	switch {
+	case len(cmd.GetTransactionId()) > 0:
+		return nil, txn.ExplicitUnsupported()
+	case cmd.GetCatalog() != "" && cmd.GetCatalog() != system.Catalog:
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "catalog %q does not exist", cmd.GetCatalog()).WithHint("the catalog is %q", system.Catalog)
+	case cmd.GetTable() == "":
+		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "the ingest names no table")
+	}
+	temporary := cmd.GetTemporary() || cmd.GetSchema() == sessionctx.TempSchema
+	if temporary && cmd.GetSchema() != "" && cmd.GetSchema() != sessionctx.TempSchema {
+		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "cannot create a temporary table in schema %q", cmd.GetSchema())
+	}
+	out := &ingestName{schema: cmd.GetSchema(), created: &catalog.Table{Name: cmd.GetTable()}}
+	var err error
+	if out.owner, err = l.sessions.AssignOwner(ctx, out.created, temporary); err != nil {
+		return nil, err
+	}
+	if out.scope, err = l.sessions.Scope(ctx); err != nil {
+		return nil, err
+	}
+	if temporary {
+		out.schema = sessionctx.TempSchema
+	} else {
+		out.created.Schema = cmp.Or(cmd.GetSchema(), out.scope.CreateIn, catalog.DefaultSchema)
+	}
+	return out, nil
+}
+
+// ingest moves the stream's rows into the target and makes them visible.
+func (l *Loader) ingest(ctx context.Context, target *ingestTarget, r flight.MessageReader) (int64, error) {
+	rows, err := l.ingestRows(ctx, target, r)
+	err = l.cluster.ReportDropped(ctx, err, target.table)
+	switch {
+	case err == nil && target.created:
+		err = l.publish(ctx, target)
+	case target.created:
+		l.ddl.DiscardTable(target.table)
+	}
+	if err != nil {
+		return 0, err
+	}
+	l.rowsWritten.Add(float64(rows))
+	l.cluster.RequestStatus()
+	return rows, nil
+}
+
+// publish makes the table visible that an ingest has filled. If that fails the table
+// is dropped, unless it may be visible and have taken another one's place.
+func (l *Loader) publish(ctx context.Context, target *ingestTarget) error {
+	err := l.ddl.PublishTable(ctx, target.table, target.replace)
+	if err == nil {
+		err = l.sessions.CheckOwner(target.owner)
+	}
+	if err != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
+		l.ddl.DiscardTable(target.table)
+	}
+	return err
+}
+
+// sentSchema is the schema of a stream of rows. The library reads it when it is
+// first asked for, and panics where it is damaged.
+func sentSchema(r flight.MessageReader) (schema *arrow.Schema, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			schema, err = nil, sqlstate.New(sqlstate.ProtocolViolation, "the schema of the rows is damaged: %v", p)
+		}
+	}()
+	if schema = r.Schema(); schema == nil {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the stream of rows has no schema")
+	}
+	return schema, nil
+}
+
+func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.MessageReader) (int64, error) {
+	table := target.table
+	sent, err := sentSchema(r)
+	if err != nil {
+		return 0, err
+	}
+	in, err := l.sessions.Scope(ctx)
+	if err != nil {
+		return 0, err
+	}
+	convert, err := arrowconv.NewConverter(ctx, table, sent, in.Zone, false)
+	if err != nil {
+		return 0, err
+	}
+	w, err := l.txns.Begin(table)
+	if err != nil {
+		return 0, err
+	}
+	w.OnConflict = target.onConflict
+	if target.write != nil {
+		if target.created {
+			return 0, sqlstate.New(sqlstate.InvalidParameter, "an ingest that creates its table has no %s", ingestWriteID).
+				WithHint("create the table first")
+		}
+		done, rows, err := w.Deduplicate(ctx, target.write)
+		if done || err != nil {
+			return rows, err
+		}
+	}
+	if err := copyRows(ctx, convert, w, r); err != nil {
+		w.Abort()
+		if errors.Is(err, txn.ErrAttemptCommitted) {
+			return l.txns.CommittedRows(ctx, target.write, table)
+		}
+		return 0, err
+	}
+	rows, err := w.Commit(ctx)
+	if err == nil && w.OnConflict != pb.WriteHeader_ERROR {
+		rows = w.Stored()
+	}
+	return rows, err
+}
+
+func copyRows(ctx context.Context, convert *arrowconv.Converter, w *txn.Writer, r flight.MessageReader) error {
+	for r.Next() {
+		b, err := convert.Convert(r.RecordBatch())
+		if err != nil {
+			return fmt.Errorf("row %d and following: %w", w.Written()+1, err)
+		}
+		if err := w.Write(ctx, b); err != nil {
+			return err
+		}
+	}
+	if err := r.Err(); err != nil {
+		return sqlstate.New(sqlstate.ConnectionFailure, "the stream of rows broke off after row %d, nothing was stored: %w", w.Written(), err)
+	}
+	return nil
+}

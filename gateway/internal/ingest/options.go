@@ -1,0 +1,117 @@
+package ingest
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+
+	"skein/catalog"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/txn"
+	"skein/sqlstate"
+)
+
+// The options of an ingest, by CommandStatementIngest's options.
+const (
+	// ingestOnConflict says what becomes of rows whose primary key is taken:
+	// error, ignore or replace.
+	ingestOnConflict = "skein.on_conflict"
+	// ingestWriteID names the write for its client, who may repeat it under the
+	// same name: it happens once. At most maxWriteID bytes, never used for other
+	// rows.
+	ingestWriteID = "skein.write_id"
+	// ingestWriteAttempt counts the repetitions, from 0.
+	ingestWriteAttempt = "skein.write_attempt"
+	// ingestWriteTablets are the ids of the table's tablets as the client knew them
+	// before the first attempt, separated by commas. What became of an attempt is
+	// known to these tablets, to their successors and to tablets added since.
+	ingestWriteTablets = "skein.write_tablets"
+)
+
+const (
+	maxWriteID = 128
+	// maxWriteAttempts bounds the repetitions: each asks after all before it.
+	maxWriteAttempts = 100
+)
+
+// ingestSettings are the options of an ingest.
+type ingestSettings struct {
+	onConflict pb.WriteHeader_OnConflict
+	write      *txn.IdempotencyKey // nil where the client names none
+}
+
+func ingestOptions(options map[string]string) (ingestSettings, error) {
+	settings := ingestSettings{onConflict: pb.WriteHeader_ERROR}
+	write := txn.IdempotencyKey{}
+	for key, value := range options {
+		bad := func(want string) error {
+			return sqlstate.New(sqlstate.InvalidParameter, "%s of the ingest is %q, not %s", key, value, want)
+		}
+		switch key {
+		case ingestOnConflict:
+			mode, ok := map[string]pb.WriteHeader_OnConflict{
+				"error": pb.WriteHeader_ERROR, "ignore": pb.WriteHeader_IGNORE, "replace": pb.WriteHeader_REPLACE,
+			}[value]
+			if !ok {
+				return settings, bad("error, ignore or replace")
+			}
+			settings.onConflict = mode
+		case ingestWriteID:
+			if value == "" || len(value) > maxWriteID {
+				return settings, bad(fmt.Sprintf("a text of 1 to %d bytes", maxWriteID))
+			}
+			write.ID = value
+		case ingestWriteAttempt:
+			n, err := strconv.Atoi(value)
+			if err != nil || n < 0 || n >= maxWriteAttempts {
+				return settings, bad(fmt.Sprintf("a number from 0 to %d", maxWriteAttempts-1))
+			}
+			write.Attempt = n
+		case ingestWriteTablets:
+			for _, text := range strings.Split(value, ",") {
+				id, err := strconv.ParseUint(text, 10, 64)
+				if err != nil {
+					return settings, bad("a list of tablet ids")
+				}
+				write.Tablets = append(write.Tablets, catalog.TabletID(id))
+			}
+			slices.Sort(write.Tablets)
+		default:
+			return settings, sqlstate.New(sqlstate.InvalidParameter, "unknown option %q of the ingest", key).
+				WithHint("the options are %s, %s, %s and %s", ingestOnConflict, ingestWriteID, ingestWriteAttempt, ingestWriteTablets)
+		}
+	}
+	switch {
+	case write.ID != "" && write.Tablets != nil:
+		settings.write = &write
+	case write.ID != "" || write.Tablets != nil || write.Attempt != 0:
+		return settings, sqlstate.New(sqlstate.InvalidParameter, "%s, %s and %s of an ingest go together", ingestWriteID, ingestWriteTablets, ingestWriteAttempt)
+	}
+	return settings, nil
+}
+
+// ingestModes reads what to do with a table that exists and with one that does
+// not; unspecified means append and fail.
+func ingestModes(o *flightsql.TableDefinitionOptions) (flightsql.TableDefinitionOptionsTableExistsOption, flightsql.TableDefinitionOptionsTableNotExistOption, error) {
+	exists, missing := o.GetIfExists(), o.GetIfNotExist()
+	if exists == flightsql.TableDefinitionOptionsTableExistsOptionUnspecified {
+		exists = flightsql.TableDefinitionOptionsTableExistsOptionAppend
+	}
+	if missing == flightsql.TableDefinitionOptionsTableNotExistOptionUnspecified {
+		missing = flightsql.TableDefinitionOptionsTableNotExistOptionFail
+	}
+	switch exists {
+	case flightsql.TableDefinitionOptionsTableExistsOptionAppend, flightsql.TableDefinitionOptionsTableExistsOptionFail, flightsql.TableDefinitionOptionsTableExistsOptionReplace:
+	default:
+		return 0, 0, sqlstate.New(sqlstate.InvalidParameter, "unknown if-exists option %d of the ingest", exists)
+	}
+	switch missing {
+	case flightsql.TableDefinitionOptionsTableNotExistOptionCreate, flightsql.TableDefinitionOptionsTableNotExistOptionFail:
+	default:
+		return 0, 0, sqlstate.New(sqlstate.InvalidParameter, "unknown if-not-exist option %d of the ingest", missing)
+	}
+	return exists, missing, nil
+}

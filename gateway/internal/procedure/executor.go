@@ -1,0 +1,52 @@
+package procedure
+
+import (
+	"context"
+
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/coordinator"
+	"skein/planner"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// Executor runs procedures. It is safe for concurrent use.
+type Executor struct {
+	cluster     *cluster.Client
+	coordinator *coordinator.Coordinator
+}
+
+// New returns an Executor.
+func New(client *cluster.Client, c *coordinator.Coordinator) *Executor {
+	return &Executor{cluster: client, coordinator: c}
+}
+
+// Call runs a procedure and returns how many objects it affected. The arguments
+// must be literals.
+func (e *Executor) Call(ctx context.Context, c *sql.Call) (int64, error) {
+	switch c.Procedure {
+	case sql.CancelQuery:
+		return e.callCancel(ctx, c)
+	case sql.RotateKey:
+		return 1, e.cluster.RotateKey(ctx)
+	case sql.SetSetting:
+		return e.callSetSetting(ctx, c)
+	case sql.MoveReplica, sql.AbortMove, sql.TransferLeader, sql.DrainNode, sql.ActivateNode, sql.RemoveNode, sql.CancelJob:
+		return e.callPlacement(ctx, c)
+	case sql.SplitTablet, sql.MergeTablets:
+		return e.callSplitOrMerge(ctx, c)
+	}
+	return 0, sqlstate.New(sqlstate.InternalError, "no way to run procedure %s", c.Procedure)
+}
+
+func (e *Executor) callCancel(ctx context.Context, c *sql.Call) (int64, error) {
+	id, ok := c.Args[0].(*planner.Literal).Value.(string)
+	if !ok {
+		return 0, sqlstate.New(sqlstate.InvalidParameter, "the query id given to %s is NULL", c.Procedure)
+	}
+	cancelled, err := e.coordinator.Cancel(ctx, id)
+	if err != nil || !cancelled {
+		return 0, err
+	}
+	return 1, nil
+}

@@ -1,0 +1,167 @@
+package procedure
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/retry"
+	"skein/planner"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// placementWait is one long poll while a procedure waits for what it has started.
+const placementWait = 5 * time.Second
+
+// callPlacement runs a procedure that changes where replicas are. One that takes
+// time waits for the end; a statement that is cancelled before leaves it going on.
+func (e *Executor) callPlacement(ctx context.Context, c *sql.Call) (int64, error) {
+	args := make([]uint64, len(c.Args))
+	for i, arg := range c.Args {
+		n, ok := arg.(*planner.Literal).Value.(int64)
+		if !ok || n <= 0 {
+			return 0, sqlstate.New(sqlstate.InvalidParameter, "argument %d of %s must be the number of a tablet, node or job", i+1, c.Procedure)
+		}
+		args[i] = uint64(n)
+	}
+	tablet, node := catalog.TabletID(args[0]), catalog.NodeID(args[0])
+	var err error
+	switch c.Procedure {
+	case sql.MoveReplica:
+		err = e.moveReplica(ctx, tablet, catalog.NodeID(args[1]), catalog.NodeID(args[2]))
+	case sql.AbortMove:
+		err = e.abortMove(ctx, tablet)
+	case sql.CancelJob:
+		err = e.cancelJob(ctx, args[0])
+	case sql.TransferLeader:
+		err = e.transferLeader(ctx, tablet, catalog.NodeID(args[1]))
+	case sql.DrainNode:
+		err = e.drainNode(ctx, node)
+	case sql.ActivateNode:
+		err = e.setNodeState(ctx, node, consensus.NodeActive)
+	default:
+		err = e.setNodeState(ctx, node, consensus.NodeRemoved)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return 1, nil
+}
+
+// moveReplica starts a move and waits for its end.
+func (e *Executor) moveReplica(ctx context.Context, tablet catalog.TabletID, from, to catalog.NodeID) error {
+	var reply consensus.TableReply
+	err := e.cluster.Meta(ctx, consensus.MetaMoveReplica, consensus.MoveReplica{
+		RequestID: uuid.NewString(), Tablet: tablet, From: from, To: to, StartedUnixMS: time.Now().UnixMilli(),
+	}, &reply)
+	if err != nil {
+		return err
+	}
+	if reply.Job == nil {
+		return sqlstate.New(sqlstate.InternalError, "the move of tablet %d has no job", tablet)
+	}
+	return e.awaitMeta(ctx, func(snap *consensus.MetaSnapshot) (bool, error) {
+		job, ok := snap.Job(reply.Job.ID)
+		switch {
+		case !ok:
+			return false, sqlstate.New(sqlstate.UndefinedObject, "job %d is over and no longer remembered", reply.Job.ID).
+				WithHint("See skein.replicas for where the replicas are.")
+		case job.State == consensus.JobAborted:
+			return false, sqlstate.New(sqlstate.ObjectNotInState, "the move of tablet %d from node %d to node %d was aborted: %s", tablet, from, to, job.Error)
+		}
+		return job.State == consensus.JobDone, nil
+	})
+}
+
+func (e *Executor) abortMove(ctx context.Context, tablet catalog.TabletID) error {
+	var reply consensus.TableReply
+	return e.cluster.Meta(ctx, consensus.MetaAbortMove, consensus.AbortMove{
+		RequestID: uuid.NewString(), Tablet: tablet, AtUnixMS: time.Now().UnixMilli(),
+	}, &reply)
+}
+
+// cancelJob gives a job up and waits until that is done: the new replica of a move
+// has to go first.
+func (e *Executor) cancelJob(ctx context.Context, id uint64) error {
+	var reply consensus.TableReply
+	if err := e.cluster.Meta(ctx, consensus.MetaCancelJob, consensus.CancelJob{
+		RequestID: uuid.NewString(), ID: id, Cause: "asked for", AtUnixMS: time.Now().UnixMilli(),
+	}, &reply); err != nil {
+		return err
+	}
+	return e.awaitMeta(ctx, func(snap *consensus.MetaSnapshot) (bool, error) {
+		job, _ := snap.Job(id)
+		return job.State != consensus.JobRunning, nil
+	})
+}
+
+// transferLeader asks the node that is to lead.
+func (e *Executor) transferLeader(ctx context.Context, tablet catalog.TabletID, to catalog.NodeID) error {
+	snap, err := e.cluster.Fresh(ctx)
+	if err != nil {
+		return err
+	}
+	node, ok := snap.Meta.Node(to)
+	if !ok {
+		return sqlstate.New(sqlstate.UndefinedObject, "node %d does not exist", to)
+	}
+	described, ok := snap.TabletsByID[tablet]
+	if !ok {
+		return sqlstate.New(sqlstate.UndefinedObject, "tablet %d does not exist", tablet)
+	}
+	if !slices.ContainsFunc(described.Replicas, func(r catalog.Replica) bool { return r.Node == to }) {
+		return sqlstate.New(sqlstate.UndefinedObject, "node %d has no replica of tablet %d", to, tablet)
+	}
+	var reply consensus.TableReply
+	if err := e.cluster.MetaAt(ctx, []string{node.FlightAddress}, consensus.MetaTransferLeader, consensus.TransferLeader{Tablet: tablet, To: to}, &reply); err != nil {
+		return err
+	}
+	e.cluster.RequestStatus()
+	return nil
+}
+
+// drainNode has a node give up its replicas and waits until it has none.
+func (e *Executor) drainNode(ctx context.Context, node catalog.NodeID) error {
+	if err := e.setNodeState(ctx, node, consensus.NodeDraining); err != nil {
+		return err
+	}
+	return e.awaitMeta(ctx, func(snap *consensus.MetaSnapshot) (bool, error) {
+		n, _ := snap.Node(node)
+		if n.Status() == consensus.NodeActive {
+			return false, sqlstate.New(sqlstate.ObjectNotInState, "node %d was activated again before it was drained", node)
+		}
+		return snap.Holds(node) == 0, nil
+	})
+}
+
+func (e *Executor) setNodeState(ctx context.Context, node catalog.NodeID, state consensus.NodeState) error {
+	var reply consensus.TableReply
+	return e.cluster.Meta(ctx, consensus.MetaSetNodeState, consensus.SetNodeState{RequestID: uuid.NewString(), Node: node, State: state}, &reply)
+}
+
+// awaitMeta waits until the metadata satisfies a condition.
+func (e *Executor) awaitMeta(ctx context.Context, holds func(*consensus.MetaSnapshot) (bool, error)) error {
+	for {
+		if err := e.cluster.Refresh(ctx, false); err != nil {
+			return err
+		}
+		known := e.cluster.Current().Meta
+		if over, err := holds(known); over || err != nil {
+			return err
+		}
+		var reply consensus.WatchReply
+		err := e.cluster.Meta(ctx, consensus.MetaWatch, consensus.WatchRequest{After: known.Version, WaitMillis: placementWait.Milliseconds()}, &reply)
+		if ctx.Err() != nil {
+			return retry.Cause(ctx, ctx.Err())
+		}
+		if err != nil {
+			return fmt.Errorf("waiting for a change of placement: %w", err)
+		}
+	}
+}

@@ -1,0 +1,219 @@
+package sessionctx
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"skein/gateway/internal/cluster"
+	"skein/gateway/session"
+	"skein/sqlstate"
+)
+
+// Config configures a Manager.
+type Config struct {
+	Cluster *cluster.Client // reaches the meta group
+	Logger  *slog.Logger    // must not be nil
+	// Store configures the session store. Its Ended function runs before the
+	// session's temporary tables are dropped.
+	Store session.Config
+}
+
+// Manager maps gRPC calls to sessions. It is safe for concurrent use.
+type Manager struct {
+	cluster *cluster.Client
+	log     *slog.Logger
+	store   *session.Manager
+	idle    time.Duration // after which an unused session ends
+	keeper  *keeper
+	// plainScope is the scope of calls without a session.
+	plainScope *Scope
+}
+
+// New returns a Manager. The caller runs Run in the background.
+func New(cfg Config) *Manager {
+	m := &Manager{
+		cluster: cfg.Cluster, log: cfg.Logger, idle: cfg.Store.Idle,
+		keeper: newKeeper(cfg.Cluster, cfg.Logger), plainScope: plainScope(),
+	}
+	ended := cfg.Store.Ended
+	cfg.Store.Ended = func(s *session.Session) {
+		ended(s)
+		m.keeper.ended(s)
+	}
+	m.store = session.NewManager(cfg.Store)
+	return m
+}
+
+// Run ends idle sessions and maintains temporary tables until ctx ends.
+func (m *Manager) Run(ctx context.Context) { m.keeper.run(ctx, m.store, m.idle) }
+
+// Close drops the temporary tables of all sessions. Call it after Run has returned.
+func (m *Manager) Close(ctx context.Context) { m.keeper.close(ctx) }
+
+// Count returns the number of open sessions.
+func (m *Manager) Count() int { return m.store.Count() }
+
+// Defaults returns the settings of a new session.
+func (m *Manager) Defaults() *session.Settings { return m.store.Defaults() }
+
+// Begin keeps a session from expiring until end is called.
+func (m *Manager) Begin(s *session.Session) (end func()) { return m.store.Begin(s) }
+
+// Session returns the call's session, or nil if it has none. If the session has
+// expired, the first call fails, so that no statement silently runs with default
+// settings. After that the cookie stands for a new session.
+func (m *Manager) Session(ctx context.Context) (*session.Session, error) {
+	token, ok := incomingToken(ctx)
+	if !ok {
+		return nil, nil
+	}
+	found := m.remindKept(ctx, token)
+	if found != nil || !token.Kept || !m.store.Lost(token) {
+		return found, nil
+	}
+	return nil, sqlstate.New(sqlstate.SessionExpired, "the session has ended: it was closed, idle for longer than %s, or of another gateway", m.idle).
+		WithHint("its settings and temporary tables are gone; the next statement begins a new session")
+}
+
+// incomingToken is the token that the client of a call has.
+func incomingToken(ctx context.Context) (session.Token, bool) {
+	headers := metadata.ValueFromIncomingContext(ctx, "cookie")
+	if len(headers) == 0 {
+		return session.Token{}, false
+	}
+	return session.ParseCookies(headers)
+}
+
+// Require returns the call's session, or creates one. It fails if the client sent
+// no cookie. Why names the operation in that error.
+func (m *Manager) Require(ctx context.Context, why string) (*session.Session, error) {
+	found, err := m.Session(ctx)
+	if err != nil || (found != nil && found.Kept()) {
+		return found, err
+	}
+	token, ok := incomingToken(ctx)
+	if !ok {
+		m.OfferCookie(ctx)
+		return nil, sqlstate.New(sqlstate.ConnectionMissing, "%s needs a session, and the client sent no session cookie", why).
+			WithHint("turn cookies on in the client (ADBC: adbc.flight.sql.rpc.with_cookie_middleware=true); where they are on and this was the first call, repeat it")
+	}
+	return m.keepSession(ctx, token)
+}
+
+// keepSession opens the session of a token and tells the client that there is
+// something to lose now.
+func (m *Manager) keepSession(ctx context.Context, token session.Token) (*session.Session, error) {
+	opened, err := m.store.Open(token, m.cluster.Caller(ctx).User)
+	if err != nil {
+		return nil, err
+	}
+	opened.Keep()
+	if !token.Kept {
+		m.tellKept(ctx, token)
+	}
+	return opened, nil
+}
+
+// tellKept gives a client its token as one that stands for something.
+func (m *Manager) tellKept(ctx context.Context, token session.Token) {
+	token.Kept = true
+	m.setCookie(ctx, token.SetCookie())
+}
+
+// remindKept finds the session of a token, and tells a client that does not know
+// yet that there is something to lose: Arrow's Go client reads an update's answer
+// but not the stream's end, and so misses the headers of the call that made it so.
+func (m *Manager) remindKept(ctx context.Context, token session.Token) *session.Session {
+	found := m.store.Find(token, m.cluster.Caller(ctx).User)
+	if found != nil && found.Kept() && !token.Kept {
+		m.tellKept(ctx, token)
+	}
+	return found
+}
+
+// OfferCookie sends a session cookie to a client that has none. It creates no
+// session.
+func (m *Manager) OfferCookie(ctx context.Context) {
+	if _, ok := incomingToken(ctx); !ok {
+		m.setCookie(ctx, session.NewToken().SetCookie())
+	}
+}
+
+func (m *Manager) setCookie(ctx context.Context, cookie string) {
+	if err := grpc.SetHeader(ctx, metadata.Pairs("set-cookie", cookie)); err != nil {
+		m.log.Debug("a session cookie could not be sent", "err", err)
+	}
+}
+
+// Settings returns the settings of the call's session, or the defaults.
+func (m *Manager) Settings(ctx context.Context) (*session.Settings, error) {
+	found, err := m.Session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if found == nil {
+		return m.store.Defaults(), nil
+	}
+	return found.Settings(), nil
+}
+
+// HandleOwner returns the id of the session that owns the call's handles, or "".
+// It creates a session for a client with a cookie, so that its handles can be
+// counted.
+func (m *Manager) HandleOwner(ctx context.Context) (string, error) {
+	found, err := m.Session(ctx)
+	if err == nil && found == nil {
+		token, ok := incomingToken(ctx)
+		if !ok {
+			return "", nil
+		}
+		found, err = m.store.Open(token, m.cluster.Caller(ctx).User)
+	}
+	if err != nil {
+		return "", err
+	}
+	return found.ID, nil
+}
+
+// Open returns the call's session, or creates one. Unlike Require it accepts a
+// client without a cookie, which receives one with the response.
+func (m *Manager) Open(ctx context.Context) (*session.Session, error) {
+	opened, err := m.Session(ctx)
+	if err == nil && (opened == nil || !opened.Kept()) {
+		token, ok := incomingToken(ctx)
+		if !ok {
+			token = session.NewToken()
+		}
+		opened, err = m.keepSession(ctx, token)
+	}
+	return opened, err
+}
+
+// End closes the call's session, if it has one, and deletes the client's cookie.
+func (m *Manager) End(ctx context.Context) error {
+	found, err := m.Session(ctx)
+	var gone *sqlstate.Error
+	if err != nil && !(errors.As(err, &gone) && gone.Code == sqlstate.SessionExpired) {
+		return err
+	}
+	if m.store.Close(found) {
+		// Its client knows. Arrow's Go client may still come with this cookie once
+		// more: of streams not read to the end it takes the headers when it collects
+		// garbage.
+		m.store.Lost(session.Token{ID: found.ID})
+	}
+	m.setCookie(ctx, session.DropCookie())
+	return nil
+}
+
+// RefreshCookie resends the session cookie if the client's copy is out of date.
+func (m *Manager) RefreshCookie(ctx context.Context) {
+	if token, ok := incomingToken(ctx); ok {
+		m.remindKept(ctx, token)
+	}
+}

@@ -1,0 +1,139 @@
+package sessionctx
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/session"
+	"skein/gateway/system"
+	"skein/sql"
+)
+
+// AnonymousUser is the user of unauthenticated calls.
+const AnonymousUser = "anonymous"
+
+// Scope is a session's context for binding: user, time zone, search path and
+// temporary tables. It is immutable.
+type Scope struct {
+	sql.Session
+	// path are the schemas, all of which exist, where names without one are looked
+	// for, after those of temporary and system tables.
+	path []string
+	temp *catalog.Temporary // the session's own; nil if it has no temporary tables
+	// Key is equal for scopes in which every text binds the same way.
+	Key string
+}
+
+// plainScope is that of clients without a session and a name.
+func plainScope() *Scope { return &Scope{path: []string{catalog.DefaultSchema}} }
+
+// of makes the scope a user's, whose name a text may ask for.
+func (c *Scope) of(user string) *Scope {
+	if c.User = user; user != "" {
+		c.Key = user + "\x02" + c.Key
+	}
+	return c
+}
+
+// Scope returns the scope in which the call's names are resolved.
+func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
+	found, err := m.Session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	user := m.cluster.Caller(ctx).User
+	if user == AnonymousUser {
+		user = ""
+	}
+	defaults := m.store.Defaults()
+	if found == nil || (found.Settings() == defaults && !found.Temporary()) {
+		if user == "" {
+			return m.plainScope, nil
+		}
+		return plainScope().of(user), nil
+	}
+	settings := found.Settings()
+	out := &Scope{}
+	if settings.Zone != defaults.Zone {
+		out.Zone = settings.Zone
+	}
+	snap := m.cluster.Current()
+	for _, name := range settings.SearchPath {
+		if name == session.UserSchema {
+			name = m.cluster.Caller(ctx).User
+		}
+		if snap.Meta.HasSchema(name) || slices.Contains(system.Schemas(), name) {
+			out.path = append(out.path, name)
+		}
+	}
+	// Without a schema that exists, the first one's absence is what the user is told.
+	out.CreateIn = cmp.Or(append(slices.Clone(out.path), settings.SearchPath...)...)
+	if out.CreateIn == "" {
+		out.CreateIn = NoSchema
+	}
+	if found.Temporary() {
+		out.temp = m.temporaryOf(found)
+	}
+	out.Key = out.cacheKey()
+	return out.of(user), nil
+}
+
+// NoSchema is the schema of new tables when the search path is empty. No schema
+// has this name.
+const NoSchema = "pg_none"
+
+func (c *Scope) cacheKey() string {
+	parts := append([]string{c.Zone, c.CreateIn}, c.path...)
+	if c.temp != nil {
+		parts = append(parts, "", c.temp.Session)
+	}
+	key := strings.Join(parts, "\x00")
+	if key == "\x00"+catalog.DefaultSchema+"\x00"+catalog.DefaultSchema {
+		return "" // as without a session
+	}
+	return key
+}
+
+// Schemas returns the schemas to search for a name with the given qualifier, which
+// may be empty.
+func (c *Scope) Schemas(schema string) []string {
+	switch schema {
+	case "":
+		list := make([]string, 0, len(c.path)+2)
+		if c.temp != nil {
+			list = append(list, c.temp.TempSchema())
+		}
+		return append(append(list, system.ImplicitSchema), c.path...)
+	case TempSchema:
+		if c.temp == nil {
+			return nil
+		}
+		return []string{c.temp.TempSchema()}
+	}
+	return []string{schema}
+}
+
+// TempSchema is the alias of a session's own temporary schema.
+const TempSchema = "pg_temp"
+
+// Visible reports whether a table is permanent or belongs to this session.
+func (c *Scope) Visible(t *catalog.Table) bool {
+	return t.Temporary == nil || (c.temp != nil && *t.Temporary == *c.temp)
+}
+
+// Find looks a table up in a snapshot. An empty schema stands for the search path.
+func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Table, bool) {
+	for _, schema := range c.Schemas(schema) {
+		if t, ok := system.Lookup(schema, name); ok {
+			return t, true
+		}
+		if t, ok := snap.Meta.TableNamed(schema, name); ok && c.Visible(t) {
+			return t, true
+		}
+	}
+	return nil, false
+}

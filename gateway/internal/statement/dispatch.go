@@ -1,0 +1,141 @@
+package statement
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/dml"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// handler is the dispatch table's entry for the bound statement type S. It has
+// exactly one of exec, update and plan.
+type handler[S bind.Statement] struct {
+	// kind labels the statement in metrics and logs.
+	kind string
+	// superuser, if set, reserves the statement for superusers. It completes the
+	// error message "user x may not ...".
+	superuser string
+	// describe returns the result schema and other compile-time properties. Without
+	// it the statement has no result set and is not cached.
+	describe func(S) (compiler.Description, error)
+
+	// exec runs a statement that has neither parameters nor a row count.
+	exec func(context.Context, *Executor, S) error
+	// update runs a statement with all its parameter sets and counts the rows.
+	update func(context.Context, *Executor, dml.Request) (dml.Result, error)
+	// plan adds the work for one parameter set to a query. That work runs when the
+	// client fetches the result.
+	plan func(context.Context, *Executor, *Query, S, []*planner.Literal) error
+
+	// explain returns the command name and the tree that EXPLAIN shows. Without it
+	// EXPLAIN refuses the statement.
+	explain func(S) (command string, source planner.Node)
+}
+
+// entry is a handler of any statement type.
+type entry interface {
+	metricKind() string
+	description(bind.Statement) (compiler.Description, error)
+	runUpdate(context.Context, *Executor, dml.Request) (dml.Result, error)
+	planQuery(context.Context, *Executor, *Query, []*planner.Literal) error
+	explanation(bind.Statement) (*explanation, planner.Node, error)
+}
+
+// handlers is the dispatch table. Only init functions write to it.
+var handlers = map[reflect.Type]entry{}
+
+// register adds the handler of S to the dispatch table. It panics if S has one
+// already or if the handler is incomplete.
+func register[S bind.Statement](h handler[S]) {
+	t, ways := reflect.TypeFor[S](), 0
+	for _, set := range []bool{h.exec != nil, h.update != nil, h.plan != nil} {
+		if set {
+			ways++
+		}
+	}
+	if handlers[t] != nil || h.kind == "" || ways != 1 {
+		panic(fmt.Sprintf("%s needs one handler, with a kind and one of exec, update and plan", t))
+	}
+	handlers[t] = &h
+}
+
+func handlerOf(b bind.Statement) (entry, error) {
+	h, ok := handlers[reflect.TypeOf(b)]
+	if !ok {
+		return nil, sqlstate.New(sqlstate.InternalError, "no way to run a %T", b)
+	}
+	return h, nil
+}
+
+// Describe is the compiler.Describer of the dispatch table.
+func Describe(b bind.Statement) (compiler.Description, error) {
+	h, err := handlerOf(b)
+	if err != nil {
+		return compiler.Description{}, err
+	}
+	return h.description(b)
+}
+
+func (h *handler[S]) metricKind() string { return h.kind }
+
+func (h *handler[S]) description(b bind.Statement) (d compiler.Description, err error) {
+	if h.describe != nil {
+		d, err = h.describe(b.(S))
+	}
+	d.IsQuery = h.plan != nil
+	return d, err
+}
+
+func (h *handler[S]) authorize(ctx context.Context, e *Executor) error {
+	if h.superuser == "" {
+		return nil
+	}
+	return e.requireSuperuser(ctx, h.superuser)
+}
+
+func (h *handler[S]) runUpdate(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
+	if err := h.authorize(ctx, e); err != nil {
+		return dml.Result{}, err
+	}
+	switch {
+	case h.exec != nil:
+		return dml.Result{}, h.exec(ctx, e, r.Statement.Bound.Statement.(S))
+	case h.update != nil:
+		return h.update(ctx, e, r)
+	}
+	return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "a query was sent as an update").
+		WithHint("execute it as a query to get its rows")
+}
+
+func (h *handler[S]) planQuery(ctx context.Context, e *Executor, q *Query, set []*planner.Literal) error {
+	if err := h.authorize(ctx, e); err != nil {
+		return err
+	}
+	if err := h.plan(ctx, e, q, q.stmt.Bound.Statement.(S), set); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+func (h *handler[S]) explanation(b bind.Statement) (*explanation, planner.Node, error) {
+	if h.explain == nil {
+		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "EXPLAIN of this kind of statement is not supported").
+			WithHint("EXPLAIN takes SELECT, VALUES, INSERT, UPDATE and DELETE")
+	}
+	d, err := h.description(b)
+	if err != nil {
+		return nil, nil, err
+	}
+	command, source := h.explain(b.(S))
+	out := &explanation{Statement: command}
+	if d.Target != nil {
+		out.Table = cluster.DisplayName(d.Target.Schema, d.Target.Name)
+	}
+	return out, source, nil
+}

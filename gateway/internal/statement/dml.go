@@ -1,0 +1,55 @@
+package statement
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/dml"
+	"skein/planner"
+	"skein/sql/bind"
+)
+
+func init() {
+	register(handler[*bind.Insert]{
+		kind:     "insert",
+		describe: func(b *bind.Insert) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
+		explain:  func(b *bind.Insert) (string, planner.Node) { return "INSERT", b.Source },
+		update:   func(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) { return e.dml.Insert(ctx, r) },
+	})
+	register(handler[*bind.Update]{
+		kind:     "update",
+		describe: func(b *bind.Update) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
+		explain:  func(b *bind.Update) (string, planner.Node) { return "UPDATE", b.Source },
+		update:   func(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) { return e.dml.Update(ctx, r) },
+	})
+	register(handler[*bind.Delete]{
+		kind:     "delete",
+		describe: func(b *bind.Delete) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
+		explain:  func(b *bind.Delete) (string, planner.Node) { return "DELETE", b.Source },
+		update:   func(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) { return e.dml.Delete(ctx, r) },
+	})
+}
+
+// describeDML describes a statement that changes the rows of a table. Returning
+// may be nil.
+func describeDML(target *catalog.Table, returning *bind.Returning) compiler.Description {
+	d := compiler.Description{Target: target, Cacheable: true}
+	if returning != nil {
+		d.Result = returning.Schema
+		d.Origins = func() []planner.Origin { return returningOrigins(returning, target) }
+	}
+	return d
+}
+
+// returningOrigins are those of a RETURNING clause, whose first columns are the
+// table's; what stands behind them belongs to other tables of the statement.
+func returningOrigins(r *bind.Returning, t *catalog.Table) []planner.Origin {
+	from := make([]planner.Origin, len(r.Exprs))
+	for i, e := range r.Exprs {
+		if c, ok := e.(*planner.Column); ok && c.Index < len(t.Columns) {
+			from[i] = planner.Origin{Table: t, Column: c.Index}
+		}
+	}
+	return from
+}

@@ -1,0 +1,92 @@
+package statement
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"skein/gateway/auth"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/dml"
+	"skein/gateway/internal/procedure"
+	"skein/gateway/internal/sessionctx"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// Config holds the dependencies of an Executor.
+type Config struct {
+	Cluster     *cluster.Client          // reaches the workers and the meta group
+	Sessions    *sessionctx.Manager      // finds the session of a call
+	Compiler    *compiler.Compiler       // plans queries and resolves table names
+	Coordinator *coordinator.Coordinator // runs queries
+	Registry    *coordinator.Registry    // lists the running statements
+	DDL         *ddl.Executor            // changes table definitions
+	DML         *dml.Executor            // changes rows
+	Procedures  *procedure.Executor      // runs CALL
+	Auth        *auth.Authenticator      // hashes passwords
+	Metrics     Metrics                  // counts statements and rows
+	SlowAfter   time.Duration            // from which a statement is logged as slow; 0 is never
+	Logger      *slog.Logger             // must not be nil
+}
+
+// Executor runs compiled statements through the dispatch table. It is safe for
+// concurrent use.
+type Executor struct {
+	cluster     *cluster.Client
+	sessions    *sessionctx.Manager
+	compiler    *compiler.Compiler
+	coordinator *coordinator.Coordinator
+	queries     *coordinator.Registry
+	ddl         *ddl.Executor
+	dml         *dml.Executor
+	procedures  *procedure.Executor
+	auth        *auth.Authenticator
+	metrics     Metrics
+	slowAfter   time.Duration
+	log         *slog.Logger
+}
+
+// New returns an Executor.
+func New(cfg Config) *Executor {
+	return &Executor{
+		cluster:     cfg.Cluster,
+		sessions:    cfg.Sessions,
+		compiler:    cfg.Compiler,
+		coordinator: cfg.Coordinator,
+		queries:     cfg.Registry,
+		ddl:         cfg.DDL,
+		dml:         cfg.DML,
+		procedures:  cfg.Procedures,
+		auth:        cfg.Auth,
+		metrics:     cfg.Metrics,
+		slowAfter:   cfg.SlowAfter,
+		log:         cfg.Logger,
+	}
+}
+
+// Update runs a statement for its effect, under Track. It refuses queries.
+func (e *Executor) Update(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal) (dml.Result, error) {
+	h, err := handlerOf(st.Bound.Statement)
+	if err != nil {
+		return dml.Result{}, err
+	}
+	var done dml.Result
+	id := cluster.NewID()
+	err = e.Track(ctx, id, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context) (err error) {
+		done, err = h.runUpdate(ctx, e, dml.Request{ID: id, Statement: st, Sets: st.ParameterSets(args)})
+		return err
+	})
+	return done, err
+}
+
+// requireSuperuser fails with SQLSTATE 42501 unless the caller is a superuser.
+func (e *Executor) requireSuperuser(ctx context.Context, what string) error {
+	if who := e.cluster.Caller(ctx); !who.Superuser {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "user %q may not %s", who.User, what).WithHint("A superuser may.")
+	}
+	return nil
+}

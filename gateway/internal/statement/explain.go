@@ -1,0 +1,241 @@
+package statement
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/dml"
+	"skein/planner"
+	"skein/sql/bind"
+)
+
+func init() {
+	register(handler[*bind.Explain]{kind: "query", describe: describeExplain, plan: planExplain})
+}
+
+// describeExplain gives EXPLAIN ANALYZE the target of the statement that it runs.
+func describeExplain(b *bind.Explain) (compiler.Description, error) {
+	if !b.Analyze {
+		return compiler.Description{Result: planSchema}, nil
+	}
+	inner, err := Describe(b.Statement)
+	return compiler.Description{Result: planSchema, Target: inner.Target}, err
+}
+
+// planExplain draws a plan at once. EXPLAIN ANALYZE waits until its result is fetched.
+func planExplain(ctx context.Context, e *Executor, q *Query, _ *bind.Explain, set []*planner.Literal) error {
+	bound, err := q.stmt.Substitute(set)
+	if err != nil {
+		return err
+	}
+	stmt := bound.(*bind.Explain)
+	if stmt.Analyze {
+		q.analyze = append(q.analyze, stmt)
+		return nil
+	}
+	lines, err := explainPlan(ctx, e, stmt)
+	q.lines = append(q.lines, lines...)
+	return err
+}
+
+// explanation is what EXPLAIN shows. Its fields are those of the JSON form; the
+// text form has the same.
+type explanation struct {
+	Statement     string           `json:"statement"`
+	Table         string           `json:"table,omitempty"` // that is changed
+	QueryID       string           `json:"query_id,omitempty"`
+	Plans         []*explainedPlan `json:"plans"`
+	MorePlans     int              `json:"plans_left_out,omitempty"`
+	Changed       *int64           `json:"rows_changed,omitempty"`
+	PlanningTime  *float64         `json:"planning_time_ms,omitempty"`
+	ExecutionTime *float64         `json:"execution_time_ms,omitempty"`
+}
+
+// explainedPlan is one query of the statement.
+type explainedPlan struct {
+	Lite []string `json:"lite_ir"`
+	*planner.Explained
+	Detail []string `json:"fragment_plans,omitempty"` // with VERBOSE
+	Silent []string `json:"workers_without_report,omitempty"`
+	Rows   *uint64  `json:"rows,omitempty"`
+}
+
+// explainPlan plans a statement and draws the plan.
+func explainPlan(ctx context.Context, e *Executor, stmt *bind.Explain) ([]string, error) {
+	out, node, err := explained(stmt)
+	if err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	root, err := e.compiler.Optimize(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	plan, worker, err := e.coordinator.Explain(ctx, root)
+	if err != nil {
+		return nil, err
+	}
+	out.PlanningTime = millis(time.Since(began))
+	out.Plans = []*explainedPlan{drawPlan(stmt, root, plan, planner.ExplainOptions{Costs: stmt.Costs, Worker: worker})}
+	return out.lines(stmt)
+}
+
+// explained starts an explanation and finds the plan of the statement.
+func explained(stmt *bind.Explain) (*explanation, planner.Node, error) {
+	h, err := handlerOf(stmt.Statement)
+	if err != nil {
+		return nil, nil, err
+	}
+	return h.explanation(stmt.Statement)
+}
+
+// explainAnalyze runs a statement, throws its rows away and draws what it did. One
+// that changes rows changes them.
+func explainAnalyze(ctx context.Context, e *Executor, id, text string, stmt *bind.Explain) ([]string, error) {
+	out, node, err := explained(stmt)
+	if err != nil {
+		return nil, err
+	}
+	out.QueryID = id
+	a := &coordinator.Analysis{Timing: stmt.Timing}
+	began := time.Now()
+	var planning time.Duration
+	if out.Table == "" {
+		planning, err = analyzeQuery(ctx, e, id, node, a)
+		out.PlanningTime = millis(planning)
+	} else {
+		err = analyzeChange(ctx, e, id, text, stmt, a, out)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range a.Queries {
+		out.Plans = append(out.Plans, drawRun(stmt, r))
+	}
+	out.MorePlans = a.Omitted
+	out.ExecutionTime = millis(time.Since(began) - planning)
+	return out.lines(stmt)
+}
+
+// analyzeQuery runs a query and returns how long planning it took.
+func analyzeQuery(ctx context.Context, e *Executor, id string, node planner.Node, a *coordinator.Analysis) (time.Duration, error) {
+	began := time.Now()
+	root, err := e.compiler.Optimize(ctx, node)
+	if err != nil {
+		return 0, err
+	}
+	drop := func(*columnar.Batch) error { return nil }
+	if err := e.coordinator.Run(ctx, id, &coordinator.Job{Root: root}, coordinator.Sink{Batch: drop, Analysis: a}); err != nil {
+		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
+	}
+	return a.Queries[0].Started.Sub(began), nil
+}
+
+// analyzeChange runs an INSERT, UPDATE or DELETE.
+func analyzeChange(ctx context.Context, e *Executor, id, text string, stmt *bind.Explain, a *coordinator.Analysis, out *explanation) error {
+	h, err := handlerOf(stmt.Statement)
+	if err != nil {
+		return err
+	}
+	d, err := h.description(stmt.Statement)
+	if err != nil {
+		return err
+	}
+	st := &compiler.Statement{Description: d, Text: text, Bound: &bind.Bound{Statement: stmt.Statement}}
+	done, err := h.runUpdate(ctx, e, dml.Request{ID: id, Statement: st, Sets: [][]*planner.Literal{nil}, Analysis: a})
+	if err != nil {
+		return err
+	}
+	done.Returning.Close()
+	out.Changed = &done.Rows
+	return nil
+}
+
+func drawPlan(stmt *bind.Explain, root planner.Node, plan *planner.Plan, o planner.ExplainOptions) *explainedPlan {
+	p := &explainedPlan{Lite: splitLines(planner.ExplainLite(root)), Explained: planner.ExplainStages(plan, o)}
+	if stmt.Verbose {
+		p.Detail = splitLines(planner.Explain(plan))
+	}
+	return p
+}
+
+func drawRun(stmt *bind.Explain, r *coordinator.QueryProfile) *explainedPlan {
+	p := drawPlan(stmt, r.Root, r.Plan, planner.ExplainOptions{
+		Costs: stmt.Costs, Verbose: stmt.Verbose, Timing: stmt.Timing, Measured: r.Stats,
+		Worker: func(id planner.FragmentID) string { return r.Addresses[id] },
+	})
+	slices.Sort(r.Unreported)
+	p.Silent, p.Rows = r.Unreported, &r.Rows
+	return p
+}
+
+// lines is the explanation as the lines of its result.
+func (x *explanation) lines(stmt *bind.Explain) ([]string, error) {
+	if !stmt.Summary {
+		x.PlanningTime, x.ExecutionTime = nil, nil
+	}
+	var b strings.Builder
+	if stmt.JSON {
+		to := json.NewEncoder(&b)
+		to.SetEscapeHTML(false)
+		to.SetIndent("", "  ")
+		if err := to.Encode(x); err != nil {
+			return nil, fmt.Errorf("writing an explanation: %w", err)
+		}
+		return []string{strings.TrimRight(b.String(), "\n")}, nil
+	}
+	if x.Table != "" {
+		fmt.Fprintf(&b, "%s on %s", x.Statement, x.Table)
+		if x.Changed != nil {
+			fmt.Fprintf(&b, " (actual rows=%d)", *x.Changed)
+		}
+		b.WriteByte('\n')
+	}
+	for _, p := range x.Plans {
+		p.text(&b)
+	}
+	if x.MorePlans > 0 {
+		fmt.Fprintf(&b, "%d more plans are not shown\n", x.MorePlans)
+	}
+	if x.PlanningTime != nil {
+		fmt.Fprintf(&b, "Planning Time: %.3f ms\n", *x.PlanningTime)
+	}
+	if x.ExecutionTime != nil {
+		fmt.Fprintf(&b, "Execution Time: %.3f ms\n", *x.ExecutionTime)
+	}
+	if x.QueryID != "" && stmt.Summary {
+		fmt.Fprintf(&b, "Query Id: %s\n", x.QueryID)
+	}
+	return splitLines(b.String()), nil
+}
+
+func (p *explainedPlan) text(b *strings.Builder) {
+	b.WriteString("lite IR\n  " + strings.Join(p.Lite, "\n  ") + "\n\n" + p.Text())
+	if len(p.Detail) > 0 {
+		b.WriteString("Fragments\n  " + strings.Join(p.Detail, "\n  ") + "\n")
+	}
+	if len(p.Silent) > 0 {
+		fmt.Fprintf(b, "No report came from %s\n", strings.Join(p.Silent, ", "))
+	}
+}
+
+func splitLines(text string) []string {
+	return strings.Split(strings.TrimRight(text, "\n"), "\n")
+}
+
+func millis(d time.Duration) *float64 {
+	ms := float64(d.Microseconds()) / 1000
+	return &ms
+}
+
+// planSchema is the result of EXPLAIN.
+var planSchema = arrow.NewSchema([]arrow.Field{{Name: "plan", Type: arrow.BinaryTypes.String}}, nil)

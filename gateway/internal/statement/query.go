@@ -1,0 +1,200 @@
+package statement
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"skein/columnar"
+	"skein/flightproto"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/dml"
+	"skein/gateway/session"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// Query is a planned statement whose result the client has yet to fetch.
+type Query struct {
+	// ID identifies the statement in listings and cancel requests.
+	ID string
+	// Text is the SQL text without passwords.
+	Text string
+	// Schema is the public schema of the result.
+	Schema *coordinator.ResultSchema
+	// jobs run one after the other: one for each set of parameters.
+	jobs []*coordinator.Job
+	// lines, instead of jobs, is the ready text result of an EXPLAIN.
+	lines []string
+	// analyze, instead of jobs, are run and described, one after the other.
+	analyze []*bind.Explain
+	// held, instead of jobs, are the rows of a RETURNING.
+	held *dml.RowBuffer
+	// ready, instead of jobs, are rows that are there already.
+	ready *columnar.Batch
+	// stmt and args are what jobs were planned from, for planning again.
+	stmt *compiler.Statement
+	args [][]*planner.Literal
+	// kept says that the endpoint was renewed: fetching does not use it up.
+	kept atomic.Bool
+}
+
+// ResultOf returns a query that streams the RETURNING rows of a committed
+// statement. The query takes ownership of the rows.
+func ResultOf(st *compiler.Statement, done dml.Result) *Query {
+	return &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchema(), held: done.Returning}
+}
+
+// Committed reports whether the query comes from ResultOf and has nothing left to run.
+func (q *Query) Committed() bool { return q.stmt == nil }
+
+// Retain marks the query as one that may be fetched more than once.
+func (q *Query) Retain() { q.kept.Store(true) }
+
+// Retained reports whether Retain was called.
+func (q *Query) Retained() bool { return q.kept.Load() }
+
+// Close frees the query's buffered rows. It may be called more than once.
+func (q *Query) Close() { q.held.Close() }
+
+// Plan plans a statement for each parameter set. The statement must have IsQuery
+// set.
+func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal) (*Query, error) {
+	h, err := handlerOf(st.Bound.Statement)
+	if err != nil {
+		return nil, err
+	}
+	q := &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchema(), stmt: st, args: args}
+	return q, e.compiler.Planning(ctx, q.ID, q.Text, func(ctx context.Context) error {
+		for _, set := range st.ParameterSets(args) {
+			if err := h.planQuery(ctx, e, q, set); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Stream runs a query, writes its result and adds the row count to *rows.
+func (e *Executor) Stream(ctx context.Context, q *Query, to flight.DataStreamWriter, rows *int64) error {
+	w := flightproto.NewStreamWriter(to, q.Schema.Stream, nil)
+	send := func(b *columnar.Batch) error {
+		*rows += int64(b.Rows())
+		e.metrics.RowsSent.Add(float64(b.Rows()))
+		return unsent(w.Write(b))
+	}
+	pass := func(m *flightproto.Message) error {
+		*rows += m.Rows
+		e.metrics.RowsSent.Add(float64(m.Rows))
+		return unsent(w.Forward(m))
+	}
+	lines := q.lines
+	for _, x := range q.analyze {
+		more, err := explainAnalyze(ctx, e, q.ID, q.Text, x)
+		if err != nil {
+			return err
+		}
+		lines = append(slices.Clip(lines), more...)
+	}
+	if lines != nil {
+		b, err := batchutil.FromStrings(lines)
+		if err != nil {
+			return err
+		}
+		if err := send(b); err != nil {
+			return err
+		}
+	}
+	if q.ready != nil {
+		if err := send(q.ready); err != nil {
+			return err
+		}
+	}
+	for _, b := range q.held.Batches() {
+		if err := send(b); err != nil {
+			return err
+		}
+	}
+	if err := e.runJobs(ctx, q, coordinator.Sink{Schema: q.Schema.Stream.Schema(), Batch: send, Message: pass}); err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// maxReplans bounds how often a query is planned anew for one execution.
+const maxReplans = 8
+
+// runJobs runs the plans of a query one after the other. When the first one
+// finds, before it has any rows, that a table was altered, all are planned anew.
+func (e *Executor) runJobs(ctx context.Context, q *Query, to coordinator.Sink) error {
+	replans, asked := 0, q.ID
+	begun := false
+	to = to.TrackOutput(&begun)
+	for i := 0; i < len(q.jobs); i++ {
+		id := q.ID
+		if len(q.jobs) > 1 {
+			id = fmt.Sprintf("%s-%d", q.ID, i+1)
+		}
+		err := e.coordinator.Run(ctx, id, q.jobs[i], to)
+		if err == nil {
+			continue
+		}
+		if begun || i > 0 || ctx.Err() != nil || q.stmt == nil || replans == maxReplans || !e.coordinator.NeedsRebind(err, q.jobs[i].Root) {
+			return e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(q.jobs[i].Root, nil)...)
+		}
+		stmt, err := e.compiler.Rebind(ctx, q.stmt, min(replans+1, 3), err)
+		if err != nil {
+			return err
+		}
+		again, err := e.Plan(ctx, stmt, q.args)
+		if err != nil {
+			return err
+		}
+		replans++
+		q = &Query{ID: fmt.Sprintf("%s-again%d", asked, replans), Text: q.Text, Schema: q.Schema, jobs: again.jobs, stmt: stmt, args: q.args}
+		i = -1
+	}
+	return nil
+}
+
+// unsent says why rows did not reach the client, if they did not.
+func unsent(err error) error {
+	if err == nil {
+		return nil
+	}
+	if code := status.Code(err); code == codes.Unavailable || code == codes.Canceled {
+		return sqlstate.New(sqlstate.QueryCanceled, "the client went away: %w", err)
+	}
+	return fmt.Errorf("sending rows to the client: %w", err)
+}
+
+// StartDirect starts a query whose rows the client fetches from the workers. It
+// returns one endpoint per tablet. It returns nil if the session has not asked
+// for direct endpoints or the query does not qualify.
+func (e *Executor) StartDirect(ctx context.Context, in *session.Session, q *Query) ([]*flight.FlightEndpoint, error) {
+	if in == nil || len(q.jobs) != 1 {
+		return nil, nil
+	}
+	settings := in.Settings()
+	if !settings.Direct {
+		return nil, nil
+	}
+	if ok, err := e.coordinator.PrepareDirect(ctx, q.jobs[0], q.Schema); !ok {
+		return nil, err
+	}
+	var endpoints []*flight.FlightEndpoint
+	var rows int64
+	err := e.Track(ctx, q.ID, "query", q.Text, &rows, func(ctx context.Context) error {
+		return e.runJobs(ctx, q, coordinator.DirectSink(q.Schema, settings.Timeout, &endpoints))
+	})
+	return endpoints, err
+}

@@ -1,0 +1,64 @@
+package statement
+
+import (
+	"context"
+	"slices"
+
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/system"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.CreateSchema]{kind: "ddl", exec: createSchema})
+	register(handler[*bind.DropSchema]{kind: "ddl", exec: dropSchemas})
+}
+
+// createSchema runs CREATE SCHEMA.
+func createSchema(ctx context.Context, e *Executor, b *bind.CreateSchema) error {
+	var reply consensus.TableReply
+	err := e.cluster.Meta(ctx, consensus.MetaCreateSchema, consensus.CreateSchema{RequestID: cluster.NewID(), Name: b.Name}, &reply)
+	if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateSchema {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return e.cluster.SyncCommitted(ctx, reply.Version)
+}
+
+// dropSchemas runs DROP SCHEMA.
+func dropSchemas(ctx context.Context, e *Executor, b *bind.DropSchema) error {
+	var names []string
+	for _, name := range b.Names {
+		snap := e.cluster.Current()
+		if !snap.Meta.HasSchema(name) { // it may be new
+			var err error
+			if snap, err = e.cluster.Fresh(ctx); err != nil {
+				return err
+			}
+		}
+		switch {
+		case snap.Meta.HasSchema(name) || slices.Contains(system.Schemas(), name):
+			names = append(names, name)
+		case !b.IfExists:
+			return sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name)
+		}
+	}
+	for _, name := range names {
+		var reply consensus.TableReply
+		err := e.cluster.Meta(ctx, consensus.MetaDropSchema, consensus.DropSchema{RequestID: cluster.NewID(), Name: name, Cascade: b.Cascade}, &reply)
+		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName { // somebody was quicker
+			continue
+		}
+		if err == nil {
+			err = e.cluster.SyncCommitted(ctx, reply.Version)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,30 @@
+package statement
+
+import (
+	"context"
+
+	"skein/gateway/internal/compiler"
+	"skein/planner"
+	"skein/sql/bind"
+)
+
+func init() {
+	register(handler[*bind.Query]{
+		kind: "query", describe: describeSelect, plan: planSelect,
+		explain: func(b *bind.Query) (string, planner.Node) { return "SELECT", b.Node },
+	})
+}
+
+func describeSelect(b *bind.Query) (compiler.Description, error) {
+	origins := func() []planner.Origin { return planner.Origins(b.Node) }
+	return compiler.Description{Result: b.Schema, Origins: origins, Cacheable: true}, nil
+}
+
+func planSelect(ctx context.Context, e *Executor, q *Query, b *bind.Query, set []*planner.Literal) error {
+	j, err := e.compiler.Plan(ctx, q.stmt, b, set)
+	if err != nil {
+		return err
+	}
+	q.jobs = append(q.jobs, j)
+	return nil
+}

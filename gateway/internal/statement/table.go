@@ -1,0 +1,151 @@
+package statement
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/compiler"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.CreateTable]{kind: "ddl", exec: createTable})
+	register(handler[*bind.AlterTable]{kind: "ddl", exec: alterTable})
+	register(handler[*bind.DropTable]{kind: "ddl", exec: dropTables})
+	register(handler[*bind.Truncate]{kind: "ddl", exec: truncateTables})
+}
+
+// CreateTable runs CREATE TABLE.
+func createTable(ctx context.Context, e *Executor, b *bind.CreateTable) error {
+	definition := *b.Table
+	tablets, err := tabletBounds(b)
+	if err != nil {
+		return err
+	}
+	definition.Tablets = tablets
+	definition.Replicas = b.Replicas
+	owner, err := e.sessions.AssignOwner(ctx, &definition, b.Temporary)
+	if err != nil {
+		return err
+	}
+	_, err = e.ddl.CreateTable(ctx, &definition, false)
+	if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
+		return nil
+	}
+	if err == nil {
+		err = e.sessions.CheckOwner(owner)
+	}
+	return err
+}
+
+// tabletBounds cuts a new table into tablets.
+func tabletBounds(b *bind.CreateTable) ([]catalog.Tablet, error) {
+	tablets := make([]catalog.Tablet, max(1, b.Tablets))
+	switch b.Table.Partitioning.Kind {
+	case catalog.Hash, catalog.Tenant:
+		ranges, err := catalog.BucketRanges(b.Buckets, len(tablets))
+		if err != nil {
+			return nil, err
+		}
+		for i, r := range ranges {
+			tablets[i].BucketLow, tablets[i].BucketHigh = r.Low, r.High
+		}
+	case catalog.Range, catalog.TimeRange:
+		column := b.Table.Columns[b.Table.Partitioning.Columns[0]]
+		for i, split := range b.Splits {
+			key, err := catalog.AppendKeyValue(nil, column.Type, split.Value)
+			if err != nil {
+				return nil, err
+			}
+			tablets[i].KeyHigh, tablets[i+1].KeyLow = key, key
+		}
+	}
+	return tablets, nil
+}
+
+// alterTable runs ALTER TABLE: one step of the meta group. Rows are not
+// touched; workers give old ones the default of a new column when they read
+// them. SET (replicas) also waits for the workers to add or remove replicas.
+func alterTable(ctx context.Context, e *Executor, b *bind.AlterTable) error {
+	in, err := e.sessions.Scope(ctx)
+	if err != nil {
+		return err
+	}
+	t, err := e.compiler.LookupTarget(ctx, in, b.Name.Schema, b.Name.Name)
+	if err != nil {
+		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+			return nil
+		}
+		return err
+	}
+	var actions []consensus.AlterAction
+	for _, a := range b.Actions {
+		kind, err := alterKind(a.Kind)
+		if err != nil {
+			return err
+		}
+		actions = append(actions, consensus.AlterAction{
+			Kind: kind, Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas,
+		})
+	}
+	return e.ddl.AlterTable(ctx, t.ID, actions)
+}
+
+func alterKind(k bind.AlterKind) (consensus.AlterKind, error) {
+	switch k {
+	case bind.AddColumn:
+		return consensus.AlterAddColumn, nil
+	case bind.DropColumn:
+		return consensus.AlterDropColumn, nil
+	case bind.RenameColumn:
+		return consensus.AlterRenameColumn, nil
+	case bind.RenameTable:
+		return consensus.AlterRenameTable, nil
+	case bind.SetSchema:
+		return consensus.AlterSetSchema, nil
+	case bind.SetAutoSplit:
+		return consensus.AlterAutoSplit, nil
+	case bind.SetReplicas:
+		return consensus.AlterReplicas, nil
+	}
+	return "", sqlstate.New(sqlstate.InternalError, "no way to %s", k)
+}
+
+// dropTables runs DROP TABLE.
+func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
+	in, err := e.sessions.Scope(ctx)
+	if err != nil {
+		return err
+	}
+	var tables []*catalog.Table
+	for _, name := range b.Names {
+		t, err := e.compiler.LookupTarget(ctx, in, name.Schema, name.Name)
+		if err != nil {
+			if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+				continue
+			}
+			return err
+		}
+		tables = append(tables, t)
+	}
+	for _, t := range tables {
+		err := e.ddl.DropTable(ctx, t.ID)
+		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // somebody was quicker
+			if b.IfExists {
+				continue
+			}
+			return compiler.UndefinedTable(t.Schema, t.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// truncateTables runs TRUNCATE.
+func truncateTables(ctx context.Context, e *Executor, b *bind.Truncate) error {
+	return e.dml.Truncate(ctx, b.Tables)
+}

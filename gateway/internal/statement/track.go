@@ -1,0 +1,126 @@
+package statement
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+	"unicode/utf8"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"skein/gateway/internal/retry"
+	"skein/gateway/session"
+	"skein/sqlstate"
+)
+
+// Metrics are the collectors that an Executor updates.
+type Metrics struct {
+	Statements *prometheus.CounterVec   // finished statements, by kind and SQLSTATE
+	Duration   *prometheus.HistogramVec // seconds per statement, by kind
+	Slow       *prometheus.CounterVec   // slow statements, by kind
+	RowsSent   prometheus.Counter       // rows streamed to clients
+}
+
+// loggedText is how many bytes of a statement the log shows.
+const loggedText = 2000
+
+// Track runs f as a registered statement that can be listed, cancelled and timed
+// out. It then records metrics and logs the statement. The function f sets *rows
+// to the rows returned or changed.
+func (e *Executor) Track(ctx context.Context, id, kind, text string, rows *int64, f func(ctx context.Context) error) error {
+	began := time.Now()
+	in, err := e.sessions.Session(ctx)
+	if err == nil {
+		err = e.inSession(ctx, in, id, text, f)
+	}
+	e.ended(ctx, id, kind, text, *rows, time.Since(began), err)
+	if serverFault(err) {
+		return &failedStatement{id: id, err: err}
+	}
+	return err
+}
+
+// inSession runs f as one registered statement of a session, nil for none.
+func (e *Executor) inSession(ctx context.Context, in *session.Session, id, text string, f func(ctx context.Context) error) error {
+	settings := e.sessions.Defaults()
+	if in != nil {
+		settings = in.Settings()
+		defer e.sessions.Begin(in)()
+	}
+	ctx, end, err := e.queries.Start(ctx, id, e.cluster.Caller(ctx).User, text, settings)
+	if err != nil {
+		return err
+	}
+	defer end()
+	return retry.Cause(ctx, f(ctx))
+}
+
+// ended counts a statement and logs it: at level debug, one that took long as
+// a warning. The keys are what operators search for; they stay as they are.
+func (e *Executor) ended(ctx context.Context, id, kind, text string, rows int64, took time.Duration, err error) {
+	code := sqlstate.CodeOf(err)
+	if err == nil {
+		code = "00000"
+	}
+	e.metrics.Statements.WithLabelValues(kind, string(code)).Inc()
+	e.metrics.Duration.WithLabelValues(kind).Observe(took.Seconds())
+	level, message := slog.LevelDebug, "statement ended"
+	if limit := e.slowAfter; limit > 0 && took >= limit {
+		e.metrics.Slow.WithLabelValues(kind).Inc()
+		level, message = slog.LevelWarn, "slow statement"
+	}
+	if !e.log.Enabled(ctx, level) {
+		return
+	}
+	attrs := []slog.Attr{
+		slog.String("query_id", id), slog.String("kind", kind), slog.Float64("duration_seconds", took.Seconds()),
+		slog.Int64("rows", rows), slog.String("sqlstate", string(code)), slog.String("statement", clipped(text, loggedText)),
+	}
+	if err != nil {
+		attrs = append(attrs, slog.Any("err", err))
+	}
+	e.log.LogAttrs(ctx, level, message, attrs...)
+}
+
+// clipped cuts a text to at most limit bytes, between characters.
+func clipped(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	for limit > 0 && !utf8.RuneStart(text[limit]) {
+		limit--
+	}
+	return text[:limit] + "..."
+}
+
+// failedStatement remembers which statement failed, for the log.
+type failedStatement struct {
+	id  string
+	err error
+}
+
+func (e *failedStatement) Error() string { return e.err.Error() }
+func (e *failedStatement) Unwrap() error { return e.err }
+
+// serverFault reports whether an error is not the client's doing.
+func serverFault(err error) bool {
+	switch sqlstate.CodeOf(err) {
+	case sqlstate.InternalError, sqlstate.DataCorrupted, sqlstate.IOError, sqlstate.DiskFull:
+		return err != nil
+	}
+	return false
+}
+
+// LogFault logs an error if it is the server's fault. The entry names the
+// statement if the error comes from Track.
+func (e *Executor) LogFault(ctx context.Context, err error) {
+	if serverFault(err) {
+		attrs := []slog.Attr{slog.Any("err", err)}
+		var failed *failedStatement
+		if errors.As(err, &failed) {
+			attrs = append(attrs, slog.String("query_id", failed.id))
+		}
+		e.log.LogAttrs(ctx, slog.LevelError, "statement failed", attrs...)
+	}
+}

@@ -1,0 +1,119 @@
+package statement
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/auth"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.CreateUser]{kind: "ddl", superuser: "create users", describe: describeCreateUser, exec: createUser})
+	register(handler[*bind.AlterUser]{kind: "ddl", describe: describeAlterUser, exec: alterUser})
+	register(handler[*bind.DropUser]{kind: "ddl", superuser: "drop users", exec: dropUsers})
+}
+
+// describeCreateUser hides the password, which prints as stars.
+func describeCreateUser(b *bind.CreateUser) (d compiler.Description, err error) {
+	if b.Password != "" {
+		d.Redacted = fmt.Sprintf("CREATE USER %s PASSWORD %s", catalog.QuoteIdent(b.Name), b.Password)
+	}
+	return d, nil
+}
+
+// describeAlterUser hides the password, which prints as stars.
+func describeAlterUser(b *bind.AlterUser) (d compiler.Description, err error) {
+	if b.Password != nil {
+		name := "CURRENT_USER"
+		if b.Name != "" {
+			name = catalog.QuoteIdent(b.Name)
+		}
+		d.Redacted = fmt.Sprintf("ALTER USER %s PASSWORD %s", name, b.Password)
+	}
+	return d, nil
+}
+
+// createUser runs CREATE USER.
+func createUser(ctx context.Context, e *Executor, b *bind.CreateUser) error {
+	request := consensus.PutUser{RequestID: cluster.NewID(), Name: b.Name, Create: true, Superuser: &b.Superuser}
+	if b.Password != "" {
+		hash, err := passwordHash(ctx, e, b.Password)
+		if err != nil {
+			return err
+		}
+		request.PasswordHash = &hash
+	}
+	return e.cluster.Apply(ctx, consensus.MetaPutUser, request)
+}
+
+// alterUser runs ALTER USER. Everybody may change the own password.
+func alterUser(ctx context.Context, e *Executor, b *bind.AlterUser) error {
+	own := e.cluster.Caller(ctx).User
+	request := consensus.PutUser{RequestID: cluster.NewID(), Name: b.Name, Superuser: b.Superuser}
+	if request.Name == "" {
+		request.Name = own
+	}
+	if request.Name != own || b.Superuser != nil {
+		if err := e.requireSuperuser(ctx, "change users"); err != nil {
+			return err
+		}
+	}
+	if b.Password != nil {
+		hash, err := passwordHash(ctx, e, *b.Password)
+		if err != nil {
+			return err
+		}
+		request.PasswordHash = &hash
+	}
+	return e.cluster.Apply(ctx, consensus.MetaPutUser, request)
+}
+
+// dropUsers runs DROP USER.
+func dropUsers(ctx context.Context, e *Executor, b *bind.DropUser) error {
+	snap, err := e.cluster.Fresh(ctx)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, name := range b.Names {
+		_, exists := snap.Meta.User(name)
+		switch {
+		case name == e.cluster.Caller(ctx).User:
+			return sqlstate.New(sqlstate.ObjectInUse, "the current user cannot be dropped")
+		case exists:
+			names = append(names, name)
+		case !b.IfExists:
+			return sqlstate.New(sqlstate.UndefinedObject, "user %q does not exist", name)
+		}
+	}
+	for _, name := range names {
+		err := e.cluster.Apply(ctx, consensus.MetaDropUser, consensus.DropUser{RequestID: cluster.NewID(), Name: name})
+		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedObject { // somebody was quicker
+			continue
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// passwordHash is what is kept of a password, which may be a hash already; "" is
+// none.
+func passwordHash(ctx context.Context, e *Executor, password bind.Password) (string, error) {
+	text := string(password)
+	switch {
+	case text == "":
+		return "", nil
+	case strings.HasPrefix(text, auth.HashPrefix):
+		return text, auth.CheckHash(text)
+	}
+	return e.auth.HashPassword(ctx, text)
+}

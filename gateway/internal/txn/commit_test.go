@@ -1,0 +1,171 @@
+package txn
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/cluster/clustertest"
+	"skein/gateway/internal/gatewaytest"
+	"skein/gateway/internal/retry"
+	"skein/internal/testtier"
+	"skein/sqlstate"
+)
+
+// managerOf returns a manager over fake workers. The test waits for its aborts.
+func managerOf(t *testing.T, f *gatewaytest.Cluster) *Manager {
+	t.Helper()
+	m := New(Config{Cluster: clustertest.Connect(t, f, time.Now), Background: new(sync.WaitGroup), Logger: slog.New(slog.DiscardHandler)})
+	t.Cleanup(m.background.Wait)
+	return m
+}
+
+// A commit that was once sent and not answered may have happened, whatever those say
+// who are asked after that but cannot tell: to run its statement again could store
+// the rows twice.
+func TestUnansweredCommitsAreNotRepeated(t *testing.T) {
+	t.Parallel()
+	split := flightproto.WithReason(flightproto.TabletSplit, sqlstate.New(sqlstate.SerializationFailure, "the tablet was split"))
+	ahead := sqlstate.New(sqlstate.InternalError, "the coordinator's clock is far ahead")
+	aborted := flightproto.WithReason(flightproto.NoReason, sqlstate.New(sqlstate.UniqueViolation, "the key is taken"))
+	// As gRPC tells of streams that something between the two has ended.
+	reset := status.Error(codes.Internal, "stream terminated by RST_STREAM with error code: INTERNAL_ERROR")
+	cancelled := status.Error(codes.Canceled, "stream terminated by RST_STREAM with error code: CANCEL")
+	for name, c := range map[string]struct {
+		first, then error
+		want        sqlstate.Code // "" for none
+		again       bool
+	}{
+		"lost, then split":     {first: gatewaytest.ErrWorkerLost, then: split, want: sqlstate.UnknownTxnOutcome},
+		"always lost":          {first: gatewaytest.ErrWorkerLost, then: gatewaytest.ErrWorkerLost, want: sqlstate.UnknownTxnOutcome},
+		"split":                {first: split, then: split, want: sqlstate.SerializationFailure, again: true},
+		"lost, then not taken": {first: gatewaytest.ErrWorkerLost, then: ahead, want: sqlstate.UnknownTxnOutcome},
+		"lost, then refused":   {first: gatewaytest.ErrWorkerLost, then: aborted, want: sqlstate.UniqueViolation},
+		"lost, then committed": {first: gatewaytest.ErrWorkerLost},
+		"ahead":                {first: ahead, then: ahead, want: sqlstate.InternalError},
+		"refused":              {first: aborted, then: aborted, want: sqlstate.UniqueViolation},
+
+		"reset, then committed":     {first: reset},
+		"cancelled, then committed": {first: cancelled},
+		"reset, then refused":       {first: reset, then: aborted, want: sqlstate.UniqueViolation},
+		"reset, then not taken":     {first: reset, then: ahead, want: sqlstate.UnknownTxnOutcome},
+		"always reset":              {first: reset, then: reset, want: sqlstate.UnknownTxnOutcome},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if c.want == sqlstate.UnknownTxnOutcome && name != "lost, then split" {
+				testtier.Long(t) // it sits through every backoff
+			}
+			t.Parallel()
+			var commits, aborts atomic.Int32
+			t.Cleanup(func() { // when the gateway has closed, and done what it does in the background
+				want := int32(3) // once the primary has refused, all are to forget it
+				if c.want == "" || c.want == sqlstate.UnknownTxnOutcome {
+					want = 0
+				}
+				if n := aborts.Load(); n != want {
+					t.Errorf("%d participants were told to abort instead of %d", n, want)
+				}
+			})
+			f := gatewaytest.NewCluster(t, 2)
+			m := managerOf(t, f)
+			for _, w := range f.Workers {
+				w.OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
+					switch r.GetStep() {
+					case pb.TransactRequest_PREPARE:
+						return &pb.TransactResponse{Outcome: pb.TransactResponse_PREPARED}, nil
+					case pb.TransactRequest_ABORT:
+						aborts.Add(1)
+						return &pb.TransactResponse{Outcome: pb.TransactResponse_ABORTED}, nil
+					}
+					err := c.then
+					if commits.Add(1) == 1 {
+						err = c.first
+					}
+					return &pb.TransactResponse{Outcome: pb.TransactResponse_COMMITTED}, err
+				}
+			}
+			snap := m.cluster.Current()
+			w, err := m.Begin(snap.Meta.Tables[0])
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.rows = 1
+			for i := range w.parts {
+				w.parts[i] = &writePart{tablet: catalog.TabletID(i + 1), result: &pb.WriteResult{}, begun: true}
+			}
+			err = w.decide(t.Context(), w.parts)
+			if code := sqlstate.CodeOf(err); code != c.want || (err == nil) != (c.want == "") {
+				t.Errorf("after %d attempts: %v", commits.Load(), err)
+			}
+			if again := retry.CanRerun(err, false); again != c.again {
+				t.Errorf("a statement with error %v is run again: %v", err, again)
+			}
+		})
+	}
+}
+
+// A worker that hangs with a commit leaves time to ask another one.
+func TestHungCommitsAreAskedForElsewhere(t *testing.T) {
+	t.Parallel()
+	f := gatewaytest.NewCluster(t, 2)
+	m := managerOf(t, f)
+	var commits atomic.Int32
+	awake := make(chan struct{})
+	defer close(awake)
+	for _, w := range f.Workers {
+		w.OnTransact = func(*pb.TransactRequest) (*pb.TransactResponse, error) {
+			if commits.Add(1) == 1 {
+				<-awake
+			}
+			return &pb.TransactResponse{Outcome: pb.TransactResponse_COMMITTED}, nil
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	r, err := m.transact(ctx, m.cluster.Current(), &pb.TransactRequest{
+		Step: pb.TransactRequest_COMMIT, TransactionId: cluster.NewID(), TabletId: 1, CommitTimestamp: 1,
+	})
+	if err != nil || r.GetOutcome() != pb.TransactResponse_COMMITTED || commits.Load() != 2 {
+		t.Errorf("after %d attempts: %v, error %v", commits.Load(), r, err)
+	}
+}
+
+// Workers hear that a transaction's coordinator lives also after the step has ended
+// that they heard it in first.
+func TestLifeSignOutlivesItsStep(t *testing.T) {
+	t.Parallel()
+	f := gatewaytest.NewCluster(t, 1)
+	m := managerOf(t, f)
+	heard := make(chan struct{}, 16)
+	f.Workers[0].OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
+		if r.GetStep() == pb.TransactRequest_KEEP {
+			heard <- struct{}{}
+		}
+		return &pb.TransactResponse{}, nil
+	}
+	snap := m.cluster.Current()
+	w, err := m.Begin(snap.Meta.Tables[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	step, end := context.WithCancel(t.Context())
+	w.startHeartbeat(step)
+	end()
+	w.startHeartbeat(t.Context())
+	defer w.heartbeat.end()
+	select {
+	case <-heard:
+	case <-time.After(30 * heartbeatInterval):
+		t.Fatal("nobody is told that the coordinator lives")
+	}
+}

@@ -1,0 +1,151 @@
+package txn
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"golang.org/x/sync/errgroup"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/batchutil"
+	"skein/planner"
+)
+
+// inlineDeletes is how many rows to delete may go with a small write in one
+// message, over all its tablets.
+const inlineDeletes = 32 << 10
+
+// deletedSchema is what a stream of rows to delete holds.
+func deletedSchema() *arrow.Schema {
+	return arrow.NewSchema([]arrow.Field{{Name: planner.RowIDName, Type: catalog.BigInt}}, nil)
+}
+
+// part is the part of a tablet, by its place in the table's layout.
+func (w *Writer) part(ordinal int) *writePart {
+	if w.parts[ordinal] == nil {
+		w.parts[ordinal] = &writePart{tablet: w.table.Tablets[ordinal].ID}
+	}
+	return w.parts[ordinal]
+}
+
+// header describes a stream to one tablet.
+func (w *Writer) header(p *writePart, autoCommit bool) *pb.WriteHeader {
+	return &pb.WriteHeader{
+		TransactionId: w.txn, TableId: uint64(w.table.ID), TabletId: uint64(p.tablet),
+		MetadataVersion: max(w.table.Version, w.table.Layout), TableVersion: w.table.Version,
+		AutoCommit: autoCommit, OnConflict: w.OnConflict, Snapshot: w.Snapshot,
+	}
+}
+
+// Delete adds rows to delete: the tablet and the id of each, as the first two
+// columns of the batch. They are deleted before any row is inserted. Whoever
+// reads them reads at w.Snapshot.
+func (w *Writer) Delete(b *columnar.Batch) error {
+	tablets, err := b.Cols[0].Flatten()
+	if err != nil {
+		return err
+	}
+	ids, err := b.Cols[1].Flatten()
+	if err != nil {
+		return err
+	}
+	of, id := columnar.Values[int64](tablets), columnar.Values[int64](ids)
+	var last catalog.TabletID
+	var p *writePart
+	add := func(row int) error {
+		if tablet := catalog.TabletID(of[row]); p == nil || tablet != last {
+			ordinal := slices.IndexFunc(w.table.Tablets, func(t catalog.Tablet) bool { return t.ID == tablet })
+			if ordinal < 0 {
+				return tabletsChanged(w.table)
+			}
+			last, p = tablet, w.part(ordinal)
+		}
+		p.deletes.Add(uint64(id[row]))
+		w.deleted++
+		return nil
+	}
+	return batchutil.EachRow(b, add)
+}
+
+// settleDeletes counts the rows to delete and reports whether the whole write is
+// still small enough to go to each tablet in one message. If not, what was held
+// back is streamed, and the rows to delete by streams of their own.
+func (w *Writer) settleDeletes(ctx context.Context) (small bool, err error) {
+	w.deleted = 0
+	for _, p := range w.parts {
+		if p != nil {
+			w.deleted += int(p.deletes.GetCardinality())
+		}
+	}
+	if !w.streaming() && w.deleted <= inlineDeletes {
+		return true, nil
+	}
+	w.startHeartbeat(ctx) // beyond the streams
+	group, sending := errgroup.WithContext(ctx)
+	for _, p := range w.parts {
+		if p != nil && !p.deletes.IsEmpty() {
+			group.Go(func() error { return w.sendDeletes(sending, p) })
+		}
+	}
+	if err := group.Wait(); err != nil {
+		return false, err
+	}
+	for _, h := range w.held {
+		if err := w.send(ctx, h); err != nil {
+			return false, err
+		}
+	}
+	w.held, w.heldRows, w.heldBytes = nil, 0, 0
+	return false, nil
+}
+
+// sendDeletes stages the rows to delete in one tablet.
+func (w *Writer) sendDeletes(ctx context.Context, p *writePart) error {
+	list := &writePart{tablet: p.tablet}
+	header := w.header(list, false)
+	header.Deletes = true
+	if err := w.open(ctx, list, header); err != nil {
+		return err
+	}
+	for rows := p.deletes.Iterator(); rows.HasNext(); {
+		ids := make([]int64, 0, holdRows)
+		for len(ids) < holdRows && rows.HasNext() {
+			ids = append(ids, int64(rows.Next()))
+		}
+		v := &columnar.Vector{Type: catalog.BigInt, Len: len(ids), Data: columnar.Bytes(ids)}
+		if err := list.stream.Send(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: len(ids)}); err != nil {
+			w.cluster.Workers().ReportError(list.addr, err)
+			return fmt.Errorf("sending rows to delete from table %s to worker %s: %w", w.table.QualifiedName(), list.addr, err)
+		}
+	}
+	res, err := list.stream.Finish()
+	if err != nil {
+		w.cluster.Workers().ReportError(list.addr, err)
+		return fmt.Errorf("deleting from table %s on worker %s: %w", w.table.QualifiedName(), list.addr, err)
+	}
+	w.cluster.Observe(res.GetClock())
+	p.deletes.Clear()
+	p.addr, p.lists = list.addr, res.GetDeletes()
+	if p.result == nil {
+		p.result = &pb.WriteResult{} // a participant, with rows or without
+	}
+	return nil
+}
+
+// staged is how many lists of rows to delete a participant holds.
+func (p *writePart) staged() uint32 { return p.lists + p.result.GetDeletes() }
+
+// Stored returns the number of rows that a committed write inserted or replaced.
+func (w *Writer) Stored() int64 { return int64(w.changes.Inserted + w.changes.Replaced) }
+
+// count adds up what commits did.
+func (w *Writer) count(c *pb.Changes) {
+	w.changes.Inserted += c.GetInserted()
+	w.changes.Replaced += c.GetReplaced()
+	w.changes.Ignored += c.GetIgnored()
+	w.changes.Deleted += c.GetDeleted()
+}

@@ -1,0 +1,11 @@
+// Package txn coordinates write transactions.
+//
+// A Writer routes rows to tablets and streams them to a worker with a replica,
+// which stages them. A write to one tablet commits in one Raft entry. A write to
+// several tablets uses two-phase commit. The commit record on the first tablet,
+// the primary, decides the outcome.
+//
+// Every step is idempotent under the transaction id, so it can be repeated on
+// another replica. If the outcome cannot be determined, the error has SQLSTATE
+// 40003.
+package txn
