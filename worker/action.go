@@ -15,7 +15,7 @@ import (
 )
 
 // handler runs one kind of action: body and results are as on the wire.
-type handler func(s *Server, ctx context.Context, body []byte) (results [][]byte, err error)
+type handler func(ctx context.Context, body []byte) (results [][]byte, err error)
 
 // actionType describes an action to ListActions and runs it.
 type actionType struct {
@@ -25,28 +25,28 @@ type actionType struct {
 }
 
 // actionTypes are the actions of a worker.
-func actionTypes() []actionType {
+func (s *Server) actionTypes() []actionType {
 	return []actionType{
-		{flightproto.ActionStart, "Register fragments of a query", framed((*Server).start)},
-		{flightproto.ActionCancel, "End the fragments of a query", framed((*Server).cancelQuery)},
-		{flightproto.ActionRefill, "Let a fragment send more of its best rows", framed((*Server).refill)},
-		{flightproto.ActionKeys, "Tell a fragment which rows its consumer looks for", framed((*Server).keys)},
-		{flightproto.ActionRenew, "Keep a fragment that nobody reads yet for another while", framed((*Server).renew)},
-		{flightproto.ActionReport, "End a query that is measured and tell what its fragments did", framed((*Server).report)},
-		{flightproto.ActionTransact, "Prepare, commit, abort or resolve a transaction on one tablet", framed((*Server).transact)},
-		{flightproto.ActionMeta, "Run a command or read of the meta group", (*Server).metaAction},
-		{flightproto.ActionStatus, "Tell the state of the worker and its tablets, as JSON", (*Server).statusAction},
+		{flightproto.ActionStart, "Register fragments of a query", framed(s.auth, s.fragments.start)},
+		{flightproto.ActionCancel, "End the fragments of a query", framed(s.auth, s.fragments.cancelQuery)},
+		{flightproto.ActionRefill, "Let a fragment send more of its best rows", framed(s.auth, s.fragments.refill)},
+		{flightproto.ActionKeys, "Tell a fragment which rows its consumer looks for", framed(s.auth, s.fragments.keys)},
+		{flightproto.ActionRenew, "Keep a fragment that nobody reads yet for another while", framed(s.auth, s.fragments.renew)},
+		{flightproto.ActionReport, "End a query that is measured and tell what its fragments did", framed(s.auth, s.fragments.report)},
+		{flightproto.ActionTransact, "Prepare, commit, abort or resolve a transaction on one tablet", framed(s.auth, s.writes.transact)},
+		{flightproto.ActionMeta, "Run a command or read of the meta group", s.metaAction},
+		{flightproto.ActionStatus, "Tell the state of the worker and its tablets, as JSON", s.statusAction},
 	}
 }
 
 // framed adapts a method on messages to frames.
-func framed[Q, R any, PQ message[Q], PR message[R]](run func(*Server, context.Context, PQ) (PR, error)) handler {
-	return func(s *Server, ctx context.Context, body []byte) ([][]byte, error) {
+func framed[Q, R any, PQ message[Q], PR message[R]](auth *authorizer, run func(context.Context, PQ) (PR, error)) handler {
+	return func(ctx context.Context, body []byte) ([][]byte, error) {
 		request := PQ(new(Q))
-		if err := s.decode(ctx, body, request); err != nil {
+		if err := auth.decode(ctx, body, request); err != nil {
 			return nil, err
 		}
-		response, err := run(s, ctx, request)
+		response, err := run(ctx, request)
 		if err != nil {
 			return nil, err
 		}
@@ -63,7 +63,7 @@ type message[T any] interface {
 
 // ListActions lists the actions of a worker.
 func (s *Server) ListActions(_ *flight.Empty, stream flight.FlightService_ListActionsServer) error {
-	for _, a := range actionTypes() {
+	for _, a := range s.actions {
 		if err := stream.Send(&flight.ActionType{Type: a.name, Description: a.description}); err != nil {
 			return err
 		}
@@ -80,11 +80,11 @@ func (s *Server) DoAction(action *flight.Action, stream flight.FlightService_DoA
 	defer leave()
 	ctx, cancel := s.bound(stream.Context())
 	defer cancel()
-	for _, a := range actionTypes() {
+	for _, a := range s.actions {
 		if a.name != action.GetType() {
 			continue
 		}
-		results, err := a.run(s, ctx, action.GetBody())
+		results, err := a.run(ctx, action.GetBody())
 		if err != nil {
 			return flightproto.ToStatus(surfaced(ctx, err))
 		}
@@ -106,32 +106,6 @@ func surfaced(ctx context.Context, err error) error {
 	return edge(err)
 }
 
-func (s *Server) cancelQuery(ctx context.Context, request *pb.CancelRequest) (*pb.CancelResponse, error) {
-	if request.GetQueryId() == "" {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a cancel needs a query id")
-	}
-	claims, err := s.claims(ctx, request.GetQueryId(), request.GetAuthorization())
-	if err != nil {
-		return nil, err
-	}
-	if request.GetStatement() {
-		if mine, err := s.mayEnd(claims, request.GetQueryId()); err != nil || !mine {
-			return &pb.CancelResponse{}, err
-		}
-	}
-	reason := request.GetReason()
-	if reason == "" {
-		reason = "canceling statement due to user request"
-	}
-	cancel := s.registry.cancelQuery
-	if request.GetStatement() {
-		cancel = s.registry.cancelStatement
-	}
-	n := cancel(request.GetQueryId(), flightproto.WithReason(flightproto.Cancelled, sqlstate.New(sqlstate.QueryCanceled, "%s", reason)))
-	s.log.DebugContext(ctx, "query cancelled", "query_id", request.GetQueryId(), "fragments", n, "reason", reason)
-	return &pb.CancelResponse{Fragments: uint32(n)}, nil
-}
-
 // What gateways can be told is four times what tables take when no more are made: they grow,
 // and the metadata has more than tables.
 const _ = uint(flightproto.MaxMetaBytes - 4*consensus.MaxTableBytes)
@@ -139,7 +113,7 @@ const _ = uint(flightproto.MaxMetaBytes - 4*consensus.MaxTableBytes)
 // metaAction answers skein.meta.
 func (s *Server) metaAction(ctx context.Context, body []byte) ([][]byte, error) {
 	request := &pb.MetaRequest{}
-	if err := s.decode(ctx, body, request); err != nil {
+	if err := s.auth.decode(ctx, body, request); err != nil {
 		return nil, err
 	}
 	response, err := s.meta(ctx, request)
@@ -151,7 +125,7 @@ func (s *Server) metaAction(ctx context.Context, body []byte) ([][]byte, error) 
 
 // meta passes a command or read on to the meta group.
 func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaResponse, error) {
-	if err := s.authorizeMeta(ctx, request); err != nil {
+	if err := s.auth.authorizeMeta(ctx, request); err != nil {
 		return nil, err
 	}
 	if request.GetCommand() == consensus.MetaWatch {
@@ -177,7 +151,7 @@ func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaRes
 }
 
 func (s *Server) statusAction(ctx context.Context, body []byte) ([][]byte, error) {
-	if err := s.authorize(ctx, flightproto.SubjectStatus, body); err != nil {
+	if err := s.auth.authorize(ctx, flightproto.SubjectStatus, body); err != nil {
 		return nil, err
 	}
 	status, err := s.Status(ctx)

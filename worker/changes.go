@@ -8,11 +8,9 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/planner"
 	"skein/sql"
-	"skein/sqlstate"
 	"skein/storage"
 )
 
@@ -91,29 +89,6 @@ func changesOf(r storage.Result) *pb.Changes {
 		return nil
 	}
 	return &pb.Changes{Inserted: r.Inserted, Replaced: r.Replaced, Ignored: r.Ignored, Deleted: r.Deleted}
-}
-
-// current makes the local replica of a tablet know a version of its table, and
-// fails when it already knows a newer one.
-func (s *Server) current(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) error {
-	replica, err := s.replica(ctx, table, tablet)
-	if err != nil {
-		return err
-	}
-	switch known := replica.Table(); {
-	case known.Version > table.Version:
-		return staleTable(known, table.Version)
-	case known.Version < table.Version:
-		return replica.SetTable(table)
-	}
-	return nil
-}
-
-// staleTable refuses work that was planned for another version of a table.
-func staleTable(table *catalog.Table, planned uint64) error {
-	return flightproto.WithReason(flightproto.StaleMetadata, sqlstate.New(sqlstate.SerializationFailure,
-		"the statement was planned for version %d of table %s, which is at version %d", planned, table.QualifiedName(), table.Version).
-		WithHint("Run the statement again."))
 }
 
 // defaultsOf answers the values of columns in rows that are older than the

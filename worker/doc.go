@@ -8,6 +8,9 @@
 // import flightproto, exec, planner, consensus and storage and everything
 // below them. It must never know of SQL text, sessions or package gateway.
 //
+// Server only admits calls and passes them on. The fragmentService runs queries,
+// and the writeService stages and commits rows.
+//
 // # Life of a fragment
 //
 // skein.start registers fragments; each DoGet claims one output of one

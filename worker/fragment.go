@@ -20,22 +20,22 @@ import (
 )
 
 // env is what a fragment runs with.
-func (s *Server) env(f *fragment) *exec.Env {
+func (s *fragmentService) env(f *fragment) *exec.Env {
 	env := &exec.Env{
-		Tables:      &tableReader{server: s, query: f.query},
-		Exchanges:   &exchangeReader{server: s, fragment: f},
-		Parallelism: s.cfg.Parallelism,
+		Tables:      &tableReader{service: s, query: f.query},
+		Exchanges:   &exchangeReader{service: s, fragment: f},
+		Parallelism: s.cfg.parallelism,
 		Budget:      f.query.budget,
-		SpillDir:    s.cfg.SpillDir,
-		MaxSpill:    lowerLimit(f.plan.MaxSpill, s.cfg.SpillLimit),
-		Spilled:     &s.metrics.spilled,
+		SpillDir:    s.cfg.spillDir,
+		MaxSpill:    lowerLimit(f.plan.MaxSpill, s.cfg.spillLimit),
+		Spilled:     &s.spilled,
 	}
 	if f.query.measured {
 		f.profile = exec.NewProfile(f.query.timed)
 		env.Profile = f.profile
 	}
 	if f.keys != nil {
-		env.Keys = func(ctx context.Context) *exec.KeyUnion { return f.keys.wait(ctx, s.cfg.JoinKeyWait) }
+		env.Keys = func(ctx context.Context) *exec.KeyUnion { return f.keys.wait(ctx, s.cfg.joinKeyWait) }
 	}
 	return env.Shared()
 }
@@ -49,7 +49,7 @@ func lowerLimit(a, b uint64) uint64 {
 }
 
 // open builds a fragment's operators, which start pulling their inputs.
-func (s *Server) open(ctx context.Context, f *fragment, env *exec.Env) (exec.Operator, error) {
+func (s *fragmentService) open(ctx context.Context, f *fragment, env *exec.Env) (exec.Operator, error) {
 	op, err := exec.Build(ctx, f.plan.Operators, env)
 	if err != nil {
 		return nil, fmt.Errorf("building fragment %d of query %s: %w", f.plan.ID, f.query.id, err)
@@ -74,7 +74,7 @@ func matches(got *arrow.Schema, out *output) error {
 }
 
 // send passes a fragment's rows on until its end.
-func (s *Server) send(ctx context.Context, f *fragment, to *flightproto.BatchWriter) (err error) {
+func (s *fragmentService) send(ctx context.Context, f *fragment, to *flightproto.BatchWriter) (err error) {
 	began := time.Now()
 	op, err := s.open(ctx, f, s.env(f))
 	if err != nil {
@@ -126,7 +126,7 @@ func (s *shared) leave() {
 
 // runShared builds a fragment that fans out, and looks after the outputs that
 // nobody claims, in a goroutine of its own.
-func (s *Server) runShared(f *fragment) {
+func (s *fragmentService) runShared(f *fragment) {
 	defer s.registry.end(f)
 	began := time.Now()
 	fan, err := s.fanOut(f.query.ctx, f)
@@ -161,7 +161,7 @@ type fanout interface {
 }
 
 // fanOut divides or copies a fragment's rows.
-func (s *Server) fanOut(ctx context.Context, f *fragment) (fanout, error) {
+func (s *fragmentService) fanOut(ctx context.Context, f *fragment) (fanout, error) {
 	env := s.env(f)
 	op, err := s.open(ctx, f, env)
 	if err != nil {
@@ -193,7 +193,7 @@ func (o *output) slot() int {
 }
 
 // closeOutput gives one output up; the fragment's other consumers go on.
-func (s *Server) closeOutput(f *fragment, index int) {
+func (s *fragmentService) closeOutput(f *fragment, index int) {
 	defer f.shared.leave()
 	f.keys.leave(index)
 	if err := f.shared.outputs[f.outputs[index].slot()].Close(); err != nil {
@@ -202,7 +202,7 @@ func (s *Server) closeOutput(f *fragment, index int) {
 }
 
 // sendShared passes the rows of one output of a shared fragment on.
-func (s *Server) sendShared(ctx context.Context, out *output, to *flightproto.BatchWriter) error {
+func (s *fragmentService) sendShared(ctx context.Context, out *output, to *flightproto.BatchWriter) error {
 	f := out.fragment
 	select {
 	case <-f.shared.ready:
@@ -248,7 +248,7 @@ func drain[T any, B interface {
 // ended turns how a fragment stopped into the error its consumers see. A real
 // failure ends the query's other fragments here as well, so that nobody waits
 // for rows that nobody will use.
-func (s *Server) ended(ctx context.Context, f *fragment, err error) error {
+func (s *fragmentService) ended(ctx context.Context, f *fragment, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -277,7 +277,7 @@ func isCancellation(err error) bool {
 
 // exchangeReader pulls a fragment's inputs from their producers.
 type exchangeReader struct {
-	server   *Server
+	service  *fragmentService
 	fragment *fragment
 }
 
@@ -288,10 +288,10 @@ func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.Excha
 	if !ok {
 		return nil, sqlstate.New(sqlstate.InternalError, "fragment %d reads unknown exchange %d", r.fragment.plan.ID, source.Exchange)
 	}
-	if local, err := r.server.openLocal(r.fragment.query, end); local != nil || err != nil {
+	if local, err := r.service.openLocal(r.fragment.query, end); local != nil || err != nil {
 		return local, err
 	}
-	conn, err := r.server.pool.Conn(end.address)
+	conn, err := r.service.pool.Conn(end.address)
 	if err != nil {
 		return nil, err
 	}
@@ -306,5 +306,5 @@ func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.Excha
 	if err != nil || !end.exchange.AwaitsKeys {
 		return stream, err
 	}
-	return &awaitedStream{Stream: stream, server: r.server, query: r.fragment.query, exchange: end.exchange}, nil
+	return &awaitedStream{Stream: stream, service: r.service, query: r.fragment.query, exchange: end.exchange}, nil
 }

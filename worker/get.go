@@ -21,36 +21,41 @@ func (s *Server) DoGet(t *flight.Ticket, stream flight.FlightService_DoGetServer
 		return flightproto.ToStatus(err)
 	}
 	defer leave()
+	return flightproto.ToStatus(s.fragments.get(t, stream))
+}
+
+// get authorizes a ticket, claims its exchange and streams the rows.
+func (s *fragmentService) get(t *flight.Ticket, stream flight.FlightService_DoGetServer) (err error) {
 	ticket := &pb.Ticket{}
 	if err := flightproto.Decode(t.GetTicket(), ticket, flightproto.MaxTicketBytes); err != nil {
-		return flightproto.ToStatus(err)
+		return err
 	}
 	if ticket.GetStart() != nil { // whose envelope is for the same query
 		err = s.startRiding(stream, ticket)
 	} else {
-		err = s.authorizeTicket(stream.Context(), ticket)
+		err = s.auth.authorizeTicket(stream.Context(), ticket)
 	}
 	if err != nil {
-		return flightproto.ToStatus(err)
+		return err
 	}
 	out, start, err := s.registry.claim(ticket.GetQueryId(),
 		planner.FragmentID(ticket.GetFragment()), planner.ExchangeID(ticket.GetExchange()), ticket.GetTabletGeneration())
 	if err != nil {
-		return flightproto.ToStatus(err)
+		return err
 	}
-	return flightproto.ToStatus(s.stream(out, start, ticket, stream))
+	return s.stream(out, start, ticket, stream)
 }
 
 // startRiding registers the fragments that a ticket brings along. The answer to
 // a start, the clock, goes behind the rows.
-func (s *Server) startRiding(stream flight.FlightService_DoGetServer, ticket *pb.Ticket) error {
+func (s *fragmentService) startRiding(stream flight.FlightService_DoGetServer, ticket *pb.Ticket) error {
 	if got := ticket.GetStart().GetQueryId(); got != ticket.GetQueryId() {
 		return sqlstate.New(sqlstate.ProtocolViolation, "the ticket of query %s starts query %s", ticket.GetQueryId(), got)
 	}
 	if _, _, err := s.register(stream.Context(), ticket.GetStart()); err != nil {
 		return err
 	}
-	stream.SetTrailer(flightproto.ClockTrailer(s.cfg.Node.Clock().Now()))
+	stream.SetTrailer(flightproto.ClockTrailer(s.node.Clock().Now()))
 	return nil
 }
 
@@ -58,7 +63,7 @@ func (s *Server) startRiding(stream flight.FlightService_DoGetServer, ticket *pb
 // ends. Sending blocks while a consumer does not read, whatever happens to the
 // query, and only the end of the RPC unblocks it: so it is done by a goroutine
 // that the RPC need not wait for.
-func (s *Server) stream(out *output, start bool, ticket *pb.Ticket, stream flight.FlightService_DoGetServer) error {
+func (s *fragmentService) stream(out *output, start bool, ticket *pb.Ticket, stream flight.FlightService_DoGetServer) error {
 	f := out.fragment
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
@@ -82,7 +87,7 @@ func (s *Server) stream(out *output, start bool, ticket *pb.Ticket, stream fligh
 
 // deliver sends the rows of an output, with dictionaries and packed if the consumer
 // takes that and the rows move between workers.
-func (s *Server) deliver(ctx context.Context, out *output, ticket *pb.Ticket, stream flight.FlightService_DoGetServer) (err error) {
+func (s *fragmentService) deliver(ctx context.Context, out *output, ticket *pb.Ticket, stream flight.FlightService_DoGetServer) (err error) {
 	f := out.fragment
 	writer := flightproto.NewStreamWriter(stream, out.stream, nil)
 	if f.shared != nil {

@@ -108,11 +108,11 @@ func (g *keyGate) unlock() {
 }
 
 // keys answers skein.keys.
-func (s *Server) keys(ctx context.Context, request *pb.KeysRequest) (*pb.KeysResponse, error) {
+func (s *fragmentService) keys(ctx context.Context, request *pb.KeysRequest) (*pb.KeysResponse, error) {
 	if request.GetQueryId() == "" {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "keys need a query id")
 	}
-	if err := s.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
+	if err := s.auth.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
 		return nil, err
 	}
 	out, err := s.registry.awaiting(request.GetQueryId(), planner.FragmentID(request.GetFragment()), planner.ExchangeID(request.GetExchange()))
@@ -147,13 +147,13 @@ type awaitedLocal struct{ *localExchange }
 // Announce implements exec.KeyAwaiter.
 func (e awaitedLocal) Announce(_ context.Context, keys []exec.KeySet) {
 	f := e.out.fragment
-	e.server.announced(f.query, e.out.exchange, f.keys.announce(e.out.index, keys))
+	e.service.announced(f.query, e.out.exchange, f.keys.announce(e.out.index, keys))
 }
 
 // awaitedStream is an exchange from elsewhere whose producer waits for keys.
 type awaitedStream struct {
 	*flightproto.Stream
-	server   *Server
+	service  *fragmentService
 	query    *query
 	exchange *planner.Exchange
 	told     bool
@@ -172,13 +172,13 @@ func (e *awaitedStream) Close() error {
 // Announce implements exec.KeyAwaiter.
 func (e *awaitedStream) Announce(ctx context.Context, keys []exec.KeySet) {
 	e.told = true
-	ctx, cancel := context.WithTimeout(ctx, e.server.cfg.JoinKeyWait) // the producer has begun by then
+	ctx, cancel := context.WithTimeout(ctx, e.service.cfg.joinKeyWait) // the producer has begun by then
 	defer cancel()
-	e.server.announced(e.query, e.exchange, e.TellKeys(ctx, keys))
+	e.service.announced(e.query, e.exchange, e.TellKeys(ctx, keys))
 }
 
 // announced notes keys that did not reach the producer, which then goes on without.
-func (s *Server) announced(q *query, x *planner.Exchange, err error) {
+func (s *fragmentService) announced(q *query, x *planner.Exchange, err error) {
 	if err != nil {
 		s.log.Debug("telling keys failed", "query_id", q.id, "exchange", x.ID, "err", err)
 	}

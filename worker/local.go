@@ -17,15 +17,15 @@ import (
 // Other exchanges within a worker go through the transport: the goroutine that
 // sends is what lets a fragment without a queue of its own run ahead.
 type localExchange struct {
-	server *Server
-	out    *output
-	from   exec.Operator // nil before the first batch was asked for
-	closed bool
+	service *fragmentService
+	out     *output
+	from    exec.Operator // nil before the first batch was asked for
+	closed  bool
 }
 
 // openLocal claims an exchange of a fragment that fans out on this worker, and
 // sets the fragment running if nobody has. It returns nil for all others.
-func (s *Server) openLocal(q *query, end input) (exec.Operator, error) {
+func (s *fragmentService) openLocal(q *query, end input) (exec.Operator, error) {
 	if !s.registry.fansOutHere(q, end.exchange.Producer) {
 		return nil, nil
 	}
@@ -36,7 +36,7 @@ func (s *Server) openLocal(q *query, end input) (exec.Operator, error) {
 	if start {
 		s.tasks.Go(func() { s.runShared(out.fragment) })
 	}
-	local := &localExchange{server: s, out: out}
+	local := &localExchange{service: s, out: out}
 	if out.fragment.keys != nil {
 		return awaitedLocal{local}, nil
 	}
@@ -68,7 +68,7 @@ func (e *localExchange) Next(ctx context.Context) (*columnar.Batch, error) {
 		e.from = f.shared.outputs[e.out.slot()]
 	}
 	b, err := e.from.Next(ctx)
-	return b, e.server.ended(ctx, f, err)
+	return b, e.service.ended(ctx, f, err)
 }
 
 func (e *localExchange) Close() error {
@@ -76,13 +76,13 @@ func (e *localExchange) Close() error {
 		return nil
 	}
 	e.closed = true
-	e.server.leaveOutput(e.out)
+	e.service.leaveOutput(e.out)
 	return nil
 }
 
 // leaveOutput gives an output up as soon as it exists, which is once its
 // fragment is built.
-func (s *Server) leaveOutput(out *output) {
+func (s *fragmentService) leaveOutput(out *output) {
 	f := out.fragment
 	leave := func() {
 		if f.shared.err == nil {

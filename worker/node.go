@@ -9,7 +9,6 @@ import (
 	"skein/columnar"
 	"skein/consensus"
 	"skein/flightproto"
-	"skein/sqlstate"
 	"skein/storage"
 )
 
@@ -196,68 +195,6 @@ func edge(err error) error {
 		return consensus.SQLState(err)
 	}
 	return err
-}
-
-// damaged turns an error of reading a local replica's data, pinned by a snapshot,
-// into what the reader is told. Damage has the replica rebuilt, if there are
-// others, which then are what the reader should ask.
-func (s *Server) damaged(id catalog.TabletID, pinned Snapshot, err error) error {
-	if sqlstate.CodeOf(err) != sqlstate.DataCorrupted {
-		return err
-	}
-	if stopped := pinned.Err(); stopped != nil { // its data is being removed
-		return flightproto.WithReason(flightproto.Unavailable,
-			sqlstate.New(sqlstate.CannotConnectNow, "the replica of tablet %d was stopped while it was read: %w", id, stopped).
-				WithHint("Retry in a moment."))
-	}
-	if s.cfg.Node.ReportDamage(id, err) {
-		return flightproto.WithReason(flightproto.Unavailable, err)
-	}
-	return err
-}
-
-// replica returns the local replica of a tablet, waiting within bounds for one
-// that is being started: a table may be used as soon as it is created.
-func (s *Server) replica(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) (Tablet, error) {
-	if t, ok := s.cfg.Node.Tablet(tablet.ID); ok {
-		return t, nil
-	}
-	if !hosts(tablet, s.cfg.Node.ID()) {
-		return nil, s.moved(table, tablet)
-	}
-	if err := s.stopped(table, tablet); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.MetadataWait)
-	defer cancel()
-	poll := newPoll(time.Millisecond, 50*time.Millisecond)
-	for poll.wait(ctx) {
-		if t, ok := s.cfg.Node.Tablet(tablet.ID); ok {
-			return t, nil
-		}
-	}
-	if _, known := s.cfg.Node.Metadata().Table(table.ID); !known {
-		_, err := s.table(table.ID)
-		return nil, err
-	}
-	return nil, flightproto.WithReason(flightproto.Unavailable,
-		sqlstate.New(sqlstate.CannotConnectNow, "the replica of tablet %d of table %s on node %d is not running", tablet.ID, table.QualifiedName(), s.cfg.Node.ID()).
-			WithHint("Retry in a moment."))
-}
-
-// stopped is an error that says why when the local replica of a tablet has
-// stopped itself. It comes back when the process is restarted or the replica was
-// rebuilt, neither of which is worth a reader's wait.
-func (s *Server) stopped(table *catalog.Table, tablet *catalog.Tablet) error {
-	for _, status := range s.cfg.Node.Tablets() {
-		if status.Tablet == tablet.ID && status.Failure != "" {
-			return flightproto.WithReason(flightproto.Unavailable,
-				sqlstate.New(sqlstate.ConnectionFailure, "the replica of tablet %d of table %s on node %d has stopped: %s",
-					tablet.ID, table.QualifiedName(), s.cfg.Node.ID(), status.Failure).
-					WithHint("A replica of several is rebuilt when it is damaged. Else mend what the message names and restart the worker."))
-		}
-	}
-	return nil
 }
 
 // poll waits a little longer each time, for conditions that nobody announces.

@@ -27,12 +27,12 @@ type program struct {
 
 // find returns the program of a request that names one by its digest. What was
 // checked with other metadata than today's counts as unknown.
-func (p *plans) find(s *Server, request *pb.StartRequest) (*program, error) {
+func (p *plans) find(s *fragmentService, request *pb.StartRequest) (*program, error) {
 	digest, err := flightproto.DigestFrom(request.GetPlanDigest())
 	if err != nil {
 		return nil, err
 	}
-	version := s.cfg.Node.Metadata().Version
+	version := s.node.Metadata().Version
 	if known, ok := p.kept.Get(digest); ok && known.version == version {
 		return known, nil
 	}

@@ -25,7 +25,13 @@ func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error 
 		return flightproto.ToStatus(err)
 	}
 	defer leave()
-	p := &pulls{server: s, stream: stream, over: make(chan error, 1)}
+	return flightproto.ToStatus(s.fragments.servePulls(stream, s.closing))
+}
+
+// servePulls runs one pull session. When closing is closed, the session ends after
+// its current pull.
+func (s *fragmentService) servePulls(stream flight.FlightService_DoExchangeServer, closing <-chan struct{}) (err error) {
+	p := &pulls{service: s, stream: stream, over: make(chan error, 1)}
 	// Receiving and sending block until the RPC ends, so it is another goroutine
 	// that waits for what ends it.
 	p.idle = time.AfterFunc(flightproto.SessionIdle, p.expire)
@@ -33,12 +39,12 @@ func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error 
 	s.tasks.Go(p.run)
 	select {
 	case err = <-p.over:
-	case <-s.closing:
+	case <-closing:
 		p.shut()
 		err = <-p.over
 	}
 	p.abandon()
-	return flightproto.ToStatus(err)
+	return err
 }
 
 // errConsumerGone is the cause of the context of a query whose session has ended.
@@ -46,10 +52,10 @@ var errConsumerGone = fmt.Errorf("the consumer went away: %w", context.Canceled)
 
 // pulls is one session of a gateway.
 type pulls struct {
-	server *Server
-	stream flight.FlightService_DoExchangeServer
-	over   chan error // ends the session with the first error or nil sent
-	idle   *time.Timer
+	service *fragmentService
+	stream  flight.FlightService_DoExchangeServer
+	over    chan error // ends the session with the first error or nil sent
+	idle    *time.Timer
 
 	mu     sync.Mutex
 	busy   bool   // with a pull
@@ -85,7 +91,7 @@ func (p *pulls) abandon() {
 	defer p.mu.Unlock()
 	p.ended, p.gone = true, true
 	if p.active != nil {
-		p.server.registry.fail(p.active, errConsumerGone)
+		p.service.registry.fail(p.active, errConsumerGone)
 	}
 }
 
@@ -150,7 +156,7 @@ func (p *pulls) serve(raw []byte) error {
 	if err := flightproto.Decode(raw, ticket, flightproto.MaxTicketBytes); err != nil {
 		return err
 	}
-	out, err := p.server.startPull(p.stream.Context(), ticket)
+	out, err := p.service.startPull(p.stream.Context(), ticket)
 	if err != nil {
 		return flightproto.FailPull(p.stream, ticket.GetQueryId(), err)
 	}
@@ -164,6 +170,11 @@ func (s *Server) PullLocal(ctx context.Context, ticket *pb.Ticket, to flight.Dat
 		return 0, err
 	}
 	defer leave()
+	return s.fragments.pullLocal(ctx, ticket, to)
+}
+
+// pullLocal runs a ticket's query on the caller's goroutine.
+func (s *fragmentService) pullLocal(ctx context.Context, ticket *pb.Ticket, to flight.DataStreamWriter) (clock uint64, err error) {
 	out, err := s.startPull(ctx, ticket)
 	if err != nil {
 		return 0, err
@@ -179,11 +190,11 @@ func (s *Server) PullLocal(ctx context.Context, ticket *pb.Ticket, to flight.Dat
 	if errors.As(err, &lost) {
 		return 0, lost.err
 	}
-	return s.cfg.Node.Clock().Now(), s.ended(f.query.ctx, f, err)
+	return s.node.Clock().Now(), s.ended(f.query.ctx, f, err)
 }
 
 // startPull registers the query of a ticket and claims the exchange.
-func (s *Server) startPull(ctx context.Context, ticket *pb.Ticket) (*output, error) {
+func (s *fragmentService) startPull(ctx context.Context, ticket *pb.Ticket) (*output, error) {
 	if ticket.GetStart().GetQueryId() != ticket.GetQueryId() {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the pull of query %s starts query %q", ticket.GetQueryId(), ticket.GetStart().GetQueryId())
 	}
@@ -211,7 +222,7 @@ func (s *Server) startPull(ctx context.Context, ticket *pb.Ticket) (*output, err
 
 // rows answers with the rows of an output.
 func (p *pulls) rows(out *output) error {
-	s, f := p.server, out.fragment
+	s, f := p.service, out.fragment
 	defer s.registry.end(f)
 	if !p.work(f.query) {
 		return errConsumerGone
@@ -238,5 +249,5 @@ func (p *pulls) rows(out *output) error {
 		}
 	}
 	err = s.ended(f.query.ctx, f, err)
-	return sent(func() error { return writer.EndPull(f.query.id, s.cfg.Node.Clock().Now(), err) })
+	return sent(func() error { return writer.EndPull(f.query.id, s.node.Clock().Now(), err) })
 }

@@ -34,7 +34,7 @@ func (s *Server) DoPut(stream flight.FlightService_DoPutServer) error {
 	defer leave()
 	ctx, cancel := s.bound(stream.Context())
 	defer cancel()
-	result, err := s.receive(ctx, first, stream)
+	result, err := s.writes.receive(ctx, first, stream)
 	if err != nil {
 		return flightproto.ToStatus(surfaced(ctx, err))
 	}
@@ -47,17 +47,17 @@ func (s *Server) DoPut(stream flight.FlightService_DoPutServer) error {
 
 // receive reads the stream to its end and stages or commits its rows. If it
 // fails the transaction is aborted on this tablet.
-func (s *Server) receive(ctx context.Context, first *flight.FlightData, stream flight.DataStreamReader) (*pb.WriteResult, error) {
+func (s *writeService) receive(ctx context.Context, first *flight.FlightData, stream flight.DataStreamReader) (*pb.WriteResult, error) {
 	header, err := s.header(ctx, first)
 	if err != nil {
 		return nil, err
 	}
 	select {
-	case s.writes <- struct{}{}:
-		defer func() { <-s.writes }()
+	case s.streams <- struct{}{}:
+		defer func() { <-s.streams }()
 	default:
 		return nil, flightproto.WithReason(flightproto.Reservation,
-			sqlstate.New(sqlstate.TooManyRequests, "worker has %d writes open, which is its limit", s.cfg.MaxWrites).
+			sqlstate.New(sqlstate.TooManyRequests, "worker has %d writes open, which is its limit", s.cfg.maxWrites).
 				WithHint("Retry when others have finished."))
 	}
 	table, err := s.writable(ctx, header)
@@ -99,16 +99,16 @@ func (s *Server) receive(ctx context.Context, first *flight.FlightData, stream f
 
 // pendingShare is how many bytes a stream may gather for its next segment. One
 // stream gets an eighth of WriteBytes at most, and all streams together half.
-func (s *Server) pendingShare() int64 {
+func (s *writeService) pendingShare() int64 {
 	const least = 1 << 20
-	return max(s.cfg.WriteBytes/int64(max(2*len(s.writes), 8)), least)
+	return max(s.cfg.writeBytes/int64(max(2*len(s.streams), 8)), least)
 }
 
 // sentOnce reports whether the transaction started with Begin, which the tablet
 // records as a list of deletes. The gateway may send other writes again through
 // another worker, so their segments must end at the same rows on every worker.
 func (w *write) sentOnce() bool {
-	tablet, ok := w.server.cfg.Node.Tablet(w.tablet)
+	tablet, ok := w.service.node.Tablet(w.tablet)
 	return ok && len(w.header.GetDeletedRows()) == 0 && slices.ContainsFunc(tablet.Staged(), func(t storage.StagedTxn) bool {
 		return t.Txn == w.header.GetTransactionId() && t.Deletes > 0
 	})
@@ -123,7 +123,7 @@ type incoming struct {
 // read receives batches in a goroutine, so that a failure elsewhere need not
 // wait for a client that is slow to send; it ends with ctx or when the RPC,
 // whose stream it reads, returns.
-func (s *Server) read(ctx context.Context, from flight.DataStreamReader, schema *arrow.Schema) <-chan incoming {
+func (s *writeService) read(ctx context.Context, from flight.DataStreamReader, schema *arrow.Schema) <-chan incoming {
 	out := make(chan incoming)
 	s.tasks.Go(func() {
 		reader := flightproto.NewUploadReader(from, flightproto.PhysicalSchema(schema))
@@ -144,23 +144,23 @@ func (s *Server) read(ctx context.Context, from flight.DataStreamReader, schema 
 }
 
 // header reads the header of a write that is authorized.
-func (s *Server) header(ctx context.Context, first *flight.FlightData) (*pb.WriteHeader, error) {
+func (s *writeService) header(ctx context.Context, first *flight.FlightData) (*pb.WriteHeader, error) {
 	header := &pb.WriteHeader{}
-	if err := s.decode(ctx, first.GetFlightDescriptor().GetCmd(), header); err != nil {
+	if err := s.auth.decode(ctx, first.GetFlightDescriptor().GetCmd(), header); err != nil {
 		return nil, err
 	}
 	if header.GetTransactionId() == "" {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a write needs a transaction id")
 	}
-	return header, s.authorize(ctx, header.GetTransactionId(), header.GetAuthorization())
+	return header, s.auth.authorize(ctx, header.GetTransactionId(), header.GetAuthorization())
 }
 
 // writable finds the table of a header.
-func (s *Server) writable(ctx context.Context, header *pb.WriteHeader) (*catalog.Table, error) {
-	if err := s.awaitMetadata(ctx, header.GetMetadataVersion()); err != nil {
+func (s *writeService) writable(ctx context.Context, header *pb.WriteHeader) (*catalog.Table, error) {
+	if err := s.replicas.awaitMetadata(ctx, header.GetMetadataVersion()); err != nil {
 		return nil, err
 	}
-	table, err := s.table(catalog.TableID(header.GetTableId()))
+	table, err := s.replicas.table(catalog.TableID(header.GetTableId()))
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +171,7 @@ func (s *Server) writable(ctx context.Context, header *pb.WriteHeader) (*catalog
 	if v := header.GetTableVersion(); v != 0 && v != table.Version {
 		return nil, staleTable(table, v)
 	}
-	return table, s.current(ctx, table, tablet)
+	return table, s.replicas.current(ctx, table, tablet)
 }
 
 // replay is a stream whose first message was read before.

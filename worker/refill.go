@@ -34,7 +34,7 @@ func (f *fragment) portions() *planner.TopK {
 // sendPortions sends a portion of a top-k and, whenever the consumer asks for
 // it, another one. In between the fragment keeps its rows, within the budget of
 // its query, for as long as the consumer is connected.
-func (s *Server) sendPortions(ctx context.Context, f *fragment, op exec.Operator, top *planner.TopK, to *flightproto.BatchWriter) error {
+func (s *fragmentService) sendPortions(ctx context.Context, f *fragment, op exec.Operator, top *planner.TopK, to *flightproto.BatchWriter) error {
 	p, err := exec.NewPortions(op, top, f.query.budget)
 	if err != nil {
 		return err
@@ -63,8 +63,8 @@ func (s *Server) sendPortions(ctx context.Context, f *fragment, op exec.Operator
 
 // awaitRefill waits until a fragment is asked for more rows. Whoever cancels the
 // query, or goes, ends the wait, and so does the longest lease there is.
-func (s *Server) awaitRefill(ctx context.Context, f *fragment) (int64, error) {
-	lease := time.NewTimer(s.cfg.MaxLease)
+func (s *fragmentService) awaitRefill(ctx context.Context, f *fragment) (int64, error) {
+	lease := time.NewTimer(s.cfg.maxLease)
 	defer lease.Stop()
 	select {
 	case rows := <-f.refills:
@@ -78,11 +78,11 @@ func (s *Server) awaitRefill(ctx context.Context, f *fragment) (int64, error) {
 }
 
 // refill answers skein.refill.
-func (s *Server) refill(ctx context.Context, request *pb.RefillRequest) (*pb.RefillResponse, error) {
+func (s *fragmentService) refill(ctx context.Context, request *pb.RefillRequest) (*pb.RefillResponse, error) {
 	if request.GetQueryId() == "" || request.GetRows() == 0 || request.GetRows() > math.MaxInt64 {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a refill needs a query id and a number of rows")
 	}
-	if err := s.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
+	if err := s.auth.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
 		return nil, err
 	}
 	return &pb.RefillResponse{}, s.registry.refill(request.GetQueryId(), planner.FragmentID(request.GetFragment()),

@@ -10,15 +10,15 @@ import (
 )
 
 // renew answers skein.renew.
-func (s *Server) renew(ctx context.Context, request *pb.RenewRequest) (*pb.RenewResponse, error) {
+func (s *fragmentService) renew(ctx context.Context, request *pb.RenewRequest) (*pb.RenewResponse, error) {
 	if request.GetQueryId() == "" || request.GetLeaseMillis() == 0 {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a renewal needs a query id and a lease")
 	}
-	if err := s.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
+	if err := s.auth.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
 		return nil, err
 	}
-	lease := min(time.Duration(request.GetLeaseMillis())*time.Millisecond, s.cfg.MaxLease)
-	return &pb.RenewResponse{}, s.registry.renew(request.GetQueryId(), planner.FragmentID(request.GetFragment()), s.cfg.Now().Add(lease))
+	lease := min(time.Duration(request.GetLeaseMillis())*time.Millisecond, s.cfg.maxLease)
+	return &pb.RenewResponse{}, s.registry.renew(request.GetQueryId(), planner.FragmentID(request.GetFragment()), s.now().Add(lease))
 }
 
 // renew lets the lease of a query end no earlier than at a time, for a fragment

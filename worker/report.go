@@ -108,11 +108,11 @@ func (r *registry) sweepReports(now time.Time) {
 }
 
 // report answers skein.report.
-func (s *Server) report(ctx context.Context, request *pb.ReportRequest) (*pb.ReportResponse, error) {
+func (s *fragmentService) report(ctx context.Context, request *pb.ReportRequest) (*pb.ReportResponse, error) {
 	if request.GetQueryId() == "" {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a report needs a query id")
 	}
-	if err := s.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
+	if err := s.auth.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
 		return nil, err
 	}
 	if request.GetRunning() {
@@ -127,9 +127,9 @@ func (s *Server) report(ctx context.Context, request *pb.ReportRequest) (*pb.Rep
 }
 
 // measured is what a fragment, now closed, did since it began.
-func (s *Server) measured(f *fragment, began time.Time) *planner.FragmentStats {
+func (s *fragmentService) measured(f *fragment, began time.Time) *planner.FragmentStats {
 	return &planner.FragmentStats{
-		Fragment: f.plan.ID, Node: uint64(s.cfg.Node.ID()), Time: time.Since(began),
+		Fragment: f.plan.ID, Node: uint64(s.node.ID()), Time: time.Since(began),
 		Memory: f.profile.Memory(), Operators: f.profile.Operators(),
 	}
 }

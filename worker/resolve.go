@@ -20,9 +20,9 @@ import (
 // outcome never came, and rows that were staged and forgotten. It looks after
 // the tablets that this node leads.
 type resolver struct {
-	server *Server
-	asking singleflight.Group   // by tablet and transaction
-	seen   map[waiting]sighting // of the last round; only run uses it
+	service *writeService
+	asking  singleflight.Group   // by tablet and transaction
+	seen    map[waiting]sighting // of the last round; only run uses it
 
 	mu   sync.Mutex
 	kept map[string]time.Time // transactions whose coordinators have been heard of
@@ -38,9 +38,9 @@ const maxKept = 10_000
 func (r *resolver) keep(txn string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := r.server.cfg.Now()
+	now := r.service.now()
 	for known, heard := range r.kept {
-		if now.Sub(heard) >= max(r.server.cfg.ResolveAfter, r.server.cfg.StagedAlone) {
+		if now.Sub(heard) >= max(r.service.cfg.resolveAfter, r.service.cfg.stagedAlone) {
 			delete(r.kept, known)
 		}
 	}
@@ -64,7 +64,7 @@ func (r *resolver) lives(txn string, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	heard, ok := r.kept[txn]
-	return ok && r.server.cfg.Now().Sub(heard) < within
+	return ok && r.service.now().Sub(heard) < within
 }
 
 // waiting is an unfinished transaction on a tablet.
@@ -83,27 +83,27 @@ type sighting struct {
 // resolvePatience bounds one attempt to resolve one transaction.
 const resolvePatience = 10 * time.Second
 
-func newResolver(s *Server) *resolver {
-	return &resolver{server: s, seen: map[waiting]sighting{}, kept: map[string]time.Time{}}
+func newResolver(s *writeService) *resolver {
+	return &resolver{service: s, seen: map[waiting]sighting{}, kept: map[string]time.Time{}}
 }
 
 // run works until the server ends.
 func (r *resolver) run() {
-	tick := time.NewTicker(r.server.cfg.ResolveInterval)
+	tick := time.NewTicker(r.service.cfg.resolveInterval)
 	defer tick.Stop()
 	for {
 		select {
-		case <-r.server.ctx.Done():
+		case <-r.service.ctx.Done():
 			return
 		case <-tick.C:
-			r.round(r.server.ctx)
+			r.round(r.service.ctx)
 		}
 	}
 }
 
 // round looks at all tablets led here once.
 func (r *resolver) round(ctx context.Context) {
-	now := r.server.cfg.Now()
+	now := r.service.now()
 	r.mu.Lock()
 	for _, w := range r.renewed {
 		delete(r.seen, w)
@@ -111,23 +111,23 @@ func (r *resolver) round(ctx context.Context) {
 	r.renewed = nil
 	r.mu.Unlock()
 	seen := map[waiting]sighting{}
-	for _, status := range r.server.cfg.Node.Tablets() {
+	for _, status := range r.service.node.Tablets() {
 		id := status.Tablet
-		if leader, ok := r.server.cfg.Node.Leader(id); !ok || leader != r.server.cfg.Node.ID() {
+		if leader, ok := r.service.node.Leader(id); !ok || leader != r.service.node.ID() {
 			continue
 		}
-		tablet, ok := r.server.cfg.Node.Tablet(id)
+		tablet, ok := r.service.node.Tablet(id)
 		if !ok {
 			continue
 		}
 		for _, t := range tablet.InDoubt() {
-			if r.idle(seen, waiting{id, t.Txn, storage.Prepared}, 0, now) >= r.server.cfg.ResolveAfter {
+			if r.idle(seen, waiting{id, t.Txn, storage.Prepared}, 0, now) >= r.service.cfg.resolveAfter {
 				r.attempt(ctx, id, t)
 			}
 		}
 		for _, t := range tablet.Staged() {
-			idle, alone := r.idle(seen, waiting{id, t.Txn, storage.Staged}, t.Bytes, now), r.server.cfg.StagedAlone
-			if idle >= r.server.cfg.StagedIdle || idle >= alone && !r.lives(t.Txn, alone) {
+			idle, alone := r.idle(seen, waiting{id, t.Txn, storage.Staged}, t.Bytes, now), r.service.cfg.stagedAlone
+			if idle >= r.service.cfg.stagedIdle || idle >= alone && !r.lives(t.Txn, alone) {
 				r.drop(ctx, id, t.Txn)
 			}
 		}
@@ -152,8 +152,8 @@ func (r *resolver) attempt(ctx context.Context, tablet catalog.TabletID, t stora
 	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
 	defer cancel()
 	lives, err := r.resolve(ctx, tablet, t)
-	if err != nil && r.server.ctx.Err() == nil {
-		r.server.log.Warn("resolving a transaction failed, will retry", "txn", t.Txn, "tablet", tablet, "primary", t.Primary, "err", err)
+	if err != nil && r.service.ctx.Err() == nil {
+		r.service.log.Warn("resolving a transaction failed, will retry", "txn", t.Txn, "tablet", tablet, "primary", t.Primary, "err", err)
 	}
 	return lives
 }
@@ -163,12 +163,12 @@ func (r *resolver) attempt(ctx context.Context, tablet catalog.TabletID, t stora
 func (r *resolver) drop(ctx context.Context, tablet catalog.TabletID, txn string) {
 	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
 	defer cancel()
-	result, err := r.server.cfg.Node.Propose(ctx, tablet, storage.Resolve{Txn: txn})
+	result, err := r.service.node.Propose(ctx, tablet, storage.Resolve{Txn: txn})
 	switch {
 	case err != nil:
-		r.server.log.Warn("dropping forgotten rows failed, will retry", "txn", txn, "tablet", tablet, "err", err)
+		r.service.log.Warn("dropping forgotten rows failed, will retry", "txn", txn, "tablet", tablet, "err", err)
 	case result.Outcome == storage.Aborted:
-		r.server.log.Info("dropped forgotten rows", "txn", txn, "tablet", tablet)
+		r.service.log.Info("dropped forgotten rows", "txn", txn, "tablet", tablet)
 	}
 }
 
@@ -192,11 +192,11 @@ func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t stora
 		default:
 			return false, sqlstate.New(sqlstate.InternalError, "primary tablet %d answers %s for transaction %s", t.Primary, outcome, t.Txn)
 		}
-		result, err := r.server.cfg.Node.Propose(ctx, tablet, command)
+		result, err := r.service.node.Propose(ctx, tablet, command)
 		if err != nil {
 			return false, err
 		}
-		r.server.log.Info("resolved a transaction", "txn", t.Txn, "tablet", tablet, "outcome", result.Outcome)
+		r.service.log.Info("resolved a transaction", "txn", t.Txn, "tablet", tablet, "outcome", result.Outcome)
 		if result.Err != nil && result.Outcome != storage.Aborted {
 			return false, result.Err
 		}
@@ -208,18 +208,18 @@ func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t stora
 // ask gets the outcome from the primary, here or on another node.
 func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
 	// What took a tablet's place knows the outcomes of its transactions.
-	if now := r.server.cfg.Node.Metadata().Follow(t.Primary); len(now) > 0 {
+	if now := r.service.node.Metadata().Follow(t.Primary); len(now) > 0 {
 		t.Primary = now[0]
 	}
-	envelope, err := r.server.signed(t.Txn)
+	envelope, err := r.service.auth.signed(t.Txn)
 	if err != nil {
 		return 0, 0, err
 	}
 	request := &pb.TransactRequest{
 		Step: pb.TransactRequest_RESOLVE, TransactionId: t.Txn, TabletId: uint64(t.Primary), Authorization: envelope,
 	}
-	if _, ok := r.server.cfg.Node.Tablet(t.Primary); ok {
-		response, err := r.server.transact(ctx, request)
+	if _, ok := r.service.node.Tablet(t.Primary); ok {
+		response, err := r.service.transact(ctx, request)
 		return response.GetOutcome(), response.GetCommitTimestamp(), err
 	}
 	addresses := r.replicas(t.Primary)
@@ -230,7 +230,7 @@ func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactRespo
 	for _, address := range addresses {
 		response, err := r.askAt(ctx, address, request)
 		if err == nil {
-			return response.GetOutcome(), response.GetCommitTimestamp(), r.server.observe(response.GetClock())
+			return response.GetOutcome(), response.GetCommitTimestamp(), r.service.observe(response.GetClock())
 		}
 		errs = append(errs, err)
 	}
@@ -238,7 +238,7 @@ func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactRespo
 }
 
 func (r *resolver) askAt(ctx context.Context, address string, request *pb.TransactRequest) (*pb.TransactResponse, error) {
-	conn, err := r.server.pool.Conn(address)
+	conn, err := r.service.pool.Conn(address)
 	if err != nil {
 		return nil, err
 	}
@@ -247,7 +247,7 @@ func (r *resolver) askAt(ctx context.Context, address string, request *pb.Transa
 
 // replicas are the Flight addresses of the nodes that host a tablet.
 func (r *resolver) replicas(id catalog.TabletID) []string {
-	metadata := r.server.cfg.Node.Metadata()
+	metadata := r.service.node.Metadata()
 	tables := append([]*catalog.Table(nil), metadata.Tables...)
 	for _, hidden := range metadata.Hidden {
 		tables = append(tables, hidden.Table)
@@ -272,9 +272,9 @@ func (r *resolver) replicas(id catalog.TabletID) []string {
 // waited for as long as their coordinators live.
 func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtError, retry func() error) error {
 	started, hope := time.Now(), time.Now()
-	patience := min(r.server.cfg.ResolveAfter, r.server.cfg.ReadDoubtWait/4)
+	patience := min(r.service.cfg.resolveAfter, r.service.cfg.readDoubtWait/4)
 	poll := newPoll(500*time.Microsecond, 50*time.Millisecond)
-	for time.Since(hope) < r.server.cfg.ReadDoubtWait && poll.wait(ctx) {
+	for time.Since(hope) < r.service.cfg.readDoubtWait && poll.wait(ctx) {
 		if time.Since(started) >= patience {
 			for _, t := range doubt.Txns {
 				if r.attempt(ctx, doubt.Tablet, t) {
@@ -292,6 +292,6 @@ func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtErro
 	}
 	return flightproto.WithReason(flightproto.Unavailable,
 		sqlstate.New(sqlstate.ConnectionFailure, "tablet %d waits for the outcome of transaction %s", doubt.Tablet, doubt.Txns[0].Txn).
-			WithDetail("%d transactions are prepared and their coordinators have not answered within %v.", len(doubt.Txns), r.server.cfg.ReadDoubtWait).
+			WithDetail("%d transactions are prepared and their coordinators have not answered within %v.", len(doubt.Txns), r.service.cfg.readDoubtWait).
 			WithHint("Check that a majority of the workers is running."))
 }

@@ -21,8 +21,8 @@ import (
 
 // tableReader opens scans of local tablets for one query.
 type tableReader struct {
-	server *Server
-	query  *query
+	service *fragmentService
+	query   *query
 }
 
 // OpenScan pins the tablet at the query's snapshot, once per query, and opens
@@ -32,12 +32,12 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 	if !ok {
 		return nil, fmt.Errorf("scanning table %s: tablet %d is not its own", scan.Table.QualifiedName(), scan.Tablet)
 	}
-	pinned, err := r.server.pinFor(ctx, r.query, scan.Table, tablet)
+	pinned, err := r.service.pinFor(ctx, r.query, scan.Table, tablet)
 	if err != nil {
 		return nil, edge(err)
 	}
 	// A query of one snapshot may outlive its table's columns.
-	if err := r.server.current(ctx, scan.Table, tablet); err != nil {
+	if err := r.service.replicas.current(ctx, scan.Table, tablet); err != nil {
 		return nil, edge(err)
 	}
 	layout, skipping := layoutOf(scan), predicates(scan)
@@ -49,11 +49,11 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 		DefaultOf:   defaultsOf(ctx, scan.Table),
 	})
 	if err != nil {
-		err = r.server.damaged(scan.Tablet, pinned, err)
+		err = r.service.replicas.damaged(scan.Tablet, pinned, err)
 		return nil, fmt.Errorf("scanning tablet %d of table %s: %w", scan.Tablet, scan.Table.QualifiedName(), err)
 	}
 	// The columns were counted in the replica's version of the table.
-	if err := r.server.current(ctx, scan.Table, tablet); err != nil {
+	if err := r.service.replicas.current(ctx, scan.Table, tablet); err != nil {
 		return nil, edge(err)
 	}
 	r.query.scans.add(sources[0])
@@ -62,7 +62,7 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 	for i, source := range sources {
 		operators[i] = &scanOperator{
 			schema: schema, stored: source, source: layout.over(source), exact: exact,
-			failed: func(err error) error { return r.server.damaged(scan.Tablet, pinned, err) },
+			failed: func(err error) error { return r.service.replicas.damaged(scan.Tablet, pinned, err) },
 		}
 	}
 	return operators, nil
@@ -130,7 +130,7 @@ func scanSchema(scan *planner.TabletScan) *arrow.Schema {
 }
 
 // pinFor returns a query's snapshot of a tablet.
-func (s *Server) pinFor(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
+func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
 	return q.pins.get(tablet.ID, func() (Snapshot, error) { return s.pin(ctx, table, tablet, q.snapshot) })
 }
 
@@ -138,7 +138,7 @@ func (s *Server) pinFor(ctx context.Context, q *query, table *catalog.Table, tab
 // registered: by the time somebody pulls them, history may have moved on. They
 // are released with the query. What fails here is tried again, and reported, by
 // the scan.
-func (s *Server) pinEarly(q *query, fragments []*fragment) {
+func (s *fragmentService) pinEarly(q *query, fragments []*fragment) {
 	seen := map[catalog.TabletID]bool{}
 	for _, f := range fragments {
 		for _, op := range f.plan.Operators {
@@ -159,12 +159,12 @@ func (s *Server) pinEarly(q *query, fragments []*fragment) {
 
 // pin waits until the replica has applied all that was committed at or below the
 // timestamp and nothing can be committed there any more, and pins it.
-func (s *Server) pin(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64) (Snapshot, error) {
-	tablet, err := s.replica(ctx, table, descriptor)
+func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64) (Snapshot, error) {
+	tablet, err := s.replicas.replica(ctx, table, descriptor)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Node.ReadAt(ctx, descriptor.ID, timestamp); err != nil {
+	if err := s.node.ReadAt(ctx, descriptor.ID, timestamp); err != nil {
 		return nil, err
 	}
 	pinned, err := tablet.Snapshot(timestamp)
@@ -187,12 +187,12 @@ func (s *Server) pin(ctx context.Context, table *catalog.Table, descriptor *cata
 
 // awaitSeal waits, within bounds, until a tablet that is being split or merged can
 // be read again or others have taken its place.
-func (s *Server) awaitSeal(ctx context.Context, table *catalog.Table, id catalog.TabletID, read func() (Snapshot, error)) (Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.MetadataWait)
+func (s *fragmentService) awaitSeal(ctx context.Context, table *catalog.Table, id catalog.TabletID, read func() (Snapshot, error)) (Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.metadataWait)
 	defer cancel()
 	poll := newPoll(time.Millisecond, 20*time.Millisecond)
 	for poll.wait(ctx) {
-		if s.cfg.Node.Metadata().Replaced(id) {
+		if s.node.Metadata().Replaced(id) {
 			return nil, flightproto.TabletReplaced(table, id)
 		}
 		pinned, err := read()

@@ -11,7 +11,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 
 	"skein/exec"
@@ -108,17 +107,12 @@ func setDefault[T int | int64 | time.Duration](v *T, to T) {
 type Server struct {
 	flight.BaseFlightServer
 
-	cfg      Config
-	log      *slog.Logger
-	registry *registry
-	plans    *plans
-	budget   *exec.Budget
-	pool     *flightproto.Pool
-	encoders chan struct{}       // one token per segment being encoded
-	writes   chan struct{}       // one token per open write
-	memory   *semaphore.Weighted // bytes of all writes
-	resolver *resolver
-	metrics  metrics
+	cfg       Config
+	auth      *authorizer
+	fragments *fragmentService
+	writes    *writeService
+	actions   []actionType
+	pool      *flightproto.Pool
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelCauseFunc
@@ -140,27 +134,27 @@ func New(cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
 	ctx, cancel := context.WithCancelCause(context.Background())
 	s := &Server{
-		cfg:      cfg,
-		log:      cfg.Logger.With("component", "worker", "node", cfg.Node.ID()),
-		registry: newRegistry(cfg.MaxFragments, cfg.Now),
-		plans:    newPlans(cfg.MaxPlans, cfg.PlanBytes),
-		budget:   exec.NewBudget("node", cfg.MemoryBytes, cfg.ProcessMemory),
-		pool:     flightproto.NewPool(cfg.DialOptions...),
-		encoders: make(chan struct{}, cfg.EncodeWorkers),
-		writes:   make(chan struct{}, cfg.MaxWrites),
-		memory:   semaphore.NewWeighted(cfg.WriteBytes),
-		ctx:      ctx,
-		cancel:   cancel,
-		idle:     make(chan struct{}),
-		closing:  make(chan struct{}),
+		cfg:     cfg,
+		auth:    &authorizer{authority: cfg.Authority, node: cfg.Node, now: cfg.Now},
+		pool:    flightproto.NewPool(cfg.DialOptions...),
+		ctx:     ctx,
+		cancel:  cancel,
+		idle:    make(chan struct{}),
+		closing: make(chan struct{}),
 	}
-	if err := s.metrics.register(cfg.Registerer, s); err != nil {
+	env := serviceEnv{
+		node: cfg.Node, replicas: &localReplicas{node: cfg.Node, wait: cfg.MetadataWait}, auth: s.auth, pool: s.pool,
+		log: cfg.Logger.With("component", "worker", "node", cfg.Node.ID()), now: cfg.Now, ctx: ctx, tasks: &s.tasks,
+	}
+	s.writes = newWriteService(env, &cfg)
+	s.fragments = newFragmentService(env, &cfg, s.writes.resolver)
+	s.actions = s.actionTypes()
+	if err := registerMetrics(cfg.Registerer, s.fragments, s.writes); err != nil {
 		cancel(err)
 		return nil, err
 	}
-	s.resolver = newResolver(s)
-	s.tasks.Go(s.sweepLeases)
-	s.tasks.Go(s.resolver.run)
+	s.tasks.Go(s.fragments.sweepLeases)
+	s.tasks.Go(s.writes.resolver.run)
 	return s, nil
 }
 
@@ -220,9 +214,9 @@ func (s *Server) Drain(ctx context.Context) {
 	s.mu.Lock()
 	s.announceEnd()
 	s.mu.Unlock()
-	s.registry.shut(nil)
+	s.fragments.registry.shut(nil)
 	busy := func() bool {
-		_, fragments := s.registry.size()
+		_, fragments := s.fragments.registry.size()
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return fragments > 0 || s.calls > 0
@@ -248,39 +242,35 @@ func (s *Server) Close(ctx context.Context) error {
 		close(s.idle)
 	}
 	s.mu.Unlock()
-	s.registry.shut(nil)
+	s.fragments.registry.shut(nil)
 	var late error
 	select {
 	case <-s.idle:
 	case <-ctx.Done():
 		late = fmt.Errorf("draining the worker: %w", ctx.Err())
 	}
-	s.registry.shut(errShuttingDown())
+	s.fragments.registry.shut(errShuttingDown())
 	s.cancel(errShuttingDown())
 	<-s.idle
 	s.tasks.Wait()
 	return errors.Join(late, s.pool.Close())
 }
 
-// sweepLeases ends queries that were forgotten by whoever started them.
-func (s *Server) sweepLeases() {
-	tick := time.NewTicker(s.cfg.SweepInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-s.ctx.Done():
-			return
-		case <-tick.C:
-		}
-		for _, id := range s.registry.sweep() {
-			s.log.Warn("query swept, its lease ran out", "query_id", id)
-		}
-	}
+// serviceEnv holds the dependencies that the fragment and write services share.
+type serviceEnv struct {
+	node     Node
+	replicas *localReplicas
+	auth     *authorizer
+	pool     *flightproto.Pool // connections to other workers
+	log      *slog.Logger
+	now      func() time.Time
+	ctx      context.Context // ends when the server closes
+	tasks    *sync.WaitGroup // goroutines that Close waits for
 }
 
 // observe moves the clock past a timestamp seen in a request.
-func (s *Server) observe(timestamp uint64) error {
-	if err := s.cfg.Node.Clock().Observe(timestamp); err != nil {
+func (e *serviceEnv) observe(timestamp uint64) error {
+	if err := e.node.Clock().Observe(timestamp); err != nil {
 		return sqlstate.New(sqlstate.InternalError, "%w", err).WithHint("Synchronise the clocks of the cluster's machines.")
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"skein/catalog"
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -13,27 +12,27 @@ import (
 )
 
 // start registers the fragments of a request and pins what they will read.
-func (s *Server) start(ctx context.Context, request *pb.StartRequest) (*pb.StartResponse, error) {
+func (s *fragmentService) start(ctx context.Context, request *pb.StartRequest) (*pb.StartResponse, error) {
 	q, fragments, err := s.register(ctx, request)
 	if err != nil {
 		return nil, err
 	}
 	s.pinEarly(q, fragments)
-	return &pb.StartResponse{Clock: s.cfg.Node.Clock().Now()}, nil
+	return &pb.StartResponse{Clock: s.node.Clock().Now()}, nil
 }
 
 // register registers the fragments of a request.
-func (s *Server) register(ctx context.Context, request *pb.StartRequest) (*query, []*fragment, error) {
+func (s *fragmentService) register(ctx context.Context, request *pb.StartRequest) (*query, []*fragment, error) {
 	if request.GetQueryId() == "" || len(request.GetFragments()) == 0 && len(request.GetPlanDigest()) == 0 {
 		return nil, nil, sqlstate.New(sqlstate.ProtocolViolation, "a start needs a query id and fragments")
 	}
-	if err := s.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
+	if err := s.auth.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
 		return nil, nil, err
 	}
 	if err := s.observe(request.GetSnapshot()); err != nil {
 		return nil, nil, err
 	}
-	if err := s.awaitMetadata(ctx, request.GetMetadataVersion()); err != nil {
+	if err := s.replicas.awaitMetadata(ctx, request.GetMetadataVersion()); err != nil {
 		return nil, nil, err
 	}
 	fragments, err := s.fragments(request)
@@ -44,7 +43,7 @@ func (s *Server) register(ctx context.Context, request *pb.StartRequest) (*query
 		return nil, nil, err
 	}
 	q := s.newQuery(request)
-	registered, err := s.registry.add(q, fragments, s.cfg.Now().Add(s.lease(request)))
+	registered, err := s.registry.add(q, fragments, s.now().Add(s.lease(request)))
 	if err != nil || registered != q {
 		q.cancel(errQueryOver)
 	}
@@ -71,9 +70,9 @@ func checkAddedTablets(fragments []*fragment, planned uint64) error {
 	return nil
 }
 
-func (s *Server) newQuery(request *pb.StartRequest) *query {
+func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 	ctx, cancel := context.WithCancelCause(s.ctx)
-	limit := s.cfg.QueryMemoryBytes
+	limit := s.cfg.queryMemoryBytes
 	if asked := int64(request.GetMemoryBytes()); asked > 0 && asked < limit {
 		limit = asked
 	}
@@ -92,15 +91,15 @@ func (s *Server) newQuery(request *pb.StartRequest) *query {
 	}
 }
 
-func (s *Server) lease(request *pb.StartRequest) time.Duration {
+func (s *fragmentService) lease(request *pb.StartRequest) time.Duration {
 	if ms := request.GetLeaseMillis(); ms > 0 {
-		return min(time.Duration(ms)*time.Millisecond, s.cfg.MaxLease)
+		return min(time.Duration(ms)*time.Millisecond, s.cfg.maxLease)
 	}
-	return s.cfg.DefaultLease
+	return s.cfg.defaultLease
 }
 
 // fragments are those of a request, ready to be registered.
-func (s *Server) fragments(request *pb.StartRequest) ([]*fragment, error) {
+func (s *fragmentService) fragments(request *pb.StartRequest) ([]*fragment, error) {
 	if len(request.GetPlanDigest()) == 0 {
 		p, err := s.decodeProgram(request.GetFragments(), request.GetExchanges())
 		if err != nil {
@@ -120,7 +119,7 @@ func (s *Server) fragments(request *pb.StartRequest) ([]*fragment, error) {
 }
 
 // decodeProgram resolves tables and connects fragments with exchanges.
-func (s *Server) decodeProgram(list []*pb.Fragment, exchanges []*pb.Exchange) (*program, error) {
+func (s *fragmentService) decodeProgram(list []*pb.Fragment, exchanges []*pb.Exchange) (*program, error) {
 	ends, err := decodeExchanges(exchanges)
 	if err != nil {
 		return nil, err
@@ -163,8 +162,8 @@ func decodeExchanges(list []*pb.Exchange) (exchangeEnds, error) {
 }
 
 // decodeFragment resolves a fragment's tables and connects it to its exchanges.
-func (s *Server) decodeFragment(p *pb.Fragment, ends exchangeEnds) (*fragment, error) {
-	plan, err := flightproto.DecodeFragment(p, s.table)
+func (s *fragmentService) decodeFragment(p *pb.Fragment, ends exchangeEnds) (*fragment, error) {
+	plan, err := flightproto.DecodeFragment(p, s.replicas.table)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +188,7 @@ func (s *Server) decodeFragment(p *pb.Fragment, ends exchangeEnds) (*fragment, e
 	return f, nil
 }
 
-func (s *Server) connect(f *fragment, op planner.Operator, ends exchangeEnds) error {
+func (s *fragmentService) connect(f *fragment, op planner.Operator, ends exchangeEnds) error {
 	switch op := op.(type) {
 	case *planner.TabletScan:
 		return s.checkScan(f, op)
@@ -211,10 +210,10 @@ func (s *Server) connect(f *fragment, op planner.Operator, ends exchangeEnds) er
 
 // checkScan refuses plans made for tablets that are not here or have changed
 // since: one that moved away says so even if it has changed, too.
-func (s *Server) checkScan(f *fragment, scan *planner.TabletScan) error {
+func (s *fragmentService) checkScan(f *fragment, scan *planner.TabletScan) error {
 	tablet, _ := scan.Table.Tablet(scan.Tablet)
-	if !hosts(tablet, s.cfg.Node.ID()) {
-		return s.moved(scan.Table, tablet)
+	if !hosts(tablet, s.node.ID()) {
+		return s.replicas.moved(scan.Table, tablet)
 	}
 	if scan.Tablet == f.plan.Assignment.Tablet && f.generation != 0 && f.generation != tablet.Generation {
 		return flightproto.WithReason(flightproto.StaleMetadata,
@@ -223,23 +222,6 @@ func (s *Server) checkScan(f *fragment, scan *planner.TabletScan) error {
 				WithHint("Run the statement again."))
 	}
 	return nil
-}
-
-// moved is the error of work on a tablet whose replicas are on other nodes.
-func (s *Server) moved(table *catalog.Table, tablet *catalog.Tablet) error {
-	return flightproto.WithReason(flightproto.TabletMoved,
-		sqlstate.New(sqlstate.ConnectionFailure, "tablet %d of table %s has no replica on node %d",
-			tablet.ID, table.QualifiedName(), s.cfg.Node.ID()).
-			WithHint("Refresh the table's placement and retry."))
-}
-
-func hosts(tablet *catalog.Tablet, node catalog.NodeID) bool {
-	for _, replica := range tablet.Replicas {
-		if replica.Node == node {
-			return true
-		}
-	}
-	return false
 }
 
 // sinksAgree checks that the outputs of a fragment are one edge of the plan: all
@@ -270,30 +252,4 @@ func exchangesOf(outputs []*output) []*planner.Exchange {
 		exchanges[i] = o.exchange
 	}
 	return exchanges
-}
-
-// table resolves a table in the newest metadata this worker has applied.
-func (s *Server) table(id catalog.TableID) (*catalog.Table, error) {
-	table, ok := s.cfg.Node.Metadata().Table(id)
-	if !ok {
-		return nil, flightproto.WithReason(flightproto.StaleMetadata,
-			sqlstate.New(sqlstate.UndefinedTable, "table %d does not exist any more", id).WithHint("Run the statement again."))
-	}
-	return table, nil
-}
-
-// awaitMetadata waits, within bounds, until this worker knows the metadata that
-// a plan was made with.
-func (s *Server) awaitMetadata(ctx context.Context, version uint64) error {
-	if s.cfg.Node.Metadata().Version >= version {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.MetadataWait)
-	defer cancel()
-	if err := s.cfg.Node.WaitMetadata(ctx, version); err != nil {
-		return flightproto.WithReason(flightproto.Unavailable,
-			sqlstate.New(sqlstate.CannotConnectNow, "worker knows metadata version %d and waited in vain for version %d: %w",
-				s.cfg.Node.Metadata().Version, version, err))
-	}
-	return nil
 }

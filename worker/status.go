@@ -10,7 +10,7 @@ import (
 // Status describes the worker and its replicas as of now.
 func (s *Server) Status(ctx context.Context) (*flightproto.WorkerStatus, error) {
 	metadata := s.cfg.Node.Metadata()
-	queries, fragments := s.registry.size()
+	queries, fragments := s.fragments.registry.size()
 	status := &flightproto.WorkerStatus{
 		Node:            s.cfg.Node.ID(),
 		Version:         flightproto.Version,
@@ -18,8 +18,8 @@ func (s *Server) Status(ctx context.Context) (*flightproto.WorkerStatus, error) 
 		MetadataVersion: metadata.Version,
 		Fragments:       fragments,
 		Queries:         queries,
-		Writes:          len(s.writes),
-		MemoryBytes:     s.budget.Used(),
+		Writes:          s.writes.openStreams(),
+		MemoryBytes:     s.fragments.budget.Used(),
 		Tablets:         []flightproto.TabletStatus{},
 		Build:           s.cfg.Version,
 		Seen:            make(map[catalog.NodeID]int64, len(metadata.Seen)),

@@ -12,12 +12,12 @@ import (
 )
 
 // transact runs one step of a transaction on a tablet hosted here.
-func (s *Server) transact(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
-	if err := s.authorize(ctx, request.GetTransactionId(), request.GetAuthorization()); err != nil {
+func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
+	if err := s.auth.authorize(ctx, request.GetTransactionId(), request.GetAuthorization()); err != nil {
 		return nil, err
 	}
 	if s.undecided(request) {
-		return &pb.TransactResponse{Outcome: pb.TransactResponse_STAGED, Clock: s.cfg.Node.Clock().Now()}, nil
+		return &pb.TransactResponse{Outcome: pb.TransactResponse_STAGED, Clock: s.node.Clock().Now()}, nil
 	}
 	command, err := s.stepCommand(request)
 	if err != nil {
@@ -27,7 +27,7 @@ func (s *Server) transact(ctx context.Context, request *pb.TransactRequest) (*pb
 	if begin, ok := command.(storage.Begin); ok {
 		s.resolver.renew(tablet, begin.Txn)
 	}
-	result, err := s.cfg.Node.Propose(ctx, tablet, command)
+	result, err := s.node.Propose(ctx, tablet, command)
 	if err != nil {
 		return nil, unsettled(err)
 	}
@@ -50,7 +50,7 @@ func (s *Server) transact(ctx context.Context, request *pb.TransactRequest) (*pb
 	}
 	s.log.DebugContext(ctx, "transaction step", "txn", request.GetTransactionId(), "tablet", tablet, "step", request.GetStep(), "outcome", result.Outcome)
 	return &pb.TransactResponse{
-		Outcome: outcome, CommitTimestamp: result.Timestamp, Clock: s.cfg.Node.Clock().Now(),
+		Outcome: outcome, CommitTimestamp: result.Timestamp, Clock: s.node.Clock().Now(),
 		Changes: changesOf(result),
 	}, nil
 }
@@ -67,7 +67,7 @@ func unsettled(err error) error {
 
 // undecided reports whether a coordinator lives that has not decided yet: it says so
 // itself, or had done so lately when a participant asks, and no outcome is known here.
-func (s *Server) undecided(request *pb.TransactRequest) bool {
+func (s *writeService) undecided(request *pb.TransactRequest) bool {
 	switch txn := request.GetTransactionId(); request.GetStep() {
 	case pb.TransactRequest_KEEP:
 		if txn != "" {
@@ -75,10 +75,10 @@ func (s *Server) undecided(request *pb.TransactRequest) bool {
 		}
 		return txn != ""
 	case pb.TransactRequest_RESOLVE:
-		if !s.resolver.lives(txn, s.cfg.ResolveAfter) {
+		if !s.resolver.lives(txn, s.cfg.resolveAfter) {
 			return false
 		}
-		tablet, ok := s.cfg.Node.Tablet(catalog.TabletID(request.GetTabletId()))
+		tablet, ok := s.node.Tablet(catalog.TabletID(request.GetTabletId()))
 		return ok && !tablet.Finished(txn)
 	}
 	return false
@@ -86,8 +86,8 @@ func (s *Server) undecided(request *pb.TransactRequest) bool {
 
 // passFloor moves the clock past the floor that a transaction was prepared with,
 // which an earlier prepare through another worker may have set.
-func (s *Server) passFloor(id catalog.TabletID, txn string) error {
-	tablet, ok := s.cfg.Node.Tablet(id)
+func (s *writeService) passFloor(id catalog.TabletID, txn string) error {
+	tablet, ok := s.node.Tablet(id)
 	if !ok {
 		return nil // it was here a moment ago; a repeated prepare will find out
 	}
@@ -99,7 +99,7 @@ func (s *Server) passFloor(id catalog.TabletID, txn string) error {
 	return nil
 }
 
-func (s *Server) stepCommand(request *pb.TransactRequest) (storage.Command, error) {
+func (s *writeService) stepCommand(request *pb.TransactRequest) (storage.Command, error) {
 	txn := request.GetTransactionId()
 	if txn == "" {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a transaction step needs a transaction id")
@@ -115,7 +115,7 @@ func (s *Server) stepCommand(request *pb.TransactRequest) (storage.Command, erro
 		// at or above every response's clock.
 		return storage.Prepare{
 			Txn: txn, Segments: request.GetSegments(),
-			Primary: catalog.TabletID(request.GetPrimaryTabletId()), Floor: s.cfg.Node.Clock().Now(),
+			Primary: catalog.TabletID(request.GetPrimaryTabletId()), Floor: s.node.Clock().Now(),
 			Deletes: request.GetDeletes(),
 		}, nil
 	case pb.TransactRequest_COMMIT:

@@ -28,15 +28,15 @@ const (
 // group, so receiving, encoding and replication overlap. add and finish or fail
 // are called by one goroutine.
 type write struct {
-	server *Server
-	header *pb.WriteHeader
-	table  *catalog.Table
-	tablet catalog.TabletID
-	parent context.Context // of the stream
-	cancel context.CancelCauseFunc
-	group  *errgroup.Group
-	ctx    context.Context // of the group
-	slots  chan struct{}   // one token per Stage in flight
+	service *writeService
+	header  *pb.WriteHeader
+	table   *catalog.Table
+	tablet  catalog.TabletID
+	parent  context.Context // of the stream
+	cancel  context.CancelCauseFunc
+	group   *errgroup.Group
+	ctx     context.Context // of the group
+	slots   chan struct{}   // one token per Stage in flight
 
 	pending  []*columnar.Batch // of the next segment
 	rows     int               // in pending
@@ -47,13 +47,13 @@ type write struct {
 	deletes  deletions
 }
 
-func newWrite(ctx context.Context, cancel context.CancelCauseFunc, s *Server, header *pb.WriteHeader, table *catalog.Table) *write {
+func newWrite(ctx context.Context, cancel context.CancelCauseFunc, s *writeService, header *pb.WriteHeader, table *catalog.Table) *write {
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(s.cfg.EncodeWorkers + 1)
+	group.SetLimit(s.cfg.encodeWorkers + 1)
 	return &write{
-		server: s, header: header, table: table, tablet: catalog.TabletID(header.GetTabletId()),
+		service: s, header: header, table: table, tablet: catalog.TabletID(header.GetTabletId()),
 		parent: ctx, cancel: cancel, group: group, ctx: groupCtx,
-		slots: make(chan struct{}, s.cfg.StageInFlight),
+		slots: make(chan struct{}, s.cfg.stageInFlight),
 	}
 }
 
@@ -97,8 +97,8 @@ func (w *write) flush() error {
 	if w.rows == 0 {
 		return nil
 	}
-	weight := min(w.bytes, w.server.cfg.WriteBytes)
-	if err := w.server.memory.Acquire(w.ctx, weight); err != nil {
+	weight := min(w.bytes, w.service.cfg.writeBytes)
+	if err := w.service.memory.Acquire(w.ctx, weight); err != nil {
 		return w.cause()
 	}
 	batches, seq := w.pending, w.segments
@@ -106,8 +106,8 @@ func (w *write) flush() error {
 	w.segments++
 	w.touched = true
 	w.group.Go(func() error {
-		defer w.server.memory.Release(weight)
-		segment, err := w.server.encode(w.ctx, w.table, batches)
+		defer w.service.memory.Release(weight)
+		segment, err := w.service.encode(w.ctx, w.table, batches)
 		if err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func (w *write) flush() error {
 }
 
 // encode encodes one segment when one of the server's encoders is free.
-func (s *Server) encode(ctx context.Context, table *catalog.Table, batches []*columnar.Batch) (*storage.Segment, error) {
+func (s *writeService) encode(ctx context.Context, table *catalog.Table, batches []*columnar.Batch) (*storage.Segment, error) {
 	select {
 	case s.encoders <- struct{}{}:
 		defer func() { <-s.encoders }()
@@ -149,7 +149,7 @@ func (w *write) stage(seq uint32, segment *storage.Segment) error {
 }
 
 func (w *write) propose(ctx context.Context, stage storage.Command) error {
-	result, err := w.server.cfg.Node.Propose(ctx, w.tablet, stage)
+	result, err := w.service.node.Propose(ctx, w.tablet, stage)
 	switch {
 	case err != nil:
 		return err
@@ -195,16 +195,16 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 	deleted := w.header.GetDeletedRows()
 	switch {
 	case w.rows == 0 && len(deleted) == 0:
-		return w.result(storage.Result{Timestamp: w.server.cfg.Node.Clock().Now()}), nil
+		return w.result(storage.Result{Timestamp: w.service.node.Clock().Now()}), nil
 	case w.rows == 0:
 		return w.commit(storage.Commit{InlineDelete: deleted})
 	}
-	segment, err := w.server.encode(w.parent, w.table, w.pending)
+	segment, err := w.service.encode(w.parent, w.table, w.pending)
 	if err != nil {
 		return nil, w.fail(err)
 	}
 	parts := segment.Parts()
-	if len(parts) == 1 && len(parts[0]) <= w.server.cfg.InlineBytes {
+	if len(parts) == 1 && len(parts[0]) <= w.service.cfg.inlineBytes {
 		return w.commit(storage.Commit{Inline: parts[0], OnConflict: conflictMode(w.header), InlineDelete: deleted})
 	}
 	w.segments, w.touched = 1, true
@@ -216,8 +216,8 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 
 func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {
 	command.Txn = w.header.GetTransactionId()
-	command.Timestamp = w.server.cfg.Node.Clock().Now()
-	result, err := w.server.cfg.Node.Propose(w.parent, w.tablet, command)
+	command.Timestamp = w.service.node.Clock().Now()
+	result, err := w.service.node.Propose(w.parent, w.tablet, command)
 	if err != nil {
 		// Whether it happened only the tablet can tell; whoever repeats the
 		// write or asks for its abort gets to know, so nothing is done here.
@@ -238,7 +238,7 @@ func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {
 func (w *write) result(r storage.Result) *pb.WriteResult {
 	return &pb.WriteResult{
 		Rows: w.total, Segments: w.segments, Deletes: w.deletes.lists, CommitTimestamp: r.Timestamp,
-		Clock: w.server.cfg.Node.Clock().Now(), Changes: changesOf(r),
+		Clock: w.service.node.Clock().Now(), Changes: changesOf(r),
 	}
 }
 
@@ -263,9 +263,9 @@ func (w *write) abort() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.parent), abortPatience)
 	defer cancel()
 	txn := w.header.GetTransactionId()
-	_, err := w.server.cfg.Node.Propose(ctx, w.tablet, storage.Resolve{Txn: txn})
+	_, err := w.service.node.Propose(ctx, w.tablet, storage.Resolve{Txn: txn})
 	if err != nil && !errors.Is(err, consensus.ErrTabletReplaced) { // which has nothing staged
-		w.server.log.Warn("aborting a failed write failed, its rows will be dropped later", "txn", txn, "tablet", w.tablet, "err", err)
+		w.service.log.Warn("aborting a failed write failed, its rows will be dropped later", "txn", txn, "tablet", w.tablet, "err", err)
 	}
 }
 

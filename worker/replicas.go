@@ -1,0 +1,145 @@
+package worker
+
+import (
+	"context"
+	"time"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/sqlstate"
+)
+
+// localReplicas finds this node's tables and tablet replicas. Its errors tell a
+// gateway whether to retry here, try another worker or plan again.
+type localReplicas struct {
+	node Node
+	wait time.Duration // for newer metadata, or for a replica to start
+}
+
+// table resolves a table in the newest metadata this worker has applied.
+func (r *localReplicas) table(id catalog.TableID) (*catalog.Table, error) {
+	table, ok := r.node.Metadata().Table(id)
+	if !ok {
+		return nil, flightproto.WithReason(flightproto.StaleMetadata,
+			sqlstate.New(sqlstate.UndefinedTable, "table %d does not exist any more", id).WithHint("Run the statement again."))
+	}
+	return table, nil
+}
+
+// awaitMetadata waits, within bounds, until this worker knows the metadata that
+// a plan was made with.
+func (r *localReplicas) awaitMetadata(ctx context.Context, version uint64) error {
+	if r.node.Metadata().Version >= version {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.wait)
+	defer cancel()
+	if err := r.node.WaitMetadata(ctx, version); err != nil {
+		return flightproto.WithReason(flightproto.Unavailable,
+			sqlstate.New(sqlstate.CannotConnectNow, "worker knows metadata version %d and waited in vain for version %d: %w",
+				r.node.Metadata().Version, version, err))
+	}
+	return nil
+}
+
+// replica returns the local replica of a tablet, waiting within bounds for one
+// that is being started: a table may be used as soon as it is created.
+func (r *localReplicas) replica(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) (Tablet, error) {
+	if t, ok := r.node.Tablet(tablet.ID); ok {
+		return t, nil
+	}
+	if !hosts(tablet, r.node.ID()) {
+		return nil, r.moved(table, tablet)
+	}
+	if err := r.stopped(table, tablet); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.wait)
+	defer cancel()
+	poll := newPoll(time.Millisecond, 50*time.Millisecond)
+	for poll.wait(ctx) {
+		if t, ok := r.node.Tablet(tablet.ID); ok {
+			return t, nil
+		}
+	}
+	if _, known := r.node.Metadata().Table(table.ID); !known {
+		_, err := r.table(table.ID)
+		return nil, err
+	}
+	return nil, flightproto.WithReason(flightproto.Unavailable,
+		sqlstate.New(sqlstate.CannotConnectNow, "the replica of tablet %d of table %s on node %d is not running", tablet.ID, table.QualifiedName(), r.node.ID()).
+			WithHint("Retry in a moment."))
+}
+
+// current makes the local replica of a tablet know a version of its table, and
+// fails when it already knows a newer one.
+func (r *localReplicas) current(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) error {
+	replica, err := r.replica(ctx, table, tablet)
+	if err != nil {
+		return err
+	}
+	switch known := replica.Table(); {
+	case known.Version > table.Version:
+		return staleTable(known, table.Version)
+	case known.Version < table.Version:
+		return replica.SetTable(table)
+	}
+	return nil
+}
+
+// staleTable refuses work that was planned for another version of a table.
+func staleTable(table *catalog.Table, planned uint64) error {
+	return flightproto.WithReason(flightproto.StaleMetadata, sqlstate.New(sqlstate.SerializationFailure,
+		"the statement was planned for version %d of table %s, which is at version %d", planned, table.QualifiedName(), table.Version).
+		WithHint("Run the statement again."))
+}
+
+// stopped is an error that says why when the local replica of a tablet has
+// stopped itself. It comes back when the process is restarted or the replica was
+// rebuilt, neither of which is worth a reader's wait.
+func (r *localReplicas) stopped(table *catalog.Table, tablet *catalog.Tablet) error {
+	for _, status := range r.node.Tablets() {
+		if status.Tablet == tablet.ID && status.Failure != "" {
+			return flightproto.WithReason(flightproto.Unavailable,
+				sqlstate.New(sqlstate.ConnectionFailure, "the replica of tablet %d of table %s on node %d has stopped: %s",
+					tablet.ID, table.QualifiedName(), r.node.ID(), status.Failure).
+					WithHint("A replica of several is rebuilt when it is damaged. Else mend what the message names and restart the worker."))
+		}
+	}
+	return nil
+}
+
+// moved is the error of work on a tablet whose replicas are on other nodes.
+func (r *localReplicas) moved(table *catalog.Table, tablet *catalog.Tablet) error {
+	return flightproto.WithReason(flightproto.TabletMoved,
+		sqlstate.New(sqlstate.ConnectionFailure, "tablet %d of table %s has no replica on node %d",
+			tablet.ID, table.QualifiedName(), r.node.ID()).
+			WithHint("Refresh the table's placement and retry."))
+}
+
+func hosts(tablet *catalog.Tablet, node catalog.NodeID) bool {
+	for _, replica := range tablet.Replicas {
+		if replica.Node == node {
+			return true
+		}
+	}
+	return false
+}
+
+// damaged turns an error of reading a local replica's data, pinned by a snapshot,
+// into what the reader is told. Damage has the replica rebuilt, if there are
+// others, which then are what the reader should ask.
+func (r *localReplicas) damaged(id catalog.TabletID, pinned Snapshot, err error) error {
+	if sqlstate.CodeOf(err) != sqlstate.DataCorrupted {
+		return err
+	}
+	if stopped := pinned.Err(); stopped != nil { // its data is being removed
+		return flightproto.WithReason(flightproto.Unavailable,
+			sqlstate.New(sqlstate.CannotConnectNow, "the replica of tablet %d was stopped while it was read: %w", id, stopped).
+				WithHint("Retry in a moment."))
+	}
+	if r.node.ReportDamage(id, err) {
+		return flightproto.WithReason(flightproto.Unavailable, err)
+	}
+	return err
+}

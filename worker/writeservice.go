@@ -1,0 +1,58 @@
+package worker
+
+import (
+	"time"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// writeConfig holds the fields of Config that the writeService reads.
+type writeConfig struct {
+	maxWrites       int
+	encodeWorkers   int
+	stageInFlight   int
+	writeBytes      int64
+	inlineBytes     int
+	readDoubtWait   time.Duration
+	resolveAfter    time.Duration
+	resolveInterval time.Duration
+	stagedIdle      time.Duration
+	stagedAlone     time.Duration
+}
+
+// writeService stages incoming rows and takes part in two-phase commit for the
+// local tablets. It is safe for concurrent use.
+type writeService struct {
+	serviceEnv
+	cfg      writeConfig
+	streams  chan struct{}       // one token per open write
+	encoders chan struct{}       // one token per segment being encoded
+	memory   *semaphore.Weighted // bytes of all writes
+	resolver *resolver
+}
+
+func newWriteService(env serviceEnv, cfg *Config) *writeService {
+	s := &writeService{
+		serviceEnv: env,
+		cfg: writeConfig{
+			maxWrites:       cfg.MaxWrites,
+			encodeWorkers:   cfg.EncodeWorkers,
+			stageInFlight:   cfg.StageInFlight,
+			writeBytes:      cfg.WriteBytes,
+			inlineBytes:     cfg.InlineBytes,
+			readDoubtWait:   cfg.ReadDoubtWait,
+			resolveAfter:    cfg.ResolveAfter,
+			resolveInterval: cfg.ResolveInterval,
+			stagedIdle:      cfg.StagedIdle,
+			stagedAlone:     cfg.StagedAlone,
+		},
+		streams:  make(chan struct{}, cfg.MaxWrites),
+		encoders: make(chan struct{}, cfg.EncodeWorkers),
+		memory:   semaphore.NewWeighted(cfg.WriteBytes),
+	}
+	s.resolver = newResolver(s)
+	return s
+}
+
+// openStreams returns the number of writes in progress.
+func (s *writeService) openStreams() int { return len(s.streams) }
