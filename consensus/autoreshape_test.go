@@ -7,12 +7,14 @@ import (
 	"github.com/google/uuid"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta"
 	"skein/storage"
 )
 
 func (c *testCluster) set(name, value string) {
 	c.t.Helper()
-	if _, err := c.nodes[1].Meta().SetSetting(testContext(c.t), SetSetting{RequestID: uuid.NewString(), Name: name, Value: value}); err != nil {
+	if _, err := c.nodes[1].Meta().SetSetting(consensustest.Context(c.t), SetSetting{RequestID: uuid.NewString(), Name: name, Value: value}); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -36,13 +38,13 @@ func TestTabletsAreSplitAndMergedUnasked(t *testing.T) {
 		now, _ := n.Meta().Local().Table(of.ID)
 		return now.Tablets
 	}
-	settled := func() bool { return !n.Meta().Local().reshaping(table.ID) && len(tablets(table)) > 1 }
+	settled := func() bool { return !meta.HasSplitOrMerge(n.Meta().Local(), table.ID) && len(tablets(table)) > 1 }
 	c.eventually(n, settled, "a large tablet is not split")
 	wantKeys(t, c.contents(1, table.ID), 10_000)
 
 	// Nothing is merged that is not small.
 	for _, tablet := range tablets(table) {
-		if replica, ok := n.Host().Tablet(tablet.ID); ok && replica.Bytes() < 20_000/mergeShare {
+		if replica, ok := n.Host().Tablet(tablet.ID); ok && replica.Bytes() < 20_000/8 { // the merge threshold
 			t.Fatalf("tablet %d has %d bytes", tablet.ID, replica.Bytes())
 		}
 	}
@@ -84,7 +86,7 @@ func TestLoadSplitsTablets(t *testing.T) {
 	busy := c.load(1, table.ID, 0)
 	c.eventually(n, func() bool {
 		now, _ := n.Meta().Local().Table(table.ID)
-		return len(now.Tablets) == 2 && !n.Meta().Local().reshaping(table.ID)
+		return len(now.Tablets) == 2 && !meta.HasSplitOrMerge(n.Meta().Local(), table.ID)
 	}, "a busy tablet is not split")
 	keys := busy.end()
 	wantKeys(t, c.contents(1, table.ID), keys)

@@ -3,11 +3,12 @@ package consensus
 import (
 	"context"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
 )
 
@@ -19,7 +20,7 @@ func newBalanceCase(t *testing.T, start ...catalog.NodeID) *moveCase {
 	})}
 	c.start(start...)
 	c.ready()
-	c.table = c.create(1, hashTable("t", 3, 6))
+	c.table = c.create(1, consensustest.HashTable("t", 3, 6))
 	c.tablet = c.table.Tablets[0].ID
 	for i, tablet := range c.table.Tablets {
 		for _, r := range tablet.Replicas {
@@ -43,7 +44,7 @@ func (c *moveCase) holds(node catalog.NodeID, holds func(int) bool) {
 		if len(snapshot.Moves) == 0 && holds(snapshot.Holds(node)) {
 			return
 		}
-		if !wait(ctx, 20*time.Millisecond) {
+		if !syncutil.Sleep(ctx, 20*time.Millisecond) {
 			c.t.Fatalf("node %d holds %d replicas, moves are %+v, jobs %+v", node, snapshot.Holds(node), snapshot.Moves, snapshot.Jobs)
 		}
 	}
@@ -51,7 +52,7 @@ func (c *moveCase) holds(node catalog.NodeID, holds func(int) bool) {
 
 func (c *moveCase) set(name, value string) {
 	c.t.Helper()
-	_, err := c.anyNode().Meta().SetSetting(testContext(c.t), SetSetting{
+	_, err := c.anyNode().Meta().SetSetting(consensustest.Context(c.t), SetSetting{
 		RequestID: fmt.Sprint(name, time.Now().UnixNano()), Name: name, Value: value,
 	})
 	if err != nil {
@@ -64,7 +65,7 @@ func (c *moveCase) set(name, value string) {
 func (c *moveCase) whole() {
 	c.t.Helper()
 	c.set(SettingRebalance, "false")
-	for calm := time.Now(); time.Since(calm) < time.Second; wait(testContext(c.t), 50*time.Millisecond) {
+	for calm := time.Now(); time.Since(calm) < time.Second; syncutil.Sleep(consensustest.Context(c.t), 50*time.Millisecond) {
 		if _, snapshot := c.described(); len(snapshot.Moves) > 0 {
 			calm = time.Now()
 		}
@@ -88,7 +89,7 @@ func (c *moveCase) whole() {
 }
 
 func (c *moveCase) setState(node catalog.NodeID, state NodeState, id string) error {
-	_, err := c.anyNode().Meta().SetNodeState(testContext(c.t), SetNodeState{RequestID: id, Node: node, State: state})
+	_, err := c.anyNode().Meta().SetNodeState(consensustest.Context(c.t), SetNodeState{RequestID: id, Node: node, State: state})
 	return err
 }
 
@@ -141,7 +142,7 @@ func TestDrainedNodeEmpties(t *testing.T) {
 func TestLostNodeIsReplaced(t *testing.T) {
 	t.Parallel()
 	c := newBalanceCase(t, 1, 2, 3, 4)
-	c.set(SettingRepairAfter, leastRepairAfter.String())
+	c.set(SettingRepairAfter, "20s") // the minimum
 	c.holds(3, func(n int) bool { return n > 0 })
 	had := c.nodes[3].Host().logs()
 	c.stop(3)
@@ -159,16 +160,4 @@ func TestLostNodeIsReplaced(t *testing.T) {
 		return len(snapshot.Moves) == 0
 	}, "replicas of before are left on the node that came back")
 	c.whole()
-}
-
-func TestPlacerSpreadsOverZones(t *testing.T) {
-	nodes := []NodeInfo{{ID: 1, Zone: "a"}, {ID: 2, Zone: "a"}, {ID: 3, Zone: "a"}, {ID: 4, Zone: "b"}, {ID: 5, Zone: "c"}}
-	p := newPlacer(nodes, nil, func(catalog.NodeID) bool { return false })
-	for i := range 6 {
-		chosen := p.place(3)
-		slices.Sort(chosen)
-		if want := []catalog.NodeID{catalog.NodeID(i%3 + 1), 4, 5}; !slices.Equal(chosen, want) {
-			t.Fatalf("tablet %d is on %v, not %v", i, chosen, want)
-		}
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/config"
 
+	"skein/consensus/internal/consensustest"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -27,9 +28,9 @@ func TestWritesGoOnAfterALateLookAtTheLog(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Hour })
 	c.start(1)
 	c.ready()
-	tablet := c.create(1, plainTable("t", 1)).Tablets[0].ID
+	tablet := c.create(1, consensustest.PlainTable("t", 1)).Tablets[0].ID
 	raft, entry := c.nodes[1].Host().raft, resolve(t)
-	ctx := testContext(t)
+	ctx := consensustest.Context(t)
 	for refused := error(nil); !errors.Is(refused, dragonboat.ErrSystemBusy); {
 		if ctx.Err() != nil {
 			t.Fatalf("writes are not refused: %v", refused)
@@ -57,7 +58,7 @@ func TestProposalsWaitWhileOthersAreApplied(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.patience = 50 * time.Millisecond })
 	c.start(1)
 	c.ready()
-	r, _ := c.nodes[1].Host().replica(c.create(1, plainTable("t", 1)).Tablets[0].ID)
+	r, _ := c.nodes[1].Host().replicas.get(c.create(1, consensustest.PlainTable("t", 1)).Tablets[0].ID)
 	entry := resolve(t)
 	for _, refusal := range []error{dragonboat.ErrSystemBusy, dragonboat.ErrTimeout} {
 		began, moving := time.Now(), true

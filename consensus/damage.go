@@ -2,11 +2,14 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
+	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
+	"skein/storage"
 )
 
 // ReportDamage says that a tablet's local replica was found to be damaged: data
@@ -14,7 +17,7 @@ import (
 // this one serves nothing from now on, hands on its leadership and is rebuilt,
 // and the answer is true. The only replica goes on, for what can still be read.
 func (h *Host) ReportDamage(id catalog.TabletID, cause error) bool {
-	r, ok := h.replica(id)
+	r, ok := h.replicas.get(id)
 	return ok && h.damaged(r, cause)
 }
 
@@ -55,58 +58,41 @@ type damage struct {
 	cause   error
 }
 
-// damages lists the local replicas that were found damaged and are not the only
-// ones, and those that could not be opened, by tablet.
-func (h *Host) damages() []damage {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	list := make([]damage, 0, len(h.unopened))
-	for _, d := range h.unopened {
-		list = append(list, d)
+// Defaults of Config. At this rate a node reads 100 GB in seven hours.
+const (
+	defaultScrubBytes = 4 << 20
+	defaultScrubEvery = 6 * time.Hour
+)
+
+// scrub reads all that the local replicas hold, slowly and over and over, so
+// that damage is found and repaired while the other replicas are well.
+func (h *Host) scrub(ctx context.Context) {
+	if h.cfg.ScrubBytes < 0 {
+		return
 	}
-	for id, r := range h.tablets {
-		if cause := r.damage.Load(); cause != nil && !r.sole() {
-			list = append(list, damage{tablet: id, table: r.table, replica: r.replica, cause: *cause})
+	for syncutil.Sleep(ctx, h.cfg.ScrubEvery) {
+		for _, status := range h.Tablets() {
+			store, ok := h.Tablet(status.Tablet)
+			if !ok {
+				continue
+			}
+			err := store.Verify(ctx, h.pace)
+			switch {
+			case ctx.Err() != nil:
+				return
+			case sqlstate.CodeOf(err) == sqlstate.DataCorrupted:
+				h.ReportDamage(status.Tablet, err)
+			case err != nil && !errors.Is(err, storage.ErrClosed):
+				h.log.Warn("reading a tablet for damage failed", "tablet", uint64(status.Tablet), "error", err)
+			}
 		}
 	}
-	slices.SortFunc(list, func(a, b damage) int { return int(a.tablet) - int(b.tablet) })
-	return list
 }
 
-// noteUnopened keeps account of replicas that could not be opened because of
-// damage; a cause that is nil or of another kind ends it.
-func (h *Host) noteUnopened(d damage) {
-	h.mu.Lock()
-	_, known := h.unopened[d.tablet]
-	bad := d.cause != nil && sqlstate.CodeOf(d.cause) == sqlstate.DataCorrupted
-	if bad {
-		h.unopened[d.tablet] = d
-	} else {
-		delete(h.unopened, d.tablet)
-	}
-	h.mu.Unlock()
-	if bad && !known {
-		h.log.Error("replica cannot be opened, its data is damaged", "tablet", uint64(d.tablet), "error", d.cause)
-		h.changed.notify()
-	}
-}
-
-func (h *Host) isUnopened(tablet catalog.TabletID) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	_, ok := h.unopened[tablet]
-	return ok
-}
-
-// health is why a replica serves nothing, nil if it does.
-func (r *replica) health() error {
-	if err := r.err(); err != nil {
-		return err
-	}
-	if cause := r.damage.Load(); cause != nil && !r.sole() {
-		return *cause
+// pace waits as long as bytes take at the configured rate.
+func (h *Host) pace(ctx context.Context, bytes int) error {
+	if !syncutil.Sleep(ctx, time.Duration(float64(bytes)/float64(h.cfg.ScrubBytes)*float64(time.Second))) {
+		return context.Cause(ctx)
 	}
 	return nil
 }
-
-func (g *group) leads() bool { return g.leaderReplica() == g.replica }

@@ -15,6 +15,21 @@
 //	tabletSM  applies one tablet's log to storage.Tablet
 //	metaSM    applies the meta log to storage.Records
 //
+// # Internal packages
+//
+// A package imports only packages above it in this list.
+//
+//	syncutil    synchronization primitives
+//	strictjson  JSON decoding that refuses unknown fields
+//	hlc         hybrid logical clock
+//	raftlogger  the Raft library's log messages
+//	raftdir     the Raft library's files
+//	datadir     identity and lock of a data directory
+//	jointoken   signed tokens for new nodes
+//	meta        state machine of the cluster's metadata
+//	transport   Raft messages over TCP and TLS
+//	scheduler   rebalancing, splits and merges
+//
 // # Durability
 //
 // The Raft log is the only place that is synced per write. State machines write

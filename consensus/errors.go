@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"skein/consensus/internal/hlc"
 	"skein/sqlstate"
 )
 
@@ -33,13 +34,6 @@ var (
 	// ErrReplicaDamaged: the local replica has data that fails its checksum. It is
 	// being rebuilt from the others; ask another node.
 	ErrReplicaDamaged = errors.New("replica is damaged and being rebuilt")
-	// ErrDirectoryInUse: another process holds the data directory.
-	ErrDirectoryInUse = errors.New("directory is in use by another process")
-	// ErrForeignDirectory: the data directory does not belong to this node.
-	ErrForeignDirectory = errors.New("directory does not belong to this node")
-	// ErrNotProvisioned: the data directory is that of no node yet. A cluster's
-	// first nodes are provisioned when it is founded, others when they join.
-	ErrNotProvisioned = errors.New("directory is not provisioned for a node")
 	// ErrNodeRefused: the cluster does not take this node, and never will: it was
 	// removed, or its directory is not the one that the cluster knows.
 	ErrNodeRefused = errors.New("the cluster refuses this node")
@@ -82,7 +76,7 @@ func SQLState(err error) *sqlstate.Error {
 		return sqlstate.New(sqlstate.ConnectionFailure, "%w", err).WithHint("Check that a majority of the workers is running.")
 	case errors.Is(err, ErrReplicaFailed):
 		return sqlstate.New(sqlstate.IOError, "%w", err).WithHint("See the worker's log for the cause, then restart it.")
-	case errors.Is(err, ErrClockAhead):
+	case errors.Is(err, hlc.ErrClockAhead):
 		return sqlstate.New(sqlstate.InternalError, "%w", err).WithHint("Synchronise the clocks of the cluster's machines.")
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return sqlstate.New(sqlstate.QueryCanceled, "%w", err)

@@ -19,6 +19,9 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/scheduler"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -41,7 +44,7 @@ type childWork struct {
 	Drain   time.Duration
 	// Election is the timeout, 0 for a short one.
 	Election time.Duration
-	Reshape  reshapePoint
+	Reshape  scheduler.FaultPoint
 	Cancel   bool    // the job that the node is at then
 	Kind     JobKind // of the job that a lone node does after its inserts
 	// First is the first of the keys that a lone node inserts, after it has made
@@ -54,7 +57,7 @@ type childWork struct {
 func (w childWork) config() NodeConfig {
 	var hits atomic.Int64
 	cfg := NodeConfig{
-		Cluster: "test", NodeID: w.Node, Members: w.Members, DataDir: w.Dir, InitIfEmpty: true, Standalone: len(w.Members) == 1, Logger: testLogger(),
+		Cluster: "test", NodeID: w.Node, Members: w.Members, DataDir: w.Dir, InitIfEmpty: true, Standalone: len(w.Members) == 1, Logger: consensustest.Logger(),
 		Host: Config{RTT: 25 * time.Millisecond, Heartbeat: 50 * time.Millisecond, Election: cmp.Or(w.Election, 400*time.Millisecond), LogBytes: 1 << 20, LogEntries: 20, Drain: w.Drain},
 	}
 	cfg.Store.Boot = func() string { return w.Boot }
@@ -69,7 +72,7 @@ func (w childWork) config() NodeConfig {
 			die()
 		}
 	}
-	cfg.Host.reshape = func(p reshapePoint) {
+	cfg.Host.reshape = func(p scheduler.FaultPoint) {
 		if p == w.Reshape && (!w.Cancel || cancelJobs(w.node.Load()) == nil) {
 			die()
 		}
@@ -127,7 +130,7 @@ func (w childWork) run() error {
 		<-ctx.Done()
 		return errNotReached
 	}
-	table := plainTable("t", 1)
+	table := consensustest.PlainTable("t", 1)
 	if w.First == 1 {
 		reply, err := n.Meta().CreateTable(ctx, CreateTable{RequestID: "create", Table: table})
 		if err != nil {
@@ -135,7 +138,7 @@ func (w childWork) run() error {
 		}
 		table = reply.Table
 	} else {
-		n.Meta().Local().all(func(t *catalog.Table) { table = t })
+		meta.EachTable(n.Meta().Local(), func(t *catalog.Table) { table = t })
 	}
 	if err := n.Host().WaitTablets(ctx, table.ID); err != nil {
 		return err
@@ -253,7 +256,7 @@ func TestNodeDiesAtFaultPoints(t *testing.T) {
 	c.start(1)
 	c.ready()
 	var table *catalog.Table
-	c.nodes[1].Meta().Local().all(func(t *catalog.Table) { table = t })
+	meta.EachTable(c.nodes[1].Meta().Local(), func(t *catalog.Table) { table = t })
 	tablet := table.Tablets[0].ID
 	if rows := c.rows(1, tablet); rows < len(acked) || rows > len(acked)+deaths {
 		t.Errorf("%d rows, %d were acknowledged and %d perhaps not", rows, len(acked), deaths)
@@ -277,7 +280,7 @@ func TestNodeDiesInstallingASnapshot(t *testing.T) {
 	})
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(1, plainTable("t", 3))
+	table := c.create(1, consensustest.PlainTable("t", 3))
 	tablet := table.Tablets[0].ID
 	c.commit(1, table, tablet, 1)
 	c.agree(tablet)
@@ -381,7 +384,7 @@ func (tc repairDeath) run(t *testing.T, revived string) error {
 	child := w.start(t)
 	if tc.node != repairVictim {
 		c.eventually(c.nodes[other], func() bool {
-			return c.nodes[other].Host().TransferLeader(testContext(t), tablet, repairLeader) == nil
+			return c.nodes[other].Host().TransferLeader(consensustest.Context(t), tablet, repairLeader) == nil
 		}, "node %d does not come to lead", repairLeader)
 		c.start(repairVictim)
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/raftio"
 	sm "github.com/lni/dragonboat/v4/statemachine"
+
+	"skein/consensus/internal/syncutil"
 )
 
 // group is what the local replicas of all Raft groups have in common: their
@@ -22,7 +24,7 @@ type group struct {
 	log     *slog.Logger
 
 	leader  atomic.Pointer[raftio.LeaderInfo]
-	changed notifier // leader or life cycle
+	changed syncutil.Notifier // leader or life cycle
 
 	opened  chan struct{} // closed once the state machine is open
 	closed  chan struct{} // closed once the state machine is closed
@@ -91,8 +93,8 @@ func (g *group) Close() error {
 
 // notify wakes those who wait for this group and those who wait for any.
 func (g *group) notify() {
-	g.changed.notify()
-	g.host.changed.notify()
+	g.changed.Notify()
+	g.host.changed.Notify()
 }
 
 // err is the failure that stopped the replica, wrapping ErrReplicaFailed.
@@ -199,32 +201,6 @@ func (g *group) isOpen() bool {
 	}
 }
 
-// notifier wakes all waiters at once. The zero value is ready to use.
-type notifier struct {
-	mu sync.Mutex
-	ch chan struct{}
-}
-
-// wait returns a channel that the next notify closes. Get it before checking
-// the condition that notify announces.
-func (n *notifier) wait() <-chan struct{} {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.ch == nil {
-		n.ch = make(chan struct{})
-	}
-	return n.ch
-}
-
-func (n *notifier) notify() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.ch != nil {
-		close(n.ch)
-		n.ch = nil
-	}
-}
-
 // leaderEvents tells groups about their leaders.
 type leaderEvents struct {
 	mu     sync.Mutex
@@ -259,3 +235,5 @@ func (l *leaderEvents) remove(g *group) {
 		delete(l.groups, g.id)
 	}
 }
+
+func (g *group) leads() bool { return g.leaderReplica() == g.replica }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lni/dragonboat/v4"
@@ -16,7 +17,13 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"skein/catalog"
+	"skein/consensus/internal/datadir"
+	"skein/consensus/internal/hlc"
 	"skein/consensus/internal/raftdir"
+	"skein/consensus/internal/raftlogger"
+	"skein/consensus/internal/scheduler"
+	"skein/consensus/internal/syncutil"
+	"skein/consensus/internal/transport"
 	"skein/storage"
 )
 
@@ -35,6 +42,8 @@ const (
 	// defaultInFlight bounds the bytes of unanswered proposals per host, so that
 	// what queues in front of the disk can be written well within an election.
 	defaultInFlight = 32 << 20
+	// defaultBalanceEvery is the mean interval between rounds of the balancer.
+	defaultBalanceEvery = 5 * time.Second
 )
 
 // Sizes that the on-disk layout depends on: changing them makes existing
@@ -66,9 +75,9 @@ type Config struct {
 	// host starts.
 	Told  map[catalog.NodeID]string
 	Store *storage.Store
-	Clock *Clock // nil for a new one
+	Clock *hlc.Clock // nil for a new one
 	// Certificates turn on mutual TLS between nodes; nil is plaintext.
-	Certificates Certificates
+	Certificates transport.Certificates
 	// Timing; zero fields take defaults.
 	RTT       time.Duration
 	Heartbeat time.Duration
@@ -93,12 +102,12 @@ type Config struct {
 	ScrubEvery time.Duration
 	Logger     *slog.Logger // nil for slog.Default
 
-	files       config.IFS            // of the Raft log; nil for the operating system's
-	repair      func(changePoint)     // called in the middle of repairs and moves, for tests
-	reshape     func(reshapePoint)    // the same for splits and merges
-	alter       func(*raftpb.Message) // called for messages that come, for tests
-	surveyEvery time.Duration         // 0 for the default, for tests
-	patience    time.Duration         // of calls without a deadline; 0 for the default, for tests
+	files       config.IFS                 // of the Raft log; nil for the operating system's
+	repair      func(changePoint)          // called in the middle of repairs and moves, for tests
+	reshape     func(scheduler.FaultPoint) // the same for splits and merges
+	alter       func(*raftpb.Message)      // called for messages that come, for tests
+	surveyEvery time.Duration              // 0 for the default, for tests
+	patience    time.Duration              // of calls without a deadline; 0 for the default, for tests
 }
 
 func (c *Config) setDefaults() {
@@ -115,7 +124,7 @@ func (c *Config) setDefaults() {
 	c.patience = cmp.Or(c.patience, defaultPatience)
 	c.ScrubEvery = cmp.Or(c.ScrubEvery, defaultScrubEvery)
 	if c.Clock == nil {
-		c.Clock = NewClock()
+		c.Clock = hlc.NewClock()
 	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
@@ -140,7 +149,12 @@ func (c *Config) validate() error {
 }
 
 // space separates the cluster's names and messages from those of others.
-func (c *Config) space() string { return Identity{Cluster: c.Cluster, ClusterID: c.ClusterID}.space() }
+func (c *Config) space() string {
+	if c.ClusterID == "" {
+		return c.Cluster
+	}
+	return c.Cluster + "/" + c.ClusterID
+}
 
 // Host runs the Raft replicas of one node. Its methods are safe for concurrent
 // use.
@@ -148,26 +162,22 @@ type Host struct {
 	cfg        Config
 	hostname   string // names the directory of the Raft logs
 	log        *slog.Logger
-	clock      *Clock
-	book       *addressBook
-	lock       *dirLock
+	clock      *hlc.Clock
+	book       *transport.AddressBook
+	lock       *datadir.Lock
 	raft       *dragonboat.NodeHost
 	inFlight   *semaphore.Weighted
 	leaders    *leaderEvents
-	transport  *transport
+	transport  *transport.Transport
 	succession *succession
 	logStores  storeLooks
-	meta       *Meta // set by StartMeta before the host is shared
+	meta       atomic.Pointer[Meta] // nil before StartMeta
 
-	changing sync.Mutex // held while a replica is started, stopped or removed
-	changed  notifier   // the set of replicas
+	replicas *replicaSet
+	changed  syncutil.Notifier // the set of replicas
 
-	mu       sync.Mutex
-	tablets  map[catalog.TabletID]*replica
-	unopened map[catalog.TabletID]damage // replicas that damage keeps from being opened
-	logged   map[catalog.TabletID]uint64 // Raft ids of the replicas that have a log here
+	mu       sync.Mutex // guards closed
 	closed   bool
-
 	closing  sync.Once
 	closeErr error
 	done     chan struct{} // closed when closeErr is final
@@ -185,19 +195,20 @@ func OpenHost(cfg Config) (*Host, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	lock, err := lockDirectory(cfg.DataDir, fmt.Sprintf("Skein node %d of cluster %q", cfg.NodeID, cfg.Cluster))
+	lock, err := datadir.Acquire(cfg.DataDir, fmt.Sprintf("Skein node %d of cluster %q", cfg.NodeID, cfg.Cluster))
 	if err != nil {
 		return nil, err
 	}
-	bridgeRaftLog(cfg.Logger)
-	book := newAddressBook(cfg.space())
+	raftlogger.Redirect(cfg.Logger)
+	leaders := &leaderEvents{groups: map[uint64]*group{}}
+	book := transport.NewAddressBook(cfg.space(), leaders.wasRemoved)
 	for id, address := range cfg.Peers {
-		book.set(id, address)
+		book.Set(id, address)
 	}
 	for id, address := range cfg.Told {
-		book.set(id, address)
+		book.Set(id, address)
 	}
-	book.set(cfg.NodeID, cfg.RaftAddress)
+	book.Set(cfg.NodeID, cfg.RaftAddress)
 	h := &Host{
 		cfg:      cfg,
 		log:      cfg.Logger.With("node", uint64(cfg.NodeID)),
@@ -205,21 +216,23 @@ func OpenHost(cfg Config) (*Host, error) {
 		book:     book,
 		lock:     lock,
 		inFlight: semaphore.NewWeighted(cfg.InFlightBytes),
-		leaders:  &leaderEvents{groups: map[uint64]*group{}},
-		tablets:  map[catalog.TabletID]*replica{},
-		unopened: map[catalog.TabletID]damage{},
+		leaders:  leaders,
+		replicas: newReplicaSet(),
 		done:     make(chan struct{}),
 	}
-	book.left = h.leaders.wasRemoved
 	h.succession = newSuccession(h)
-	h.transport = &transport{certs: cfg.Certificates, book: book, log: h.log, lost: h.succession.lost, alter: cfg.alter}
+	h.transport = transport.New(transport.Config{
+		Certificates: cfg.Certificates, Addresses: book, Logger: h.log, OnDisconnect: h.succession.lost, Intercept: cfg.alter,
+	})
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	if err := h.openRaft(); err != nil {
 		h.cancel()
 		err = fmt.Errorf("opening Raft host in %s at %s: %w", cfg.DataDir, cfg.RaftAddress, err)
-		return nil, errors.Join(err, lock.release())
+		return nil, errors.Join(err, lock.Release())
 	}
-	h.logged = h.logs()
+	for id, replicaID := range h.logs() {
+		h.replicas.setLogOwner(id, replicaID)
+	}
 	h.background(h.restIdle)
 	h.background(h.outlive)
 	h.background(h.trimLogs)
@@ -248,8 +261,8 @@ func (h *Host) raftConfig() config.NodeHostConfig {
 	// Levels sized for logs of tens of MiB, which are cut before they sink.
 	logDB.KVMaxBytesForLevelBase = 256 << 20
 	return config.NodeHostConfig{
-		DeploymentID:   deploymentID(cfg.space()),
-		NodeHostID:     h.book.target(cfg.NodeID),
+		DeploymentID:   transport.DeploymentID(cfg.space()),
+		NodeHostID:     h.book.Target(cfg.NodeID),
 		NodeHostDir:    cfg.DataDir,
 		RTTMillisecond: uint64(cfg.RTT.Milliseconds()),
 		RaftAddress:    cfg.RaftAddress,
@@ -289,16 +302,16 @@ func newNodeHost(cfg config.NodeHostConfig) (host *dragonboat.NodeHost, err erro
 func (h *Host) NodeID() catalog.NodeID { return h.cfg.NodeID }
 
 // Clock is the node's hybrid logical clock. Applied commits move it forward.
-func (h *Host) Clock() *Clock { return h.clock }
+func (h *Host) Clock() *hlc.Clock { return h.clock }
 
 // Meta is the meta group, nil before StartMeta.
-func (h *Host) Meta() *Meta { return h.meta }
+func (h *Host) Meta() *Meta { return h.meta.Load() }
 
 // SetAddress tells where another node listens for Raft, until it registers at
 // another address. Nodes tell each other by the metadata.
 func (h *Host) SetAddress(node catalog.NodeID, address string) {
 	if node != h.cfg.NodeID {
-		h.book.set(node, address)
+		h.book.Set(node, address)
 	}
 }
 
@@ -343,6 +356,7 @@ func (h *Host) background(f func(ctx context.Context)) {
 func (h *Host) Close(ctx context.Context) error {
 	h.closing.Do(func() {
 		h.handOver(ctx)
+		h.replicas.close()
 		h.mu.Lock()
 		h.closed = true
 		h.mu.Unlock()
@@ -352,7 +366,7 @@ func (h *Host) Close(ctx context.Context) error {
 			h.work.Wait()
 			err := closeNodeHost(h.raft)
 			h.closeResting()
-			h.closeErr = errors.Join(err, h.lock.release())
+			h.closeErr = errors.Join(err, h.lock.Release())
 		}()
 	})
 	select {

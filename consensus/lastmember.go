@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/lni/dragonboat/v4"
-	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/consensus/internal/syncutil"
 )
 
 // When the only replica of a tablet moves, its group has two members for a while. Both
@@ -68,10 +69,8 @@ func (h *Host) outlive(ctx context.Context) {
 // stuck lists the replicas that are their tablets' only ones by what is known here, and
 // that nobody leads.
 func (h *Host) stuck() (list []*replica) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, r := range h.tablets {
-		if r.sole() && len(r.memberNodes()) == 1 && r.leaderReplica() == 0 && r.isOpen() && !isClosed(r.closed) && r.health() == nil {
+	for _, r := range h.replicas.all() {
+		if r.sole() && len(r.memberNodes()) == 1 && r.leaderReplica() == 0 && r.isOpen() && !syncutil.IsClosed(r.closed) && r.health() == nil {
 			list = append(list, r)
 		}
 	}
@@ -81,9 +80,7 @@ func (h *Host) stuck() (list []*replica) {
 // goOnAlone tells a replica that its whole log is committed if it waits for members
 // that are none any more.
 func (h *Host) goOnAlone(ctx context.Context, r *replica) error {
-	h.mu.Lock()
-	meta := h.meta
-	h.mu.Unlock()
+	meta := h.Meta()
 	if meta == nil {
 		return nil
 	}
@@ -169,13 +166,8 @@ func nextChange(log dragonboat.ReadonlyLogReader, first, last uint64, members ma
 // tellCommitted has a replica take its log up to an index for committed, in the name of
 // a member that is gone.
 func (h *Host) tellCommitted(g *group, gone, index uint64) {
-	h.transport.messages(raftpb.MessageBatch{
-		Requests: []raftpb.Message{{
-			// Without a term it counts in every one; who leads does not listen to it.
-			Type: raftpb.Heartbeat, ShardID: g.id, From: gone, To: g.replica, Commit: index,
-		}},
-		DeploymentId: deploymentID(h.cfg.space()), BinVer: raftio.TransportBinVersion,
-	})
+	// Without a term it counts in every one; who leads does not listen to it.
+	h.transport.Deliver(raftpb.Message{Type: raftpb.Heartbeat, ShardID: g.id, From: gone, To: g.replica, Commit: index})
 }
 
 // awaited is another member with a vote that a replica knows of, 0 for none.

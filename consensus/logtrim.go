@@ -3,11 +3,10 @@ package consensus
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"skein/consensus/internal/raftdir"
+	"skein/consensus/internal/transport"
 	"skein/storage"
 )
 
@@ -57,9 +56,7 @@ func (h *Host) trimLogs(ctx context.Context) {
 
 func (t *logTrimmer) round(ctx context.Context) {
 	h := t.host
-	h.mu.Lock()
-	replicas := slices.Collect(maps.Values(h.tablets))
-	h.mu.Unlock()
+	replicas := h.replicas.all()
 	seen := make(map[*replica]logPosition, len(replicas))
 	for _, r := range replicas {
 		if ctx.Err() != nil {
@@ -166,5 +163,5 @@ func (t *logTrimmer) shrinkStore(ctx context.Context, number int) error {
 }
 
 func (h *Host) logStore(number int) raftdir.LogStore {
-	return raftdir.Store(h.cfg.DataDir, h.hostname, deploymentID(h.cfg.space()), number)
+	return raftdir.Store(h.cfg.DataDir, h.hostname, transport.DeploymentID(h.cfg.space()), number)
 }

@@ -10,6 +10,7 @@ import (
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
 	"skein/sqlstate"
 )
 
@@ -19,7 +20,7 @@ func TestIdleLogsAreTrimmed(t *testing.T) {
 	c := newCluster(t, 2, func(cfg *NodeConfig) { cfg.Host.Election = 2 * time.Second })
 	c.start(1, 2)
 	c.ready()
-	table := c.create(1, plainTable("t", 2))
+	table := c.create(1, consensustest.PlainTable("t", 2))
 	tablet := table.Tablets[0].ID
 	c.commit(1, table, tablet, 1)
 	for i := range sharedLogBytes>>20 + 4 {
@@ -34,7 +35,7 @@ func TestIdleLogsAreTrimmed(t *testing.T) {
 	restart(2)
 	c.expectRows(tablet, 1)
 	for id, n := range c.nodes {
-		trimmer, ctx := &logTrimmer{host: n.Host()}, testContext(t)
+		trimmer, ctx := &logTrimmer{host: n.Host()}, consensustest.Context(t)
 		store := n.Host().logStore(int(tablet % logStores))
 		for {
 			trimmer.round(ctx)
@@ -58,11 +59,11 @@ func TestSnapshotFailuresAbort(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.ready()
-	tablet := c.create(1, plainTable("t", 1)).Tablets[0].ID
+	tablet := c.create(1, consensustest.PlainTable("t", 1)).Tablets[0].ID
 	h := c.nodes[1].Host()
-	r, _ := h.replica(tablet)
+	r, _ := h.replicas.get(tablet)
 	c.stop(1) // a closed store pins nothing
-	for _, machine := range []sm.IOnDiskStateMachine{r.sm, h.meta.sm} {
+	for _, machine := range []sm.IOnDiskStateMachine{r.sm, h.Meta().sm} {
 		view, err := machine.PrepareSnapshot()
 		if err != nil {
 			t.Fatalf("%T: %v", machine, err)

@@ -16,6 +16,8 @@ import (
 	"pgregory.net/rapid"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
 )
 
@@ -77,7 +79,7 @@ func (g *growing) stop(id catalog.NodeID) {
 // admit has a node admitted and provisions its directory.
 func (g *growing) admit(uses int) (catalog.NodeID, string) {
 	g.t.Helper()
-	ctx := testContext(g.t)
+	ctx := consensustest.Context(g.t)
 	meta := g.nodes[1].Meta()
 	token, err := meta.NewToken(ctx, NewTokenRequest{LifeMillis: time.Minute.Milliseconds(), Uses: uses})
 	if err != nil {
@@ -96,7 +98,7 @@ func (g *growing) admit(uses int) (catalog.NodeID, string) {
 
 func (g *growing) request(token string) JoinRequest {
 	return JoinRequest{RequestID: uuid.NewString(), Token: token, Node: NodeInfo{
-		RaftAddress: freeAddress(g.t), FlightAddress: "flight-" + uuid.NewString(), Incarnation: uuid.NewString(),
+		RaftAddress: consensustest.FreeAddress(g.t), FlightAddress: "flight-" + uuid.NewString(), Incarnation: uuid.NewString(),
 	}}
 }
 
@@ -104,7 +106,7 @@ func (g *growing) request(token string) JoinRequest {
 func (g *growing) until(what string, on catalog.NodeID, reached func(*MetaSnapshot) bool) {
 	g.t.Helper()
 	meta := g.nodes[on].Meta()
-	ctx := testContext(g.t)
+	ctx := consensustest.Context(g.t)
 	for {
 		snapshot := meta.Local()
 		if reached(snapshot) {
@@ -132,7 +134,7 @@ func TestClusterGrowsFromOneNode(t *testing.T) {
 	t.Parallel()
 	g := newGrowing(t)
 	second, token := g.admit(1)
-	if _, err := g.nodes[1].Meta().Join(testContext(t), g.request(token)); sqlstate.CodeOf(err) != sqlstate.InvalidAuthorization {
+	if _, err := g.nodes[1].Meta().Join(consensustest.Context(t), g.request(token)); sqlstate.CodeOf(err) != sqlstate.InvalidAuthorization {
 		t.Fatalf("a used token: %v", err)
 	}
 	third, _ := g.admit(1)
@@ -141,22 +143,22 @@ func TestClusterGrowsFromOneNode(t *testing.T) {
 	}
 	g.start(2, 3)
 	g.ready()
-	table := g.create(2, plainTable("t", 1))
+	table := g.create(2, consensustest.PlainTable("t", 1))
 	g.until("three voters", 1, voters(1, 2, 3))
 	// The founder may go now, and comes back to a group that has gone on.
 	g.stop(1)
-	if _, err := g.nodes[3].Meta().DropTable(testContext(t), DropTable{RequestID: "drop", ID: table.ID}); err != nil {
+	if _, err := g.nodes[3].Meta().DropTable(consensustest.Context(t), DropTable{RequestID: "drop", ID: table.ID}); err != nil {
 		t.Fatal(err)
 	}
 	// A voter that joined votes after a restart, when its log has been cut.
 	for i := range 50 {
-		_, _ = g.nodes[2].Meta().DropTable(testContext(t), DropTable{RequestID: fmt.Sprint(i), ID: 4711}) // refused, but logged
+		_, _ = g.nodes[2].Meta().DropTable(consensustest.Context(t), DropTable{RequestID: fmt.Sprint(i), ID: 4711}) // refused, but logged
 	}
 	g.stop(2)
 	g.start(1, 2)
 	g.ready()
 	g.stop(1)
-	if _, err := g.nodes[2].Meta().CreateTable(testContext(t), CreateTable{RequestID: "again", Table: plainTable("u", 1)}); err != nil {
+	if _, err := g.nodes[2].Meta().CreateTable(consensustest.Context(t), CreateTable{RequestID: "again", Table: consensustest.PlainTable("u", 1)}); err != nil {
 		t.Fatalf("two of three voters: %v", err)
 	}
 	g.start(1)
@@ -168,7 +170,7 @@ func TestClusterGrowsFromOneNode(t *testing.T) {
 func TestJoinIsRepeatedOnlyBeforeTheStart(t *testing.T) {
 	t.Parallel()
 	g := newGrowing(t)
-	ctx := testContext(t)
+	ctx := consensustest.Context(t)
 	meta := g.nodes[1].Meta()
 	token, err := meta.NewToken(ctx, NewTokenRequest{LifeMillis: time.Minute.Milliseconds(), Uses: 1})
 	if err != nil {
@@ -199,7 +201,7 @@ func TestStandaloneClusterIsNotJoined(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.ready()
-	_, err := c.nodes[1].Meta().NewToken(testContext(t), NewTokenRequest{LifeMillis: 1000, Uses: 1})
+	_, err := c.nodes[1].Meta().NewToken(consensustest.Context(t), NewTokenRequest{LifeMillis: 1000, Uses: 1})
 	if sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
 		t.Fatal(err)
 	}
@@ -214,8 +216,8 @@ func TestFirstFormatOfIdentity(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	old := []byte(`{"format":1,"identity":{"cluster":"test","node":1},"checksum":"` + checksumText([]byte(`{"cluster":"test","node":1}`)) + `"}`)
-	if err := os.WriteFile(filepath.Join(dir, identityFile), old, 0o600); err != nil {
+	old := []byte(`{"format":1,"identity":{"cluster":"test","node":1},"checksum":"cdfff0ed"}`)
+	if err := os.WriteFile(filepath.Join(dir, "skein-node.json"), old, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c.start(1)
@@ -234,7 +236,7 @@ func TestNodeMovesToAnotherAddress(t *testing.T) {
 	g.start(2)
 	g.ready()
 	g.stop(2)
-	moved := Peer{RaftAddress: freeAddress(t), FlightAddress: "flight-elsewhere"}
+	moved := Peer{RaftAddress: consensustest.FreeAddress(t), FlightAddress: "flight-elsewhere"}
 	g.self[2] = moved
 	g.start(2)
 	g.ready()
@@ -242,7 +244,7 @@ func TestNodeMovesToAnotherAddress(t *testing.T) {
 		n, _ := s.Node(2)
 		return n.RaftAddress == moved.RaftAddress && n.FlightAddress == moved.FlightAddress
 	})
-	if _, err := g.nodes[2].Meta().Snapshot(testContext(t)); err != nil {
+	if _, err := g.nodes[2].Meta().Snapshot(consensustest.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -259,7 +261,7 @@ func TestRemovedNodeIsRefused(t *testing.T) {
 	g.start(4) // which finds no seat
 	g.ready()
 	remove := func(id catalog.NodeID) error {
-		_, err := g.nodes[4].Meta().SetNodeState(testContext(t), SetNodeState{RequestID: uuid.NewString(), Node: id, State: NodeRemoved})
+		_, err := g.nodes[4].Meta().SetNodeState(consensustest.Context(t), SetNodeState{RequestID: uuid.NewString(), Node: id, State: NodeRemoved})
 		return err
 	}
 	if err := remove(2); err != nil {
@@ -282,7 +284,7 @@ func TestRemovedNodeIsRefused(t *testing.T) {
 		n, _ := s.Node(1)
 		return n.State == NodeRemoved && !n.Voter
 	})
-	if _, err := g.nodes[3].Meta().Snapshot(testContext(t)); err != nil {
+	if _, err := g.nodes[3].Meta().Snapshot(consensustest.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 	g.stop(2)
@@ -297,7 +299,7 @@ func TestRemovedNodeIsRefused(t *testing.T) {
 func TestJoinRefusesTokens(t *testing.T) {
 	t.Parallel()
 	g, other := newGrowing(t), newGrowing(t)
-	ctx := testContext(t)
+	ctx := consensustest.Context(t)
 	meta := g.nodes[1].Meta()
 	good, err := meta.NewToken(ctx, NewTokenRequest{LifeMillis: time.Minute.Milliseconds(), Uses: 1})
 	if err != nil {
@@ -312,7 +314,7 @@ func TestJoinRefusesTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	for time.Now().UnixMilli() <= short.ExpiresUnixMS {
-		if !wait(ctx, time.Millisecond) {
+		if !syncutil.Sleep(ctx, time.Millisecond) {
 			t.Fatal("no time")
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/lni/dragonboat/v4"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/strictjson"
 	"skein/sqlstate"
 )
 
@@ -45,7 +47,7 @@ type MetaFounding struct {
 // possibly on several goroutines in turn, with each new version; it must not
 // block. StartMeta returns when the replica is open, whether or not there is a
 // quorum.
-func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(*MetaSnapshot)) (*Meta, error) {
+func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(*meta.MetaSnapshot)) (*Meta, error) {
 	records := h.cfg.Store.Records(catalog.MetaGroupID)
 	g := newGroup(h, catalog.MetaGroupID, uint64(h.cfg.NodeID), h.log.With("group", "meta"))
 	machine := newMetaSM(g, records, onChange)
@@ -56,18 +58,18 @@ func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(
 	if err := found.check(h.cfg.NodeID, local); err != nil {
 		return nil, err
 	}
-	h.book.follow(local.Nodes, h.cfg.NodeID, h.cfg.Told)
+	h.book.Update(local.Nodes, h.cfg.NodeID, h.cfg.Told)
 	group := founding{strict: found.Founders != nil}
 	if found.Founders != nil {
 		group.members = make(map[uint64]dragonboat.Target, len(found.Founders))
 	}
 	for _, id := range found.Founders {
-		group.members[uint64(id)] = h.book.target(id)
+		group.members[uint64(id)] = h.book.Target(id)
 	}
 	g.learner = found.Founders == nil
 	alone := found.Standalone && len(found.Founders) == 1
 	g.lone.Store(alone)
-	g.first = !alone && len(found.Founders) == 1 && local.voters() <= 1
+	g.first = !alone && len(found.Founders) == 1 && countVoters(local) <= 1
 	if err := h.startGroup(ctx, g, group, records.Applied(), machine); err != nil {
 		return nil, fmt.Errorf("starting the meta group: %w", err)
 	}
@@ -77,13 +79,11 @@ func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(
 		return nil, fmt.Errorf("opening the meta group: %w", context.Cause(ctx))
 	}
 	meta := &Meta{host: h, sm: machine, founding: found}
-	h.mu.Lock()
-	h.meta = meta
-	h.mu.Unlock()
+	h.meta.Store(meta)
 	return meta, nil
 }
 
-func (f MetaFounding) check(own catalog.NodeID, local *MetaSnapshot) error {
+func (f MetaFounding) check(own catalog.NodeID, local *meta.MetaSnapshot) error {
 	if f.Founders != nil && !slices.Contains(f.Founders, own) {
 		return fmt.Errorf("node %d is not among the meta group's founders", own)
 	}
@@ -111,8 +111,8 @@ func (m *Meta) members() []uint64 {
 	return ids
 }
 
-// voters counts the nodes that are known to vote.
-func (s *MetaSnapshot) voters() int {
+// countVoters counts the nodes that are known to vote.
+func countVoters(s *meta.MetaSnapshot) int {
 	n := 0
 	for _, node := range s.Nodes {
 		if node.Voter {
@@ -126,61 +126,26 @@ func (s *MetaSnapshot) voters() int {
 // group's log.
 func (m *Meta) Applied() uint64 { return m.sm.records.Applied() }
 
-// CreateTable creates a table and returns it with its ids and placement.
-func (m *Meta) CreateTable(ctx context.Context, r CreateTable) (TableReply, error) {
-	if r.Table == nil {
-		return TableReply{}, sqlstate.New(sqlstate.InvalidTableDefinition, "no table given")
-	}
-	for _, c := range r.Table.Columns {
-		if c.Type == nil {
-			continue // rejected with its position by the meta group
-		}
-		if _, err := catalog.ParseType(catalog.TypeName(c.Type)); err != nil {
-			return TableReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "column %q: type %s cannot be stored", c.Name, catalog.TypeName(c.Type))
-		}
-	}
-	return m.command(ctx, MetaCreateTable, r)
-}
-
-// PublishTable makes a hidden table visible.
-func (m *Meta) PublishTable(ctx context.Context, r PublishTable) (TableReply, error) {
-	return m.command(ctx, MetaPublishTable, r)
-}
-
-// DropTable removes a table. Its replicas are removed soon after.
-func (m *Meta) DropTable(ctx context.Context, r DropTable) (TableReply, error) {
-	return m.command(ctx, MetaDropTable, r)
-}
-
-// AddKey adds a key that envelopes are signed with.
-func (m *Meta) AddKey(ctx context.Context, r AddKey) (TableReply, error) {
-	return m.command(ctx, MetaAddKey, r)
-}
-
 // command replicates a command. When it returns, the local replica has applied
 // it, so Local shows its effect.
-func (m *Meta) command(ctx context.Context, name string, request any) (TableReply, error) {
-	entry, err := encodeMetaCommand(name, request)
+func (m *Meta) command(ctx context.Context, name string, request any) (meta.TableReply, error) {
+	entry, err := meta.EncodeEntry(name, request)
 	if err != nil {
-		return TableReply{}, err
+		return meta.TableReply{}, err
 	}
-	if len(entry) > maxMetaCommand {
-		return TableReply{}, sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition takes %d bytes, at most %d are possible", len(entry), maxMetaCommand)
+	if len(entry) > meta.MaxEntryBytes {
+		return meta.TableReply{}, sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition takes %d bytes, at most %d are possible", len(entry), meta.MaxEntryBytes)
 	}
 	result, err := m.sm.propose(ctx, entry)
 	if err != nil {
-		return TableReply{}, fmt.Errorf("meta command %s: %w", name, err)
+		return meta.TableReply{}, fmt.Errorf("meta command %s: %w", name, err)
 	}
-	var answer metaAnswer
-	if err := json.Unmarshal(result.Data, &answer); err != nil {
-		return TableReply{}, fmt.Errorf("decoding the answer to meta command %s: %w", name, err)
-	}
-	return answer.TableReply, answer.err()
+	return meta.DecodeReply(name, result.Data)
 }
 
 // Snapshot returns the cluster's description including everything that was
 // committed before the call.
-func (m *Meta) Snapshot(ctx context.Context) (*MetaSnapshot, error) {
+func (m *Meta) Snapshot(ctx context.Context) (*meta.MetaSnapshot, error) {
 	if err := m.sm.readIndex(ctx); err != nil {
 		return nil, fmt.Errorf("reading the meta group: %w", err)
 	}
@@ -188,7 +153,7 @@ func (m *Meta) Snapshot(ctx context.Context) (*MetaSnapshot, error) {
 }
 
 // Local returns what the local replica has applied, which may be old.
-func (m *Meta) Local() *MetaSnapshot { return m.sm.current.Load() }
+func (m *Meta) Local() *meta.MetaSnapshot { return m.sm.current.Load() }
 
 // Watch waits until the local replica has applied a version above after, for at
 // most wait (0 or more than MaxWatch: MaxWatch), and returns the version then.
@@ -200,7 +165,7 @@ func (m *Meta) Watch(ctx context.Context, after uint64, wait time.Duration) (uin
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	for {
-		changed, stopped := m.sm.version.wait(), m.sm.closed
+		changed, stopped := m.sm.version.Next(), m.sm.closed
 		if v := m.Local().Version; v > after {
 			return v, nil
 		}
@@ -250,7 +215,7 @@ func (m *Meta) SweepHidden(ctx context.Context, now time.Time) (int, error) {
 			continue
 		}
 		id := hidden.Table.ID
-		_, err := m.DropTable(ctx, DropTable{RequestID: fmt.Sprintf("sweep-%d", id), ID: id})
+		_, err := m.DropTable(ctx, meta.DropTable{RequestID: fmt.Sprintf("sweep-%d", id), ID: id})
 		if err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
 			return dropped, fmt.Errorf("dropping hidden table %d: %w", id, err)
 		}
@@ -259,69 +224,71 @@ func (m *Meta) SweepHidden(ctx context.Context, now time.Time) (int, error) {
 	return dropped, nil
 }
 
+// SweepSessions drops, if this node leads the meta group, the temporary tables of
+// gateways whose leases have ended before now. It returns of how many gateways.
+func (m *Meta) SweepSessions(ctx context.Context, now time.Time) (int, error) {
+	if !m.IsLeader() {
+		return 0, nil
+	}
+	swept := 0
+	for _, lease := range meta.GatewayLeases(m.Local()) {
+		if lease.UntilUnixMS > now.UnixMilli() {
+			continue
+		}
+		_, err := m.EndSessions(ctx, meta.EndSessions{
+			RequestID: fmt.Sprintf("sweep-gateway-%d-%d", lease.ID, lease.UntilUnixMS), Gateway: lease.Gateway, ExpiredUnixMS: now.UnixMilli(),
+		})
+		if err != nil {
+			return swept, fmt.Errorf("dropping the temporary tables of gateway %s: %w", lease.Gateway, err)
+		}
+		swept++
+	}
+	return swept, nil
+}
+
+// Names of the reads that Handle serves.
+const (
+	MetaReadSnapshot = "snapshot" // SnapshotRequest -> MetaSnapshot
+	MetaWatch        = "watch"    // WatchRequest -> WatchReply
+)
+
+// SnapshotRequest asks for the cluster's description.
+type SnapshotRequest struct {
+	// Stale answers from the local replica without asking the quorum, so the
+	// answer may be old.
+	Stale bool `json:"stale,omitempty"`
+}
+
+// WatchRequest waits until the metadata version exceeds After.
+type WatchRequest struct {
+	After      uint64 `json:"after"`
+	WaitMillis int64  `json:"wait_millis,omitempty"` // at most, 0 for the default
+}
+
+// WatchReply tells the version at the end of the wait, which may be one not
+// above After if nothing changed.
+type WatchReply struct {
+	Version uint64 `json:"version"`
+}
+
 // Handle serves one command or read by its wire name, JSON in and JSON out.
+// A command needs a case here only if this node does more than replicate it.
 func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte, error) {
 	switch command {
-	case MetaCreateTable:
+	case meta.CmdCreateTable:
 		return handle(ctx, command, body, m.CreateTable)
-	case MetaPublishTable:
-		return handle(ctx, command, body, m.PublishTable)
-	case MetaDropTable:
-		return handle(ctx, command, body, m.DropTable)
-	case MetaAlterTable:
+	case meta.CmdAlterTable:
 		return handle(ctx, command, body, m.AlterTable)
-	case MetaAddTablets:
-		return handle(ctx, command, body, m.AddTablets)
-	case MetaCreateSchema:
-		return handle(ctx, command, body, m.CreateSchema)
-	case MetaDropSchema:
-		return handle(ctx, command, body, m.DropSchema)
-	case MetaLeaseGateway:
-		return handle(ctx, command, body, m.LeaseGateway)
-	case MetaEndSessions:
-		return handle(ctx, command, body, m.EndSessions)
-	case MetaRegisterNode:
-		return handle(ctx, command, body, m.RegisterNode)
-	case MetaAddKey:
-		return handle(ctx, command, body, m.AddKey)
-	case MetaSetNodeState:
-		return handle(ctx, command, body, m.SetNodeState)
-	case MetaSetSetting:
-		return handle(ctx, command, body, m.SetSetting)
-	case MetaPutUser:
-		return handle(ctx, command, body, m.PutUser)
-	case MetaDropUser:
-		return handle(ctx, command, body, m.DropUser)
 	case MetaNewToken:
 		return handle(ctx, command, body, m.NewToken)
 	case MetaJoin:
 		return handle(ctx, command, body, m.Join)
-	case MetaRepairReplica:
-		return handle(ctx, command, body, m.RepairReplica)
-	case MetaCreateJob:
-		return handle(ctx, command, body, m.CreateJob)
-	case MetaClaimJob:
-		return handle(ctx, command, body, m.ClaimJob)
-	case MetaAdvanceJob:
-		return handle(ctx, command, body, m.AdvanceJob)
 	case MetaSplitTablet:
 		return handle(ctx, command, body, m.SplitTablet)
-	case MetaReshape:
-		return handle(ctx, command, body, m.ReshapeTablets)
-	case MetaPublishReshape:
-		return handle(ctx, command, body, m.PublishReshape)
-	case MetaEndJob:
-		return handle(ctx, command, body, m.EndJob)
-	case MetaCancelJob:
-		return handle(ctx, command, body, m.CancelJob)
-	case MetaMoveReplica:
-		return handle(ctx, command, body, m.MoveReplica)
-	case MetaAbortMove:
-		return handle(ctx, command, body, m.AbortMove)
 	case MetaTransferLeader:
 		return handle(ctx, command, body, m.transferLeader)
 	case MetaReadSnapshot:
-		return handle(ctx, command, body, func(ctx context.Context, r SnapshotRequest) (*MetaSnapshot, error) {
+		return handle(ctx, command, body, func(ctx context.Context, r SnapshotRequest) (*meta.MetaSnapshot, error) {
 			if r.Stale {
 				return m.Local(), nil
 			}
@@ -333,15 +300,24 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 			return WatchReply{Version: v}, err
 		})
 	}
-	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unknown meta command %q", command)
+	request, ok := meta.NewRemoteRequest(command)
+	if !ok {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unknown meta command %q", command)
+	}
+	return serveJSON(command, body, request, func() (any, error) { return m.command(ctx, command, request) })
 }
 
 func handle[Q, A any](ctx context.Context, command string, body []byte, serve func(context.Context, Q) (A, error)) ([]byte, error) {
 	var request Q
-	if err := decodeStrict(body, &request); err != nil {
+	return serveJSON(command, body, &request, func() (any, error) { return serve(ctx, request) })
+}
+
+// serveJSON decodes body into request, calls serve and encodes its answer.
+func serveJSON(command string, body []byte, request any, serve func() (any, error)) ([]byte, error) {
+	if err := strictjson.Unmarshal(body, request); err != nil {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "malformed body of meta command %q: %w", command, err)
 	}
-	answer, err := serve(ctx, request)
+	answer, err := serve()
 	if err != nil {
 		return nil, err
 	}

@@ -7,10 +7,12 @@ import (
 
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
 	"skein/storage"
 )
 
-// metaSM is the meta group's state machine: metaState in memory, its records in
+// metaSM is the meta group's state machine: State in memory, its records in
 // the worker's store.
 type metaSM struct {
 	*group
@@ -18,19 +20,19 @@ type metaSM struct {
 
 	// state is touched before the start and by Update and RecoverFromSnapshot,
 	// which the library never runs at the same time.
-	state *metaState
+	state *meta.State
 	// current is what readers see; it is replaced after every change.
-	current atomic.Pointer[MetaSnapshot]
-	version notifier
+	current atomic.Pointer[meta.MetaSnapshot]
+	version syncutil.Notifier
 	// onChange is called after a change of version became readable.
-	onChange func(*MetaSnapshot)
+	onChange func(*meta.MetaSnapshot)
 }
 
 var _ sm.IOnDiskStateMachine = (*metaSM)(nil)
 
-func newMetaSM(g *group, records *storage.Records, onChange func(*MetaSnapshot)) *metaSM {
+func newMetaSM(g *group, records *storage.Records, onChange func(*meta.MetaSnapshot)) *metaSM {
 	m := &metaSM{group: g, records: records, onChange: onChange}
-	m.current.Store(newMetaState().snapshot())
+	m.current.Store(meta.NewState().Snapshot())
 	return m
 }
 
@@ -42,8 +44,8 @@ func (m *metaSM) Open(stopc <-chan struct{}) (uint64, error) {
 }
 
 func (m *metaSM) reload() error {
-	state := newMetaState()
-	if err := m.records.Scan(nil, state.load); err != nil {
+	state := meta.NewState()
+	if err := m.records.Scan(nil, state.Load); err != nil {
 		return fmt.Errorf("loading the meta group's records: %w", err)
 	}
 	m.state = state
@@ -53,9 +55,9 @@ func (m *metaSM) reload() error {
 
 // publish makes the state readable and wakes watchers.
 func (m *metaSM) publish() {
-	snapshot := m.state.snapshot()
+	snapshot := m.state.Snapshot()
 	m.current.Store(snapshot)
-	m.version.notify()
+	m.version.Notify()
 	if m.onChange != nil {
 		m.onChange(snapshot)
 	}
@@ -67,14 +69,12 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	if m.err() != nil {
 		return failEntries(entries), nil
 	}
-	before := m.state.counters.Version
-	size, beats := 0, false
+	size := 0
 	for i := range entries {
-		command, err := decodeMetaCommand(entries[i].Cmd)
+		command, err := meta.DecodeEntry(entries[i].Cmd)
 		var answer []byte
 		if err == nil {
-			answer, err = m.state.apply(command)
-			beats = beats || command.Command == MetaHeartbeat || command.Command == MetaReportTablets
+			answer, err = m.state.Apply(command)
 		}
 		if err != nil {
 			m.fail(fmt.Sprintf("applying meta log entry %d", entries[i].Index), err)
@@ -88,16 +88,15 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 		m.fail(fmt.Sprintf("writing meta records at log entry %d", last), err)
 		return failEntries(entries), nil
 	}
-	switch {
-	case m.state.counters.Version != before:
+	switch m.state.TakeChange() {
+	case meta.VersionChanged:
 		m.publish()
-	case m.state.stirred:
-		m.current.Store(m.state.snapshot())
-		m.version.notify()
-	case beats || m.state.leasesChanged:
-		m.current.Store(m.state.snapshot()) // nobody waits for those
+	case meta.ProgressChanged:
+		m.current.Store(m.state.Snapshot())
+		m.version.Notify()
+	case meta.StatusChanged:
+		m.current.Store(m.state.Snapshot()) // nobody waits for those
 	}
-	m.state.stirred = false
 	m.grew(last, size)
 	return entries, nil
 }
@@ -105,7 +104,7 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 func (m *metaSM) persist(applied uint64) error {
 	var puts []storage.Record
 	var deletes [][]byte
-	keys, values := m.state.takeDirty()
+	keys, values := m.state.TakeDirty()
 	for _, key := range keys {
 		if value := values[key]; value != nil {
 			puts = append(puts, storage.Record{Key: []byte(key), Value: value})

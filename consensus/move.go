@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,8 @@ import (
 	"github.com/lni/dragonboat/v4"
 	"golang.org/x/sync/errgroup"
 
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
 	"skein/consensus/placement"
 	"skein/sqlstate"
 	"skein/storage"
@@ -74,7 +75,7 @@ const (
 type mover struct {
 	host  *Host
 	meta  *Meta
-	asked *vouchers
+	asked *syncutil.Throttle // opens rounds of health confirmation, by the id of the joining replica
 
 	mu      sync.Mutex
 	leaving map[uint64]time.Time // by new replica: since when the old one is known to leave
@@ -83,13 +84,13 @@ type mover struct {
 }
 
 func newMover(h *Host, m *Meta) *mover {
-	return &mover{host: h, meta: m, asked: newVouchers(), leaving: map[uint64]time.Time{}, staged: map[uint64][]storage.StagedTxn{}}
+	return &mover{host: h, meta: m, asked: syncutil.NewThrottle(vouchLife), leaving: map[uint64]time.Time{}, staged: map[uint64][]storage.StagedTxn{}}
 }
 
 // run works until ctx ends.
 func (m *mover) run(ctx context.Context) {
 	for {
-		host, meta := m.host.changed.wait(), m.meta.sm.version.wait()
+		host, meta := m.host.changed.Next(), m.meta.sm.version.Next()
 		var again <-chan time.Time
 		if m.pass(ctx) {
 			again = time.After(repairPause/2 + rand.N(repairPause))
@@ -124,34 +125,34 @@ func (m *mover) pass(ctx context.Context) bool {
 }
 
 // forget drops what is remembered of moves that are over.
-func (m *mover) forget(moves []Move) {
+func (m *mover) forget(moves []meta.Move) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.staged, func(joins uint64, _ []storage.StagedTxn) bool {
-		return !slices.ContainsFunc(moves, func(under Move) bool { return under.New.ID == joins })
+		return !slices.ContainsFunc(moves, func(under meta.Move) bool { return under.New.ID == joins })
 	})
 	maps.DeleteFunc(m.leaving, func(joins uint64, _ time.Time) bool {
-		over := !slices.ContainsFunc(moves, func(under Move) bool { return under.New.ID == joins })
+		over := !slices.ContainsFunc(moves, func(under meta.Move) bool { return under.New.ID == joins })
 		if over {
-			m.asked.forget(joins)
+			m.asked.Reset(joins)
 		}
 		return over
 	})
 }
 
 // help does what this node has to do in a move.
-func (m *mover) help(ctx context.Context, under Move) error {
-	r, ok := m.host.replica(under.Tablet)
+func (m *mover) help(ctx context.Context, under meta.Move) error {
+	r, ok := m.host.replicas.get(under.Tablet)
 	if !ok || !r.isOpen() {
 		return nil
 	}
-	if left := r.removed.Load(); left != 0 && under.Phase == MoveLeaving && r.replica == under.Old.ID {
+	if left := r.removed.Load(); left != 0 && under.Phase == meta.MoveLeaving && r.replica == under.Old.ID {
 		if time.Since(time.Unix(0, left)) < removalPatience {
 			return nil // the leader says so, if it lives
 		}
 		return (&moveStep{mover: m, leader: r, move: under}).finish(ctx)
 	}
-	if isClosed(r.closed) {
+	if syncutil.IsClosed(r.closed) {
 		return nil
 	}
 	if r.health() != nil {
@@ -180,26 +181,26 @@ func (m *mover) help(ctx context.Context, under Move) error {
 	}
 	step := moveStep{mover: m, leader: r, move: under, members: members}
 	switch under.Phase {
-	case MoveJoining:
+	case meta.MoveJoining:
 		return step.join(ctx)
-	case MovePromoting:
+	case meta.MovePromoting:
 		return step.promote(ctx)
-	case MoveLeaving:
+	case meta.MoveLeaving:
 		return step.leave(ctx)
 	}
 	return step.undo(ctx)
 }
 
 // ready reports whether the local replica may be vouched for.
-func (m *mover) ready(r *replica, under Move) bool {
-	if under.Phase != MoveLeaving || r.replica != under.Old.ID {
+func (m *mover) ready(r *replica, under meta.Move) bool {
+	if under.Phase != meta.MoveLeaving || r.replica != under.Old.ID {
 		return true
 	}
 	return r.unused() || m.leavingFor(under) > m.host.cfg.Drain
 }
 
 // leavingFor is how long this node has known that the old replica leaves.
-func (m *mover) leavingFor(under Move) time.Duration {
+func (m *mover) leavingFor(under meta.Move) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	since, ok := m.leaving[under.New.ID]
@@ -212,11 +213,11 @@ func (m *mover) leavingFor(under Move) time.Duration {
 
 // vouch says that the local replica is in touch with its group and has all that
 // was committed when it asked.
-func (m *mover) vouch(ctx context.Context, r *replica, under Move) error {
+func (m *mover) vouch(ctx context.Context, r *replica, under meta.Move) error {
 	if err := r.readIndex(ctx); err != nil {
 		return fmt.Errorf("vouching for replica %d: %w", r.replica, err)
 	}
-	_, err := m.meta.VouchMove(ctx, VouchMove{
+	_, err := m.meta.VouchMove(ctx, meta.VouchMove{
 		RequestID: fmt.Sprintf("vouch-move-%d-%d-%d", under.New.ID, under.Round, r.replica),
 		Tablet:    under.Tablet, New: under.New.ID, Round: under.Round, Replica: r.replica,
 	})
@@ -228,7 +229,7 @@ func (m *mover) vouch(ctx context.Context, r *replica, under Move) error {
 type moveStep struct {
 	*mover
 	leader  *replica
-	move    Move
+	move    meta.Move
 	members *dragonboat.Membership
 }
 
@@ -238,14 +239,14 @@ func (s *moveStep) join(ctx context.Context) error {
 	_, learns := s.members.NonVotings[joins.ID]
 	_, votes := s.members.Nodes[joins.ID]
 	if !learns && !votes {
-		if !s.host.book.known(joins.Node) {
+		if !s.host.book.Known(joins.Node) {
 			return fmt.Errorf("adding replica %d: %w: the Raft address of node %d is unknown", joins.ID, ErrNotReady, joins.Node)
 		}
 		if err := s.leader.share(ctx); err != nil {
 			return err
 		}
 		_, err := s.leader.retry(ctx, repairPatience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
-			return s.host.raft.RequestAddNonVoting(s.leader.id, joins.ID, s.host.book.target(joins.Node), 0, timeout)
+			return s.host.raft.RequestAddNonVoting(s.leader.id, joins.ID, s.host.book.Target(joins.Node), 0, timeout)
 		})
 		if err != nil {
 			return fmt.Errorf("adding replica %d: %w", joins.ID, err)
@@ -259,7 +260,7 @@ func (s *moveStep) join(ctx context.Context) error {
 	if err != nil || !well || !slices.Contains(s.move.Vouched, joins.ID) {
 		return err
 	}
-	err = s.advance(ctx, MovePromoting)
+	err = s.advance(ctx, meta.MovePromoting)
 	s.host.reached(moveDecided)
 	return err
 }
@@ -288,14 +289,14 @@ func (s *moveStep) promote(ctx context.Context) error {
 			return err
 		}
 		_, err := s.leader.retry(ctx, repairPatience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
-			return s.host.raft.RequestAddReplica(s.leader.id, joins.ID, s.host.book.target(joins.Node), 0, timeout)
+			return s.host.raft.RequestAddReplica(s.leader.id, joins.ID, s.host.book.Target(joins.Node), 0, timeout)
 		})
 		if err != nil {
 			return fmt.Errorf("giving replica %d a vote: %w", joins.ID, err)
 		}
 		s.host.reached(movePromoted)
 	}
-	err := s.advance(ctx, MoveLeaving)
+	err := s.advance(ctx, meta.MoveLeaving)
 	s.host.reached(moveSwitched)
 	return err
 }
@@ -336,9 +337,9 @@ func (s *moveStep) leave(ctx context.Context) error {
 // handOver has another member lead, the new one if it can.
 func (s *moveStep) handOver(ctx context.Context) error {
 	others := s.leader.others(s.voters(s.move.Old.ID))
-	slices.SortStableFunc(others, func(a, b uint64) int {
-		return cmp.Compare(b2i(a != s.move.New.ID), b2i(b != s.move.New.ID))
-	})
+	if i := slices.Index(others, s.move.New.ID); i > 0 {
+		others = slices.Insert(slices.Delete(others, i, i+1), 0, s.move.New.ID)
+	}
 	var errs []error
 	for _, id := range others {
 		err := s.leader.transfer(ctx, id)
@@ -349,13 +350,6 @@ func (s *moveStep) handOver(ctx context.Context) error {
 		errs = append(errs, err)
 	}
 	return fmt.Errorf("handing over the leadership: %w", errors.Join(errs...))
-}
-
-func b2i(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // undo removes the new replica, also where nothing is known of it: an entry that
@@ -385,18 +379,18 @@ func (s *moveStep) voters(without uint64) []uint64 {
 // well reports whether a majority of members was found well just now, and asks
 // them where that is not so.
 func (s *moveStep) well(ctx context.Context, members []uint64) (bool, error) {
-	fresh, err := s.asked.fresh(ctx, s.move.New.ID, func(ctx context.Context) error {
-		_, err := s.meta.AskMove(ctx, AskMove{
+	fresh, err := s.asked.Do(ctx, s.move.New.ID, func(ctx context.Context) error {
+		_, err := s.meta.AskMove(ctx, meta.AskMove{
 			RequestID: uuid.NewString(), Tablet: s.move.Tablet, New: s.move.New.ID, Round: s.move.Round,
 		})
 		s.host.reached(moveAsked)
 		return ignoreGone(err)
 	})
-	return fresh && s.move.most(members), err
+	return fresh && meta.MajorityHealthy(s.move.Vouching, members), err
 }
 
-func (s *moveStep) advance(ctx context.Context, to MovePhase) error {
-	_, err := s.meta.AdvanceMove(ctx, AdvanceMove{
+func (s *moveStep) advance(ctx context.Context, to meta.MovePhase) error {
+	_, err := s.meta.AdvanceMove(ctx, meta.AdvanceMove{
 		RequestID: fmt.Sprintf("advance-move-%d-%s", s.move.New.ID, to), Tablet: s.move.Tablet, New: s.move.New.ID, To: to,
 		AtUnixMS: time.Now().UnixMilli(),
 	})
@@ -407,7 +401,7 @@ func (s *moveStep) advance(ctx context.Context, to MovePhase) error {
 }
 
 func (s *moveStep) finish(ctx context.Context) error {
-	_, err := s.meta.FinishMove(ctx, FinishMove{
+	_, err := s.meta.FinishMove(ctx, meta.FinishMove{
 		RequestID: fmt.Sprintf("finish-move-%d", s.move.New.ID), Tablet: s.move.Tablet, New: s.move.New.ID,
 		AtUnixMS: time.Now().UnixMilli(),
 	})
@@ -416,7 +410,7 @@ func (s *moveStep) finish(ctx context.Context) error {
 	}
 	s.host.reached(moveFinished)
 	s.leader.log.Info("a move of a replica is over", "from", uint64(s.move.Old.Node), "to", uint64(s.move.New.Node),
-		"aborted", s.move.Phase == MoveAborting)
+		"aborted", s.move.Phase == meta.MoveAborting)
 	return nil
 }
 

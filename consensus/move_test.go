@@ -13,6 +13,9 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -38,7 +41,7 @@ func newMoveCase(t *testing.T, nodes, replicas int, adjust func(*NodeConfig)) *m
 		c.start(id)
 	}
 	c.ready()
-	c.table = c.create(1, plainTable("t", replicas))
+	c.table = c.create(1, consensustest.PlainTable("t", replicas))
 	c.tablet = c.table.Tablets[0].ID
 	first := c.hosts()[0]
 	for i := range int64(3) {
@@ -60,7 +63,7 @@ func (c *moveCase) anyNode() *Node {
 // described is the tablet as the meta group's quorum describes it.
 func (c *moveCase) described() (*catalog.Tablet, *MetaSnapshot) {
 	c.t.Helper()
-	snapshot, err := c.anyNode().Meta().Snapshot(testContext(c.t))
+	snapshot, err := c.anyNode().Meta().Snapshot(consensustest.Context(c.t))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -98,12 +101,12 @@ func (c *moveCase) free() catalog.NodeID {
 func (c *moveCase) lead(node catalog.NodeID) {
 	c.t.Helper()
 	c.eventually(c.nodes[node], func() bool {
-		return c.nodes[node].Host().TransferLeader(testContext(c.t), c.tablet, node) == nil
+		return c.nodes[node].Host().TransferLeader(consensustest.Context(c.t), c.tablet, node) == nil
 	}, "node %d does not come to lead", node)
 }
 
 func (c *moveCase) ask(from, to catalog.NodeID) error {
-	_, err := c.anyNode().Meta().MoveReplica(testContext(c.t), MoveReplica{
+	_, err := c.anyNode().Meta().MoveReplica(consensustest.Context(c.t), MoveReplica{
 		RequestID: fmt.Sprintf("move %d to %d at %d", from, to, time.Now().UnixNano()), Tablet: c.tablet, From: from, To: to, Cause: "test",
 	})
 	return err
@@ -120,11 +123,11 @@ func (c *moveCase) moved(from, to catalog.NodeID) {
 	for over := false; !over; {
 		tablet, snapshot = c.described()
 		_, moving := snapshot.Move(c.tablet)
-		over = !moving && hosts(tablet, to) && !hosts(tablet, from)
+		over = !moving && meta.HasReplica(tablet, to) && !meta.HasReplica(tablet, from)
 		if old := c.nodes[from]; over && old != nil {
 			over = len(old.Host().Tablets()) == 0 && len(old.Host().logs()) == 0
 		}
-		if !over && !wait(ctx, 20*time.Millisecond) {
+		if !over && !syncutil.Sleep(ctx, 20*time.Millisecond) {
 			c.t.Fatalf("the move from node %d to node %d is not over: %+v, moves %+v", from, to, tablet, snapshot.Moves)
 		}
 	}
@@ -164,7 +167,7 @@ func (c *testCluster) raftMembers(node catalog.NodeID, tablet catalog.TabletID) 
 		ctx, cancel := context.WithTimeout(context.Background(), minPatience)
 		defer cancel()
 		host := c.nodes[node].Host()
-		r, ok := host.replica(tablet)
+		r, ok := host.replicas.get(tablet)
 		if !ok || r.enter(ctx) != nil { // the library does not know one that rests
 			return false
 		}
@@ -310,7 +313,7 @@ func (c *moveCase) settled() {
 		if len(snapshot.Moves) == 0 {
 			return
 		}
-		if !wait(ctx, 20*time.Millisecond) {
+		if !syncutil.Sleep(ctx, 20*time.Millisecond) {
 			c.t.Fatalf("the moves are not over: %+v", snapshot.Moves)
 		}
 	}
@@ -372,7 +375,7 @@ func (c *moveCase) somewhere(do func(context.Context, *Node) error) error {
 		if err == nil || !retryable(err) || ctx.Err() != nil {
 			return err
 		}
-		wait(ctx, 5*time.Millisecond)
+		syncutil.Sleep(ctx, 5*time.Millisecond)
 	}
 }
 
@@ -416,7 +419,7 @@ func testLastMember(t *testing.T, restarts int) {
 			}
 			_, last := log.GetRange()
 			agreed.Store(last)
-			r, _ := host.replica(c.tablet)
+			r, _ := host.replicas.get(c.tablet)
 			if _, err := host.raft.RequestDeleteReplica(uint64(c.tablet), r.replica, 0, defaultPatience); err != nil {
 				t.Error(err)
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
 	"skein/storage"
 )
 
@@ -111,14 +112,14 @@ func (tc moveDeath) run(t *testing.T, revived string) error {
 	if tc.replicas > 1 {
 		host := c.anyHost(placed)
 		c.eventually(host, func() bool {
-			return host.Host().TransferLeader(testContext(t), c.tablet, leader) == nil
+			return host.Host().TransferLeader(consensustest.Context(t), c.tablet, leader) == nil
 		}, "node %d does not come to lead", leader)
 	}
 	if err := c.ask(from, to); err != nil {
 		return err
 	}
 	if tc.abort {
-		_, err := c.anyNode().Meta().AbortMove(testContext(t), AbortMove{RequestID: "abort", Tablet: c.tablet})
+		_, err := c.anyNode().Meta().AbortMove(consensustest.Context(t), AbortMove{RequestID: "abort", Tablet: c.tablet})
 		if err != nil {
 			return err
 		}

@@ -13,17 +13,15 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/datadir"
+	"skein/consensus/internal/hlc"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
 	"skein/storage"
 )
 
 // DefaultCluster is the cluster name of a NodeConfig that gives none.
 const DefaultCluster = "skein"
-
-// Peer is where a node of the cluster is reached.
-type Peer struct {
-	RaftAddress   string
-	FlightAddress string
-}
 
 // NodeConfig describes a Node.
 type NodeConfig struct {
@@ -36,10 +34,10 @@ type NodeConfig struct {
 	// Members are addresses of nodes of the cluster, this one perhaps included,
 	// that are to be believed at the start instead of those in the identity and in
 	// the metadata. Where nodes register at other addresses later, those count.
-	Members map[catalog.NodeID]Peer
+	Members map[catalog.NodeID]datadir.Peer
 	// Self is where this node is reached, in place of what Members and the identity
 	// say of it.
-	Self Peer
+	Self datadir.Peer
 	// InitIfEmpty provisions an empty directory as that of node NodeID, one of the
 	// founders Members of a cluster.
 	InitIfEmpty bool
@@ -65,10 +63,10 @@ type NodeConfig struct {
 // metadata.
 type Node struct {
 	cfg      NodeConfig
-	identity Identity
-	own      Peer
+	identity datadir.Identity
+	own      datadir.Peer
 	log      *slog.Logger
-	lock     *dirLock
+	lock     *datadir.Lock
 	store    *storage.Store
 	host     *Host
 	meta     *Meta
@@ -89,7 +87,7 @@ func StartNode(ctx context.Context, cfg NodeConfig) (*Node, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
 	}
-	if err := checkMembers(cfg.Members); err != nil {
+	if err := datadir.CheckMembers(cfg.Members); err != nil {
 		return nil, fmt.Errorf("node config: %w", err)
 	}
 	n := &Node{cfg: cfg, ready: make(chan struct{}), refused: make(chan struct{})}
@@ -102,47 +100,28 @@ func StartNode(ctx context.Context, cfg NodeConfig) (*Node, error) {
 // identify locks the directory and finds out whose it is.
 func (n *Node) identify() (err error) {
 	cfg := &n.cfg
-	founder := Identity{}
+	var founder datadir.Identity
 	if cfg.InitIfEmpty {
-		if founder, err = Founder(cmp.Or(cfg.Cluster, DefaultCluster), "", cfg.NodeID, cfg.Members); err != nil {
+		if founder, err = datadir.Founder(cmp.Or(cfg.Cluster, DefaultCluster), "", cfg.NodeID, cfg.Members); err != nil {
 			return fmt.Errorf("node config: %w", err)
 		}
-	} else if _, err := ReadIdentity(cfg.DataDir); err != nil { // before a directory is made
-		return err
 	}
-	if n.lock, err = lockDirectory(cfg.DataDir, cmp.Or(n.holder(), founder.holder())); err != nil {
-		return err
-	}
-	n.identity, err = ReadIdentity(cfg.DataDir)
-	if errors.Is(err, ErrNotProvisioned) && cfg.InitIfEmpty {
-		n.identity, err = founder, writeIdentity(cfg.DataDir, founder)
-	}
-	if err != nil {
+	if n.lock, n.identity, err = datadir.Open(cfg.DataDir, founder); err != nil {
 		return err
 	}
 	id := n.identity
 	if (cfg.Cluster != "" && cfg.Cluster != id.Cluster) || (cfg.NodeID != 0 && cfg.NodeID != id.Node) {
 		return fmt.Errorf("%w: %s belongs to %s, not to node %d of cluster %q",
-			ErrForeignDirectory, cfg.DataDir, id, cmp.Or(cfg.NodeID, id.Node), cmp.Or(cfg.Cluster, id.Cluster))
+			datadir.ErrForeignDirectory, cfg.DataDir, id, cmp.Or(cfg.NodeID, id.Node), cmp.Or(cfg.Cluster, id.Cluster))
 	}
 	if len(id.Nodes) == 0 { // of the first format
 		if _, ok := cfg.Members[id.Node]; !ok {
 			return fmt.Errorf("node config: node %d is not among the %d members", id.Node, len(cfg.Members))
 		}
 	}
-	n.own = cmp.Or(cfg.Self, cfg.Members[id.Node], id.peers()[id.Node])
+	n.own = cmp.Or(cfg.Self, cfg.Members[id.Node], peersOf(id)[id.Node])
 	n.log = cfg.Logger.With("node", uint64(id.Node))
 	return nil
-}
-
-// holder names the node for those who find the directory locked, "" where the
-// identity cannot be read.
-func (n *Node) holder() string {
-	id, err := readIdentity(n.cfg.DataDir)
-	if err != nil {
-		return ""
-	}
-	return id.holder()
 }
 
 // start opens the layers bottom up. What it has opened Close closes.
@@ -151,7 +130,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.identify(); err != nil {
 		return err
 	}
-	if err := checkStarted(cfg.DataDir, "store", "raft"); err != nil {
+	if err := datadir.CheckStarted(cfg.DataDir, "store", "raft"); err != nil {
 		return err
 	}
 	options := cfg.Store
@@ -162,14 +141,14 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.host, err = OpenHost(n.hostConfig()); err != nil {
 		return err
 	}
-	if err := noteStarted(cfg.DataDir); err != nil {
+	if err := datadir.MarkStarted(cfg.DataDir); err != nil {
 		return err
 	}
 	var reconcile *reconciler
 	started := make(chan struct{})
-	n.meta, err = n.host.StartMeta(ctx, n.founding(), func(*MetaSnapshot) {
-		n.host.changed.notify()
-		if isClosed(started) {
+	n.meta, err = n.host.StartMeta(ctx, n.founding(), func(*meta.MetaSnapshot) {
+		n.host.changed.Notify()
+		if syncutil.IsClosed(started) {
 			reconcile.changed()
 		}
 	})
@@ -183,8 +162,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.loops.Go(func() { reconcile.run(loops) })
 	n.loops.Go(func() { newRepairer(n.host, n.meta).run(loops) })
 	n.loops.Go(func() { newMover(n.host, n.meta).run(loops) })
-	n.loops.Go(func() { newBalancer(n.host, n.meta).run(loops) })
-	n.loops.Go(func() { newReshaper(n.host, n.meta).run(loops) })
+	n.loops.Go(func() { n.schedule(loops) })
 	n.loops.Go(func() { n.host.scrub(loops) })
 	n.loops.Go(func() { n.register(loops) })
 	if !cfg.Standalone {
@@ -201,7 +179,7 @@ func (n *Node) hostConfig() Config {
 	c.ListenAddress = n.cfg.ListenAddress
 	c.Store, c.Logger = n.store, n.cfg.Logger
 	c.Peers = map[catalog.NodeID]string{}
-	for id, peer := range n.identity.peers() {
+	for id, peer := range peersOf(n.identity) {
 		c.Peers[id] = peer.RaftAddress
 	}
 	c.Told = map[catalog.NodeID]string{}
@@ -217,7 +195,7 @@ func (n *Node) founding() MetaFounding {
 	switch {
 	case n.identity.Joined:
 	case len(n.identity.Nodes) > 0:
-		f.Founders = slices.Sorted(maps.Keys(n.identity.peers()))
+		f.Founders = slices.Sorted(maps.Keys(peersOf(n.identity)))
 	default:
 		f.Founders = slices.Sorted(maps.Keys(n.cfg.Members))
 	}
@@ -228,7 +206,7 @@ func (n *Node) founding() MetaFounding {
 func (n *Node) sweep(ctx context.Context) {
 	ticker := time.NewTicker(10 * time.Minute)
 	defer ticker.Stop()
-	sessions := time.NewTicker(GatewayLeaseLife / 4)
+	sessions := time.NewTicker(meta.GatewayLeaseLife / 4)
 	defer sessions.Stop()
 	hidden := true
 	for {
@@ -265,7 +243,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 		return fmt.Errorf("node %d: %w: %w", n.identity.Node, ErrNotReady, context.Cause(ctx))
 	}
 	tables := make([]catalog.TableID, 0, 16)
-	n.meta.Local().all(func(t *catalog.Table) { tables = append(tables, t.ID) })
+	meta.EachTable(n.meta.Local(), func(t *catalog.Table) { tables = append(tables, t.ID) })
 	for _, id := range tables {
 		err := n.host.waitTablets(ctx, id, true)
 		if err != nil && !errors.Is(err, ErrTabletNotHere) { // dropped meanwhile
@@ -277,7 +255,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 
 // Ready reports whether the meta group has had a quorum and this node is
 // registered, and its meta replica is well.
-func (n *Node) Ready() bool { return isClosed(n.ready) && n.meta.sm.err() == nil }
+func (n *Node) Ready() bool { return syncutil.IsClosed(n.ready) && n.meta.sm.err() == nil }
 
 // Refused returns a channel that is closed when the cluster refuses this node for
 // good, and then Refusal tells why, with ErrNodeRefused.
@@ -285,14 +263,14 @@ func (n *Node) Refused() <-chan struct{} { return n.refused }
 
 // Refusal is described at Refused.
 func (n *Node) Refusal() error {
-	if !isClosed(n.refused) {
+	if !syncutil.IsClosed(n.refused) {
 		return nil
 	}
 	return n.refusal
 }
 
 // Identity is what the node's directory says.
-func (n *Node) Identity() Identity { return n.identity }
+func (n *Node) Identity() datadir.Identity { return n.identity }
 
 // ID is the node's id.
 func (n *Node) ID() catalog.NodeID { return n.identity.Node }
@@ -307,7 +285,7 @@ func (n *Node) Meta() *Meta { return n.meta }
 func (n *Node) Store() *storage.Store { return n.store }
 
 // Clock is the node's hybrid logical clock.
-func (n *Node) Clock() *Clock { return n.host.clock }
+func (n *Node) Clock() *hlc.Clock { return n.host.clock }
 
 // Close stops everything in reverse order. It returns early if ctx ends; the
 // directory stays locked then, since work may be going on in it.
@@ -329,8 +307,17 @@ func (n *Node) Close(ctx context.Context) error {
 		n.store = nil
 	}
 	if n.lock != nil {
-		errs = append(errs, n.lock.release())
+		errs = append(errs, n.lock.Release())
 		n.lock = nil
 	}
 	return errors.Join(errs...)
+}
+
+// peersOf are the nodes of the identity with their addresses.
+func peersOf(id datadir.Identity) map[catalog.NodeID]datadir.Peer {
+	peers := make(map[catalog.NodeID]datadir.Peer, len(id.Nodes))
+	for _, n := range id.Nodes {
+		peers[n.ID] = datadir.Peer{RaftAddress: n.RaftAddress, FlightAddress: n.FlightAddress}
+	}
+	return peers
 }

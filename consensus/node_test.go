@@ -12,6 +12,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -25,11 +27,11 @@ func TestSingleNodeStartsAndRestartsFast(t *testing.T) {
 	tables := make([]string, 0, 5)
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		tables = append(tables, name)
-		c.create(1, hashTable(name, 1, 4))
+		c.create(1, consensustest.HashTable(name, 1, 4))
 	}
 	before := c.nodes[1].Meta().Local()
 	tablet := before.Tables[0].Tablets[0].ID
-	if _, err := c.nodes[1].Host().Propose(testContext(t), tablet, storage.Resolve{Txn: "x"}); err != nil {
+	if _, err := c.nodes[1].Host().Propose(consensustest.Context(t), tablet, storage.Resolve{Txn: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	c.stop(1)
@@ -53,7 +55,7 @@ func TestLostStoreTailIsReplayed(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.ready()
-	old := c.create(1, plainTable("old", 1))
+	old := c.create(1, consensustest.PlainTable("old", 1))
 	c.commit(1, old, old.Tablets[0].ID, 1)
 	c.stop(1)
 	store := filepath.Join(c.config(1).DataDir, "store")
@@ -65,10 +67,10 @@ func TestLostStoreTailIsReplayed(t *testing.T) {
 	c.start(1)
 	c.ready()
 	c.commit(1, old, old.Tablets[0].ID, 2)
-	recent := c.create(1, plainTable("recent", 1))
+	recent := c.create(1, consensustest.PlainTable("recent", 1))
 	c.commit(1, recent, recent.Tablets[0].ID, 1)
-	dropped := c.create(1, plainTable("dropped", 1))
-	if _, err := c.nodes[1].Meta().DropTable(testContext(t), DropTable{RequestID: "drop", ID: dropped.ID}); err != nil {
+	dropped := c.create(1, consensustest.PlainTable("dropped", 1))
+	if _, err := c.nodes[1].Meta().DropTable(consensustest.Context(t), DropTable{RequestID: "drop", ID: dropped.ID}); err != nil {
 		t.Fatal(err)
 	}
 	c.stop(1)
@@ -78,17 +80,17 @@ func TestLostStoreTailIsReplayed(t *testing.T) {
 
 	c.start(1)
 	c.ready()
-	if _, err := c.nodes[1].Meta().Snapshot(testContext(t)); err != nil {
+	if _, err := c.nodes[1].Meta().Snapshot(consensustest.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 	for _, table := range []*catalog.Table{old, recent} {
-		if err := c.nodes[1].Host().WaitTablets(testContext(t), table.ID); err != nil {
+		if err := c.nodes[1].Host().WaitTablets(consensustest.Context(t), table.ID); err != nil {
 			t.Fatal(err)
 		}
 	}
 	c.expectRows(old.Tablets[0].ID, 2)
 	c.expectRows(recent.Tablets[0].ID, 1)
-	next := c.create(1, plainTable("next", 1))
+	next := c.create(1, consensustest.PlainTable("next", 1))
 	if next.ID <= dropped.ID || next.Tablets[0].ID <= dropped.Tablets[0].ID {
 		t.Fatalf("ids of the dropped table %d were given out again: %d", dropped.ID, next.ID)
 	}
@@ -99,12 +101,12 @@ func TestMetaGroupEndToEnd(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *NodeConfig) { cfg.Host.LogBytes, cfg.Host.LogEntries = 1<<20, 20 })
 	c.start(1, 2, 3)
 	c.ready()
-	ctx := testContext(t)
-	c.create(3, plainTable("kept", 3))
+	ctx := consensustest.Context(t)
+	c.create(3, consensustest.PlainTable("kept", 3))
 	c.stop(2)
 
 	// Node 2 misses more commands than the log keeps.
-	hidden := plainTable("staging", 1)
+	hidden := consensustest.PlainTable("staging", 1)
 	reply, err := c.nodes[1].Meta().CreateTable(ctx, CreateTable{RequestID: "hidden", Table: hidden, Hidden: true, CreatedUnixMS: time.Now().UnixMilli()})
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +118,7 @@ func TestMetaGroupEndToEnd(t *testing.T) {
 		}
 	}
 	body := fmt.Appendf(nil, `{"request_id":"publish","id":%d,"name":"done"}`, reply.Table.ID)
-	if _, err := c.nodes[3].Meta().Handle(ctx, MetaPublishTable, body); err != nil {
+	if _, err := c.nodes[3].Meta().Handle(ctx, meta.CmdPublishTable, body); err != nil {
 		t.Fatal(err)
 	}
 	c.start(2)
@@ -140,7 +142,7 @@ func TestMetaWatchAndSweep(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.ready()
-	ctx := testContext(t)
+	ctx := consensustest.Context(t)
 	m := c.nodes[1].Meta()
 	now := time.Now()
 	version := m.Local().Version
@@ -156,7 +158,7 @@ func TestMetaWatchAndSweep(t *testing.T) {
 		seen <- v
 	}()
 	for name, age := range map[string]time.Duration{"young": time.Hour, "old": 25 * time.Hour} {
-		r := CreateTable{RequestID: name, Table: plainTable(name, 1), Hidden: true, CreatedUnixMS: now.Add(-age).UnixMilli()}
+		r := CreateTable{RequestID: name, Table: consensustest.PlainTable(name, 1), Hidden: true, CreatedUnixMS: now.Add(-age).UnixMilli()}
 		if _, err := m.CreateTable(ctx, r); err != nil {
 			t.Fatal(err)
 		}
@@ -170,7 +172,7 @@ func TestMetaWatchAndSweep(t *testing.T) {
 	if left := m.Local().Hidden; len(left) != 1 || left[0].Table.Name != "young" {
 		t.Fatalf("left: %+v", left)
 	}
-	odd := plainTable("odd", 1)
+	odd := consensustest.PlainTable("odd", 1)
 	odd.Columns[1].Type = arrow.PrimitiveTypes.Uint64
 	if _, err := m.CreateTable(ctx, CreateTable{RequestID: "odd", Table: odd}); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
 		t.Fatalf("a column type without SQL spelling: %v", err)
@@ -185,5 +187,87 @@ func TestMetaWatchAndSweep(t *testing.T) {
 	cancel()
 	if _, err := m.Watch(stopped, 1<<40, 0); !errors.Is(err, context.Canceled) {
 		t.Fatalf("cancelled watch: %v", err)
+	}
+}
+
+func TestStartNodeRefusals(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.ready()
+	ctx := consensustest.Context(t)
+	refuse := func(name string, want error, edit func(*NodeConfig)) {
+		t.Helper()
+		cfg := c.config(1)
+		edit(&cfg)
+		n, err := StartNode(ctx, cfg)
+		if err == nil {
+			_ = n.Close(ctx)
+			t.Fatalf("%s: started", name)
+		}
+		if want != nil && !errors.Is(err, want) {
+			t.Fatalf("%s: %v", name, err)
+		}
+	}
+	refuse("second process", ErrDirectoryInUse, func(*NodeConfig) {})
+	refuse("port in use", nil, func(cfg *NodeConfig) { cfg.DataDir = t.TempDir() })
+	refuse("not a member", nil, func(cfg *NodeConfig) { cfg.NodeID = 5 })
+	refuse("address twice", nil, func(cfg *NodeConfig) {
+		cfg.Members = map[catalog.NodeID]Peer{1: c.members[1], 2: c.members[1]}
+	})
+	c.stop(1)
+	refuse("other cluster", ErrForeignDirectory, func(cfg *NodeConfig) { cfg.Cluster = "else" })
+	refuse("other members", ErrMembership, func(cfg *NodeConfig) {
+		cfg.Members = map[catalog.NodeID]Peer{1: c.members[1], 2: {RaftAddress: consensustest.FreeAddress(t)}}
+	})
+	refuse("not provisioned", ErrNotProvisioned, func(cfg *NodeConfig) {
+		cfg.InitIfEmpty, cfg.DataDir = false, t.TempDir()
+	})
+	refuse("no directory", ErrNotProvisioned, func(cfg *NodeConfig) {
+		cfg.InitIfEmpty, cfg.DataDir = false, filepath.Join(t.TempDir(), "none")
+	})
+	refuse("lost Raft log", ErrForeignDirectory, func(cfg *NodeConfig) {
+		if err := os.Rename(filepath.Join(cfg.DataDir, "raft"), filepath.Join(t.TempDir(), "raft")); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+func TestCloseIsRepeatable(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	n := c.nodes[1]
+	for range 2 {
+		if err := n.Close(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// What a gateway leaves behind that never comes back is dropped by the leader of
+// the meta group.
+func TestSweepSessions(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.ready()
+	ctx, m, now := consensustest.Context(t), c.nodes[1].Meta(), time.Now()
+	for gateway, until := range map[string]time.Time{"gone": now.Add(time.Second), "alive": now.Add(time.Hour)} {
+		if _, err := m.LeaseGateway(ctx, LeaseGateway{RequestID: gateway, Gateway: gateway, UntilUnixMS: until.UnixMilli()}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := m.CreateTable(ctx, CreateTable{RequestID: "t" + gateway, Table: consensustest.TemporaryTable(gateway, gateway, "t")}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := m.SweepSessions(ctx, now.Add(time.Minute)); err != nil {
+		t.Fatal(err)
+	}
+	if tables := m.Local().Tables; len(tables) != 1 || tables[0].Temporary.Gateway != "alive" {
+		t.Errorf("left: %v", tables)
+	}
+	if n, err := m.SweepSessions(ctx, now.Add(time.Minute)); n != 0 || err != nil {
+		t.Errorf("swept %d again, %v", n, err)
 	}
 }

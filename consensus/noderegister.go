@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -20,8 +22,6 @@ const (
 	registerPatience = 5 * time.Second
 	// registerPause is between attempts.
 	registerPause = time.Second
-	// heartbeatEvery is how often a node says that it is there.
-	heartbeatEvery = 5 * time.Second
 	// missedBeats in a row make a node ask others whether it still belongs to them.
 	missedBeats = 3
 )
@@ -29,7 +29,7 @@ const (
 // register announces this node until it succeeds, then goes on saying that it is
 // there and sweeping hidden tables now and then.
 func (n *Node) register(ctx context.Context) {
-	request := RegisterNode{RequestID: uuid.NewString(), Node: n.info(), ClusterID: n.identity.ClusterID}
+	request := meta.RegisterNode{RequestID: uuid.NewString(), Node: n.info(), ClusterID: n.identity.ClusterID}
 	for {
 		err := n.announce(ctx, request)
 		if err == nil {
@@ -47,7 +47,7 @@ func (n *Node) register(ctx context.Context) {
 			// The answer to a request never changes; the cluster's state may.
 			request.RequestID = uuid.NewString()
 		}
-		if !wait(ctx, registerPause/2+rand.N(registerPause)) {
+		if !syncutil.Sleep(ctx, registerPause/2+rand.N(registerPause)) {
 			return
 		}
 	}
@@ -59,8 +59,8 @@ func (n *Node) register(ctx context.Context) {
 }
 
 // info is what the node tells about itself.
-func (n *Node) info() NodeInfo {
-	return NodeInfo{
+func (n *Node) info() meta.NodeInfo {
+	return meta.NodeInfo{
 		ID: n.identity.Node, RaftAddress: n.own.RaftAddress, FlightAddress: n.own.FlightAddress,
 		Zone: cmp.Or(n.cfg.Zone, n.identity.Own().Zone), Version: n.cfg.Version, Capacity: storage.VolumeBytes(n.cfg.DataDir), Incarnation: n.identity.Incarnation,
 	}
@@ -79,7 +79,7 @@ func (n *Node) refuse(err error) bool {
 
 // announce registers the node where the metadata has it otherwise, and adds the
 // cluster's first signing key.
-func (n *Node) announce(ctx context.Context, request RegisterNode) error {
+func (n *Node) announce(ctx context.Context, request meta.RegisterNode) error {
 	known, ok := n.meta.Local().Node(request.Node.ID)
 	if moved := ok && known.RaftAddress != request.Node.RaftAddress; moved && n.askOthers(ctx, request) == nil {
 		ok = false // now the others know where to answer
@@ -93,7 +93,7 @@ func (n *Node) announce(ctx context.Context, request RegisterNode) error {
 		}
 		return err // told, so that the next attempt should do
 	}
-	if known, ok = snapshot.Node(request.Node.ID); !ok || known.told() != request.Node || known.State == NodeJoining || snapshot.ClusterID == "" {
+	if known, ok = snapshot.Node(request.Node.ID); !ok || meta.SelfReported(known) != request.Node || known.State == meta.NodeJoining || snapshot.ClusterID == "" {
 		if _, err := n.meta.RegisterNode(ctx, request); err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func (n *Node) announce(ctx context.Context, request RegisterNode) error {
 	if len(snapshot.Keys) > 0 {
 		return nil
 	}
-	_, err = n.meta.AddKey(ctx, AddKey{RequestID: uuid.NewString(), Secret: NewSecret(), First: true, Unix: time.Now().UnixMilli()})
+	_, err = n.meta.AddKey(ctx, meta.AddKey{RequestID: uuid.NewString(), Secret: meta.NewSecret(), First: true, Unix: time.Now().UnixMilli()})
 	return err
 }
 
@@ -109,7 +109,7 @@ func (n *Node) announce(ctx context.Context, request RegisterNode) error {
 var errNobodyAsked = errors.New("no other node of the cluster could be asked")
 
 // askOthers has another node register this one.
-func (n *Node) askOthers(ctx context.Context, request RegisterNode) error {
+func (n *Node) askOthers(ctx context.Context, request meta.RegisterNode) error {
 	if n.cfg.Ask == nil {
 		return errNobodyAsked
 	}
@@ -126,7 +126,7 @@ func (n *Node) askOthers(ctx context.Context, request RegisterNode) error {
 		addresses[address] = true
 		asking, cancel := context.WithTimeout(ctx, registerPatience)
 		defer cancel()
-		_, last = n.cfg.Ask(asking, address, MetaRegisterNode, body)
+		_, last = n.cfg.Ask(asking, address, meta.CmdRegisterNode, body)
 		return last == nil || sqlstate.CodeOf(last) == sqlstate.ObjectNotInState
 	}
 	for _, peer := range n.cfg.Members {
@@ -135,11 +135,11 @@ func (n *Node) askOthers(ctx context.Context, request RegisterNode) error {
 		}
 	}
 	for _, node := range n.meta.Local().Nodes {
-		if node.State != NodeRemoved && ask(node.FlightAddress) {
+		if node.State != meta.NodeRemoved && ask(node.FlightAddress) {
 			return last
 		}
 	}
-	for _, peer := range n.identity.peers() {
+	for _, peer := range peersOf(n.identity) {
 		if ask(peer.FlightAddress) {
 			return last
 		}
@@ -150,9 +150,9 @@ func (n *Node) askOthers(ctx context.Context, request RegisterNode) error {
 // beat says that the node is there until ctx ends or the cluster has removed it.
 func (n *Node) beat(ctx context.Context) {
 	missed := 0
-	for wait(ctx, heartbeatEvery/2+rand.N(heartbeatEvery)) {
+	for syncutil.Sleep(ctx, meta.HeartbeatInterval/2+rand.N(meta.HeartbeatInterval)) {
 		trying, cancel := context.WithTimeout(ctx, registerPatience)
-		err := n.meta.heartbeat(trying, Heartbeat{Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied()})
+		err := n.meta.heartbeat(trying, meta.Heartbeat{Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied()})
 		cancel()
 		if err == nil {
 			missed = 0
@@ -160,7 +160,7 @@ func (n *Node) beat(ctx context.Context) {
 		}
 		// A node that was removed is no member of the meta group and hears nothing.
 		if missed++; missed >= missedBeats && ctx.Err() == nil {
-			request := RegisterNode{RequestID: uuid.NewString(), Node: n.info(), ClusterID: n.identity.ClusterID}
+			request := meta.RegisterNode{RequestID: uuid.NewString(), Node: n.info(), ClusterID: n.identity.ClusterID}
 			if asked := n.askOthers(ctx, request); asked != nil {
 				err = asked
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/lni/dragonboat/v4"
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
+	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
 )
 
@@ -86,7 +87,7 @@ func (g *group) persist(ctx context.Context, patience time.Duration, start start
 // acknowledged before the call. The only replica of a group acknowledges what
 // it has applied itself, so that it need ask only once, after it has started.
 func (g *group) readIndex(ctx context.Context) error {
-	if g.lone.Load() && g.caughtUp.Load() && !isClosed(g.closed) {
+	if g.lone.Load() && g.caughtUp.Load() && !syncutil.IsClosed(g.closed) {
 		return g.err()
 	}
 	if err := g.enter(ctx); err != nil { // until the members are read
@@ -147,7 +148,7 @@ func (g *group) retry(ctx context.Context, patience time.Duration, start startFu
 	}
 	pause.Reset()
 	for {
-		changed := g.changed.wait()
+		changed := g.changed.Next()
 		result, err := g.attempt(ctx, patience, start)
 		if err == nil || !temporary(err) {
 			return result, g.permanent(ctx, err)
@@ -173,7 +174,7 @@ func (g *group) attempt(ctx context.Context, patience time.Duration, start start
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline))
 	}
-	leader, changed := g.leaderReplica(), g.changed.wait()
+	leader, changed := g.leaderReplica(), g.changed.Next()
 	// Timeouts are counted in ticks; less than one is refused.
 	request, err := start(max(timeout, 2*g.host.cfg.RTT))
 	if err != nil {
@@ -184,7 +185,7 @@ func (g *group) attempt(ctx context.Context, patience time.Duration, start start
 		case r := <-request.ResultC():
 			return g.outcome(request, r)
 		case <-changed:
-			changed = g.changed.wait()
+			changed = g.changed.Next()
 			if err := g.err(); err != nil {
 				return sm.Result{}, err
 			}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"skein/consensus/internal/consensustest"
 )
 
 // A reader whose time runs out between two ticks hears that it did, also where the
@@ -14,20 +16,20 @@ func TestMembersAreReadWithLittleTimeLeft(t *testing.T) {
 	c.start(1)
 	c.ready()
 	n := c.nodes[1]
-	r, _ := n.Host().replica(c.create(1, plainTable("t", 1)).Tablets[0].ID)
+	r, _ := n.Host().replicas.get(c.create(1, consensustest.PlainTable("t", 1)).Tablets[0].ID)
 	g := r.group
-	if err := g.enter(testContext(t)); err != nil {
+	if err := g.enter(consensustest.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 	defer g.leave()
 	g.caughtUp.Store(false)
 	late := errors.New("late")
-	ctx, cancel := context.WithTimeoutCause(testContext(t), time.Millisecond, late)
+	ctx, cancel := context.WithTimeoutCause(consensustest.Context(t), time.Millisecond, late)
 	defer cancel()
 	if err := g.checkLone(ctx); !errors.Is(err, late) {
 		t.Errorf("got %v", err)
 	}
-	if err := g.checkLone(testContext(t)); err != nil {
+	if err := g.checkLone(consensustest.Context(t)); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"skein/consensus/internal/hlc"
 	"skein/storage"
 )
 
@@ -55,7 +56,7 @@ const leaseSpan = 2 * time.Second
 type reads struct {
 	group  *group
 	tablet *storage.Tablet
-	clock  *Clock
+	clock  *hlc.Clock
 
 	mu        sync.Mutex
 	session   uint64
@@ -74,7 +75,7 @@ type flight struct {
 	done  chan struct{} // closed when it has been applied, or lost
 }
 
-func newReads(g *group, tablet *storage.Tablet, clock *Clock) *reads {
+func newReads(g *group, tablet *storage.Tablet, clock *hlc.Clock) *reads {
 	return &reads{group: g, tablet: tablet, clock: clock, session: newSession(), flights: map[*flight]struct{}{}}
 }
 
@@ -196,15 +197,12 @@ func (r *reads) covers(session, timestamp uint64) bool {
 	case r.session != session || until < timestamp:
 		return false
 	}
-	if !r.extending && r.group.leads() && until < timestamp+leaseTicks/2 && time.Now().After(r.brief) {
+	if !r.extending && r.group.leads() && until < hlc.Add(timestamp, leaseSpan/2) && time.Now().After(r.brief) {
 		r.extending = true
 		r.group.host.background(r.extend)
 	}
 	return true
 }
-
-// leaseTicks is leaseSpan in units of timestamps.
-const leaseTicks = uint64(leaseSpan/time.Microsecond) << logicalBits
 
 // share has the log know of all reads served so far, by a lease that covers them.
 // The group must not count as lone any more.
@@ -286,7 +284,7 @@ func (r *reads) request(timestamp uint64) storage.Hold {
 	if time.Now().After(r.brief) {
 		// Not beyond the wall clock's span: leases that follow each other must not
 		// carry the cluster into the future.
-		hold.Until = max(timestamp, r.clock.wallTimestamp()+leaseTicks)
+		hold.Until = max(timestamp, hlc.Add(hlc.Physical(r.clock), leaseSpan))
 	}
 	// What is over for everybody lets followers answer without an entry.
 	hold.Closed = r.clock.Now()

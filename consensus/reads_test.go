@@ -13,6 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/hlc"
+	"skein/consensus/internal/syncutil"
 	"skein/storage"
 )
 
@@ -100,9 +103,9 @@ func testRepeatable(t *testing.T, size int) {
 		c.start(catalog.NodeID(id + 1))
 	}
 	c.ready()
-	single := c.create(1, plainTable("single", size))
-	pair := c.create(1, hashTable("pair", size, 2))
-	ctx, cancel := context.WithCancel(testContext(t))
+	single := c.create(1, consensustest.PlainTable("single", size))
+	pair := c.create(1, consensustest.HashTable("pair", size, 2))
+	ctx, cancel := context.WithCancel(consensustest.Context(t))
 	defer cancel()
 	var keys, reads atomic.Int64
 	var acknowledged sync.Map // timestamp of a commit to single -> true
@@ -112,7 +115,7 @@ func testRepeatable(t *testing.T, size int) {
 		writers.Go(func() error {
 			for ctx.Err() == nil {
 				n := node()
-				r, err := n.Host().Propose(testContext(t), single.Tablets[0].ID, insert(t, n, single, keys.Add(1)))
+				r, err := n.Host().Propose(consensustest.Context(t), single.Tablets[0].ID, insert(t, n, single, keys.Add(1)))
 				if err != nil || r.Outcome != storage.Committed {
 					return fmt.Errorf("writing: %v, %v, %w", r.Outcome, r.Err, err)
 				}
@@ -123,7 +126,7 @@ func testRepeatable(t *testing.T, size int) {
 	}
 	writers.Go(func() error {
 		for ctx.Err() == nil {
-			if _, err := commitPair(testContext(t), t, node(), node(), pair, keys.Add(1)); err != nil {
+			if _, err := commitPair(consensustest.Context(t), t, node(), node(), pair, keys.Add(1)); err != nil {
 				return fmt.Errorf("writing a pair: %w", err)
 			}
 		}
@@ -144,7 +147,7 @@ func testRepeatable(t *testing.T, size int) {
 		})
 	}
 	writers.Go(func() error { // ends it all when there was enough
-		for began := time.Now(); wait(ctx, 10*time.Millisecond); {
+		for began := time.Now(); syncutil.Sleep(ctx, 10*time.Millisecond); {
 			if time.Since(began) > 2*time.Second && reads.Load() >= 10 && keys.Load() >= 10 {
 				cancel()
 			}
@@ -161,14 +164,14 @@ func testRepeatable(t *testing.T, size int) {
 					}
 					return true
 				})
-				if err := readTwice(testContext(t), node, single.Tablets[0].ID, timestamp, least); err != nil {
+				if err := readTwice(consensustest.Context(t), node, single.Tablets[0].ID, timestamp, least); err != nil {
 					return err
 				}
-				left, err := readAt(testContext(t), node(), pair.Tablets[0].ID, timestamp)
+				left, err := readAt(consensustest.Context(t), node(), pair.Tablets[0].ID, timestamp)
 				if err != nil {
 					return err
 				}
-				right, err := readAt(testContext(t), node(), pair.Tablets[1].ID, timestamp)
+				right, err := readAt(consensustest.Context(t), node(), pair.Tablets[1].ID, timestamp)
 				if err != nil {
 					return err
 				}
@@ -214,12 +217,12 @@ func TestLostProposalsCommitAboveReads(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(1, plainTable("t", 3))
+	table := c.create(1, consensustest.PlainTable("t", 3))
 	tablet := table.Tablets[0].ID
 	leader := c.leader(tablet)
 	n := c.nodes[leader]
-	r, _ := n.Host().replica(tablet)
-	if _, err := readAt(testContext(t), n, tablet, n.Clock().Now()); err != nil {
+	r, _ := n.Host().replicas.get(tablet)
+	if _, err := readAt(consensustest.Context(t), n, tablet, n.Clock().Now()); err != nil {
 		t.Fatal(err)
 	}
 	command, flight := r.reads.depart(insert(t, n, table, 1))
@@ -229,10 +232,10 @@ func TestLostProposalsCommitAboveReads(t *testing.T) {
 	}
 	r.reads.arrive(flight, ErrUnavailable) // and yet the entry is on its way
 	timestamp := n.Clock().Now()
-	if rows, err := readAt(testContext(t), n, tablet, timestamp); err != nil || rows != 0 {
+	if rows, err := readAt(consensustest.Context(t), n, tablet, timestamp); err != nil || rows != 0 {
 		t.Fatalf("%d rows, %v", rows, err)
 	}
-	result, err := r.propose(testContext(t), entry)
+	result, err := r.propose(consensustest.Context(t), entry)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +244,7 @@ func TestLostProposalsCommitAboveReads(t *testing.T) {
 		t.Fatalf("committed as %+v after a read at %d, %v", answer, timestamp, err)
 	}
 	for id := range c.nodes {
-		if rows, err := readAt(testContext(t), c.nodes[id], tablet, timestamp); err != nil || rows != 0 {
+		if rows, err := readAt(consensustest.Context(t), c.nodes[id], tablet, timestamp); err != nil || rows != 0 {
 			t.Fatalf("node %d: %d rows at the timestamp that was read before, %v", id, rows, err)
 		}
 	}
@@ -253,13 +256,13 @@ func TestLeasedReadsNeedNoQuorum(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(1, plainTable("t", 3))
+	table := c.create(1, consensustest.PlainTable("t", 3))
 	tablet := table.Tablets[0].ID
 	c.commit(1, table, tablet, 1)
 	leader := c.leader(tablet)
 	n := c.nodes[leader]
 	covered := n.Clock().Now()
-	if rows, err := readAt(testContext(t), n, tablet, covered); err != nil || rows != 1 {
+	if rows, err := readAt(consensustest.Context(t), n, tablet, covered); err != nil || rows != 1 {
 		t.Fatalf("%d rows, %v", rows, err)
 	}
 	for id := range c.members {
@@ -267,12 +270,12 @@ func TestLeasedReadsNeedNoQuorum(t *testing.T) {
 			c.stop(id)
 		}
 	}
-	if rows, err := readAt(testContext(t), n, tablet, covered); err != nil || rows != 1 {
+	if rows, err := readAt(consensustest.Context(t), n, tablet, covered); err != nil || rows != 1 {
 		t.Fatalf("under the lease, without a quorum: %d rows, %v", rows, err)
 	}
-	ctx, cancel := context.WithTimeout(testContext(t), 300*time.Millisecond)
+	ctx, cancel := context.WithTimeout(consensustest.Context(t), 300*time.Millisecond)
 	defer cancel()
-	beyond := n.Clock().Now() + 2*leaseTicks
+	beyond := n.Clock().Now() + 2*hlc.Add(0, leaseSpan)
 	if _, err := readAt(ctx, n, tablet, beyond); !errors.Is(err, ErrUnavailable) {
 		t.Fatalf("beyond the lease, without a quorum: %v", err)
 	}
@@ -289,7 +292,7 @@ func TestClockStartsAboveWhatIsStored(t *testing.T) {
 	})
 	c.start(1)
 	c.ready()
-	table := c.create(1, plainTable("t", 1))
+	table := c.create(1, consensustest.PlainTable("t", 1))
 	tablet := table.Tablets[0].ID
 	c.commit(1, table, tablet, 1)
 	store, _ := c.nodes[1].Host().Tablet(tablet)
@@ -301,7 +304,7 @@ func TestClockStartsAboveWhatIsStored(t *testing.T) {
 	if now := c.nodes[1].Clock().Now(); now <= last {
 		t.Fatalf("the clock stands at %d, a commit is stored at %d", now, last)
 	}
-	if rows, err := readAt(testContext(t), c.nodes[1], tablet, c.nodes[1].Clock().Now()); err != nil || rows != 1 {
+	if rows, err := readAt(consensustest.Context(t), c.nodes[1], tablet, c.nodes[1].Clock().Now()); err != nil || rows != 1 {
 		t.Fatalf("%d rows, %v", rows, err)
 	}
 }

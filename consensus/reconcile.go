@@ -10,6 +10,7 @@ import (
 	"github.com/lni/dragonboat/v4"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta"
 	"skein/sqlstate"
 )
 
@@ -70,10 +71,10 @@ func (r *reconciler) run(ctx context.Context) {
 func (r *reconciler) pass(ctx context.Context) error {
 	var errs []error
 	snapshot := r.meta.Local()
-	r.host.book.follow(snapshot.Nodes, r.host.cfg.NodeID, r.host.cfg.Told)
-	snapshot.placed(func(t *catalog.Table) {
+	r.host.book.Update(snapshot.Nodes, r.host.cfg.NodeID, r.host.cfg.Told)
+	meta.EachPlacedTable(snapshot, func(t *catalog.Table) {
 		for i := range t.Tablets {
-			if tablet := snapshot.Running(&t.Tablets[i]); hosts(tablet, r.host.cfg.NodeID) {
+			if tablet := snapshot.Running(&t.Tablets[i]); meta.HasReplica(tablet, r.host.cfg.NodeID) {
 				// What a replica is stopped for is logged where it happened.
 				if err := r.host.startTablet(ctx, t, *tablet, &t.Tablets[i]); err != nil && !outOfOrder(err) {
 					errs = append(errs, err)
@@ -136,7 +137,7 @@ func (r *reconciler) stillRead(id catalog.TabletID) bool {
 
 // unplaced lists the tablets that have a log or a replica on this host without
 // being placed here by the snapshot, with their Raft replica ids.
-func (r *reconciler) unplaced(snapshot *MetaSnapshot) map[catalog.TabletID]uint64 {
+func (r *reconciler) unplaced(snapshot *meta.MetaSnapshot) map[catalog.TabletID]uint64 {
 	found := map[catalog.TabletID]uint64{}
 	for _, status := range r.host.Tablets() {
 		found[status.Tablet] = status.Replica
@@ -144,9 +145,9 @@ func (r *reconciler) unplaced(snapshot *MetaSnapshot) map[catalog.TabletID]uint6
 	for id, replica := range r.host.logs() {
 		found[id] = replica
 	}
-	snapshot.placed(func(t *catalog.Table) {
+	meta.EachPlacedTable(snapshot, func(t *catalog.Table) {
 		for i := range t.Tablets {
-			if hosts(snapshot.Running(&t.Tablets[i]), r.host.cfg.NodeID) {
+			if meta.HasReplica(snapshot.Running(&t.Tablets[i]), r.host.cfg.NodeID) {
 				delete(found, t.Tablets[i].ID)
 			}
 		}
@@ -167,82 +168,4 @@ func (h *Host) logs() map[catalog.TabletID]uint64 {
 		}
 	}
 	return found
-}
-
-func hosts(tablet *catalog.Tablet, node catalog.NodeID) bool {
-	for _, r := range tablet.Replicas {
-		if r.Node == node {
-			return true
-		}
-	}
-	return false
-}
-
-// replicaOn is a node's replica of a tablet, the zero Replica if it has none.
-func replicaOn(tablet *catalog.Tablet, node catalog.NodeID) catalog.Replica {
-	for _, r := range tablet.Replicas {
-		if r.Node == node {
-			return r
-		}
-	}
-	return catalog.Replica{}
-}
-
-// WaitTablets returns once every local replica of a table runs and knows its
-// group's leader. The table must be in the local metadata; a table without
-// replicas here is ready at once.
-func (h *Host) WaitTablets(ctx context.Context, id catalog.TableID) error {
-	return h.waitTablets(ctx, id, false)
-}
-
-// waitTablets is WaitTablets; with skipFailed it does not wait for replicas that
-// have stopped themselves, where WaitTablets returns their failure.
-func (h *Host) waitTablets(ctx context.Context, id catalog.TableID, skipFailed bool) error {
-	for {
-		changed := h.changed.wait()
-		table, ok := h.meta.Local().Table(id)
-		if !ok {
-			return fmt.Errorf("waiting for table %d: %w: it is not in the metadata", id, ErrTabletNotHere)
-		}
-		pending, err := h.pendingTablet(table, skipFailed)
-		if err != nil {
-			return fmt.Errorf("waiting for table %s: %w", table.QualifiedName(), err)
-		}
-		if pending == 0 {
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return fmt.Errorf("waiting for tablet %d of %s: %w: %w", pending, table.QualifiedName(), ErrNotReady, context.Cause(ctx))
-		}
-	}
-}
-
-// pendingTablet returns a tablet of the table that should be led but is not, 0
-// if there is none.
-func (h *Host) pendingTablet(table *catalog.Table, skipFailed bool) (catalog.TabletID, error) {
-	for i := range table.Tablets {
-		tablet := &table.Tablets[i]
-		if !hosts(tablet, h.cfg.NodeID) {
-			continue
-		}
-		r, ok := h.replica(tablet.ID)
-		if !ok && skipFailed && h.isUnopened(tablet.ID) {
-			continue
-		}
-		if !ok || r.replica != replicaOn(tablet, h.cfg.NodeID).ID {
-			return tablet.ID, nil
-		}
-		if err := r.health(); err != nil {
-			if skipFailed {
-				continue
-			}
-			return 0, err
-		}
-		if !r.isOpen() || r.leaderReplica() == 0 {
-			return tablet.ID, nil
-		}
-	}
-	return 0, nil
 }

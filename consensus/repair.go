@@ -12,6 +12,8 @@ import (
 	"github.com/lni/dragonboat/v4"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
 )
 
@@ -21,6 +23,10 @@ const (
 	// repairPatience bounds each step of a repair.
 	repairPatience = 3 * time.Second
 )
+
+// vouchLife is how old the knowledge that other replicas are well may be when
+// the members of a group are changed because of it.
+const vouchLife = 5 * time.Second
 
 // changePoint is a place in a repair or a move where a node may die.
 type changePoint string
@@ -68,18 +74,18 @@ func (h *Host) reached(p changePoint) {
 type repairer struct {
 	host     *Host
 	meta     *Meta
-	asked    *vouchers
-	hopeless map[uint64]bool // old replicas that cannot be replaced
+	asked    *syncutil.Throttle // opens rounds of health confirmation, by the id of the joining replica
+	hopeless map[uint64]bool    // old replicas that cannot be replaced
 }
 
 func newRepairer(h *Host, m *Meta) *repairer {
-	return &repairer{host: h, meta: m, asked: newVouchers(), hopeless: map[uint64]bool{}}
+	return &repairer{host: h, meta: m, asked: syncutil.NewThrottle(vouchLife), hopeless: map[uint64]bool{}}
 }
 
 // run works until ctx ends.
 func (r *repairer) run(ctx context.Context) {
 	for {
-		host, meta := r.host.changed.wait(), r.meta.sm.version.wait()
+		host, meta := r.host.changed.Next(), r.meta.sm.version.Next()
 		var again <-chan time.Time
 		if r.pass(ctx) {
 			again = time.After(repairPause/2 + rand.N(repairPause))
@@ -97,7 +103,7 @@ func (r *repairer) run(ctx context.Context) {
 // pass takes the next step of every repair and reports whether some must be
 // looked at again.
 func (r *repairer) pass(ctx context.Context) (pending bool) {
-	for _, d := range r.host.damages() {
+	for _, d := range r.host.replicas.damages() {
 		if err := r.request(ctx, d); err != nil && ctx.Err() == nil {
 			pending = true
 			r.host.log.Debug("asking for a replica's replacement", "tablet", uint64(d.tablet), "error", err)
@@ -121,7 +127,7 @@ func (r *repairer) request(ctx context.Context, d damage) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, repairPatience)
 	defer cancel()
-	_, err := r.meta.RepairReplica(ctx, RepairReplica{
+	_, err := r.meta.RepairReplica(ctx, meta.RepairReplica{
 		RequestID: uuid.NewString(), Tablet: d.tablet, Replica: d.replica, Cause: d.cause.Error(),
 	})
 	r.host.reached(repairRequested)
@@ -134,8 +140,8 @@ func (r *repairer) request(ctx context.Context, d damage) error {
 }
 
 // describes reports whether the tablet's description still has the replica.
-func describes(snapshot *MetaSnapshot, d damage) (found bool) {
-	snapshot.all(func(t *catalog.Table) {
+func describes(snapshot *meta.MetaSnapshot, d damage) (found bool) {
+	meta.EachTable(snapshot, func(t *catalog.Table) {
 		if tablet, ok := t.Tablet(d.tablet); ok {
 			found = slices.ContainsFunc(tablet.Replicas, func(member catalog.Replica) bool { return member.ID == d.replica })
 		}
@@ -144,8 +150,8 @@ func describes(snapshot *MetaSnapshot, d damage) (found bool) {
 }
 
 // help does what this node has to do in a repair.
-func (r *repairer) help(ctx context.Context, under Repair) error {
-	replica, ok := r.host.replica(under.Tablet)
+func (r *repairer) help(ctx context.Context, under meta.Repair) error {
+	replica, ok := r.host.replicas.get(under.Tablet)
 	if !ok {
 		return nil
 	}
@@ -174,12 +180,12 @@ func (r *repairer) help(ctx context.Context, under Repair) error {
 
 // retire has the damaged replica not lead, and says that it was removed where the
 // leader does not end the repair.
-func (r *repairer) retire(ctx context.Context, old *replica, under Repair) error {
+func (r *repairer) retire(ctx context.Context, old *replica, under meta.Repair) error {
 	left := old.removed.Load()
 	switch {
 	case left == 0 && old.leads():
 		r.host.stepDown(ctx, old)
-	case left != 0 && !under.removed() && time.Since(time.Unix(0, left)) >= removalPatience:
+	case left != 0 && !oldRemoved(under) && time.Since(time.Unix(0, left)) >= removalPatience:
 		ctx, cancel := context.WithTimeout(ctx, repairPatience)
 		defer cancel()
 		return r.say(ctx, old, under)
@@ -188,19 +194,19 @@ func (r *repairer) retire(ctx context.Context, old *replica, under Repair) error
 }
 
 // unled does what a group may need to have a leader again.
-func (r *repairer) unled(ctx context.Context, replica *replica, under Repair) error {
+func (r *repairer) unled(ctx context.Context, replica *replica, under meta.Repair) error {
 	known, ok := r.host.applied(replica.group)
 	if _, joined := known.Replicas[under.New]; ok && joined {
 		return r.finish(ctx, replica, under)
 	}
-	if under.removed() {
+	if oldRemoved(under) {
 		return r.host.hearRemoval(replica.group, under.Old)
 	}
 	return nil
 }
 
 // vouch says that the local replica is well if it is in touch with its group.
-func (r *repairer) vouch(ctx context.Context, replica *replica, under Repair) error {
+func (r *repairer) vouch(ctx context.Context, replica *replica, under meta.Repair) error {
 	if err := replica.readIndex(ctx); err != nil {
 		return fmt.Errorf("vouching for replica %d: %w", replica.replica, err)
 	}
@@ -208,8 +214,8 @@ func (r *repairer) vouch(ctx context.Context, replica *replica, under Repair) er
 }
 
 // say vouches for a replica.
-func (r *repairer) say(ctx context.Context, replica *replica, under Repair) error {
-	_, err := r.meta.VouchRepair(ctx, VouchRepair{
+func (r *repairer) say(ctx context.Context, replica *replica, under meta.Repair) error {
+	_, err := r.meta.VouchRepair(ctx, meta.VouchRepair{
 		RequestID: fmt.Sprintf("vouch-%d-%d-%d", under.New, under.Round, replica.replica),
 		Tablet:    under.Tablet, New: under.New, Round: under.Round, Replica: replica.replica,
 	})
@@ -226,7 +232,7 @@ func ignoreGone(err error) error {
 }
 
 // replace changes the group's members, as its leader, and then the description.
-func (r *repairer) replace(ctx context.Context, leader *replica, under Repair) error {
+func (r *repairer) replace(ctx context.Context, leader *replica, under meta.Repair) error {
 	raft := r.host.raft
 	members, err := raft.SyncGetShardMembership(ctx, leader.id)
 	if err != nil {
@@ -247,7 +253,7 @@ func (r *repairer) replace(ctx context.Context, leader *replica, under Repair) e
 		leader.log.Info("removed a damaged replica from its group", "replica", under.Old, "node", uint64(under.Node))
 	}
 	if _, there := members.Nodes[under.New]; !there {
-		target := r.host.book.target(under.Node)
+		target := r.host.book.Target(under.Node)
 		_, err := leader.retry(ctx, repairPatience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 			return raft.RequestAddReplica(leader.id, under.New, target, 0, timeout)
 		})
@@ -260,13 +266,13 @@ func (r *repairer) replace(ctx context.Context, leader *replica, under Repair) e
 }
 
 // finish puts the new replica, which the group has taken, into the description.
-func (r *repairer) finish(ctx context.Context, member *replica, under Repair) error {
-	_, err := r.meta.FinishRepair(ctx, FinishRepair{
+func (r *repairer) finish(ctx context.Context, member *replica, under meta.Repair) error {
+	_, err := r.meta.FinishRepair(ctx, meta.FinishRepair{
 		RequestID: fmt.Sprintf("finish-repair-%d", under.New), Tablet: under.Tablet, New: under.New,
 	})
 	if err = ignoreGone(err); err == nil {
 		r.host.reached(repairFinished)
-		r.asked.forget(under.New)
+		r.asked.Reset(under.New)
 		member.log.Info("a new replica takes the place of a damaged one", "replica", under.New, "node", uint64(under.Node))
 	}
 	return err
@@ -274,19 +280,22 @@ func (r *repairer) finish(ctx context.Context, member *replica, under Repair) er
 
 // safe reports whether enough of the other members are known to be well, and
 // asks them where that is not so.
-func (r *repairer) safe(ctx context.Context, members *dragonboat.Membership, under Repair) (bool, error) {
+func (r *repairer) safe(ctx context.Context, members *dragonboat.Membership, under meta.Repair) (bool, error) {
 	remain := make([]uint64, 0, len(members.Nodes))
 	for id := range members.Nodes {
 		if id != under.Old {
 			remain = append(remain, id)
 		}
 	}
-	fresh, err := r.asked.fresh(ctx, under.New, func(ctx context.Context) error {
-		_, err := r.meta.AskRepair(ctx, AskRepair{
+	fresh, err := r.asked.Do(ctx, under.New, func(ctx context.Context) error {
+		_, err := r.meta.AskRepair(ctx, meta.AskRepair{
 			RequestID: uuid.NewString(), Tablet: under.Tablet, New: under.New, Round: under.Round,
 		})
 		r.host.reached(repairAsked)
 		return ignoreGone(err)
 	})
-	return fresh && under.most(remain), err
+	return fresh && meta.MajorityHealthy(under.Vouching, remain), err
 }
+
+// oldRemoved reports whether the old replica is known to be no member any more.
+func oldRemoved(r meta.Repair) bool { return slices.Contains(r.Vouched, r.Old) }

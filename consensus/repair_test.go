@@ -18,6 +18,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -60,7 +62,7 @@ func (c *testCluster) sum(on catalog.NodeID, tablet catalog.TabletID) (sum int64
 	if err := n.Clock().Observe(now); err != nil {
 		return 0, err
 	}
-	if err := n.Host().ReadAt(testContext(c.t), tablet, now); err != nil {
+	if err := n.Host().ReadAt(consensustest.Context(c.t), tablet, now); err != nil {
 		return 0, err
 	}
 	store, ok := n.Host().Tablet(tablet)
@@ -78,7 +80,7 @@ func (c *testCluster) sum(on catalog.NodeID, tablet catalog.TabletID) (sum int64
 	}
 	for _, s := range scanners {
 		for {
-			batch, err := s.Next(testContext(c.t))
+			batch, err := s.Next(consensustest.Context(c.t))
 			if err != nil {
 				return 0, err
 			}
@@ -170,7 +172,7 @@ func (c *testCluster) rebuilt(id catalog.NodeID, tablet catalog.TabletID, before
 	ctx, cancel := context.WithTimeout(context.Background(), 40*time.Second)
 	defer cancel()
 	for {
-		changed := c.nodes[id].Host().changed.wait()
+		changed := c.nodes[id].Host().changed.Next()
 		var status TabletStatus
 		if list := c.nodes[id].Host().Tablets(); len(list) == 1 {
 			status = list[0]
@@ -196,7 +198,7 @@ func repairCase(t *testing.T, adjust func(*NodeConfig)) (c *testCluster, table *
 	c = newCluster(t, 3, adjust)
 	c.start(1, 2, 3)
 	c.ready()
-	table = c.create(1, plainTable("t", 3))
+	table = c.create(1, consensustest.PlainTable("t", 3))
 	for i := range int64(3) {
 		c.bulky(1, table, 1000*i)
 		sum += 500*1000*i + 499*500/2
@@ -206,7 +208,7 @@ func repairCase(t *testing.T, adjust func(*NodeConfig)) (c *testCluster, table *
 }
 
 func (c *testCluster) replicaID(id catalog.NodeID, tablet catalog.TabletID) uint64 {
-	r, ok := c.nodes[id].Host().replica(tablet)
+	r, ok := c.nodes[id].Host().replicas.get(tablet)
 	if !ok {
 		c.t.Fatalf("node %d has no replica of tablet %d", id, tablet)
 	}
@@ -261,7 +263,7 @@ func TestDamagedValuesAreRebuilt(t *testing.T) {
 				}
 			}
 			tb, _ := c.nodes[1].Meta().Local().Table(table.ID)
-			if got := replicaOn(&tb.Tablets[0], victim); got.ID == old || !got.Joined || tb.Tablets[0].Generation < 2 {
+			if got := meta.ReplicaOn(&tb.Tablets[0], victim); got.ID == old || !got.Joined || tb.Tablets[0].Generation < 2 {
 				t.Fatalf("the tablet is described as %+v", tb.Tablets[0])
 			}
 		})
@@ -374,7 +376,7 @@ func TestTheOnlyReplicaStaysDamaged(t *testing.T) {
 	})
 	c.start(1)
 	c.ready()
-	table := c.create(1, plainTable("t", 1))
+	table := c.create(1, consensustest.PlainTable("t", 1))
 	tablet := table.Tablets[0].ID
 	c.bulky(1, table, 0)
 	c.damageValues(1)
@@ -388,7 +390,7 @@ func TestTheOnlyReplicaStaysDamaged(t *testing.T) {
 	if _, err := c.sum(1, tablet); sqlstate.CodeOf(err) != sqlstate.DataCorrupted {
 		t.Fatalf("reading again: %v", err)
 	}
-	_, err = c.nodes[1].Meta().RepairReplica(testContext(t), RepairReplica{RequestID: "r", Tablet: tablet, Replica: c.replicaID(1, tablet)})
+	_, err = c.nodes[1].Meta().RepairReplica(consensustest.Context(t), RepairReplica{RequestID: "r", Tablet: tablet, Replica: c.replicaID(1, tablet)})
 	if sqlstate.CodeOf(err) != sqlstate.DataCorrupted {
 		t.Fatalf("asking for a replacement: %v", err)
 	}

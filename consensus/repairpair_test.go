@@ -8,6 +8,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
 )
 
 // TestNodeDiesDuringRepairOfTwo kills the node of the healthy one of two replicas at
@@ -25,7 +26,7 @@ func TestNodeDiesDuringRepairOfTwo(t *testing.T) {
 			w := childWork{Members: c.members, Node: leader, Dir: c.config(leader).DataDir, Repair: point}
 			child := w.start(t)
 			c.eventually(c.nodes[victim], func() bool {
-				return c.nodes[victim].Host().TransferLeader(testContext(t), c.tablet, leader) == nil
+				return c.nodes[victim].Host().TransferLeader(consensustest.Context(t), c.tablet, leader) == nil
 			}, "node %d does not come to lead", leader)
 			if !c.nodes[victim].Host().ReportDamage(c.tablet, errors.New("test")) {
 				t.Fatal("a replica with a healthy one beside it is not to be rebuilt")
@@ -71,7 +72,7 @@ func TestRemovalOfDamagedIsLearnt(t *testing.T) {
 			other, victim := c.hosts()[0], c.hosts()[1]
 			c.lead(victim)
 			host := c.nodes[victim].Host()
-			r, _ := host.replica(c.tablet)
+			r, _ := host.replicas.get(c.tablet)
 			log, err := host.raft.GetLogReader(r.id)
 			if err != nil {
 				t.Fatal(err)

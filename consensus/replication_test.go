@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/consensus/internal/consensustest"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -62,7 +63,7 @@ func (c *testCluster) commit(on catalog.NodeID, table *catalog.Table, tablet cat
 func (c *testCluster) rows(on catalog.NodeID, tablet catalog.TabletID) int {
 	c.t.Helper()
 	h := c.nodes[on].Host()
-	if err := h.ReadIndex(testContext(c.t), tablet); err != nil {
+	if err := h.ReadIndex(consensustest.Context(c.t), tablet); err != nil {
 		c.t.Fatalf("reading on node %d: %v", on, err)
 	}
 	store, ok := h.Tablet(tablet)
@@ -89,7 +90,7 @@ func (c *testCluster) expectRows(tablet catalog.TabletID, want int) {
 
 func (c *testCluster) propose(on catalog.NodeID, tablet catalog.TabletID, command storage.Command) storage.Result {
 	c.t.Helper()
-	result, err := c.nodes[on].Host().Propose(testContext(c.t), tablet, command)
+	result, err := c.nodes[on].Host().Propose(consensustest.Context(c.t), tablet, command)
 	if err != nil {
 		c.t.Fatalf("proposing on node %d: %v", on, err)
 	}
@@ -102,7 +103,7 @@ func (c *testCluster) agree(tablet catalog.TabletID) uint64 {
 	c.t.Helper()
 	var want uint64
 	for id, n := range c.nodes {
-		if err := n.Host().ReadIndex(testContext(c.t), tablet); err != nil {
+		if err := n.Host().ReadIndex(consensustest.Context(c.t), tablet); err != nil {
 			c.t.Fatalf("reading on node %d: %v", id, err)
 		}
 		store, ok := n.Host().Tablet(tablet)
@@ -121,7 +122,7 @@ func (c *testCluster) agree(tablet catalog.TabletID) uint64 {
 // term returns the term in which the tablet's leader leads.
 func (c *testCluster) term(tablet catalog.TabletID) uint64 {
 	c.t.Helper()
-	r, ok := c.nodes[c.leader(tablet)].Host().replica(tablet)
+	r, ok := c.nodes[c.leader(tablet)].Host().replicas.get(tablet)
 	if !ok {
 		c.t.Fatalf("tablet %d is gone", tablet)
 	}
@@ -131,12 +132,12 @@ func (c *testCluster) term(tablet catalog.TabletID) uint64 {
 // leader returns the tablet's leader once all running nodes agree on one.
 func (c *testCluster) leader(tablet catalog.TabletID) catalog.NodeID {
 	c.t.Helper()
-	ctx := testContext(c.t)
+	ctx := consensustest.Context(c.t)
 	for {
 		var changes []<-chan struct{}
 		votes := map[catalog.NodeID]int{}
 		for _, n := range c.nodes {
-			changes = append(changes, n.Host().changed.wait())
+			changes = append(changes, n.Host().changed.Next())
 			if id, ok := n.Host().Leader(tablet); ok && c.nodes[id] != nil {
 				votes[id]++
 			}
@@ -160,7 +161,7 @@ func TestThreeNodesSurviveTheLossOfAny(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(2, hashTable("t", 3, 2))
+	table := c.create(2, consensustest.HashTable("t", 3, 2))
 	tablet := table.Tablets[0].ID
 	for on := range c.members {
 		c.commit(on, table, tablet, int64(on))
@@ -197,13 +198,13 @@ func TestFollowerCatchesUpBySnapshot(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *NodeConfig) { cfg.Host.LogBytes = 1 << 20 })
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(1, plainTable("t", 3))
+	table := c.create(1, consensustest.PlainTable("t", 3))
 	tablet := table.Tablets[0].ID
 	c.commit(1, table, tablet, 1)
 	c.agree(tablet)
 	c.stop(3)
 	c.commit(1, table, tablet, 2)
-	missed, ok := c.nodes[1].Host().replica(tablet)
+	missed, ok := c.nodes[1].Host().replicas.get(tablet)
 	if !ok {
 		t.Fatal("tablet not on node 1")
 	}
@@ -245,7 +246,7 @@ func TestNoQuorumIsUnavailable(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.start(1, 2, 3)
 	c.ready()
-	tablet := c.create(1, plainTable("t", 3)).Tablets[0].ID
+	tablet := c.create(1, consensustest.PlainTable("t", 3)).Tablets[0].ID
 	c.propose(1, tablet, storage.Resolve{Txn: "before"})
 	c.stop(2)
 	c.stop(3)
@@ -274,12 +275,12 @@ func TestDroppedTablesLeaveNothingBehind(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.start(1, 2, 3)
 	c.ready()
-	keep := c.create(1, plainTable("keep", 3)).Tablets[0].ID
-	gone := c.create(1, plainTable("gone", 3))
+	keep := c.create(1, consensustest.PlainTable("keep", 3)).Tablets[0].ID
+	gone := c.create(1, consensustest.PlainTable("gone", 3))
 	c.propose(1, gone.Tablets[0].ID, bulk("x", 1000))
 	// Node 3 misses the drop and must find out when it comes back.
 	c.stop(3)
-	if _, err := c.nodes[1].Meta().DropTable(testContext(t), DropTable{RequestID: "drop", ID: gone.ID}); err != nil {
+	if _, err := c.nodes[1].Meta().DropTable(consensustest.Context(t), DropTable{RequestID: "drop", ID: gone.ID}); err != nil {
 		t.Fatal(err)
 	}
 	c.start(3)
@@ -287,7 +288,7 @@ func TestDroppedTablesLeaveNothingBehind(t *testing.T) {
 	for id, n := range c.nodes {
 		c.eventually(n, func() bool {
 			_, logged := n.Host().logs()[gone.Tablets[0].ID]
-			_, running := n.Host().replica(gone.Tablets[0].ID)
+			_, running := n.Host().replicas.get(gone.Tablets[0].ID)
 			return !logged && !running
 		}, "node %d keeps the dropped tablet", id)
 	}
@@ -297,10 +298,10 @@ func TestDroppedTablesLeaveNothingBehind(t *testing.T) {
 // eventually waits for a condition that changes with the node's replicas.
 func (c *testCluster) eventually(n *Node, holds func() bool, format string, args ...any) {
 	c.t.Helper()
-	ctx := testContext(c.t)
+	ctx := consensustest.Context(c.t)
 	for !holds() {
 		select {
-		case <-n.Host().changed.wait():
+		case <-n.Host().changed.Next():
 		case <-time.After(20 * time.Millisecond): // conditions on files
 		case <-ctx.Done():
 			c.t.Fatalf(format+"; node %d has %+v", append(slices.Clone(args), n.ID(), n.Host().Tablets())...)
@@ -313,10 +314,10 @@ func TestNodesMayMoveToOtherAddresses(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.start(1, 2, 3)
 	c.ready()
-	tablet := c.create(1, plainTable("t", 3)).Tablets[0].ID
+	tablet := c.create(1, consensustest.PlainTable("t", 3)).Tablets[0].ID
 	c.stop(3)
 	moved := c.members[3]
-	moved.RaftAddress = freeAddress(t)
+	moved.RaftAddress = consensustest.FreeAddress(t)
 	c.members[3] = moved
 	c.nodes[1].Host().SetAddress(3, moved.RaftAddress)
 	c.nodes[2].Host().SetAddress(3, moved.RaftAddress)
@@ -324,7 +325,7 @@ func TestNodesMayMoveToOtherAddresses(t *testing.T) {
 	c.ready()
 	c.propose(3, tablet, storage.Resolve{Txn: "moved"})
 	c.agree(tablet)
-	snapshot, err := c.nodes[1].Meta().Snapshot(testContext(t))
+	snapshot, err := c.nodes[1].Meta().Snapshot(consensustest.Context(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -338,19 +339,19 @@ func TestUnreadableEntryStopsTheReplicaAlone(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.ready()
-	table := c.create(1, hashTable("t", 1, 2))
+	table := c.create(1, consensustest.HashTable("t", 1, 2))
 	bad, good := table.Tablets[0].ID, table.Tablets[1].ID
 	c.propose(1, bad, storage.Resolve{Txn: "before"})
-	victim, _ := c.nodes[1].Host().replica(bad)
+	victim, _ := c.nodes[1].Host().replicas.get(bad)
 	at := victim.sm.tablet.Applied()
-	if _, err := victim.propose(testContext(t), []byte("not a command")); !errors.Is(err, ErrReplicaFailed) && !errors.Is(err, ErrNotReady) {
+	if _, err := victim.propose(consensustest.Context(t), []byte("not a command")); !errors.Is(err, ErrReplicaFailed) && !errors.Is(err, ErrNotReady) {
 		t.Fatalf("proposing garbage: %v", err)
 	}
 	check := func() {
 		t.Helper()
 		h := c.nodes[1].Host()
 		c.eventually(c.nodes[1], func() bool {
-			_, err := h.Propose(testContext(t), bad, storage.Resolve{Txn: "x"})
+			_, err := h.Propose(consensustest.Context(t), bad, storage.Resolve{Txn: "x"})
 			return errors.Is(err, ErrReplicaFailed)
 		}, "the failed replica goes on")
 		status := h.Tablets()[0]
@@ -376,7 +377,7 @@ func TestFailedStoreStopsTheReplica(t *testing.T) {
 	})
 	c.start(1)
 	c.ready()
-	table := c.create(1, plainTable("t", 1))
+	table := c.create(1, consensustest.PlainTable("t", 1))
 	tablet := table.Tablets[0].ID
 	c.commit(1, table, tablet, 1)
 	n := c.nodes[1]
@@ -384,7 +385,7 @@ func TestFailedStoreStopsTheReplica(t *testing.T) {
 		t.Fatal(err)
 	}
 	for {
-		_, err := n.Host().Propose(testContext(t), tablet, insert(t, n, table, 2))
+		_, err := n.Host().Propose(consensustest.Context(t), tablet, insert(t, n, table, 2))
 		if errors.Is(err, ErrReplicaFailed) {
 			if got := SQLState(err).Code; got != sqlstate.IOError {
 				t.Fatalf("SQLSTATE %s", got)
@@ -410,12 +411,12 @@ func TestBulkIsBoundedAndDisturbsNoLeader(t *testing.T) {
 	})
 	c.start(1)
 	c.ready()
-	tablet := c.create(1, plainTable("t", 1)).Tablets[0].ID
+	tablet := c.create(1, consensustest.PlainTable("t", 1)).Tablets[0].ID
 	before := c.term(tablet)
 	var group errgroup.Group
 	for i := range 24 {
 		group.Go(func() error {
-			_, err := c.nodes[1].Host().Propose(testContext(t), tablet, bulk(fmt.Sprint("bulk", i), 1<<20))
+			_, err := c.nodes[1].Host().Propose(consensustest.Context(t), tablet, bulk(fmt.Sprint("bulk", i), 1<<20))
 			return err
 		})
 	}
@@ -426,7 +427,7 @@ func TestBulkIsBoundedAndDisturbsNoLeader(t *testing.T) {
 		t.Fatalf("term %d after %d", after, before)
 	}
 	huge := bulk("huge", maxLogInMemory)
-	if _, err := c.nodes[1].Host().Propose(testContext(t), tablet, huge); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
+	if _, err := c.nodes[1].Host().Propose(consensustest.Context(t), tablet, huge); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
 		t.Fatalf("oversized entry: %v", err)
 	}
 }
@@ -436,32 +437,32 @@ func TestStoppedTabletStartsAgain(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.ready()
-	table := c.create(1, plainTable("t", 1))
+	table := c.create(1, consensustest.PlainTable("t", 1))
 	tablet := table.Tablets[0].ID
 	h := c.nodes[1].Host()
 	for round := range int64(3) {
 		c.commit(1, table, tablet, round)
-		if err := h.StopTablet(testContext(t), tablet); err != nil {
+		if err := h.StopTablet(consensustest.Context(t), tablet); err != nil {
 			t.Fatal(err)
 		}
 		if _, ok := h.Tablet(tablet); ok {
 			t.Fatal("a stopped tablet is served")
 		}
-		if err := h.StartTablet(testContext(t), table, table.Tablets[0]); err != nil {
+		if err := h.StartTablet(consensustest.Context(t), table, table.Tablets[0]); err != nil {
 			t.Fatal(err)
 		}
-		if err := h.WaitTablets(testContext(t), table.ID); err != nil {
+		if err := h.WaitTablets(consensustest.Context(t), table.ID); err != nil {
 			t.Fatal(err)
 		}
 		c.expectRows(tablet, int(round)+1)
 	}
 	elsewhere := table.Tablets[0]
 	elsewhere.ID, elsewhere.Replicas = 4711, []catalog.Replica{{ID: 1, Node: 9}}
-	if err := h.StartTablet(testContext(t), table, elsewhere); !errors.Is(err, ErrNotReady) {
+	if err := h.StartTablet(consensustest.Context(t), table, elsewhere); !errors.Is(err, ErrNotReady) {
 		t.Fatalf("tablet on an unknown node: %v", err)
 	}
 	h.SetAddress(9, "127.0.0.1:1")
-	if err := h.StartTablet(testContext(t), table, elsewhere); !errors.Is(err, ErrTabletNotHere) {
+	if err := h.StartTablet(consensustest.Context(t), table, elsewhere); !errors.Is(err, ErrTabletNotHere) {
 		t.Fatalf("tablet of another node: %v", err)
 	}
 }

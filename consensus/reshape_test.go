@@ -15,13 +15,13 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/scheduler"
+	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
 	"skein/storage"
 )
-
-func keyOf(key int64) []byte {
-	return catalog.AppendKey(nil, []*columnar.Vector{{Type: catalog.BigInt, Len: 1, Data: columnar.Bytes([]int64{key})}}, 0)
-}
 
 // routed inserts a key through a node into the tablet that owns it there now, and
 // with the same transaction into the ones that take its place.
@@ -44,7 +44,7 @@ func routed(ctx context.Context, n *Node, table catalog.TableID, key int64, repl
 			command.Txn = uuid.NewString()
 		}
 		version := n.Meta().Local().Version
-		result, err := n.Host().Propose(ctx, t.Tablets[router.RouteKey(keyOf(key))].ID, command)
+		result, err := n.Host().Propose(ctx, t.Tablets[router.RouteKey(consensustest.Key(key))].ID, command)
 		if !errors.Is(err, ErrTabletReplaced) {
 			return result, err
 		}
@@ -72,7 +72,7 @@ func (c *testCluster) load(on catalog.NodeID, table catalog.TableID, first int64
 	for w := range 4 {
 		rng := rand.New(rand.NewPCG(uint64(w), 3))
 		l.done.Go(func() {
-			for !isClosed(l.stop) {
+			for !syncutil.IsClosed(l.stop) {
 				key, replace := l.keys.Load(), false
 				if rng.IntN(4) == 0 && key > 8 {
 					key, replace = rng.Int64N(key-8), true // of those there for sure, with 4 writers
@@ -80,7 +80,7 @@ func (c *testCluster) load(on catalog.NodeID, table catalog.TableID, first int64
 					key = l.keys.Add(1) - 1
 				}
 				began := time.Now()
-				r, err := routed(testContext(l.t), l.n, l.table, key, replace)
+				r, err := routed(consensustest.Context(l.t), l.n, l.table, key, replace)
 				if err != nil || (r.Outcome != storage.Committed && sqlstate.CodeOf(errorOf(r)) != sqlstate.SerializationFailure) {
 					l.t.Errorf("key %d: %v, %v, %v", key, r.Outcome, r.Err, err)
 					return
@@ -134,7 +134,7 @@ func (c *testCluster) seed(on catalog.NodeID, table *catalog.Table, first, n int
 // reshape asks for a split or merge.
 func (c *testCluster) reshape(on catalog.NodeID, kind JobKind, at *catalog.Splitter, tablets ...catalog.TabletID) Job {
 	c.t.Helper()
-	reply, err := c.nodes[on].Meta().ReshapeTablets(testContext(c.t), ReshapeTablets{RequestID: uuid.NewString(), Kind: kind, Tablets: tablets, At: at})
+	reply, err := c.nodes[on].Meta().ReshapeTablets(consensustest.Context(c.t), ReshapeTablets{RequestID: uuid.NewString(), Kind: kind, Tablets: tablets, At: at})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -165,11 +165,11 @@ func (c *testCluster) contents(on catalog.NodeID, table catalog.TableID) (keys [
 	}
 	for i := range t.Tablets {
 		id := t.Tablets[i].ID
-		if err := n.Host().awaitLed(testContext(c.t), id); err != nil {
+		if err := (schedulerHost{n.Host()}).AwaitLeader(consensustest.Context(c.t), id); err != nil {
 			c.t.Fatal(err)
 		}
 		now := c.latest(n)
-		if err := n.Host().ReadAt(testContext(c.t), id, now); err != nil {
+		if err := n.Host().ReadAt(consensustest.Context(c.t), id, now); err != nil {
 			c.t.Fatal(err)
 		}
 		store, ok := n.Host().Tablet(id)
@@ -186,7 +186,7 @@ func (c *testCluster) contents(on catalog.NodeID, table catalog.TableID) (keys [
 		}
 		for _, s := range scanners {
 			for {
-				batch, err := s.Next(testContext(c.t))
+				batch, err := s.Next(consensustest.Context(c.t))
 				if err != nil {
 					c.t.Fatal(err)
 				}
@@ -199,7 +199,7 @@ func (c *testCluster) contents(on catalog.NodeID, table catalog.TableID) (keys [
 						row = int(batch.Sel[k])
 					}
 					key := columnar.Values[int64](batch.Cols[0])[row]
-					if router.RouteKey(keyOf(key)) != i {
+					if router.RouteKey(consensustest.Key(key)) != i {
 						c.t.Fatalf("key %d is in tablet %d", key, id)
 					}
 					if text := string(batch.Cols[1].BytesAt(row)); text != fmt.Sprint("value ", key) {
@@ -246,7 +246,7 @@ func wantKeys(t testing.TB, got []int64, n int64) {
 }
 
 func hashBuckets(name string, replicas int) *catalog.Table {
-	t := plainTable(name, replicas)
+	t := consensustest.PlainTable(name, replicas)
 	t.Partitioning = catalog.Partitioning{Kind: catalog.Hash, Columns: []int{0}, Buckets: 16}
 	t.Tablets[0].BucketHigh = 16
 	return t
@@ -254,7 +254,7 @@ func hashBuckets(name string, replicas int) *catalog.Table {
 
 // longestPause is what a write may take beside a reshape on a machine with much
 // else to do. One that waits for a job to be given up or begun anew takes longer.
-const longestPause = reshapePatience / 2
+const longestPause = 10 * time.Second
 
 // Tablets are split and merged while rows are written to them: nothing fails,
 // nothing is lost or doubled, and writers hardly wait.
@@ -266,7 +266,7 @@ func TestTabletsAreReshapedUnderLoad(t *testing.T) {
 		at    *catalog.Splitter
 	}{
 		{"hash on one node", 1, hashBuckets("h", 1), &catalog.Splitter{Columns: []int{1}, Buckets: 16, Bucket: 5}},
-		{"key range on three nodes", 3, plainTable("r", 3), &catalog.Splitter{Columns: []int{1}, Key: keyOf(700)}},
+		{"key range on three nodes", 3, consensustest.PlainTable("r", 3), &catalog.Splitter{Columns: []int{1}, Key: consensustest.Key(700)}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := newCluster(t, tc.nodes, nil)
@@ -285,7 +285,7 @@ func TestTabletsAreReshapedUnderLoad(t *testing.T) {
 			if len(now.Tablets) != 2 || now.Tablets[0].Generation != 2 || now.Version != table.Version {
 				t.Fatalf("after the split the table is %+v", now)
 			}
-			if got := c.nodes[1].Meta().Local().Follow(source); !slices.Equal(got, tabletIDs(now.Tablets)) {
+			if got := c.nodes[1].Meta().Local().Follow(source); !slices.Equal(got, meta.TabletIDs(now.Tablets)) {
 				t.Fatalf("tablet %d is followed by %v", source, got)
 			}
 			merge := c.reshape(1, JobMerge, nil, now.Tablets[1].ID, now.Tablets[0].ID)
@@ -303,7 +303,7 @@ func TestTabletsAreReshapedUnderLoad(t *testing.T) {
 			}
 			// A write that is repeated with its id is known to the tablet that has its
 			// rows now, and the replaced tablets leave nothing behind.
-			if r, err := routed(testContext(t), c.nodes[1], table.ID, 501, false); err != nil || r.Outcome != storage.Committed {
+			if r, err := routed(consensustest.Context(t), c.nodes[1], table.ID, 501, false); err != nil || r.Outcome != storage.Committed {
 				t.Fatalf("a repeated write: %v, %v, %v", r.Outcome, r.Err, err)
 			}
 			wantKeys(t, c.contents(1, table.ID), n)
@@ -319,13 +319,13 @@ func TestReshapeWaitsForTransactions(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.ready()
-	table := c.create(1, plainTable("t", 1))
+	table := c.create(1, consensustest.PlainTable("t", 1))
 	c.seed(1, table, 0, 100)
 	source := table.Tablets[0].ID
 	if r := c.propose(1, source, storage.Begin{Txn: "slow"}); r.Outcome != storage.Staged {
 		t.Fatalf("%v, %v", r.Outcome, r.Err)
 	}
-	job := c.reshape(1, JobSplit, &catalog.Splitter{Columns: []int{1}, Key: keyOf(50)}, source)
+	job := c.reshape(1, JobSplit, &catalog.Splitter{Columns: []int{1}, Key: consensustest.Key(50)}, source)
 	n := c.nodes[1]
 	var now Job
 	c.eventually(n, func() bool {
@@ -345,7 +345,7 @@ func TestReshapeWaitsForTransactions(t *testing.T) {
 	}
 	c.jobEnds(job.ID, JobDone)
 	wantKeys(t, c.contents(1, table.ID), 111)
-	if _, err := n.Host().Propose(testContext(t), source, storage.Begin{Txn: "late"}); !errors.Is(err, ErrTabletReplaced) {
+	if _, err := n.Host().Propose(consensustest.Context(t), source, storage.Begin{Txn: "late"}); !errors.Is(err, ErrTabletReplaced) {
 		t.Fatalf("a write to the replaced tablet: %v", err)
 	}
 }
@@ -355,8 +355,8 @@ func TestReshapeIsAborted(t *testing.T) {
 	sealed := make(chan struct{}, 1)
 	hold := make(chan struct{})
 	c := newCluster(t, 1, func(cfg *NodeConfig) {
-		cfg.Host.reshape = func(p reshapePoint) {
-			if p == reshapeSealed {
+		cfg.Host.reshape = func(p scheduler.FaultPoint) {
+			if p == scheduler.FaultSealed {
 				select {
 				case sealed <- struct{}{}:
 					<-hold
@@ -374,11 +374,11 @@ func TestReshapeIsAborted(t *testing.T) {
 	n := c.nodes[1]
 	now, _ := n.Meta().Local().Job(job.ID)
 	end := EndJob{RequestID: "end", ID: now.ID, Epoch: now.Epoch, From: now.Phase, State: JobDone}
-	if _, err := n.Meta().EndJob(testContext(t), end); sqlstate.CodeOf(err) != sqlstate.ObjectNotInState {
+	if _, err := n.Meta().EndJob(consensustest.Context(t), end); sqlstate.CodeOf(err) != sqlstate.ObjectNotInState {
 		t.Fatalf("ending a job that is not done: %v", err)
 	}
 	end.RequestID, end.State, end.Error = "abort", JobAborted, "not wanted"
-	if _, err := n.Meta().EndJob(testContext(t), end); err != nil {
+	if _, err := n.Meta().EndJob(consensustest.Context(t), end); err != nil {
 		t.Fatal(err)
 	}
 	close(hold)
@@ -399,14 +399,14 @@ func TestTabletsKeepTheirBounds(t *testing.T) {
 	table, other := c.create(1, hashBuckets("t", 1)), c.create(1, hashBuckets("o", 1))
 	h := c.nodes[1].Host()
 	tablet := table.Tablets[0]
-	if err := h.StartTablet(testContext(t), table, tablet); err != nil {
+	if err := h.StartTablet(consensustest.Context(t), table, tablet); err != nil {
 		t.Fatal(err)
 	}
-	if err := h.StartTablet(testContext(t), other, tablet); !errors.Is(err, ErrOtherTablet) {
+	if err := h.StartTablet(consensustest.Context(t), other, tablet); !errors.Is(err, ErrOtherTablet) {
 		t.Fatalf("of another table: %v", err)
 	}
 	tablet.BucketHigh--
-	if err := h.StartTablet(testContext(t), table, tablet); !errors.Is(err, ErrOtherTablet) {
+	if err := h.StartTablet(consensustest.Context(t), table, tablet); !errors.Is(err, ErrOtherTablet) {
 		t.Fatalf("with other buckets: %v", err)
 	}
 }

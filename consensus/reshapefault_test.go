@@ -11,13 +11,16 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/scheduler"
 	"skein/storage"
 )
 
 // reshapeRequest is what a node that is to die asks for: the split of the only
 // tablet of a table, or the merge of two.
 func reshapeRequest(t *catalog.Table, kind JobKind) ReshapeTablets {
-	r := ReshapeTablets{RequestID: "reshape", Kind: kind, Tablets: tabletIDs(t.Tablets)}
+	r := ReshapeTablets{RequestID: "reshape", Kind: kind, Tablets: meta.TabletIDs(t.Tablets)}
 	if kind == JobSplit {
 		r.At = &catalog.Splitter{Columns: []int{1}, Buckets: 16, Bucket: 8}
 	}
@@ -29,7 +32,7 @@ func reshapeRequest(t *catalog.Table, kind JobKind) ReshapeTablets {
 func (w childWork) reshapes(ctx context.Context, n *Node) error {
 	table := hashBuckets("t", 1)
 	if w.Kind == JobMerge {
-		table = hashTable("t", 1, 2)
+		table = consensustest.HashTable("t", 1, 2)
 	}
 	reply, err := n.Meta().CreateTable(ctx, CreateTable{RequestID: "create", Table: table})
 	if err != nil {
@@ -55,11 +58,13 @@ func (w childWork) reshapes(ctx context.Context, n *Node) error {
 
 // reshapeSteps are the points of a split or merge in their order. Before published
 // it can be given up.
-var reshapeSteps = []reshapePoint{
-	reshapeClaimed, reshapeOpened, reshapeBuilt, reshapeCaught, reshapeSealed, reshapeComplete, reshapePublished, reshapeEnded,
+var reshapeSteps = []scheduler.FaultPoint{
+	scheduler.FaultClaimed, scheduler.FaultOpened, scheduler.FaultBuilt, scheduler.FaultCaughtUp, scheduler.FaultSealed, scheduler.FaultComplete, scheduler.FaultPublished, scheduler.FaultEnded,
 }
 
-func (p reshapePoint) undoable() bool { return p != reshapePublished && p != reshapeEnded }
+func undoable(p scheduler.FaultPoint) bool {
+	return p != scheduler.FaultPublished && p != scheduler.FaultEnded
+}
 
 // TestNodeDiesReshaping kills a node at every step of a split and of a merge, while
 // rows are written. When it is back the job is brought to its end, and every row
@@ -72,7 +77,7 @@ func TestNodeDiesReshaping(t *testing.T) {
 	for _, kind := range []JobKind{JobSplit, JobMerge} {
 		for _, point := range reshapeSteps {
 			for _, cancel := range []bool{false, true} {
-				if cancel && !point.undoable() {
+				if cancel && !undoable(point) {
 					continue
 				}
 				run++
@@ -88,7 +93,7 @@ func TestNodeDiesReshaping(t *testing.T) {
 	}
 }
 
-func loneNodeDies(t *testing.T, kind JobKind, point reshapePoint, cancel bool, revived string) {
+func loneNodeDies(t *testing.T, kind JobKind, point scheduler.FaultPoint, cancel bool, revived string) {
 	boot := "boot"
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Store.Boot = func() string { return boot } })
 	w := childWork{
@@ -121,11 +126,11 @@ func loneNodeDies(t *testing.T, kind JobKind, point reshapePoint, cancel bool, r
 	}
 	wantKeys(t, got, next)
 	for _, key := range []int64{0, next - 1} { // a repeated write is answered as before
-		if r, err := routed(testContext(t), n, table.ID, key, false); err != nil || r.Outcome != storage.Committed {
+		if r, err := routed(consensustest.Context(t), n, table.ID, key, false); err != nil || r.Outcome != storage.Committed {
 			t.Fatalf("key %d again: %v, %v, %v", key, r.Outcome, r.Err, err)
 		}
 	}
-	if r, err := routed(testContext(t), n, table.ID, next, false); err != nil || r.Outcome != storage.Committed {
+	if r, err := routed(consensustest.Context(t), n, table.ID, next, false); err != nil || r.Outcome != storage.Committed {
 		t.Fatalf("a further key: %v, %v, %v", r.Outcome, r.Err, err)
 	}
 	wantKeys(t, c.contents(1, table.ID), next+1)
@@ -145,7 +150,7 @@ func (c *testCluster) nothingLeft(table *catalog.Table) {
 				}
 			}
 			return len(logs) == len(table.Tablets)
-		}, "of the tablets %v there are replicas %v", tabletIDs(table.Tablets), n.Host().logs())
+		}, "of the tablets %v there are replicas %v", meta.TabletIDs(table.Tablets), n.Host().logs())
 	}
 }
 
@@ -158,10 +163,10 @@ func TestOthersEndAReshape(t *testing.T) {
 	for _, tc := range []struct {
 		kind   JobKind
 		driver bool // dies
-		points []reshapePoint
+		points []scheduler.FaultPoint
 	}{
-		{JobSplit, true, []reshapePoint{reshapeClaimed, reshapeBuilt, reshapeCaught, reshapeSealed, reshapeComplete, reshapePublished}},
-		{JobMerge, false, []reshapePoint{reshapeClaimed, reshapeBuilt, reshapeSealed, reshapeComplete, reshapePublished}},
+		{JobSplit, true, []scheduler.FaultPoint{scheduler.FaultClaimed, scheduler.FaultBuilt, scheduler.FaultCaughtUp, scheduler.FaultSealed, scheduler.FaultComplete, scheduler.FaultPublished}},
+		{JobMerge, false, []scheduler.FaultPoint{scheduler.FaultClaimed, scheduler.FaultBuilt, scheduler.FaultSealed, scheduler.FaultComplete, scheduler.FaultPublished}},
 	} {
 		for _, point := range tc.points {
 			t.Run(fmt.Sprintf("%s %s, the driver %t", tc.kind, point, tc.driver), func(t *testing.T) {
@@ -184,11 +189,11 @@ func TestOthersEndAReshape(t *testing.T) {
 
 // othersEnd has node 1 die at a point of the job that it drives, or, if the driver
 // is to live, while node 2 drives.
-func othersEnd(t *testing.T, kind JobKind, point reshapePoint, driver bool) error {
+func othersEnd(t *testing.T, kind JobKind, point scheduler.FaultPoint, driver bool) error {
 	var victim atomic.Pointer[os.Process]
 	c := newCluster(t, 3, func(cfg *NodeConfig) {
 		cfg.Store.Boot = func() string { return "boot" }
-		cfg.Host.reshape = func(p reshapePoint) {
+		cfg.Host.reshape = func(p scheduler.FaultPoint) {
 			if child := victim.Load(); child != nil && p == point && !driver {
 				_ = child.Kill() // it may be dead already
 			}
@@ -198,12 +203,12 @@ func othersEnd(t *testing.T, kind JobKind, point reshapePoint, driver bool) erro
 	c.ready()
 	described := hashBuckets("t", 3)
 	if kind == JobMerge {
-		described = hashTable("t", 3, 2)
+		described = consensustest.HashTable("t", 3, 2)
 	}
 	table := c.create(1, described)
 	const keys = 50
 	for key := range int64(keys) {
-		if r, err := routed(testContext(t), c.nodes[1], table.ID, key, false); err != nil || r.Outcome != storage.Committed {
+		if r, err := routed(consensustest.Context(t), c.nodes[1], table.ID, key, false); err != nil || r.Outcome != storage.Committed {
 			t.Fatalf("key %d: %v, %v, %v", key, r.Outcome, r.Err, err)
 		}
 	}
@@ -229,7 +234,7 @@ func othersEnd(t *testing.T, kind JobKind, point reshapePoint, driver bool) erro
 			leader = 2
 		}
 		c.eventually(n, func() bool {
-			return n.Host().TransferLeader(testContext(t), table.Tablets[i].ID, leader) == nil
+			return n.Host().TransferLeader(consensustest.Context(t), table.Tablets[i].ID, leader) == nil
 		}, "node %d does not come to lead", leader)
 	}
 	if !driver {
@@ -237,7 +242,7 @@ func othersEnd(t *testing.T, kind JobKind, point reshapePoint, driver bool) erro
 			return n.Host().raft.RequestLeaderTransfer(catalog.MetaGroupID, 1) == nil && n.Meta().sm.leaderReplica() == 1
 		}, "node 1 does not come to lead the meta group")
 	}
-	reply, err := n.Meta().ReshapeTablets(testContext(t), reshapeRequest(table, kind))
+	reply, err := n.Meta().ReshapeTablets(consensustest.Context(t), reshapeRequest(table, kind))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -256,7 +261,7 @@ func othersEnd(t *testing.T, kind JobKind, point reshapePoint, driver bool) erro
 		<-died
 		return errNotReached
 	}
-	if driver && point.undoable() && (job.Owner == 1 || job.Epoch < 2) {
+	if driver && undoable(point) && (job.Owner == 1 || job.Epoch < 2) {
 		t.Fatalf("the job is %+v", job)
 	}
 	c.start(1)

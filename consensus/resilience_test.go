@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
 	"skein/storage"
 )
 
@@ -21,7 +22,7 @@ func TestFollowerCatchesUpWhileWritesGoOn(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *NodeConfig) { cfg.Host.LogBytes = 1 << 20 })
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(1, plainTable("t", 3))
+	table := c.create(1, consensustest.PlainTable("t", 3))
 	tablet := table.Tablets[0].ID
 	c.bulky(1, table, 0)
 	c.agree(tablet)
@@ -34,14 +35,14 @@ func TestFollowerCatchesUpWhileWritesGoOn(t *testing.T) {
 		c.propose(1, tablet, bulk(fmt.Sprint("t", i), 100_000))
 		c.bulky(1, table, 1000*i)
 	}
-	ctx, stop := context.WithCancel(testContext(t))
+	ctx, stop := context.WithCancel(consensustest.Context(t))
 	var written atomic.Int64
 	var writers errgroup.Group
 	for _, on := range []catalog.NodeID{1, 2} {
 		n := c.nodes[on]
 		writers.Go(func() error {
 			for key := int64(1_000_000) * int64(on); ctx.Err() == nil; key++ {
-				r, err := n.Host().Propose(testContext(t), tablet, insert(t, n, table, key))
+				r, err := n.Host().Propose(consensustest.Context(t), tablet, insert(t, n, table, key))
 				if err != nil || r.Outcome != storage.Committed {
 					return fmt.Errorf("key %d: %v, %v, %w", key, r.Outcome, r.Err, err)
 				}
@@ -52,7 +53,7 @@ func TestFollowerCatchesUpWhileWritesGoOn(t *testing.T) {
 	}
 	c.start(3)
 	c.ready()
-	r, ok := c.nodes[3].Host().replica(tablet)
+	r, ok := c.nodes[3].Host().replicas.get(tablet)
 	if !ok {
 		t.Fatal("node 3 does not host the tablet")
 	}
@@ -83,14 +84,14 @@ func TestClosingTheLeaderCostsNoElection(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *NodeConfig) { cfg.Host.Election = election })
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(1, plainTable("t", 3))
+	table := c.create(1, consensustest.PlainTable("t", 3))
 	tablet := table.Tablets[0].ID
 	leader := c.leader(tablet)
 	// As after a while of service, when leases are held.
 	if _, err := c.sum(leader, tablet); err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(testContext(t))
+	ctx, stop := context.WithCancel(consensustest.Context(t))
 	var slowest, written atomic.Int64
 	var writers errgroup.Group
 	for id, n := range c.nodes {
@@ -100,7 +101,7 @@ func TestClosingTheLeaderCostsNoElection(t *testing.T) {
 		writers.Go(func() error {
 			for key := int64(1_000_000) * int64(id); ctx.Err() == nil; key++ {
 				began := time.Now()
-				r, err := n.Host().Propose(testContext(t), tablet, insert(t, n, table, key))
+				r, err := n.Host().Propose(consensustest.Context(t), tablet, insert(t, n, table, key))
 				if err != nil || r.Outcome != storage.Committed {
 					return fmt.Errorf("key %d: %v, %v, %w", key, r.Outcome, r.Err, err)
 				}
@@ -133,7 +134,7 @@ func TestTransferLeader(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(1, plainTable("t", 3))
+	table := c.create(1, consensustest.PlainTable("t", 3))
 	tablet := table.Tablets[0].ID
 	for range 2 {
 		for _, to := range []catalog.NodeID{1, 2, 3} {
@@ -148,7 +149,7 @@ func TestTransferLeader(t *testing.T) {
 		tablet catalog.TabletID
 		to     catalog.NodeID
 	}{{tablet, 9}, {4711, 1}} {
-		if err := c.nodes[1].Host().TransferLeader(testContext(t), bad.tablet, bad.to); err == nil {
+		if err := c.nodes[1].Host().TransferLeader(consensustest.Context(t), bad.tablet, bad.to); err == nil {
 			t.Errorf("tablet %d now is led by node %d", bad.tablet, bad.to)
 		}
 	}
@@ -179,7 +180,7 @@ func TestSlowDiskSlowsWritersOnly(t *testing.T) {
 	})
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(1, plainTable("t", 3))
+	table := c.create(1, consensustest.PlainTable("t", 3))
 	tablet := table.Tablets[0].ID
 	leader := c.leader(tablet)
 	write := func(key int64) time.Duration {
@@ -195,7 +196,7 @@ func TestSlowDiskSlowsWritersOnly(t *testing.T) {
 		var writers errgroup.Group
 		for i := range int64(4) { // bulk on its way at the same time
 			writers.Go(func() error {
-				_, err := c.nodes[leader].Host().Propose(testContext(t), tablet, bulk(fmt.Sprint("bulk", attempt, i), 1<<20))
+				_, err := c.nodes[leader].Host().Propose(consensustest.Context(t), tablet, bulk(fmt.Sprint("bulk", attempt, i), 1<<20))
 				return err
 			})
 		}

@@ -8,11 +8,14 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/lni/dragonboat/v4"
+
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta"
 )
 
 func (c *moveCase) setReplicas(n int) {
 	c.t.Helper()
-	if _, err := c.anyNode().Meta().AlterTable(testContext(c.t), AlterTable{
+	if _, err := c.anyNode().Meta().AlterTable(consensustest.Context(c.t), AlterTable{
 		RequestID: uuid.NewString(), ID: c.table.ID, Actions: []AlterAction{{Kind: AlterReplicas, Replicas: n}},
 	}); err != nil {
 		c.t.Fatal(err)
@@ -59,7 +62,7 @@ func TestLeaderDiesDuringResize(t *testing.T) {
 			if tc.from > 1 {
 				host := c.anyHost(placed)
 				c.eventually(host, func() bool {
-					return host.Host().TransferLeader(testContext(t), c.tablet, victim) == nil
+					return host.Host().TransferLeader(consensustest.Context(t), c.tablet, victim) == nil
 				}, "node %d does not come to lead", victim)
 			}
 			c.setReplicas(tc.to)
@@ -88,9 +91,9 @@ func TestLateMembershipChangesHaveNoEffect(t *testing.T) {
 	c.resized(2)
 	now, _ := c.described()
 	host := c.nodes[now.Replicas[0].Node].Host()
-	r, _ := host.replica(c.tablet)
+	r, _ := host.replicas.get(c.tablet)
 	for _, member := range all.Replicas {
-		target := host.book.target(member.Node)
+		target := host.book.Target(member.Node)
 		changes := []startFunc{
 			func(d time.Duration) (*dragonboat.RequestState, error) {
 				return host.raft.RequestAddNonVoting(r.id, member.ID, target, 0, d)
@@ -99,13 +102,13 @@ func TestLateMembershipChangesHaveNoEffect(t *testing.T) {
 				return host.raft.RequestAddReplica(r.id, member.ID, target, 0, d)
 			},
 		}
-		if !hosts(now, member.Node) {
+		if !meta.HasReplica(now, member.Node) {
 			changes = append(changes, func(d time.Duration) (*dragonboat.RequestState, error) {
 				return host.raft.RequestDeleteReplica(r.id, member.ID, 0, d)
 			})
 		}
 		for _, change := range changes {
-			if _, err := r.retry(testContext(t), repairPatience, change); err != nil && !errors.Is(err, dragonboat.ErrRejected) {
+			if _, err := r.retry(consensustest.Context(t), repairPatience, change); err != nil && !errors.Is(err, dragonboat.ErrRejected) {
 				t.Fatal(err)
 			}
 			c.sameMembers(now)

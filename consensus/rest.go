@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -169,10 +167,8 @@ func (h *Host) restIdle(ctx context.Context) {
 
 // idle lists the replicas that may rest by what is known without asking them.
 func (h *Host) idle() (list []*replica) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
 	before := time.Now().Add(-h.cfg.RestAfter).UnixNano()
-	for _, r := range h.tablets {
+	for _, r := range h.replicas.all() {
 		if !r.rest.resting.Load() && r.lone.Load() && r.sole() && r.leads() && r.isOpen() && r.health() == nil && r.proposed.Load() < before {
 			list = append(list, r)
 		}
@@ -182,9 +178,7 @@ func (h *Host) idle() (list []*replica) {
 
 // closeResting closes what the library does not run when it is closed.
 func (h *Host) closeResting() {
-	h.mu.Lock()
-	replicas := slices.Collect(maps.Values(h.tablets))
-	h.mu.Unlock() // who holds a door may need it
+	replicas := h.replicas.all()
 	for _, r := range replicas {
 		r.rest.door <- struct{}{} // held by requests that have failed since
 		if r.rest.resting.Load() {

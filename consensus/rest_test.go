@@ -9,11 +9,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/syncutil"
 )
 
 func (c *testCluster) rests(on catalog.NodeID, tablet catalog.TabletID) {
 	c.t.Helper()
-	r, ok := c.nodes[on].Host().replica(tablet)
+	r, ok := c.nodes[on].Host().replicas.get(tablet)
 	if !ok {
 		c.t.Fatalf("node %d has no tablet %d", on, tablet)
 	}
@@ -27,13 +29,13 @@ func TestIdleTabletRests(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = 50 * time.Millisecond })
 	c.start(1)
 	c.ready()
-	table := c.create(1, plainTable("t", 1))
+	table := c.create(1, consensustest.PlainTable("t", 1))
 	tablet := table.Tablets[0].ID
 	for round := range 3 {
 		for key := range 3 {
 			c.rests(1, tablet)
 			c.expectRows(tablet, 4*round+key)
-			if h := c.nodes[1].Host(); !h.IsLeader(tablet) || h.ReadAt(testContext(t), tablet, h.Clock().Now()) != nil {
+			if h := c.nodes[1].Host(); !h.IsLeader(tablet) || h.ReadAt(consensustest.Context(t), tablet, h.Clock().Now()) != nil {
 				t.Fatal("a tablet that rests is not led, or not read")
 			}
 			began := time.Now()
@@ -42,7 +44,7 @@ func TestIdleTabletRests(t *testing.T) {
 		}
 		if round == 1 {
 			c.rests(1, tablet)
-			if err := c.nodes[1].Host().StopTablet(testContext(t), tablet); err != nil {
+			if err := c.nodes[1].Host().StopTablet(consensustest.Context(t), tablet); err != nil {
 				t.Fatal(err)
 			}
 			if _, ok := c.nodes[1].Host().Tablet(tablet); ok {
@@ -59,7 +61,7 @@ func TestIdleTabletRests(t *testing.T) {
 	}
 	c.rests(1, tablet)
 	h := c.nodes[1].Host()
-	if err := h.RemoveTablet(testContext(t), tablet, table.Tablets[0].Replicas[0].ID); err != nil || len(h.logs()) != 0 {
+	if err := h.RemoveTablet(consensustest.Context(t), tablet, table.Tablets[0].Replicas[0].ID); err != nil || len(h.logs()) != 0 {
 		t.Fatalf("removing a tablet that rests: %v, logs %v", err, h.logs())
 	}
 }
@@ -70,7 +72,7 @@ func TestTabletsRestAndWork(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Millisecond })
 	c.start(1)
 	c.ready()
-	table := c.create(1, plainTable("t", 1))
+	table := c.create(1, consensustest.PlainTable("t", 1))
 	tablet := table.Tablets[0].ID
 	n := c.nodes[1]
 	var writers errgroup.Group
@@ -84,11 +86,11 @@ func TestTabletsRestAndWork(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				if _, err := n.Host().Propose(testContext(t), tablet, commit); err != nil {
+				if _, err := n.Host().Propose(consensustest.Context(t), tablet, commit); err != nil {
 					return err
 				}
-				wait(testContext(t), time.Duration(random.IntN(60))*time.Millisecond)
-				if r, ok := n.Host().replica(tablet); ok && r.rest.resting.Load() {
+				syncutil.Sleep(consensustest.Context(t), time.Duration(random.IntN(60))*time.Millisecond)
+				if r, ok := n.Host().replicas.get(tablet); ok && r.rest.resting.Load() {
 					naps.Add(1)
 				}
 			}

@@ -2,18 +2,17 @@ package consensus
 
 import (
 	"context"
-	"errors"
 	"maps"
-	"net"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/catalog"
+	"skein/consensus/internal/syncutil"
+	"skein/consensus/internal/transport"
 )
 
 const (
@@ -34,11 +33,6 @@ const (
 	successionTick = 10 * time.Millisecond
 	// successionLimit is after how long only election timeouts are left.
 	successionLimit = 20 * time.Second
-
-	// probeTime is how long a connection to a node must last to prove that it lives,
-	// and probes how often that is tried.
-	probeTime = 100 * time.Millisecond
-	probes    = 20
 )
 
 // succession spares groups the wait for an election timeout where it is certain
@@ -83,39 +77,17 @@ func (s *succession) lost(address string) {
 		return
 	}
 	s.host.background(func(ctx context.Context) {
-		dead := isDead(ctx, address)
+		dead := transport.ProcessGone(ctx, address)
 		s.mu.Lock()
 		delete(s.probing, address)
 		s.mu.Unlock()
 		if !dead {
 			return
 		}
-		for _, node := range s.host.book.nodesAt(address) {
+		for _, node := range s.host.book.NodesAt(address) {
 			s.succeed(node)
 		}
 	})
-}
-
-// isDead reports whether nothing listens at an address any more. A process that ends
-// may accept connections to the last, and closes them then.
-func isDead(ctx context.Context, address string) bool {
-	dialer := net.Dialer{Timeout: handshakeTime}
-	for range probes {
-		conn, err := dialer.DialContext(ctx, "tcp", address)
-		if err != nil {
-			return errors.Is(err, syscall.ECONNREFUSED)
-		}
-		err = conn.SetReadDeadline(time.Now().Add(probeTime))
-		if err == nil {
-			_, err = conn.Read(make([]byte, 1)) // a node says nothing before it is spoken to
-		}
-		_ = conn.Close() // nothing was sent
-		timeout := net.Error(nil)
-		if err == nil || errors.As(err, &timeout) && timeout.Timeout() || !wait(ctx, successionTick) {
-			return false
-		}
-	}
-	return false
 }
 
 // succeed has all groups that a node led elect another leader.
@@ -130,17 +102,15 @@ func (s *succession) succeed(node catalog.NodeID) {
 // ledBy lists the groups that another node leads as far as is known here, with the
 // members that may vote.
 func (h *Host) ledBy(node catalog.NodeID) map[*group][]uint64 {
-	h.mu.Lock()
-	defer h.mu.Unlock()
 	found := map[*group][]uint64{}
-	for _, r := range h.tablets {
+	for _, r := range h.replicas.all() {
 		if members := r.memberNodes(); members[r.leaderReplica()] == node {
 			found[r.group] = slices.Sorted(maps.Keys(members))
 		}
 	}
-	if h.meta != nil {
-		if leader, ok := h.meta.Leader(); ok && leader == node {
-			found[h.meta.sm.group] = h.meta.members()
+	if m := h.Meta(); m != nil {
+		if leader, ok := m.Leader(); ok && leader == node {
+			found[m.sm.group] = m.members()
 		}
 	}
 	return found
@@ -186,9 +156,7 @@ func (s *succession) run(ctx context.Context) {
 	defer ticker.Stop()
 	for {
 		if batch := s.candidacies(time.Now()); len(batch) > 0 {
-			s.host.transport.messages(raftpb.MessageBatch{
-				Requests: batch, DeploymentId: deploymentID(s.host.cfg.space()), BinVer: raftio.TransportBinVersion,
-			})
+			s.host.transport.Deliver(batch...)
 		}
 		s.mu.Lock()
 		s.running = len(s.vacancies) > 0
@@ -216,7 +184,7 @@ func (s *succession) candidacies(now time.Time) (batch []raftpb.Message) {
 		}
 		led := info.LeaderID != 0 && (info.LeaderID != v.leader || info.Term != v.led)
 		switch {
-		case led || isClosed(g.closed) || now.After(v.end):
+		case led || syncutil.IsClosed(g.closed) || now.After(v.end):
 			delete(s.vacancies, g)
 		case info.Term != v.term: // somebody stands for election
 			v.term, v.due = info.Term, now.Add(v.patience)

@@ -7,6 +7,8 @@ import (
 
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
+	"skein/consensus/internal/hlc"
+	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -15,7 +17,7 @@ import (
 type tabletSM struct {
 	*group
 	tablet *storage.Tablet
-	clock  *Clock
+	clock  *hlc.Clock
 	reads  *reads
 }
 
@@ -87,7 +89,7 @@ func (t *tabletSM) apply(entries []sm.Entry, commands []storage.Command) error {
 	}
 	for i := range results {
 		// Whoever leads next must not hand out timestamps below a committed one.
-		t.clock.forward(results[i].Timestamp)
+		hlc.Advance(t.clock, results[i].Timestamp)
 		t.reads.applied(commands[i])
 		entries[i].Result = sm.Result{Value: resultApplied, Data: storage.EncodeResult(results[i])}
 	}
@@ -161,7 +163,7 @@ func (g *group) saveSnapshot(view any, w io.Writer, stopc <-chan struct{}, repor
 	switch {
 	case err == nil:
 		return nil
-	case isClosed(stopc):
+	case syncutil.IsClosed(stopc):
 		return sm.ErrSnapshotStopped
 	case errors.Is(err, sm.ErrSnapshotStreaming):
 		return sm.ErrSnapshotStreaming
@@ -179,7 +181,7 @@ func (g *group) recovered(err error, stopc <-chan struct{}) error {
 		g.logged, g.mark = 0, 0
 		g.installed.Add(1)
 		return nil
-	case isClosed(stopc):
+	case syncutil.IsClosed(stopc):
 		return sm.ErrSnapshotStopped
 	}
 	g.fail("installing a snapshot", err)
@@ -198,13 +200,4 @@ func (g *group) sync(flush func() error) error {
 		return fmt.Errorf("syncing the store of group %d: %w", g.id, err)
 	}
 	return nil
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/consensustest"
 	"skein/internal/certfiles"
 	"skein/internal/certfiles/certtest"
 )
@@ -59,7 +60,7 @@ func TestRaftOverMutualTLS(t *testing.T) {
 	c := newCluster(t, 3, certified(t, func(id catalog.NodeID) catalog.NodeID { return id }))
 	c.start(1, 2, 3)
 	c.ready()
-	table := c.create(1, plainTable("t", 3))
+	table := c.create(1, consensustest.PlainTable("t", 3))
 	c.stop(3)
 	for key := range int64(60) {
 		c.commit(1, table, table.Tablets[0].ID, key+1)
@@ -79,15 +80,15 @@ func TestWrongCertificateKeepsANodeOut(t *testing.T) {
 	}))
 	c.start(1, 2, 3)
 	for _, id := range []catalog.NodeID{1, 2} {
-		if err := c.nodes[id].WaitReady(testContext(t)); err != nil {
+		if err := c.nodes[id].WaitReady(consensustest.Context(t)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	table := plainTable("t", 1)
-	if _, err := c.nodes[1].Meta().CreateTable(testContext(t), CreateTable{RequestID: "t", Table: table}); err != nil {
+	table := consensustest.PlainTable("t", 1)
+	if _, err := c.nodes[1].Meta().CreateTable(consensustest.Context(t), CreateTable{RequestID: "t", Table: table}); err != nil {
 		t.Fatal(err)
 	}
-	if v, err := c.nodes[3].Meta().Watch(testContext(t), 0, time.Second); err != nil || v != 0 {
+	if v, err := c.nodes[3].Meta().Watch(consensustest.Context(t), 0, time.Second); err != nil || v != 0 {
 		t.Fatalf("a node with another's certificate has version %d, %v", v, err)
 	}
 	if c.nodes[3].Ready() {
@@ -100,14 +101,14 @@ func TestExpelledNodeMayNotConnect(t *testing.T) {
 	c := newCluster(t, 3, certified(t, func(id catalog.NodeID) catalog.NodeID { return id }))
 	c.start(1, 2)
 	for _, n := range c.nodes {
-		if err := n.WaitReady(testContext(t)); err != nil {
+		if err := n.WaitReady(consensustest.Context(t)); err != nil {
 			t.Fatal(err)
 		}
-		n.Host().book.follow([]NodeInfo{{ID: 3, RaftAddress: c.members[3].RaftAddress, State: NodeRemoved}}, n.ID(), nil)
+		n.Host().book.Update([]NodeInfo{{ID: 3, RaftAddress: c.members[3].RaftAddress, State: NodeRemoved}}, n.ID(), nil)
 	}
 	c.start(3)
-	transport := c.nodes[3].Host().transport
-	raw, err := transport.dial(testContext(t), c.members[1].RaftAddress)
+	dialer := tls.Dialer{Config: c.nodes[3].Host().cfg.Certificates.Client()}
+	raw, err := dialer.DialContext(consensustest.Context(t), "tcp", c.members[1].RaftAddress)
 	if err != nil {
 		t.Fatal(err)
 	}

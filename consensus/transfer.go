@@ -11,6 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
 )
 
 const (
@@ -34,7 +36,7 @@ var ErrNotTransferred = errors.New("leadership was not taken over")
 // group goes on without a pause if the node has caught up. A call that fails
 // does no harm, but the transfer may come about later.
 func (h *Host) TransferLeader(ctx context.Context, id catalog.TabletID, to catalog.NodeID) error {
-	r, ok := h.replica(id)
+	r, ok := h.replicas.get(id)
 	if !ok {
 		return fmt.Errorf("moving the leadership of tablet %d: %w", id, ErrTabletNotHere)
 	}
@@ -69,7 +71,7 @@ func (g *group) transfer(ctx context.Context, to uint64) error {
 func (g *group) transferIn(ctx context.Context, to uint64) error {
 	asked := false
 	for {
-		changed := g.changed.wait()
+		changed := g.changed.Next()
 		switch leader := g.leaderReplica(); {
 		case leader == to:
 			return nil
@@ -103,7 +105,7 @@ func (g *group) settle(ctx context.Context) error {
 	}
 	bounded, cancel := context.WithTimeout(ctx, pausePatience/2)
 	defer cancel()
-	for before := g.entries.Load(); wait(bounded, settleTime); {
+	for before := g.entries.Load(); syncutil.Sleep(bounded, settleTime); {
 		now := g.entries.Load()
 		if now == before {
 			return nil
@@ -125,7 +127,7 @@ func (g *group) pause() {
 // over.
 func (g *group) gate(ctx context.Context) {
 	for {
-		changed := g.changed.wait()
+		changed := g.changed.Next()
 		left := time.Until(time.Unix(0, g.paused.Load()))
 		if left <= 0 || g.leaderReplica() != g.pausedBy.Load() {
 			return
@@ -175,13 +177,11 @@ func (h *Host) led() map[*group][]uint64 {
 			found[g] = others
 		}
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, r := range h.tablets {
+	for _, r := range h.replicas.all() {
 		add(r.group, h.othersOf(r))
 	}
-	if h.meta != nil {
-		add(h.meta.sm.group, h.meta.sm.others(h.meta.members()))
+	if m := h.Meta(); m != nil {
+		add(m.sm.group, m.sm.others(m.members()))
 	}
 	return found
 }
@@ -206,7 +206,7 @@ func (g *group) others(members []uint64) []uint64 {
 // outOfReach reports whether a member was away when it was last sent something.
 func (g *group) outOfReach(member uint64) bool {
 	address, _, err := g.host.book.Resolve(g.id, member)
-	return err != nil || g.host.transport.isAway(address)
+	return err != nil || g.host.transport.Unreachable(address)
 }
 
 // handOver tries the other members in turn, starting where a group's number
@@ -224,4 +224,30 @@ func (g *group) handOver(ctx context.Context, others []uint64) error {
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
+}
+
+// MetaTransferLeader has the node that is asked, or another one with a replica of
+// the tablet, lead it: TransferLeader -> TableReply. It is no command of the meta
+// group, whose state does not know who leads.
+const MetaTransferLeader = "transfer_leader"
+
+// TransferLeader names a tablet and a node with a replica of it.
+type TransferLeader struct {
+	Tablet catalog.TabletID `json:"tablet"`
+	To     catalog.NodeID   `json:"to"`
+}
+
+// transferAttempts is how often a leadership is tried to be moved.
+const transferAttempts = 5
+
+// transferLeader moves a tablet's leadership, as Host.TransferLeader does, with a
+// few attempts: a busy group often needs another one.
+func (m *Meta) transferLeader(ctx context.Context, r TransferLeader) (meta.TableReply, error) {
+	var err error
+	for range transferAttempts {
+		if err = m.host.TransferLeader(ctx, r.Tablet, r.To); !errors.Is(err, ErrNotTransferred) {
+			break
+		}
+	}
+	return meta.TableReply{Version: m.Local().Version}, err
 }

@@ -1,0 +1,49 @@
+package consensustest
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// Logger returns a logger that is silent unless SKEIN_TEST_LOG is set. The tests
+// stop nodes on purpose, which causes many warnings.
+func Logger() *slog.Logger {
+	if os.Getenv("SKEIN_TEST_LOG") == "" {
+		return slog.New(slog.DiscardHandler)
+	}
+	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelInfo}))
+}
+
+// nextPort is where the search for a free port goes on. The ports lie below those
+// that systems take for outgoing connections, so that nobody takes a stopped
+// node's port, and processes begin at different ones.
+var nextPort atomic.Int64
+
+// FreeAddress returns a loopback address that is not in use. Each call returns a
+// different one.
+func FreeAddress(t testing.TB) string {
+	t.Helper()
+	const first, ports = 12_000, 18_000
+	for range ports {
+		address := fmt.Sprint("127.0.0.1:", first+(int64(os.Getpid())*61+nextPort.Add(1))%ports)
+		if l, err := net.Listen("tcp", address); err == nil {
+			_ = l.Close() // only tried
+			return address
+		}
+	}
+	t.Fatal("no port is free")
+	return ""
+}
+
+// Context returns a context that ends with the test or after a minute.
+func Context(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	t.Cleanup(cancel)
+	return ctx
+}

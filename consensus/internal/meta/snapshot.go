@@ -1,0 +1,121 @@
+package meta
+
+import (
+	"maps"
+	"slices"
+
+	"skein/catalog"
+)
+
+// MetaSnapshot describes the cluster as of one metadata version. It is shared:
+// do not modify it.
+type MetaSnapshot struct {
+	Version uint64           `json:"version"`
+	Tables  []*catalog.Table `json:"tables"`           // visible ones, by id
+	Hidden  []HiddenTable    `json:"hidden,omitempty"` // by id
+	Nodes   []NodeInfo       `json:"nodes"`            // by id
+	// ClusterID tells clusters of one name apart, "" for those of early releases.
+	ClusterID string `json:"cluster_id,omitempty"`
+	// Settings are those that were set; see MetaSnapshot.Setting.
+	Settings map[string]string `json:"settings,omitempty"`
+	Tokens   []JoinToken       `json:"tokens,omitempty"`
+	// Seen has the last heartbeat of each node. It moves on without a new version.
+	Seen map[catalog.NodeID]Heartbeat `json:"seen,omitempty"`
+	// Keys sign and check envelopes; the last one signs.
+	Keys []catalog.SigningKey `json:"keys,omitempty"`
+	// Repairs are the replicas that are being replaced, by tablet.
+	Repairs []Repair `json:"repairs,omitempty"`
+	// Jobs are those that run and the newest of those that are over, by id.
+	Jobs []Job `json:"jobs,omitempty"`
+	// Schemas are those besides catalog.DefaultSchema, by name.
+	Schemas []Schema `json:"schemas,omitempty"`
+	// Moves are the replicas that are on their way to another node, by tablet.
+	Moves []Move `json:"moves,omitempty"`
+	// Reports are what each node led when it last told. It moves on without a new
+	// version, and only workers have it.
+	Reports map[catalog.NodeID][]TabletReport `json:"-"`
+	// Users are those who may connect, by name.
+	Users []User `json:"users,omitempty"`
+
+	leases []GatewayLease
+	// Successors are the tablets that were split or merged, by id.
+	Successors []Successor `json:"successors,omitempty"`
+}
+
+// HiddenTable is a table that was created hidden and not published yet.
+type HiddenTable struct {
+	Table         *catalog.Table `json:"table"`
+	CreatedUnixMS int64          `json:"created_unix_ms"`
+}
+
+// Table returns a visible or hidden table by id.
+func (s *MetaSnapshot) Table(id catalog.TableID) (*catalog.Table, bool) {
+	for _, t := range s.Tables {
+		if t.ID == id {
+			return t, true
+		}
+	}
+	for _, h := range s.Hidden {
+		if h.Table.ID == id {
+			return h.Table, true
+		}
+	}
+	return nil, false
+}
+
+// TableNamed returns a visible table.
+func (s *MetaSnapshot) TableNamed(schema, name string) (*catalog.Table, bool) {
+	for _, t := range s.Tables {
+		if t.Schema == schema && t.Name == name {
+			return t, true
+		}
+	}
+	return nil, false
+}
+
+// Node returns what is known of a node.
+func (s *MetaSnapshot) Node(id catalog.NodeID) (NodeInfo, bool) {
+	for _, n := range s.Nodes {
+		if n.ID == id {
+			return n, true
+		}
+	}
+	return NodeInfo{}, false
+}
+
+// EachTable calls f for every table, including hidden ones.
+func EachTable(s *MetaSnapshot, f func(*catalog.Table)) {
+	for _, t := range s.Tables {
+		f(t)
+	}
+	for _, h := range s.Hidden {
+		f(h.Table)
+	}
+}
+
+// Snapshot returns an immutable view of the state. The view shares table
+// descriptions with the state, which replaces them and never modifies them.
+func (s *State) Snapshot() *MetaSnapshot {
+	snap := &MetaSnapshot{
+		Version: s.counters.Version, ClusterID: s.nodes.clusterID, Tables: []*catalog.Table{}, Nodes: s.nodes.list(),
+		Keys: s.keys, Settings: s.settings, Tokens: s.nodes.tokens, Seen: maps.Clone(s.nodes.seen), Users: s.users.list(),
+		Schemas: s.schemaList(), leases: s.leaseList(),
+		Moves: s.jobs.moveList(), Reports: maps.Clone(s.nodes.reports),
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.tables.byID)) {
+		r := s.tables.byID[id]
+		if r.Hidden {
+			snap.Hidden = append(snap.Hidden, HiddenTable{Table: r.Table, CreatedUnixMS: r.CreatedUnixMS})
+			continue
+		}
+		snap.Tables = append(snap.Tables, r.Table)
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.jobs.repairs)) {
+		snap.Repairs = append(snap.Repairs, s.jobs.repairs[id])
+	}
+	snap.Successors = s.tables.successorList()
+	for _, id := range slices.Sorted(maps.Keys(s.jobs.byID)) {
+		snap.Jobs = append(snap.Jobs, s.jobs.byID[id])
+	}
+	return snap
+}

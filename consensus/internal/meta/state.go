@@ -1,0 +1,165 @@
+package meta
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+
+	"skein/catalog"
+)
+
+// First ids handed out. Group ids below firstTabletID are kept for groups of
+// the system, the meta group being one.
+const (
+	firstTableID  = 1
+	firstTabletID = 100
+)
+
+// Kinds of records, the first byte of a key; the rest is a big-endian number.
+const (
+	recordCounters  = 'c'
+	recordTable     = 't'
+	recordNode      = 'n'
+	recordAnswer    = 'r'
+	recordRepair    = 'x'
+	recordKeyring   = 'k'
+	recordJob       = 'j'
+	recordMove      = 'v'
+	recordReport    = 'e'
+	recordCluster   = 'i'
+	recordSeen      = 'h'
+	recordSettings  = 's'
+	recordTokens    = 'o'
+	recordSchema    = 'p'
+	recordLease     = 'l'
+	recordSuccessor = 'f'
+	recordUser      = 'u'
+)
+
+// State is the metadata in memory. Its methods implement the commands that span
+// several of its parts. It is not safe for concurrent use.
+type State struct {
+	*journal
+
+	tables tableSet
+	nodes  nodeSet
+	jobs   jobSet
+	users  userSet
+
+	schemas  map[string]Schema
+	leases   map[string]GatewayLease // by gateway
+	keys     []catalog.SigningKey    // oldest first
+	settings map[string]string       // those that were set
+
+	answers map[string][]byte // encoded answers by request id
+	order   []string          // request ids in log order
+}
+
+// NewState returns the state of a new cluster.
+func NewState() *State {
+	j := &journal{
+		counters: counters{NextTable: firstTableID, NextTablet: firstTabletID, NextReplica: 1},
+		dirty:    map[string][]byte{},
+	}
+	return &State{
+		journal: j,
+		tables:  newTableSet(j),
+		nodes:   newNodeSet(j),
+		jobs:    newJobSet(j),
+		users:   newUserSet(j),
+		schemas: map[string]Schema{},
+		leases:  map[string]GatewayLease{},
+		answers: map[string][]byte{},
+	}
+}
+
+// Load restores one persisted record. Records must be loaded in key order.
+func (s *State) Load(key, value []byte) error {
+	if len(key) != 9 {
+		return fmt.Errorf("meta record key of %d bytes", len(key))
+	}
+	number := binary.BigEndian.Uint64(key[1:])
+	var err error
+	switch key[0] {
+	case recordCounters:
+		err = json.Unmarshal(value, &s.counters)
+	case recordTable:
+		r := &tableRecord{}
+		if err = json.Unmarshal(value, r); err == nil && (r.Table == nil || uint64(r.Table.ID) != number) {
+			err = fmt.Errorf("record does not hold table %d", number)
+		}
+		if err == nil {
+			s.tables.index(r)
+		}
+	case recordNode:
+		var n NodeInfo
+		if err = json.Unmarshal(value, &n); err == nil {
+			s.nodes.byID[n.ID] = n
+		}
+	case recordRepair:
+		var r Repair
+		if err = json.Unmarshal(value, &r); err == nil {
+			s.jobs.repairs[r.Tablet] = r
+		}
+	case recordJob:
+		var j Job
+		if err = json.Unmarshal(value, &j); err == nil {
+			s.jobs.byID[j.ID] = j
+		}
+	case recordReport:
+		var r ReportTablets
+		if err = json.Unmarshal(value, &r); err == nil {
+			s.nodes.reports[r.Node] = r.Tablets
+		}
+	case recordMove:
+		var m Move
+		if err = json.Unmarshal(value, &m); err == nil {
+			s.jobs.moves[m.Tablet] = m
+		}
+	case recordSuccessor:
+		var x Successor
+		if err = json.Unmarshal(value, &x); err == nil {
+			s.tables.successors[x.Tablet] = x
+		}
+	case recordKeyring:
+		err = json.Unmarshal(value, &s.keys)
+	case recordCluster:
+		err = json.Unmarshal(value, &s.nodes.clusterID)
+	case recordSeen:
+		var h Heartbeat
+		if err = json.Unmarshal(value, &h); err == nil {
+			s.nodes.seen[h.Node] = h
+		}
+	case recordSettings:
+		err = json.Unmarshal(value, &s.settings)
+	case recordTokens:
+		err = json.Unmarshal(value, &s.nodes.tokens)
+	case recordSchema:
+		var schema Schema
+		if err = json.Unmarshal(value, &schema); err == nil {
+			s.schemas[schema.Name] = schema
+		}
+	case recordLease:
+		var lease GatewayLease
+		if err = json.Unmarshal(value, &lease); err == nil {
+			s.leases[lease.Gateway] = lease
+		}
+	case recordUser:
+		var u User
+		if err = json.Unmarshal(value, &u); err == nil {
+			s.users.byName[u.Name] = u
+		}
+	case recordAnswer:
+		var a answerRecord
+		if err = json.Unmarshal(value, &a); err == nil {
+			s.answers[a.RequestID] = a.Answer
+			s.order = append(s.order, a.RequestID)
+		}
+	default:
+		err = fmt.Errorf("unknown kind %q", key[0])
+	}
+	if err != nil {
+		return fmt.Errorf("reading meta record %c%d: %w", key[0], number, err)
+	}
+	return nil
+}

@@ -1,0 +1,157 @@
+package meta
+
+import (
+	"cmp"
+	"slices"
+
+	"skein/catalog"
+	"skein/sqlstate"
+)
+
+// Commands about tables. Each has a JSON request below and answers a TableReply.
+const (
+	CmdCreateTable  = "create_table"  // CreateTable
+	CmdPublishTable = "publish_table" // PublishTable
+	CmdDropTable    = "drop_table"    // DropTable
+)
+
+func init() {
+	register(CmdCreateTable, remote, (*State).createTable)
+	register(CmdPublishTable, remote, (*State).publishTable)
+	register(CmdDropTable, remote, (*State).dropTable)
+}
+
+// CreateTable asks for a table. Every command carries a RequestID chosen by the
+// caller (a UUID, say): repeating a command with the same id returns the first
+// answer instead of acting twice.
+type CreateTable struct {
+	RequestID string `json:"request_id"`
+	// Table has no ids yet: ID, Version and each tablet's ID, Generation and
+	// Replicas are assigned by the meta group. Tablets carry the bounds that
+	// the caller chose. Replicas of 0 asks for three, or as many of one and
+	// three as the cluster has nodes for.
+	Table *catalog.Table `json:"table"`
+	// Hidden creates the table outside the name space, to be filled and then
+	// published. Any number of hidden tables may have one name.
+	Hidden bool `json:"hidden,omitempty"`
+	// CreatedUnixMS is the caller's clock in milliseconds since the Unix epoch.
+	// Hidden tables that are never published are swept by it.
+	CreatedUnixMS int64 `json:"created_unix_ms"`
+}
+
+// PublishTable makes a hidden table visible as Schema.Name.
+type PublishTable struct {
+	RequestID string          `json:"request_id"`
+	ID        catalog.TableID `json:"id"`
+	Schema    string          `json:"schema,omitempty"` // "" keeps the table's
+	Name      string          `json:"name,omitempty"`   // "" keeps the table's
+	// Replace drops, in the same step, a visible table that has the name.
+	Replace bool `json:"replace,omitempty"`
+}
+
+// DropTable removes a table, by ID or, when ID is 0, by visible name.
+type DropTable struct {
+	RequestID string          `json:"request_id"`
+	ID        catalog.TableID `json:"id,omitempty"`
+	Schema    string          `json:"schema,omitempty"`
+	Name      string          `json:"name,omitempty"`
+}
+
+func (s *State) createTable(r *CreateTable) response {
+	if err := validateTable(r.Table); err != nil {
+		return rejected(err)
+	}
+	t := *r.Table
+	if t.Keyless() && len(t.Tablets) > 1 {
+		return rejected(sqlstate.New(sqlstate.InvalidTableDefinition, "keyless table %s must be created with one tablet", t.QualifiedName()))
+	}
+	if err := s.checkSchema(&t); err != nil {
+		return rejected(err)
+	}
+	name := tableName{t.Schema, t.Name}
+	if _, taken := s.tables.names[name]; taken && !r.Hidden {
+		return rejected(duplicateTable(name))
+	}
+	if err := s.tables.checkCapacity(); err != nil {
+		return rejected(err)
+	}
+	p := newPlacer(s.nodes.placeable(), s.tables.list(), s.nodes.silent)
+	replicas, err := p.replicas(t.QualifiedName(), t.Replicas)
+	if err != nil {
+		return rejected(err)
+	}
+	s.counters.Version++
+	t.ID, t.Version, t.Replicas = s.counters.NextTable, s.counters.Version, replicas
+	s.counters.NextTable++
+	t.Columns = slices.Clone(t.Columns)
+	t.AssignColumnIDs()
+	t.Tablets = slices.Clone(t.Tablets)
+	for i := range t.Tablets {
+		s.tables.assign(&t.Tablets[i], p.place(replicas))
+	}
+	s.tables.put(&tableRecord{Table: &t, Hidden: r.Hidden, CreatedUnixMS: r.CreatedUnixMS})
+	return s.accepted(&t)
+}
+
+func (s *State) publishTable(r *PublishTable) response {
+	record, ok := s.tables.byID[r.ID]
+	switch {
+	case !ok:
+		return rejected(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", r.ID))
+	case !record.Hidden:
+		return rejected(sqlstate.New(sqlstate.InvalidParameter, "table %s is already published", record.Table.QualifiedName()))
+	}
+	t := *record.Table
+	t.Schema, t.Name = cmp.Or(r.Schema, t.Schema), cmp.Or(r.Name, t.Name)
+	if err := s.checkSchema(&t); err != nil {
+		return rejected(err)
+	}
+	name := tableName{t.Schema, t.Name}
+	replaced, taken := s.tables.names[name]
+	if taken && !r.Replace {
+		return rejected(duplicateTable(name))
+	}
+	if taken {
+		s.removeTable(replaced)
+	}
+	s.counters.Version++
+	t.Version = s.counters.Version
+	s.tables.put(&tableRecord{Table: &t, CreatedUnixMS: record.CreatedUnixMS})
+	answer := s.accepted(&t)
+	answer.Replaced = replaced
+	return answer
+}
+
+func (s *State) dropTable(r *DropTable) response {
+	id := r.ID
+	if id == 0 {
+		found, ok := s.tables.names[tableName{r.Schema, r.Name}]
+		if !ok {
+			name := catalog.Table{Schema: r.Schema, Name: r.Name}
+			return rejected(sqlstate.New(sqlstate.UndefinedTable, "table %s does not exist", name.QualifiedName()))
+		}
+		id = found
+	}
+	record, ok := s.tables.byID[id]
+	if !ok {
+		return rejected(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", id))
+	}
+	s.counters.Version++
+	s.removeTable(id)
+	return s.accepted(record.Table)
+}
+
+func duplicateTable(name tableName) *sqlstate.Error {
+	t := catalog.Table{Schema: name.schema, Name: name.name}
+	return sqlstate.New(sqlstate.DuplicateTable, "relation %s already exists", t.QualifiedName())
+}
+
+// removeTable deletes a table and ends the jobs on its tablets.
+func (s *State) removeTable(id catalog.TableID) {
+	for _, tablet := range s.tables.byID[id].Table.Tablets {
+		s.jobs.dropRepair(tablet.ID)
+		s.jobs.dropMove(tablet.ID)
+	}
+	s.jobs.abortForTable(id)
+	s.tables.remove(id)
+}

@@ -1,0 +1,2 @@
+// Package raftlogger sends the Raft library's log messages to slog.
+package raftlogger

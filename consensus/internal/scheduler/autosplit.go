@@ -1,0 +1,207 @@
+package scheduler
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/google/uuid"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/sqlstate"
+)
+
+const (
+	// surveyEvery is how often sizes and loads are looked at.
+	surveyEvery = 5 * time.Second
+	// busySurveys in a row make a tablet busy.
+	busySurveys = 6
+	// mergeShare of split_bytes, and of split_load, is what two tablets may have
+	// together to be merged: far from what would split them again.
+	mergeShare = 8
+	// autoTablets bounds, by their number per node, the tablets that load makes.
+	autoTablets = 4
+)
+
+// tabletLoad is what surveys have seen of a tablet.
+type tabletLoad struct {
+	operations uint64 // of the replica, at the last survey
+	at         time.Time
+	rate       uint64 // per second
+	busy       int    // surveys in a row above the bound
+}
+
+// survey asks for splits and merges of the tablets that this node leads. It is
+// called by one goroutine.
+func (r *reshaper) survey(ctx context.Context, snapshot *meta.MetaSnapshot) {
+	if time.Since(r.surveyed) < r.surveyEvery {
+		return
+	}
+	r.surveyed = time.Now()
+	loads := make(map[catalog.TabletID]*tabletLoad, len(r.loads))
+	for _, t := range snapshot.Tables {
+		for i := range t.Tablets {
+			if id := t.Tablets[i].ID; r.leads(id) {
+				loads[id] = r.loads[id].next(uint64(r.Host.Replica(id).Operations), uint64(snapshot.SettingInt(meta.SettingSplitLoad)))
+			}
+		}
+	}
+	r.loads = loads
+	maps.DeleteFunc(r.refused, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
+	maps.DeleteFunc(r.indivisible, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
+	reported := map[catalog.TabletID]uint64{}
+	for _, reports := range snapshot.Reports {
+		for _, report := range reports {
+			reported[report.Tablet] = max(reported[report.Tablet], uint64(report.Bytes))
+		}
+	}
+	for _, t := range snapshot.Tables {
+		policy, automatic := snapshot.SpreadPolicy(t)
+		if !automatic || meta.HasSplitOrMerge(snapshot, t.ID) {
+			continue
+		}
+		if err := r.suggest(ctx, snapshot, t, policy, r.tableSize(t, reported)); err != nil && ctx.Err() == nil && sqlstate.CodeOf(err) != sqlstate.ObjectInUse {
+			r.Logger.Warn("a tablet could not be split or merged", "table", t.QualifiedName(), "error", err)
+		}
+	}
+}
+
+// next is the load after another survey.
+func (l *tabletLoad) next(operations, bound uint64) *tabletLoad {
+	now := time.Now()
+	next := &tabletLoad{operations: operations, at: now}
+	if l == nil || operations < l.operations {
+		return next
+	}
+	next.rate = uint64(float64(operations-l.operations) / max(now.Sub(l.at).Seconds(), 0.001))
+	if bound > 0 && next.rate > bound {
+		next.busy = l.busy + 1
+	}
+	return next
+}
+
+// inCooldown reports whether a tablet was made by a split or merge too lately, or has
+// had one given up, to be reshaped again.
+func inCooldown(s *meta.MetaSnapshot, id catalog.TabletID) bool {
+	return reshapedLately(s, id, func(*meta.Job, meta.Reshape) bool { return true })
+}
+
+// reshapedLately reports whether a matching split or merge involved a tablet
+// within reshape_pause.
+func reshapedLately(s *meta.MetaSnapshot, id catalog.TabletID, match func(*meta.Job, meta.Reshape) bool) bool {
+	pause := s.SettingDuration(meta.SettingReshapePause)
+	for i := range s.Jobs {
+		job := &s.Jobs[i]
+		r, ok := job.Reshape()
+		if !ok || time.Since(time.UnixMilli(job.UpdatedUnixMS)) >= pause || !match(job, r) {
+			continue
+		}
+		for _, tablet := range append(r.Sources, r.Targets...) {
+			if tablet.ID == id {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// suggest begins a split or else a merge of tablets of a table, if one is due.
+func (r *reshaper) suggest(ctx context.Context, snapshot *meta.MetaSnapshot, t *catalog.Table, policy meta.SpreadPolicy, total meta.Size) error {
+	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	defer cancel()
+	if len(t.Tablets) >= meta.MaxTablets {
+		return nil
+	}
+	if tried, err := r.spread(ctx, snapshot, t, policy, total); tried {
+		return err
+	}
+	large := uint64(snapshot.SettingInt(meta.SettingSplitBytes))
+	for i := range t.Tablets {
+		tablet := &t.Tablets[i]
+		load := r.loads[tablet.ID]
+		if load == nil || inCooldown(snapshot, tablet.ID) || r.refused[tablet.ID] == t.Layout+1 {
+			continue
+		}
+		// Every query reads all tablets of a keyless table, so a split sheds no load.
+		busy := !t.Keyless() && load.busy >= busySurveys && len(t.Tablets) < autoTablets*len(snapshot.Nodes)
+		if r.bytes(tablet.ID) <= large && !busy {
+			continue
+		}
+		_, err := r.Meta.SplitTablet(ctx, meta.SplitTablet{
+			RequestID: uuid.NewString(), Tablet: tablet.ID, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
+		})
+		if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
+			r.refused[tablet.ID] = t.Layout + 1 // and will be, until its table is another
+			return err
+		}
+		return err
+	}
+	for i := range t.Tablets[:len(t.Tablets)-1] {
+		if lower, upper := &t.Tablets[i], &t.Tablets[i+1]; r.small(snapshot, lower, upper, large) && r.staysSpread(t, lower, upper, policy, total) {
+			_, err := r.Meta.Submit(ctx, meta.CmdReshape, meta.ReshapeTablets{
+				RequestID: uuid.NewString(), Kind: meta.JobMerge, Tablets: []catalog.TabletID{lower.ID, upper.ID}, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
+			})
+			if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
+				continue // their replicas are on different nodes
+			}
+			return err
+		}
+	}
+	return nil
+}
+
+// small reports whether two neighbours that splits or merges made are to be
+// merged. Tablets that a table was created with stay.
+func (r *reshaper) small(snapshot *meta.MetaSnapshot, lower, upper *catalog.Tablet, large uint64) bool {
+	rate := uint64(0)
+	for _, tablet := range []*catalog.Tablet{lower, upper} {
+		replica, here := r.Host.Tablet(tablet.ID)
+		if !here || replica.Seal().Sealed || !isSuccessor(snapshot, tablet.ID) || inCooldown(snapshot, tablet.ID) {
+			return false
+		}
+		if load := r.loads[tablet.ID]; load != nil {
+			rate += load.rate
+		}
+	}
+	busy := uint64(snapshot.SettingInt(meta.SettingSplitLoad))
+	return r.loads[lower.ID] != nil && r.bytes(lower.ID)+r.bytes(upper.ID) <= large/mergeShare && (busy == 0 || rate <= busy/mergeShare)
+}
+
+// staysSpread reports whether two tablets can be merged without undoing the
+// spreading of their table, even after the table has doubled.
+func (r *reshaper) staysSpread(t *catalog.Table, lower, upper *catalog.Tablet, policy meta.SpreadPolicy, total meta.Size) bool {
+	if policy.Workers < 2 {
+		return true
+	}
+	var both meta.Size
+	for _, tablet := range []*catalog.Tablet{lower, upper} {
+		replica, here := r.Host.Tablet(tablet.ID)
+		if !here || len(replica.Staged()) > 0 { // an ingest may be filling it
+			return false
+		}
+		both = both.Plus(meta.Size{Rows: replica.Rows(), Bytes: replica.Bytes()})
+	}
+	want := policy.Tablets(total.Plus(total))
+	return want == 1 || len(t.Tablets) > want && policy.Weight(both)*float64(want) <= policy.Weight(total)
+}
+
+// isSuccessor reports whether a tablet took the place of others.
+func isSuccessor(s *meta.MetaSnapshot, id catalog.TabletID) bool {
+	for i := range s.Successors {
+		for _, follower := range s.Successors[i].Followers {
+			if follower == id {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (r *reshaper) bytes(id catalog.TabletID) uint64 {
+	tablet, ok := r.Host.Tablet(id)
+	if !ok {
+		return 0
+	}
+	return tablet.Bytes()
+}

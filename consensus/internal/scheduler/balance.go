@@ -1,0 +1,341 @@
+package scheduler
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/bits"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/placement"
+	"skein/sqlstate"
+)
+
+const (
+	// balancePatience bounds each step of a round.
+	balancePatience = 5 * time.Second
+	// loadSpan is about how long a tablet's use is averaged over.
+	loadSpan = time.Minute
+	// movesPerNode is how many replicas go to one node at once.
+	movesPerNode = 2
+	// transfersPerRound is how many leaderships a node hands over in one round.
+	transfersPerRound = 3
+	// transferRest is how long a tablet's leadership is left alone after an attempt to
+	// transfer it: each holds its writers up for a moment.
+	transferRest = time.Minute
+)
+
+// balancer has replicas and leaderships moved to where package placement wants
+// them. Each node runs one. All report what they lead; the node that leads the meta
+// group starts moves and gives hopeless ones up; and each transfers the leaderships
+// that it has itself, as a plan says that all make alike.
+type balancer struct {
+	Config
+
+	heard       map[catalog.NodeID]heard
+	used        map[uint64]used // by replica
+	reported    time.Time       // when that was
+	transferred map[catalog.TabletID]time.Time
+}
+
+// used is how often a replica had been used at the last report, and how often per
+// second it was in the last minute or so.
+type used struct {
+	uses int64
+	load float64
+}
+
+// heard is when a node gave its last sign of life, as seen from here.
+type heard struct {
+	at     time.Time
+	unixMS int64 // of its heartbeat
+}
+
+func newBalancer(cfg Config) *balancer {
+	return &balancer{
+		Config: cfg, heard: map[catalog.NodeID]heard{}, used: map[uint64]used{}, reported: time.Now(),
+		transferred: map[catalog.TabletID]time.Time{},
+	}
+}
+
+// run works until ctx ends.
+func (b *balancer) run(ctx context.Context) {
+	every := b.BalanceEvery
+	for b.pause(ctx, every/2+rand.N(every)) {
+		if err := b.report(ctx); err != nil && ctx.Err() == nil {
+			b.Logger.Debug("telling what this node leads", "error", err)
+		}
+		b.round(ctx)
+	}
+}
+
+// pause waits for the next round and reports false when ctx ends. Meanwhile the
+// meta group's leader adds and removes replicas after each metadata change,
+// because an ALTER TABLE waits for them.
+func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	for {
+		changed := b.Meta.Changed()
+		if snapshot := b.Meta.Local(); b.Meta.IsLeader() && slices.ContainsFunc(snapshot.Tables, resizing) {
+			b.listen(snapshot)
+			plan, _ := b.plan(snapshot)
+			for _, m := range plan.Moves {
+				if m.Reason == placement.Resize {
+					b.move(ctx, m)
+				}
+			}
+		}
+		select {
+		case <-changed:
+		case <-timer.C:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// resizing reports whether a tablet has more or fewer replicas than its table asks for.
+func resizing(t *catalog.Table) bool {
+	return slices.ContainsFunc(t.Tablets, func(tablet catalog.Tablet) bool { return len(tablet.Replicas) != t.Replicas })
+}
+
+// plan makes a plan and reports whether its optional steps should be taken.
+func (b *balancer) plan(snapshot *meta.MetaSnapshot) (plan placement.Plan, even bool) {
+	nodes, tablets := b.describe(snapshot)
+	plan = placement.Make(nodes, tablets, placement.Limits{
+		Moves: int(snapshot.SettingInt(meta.SettingRebalanceMoves)) - len(snapshot.Moves), PerNode: movesPerNode, Transfers: len(tablets),
+	})
+	return plan, snapshot.SettingBool(meta.SettingRebalance) && known(tablets)
+}
+
+// report tells the meta group what this node leads, if that is not what it knows.
+func (b *balancer) report(ctx context.Context) error {
+	if !slices.ContainsFunc(b.Meta.Local().Nodes, func(n meta.NodeInfo) bool { return n.ID == b.NodeID }) {
+		return nil // not registered yet
+	}
+	seconds := max(time.Since(b.reported).Seconds(), 0.001)
+	b.reported = time.Now()
+	replicas := b.Host.Replicas()
+	list, now := []meta.TabletReport{}, make(map[uint64]used, len(replicas))
+	for _, r := range replicas {
+		last, this := b.used[r.ID], used{uses: r.Operations}
+		this.load = last.load + (float64(this.uses-last.uses)/seconds-last.load)*min(seconds/loadSpan.Seconds(), 1)
+		now[r.ID] = this
+		if !r.Leader || !r.Healthy {
+			continue
+		}
+		list = append(list, meta.TabletReport{Tablet: r.Tablet, Bytes: rough(int64(r.Data.Bytes())), Load: rough(int64(this.load))})
+	}
+	b.used = now
+	if slices.Equal(list, b.Meta.Local().Reports[b.NodeID]) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, balancePatience)
+	defer cancel()
+	_, err := b.Meta.Submit(ctx, meta.CmdReportTablets, meta.ReportTablets{Node: b.NodeID, Tablets: list})
+	return err
+}
+
+// round makes a plan and carries this node's part of it out.
+func (b *balancer) round(ctx context.Context) {
+	snapshot := b.Meta.Local()
+	b.listen(snapshot)
+	leads := b.Meta.IsLeader()
+	if leads {
+		b.giveUp(ctx, snapshot)
+	}
+	plan, even := b.plan(snapshot)
+	if leads {
+		for _, m := range plan.Stuck {
+			b.Logger.Debug("a replica has nowhere to go", "tablet", uint64(m.Tablet), "node", uint64(m.From))
+		}
+		for _, m := range plan.Moves {
+			if even || m.Reason == placement.Evacuate || m.Reason == placement.Resize {
+				b.move(ctx, m)
+			}
+		}
+	}
+	if even {
+		b.transfer(ctx, plan.Transfers)
+	}
+}
+
+// known reports whether the sizes of all tablets are: a leader that was elected just
+// now has not told yet. To even out by half of them would move things back and forth.
+func known(tablets []placement.Tablet) bool {
+	return !slices.ContainsFunc(tablets, func(t placement.Tablet) bool { return !t.Busy && t.Leader == 0 })
+}
+
+// listen notes which nodes have given a sign of life since the last round: a
+// heartbeat, or, where none was ever heard, a connection that stands. Only the own
+// clock counts, and only while this node was there to hear.
+func (b *balancer) listen(snapshot *meta.MetaSnapshot) {
+	now := time.Now()
+	for _, n := range snapshot.Nodes {
+		last, known := b.heard[n.ID]
+		beat, beats := snapshot.Seen[n.ID]
+		if !known || n.ID == b.NodeID || beats && beat.UnixMS != last.unixMS || !beats && !b.Host.Unreachable(n.RaftAddress) {
+			b.heard[n.ID] = heard{at: now, unixMS: beat.UnixMS}
+		}
+	}
+}
+
+// silent is for how long nothing was heard of a node.
+func (b *balancer) silent(node catalog.NodeID) time.Duration { return time.Since(b.heard[node].at) }
+
+// describe turns the metadata into what plans are made from.
+func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []placement.Tablet) {
+	var nodes []placement.Node
+	gone := map[catalog.NodeID]bool{}
+	for _, n := range snapshot.Nodes {
+		if n.State == meta.NodeRemoved {
+			continue
+		}
+		lost := b.silent(n.ID) >= snapshot.SettingDuration(meta.SettingRepairAfter)
+		quiet := b.silent(n.ID) >= meta.LivenessTimeout || b.Host.Unreachable(n.RaftAddress)
+		gone[n.ID] = lost || quiet
+		nodes = append(nodes, placement.Node{
+			ID: n.ID, Zone: n.Zone, Capacity: n.Capacity, Unreachable: gone[n.ID],
+			Takes: n.Status() == meta.NodeActive && !quiet && !lost, Keeps: n.State != meta.NodeDraining && !lost,
+		})
+	}
+	arriving := map[catalog.NodeID]int{}
+	for _, m := range snapshot.Moves {
+		arriving[m.New.Node]++
+	}
+	for i := range nodes {
+		nodes[i].Arriving = arriving[nodes[i].ID]
+	}
+	reports, leaders := map[catalog.TabletID]meta.TabletReport{}, map[catalog.TabletID]catalog.NodeID{}
+	for _, node := range slices.Sorted(maps.Keys(snapshot.Reports)) {
+		for _, r := range snapshot.Reports[node] {
+			reports[r.Tablet], leaders[r.Tablet] = r, node
+		}
+	}
+	var tablets []placement.Tablet
+	meta.EachTable(snapshot, func(t *catalog.Table) {
+		for i := range t.Tablets {
+			tablet := describeTablet(snapshot, &t.Tablets[i], reports, leaders, gone)
+			tablet.Want, tablet.Set = t.Replicas, setOf(t, i, len(nodes))
+			tablets = append(tablets, tablet)
+		}
+	})
+	return nodes, tablets
+}
+
+// setOf is the placement set of a table's tablet. Only tables that have grown
+// have sets. A keyless table grows by one tablet per node, and each such group
+// is a set, because its tablets have similar sizes.
+func setOf(t *catalog.Table, ordinal, nodes int) catalog.TabletID {
+	switch {
+	case t.Layout == 0:
+		return 0
+	case t.Keyless():
+		return t.Tablets[ordinal-ordinal%max(nodes, 1)].ID
+	}
+	return t.Tablets[0].ID
+}
+
+func describeTablet(snapshot *meta.MetaSnapshot, tablet *catalog.Tablet, reports map[catalog.TabletID]meta.TabletReport,
+	leaders map[catalog.TabletID]catalog.NodeID, gone map[catalog.NodeID]bool,
+) placement.Tablet {
+	out := placement.Tablet{ID: tablet.ID, Leader: leaders[tablet.ID], Bytes: reports[tablet.ID].Bytes, Load: reports[tablet.ID].Load}
+	move, moving := snapshot.Move(tablet.ID)
+	_, repairing := snapshot.Repair(tablet.ID)
+	_, working := snapshot.JobOf(tablet.ID)
+	out.Busy = moving || repairing || working
+	there := 0
+	for _, r := range tablet.Replicas {
+		node := r.Node
+		if moving && r.ID == move.Old.ID && move.Phase != meta.MoveAborting {
+			node = move.New.Node // where it will be
+		}
+		out.Replicas = append(out.Replicas, node)
+		if !gone[r.Node] {
+			there++
+		}
+	}
+	if moving && move.Old.Node == 0 && (move.Phase == meta.MoveJoining || move.Phase == meta.MovePromoting) {
+		out.Replicas = append(out.Replicas, move.New.Node)
+	}
+	// Without a majority nothing can be changed until the nodes are back.
+	out.Busy = out.Busy || there <= len(tablet.Replicas)/2
+	return out
+}
+
+// move starts a move.
+func (b *balancer) move(ctx context.Context, m placement.Move) {
+	ctx, cancel := context.WithTimeout(ctx, balancePatience)
+	defer cancel()
+	var err error
+	if id, now := uuid.NewString(), time.Now().UnixMilli(); m.Reason == placement.Resize {
+		_, err = b.Meta.Submit(ctx, meta.CmdResizeGroup, meta.ResizeGroup{RequestID: id, Tablet: m.Tablet, Node: max(m.From, m.To), AtUnixMS: now})
+	} else {
+		_, err = b.Meta.Submit(ctx, meta.CmdMoveReplica, meta.MoveReplica{RequestID: id, Tablet: m.Tablet, From: m.From, To: m.To, Cause: string(m.Reason), StartedUnixMS: now})
+	}
+	if err != nil {
+		b.Logger.Info("a planned move was not started", "tablet", uint64(m.Tablet), "from", uint64(m.From), "to", uint64(m.To), "error", err)
+		return
+	}
+	b.Logger.Info("moving a replica", "tablet", uint64(m.Tablet), "from", uint64(m.From), "to", uint64(m.To), "because", m.Reason)
+}
+
+// giveUp aborts the moves to nodes that take no replicas any more.
+func (b *balancer) giveUp(ctx context.Context, snapshot *meta.MetaSnapshot) {
+	for _, m := range snapshot.Moves {
+		to, ok := snapshot.Node(m.New.Node)
+		var why string
+		switch {
+		case m.Phase != meta.MoveJoining:
+			continue
+		case !ok || to.Status() != meta.NodeActive:
+			why = fmt.Sprintf("node %d is %s", m.New.Node, to.Status())
+		case b.silent(m.New.Node) >= meta.LivenessTimeout:
+			why = fmt.Sprintf("node %d is out of reach", m.New.Node)
+		default:
+			continue
+		}
+		trying, cancel := context.WithTimeout(ctx, balancePatience)
+		_, err := b.Meta.Submit(trying, meta.CmdAbortMove, meta.AbortMove{RequestID: uuid.NewString(), Tablet: m.Tablet, Cause: why, AtUnixMS: time.Now().UnixMilli()})
+		cancel()
+		if err != nil && sqlstate.CodeOf(err) != sqlstate.ObjectNotInState && ctx.Err() == nil {
+			b.Logger.Info("giving up a move failed, will retry", "tablet", uint64(m.Tablet), "error", err)
+		}
+	}
+}
+
+// transfer carries out a few of the planned transfers of this node's leaderships.
+func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) {
+	maps.DeleteFunc(b.transferred, func(_ catalog.TabletID, at time.Time) bool { return time.Since(at) > transferRest })
+	left := transfersPerRound
+	for _, m := range transfers {
+		if _, rests := b.transferred[m.Tablet]; rests || m.From != b.NodeID || !b.Host.Replica(m.Tablet).Leader {
+			continue
+		}
+		b.transferred[m.Tablet] = time.Now()
+		err := b.Host.TransferLeader(ctx, m.Tablet, m.To)
+		if err != nil && ctx.Err() == nil {
+			b.Logger.Info("a planned change of leaders did not come about", "tablet", uint64(m.Tablet), "to", uint64(m.To), "error", err)
+		}
+		if left--; left == 0 {
+			return
+		}
+	}
+}
+
+// rough keeps the upper two bits of a number.
+func rough(n int64) int64 {
+	if n <= 0 {
+		return 0
+	}
+	drop := max(bits.Len64(uint64(n))-2, 0)
+	return n >> drop << drop
+}

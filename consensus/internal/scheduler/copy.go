@@ -1,0 +1,234 @@
+package scheduler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+// reshape is one epoch of a job.
+type reshape struct {
+	*reshaper
+	job     meta.Job
+	detail  meta.Reshape
+	sources []*storage.Tablet
+	copies  []*storage.Copy
+	adopts  int
+	seals   uint64               // Seals proposed
+	younger map[string]time.Time // transactions on the sources, when they were first seen
+	paused  time.Duration        // for which writers had to wait
+}
+
+// build does all up to the publication and returns the job then.
+func (d *reshape) build(ctx context.Context) (meta.Job, error) {
+	if err := d.open(ctx); err != nil {
+		return d.job, err
+	}
+	defer func() {
+		for _, c := range d.copies {
+			c.Release()
+		}
+	}()
+	if _, err := d.rounds(ctx); err != nil {
+		return d.job, err
+	}
+	d.reached(FaultBuilt)
+	if err := d.advance(ctx, meta.PhaseCatching, ""); err != nil {
+		return d.job, err
+	}
+	pause := 100 * time.Millisecond
+	for {
+		if err := d.catchUp(ctx); err != nil {
+			return d.job, err
+		}
+		d.reached(FaultCaughtUp)
+		if waits := d.waitsFor(); waits != "" {
+			if err := d.advance(ctx, meta.PhaseCatching, waits); err != nil {
+				return d.job, err
+			}
+		} else if job, done, err := d.takeOver(ctx); done || err != nil {
+			return job, err
+		}
+		if !syncutil.Sleep(ctx, pause/2+rand.N(pause)) {
+			return d.job, context.Cause(ctx)
+		}
+		pause = min(2*pause, 2*time.Second)
+	}
+}
+
+// catchUp copies until little is left.
+func (d *reshape) catchUp(ctx context.Context) error {
+	for range mostRounds {
+		if changes, err := d.rounds(ctx); err != nil || changes <= smallRound {
+			return err
+		}
+	}
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "after %d rounds of copying there were still more than %d changes since the last",
+		mostRounds, smallRound).WithHint("Try again when less is written to the table.")
+}
+
+// open opens sources that an earlier epoch has sealed, which at once keeps that
+// from sealing again and lets writers go on, and then waits for the targets.
+func (d *reshape) open(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	defer cancel()
+	for i := range d.detail.Sources {
+		id := d.detail.Sources[i].ID
+		if err := d.Host.AwaitLeader(ctx, id); err != nil {
+			return err
+		}
+		if err := d.release(ctx, id, d.job.ID, d.sealNumber()); err != nil {
+			return fmt.Errorf("opening tablet %d: %w", id, err)
+		}
+		tablet, ok := d.Host.Tablet(id)
+		if !ok {
+			return fmt.Errorf("tablet %d: tablet has no replica on this node", id)
+		}
+		d.sources = append(d.sources, tablet)
+	}
+	d.reached(FaultOpened)
+	for i := range d.detail.Targets {
+		if err := d.Host.AwaitLeader(ctx, d.detail.Targets[i].ID); err != nil {
+			return err
+		}
+	}
+	next := make([]uint64, len(d.detail.Targets))
+	since := d.Clock.Now()
+	for _, source := range d.sources {
+		d.copies = append(d.copies, source.NewCopy(d.detail.At, next, since))
+	}
+	return nil
+}
+
+// rounds copies what is new in all sources and returns how much that was.
+func (d *reshape) rounds(ctx context.Context) (uint64, error) {
+	changes := uint64(0)
+	for i, c := range d.copies {
+		if !d.leads(d.detail.Sources[0].ID) {
+			return 0, fmt.Errorf("not ready: another node leads tablet %d", d.detail.Sources[0].ID)
+		}
+		round, err := c.Round(ctx, func(step storage.CopyStep) error { return d.adopt(ctx, step) })
+		if err != nil {
+			return 0, fmt.Errorf("copying tablet %d: %w", d.detail.Sources[i].ID, err)
+		}
+		changes += round.Rows + round.Marks
+	}
+	return changes, nil
+}
+
+// adopt proposes one step of a copy to its target.
+func (d *reshape) adopt(ctx context.Context, step storage.CopyStep) error {
+	target := d.detail.Targets[step.Target].ID
+	command := step.Adopt
+	command.Txn = fmt.Sprintf("adopt-%d-%d-%d", d.job.ID, d.job.Epoch, d.adopts)
+	d.adopts++
+	if step.Target > 0 { // a repeated write adds up the row counts of all tablets
+		command.Finished = slices.Clone(command.Finished)
+		for i := range command.Finished {
+			r := &command.Finished[i].Result
+			r.Inserted, r.Replaced, r.Ignored, r.Deleted = 0, 0, 0, 0
+		}
+	}
+	if step.Segment != nil {
+		// A replica stops where it cannot write, so a disk that fills up ends the job.
+		if err := d.Store.CheckSpaceFor(reshapeSpace); err != nil {
+			return err
+		}
+		parts := step.Segment.Parts()
+		if len(parts) == 1 {
+			command.Inline = parts[0]
+		} else {
+			command.Segments = 1
+			if err := d.stage(ctx, target, command.Txn, parts); err != nil {
+				return err
+			}
+		}
+	}
+	return d.propose(ctx, target, command, storage.Committed)
+}
+
+// stage proposes the parts of a segment, which may arrive in any order.
+func (d *reshape) stage(ctx context.Context, target catalog.TabletID, txn string, parts [][]byte) error {
+	errs := make([]error, len(parts))
+	var group sync.WaitGroup
+	for i, part := range parts {
+		group.Go(func() {
+			errs[i] = d.propose(ctx, target, storage.Stage{Txn: txn, Part: uint32(i), Parts: uint32(len(parts)), Data: part}, storage.Staged)
+		})
+	}
+	group.Wait()
+	return errors.Join(errs...)
+}
+
+func (d *reshape) propose(ctx context.Context, target catalog.TabletID, command storage.Command, want storage.Outcome) error {
+	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	defer cancel()
+	result, err := d.Host.Propose(ctx, target, command)
+	switch {
+	case err != nil:
+		return err
+	case result.Err != nil:
+		return fmt.Errorf("tablet %d: %w", target, result.Err)
+	case result.Outcome != want:
+		return fmt.Errorf("tablet %d answers %s, not %s", target, result.Outcome, want)
+	}
+	return nil
+}
+
+// advance records a phase and what the job waits for.
+func (d *reshape) advance(ctx context.Context, phase, note string) error {
+	if d.job.Phase == phase && d.job.Note == note {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	defer cancel()
+	reply, err := d.Meta.Submit(ctx, meta.CmdAdvanceJob, meta.AdvanceJob{
+		RequestID: uuid.NewString(), ID: d.job.ID, Epoch: d.job.Epoch, From: d.job.Phase, To: phase, Note: note, AtUnixMS: time.Now().UnixMilli(),
+	})
+	if err != nil {
+		return fmt.Errorf("recording phase %s: %w", phase, err)
+	}
+	d.job = *reply.Job
+	return nil
+}
+
+// waitsFor names a transaction on the sources that has been going on for so long
+// that it will hardly end while writers wait, "" for none.
+func (d *reshape) waitsFor() string {
+	now, seen, old := time.Now(), map[string]time.Time{}, ""
+	look := func(txn string) {
+		first, known := d.younger[txn]
+		if !known {
+			first = now
+		}
+		seen[txn] = first
+		if now.Sub(first) >= longTransaction {
+			old = txn
+		}
+	}
+	for _, tablet := range d.sources {
+		for _, t := range tablet.Staged() {
+			look(t.Txn)
+		}
+		for _, t := range tablet.InDoubt() {
+			look(t.Txn)
+		}
+	}
+	d.younger = seen
+	if old != "" {
+		return fmt.Sprintf("waits for transaction %s to end", old)
+	}
+	return ""
+}

@@ -1,0 +1,274 @@
+package scheduler
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+const (
+	// reshapeEvery is how often jobs are looked at that nothing announces.
+	reshapeEvery = time.Second
+	// reshapeEpochs is how often a job is begun before it is given up.
+	reshapeEpochs = 12
+	// reshapePatience bounds each step of a job.
+	reshapePatience = 20 * time.Second
+	// drainPatience is for how long a sealed tablet waits for the transactions that
+	// it knows. Writers wait as long, so it is short, and tried again later.
+	drainPatience = 120 * time.Millisecond
+	// sealAhead is how far ahead of the clock a seal lies, so that readers go on
+	// while the targets take over.
+	sealAhead = 250 * time.Millisecond
+	// longTransaction is the age from which a transaction is taken for one that goes
+	// on: a seal is not tried before it is over.
+	longTransaction = time.Second
+	// smallRound is how many changes are left for the time when writers wait.
+	smallRound = 4096
+	// mostRounds without little being left end a job: writes outrun the copy.
+	mostRounds = 500
+	// reshapeSpace must be free on the driver's disk beyond the store's own reserve.
+	reshapeSpace = 256 << 20
+	// retireAfter is how long the sources of a published job stay for readers that
+	// have not heard of it.
+	retireAfter = 2 * time.Second
+)
+
+// FaultPoint names a step of a split or merge at which Config.Fault is called.
+type FaultPoint string
+
+// The fault injection points.
+const (
+	FaultClaimed   FaultPoint = "claimed"    // the job has a new epoch
+	FaultOpened    FaultPoint = "opened"     // the seals of earlier epochs are released
+	FaultBuilt     FaultPoint = "built"      // the initial copy is done
+	FaultCaughtUp  FaultPoint = "caught up"  // few changes remain to copy
+	FaultSealed    FaultPoint = "sealed"     // the sources accept no new transactions
+	FaultComplete  FaultPoint = "complete"   // the targets have all rows
+	FaultPublished FaultPoint = "published"  // the targets have replaced the sources
+	FaultEnded     FaultPoint = "ended"      // the job is done
+	FaultReleased  FaultPoint = "seal ended" // the sources are open again after a failed cutover
+)
+
+// reshaper drives the splits and merges whose first source this node leads. Each
+// is driven in these steps:
+//
+//  1. A claim begins an epoch, with new targets on the sources' nodes, whose
+//     groups the nodes start as they do those of tablets.
+//  2. A copy of the sources as of now goes through the targets' logs, and then
+//     what has changed since, until that is little.
+//  3. The sources are sealed: new transactions wait, known ones end. The rest of
+//     the changes is copied.
+//  4. One command of the meta group puts the targets into the sources' place.
+//     Whoever waits is told so and turns to the targets.
+//  5. After a while the job ends, and the nodes remove the sources' replicas as
+//     soon as nobody reads them any more.
+//
+// A driver that dies before step 4 is followed by another that claims the job,
+// and so begins anew; its targets are removed. The seal of a driver that died is
+// opened by the next.
+type reshaper struct {
+	Config
+
+	mu      sync.Mutex
+	driving map[uint64]bool // jobs
+	failed  map[uint64]time.Time
+	drivers sync.WaitGroup
+
+	// What follows is of surveys. refused has the layouts, plus one, in which a
+	// tablet could not be split.
+	surveyEvery time.Duration
+	surveyed    time.Time
+	loads       map[catalog.TabletID]*tabletLoad
+	refused     map[catalog.TabletID]uint64
+	// indivisible has the row counts of tablets whose rows had one partition key
+	// or bucket. Such a tablet is sampled again when it has doubled.
+	indivisible map[catalog.TabletID]uint64
+}
+
+func newReshaper(cfg Config) *reshaper {
+	return &reshaper{
+		Config: cfg, driving: map[uint64]bool{}, failed: map[uint64]time.Time{},
+		surveyEvery: cmp.Or(cfg.SurveyEvery, surveyEvery), refused: map[catalog.TabletID]uint64{},
+		indivisible: map[catalog.TabletID]uint64{},
+	}
+}
+
+// run works until ctx ends, and returns when all drivers have stopped.
+func (r *reshaper) run(ctx context.Context) {
+	defer r.drivers.Wait()
+	for {
+		changed := r.Meta.Changed()
+		r.pass(ctx)
+		timer := time.NewTimer(reshapeEvery/2 + rand.N(reshapeEvery))
+		select {
+		case <-changed:
+		case <-timer.C:
+		case <-ctx.Done():
+			timer.Stop()
+			return
+		}
+		timer.Stop()
+	}
+}
+
+// pass begins to drive what this node leads and opens what nobody seals.
+func (r *reshaper) pass(ctx context.Context) {
+	snapshot := r.Meta.Local()
+	for _, job := range snapshot.Jobs {
+		if _, ok := job.Reshape(); !ok || job.State != meta.JobRunning || !r.leads(job.Tablets[0]) || !r.begin(job.ID) {
+			continue
+		}
+		r.drivers.Go(func() {
+			err := r.drive(ctx, job)
+			r.end(job.ID, err)
+			if err != nil && ctx.Err() == nil {
+				r.Logger.Warn("a job on tablets has failed, it will be begun again", "job", job.ID, "kind", job.Kind, "error", err)
+			}
+		})
+	}
+	r.openForgotten(ctx, snapshot)
+	r.survey(ctx, snapshot)
+}
+
+func (r *reshaper) leads(id catalog.TabletID) bool {
+	replica := r.Host.Replica(id)
+	return replica.Healthy && replica.Leader
+}
+
+// begin notes that a job is driven here, unless it is or has just failed.
+func (r *reshaper) begin(id uint64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.failed, func(_ uint64, at time.Time) bool { return time.Since(at) >= reshapeEvery })
+	if _, failed := r.failed[id]; failed || r.driving[id] {
+		return false
+	}
+	r.driving[id] = true
+	return true
+}
+
+func (r *reshaper) end(id uint64, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.driving, id)
+	delete(r.failed, id)
+	if err != nil {
+		r.failed[id] = time.Now()
+	}
+}
+
+// openForgotten ends the seals of tablets whose job is over without having taken
+// effect.
+func (r *reshaper) openForgotten(ctx context.Context, snapshot *meta.MetaSnapshot) {
+	for _, status := range r.Host.Replicas() {
+		tablet, ok := r.Host.Tablet(status.Tablet)
+		if !ok || !r.leads(status.Tablet) {
+			continue
+		}
+		seal := tablet.Seal()
+		if !seal.Sealed || !meta.JobEnded(snapshot, seal.Job) || snapshot.Replaced(status.Tablet) {
+			continue
+		}
+		if err := r.release(ctx, status.Tablet, seal.Job, seal.Number+1); err != nil && ctx.Err() == nil {
+			r.Logger.Warn("opening a tablet again failed, will retry", "tablet", uint64(status.Tablet), "error", err)
+		}
+	}
+}
+
+func (r *reshaper) release(ctx context.Context, id catalog.TabletID, job, number uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	defer cancel()
+	result, err := r.Host.Propose(ctx, id, storage.Seal{Job: job, Number: number, Release: true})
+	if err == nil && result.Err != nil {
+		err = result.Err
+	}
+	return err
+}
+
+// drive takes a job to its end.
+func (r *reshaper) drive(ctx context.Context, job meta.Job) error {
+	if job.Phase == meta.PhasePublished {
+		return r.retire(ctx, job)
+	}
+	if job.Epoch >= reshapeEpochs {
+		return r.abort(ctx, job, fmt.Errorf("it was begun %d times", job.Epoch))
+	}
+	reply, err := r.Meta.Submit(ctx, meta.CmdClaimJob, meta.ClaimJob{
+		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, Owner: r.NodeID, AtUnixMS: time.Now().UnixMilli(),
+	})
+	if hopeless(err) {
+		return r.abort(ctx, job, err)
+	}
+	if err != nil {
+		return fmt.Errorf("claiming it: %w", err)
+	}
+	d := &reshape{reshaper: r, job: *reply.Job, younger: map[string]time.Time{}}
+	d.detail, _ = d.job.Reshape()
+	r.reached(FaultClaimed)
+	published, err := d.build(ctx)
+	if err != nil && hopeless(err) {
+		return r.abort(ctx, d.job, err)
+	}
+	if err != nil {
+		return err
+	}
+	r.Logger.Info("tablets have been replaced", "job", job.ID, "kind", job.Kind, "sources", job.Tablets,
+		"targets", meta.TabletIDs(d.detail.Targets), "paused", d.paused)
+	return r.retire(ctx, published)
+}
+
+// hopeless reports whether an error would come again.
+func hopeless(err error) bool {
+	switch sqlstate.CodeOf(err) {
+	case sqlstate.FeatureNotSupported, sqlstate.InvalidParameter, sqlstate.UndefinedObject, sqlstate.DataCorrupted, sqlstate.ProgramLimitExceeded, sqlstate.DiskFull:
+		return true
+	}
+	return false
+}
+
+// abort ends a job that has not taken effect.
+func (r *reshaper) abort(ctx context.Context, job meta.Job, why error) error {
+	_, err := r.Meta.Submit(ctx, meta.CmdEndJob, meta.EndJob{
+		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, From: job.Phase, State: meta.JobAborted, Error: why.Error(), AtUnixMS: time.Now().UnixMilli(),
+	})
+	if err != nil {
+		return fmt.Errorf("giving it up because %w: %w", why, err)
+	}
+	r.Logger.Warn("a job on tablets was given up", "job", job.ID, "kind", job.Kind, "tablets", job.Tablets, "error", why)
+	return nil
+}
+
+// retire ends a job that has taken effect, when readers have had time to hear.
+func (r *reshaper) retire(ctx context.Context, job meta.Job) error {
+	r.reached(FaultPublished)
+	if !syncutil.Sleep(ctx, retireAfter) {
+		return context.Cause(ctx)
+	}
+	_, err := r.Meta.Submit(ctx, meta.CmdEndJob, meta.EndJob{
+		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, From: meta.PhasePublished, State: meta.JobDone, AtUnixMS: time.Now().UnixMilli(),
+	})
+	if err != nil && sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
+		return fmt.Errorf("ending it: %w", err)
+	}
+	r.reached(FaultEnded)
+	return nil
+}
+
+// reached calls the fault injection hook.
+func (r *reshaper) reached(p FaultPoint) {
+	if r.Fault != nil {
+		r.Fault(p)
+	}
+}

@@ -1,0 +1,93 @@
+package scheduler
+
+import (
+	"context"
+	"time"
+
+	"github.com/google/uuid"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+)
+
+// splitParts is the number of tablets that one tablet should be split into.
+func splitParts(p meta.SpreadPolicy, t *catalog.Table, tablet, total meta.Size) int {
+	want := p.Tablets(total)
+	if want == 1 {
+		return 1
+	}
+	if t.Keyless() {
+		// Writers add tablets and fill the smallest. Rows are copied only from a
+		// large tablet that holds far more than one worker's share.
+		want = min(want, p.Workers)
+		if len(t.Tablets) >= want && p.Weight(tablet) < 2 {
+			return 1
+		}
+	}
+	shares := float64(want) * p.Weight(tablet) / p.Weight(total)
+	return max(min(int(shares+0.25), catalog.MaxSplitParts, meta.MaxTablets-len(t.Tablets)+1), 1)
+}
+
+// spread starts the split of a tablet that this node leads, if the tablet holds
+// too much of its table. It reports whether it tried one.
+func (r *reshaper) spread(ctx context.Context, snapshot *meta.MetaSnapshot, t *catalog.Table, policy meta.SpreadPolicy, total meta.Size) (bool, error) {
+	for i := range t.Tablets {
+		tablet := &t.Tablets[i]
+		replica, here := r.Host.Tablet(tablet.ID)
+		if !here || r.loads[tablet.ID] == nil {
+			continue
+		}
+		size := meta.Size{Rows: replica.Rows(), Bytes: replica.Bytes()}
+		parts := splitParts(policy, t, size, total)
+		if parts < 2 || size.Rows <= 2*r.indivisible[tablet.ID] || !maySpread(snapshot, t, tablet.ID) {
+			continue
+		}
+		at, err := replica.Quantiles(ctx, t, tablet, parts)
+		if err != nil {
+			return true, err
+		}
+		if at == nil {
+			r.indivisible[tablet.ID] = size.Rows
+			continue
+		}
+		_, err = r.Meta.SplitTablet(ctx, meta.SplitTablet{
+			RequestID: uuid.NewString(), Tablet: tablet.ID, At: at, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
+		})
+		return true, err
+	}
+	return false, nil
+}
+
+// maySpread reports whether a tablet may be split to spread its table. Tablets
+// that CREATE TABLE declared stay, because colocated joins depend on them.
+// reshape_pause applies only after a job that was aborted or that a user started.
+func maySpread(s *meta.MetaSnapshot, t *catalog.Table, id catalog.TabletID) bool {
+	declared := len(t.Tablets) > 1 && !t.Keyless() && !isSuccessor(s, id)
+	_, busy := s.JobOf(id)
+	return !declared && !busy && !reshapedLately(s, id, func(job *meta.Job, r meta.Reshape) bool { return job.State == meta.JobAborted || !r.Automatic })
+}
+
+// tableSize estimates the size of a table. Reports of other nodes have bytes
+// only, so their rows are derived from the local replicas. A tablet without a
+// report counts as an average local one.
+func (r *reshaper) tableSize(t *catalog.Table, reported map[catalog.TabletID]uint64) meta.Size {
+	var local meta.Size
+	var hosted, unknown, remote uint64
+	for i := range t.Tablets {
+		if replica, ok := r.Host.Tablet(t.Tablets[i].ID); ok {
+			hosted++
+			if replica.Rows() > 0 { // the bytes of a truncated tablet are garbage
+				local = local.Plus(meta.Size{Rows: replica.Rows(), Bytes: replica.Bytes()})
+			}
+		} else if bytes := reported[t.Tablets[i].ID]; bytes > 0 {
+			remote += bytes + bytes/4 // reports are rounded down by up to a third
+		} else {
+			unknown++
+		}
+	}
+	if local.Bytes == 0 {
+		return meta.Size{Bytes: remote}
+	}
+	remote += local.Bytes / hosted * unknown
+	return local.Plus(meta.Size{Rows: uint64(float64(local.Rows) * float64(remote) / float64(local.Bytes)), Bytes: remote})
+}

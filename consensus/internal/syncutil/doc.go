@@ -1,0 +1,3 @@
+// Package syncutil has small synchronization primitives that the standard library
+// lacks.
+package syncutil

@@ -1,0 +1,208 @@
+package transport
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/fnv"
+	"sync"
+
+	"github.com/google/uuid"
+	"github.com/lni/dragonboat/v4/config"
+	"github.com/lni/dragonboat/v4/raftio"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+)
+
+// AddressBook maps nodes and replicas to network addresses. Raft logs and snapshots
+// name a node only by its Target, so a node can change its address without a
+// membership change. It is safe for concurrent use.
+type AddressBook struct {
+	cluster string
+	left    func(shard uint64) // told when a group has removed its local replica; may be nil
+
+	mu       sync.RWMutex
+	nodes    map[string]nodeAddress     // by target
+	replicas map[raftio.NodeInfo]string // (shard, replica) -> target
+	targets  map[catalog.NodeID]string  // for logs and lookups
+	ids      map[string]catalog.NodeID  // reverse of targets
+	followed map[catalog.NodeID]string  // addresses in the metadata that were seen
+	expelled map[catalog.NodeID]bool    // nodes that were removed
+}
+
+// nodeAddress is an address and the connection keys derived from it: groups are
+// spread over a few connections so that one tablet's bulk load does not sit in
+// front of another's heartbeats.
+type nodeAddress struct {
+	address string
+	keys    [streamsPerPeer]string
+}
+
+const streamsPerPeer = 4
+
+// NewAddressBook returns an empty address book for a cluster. onRemoved, if not nil,
+// is called when a group removes its local replica.
+func NewAddressBook(cluster string, onRemoved func(group uint64)) *AddressBook {
+	return &AddressBook{
+		cluster:  cluster,
+		left:     onRemoved,
+		nodes:    map[string]nodeAddress{},
+		replicas: map[raftio.NodeInfo]string{},
+		targets:  map[catalog.NodeID]string{},
+		ids:      map[string]catalog.NodeID{},
+		followed: map[catalog.NodeID]string{},
+		expelled: map[catalog.NodeID]bool{},
+	}
+}
+
+// Target returns the stable name of a node in Raft memberships.
+func (b *AddressBook) Target(node catalog.NodeID) string {
+	var id [8]byte
+	binary.BigEndian.PutUint64(id[:], uint64(node))
+	space := uuid.NewSHA1(uuid.NameSpaceOID, []byte("skein:"+b.cluster))
+	return uuid.NewSHA1(space, id[:]).String()
+}
+
+// DeploymentID returns the id that Raft messages of a cluster carry. The library
+// drops messages with another id.
+func DeploymentID(cluster string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte("skein:" + cluster))
+	return h.Sum64() | 1
+}
+
+// Set records a node's address.
+func (b *AddressBook) Set(node catalog.NodeID, address string) {
+	target := b.Target(node)
+	entry := nodeAddress{address: address}
+	for i := range entry.keys {
+		entry.keys[i] = fmt.Sprintf("%s#%d", address, i)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.nodes[target] = entry
+	b.targets[node] = target
+	b.ids[target] = node
+}
+
+// Update takes addresses and removals from the metadata. It keeps the address of the
+// node own. An address in told takes precedence until that node's address in the
+// metadata changes.
+func (b *AddressBook) Update(nodes []meta.NodeInfo, own catalog.NodeID, told map[catalog.NodeID]string) {
+	for _, n := range nodes {
+		if n.State == meta.NodeRemoved {
+			b.mu.Lock()
+			b.expelled[n.ID] = true
+			b.mu.Unlock()
+		}
+		b.mu.RLock()
+		last, seen := b.followed[n.ID]
+		b.mu.RUnlock()
+		if last == n.RaftAddress || n.ID == own {
+			continue
+		}
+		b.mu.Lock()
+		b.followed[n.ID] = n.RaftAddress
+		b.mu.Unlock()
+		if _, configured := told[n.ID]; seen || !configured {
+			b.Set(n.ID, n.RaftAddress)
+		}
+	}
+}
+
+// isExpelled reports whether a node was removed from the cluster.
+func (b *AddressBook) isExpelled(node catalog.NodeID) bool {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return b.expelled[node]
+}
+
+// NodesAt returns the nodes that are recorded at an address.
+func (b *AddressBook) NodesAt(address string) []catalog.NodeID {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	var found []catalog.NodeID
+	for target, entry := range b.nodes {
+		if entry.address == address {
+			found = append(found, b.ids[target])
+		}
+	}
+	return found
+}
+
+// Known reports whether a node's address is set.
+func (b *AddressBook) Known(node catalog.NodeID) bool {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	_, ok := b.targets[node]
+	return ok
+}
+
+// Create implements config.NodeRegistryFactory.
+func (b *AddressBook) Create(string, uint64, config.TargetValidator) (raftio.INodeRegistry, error) {
+	return b, nil
+}
+
+// Close implements raftio.INodeRegistry.
+func (b *AddressBook) Close() error { return nil }
+
+// Add implements raftio.INodeRegistry. The transport also calls it for every
+// message received, so the common case takes only the read lock.
+func (b *AddressBook) Add(shard, replica uint64, target string) {
+	key := raftio.GetNodeInfo(shard, replica)
+	b.mu.RLock()
+	have := b.replicas[key]
+	b.mu.RUnlock()
+	if have != "" {
+		// A replica never moves to another node, so the first word stands.
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.replicas[key] == "" {
+		b.replicas[key] = target
+	}
+}
+
+// Remove implements raftio.INodeRegistry.
+func (b *AddressBook) Remove(shard, replica uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.replicas, raftio.GetNodeInfo(shard, replica))
+}
+
+// RemoveShard implements raftio.INodeRegistry. The library calls it when a replica has
+// learnt that its group removed it.
+func (b *AddressBook) RemoveShard(shard uint64) {
+	if b.left != nil {
+		b.left(shard)
+	}
+	b.ForgetGroup(shard)
+}
+
+// ForgetGroup deletes the entries of a group's replicas.
+func (b *AddressBook) ForgetGroup(shard uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for key := range b.replicas {
+		if key.ShardID == shard {
+			delete(b.replicas, key)
+		}
+	}
+}
+
+// Resolve implements raftio.INodeRegistry: the address of a replica and the key
+// of the connection to use.
+func (b *AddressBook) Resolve(shard, replica uint64) (string, string, error) {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	target, ok := b.replicas[raftio.GetNodeInfo(shard, replica)]
+	if !ok {
+		return "", "", fmt.Errorf("group %d has no known replica %d", shard, replica)
+	}
+	entry, ok := b.nodes[target]
+	if !ok {
+		return "", "", fmt.Errorf("the address of replica %d of group %d is unknown", replica, shard)
+	}
+	return entry.address, entry.keys[shard%streamsPerPeer], nil
+}

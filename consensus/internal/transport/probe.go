@@ -1,0 +1,42 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"net"
+	"syscall"
+	"time"
+
+	"skein/consensus/internal/syncutil"
+)
+
+const (
+	// probeTime is how long a connection to a node must last to prove that it lives,
+	// and probes how often that is tried.
+	probeTime  = 100 * time.Millisecond
+	probes     = 20
+	probePause = 10 * time.Millisecond // between two probes
+)
+
+// ProcessGone probes an address and reports whether it refuses connections. It
+// probes repeatedly, because an exiting process may still accept a connection and
+// then close it.
+func ProcessGone(ctx context.Context, address string) bool {
+	dialer := net.Dialer{Timeout: handshakeTime}
+	for range probes {
+		conn, err := dialer.DialContext(ctx, "tcp", address)
+		if err != nil {
+			return errors.Is(err, syscall.ECONNREFUSED)
+		}
+		err = conn.SetReadDeadline(time.Now().Add(probeTime))
+		if err == nil {
+			_, err = conn.Read(make([]byte, 1)) // a node says nothing before it is spoken to
+		}
+		_ = conn.Close() // nothing was sent
+		timeout := net.Error(nil)
+		if err == nil || errors.As(err, &timeout) && timeout.Timeout() || !syncutil.Sleep(ctx, probePause) {
+			return false
+		}
+	}
+	return false
+}

@@ -1,0 +1,407 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lni/dragonboat/v4/config"
+	"github.com/lni/dragonboat/v4/raftio"
+	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/catalog"
+	"skein/consensus/internal/syncutil"
+)
+
+// Certificates are those that nodes know each other by. They may be replaced
+// while connections are made.
+type Certificates interface {
+	// Server is for a listener that only nodes of the cluster may connect to, Client
+	// for connections to nodes.
+	Server() *tls.Config
+	Client() *tls.Config
+	// Node is the node that a certificate was made for.
+	Node(*x509.Certificate) (catalog.NodeID, error)
+}
+
+// Transport replaces the Raft library's own transport. That one loads its
+// certificate only once, does not authenticate peers, and does not report closed
+// connections, which fast failover needs.
+//
+// With TLS, a connection belongs to the node named in its certificate. A dialed peer
+// must be the node that the address book expects. Incoming messages must name the
+// peer as their source.
+//
+// A connection carries frames in one direction:
+//
+//	kind, 1 byte | length, 4 bytes big-endian | CRC-32C of the payload, 4 bytes | a MessageBatch or Chunk
+type Transport struct {
+	address  string
+	certs    Certificates // nil for none: plaintext
+	book     *AddressBook
+	log      *slog.Logger
+	lost     func(address string) // told when a peer has ended a connection
+	messages raftio.MessageHandler
+	chunks   raftio.ChunkHandler
+	alter    func(*raftpb.Message) // changes what comes; nil but in tests
+
+	listener net.Listener
+	stop     context.CancelFunc // ends a pause in accepting
+	serving  sync.WaitGroup
+	mu       sync.Mutex
+	open     map[net.Conn]struct{} // accepted ones
+	away     map[string]bool       // addresses that could not be reached when that was last tried
+	closed   bool
+}
+
+// Config configures a Transport.
+type Config struct {
+	Certificates Certificates // nil for plaintext
+	Addresses    *AddressBook // resolves and authorizes peers
+	Logger       *slog.Logger // must not be nil
+	// OnDisconnect is called when a peer closes an outgoing connection.
+	OnDisconnect func(address string)
+	// Intercept, if not nil, may change each incoming message, to inject faults.
+	Intercept func(*raftpb.Message)
+}
+
+// New returns a transport. The Raft library starts and closes it.
+func New(c Config) *Transport {
+	return &Transport{certs: c.Certificates, book: c.Addresses, log: c.Logger, lost: c.OnDisconnect, alter: c.Intercept}
+}
+
+// Deliver passes messages to local replicas as if a peer had sent them.
+func (t *Transport) Deliver(messages ...raftpb.Message) {
+	t.messages(raftpb.MessageBatch{Requests: messages, DeploymentId: DeploymentID(t.book.cluster), BinVer: raftio.TransportBinVersion})
+}
+
+// Kinds of frames.
+const (
+	frameBatch = 1
+	frameChunk = 2
+)
+
+const (
+	frameHeader = 1 + 4 + 4
+	// maxFrame is far above the largest batch that the library sends.
+	maxFrame = 512 << 20
+	// framePart is written or read within partTime.
+	framePart     = 256 << 10
+	partTime      = 5 * time.Second
+	handshakeTime = 10 * time.Second
+)
+
+var checksums = crc32.MakeTable(crc32.Castagnoli)
+
+var _ config.TransportFactory = (*Transport)(nil)
+
+// Create implements config.TransportFactory. The library calls it once.
+func (t *Transport) Create(c config.NodeHostConfig, messages raftio.MessageHandler, chunks raftio.ChunkHandler) raftio.ITransport {
+	t.address, t.messages, t.chunks = c.GetListenAddress(), messages, chunks
+	t.open, t.away = map[net.Conn]struct{}{}, map[string]bool{}
+	return t
+}
+
+// Validate implements config.TransportFactory.
+func (t *Transport) Validate(address string) bool {
+	_, _, err := net.SplitHostPort(address)
+	return err == nil
+}
+
+// Name implements raftio.ITransport.
+func (t *Transport) Name() string { return "skein" }
+
+// Start implements raftio.ITransport.
+func (t *Transport) Start() error {
+	l, err := net.Listen("tcp", t.address)
+	if err != nil {
+		return fmt.Errorf("listening for Raft: %w", err)
+	}
+	t.acceptFrom(l)
+	return nil
+}
+
+// acceptFrom serves what connects to a listener until Close.
+func (t *Transport) acceptFrom(l net.Listener) {
+	var accepting context.Context
+	accepting, t.stop = context.WithCancel(context.Background())
+	t.listener = l
+	var server *tls.Config
+	if t.certs != nil {
+		server = t.certs.Server()
+	}
+	t.serving.Go(func() {
+		for {
+			conn, err := l.Accept()
+			if errors.Is(err, net.ErrClosed) {
+				return
+			}
+			if err != nil { // too many open files, say: it may be over in a moment
+				t.log.Error("accepting a Raft connection", "error", err)
+				if !syncutil.Sleep(accepting, awayPause) {
+					return
+				}
+				continue
+			}
+			if server != nil {
+				conn = tls.Server(conn, server)
+			}
+			if t.track(conn) {
+				t.serving.Go(func() { t.serve(conn) })
+			}
+		}
+	})
+}
+
+// track keeps an accepted connection for Close, unless that has begun.
+func (t *Transport) track(conn net.Conn) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		_ = conn.Close() // nobody has spoken yet
+		return false
+	}
+	t.open[conn] = struct{}{}
+	return true
+}
+
+func (t *Transport) untrack(conn net.Conn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.open, conn)
+	_ = conn.Close() // its reader is done
+}
+
+// Close implements raftio.ITransport. It waits for the readers.
+func (t *Transport) Close() error {
+	t.mu.Lock()
+	t.closed = true
+	var errs []error
+	if t.listener != nil {
+		t.stop()
+		errs = append(errs, t.listener.Close())
+	}
+	for conn := range t.open {
+		if secure, ok := conn.(*tls.Conn); ok {
+			conn = secure.NetConn()
+		}
+		_ = conn.Close() // at once, whatever its peer does
+	}
+	t.mu.Unlock()
+	t.serving.Wait()
+	return errors.Join(errs...)
+}
+
+// serve reads a connection's frames until it ends or sends what it should not.
+func (t *Transport) serve(conn net.Conn) {
+	defer t.untrack(conn)
+	from := ""
+	if secure, ok := conn.(*tls.Conn); ok {
+		node, err := t.shake(context.Background(), secure)
+		switch {
+		case errors.Is(err, io.EOF): // somebody looked whether this node listens
+			return
+		case err != nil:
+			t.log.Warn("refused a Raft connection", "from", conn.RemoteAddr().String(), "error", err)
+			return
+		case t.book.isExpelled(node):
+			t.log.Warn("refused a Raft connection of a removed node", "from", conn.RemoteAddr().String(), "peer", uint64(node))
+			return
+		}
+		from = t.book.Target(node)
+	}
+	if err := t.receive(conn, from); !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
+		t.log.Info("a Raft connection has ended", "from", conn.RemoteAddr().String(), "error", err)
+	}
+}
+
+// shake makes the handshake within handshakeTime and returns the peer.
+func (t *Transport) shake(ctx context.Context, conn *tls.Conn) (catalog.NodeID, error) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	defer cancel()
+	if err := conn.HandshakeContext(ctx); err != nil {
+		return 0, err
+	}
+	return t.certs.Node(conn.ConnectionState().PeerCertificates[0])
+}
+
+// receive hands on what comes from the node with a membership name, "" for any,
+// until the connection ends, and returns why it did.
+func (t *Transport) receive(conn net.Conn, from string) error {
+	var buffer []byte
+	for {
+		kind, payload, err := readFrame(conn, &buffer)
+		if err != nil {
+			return err
+		}
+		switch kind {
+		case frameBatch:
+			batch := raftpb.MessageBatch{}
+			if err := batch.Unmarshal(payload); err != nil {
+				return fmt.Errorf("decoding a batch of messages: %w", err)
+			}
+			if from != "" && batch.SourceAddress != from {
+				return fmt.Errorf("it sends messages of %s, and its certificate is that of %s", batch.SourceAddress, from)
+			}
+			if t.alter != nil {
+				for i := range batch.Requests {
+					t.alter(&batch.Requests[i])
+				}
+			}
+			t.messages(batch)
+		case frameChunk:
+			chunk := raftpb.Chunk{}
+			if err := chunk.Unmarshal(payload); err != nil {
+				return fmt.Errorf("decoding a part of a snapshot: %w", err)
+			}
+			if !t.chunks(chunk) {
+				return errors.New("a part of a snapshot was refused")
+			}
+		default:
+			return fmt.Errorf("it sends a frame of kind %d", kind)
+		}
+	}
+}
+
+// readFrame reads one frame; its payload is good until the next call.
+func readFrame(conn net.Conn, buffer *[]byte) (kind byte, payload []byte, err error) {
+	var header [frameHeader]byte
+	if err := conn.SetReadDeadline(time.Time{}); err != nil { // there may be nothing to say
+		return 0, nil, err
+	}
+	if _, err := io.ReadFull(conn, header[:]); err != nil {
+		return 0, nil, err
+	}
+	size := int(binary.BigEndian.Uint32(header[1:5]))
+	if size > maxFrame {
+		return 0, nil, fmt.Errorf("it announces a frame of %d bytes", size)
+	}
+	if cap(*buffer) < size || cap(*buffer) > 16*framePart && size < framePart {
+		*buffer = make([]byte, max(size, framePart))
+	}
+	payload = (*buffer)[:size]
+	for at := 0; at < size; at += framePart {
+		if err := conn.SetReadDeadline(time.Now().Add(partTime)); err != nil {
+			return 0, nil, err
+		}
+		if _, err := io.ReadFull(conn, payload[at:min(at+framePart, size)]); err != nil {
+			return 0, nil, err
+		}
+	}
+	if crc32.Checksum(payload, checksums) != binary.BigEndian.Uint32(header[5:]) {
+		return 0, nil, errors.New("a frame was damaged on its way")
+	}
+	return header[0], payload, nil
+}
+
+// note remembers whether an address was reached, and tells changes.
+func (t *Transport) note(address string, err error) {
+	t.mu.Lock()
+	away := t.away[address]
+	t.away[address] = err != nil
+	t.mu.Unlock()
+	switch {
+	case err != nil && !away && !errors.Is(err, context.Canceled):
+		t.log.Warn("a node is out of reach", "raft", address, "error", err)
+	case err == nil && away:
+		t.log.Info("a node is within reach again", "raft", address)
+	}
+}
+
+// Unreachable reports whether the last attempt to connect to an address failed. It
+// returns false if there was no attempt.
+func (t *Transport) Unreachable(address string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.away[address]
+}
+
+// dial connects to the node that listens at an address.
+func (t *Transport) dial(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	defer cancel()
+	raw, err := (&net.Dialer{Control: boundSilence}).DialContext(ctx, "tcp", address)
+	if err != nil || t.certs == nil {
+		return raw, err
+	}
+	conn := tls.Client(raw, t.certs.Client())
+	node, err := t.shake(ctx, conn)
+	if at := t.book.NodesAt(address); err == nil && !slices.Contains(at, node) {
+		err = fmt.Errorf("node %d answers at %s, where nodes %v should be", node, address, at)
+	}
+	if err != nil {
+		return nil, errors.Join(err, raw.Close())
+	}
+	return conn, nil
+}
+
+// GetConnection implements raftio.ITransport. The connection is made when there is
+// something to send.
+func (t *Transport) GetConnection(ctx context.Context, target string) (raftio.IConnection, error) {
+	return &link{transport: t, ctx: ctx, address: target}, nil
+}
+
+// GetSnapshotConnection implements raftio.ITransport.
+func (t *Transport) GetSnapshotConnection(ctx context.Context, target string) (raftio.ISnapshotConnection, error) {
+	conn, err := t.dial(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	return &connection{conn: conn}, nil
+}
+
+// connection is the sending end. It is used by one goroutine.
+type connection struct {
+	conn   net.Conn
+	buffer []byte
+}
+
+// Close implements raftio.IConnection and raftio.ISnapshotConnection. What was
+// written still arrives.
+func (c *connection) Close() { _ = c.conn.Close() }
+
+// SendMessageBatch implements raftio.IConnection.
+func (c *connection) SendMessageBatch(batch raftpb.MessageBatch) error {
+	return c.send(frameBatch, batch.SizeUpperLimit(), func(to []byte) (int, error) { return batch.MarshalTo(to) })
+}
+
+// SendChunk implements raftio.ISnapshotConnection.
+func (c *connection) SendChunk(chunk raftpb.Chunk) error {
+	return c.send(frameChunk, chunk.Size(), func(to []byte) (int, error) { return chunk.MarshalTo(to) })
+}
+
+func (c *connection) send(kind byte, most int, marshal func([]byte) (int, error)) error {
+	if most > maxFrame {
+		return fmt.Errorf("a Raft message of %d bytes cannot be sent", most)
+	}
+	if need := frameHeader + most; cap(c.buffer) < need || cap(c.buffer) > 16*framePart && need < framePart {
+		c.buffer = make([]byte, max(need, framePart))
+	}
+	frame := c.buffer[:frameHeader+most]
+	size, err := marshal(frame[frameHeader:])
+	if err != nil {
+		return fmt.Errorf("encoding a Raft message: %w", err)
+	}
+	frame[0] = kind
+	binary.BigEndian.PutUint32(frame[1:], uint32(size))
+	binary.BigEndian.PutUint32(frame[5:], crc32.Checksum(frame[frameHeader:frameHeader+size], checksums))
+	for part := range slices.Chunk(frame[:frameHeader+size], framePart) {
+		if err := c.conn.SetWriteDeadline(time.Now().Add(partTime)); err != nil {
+			return err
+		}
+		if _, err := c.conn.Write(part); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,140 @@
+package consensus
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"skein/catalog"
+	"skein/consensus/internal/datadir"
+	"skein/consensus/internal/jointoken"
+	"skein/consensus/internal/meta"
+	"skein/sqlstate"
+)
+
+// Requests that Meta.Handle serves to admit new nodes.
+const (
+	MetaJoin     = "join"      // JoinRequest -> JoinReply
+	MetaNewToken = "new_token" // NewTokenRequest -> NewTokenReply
+)
+
+// NewTokenRequest asks for a join token.
+type NewTokenRequest struct {
+	LifeMillis int64 `json:"life_millis"`
+	Uses       int   `json:"uses"`
+}
+
+// NewTokenReply has a join token, which is nowhere kept.
+type NewTokenReply struct {
+	Token         string `json:"token"`
+	ExpiresUnixMS int64  `json:"expires_unix_ms"`
+}
+
+// JoinRequest asks to admit a node. It may be repeated with the same id.
+type JoinRequest struct {
+	RequestID string        `json:"request_id"`
+	Token     string        `json:"token"`
+	Node      meta.NodeInfo `json:"node"`
+}
+
+// JoinReply is what a new node's identity is made from.
+type JoinReply struct {
+	Node      meta.NodeInfo   `json:"node"`
+	Cluster   string          `json:"cluster"`
+	ClusterID string          `json:"cluster_id"`
+	Nodes     []meta.NodeInfo `json:"nodes"` // that were not removed, the new one included
+}
+
+// Identity is the new node's identity.
+func (r JoinReply) Identity() datadir.Identity {
+	id := datadir.Identity{Cluster: r.Cluster, ClusterID: r.ClusterID, Node: r.Node.ID, Incarnation: r.Node.Incarnation, Joined: true}
+	for _, n := range r.Nodes {
+		id.Nodes = append(id.Nodes, datadir.IdentityNode{ID: n.ID, RaftAddress: n.RaftAddress, FlightAddress: n.FlightAddress, Zone: n.Zone})
+	}
+	return id
+}
+
+// NewToken makes a join token, good for so long and for so many nodes. SQLSTATE
+// 22023 refuses those, 0A000 a cluster that nobody can join.
+func (m *Meta) NewToken(ctx context.Context, r NewTokenRequest) (NewTokenReply, error) {
+	if m.founding.Standalone {
+		return NewTokenReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "joining the cluster of one that skein dev runs").
+			WithHint("Found a cluster with skein admin cluster init.")
+	}
+	snapshot, err := m.Snapshot(ctx)
+	if err != nil {
+		return NewTokenReply{}, err
+	}
+	if len(snapshot.Keys) == 0 {
+		return NewTokenReply{}, sqlstate.New(sqlstate.CannotConnectNow, "the cluster has no signing key yet").WithHint("Retry in a moment.")
+	}
+	key := snapshot.Keys[len(snapshot.Keys)-1]
+	random := make([]byte, 8+sha256.Size)
+	rand.Read(random) // never fails
+	now := time.Now()
+	claims := jointoken.TokenClaims{
+		Cluster: m.host.cfg.Cluster, ClusterID: snapshot.ClusterID, Key: key.ID,
+		ID: binary.LittleEndian.Uint64(random)>>1 | 1, ExpiresMS: now.UnixMilli() + r.LifeMillis, Nonce: random[8:],
+	}
+	for _, n := range snapshot.Nodes {
+		if s := n.Status(); (s == meta.NodeActive || s == meta.NodeDraining) && len(claims.Workers) < 16 {
+			claims.Workers = append(claims.Workers, n.FlightAddress)
+		}
+	}
+	text, err := jointoken.Sign(claims, key.Secret)
+	if err != nil {
+		return NewTokenReply{}, err
+	}
+	_, err = m.AddToken(ctx, meta.AddToken{RequestID: uuid.NewString(), UnixMS: now.UnixMilli(), Token: meta.JoinToken{
+		ID: claims.ID, Hash: jointoken.Hash(text), ExpiresUnixMS: claims.ExpiresMS, Uses: r.Uses,
+	}})
+	if err != nil {
+		return NewTokenReply{}, err
+	}
+	return NewTokenReply{Token: text, ExpiresUnixMS: claims.ExpiresMS}, nil
+}
+
+// Join admits a node that shows a token. SQLSTATE 28000 refuses the token, 55000
+// the id or the addresses that the node asks for.
+func (m *Meta) Join(ctx context.Context, r JoinRequest) (JoinReply, error) {
+	claims, err := jointoken.Parse(r.Token)
+	if err != nil {
+		return JoinReply{}, err
+	}
+	snapshot := m.Local()
+	if !slices.ContainsFunc(snapshot.Keys, func(k catalog.SigningKey) bool { return k.ID == claims.Key }) {
+		if snapshot, err = m.Snapshot(ctx); err != nil { // the key may be new
+			return JoinReply{}, err
+		}
+	}
+	if claims.Cluster != m.host.cfg.Cluster || claims.ClusterID != snapshot.ClusterID {
+		return JoinReply{}, jointoken.Refusal(fmt.Sprintf("is one of cluster %q, this is another one", claims.Cluster))
+	}
+	if !jointoken.Verify(r.Token, snapshot.Keys) {
+		return JoinReply{}, jointoken.Refusal("was not signed by this cluster")
+	}
+	reply, err := m.RedeemToken(ctx, meta.RedeemToken{
+		RequestID: r.RequestID, ID: claims.ID, Hash: jointoken.Hash(r.Token), UnixMS: time.Now().UnixMilli(), Node: r.Node,
+	})
+	if err != nil {
+		return JoinReply{}, err
+	}
+	if n, ok := m.Local().Node(reply.Node.ID); !ok || n.State != meta.NodeJoining {
+		// The answer to a repeated request, which must not make a second directory.
+		return JoinReply{}, sqlstate.New(sqlstate.ObjectNotInState, "this token has admitted node %d, which has run since", reply.Node.ID).
+			WithHint("If its data directory is lost, remove the node and join another with a new token.")
+	}
+	out := JoinReply{Node: *reply.Node, Cluster: claims.Cluster, ClusterID: claims.ClusterID}
+	for _, n := range m.Local().Nodes {
+		if n.State != meta.NodeRemoved {
+			out.Nodes = append(out.Nodes, n)
+		}
+	}
+	return out, nil
+}

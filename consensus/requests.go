@@ -1,0 +1,141 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"skein/catalog"
+	"skein/storage"
+)
+
+// Propose replicates a command of a tablet hosted here and returns the outcome,
+// which may carry an error for the user. It returns when the command is durable
+// on a quorum and applied here. Commands are idempotent, so Propose repeats
+// them until ctx ends (30 seconds if it has no deadline). While the tablet is
+// sealed a transaction that is new to it waits: for the seal's end, or for
+// ErrTabletReplaced. Ask the tablets that took its place then, which know the
+// outcomes of its transactions.
+func (h *Host) Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error) {
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, defaultPatience)
+		defer cancel()
+	}
+	for {
+		if h.replaced(id) {
+			return storage.Result{}, fmt.Errorf("tablet %d: %w", id, ErrTabletReplaced)
+		}
+		result, err := h.proposeOnce(ctx, id, command)
+		if _, seals := command.(storage.Seal); err != nil || seals || result.Outcome != storage.Sealed {
+			return result, err
+		}
+		if err := h.awaitSeal(ctx, id); err != nil {
+			return storage.Result{}, fmt.Errorf("proposing to tablet %d: %w", id, err)
+		}
+	}
+}
+
+// sealPoll is how often a sealed tablet is looked at.
+const sealPoll = 10 * time.Millisecond
+
+// replaced reports whether the metadata known here has other tablets in the
+// place of one.
+func (h *Host) replaced(id catalog.TabletID) bool {
+	meta := h.Meta()
+	return meta != nil && meta.Local().Replaced(id)
+}
+
+// awaitSeal returns when a tablet is not sealed any more, and ErrTabletReplaced
+// when others have taken its place.
+func (h *Host) awaitSeal(ctx context.Context, id catalog.TabletID) error {
+	ticker := time.NewTicker(sealPoll)
+	defer ticker.Stop()
+	for {
+		changed := h.changed.Next()
+		if h.replaced(id) {
+			return ErrTabletReplaced
+		}
+		r, err := h.replicas.running(id)
+		if err != nil {
+			return err
+		}
+		if !r.sm.tablet.Seal().Sealed {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ticker.C:
+		case <-ctx.Done():
+			return fmt.Errorf("%w: the tablet is being split or merged", ErrNotReady)
+		}
+	}
+}
+
+func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error) {
+	r, err := h.replicas.running(id)
+	if err != nil {
+		return storage.Result{}, err
+	}
+	r.uses.Add(1)
+	r.proposals.Add(1)
+	defer func() {
+		r.proposed.Store(time.Now().UnixNano())
+		r.proposals.Add(-1)
+	}()
+	r.gate(ctx)
+	command, flight := r.reads.depart(command)
+	entry, err := storage.EncodeCommand(command)
+	if err != nil {
+		r.reads.arrive(flight, err)
+		return storage.Result{}, fmt.Errorf("proposing to tablet %d: %w", id, err)
+	}
+	result, err := r.propose(ctx, entry)
+	r.reads.arrive(flight, err)
+	if err != nil {
+		return storage.Result{}, fmt.Errorf("proposing to tablet %d: %w", id, err)
+	}
+	answer, err := storage.DecodeResult(result.Data)
+	if err != nil {
+		return storage.Result{}, fmt.Errorf("decoding the answer of tablet %d: %w", id, err)
+	}
+	return answer, nil
+}
+
+// ReadIndex returns once the local replica has applied everything that was
+// committed to the tablet before the call.
+func (h *Host) ReadIndex(ctx context.Context, id catalog.TabletID) error {
+	r, err := h.replicas.running(id)
+	if err != nil {
+		return err
+	}
+	if err := r.readIndex(ctx); err != nil {
+		return fmt.Errorf("reading tablet %d: %w", id, err)
+	}
+	return nil
+}
+
+// ReadAt returns once the local replica can be read at a timestamp, which this
+// node's clock must have observed: all that was acknowledged at or below it is
+// applied, and nothing else will ever appear there. See reads.
+func (h *Host) ReadAt(ctx context.Context, id catalog.TabletID, timestamp uint64) error {
+	r, err := h.replicas.running(id)
+	if err != nil {
+		return err
+	}
+	r.uses.Add(1)
+	if err := r.reads.at(ctx, timestamp); err != nil {
+		return fmt.Errorf("reading tablet %d: %w", id, err)
+	}
+	return nil
+}
+
+// Tablet returns the rows of a tablet whose local replica is open and well.
+// Call ReadIndex first for reads that must see all committed rows.
+func (h *Host) Tablet(id catalog.TabletID) (*storage.Tablet, bool) {
+	r, err := h.replicas.running(id)
+	if err != nil {
+		return nil, false
+	}
+	return r.sm.tablet, true
+}

@@ -1,0 +1,74 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/scheduler"
+)
+
+// schedule runs the node's scheduler until ctx ends.
+func (n *Node) schedule(ctx context.Context) {
+	h := n.host
+	scheduler.Run(ctx, scheduler.Config{
+		NodeID: h.cfg.NodeID, Host: schedulerHost{h}, Meta: schedulerMeta{n.meta},
+		Store: h.cfg.Store, Clock: h.clock, Logger: h.log,
+		BalanceEvery: h.cfg.BalanceEvery, SurveyEvery: h.cfg.surveyEvery, Fault: h.cfg.reshape,
+	})
+}
+
+// schedulerHost adapts Host to scheduler.Host, whose methods are not all public.
+type schedulerHost struct{ *Host }
+
+func (h schedulerHost) Replicas() []scheduler.Replica {
+	var list []scheduler.Replica
+	for _, r := range h.replicas.all() {
+		list = append(list, r.describe())
+	}
+	slices.SortFunc(list, func(a, b scheduler.Replica) int { return cmp.Compare(a.Tablet, b.Tablet) })
+	return list
+}
+
+func (h schedulerHost) Replica(id catalog.TabletID) scheduler.Replica {
+	if r, ok := h.replicas.get(id); ok {
+		return r.describe()
+	}
+	return scheduler.Replica{}
+}
+
+func (r *replica) describe() scheduler.Replica {
+	return scheduler.Replica{
+		Tablet: r.tabletID, ID: r.replica, Leader: r.leads(), Healthy: r.isOpen() && r.health() == nil,
+		Operations: r.uses.Load(), Data: r.sm.tablet,
+	}
+}
+
+func (h schedulerHost) Unreachable(address string) bool { return h.transport.Unreachable(address) }
+
+// AwaitLeader waits until a local replica is open and its group has a leader.
+func (h schedulerHost) AwaitLeader(ctx context.Context, id catalog.TabletID) error {
+	for {
+		changed := h.changed.Next()
+		if r, ok := h.replicas.get(id); ok && r.isOpen() && r.health() == nil && r.leaderReplica() != 0 {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return fmt.Errorf("waiting for tablet %d: %w: %w", id, ErrNotReady, context.Cause(ctx))
+		}
+	}
+}
+
+// schedulerMeta adapts Meta to scheduler.MetaClient.
+type schedulerMeta struct{ *Meta }
+
+func (m schedulerMeta) Changed() <-chan struct{} { return m.sm.version.Next() }
+
+func (m schedulerMeta) Submit(ctx context.Context, command string, request any) (meta.TableReply, error) {
+	return m.command(ctx, command, request)
+}

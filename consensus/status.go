@@ -1,0 +1,118 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+)
+
+// TabletStatus describes one local replica.
+type TabletStatus struct {
+	Tablet  catalog.TabletID `json:"tablet"`
+	Table   catalog.TableID  `json:"table"`
+	Replica uint64           `json:"replica"`
+	Leader  catalog.NodeID   `json:"leader"` // 0 if unknown
+	Applied uint64           `json:"applied"`
+	Open    bool             `json:"open"`
+	Failure string           `json:"failure,omitempty"`
+}
+
+// Tablets lists the local replicas by tablet id.
+func (h *Host) Tablets() []TabletStatus {
+	replicas, unopened := h.replicas.inventory()
+	list := make([]TabletStatus, len(replicas))
+	for i, r := range replicas {
+		list[i] = TabletStatus{
+			Tablet: r.tabletID, Table: r.table, Replica: r.replica,
+			Leader: r.memberNodes()[r.leaderReplica()], Applied: r.sm.tablet.Applied(), Open: r.isOpen(),
+		}
+		if err := r.health(); err != nil {
+			list[i].Failure = err.Error()
+		}
+	}
+	for _, d := range unopened {
+		list = append(list, TabletStatus{Tablet: d.tablet, Table: d.table, Replica: d.replica, Failure: d.cause.Error()})
+	}
+	slices.SortFunc(list, func(a, b TabletStatus) int { return cmp.Compare(a.Tablet, b.Tablet) })
+	return list
+}
+
+// Leader returns the node that leads a tablet hosted here, as far as the local
+// replica knows.
+func (h *Host) Leader(id catalog.TabletID) (catalog.NodeID, bool) {
+	r, ok := h.replicas.get(id)
+	if !ok {
+		return 0, false
+	}
+	node, ok := r.memberNodes()[r.leaderReplica()]
+	return node, ok
+}
+
+// IsLeader reports whether the local replica leads the tablet.
+func (h *Host) IsLeader(id catalog.TabletID) bool {
+	node, ok := h.Leader(id)
+	return ok && node == h.cfg.NodeID
+}
+
+// WaitTablets returns once every local replica of a table runs and knows its
+// group's leader. The table must be in the local metadata; a table without
+// replicas here is ready at once.
+func (h *Host) WaitTablets(ctx context.Context, id catalog.TableID) error {
+	return h.waitTablets(ctx, id, false)
+}
+
+// waitTablets is WaitTablets; with skipFailed it does not wait for replicas that
+// have stopped themselves, where WaitTablets returns their failure.
+func (h *Host) waitTablets(ctx context.Context, id catalog.TableID, skipFailed bool) error {
+	for {
+		changed := h.changed.Next()
+		table, ok := h.Meta().Local().Table(id)
+		if !ok {
+			return fmt.Errorf("waiting for table %d: %w: it is not in the metadata", id, ErrTabletNotHere)
+		}
+		pending, err := h.pendingTablet(table, skipFailed)
+		if err != nil {
+			return fmt.Errorf("waiting for table %s: %w", table.QualifiedName(), err)
+		}
+		if pending == 0 {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return fmt.Errorf("waiting for tablet %d of %s: %w: %w", pending, table.QualifiedName(), ErrNotReady, context.Cause(ctx))
+		}
+	}
+}
+
+// pendingTablet returns a tablet of the table that should be led but is not, 0
+// if there is none.
+func (h *Host) pendingTablet(table *catalog.Table, skipFailed bool) (catalog.TabletID, error) {
+	for i := range table.Tablets {
+		tablet := &table.Tablets[i]
+		if !meta.HasReplica(tablet, h.cfg.NodeID) {
+			continue
+		}
+		r, ok := h.replicas.get(tablet.ID)
+		if !ok && skipFailed && h.replicas.isUnopened(tablet.ID) {
+			continue
+		}
+		if !ok || r.replica != meta.ReplicaOn(tablet, h.cfg.NodeID).ID {
+			return tablet.ID, nil
+		}
+		if err := r.health(); err != nil {
+			if skipFailed {
+				continue
+			}
+			return 0, err
+		}
+		if !r.isOpen() || r.leaderReplica() == 0 {
+			return tablet.ID, nil
+		}
+	}
+	return 0, nil
+}
