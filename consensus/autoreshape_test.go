@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/meta"
+	"skein/internal/testtier"
 	"skein/storage"
 )
 
@@ -74,6 +75,7 @@ func TestTabletsAreSplitAndMergedUnasked(t *testing.T) {
 // A busy tablet is split if there are nodes enough, a busy table's tablets only up
 // to a bound, and an idle one is left alone.
 func TestLoadSplitsTablets(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.surveyEvery = 20 * time.Millisecond })
 	c.start(1)
 	c.ready()

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 )
 
@@ -95,6 +96,7 @@ func (c *moveCase) setState(node catalog.NodeID, state NodeState, id string) err
 
 // TestNewNodeIsFilled: a fourth node gets its part of what three have, and leads.
 func TestNewNodeIsFilled(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newBalanceCase(t, 1, 2, 3)
 	c.start(4)
@@ -140,6 +142,7 @@ func TestDrainedNodeEmpties(t *testing.T) {
 // TestLostNodeIsReplaced: what was on a node that is gone for long is made anew on
 // others. When it comes back it gives up what it had.
 func TestLostNodeIsReplaced(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newBalanceCase(t, 1, 2, 3, 4)
 	c.set(SettingRepairAfter, "20s") // the minimum

@@ -12,6 +12,7 @@ import (
 	"github.com/lni/dragonboat/v4/config"
 
 	"skein/consensus/internal/consensustest"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -24,6 +25,7 @@ func toldBusy(raft *dragonboat.NodeHost, look config.LogDBInfo)
 // TestWritesGoOnAfterALateLookAtTheLog: the library comes to act on a look that found a
 // log store busy when all is flushed and nobody writes any more.
 func TestWritesGoOnAfterALateLookAtTheLog(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Hour })
 	c.start(1)

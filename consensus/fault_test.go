@@ -22,6 +22,7 @@ import (
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/scheduler"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -232,6 +233,7 @@ func ackedKeys(out io.Reader) (acked []int64, err error) {
 // segments and becomes durable, and restarts it: the Raft log brings back what
 // the store lost. Every other time the machine fails with the process.
 func TestNodeDiesAtFaultPoints(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	w := childWork{Members: c.members, Node: 1, Dir: c.config(1).DataDir, First: 1, Keys: 200}
@@ -273,6 +275,7 @@ func TestNodeDiesAtFaultPoints(t *testing.T) {
 // TestNodeDiesInstallingASnapshot kills a follower at every point of the
 // installation of a snapshot; in the end it has the state.
 func TestNodeDiesInstallingASnapshot(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 3, func(cfg *NodeConfig) {
 		cfg.Host.LogBytes = 1 << 20
@@ -306,6 +309,7 @@ func TestNodeDiesInstallingASnapshot(t *testing.T) {
 // gets rebuilt, with all that was acknowledged, and while a majority is well the
 // tablet takes writes. Every other time the machine fails with the process.
 func TestNodeDiesDuringRepair(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for i, tc := range []repairDeath{
 		{node: repairVictim, repair: repairRequested},

@@ -18,6 +18,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 )
 
@@ -131,6 +132,7 @@ func voters(want ...catalog.NodeID) func(*MetaSnapshot) bool {
 }
 
 func TestClusterGrowsFromOneNode(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	g := newGrowing(t)
 	second, token := g.admit(1)
@@ -168,6 +170,7 @@ func TestClusterGrowsFromOneNode(t *testing.T) {
 // A join may be repeated until the node has run, not after: its directory would be
 // one that has forgotten everything.
 func TestJoinIsRepeatedOnlyBeforeTheStart(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	g := newGrowing(t)
 	ctx := consensustest.Context(t)
@@ -250,6 +253,7 @@ func TestNodeMovesToAnotherAddress(t *testing.T) {
 }
 
 func TestRemovedNodeIsRefused(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	g := newGrowing(t)
 	for range 3 {

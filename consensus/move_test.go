@@ -16,6 +16,7 @@ import (
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -188,6 +189,7 @@ func (c *moveCase) insert(key int64) {
 // TestReplicaMoves from a follower, from the leader, and of the only one, and on
 // to further nodes, with restarts of all nodes in between.
 func TestReplicaMoves(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		name     string
@@ -237,6 +239,7 @@ func TestReplicaMoves(t *testing.T) {
 // the description names, meet no error that a gateway would not retry, and lose
 // nothing.
 func TestMoveUnderLoad(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, replicas := range []int{1, 3} {
 		t.Run(fmt.Sprint(replicas, " replicas"), func(t *testing.T) {
@@ -391,6 +394,7 @@ func retryable(err error) bool {
 // when it is back that this was agreed on. Here the old replica, while it leads, has
 // itself removed, and the new one never hears that it may count on that.
 func TestLastMemberGoesOnAlone(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, restarts := range []int{0, 2} {
 		t.Run(fmt.Sprint(restarts, " restarts"), func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/internal/testtier"
 	"skein/storage"
 )
 
@@ -34,6 +35,7 @@ type moveDeath struct {
 // ends as it was asked for, with all that was acknowledged. Every other time the
 // machine fails with the process.
 func TestNodeDiesDuringMove(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for i, tc := range []moveDeath{
 		{role: moveLeader, replicas: 3, point: moveAdded},

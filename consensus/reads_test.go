@@ -16,6 +16,7 @@ import (
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/hlc"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/testtier"
 	"skein/storage"
 )
 
@@ -92,6 +93,7 @@ func commitPair(ctx context.Context, t *testing.T, a, b *Node, table *catalog.Ta
 // what was acknowledged before at or below it; and of transactions over two
 // tablets both halves. Meanwhile the leadership moves.
 func TestReadsAreRepeatable(t *testing.T) {
+	testtier.Long(t)
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) { testRepeatable(t, size) })
 	}

@@ -20,6 +20,7 @@ import (
 	"skein/columnar"
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/meta"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -219,6 +220,7 @@ func (c *testCluster) replicaID(id catalog.NodeID, tablet catalog.TabletID) uint
 // on the leader and on a follower. The replica is rebuilt while the others go on
 // with reads and writes, and survives a restart of all nodes.
 func TestDamagedValuesAreRebuilt(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, leads := range []bool{false, true} {
 		t.Run(fmt.Sprint("leader ", leads), func(t *testing.T) {
@@ -273,6 +275,7 @@ func TestDamagedValuesAreRebuilt(t *testing.T) {
 // TestDamageFoundAtOpening: a node whose manifest or metadata is damaged finds
 // out when it starts.
 func TestDamageFoundAtOpening(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for name, letter := range map[string]byte{"manifest": 'm', "metadata": 'p'} {
 		t.Run(name, func(t *testing.T) {
@@ -289,6 +292,7 @@ func TestDamageFoundAtOpening(t *testing.T) {
 
 // TestDamageFoundByApplying: a write looks a key up in an index that is damaged.
 func TestDamageFoundByApplying(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c, table, sum := repairCase(t, nil)
 	tablet := table.Tablets[0].ID
@@ -323,6 +327,7 @@ func TestDamageFoundBySearching(t *testing.T) {
 // TestDamageWaitsForAQuorum: while another replica is away the damaged one stays
 // in its group, where it still votes, so that writes go on.
 func TestDamageWaitsForAQuorum(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c, table, sum := repairCase(t, nil)
 	tablet := table.Tablets[0].ID

@@ -9,12 +9,14 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/internal/testtier"
 )
 
 // TestNodeDiesDuringRepairOfTwo kills the node of the healthy one of two replicas at
 // every step of the replacement of the other one. When it is back it must not wait for
 // a vote that nobody gives any more.
 func TestNodeDiesDuringRepairOfTwo(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, point := range []changePoint{repairAsked, repairVouched, repairRemoved, repairAdded, repairFinished} {
 		t.Run(string(point), func(t *testing.T) {
@@ -54,6 +56,7 @@ func (c *moveCase) replaced(leader, victim catalog.NodeID, old uint64) {
 // TestRemovalOfDamagedIsLearnt: a damaged replica knows that its removal was agreed on,
 // and stops; the only other one, which had to agree, never hears of it from the group.
 func TestRemovalOfDamagedIsLearnt(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		name                  string

@@ -14,6 +14,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/consensus/internal/consensustest"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -310,6 +311,7 @@ func (c *testCluster) eventually(n *Node, holds func() bool, format string, args
 }
 
 func TestNodesMayMoveToOtherAddresses(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1, 2, 3)

@@ -19,6 +19,7 @@ import (
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/scheduler"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -259,6 +260,7 @@ const longestPause = 10 * time.Second
 // Tablets are split and merged while rows are written to them: nothing fails,
 // nothing is lost or doubled, and writers hardly wait.
 func TestTabletsAreReshapedUnderLoad(t *testing.T) {
+	testtier.Long(t)
 	for _, tc := range []struct {
 		name  string
 		nodes int
@@ -316,6 +318,7 @@ func TestTabletsAreReshapedUnderLoad(t *testing.T) {
 
 // A transaction that goes on keeps a tablet from being sealed, and only it.
 func TestReshapeWaitsForTransactions(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.ready()

@@ -14,6 +14,7 @@ import (
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/scheduler"
+	"skein/internal/testtier"
 	"skein/storage"
 )
 
@@ -72,6 +73,7 @@ func undoable(p scheduler.FaultPoint) bool {
 // before: nothing of it is left then. Every other time the machine fails with the
 // process.
 func TestNodeDiesReshaping(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	run := 0
 	for _, kind := range []JobKind{JobSplit, JobMerge} {
@@ -159,6 +161,7 @@ func (c *testCluster) nothingLeft(table *catalog.Table) {
 // brought to its end by those that are left, and the node learns of it when it is
 // back.
 func TestOthersEndAReshape(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		kind   JobKind

@@ -12,12 +12,14 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/internal/testtier"
 	"skein/storage"
 )
 
 // TestFollowerCatchesUpWhileWritesGoOn: a replica that was stopped past the cut
 // of the log is brought up to date by a snapshot while rows are inserted.
 func TestFollowerCatchesUpWhileWritesGoOn(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 3, func(cfg *NodeConfig) { cfg.Host.LogBytes = 1 << 20 })
 	c.start(1, 2, 3)
@@ -80,6 +82,7 @@ func TestFollowerCatchesUpWhileWritesGoOn(t *testing.T) {
 // TestClosingTheLeaderCostsNoElection: writers on the other nodes do not wait as
 // long as an election would take.
 func TestClosingTheLeaderCostsNoElection(t *testing.T) {
+	testtier.Long(t)
 	const election = 12 * time.Second
 	c := newCluster(t, 3, func(cfg *NodeConfig) { cfg.Host.Election = election })
 	c.start(1, 2, 3)
@@ -173,6 +176,7 @@ func (d slowDisk) MaybeError(op vfs.Op) error {
 // heartbeat on every node, at default timing, writes take as long as that and
 // nobody is elected.
 func TestSlowDiskSlowsWritersOnly(t *testing.T) {
+	testtier.Long(t)
 	var delay atomic.Int64
 	c := newCluster(t, 3, func(cfg *NodeConfig) {
 		cfg.Host.RTT, cfg.Host.Heartbeat, cfg.Host.Election = 0, 0, 0

@@ -11,6 +11,7 @@ import (
 
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/meta"
+	"skein/internal/testtier"
 )
 
 func (c *moveCase) setReplicas(n int) {
@@ -42,6 +43,7 @@ func (c *moveCase) resized(n int) {
 
 // The leader dies at each step of adding and removing a replica.
 func TestLeaderDiesDuringResize(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cases := []struct {
 		from, to int
@@ -82,6 +84,7 @@ func TestLeaderDiesDuringResize(t *testing.T) {
 // Membership changes carry no index, so Raft does not reject late ones by their
 // order. Each change of a group's history arrives again, and none has an effect.
 func TestLateMembershipChangesHaveNoEffect(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newMoveCase(t, 3, 1, nil)
 	c.setReplicas(3)
