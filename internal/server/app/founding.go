@@ -113,7 +113,7 @@ func (*newcomer) DoAction(action *flight.Action, stream flight.FlightService_DoA
 	request := &pb.MetaRequest{}
 	if action.GetType() != flightproto.ActionMeta || flightproto.Decode(action.GetBody(), request, flightproto.MaxMessageBytes) != nil ||
 		request.GetCommand() != consensus.MetaReadSnapshot {
-		return flightproto.ToStatus(flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "this worker is being founded").WithHint("Retry in a moment.")))
+		return flightproto.ToStatus(flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "worker is bootstrapping").WithHint("Retry in a moment.")))
 	}
 	body, err := json.Marshal(&consensus.MetaSnapshot{})
 	if err != nil {
