@@ -16,6 +16,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
+	"skein/internal/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -149,6 +150,10 @@ func TestWideRows(t *testing.T) {
 	narrow := widePrograms(20)
 	for name, program := range widePrograms(wideBytes) {
 		t.Run(name, func(t *testing.T) {
+			switch name {
+			case "window", "join on text", "distinct", "max", "string_agg":
+				testtier.Long(t)
+			}
 			want, _, err := runWide(t.Context(), narrow[name], &Env{})
 			if err != nil || len(want) == 0 {
 				t.Fatalf("%d narrow rows, error %v", len(want), err)

@@ -13,6 +13,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vectest"
+	"skein/internal/testtier"
 	"skein/planner"
 )
 
@@ -146,6 +147,9 @@ func TestSpillersNeedOneBatch(t *testing.T) {
 				limit, taken int64
 			}{{"least", leastBudget, 0}, {"taken", squeezedBudget, squeezedBudget}} {
 				t.Run(fmt.Sprintf("%s/%d/%s", name, parts, c.name), func(t *testing.T) {
+					if parts != 2 {
+						testtier.Long(t)
+					}
 					budget := NewBudget("query", c.limit, nil)
 					other := budget.Account("another operator")
 					if err := other.Reserve(c.taken); err != nil {
@@ -167,6 +171,7 @@ func TestSpillersNeedOneBatch(t *testing.T) {
 // TestJoinLosesItsRoom lets somebody else take all that is left at each of the moments
 // in which a join that remembers its stored rows wants more memory.
 func TestJoinLosesItsRoom(t *testing.T) {
+	testtier.Long(t)
 	query := squeezed()["left join"]
 	want, err := runSqueezed(query, 1, &Env{})
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/exec/sorting"
 	"skein/internal/exec/vectest"
+	"skein/internal/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -155,6 +156,7 @@ func TestFanoutWaitsForReaders(t *testing.T) {
 // One consumer reads nothing until another one has read all, and leaves in the
 // middle of what was put aside.
 func TestFanoutConsumersReadOneAfterTheOther(t *testing.T) {
+	testtier.Long(t)
 	schema := vectest.Schema(catalog.BigInt, catalog.Text, vectest.ListType)
 	for _, limit := range []int64{0, 600 << 10} {
 		for _, leave := range []bool{false, true} {

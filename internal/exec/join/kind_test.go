@@ -16,6 +16,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/exec/spill"
 	"skein/internal/exec/vectest"
+	"skein/internal/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -156,6 +157,9 @@ func TestJoinKindsMatchOracle(t *testing.T) {
 	for _, kind := range joinKinds {
 		for seed := range uint64(60) {
 			t.Run(fmt.Sprintf("%s/%d", kind, seed), func(t *testing.T) {
+				if seed >= 15 {
+					testtier.Long(t)
+				}
 				g := vectest.NewGenerator(seed)
 				c := randomJoinCase(g, kind, 160)
 				c.check(t, g, &operator.Env{Budget: mem.NewBudget("query", 0, nil)})

@@ -18,6 +18,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/exec/sorting"
 	"skein/internal/exec/vectest"
+	"skein/internal/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -200,6 +201,7 @@ func cloned(batches []*columnar.Batch) []*columnar.Batch {
 // TestRefillMatchesSingleNode compares 1,000 random datasets, of which half have
 // row identities, with one stable sort of all their rows.
 func TestRefillMatchesSingleNode(t *testing.T) {
+	testtier.Long(t)
 	refills := 0
 	for seed := range uint64(1000) {
 		budget := mem.NewBudget("query", 0, nil)
