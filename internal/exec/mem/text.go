@@ -6,6 +6,9 @@ import (
 	"skein/sqlstate"
 )
 
+// MaxText is the most bytes that one function call may add to its text argument.
+const MaxText = 64 << 20
+
 // ValueLimit returns the maximum size of one computed value. That is half of the node's
 // budget, but at least MaxText and below 2 GiB.
 func ValueLimit(b *Budget) int {
@@ -45,6 +48,3 @@ func ReleaseText(b *Budget, bytes, large int64) {
 	}
 	b.Release(bytes)
 }
-
-// MaxText is the most bytes that one function call may add to its text argument.
-const MaxText = 64 << 20

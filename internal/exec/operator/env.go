@@ -31,6 +31,16 @@ type Env struct {
 	loading mem.Semaphore   // held by a sort while it reads its input
 }
 
+// Shared returns a copy of the environment that has a spill space, if SpillDir is set.
+// MaxSpill then bounds all work that uses the copy together.
+func (e *Env) Shared() *Env {
+	own := *e
+	if own.SpillDir != "" && own.spill == nil {
+		own.spill = mem.NewSpillSpace(own.SpillDir, own.MaxSpill, own.Budget, own.Spilled)
+	}
+	return &own
+}
+
 // SpillSpace returns the spill space that Env.Shared created, or nil.
 func SpillSpace(e *Env) *mem.SpillSpace { return e.spill }
 

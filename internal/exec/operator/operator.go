@@ -6,7 +6,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/exec/mem"
 	"skein/planner"
 )
 
@@ -37,14 +36,4 @@ type TableReader interface {
 // ExchangeReader opens the consuming end of an exchange.
 type ExchangeReader interface {
 	OpenExchange(ctx context.Context, source *planner.ExchangeSource) (Operator, error)
-}
-
-// Shared returns a copy of the environment that has a spill space, if SpillDir is set.
-// MaxSpill then bounds all work that uses the copy together.
-func (e *Env) Shared() *Env {
-	own := *e
-	if own.SpillDir != "" && own.spill == nil {
-		own.spill = mem.NewSpillSpace(own.SpillDir, own.MaxSpill, own.Budget, own.Spilled)
-	}
-	return &own
 }
