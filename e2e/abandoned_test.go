@@ -12,12 +12,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/internal/faultproxy"
+	"skein/internal/testtier"
 )
 
 // A gateway that is killed leaves fragments that it has started and not pulled. The
 // workers drop them when their lease has run out; those that were read end with
 // the gateway's connections.
 func TestFragmentsOfAKilledGatewayAreSwept(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const lease = 8 * time.Second
 	cluster, proxies := startFaultyCluster(t, "--fragment-lease", lease.String())
@@ -76,6 +78,7 @@ func isAction(name string) func(string, []byte) bool {
 // read: another one waits for it, is refused when it has waited long enough, and
 // runs as soon as there is room.
 func TestAdmission(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const wait = 3 * time.Second
 	c := startCluster(t)
@@ -147,6 +150,7 @@ func TestAdmission(t *testing.T) {
 // A worker takes as many fragments as its settings say. Queries that have no room are
 // refused once they were tried again for a while.
 func TestWorkerHasRoomForSoManyFragments(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	ports := freePorts(t, 2)
 	f := planFleet(t, []nodePorts{{raft: ports[0], flight: ports[1]}}, 1)

@@ -19,6 +19,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // idleWithin is how soon workers must be idle after a cancel. The aim is 100 ms on a
@@ -335,6 +336,7 @@ func allIdle(busy, _ int, memory int64) bool { return busy == 0 && memory == 0 }
 // However a statement is cancelled, and whatever it is doing, the workers are idle
 // soon.
 func TestWorkersAreIdleSoonAfterACancel(t *testing.T) {
+	testtier.Long(t)
 	c := startCluster(t, "--query-memory", "64MiB")
 	c.awaitWorkers()
 	other := dial(t, c.flight)

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"skein/internal/testtier"
 )
 
 const (
@@ -18,6 +20,7 @@ const (
 
 // Whatever a query does at the moment, workers stop soon, and not only now and then.
 func TestWorkersAreSoonIdleAfterMostCancels(t *testing.T) {
+	testtier.Long(t)
 	c := startCluster(t, "--query-memory", "64MiB")
 	c.awaitWorkers()
 	own := dial(t, c.flight)

@@ -18,6 +18,7 @@ import (
 	"skein/internal/cli/client"
 	"skein/internal/faultproxy"
 	"skein/internal/linear"
+	"skein/internal/testtier"
 )
 
 var (
@@ -241,6 +242,7 @@ func (f *chaosFleet) nextReshape(ctx context.Context, c *client.Client, table st
 // tablets are split, merged and moved. What the clients saw must be possible with one
 // row after the other in one place, and all must be well again afterwards.
 func TestChaos(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	seed := *chaosSeed
 	if seed == 0 {

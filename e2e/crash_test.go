@@ -17,6 +17,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // batch is one ingest: rows (tag, 0) to (tag, rows-1), all or none of which
@@ -118,6 +119,7 @@ var crashTables = map[string]string{
 // again, and checks after each restart that every acknowledged batch is there
 // once and whole, and no other batch in part.
 func TestCrashDuringIngest(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const rounds, writers = 20, 2
 	data, tables := t.TempDir(), []string{"single", "spread"}
@@ -287,6 +289,7 @@ func eventually(t *testing.T, what string, f func(context.Context) error) {
 // TestClusterSurvivesWorkers kills each worker of three in turn: queries and
 // writes go on with the others, and nothing acknowledged is lost.
 func TestClusterSurvivesWorkers(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	conn := dial(t, c.flight)

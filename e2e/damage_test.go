@@ -14,12 +14,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // TestDamagedReplicaIsRebuilt flips bits in the store of the worker that leads a
 // tablet. Queries are answered from the other replicas, without an error at the
 // client, and the damaged one is replaced.
 func TestDamagedReplicaIsRebuilt(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	conn := dial(t, c.flight)

@@ -21,6 +21,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 )
 
@@ -314,6 +315,7 @@ func TestFailedDirectQueriesLeaveRoom(t *testing.T) {
 // TestDirectEndpointsExpire leaves results where they are: workers drop them when
 // their tickets expire, and the gateway gives their reservation to who waits.
 func TestDirectEndpointsExpire(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const life = 2 * time.Second
 	cluster, _ := startFaultyCluster(t, "--direct-ticket-life", life.String(), "--max-fragments", fmt.Sprint(directTablets))

@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"testing"
 	"unsafe"
+
+	"skein/internal/testtier"
 )
 
 // limitFiles sets how large a process's files may grow.
@@ -21,6 +23,7 @@ func limitFiles(t *testing.T, pid int, bytes uint64) {
 // server, the Raft log's and the store's: writes fail, and a restart has all
 // that was acknowledged.
 func TestDiskTakesNoMore(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	data := t.TempDir()
 	server := startDev(t, data)

@@ -12,6 +12,7 @@ import (
 	"skein/flightproto"
 	"skein/internal/cli/client"
 	"skein/internal/faultproxy"
+	"skein/internal/testtier"
 	"skein/planner"
 )
 
@@ -186,6 +187,7 @@ var manyGroups = []string{
 // TestManyGroupsMeetOnWorkers compares queries whose rows meet on three workers
 // with those over the same rows in one tablet.
 func TestManyGroupsMeetOnWorkers(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := dial(t, startCluster(t).flight)
 	for prefix, option := range map[string]string{"whole": "", "cut": " PARTITION BY HASH (id) WITH (tablets = 3, replicas = 1)"} {
@@ -325,6 +327,7 @@ func clusterFaults() []*clusterFault {
 // that gather, forward, join and sort run: the answer is exact, as it must be where the
 // gateway can try again, or an error with a SQLSTATE, and the workers keep nothing.
 func TestClusterFaults(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster, proxies := startFaultyCluster(t)
 	c := dial(t, cluster.flight)
@@ -432,6 +435,7 @@ func scannedRows(p *explainPlan) uint64 {
 // TestLimitsStopTheWorkers asks for few rows of many: the workers do not read the
 // rest.
 func TestLimitsStopTheWorkers(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster := startCluster(t)
 	c := dial(t, cluster.flight)

@@ -20,6 +20,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // breaker passes connections on to a server and breaks each off after a random
@@ -119,6 +120,7 @@ func numbersFile(t *testing.T, n int) string {
 }
 
 func TestLoadThroughBrokenConnections(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := startDev(t, ":memory:")
 	c := dial(t, server.flight)

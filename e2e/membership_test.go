@@ -15,6 +15,7 @@ import (
 	"skein/internal/certfiles"
 	"skein/internal/certfiles/certtest"
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // grownCluster is a cluster whose workers are provisioned one by one.
@@ -110,6 +111,7 @@ func until(t *testing.T, c *client.Client, text string, want ...string) {
 // TestClusterIsFoundedJoinedAndMoves founds a cluster of three, joins a fourth
 // worker, and starts workers at other addresses.
 func TestClusterIsFoundedJoinedAndMoves(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newGrownCluster(t)
 	c.place(1)
@@ -195,6 +197,7 @@ func TestSettingsOfTheCluster(t *testing.T) {
 // TestReadsGoOnWithoutMetaQuorum kills two of three founders: a fourth worker's
 // table is read on.
 func TestReadsGoOnWithoutMetaQuorum(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := newGrownCluster(t)
 	c.found(1, 2, 3)
@@ -253,6 +256,7 @@ func TestReadsGoOnWithoutMetaQuorum(t *testing.T) {
 // TestLostDirectoryIsRefused empties a founder's directory: it must not come back
 // as if it had forgotten nothing.
 func TestLostDirectoryIsRefused(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	c.awaitWorkers()
@@ -306,6 +310,7 @@ func TestLostDirectoryIsRefused(t *testing.T) {
 // TestClusterOverMutualTLS runs workers and a gateway with certificates, renews
 // them, and shows that a worker with another's certificate stays out.
 func TestClusterOverMutualTLS(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	ca, err := certtest.NewCA(dir)

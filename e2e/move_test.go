@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 )
 
@@ -144,6 +145,7 @@ func mustCreate(t *testing.T, c *client.Client, table string) {
 // TestReplicasMoveUnderLoad moves a replica of every tablet, from the leader as
 // often as not, while statements run, none of which fails.
 func TestReplicasMoveUnderLoad(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, replicas := range []int{3, 1} {
 		t.Run(fmt.Sprint(replicas, " replicas"), func(t *testing.T) {
@@ -199,6 +201,7 @@ func TestReplicasMoveUnderLoad(t *testing.T) {
 // TestNodesComeAndGoUnderLoad: a fourth worker starts and is filled, another one is
 // drained, while statements run, none of which fails.
 func TestNodesComeAndGoUnderLoad(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster := startClusterOf(t, 4)
 	c := dial(t, cluster.flight)

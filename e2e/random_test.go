@@ -12,6 +12,7 @@ import (
 
 	"skein/internal/cli/client"
 	"skein/internal/relations"
+	"skein/internal/testtier"
 )
 
 const (
@@ -30,6 +31,7 @@ const (
 // even the smallest inputs among them, and over the same rows on one node. A query that
 // fails is made smaller and printed with its -rapid.seed.
 func TestRandomQueriesAnswerAsOnOneNode(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster, _ := startFaultyCluster(t, "--broadcast-threshold", "1")
 	cut, whole := dial(t, cluster.flight), dial(t, startDev(t, ":memory:").flight)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 var rollingRounds = flag.Int("rolling.rounds", 1, "how often TestRollingRestart restarts all processes")
@@ -88,6 +89,7 @@ func rollingClient(ctx context.Context, g *anyGateway, id int, stop <-chan struc
 // TestRollingRestart restarts three workers and two gateways one after the other
 // while clients work: none of their statements fails.
 func TestRollingRestart(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	f := startFleet(t, 2)
 	f.awaitAll()

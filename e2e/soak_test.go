@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 const (
@@ -25,6 +26,7 @@ const (
 // and what the first round left behind, of goroutines and operators' memory, is not more
 // after the second one. `make bench-soak` is the long form, on several workers.
 func TestNothingStaysBehindManyClients(t *testing.T) {
+	testtier.Long(t)
 	s := startDev(t, t.TempDir())
 	cancelTables(t, dial(t, s.flight), 1)
 	if _, err := dial(t, s.flight).Exec(testContext(t), `CREATE TABLE c (client BIGINT NOT NULL, id BIGINT NOT NULL, PRIMARY KEY (client, id)) PARTITION BY HASH (client) WITH (tablets = 3)`); err != nil {

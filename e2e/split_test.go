@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // tabletsOf lists the tablets of a table in its order.
@@ -99,6 +100,7 @@ func (f *splitLoad) end() {
 // Tablets are split, at keys and in the middle, and merged under statements of all
 // kinds, of which none fails, waits for long or sees half of anything.
 func TestSplitAndMergeUnderStatements(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := startDev(t, ":memory:")
 	c := dial(t, server.flight)
@@ -160,6 +162,7 @@ func TestSplitAndMergeUnderStatements(t *testing.T) {
 // The same in a cluster with three replicas of each tablet, of whose workers one
 // dies while it may be driving the split, and comes back.
 func TestSplitInACluster(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster := startCluster(t)
 	cluster.awaitWorkers()

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // ingestSeries ingests the ids from 1 to n in batches of 10,000.
@@ -52,6 +53,7 @@ func awaitSpread(t *testing.T, c *client.Client, table string, rows int64) {
 }
 
 func TestTablesSpread(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const rows = 400_000
 	f := startFleet(t, 2)

@@ -9,6 +9,7 @@ import (
 	"skein/flightproto"
 	"skein/internal/cli/client"
 	"skein/internal/faultproxy"
+	"skein/internal/testtier"
 )
 
 // topKTable is a table whose best rows are all on one tablet, so that a top-k asks
@@ -33,6 +34,7 @@ func topKTable(t *testing.T, c *client.Client, name string, replicas int) (text 
 // one: where there are other replicas the rows are exact; where there are none,
 // the statement fails and says why.
 func TestTopKOutlivesItsWorkers(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster, proxies := startFaultyCluster(t)
 	c := dial(t, cluster.flight)

@@ -16,6 +16,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/cli/client"
 	"skein/internal/faultproxy"
+	"skein/internal/testtier"
 )
 
 // isStep matches a step of a transaction.
@@ -92,6 +93,7 @@ func armOnce(proxies []*faultproxy.Proxy, f faultproxy.Fault, match func(string,
 // found out what became of it, so each statement succeeds and is wholly there. Reads
 // wait for transactions in doubt, of which none may be left.
 func TestClusterWriteFaults(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster, proxies := startFaultyCluster(t)
 	c := dial(t, cluster.flight)
@@ -128,6 +130,7 @@ func TestClusterWriteFaults(t *testing.T) {
 // An ingest that replaces its table publishes the new one in a step whose answer is
 // spoiled: the table is the new one, not none, though it must not be published twice.
 func TestSpoiledPublication(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster, proxies := startFaultyCluster(t)
 	c := dial(t, cluster.flight)
