@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -78,22 +79,22 @@ func Encode(dst []byte, v *columnar.Vector) ([]byte, error) {
 }
 
 func encodeBody(dst []byte, v *columnar.Vector) (encoding, byte, []byte, error) {
-	switch v.Type.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bool:
 		return encPacked, 0, AppendPacked(dst, v.Data[:v.Len]), nil
-	case arrow.INT16:
+	case coltype.Int16:
 		return encPacked, 0, AppendPacked(dst, columnar.Values[int16](v)[:v.Len]), nil
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		return encPacked, 0, AppendPacked(dst, columnar.Values[int32](v)[:v.Len]), nil
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		return encPacked, 0, AppendPacked(dst, columnar.Values[int64](v)[:v.Len]), nil
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		enc, flags, dst := encodeStrings(dst, v)
 		return enc, flags, dst, nil
-	case arrow.LIST:
+	case coltype.List:
 		dst, err := encodeList(dst, v)
 		return encList, 0, dst, err
-	case arrow.STRUCT:
+	case coltype.Struct:
 		var err error
 		for _, c := range v.Children {
 			if dst, err = appendChild(dst, c); err != nil {
@@ -115,7 +116,7 @@ func encodeBody(dst []byte, v *columnar.Vector) (encoding, byte, []byte, error) 
 }
 
 // isText reports whether the values of a physical type are strings.
-func isText(dt arrow.DataType) bool { return dt.ID() == arrow.STRING || dt.ID() == arrow.BINARY }
+func isText(dt arrow.DataType) bool { return coltype.LayoutOf(dt) == coltype.Bytes }
 
 // encodeConst appends a constant chunk when all values are equal. v has no
 // nulls.
@@ -277,14 +278,14 @@ func decodePlain(v *columnar.Vector, flags byte, src []byte) error {
 
 func decodePacked(v *columnar.Vector, src []byte) error {
 	var err error
-	switch v.Type.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bool:
 		v.Data, err = unpackAll[uint8](v.Len, src)
-	case arrow.INT16:
+	case coltype.Int16:
 		v.Data, err = unpackAll[int16](v.Len, src)
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		v.Data, err = unpackAll[int32](v.Len, src)
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		v.Data, err = unpackAll[int64](v.Len, src)
 	default:
 		err = fmt.Errorf("packed values of type %s", v.Type)

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 )
 
 // fewRows: so many values at most are unpacked one by one, not by frame.
@@ -91,14 +92,14 @@ func plainRange(v *columnar.Vector, rows int, src *Buffer, at, from, to int) err
 }
 
 func unpackRangeInto(v *columnar.Vector, rows int, src *Buffer, at, from, to int) (err error) {
-	switch v.Type.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bool:
 		v.Data, err = rangeBytes[uint8](rows, src, at, from, to)
-	case arrow.INT16:
+	case coltype.Int16:
 		v.Data, err = rangeBytes[int16](rows, src, at, from, to)
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		v.Data, err = rangeBytes[int32](rows, src, at, from, to)
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		v.Data, err = rangeBytes[int64](rows, src, at, from, to)
 	default:
 		err = fmt.Errorf("packed values of type %s", v.Type)

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/storage/internal/wire"
 )
 
@@ -31,9 +32,8 @@ func (z blockZone) empty() bool { return z.min > z.max }
 // wordKeys reports whether every value of a physical type is encoded in a key
 // as a tag and eight bytes.
 func wordKeys(dt arrow.DataType) bool {
-	switch dt.ID() {
-	case arrow.INT16, arrow.INT32, arrow.DATE32, arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64,
-		arrow.FLOAT32, arrow.FLOAT64:
+	switch coltype.LayoutOf(dt) {
+	case coltype.Int16, coltype.Int32, coltype.Int64, coltype.Float32, coltype.Float64:
 		return true
 	}
 	return false
@@ -273,8 +273,8 @@ func (f *Filter) skipBlocks(dt arrow.DataType, m *Meta, c *ColumnMeta, skip func
 // leadingKey is the part of an encoded key that encodes its first column.
 func leadingKey(dt arrow.DataType, key []byte) []byte {
 	n := len(key)
-	switch dt = catalog.PhysicalType(dt); dt.ID() {
-	case arrow.STRING, arrow.BINARY:
+	switch dt = catalog.PhysicalType(dt); coltype.LayoutOf(dt) {
+	case coltype.Bytes:
 		for i := 1; i+1 < len(key); i++ {
 			if key[i] != 0 {
 				continue
@@ -285,11 +285,11 @@ func leadingKey(dt arrow.DataType, key []byte) []byte {
 			}
 			i++
 		}
-	case arrow.BOOL:
+	case coltype.Bool:
 		n = 2
-	case arrow.DECIMAL128, arrow.INTERVAL_MONTH_DAY_NANO:
+	case coltype.Int128, coltype.Interval:
 		n = 17
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		n = 1 + columnar.Width(dt)
 	default:
 		n = 9

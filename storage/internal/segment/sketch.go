@@ -6,10 +6,10 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/storage/internal/wire"
 )
 
@@ -113,26 +113,26 @@ func (s *Sketch) append(dst []byte) []byte {
 
 // addAll returns false for types that have no sketch.
 func (s *Sketch) addAll(v *columnar.Vector) bool {
-	switch v.Type.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bool:
 		addWords(s, v, v.Data)
-	case arrow.INT16:
+	case coltype.Int16:
 		addWords(s, v, columnar.Values[int16](v))
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		addWords(s, v, columnar.Values[int32](v))
-	case arrow.FLOAT32:
+	case coltype.Float32:
 		addWords(s, v, columnar.Values[uint32](v))
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		addWords(s, v, columnar.Values[int64](v))
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		addWords(s, v, columnar.Values[uint64](v))
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		for i := range v.Len {
 			if !v.IsNull(i) {
 				s.add(xxhash.Sum64(v.BytesAt(i)))
 			}
 		}
-	case arrow.DECIMAL128, arrow.FIXED_SIZE_BINARY:
+	case coltype.Int128, coltype.FixedBytes:
 		w := columnar.Width(v.Type)
 		for i := range v.Len {
 			if !v.IsNull(i) {

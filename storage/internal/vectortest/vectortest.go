@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/coltype"
 )
 
 // EveryType returns each column type that a segment can hold.
@@ -86,30 +87,30 @@ func appendRandom(t testing.TB, b *columnar.Builder, rng *rand.Rand, dt arrow.Da
 		check(b.AppendRow(v, 0))
 		return
 	}
-	switch catalog.PhysicalType(dt).ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(catalog.PhysicalType(dt)) {
+	case coltype.Bool:
 		columnar.AppendFixed(b, uint8(n&1))
-	case arrow.INT16:
+	case coltype.Int16:
 		columnar.AppendFixed(b, int16(n))
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		if edge {
 			n = []int64{-1 << 31, 1<<31 - 1}[rng.IntN(2)]
 		}
 		columnar.AppendFixed(b, int32(n))
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		if edge {
 			n = []int64{-1 << 63, 1<<63 - 1}[rng.IntN(2)]
 		}
 		columnar.AppendFixed(b, n)
-	case arrow.FLOAT32:
+	case coltype.Float32:
 		columnar.AppendFixed(b, float32(n)/3)
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		columnar.AppendFixed(b, float64(n)/3)
-	case arrow.DECIMAL128:
+	case coltype.Int128:
 		columnar.AppendFixed(b, decimal128.New(n-int64(spread/2), uint64(n)))
-	case arrow.INTERVAL_MONTH_DAY_NANO:
+	case coltype.Interval:
 		columnar.AppendFixed(b, arrow.MonthDayNanoInterval{Months: int32(n), Days: 1, Nanoseconds: n})
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		check(b.AppendBytes([]byte(fmt.Sprintf("%016d", n))))
 	default:
 		s := fmt.Sprintf("value %d", n)
