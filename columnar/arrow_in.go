@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -283,8 +284,7 @@ func fromDictionary(a *array.Dictionary) (*Vector, error) {
 // keepsCodes reports whether codes of a dictionary tell its values apart and can
 // be kept in place of them.
 func keepsCodes(dict *Vector) bool {
-	id := dict.Type.ID()
-	return (id == arrow.STRING || id == arrow.BINARY) && dict.Valid == nil && dict.Dict == nil && !dict.Const && distinct(dict)
+	return coltype.LayoutOf(dict.Type) == coltype.Bytes && dict.Valid == nil && dict.Dict == nil && !dict.Const && distinct(dict)
 }
 
 // withDictionary is fromDictionary once the dictionary is converted and it is

@@ -9,6 +9,7 @@ import (
 
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/internal/coltype"
 	"skein/planner"
 )
 
@@ -202,24 +203,24 @@ func literalFits(dt arrow.DataType, l *pb.Literal) bool {
 	if l.GetValue() == nil {
 		return true
 	}
-	ok := false
-	switch dt.ID() {
-	case arrow.BOOL:
-		_, ok = l.GetValue().(*pb.Literal_BoolValue)
-	case arrow.INT16, arrow.INT32, arrow.INT64, arrow.DATE32, arrow.TIME64, arrow.TIMESTAMP:
-		_, ok = l.GetValue().(*pb.Literal_IntValue)
-	case arrow.FLOAT32, arrow.FLOAT64:
-		_, ok = l.GetValue().(*pb.Literal_FloatValue)
-	case arrow.DECIMAL64, arrow.DECIMAL128:
-		_, ok = l.GetValue().(*pb.Literal_DecimalValue)
-	case arrow.STRING:
-		_, ok = l.GetValue().(*pb.Literal_TextValue)
-	case arrow.BINARY, arrow.FIXED_SIZE_BINARY:
-		_, ok = l.GetValue().(*pb.Literal_BytesValue)
-	case arrow.INTERVAL_MONTH_DAY_NANO:
-		_, ok = l.GetValue().(*pb.Literal_IntervalValue)
+	layout := coltype.LayoutOf(dt)
+	switch l.GetValue().(type) {
+	case *pb.Literal_BoolValue:
+		return layout == coltype.Bool
+	case *pb.Literal_IntValue:
+		return (layout == coltype.Int16 || layout == coltype.Int32 || layout == coltype.Int64) && !arrow.IsDecimal(dt.ID())
+	case *pb.Literal_FloatValue:
+		return layout == coltype.Float32 || layout == coltype.Float64
+	case *pb.Literal_DecimalValue:
+		return dt.ID() == arrow.DECIMAL64 || dt.ID() == arrow.DECIMAL128
+	case *pb.Literal_TextValue:
+		return dt.ID() == arrow.STRING
+	case *pb.Literal_BytesValue:
+		return dt.ID() == arrow.BINARY || layout == coltype.FixedBytes
+	case *pb.Literal_IntervalValue:
+		return layout == coltype.Interval
 	}
-	return ok
+	return false
 }
 
 // DecodeExpr reverses EncodeExpr. The result shares no memory with e but for

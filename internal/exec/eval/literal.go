@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
@@ -64,13 +65,13 @@ func literalBytes(value any, dt arrow.DataType) ([]byte, bool) {
 }
 
 func intBytes(x int64, dt arrow.DataType) ([]byte, bool) {
-	switch dt.ID() {
-	case arrow.INT16:
+	switch coltype.LayoutOf(dt) {
+	case coltype.Int16:
 		return columnar.Bytes([]int16{int16(x)}), x == int64(int16(x))
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		return columnar.Bytes([]int32{int32(x)}), x >= math.MinInt32 && x <= math.MaxInt32
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP:
-		return columnar.Bytes([]int64{x}), true
+	case coltype.Int64:
+		return columnar.Bytes([]int64{x}), !arrow.IsDecimal(dt.ID())
 	}
 	return nil, false
 }
@@ -82,29 +83,33 @@ func LiteralAt(v *columnar.Vector, row int) (*planner.Literal, error) {
 	if v.IsNull(row) {
 		return l, nil
 	}
-	switch v.Type.ID() {
-	case arrow.BOOL:
-		l.Value = kernel.At[byte](v, row) != 0
-	case arrow.INT16:
-		l.Value = int64(kernel.At[int16](v, row))
-	case arrow.INT32, arrow.DATE32:
-		l.Value = int64(kernel.At[int32](v, row))
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP:
-		l.Value = kernel.At[int64](v, row)
-	case arrow.FLOAT32:
-		l.Value = float64(kernel.At[float32](v, row))
-	case arrow.FLOAT64:
-		l.Value = kernel.At[float64](v, row)
-	case arrow.DECIMAL64, arrow.DECIMAL128:
+	if arrow.IsDecimal(v.Type.ID()) {
 		l.Value = kernel.WideAt(v, row).Num()
-	case arrow.STRING:
-		l.Value = string(v.BytesAt(row))
-	case arrow.BINARY:
-		l.Value = append([]byte{}, v.BytesAt(row)...)
-	case arrow.FIXED_SIZE_BINARY:
+		return l, nil
+	}
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bool:
+		l.Value = kernel.At[byte](v, row) != 0
+	case coltype.Int16:
+		l.Value = int64(kernel.At[int16](v, row))
+	case coltype.Int32:
+		l.Value = int64(kernel.At[int32](v, row))
+	case coltype.Int64:
+		l.Value = kernel.At[int64](v, row)
+	case coltype.Float32:
+		l.Value = float64(kernel.At[float32](v, row))
+	case coltype.Float64:
+		l.Value = kernel.At[float64](v, row)
+	case coltype.Bytes:
+		if v.Type.ID() == arrow.STRING {
+			l.Value = string(v.BytesAt(row))
+		} else {
+			l.Value = append([]byte{}, v.BytesAt(row)...)
+		}
+	case coltype.FixedBytes:
 		x := kernel.At[[16]byte](v, row)
 		l.Value = x[:]
-	case arrow.INTERVAL_MONTH_DAY_NANO:
+	case coltype.Interval:
 		l.Value = kernel.At[arrow.MonthDayNanoInterval](v, row)
 	default:
 		return nil, execerr.Internalf("a value of %s has no literal form", v.Type)

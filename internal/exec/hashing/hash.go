@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/vec"
 )
 
@@ -113,14 +114,14 @@ func (h *PartitionHasher) column(v *columnar.Vector, sel []int32) {
 		h.words = make([]uint64, n)
 	}
 	words := h.words[:n]
-	switch v.Type.ID() {
-	case arrow.INTERVAL_MONTH_DAY_NANO:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Interval:
 		hashWideColumn(words, v, sel, func(x arrow.MonthDayNanoInterval) uint64 { return hashWide(vec.IntervalSpan(x)) })
-	case arrow.DECIMAL128:
+	case coltype.Int128:
 		hashWideColumn(words, v, sel, func(x vec.Word128) uint64 { return hashWide(int64(x[1]), x[0]) })
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		hashWideColumn(words, v, sel, func(x vec.Word128) uint64 { return x[0] ^ Mix64(x[1], NullHash) })
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		h.bytes(words, v, sel)
 	default:
 		LoadWords(words, v, sel)
@@ -186,16 +187,16 @@ func (h *PartitionHasher) bytes(words []uint64, v *columnar.Vector, sel []int32)
 // value, equal for equal values: integers are sign-extended, floats normalised.
 // The words of null rows are unspecified.
 func LoadWords(dst []uint64, v *columnar.Vector, sel []int32) {
-	switch v.Type.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bool:
 		loadIntegers[uint8](dst, v, sel)
-	case arrow.INT16:
+	case coltype.Int16:
 		loadIntegers[int16](dst, v, sel)
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		loadIntegers[int32](dst, v, sel)
-	case arrow.FLOAT32:
+	case coltype.Float32:
 		loadFloats[float32](dst, v, sel)
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		loadFloats[float64](dst, v, sel)
 	default: // int64 and everything stored like it
 		loadIntegers[int64](dst, v, sel)

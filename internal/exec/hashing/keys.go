@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/planner"
@@ -74,7 +75,7 @@ func NewKeyEncoder(cols []int, types []arrow.DataType, seed Seed) (*KeyEncoder, 
 	total, fixed := 0, true
 	for _, t := range types {
 		w := columnar.Width(t)
-		if w == 0 && t.ID() != arrow.STRING && t.ID() != arrow.BINARY || w > 0 && !vec.SupportedWidth(w) {
+		if w == 0 && coltype.LayoutOf(t) != coltype.Bytes || w > 0 && !vec.SupportedWidth(w) {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "type %s cannot be a key of GROUP BY or a join", t)
 		}
 		fixed = fixed && w > 0

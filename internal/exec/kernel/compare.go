@@ -2,12 +2,11 @@ package kernel
 
 import (
 	"bytes"
-	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/exec/i128"
+	"skein/internal/coltype"
 	"skein/internal/exec/vec"
 )
 
@@ -346,19 +345,6 @@ func (c *numberComparer[T]) Select(f *Frame, dst []int32) []int32 {
 	return choosePair(c.op, c.a.of(f.Args[0], f.N, nil), c.b.of(f.Args[1], f.N, nil), f.Sel, dst)
 }
 
-// FloatKey maps doubles to integers of the same order: both zeros are equal,
-// and all NaNs are equal and above infinity.
-func FloatKey(x float64) int64 {
-	switch {
-	case x != x:
-		return math.MaxInt64
-	case x == 0:
-		return 0
-	}
-	b := int64(math.Float64bits(x))
-	return b ^ (b>>63)&math.MaxInt64
-}
-
 // floatComparer compares columns of real or double pairwise; with a constant
 // it leaves the work to numberComparer.
 type floatComparer[T Float] struct {
@@ -372,7 +358,7 @@ func (c *floatComparer[T]) prepare(f *Frame) (a, b []int64) {
 		in, mask := columnar.Values[T](v), RowMask(v)
 		c.keys[k] = Sized(c.keys[k], f.N)
 		for i := range c.keys[k] {
-			c.keys[k][i] = FloatKey(float64(in[i&mask]))
+			c.keys[k][i] = coltype.FloatKey(float64(in[i&mask]))
 		}
 	}
 	return c.keys[0], c.keys[1]
@@ -452,17 +438,10 @@ func fixedBytesOrder(f *Frame) func(i int) int {
 	}
 }
 
-// IntervalKey orders intervals as PostgreSQL does: a month is 30 days and a day
-// 24 hours.
-func IntervalKey(x arrow.MonthDayNanoInterval) i128.Int {
-	days := int64(x.Months)*30 + int64(x.Days)
-	return i128.Mul64(days, 86_400_000_000_000).Add(i128.From64(x.Nanoseconds))
-}
-
 func intervalOrder(f *Frame) func(i int) int {
 	a, b := f.Args[0], f.Args[1]
 	return func(i int) int {
-		return IntervalKey(At[arrow.MonthDayNanoInterval](a, i)).Cmp(IntervalKey(At[arrow.MonthDayNanoInterval](b, i)))
+		return coltype.CompareIntervals(At[arrow.MonthDayNanoInterval](a, i), At[arrow.MonthDayNanoInterval](b, i))
 	}
 }
 
@@ -476,24 +455,24 @@ func NewComparer(op Comparison, site *CallSite) Comparer {
 	if a.ID() != b.ID() {
 		return nil
 	}
-	switch a.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(a) {
+	case coltype.Bool:
 		return &numberComparer[uint8]{op: op}
-	case arrow.INT16:
+	case coltype.Int16:
 		return &numberComparer[int16]{op: op}
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		return &numberComparer[int32]{op: op}
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP:
+	case coltype.Int64:
 		return &numberComparer[int64]{op: op}
-	case arrow.FLOAT32:
+	case coltype.Float32:
 		return &floatComparer[float32]{direct: numberComparer[float32]{op: op}}
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		return &floatComparer[float64]{direct: numberComparer[float64]{op: op}}
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		return &orderComparer{op: op, order: textOrder}
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		return &orderComparer{op: op, order: fixedBytesOrder}
-	case arrow.INTERVAL_MONTH_DAY_NANO:
+	case coltype.Interval:
 		return &orderComparer{op: op, order: intervalOrder}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/i128"
 )
@@ -16,26 +17,27 @@ const smallList = 8
 // Membership returns the kernel of IN for an argument of type dt. List values that dt
 // cannot represent never match.
 func Membership(dt arrow.DataType, list []*columnar.Vector) (Func, error) {
-	switch dt.ID() {
-	case arrow.BOOL:
-		return memberOf(literalValues[uint8](list)), nil
-	case arrow.INT16:
-		return memberOf(literalValues[int16](list)), nil
-	case arrow.INT32, arrow.DATE32:
-		return memberOf(literalValues[int32](list)), nil
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP:
-		return memberOf(literalValues[int64](list)), nil
-	case arrow.DECIMAL64, arrow.DECIMAL128:
+	if arrow.IsDecimal(dt.ID()) {
 		return decimalMember(dt, list)
-	case arrow.FLOAT32:
+	}
+	switch coltype.LayoutOf(dt) {
+	case coltype.Bool:
+		return memberOf(literalValues[uint8](list)), nil
+	case coltype.Int16:
+		return memberOf(literalValues[int16](list)), nil
+	case coltype.Int32:
+		return memberOf(literalValues[int32](list)), nil
+	case coltype.Int64:
+		return memberOf(literalValues[int64](list)), nil
+	case coltype.Float32:
 		return floatMember(literalValues[float32](list)), nil
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		return floatMember(literalValues[float64](list)), nil
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		return textMember(list), nil
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		return memberOf(literalValues[[16]byte](list)), nil
-	case arrow.INTERVAL_MONTH_DAY_NANO:
+	case coltype.Interval:
 		return intervalMember(literalValues[arrow.MonthDayNanoInterval](list)), nil
 	}
 	return nil, execerr.Internalf("IN over values of %s", dt)
@@ -110,10 +112,10 @@ func decimalMember(dt arrow.DataType, list []*columnar.Vector) (Func, error) {
 func floatMember[T Float](list []T) Func {
 	set := make(map[int64]struct{}, len(list))
 	for _, x := range list {
-		set[FloatKey(float64(x))] = struct{}{}
+		set[coltype.FloatKey(float64(x))] = struct{}{}
 	}
 	return PerRow(func(x T) (byte, error) {
-		_, hit := set[FloatKey(float64(x))]
+		_, hit := set[coltype.FloatKey(float64(x))]
 		return BoolToByte(hit), nil
 	})
 }
@@ -121,10 +123,10 @@ func floatMember[T Float](list []T) Func {
 func intervalMember(list []arrow.MonthDayNanoInterval) Func {
 	set := make(map[i128.Int]struct{}, len(list))
 	for _, x := range list {
-		set[IntervalKey(x)] = struct{}{}
+		set[intervalKey(x)] = struct{}{}
 	}
 	return PerRow(func(x arrow.MonthDayNanoInterval) (byte, error) {
-		_, hit := set[IntervalKey(x)]
+		_, hit := set[intervalKey(x)]
 		return BoolToByte(hit), nil
 	})
 }
@@ -138,4 +140,9 @@ func textMember(list []*columnar.Vector) Func {
 		_, hit := set[string(p)]
 		return BoolToByte(hit), nil
 	})
+}
+
+func intervalKey(x arrow.MonthDayNanoInterval) i128.Int {
+	hi, lo := coltype.IntervalKey(x)
+	return i128.Int{Lo: lo, Hi: hi}
 }

@@ -1,9 +1,8 @@
 package kernel
 
 import (
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/i128"
 )
 
@@ -30,7 +29,7 @@ func MergePicks(f *Frame, vectors []*columnar.Vector, pick []int32) error {
 		mergeFixed[uint64](f, vectors, pick)
 	case w == 16:
 		mergeFixed[i128.Int](f, vectors, pick)
-	case f.Out.Type.ID() == arrow.STRING || f.Out.Type.ID() == arrow.BINARY:
+	case coltype.LayoutOf(f.Out.Type) == coltype.Bytes:
 		f.Sel = nil
 		if err := f.Text(func(dst []byte, i int) ([]byte, error) {
 			return append(dst, vectors[pick[i]].BytesAt(i)...), nil

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
@@ -89,15 +90,15 @@ func (c *Column) truncate(n int) {
 		c.fixed = c.fixed[:n*c.width]
 		return
 	}
-	switch c.typ.ID() {
-	case arrow.STRUCT:
+	switch coltype.LayoutOf(c.typ) {
+	case coltype.Struct:
 		for _, k := range c.kids {
 			k.truncate(n)
 		}
-	case arrow.LIST:
+	case coltype.List:
 		c.ends = c.ends[:n]
 		c.kids[0].truncate(int(c.startOf(n)))
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		if c.dict != nil {
 			c.dict.codes = c.dict.codes[:n]
 			return
@@ -311,7 +312,7 @@ func (c *Column) Append(v *columnar.Vector, sel []int32, n int) error {
 }
 
 func (c *Column) isText() bool {
-	return c.typ.ID() == arrow.STRING || c.typ.ID() == arrow.BINARY
+	return coltype.LayoutOf(c.typ) == coltype.Bytes
 }
 
 func (c *Column) appendValidity(v *columnar.Vector, sel []int32, n int) error {

@@ -1,15 +1,12 @@
 package scalar
 
 import (
-	"bytes"
-	"cmp"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/execerr"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 )
 
@@ -131,44 +128,17 @@ func makeExtreme(sign int) func(*kernel.CallSite) (kernel.Func, error) {
 // valueOrder returns a three-way comparison of single values of one physical
 // type with PostgreSQL's order, nil for types without one.
 func valueOrder(dt arrow.DataType) func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-	switch dt.ID() {
-	case arrow.BOOL:
-		return orderOf[uint8]
-	case arrow.INT16:
-		return orderOf[int16]
-	case arrow.INT32, arrow.DATE32:
-		return orderOf[int32]
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
-		return orderOf[int64]
-	case arrow.FLOAT32:
+	d := coltype.Of(dt)
+	if d.Compare == nil {
+		return nil
+	}
+	if d.Layout == coltype.Bytes {
 		return func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-			return cmp.Compare(kernel.FloatKey(float64(kernel.At[float32](a, i))), kernel.FloatKey(float64(kernel.At[float32](b, j))))
-		}
-	case arrow.FLOAT64:
-		return func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-			return cmp.Compare(kernel.FloatKey(kernel.At[float64](a, i)), kernel.FloatKey(kernel.At[float64](b, j)))
-		}
-	case arrow.DECIMAL128:
-		return func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-			return kernel.At[i128.Int](a, i).Cmp(kernel.At[i128.Int](b, j))
-		}
-	case arrow.INTERVAL_MONTH_DAY_NANO:
-		return func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-			return kernel.IntervalKey(kernel.At[arrow.MonthDayNanoInterval](a, i)).Cmp(kernel.IntervalKey(kernel.At[arrow.MonthDayNanoInterval](b, j)))
-		}
-	case arrow.STRING, arrow.BINARY:
-		return func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-			return bytes.Compare(a.BytesAt(i), b.BytesAt(j))
-		}
-	case arrow.FIXED_SIZE_BINARY:
-		return func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-			x, y := kernel.At[[16]byte](a, i), kernel.At[[16]byte](b, j)
-			return bytes.Compare(x[:], y[:])
+			return d.Compare(a.BytesAt(i), b.BytesAt(j))
 		}
 	}
-	return nil
-}
-
-func orderOf[T cmp.Ordered](a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-	return cmp.Compare(kernel.At[T](a, i), kernel.At[T](b, j))
+	return func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
+		i, j = (i&kernel.RowMask(a))*d.Width, (j&kernel.RowMask(b))*d.Width
+		return d.Compare(a.Data[i:i+d.Width], b.Data[j:j+d.Width])
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -38,7 +39,7 @@ func NewKeyEncoder(schema *arrow.Schema, keys []planner.SortKey) (*KeyEncoder, e
 		}
 		t := schema.Field(k.Column).Type
 		w := columnar.Width(t)
-		if w == 0 && t.ID() != arrow.STRING && t.ID() != arrow.BINARY || w > 0 && !vec.SupportedWidth(w) {
+		if w == 0 && coltype.LayoutOf(t) != coltype.Bytes || w > 0 && !vec.SupportedWidth(w) {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "ordering by a column of type %s is not supported", t)
 		}
 		c.types = append(c.types, t)

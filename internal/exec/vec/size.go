@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 )
 
 // BatchBytes bounds the variable-length values of a batch that has several rows.
@@ -71,7 +72,7 @@ func rangeBytes(v *columnar.Vector, lo, hi int) int {
 				total += int(v.Dict.Offsets[code+1] - v.Dict.Offsets[code])
 			}
 		}
-	case id == arrow.STRING || id == arrow.BINARY:
+	case coltype.LayoutOf(v.Type) == coltype.Bytes:
 		total = int(v.Offsets[hi] - v.Offsets[lo])
 	case id == arrow.LIST:
 		from, to, elems := int(v.Offsets[lo]), int(v.Offsets[hi]), v.Children[0]
@@ -98,7 +99,7 @@ func RowsBytes(cols []*columnar.Vector, rows []int32) int {
 				continue
 			}
 		}
-		if id := v.Type.ID(); id == arrow.STRING || id == arrow.BINARY {
+		if coltype.LayoutOf(v.Type) == coltype.Bytes {
 			total += SelectedBytes(v, rows, len(rows))
 			continue
 		}

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/vec"
 )
 
@@ -63,7 +64,7 @@ func (g *Generator) text() string {
 
 // Vector makes n values, in any of the layouts a vector may have.
 func (g *Generator) Vector(t arrow.DataType, n int) *columnar.Vector {
-	isText := t.ID() == arrow.STRING || t.ID() == arrow.BINARY
+	isText := coltype.LayoutOf(t) == coltype.Bytes
 	switch g.IntN(8) {
 	case 0:
 		v := g.Plain(t, 1)
@@ -111,20 +112,20 @@ func (g *Generator) Plain(t arrow.DataType, n int) *columnar.Vector {
 	v := &columnar.Vector{Type: t, Len: n, Valid: g.Validity(n)}
 	d := g.Distinct
 	small := func() int64 { return int64(g.IntN(d) - d/2) }
-	switch t.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(t) {
+	case coltype.Bool:
 		v.Data = Fill(n, func() uint8 { return uint8(g.IntN(2)) })
-	case arrow.INT16:
+	case coltype.Int16:
 		v.Data = Fill(n, func() int16 { return int16(small()) })
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		v.Data = Fill(n, func() int32 { return int32(small()) * 1000 })
-	case arrow.FLOAT32:
+	case coltype.Float32:
 		special := []float32{0, float32(math.Copysign(0, -1)), float32(math.NaN()), float32(math.Inf(1)), -1.5, 2.25}
 		v.Data = Fill(n, func() float32 { return special[g.IntN(len(special))] })
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		special := []float64{0, math.Copysign(0, -1), math.NaN(), math.Inf(-1), -1.5, 2.25, 1e300}
 		v.Data = Fill(n, func() float64 { return special[g.IntN(len(special))] })
-	case arrow.DECIMAL128:
+	case coltype.Int128:
 		v.Data = Fill(n, func() vec.Word128 {
 			x := small()
 			w := vec.Word128{uint64(x), uint64(x >> 63)}
@@ -133,24 +134,24 @@ func (g *Generator) Plain(t arrow.DataType, n int) *columnar.Vector {
 			}
 			return w
 		})
-	case arrow.INTERVAL_MONTH_DAY_NANO:
+	case coltype.Interval:
 		choices := []arrow.MonthDayNanoInterval{{Months: 1}, {Days: 30}, {Days: 1}, {Nanoseconds: int64(24 * time.Hour)}, {Days: -1}, {Months: -1, Days: 29}, {}}
 		v.Data = Fill(n, func() arrow.MonthDayNanoInterval { return choices[g.IntN(len(choices))] })
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		v.Data = Fill(n, func() vec.Word128 { return vec.Word128{uint64(small()) << 56, uint64(g.IntN(2))} })
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		v.Offsets = []int32{0}
 		for range n {
 			v.Data = append(v.Data, g.text()...)
 			v.Offsets = append(v.Offsets, int32(len(v.Data)))
 		}
-	case arrow.LIST:
+	case coltype.List:
 		v.Offsets = []int32{0}
 		for range n {
 			v.Offsets = append(v.Offsets, v.Offsets[len(v.Offsets)-1]+int32(g.IntN(3)))
 		}
 		v.Children = []*columnar.Vector{g.Plain(t.(*arrow.ListType).Elem(), int(v.Offsets[n]))}
-	case arrow.STRUCT:
+	case coltype.Struct:
 		for _, f := range t.(*arrow.StructType).Fields() {
 			v.Children = append(v.Children, g.Plain(f.Type, n))
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/vec"
 )
 
@@ -35,33 +36,33 @@ func Cell(v *columnar.Vector, i int) any {
 	if v.Const {
 		i = 0
 	}
-	switch v.Type.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bool:
 		return v.Data[i] == 1
-	case arrow.INT16:
+	case coltype.Int16:
 		return int64(columnar.Values[int16](v)[i])
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		return int64(columnar.Values[int32](v)[i])
-	case arrow.FLOAT32:
+	case coltype.Float32:
 		return float64(columnar.Values[float32](v)[i])
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		return columnar.Values[float64](v)[i]
-	case arrow.DECIMAL128:
+	case coltype.Int128:
 		w := columnar.Values[vec.Word128](v)[i]
 		return wideInt(int64(w[1]), w[0])
-	case arrow.INTERVAL_MONTH_DAY_NANO:
+	case coltype.Interval:
 		return wideInt(vec.IntervalSpan(columnar.Values[arrow.MonthDayNanoInterval](v)[i]))
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.FixedBytes:
 		return string(v.Data[16*i : 16*i+16])
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		return string(v.BytesAt(i))
-	case arrow.LIST:
+	case coltype.List:
 		list := []any{}
 		for e := v.Offsets[i]; e < v.Offsets[i+1]; e++ {
 			list = append(list, Cell(v.Children[0], int(e)))
 		}
 		return list
-	case arrow.STRUCT:
+	case coltype.Struct:
 		fields := []any{}
 		for _, c := range v.Children {
 			fields = append(fields, Cell(c, i))

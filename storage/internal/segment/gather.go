@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -19,11 +20,10 @@ func gatherVectors(dt arrow.DataType, batches []*columnar.Batch, c, rows int) (*
 		v := b.Cols[c]
 		simple = simple && !v.Const && v.Dict == nil && b.Sel == nil
 	}
-	id := dt.ID()
 	switch w := columnar.Width(dt); {
 	case simple && w > 0:
 		return concatFixed(dt, batches, c, rows, w), nil
-	case simple && (id == arrow.STRING || id == arrow.BINARY):
+	case simple && coltype.LayoutOf(dt) == coltype.Bytes:
 		return concatStrings(dt, batches, c, rows)
 	}
 	out, err := columnar.NewBuilder(dt)

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/coltype"
 )
 
 // zoneBytes is how much of a string's bounds a zone map keeps.
@@ -28,22 +29,22 @@ func newZone(least, most []byte) ZoneMap {
 // extremes returns rows that hold the least and the greatest value, or -1s
 // when there is none or the type keeps no bounds.
 func extremes(v *columnar.Vector) (lo, hi int) {
-	switch v.Type.ID() {
-	case arrow.BOOL:
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bool:
 		return ordered(v, v.Data)
-	case arrow.INT16:
+	case coltype.Int16:
 		return ordered(v, columnar.Values[int16](v))
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		return ordered(v, columnar.Values[int32](v))
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		return ordered(v, columnar.Values[int64](v))
-	case arrow.FLOAT32:
+	case coltype.Float32:
 		return orderedFloats(v, columnar.Values[float32](v))
-	case arrow.FLOAT64:
+	case coltype.Float64:
 		return orderedFloats(v, columnar.Values[float64](v))
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		return orderedStrings(v)
-	case arrow.NULL, arrow.LIST, arrow.STRUCT:
+	case coltype.None, coltype.List, coltype.Struct:
 		return -1, -1
 	}
 	return orderedKeys(v)
