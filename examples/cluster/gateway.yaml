@@ -1,4 +1,4 @@
-# The gateway of a three-worker cluster on one machine. See docs/operations.md.
+# The gateway of a three-worker cluster on one machine. See docs/operations/configuration.md.
 flight: 127.0.0.1:8815
 http: 127.0.0.1:8816
 workers:

@@ -1,4 +1,4 @@
-# Worker 1 of a three-worker cluster on one machine. See docs/operations.md.
+# Worker 1 of a three-worker cluster on one machine. See docs/operations/configuration.md.
 cluster: local
 node_id: 1
 data: .cluster/worker-1

@@ -1,4 +1,4 @@
-# Worker 2 of a three-worker cluster on one machine. See docs/operations.md.
+# Worker 2 of a three-worker cluster on one machine. See docs/operations/configuration.md.
 cluster: local
 node_id: 2
 data: .cluster/worker-2

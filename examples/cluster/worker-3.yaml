@@ -1,4 +1,4 @@
-# Worker 3 of a three-worker cluster on one machine. See docs/operations.md.
+# Worker 3 of a three-worker cluster on one machine. See docs/operations/configuration.md.
 cluster: local
 node_id: 3
 data: .cluster/worker-3

@@ -26,15 +26,15 @@ func calendarFunctions() []*Function {
 			})}}},
 		{name: "make_timestamp", doc: "The timestamp of a year, month, day, hour, minute and second.", overloads: []overload{
 			{params: []kind{kInt4, kInt4, kInt4, kInt4, kInt4, kDouble}, result: returns(catalog.Timestamp), make: plain(makeTimestampKernel)}}},
-		{name: "justify_days", doc: "An interval with every 30 days made a month.", overloads: []overload{
+		{name: "justify_days", doc: "Converts each 30 days to a month.", overloads: []overload{
 			{params: []kind{kInterval}, result: returns(catalog.Interval), make: func(*kernel.CallSite) (kernel.Func, error) {
 				return kernel.PerRow(justifyDays), nil
 			}}}},
-		{name: "justify_hours", doc: "An interval with every 24 hours made a day.", overloads: []overload{
+		{name: "justify_hours", doc: "Converts each 24 hours to a day.", overloads: []overload{
 			{params: []kind{kInterval}, result: returns(catalog.Interval), make: func(*kernel.CallSite) (kernel.Func, error) {
 				return kernel.PerRow(justifyHours), nil
 			}}}},
-		{name: "isfinite", doc: "Whether a date, timestamp or interval is finite: all are.", overloads: []overload{
+		{name: "isfinite", doc: "Always true, because Skein has no infinite dates, timestamps or intervals.", overloads: []overload{
 			{params: []kind{kDate}, result: returns(catalog.Boolean), make: plain(alwaysTrue)},
 			{params: []kind{kTimestamp}, result: returns(catalog.Boolean), make: plain(alwaysTrue)},
 			{params: []kind{kTimestampTZ}, result: returns(catalog.Boolean), make: plain(alwaysTrue)},

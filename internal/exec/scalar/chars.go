@@ -33,10 +33,10 @@ func charFunctions() []*Function {
 			intForm(func(a []*columnar.Vector, i int) int32 { return int32(len(a[0].BytesAt(i))) * 8 }, kText),
 			intForm(func(a []*columnar.Vector, i int) int32 { return int32(len(a[0].BytesAt(i))) * 8 }, kBytea)}},
 		{name: "split_part", doc: "The n-th part between separators; a negative n counts from the end.", overloads: []overload{textForm(splitPart, kText, kText, kInt4)}},
-		{name: "translate", doc: "Replaces each character of the second argument by that at its place in the third, or leaves it out.",
+		{name: "translate", doc: "Maps each character in the second argument to its counterpart in the third. Deletes characters without one.",
 			overloads: []overload{growingForm(translateText, kText, kText, kText)}},
 		{name: "initcap", total: true, doc: "The first letter of each word in upper case, the others in lower case.", overloads: []overload{textForm(initcapText, kText)}},
-		{name: "overlay", doc: "Replaces characters from a position by the second argument, as many as that has or the fourth argument says.",
+		{name: "overlay", doc: "Replaces a substring. The arguments are text, replacement, start and length, which defaults to the replacement's length.",
 			overloads: []overload{textForm(overlayText, kText, kText, kInt4), textForm(overlayText, kText, kText, kInt4, kInt4)}},
 		{name: "md5", total: true, doc: "The MD5 digest in hexadecimal.", overloads: []overload{textForm(md5Text, kText), textForm(md5Text, kBytea)}},
 		{name: "to_hex", doc: "The number in hexadecimal, negative ones in two's complement.", overloads: []overload{
@@ -46,7 +46,7 @@ func charFunctions() []*Function {
 			textForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
 				return strconv.AppendUint(dst, uint64(kernel.At[int64](a[0], i)), 16), nil
 			}, kInt8)}},
-		{name: "concat_ws", nonStrict: true, doc: "Concatenation with the first argument between the others, NULLs left out.", overloads: []overload{
+		{name: "concat_ws", nonStrict: true, doc: "Concatenates with the first argument as separator, skipping NULLs.", overloads: []overload{
 			{params: []kind{kText, pPrintable}, variadic: true, result: returns(catalog.Text), make: makeConcatWithSeparator}}},
 	}
 }

@@ -187,7 +187,7 @@ func datetimeFunctions() []*Function {
 		{name: "date_trunc", doc: "Truncates to a unit: microseconds to millennium. A date is taken as a timestamp.",
 			overloads: []overload{trunc(kTimestamp), trunc(kTimestampTZ),
 				{params: []kind{kText, kTimestampTZ, kText}, result: returnsArg(1), make: makeZonedTrunc}}},
-		{name: "date_bin", doc: "The start of the interval that a time lies in, of those that follow each other from the origin, the last argument, on.",
+		{name: "date_bin", doc: "Rounds a timestamp down to the start of its bin. The arguments are bin width, timestamp and origin.",
 			overloads: []overload{
 				{params: []kind{kInterval, kTimestamp, kTimestamp}, result: returnsArg(1), make: makeDateBin},
 				{params: []kind{kInterval, kTimestampTZ, kTimestampTZ}, result: returnsArg(1), make: makeDateBin},

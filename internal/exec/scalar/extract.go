@@ -95,7 +95,7 @@ func extractFunctions() []*Function {
 		parts[i].make = makeDatePart
 	}
 	return []*Function{
-		{name: "extract", doc: "A whole field: microseconds, minute, hour, day, week, month, quarter, year, decade, century, millennium, dow, isodow, doy, isoyear, julian.",
+		{name: "extract", doc: "An integer field: microseconds, minute, hour, day, week, month, quarter, year, decade, century, millennium, dow, isodow, doy, isoyear, julian.",
 			overloads: forms(catalog.BigInt, false)},
 		{name: "extract_fraction", doc: "A field that may have a fraction: second, milliseconds, epoch.",
 			overloads: forms(extractDecimal, true)},

@@ -13,15 +13,15 @@ import (
 // formatFunctions print and read dates by patterns.
 func formatFunctions() []*Function {
 	return []*Function{
-		{name: "to_char", doc: "A date or timestamp by a pattern of YYYY, MM, DD, HH24, MI, SS, MS, US, Month, Mon, Day, Dy, AM and others.",
+		{name: "to_char", doc: "Formats a date or timestamp with a pattern of YYYY, MM, DD, HH24, MI, SS, MS, US, Month, Mon, Day, Dy, AM and others.",
 			overloads: []overload{
 				{params: []kind{kTimestamp, kText}, result: returns(catalog.Text), make: makeToChar},
 				{params: []kind{kTimestampTZ, kText}, result: returns(catalog.Text), make: makeToChar},
 				{params: []kind{kTimestampTZ, kText, kText}, result: returns(catalog.Text), make: makeZonedToChar},
 			}},
-		{name: "to_date", doc: "The date that a text has by a pattern, as to_char writes it.", overloads: []overload{
+		{name: "to_date", doc: "Parses a date with a to_char pattern.", overloads: []overload{
 			{params: []kind{kText, kText}, result: returns(catalog.Date), make: makeToDate}}},
-		{name: "to_timestamp", doc: "The timestamp that a text has by a pattern, or of seconds since 1970.", overloads: []overload{
+		{name: "to_timestamp", doc: "Parses a timestamp with a pattern, or converts seconds since 1970.", overloads: []overload{
 			{params: []kind{kText, kText}, result: returns(catalog.TimestampTZ), make: makeToTimestamp},
 			{params: []kind{kDouble}, result: returns(catalog.TimestampTZ), make: func(*kernel.CallSite) (kernel.Func, error) {
 				return kernel.PerRow(timestampOfEpoch), nil

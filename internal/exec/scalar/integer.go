@@ -14,14 +14,14 @@ func integerFunctions() []*Function {
 	return []*Function{
 		{name: "gcd", doc: "Greatest common divisor.", overloads: integerForms(gcdOf[int16], gcdOf[int32], gcdOf[int64])[1:]},
 		{name: "lcm", doc: "Least common multiple.", overloads: integerForms(lcmOf[int16], lcmOf[int32], lcmOf[int64])[1:]},
-		{name: "&", infix: true, doc: "Bits that both operands have.", overloads: integerForms(and[int16], and[int32], and[int64])},
-		{name: "|", infix: true, doc: "Bits that either operand has.", overloads: integerForms(or[int16], or[int32], or[int64])},
-		{name: "#", infix: true, doc: "Bits that one operand has and the other has not.", overloads: integerForms(xor[int16], xor[int32], xor[int64])},
-		{name: "<<", infix: true, doc: "Bits shifted to the left; the number of places counts modulo the width.", overloads: shifts(shiftLeft[int16], shiftLeft[int32], shiftLeft[int64])},
-		{name: ">>", infix: true, doc: "Bits shifted to the right, the sign kept; the number of places counts modulo the width.", overloads: shifts(shiftRight[int16], shiftRight[int32], shiftRight[int64])},
+		{name: "&", infix: true, doc: "Bitwise AND.", overloads: integerForms(and[int16], and[int32], and[int64])},
+		{name: "|", infix: true, doc: "Bitwise OR.", overloads: integerForms(or[int16], or[int32], or[int64])},
+		{name: "#", infix: true, doc: "Bitwise XOR.", overloads: integerForms(xor[int16], xor[int32], xor[int64])},
+		{name: "<<", infix: true, doc: "Left shift. The shift count is taken modulo the width.", overloads: shifts(shiftLeft[int16], shiftLeft[int32], shiftLeft[int64])},
+		{name: ">>", infix: true, doc: "Arithmetic right shift. The shift count is taken modulo the width.", overloads: shifts(shiftRight[int16], shiftRight[int32], shiftRight[int64])},
 		{name: "div", doc: "Integer quotient of decimals, truncated towards zero.", overloads: []overload{
 			{params: []kind{kDecimal, kDecimal}, result: returns(catalog.Decimal(catalog.MaxDecimalPrecision, 0)), make: makeDecimalDiv}}},
-		{name: "width_bucket", doc: "The number of the bucket, of some of equal width between two bounds, that holds the first argument.",
+		{name: "width_bucket", doc: "The bucket number in an equal-width histogram. The arguments are value, two bounds and bucket count.",
 			overloads: []overload{{params: []kind{kDouble, kDouble, kDouble, kInt4}, result: returns(catalog.Integer), make: plain(widthBucketKernel)}}},
 	}
 }

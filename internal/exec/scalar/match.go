@@ -26,7 +26,7 @@ func matchFunctions() []*Function {
 	}{
 		{"like", `Matches a pattern: % stands for any text, _ for one character; the third argument is the escape character, by default a backslash.`, false, false},
 		{"not like", "The negation of like.", false, true},
-		{"ilike", "like without regard to case.", true, false},
+		{"ilike", "Case-insensitive like.", true, false},
 		{"not ilike", "The negation of ilike.", true, true},
 	} {
 		make := makeLike(m.fold, m.negate)

@@ -37,11 +37,11 @@ func mathFunctions() []*Function {
 			{params: []kind{kDouble}, result: double, make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.FloatUnary(signOf), nil }},
 			{params: []kind{kDecimal}, result: returns(catalog.Decimal(1, 0)), make: makeDecimalSign},
 		}},
-		{name: "ceil", aliases: []string{"ceiling"}, doc: "The nearest integer not below.", overloads: rounding(kernel.RoundCeil, math.Ceil)},
-		{name: "floor", doc: "The nearest integer not above.", overloads: rounding(kernel.RoundFloor, math.Floor)},
-		{name: "round", doc: "The nearest integer; decimals also to a number of places, keeping their scale. Halves round away from zero in decimals and to even in doubles.",
+		{name: "ceil", aliases: []string{"ceiling"}, doc: "Rounds up to an integer.", overloads: rounding(kernel.RoundCeil, math.Ceil)},
+		{name: "floor", doc: "Rounds down to an integer.", overloads: rounding(kernel.RoundFloor, math.Floor)},
+		{name: "round", doc: "Rounds to the nearest integer, or a decimal to n places. Halves round away from zero in decimals and to even in doubles.",
 			overloads: append(rounding(kernel.RoundHalfAway, math.RoundToEven), placesOverload(kernel.RoundHalfAway))},
-		{name: "trunc", doc: "Towards zero; decimals also to a number of places, keeping their scale.",
+		{name: "trunc", doc: "Truncates towards zero to an integer, or a decimal to n places.",
 			overloads: append(rounding(kernel.RoundTruncate, math.Trunc), placesOverload(kernel.RoundTruncate))},
 		{name: "sqrt", doc: "Square root.", overloads: real1(func(x float64) (float64, error) {
 			if x < 0 {

@@ -23,33 +23,33 @@ func regexFunctions() []*Function {
 		name, doc    string
 		fold, negate bool
 	}{
-		{"~", "Whether the text has a match of a regular expression (RE2 syntax).", false, false},
+		{"~", "Whether the text matches a regular expression (RE2 syntax).", false, false},
 		{"!~", "The negation of ~.", false, true},
-		{"~*", "~ without regard to case.", true, false},
+		{"~*", "Case-insensitive ~.", true, false},
 		{"!~*", "The negation of ~*.", true, true},
 	} {
 		f := &Function{name: m.name, infix: true, doc: m.doc, overloads: []overload{
 			{params: []kind{kText, kText}, result: returns(catalog.Boolean), make: makeRegexMatch(m.fold, m.negate)},
 		}}
 		if m.name == "~" {
-			f.doc += " With one operand, the bits that it has not."
+			f.doc += " With one operand, bitwise NOT."
 			f.overloads = append(f.overloads, bitNot()...)
 		}
 		fs = append(fs, f)
 	}
 	return append(fs,
-		&Function{name: "regexp_like", doc: "Whether the text has a match of a regular expression, with flags such as i if given.", overloads: []overload{
+		&Function{name: "regexp_like", doc: "Whether the text matches a regular expression, with flags such as i if given.", overloads: []overload{
 			{params: []kind{kText, kText}, result: returns(catalog.Boolean), make: makeRegexMatch(false, false)},
 			{params: []kind{kText, kText, kText}, result: returns(catalog.Boolean), make: makeRegexMatch(false, false)},
 		}},
-		&Function{name: "regexp_replace", doc: `Replaces the first match of a regular expression, or with the flag g all; \1 to \9 and \& stand for parts of it.`,
+		&Function{name: "regexp_replace", doc: `Replaces the first match of a regular expression, or all matches with the flag g. \1 to \9 and \& insert a captured group and the whole match.`,
 			overloads: []overload{
 				{params: []kind{kText, kText, kText}, result: returns(catalog.Text), make: makeRegexReplace},
 				{params: []kind{kText, kText, kText, kText}, result: returns(catalog.Text), make: makeRegexReplace},
 			}},
 		&Function{name: "regexp_substr", doc: "The first match of a regular expression, NULL if there is none.", nonStrict: true, overloads: []overload{
 			{params: []kind{kText, kText}, result: returns(catalog.Text), make: makeRegexSubstr}}},
-		&Function{name: "regexp_count", doc: "How many matches of a regular expression a text has.", overloads: []overload{
+		&Function{name: "regexp_count", doc: "Counts the matches of a regular expression.", overloads: []overload{
 			{params: []kind{kText, kText}, result: returns(catalog.Integer), make: makeRegexCount}}},
 	)
 }

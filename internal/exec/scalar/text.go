@@ -57,18 +57,18 @@ func textFunctions() []*Function {
 	byteLength := func(args []*columnar.Vector, i int) int32 { return int32(len(args[0].BytesAt(i))) }
 	charLength := func(args []*columnar.Vector, i int) int32 { return int32(countRunes(args[0].BytesAt(i))) }
 	fs := []*Function{
-		{name: "||", infix: true, doc: "Concatenation; values that are not text are printed first.", overloads: []overload{
+		{name: "||", infix: true, doc: "Concatenation; other types are cast to text.", overloads: []overload{
 			growingForm(concatText, kText, kText), growingForm(concatText, kText, pPrintable), growingForm(concatText, pPrintable, kText),
 			{params: []kind{kBytea, kBytea}, result: returns(catalog.Bytea), make: growingKernel(concatText)},
 		}},
-		{name: "concat", nonStrict: true, neverNull: true, doc: "Concatenation of all arguments, NULLs left out.", overloads: []overload{
+		{name: "concat", nonStrict: true, neverNull: true, doc: "Concatenates all arguments, skipping NULLs.", overloads: []overload{
 			{params: []kind{pPrintable}, variadic: true, result: returns(catalog.Text), make: makeConcat}}},
 		{name: "lower", total: true, doc: "Lower case.", overloads: []overload{textForm(mapCase(unicode.ToLower), kText)}},
 		{name: "upper", total: true, doc: "Upper case.", overloads: []overload{textForm(mapCase(unicode.ToUpper), kText)}},
 		{name: "length", aliases: []string{"char_length", "character_length"}, total: true, doc: "Number of characters; of bytes for bytea.",
 			overloads: []overload{intForm(charLength, kText), intForm(byteLength, kBytea)}},
 		{name: "octet_length", total: true, doc: "Number of bytes.", overloads: []overload{intForm(byteLength, kText), intForm(byteLength, kBytea)}},
-		{name: "substring", aliases: []string{"substr"}, doc: "Characters from a position (1 is the first), all or a number of them.", overloads: []overload{
+		{name: "substring", aliases: []string{"substr"}, doc: "The substring from a 1-based position, with an optional length.", overloads: []overload{
 			textForm(substringFrom, kText, kInt4), textForm(substringFor, kText, kInt4, kInt4)}},
 		{name: "btrim", aliases: []string{"trim"}, total: true, doc: "Strips spaces, or the given characters, from both ends.", overloads: trimForms(true, true)},
 		{name: "ltrim", total: true, doc: "Strips spaces, or the given characters, from the start.", overloads: trimForms(true, false)},
@@ -80,10 +80,10 @@ func textFunctions() []*Function {
 			intForm(func(a []*columnar.Vector, i int) int32 { return positionOf(a[0].BytesAt(i), a[1].BytesAt(i)) }, kText, kText)}},
 		{name: "left", total: true, doc: "The first n characters, or all but the last -n.", overloads: []overload{textForm(leftText, kText, kInt4)}},
 		{name: "right", total: true, doc: "The last n characters, or all but the first -n.", overloads: []overload{textForm(rightText, kText, kInt4)}},
-		{name: "lpad", doc: "Fills up on the left to a length, with spaces or the given text; cuts what is longer.", overloads: padForms(true)},
-		{name: "rpad", doc: "Fills up on the right to a length, with spaces or the given text; cuts what is longer.", overloads: padForms(false)},
+		{name: "lpad", doc: "Pads on the left to a length, with spaces or the given text. Truncates longer input.", overloads: padForms(true)},
+		{name: "rpad", doc: "Pads on the right to a length, with spaces or the given text. Truncates longer input.", overloads: padForms(false)},
 		{name: "reverse", total: true, doc: "The characters in reverse order.", overloads: []overload{textForm(reverseText, kText)}},
-		{name: "repeat", doc: "The text a number of times.", overloads: []overload{growingForm(repeatText, kText, kInt4)}},
+		{name: "repeat", doc: "Repeats the text n times.", overloads: []overload{growingForm(repeatText, kText, kInt4)}},
 	}
 	return fs
 }

@@ -21,8 +21,8 @@ func trigFunctions() []*Function {
 		{"atan", "Inverse tangent.", total(math.Atan)},
 		{"sinh", "Hyperbolic sine.", total(math.Sinh)}, {"cosh", "Hyperbolic cosine.", total(math.Cosh)}, {"tanh", "Hyperbolic tangent.", total(math.Tanh)},
 		{"cbrt", "Cube root.", total(math.Cbrt)},
-		{"degrees", "Degrees of an angle in radians.", ranged(func(x float64) float64 { return x / (math.Pi / 180) })},
-		{"radians", "Radians of an angle in degrees.", ranged(func(x float64) float64 { return x * (math.Pi / 180) })},
+		{"degrees", "Converts radians to degrees.", ranged(func(x float64) float64 { return x / (math.Pi / 180) })},
+		{"radians", "Converts degrees to radians.", ranged(func(x float64) float64 { return x * (math.Pi / 180) })},
 	} {
 		fs = append(fs, &Function{name: t.name, doc: t.doc, overloads: []overload{{params: []kind{kDouble}, result: returns(catalog.Double),
 			make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.PerRow(t.fn), nil }}}})

@@ -44,14 +44,14 @@ func zoneFunctions() []*Function {
 	}
 	nanos := &arrow.TimestampType{Unit: arrow.Nanosecond, TimeZone: "UTC"}
 	return []*Function{
-		{name: "timezone", doc: "AT TIME ZONE: what clocks of a zone show at an instant, or the instant at which they show a time.", overloads: []overload{
+		{name: "timezone", doc: "AT TIME ZONE: converts an instant to local time, or local time to an instant.", overloads: []overload{
 			at(1, kTimestampTZ, false, kText), at(1, kTimestamp, true, kText),
 			at(1, kTimestampTZ, false, kInterval), at(1, kTimestamp, true, kInterval)}},
-		{name: "date_add", doc: "An instant moved by an interval, whose months and days are those of a time zone.", overloads: shift(1)},
-		{name: "date_subtract", doc: "An instant moved back by an interval, whose months and days are those of a time zone.", overloads: shift(-1)},
-		{name: "timestamptz_text", doc: "An instant as text, as clocks of a time zone show it.", overloads: []overload{
+		{name: "date_add", doc: "Adds an interval, counting months and days in the given time zone.", overloads: shift(1)},
+		{name: "date_subtract", doc: "Subtracts an interval, counting months and days in the given time zone.", overloads: shift(-1)},
+		{name: "timestamptz_text", doc: "Formats an instant as local time in the given time zone.", overloads: []overload{
 			{params: []kind{kTimestampTZ, kText}, result: returns(catalog.Text), make: makeZonedText}}},
-		{name: "text_timestamptz", doc: "The instant of a text, which is of a time zone unless it has an offset.", overloads: []overload{
+		{name: "text_timestamptz", doc: "Parses a timestamp in the given time zone, unless the text has an offset.", overloads: []overload{
 			{params: []kind{kText, kText}, result: returns(catalog.TimestampTZ), make: makeZonedParse}}},
 		{name: "text_timestamptz_ns", doc: "text_timestamptz with nanoseconds.", overloads: []overload{
 			{params: []kind{kText, kText}, result: returns(nanos), make: makeZonedParse}}},
