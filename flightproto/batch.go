@@ -78,6 +78,9 @@ func NewPullWriter(to flight.DataStreamWriter, schema *StreamSchema) *BatchWrite
 
 // NewLocalWriter starts the answer of a LocalPuller, which has no schema in front.
 func NewLocalWriter(to flight.DataStreamWriter, schema *StreamSchema) *BatchWriter {
+	if rows, ok := to.(*keptRows); ok {
+		rows.schema = schema.schema
+	}
 	w := NewStreamWriter(to, schema, nil)
 	w.payloads.schemaSent = true
 	return w
@@ -241,6 +244,7 @@ func arrayBytes(a arrow.Array) int64 {
 // used by one goroutine.
 type BatchReader struct {
 	schema   *arrow.Schema
+	expect   expectation
 	from     *counted
 	reader   *flight.Reader
 	importer columnar.Importer
@@ -418,6 +422,9 @@ func (r *BatchReader) open() error {
 		return err
 	}
 	r.reader = reader
+	if err := r.expect.check(reader.Schema()); err != nil {
+		return err
+	}
 	return checkSchema(reader.Schema(), r.schema)
 }
 

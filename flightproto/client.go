@@ -23,6 +23,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -273,6 +274,17 @@ func (c *Conn) Fetch(ctx context.Context, ticket *pb.Ticket, schema *arrow.Schem
 	reader := NewBatchReader(get, PhysicalSchema(schema))
 	reader.from.unpacks = true
 	return &Stream{conn: c, cancel: cancel, get: get, ticket: ticket, reader: reader}, nil
+}
+
+// FetchExchange is Fetch with the schema of an exchange. The stream fails before
+// its first batch if the columns that arrive do not have the exchange's fingerprint.
+func (c *Conn) FetchExchange(ctx context.Context, ticket *pb.Ticket, x *planner.Exchange) (*Stream, error) {
+	s, err := c.Fetch(ctx, ticket, x.Schema)
+	if err != nil {
+		return nil, err
+	}
+	s.reader.expect = expectation{x.ID, x.Fingerprint}
+	return s, nil
 }
 
 func (c *Conn) get(ctx context.Context, ticket *pb.Ticket) (flight.FlightService_DoGetClient, context.CancelFunc, error) {

@@ -185,11 +185,14 @@ func (f *Forwarder) accept(raw *passing) (int64, error) {
 // open checks the stream's first message, its schema.
 func (f *Forwarder) open(header []byte) error {
 	if bytes.Equal(header, f.schema.header) {
-		return nil // encoded as here, as it nearly always is
+		return f.schema.expect.check(f.schema.schema) // encoded as here, as it nearly always is
 	}
 	schema, err := schemaOf(header)
 	if err != nil {
 		return wire.Malformed("worker %s began a stream without a schema: %v", f.conn.address, err)
+	}
+	if err := f.schema.expect.check(schema); err != nil {
+		return err
 	}
 	return checkSchema(schema, f.schema.schema)
 }

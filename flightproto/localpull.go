@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -32,9 +33,12 @@ var errManyRows = status.Error(codes.ResourceExhausted, "the rows are too many t
 // goroutine, which would have nothing to do but to wait for another one. It returns
 // nil where the rows are many, which are better pulled as they are read: the query
 // begins anew then, at the same snapshot.
-func (c *Conn) pullLocal(ctx context.Context, ticket *pb.Ticket) *Puller {
+func (c *Conn) pullLocal(ctx context.Context, ticket *pb.Ticket, schema *StreamSchema) *Puller {
 	rows := &keptRows{}
 	clock, err := c.local.PullLocal(distant{ctx}, ticket, rows)
+	if err == nil && schema != nil && rows.schema != nil {
+		err = schema.expect.check(rows.schema)
+	}
 	p := &Puller{rows: rows.messages, clock: clock, ended: true}
 	if err == nil {
 		return p
@@ -49,6 +53,7 @@ func (c *Conn) pullLocal(ctx context.Context, ticket *pb.Ticket) *Puller {
 
 // keptRows are batches in the encoding in which they go to the client.
 type keptRows struct {
+	schema   *arrow.Schema // the producer's; NewLocalWriter sets it
 	messages []*Message
 	bytes    int
 }

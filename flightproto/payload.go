@@ -14,6 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/flightproto/internal/arrowipc"
+	"skein/internal/fingerprint"
 	"skein/planner"
 )
 
@@ -25,6 +26,18 @@ type messageSender interface{ SendMsg(m any) error }
 type StreamSchema struct {
 	schema *arrow.Schema
 	header []byte
+	expect expectation // set for the schema of an exchange
+}
+
+// expectation is the fingerprint that a receiver's plan gives for an exchange.
+// The zero value accepts every schema.
+type expectation struct {
+	exchange    planner.ExchangeID
+	fingerprint uint64
+}
+
+func (e expectation) check(received *arrow.Schema) error {
+	return fingerprint.Check(uint32(e.exchange), e.fingerprint, received)
 }
 
 // NewStreamSchema encodes a schema, of physical types or of public ones.
@@ -37,11 +50,15 @@ func NewStreamSchema(schema *arrow.Schema) *StreamSchema {
 }
 
 // NewExchangeSchema encodes the schema of the stream that an exchange is.
+// A receiver that is given the result compares the exchange's fingerprint.
 func NewExchangeSchema(x *planner.Exchange) *StreamSchema {
-	if x.Public {
-		return NewStreamSchema(x.Schema)
+	schema := x.Schema
+	if !x.Public {
+		schema = PhysicalSchema(schema)
 	}
-	return NewStreamSchema(PhysicalSchema(x.Schema))
+	s := NewStreamSchema(schema)
+	s.expect = expectation{x.ID, x.Fingerprint}
+	return s
 }
 
 // Schema is the schema of the batches as they travel.

@@ -34,9 +34,12 @@ const (
 // Pull is Forward for a query of few rows whose ticket starts it. It costs less:
 // it takes a DoExchange that was used before, where there is one, and so saves
 // making and ending a stream. Several pulls take several sessions.
+//
+// A remote pull carries no schema. The worker checks the fingerprint of the plan in
+// the ticket, and the pull ends with a checksum of the schema, names included.
 func (c *Conn) Pull(ctx context.Context, ticket *pb.Ticket, schema *StreamSchema) (*Puller, error) {
 	if c.local != nil {
-		if p := c.pullLocal(ctx, ticket); p != nil {
+		if p := c.pullLocal(ctx, ticket, schema); p != nil {
 			return p, nil
 		}
 	}

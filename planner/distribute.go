@@ -2,12 +2,9 @@ package planner
 
 import (
 	"context"
-	"encoding/binary"
-	"hash/fnv"
-
-	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/fingerprint"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -202,7 +199,7 @@ func (p *distributor) newFragment(at physical.Assignment, rows, bytes uint64, op
 func (p *distributor) wire(s *stage, consumers []*building, kind physical.ExchangeKind, keys []int, front bool) {
 	input := p.inputs
 	p.inputs++
-	names := fingerprint(s.schema)
+	names := fingerprint.Of(s.schema)
 	sources := make([][]physical.Operator, len(consumers))
 	rows := make([][]uint64, len(consumers))
 	for _, producer := range s.producers {
@@ -291,16 +288,4 @@ func numberInputs(ops []physical.Operator) {
 			s.Input = n
 		}
 	}
-}
-
-// fingerprint is FNV-1a over the output names, each behind its length.
-func fingerprint(schema *arrow.Schema) uint64 {
-	h := fnv.New64a()
-	var length [4]byte
-	for _, f := range schema.Fields() {
-		binary.LittleEndian.PutUint32(length[:], uint32(len(f.Name)))
-		h.Write(length[:])
-		h.Write([]byte(f.Name))
-	}
-	return h.Sum64()
 }

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
 	"skein/planner/internal/plantest"
 )
@@ -27,22 +25,6 @@ func TestPlanNavigation(t *testing.T) {
 	}
 	if plan.Fragment(2).ID != 2 || plan.Fragment(6) != nil || plan.Root().ID != 5 || (&Plan{}).Root() != nil {
 		t.Error("fragments")
-	}
-}
-
-func TestFingerprintDependsOnNamesAndTheirBounds(t *testing.T) {
-	of := func(names ...string) uint64 {
-		var fields []arrow.Field
-		for _, n := range names {
-			fields = append(fields, arrow.Field{Name: n, Type: catalog.BigInt})
-		}
-		return fingerprint(arrow.NewSchema(fields, nil))
-	}
-	if of("a", "b") == of("b", "a") || of("ab", "c") == of("a", "bc") || of("a") == of("a", "") {
-		t.Error("fingerprints")
-	}
-	if of() != 0xcbf29ce484222325 {
-		t.Errorf("FNV-1a of nothing is %x", of())
 	}
 }
 

@@ -295,14 +295,14 @@ func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.Excha
 	if err != nil {
 		return nil, err
 	}
-	stream, err := conn.Fetch(ctx, &pb.Ticket{
+	stream, err := conn.FetchExchange(ctx, &pb.Ticket{
 		QueryId:          r.fragment.query.id,
 		Fragment:         uint32(end.exchange.Producer),
 		Exchange:         uint32(end.exchange.ID),
 		MetadataVersion:  r.fragment.query.metadataVersion,
 		TabletGeneration: end.generation,
 		Authorization:    r.fragment.query.authorization,
-	}, end.exchange.Schema)
+	}, end.exchange)
 	if err != nil || !end.exchange.AwaitsKeys {
 		return stream, err
 	}

@@ -20,6 +20,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/faultproxy"
+	"skein/internal/fingerprint"
 	"skein/planner"
 	"skein/storage"
 	"skein/worker"
@@ -375,6 +376,9 @@ func (p *plan) fragment(on *node, tablet catalog.TabletID, ops ...planner.Operat
 // exchange connects a producer to a consumer; 99 stands for the coordinator.
 func (p *plan) exchange(from *planner.Fragment, to planner.FragmentID, x planner.Exchange) *planner.Exchange {
 	x.ID, x.Producer, x.Consumer = planner.ExchangeID(len(p.exchanges)), from.ID, to
+	if x.Schema != nil {
+		x.Fingerprint = fingerprint.Of(x.Schema)
+	}
 	p.exchanges = append(p.exchanges, &x)
 	from.Operators = append(from.Operators, &planner.ExchangeSink{Exchange: x.ID})
 	return &x
@@ -416,7 +420,7 @@ func (p *plan) start(t testing.TB) {
 }
 
 func (p *plan) fetch(ctx context.Context, x *planner.Exchange) (*flightproto.Stream, error) {
-	return p.nodes[x.Producer].conn.Fetch(ctx, p.ticket(x), x.Schema)
+	return p.nodes[x.Producer].conn.FetchExchange(ctx, p.ticket(x), x)
 }
 
 func (p *plan) ticket(x *planner.Exchange) *pb.Ticket {

@@ -7,6 +7,7 @@ import (
 
 	"skein/columnar"
 	"skein/exec"
+	"skein/internal/fingerprint"
 	"skein/planner"
 )
 
@@ -37,6 +38,10 @@ func (s *fragmentService) openLocal(q *query, end input) (exec.Operator, error) 
 		s.tasks.Go(func() { s.runShared(out.fragment) })
 	}
 	local := &localExchange{service: s, out: out}
+	if err := fingerprint.Check(uint32(end.exchange.ID), end.exchange.Fingerprint, local.Schema()); err != nil {
+		s.leaveOutput(out)
+		return nil, err
+	}
 	if out.fragment.keys != nil {
 		return awaitedLocal{local}, nil
 	}

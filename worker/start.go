@@ -7,6 +7,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/fingerprint"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -145,6 +146,9 @@ func decodeExchanges(list []*pb.Exchange) (exchangeEnds, error) {
 		}
 		if x.Schema == nil {
 			return nil, sqlstate.New(sqlstate.ProtocolViolation, "exchange %d has no schema", x.ID)
+		}
+		if err := fingerprint.Check(uint32(x.ID), x.Fingerprint, x.Schema); err != nil {
+			return nil, err
 		}
 		if x.Kind == planner.HashRepartitionExchange && x.Partitions > 1 && (len(x.Keys) == 0 || x.Partition >= x.Partitions) {
 			return nil, sqlstate.New(sqlstate.ProtocolViolation, "exchange %d is partition %d of %d over %d keys", x.ID, x.Partition, x.Partitions, len(x.Keys))

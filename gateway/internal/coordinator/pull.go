@@ -115,7 +115,7 @@ func (w *watchedStream) open() error {
 	if err != nil {
 		return err
 	}
-	stream, err := conn.Fetch(w.life, w.from.ticket, w.schema)
+	stream, err := conn.FetchExchange(w.life, w.from.ticket, w.from.exchange)
 	if err != nil {
 		return w.run.unpulled(w.from, err)
 	}

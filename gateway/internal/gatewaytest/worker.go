@@ -1,6 +1,7 @@
 package gatewaytest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -41,6 +42,8 @@ type Worker struct {
 	// OnGet may fail a stream. If cut is above 0, the stream fails after that many
 	// rows.
 	OnGet func(tablet catalog.TabletID, query string) (cut int, err error)
+	// Column, if set, replaces the name of the column that the worker sends.
+	Column string
 	// OnReport may edit the status that the worker reports. Set it before a client connects.
 	OnReport func(*flightproto.WorkerStatus)
 	// OnCancel may fail a cancel request.
@@ -212,7 +215,7 @@ func (w *Worker) deliver(ticket *pb.Ticket, stream flight.FlightService_DoGetSer
 			return err
 		}
 	}
-	schema := arrow.NewSchema([]arrow.Field{{Name: "id", Type: catalog.BigInt}}, nil)
+	schema := arrow.NewSchema([]arrow.Field{{Name: cmp.Or(w.Column, "id"), Type: catalog.BigInt}}, nil)
 	out := flightproto.NewBatchWriter(stream, flightproto.PhysicalSchema(schema), nil)
 	b, err := columnar.NewBuilder(catalog.BigInt)
 	if err != nil {
