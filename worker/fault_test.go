@@ -16,6 +16,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/faultproxy"
+	"skein/internal/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -151,6 +152,7 @@ func faultCases() []faultCase {
 // gateway and worker and between workers: the answer is exact or an error that
 // says what happened, and nothing stays behind.
 func TestFaultsNeverChangeRows(t *testing.T) {
+	testtier.Long(t)
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 2, nil)
 		table := c.createTable("t", nil, 0, 1)
@@ -188,6 +190,7 @@ func TestFaultsNeverChangeRows(t *testing.T) {
 
 // A message that never comes is an error when the caller's time is up.
 func TestLostRequestsEndWithTheirDeadline(t *testing.T) {
+	testtier.Long(t)
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 2, nil)
 		table := c.createTable("t", nil, 0, 1)
@@ -294,6 +297,7 @@ func refillFaults() []faultCase {
 // TestFaultsNeverChangeTopK spoils the streams of portions, and the requests for
 // more of them, at every step: the winners are exact, or there is an error.
 func TestFaultsNeverChangeTopK(t *testing.T) {
+	testtier.Long(t)
 	const k, first = 300, 20
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 2, nil)

@@ -47,6 +47,7 @@ func TestStartPinsWhatItWillRead(t *testing.T) {
 
 // TestPinsEndWithTheLease: fragments that nobody pulls do not hold history back.
 func TestPinsEndWithTheLease(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

@@ -19,6 +19,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/faultproxy"
+	"skein/internal/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker"
@@ -181,7 +182,10 @@ func testPanicsEndTheirPull(t *testing.T, over network) {
 
 // A consumer that does not read hears of a cancel, one that goes away ends its
 // query, and other pulls go on.
-func TestStalledPullsEnd(t *testing.T) { overAll(t, testStalledPullsEnd) }
+func TestStalledPullsEnd(t *testing.T) {
+	testtier.Long(t)
+	overAll(t, testStalledPullsEnd)
+}
 
 func testStalledPullsEnd(t *testing.T, over network) {
 	c := newClusterOn(t, over, false, 1, nil)
@@ -276,6 +280,7 @@ func testClosingEndsIdleSessions(t *testing.T, over network) {
 // TestFaultsNeverChangePulls spoils a message of a session: its pull and those
 // behind it are exact or fail, and nothing stays behind.
 func TestFaultsNeverChangePulls(t *testing.T) {
+	testtier.Long(t)
 	c := newClusterOn(t, tcp{}, true, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

@@ -15,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker"
@@ -422,6 +423,7 @@ func testCancelEndsStreamsAndRefusesLateStarts(t *testing.T, over network) {
 }
 
 func TestLeaseSweepsForgottenQueries(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.SweepInterval = 5 * time.Millisecond })
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -591,7 +593,10 @@ func TestCloseDrains(t *testing.T) {
 // Two producers send to two consumers, each in the order of ids, one all rows of
 // the first consumer first and the other those of the second. The consumers
 // merge: each waits for rows behind those that only the other one can take.
-func TestMergesOfCrossedProducersEnd(t *testing.T) { overAll(t, testMergesOfCrossedProducersEnd) }
+func TestMergesOfCrossedProducersEnd(t *testing.T) {
+	testtier.Long(t)
+	overAll(t, testMergesOfCrossedProducersEnd)
+}
 
 func testMergesOfCrossedProducersEnd(t *testing.T, over network) {
 	const each = 400_000 // more than the windows of the transport hold

@@ -16,6 +16,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker"
@@ -174,6 +175,7 @@ func TestTopKSendsLittleOverTheWire(t *testing.T) {
 // A thousand random tables, orders, k and portions against one sort of all rows,
 // over the network that processes use.
 func TestTopKMatchesSortOverTheWire(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t, 2, nil)
 	total := 0
 	for seed := range uint64(1000) {

@@ -14,6 +14,7 @@ import (
 // the outputs of fragments that have two. What such fragments read, from the same
 // worker and the other one, does not keep them alive.
 func TestHalfReadFragmentsAreSwept(t *testing.T) {
+	t.Parallel()
 	const each = 600_000 // more than a stream takes along unread
 	var later atomic.Int64
 	c := newCluster(t, 2, func(cfg *worker.Config) {

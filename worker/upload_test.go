@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/apache/arrow-go/v18/arrow/flight"
+	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/faultproxy"
+	"skein/internal/testtier"
 )
 
 const (
@@ -69,6 +69,7 @@ func uploadFaults() []faultCase {
 // stream seems to end well or not, and leaves nothing; where only the answer is
 // spoiled all of it is there.
 func TestUploadsComeWholeOrNotAtAll(t *testing.T) {
+	testtier.Long(t)
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 1, nil)
 		n := c.nodes[0]

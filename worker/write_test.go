@@ -371,6 +371,7 @@ func TestLivingCoordinatorsDecide(t *testing.T) {
 // A reader that runs into a prepared transaction waits for it; if its outcome
 // does not come the reader asks for it.
 func TestReadersWaitForOutcomes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, func(cfg *worker.Config) {
 		cfg.ResolveInterval, cfg.ResolveAfter = time.Hour, 2*time.Second
 	})
