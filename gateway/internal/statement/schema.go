@@ -18,15 +18,11 @@ func init() {
 
 // createSchema runs CREATE SCHEMA.
 func createSchema(ctx context.Context, e *Executor, b *bind.CreateSchema) error {
-	var reply consensus.TableReply
-	err := e.cluster.Meta(ctx, consensus.MetaCreateSchema, consensus.CreateSchema{RequestID: cluster.NewID(), Name: b.Name}, &reply)
+	err := e.cluster.Apply(ctx, consensus.MetaCreateSchema, consensus.CreateSchema{RequestID: cluster.NewID(), Name: b.Name})
 	if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateSchema {
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	return e.cluster.SyncCommitted(ctx, reply.Version)
+	return err
 }
 
 // dropSchemas runs DROP SCHEMA.
@@ -48,13 +44,9 @@ func dropSchemas(ctx context.Context, e *Executor, b *bind.DropSchema) error {
 		}
 	}
 	for _, name := range names {
-		var reply consensus.TableReply
-		err := e.cluster.Meta(ctx, consensus.MetaDropSchema, consensus.DropSchema{RequestID: cluster.NewID(), Name: name, Cascade: b.Cascade}, &reply)
+		err := e.cluster.Apply(ctx, consensus.MetaDropSchema, consensus.DropSchema{RequestID: cluster.NewID(), Name: name, Cascade: b.Cascade})
 		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName { // somebody was quicker
 			continue
-		}
-		if err == nil {
-			err = e.cluster.SyncCommitted(ctx, reply.Version)
 		}
 		if err != nil {
 			return err
