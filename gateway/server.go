@@ -74,6 +74,7 @@ func New(cfg Config) (*Server, error) {
 	if err := g.assemble(life); err != nil {
 		return nil, errors.Join(err, g.Close(context.Background()))
 	}
+	g.cluster.Start() // last, because DialOptions may need the Server for NodeAt
 	g.background.Go(func() { g.sessions.Run(life) })
 	return g, nil
 }

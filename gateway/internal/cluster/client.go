@@ -65,19 +65,20 @@ type Client struct {
 	statuses         *coalescer // of the workers
 	liveness         liveness
 
-	mu      sync.Mutex // serialises updates of current
+	mu      sync.Mutex      // serialises updates of current
+	life    context.Context // ends with Close
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	kick    chan struct{} // asks for a status round soon
 }
 
-// New returns a Client that starts to follow the cluster in the background. The
-// caller ends it with Close.
+// New returns a Client that contacts no worker before Start. The caller ends it
+// with Close.
 func New(cfg Config) *Client {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &Client{
 		workers: newWorkers(cfg.Pool, cfg.Now), seeds: slices.Clone(cfg.Seeds), log: cfg.Logger, clock: consensus.NewClock(),
-		identify: cfg.Identify, leases: newLeases(cfg.WorkerLease), stop: stop, kick: make(chan struct{}, 1),
+		identify: cfg.Identify, leases: newLeases(cfg.WorkerLease), life: ctx, stop: stop, kick: make(chan struct{}, 1),
 	}
 	c.liveness.latest = make(map[catalog.NodeID]*report)
 	c.current.Store(newSnapshot(&consensus.MetaSnapshot{}, nil))
@@ -85,12 +86,16 @@ func New(cfg Config) *Client {
 	c.statuses = newCoalescer(ctx, c.askWorkers)
 	c.quorum = newCoalescer(ctx, c.refreshWithin(quorumTimeout, false))
 	c.replicas = newCoalescer(ctx, c.refreshWithin(MetaTimeout, true))
+	return c
+}
+
+// Start begins to follow the cluster in the background. Call it once.
+func (c *Client) Start() {
 	for _, r := range []*coalescer{c.statuses, c.quorum, c.replicas} {
 		c.running.Go(r.run)
 	}
-	c.running.Go(func() { c.watch(ctx) })
-	c.running.Go(func() { c.poll(ctx) })
-	return c
+	c.running.Go(func() { c.watch(c.life) })
+	c.running.Go(func() { c.poll(c.life) })
 }
 
 // Close stops the background work and waits for it.

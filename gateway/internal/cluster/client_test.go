@@ -19,6 +19,7 @@ func connect(t *testing.T, f *gatewaytest.Cluster) *Client {
 	c := New(Config{
 		Seeds: f.Addresses(), Pool: pool, WorkerLease: time.Minute, Now: time.Now, Logger: slog.New(slog.DiscardHandler),
 	})
+	c.Start()
 	t.Cleanup(func() {
 		c.Close()
 		if err := pool.Close(); err != nil {

@@ -41,9 +41,8 @@ func (w *Writer) header(p *writePart, autoCommit bool) *pb.WriteHeader {
 	}
 }
 
-// Delete adds rows to delete: the tablet and the id of each, as the first two
-// columns of the batch. They are deleted before any row is inserted. Whoever
-// reads them reads at w.Snapshot.
+// Delete adds rows to delete. The first two columns of the batch hold the tablet
+// and the row id, as read at w.Snapshot. Deletes apply before any insert.
 func (w *Writer) Delete(b *columnar.Batch) error {
 	tablets, err := b.Cols[0].Flatten()
 	if err != nil {

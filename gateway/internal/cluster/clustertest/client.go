@@ -21,6 +21,7 @@ func Connect(t *testing.T, f *gatewaytest.Cluster, now func() time.Time) *cluste
 		Seeds: f.Addresses(), Pool: pool, WorkerLease: time.Minute, Now: now, Logger: slog.New(slog.DiscardHandler),
 		Identify: func(context.Context) auth.Identity { return auth.Identity{User: "ann"} },
 	})
+	c.Start()
 	t.Cleanup(func() {
 		c.Close()
 		if err := pool.Close(); err != nil {
