@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 	"skein/planner/internal/explain"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -117,7 +118,7 @@ type InList = logical.InList
 // Param is a statement parameter, numbered from 1, before a value is bound.
 type Param = logical.Param
 
-// AggFunc names an aggregate function.
+// AggFunc is the SQL name of an aggregate function. Not every function needs a constant.
 type AggFunc = logical.AggFunc
 
 // The aggregate functions. See [logical.Count].
@@ -527,7 +528,7 @@ func PartialSchema(in *arrow.Schema, groupBy []int, calls []AggCall) *arrow.Sche
 }
 
 // SumState is the type in which values of type dt are summed up.
-func SumState(dt arrow.DataType) arrow.DataType { return logical.SumState(dt) }
+func SumState(dt arrow.DataType) arrow.DataType { return aggregate.SumState(dt) }
 
 // ExprSize counts the terms of an expression: operators, columns and constants.
 func ExprSize(e Expr) int { return logical.ExprSize(e) }

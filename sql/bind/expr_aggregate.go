@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -8,9 +9,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 	"skein/planner"
 	"skein/sql/internal/ir"
-	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
@@ -45,7 +46,7 @@ type aggregates struct {
 }
 
 type aggregateCall struct {
-	fn       planner.AggFunc
+	fn       *aggregate.Func
 	args     []planner.Expr // over the FROM columns; none for count(*)
 	distinct bool
 	order    []aggregateOrder
@@ -63,27 +64,12 @@ func (c *aggregateCall) equal(d *aggregateCall) bool {
 		slices.EqualFunc(c.order, d.order, func(x, y aggregateOrder) bool { return x.key == y.key && ir.Equal(x.expr, y.expr) })
 }
 
-// aggregateFuncs are the aggregates by name, synonyms included.
-var aggregateFuncs = map[string]planner.AggFunc{
-	"count": planner.Count, "sum": planner.Sum, "min": planner.Min, "max": planner.Max, "avg": planner.Avg,
-	"bool_and": planner.BoolAnd, "every": planner.BoolAnd, "bool_or": planner.BoolOr,
-	"stddev": planner.StddevSamp, "stddev_samp": planner.StddevSamp, "stddev_pop": planner.StddevPop,
-	"variance": planner.VarSamp, "var_samp": planner.VarSamp, "var_pop": planner.VarPop,
-	"any_value": planner.AnyValue, "string_agg": planner.StringAgg, "array_agg": planner.ArrayAgg,
-	"percentile_cont": planner.PercentileCont,
-}
-
 // aggregateArgument is where the arguments of aggregates stand, for errors.
 const aggregateArgument = "the argument of an aggregate"
 
-func aggregateFunc(name string) (planner.AggFunc, bool) {
-	fn, ok := aggregateFuncs[name]
-	return fn, ok
-}
-
 // aggregate binds an aggregate call. Its arguments are over the input rows, and
 // equal calls share one result.
-func (b *exprBinder) aggregate(fn planner.AggFunc, f *pgquery.FuncCall, c *exprContext) (planner.Expr, error) {
+func (b *exprBinder) aggregate(fn *aggregate.Func, f *pgquery.FuncCall, c *exprContext) (planner.Expr, error) {
 	if b.ofOuterQuery(f, c) {
 		return b.outerAggregate(fn, f)
 	}
@@ -104,7 +90,7 @@ func (b *exprBinder) aggregate(fn planner.AggFunc, f *pgquery.FuncCall, c *exprC
 		index = len(c.aggregates.calls)
 		c.aggregates.calls = append(c.aggregates.calls, *call)
 	}
-	return b.At(&aggregateRef{index, string(fn), call.dt, fn != planner.Count}, f.Location), nil
+	return b.At(&aggregateRef{index, fn.Name, call.dt, !fn.ZeroIfEmpty}, f.Location), nil
 }
 
 // ofOuterQuery reports whether an aggregate in a subquery is the query's around:
@@ -145,7 +131,7 @@ func (b *exprBinder) ofOuterQuery(f *pgquery.FuncCall, c *exprContext) bool {
 
 // outerAggregate binds an aggregate of the query around, whose value the subquery
 // refers to like to a column.
-func (b *exprBinder) outerAggregate(fn planner.AggFunc, f *pgquery.FuncCall) (planner.Expr, error) {
+func (b *exprBinder) outerAggregate(fn *aggregate.Func, f *pgquery.FuncCall) (planner.Expr, error) {
 	around := b.frame
 	b.frame = around.outer
 	value, err := b.aggregate(fn, f, around.context)
@@ -153,42 +139,42 @@ func (b *exprBinder) outerAggregate(fn planner.AggFunc, f *pgquery.FuncCall) (pl
 	if err != nil {
 		return nil, err
 	}
-	return b.At(around.refs.Ref(value, string(fn)), f.Location), nil
+	return b.At(around.refs.Ref(value, fn.Name), f.Location), nil
 }
 
 // aggregateCall binds the parts of a call, as an aggregate or in a window.
-func (b *exprBinder) aggregateCall(fn planner.AggFunc, f *pgquery.FuncCall, c *exprContext) (*aggregateCall, error) {
+func (b *exprBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall, c *exprContext) (*aggregateCall, error) {
 	if err := b.OnlyFields(f, "funcname", "args", "agg_star", "agg_distinct", "agg_filter", "agg_order", "agg_within_group", "over"); err != nil {
 		return nil, err
 	}
-	if f.AggWithinGroup != (fn == planner.PercentileCont) {
-		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s is called with WITHIN GROUP or without it in the wrong way", fn).
+	if f.AggWithinGroup != fn.OrderedSet {
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s is called with WITHIN GROUP or without it in the wrong way", fn.Name).
 			WithHint("Write percentile_cont(fraction) WITHIN GROUP (ORDER BY value), and other aggregates without WITHIN GROUP.")
 	}
-	call := &aggregateCall{fn: fn, distinct: f.AggDistinct, dt: catalog.BigInt}
+	call := &aggregateCall{fn: fn, distinct: f.AggDistinct}
 	var err error
 	if call.args, err = b.aggregateArguments(fn, f, c); err != nil {
 		return nil, err
 	}
-	if fn == planner.PercentileCont {
+	if fn.OrderedSet {
 		if err := b.withinGroup(call, f, c); err != nil {
 			return nil, err
 		}
 	} else if err := b.aggregateOrder(call, f, c); err != nil {
 		return nil, err
 	}
-	if len(call.args) > 0 {
-		if call.dt, err = b.aggregateType(fn, call.args[0].Type(), f.Location); err != nil {
-			return nil, err
-		}
+	types := make([]arrow.DataType, len(call.args))
+	for i, a := range call.args {
+		types[i] = a.Type()
 	}
+	call.dt = fn.Result(types)
 	return call, b.aggregateFilter(call, f, c)
 }
 
 // aggregateOrder binds ORDER BY in an aggregate, which only those of many
 // values care about.
 func (b *exprBinder) aggregateOrder(call *aggregateCall, f *pgquery.FuncCall, c *exprContext) error {
-	if call.fn != planner.StringAgg && call.fn != planner.ArrayAgg {
+	if call.fn.Holistic == nil {
 		return nil
 	}
 	for _, n := range f.AggOrder {
@@ -212,10 +198,10 @@ func (b *exprBinder) aggregateOrder(call *aggregateCall, f *pgquery.FuncCall, c 
 	return nil
 }
 
-// withinGroup binds percentile_cont(fraction) WITHIN GROUP (ORDER BY value).
+// withinGroup binds WITHIN GROUP (ORDER BY value). The value becomes the first argument.
 func (b *exprBinder) withinGroup(call *aggregateCall, f *pgquery.FuncCall, c *exprContext) error {
 	if len(f.AggOrder) != 1 || f.AggDistinct {
-		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "percentile_cont takes one value in WITHIN GROUP (ORDER BY ...)")
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "%s takes one value in WITHIN GROUP (ORDER BY ...)", call.fn.Name)
 	}
 	by := f.AggOrder[0].GetSortBy()
 	key, err := b.sortKey(by)
@@ -226,13 +212,13 @@ func (b *exprBinder) withinGroup(call *aggregateCall, f *pgquery.FuncCall, c *ex
 	if err != nil {
 		return err
 	}
-	if !typecheck.IsUntyped(value) && !sqltype.IsNumeric(value.Type()) {
-		return b.Unsupported(f.Location, "percentile_cont of %s", catalog.TypeName(value.Type()))
+	if !accepts(call.fn.Params[0], value) {
+		return b.Unsupported(f.Location, "%s of %s", call.fn.Name, catalog.TypeName(value.Type()))
 	}
-	if value, err = b.types.Convert(value, catalog.Double); err != nil {
+	if value, err = b.convertArgument(call.fn.Params[0], value); err != nil {
 		return err
 	}
-	call.args = []planner.Expr{value, call.args[0]}
+	call.args = slices.Insert(call.args, 0, value)
 	call.order = []aggregateOrder{{value, key}}
 	return nil
 }
@@ -247,44 +233,34 @@ func inAggregate(c *exprContext) *exprContext {
 }
 
 // aggregateArguments binds the arguments in parentheses.
-func (b *exprBinder) aggregateArguments(fn planner.AggFunc, f *pgquery.FuncCall, c *exprContext) ([]planner.Expr, error) {
+func (b *exprBinder) aggregateArguments(fn *aggregate.Func, f *pgquery.FuncCall, c *exprContext) ([]planner.Expr, error) {
 	if f.AggStar {
-		if fn != planner.Count {
-			return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s(*) does not exist", fn)
+		if !fn.Star {
+			return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s(*) does not exist", fn.Name)
 		}
 		return nil, nil
 	}
-	wanted := 1
-	if fn == planner.StringAgg {
-		wanted = 2
+	params := fn.Params
+	if fn.OrderedSet {
+		params = params[1:]
 	}
-	if len(f.Args) != wanted {
-		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s takes %d argument(s), not %d", fn, wanted, len(f.Args))
+	if len(f.Args) != len(params) {
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s takes %d argument(s), not %d", fn.Name, len(params), len(f.Args))
 	}
 	args, err := b.exprs(f.Args, inAggregate(c))
 	if err != nil {
 		return nil, err
 	}
 	for i, a := range args {
-		switch fn {
-		case planner.StddevPop, planner.StddevSamp, planner.VarPop, planner.VarSamp, planner.PercentileCont:
-			if !typecheck.IsUntyped(a) && !sqltype.IsNumeric(a.Type()) {
-				return nil, b.noAggregate(fn, a.Type(), f.Location)
-			}
-			args[i], err = b.types.Convert(a, catalog.Double)
-		case planner.StringAgg:
-			if !typecheck.IsUntyped(a) && a.Type().ID() != arrow.STRING {
-				return nil, b.noAggregate(fn, a.Type(), f.Location)
-			}
-			args[i], err = b.types.Convert(a, catalog.Text)
-		case planner.BoolAnd, planner.BoolOr:
-			args[i], err = b.types.ToBoolean(a, string(fn))
+		p := params[i]
+		switch {
+		case p.Type == catalog.Boolean:
+			args[i], err = b.types.ToBoolean(a, fn.Name)
+		case accepts(p, a):
+			args[i], err = b.convertArgument(p, a)
 		default:
-			if typecheck.IsUntyped(a) && (fn == planner.Sum || fn == planner.Avg) {
-				args[i], err = b.types.Convert(a, catalog.Double)
-			} else {
-				args[i], err = b.types.DefaultToText(a)
-			}
+			err = b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s(%s) does not exist", fn.Name, catalog.TypeName(a.Type())).
+				WithHint("Cast the argument to a type that %s takes.", fn.Name)
 		}
 		if err != nil {
 			return nil, err
@@ -293,49 +269,24 @@ func (b *exprBinder) aggregateArguments(fn planner.AggFunc, f *pgquery.FuncCall,
 	return args, nil
 }
 
-// aggregateType is the result type of an aggregate over an argument type.
-func (b *exprBinder) aggregateType(fn planner.AggFunc, dt arrow.DataType, location int32) (arrow.DataType, error) {
-	switch fn {
-	case planner.Count:
-		return catalog.BigInt, nil
-	case planner.StddevPop, planner.StddevSamp, planner.VarPop, planner.VarSamp, planner.PercentileCont:
-		return catalog.Double, nil
-	case planner.BoolAnd, planner.BoolOr:
-		return catalog.Boolean, nil
-	case planner.StringAgg:
-		return catalog.Text, nil
-	case planner.ArrayAgg:
-		if catalog.KeyableType(dt) {
-			return arrow.ListOf(dt), nil
-		}
-	case planner.AnyValue:
-		if catalog.KeyableType(dt) {
-			return dt, nil
-		}
-	case planner.Avg:
-		if sqltype.IsNumeric(dt) {
-			return catalog.Double, nil
-		}
-	case planner.Sum:
-		switch {
-		case sqltype.IsInteger(dt):
-			return catalog.BigInt, nil
-		case sqltype.IsDecimal(dt):
-			return catalog.Decimal(catalog.MaxDecimalPrecision, int(sqltype.AsDecimal(dt).Scale)), nil
-		case sqltype.IsFloat(dt):
-			return catalog.Double, nil
-		}
-	default:
-		if sqltype.IsKey(dt) && dt.ID() != arrow.BOOL {
-			return dt, nil
-		}
+// accepts reports whether e can be the argument for a parameter.
+func accepts(p aggregate.Param, e planner.Expr) bool {
+	dt := e.Type()
+	if typecheck.IsUntyped(e) {
+		dt = cmp.Or(p.Type, p.Untyped, catalog.Text)
 	}
-	return nil, b.noAggregate(fn, dt, location)
+	return p.Accepts == nil || p.Accepts(dt)
 }
 
-func (b *exprBinder) noAggregate(fn planner.AggFunc, dt arrow.DataType, location int32) error {
-	return b.ErrorAt(sqlstate.UndefinedFunction, location, "function %s(%s) does not exist", fn, catalog.TypeName(dt)).
-		WithHint("Cast the argument to a type that %s takes.", fn)
+// convertArgument converts an accepted argument to the type of its parameter.
+func (b *exprBinder) convertArgument(p aggregate.Param, e planner.Expr) (planner.Expr, error) {
+	switch {
+	case p.Type != nil:
+		return b.types.Convert(e, p.Type)
+	case p.Untyped != nil && typecheck.IsUntyped(e):
+		return b.types.Convert(e, p.Untyped)
+	}
+	return b.types.DefaultToText(e)
 }
 
 // aggregateFilter applies FILTER (WHERE ...) by making the argument NULL, which
@@ -344,8 +295,8 @@ func (b *exprBinder) aggregateFilter(call *aggregateCall, f *pgquery.FuncCall, c
 	if f.AggFilter == nil {
 		return nil
 	}
-	if call.fn == planner.ArrayAgg {
-		return b.Unsupported(f.Location, "FILTER on array_agg")
+	if h := call.fn.Holistic; h != nil && h.KeepsNulls {
+		return b.Unsupported(f.Location, "FILTER on %s", call.fn.Name)
 	}
 	inner := inAggregate(c)
 	inner.clause = "FILTER"

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -37,7 +38,7 @@ func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr
 	if clockFuncs[name] && len(f.Args) == 0 {
 		return b.now(f.Location), nil
 	}
-	if fn, ok := aggregateFunc(name); ok {
+	if fn, ok := aggregate.Resolve(name); ok {
 		return b.aggregate(fn, f, c)
 	}
 	if slices.Contains(foreignFunctions, name) {

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -39,10 +40,10 @@ func (w *windowRef) Type() arrow.DataType { return w.dt }
 // Nullable is false for the functions that count rows.
 func (w *windowRef) Nullable() bool {
 	switch w.fn {
-	case planner.RowNumber, planner.Rank, planner.DenseRank, planner.PercentRank, planner.CumeDist, planner.WindowFunc(planner.Count):
+	case planner.RowNumber, planner.Rank, planner.DenseRank, planner.PercentRank, planner.CumeDist:
 		return false
 	}
-	return true
+	return !aggregate.Get(w.fn).ZeroIfEmpty
 }
 
 // String is the function's name.
@@ -103,18 +104,18 @@ func (b *exprBinder) windowCall(name string, f *pgquery.FuncCall, c *exprContext
 	inner := *c
 	inner.windows = false
 	w := &windowRef{}
-	if fn, ok := aggregateFunc(name); ok {
+	if fn, ok := aggregate.Resolve(name); ok {
 		switch {
 		case f.AggDistinct:
 			return nil, b.Unsupported(f.Location, "DISTINCT in a window function")
-		case len(f.AggOrder) > 0 || fn == planner.PercentileCont || fn == planner.ArrayAgg || fn == planner.StringAgg:
-			return nil, b.Unsupported(f.Location, "%s over a window", fn)
+		case len(f.AggOrder) > 0 || fn.Holistic != nil:
+			return nil, b.Unsupported(f.Location, "%s over a window", fn.Name)
 		}
 		call, err := b.aggregateCallIn(fn, f, &inner)
 		if err != nil {
 			return nil, err
 		}
-		w.fn, w.args, w.dt = planner.WindowFunc(fn), call.args, call.dt
+		w.fn, w.args, w.dt = planner.WindowFunc(fn.Name), call.args, call.dt
 	} else {
 		fn := windowFuncs[name]
 		if fn == "" {
@@ -135,7 +136,7 @@ func (b *exprBinder) windowCall(name string, f *pgquery.FuncCall, c *exprContext
 
 // aggregateCallIn binds an aggregate's call over a window: unlike that of a
 // grouped aggregate, its argument may hold aggregates.
-func (b *exprBinder) aggregateCallIn(fn planner.AggFunc, f *pgquery.FuncCall, c *exprContext) (*aggregateCall, error) {
+func (b *exprBinder) aggregateCallIn(fn *aggregate.Func, f *pgquery.FuncCall, c *exprContext) (*aggregateCall, error) {
 	context := *c
 	context.inWindow = true
 	return b.aggregateCall(fn, f, &context)

@@ -57,7 +57,7 @@ func (g *grouping) node(input planner.Node) (planner.Node, error) {
 		if err := g.b.ctx.Err(); err != nil {
 			return nil, err
 		}
-		call := planner.AggCall{Func: c.fn, Arg: -1, Distinct: c.distinct, DataType: c.dt, Name: g.callNames[i]}
+		call := planner.AggCall{Func: planner.AggFunc(c.fn.Name), Arg: -1, Distinct: c.distinct, DataType: c.dt, Name: g.callNames[i]}
 		for k, e := range c.args {
 			at := place(e, argumentName(e, i))
 			if k == 0 {

@@ -339,7 +339,7 @@ func (g *grouping) add(key planner.Expr, name string) int {
 func (s *selection) callNames(calls int) []string {
 	names := make([]string, calls)
 	for i, c := range s.context.aggregates.calls {
-		names[i] = fmt.Sprintf("%s_%d", c.fn, i+1)
+		names[i] = fmt.Sprintf("%s_%d", c.fn.Name, i+1)
 	}
 	for _, t := range s.targets[:s.visible] {
 		if a, ok := t.expr.(*aggregateRef); ok {

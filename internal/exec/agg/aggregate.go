@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/aggregate"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -14,30 +15,7 @@ import (
 	"skein/internal/exec/spill"
 	"skein/internal/exec/vec"
 	"skein/planner"
-	"skein/sqlstate"
 )
-
-// State is the state of one aggregate function for all groups, as arrays
-// indexed by group id.
-type State interface {
-	// Reserve makes room for groups 0 to n-1.
-	Reserve(n int) error
-	// Fold adds the selected rows of a batch to the groups ids; nil stands for
-	// group 0 throughout.
-	Fold(b *columnar.Batch, ids []int32) error
-	// emitState writes the states of groups [lo, hi) as columns for a final
-	// aggregate.
-	emitState(lo, hi int, out []*columnar.Vector)
-	// EmitResult writes the results of groups [lo, hi).
-	EmitResult(lo, hi int, out *columnar.Vector) error
-	Free()
-}
-
-// cutter is a state whose results may be large: cut returns how many of groups
-// [lo, hi), but at least one, make a batch of reasonable size.
-type cutter interface {
-	cut(lo, hi int) (int, error)
-}
 
 // aggregateOp groups its input by hash. As a partial aggregate it emits states,
 // and when memory runs out it emits what it has and starts afresh; as a final
@@ -50,7 +28,7 @@ type aggregateOp struct {
 	acct   *mem.Account
 	kept   *mem.Account     // of the rows that complete aggregates keep, else nil
 	groups *hashing.Grouper // nil for a global aggregate, which is the one group 0
-	states []State
+	states []aggregate.Accumulator
 	// columns of the output: outs[i] is those of calls[i], which may share
 	// its state with another call
 	calls []aggOutput
@@ -68,7 +46,7 @@ type aggregateOp struct {
 
 // aggOutput is where a call's values come from and go to.
 type aggOutput struct {
-	state State
+	state aggregate.Accumulator
 	first int // output column
 	width int // output columns
 }
@@ -80,121 +58,31 @@ func NewPartial(input operator.Operator, op *planner.PartialAggregate, budget *m
 	if err != nil {
 		return nil, err
 	}
-	shared := map[stateKey]State{}
+	shared := map[string]aggregate.Accumulator{}
 	at := len(op.GroupBy)
 	for _, call := range op.Calls {
-		key, err := partialState(call, input.Schema())
+		f := aggregate.Get(call.Func)
+		in, err := arguments(call, input.Schema(), a.acct)
 		if err != nil {
 			return nil, err
 		}
+		key := sharingKey(f, in)
 		state, ok := shared[key]
 		if !ok {
-			if state, err = key.build(input.Schema(), a.acct); err != nil {
+			if state, err = f.New(in); err != nil {
 				return nil, err
 			}
 			shared[key] = state
 			a.states = append(a.states, state)
 		}
-		width := stateWidth(call.Func)
+		if err := checkState(f, in, a.schema, at); err != nil {
+			return nil, err
+		}
+		width := len(f.State)
 		a.calls = append(a.calls, aggOutput{state: state, first: at, width: width})
 		at += width
 	}
 	return a, a.check("partial", at)
-}
-
-// stateKind is a family of states; calls of one kind and column share a state.
-type stateKind uint8
-
-const (
-	countRows stateKind = iota
-	countValues
-	sumAndCount
-	smallest
-	greatest
-	firstValue
-	moments
-)
-
-type stateKey struct {
-	kind stateKind
-	col  int
-}
-
-// partialState names the state that a call folds rows into.
-func partialState(call planner.AggCall, schema *arrow.Schema) (stateKey, error) {
-	if call.Func == planner.Count && call.Arg < 0 {
-		return stateKey{countRows, -1}, nil
-	}
-	if err := execerr.CheckOrdinals(string(call.Func), []int{call.Arg}, schema); err != nil {
-		return stateKey{}, err
-	}
-	switch call.Func {
-	case planner.Count:
-		return stateKey{countValues, call.Arg}, nil
-	case planner.Sum, planner.Avg:
-		return stateKey{sumAndCount, call.Arg}, nil
-	case planner.Min:
-		return stateKey{smallest, call.Arg}, nil
-	case planner.Max:
-		return stateKey{greatest, call.Arg}, nil
-	case planner.BoolAnd, planner.BoolOr:
-		if schema.Field(call.Arg).Type.ID() != arrow.BOOL {
-			break
-		}
-		if call.Func == planner.BoolAnd {
-			return stateKey{smallest, call.Arg}, nil
-		}
-		return stateKey{greatest, call.Arg}, nil
-	case planner.AnyValue:
-		return stateKey{firstValue, call.Arg}, nil
-	case planner.StddevSamp, planner.StddevPop, planner.VarSamp, planner.VarPop:
-		if schema.Field(call.Arg).Type.ID() == arrow.FLOAT64 {
-			return stateKey{moments, call.Arg}, nil
-		}
-	}
-	return stateKey{}, sqlstate.New(sqlstate.FeatureNotSupported, "aggregate function %s of type %s is not supported",
-		call.Func, schema.Field(call.Arg).Type)
-}
-
-func (k stateKey) build(schema *arrow.Schema, acct *mem.Account) (State, error) {
-	switch k.kind {
-	case countRows, countValues:
-		return &CountState{acct: acct, col: k.col}, nil
-	case sumAndCount:
-		return newSumState(schema.Field(k.col).Type, k.col, -1, false, acct)
-	case firstValue:
-		return newFirstState(schema.Field(k.col).Type, k.col, acct)
-	case moments:
-		return &momentState{acct: acct, col: k.col}, nil
-	}
-	return newExtremeState(schema.Field(k.col).Type, k.col, k.kind == greatest, acct)
-}
-
-// newSumState returns the state of SUM and AVG over a column. count is the
-// column of counts when partial averages are combined, else -1.
-func newSumState(dt arrow.DataType, col, count int, average bool, acct *mem.Account) (State, error) {
-	switch t := dt.(type) {
-	case *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type:
-		return &ExactSumState{acct: acct, col: col, count: count}, nil
-	case *arrow.Decimal64Type:
-		return &ExactSumState{acct: acct, col: col, count: count, scale: int(t.Scale)}, nil
-	case *arrow.Decimal128Type:
-		return &ExactSumState{acct: acct, col: col, count: count, scale: int(t.Scale)}, nil
-	case *arrow.Float32Type, *arrow.Float64Type:
-		return &floatSumState{acct: acct, col: col, count: count, average: average}, nil
-	}
-	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "SUM and AVG of type %s are not supported", dt)
-}
-
-// stateWidth is the number of state columns of a call.
-func stateWidth(f planner.AggFunc) int {
-	switch f {
-	case planner.Avg:
-		return 2
-	case planner.StddevSamp, planner.StddevPop, planner.VarSamp, planner.VarPop:
-		return 3
-	}
-	return 1
 }
 
 // NewFinal returns an operator that combines partial states into results. depth is the
@@ -210,11 +98,8 @@ func NewFinal(input operator.Operator, op *planner.FinalAggregate, env *operator
 	}
 	col := len(op.GroupBy)
 	for i, call := range op.Calls {
-		width := stateWidth(call.Func)
-		if col+width > input.Schema().NumFields() {
-			return nil, execerr.Malformed("the final aggregate %s has no state column", call.Func)
-		}
-		state, err := finalState(call, input.Schema().Field(col).Type, col, a.acct)
+		width := len(aggregate.Get(call.Func).State)
+		state, err := newMerger(call, input.Schema(), col, a.acct)
 		if err != nil {
 			return nil, err
 		}
@@ -226,30 +111,6 @@ func NewFinal(input operator.Operator, op *planner.FinalAggregate, env *operator
 		a.calls = append(a.calls, aggOutput{state: state, first: len(op.GroupBy) + i, width: 1})
 	}
 	return a, a.check("final", len(op.GroupBy)+len(op.Calls))
-}
-
-// finalState combines the states in the columns from col on.
-func finalState(call planner.AggCall, dt arrow.DataType, col int, acct *mem.Account) (State, error) {
-	switch call.Func {
-	case planner.Count:
-		if dt.ID() != arrow.INT64 {
-			return nil, execerr.Malformed("a count has state type %s", dt)
-		}
-		return &CountState{acct: acct, col: col, merge: true}, nil
-	case planner.Sum:
-		return newSumState(dt, col, -1, false, acct)
-	case planner.Avg:
-		return newSumState(dt, col, col+1, true, acct)
-	case planner.Min, planner.BoolAnd:
-		return newExtremeState(dt, col, false, acct)
-	case planner.Max, planner.BoolOr:
-		return newExtremeState(dt, col, true, acct)
-	case planner.AnyValue:
-		return newFirstState(dt, col, acct)
-	case planner.StddevSamp, planner.StddevPop, planner.VarSamp, planner.VarPop:
-		return &momentState{acct: acct, col: col, merge: true, result: call.Func}, nil
-	}
-	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "aggregate function %s is not supported", call.Func)
 }
 
 // aggAccount opens the account of an aggregate's groups. Those that have been
@@ -287,33 +148,13 @@ func (a *aggregateOp) check(kind string, columns int) error {
 			}
 		}
 	}
+	if !a.final {
+		return nil
+	}
 	for _, call := range a.calls {
-		if err := a.checkOutput(call); err != nil {
+		if err := checkResult(call.state, a.schema.Field(call.first)); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-func (a *aggregateOp) checkOutput(call aggOutput) error {
-	got := a.schema.Field(call.first).Type
-	ok := true
-	switch call.state.(type) {
-	case *CountState:
-		ok = got.ID() == arrow.INT64
-	case *ExactSumState:
-		ok = got.ID() == arrow.DECIMAL128 || a.final && (got.ID() == arrow.INT64 || got.ID() == arrow.FLOAT64)
-	case *floatSumState:
-		ok = got.ID() == arrow.FLOAT64
-	case *momentState:
-		ok = a.final && got.ID() == arrow.FLOAT64 || !a.final && got.ID() == arrow.INT64 &&
-			a.schema.Field(call.first+1).Type.ID() == arrow.FLOAT64 && a.schema.Field(call.first+2).Type.ID() == arrow.FLOAT64
-	}
-	if call.width == 2 {
-		ok = ok && a.schema.Field(call.first+1).Type.ID() == arrow.INT64
-	}
-	if !ok {
-		return execerr.Malformed("aggregate column %q cannot have type %s", a.schema.Field(call.first).Name, got)
 	}
 	return nil
 }
@@ -429,7 +270,7 @@ func (a *aggregateOp) add(ctx context.Context, b *columnar.Batch) (full bool, er
 
 func (a *aggregateOp) fold(b *columnar.Batch, ids []int32) (full bool, err error) {
 	for _, s := range a.states {
-		if err := s.Fold(b, ids); err != nil {
+		if err := s.Update(b, ids); err != nil {
 			return false, err
 		}
 	}
@@ -521,8 +362,8 @@ func (a *aggregateOp) batchEnd(lo int) (hi int, err error) {
 		hi = rowstore.BatchEnd(a.groups.Keys().Cols, lo, hi)
 	}
 	for _, s := range a.states {
-		if c, ok := s.(cutter); ok && err == nil {
-			hi, err = c.cut(lo, hi)
+		if c, ok := s.(aggregate.BatchLimiter); ok && err == nil {
+			hi, err = c.BatchEnd(lo, hi)
 		}
 	}
 	return hi, err
@@ -550,7 +391,7 @@ func (a *aggregateOp) emit(ctx context.Context) (*columnar.Batch, error) {
 	for _, call := range a.calls {
 		out := a.out.Cols[call.first : call.first+call.width]
 		if !a.final {
-			call.state.emitState(lo, hi, out)
+			call.state.EmitState(lo, hi, out)
 		} else if err := call.state.EmitResult(lo, hi, out[0]); err != nil {
 			return nil, err
 		}

@@ -3,5 +3,5 @@
 // A partial aggregate turns rows into states, and flushes them when memory is short. A
 // final aggregate combines states into results. A complete aggregate turns rows into
 // results in one step. Final and complete aggregates spill by partitioning on the group
-// keys.
+// keys. Package aggregate defines the functions.
 package agg

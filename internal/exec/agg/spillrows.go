@@ -62,7 +62,7 @@ func (a *aggregateOp) foldKnown(b *columnar.Batch) error {
 	}
 	known := &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: r.sel}
 	for _, s := range a.states {
-		if err := s.Fold(known, r.ids); err != nil {
+		if err := s.Update(known, r.ids); err != nil {
 			return err
 		}
 	}

@@ -47,7 +47,7 @@ func (s *aggSpill) start(ctx context.Context, a *aggregateOp) error {
 			c.View(lo, hi, out[s.op.GroupBy[i]])
 		}
 		for _, state := range s.states {
-			state.state.emitState(lo, hi, out[state.first:state.first+state.width])
+			state.state.EmitState(lo, hi, out[state.first:state.first+state.width])
 		}
 		if err := s.feed.Add(&columnar.Batch{Cols: out, Len: hi - lo}); err != nil {
 			return err

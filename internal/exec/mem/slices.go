@@ -110,3 +110,19 @@ func Free[T any](acct *Account, s []T) []T {
 	acct.Release(int64(cap(s)) * int64(unsafe.Sizeof(zero)))
 	return nil
 }
+
+// Extend lengthens *s to at least n elements and charges acct. The new elements are
+// zero.
+func Extend[T any](acct *Account, s *[]T, n int) error {
+	old := len(*s)
+	if n <= old {
+		return nil
+	}
+	grown, err := Grow(acct, *s, n-old)
+	if err != nil {
+		return err
+	}
+	*s = grown[:n]
+	clear((*s)[old:])
+	return nil
+}

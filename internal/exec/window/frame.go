@@ -9,7 +9,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
-	"skein/internal/exec/agg"
+	"skein/internal/aggregate"
+	"skein/internal/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
@@ -138,11 +139,8 @@ func (r *framer) excluded(p *partition, row int) (s, e int, keepRow bool, err er
 	return 0, 0, false, nil
 }
 
-// span is rows [s, e).
-type span struct{ s, e int }
-
 // spans is the frame of a row as up to three spans in ascending order.
-func (r *framer) spans(p *partition, row int, dst []span) ([]span, error) {
+func (r *framer) spans(p *partition, row int, dst []aggregate.Span) ([]aggregate.Span, error) {
 	s, e, err := r.of(p, row)
 	if err != nil {
 		return nil, err
@@ -150,7 +148,7 @@ func (r *framer) spans(p *partition, row int, dst []span) ([]span, error) {
 	dst = dst[:0]
 	add := func(s, e int) {
 		if s < e {
-			dst = append(dst, span{s, e})
+			dst = append(dst, aggregate.Span{Start: s, End: e})
 		}
 	}
 	xs, xe, keep, err := r.excluded(p, row)
@@ -187,7 +185,7 @@ type rangeKeys struct {
 // before orders keys ascending, with NaN last.
 func (k *rangeKeys) before(a, b rangeKey) bool {
 	if k.floats {
-		return agg.CompareFloats(a.f, b.f) < 0
+		return coltype.CompareFloats(a.f, b.f) < 0
 	}
 	return a.hi < b.hi || a.hi == b.hi && a.lo < b.lo
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/exec/agg"
+	"skein/internal/aggregate"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -205,7 +205,7 @@ func (c *windowCall) nth(ctx context.Context, p *partition, result *rowstore.Col
 		return err
 	}
 	defer mem.Free(c.acct, picks)
-	var spans []span
+	var spans []aggregate.Span
 	for i := range picks {
 		if i%columnar.BatchRows == 0 {
 			if err := execerr.Canceled(ctx); err != nil {
@@ -219,9 +219,9 @@ func (c *windowCall) nth(ctx context.Context, p *partition, result *rowstore.Col
 		switch {
 		case isNull(i) || len(spans) == 0:
 		case c.call.Func == planner.FirstValue:
-			picks[i] = int32(spans[0].s)
+			picks[i] = int32(spans[0].Start)
 		case c.call.Func == planner.LastValue:
-			picks[i] = int32(spans[len(spans)-1].e - 1)
+			picks[i] = int32(spans[len(spans)-1].End - 1)
 		default:
 			n := int64(counts[i])
 			if n <= 0 {
@@ -234,12 +234,12 @@ func (c *windowCall) nth(ctx context.Context, p *partition, result *rowstore.Col
 }
 
 // nthOf is the n-th row of spans, counted from 1.
-func nthOf(spans []span, n int64) int32 {
+func nthOf(spans []aggregate.Span, n int64) int32 {
 	for _, s := range spans {
-		if n <= int64(s.e-s.s) {
-			return int32(int64(s.s) + n - 1)
+		if n <= int64(s.End-s.Start) {
+			return int32(int64(s.Start) + n - 1)
 		}
-		n -= int64(s.e - s.s)
+		n -= int64(s.End - s.Start)
 	}
 	return pickNull
 }
@@ -312,16 +312,17 @@ func (c *windowCall) batches(p *partition, s, e int, f func(b *columnar.Batch, f
 
 // fold adds rows [s, e) to group 0 of the state.
 func (c *windowCall) fold(p *partition, s, e int) error {
-	return c.batches(p, s, e, func(b *columnar.Batch, _ int) error { return c.state.Fold(b, nil) })
+	return c.batches(p, s, e, func(b *columnar.Batch, _ int) error { return c.state.Update(b, nil) })
 }
 
 func (c *windowCall) aggregate(ctx context.Context, p *partition, result *rowstore.Column) error {
 	plain := c.frame.frame.Exclude == planner.ExcludeNothing
 	growing := plain && c.frame.frame.Start.Kind == planner.UnboundedPreceding
+	state, invertible := c.state.(aggregate.Invertible)
 	switch {
-	case c.exact:
-		return c.differences(ctx, p, result)
-	case c.order && plain && !growing:
+	case invertible:
+		return c.differences(ctx, p, state, result)
+	case c.fn.Extremum != aggregate.NoExtremum && plain && !growing:
 		return c.extremes(ctx, p, result)
 	case plain && !growing && c.frame.frame.End.Kind == planner.UnboundedFollowing && c.unordered():
 		return c.shrinking(ctx, p, result)
@@ -331,60 +332,33 @@ func (c *windowCall) aggregate(ctx context.Context, p *partition, result *rowsto
 
 // unordered reports whether the function may see its rows in any order.
 func (c *windowCall) unordered() bool {
-	_, collects := c.state.(*agg.CollectState)
-	return !collects && c.call.Func != planner.WindowFunc(planner.AnyValue)
+	return c.fn.Holistic == nil && !c.fn.OrderSensitive
 }
 
 // differences computes counts and exact sums of any frame from running totals:
 // those of a span are the difference of two.
-func (c *windowCall) differences(ctx context.Context, p *partition, result *rowstore.Column) error {
+func (c *windowCall) differences(ctx context.Context, p *partition, state aggregate.Invertible, result *rowstore.Column) error {
 	n := p.rows()
 	defer c.state.Free()
 	if err := c.state.Reserve(n); err != nil {
 		return err
 	}
 	if err := c.batches(p, p.lo, p.hi, func(b *columnar.Batch, first int) error {
-		return c.state.Fold(b, p.w.iota[first-p.lo:][:b.Len])
+		return c.state.Update(b, p.w.iota[first-p.lo:][:b.Len])
 	}); err != nil {
 		return err
 	}
-	totals, err := mem.Grow[agg.ExactSum](c.acct, nil, n+1)
-	if err != nil {
-		return err
-	}
-	defer mem.Free(c.acct, totals)
-	totals = totals[:n+1]
-	totals[0] = agg.ExactSum{}
-	counts, isCount := c.state.(*agg.CountState)
-	sums, _ := c.state.(*agg.ExactSumState)
-	for i := range n {
-		totals[i+1] = totals[i]
-		if isCount {
-			totals[i+1].N += counts.Counts[i]
-		} else {
-			totals[i+1].Shift(&sums.Sums[i], 1)
-		}
-	}
-	var spans []span
-	for i := range n {
-		if i%columnar.BatchRows == 0 {
+	var spans []aggregate.Span
+	if err := state.CombineFrames(p.lo, func(row int) (_ []aggregate.Span, err error) {
+		if (row-p.lo)%columnar.BatchRows == 0 {
 			if err := execerr.Canceled(ctx); err != nil {
-				return err
+				return nil, err
 			}
 		}
-		if spans, err = c.frame.spans(p, p.lo+i, spans); err != nil {
-			return err
-		}
-		var total agg.ExactSum
-		for _, s := range spans {
-			total.Shift(&totals[s.e-p.lo], 1)
-			total.Shift(&totals[s.s-p.lo], -1)
-		}
-		if isCount {
-			counts.Counts[i] = total.N
-		} else {
-			sums.Sums[i] = total
-		}
+		spans, err = c.frame.spans(p, row, spans)
+		return spans, err
+	}); err != nil {
+		return err
 	}
 	for lo := 0; lo < n; lo += columnar.BatchRows {
 		hi := min(lo+columnar.BatchRows, n)
@@ -403,7 +377,7 @@ func (c *windowCall) differences(ctx context.Context, p *partition, result *rows
 func (c *windowCall) extremes(ctx context.Context, p *partition, result *rowstore.Column) error {
 	arg := c.call.Args[0]
 	v := p.w.store.Cols[arg]
-	largest := c.call.Func == planner.WindowFunc(planner.Max) || c.call.Func == planner.WindowFunc(planner.BoolOr)
+	largest := c.fn.Extremum == aggregate.Maximum
 	in := arrow.NewSchema([]arrow.Field{{Type: v.Type(), Nullable: true}}, nil)
 	coder, err := sorting.NewKeyEncoder(in, []planner.SortKey{{Descending: largest}})
 	if err != nil {
@@ -464,7 +438,7 @@ func (c *windowCall) extremes(ctx context.Context, p *partition, result *rowstor
 // before, and starts over where it is not.
 func (c *windowCall) running(ctx context.Context, p *partition, result *rowstore.Column) error {
 	defer c.state.Free()
-	var last, spans []span
+	var last, spans []aggregate.Span
 	fresh := true
 	for row := p.lo; row < p.hi; row++ {
 		if err := execerr.Canceled(ctx); err != nil {
@@ -475,10 +449,10 @@ func (c *windowCall) running(ctx context.Context, p *partition, result *rowstore
 			return err
 		}
 		from := 0 // spans before it are folded already
-		grows := !fresh && len(spans) == 1 && len(last) == 1 && spans[0].s == last[0].s && spans[0].e >= last[0].e
-		same := grows && spans[0].e == last[0].e
+		grows := !fresh && len(spans) == 1 && len(last) == 1 && spans[0].Start == last[0].Start && spans[0].End >= last[0].End
+		same := grows && spans[0].End == last[0].End
 		if grows {
-			from = last[0].e
+			from = last[0].End
 		} else {
 			c.state.Free()
 			if err := c.state.Reserve(1); err != nil {
@@ -486,8 +460,8 @@ func (c *windowCall) running(ctx context.Context, p *partition, result *rowstore
 			}
 		}
 		for _, s := range spans {
-			if s.s = max(s.s, from); s.s < s.e {
-				if err := c.fold(p, s.s, s.e); err != nil {
+			if s.Start = max(s.Start, from); s.Start < s.End {
+				if err := c.fold(p, s.Start, s.End); err != nil {
 					return err
 				}
 			}

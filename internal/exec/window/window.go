@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/aggregate"
 	"skein/internal/exec/agg"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
@@ -379,9 +380,8 @@ type windowCall struct {
 	call   *planner.WindowCall
 	out    arrow.DataType
 	frame  *framer
-	state  agg.State // of aggregates
-	exact  bool      // sums that can be taken apart again
-	order  bool      // a smallest or greatest value
+	fn     *aggregate.Func       // of aggregates
+	state  aggregate.Accumulator // of aggregates
 	acct   *mem.Account
 	value  columnar.Vector // scratch: one result
 	picked columnar.Vector // scratch: values on their way to the result
@@ -435,20 +435,10 @@ func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) er
 		call.Arg, call.Args = c.call.Args[0], c.call.Args[1:]
 	}
 	var err error
-	if c.state, err = agg.CompleteState(call, in, c.out, c.acct, c.acct); err != nil {
+	if c.state, err = agg.NewAccumulator(call, in, c.out, c.acct, c.acct); err != nil {
 		return err
 	}
-	if err := agg.CheckResult(c.state, arrow.Field{Name: c.call.Name, Type: c.out}); err != nil {
-		return err
-	}
-	switch c.state.(type) {
-	case *agg.CountState, *agg.ExactSumState:
-		c.exact = true
-	}
-	switch call.Func {
-	case planner.Min, planner.Max, planner.BoolAnd, planner.BoolOr:
-		c.order = true
-	}
+	c.fn = aggregate.Get(call.Func)
 	if c.frame, err = newFramer(c.call.Frame, op.OrderBy, in); err != nil {
 		return fmt.Errorf("preparing window function %s: %w", c.call.Func, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
 )
@@ -293,7 +294,7 @@ func windowText(in []arrow.Field, partitionBy []int, orderBy []logical.SortKey, 
 		for k, a := range c.Args {
 			args[k] = columnName(in, a)
 		}
-		if len(args) == 0 && c.Func == logical.WindowFunc(logical.Count) {
+		if len(args) == 0 && aggregate.Get(c.Func).Star {
 			args = []string{"*"}
 		}
 		parts[i] = fmt.Sprintf("%s(%s)%s", c.Func, strings.Join(args, ", "), frameText(c.Frame))

@@ -1,6 +1,10 @@
 package logical
 
-import "github.com/apache/arrow-go/v18/arrow"
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/aggregate"
+)
 
 // Expr is a bound, typed scalar expression over the columns of one input.
 // Types are public SQL types (catalog.TypeName), never physical ones. Exprs
@@ -75,7 +79,7 @@ type Param struct {
 	DataType arrow.DataType
 }
 
-// AggFunc names an aggregate function.
+// AggFunc is the SQL name of an aggregate function. Not every function needs a constant.
 type AggFunc string
 
 // The aggregate functions. All but count(*) pass over NULLs, and all but the
@@ -120,16 +124,8 @@ type AggCall struct {
 // Decomposable reports whether the call can be computed from the states of
 // PartialAggregates; other calls need a CompleteAggregate.
 func (c *AggCall) Decomposable() bool {
-	if len(c.OrderBy) > 0 {
-		return false
-	}
-	switch c.Func {
-	case StringAgg, ArrayAgg, PercentileCont:
-		return false
-	case Min, Max, BoolAnd, BoolOr, AnyValue:
-		return true // repeated values change nothing
-	}
-	return !c.Distinct
+	f := aggregate.Get(c.Func)
+	return len(c.OrderBy) == 0 && f.Holistic == nil && (!c.Distinct || f.IgnoresDuplicates)
 }
 
 // SortKey orders by one input column.

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 )
 
 // Schema is the projected columns of the table.
@@ -179,9 +180,10 @@ func AggregateFields(in []arrow.Field, groupBy []int, calls []AggCall) []arrow.F
 		fields = append(fields, in[g])
 	}
 	for _, c := range calls {
+		f := aggregate.Get(c.Func)
 		// A group has a row, so there is a value if none may be NULL.
-		value := c.Func == AnyValue && len(groupBy) > 0 && c.Arg < len(in) && !in[c.Arg].Nullable
-		fields = append(fields, arrow.Field{Name: c.Name, Type: c.DataType, Nullable: c.Func != Count && !value})
+		value := f.PreservesNotNull && len(groupBy) > 0 && c.Arg < len(in) && !in[c.Arg].Nullable
+		fields = append(fields, arrow.Field{Name: c.Name, Type: c.DataType, Nullable: !f.ZeroIfEmpty && !value})
 	}
 	return fields
 }
@@ -250,19 +252,14 @@ func WindowFields(in []arrow.Field, calls []WindowCall) []arrow.Field {
 // nullable reports whether a window call may be NULL.
 func (c *WindowCall) nullable() bool {
 	switch c.Func {
-	case RowNumber, Rank, DenseRank, PercentRank, CumeDist, WindowFunc(Count):
+	case RowNumber, Rank, DenseRank, PercentRank, CumeDist:
 		return false
 	}
-	return true
+	return !aggregate.Get(c.Func).ZeroIfEmpty
 }
 
-// PartialSchema is the output of a PartialAggregate over in: the group
-// columns, then each call's state columns. A count is a bigint that is never
-// NULL; a sum is accumulated in 128 bits (integers as decimal(38,0), decimals
-// keep their scale) or as double; min and max keep the argument's type; an
-// average is a sum and a count; a variance and a standard deviation are a
-// count, a mean and the sum of squared differences from it.
-// Every call must be Decomposable.
+// PartialSchema returns the output of a PartialAggregate over in: the group columns,
+// then the state columns of each call. Every call must be Decomposable.
 func PartialSchema(in *arrow.Schema, groupBy []int, calls []AggCall) *arrow.Schema {
 	fields := make([]arrow.Field, 0, len(groupBy)+2*len(calls))
 	for _, g := range groupBy {
@@ -270,36 +267,16 @@ func PartialSchema(in *arrow.Schema, groupBy []int, calls []AggCall) *arrow.Sche
 	}
 	for i, c := range calls {
 		name := fmt.Sprintf("__partial_%d", i)
-		switch c.Func {
-		case Count:
-			fields = append(fields, arrow.Field{Name: name, Type: catalog.BigInt})
-		case Sum:
-			fields = append(fields, arrow.Field{Name: name, Type: SumState(in.Field(c.Arg).Type), Nullable: true})
-		case Avg:
-			fields = append(fields,
-				arrow.Field{Name: name + "_sum", Type: SumState(in.Field(c.Arg).Type), Nullable: true},
-				arrow.Field{Name: name + "_count", Type: catalog.BigInt})
-		case StddevSamp, StddevPop, VarSamp, VarPop:
-			fields = append(fields,
-				arrow.Field{Name: name + "_count", Type: catalog.BigInt},
-				arrow.Field{Name: name + "_mean", Type: catalog.Double},
-				arrow.Field{Name: name + "_m2", Type: catalog.Double})
-		default:
-			fields = append(fields, arrow.Field{Name: name, Type: in.Field(c.Arg).Type, Nullable: true})
+		var args []arrow.DataType
+		if c.Arg >= 0 {
+			args = append(args, in.Field(c.Arg).Type)
+		}
+		for _, a := range c.Args {
+			args = append(args, in.Field(a).Type)
+		}
+		for _, s := range aggregate.Get(c.Func).State {
+			fields = append(fields, arrow.Field{Name: name + s.Suffix, Type: s.Type(args), Nullable: s.Nullable})
 		}
 	}
 	return arrow.NewSchema(fields, nil)
-}
-
-// SumState is the type in which values of type dt are summed up.
-func SumState(dt arrow.DataType) arrow.DataType {
-	switch t := dt.(type) {
-	case *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type:
-		return catalog.Decimal(catalog.MaxDecimalPrecision, 0)
-	case *arrow.Decimal128Type:
-		return catalog.Decimal(catalog.MaxDecimalPrecision, int(t.Scale))
-	case *arrow.Float32Type, *arrow.Float64Type:
-		return catalog.Double
-	}
-	return dt
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 )
 
 // ValidateLite checks that a tree is well-formed: that ordinals are in range
@@ -156,15 +157,11 @@ func (v validator) aggregate(n *Aggregate, in []arrow.Field) ([]arrow.Field, err
 
 // validAggregate checks a call over an input of so many columns.
 func validAggregate(c *AggCall, columns int) error {
-	args := 0
-	switch c.Func {
-	case Count, Sum, Min, Max, Avg, BoolAnd, BoolOr, StddevSamp, StddevPop, VarSamp, VarPop, AnyValue, ArrayAgg:
-	case StringAgg, PercentileCont:
-		args = 1
-	default:
+	f := aggregate.Get(c.Func)
+	if f.Name == "" {
 		return Invalidf("unknown aggregate %q", c.Func)
 	}
-	if c.Arg == -1 && c.Func != Count {
+	if c.Arg == -1 && !f.Star {
 		return Invalidf("%s needs a column", c.Func)
 	}
 	if c.Arg < -1 || c.Arg >= columns {
@@ -173,7 +170,7 @@ func validAggregate(c *AggCall, columns int) error {
 	if c.Arg == -1 && c.Distinct {
 		return Invalidf("%s(*) of distinct rows", c.Func)
 	}
-	if len(c.Args) != args {
+	if args := len(f.Params) - 1; len(c.Args) != args {
 		return Invalidf("%s has %d further arguments instead of %d", c.Func, len(c.Args), args)
 	}
 	for _, a := range c.Args {

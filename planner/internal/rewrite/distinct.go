@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 	"skein/planner/internal/logical"
 )
 
@@ -37,7 +38,7 @@ func twoLevels(a *logical.Aggregate) logical.Node {
 	value := -1
 	for i := range a.Calls {
 		c := &a.Calls[i]
-		if !c.Distinct || repeatable(c.Func) {
+		if !c.Distinct || aggregate.Get(c.Func).IgnoresDuplicates {
 			if !refoldable(c) {
 				return nil
 			}
@@ -46,9 +47,7 @@ func twoLevels(a *logical.Aggregate) logical.Node {
 		if len(c.Args) > 0 || len(c.OrderBy) > 0 || value >= 0 && value != c.Arg {
 			return nil
 		}
-		switch c.Func {
-		case logical.Count, logical.Sum, logical.Avg, logical.StddevPop, logical.StddevSamp, logical.VarPop, logical.VarSamp:
-		default:
+		if aggregate.Get(c.Func).Holistic != nil {
 			return nil
 		}
 		value = c.Arg
@@ -64,14 +63,12 @@ func twoLevels(a *logical.Aggregate) logical.Node {
 	}
 	for _, c := range a.Calls {
 		out := logical.AggCall{Func: c.Func, Arg: groups, DataType: c.DataType, Name: c.Name}
-		if !c.Distinct || repeatable(c.Func) {
+		if !c.Distinct || aggregate.Get(c.Func).IgnoresDuplicates {
 			out.Arg = groups + 1 + len(inner.Calls)
 			inner.Calls = append(inner.Calls, logical.AggCall{
 				Func: c.Func, Arg: c.Arg, DataType: c.DataType, Name: fmt.Sprintf("__distinct_%d", len(inner.Calls)),
 			})
-			if c.Func == logical.Count {
-				out.Func = logical.Sum
-			}
+			out.Func = logical.AggFunc(aggregate.Get(c.Func).Reaggregate)
 		}
 		outer.Calls = append(outer.Calls, out)
 	}
@@ -79,23 +76,13 @@ func twoLevels(a *logical.Aggregate) logical.Node {
 	return zeroCounts(a, outer)
 }
 
-// repeatable reports whether folding a value again changes nothing.
-func repeatable(f logical.AggFunc) bool {
-	switch f {
-	case logical.Min, logical.Max, logical.BoolAnd, logical.BoolOr, logical.AnyValue:
-		return true
-	}
-	return false
-}
-
-// refoldable reports whether the results over parts of a group can be folded
-// to the result over all of it. Sums of decimals keep their type; sums of
-// integers could overflow in between, and of floats round in another order.
+// refoldable reports whether the results over parts of a group can be folded to the
+// result over all of it.
 func refoldable(c *logical.AggCall) bool {
 	if len(c.Args) > 0 || len(c.OrderBy) > 0 {
 		return false
 	}
-	return repeatable(c.Func) || c.Func == logical.Count
+	return aggregate.Get(c.Func).Reaggregate != ""
 }
 
 // zeroCounts makes the counts that have become sums counts again: 0 over no

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sqlstate"
@@ -407,7 +408,7 @@ func (d *domain) aggregate(n *planner.Aggregate) (planner.Node, error) {
 	exprs, names := make([]planner.Expr, len(n.Calls)), make([]string, len(n.Calls))
 	for i, c := range n.Calls {
 		names[i], exprs[i] = c.Name, planner.ColumnOf(schema, k+k+i)
-		if c.Func == planner.Count {
+		if aggregate.Get(c.Func).ZeroIfEmpty {
 			exprs[i] = countOrZero(exprs[i])
 		}
 	}

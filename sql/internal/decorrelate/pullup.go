@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/aggregate"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sqlstate"
@@ -390,7 +391,7 @@ func (d *Decorrelator) pullAggregate(n *planner.Aggregate) (*pulled, error) {
 	for i, c := range n.Calls {
 		column := planner.ColumnOf(schema, len(out.GroupBy)+i)
 		p.outputs = append(p.outputs, column)
-		p.counts[column.Index] = c.Func == planner.Count
+		p.counts[column.Index] = aggregate.Get(c.Func).ZeroIfEmpty
 	}
 	p.conds = equalities(list, at, schema.Field)
 	return p, nil

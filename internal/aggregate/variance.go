@@ -1,13 +1,46 @@
-package agg
+package aggregate
 
 import (
 	"math"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
-	"skein/planner"
 )
+
+func init() {
+	register(variance(statistic{sample: true}, "var_samp", "variance"))
+	register(variance(statistic{}, "var_pop"))
+	register(variance(statistic{sample: true, root: true}, "stddev_samp", "stddev"))
+	register(variance(statistic{root: true}, "stddev_pop"))
+}
+
+// statistic selects the result that is computed from a moment.
+type statistic struct {
+	sample bool // divide by n-1 instead of n
+	root   bool // return the standard deviation
+}
+
+func variance(result statistic, name string, aliases ...string) Func {
+	return Func{
+		Name:    name,
+		Aliases: aliases,
+		Params:  []Param{doubleParam},
+		Result:  always(catalog.Double),
+		State: []StateColumn{
+			{Suffix: "_count", Type: always(catalog.BigInt)},
+			{Suffix: "_mean", Type: always(catalog.Double)},
+			{Suffix: "_m2", Type: always(catalog.Double)},
+		},
+		SharedState: "moments",
+		New: func(in Input) (Accumulator, error) {
+			return &momentState{acct: in.Account, col: in.Columns[0], merge: in.Merge, result: result}, nil
+		},
+	}
+}
 
 // moment is the count, the mean and the sum of squared differences from the
 // mean of a group's values.
@@ -44,15 +77,17 @@ func (m *moment) combine(o moment) {
 type momentState struct {
 	acct   *mem.Account
 	col    int
-	merge  bool            // fold the three columns from col on, states of partial aggregates
-	result planner.AggFunc // what EmitResult computes
+	merge  bool // fold the three columns from col on, states of partial aggregates
+	result statistic
 	vals   []moment
 }
 
-func (s *momentState) Reserve(n int) error { return growState(s.acct, &s.vals, n) }
+func (s *momentState) Reserve(n int) error { return mem.Extend(s.acct, &s.vals, n) }
 func (s *momentState) Free()               { s.vals = mem.Free(s.acct, s.vals) }
 
-func (s *momentState) Fold(b *columnar.Batch, ids []int32) error {
+func (s *momentState) CanReturn(dt arrow.DataType) bool { return dt.ID() == arrow.FLOAT64 }
+
+func (s *momentState) Update(b *columnar.Batch, ids []int32) error {
 	v := b.Cols[s.col]
 	if !s.merge {
 		vals := columnar.Values[float64](v)
@@ -71,15 +106,7 @@ func (s *momentState) Fold(b *columnar.Batch, ids []int32) error {
 	return nil
 }
 
-// fixedAt is one value of a fixed-width vector.
-func fixedAt[T any](v *columnar.Vector, row int) T {
-	if v.Const {
-		row = 0
-	}
-	return columnar.Values[T](v)[row]
-}
-
-func (s *momentState) emitState(lo, hi int, out []*columnar.Vector) {
+func (s *momentState) EmitState(lo, hi int, out []*columnar.Vector) {
 	counts := columnar.Values[int64](vec.FixedOutput(out[0], hi-lo))
 	means := columnar.Values[float64](vec.FixedOutput(out[1], hi-lo))
 	squares := columnar.Values[float64](vec.FixedOutput(out[2], hi-lo))
@@ -92,7 +119,7 @@ func (s *momentState) EmitResult(lo, hi int, out *columnar.Vector) error {
 	vals := columnar.Values[float64](vec.FixedOutput(out, hi-lo))
 	for i, m := range s.vals[lo:hi] {
 		over := m.n
-		if s.result == planner.VarSamp || s.result == planner.StddevSamp {
+		if s.result.sample {
 			over--
 		}
 		if over <= 0 {
@@ -101,7 +128,7 @@ func (s *momentState) EmitResult(lo, hi int, out *columnar.Vector) error {
 			continue
 		}
 		vals[i] = m.m2 / float64(over)
-		if s.result == planner.StddevSamp || s.result == planner.StddevPop {
+		if s.result.root {
 			vals[i] = math.Sqrt(vals[i])
 		}
 	}

@@ -1,96 +1,75 @@
-package agg
+package aggregate
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
+	"reflect"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
 )
 
+func init() {
+	ordered := Param{Accepts: func(dt arrow.DataType) bool {
+		return catalog.KeyableType(dt) && !arrow.IsNested(dt.ID()) && dt.ID() != arrow.BOOL
+	}}
+	register(extremum(Minimum, ordered, "min"))
+	register(extremum(Maximum, ordered, "max"))
+	register(extremum(Minimum, booleanParam, "bool_and", "every"))
+	register(extremum(Maximum, booleanParam, "bool_or"))
+}
+
+func extremum(which Extremum, param Param, name string, aliases ...string) Func {
+	return Func{
+		Name:              name,
+		Aliases:           aliases,
+		Params:            []Param{param},
+		Result:            firstArg,
+		IgnoresDuplicates: true,
+		Reaggregate:       name,
+		Extremum:          which,
+		State:             []StateColumn{{Type: firstArg, Nullable: true}},
+		New: func(in Input) (Accumulator, error) {
+			return newExtremeState(in.Types[0], in.Columns[0], which == Maximum, in.Account)
+		},
+	}
+}
+
 // newExtremeState returns the state of MIN, or of MAX, over a column of type
 // dt. The state of a partial aggregate has the same type, so that combining is
 // folding again.
-func newExtremeState(dt arrow.DataType, col int, largest bool, acct *mem.Account) (State, error) {
-	switch dt.ID() {
-	case arrow.BOOL:
+func newExtremeState(dt arrow.DataType, col int, largest bool, acct *mem.Account) (Accumulator, error) {
+	switch coltype.LayoutOf(dt) {
+	case coltype.Bool:
 		return &extremeState[uint8]{acct: acct, col: col, largest: largest}, nil
-	case arrow.INT16:
+	case coltype.Int16:
 		return &extremeState[int16]{acct: acct, col: col, largest: largest}, nil
-	case arrow.INT32, arrow.DATE32:
+	case coltype.Int32:
 		return &extremeState[int32]{acct: acct, col: col, largest: largest}, nil
-	case arrow.INT64, arrow.TIME64, arrow.TIMESTAMP, arrow.DECIMAL64:
+	case coltype.Int64:
 		return &extremeState[int64]{acct: acct, col: col, largest: largest}, nil
-	case arrow.FLOAT32:
-		return &extremeByState[float32]{acct: acct, col: col, largest: largest, compare: CompareFloats[float32]}, nil
-	case arrow.FLOAT64:
-		return &extremeByState[float64]{acct: acct, col: col, largest: largest, compare: CompareFloats[float64]}, nil
-	case arrow.DECIMAL128:
-		return &extremeByState[vec.Word128]{acct: acct, col: col, largest: largest, compare: compareWide}, nil
-	case arrow.INTERVAL_MONTH_DAY_NANO:
-		return &extremeByState[arrow.MonthDayNanoInterval]{acct: acct, col: col, largest: largest, compare: compareIntervals}, nil
-	case arrow.FIXED_SIZE_BINARY:
+	case coltype.Float32:
+		return &extremeByState[float32]{acct: acct, col: col, largest: largest, compare: coltype.CompareFloats[float32]}, nil
+	case coltype.Float64:
+		return &extremeByState[float64]{acct: acct, col: col, largest: largest, compare: coltype.CompareFloats[float64]}, nil
+	case coltype.Int128:
+		return &extremeByState[[2]uint64]{acct: acct, col: col, largest: largest, compare: coltype.CompareInt128}, nil
+	case coltype.Interval:
+		return &extremeByState[arrow.MonthDayNanoInterval]{acct: acct, col: col, largest: largest, compare: coltype.CompareIntervals}, nil
+	case coltype.FixedBytes:
 		if columnar.Width(dt) == 16 {
 			return &extremeByState[vec.Word128]{acct: acct, col: col, largest: largest, compare: compareUUIDs}, nil
 		}
-	case arrow.STRING, arrow.BINARY:
+	case coltype.Bytes:
 		return &extremeBytesState{acct: acct, col: col, largest: largest}, nil
 	}
 	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "MIN and MAX of type %s are not supported", dt)
-}
-
-// newFirstState returns the state of ANY_VALUE: the first value that arrives.
-func newFirstState(dt arrow.DataType, col int, acct *mem.Account) (State, error) {
-	switch columnar.Width(dt) {
-	case 1:
-		return &extremeByState[uint8]{acct: acct, col: col, compare: keepFirst[uint8]}, nil
-	case 2:
-		return &extremeByState[uint16]{acct: acct, col: col, compare: keepFirst[uint16]}, nil
-	case 4:
-		return &extremeByState[uint32]{acct: acct, col: col, compare: keepFirst[uint32]}, nil
-	case 8:
-		return &extremeByState[uint64]{acct: acct, col: col, compare: keepFirst[uint64]}, nil
-	case 16:
-		return &extremeByState[vec.Word128]{acct: acct, col: col, compare: keepFirst[vec.Word128]}, nil
-	}
-	if dt.ID() == arrow.STRING || dt.ID() == arrow.BINARY {
-		return &extremeBytesState{acct: acct, col: col, first: true}, nil
-	}
-	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "ANY_VALUE of type %s is not supported", dt)
-}
-
-func keepFirst[T any](_, _ T) int { return 0 }
-
-// CompareFloats orders NaN above all other values and equal to itself.
-func CompareFloats[T float32 | float64](a, b T) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	case a == b:
-		return 0
-	case a == a: // b is NaN
-		return -1
-	case b == b: // a is NaN
-		return 1
-	}
-	return 0
-}
-
-func compareWide(a, b vec.Word128) int {
-	return cmp.Or(cmp.Compare(int64(a[1]), int64(b[1])), cmp.Compare(a[0], b[0]))
-}
-
-func compareIntervals(a, b arrow.MonthDayNanoInterval) int {
-	ah, al := vec.IntervalSpan(a)
-	bh, bl := vec.IntervalSpan(b)
-	return cmp.Or(cmp.Compare(ah, bh), cmp.Compare(al, bl))
 }
 
 func compareUUIDs(a, b vec.Word128) int {
@@ -112,17 +91,19 @@ type extremeState[T uint8 | int16 | int32 | int64] struct {
 }
 
 func (s *extremeState[T]) Reserve(n int) error {
-	if err := growState(s.acct, &s.vals, n); err != nil {
+	if err := mem.Extend(s.acct, &s.vals, n); err != nil {
 		return err
 	}
-	return growState(s.acct, &s.seen, n)
+	return mem.Extend(s.acct, &s.seen, n)
 }
 
 func (s *extremeState[T]) Free() {
 	s.vals, s.seen = mem.Free(s.acct, s.vals), mem.Free(s.acct, s.seen)
 }
 
-func (s *extremeState[T]) Fold(b *columnar.Batch, ids []int32) error {
+func (s *extremeState[T]) CanReturn(dt arrow.DataType) bool { return hasWidthOf[T](dt) }
+
+func (s *extremeState[T]) Update(b *columnar.Batch, ids []int32) error {
 	v := b.Cols[s.col]
 	vals := columnar.Values[T](v)
 	plain := !v.Const && v.Valid == nil && ids != nil
@@ -150,7 +131,7 @@ func (s *extremeState[T]) Fold(b *columnar.Batch, ids []int32) error {
 	return nil
 }
 
-func (s *extremeState[T]) emitState(lo, hi int, out []*columnar.Vector) {
+func (s *extremeState[T]) EmitState(lo, hi int, out []*columnar.Vector) {
 	emitExtreme(s.vals, s.seen, lo, hi, out[0])
 }
 
@@ -169,6 +150,10 @@ func emitExtreme[T any](vals []T, seen []bool, lo, hi int, out *columnar.Vector)
 	}
 }
 
+func hasWidthOf[T any](dt arrow.DataType) bool {
+	return columnar.Width(dt) == int(reflect.TypeFor[T]().Size())
+}
+
 // extremeByState is extremeState for types that need a comparison function.
 type extremeByState[T any] struct {
 	acct    *mem.Account
@@ -180,17 +165,19 @@ type extremeByState[T any] struct {
 }
 
 func (s *extremeByState[T]) Reserve(n int) error {
-	if err := growState(s.acct, &s.vals, n); err != nil {
+	if err := mem.Extend(s.acct, &s.vals, n); err != nil {
 		return err
 	}
-	return growState(s.acct, &s.seen, n)
+	return mem.Extend(s.acct, &s.seen, n)
 }
 
 func (s *extremeByState[T]) Free() {
 	s.vals, s.seen = mem.Free(s.acct, s.vals), mem.Free(s.acct, s.seen)
 }
 
-func (s *extremeByState[T]) Fold(b *columnar.Batch, ids []int32) error {
+func (s *extremeByState[T]) CanReturn(dt arrow.DataType) bool { return hasWidthOf[T](dt) }
+
+func (s *extremeByState[T]) Update(b *columnar.Batch, ids []int32) error {
 	v := b.Cols[s.col]
 	vals := columnar.Values[T](v)
 	sign := 1
@@ -205,7 +192,7 @@ func (s *extremeByState[T]) Fold(b *columnar.Batch, ids []int32) error {
 	return nil
 }
 
-func (s *extremeByState[T]) emitState(lo, hi int, out []*columnar.Vector) {
+func (s *extremeByState[T]) EmitState(lo, hi int, out []*columnar.Vector) {
 	emitExtreme(s.vals, s.seen, lo, hi, out[0])
 }
 
@@ -233,10 +220,10 @@ func (s *extremeBytesState) Reserve(n int) error {
 		}
 		s.acct.Release(1)
 	}
-	return growState(s.acct, &s.vals, n)
+	return mem.Extend(s.acct, &s.vals, n)
 }
 
-func (s *extremeBytesState) cut(lo, hi int) (int, error) {
+func (s *extremeBytesState) BatchEnd(lo, hi int) (int, error) {
 	size := 0
 	for g := lo; g < hi; g++ {
 		if size += len(s.vals[g]); size > vec.BatchBytes && g > lo {
@@ -252,7 +239,11 @@ func (s *extremeBytesState) Free() {
 	s.held = 0
 }
 
-func (s *extremeBytesState) Fold(b *columnar.Batch, ids []int32) error {
+func (s *extremeBytesState) CanReturn(dt arrow.DataType) bool {
+	return coltype.LayoutOf(dt) == coltype.Bytes
+}
+
+func (s *extremeBytesState) Update(b *columnar.Batch, ids []int32) error {
 	v := b.Cols[s.col]
 	sign := 1
 	if s.largest {
@@ -277,7 +268,7 @@ func (s *extremeBytesState) Fold(b *columnar.Batch, ids []int32) error {
 	return nil
 }
 
-func (s *extremeBytesState) emitState(lo, hi int, out []*columnar.Vector) {
+func (s *extremeBytesState) EmitState(lo, hi int, out []*columnar.Vector) {
 	s.emit(lo, hi, out[0])
 }
 

@@ -1,4 +1,4 @@
-package agg
+package aggregate
 
 import (
 	"math"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/mem"
@@ -14,99 +15,86 @@ import (
 	"skein/sqlstate"
 )
 
-// CountState counts rows, or the non-null values of one column, or adds up
-// the counts of partial aggregates.
-type CountState struct {
-	acct   *mem.Account
-	col    int // -1: rows
-	merge  bool
-	Counts []int64
+func init() {
+	sumType := func(args []arrow.DataType) arrow.DataType { return SumState(args[0]) }
+	register(Func{
+		Name:   "sum",
+		Params: []Param{numberParam},
+		Result: sumResult,
+		// There is no Reaggregate: the sum of a subset could overflow or round.
+		State:       []StateColumn{{Type: sumType, Nullable: true}},
+		SharedState: "sum",
+		New:         func(in Input) (Accumulator, error) { return newSum(in, false) },
+	})
+	register(Func{
+		Name:   "avg",
+		Params: []Param{numberParam},
+		Result: always(catalog.Double),
+		State: []StateColumn{
+			{Suffix: "_sum", Type: sumType, Nullable: true},
+			{Suffix: "_count", Type: always(catalog.BigInt)},
+		},
+		SharedState: "sum",
+		New:         func(in Input) (Accumulator, error) { return newSum(in, true) },
+	})
 }
 
-func (s *CountState) Reserve(n int) error { return growState(s.acct, &s.Counts, n) }
-func (s *CountState) Free()               { s.Counts = mem.Free(s.acct, s.Counts) }
-
-func (s *CountState) Fold(b *columnar.Batch, ids []int32) error {
-	switch {
-	case s.merge:
-		v := b.Cols[s.col]
-		vals := columnar.Values[int64](v)
-		forEachValue(v, b, ids, func(row int, id int32) { s.Counts[id] += vals[row] })
-	case s.col >= 0 && b.Cols[s.col].Valid != nil:
-		forEachValue(b.Cols[s.col], b, ids, func(_ int, id int32) { s.Counts[id]++ })
-	case ids == nil:
-		s.Counts[0] += int64(b.Rows())
-	default:
-		for _, id := range ids {
-			s.Counts[id]++
-		}
+func sumResult(args []arrow.DataType) arrow.DataType {
+	if arrow.IsInteger(args[0].ID()) {
+		return catalog.BigInt
 	}
-	return nil
+	return SumState(args[0])
 }
 
-func (s *CountState) emitState(lo, hi int, out []*columnar.Vector) { s.emit(lo, hi, out[0]) }
-
-func (s *CountState) EmitResult(lo, hi int, out *columnar.Vector) error {
-	s.emit(lo, hi, out)
-	return nil
-}
-
-func (s *CountState) emit(lo, hi int, out *columnar.Vector) {
-	copy(columnar.Values[int64](vec.FixedOutput(out, hi-lo)), s.Counts[lo:hi])
-}
-
-// forEachValue calls f with the physical position and the group of every
-// selected non-null value; nil ids stand for group 0.
-func forEachValue(v *columnar.Vector, b *columnar.Batch, ids []int32, f func(row int, id int32)) {
-	n := b.Rows()
-	for i := range n {
-		row := vec.RowAt(b.Sel, i)
-		if v.Valid != nil && v.IsNull(row) {
-			continue
-		}
-		if v.Const {
-			row = 0
-		}
-		id := int32(0)
-		if ids != nil {
-			id = ids[i]
-		}
-		f(row, id)
+// SumState returns the type of a partial sum: a decimal of 38 digits for integers and
+// decimals, and double precision for floats.
+func SumState(dt arrow.DataType) arrow.DataType {
+	switch t := dt.(type) {
+	case *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type:
+		return catalog.Decimal(catalog.MaxDecimalPrecision, 0)
+	case *arrow.Decimal128Type:
+		return catalog.Decimal(catalog.MaxDecimalPrecision, int(t.Scale))
+	case *arrow.Float32Type, *arrow.Float64Type:
+		return catalog.Double
 	}
+	return dt
 }
 
-// growState makes room for n groups, new ones zero.
-func growState[T any](acct *mem.Account, s *[]T, n int) error {
-	old := len(*s)
-	if n <= old {
-		return nil
+func newSum(in Input, average bool) (Accumulator, error) {
+	acct, col, count := in.Account, in.Columns[0], -1
+	if in.Merge && average {
+		count = in.Columns[1]
 	}
-	grown, err := mem.Grow(acct, *s, n-old)
-	if err != nil {
-		return err
+	switch t := in.Types[0].(type) {
+	case *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type:
+		return &exactSumState{acct: acct, col: col, count: count}, nil
+	case *arrow.Decimal64Type:
+		return &exactSumState{acct: acct, col: col, count: count, scale: int(t.Scale)}, nil
+	case *arrow.Decimal128Type:
+		return &exactSumState{acct: acct, col: col, count: count, scale: int(t.Scale)}, nil
+	case *arrow.Float32Type, *arrow.Float64Type:
+		return &floatSumState{acct: acct, col: col, count: count, average: average}, nil
 	}
-	*s = grown[:n]
-	clear((*s)[old:])
-	return nil
+	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "SUM and AVG of type %s are not supported", in.Types[0])
 }
 
-// ExactSum is the 128-bit sum of a group's integers or scaled decimals, and
+// exactSum is the 128-bit sum of a group's integers or scaled decimals, and
 // how many there were.
-type ExactSum struct {
+type exactSum struct {
 	lo uint64
 	hi int64
-	N  int64
+	n  int64
 }
 
-func (s *ExactSum) add(x int64) {
+func (s *exactSum) add(x int64) {
 	var carry uint64
 	s.lo, carry = bits.Add64(s.lo, uint64(x), 0)
 	s.hi += x>>63 + int64(carry)
-	s.N++
+	s.n++
 }
 
 // addWide returns false when the sum leaves 128 bits.
-func (s *ExactSum) addWide(hi int64, lo uint64) bool {
+func (s *exactSum) addWide(hi int64, lo uint64) bool {
 	var carry uint64
 	s.lo, carry = bits.Add64(s.lo, lo, 0)
 	sum := s.hi + hi + int64(carry)
@@ -114,42 +102,58 @@ func (s *ExactSum) addWide(hi int64, lo uint64) bool {
 	// agree and the result's differ.
 	overflow := (s.hi^sum)&(hi^sum) < 0
 	s.hi = sum
-	s.N++
+	s.n++
 	return !overflow
 }
 
-// ExactSumState sums integers and decimals and counts them: the state of both
+// shift adds or subtracts another sum, modulo 2^128.
+func (s *exactSum) shift(o *exactSum, sign int64) {
+	a, b := i128.Int{Lo: s.lo, Hi: s.hi}, i128.Int{Lo: o.lo, Hi: o.hi}
+	if sign < 0 {
+		a = a.Sub(b)
+	} else {
+		a = a.Add(b)
+	}
+	s.lo, s.hi = a.Lo, a.Hi
+	s.n += sign * o.n
+}
+
+// exactSumState sums integers and decimals and counts them: the state of both
 // SUM and AVG.
-type ExactSumState struct {
+type exactSumState struct {
 	acct  *mem.Account
 	col   int
 	count int // column of the counts to add up, -1: count the values
 	scale int
-	Sums  []ExactSum
+	sums  []exactSum
 }
 
-func (s *ExactSumState) Reserve(n int) error { return growState(s.acct, &s.Sums, n) }
-func (s *ExactSumState) Free()               { s.Sums = mem.Free(s.acct, s.Sums) }
+func (s *exactSumState) Reserve(n int) error { return mem.Extend(s.acct, &s.sums, n) }
+func (s *exactSumState) Free()               { s.sums = mem.Free(s.acct, s.sums) }
 
-func (s *ExactSumState) Fold(b *columnar.Batch, ids []int32) error {
+func (s *exactSumState) CanReturn(dt arrow.DataType) bool {
+	return dt.ID() == arrow.DECIMAL128 || dt.ID() == arrow.INT64 || dt.ID() == arrow.FLOAT64
+}
+
+func (s *exactSumState) Update(b *columnar.Batch, ids []int32) error {
 	v := b.Cols[s.col]
 	if s.count >= 0 {
 		return s.foldCounted(v, b, ids)
 	}
 	switch v.Type.ID() {
 	case arrow.INT16:
-		sumExact[int16](s.Sums, v, b, ids)
+		sumExact[int16](s.sums, v, b, ids)
 	case arrow.INT32:
-		sumExact[int32](s.Sums, v, b, ids)
+		sumExact[int32](s.sums, v, b, ids)
 	case arrow.DECIMAL128:
 		return s.foldWide(v, b, ids)
 	default: // int64, decimal64
-		sumExact[int64](s.Sums, v, b, ids)
+		sumExact[int64](s.sums, v, b, ids)
 	}
 	return nil
 }
 
-func sumExact[T int16 | int32 | int64](sums []ExactSum, v *columnar.Vector, b *columnar.Batch, ids []int32) {
+func sumExact[T int16 | int32 | int64](sums []exactSum, v *columnar.Vector, b *columnar.Batch, ids []int32) {
 	vals := columnar.Values[T](v)
 	switch {
 	case v.Const || v.Valid != nil:
@@ -170,7 +174,7 @@ func sumExact[T int16 | int32 | int64](sums []ExactSum, v *columnar.Vector, b *c
 }
 
 // sumAll adds all selected values to one sum, kept in registers.
-func sumAll[T int16 | int32 | int64](sum *ExactSum, vals []T, b *columnar.Batch) {
+func sumAll[T int16 | int32 | int64](sum *exactSum, vals []T, b *columnar.Batch) {
 	lo, hi := sum.lo, sum.hi
 	var carry uint64
 	if b.Sel == nil {
@@ -186,20 +190,20 @@ func sumAll[T int16 | int32 | int64](sum *ExactSum, vals []T, b *columnar.Batch)
 		}
 	}
 	sum.lo, sum.hi = lo, hi
-	sum.N += int64(b.Rows())
+	sum.n += int64(b.Rows())
 }
 
-func (s *ExactSumState) foldWide(v *columnar.Vector, b *columnar.Batch, ids []int32) error {
+func (s *exactSumState) foldWide(v *columnar.Vector, b *columnar.Batch, ids []int32) error {
 	vals := columnar.Values[vec.Word128](v)
 	fits := true
 	if v.Const || v.Valid != nil || ids == nil {
 		forEachValue(v, b, ids, func(row int, id int32) {
-			fits = s.Sums[id].addWide(int64(vals[row][1]), vals[row][0]) && fits
+			fits = s.sums[id].addWide(int64(vals[row][1]), vals[row][0]) && fits
 		})
 	} else {
 		for i, id := range ids {
 			x := &vals[vec.RowAt(b.Sel, i)]
-			fits = s.Sums[id].addWide(int64(x[1]), x[0]) && fits
+			fits = s.sums[id].addWide(int64(x[1]), x[0]) && fits
 		}
 	}
 	if !fits {
@@ -209,19 +213,19 @@ func (s *ExactSumState) foldWide(v *columnar.Vector, b *columnar.Batch, ids []in
 }
 
 // foldCounted adds up partial averages: sums that come with their counts.
-func (s *ExactSumState) foldCounted(v *columnar.Vector, b *columnar.Batch, ids []int32) error {
+func (s *exactSumState) foldCounted(v *columnar.Vector, b *columnar.Batch, ids []int32) error {
 	vals := columnar.Values[vec.Word128](v)
 	fits := true
 	forEachValue(v, b, ids, func(row int, id int32) {
-		fits = s.Sums[id].addWide(int64(vals[row][1]), vals[row][0]) && fits
-		s.Sums[id].N-- // the counts column says how many values it was
+		fits = s.sums[id].addWide(int64(vals[row][1]), vals[row][0]) && fits
+		s.sums[id].n-- // the counts column says how many values it was
 	})
 	if !fits {
 		return decimalSumOverflow()
 	}
 	c := b.Cols[s.count]
 	counts := columnar.Values[int64](c)
-	forEachValue(c, b, ids, func(row int, id int32) { s.Sums[id].N += counts[row] })
+	forEachValue(c, b, ids, func(row int, id int32) { s.sums[id].n += counts[row] })
 	return nil
 }
 
@@ -230,30 +234,30 @@ func decimalSumOverflow() error {
 		WithHint("Cast the argument of SUM to double precision or to fewer digits.")
 }
 
-// emitState writes the sum as decimal128 and, to a second column, the count.
-func (s *ExactSumState) emitState(lo, hi int, out []*columnar.Vector) {
+// EmitState writes the sum as decimal128 and, to a second column, the count.
+func (s *exactSumState) EmitState(lo, hi int, out []*columnar.Vector) {
 	words := columnar.Values[vec.Word128](vec.FixedOutput(out[0], hi-lo))
 	for i := range hi - lo {
-		sum := &s.Sums[lo+i]
+		sum := &s.sums[lo+i]
 		words[i] = vec.Word128{sum.lo, uint64(sum.hi)}
-		if sum.N == 0 {
+		if sum.n == 0 {
 			vec.SetNull(out[0], i)
 		}
 	}
 	if len(out) > 1 {
 		counts := columnar.Values[int64](vec.FixedOutput(out[1], hi-lo))
 		for i := range counts {
-			counts[i] = s.Sums[lo+i].N
+			counts[i] = s.sums[lo+i].n
 		}
 	}
 }
 
 // EmitResult writes SUM as the type of out says, or AVG as a double.
-func (s *ExactSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
+func (s *exactSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
 	vec.FixedOutput(out, hi-lo)
 	for i := range hi - lo {
-		sum := &s.Sums[lo+i]
-		if sum.N == 0 {
+		sum := &s.sums[lo+i]
+		if sum.n == 0 {
 			clear(out.Data[i*columnar.Width(out.Type) : (i+1)*columnar.Width(out.Type)])
 			vec.SetNull(out, i)
 			continue
@@ -277,8 +281,33 @@ func (s *ExactSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
 	return nil
 }
 
+func (s *exactSumState) CombineFrames(first int, frame FrameFunc) error {
+	var prefix []exactSum
+	if err := mem.Extend(s.acct, &prefix, len(s.sums)+1); err != nil {
+		return err
+	}
+	defer mem.Free(s.acct, prefix)
+	for i := range s.sums {
+		prefix[i+1] = prefix[i]
+		prefix[i+1].shift(&s.sums[i], 1)
+	}
+	for i := range s.sums {
+		spans, err := frame(first + i)
+		if err != nil {
+			return err
+		}
+		var total exactSum
+		for _, span := range spans {
+			total.shift(&prefix[span.End-first], 1)
+			total.shift(&prefix[span.Start-first], -1)
+		}
+		s.sums[i] = total
+	}
+	return nil
+}
+
 // fitsDecimal reports whether the sum has at most 38 digits.
-func (s *ExactSum) fitsDecimal() bool {
+func (s *exactSum) fitsDecimal() bool {
 	const limitHi, limitLo = 0x4B3B4CA85A86C47A, 0x098A224000000000 // 10^38
 	hi, lo := uint64(s.hi), s.lo
 	if s.hi < 0 {
@@ -290,19 +319,19 @@ func (s *ExactSum) fitsDecimal() bool {
 }
 
 // exactQuotient is the double nearest to sum / (n * 10^scale).
-func exactQuotient(s *ExactSum, scale int) float64 {
+func exactQuotient(s *exactSum, scale int) float64 {
 	const exact = 1 << 53
 	x := int64(s.lo)
-	if s.hi == x>>63 && -exact <= x && x <= exact && s.N <= exact && scale <= 15 {
+	if s.hi == x>>63 && -exact <= x && x <= exact && s.n <= exact && scale <= 15 {
 		divisor := int64(math.Pow10(scale))
-		if hi, lo := bits.Mul64(uint64(s.N), uint64(divisor)); hi == 0 && lo <= exact {
+		if hi, lo := bits.Mul64(uint64(s.n), uint64(divisor)); hi == 0 && lo <= exact {
 			return float64(x) / float64(lo)
 		}
 	}
 	num := new(big.Int).SetInt64(s.hi)
 	num.Lsh(num, 64).Add(num, new(big.Int).SetUint64(s.lo))
 	den := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)
-	den.Mul(den, big.NewInt(s.N))
+	den.Mul(den, big.NewInt(s.n))
 	f, _ := new(big.Rat).SetFrac(num, den).Float64()
 	return f
 }
@@ -313,19 +342,21 @@ type floatSum struct {
 	n   int64
 }
 
-// floatSumState is ExactSumState for floats.
+// floatSumState is exactSumState for floats.
 type floatSumState struct {
 	acct    *mem.Account
 	col     int
-	count   int // as in ExactSumState
+	count   int // as in exactSumState
 	average bool
 	sums    []floatSum
 }
 
-func (s *floatSumState) Reserve(n int) error { return growState(s.acct, &s.sums, n) }
+func (s *floatSumState) Reserve(n int) error { return mem.Extend(s.acct, &s.sums, n) }
 func (s *floatSumState) Free()               { s.sums = mem.Free(s.acct, s.sums) }
 
-func (s *floatSumState) Fold(b *columnar.Batch, ids []int32) error {
+func (s *floatSumState) CanReturn(dt arrow.DataType) bool { return dt.ID() == arrow.FLOAT64 }
+
+func (s *floatSumState) Update(b *columnar.Batch, ids []int32) error {
 	v := b.Cols[s.col]
 	if v.Type.ID() == arrow.FLOAT32 {
 		sumFloats[float32](s.sums, v, b, ids)
@@ -358,7 +389,7 @@ func sumFloats[T float32 | float64](sums []floatSum, v *columnar.Vector, b *colu
 	}
 }
 
-func (s *floatSumState) emitState(lo, hi int, out []*columnar.Vector) {
+func (s *floatSumState) EmitState(lo, hi int, out []*columnar.Vector) {
 	sums := columnar.Values[float64](vec.FixedOutput(out[0], hi-lo))
 	for i := range sums {
 		sums[i] = s.sums[lo+i].sum
@@ -389,16 +420,4 @@ func (s *floatSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
 		}
 	}
 	return nil
-}
-
-// Shift adds or subtracts another sum, modulo 2^128.
-func (s *ExactSum) Shift(o *ExactSum, sign int64) {
-	a, b := i128.Int{Lo: s.lo, Hi: s.hi}, i128.Int{Lo: o.lo, Hi: o.hi}
-	if sign < 0 {
-		a = a.Sub(b)
-	} else {
-		a = a.Add(b)
-	}
-	s.lo, s.hi = a.Lo, a.Hi
-	s.N += sign * o.N
 }

@@ -1,0 +1,88 @@
+package aggregate
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
+)
+
+// Accumulator holds the state of one aggregate call for all groups, indexed by group id.
+// It is not safe for concurrent use.
+type Accumulator interface {
+	// Reserve makes room for groups 0 to n-1. An out-of-memory error makes the operator
+	// spill, so the existing groups must stay intact.
+	Reserve(n int) error
+	// Update adds the i-th selected row of b to group ids[i]. Nil ids mean group 0.
+	Update(b *columnar.Batch, ids []int32) error
+	// EmitState writes the partial states of groups [lo, hi), one vector per column of
+	// Func.State. A merging accumulator must support it too, for spilling.
+	EmitState(lo, hi int, out []*columnar.Vector)
+	// EmitResult writes the results of groups [lo, hi). Update may be called again.
+	EmitResult(lo, hi int, out *columnar.Vector) error
+	// CanReturn reports whether EmitResult can write a physical type.
+	CanReturn(dt arrow.DataType) bool
+	// Free drops all groups and releases their memory. The accumulator can be used again.
+	Free()
+}
+
+// Input describes the batches that an accumulator receives.
+type Input struct {
+	// Merge is true if the rows are partial states, and false if they are arguments.
+	Merge bool
+	// Columns are the ordinals of the arguments or of the state columns.
+	Columns []int
+	// Types are the physical types of Columns.
+	Types []arrow.DataType
+	// Account is charged for the memory of the groups.
+	Account *mem.Account
+}
+
+// BatchLimiter is an Accumulator whose states or results may be large.
+type BatchLimiter interface {
+	// BatchEnd returns the end, in (lo, hi], of the output batch that starts at group lo.
+	BatchEnd(lo, hi int) (int, error)
+}
+
+// Invertible is an Accumulator whose states can be subtracted exactly. A window then
+// computes each frame in constant time, from prefix sums.
+type Invertible interface {
+	// CombineFrames expects group i to hold only row first+i. It replaces the state of each
+	// group by that of the row's frame. It calls frame in row order.
+	CombineFrames(first int, frame FrameFunc) error
+}
+
+// FrameFunc returns the window frame of a row. The result is valid until the next call.
+type FrameFunc func(row int) ([]Span, error)
+
+// Span is the rows [Start, End).
+type Span struct{ Start, End int }
+
+// forEachValue calls f with the physical position and the group of every
+// selected non-null value; nil ids stand for group 0.
+func forEachValue(v *columnar.Vector, b *columnar.Batch, ids []int32, f func(row int, id int32)) {
+	n := b.Rows()
+	for i := range n {
+		row := vec.RowAt(b.Sel, i)
+		if v.Valid != nil && v.IsNull(row) {
+			continue
+		}
+		if v.Const {
+			row = 0
+		}
+		id := int32(0)
+		if ids != nil {
+			id = ids[i]
+		}
+		f(row, id)
+	}
+}
+
+// fixedAt is one value of a fixed-width vector.
+func fixedAt[T any](v *columnar.Vector, row int) T {
+	if v.Const {
+		row = 0
+	}
+	return columnar.Values[T](v)[row]
+}

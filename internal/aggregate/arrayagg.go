@@ -1,0 +1,52 @@
+package aggregate
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/i128"
+	"skein/internal/exec/vec"
+)
+
+func init() {
+	register(Func{
+		Name:     "array_agg",
+		Params:   []Param{{Accepts: catalog.KeyableType}},
+		Result:   func(args []arrow.DataType) arrow.DataType { return arrow.ListOf(args[0]) },
+		Holistic: &Holistic{KeepsNulls: true, Concatenates: true, Supports: supportsArrays, Emit: emitArrays},
+	})
+}
+
+func supportsArrays(args []arrow.DataType, result arrow.DataType) bool {
+	list, ok := result.(*arrow.ListType)
+	return ok && (arrow.TypeEqual(list.Elem(), args[0]) ||
+		args[0].ID() == arrow.DECIMAL64 && arrow.TypeEqual(list.Elem(), catalog.PublicType(args[0])))
+}
+
+func emitArrays(groups Groups, out *columnar.Vector) error {
+	out.Len, out.Valid, out.Const = groups.len(), nil, false
+	out.Offsets = append(out.Offsets[:0], 0)
+	out.Children = vec.ChildVectors(out.Children, 1)
+	for g := range groups.len() {
+		if len(groups.rows(g)) == 0 {
+			vec.SetNull(out, g)
+		}
+		out.Offsets = append(out.Offsets, groups.Offsets[g+1]-groups.Offsets[0])
+	}
+	rows := groups.allRows()
+	element := out.Type.(*arrow.ListType).Elem()
+	if element.ID() == groups.Args[0].Type().ID() {
+		groups.Args[0].Gather(rows, out.Children[0])
+		return nil
+	}
+	// A list holds a 64-bit decimal in 128 bits.
+	var short columnar.Vector
+	groups.Args[0].Gather(rows, &short)
+	wide := make([]i128.Int, short.Len)
+	for i, x := range columnar.Values[int64](&short)[:short.Len] {
+		wide[i] = i128.From64(x)
+	}
+	*out.Children[0] = columnar.Vector{Type: element, Len: short.Len, Valid: short.Valid, Data: columnar.Bytes(wide)}
+	return nil
+}

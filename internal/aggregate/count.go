@@ -1,0 +1,102 @@
+package aggregate
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
+)
+
+func init() {
+	register(Func{
+		Name:        "count",
+		Params:      []Param{{}},
+		Star:        true,
+		Result:      always(catalog.BigInt),
+		ZeroIfEmpty: true,
+		Reaggregate: "sum",
+		State:       []StateColumn{{Type: always(catalog.BigInt)}},
+		New:         newCount,
+	})
+}
+
+func newCount(in Input) (Accumulator, error) {
+	if in.Merge && in.Types[0].ID() != arrow.INT64 {
+		return nil, execerr.Malformed("a count has state type %s", in.Types[0])
+	}
+	s := &countState{acct: in.Account, col: -1, merge: in.Merge}
+	if len(in.Columns) > 0 {
+		s.col = in.Columns[0]
+	}
+	return s, nil
+}
+
+// countState counts rows, or the non-null values of one column, or adds up
+// the counts of partial aggregates.
+type countState struct {
+	acct   *mem.Account
+	col    int // -1: rows
+	merge  bool
+	counts []int64
+}
+
+func (s *countState) Reserve(n int) error { return mem.Extend(s.acct, &s.counts, n) }
+
+func (s *countState) Free() { s.counts = mem.Free(s.acct, s.counts) }
+
+func (s *countState) CanReturn(dt arrow.DataType) bool { return dt.ID() == arrow.INT64 }
+
+func (s *countState) Update(b *columnar.Batch, ids []int32) error {
+	switch {
+	case s.merge:
+		v := b.Cols[s.col]
+		vals := columnar.Values[int64](v)
+		forEachValue(v, b, ids, func(row int, id int32) { s.counts[id] += vals[row] })
+	case s.col >= 0 && b.Cols[s.col].Valid != nil:
+		forEachValue(b.Cols[s.col], b, ids, func(_ int, id int32) { s.counts[id]++ })
+	case ids == nil:
+		s.counts[0] += int64(b.Rows())
+	default:
+		for _, id := range ids {
+			s.counts[id]++
+		}
+	}
+	return nil
+}
+
+func (s *countState) EmitState(lo, hi int, out []*columnar.Vector) { s.emit(lo, hi, out[0]) }
+
+func (s *countState) EmitResult(lo, hi int, out *columnar.Vector) error {
+	s.emit(lo, hi, out)
+	return nil
+}
+
+func (s *countState) emit(lo, hi int, out *columnar.Vector) {
+	copy(columnar.Values[int64](vec.FixedOutput(out, hi-lo)), s.counts[lo:hi])
+}
+
+func (s *countState) CombineFrames(first int, frame FrameFunc) error {
+	var prefix []int64
+	if err := mem.Extend(s.acct, &prefix, len(s.counts)+1); err != nil {
+		return err
+	}
+	defer mem.Free(s.acct, prefix)
+	for i := range s.counts {
+		prefix[i+1] = prefix[i] + s.counts[i]
+	}
+	for i := range s.counts {
+		spans, err := frame(first + i)
+		if err != nil {
+			return err
+		}
+		var total int64
+		for _, span := range spans {
+			total += prefix[span.End-first] - prefix[span.Start-first]
+		}
+		s.counts[i] = total
+	}
+	return nil
+}

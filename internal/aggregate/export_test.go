@@ -1,0 +1,4 @@
+package aggregate
+
+// Registered maps every name and alias to its function.
+var Registered = registry

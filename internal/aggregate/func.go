@@ -1,0 +1,112 @@
+package aggregate
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+)
+
+// Func describes an aggregate function. It has either State and New, or Holistic.
+//
+// A function must ignore the rows whose first argument is NULL, because FILTER makes that
+// argument NULL. The exception is Holistic.KeepsNulls.
+type Func struct {
+	// Name identifies the function in SQL, in plans and on the wire.
+	Name string
+	// Aliases are further SQL names.
+	Aliases []string
+	// Params are the parameters. There is at least one.
+	Params []Param
+	// Star allows the call name(*), which has no arguments.
+	Star bool
+	// OrderedSet requires WITHIN GROUP (ORDER BY value). The value is the first parameter,
+	// and the direct arguments follow it. The function must be Holistic.
+	OrderedSet bool
+	// Result returns the SQL type of the result.
+	Result TypeRule
+
+	// ZeroIfEmpty means that the result is a BIGINT that is never NULL, and 0 without
+	// input. All other functions return NULL without input.
+	ZeroIfEmpty bool
+	// PreservesNotNull lets the planner mark the result of a group as NOT NULL if the first
+	// argument is.
+	PreservesNotNull bool
+	// IgnoresDuplicates means that DISTINCT does not change the result.
+	IgnoresDuplicates bool
+	// OrderSensitive means that the accumulator's result depends on the order of the rows.
+	OrderSensitive bool
+	// Reaggregate names a function that computes the exact result from the results of
+	// subsets of the rows. It is empty if there is none.
+	Reaggregate string
+	// Extremum lets a sliding window use a monotonic queue instead of the accumulator.
+	Extremum Extremum
+
+	// State lists the columns of the partial state. Workers exchange them, so they are
+	// part of the wire format.
+	State []StateColumn
+	// SharedState, if not empty, names the accumulator. In a partial aggregation, calls
+	// with the same SharedState and arguments use one accumulator.
+	SharedState string
+	// New returns an accumulator.
+	New func(Input) (Accumulator, error)
+
+	// Holistic is set for a function that has no partial state.
+	Holistic *Holistic
+}
+
+// Param describes a parameter. The zero value takes any type unchanged.
+type Param struct {
+	// Accepts reports whether an argument may have a SQL type. Nil accepts all.
+	Accepts func(arrow.DataType) bool
+	// Type, if not nil, is the type to which the binder converts the argument.
+	Type arrow.DataType
+	// Untyped is the type of an untyped constant or parameter if Type is nil. The default
+	// is text.
+	Untyped arrow.DataType
+}
+
+// Parameters that several functions use.
+var (
+	numberParam  = Param{Accepts: isNumeric, Untyped: catalog.Double}
+	doubleParam  = Param{Accepts: isNumeric, Type: catalog.Double}
+	booleanParam = exactParam(catalog.Boolean)
+	textParam    = exactParam(catalog.Text)
+)
+
+func exactParam(want arrow.DataType) Param {
+	return Param{Accepts: func(dt arrow.DataType) bool { return dt.ID() == want.ID() }, Type: want}
+}
+
+func isNumeric(dt arrow.DataType) bool {
+	switch dt.ID() {
+	case arrow.INT16, arrow.INT32, arrow.INT64, arrow.DECIMAL128, arrow.FLOAT32, arrow.FLOAT64:
+		return true
+	}
+	return false
+}
+
+// TypeRule derives a SQL type from the SQL types of the converted arguments.
+type TypeRule func(args []arrow.DataType) arrow.DataType
+
+func always(dt arrow.DataType) TypeRule {
+	return func([]arrow.DataType) arrow.DataType { return dt }
+}
+
+func firstArg(args []arrow.DataType) arrow.DataType { return args[0] }
+
+// StateColumn is one column of a partial state.
+type StateColumn struct {
+	Suffix   string   // appended to the column's name in plans
+	Type     TypeRule // derives the column's SQL type
+	Nullable bool     // whether the column may be NULL
+}
+
+// Extremum says whether a function returns the least or the greatest of its input.
+type Extremum uint8
+
+// The values of Extremum.
+const (
+	NoExtremum Extremum = iota
+	Minimum
+	Maximum
+)

@@ -1,0 +1,32 @@
+package aggregate
+
+// registry maps names and aliases to functions. It does not change after initialization.
+var registry = map[string]*Func{}
+
+// unknown is the result of Get for a name that is not registered.
+var unknown Func
+
+// register adds a function. Call it from init.
+func register(f Func) {
+	for _, name := range append([]string{f.Name}, f.Aliases...) {
+		if registry[name] != nil {
+			panic("aggregate: " + name + " is registered twice")
+		}
+		registry[name] = &f
+	}
+}
+
+// Resolve returns the function with a SQL name or alias.
+func Resolve(name string) (*Func, bool) {
+	f, ok := registry[name]
+	return f, ok
+}
+
+// Get returns the function that a plan names. For an alias or an unknown name it returns
+// a zero Func, so that callers can read properties before the plan is validated.
+func Get[S ~string](name S) *Func {
+	if f := registry[string(name)]; f != nil && f.Name == string(name) {
+		return f
+	}
+	return &unknown
+}

@@ -1,0 +1,51 @@
+package aggregate
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/rowstore"
+	"skein/internal/exec/vec"
+)
+
+func init() {
+	register(Func{
+		Name:     "string_agg",
+		Params:   []Param{textParam, textParam}, // value, separator
+		Result:   always(catalog.Text),
+		Holistic: &Holistic{Concatenates: true, Supports: supportsStrings, Emit: emitStrings},
+	})
+}
+
+func supportsStrings(args []arrow.DataType, result arrow.DataType) bool {
+	return (result.ID() == arrow.STRING || result.ID() == arrow.BINARY) &&
+		arrow.TypeEqual(args[0], result) && arrow.TypeEqual(args[1], result)
+}
+
+func emitStrings(groups Groups, out *columnar.Vector) error {
+	out.Len, out.Valid, out.Const, out.Dict, out.Codes = groups.len(), nil, false, nil, nil
+	out.Data, out.Offsets = out.Data[:0], append(out.Offsets[:0], 0)
+	if size := rowstore.StoredBytes(groups.Args, groups.allRows()); size > cap(out.Data) {
+		size = max(size, min(2*cap(out.Data), vec.BatchBytes))
+		mem.Charge(groups.Account, int64(size-cap(out.Data)))
+		mem.CollectBefore(int64(size))
+		out.Data = make([]byte, 0, size)
+	}
+	text, separator := groups.Args[0], groups.Args[1]
+	for g := range groups.len() {
+		rows := groups.rows(g)
+		if len(rows) == 0 {
+			vec.SetNull(out, g)
+		}
+		for i, row := range rows {
+			if i > 0 {
+				out.Data = append(out.Data, separator.BytesAt(int(row))...) // empty for NULL
+			}
+			out.Data = append(out.Data, text.BytesAt(int(row))...)
+		}
+		out.Offsets = append(out.Offsets, int32(len(out.Data)))
+	}
+	return nil
+}
