@@ -166,8 +166,8 @@ func columnAndLiteral(a, b logical.Expr) (*logical.Column, *logical.Literal) {
 // KeyFrequency is the estimated number of rows with one key value in each input of a
 // join.
 type KeyFrequency struct {
-	Value       any
-	Left, Right float64
+	Value       any     // the key, in literal form
+	Left, Right float64 // rows in each input
 }
 
 // MostCommonKeys returns the most common values of a join key. It returns nil if neither

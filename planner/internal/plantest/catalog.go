@@ -14,9 +14,9 @@ const MiB = 1 << 20
 // Catalog is a Locator and Metadata over test tables.
 type Catalog struct {
 	*logical.CatalogLocator
-	Tables map[string]*catalog.Table
-	Stats  map[catalog.TableID]logical.TableStats
-	Apart  map[[2]catalog.TabletID]bool // tablets that share no worker
+	Tables map[string]*catalog.Table              // by name
+	Stats  map[catalog.TableID]logical.TableStats // returned by TableStats
+	Apart  map[[2]catalog.TabletID]bool           // tablets that share no worker
 }
 
 func (w *Catalog) Version() uint64 { return 7 }
@@ -37,12 +37,12 @@ func (w *Catalog) SameNode(a, b catalog.TabletID) bool {
 type Table struct {
 	Name        string
 	Columns     []string
-	Key         []string
+	Key         []string // primary key columns
 	Hash        []string
-	Tablets     []catalog.TabletID
-	Rows        uint64
-	Bytes       uint64
-	ColumnStats []logical.ColumnStats
+	Tablets     []catalog.TabletID    // share the buckets evenly
+	Rows        uint64                // reported row count
+	Bytes       uint64                // reported size
+	ColumnStats []logical.ColumnStats // one per column, or none
 }
 
 // Buckets is the number of hash buckets of a test table.

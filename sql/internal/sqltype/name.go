@@ -12,7 +12,7 @@ import (
 	"skein/sqlstate"
 )
 
-// What NUMERIC means where PostgreSQL has no bound.
+// The precision and scale of NUMERIC without modifiers, which PostgreSQL leaves unbounded.
 const (
 	defaultPrecision = catalog.MaxDecimalPrecision
 	DefaultScale     = 9
