@@ -80,7 +80,10 @@ lint-python: .cache/venv/.ci/installed ## Run ruff and mypy; also needs python3 
 
 .PHONY: apidiff
 apidiff: ## Check that the exported Go names of the release still compile; needs the git history
-	.ci/apidiff $(RELEASE)
+	rm -rf .cache/release && mkdir -p .cache/release
+	set -o pipefail; git archive $(RELEASE) | tar -x -C .cache/release
+	$(GO) run ./internal/apicheck .cache/release .
+	rm -rf .cache/release
 
 .PHONY: cluster
 cluster: build ## Run three workers and a gateway on this machine, until Ctrl-C
