@@ -18,41 +18,6 @@ import (
 
 const module = "skein"
 
-// layers lists the top-level directories from the top down. A package may
-// import its own directory and those of later layers, never one of its own
-// layer or an earlier one.
-var layers = [][]string{
-	{"cmd"},
-	{"gateway", "worker"},
-	{"sql"},
-	{"flightproto"},
-	{"exec"},
-	{"planner"},
-	{"consensus"},
-	{"storage"},
-	{"catalog"},
-	{"columnar"},
-	{"sqlstate"},
-}
-
-// outside lists directories with packages that stand beside the layers and may
-// be imported by none of them.
-var outside = []string{"internal", "examples"}
-
-// wired lists packages of outside that the commands give to the layers below,
-// which know them by interfaces of their own.
-var wired = []string{module + "/internal/certfiles"}
-
-// forbidden lists modules that a package must not reach even through others.
-var forbidden = map[string][]string{
-	"planner":  {"google.golang.org/grpc", "github.com/dgraph-io/badger", "github.com/lni/dragonboat"},
-	"exec":     {"google.golang.org/grpc", "github.com/dgraph-io/badger", "github.com/lni/dragonboat"},
-	"sql":      {"google.golang.org/grpc", "github.com/dgraph-io/badger", "github.com/lni/dragonboat"},
-	"storage":  {"google.golang.org/grpc", "github.com/lni/dragonboat"},
-	"catalog":  {"google.golang.org/grpc", "github.com/dgraph-io/badger", "github.com/lni/dragonboat"},
-	"columnar": {"google.golang.org/grpc", "github.com/dgraph-io/badger", "github.com/lni/dragonboat"},
-}
-
 type pkg struct {
 	ImportPath string
 	Dir        string
@@ -86,51 +51,54 @@ func packages(t *testing.T) map[string]pkg {
 	}
 }
 
-// directory is the top-level directory of one of the module's packages.
-func directory(importPath string) string {
-	rest, ok := strings.CutPrefix(importPath, module+"/")
-	if !ok {
-		return ""
-	}
-	first, _, _ := strings.Cut(rest, "/")
-	return first
+// within reports whether an import path is prefix or lies below it.
+func within(path, prefix string) bool { return strings.HasPrefix(path+"/", prefix+"/") }
+
+// rank returns a package's position in order, or -1.
+func rank(path string) int { return slices.Index(order, strings.TrimPrefix(path, module+"/")) }
+
+func isSupport(path string) bool {
+	return strings.HasSuffix(path, "test") ||
+		slices.ContainsFunc(support, func(dir string) bool { return within(path, module+"/"+dir) })
 }
 
-func layerOf(dir string) int {
-	return slices.IndexFunc(layers, func(l []string) bool { return slices.Contains(l, dir) })
+func isForbidden(from, to string) bool {
+	for dir, prefixes := range forbidden {
+		if within(from, module+"/"+dir) && slices.ContainsFunc(prefixes, func(p string) bool { return within(to, p) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // violation says why from must not import to, "" if it may.
 func violation(from, to string) string {
-	a, b := directory(from), directory(to)
-	if b == "" || a == b {
-		return ""
-	}
 	switch {
-	case a == "cmd" && slices.Contains(wired, to):
+	case !within(to, module) || isSupport(from):
 		return ""
-	case slices.Contains(outside, b):
-		return b + " is for no other package"
-	case slices.Contains(outside, a):
-		return ""
-	case layerOf(a) < 0 || layerOf(b) < 0:
-		return "one of them is in no layer"
-	case layerOf(a) == layerOf(b):
-		return "they are of the same layer"
-	case layerOf(a) > layerOf(b):
-		return "imports point down the layers"
+	case rank(to) < 0:
+		return "order_test.go does not list it as part of the product"
+	case rank(to) > rank(from):
+		return "it comes later in order_test.go"
+	case isForbidden(from, to):
+		return "order_test.go forbids it"
 	}
 	return ""
 }
 
 func TestImportsPointDown(t *testing.T) {
 	all := packages(t)
+	for _, name := range order {
+		if _, ok := all[module+"/"+name]; !ok {
+			t.Errorf("order_test.go lists %s, which does not exist", name)
+		}
+	}
 	for _, path := range slices.Sorted(maps.Keys(all)) {
 		if path == module {
 			continue
 		}
-		if dir := directory(path); layerOf(dir) < 0 && !slices.Contains(outside, dir) {
-			t.Errorf("%s is in no layer; add its directory to the list", path)
+		if rank(path) < 0 && !isSupport(path) {
+			t.Errorf("add %s to order_test.go", path)
 			continue
 		}
 		for _, imported := range all[path].Imports {
@@ -159,6 +127,10 @@ func TestViolation(t *testing.T) {
 		{"skein/cmd/skein", "skein/internal/archtest", false},
 		{"skein/internal/server/app", "skein/internal/certfiles", true},
 		{"skein/consensus", "skein/internal/certfiles", false},
+		{"skein/internal/exec/sorting", "skein/merge", true},
+		{"skein/internal/exec/kernel", "skein/planner", false},
+		{"skein/gateway/internal/txn", "skein/gateway/internal/coordinator", false},
+		{"skein/exec", "skein/internal/exec/exectest", false},
 		{"skein/gateway", "skein/utils", false},
 	} {
 		if got := violation(tc.from, tc.to) == ""; got != tc.allowed {
@@ -170,11 +142,9 @@ func TestViolation(t *testing.T) {
 func TestForbiddenDependencies(t *testing.T) {
 	all := packages(t)
 	for _, path := range slices.Sorted(maps.Keys(all)) {
-		for _, prefix := range forbidden[directory(path)] {
-			for _, dep := range all[path].Deps {
-				if dep == prefix || strings.HasPrefix(dep, prefix+"/") {
-					t.Errorf("%s depends on %s", path, dep)
-				}
+		for _, dep := range all[path].Deps {
+			if isForbidden(path, dep) {
+				t.Errorf("%s depends on %s", path, dep)
 			}
 		}
 	}

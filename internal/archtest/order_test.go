@@ -1,0 +1,75 @@
+package archtest
+
+import "strings"
+
+// order lists the packages of the product from the bottom up. A package may
+// import only the packages before it.
+var order = strings.Fields(`
+	sqlstate merge internal/sqllex internal/fingerprint internal/coltype columnar catalog
+
+	storage/internal/wire storage/internal/encoding storage/internal/segment storage/internal/manifest
+	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
+	storage/internal/kv storage
+
+	consensus/placement consensus/internal/syncutil consensus/internal/strictjson consensus/internal/hlc
+	consensus/internal/raftlogger consensus/internal/raftdir consensus/internal/datadir consensus/internal/jointoken
+	consensus/internal/meta consensus/internal/transport consensus/internal/scheduler consensus
+
+	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/i128 internal/exec/calendar
+	internal/exec/kernel internal/exec/rowstore
+
+	internal/aggregate
+
+	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
+	planner/internal/rewrite planner
+
+	internal/exec/scalar internal/exec/eval
+
+	internal/exec/hashing internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
+	internal/exec/window internal/exec/join internal/exec/exchange exec
+
+	flightproto/pb flightproto/internal/wire flightproto/internal/arrowipc flightproto/internal/plancodec flightproto
+
+	sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
+	sql/internal/typecheck sql/bind sql
+
+	worker
+
+	gateway/auth gateway/session gateway/system
+	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/admission
+	gateway/internal/cluster gateway/internal/txn gateway/internal/coordinator gateway/internal/sessionctx
+	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/ingest
+	gateway/internal/procedure gateway/internal/statement gateway/internal/flightserver gateway
+
+	internal/certfiles internal/server/config internal/server/ops internal/server/app
+
+	internal/cli/client internal/cli/render internal/cli/source internal/cli/demo internal/cli/shell
+
+	cmd/skein
+`)
+
+// support lists the directories of test helpers, tools and examples. Packages
+// whose name ends in "test" belong to them too. The product imports none of them.
+var support = []string{
+	"e2e", "examples", "internal/apicheck", "internal/faultproxy", "internal/linear", "internal/relations", "internal/testtier",
+}
+
+const (
+	grpc       = "google.golang.org/grpc"
+	badger     = "github.com/dgraph-io/badger"
+	dragonboat = "github.com/lni/dragonboat"
+)
+
+// forbidden lists what the packages in a directory must not depend on, even
+// through other packages.
+var forbidden = map[string][]string{
+	"gateway":       {module + "/worker"},
+	"sql":           {grpc, badger, dragonboat},
+	"exec":          {grpc, badger, dragonboat},
+	"internal/exec": {grpc, badger, dragonboat},
+	"planner":       {grpc, badger, dragonboat},
+	"storage":       {grpc, dragonboat},
+	"catalog":       {grpc, badger, dragonboat},
+	"columnar":      {grpc, badger, dragonboat},
+	"merge":         {grpc, badger, dragonboat},
+}
