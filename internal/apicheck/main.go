@@ -93,7 +93,20 @@ func resolveAliases(before, after *types.Package) {
 			continue
 		}
 		if target, ok := types.Unalias(alias.Type()).(*types.Named); ok && isInternal(target.Obj().Pkg()) {
-			*target.Obj() = *types.NewTypeName(alias.Pos(), after, name, target)
+			relabel(target, after, name)
 		}
 	}
+}
+
+// relabel assigns a type to another package. Its methods go with it, because an
+// unexported method satisfies only the interfaces of its own package.
+func relabel(t *types.Named, pkg *types.Package, name string) {
+	methods := t.Methods()
+	if i, ok := t.Underlying().(*types.Interface); ok {
+		methods = i.ExplicitMethods()
+	}
+	for m := range methods {
+		*m = *types.NewFunc(m.Pos(), pkg, m.Name(), m.Signature())
+	}
+	*t.Obj() = *types.NewTypeName(t.Obj().Pos(), pkg, name, t)
 }

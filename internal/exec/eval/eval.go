@@ -18,7 +18,7 @@ import (
 // it serves one goroutine at a time.
 type Evaluator struct {
 	root  node
-	nodes []node       // every compiled node
+	nodes *[]node      // every compiled node; a slice would make the released type incomparable
 	expr  planner.Expr // for errors
 }
 
@@ -48,7 +48,7 @@ func Compile(e planner.Expr, input *arrow.Schema) (*Evaluator, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Evaluator{root: root, nodes: c.nodes, expr: e}, nil
+	return &Evaluator{root: root, nodes: new(c.nodes), expr: e}, nil
 }
 
 // Type is the physical type of the results.

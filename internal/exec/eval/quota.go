@@ -9,7 +9,7 @@ func SetQuota(q *kernel.TextQuota, evaluators ...*Evaluator) {
 		if e == nil {
 			continue
 		}
-		for _, n := range e.nodes {
+		for _, n := range *e.nodes {
 			switch n := n.(type) {
 			case *callNode:
 				n.mem.SetQuota(q)
