@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
@@ -20,7 +21,7 @@ func init() {
 }
 
 func supportsStrings(args []arrow.DataType, result arrow.DataType) bool {
-	return (result.ID() == arrow.STRING || result.ID() == arrow.BINARY) &&
+	return (coltype.LayoutOf(result) == coltype.Bytes) &&
 		arrow.TypeEqual(args[0], result) && arrow.TypeEqual(args[1], result)
 }
 

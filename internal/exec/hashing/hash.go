@@ -116,7 +116,7 @@ func (h *PartitionHasher) column(v *columnar.Vector, sel []int32) {
 	words := h.words[:n]
 	switch coltype.LayoutOf(v.Type) {
 	case coltype.Interval:
-		hashWideColumn(words, v, sel, func(x arrow.MonthDayNanoInterval) uint64 { return hashWide(vec.IntervalSpan(x)) })
+		hashWideColumn(words, v, sel, func(x arrow.MonthDayNanoInterval) uint64 { return hashWide(coltype.IntervalKey(x)) })
 	case coltype.Int128:
 		hashWideColumn(words, v, sel, func(x vec.Word128) uint64 { return hashWide(int64(x[1]), x[0]) })
 	case coltype.FixedBytes:

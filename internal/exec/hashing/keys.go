@@ -289,7 +289,7 @@ func (k *KeyEncoder) packWide(v *columnar.Vector, sel []int32) {
 			if v.Const {
 				row = 0
 			}
-			hi, lo := vec.IntervalSpan(vals[row])
+			hi, lo := coltype.IntervalKey(vals[row])
 			k.wide[i].lo, k.wide[i].hi = lo, uint64(hi)
 		}
 		return

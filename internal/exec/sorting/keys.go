@@ -286,7 +286,7 @@ func (c *KeyEncoder) writeWide(data []byte, v *columnar.Vector, sel []int32, fli
 			switch {
 			case interval:
 				var span int64
-				span, lo = vec.IntervalSpan(columnar.Values[arrow.MonthDayNanoInterval](v)[row])
+				span, lo = coltype.IntervalKey(columnar.Values[arrow.MonthDayNanoInterval](v)[row])
 				hi = uint64(span) ^ 1<<63
 			case uuid:
 				hi, lo = binary.BigEndian.Uint64(v.Data[row*16:]), binary.BigEndian.Uint64(v.Data[row*16+8:])

@@ -51,7 +51,7 @@ func Cell(v *columnar.Vector, i int) any {
 		w := columnar.Values[vec.Word128](v)[i]
 		return wideInt(int64(w[1]), w[0])
 	case coltype.Interval:
-		return wideInt(vec.IntervalSpan(columnar.Values[arrow.MonthDayNanoInterval](v)[i]))
+		return wideInt(coltype.IntervalKey(columnar.Values[arrow.MonthDayNanoInterval](v)[i]))
 	case coltype.FixedBytes:
 		return string(v.Data[16*i : 16*i+16])
 	case coltype.Bytes:

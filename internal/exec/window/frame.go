@@ -275,7 +275,7 @@ func (r *framer) shiftTime(k rangeKey, iv arrow.MonthDayNanoInterval, sign int64
 	case arrow.TIMESTAMP:
 		per = calendar.UnitsPerSecond(r.typ)
 	case arrow.TIME64:
-		hi, lo := vec.IntervalSpan(iv)
+		hi, lo := coltype.IntervalKey(iv)
 		micros, _ := i128.Int{Lo: lo, Hi: hi}.DivMod64(1000)
 		return k.plus(micros.Hi, micros.Lo, sign), nil
 	default:
