@@ -92,7 +92,7 @@ def main() -> None:
                 skein.execute(query)
                 got = skein.fetch_arrow_table()
                 middle = time.perf_counter()
-                want = duck.execute(query).to_arrow_table()
+                want = duck.sql(query).to_arrow_table()
                 duck_best = min(duck_best, time.perf_counter() - middle)
                 skein_best = min(skein_best, middle - start)
                 if not same_rows(got, want):
