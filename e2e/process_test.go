@@ -23,7 +23,8 @@ import (
 	"skein/internal/cli/render"
 )
 
-// binary is the program under test, built once for all tests.
+// binary is the program under test, built once for all tests. E2E_BINARY may
+// give the absolute path of another build.
 var binary string
 
 func TestMain(m *testing.M) {
@@ -34,6 +35,9 @@ func TestMain(m *testing.M) {
 }
 
 func buildAndTest(m *testing.M) int {
+	if binary = os.Getenv("E2E_BINARY"); binary != "" {
+		return m.Run()
+	}
 	dir, err := os.MkdirTemp("", "skein-test-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -41,7 +45,7 @@ func buildAndTest(m *testing.M) int {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	binary = filepath.Join(dir, "skein")
-	if out, err := exec.Command("go", "build", "-o", binary, "skein/cmd/skein").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-w", "-o", binary, "skein/cmd/skein").CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "building skein: %v\n%s", err, out)
 		return 1
 	}

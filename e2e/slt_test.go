@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -14,6 +15,7 @@ import (
 	"skein/e2e/internal/slt"
 	"skein/internal/cli/client"
 	"skein/internal/cli/render"
+	"skein/internal/testtier"
 )
 
 // TestSLT runs the suites of testdata/slt, each against a server of its own.
@@ -21,12 +23,58 @@ import (
 // way of a second run.
 func TestSLT(t *testing.T) {
 	t.Parallel()
+	forEachSuite(t, func(t *testing.T, records []slt.Record) {
+		address := os.Getenv("SKEIN_ADDR")
+		if address == "" {
+			address = startDev(t, ":memory:").flight
+		}
+		checkRecords(t, dial(t, address), records)
+	})
+}
+
+var (
+	createTable = regexp.MustCompile(`(?is)^create table [\w." ]+\(.*\)$`)
+	ownLayout   = regexp.MustCompile(`(?i)\bwith\s*\(|partition by|\b(select|values)\b|;`)
+	orderBy     = regexp.MustCompile(`(?i)order by`)
+)
+
+// TestSLTOnCluster runs the suites on three workers. A table that does not
+// choose its layout gets three tablets. A statement whose result depends on the
+// layout is skipped if it contains the comment "-- one tablet".
+func TestSLTOnCluster(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	forEachSuite(t, func(t *testing.T, records []slt.Record) {
+		records = slices.DeleteFunc(records, func(r slt.Record) bool { return strings.Contains(r.SQL, "-- one tablet") })
+		for i, r := range records {
+			if createTable.MatchString(r.SQL) && !ownLayout.MatchString(r.SQL) {
+				records[i].SQL += " WITH (tablets = 3, replicas = 1)"
+			}
+			records[i].Sort = r.Sort || !orderBy.MatchString(r.SQL)
+		}
+		cluster, _ := startFaultyCluster(t)
+		c := dial(t, cluster.flight)
+		awaitNodes(t, c, 3)
+		checkRecords(t, c, records)
+	})
+}
+
+func checkRecords(t *testing.T, c *client.Client, records []slt.Record) {
+	for _, r := range records {
+		if err := r.Check(testContext(t), flightDatabase{c}); err != nil {
+			t.Errorf("line %d: %s\n%v", r.Line, r.SQL, err)
+		}
+	}
+}
+
+func forEachSuite(t *testing.T, run func(*testing.T, []slt.Record)) {
 	files, err := filepath.Glob("testdata/slt/*.slt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no suites: %v", err)
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
+			t.Parallel()
 			text, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
@@ -35,16 +83,7 @@ func TestSLT(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", file, err)
 			}
-			address := os.Getenv("SKEIN_ADDR")
-			if address == "" {
-				address = startDev(t, ":memory:").flight
-			}
-			db := flightDatabase{dial(t, address)}
-			for _, r := range records {
-				if err := r.Check(testContext(t), db); err != nil {
-					t.Errorf("%s:%d: %s\n%v", file, r.Line, r.SQL, err)
-				}
-			}
+			run(t, records)
 		})
 	}
 }
