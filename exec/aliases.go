@@ -12,6 +12,8 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/timefn"
 	"skein/internal/exec/sorting"
 	"skein/internal/exec/vec"
 	"skein/planner"
@@ -96,24 +98,24 @@ func VariableBytes(b *columnar.Batch) int { return vec.VariableBytes(b) }
 
 // CanCast reports whether values of one public type convert to another:
 // implicitly, as in expressions, or also by an explicit CAST.
-func CanCast(from, to arrow.DataType, explicit bool) bool { return scalar.CanCast(from, to, explicit) }
+func CanCast(from, to arrow.DataType, explicit bool) bool { return casts.CanCast(from, to, explicit) }
 
 // CanAssign reports whether a value converts when it is stored into a column of
 // the other type: as CanCast, and between all numbers, from timestamps to
 // their parts, and to text.
 //
 // Deprecated: Skein does not use CanAssign to check assignments. Use [CanCast].
-func CanAssign(from, to arrow.DataType) bool { return scalar.CanAssign(from, to) }
+func CanAssign(from, to arrow.DataType) bool { return casts.CanAssign(from, to) }
 
 // FormatValue prints one non-null value as CAST(value AS TEXT) does; false for
 // types without a text form.
 func FormatValue(dst []byte, v *columnar.Vector, row int) ([]byte, bool) {
-	return scalar.FormatValue(dst, v, row)
+	return casts.FormatValue(dst, v, row)
 }
 
 // ExtractFunction names the registry function for EXTRACT(field FROM ...): the
 // whole fields are BIGINT, second, millisecond and epoch are DECIMAL(18,6).
-func ExtractFunction(field string) (string, error) { return scalar.ExtractFunction(field) }
+func ExtractFunction(field string) (string, error) { return timefn.ExtractFunction(field) }
 
 // Volatility says when a function may be evaluated ahead of execution. See
 // [scalar.Volatility].
@@ -161,10 +163,10 @@ func CommonType(types ...arrow.DataType) (arrow.DataType, error) { return scalar
 
 // CheckZone returns a time zone's name as it is spelled in the time zone
 // database; offsets are returned as they are. An unknown one is 22023.
-func CheckZone(name string) (string, error) { return scalar.CheckZone(name) }
+func CheckZone(name string) (string, error) { return casts.CheckZone(name) }
 
 // ZoneOfOffset names the zone whose clocks are always some seconds ahead of UTC.
-func ZoneOfOffset(seconds int64) string { return scalar.ZoneOfOffset(seconds) }
+func ZoneOfOffset(seconds int64) string { return casts.ZoneOfOffset(seconds) }
 
 // Binder returns what replaces the parameters of expressions by values, given by
 // ordinal, and folds what has become constant. A value of another type than the

@@ -23,7 +23,10 @@ var order = strings.Fields(`
 	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
 	planner/internal/rewrite planner
 
-	internal/exec/scalar internal/exec/eval
+	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/operators internal/exec/scalar/mathfn
+	internal/exec/scalar/textfn internal/exec/scalar/timefn
+
+	internal/exec/eval
 
 	internal/exec/hashing internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
 	internal/exec/window internal/exec/join internal/exec/exchange exec

@@ -10,6 +10,7 @@ import (
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -243,7 +244,7 @@ func (c *compiler) cast(x *planner.Cast) (node, error) {
 	if from.ID() == arrow.NULL {
 		return n, nil // without a kernel the result is NULL
 	}
-	if n.fn.Kernel, err = scalar.CastKernel(from, to); err != nil {
+	if n.fn.Kernel, err = casts.Kernel(from, to); err != nil {
 		return nil, err
 	}
 	return n, nil

@@ -5,6 +5,7 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/operators"
 	"skein/internal/exec/vec"
 	"skein/planner"
 )
@@ -118,10 +119,10 @@ func (lets letConstants) foldCall(x *planner.Call) (planner.Expr, error) {
 	if x.Func == "and" || x.Func == "or" {
 		return foldLogic(c), nil
 	}
-	if f := scalar.Lookup(x.Func); f == nil || f.Volatility() != scalar.Immutable {
+	if f := scalar.Lookup(x.Func); f == nil || f.Volatility != scalar.Immutable {
 		return c, nil
 	}
-	if n, ok := scalar.NarrowComparison(c); ok {
+	if n, ok := operators.NarrowComparison(c); ok {
 		return n, nil
 	}
 	if costly(args) {

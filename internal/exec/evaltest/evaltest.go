@@ -14,6 +14,7 @@ import (
 	"skein/internal/exec/eval"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -104,7 +105,7 @@ func Show(v *columnar.Vector, row int) string {
 	if v.IsNull(row) {
 		return name + "NULL"
 	}
-	text, ok := scalar.FormatValue(nil, v, row)
+	text, ok := casts.FormatValue(nil, v, row)
 	if !ok {
 		return name + "?"
 	}

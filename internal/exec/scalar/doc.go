@@ -1,7 +1,7 @@
-// Package scalar is the registry of scalar functions, operators and casts.
+// Package scalar is the registry of scalar functions and operators.
 //
-// Resolve chooses an overload for the binder. Lookup and Function.Bind create its kernel
-// for the evaluator. Each topic file, such as text.go, lists its functions with their
-// signatures, documentation and kernels. The registry is immutable and safe for
-// concurrent use.
+// The packages below it declare families of functions with Register and Extend. Package
+// eval imports them all. Resolve chooses an overload for the binder. Lookup and
+// Function.Bind create its kernel for the evaluator. After initialization the registry
+// is immutable and safe for concurrent use.
 package scalar

@@ -12,63 +12,63 @@ import (
 // Samples are texts of values, edges included, from which random columns are
 // drawn by casting.
 func Samples(dt arrow.DataType) []string {
-	switch kindOf(dt) {
-	case kBool:
+	switch KindOf(dt) {
+	case Bool:
 		return []string{"true", "false"}
-	case kInt2:
+	case Int2:
 		return []string{"0", "1", "-1", "7", "32767", "-32768"}
-	case kInt4:
+	case Int4:
 		return []string{"0", "1", "-1", "3", "12", "2147483647", "-2147483648"}
-	case kInt8:
+	case Int8:
 		return []string{"0", "1", "-1", "3", "100000", "9223372036854775807", "-9223372036854775808"}
-	case kReal, kDouble:
+	case Real, Double:
 		return []string{"0", "-0", "1", "-1.5", "2.5", "1e30", "NaN", "Infinity", "-Infinity"}
-	case kDecimal:
+	case Decimal:
 		return []string{"0", "1", "-1.25", "0.05", "12.34", "99.99", "-99.99"}
-	case kText:
+	case Text:
 		return []string{"", "a", "abc", "ABC", "héllo wörld", "a%c", "%b%", "_", "year", "day", "  x  ", "hour"}
-	case kBytea:
+	case Bytea:
 		return []string{"", "ab", `\x00ff`}
-	case kDate:
+	case Date:
 		return []string{"1970-01-01", "1994-02-28", "2024-02-29", "1999-12-31", "0001-01-01 BC", "2262-04-12"}
-	case kTime:
+	case Time:
 		return []string{"00:00:00", "12:34:56.789", "23:59:59.999999"}
-	case kTimestamp, kTimestampTZ:
+	case Timestamp, TimestampTZ:
 		return []string{"1970-01-01 00:00:00", "1969-12-31 23:59:59", "2024-02-29 12:34:56", "1900-01-01 00:00:01"}
-	case kInterval:
+	case Interval:
 		return []string{"0 days", "1 mon", "-1 year 2 days", "30 days", "25:00:00", "1 day -00:00:01"}
-	case kUUID:
+	case UUID:
 		return []string{"00000000-0000-0000-0000-000000000000", "ffffffff-0000-0000-0000-000000000001"}
 	}
 	return nil
 }
 
 // typesFor are the concrete types a parameter is tried with.
-func typesFor(k kind) []arrow.DataType {
+func typesFor(k Kind) []arrow.DataType {
 	short, long := catalog.Decimal(4, 2), catalog.Decimal(22, 3)
 	numbers := []arrow.DataType{catalog.SmallInt, catalog.Integer, catalog.BigInt, catalog.Real, catalog.Double, short, long}
 	switch k {
-	case pNumber:
+	case Number:
 		return numbers
-	case pSame, pCompared, pAny, pPrintable:
+	case Same, Compared, Any, Printable:
 		return append(numbers, catalog.Boolean, catalog.Text, catalog.Bytea, catalog.Date, catalog.Time,
 			catalog.Timestamp, catalog.Interval, catalog.UUID)
-	case kDecimal:
+	case Decimal:
 		return []arrow.DataType{short, long}
-	case kTimestamp:
+	case Timestamp:
 		seconds, _ := catalog.TimestampOf(0, false)
 		return []arrow.DataType{catalog.Timestamp, seconds}
 	}
-	return []arrow.DataType{typeOfKind(k)}
+	return []arrow.DataType{TypeOfKind(k)}
 }
 
 func functionNames() []string {
 	names := []string{}
 	for name, f := range functions() {
-		if f.Volatility() == Volatile {
+		if f.Volatility == Volatile {
 			continue // no oracle knows what they draw
 		}
-		if name == f.name {
+		if name == f.Name {
 			names = append(names, name)
 		}
 	}
@@ -77,15 +77,15 @@ func functionNames() []string {
 }
 
 // DrawTypes chooses types for an overload's parameters.
-func (o Overload) DrawTypes(t *rapid.T) []arrow.DataType {
-	params := slices.Clone(o.params)
-	if o.variadic && rapid.Bool().Draw(t, "more") {
+func (o SampledOverload) DrawTypes(t *rapid.T) []arrow.DataType {
+	params := slices.Clone(o.Params)
+	if o.Variadic && rapid.Bool().Draw(t, "more") {
 		params = append(params, params[len(params)-1])
 	}
 	var types []arrow.DataType
 	for i, p := range params {
 		dt := rapid.SampledFrom(typesFor(p)).Draw(t, "type")
-		if i > 0 && p.unifies() && p != pNumber {
+		if i > 0 && p.unifies() && p != Number {
 			dt = types[0] // most pairs of types do not compare
 		}
 		types = append(types, dt)
@@ -94,22 +94,22 @@ func (o Overload) DrawTypes(t *rapid.T) []arrow.DataType {
 }
 
 // SampleTypes returns the types that have samples.
-func SampleTypes() []arrow.DataType { return append(typesFor(pAny), catalog.TimestampTZ) }
+func SampleTypes() []arrow.DataType { return append(typesFor(Any), catalog.TimestampTZ) }
 
-// Overload is one signature of a registered function.
-type Overload struct {
+// SampledOverload is one signature of a registered function.
+type SampledOverload struct {
 	Name  string
 	Index int
-	*overload
+	*Overload
 }
 
 // Overloads lists the signatures of all functions that are not volatile.
-func Overloads() []Overload {
-	var all []Overload
+func Overloads() []SampledOverload {
+	var all []SampledOverload
 	for _, name := range functionNames() {
 		f := functions()[name]
-		for i := range f.overloads {
-			all = append(all, Overload{name, i, &f.overloads[i]})
+		for i := range f.Overloads {
+			all = append(all, SampledOverload{name, i, &f.Overloads[i]})
 		}
 	}
 	return all

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -39,13 +40,13 @@ func FuzzCastFromText(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			printed, _ := scalar.FormatValue(nil, v, 0)
+			printed, _ := casts.FormatValue(nil, v, 0)
 			again, err := eval.Const(&planner.Cast{Arg: &planner.Literal{Value: string(printed), DataType: catalog.Text}, DataType: dt})
 			if err != nil {
 				t.Fatalf("%q as %s prints as %q, which fails: %v", s, dt, printed, err)
 			}
 			av, _ := eval.ConstVector(again, 1)
-			if reprinted, _ := scalar.FormatValue(nil, av, 0); string(reprinted) != string(printed) {
+			if reprinted, _ := casts.FormatValue(nil, av, 0); string(reprinted) != string(printed) {
 				t.Fatalf("%q as %s prints as %q, then %q", s, dt, printed, reprinted)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"skein/internal/exec/eval"
 	"skein/internal/exec/evaltest"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 )
 
@@ -174,7 +175,7 @@ func TestCastsMatchRows(t *testing.T) {
 	types := scalar.SampleTypes()
 	for _, from := range types {
 		for _, to := range types {
-			if !scalar.CanCast(from, to, true) {
+			if !casts.CanCast(from, to, true) {
 				continue
 			}
 			t.Run(catalog.TypeName(from)+" to "+catalog.TypeName(to), func(t *testing.T) {

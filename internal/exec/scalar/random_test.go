@@ -16,8 +16,8 @@ import (
 func TestVolatileFunctionsAreKnownToThePlanner(t *testing.T) {
 	for _, name := range scalar.Names() {
 		f := scalar.Lookup(name)
-		if (f.Volatility() == scalar.Volatile) != planner.Volatile(name) {
-			t.Errorf("%s is %s here, volatile in the planner: %v", name, f.Volatility(), planner.Volatile(name))
+		if (f.Volatility == scalar.Volatile) != planner.Volatile(name) {
+			t.Errorf("%s is %s here, volatile in the planner: %v", name, f.Volatility, planner.Volatile(name))
 		}
 	}
 }

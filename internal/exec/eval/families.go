@@ -1,0 +1,9 @@
+package eval
+
+// Each family registers its functions when it is imported.
+import (
+	_ "skein/internal/exec/scalar/mathfn"
+	_ "skein/internal/exec/scalar/operators"
+	_ "skein/internal/exec/scalar/textfn"
+	_ "skein/internal/exec/scalar/timefn"
+)

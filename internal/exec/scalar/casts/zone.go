@@ -1,0 +1,226 @@
+package casts
+
+import (
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+	_ "time/tzdata" // for hosts that have no time zone database
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/exec/calendar"
+	"skein/internal/exec/i128"
+	"skein/sqlstate"
+)
+
+// MaxZoneOffset is the largest offset from UTC in seconds, as PostgreSQL has it.
+const MaxZoneOffset = 16 * 3600
+
+// zoneAbbreviations are offsets that have a name in timestamps though no zone of
+// the time zone database is called so, in hours east. The map is never written to.
+var zoneAbbreviations = map[string]float64{
+	"Z": 0, "ZULU": 0, "BST": 1, "CEST": 2, "WEST": 1, "EEST": 3, "MSK": 3, "EDT": -4, "CST": -6, "CDT": -5,
+	"MDT": -6, "PST": -8, "PDT": -7, "AKST": -9, "AKDT": -8, "JST": 9, "KST": 9, "AEST": 10, "AEDT": 11, "AWST": 8, "NZST": 12, "NZDT": 13,
+}
+
+// posixZone is a zone given by its offset west of Greenwich, with or without a
+// name before it: UTC+3, <+02>-02, -05:30.
+var posixZone = regexp.MustCompile(`^(<[+\-:A-Za-z0-9]+>|[A-Za-z]{3,})?([+-]?)(\d{1,2})(?::(\d{2}))?(?::(\d{2}))?$`)
+
+// Zone converts between UTC and a time zone's clocks. It remembers the period
+// between two changes of clocks that it used last, so it belongs to one kernel.
+type Zone struct {
+	Location *time.Location
+	lo, hi   int64 // in Unix seconds: where offset is what clocks are ahead of UTC
+	offset   int64
+}
+
+func undefinedZone(name string) error {
+	return sqlstate.New(sqlstate.InvalidParameter, "time zone %q not recognized", name).
+		WithHint("use a name such as Europe/Berlin or an offset such as UTC-2, which is east of Greenwich")
+}
+
+// CheckZone returns a time zone's name as it is spelled in the time zone
+// database; offsets are returned as they are. An unknown one is 22023.
+func CheckZone(name string) (string, error) {
+	location, err := loadZone(name)
+	if err != nil {
+		return "", err
+	}
+	return location.String(), nil
+}
+
+// ZoneOfOffset names the zone whose clocks are always some seconds ahead of UTC.
+func ZoneOfOffset(seconds int64) string {
+	if seconds == 0 {
+		return "UTC"
+	}
+	return "<" + string(AppendOffset(nil, seconds)) + ">" + string(AppendOffset(nil, -seconds))
+}
+
+// loadZone finds a time zone by name, in any case, by abbreviation or by offset.
+func loadZone(name string) (*time.Location, error) {
+	name = strings.TrimSpace(name)
+	switch upper := strings.ToUpper(name); upper {
+	case "UTC", "Z", "ZULU":
+		return time.UTC, nil
+	case "", "LOCAL": // what the library takes as names of other things
+		return nil, undefinedZone(name)
+	}
+	if m := posixZone.FindStringSubmatch(name); m != nil && (m[1] != "" || m[2] != "") {
+		return offsetZone(name, m)
+	}
+	for _, spelling := range []string{name, titleZone(name), strings.ToUpper(name)} {
+		if location, err := time.LoadLocation(spelling); err == nil {
+			return location, nil
+		}
+	}
+	if hours, ok := zoneAbbreviations[strings.ToUpper(name)]; ok {
+		return time.FixedZone(strings.ToUpper(name), int(hours*3600)), nil
+	}
+	return nil, undefinedZone(name)
+}
+
+// titleZone spells a name as most zones are: America/New_York.
+func titleZone(name string) string {
+	b := []byte(strings.ToLower(name))
+	for i, c := range b {
+		if c >= 'a' && c <= 'z' && (i == 0 || strings.IndexByte("/_-", b[i-1]) >= 0) {
+			b[i] = c - 'a' + 'A'
+		}
+	}
+	return string(b)
+}
+
+// offsetZone is the zone of a match of posixZone.
+func offsetZone(name string, m []string) (*time.Location, error) {
+	west := int64(0)
+	for i, size := range []int64{3600, 60, 1} {
+		if part := m[3+i]; part != "" {
+			n, err := strconv.Atoi(part)
+			if err != nil || (i > 0 && n > 59) {
+				return nil, undefinedZone(name)
+			}
+			west += int64(n) * size
+		}
+	}
+	if west >= MaxZoneOffset {
+		return nil, undefinedZone(name)
+	}
+	if m[2] == "-" {
+		west = -west
+	}
+	return time.FixedZone(name, int(-west)), nil
+}
+
+func NewZone(name string) (*Zone, error) {
+	location, err := loadZone(name)
+	if err != nil {
+		return nil, err
+	}
+	return &Zone{Location: location}, nil
+}
+
+// Ahead is what the zone's clocks are ahead of UTC at a Unix time, in seconds.
+func (z *Zone) Ahead(sec int64) int64 {
+	if sec >= z.lo && sec < z.hi {
+		return z.offset
+	}
+	t := time.Unix(sec, 0).In(z.Location)
+	_, offset := t.Zone()
+	start, end := t.ZoneBounds()
+	z.lo, z.hi, z.offset = math.MinInt64, math.MaxInt64, int64(offset)
+	if !start.IsZero() {
+		z.lo = start.Unix()
+	}
+	if !end.IsZero() {
+		z.hi = end.Unix()
+	}
+	return z.offset
+}
+
+// aheadAt is what the zone's clocks are ahead of UTC when they show a time, in
+// seconds since they showed the Unix epoch. A time that they show twice is the
+// later one, and one that they skip is counted from the change on, as in
+// PostgreSQL.
+func (z *Zone) aheadAt(local int64) int64 {
+	const day = 86400
+	if u := local - z.offset; u-day >= z.lo && u+day < z.hi {
+		return z.offset
+	}
+	before, after := z.Ahead(local-day), z.Ahead(local+day)
+	if before == after {
+		return before
+	}
+	if z.Ahead(local-after) == after {
+		return after
+	}
+	return before
+}
+
+// Local is what the zone's clocks show at a timestamp, both at a resolution.
+func (z *Zone) Local(t, perSecond int64) (int64, error) {
+	return moved(t, z.Ahead(calendar.FloorDiv(t, perSecond)), perSecond)
+}
+
+// Utc is the timestamp at which the zone's clocks show a time.
+func (z *Zone) Utc(local, perSecond int64) (int64, error) {
+	return moved(local, -z.aheadAt(calendar.FloorDiv(local, perSecond)), perSecond)
+}
+
+func moved(t, seconds, perSecond int64) (int64, error) {
+	v, ok := i128.From64(t).Add(i128.Mul64(seconds, perSecond)).Int64()
+	if !ok || v == math.MinInt64 {
+		return 0, calendar.TimestampRangeError()
+	}
+	return v, nil
+}
+
+// AppendOffset prints an offset from UTC as +hh[:mm[:ss]].
+func AppendOffset(dst []byte, seconds int64) []byte {
+	sign := byte('+')
+	if seconds < 0 {
+		sign, seconds = '-', -seconds
+	}
+	dst = AppendPadded(append(dst, sign), seconds/3600, 2)
+	if seconds%3600 != 0 {
+		dst = AppendPadded(append(dst, ':'), seconds/60%60, 2)
+	}
+	if seconds%60 != 0 {
+		dst = AppendPadded(append(dst, ':'), seconds%60, 2)
+	}
+	return dst
+}
+
+func (z *Zone) Shift(t int64, iv arrow.MonthDayNanoInterval, sign, per int64) (int64, error) {
+	if iv.Months != 0 || iv.Days != 0 {
+		local, err := z.Local(t, per)
+		if err == nil {
+			local, err = calendar.AddInterval(local, arrow.MonthDayNanoInterval{Months: iv.Months, Days: iv.Days}, sign, per)
+		}
+		if err == nil {
+			t, err = z.Utc(local, per)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	return calendar.AddInterval(t, arrow.MonthDayNanoInterval{Nanoseconds: iv.Nanoseconds}, sign, per)
+}
+
+func (z *Zone) Cut(t, per int64, trunc func(int64) (int64, error), days bool) (int64, error) {
+	ahead := z.Ahead(calendar.FloorDiv(t, per))
+	local, err := moved(t, ahead, per)
+	if err == nil {
+		local, err = trunc(local)
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case days:
+		return z.Utc(local, per)
+	}
+	return moved(local, -ahead, per)
+}

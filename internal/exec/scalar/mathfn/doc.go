@@ -1,0 +1,2 @@
+// Package mathfn registers the mathematical, bitwise and random functions.
+package mathfn

@@ -1,0 +1,81 @@
+package mathfn
+
+import (
+	"math"
+
+	"skein/catalog"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+	"skein/sqlstate"
+)
+
+func init() { scalar.Register(trigFunctions()...) }
+
+// trigFunctions are those of double precision alone.
+func trigFunctions() []*scalar.Function {
+	var fs []*scalar.Function
+	for _, t := range []struct {
+		name, doc string
+		fn        func(float64) (float64, error)
+	}{
+		{"sin", "Sine.", finite(math.Sin)}, {"cos", "Cosine.", finite(math.Cos)}, {"tan", "Tangent.", finite(math.Tan)},
+		{"cot", "Cotangent.", finite(func(x float64) float64 { return 1 / math.Tan(x) })},
+		{"asin", "Inverse sine.", within(math.Asin)}, {"acos", "Inverse cosine.", within(math.Acos)},
+		{"atan", "Inverse tangent.", total(math.Atan)},
+		{"sinh", "Hyperbolic sine.", total(math.Sinh)}, {"cosh", "Hyperbolic cosine.", total(math.Cosh)}, {"tanh", "Hyperbolic tangent.", total(math.Tanh)},
+		{"cbrt", "Cube root.", total(math.Cbrt)},
+		{"degrees", "Converts radians to degrees.", ranged(func(x float64) float64 { return x / (math.Pi / 180) })},
+		{"radians", "Converts degrees to radians.", ranged(func(x float64) float64 { return x * (math.Pi / 180) })},
+	} {
+		fs = append(fs, &scalar.Function{Name: t.name, Doc: t.doc, Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Double}, Result: scalar.Returns(catalog.Double),
+			Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.PerRow(t.fn), nil }}}})
+	}
+	return append(fs,
+		&scalar.Function{Name: "atan2", Doc: "Inverse tangent of the first argument divided by the second.", Overloads: []scalar.Overload{
+			{Params: []scalar.Kind{scalar.Double, scalar.Double}, Result: scalar.Returns(catalog.Double), Make: func(*kernel.CallSite) (kernel.Func, error) {
+				return kernel.PerRow2(func(y, x float64) (float64, error) { return math.Atan2(y, x), nil }), nil
+			}}}},
+		&scalar.Function{Name: "pi", NeverNull: true, Doc: "The number pi.", Overloads: []scalar.Overload{
+			{Result: scalar.Returns(catalog.Double), Make: scalar.Plain(func(f *kernel.Frame) error {
+				out := kernel.FixedOut[float64](f)
+				for i := range out {
+					out[i] = math.Pi
+				}
+				return nil
+			})}}},
+	)
+}
+
+func total(fn func(float64) float64) func(float64) (float64, error) {
+	return func(x float64) (float64, error) { return fn(x), nil }
+}
+
+// ranged fails where a finite argument gives infinity.
+func ranged(fn func(float64) float64) func(float64) (float64, error) {
+	return func(x float64) (float64, error) {
+		r := fn(x)
+		return r, kernel.CheckFloat(r, x, 0)
+	}
+}
+
+func inputRange() error { return sqlstate.New(sqlstate.NumericOutOfRange, "input is out of range") }
+
+// finite refuses infinities.
+func finite(fn func(float64) float64) func(float64) (float64, error) {
+	return func(x float64) (float64, error) {
+		if math.IsInf(x, 0) {
+			return 0, inputRange()
+		}
+		return fn(x), nil
+	}
+}
+
+// within refuses what is not between -1 and 1.
+func within(fn func(float64) float64) func(float64) (float64, error) {
+	return func(x float64) (float64, error) {
+		if x < -1 || x > 1 {
+			return 0, inputRange()
+		}
+		return fn(x), nil
+	}
+}

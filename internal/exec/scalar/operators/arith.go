@@ -1,0 +1,123 @@
+package operators
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/i128"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+	"skein/sqlstate"
+)
+
+func init() { scalar.Register(arithmeticFunctions()...) }
+
+func arithmeticFunctions() []*scalar.Function {
+	doc := map[string]string{
+		"+": "Addition. Integer overflow is an error. Decimals keep the larger scale and gain one digit.",
+		"-": "Subtraction; with one operand, negation.",
+		"*": "Multiplication. Decimal precisions and scales add up.",
+		"/": "Division. Integers truncate towards zero; decimals give decimal(38, max(16, scales)), rounded half away from zero.",
+		"%": "Remainder with the sign of the dividend.",
+	}
+	var fs []*scalar.Function
+	for _, op := range []string{"+", "-", "*", "/", "%"} {
+		f := &scalar.Function{Name: op, Infix: true, Doc: doc[op]}
+		if op == "%" {
+			f.Aliases = []string{"mod"}
+		}
+		f.Overloads = []scalar.Overload{{Params: []scalar.Kind{scalar.Number, scalar.Number}, Result: arithmeticResult(op), Make: makeArithmetic(op)}}
+		if op == "+" || op == "-" {
+			f.Overloads = append(f.Overloads, scalar.Overload{Params: []scalar.Kind{scalar.Number}, Result: signResult(op), Make: makeSign(op)})
+		}
+		fs = append(fs, f)
+	}
+	return fs
+}
+
+// arithmeticResult is the typing rule of numbers.
+func arithmeticResult(op string) scalar.ResultRule {
+	return scalar.ResultRule{Name: "number", Of: func(args []arrow.DataType) (arrow.DataType, error) {
+		if scalar.KindOf(args[0]) != scalar.Decimal {
+			if op == "%" && !scalar.KindOf(args[0]).IsInteger() {
+				return nil, scalar.Undefined(op, args)
+			}
+			return args[0], nil
+		}
+		p1, s1, _ := kernel.DecimalParts(args[0])
+		p2, s2, ok := kernel.DecimalParts(args[1])
+		if !ok {
+			return nil, scalar.Undefined(op, args)
+		}
+		return decimalResult(op, p1, s1, p2, s2)
+	}}
+}
+
+func decimalResult(op string, p1, s1, p2, s2 int) (arrow.DataType, error) {
+	const limit = catalog.MaxDecimalPrecision
+	s := max(s1, s2)
+	switch op {
+	case "*":
+		if s1+s2 > limit {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the product of decimal(%d,%d) and decimal(%d,%d) has more than %d decimal places", p1, s1, p2, s2, limit).
+				WithHint("cast an operand to a smaller scale")
+		}
+		return catalog.Decimal(min(p1+p2, limit), s1+s2), nil
+	case "/":
+		return catalog.Decimal(limit, max(16, s)), nil
+	case "%":
+		return catalog.Decimal(min(max(p1-s1, p2-s2)+s, limit), s), nil
+	}
+	return catalog.Decimal(min(max(p1-s1, p2-s2)+s+1, limit), s), nil
+}
+
+func makeArithmetic(op string) func(*kernel.CallSite) (kernel.Func, error) {
+	return func(site *kernel.CallSite) (kernel.Func, error) {
+		var k kernel.Func
+		switch scalar.KindOf(site.Args[0]) {
+		case scalar.Int2:
+			k = kernel.IntArith[int16](op)
+		case scalar.Int4:
+			k = kernel.IntArith[int32](op)
+		case scalar.Int8:
+			k = kernel.IntArith[int64](op)
+		case scalar.Real:
+			k = kernel.FloatArith[float32](op)
+		case scalar.Double:
+			k = kernel.FloatArith[float64](op)
+		case scalar.Decimal:
+			return kernel.DecimalArith(op, site)
+		}
+		if k == nil {
+			return nil, execerr.Internalf("no kernel for operator %s over %s", op, site.Args[0])
+		}
+		return k, nil
+	}
+}
+
+// signResult types unary plus and minus.
+func signResult(string) scalar.ResultRule { return scalar.ReturnsArg(0) }
+
+func makeSign(op string) func(*kernel.CallSite) (kernel.Func, error) {
+	return func(site *kernel.CallSite) (kernel.Func, error) {
+		if op == "+" {
+			return scalar.Identity, nil
+		}
+		switch scalar.KindOf(site.Args[0]) {
+		case scalar.Int2:
+			return kernel.Negate[int16](), nil
+		case scalar.Int4:
+			return kernel.Negate[int32](), nil
+		case scalar.Int8:
+			return kernel.Negate[int64](), nil
+		case scalar.Real:
+			return kernel.FloatUnary(func(x float32) float32 { return -x }), nil
+		case scalar.Double:
+			return kernel.FloatUnary(func(x float64) float64 { return -x }), nil
+		case scalar.Decimal:
+			return kernel.WideUnary(func(x i128.Int) (i128.Int, error) { return x.Neg(), nil }), nil
+		}
+		return nil, execerr.Internalf("no kernel for unary minus over %s", site.Args[0])
+	}
+}

@@ -1,0 +1,3 @@
+// Package operators registers the arithmetic, comparison, logical and conditional
+// operators.
+package operators

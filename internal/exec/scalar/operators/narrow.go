@@ -1,0 +1,85 @@
+package operators
+
+import (
+	"math"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/exec/calendar"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+	"skein/planner"
+)
+
+// NarrowComparison rewrites "CAST(x AS wider) op constant" to "x op' constant",
+// so that scans can compare, and prune by, the stored values. It covers dates
+// compared as timestamps and integers compared as wider integers, and leaves
+// comparisons alone that no rewritten constant can express.
+func NarrowComparison(c *planner.Call) (planner.Expr, bool) {
+	op, ok := kernel.ComparisonOf(c.Func)
+	if !ok || len(c.Args) != 2 {
+		return nil, false
+	}
+	cast, isCast := c.Args[0].(*planner.Cast)
+	lit, isLit := c.Args[1].(*planner.Literal)
+	if !isCast || !isLit {
+		if cast, isCast = c.Args[1].(*planner.Cast); !isCast {
+			return nil, false
+		}
+		if lit, isLit = c.Args[0].(*planner.Literal); !isLit {
+			return nil, false
+		}
+		op = op.Flip()
+	}
+	value, isInt := lit.Value.(int64)
+	if !isInt {
+		return nil, false
+	}
+	from, to := scalar.KindOf(cast.Arg.Type()), scalar.KindOf(cast.DataType)
+	exact := true
+	switch {
+	case from == scalar.Date && (to == scalar.Timestamp || to == scalar.TimestampTZ) && !overflowsUnit(cast.DataType):
+		days, rest := calendar.SplitDay(value, calendar.UnitsPerSecond(cast.DataType)*calendar.SecondsPerDay)
+		value, exact = days, rest == 0
+	case from.IsInteger() && to.IsInteger() && from < to:
+	default:
+		return nil, false
+	}
+	if !exact {
+		switch op {
+		case kernel.EQ, kernel.NE:
+			return nil, false
+		case kernel.LT: // before noon of a day is on that day or earlier
+			op = kernel.LE
+		case kernel.GE:
+			op = kernel.GT
+		}
+	}
+	if !fitsKind(value, from) {
+		return nil, false
+	}
+	return &planner.Call{
+		Func:     comparisonName(op),
+		Args:     []planner.Expr{cast.Arg, &planner.Literal{Value: value, DataType: catalog.PublicType(cast.Arg.Type())}},
+		DataType: c.DataType, Null: c.Null,
+	}, true
+}
+
+// overflowsUnit reports a resolution in which some dates have no timestamp, so
+// that dropping the cast would drop its error.
+func overflowsUnit(dt arrow.DataType) bool { return calendar.UnitsPerSecond(dt) > 1_000_000 }
+
+func fitsKind(x int64, k scalar.Kind) bool {
+	switch k {
+	case scalar.Int2:
+		return x == int64(int16(x))
+	case scalar.Int4, scalar.Date:
+		return x >= math.MinInt32 && x <= math.MaxInt32
+	}
+	return true
+}
+
+func comparisonName(op kernel.Comparison) string {
+	return [...]string{kernel.EQ: "=", kernel.NE: "<>", kernel.LT: "<", kernel.LE: "<=", kernel.GT: ">", kernel.GE: ">="}[op]
+}

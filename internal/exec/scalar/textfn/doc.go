@@ -1,0 +1,2 @@
+// Package textfn registers the functions on text and bytea.
+package textfn

@@ -1,0 +1,2 @@
+// Package timefn registers the functions on dates, times and intervals.
+package timefn
