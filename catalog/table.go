@@ -57,6 +57,16 @@ type Table struct {
 	// Temporary names the session that the table belongs to, and which it ends
 	// with; nil for a lasting table.
 	Temporary *Temporary `json:"temporary,omitempty"`
+	// Comment is the text of COMMENT ON.
+	Comment string `json:"comment,omitempty"`
+	// KeyName is the declared name of the primary key. See PrimaryKeyName.
+	KeyName string `json:"key_name,omitempty"`
+	// Checks are the CHECK constraints, ordered by name.
+	Checks []Check `json:"checks,omitempty"`
+	// WriteEpoch is the fencing token of writes. It is 0 until a Lock is released.
+	WriteEpoch uint64 `json:"write_epoch,omitempty"`
+	// Lock is set while the table may not be written.
+	Lock *WriteLock `json:"lock,omitempty"`
 	// System marks a table without tablets, whose rows a gateway makes when it
 	// is read. The meta group has none of these.
 	System bool `json:"-"`
@@ -78,13 +88,26 @@ type Column struct {
 	Name     string
 	Type     arrow.DataType // a SQL type: see TypeName
 	Nullable bool
-	Default  string // canonical SQL of a constant expression, "" for none
+	Default  string // canonical SQL of an expression, "" for none
 	// MaxLength bounds the characters of a VARCHAR(n); 0 is unbounded.
 	MaxLength int
 	// ID names the column within its table for ever, whatever its name and
 	// place: ids start at 1 and are never reused. 0 stands for ordinal + 1. See
 	// Table.ColumnID.
 	ID int
+	// Comment is the text of COMMENT ON COLUMN.
+	Comment string
+	// Missing overrides Default in rows older than the column. See MissingValue.
+	Missing string
+	// Generated is the SQL of a stored generated column's expression, or "".
+	Generated string
+	// Zone is the time zone in which Generated is evaluated; "" is UTC.
+	Zone string
+	// Identity is set for an identity column. Its Default draws from Sequence.
+	Identity Identity
+	// Sequence describes the sequence of a serial or identity column. The meta group
+	// keeps it current, and creates the sequence and the Default if its ID is 0.
+	Sequence *Sequence
 }
 
 // PartitionKind says how rows map onto tablets.
@@ -226,17 +249,26 @@ func (t *Table) Tablet(id TabletID) (*Tablet, bool) {
 }
 
 type columnJSON struct {
-	Name      string `json:"name"`
-	Type      string `json:"type"`
-	Nullable  bool   `json:"nullable,omitempty"`
-	Default   string `json:"default,omitempty"`
-	MaxLength int    `json:"max_length,omitempty"`
-	ID        int    `json:"id,omitempty"`
+	Name      string    `json:"name"`
+	Type      string    `json:"type"`
+	Nullable  bool      `json:"nullable,omitempty"`
+	Default   string    `json:"default,omitempty"`
+	MaxLength int       `json:"max_length,omitempty"`
+	ID        int       `json:"id,omitempty"`
+	Comment   string    `json:"comment,omitempty"`
+	Missing   string    `json:"missing,omitempty"`
+	Generated string    `json:"generated,omitempty"`
+	Zone      string    `json:"zone,omitempty"`
+	Identity  Identity  `json:"identity,omitempty"`
+	Sequence  *Sequence `json:"sequence,omitempty"`
 }
 
 // MarshalJSON spells the type as SQL.
 func (c Column) MarshalJSON() ([]byte, error) {
-	return json.Marshal(columnJSON{c.Name, TypeName(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID})
+	return json.Marshal(columnJSON{
+		c.Name, TypeName(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
+		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence,
+	})
 }
 
 // UnmarshalJSON reverses MarshalJSON.
@@ -249,7 +281,10 @@ func (c *Column) UnmarshalJSON(b []byte) error {
 	if err != nil {
 		return fmt.Errorf("column %q: %w", j.Name, err)
 	}
-	*c = Column{Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID}
+	*c = Column{
+		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
+		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence,
+	}
 	return nil
 }
 

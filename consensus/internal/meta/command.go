@@ -21,6 +21,9 @@ const (
 	// the replicas option, splits into many parts and the spread settings. All other
 	// commands stay readable by workers that know format 1 only.
 	format2
+	// format3 commands are written in entry format 3. That format adds views, comments,
+	// sequences, constraints and write locks. See also extensible.
+	format3
 	// periodic commands report a node's status. They have no request id, and
 	// repeating one is harmless.
 	periodic

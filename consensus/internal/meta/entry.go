@@ -20,11 +20,15 @@ const (
 	metaMagic      = "SKMC"
 	metaFormat     = 1
 	metaFormat2    = 2
+	metaFormat3    = 3
 	metaHeaderSize = len(metaMagic) + 1 + 4
 )
 
-// formatOf returns the format version that a command is written in.
-func formatOf(command string) byte {
+// formatOf returns the format version that a request is written in.
+func formatOf(command string, request any) byte {
+	if r, ok := request.(extensible); commands[command].flags&format3 != 0 || ok && r.needsFormat3() {
+		return metaFormat3
+	}
 	if commands[command].flags&format2 != 0 {
 		return metaFormat2
 	}
@@ -59,7 +63,7 @@ func EncodeEntry(command string, request any) ([]byte, error) {
 	}
 	out := make([]byte, 0, metaHeaderSize+len(payload))
 	out = append(out, metaMagic...)
-	out = append(out, formatOf(command))
+	out = append(out, formatOf(command, request))
 	out = binary.LittleEndian.AppendUint32(out, crc32.Checksum(payload, castagnoli))
 	return append(out, payload...), nil
 }
@@ -72,8 +76,8 @@ func DecodeEntry(entry []byte) (MetaCommand, error) {
 		return c, fmt.Errorf("%w: no header", errBadMetaEntry)
 	}
 	format := entry[len(metaMagic)]
-	if format < metaFormat || format > metaFormat2 {
-		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat2)
+	if format < metaFormat || format > metaFormat3 {
+		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat3)
 	}
 	payload := entry[metaHeaderSize:]
 	if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(entry[len(metaMagic)+1:]) {
@@ -82,11 +86,12 @@ func DecodeEntry(entry []byte) (MetaCommand, error) {
 	if err := strictjson.Unmarshal(payload, &c); err != nil {
 		return c, fmt.Errorf("%w: %v", errBadMetaEntry, err)
 	}
-	if format > formatOf(c.Command) {
-		return c, fmt.Errorf("%w: command %q has no format %d", errBadMetaEntry, c.Command, format)
-	}
-	if _, ok := commands[c.Command]; !ok {
+	spec, ok := commands[c.Command]
+	if !ok {
 		return c, fmt.Errorf("%w: unknown command %q", errBadMetaEntry, c.Command)
+	}
+	if _, extended := spec.newRequest().(extensible); format > formatOf(c.Command, nil) && (!extended || format != metaFormat3) {
+		return c, fmt.Errorf("%w: command %q has no format %d", errBadMetaEntry, c.Command, format)
 	}
 	return c, nil
 }

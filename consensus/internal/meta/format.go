@@ -1,0 +1,26 @@
+package meta
+
+import (
+	"slices"
+
+	"skein/catalog"
+)
+
+// extensible is a request of an older command that has gained fields in format 3. It is
+// written in that format only if it uses them, so that older workers can read the rest.
+type extensible interface{ needsFormat3() bool }
+
+func (r CreateTable) needsFormat3() bool { return r.Table != nil && tableNeedsFormat3(r.Table) }
+
+func (r AlterTable) needsFormat3() bool {
+	return slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Column != nil && columnNeedsFormat3(*a.Column) })
+}
+
+func tableNeedsFormat3(t *catalog.Table) bool {
+	return t.Comment != "" || t.KeyName != "" || len(t.Checks) > 0 || t.WriteEpoch != 0 || t.Lock != nil ||
+		slices.ContainsFunc(t.Columns, columnNeedsFormat3)
+}
+
+func columnNeedsFormat3(c catalog.Column) bool {
+	return c.Comment != "" || c.Missing != "" || c.Generated != "" || c.Sequence != nil
+}
