@@ -2,6 +2,7 @@ package bind
 
 import (
 	"context"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -56,6 +57,8 @@ type exprContext struct {
 	inWindow bool
 	// named are the windows of the WINDOW clause.
 	named []*pgquery.WindowDef
+	// outputs is the SELECT whose output columns may be named here, or nil.
+	outputs *selection
 	// subqueries says that subqueries may stand here.
 	subqueries bool
 	// noColumns, when not empty, is why columns cannot be named here.
@@ -71,6 +74,11 @@ func (b *exprBinder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error)
 	case *pgquery.Node_ColumnRef:
 		if c.noColumns != "" {
 			return nil, b.ErrorAt(sqlstate.InvalidColumnReference, e.ColumnRef.Location, "%s must not refer to columns", c.noColumns)
+		}
+		if c.outputs != nil {
+			if e, err := c.outputs.outputColumn(n, c); e != nil || err != nil {
+				return e, err
+			}
 		}
 		return b.columnRef(e.ColumnRef, c.scope)
 	case *pgquery.Node_AConst:
@@ -105,7 +113,7 @@ func (b *exprBinder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error)
 	case *pgquery.Node_SubLink:
 		return b.sublink(e.SubLink, c)
 	case *pgquery.Node_SetToDefault:
-		return nil, b.ErrorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "DEFAULT is not allowed here")
+		return nil, b.ErrorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "%s is not allowed here", strings.ToUpper(b.Statement().WordAt(e.SetToDefault.Location)))
 	}
 	return nil, b.UnsupportedNode(n, "")
 }

@@ -127,6 +127,10 @@ func (s *selection) bind(wanted []arrow.DataType) (*output, error) {
 	if err := s.bindDistinctOn(); err != nil {
 		return nil, err
 	}
+	qualified, err := s.bindQualify()
+	if err != nil {
+		return nil, err
+	}
 	if err := s.group(); err != nil {
 		return nil, err
 	}
@@ -138,6 +142,11 @@ func (s *selection) bind(wanted []arrow.DataType) (*output, error) {
 	}
 	if err := s.planWindows(); err != nil {
 		return nil, err
+	}
+	if qualified {
+		if err := s.filterWindows(); err != nil {
+			return nil, err
+		}
 	}
 	for i, t := range s.targets {
 		folded, err := s.build.Fold(t.expr)
@@ -257,7 +266,9 @@ func (s *selection) selectList(wanted []arrow.DataType) error {
 // into expressions over the groups.
 func (s *selection) group() error {
 	g := &grouping{b: s.binder, in: s.from.scope}
-	if err := s.groupBy(g); err != nil {
+	if len(s.stmt.GroupClause) == 1 && s.isAll(s.stmt.GroupClause[0]) {
+		s.groupByAll(g)
+	} else if err := s.groupBy(g); err != nil {
 		return err
 	}
 	having, err := s.having()

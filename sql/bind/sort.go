@@ -19,6 +19,10 @@ func (s *selection) orderBy() error {
 		if err != nil {
 			return err
 		}
+		if s.isAll(by.Node) {
+			s.orderByAll(key)
+			continue
+		}
 		if key.Column, err = s.sortColumn(by.Node); err != nil {
 			return err
 		}

@@ -19,6 +19,10 @@ type Statement struct {
 	Describes Description
 	// Text is the whole request that the statement came from.
 	Text string
+	// Start and End are the byte offsets of the statement in Text, without its semicolon.
+	Start, End int
+	// Parameterized says that the request has a placeholder or a $n parameter.
+	Parameterized bool
 
 	rewritten string // what the grammar saw
 	moved     offsets
@@ -31,6 +35,11 @@ func (s *Statement) Position(location int32) int {
 		return 0
 	}
 	return characters(s.Text, s.moved.original(int(location)))
+}
+
+// Offset converts a location of the tree to a byte offset in Text.
+func (s *Statement) Offset(location int32) int {
+	return min(s.moved.original(max(int(location), 0)), len(s.Text))
 }
 
 // Source is the statement's SQL between two locations of the tree, with
@@ -61,11 +70,19 @@ func Parse(text string) ([]*Statement, error) {
 	}
 	rewritten, moved := s.rewrite()
 	tree, message, position, err := guardedParse(rewritten)
+	extended := message != "" && s.addDialect()
+	if extended {
+		rewritten, moved = s.rewrite()
+		tree, message, position, err = guardedParse(rewritten)
+	}
 	if message != "" {
 		if position == 0 {
 			return nil, refusal(message)
 		}
 		at := moved.original(byteOffset(rewritten, position))
+		if extended {
+			message = s.asWritten(message, at)
+		}
 		return nil, refusal(message).At(characters(text, at)).WithHint("%s", s.opening(at).hint())
 	}
 	if err != nil {
@@ -73,9 +90,17 @@ func Parse(text string) ([]*Statement, error) {
 	}
 	statements := make([]*Statement, 0, len(tree.Stmts))
 	for _, raw := range tree.Stmts {
+		if s.database {
+			stripDatabase(raw.ProtoReflect())
+		}
+		end := len(text)
+		if raw.StmtLen > 0 {
+			end = moved.original(int(raw.StmtLocation + raw.StmtLen))
+		}
 		statements = append(statements, &Statement{
 			Tree: raw.Stmt, Describes: s.opening(moved.original(int(raw.StmtLocation))).describes,
 			Text: text, rewritten: rewritten, moved: moved,
+			Start: moved.original(int(raw.StmtLocation)), End: end, Parameterized: s.numbered || len(s.placeholders) > 0,
 		})
 	}
 	return statements, nil

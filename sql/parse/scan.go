@@ -36,6 +36,7 @@ type scanner struct {
 	edits        []edit    // in order
 	placeholders []int     // offsets of the lone `?`s, which are among the edits
 	numbered     bool      // the text has a $n parameter
+	database     bool      // the text may name the database
 	frames       []frame
 	depth        int
 }
@@ -74,6 +75,7 @@ func scan(text string) (*scanner, error) {
 	s.begin(0)
 	for t := s.lexer.Next(); t.Kind != sqllex.EOF; t = s.lexer.Next() {
 		s.token(t)
+		s.database = s.database || isDatabase(t)
 		if n := identifierBytes(t); n > MaxNameBytes {
 			return nil, sqlstate.New(sqlstate.NameTooLong, "a name has %d bytes, %d are possible", n, MaxNameBytes).
 				At(characters(text, t.Start)).

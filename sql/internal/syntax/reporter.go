@@ -24,6 +24,9 @@ func NewReporter(stmt *parse.Statement) *Reporter {
 	return &Reporter{stmt: stmt, loc: make(map[planner.Expr]int32)}
 }
 
+// Statement returns the statement that locations refer to.
+func (r *Reporter) Statement() *parse.Statement { return r.stmt }
+
 // ErrorAt returns an error at a location.
 func (r *Reporter) ErrorAt(code sqlstate.Code, location int32, format string, args ...any) *sqlstate.Error {
 	return sqlstate.New(code, format, args...).At(r.stmt.Position(location))
