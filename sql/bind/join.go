@@ -244,6 +244,10 @@ func (b *binder) mergedColumn(kind planner.JoinKind, out *source, l, r scopeColu
 }
 
 func (b *binder) usingColumn(columns []scopeColumn, name, side string, location int32) (scopeColumn, error) {
+	name, err := b.MatchColumn(name, -1, namesOf(columns))
+	if err != nil {
+		return scopeColumn{}, b.WithLocation(err, location)
+	}
 	switch matches := find(columns, name); len(matches) {
 	case 1:
 		return matches[0], nil

@@ -90,13 +90,20 @@ func (b *exprBinder) columnRef(ref *pgquery.ColumnRef, s *scope) (planner.Expr, 
 func (b *exprBinder) ownColumn(ref *pgquery.ColumnRef, s *scope) (planner.Expr, error) {
 	parts := syntax.Strings(ref.Fields)
 	if len(parts) == 1 {
-		return b.plainColumn(parts[0], s, ref.Location)
+		name, err := b.spelling(parts, ref.Location, s.columns)
+		if err != nil {
+			return nil, err
+		}
+		return b.plainColumn(name, s, ref.Location)
 	}
 	r, err := b.relation(parts[:len(parts)-1], s, ref.Location)
 	if err != nil {
 		return nil, err
 	}
-	name := parts[len(parts)-1]
+	name, err := b.spelling(parts, ref.Location, r.columns)
+	if err != nil {
+		return nil, err
+	}
 	switch matches := find(r.columns, name); len(matches) {
 	case 1:
 		return b.column(matches[0], ref.Location), nil
@@ -125,11 +132,7 @@ func (b *exprBinder) plainColumn(name string, s *scope, location int32) (planner
 
 func (b *exprBinder) noColumn(shown, name string, columns []scopeColumn, location int32) error {
 	err := b.ErrorAt(sqlstate.UndefinedColumn, location, "column %q does not exist", shown)
-	names := make([]string, len(columns))
-	for i, c := range columns {
-		names[i] = c.name
-	}
-	if near := syntax.Suggest(name, names); near != "" {
+	if near := syntax.Suggest(name, namesOf(columns)); near != "" {
 		err = err.WithHint("Perhaps you meant %q.", near)
 	}
 	return err

@@ -251,7 +251,7 @@ func (s *selection) selectList(wanted []arrow.DataType) error {
 		}
 		name := t.Name
 		if name == "" {
-			name = syntax.ColumnName(t.Val)
+			name = outputName(t.Val, e)
 		}
 		s.targets = append(s.targets, target{e, name})
 	}
@@ -419,6 +419,10 @@ func (s *selection) ordinal(c *pgquery.A_Const, clause string) (*target, error) 
 
 // outputNamed is the visible output column of a name, -1 if there is none.
 func (s *selection) outputNamed(name string, location int32) (int, error) {
+	name, err := s.outputSpelling(name, location)
+	if err != nil {
+		return -1, err
+	}
 	found := -1
 	for i, t := range s.targets[:s.visible] {
 		if t.name != name {
