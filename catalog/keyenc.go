@@ -9,6 +9,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/coltype"
+	"skein/internal/jsondoc"
 	"skein/sqlstate"
 )
 
@@ -90,6 +91,9 @@ func appendKeyColumn(dst []byte, v *columnar.Vector, row int) []byte {
 		}
 		return dst
 	default:
+		if v.Type == JSONB {
+			return jsondoc.AppendKey(dst, v.BytesAt(row))
+		}
 		return appendKeyBytes(dst, v.BytesAt(row))
 	}
 }
@@ -186,6 +190,9 @@ func AppendKeyValue(dst []byte, dt arrow.DataType, value any) ([]byte, error) {
 func appendKeyRaw(dst []byte, dt arrow.DataType, b []byte) ([]byte, error) {
 	switch coltype.LayoutOf(dt) {
 	case coltype.Bytes:
+		if dt == JSONB {
+			return jsondoc.AppendKey(dst, b), nil
+		}
 		return appendKeyBytes(dst, b), nil
 	case coltype.FixedBytes:
 		if len(b) == columnar.Width(dt) {
@@ -212,5 +219,5 @@ func KeyableType(dt arrow.DataType) bool {
 	case arrow.STRING, arrow.BINARY, arrow.NULL:
 		return true
 	}
-	return columnar.Width(dt) > 0
+	return columnar.Width(dt) > 0 || coltype.IsJSON(dt)
 }

@@ -217,7 +217,7 @@ func keyFloat(b []byte) float64 {
 // returns nil for NULL and for bytes that are not one whole value.
 func KeyValue(dt arrow.DataType, key []byte) any {
 	dt = PhysicalType(dt)
-	if len(key) == 0 || key[0] != keyValue {
+	if len(key) == 0 || key[0] != keyValue || coltype.IsJSON(dt) {
 		return nil
 	}
 	key = key[1:]

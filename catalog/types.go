@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/coltype"
 )
 
 // MaxDecimalPrecision is the widest DECIMAL, the limit of decimal128.
@@ -32,6 +34,8 @@ var (
 	TimestampTZ arrow.DataType = &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"}
 	Interval    arrow.DataType = arrow.FixedWidthTypes.MonthDayNanoInterval
 	UUID        arrow.DataType = &arrow.FixedSizeBinaryType{ByteWidth: 16}
+	JSON        arrow.DataType = coltype.JSON
+	JSONB       arrow.DataType = coltype.JSONB
 	Null        arrow.DataType = arrow.Null
 )
 
@@ -156,6 +160,10 @@ func ParseType(s string) (arrow.DataType, error) {
 		return Interval, nil
 	case "uuid":
 		return UUID, nil
+	case "json":
+		return JSON, nil
+	case "jsonb":
+		return JSONB, nil
 	case "unknown":
 		return Null, nil
 	}

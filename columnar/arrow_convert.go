@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -212,6 +213,15 @@ func represent(v *Vector, want arrow.DataType) (*Vector, error) {
 		return representDecimal(v, w, w.Precision, w.Scale, mismatch)
 	case *arrow.TimestampType:
 		return representTimestamp(v, w, mismatch)
+	case *coltype.JSONType: // the text is not validated: a client's data needs a cast
+		if v.Type.ID() == arrow.STRING {
+			out := *v
+			if out.Type = want; v.Dict != nil {
+				dict := *v.Dict
+				dict.Type, out.Dict = want, &dict
+			}
+			return &out, nil
+		}
 	case *arrow.BinaryType:
 		if v.Type.ID() == arrow.FIXED_SIZE_BINARY {
 			out := &Vector{Type: want, Len: v.Len, Valid: v.Valid}

@@ -15,7 +15,7 @@ import (
 // vectors widen to decimal128 fields, dictionaries are written out unless the
 // field is a dictionary of int32 indexes. What needs no conversion shares the
 // batch's memory, so the record is valid only as long as the batch is. The
-// caller releases it.
+// caller releases it. JSON fields become utf8.
 func ToArrow(b *Batch, schema *arrow.Schema) (arrow.RecordBatch, error) {
 	if schema.NumFields() != len(b.Cols) {
 		return nil, sqlstate.New(sqlstate.InternalError, "a batch of %d columns does not match a schema of %d fields", len(b.Cols), schema.NumFields())
@@ -33,12 +33,12 @@ func ToArrow(b *Batch, schema *arrow.Schema) (arrow.RecordBatch, error) {
 		}
 		cols = append(cols, arr)
 	}
-	return array.NewRecordBatch(schema, cols, int64(b.Rows())), nil
+	return array.NewRecordBatch(coltype.StorageSchema(schema), cols, int64(b.Rows())), nil
 }
 
 // ToArray is ToArrow for one column.
 func ToArray(v *Vector, sel []int32, dt arrow.DataType) (arrow.Array, error) {
-	data, err := toData(v, sel, dt)
+	data, err := toData(v, sel, coltype.StorageType(dt))
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func toData(v *Vector, sel []int32, dt arrow.DataType) (*array.Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !arrow.TypeEqual(v.Type, dt) {
+	if !arrow.TypeEqual(coltype.StorageType(v.Type), dt) {
 		if v, err = widenDecimal(v, dt); err != nil {
 			return nil, err
 		}
@@ -116,7 +116,7 @@ func packBits(in []byte) []byte {
 }
 
 func dictData(v *Vector, d *arrow.DictionaryType) (*array.Data, error) {
-	if d.IndexType.ID() != arrow.INT32 || v.Dict == nil || v.Const || !arrow.TypeEqual(d.ValueType, v.Type) {
+	if d.IndexType.ID() != arrow.INT32 || v.Dict == nil || v.Const || !arrow.TypeEqual(d.ValueType, coltype.StorageType(v.Type)) {
 		return nil, sqlstate.New(sqlstate.InternalError, "a vector of %s cannot be written as %s", v.Type, d)
 	}
 	values, err := toData(v.Dict, nil, d.ValueType)

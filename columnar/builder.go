@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -25,7 +26,7 @@ type Builder struct {
 func NewBuilder(dt arrow.DataType) (*Builder, error) {
 	b := &Builder{v: Vector{Type: dt}, width: Width(dt)}
 	switch t := dt.(type) {
-	case *arrow.StringType, *arrow.BinaryType:
+	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType:
 		b.bytes = true
 		b.v.Offsets = []int32{0}
 	case *arrow.NullType:

@@ -455,6 +455,7 @@ func checkSchema(got, want *arrow.Schema) error {
 	}
 	for i := range want.NumFields() {
 		g, w := got.Field(i), want.Field(i)
+		w.Type = coltype.StorageType(w.Type)
 		text := coltype.LayoutOf(w.Type) == coltype.Bytes
 		if !arrow.TypeEqual(g.Type, w.Type) && !(text && arrow.TypeEqual(g.Type, codesOf(w.Type))) {
 			return sqlstate.New(sqlstate.ProtocolViolation, "stream column %q is of type %s, expected %s", g.Name, g.Type, w.Type)

@@ -7,6 +7,7 @@ import (
 
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/internal/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -50,7 +51,7 @@ func ExchangeStream(x *planner.Exchange, sent []byte) (*StreamSchema, error) {
 	}
 	same := x.Public && schema.NumFields() == x.Schema.NumFields()
 	for i := 0; same && i < schema.NumFields(); i++ {
-		same = arrow.TypeEqual(schema.Field(i).Type, x.Schema.Field(i).Type)
+		same = arrow.TypeEqual(schema.Field(i).Type, coltype.StorageType(x.Schema.Field(i).Type))
 	}
 	if !same {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the stream of exchange %d is to be of %s, its rows are of %s", x.ID, schema, x.Schema)

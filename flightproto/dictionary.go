@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -43,7 +44,7 @@ func newDictionaries(b *columnar.Batch, schema *arrow.Schema, to *payloadWriter)
 		return nil
 	}
 	d.last = make([]*columnar.Vector, len(d.cols))
-	d.schema = arrow.NewSchema(fields, nil)
+	d.schema = coltype.StorageSchema(arrow.NewSchema(fields, nil))
 	return d
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/flightproto/internal/arrowipc"
+	"skein/internal/coltype"
 	"skein/internal/fingerprint"
 	"skein/planner"
 )
@@ -42,7 +43,7 @@ func (e expectation) check(received *arrow.Schema) error {
 
 // NewStreamSchema encodes a schema, of physical types or of public ones.
 func NewStreamSchema(schema *arrow.Schema) *StreamSchema {
-	p := ipc.GetSchemaPayload(schema, memory.DefaultAllocator)
+	p := ipc.GetSchemaPayload(coltype.StorageSchema(schema), memory.DefaultAllocator)
 	defer p.Release()
 	meta := p.Meta()
 	defer meta.Release()

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/coltype"
 )
 
 // owner is who everything belongs to as long as nothing has an owner.
@@ -107,6 +108,8 @@ var typeNames = map[arrow.Type]sqlType{
 
 var (
 	varcharType     = sqlType{name: "character varying", udt: "varchar", oid: 1043, length: -1, category: "S"}
+	jsonType        = sqlType{name: "json", udt: "json", oid: 114, length: -1, category: "U"}
+	jsonbType       = sqlType{name: "jsonb", udt: "jsonb", oid: 3802, length: -1, category: "U"}
 	timestampType   = sqlType{name: "timestamp without time zone", udt: "timestamp", oid: 1114, length: 8, category: "D", timed: true}
 	timestampTZType = sqlType{name: "timestamp with time zone", udt: "timestamptz", oid: 1184, length: 8, category: "D", timed: true}
 )
@@ -122,6 +125,11 @@ func typeOf(c *catalog.Column) sqlType {
 		}
 		out.digits = 3 * int64(t.Unit)
 		return out
+	case *coltype.JSONType:
+		if c.Type == catalog.JSONB {
+			return jsonbType
+		}
+		return jsonType
 	case *arrow.StringType:
 		if c.MaxLength > 0 {
 			return varcharType
@@ -136,7 +144,7 @@ func typeOf(c *catalog.Column) sqlType {
 
 // allTypes are the types of pg_type, by identifier.
 func allTypes() []sqlType {
-	out := []sqlType{varcharType, timestampType, timestampTZType}
+	out := []sqlType{varcharType, jsonType, jsonbType, timestampType, timestampTZType}
 	for _, t := range typeNames {
 		out = append(out, t)
 	}

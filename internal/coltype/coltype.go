@@ -11,10 +11,13 @@ import (
 	"cmp"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/jsondoc"
 )
 
 // Layout is the representation of values in a vector. Types with the same
-// layout share their ordering, key encoding and storage encoding.
+// layout share their ordering, key encoding and storage encoding. JSONB is the
+// exception: it is stored as Bytes but compared by value.
 type Layout uint8
 
 // The layouts. Numbers are little-endian.
@@ -67,6 +70,7 @@ var descriptors = [256]Descriptor{
 	arrow.FIXED_SIZE_BINARY:       {FixedBytes, 0, bytes.Compare}, // Of fills in the width
 	arrow.STRING:                  {Bytes, 0, bytes.Compare},
 	arrow.BINARY:                  {Bytes, 0, bytes.Compare},
+	arrow.EXTENSION:               {Bytes, 0, bytes.Compare}, // JSON and JSONB; Of fills in the order of JSONB
 	arrow.LIST:                    {Layout: List},
 	arrow.STRUCT:                  {Layout: Struct},
 }
@@ -76,6 +80,9 @@ func Of(dt arrow.DataType) Descriptor {
 	d := descriptors[uint8(dt.ID())]
 	if d.Layout == FixedBytes {
 		d.Width = dt.(*arrow.FixedSizeBinaryType).ByteWidth
+	}
+	if dt == JSONB {
+		d.Compare = jsondoc.Compare
 	}
 	return d
 }

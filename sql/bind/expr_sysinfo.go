@@ -93,6 +93,7 @@ var typeOIDs = []struct {
 	{16, "boolean"}, {17, "bytea"}, {20, "bigint"}, {21, "smallint"}, {23, "integer"}, {25, "text"}, {700, "real"},
 	{701, "double precision"}, {1043, "character varying"}, {1082, "date"}, {1083, "time without time zone"},
 	{1114, "timestamp without time zone"}, {1184, "timestamp with time zone"}, {1186, "interval"}, {1700, "numeric"}, {2950, "uuid"},
+	{114, "json"}, {3802, "jsonb"},
 }
 
 // formatType is the name of a type, and its parameters where it is a VARCHAR or

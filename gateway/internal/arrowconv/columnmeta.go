@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/system"
+	"skein/internal/coltype"
 	"skein/planner"
 )
 
@@ -17,7 +18,7 @@ func TableSchema(t *catalog.Table) *arrow.Schema {
 	for i := range fields {
 		fields[i].Metadata = ColumnMetadata(fields[i].Type, planner.Origin{Table: t, Column: i})
 	}
-	return arrow.NewSchema(fields, nil)
+	return coltype.StorageSchema(arrow.NewSchema(fields, nil))
 }
 
 // ColumnMetadata returns the Flight SQL metadata of a result column. A column is
@@ -34,7 +35,7 @@ func ColumnMetadata(dt arrow.DataType, from planner.Origin) arrow.Metadata {
 	if size > 0 {
 		md = md.Precision(size).Scale(scale)
 	}
-	return md.IsAutoIncrement(false).IsCaseSensitive(dt.ID() == arrow.STRING).
+	return md.IsAutoIncrement(false).IsCaseSensitive(coltype.IsUTF8(dt)).
 		IsReadOnly(from.Table == nil || from.Table.System).IsSearchable(searchable(dt)).Metadata()
 }
 

@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/sessionctx"
+	"skein/internal/coltype"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -127,7 +128,7 @@ func (st *Statement) SchemaWithMetadata() *arrow.Schema {
 	for i := range fields {
 		fields[i].Metadata = arrowconv.ColumnMetadata(fields[i].Type, from[i])
 	}
-	return arrow.NewSchema(fields, nil)
+	return coltype.StorageSchema(arrow.NewSchema(fields, nil))
 }
 
 // emptySchema is the result of statements that return no rows.

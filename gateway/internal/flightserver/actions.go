@@ -10,6 +10,7 @@ import (
 
 	"skein/flightproto"
 	"skein/gateway/auth"
+	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
@@ -44,7 +45,7 @@ func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_Li
 	for _, t := range tables {
 		stats := snap.Stats[t.ID]
 		err := stream.Send(&flight.FlightInfo{
-			Schema:           flight.SerializeSchema(t.ArrowSchema(), memory.DefaultAllocator),
+			Schema:           flight.SerializeSchema(coltype.StorageSchema(t.ArrowSchema()), memory.DefaultAllocator),
 			FlightDescriptor: &flight.FlightDescriptor{Type: flight.DescriptorPATH, Path: []string{t.Schema, t.Name}},
 			TotalRecords:     int64(stats.Rows), TotalBytes: int64(stats.Bytes),
 		})

@@ -17,6 +17,7 @@ import (
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
+	"skein/internal/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -58,7 +59,7 @@ func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.
 	}
 	result.Handle = []byte(handle)
 	result.DatasetSchema = stmt.SchemaWithMetadata()
-	result.ParameterSchema = announced(ctx, stmt.ParameterSchema())
+	result.ParameterSchema = coltype.StorageSchema(announced(ctx, stmt.ParameterSchema()))
 	update := stmt.Result == nil
 	result.IsUpdate = &update
 	return result, nil

@@ -70,6 +70,8 @@ func typeInfos() []typeInfo {
 		{dt: catalog.BigInt, code: xdbcBigInt, radix: 10, whole: true},
 		{dt: catalog.Bytea, code: xdbcVarbinary, quoted: `BYTEA '\x`},
 		{dt: catalog.Text, code: xdbcLongVarchar, quoted: "'"},
+		{dt: catalog.JSON, code: xdbcLongVarchar, quoted: "JSON '"},
+		{dt: catalog.JSONB, code: xdbcLongVarchar, quoted: "JSONB '"},
 		{dt: catalog.Text, name: "char", code: xdbcChar, quoted: "'", params: []string{"length"}},
 		{dt: widest, code: xdbcDecimal, radix: 10, params: []string{"precision", "scale"}, maxScale: catalog.MaxDecimalPrecision},
 		{dt: catalog.Integer, code: xdbcInteger, radix: 10, whole: true},

@@ -52,7 +52,7 @@ func literalBytes(value any, dt arrow.DataType) ([]byte, bool) {
 			return columnar.Bytes([]i128.Int{wide}), true
 		}
 	case string:
-		return []byte(x), dt.ID() == arrow.STRING
+		return []byte(x), coltype.IsUTF8(dt)
 	case []byte:
 		if dt.ID() == arrow.FIXED_SIZE_BINARY {
 			return x, len(x) == columnar.Width(dt)
@@ -101,7 +101,7 @@ func LiteralAt(v *columnar.Vector, row int) (*planner.Literal, error) {
 	case coltype.Float64:
 		l.Value = kernel.At[float64](v, row)
 	case coltype.Bytes:
-		if v.Type.ID() == arrow.STRING {
+		if coltype.IsUTF8(v.Type) {
 			l.Value = string(v.BytesAt(row))
 		} else {
 			l.Value = append([]byte{}, v.BytesAt(row)...)

@@ -30,6 +30,8 @@ const (
 	TimestampTZ
 	Interval
 	UUID
+	JSON
+	JSONB
 	List
 	Struct
 
@@ -50,7 +52,7 @@ var kindNames = [...]string{
 	Unknown: "unknown", Bool: "boolean", Int2: "smallint", Int4: "integer", Int8: "bigint",
 	Real: "real", Double: "double precision", Decimal: "decimal", Text: "text", Bytea: "bytea",
 	Date: "date", Time: "time", Timestamp: "timestamp", TimestampTZ: "timestamptz",
-	Interval: "interval", UUID: "uuid", List: "array", Struct: "struct",
+	Interval: "interval", UUID: "uuid", JSON: "json", JSONB: "jsonb", List: "array", Struct: "struct",
 	Number: "number", Same: "any", Compared: "any", Any: "any", Printable: "any",
 }
 
@@ -92,6 +94,11 @@ func KindOf(dt arrow.DataType) Kind {
 		return Interval
 	case arrow.FIXED_SIZE_BINARY:
 		return UUID
+	case arrow.EXTENSION:
+		if dt == catalog.JSONB {
+			return JSONB
+		}
+		return JSON
 	case arrow.LIST:
 		return List
 	case arrow.STRUCT:
@@ -154,6 +161,10 @@ func TypeOfKind(k Kind) arrow.DataType {
 		return catalog.TimestampTZ
 	case Interval:
 		return catalog.Interval
+	case JSON:
+		return catalog.JSON
+	case JSONB:
+		return catalog.JSONB
 	case UUID:
 		return catalog.UUID
 	case Decimal:

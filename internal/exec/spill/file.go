@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -47,7 +48,7 @@ func Create(s *mem.SpillSpace, operator string, schema *arrow.Schema) (*File, er
 	f := &File{space: s, operator: operator, schema: schema, file: file, acct: mem.NewWorkingAccount(s.Budget(), operator)}
 	mem.Charge(f.acct, BufferSize)
 	f.buffer = bufio.NewWriterSize((*spillSink)(f), BufferSize)
-	f.writer = ipc.NewWriter(f.buffer, ipc.WithSchema(schema), ipc.WithLZ4())
+	f.writer = ipc.NewWriter(f.buffer, ipc.WithSchema(coltype.StorageSchema(schema)), ipc.WithLZ4())
 	return f, nil
 }
 

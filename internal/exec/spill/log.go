@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
@@ -111,7 +112,7 @@ func (l *Log) spill(b *columnar.Batch) error {
 	}
 	defer rec.Release()
 	var encoded bytes.Buffer
-	w := ipc.NewWriter(&encoded, ipc.WithSchema(l.schema), ipc.WithLZ4())
+	w := ipc.NewWriter(&encoded, ipc.WithSchema(coltype.StorageSchema(l.schema)), ipc.WithLZ4())
 	if err = w.Write(rec); err == nil {
 		err = w.Close()
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/coltype"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
@@ -65,7 +66,7 @@ func dearestFirst(columns []int, fields []arrow.Field) []int {
 // carried reports whether ANY_VALUE keeps values of a type.
 func carried(dt arrow.DataType) bool {
 	switch catalog.PhysicalType(dt).(type) {
-	case *arrow.BooleanType, *arrow.StringType, *arrow.BinaryType:
+	case *arrow.BooleanType, *arrow.StringType, *arrow.BinaryType, *coltype.JSONType:
 		return true
 	case arrow.NestedType:
 		return false

@@ -36,7 +36,7 @@ func typeNames(name string) (arrow.DataType, bool) {
 	switch name {
 	case "bool", "boolean":
 		return catalog.Boolean, true
-	case "int2", "smallint":
+	case "int2", "smallint", "tinyint":
 		return catalog.SmallInt, true
 	case "int4", "int", "integer":
 		return catalog.Integer, true
@@ -48,13 +48,13 @@ func typeNames(name string) (arrow.DataType, bool) {
 		return catalog.Double, true
 	case "text", "varchar", "bpchar", "string":
 		return catalog.Text, true
-	case "bytea":
+	case "bytea", "blob":
 		return catalog.Bytea, true
 	case "date":
 		return catalog.Date, true
 	case "time":
 		return catalog.Time, true
-	case "timestamp":
+	case "timestamp", "datetime":
 		return catalog.Timestamp, true
 	case "timestamptz":
 		return catalog.TimestampTZ, true
@@ -137,7 +137,7 @@ func applyModifiers(r *syntax.Reporter, name string, dt arrow.DataType, mods []i
 		return characterType(r, name, mods, location)
 	case "numeric", "decimal":
 		return decimalType(r, mods, location)
-	case "timestamp", "timestamptz":
+	case "timestamp", "timestamptz", "datetime":
 		if len(mods) == 1 {
 			precise, err := catalog.TimestampOf(mods[0], name == "timestamptz")
 			if err != nil {

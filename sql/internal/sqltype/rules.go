@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/coltype"
 	"skein/planner"
 )
 
@@ -43,8 +44,10 @@ func IsFloat(dt arrow.DataType) bool { return numericRank(dt) >= 5 }
 // IsText reports whether dt is TEXT.
 func IsText(dt arrow.DataType) bool { return dt.ID() == arrow.STRING }
 
-// IsKey reports whether a key column may have type dt. Arrays and structs may not.
-func IsKey(dt arrow.DataType) bool { return catalog.KeyableType(dt) && !arrow.IsNested(dt.ID()) }
+// IsKey reports whether a key column may have type dt. Arrays, structs and JSON may not.
+func IsKey(dt arrow.DataType) bool {
+	return catalog.KeyableType(dt) && !arrow.IsNested(dt.ID()) && !coltype.IsJSON(dt)
+}
 
 // IntegerDecimal returns the DECIMAL type that holds every value of an integer type.
 func IntegerDecimal(dt arrow.DataType) *arrow.Decimal128Type {
@@ -130,6 +133,8 @@ func Assignable(from, to arrow.DataType) bool {
 	switch {
 	case Implicit(from, to), IsNumeric(from) && IsNumeric(to):
 		return true
+	case coltype.IsJSON(to): // drivers send JSON as text
+		return coltype.IsUTF8(from)
 	case IsText(to):
 		return exec.CanCast(from, to, false) || exec.CanCast(from, to, true)
 	}

@@ -43,6 +43,9 @@ func extremes(v *columnar.Vector) (lo, hi int) {
 	case coltype.Float64:
 		return orderedFloats(v, columnar.Values[float64](v))
 	case coltype.Bytes:
+		if coltype.IsJSON(v.Type) {
+			return -1, -1
+		}
 		return orderedStrings(v)
 	case coltype.None, coltype.List, coltype.Struct:
 		return -1, -1

@@ -64,7 +64,7 @@ func appender(dt arrow.DataType) func(dst []byte, v *columnar.Vector, i int) []b
 	case scalar.Decimal:
 		_, s, _ := kernel.DecimalParts(dt)
 		return func(dst []byte, v *columnar.Vector, i int) []byte { return appendDecimal(dst, kernel.WideAt(v, i), s) }
-	case scalar.Text:
+	case scalar.Text, scalar.JSON, scalar.JSONB:
 		return func(dst []byte, v *columnar.Vector, i int) []byte { return append(dst, v.BytesAt(i)...) }
 	case scalar.Bytea:
 		return func(dst []byte, v *columnar.Vector, i int) []byte {
