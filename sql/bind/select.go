@@ -15,7 +15,7 @@ import (
 )
 
 func init() {
-	register((*binder).query)
+	register((*binder).selectOrInto)
 }
 
 // Query is a SELECT or VALUES statement, or one that describes or lists what there is.

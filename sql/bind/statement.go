@@ -54,8 +54,12 @@ func register[N protoreflect.ProtoMessage, S Statement](bind func(*binder, N) (S
 // registerDDL is register for a statement that a ddlBinder binds.
 func registerDDL[N protoreflect.ProtoMessage, S Statement](bind func(*ddlBinder, N) (S, error), objects ...pgquery.ObjectType) {
 	register(func(b *binder, node N) (S, error) {
-		return bind(&ddlBinder{Reporter: b.Reporter, session: b.session, scalar: b.scalar, types: b.types}, node)
+		return bind(b.ddl(), node)
 	}, objects...)
+}
+
+func (b *binder) ddl() *ddlBinder {
+	return &ddlBinder{Reporter: b.Reporter, session: b.session, scalar: b.scalar, types: b.types}
 }
 
 // statement binds a statement with its registered function, and refuses one without.

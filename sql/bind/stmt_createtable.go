@@ -20,6 +20,8 @@ func init() {
 type CreateTable struct {
 	Table       *catalog.Table
 	IfNotExists bool
+	// Replace drops the table of the same name, if there is one.
+	Replace bool
 	// Temporary tables are the session's own; their schema, which is empty here, is
 	// for whoever runs the statement to give.
 	Temporary bool
@@ -60,6 +62,20 @@ type creation struct {
 
 // createTable binds CREATE TABLE.
 func (b *ddlBinder) createTable(stmt *pgquery.CreateStmt) (*CreateTable, error) {
+	c, err := b.newCreation(stmt)
+	if err != nil {
+		return nil, err
+	}
+	for _, step := range []func() error{c.columns, c.tableConstraints, c.checkKey, c.readOptions, c.partition} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return c.out, nil
+}
+
+// newCreation binds the name and the persistence of a new table.
+func (b *ddlBinder) newCreation(stmt *pgquery.CreateStmt) (*creation, error) {
 	if stmt.Partbound != nil {
 		return nil, b.Unsupported(stmt.Relation.GetLocation(), "PARTITION OF")
 	}
@@ -82,12 +98,10 @@ func (b *ddlBinder) createTable(stmt *pgquery.CreateStmt) (*CreateTable, error) 
 		table: &catalog.Table{Schema: schema, Name: stmt.Relation.Relname},
 	}
 	c.out = &CreateTable{Table: c.table, IfNotExists: stmt.IfNotExists, Temporary: temporary}
-	for _, step := range []func() error{c.columns, c.tableConstraints, c.checkKey, c.readOptions, c.partition} {
-		if err := step(); err != nil {
-			return nil, err
-		}
+	if c.out.Replace = b.ReplacesTable(); c.out.Replace && stmt.IfNotExists {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, stmt.Relation.Location, "OR REPLACE cannot be combined with IF NOT EXISTS")
 	}
-	return c.out, nil
+	return c, nil
 }
 
 // columns binds the column definitions, so that table constraints can refer

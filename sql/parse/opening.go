@@ -26,6 +26,7 @@ type opening struct {
 	offset    int    // behind the semicolon before it
 	word      string // the first one, in lower case
 	describes Description
+	replaces  bool // CREATE OR REPLACE TABLE
 }
 
 // begin looks at how the statement that starts here begins. Of one that describes a
@@ -49,6 +50,8 @@ func (s *scanner) begin(offset int) {
 		case "select", "values", "with", "(":
 			e.text = " "
 		}
+	case "create", "explain":
+		o.replaces = s.hideOrReplace()
 	case "show":
 		switch next() + " " + next() {
 		case "columns from":

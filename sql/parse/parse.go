@@ -17,6 +17,8 @@ type Statement struct {
 	// Describes says what the statement asks about the table or query in Tree
 	// instead of running it.
 	Describes Description
+	// ReplacesTable says that the CREATE TABLE in Tree was written with OR REPLACE.
+	ReplacesTable bool
 	// Text is the whole request that the statement came from.
 	Text string
 	// Start and End are the byte offsets of the statement in Text, without its semicolon.
@@ -98,7 +100,8 @@ func Parse(text string) ([]*Statement, error) {
 			end = moved.original(int(raw.StmtLocation + raw.StmtLen))
 		}
 		statements = append(statements, &Statement{
-			Tree: raw.Stmt, Describes: s.opening(moved.original(int(raw.StmtLocation))).describes,
+			ReplacesTable: s.opening(moved.original(int(raw.StmtLocation))).replaces,
+			Tree:          raw.Stmt, Describes: s.opening(moved.original(int(raw.StmtLocation))).describes,
 			Text: text, rewritten: rewritten, moved: moved,
 			Start: moved.original(int(raw.StmtLocation)), End: end, Parameterized: s.numbered || len(s.placeholders) > 0,
 		})

@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/session"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -19,18 +20,14 @@ func init() {
 
 // CreateTable runs CREATE TABLE.
 func createTable(ctx context.Context, e *Executor, b *bind.CreateTable) error {
-	definition := *b.Table
-	tablets, err := tabletBounds(b)
+	if b.Replace {
+		return createHidden(ctx, e, b, func(*catalog.Table) error { return nil })
+	}
+	definition, owner, err := tableDefinition(ctx, e, b)
 	if err != nil {
 		return err
 	}
-	definition.Tablets = tablets
-	definition.Replicas = b.Replicas
-	owner, err := e.sessions.AssignOwner(ctx, &definition, b.Temporary)
-	if err != nil {
-		return err
-	}
-	_, err = e.ddl.CreateTable(ctx, &definition, false)
+	_, err = e.ddl.CreateTable(ctx, definition, false)
 	if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
 		return nil
 	}
@@ -38,6 +35,19 @@ func createTable(ctx context.Context, e *Executor, b *bind.CreateTable) error {
 		err = e.sessions.CheckOwner(owner)
 	}
 	return err
+}
+
+// tableDefinition returns a new table as the meta group takes it, and the session that
+// owns it if it is temporary.
+func tableDefinition(ctx context.Context, e *Executor, b *bind.CreateTable) (*catalog.Table, *session.Session, error) {
+	definition := *b.Table
+	tablets, err := tabletBounds(b)
+	if err != nil {
+		return nil, nil, err
+	}
+	definition.Tablets, definition.Replicas = tablets, b.Replicas
+	owner, err := e.sessions.AssignOwner(ctx, &definition, b.Temporary)
+	return &definition, owner, err
 }
 
 // tabletBounds cuts a new table into tablets.

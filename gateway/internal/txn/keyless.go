@@ -204,3 +204,14 @@ func (w *Writer) addTablets(ctx context.Context, total int) error {
 	defer w.cluster.RequestStatus() // a slow worker may not have reported the version yet
 	return w.cluster.WaitTablets(ctx, w.table, reply.Version)
 }
+
+// AddTablets raises the tablets of a keyless table to a total and returns the table.
+func (m *Manager) AddTablets(ctx context.Context, table *catalog.Table, total int) (*catalog.Table, error) {
+	w, err := m.Begin(table)
+	if err != nil {
+		return nil, err
+	}
+	err = w.addTablets(ctx, total)
+	w.follow(m.cluster.Current())
+	return w.table, err
+}

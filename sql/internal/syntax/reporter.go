@@ -72,3 +72,6 @@ func Suggest(name string, candidates []string) string {
 	}
 	return best
 }
+
+// ReplacesTable reports whether the statement is a CREATE OR REPLACE TABLE.
+func (r *Reporter) ReplacesTable() bool { return r.stmt.ReplacesTable }

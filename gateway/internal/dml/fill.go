@@ -1,0 +1,28 @@
+package dml
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/planner"
+)
+
+// Fill writes the rows of a query to a hidden table in one transaction and returns
+// their number. Source has one column per column of the table. Fill reads only the ID
+// and the Analysis of r. If retry.NeedsReplan holds for the error, the caller may bind
+// the query again.
+func (e *Executor) Fill(ctx context.Context, r Request, table *catalog.Table, source planner.Node) (int64, error) {
+	c := &change{executor: e, id: r.ID, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
+	done, err := c.together(ctx, table, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
+		return c.query(ctx, source, func(b *columnar.Batch) error { return c.insertRows(ctx, b) })
+	})
+	e.rowsWritten.Add(float64(done.Rows))
+	e.cluster.RequestStatus()
+	return done.Rows, err
+}
+
+// AddTablets raises the tablets of a keyless table to a total and returns the table.
+func (e *Executor) AddTablets(ctx context.Context, table *catalog.Table, total int) (*catalog.Table, error) {
+	return e.txns.AddTablets(ctx, table, total)
+}

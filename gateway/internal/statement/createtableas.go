@@ -1,0 +1,101 @@
+package statement
+
+import (
+	"context"
+	"fmt"
+
+	"skein/catalog"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/dml"
+	"skein/gateway/internal/retry"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.CreateTableAs]{
+		kind: "ddl", update: createTableAs,
+		describe: func(b *bind.CreateTableAs) (compiler.Description, error) {
+			return compiler.Description{Target: b.Create.Table}, nil
+		},
+		explain: func(b *bind.CreateTableAs) (string, planner.Node) { return "CREATE TABLE AS", b.Source },
+	})
+}
+
+// createTableAs runs CREATE TABLE AS. It starts again if a table of the query changes.
+func createTableAs(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
+	if len(r.Sets) > 1 {
+		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "CREATE TABLE AS with several parameter sets is not supported").
+			WithHint("Create the table first, then INSERT the sets.")
+	}
+	for id, attempt := r.ID, 1; ; attempt++ {
+		r.ID = fmt.Sprintf("%s-%d", id, attempt)
+		rows, err := createFromQuery(ctx, e, r)
+		if err == nil {
+			return dml.Result{Rows: rows}, nil
+		}
+		if !retry.NeedsReplan(err) || attempt == retry.MaxAttempts || r.Analysis != nil || ctx.Err() != nil {
+			return dml.Result{}, retry.Cause(ctx, err)
+		}
+		if r.Statement, err = e.compiler.Rebind(ctx, r.Statement, attempt, err); err != nil {
+			return dml.Result{}, err
+		}
+	}
+}
+
+func createFromQuery(ctx context.Context, e *Executor, r dml.Request) (rows int64, err error) {
+	bound, err := r.Statement.Substitute(r.Sets[0])
+	if err != nil {
+		return 0, err
+	}
+	b := bound.(*bind.CreateTableAs)
+	err = createHidden(ctx, e, b.Create, func(t *catalog.Table) (err error) {
+		if b.Tablets > 1 {
+			t, err = e.dml.AddTablets(ctx, t, b.Tablets)
+		}
+		if err == nil && !b.NoData {
+			rows, err = e.dml.Fill(ctx, r, t, b.Source)
+		}
+		return err
+	})
+	if b.Create.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
+		return 0, nil
+	}
+	return rows, err
+}
+
+// createHidden creates a hidden table, lets fill write to it, and publishes it. The
+// table that it replaces stays readable until then.
+func createHidden(ctx context.Context, e *Executor, b *bind.CreateTable, fill func(*catalog.Table) error) error {
+	definition, owner, err := tableDefinition(ctx, e, b)
+	if err != nil {
+		return err
+	}
+	if !b.Replace { // publishing checks the name too, but only after the query has run
+		snap, err := e.cluster.Fresh(ctx)
+		if err != nil {
+			return err
+		}
+		if _, taken := snap.Meta.TableNamed(definition.Schema, definition.Name); taken {
+			return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", definition.Name).
+				WithHint("Use CREATE OR REPLACE TABLE to replace it.")
+		}
+	}
+	t, err := e.ddl.CreateTable(ctx, definition, true)
+	if err != nil {
+		return err
+	}
+	if err := fill(t); err != nil {
+		e.ddl.DiscardTable(t)
+		return err
+	}
+	if err = e.ddl.PublishTable(ctx, t, b.Replace); err == nil {
+		err = e.sessions.CheckOwner(owner)
+	}
+	if err != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
+		e.ddl.DiscardTable(t)
+	}
+	e.cluster.RequestStatus()
+	return err
+}

@@ -1,0 +1,111 @@
+package bind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	register((*binder).createTableAs)
+}
+
+// CreateTableAs is CREATE TABLE AS or SELECT INTO. The table has no key.
+type CreateTableAs struct {
+	Create *CreateTable
+	// Source has one column per column of the table, of exactly the column's type.
+	Source planner.Node
+	// NoData says that Source is not run.
+	NoData bool
+	// Tablets is the number of tablets that the statement asks for, or 0.
+	Tablets int
+}
+
+func (*CreateTableAs) explainable() {}
+
+func (c *CreateTableAs) substitute(s *substitution) (Statement, error) {
+	out := *c
+	var err error
+	out.Source, err = s.node(c.Source)
+	return &out, err
+}
+
+// selectOrInto binds a top-level SELECT. With INTO, it creates a table.
+func (b *binder) selectOrInto(stmt *pgquery.SelectStmt) (Statement, error) {
+	into := firstOperand(stmt).IntoClause
+	if into == nil {
+		return b.query(stmt)
+	}
+	stmt = proto.CloneOf(stmt)
+	firstOperand(stmt).IntoClause = nil
+	return b.tableFromQuery(into, stmt, false)
+}
+
+// firstOperand returns the leftmost SELECT of a set operation, which holds its INTO.
+func firstOperand(stmt *pgquery.SelectStmt) *pgquery.SelectStmt {
+	for stmt.Larg != nil {
+		stmt = stmt.Larg
+	}
+	return stmt
+}
+
+func (b *binder) createTableAs(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs, error) {
+	if stmt.Objtype != pgquery.ObjectType_OBJECT_TABLE {
+		return nil, b.Unsupported(stmt.Into.Rel.Location, "CREATE MATERIALIZED VIEW").WithHint("Use CREATE OR REPLACE TABLE AS.")
+	}
+	query := stmt.Query.GetSelectStmt()
+	if query == nil {
+		return nil, b.UnsupportedNode(stmt.Query, "CREATE TABLE AS ")
+	}
+	return b.tableFromQuery(stmt.Into, query, stmt.IfNotExists)
+}
+
+func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
+	c, err := b.ddl().newCreation(&pgquery.CreateStmt{
+		Relation: into.Rel, Options: into.Options, IfNotExists: ifNotExists,
+		Oncommit: into.OnCommit, AccessMethod: into.AccessMethod, Tablespacename: into.TableSpaceName,
+	})
+	if err != nil {
+		return nil, err
+	}
+	rows, err := b.query(query)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.queryColumns(rows, syntax.Strings(into.ColNames)); err != nil {
+		return nil, err
+	}
+	if err := c.readOptions(); err != nil {
+		return nil, err
+	}
+	out := &CreateTableAs{Create: c.out, Source: rows.Node, NoData: into.SkipData, Tablets: c.options.tablets}
+	c.options.tablets = 0 // a keyless table is created with one tablet and gains the others
+	return out, c.partition()
+}
+
+// queryColumns gives the table the columns of a query. Names renames the first ones.
+func (c *creation) queryColumns(rows *Query, names []string) error {
+	location := c.stmt.Relation.Location
+	switch n := rows.Schema.NumFields(); {
+	case len(names) > n:
+		return c.ErrorAt(sqlstate.SyntaxError, location, "table %q has %d column names, but its query has %d columns", c.table.Name, len(names), n)
+	case n > MaxColumns:
+		return c.ErrorAt(sqlstate.ProgramLimitExceeded, location, "table %q has %d columns, the limit is %d", c.table.Name, n, MaxColumns)
+	}
+	for i, f := range rows.Schema.Fields() {
+		column := catalog.Column{Name: f.Name, Type: f.Type, Nullable: true}
+		if i < len(names) {
+			column.Name = names[i]
+		}
+		if c.table.Column(column.Name) >= 0 {
+			return c.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is defined twice", column.Name).
+				WithHint("Rename one of the query's columns with AS.")
+		}
+		c.table.Columns = append(c.table.Columns, column)
+	}
+	return nil
+}
