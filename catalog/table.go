@@ -57,6 +57,8 @@ type Table struct {
 	// Temporary names the session that the table belongs to, and which it ends
 	// with; nil for a lasting table.
 	Temporary *Temporary `json:"temporary,omitempty"`
+	// View is the definition of a view or materialized view, and nil for a table.
+	View *View `json:"view,omitempty"`
 	// Comment is the text of COMMENT ON.
 	Comment string `json:"comment,omitempty"`
 	// KeyName is the declared name of the primary key. See PrimaryKeyName.

@@ -46,11 +46,16 @@ type AlterAction struct {
 	// nothing.
 	Quiet bool `json:"quiet,omitempty"`
 	On    bool `json:"on,omitempty"` // of AlterAutoSplit
+	// Cascade drops the views that use a dropped column.
+	Cascade bool `json:"cascade,omitempty"`
 	// Replicas is the count of AlterReplicas.
 	Replicas int `json:"replicas,omitempty"`
 }
 
 func (s *State) alterTable(r *AlterTable) response {
+	if view := s.tables.views[r.ID]; view != nil {
+		return s.alterView(view.Table, r.Actions)
+	}
 	record, ok := s.tables.byID[r.ID]
 	if !ok || record.Hidden {
 		return rejected(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", r.ID))
@@ -72,6 +77,11 @@ func (s *State) alterTable(r *AlterTable) response {
 	if err := validateTable(&t); err != nil {
 		return rejected(err)
 	}
+	broken, err := s.brokenViews(record.Table, &t, r.Actions)
+	if err != nil {
+		return rejected(err)
+	}
+	s.cascade(broken...)
 	s.counters.Version++
 	// Running plans and writes do not depend on the number of replicas.
 	if slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Kind != AlterReplicas }) {
@@ -85,6 +95,9 @@ func (s *State) alterTable(r *AlterTable) response {
 // alter applies one action to a copy of a table, whose columns are its own, and
 // reports whether that changed anything.
 func (s *State) alter(t *catalog.Table, a *AlterAction) (bool, *sqlstate.Error) {
+	if err := checkViewAction(t, a.Kind); err != nil {
+		return false, err
+	}
 	switch a.Kind {
 	case AlterAddColumn:
 		return addColumn(t, a)

@@ -13,11 +13,11 @@ type extensible interface{ needsFormat3() bool }
 func (r CreateTable) needsFormat3() bool { return r.Table != nil && tableNeedsFormat3(r.Table) }
 
 func (r AlterTable) needsFormat3() bool {
-	return slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Column != nil && columnNeedsFormat3(*a.Column) })
+	return slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Cascade || a.Column != nil && columnNeedsFormat3(*a.Column) })
 }
 
 func tableNeedsFormat3(t *catalog.Table) bool {
-	return t.Comment != "" || t.KeyName != "" || len(t.Checks) > 0 || t.WriteEpoch != 0 || t.Lock != nil ||
+	return t.View != nil || t.Comment != "" || t.KeyName != "" || len(t.Checks) > 0 || t.WriteEpoch != 0 || t.Lock != nil ||
 		slices.ContainsFunc(t.Columns, columnNeedsFormat3)
 }
 

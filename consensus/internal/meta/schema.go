@@ -82,16 +82,15 @@ func (s *State) dropSchema(r *DropSchema) response {
 	case !ok:
 		return rejected(undefinedSchema(r.Name))
 	}
-	tables := s.tables.matching(func(t *tableRecord) bool { return t.Table.Schema == r.Name && !t.Hidden })
+	tables := s.tables.relations(func(t *tableRecord) bool { return t.Table.Schema == r.Name && !t.Hidden })
 	if len(tables) > 0 && !r.Cascade {
 		return rejected(sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %q because %d tables are in it", r.Name, len(tables)).
-			WithDetail("table %s is one of them", s.tables.byID[tables[0]].Table.QualifiedName()).
+			WithDetail("%s %s is one of them", s.tables.relation(tables[0]).Kind(), s.tables.relation(tables[0]).QualifiedName()).
 			WithHint("use DROP SCHEMA ... CASCADE to drop them too"))
 	}
 	s.counters.Version++
-	for _, id := range tables {
-		s.removeTable(id)
-	}
+	s.cascade(tables...)
+	s.setSchemaComment(r.Name, "")
 	delete(s.schemas, r.Name)
 	s.erase(recordSchema, schema.ID)
 	return s.accepted(nil)

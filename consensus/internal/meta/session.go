@@ -73,16 +73,14 @@ func (s *State) endSessions(r *EndSessions) response {
 	if r.ExpiredUnixMS > 0 && leased && lease.UntilUnixMS > r.ExpiredUnixMS {
 		return s.accepted(nil) // it was renewed meanwhile
 	}
-	tables := s.tables.matching(func(t *tableRecord) bool {
+	tables := s.tables.relations(func(t *tableRecord) bool {
 		owner := t.Table.Temporary
 		return owner != nil && owner.Gateway == r.Gateway && (r.Session == "" || owner.Session == r.Session)
 	})
 	if len(tables) > 0 {
 		s.counters.Version++
 	}
-	for _, id := range tables {
-		s.removeTable(id)
-	}
+	s.cascade(tables...)
 	if r.Session == "" && leased {
 		delete(s.leases, r.Gateway)
 		s.mark(StatusChanged)

@@ -14,6 +14,10 @@ type MetaSnapshot struct {
 	Tables  []*catalog.Table `json:"tables"`           // visible ones, by id
 	Hidden  []HiddenTable    `json:"hidden,omitempty"` // by id
 	Nodes   []NodeInfo       `json:"nodes"`            // by id
+	// Views are those that are not materialized, by id. The others are among Tables.
+	Views []*catalog.Table `json:"views,omitempty"`
+	// Comments has the comments on schemas by name, and that on the database under "".
+	Comments map[string]string `json:"comments,omitempty"`
 	// ClusterID tells clusters of one name apart, "" for those of early releases.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Settings are those that were set; see MetaSnapshot.Setting.
@@ -113,6 +117,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 	for _, id := range slices.Sorted(maps.Keys(s.jobs.repairs)) {
 		snap.Repairs = append(snap.Repairs, s.jobs.repairs[id])
 	}
+	snap.Views, snap.Comments = s.tables.viewList(), s.comments
 	snap.Successors = s.tables.successorList()
 	for _, id := range slices.Sorted(maps.Keys(s.jobs.byID)) {
 		snap.Jobs = append(snap.Jobs, s.jobs.byID[id])

@@ -34,6 +34,8 @@ const (
 	recordLease     = 'l'
 	recordSuccessor = 'f'
 	recordUser      = 'u'
+	recordView      = 'w'
+	recordComments  = 'd'
 )
 
 // State is the metadata in memory. Its methods implement the commands that span
@@ -50,6 +52,7 @@ type State struct {
 	leases   map[string]GatewayLease // by gateway
 	keys     []catalog.SigningKey    // oldest first
 	settings map[string]string       // those that were set
+	comments map[string]string       // see MetaSnapshot.Comments
 
 	answers map[string][]byte // encoded answers by request id
 	order   []string          // request ids in log order
@@ -83,7 +86,9 @@ func (s *State) Load(key, value []byte) error {
 	switch key[0] {
 	case recordCounters:
 		err = json.Unmarshal(value, &s.counters)
-	case recordTable:
+	case recordComments:
+		err = json.Unmarshal(value, &s.comments)
+	case recordTable, recordView:
 		r := &tableRecord{}
 		if err = json.Unmarshal(value, r); err == nil && (r.Table == nil || uint64(r.Table.ID) != number) {
 			err = fmt.Errorf("record does not hold table %d", number)

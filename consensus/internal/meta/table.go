@@ -62,6 +62,9 @@ func (s *State) createTable(r *CreateTable) response {
 		return rejected(err)
 	}
 	t := *r.Table
+	if t.View != nil && (!t.View.Materialized || !r.Hidden) {
+		return rejected(sqlstate.New(sqlstate.InvalidTableDefinition, "table %s has a query, but is no hidden materialized view", t.QualifiedName()))
+	}
 	if t.Keyless() && len(t.Tablets) > 1 {
 		return rejected(sqlstate.New(sqlstate.InvalidTableDefinition, "keyless table %s must be created with one tablet", t.QualifiedName()))
 	}
@@ -111,7 +114,14 @@ func (s *State) publishTable(r *PublishTable) response {
 	if taken && !r.Replace {
 		return rejected(duplicateTable(name))
 	}
+	old := s.tables.relation(replaced)
+	if err := s.checkPublished(old, &t, r.Replace); err != nil {
+		return rejected(err)
+	}
 	if taken {
+		if err := s.redirectViews(old, &t); err != nil {
+			return rejected(err)
+		}
 		s.removeTable(replaced)
 	}
 	s.counters.Version++
@@ -135,6 +145,9 @@ func (s *State) dropTable(r *DropTable) response {
 	record, ok := s.tables.byID[id]
 	if !ok {
 		return rejected(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", id))
+	}
+	if err := s.restrict(id); err != nil {
+		return rejected(err)
 	}
 	s.counters.Version++
 	s.removeTable(id)

@@ -12,13 +12,15 @@ import (
 type tableSet struct {
 	*journal
 	byID       map[catalog.TableID]*tableRecord
-	names      map[tableName]catalog.TableID // visible tables only
+	names      map[tableName]catalog.TableID    // visible tables, and views
+	views      map[catalog.TableID]*tableRecord // not in byID, because they have no tablets
 	successors map[catalog.TabletID]Successor
 }
 
 func newTableSet(j *journal) tableSet {
 	return tableSet{
 		journal:    j,
+		views:      map[catalog.TableID]*tableRecord{},
 		byID:       map[catalog.TableID]*tableRecord{},
 		names:      map[tableName]catalog.TableID{},
 		successors: map[catalog.TabletID]Successor{},
@@ -39,6 +41,10 @@ type tableRecord struct {
 
 func (s *tableSet) put(r *tableRecord) {
 	s.index(r)
+	if r.Table.Kind() == catalog.KindView {
+		s.write(recordView, uint64(r.Table.ID), r)
+		return
+	}
 	s.write(recordTable, uint64(r.Table.ID), r)
 }
 
@@ -49,7 +55,11 @@ func (s *tableSet) index(r *tableRecord) {
 	if encoded, err := json.Marshal(r.Table); err == nil { // else its record cannot be written
 		r.size = len(encoded)
 	}
-	s.byID[r.Table.ID] = r
+	if r.Table.Kind() == catalog.KindView {
+		s.views[r.Table.ID] = r
+	} else {
+		s.byID[r.Table.ID] = r
+	}
 	if !r.Hidden {
 		s.names[tableName{r.Table.Schema, r.Table.Name}] = r.Table.ID
 	}

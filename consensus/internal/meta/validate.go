@@ -81,6 +81,9 @@ func validateTable(t *catalog.Table) *sqlstate.Error {
 	if err := validateOrdinals(t, "partition key", t.Partitioning.Columns); err != nil {
 		return err
 	}
+	if t.Kind() == catalog.KindView {
+		return nil
+	}
 	return validateLayout(t)
 }
 
@@ -165,6 +168,9 @@ const MaxTableBytes = 32 << 20
 func (s *tableSet) checkCapacity() *sqlstate.Error {
 	size := 0
 	for _, r := range s.byID {
+		size += r.size
+	}
+	for _, r := range s.views {
 		size += r.size
 	}
 	if size < MaxTableBytes {

@@ -1,0 +1,70 @@
+package catalog
+
+// View is the definition of a view. A Table with a View has tablets only if the view
+// is materialized.
+type View struct {
+	// Query is the SQL as it was written. Its names resolve through Sources.
+	Query string `json:"query"`
+	// Sources has one entry for each mention of a relation, in the order of Query.
+	Sources []ViewSource `json:"sources,omitempty"`
+	// Materialized says that the table stores the result of Query.
+	Materialized bool `json:"materialized,omitempty"`
+	// Unpopulated says that a materialized view cannot be read until it is refreshed.
+	Unpopulated bool `json:"unpopulated,omitempty"`
+}
+
+// ViewSource is a relation as a view saw it when the view was created.
+type ViewSource struct {
+	Offset  int          `json:"offset"`            // of the name in the query, in bytes
+	Aliased bool         `json:"aliased,omitempty"` // an alias follows the name
+	Table   TableID      `json:"table,omitempty"`   // 0 for a system table
+	Schema  string       `json:"schema"`
+	Name    string       `json:"name"`
+	Columns []ViewColumn `json:"columns"`
+}
+
+// ViewColumn is a column of a ViewSource.
+type ViewColumn struct {
+	Name string `json:"name"`
+	ID   int    `json:"id,omitempty"`
+	// Type is the name of the column's type if the view uses the column, and "" otherwise.
+	Type string `json:"type,omitempty"`
+}
+
+// Used reports whether the view depends on the column.
+func (c ViewColumn) Used() bool { return c.Type != "" }
+
+// Ordinal returns the place of the column in the source's current descriptor, or -1.
+func (c ViewColumn) Ordinal(t *Table) int {
+	switch {
+	case t.System:
+		return t.Column(c.Name)
+	case c.ID > 0 && c.ID <= len(t.Columns) && t.ColumnID(c.ID-1) == c.ID:
+		return c.ID - 1
+	}
+	return t.ColumnByID(c.ID)
+}
+
+// RelationKind is the SQL name of what a Table describes.
+type RelationKind string
+
+// The kinds of relations.
+const (
+	KindTable            RelationKind = "table"
+	KindView             RelationKind = "view"
+	KindMaterializedView RelationKind = "materialized view"
+)
+
+// Kind returns what the descriptor describes.
+func (t *Table) Kind() RelationKind {
+	switch {
+	case t.View == nil:
+		return KindTable
+	case t.View.Materialized:
+		return KindMaterializedView
+	}
+	return KindView
+}
+
+// ReadOnly reports whether statements and ingests may not change the relation's rows.
+func (t *Table) ReadOnly() bool { return t.System || t.View != nil }

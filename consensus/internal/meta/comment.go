@@ -1,0 +1,106 @@
+package meta
+
+import (
+	"maps"
+	"slices"
+
+	"skein/catalog"
+	"skein/sqlstate"
+)
+
+// CmdComment sets or removes a comment: Comment -> TableReply.
+const CmdComment = "comment"
+
+func init() {
+	register(CmdComment, remote|format3, (*State).comment)
+}
+
+const (
+	maxCommentBytes = 64 << 10
+	// maxSchemaCommentBytes bounds the comments on all schemas, which share a record.
+	maxSchemaCommentBytes = 4 << 20
+)
+
+// Comment sets the comment on one object. A request that names none is about the
+// database. An empty Text removes the comment.
+type Comment struct {
+	RequestID string          `json:"request_id"`
+	Schema    string          `json:"schema,omitempty"`
+	Relation  catalog.TableID `json:"relation,omitempty"`
+	Column    string          `json:"column,omitempty"` // of Relation
+	Text      string          `json:"text,omitempty"`
+}
+
+func (s *State) comment(r *Comment) response {
+	var err *sqlstate.Error
+	switch {
+	case len(r.Text) > maxCommentBytes:
+		err = sqlstate.New(sqlstate.ProgramLimitExceeded, "the comment has %d bytes, the limit is %d", len(r.Text), maxCommentBytes)
+	case r.Relation != 0:
+		err = s.commentOnRelation(r)
+	default:
+		err = s.commentOnSchema(r.Schema, r.Text)
+	}
+	if err != nil {
+		return rejected(err)
+	}
+	s.counters.Version++
+	return s.accepted(nil)
+}
+
+// commentOnRelation keeps the relation's version, so running plans and writes go on.
+func (s *State) commentOnRelation(r *Comment) *sqlstate.Error {
+	old := s.tables.relation(r.Relation)
+	if old == nil {
+		return sqlstate.New(sqlstate.UndefinedTable, "another statement has dropped or replaced the relation")
+	}
+	if err := s.tables.checkCapacity(); err != nil && r.Text != "" {
+		return err
+	}
+	t := *old
+	switch {
+	case r.Column != "":
+		at := t.Column(r.Column)
+		if at < 0 {
+			return undefinedColumn(&t, r.Column)
+		}
+		t.Columns = slices.Clone(t.Columns)
+		t.Columns[at].Comment = r.Text
+	default:
+		t.Comment = r.Text
+	}
+	s.tables.update(&t)
+	return nil
+}
+
+func (s *State) commentOnSchema(name, text string) *sqlstate.Error {
+	if catalog.ReservedSchema(name) {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "schema %q belongs to the system", name)
+	}
+	if _, ok := s.schemas[name]; !ok && name != "" && name != catalog.DefaultSchema {
+		return undefinedSchema(name)
+	}
+	size := len(text) - len(s.comments[name])
+	for _, other := range s.comments {
+		size += len(other)
+	}
+	if size > maxSchemaCommentBytes {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the comments on all schemas would exceed %d MiB", maxSchemaCommentBytes>>20)
+	}
+	s.setSchemaComment(name, text)
+	return nil
+}
+
+// setSchemaComment replaces the map, which snapshots share.
+func (s *State) setSchemaComment(name, text string) {
+	if s.comments[name] == text {
+		return
+	}
+	comments := map[string]string{}
+	maps.Copy(comments, s.comments)
+	if comments[name] = text; text == "" {
+		delete(comments, name)
+	}
+	s.comments = comments
+	s.write(recordComments, 0, comments)
+}
