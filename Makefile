@@ -138,6 +138,11 @@ bench-split: build ## The split of a tablet of a million rows while statements r
 bench-diff: build ## N=10000 random queries of SEED=1 on Skein and DuckDB, differences shrunk
 	cd bench && $(GO) build -o bin/sqldiff ./cmd/sqldiff && ./bin/sqldiff --skein ../bin/skein --seed $(SEED) --n $(N) $(BENCH_FLAGS)
 
+.PHONY: bench-pgdiff
+bench-pgdiff: N = 100000
+bench-pgdiff: build ## N=100000 expressions of SEED=1 on Skein and a scratch PostgreSQL; needs Debian's postgresql
+	cd bench && $(GO) build -o bin/pgdiff ./cmd/pgdiff && ./bin/pgdiff --skein ../bin/skein --seed $(SEED) --n $(N) $(BENCH_FLAGS)
+
 .PHONY: bench-clients
 bench-clients: build ## Loading from Python against Go, 5 M rows; test-clients makes its Python
 	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein $(BENCH_FLAGS)
