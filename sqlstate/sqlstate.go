@@ -26,6 +26,8 @@ const (
 	InvalidDatetime         Code = "22007"
 	DatetimeOverflow        Code = "22008"
 	DivisionByZero          Code = "22012"
+	InvalidSampleRepeat     Code = "2202G"
+	InvalidSampleArgument   Code = "2202H"
 	InvalidEscape           Code = "22025"
 	InvalidParameter        Code = "22023"
 	InvalidNtileArgument    Code = "22014"

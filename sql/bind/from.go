@@ -63,6 +63,8 @@ func (b *binder) fromItem(n *pgquery.Node) (*source, error) {
 	switch item := n.GetNode().(type) {
 	case *pgquery.Node_RangeVar:
 		return b.rangeVar(item.RangeVar)
+	case *pgquery.Node_RangeTableSample:
+		return b.tableSample(item.RangeTableSample)
 	case *pgquery.Node_RangeSubselect:
 		return b.derived(item.RangeSubselect)
 	case *pgquery.Node_JoinExpr:

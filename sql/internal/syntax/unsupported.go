@@ -157,8 +157,6 @@ func NodeName(message string) string {
 		return "WHERE CURRENT OF"
 	case "RangeFunction":
 		return "a function in FROM"
-	case "RangeTableSample":
-		return "TABLESAMPLE"
 	case "RangeTableFunc":
 		return "XMLTABLE"
 	case "IndexStmt":
