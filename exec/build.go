@@ -222,6 +222,11 @@ func (b *builder) unary(op planner.Operator) error {
 		return b.mergeSort(op)
 	case *planner.TopK:
 		return b.topK(op)
+	case *planner.TabletWrite:
+		if b.env.Write == nil {
+			return execerr.Malformed("tablet %d cannot be written without a transaction", op.Tablet)
+		}
+		return b.single(func(in operator.Operator) (operator.Operator, error) { return b.env.Write(in, op), nil })
 	case *planner.LimitOp:
 		return b.single(func(in operator.Operator) (operator.Operator, error) {
 			return operator.NewLimit(in, op.Limit, op.Offset), nil

@@ -66,16 +66,22 @@ func Distribute(d Description, locator Locator, metadata Metadata) (*Plan, error
 
 // DistributeContext is Distribute, and returns the cause of ctx when that ends.
 func DistributeContext(ctx context.Context, d Description, locator Locator, metadata Metadata) (*Plan, error) {
-	if _, err := logical.Validate(d.Root, d.Bind != nil); err != nil {
-		return nil, err
-	}
-	p := &distributor{ctx: ctx, locator: locator, metadata: metadata, options: d.Options, bind: d.Bind}
-	s, err := p.plan(d.Root)
+	p, s, err := distribute(ctx, d, locator, metadata)
 	if err != nil {
 		return nil, err
 	}
 	s = p.gather(s)
 	return p.finish(d, s), nil
+}
+
+// distribute validates and lowers a tree, up to the stage that yields its rows.
+func distribute(ctx context.Context, d Description, locator Locator, metadata Metadata) (*distributor, *stage, error) {
+	if _, err := logical.Validate(d.Root, d.Bind != nil); err != nil {
+		return nil, nil, err
+	}
+	p := &distributor{ctx: ctx, locator: locator, metadata: metadata, options: d.Options, bind: d.Bind}
+	s, err := p.plan(d.Root)
+	return p, s, err
 }
 
 // distributor builds one plan. Fragments and edges are appended as they come

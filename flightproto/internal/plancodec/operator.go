@@ -56,6 +56,8 @@ func encodeOperator(op planner.Operator) (*pb.Operator, error) {
 		return encodeMergeSort(op)
 	case *planner.TopK:
 		return encodeTopK(op)
+	case *planner.TabletWrite:
+		return encodeWrite(op), nil
 	case *planner.LimitOp:
 		return &pb.Operator{Kind: &pb.Operator_Limit{Limit: &pb.LimitOp{Limit: op.Limit, Offset: op.Offset}}}, nil
 	}
@@ -191,6 +193,8 @@ func decodeOperator(p *pb.Operator, tables TableResolver) (planner.Operator, err
 	switch k := p.GetKind().(type) {
 	case *pb.Operator_TabletScan:
 		return decodeScan(k.TabletScan, tables)
+	case *pb.Operator_TabletWrite:
+		return decodeWrite(k.TabletWrite, tables)
 	case *pb.Operator_Values:
 		return decodeValues(k.Values)
 	case *pb.Operator_ExchangeSource:

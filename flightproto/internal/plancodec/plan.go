@@ -100,6 +100,9 @@ func EncodeExchange(x *planner.Exchange, producerAddress string) (*pb.Exchange, 
 		Buckets:         x.Buckets,
 		BucketLow:       x.BucketLow,
 		BucketHigh:      x.BucketHigh,
+		ToWriter:        x.ToWriter,
+		RunRows:         x.RunRows,
+		KeyLow:          x.KeyLow,
 	}, nil
 }
 
@@ -142,5 +145,8 @@ func DecodeExchange(p *pb.Exchange) (*planner.Exchange, error) {
 		Buckets:      p.GetBuckets(),
 		BucketLow:    p.GetBucketLow(),
 		BucketHigh:   p.GetBucketHigh(),
+		ToWriter:     p.GetToWriter(),
+		RunRows:      p.GetRunRows(),
+		KeyLow:       p.GetKeyLow(),
 	}, nil
 }

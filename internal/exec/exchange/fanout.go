@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -71,6 +72,13 @@ type Partitioning struct {
 	// Owners, if there are any, are the partitions of the buckets of a table: rows go
 	// where those of the table with the same keys are.
 	Owners []int32
+	// RunRows, if above 0, sends runs of so many rows to the partitions in turn.
+	RunRows int
+	// KeyLows, without Owners and RunRows, are the lowest encoded keys of the partitions.
+	KeyLows [][]byte
+	// Independent says that no consumer waits for another. A slow one then stops the input,
+	// and no rows are spilled for it.
+	Independent bool
 	// SpreadNulls lets rows with a NULL among their keys go anywhere: evenly.
 	SpreadNulls bool
 	// Spread are values of the only key whose rows go to any partition, in turns, and
@@ -82,7 +90,10 @@ func (p Partitioning) check(schema *arrow.Schema) error {
 	if err := execerr.CheckOrdinals("repartition key", p.Keys, schema); err != nil {
 		return err
 	}
-	if len(p.Keys) == 0 || p.Partitions < 1 {
+	if p.RunRows > 0 && p.Partitions > 0 && len(p.Keys)+len(p.Owners) == 0 {
+		return nil
+	}
+	if len(p.Keys) == 0 || p.Partitions < 1 || len(p.KeyLows) > p.Partitions {
 		return execerr.Malformed("a repartition over %d keys to %d consumers", len(p.Keys), p.Partitions)
 	}
 	for _, k := range p.Keys {
@@ -126,9 +137,7 @@ func NewPartitioner(ctx context.Context, input operator.Operator, by Partitionin
 			return nil, err
 		}
 	}
-	if len(by.Owners) > 0 {
-		r.buckets = newBucketDivider(by)
-	}
+	r.divider = newDivider(by)
 	for i := range r.stores {
 		store, err := rowstore.New(r.in, r.acct)
 		if err != nil {
@@ -136,7 +145,11 @@ func NewPartitioner(ctx context.Context, input operator.Operator, by Partitionin
 		}
 		r.stores[i] = store
 	}
-	return newFanout(ctx, input, r, by.Partitions, queue, env), nil
+	f := newFanout(ctx, input, r, by.Partitions, queue, env)
+	if by.Independent {
+		f.patience = math.MaxInt64
+	}
+	return f, nil
 }
 
 // NewTee sends all rows of input to each of consumers outputs. The other

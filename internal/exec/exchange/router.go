@@ -33,7 +33,7 @@ type hashRouter struct {
 	gone   []bool // by partition: nobody wants its rows
 	spare  *spareStores
 
-	buckets *bucketDivider // nil: a hash of the keys decides
+	divider divider // nil: a hash of the keys decides
 
 	frequent *frequentKeys // nil: there are none
 
@@ -116,8 +116,8 @@ func (r *hashRouter) schema() *arrow.Schema { return r.in }
 
 func (r *hashRouter) add(f *Fanout, b *columnar.Batch) error {
 	switch {
-	case r.buckets != nil:
-		r.parts = r.buckets.divide(b, r.parts[:0])
+	case r.divider != nil:
+		r.parts = r.divider.divide(b, r.parts[:0])
 	case r.frequent != nil:
 		if err := r.placeFrequent(f, b); err != nil {
 			return err

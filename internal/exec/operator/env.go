@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"skein/internal/exec/mem"
+	"skein/planner"
 )
 
 // Env is what a fragment runs with.
@@ -26,6 +27,8 @@ type Env struct {
 	// Keys, if not nil, is called before anything is read, and tells which rows the
 	// consumers look for; nil for all. It is closed by the caller, after the tree.
 	Keys func(context.Context) *KeyUnion
+	// Write, if not nil, returns the operator that stages its input in a tablet.
+	Write func(Operator, *planner.TabletWrite) Operator
 
 	spill   *mem.SpillSpace // made by Build
 	loading mem.Semaphore   // held by a sort while it reads its input

@@ -103,6 +103,9 @@ func explainFragment(p *physical.Plan, b *strings.Builder, f *physical.Fragment)
 	if f.Assignment != physical.Coordinator {
 		where = fmt.Sprintf("tablet %d", f.Assignment.Tablet)
 	}
+	if f.Assignment.Tablet == physical.NewTablet {
+		where = newTableText
+	}
 	fmt.Fprintf(b, "Fragment %d on %s: %d rows, %d bytes, spill up to %s\n",
 		f.ID, where, f.EstimatedRows, f.EstimatedBytes, spillLimit(f.MaxSpill))
 	// A stack that does not work out is cut short here; ValidatePlan says why.
@@ -151,6 +154,8 @@ func operatorLine(p *physical.Plan, op physical.Operator, stack []*arrow.Schema)
 			text += fmt.Sprintf(", %d at first", op.First)
 		}
 		return text
+	case *physical.TabletWrite:
+		return "TabletWrite " + op.Table.Name
 	case *physical.LimitOp:
 		return limitText(op.Limit, op.Offset)
 	case *physical.StoredSource:

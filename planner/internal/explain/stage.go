@@ -25,7 +25,7 @@ type Explained struct {
 // ExplainedStage is fragments that run the same operators.
 type ExplainedStage struct {
 	ID            int                   `json:"stage"` // from 1
-	Place         string                `json:"place"` // gateway or tablets
+	Place         string                `json:"place"` // gateway, tablets or the new table
 	Fragments     []physical.FragmentID `json:"fragments"`
 	Tablets       []catalog.TabletID    `json:"tablets,omitempty"` // parallel to Fragments
 	Workers       []string              `json:"workers,omitempty"` // parallel to Fragments
@@ -195,6 +195,9 @@ func (e *explainer) number(out *Explained) {
 	}
 }
 
+// newTableText is the place of fragments that run on physical.NewTablet.
+const newTableText = "the new table"
+
 // describe fills in a stage whose fragments are known.
 func (e *explainer) describe(s *ExplainedStage) {
 	slices.Sort(s.Fragments)
@@ -205,6 +208,10 @@ func (e *explainer) describe(s *ExplainedStage) {
 		f := e.plan.Fragments[id]
 		rows, bytes = cost.SaturatingAdd(rows, f.EstimatedRows), cost.SaturatingAdd(bytes, f.EstimatedBytes)
 		if f.Assignment == physical.Coordinator {
+			continue
+		}
+		if f.Assignment.Tablet == physical.NewTablet {
+			s.Place = newTableText
 			continue
 		}
 		s.Place = "tablets"
@@ -312,7 +319,7 @@ func keyNames(x *physical.Exchange) []string {
 
 func explainedExchange(x *physical.Exchange) *ExplainedExchange {
 	return &ExplainedExchange{
-		Kind: x.Kind, Keys: keyNames(x), ByTablet: x.Buckets > 0, SpreadsNulls: x.SpreadsNulls, AwaitsKeys: x.AwaitsKeys,
+		Kind: x.Kind, Keys: keyNames(x), ByTablet: x.Buckets > 0 || x.ToWriter, SpreadsNulls: x.SpreadsNulls, AwaitsKeys: x.AwaitsKeys,
 		Spread: literalNames(x.Spread), Copied: literalNames(x.Copied),
 	}
 }

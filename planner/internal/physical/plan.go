@@ -228,6 +228,11 @@ type Exchange struct {
 	// by hash into so many buckets: the consumer gets those whose keys are in its own
 	// ones, [BucketLow, BucketHigh), and some of those in nobody's; see BucketOwners.
 	Buckets, BucketLow, BucketHigh uint32
+	// ToWriter says that the consumers of a repartition are TabletWrites. Without Buckets,
+	// they get runs of RunRows rows in turn or, if that is 0, the keys from their KeyLow on.
+	ToWriter bool
+	RunRows  uint32
+	KeyLow   []byte
 	// SpreadsNulls says that rows with a NULL among their keys may go to any consumer: they
 	// match nothing there.
 	SpreadsNulls bool

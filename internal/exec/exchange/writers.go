@@ -1,0 +1,82 @@
+package exchange
+
+import (
+	"bytes"
+	"slices"
+	"sort"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/vec"
+)
+
+// divider sends rows where a table keeps them.
+type divider interface {
+	// divide appends the partition of every selected row of a batch.
+	divide(b *columnar.Batch, parts []int32) []int32
+}
+
+// newDivider returns nil if a hash of the keys divides the rows.
+func newDivider(by Partitioning) divider {
+	switch {
+	case len(by.Owners) > 0:
+		return newBucketDivider(by)
+	case by.RunRows > 0:
+		return &runDivider{partitions: int32(by.Partitions), length: by.RunRows}
+	case len(by.KeyLows) > 0:
+		return newRangeDivider(by)
+	}
+	return nil
+}
+
+// runBytes ends a run of wide rows early.
+const runBytes = 64 << 20
+
+// runDivider sends runs of consecutive rows to the partitions in turn.
+type runDivider struct {
+	partitions, current int32
+	length              int
+	rows, bytes         int // of the current run
+}
+
+func (d *runDivider) divide(b *columnar.Batch, parts []int32) []int32 {
+	for range b.Rows() {
+		if d.rows == d.length || d.bytes >= runBytes {
+			d.current, d.rows, d.bytes = (d.current+1)%d.partitions, 0, 0
+		}
+		d.rows++
+		parts = append(parts, d.current)
+	}
+	d.bytes += vec.VariableBytes(b)
+	return parts
+}
+
+// rangeDivider sends each row to the partition whose key range has it.
+type rangeDivider struct {
+	lows    [][]byte // by partition
+	order   []int32  // the partitions by their lowest keys
+	keys    []int
+	columns []*columnar.Vector
+	key     []byte
+}
+
+func newRangeDivider(by Partitioning) *rangeDivider {
+	d := &rangeDivider{lows: by.KeyLows, keys: by.Keys, columns: make([]*columnar.Vector, len(by.Keys))}
+	for p := range d.lows {
+		d.order = append(d.order, int32(p))
+	}
+	slices.SortFunc(d.order, func(a, b int32) int { return bytes.Compare(d.lows[a], d.lows[b]) })
+	return d
+}
+
+func (d *rangeDivider) divide(b *columnar.Batch, parts []int32) []int32 {
+	for i, k := range d.keys {
+		d.columns[i] = b.Cols[k]
+	}
+	above := func(i int) bool { return bytes.Compare(d.lows[d.order[i]], d.key) > 0 }
+	for i := range b.Rows() {
+		d.key = catalog.AppendKey(d.key[:0], d.columns, vec.RowAt(b.Sel, i))
+		parts = append(parts, d.order[max(sort.Search(len(d.order), above)-1, 0)])
+	}
+	return parts
+}

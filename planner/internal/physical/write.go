@@ -1,0 +1,33 @@
+package physical
+
+import (
+	"math"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+)
+
+// TabletWrite stages its input in one tablet, as part of the query's transaction. The
+// input has the columns of Table. The output is one row of WriteSchema, or none if the
+// input is empty.
+type TabletWrite struct {
+	Table  *catalog.Table
+	Tablet catalog.TabletID
+	// MaxRows and MaxBytes bound the input; 0 is no bound. An operator that reaches a
+	// bound stages nothing and reports no segments.
+	MaxRows, MaxBytes uint64
+}
+
+func (*TabletWrite) operator() {}
+
+// NewTablet stands for the tablet of a table that does not exist yet. Only plans for
+// EXPLAIN have it.
+const NewTablet catalog.TabletID = math.MaxInt64
+
+// WriteSchema returns the output schema of a TabletWrite.
+func WriteSchema() *arrow.Schema {
+	return arrow.NewSchema([]arrow.Field{
+		{Name: "tablet", Type: catalog.BigInt}, {Name: "rows", Type: catalog.BigInt}, {Name: "segments", Type: catalog.BigInt},
+	}, nil)
+}
