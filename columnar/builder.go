@@ -18,13 +18,14 @@ type Builder struct {
 	v        Vector
 	width    int
 	bytes    bool // utf8 or binary
+	decimal  bool
 	children []*Builder
 }
 
 // NewBuilder returns an empty builder of a physical type, or an error for a
 // type that vectors cannot hold.
 func NewBuilder(dt arrow.DataType) (*Builder, error) {
-	b := &Builder{v: Vector{Type: dt}, width: Width(dt)}
+	b := &Builder{v: Vector{Type: dt}, width: Width(dt), decimal: arrow.IsDecimal(dt.ID())}
 	switch t := dt.(type) {
 	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType:
 		b.bytes = true
@@ -181,7 +182,8 @@ func errTooLarge() error {
 		WithHint("send smaller batches")
 }
 
-// AppendRow appends one row of a vector of the same type.
+// AppendRow appends one row of a vector of the same type. A short decimal may be in
+// either of its widths.
 func (b *Builder) AppendRow(v *Vector, row int) error {
 	if v.IsNull(row) {
 		b.AppendNull()
@@ -191,6 +193,9 @@ func (b *Builder) AppendRow(v *Vector, row int) error {
 	switch {
 	case b.bytes:
 		return b.AppendBytes(v.BytesAt(row))
+	case b.decimal && v.Type.ID() != b.v.Type.ID():
+		b.appendResized(v, i)
+		return nil
 	case b.width > 0:
 		return b.AppendBytes(v.Data[i*b.width : (i+1)*b.width])
 	case b.v.Offsets != nil:

@@ -174,7 +174,7 @@ func comparable(scan *planner.TabletScan, operand planner.Expr, literal *planner
 		return 0, nil, false
 	}
 	dt := scan.Table.Columns[column].Type
-	if dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO || coltype.HasJSON(dt) || !catalog.KeyableType(dt) {
+	if dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO || coltype.HasJSON(dt) || coltype.IsNested(dt) || !catalog.KeyableType(dt) {
 		return 0, nil, false // no order by which data could be skipped
 	}
 	value, ok := asType(literal, dt)

@@ -216,7 +216,7 @@ func literalFits(dt arrow.DataType, l *pb.Literal) bool {
 	case *pb.Literal_TextValue:
 		return coltype.IsUTF8(dt)
 	case *pb.Literal_BytesValue:
-		return dt.ID() == arrow.BINARY || layout == coltype.FixedBytes
+		return dt.ID() == arrow.BINARY || layout == coltype.FixedBytes || coltype.IsNested(dt)
 	case *pb.Literal_IntervalValue:
 		return layout == coltype.Interval
 	}

@@ -3,11 +3,9 @@ package arrowconv
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
 	"skein/planner"
-	"skein/sqlstate"
 )
 
 // LiteralAt reads one value of a physical vector as a literal of the public type
@@ -15,10 +13,6 @@ import (
 func LiteralAt(v *columnar.Vector, row int, dt arrow.DataType) (*planner.Literal, error) {
 	if v.Type.ID() == arrow.NULL || v.IsNull(row) {
 		return &planner.Literal{DataType: dt}, nil
-	}
-	if arrow.IsNested(v.Type.ID()) {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "parameters of type %s are not supported", catalog.TypeName(dt)).
-			WithHint("Load such values with an ingest.")
 	}
 	lit, err := exec.LiteralAt(v, row)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/coltype"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -239,7 +240,7 @@ func (n *callNode) chooseEntries(v *columnar.Vector, dst []int32) []int32 {
 // dictionaryArg is the argument that is a dictionary while all others are
 // constant, or -1.
 func (n *callNode) dictionaryArg() int {
-	if !n.fn.Total || n.fn.NonStrict {
+	if !n.fn.Total || n.fn.NonStrict || coltype.IsNested(n.dt) {
 		return -1
 	}
 	found := -1

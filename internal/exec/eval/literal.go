@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/coltype"
+	"skein/internal/datum"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
@@ -21,6 +22,9 @@ func ConstVector(l *planner.Literal, n int) (*columnar.Vector, error) {
 	dt := catalog.PhysicalType(l.DataType)
 	if l.Value == nil {
 		return columnar.NewNull(dt, n), nil
+	}
+	if packed, ok := l.Value.([]byte); ok && coltype.IsNested(dt) {
+		return datum.Unpack(dt, packed, n)
 	}
 	data, ok := literalBytes(l.Value, dt)
 	if !ok {
@@ -77,41 +81,10 @@ func intBytes(x int64, dt arrow.DataType) ([]byte, bool) {
 }
 
 // LiteralAt returns one value of a vector as a literal of its public type. The
-// literal owns its memory. It fails for list and struct values.
+// literal owns its memory.
 func LiteralAt(v *columnar.Vector, row int) (*planner.Literal, error) {
-	l := &planner.Literal{DataType: catalog.PublicType(v.Type)}
-	if v.IsNull(row) {
-		return l, nil
-	}
-	if arrow.IsDecimal(v.Type.ID()) {
-		l.Value = kernel.WideAt(v, row).Num()
-		return l, nil
-	}
-	switch coltype.LayoutOf(v.Type) {
-	case coltype.Bool:
-		l.Value = kernel.At[byte](v, row) != 0
-	case coltype.Int16:
-		l.Value = int64(kernel.At[int16](v, row))
-	case coltype.Int32:
-		l.Value = int64(kernel.At[int32](v, row))
-	case coltype.Int64:
-		l.Value = kernel.At[int64](v, row)
-	case coltype.Float32:
-		l.Value = float64(kernel.At[float32](v, row))
-	case coltype.Float64:
-		l.Value = kernel.At[float64](v, row)
-	case coltype.Bytes:
-		if coltype.IsUTF8(v.Type) {
-			l.Value = string(v.BytesAt(row))
-		} else {
-			l.Value = append([]byte{}, v.BytesAt(row)...)
-		}
-	case coltype.FixedBytes:
-		x := kernel.At[[16]byte](v, row)
-		l.Value = x[:]
-	case coltype.Interval:
-		l.Value = kernel.At[arrow.MonthDayNanoInterval](v, row)
-	default:
+	l := &planner.Literal{Value: datum.At(v, row), DataType: catalog.PublicType(v.Type)}
+	if l.Value == nil && !v.IsNull(row) {
 		return nil, execerr.Internalf("a value of %s has no literal form", v.Type)
 	}
 	return l, nil

@@ -49,10 +49,11 @@ func normalFloat64(f float64) uint64 {
 // PartitionHasher computes the hash that assigns rows to partitions. The hash depends
 // only on the key values, not on the process or on the width of integers and decimals.
 type PartitionHasher struct {
-	Keys   []int // ordinals of the key columns
-	hashes []uint64
-	words  []uint64
-	dict   []uint64
+	Keys    []int // ordinals of the key columns
+	hashes  []uint64
+	words   []uint64
+	dict    []uint64
+	encoded vec.KeyColumn
 }
 
 // Constants of the partition hash. They are part of the wire contract between
@@ -72,7 +73,7 @@ func (h *PartitionHasher) Hash(b *columnar.Batch) []uint64 {
 	h.hashes = h.hashes[:n]
 	clear(h.hashes)
 	for _, k := range h.Keys {
-		h.column(b.Cols[k], b.Sel)
+		h.column(h.encoded.Of(b.Cols[k], b.Sel, n), b.Sel)
 	}
 	return h.hashes
 }

@@ -59,6 +59,7 @@ type KeyEncoder struct {
 
 	nullBuf []bool
 	arena   []byte
+	encoded vec.KeyColumns
 }
 
 // wideSlot is the place of a column in a wideKey.
@@ -75,7 +76,7 @@ func NewKeyEncoder(cols []int, types []arrow.DataType, seed Seed) (*KeyEncoder, 
 	total, fixed := 0, true
 	for _, t := range types {
 		w := columnar.Width(t)
-		if w == 0 && coltype.LayoutOf(t) != coltype.Bytes || w > 0 && !vec.SupportedWidth(w) {
+		if w == 0 && coltype.LayoutOf(t) != coltype.Bytes && !vec.HasEncodedKey(t) || w > 0 && !vec.SupportedWidth(w) {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "type %s cannot be a key of GROUP BY or a join", t)
 		}
 		fixed = fixed && w > 0
@@ -180,7 +181,7 @@ func (k *KeyEncoder) Encode(cols []*columnar.Vector, sel []int32, n int) {
 			k.hashes[i] = Mix64(w.lo^Mix64(h, k.seed.word), k.seed.word)
 		}
 	default:
-		if len(k.cols) == 1 {
+		if cols = k.encoded.Of(cols, k.cols, sel, n); len(k.cols) == 1 {
 			k.encodeString(cols[k.cols[0]], sel)
 		} else {
 			k.encodeRows(cols, sel)

@@ -455,6 +455,9 @@ func NewComparer(op Comparison, site *CallSite) Comparer {
 	if a.ID() != b.ID() {
 		return nil
 	}
+	if vec.HasEncodedKey(a) {
+		return keyComparer(op)
+	}
 	switch coltype.LayoutOf(a) {
 	case coltype.Bool:
 		return &numberComparer[uint8]{op: op}

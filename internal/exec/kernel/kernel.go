@@ -37,10 +37,11 @@ type Frame struct {
 type Scratch struct {
 	data    []byte
 	offsets []int32
-	Codes   []int32    // dictionary codes
-	Valid   []byte     // validity bitmap
-	quota   *TextQuota // of text results, or nil
-	held    int        // bytes of data that quota accounts for
+	builder *columnar.Builder // of Build
+	Codes   []int32           // dictionary codes
+	Valid   []byte            // validity bitmap
+	quota   *TextQuota        // of text results, or nil
+	held    int               // bytes of data that quota accounts for
 }
 
 // FixedOut sizes the frame's result for N values of T and returns them for writing.

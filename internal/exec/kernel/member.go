@@ -9,6 +9,7 @@ import (
 	"skein/internal/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/i128"
+	"skein/internal/exec/vec"
 )
 
 // smallList is up to how many values a list is searched one by one.
@@ -19,6 +20,9 @@ const smallList = 8
 func Membership(dt arrow.DataType, list []*columnar.Vector) (Func, error) {
 	if arrow.IsDecimal(dt.ID()) {
 		return decimalMember(dt, list)
+	}
+	if vec.HasEncodedKey(dt) {
+		return keyMember(list), nil
 	}
 	switch coltype.LayoutOf(dt) {
 	case coltype.Bool:

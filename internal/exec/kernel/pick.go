@@ -37,7 +37,7 @@ func MergePicks(f *Frame, vectors []*columnar.Vector, pick []int32) error {
 			return err
 		}
 	default:
-		return mergeNested(f, vectors, pick)
+		return f.Build(func(b *columnar.Builder, i int) error { return b.AppendRow(vectors[pick[i]], i) })
 	}
 	return nil
 }
@@ -71,20 +71,4 @@ func mergeFixed[T any](f *Frame, vectors []*columnar.Vector, pick []int32) {
 		}
 		out[i] = sources[p][i&masks[p]]
 	}
-}
-
-func mergeNested(f *Frame, vectors []*columnar.Vector, pick []int32) error {
-	b, err := columnar.NewBuilder(f.Out.Type)
-	if err != nil {
-		return err
-	}
-	for i, p := range pick {
-		if p < 0 {
-			b.AppendNull()
-		} else if err := b.AppendRow(vectors[p], i); err != nil {
-			return err
-		}
-	}
-	*f.Out = *b.Finish()
-	return nil
 }

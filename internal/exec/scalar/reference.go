@@ -17,7 +17,7 @@ type FunctionDoc struct {
 func FunctionDocs() []FunctionDoc {
 	var docs []FunctionDoc
 	for name, f := range functions() {
-		if name != f.Name {
+		if name != f.Name || f.Internal {
 			continue
 		}
 		d := FunctionDoc{Name: f.Name, Aliases: f.Aliases, Doc: f.Doc}

@@ -41,6 +41,14 @@ type Function struct {
 	// MayBeNull kernels are strict, but may clear further bits of Frame.WritableValid.
 	MayBeNull  bool
 	Volatility Volatility // "" is Immutable
+	// SetReturning kernels return the list of the result rows for each input row. The
+	// fields of a struct element become columns in FROM.
+	SetReturning bool
+	// SetColumn names the only column of a set in FROM. By default the alias names it.
+	SetColumn string
+	// Internal functions implement syntax. SQL text cannot name them, and the binder
+	// determines their result types.
+	Internal bool
 	// Total kernels cannot fail, so they may run on every entry of a dictionary.
 	Total     bool
 	Overloads []Overload
@@ -111,8 +119,10 @@ var functions = sync.OnceValue(func() map[string]*Function {
 // Names lists the canonical names and the aliases, sorted.
 func Names() []string {
 	names := make([]string, 0, len(functions()))
-	for n := range functions() {
-		names = append(names, n)
+	for n, f := range functions() {
+		if !f.Internal {
+			names = append(names, n)
+		}
 	}
 	slices.Sort(names)
 	return names

@@ -46,7 +46,7 @@ func (s Signature) Nullable(args ...bool) bool {
 // 22003 when the result type would be too wide.
 func Resolve(name string, args []arrow.DataType) (Signature, error) {
 	f := functions()[name]
-	if f == nil {
+	if f == nil || f.Internal {
 		return Signature{}, Undefined(name, args).WithHint("%s", nameHint(name))
 	}
 	o, types, err := f.choose(args)

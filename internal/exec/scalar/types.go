@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/coltype"
 	"skein/internal/exec/kernel"
 	"skein/sqlstate"
 )
@@ -196,7 +197,7 @@ func (k Kind) accept(a arrow.DataType) (arrow.DataType, int, bool) {
 		if from == Text {
 			return a, 0, true
 		}
-		return catalog.Text, 2, from != None && from != Struct
+		return catalog.Text, 2, from != None
 	case from == k:
 		return catalog.PublicType(a), 0, true
 	case from == Unknown:
@@ -316,7 +317,7 @@ func commonPair(a, b arrow.DataType) (arrow.DataType, bool) {
 	case arrow.TypeEqual(a, b):
 		return a, true
 	}
-	return nil, false
+	return coltype.CommonParts(a, b, commonPair)
 }
 
 // IsDatetime reports whether k is a date or a timestamp.

@@ -27,6 +27,8 @@ type KeyEncoder struct {
 	nullable []bool // by key: whether a byte that places nulls leads the column
 	pos      []int  // scratch: write position of each row in the arena
 	words    []uint64
+	columns  []int // of the keys
+	encoded  vec.KeyColumns
 }
 
 // NewKeyEncoder returns an encoder for rows of schema. It fails if a key's type has no
@@ -39,9 +41,10 @@ func NewKeyEncoder(schema *arrow.Schema, keys []planner.SortKey) (*KeyEncoder, e
 		}
 		t := schema.Field(k.Column).Type
 		w := columnar.Width(t)
-		if w == 0 && coltype.LayoutOf(t) != coltype.Bytes || w > 0 && !vec.SupportedWidth(w) {
+		if w == 0 && coltype.LayoutOf(t) != coltype.Bytes && !vec.HasEncodedKey(t) || w > 0 && !vec.SupportedWidth(w) {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "ordering by a column of type %s is not supported", t)
 		}
+		c.columns = append(c.columns, k.Column)
 		c.types = append(c.types, t)
 		c.nullable = append(c.nullable, true)
 	}
@@ -115,6 +118,7 @@ func (c *KeyEncoder) Encode(dst *Keys, cols []*columnar.Vector, sel []int32, n i
 	if sel != nil {
 		n = len(sel)
 	}
+	cols = c.encoded.Of(cols, c.columns, sel, n)
 	c.pos = vec.Resize(c.pos, n)
 	clear(c.pos)
 	for k := range c.keys {

@@ -497,6 +497,8 @@ func (s *Estimator) Estimate(n logical.Node) (Estimate, error) {
 		return in.Project(n.Exprs), nil
 	case *logical.Aggregate:
 		return in.Aggregate(n.GroupBy, n.Calls), nil
+	case *logical.Unnest:
+		return in.Unnest(n), nil
 	case *logical.Window:
 		return in.Window(n.Calls), nil
 	case *logical.Sort:

@@ -35,6 +35,8 @@ func WithInput(n Node, input Node) Node {
 		return NewProject(input, n.Exprs, n.Names)
 	case *Aggregate:
 		return &Aggregate{Input: input, GroupBy: n.GroupBy, Calls: n.Calls}
+	case *Unnest:
+		return n.Over(input)
 	case *Window:
 		return &Window{Input: input, PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: n.Calls}
 	case *Sort:

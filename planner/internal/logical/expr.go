@@ -30,7 +30,7 @@ type Column struct {
 // smallint, integer, bigint, date (days), time (microseconds) and timestamps
 // (their unit); float64 for real and double precision; decimal128.Num for
 // decimals (unscaled); string for text; []byte for bytea and uuid;
-// arrow.MonthDayNanoInterval for intervals.
+// arrow.MonthDayNanoInterval for intervals; packed []byte for lists and structs (see Parts).
 type Literal struct {
 	Value    any
 	DataType arrow.DataType

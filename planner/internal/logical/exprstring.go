@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
+	"skein/internal/coltype"
 )
 
 // Binding strengths of SQL operators, weakest first.
@@ -197,6 +198,9 @@ func (e *Literal) String() string {
 	case string:
 		return quote(v)
 	case []byte:
+		if coltype.IsNested(e.DataType) {
+			return e.nestedString()
+		}
 		if e.DataType.ID() == arrow.FIXED_SIZE_BINARY {
 			return "uuid " + quote(uuidText(v))
 		}

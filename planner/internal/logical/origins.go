@@ -40,6 +40,8 @@ func origins(n Node, commons map[CommonID][]Origin) []Origin {
 			}
 		}
 		return out
+	case *Unnest:
+		return append(origins(n.Input, commons)[:n.Passed()], make([]Origin, n.Lists+1)...)
 	case *Window:
 		return append(origins(n.Input, commons), make([]Origin, len(n.Calls))...)
 	case *Aggregate:

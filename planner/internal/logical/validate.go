@@ -50,6 +50,8 @@ func (v validator) node(n Node) ([]arrow.Field, error) {
 		return v.aggregate(n, in)
 	case *Union:
 		return v.union(n)
+	case *Unnest:
+		return v.unnest(n)
 	case *Window:
 		in, err := v.input(n.Input, "window")
 		if err != nil {

@@ -44,6 +44,8 @@ func prune(n logical.Node, need []bool) (logical.Node, []int) {
 		return pruneJoin(n, need)
 	case *logical.Union:
 		return pruneUnion(n, need)
+	case *logical.Unnest:
+		return pruneUnnest(n, need)
 	case *logical.Window:
 		return pruneWindow(n, need)
 	case *logical.Sort:

@@ -18,7 +18,7 @@ func collapseEmpty(n logical.Node) logical.Node {
 			return emptyOf(out)
 		}
 		return out
-	case *logical.Filter, *logical.Project, *logical.Sort, *logical.Limit, *logical.Window:
+	case *logical.Filter, *logical.Project, *logical.Sort, *logical.Limit, *logical.Window, *logical.Unnest:
 		in := collapseEmpty(n.Inputs()[0])
 		out := logical.WithInput(n, in)
 		if isEmpty(in) {

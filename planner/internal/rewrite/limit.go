@@ -16,7 +16,7 @@ func pushLimits(n logical.Node) logical.Node {
 			branches[i] = pushLimits(b)
 		}
 		return &logical.Union{Branches: branches}
-	case *logical.Filter, *logical.Project, *logical.Aggregate, *logical.Sort, *logical.Window:
+	case *logical.Filter, *logical.Project, *logical.Aggregate, *logical.Sort, *logical.Window, *logical.Unnest:
 		return logical.WithInput(n, pushLimits(n.Inputs()[0]))
 	case *logical.With, *logical.Recursive:
 		inputs := n.Inputs()

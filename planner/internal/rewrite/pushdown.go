@@ -61,6 +61,8 @@ func (p *pushdown) push(n logical.Node, conds []logical.Expr) (logical.Node, err
 		return p.throughJoin(n, conds)
 	case *logical.Union:
 		return p.throughUnion(n, conds)
+	case *logical.Unnest:
+		return p.throughUnnest(n, conds)
 	case *logical.Window:
 		return p.throughWindow(n, conds)
 	case *logical.Sort:

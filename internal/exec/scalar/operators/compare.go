@@ -48,7 +48,7 @@ func comparisonFunctions() []*scalar.Function {
 
 // comparedResult refuses types that have no order.
 var comparedResult = scalar.ResultRule{Name: "boolean", Of: func(args []arrow.DataType) (arrow.DataType, error) {
-	if k := scalar.KindOf(args[0]); k == scalar.List || k == scalar.Struct || k == scalar.None {
+	if k := scalar.KindOf(args[0]); k == scalar.None {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "values of type %s cannot be compared", catalog.TypeName(args[0]))
 	}
 	return catalog.Boolean, nil

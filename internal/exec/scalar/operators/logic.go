@@ -9,6 +9,7 @@ import (
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/vec"
 )
 
 func init() {
@@ -128,6 +129,9 @@ func makeExtreme(sign int) func(*kernel.CallSite) (kernel.Func, error) {
 // valueOrder returns a three-way comparison of single values of one physical
 // type with PostgreSQL's order, nil for types without one.
 func valueOrder(dt arrow.DataType) func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
+	if vec.HasEncodedKey(dt) {
+		return vec.KeyOrder()
+	}
 	d := coltype.Of(dt)
 	if d.Compare == nil {
 		return nil

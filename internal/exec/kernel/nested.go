@@ -1,0 +1,93 @@
+package kernel
+
+import (
+	"cmp"
+
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
+)
+
+// Build builds a result of any type, lists and structs included. For each row that Each
+// visits, write appends one value to b, or none for NULL. The result counts against the
+// text quota. A kernel whose values can be much larger than its arguments also calls
+// Fits while it writes.
+func (f *Frame) Build(write func(b *columnar.Builder, i int) error) (err error) {
+	if f.Scratch.builder == nil {
+		if f.Scratch.builder, err = columnar.NewBuilder(f.Out.Type); err != nil {
+			return err
+		}
+	}
+	b := f.Scratch.builder
+	b.Reset()
+	f.room = f.textRoom()
+	err = f.Each(func(i int) error {
+		for b.Len() < i {
+			b.AppendNull()
+		}
+		if err := write(b, i); err != nil {
+			return err
+		}
+		return f.Fits(0)
+	})
+	if err != nil {
+		return err
+	}
+	for b.Len() < f.N {
+		b.AppendNull()
+	}
+	*f.Out = *b.Vector()
+	if f.Scratch.quota != nil && f.N > 1 {
+		f.Scratch.quota.used += b.Size()
+	}
+	return f.Scratch.hold(b.Size())
+}
+
+// List is Build for a list result: write appends the elements of row i.
+func (f *Frame) List(write func(elements *columnar.Builder, i int) error) error {
+	return f.Build(func(b *columnar.Builder, i int) error {
+		err := write(b.Child(0), i)
+		b.EndValue()
+		return err
+	})
+}
+
+// Fits fails if the result of Build has no room for more bytes. As the result grows, it
+// also charges the memory and checks for cancellation.
+func (f *Frame) Fits(more int) error {
+	const checkEvery = 64 << 10
+	switch size := f.Scratch.builder.Size() + more; {
+	case size > f.room && f.divisible():
+		return errOverQuota
+	case size > f.room:
+		return mem.ValueTooLarge("a computed array or row", f.room)
+	case size > f.Scratch.held+checkEvery:
+		return cmp.Or(f.Interrupted(), f.Scratch.hold(size))
+	}
+	return nil
+}
+
+// keyComparer compares values by their key encoding.
+func keyComparer(op Comparison) Comparer {
+	order := vec.KeyOrder()
+	return &orderComparer{op: op, order: func(f *Frame) func(int) int {
+		return func(i int) int { return order(f.Args[0], i, f.Args[1], i) }
+	}}
+}
+
+// keyMember tests membership by the key encoding.
+func keyMember(list []*columnar.Vector) Func {
+	set := make(map[string]bool, len(list))
+	for _, v := range list {
+		set[string(vec.AppendKey(nil, v, 0))] = true
+	}
+	var key []byte
+	return func(f *Frame) error {
+		out := FixedOut[byte](f)
+		return f.Each(func(i int) error {
+			key = vec.AppendKey(key[:0], f.Args[0], i)
+			out[i] = BoolToByte(set[string(key)])
+			return nil
+		})
+	}
+}

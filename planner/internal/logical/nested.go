@@ -1,0 +1,63 @@
+package logical
+
+import (
+	"math"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/coltype"
+	"skein/internal/datum"
+)
+
+// The calls below evaluate a body for each element of an array. Like a let expression,
+// they need no case in tree walks, and SQL text cannot name them. A body reads no columns.
+const (
+	// MapFunc takes an array and a body. It returns the array of the body's results.
+	MapFunc = "map"
+	// AnyFunc and AllFunc take an array, an operand and a boolean body. They combine the
+	// body's results with OR and with AND.
+	AnyFunc = "any"
+	AllFunc = "all"
+	// ElementFunc and OperandFunc take no arguments. They read the current element and
+	// the operand of the innermost of these calls.
+	ElementFunc = "element"
+	OperandFunc = "operand"
+)
+
+// Parts returns the elements of a list or the fields of a struct. It returns nil for
+// NULL and for other types.
+func (e *Literal) Parts() []*Literal {
+	packed, ok := e.Value.([]byte)
+	if !ok || !coltype.IsNested(e.DataType) {
+		return nil
+	}
+	v, err := datum.Unpack(e.DataType, packed, 1)
+	if err != nil {
+		return nil // the evaluator reports the malformed literal
+	}
+	var parts []*Literal
+	for _, child := range v.Children {
+		for i := range child.Len {
+			parts = append(parts, &Literal{Value: datum.At(child, i), DataType: child.Type})
+		}
+	}
+	return parts
+}
+
+// nestedString prints a list or struct as a constructor.
+func (e *Literal) nestedString() string {
+	var items []string
+	for _, part := range e.Parts() {
+		text := part.String()
+		if f, ok := part.Value.(float64); ok && (math.IsNaN(f) || math.IsInf(f, 0)) {
+			text = quote(text)
+		}
+		items = append(items, text)
+	}
+	if e.DataType.ID() == arrow.STRUCT {
+		return "row(" + strings.Join(items, ", ") + ")"
+	}
+	return "array[" + strings.Join(items, ", ") + "]::" + catalog.TypeName(e.DataType)
+}

@@ -1,0 +1,27 @@
+package rewrite
+
+import (
+	"slices"
+
+	"skein/planner/internal/logical"
+)
+
+// throughUnnest pushes conditions on the columns that pass through.
+func (p *pushdown) throughUnnest(n *logical.Unnest, conds []logical.Expr) (logical.Node, error) {
+	passed := n.Passed()
+	moved, kept := partition(conds, func(e logical.Expr) bool {
+		return logical.ColumnsWithin(e, 0, passed) && !logical.IsVolatile(e)
+	})
+	return p.around(n, n.Input, moved, kept)
+}
+
+// pruneUnnest keeps all lists, because they determine the number of rows.
+func pruneUnnest(n *logical.Unnest, need []bool) (logical.Node, []int) {
+	keep := slices.Clone(need)
+	for i := n.Passed(); i < len(keep); i++ {
+		keep[i] = true
+	}
+	below := keep[:len(keep)-1]
+	in, mapping := prune(n.Input, below)
+	return n.Over(trim(in, mapping, below)), densely(keep)
+}
