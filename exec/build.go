@@ -111,7 +111,7 @@ func (b *builder) after(i int, op planner.Operator) {
 	case *planner.TabletScan:
 		b.scanOnly = i == 0
 		b.split()
-	case *planner.ProjectOp:
+	case *planner.ProjectOp, *planner.UnnestOp:
 		b.split()
 	case *planner.HashJoin:
 		b.scanOnly = false
@@ -216,6 +216,8 @@ func (b *builder) unary(op planner.Operator) error {
 		return b.sharded(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewFinal(in, op, b.env, 0) })
 	case *planner.CompleteAggregate:
 		return b.sharded(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewComplete(in, op, b.env, 0) })
+	case *planner.UnnestOp:
+		return b.each(func(in operator.Operator) (operator.Operator, error) { return operator.NewUnnest(in, op) })
 	case *planner.WindowOp:
 		return b.single(func(in operator.Operator) (operator.Operator, error) { return window.New(in, op, b.sortEnv()) })
 	case *planner.MergeSort:

@@ -288,6 +288,9 @@ func unaryOperators(n logical.Node, in *arrow.Schema) ([]physical.Operator, *arr
 			&physical.PartialAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: logical.PartialSchema(in, n.GroupBy, n.Calls)},
 			&physical.FinalAggregate{GroupBy: groups, Calls: n.Calls, Schema: schema},
 		}, schema, nil
+	case *logical.Unnest:
+		op := unnestOp(n, in)
+		return []physical.Operator{op}, op.Schema, nil
 	case *logical.Window:
 		schema := arrow.NewSchema(logical.WindowFields(in.Fields(), n.Calls), nil)
 		return []physical.Operator{&physical.WindowOp{PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: n.Calls, Schema: schema}}, schema, nil

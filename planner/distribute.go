@@ -175,6 +175,8 @@ func (p *distributor) lowerNode(n logical.Node) (*stage, error) {
 		return p.planJoin(n)
 	case *logical.Union:
 		return p.planUnion(n)
+	case *logical.Unnest:
+		return p.planUnnest(n)
 	case *logical.Window:
 		return p.planWindow(n)
 	case *logical.Sort:

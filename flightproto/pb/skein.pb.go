@@ -71,7 +71,7 @@ func (x WriteHeader_OnConflict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WriteHeader_OnConflict.Descriptor instead.
 func (WriteHeader_OnConflict) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{60, 0}
+	return file_skein_proto_rawDescGZIP(), []int{61, 0}
 }
 
 type TransactRequest_Step int32
@@ -138,7 +138,7 @@ func (x TransactRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactRequest_Step.Descriptor instead.
 func (TransactRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64, 0}
+	return file_skein_proto_rawDescGZIP(), []int{65, 0}
 }
 
 type TransactResponse_Outcome int32
@@ -193,7 +193,7 @@ func (x TransactResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactResponse_Outcome.Descriptor instead.
 func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65, 0}
+	return file_skein_proto_rawDescGZIP(), []int{66, 0}
 }
 
 type Type struct {
@@ -1638,6 +1638,7 @@ type Operator struct {
 	//	*Operator_CompleteAggregate
 	//	*Operator_Window
 	//	*Operator_UnionAll
+	//	*Operator_Unnest
 	//	*Operator_TabletWrite
 	Kind          isOperator_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
@@ -1816,6 +1817,15 @@ func (x *Operator) GetUnionAll() *UnionAll {
 	return nil
 }
 
+func (x *Operator) GetUnnest() *UnnestOp {
+	if x != nil {
+		if x, ok := x.Kind.(*Operator_Unnest); ok {
+			return x.Unnest
+		}
+	}
+	return nil
+}
+
 func (x *Operator) GetTabletWrite() *TabletWrite {
 	if x != nil {
 		if x, ok := x.Kind.(*Operator_TabletWrite); ok {
@@ -1889,6 +1899,10 @@ type Operator_UnionAll struct {
 	UnionAll *UnionAll `protobuf:"bytes,15,opt,name=union_all,json=unionAll,proto3,oneof"`
 }
 
+type Operator_Unnest struct {
+	Unnest *UnnestOp `protobuf:"bytes,16,opt,name=unnest,proto3,oneof"`
+}
+
 type Operator_TabletWrite struct {
 	TabletWrite *TabletWrite `protobuf:"bytes,20,opt,name=tablet_write,json=tabletWrite,proto3,oneof"`
 }
@@ -1922,6 +1936,8 @@ func (*Operator_CompleteAggregate) isOperator_Kind() {}
 func (*Operator_Window) isOperator_Kind() {}
 
 func (*Operator_UnionAll) isOperator_Kind() {}
+
+func (*Operator_Unnest) isOperator_Kind() {}
 
 func (*Operator_TabletWrite) isOperator_Kind() {}
 
@@ -1995,6 +2011,66 @@ func (x *TabletWrite) GetMaxBytes() uint64 {
 	return 0
 }
 
+type UnnestOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Lists         uint32                 `protobuf:"varint,1,opt,name=lists,proto3" json:"lists,omitempty"` // trailing input columns that are expanded
+	Outer         bool                   `protobuf:"varint,2,opt,name=outer,proto3" json:"outer,omitempty"`
+	Schema        *Schema                `protobuf:"bytes,3,opt,name=schema,proto3" json:"schema,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnnestOp) Reset() {
+	*x = UnnestOp{}
+	mi := &file_skein_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnnestOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnnestOp) ProtoMessage() {}
+
+func (x *UnnestOp) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnnestOp.ProtoReflect.Descriptor instead.
+func (*UnnestOp) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *UnnestOp) GetLists() uint32 {
+	if x != nil {
+		return x.Lists
+	}
+	return 0
+}
+
+func (x *UnnestOp) GetOuter() bool {
+	if x != nil {
+		return x.Outer
+	}
+	return false
+}
+
+func (x *UnnestOp) GetSchema() *Schema {
+	if x != nil {
+		return x.Schema
+	}
+	return nil
+}
+
 type TabletScan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TableId       uint64                 `protobuf:"varint,1,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"`
@@ -2008,7 +2084,7 @@ type TabletScan struct {
 
 func (x *TabletScan) Reset() {
 	*x = TabletScan{}
-	mi := &file_skein_proto_msgTypes[22]
+	mi := &file_skein_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2020,7 +2096,7 @@ func (x *TabletScan) String() string {
 func (*TabletScan) ProtoMessage() {}
 
 func (x *TabletScan) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[22]
+	mi := &file_skein_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2033,7 +2109,7 @@ func (x *TabletScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TabletScan.ProtoReflect.Descriptor instead.
 func (*TabletScan) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{22}
+	return file_skein_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TabletScan) GetTableId() uint64 {
@@ -2081,7 +2157,7 @@ type ValuesSource struct {
 
 func (x *ValuesSource) Reset() {
 	*x = ValuesSource{}
-	mi := &file_skein_proto_msgTypes[23]
+	mi := &file_skein_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2093,7 +2169,7 @@ func (x *ValuesSource) String() string {
 func (*ValuesSource) ProtoMessage() {}
 
 func (x *ValuesSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[23]
+	mi := &file_skein_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2182,7 @@ func (x *ValuesSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValuesSource.ProtoReflect.Descriptor instead.
 func (*ValuesSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{23}
+	return file_skein_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ValuesSource) GetSchema() *Schema {
@@ -2132,7 +2208,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_skein_proto_msgTypes[24]
+	mi := &file_skein_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2144,7 +2220,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[24]
+	mi := &file_skein_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2157,7 +2233,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{24}
+	return file_skein_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Row) GetValues() []*Expr {
@@ -2178,7 +2254,7 @@ type ExchangeSource struct {
 
 func (x *ExchangeSource) Reset() {
 	*x = ExchangeSource{}
-	mi := &file_skein_proto_msgTypes[25]
+	mi := &file_skein_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2190,7 +2266,7 @@ func (x *ExchangeSource) String() string {
 func (*ExchangeSource) ProtoMessage() {}
 
 func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[25]
+	mi := &file_skein_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2203,7 +2279,7 @@ func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSource.ProtoReflect.Descriptor instead.
 func (*ExchangeSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{25}
+	return file_skein_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ExchangeSource) GetExchange() uint32 {
@@ -2236,7 +2312,7 @@ type ExchangeSink struct {
 
 func (x *ExchangeSink) Reset() {
 	*x = ExchangeSink{}
-	mi := &file_skein_proto_msgTypes[26]
+	mi := &file_skein_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2248,7 +2324,7 @@ func (x *ExchangeSink) String() string {
 func (*ExchangeSink) ProtoMessage() {}
 
 func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[26]
+	mi := &file_skein_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2261,7 +2337,7 @@ func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSink.ProtoReflect.Descriptor instead.
 func (*ExchangeSink) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{26}
+	return file_skein_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ExchangeSink) GetExchange() uint32 {
@@ -2280,7 +2356,7 @@ type FilterOp struct {
 
 func (x *FilterOp) Reset() {
 	*x = FilterOp{}
-	mi := &file_skein_proto_msgTypes[27]
+	mi := &file_skein_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2292,7 +2368,7 @@ func (x *FilterOp) String() string {
 func (*FilterOp) ProtoMessage() {}
 
 func (x *FilterOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[27]
+	mi := &file_skein_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2305,7 +2381,7 @@ func (x *FilterOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilterOp.ProtoReflect.Descriptor instead.
 func (*FilterOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{27}
+	return file_skein_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FilterOp) GetPredicate() *Expr {
@@ -2325,7 +2401,7 @@ type ProjectOp struct {
 
 func (x *ProjectOp) Reset() {
 	*x = ProjectOp{}
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2337,7 +2413,7 @@ func (x *ProjectOp) String() string {
 func (*ProjectOp) ProtoMessage() {}
 
 func (x *ProjectOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2350,7 +2426,7 @@ func (x *ProjectOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProjectOp.ProtoReflect.Descriptor instead.
 func (*ProjectOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{28}
+	return file_skein_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ProjectOp) GetExprs() []*Expr {
@@ -2378,7 +2454,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2390,7 +2466,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2403,7 +2479,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{29}
+	return file_skein_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Aggregate) GetGroupBy() []uint32 {
@@ -2441,7 +2517,7 @@ type HashJoin struct {
 
 func (x *HashJoin) Reset() {
 	*x = HashJoin{}
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2453,7 +2529,7 @@ func (x *HashJoin) String() string {
 func (*HashJoin) ProtoMessage() {}
 
 func (x *HashJoin) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2466,7 +2542,7 @@ func (x *HashJoin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashJoin.ProtoReflect.Descriptor instead.
 func (*HashJoin) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{30}
+	return file_skein_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *HashJoin) GetStrategy() string {
@@ -2523,7 +2599,7 @@ type WindowOp struct {
 
 func (x *WindowOp) Reset() {
 	*x = WindowOp{}
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2535,7 +2611,7 @@ func (x *WindowOp) String() string {
 func (*WindowOp) ProtoMessage() {}
 
 func (x *WindowOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2548,7 +2624,7 @@ func (x *WindowOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowOp.ProtoReflect.Descriptor instead.
 func (*WindowOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{31}
+	return file_skein_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *WindowOp) GetPartitionBy() []uint32 {
@@ -2589,7 +2665,7 @@ type UnionAll struct {
 
 func (x *UnionAll) Reset() {
 	*x = UnionAll{}
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2601,7 +2677,7 @@ func (x *UnionAll) String() string {
 func (*UnionAll) ProtoMessage() {}
 
 func (x *UnionAll) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2614,7 +2690,7 @@ func (x *UnionAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnionAll.ProtoReflect.Descriptor instead.
 func (*UnionAll) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{32}
+	return file_skein_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UnionAll) GetInputs() uint32 {
@@ -2642,7 +2718,7 @@ type MergeSort struct {
 
 func (x *MergeSort) Reset() {
 	*x = MergeSort{}
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +2730,7 @@ func (x *MergeSort) String() string {
 func (*MergeSort) ProtoMessage() {}
 
 func (x *MergeSort) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +2743,7 @@ func (x *MergeSort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MergeSort.ProtoReflect.Descriptor instead.
 func (*MergeSort) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{33}
+	return file_skein_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *MergeSort) GetKeys() []*SortKey {
@@ -2704,7 +2780,7 @@ type TopK struct {
 
 func (x *TopK) Reset() {
 	*x = TopK{}
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2716,7 +2792,7 @@ func (x *TopK) String() string {
 func (*TopK) ProtoMessage() {}
 
 func (x *TopK) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2729,7 +2805,7 @@ func (x *TopK) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopK.ProtoReflect.Descriptor instead.
 func (*TopK) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{34}
+	return file_skein_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *TopK) GetK() int64 {
@@ -2777,7 +2853,7 @@ type LimitOp struct {
 
 func (x *LimitOp) Reset() {
 	*x = LimitOp{}
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2789,7 +2865,7 @@ func (x *LimitOp) String() string {
 func (*LimitOp) ProtoMessage() {}
 
 func (x *LimitOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2802,7 +2878,7 @@ func (x *LimitOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOp.ProtoReflect.Descriptor instead.
 func (*LimitOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{35}
+	return file_skein_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LimitOp) GetLimit() int64 {
@@ -2869,7 +2945,7 @@ type Exchange struct {
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2881,7 +2957,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2894,7 +2970,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{36}
+	return file_skein_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Exchange) GetId() uint32 {
@@ -3080,7 +3156,7 @@ type Fragment struct {
 
 func (x *Fragment) Reset() {
 	*x = Fragment{}
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3092,7 +3168,7 @@ func (x *Fragment) String() string {
 func (*Fragment) ProtoMessage() {}
 
 func (x *Fragment) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3105,7 +3181,7 @@ func (x *Fragment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fragment.ProtoReflect.Descriptor instead.
 func (*Fragment) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{37}
+	return file_skein_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Fragment) GetId() uint32 {
@@ -3174,7 +3250,7 @@ type Claims struct {
 
 func (x *Claims) Reset() {
 	*x = Claims{}
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3186,7 +3262,7 @@ func (x *Claims) String() string {
 func (*Claims) ProtoMessage() {}
 
 func (x *Claims) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3199,7 +3275,7 @@ func (x *Claims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claims.ProtoReflect.Descriptor instead.
 func (*Claims) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{38}
+	return file_skein_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Claims) GetUser() string {
@@ -3266,7 +3342,7 @@ type StartRequest struct {
 
 func (x *StartRequest) Reset() {
 	*x = StartRequest{}
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3354,7 @@ func (x *StartRequest) String() string {
 func (*StartRequest) ProtoMessage() {}
 
 func (x *StartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3367,7 @@ func (x *StartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRequest.ProtoReflect.Descriptor instead.
 func (*StartRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{39}
+	return file_skein_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *StartRequest) GetQueryId() string {
@@ -3403,7 +3479,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3415,7 +3491,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3428,7 +3504,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{40}
+	return file_skein_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Program) GetFragments() []*Fragment {
@@ -3454,7 +3530,7 @@ type StartResponse struct {
 
 func (x *StartResponse) Reset() {
 	*x = StartResponse{}
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3466,7 +3542,7 @@ func (x *StartResponse) String() string {
 func (*StartResponse) ProtoMessage() {}
 
 func (x *StartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3479,7 +3555,7 @@ func (x *StartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartResponse.ProtoReflect.Descriptor instead.
 func (*StartResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{41}
+	return file_skein_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *StartResponse) GetClock() uint64 {
@@ -3513,7 +3589,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3525,7 +3601,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3538,7 +3614,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{42}
+	return file_skein_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Ticket) GetQueryId() string {
@@ -3633,7 +3709,7 @@ type PullEnd struct {
 
 func (x *PullEnd) Reset() {
 	*x = PullEnd{}
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3645,7 +3721,7 @@ func (x *PullEnd) String() string {
 func (*PullEnd) ProtoMessage() {}
 
 func (x *PullEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3658,7 +3734,7 @@ func (x *PullEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullEnd.ProtoReflect.Descriptor instead.
 func (*PullEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{43}
+	return file_skein_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PullEnd) GetQueryId() string {
@@ -3725,7 +3801,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3737,7 +3813,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3750,7 +3826,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{44}
+	return file_skein_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CancelRequest) GetQueryId() string {
@@ -3790,7 +3866,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3802,7 +3878,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3815,7 +3891,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{45}
+	return file_skein_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CancelResponse) GetFragments() uint32 {
@@ -3837,7 +3913,7 @@ type Unseen struct {
 
 func (x *Unseen) Reset() {
 	*x = Unseen{}
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3849,7 +3925,7 @@ func (x *Unseen) String() string {
 func (*Unseen) ProtoMessage() {}
 
 func (x *Unseen) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3862,7 +3938,7 @@ func (x *Unseen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unseen.ProtoReflect.Descriptor instead.
 func (*Unseen) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{46}
+	return file_skein_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Unseen) GetBound() []byte {
@@ -3887,7 +3963,7 @@ type RefillRequest struct {
 
 func (x *RefillRequest) Reset() {
 	*x = RefillRequest{}
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3899,7 +3975,7 @@ func (x *RefillRequest) String() string {
 func (*RefillRequest) ProtoMessage() {}
 
 func (x *RefillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3912,7 +3988,7 @@ func (x *RefillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillRequest.ProtoReflect.Descriptor instead.
 func (*RefillRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{47}
+	return file_skein_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RefillRequest) GetQueryId() string {
@@ -3958,7 +4034,7 @@ type RefillResponse struct {
 
 func (x *RefillResponse) Reset() {
 	*x = RefillResponse{}
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3970,7 +4046,7 @@ func (x *RefillResponse) String() string {
 func (*RefillResponse) ProtoMessage() {}
 
 func (x *RefillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3983,7 +4059,7 @@ func (x *RefillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillResponse.ProtoReflect.Descriptor instead.
 func (*RefillResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{48}
+	return file_skein_proto_rawDescGZIP(), []int{49}
 }
 
 // Action skein.keys: tells the producer of an exchange that awaits it which rows the
@@ -4001,7 +4077,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4013,7 +4089,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4026,7 +4102,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{49}
+	return file_skein_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *KeysRequest) GetQueryId() string {
@@ -4072,7 +4148,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4084,7 +4160,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4097,7 +4173,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{50}
+	return file_skein_proto_rawDescGZIP(), []int{51}
 }
 
 // KeySet is values of one column, stored as integers, and maybe others.
@@ -4115,7 +4191,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4127,7 +4203,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4140,7 +4216,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{51}
+	return file_skein_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *KeySet) GetColumn() uint32 {
@@ -4185,7 +4261,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4197,7 +4273,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4210,7 +4286,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{52}
+	return file_skein_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RenewRequest) GetQueryId() string {
@@ -4249,7 +4325,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4261,7 +4337,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4274,7 +4350,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{53}
+	return file_skein_proto_rawDescGZIP(), []int{54}
 }
 
 // Action skein.report: ends a query that was started with measure, waits until
@@ -4292,7 +4368,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4304,7 +4380,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4317,7 +4393,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{54}
+	return file_skein_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ReportRequest) GetQueryId() string {
@@ -4351,7 +4427,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4363,7 +4439,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4376,7 +4452,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{55}
+	return file_skein_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ReportResponse) GetFragments() []*FragmentReport {
@@ -4406,7 +4482,7 @@ type ScanProgress struct {
 
 func (x *ScanProgress) Reset() {
 	*x = ScanProgress{}
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4418,7 +4494,7 @@ func (x *ScanProgress) String() string {
 func (*ScanProgress) ProtoMessage() {}
 
 func (x *ScanProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4431,7 +4507,7 @@ func (x *ScanProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanProgress.ProtoReflect.Descriptor instead.
 func (*ScanProgress) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{56}
+	return file_skein_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ScanProgress) GetScans() uint64 {
@@ -4475,7 +4551,7 @@ type FragmentReport struct {
 
 func (x *FragmentReport) Reset() {
 	*x = FragmentReport{}
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4487,7 +4563,7 @@ func (x *FragmentReport) String() string {
 func (*FragmentReport) ProtoMessage() {}
 
 func (x *FragmentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4500,7 +4576,7 @@ func (x *FragmentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FragmentReport.ProtoReflect.Descriptor instead.
 func (*FragmentReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{57}
+	return file_skein_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *FragmentReport) GetFragment() uint32 {
@@ -4558,7 +4634,7 @@ type OperatorReport struct {
 
 func (x *OperatorReport) Reset() {
 	*x = OperatorReport{}
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4646,7 @@ func (x *OperatorReport) String() string {
 func (*OperatorReport) ProtoMessage() {}
 
 func (x *OperatorReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4659,7 @@ func (x *OperatorReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorReport.ProtoReflect.Descriptor instead.
 func (*OperatorReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{58}
+	return file_skein_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *OperatorReport) GetParts() uint32 {
@@ -4676,7 +4752,7 @@ type ScanReport struct {
 
 func (x *ScanReport) Reset() {
 	*x = ScanReport{}
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4688,7 +4764,7 @@ func (x *ScanReport) String() string {
 func (*ScanReport) ProtoMessage() {}
 
 func (x *ScanReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4701,7 +4777,7 @@ func (x *ScanReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanReport.ProtoReflect.Descriptor instead.
 func (*ScanReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{59}
+	return file_skein_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ScanReport) GetSegments() uint64 {
@@ -4767,7 +4843,7 @@ type WriteHeader struct {
 
 func (x *WriteHeader) Reset() {
 	*x = WriteHeader{}
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4779,7 +4855,7 @@ func (x *WriteHeader) String() string {
 func (*WriteHeader) ProtoMessage() {}
 
 func (x *WriteHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4792,7 +4868,7 @@ func (x *WriteHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader.ProtoReflect.Descriptor instead.
 func (*WriteHeader) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{60}
+	return file_skein_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WriteHeader) GetTransactionId() string {
@@ -4885,7 +4961,7 @@ type WriteEnd struct {
 
 func (x *WriteEnd) Reset() {
 	*x = WriteEnd{}
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +4973,7 @@ func (x *WriteEnd) String() string {
 func (*WriteEnd) ProtoMessage() {}
 
 func (x *WriteEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +4986,7 @@ func (x *WriteEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteEnd.ProtoReflect.Descriptor instead.
 func (*WriteEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{61}
+	return file_skein_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WriteEnd) GetMessages() uint64 {
@@ -4948,7 +5024,7 @@ type WriteResult struct {
 
 func (x *WriteResult) Reset() {
 	*x = WriteResult{}
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4960,7 +5036,7 @@ func (x *WriteResult) String() string {
 func (*WriteResult) ProtoMessage() {}
 
 func (x *WriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4973,7 +5049,7 @@ func (x *WriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResult.ProtoReflect.Descriptor instead.
 func (*WriteResult) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{62}
+	return file_skein_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WriteResult) GetRows() uint64 {
@@ -5031,7 +5107,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5043,7 +5119,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5056,7 +5132,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{63}
+	return file_skein_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Changes) GetInserted() uint64 {
@@ -5104,7 +5180,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5116,7 +5192,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5129,7 +5205,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64}
+	return file_skein_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TransactRequest) GetStep() TransactRequest_Step {
@@ -5200,7 +5276,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5212,7 +5288,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5225,7 +5301,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65}
+	return file_skein_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *TransactResponse) GetOutcome() TransactResponse_Outcome {
@@ -5269,7 +5345,7 @@ type MetaRequest struct {
 
 func (x *MetaRequest) Reset() {
 	*x = MetaRequest{}
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5281,7 +5357,7 @@ func (x *MetaRequest) String() string {
 func (*MetaRequest) ProtoMessage() {}
 
 func (x *MetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5294,7 +5370,7 @@ func (x *MetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaRequest.ProtoReflect.Descriptor instead.
 func (*MetaRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{66}
+	return file_skein_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *MetaRequest) GetCommand() string {
@@ -5328,7 +5404,7 @@ type MetaResponse struct {
 
 func (x *MetaResponse) Reset() {
 	*x = MetaResponse{}
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5340,7 +5416,7 @@ func (x *MetaResponse) String() string {
 func (*MetaResponse) ProtoMessage() {}
 
 func (x *MetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5353,7 +5429,7 @@ func (x *MetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaResponse.ProtoReflect.Descriptor instead.
 func (*MetaResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67}
+	return file_skein_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *MetaResponse) GetBody() []byte {
@@ -5388,7 +5464,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5400,7 +5476,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5413,7 +5489,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68}
+	return file_skein_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ErrorDetail) GetSqlstate() string {
@@ -5470,7 +5546,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5482,7 +5558,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5495,7 +5571,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69}
+	return file_skein_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -5624,7 +5700,7 @@ const file_skein_proto_rawDesc = "" +
 	"\aJoinKey\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\rR\x04left\x12\x14\n" +
 	"\x05right\x18\x02 \x01(\rR\x05right\x12\x1b\n" +
-	"\tnull_safe\x18\x03 \x01(\bR\bnullSafe\"\x82\a\n" +
+	"\tnull_safe\x18\x03 \x01(\bR\bnullSafe\"\xb0\a\n" +
 	"\bOperator\x127\n" +
 	"\vtablet_scan\x18\x01 \x01(\v2\x14.skein.v1.TabletScanH\x00R\n" +
 	"tabletScan\x120\n" +
@@ -5643,14 +5719,19 @@ const file_skein_proto_rawDesc = "" +
 	"\x05limit\x18\f \x01(\v2\x11.skein.v1.LimitOpH\x00R\x05limit\x12D\n" +
 	"\x12complete_aggregate\x18\r \x01(\v2\x13.skein.v1.AggregateH\x00R\x11completeAggregate\x12,\n" +
 	"\x06window\x18\x0e \x01(\v2\x12.skein.v1.WindowOpH\x00R\x06window\x121\n" +
-	"\tunion_all\x18\x0f \x01(\v2\x12.skein.v1.UnionAllH\x00R\bunionAll\x12:\n" +
+	"\tunion_all\x18\x0f \x01(\v2\x12.skein.v1.UnionAllH\x00R\bunionAll\x12,\n" +
+	"\x06unnest\x18\x10 \x01(\v2\x12.skein.v1.UnnestOpH\x00R\x06unnest\x12:\n" +
 	"\ftablet_write\x18\x14 \x01(\v2\x15.skein.v1.TabletWriteH\x00R\vtabletWriteB\x06\n" +
 	"\x04kind\"}\n" +
 	"\vTabletWrite\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
 	"\ttablet_id\x18\x02 \x01(\x04R\btabletId\x12\x19\n" +
 	"\bmax_rows\x18\x03 \x01(\x04R\amaxRows\x12\x1b\n" +
-	"\tmax_bytes\x18\x04 \x01(\x04R\bmaxBytes\"\xb1\x01\n" +
+	"\tmax_bytes\x18\x04 \x01(\x04R\bmaxBytes\"`\n" +
+	"\bUnnestOp\x12\x14\n" +
+	"\x05lists\x18\x01 \x01(\rR\x05lists\x12\x14\n" +
+	"\x05outer\x18\x02 \x01(\bR\x05outer\x12(\n" +
+	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"\xb1\x01\n" +
 	"\n" +
 	"TabletScan\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
@@ -5975,7 +6056,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),   // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),     // 1: skein.v1.TransactRequest.Step
@@ -6002,54 +6083,55 @@ var file_skein_proto_goTypes = []any{
 	(*JoinKey)(nil),               // 22: skein.v1.JoinKey
 	(*Operator)(nil),              // 23: skein.v1.Operator
 	(*TabletWrite)(nil),           // 24: skein.v1.TabletWrite
-	(*TabletScan)(nil),            // 25: skein.v1.TabletScan
-	(*ValuesSource)(nil),          // 26: skein.v1.ValuesSource
-	(*Row)(nil),                   // 27: skein.v1.Row
-	(*ExchangeSource)(nil),        // 28: skein.v1.ExchangeSource
-	(*ExchangeSink)(nil),          // 29: skein.v1.ExchangeSink
-	(*FilterOp)(nil),              // 30: skein.v1.FilterOp
-	(*ProjectOp)(nil),             // 31: skein.v1.ProjectOp
-	(*Aggregate)(nil),             // 32: skein.v1.Aggregate
-	(*HashJoin)(nil),              // 33: skein.v1.HashJoin
-	(*WindowOp)(nil),              // 34: skein.v1.WindowOp
-	(*UnionAll)(nil),              // 35: skein.v1.UnionAll
-	(*MergeSort)(nil),             // 36: skein.v1.MergeSort
-	(*TopK)(nil),                  // 37: skein.v1.TopK
-	(*LimitOp)(nil),               // 38: skein.v1.LimitOp
-	(*Exchange)(nil),              // 39: skein.v1.Exchange
-	(*Fragment)(nil),              // 40: skein.v1.Fragment
-	(*Claims)(nil),                // 41: skein.v1.Claims
-	(*StartRequest)(nil),          // 42: skein.v1.StartRequest
-	(*Program)(nil),               // 43: skein.v1.Program
-	(*StartResponse)(nil),         // 44: skein.v1.StartResponse
-	(*Ticket)(nil),                // 45: skein.v1.Ticket
-	(*PullEnd)(nil),               // 46: skein.v1.PullEnd
-	(*CancelRequest)(nil),         // 47: skein.v1.CancelRequest
-	(*CancelResponse)(nil),        // 48: skein.v1.CancelResponse
-	(*Unseen)(nil),                // 49: skein.v1.Unseen
-	(*RefillRequest)(nil),         // 50: skein.v1.RefillRequest
-	(*RefillResponse)(nil),        // 51: skein.v1.RefillResponse
-	(*KeysRequest)(nil),           // 52: skein.v1.KeysRequest
-	(*KeysResponse)(nil),          // 53: skein.v1.KeysResponse
-	(*KeySet)(nil),                // 54: skein.v1.KeySet
-	(*RenewRequest)(nil),          // 55: skein.v1.RenewRequest
-	(*RenewResponse)(nil),         // 56: skein.v1.RenewResponse
-	(*ReportRequest)(nil),         // 57: skein.v1.ReportRequest
-	(*ReportResponse)(nil),        // 58: skein.v1.ReportResponse
-	(*ScanProgress)(nil),          // 59: skein.v1.ScanProgress
-	(*FragmentReport)(nil),        // 60: skein.v1.FragmentReport
-	(*OperatorReport)(nil),        // 61: skein.v1.OperatorReport
-	(*ScanReport)(nil),            // 62: skein.v1.ScanReport
-	(*WriteHeader)(nil),           // 63: skein.v1.WriteHeader
-	(*WriteEnd)(nil),              // 64: skein.v1.WriteEnd
-	(*WriteResult)(nil),           // 65: skein.v1.WriteResult
-	(*Changes)(nil),               // 66: skein.v1.Changes
-	(*TransactRequest)(nil),       // 67: skein.v1.TransactRequest
-	(*TransactResponse)(nil),      // 68: skein.v1.TransactResponse
-	(*MetaRequest)(nil),           // 69: skein.v1.MetaRequest
-	(*MetaResponse)(nil),          // 70: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),           // 71: skein.v1.ErrorDetail
-	(*Frame)(nil),                 // 72: skein.v1.Frame
+	(*UnnestOp)(nil),              // 25: skein.v1.UnnestOp
+	(*TabletScan)(nil),            // 26: skein.v1.TabletScan
+	(*ValuesSource)(nil),          // 27: skein.v1.ValuesSource
+	(*Row)(nil),                   // 28: skein.v1.Row
+	(*ExchangeSource)(nil),        // 29: skein.v1.ExchangeSource
+	(*ExchangeSink)(nil),          // 30: skein.v1.ExchangeSink
+	(*FilterOp)(nil),              // 31: skein.v1.FilterOp
+	(*ProjectOp)(nil),             // 32: skein.v1.ProjectOp
+	(*Aggregate)(nil),             // 33: skein.v1.Aggregate
+	(*HashJoin)(nil),              // 34: skein.v1.HashJoin
+	(*WindowOp)(nil),              // 35: skein.v1.WindowOp
+	(*UnionAll)(nil),              // 36: skein.v1.UnionAll
+	(*MergeSort)(nil),             // 37: skein.v1.MergeSort
+	(*TopK)(nil),                  // 38: skein.v1.TopK
+	(*LimitOp)(nil),               // 39: skein.v1.LimitOp
+	(*Exchange)(nil),              // 40: skein.v1.Exchange
+	(*Fragment)(nil),              // 41: skein.v1.Fragment
+	(*Claims)(nil),                // 42: skein.v1.Claims
+	(*StartRequest)(nil),          // 43: skein.v1.StartRequest
+	(*Program)(nil),               // 44: skein.v1.Program
+	(*StartResponse)(nil),         // 45: skein.v1.StartResponse
+	(*Ticket)(nil),                // 46: skein.v1.Ticket
+	(*PullEnd)(nil),               // 47: skein.v1.PullEnd
+	(*CancelRequest)(nil),         // 48: skein.v1.CancelRequest
+	(*CancelResponse)(nil),        // 49: skein.v1.CancelResponse
+	(*Unseen)(nil),                // 50: skein.v1.Unseen
+	(*RefillRequest)(nil),         // 51: skein.v1.RefillRequest
+	(*RefillResponse)(nil),        // 52: skein.v1.RefillResponse
+	(*KeysRequest)(nil),           // 53: skein.v1.KeysRequest
+	(*KeysResponse)(nil),          // 54: skein.v1.KeysResponse
+	(*KeySet)(nil),                // 55: skein.v1.KeySet
+	(*RenewRequest)(nil),          // 56: skein.v1.RenewRequest
+	(*RenewResponse)(nil),         // 57: skein.v1.RenewResponse
+	(*ReportRequest)(nil),         // 58: skein.v1.ReportRequest
+	(*ReportResponse)(nil),        // 59: skein.v1.ReportResponse
+	(*ScanProgress)(nil),          // 60: skein.v1.ScanProgress
+	(*FragmentReport)(nil),        // 61: skein.v1.FragmentReport
+	(*OperatorReport)(nil),        // 62: skein.v1.OperatorReport
+	(*ScanReport)(nil),            // 63: skein.v1.ScanReport
+	(*WriteHeader)(nil),           // 64: skein.v1.WriteHeader
+	(*WriteEnd)(nil),              // 65: skein.v1.WriteEnd
+	(*WriteResult)(nil),           // 66: skein.v1.WriteResult
+	(*Changes)(nil),               // 67: skein.v1.Changes
+	(*TransactRequest)(nil),       // 68: skein.v1.TransactRequest
+	(*TransactResponse)(nil),      // 69: skein.v1.TransactResponse
+	(*MetaRequest)(nil),           // 70: skein.v1.MetaRequest
+	(*MetaResponse)(nil),          // 71: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),           // 72: skein.v1.ErrorDetail
+	(*Frame)(nil),                 // 73: skein.v1.Frame
 }
 var file_skein_proto_depIdxs = []int32{
 	3,  // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -6084,68 +6166,70 @@ var file_skein_proto_depIdxs = []int32{
 	20, // 29: skein.v1.WindowFrame.start:type_name -> skein.v1.FrameBound
 	20, // 30: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
 	9,  // 31: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
-	25, // 32: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
-	26, // 33: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
-	28, // 34: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
-	29, // 35: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
-	30, // 36: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
-	31, // 37: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
-	32, // 38: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
-	32, // 39: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
-	33, // 40: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
-	36, // 41: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
-	37, // 42: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
-	38, // 43: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
-	32, // 44: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
-	34, // 45: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
-	35, // 46: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
-	24, // 47: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
-	6,  // 48: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
-	5,  // 49: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
-	27, // 50: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
-	6,  // 51: skein.v1.Row.values:type_name -> skein.v1.Expr
-	5,  // 52: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
-	6,  // 53: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
-	6,  // 54: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
-	5,  // 55: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
-	17, // 56: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
-	5,  // 57: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
-	22, // 58: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
-	6,  // 59: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
-	5,  // 60: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
-	21, // 61: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
-	18, // 62: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
-	5,  // 63: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
-	5,  // 64: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
-	21, // 65: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
-	21, // 66: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
-	21, // 67: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
-	5,  // 68: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
-	9,  // 69: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
-	9,  // 70: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
-	23, // 71: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
-	40, // 72: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
-	39, // 73: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
-	9,  // 74: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	63, // 75: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	40, // 76: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
-	39, // 77: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
-	42, // 78: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	54, // 79: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	60, // 80: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	59, // 81: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	61, // 82: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	62, // 83: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,  // 84: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	66, // 85: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	1,  // 86: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	2,  // 87: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	66, // 88: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	89, // [89:89] is the sub-list for method output_type
-	89, // [89:89] is the sub-list for method input_type
-	89, // [89:89] is the sub-list for extension type_name
-	89, // [89:89] is the sub-list for extension extendee
-	0,  // [0:89] is the sub-list for field type_name
+	26, // 32: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
+	27, // 33: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
+	29, // 34: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
+	30, // 35: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
+	31, // 36: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
+	32, // 37: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
+	33, // 38: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
+	33, // 39: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
+	34, // 40: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
+	37, // 41: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
+	38, // 42: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
+	39, // 43: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
+	33, // 44: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
+	35, // 45: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
+	36, // 46: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
+	25, // 47: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
+	24, // 48: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
+	5,  // 49: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
+	6,  // 50: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
+	5,  // 51: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
+	28, // 52: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
+	6,  // 53: skein.v1.Row.values:type_name -> skein.v1.Expr
+	5,  // 54: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
+	6,  // 55: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
+	6,  // 56: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
+	5,  // 57: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
+	17, // 58: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
+	5,  // 59: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
+	22, // 60: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
+	6,  // 61: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
+	5,  // 62: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
+	21, // 63: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
+	18, // 64: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
+	5,  // 65: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
+	5,  // 66: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
+	21, // 67: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
+	21, // 68: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
+	21, // 69: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
+	5,  // 70: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
+	9,  // 71: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
+	9,  // 72: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
+	23, // 73: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
+	41, // 74: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
+	40, // 75: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
+	9,  // 76: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
+	64, // 77: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	41, // 78: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
+	40, // 79: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
+	43, // 80: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
+	55, // 81: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	61, // 82: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	60, // 83: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	62, // 84: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	63, // 85: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,  // 86: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	67, // 87: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	1,  // 88: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	2,  // 89: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	67, // 90: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	91, // [91:91] is the sub-list for method output_type
+	91, // [91:91] is the sub-list for method input_type
+	91, // [91:91] is the sub-list for extension type_name
+	91, // [91:91] is the sub-list for extension extendee
+	0,  // [0:91] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -6187,6 +6271,7 @@ func file_skein_proto_init() {
 		(*Operator_CompleteAggregate)(nil),
 		(*Operator_Window)(nil),
 		(*Operator_UnionAll)(nil),
+		(*Operator_Unnest)(nil),
 		(*Operator_TabletWrite)(nil),
 	}
 	type x struct{}
@@ -6195,7 +6280,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   70,
+			NumMessages:   71,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

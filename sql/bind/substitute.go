@@ -88,6 +88,8 @@ func (s *substitution) node(n planner.Node) (planner.Node, error) {
 		return &planner.Sort{Input: built[0], Keys: n.Keys, Limit: n.Limit}, nil
 	case *planner.Union:
 		return &planner.Union{Branches: built}, nil
+	case *planner.Unnest:
+		return n.Over(built[0]), nil
 	case *planner.Window:
 		return &planner.Window{Input: built[0], PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: n.Calls}, nil
 	case *planner.Limit:

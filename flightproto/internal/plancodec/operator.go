@@ -46,6 +46,8 @@ func encodeOperator(op planner.Operator) (*pb.Operator, error) {
 			return nil, err
 		}
 		return &pb.Operator{Kind: &pb.Operator_CompleteAggregate{CompleteAggregate: agg}}, nil
+	case *planner.UnnestOp:
+		return encodeUnnest(op)
 	case *planner.WindowOp:
 		return encodeWindow(op)
 	case *planner.UnionAll:
@@ -237,6 +239,8 @@ func decodeOperator(p *pb.Operator, tables TableResolver) (planner.Operator, err
 		}
 		complete := planner.CompleteAggregate(*agg)
 		return &complete, nil
+	case *pb.Operator_Unnest:
+		return decodeUnnest(k.Unnest)
 	case *pb.Operator_Window:
 		return decodeWindow(k.Window)
 	case *pb.Operator_UnionAll:

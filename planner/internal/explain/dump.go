@@ -47,6 +47,8 @@ func nodeLine(n logical.Node) string {
 		return fmt.Sprintf("Join %s%s", n.Kind, joinCondition(logical.OutputFields(n.Left), logical.OutputFields(n.Right), n.On, n.Residual))
 	case *logical.Union:
 		return fmt.Sprintf("Union of %d", len(n.Branches))
+	case *logical.Unnest:
+		return unnestText(logical.OutputFields(n.Input), n.Lists, n.Outer)
 	case *logical.Window:
 		return "Window " + windowText(logical.OutputFields(n.Input), n.PartitionBy, n.OrderBy, n.Calls)
 	case *logical.Sort:
@@ -140,6 +142,8 @@ func operatorLine(p *physical.Plan, op physical.Operator, stack []*arrow.Schema)
 		return "FinalAggregate [" + fieldNames(op.Schema.Fields()) + "]"
 	case *physical.CompleteAggregate:
 		return "CompleteAggregate " + aggregation(top(1), op.GroupBy, op.Calls)
+	case *physical.UnnestOp:
+		return unnestText(top(1), op.Lists, op.Outer)
 	case *physical.WindowOp:
 		return "Window " + windowText(top(1), op.PartitionBy, op.OrderBy, op.Calls)
 	case *physical.UnionAll:
@@ -419,4 +423,12 @@ func spillLimit(bytes uint64) string {
 		return "the node's limit"
 	}
 	return fmt.Sprintf("%d bytes", bytes)
+}
+
+func unnestText(in []arrow.Field, lists int, outer bool) string {
+	text := "Unnest [" + fieldNames(in[max(len(in)-lists, 0):]) + "]"
+	if outer {
+		text += " outer"
+	}
+	return text
 }

@@ -99,6 +99,12 @@ type (
 		Calls   []logical.AggCall
 		Schema  *arrow.Schema // output
 	}
+	// UnnestOp expands the lists in its last Lists input columns; see Unnest.
+	UnnestOp struct {
+		Lists  int
+		Outer  bool
+		Schema *arrow.Schema
+	}
 	// WindowOp computes window functions; see Window. All rows of a partition
 	// are in this fragment.
 	WindowOp struct {
@@ -188,6 +194,7 @@ func (*PartialAggregate) operator()  {}
 func (*FinalAggregate) operator()    {}
 func (*HashJoin) operator()          {}
 func (*CompleteAggregate) operator() {}
+func (*UnnestOp) operator()          {}
 func (*WindowOp) operator()          {}
 func (*UnionAll) operator()          {}
 func (*MergeSort) operator()         {}

@@ -58,6 +58,8 @@ func WalkOperators(ops []Operator, visit func(op Operator, stack []*arrow.Schema
 			stack[len(stack)-1] = op.Schema
 		case *TabletWrite:
 			stack[len(stack)-1] = WriteSchema()
+		case *UnnestOp:
+			stack[len(stack)-1] = op.Schema
 		case *WindowOp:
 			stack[len(stack)-1] = op.Schema
 		case *HashJoin:

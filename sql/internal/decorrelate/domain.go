@@ -223,6 +223,8 @@ func (d *domain) carry(n planner.Node) (planner.Node, error) {
 		return d.join(n)
 	case *planner.Aggregate:
 		return d.aggregate(n)
+	case *planner.Unnest:
+		return d.expand(n)
 	case *planner.Window:
 		return d.window(n)
 	case *planner.Sort:
@@ -421,6 +423,19 @@ func countOrZero(count planner.Expr) planner.Expr {
 		Func: "coalesce", DataType: catalog.BigInt,
 		Args: []planner.Expr{count, &planner.Literal{Value: int64(0), DataType: catalog.BigInt}},
 	}
+}
+
+// expand passes the domain through an Unnest, whose lists must be the last columns.
+func (d *domain) expand(n *planner.Unnest) (planner.Node, error) {
+	in, err := d.carry(n.Input)
+	if err != nil {
+		return nil, err
+	}
+	at, k := n.Passed(), len(d.refs)
+	p, end := ir.Identity(in), at+n.Lists
+	p.Exprs = slices.Concat(p.Exprs[:at], p.Exprs[end:], p.Exprs[at:end])
+	p.Names = slices.Concat(p.Names[:at], p.Names[end:], p.Names[at:end])
+	return d.pick(n.Over(p), append(interval(0, at), interval(at+k, end+k+1)...), at), nil
 }
 
 // window partitions by the domain too.
