@@ -73,7 +73,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if err != nil {
 		return nil, err
 	}
-	return &Bound{Statement: bound, Params: b.types.ParamTypes(), limits: b.limits, zone: session.Zone, clock: b.scalar.clock}, nil
+	return &Bound{Statement: bound, Params: b.types.ParamTypes(), uses: b.types.ParamUses(), limits: b.limits, zone: session.Zone, clock: b.scalar.clock}, nil
 }
 
 // Catalog answers what the binder asks about tables.
@@ -108,6 +108,7 @@ type Bound struct {
 	// Params are the types of $1, $2, ...
 	Params []arrow.DataType
 
+	uses   []ParamUse // of Params
 	limits map[*planner.Limit]limitExprs
 	zone   string // of the session
 	clock  bool   // the statement asks for the time of its execution

@@ -17,15 +17,14 @@ import (
 )
 
 // Converter turns a client's record batches into batches of a table's columns. It
-// matches fields by name and refuses lossy conversions. Missing columns get their
+// matches fields by name and refuses lossy conversions, but rounds floats.
+// Missing columns get their
 // default. It is not safe for concurrent use.
 type Converter struct {
 	table    *catalog.Table
 	incoming *arrow.Schema // what the client sends
 	physical *arrow.Schema // the same, in physical types
 	columns  []columnConverter
-	// parameters: the columns are the parameters of a statement.
-	parameters bool
 }
 
 type columnConverter struct {
@@ -36,10 +35,9 @@ type columnConverter struct {
 }
 
 // NewConverter returns a Converter for batches of the incoming schema. Values
-// without a time zone are read in zone, where "" is UTC. With parameters set,
-// errors speak of parameters instead of columns.
-func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema, zone string, parameters bool) (*Converter, error) {
-	c := &Converter{table: t, incoming: incoming, parameters: parameters}
+// without a time zone are read in zone, where "" is UTC.
+func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema, zone string) (*Converter, error) {
+	c := &Converter{table: t, incoming: incoming}
 	fields := make([]arrow.Field, incoming.NumFields())
 	public := make([]arrow.DataType, len(fields))
 	sources := make(map[string]int, len(fields))
@@ -109,7 +107,8 @@ func (c *Converter) compile(cc *columnConverter, from *planner.Column, zone stri
 				WithHint("convert it before sending it")
 		}
 		value = sql.CastIn(zone, from, to)
-		if from.DataType.ID() != arrow.STRING && exec.CanCast(to, from.DataType, true) { // parsing text loses nothing
+		rounds := arrow.IsFloating(from.DataType.ID())                                              // as in INSERT
+		if !rounds && from.DataType.ID() != arrow.STRING && exec.CanCast(to, from.DataType, true) { // parsing text loses nothing
 			var err error
 			cc.lossy, err = exec.Compile(&planner.Call{
 				Func:     "is distinct from",
@@ -190,15 +189,12 @@ func checkValues(v *columnar.Vector) error {
 	return columnar.CheckUTF8(v)
 }
 
-// what is a column, or a parameter, as errors call it.
+// what is a column as errors call it.
 func (c *Converter) what(name string) string {
-	if c.parameters {
-		return "parameter " + name
-	}
 	return fmt.Sprintf("column %q", name)
 }
 
-// in says which column or parameter an error is about.
+// in says which column an error is about.
 func (c *Converter) in(name string, err error) error {
 	what := c.what(name)
 	var user *sqlstate.Error

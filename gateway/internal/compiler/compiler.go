@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/sessionctx"
@@ -59,19 +61,11 @@ func (c *Compiler) Compile(ctx context.Context, text string) (*Statement, error)
 
 // CompileIn is Compile for a given scope.
 func (c *Compiler) CompileIn(ctx context.Context, in *sessionctx.Scope, text string) (*Statement, error) {
-	version := c.cluster.Current().Version()
-	if st, ok := c.plans.statement(in, text, version); ok {
-		return st, nil
-	}
-	st, err := c.bind(ctx, in, text, version)
-	if err == nil {
-		c.plans.keep(st)
-	}
-	return st, err
+	return c.variant(in, text, "", func(version uint64) (*Statement, error) { return c.bind(ctx, in, text, version, nil) })
 }
 
 // bind parses and binds a request that must hold exactly one statement.
-func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, version uint64) (*Statement, error) {
+func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, version uint64, declared []arrow.DataType) (*Statement, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
 		return nil, withoutPassword(text, err)
@@ -86,7 +80,7 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 	}
 	var bound *sql.BoundStatement
 	bind := func(ctx context.Context) (err error) {
-		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in}, nil)
+		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in}, declared)
 		return err
 	}
 	// SET must be able to lift any timeout, and a password must not be listed.
@@ -102,7 +96,7 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 	if err != nil {
 		return nil, err
 	}
-	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, version: version, Scope: in}, nil
+	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in}, nil
 }
 
 // withoutPassword keeps a password from being shown by the error of a statement
@@ -122,7 +116,9 @@ func (c *Compiler) Rebind(ctx context.Context, st *Statement, attempt int, cause
 	if err := c.cluster.Backoff(ctx, attempt, cause); err != nil {
 		return nil, err
 	}
-	fresh, err := c.CompileIn(ctx, st.Scope, st.Text)
+	fresh, err := c.variant(st.Scope, st.Text, st.variant, func(version uint64) (*Statement, error) {
+		return c.bind(ctx, st.Scope, st.Text, version, st.declared)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ const (
 // statement and tablets, both with their parameters open. What it holds is good
 // for one metadata version. It is safe for concurrent use.
 type planCache struct {
-	statements *flightproto.Cache[string, *Statement]
+	statements *flightproto.Cache[statementKey, *Statement]
 	templates  *flightproto.Cache[templateKey, *coordinator.Template]
 
 	hits, misses, custom atomic.Uint64 // of executions that asked for a template
@@ -45,7 +45,7 @@ type planCache struct {
 
 func newPlanCache(bytes int64) *planCache {
 	return &planCache{
-		statements: flightproto.NewCache[string, *Statement](maxStatements, bytes/2),
+		statements: flightproto.NewCache[statementKey, *Statement](maxStatements, bytes/2),
 		templates:  flightproto.NewCache[templateKey, *coordinator.Template](maxTemplates, bytes/2),
 	}
 }
@@ -56,18 +56,13 @@ type templateKey struct {
 	tablets string
 }
 
-// statementKey names a statement: its text and what names in it mean.
-func statementKey(in *sessionctx.Scope, text string) string {
-	if in.Key == "" {
-		return text
-	}
-	return in.Key + "\x01" + text
-}
+// statementKey names a statement: what names in it mean, its text, and its parameter types.
+type statementKey struct{ scope, text, variant string }
 
 // statement returns the kept statement of a text in a scope, if it was bound
 // against that metadata version.
-func (c *planCache) statement(in *sessionctx.Scope, text string, version uint64) (*Statement, bool) {
-	st, ok := c.statements.Get(statementKey(in, text))
+func (c *planCache) statement(in *sessionctx.Scope, text, variant string, version uint64) (*Statement, bool) {
+	st, ok := c.statements.Get(statementKey{in.Key, text, variant})
 	if !ok || st.version != version {
 		return nil, false
 	}
@@ -77,7 +72,7 @@ func (c *planCache) statement(in *sessionctx.Scope, text string, version uint64)
 // keep stores a bound statement. Those that define tables are run once.
 func (c *planCache) keep(st *Statement) {
 	if st.Cacheable && len(st.Text) <= maxCachedText {
-		c.statements.Put(statementKey(st.Scope, st.Text), st, statementBase+treeFactor*int64(len(st.Text)))
+		c.statements.Put(statementKey{st.Scope.Key, st.Text, st.variant}, st, statementBase+treeFactor*int64(len(st.Text))+int64(len(st.variant)))
 	}
 }
 

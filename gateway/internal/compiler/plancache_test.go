@@ -44,13 +44,13 @@ func TestPlanCacheIsBounded(t *testing.T) {
 	if s := c.statements.Stats(); s.Bytes > 1<<19 || s.Evictions == 0 || s.Entries == 0 {
 		t.Errorf("%+v", s)
 	}
-	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 9999", version); !ok {
+	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 9999", "", version); !ok {
 		t.Error("the newest statement is gone")
 	}
 	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 9999", version+1); ok {
 		t.Error("a statement of other metadata was found")
 	}
-	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 0", version); ok {
+	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 0", "", version); ok {
 		t.Error("the oldest statement is there")
 	}
 	before := c.statements.Stats().Entries

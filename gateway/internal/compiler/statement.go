@@ -52,6 +52,9 @@ type Statement struct {
 	// Scope is the scope in which the names were resolved.
 	Scope *sessionctx.Scope
 
+	declared []arrow.DataType // parameter types taken from arguments; nil entries are implied
+	variant  string           // tells such statements of one text apart in the plan cache
+
 	opened atomic.Pointer[openPlan]                 // of a query
 	result atomic.Pointer[coordinator.ResultSchema] // encoded when first asked for
 }

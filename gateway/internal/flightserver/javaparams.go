@@ -9,6 +9,10 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"skein/catalog"
+	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/compiler"
+	"skein/sql/bind"
+	"skein/sqlstate"
 )
 
 // javaAgent begins the user agent of Java's clients; the JDBC driver has none of
@@ -19,13 +23,18 @@ const javaAgent = "grpc-java"
 // then sends is converted. The JDBC driver (18.3) writes the milliseconds of
 // setTime and setTimestamp into vectors of the announced type without a look at its
 // unit, and can fill none of intervals: Java's clients hear of milliseconds and texts.
-func announced(ctx context.Context, parameters *arrow.Schema) *arrow.Schema {
-	agent := metadata.ValueFromIncomingContext(ctx, "user-agent")
-	if !slices.ContainsFunc(agent, func(a string) bool { return strings.HasPrefix(a, javaAgent) }) {
+//
+// The driver also truncates numbers to an announced integer type, and refuses a
+// BigDecimal whose scale is not the announced one. See travelsAsDouble.
+func announced(ctx context.Context, parameters *arrow.Schema, use func(int) bind.ParamUse) *arrow.Schema {
+	if !isJava(ctx) {
 		return parameters
 	}
 	fields := parameters.Fields()
 	for i, f := range fields {
+		if travelsAsDouble(f.Type, use(i)) {
+			fields[i].Type = catalog.Double
+		}
 		switch t := f.Type.(type) {
 		case *arrow.TimestampType:
 			fields[i].Type = &arrow.TimestampType{Unit: arrow.Millisecond, TimeZone: t.TimeZone}
@@ -36,4 +45,42 @@ func announced(ctx context.Context, parameters *arrow.Schema) *arrow.Schema {
 		}
 	}
 	return arrow.NewSchema(fields, nil)
+}
+
+func isJava(ctx context.Context) bool {
+	agent := metadata.ValueFromIncomingContext(ctx, "user-agent")
+	return slices.ContainsFunc(agent, func(a string) bool { return strings.HasPrefix(a, javaAgent) })
+}
+
+// doubleDigits is the number of decimal digits that survive a conversion to double.
+const doubleDigits = 15
+
+// travelsAsDouble reports whether Java clients are asked to send a parameter as a double.
+// Only that type accepts every numeric setter without truncation. A double does not hold
+// every BIGINT, so it replaces that type only for factors and divisors.
+func travelsAsDouble(dt arrow.DataType, use bind.ParamUse) bool {
+	const scaled = bind.ParamMultiplied | bind.ParamDivided
+	switch t := dt.(type) {
+	case *arrow.Int16Type, *arrow.Int32Type:
+		return use&(scaled|bind.ParamAdded|bind.ParamOrdered) != 0
+	case *arrow.Int64Type:
+		return use&scaled != 0 && use&^scaled == bind.ParamComputed
+	case *arrow.Decimal128Type:
+		return t.Precision <= doubleDigits
+	}
+	return false
+}
+
+// markWidened marks the arguments that a Java client sent as doubles on request. It
+// refuses a BIGINT that the driver may have rounded.
+func markWidened(ctx context.Context, st *compiler.Statement, args *arrowconv.Arguments) error {
+	for i, dt := range st.Params()[:min(len(st.Params()), len(args.Columns))] {
+		a := &args.Columns[i]
+		a.Widened = a.Type.ID() == arrow.FLOAT64 && travelsAsDouble(dt, st.Bound.ParamUse(i)) && isJava(ctx)
+		if a.Widened && dt.ID() == arrow.INT64 && a.MayBeRoundedBigInt() {
+			return sqlstate.New(sqlstate.NumericOutOfRange, "parameter $%d is too large to be sent exactly as a double", i+1).
+				WithHint("Write CAST(? AS BIGINT) or CAST(? AS DOUBLE PRECISION).")
+		}
+	}
+	return nil
 }

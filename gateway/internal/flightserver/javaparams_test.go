@@ -8,13 +8,16 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"skein/catalog"
+	"skein/sql/bind"
 )
 
 func TestAnnouncedParameters(t *testing.T) {
-	types := []arrow.DataType{catalog.BigInt, catalog.Time, catalog.Timestamp, catalog.TimestampTZ, catalog.Interval}
+	types := []arrow.DataType{catalog.BigInt, catalog.Time, catalog.Timestamp, catalog.TimestampTZ, catalog.Interval,
+		catalog.Integer, catalog.Decimal(15, 2), catalog.Decimal(16, 2)}
 	forJava := []arrow.DataType{
 		catalog.BigInt, arrow.FixedWidthTypes.Time32ms, &arrow.TimestampType{Unit: arrow.Millisecond},
 		&arrow.TimestampType{Unit: arrow.Millisecond, TimeZone: "UTC"}, catalog.Text,
+		catalog.Double, catalog.Double, catalog.Decimal(16, 2),
 	}
 	fields := make([]arrow.Field, len(types))
 	for i, dt := range types {
@@ -23,7 +26,7 @@ func TestAnnouncedParameters(t *testing.T) {
 	parameters := arrow.NewSchema(fields, nil)
 	for agent, want := range map[string][]arrow.DataType{"": types, "grpc-go/1.71.0": types, "grpc-java-netty/1.71.0": forJava} {
 		ctx := metadata.NewIncomingContext(context.Background(), metadata.Pairs("user-agent", agent))
-		for i, f := range announced(ctx, parameters).Fields() {
+		for i, f := range announced(ctx, parameters, func(int) bind.ParamUse { return bind.ParamMatched | bind.ParamOrdered }).Fields() {
 			if !arrow.TypeEqual(f.Type, want[i]) {
 				t.Errorf("%q hears of a %s, not %s", agent, f.Type, want[i])
 			}

@@ -2,11 +2,11 @@ package flightserver
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/endian"
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	flightpb "github.com/apache/arrow-go/v18/arrow/flight/gen/flight"
@@ -14,8 +14,12 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"skein/flightproto"
-	"skein/planner"
+	"skein/gateway/internal/arrowconv"
+	"skein/sqlstate"
 )
+
+// maxParameterRows bounds the sets of parameters bound to one statement.
+const maxParameterRows = 100_000
 
 // boundQuery is the prepared query that a descriptor's command binds parameters
 // to; ok is false for other commands.
@@ -37,7 +41,7 @@ func (s *sqlService) bindQuery(handle []byte, first *flight.FlightData, stream f
 	if err != nil {
 		return s.fail(ctx, err)
 	}
-	args, err := p.receive(ctx, first, stream)
+	args, err := p.receive(first, stream)
 	if err != nil {
 		return s.fail(ctx, err)
 	}
@@ -52,21 +56,9 @@ func (s *sqlService) bindQuery(handle []byte, first *flight.FlightData, stream f
 }
 
 // receive reads the parameters of a stream whose first message was read.
-func (p *preparedStatement) receive(ctx context.Context, first *flight.FlightData, stream flight.DataStreamReader) ([][]*planner.Literal, error) {
-	p.mu.Lock()
-	reader, types, zone := p.idle, p.stmt.Params(), p.stmt.Scope.Zone
-	if reader != nil && reader.knows(types, zone, first) {
-		p.idle = nil
-	} else {
-		reader = nil
-	}
-	p.mu.Unlock()
-	var args [][]*planner.Literal
-	if reader != nil {
-		other, err := reader.quickly(stream, &args)
-		p.mu.Lock()
-		p.idle = reader
-		p.mu.Unlock()
+func (p *preparedStatement) receive(first *flight.FlightData, stream flight.DataStreamReader) (args arrowconv.Arguments, err error) {
+	if schema := p.knownSchema(first); schema != nil {
+		other, err := readFixed(schema, stream, &args)
 		if err != nil || other == nil {
 			return args, err
 		}
@@ -74,19 +66,53 @@ func (p *preparedStatement) receive(ctx context.Context, first *flight.FlightDat
 	}
 	records, err := flight.NewRecordReader(&replayed{DataStreamReader: stream, message: first})
 	if err != nil {
-		return nil, brokenParameters(err)
+		return args, brokenParameters(err)
 	}
 	defer records.Release()
-	more, err := p.readParameters(ctx, records, len(args))
-	if err != nil {
-		return nil, err
+	if args, err = readArguments(records, args); err != nil {
+		return args, err
 	}
+	if len(first.GetDataBody()) == 0 && records.Schema().Endianness() == endian.NativeEndian {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.header, p.sent = bytes.Clone(first.GetDataHeader()), records.Schema()
+	}
+	return args, nil
+}
+
+// knownSchema returns the schema of a stream that begins like the last one, else nil.
+func (p *preparedStatement) knownSchema(first *flight.FlightData) *arrow.Schema {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.idle != nil && len(first.GetDataBody()) == 0 && records.Schema().Endianness() == endian.NativeEndian {
-		p.idle.header, p.idle.sent = bytes.Clone(first.GetDataHeader()), records.Schema()
+	if len(first.GetDataBody()) > 0 || !bytes.Equal(p.header, first.GetDataHeader()) {
+		return nil
 	}
-	return append(args, more...), nil
+	return p.sent
+}
+
+// readArguments appends record batches to args. They have one column per parameter.
+func readArguments(r flight.MessageReader, args arrowconv.Arguments) (arrowconv.Arguments, error) {
+	for r.Next() {
+		if err := appendArguments(&args, r.RecordBatch()); err != nil {
+			return args, err
+		}
+	}
+	if err := r.Err(); err != nil {
+		return args, brokenParameters(err)
+	}
+	return args, nil
+}
+
+func appendArguments(args *arrowconv.Arguments, rec arrow.RecordBatch) error {
+	if int64(args.Sets)+rec.NumRows() > maxParameterRows {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "more than %d sets of parameters were bound", maxParameterRows).
+			WithHint("use bulk ingest for that many rows")
+	}
+	return args.Append(rec)
+}
+
+func brokenParameters(err error) error {
+	return fmt.Errorf("reading parameters: %w", sqlstate.New(sqlstate.ProtocolViolation, "the parameter stream is broken: %w", err))
 }
 
 // replayed is a stream with a message in front.
@@ -104,9 +130,9 @@ func (r *replayed) Recv() (*flight.FlightData, error) {
 	return r.DataStreamReader.Recv()
 }
 
-// quickly appends the parameters of messages whose schema is known, until the end
+// readFixed appends the parameters of messages whose schema is known, until the end
 // or one that needs a reader, which it returns.
-func (p *parameterReader) quickly(stream flight.DataStreamReader, args *[][]*planner.Literal) (other *flight.FlightData, err error) {
+func readFixed(schema *arrow.Schema, stream flight.DataStreamReader, args *arrowconv.Arguments) (other *flight.FlightData, err error) {
 	for {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -115,11 +141,11 @@ func (p *parameterReader) quickly(stream flight.DataStreamReader, args *[][]*pla
 		if err != nil {
 			return nil, brokenParameters(err)
 		}
-		record := flightproto.FixedRecord(p.sent, m)
+		record := flightproto.FixedRecord(schema, m)
 		if record == nil {
 			return m, nil
 		}
-		err = p.append(record, args, len(*args))
+		err = appendArguments(args, record)
 		record.Release()
 		if err != nil {
 			return nil, err

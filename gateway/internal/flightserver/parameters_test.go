@@ -7,16 +7,13 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/gatewaytest"
-	"skein/gateway/internal/sessionctx"
-	"skein/sql"
 	"skein/sqlstate"
 )
 
 // Parameters are the same whether a reader was made for their stream or not.
 func TestParametersOfManyStreams(t *testing.T) {
-	p := &preparedStatement{stmt: &compiler.Statement{Scope: &sessionctx.Scope{}, Bound: &sql.BoundStatement{Params: []arrow.DataType{catalog.BigInt}}}}
+	p := &preparedStatement{}
 	for i, test := range []struct {
 		name    string
 		dt      arrow.DataType
@@ -37,7 +34,11 @@ func TestParametersOfManyStreams(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := p.receive(t.Context(), first, stream)
+		args, err := p.receive(first, stream)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := p.caster.Literals(&args, []arrow.DataType{catalog.BigInt}, "")
 		if err != nil {
 			t.Fatalf("stream %d: %v", i, err)
 		}
@@ -58,7 +59,7 @@ func TestParametersOfManyStreams(t *testing.T) {
 		if fmt.Sprint(values) != fmt.Sprint(want) {
 			t.Errorf("stream %d: got %v, want %v", i, values, want)
 		}
-		if p.idle == nil || p.idle.knows(p.stmt.Params(), p.stmt.Scope.Zone, first) != test.quick {
+		if (p.knownSchema(first) != nil) != test.quick {
 			t.Errorf("stream %d: the next one of its kind is not quick", i)
 		}
 	}
@@ -66,7 +67,7 @@ func TestParametersOfManyStreams(t *testing.T) {
 
 // The bound on sets of parameters holds over all messages of a stream.
 func TestParametersAreBounded(t *testing.T) {
-	p := &preparedStatement{stmt: &compiler.Statement{Scope: &sessionctx.Scope{}, Bound: &sql.BoundStatement{Params: []arrow.DataType{catalog.BigInt}}}}
+	p := &preparedStatement{}
 	half := make([]int64, maxParameterRows/2+1)
 	for i := range 2 { // the second stream is read without a reader
 		stream := gatewaytest.ParameterStream(t, "a", catalog.BigInt, half[:1], half, half)
@@ -77,7 +78,7 @@ func TestParametersAreBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = p.receive(t.Context(), first, stream)
+		_, err = p.receive(first, stream)
 		if i == 1 && sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded || i == 0 && err != nil {
 			t.Errorf("stream %d: error %v", i, err)
 		}

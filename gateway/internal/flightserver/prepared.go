@@ -1,10 +1,7 @@
 package flightserver
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -13,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"skein/catalog"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
@@ -22,20 +18,20 @@ import (
 	"skein/sqlstate"
 )
 
-// maxParameterRows bounds the sets of parameters bound to one statement.
-const maxParameterRows = 100_000
-
 // preparedStatement is a statement kept for repeated execution. The text is
 // bound anew when the metadata has moved on, so a plan never outlives the
 // tables it was made for.
 type preparedStatement struct {
 	text string
-	stmt *compiler.Statement
 
-	mu   sync.Mutex
-	args [][]*planner.Literal // sets of parameters, nil before the first bind
-	// idle converts parameters of the types that came last; nil while it is used.
-	idle *parameterReader
+	mu sync.Mutex
+	// stmt is nil if the text can only be compiled with the types of its arguments.
+	stmt   *compiler.Statement
+	args   arrowconv.Arguments // bound last
+	caster arrowconv.Caster
+	// sent is the schema of the last parameter stream, and header is its encoding.
+	sent   *arrow.Schema
+	header []byte
 }
 
 // CreatePreparedStatement binds a statement and describes its result and
@@ -46,7 +42,8 @@ func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.
 		return result, s.fail(ctx, txn.ExplicitUnsupported())
 	}
 	stmt, err := s.cfg.Compiler.Compile(ctx, req.GetQuery())
-	if err != nil {
+	// The JDBC driver cannot bind values without a parameter schema.
+	if err != nil && (isJava(ctx) || !s.cfg.Compiler.NeedsArguments(ctx, req.GetQuery(), err)) {
 		return result, preparing(s.fail(ctx, err))
 	}
 	owner, err := s.cfg.Sessions.HandleOwner(ctx)
@@ -58,8 +55,11 @@ func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.
 		return result, s.fail(ctx, err)
 	}
 	result.Handle = []byte(handle)
+	if stmt == nil {
+		return result, nil
+	}
 	result.DatasetSchema = stmt.SchemaWithMetadata()
-	result.ParameterSchema = coltype.StorageSchema(announced(ctx, stmt.ParameterSchema()))
+	result.ParameterSchema = coltype.StorageSchema(announced(ctx, stmt.ParameterSchema(), stmt.Bound.ParamUse))
 	update := stmt.Result == nil
 	result.IsUpdate = &update
 	return result, nil
@@ -92,7 +92,15 @@ func (s *sqlService) GetSchemaPreparedStatement(ctx context.Context, cmd flights
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	return &flight.SchemaResult{Schema: p.stmt.EncodedSchema().Info}, nil
+	p.mu.Lock()
+	stmt, bound := p.stmt, p.args.Sets > 0
+	p.mu.Unlock()
+	if stmt == nil || bound {
+		if stmt, _, err = s.current(ctx, p); err != nil {
+			return nil, s.fail(ctx, err)
+		}
+	}
+	return &flight.SchemaResult{Schema: stmt.EncodedSchema().Info}, nil
 }
 
 // GetFlightInfoPreparedStatement plans the statement with the parameters bound
@@ -124,29 +132,44 @@ func (s *sqlService) executePrepared(ctx context.Context, handle string, d *flig
 	return s.info(ctx, q, d)
 }
 
-// current returns the statement bound to today's metadata and its parameters.
-// A result whose schema changed under a prepared statement is an error: the
-// client was told another one.
+// current is withArguments for the arguments that were bound last.
 func (s *sqlService) current(ctx context.Context, p *preparedStatement) (*compiler.Statement, [][]*planner.Literal, error) {
+	return s.withArguments(ctx, p, arrowconv.Arguments{})
+}
+
+// withArguments returns the statement for the current metadata and the types of the
+// arguments, and its parameter sets. Empty arguments stand for those bound last.
+func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, args arrowconv.Arguments) (*compiler.Statement, [][]*planner.Literal, error) {
 	in, err := s.cfg.Sessions.Scope(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s.cfg.Compiler.IsCurrent(p.stmt, in) {
-		return p.stmt, p.args, nil
+	if args.Sets == 0 {
+		args = p.args
 	}
-	stmt, err := s.cfg.Compiler.CompileIn(ctx, in, p.text)
-	if err != nil {
+	stmt := p.stmt
+	switch {
+	case stmt == nil:
+		if stmt, err = s.cfg.Compiler.CompileFor(ctx, in, p.text, &args, &p.caster); err != nil {
+			return nil, nil, err
+		}
+	case !s.cfg.Compiler.IsCurrent(stmt, in):
+		if stmt, err = s.cfg.Compiler.CompileIn(ctx, in, p.text); err != nil {
+			return nil, nil, err
+		}
+		// The client relies on the schemas that it was given.
+		if !stmt.Schema().Equal(p.stmt.Schema()) || !stmt.ParameterSchema().Equal(p.stmt.ParameterSchema()) {
+			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
+				WithHint("a table of the statement was changed: prepare it again")
+		}
+		p.stmt = stmt
+	}
+	if err := markWidened(ctx, stmt, &args); err != nil {
 		return nil, nil, err
 	}
-	if !stmt.Schema().Equal(p.stmt.Schema()) || !stmt.ParameterSchema().Equal(p.stmt.ParameterSchema()) {
-		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
-			WithHint("a table of the statement was changed: prepare it again")
-	}
-	p.stmt = stmt
-	return stmt, p.args, nil
+	return s.cfg.Compiler.Apply(ctx, stmt, &args, &p.caster)
 }
 
 // DoPutPreparedStatementQuery binds parameters to a prepared query.
@@ -156,7 +179,7 @@ func (s *sqlService) DoPutPreparedStatementQuery(ctx context.Context, cmd flight
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	args, err := p.readParameters(ctx, r, 0)
+	args, err := readArguments(r, arrowconv.Arguments{})
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
@@ -173,16 +196,13 @@ func (s *sqlService) DoPutPreparedStatementUpdate(ctx context.Context, cmd fligh
 	if err != nil {
 		return 0, s.fail(ctx, err)
 	}
-	args, err := p.readParameters(ctx, r, 0)
+	sent, err := readArguments(r, arrowconv.Arguments{})
 	if err != nil {
 		return 0, s.fail(ctx, err)
 	}
-	stmt, bound, err := s.current(ctx, p)
+	stmt, args, err := s.withArguments(ctx, p, sent)
 	if err != nil {
 		return 0, s.fail(ctx, err)
-	}
-	if args == nil {
-		args = bound
 	}
 	done, err := s.cfg.Executor.Update(ctx, stmt, args)
 	if err != nil {
@@ -190,126 +210,4 @@ func (s *sqlService) DoPutPreparedStatementUpdate(ctx context.Context, cmd fligh
 	}
 	done.Returning.Close()
 	return done.Rows, nil
-}
-
-// readParameters reads record batches of parameters: one column per parameter,
-// by position, converted to the parameter's type. So many sets came before.
-func (p *preparedStatement) readParameters(ctx context.Context, r flight.MessageReader, before int) ([][]*planner.Literal, error) {
-	p.mu.Lock()
-	stmt, reader := p.stmt, p.idle
-	p.idle = nil
-	p.mu.Unlock()
-	types := stmt.Params()
-	var args [][]*planner.Literal
-	for r.Next() {
-		rec := r.RecordBatch()
-		if rec.NumCols() == 0 && len(types) == 0 {
-			continue
-		}
-		if rec.NumRows() > 0 && (reader == nil || !reader.takes(types, rec.Schema(), stmt.Scope.Zone)) {
-			var err error
-			if reader, err = newParameterReader(ctx, types, rec.Schema(), stmt.Scope.Zone); err != nil {
-				return nil, err
-			}
-		}
-		if err := reader.append(rec, &args, before+len(args)); err != nil {
-			return nil, err
-		}
-	}
-	if err := r.Err(); err != nil {
-		return nil, brokenParameters(err)
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.idle = reader
-	return args, nil
-}
-
-func brokenParameters(err error) error {
-	return fmt.Errorf("reading parameters: %w", sqlstate.New(sqlstate.ProtocolViolation, "the parameter stream is broken: %w", err))
-}
-
-// parameterReader makes literals of parameters that come in certain types. One
-// goroutine at a time.
-type parameterReader struct {
-	types    []arrow.DataType // of the parameters
-	incoming []arrow.DataType
-	zone     string // of the session
-	convert  *arrowconv.Converter
-	// sent is the schema that header is the encoding of, in the first message of the
-	// stream that came last; nil unless it is sure to begin further ones as well.
-	sent   *arrow.Schema
-	header []byte
-}
-
-func newParameterReader(ctx context.Context, types []arrow.DataType, sent *arrow.Schema, zone string) (*parameterReader, error) {
-	if sent.NumFields() != len(types) {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the statement takes %d parameters, %d were bound", len(types), sent.NumFields())
-	}
-	p := &parameterReader{types: types, zone: zone, incoming: make([]arrow.DataType, len(types))}
-	table := &catalog.Table{Name: "parameters"}
-	fields := make([]arrow.Field, len(types))
-	for i, dt := range types {
-		name := fmt.Sprintf("$%d", i+1)
-		table.Columns = append(table.Columns, catalog.Column{Name: name, Type: dt, Nullable: true})
-		p.incoming[i] = sent.Field(i).Type
-		fields[i] = arrow.Field{Name: name, Type: p.incoming[i], Nullable: true}
-	}
-	var err error
-	if p.convert, err = arrowconv.NewConverter(ctx, table, arrow.NewSchema(fields, nil), zone, true); err != nil {
-		return nil, err
-	}
-	return p, nil
-}
-
-// takes reports whether the reader is for parameters of these types that are
-// sent like this.
-func (p *parameterReader) takes(types []arrow.DataType, sent *arrow.Schema, zone string) bool {
-	if p.zone != zone || sent.NumFields() != len(p.incoming) || !slices.EqualFunc(types, p.types, func(a, b arrow.DataType) bool { return arrow.TypeEqual(a, b) }) {
-		return false
-	}
-	for i, dt := range p.incoming {
-		if !arrow.TypeEqual(sent.Field(i).Type, dt) {
-			return false
-		}
-	}
-	return true
-}
-
-// knows reports whether a stream that begins like this brings what the reader is
-// for.
-func (p *parameterReader) knows(types []arrow.DataType, zone string, first *flight.FlightData) bool {
-	return p.sent != nil && len(first.GetDataBody()) == 0 && bytes.Equal(p.header, first.GetDataHeader()) && p.takes(types, p.sent, zone)
-}
-
-// append appends the sets of parameters of a record to those that came before it.
-func (p *parameterReader) append(rec arrow.RecordBatch, args *[][]*planner.Literal, before int) error {
-	if before+int(rec.NumRows()) > maxParameterRows {
-		return sqlstate.New(sqlstate.ProgramLimitExceeded, "more than %d sets of parameters were bound", maxParameterRows).
-			WithHint("use bulk ingest for that many rows")
-	}
-	if rec.NumRows() == 0 {
-		return nil
-	}
-	rows, err := p.rows(rec)
-	*args = append(*args, rows...)
-	return err
-}
-
-// rows are the sets of parameters of a record.
-func (p *parameterReader) rows(rec arrow.RecordBatch) ([][]*planner.Literal, error) {
-	b, err := p.convert.Convert(rec)
-	if err != nil {
-		return nil, err
-	}
-	rows := make([][]*planner.Literal, b.Len)
-	for row := range rows {
-		rows[row] = make([]*planner.Literal, len(p.types))
-		for i, dt := range p.types {
-			if rows[row][i], err = arrowconv.LiteralAt(b.Cols[i], row, dt); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return rows, nil
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -17,6 +18,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/catalog"
+	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/statement"
 	"skein/planner"
@@ -76,7 +79,7 @@ func (s *sqlService) planTicket(ctx context.Context, ticket []byte) (*statement.
 	if err != nil {
 		return nil, err
 	}
-	stmt, err := s.cfg.Compiler.Compile(ctx, asked.Query)
+	stmt, args, err := s.compileTicket(ctx, asked)
 	if err != nil {
 		return nil, err
 	}
@@ -85,26 +88,43 @@ func (s *sqlService) planTicket(ctx context.Context, ticket []byte) (*statement.
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a ticket can only hold a query").
 			WithHint("send other statements to GetFlightInfo, as the command of a descriptor")
 	}
-	args, err := ticketLiterals(ctx, stmt, asked.Parameters)
-	if err != nil {
-		return nil, err
-	}
-	return s.cfg.Executor.Plan(ctx, stmt, [][]*planner.Literal{args})
+	return s.cfg.Executor.Plan(ctx, stmt, args)
 }
 
-// ticketLiterals are JSON's values for the statement's parameters.
-func ticketLiterals(ctx context.Context, st *compiler.Statement, values []any) ([]*planner.Literal, error) {
+// compileTicket returns a ticket's statement and its one parameter set.
+func (s *sqlService) compileTicket(ctx context.Context, asked *queryTicket) (*compiler.Statement, [][]*planner.Literal, error) {
+	in, err := s.cfg.Sessions.Scope(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	c, values := s.cfg.Compiler, asked.Parameters
+	var caster arrowconv.Caster
+	st, err := c.CompileIn(ctx, in, asked.Query)
+	if err != nil && c.NeedsArguments(ctx, asked.Query, err) {
+		var args *arrowconv.Arguments
+		if args, err = ticketArguments(values, slices.Repeat([]arrow.DataType{catalog.Text}, len(values))); err == nil {
+			st, err = c.CompileFor(ctx, in, asked.Query, args, &caster)
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
 	types := st.Params()
 	if len(values) != len(types) {
-		return nil, sqlstate.New(sqlstate.UndefinedParameter, "the statement takes %d parameters, the ticket has %d", len(types), len(values))
+		return nil, nil, sqlstate.New(sqlstate.UndefinedParameter, "the statement takes %d parameters, the ticket has %d", len(types), len(values))
 	}
 	literals := make([]*planner.Literal, len(values))
 	for i, value := range values {
-		if literals[i] = plainLiteral(value, types[i]); literals[i] == nil {
-			return convertedLiterals(ctx, st, values)
-		}
+		literals[i] = plainLiteral(value, types[i])
 	}
-	return literals, nil
+	if !slices.Contains(literals, nil) {
+		return st, [][]*planner.Literal{literals}, nil
+	}
+	args, err := ticketArguments(values, types)
+	if err != nil {
+		return nil, nil, err
+	}
+	return c.Apply(ctx, st, args, &caster)
 }
 
 // plainLiteral is a value of a type that JSON has, nil if it must be converted.
@@ -133,36 +153,54 @@ func plainLiteral(value any, dt arrow.DataType) *planner.Literal {
 	return nil
 }
 
-// convertedLiterals converts values as a client's texts are.
-func convertedLiterals(ctx context.Context, st *compiler.Statement, values []any) ([]*planner.Literal, error) {
+// ticketArguments converts JSON values for parameters of the implied types.
+func ticketArguments(values []any, implied []arrow.DataType) (*arrowconv.Arguments, error) {
 	fields := make([]arrow.Field, len(values))
 	columns := make([]arrow.Array, len(values))
 	for i, value := range values {
-		b := array.NewStringBuilder(memory.DefaultAllocator)
+		dt := catalog.Text
 		switch value := value.(type) {
 		case nil:
-			b.AppendNull()
+			dt = arrow.Null
 		case string:
-			b.Append(value)
-		case bool, json.Number:
-			b.Append(fmt.Sprint(value))
+		case bool:
+			if implied[i].ID() == arrow.STRING {
+				dt = catalog.Boolean
+			}
+		case json.Number:
+			// Other types, such as DATE and REAL, parse the number's text.
+			if id := implied[i].ID(); id == arrow.STRING || arrow.IsInteger(id) || arrow.IsDecimal(id) {
+				dt = numberType(value)
+			}
 		default:
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "parameter $%d is a list or an object", i+1).
 				WithHint("parameters in a ticket are numbers, texts, booleans and nulls")
 		}
-		fields[i] = arrow.Field{Name: fmt.Sprintf("$%d", i+1), Type: arrow.BinaryTypes.String, Nullable: true}
-		columns[i] = b.NewArray()
+		b := array.NewBuilder(memory.DefaultAllocator, dt)
+		if value == nil {
+			b.AppendNull()
+		} else if texts, ok := b.(*array.StringBuilder); ok {
+			texts.Append(fmt.Sprint(value))
+		} else if err := b.AppendValueFromString(fmt.Sprint(value)); err != nil {
+			return nil, sqlstate.New(sqlstate.NumericOutOfRange, "parameter $%d: %v is out of range", i+1, value)
+		}
+		fields[i], columns[i] = arrow.Field{Type: dt, Nullable: true}, b.NewArray()
 	}
-	schema := arrow.NewSchema(fields, nil)
-	reader, err := newParameterReader(ctx, st.Params(), schema, st.Scope.Zone)
-	if err != nil {
-		return nil, err
+	args := &arrowconv.Arguments{}
+	return args, args.Append(array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, 1))
+}
+
+// numberType returns BIGINT or the DECIMAL that holds a number, else DOUBLE PRECISION.
+func numberType(n json.Number) arrow.DataType {
+	if _, err := n.Int64(); err == nil {
+		return catalog.BigInt
 	}
-	rows, err := reader.rows(array.NewRecordBatch(schema, columns, 1))
-	if err != nil {
-		return nil, err
+	whole, fraction, _ := strings.Cut(strings.TrimLeft(n.String(), "-0"), ".")
+	digits := len(whole) + len(fraction)
+	if digits > catalog.MaxDecimalPrecision || strings.ContainsAny(n.String(), "eE") {
+		return catalog.Double
 	}
-	return rows[0], nil
+	return catalog.Decimal(digits, len(fraction))
 }
 
 // isQueryTicket reports whether a ticket is certainly text. Flight SQL's messages begin

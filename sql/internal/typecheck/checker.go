@@ -21,6 +21,7 @@ type Checker struct {
 	build    *ir.Builder
 	timeZone string
 	params   []arrow.DataType // by ordinal-1; nil while not inferred
+	uses     map[paramRef]ParamUse
 }
 
 // New returns a Checker for a session's time zone, where "" is UTC. params are the
@@ -49,6 +50,7 @@ func (c *Checker) Param(p *pgquery.ParamRef) (planner.Expr, error) {
 	for len(c.params) < n {
 		c.params = append(c.params, nil)
 	}
+	c.noteRef(paramRef{n, p.Location}, 0)
 	if known := c.params[n-1]; known != nil {
 		return c.report.At(&planner.Param{Ordinal: n, DataType: known}, p.Location), nil
 	}

@@ -84,6 +84,7 @@ func (c *Checker) Convert(e planner.Expr, dt arrow.DataType) (planner.Expr, erro
 
 // Assign converts e to the type of a column by an assignment cast.
 func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
+	c.noteUse(ParamAssigned, e)
 	if !IsUntyped(e) && !sqltype.Assignable(e.Type(), column.Type) {
 		return nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e),
 			"column %q is of type %s but the expression is of type %s", column.Name, catalog.TypeName(column.Type), catalog.TypeName(e.Type())).
@@ -103,6 +104,7 @@ func (c *Checker) ToBoolean(e planner.Expr, what string) (planner.Expr, error) {
 
 // ExplicitCast checks and builds CAST(e AS t).
 func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
+	c.noteUse(ParamMatched, e)
 	dt := t.DataType
 	if u, ok := e.(*untyped); ok {
 		if u.text != "" && t.IntervalField != "" {

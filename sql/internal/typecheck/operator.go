@@ -13,6 +13,7 @@ import (
 // Compare applies a comparison operator. A literal takes the type of the other operand
 // if that keeps its value, so that a column needs no cast.
 func (c *Checker) Compare(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
+	c.noteComparison(op, left, right)
 	left, right, err := c.Comparable(op, left, right, location)
 	if err != nil {
 		return nil, err
@@ -110,6 +111,7 @@ func (c *Checker) UndefinedOperator(op string, left, right arrow.DataType, locat
 
 // Arithmetic applies a binary arithmetic operator, after converting its operands.
 func (c *Checker) Arithmetic(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
+	c.noteUse(operatorUses[op], left, right)
 	if IsUntyped(left) != IsUntyped(right) {
 		l, r, err := c.guessOperand(op, left, right)
 		if err != nil {

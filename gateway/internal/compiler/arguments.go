@@ -1,0 +1,266 @@
+package compiler
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/sessionctx"
+	"skein/planner"
+	"skein/sql"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// A statement is first bound with the parameter types that its text implies. An argument
+// is converted to that type if the result stays the same, which keeps key lookups free
+// of casts. Otherwise the statement is bound again with the argument's own type. The
+// plan cache holds one such variant per combination of types.
+
+// maxSingleTrials bounds the parameters whose types are tried one at a time.
+const maxSingleTrials = 32
+
+// retyping asks for a parameter to have the type of its argument.
+type retyping struct {
+	index int
+	own   arrow.DataType
+	// narrow says that the argument is a BIGINT whose values fit INTEGER. Many functions
+	// accept only the latter.
+	narrow bool
+	// loss is the reason why the implied type cannot hold the values, or nil if it can.
+	loss error
+}
+
+// isTypeError reports whether other parameter types might avoid err.
+func isTypeError(err error) bool {
+	switch sqlstate.CodeOf(err) {
+	case sqlstate.UndefinedFunction, sqlstate.AmbiguousFunction, sqlstate.DatatypeMismatch, sqlstate.CannotCoerce:
+		return true
+	}
+	return false
+}
+
+// NeedsArguments reports whether a text that failed to compile with err may be valid
+// once the types of its arguments are known, as "SELECT ? + ?" is.
+func (c *Compiler) NeedsArguments(ctx context.Context, text string, err error) bool {
+	if !isTypeError(err) {
+		return false
+	}
+	in, err := c.sessions.Scope(ctx)
+	if err != nil {
+		return false
+	}
+	statements, err := sql.Parse(text)
+	return err == nil && len(statements) == 1 && bind.DependsOnParamTypes(ctx, statements[0], in.Session, bindCatalog{c, in})
+}
+
+// CompileFor compiles a text for which NeedsArguments holds. Pass the result to Apply.
+func (c *Compiler) CompileFor(ctx context.Context, in *sessionctx.Scope, text string, args *arrowconv.Arguments, caster *arrowconv.Caster) (*Statement, error) {
+	var all []retyping
+	for i := range args.Columns {
+		if a := &args.Columns[i]; a.Type.ID() != arrow.NULL && a.Type.ID() != arrow.STRING {
+			all = append(all, retypingOf(i, a, caster, nil))
+		}
+	}
+	return c.variant(in, text, variantKey("all", all), func(version uint64) (*Statement, error) {
+		st, err := c.bindWith(ctx, in, text, version, make([]arrow.DataType, len(args.Columns)), all)
+		if err != nil {
+			return nil, err
+		}
+		// Parameters that are only compared or stored take their types from the text.
+		declared := slices.Clone(st.declared)
+		for i := range declared {
+			if st.Bound.ParamUse(i)&bind.ParamComputed == 0 {
+				declared[i] = nil
+			}
+		}
+		for len(declared) > 0 && declared[len(declared)-1] == nil {
+			declared = declared[:len(declared)-1]
+		}
+		return c.bind(ctx, in, text, version, declared)
+	})
+}
+
+// Apply returns the variant of a statement that suits the arguments, and the arguments
+// as its parameter sets.
+func (c *Compiler) Apply(ctx context.Context, st *Statement, args *arrowconv.Arguments, caster *arrowconv.Caster) (*Statement, [][]*planner.Literal, error) {
+	if args.Sets == 0 {
+		return st, nil, nil
+	}
+	if len(args.Columns) != len(st.Params()) {
+		return nil, nil, sqlstate.New(sqlstate.ProtocolViolation, "the statement takes %d parameters, %d were bound", len(st.Params()), len(args.Columns))
+	}
+	// A declared type can change what the text implies for other parameters.
+	for {
+		wanted := st.retypings(args, caster)
+		if len(wanted) == 0 {
+			break
+		}
+		next, err := c.variant(st.Scope, st.Text, variantKey(st.variant, wanted), func(version uint64) (*Statement, error) {
+			return c.retype(ctx, st, version, wanted)
+		})
+		if err != nil {
+			return nil, nil, err
+		}
+		if !slices.ContainsFunc(wanted, func(r retyping) bool { return next.isDeclared(r.index) }) {
+			break
+		}
+		st = next
+	}
+	sets, err := caster.Literals(args, st.Params(), st.Scope.Zone)
+	return st, sets, err
+}
+
+func (st *Statement) isDeclared(i int) bool { return i < len(st.declared) && st.declared[i] != nil }
+
+// retypings lists the parameters whose implied types do not suit the arguments.
+func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Caster) []retyping {
+	var wanted []retyping
+	for i, implied := range st.Params() {
+		a, use := &args.Columns[i], st.Bound.ParamUse(i)
+		own, to := elementTypes(a.Type, implied)
+		switch {
+		case own.ID() == arrow.NULL || own.ID() == arrow.STRING: // These take any type, as their literals do.
+		case use == 0 && to.ID() == arrow.STRING, st.isDeclared(i), arrow.TypeEqual(own, to):
+		case use == bind.ParamAssigned && isNumber(own) && isNumber(to): // The cast rounds.
+		default:
+			loss := caster.CheckExact(a, implied, st.Scope.Zone)
+			if loss != nil || use&bind.ParamComputed != 0 && !a.Widened && !computesAlike(own, to, use) {
+				wanted = append(wanted, retypingOf(i, a, caster, loss))
+			}
+		}
+	}
+	return wanted
+}
+
+func retypingOf(i int, a *arrowconv.Argument, caster *arrowconv.Caster, loss error) retyping {
+	narrow := a.Type.ID() == arrow.INT64 && caster.CheckExact(a, catalog.Integer, "") == nil
+	return retyping{index: i, own: a.Type, narrow: narrow, loss: loss}
+}
+
+// elementTypes removes the list levels that two types have in common.
+func elementTypes(a, b arrow.DataType) (arrow.DataType, arrow.DataType) {
+	for a.ID() == arrow.LIST && b.ID() == arrow.LIST {
+		a, b = a.(*arrow.ListType).Elem(), b.(*arrow.ListType).Elem()
+	}
+	return a, b
+}
+
+func isNumber(dt arrow.DataType) bool {
+	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID())
+}
+
+// computesAlike reports whether a value that both types hold gives the same results in
+// the implied type as in its own.
+func computesAlike(own, implied arrow.DataType, use bind.ParamUse) bool {
+	switch from, to := own.ID(), implied.ID(); {
+	case arrow.IsInteger(from):
+		return isNumber(implied)
+	case arrow.IsFloating(from) && arrow.IsDecimal(to):
+		return use&bind.ParamDivided == 0 // A decimal quotient has fewer digits.
+	case isNumber(own):
+		return arrow.IsFloating(to) || arrow.IsDecimal(to)
+	case from == arrow.TIMESTAMP && to == arrow.TIMESTAMP:
+		return own.(*arrow.TimestampType).TimeZone == implied.(*arrow.TimestampType).TimeZone
+	}
+	return false
+}
+
+// retype binds a statement again with the wanted types. If the statement is invalid with
+// the type of an argument that converts without loss, that parameter keeps its implied
+// type. An example is the length 2.0 in substr.
+func (c *Compiler) retype(ctx context.Context, st *Statement, version uint64, wanted []retyping) (*Statement, error) {
+	declared := make([]arrow.DataType, len(st.Params()))
+	copy(declared, st.declared)
+	best, err := c.bindWith(ctx, st.Scope, st.Text, version, declared, wanted)
+	if err == nil || ctx.Err() != nil {
+		return best, err
+	}
+	var required, optional []retyping
+	var loss error
+	for _, r := range wanted {
+		if r.loss != nil {
+			required, loss = append(required, r), cmp.Or(loss, r.loss)
+		} else {
+			optional = append(optional, r)
+		}
+	}
+	if len(optional) > maxSingleTrials {
+		// Arguments that the text takes as strings are the usual obstacles.
+		optional = slices.DeleteFunc(optional, func(r retyping) bool { return st.Params()[r.index].ID() == arrow.STRING })
+		if len(optional) > maxSingleTrials {
+			return nil, err
+		}
+	}
+	if best, err = c.bindWith(ctx, st.Scope, st.Text, version, declared, required); err != nil {
+		if isTypeError(err) {
+			err = cmp.Or(loss, err)
+		}
+		return nil, err
+	}
+	for i := range optional {
+		better, err := c.bindWith(ctx, st.Scope, st.Text, version, best.declared, optional[i:i+1])
+		if err == nil {
+			best = better
+		} else if ctx.Err() != nil || sqlstate.CodeOf(err) == sqlstate.QueryCanceled {
+			return nil, err
+		}
+	}
+	return best, nil
+}
+
+// bindWith binds a text with more declared types. It tries INTEGER where BIGINT fails.
+func (c *Compiler) bindWith(ctx context.Context, in *sessionctx.Scope, text string, version uint64, declared []arrow.DataType, more []retyping) (*Statement, error) {
+	declared = slices.Clone(declared)
+	narrow := false
+	for _, r := range more {
+		declared[r.index], narrow = r.own, narrow || r.narrow
+	}
+	st, err := c.bind(ctx, in, text, version, declared)
+	if !narrow || !isTypeError(err) {
+		return st, err
+	}
+	for _, r := range more {
+		if r.narrow {
+			declared[r.index] = catalog.Integer
+		}
+	}
+	return c.bind(ctx, in, text, version, declared)
+}
+
+// variantKey names the variant that results from another one by retypings.
+func variantKey(from string, wanted []retyping) string {
+	var key strings.Builder
+	key.WriteString(from + "/")
+	for _, r := range wanted {
+		key.WriteString("$" + strconv.Itoa(r.index) + " " + strconv.Quote(catalog.TypeName(r.own)))
+		if r.narrow {
+			key.WriteByte('n')
+		}
+		if r.loss != nil {
+			key.WriteByte('l')
+		}
+	}
+	return key.String()
+}
+
+// variant returns a statement from the plan cache, or compiles and caches it.
+func (c *Compiler) variant(in *sessionctx.Scope, text, key string, compile func(version uint64) (*Statement, error)) (*Statement, error) {
+	version := c.cluster.Current().Version()
+	if st, ok := c.plans.statement(in, text, key, version); ok {
+		return st, nil
+	}
+	st, err := compile(version)
+	if err != nil {
+		return nil, err
+	}
+	st.variant = key
+	c.plans.keep(st)
+	return st, nil
+}
