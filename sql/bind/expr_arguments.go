@@ -1,0 +1,53 @@
+package bind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/internal/exec/scalar"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// arguments binds the arguments of a scalar function in the order of its parameters. It
+// resolves named arguments and supplies defaults.
+func (b *exprBinder) arguments(function string, f *pgquery.FuncCall, c *exprContext) ([]planner.Expr, error) {
+	args := make([]planner.Expr, len(f.Args))
+	names := make([]string, len(f.Args))
+	types := make([]arrow.DataType, len(f.Args))
+	for i, n := range f.Args {
+		if named := n.GetNamedArgExpr(); named != nil {
+			if slices.Contains(names[:i], named.Name) {
+				return nil, b.ErrorAt(sqlstate.SyntaxError, named.Location, "argument name %q is used more than once", named.Name)
+			}
+			names[i], n = named.Name, named.Arg
+		} else if i > 0 && names[i-1] != "" {
+			return nil, b.ErrorAt(sqlstate.SyntaxError, syntax.Location(n), "a positional argument cannot follow a named argument")
+		}
+		var err error
+		if args[i], err = b.expr(n, c); err != nil {
+			return nil, err
+		}
+		types[i] = args[i].Type()
+	}
+	sources, err := scalar.Arrange(function, names, types)
+	if err != nil {
+		return nil, b.WithLocation(err, f.Location)
+	}
+	if sources == nil {
+		return args, nil
+	}
+	ordered := make([]planner.Expr, len(sources))
+	for i, source := range sources {
+		if source.Index < 0 {
+			ordered[i] = b.At(typecheck.UntypedString(source.Default), f.Location)
+		} else {
+			ordered[i] = args[source.Index]
+		}
+	}
+	return ordered, nil
+}
