@@ -130,6 +130,9 @@ func (p *distributor) movable(b *building) bool { return p.allMovable(b, make(ma
 // allMovable checks a fragment and its producers, each of them once.
 func (p *distributor) allMovable(b *building, seen map[*building]bool) bool {
 	seen[b] = true
+	if b.pinned {
+		return false
+	}
 	for _, op := range b.Operators {
 		switch op := op.(type) {
 		case *physical.RecursiveOp:

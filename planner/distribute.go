@@ -106,6 +106,7 @@ type building struct {
 	// host all of them (nil: not known).
 	tablets []catalog.TabletID
 	nodes   []catalog.NodeID
+	pinned  bool // to the coordinator: it needs the session
 	fused   bool // into another fragment: not part of the plan
 }
 

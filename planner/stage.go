@@ -182,7 +182,7 @@ func (p *distributor) fuse(a, b *building) {
 	case b.nodes != nil:
 		a.nodes = logical.IntersectNodes(a.nodes, b.nodes)
 	}
-	b.fused = true
+	a.pinned, b.fused = a.pinned || b.pinned, true
 	for _, e := range p.edges {
 		if e.consumer == b {
 			e.consumer = a

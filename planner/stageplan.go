@@ -13,6 +13,9 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	if n.Table.System {
 		return p.planSystemScan(n)
 	}
+	if NeedsSession(n) {
+		return p.planSessionScan(n)
+	}
 	tablets, partitioning, err := physical.ScanTablets(n, p.bind, p.locator)
 	if err != nil {
 		return nil, err
@@ -75,6 +78,7 @@ func scanPlacement(n *logical.Scan, tablets []catalog.Tablet, partitioning catal
 func (p *distributor) planValues(n *logical.Values) *stage {
 	est := cost.Values(n)
 	b := p.newFragment(physical.Coordinator, est.Rows, est.Bytes, &physical.ValuesSource{Schema: n.Fields, Rows: n.Rows})
+	b.pinned = NeedsSession(n)
 	return &stage{producers: []*building{b}, schema: n.Fields, est: est}
 }
 
@@ -83,6 +87,7 @@ func (p *distributor) planFilter(n *logical.Filter) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
+	s = p.pinFor(s, n.Predicate)
 	before := s.est
 	s.est = s.est.Filter(n.Predicate)
 	s.push(&physical.FilterOp{Predicate: n.Predicate})
@@ -95,6 +100,7 @@ func (p *distributor) planProject(n *logical.Project) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
+	s = p.pinFor(s, n.Exprs...)
 	before := s.est
 	s.est = s.est.Project(n.Exprs)
 	s.schema = n.Schema()

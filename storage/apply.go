@@ -120,6 +120,8 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		return a.begin(c)
 	case command.Seal:
 		return a.seal(c), nil
+	case command.Fence:
+		return a.fence(c), nil
 	case command.Adopt:
 		return a.adopt(c)
 	}
@@ -240,6 +242,9 @@ func (a *applier) prepare(c command.Prepare) (command.Result, error) {
 	if tx.prepared {
 		return command.Result{Outcome: command.Prepared}, nil
 	}
+	if c.Epoch < a.st.counters.fence {
+		return a.abortFenced(c.Txn)
+	}
 	why, err := a.check(tx, c.Segments, c.Deletes)
 	if err != nil {
 		return command.Result{}, err
@@ -315,6 +320,9 @@ func (a *applier) commit(c command.Commit) (command.Result, error) {
 			return refuse(command.Prepared, "transaction %s was to commit above %d, not at %d", c.Txn, least, c.Timestamp), nil
 		}
 		return a.land(tx, c.Timestamp)
+	}
+	if c.Epoch < a.st.counters.fence {
+		return a.abortFenced(c.Txn)
 	}
 	c.Timestamp = max(c.Timestamp, a.st.counters.floor(c.Bounds)+1)
 	why, err := a.checkUnprepared(tx, c, segments)

@@ -224,7 +224,7 @@ func (s *Store) defaultsOf(table *catalog.Table) *columnDefaults {
 // known reports whether a column's default can be had; a failure is logged, and
 // leaves segments as they are.
 func (d *columnDefaults) known(c int) bool {
-	if d.asked[c] || d.table.Columns[c].Default == "" {
+	if d.asked[c] || d.table.Columns[c].MissingValue() == "" {
 		return !d.failed[c]
 	}
 	d.asked[c] = true

@@ -59,15 +59,20 @@ type counters struct {
 	finished    uint64 // number of the next finished transaction
 	table       catalog.TableID
 	lastTS      uint64 // greatest of a commit
+	fence       uint64 // least write epoch that may commit
 	holdCounters
 	sealCounters
 }
 
 func (c counters) encode() []byte {
-	b := []byte{manifest.Version}
+	b := []byte{manifest.VersionSeals}
 	for _, v := range []uint64{c.applied, c.nextSegment, c.nextRow, c.finished, uint64(c.table), c.lastTS, c.holder, c.until, c.closed,
 		c.sealJob, c.sealNumber, c.sealed} {
 		b = binary.BigEndian.AppendUint64(b, v)
+	}
+	if c.fence != 0 {
+		b[0] = manifest.Version
+		b = binary.BigEndian.AppendUint64(b, c.fence)
 	}
 	return manifest.AppendChecksum(b)
 }
@@ -87,6 +92,9 @@ func decodeCounters(value []byte) (counters, error) {
 	}
 	if version > manifest.VersionLeases {
 		c.sealJob, c.sealNumber, c.sealed = r.BigEndian64(), r.BigEndian64(), r.BigEndian64()
+	}
+	if version > manifest.VersionSeals {
+		c.fence = r.BigEndian64()
 	}
 	return c, r.Done()
 }

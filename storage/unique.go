@@ -464,7 +464,7 @@ func (s *keySet) load() (err error) {
 
 func duplicateKey(table *catalog.Table, key []byte) *sqlstate.Error {
 	return sqlstate.New(sqlstate.UniqueViolation,
-		"duplicate key value violates unique constraint %q", table.Name+"_pkey").
+		"duplicate key value violates unique constraint %q", table.PrimaryKeyName()).
 		WithDetail("%s already exists.", keyText(table, key))
 }
 

@@ -110,12 +110,12 @@ func ColumnDefault(table *catalog.Table, column int) (*columnar.Vector, error) {
 	return defaultOf(context.Background(), &table.Columns[column])
 }
 
-// defaultOf evaluates a column's default to a constant vector, nil for none.
+// defaultOf evaluates a column's MissingValue to a constant vector, nil for none.
 func defaultOf(ctx context.Context, c *catalog.Column) (*columnar.Vector, error) {
-	if c.Default == "" {
+	if c.MissingValue() == "" {
 		return nil, nil
 	}
-	e, err := sql.Default(ctx, c)
+	e, err := sql.Default(ctx, &catalog.Column{Name: c.Name, Type: c.Type, Default: c.MissingValue()})
 	if err != nil {
 		return nil, err
 	}

@@ -116,7 +116,7 @@ func (s *writeService) stepCommand(request *pb.TransactRequest) (storage.Command
 		return storage.Prepare{
 			Txn: txn, Segments: request.GetSegments(),
 			Primary: catalog.TabletID(request.GetPrimaryTabletId()), Floor: s.node.Clock().Now(),
-			Deletes: request.GetDeletes(),
+			Deletes: request.GetDeletes(), Epoch: request.GetWriteEpoch(),
 		}, nil
 	case pb.TransactRequest_COMMIT:
 		if request.GetCommitTimestamp() == 0 {
@@ -127,12 +127,15 @@ func (s *writeService) stepCommand(request *pb.TransactRequest) (storage.Command
 		}
 		return storage.Commit{
 			Txn: txn, Segments: request.GetSegments(), Deletes: request.GetDeletes(), Timestamp: request.GetCommitTimestamp(),
+			Epoch: request.GetWriteEpoch(),
 		}, nil
 	case pb.TransactRequest_TRUNCATE:
 		if err := s.observe(request.GetCommitTimestamp()); err != nil {
 			return nil, err
 		}
 		return storage.Truncate{Txn: txn, Timestamp: request.GetCommitTimestamp()}, nil
+	case pb.TransactRequest_FENCE:
+		return storage.Fence{Epoch: request.GetWriteEpoch()}, nil
 	case pb.TransactRequest_ABORT:
 		return storage.Abort{Txn: txn}, nil
 	case pb.TransactRequest_RESOLVE, pb.TransactRequest_END:

@@ -215,7 +215,7 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 }
 
 func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {
-	command.Txn = w.header.GetTransactionId()
+	command.Txn, command.Epoch = w.header.GetTransactionId(), w.table.WriteEpoch
 	command.Timestamp = w.service.node.Clock().Now()
 	result, err := w.service.node.Propose(w.parent, w.tablet, command)
 	if err != nil {

@@ -86,6 +86,7 @@ const (
 	TransactRequest_KEEP             TransactRequest_Step = 7 // to all who host the table, again and again: the coordinator lives
 	TransactRequest_BEGIN            TransactRequest_Step = 6 // make the transaction known: the tablet is not split or merged before it is over
 	TransactRequest_END              TransactRequest_Step = 8 // RESOLVE though the coordinator may live: what has not committed yet never will
+	TransactRequest_FENCE            TransactRequest_Step = 9 // stop writes below write_epoch; answers PREPARED while one of them may still commit
 )
 
 // Enum value maps for TransactRequest_Step.
@@ -100,6 +101,7 @@ var (
 		7: "KEEP",
 		6: "BEGIN",
 		8: "END",
+		9: "FENCE",
 	}
 	TransactRequest_Step_value = map[string]int32{
 		"STEP_UNSPECIFIED": 0,
@@ -111,6 +113,7 @@ var (
 		"KEEP":             7,
 		"BEGIN":            6,
 		"END":              8,
+		"FENCE":            9,
 	}
 )
 
@@ -5173,7 +5176,8 @@ type TransactRequest struct {
 	CommitTimestamp uint64                 `protobuf:"varint,5,opt,name=commit_timestamp,json=commitTimestamp,proto3" json:"commit_timestamp,omitempty"`
 	PrimaryTabletId uint64                 `protobuf:"varint,6,opt,name=primary_tablet_id,json=primaryTabletId,proto3" json:"primary_tablet_id,omitempty"` // with PREPARE
 	Authorization   []byte                 `protobuf:"bytes,7,opt,name=authorization,proto3" json:"authorization,omitempty"`
-	Deletes         uint32                 `protobuf:"varint,8,opt,name=deletes,proto3" json:"deletes,omitempty"` // staged lists of deleted rows expected
+	Deletes         uint32                 `protobuf:"varint,8,opt,name=deletes,proto3" json:"deletes,omitempty"`                         // staged lists of deleted rows expected
+	WriteEpoch      uint64                 `protobuf:"varint,9,opt,name=write_epoch,json=writeEpoch,proto3" json:"write_epoch,omitempty"` // with PREPARE, COMMIT and FENCE
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -5260,6 +5264,13 @@ func (x *TransactRequest) GetAuthorization() []byte {
 func (x *TransactRequest) GetDeletes() uint32 {
 	if x != nil {
 		return x.Deletes
+	}
+	return 0
+}
+
+func (x *TransactRequest) GetWriteEpoch() uint64 {
+	if x != nil {
+		return x.WriteEpoch
 	}
 	return 0
 }
@@ -5991,7 +6002,7 @@ const file_skein_proto_rawDesc = "" +
 	"\binserted\x18\x01 \x01(\x04R\binserted\x12\x1a\n" +
 	"\breplaced\x18\x02 \x01(\x04R\breplaced\x12\x18\n" +
 	"\aignored\x18\x03 \x01(\x04R\aignored\x12\x18\n" +
-	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\xb7\x03\n" +
+	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\xe4\x03\n" +
 	"\x0fTransactRequest\x122\n" +
 	"\x04step\x18\x01 \x01(\x0e2\x1e.skein.v1.TransactRequest.StepR\x04step\x12%\n" +
 	"\x0etransaction_id\x18\x02 \x01(\tR\rtransactionId\x12\x1b\n" +
@@ -6000,7 +6011,9 @@ const file_skein_proto_rawDesc = "" +
 	"\x10commit_timestamp\x18\x05 \x01(\x04R\x0fcommitTimestamp\x12*\n" +
 	"\x11primary_tablet_id\x18\x06 \x01(\x04R\x0fprimaryTabletId\x12$\n" +
 	"\rauthorization\x18\a \x01(\fR\rauthorization\x12\x18\n" +
-	"\adeletes\x18\b \x01(\rR\adeletes\"y\n" +
+	"\adeletes\x18\b \x01(\rR\adeletes\x12\x1f\n" +
+	"\vwrite_epoch\x18\t \x01(\x04R\n" +
+	"writeEpoch\"\x84\x01\n" +
 	"\x04Step\x12\x14\n" +
 	"\x10STEP_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aPREPARE\x10\x01\x12\n" +
@@ -6011,7 +6024,8 @@ const file_skein_proto_rawDesc = "" +
 	"\bTRUNCATE\x10\x05\x12\b\n" +
 	"\x04KEEP\x10\a\x12\t\n" +
 	"\x05BEGIN\x10\x06\x12\a\n" +
-	"\x03END\x10\b\"\x98\x02\n" +
+	"\x03END\x10\b\x12\t\n" +
+	"\x05FENCE\x10\t\"\x98\x02\n" +
 	"\x10TransactResponse\x12<\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\".skein.v1.TransactResponse.OutcomeR\aoutcome\x12)\n" +
 	"\x10commit_timestamp\x18\x02 \x01(\x04R\x0fcommitTimestamp\x12\x14\n" +

@@ -24,7 +24,7 @@ var order = strings.Fields(`
 	planner/internal/rewrite planner
 
 	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/operators internal/exec/scalar/mathfn
-	internal/exec/scalar/textfn internal/exec/scalar/timefn
+	internal/exec/scalar/textfn internal/exec/scalar/timefn internal/exec/scalar/seqfn
 
 	internal/exec/eval
 
@@ -36,7 +36,7 @@ var order = strings.Fields(`
 	sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
 	sql/internal/typecheck sql/bind sql
 
-	worker
+	internal/rowrules worker
 
 	gateway/auth gateway/session gateway/system
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/admission

@@ -19,12 +19,13 @@ import (
 // not have; saying so helps more than "does not exist".
 var foreignFunctions = []string{
 	"bit_and", "bit_or", "bit_xor", "json_agg", "jsonb_agg", "corr", "percentile_disc", "mode",
-	"setseed", "random_normal", "nextval", "currval", "generate_series", "unnest",
+	"setseed", "random_normal", "generate_series", "unnest",
 	"clock_timestamp", "normalize", "xmlexists",
 }
 
 // funcCall binds a call of an aggregate or of a function of the registry.
 func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr, error) {
+	f = withoutRegclass(f)
 	name, err := b.functionName(f)
 	if err != nil {
 		return nil, err

@@ -195,6 +195,9 @@ func (c *creation) columnConstraints(def *pgquery.ColumnDef, at int) error {
 			if err != nil {
 				return err
 			}
+			if _, ok := e.(*planner.Literal); !ok {
+				return c.Unsupported(syntax.Location(k.RawExpr), "a DEFAULT that is not a constant")
+			}
 			column.Default = sqltype.FormatLiteral(e.(*planner.Literal))
 		case pgquery.ConstrType_CONSTR_PRIMARY:
 			if err := c.primaryKey(k, []int{at}); err != nil {

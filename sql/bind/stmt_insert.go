@@ -48,7 +48,7 @@ func (i *Insert) substitute(s *substitution) (Statement, error) {
 
 // insert binds INSERT in all its forms.
 func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
-	if err := b.OnlyFields(stmt, "relation", "cols", "select_stmt", "with_clause", "on_conflict_clause", "returning_list"); err != nil {
+	if err := b.OnlyFields(stmt, "relation", "cols", "select_stmt", "with_clause", "on_conflict_clause", "override", "returning_list"); err != nil {
 		return nil, err
 	}
 	if err := b.CheckTableRef(stmt.Relation, "alias"); err != nil {
@@ -63,7 +63,7 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	if err != nil {
 		return nil, err
 	}
-	into := &insertion{binder: b, table: t, location: stmt.Relation.Location}
+	into := &insertion{binder: b, table: t, location: stmt.Relation.Location, override: stmt.Override}
 	if err := into.namedColumns(stmt.Cols); err != nil {
 		return nil, err
 	}
@@ -105,6 +105,7 @@ type insertion struct {
 	location int32
 	columns  []int // ordinals named, or all
 	explicit bool
+	override pgquery.OverridingKind
 	fill     []planner.Expr // by ordinal: what a column gets by default
 }
 
@@ -163,6 +164,13 @@ func (n *insertion) row(values []planner.Expr) ([]planner.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
+		c := &n.table.Columns[at]
+		if c.Identity != "" && n.override == pgquery.OverridingKind_OVERRIDING_USER_VALUE {
+			continue
+		}
+		if err := n.checkWritable(c, n.override == pgquery.OverridingKind_OVERRIDING_SYSTEM_VALUE, n.LocationOf(values[i])); err != nil {
+			return nil, err
+		}
 		out[at] = e
 	}
 	for at := range out {
@@ -182,16 +190,9 @@ func (n *insertion) defaultOf(at int) (planner.Expr, error) {
 	if n.fill[at] != nil {
 		return n.fill[at], nil
 	}
-	c := &n.table.Columns[at]
-	e := planner.Expr(&planner.Literal{DataType: c.Type})
-	if c.Default != "" {
-		var err error
-		if e, err = storedDefault(n.ctx, c); err != nil {
-			return nil, err
-		}
-	}
+	e, err := n.columnDefault(&n.table.Columns[at])
 	n.fill[at] = e
-	return e, nil
+	return e, err
 }
 
 // defaultRow is INSERT ... DEFAULT VALUES.
@@ -400,8 +401,11 @@ func (n *insertion) conflictTarget(infer *pgquery.InferClause) error {
 		return err
 	}
 	if infer.Conname != "" {
-		if len(n.table.PrimaryKey) > 0 && infer.Conname == n.table.Name+"_pkey" {
+		if len(n.table.PrimaryKey) > 0 && infer.Conname == n.table.PrimaryKeyName() {
 			return nil
+		}
+		if slices.ContainsFunc(n.table.Checks, func(c catalog.Check) bool { return c.Name == infer.Conname }) {
+			return n.ErrorAt(sqlstate.WrongObjectType, infer.Location, "ON CONFLICT needs the primary key, but %q is a CHECK constraint", infer.Conname)
 		}
 		return n.ErrorAt(sqlstate.UndefinedObject, infer.Location, "constraint %q for table %q does not exist", infer.Conname, n.table.Name)
 	}

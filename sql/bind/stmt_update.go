@@ -68,6 +68,8 @@ func (d *Delete) substitute(s *substitution) (Statement, error) {
 // Truncate empties tables.
 type Truncate struct {
 	Tables []*catalog.Table
+	// RestartIdentity restarts the sequences that the tables own.
+	RestartIdentity bool
 }
 
 func (t *Truncate) substitute(*substitution) (Statement, error) { return t, nil }
@@ -337,10 +339,10 @@ func (b *binder) assigned(r *pgquery.ResTarget) (*pgquery.Node, error) {
 
 func (b *binder) assignment(c *catalog.Column, val *pgquery.Node, value func(*pgquery.Node, arrow.DataType) (planner.Expr, error)) (planner.Expr, error) {
 	if val.GetSetToDefault() != nil {
-		if c.Default == "" {
-			return &planner.Literal{DataType: c.Type}, nil
-		}
-		return storedDefault(b.ctx, c)
+		return b.columnDefault(c)
+	}
+	if err := b.checkWritable(c, false, syntax.Location(val)); err != nil {
+		return nil, err
 	}
 	e, err := value(val, c.Type)
 	if err != nil {
@@ -379,10 +381,10 @@ func (b *binder) returning(list []*pgquery.Node, names *scope) (*Returning, erro
 
 // truncate binds TRUNCATE.
 func (b *binder) truncate(stmt *pgquery.TruncateStmt) (*Truncate, error) {
-	if err := b.OnlyFields(stmt, "relations", "behavior"); err != nil {
+	if err := b.OnlyFields(stmt, "relations", "behavior", "restart_seqs"); err != nil {
 		return nil, err
 	}
-	out := &Truncate{}
+	out := &Truncate{RestartIdentity: stmt.RestartSeqs}
 	for _, n := range stmt.Relations {
 		r := n.GetRangeVar()
 		if err := b.CheckTableRef(r); err != nil {

@@ -65,7 +65,8 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 	case first.Returning == nil && conflict.Replace:
 		c.w.OnConflict = pb.WriteHeader_REPLACE
 		if len(sets) == 1 {
-			write = c.onceEach(write)
+			once := c.withGenerated(ctx, c.onceEach(write))
+			write = func(_ context.Context, b *columnar.Batch) error { return once(b) }
 		}
 	default:
 		c.upserts, c.affected = true, make(map[string]bool)
@@ -76,7 +77,7 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 			if err != nil {
 				return err
 			}
-			if err := c.query(ctx, root, func(b *columnar.Batch) error { return u.add(ctx, b) }); err != nil {
+			if err := c.query(ctx, root, c.withGenerated(ctx, u.add)); err != nil {
 				return err
 			}
 			if err := u.flush(ctx); err != nil {
@@ -97,7 +98,7 @@ func (c *change) insertRows(ctx context.Context, b *columnar.Batch) error {
 	if err := c.w.Write(ctx, b); err != nil {
 		return err
 	}
-	return c.result.add(ctx, b)
+	return c.returnStored(ctx, b)
 }
 
 // onceEach refuses rows with a key that the statement has written before.

@@ -40,6 +40,6 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 		if err := c.w.Write(ctx, &columnar.Batch{Cols: row[:len(b.Table.Columns)], Len: rows.Len, Sel: rows.Sel}); err != nil {
 			return err
 		}
-		return c.result.add(ctx, &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel})
+		return c.returnStored(ctx, &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel})
 	})
 }

@@ -55,7 +55,7 @@ func (m *Manager) transact(ctx context.Context, snap *cluster.Snapshot, req *pb.
 	if req.Authorization, err = m.cluster.Sign(ctx, req.GetTransactionId()); err != nil {
 		return nil, err
 	}
-	begins := req.GetStep() == pb.TransactRequest_BEGIN || req.GetStep() == pb.TransactRequest_TRUNCATE
+	begins := req.GetStep() == pb.TransactRequest_BEGIN || req.GetStep() == pb.TransactRequest_TRUNCATE || req.GetStep() == pb.TransactRequest_FENCE
 	for attempt := 1; attempt <= retry.MaxAttempts; attempt++ {
 		if now := snap.Meta.Follow(tablet); len(now) > 0 && !begins {
 			tablet = now[0]

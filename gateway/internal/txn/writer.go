@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 	"github.com/apache/arrow-go/v18/arrow"
@@ -20,6 +19,7 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/internal/rowrules"
 	"skein/sqlstate"
 )
 
@@ -38,6 +38,7 @@ type Writer struct {
 	table   *catalog.Table
 	schema  *arrow.Schema   // physical
 	router  *catalog.Router // nil for a keyless table
+	rules   *rowrules.Rules // compiled by the first Write
 	txn     string
 	rows    int64
 
@@ -121,16 +122,23 @@ func routerOf(table *catalog.Table) (*catalog.Router, error) {
 }
 
 // Write adds rows: one physical vector per column of the table. The batch is
-// the caller's again when Write returns.
+// the caller's again when Write returns. Write computes the generated columns and
+// enforces the constraints.
 func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
 	if b.Rows() == 0 {
 		return nil
 	}
-	for i := range w.table.Columns {
-		if err := checkColumn(w.table, i, b); err != nil {
+	if w.rules == nil {
+		var err error
+		if w.rules, err = rowrules.New(ctx, w.table, w.manager.budget); err != nil {
 			return err
 		}
 	}
+	return w.rules.Apply(ctx, b, func(rows *columnar.Batch) error { return w.add(ctx, rows) })
+}
+
+// add holds or streams rows that have passed the table's rules.
+func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
 	w.rows += int64(b.Rows())
 	if w.held == nil && w.streaming() {
 		return w.stream(ctx, b)
@@ -160,51 +168,6 @@ func (w *Writer) streaming() bool {
 		}
 	}
 	return false
-}
-
-// checkColumn enforces NOT NULL and the length of a VARCHAR(n).
-func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
-	c, v := &t.Columns[i], b.Cols[i]
-	if !c.Nullable && v.Valid != nil {
-		if row := firstRow(b, v.IsNull); row >= 0 {
-			return sqlstate.New(sqlstate.NotNullViolation,
-				"null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
-				WithDetail("Row %d of the batch is null there.", row+1)
-		}
-	}
-	if c.MaxLength == 0 {
-		return nil
-	}
-	row := firstRow(b, func(row int) bool {
-		if v.IsNull(row) {
-			return false
-		}
-		s := v.BytesAt(row)
-		return len(s) > c.MaxLength && utf8.RuneCount(s) > c.MaxLength
-	})
-	if row >= 0 {
-		return sqlstate.New(sqlstate.StringTooLong, "value too long for column %q of type varchar(%d)", c.Name, c.MaxLength).
-			WithDetail("Row %d of the batch has %d characters.", row+1, utf8.RuneCount(v.BytesAt(row)))
-	}
-	return nil
-}
-
-// firstRow returns the first selected row with a property, or -1.
-func firstRow(b *columnar.Batch, has func(row int) bool) int {
-	if b.Sel != nil {
-		for _, row := range b.Sel {
-			if has(int(row)) {
-				return int(row)
-			}
-		}
-		return -1
-	}
-	for row := range b.Len {
-		if has(row) {
-			return row
-		}
-	}
-	return -1
 }
 
 // stream sends one batch of a write that is too large to hold.

@@ -4,6 +4,7 @@ package eval
 import (
 	_ "skein/internal/exec/scalar/mathfn"
 	_ "skein/internal/exec/scalar/operators"
+	_ "skein/internal/exec/scalar/seqfn"
 	_ "skein/internal/exec/scalar/textfn"
 	_ "skein/internal/exec/scalar/timefn"
 )

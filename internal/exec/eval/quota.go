@@ -1,6 +1,16 @@
 package eval
 
-import "skein/internal/exec/kernel"
+import (
+	"context"
+	"math"
+
+	"skein/internal/exec/kernel"
+)
+
+// SetContext gives the kernels of an evaluator a context, and no quota.
+func SetContext(ctx context.Context, e *Evaluator) {
+	SetQuota(&kernel.TextQuota{Ctx: ctx, MaxValue: math.MaxInt32}, e)
+}
 
 // SetQuota makes the text that the evaluators compute count against q. A nil q removes
 // the quota. Nil evaluators are skipped.

@@ -176,6 +176,14 @@ func (f *Frame) finishText(data []byte) error {
 	return f.Scratch.hold(cap(data))
 }
 
+// Context returns the context of the query. It is empty outside of operators.
+func (f *Frame) Context() context.Context {
+	if q := f.Scratch.quota; q != nil && q.Ctx != nil {
+		return q.Ctx
+	}
+	return context.Background()
+}
+
 // Interrupted returns an error if the query was canceled.
 func (f *Frame) Interrupted() error {
 	if f.Caller != nil {

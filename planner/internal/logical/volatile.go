@@ -3,7 +3,16 @@ package logical
 // Volatile reports whether a function may give another result each time with
 // the same arguments. Calls of it are neither repeated nor moved nor folded.
 func Volatile(function string) bool {
-	return function == "random" || function == "gen_random_uuid"
+	return UsesSession(function) || function == "random" || function == "gen_random_uuid"
+}
+
+// UsesSession reports whether a function needs the client's session.
+func UsesSession(function string) bool {
+	switch function {
+	case "nextval", "currval", "lastval", "setval", "pg_get_serial_sequence":
+		return true
+	}
+	return false
 }
 
 // IsVolatile reports whether e calls a function that is Volatile.

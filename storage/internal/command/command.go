@@ -23,7 +23,7 @@ type Command interface {
 	append(dst []byte) []byte
 }
 
-// TxnOf returns the id of a command's transaction. It returns "" for Hold and Seal.
+// TxnOf returns the id of a command's transaction. It returns "" for Hold, Seal and Fence.
 func TxnOf(c Command) string { return c.txn() }
 
 // ConflictMode says what becomes of an incoming row whose primary key exists.
@@ -92,6 +92,8 @@ type Prepare struct {
 	// Deletes is how many StageDelete lists are staged, to detect a lost one.
 	Deletes uint32
 	Bounds
+	// Epoch is the write epoch of the table that the rows were checked against. See Fence.
+	Epoch uint64
 }
 
 // Commit makes the rows visible to readers at Timestamp and later. Of a
@@ -112,6 +114,8 @@ type Commit struct {
 	// the transaction is prepared, as must Inline.
 	InlineDelete []uint64
 	Bounds
+	// Epoch is as in Prepare. It is ignored when the transaction is prepared.
+	Epoch uint64
 }
 
 // Abort drops what the transaction staged, prepared or not.
@@ -136,6 +140,7 @@ const (
 	kindBegin       commandKind = 9
 	kindSeal        commandKind = 10
 	kindAdopt       commandKind = 11
+	kindFence       commandKind = 12
 )
 
 func (Stage) kind() commandKind       { return kindStage }
@@ -161,7 +166,9 @@ const (
 	firstCommandVersion = 1
 	// deletesCommandVersion had no bounds of timestamps.
 	deletesCommandVersion = 2
-	commandVersion        = 3
+	// boundsCommandVersion has no write epoch. Commands without one are still written in it.
+	boundsCommandVersion = 3
+	commandVersion       = 4
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
 	MaxDeleteRows = 1 << 18
 	// maxTxnID bounds the bytes of a transaction id.
@@ -194,7 +201,11 @@ func Encode(c Command) ([]byte, error) {
 	if err := checkCommand(c); err != nil {
 		return nil, fmt.Errorf("encoding a command: %w", err)
 	}
-	b := append(make([]byte, 0, size+len(c.txn())), commandVersion, byte(c.kind()))
+	b := append(make([]byte, 0, size+len(c.txn())), boundsCommandVersion, byte(c.kind()))
+	if epoch := epochOf(c); epoch != 0 {
+		b[0] = commandVersion
+		b = binary.LittleEndian.AppendUint64(b, epoch)
+	}
 	b = c.append(b)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, wire.Castagnoli)), nil
 }
@@ -202,7 +213,7 @@ func Encode(c Command) ([]byte, error) {
 // checkCommand bounds what every replica would have to carry.
 func checkCommand(c Command) error {
 	switch c.(type) {
-	case Hold, Seal:
+	case Hold, Seal, Fence:
 		return nil // of no transaction
 	}
 	if n := len(c.txn()); n == 0 || n > maxTxnID {
@@ -263,7 +274,13 @@ func readCommand(r *wire.Reader, version byte, kind commandKind) Command {
 		}
 		return b
 	}
+	var epoch uint64
+	if version > boundsCommandVersion {
+		epoch = r.Uint64()
+	}
 	switch kind {
+	case kindFence:
+		return Fence{Epoch: epoch}
 	case kindStage:
 		c := Stage{Txn: r.Text(), Seq: r.Uint32(), Part: r.Uint32(), Parts: r.Uint32(), Data: r.Bytes()}
 		if modes {
@@ -279,14 +296,14 @@ func readCommand(r *wire.Reader, version byte, kind commandKind) Command {
 		if modes {
 			c.Deletes = r.Uint32()
 		}
-		c.Bounds = bounds()
+		c.Bounds, c.Epoch = bounds(), epoch
 		return c
 	case kindCommit:
 		c := Commit{Txn: r.Text(), Segments: r.Uint32(), Timestamp: r.Uint64(), Inline: r.Bytes()}
 		if modes {
 			c.OnConflict, c.Deletes, c.InlineDelete = ConflictMode(r.Byte()), r.Uint32(), ReadRowIDs(r)
 		}
-		c.Bounds = bounds()
+		c.Bounds, c.Epoch = bounds(), epoch
 		return c
 	case kindAbort:
 		return Abort{Txn: r.Text()}

@@ -16,8 +16,10 @@ const (
 	VersionDeletes = 2
 	// VersionLeases adds read leases and the closed timestamp.
 	VersionLeases = 3
-	// Version is the format that this release writes. It adds seals.
-	Version = 4
+	// VersionSeals adds seals. Records without a write fence are written in it.
+	VersionSeals = 4
+	// Version is the newest format. It adds the write fence to the counters.
+	Version = 5
 	// sumVersion is from when on manifest records end with a checksum.
 	sumVersion = 3
 )
@@ -50,7 +52,7 @@ func OpenRecord(value []byte, what string) (*wire.Reader, byte, error) {
 
 // Encode returns the entry's record. The delete bitmap has records of its own.
 func (s *Entry) Encode() []byte {
-	b := append([]byte{Version}, wire.BigEndian64(s.ID)...)
+	b := append([]byte{VersionSeals}, wire.BigEndian64(s.ID)...)
 	b = binary.AppendUvarint(b, s.Dropped)
 	b = binary.AppendUvarint(b, uint64(len(s.Commits)))
 	var last CommitRun

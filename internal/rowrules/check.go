@@ -1,0 +1,97 @@
+package rowrules
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/eval"
+	"skein/internal/exec/kernel"
+	"skein/sqlstate"
+)
+
+func (r *Rules) check(ctx context.Context, b *columnar.Batch) (err error) {
+	for i := range r.table.Columns {
+		if err := checkColumn(r.table, i, b); err != nil {
+			return err
+		}
+	}
+	if len(r.violated) == 0 {
+		return nil
+	}
+	quota := &kernel.TextQuota{Budget: r.budget}
+	defer quota.Close()
+	eval.SetQuota(quota, r.violated...)
+	for i, violated := range r.violated {
+		if r.failed, err = quota.Filter(ctx, violated, b, r.failed[:0]); err != nil {
+			return err
+		}
+		if len(r.failed) > 0 {
+			return r.violation(r.table.Checks[i], b, int(r.failed[0]))
+		}
+	}
+	return nil
+}
+
+// violation returns the error for a row that fails a check. It shows the values that
+// the check reads.
+func (r *Rules) violation(check catalog.Check, b *columnar.Batch, row int) error {
+	var values []string
+	for _, id := range check.Columns {
+		at := r.table.ColumnByID(id)
+		if l, err := eval.LiteralAt(b.Cols[at], row); err == nil {
+			l.DataType = r.table.Columns[at].Type
+			values = append(values, fmt.Sprintf("%s = %.64s", catalog.QuoteIdent(r.table.Columns[at].Name), l))
+		}
+	}
+	return sqlstate.New(sqlstate.CheckViolation, "new row for relation %q violates check constraint %q", r.table.Name, check.Name).
+		WithDetail("CHECK (%.200s) is false for the row (%.400s).", check.Expr, strings.Join(values, ", "))
+}
+
+// checkColumn enforces NOT NULL and the length of a VARCHAR(n).
+func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
+	c, v := &t.Columns[i], b.Cols[i]
+	if !c.Nullable && v.Valid != nil {
+		if row := firstRow(b, v.IsNull); row >= 0 {
+			return sqlstate.New(sqlstate.NotNullViolation,
+				"null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
+				WithDetail("Row %d of the batch is null there.", row+1)
+		}
+	}
+	if c.MaxLength == 0 {
+		return nil
+	}
+	row := firstRow(b, func(row int) bool {
+		if v.IsNull(row) {
+			return false
+		}
+		s := v.BytesAt(row)
+		return len(s) > c.MaxLength && utf8.RuneCount(s) > c.MaxLength
+	})
+	if row >= 0 {
+		return sqlstate.New(sqlstate.StringTooLong, "value too long for column %q of type varchar(%d)", c.Name, c.MaxLength).
+			WithDetail("Row %d of the batch has %d characters.", row+1, utf8.RuneCount(v.BytesAt(row)))
+	}
+	return nil
+}
+
+// firstRow returns the first selected row with a property, or -1.
+func firstRow(b *columnar.Batch, has func(row int) bool) int {
+	if b.Sel != nil {
+		for _, row := range b.Sel {
+			if has(int(row)) {
+				return int(row)
+			}
+		}
+		return -1
+	}
+	for row := range b.Len {
+		if has(row) {
+			return row
+		}
+	}
+	return -1
+}

@@ -1,0 +1,86 @@
+// Package rowrules applies a table's definition to the rows that are written to it. It
+// computes generated columns, and enforces NOT NULL, lengths and CHECK constraints.
+// Every write path calls it before routing rows to tablets.
+package rowrules
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/sql/bind"
+)
+
+// Rules are the compiled rules of one table for one statement. They are not safe for
+// concurrent use.
+type Rules struct {
+	table     *catalog.Table
+	budget    *exec.Budget
+	ordinals  []int             // of the generated columns
+	generated []*exec.Evaluator // by place in ordinals
+	violated  []*exec.Evaluator // true where the CHECK at the same place fails
+	failed    []int32           // scratch of check
+}
+
+// New compiles the rules of a table. The budget pays for computed text.
+func New(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, error) {
+	r := &Rules{table: t, budget: budget}
+	if !t.HasRowExpressions() {
+		return r, nil
+	}
+	schema := t.ArrowSchema()
+	for i := range t.Columns {
+		if t.Columns[i].Generated == "" {
+			continue
+		}
+		e, err := bind.Generated(ctx, t, &t.Columns[i])
+		if err != nil {
+			return nil, err
+		}
+		compiled, err := exec.Compile(e, schema)
+		if err != nil {
+			return nil, err
+		}
+		r.ordinals, r.generated = append(r.ordinals, i), append(r.generated, compiled)
+	}
+	for _, check := range t.Checks {
+		e, err := bind.Violates(ctx, t, check)
+		if err != nil {
+			return nil, err
+		}
+		compiled, err := exec.Compile(e, schema)
+		if err != nil {
+			return nil, err
+		}
+		r.violated = append(r.violated, compiled)
+	}
+	return r, nil
+}
+
+// Generate passes the rows of b to emit with their generated columns computed. The
+// first columns of b are the table's, in physical types. Further ones are kept. emit
+// may be called several times, and its batch is valid during the call.
+func (r *Rules) Generate(ctx context.Context, b *columnar.Batch, emit func(*columnar.Batch) error) error {
+	if len(r.generated) == 0 {
+		return emit(b)
+	}
+	columns := slices.Clone(b.Cols)
+	return exec.EvalInPieces(ctx, r.budget, r.generated, b, func(values *columnar.Batch) error {
+		for i, at := range r.ordinals {
+			columns[at] = values.Cols[i]
+		}
+		return emit(&columnar.Batch{Cols: columns, Len: values.Len, Sel: values.Sel})
+	})
+}
+
+// Apply is Generate, but fails at the first row that violates a constraint.
+func (r *Rules) Apply(ctx context.Context, b *columnar.Batch, emit func(*columnar.Batch) error) error {
+	return r.Generate(ctx, b, func(rows *columnar.Batch) error {
+		if err := r.check(ctx, rows); err != nil {
+			return err
+		}
+		return emit(rows)
+	})
+}

@@ -1,0 +1,41 @@
+package planner
+
+import (
+	"slices"
+
+	"skein/planner/internal/logical"
+)
+
+// NeedsSession reports whether a tree calls a function that only the coordinator can
+// evaluate, such as nextval.
+func NeedsSession(n Node) bool {
+	return callsSession(logical.NodeExprs(n)...) || slices.ContainsFunc(n.Inputs(), NeedsSession)
+}
+
+func callsSession(exprs ...logical.Expr) (found bool) {
+	for _, e := range exprs {
+		logical.Walk(e, func(x logical.Expr) {
+			if c, ok := x.(*logical.Call); ok && logical.UsesSession(c.Func) {
+				found = true
+			}
+		})
+	}
+	return found
+}
+
+// pinFor gathers a stage on the coordinator, and keeps it there, if the expressions
+// need the session.
+func (p *distributor) pinFor(s *stage, exprs ...logical.Expr) *stage {
+	if callsSession(exprs...) {
+		s = p.gather(s)
+		s.producers[0].pinned = true
+	}
+	return s
+}
+
+// planSessionScan plans a scan whose filter needs the session.
+func (p *distributor) planSessionScan(n *logical.Scan) (*stage, error) {
+	scan := *n
+	scan.Filter = nil
+	return p.planFilter(&logical.Filter{Input: &scan, Predicate: n.Filter})
+}
