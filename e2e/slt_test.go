@@ -34,22 +34,39 @@ func TestSLT(t *testing.T) {
 
 var (
 	createTable = regexp.MustCompile(`(?is)^create table [\w." ]+\(.*\)$`)
+	firstColumn = regexp.MustCompile(`(?i)^[^(]*\(\s*([\w"]+) (int|integer|bigint|text)[ ,)]`)
 	ownLayout   = regexp.MustCompile(`(?i)\bwith\s*\(|partition by|\b(select|values)\b|;`)
 	orderBy     = regexp.MustCompile(`(?i)order by`)
 )
 
-// TestSLTOnCluster runs the suites on three workers. A table that does not
-// choose its layout gets three tablets. A statement whose result depends on the
-// layout is skipped if it contains the comment "-- one tablet".
+// oneTablet marks SQL that depends on the layout. The cluster run skips such a
+// query, and leaves such a CREATE TABLE unchanged.
+const oneTablet = "-- one tablet"
+
+// withTablets gives three tablets to a CREATE TABLE that does not choose its layout.
+// A table without a key is partitioned by its first column, if that has a simple type.
+func withTablets(sql string) string {
+	const options = " WITH (tablets = 3, replicas = 1)"
+	if !createTable.MatchString(sql) || ownLayout.MatchString(sql) || strings.Contains(sql, oneTablet) {
+		return sql
+	}
+	if strings.Contains(strings.ToLower(sql), "primary key") {
+		return sql + options
+	}
+	if m := firstColumn.FindStringSubmatch(sql); m != nil {
+		return sql + " PARTITION BY HASH (" + m[1] + ")" + options
+	}
+	return sql
+}
+
+// TestSLTOnCluster runs the suites on three workers, with tables of several tablets.
 func TestSLTOnCluster(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	forEachSuite(t, func(t *testing.T, records []slt.Record) {
-		records = slices.DeleteFunc(records, func(r slt.Record) bool { return strings.Contains(r.SQL, "-- one tablet") })
+		records = slices.DeleteFunc(records, func(r slt.Record) bool { return r.Kind == slt.Query && strings.Contains(r.SQL, oneTablet) })
 		for i, r := range records {
-			if createTable.MatchString(r.SQL) && !ownLayout.MatchString(r.SQL) {
-				records[i].SQL += " WITH (tablets = 3, replicas = 1)"
-			}
+			records[i].SQL = withTablets(r.SQL)
 			records[i].Sort = r.Sort || !orderBy.MatchString(r.SQL)
 		}
 		cluster, _ := startFaultyCluster(t)
