@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
@@ -209,7 +211,7 @@ func (b *binder) joinUsing(kind planner.JoinKind, left, right *source, names []s
 		merged = append(merged, column)
 	}
 	for _, c := range out.scope.columns {
-		if !used[c.name] {
+		if !slices.ContainsFunc(pairs, func(p [2]scopeColumn) bool { return c.index == p[0].index || c.index == p[1].index }) {
 			merged = append(merged, c)
 		}
 	}
