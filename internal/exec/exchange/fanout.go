@@ -147,7 +147,7 @@ func NewPartitioner(ctx context.Context, input operator.Operator, by Partitionin
 	}
 	f := newFanout(ctx, input, r, by.Partitions, queue, env)
 	if by.Independent {
-		f.patience = math.MaxInt64
+		f.patience = math.MaxInt64 / unreadPatience
 	}
 	return f, nil
 }

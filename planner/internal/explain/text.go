@@ -27,10 +27,10 @@ func (t *explainText) line(depth int, format string, args ...any) {
 
 func (t *explainText) stage(s *ExplainedStage) {
 	head := fmt.Sprintf("Stage %d on the gateway", s.ID)
-	if s.Place != "gateway" {
-		head = fmt.Sprintf("Stage %d on %s %s", s.ID, plural("tablet", len(s.Tablets)), ranges(s.Tablets))
-	} else if s.Place == newTableText {
+	if s.Place == newTableText {
 		head = fmt.Sprintf("Stage %d on %s", s.ID, s.Place)
+	} else if s.Place != "gateway" {
+		head = fmt.Sprintf("Stage %d on %s %s", s.ID, plural("tablet", len(s.Tablets)), ranges(s.Tablets))
 		if len(s.Workers) > 0 {
 			workers := slices.Clone(s.Workers)
 			slices.Sort(workers)
