@@ -26,7 +26,7 @@ var order = strings.Fields(`
 	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/operators internal/exec/scalar/mathfn
 	internal/exec/scalar/textfn internal/exec/scalar/timefn internal/exec/scalar/seqfn
 
-	internal/exec/eval
+	internal/exec/scalar/jsonfn internal/exec/eval
 
 	internal/exec/hashing internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
 	internal/exec/window internal/exec/join internal/exec/exchange exec

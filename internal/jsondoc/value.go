@@ -158,3 +158,9 @@ func AppendString(dst, text []byte) []byte {
 	dst, _ = jsontext.AppendQuote(dst, text) // only invalid UTF-8 fails
 	return dst
 }
+
+// Around returns the document's text before and after the value.
+func (v Value) Around() (before, after []byte) {
+	n := v.p.nodes[v.at]
+	return v.p.text[:n.start], v.p.text[n.end:]
+}

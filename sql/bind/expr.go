@@ -115,7 +115,7 @@ func (b *exprBinder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error)
 	case *pgquery.Node_SetToDefault:
 		return nil, b.ErrorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "%s is not allowed here", strings.ToUpper(b.Statement().WordAt(e.SetToDefault.Location)))
 	}
-	return nil, b.UnsupportedNode(n, "")
+	return b.sqlJSON(n, c)
 }
 
 func (b *exprBinder) exprs(nodes []*pgquery.Node, c *exprContext) ([]planner.Expr, error) {

@@ -18,7 +18,7 @@ import (
 // foreignFunctions are PostgreSQL functions that need what the language does
 // not have; saying so helps more than "does not exist".
 var foreignFunctions = []string{
-	"bit_and", "bit_or", "bit_xor", "json_agg", "jsonb_agg", "corr", "percentile_disc", "mode",
+	"bit_and", "bit_or", "bit_xor", "corr", "percentile_disc", "mode",
 	"setseed", "random_normal", "generate_series", "unnest",
 	"clock_timestamp", "normalize", "xmlexists",
 }
@@ -29,6 +29,9 @@ func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr
 	name, err := b.functionName(f)
 	if err != nil {
 		return nil, err
+	}
+	if e, err := b.jsonCall(name, f, c); e != nil || err != nil {
+		return e, err
 	}
 	if f.Over != nil {
 		return b.windowCall(name, f, c)

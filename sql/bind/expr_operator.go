@@ -73,6 +73,9 @@ func (b *exprBinder) plainOperator(e *pgquery.A_Expr, c *exprContext) (planner.E
 	if err != nil {
 		return nil, err
 	}
+	if result, err := b.jsonOperator(name, left, right, e.Location); result != nil || err != nil {
+		return result, err
+	}
 	switch name {
 	case "=", "<>", "<", "<=", ">", ">=":
 		return b.types.Compare(name, left, right, e.Location)

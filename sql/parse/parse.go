@@ -61,21 +61,23 @@ func Parse(text string) ([]*Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.numbered && len(s.placeholders) > 0 {
-		return nil, sqlstate.New(sqlstate.SyntaxError, "the statement mixes ? placeholders and $n parameters").
-			At(characters(text, s.placeholders[0])).
-			WithHint("Use one of the two.")
-	}
-	if len(s.placeholders) > MaxParams {
-		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded,
-			"the statement has %d parameters, the limit is %d", len(s.placeholders), MaxParams)
-	}
 	rewritten, moved := s.rewrite()
 	tree, message, position, err := guardedParse(rewritten)
 	extended := message != "" && s.addDialect()
 	if extended {
 		rewritten, moved = s.rewrite()
 		tree, message, position, err = guardedParse(rewritten)
+	}
+	for reparsed := 0; position > 0 && s.toOperator(moved.original(byteOffset(rewritten, position))); {
+		if reparsed += len(text); reparsed > maxReparsedBytes {
+			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement has too many ? operators for its size").
+				WithHint("Use the function jsonb_exists.")
+		}
+		rewritten, moved = s.rewrite()
+		tree, message, position, err = guardedParse(rewritten)
+	}
+	if err := s.checkPlaceholders(); err != nil {
+		return nil, err
 	}
 	if message != "" {
 		if position == 0 {

@@ -145,7 +145,7 @@ func (s *scanner) keyword(word string) {
 // and "@?" do not.
 func (s *scanner) operator(run string, start int) {
 	s.link()
-	if !strings.Contains(run, "?") {
+	if !strings.Contains(run, "?") || run == "?" && s.beforeString() {
 		return
 	}
 	parts := strings.Split(run, "?")
@@ -167,7 +167,7 @@ func (s *scanner) operator(run string, start int) {
 func plainOperator(op string) bool {
 	switch op {
 	case "", "=", "<>", "!=", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^", "||",
-		"=-", "<-", ">-", "<=-", ">=-", "+-", "*-", "/-", "%-":
+		"=-", "<-", ">-", "<=-", ">=-", "+-", "*-", "/-", "%-", "->", "->>", "#>", "#>>", "#-", "@>", "<@":
 		return true
 	}
 	return false

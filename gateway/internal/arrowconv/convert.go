@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/internal/coltype"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -52,7 +53,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 				WithHint("the table has the columns %s", columnList(t))
 		}
 		if to := t.Columns[at].Type; f.Type.ID() == arrow.NULL || arrow.IsNested(to.ID()) && dt.ID() == to.ID() {
-			dt = to // NULLs are of any type; what is in lists and structs is converted as it is read
+			dt = coltype.StorageType(to) // NULLs are of any type; what is in lists and structs is converted as it is read
 		}
 		if _, ok := sources[f.Name]; ok {
 			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q is sent more than once", f.Name)
@@ -100,15 +101,17 @@ func columnList(t *catalog.Table) string {
 func (c *Converter) compile(cc *columnConverter, from *planner.Column, zone string) error {
 	to := cc.column.Type
 	var value planner.Expr = from
-	if !arrow.TypeEqual(from.DataType, to) {
+	if coltype.IsJSON(to) && from.DataType.ID() != arrow.STRING && from.DataType.ID() != arrow.BINARY {
+		value = &planner.Call{Func: "to_" + to.String(), Args: []planner.Expr{from}, DataType: to, Null: true}
+	} else if !arrow.TypeEqual(from.DataType, to) {
 		if !exec.CanCast(from.DataType, to, true) {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "%s is of type %s but the data sent is of type %s",
 				c.what(cc.column.Name), catalog.TypeName(to), catalog.TypeName(from.DataType)).
 				WithHint("convert it before sending it")
 		}
 		value = sql.CastIn(zone, from, to)
-		rounds := arrow.IsFloating(from.DataType.ID())                                              // as in INSERT
-		if !rounds && from.DataType.ID() != arrow.STRING && exec.CanCast(to, from.DataType, true) { // parsing text loses nothing
+		rounds := arrow.IsFloating(from.DataType.ID())                                                                      // as in INSERT
+		if !rounds && !coltype.HasJSON(to) && from.DataType.ID() != arrow.STRING && exec.CanCast(to, from.DataType, true) { // parsing text loses nothing
 			var err error
 			cc.lossy, err = exec.Compile(&planner.Call{
 				Func:     "is distinct from",

@@ -13,7 +13,7 @@ import (
 
 // HasEncodedKey reports whether values of a type are hashed and compared by their key
 // encoding (catalog.AppendKey) and not by their bytes in a vector.
-func HasEncodedKey(dt arrow.DataType) bool { return coltype.IsNested(dt) }
+func HasEncodedKey(dt arrow.DataType) bool { return coltype.IsNested(dt) || dt == coltype.JSONB }
 
 // AppendKey appends the key encoding of one value.
 func AppendKey(dst []byte, v *columnar.Vector, row int) []byte {

@@ -60,6 +60,10 @@ func typeNames(name string) (arrow.DataType, bool) {
 		return catalog.TimestampTZ, true
 	case "interval":
 		return catalog.Interval, true
+	case "json":
+		return catalog.JSON, true
+	case "jsonb":
+		return catalog.JSONB, true
 	case "uuid":
 		return catalog.UUID, true
 	case "numeric", "decimal":
@@ -70,13 +74,13 @@ func typeNames(name string) (arrow.DataType, bool) {
 
 var knownTypeNames = []string{
 	"boolean", "smallint", "integer", "bigint", "real", "double precision", "numeric", "decimal", "text", "varchar",
-	"bytea", "date", "time", "timestamp", "timestamptz", "interval", "uuid",
+	"bytea", "date", "time", "timestamp", "timestamptz", "interval", "uuid", "json", "jsonb",
 	"int2", "int4", "int8", "float4", "float8", "bool",
 }
 
 // foreignTypes are PostgreSQL's types that the language does not have.
 var foreignTypes = []string{
-	"serial", "bigserial", "smallserial", "serial2", "serial4", "serial8", "json", "jsonb", "jsonpath", "xml", "money",
+	"serial", "bigserial", "smallserial", "serial2", "serial4", "serial8", "jsonpath", "xml", "money",
 	"inet", "cidr", "macaddr", "macaddr8", "bit", "varbit", "char", "name", "oid", "regclass", "regtype", "timetz", "point",
 	"line", "lseg", "box", "path", "polygon", "circle", "tsvector", "tsquery", "int4range", "int8range", "numrange",
 	"daterange", "tsrange", "tstzrange", "hstore", "citext", "geometry", "vector", "record", "void", "any", "pg_lsn",

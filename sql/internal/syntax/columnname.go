@@ -48,6 +48,20 @@ func figureName(n *pgquery.Node) (string, int) {
 			return name, strength
 		}
 		return "case", 1
+	case *pgquery.Node_JsonParseExpr:
+		return "json", 2
+	case *pgquery.Node_JsonScalarExpr:
+		return "json_scalar", 2
+	case *pgquery.Node_JsonSerializeExpr:
+		return "json_serialize", 2
+	case *pgquery.Node_JsonObjectConstructor:
+		return "json_object", 2
+	case *pgquery.Node_JsonArrayConstructor, *pgquery.Node_JsonArrayQueryConstructor:
+		return "json_array", 2
+	case *pgquery.Node_JsonObjectAgg:
+		return "json_objectagg", 2
+	case *pgquery.Node_JsonArrayAgg:
+		return "json_arrayagg", 2
 	case *pgquery.Node_CoalesceExpr:
 		return "coalesce", 2
 	case *pgquery.Node_MinMaxExpr:

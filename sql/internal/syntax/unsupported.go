@@ -157,6 +157,8 @@ func NodeName(message string) string {
 		return "WHERE CURRENT OF"
 	case "RangeFunction":
 		return "a function in FROM"
+	case "JsonTable":
+		return "the jsonpath function JSON_TABLE"
 	case "RangeTableFunc":
 		return "XMLTABLE"
 	case "IndexStmt":

@@ -27,6 +27,9 @@ func (c *Checker) Call(name string, args []planner.Expr, location int32) (planne
 		_, literal := converted[i].(*planner.Literal)
 		constant = constant && literal
 	}
+	if err := c.jsonInZone(signature, converted, location); err != nil {
+		return nil, err
+	}
 	if e, ok, err := c.inZone(signature, converted, location); ok || err != nil {
 		return e, err
 	}

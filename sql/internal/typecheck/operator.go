@@ -28,6 +28,10 @@ func (c *Checker) Comparable(op string, left, right planner.Expr, location int32
 		return nil, nil, err
 	}
 	lt, rt := left.Type(), right.Type()
+	if lt == catalog.JSON || rt == catalog.JSON {
+		return nil, nil, c.report.ErrorAt(sqlstate.UndefinedFunction, location, "operator does not exist: %s %s %s", catalog.TypeName(lt), op, catalog.TypeName(rt)).
+			WithHint("Values of type json cannot be compared. Cast them to jsonb, or extract text with ->>.")
+	}
 	if arrow.TypeEqual(lt, rt) {
 		return left, right, nil
 	}
