@@ -72,6 +72,8 @@ const (
 	CannotCoerce            Code = "42846"
 	InvalidTableDefinition  Code = "42P16"
 	InvalidObjectDefinition Code = "42P17"
+	InvalidCatalogName      Code = "3D000"
+	InvalidName             Code = "42602"
 	NameTooLong             Code = "42622"
 	IndeterminateDatatype   Code = "42P18"
 	WrongObjectType         Code = "42809"

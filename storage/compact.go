@@ -43,19 +43,19 @@ func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 	if err := t.weighDeleted(stop); err != nil {
 		return false, fmt.Errorf("weighing deleted rows of tablet %d: %w", t.id, err)
 	}
-	if done, err = t.compactOnce(stop); err != nil {
+	if done, err = t.compactOnce(stop, false); err != nil {
 		return false, fmt.Errorf("compacting tablet %d: %w", t.id, err)
 	}
 	return done, t.collect()
 }
 
 // compactOnce does the most worthwhile pieces of work, up to turnBytes, and
-// reports whether there were none.
-func (t *Tablet) compactOnce(stop <-chan struct{}) (done bool, err error) {
+// reports whether there were none. With force set, any garbage is worth a rewrite.
+func (t *Tablet) compactOnce(stop <-chan struct{}, force bool) (done bool, err error) {
 	v, table := t.view.Load(), t.Table()
 	p := picker{
 		manifest: v.manifest, table: table, least: t.store.opts.CompactAfter, old: t.deletesStart(),
-		defaults: t.store.defaultsOf(table), quiet: t.quiet(), maxBytes: t.store.opts.mergeBytes(),
+		defaults: t.store.defaultsOf(table), quiet: force || t.quiet(), force: force, maxBytes: t.store.opts.mergeBytes(),
 	}
 	runs, written := p.pick(), 0
 	for _, run := range runs {

@@ -32,6 +32,7 @@ type picker struct {
 	defaults *columnDefaults
 	maxBytes int64   // see Options.mergeBytes
 	quiet    bool    // nobody writes
+	force    bool    // any garbage is worth a rewrite
 	before   []int64 // before[i] is the memory that decoding manifest[:i] takes
 }
 
@@ -184,6 +185,9 @@ func (p *picker) tidy(rows []int) []*manifest.Entry {
 // heavy reports whether enough of a segment's rows or bytes can be left out
 // to rewrite it for that alone.
 func (p *picker) heavy(s *manifest.Entry, remain int) bool {
+	if p.force {
+		return remain < s.Meta.Rows || s.Dropped == 0 && p.droppedBytes(s) > 0
+	}
 	return (s.Meta.Rows-remain)*deadShare > s.Meta.Rows ||
 		(s.Dropped == 0 && (p.droppedBytes(s)+int(s.Meta.Garbage.Bytes))*deadShare > s.Meta.ChunkBytes)
 }

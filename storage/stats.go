@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -43,6 +44,7 @@ func (s *Snapshot) Stats() Stats {
 	table := s.tablet.Table()
 	out := Stats{Rows: s.Rows(), Segments: len(s.segments()), Columns: make([]ColumnStats, len(table.Columns))}
 	sketched := s.sketched()
+	analyzed := s.tablet.sketches.analyzed()
 	for c := range table.Columns {
 		col := &out.Columns[c]
 		id := table.ColumnID(c)
@@ -54,10 +56,11 @@ func (s *Snapshot) Stats() Stats {
 				known = false
 				continue
 			}
-			m := &seg.Meta.Columns[at]
+			live := cmp.Or(analyzed[seg.ID], seg.Meta)
+			m := &live.Columns[at]
 			col.Nulls += uint64(m.Nulls)
-			col.Bytes += uint64(m.Chunk.Size)
-			if m.Nulls == seg.Meta.Rows {
+			col.Bytes += uint64(seg.Meta.Columns[at].Chunk.Size)
+			if m.Nulls == live.Rows {
 				continue
 			}
 			known = known && m.Zone.HasMin()
@@ -99,6 +102,8 @@ type sketches struct {
 	rows     uint64                 // of the segments seen
 	columns  map[int]*columnSketch  // by column id
 	summary  map[int]sketchedColumn // of columns; not changed but replaced, nil until asked for
+	// live describes the live rows of the segments that Analyze has read.
+	live map[uint64]*segment.Meta
 }
 
 // columnSketch describes the values of a column in the segments seen.
@@ -127,7 +132,7 @@ func (s *Snapshot) sketched() map[int]sketchedColumn {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.instance != s.view.instance || k.stale(s.segments()) {
-		k.instance, k.rows, k.summary = s.view.instance, 0, nil
+		k.instance, k.rows, k.summary, k.live = s.view.instance, 0, nil, nil
 		k.seen, k.columns = make(map[uint64]bool), make(map[int]*columnSketch)
 	}
 	r := s.chunks(nil, s.tablet.Table())
@@ -168,21 +173,25 @@ func (k *sketches) add(r *chunkReader, seg *manifest.Entry) error {
 	}
 	err := r.withChunk(seg.ID, seg.Meta, seg.Meta.Sketches, func(src []byte) error {
 		return segment.ReadSketches(src, seg.Meta, func(c int, s *segment.Sketch, frequent []segment.FrequentValue) {
-			if s == nil {
-				return
-			}
-			id := seg.Meta.Columns[c].ID
-			if k.columns[id] == nil {
-				k.columns[id] = &columnSketch{}
-			}
-			k.columns[id].Merge(s)
-			k.columns[id].frequent = segment.MergeMostCommon(k.columns[id].frequent, frequent, rememberedFrequent)
+			k.merge(seg.Meta.Columns[c].ID, s, frequent)
 		})
 	})
 	if err != nil {
 		return fmt.Errorf("reading sketches: %w", err)
 	}
 	return nil
+}
+
+// merge adds the sketch of a column, which may be nil.
+func (k *sketches) merge(id int, s *segment.Sketch, frequent []segment.FrequentValue) {
+	if s == nil {
+		return
+	}
+	if k.columns[id] == nil {
+		k.columns[id] = &columnSketch{}
+	}
+	k.columns[id].Merge(s)
+	k.columns[id].frequent = segment.MergeMostCommon(k.columns[id].frequent, frequent, rememberedFrequent)
 }
 
 // frequentOf scales the frequent values to the rows there are. Those of segments

@@ -36,6 +36,7 @@ func (s *Server) actionTypes() []actionType {
 		{flightproto.ActionTransact, "Prepare, commit, abort or resolve a transaction on one tablet", framed(s.auth, s.writes.transact)},
 		{flightproto.ActionMeta, "Run a command or read of the meta group", s.metaAction},
 		{flightproto.ActionStatus, "Tell the state of the worker and its tablets, as JSON", s.statusAction},
+		{flightproto.ActionMaintain, "Compact or analyze the replica of a tablet", s.maintainAction},
 	}
 }
 

@@ -3,6 +3,7 @@ package system
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -29,7 +30,7 @@ var informationTables = []table{
 	defineIn(informationSchema, "referential_constraints", noRows, texts(`constraint_catalog constraint_schema constraint_name
 		unique_constraint_catalog unique_constraint_schema unique_constraint_name match_option update_rule delete_rule`)...),
 	defineIn(informationSchema, "check_constraints", noRows, texts(`constraint_catalog constraint_schema constraint_name check_clause`)...),
-	defineIn(informationSchema, "views", noRows, texts(`table_catalog table_schema table_name view_definition check_option is_updatable
+	defineIn(informationSchema, "views", fillInformationViews, texts(`table_catalog table_schema table_name view_definition check_option is_updatable
 		is_insertable_into is_trigger_updatable is_trigger_deletable is_trigger_insertable_into`)...),
 	defineIn(informationSchema, "sequences", noRows, slices.Concat(texts(`sequence_catalog sequence_schema sequence_name data_type`),
 		numbers(`numeric_precision numeric_precision_radix numeric_scale`), texts(`start_value minimum_value maximum_value increment cycle_option`))...),
@@ -55,8 +56,10 @@ func fillInformationTables(s *State, r *rows) {
 		kind := "BASE TABLE"
 		if t.System {
 			kind = "VIEW"
+		} else if t.View != nil {
+			kind = strings.ToUpper(string(t.Kind()))
 		}
-		r.add(Catalog, t.Schema, t.Name, kind, nil, nil, nil, nil, nil, yesNo(!t.System), "NO")
+		r.add(Catalog, t.Schema, t.Name, kind, nil, nil, nil, nil, nil, yesNo(!t.ReadOnly()), "NO")
 	}
 }
 
@@ -100,7 +103,7 @@ func fillInformationColumns(s *State, r *rows) {
 			r.add(Catalog, t.Schema, t.Name, c.Name, i+1, orNull(c.Default), yesNo(c.Nullable), kind.name,
 				length, octets, precision, radix, scale, digits, nil, nil,
 				nil, nil, nil, nil, nil, nil, nil, nil, nil, Catalog, ImplicitSchema, kind.udt, nil, nil, nil, nil,
-				strconv.Itoa(i+1), "NO", "NO", nil, nil, nil, nil, nil, "NO", "NEVER", nil, yesNo(!t.System))
+				strconv.Itoa(i+1), "NO", "NO", nil, nil, nil, nil, nil, "NO", "NEVER", nil, yesNo(!t.ReadOnly()))
 		}
 	}
 }

@@ -22,15 +22,17 @@ func (s *State) schemas() []string {
 	for _, made := range s.Meta.Schemas {
 		names = append(names, made.Name)
 	}
-	for _, t := range s.Meta.Tables {
+	for _, t := range s.relations() {
 		names = append(names, t.Schema)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// relations are all tables, system tables included.
-func (s *State) relations() []*catalog.Table { return slices.Concat(s.Meta.Tables, s.system) }
+// relations are all tables and views, system tables included.
+func (s *State) relations() []*catalog.Table {
+	return slices.Concat(s.Meta.Tables, s.Meta.Views, s.system)
+}
 
 // keyName is the name of a table's primary key.
 func keyName(t *catalog.Table) string { return t.Name + "_pkey" }

@@ -31,7 +31,7 @@ var pgTables = []table{
 		texts("datcollate datctype"), flags("datistemplate datallowconn"), numbers("datconnlimit dattablespace"), texts("datacl"))...),
 	defineIn(ImplicitSchema, "pg_tables", fillPgTables, slices.Concat(texts("schemaname tablename tableowner tablespace"), flags("hasindexes hasrules hastriggers rowsecurity"))...),
 	defineIn(ImplicitSchema, "pg_views", fillPgViews, texts("schemaname viewname viewowner definition")...),
-	defineIn(ImplicitSchema, "pg_matviews", noRows, texts("schemaname matviewname matviewowner definition")...),
+	defineIn(ImplicitSchema, "pg_matviews", fillMaterializedViews, slices.Concat(texts("schemaname matviewname matviewowner definition tablespace"), flags("hasindexes ispopulated"))...),
 	defineIn(ImplicitSchema, "pg_index", fillIndex, slices.Concat(numbers("indexrelid indrelid indnatts indnkeyatts"),
 		flags("indisunique indnullsnotdistinct indisprimary indisexclusion indimmediate indisclustered indisvalid indisready indislive indisreplident"),
 		texts("indkey indoption indexprs indpred"))...),
@@ -45,8 +45,8 @@ var pgTables = []table{
 	defineIn(ImplicitSchema, "pg_am", fillAccessMethods, slices.Concat(numbers("oid"), texts("amname amtype"))...),
 	defineIn(ImplicitSchema, "pg_proc", fillProc, slices.Concat(numbers("oid"), texts("proname"), numbers("pronamespace proowner"), texts("prokind proargnames prosrc"))...),
 	defineIn(ImplicitSchema, "pg_stat_activity", fillActivity, slices.Concat(texts("datname usename application_name state query_id query"), []catalog.Column{moment("query_start")})...),
-	defineIn(ImplicitSchema, "pg_description", noRows, slices.Concat(numbers("objoid classoid objsubid"), texts("description"))...),
-	defineIn(ImplicitSchema, "pg_shdescription", noRows, slices.Concat(numbers("objoid classoid"), texts("description"))...),
+	defineIn(ImplicitSchema, "pg_description", fillDescription, slices.Concat(numbers("objoid classoid objsubid"), texts("description"))...),
+	defineIn(ImplicitSchema, "pg_shdescription", fillSharedDescription, slices.Concat(numbers("objoid classoid"), texts("description"))...),
 	defineIn(ImplicitSchema, "pg_enum", noRows, slices.Concat(numbers("oid enumtypid enumsortorder"), texts("enumlabel"))...),
 	defineIn(ImplicitSchema, "pg_inherits", noRows, numbers("inhrelid inhparent inhseqno")...),
 	defineIn(ImplicitSchema, "pg_depend", noRows, slices.Concat(numbers("classid objid objsubid refclassid refobjid refobjsubid"), texts("deptype"))...),
@@ -69,12 +69,15 @@ const bytesPerPage = 8192
 func fillClass(s *State, r *rows) {
 	for _, t := range s.relations() {
 		kind, pages, tuples := "v", int64(0), int64(-1)
-		if !t.System {
+		if !t.System && t.Kind() != catalog.KindView {
 			stats := s.Stats(t)
 			kind, pages, tuples = "r", int64(stats.Bytes/bytesPerPage), int64(stats.Rows)
 		}
+		if t.Kind() == catalog.KindMaterializedView {
+			kind = "m"
+		}
 		r.add(tableOID(t), t.Name, schemaOID(t.Schema), rowTypeOIDs+tableOID(t), 0, ownerOID, amHeap, tableOID(t), 0, pages, tuples, 0,
-			len(t.PrimaryKey) > 0, false, "p", kind, len(t.Columns), 0, t.System, false, false, false, true, false)
+			len(t.PrimaryKey) > 0, false, "p", kind, len(t.Columns), 0, t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false)
 		if len(t.PrimaryKey) > 0 {
 			r.add(keyOID(t), keyName(t), schemaOID(t.Schema), 0, 0, ownerOID, amBtree, keyOID(t), 0, int64(1), tuples, 0,
 				false, false, "p", "i", len(t.PrimaryKey), 0, false, false, false, false, true, false)
@@ -110,7 +113,7 @@ func fillAttrDef(s *State, r *rows) {
 }
 
 func fillType(s *State, r *rows) {
-	for _, t := range append(allTypes(), nestedTypes(s.Meta.Tables)...) {
+	for _, t := range append(allTypes(), nestedTypes(s.relations())...) {
 		r.add(t.oid, t.udt, catalogOID, ownerOID, t.length, t.length > 0 && t.length <= 8, "b", t.category, false, true, ",",
 			0, 0, 0, t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
 	}
@@ -129,11 +132,17 @@ func fillDatabase(_ *State, r *rows) {
 
 func fillPgTables(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
+		if t.View != nil {
+			continue
+		}
 		r.add(t.Schema, t.Name, owner, nil, len(t.PrimaryKey) > 0, false, false, false)
 	}
 }
 
 func fillPgViews(s *State, r *rows) {
+	for _, v := range s.Meta.Views {
+		r.add(v.Schema, v.Name, owner, s.viewQuery(v))
+	}
 	for _, t := range s.system {
 		r.add(t.Schema, t.Name, owner, nil)
 	}

@@ -78,7 +78,7 @@ type tableName struct{ schema, name string }
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
 	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, settingsTable, jobsTable, queriesTable, usersTable, functionsTable},
-	informationTables, pgTables,
+	informationTables, viewTables, pgTables,
 ))
 
 func byName(all []table) map[tableName]table {
@@ -142,9 +142,10 @@ func Read(t *catalog.Table, state *State) (*columnar.Batch, error) {
 // that asks cannot read.
 func (s *State) hideTemporary() {
 	seen := *s.Meta
-	seen.Tables = slices.DeleteFunc(slices.Clone(seen.Tables), func(t *catalog.Table) bool {
+	hidden := func(t *catalog.Table) bool {
 		return t.Temporary != nil && (s.Temporary == nil || *t.Temporary != *s.Temporary)
-	})
+	}
+	seen.Tables, seen.Views = slices.DeleteFunc(slices.Clone(seen.Tables), hidden), slices.DeleteFunc(slices.Clone(seen.Views), hidden)
 	s.Meta = &seen
 }
 

@@ -2,11 +2,11 @@ package system
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"skein/catalog"
 	"skein/planner"
-	"skein/sql"
 )
 
 // tablesTable has a row per table. ddl is the statement that makes the table
@@ -24,7 +24,7 @@ func fillTables(s *State, r *rows) {
 			buckets = t.Partitioning.Buckets
 		}
 		r.add(t.Schema, t.Name, t.ID, t.Version, string(t.Partitioning.Kind), columnNames(t, t.Partitioning.Columns),
-			buckets, len(t.Tablets), t.Replicas, columnNames(t, t.PrimaryKey), stats.Rows, stats.Bytes, sql.FormatCreateTable(t))
+			buckets, len(t.Tablets), t.Replicas, columnNames(t, t.PrimaryKey), stats.Rows, stats.Bytes, s.definition(t))
 	}
 }
 
@@ -48,7 +48,7 @@ var columnsTable = define("columns", fillColumns,
 	text("frequent_values"))
 
 func fillColumns(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
 		table := s.Stats(t)
 		stats := table.Columns
 		for i := range t.Columns {

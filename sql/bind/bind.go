@@ -28,6 +28,8 @@ type binder struct {
 	tables    Catalog
 	session   Session
 	describes parse.Description
+	// readsNoRows says that the queries are only checked.
+	readsNoRows bool
 
 	scalar       *exprBinder
 	types        *typecheck.Checker
@@ -45,6 +47,7 @@ func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tabl
 	b := &binder{ctx: ctx, tables: tables, session: session, describes: stmt.Describes}
 	b.scalar = newExprBinder(ctx, stmt, session, params, b.exprSubquery)
 	b.Reporter, b.types, b.build = b.scalar.Reporter, b.scalar.types, b.scalar.build
+	b.scalar.objects, _ = tables.(ObjectCatalog)
 	b.decorrelator = decorrelate.New(ctx, b.Reporter, b.build, func(n *planner.Limit) bool {
 		_, parameterized := b.limits[n]
 		return parameterized

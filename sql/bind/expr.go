@@ -26,6 +26,9 @@ type exprBinder struct {
 	build        *ir.Builder
 	bindSubquery subqueryBinder // may be nil if no exprContext allows subqueries
 
+	objects ObjectCatalog // may be nil
+	view    *viewScope    // nil outside the query of a view
+
 	frame *frame // of the subquery that is being bound; nil outside
 	bound int    // expressions so far
 	clock bool   // an expression reads the time of execution
@@ -86,7 +89,11 @@ func (b *exprBinder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error)
 	case *pgquery.Node_ParamRef:
 		return b.types.Param(e.ParamRef)
 	case *pgquery.Node_AExpr:
-		return b.operator(e.AExpr, c)
+		operation, err := b.comparedOIDs(e.AExpr)
+		if err != nil {
+			return nil, err
+		}
+		return b.operator(operation, c)
 	case *pgquery.Node_BoolExpr:
 		return b.boolExpr(e.BoolExpr, c)
 	case *pgquery.Node_TypeCast:

@@ -39,6 +39,9 @@ func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr
 	if windowFuncs[name] != "" {
 		return nil, b.ErrorAt(sqlstate.WindowingError, f.Location, "window function %s needs an OVER clause", name)
 	}
+	if e, err := b.objectCall(name, f, c); e != nil || err != nil {
+		return e, err
+	}
 	if clockFuncs[name] && len(f.Args) == 0 {
 		return b.now(f.Location), nil
 	}

@@ -8,11 +8,12 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/parse"
 )
 
 const (
 	// databaseName is the one database, or catalog in the standard's words.
-	databaseName = "skein"
+	databaseName = parse.Database
 	// userName is who everybody is where nobody has to say who they are.
 	userName = "anonymous"
 	// ownerName is who everything belongs to.
@@ -29,7 +30,7 @@ type infoFunc struct {
 }
 
 // infoFuncs are the functions by which clients of PostgreSQL read its catalog.
-// What has no comments or other owners here answers what it does there then.
+// All objects have one owner, and all users have all privileges.
 func infoFuncs(name string) (infoFunc, bool) {
 	switch name {
 	case "version":
@@ -44,10 +45,6 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{1, 1, constantly(ownerName)}, true
 	case "pg_encoding_to_char":
 		return infoFunc{1, 1, constantly("UTF8")}, true
-	case "obj_description":
-		return infoFunc{1, 2, constantly(nil)}, true
-	case "col_description", "shobj_description":
-		return infoFunc{2, 2, constantly(nil)}, true
 	case "pg_get_expr":
 		return infoFunc{2, 3, func(b *exprBinder, args []planner.Expr, _ int32) (planner.Expr, error) {
 			return b.types.Convert(args[0], catalog.Text)

@@ -86,26 +86,58 @@ func (b *binder) rangeVar(r *pgquery.RangeVar) (*source, error) {
 			}
 		}
 	}
-	t, err := b.table(r)
+	return b.namedRelation(r)
+}
+
+// namedRelation binds a table or a view.
+func (b *binder) namedRelation(r *pgquery.RangeVar) (*source, error) {
+	t, pinned, err := b.resolve(r)
 	if err != nil {
 		return nil, err
 	}
 	rel := &relation{alias: t.Name, schema: t.Schema, location: r.Location, table: t}
-	projection := make([]int, len(t.Columns))
+	scan := &planner.Scan{Table: t, Projection: make([]int, len(t.Columns))}
 	for i, c := range t.Columns {
-		projection[i] = i
+		scan.Projection[i] = i
 		rel.columns = append(rel.columns, scopeColumn{c.Name, i, c.Type, c.Nullable})
+	}
+	node := planner.Node(scan)
+	switch {
+	case t.Kind() == catalog.KindView:
+		out, err := b.expand(t, r.Location)
+		if err != nil {
+			return nil, err
+		}
+		node = out.node
+		for i, f := range out.fields {
+			rel.columns[i].dt, rel.columns[i].null = f.Type, f.Nullable
+		}
+	case t.View != nil && t.View.Unpopulated && !b.readsNoRows:
+		return nil, b.ErrorAt(sqlstate.ObjectNotInState, r.Location, "materialized view %s has not been populated", t.QualifiedName()).
+			WithHint("Run REFRESH MATERIALIZED VIEW.")
+	}
+	if pinned != nil {
+		rel.pin(pinned)
 	}
 	if err := b.applyAlias(rel, r.Alias); err != nil {
 		return nil, err
 	}
-	scan := &planner.Scan{Table: t, Alias: rel.alias, Projection: projection}
-	return &source{scan, &scope{[]*relation{rel}, rel.columns}, len(projection)}, nil
+	if pinned != nil {
+		rel.trim()
+	}
+	scan.Alias = rel.alias
+	return &source{node, &scope{[]*relation{rel}, rel.columns}, len(t.Columns)}, nil
 }
 
 // target looks up a table that the statement changes.
 func (b *binder) target(r *pgquery.RangeVar) (*catalog.Table, error) {
 	t, err := b.table(r)
+	if err == nil && t.Kind() == catalog.KindView {
+		return nil, b.Unsupported(r.Location, "writing to view %s", t.QualifiedName()).WithHint("Write to the table that it reads.")
+	}
+	if err == nil && t.View != nil {
+		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "cannot change materialized view %s", t.QualifiedName())
+	}
 	if err == nil && t.System {
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: it can only be read", t.QualifiedName())
 	}

@@ -194,6 +194,7 @@ func (b *binder) joinUsing(kind planner.JoinKind, left, right *source, names []s
 			return nil, err
 		}
 		r.index += left.width
+		b.scalar.dependOn(s, l, r)
 		equal, err := b.types.Compare("=", b.scalar.column(l, location), b.scalar.column(r, location), location)
 		if err != nil {
 			return nil, err

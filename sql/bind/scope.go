@@ -68,6 +68,7 @@ func (b *exprBinder) columnRef(ref *pgquery.ColumnRef, s *scope) (planner.Expr, 
 		}
 	}
 	found, err := b.ownColumn(ref, s)
+	b.dependOnExpr(s, found)
 	if err == nil || b.frame == nil {
 		return found, err
 	}
@@ -179,12 +180,14 @@ func (b *exprBinder) star(ref *pgquery.ColumnRef, s *scope) ([]scopeColumn, erro
 		if len(s.relations) == 0 {
 			return nil, b.ErrorAt(sqlstate.SyntaxError, ref.Location, "SELECT * without FROM has no columns")
 		}
+		b.dependOn(s, s.columns...)
 		return s.columns, nil
 	}
 	r, err := b.relation(qualifier, s, ref.Location)
 	if err != nil {
 		return nil, err
 	}
+	b.dependOn(s, r.columns...)
 	return r.columns, nil
 }
 

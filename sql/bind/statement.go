@@ -92,6 +92,9 @@ func objectType(node any) pgquery.ObjectType {
 	case *pgquery.DropStmt:
 		return n.RemoveType
 	case *pgquery.RenameStmt:
+		if n.RelationType == pgquery.ObjectType_OBJECT_VIEW || n.RelationType == pgquery.ObjectType_OBJECT_MATVIEW {
+			return n.RelationType
+		}
 		return n.RenameType
 	case interface{ GetObjtype() pgquery.ObjectType }:
 		return n.GetObjtype()

@@ -46,6 +46,8 @@ type AlterAction struct {
 	// Quiet is IF NOT EXISTS or IF EXISTS.
 	Quiet bool
 	On    bool // of SetAutoSplit
+	// Cascade drops the views that use a dropped column.
+	Cascade bool
 	// Replicas is the count of SetReplicas.
 	Replicas int
 }
@@ -71,7 +73,7 @@ func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error
 			action, err = b.addColumn(cmd)
 		case pgquery.AlterTableType_AT_DropColumn:
 			err = b.OnlyFields(cmd, "subtype", "name", "behavior", "missing_ok")
-			action = AlterAction{Kind: DropColumn, Name: cmd.Name, Quiet: cmd.MissingOk}
+			action = AlterAction{Kind: DropColumn, Name: cmd.Name, Quiet: cmd.MissingOk, Cascade: cmd.Behavior == pgquery.DropBehavior_DROP_CASCADE}
 		case pgquery.AlterTableType_AT_SetRelOptions:
 			actions, err := b.setOptions(cmd)
 			if err != nil {

@@ -54,9 +54,6 @@ func firstOperand(stmt *pgquery.SelectStmt) *pgquery.SelectStmt {
 }
 
 func (b *binder) createTableAs(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs, error) {
-	if stmt.Objtype != pgquery.ObjectType_OBJECT_TABLE {
-		return nil, b.Unsupported(stmt.Into.Rel.Location, "CREATE MATERIALIZED VIEW").WithHint("Use CREATE OR REPLACE TABLE AS.")
-	}
 	query := stmt.Query.GetSelectStmt()
 	if query == nil {
 		return nil, b.UnsupportedNode(stmt.Query, "CREATE TABLE AS ")

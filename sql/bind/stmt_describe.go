@@ -64,7 +64,11 @@ func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		if t.System {
 			return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: no statement creates it", t.QualifiedName())
 		}
-		return constants([]arrow.Field{{Name: "ddl", Type: catalog.Text}}, [][]any{{FormatCreateTable(t)}}), nil
+		ddl := FormatCreateTable(t)
+		if t.View != nil {
+			ddl = FormatCreateView(t, b.relationByID)
+		}
+		return constants([]arrow.Field{{Name: "ddl", Type: catalog.Text}}, [][]any{{ddl}}), nil
 	}
 	rows := make([][]any, len(t.Columns))
 	for i := range t.Columns {
@@ -94,10 +98,13 @@ func constants(fields []arrow.Field, rows [][]any) *Query {
 // listing is the query that a SHOW of more than settings stands for, "" for none.
 // Temporary tables have the schema by which their session can name them.
 func listing(name string) string {
+	const relations = `SELECT CASE WHEN table_schema LIKE 'pg\_temp\_%' THEN 'pg_temp' ELSE table_schema END AS table_schema, table_name
+		FROM information_schema.tables WHERE table_schema NOT IN ('skein', 'information_schema', 'pg_catalog')`
 	switch name {
 	case "tables":
-		return `SELECT CASE WHEN table_schema LIKE 'pg\_temp\_%' THEN 'pg_temp' ELSE table_schema END AS table_schema, table_name
-			FROM information_schema.tables WHERE table_type = 'BASE TABLE' ORDER BY 1, 2`
+		return relations + ` ORDER BY 1, 2`
+	case "views":
+		return relations + ` AND table_type <> 'BASE TABLE' ORDER BY 1, 2`
 	case "schemas":
 		return `SELECT schema_name FROM information_schema.schemata
 			WHERE schema_name NOT IN ('skein', 'information_schema') AND schema_name NOT LIKE 'pg\_%' ORDER BY 1`

@@ -3,6 +3,7 @@ package bind
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/sql/internal/syntax"
 )
 
@@ -11,33 +12,46 @@ func init() {
 	registerDDL((*ddlBinder).refuseDrop)
 }
 
-// DropTable removes tables. Without IfExists all must exist before any goes.
+// DropTable removes tables or views. Without IfExists all must exist before any goes.
 type DropTable struct {
 	Names    []TableName
 	IfExists bool
+	// Views is the kind of the relations, or "" for tables.
+	Views catalog.RelationKind
+	// Cascade also removes the views that depend on them.
+	Cascade bool
 }
 
 func (d *DropTable) substitute(*substitution) (Statement, error) { return d, nil }
 
-// dropTable binds DROP TABLE. CASCADE and RESTRICT are the same: nothing depends
-// on a table.
+// dropTable binds DROP TABLE and DROP [MATERIALIZED] VIEW.
 func (b *ddlBinder) dropTable(s *pgquery.DropStmt) (*DropTable, error) {
 	if err := b.OnlyFields(s, "objects", "remove_type", "behavior", "missing_ok"); err != nil {
 		return nil, err
 	}
-	d := &DropTable{IfExists: s.MissingOk}
+	d := &DropTable{IfExists: s.MissingOk, Cascade: s.Behavior == pgquery.DropBehavior_DROP_CASCADE}
+	if s.RemoveType != pgquery.ObjectType_OBJECT_TABLE {
+		d.Views = relationKinds[s.RemoveType]
+	}
 	for _, o := range s.Objects {
-		parts := syntax.Strings(o.GetList().GetItems())
-		switch len(parts) {
-		case 1:
-			d.Names = append(d.Names, TableName{"", parts[0]})
-		case 2:
-			d.Names = append(d.Names, TableName{parts[0], parts[1]})
-		default:
-			return nil, b.Unsupported(-1, "a table name of %d parts", len(parts))
+		name, err := tableName(b.Reporter, syntax.Strings(o.GetList().GetItems()))
+		if err != nil {
+			return nil, err
 		}
+		d.Names = append(d.Names, name)
 	}
 	return d, nil
+}
+
+// tableName reads a name that the grammar gives as a list.
+func tableName(report *syntax.Reporter, parts []string) (TableName, error) {
+	switch len(parts) {
+	case 1:
+		return TableName{"", parts[0]}, nil
+	case 2:
+		return TableName{parts[0], parts[1]}, nil
+	}
+	return TableName{}, report.Unsupported(-1, "a table of another database")
 }
 
 // refuseDrop refuses DROP of an object type that has no registration of its own.

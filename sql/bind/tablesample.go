@@ -28,7 +28,7 @@ func (b *binder) tableSample(s *pgquery.RangeTableSample) (*source, error) {
 		return nil, err
 	}
 	scan, ok := from.node.(*planner.Scan)
-	if !ok || scan.Table.System || from.scope.relations[0].table != scan.Table {
+	if !ok || scan.Table.System || from.scope.relations[0].table == nil || from.scope.relations[0].table.ID != scan.Table.ID {
 		return nil, b.Unsupported(s.Location, "TABLESAMPLE on a view, a WITH query or a system table").
 			WithHint("Filter the rows with random() instead.")
 	}

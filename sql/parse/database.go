@@ -71,3 +71,12 @@ func withoutDatabase(parts []*pgquery.Node, full int) []*pgquery.Node {
 	}
 	return parts
 }
+
+// RelationName parses the name of a relation. It returns nil for any other text.
+func RelationName(text string) *pgquery.RangeVar {
+	statements, err := Parse("REINDEX TABLE " + text) // takes one name and nothing else
+	if err != nil || len(statements) != 1 {
+		return nil
+	}
+	return statements[0].Tree.GetReindexStmt().GetRelation()
+}

@@ -56,7 +56,7 @@ func (s *scanner) begin(offset int) {
 		switch next() + " " + next() {
 		case "columns from":
 			o.describes = Columns
-		case "create table":
+		case "create table", "create view":
 			o.describes = Definition
 		}
 		e.to = last.End()
@@ -79,7 +79,7 @@ func (o opening) hint() string {
 	case "pragma":
 		return "SHOW ALL lists the settings, SET changes one, DESCRIBE shows the columns of a table."
 	case "show":
-		return "SHOW takes TABLES, SCHEMAS, DATABASES, COLUMNS FROM t, CREATE TABLE t, ALL or a setting."
+		return "SHOW takes TABLES, VIEWS, SCHEMAS, DATABASES, COLUMNS FROM t, CREATE TABLE t, ALL or a setting."
 	case "summarize":
 		return "skein.columns has statistics of each column."
 	case "use":

@@ -28,6 +28,9 @@ func ColumnMetadata(dt arrow.DataType, from planner.Origin) arrow.Metadata {
 	size, scale := ColumnSize(dt)
 	if from.Table != nil {
 		md = md.CatalogName(system.Catalog).SchemaName(from.Table.Schema).TableName(from.Table.Name)
+		if comment := from.Table.Columns[from.Column].Comment; comment != "" {
+			md = md.Remarks(comment)
+		}
 		if n := from.Table.Columns[from.Column].MaxLength; n > 0 {
 			size = int32(n)
 		}
@@ -36,7 +39,7 @@ func ColumnMetadata(dt arrow.DataType, from planner.Origin) arrow.Metadata {
 		md = md.Precision(size).Scale(scale)
 	}
 	return md.IsAutoIncrement(false).IsCaseSensitive(coltype.IsUTF8(dt)).
-		IsReadOnly(from.Table == nil || from.Table.System).IsSearchable(searchable(dt)).Metadata()
+		IsReadOnly(from.Table == nil || from.Table.ReadOnly()).IsSearchable(searchable(dt)).Metadata()
 }
 
 // searchable reports whether values can stand in a WHERE clause's comparison.

@@ -126,6 +126,9 @@ func (s *Snapshot) TableStats(t *catalog.Table) (planner.TableStats, error) {
 // Tables returns the visible tables.
 func (s *Snapshot) Tables() []*catalog.Table { return s.Meta.Tables }
 
+// Relations returns a new list of the visible tables and the views.
+func (s *Snapshot) Relations() []*catalog.Table { return slices.Concat(s.Meta.Tables, s.Meta.Views) }
+
 // Generation returns a tablet's generation, or 0 for an unknown tablet.
 func (s *Snapshot) Generation(id catalog.TabletID) uint64 {
 	if t, ok := s.TabletsByID[id]; ok {

@@ -3,6 +3,7 @@ package compiler
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -49,7 +50,7 @@ func New(cfg Config) *Compiler {
 	}
 }
 
-// Compile parses and binds exactly one statement in the caller's scope. The result
+// Compile parses and binds a request in the caller's scope. The result
 // may come from the plan cache.
 func (c *Compiler) Compile(ctx context.Context, text string) (*Statement, error) {
 	in, err := c.sessions.Scope(ctx)
@@ -61,10 +62,30 @@ func (c *Compiler) Compile(ctx context.Context, text string) (*Statement, error)
 
 // CompileIn is Compile for a given scope.
 func (c *Compiler) CompileIn(ctx context.Context, in *sessionctx.Scope, text string) (*Statement, error) {
-	return c.variant(in, text, "", func(version uint64) (*Statement, error) { return c.bind(ctx, in, text, version, nil) })
+	for attempt := 1; ; attempt++ {
+		before := c.cluster.Current().Version()
+		st, err := c.variant(in, text, "", func(version uint64) (*Statement, error) { return c.bind(ctx, in, text, version, nil) })
+		// Workers refuse a plan over an outdated table, but no plan names a view. So the
+		// gateway checks whether another gateway has changed the metadata.
+		views := err == nil && st.readsView || errors.As(err, new(viewError))
+		if views && attempt == 1 {
+			c.cluster.CatchUp(ctx)
+		}
+		if !views || attempt == viewAttempts || c.cluster.Current().Version() == before {
+			return st, err
+		}
+	}
 }
 
-// bind parses and binds a request that must hold exactly one statement.
+// viewAttempts bounds how often a statement over views is bound while the metadata changes.
+const viewAttempts = 3
+
+// viewError is the binder's error for a statement that names a view.
+type viewError struct{ error }
+
+func (e viewError) Unwrap() error { return e.error }
+
+// bind parses and binds a request.
 func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, version uint64, declared []arrow.DataType) (*Statement, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
@@ -75,12 +96,15 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 	case 0:
 		return nil, sqlstate.New(sqlstate.SyntaxError, "the request holds no SQL statement")
 	default:
-		return nil, sqlstate.New(sqlstate.SyntaxError, "the request holds %d statements, one is allowed", len(statements)).
-			WithHint("send them one by one")
+		return c.script(ctx, in, statements)
 	}
 	var bound *sql.BoundStatement
+	readsView := false
 	bind := func(ctx context.Context) (err error) {
-		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in}, declared)
+		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &readsView}, declared)
+		if err != nil && readsView {
+			return viewError{err}
+		}
 		return err
 	}
 	// SET must be able to lift any timeout, and a password must not be listed.
@@ -96,7 +120,7 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 	if err != nil {
 		return nil, err
 	}
-	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in}, nil
+	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, readsView: readsView}, nil
 }
 
 // withoutPassword keeps a password from being shown by the error of a statement
@@ -152,7 +176,10 @@ func (c *Compiler) Planning(ctx context.Context, id, text string, f func(context
 }
 
 // IsCurrent reports whether a statement was bound against the current metadata
-// and in an equivalent scope.
+// and in an equivalent scope. Only CompileIn can tell that for a statement over views.
 func (c *Compiler) IsCurrent(st *Statement, in *sessionctx.Scope) bool {
-	return st.version == c.cluster.Current().Version() && st.Scope.Key == in.Key
+	if st.Script != nil {
+		return true // its statements are compiled when they run
+	}
+	return !st.readsView && st.version == c.cluster.Current().Version() && st.Scope.Key == in.Key
 }

@@ -15,16 +15,21 @@ import (
 type bindCatalog struct {
 	compiler *Compiler
 	in       *sessionctx.Scope
+	sawView  *bool // set when a name resolves to a view
 }
 
 func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
-	return c.compiler.lookup(ctx, c.in, schema, name)
+	t, err := c.compiler.lookup(ctx, c.in, schema, name)
+	if err == nil && t.View != nil && c.sawView != nil {
+		*c.sawView = true
+	}
+	return t, err
 }
 
 func (c bindCatalog) TableNames(_ context.Context, schema string) []string {
 	schemas := c.in.Schemas(schema)
 	var names []string
-	for _, t := range append(system.Tables(), c.compiler.cluster.Current().Tables()...) {
+	for _, t := range append(system.Tables(), c.compiler.cluster.Current().Relations()...) {
 		if slices.Contains(schemas, t.Schema) && c.in.Visible(t) {
 			names = append(names, t.Name)
 		}
@@ -51,8 +56,17 @@ func (c *Compiler) lookup(ctx context.Context, in *sessionctx.Scope, schema, nam
 }
 
 // LookupTarget finds a table that a statement is about to change. It refuses
-// system tables.
+// system tables and views.
 func (c *Compiler) LookupTarget(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
+	t, err := c.LookupRelation(ctx, in, schema, name)
+	if err == nil && t.View != nil {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a table", t.QualifiedName(), t.Kind())
+	}
+	return t, err
+}
+
+// LookupRelation is LookupTarget that also finds views.
+func (c *Compiler) LookupRelation(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
 	t, err := c.lookup(ctx, in, schema, name)
 	if err == nil && t.System {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a system table: it can only be read", t.QualifiedName())

@@ -51,6 +51,10 @@ type Statement struct {
 	version uint64 // metadata it was bound against
 	// Scope is the scope in which the names were resolved.
 	Scope *sessionctx.Scope
+	// Script is set for a request with several statements. Text and Bound are then empty.
+	Script *Script
+	// readsView says that the statement names a view.
+	readsView bool
 
 	declared []arrow.DataType // parameter types taken from arguments; nil entries are implied
 	variant  string           // tells such statements of one text apart in the plan cache

@@ -44,12 +44,8 @@ func New(cfg Config) *Executor {
 // CreateTable creates a table and waits until its tablets have leaders. A hidden
 // table is invisible until PublishTable.
 func (e *Executor) CreateTable(ctx context.Context, t *catalog.Table, hidden bool) (*catalog.Table, error) {
-	switch {
-	case t.Schema == sessionctx.NoSchema:
-		return nil, sqlstate.New(sqlstate.InvalidSchemaName, "no schema has been selected to create in").
-			WithHint("name a schema, or set search_path")
-	case slices.Contains(system.Schemas(), t.Schema):
-		return nil, sqlstate.New(sqlstate.ReservedName, "schema %q is for system tables", t.Schema).WithHint("name another schema")
+	if err := checkSchema(t); err != nil {
+		return nil, err
 	}
 	var reply consensus.TableReply
 	err := e.cluster.Meta(ctx, consensus.MetaCreateTable, consensus.CreateTable{
@@ -68,6 +64,26 @@ func (e *Executor) CreateTable(ctx context.Context, t *catalog.Table, hidden boo
 		return nil, err
 	}
 	return reply.Table, nil
+}
+
+// checkSchema refuses the schemas in which nothing can be created.
+func checkSchema(t *catalog.Table) error {
+	switch {
+	case t.Schema == sessionctx.NoSchema:
+		return sqlstate.New(sqlstate.InvalidSchemaName, "no schema has been selected to create in").
+			WithHint("name a schema, or set search_path")
+	case slices.Contains(system.Schemas(), t.Schema):
+		return sqlstate.New(sqlstate.ReservedName, "schema %q is for system tables", t.Schema).WithHint("name another schema")
+	}
+	return nil
+}
+
+// CreateView creates a view that is not materialized, or replaces one.
+func (e *Executor) CreateView(ctx context.Context, v *catalog.Table, replace bool) error {
+	if err := checkSchema(v); err != nil {
+		return err
+	}
+	return e.cluster.Apply(ctx, consensus.MetaCreateView, consensus.CreateView{RequestID: cluster.NewID(), View: v, Replace: replace})
 }
 
 // PublishTable makes a hidden table visible. With replace set, it drops the table
@@ -106,7 +122,7 @@ func (e *Executor) PublishTable(ctx context.Context, t *catalog.Table, replace b
 // refuse to ask for what another one has done.
 func groupRefuses(err error) bool {
 	code := string(sqlstate.CodeOf(err))
-	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "3F")
+	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "3F") || strings.HasPrefix(code, "2B")
 }
 
 // publishOnce sends the request once and returns the metadata version that has the table.

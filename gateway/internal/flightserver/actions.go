@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/auth"
 	"skein/internal/coltype"
@@ -43,11 +44,14 @@ func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_Li
 	}
 	snap := s.sql.cfg.Cluster.Current()
 	for _, t := range tables {
-		stats := snap.Stats[t.ID]
+		rows, bytes := int64(snap.Stats[t.ID].Rows), int64(snap.Stats[t.ID].Bytes)
+		if t.Kind() == catalog.KindView {
+			rows, bytes = -1, -1 // unknown
+		}
 		err := stream.Send(&flight.FlightInfo{
 			Schema:           flight.SerializeSchema(coltype.StorageSchema(t.ArrowSchema()), memory.DefaultAllocator),
 			FlightDescriptor: &flight.FlightDescriptor{Type: flight.DescriptorPATH, Path: []string{t.Schema, t.Name}},
-			TotalRecords:     int64(stats.Rows), TotalBytes: int64(stats.Bytes),
+			TotalRecords:     rows, TotalBytes: bytes,
 		})
 		if err != nil {
 			return err

@@ -28,9 +28,18 @@ const (
 	tableType       = "TABLE"
 	systemTableType = "SYSTEM TABLE"
 	localTableType  = "LOCAL TEMPORARY"
+
+	viewType             = "VIEW"
+	materializedViewType = "MATERIALIZED VIEW"
 )
 
 func typeOfTable(t *catalog.Table) string {
+	switch t.Kind() {
+	case catalog.KindView:
+		return viewType
+	case catalog.KindMaterializedView:
+		return materializedViewType
+	}
 	if t.System {
 		return systemTableType
 	}
@@ -90,7 +99,7 @@ func matches(re *regexp.Regexp, s string) bool { return re == nil || re.MatchStr
 
 func inCatalog(name *string) bool { return name == nil || *name == "" || *name == catalogName }
 
-// visibleTables lists the tables that a session sees, ordered by schema and name.
+// visibleTables lists the tables and views that a session sees, ordered by schema and name.
 func (s *sqlService) visibleTables(ctx context.Context) ([]*catalog.Table, error) {
 	in, err := s.cfg.Sessions.Scope(ctx)
 	if err != nil {
@@ -100,7 +109,7 @@ func (s *sqlService) visibleTables(ctx context.Context) ([]*catalog.Table, error
 	if err != nil {
 		return nil, err
 	}
-	tables := slices.DeleteFunc(slices.Clone(snap.Tables()), func(t *catalog.Table) bool { return !in.Visible(t) })
+	tables := slices.DeleteFunc(snap.Relations(), func(t *catalog.Table) bool { return !in.Visible(t) })
 	sort.Slice(tables, func(i, j int) bool {
 		if tables[i].Schema != tables[j].Schema {
 			return tables[i].Schema < tables[j].Schema
@@ -189,7 +198,7 @@ func (s *sqlService) GetFlightInfoTableTypes(_ context.Context, d *flight.Flight
 func (s *sqlService) DoGetTableTypes(context.Context) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema_ref.TableTypes)
 	defer b.Release()
-	for _, name := range []string{localTableType, systemTableType, tableType} {
+	for _, name := range []string{localTableType, materializedViewType, systemTableType, tableType, viewType} {
 		b.Field(0).(*array.StringBuilder).Append(name)
 	}
 	return oneBatch(b.NewRecordBatch())
@@ -270,7 +279,7 @@ func schemaNames(snap *cluster.Snapshot, c *sessionctx.Scope) []string {
 	for _, schema := range snap.Meta.Schemas {
 		names = append(names, schema.Name)
 	}
-	for _, t := range snap.Tables() { // of an older release, without a record of their schema
+	for _, t := range snap.Relations() { // of an older release, without a record of their schema
 		if c.Visible(t) {
 			names = append(names, t.Schema)
 		}

@@ -100,7 +100,7 @@ func (s *sqlService) GetSchemaPreparedStatement(ctx context.Context, cmd flights
 			return nil, s.fail(ctx, err)
 		}
 	}
-	return &flight.SchemaResult{Schema: stmt.EncodedSchema().Info}, nil
+	return s.schemaResult(ctx, stmt)
 }
 
 // GetFlightInfoPreparedStatement plans the statement with the parameters bound

@@ -74,6 +74,16 @@ func (s *Service) getQuery(ticket []byte, stream flight.FlightService_DoGetServe
 	return s.send(q, stream)
 }
 
+// checkTicketStatement refuses a statement that changes something.
+func checkTicketStatement(stmt *compiler.Statement) error {
+	if !stmt.IsQuery || stmt.Target != nil {
+		// A client may repeat what it takes for a read.
+		return sqlstate.New(sqlstate.FeatureNotSupported, "a ticket can only hold a query").
+			WithHint("send other statements to GetFlightInfo, as the command of a descriptor")
+	}
+	return nil
+}
+
 func (s *sqlService) planTicket(ctx context.Context, ticket []byte) (*statement.Query, error) {
 	asked, err := readQueryTicket(ticket)
 	if err != nil {
@@ -83,10 +93,11 @@ func (s *sqlService) planTicket(ctx context.Context, ticket []byte) (*statement.
 	if err != nil {
 		return nil, err
 	}
-	if !stmt.IsQuery || stmt.Target != nil {
-		// A client may repeat what it takes for a read.
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a ticket can only hold a query").
-			WithHint("send other statements to GetFlightInfo, as the command of a descriptor")
+	if stmt.Script != nil && len(asked.Parameters) == 0 {
+		return s.planTicketScript(ctx, stmt.Script)
+	}
+	if err := checkTicketStatement(stmt); err != nil {
+		return nil, err
 	}
 	return s.cfg.Executor.Plan(ctx, stmt, args)
 }

@@ -90,6 +90,9 @@ func flightInfo(q *statement.Query, d *flight.FlightDescriptor, endpoints ...*fl
 // record count, and a stream of RETURNING's rows or nothing. The result's handle is
 // reserved first, so that nothing refuses the statement after its commit.
 func (s *sqlService) updateInfo(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	if st.Script != nil {
+		return s.scriptInfo(ctx, st.Script, d)
+	}
 	in, err := s.cfg.Sessions.Session(ctx)
 	if err != nil {
 		return nil, err
@@ -161,7 +164,7 @@ func (s *sqlService) statementSchema(ctx context.Context, text string) (*flight.
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	return &flight.SchemaResult{Schema: stmt.EncodedSchema().Info}, nil
+	return s.schemaResult(ctx, stmt)
 }
 
 // GetSchemaStatement answers the schema of a statement's result.
@@ -224,13 +227,16 @@ func statementHandle(t *flight.Ticket) (string, bool) {
 // tableOfPath reads the table a descriptor path names, with an empty schema for
 // a name without one.
 func tableOfPath(path []string) (schema, name string, err error) {
+	if len(path) == 3 && path[0] == catalogName {
+		path = path[1:]
+	}
 	switch len(path) {
 	case 1:
 		return "", path[0], nil
 	case 2:
 		return path[0], path[1], nil
 	}
-	return "", "", sqlstate.New(sqlstate.ProtocolViolation, "a descriptor path must be [table] or [schema, table], not %q", path)
+	return "", "", sqlstate.New(sqlstate.ProtocolViolation, "a descriptor path must be [table], [schema, table] or [skein, schema, table], not %q", path)
 }
 
 func quotedName(schema, name string) string {

@@ -49,7 +49,7 @@ func (s *Service) send(q *statement.Query, stream flight.FlightService_DoGetServ
 		return s.sql.cfg.Executor.Stream(ctx, q, stream, &rows)
 	})
 	if err != nil {
-		return s.sql.fail(ctx, err)
+		return s.sql.fail(ctx, q.Failed(ctx, err))
 	}
 	return nil
 }

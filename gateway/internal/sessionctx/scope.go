@@ -125,11 +125,17 @@ func (c *Scope) Visible(t *catalog.Table) bool {
 	return t.Temporary == nil || (c.temp != nil && *t.Temporary == *c.temp)
 }
 
-// Find looks a table up in a snapshot. An empty schema stands for the search path.
+// Temporary returns the owner mark of the session's temporary relations, or nil.
+func (c *Scope) Temporary() *catalog.Temporary { return c.temp }
+
+// Find looks a table or view up in a snapshot. An empty schema stands for the search path.
 func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Table, bool) {
 	for _, schema := range c.Schemas(schema) {
 		if t, ok := system.Lookup(schema, name); ok {
 			return t, true
+		}
+		if v, ok := snap.Meta.ViewNamed(schema, name); ok && c.Visible(v) {
+			return v, true
 		}
 		if t, ok := snap.Meta.TableNamed(schema, name); ok && c.Visible(t) {
 			return t, true

@@ -70,6 +70,9 @@ func New(cfg Config) *Executor {
 
 // Update runs a statement for its effect, under Track. It refuses queries.
 func (e *Executor) Update(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal) (dml.Result, error) {
+	if st.Script != nil {
+		return e.updateScript(ctx, st.Script)
+	}
 	h, err := handlerOf(st.Bound.Statement)
 	if err != nil {
 		return dml.Result{}, err

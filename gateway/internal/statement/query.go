@@ -44,6 +44,8 @@ type Query struct {
 	// stmt and args are what jobs were planned from, for planning again.
 	stmt *compiler.Statement
 	args [][]*planner.Literal
+	// script is the request that the query ends, or nil.
+	script *compiler.Script
 	// kept says that the endpoint was renewed: fetching does not use it up.
 	kept atomic.Bool
 }

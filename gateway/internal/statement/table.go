@@ -1,10 +1,13 @@
 package statement
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"skein/catalog"
 	"skein/consensus"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/session"
 	"skein/sql/bind"
@@ -83,7 +86,7 @@ func alterTable(ctx context.Context, e *Executor, b *bind.AlterTable) error {
 	if err != nil {
 		return err
 	}
-	t, err := e.compiler.LookupTarget(ctx, in, b.Name.Schema, b.Name.Name)
+	t, err := e.compiler.LookupRelation(ctx, in, b.Name.Schema, b.Name.Name)
 	if err != nil {
 		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 			return nil
@@ -97,7 +100,7 @@ func alterTable(ctx context.Context, e *Executor, b *bind.AlterTable) error {
 			return err
 		}
 		actions = append(actions, consensus.AlterAction{
-			Kind: kind, Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas,
+			Kind: kind, Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
 		})
 	}
 	return e.ddl.AlterTable(ctx, t.ID, actions)
@@ -123,22 +126,23 @@ func alterKind(k bind.AlterKind) (consensus.AlterKind, error) {
 	return "", sqlstate.New(sqlstate.InternalError, "no way to %s", k)
 }
 
-// dropTables runs DROP TABLE.
+// dropTables runs DROP TABLE and DROP VIEW.
 func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
-	in, err := e.sessions.Scope(ctx)
-	if err != nil {
-		return err
-	}
 	var tables []*catalog.Table
+	request := consensus.DropRelations{RequestID: cluster.NewID(), IfExists: b.IfExists, Cascade: b.Cascade}
 	for _, name := range b.Names {
-		t, err := e.compiler.LookupTarget(ctx, in, name.Schema, name.Name)
+		t, err := e.relation(ctx, name, cmp.Or(b.Views, catalog.KindTable), b.IfExists)
 		if err != nil {
-			if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
-				continue
-			}
 			return err
 		}
-		tables = append(tables, t)
+		if t != nil {
+			tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
+		}
+	}
+	// A cluster without views may have workers of a release that lacks this command.
+	isView := func(t *catalog.Table) bool { return t.View != nil }
+	if len(tables) > 0 && slices.ContainsFunc(e.cluster.Current().Relations(), isView) {
+		return e.cluster.Apply(ctx, consensus.MetaDropRelations, request)
 	}
 	for _, t := range tables {
 		err := e.ddl.DropTable(ctx, t.ID)

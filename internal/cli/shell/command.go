@@ -26,6 +26,7 @@ func commands() []command {
 	return []command{
 		{"d", "[TABLE]", "list tables, or describe one", (*Shell).describe},
 		{"dt", "[PATTERN]", "list tables with their size; * and ? stand for any characters", (*Shell).listTables},
+		{"dv", "[PATTERN]", "list views", (*Shell).listViews},
 		{"dn", "[PATTERN]", "list schemas", (*Shell).listSchemas},
 		{"df", "[PATTERN]", "list functions", (*Shell).listFunctions},
 		{"du", "[PATTERN]", "list users", (*Shell).listUsers},

@@ -87,6 +87,11 @@ FROM information_schema.tables t LEFT JOIN skein.tables k ON k.table_schema = t.
 WHERE `+likeName("t.table_schema", "t.table_name", pattern)+" ORDER BY 1, 2")
 }
 
+func (s *Shell) listViews(ctx context.Context, pattern string) error {
+	return s.list(ctx, `SELECT table_schema AS "schema", table_name AS "name", lower(table_type) AS "type" FROM information_schema.tables
+WHERE table_type <> 'BASE TABLE' AND `+likeName("table_schema", "table_name", pattern)+" ORDER BY 1, 2")
+}
+
 func (s *Shell) listSchemas(ctx context.Context, pattern string) error {
 	return s.list(ctx, `SELECT schema_name AS "schema", schema_owner AS owner FROM information_schema.schemata`+
 		where("schema_name", pattern)+" ORDER BY 1")
@@ -130,17 +135,26 @@ func (s *Shell) describe(ctx context.Context, pattern string) error {
 
 func (s *Shell) describeTable(ctx context.Context, schema, name string) error {
 	this := fmt.Sprintf("table_schema = %s AND table_name = %s", literal(schema), literal(name))
+	kind, notes, err := s.relationNotes(ctx, schema, name)
+	if err != nil {
+		return err
+	}
 	if s.format == render.Table {
-		if err := s.say("Table %s.%s", schema, name); err != nil {
+		if err := s.say("%s %s.%s", kind, schema, name); err != nil {
 			return err
 		}
 	}
-	err := s.list(ctx, `SELECT i.column_name AS "column", coalesce(k.type, i.data_type) AS "type", i.is_nullable AS "nullable", i.column_default AS "default"
+	err = s.list(ctx, `SELECT i.column_name AS "column", coalesce(k.type, i.data_type) AS "type", i.is_nullable AS "nullable", i.column_default AS "default"
 FROM information_schema.columns i LEFT JOIN skein.columns k
 ON k.table_schema = i.table_schema AND k.table_name = i.table_name AND k.column_name = i.column_name
 WHERE i.`+strings.Replace(this, " AND ", " AND i.", 1)+" ORDER BY i.ordinal_position")
 	if err != nil || s.format != render.Table {
 		return err
+	}
+	for _, note := range notes {
+		if err := s.say("%s", note); err != nil {
+			return err
+		}
 	}
 	rows, err := s.texts(ctx, `SELECT coalesce(primary_key, ''), partition_kind, coalesce(partition_columns, ''),
 tablets::text, replicas::text, row_count::text, bytes::text FROM skein.tables WHERE `+this)
@@ -162,6 +176,27 @@ tablets::text, replicas::text, row_count::text, bytes::text FROM skein.tables WH
 		}
 	}
 	return nil
+}
+
+// relationNotes returns the kind of a relation, and lines with its query and its comments.
+func (s *Shell) relationNotes(ctx context.Context, schema, name string) (kind string, notes []string, err error) {
+	views, err := s.texts(ctx, fmt.Sprintf(`SELECT 'View', view_definition FROM information_schema.views WHERE table_schema = %[1]s AND table_name = %[2]s
+UNION ALL SELECT 'Materialized view', definition FROM pg_catalog.pg_matviews WHERE schemaname = %[1]s AND matviewname = %[2]s`, literal(schema), literal(name)))
+	if err != nil {
+		return "", nil, err
+	}
+	kind = "Table"
+	for _, v := range views {
+		kind, notes = v[0], append(notes, "Query: "+v[1])
+	}
+	comments, err := s.texts(ctx, fmt.Sprintf(`SELECT coalesce(' on ' || a.attname, ''), d.description
+FROM pg_catalog.pg_description d JOIN pg_catalog.pg_class c ON c.oid = d.objoid JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum = d.objsubid
+WHERE n.nspname = %s AND c.relname = %s ORDER BY d.objsubid`, literal(schema), literal(name)))
+	for _, c := range comments {
+		notes = append(notes, "Comment"+c[0]+": "+c[1])
+	}
+	return kind, notes, err
 }
 
 // maxTexts bounds what the shell reads for itself.

@@ -164,7 +164,7 @@ func completeKeyword(word string) []candidate {
 	return found
 }
 
-var tableContext = regexp.MustCompile(`(?i)(\b(from|join|into|update|table|truncate|describe)\s+|^\s*\\d[t]?\s+)$`)
+var tableContext = regexp.MustCompile(`(?i)(\b(from|join|into|update|table|truncate|describe|view|analyze|vacuum)\s+|^\s*\\d[tv]?\s+)$`)
 
 // wantsTable reports whether a table's name comes next.
 func wantsTable(before string) bool { return tableContext.MatchString(before) }

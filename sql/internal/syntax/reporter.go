@@ -27,6 +27,13 @@ func NewReporter(stmt *parse.Statement) *Reporter {
 // Statement returns the statement that locations refer to.
 func (r *Reporter) Statement() *parse.Statement { return r.stmt }
 
+// Enter makes locations refer to another statement until leave is called.
+func (r *Reporter) Enter(stmt *parse.Statement) (leave func()) {
+	outer := *r
+	*r = *NewReporter(stmt)
+	return func() { *r = outer }
+}
+
 // ErrorAt returns an error at a location.
 func (r *Reporter) ErrorAt(code sqlstate.Code, location int32, format string, args ...any) *sqlstate.Error {
 	return sqlstate.New(code, format, args...).At(r.stmt.Position(location))

@@ -1,0 +1,79 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/gateway/internal/retry"
+)
+
+// Maintain has every reachable replica of the tables do some work, and then reads the
+// new statistics. It fails if no replica of some tablet did the work.
+func (c *Client) Maintain(ctx context.Context, tables []*catalog.Table, work flightproto.Maintenance) (err error) {
+	if work.Authorization, err = c.Sign(ctx, flightproto.SubjectMaintain); err != nil {
+		return err
+	}
+	for _, t := range tables {
+		if err := c.maintainTable(ctx, t.ID, work); err != nil {
+			return err
+		}
+	}
+	return c.statuses.ask(ctx)
+}
+
+// maintainTable works on one tablet at a time, and follows splits and moves.
+func (c *Client) maintainTable(ctx context.Context, id catalog.TableID, work flightproto.Maintenance) error {
+	done := map[catalog.TabletID]bool{}
+	for attempt := 1; ; {
+		snap := c.Current()
+		t, ok := snap.TableByID(id)
+		if !ok {
+			return nil // a view, a system table or a dropped table
+		}
+		at := slices.IndexFunc(t.Tablets, func(tablet catalog.Tablet) bool { return !done[tablet.ID] })
+		if at < 0 {
+			return nil
+		}
+		work.Table, work.Tablet, work.MetadataVersion, work.Clock = id, t.Tablets[at].ID, snap.Version(), c.Now()
+		err := c.maintainTablet(ctx, snap.ReplicaAddresses(work.Tablet), work)
+		if err == nil {
+			done[work.Tablet], attempt = true, 1
+			continue
+		}
+		if !retry.IsTransient(err) || attempt == retry.MaxAttempts || c.Backoff(ctx, attempt, err) != nil {
+			return err
+		}
+		attempt++
+	}
+}
+
+func (c *Client) maintainTablet(ctx context.Context, addresses []string, work flightproto.Maintenance) error {
+	errs := make([]error, len(addresses))
+	var running sync.WaitGroup
+	for i, address := range addresses {
+		running.Go(func() { errs[i] = c.maintainReplica(ctx, address, work) })
+	}
+	running.Wait()
+	if slices.Contains(errs, nil) {
+		errs = slices.DeleteFunc(errs, retry.IsTransient)
+	}
+	return errors.Join(errs...)
+}
+
+func (c *Client) maintainReplica(ctx context.Context, address string, work flightproto.Maintenance) error {
+	conn, err := c.workers.Conn(address)
+	if err != nil {
+		return err
+	}
+	ctx, abandon := context.WithCancelCause(ctx)
+	defer abandon(nil)
+	defer c.HoldLease([]string{address}, abandon)()
+	if err = conn.Maintain(ctx, work); err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}

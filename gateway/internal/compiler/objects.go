@@ -1,0 +1,43 @@
+package compiler
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/gateway/system"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+var (
+	_ bind.ViewCatalog   = bindCatalog{}
+	_ bind.ObjectCatalog = bindCatalog{}
+)
+
+func (c bindCatalog) Relation(id catalog.TableID) *catalog.Table {
+	return c.compiler.cluster.Current().Meta.Relation(id)
+}
+
+func (c bindCatalog) RelationOID(ctx context.Context, schema, name string) (int64, error) {
+	t, err := c.Table(ctx, schema, name)
+	if err != nil {
+		return 0, err
+	}
+	return system.RelationOID(t), nil
+}
+
+func (c bindCatalog) SchemaOID(name string) (int64, error) {
+	if !c.compiler.cluster.Current().Meta.HasSchema(name) && !slices.Contains(system.Schemas(), name) {
+		return 0, sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name)
+	}
+	return system.SchemaOID(name), nil
+}
+
+func (c bindCatalog) Comments() []bind.ObjectText { return system.Comments(c.state()) }
+
+func (c bindCatalog) ViewQueries() []bind.ObjectText { return system.ViewQueries(c.state()) }
+
+func (c bindCatalog) state() system.State {
+	return system.State{Meta: c.compiler.cluster.Current().Meta, Temporary: c.in.Temporary()}
+}

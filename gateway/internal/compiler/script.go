@@ -1,0 +1,112 @@
+package compiler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/sessionctx"
+	"skein/sql"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// Script is a request with several statements. Each is compiled when its turn comes,
+// so it sees the tables and settings that the earlier ones have changed.
+type Script struct {
+	text  string
+	spans [][2]int // byte offsets of the statements
+	// SchemaUnknown says that the last statement returns rows, whose columns are known
+	// only after the earlier statements have run.
+	SchemaUnknown bool
+}
+
+// unknownResult is announced for a script with SchemaUnknown. JDBC would take a schema
+// without columns for that of an update.
+var unknownResult = arrow.NewSchema([]arrow.Field{{Name: "?column?", Type: catalog.Text, Nullable: true}}, nil)
+
+// script compiles a request with several statements. It runs none of them.
+func (c *Compiler) script(ctx context.Context, in *sessionctx.Scope, statements []*sql.Statement) (*Statement, error) {
+	last := len(statements) - 1
+	if statements[last].Parameterized {
+		return nil, sqlstate.New(sqlstate.SyntaxError, "a request with several statements cannot have parameters").
+			WithHint("Send the statements one by one.")
+	}
+	s, defines := &Script{text: statements[last].Text}, false
+	for i, one := range statements {
+		s.spans = append(s.spans, [2]int{one.Start, one.End})
+		defines = defines || i < last && mayDefine(one)
+	}
+	st := &Statement{Script: s, Bound: &sql.BoundStatement{}, Scope: in}
+	switch {
+	case !returnsRows(statements[last]):
+	case defines:
+		st.Result, s.SchemaUnknown = unknownResult, true
+	default:
+		final, err := c.CompileIn(ctx, in, s.Statement(last))
+		if err != nil {
+			return nil, s.Refused(last, err)
+		}
+		st.Result, st.Origins = final.Result, final.Origins
+	}
+	return st, nil
+}
+
+// mayDefine reports whether a statement can change what later statements mean.
+func mayDefine(s *sql.Statement) bool {
+	t := s.Tree
+	return !returnsRows(s) && t.GetInsertStmt() == nil && t.GetUpdateStmt() == nil && t.GetDeleteStmt() == nil && t.GetMergeStmt() == nil ||
+		t.GetExplainStmt() != nil
+}
+
+func returnsRows(s *sql.Statement) bool {
+	t := s.Tree
+	if query := t.GetSelectStmt(); query != nil {
+		for query.Larg != nil {
+			query = query.Larg
+		}
+		return query.IntoClause == nil
+	}
+	returning := len(t.GetInsertStmt().GetReturningList()) + len(t.GetUpdateStmt().GetReturningList()) +
+		len(t.GetDeleteStmt().GetReturningList()) + len(t.GetMergeStmt().GetReturningList())
+	return returning > 0 || s.Describes != parse.Nothing || t.GetExplainStmt() != nil || t.GetVariableShowStmt() != nil
+}
+
+// Len returns the number of statements.
+func (s *Script) Len() int { return len(s.spans) }
+
+// Statement returns the text of statement i, counted from 0.
+func (s *Script) Statement(i int) string { return s.text[s.spans[i][0]:s.spans[i][1]] }
+
+// Refused describes an error that was found in statement i before any has run.
+func (s *Script) Refused(i int, err error) error { return s.locate(i, err, "no statement has run") }
+
+// Failed describes the error of statement i after the earlier ones have run. It returns
+// nil for nil.
+func (s *Script) Failed(ctx context.Context, i int, err error) error {
+	if err == nil {
+		return nil
+	}
+	outcome := "the earlier statements are committed"
+	if i == 0 {
+		outcome = "no other statement has run"
+	}
+	return retry.Partial(s.locate(i, retry.Cause(ctx, err), outcome))
+}
+
+func (s *Script) locate(i int, err error, outcome string) error {
+	told := sqlstate.New(sqlstate.CodeOf(err), "%w", err)
+	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
+		*told = *cause
+	}
+	told.Message += fmt.Sprintf(" (statement %d of %d; %s)", i+1, s.Len(), outcome)
+	if told.Position > 0 {
+		told.Position += utf8.RuneCountInString(s.text[:s.spans[i][0]])
+	}
+	return told
+}

@@ -1,0 +1,57 @@
+package flightserver
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/statement"
+	"skein/sqlstate"
+)
+
+// scriptInfo runs a script and describes the result of its last statement. A final query
+// runs when it is fetched, so fetching again repeats no other statement.
+func (s *sqlService) scriptInfo(ctx context.Context, script *compiler.Script, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	last, err := s.cfg.Executor.RunLeading(ctx, script)
+	if err != nil {
+		return nil, err
+	}
+	if !last.IsQuery {
+		info, err := s.updateInfo(ctx, last, nil, d)
+		return info, script.Failed(ctx, script.Len()-1, err)
+	}
+	q, err := s.cfg.Executor.PlanLast(ctx, script, last)
+	if err != nil {
+		return nil, err
+	}
+	info, err := s.info(ctx, q, d)
+	return info, q.Failed(ctx, err)
+}
+
+// planTicketScript runs a script from a ticket, if all its statements are queries.
+func (s *sqlService) planTicketScript(ctx context.Context, script *compiler.Script) (*statement.Query, error) {
+	for i := range script.Len() {
+		st, err := s.cfg.Compiler.Compile(ctx, script.Statement(i))
+		if err == nil {
+			err = checkTicketStatement(st)
+		}
+		if err != nil {
+			return nil, script.Refused(i, err)
+		}
+	}
+	last, err := s.cfg.Executor.RunLeading(ctx, script)
+	if err != nil {
+		return nil, err
+	}
+	return s.cfg.Executor.PlanLast(ctx, script, last)
+}
+
+// schemaResult answers GetSchema, which must not run anything.
+func (s *sqlService) schemaResult(ctx context.Context, st *compiler.Statement) (*flight.SchemaResult, error) {
+	if st.Script != nil && st.Script.SchemaUnknown {
+		return nil, s.fail(ctx, sqlstate.New(sqlstate.FeatureNotSupported, "the result schema of a request is not known before its definitions and settings have run").
+			WithHint("Execute the request, or send its last statement alone."))
+	}
+	return &flight.SchemaResult{Schema: st.EncodedSchema().Info}, nil
+}

@@ -1,0 +1,73 @@
+package statement
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/dml"
+)
+
+// RunLeading runs all statements of a script but the last, which it returns compiled.
+// Each statement is a transaction of its own.
+func (e *Executor) RunLeading(ctx context.Context, s *compiler.Script) (*compiler.Statement, error) {
+	for i := 0; ; i++ {
+		st, err := e.compiler.Compile(ctx, s.Statement(i))
+		if err != nil || i == s.Len()-1 {
+			return st, s.Failed(ctx, i, err)
+		}
+		if _, err := e.runUnread(ctx, st); err != nil {
+			return nil, s.Failed(ctx, i, err)
+		}
+	}
+}
+
+// PlanLast plans the query that RunLeading has returned.
+func (e *Executor) PlanLast(ctx context.Context, s *compiler.Script, last *compiler.Statement) (*Query, error) {
+	q, err := e.Plan(ctx, last, nil)
+	if err != nil {
+		return nil, s.Failed(ctx, s.Len()-1, err)
+	}
+	q.script = s
+	return q, nil
+}
+
+// updateScript runs a script for its effect and returns the last statement's row count.
+func (e *Executor) updateScript(ctx context.Context, s *compiler.Script) (dml.Result, error) {
+	last, err := e.RunLeading(ctx, s)
+	if err != nil {
+		return dml.Result{}, err
+	}
+	rows, err := e.runUnread(ctx, last)
+	return dml.Result{Rows: rows}, s.Failed(ctx, s.Len()-1, err)
+}
+
+// runUnread runs a statement to its end, discards its result and counts the changed rows.
+func (e *Executor) runUnread(ctx context.Context, st *compiler.Statement) (int64, error) {
+	if !st.IsQuery {
+		done, err := e.Update(ctx, st, nil)
+		done.Returning.Close()
+		return done.Rows, err
+	}
+	q, err := e.Plan(ctx, st, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer q.Close()
+	var rows int64
+	return 0, e.Track(ctx, q.ID, "query", q.Text, &rows, func(ctx context.Context) error { return e.Stream(ctx, q, discard{}, &rows) })
+}
+
+// Failed adds to an error of the query which script statements ran before it, if any did.
+func (q *Query) Failed(ctx context.Context, err error) error {
+	if q.script == nil {
+		return err
+	}
+	return q.script.Failed(ctx, q.script.Len()-1, err)
+}
+
+// discard is a stream that no client reads.
+type discard struct{}
+
+func (discard) Send(*flight.FlightData) error { return nil }

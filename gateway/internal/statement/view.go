@@ -1,0 +1,55 @@
+package statement
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.CreateView]{kind: "ddl", exec: createView})
+	register(handler[*bind.AlterView]{kind: "ddl", exec: alterView})
+}
+
+func createView(ctx context.Context, e *Executor, b *bind.CreateView) error {
+	view := *b.View
+	owner, err := e.sessions.AssignOwner(ctx, &view, b.Temporary)
+	if err != nil {
+		return err
+	}
+	if err := e.ddl.CreateView(ctx, &view, b.Replace); err != nil {
+		return err
+	}
+	return e.sessions.CheckOwner(owner)
+}
+
+func alterView(ctx context.Context, e *Executor, b *bind.AlterView) error {
+	view, err := e.relation(ctx, b.Name, b.Kind, b.IfExists)
+	if view == nil {
+		return err
+	}
+	kind, err := alterKind(b.Action.Kind)
+	if err != nil {
+		return err
+	}
+	return e.ddl.AlterTable(ctx, view.ID, []consensus.AlterAction{{Kind: kind, Name: b.Action.Name, NewName: b.Action.NewName}})
+}
+
+// relation finds a relation that must be of a kind. With ifExists, a missing one is nil.
+func (e *Executor) relation(ctx context.Context, name bind.TableName, kind catalog.RelationKind, ifExists bool) (*catalog.Table, error) {
+	in, err := e.sessions.Scope(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t, err := e.compiler.LookupRelation(ctx, in, name.Schema, name.Name)
+	switch {
+	case ifExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable:
+		return nil, nil
+	case err == nil && t.Kind() != kind:
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a %s", t.QualifiedName(), t.Kind(), kind)
+	}
+	return t, err
+}

@@ -1,0 +1,51 @@
+package system
+
+import (
+	"skein/catalog"
+	"skein/sql/bind"
+)
+
+// RelationOID returns the identifier of a table or view in pg_class.
+func RelationOID(t *catalog.Table) int64 { return tableOID(t) }
+
+// SchemaOID returns the identifier of a schema in pg_namespace.
+func SchemaOID(name string) int64 { return schemaOID(name) }
+
+// Comments lists the comments on the objects that the state's session sees.
+func Comments(s State) (list []bind.ObjectText) {
+	s.hideTemporary()
+	add := func(class string, oid int64, column int, text string) {
+		if text != "" {
+			list = append(list, bind.ObjectText{OID: oid, Class: class, Column: int64(column), Text: text})
+		}
+	}
+	add("pg_database", databaseOID, 0, s.Meta.Comments[""])
+	for _, name := range s.schemas() {
+		add("pg_namespace", schemaOID(name), 0, s.Meta.Comments[name])
+	}
+	for _, t := range s.relations() {
+		add("pg_class", tableOID(t), 0, t.Comment)
+		for i := range t.Columns {
+			add("pg_class", tableOID(t), i+1, t.Columns[i].Comment)
+		}
+	}
+	return list
+}
+
+func classOID(name string) int64 {
+	return tableOID(&catalog.Table{Schema: ImplicitSchema, Name: name, System: true})
+}
+
+func fillDescription(s *State, r *rows) {
+	for _, c := range Comments(*s) {
+		if c.Class != "pg_database" {
+			r.add(c.OID, classOID(c.Class), c.Column, c.Text)
+		}
+	}
+}
+
+func fillSharedDescription(s *State, r *rows) {
+	if text := s.Meta.Comments[""]; text != "" {
+		r.add(databaseOID, classOID("pg_database"), text)
+	}
+}

@@ -1,0 +1,90 @@
+package system
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/sql"
+	"skein/sql/bind"
+)
+
+// viewTables are the system tables about what views use.
+var viewTables = []table{
+	defineIn(informationSchema, "view_table_usage", fillViewTableUsage, texts(`view_catalog view_schema view_name
+		table_catalog table_schema table_name`)...),
+	defineIn(informationSchema, "view_column_usage", fillViewColumnUsage, texts(`view_catalog view_schema view_name
+		table_catalog table_schema table_name column_name`)...),
+}
+
+func (s *State) viewQuery(v *catalog.Table) string { return bind.FormatViewQuery(v, s.Meta.Relation) }
+
+// definition is the statement that creates a table or view.
+func (s *State) definition(t *catalog.Table) string {
+	if t.View != nil {
+		return bind.FormatCreateView(t, s.Meta.Relation)
+	}
+	return sql.FormatCreateTable(t)
+}
+
+// ViewQueries lists the queries of the views that the state's session sees.
+func ViewQueries(s State) (list []bind.ObjectText) {
+	s.hideTemporary()
+	for _, t := range s.relations() {
+		if t.View != nil {
+			list = append(list, bind.ObjectText{OID: tableOID(t), Text: s.viewQuery(t)})
+		}
+	}
+	return list
+}
+
+func fillInformationViews(s *State, r *rows) {
+	for _, v := range s.Meta.Views {
+		r.add(Catalog, v.Schema, v.Name, s.viewQuery(v), "NONE", "NO", "NO", "NO", "NO", "NO")
+	}
+}
+
+func fillMaterializedViews(s *State, r *rows) {
+	for _, t := range s.Meta.Tables {
+		if t.View != nil {
+			r.add(t.Schema, t.Name, owner, s.viewQuery(t), nil, false, !t.View.Unpopulated)
+		}
+	}
+}
+
+// eachUsage calls f once for each relation that a view reads, with the used columns.
+func (s *State) eachUsage(f func(v, t *catalog.Table, ordinals []int)) {
+	for _, v := range s.Meta.Views {
+		var order []*catalog.Table
+		used := map[*catalog.Table][]int{}
+		for _, source := range v.View.Sources {
+			t := s.Meta.Relation(source.Table)
+			if t == nil {
+				continue // a system table
+			}
+			if !slices.Contains(order, t) {
+				order = append(order, t)
+			}
+			for _, c := range source.Columns {
+				if c.Used() {
+					used[t] = append(used[t], c.Ordinal(t))
+				}
+			}
+		}
+		for _, t := range order {
+			slices.Sort(used[t])
+			f(v, t, slices.Compact(used[t]))
+		}
+	}
+}
+
+func fillViewTableUsage(s *State, r *rows) {
+	s.eachUsage(func(v, t *catalog.Table, _ []int) { r.add(Catalog, v.Schema, v.Name, Catalog, t.Schema, t.Name) })
+}
+
+func fillViewColumnUsage(s *State, r *rows) {
+	s.eachUsage(func(v, t *catalog.Table, ordinals []int) {
+		for _, at := range ordinals {
+			r.add(Catalog, v.Schema, v.Name, Catalog, t.Schema, t.Name, t.Columns[at].Name)
+		}
+	})
+}

@@ -1,0 +1,68 @@
+package bind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sqlstate"
+)
+
+func init() {
+	register((*binder).createMaterializedView, pgquery.ObjectType_OBJECT_MATVIEW)
+	register((*binder).refreshMaterializedView)
+}
+
+// createMaterializedView binds a CREATE TABLE AS whose table remembers its query.
+func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs, error) {
+	v, err := b.defineView(stmt.Into.Rel, stmt.Into.ColNames, stmt.Query)
+	if err != nil {
+		return nil, err
+	}
+	if v.Schema == "" {
+		return nil, b.Unsupported(stmt.Into.Rel.Location, "a materialized view that is temporary or reads a temporary table")
+	}
+	b.readsNoRows = stmt.Into.SkipData
+	out, err := b.tableFromQuery(stmt.Into, stmt.Query.GetSelectStmt(), stmt.IfNotExists)
+	if err != nil {
+		return nil, err
+	}
+	v.View.Materialized, v.View.Unpopulated = true, out.NoData
+	out.Create.Table.View = v.View
+	return out, nil
+}
+
+// refreshMaterializedView binds the replacement of the view's table. Readers are never
+// blocked, so CONCURRENTLY changes nothing.
+func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*CreateTableAs, error) {
+	if err := b.CheckTableRef(stmt.Relation); err != nil {
+		return nil, err
+	}
+	v, err := b.table(stmt.Relation)
+	if err != nil {
+		return nil, err
+	}
+	location := stmt.Relation.Location
+	if v.Kind() != catalog.KindMaterializedView {
+		return nil, b.ErrorAt(sqlstate.WrongObjectType, location, "%s is a %s, not a materialized view", v.QualifiedName(), v.Kind())
+	}
+	b.readsNoRows = stmt.SkipData
+	rows, err := b.expand(v, location)
+	if err != nil {
+		return nil, err
+	}
+	for i, c := range v.Columns {
+		if now := catalog.TypeName(rows.fields[i].Type); now != catalog.TypeName(c.Type) {
+			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "the query of %s now gives column %q the type %s", v.QualifiedName(), c.Name, now).
+				WithHint("Drop the view and create it again.")
+		}
+	}
+	definition := *v.View
+	definition.Unpopulated = stmt.SkipData
+	table := &catalog.Table{
+		Schema: v.Schema, Name: v.Name, Columns: v.Columns, Partitioning: v.Partitioning, ManualSplit: v.ManualSplit, View: &definition,
+	}
+	return &CreateTableAs{
+		Create: &CreateTable{Table: table, Replace: true, Replicas: v.Replicas},
+		Source: b.build.WithCTEs(rows.node), NoData: stmt.SkipData, Tablets: len(v.Tablets),
+	}, nil
+}

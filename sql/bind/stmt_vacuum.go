@@ -1,0 +1,64 @@
+package bind
+
+import (
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	register((*binder).vacuum)
+}
+
+// Vacuum is VACUUM, ANALYZE or both.
+type Vacuum struct {
+	// Tables is empty for all tables.
+	Tables  []*catalog.Table
+	Compact bool
+	Analyze bool
+}
+
+func (v *Vacuum) substitute(*substitution) (Statement, error) { return v, nil }
+
+func (b *binder) vacuum(stmt *pgquery.VacuumStmt) (*Vacuum, error) {
+	v := &Vacuum{Compact: stmt.IsVacuumcmd, Analyze: !stmt.IsVacuumcmd}
+	for _, n := range stmt.Options {
+		var err error
+		switch def := n.GetDefElem(); {
+		case def.Defname == "analyze" && v.Compact:
+			v.Analyze, err = b.BoolOption(def)
+		case def.Defname == "verbose", def.Defname == "skip_locked", v.Compact && (def.Defname == "full" || def.Defname == "freeze"):
+			// Every VACUUM rewrites segments, takes no locks and has no channel for notices.
+			_, err = b.BoolOption(def)
+		default:
+			err = b.Unsupported(def.Location, "the option %s", strings.ToUpper(def.Defname))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	for _, n := range stmt.Rels {
+		r := n.GetVacuumRelation()
+		if err := b.CheckTableRef(r.Relation); err != nil {
+			return nil, err
+		}
+		t, err := b.table(r.Relation)
+		if err != nil {
+			return nil, err
+		}
+		if len(r.VaCols) > 0 && !v.Analyze {
+			return nil, b.ErrorAt(sqlstate.FeatureNotSupported, r.Relation.Location, "a column list needs the option ANALYZE")
+		}
+		for _, name := range syntax.Strings(r.VaCols) {
+			if _, err := b.storedColumn(t, name); err != nil {
+				return nil, err
+			}
+		}
+		v.Tables = append(v.Tables, t)
+	}
+	return v, nil
+}

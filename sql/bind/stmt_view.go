@@ -1,0 +1,149 @@
+package bind
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	views := []pgquery.ObjectType{pgquery.ObjectType_OBJECT_VIEW, pgquery.ObjectType_OBJECT_MATVIEW}
+	register((*binder).createView)
+	registerDDL((*ddlBinder).dropTable, views...)
+	registerDDL((*ddlBinder).renameView, views...)
+	registerDDL((*ddlBinder).setViewSchema, views...)
+}
+
+// relationKinds maps the grammar's object types to the catalog's.
+var relationKinds = map[pgquery.ObjectType]catalog.RelationKind{
+	pgquery.ObjectType_OBJECT_TABLE:   catalog.KindTable,
+	pgquery.ObjectType_OBJECT_VIEW:    catalog.KindView,
+	pgquery.ObjectType_OBJECT_MATVIEW: catalog.KindMaterializedView,
+}
+
+// CreateView creates or replaces a view.
+type CreateView struct {
+	View      *catalog.Table // without an id; without a schema if it is temporary
+	Replace   bool
+	Temporary bool
+}
+
+func (c *CreateView) substitute(*substitution) (Statement, error) { return c, nil }
+
+// AlterView renames a view or one of its columns, or moves the view to another schema.
+type AlterView struct {
+	Name     TableName
+	Kind     catalog.RelationKind
+	IfExists bool
+	Action   AlterAction
+}
+
+func (a *AlterView) substitute(*substitution) (Statement, error) { return a, nil }
+
+func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
+	switch {
+	case stmt.WithCheckOption != pgquery.ViewCheckOption_NO_CHECK_OPTION:
+		return nil, b.Unsupported(-1, "WITH CHECK OPTION")
+	case len(stmt.Options) > 0:
+		return nil, b.Unsupported(syntax.Location(stmt.Options[0]), "the view option %s", stmt.Options[0].GetDefElem().GetDefname())
+	}
+	v, err := b.defineView(stmt.View, stmt.Aliases, stmt.Query)
+	if err != nil {
+		return nil, err
+	}
+	return &CreateView{View: v, Replace: stmt.Replace, Temporary: v.Schema == ""}, nil
+}
+
+// defineView returns the descriptor of a new view. A view that reads a temporary
+// relation is temporary too.
+func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, query *pgquery.Node) (*catalog.Table, error) {
+	schema, _, err := b.ddl().newTableSchema(name)
+	if err != nil {
+		return nil, err
+	}
+	stmt, names := b.Statement(), syntax.Strings(aliases)
+	if stmt.Parameterized {
+		return nil, b.ErrorAt(sqlstate.UndefinedParameter, name.Location, "the query of a view cannot have parameters")
+	}
+	// The first pass reports errors at their place in the statement. The second records
+	// the sources at their offsets in the stored text.
+	if _, err := b.checker().selectStmt(query.GetSelectStmt(), nil); err != nil {
+		return nil, err
+	}
+	text, recursive := queryText(stmt.Text[stmt.Start:stmt.End])
+	if recursive {
+		text = recursiveViewQuery(name.Relname, names, text)
+	}
+	second, recorded := b.checker(), &viewScope{defining: true}
+	out, err := second.viewQuery(text, recorded)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(names) > len(out.fields):
+		return nil, b.ErrorAt(sqlstate.SyntaxError, name.Location, "view %q has %d column names, but its query returns %d columns", name.Relname, len(names), len(out.fields))
+	case recorded.temporary && schema != "" && name.Schemaname != "":
+		return nil, b.ErrorAt(sqlstate.InvalidTableDefinition, name.Location, "a view in schema %q cannot read a temporary table", schema)
+	case recorded.temporary:
+		schema = ""
+	}
+	slices.SortFunc(recorded.sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
+	v := &catalog.Table{Schema: schema, Name: name.Relname, View: &catalog.View{Query: text, Sources: recorded.sources}}
+	origins := planner.Origins(second.build.WithCTEs(out.node))
+	for i, f := range out.fields {
+		c := catalog.Column{Name: f.Name, Type: f.Type, Nullable: true}
+		if i < len(names) {
+			c.Name = names[i]
+		}
+		if from := origins[i]; from.Table != nil {
+			c.MaxLength = from.Table.Columns[from.Column].MaxLength
+		}
+		if v.Column(c.Name) >= 0 {
+			return nil, b.ErrorAt(sqlstate.DuplicateColumn, name.Location, "column %q of view %q is specified more than once", c.Name, v.Name).
+				WithHint("Give the columns different names with AS.")
+		}
+		if i == MaxColumns {
+			return nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, name.Location, "view %q has more than %d columns", v.Name, MaxColumns)
+		}
+		v.Columns, v.View.Outputs = append(v.Columns, c), append(v.View.Outputs, f.Name)
+	}
+	return v, nil
+}
+
+// checker returns a binder for a query that does not run.
+func (b *binder) checker() *binder {
+	c := newBinder(b.ctx, b.Statement(), b.session, b.tables, nil)
+	c.readsNoRows = true
+	return c
+}
+
+// recursiveViewQuery is the query that CREATE RECURSIVE VIEW stands for.
+func recursiveViewQuery(name string, columns []string, query string) string {
+	quoted := make([]string, len(columns))
+	for i, c := range columns {
+		quoted[i] = quoteIdent(c)
+	}
+	return fmt.Sprintf("WITH RECURSIVE %[1]s (%[2]s) AS (%[3]s) SELECT %[2]s FROM %[1]s", quoteIdent(name), strings.Join(quoted, ", "), query)
+}
+
+func (b *ddlBinder) renameView(stmt *pgquery.RenameStmt) (*AlterView, error) {
+	action := AlterAction{Kind: RenameTable, NewName: stmt.Newname}
+	if stmt.RenameType == pgquery.ObjectType_OBJECT_COLUMN {
+		action.Kind, action.Name = RenameColumn, stmt.Subname
+	}
+	return b.alterView(stmt.Relation, objectType(stmt), stmt.MissingOk, action)
+}
+
+func (b *ddlBinder) setViewSchema(stmt *pgquery.AlterObjectSchemaStmt) (*AlterView, error) {
+	return b.alterView(stmt.Relation, stmt.ObjectType, stmt.MissingOk, AlterAction{Kind: SetSchema, NewName: stmt.Newschema})
+}
+
+func (b *ddlBinder) alterView(r *pgquery.RangeVar, object pgquery.ObjectType, ifExists bool, action AlterAction) (*AlterView, error) {
+	return &AlterView{Name: TableName{r.Schemaname, r.Relname}, Kind: relationKinds[object], IfExists: ifExists, Action: action}, b.CheckTableRef(r)
+}

@@ -1,0 +1,138 @@
+package bind
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/internal/sqllex"
+)
+
+// FormatViewQuery returns a query that has the result of a view, written with the
+// current names of its sources. relation finds a source by its id.
+func FormatViewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
+	query := currentQuery(v.View, relation)
+	if list := viewColumnList(v); list != "" {
+		return "SELECT * FROM (" + query + ") AS " + quoteIdent(v.Name) + list
+	}
+	return query
+}
+
+// FormatCreateView returns the statement that creates a view or materialized view.
+func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
+	kind, name := strings.ToUpper(string(v.Kind())), quoteIdent(v.Schema)+"."+quoteIdent(v.Name)
+	if v.Temporary != nil {
+		kind, name = "TEMPORARY VIEW", quoteIdent(v.Name)
+	}
+	return fmt.Sprintf("CREATE %s %s%s AS %s", kind, name, viewColumnList(v), currentQuery(v.View, relation))
+}
+
+// viewColumnList is "" if the columns have the names that the query gives them.
+func viewColumnList(v *catalog.Table) string {
+	if slices.EqualFunc(v.Columns, v.View.Outputs, func(c catalog.Column, name string) bool { return c.Name == name }) {
+		return ""
+	}
+	names := make([]string, len(v.Columns))
+	for i, c := range v.Columns {
+		names[i] = quoteIdent(c.Name)
+	}
+	return " (" + strings.Join(names, ", ") + ")"
+}
+
+// currentQuery replaces each name of a table or view by an equivalent FROM entry.
+func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Table) string {
+	var out strings.Builder
+	last := 0
+	for i := range view.Sources {
+		source := &view.Sources[i]
+		t := relation(source.Table)
+		if t == nil {
+			t = &catalog.Table{Schema: source.Schema, Name: source.Name, System: true}
+		}
+		before := view.Query[last:source.Offset]
+		if trimmed := strings.TrimRight(before, " \t\r\n"); strings.HasSuffix(strings.ToLower(trimmed), "table") && !strings.Contains(before, "--") {
+			before = trimmed[:len(trimmed)-len("table")] + "SELECT * FROM " // TABLE takes a bare name only
+		}
+		out.WriteString(before + fromEntry(source, t, view.Query))
+		last = source.Offset + nameLength(view.Query[source.Offset:])
+	}
+	return out.String() + view.Query[last:]
+}
+
+// nameLength is the length of the qualified name with which text begins.
+func nameLength(text string) int {
+	lexer := sqllex.New(text)
+	for {
+		if part := lexer.Next(); lexer.Next().Text != "." {
+			return part.End()
+		}
+	}
+}
+
+// fromEntry spells t as a view's query must see it. A subquery restores the columns if
+// they have changed in a way that the query could notice.
+func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string) string {
+	entry := quoteIdent(t.Name)
+	if t.Schema != catalog.DefaultSchema && t.Temporary == nil {
+		entry = quoteIdent(t.Schema) + "." + entry
+	}
+	if t.System {
+		return entry
+	}
+	var list []string
+	changed, star := false, true
+	for i, c := range source.Columns {
+		at, item := c.Ordinal(t), quoteIdent(c.Name)
+		switch {
+		case at < 0:
+			item = "NULL AS " + item
+		case t.Columns[at].Name != c.Name:
+			item, changed = quoteIdent(t.Columns[at].Name)+" AS "+item, true
+		}
+		list, changed, star = append(list, item), changed || at != i, star && c.Used()
+	}
+	for _, added := range t.Columns[min(len(list), len(t.Columns)):] {
+		changed = changed || star || mentions(query, added.Name) || mentions(query, "natural")
+	}
+	if changed {
+		entry = "(SELECT " + strings.Join(list, ", ") + " FROM " + entry + ")"
+	}
+	if !source.Aliased && (changed || t.Name != source.Name) {
+		entry += " AS " + quoteIdent(source.Name)
+	}
+	return entry
+}
+
+// mentions reports whether a query has a word, in any case.
+func mentions(query, word string) bool {
+	lexer := sqllex.New(query)
+	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
+		if strings.EqualFold(strings.Trim(t.Text, `"`), word) {
+			return true
+		}
+	}
+	return false
+}
+
+// queryText returns what follows AS in a CREATE VIEW, without WITH [NO] DATA and
+// surrounding comments. It also reports whether the view is RECURSIVE.
+func queryText(statement string) (query string, recursive bool) {
+	var tokens []sqllex.Token
+	lexer := sqllex.New(statement)
+	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
+		tokens = append(tokens, t)
+	}
+	is := func(at int, word string) bool { return strings.EqualFold(tokens[at].Text, word) }
+	as, end := 1, len(tokens)
+	for ; !is(as, "as") || is(as-1, "."); as++ {
+		recursive = recursive || is(as, "recursive") && is(as+1, "view")
+	}
+	switch {
+	case is(end-1, "data") && is(end-2, "with"):
+		end -= 2
+	case is(end-1, "data") && is(end-2, "no") && is(end-3, "with"):
+		end -= 3
+	}
+	return statement[tokens[as+1].Start:tokens[end-1].End()], recursive
+}

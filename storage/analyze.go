@@ -1,0 +1,82 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+)
+
+// Analyze rebuilds the statistics from the live rows. The statistics that writes maintain
+// still count deleted rows and ignore small segments. The result is kept in memory.
+func (t *Tablet) Analyze(ctx context.Context) error {
+	t.compactMu.Lock() // keeps the segments of the view readable
+	defer t.compactMu.Unlock()
+	if err := t.failure(); err != nil {
+		return err
+	}
+	v, table := t.view.Load(), t.Table()
+	r := &chunkReader{store: t.store, table: table, tablet: t.id, space: v.space, instance: v.instance, read: t.store.db.Read}
+	fresh := &sketches{seen: map[uint64]bool{}, columns: map[int]*columnSketch{}}
+	live := map[uint64]*segment.Meta{}
+	for _, seg := range v.manifest {
+		err := ctx.Err()
+		rows := newMerge([]*manifest.Entry{seg}, math.MaxUint64)
+		switch {
+		case err != nil || rows.rows == 0:
+		case rows.keep[0] == nil && seg.Meta.Sketches.Size > 0:
+			err = fresh.add(r, seg)
+		default:
+			live[seg.ID], err = fresh.addRows(r, table, rows)
+		}
+		if err != nil {
+			return fmt.Errorf("analyzing tablet %d: %w", t.id, err)
+		}
+		if rows.rows > 0 {
+			fresh.seen[seg.ID] = true
+			fresh.rows += uint64(rows.rows)
+		}
+	}
+	k := &t.sketches
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.instance, k.seen, k.rows, k.columns, k.summary, k.live = v.instance, fresh.seen, fresh.rows, fresh.columns, nil, live
+	return nil
+}
+
+// addRows adds the live rows of one segment, a column at a time, and describes them.
+func (k *sketches) addRows(r *chunkReader, table *catalog.Table, rows *merge) (*segment.Meta, error) {
+	seg := rows.run[0]
+	live := &segment.Meta{Rows: rows.rows, Columns: make([]segment.ColumnMeta, len(seg.Meta.Columns))}
+	for at := range seg.Meta.Columns {
+		id := seg.Meta.Columns[at].ID
+		ordinal := table.ColumnByID(id)
+		if ordinal < 0 {
+			live.Columns[at] = seg.Meta.Columns[at]
+			continue
+		}
+		cols, err := r.decodeColumns(seg.ID, seg.Meta, []int{ordinal})
+		if err != nil {
+			return nil, err
+		}
+		batch := &columnar.Batch{Len: seg.Meta.Rows, Cols: cols, Sel: rows.keep[0]}
+		live.Columns[at], err = segment.Summarize(table.Columns[ordinal], batch, func(s *segment.Sketch, frequent []segment.FrequentValue) {
+			k.merge(id, s, frequent)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return live, nil
+}
+
+// analyzed returns what Analyze found in the segments that it read. Do not modify the map.
+func (k *sketches) analyzed() map[uint64]*segment.Meta {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.live
+}

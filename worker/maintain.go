@@ -1,0 +1,66 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/sqlstate"
+)
+
+// maintainable is a Tablet that VACUUM and ANALYZE can work on.
+type maintainable interface {
+	Tablet
+	Vacuum(context.Context) error
+	Analyze(context.Context) error
+}
+
+var _ maintainable = realTablet{}
+
+// maintainAction answers skein.maintain.
+func (s *Server) maintainAction(ctx context.Context, body []byte) ([][]byte, error) {
+	var work flightproto.Maintenance
+	if len(body) > unvouched || json.Unmarshal(body, &work) != nil {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the body of %s is not a maintenance request", flightproto.ActionMaintain)
+	}
+	if err := s.auth.authorize(ctx, flightproto.SubjectMaintain, work.Authorization); err != nil {
+		return nil, err
+	}
+	tablet, err := s.caughtUp(ctx, &work)
+	if err == nil && work.Compact {
+		err = tablet.Vacuum(ctx)
+	}
+	if err == nil && work.Analyze {
+		err = tablet.Analyze(ctx)
+	}
+	if _, hosted := s.cfg.Node.Tablet(work.Tablet); err != nil && !hosted {
+		err = fmt.Errorf("tablet %d: %w", work.Tablet, consensus.ErrTabletNotHere)
+	}
+	return [][]byte{{}}, err
+}
+
+// caughtUp returns the replica once it has the metadata and the commits that the gateway saw.
+func (s *Server) caughtUp(ctx context.Context, work *flightproto.Maintenance) (maintainable, error) {
+	node := s.cfg.Node
+	if err := node.Clock().Observe(work.Clock); err != nil {
+		return nil, err
+	}
+	if err := node.WaitMetadata(ctx, work.MetadataVersion); err != nil {
+		return nil, err
+	}
+	if err := node.ReadAt(ctx, work.Tablet, work.Clock); err != nil {
+		return nil, err
+	}
+	replica, _ := node.Tablet(work.Tablet)
+	tablet, hosted := replica.(maintainable)
+	table, exists := node.Metadata().Table(work.Table)
+	if !hosted || !exists || tablet.Table().ID != table.ID {
+		return nil, fmt.Errorf("tablet %d: %w", work.Tablet, consensus.ErrTabletNotHere)
+	}
+	if tablet.Table().Version < table.Version {
+		return tablet, tablet.SetTable(table)
+	}
+	return tablet, nil
+}
