@@ -16,7 +16,7 @@ var order = strings.Fields(`
 	consensus/internal/meta consensus/internal/transport consensus/internal/scheduler consensus
 
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/i128 internal/exec/calendar
-	internal/exec/kernel internal/exec/rowstore
+	internal/exec/kernel internal/exec/rowstore internal/exec/regex internal/exec/numformat
 
 	internal/aggregate
 
@@ -24,7 +24,7 @@ var order = strings.Fields(`
 	planner/internal/rewrite planner
 
 	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/operators internal/exec/scalar/mathfn
-	internal/exec/scalar/textfn internal/exec/scalar/timefn internal/exec/scalar/seqfn
+	internal/exec/scalar/textfn internal/exec/scalar/regexfn internal/exec/scalar/timefn internal/exec/scalar/seqfn
 
 	internal/exec/scalar/jsonfn internal/exec/eval
 

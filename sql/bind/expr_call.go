@@ -19,8 +19,8 @@ import (
 // not have; saying so helps more than "does not exist".
 var foreignFunctions = []string{
 	"bit_and", "bit_or", "bit_xor", "corr", "percentile_disc", "mode",
-	"setseed", "random_normal", "generate_series", "unnest",
-	"clock_timestamp", "normalize", "xmlexists",
+	"setseed", "to_ascii", "generate_series", "unnest",
+	"clock_timestamp", "xmlexists",
 }
 
 // funcCall binds a call of an aggregate or of a function of the registry.
@@ -57,9 +57,15 @@ func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr
 	if err := b.OnlyFields(f, "funcname", "args"); err != nil {
 		return nil, err
 	}
-	args, err := b.exprs(f.Args, c)
+	if name == "try_cast" {
+		return b.tryCast(f, c)
+	}
+	args, err := b.arguments(name, f, c)
 	if err != nil {
 		return nil, err
+	}
+	if e, err := b.loweredCall(name, args, f.Location); e != nil || err != nil {
+		return e, err
 	}
 	if fn, ok := infoFuncs(name); ok {
 		return b.infoCall(name, fn, args, f.Location)
@@ -70,7 +76,7 @@ func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr
 		}
 	}
 	switch {
-	case name == "concat" || name == "concat_ws":
+	case name == "concat" || name == "concat_ws" || name == "format":
 		if args, err = b.texts(args); err != nil {
 			return nil, err
 		}

@@ -34,7 +34,7 @@ func (b *exprBinder) operator(e *pgquery.A_Expr, c *exprContext) (planner.Expr, 
 	case pgquery.A_Expr_Kind_AEXPR_OP_ANY, pgquery.A_Expr_Kind_AEXPR_OP_ALL:
 		return b.anyArray(e, c)
 	case pgquery.A_Expr_Kind_AEXPR_SIMILAR:
-		return nil, b.Unsupported(e.Location, "SIMILAR TO")
+		return b.similarTo(e, c)
 	}
 	return nil, b.Unsupported(e.Location, "this operator")
 }
@@ -162,6 +162,9 @@ func (b *exprBinder) like(e *pgquery.A_Expr, c *exprContext) (planner.Expr, erro
 	args, err := b.exprs(nodes, c)
 	if err != nil {
 		return nil, err
+	}
+	if args[0].Type().ID() == arrow.BINARY || args[1].Type().ID() == arrow.BINARY {
+		return b.types.Call(name, args, e.Location)
 	}
 	for i, a := range args {
 		if !typecheck.IsUntyped(a) && !sqltype.IsText(a.Type()) {

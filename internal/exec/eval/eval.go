@@ -206,6 +206,9 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 	case planner.LetValueFunc:
 		return c.letValue(x)
 	}
+	if step := triedStep(x); step != nil {
+		return c.try(step)
+	}
 	f := scalar.Lookup(x.Func)
 	if f == nil {
 		return nil, sqlstate.New(sqlstate.UndefinedFunction, "function %s does not exist", x.Func)

@@ -119,6 +119,9 @@ func (lets letConstants) foldCall(x *planner.Call) (planner.Expr, error) {
 	if x.Func == "and" || x.Func == "or" {
 		return foldLogic(c), nil
 	}
+	if triedStep(c) != nil {
+		return constantOr(c, args...), nil
+	}
 	if f := scalar.Lookup(x.Func); f == nil || f.Volatility != scalar.Immutable {
 		return c, nil
 	}

@@ -35,6 +35,12 @@ func (f *Function) spell(o *Overload) string {
 	names := make([]string, len(o.Params))
 	for i, p := range o.Params {
 		names[i] = p.String()
+		if i < len(o.Names) {
+			names[i] = o.Names[i] + " " + names[i]
+		}
+		if d := i - len(o.Params) + len(o.Defaults); d >= 0 {
+			names[i] += " = '" + o.Defaults[d] + "'"
+		}
 	}
 	if o.Variadic {
 		names = append(names, "...")

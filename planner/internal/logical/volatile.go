@@ -3,7 +3,7 @@ package logical
 // Volatile reports whether a function may give another result each time with
 // the same arguments. Calls of it are neither repeated nor moved nor folded.
 func Volatile(function string) bool {
-	return UsesSession(function) || function == "random" || function == "gen_random_uuid"
+	return UsesSession(function) || function == "random" || function == "random_normal" || function == "gen_random_uuid"
 }
 
 // UsesSession reports whether a function needs the client's session.

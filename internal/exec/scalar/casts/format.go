@@ -121,12 +121,12 @@ func appendFloat(dst []byte, x float64, bits int) []byte {
 	case math.IsInf(x, -1):
 		return append(dst, "-Infinity"...)
 	}
-	large := 1e15
+	small, large := 1e-4, 1e15
 	if bits == 32 {
-		large = 1e6
+		small, large = float64(float32(1e-4)), 1e6
 	}
 	format := byte('f')
-	if a := math.Abs(x); a != 0 && (a >= large || a < 1e-4) {
+	if a := math.Abs(x); a != 0 && (a >= large || a < small) {
 		format = 'e'
 	}
 	return strconv.AppendFloat(dst, x, format, -1, bits)

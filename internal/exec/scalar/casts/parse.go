@@ -23,11 +23,11 @@ func fromText(to arrow.DataType) kernel.Func {
 	case scalar.Bool:
 		return kernel.PerText(parseBool)
 	case scalar.Int2:
-		return kernel.PerText(parseInteger[int16])
+		return kernel.PerText(ParseInteger[int16])
 	case scalar.Int4:
-		return kernel.PerText(parseInteger[int32])
+		return kernel.PerText(ParseInteger[int32])
 	case scalar.Int8:
-		return kernel.PerText(parseInteger[int64])
+		return kernel.PerText(ParseInteger[int64])
 	case scalar.Real:
 		return kernel.PerText(func(p []byte) (float32, error) {
 			x, err := parseFloat(p, 32, "real")
@@ -93,8 +93,9 @@ func integerName[T kernel.Signed]() string {
 	return "bigint"
 }
 
-func parseInteger[T kernel.Signed](p []byte) (T, error) {
-	x, err := strconv.ParseInt(string(trimSpace(p)), 10, 64)
+// ParseInteger reads an integer as a cast from text does.
+func ParseInteger[T kernel.Signed](p []byte) (T, error) {
+	x, err := strconv.ParseInt(string(plainDigits(trimSpace(p))), 10, 64)
 	switch {
 	case errors.Is(err, strconv.ErrRange), err == nil && int64(T(x)) != x:
 		return 0, sqlstate.New(sqlstate.NumericOutOfRange, "value %q is out of range for type %s", p, integerName[T]())
@@ -106,10 +107,13 @@ func parseInteger[T kernel.Signed](p []byte) (T, error) {
 
 func parseFloat(p []byte, bits int, typeName string) (float64, error) {
 	s := string(trimSpace(p))
-	if strings.ContainsAny(s, "xXpP_") { // Go reads these, SQL does not
+	if strings.Contains(s, "_") { // Go reads digit separators in a float, SQL does not
 		return 0, invalidText(typeName, p)
 	}
 	x, err := strconv.ParseFloat(s, bits)
+	if errors.Is(err, strconv.ErrSyntax) {
+		x, err = strconv.ParseFloat(goFloat(s), bits)
+	}
 	switch {
 	case errors.Is(err, strconv.ErrRange):
 		return 0, sqlstate.New(sqlstate.NumericOutOfRange, "%q is out of range for type %s", s, typeName)
@@ -122,7 +126,7 @@ func parseFloat(p []byte, bits int, typeName string) (float64, error) {
 }
 
 func mantissa(s string) string {
-	if i := strings.IndexAny(s, "eE"); i >= 0 {
+	if i := strings.IndexAny(s, "eEpP"); i >= 0 {
 		return s[:i]
 	}
 	return s
@@ -142,7 +146,7 @@ func decimalFromText(to arrow.DataType) kernel.Func {
 // parseDecimal reads [sign] digits [. digits] [e exponent] at a scale, rounding
 // half away from zero.
 func parseDecimal(text []byte, precision, scale int) (i128.Int, error) {
-	p := trimSpace(text)
+	p := plainDigits(trimSpace(text))
 	negative := false
 	if len(p) > 0 && (p[0] == '-' || p[0] == '+') {
 		negative = p[0] == '-'
@@ -254,13 +258,25 @@ func parseUUID(text []byte) (u [16]byte, err error) {
 // appendBytea reads the hex format (\x...) or the escape format.
 func appendBytea(dst, p []byte) ([]byte, error) {
 	if h, ok := bytes.CutPrefix(p, []byte(`\x`)); ok {
-		h = bytes.Join(bytes.Fields(h), nil)
-		out, err := hex.AppendDecode(dst, h)
-		if err != nil {
-			return dst, sqlstate.New(sqlstate.InvalidParameter, "invalid hexadecimal data in a bytea: %v", err)
-		}
-		return out, nil
+		return DecodeHex(dst, h)
 	}
+	return DecodeEscape(dst, p)
+}
+
+// DecodeHex appends the bytes that pairs of hexadecimal digits stand for. It ignores white space.
+func DecodeHex(dst, p []byte) ([]byte, error) {
+	out, err := hex.AppendDecode(dst, p)
+	if err != nil {
+		out, err = hex.AppendDecode(dst, bytes.Join(bytes.Fields(p), nil))
+	}
+	if err != nil {
+		return dst, sqlstate.New(sqlstate.InvalidParameter, "invalid hexadecimal data in a bytea: %v", err)
+	}
+	return out, nil
+}
+
+// DecodeEscape appends the bytes of a text in bytea's escape format.
+func DecodeEscape(dst, p []byte) ([]byte, error) {
 	for i := 0; i < len(p); i++ {
 		switch {
 		case p[i] != '\\':

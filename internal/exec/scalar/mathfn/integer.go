@@ -1,18 +1,18 @@
 package mathfn
 
 import (
-	"math"
-
 	"skein/catalog"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
-	"skein/sqlstate"
 )
 
-func init() { scalar.Register(integerFunctions()...) }
+func init() {
+	scalar.Register(integerFunctions()...)
+	scalar.Extend(&scalar.Function{Name: "~", Doc: "With one operand, bitwise NOT.", Overloads: bitNot()})
+}
 
-// integerFunctions are number theory, bits and histograms.
+// integerFunctions are number theory and bits.
 func integerFunctions() []*scalar.Function {
 	return []*scalar.Function{
 		{Name: "gcd", Doc: "Greatest common divisor.", Overloads: integerForms(gcdOf[int16], gcdOf[int32], gcdOf[int64])[1:]},
@@ -24,8 +24,6 @@ func integerFunctions() []*scalar.Function {
 		{Name: ">>", Infix: true, Doc: "Arithmetic right shift. The shift count is taken modulo the width.", Overloads: shifts(shiftRight[int16], shiftRight[int32], shiftRight[int64])},
 		{Name: "div", Doc: "Integer quotient of decimals, truncated towards zero.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Decimal, scalar.Decimal}, Result: scalar.Returns(catalog.Decimal(catalog.MaxDecimalPrecision, 0)), Make: makeDecimalDiv}}},
-		{Name: "width_bucket", Doc: "The bucket number in an equal-width histogram. The arguments are value, two bounds and bucket count.",
-			Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Double, scalar.Double, scalar.Double, scalar.Int4}, Result: scalar.Returns(catalog.Integer), Make: scalar.Plain(widthBucketKernel)}}},
 	}
 }
 
@@ -100,67 +98,8 @@ func lcmOf[T kernel.Signed](a, b T) (T, error) {
 	return T(r), nil
 }
 
-func makeDecimalDiv(site *kernel.CallSite) (kernel.Func, error) {
-	_, s1, _ := kernel.DecimalParts(site.Args[0])
-	_, s2, _ := kernel.DecimalParts(site.Args[1])
-	return kernel.WideBinary(func(a, b i128.Int) (i128.Int, error) {
-		if b.IsZero() {
-			return a, kernel.DivisionByZero()
-		}
-		x, y := a.Big(), b.Big()
-		if s1 < s2 {
-			x.Mul(x, i128.Pow10[s2-s1].Big())
-		} else {
-			y.Mul(y, i128.Pow10[s1-s2].Big())
-		}
-		q, ok := i128.FromBig(x.Quo(x, y))
-		if !ok || !kernel.InPrecision(q, catalog.MaxDecimalPrecision) {
-			return q, kernel.DecimalRangeError(catalog.MaxDecimalPrecision, 0)
-		}
-		return q, nil
-	}), nil
-}
-
-func widthBucketKernel(f *kernel.Frame) error {
-	out := kernel.FixedOut[int32](f)
-	return f.Each(func(i int) (err error) {
-		out[i], err = widthBucket(kernel.At[float64](f.Args[0], i), kernel.At[float64](f.Args[1], i), kernel.At[float64](f.Args[2], i), kernel.At[int32](f.Args[3], i))
-		return err
-	})
-}
-
-// invalidBuckets is PostgreSQL's invalid_argument_for_width_bucket_function.
-const invalidBuckets = sqlstate.Code("2201G")
-
-func widthBucket(x, low, high float64, count int32) (int32, error) {
-	switch {
-	case count <= 0:
-		return 0, sqlstate.New(invalidBuckets, "count must be greater than zero")
-	case math.IsNaN(x) || math.IsNaN(low) || math.IsNaN(high):
-		return 0, sqlstate.New(invalidBuckets, "operand, lower bound, and upper bound cannot be NaN")
-	case math.IsInf(low, 0) || math.IsInf(high, 0):
-		return 0, sqlstate.New(invalidBuckets, "lower and upper bounds must be finite")
-	case low == high:
-		return 0, sqlstate.New(invalidBuckets, "lower bound cannot equal upper bound")
-	}
-	if low > high {
-		x, low, high = -x, -low, -high
-	}
-	switch {
-	case x < low:
-		return 0, nil
-	case x >= high:
-		if count == math.MaxInt32 {
-			return 0, kernel.IntRangeError[int32]()
-		}
-		return count + 1, nil
-	}
-	// Halves keep the differences of extreme bounds finite.
-	return min(int32(float64(count)*((x/2-low/2)/(high/2-low/2)))+1, count), nil
-}
-
-// BitNot is the unary ~, an overload beside the regular expression operator's.
-func BitNot() []scalar.Overload {
+// bitNot is the unary ~, an overload beside the regular expression operator's.
+func bitNot() []scalar.Overload {
 	return []scalar.Overload{
 		{Params: []scalar.Kind{scalar.Int2}, Result: scalar.Returns(catalog.SmallInt), Make: notKernel[int16]},
 		{Params: []scalar.Kind{scalar.Int4}, Result: scalar.Returns(catalog.Integer), Make: notKernel[int32]},

@@ -1,9 +1,8 @@
 package mathfn
 
 import (
+	"cmp"
 	"math"
-
-	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/internal/exec/execerr"
@@ -23,30 +22,17 @@ func mathFunctions() []*scalar.Function {
 	real2 := func(fn func(a, b float64) (float64, error)) scalar.Overload {
 		return scalar.Overload{Params: []scalar.Kind{scalar.Double, scalar.Double}, Result: double, Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.PerRow2(fn), nil }}
 	}
-	logOverloads := append(real1(func(x float64) (float64, error) { return logarithm(x, math.Log10) }), real2(func(b, x float64) (float64, error) {
-		lb, err := logarithm(b, math.Log)
-		if err != nil {
-			return 0, err
-		}
-		lx, err := logarithm(x, math.Log)
-		if err == nil && lb == 0 {
-			return 0, kernel.DivisionByZero()
-		}
-		return lx / lb, err
-	}))
+	log := func(base doubleDouble) []scalar.Overload {
+		fn := logTo(base)
+		return real1(func(x float64) (float64, error) { return logarithm(x, fn) })
+	}
 	return []*scalar.Function{
-		{Name: "abs", Doc: "Absolute value.", Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Number}, Result: scalar.ReturnsArg(0), Make: makeAbs}}},
+		{Name: "abs", Aliases: []string{"@"}, Doc: "Absolute value.", Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Number}, Result: scalar.ReturnsArg(0), Make: makeAbs}}},
 		{Name: "sign", Doc: "-1, 0 or 1.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Double}, Result: double, Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.FloatUnary(signOf), nil }},
 			{Params: []scalar.Kind{scalar.Decimal}, Result: scalar.Returns(catalog.Decimal(1, 0)), Make: makeDecimalSign},
 		}},
-		{Name: "ceil", Aliases: []string{"ceiling"}, Doc: "Rounds up to an integer.", Overloads: rounding(kernel.RoundCeil, math.Ceil)},
-		{Name: "floor", Doc: "Rounds down to an integer.", Overloads: rounding(kernel.RoundFloor, math.Floor)},
-		{Name: "round", Doc: "Rounds to the nearest integer, or a decimal to n places. Halves round away from zero in decimals and to even in doubles.",
-			Overloads: append(rounding(kernel.RoundHalfAway, math.RoundToEven), placesOverload(kernel.RoundHalfAway))},
-		{Name: "trunc", Doc: "Truncates towards zero to an integer, or a decimal to n places.",
-			Overloads: append(rounding(kernel.RoundTruncate, math.Trunc), placesOverload(kernel.RoundTruncate))},
-		{Name: "sqrt", Doc: "Square root.", Overloads: real1(func(x float64) (float64, error) {
+		{Name: "sqrt", Aliases: []string{"|/"}, Doc: "Square root.", Overloads: real1(func(x float64) (float64, error) {
 			if x < 0 {
 				return 0, sqlstate.New(sqlstate.InvalidPowerArgument, "cannot take square root of a negative number")
 			}
@@ -54,14 +40,17 @@ func mathFunctions() []*scalar.Function {
 		})},
 		{Name: "power", Aliases: []string{"pow", "^"}, Doc: "The first argument raised to the second.", Overloads: []scalar.Overload{real2(power)}},
 		{Name: "exp", Doc: "e raised to the argument.", Overloads: real1(func(x float64) (float64, error) {
-			r := math.Exp(x)
+			r := preciseExp(doubleDouble{hi: x})
 			if r == 0 && !math.IsInf(x, 0) {
 				return 0, kernel.FloatUnderflow()
 			}
 			return r, kernel.CheckFloat(r, x, 0)
 		})},
-		{Name: "ln", Doc: "Natural logarithm.", Overloads: real1(func(x float64) (float64, error) { return logarithm(x, math.Log) })},
-		{Name: "log", Aliases: []string{"log10"}, Doc: "Logarithm to base 10, or to the base given first.", Overloads: logOverloads},
+		{Name: "ln", Doc: "Natural logarithm.", Overloads: log(doubleDouble{hi: 1})},
+		{Name: "log2", Doc: "Logarithm to base 2.", Overloads: log(ln2)},
+		{Name: "log", Aliases: []string{"log10"}, Doc: "Logarithm to base 10, or to the base given first.", Overloads: append(log(ln10), real2(logToBase))},
+		classifier("isnan", "Whether a float is NaN.", math.IsNaN),
+		classifier("isinf", "Whether a float is infinite.", func(x float64) bool { return math.IsInf(x, 0) }),
 	}
 }
 
@@ -75,14 +64,33 @@ func logarithm(x float64, fn func(float64) float64) (float64, error) {
 	return fn(x), nil
 }
 
+func logToBase(base, x float64) (float64, error) {
+	lb, baseErr := logarithm(base, math.Log)
+	lx, err := logarithm(x, math.Log)
+	switch err = cmp.Or(baseErr, err); {
+	case err != nil:
+		return 0, err
+	case base == 1:
+		return 0, kernel.DivisionByZero()
+	case !isFinite(base) || !isFinite(x):
+		return lx / lb, nil
+	}
+	return preciseLog(x).div(preciseLog(base)).hi, nil
+}
+
+func classifier(name, doc string, test func(float64) bool) *scalar.Function {
+	return &scalar.Function{Name: name, Doc: doc, Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Double}, Result: scalar.Returns(catalog.Boolean),
+		Make: scalar.Plain(kernel.PerRow(func(x float64) (byte, error) { return kernel.BoolToByte(test(x)), nil }))}}}
+}
+
 func power(a, b float64) (float64, error) {
 	switch {
 	case a == 0 && b < 0:
 		return 0, sqlstate.New(sqlstate.InvalidPowerArgument, "zero raised to a negative power is undefined")
-	case a < 0 && b != math.Trunc(b) && !math.IsInf(a, 0) && !math.IsInf(b, 0):
+	case a < 0 && b != math.Trunc(b) && isFinite(b):
 		return 0, sqlstate.New(sqlstate.InvalidPowerArgument, "a negative number raised to a non-integer power yields a complex result")
 	}
-	r := math.Pow(a, b)
+	r := precisePow(a, b)
 	if r == 0 && a != 0 && !math.IsInf(a, 0) && !math.IsInf(b, 0) {
 		return 0, kernel.FloatUnderflow()
 	}
@@ -96,7 +104,7 @@ func signOf(x float64) float64 {
 	case x < 0:
 		return -1
 	}
-	return x // zero and NaN
+	return 0 // also for NaN
 }
 
 func makeDecimalSign(*kernel.CallSite) (kernel.Func, error) {
@@ -119,71 +127,4 @@ func makeAbs(site *kernel.CallSite) (kernel.Func, error) {
 		return kernel.WideUnary(func(x i128.Int) (i128.Int, error) { return x.Abs(), nil }), nil
 	}
 	return nil, execerr.Internalf("abs of %s", site.Args[0])
-}
-
-// wholeDecimal is the result of rounding a decimal to an integer: 99.9 needs
-// one digit more than the part before the point.
-var wholeDecimal = scalar.ResultRule{Name: "decimal", Of: func(args []arrow.DataType) (arrow.DataType, error) {
-	p, s, ok := kernel.DecimalParts(args[0])
-	if !ok {
-		return nil, scalar.Undefined("round", args)
-	}
-	return catalog.Decimal(min(p-s+1, catalog.MaxDecimalPrecision), 0), nil
-}}
-
-func rounding(mode kernel.RoundMode, fn func(float64) float64) []scalar.Overload {
-	return []scalar.Overload{
-		{Params: []scalar.Kind{scalar.Double}, Result: scalar.Returns(catalog.Double), Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.FloatUnary(fn), nil }},
-		{Params: []scalar.Kind{scalar.Decimal}, Result: wholeDecimal, Make: func(site *kernel.CallSite) (kernel.Func, error) {
-			_, s, _ := kernel.DecimalParts(site.Args[0])
-			return kernel.WideUnary(func(x i128.Int) (i128.Int, error) { return kernel.RoundTo(x, s, mode), nil }), nil
-		}},
-	}
-}
-
-// placesResult keeps the scale, as the number of places is not known to the
-// type, and gains a digit for a carry.
-var placesResult = scalar.ResultRule{Name: "decimal", Of: func(args []arrow.DataType) (arrow.DataType, error) {
-	p, s, ok := kernel.DecimalParts(args[0])
-	if !ok {
-		return nil, scalar.Undefined("round", args)
-	}
-	return catalog.Decimal(min(p+1, catalog.MaxDecimalPrecision), s), nil
-}}
-
-func placesOverload(mode kernel.RoundMode) scalar.Overload {
-	return scalar.Overload{Params: []scalar.Kind{scalar.Decimal, scalar.Int4}, Result: placesResult, Make: func(site *kernel.CallSite) (kernel.Func, error) {
-		_, s, _ := kernel.DecimalParts(site.Args[0])
-		p, _, _ := kernel.DecimalParts(site.Result)
-		return func(f *kernel.Frame) error {
-			v, places := f.Args[0], f.Args[1]
-			one := func(i int) (i128.Int, error) {
-				drop := s - int(kernel.At[int32](places, i))
-				switch {
-				case drop <= 0:
-					return kernel.WideAt(v, i), nil
-				case drop > 38:
-					return i128.Int{}, nil
-				}
-				x, ok := kernel.RoundTo(kernel.WideAt(v, i), drop, mode).Mul(i128.Pow10[drop])
-				if !ok || !kernel.InPrecision(x, p) {
-					return x, kernel.DecimalRangeError(p, s)
-				}
-				return x, nil
-			}
-			if kernel.IsDecimal64(site.Result) {
-				out := kernel.FixedOut[int64](f)
-				return f.Each(func(i int) error {
-					x, err := one(i)
-					out[i] = int64(x.Lo)
-					return err
-				})
-			}
-			out := kernel.FixedOut[i128.Int](f)
-			return f.Each(func(i int) (err error) {
-				out[i], err = one(i)
-				return err
-			})
-		}, nil
-	}}
 }

@@ -2,7 +2,9 @@ package mathfn
 
 import (
 	crand "crypto/rand"
+	"encoding/binary"
 	"fmt"
+	"math/big"
 	"math/rand/v2"
 
 	"skein/catalog"
@@ -18,8 +20,11 @@ func init() { scalar.Register(randomFunctions()...) }
 // come from the runtime's ChaCha8 generators, which are seeded by the operating
 // system; UUIDs from the operating system itself.
 func randomFunctions() []*scalar.Function {
+	bounds := []string{"min", "max"}
+	decimal := alignedForm(randomDecimal)
+	decimal.Names = bounds
 	return []*scalar.Function{
-		{Name: "random", Volatility: scalar.Volatile, Doc: "A random number, at least 0 and below 1; with two arguments, a whole number from the first to the second.",
+		{Name: "random", Volatility: scalar.Volatile, Doc: "A random number, at least 0 and below 1; with two arguments, a number of their scale from the first to the second.",
 			Overloads: []scalar.Overload{
 				{Result: scalar.Returns(catalog.Double), Make: scalar.Plain(func(f *kernel.Frame) error {
 					out := kernel.FixedOut[float64](f)
@@ -28,9 +33,13 @@ func randomFunctions() []*scalar.Function {
 					}
 					return nil
 				})},
-				{Params: []scalar.Kind{scalar.Int4, scalar.Int4}, Result: scalar.Returns(catalog.Integer), Make: scalar.Plain(randomBetween[int32])},
-				{Params: []scalar.Kind{scalar.Int8, scalar.Int8}, Result: scalar.Returns(catalog.BigInt), Make: scalar.Plain(randomBetween[int64])},
+				{Params: []scalar.Kind{scalar.Int4, scalar.Int4}, Names: bounds, Result: scalar.Returns(catalog.Integer), Make: scalar.Plain(randomBetween[int32])},
+				{Params: []scalar.Kind{scalar.Int8, scalar.Int8}, Names: bounds, Result: scalar.Returns(catalog.BigInt), Make: scalar.Plain(randomBetween[int64])},
+				decimal,
 			}},
+		{Name: "random_normal", Volatility: scalar.Volatile, Doc: "A random number from a normal distribution.", Overloads: []scalar.Overload{
+			{Params: []scalar.Kind{scalar.Double, scalar.Double}, Names: []string{"mean", "stddev"}, Defaults: []string{"0", "1"}, Result: scalar.Returns(catalog.Double),
+				Make: scalar.Plain(kernel.PerRow2(func(mean, stddev float64) (float64, error) { return mean + stddev*rand.NormFloat64(), nil }))}}},
 		{Name: "gen_random_uuid", Volatility: scalar.Volatile, NeverNull: true, Doc: "A random UUID (version 4).", Overloads: []scalar.Overload{
 			{Result: scalar.Returns(catalog.UUID), Make: scalar.Plain(randomUUIDs)}}},
 	}
@@ -51,6 +60,20 @@ func randomBetween[T int32 | int64](f *kernel.Frame) error {
 		}
 		return nil
 	})
+}
+
+func randomDecimal(z, low, high *big.Int) error {
+	if low.Cmp(high) > 0 {
+		return sqlstate.New(sqlstate.InvalidParameter, "the lower bound of random is above the upper one")
+	}
+	span := high.Add(high.Sub(high, low), z.SetInt64(1))
+	// With 128 bits more than the span, the bias of the remainder is negligible.
+	var random [48]byte
+	for i := 0; i < len(random); i += 8 {
+		binary.LittleEndian.PutUint64(random[i:], rand.Uint64())
+	}
+	z.Add(z.Mod(z.SetBytes(random[:]), span), low)
+	return nil
 }
 
 const uuidBytes = 16

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/md5"
 	"encoding/hex"
-	"strconv"
 	"unicode"
 	"unicode/utf8"
 
@@ -42,13 +41,6 @@ func charFunctions() []*scalar.Function {
 		{Name: "overlay", Doc: "Replaces a substring. The arguments are text, replacement, start and length, which defaults to the replacement's length.",
 			Overloads: []scalar.Overload{scalar.TextForm(overlayText, scalar.Text, scalar.Text, scalar.Int4), scalar.TextForm(overlayText, scalar.Text, scalar.Text, scalar.Int4, scalar.Int4)}},
 		{Name: "md5", Total: true, Doc: "The MD5 digest in hexadecimal.", Overloads: []scalar.Overload{scalar.TextForm(md5Text, scalar.Text), scalar.TextForm(md5Text, scalar.Bytea)}},
-		{Name: "to_hex", Doc: "The number in hexadecimal, negative ones in two's complement.", Overloads: []scalar.Overload{
-			scalar.TextForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
-				return strconv.AppendUint(dst, uint64(uint32(kernel.At[int32](a[0], i))), 16), nil
-			}, scalar.Int4),
-			scalar.TextForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
-				return strconv.AppendUint(dst, uint64(kernel.At[int64](a[0], i)), 16), nil
-			}, scalar.Int8)}},
 		{Name: "concat_ws", NonStrict: true, Doc: "Concatenates with the first argument as separator, skipping NULLs.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Text, scalar.Printable}, Variadic: true, Result: scalar.Returns(catalog.Text), Make: makeConcatWithSeparator}}},
 	}
@@ -137,7 +129,7 @@ func overlayText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 		count = scalar.IntArg(args[3], i)
 	}
 	if from <= 0 {
-		return dst, sqlstate.New(sqlstate.Code("22011"), "negative substring length not allowed")
+		return dst, negativeLength()
 	}
 	dst = append(append(dst, p[:skipRunes(p, from-1)]...), with...)
 	return append(dst, p[skipRunes(p, max(from-1+count, 0)):]...), nil

@@ -15,28 +15,30 @@ import (
 func init() { scalar.Register(matchFunctions()...) }
 
 func matchFunctions() []*scalar.Function {
-	fs := []*scalar.Function{{Name: "starts_with", Aliases: []string{"^@"}, Total: true, Doc: "Whether the first argument starts with the second.",
-		Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Boolean), Make: scalar.Plain(func(f *kernel.Frame) error {
-			out := kernel.FixedOut[byte](f)
-			return f.Each(func(i int) error {
-				out[i] = kernel.BoolToByte(bytes.HasPrefix(f.Args[0].BytesAt(i), f.Args[1].BytesAt(i)))
-				return nil
-			})
-		})}}}}
+	fs := []*scalar.Function{
+		{Name: "starts_with", Aliases: []string{"^@", "prefix"}, Total: true, Doc: "Whether the first argument starts with the second.", Overloads: []scalar.Overload{testForm(bytes.HasPrefix)}},
+		{Name: "ends_with", Aliases: []string{"suffix"}, Total: true, Doc: "Whether the first argument ends with the second.", Overloads: []scalar.Overload{testForm(bytes.HasSuffix)}},
+		{Name: "contains", Total: true, Doc: "Whether the first argument contains the second.", Overloads: []scalar.Overload{testForm(bytes.Contains)}},
+	}
 	for _, m := range []struct {
-		name, doc    string
-		fold, negate bool
+		name, symbol, doc string
+		fold, negate      bool
 	}{
-		{"like", `Matches a pattern: % stands for any text, _ for one character; the third argument is the escape character, by default a backslash.`, false, false},
-		{"not like", "The negation of like.", false, true},
-		{"ilike", "Case-insensitive like.", true, false},
-		{"not ilike", "The negation of ilike.", true, true},
+		{"like", "~~", `Matches a pattern: % stands for any text, _ for one character; the third argument is the escape character, by default a backslash.`, false, false},
+		{"not like", "!~~", "The negation of like.", false, true},
+		{"ilike", "~~*", "Case-insensitive like.", true, false},
+		{"not ilike", "!~~*", "The negation of ilike.", true, true},
 	} {
 		make := makeLike(m.fold, m.negate)
-		fs = append(fs, &scalar.Function{Name: m.name, Infix: true, Doc: m.doc, Total: true, Overloads: []scalar.Overload{
+		fs = append(fs, &scalar.Function{Name: m.name, Aliases: []string{m.symbol}, Infix: true, Doc: m.doc, Total: true, Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Boolean), Make: make},
 			{Params: []scalar.Kind{scalar.Text, scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Boolean), Make: make},
 		}})
+		if !m.fold {
+			fs = append(fs, function(m.name, "",
+				scalar.Overload{Params: []scalar.Kind{scalar.Bytea, scalar.Bytea}, Result: scalar.Returns(catalog.Boolean), Make: make},
+				scalar.Overload{Params: []scalar.Kind{scalar.Bytea, scalar.Bytea, scalar.Bytea}, Result: scalar.Returns(catalog.Boolean), Make: make}))
+		}
 	}
 	return fs
 }
@@ -44,10 +46,11 @@ func matchFunctions() []*scalar.Function {
 // liker matches rows against a pattern that changes rarely.
 type liker struct {
 	fold    bool
+	binary  bool // each byte is one character
 	source  []byte
 	escape  rune
 	pattern *kernel.LikePattern
-	lower   []byte
+	mapped  []byte
 }
 
 // prepare compiles the pattern unless it is the one of the row before.
@@ -62,6 +65,9 @@ func (l *liker) prepare(source []byte, escape rune) error {
 		text = kernel.Lower(text)
 		escape = unicode.ToLower(escape)
 	}
+	if l.binary {
+		text = appendAsRunes(nil, text)
+	}
 	var err error
 	l.pattern, err = kernel.CompileLike(bytes.Clone(text), escape)
 	return err
@@ -69,18 +75,32 @@ func (l *liker) prepare(source []byte, escape rune) error {
 
 func (l *liker) match(p []byte) bool {
 	if l.fold {
-		l.lower = kernel.AppendMapped(l.lower[:0], p, unicode.ToLower)
-		p = l.lower
+		l.mapped = kernel.AppendMapped(l.mapped[:0], p, unicode.ToLower)
+		p = l.mapped
+	}
+	if l.binary {
+		l.mapped = appendAsRunes(l.mapped[:0], p)
+		p = l.mapped
 	}
 	return l.pattern.Match(p)
 }
 
+func appendAsRunes(dst, p []byte) []byte {
+	for _, c := range p {
+		dst = utf8.AppendRune(dst, rune(c))
+	}
+	return dst
+}
+
 // escapeOf reads the escape argument: one character, or nothing for none.
-func escapeOf(p []byte) (rune, error) {
+func (l *liker) escapeOf(p []byte) (rune, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
 	r, n := utf8.DecodeRune(p)
+	if l.binary {
+		r, n = rune(p[0]), 1
+	}
 	if n != len(p) {
 		return 0, sqlstate.New(sqlstate.InvalidEscape, "invalid escape string %q", p).
 			WithHint("Escape string must be empty or one character.")
@@ -92,8 +112,8 @@ func escapeOf(p []byte) (rune, error) {
 const longPattern = 64
 
 func makeLike(fold, negate bool) func(*kernel.CallSite) (kernel.Func, error) {
-	return func(*kernel.CallSite) (kernel.Func, error) {
-		l := &liker{fold: fold}
+	return func(site *kernel.CallSite) (kernel.Func, error) {
+		l := &liker{fold: fold, binary: scalar.KindOf(site.Args[0]) == scalar.Bytea}
 		flip := kernel.BoolToByte(negate)
 		return func(f *kernel.Frame) error {
 			out := kernel.FixedOut[byte](f)
@@ -106,7 +126,7 @@ func makeLike(fold, negate bool) func(*kernel.CallSite) (kernel.Func, error) {
 			ready := false
 			return f.Each(func(i int) error {
 				if !ready {
-					escape, err := escapeOf(escapes.BytesAt(i))
+					escape, err := l.escapeOf(escapes.BytesAt(i))
 					if err != nil {
 						return err
 					}

@@ -14,7 +14,6 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar"
-	"skein/sqlstate"
 )
 
 func init() { scalar.Register(textFunctions()...) }
@@ -29,11 +28,11 @@ func textFunctions() []*scalar.Function {
 		}},
 		{Name: "concat", NonStrict: true, NeverNull: true, Doc: "Concatenates all arguments, skipping NULLs.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Printable}, Variadic: true, Result: scalar.Returns(catalog.Text), Make: makeConcat}}},
-		{Name: "lower", Total: true, Doc: "Lower case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(unicode.ToLower), scalar.Text)}},
-		{Name: "upper", Total: true, Doc: "Upper case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(unicode.ToUpper), scalar.Text)}},
-		{Name: "length", Aliases: []string{"char_length", "character_length"}, Total: true, Doc: "Number of characters; of bytes for bytea.",
+		{Name: "lower", Aliases: []string{"lcase"}, Total: true, Doc: "Lower case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(unicode.ToLower), scalar.Text)}},
+		{Name: "upper", Aliases: []string{"ucase"}, Total: true, Doc: "Upper case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(unicode.ToUpper), scalar.Text)}},
+		{Name: "length", Aliases: []string{"char_length", "character_length", "len"}, Total: true, Doc: "Number of characters; of bytes for bytea.",
 			Overloads: []scalar.Overload{scalar.IntForm(charLength, scalar.Text), scalar.IntForm(byteLength, scalar.Bytea)}},
-		{Name: "octet_length", Total: true, Doc: "Number of bytes.", Overloads: []scalar.Overload{scalar.IntForm(byteLength, scalar.Text), scalar.IntForm(byteLength, scalar.Bytea)}},
+		{Name: "octet_length", Aliases: []string{"strlen"}, Total: true, Doc: "Number of bytes.", Overloads: []scalar.Overload{scalar.IntForm(byteLength, scalar.Text), scalar.IntForm(byteLength, scalar.Bytea)}},
 		{Name: "substring", Aliases: []string{"substr"}, Doc: "The substring from a 1-based position, with an optional length.", Overloads: []scalar.Overload{
 			scalar.TextForm(substringFrom, scalar.Text, scalar.Int4), scalar.TextForm(substringFor, scalar.Text, scalar.Int4, scalar.Int4)}},
 		{Name: "btrim", Aliases: []string{"trim"}, Total: true, Doc: "Strips spaces, or the given characters, from both ends.", Overloads: trimForms(true, true)},
@@ -42,7 +41,7 @@ func textFunctions() []*scalar.Function {
 		{Name: "replace", Doc: "Replaces every occurrence of the second argument by the third.", Overloads: []scalar.Overload{scalar.GrowingForm(replaceText, scalar.Text, scalar.Text, scalar.Text)}},
 		{Name: "position", Total: true, Doc: "Position of the first argument in the second, 0 if it does not occur.", Overloads: []scalar.Overload{
 			scalar.IntForm(func(a []*columnar.Vector, i int) int32 { return positionOf(a[1].BytesAt(i), a[0].BytesAt(i)) }, scalar.Text, scalar.Text)}},
-		{Name: "strpos", Total: true, Doc: "Position of the second argument in the first, 0 if it does not occur.", Overloads: []scalar.Overload{
+		{Name: "strpos", Aliases: []string{"instr"}, Total: true, Doc: "Position of the second argument in the first, 0 if it does not occur.", Overloads: []scalar.Overload{
 			scalar.IntForm(func(a []*columnar.Vector, i int) int32 { return positionOf(a[0].BytesAt(i), a[1].BytesAt(i)) }, scalar.Text, scalar.Text)}},
 		{Name: "left", Total: true, Doc: "The first n characters, or all but the last -n.", Overloads: []scalar.Overload{scalar.TextForm(leftText, scalar.Text, scalar.Int4)}},
 		{Name: "right", Total: true, Doc: "The last n characters, or all but the first -n.", Overloads: []scalar.Overload{scalar.TextForm(rightText, scalar.Text, scalar.Int4)}},
@@ -141,7 +140,7 @@ func substringFrom(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 func substringFor(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 	p, from, count := args[0].BytesAt(i), scalar.IntArg(args[1], i), scalar.IntArg(args[2], i)
 	if count < 0 {
-		return dst, sqlstate.New(sqlstate.Code("22011"), "negative substring length not allowed")
+		return dst, negativeLength()
 	}
 	end := from + count // exclusive; cannot overflow an int of 64 bits
 	p = p[:skipRunes(p, end-1)]

@@ -1,0 +1,43 @@
+package numformat
+
+import (
+	"testing"
+	"unicode/utf8"
+
+	"skein/internal/exec/i128"
+	"skein/internal/exec/kernel"
+)
+
+func TestParseReadsWhatFormatWrote(t *testing.T) {
+	for _, text := range []string{"99999.99", "S00000D00", "FM99,990.00", "99999.99PR", "00000.99MI", "99999V99"} {
+		template, err := Compile(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range []int64{0, 5, -5, 1250, -123456, 9999999} {
+			written := template.AppendDecimal(nil, i128.From64(n), 2)
+			if got, err := template.Parse(written, 2); err != nil || got != i128.From64(n) {
+				t.Errorf("%s: %d was written as %q and read as %v, %v", text, n, written, got, err)
+			}
+		}
+	}
+}
+
+func FuzzTemplate(f *testing.F) {
+	for _, text := range []string{`FM9,990.09S`, `"a\"b"99V9th`, `9.9EEEE`, `rn`, `L999PR`} {
+		f.Add(text, "-1,234.5", int64(-1234), 0.5)
+	}
+	f.Fuzz(func(t *testing.T, text, input string, n int64, x float64) {
+		template, err := Compile(text)
+		if err != nil {
+			return
+		}
+		out := template.AppendFloat(template.AppendDecimal(nil, i128.From64(n), len(input)%39), x, 15)
+		if utf8.ValidString(text) && !utf8.Valid(out) {
+			t.Errorf("wrote %q", out)
+		}
+		if got, err := template.Parse([]byte(input), 9); err == nil && !kernel.InPrecision(got, 38) {
+			t.Errorf("read %v", got)
+		}
+	})
+}

@@ -1,0 +1,102 @@
+package regex
+
+import (
+	"io"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"unicode/utf8"
+)
+
+// shortSearch is the most work, in bytes of text times bytes of pattern, for one call of
+// package regexp. Longer texts go through a reader, which is slower but can be cancelled.
+const shortSearch = 64 << 20
+
+// linear searches with package regexp.
+type linear struct {
+	re      *regexp.Regexp
+	longest bool
+	// resumed continues a search inside a text. It is re itself, or re behind any one
+	// character if that character decides what ^ and \b mean. It is made on demand.
+	resumed *regexp.Regexp
+}
+
+// quick reports whether a search of text need not be interruptible.
+func (l *linear) quick(text []byte) bool { return len(text)*max(16, len(l.re.String())) <= shortSearch }
+
+func (l *linear) find(in Interrupter, text []byte, from int) (m []int, err error) {
+	re := l.re
+	if from > 0 {
+		if re, err = l.resume(); err != nil {
+			return nil, syntaxError(err)
+		}
+	}
+	if re != l.re {
+		_, n := utf8.DecodeLastRune(text[:from])
+		from -= n
+	}
+	if l.quick(text) {
+		m = re.FindSubmatchIndex(text[from:])
+	} else {
+		r := &textReader{in: in, rest: text[from:]}
+		m = re.FindReaderSubmatchIndex(r)
+		err = r.err
+	}
+	if m == nil || err != nil {
+		return nil, err
+	}
+	for i := range m {
+		if m[i] >= 0 {
+			m[i] += from
+		}
+	}
+	if re != l.re {
+		m = m[2:]
+	}
+	return m, nil
+}
+
+func (l *linear) resume() (*regexp.Regexp, error) {
+	if l.resumed != nil {
+		return l.resumed, nil
+	}
+	parsed, err := syntax.Parse(l.re.String(), syntax.Perl) // closes an open \Q
+	if err != nil {
+		return nil, err
+	}
+	if !looksBack(parsed) {
+		l.resumed = l.re
+	} else if l.resumed, err = regexp.Compile("(?s:.)(" + parsed.String() + ")"); err == nil && l.longest {
+		l.resumed.Longest()
+	}
+	return l.resumed, err
+}
+
+// looksBack reports whether a match may depend on the character before it.
+func looksBack(re *syntax.Regexp) bool {
+	switch re.Op {
+	case syntax.OpBeginLine, syntax.OpBeginText, syntax.OpWordBoundary, syntax.OpNoWordBoundary:
+		return true
+	}
+	return slices.ContainsFunc(re.Sub, looksBack)
+}
+
+// textReader reads a text until it ends or the query is cancelled.
+type textReader struct {
+	in    Interrupter
+	rest  []byte
+	reads int
+	err   error
+}
+
+func (r *textReader) ReadRune() (rune, int, error) {
+	if r.reads++; r.reads%1024 == 0 {
+		r.err = r.in.Interrupted()
+	}
+	if len(r.rest) == 0 || r.err != nil {
+		return 0, 0, io.EOF
+	}
+	c, n := utf8.DecodeRune(r.rest)
+	r.rest = r.rest[n:]
+	return c, n, nil
+}

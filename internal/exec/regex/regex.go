@@ -1,0 +1,178 @@
+// Package regex compiles and searches SQL's regular expressions.
+//
+// It translates PostgreSQL's syntax to that of package regexp, which searches in linear
+// time. Patterns that package regexp cannot express run on a backtracking matcher: those
+// with backreferences, lookaround, word constraints or a preference for the shortest
+// match. Every long search can be cancelled.
+package regex
+
+import (
+	"errors"
+	"regexp"
+	"regexp/syntax"
+	"unicode/utf8"
+
+	"skein/sqlstate"
+)
+
+// Dialect decides the meaning of the patterns on which RE2 and PostgreSQL disagree.
+type Dialect uint8
+
+const (
+	// RE2 takes the first alternative that matches. Its character classes are ASCII.
+	RE2 Dialect = iota
+	// POSIX takes the longest match, or the shortest for a non-greedy pattern. Its
+	// character classes cover Unicode.
+	POSIX
+)
+
+// options holds the flags of a pattern.
+type options struct {
+	fold        bool
+	expanded    bool // white space and comments are ignored
+	lineAnchors bool // ^ and $ match at newlines
+	stopAtLine  bool // . and negated classes do not match a newline
+	flavor      rune // 'b' for basic, 'e' for extended, 'q' for literal, 0 for advanced
+}
+
+// set applies one flag, and reports whether it exists.
+func (o *options) set(flag rune) bool {
+	switch flag {
+	case 'i', 'c':
+		o.fold = flag == 'i'
+	case 'x', 't':
+		o.expanded = flag == 'x'
+	case 'n', 'm':
+		o.lineAnchors, o.stopAtLine = true, true
+	case 's', 'p', 'w':
+		o.lineAnchors, o.stopAtLine = flag == 'w', flag == 'p'
+	case 'b', 'e', 'q':
+		o.flavor = flag
+	default:
+		return false
+	}
+	return true
+}
+
+// prefix returns the options in RE2's syntax.
+func (o options) prefix() string {
+	prefix := ""
+	if o.fold {
+		prefix += "(?i)"
+	}
+	if o.lineAnchors {
+		prefix += "(?m)"
+	}
+	if !o.stopAtLine {
+		prefix += "(?s)"
+	}
+	return prefix
+}
+
+// Interrupter reports whether the query was cancelled.
+type Interrupter interface{ Interrupted() error }
+
+// Regexp is a compiled pattern. It is not safe for concurrent use.
+type Regexp struct {
+	Global bool // the flag g was given
+	Groups int  // number of capturing groups
+
+	// Exactly one matcher is set.
+	linear      *linear
+	backtracker *backtracker
+}
+
+// Compile prepares a pattern with PostgreSQL's flags.
+func Compile(pattern, flags string, dialect Dialect) (*Regexp, error) {
+	r := &Regexp{}
+	t := translator{rest: pattern, dialect: dialect}
+	for _, flag := range flags {
+		if flag == 'g' {
+			r.Global = true
+		} else if !t.set(flag) {
+			return nil, sqlstate.New(sqlstate.InvalidParameter, "invalid regular expression option: %q", flag)
+		}
+	}
+	if dialect == RE2 && !t.expanded && t.flavor == 0 {
+		if re, err := regexp.Compile(t.prefix() + pattern); err == nil {
+			r.linear, r.Groups = &linear{re: re}, re.NumSubexp()
+			return r, nil
+		}
+	}
+	source, prefer, err := t.translate()
+	if err != nil {
+		return nil, err
+	}
+	r.Groups = len(t.closed)
+	if dialect == RE2 {
+		prefer = first
+	}
+	if len(t.constraints) > 0 || prefer == shortest {
+		r.backtracker, err = t.compile(source, prefer, false)
+		return r, err
+	}
+	re, err := regexp.Compile(t.prefix() + source)
+	if err != nil {
+		return nil, syntaxError(err)
+	}
+	if prefer == longest {
+		re.Longest()
+	}
+	r.linear = &linear{re: re, longest: prefer == longest}
+	return r, nil
+}
+
+func invalid(reason string) error {
+	return sqlstate.New(sqlstate.Code("2201B"), "invalid regular expression: %s", reason)
+}
+
+// syntaxError omits the translated pattern, which the user did not write.
+func syntaxError(err error) error {
+	if e, ok := errors.AsType[*syntax.Error](err); ok {
+		return invalid(e.Code.String())
+	}
+	return invalid(err.Error())
+}
+
+// Match reports whether text has a match.
+func (r *Regexp) Match(in Interrupter, text []byte) (bool, error) {
+	if r.linear != nil && r.linear.quick(text) {
+		return r.linear.re.Match(text), nil
+	}
+	m, err := r.Find(in, text, 0)
+	return m != nil, err
+}
+
+// Find returns the first match that starts at or after the byte offset from, or nil. The
+// match holds the start and end offsets of itself and of each group, with -1 for a group
+// that took no part. It is valid until the next search.
+func (r *Regexp) Find(in Interrupter, text []byte, from int) ([]int, error) {
+	switch {
+	case from > len(text):
+		return nil, nil
+	case r.linear != nil:
+		return r.linear.find(in, text, from)
+	}
+	return r.backtracker.find(in, text, from)
+}
+
+// Each calls fn with successive matches until it returns false or an error. An empty
+// match may directly follow another match.
+func (r *Regexp) Each(in Interrupter, text []byte, from int, fn func(m []int) (bool, error)) error {
+	for {
+		m, err := r.Find(in, text, from)
+		if m == nil || err != nil {
+			return err
+		}
+		if more, err := fn(m); !more || err != nil {
+			return err
+		}
+		if from = m[1]; m[0] == m[1] {
+			_, n := utf8.DecodeRune(text[from:])
+			from += max(n, 1)
+		}
+		if err := in.Interrupted(); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package mathfn
+
+import (
+	"math"
+	"math/big"
+	"sort"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+	"skein/internal/exec/vec"
+	"skein/sqlstate"
+)
+
+func init() {
+	integer := scalar.Returns(catalog.Integer)
+	scalar.Register(&scalar.Function{Name: "width_bucket",
+		Doc: "The bucket number in a histogram. The arguments are value, two bounds and bucket count, or value and a sorted array of lower bounds.",
+		Overloads: []scalar.Overload{
+			{Params: []scalar.Kind{scalar.Double, scalar.Double, scalar.Double, scalar.Int4}, Result: integer, Make: scalar.Plain(widthBucketKernel)},
+			{Params: []scalar.Kind{scalar.Decimal, scalar.Decimal, scalar.Decimal, scalar.Int4}, Result: integer, Make: makeDecimalBucket},
+			{Params: []scalar.Kind{scalar.Any, scalar.List}, Match: matchThresholds, Result: integer, Make: makeThresholdBucket},
+		}})
+}
+
+// makeDecimalBucket is exact, so a value on a boundary belongs to the bucket that starts there.
+func makeDecimalBucket(site *kernel.CallSite) (kernel.Func, error) {
+	var in aligner
+	var x, low, width, n, product big.Int
+	scale := max(scaleOf(site.Args[0]), scaleOf(site.Args[1]), scaleOf(site.Args[2]))
+	return func(f *kernel.Frame) error {
+		out := kernel.FixedOut[int32](f)
+		return f.Each(func(i int) (err error) {
+			count := kernel.At[int32](f.Args[3], i)
+			in.read(&low, f.Args[1], i, scale)
+			x.Sub(in.read(&x, f.Args[0], i, scale), &low)
+			width.Sub(in.read(&width, f.Args[2], i, scale), &low)
+			if count <= 0 || x.Sign() != width.Sign() || x.CmpAbs(&width) >= 0 {
+				// Outside the range and for invalid arguments, only the signs matter.
+				out[i], err = widthBucket(float64(x.Sign()), 0, float64(width.Sign()), count)
+				return err
+			}
+			n.QuoRem(product.Mul(&x, n.SetInt64(int64(count))), &width, &low)
+			out[i] = int32(n.Int64()) + 1
+			return nil
+		})
+	}, nil
+}
+
+func matchThresholds(args []arrow.DataType) []arrow.DataType {
+	element := args[1]
+	if list, ok := element.(*arrow.ListType); ok {
+		element = list.Elem()
+	} else if element.ID() != arrow.NULL {
+		return nil
+	}
+	common, err := scalar.CommonType(args[0], element)
+	if err != nil {
+		return nil
+	}
+	return []arrow.DataType{common, arrow.ListOf(common)}
+}
+
+func makeThresholdBucket(*kernel.CallSite) (kernel.Func, error) {
+	order := vec.KeyOrder()
+	return func(f *kernel.Frame) error {
+		out, bounds := kernel.FixedOut[int32](f), vec.Narrow(f.Args[1].Children[0])
+		return f.Each(func(i int) error {
+			from, to := f.Args[1].Elements(i)
+			for k := from; k < to && bounds.Valid != nil; k++ {
+				if bounds.IsNull(k) {
+					return sqlstate.New(sqlstate.Code("22004"), "the bounds of width_bucket must not contain NULL")
+				}
+			}
+			out[i] = int32(sort.Search(to-from, func(k int) bool { return order(bounds, from+k, f.Args[0], i) > 0 }))
+			return nil
+		})
+	}, nil
+}
+
+func widthBucketKernel(f *kernel.Frame) error {
+	out := kernel.FixedOut[int32](f)
+	return f.Each(func(i int) (err error) {
+		out[i], err = widthBucket(kernel.At[float64](f.Args[0], i), kernel.At[float64](f.Args[1], i), kernel.At[float64](f.Args[2], i), kernel.At[int32](f.Args[3], i))
+		return err
+	})
+}
+
+// invalidBuckets is PostgreSQL's invalid_argument_for_width_bucket_function.
+const invalidBuckets = sqlstate.Code("2201G")
+
+func widthBucket(x, low, high float64, count int32) (int32, error) {
+	switch {
+	case count <= 0:
+		return 0, sqlstate.New(invalidBuckets, "count must be greater than zero")
+	case math.IsNaN(x) || math.IsNaN(low) || math.IsNaN(high):
+		return 0, sqlstate.New(invalidBuckets, "operand, lower bound, and upper bound cannot be NaN")
+	case math.IsInf(low, 0) || math.IsInf(high, 0):
+		return 0, sqlstate.New(invalidBuckets, "lower and upper bounds must be finite")
+	case low == high:
+		return 0, sqlstate.New(invalidBuckets, "lower bound cannot equal upper bound")
+	}
+	if low > high {
+		x, low, high = -x, -low, -high
+	}
+	switch {
+	case x < low:
+		return 0, nil
+	case x >= high:
+		if count == math.MaxInt32 {
+			return 0, kernel.IntRangeError[int32]()
+		}
+		return count + 1, nil
+	}
+	if math.IsInf(high-low, 0) { // Halves keep the differences of extreme bounds finite.
+		x, low, high = x/2, low/2, high/2
+	}
+	return min(int32(float64(count)*((x-low)/(high-low))), count-1) + 1, nil
+}

@@ -1,0 +1,37 @@
+package mathfn
+
+import (
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/google/uuid"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+)
+
+func init() {
+	scalar.Register(
+		uuidField("uuid_extract_version", "The version of a UUID of RFC 9562, NULL for other variants.", catalog.SmallInt,
+			func(u uuid.UUID) (int16, bool) { return int16(u.Version()), true }),
+		uuidField("uuid_extract_timestamp", "The time in a UUID of version 1, NULL for other versions.", catalog.TimestampTZ,
+			func(u uuid.UUID) (int64, bool) { return time.Unix(u.Time().UnixTime()).UnixMicro(), u.Version() == 1 }),
+	)
+}
+
+func uuidField[R any](name, doc string, result arrow.DataType, field func(uuid.UUID) (R, bool)) *scalar.Function {
+	return &scalar.Function{Name: name, Doc: doc, MayBeNull: true, Overloads: []scalar.Overload{{
+		Params: []scalar.Kind{scalar.UUID}, Result: scalar.Returns(result), Make: scalar.Plain(func(f *kernel.Frame) error {
+			out, valid := kernel.FixedOut[R](f), f.WritableValid()
+			return f.Each(func(i int) error {
+				u := kernel.At[uuid.UUID](f.Args[0], i)
+				value, ok := field(u)
+				if out[i] = value; !ok || u.Variant() != uuid.RFC4122 {
+					columnar.ClearBit(valid, i)
+				}
+				return nil
+			})
+		})}}}
+}

@@ -1,0 +1,71 @@
+package regexfn
+
+import (
+	"bytes"
+
+	"skein/catalog"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/scalar"
+)
+
+func init() {
+	s := search{allowGlobal: true}
+	scalar.Register(&scalar.Function{Name: "regexp_replace",
+		Doc:       `Replaces the first or the n-th match. With the flag g or with n = 0, replaces all matches. \1 to \9 insert a group, and \& the whole match.`,
+		Overloads: append(s.forms("replacement", "flags", catalog.Text, replace), s.forms("replacement start", "n flags", catalog.Text, replace)...)})
+}
+
+func replace(s *search) error {
+	return s.f.Text(func(dst []byte, i int) ([]byte, error) {
+		start, last, seen := len(dst), 0, 0
+		err := s.each(i, func(m []int) (_ bool, err error) {
+			if seen++; seen < s.nth {
+				return true, nil
+			}
+			size := m[0] - last
+			expandMatch(s.replacement, s.text, m, func(part []byte) { size += len(part) })
+			if len(dst)-start+size > mem.MaxText {
+				return false, scalar.TooLong("regexp_replace")
+			}
+			if dst, err = s.f.Grow(dst, size); err != nil {
+				return false, err
+			}
+			dst = append(dst, s.text[last:m[0]]...)
+			expandMatch(s.replacement, s.text, m, func(part []byte) { dst = append(dst, part...) })
+			last = m[1]
+			return s.nth == 0 || s.nth < 0 && s.re.Global, nil
+		})
+		if err != nil {
+			return dst, err
+		}
+		return append(dst, s.text[last:]...), nil
+	})
+}
+
+// expandMatch emits the parts of a replacement in which \1 to \9 and \& are parts of
+// the match and \\ is a backslash.
+func expandMatch(with, p []byte, m []int, emit func([]byte)) {
+	for {
+		k := bytes.IndexByte(with, '\\')
+		if k < 0 || k+1 == len(with) {
+			emit(with)
+			return
+		}
+		switch c := with[k+1]; {
+		case c == '&' || c >= '1' && c <= '9':
+			emit(with[:k])
+			group := 0
+			if c != '&' {
+				group = int(c - '0')
+			}
+			if 2*group+1 < len(m) && m[2*group] >= 0 {
+				emit(p[m[2*group]:m[2*group+1]])
+			}
+		case c == '\\':
+			emit(with[:k+1])
+		default:
+			emit(with[:k+2])
+		}
+		with = with[k+2:]
+	}
+}

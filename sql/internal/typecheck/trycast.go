@@ -1,0 +1,53 @@
+package typecheck
+
+import (
+	"skein/catalog"
+	"skein/internal/exec/eval"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+)
+
+// TryCast checks and builds TRY_CAST(e AS t), which is NULL where the cast fails.
+func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
+	if IsUntyped(e) && !IsUntypedParam(e) {
+		cast, err := c.ExplicitCast(e, t, location)
+		if eval.IsDataError(err) {
+			return c.report.At(&planner.Literal{DataType: t.DataType}, location), nil
+		}
+		return cast, err
+	}
+	e, err := c.DefaultToText(e)
+	if err != nil {
+		return nil, err
+	}
+	// The cast of a placeholder shows which steps belong to the cast and not to e.
+	cast, err := c.ExplicitCast(&planner.Column{DataType: e.Type(), Null: true}, t, location)
+	if err != nil {
+		return nil, err
+	}
+	tried := c.report.At(trySteps(cast, e), location)
+	if _, constant := e.(*planner.Literal); constant {
+		return c.build.Fold(tried)
+	}
+	return tried, nil
+}
+
+// trySteps makes each step of a cast give NULL on failure, and replaces the placeholder by value.
+func trySteps(step, value planner.Expr) planner.Expr {
+	tried := &planner.Call{DataType: step.Type(), Null: true}
+	switch x := step.(type) {
+	case *planner.Column:
+		return value
+	case *planner.Cast:
+		name := &planner.Literal{Value: catalog.TypeName(x.DataType), DataType: catalog.Text}
+		tried.Func, tried.Args = eval.TryCast, []planner.Expr{trySteps(x.Arg, value), name}
+	case *planner.Call:
+		tried.Func = eval.TryPrefix + x.Func
+		for _, arg := range x.Args {
+			tried.Args = append(tried.Args, trySteps(arg, value))
+		}
+	default:
+		return step
+	}
+	return tried
+}
