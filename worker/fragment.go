@@ -34,6 +34,11 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 		f.profile = exec.NewProfile(f.query.timed)
 		env.Profile = f.profile
 	}
+	if f.query.write != nil {
+		env.Write = func(input exec.Operator, plan *planner.TabletWrite) exec.Operator {
+			return &tabletWriteOp{service: s.resolver.service, query: f.query, plan: plan, input: input}
+		}
+	}
 	if f.keys != nil {
 		env.Keys = func(ctx context.Context) *exec.KeyUnion { return f.keys.wait(ctx, s.cfg.joinKeyWait) }
 	}
@@ -172,6 +177,9 @@ func (s *fragmentService) fanOut(ctx context.Context, f *fragment) (fanout, erro
 	case planner.HashRepartitionExchange:
 		by := exec.Partitioning{Keys: x.Keys, Partitions: x.Partitions, Grain: x.Grain, Owners: f.owners, SpreadNulls: x.SpreadsNulls}
 		by.Spread, by.Copied = planner.FrequentKeys(exchangesOf(f.outputs))
+		if x.ToWriter {
+			routeToWriters(&by, f.outputs)
+		}
 		fan, err = exec.NewPartitioner(ctx, op, by, queueBatches, env)
 	case planner.SharedExchange:
 		fan, err = exec.NewSpool(ctx, op, len(f.outputs), env)

@@ -52,14 +52,11 @@ func (s *writeService) receive(ctx context.Context, first *flight.FlightData, st
 	if err != nil {
 		return nil, err
 	}
-	select {
-	case s.streams <- struct{}{}:
-		defer func() { <-s.streams }()
-	default:
-		return nil, flightproto.WithReason(flightproto.Reservation,
-			sqlstate.New(sqlstate.TooManyRequests, "worker has %d writes open, which is its limit", s.cfg.maxWrites).
-				WithHint("Retry when others have finished."))
+	release, err := s.admit()
+	if err != nil {
+		return nil, err
 	}
+	defer release()
 	table, err := s.writable(ctx, header)
 	if err != nil {
 		return nil, err
@@ -94,6 +91,18 @@ func (s *writeService) receive(ctx context.Context, first *flight.FlightData, st
 		case <-w.ctx.Done(): // staging failed, or the stream is gone
 			return nil, w.fail(w.cause())
 		}
+	}
+}
+
+// admit counts one more open write, or refuses it.
+func (s *writeService) admit() (release func(), err error) {
+	select {
+	case s.streams <- struct{}{}:
+		return func() { <-s.streams }, nil
+	default:
+		return nil, flightproto.WithReason(flightproto.Reservation,
+			sqlstate.New(sqlstate.TooManyRequests, "worker has %d writes open, which is its limit", s.cfg.maxWrites).
+				WithHint("Retry when others have finished."))
 	}
 }
 

@@ -177,7 +177,7 @@ func (r *resolver) drop(ctx context.Context, tablet catalog.TabletID, txn string
 // coordinator lives there is nothing to find.
 func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t storage.InDoubt) (lives bool, err error) {
 	found, err, _ := r.asking.Do(fmt.Sprintf("%d/%s", tablet, t.Txn), func() (any, error) {
-		outcome, timestamp, err := r.ask(ctx, t)
+		outcome, timestamp, err := r.outcome(ctx, tablet, t)
 		if err != nil {
 			return false, err
 		}

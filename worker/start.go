@@ -30,6 +30,11 @@ func (s *fragmentService) register(ctx context.Context, request *pb.StartRequest
 	if err := s.auth.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
 		return nil, nil, err
 	}
+	if write := request.GetWrite(); write != nil {
+		if err := s.auth.authorize(ctx, write.GetTransactionId(), write.GetAuthorization()); err != nil {
+			return nil, nil, err
+		}
+	}
 	if err := s.observe(request.GetSnapshot()); err != nil {
 		return nil, nil, err
 	}
@@ -83,6 +88,7 @@ func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 		metadataVersion: request.GetMetadataVersion(),
 		budget:          exec.NewBudget("query", limit, s.budget).Until(ctx),
 		authorization:   request.GetAuthorization(),
+		write:           request.GetWrite(),
 		measured:        request.GetMeasure(),
 		timed:           request.GetMeasureTime(),
 		pins:            newPins(),
@@ -150,7 +156,7 @@ func decodeExchanges(list []*pb.Exchange) (exchangeEnds, error) {
 		if err := fingerprint.Check(uint32(x.ID), x.Fingerprint, x.Schema); err != nil {
 			return nil, err
 		}
-		if x.Kind == planner.HashRepartitionExchange && x.Partitions > 1 && (len(x.Keys) == 0 || x.Partition >= x.Partitions) {
+		if x.Kind == planner.HashRepartitionExchange && x.Partitions > 1 && (len(x.Keys) == 0 && x.RunRows == 0 || x.Partition >= x.Partitions) {
 			return nil, sqlstate.New(sqlstate.ProtocolViolation, "exchange %d is partition %d of %d over %d keys", x.ID, x.Partition, x.Partitions, len(x.Keys))
 		}
 		if _, dup := ends[x.ID]; dup {

@@ -36,8 +36,9 @@ type binder struct {
 	build        *ir.Builder
 	decorrelator *decorrelate.Decorrelator
 
-	ctes []*cte // innermost last
-	refs int    // FROM entries and subqueries so far
+	ctes  []*cte // innermost last
+	steps withSteps
+	refs  int // FROM entries and subqueries so far
 	// operandTypes are the types that retyped found for an operand of a set operation.
 	operandTypes map[*pgquery.SelectStmt][]arrow.DataType
 	limits       map[*planner.Limit]limitExprs

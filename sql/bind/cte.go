@@ -29,6 +29,12 @@ type cte struct {
 	common    *planner.Common // once bound, unless it is to be bound anew
 	fields    []arrow.Field   // of common
 	working   *workingTable   // while the recursive term is bound
+
+	// These serve a WITH clause that changes rows.
+	stepwise   bool          // the query belongs to such a clause
+	change     *pgquery.Node // the statement that stands in place of query, or nil
+	step       Step          // change, once bound
+	references int
 }
 
 type cteState int
@@ -62,12 +68,19 @@ func (b *binder) with(w *pgquery.WithClause) (restore func(), err error) {
 		}
 		named[c.Ctename] = true
 		sel := c.Ctequery.GetSelectStmt()
-		if sel == nil {
-			return restore, b.UnsupportedNode(c.Ctequery, "WITH over ")
+		if sel == nil && w != b.steps.clause {
+			return restore, b.Unsupported(c.Location, "a data-modifying WITH inside another statement").
+				WithHint("Attach the WITH clause to the outermost SELECT, INSERT, UPDATE, DELETE or MERGE.")
 		}
 		entries[i] = &cte{
 			name: c.Ctename, query: sel, columns: syntax.Strings(c.Aliascolnames), location: c.Location,
 			mode: c.Ctematerialized, frame: b.scalar.frame, recursive: w.Recursive,
+		}
+		if w == b.steps.clause {
+			entries[i].stepwise, entries[i].mode = true, pgquery.CTEMaterialize_CTEMaterializeDefault
+		}
+		if sel == nil {
+			entries[i].change = c.Ctequery
 		}
 	}
 	visible := append(outer[:len(outer):len(outer)], entries...)
@@ -98,6 +111,12 @@ func (b *binder) bindCTE(c *cte) error {
 		return err
 	}
 	c.state = cteBound
+	if c.stepwise {
+		b.steps.bound = append(b.steps.bound, c)
+	}
+	if out.node == nil { // a change without RETURNING
+		return nil
+	}
 	_, recursive := out.node.(*planner.Recursive)
 	if decorrelate.Correlated(out.node) || c.mode == pgquery.CTEMaterialize_CTEMaterializeNever && !recursive {
 		return nil
@@ -113,6 +132,9 @@ func (b *binder) cteQuery(c *cte) (*output, error) {
 	visible, frame, state := b.ctes, b.scalar.frame, c.state
 	b.ctes, b.scalar.frame, c.state = c.outer, c.frame, cteBinding
 	defer func() { b.ctes, b.scalar.frame, c.state = visible, frame, state }()
+	if c.change != nil {
+		return b.modifyingQuery(c)
+	}
 	var out *output
 	recursive, err := b.isRecursive(c)
 	switch {
@@ -144,6 +166,9 @@ func (b *binder) renameFields(c *cte, fields []arrow.Field) error {
 // cteReference makes a WITH query a FROM entry.
 func (b *binder) cteReference(c *cte, r *pgquery.RangeVar) (*source, error) {
 	rel := &relation{alias: c.name, location: r.Location}
+	if err := b.checkReadable(c, r.Location); err != nil {
+		return nil, err
+	}
 	if c.state == cteBinding {
 		if c.working == nil {
 			return nil, b.Unsupported(r.Location, "mutual recursion between WITH queries")
@@ -153,6 +178,7 @@ func (b *binder) cteReference(c *cte, r *pgquery.RangeVar) (*source, error) {
 	if err := b.bindCTE(c); err != nil {
 		return nil, err
 	}
+	c.references++
 	if c.common != nil {
 		out := &output{node: c.common.Scan(), fields: append([]arrow.Field(nil), c.fields...)}
 		return b.subquery(out, rel, r.Alias)

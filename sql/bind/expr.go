@@ -32,6 +32,8 @@ type exprBinder struct {
 	frame *frame // of the subquery that is being bound; nil outside
 	bound int    // expressions so far
 	clock bool   // an expression reads the time of execution
+
+	mergeAction planner.Expr // merge_action(); nil outside the RETURNING of a MERGE
 }
 
 // subqueryBinder binds the SELECT of a subquery in an expression.
@@ -119,6 +121,8 @@ func (b *exprBinder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error)
 		return b.sqlValue(e.SqlvalueFunction)
 	case *pgquery.Node_SubLink:
 		return b.sublink(e.SubLink, c)
+	case *pgquery.Node_MergeSupportFunc:
+		return b.mergeSupport(e.MergeSupportFunc)
 	case *pgquery.Node_SetToDefault:
 		return nil, b.ErrorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "%s is not allowed here", strings.ToUpper(b.Statement().WordAt(e.SetToDefault.Location)))
 	}

@@ -68,6 +68,9 @@ func (b *binder) statement(n *pgquery.Node) (Statement, error) {
 		return b.describe(n)
 	}
 	node := unwrap(n)
+	if clause := modifyingClause(node); clause != nil && b.steps.clause == nil {
+		return b.modifyingWith(n, clause)
+	}
 	for _, object := range []pgquery.ObjectType{objectType(node), anyObject} {
 		if bind := statementBinders[statementKey{reflect.TypeOf(node), object}]; bind != nil {
 			return bind(b, node)

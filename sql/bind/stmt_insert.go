@@ -114,9 +114,7 @@ func (n *insertion) namedColumns(cols []*pgquery.Node) error {
 	n.fill = make([]planner.Expr, len(n.table.Columns))
 	n.explicit = len(cols) > 0
 	seen := make(map[int]bool, len(cols))
-	names := make([]scopeColumn, len(n.table.Columns))
-	for i, c := range n.table.Columns {
-		names[i].name = c.Name
+	for i := range n.table.Columns {
 		if !n.explicit {
 			n.columns = append(n.columns, i)
 		}
@@ -126,9 +124,9 @@ func (n *insertion) namedColumns(cols []*pgquery.Node) error {
 		if err := n.OnlyFields(t, "name"); err != nil {
 			return err
 		}
-		at := n.table.Column(t.Name)
-		if at < 0 {
-			return n.scalar.noColumn(t.Name, t.Name, names, t.Location)
+		at, err := n.targetColumn(n.table, t.Name, t.Location)
+		if err != nil {
+			return err
 		}
 		if seen[at] {
 			return n.ErrorAt(sqlstate.DuplicateColumn, t.Location, "column %q is named twice", t.Name)
@@ -410,10 +408,6 @@ func (n *insertion) conflictTarget(infer *pgquery.InferClause) error {
 		return n.ErrorAt(sqlstate.UndefinedObject, infer.Location, "constraint %q for table %q does not exist", infer.Conname, n.table.Name)
 	}
 	named := make(map[int]bool)
-	names := make([]scopeColumn, len(n.table.Columns))
-	for i, c := range n.table.Columns {
-		names[i].name = c.Name
-	}
 	for _, node := range infer.IndexElems {
 		elem := node.GetIndexElem()
 		if elem.GetName() == "" {
@@ -422,9 +416,14 @@ func (n *insertion) conflictTarget(infer *pgquery.InferClause) error {
 		if err := n.OnlyFields(elem, "name", "ordering", "nulls_ordering"); err != nil {
 			return err
 		}
-		at := n.table.Column(elem.Name)
+		// The grammar keeps no location for the name.
+		name, err := n.MatchColumn(elem.Name, -1, targetNames(n.table))
+		if err != nil {
+			return err
+		}
+		at := n.table.Column(name)
 		if at < 0 {
-			return n.scalar.noColumn(elem.Name, elem.Name, names, infer.Location)
+			return n.noTargetColumn(n.table, name, infer.Location)
 		}
 		named[at] = true
 	}

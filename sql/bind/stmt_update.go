@@ -293,18 +293,14 @@ func (c *change) assignments(list []*pgquery.Node) ([]planner.Expr, error) {
 // which value binds. A nil entry is a column that is not named.
 func (b *binder) assignments(t *catalog.Table, list []*pgquery.Node, value func(*pgquery.Node, arrow.DataType) (planner.Expr, error)) ([]planner.Expr, error) {
 	out := make([]planner.Expr, len(t.Columns))
-	names := make([]scopeColumn, len(t.Columns))
-	for i, c := range t.Columns {
-		names[i].name = c.Name
-	}
 	for _, n := range list {
 		r := n.GetResTarget()
 		if err := b.OnlyFields(r, "name", "val"); err != nil {
 			return nil, err
 		}
-		at := t.Column(r.Name)
-		if at < 0 {
-			return nil, b.scalar.noColumn(r.Name, r.Name, names, r.Location)
+		at, err := b.targetColumn(t, r.Name, r.Location)
+		if err != nil {
+			return nil, err
 		}
 		if out[at] != nil {
 			return nil, b.ErrorAt(sqlstate.SyntaxError, r.Location, "column %q is assigned more than once", r.Name)
@@ -318,6 +314,32 @@ func (b *binder) assignments(t *catalog.Table, list []*pgquery.Node, value func(
 		}
 	}
 	return out, nil
+}
+
+// targetColumn returns the ordinal of a column that a statement writes.
+func (b *binder) targetColumn(t *catalog.Table, name string, location int32) (int, error) {
+	if at := t.Column(name); at >= 0 {
+		return at, nil
+	}
+	name, err := b.MatchColumn(name, location, targetNames(t))
+	at := t.Column(name)
+	if err == nil && at < 0 {
+		err = b.noTargetColumn(t, name, location)
+	}
+	return at, err
+}
+
+func targetNames(t *catalog.Table) []string {
+	names := make([]string, len(t.Columns))
+	for i := range names {
+		names[i] = t.Columns[i].Name
+	}
+	return names
+}
+
+func (b *binder) noTargetColumn(t *catalog.Table, name string, location int32) error {
+	rel, _ := tableRelation(t, location)
+	return b.scalar.noColumn(name, name, rel.columns, location)
 }
 
 // assigned is the expression that a column is set to; of (a, b) = (x, y) the

@@ -218,3 +218,6 @@ func (l *Ledger) Stats() Stats {
 	}
 	return s
 }
+
+// QueryFragments returns the most fragments that one plan may have.
+func (l *Ledger) QueryFragments() int { return l.limits.QueryFragments }

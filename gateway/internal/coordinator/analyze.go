@@ -28,6 +28,8 @@ type Analysis struct {
 	Queries []*QueryProfile
 	// Omitted counts the later queries.
 	Omitted int
+	// WritePath says how inserted rows reached their table.
+	WritePath string
 }
 
 // add keeps a query that came to its end.
@@ -141,12 +143,14 @@ func (r *run) fetchReport(ctx context.Context, addr string) ([]planner.FragmentS
 
 // Explain distributes a tree without running it. The returned function names the
 // worker that would run a fragment.
-func (c *Coordinator) Explain(ctx context.Context, root planner.Node) (*planner.Plan, func(planner.FragmentID) string, error) {
+// Target is nil unless workers write the rows.
+func (c *Coordinator) Explain(ctx context.Context, root planner.Node, target *planner.WriteTarget) (*planner.Plan, func(planner.FragmentID) string, error) {
 	snap := c.cluster.Current()
-	plan, err := planner.DistributeContext(ctx, planner.Description{QueryID: "explain", Root: root, Options: c.cfg.Planner}, snap, snap)
+	plan, err := c.distribute(ctx, root, target, snap)
 	if err != nil {
-		return nil, nil, fmt.Errorf("distributing the plan: %w", err)
+		return nil, nil, err
 	}
+	plan.QueryID = "explain"
 	worker := func(id planner.FragmentID) string {
 		addr, err := c.cluster.Workers().PlaceFragment(snap, plan.Fragments[id])
 		if err != nil {

@@ -106,6 +106,9 @@ func (c *Coordinator) altered(root planner.Node) bool {
 // template is the plan that a job is run with: its own, unless metadata has
 // moved on since that was made.
 func (c *Coordinator) template(ctx context.Context, j *Job, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
+	if j.target != nil {
+		return c.writeTemplate(ctx, j, snap)
+	}
 	if t := j.Template; t != nil && t.plan.MetadataVersion == snap.Version() {
 		return t, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/flightproto"
+	"skein/flightproto/pb"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -20,6 +21,12 @@ type Job struct {
 	Values []*planner.Literal
 	// Args are the parameters as the client sent them, for error messages.
 	Args []*planner.Literal
+	// Results has the intermediate results that Root scans. It may be nil.
+	Results *Results
+
+	// target and write are set if workers stage the rows.
+	target *planner.WriteTarget
+	write  *pb.WriteHeader
 }
 
 // Binder returns the binder that substitutes Values, or nil if there are none.
@@ -44,6 +51,9 @@ func ScannedTables(n planner.Node, list []*catalog.Table) []*catalog.Table {
 // tooLarge is the error of a query that does not fit into a message to a worker. Only a
 // parameter makes one that long, as a rule, for texts of statements are bounded.
 func (j *Job) tooLarge(size *flightproto.SizeError) error {
+	if j.target != nil {
+		return ErrWriteTooLarge
+	}
 	err := sqlstate.New(sqlstate.ProgramLimitExceeded, "the query takes %d bytes with its parameters, at most %d are possible", size.Size, size.Limit)
 	longest, most := 0, 0
 	for i, value := range j.Args {

@@ -172,6 +172,7 @@ func (r *run) startAt(ctx context.Context, addr string, request *pb.StartRequest
 // request is what starts the fragments of one worker.
 func (r *run) request(s *start) *pb.StartRequest {
 	req := r.newRequest(r.id, r.authorization, r.plan.MetadataVersion)
+	req.Write = r.job.write
 	if s.program == nil {
 		req.Fragments, req.Exchanges = s.fragments, s.exchanges
 		return req
@@ -241,7 +242,7 @@ func (r *run) buildIn(ctx context.Context, f *planner.Fragment, env *exec.Env) (
 // env is what a coordinator fragment runs with.
 func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 	return &exec.Env{
-		Tables:      r.owner.cfg.SystemTables(r.snap),
+		Tables:      r.job.Results.reader(r.owner.cfg.SystemTables(r.snap)),
 		Exchanges:   r,
 		Parallelism: 1,
 		Budget:      exec.NewBudget("query", r.owner.queryMemory(r.memory), r.owner.cfg.Budget).Until(ctx),

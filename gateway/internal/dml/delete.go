@@ -29,7 +29,7 @@ func attemptDelete(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 // deleteRows deletes the rows that a DELETE finds.
 func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 	b := bound.(*sql.Delete)
-	once := newRowSet(b.Joined && b.Returning != nil)
+	once := c.rowSet(b.Joined && b.Returning != nil)
 	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
 		return err
 	}
@@ -41,6 +41,7 @@ func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 		if err := c.w.Delete(rows); err != nil {
 			return err
 		}
+		c.removed += int64(rows.Rows())
 		return c.result.add(ctx, &columnar.Batch{Cols: rows.Cols[2:], Len: rows.Len, Sel: rows.Sel})
 	})
 }

@@ -94,7 +94,7 @@ func (e *Executor) changeRows(ctx context.Context, r Request, run attemptFunc) (
 		c := &change{executor: e, id: fmt.Sprintf("%s-%d", id, attempt), st: st, run: run, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
 		done, err := run(ctx, c, r.Sets)
 		if err == nil {
-			e.rowsWritten.Add(float64(done.Rows))
+			e.rowsWritten.Add(float64(done.Rows + c.uncounted))
 			e.cluster.RequestStatus()
 			return done, nil
 		}
@@ -136,6 +136,12 @@ type change struct {
 	w        *txn.Writer
 	result   *RowBuffer
 	memory   int64 // bytes that the statement may hold
+	removed  int64 // rows that were deleted and not replaced
+
+	// These serve a data-modifying WITH.
+	results   *coordinator.Results
+	shared    tableChanges // of the current step's table
+	uncounted int64        // changed rows minus the statement's row count
 }
 
 // attemptFunc runs one attempt of a statement with all its parameter sets.
@@ -217,17 +223,25 @@ func (c *change) query(ctx context.Context, root planner.Node, emit coordinator.
 	if err != nil {
 		return err
 	}
-	return c.executor.coordinator.Run(ctx, fmt.Sprintf("%s-q%d", c.id, c.queries), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Snapshot: c.snapshot, Analysis: c.analysis})
+	return c.executor.coordinator.Run(ctx, fmt.Sprintf("%s-q%d", c.id, c.queries), &coordinator.Job{Root: optimized, Results: c.results}, coordinator.Sink{Batch: emit, Snapshot: c.snapshot, Analysis: c.analysis})
 }
 
 // rowSet remembers rows, to take each only once. A nil one takes all.
 type rowSet map[int64]*roaring64.Bitmap // row ids by tablet
 
-func newRowSet(needed bool) rowSet {
-	if !needed {
-		return nil
+// rowSet returns the rows that the statement has changed so far. It is nil if no row can
+// be met twice.
+func (c *change) rowSet(joined bool) rowSet {
+	if c.shared.rows == nil && joined {
+		return make(rowSet)
 	}
-	return make(rowSet)
+	return c.shared.rows
+}
+
+// has reports whether the set has a row of two flat vectors, of tablets and of row ids.
+func (s rowSet) has(location []*columnar.Vector, row int) bool {
+	ids := s[columnar.Values[int64](location[0])[row]]
+	return ids != nil && ids.Contains(uint64(columnar.Values[int64](location[1])[row]))
 }
 
 // first narrows a batch, whose first columns are tablets and row ids, to rows

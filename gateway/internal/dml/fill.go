@@ -2,10 +2,12 @@ package dml
 
 import (
 	"context"
+	"errors"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/planner"
+	"skein/sql"
 )
 
 // Fill writes the rows of a query to a hidden table in one transaction and returns
@@ -14,9 +16,13 @@ import (
 // the query again.
 func (e *Executor) Fill(ctx context.Context, r Request, table *catalog.Table, source planner.Node) (int64, error) {
 	c := &change{executor: e, id: r.ID, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
-	done, err := c.together(ctx, table, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
-		return c.query(ctx, source, func(b *columnar.Batch) error { return c.insertRows(ctx, b) })
-	})
+	rows, err := c.delegate(ctx, &sql.Insert{Table: table, Source: source})
+	done := Result{Rows: rows}
+	if errors.Is(err, errNeedsGateway) {
+		done, err = c.together(ctx, table, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
+			return c.query(ctx, source, func(b *columnar.Batch) error { return c.insertRows(ctx, b) })
+		})
+	}
 	e.rowsWritten.Add(float64(done.Rows))
 	e.cluster.RequestStatus()
 	return done.Rows, err

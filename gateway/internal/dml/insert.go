@@ -71,16 +71,9 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 	default:
 		c.upserts, c.affected = true, make(map[string]bool)
 		c.w.DisablePresplit() // the lookups read at the snapshot, which tablets made by a split cannot serve
-		for i, root := range roots {
+		for i, b := range bound {
 			// Later sets see the keys of earlier ones as those of a statement before.
-			u, err := c.newUpsert(bound[i].Conflict, i > 0)
-			if err != nil {
-				return err
-			}
-			if err := c.query(ctx, root, c.withGenerated(ctx, u.add)); err != nil {
-				return err
-			}
-			if err := u.flush(ctx); err != nil {
+			if err := c.upsertRows(ctx, b, i > 0); err != nil {
 				return err
 			}
 		}
@@ -95,7 +88,7 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 }
 
 func (c *change) insertRows(ctx context.Context, b *columnar.Batch) error {
-	if err := c.w.Write(ctx, b); err != nil {
+	if err := c.write(ctx, b); err != nil {
 		return err
 	}
 	return c.returnStored(ctx, b)

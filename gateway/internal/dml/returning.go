@@ -17,11 +17,19 @@ import (
 // The rows count against the query's memory limit. A nil RowBuffer is empty.
 type RowBuffer struct {
 	evals   []*exec.Evaluator
+	emit    func(*columnar.Batch) error // takes the results of evals
 	batches []*columnar.Batch
 	rows    int64
 	budget  *exec.Budget
 	memory  *exec.Account
 	more    []*exec.Account // of joined ones
+}
+
+func (c *change) newRowBuffer() *RowBuffer {
+	budget := exec.NewBudget("query", c.memory, c.executor.budget)
+	h := &RowBuffer{budget: c.executor.budget, memory: budget.Account("RETURNING")}
+	h.emit = h.keep
+	return h
 }
 
 // returning prepares the statement's RETURNING over rows with the given public
@@ -37,8 +45,7 @@ func (c *change) returning(r *sql.Returning, fields []arrow.Field) error {
 	schema := arrow.NewSchema(physical, nil)
 	held := c.result
 	if held == nil {
-		budget := exec.NewBudget("query", c.memory, c.executor.budget)
-		held = &RowBuffer{budget: c.executor.budget, memory: budget.Account("RETURNING")}
+		held = c.newRowBuffer()
 	}
 	held.evals = nil // those of another set of parameters
 	for _, e := range r.Exprs {
@@ -60,7 +67,7 @@ func (h *RowBuffer) add(ctx context.Context, b *columnar.Batch) error {
 	if h == nil || b.Rows() == 0 {
 		return nil
 	}
-	return exec.EvalInPieces(ctx, h.budget, h.evals, b, h.keep)
+	return exec.EvalInPieces(ctx, h.budget, h.evals, b, h.emit)
 }
 
 // keep copies result rows.

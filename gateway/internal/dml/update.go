@@ -24,7 +24,7 @@ func attemptUpdate(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 // updateRows replaces the rows that an UPDATE finds by new ones.
 func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 	b := bound.(*sql.Update)
-	once := newRowSet(b.Joined)
+	once := c.rowSet(b.Joined)
 	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 			return err
 		}
 		row := rows.Cols[2:]
-		if err := c.w.Write(ctx, &columnar.Batch{Cols: row[:len(b.Table.Columns)], Len: rows.Len, Sel: rows.Sel}); err != nil {
+		if err := c.write(ctx, &columnar.Batch{Cols: row[:len(b.Table.Columns)], Len: rows.Len, Sel: rows.Sel}); err != nil {
 			return err
 		}
 		return c.returnStored(ctx, &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel})

@@ -48,6 +48,18 @@ type upsert struct {
 	heldRows int
 }
 
+// upsertRows runs an INSERT whose ON CONFLICT reads the stored rows.
+func (c *change) upsertRows(ctx context.Context, b *sql.Insert, later bool) error {
+	u, err := c.newUpsert(b.Conflict, later)
+	if err != nil {
+		return err
+	}
+	if err := c.query(ctx, b.Source, c.withGenerated(ctx, u.add)); err != nil {
+		return err
+	}
+	return u.flush(ctx)
+}
+
 func (c *change) newUpsert(conflict *sql.OnConflict, later bool) (*upsert, error) {
 	u := &upsert{c: c, table: c.w.Table(), later: later}
 	fields := make([]arrow.Field, 0, 2*len(u.table.Columns))
@@ -156,6 +168,9 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 			if !ok {
 				continue // the lookup finds too much for keys of several columns
 			}
+			if u.c.shared.rows.has(stored.Cols[n:], row) {
+				continue // an earlier step has freed the key
+			}
 			taken[at] = true
 			match, with = append(match, int32(row)), append(with, int32(at))
 		}
@@ -216,6 +231,9 @@ func (u *upsert) update(ctx context.Context, row, stored *columnar.Batch, match 
 	gone := &columnar.Batch{Len: row.Len, Sel: row.Sel, Cols: []*columnar.Vector{
 		columnar.Gather(stored.Cols[n], match, nil), columnar.Gather(stored.Cols[n+1], match, nil),
 	}}
+	if _, err := u.c.shared.rows.first(gone); err != nil {
+		return err
+	}
 	if err := u.c.w.Delete(gone); err != nil {
 		return err
 	}

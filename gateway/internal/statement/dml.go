@@ -29,6 +29,12 @@ func init() {
 		explain:  func(b *bind.Delete) (string, planner.Node) { return "DELETE", b.Source },
 		update:   func(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) { return e.dml.Delete(ctx, r) },
 	})
+	register(handler[*bind.Merge]{
+		kind:     "merge",
+		describe: func(b *bind.Merge) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
+		explain:  func(b *bind.Merge) (string, planner.Node) { return "MERGE", b.Source },
+		update:   func(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) { return e.dml.Merge(ctx, r) },
+	})
 }
 
 // describeDML describes a statement that changes the rows of a table. Returning

@@ -51,7 +51,8 @@ func planExplain(ctx context.Context, e *Executor, q *Query, _ *bind.Explain, se
 // text form has the same.
 type explanation struct {
 	Statement     string           `json:"statement"`
-	Table         string           `json:"table,omitempty"` // that is changed
+	Table         string           `json:"table,omitempty"`      // that is changed
+	WritePath     string           `json:"write_path,omitempty"` // of inserted rows
 	QueryID       string           `json:"query_id,omitempty"`
 	Plans         []*explainedPlan `json:"plans"`
 	MorePlans     int              `json:"plans_left_out,omitempty"`
@@ -62,6 +63,7 @@ type explanation struct {
 
 // explainedPlan is one query of the statement.
 type explainedPlan struct {
+	Step string   `json:"step,omitempty"` // of a data-modifying WITH
 	Lite []string `json:"lite_ir"`
 	*planner.Explained
 	Detail []string `json:"fragment_plans,omitempty"` // with VERBOSE
@@ -76,17 +78,58 @@ func explainPlan(ctx context.Context, e *Executor, stmt *bind.Explain) ([]string
 		return nil, err
 	}
 	began := time.Now()
-	root, err := e.compiler.Optimize(ctx, node)
-	if err != nil {
-		return nil, err
+	if with, ok := stmt.Statement.(*bind.ModifyingWith); ok {
+		err = out.addSteps(ctx, e, stmt, with.Steps)
+	} else {
+		err = out.addPlan(ctx, e, stmt, node)
 	}
-	plan, worker, err := e.coordinator.Explain(ctx, root)
 	if err != nil {
 		return nil, err
 	}
 	out.PlanningTime = millis(time.Since(began))
-	out.Plans = []*explainedPlan{drawPlan(stmt, root, plan, planner.ExplainOptions{Costs: stmt.Costs, Worker: worker})}
 	return out.lines(stmt)
+}
+
+// addPlan plans and draws one query of the statement.
+func (x *explanation) addPlan(ctx context.Context, e *Executor, stmt *bind.Explain, node planner.Node) (err error) {
+	var target *planner.WriteTarget
+	switch b := stmt.Statement.(type) {
+	case *bind.Insert:
+		x.WritePath, target, err = e.dml.ExplainInsert(ctx, b)
+	case *bind.CreateTableAs:
+		x.WritePath, target, err = e.dml.ExplainInsert(ctx, &bind.Insert{Table: b.Create.Table, Source: b.Source})
+	}
+	if err != nil {
+		return err
+	}
+	root, err := e.compiler.Optimize(ctx, node)
+	if err != nil {
+		return err
+	}
+	plan, worker, err := e.coordinator.Explain(ctx, root, target)
+	if err != nil {
+		return err
+	}
+	x.Plans = append(x.Plans, drawPlan(stmt, root, plan, planner.ExplainOptions{Costs: stmt.Costs, Worker: worker}))
+	return nil
+}
+
+// addSteps draws the plan of each step of a data-modifying WITH.
+func (x *explanation) addSteps(ctx context.Context, e *Executor, stmt *bind.Explain, steps []bind.Step) error {
+	for i, step := range steps {
+		about, node, err := explained(&bind.Explain{Statement: step.Statement})
+		if err != nil {
+			return err
+		}
+		if err := x.addPlan(ctx, e, stmt, node); err != nil {
+			return err
+		}
+		x.Plans[i].Step = fmt.Sprintf("Step %d: %s", i+1, about.Statement)
+		if about.Table != "" {
+			x.Plans[i].Step += " on " + about.Table + ", through the gateway"
+		}
+	}
+	return nil
 }
 
 // explained starts an explanation and finds the plan of the statement.
@@ -121,7 +164,7 @@ func explainAnalyze(ctx context.Context, e *Executor, id, text string, stmt *bin
 	for _, r := range a.Queries {
 		out.Plans = append(out.Plans, drawRun(stmt, r))
 	}
-	out.MorePlans = a.Omitted
+	out.MorePlans, out.WritePath = a.Omitted, a.WritePath
 	out.ExecutionTime = millis(time.Since(began) - planning)
 	return out.lines(stmt)
 }
@@ -200,6 +243,9 @@ func (x *explanation) lines(stmt *bind.Explain) ([]string, error) {
 		}
 		b.WriteByte('\n')
 	}
+	if x.WritePath != "" {
+		fmt.Fprintf(&b, "Write Path: %s\n", x.WritePath)
+	}
 	for _, p := range x.Plans {
 		p.text(&b)
 	}
@@ -219,6 +265,9 @@ func (x *explanation) lines(stmt *bind.Explain) ([]string, error) {
 }
 
 func (p *explainedPlan) text(b *strings.Builder) {
+	if p.Step != "" {
+		b.WriteString(p.Step + "\n")
+	}
 	b.WriteString("lite IR\n  " + strings.Join(p.Lite, "\n  ") + "\n\n" + p.Text())
 	if len(p.Detail) > 0 {
 		b.WriteString("Fragments\n  " + strings.Join(p.Detail, "\n  ") + "\n")

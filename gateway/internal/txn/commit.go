@@ -62,7 +62,7 @@ func (w *Writer) decide(ctx context.Context, parts []*writePart) error {
 func (w *Writer) commitRequest(p *writePart, ts uint64) *pb.TransactRequest {
 	return &pb.TransactRequest{
 		Step: pb.TransactRequest_COMMIT, TransactionId: w.txn, TabletId: uint64(p.tablet),
-		Segments: p.result.GetSegments(), Deletes: p.staged(), CommitTimestamp: ts, WriteEpoch: w.table.WriteEpoch,
+		Segments: p.result.GetSegments(), Deletes: p.staged(), CommitTimestamp: ts, WriteEpoch: p.epoch,
 	}
 }
 
@@ -73,7 +73,7 @@ func (w *Writer) prepare(ctx context.Context, parts []*writePart) error {
 			resp, err := w.manager.transact(ctx, w.snap, &pb.TransactRequest{
 				Step: pb.TransactRequest_PREPARE, TransactionId: w.txn, TabletId: uint64(p.tablet),
 				Segments: p.result.GetSegments(), Deletes: p.staged(), PrimaryTabletId: uint64(parts[0].tablet),
-				WriteEpoch: w.table.WriteEpoch,
+				WriteEpoch: p.epoch,
 			})
 			if err != nil {
 				return err

@@ -5,6 +5,9 @@
 // several tablets uses two-phase commit. The commit record on the first tablet,
 // the primary, decides the outcome.
 //
+// A Writer can also delegate the staging to the workers that run a query. A Group
+// commits the Writers of several tables together.
+//
 // Every step is idempotent under the transaction id, so it can be repeated on
 // another replica. If the outcome cannot be determined, the error has SQLSTATE
 // 40003.

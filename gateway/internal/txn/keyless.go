@@ -97,11 +97,7 @@ func (w *Writer) startRun(ctx context.Context, small bool) {
 	current := w.follow(w.cluster.Current())
 	policy, automatic := w.snap.Meta.SpreadPolicy(w.table)
 	if current && automatic {
-		var total consensus.Size
-		for i := range w.parts {
-			total = total.Plus(w.tabletSize(i))
-		}
-		if want := policy.KeylessTablets(total); want > max(len(w.parts), w.run.asked) && w.mayAddTablets() {
+		if want := policy.KeylessTablets(w.tableSize()); want > max(len(w.parts), w.run.asked) && w.mayAddTablets() {
 			w.run.asked = want
 			if err := w.addTablets(ctx, want); err != nil && ctx.Err() == nil {
 				w.manager.log.Warn("new tablets are not ready, the write continues without them", "table", w.table.QualifiedName(), "err", err)
@@ -143,24 +139,29 @@ func (w *Writer) chooseTablet(policy consensus.SpreadPolicy, stay bool) int {
 		if tablet.Added > fenced {
 			continue
 		}
-		leader, led := w.snap.LeaderAddress(tablet.ID)
-		_, busy := w.snap.Meta.JobOf(tablet.ID)
-		rank := 1
-		switch joined := w.parts[i].participates(); {
-		case joined && stay:
-			rank = 0
-		case joined:
-		case !led || w.cluster.Workers().IsDown(leader):
-			rank = 3
-		case busy:
-			rank = 2
-		}
-		weight := policy.Weight(w.tabletSize(i))
+		rank, weight := w.rank(i, stay), policy.Weight(w.tabletSize(i))
 		if cmp.Or(cmp.Compare(rank, bestRank), cmp.Compare(weight, bestWeight)) < 0 {
 			best, bestRank, bestWeight = i, rank, weight
 		}
 	}
 	return best
+}
+
+// rank orders tablets by how well they can take rows now; lower is better.
+func (w *Writer) rank(ordinal int, stay bool) int {
+	id := w.table.Tablets[ordinal].ID
+	leader, led := w.snap.LeaderAddress(id)
+	_, busy := w.snap.Meta.JobOf(id)
+	switch joined := w.parts[ordinal].participates(); {
+	case joined && stay:
+		return 0
+	case joined:
+	case !led || w.cluster.Workers().IsDown(leader):
+		return 3
+	case busy:
+		return 2
+	}
+	return 1
 }
 
 // mayAddTablets reports whether new tablets could be used soon. That takes a

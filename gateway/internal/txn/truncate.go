@@ -25,7 +25,6 @@ func (m *Manager) Truncate(ctx context.Context, t *catalog.Table) error {
 	}
 	w.startHeartbeat(ctx)
 	defer w.heartbeat.end()
-	var parts []*writePart
 	for i := range t.Tablets {
 		p := w.part(i)
 		p.result = &pb.WriteResult{}
@@ -38,8 +37,8 @@ func (m *Manager) Truncate(ctx context.Context, t *catalog.Table) error {
 			w.Abort()
 			return err
 		}
-		parts = append(parts, p)
 	}
+	parts := w.participants()
 	if err := w.decide(ctx, parts); err != nil {
 		return err
 	}

@@ -44,6 +44,8 @@ type Writer struct {
 
 	// autoCommit: the write went to its only tablet to commit by itself.
 	autoCommit bool
+	// grouped: the transaction is a Group's. delegated: workers have staged its rows.
+	grouped, delegated bool
 	// unheard: it has been sent so once without an answer.
 	unheard bool
 	// OnConflict says what happens to a row whose key exists. Set it before the first
@@ -83,6 +85,7 @@ type writePart struct {
 	// how many lists of such rows a stream of their own has staged.
 	deletes roaring64.Bitmap
 	lists   uint32
+	epoch   uint64 // the table's write epoch; set for the commit
 }
 
 // Begin starts a transaction on a table. It contacts no worker yet.
@@ -344,30 +347,17 @@ func (w *Writer) open(ctx context.Context, p *writePart, header *pb.WriteHeader)
 
 // Commit makes the rows visible, all or none, and returns their number.
 func (w *Writer) Commit(ctx context.Context) (int64, error) {
-	if w.rows == 0 && w.deleted == 0 {
+	if w.empty() {
 		return 0, nil
 	}
 	w.DisablePresplit()
 	defer w.heartbeat.end()
-	small, err := w.settleDeletes(ctx)
-	if err != nil {
-		w.Abort()
+	if committed, err := w.stage(ctx); err != nil {
 		return 0, err
+	} else if committed {
+		return w.rows, nil
 	}
-	if small {
-		if rows, over, err := w.sendSmall(ctx); over || err != nil {
-			return rows, err
-		}
-	} else if err := w.finishStreams(ctx); err != nil {
-		w.Abort()
-		return 0, err
-	}
-	var participants []*writePart
-	for _, p := range w.parts {
-		if p != nil && p.result != nil {
-			participants = append(participants, p)
-		}
-	}
+	participants := w.participants()
 	if len(participants) == 1 && participants[0].result.GetCommitTimestamp() != 0 {
 		w.cluster.Observe(participants[0].result.GetCommitTimestamp())
 		w.count(participants[0].result.GetChanges())
@@ -377,6 +367,39 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	return w.rows, nil
+}
+
+func (w *Writer) empty() bool { return w.rows == 0 && w.deleted == 0 }
+
+// stage sends what is left and waits until it is staged. It reports whether a small
+// write turned out to be committed. After an error, the transaction is over.
+func (w *Writer) stage(ctx context.Context) (committed bool, err error) {
+	if w.delegated {
+		return false, nil
+	}
+	small, err := w.settleDeletes(ctx)
+	if small {
+		_, committed, err = w.sendSmall(ctx)
+		return committed, err
+	}
+	if err == nil {
+		err = w.finishStreams(ctx)
+	}
+	if err != nil {
+		w.Abort()
+	}
+	return false, err
+}
+
+// participants returns the parts that have something staged.
+func (w *Writer) participants() (parts []*writePart) {
+	for _, p := range w.parts {
+		if p != nil && p.result != nil {
+			p.epoch = w.table.WriteEpoch
+			parts = append(parts, p)
+		}
+	}
+	return parts
 }
 
 // sendSmall sends a write whole, anew to the tablets that there are when those it
@@ -416,8 +439,12 @@ func (w *Writer) reroute(ctx context.Context, attempt int, cause error) error {
 }
 
 // restart aborts the transaction and continues under a new id. It does nothing
-// and reports false if a named write has used its second id already.
+// and reports false if a named write has used its second id already, or if other
+// writers share the id.
 func (w *Writer) restart() bool {
+	if w.grouped {
+		return false
+	}
 	txn := cluster.NewID()
 	if w.named != nil {
 		if txn = w.named.transactions(w.table, w.named.Attempt)[1]; txn == w.txn {
@@ -554,7 +581,7 @@ func (w *Writer) sendHeldOnce(ctx context.Context) error {
 			count++
 		}
 	}
-	w.autoCommit = count == 1
+	w.autoCommit = count == 1 && !w.grouped
 	for _, p := range w.parts {
 		if p == nil {
 			continue
@@ -614,23 +641,27 @@ const abortTimeout = 5 * time.Second
 func (w *Writer) Abort() {
 	w.DisablePresplit()
 	w.heartbeat.end()
-	snap, txn := w.snap, w.txn
 	for _, p := range w.parts {
 		if p == nil {
 			continue
 		}
 		p.close()
-		if p.addr == "" && !p.begun {
-			continue
+		if p.addr != "" || p.begun {
+			w.abortPart(p)
 		}
-		w.manager.background.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
-			defer cancel()
-			if _, err := w.manager.transact(ctx, snap, &pb.TransactRequest{
-				Step: pb.TransactRequest_ABORT, TransactionId: txn, TabletId: uint64(p.tablet),
-			}); err != nil {
-				w.manager.log.Info("abort did not reach the tablet", "txn", txn, "tablet", p.tablet, "err", err)
-			}
-		})
 	}
+}
+
+// abortPart tells one tablet to abort, in the background.
+func (w *Writer) abortPart(p *writePart) {
+	snap, txn := w.snap, w.txn
+	w.manager.background.Go(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
+		defer cancel()
+		if _, err := w.manager.transact(ctx, snap, &pb.TransactRequest{
+			Step: pb.TransactRequest_ABORT, TransactionId: txn, TabletId: uint64(p.tablet),
+		}); err != nil {
+			w.manager.log.Info("abort did not reach the tablet", "txn", txn, "tablet", p.tablet, "err", err)
+		}
+	})
 }

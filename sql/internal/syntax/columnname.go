@@ -31,6 +31,8 @@ func figureName(n *pgquery.Node) (string, int) {
 		}
 	case *pgquery.Node_SubLink:
 		return sublinkName(e.SubLink)
+	case *pgquery.Node_MergeSupportFunc:
+		return "merge_action", 2
 	case *pgquery.Node_GroupingFunc:
 		return "grouping", 2
 	case *pgquery.Node_SqlvalueFunction:

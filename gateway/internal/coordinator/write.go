@@ -1,0 +1,59 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"skein/flightproto/pb"
+	"skein/gateway/internal/admission"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/planner"
+)
+
+// ErrWriteTooLarge says that the plan of a write has too many fragments, or does not fit
+// into a message. The gateway can still run the query and write its rows.
+var ErrWriteTooLarge = errors.New("the plan of the write is too large for the workers")
+
+// EstimateWrite describes the query of a write to a table with so many tablets.
+func (c *Coordinator) EstimateWrite(ctx context.Context, root planner.Node, tablets int) (planner.WriteEstimate, error) {
+	snap := c.cluster.Current()
+	return planner.EstimateWrite(ctx, planner.Description{Root: root, Options: c.cfg.Planner}, tablets, snap, snap)
+}
+
+// MaxFragments returns the most worker fragments that one plan may have.
+func (c *Coordinator) MaxFragments() int { return c.cfg.Ledger.QueryFragments() }
+
+// Write runs a query whose rows the workers stage in the transaction of header. The sink
+// receives rows of planner.WriteSchema. Write never retries, because a second attempt
+// needs a new transaction.
+func (c *Coordinator) Write(ctx context.Context, id string, root planner.Node, target *planner.WriteTarget, header *pb.WriteHeader, to Sink) error {
+	return retry.Cause(ctx, c.attempt(ctx, id, &Job{Root: root, target: target, write: header}, to))
+}
+
+// distribute plans a tree without parameters. Target is nil unless workers write its rows.
+func (c *Coordinator) distribute(ctx context.Context, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (plan *planner.Plan, err error) {
+	d := planner.Description{Root: root, Options: c.cfg.Planner}
+	if target == nil {
+		plan, err = planner.DistributeContext(ctx, d, snap, snap)
+	} else {
+		plan, err = planner.DistributeWrite(ctx, d, target, snap, snap)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("distributing the plan: %w", err)
+	}
+	return plan, nil
+}
+
+func (c *Coordinator) writeTemplate(ctx context.Context, j *Job, snap *cluster.Snapshot) (*Template, error) {
+	plan, err := c.distribute(ctx, j.Root, j.target, snap)
+	if err != nil {
+		return nil, err
+	}
+	cost := admission.CostOf(plan)
+	if cost.Fragments > c.MaxFragments() {
+		return nil, ErrWriteTooLarge
+	}
+	return &Template{plan: plan, cost: cost}, nil
+}

@@ -1,0 +1,170 @@
+package dml
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
+	"skein/planner"
+	"skein/sql"
+)
+
+// The paths that inserted rows take, as EXPLAIN shows them.
+const (
+	pathWorkers   = "worker to worker"
+	pathConstants = "through the gateway (the rows are part of the statement)"
+	pathReturning = "through the gateway (RETURNING)"
+	pathUpsert    = "through the gateway (ON CONFLICT DO UPDATE)"
+	pathPinned    = "through the gateway (the query has a recursion, a system table or a sequence)"
+	pathGenerated = "through the gateway (a generated column chooses the tablet)"
+	pathTooLarge  = "through the gateway (the plan is too large for the workers)"
+)
+
+// insertPlan says how the rows of an INSERT reach its table. Root and expected are set
+// only for pathWorkers.
+type insertPlan struct {
+	path     string
+	root     planner.Node // optimized
+	expected txn.Expected
+}
+
+func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, error) {
+	t := b.Table
+	switch {
+	case !producesRows(b.Source):
+		return insertPlan{path: pathConstants}, nil
+	case b.Returning != nil:
+		return insertPlan{path: pathReturning}, nil
+	case b.Conflict != nil && b.Conflict.Set != nil:
+		return insertPlan{path: pathUpsert}, nil
+	case slices.ContainsFunc(t.Partitioning.Columns, func(at int) bool { return t.Columns[at].Generated != "" }):
+		return insertPlan{path: pathGenerated}, nil
+	}
+	root, err := e.compiler.Optimize(ctx, b.Source)
+	if err != nil {
+		return insertPlan{}, err
+	}
+	estimate, err := e.coordinator.EstimateWrite(ctx, root, len(t.Tablets))
+	switch {
+	case err != nil:
+		return insertPlan{}, err
+	case estimate.NeedsCoordinator:
+		return insertPlan{path: pathPinned}, nil
+	case estimate.Fragments+len(t.Tablets) > e.coordinator.MaxFragments():
+		return insertPlan{path: pathTooLarge}, nil
+	}
+	plan := insertPlan{pathWorkers, root, txn.Expected{Rows: estimate.Rows, Bytes: estimate.Bytes}}
+	for _, read := range coordinator.ScannedTables(root, nil) {
+		plan.expected.Read += e.cluster.Current().Stats[read.ID].Rows
+	}
+	return plan, nil
+}
+
+// producesRows reports whether a plan may yield more rows than it has as constants.
+func producesRows(n planner.Node) bool {
+	switch n.(type) {
+	case *planner.Values, *planner.Project, *planner.Filter, *planner.Union:
+		return slices.ContainsFunc(n.Inputs(), producesRows)
+	}
+	return true
+}
+
+// ExplainInsert returns the path of an INSERT's rows, and their target if workers write
+// them. The table of the INSERT need not exist yet.
+func (e *Executor) ExplainInsert(ctx context.Context, b *sql.Insert) (string, *planner.WriteTarget, error) {
+	plan, err := e.planInsert(ctx, b)
+	if err != nil || plan.path != pathWorkers {
+		return plan.path, nil, err
+	}
+	if len(b.Table.Tablets) == 0 {
+		return plan.path, &planner.WriteTarget{Table: b.Table, Tablets: []catalog.Tablet{{ID: planner.NewTablet}}}, nil
+	}
+	w, err := e.txns.Begin(b.Table)
+	if err != nil {
+		return "", nil, err
+	}
+	defer w.Abort()
+	return plan.path, w.Target(plan.expected), nil
+}
+
+// errNeedsGateway says that an INSERT was not run, because its rows must pass the gateway.
+var errNeedsGateway = errors.New("the rows must pass the gateway")
+
+// delegate runs an INSERT whose rows go from worker to worker, and counts them.
+func (c *change) delegate(ctx context.Context, b *sql.Insert) (int64, error) {
+	plan, err := c.executor.planInsert(ctx, b)
+	if err == nil && plan.path == pathWorkers {
+		if err = c.stageOnWorkers(ctx, b, plan); errors.Is(err, coordinator.ErrWriteTooLarge) {
+			plan.path, err = pathTooLarge, nil
+		}
+	}
+	if c.analysis != nil {
+		c.analysis.WritePath = plan.path
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case plan.path != pathWorkers:
+		return 0, errNeedsGateway
+	}
+	rows, err := c.w.Commit(ctx)
+	if err == nil && c.w.OnConflict != pb.WriteHeader_ERROR {
+		rows = c.w.Stored()
+	}
+	return rows, err
+}
+
+// stageOnWorkers leaves all rows staged in the transaction of c.w. After a lost worker or
+// a split it starts again in a new transaction, so no row is staged twice.
+func (c *change) stageOnWorkers(ctx context.Context, b *sql.Insert, plan insertPlan) (err error) {
+	e := c.executor
+	for attempt := 1; ; attempt++ {
+		if c.w, err = e.txns.Begin(b.Table); err != nil {
+			return err
+		}
+		if b.Conflict != nil && len(b.Table.PrimaryKey) > 0 {
+			c.w.OnConflict = pb.WriteHeader_IGNORE
+		}
+		if err = c.stageOnce(ctx, fmt.Sprintf("%s-w%d", c.id, attempt), plan); err == nil {
+			return nil
+		}
+		c.w.Abort()
+		if errors.Is(err, txn.ErrOutgrown) && !plan.expected.Outgrown {
+			plan.expected.Outgrown = true
+			continue
+		}
+		if ctx.Err() != nil || attempt >= retry.MaxAttempts || !retry.IsTransient(err) {
+			return err
+		}
+		e.log.Info("a write between workers failed, trying again", "query_id", c.id, "attempt", attempt, "err", err)
+		if err := e.cluster.Backoff(ctx, attempt, err); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(coordinator.ScannedTables(plan.root, []*catalog.Table{b.Table}), e.altered) {
+			return retry.AsStale(err)
+		}
+	}
+}
+
+func (c *change) stageOnce(ctx context.Context, id string, plan insertPlan) error {
+	if err := c.w.Spread(ctx, plan.expected); err != nil {
+		return err
+	}
+	target := c.w.Target(plan.expected)
+	return c.w.Delegate(ctx, target, func(header *pb.WriteHeader, report func(*columnar.Batch) error) error {
+		return c.executor.coordinator.Write(ctx, id, plan.root, target, header, coordinator.Sink{Batch: report, Analysis: c.analysis})
+	})
+}
+
+// altered reports whether a table was altered or dropped after it was bound.
+func (e *Executor) altered(t *catalog.Table) bool {
+	now, ok := e.cluster.Current().TableByID(t.ID)
+	return !ok || now.Version != t.Version
+}

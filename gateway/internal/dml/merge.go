@@ -1,0 +1,66 @@
+package dml
+
+import (
+	"context"
+
+	"skein/columnar"
+	"skein/gateway/internal/batchutil"
+	"skein/planner"
+	"skein/sql"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// Merge runs a MERGE. Each parameter set has its own transaction.
+func (e *Executor) Merge(ctx context.Context, r Request) (Result, error) {
+	return e.changeRows(ctx, r, attemptMerge)
+}
+
+func attemptMerge(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
+	if len(sets) > 1 {
+		return c.inTurn(ctx, sets)
+	}
+	done, err := c.together(ctx, c.st.Target, sets, c.eachSet(c.mergeRows))
+	done.Rows += c.removed
+	return done, err
+}
+
+// mergeRows carries out the action of each row of a MERGE.
+func (c *change) mergeRows(ctx context.Context, bound sql.Bound) error {
+	b := bound.(*bind.Merge)
+	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
+		return err
+	}
+	once, width := c.rowSet(true), len(b.Table.Columns)
+	// A nil selection would mean all rows.
+	deleted, written := []int32{}, []int32{}
+	return c.query(ctx, b.Source, func(rows *columnar.Batch) error {
+		deleted, written = deleted[:0], written[:0]
+		_ = batchutil.EachRow(rows, func(row int) error {
+			action := rows.Cols[2+width].BytesAt(row)
+			if string(action) != bind.MergeInsert {
+				deleted = append(deleted, int32(row))
+			}
+			if string(action) != bind.MergeDelete {
+				written = append(written, int32(row))
+			}
+			return nil
+		})
+		old, err := once.first(&columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: deleted})
+		if err != nil {
+			return err
+		}
+		if old.Rows() < len(deleted) {
+			return sqlstate.New(sqlstate.CardinalityViolation, "MERGE would change a row of table %q a second time", b.Table.Name).
+				WithHint("Make sure that at most one source row matches each target row.")
+		}
+		if err := c.w.Delete(old); err != nil {
+			return err
+		}
+		if err := c.write(ctx, &columnar.Batch{Cols: rows.Cols[2 : 2+width], Len: rows.Len, Sel: written}); err != nil {
+			return err
+		}
+		c.removed += int64(rows.Rows() - len(written))
+		return c.returnStored(ctx, &columnar.Batch{Cols: rows.Cols[2:], Len: rows.Len, Sel: rows.Sel})
+	})
+}

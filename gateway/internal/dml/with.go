@@ -1,0 +1,145 @@
+package dml
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/txn"
+	"skein/planner"
+	"skein/sql"
+	"skein/sql/bind"
+)
+
+// With runs a statement whose WITH clause changes rows. Each parameter set has its own
+// transaction.
+func (e *Executor) With(ctx context.Context, r Request) (Result, error) {
+	return e.changeRows(ctx, r, attemptWith)
+}
+
+// tableChanges is what the steps of one statement have done to a table.
+type tableChanges struct {
+	rows rowSet          // stored rows that were updated or deleted
+	keys map[string]bool // that were written; nil unless a step has ON CONFLICT
+}
+
+func attemptWith(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
+	if len(sets) > 1 {
+		return c.inTurn(ctx, sets)
+	}
+	bound, err := c.st.Substitute(sets[0])
+	if err != nil {
+		return Result{}, err
+	}
+	c.snapshot, c.results = c.executor.cluster.Now(), c.executor.coordinator.NewResults(ctx)
+	defer c.results.Close()
+	group, result := c.executor.txns.BeginGroup(c.snapshot), c.newRowBuffer()
+	rows, err := c.runSteps(ctx, bound.(*bind.ModifyingWith), group, result)
+	if err == nil {
+		err = group.Commit(ctx)
+	} else {
+		group.Abort()
+	}
+	if err != nil {
+		result.Close()
+		return Result{}, err
+	}
+	return Result{Rows: rows, Returning: result}, nil
+}
+
+// runSteps runs all steps. It returns the row count of the main one, whose result rows it
+// adds to result.
+func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, group *txn.Group, result *RowBuffer) (rows int64, err error) {
+	changes := changesOf(b.Steps)
+	for i, step := range b.Steps {
+		emit := func(*columnar.Batch) error { return nil }
+		if i == b.Main {
+			emit = result.keep
+		} else if step.Rows != nil {
+			emit = c.results.Add(step.Rows)
+		}
+		table, returning := step.Target()
+		if table == nil {
+			if err := c.query(ctx, step.Statement.(*bind.Query).Node, emit); err != nil {
+				return 0, err
+			}
+			rows = result.rows
+			continue
+		}
+		if c.w, err = group.Writer(table); err != nil {
+			return 0, err
+		}
+		c.shared, c.result = changes[table.ID], nil
+		if returning != nil {
+			c.result = &RowBuffer{budget: c.executor.budget, emit: emit}
+		}
+		before := c.w.Written() + c.removed
+		if err := c.runStep(ctx, step.Statement); err != nil {
+			return 0, c.executor.cluster.ReportDropped(ctx, err, table)
+		}
+		changed := c.w.Written() + c.removed - before
+		if c.uncounted += changed; i == b.Main {
+			rows = changed
+		}
+	}
+	c.uncounted -= rows
+	return rows, nil
+}
+
+func changesOf(steps []bind.Step) map[catalog.TableID]tableChanges {
+	all := map[catalog.TableID]tableChanges{}
+	for _, step := range steps {
+		table, _ := step.Target()
+		if table == nil {
+			continue
+		}
+		changes := tableChanges{rows: rowSet{}, keys: all[table.ID].keys}
+		if b, ok := step.Statement.(*sql.Insert); ok && b.Conflict != nil && len(table.PrimaryKey) > 0 {
+			changes.keys = map[string]bool{}
+		}
+		all[table.ID] = changes
+	}
+	return all
+}
+
+func (c *change) runStep(ctx context.Context, bound sql.Bound) error {
+	switch b := bound.(type) {
+	case *sql.Insert:
+		return c.insertStep(ctx, b)
+	case *sql.Update:
+		return c.updateRows(ctx, b)
+	case *sql.Delete:
+		return c.deleteRows(ctx, b)
+	}
+	return c.mergeRows(ctx, bound)
+}
+
+// insertStep runs an INSERT. ON CONFLICT always looks its keys up, because a conflict
+// mode of the writer would also apply to the rows of other steps.
+func (c *change) insertStep(ctx context.Context, b *sql.Insert) error {
+	if err := c.returning(b.Returning, tableFields(b.Table)); err != nil {
+		return err
+	}
+	if b.Conflict == nil || len(b.Table.PrimaryKey) == 0 {
+		return c.query(ctx, b.Source, func(rows *columnar.Batch) error { return c.insertRows(ctx, rows) })
+	}
+	c.upserts, c.affected = true, c.shared.keys
+	return c.upsertRows(ctx, b, false)
+}
+
+// write writes rows, and records their keys if another step needs them.
+func (c *change) write(ctx context.Context, b *columnar.Batch) error {
+	if err := c.w.Write(ctx, b); err != nil || c.shared.keys == nil || b.Rows() == 0 {
+		return err
+	}
+	return c.withGenerated(ctx, func(_ context.Context, b *columnar.Batch) error {
+		columns := keyColumns(c.w.Table(), b.Cols)
+		var key []byte
+		return batchutil.EachRow(b, func(row int) error {
+			key = catalog.AppendKey(key[:0], columns, row)
+			c.shared.keys[string(key)] = true
+			return nil
+		})
+	})(b)
+}

@@ -1,0 +1,33 @@
+package statement
+
+import (
+	"cmp"
+	"context"
+
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/dml"
+	"skein/planner"
+	"skein/sql/bind"
+)
+
+func init() {
+	register(handler[*bind.ModifyingWith]{
+		kind: "with", describe: describeWith,
+		explain: func(*bind.ModifyingWith) (string, planner.Node) { return "WITH", nil }, // each step has a plan
+		update:  func(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) { return e.dml.With(ctx, r) },
+	})
+}
+
+// describeWith describes the main statement. If that is a query, the target is the first
+// table that a step changes.
+func describeWith(b *bind.ModifyingWith) (compiler.Description, error) {
+	d, err := Describe(b.Steps[b.Main].Statement)
+	if d.Target == nil {
+		d.Origins = nil // they could name the result of a step
+	}
+	for _, step := range b.Steps {
+		target, _ := step.Target()
+		d.Target = cmp.Or(d.Target, target)
+	}
+	return d, err
+}

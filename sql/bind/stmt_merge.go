@@ -1,0 +1,319 @@
+package bind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	register((*binder).merge)
+}
+
+// The actions of a MERGE, as merge_action() returns them.
+const (
+	MergeInsert = "INSERT"
+	MergeUpdate = "UPDATE"
+	MergeDelete = "DELETE"
+)
+
+// Merge inserts, updates and deletes rows of Table. Source has one row per action,
+// with these columns:
+//
+//   - the tablet and the id of the stored row, which are NULL for an insert;
+//   - one value per column of the table: the new row, or the old row of a delete;
+//   - the action;
+//   - with Returning, the columns of USING.
+//
+// Returning's columns are Source's after the first two.
+type Merge struct {
+	Table     *catalog.Table
+	Source    planner.Node
+	Returning *Returning
+}
+
+func (*Merge) explainable() {}
+
+func (m *Merge) substitute(s *substitution) (Statement, error) {
+	out := *m
+	var err error
+	if out.Source, err = s.node(m.Source); err != nil {
+		return nil, err
+	}
+	out.Returning, err = s.returning(m.Returning)
+	return &out, err
+}
+
+const (
+	whenMatched    = pgquery.MergeMatchKind_MERGE_WHEN_MATCHED
+	whenOnlyTarget = pgquery.MergeMatchKind_MERGE_WHEN_NOT_MATCHED_BY_SOURCE
+	whenOnlySource = pgquery.MergeMatchKind_MERGE_WHEN_NOT_MATCHED_BY_TARGET
+)
+
+// merging is a MERGE while it is bound. It joins the target with the source, chooses a
+// WHEN clause for each row, and computes each column with a CASE over that choice.
+type merging struct {
+	*binder
+	stmt  *pgquery.MergeStmt
+	table *catalog.Table
+	node  planner.Node
+	// joined has the target's columns, tablet and row id, then the source's columns and a
+	// marker that is NULL without a source row.
+	joined *arrow.Schema
+	scopes map[pgquery.MergeMatchKind]*scope // the names that each kind of clause sees
+}
+
+func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
+	if err := b.OnlyFields(stmt, "relation", "source_relation", "join_condition", "merge_when_clauses", "returning_list", "with_clause"); err != nil {
+		return nil, err
+	}
+	restore, err := b.with(stmt.WithClause)
+	defer restore()
+	if err != nil {
+		return nil, err
+	}
+	m := &merging{binder: b, stmt: stmt}
+	if err := m.joinSource(); err != nil {
+		return nil, err
+	}
+	chosen, err := m.chooseClause()
+	if err != nil {
+		return nil, err
+	}
+	rows, err := m.actions(chosen)
+	if err != nil {
+		return nil, err
+	}
+	out := &Merge{Table: m.table}
+	if len(stmt.ReturningList) > 0 {
+		if out.Returning, err = m.returned(rows); err != nil {
+			return nil, err
+		}
+	}
+	out.Source = b.build.WithCTEs(rows)
+	return out, nil
+}
+
+// joinKind keeps the unmatched rows of a side only if a clause acts on them.
+func (m *merging) joinKind() planner.JoinKind {
+	acts := func(kind pgquery.MergeMatchKind) bool {
+		return slices.ContainsFunc(m.stmt.MergeWhenClauses, func(n *pgquery.Node) bool {
+			when := n.GetMergeWhenClause()
+			return when.MatchKind == kind && when.CommandType != pgquery.CmdType_CMD_NOTHING
+		})
+	}
+	switch {
+	case acts(whenOnlyTarget) && acts(whenOnlySource):
+		return planner.FullJoin
+	case acts(whenOnlyTarget):
+		return planner.LeftJoin
+	case acts(whenOnlySource):
+		return planner.RightJoin
+	}
+	return planner.InnerJoin
+}
+
+func (m *merging) joinSource() error {
+	stored, table, err := m.targetScan(m.stmt.Relation)
+	if err != nil {
+		return err
+	}
+	using, err := m.fromItem(m.stmt.SourceRelation)
+	if err != nil {
+		return err
+	}
+	marked := ir.Identity(using.node)
+	marked.Exprs, marked.Names = append(marked.Exprs, planner.BoolLiteral(true)), append(marked.Names, "in_source")
+	both, err := m.joinOn(m.joinKind(), stored, &source{marked, using.scope, len(marked.Exprs)}, m.stmt.JoinCondition)
+	if err != nil {
+		return err
+	}
+	m.table, m.node = table, ir.FirstColumns(both.node, both.width)
+	m.joined = m.node.Schema()
+	all, n := both.scope, len(table.Columns)
+	m.scopes = map[pgquery.MergeMatchKind]*scope{
+		whenMatched:    all,
+		whenOnlyTarget: {relations: all.relations[:1], columns: all.columns[:n]},
+		whenOnlySource: {relations: all.relations[1:], columns: all.columns[n:]},
+	}
+	return nil
+}
+
+// chooseClause adds the number of each row's first applicable clause as a column, which
+// it returns. It drops the rows that get no action.
+func (m *merging) chooseClause() (planner.Expr, error) {
+	number := func(n int) planner.Expr { return &planner.Literal{Value: int64(n), DataType: catalog.BigInt} }
+	choice := &planner.Case{Else: number(0), DataType: catalog.BigInt}
+	closed := map[pgquery.MergeMatchKind]bool{}
+	for i, n := range m.stmt.MergeWhenClauses {
+		when := n.GetMergeWhenClause()
+		if closed[when.MatchKind] {
+			return nil, m.ErrorAt(sqlstate.SyntaxError, -1, "WHEN clause %d is unreachable: it follows a clause of the same kind without a condition", i+1)
+		}
+		closed[when.MatchKind] = when.Condition == nil
+		applies, err := m.applies(when)
+		if err != nil {
+			return nil, err
+		}
+		then := number(i + 1)
+		if when.CommandType == pgquery.CmdType_CMD_NOTHING {
+			then = number(0)
+		}
+		choice.Whens = append(choice.Whens, planner.When{Cond: applies, Then: then})
+	}
+	p, at := ir.Identity(m.node), m.joined.NumFields()
+	p.Exprs, p.Names = append(p.Exprs[:at], choice), append(p.Names[:at], "when_clause")
+	chosen := planner.ColumnOf(p.Schema(), at)
+	m.node = &planner.Filter{Input: p, Predicate: ir.CompareInt(">", chosen, 0)}
+	return chosen, nil
+}
+
+// applies returns the condition under which a clause applies to a joined row.
+func (m *merging) applies(when *pgquery.MergeWhenClause) (planner.Expr, error) {
+	test := func(name string, column int) planner.Expr {
+		return &planner.Call{Func: name, Args: []planner.Expr{planner.ColumnOf(m.joined, column)}, DataType: catalog.Boolean}
+	}
+	rowID, marker := len(m.table.Columns)+1, m.joined.NumFields()-1
+	kind := planner.And(test("is not null", rowID), test("is not null", marker))
+	switch when.MatchKind {
+	case whenOnlyTarget:
+		kind = test("is null", marker)
+	case whenOnlySource:
+		kind = test("is null", rowID)
+	}
+	if when.Condition == nil {
+		return kind, nil
+	}
+	cond, err := m.value(when, when.Condition)
+	if err != nil {
+		return nil, err
+	}
+	if cond, err = m.types.ToBoolean(cond, "WHEN"); err != nil {
+		return nil, err
+	}
+	// Unlike AND, a CASE keeps the condition from failing on rows of another kind.
+	return &planner.Case{Whens: []planner.When{{Cond: kind, Then: cond}}, Else: planner.BoolLiteral(false), DataType: catalog.Boolean}, nil
+}
+
+// value binds an expression of a clause and joins its subqueries to the rows.
+func (m *merging) value(when *pgquery.MergeWhenClause, n *pgquery.Node) (planner.Expr, error) {
+	e, err := m.scalar.expr(n, &exprContext{scope: m.scopes[when.MatchKind], clause: "MERGE", subqueries: true})
+	if err != nil {
+		return nil, err
+	}
+	m.node, e, err = m.decorrelator.Attach(m.node, e)
+	return e, err
+}
+
+// actions computes the columns of Merge.Source, up to the action.
+func (m *merging) actions(chosen planner.Expr) (*planner.Project, error) {
+	n := len(m.table.Columns)
+	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
+	branches := make([][]planner.When, n+1) // by column, then those of the action
+	for i, clause := range m.stmt.MergeWhenClauses {
+		row, action, err := m.newRow(clause.GetMergeWhenClause())
+		if err != nil {
+			return nil, err
+		}
+		if row == nil {
+			continue
+		}
+		for at, e := range append(row, text(action)) {
+			if e != nil {
+				branches[at] = append(branches[at], planner.When{Cond: ir.CompareInt("=", chosen, int64(i+1)), Then: e})
+			}
+		}
+	}
+	p := &planner.Project{Input: m.node}
+	add := func(name string, e planner.Expr, whens []planner.When) {
+		if len(whens) > 0 {
+			e = &planner.Case{Whens: whens, Else: e, DataType: e.Type()}
+		}
+		p.Exprs, p.Names = append(p.Exprs, e), append(p.Names, name)
+	}
+	add(planner.TabletName, planner.ColumnOf(m.joined, n), nil)
+	add(planner.RowIDName, planner.ColumnOf(m.joined, n+1), nil)
+	for at, c := range m.table.Columns {
+		add(c.Name, planner.ColumnOf(m.joined, at), branches[at])
+	}
+	add("merge_action", text(MergeDelete), branches[n])
+	return p, nil
+}
+
+// newRow binds the values that a clause stores, with nil for a column that stays. The
+// row is nil for DELETE and DO NOTHING.
+func (m *merging) newRow(when *pgquery.MergeWhenClause) (row []planner.Expr, action string, err error) {
+	switch when.CommandType {
+	case pgquery.CmdType_CMD_UPDATE:
+		row, err = m.assignments(m.table, when.TargetList, func(n *pgquery.Node, _ arrow.DataType) (planner.Expr, error) {
+			return m.value(when, n)
+		})
+		return row, MergeUpdate, err
+	case pgquery.CmdType_CMD_INSERT:
+		row, err = m.insertedRow(when)
+		return row, MergeInsert, err
+	}
+	return nil, "", nil
+}
+
+func (m *merging) insertedRow(when *pgquery.MergeWhenClause) ([]planner.Expr, error) {
+	into := &insertion{binder: m.binder, table: m.table, location: m.stmt.Relation.Location, override: when.Override}
+	if err := into.namedColumns(when.TargetList); err != nil {
+		return nil, err
+	}
+	location := int32(-1)
+	if extra := len(into.columns); len(when.Values) > extra {
+		location = syntax.Location(when.Values[extra])
+	}
+	if err := into.width(len(when.Values), location); err != nil {
+		return nil, err
+	}
+	values := make([]planner.Expr, len(when.Values))
+	for i, n := range when.Values {
+		if n.GetSetToDefault() != nil {
+			continue
+		}
+		var err error
+		if values[i], err = m.value(when, n); err != nil {
+			return nil, err
+		}
+	}
+	return into.row(values)
+}
+
+// returned appends the source's columns to rows and binds RETURNING. There, * lists the
+// source's columns before the target's.
+func (m *merging) returned(rows *planner.Project) (*Returning, error) {
+	n := len(m.table.Columns)
+	for at := n + 2; at < m.joined.NumFields()-1; at++ {
+		rows.Exprs, rows.Names = append(rows.Exprs, planner.ColumnOf(m.joined, at)), append(rows.Names, m.joined.Field(at).Name)
+	}
+	stored, _ := tableRelation(m.table, m.stmt.Relation.Location)
+	if err := m.applyAlias(stored, m.stmt.Relation.Alias); err != nil {
+		return nil, err
+	}
+	// The action takes the place of the tablet and the row id, so the source moves by one.
+	names, err := m.binder.joined(&scope{relations: []*relation{stored}}, m.scopes[whenOnlySource], -1)
+	if err != nil {
+		return nil, err
+	}
+	names.columns = append(names.columns, stored.columns...)
+	m.scalar.mergeAction = &planner.Column{Index: n, Name: "merge_action", DataType: catalog.Text}
+	defer func() { m.scalar.mergeAction = nil }()
+	return m.returning(m.stmt.ReturningList, names)
+}
+
+// mergeSupport binds merge_action().
+func (b *exprBinder) mergeSupport(f *pgquery.MergeSupportFunc) (planner.Expr, error) {
+	if b.mergeAction == nil {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, f.Location, "merge_action() is allowed only in the RETURNING list of a MERGE")
+	}
+	return b.mergeAction, nil
+}

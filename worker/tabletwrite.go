@@ -1,0 +1,146 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"google.golang.org/protobuf/proto"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/flightproto/pb"
+	"skein/internal/rowrules"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// tabletWriteOp runs a planner.TabletWrite. It only stages rows. The gateway commits.
+type tabletWriteOp struct {
+	service *writeService
+	query   *query
+	plan    *planner.TabletWrite
+	input   exec.Operator
+	done    bool
+}
+
+func (o *tabletWriteOp) Schema() *arrow.Schema { return planner.WriteSchema() }
+
+func (o *tabletWriteOp) Close() error { return o.input.Close() }
+
+// Next stages the whole input. A tablet without rows does not join the transaction.
+func (o *tabletWriteOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	for !o.done {
+		first, err := o.input.Next(ctx)
+		if err != nil || first == nil {
+			return nil, err
+		}
+		if o.done = first.Rows() > 0; !o.done {
+			continue
+		}
+		result, err := o.stage(ctx, first)
+		if err != nil {
+			return nil, surfaced(ctx, err)
+		}
+		out := &columnar.Batch{Len: 1}
+		for _, n := range []int64{int64(o.plan.Tablet), int64(result.GetRows()), int64(result.GetSegments())} {
+			out.Cols = append(out.Cols, &columnar.Vector{Type: catalog.BigInt, Len: 1, Data: columnar.Bytes([]int64{n})})
+		}
+		return out, nil
+	}
+	return nil, nil
+}
+
+// errWriteBound ends a write whose input has reached a bound of its plan.
+var errWriteBound = errors.New("the write has reached its bound")
+
+// stage stages a batch and the rest of the input.
+func (o *tabletWriteOp) stage(ctx context.Context, first *columnar.Batch) (*pb.WriteResult, error) {
+	release, err := o.service.admit()
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	header := proto.CloneOf(o.query.write)
+	header.TabletId, header.AutoCommit = uint64(o.plan.Tablet), false
+	table, err := o.begin(ctx, header)
+	if err != nil {
+		return nil, err
+	}
+	writing, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	w := newWrite(writing, cancel, o.service, header, table)
+	w.touched = true // by Begin
+	if err = exec.Guard("writing rows", func() error { return o.copyRows(ctx, w, first) }); err == nil {
+		return w.finish()
+	}
+	if err = w.fail(err); errors.Is(err, errWriteBound) {
+		return &pb.WriteResult{}, nil
+	}
+	return nil, err
+}
+
+// begin checks the target and registers the transaction, so that a split waits for it.
+func (o *tabletWriteOp) begin(ctx context.Context, header *pb.WriteHeader) (*catalog.Table, error) {
+	table, err := o.service.writable(ctx, header)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.EqualFunc(o.input.Schema().Fields(), table.Columns, func(f arrow.Field, c catalog.Column) bool {
+		return arrow.TypeEqual(f.Type, catalog.PhysicalType(c.Type))
+	}) {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the rows to write do not have the columns of table %s", table.QualifiedName())
+	}
+	_, err = o.service.transact(ctx, &pb.TransactRequest{
+		Step: pb.TransactRequest_BEGIN, TransactionId: header.GetTransactionId(), TabletId: header.GetTabletId(), Authorization: header.GetAuthorization(),
+	})
+	return table, err
+}
+
+func (o *tabletWriteOp) copyRows(ctx context.Context, w *write, batch *columnar.Batch) error {
+	rules, err := rowrules.New(ctx, w.table, o.query.budget)
+	var bytes uint64
+	add := func(b *columnar.Batch) error {
+		b, err := flatCopy(b)
+		if err != nil {
+			return err
+		}
+		bytes += uint64(batchBytes(b))
+		if most := o.plan; most.MaxRows > 0 && w.total+uint64(b.Len) >= most.MaxRows || most.MaxBytes > 0 && bytes >= most.MaxBytes {
+			return errWriteBound
+		}
+		if err := w.add(b); err != nil || w.bytes < o.service.pendingShare() {
+			return err
+		}
+		return w.flush()
+	}
+	for err == nil && batch != nil {
+		if err = rules.Apply(ctx, batch, add); err == nil {
+			batch, err = o.input.Next(ctx)
+		}
+	}
+	return err
+}
+
+// flatCopy copies the selected rows of a batch into flat vectors.
+func flatCopy(b *columnar.Batch) (*columnar.Batch, error) {
+	out := b.Clone()
+	for i, v := range out.Cols {
+		var err error
+		if out.Cols[i], err = v.Flatten(); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// routeToWriters completes the partitioning of a fragment that feeds TabletWrites.
+func routeToWriters(by *exec.Partitioning, outputs []*output) {
+	by.Independent, by.RunRows = true, int(outputs[0].exchange.RunRows)
+	by.KeyLows = make([][]byte, len(outputs))
+	for _, o := range outputs {
+		by.KeyLows[o.slot()] = o.exchange.KeyLow
+	}
+}
