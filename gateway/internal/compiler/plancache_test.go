@@ -47,7 +47,7 @@ func TestPlanCacheIsBounded(t *testing.T) {
 	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 9999", "", version); !ok {
 		t.Error("the newest statement is gone")
 	}
-	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 9999", version+1); ok {
+	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 9999", "", version+1); ok {
 		t.Error("a statement of other metadata was found")
 	}
 	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 0", "", version); ok {
