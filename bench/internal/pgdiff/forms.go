@@ -55,6 +55,9 @@ func parseSignature(signature string) (name string, params []string, render func
 		if m[2] != "" {
 			params = strings.Split(m[2], ", ")
 		}
+		for i, p := range params {
+			params[i] = parameterType(p)
+		}
 		return m[1], params, func(args []string) string {
 			if syntax, ok := specialSyntax[fmt.Sprint(m[1], len(args))]; ok {
 				return strings.NewReplacer("$1", args[0], "$2", args[1%len(args)], "$3", args[2%len(args)]).Replace(syntax)
@@ -76,6 +79,15 @@ func parseSignature(signature string) (name string, params []string, render func
 		return m[2], m[3:], func(args []string) string { return m[2] + " (" + args[0] + ")" }
 	}
 	return m[2], []string{m[1], m[3]}, func(args []string) string { return "(" + args[0] + ") " + m[2] + " (" + args[1] + ")" }
+}
+
+// parameterType removes the name and the default from a parameter of a signature.
+func parameterType(param string) string {
+	param, _, _ = strings.Cut(param, " = ")
+	if name, typ, named := strings.Cut(param, " "); named && name != "double" {
+		return typ
+	}
+	return param
 }
 
 // specialSyntax holds the functions that SQL spells with keywords, by name and argument count.
