@@ -22,7 +22,7 @@ var _ maintainable = realTablet{}
 // maintainAction answers skein.maintain.
 func (s *Server) maintainAction(ctx context.Context, body []byte) ([][]byte, error) {
 	var work flightproto.Maintenance
-	if len(body) > unvouched || json.Unmarshal(body, &work) != nil {
+	if json.Unmarshal(body, &work) != nil {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the body of %s is not a maintenance request", flightproto.ActionMaintain)
 	}
 	if err := s.auth.authorize(ctx, flightproto.SubjectMaintain, work.Authorization); err != nil {

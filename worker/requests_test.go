@@ -3,6 +3,7 @@ package worker_test
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,6 +86,7 @@ func everyRequest(t *testing.T, n *node, b *brief, header *pb.WriteHeader) []req
 		{"cancel", "DoAction", flightproto.ActionCancel, b.id, cancel(false)},
 		{"statement's cancel", "DoAction", flightproto.ActionCancel, b.id, cancel(true)},
 		{"status", "DoAction", flightproto.ActionStatus, flightproto.SubjectStatus, nil},
+		{"maintenance", "DoAction", flightproto.ActionMaintain, flightproto.SubjectMaintain, nil},
 		{"meta command", "DoAction", flightproto.ActionMeta, flightproto.SubjectMeta, func(e []byte) proto.Message {
 			return &pb.MetaRequest{Command: "drop_table", Body: []byte("{}"), Authorization: e}
 		}},
@@ -103,6 +105,9 @@ func everyRequest(t *testing.T, n *node, b *brief, header *pb.WriteHeader) []req
 // encoded is a request's frame, made without the bounds that senders keep to.
 func (r request) encoded(t *testing.T, envelope []byte) []byte {
 	t.Helper()
+	if r.action == flightproto.ActionMaintain {
+		return fmt.Appendf(nil, `{"authorization": %q}`, base64.StdEncoding.EncodeToString(envelope))
+	}
 	if r.body == nil {
 		return envelope
 	}

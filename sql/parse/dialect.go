@@ -40,7 +40,7 @@ var (
 		and or not case when then else between symmetric like ilike to`)
 	// afterName are the further tokens before which qualify is a name.
 	afterName = strings.Fields(`, . : [ ] as from into where group having window join inner full cross natural using
-		tablesample and or is in between like ilike then else end = <> != < <= > >= * / || qualify`)
+		tablesample and or is in between like ilike then else end = <> != < <= > >= * / ||`)
 )
 
 // dialectEdits returns the edits for a text.
@@ -118,6 +118,9 @@ func (d *dialect) token(second, previous, t sqllex.Token, ahead sqllex.Lexer) {
 
 // beginsCondition reports whether a token may be the first one of a QUALIFY condition.
 func beginsCondition(word string, ahead sqllex.Lexer) bool {
+	if word == "qualify" { // a column, or the keyword after an alias
+		return slices.Contains(afterName, lower(ahead.Next()))
+	}
 	if word == "left" || word == "right" { // a function or a join
 		return ahead.Next().Text == "("
 	}

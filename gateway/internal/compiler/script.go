@@ -26,8 +26,8 @@ type Script struct {
 	SchemaUnknown bool
 }
 
-// unknownResult is announced for a script with SchemaUnknown. JDBC would take a schema
-// without columns for that of an update.
+// unknownResult stands in for the result of a script with SchemaUnknown. Only JDBC gets
+// to see it, because that driver takes a schema without columns for that of an update.
 var unknownResult = arrow.NewSchema([]arrow.Field{{Name: "?column?", Type: catalog.Text, Nullable: true}}, nil)
 
 // script compiles a request with several statements. It runs none of them.

@@ -58,7 +58,9 @@ func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.
 	if stmt == nil {
 		return result, nil
 	}
-	result.DatasetSchema = stmt.SchemaWithMetadata()
+	if stmt.Script == nil || !stmt.Script.SchemaUnknown || isJava(ctx) {
+		result.DatasetSchema = stmt.SchemaWithMetadata()
+	}
 	result.ParameterSchema = coltype.StorageSchema(announced(ctx, stmt.ParameterSchema(), stmt.Bound.ParamUse))
 	update := stmt.Result == nil
 	result.IsUpdate = &update

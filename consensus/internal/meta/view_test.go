@@ -1,0 +1,47 @@
+package meta
+
+import (
+	"testing"
+
+	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/sqlstate"
+)
+
+// viewOn returns a view that uses the second column of a table.
+func viewOn(t *catalog.Table) *catalog.Table {
+	c := t.Columns[1]
+	source := catalog.ViewSource{Table: t.ID, Columns: []catalog.ViewColumn{{Name: c.Name, ID: c.ID, Type: catalog.TypeName(c.Type)}}}
+	return &catalog.Table{
+		Schema: catalog.DefaultSchema, Name: "view", Columns: []catalog.Column{{Name: c.Name, Type: c.Type}},
+		View: &catalog.View{Sources: []catalog.ViewSource{source}},
+	}
+}
+
+// A gateway with outdated metadata cannot leave a view without its source.
+func TestViewsAndOutdatedRequests(t *testing.T) {
+	s := stateWithNodes(t, 1)
+	table := mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: "1", Table: consensustest.PlainTable("a", 1)})).Table
+	mustAccept(t, applyTo(t, s, CmdCreateView, CreateView{RequestID: "2", View: viewOn(table)}))
+	mustReject(t, applyTo(t, s, CmdDropTable, DropTable{RequestID: "3", ID: table.ID}), sqlstate.DependentObjects)
+	drop := AlterAction{Kind: AlterDropColumn, Name: "v", Cascade: true}
+	mustReject(t, alterIn(t, s, table.ID, "4", drop, drop), sqlstate.UndefinedColumn)
+	if len(s.Snapshot().Views) != 1 {
+		t.Fatal("a rejected command has dropped the view")
+	}
+	mustAccept(t, alterIn(t, s, table.ID, "5", drop))
+	mustReject(t, applyTo(t, s, CmdCreateView, CreateView{RequestID: "6", View: viewOn(table)}), sqlstate.UndefinedTable)
+}
+
+func TestTemporaryViewEndsWithItsSession(t *testing.T) {
+	s := stateWithNodes(t, 1)
+	v := viewOn(mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: "1", Table: consensustest.PlainTable("a", 1)})).Table)
+	v.Temporary = &catalog.Temporary{Gateway: "g", Session: "s"}
+	v.Schema = v.Temporary.TempSchema()
+	mustAccept(t, applyTo(t, s, CmdLeaseGateway, LeaseGateway{RequestID: "2", Gateway: "g", UntilUnixMS: 1}))
+	mustAccept(t, applyTo(t, s, CmdCreateView, CreateView{RequestID: "3", View: v}))
+	mustAccept(t, applyTo(t, s, CmdEndSessions, EndSessions{RequestID: "4", Gateway: "g", Session: "s"}))
+	if snap := s.Snapshot(); len(snap.Views) != 0 || len(snap.Tables) != 1 {
+		t.Errorf("%d views and %d tables are left", len(snap.Views), len(snap.Tables))
+	}
+}
