@@ -1313,6 +1313,8 @@ type WindowCall struct {
 	Frame         *WindowFrame           `protobuf:"bytes,3,opt,name=frame,proto3" json:"frame,omitempty"`
 	Type          *Type                  `protobuf:"bytes,4,opt,name=type,proto3" json:"type,omitempty"`
 	Name          string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	Distinct      bool                   `protobuf:"varint,6,opt,name=distinct,proto3" json:"distinct,omitempty"`
+	OrderBy       []*SortKey             `protobuf:"bytes,7,rep,name=order_by,json=orderBy,proto3" json:"order_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1380,6 +1382,20 @@ func (x *WindowCall) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *WindowCall) GetDistinct() bool {
+	if x != nil {
+		return x.Distinct
+	}
+	return false
+}
+
+func (x *WindowCall) GetOrderBy() []*SortKey {
+	if x != nil {
+		return x.OrderBy
+	}
+	return nil
 }
 
 type WindowFrame struct {
@@ -5684,14 +5700,16 @@ const file_skein_proto_rawDesc = "" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x12\n" +
 	"\x04args\x18\x05 \x03(\rR\x04args\x12\x1a\n" +
 	"\bdistinct\x18\x06 \x01(\bR\bdistinct\x12,\n" +
-	"\border_by\x18\a \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\"\x99\x01\n" +
+	"\border_by\x18\a \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\"\xe3\x01\n" +
 	"\n" +
 	"WindowCall\x12\x12\n" +
 	"\x04func\x18\x01 \x01(\tR\x04func\x12\x12\n" +
 	"\x04args\x18\x02 \x03(\rR\x04args\x12+\n" +
 	"\x05frame\x18\x03 \x01(\v2\x15.skein.v1.WindowFrameR\x05frame\x12\"\n" +
 	"\x04type\x18\x04 \x01(\v2\x0e.skein.v1.TypeR\x04type\x12\x12\n" +
-	"\x04name\x18\x05 \x01(\tR\x04name\"\x8f\x01\n" +
+	"\x04name\x18\x05 \x01(\tR\x04name\x12\x1a\n" +
+	"\bdistinct\x18\x06 \x01(\bR\bdistinct\x12,\n" +
+	"\border_by\x18\a \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\"\x8f\x01\n" +
 	"\vWindowFrame\x12\x12\n" +
 	"\x04mode\x18\x01 \x01(\tR\x04mode\x12*\n" +
 	"\x05start\x18\x02 \x01(\v2\x14.skein.v1.FrameBoundR\x05start\x12&\n" +
@@ -6177,73 +6195,74 @@ var file_skein_proto_depIdxs = []int32{
 	21, // 26: skein.v1.AggCall.order_by:type_name -> skein.v1.SortKey
 	19, // 27: skein.v1.WindowCall.frame:type_name -> skein.v1.WindowFrame
 	3,  // 28: skein.v1.WindowCall.type:type_name -> skein.v1.Type
-	20, // 29: skein.v1.WindowFrame.start:type_name -> skein.v1.FrameBound
-	20, // 30: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
-	9,  // 31: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
-	26, // 32: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
-	27, // 33: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
-	29, // 34: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
-	30, // 35: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
-	31, // 36: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
-	32, // 37: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
-	33, // 38: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
-	33, // 39: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
-	34, // 40: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
-	37, // 41: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
-	38, // 42: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
-	39, // 43: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
-	33, // 44: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
-	35, // 45: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
-	36, // 46: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
-	25, // 47: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
-	24, // 48: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
-	5,  // 49: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
-	6,  // 50: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
-	5,  // 51: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
-	28, // 52: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
-	6,  // 53: skein.v1.Row.values:type_name -> skein.v1.Expr
-	5,  // 54: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
-	6,  // 55: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
-	6,  // 56: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
-	5,  // 57: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
-	17, // 58: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
-	5,  // 59: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
-	22, // 60: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
-	6,  // 61: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
-	5,  // 62: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
-	21, // 63: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
-	18, // 64: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
-	5,  // 65: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
-	5,  // 66: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
-	21, // 67: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
-	21, // 68: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
-	21, // 69: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
-	5,  // 70: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
-	9,  // 71: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
-	9,  // 72: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
-	23, // 73: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
-	41, // 74: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
-	40, // 75: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
-	9,  // 76: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	64, // 77: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	41, // 78: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
-	40, // 79: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
-	43, // 80: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	55, // 81: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	61, // 82: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	60, // 83: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	62, // 84: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	63, // 85: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,  // 86: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	67, // 87: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	1,  // 88: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	2,  // 89: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	67, // 90: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	91, // [91:91] is the sub-list for method output_type
-	91, // [91:91] is the sub-list for method input_type
-	91, // [91:91] is the sub-list for extension type_name
-	91, // [91:91] is the sub-list for extension extendee
-	0,  // [0:91] is the sub-list for field type_name
+	21, // 29: skein.v1.WindowCall.order_by:type_name -> skein.v1.SortKey
+	20, // 30: skein.v1.WindowFrame.start:type_name -> skein.v1.FrameBound
+	20, // 31: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
+	9,  // 32: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
+	26, // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
+	27, // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
+	29, // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
+	30, // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
+	31, // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
+	32, // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
+	33, // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
+	33, // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
+	34, // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
+	37, // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
+	38, // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
+	39, // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
+	33, // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
+	35, // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
+	36, // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
+	25, // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
+	24, // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
+	5,  // 50: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
+	6,  // 51: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
+	5,  // 52: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
+	28, // 53: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
+	6,  // 54: skein.v1.Row.values:type_name -> skein.v1.Expr
+	5,  // 55: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
+	6,  // 56: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
+	6,  // 57: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
+	5,  // 58: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
+	17, // 59: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
+	5,  // 60: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
+	22, // 61: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
+	6,  // 62: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
+	5,  // 63: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
+	21, // 64: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
+	18, // 65: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
+	5,  // 66: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
+	5,  // 67: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
+	21, // 68: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
+	21, // 69: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
+	21, // 70: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
+	5,  // 71: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
+	9,  // 72: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
+	9,  // 73: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
+	23, // 74: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
+	41, // 75: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
+	40, // 76: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
+	9,  // 77: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
+	64, // 78: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	41, // 79: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
+	40, // 80: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
+	43, // 81: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
+	55, // 82: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	61, // 83: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	60, // 84: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	62, // 85: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	63, // 86: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,  // 87: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	67, // 88: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	1,  // 89: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	2,  // 90: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	67, // 91: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	92, // [92:92] is the sub-list for method output_type
+	92, // [92:92] is the sub-list for method input_type
+	92, // [92:92] is the sub-list for extension type_name
+	92, // [92:92] is the sub-list for extension extendee
+	0,  // [0:92] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }

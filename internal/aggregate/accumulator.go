@@ -35,8 +35,17 @@ type Input struct {
 	Columns []int
 	// Types are the physical types of Columns.
 	Types []arrow.DataType
+	// Order is the ORDER BY of the call, for a function with AppliesOrder.
+	Order []SortKey
 	// Account is charged for the memory of the groups.
 	Account *mem.Account
+}
+
+// SortKey orders by one column of the input.
+type SortKey struct {
+	Column     int
+	Descending bool
+	NullsFirst bool
 }
 
 // BatchLimiter is an Accumulator whose states or results may be large.
@@ -85,4 +94,12 @@ func fixedAt[T any](v *columnar.Vector, row int) T {
 		row = 0
 	}
 	return columnar.Values[T](v)[row]
+}
+
+// groupAt returns the group of the i-th selected row.
+func groupAt(ids []int32, i int) int32 {
+	if ids == nil {
+		return 0
+	}
+	return ids[i]
 }

@@ -1,17 +1,15 @@
 package aggregate
 
 import (
-	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/coltype"
 	"skein/internal/exec/vec"
-	"skein/sqlstate"
 )
 
 func init() {
 	register(Func{
 		Name:              "any_value",
-		Params:            []Param{{Accepts: catalog.KeyableType}},
+		Params:            []Param{{}},
 		Result:            firstArg,
 		PreservesNotNull:  true,
 		IgnoresDuplicates: true,
@@ -38,9 +36,9 @@ func newFirstState(in Input) (Accumulator, error) {
 		return &extremeByState[vec.Word128]{acct: acct, col: col, compare: keepFirst[vec.Word128]}, nil
 	}
 	if coltype.LayoutOf(dt) == coltype.Bytes {
-		return &extremeBytesState{acct: acct, col: col, first: true}, nil
+		return &extremeBytesState{sliceState: sliceState[byte]{acct: acct}, col: col, first: true}, nil
 	}
-	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "ANY_VALUE of type %s is not supported", dt)
+	return newPickState(in, nil, in.Columns, false), nil
 }
 
 func keepFirst[T any](_, _ T) int { return 0 }

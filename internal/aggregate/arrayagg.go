@@ -11,10 +11,12 @@ import (
 
 func init() {
 	register(Func{
-		Name:     "array_agg",
-		Params:   []Param{{Accepts: catalog.KeyableType}},
-		Result:   func(args []arrow.DataType) arrow.DataType { return arrow.ListOf(args[0]) },
-		Holistic: &Holistic{KeepsNulls: true, Concatenates: true, Supports: supportsArrays, Emit: emitArrays},
+		Name:       "array_agg",
+		Aliases:    []string{"list"},
+		Params:     []Param{{}},
+		Result:     func(args []arrow.DataType) arrow.DataType { return arrow.ListOf(args[0]) },
+		KeepsNulls: true,
+		Holistic:   &Holistic{Concatenates: true, Supports: supportsArrays, Emit: emitArrays},
 	})
 }
 

@@ -51,8 +51,8 @@ func TestContract(t *testing.T) {
 					c.checkProperties()
 					if !holistic {
 						c.checkTwoPhases()
-						c.checkWindows()
 					}
+					c.checkWindows()
 				})
 			}
 		})
@@ -65,11 +65,22 @@ func signatures(f *aggregate.Func) (all [][]arrow.DataType) {
 	for i, p := range f.Params {
 		for _, dt := range vectest.KeyTypes {
 			if dt = catalog.PublicType(dt); p.Accepts == nil || p.Accepts(dt) {
-				types[i] = append(types[i], dt)
+				if p.Convert != nil {
+					dt = p.Convert(dt)
+				}
+				if !slices.ContainsFunc(types[i], func(known arrow.DataType) bool { return arrow.TypeEqual(known, dt) }) {
+					types[i] = append(types[i], dt)
+				}
 			}
 		}
 		if p.Type != nil {
 			types[i] = []arrow.DataType{p.Type}
+		}
+		if p.LikeFirst {
+			types[i] = types[0]
+		}
+		if isFraction(f, i) {
+			types[i] = []arrow.DataType{catalog.Double}
 		}
 		if len(types[i]) == 0 {
 			return nil
@@ -84,6 +95,10 @@ func signatures(f *aggregate.Func) (all [][]arrow.DataType) {
 		all = append(all, args)
 	}
 	return all
+}
+
+func isFraction(f *aggregate.Func, param int) bool {
+	return f.Params[param].Direct || f.OrderedSet && param > 0
 }
 
 // The columns of a fixture's input.
@@ -117,13 +132,16 @@ func newFixture(t *testing.T, f *aggregate.Func, args []arrow.DataType) *fixture
 	g := vectest.NewGenerator(3)
 	for i, dt := range args {
 		c.cols = append(c.cols, values(g, catalog.PhysicalType(dt)))
+		if isFraction(f, i) {
+			c.cols[firstArgument+i] = columnar.NewConst(dt, columnar.Bytes([]float64{0.25}), inputRows)
+		}
 		if i > 0 {
 			c.call.Args = append(c.call.Args, firstArgument+i)
 		}
 	}
 	// Group 3 has only NULLs, and the others have some.
 	c.cols[firstArgument].Valid = []byte{0x76, 0x37, 0x75, 0x77, 0x63, 0x57}
-	if f.OrderedSet {
+	if f.OrderedSet || f.Sorted {
 		c.call.OrderBy = []planner.SortKey{{Column: firstArgument}}
 	}
 	return c
@@ -155,17 +173,17 @@ func (c *fixture) TableNames(context.Context, string) []string { return nil }
 
 func (c *fixture) checkBinding() {
 	var args []string
-	for _, f := range c.schema.Fields()[firstArgument:] {
+	for i, f := range c.schema.Fields()[firstArgument:] {
+		if isFraction(c.f, i) {
+			f.Name = "0.25"
+		}
 		args = append(args, f.Name)
 	}
 	call := "(" + strings.Join(args, ", ") + ")"
 	if c.f.OrderedSet {
 		call = "(" + strings.Join(args[1:], ", ") + ") WITHIN GROUP (ORDER BY " + args[0] + ")"
 	}
-	forms := []string{call + " FROM t", call + " FROM t GROUP BY c0"}
-	if c.f.Holistic == nil {
-		forms = append(forms, call+" FILTER (WHERE c1 > 0) OVER () FROM t")
-	}
+	forms := []string{call + " FROM t", call + " FROM t GROUP BY c0", call + " FILTER (WHERE c1 > 0) OVER () FROM t"}
 	if c.f.Star {
 		forms = append(forms, "(*) FROM t")
 	}
@@ -273,7 +291,7 @@ func (c *fixture) checkEmptyInput() {
 func (c *fixture) checkProperties() {
 	all := c.between(0, inputRows)
 	want := c.singlePhase(nil, all)
-	if c.f.Holistic == nil || !c.f.Holistic.KeepsNulls {
+	if !c.f.KeepsNulls {
 		notNull := c.rows(func(row int) bool { return !c.cols[firstArgument].IsNull(row) })
 		c.equal("without NULLs", c.singlePhase(nil, notNull), want)
 	}
@@ -301,7 +319,10 @@ func (c *fixture) checkTwoPhases() {
 
 // checkWindows compares a growing, a sliding and a shrinking frame with plain aggregation.
 func (c *fixture) checkWindows() {
-	const rows = 12
+	rows := inputRows // enough for two levels of a segment tree
+	if testing.Short() {
+		rows = 8
+	}
 	current := planner.FrameBound{Kind: planner.CurrentRow}
 	for _, frame := range []struct {
 		start, end    planner.FrameBound
@@ -315,7 +336,8 @@ func (c *fixture) checkWindows() {
 			OrderBy: []planner.SortKey{{Column: rowColumn}},
 			Calls: []planner.WindowCall{{
 				Func: planner.WindowFunc(c.f.Name), Args: append([]int{c.call.Arg}, c.call.Args...), DataType: c.call.DataType,
-				Frame: planner.Frame{Mode: planner.RowsFrame, Start: frame.start, End: frame.end},
+				OrderBy: c.call.OrderBy,
+				Frame:   planner.Frame{Mode: planner.RowsFrame, Start: frame.start, End: frame.end},
 			}},
 			Schema: arrow.NewSchema(append(c.schema.Fields(), arrow.Field{Type: c.call.DataType, Nullable: true}), nil),
 		}, c.schema, c.between(0, rows))

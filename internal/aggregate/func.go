@@ -9,7 +9,7 @@ import (
 // Func describes an aggregate function. It has either State and New, or Holistic.
 //
 // A function must ignore the rows whose first argument is NULL, because FILTER makes that
-// argument NULL. The exception is Holistic.KeepsNulls.
+// argument NULL. The exception is KeepsNulls.
 type Func struct {
 	// Name identifies the function in SQL, in plans and on the wire.
 	Name string
@@ -22,6 +22,12 @@ type Func struct {
 	// OrderedSet requires WITHIN GROUP (ORDER BY value). The value is the first parameter,
 	// and the direct arguments follow it. The function must be Holistic.
 	OrderedSet bool
+	// Sorted means that a Holistic function needs its rows sorted by the first argument.
+	// With OrderedSet, it makes WITHIN GROUP optional.
+	Sorted bool
+	// KeepsNulls means that rows count even if their first argument is NULL. In a plan, the
+	// condition of FILTER is then one more argument, which the operator applies.
+	KeepsNulls bool
 	// Result returns the SQL type of the result.
 	Result TypeRule
 
@@ -35,6 +41,11 @@ type Func struct {
 	IgnoresDuplicates bool
 	// OrderSensitive means that the accumulator's result depends on the order of the rows.
 	OrderSensitive bool
+	// RoundsFloats means that the order of float arguments changes the rounding errors.
+	RoundsFloats bool
+	// AppliesOrder means that the accumulator follows Input.Order itself, so a call with
+	// ORDER BY still has partial states.
+	AppliesOrder bool
 	// Reaggregate names a function that computes the exact result from the results of
 	// subsets of the rows. It is empty if there is none.
 	Reaggregate string
@@ -54,6 +65,9 @@ type Func struct {
 	Holistic *Holistic
 }
 
+// HasFilter reports whether the last of a call's arguments is the condition of FILTER.
+func (f *Func) HasFilter(args int) bool { return f.KeepsNulls && args == len(f.Params)+1 }
+
 // Param describes a parameter. The zero value takes any type unchanged.
 type Param struct {
 	// Accepts reports whether an argument may have a SQL type. Nil accepts all.
@@ -63,14 +77,20 @@ type Param struct {
 	// Untyped is the type of an untyped constant or parameter if Type is nil. The default
 	// is text.
 	Untyped arrow.DataType
+	// Convert, if not nil, maps an accepted type to the one that the function receives.
+	Convert func(arrow.DataType) arrow.DataType
+	// LikeFirst requires the type of the first argument.
+	LikeFirst bool
+	// Direct requires one value per group: the argument may read only grouped columns.
+	Direct bool
 }
 
 // Parameters that several functions use.
 var (
-	numberParam  = Param{Accepts: isNumeric, Untyped: catalog.Double}
-	doubleParam  = Param{Accepts: isNumeric, Type: catalog.Double}
-	booleanParam = exactParam(catalog.Boolean)
-	textParam    = exactParam(catalog.Text)
+	orderedParam  = Param{Accepts: catalog.KeyableType}
+	additiveParam = Param{Accepts: isAdditive, Untyped: catalog.Double}
+	doubleParam   = Param{Accepts: isNumeric, Type: catalog.Double}
+	booleanParam  = exactParam(catalog.Boolean)
 )
 
 func exactParam(want arrow.DataType) Param {
@@ -83,6 +103,21 @@ func isNumeric(dt arrow.DataType) bool {
 		return true
 	}
 	return false
+}
+
+func isInterval(dt arrow.DataType) bool { return dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO }
+
+func isAdditive(dt arrow.DataType) bool { return isNumeric(dt) || isInterval(dt) }
+
+func isInstant(dt arrow.DataType) bool {
+	return dt.ID() == arrow.DATE32 || dt.ID() == arrow.TIME64 || dt.ID() == arrow.TIMESTAMP
+}
+
+func widenReal(dt arrow.DataType) arrow.DataType {
+	if dt.ID() == arrow.FLOAT32 {
+		return catalog.Double
+	}
+	return dt
 }
 
 // TypeRule derives a SQL type from the SQL types of the converted arguments.

@@ -3,16 +3,15 @@ package aggregate
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 )
 
 // Holistic describes a function that needs all rows of a group. The operator collects the
-// rows, and applies DISTINCT and ORDER BY. The binder refuses such a function over a window.
+// rows, and applies DISTINCT, FILTER and ORDER BY.
 type Holistic struct {
-	// KeepsNulls also collects the rows whose first argument is NULL. It rules out FILTER.
-	KeepsNulls bool
 	// Concatenates means that a result is as large as its arguments together. The operator
 	// then bounds the size of each result and of each batch.
 	Concatenates bool
@@ -20,6 +19,30 @@ type Holistic struct {
 	Supports func(args []arrow.DataType, result arrow.DataType) bool
 	// Emit writes one result per group.
 	Emit func(groups Groups, out *columnar.Vector) error
+	// Slide, if not nil, prepares for the moving frames of a window. The argument has one
+	// group, the partition. Without Slide, each distinct frame costs one call of Emit.
+	Slide func(Groups) (Slider, error)
+}
+
+// Slider computes a function over a changing subset of a group's rows.
+type Slider interface {
+	// Add adds the row at a position of Groups.Order, or removes it if count is -1.
+	Add(rank int, count int32)
+	// AppendResult appends the result of the current rows to a vector from ResetVector.
+	AppendResult(out *columnar.Vector) error
+	// Free releases the memory.
+	Free()
+}
+
+// resultIs returns a Holistic.Supports for a function that handles all accepted types.
+func resultIs(rule TypeRule) func([]arrow.DataType, arrow.DataType) bool {
+	return func(args []arrow.DataType, result arrow.DataType) bool {
+		public := make([]arrow.DataType, len(args))
+		for i, dt := range args {
+			public[i] = catalog.PublicType(dt)
+		}
+		return arrow.TypeEqual(rule(public), catalog.PublicType(result))
+	}
 }
 
 // Groups holds the collected rows of consecutive groups.

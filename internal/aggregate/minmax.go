@@ -17,7 +17,7 @@ import (
 
 func init() {
 	ordered := Param{Accepts: func(dt arrow.DataType) bool {
-		return catalog.KeyableType(dt) && !arrow.IsNested(dt.ID()) && dt.ID() != arrow.BOOL
+		return catalog.KeyableType(dt) && dt.ID() != arrow.BOOL
 	}}
 	register(extremum(Minimum, ordered, "min"))
 	register(extremum(Maximum, ordered, "max"))
@@ -36,6 +36,9 @@ func extremum(which Extremum, param Param, name string, aliases ...string) Func 
 		Extremum:          which,
 		State:             []StateColumn{{Type: firstArg, Nullable: true}},
 		New: func(in Input) (Accumulator, error) {
+			if arrow.IsNested(in.Types[0].ID()) {
+				return newPickState(in, []SortKey{{Column: in.Columns[0], Descending: which == Maximum}}, in.Columns, false), nil
+			}
 			return newExtremeState(in.Types[0], in.Columns[0], which == Maximum, in.Account)
 		},
 	}
@@ -67,7 +70,7 @@ func newExtremeState(dt arrow.DataType, col int, largest bool, acct *mem.Account
 			return &extremeByState[vec.Word128]{acct: acct, col: col, largest: largest, compare: compareUUIDs}, nil
 		}
 	case coltype.Bytes:
-		return &extremeBytesState{acct: acct, col: col, largest: largest}, nil
+		return &extremeBytesState{sliceState: sliceState[byte]{acct: acct}, col: col, largest: largest}, nil
 	}
 	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "MIN and MAX of type %s are not supported", dt)
 }
@@ -203,40 +206,10 @@ func (s *extremeByState[T]) EmitResult(lo, hi int, out *columnar.Vector) error {
 
 // extremeBytesState is the smallest or largest string; nil is none yet.
 type extremeBytesState struct {
-	acct    *mem.Account
+	sliceState[byte]
 	col     int
 	largest bool
 	first   bool // keep the first value instead
-	vals    [][]byte
-	held    int64 // reserved for the strings themselves
-}
-
-// Reserve fails when the values so far have overdrawn the budget, so that the
-// operator spills.
-func (s *extremeBytesState) Reserve(n int) error {
-	if n > 1 && s.held > vec.BatchBytes && !mem.CanOverflow(s.acct) {
-		if err := s.acct.Reserve(1); err != nil {
-			return err
-		}
-		s.acct.Release(1)
-	}
-	return mem.Extend(s.acct, &s.vals, n)
-}
-
-func (s *extremeBytesState) BatchEnd(lo, hi int) (int, error) {
-	size := 0
-	for g := lo; g < hi; g++ {
-		if size += len(s.vals[g]); size > vec.BatchBytes && g > lo {
-			return g, nil
-		}
-	}
-	return hi, nil
-}
-
-func (s *extremeBytesState) Free() {
-	s.vals = mem.Free(s.acct, s.vals)
-	s.acct.Release(s.held)
-	s.held = 0
 }
 
 func (s *extremeBytesState) CanReturn(dt arrow.DataType) bool {
@@ -249,42 +222,21 @@ func (s *extremeBytesState) Update(b *columnar.Batch, ids []int32) error {
 	if s.largest {
 		sign = -1
 	}
-	grown := int64(0)
 	forEachValue(v, b, ids, func(row int, id int32) {
 		x, best := v.BytesAt(row), s.vals[id]
 		if best != nil && (s.first || bytes.Compare(x, best)*sign >= 0) {
 			return
 		}
 		if cap(best) < len(x) || best == nil {
-			grown += int64(len(x) - cap(best))
 			best = make([]byte, 0, max(len(x), 1))
 		}
-		s.vals[id] = append(best[:0], x...)
+		s.set(id, append(best[:0], x...))
 	})
-	// The values are in already, so they count whether or not there is room: the
-	// next reservation fails, for more groups, and makes the operator spill.
-	mem.Charge(s.acct, grown)
-	s.held += max(grown, 0)
+	s.charge()
 	return nil
-}
-
-func (s *extremeBytesState) EmitState(lo, hi int, out []*columnar.Vector) {
-	s.emit(lo, hi, out[0])
 }
 
 func (s *extremeBytesState) EmitResult(lo, hi int, out *columnar.Vector) error {
-	s.emit(lo, hi, out)
+	s.EmitState(lo, hi, []*columnar.Vector{out})
 	return nil
-}
-
-func (s *extremeBytesState) emit(lo, hi int, out *columnar.Vector) {
-	out.Len, out.Valid, out.Const, out.Dict, out.Codes = hi-lo, nil, false, nil, nil
-	out.Data, out.Offsets = out.Data[:0], append(out.Offsets[:0], 0)
-	for i, x := range s.vals[lo:hi] {
-		if x == nil {
-			vec.SetNull(out, i)
-		}
-		out.Data = append(out.Data, x...)
-		out.Offsets = append(out.Offsets, int32(len(out.Data)))
-	}
 }

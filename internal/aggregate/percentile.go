@@ -2,50 +2,249 @@ package aggregate
 
 import (
 	"math"
+	"math/bits"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/exec/calendar"
+	"skein/internal/exec/i128"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
 )
 
 func init() {
-	register(Func{
-		Name:       "percentile_cont",
-		Params:     []Param{doubleParam, doubleParam}, // value, fraction
-		OrderedSet: true,
-		Result:     always(catalog.Double),
-		Holistic:   &Holistic{Supports: supportsPercentiles, Emit: emitPercentiles},
-	})
+	for name, q := range map[string]quantile{"percentile_cont": {continuous: true}, "percentile_disc": {}} {
+		f := q.describe(name, orderedParam, fractionParam)
+		f.OrderedSet, f.Sorted = true, false
+		if q.continuous {
+			f.Params[0] = Param{Accepts: isAdditive, Untyped: catalog.Double, Convert: numberToDouble}
+			// Released versions accept an ungrouped column, so emit checks the values instead.
+			f.Params[1].Direct = false
+		}
+		register(f)
+	}
+	value := Param{Accepts: canInterpolate, Untyped: catalog.Double, Convert: interpolatedType}
+	register(quantile{continuous: true, least: -1}.describe("quantile_cont", value, fractionParam))
+	value.Accepts = catalog.KeyableType
+	register(quantile{continuous: true}.describe("median", value))
+	discrete := quantile{least: -1}.describe("quantile_disc", orderedParam, fractionParam)
+	discrete.Aliases = []string{"quantile"}
+	register(discrete)
 }
 
-func supportsPercentiles(args []arrow.DataType, result arrow.DataType) bool {
-	return args[0].ID() == arrow.FLOAT64 && args[1].ID() == arrow.FLOAT64 && result.ID() == arrow.FLOAT64
+// fractionParam takes a fraction or an array of fractions.
+var fractionParam = Param{Accepts: isFraction, Untyped: catalog.Double, Convert: numberToDouble, Direct: true}
+
+func isFraction(dt arrow.DataType) bool {
+	if list, ok := dt.(*arrow.ListType); ok {
+		return isFraction(list.Elem())
+	}
+	return isNumeric(dt)
 }
 
-func emitPercentiles(groups Groups, out *columnar.Vector) error {
-	vals := columnar.Values[float64](vec.FixedOutput(out, groups.len()))
-	have, fractions := vec.BytesAs[float64](groups.Args[0].Fixed()), groups.Args[1]
+// numberToDouble replaces a numeric type, also as the element of arrays.
+func numberToDouble(dt arrow.DataType) arrow.DataType {
+	if !isFraction(dt) {
+		return dt
+	}
+	return shapedLike(dt, catalog.Double)
+}
+
+// shapedLike nests element in as many arrays as shape has.
+func shapedLike(shape, element arrow.DataType) arrow.DataType {
+	if list, ok := shape.(*arrow.ListType); ok {
+		return arrow.ListOf(shapedLike(list.Elem(), element))
+	}
+	return element
+}
+
+func quantileResult(args []arrow.DataType) arrow.DataType {
+	if len(args) == 1 {
+		return args[0]
+	}
+	return shapedLike(args[1], args[0])
+}
+
+func canInterpolate(dt arrow.DataType) bool {
+	return isAdditive(dt) || isInstant(dt) || dt.ID() == arrow.DECIMAL64
+}
+
+// interpolatedType returns the type of a value between two values of type dt.
+func interpolatedType(dt arrow.DataType) arrow.DataType {
+	switch {
+	case arrow.IsInteger(dt.ID()):
+		return catalog.Double
+	case dt.ID() == arrow.DATE32:
+		return catalog.Timestamp
+	}
+	return dt
+}
+
+// forEachFraction appends a result with the shape of one value of fractions. It calls f
+// for each fraction that is not NULL. A fraction must be between least and 1.
+func forEachFraction(fractions *columnar.Vector, row int, least float64, out *columnar.Vector, f func(float64, *columnar.Vector) error) error {
+	if fractions.IsNull(row) {
+		appendNull(out)
+		return nil
+	}
+	if fractions.Type.ID() != arrow.LIST {
+		x := fixedAt[float64](fractions, row)
+		if !(x >= least && x <= 1) {
+			return sqlstate.New(sqlstate.NumericOutOfRange, "percentile value %g is not between %g and 1", x, least)
+		}
+		return f(x, out)
+	}
+	for i := fractions.Offsets[row]; i < fractions.Offsets[row+1]; i++ {
+		if err := forEachFraction(fractions.Children[0], int(i), least, out.Children[0], f); err != nil {
+			return err
+		}
+	}
+	endValue(out)
+	return nil
+}
+
+// quantile computes exact quantiles. Without a second argument it computes the median.
+type quantile struct {
+	continuous bool            // interpolate if the type allows it
+	least      float64         // the lowest valid fraction; negative ones count from the last row
+	fraction   columnar.Vector // scratch
+}
+
+func (q quantile) describe(name string, params ...Param) Func {
+	return Func{
+		Name: name, Params: params, Sorted: true, Result: quantileResult,
+		Holistic: &Holistic{Supports: resultIs(quantileResult), Emit: q.emit, Slide: q.slide},
+	}
+}
+
+func (q quantile) emit(groups Groups, out *columnar.Vector) error {
+	ResetVector(out)
 	for g := range groups.len() {
 		rows := groups.rows(g)
-		vals[g] = 0
-		if len(rows) == 0 || fractions.IsNull(int(rows[0])) {
-			vec.SetNull(out, g)
-			continue
+		if len(groups.Args) > 1 && slices.ContainsFunc(rows, func(row int32) bool { return !groups.Args[1].SameBytes(int(rows[0]), int(row)) }) {
+			return sqlstate.New(sqlstate.GroupingError, "the fraction of a percentile differs between the rows of a group").
+				WithHint("Use a constant or a column of GROUP BY.")
 		}
-		f := vec.BytesAs[float64](fractions.Fixed())[rows[0]]
-		if !(f >= 0 && f <= 1) {
-			return sqlstate.New(sqlstate.NumericOutOfRange, "percentile value %g is not between 0 and 1", f)
+		if err := q.appendResult(groups.Args, len(rows), func(k int) int32 { return rows[k] }, out); err != nil {
+			return err
 		}
-		at := f * float64(len(rows)-1)
-		below := int(math.Floor(at))
-		x := have[rows[below]]
-		if frac := at - float64(below); frac > 0 {
-			x += frac * (have[rows[below+1]] - x)
-		}
-		vals[g] = x
 	}
 	return nil
+}
+
+// appendResult appends the result for n rows. nth returns the row of a rank, from 0.
+func (q *quantile) appendResult(args []*rowstore.Column, n int, nth func(int) int32, out *columnar.Vector) error {
+	if n == 0 {
+		appendNull(out)
+		return nil
+	}
+	values := args[0]
+	one := func(f float64, out *columnar.Vector) error {
+		origin, step := 0, 1
+		if f < 0 {
+			f, origin, step = -f, n-1, -1
+		}
+		rank, share := max(math.Ceil(f*float64(n))-1, 0), 0.0
+		if q.continuous && canInterpolate(values.Type()) {
+			rank, share = math.Modf(f * float64(n-1))
+		}
+		at := origin + step*int(rank)
+		if share > 0 {
+			return appendInterpolated(out, values, nth(at), nth(at+step), share)
+		}
+		appendStored(out, values, nth(at))
+		return nil
+	}
+	if len(args) == 1 {
+		return one(0.5, out)
+	}
+	args[1].Gather([]int32{nth(0)}, &q.fraction)
+	return forEachFraction(&q.fraction, 0, q.least, out, one)
+}
+
+// appendInterpolated appends the value at a share of the way from row i to row j. A
+// decimal is truncated, and a time is rounded.
+func appendInterpolated(out *columnar.Vector, values *rowstore.Column, i, j int32, share float64) error {
+	switch data := values.Fixed(); values.Type().ID() {
+	case arrow.FLOAT64:
+		v := vec.BytesAs[float64](data)
+		appendFixed(out, v[i]+share*(v[j]-v[i]))
+	case arrow.FLOAT32:
+		v := vec.BytesAs[float32](data)
+		appendFixed(out, float32(float64(v[i])+share*(float64(v[j])-float64(v[i]))))
+	case arrow.INTERVAL_MONTH_DAY_NANO:
+		v := vec.BytesAs[arrow.MonthDayNanoInterval](data)
+		result, err := interpolateIntervals(v[i], v[j], share)
+		appendFixed(out, result)
+		return err
+	default:
+		a, b := integerAt(data, values.Width(), int(i)), integerAt(data, values.Width(), int(j))
+		if share > 0.5 { // the step must fit 128 bits
+			a, b, share = b, a, 1-share
+		}
+		step := integerDifference(b, a).hi * share
+		// A step within a rounding error of an integer is that integer.
+		if nearest := math.Round(step); isInstant(values.Type()) || math.Abs(step-nearest) < 1e-6 {
+			step = nearest
+		}
+		result := a.Add(truncate(math.Floor(step)))
+		if result.Hi < 0 {
+			result = a.Add(truncate(math.Ceil(step)))
+		}
+		appendInteger(out, result)
+	}
+	return nil
+}
+
+func interpolateIntervals(a, b arrow.MonthDayNanoInterval, share float64) (arrow.MonthDayNanoInterval, error) {
+	sum := intervalTerm(b, 1)
+	sum.merge(intervalTerm(a, -1))
+	// The fraction of a month moves to the days, and the fraction of a day to the time.
+	months, rest := math.Modf(float64(sum.months) * share)
+	days, rest := math.Modf(float64(sum.days)*share + math.Round(rest*30e6)/1e6)
+	micros := math.RoundToEven((fromInteger(sum.nanos).hi*share + rest*calendar.NanosPerDay) / 1000)
+	sum = intervalTerm(a, 1)
+	sum.merge(&intervalSum{months: int64(months), days: int64(days), nanos: i128.Mul64(int64(micros), 1000)})
+	return sum.quotient(1)
+}
+
+// quantileSlider finds the n-th row of a frame with a Fenwick tree over the ranks.
+type quantileSlider struct {
+	quantile
+	all  Groups
+	tree []int32
+	n    int
+}
+
+func (q quantile) slide(all Groups) (Slider, error) {
+	s := &quantileSlider{quantile: q, all: all}
+	return s, mem.Extend(all.Account, &s.tree, len(all.Order)+1)
+}
+
+func (s *quantileSlider) Free() { s.tree = mem.Free(s.all.Account, s.tree) }
+
+func (s *quantileSlider) Add(rank int, count int32) {
+	s.n += int(count)
+	for i := rank + 1; i < len(s.tree); i += i & -i {
+		s.tree[i] += count
+	}
+}
+
+func (s *quantileSlider) nth(k int) int32 {
+	rank := 0
+	for step := 1 << bits.Len(uint(len(s.tree))); step > 0; step >>= 1 {
+		if next := rank + step; next < len(s.tree) && int(s.tree[next]) <= k {
+			rank, k = next, k-int(s.tree[next])
+		}
+	}
+	return s.all.Order[rank]
+}
+
+func (s *quantileSlider) AppendResult(out *columnar.Vector) error {
+	return s.appendResult(s.all.Args, s.n, s.nth, out)
 }

@@ -3,7 +3,6 @@ package aggregate
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/coltype"
 	"skein/internal/exec/mem"
@@ -14,11 +13,13 @@ import (
 func init() {
 	register(Func{
 		Name:     "string_agg",
-		Params:   []Param{textParam, textParam}, // value, separator
-		Result:   always(catalog.Text),
+		Params:   []Param{{Accepts: isString}, {LikeFirst: true}}, // value, separator
+		Result:   firstArg,
 		Holistic: &Holistic{Concatenates: true, Supports: supportsStrings, Emit: emitStrings},
 	})
 }
+
+func isString(dt arrow.DataType) bool { return dt.ID() == arrow.STRING || dt.ID() == arrow.BINARY }
 
 func supportsStrings(args []arrow.DataType, result arrow.DataType) bool {
 	return (coltype.LayoutOf(result) == coltype.Bytes) &&

@@ -16,26 +16,33 @@ import (
 )
 
 func init() {
-	sumType := func(args []arrow.DataType) arrow.DataType { return SumState(args[0]) }
+	sumType := func(args []arrow.DataType) arrow.DataType {
+		if isInterval(args[0]) {
+			return catalog.Bytea
+		}
+		return SumState(args[0])
+	}
 	register(Func{
 		Name:   "sum",
-		Params: []Param{numberParam},
+		Params: []Param{additiveParam},
 		Result: sumResult,
 		// There is no Reaggregate: the sum of a subset could overflow or round.
-		State:       []StateColumn{{Type: sumType, Nullable: true}},
-		SharedState: "sum",
-		New:         func(in Input) (Accumulator, error) { return newSum(in, false) },
+		State:        []StateColumn{{Type: sumType, Nullable: true}},
+		SharedState:  "sum",
+		RoundsFloats: true,
+		New:          func(in Input) (Accumulator, error) { return newSum(in, false) },
 	})
 	register(Func{
 		Name:   "avg",
-		Params: []Param{numberParam},
-		Result: always(catalog.Double),
+		Params: []Param{additiveParam},
+		Result: func(args []arrow.DataType) arrow.DataType { return numberToDouble(args[0]) },
 		State: []StateColumn{
 			{Suffix: "_sum", Type: sumType, Nullable: true},
 			{Suffix: "_count", Type: always(catalog.BigInt)},
 		},
-		SharedState: "sum",
-		New:         func(in Input) (Accumulator, error) { return newSum(in, true) },
+		SharedState:  "sum",
+		RoundsFloats: true,
+		New:          func(in Input) (Accumulator, error) { return newSum(in, true) },
 	})
 }
 
@@ -74,6 +81,8 @@ func newSum(in Input, average bool) (Accumulator, error) {
 		return &exactSumState{acct: acct, col: col, count: count, scale: int(t.Scale)}, nil
 	case *arrow.Float32Type, *arrow.Float64Type:
 		return &floatSumState{acct: acct, col: col, count: count, average: average}, nil
+	case *arrow.MonthDayNanoIntervalType, *arrow.BinaryType:
+		return newIntervalSum(in, average), nil
 	}
 	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "SUM and AVG of type %s are not supported", in.Types[0])
 }

@@ -7,8 +7,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/exec/mem"
-	"skein/internal/exec/vec"
+	"skein/internal/exec/i128"
+	"skein/sqlstate"
 )
 
 func init() {
@@ -18,119 +18,148 @@ func init() {
 	register(variance(statistic{root: true}, "stddev_pop"))
 }
 
-// statistic selects the result that is computed from a moment.
+func variance(stat statistic, name string, aliases ...string) Func {
+	return Func{
+		Name:        name,
+		Aliases:     aliases,
+		Params:      []Param{{Accepts: isNumeric, Untyped: catalog.Double, Convert: widenReal}},
+		Result:      always(catalog.Double),
+		State:       opaqueState,
+		SharedState: "moments",
+		New: func(in Input) (Accumulator, error) {
+			return &fixedState[moments]{
+				in: in, returns: arrow.FLOAT64, merge: (*moments).merge, result: stat.result,
+				add: func(groups []moments, b *columnar.Batch, ids []int32) {
+					addMoments(groups, b.Cols[in.Columns[0]], b, ids)
+				},
+			}, nil
+		},
+	}
+}
+
+// statistic selects the result that is computed from moments.
 type statistic struct {
 	sample bool // divide by n-1 instead of n
 	root   bool // return the standard deviation
 }
 
-func variance(result statistic, name string, aliases ...string) Func {
-	return Func{
-		Name:    name,
-		Aliases: aliases,
-		Params:  []Param{doubleParam},
-		Result:  always(catalog.Double),
-		State: []StateColumn{
-			{Suffix: "_count", Type: always(catalog.BigInt)},
-			{Suffix: "_mean", Type: always(catalog.Double)},
-			{Suffix: "_m2", Type: always(catalog.Double)},
-		},
-		SharedState: "moments",
-		New: func(in Input) (Accumulator, error) {
-			return &momentState{acct: in.Account, col: in.Columns[0], merge: in.Merge, result: result}, nil
-		},
+func (s statistic) result(m *moments, out *columnar.Vector) error {
+	n := m.n
+	if s.sample {
+		n--
 	}
-}
-
-// moment is the count, the mean and the sum of squared differences from the
-// mean of a group's values.
-type moment struct {
-	n    int64
-	mean float64
-	m2   float64
-}
-
-func (m *moment) add(x float64) {
-	m.n++
-	d := x - m.mean
-	m.mean += d / float64(m.n)
-	m.m2 += d * (x - m.mean)
-}
-
-// combine adds the values that o stands for.
-func (m *moment) combine(o moment) {
-	if o.n == 0 {
-		return
-	}
-	if m.n == 0 {
-		*m = o
-		return
-	}
-	n := float64(m.n + o.n)
-	d := o.mean - m.mean
-	m.mean += d * float64(o.n) / n
-	m.m2 += o.m2 + d*d*float64(m.n)*float64(o.n)/n
-	m.n += o.n
-}
-
-// momentState is the state of variances and standard deviations.
-type momentState struct {
-	acct   *mem.Account
-	col    int
-	merge  bool // fold the three columns from col on, states of partial aggregates
-	result statistic
-	vals   []moment
-}
-
-func (s *momentState) Reserve(n int) error { return mem.Extend(s.acct, &s.vals, n) }
-func (s *momentState) Free()               { s.vals = mem.Free(s.acct, s.vals) }
-
-func (s *momentState) CanReturn(dt arrow.DataType) bool { return dt.ID() == arrow.FLOAT64 }
-
-func (s *momentState) Update(b *columnar.Batch, ids []int32) error {
-	v := b.Cols[s.col]
-	if !s.merge {
-		vals := columnar.Values[float64](v)
-		forEachValue(v, b, ids, func(row int, id int32) { s.vals[id].add(vals[row]) })
+	if n <= 0 {
+		appendNull(out)
 		return nil
 	}
-	means, squares := b.Cols[s.col+1], b.Cols[s.col+2]
-	for i := range b.Rows() {
-		row := vec.RowAt(b.Sel, i)
-		id := int32(0)
-		if ids != nil {
-			id = ids[i]
-		}
-		s.vals[id].combine(moment{n: fixedAt[int64](v, row), mean: fixedAt[float64](means, row), m2: fixedAt[float64](squares, row)})
+	squares, err := centered(m.squares, m, m)
+	result := squares.div(fromCount(n))
+	if m.scale > 0 {
+		unit := fromInteger(i128.Pow10[m.scale])
+		result = result.div(unit).div(unit)
 	}
-	return nil
+	if s.root {
+		result = result.sqrt()
+	}
+	appendFixed(out, result.hi)
+	return err
 }
 
-func (s *momentState) EmitState(lo, hi int, out []*columnar.Vector) {
-	counts := columnar.Values[int64](vec.FixedOutput(out[0], hi-lo))
-	means := columnar.Values[float64](vec.FixedOutput(out[1], hi-lo))
-	squares := columnar.Values[float64](vec.FixedOutput(out[2], hi-lo))
-	for i, m := range s.vals[lo:hi] {
-		counts[i], means[i], squares[i] = m.n, m.mean, m.m2
+// moments holds the sums of the differences from an origin, and of their squares. The
+// origin is the first value, so an offset that all values share costs no precision.
+type moments struct {
+	n            int64
+	origin       float64  // of floats
+	exactOrigin  i128.Int // of integers and unscaled decimals
+	scale        int64    // of decimals
+	sum, squares doubleDouble
+	nonFinite    float64 // sum of the infinities and NaNs
+}
+
+func addMoments(groups []moments, v *columnar.Vector, b *columnar.Batch, ids []int32) {
+	if v.Type.ID() == arrow.FLOAT64 {
+		vals := columnar.Values[float64](v)
+		forEachValue(v, b, ids, func(row int, id int32) { groups[id].addFloat(vals[row]) })
+		return
+	}
+	width, scale := columnar.Width(v.Type), int64(0)
+	if decimal, ok := v.Type.(arrow.DecimalType); ok {
+		scale = int64(decimal.GetScale())
+	}
+	forEachValue(v, b, ids, func(row int, id int32) {
+		m, x := &groups[id], integerAt(v.Data, width, row)
+		if m.n == 0 {
+			m.exactOrigin, m.scale = x, scale
+		}
+		m.add(integerDifference(x, m.exactOrigin))
+	})
+}
+
+// addFloat adds x and returns its difference from the origin.
+func (m *moments) addFloat(x float64) (d doubleDouble) {
+	switch {
+	case !isFinite(x):
+		m.nonFinite += x
+	case m.n == 0:
+		m.origin = x
+	default:
+		d = twoSum(x, -m.origin)
+	}
+	m.add(d)
+	return d
+}
+
+func (m *moments) add(d doubleDouble) {
+	m.n++
+	m.sum, m.squares = m.sum.add(d), m.squares.add(d.mul(d))
+}
+
+// offset returns the difference of o's origin from m's.
+func (m *moments) offset(o *moments) doubleDouble {
+	if m.exactOrigin != o.exactOrigin {
+		return integerDifference(o.exactOrigin, m.exactOrigin)
+	}
+	return twoSum(o.origin, -m.origin)
+}
+
+func (m *moments) merge(o *moments) {
+	if m.n == 0 {
+		*m = *o
+	} else if o.n > 0 {
+		d := m.offset(o)
+		m.squares = m.squares.add(shifted(o.squares, o, o, d, d))
+		m.sum = m.sum.add(o.sum).add(d.mul(fromCount(o.n)))
+		m.n += o.n
+		m.nonFinite += o.nonFinite
 	}
 }
 
-func (s *momentState) EmitResult(lo, hi int, out *columnar.Vector) error {
-	vals := columnar.Values[float64](vec.FixedOutput(out, hi-lo))
-	for i, m := range s.vals[lo:hi] {
-		over := m.n
-		if s.result.sample {
-			over--
-		}
-		if over <= 0 {
-			vals[i] = 0
-			vec.SetNull(out, i)
-			continue
-		}
-		vals[i] = m.m2 / float64(over)
-		if s.result.root {
-			vals[i] = math.Sqrt(vals[i])
-		}
+// shifted converts the sum of x*y to the sum of (x+dx)*(y+dy).
+func shifted(products doubleDouble, x, y *moments, dx, dy doubleDouble) doubleDouble {
+	return products.add(dx.mul(y.sum)).add(dy.mul(x.sum)).add(dx.mul(dy).mul(fromCount(x.n)))
+}
+
+// centered converts a sum of products of differences from the origins to one of
+// differences from the means. The result is NaN if a value was not finite.
+func centered(products doubleDouble, x, y *moments) (doubleDouble, error) {
+	if x.nonFinite != 0 || y.nonFinite != 0 {
+		return doubleDouble{hi: math.NaN()}, nil
 	}
-	return nil
+	result := products.sub(x.sum.div(fromCount(x.n)).mul(y.sum))
+	if !isFinite(result.hi) {
+		return result, sqlstate.New(sqlstate.NumericOutOfRange, "the sum of squares overflows double precision").
+			WithHint("Scale the argument of the aggregate down.")
+	}
+	if x == y && result.hi < 0 { // the squares underflowed
+		return doubleDouble{}, nil
+	}
+	return result, nil
+}
+
+// mean returns the mean of floats.
+func (m *moments) mean() doubleDouble {
+	if m.nonFinite != 0 {
+		return doubleDouble{hi: m.nonFinite}
+	}
+	return m.sum.div(fromCount(m.n)).add(doubleDouble{hi: m.origin})
 }

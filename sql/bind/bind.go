@@ -77,7 +77,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if err != nil {
 		return nil, err
 	}
-	return &Bound{Statement: bound, Params: b.types.ParamTypes(), uses: b.types.ParamUses(), limits: b.limits, zone: session.Zone, clock: b.scalar.clock}, nil
+	return &Bound{Statement: bound, Params: b.types.ParamTypes(), uses: b.types.ParamUses(), limits: b.limits, openFrames: b.scalar.openFrames, zone: session.Zone, clock: b.scalar.clock}, nil
 }
 
 // Catalog answers what the binder asks about tables.
@@ -116,6 +116,8 @@ type Bound struct {
 	limits map[*planner.Limit]limitExprs
 	zone   string // of the session
 	clock  bool   // the statement asks for the time of its execution
+
+	openFrames bool // a parameter decides a window frame
 }
 
 // Timeless reports whether the statement may be executed as it is: it has no

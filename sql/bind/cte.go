@@ -118,7 +118,7 @@ func (b *binder) bindCTE(c *cte) error {
 		return nil
 	}
 	_, recursive := out.node.(*planner.Recursive)
-	if decorrelate.Correlated(out.node) || c.mode == pgquery.CTEMaterialize_CTEMaterializeNever && !recursive {
+	if decorrelate.Correlated(out.node) || readsOuterRecursion(out.node) || c.mode == pgquery.CTEMaterialize_CTEMaterializeNever && !recursive {
 		return nil
 	}
 	c.common = b.build.NewCTE(c.name, ir.FirstColumns(out.node, len(out.fields)))

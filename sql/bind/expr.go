@@ -26,8 +26,9 @@ type exprBinder struct {
 	build        *ir.Builder
 	bindSubquery subqueryBinder // may be nil if no exprContext allows subqueries
 
-	objects ObjectCatalog // may be nil
-	view    *viewScope    // nil outside the query of a view
+	objects    ObjectCatalog // may be nil
+	view       *viewScope    // nil outside the query of a view
+	openFrames bool          // a parameter decides a window frame
 
 	frame *frame // of the subquery that is being bound; nil outside
 	bound int    // expressions so far

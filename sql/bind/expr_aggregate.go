@@ -6,12 +6,13 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"skein/catalog"
 	"skein/internal/aggregate"
 	"skein/planner"
+	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
@@ -42,7 +43,18 @@ func (a *aggregateRef) Equal(other planner.Expr) bool {
 
 // aggregates are the distinct aggregate calls of one SELECT.
 type aggregates struct {
-	calls []aggregateCall
+	calls    []aggregateCall
+	grouping bool // the SELECT calls GROUPING
+}
+
+// add returns the result of a call. Equal calls share one result.
+func (a *aggregates) add(call *aggregateCall) planner.Expr {
+	index := slices.IndexFunc(a.calls, func(known aggregateCall) bool { return known.equal(call) })
+	if index < 0 {
+		index = len(a.calls)
+		a.calls = append(a.calls, *call)
+	}
+	return &aggregateRef{index, call.fn.Name, call.dt, !call.fn.ZeroIfEmpty}
 }
 
 type aggregateCall struct {
@@ -51,6 +63,8 @@ type aggregateCall struct {
 	distinct bool
 	order    []aggregateOrder
 	dt       arrow.DataType
+	operands []planner.Expr // the expressions that decide which query owns the call
+	direct   []planner.Expr // the arguments that must have one value per group
 }
 
 // aggregateOrder is an entry of ORDER BY in an aggregate.
@@ -59,9 +73,13 @@ type aggregateOrder struct {
 	key  planner.SortKey // without its column
 }
 
+func (o aggregateOrder) equal(p aggregateOrder) bool {
+	return o.key == p.key && ir.Equal(o.expr, p.expr)
+}
+
 func (c *aggregateCall) equal(d *aggregateCall) bool {
 	return !slices.ContainsFunc(c.args, ir.Volatile) && c.fn == d.fn && c.distinct == d.distinct && slices.EqualFunc(c.args, d.args, ir.Equal) &&
-		slices.EqualFunc(c.order, d.order, func(x, y aggregateOrder) bool { return x.key == y.key && ir.Equal(x.expr, y.expr) })
+		slices.EqualFunc(c.order, d.order, aggregateOrder.equal)
 }
 
 // aggregateArgument is where the arguments of aggregates stand, for errors.
@@ -70,76 +88,52 @@ const aggregateArgument = "the argument of an aggregate"
 // aggregate binds an aggregate call. Its arguments are over the input rows, and
 // equal calls share one result.
 func (b *exprBinder) aggregate(fn *aggregate.Func, f *pgquery.FuncCall, c *exprContext) (planner.Expr, error) {
-	if b.ofOuterQuery(f, c) {
-		return b.outerAggregate(fn, f)
-	}
-	if c.aggregates == nil {
-		return nil, b.ErrorAt(sqlstate.GroupingError, f.Location, "aggregate functions are not allowed in %s", c.clause)
-	}
-	call, err := b.aggregateCall(fn, f, c)
-	if err != nil {
-		return nil, err
-	}
-	index := -1
-	for i := range c.aggregates.calls {
-		if c.aggregates.calls[i].equal(call) {
-			index = i
+	var call *aggregateCall
+	return b.inOwningQuery(fn.Name, f.Location, c, func(c *exprContext) (_ []planner.Expr, err error) {
+		if call, err = b.aggregateCall(fn, f, c); err != nil {
+			return nil, err
 		}
-	}
-	if index < 0 {
-		index = len(c.aggregates.calls)
-		c.aggregates.calls = append(c.aggregates.calls, *call)
-	}
-	return b.At(&aggregateRef{index, fn.Name, call.dt, !fn.ZeroIfEmpty}, f.Location), nil
+		return call.operands, nil
+	}, func(a *aggregates) (planner.Expr, error) { return a.add(call), nil })
 }
 
-// ofOuterQuery reports whether an aggregate in a subquery is the query's around:
-// all columns that it reads are.
-func (b *exprBinder) ofOuterQuery(f *pgquery.FuncCall, c *exprContext) bool {
-	if b.frame == nil || b.frame.context == nil || c.scope == nil {
-		return false
-	}
-	own, some := false, false
-	var look func(m protoreflect.Message)
-	look = func(m protoreflect.Message) {
-		if ref, ok := m.Interface().(*pgquery.ColumnRef); ok {
-			some = true
-			_, err := b.ownColumn(ref, c.scope)
-			own = own || err == nil
-			return
-		}
-		if _, ok := m.Interface().(*pgquery.SubLink); ok {
-			own = true // what it refers to is not looked into
-			return
-		}
-		m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-			switch {
-			case f.Kind() != protoreflect.MessageKind:
-			case f.IsList():
-				for i := range v.List().Len() {
-					look(v.List().Get(i).Message())
-				}
-			default:
-				look(v.Message())
-			}
-			return true
-		})
-	}
-	look(f.ProtoReflect())
-	return some && !own
-}
-
-// outerAggregate binds an aggregate of the query around, whose value the subquery
-// refers to like to a column.
-func (b *exprBinder) outerAggregate(fn *aggregate.Func, f *pgquery.FuncCall) (planner.Expr, error) {
+// inOwningQuery binds an aggregate or GROUPING in the innermost query whose columns its
+// operands read. A subquery refers to the result of an outer query as to a column. bind
+// runs for each query that is tried, and result runs for the owner.
+func (b *exprBinder) inOwningQuery(name string, location int32, c *exprContext,
+	bind func(*exprContext) (operands []planner.Expr, err error), result func(*aggregates) (planner.Expr, error),
+) (planner.Expr, error) {
 	around := b.frame
-	b.frame = around.outer
-	value, err := b.aggregate(fn, f, around.context)
-	b.frame = around
+	var refs []decorrelate.OuterRefs
+	for f := around; f != nil; f = f.outer {
+		refs = append(refs, f.refs)
+	}
+	operands, err := bind(c)
+	if err != nil && (around != nil || c.aggregates != nil) {
+		return nil, err
+	}
+	var value planner.Expr
+	switch {
+	case around != nil && decorrelate.OnlyOuter(operands):
+		for i, f := 0, around; f != nil; i, f = i+1, f.outer {
+			f.refs = refs[i] // the subquery reads the result instead of the columns
+		}
+		b.frame = around.outer
+		if value, err = b.inOwningQuery(name, location, around.context, bind, result); err == nil {
+			value = around.refs.Ref(value, name)
+		}
+		b.frame = around
+	case c.aggregates != nil:
+		value, err = result(c.aggregates)
+	case name == "grouping":
+		err = b.ErrorAt(sqlstate.GroupingError, location, "GROUPING is not allowed in %s", c.clause)
+	default:
+		err = b.ErrorAt(sqlstate.GroupingError, location, "aggregate functions are not allowed in %s", c.clause)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return b.At(around.refs.Ref(value, fn.Name), f.Location), nil
+	return b.At(value, location), nil
 }
 
 // aggregateCall binds the parts of a call, as an aggregate or in a window.
@@ -147,79 +141,108 @@ func (b *exprBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall, c *e
 	if err := b.OnlyFields(f, "funcname", "args", "agg_star", "agg_distinct", "agg_filter", "agg_order", "agg_within_group", "over"); err != nil {
 		return nil, err
 	}
-	if f.AggWithinGroup != fn.OrderedSet {
-		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s is called with WITHIN GROUP or without it in the wrong way", fn.Name).
-			WithHint("Write percentile_cont(fraction) WITHIN GROUP (ORDER BY value), and other aggregates without WITHIN GROUP.")
+	if err := b.checkAggregateForm(fn, f); err != nil {
+		return nil, err
+	}
+	args, err := b.exprs(f.Args, inAggregate(c))
+	if err != nil {
+		return nil, err
 	}
 	call := &aggregateCall{fn: fn, distinct: f.AggDistinct}
-	var err error
-	if call.args, err = b.aggregateArguments(fn, f, c); err != nil {
+	var order []aggregateOrder
+	if f.AggWithinGroup {
+		var value aggregateOrder
+		value, err = b.sortEntry(f.AggOrder[0], inAggregate(c))
+		order, args = append(order, value), slices.Insert(args, 0, value.expr)
+	} else {
+		order, err = b.sortEntries(f.AggOrder, inAggregate(c))
+		call.operands = slices.Clone(args)
+	}
+	if err != nil {
 		return nil, err
 	}
-	if fn.OrderedSet {
-		if err := b.withinGroup(call, f, c); err != nil {
+	types := make([]arrow.DataType, len(args))
+	for i, a := range args {
+		if a, err = b.aggregateArgument(call, a, f.Location); err != nil {
 			return nil, err
 		}
-	} else if err := b.aggregateOrder(call, f, c); err != nil {
-		return nil, err
-	}
-	types := make([]arrow.DataType, len(call.args))
-	for i, a := range call.args {
-		types[i] = a.Type()
+		call.args, types[i] = append(call.args, a), a.Type()
+		if p := fn.Params[i]; p.Direct || f.Over != nil && fn.OrderedSet && i > 0 {
+			call.direct = append(call.direct, a)
+		}
 	}
 	call.dt = fn.Result(types)
-	return call, b.aggregateFilter(call, f, c)
+	if err := b.orderAggregate(call, args, order, f.Location); err != nil {
+		return nil, err
+	}
+	return call, b.aggregateFilter(f, c, call)
 }
 
-// aggregateOrder binds ORDER BY in an aggregate, which only those of many
-// values care about.
-func (b *exprBinder) aggregateOrder(call *aggregateCall, f *pgquery.FuncCall, c *exprContext) error {
-	if call.fn.Holistic == nil {
-		return nil
+// checkAggregateForm checks the use of WITHIN GROUP and the number of arguments.
+func (b *exprBinder) checkAggregateForm(fn *aggregate.Func, f *pgquery.FuncCall) error {
+	params := len(fn.Params)
+	if f.AggWithinGroup {
+		params--
 	}
-	for _, n := range f.AggOrder {
-		by := n.GetSortBy()
-		key, err := b.sortKey(by)
-		if err != nil {
-			return err
-		}
-		e, err := b.expr(by.Node, inAggregate(c))
-		if err != nil {
-			return err
-		}
-		if e, err = b.types.DefaultToText(e); err != nil {
-			return err
-		}
-		if call.distinct && !ir.Equal(e, call.args[0]) {
-			return b.ErrorAt(sqlstate.InvalidColumnReference, f.Location, "in an aggregate with DISTINCT, ORDER BY must name the argument")
-		}
-		call.order = append(call.order, aggregateOrder{e, key})
+	switch {
+	case f.AggWithinGroup && !fn.OrderedSet:
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s does not take WITHIN GROUP", fn.Name).
+			WithHint("Write ORDER BY after the arguments, inside the parentheses.")
+	case f.AggWithinGroup && len(f.AggOrder) != 1, !f.AggWithinGroup && fn.OrderedSet && !fn.Sorted:
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "%s takes one value in WITHIN GROUP (ORDER BY ...)", fn.Name)
+	case f.AggStar && !fn.Star:
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s(*) does not exist", fn.Name)
+	case !f.AggStar && len(f.Args) != params:
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s takes %d argument(s), not %d", fn.Name, params, len(f.Args))
 	}
 	return nil
 }
 
-// withinGroup binds WITHIN GROUP (ORDER BY value). The value becomes the first argument.
-func (b *exprBinder) withinGroup(call *aggregateCall, f *pgquery.FuncCall, c *exprContext) error {
-	if len(f.AggOrder) != 1 || f.AggDistinct {
-		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "%s takes one value in WITHIN GROUP (ORDER BY ...)", call.fn.Name)
+// sortEntries binds the ORDER BY of an aggregate or a window.
+func (b *exprBinder) sortEntries(nodes []*pgquery.Node, c *exprContext) ([]aggregateOrder, error) {
+	var order []aggregateOrder
+	for _, n := range nodes {
+		o, err := b.sortEntry(n, c)
+		if err != nil {
+			return nil, err
+		}
+		if o.expr, err = b.types.DefaultToText(o.expr); err != nil {
+			return nil, err
+		}
+		order = append(order, o)
 	}
-	by := f.AggOrder[0].GetSortBy()
-	key, err := b.sortKey(by)
-	if err != nil {
-		return err
+	return order, nil
+}
+
+// sortEntry binds one entry of ORDER BY. Its expression may be untyped.
+func (b *exprBinder) sortEntry(n *pgquery.Node, c *exprContext) (o aggregateOrder, err error) {
+	if o.key, err = b.sortKey(n.GetSortBy()); err == nil {
+		o.expr, err = b.expr(n.GetSortBy().Node, c)
 	}
-	value, err := b.expr(by.Node, inAggregate(c))
-	if err != nil {
-		return err
+	return o, err
+}
+
+// orderAggregate sets the order in which a call sees its rows, if that can change the
+// result. written are the arguments before their conversion.
+func (b *exprBinder) orderAggregate(call *aggregateCall, written []planner.Expr, order []aggregateOrder, location int32) error {
+	fn := call.fn
+	for i, o := range order {
+		call.operands = append(call.operands, o.expr)
+		same := func(a planner.Expr) bool { return ir.Equal(a, o.expr) }
+		if at := max(slices.IndexFunc(written, same), slices.IndexFunc(call.args, same)); at >= 0 {
+			order[i].expr = call.args[at]
+		} else if call.distinct && (fn.Holistic != nil || fn.AppliesOrder) {
+			return b.ErrorAt(sqlstate.InvalidColumnReference, location, "in an aggregate with DISTINCT, ORDER BY must name the argument")
+		}
 	}
-	if !accepts(call.fn.Params[0], value) {
-		return b.Unsupported(f.Location, "%s of %s", call.fn.Name, catalog.TypeName(value.Type()))
+	switch {
+	case fn.Sorted && len(order) > 0 && order[0].expr == call.args[0]:
+		call.order = order[:1]
+	case fn.Sorted, call.distinct && len(order) == 0 && fn.Holistic != nil:
+		call.order = []aggregateOrder{{expr: call.args[0]}}
+	case fn.Holistic != nil, fn.OrderSensitive, fn.RoundsFloats && sqltype.IsFloat(call.args[0].Type()):
+		call.order = order
 	}
-	if value, err = b.convertArgument(call.fn.Params[0], value); err != nil {
-		return err
-	}
-	call.args = slices.Insert(call.args, 0, value)
-	call.order = []aggregateOrder{{value, key}}
 	return nil
 }
 
@@ -232,71 +255,34 @@ func inAggregate(c *exprContext) *exprContext {
 	return &exprContext{scope: c.scope, clause: aggregateArgument, noColumns: c.noColumns, subqueries: c.subqueries}
 }
 
-// aggregateArguments binds the arguments in parentheses.
-func (b *exprBinder) aggregateArguments(fn *aggregate.Func, f *pgquery.FuncCall, c *exprContext) ([]planner.Expr, error) {
-	if f.AggStar {
-		if !fn.Star {
-			return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s(*) does not exist", fn.Name)
-		}
-		return nil, nil
+// aggregateArgument converts the next argument of a call to the type of its parameter.
+func (b *exprBinder) aggregateArgument(call *aggregateCall, e planner.Expr, location int32) (planner.Expr, error) {
+	name, p := call.fn.Name, call.fn.Params[len(call.args)]
+	if p.LikeFirst {
+		p.Type = call.args[0].Type()
+		p.Accepts = func(dt arrow.DataType) bool { return arrow.TypeEqual(dt, p.Type) }
 	}
-	params := fn.Params
-	if fn.OrderedSet {
-		params = params[1:]
-	}
-	if len(f.Args) != len(params) {
-		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s takes %d argument(s), not %d", fn.Name, len(params), len(f.Args))
-	}
-	args, err := b.exprs(f.Args, inAggregate(c))
-	if err != nil {
-		return nil, err
-	}
-	for i, a := range args {
-		p := params[i]
-		switch {
-		case p.Type == catalog.Boolean:
-			args[i], err = b.types.ToBoolean(a, fn.Name)
-		case accepts(p, a):
-			args[i], err = b.convertArgument(p, a)
-		default:
-			err = b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s(%s) does not exist", fn.Name, catalog.TypeName(a.Type())).
-				WithHint("Cast the argument to a type that %s takes.", fn.Name)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return args, nil
-}
-
-// accepts reports whether e can be the argument for a parameter.
-func accepts(p aggregate.Param, e planner.Expr) bool {
 	dt := e.Type()
-	if typecheck.IsUntyped(e) {
-		dt = cmp.Or(p.Type, p.Untyped, catalog.Text)
+	switch to := cmp.Or(p.Type, p.Untyped); {
+	case p.Type == catalog.Boolean:
+		return b.types.ToBoolean(e, name)
+	case typecheck.IsUntyped(e) && to == nil:
+		return b.types.DefaultToText(e)
+	case typecheck.IsUntyped(e):
+		dt = to
+	case p.Accepts != nil && !p.Accepts(dt):
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "function %s(%s) does not exist", name, catalog.TypeName(dt)).
+			WithHint("Cast the argument to a type that %s takes.", name)
+	case p.Convert != nil:
+		dt = p.Convert(dt)
 	}
-	return p.Accepts == nil || p.Accepts(dt)
+	return b.types.Convert(e, cmp.Or(p.Type, dt))
 }
 
-// convertArgument converts an accepted argument to the type of its parameter.
-func (b *exprBinder) convertArgument(p aggregate.Param, e planner.Expr) (planner.Expr, error) {
-	switch {
-	case p.Type != nil:
-		return b.types.Convert(e, p.Type)
-	case p.Untyped != nil && typecheck.IsUntyped(e):
-		return b.types.Convert(e, p.Untyped)
-	}
-	return b.types.DefaultToText(e)
-}
-
-// aggregateFilter applies FILTER (WHERE ...) by making the argument NULL, which
-// nearly every aggregate passes over, where the condition is not true.
-func (b *exprBinder) aggregateFilter(call *aggregateCall, f *pgquery.FuncCall, c *exprContext) error {
+// aggregateFilter applies the FILTER clause of f, if it has one, to calls.
+func (b *exprBinder) aggregateFilter(f *pgquery.FuncCall, c *exprContext, calls ...*aggregateCall) error {
 	if f.AggFilter == nil {
 		return nil
-	}
-	if h := call.fn.Holistic; h != nil && h.KeepsNulls {
-		return b.Unsupported(f.Location, "FILTER on %s", call.fn.Name)
 	}
 	inner := inAggregate(c)
 	inner.clause = "FILTER"
@@ -307,29 +293,54 @@ func (b *exprBinder) aggregateFilter(call *aggregateCall, f *pgquery.FuncCall, c
 	if cond, err = b.types.ToBoolean(cond, "FILTER"); err != nil {
 		return err
 	}
-	if len(call.args) == 0 {
-		call.args = []planner.Expr{planner.BoolLiteral(true)}
-	}
-	arg := call.args[0]
-	call.args[0] = &planner.Case{
-		Whens: []planner.When{{Cond: cond, Then: arg}},
-		Else:  &planner.Literal{DataType: arg.Type()}, DataType: arg.Type(),
+	for _, call := range calls {
+		call.operands = append(call.operands, cond)
+		call.filter(cond)
 	}
 	return nil
 }
 
-func (b *exprBinder) groupingFunc(f *pgquery.GroupingFunc, c *exprContext) (planner.Expr, error) {
-	if c.aggregates == nil {
-		return nil, b.ErrorAt(sqlstate.GroupingError, f.Location, "GROUPING is not allowed in %s", c.clause)
+// filter restricts the call to the rows where cond is true. In the other rows, the first
+// argument becomes NULL, and no computed operand is evaluated. A function that keeps NULLs
+// gets cond as one more argument.
+func (c *aggregateCall) filter(cond planner.Expr) {
+	if len(c.args) == 0 {
+		c.args = []planner.Expr{planner.BoolLiteral(true)}
 	}
+	guard := func(e planner.Expr, required bool) planner.Expr {
+		if _, plain := e.(*planner.Column); !required && (plain || !ir.HasColumn(e) || ir.Volatile(cond)) {
+			return e
+		}
+		return &planner.Case{Whens: []planner.When{{Cond: cond, Then: e}}, Else: &planner.Literal{DataType: e.Type()}, DataType: e.Type()}
+	}
+	unguarded := slices.Clone(c.args)
+	for i, a := range unguarded {
+		c.args[i] = guard(a, i == 0 && !c.fn.KeepsNulls)
+	}
+	for i, o := range c.order {
+		if at := slices.Index(unguarded, o.expr); at >= 0 {
+			c.order[i].expr = c.args[at]
+		} else {
+			c.order[i].expr = guard(o.expr, false)
+		}
+	}
+	if c.fn.KeepsNulls {
+		c.args = append(c.args, cond)
+	}
+}
+
+func (b *exprBinder) groupingFunc(f *pgquery.GroupingFunc, c *exprContext) (planner.Expr, error) {
 	if len(f.Args) > 31 {
 		return nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, f.Location, "GROUPING takes at most 31 arguments")
 	}
-	args, err := b.exprs(f.Args, inAggregate(c))
-	if err != nil {
-		return nil, err
-	}
-	return b.At(&groupingRef{args}, f.Location), nil
+	ref := &groupingRef{}
+	return b.inOwningQuery("grouping", f.Location, c, func(c *exprContext) (_ []planner.Expr, err error) {
+		ref.args, err = b.exprs(f.Args, inAggregate(c))
+		return ref.args, err
+	}, func(a *aggregates) (planner.Expr, error) {
+		a.grouping = true
+		return ref, nil
+	})
 }
 
 // sortKey is the direction of an ORDER BY entry; NULLs sort as if larger than

@@ -18,7 +18,7 @@ import (
 // foreignFunctions are PostgreSQL functions that need what the language does
 // not have; saying so helps more than "does not exist".
 var foreignFunctions = []string{
-	"bit_and", "bit_or", "bit_xor", "corr", "percentile_disc", "mode",
+
 	"setseed", "to_ascii", "generate_series", "unnest",
 	"clock_timestamp", "xmlexists",
 }
@@ -35,6 +35,9 @@ func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr
 	}
 	if f.Over != nil {
 		return b.windowCall(name, f, c)
+	}
+	if f.AggWithinGroup && slices.Contains(hypotheticalFuncs, name) {
+		return b.hypothetical(name, f, c)
 	}
 	if windowFuncs[name] != "" {
 		return nil, b.ErrorAt(sqlstate.WindowingError, f.Location, "window function %s needs an OVER clause", name)

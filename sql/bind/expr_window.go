@@ -11,7 +11,6 @@ import (
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
-	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
@@ -28,6 +27,8 @@ var windowFuncs = map[string]planner.WindowFunc{
 type windowRef struct {
 	fn        planner.WindowFunc
 	args      []planner.Expr
+	distinct  bool             // of an aggregate
+	argOrder  []aggregateOrder // ORDER BY inside an aggregate
 	partition []planner.Expr
 	order     []aggregateOrder
 	frame     planner.Frame
@@ -56,7 +57,8 @@ func (w *windowRef) Equal(other planner.Expr) bool {
 }
 
 func (w *windowRef) sameCall(y *windowRef) bool {
-	return w.fn == y.fn && slices.EqualFunc(w.args, y.args, ir.Equal) && w.sameWindow(y) && equalFrames(w.frame, y.frame)
+	return w.fn == y.fn && slices.EqualFunc(w.args, y.args, ir.Equal) && w.sameWindow(y) && equalFrames(w.frame, y.frame) &&
+		w.distinct == y.distinct && slices.EqualFunc(w.argOrder, y.argOrder, aggregateOrder.equal)
 }
 
 // Rebuild returns a copy with the operands replaced.
@@ -69,10 +71,12 @@ func (w *windowRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (p
 	if out.partition, err = ir.RebuildList(w.partition, replace); err != nil {
 		return nil, err
 	}
-	out.order = slices.Clone(w.order)
-	for i := range out.order {
-		if out.order[i].expr, err = replace(w.order[i].expr); err != nil {
-			return nil, err
+	out.order, out.argOrder = slices.Clone(w.order), slices.Clone(w.argOrder)
+	for _, order := range [][]aggregateOrder{out.order, out.argOrder} {
+		for i := range order {
+			if order[i].expr, err = replace(order[i].expr); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return &out, nil
@@ -82,7 +86,7 @@ func (w *windowRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (p
 // order.
 func (w *windowRef) sameWindow(v *windowRef) bool {
 	return slices.EqualFunc(w.partition, v.partition, ir.Equal) &&
-		slices.EqualFunc(w.order, v.order, func(x, y aggregateOrder) bool { return x.key == y.key && ir.Equal(x.expr, y.expr) })
+		slices.EqualFunc(w.order, v.order, aggregateOrder.equal)
 }
 
 func equalFrames(f, g planner.Frame) bool {
@@ -105,21 +109,22 @@ func (b *exprBinder) windowCall(name string, f *pgquery.FuncCall, c *exprContext
 	inner.windows = false
 	w := &windowRef{}
 	if fn, ok := aggregate.Resolve(name); ok {
-		switch {
-		case f.AggDistinct:
-			return nil, b.Unsupported(f.Location, "DISTINCT in a window function")
-		case len(f.AggOrder) > 0 || fn.Holistic != nil:
-			return nil, b.Unsupported(f.Location, "%s over a window", fn.Name)
-		}
 		call, err := b.aggregateCallIn(fn, f, &inner)
 		if err != nil {
 			return nil, err
 		}
 		w.fn, w.args, w.dt = planner.WindowFunc(fn.Name), call.args, call.dt
+		w.distinct, w.argOrder = call.distinct, call.order
+		if slices.ContainsFunc(call.direct, func(e planner.Expr) bool { return ir.HasColumn(e) || hasAggregate(e) || ir.Volatile(e) }) {
+			return nil, b.Unsupported(f.Location, "%s over a window with a fraction that is not constant", fn.Name)
+		}
 	} else {
 		fn := windowFuncs[name]
 		if fn == "" {
 			return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "OVER is given, but %s is neither a window function nor an aggregate", name)
+		}
+		if f.AggWithinGroup {
+			return nil, b.Unsupported(f.Location, "%s with both WITHIN GROUP and OVER", name)
 		}
 		if err := b.OnlyFields(f, "funcname", "args", "over"); err != nil {
 			return nil, err
@@ -271,128 +276,10 @@ func (b *exprBinder) windowDefinition(w *windowRef, def *pgquery.WindowDef, c *e
 		}
 		w.partition = append(w.partition, e)
 	}
-	for _, n := range whole.OrderClause {
-		by := n.GetSortBy()
-		key, err := b.sortKey(by)
-		if err != nil {
-			return err
-		}
-		e, err := b.expr(by.Node, c)
-		if err != nil {
-			return err
-		}
-		if e, err = b.types.DefaultToText(e); err != nil {
-			return err
-		}
-		w.order = append(w.order, aggregateOrder{e, key})
+	if w.order, err = b.sortEntries(whole.OrderClause, c); err != nil {
+		return err
 	}
 	return b.windowFrame(w, whole)
-}
-
-// The bits of a window's frame options, as the grammar sets them.
-const (
-	frameRange           = 0x2
-	frameRows            = 0x4
-	frameGroups          = 0x8
-	startUnbounded       = 0x20
-	endUnboundedPrevious = 0x40
-	startUnboundedNext   = 0x80
-	endUnbounded         = 0x100
-	startCurrent         = 0x200
-	endCurrent           = 0x400
-	startPreceding       = 0x800
-	endPreceding         = 0x1000
-	startFollowing       = 0x2000
-	endFollowing         = 0x4000
-	excludeCurrent       = 0x8000
-	excludeGroup         = 0x10000
-	excludeTies          = 0x20000
-)
-
-func (b *exprBinder) windowFrame(w *windowRef, def *pgquery.WindowDef) error {
-	options := def.FrameOptions
-	f := planner.DefaultFrame()
-	switch {
-	case options&frameRows != 0:
-		f.Mode = planner.RowsFrame
-	case options&frameGroups != 0:
-		f.Mode = planner.GroupsFrame
-		if len(w.order) == 0 {
-			return b.ErrorAt(sqlstate.WindowingError, def.Location, "GROUPS mode needs an ORDER BY clause in the window")
-		}
-	}
-	pick := func(bits ...int32) planner.BoundKind {
-		kinds := []planner.BoundKind{
-			planner.UnboundedPreceding, planner.Preceding, planner.CurrentRow, planner.Following, planner.UnboundedFollowing,
-		}
-		for i, bit := range bits {
-			if options&bit != 0 {
-				return kinds[i]
-			}
-		}
-		return ""
-	}
-	if kind := pick(startUnbounded, startPreceding, startCurrent, startFollowing, startUnboundedNext); kind != "" {
-		f.Start.Kind = kind
-	}
-	if kind := pick(endUnboundedPrevious, endPreceding, endCurrent, endFollowing, endUnbounded); kind != "" {
-		f.End.Kind = kind
-	}
-	switch {
-	case options&excludeCurrent != 0:
-		f.Exclude = planner.ExcludeCurrent
-	case options&excludeGroup != 0:
-		f.Exclude = planner.ExcludeGroup
-	case options&excludeTies != 0:
-		f.Exclude = planner.ExcludeTies
-	}
-	var err error
-	if f.Start.Offset, err = b.frameOffset(w, f.Mode, f.Start.Kind, def.StartOffset, def.Location); err != nil {
-		return err
-	}
-	if f.End.Offset, err = b.frameOffset(w, f.Mode, f.End.Kind, def.EndOffset, def.Location); err != nil {
-		return err
-	}
-	w.frame = f
-	return nil
-}
-
-func (b *exprBinder) frameOffset(w *windowRef, mode planner.FrameMode, kind planner.BoundKind, n *pgquery.Node, location int32) (*planner.Literal, error) {
-	if kind != planner.Preceding && kind != planner.Following || n == nil {
-		return nil, nil
-	}
-	dt := catalog.BigInt
-	if mode == planner.RangeFrame {
-		if len(w.order) != 1 {
-			return nil, b.ErrorAt(sqlstate.WindowingError, location, "RANGE with an offset needs exactly one ORDER BY column in the window")
-		}
-		dt = w.order[0].expr.Type()
-		switch dt.ID() {
-		case arrow.DATE32, arrow.TIME64, arrow.TIMESTAMP:
-			dt = catalog.Interval
-		}
-	}
-	e, err := b.constantExpr(n, dt, "a frame offset")
-	if err != nil {
-		return nil, err
-	}
-	if ir.HasParam(e) {
-		return nil, b.Unsupported(location, "a parameter as a frame offset")
-	}
-	l, err := ir.Evaluate(e)
-	if err != nil {
-		return nil, b.WithLocation(err, syntax.Location(n))
-	}
-	if l.Value == nil {
-		return nil, b.ErrorAt(sqlstate.InvalidParameter, location, "a frame offset must not be NULL")
-	}
-	if v, ok := l.Value.(int64); ok && v < 0 {
-		return nil, b.ErrorAt(sqlstate.InvalidParameter, location, "a frame offset must not be negative")
-	}
-	if v, ok := l.Value.(float64); ok && !(v >= 0) {
-		return nil, b.ErrorAt(sqlstate.InvalidParameter, location, "a frame offset must not be negative")
-	}
-	return l, nil
 }
 
 // planWindows computes the window functions of the targets: what they read
@@ -448,9 +335,13 @@ func (s *selection) planWindows() error {
 			}
 			windows = append(windows, w)
 		}
-		call := planner.WindowCall{Func: r.fn, Frame: r.frame, DataType: r.dt, Name: string(r.fn)}
+		call := planner.WindowCall{Func: r.fn, Distinct: r.distinct, Frame: r.frame, DataType: r.dt, Name: string(r.fn)}
 		for _, a := range r.args {
 			call.Args = append(call.Args, column(a))
+		}
+		for _, o := range r.argOrder {
+			o.key.Column = column(o.expr)
+			call.OrderBy = append(call.OrderBy, o.key)
 		}
 		at[r] = [2]int{i, len(windows[i].Calls)}
 		windows[i].Calls = append(windows[i].Calls, call)

@@ -21,9 +21,13 @@ type grouping struct {
 	in       *scope
 
 	callNames []string
+	hasSets   bool // GROUP BY uses ROLLUP, CUBE or GROUPING SETS
 	// sets are the grouping sets, each the keys it has by index; nil for plain
 	// GROUP BY.
 	sets [][]int
+	// repeated are the keys that name an output column which repeats an earlier one. In
+	// grouping sets they are keys of their own, and stand for that output column only.
+	repeated []planner.Expr
 	// setsOf lists, for each key, the numbers of the sets that have it.
 	setsOf [][]*planner.Literal
 }
@@ -35,7 +39,7 @@ func (g *grouping) node(input planner.Node) (planner.Node, error) {
 	plain := true
 	place := func(e planner.Expr, name string) int {
 		for i, known := range p.Exprs {
-			if ir.Equal(known, e) && !ir.Volatile(e) {
+			if known == e || ir.Equal(known, e) && !ir.Volatile(e) {
 				return i
 			}
 		}
@@ -55,6 +59,9 @@ func (g *grouping) node(input planner.Node) (planner.Node, error) {
 	}
 	for i, c := range g.calls {
 		if err := g.b.ctx.Err(); err != nil {
+			return nil, err
+		}
+		if err := g.checkDirect(&c); err != nil {
 			return nil, err
 		}
 		call := planner.AggCall{Func: planner.AggFunc(c.fn.Name), Arg: -1, Distinct: c.distinct, DataType: c.dt, Name: g.callNames[i]}
@@ -103,6 +110,45 @@ func (g *grouping) node(input planner.Node) (planner.Node, error) {
 	return a, nil
 }
 
+// checkDirect checks that the direct arguments of a call have one value per group.
+func (g *grouping) checkDirect(c *aggregateCall) error {
+	for _, e := range c.direct {
+		grouped, err := g.rewrite(e)
+		if err != nil {
+			return err
+		}
+		if ir.Volatile(e) || ir.Contains(grouped, func(x planner.Expr) bool {
+			key, ok := x.(*planner.Column)
+			return ok && !g.inAllSets(key.Index)
+		}) {
+			return g.b.Unsupported(g.b.LocationOf(e), "a direct argument of an aggregate that is volatile or missing from a grouping set")
+		}
+	}
+	return nil
+}
+
+func (g *grouping) inAllSets(key int) bool {
+	return !slices.ContainsFunc(g.sets, func(set []int) bool { return !slices.Contains(set, key) })
+}
+
+// keyOf returns the key that an expression stands for, or -1.
+func (g *grouping) keyOf(e planner.Expr) int {
+	if slices.Contains(g.repeated, e) {
+		return slices.Index(g.keys, e)
+	}
+	found := -1
+	for i, k := range g.keys {
+		switch {
+		case !ir.Equal(k, e):
+		case !slices.Contains(g.repeated, k):
+			return i
+		case found < 0:
+			found = i
+		}
+	}
+	return found
+}
+
 func argumentName(e planner.Expr, i int) string {
 	if c, ok := e.(*planner.Column); ok {
 		return c.Name
@@ -120,10 +166,9 @@ func (g *grouping) rewrite(e planner.Expr) (planner.Expr, error) {
 		return nil, err
 	}
 	location := g.b.LocationOf(e)
-	for i, k := range g.keys {
-		if ir.Equal(k, e) {
-			return g.b.At(&planner.Column{Index: i, Name: g.names[i], DataType: k.Type(), Null: k.Nullable() || g.sets != nil}, location), nil
-		}
+	if i := g.keyOf(e); i >= 0 {
+		k := g.keys[i]
+		return g.b.At(&planner.Column{Index: i, Name: g.names[i], DataType: k.Type(), Null: k.Nullable() || g.sets != nil}, location), nil
 	}
 	switch x := e.(type) {
 	case *aggregateRef:
@@ -144,7 +189,7 @@ func (g *grouping) rewrite(e planner.Expr) (planner.Expr, error) {
 // dependentKeys adds the columns of tables whose primary key is among the keys:
 // they have one value per group, so that expressions may refer to them.
 func (s *selection) dependentKeys(g *grouping, having planner.Expr) {
-	if g.sets != nil || len(g.keys) == 0 {
+	if len(g.keys) == 0 {
 		return
 	}
 	free := make(map[int]string)
@@ -161,8 +206,11 @@ func (s *selection) dependentKeys(g *grouping, having planner.Expr) {
 	}
 	read := func(e planner.Expr) {
 		ir.Contains(e, func(x planner.Expr) bool {
-			if c, ok := x.(*planner.Column); ok && free[c.Index] != "" {
-				g.add(c, free[c.Index])
+			if c, ok := x.(*planner.Column); ok && free[c.Index] != "" && g.keyOf(c) < 0 {
+				key := g.add(c, free[c.Index])
+				for i := range g.sets {
+					g.sets[i] = append(g.sets[i], key)
+				}
 			}
 			return false
 		})
@@ -175,12 +223,12 @@ func (s *selection) dependentKeys(g *grouping, having planner.Expr) {
 	}
 }
 
-// hasKey reports whether a table's primary key is among the keys.
+// hasKey reports whether a table's primary key is among the keys of every grouping set.
 func (g *grouping) hasKey(r *relation) bool {
 	for _, at := range r.table.PrimaryKey {
 		if !slices.ContainsFunc(g.keys, func(k planner.Expr) bool {
 			c, ok := k.(*planner.Column)
-			return ok && c.Index == r.columns[at].index
+			return ok && c.Index == r.columns[at].index && g.inAllSets(g.keyOf(k))
 		}) {
 			return false
 		}

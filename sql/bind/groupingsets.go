@@ -44,7 +44,7 @@ func (g *groupingRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) 
 func (g *grouping) groupingValue(r *groupingRef) (planner.Expr, error) {
 	keys := make([]int, len(r.args))
 	for i, a := range r.args {
-		keys[i] = slices.IndexFunc(g.keys, func(k planner.Expr) bool { return ir.Equal(k, a) })
+		keys[i] = g.keyOf(a)
 		if keys[i] < 0 {
 			return nil, g.b.ErrorAt(sqlstate.GroupingError, g.b.LocationOf(a), "arguments of GROUPING must be expressions of GROUP BY")
 		}
@@ -192,13 +192,12 @@ func (g *grouping) expanded(a *planner.Aggregate, p *planner.Project, values *pl
 func (s *selection) groupBy(g *grouping) error {
 	sets := [][]int{{}}
 	var always []int // keys of every set
-	special := false
+	g.hasSets = slices.ContainsFunc(s.stmt.GroupClause, func(n *pgquery.Node) bool { return n.GetGroupingSet() != nil })
 	for _, n := range s.stmt.GroupClause {
 		next, err := s.groupingSets(g, n)
 		if err != nil {
 			return err
 		}
-		special = special || n.GetGroupingSet() != nil
 		if err := s.checkSets(g, len(sets)*len(next), n); err != nil {
 			return err
 		}
@@ -208,10 +207,14 @@ func (s *selection) groupBy(g *grouping) error {
 			sets = product(sets, next)
 		}
 	}
-	if !special {
+	if !g.hasSets {
 		return nil
 	}
 	g.sets = product(sets, [][]int{always})
+	if s.stmt.GroupDistinct {
+		slices.SortFunc(g.sets, slices.Compare)
+		g.sets = slices.CompactFunc(g.sets, slices.Equal)
+	}
 	return nil
 }
 
@@ -321,7 +324,22 @@ func (s *selection) groupingKeys(g *grouping, n *pgquery.Node) ([]int, error) {
 		if err != nil {
 			return nil, err
 		}
+		if ir.Contains(key, func(e planner.Expr) bool { _, ok := e.(*windowRef); return ok }) {
+			return nil, s.ErrorAt(sqlstate.WindowingError, syntax.Location(n), "window functions are not allowed in GROUP BY")
+		}
+		if ir.Contains(key, func(e planner.Expr) bool { _, ok := e.(*groupingRef); return ok }) {
+			return nil, s.ErrorAt(sqlstate.GroupingError, syntax.Location(n), "GROUPING is not allowed in GROUP BY")
+		}
+		if g.hasSets && s.repeatsOutput(key) {
+			g.repeated = append(g.repeated, key)
+		}
 		keys = append(keys, g.add(key, name))
 	}
 	return keys, nil
+}
+
+// repeatsOutput reports whether e is an output column that equals an earlier one.
+func (s *selection) repeatsOutput(e planner.Expr) bool {
+	at := slices.IndexFunc(s.targets, func(t target) bool { return t.expr == e })
+	return at > 0 && slices.ContainsFunc(s.targets[:at], func(t target) bool { return ir.Equal(t.expr, e) })
 }

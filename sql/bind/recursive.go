@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -261,6 +263,9 @@ func (b *binder) asColumns(c *cte, rows *output, fields []arrow.Field) (planner.
 				i+1, c.name, catalog.TypeName(fields[i].Type), catalog.TypeName(f.Type)).
 				WithHint("Cast the column of the non-recursive term to the type that both can have.")
 		}
+		if sqltype.IsInteger(fields[i].Type) && sqltype.IsDecimal(f.Type) {
+			e = &planner.Call{Func: "recursive integer", Args: []planner.Expr{e}, DataType: f.Type, Null: f.Nullable}
+		}
 		converted, err := b.types.Convert(e, fields[i].Type)
 		if err != nil {
 			return nil, err
@@ -291,4 +296,16 @@ func (b *binder) readsItself(items []*pgquery.Node) bool {
 		}
 	}
 	return false
+}
+
+// readsOuterRecursion reports whether n reads the working table of a recursion around it.
+// inner lists the recursions to ignore.
+func readsOuterRecursion(n planner.Node, inner ...planner.CommonID) bool {
+	switch n := n.(type) {
+	case *planner.WorkingScan:
+		return !slices.Contains(inner, n.ID)
+	case *planner.Recursive:
+		inner = append(inner, n.ID)
+	}
+	return slices.ContainsFunc(n.Inputs(), func(in planner.Node) bool { return readsOuterRecursion(in, inner...) })
 }

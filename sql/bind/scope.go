@@ -191,6 +191,28 @@ func (b *exprBinder) star(ref *pgquery.ColumnRef, s *scope) ([]scopeColumn, erro
 	return r.columns, nil
 }
 
+// starTargets expands a star in a select list. alias.* may name a table of an outer query.
+func (b *exprBinder) starTargets(ref *pgquery.ColumnRef, s *scope) ([]target, error) {
+	columns, err := b.star(ref, s)
+	if f := b.frame; err != nil && sqlstate.CodeOf(err) == sqlstate.UndefinedTable && f != nil && f.context != nil {
+		b.frame = f.outer
+		outer, outerErr := b.starTargets(ref, f.context.scope)
+		b.frame = f
+		if outerErr != nil {
+			return nil, err
+		}
+		for i, t := range outer {
+			outer[i].expr = b.At(f.refs.Ref(t.expr, t.name), ref.Location)
+		}
+		return outer, nil
+	}
+	targets := make([]target, len(columns))
+	for i, c := range columns {
+		targets[i] = target{b.column(c, ref.Location), c.name}
+	}
+	return targets, err
+}
+
 // isStar reports whether a column reference ends in *.
 func isStar(n *pgquery.Node) (*pgquery.ColumnRef, bool) {
 	ref := n.GetColumnRef()

@@ -80,7 +80,7 @@ func (b *binder) selectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 		}
 		return b.setOperation(stmt, wanted)
 	}
-	if err := b.OnlyFields(stmt, "distinct_clause", "target_list", "from_clause", "where_clause", "group_clause",
+	if err := b.OnlyFields(stmt, "distinct_clause", "target_list", "from_clause", "where_clause", "group_clause", "group_distinct",
 		"having_clause", "values_lists", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause", "window_clause"); err != nil {
 		return nil, err
 	}
@@ -225,16 +225,14 @@ func (s *selection) selectList(wanted []arrow.DataType) error {
 			return err
 		}
 		if ref, ok := isStar(t.Val); ok {
-			columns, err := s.scalar.star(ref, s.from.scope)
+			columns, err := s.scalar.starTargets(ref, s.from.scope)
 			if err != nil {
 				return err
 			}
 			if err := s.scalar.step(len(columns)); err != nil {
 				return err
 			}
-			for _, c := range columns {
-				s.targets = append(s.targets, target{s.scalar.column(c, ref.Location), c.name})
-			}
+			s.targets = append(s.targets, columns...)
 			continue
 		}
 		e, err := s.scalar.expr(t.Val, s.context)
@@ -277,7 +275,7 @@ func (s *selection) group() error {
 	}
 	g.calls = s.context.aggregates.calls
 	g.callNames = s.callNames(len(g.calls))
-	if len(s.stmt.GroupClause) == 0 && having == nil && len(g.calls) == 0 {
+	if len(s.stmt.GroupClause) == 0 && having == nil && len(g.calls) == 0 && !s.context.aggregates.grouping {
 		return nil
 	}
 	if len(g.calls) > 0 && s.readsItself(s.stmt.FromClause) {
@@ -335,10 +333,8 @@ func (g *grouping) attach(s *selection) error {
 
 // add makes an expression a key, once, and returns its index.
 func (g *grouping) add(key planner.Expr, name string) int {
-	for i, k := range g.keys {
-		if ir.Equal(k, key) {
-			return i
-		}
+	if i := g.keyOf(key); i >= 0 && (g.keys[i] == key || !slices.Contains(g.repeated, g.keys[i])) {
+		return i
 	}
 	g.keys = append(g.keys, key)
 	g.names = append(g.names, name)

@@ -91,7 +91,7 @@ func (s *substitution) node(n planner.Node) (planner.Node, error) {
 	case *planner.Unnest:
 		return n.Over(built[0]), nil
 	case *planner.Window:
-		return &planner.Window{Input: built[0], PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: n.Calls}, nil
+		return s.window(n, built[0])
 	case *planner.Limit:
 		return s.limit(n, built[0])
 	case *planner.Values:
@@ -224,5 +224,5 @@ func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error)
 
 // Templatable reports whether a plan of the statement can be made once for all
 // values of its parameters. How many rows LIMIT and OFFSET let through is part
-// of a plan.
-func (s *Bound) Templatable() bool { return len(s.limits) == 0 }
+// of a plan, and so are window frames.
+func (s *Bound) Templatable() bool { return len(s.limits) == 0 && !s.openFrames }

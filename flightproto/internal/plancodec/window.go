@@ -46,8 +46,12 @@ func encodeWindowCall(c *planner.WindowCall) (*pb.WindowCall, error) {
 	if err != nil {
 		return nil, err
 	}
+	keys, err := encodeSortKeys(c.OrderBy)
+	if err != nil {
+		return nil, err
+	}
 	frame := &pb.WindowFrame{Mode: string(c.Frame.Mode), Start: start, End: end, Exclude: string(c.Frame.Exclude)}
-	return &pb.WindowCall{Func: string(c.Func), Args: args, Frame: frame, Type: t, Name: c.Name}, nil
+	return &pb.WindowCall{Func: string(c.Func), Args: args, Frame: frame, Type: t, Name: c.Name, Distinct: c.Distinct, OrderBy: keys}, nil
 }
 
 func encodeBound(b planner.FrameBound) (*pb.FrameBound, error) {
@@ -86,6 +90,7 @@ func decodeWindow(p *pb.WindowOp) (planner.Operator, error) {
 			return nil, err
 		}
 		call := planner.WindowCall{Func: planner.WindowFunc(c.GetFunc()), Args: decodeOrdinals(c.GetArgs()), DataType: dt, Name: c.GetName()}
+		call.Distinct, call.OrderBy = c.GetDistinct(), decodeSortKeys(c.GetOrderBy())
 		f := c.GetFrame()
 		call.Frame.Mode, call.Frame.Exclude = planner.FrameMode(f.GetMode()), planner.FrameExclude(f.GetExclude())
 		if call.Frame.Start, err = decodeBound(f.GetStart()); err != nil {

@@ -2,6 +2,7 @@ package agg
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -18,6 +19,10 @@ import (
 // NewAccumulator returns the accumulator that computes a call from rows in one step. out is
 // the physical result type. Memory per group is charged to acct, and memory per row to kept.
 func NewAccumulator(call planner.AggCall, schema *arrow.Schema, out arrow.DataType, acct, kept *mem.Account) (aggregate.Accumulator, error) {
+	filter, err := splitFilter(&call, schema)
+	if err != nil {
+		return nil, err
+	}
 	state, err := rowState(call, schema, out, acct, kept)
 	if err != nil {
 		return nil, err
@@ -25,23 +30,30 @@ func NewAccumulator(call planner.AggCall, schema *arrow.Schema, out arrow.DataTy
 	if err := checkResult(state, arrow.Field{Name: call.Name, Type: out}); err != nil {
 		return nil, err
 	}
-	if !call.Distinct || call.Arg < 0 || aggregate.Get(call.Func).IgnoresDuplicates {
-		return state, nil
+	if call.Distinct && call.Arg >= 0 && !aggregate.Get(call.Func).IgnoresDuplicates {
+		state, err = newDistinctState(state, append([]int{call.Arg}, call.Args...), schema, kept)
 	}
-	return newDistinctState(state, append([]int{call.Arg}, call.Args...), schema, kept)
+	return filter(state), err
 }
 
-// rowState is NewAccumulator without DISTINCT.
+// rowState is NewAccumulator without DISTINCT and FILTER.
 func rowState(call planner.AggCall, schema *arrow.Schema, out arrow.DataType, acct, kept *mem.Account) (aggregate.Accumulator, error) {
 	f := aggregate.Get(call.Func)
 	if f.Holistic != nil {
-		return newCollectState(call, schema, out, kept)
+		return newCollectState(call, f.Holistic, schema, out, kept)
 	}
 	in, err := arguments(call, schema, acct)
 	if err != nil {
 		return nil, err
 	}
-	return f.New(in)
+	if len(call.OrderBy) == 0 || f.AppliesOrder || call.Arg < 0 {
+		return f.New(in)
+	}
+	ordered, err := inOrder(f, in)
+	if err != nil {
+		return nil, err
+	}
+	return newCollectState(call, ordered, schema, out, kept)
 }
 
 // arguments checks a call of a decomposable function and describes its arguments.
@@ -54,8 +66,17 @@ func arguments(call planner.AggCall, schema *arrow.Schema, acct *mem.Account) (a
 	if err := execerr.CheckOrdinals(string(call.Func), in.Columns, schema); err != nil {
 		return in, err
 	}
+	for _, k := range call.OrderBy {
+		if err := execerr.CheckOrdinals(string(call.Func), []int{k.Column}, schema); err != nil {
+			return in, err
+		}
+		in.Order = append(in.Order, aggregate.SortKey(k))
+	}
 	in.Types = typesAt(schema, in.Columns)
 	if f.New == nil || !slices.EqualFunc(f.Params, in.Types, func(p aggregate.Param, dt arrow.DataType) bool {
+		if public := catalog.PublicType(dt); p.Convert != nil {
+			return p.Accepts(public) && arrow.TypeEqual(p.Convert(public), public)
+		}
 		return p.Type == nil || catalog.PhysicalType(p.Type).ID() == dt.ID()
 	}) {
 		return in, sqlstate.New(sqlstate.FeatureNotSupported, "aggregate function %s of type %s is not supported", call.Func, in.Types[0])
@@ -64,16 +85,16 @@ func arguments(call planner.AggCall, schema *arrow.Schema, acct *mem.Account) (a
 }
 
 // sharingKey is equal for the calls of a partial aggregation that can use one accumulator.
-func sharingKey(f *aggregate.Func, in aggregate.Input) string {
-	key := cmp.Or(f.SharedState, f.Name)
-	for _, column := range in.Columns {
-		key += " " + strconv.Itoa(column)
+func sharingKey(f *aggregate.Func, call planner.AggCall) string {
+	key := cmp.Or(f.SharedState, f.Name) + " " + strconv.Itoa(call.Arg)
+	if len(call.Args)+len(call.OrderBy) > 0 {
+		key += fmt.Sprint(call.Args, call.OrderBy)
 	}
 	return key
 }
 
-// newMerger returns the accumulator that merges the partial states at column first.
-func newMerger(call planner.AggCall, schema *arrow.Schema, first int, acct *mem.Account) (aggregate.Accumulator, error) {
+// NewMerger returns the accumulator that merges the partial states at column first.
+func NewMerger(call planner.AggCall, schema *arrow.Schema, first int, acct *mem.Account) (aggregate.Accumulator, error) {
 	f := aggregate.Get(call.Func)
 	if f.New == nil {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "aggregate function %s is not supported", call.Func)

@@ -62,16 +62,21 @@ func NewPartial(input operator.Operator, op *planner.PartialAggregate, budget *m
 	at := len(op.GroupBy)
 	for _, call := range op.Calls {
 		f := aggregate.Get(call.Func)
+		key := sharingKey(f, call)
+		filter, err := splitFilter(&call, input.Schema())
+		if err != nil {
+			return nil, err
+		}
 		in, err := arguments(call, input.Schema(), a.acct)
 		if err != nil {
 			return nil, err
 		}
-		key := sharingKey(f, in)
 		state, ok := shared[key]
 		if !ok {
 			if state, err = f.New(in); err != nil {
 				return nil, err
 			}
+			state = filter(state)
 			shared[key] = state
 			a.states = append(a.states, state)
 		}
@@ -99,7 +104,7 @@ func NewFinal(input operator.Operator, op *planner.FinalAggregate, env *operator
 	col := len(op.GroupBy)
 	for i, call := range op.Calls {
 		width := len(aggregate.Get(call.Func).State)
-		state, err := newMerger(call, input.Schema(), col, a.acct)
+		state, err := NewMerger(call, input.Schema(), col, a.acct)
 		if err != nil {
 			return nil, err
 		}

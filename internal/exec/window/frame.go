@@ -221,6 +221,11 @@ func (r *framer) load(p *partition) (*rangeKeys, error) {
 				k.keys[row-p.lo].f = columnar.Values[float64](v)[row]
 			}
 		}
+	case arrow.INTERVAL_MONTH_DAY_NANO:
+		for row := k.s; row < k.e; row++ {
+			hi, lo := coltype.IntervalKey(columnar.Values[arrow.MonthDayNanoInterval](v)[row])
+			k.keys[row-p.lo] = rangeKey{hi: hi, lo: lo}
+		}
 	case arrow.DECIMAL128:
 		for row := k.s; row < k.e; row++ {
 			w := columnar.Values[vec.Word128](v)[row]
@@ -274,6 +279,9 @@ func (r *framer) shiftTime(k rangeKey, iv arrow.MonthDayNanoInterval, sign int64
 	case arrow.DATE32:
 	case arrow.TIMESTAMP:
 		per = calendar.UnitsPerSecond(r.typ)
+	case arrow.INTERVAL_MONTH_DAY_NANO:
+		hi, lo := coltype.IntervalKey(iv)
+		return k.plus(hi, lo, sign), nil
 	case arrow.TIME64:
 		hi, lo := coltype.IntervalKey(iv)
 		micros, _ := i128.Int{Lo: lo, Hi: hi}.DivMod64(1000)
@@ -328,6 +336,11 @@ func (r *framer) rangeBound(p *partition, row int, b planner.FrameBound, end boo
 	limit, err := r.shift(k.keys[row-p.lo], b.Offset, sign)
 	if err != nil {
 		return 0, err
+	}
+	if math.IsNaN(limit.f) && !math.IsNaN(k.keys[row-p.lo].f) { // infinity minus infinity admits every number
+		if limit.f = math.Inf(1); end == r.descending {
+			limit.f = math.Inf(-1)
+		}
 	}
 	beyond := func(x rangeKey) bool { // x comes after the limit in the order of the window
 		if r.descending {

@@ -3,14 +3,12 @@ package window
 import (
 	"bytes"
 	"context"
-	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/aggregate"
-	"skein/internal/exec/agg"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -139,12 +137,32 @@ func (w *windowOp) Next(ctx context.Context) (*columnar.Batch, error) {
 }
 
 func (w *windowOp) emit() *columnar.Batch {
-	lo, hi := w.at, rowstore.BatchEnd(w.results, w.at, rowstore.BatchEnd(w.store.Cols, w.at, w.ready))
+	lo, hi := w.at, rowstore.BatchEnd(w.store.Cols, w.at, w.ready)
+	hi = lo + vec.Fit(hi-lo, vec.BatchBytes, func(rows int) (size int) {
+		for i, c := range w.calls {
+			if c.shared == nil {
+				size += w.results[i].RangeBytes(lo, lo+rows)
+			} else {
+				size += rowstore.StoredBytes(w.results[i:i+1], c.shared[lo:lo+rows])
+			}
+		}
+		return size
+	})
 	w.at = hi
 	n := len(w.store.Cols)
 	w.store.View(lo, hi, w.out.Cols[:n])
 	for i, r := range w.results {
-		r.View(lo, hi, w.out.Cols[n+i])
+		switch shared, out := w.calls[i].shared, w.out.Cols[n+i]; {
+		case shared == nil:
+			r.View(lo, hi, out)
+		case shared[lo] != shared[hi-1]:
+			r.Gather(shared[lo:hi], out)
+		default:
+			if lo == 0 || !out.Const || shared[lo-1] != shared[lo] {
+				r.Gather(shared[lo:lo+1], out)
+			}
+			out.Const, out.Len = true, hi-lo
+		}
 	}
 	w.out.Len = hi - lo
 	return &w.out
@@ -169,8 +187,9 @@ func (w *windowOp) dropReady() error {
 	w.store.Free()
 	w.store = rest
 	w.bounds = w.bounds[:copy(w.bounds, w.bounds[w.ready:])]
-	for _, r := range w.results {
+	for i, r := range w.results {
 		r.Free()
+		w.calls[i].shared = mem.Free(w.acct, w.calls[i].shared)
 	}
 	w.results = nil
 	clear(w.views)
@@ -300,7 +319,7 @@ func (w *windowOp) compute(ctx context.Context) error {
 			}
 			lo = hi
 		}
-		if result.Len() != w.ready {
+		if max(result.Len(), len(c.shared)) != w.ready {
 			return execerr.Malformed("window function %s made %d values for %d rows", c.call.Func, result.Len(), w.ready)
 		}
 	}
@@ -377,15 +396,18 @@ func (p *partition) peersOf(row int) (int, int, error) {
 
 // windowCall is one function, prepared.
 type windowCall struct {
-	call   *planner.WindowCall
-	out    arrow.DataType
-	frame  *framer
-	fn     *aggregate.Func       // of aggregates
-	state  aggregate.Accumulator // of aggregates
-	acct   *mem.Account
-	value  columnar.Vector // scratch: one result
-	picked columnar.Vector // scratch: values on their way to the result
-	args   columnar.Batch  // scratch: arguments of some rows
+	call    *planner.WindowCall
+	out     arrow.DataType
+	frame   *framer
+	fn      *aggregate.Func       // of aggregates
+	state   aggregate.Accumulator // of aggregates
+	tree    *segmentTree          // of decomposable aggregates
+	columns []int                 // of aggregates: the arguments and the keys of their ORDER BY
+	shared  []int32               // by row: its position in the results; nil if each row has its own
+	acct    *mem.Account
+	value   columnar.Vector // scratch: one result
+	picked  columnar.Vector // scratch: values on their way to the result
+	args    columnar.Batch  // scratch: arguments of some rows
 }
 
 func newWindowCall(call *planner.WindowCall, op *planner.WindowOp, in *arrow.Schema, out arrow.DataType, acct *mem.Account) (*windowCall, error) {
@@ -427,20 +449,4 @@ func newWindowCall(call *planner.WindowCall, op *planner.WindowOp, in *arrow.Sch
 	var err error
 	c.frame, err = newFramer(call.Frame, op.OrderBy, in)
 	return c, err
-}
-
-func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) error {
-	call := planner.AggCall{Func: planner.AggFunc(c.call.Func), Arg: -1, DataType: c.call.DataType, Name: c.call.Name}
-	if len(c.call.Args) > 0 {
-		call.Arg, call.Args = c.call.Args[0], c.call.Args[1:]
-	}
-	var err error
-	if c.state, err = agg.NewAccumulator(call, in, c.out, c.acct, c.acct); err != nil {
-		return err
-	}
-	c.fn = aggregate.Get(call.Func)
-	if c.frame, err = newFramer(c.call.Frame, op.OrderBy, in); err != nil {
-		return fmt.Errorf("preparing window function %s: %w", c.call.Func, err)
-	}
-	return nil
 }

@@ -279,9 +279,11 @@ func aggregation(in []arrow.Field, groupBy []int, calls []logical.AggCall) strin
 }
 
 func callText(in []arrow.Field, c *logical.AggCall) string {
-	arg := "*"
+	arg := ""
 	if c.Arg >= 0 {
 		arg = columnName(in, c.Arg)
+	} else if aggregate.Get(c.Func).Star {
+		arg = "*"
 	}
 	if c.Distinct {
 		arg = "distinct " + arg
@@ -299,14 +301,11 @@ func windowText(in []arrow.Field, partitionBy []int, orderBy []logical.SortKey, 
 	parts := make([]string, len(calls))
 	for i := range calls {
 		c := &calls[i]
-		args := make([]string, len(c.Args))
-		for k, a := range c.Args {
-			args[k] = columnName(in, a)
+		call := logical.AggCall{Func: logical.AggFunc(c.Func), Arg: -1, Distinct: c.Distinct, OrderBy: c.OrderBy}
+		if len(c.Args) > 0 {
+			call.Arg, call.Args = c.Args[0], c.Args[1:]
 		}
-		if len(args) == 0 && aggregate.Get(c.Func).Star {
-			args = []string{"*"}
-		}
-		parts[i] = fmt.Sprintf("%s(%s)%s", c.Func, strings.Join(args, ", "), frameText(c.Frame))
+		parts[i] = callText(in, &call) + frameText(c.Frame)
 	}
 	s := "[" + strings.Join(parts, ", ") + "]"
 	if len(partitionBy) > 0 {

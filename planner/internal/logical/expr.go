@@ -110,7 +110,8 @@ const (
 type AggCall struct {
 	Func AggFunc
 	Arg  int
-	// Args are the columns of the further arguments.
+	// Args are the columns of the further arguments. A function that keeps NULLs may have
+	// one more, the condition of FILTER.
 	Args []int
 	// Distinct folds each different Arg once.
 	Distinct bool
@@ -125,7 +126,7 @@ type AggCall struct {
 // PartialAggregates; other calls need a CompleteAggregate.
 func (c *AggCall) Decomposable() bool {
 	f := aggregate.Get(c.Func)
-	return len(c.OrderBy) == 0 && f.Holistic == nil && (!c.Distinct || f.IgnoresDuplicates)
+	return (len(c.OrderBy) == 0 || f.AppliesOrder) && f.Holistic == nil && (!c.Distinct || f.IgnoresDuplicates)
 }
 
 // SortKey orders by one input column.
@@ -174,6 +175,9 @@ type WindowCall struct {
 	Frame    Frame
 	DataType arrow.DataType
 	Name     string
+	// Distinct and OrderBy apply to the rows of each frame of an aggregate, as in AggCall.
+	Distinct bool
+	OrderBy  []SortKey
 }
 
 // Frame is the part of a partition that a window function sees from one row.

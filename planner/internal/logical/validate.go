@@ -172,7 +172,7 @@ func validAggregate(c *AggCall, columns int) error {
 	if c.Arg == -1 && c.Distinct {
 		return Invalidf("%s(*) of distinct rows", c.Func)
 	}
-	if args := len(f.Params) - 1; len(c.Args) != args {
+	if args := len(f.Params) - 1; len(c.Args) != args && !f.HasFilter(1+len(c.Args)) {
 		return Invalidf("%s has %d further arguments instead of %d", c.Func, len(c.Args), args)
 	}
 	for _, a := range c.Args {
@@ -238,6 +238,9 @@ func (v validator) window(n *Window, in []arrow.Field) ([]arrow.Field, error) {
 		}
 		if c.DataType == nil {
 			return nil, Invalidf("%s has no result type", c.Func)
+		}
+		if err := validKeys(c.OrderBy, len(in)); err != nil {
+			return nil, err
 		}
 		for _, b := range []FrameBound{c.Frame.Start, c.Frame.End} {
 			if needs := b.Kind == Preceding || b.Kind == Following; needs != (b.Offset != nil) {

@@ -1,6 +1,8 @@
 package rewrite
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/planner/internal/cost"
@@ -197,6 +199,10 @@ func pruneAggregate(n *logical.Aggregate, need []bool) (logical.Node, []int) {
 
 func pruneJoin(n *logical.Join, need []bool) (logical.Node, []int) {
 	width := logical.OutputWidth(n.Left)
+	if (n.Kind == logical.SingleJoin || n.Kind == logical.MarkJoin) && !anyOf(need[width:]) { // an unused subquery
+		left, mapping := prune(n.Left, need[:width])
+		return left, slices.Concat(mapping, densely(need[width:]))
+	}
 	keep := make([]bool, width+logical.OutputWidth(n.Right))
 	pairs := n.Kind != logical.SemiJoin && n.Kind != logical.AntiJoin && n.Kind != logical.MarkJoin
 	if pairs {
@@ -286,10 +292,14 @@ func pruneWindow(n *logical.Window, need []bool) (logical.Node, []int) {
 		for _, a := range c.Args {
 			below[a] = true
 		}
+		for _, k := range c.OrderBy {
+			below[k.Column] = true
+		}
 	}
 	in, mapping := trimmed(n.Input, below)
 	for i := range calls {
 		calls[i].Args = logical.RemapColumns(calls[i].Args, mapping)
+		calls[i].OrderBy = logical.RemapKeys(calls[i].OrderBy, mapping)
 	}
 	out := &logical.Window{Input: in, PartitionBy: logical.RemapColumns(n.PartitionBy, mapping), OrderBy: logical.RemapKeys(n.OrderBy, mapping), Calls: calls}
 	at := logical.OutputWidth(in)

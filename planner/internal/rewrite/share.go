@@ -372,6 +372,7 @@ func sameCall(a, b logical.AggCall) bool {
 
 func sameWindowCall(a, b logical.WindowCall) bool {
 	return a.Func == b.Func && a.Name == b.Name && arrow.TypeEqual(a.DataType, b.DataType) && slices.Equal(a.Args, b.Args) &&
+		a.Distinct == b.Distinct && slices.Equal(a.OrderBy, b.OrderBy) &&
 		a.Frame.Mode == b.Frame.Mode && a.Frame.Exclude == b.Frame.Exclude &&
 		sameBound(a.Frame.Start, b.Frame.Start) && sameBound(a.Frame.End, b.Frame.End)
 }

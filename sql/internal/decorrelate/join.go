@@ -145,9 +145,9 @@ func (d *Decorrelator) Attach(node planner.Node, e planner.Expr) (planner.Node, 
 	if !HasSubquery(e) {
 		return node, e, nil
 	}
-	var walk func(planner.Expr) (planner.Expr, error)
-	walk = func(x planner.Expr) (planner.Expr, error) {
-		built, err := ir.Rebuild(x, walk)
+	var walk func(planner.Expr, guard) (planner.Expr, error)
+	walk = func(x planner.Expr, g guard) (planner.Expr, error) {
+		built, err := g.rebuild(x, walk)
 		if err != nil {
 			return nil, err
 		}
@@ -157,17 +157,17 @@ func (d *Decorrelator) Attach(node planner.Node, e planner.Expr) (planner.Node, 
 			return built, nil
 		}
 		var value planner.Expr
-		if node, value, err = d.value(node, s); err != nil {
+		if node, value, err = d.value(node, s, g); err != nil {
 			return nil, d.report.WithLocation(err, d.report.LocationOf(x))
 		}
 		return value, d.CheckSize(node)
 	}
-	out, err := walk(e)
+	out, err := walk(e, guard{})
 	return node, out, err
 }
 
 // value joins a subquery to a node and returns its value over the result.
-func (d *Decorrelator) value(node planner.Node, s *subqueryRef) (planner.Node, planner.Expr, error) {
+func (d *Decorrelator) value(node planner.Node, s *subqueryRef, g guard) (planner.Node, planner.Expr, error) {
 	node, p, err := d.unnest(node, s)
 	if err != nil {
 		return nil, nil, err
@@ -176,7 +176,7 @@ func (d *Decorrelator) value(node planner.Node, s *subqueryRef) (planner.Node, p
 		return d.globalValue(node, s, p)
 	}
 	if s.kind == scalarSubquery {
-		return d.scalarValue(node, s, p)
+		return d.scalarValue(node, s, p, g)
 	}
 	return d.markValue(node, s, p)
 }
@@ -238,7 +238,7 @@ func isTrue(e planner.Expr) planner.Expr {
 
 // scalarValue joins a subquery used as a value: NULL where it has no row, an
 // error where it has several.
-func (d *Decorrelator) scalarValue(node planner.Node, s *subqueryRef, p *pulled) (planner.Node, planner.Expr, error) {
+func (d *Decorrelator) scalarValue(node planner.Node, s *subqueryRef, p *pulled, g guard) (planner.Node, planner.Expr, error) {
 	width := node.Schema().NumFields()
 	value := p.outputs[0]
 	right := p.node
@@ -262,6 +262,8 @@ func (d *Decorrelator) scalarValue(node planner.Node, s *subqueryRef, p *pulled)
 		kind = planner.CrossJoin
 	case p.unique:
 		kind = planner.LeftJoin
+	case !d.build.AtMostOneRow(p.node):
+		conds = append(conds, g.conditions()...)
 	}
 	joined := d.build.Join(kind, node, right, conds)
 	schema := joined.Schema()

@@ -170,6 +170,11 @@ func HasSubquery(e planner.Expr) bool {
 	return ir.Contains(e, func(x planner.Expr) bool { _, ok := x.(*subqueryRef); return ok })
 }
 
+// OnlyOuter reports whether exprs read outer references, and no column of their own query.
+func OnlyOuter(exprs []planner.Expr) bool {
+	return slices.ContainsFunc(exprs, hasOuter) && !slices.ContainsFunc(exprs, ir.HasColumn)
+}
+
 func hasOuter(e planner.Expr) bool {
 	return ir.Contains(e, func(x planner.Expr) bool { _, ok := x.(*outerRef); return ok })
 }

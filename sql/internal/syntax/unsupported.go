@@ -57,8 +57,6 @@ func construct(message, field string) string {
 		return "FOR UPDATE or FOR SHARE"
 	case "SelectStmt.limit_option":
 		return "FETCH FIRST ... WITH TIES"
-	case "SelectStmt.group_distinct":
-		return "GROUP BY DISTINCT"
 	case "SortBy.use_op", "SortBy.sortby_dir":
 		return "ORDER BY ... USING"
 	case "FuncCall.agg_order":

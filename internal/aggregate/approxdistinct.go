@@ -1,0 +1,130 @@
+package aggregate
+
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/cespare/xxhash/v2"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/vec"
+)
+
+func init() {
+	register(Func{
+		Name:              "approx_count_distinct",
+		Params:            []Param{orderedParam},
+		Result:            always(catalog.BigInt),
+		ZeroIfEmpty:       true,
+		IgnoresDuplicates: true,
+		State:             opaqueState,
+		New: func(in Input) (Accumulator, error) {
+			return &hyperLogLog{sliceState: sliceState[uint64]{acct: in.Account}, in: in}, nil
+		},
+	})
+}
+
+const (
+	indexBits    = 14 // the standard error is 1.04/sqrt(registers), or 0.8%
+	registers    = 1 << indexBits
+	denseWords   = registers / 8
+	sparseHashes = 512
+)
+
+// hyperLogLog estimates the number of distinct values. A group's sketch is a sorted set of
+// up to sparseHashes hashes, or one byte per register. The sketch does not depend on the
+// order of the rows.
+type hyperLogLog struct {
+	sliceState[uint64]
+	in  Input
+	key []byte
+}
+
+func (s *hyperLogLog) CanReturn(dt arrow.DataType) bool { return dt.ID() == arrow.INT64 }
+
+func (s *hyperLogLog) Update(b *columnar.Batch, ids []int32) error {
+	defer s.charge()
+	cols := b.Cols[s.in.Columns[0]:][:1]
+	if s.in.Merge {
+		return forEachState(cols[0], b, ids, s.merge)
+	}
+	forEachValue(cols[0], b, ids, func(row int, id int32) {
+		s.key = catalog.AppendKey(s.key[:0], cols, row)
+		s.add(id, xxhash.Sum64(s.key))
+	})
+	return nil
+}
+
+func (s *hyperLogLog) add(id int32, hash uint64) {
+	if sketch := s.vals[id]; len(sketch) < denseWords {
+		at, found := slices.BinarySearch(sketch, hash)
+		if found {
+			return
+		}
+		if len(sketch) < sparseHashes {
+			s.set(id, slices.Insert(sketch, at, hash))
+			return
+		}
+	}
+	register := &s.dense(id)[hash%registers]
+	*register = max(*register, byte(bits.LeadingZeros64(hash|(registers-1))+1))
+}
+
+// dense returns the registers of a group. It converts a sparse sketch.
+func (s *hyperLogLog) dense(id int32) []byte {
+	if hashes := s.vals[id]; len(hashes) < denseWords {
+		s.set(id, make([]uint64, denseWords))
+		for _, hash := range hashes {
+			s.add(id, hash)
+		}
+	}
+	return columnar.Bytes(s.vals[id])
+}
+
+func (s *hyperLogLog) merge(state []byte, id int32) bool {
+	if len(state) == registers {
+		own := s.dense(id)
+		for i, register := range state {
+			own[i] = max(own[i], register)
+		}
+		return true
+	}
+	for ; len(state) >= 8; state = state[8:] {
+		s.add(id, binary.LittleEndian.Uint64(state))
+	}
+	return len(state) == 0
+}
+
+func (s *hyperLogLog) EmitResult(lo, hi int, out *columnar.Vector) error {
+	counts := columnar.Values[int64](vec.FixedOutput(out, hi-lo))
+	for i, sketch := range s.vals[lo:hi] {
+		if counts[i] = int64(len(sketch)); len(sketch) == denseWords {
+			counts[i] = estimateDistinct(columnar.Bytes(sketch))
+		}
+	}
+	return nil
+}
+
+// estimateDistinct is Ertl's estimator. Its series for the empty registers removes the
+// bias of small counts. With 64-bit hashes, large counts need no correction.
+func estimateDistinct(sketch []byte) int64 {
+	var histogram [64]int
+	for _, register := range sketch {
+		histogram[register%64]++
+	}
+	sum := 0.0
+	for k := len(histogram) - 1; k > 0; k-- {
+		sum = (sum + float64(histogram[k])) / 2
+	}
+	empty := float64(histogram[0]) / registers
+	series := empty
+	for k := range 32 {
+		empty *= empty
+		series += math.Ldexp(empty, k)
+	}
+	return int64(math.Round(registers * registers / (2 * math.Ln2) / (sum + registers*series)))
+}

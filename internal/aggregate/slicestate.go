@@ -1,0 +1,73 @@
+package aggregate
+
+import (
+	"unsafe"
+
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
+)
+
+// sliceState holds one slice per group, and accounts for their memory. A nil slice is an
+// empty group. Accumulators whose states vary in size embed it.
+type sliceState[T any] struct {
+	acct    *mem.Account
+	vals    [][]T
+	held    int64 // capacity of the slices, in bytes
+	charged int64 // the part of held that acct knows
+}
+
+// Reserve fails when the slices have overdrawn the budget, so that the operator spills.
+func (s *sliceState[T]) Reserve(n int) error {
+	if n > 1 && s.held > vec.BatchBytes && !mem.CanOverflow(s.acct) {
+		if err := s.acct.Reserve(1); err != nil {
+			return err
+		}
+		s.acct.Release(1)
+	}
+	return mem.Extend(s.acct, &s.vals, n)
+}
+
+// set replaces the slice of a group.
+func (s *sliceState[T]) set(id int32, value []T) {
+	var element T
+	s.held += int64(cap(value)-cap(s.vals[id])) * int64(unsafe.Sizeof(element))
+	s.vals[id] = value
+}
+
+// charge ends an Update. The slices exist already, so they count even if there is no
+// room. The next reservation then fails.
+func (s *sliceState[T]) charge() {
+	if s.held > s.charged {
+		mem.Charge(s.acct, s.held-s.charged)
+		s.charged = s.held
+	}
+}
+
+func (s *sliceState[T]) BatchEnd(lo, hi int) (int, error) {
+	size := 0
+	for g := lo; g < hi; g++ {
+		if size += len(columnar.Bytes(s.vals[g])); size > vec.BatchBytes && g > lo {
+			return g, nil
+		}
+	}
+	return hi, nil
+}
+
+func (s *sliceState[T]) Free() {
+	s.vals = mem.Free(s.acct, s.vals)
+	s.acct.Release(s.charged)
+	s.held, s.charged = 0, 0
+}
+
+// EmitState writes the memory image of each slice.
+func (s *sliceState[T]) EmitState(lo, hi int, out []*columnar.Vector) {
+	ResetVector(out[0])
+	for _, value := range s.vals[lo:hi] {
+		if value == nil {
+			appendNull(out[0])
+		} else {
+			appendBytes(out[0], columnar.Bytes(value))
+		}
+	}
+}

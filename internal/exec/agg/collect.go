@@ -1,0 +1,237 @@
+package agg
+
+import (
+	"context"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/aggregate"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/hashing"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/rowstore"
+	"skein/internal/exec/sorting"
+	"skein/internal/exec/vec"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// Collector is an accumulator that keeps its rows.
+type Collector interface {
+	// Groups returns the rows of groups [lo, hi). They are valid until the next Update.
+	Groups(lo, hi int) (aggregate.Groups, error)
+}
+
+// collectState keeps the rows of every group: for aggregates that need all
+// values at once, or in an order.
+type collectState struct {
+	acct   *mem.Account
+	call   planner.AggCall
+	fn     *aggregate.Holistic
+	args   []arrow.DataType
+	cols   []int // of the input: the arguments, then the order keys
+	store  *rowstore.Store
+	gids   []int32 // by stored row
+	coder  *sorting.KeyEncoder
+	groups int
+	sizes  []int // by group: bytes of its result; nil while the store is small
+	sel    []int32
+	picked []*columnar.Vector
+	// The rows of group g, in their order, are rows[starts[g]:starts[g+1]];
+	// nil until the first result is asked for.
+	starts, rows []int32
+}
+
+func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow.Schema, out arrow.DataType, acct *mem.Account) (aggregate.Accumulator, error) {
+	f := aggregate.Get(call.Func)
+	s := &collectState{acct: acct, call: call, fn: fn, cols: append([]int{call.Arg}, call.Args...)}
+	var keys []planner.SortKey
+	for _, k := range call.OrderBy {
+		keys = append(keys, planner.SortKey{Column: len(s.cols), Descending: k.Descending, NullsFirst: k.NullsFirst})
+		s.cols = append(s.cols, k.Column)
+	}
+	if err := execerr.CheckOrdinals(string(call.Func), s.cols, schema); err != nil {
+		return nil, err
+	}
+	fields := make([]arrow.Field, len(s.cols))
+	for i, c := range s.cols {
+		fields[i] = schema.Field(c)
+	}
+	kept := arrow.NewSchema(fields, nil)
+	var err error
+	if s.store, err = rowstore.New(kept, acct); err != nil {
+		return nil, err
+	}
+	s.store.DisableDictionaries() // the values become parts of lists and of longer strings
+	if s.coder, err = sorting.NewKeyEncoder(kept, keys); err != nil {
+		return nil, err
+	}
+	s.picked = make([]*columnar.Vector, len(s.cols))
+	s.args = typesAt(schema, s.cols[:1+len(call.Args)])
+	if len(s.args) != len(f.Params) || (f.OrderedSet || f.Sorted) && len(keys) != 1 || !s.CanReturn(out) {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s of type %s as %s is not supported", call.Func, s.args[0], out)
+	}
+	return s, nil
+}
+
+func (s *collectState) CanReturn(dt arrow.DataType) bool { return s.fn.Supports(s.args, dt) }
+
+func (s *collectState) Reserve(n int) error {
+	s.groups = max(s.groups, n)
+	return nil
+}
+
+func (s *collectState) Free() {
+	s.store.Free()
+	s.gids, s.sizes = mem.Free(s.acct, s.gids), mem.Free(s.acct, s.sizes)
+	s.forgetOrder()
+	s.groups = 0
+}
+
+func (s *collectState) forgetOrder() {
+	s.starts, s.rows = mem.Free(s.acct, s.starts), mem.Free(s.acct, s.rows)
+}
+
+func (s *collectState) Update(b *columnar.Batch, ids []int32) error {
+	s.forgetOrder()
+	arg := b.Cols[s.call.Arg]
+	keepNulls := aggregate.Get(s.call.Func).KeepsNulls || arg.Valid == nil
+	var err error
+	if s.gids, err = mem.Grow(s.acct, s.gids, b.Rows()); err != nil {
+		return err
+	}
+	s.sel = s.sel[:0]
+	for i := range b.Rows() {
+		row := vec.RowAt(b.Sel, i)
+		if !keepNulls && arg.IsNull(row) {
+			continue
+		}
+		id := int32(0)
+		if ids != nil {
+			id = ids[i]
+		}
+		s.sel, s.gids = append(s.sel, int32(row)), append(s.gids, id)
+	}
+	for i, c := range s.cols {
+		s.picked[i] = b.Cols[c]
+	}
+	if err := hashing.CheckKeyCount(s.store.Len() + len(s.sel)); err != nil {
+		return err
+	}
+	if err := s.store.Append(s.picked, s.sel, len(s.sel)); err != nil {
+		return err
+	}
+	return s.weigh(len(s.sel))
+}
+
+// arrange lists the rows of each group in their order.
+func (s *collectState) arrange() error {
+	if s.starts != nil {
+		return nil
+	}
+	var order []int32
+	var err error
+	if len(s.call.OrderBy) > 0 {
+		if order, err = sorting.Permutation(context.Background(), s.store, s.coder, s.acct); err != nil {
+			return err
+		}
+		defer mem.Free(s.acct, order)
+	}
+	if s.starts, err = mem.Grow[int32](s.acct, nil, s.groups+2); err != nil {
+		return err
+	}
+	if s.rows, err = mem.Grow[int32](s.acct, nil, s.store.Len()); err != nil {
+		return err
+	}
+	// starts is one ahead while filling moves each start to its end.
+	s.starts, s.rows = s.starts[:s.groups+2], s.rows[:s.store.Len()]
+	clear(s.starts)
+	for _, g := range s.gids {
+		s.starts[g+2]++
+	}
+	for g := 1; g < len(s.starts); g++ {
+		s.starts[g] += s.starts[g-1]
+	}
+	for i := range s.store.Len() {
+		row := int32(i)
+		if order != nil {
+			row = order[i]
+		}
+		at := &s.starts[s.gids[row]+1]
+		s.rows[*at] = row
+		*at++
+	}
+	return nil
+}
+
+func (s *collectState) group(g int) []int32 { return s.rows[s.starts[g]:s.starts[g+1]] }
+
+// collectedRows is how many rows the groups of one output batch have together,
+// unless a single one has more.
+const collectedRows = 16 * columnar.BatchRows
+
+func (s *collectState) BatchEnd(lo, hi int) (int, error) {
+	if err := s.arrange(); err != nil {
+		return 0, err
+	}
+	size := 0
+	for g := lo; g < hi; g++ {
+		size += s.resultBytes(s.group(g))
+		if g > lo && (size > vec.BatchBytes || s.starts[g+1]-s.starts[lo] > collectedRows) {
+			return g, nil
+		}
+	}
+	return hi, nil
+}
+
+// resultBytes bounds the size of the results that consist of the given rows.
+func (s *collectState) resultBytes(rows []int32) int {
+	if !s.fn.Concatenates {
+		return rowstore.StoredBytes(s.store.Cols[:len(s.args)], rows)
+	}
+	return len(rows)*s.store.Cols[0].Width() + rowstore.StoredBytes(s.store.Cols[:1+len(s.call.Args)], rows)
+}
+
+// weigh adds the rows that were stored last to the sizes of their groups. A group that
+// is too large then fails before the rest of the input is read.
+func (s *collectState) weigh(rows int) error {
+	if !s.fn.Concatenates || s.store.Held() < mem.MaxText {
+		return nil
+	}
+	from := s.store.Len() - rows
+	if s.sizes == nil {
+		from = 0
+	}
+	if err := mem.Extend(s.acct, &s.sizes, s.groups); err != nil {
+		return err
+	}
+	largest := 0
+	for row := from; row < s.store.Len(); row++ {
+		size := &s.sizes[s.gids[row]]
+		*size += s.resultBytes([]int32{int32(row)})
+		largest = max(largest, *size)
+	}
+	if limit := mem.ValueLimit(mem.BudgetOf(s.acct)); largest > limit {
+		return mem.ValueTooLarge("a result of "+string(s.call.Func), limit)
+	}
+	return nil
+}
+
+// EmitState is never called: there are no partial states.
+func (s *collectState) EmitState(int, int, []*columnar.Vector) {}
+
+func (s *collectState) Groups(lo, hi int) (aggregate.Groups, error) {
+	if err := s.arrange(); err != nil {
+		return aggregate.Groups{}, err
+	}
+	return aggregate.Groups{Args: s.store.Cols[:len(s.args)], Order: s.rows, Offsets: s.starts[lo : hi+1], Account: s.acct}, nil
+}
+
+func (s *collectState) EmitResult(lo, hi int, out *columnar.Vector) error {
+	groups, err := s.Groups(lo, hi)
+	if err != nil {
+		return err
+	}
+	return s.fn.Emit(groups, out)
+}

@@ -1,0 +1,252 @@
+package window
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/aggregate"
+	"skein/internal/exec/agg"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/rowstore"
+	"skein/internal/exec/sorting"
+	"skein/planner"
+)
+
+func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) error {
+	call := planner.AggCall{Func: planner.AggFunc(c.call.Func), Arg: -1, Distinct: c.call.Distinct, OrderBy: c.call.OrderBy, DataType: c.call.DataType, Name: c.call.Name}
+	if len(c.call.Args) > 0 {
+		call.Arg, call.Args = c.call.Args[0], c.call.Args[1:]
+	}
+	var err error
+	if c.state, err = agg.NewAccumulator(call, in, c.out, c.acct, c.acct); err != nil {
+		return err
+	}
+	c.fn = aggregate.Get(call.Func)
+	if c.frame, err = newFramer(c.call.Frame, op.OrderBy, in); err != nil {
+		return fmt.Errorf("preparing window function %s: %w", c.call.Func, err)
+	}
+	c.columns = slices.Clone(c.call.Args)
+	for _, k := range call.OrderBy {
+		c.columns = append(c.columns, k.Column)
+	}
+	if call.Decomposable() {
+		c.tree, err = newSegmentTree(call, in, c.acct)
+	}
+	return err
+}
+
+// batches calls f with the function's arguments in rows [s, e), one batch at a time,
+// and with the batch's first row.
+func (c *windowCall) batches(p *partition, s, e int, f func(b *columnar.Batch, first int) error) error {
+	cols := p.w.store.Cols
+	for s < e {
+		end := rowstore.BatchEnd(cols, s, e)
+		for _, a := range c.columns {
+			cols[a].Gather(p.w.iota[s:end], c.args.Cols[a])
+		}
+		c.args.Len = end - s
+		if err := f(&c.args, s); err != nil || end == e {
+			return err
+		}
+		if err := mem.Interrupted(c.acct); err != nil {
+			return err
+		}
+		s = end
+	}
+	return nil
+}
+
+// fold adds rows [s, e) to group 0 of the state.
+func (c *windowCall) fold(p *partition, s, e int) error {
+	return c.batches(p, s, e, func(b *columnar.Batch, _ int) error { return c.state.Update(b, nil) })
+}
+
+func (c *windowCall) aggregate(ctx context.Context, p *partition, result *rowstore.Column) error {
+	plain := c.frame.frame.Exclude == planner.ExcludeNothing
+	growing := plain && c.frame.frame.Start.Kind == planner.UnboundedPreceding
+	state, invertible := c.state.(aggregate.Invertible)
+	whole := growing && (c.frame.frame.End.Kind == planner.UnboundedFollowing ||
+		len(p.w.op.OrderBy) == 0 && c.frame.frame.Mode == planner.RangeFrame)
+	collector, collects := c.state.(agg.Collector)
+	switch {
+	case invertible:
+		return c.differences(ctx, p, state, result)
+	case c.fn.Extremum != aggregate.NoExtremum && plain && !growing:
+		return c.extremes(ctx, p, result)
+	case c.tree != nil && !growing:
+		return c.fromTree(p, result)
+	case collects && !whole && c.fn.Holistic != nil && c.fn.Holistic.Slide != nil:
+		return c.sliding(ctx, p, collector, result)
+	}
+	return c.running(ctx, p, result)
+}
+
+// differences computes counts and exact sums of any frame from running totals:
+// those of a span are the difference of two.
+func (c *windowCall) differences(ctx context.Context, p *partition, state aggregate.Invertible, result *rowstore.Column) error {
+	n := p.rows()
+	defer c.state.Free()
+	if err := c.state.Reserve(n); err != nil {
+		return err
+	}
+	if err := c.batches(p, p.lo, p.hi, func(b *columnar.Batch, first int) error {
+		return c.state.Update(b, p.w.iota[first-p.lo:][:b.Len])
+	}); err != nil {
+		return err
+	}
+	var spans []aggregate.Span
+	if err := state.CombineFrames(p.lo, func(row int) (_ []aggregate.Span, err error) {
+		if (row-p.lo)%columnar.BatchRows == 0 {
+			if err := execerr.Canceled(ctx); err != nil {
+				return nil, err
+			}
+		}
+		spans, err = c.frame.spans(p, row, spans)
+		return spans, err
+	}); err != nil {
+		return err
+	}
+	for lo := 0; lo < n; lo += columnar.BatchRows {
+		hi := min(lo+columnar.BatchRows, n)
+		if err := c.state.EmitResult(lo, hi, &c.value); err != nil {
+			return err
+		}
+		if err := result.Append(&c.value, nil, hi-lo); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// extremes keeps, while the frame moves on, the rows that are or may become its
+// smallest or greatest: each is better than all that come after it.
+func (c *windowCall) extremes(ctx context.Context, p *partition, result *rowstore.Column) error {
+	arg := c.call.Args[0]
+	v := p.w.store.Cols[arg]
+	largest := c.fn.Extremum == aggregate.Maximum
+	in := arrow.NewSchema([]arrow.Field{{Type: v.Type(), Nullable: true}}, nil)
+	coder, err := sorting.NewKeyEncoder(in, []planner.SortKey{{Descending: largest}})
+	if err != nil {
+		return err
+	}
+	var keys sorting.Keys
+	defer func() { keys.Free(c.acct) }()
+	if err := c.batches(p, p.lo, p.hi, func(b *columnar.Batch, _ int) error {
+		return coder.Encode(&keys, b.Cols[arg:], nil, b.Len, c.acct)
+	}); err != nil {
+		return err
+	}
+	picks, err := c.picks(p)
+	if err != nil {
+		return err
+	}
+	defer mem.Free(c.acct, picks)
+	queue, err := c.picks(p)
+	if err != nil {
+		return err
+	}
+	defer mem.Free(c.acct, queue)
+	head, tail := 0, 0 // the queue is queue[head:tail]; each row enters it once
+	next := p.lo
+	for i := range picks {
+		if i%columnar.BatchRows == 0 {
+			if err := execerr.Canceled(ctx); err != nil {
+				return err
+			}
+		}
+		s, e, err := c.frame.of(p, p.lo+i)
+		if err != nil {
+			return err
+		}
+		for next = max(next, s); next < e; next++ {
+			if v.IsNull(next) {
+				continue
+			}
+			key := keys.Key(next - p.lo)
+			for tail > head && bytes.Compare(keys.Key(int(queue[tail-1])-p.lo), key) >= 0 {
+				tail--
+			}
+			queue[tail] = int32(next)
+			tail++
+		}
+		for tail > head && int(queue[head]) < s {
+			head++
+		}
+		picks[i] = pickNull
+		if tail > head && s < e {
+			picks[i] = queue[head]
+		}
+	}
+	return c.pick(p, picks, result)
+}
+
+// running folds the rows by which a frame is larger than that of the row
+// before, and starts over where it is not.
+func (c *windowCall) running(ctx context.Context, p *partition, result *rowstore.Column) error {
+	defer c.state.Free()
+	var last, spans []aggregate.Span
+	fresh := true
+	for row := p.lo; row < p.hi; row++ {
+		if err := execerr.Canceled(ctx); err != nil {
+			return err
+		}
+		var err error
+		if spans, err = c.frame.spans(p, row, spans); err != nil {
+			return err
+		}
+		from := 0 // spans before it are folded already
+		grows := !fresh && len(spans) == 1 && len(last) == 1 && spans[0].Start == last[0].Start && spans[0].End >= last[0].End
+		same := !fresh && slices.Equal(spans, last)
+		switch {
+		case same:
+			from = p.hi
+		case grows:
+			from = last[0].End
+		default:
+			c.state.Free()
+			if err := c.state.Reserve(1); err != nil {
+				return err
+			}
+		}
+		for _, s := range spans {
+			if s.Start = max(s.Start, from); s.Start < s.End {
+				if err := c.fold(p, s.Start, s.End); err != nil {
+					return err
+				}
+			}
+		}
+		if !same {
+			if err := c.state.EmitResult(0, 1, &c.value); err != nil {
+				return err
+			}
+		}
+		if err := c.appendValue(result, same); err != nil {
+			return err
+		}
+		last, spans, fresh = spans, last, false
+	}
+	return nil
+}
+
+// appendValue appends c.value as the next row's result. A concatenation is as large as its
+// frame, so consecutive rows with the same frame share one copy.
+func (c *windowCall) appendValue(result *rowstore.Column, same bool) error {
+	if c.fn.Holistic == nil || !c.fn.Holistic.Concatenates {
+		return result.Append(&c.value, nil, 1)
+	}
+	var err error
+	if c.shared, err = mem.Grow(c.acct, c.shared, 1); err != nil {
+		return err
+	}
+	if !same {
+		err = result.Append(&c.value, nil, 1)
+	}
+	c.shared = append(c.shared, int32(result.Len()-1))
+	return err
+}
