@@ -39,6 +39,8 @@ type binder struct {
 	ctes  []*cte // innermost last
 	steps withSteps
 	refs  int // FROM entries and subqueries so far
+	// targetAlias is the name by which expressions refer to the table that is being changed.
+	targetAlias string
 	// operandTypes are the types that retyped found for an operand of a set operation.
 	operandTypes map[*pgquery.SelectStmt][]arrow.DataType
 	limits       map[*planner.Limit]limitExprs

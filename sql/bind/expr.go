@@ -33,6 +33,7 @@ type exprBinder struct {
 	frame *frame // of the subquery that is being bound; nil outside
 	bound int    // expressions so far
 	clock bool   // an expression reads the time of execution
+	sets  bool   // an expression calls a set-returning function
 
 	mergeAction planner.Expr // merge_action(); nil outside the RETURNING of a MERGE
 }
@@ -67,6 +68,10 @@ type exprContext struct {
 	outputs *selection
 	// subqueries says that subqueries may stand here.
 	subqueries bool
+	// sets says that set-returning functions may stand here.
+	sets bool
+	// record is the column definition list of a function in FROM, or nil.
+	record *arrow.StructType
 	// noColumns, when not empty, is why columns cannot be named here.
 	noColumns string
 }
@@ -86,7 +91,13 @@ func (b *exprBinder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error)
 				return e, err
 			}
 		}
-		return b.columnRef(e.ColumnRef, c.scope)
+		return b.reference(e.ColumnRef, c)
+	case *pgquery.Node_AIndirection:
+		return b.indirection(e.AIndirection, c)
+	case *pgquery.Node_AArrayExpr:
+		return b.arrayExpr(e.AArrayExpr, nil, c)
+	case *pgquery.Node_RowExpr:
+		return b.rowExpr(e.RowExpr, c)
 	case *pgquery.Node_AConst:
 		return b.constant(e.AConst)
 	case *pgquery.Node_ParamRef:
@@ -102,7 +113,7 @@ func (b *exprBinder) expr(n *pgquery.Node, c *exprContext) (planner.Expr, error)
 	case *pgquery.Node_TypeCast:
 		return b.typeCast(e.TypeCast, c)
 	case *pgquery.Node_FuncCall:
-		return b.funcCall(e.FuncCall, c)
+		return b.callOrSet(e.FuncCall, c)
 	case *pgquery.Node_CaseExpr:
 		return b.caseExpr(e.CaseExpr, c)
 	case *pgquery.Node_CoalesceExpr:
@@ -175,9 +186,12 @@ func (b *exprBinder) nullTest(t *pgquery.NullTest, c *exprContext) (planner.Expr
 	if arg, err = b.types.DefaultToText(arg); err != nil {
 		return nil, err
 	}
-	name := "is null"
+	name, ofRow := "is null", "fields_null"
 	if t.Nulltesttype == pgquery.NullTestType_IS_NOT_NULL {
-		name = "is not null"
+		name, ofRow = "is not null", "fields_not_null"
+	}
+	if b.types.IsRow(arg) {
+		name = ofRow
 	}
 	return b.build.Predicate(name, t.Location, false, arg)
 }
@@ -209,6 +223,9 @@ func (b *exprBinder) typeCast(t *pgquery.TypeCast, c *exprContext) (planner.Expr
 	target, err := sqltype.Resolve(b.Reporter, t.TypeName)
 	if err != nil {
 		return nil, err
+	}
+	if array := t.Arg.GetAArrayExpr(); array != nil && target.ID() == arrow.LIST {
+		return b.arrayExpr(array, &target, c)
 	}
 	arg, err := b.expr(t.Arg, c)
 	if err != nil {

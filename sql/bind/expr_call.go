@@ -19,7 +19,7 @@ import (
 // not have; saying so helps more than "does not exist".
 var foreignFunctions = []string{
 
-	"setseed", "to_ascii", "generate_series", "unnest",
+	"setseed", "to_ascii",
 	"clock_timestamp", "xmlexists",
 }
 

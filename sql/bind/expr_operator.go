@@ -66,25 +66,30 @@ func (b *exprBinder) plainOperator(e *pgquery.A_Expr, c *exprContext) (planner.E
 	if e.Lexpr == nil {
 		return b.unaryOperator(name, e, c)
 	}
-	if _, _, rows := rowOperands(e); rows {
+	if comparesFields(name, e) {
 		return b.compareRows(name, e, c)
 	}
 	left, right, err := b.pair(e, c)
 	if err != nil {
 		return nil, err
 	}
-	if result, err := b.jsonOperator(name, left, right, e.Location); result != nil || err != nil {
+	return b.binaryOperator(name, left, right, e.Location)
+}
+
+// binaryOperator applies an operator to bound operands.
+func (b *exprBinder) binaryOperator(name string, left, right planner.Expr, location int32) (planner.Expr, error) {
+	if result, err := b.jsonOperator(name, left, right, location); result != nil || err != nil {
 		return result, err
 	}
 	switch name {
 	case "=", "<>", "<", "<=", ">", ">=":
-		return b.types.Compare(name, left, right, e.Location)
+		return b.types.Compare(name, left, right, location)
 	case "||":
-		return b.types.Concatenate(left, right, e.Location)
+		return b.types.Concatenate(left, right, location)
 	case "~", "!~", "~*", "!~*", "<<", ">>":
-		return b.types.Call(name, []planner.Expr{left, right}, e.Location)
+		return b.types.Call(name, []planner.Expr{left, right}, location)
 	}
-	return b.types.Arithmetic(name, left, right, e.Location)
+	return b.types.Arithmetic(name, left, right, location)
 }
 
 func (b *exprBinder) unaryOperator(name string, e *pgquery.A_Expr, c *exprContext) (planner.Expr, error) {

@@ -11,25 +11,24 @@ import (
 	"skein/sqlstate"
 )
 
-// rowOperands are the two sides of an operator if one of them is a row
-// constructor.
-func rowOperands(e *pgquery.A_Expr) (left, right []*pgquery.Node, ok bool) {
-	l, r := e.Lexpr.GetRowExpr(), e.Rexpr.GetRowExpr()
-	return l.GetArgs(), r.GetArgs(), l != nil || r != nil
+// comparesFields reports whether e compares a row constructor with another one or with a
+// subquery. A NULL field can make such a comparison NULL. Other rows compare as values.
+func comparesFields(op string, e *pgquery.A_Expr) bool {
+	written := func(n *pgquery.Node) bool {
+		return n.GetRowExpr() != nil && !slices.ContainsFunc(n.GetRowExpr().Args, endsInStar)
+	}
+	return op != "||" && written(e.Lexpr) && (written(e.Rexpr) || e.Rexpr.GetSubLink().GetSubLinkType() == pgquery.SubLinkType_EXPR_SUBLINK)
 }
 
 // compareRows binds (a, b) op (c, d): field by field, from the left, until one
 // pair differs.
 func (b *exprBinder) compareRows(op string, e *pgquery.A_Expr, c *exprContext) (planner.Expr, error) {
-	left, right, _ := rowOperands(e)
+	left, right := e.Lexpr.GetRowExpr().GetArgs(), e.Rexpr.GetRowExpr().GetArgs()
 	if sub := e.Rexpr.GetSubLink(); sub != nil && sub.SubLinkType == pgquery.SubLinkType_EXPR_SUBLINK {
 		return b.sublink(&pgquery.SubLink{
 			SubLinkType: pgquery.SubLinkType_ROWCOMPARE_SUBLINK, Testexpr: e.Lexpr, OperName: e.Name,
 			Subselect: sub.Subselect, Location: sub.Location,
 		}, c)
-	}
-	if left == nil || right == nil {
-		return nil, b.Unsupported(e.Location, "comparing a row with what is not a row constructor")
 	}
 	if len(left) != len(right) || len(left) == 0 {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, e.Location, "rows of %d and %d values cannot be compared", len(left), len(right))
@@ -146,9 +145,9 @@ func (b *exprBinder) rowIn(op string, e *pgquery.A_Expr, items []*pgquery.Node, 
 			if right, err = b.exprs(fields, c); err == nil {
 				conds[i], err = b.rowComparisonOf(op, left, right, e.Location)
 			}
-		} else { // a subquery, or an error
+		} else { // a subquery or a struct
 			each := &pgquery.A_Expr{Kind: pgquery.A_Expr_Kind_AEXPR_OP, Name: e.Name, Lexpr: e.Lexpr, Rexpr: item, Location: e.Location}
-			conds[i], err = b.compareRows(op, each, c)
+			conds[i], err = b.plainOperator(each, c)
 		}
 		if err != nil {
 			return nil, err

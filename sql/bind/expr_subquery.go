@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"cmp"
+
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -75,6 +77,8 @@ func (b *exprBinder) sublink(e *pgquery.SubLink, c *exprContext) (planner.Expr, 
 		return b.At(decorrelate.Scalar(out.node, outer, out.fields[0].Type), e.Location), nil
 	case pgquery.SubLinkType_ANY_SUBLINK, pgquery.SubLinkType_ALL_SUBLINK:
 		return b.quantified(e, out, outer, c)
+	case pgquery.SubLinkType_ARRAY_SUBLINK:
+		return b.arraySubquery(out, outer, e.Location)
 	case pgquery.SubLinkType_ROWCOMPARE_SUBLINK:
 		return b.rowComparison(e, out, outer, c)
 	}
@@ -91,9 +95,6 @@ func (b *exprBinder) quantified(e *pgquery.SubLink, query *output, outer *decorr
 	}
 	all := e.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK
 	opposite := map[string]string{"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
-	if opposite[op] == "" {
-		return nil, b.Unsupported(e.Location, "operator %s before ANY or ALL", op)
-	}
 	operands := []*pgquery.Node{e.Testexpr}
 	if row := e.Testexpr.GetRowExpr(); row != nil {
 		operands = row.Args
@@ -103,7 +104,7 @@ func (b *exprBinder) quantified(e *pgquery.SubLink, query *output, outer *decorr
 	}
 	rowOp := op
 	if all {
-		rowOp = opposite[op]
+		rowOp = cmp.Or(opposite[op], op)
 	}
 	if len(operands) > 1 && op != "=" && op != "<>" {
 		return nil, b.Unsupported(e.Location, "row comparison %s with a subquery", op)
@@ -114,7 +115,10 @@ func (b *exprBinder) quantified(e *pgquery.SubLink, query *output, outer *decorr
 		if err != nil {
 			return nil, err
 		}
-		cond, err := b.types.Compare(rowOp, left, b.At(decorrelate.OutputColumn(i, query.fields[i]), e.Location), e.Location)
+		cond, err := b.quantifiedTest(rowOp, left, b.At(decorrelate.OutputColumn(i, query.fields[i]), e.Location), e.Location)
+		if err == nil && all && opposite[op] == "" {
+			cond, err = b.build.Predicate("not", e.Location, cond.Nullable(), cond)
+		}
 		if err != nil {
 			return nil, err
 		}

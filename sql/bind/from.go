@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"cmp"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -29,8 +31,8 @@ func (b *binder) from(items []*pgquery.Node) (*source, error) {
 		return nil, err
 	}
 	for _, item := range items[1:] {
-		if r := item.GetRangeSubselect(); r.GetLateral() {
-			if left, err = b.lateral(planner.CrossJoin, left, r, nil); err != nil {
+		if isLateral(item) {
+			if left, err = b.lateral(planner.CrossJoin, left, item, nil); err != nil {
 				return nil, err
 			}
 			continue
@@ -52,13 +54,18 @@ func (b *binder) from(items []*pgquery.Node) (*source, error) {
 	return left, nil
 }
 
-func (b *binder) fromItem(n *pgquery.Node) (*source, error) {
-	if err := b.ctx.Err(); err != nil {
-		return nil, err
-	}
+// countReference counts one FROM entry against MaxTableRefs.
+func (b *binder) countReference(location int32) error {
 	if b.refs++; b.refs > MaxTableRefs {
-		return nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n),
+		return b.ErrorAt(sqlstate.ProgramLimitExceeded, location,
 			"the statement refers to tables more than %d times, counting inside its WITH queries", MaxTableRefs)
+	}
+	return b.ctx.Err()
+}
+
+func (b *binder) fromItem(n *pgquery.Node) (*source, error) {
+	if err := b.countReference(syntax.Location(n)); err != nil {
+		return nil, err
 	}
 	switch item := n.GetNode().(type) {
 	case *pgquery.Node_RangeVar:
@@ -131,6 +138,7 @@ func (b *binder) namedRelation(r *pgquery.RangeVar) (*source, error) {
 
 // target looks up a table that the statement changes.
 func (b *binder) target(r *pgquery.RangeVar) (*catalog.Table, error) {
+	b.targetAlias = cmp.Or(r.Alias.GetAliasname(), r.Relname)
 	t, err := b.table(r)
 	if err == nil && t.Kind() == catalog.KindView {
 		return nil, b.Unsupported(r.Location, "writing to view %s", t.QualifiedName()).WithHint("Write to the table that it reads.")

@@ -44,21 +44,21 @@ func (b *binder) join(j *pgquery.JoinExpr, before *source) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r := j.Rarg.GetRangeSubselect(); r.GetLateral() {
-		if (kind == planner.InnerJoin || kind == planner.LeftJoin) && !j.IsNatural && len(j.UsingClause) == 0 {
-			return b.lateral(kind, left, r, j.Quals)
-		}
-		if kind != planner.InnerJoin && kind != planner.LeftJoin {
-			return nil, b.Unsupported(fromLocation(j.Rarg), "LATERAL on the right of a RIGHT or FULL JOIN")
-		}
-		return nil, b.Unsupported(fromLocation(j.Rarg), "LATERAL in a join with USING or NATURAL")
+	if isLateral(j.Rarg) {
+		return b.lateral(kind, left, j.Rarg, j)
 	}
 	right, err := b.fromItem(j.Rarg)
 	if err != nil {
 		return nil, err
 	}
-	names := syntax.Strings(j.UsingClause)
+	return b.joinSources(kind, left, right, j)
+}
+
+// joinSources joins two independent sources as j says. A nil j is a comma.
+func (b *binder) joinSources(kind planner.JoinKind, left, right *source, j *pgquery.JoinExpr) (*source, error) {
+	names := syntax.Strings(j.GetUsingClause())
 	switch {
+	case j == nil:
 	case j.IsNatural:
 		for _, c := range left.scope.columns {
 			if len(find(right.scope.columns, c.name)) > 0 {
@@ -82,8 +82,8 @@ func (b *binder) firstItem(n *pgquery.Node, before *source) (*source, error) {
 	if j := n.GetJoinExpr(); j != nil {
 		return b.join(j, before)
 	}
-	if r := n.GetRangeSubselect(); r.GetLateral() {
-		return b.lateral(planner.CrossJoin, before, r, nil)
+	if isLateral(n) {
+		return b.lateral(planner.CrossJoin, before, n, nil)
 	}
 	first, err := b.fromItem(n)
 	if err != nil {
@@ -151,10 +151,11 @@ func (s *scope) filledBy(kind planner.JoinKind, width int) *scope {
 	if !left && !right {
 		return s
 	}
+	isFilled := func(c scopeColumn) bool { return c.index < width && left || c.index >= width && right }
 	fill := func(columns []scopeColumn) []scopeColumn {
 		out := append([]scopeColumn(nil), columns...)
 		for i := range out {
-			if out[i].index < width && left || out[i].index >= width && right {
+			if isFilled(out[i]) {
 				out[i].null = true
 			}
 		}
@@ -164,6 +165,7 @@ func (s *scope) filledBy(kind planner.JoinKind, width int) *scope {
 	for _, r := range s.relations {
 		filled := *r
 		filled.columns = fill(r.columns)
+		filled.nullExtended = r.nullExtended || slices.ContainsFunc(r.columns, isFilled)
 		out.relations = append(out.relations, &filled)
 	}
 	return out
@@ -260,9 +262,18 @@ func (b *binder) usingColumn(columns []scopeColumn, name, side string, location 
 	return scopeColumn{}, b.ErrorAt(sqlstate.AmbiguousColumn, location, "column %q of USING is ambiguous in the %s table", name, side)
 }
 
-// lateral binds LATERAL (SELECT ...) AS alias, which sees the FROM entries to
-// the left of it, and joins it to them. quals is the ON condition, nil for none.
-func (b *binder) lateral(kind planner.JoinKind, left *source, r *pgquery.RangeSubselect, quals *pgquery.Node) (*source, error) {
+// lateral binds a FROM entry that sees the entries to the left of it, and joins it to
+// them. j is nil for a comma.
+func (b *binder) lateral(kind planner.JoinKind, left *source, n *pgquery.Node, j *pgquery.JoinExpr) (*source, error) {
+	r, quals := n.GetRangeSubselect(), j.GetQuals()
+	switch {
+	case r == nil:
+		return b.joinFunctions(kind, left, n.GetRangeFunction(), j)
+	case kind == planner.RightJoin || kind == planner.FullJoin:
+		return nil, b.Unsupported(fromLocation(n), "LATERAL on the right of a RIGHT or FULL JOIN")
+	case j.GetIsNatural() || len(j.GetUsingClause()) > 0:
+		return nil, b.Unsupported(fromLocation(n), "LATERAL in a join with USING or NATURAL")
+	}
 	if err := b.OnlyFields(r, "lateral", "subquery", "alias"); err != nil {
 		return nil, err
 	}
@@ -281,11 +292,13 @@ func (b *binder) lateral(kind planner.JoinKind, left *source, r *pgquery.RangeSu
 		return nil, err
 	}
 	if !decorrelate.Correlated(out.node) {
-		if quals == nil {
-			return b.cross(left, right)
-		}
-		return b.joinOn(kind, left, right, quals)
+		return b.joinSources(kind, left, right, j)
 	}
+	return b.joinLateral(kind, left, right, outer, quals)
+}
+
+// joinLateral decorrelates right and joins it. quals is the ON condition, nil for none.
+func (b *binder) joinLateral(kind planner.JoinKind, left, right *source, outer *decorrelate.OuterRefs, quals *pgquery.Node) (*source, error) {
 	s, err := b.joined(left.scope, right.scope, left.width)
 	if err != nil {
 		return nil, err
@@ -298,7 +311,7 @@ func (b *binder) lateral(kind planner.JoinKind, left *source, r *pgquery.RangeSu
 	if len(hard) > 0 && kind != planner.InnerJoin {
 		return nil, b.Unsupported(syntax.Location(quals), "a subquery in the condition of an outer join with LATERAL")
 	}
-	node, rows, pairs, err := b.decorrelator.Lateral(left.node, out.node, outer)
+	node, rows, pairs, err := b.decorrelator.Lateral(left.node, right.node, outer)
 	if err != nil {
 		return nil, err
 	}
@@ -321,7 +334,13 @@ func hasLateral(n *pgquery.Node) bool {
 	if j := n.GetJoinExpr(); j != nil {
 		return hasLateral(j.Larg) || hasLateral(j.Rarg)
 	}
-	return n.GetRangeSubselect().GetLateral()
+	return isLateral(n)
+}
+
+// isLateral reports whether a FROM entry may read the entries before it. A function needs
+// no keyword for that.
+func isLateral(n *pgquery.Node) bool {
+	return n.GetRangeSubselect().GetLateral() || n.GetRangeFunction() != nil && syntax.NamesColumn(n)
 }
 
 // startsFrom reports whether a JOIN tree keeps all rows of its first entry next
@@ -347,9 +366,9 @@ func (b *binder) joined(left, right *scope, width int) (*scope, error) {
 					WithHint("Give one of them another alias.")
 			}
 		}
-		out.relations = append(out.relations, &relation{
-			alias: r.alias, schema: r.schema, columns: shifted(r.columns, width), location: r.location, table: r.table,
-		})
+		moved := *r
+		moved.columns = shifted(r.columns, width)
+		out.relations = append(out.relations, &moved)
 	}
 	out.columns = append(out.columns, shifted(right.columns, width)...)
 	return out, nil

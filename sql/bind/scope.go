@@ -28,6 +28,10 @@ type relation struct {
 	columns  []scopeColumn
 	location int32
 	table    *catalog.Table // nil if it is not a table
+	// scalar says that the entry is a function whose row is its one value.
+	scalar bool
+	// nullExtended says that an outer join may fill the columns with NULLs.
+	nullExtended bool
 }
 
 // scope is what names mean in one SELECT: its relations, and the columns as
@@ -122,11 +126,6 @@ func (b *exprBinder) plainColumn(name string, s *scope, location int32) (planner
 	default:
 		return nil, b.ErrorAt(sqlstate.AmbiguousColumn, location, "the column reference %q is ambiguous", name).
 			WithHint("Qualify it with the name of its table.")
-	}
-	for _, r := range s.relations {
-		if r.alias == name {
-			return nil, b.Unsupported(location, "a whole row as a value")
-		}
 	}
 	return nil, b.noColumn(name, name, s.columns, location)
 }

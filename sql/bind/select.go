@@ -97,7 +97,7 @@ func (b *binder) selectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 		return nil, err
 	}
 	s.node = s.from.node
-	s.context = &exprContext{scope: s.from.scope, aggregates: &aggregates{}, clause: "SELECT", subqueries: true, windows: true}
+	s.context = &exprContext{scope: s.from.scope, aggregates: &aggregates{}, clause: "SELECT", sets: true, subqueries: true, windows: true}
 	for _, w := range stmt.WindowClause {
 		s.context.named = append(s.context.named, w.GetWindowDef())
 	}
@@ -147,6 +147,9 @@ func (s *selection) bind(wanted []arrow.DataType) (*output, error) {
 		if err := s.filterWindows(); err != nil {
 			return nil, err
 		}
+	}
+	if err := s.planSets(); err != nil {
+		return nil, err
 	}
 	for i, t := range s.targets {
 		folded, err := s.build.Fold(t.expr)
@@ -224,6 +227,11 @@ func (s *selection) selectList(wanted []arrow.DataType) error {
 		if err := s.OnlyFields(t, "name", "val"); err != nil {
 			return err
 		}
+		if done, err := s.selectFields(t.Val); err != nil {
+			return err
+		} else if done {
+			continue
+		}
 		if ref, ok := isStar(t.Val); ok {
 			columns, err := s.scalar.starTargets(ref, s.from.scope)
 			if err != nil {
@@ -283,6 +291,9 @@ func (s *selection) group() error {
 	}
 	s.dependentKeys(g, having)
 	if err := g.attach(s); err != nil {
+		return err
+	}
+	if s.node, _, err = s.scalar.expandSets(s.node, g.computed); err != nil {
 		return err
 	}
 	if s.node, err = g.node(s.node); err != nil {
@@ -393,7 +404,7 @@ func (s *selection) groupKey(n *pgquery.Node) (planner.Expr, string, error) {
 			return s.targets[i].expr, name, nil
 		}
 	}
-	e, err := s.scalar.expr(n, &exprContext{scope: s.from.scope, clause: "GROUP BY", subqueries: true})
+	e, err := s.scalar.expr(n, &exprContext{scope: s.from.scope, clause: "GROUP BY", sets: true, subqueries: true})
 	if err != nil {
 		return nil, "", err
 	}

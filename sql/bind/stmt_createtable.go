@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -155,24 +154,11 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 // columnType resolves the type of a column, which may be an array of another
 // type; PostgreSQL ignores the lengths that are written, too.
 func (c *creation) columnType(t *pgquery.TypeName) (sqltype.Type, error) {
-	if len(t.ArrayBounds) == 0 {
-		return sqltype.Resolve(c.Reporter, t)
-	}
-	if err := c.OnlyFields(t, "names", "typmods", "typemod", "array_bounds"); err != nil {
-		return sqltype.Type{}, err
-	}
-	element, err := sqltype.Resolve(c.Reporter, sqltype.ElementName(t))
-	if err != nil {
-		return sqltype.Type{}, err
-	}
-	if element.MaxLength > 0 || element.IntervalField != "" {
+	declared, err := sqltype.Resolve(c.Reporter, t)
+	if len(t.ArrayBounds) > 0 && declared.MaxLength > 0 {
 		return sqltype.Type{}, c.Unsupported(t.Location, "an array of a type with such a modifier")
 	}
-	array := sqltype.Type{DataType: element.DataType}
-	for range t.ArrayBounds {
-		array.DataType = arrow.ListOf(array.DataType)
-	}
-	return array, nil
+	return declared, err
 }
 
 // columnConstraints applies NULL, NOT NULL, DEFAULT and PRIMARY KEY.

@@ -293,23 +293,29 @@ func (c *change) assignments(list []*pgquery.Node) ([]planner.Expr, error) {
 // which value binds. A nil entry is a column that is not named.
 func (b *binder) assignments(t *catalog.Table, list []*pgquery.Node, value func(*pgquery.Node, arrow.DataType) (planner.Expr, error)) ([]planner.Expr, error) {
 	out := make([]planner.Expr, len(t.Columns))
+	whole := make([]bool, len(t.Columns))
 	for _, n := range list {
 		r := n.GetResTarget()
-		if err := b.OnlyFields(r, "name", "val"); err != nil {
+		if err := b.OnlyFields(r, "name", "val", "indirection"); err != nil {
 			return nil, err
 		}
 		at, err := b.targetColumn(t, r.Name, r.Location)
 		if err != nil {
 			return nil, err
 		}
-		if out[at] != nil {
+		if whole[at] = whole[at] || len(r.Indirection) == 0; whole[at] && out[at] != nil {
 			return nil, b.ErrorAt(sqlstate.SyntaxError, r.Location, "column %q is assigned more than once", r.Name)
 		}
 		val, err := b.assigned(r)
 		if err != nil {
 			return nil, err
 		}
-		if out[at], err = b.assignment(&t.Columns[at], val, value); err != nil {
+		if whole[at] {
+			out[at], err = b.assignment(&t.Columns[at], val, value)
+		} else {
+			out[at], err = b.partialAssignment(&t.Columns[at], out[at], r, val, value)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

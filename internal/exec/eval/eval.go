@@ -97,7 +97,8 @@ func choose(n node, b *columnar.Batch, sel, dst []int32) ([]int32, error) {
 
 type compiler struct {
 	input  *arrow.Schema
-	values []*letValue // of the innermost let
+	values []*letValue  // of the innermost let
+	loop   *elementLoop // whose body is being compiled
 	nodes  []node
 }
 
@@ -201,6 +202,10 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 		return c.coalesce(x)
 	case "nullif":
 		return c.nullIf(x)
+	case planner.MapFunc, planner.AnyFunc, planner.AllFunc:
+		return c.elementLoop(x)
+	case planner.ElementFunc, planner.OperandFunc:
+		return c.loopValue(x)
 	case planner.LetFunc:
 		return c.let(x)
 	case planner.LetValueFunc:

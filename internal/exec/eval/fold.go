@@ -122,6 +122,9 @@ func (lets letConstants) foldCall(x *planner.Call) (planner.Expr, error) {
 	if triedStep(c) != nil {
 		return constantOr(c, args...), nil
 	}
+	if len(args) > 1 && (x.Func == planner.MapFunc || x.Func == planner.AnyFunc || x.Func == planner.AllFunc) {
+		return foldElementLoop(c), nil
+	}
 	if f := scalar.Lookup(x.Func); f == nil || f.Volatility != scalar.Immutable {
 		return c, nil
 	}

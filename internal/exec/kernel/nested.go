@@ -67,6 +67,13 @@ func (f *Frame) Fits(more int) error {
 	return nil
 }
 
+// ShareQuota makes the buffers of a kernel count against the quota of the kernel that runs it.
+func (s *Scratch) ShareQuota(outer *Scratch) {
+	if s.quota != outer.quota {
+		s.SetQuota(outer.quota)
+	}
+}
+
 // keyComparer compares values by their key encoding.
 func keyComparer(op Comparison) Comparer {
 	order := vec.KeyOrder()

@@ -3,7 +3,8 @@ package logical
 // Volatile reports whether a function may give another result each time with
 // the same arguments. Calls of it are neither repeated nor moved nor folded.
 func Volatile(function string) bool {
-	return UsesSession(function) || function == "random" || function == "random_normal" || function == "gen_random_uuid"
+	return UsesSession(function) || function == "random" || function == "random_normal" || function == "gen_random_uuid" ||
+		function == "array_shuffle" || function == "array_sample"
 }
 
 // UsesSession reports whether a function needs the client's session.

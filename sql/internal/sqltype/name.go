@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/coltype"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -88,8 +89,11 @@ var foreignTypes = []string{
 
 // Resolve returns the type that t names.
 func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
-	if err := r.OnlyFields(t, "names", "typmods", "typemod"); err != nil {
+	if err := r.OnlyFields(t, "names", "typmods", "typemod", "array_bounds"); err != nil {
 		return Type{}, err
+	}
+	if len(t.ArrayBounds) > 0 {
+		return arrayType(r, t)
 	}
 	parts := syntax.Strings(t.Names)
 	name := parts[len(parts)-1]
@@ -234,7 +238,16 @@ func JoinNames(dt ...arrow.DataType) string {
 	return strings.Join(names, " and ")
 }
 
-// ElementName returns an array type's name without the array bounds.
-func ElementName(t *pgquery.TypeName) *pgquery.TypeName {
-	return &pgquery.TypeName{Names: t.Names, Typmods: t.Typmods, Typemod: t.Typemod, Location: t.Location}
+// arrayType resolves an array type, whose modifiers apply to the elements. As in
+// PostgreSQL, lengths in the brackets are ignored.
+func arrayType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
+	array, err := Resolve(r, &pgquery.TypeName{Names: t.Names, Typmods: t.Typmods, Typemod: t.Typemod, Location: t.Location})
+	if err != nil {
+		return Type{}, err
+	}
+	if array.IntervalField != "" {
+		return Type{}, r.Unsupported(t.Location, "an array of intervals with fields")
+	}
+	array.DataType = coltype.ArrayOf(array.DataType, len(t.ArrayBounds))
+	return array, nil
 }

@@ -68,6 +68,8 @@ func Common(a, b arrow.DataType) (arrow.DataType, bool) {
 		return a, true
 	case IsNumeric(a) && IsNumeric(b):
 		return CommonNumeric(a, b), true
+	case coltype.IsNested(a):
+		return coltype.CommonParts(a, b, Common)
 	}
 	return commonTemporal(a, b)
 }
@@ -124,6 +126,9 @@ func Implicit(from, to arrow.DataType) bool {
 	if IsNumeric(from) && IsNumeric(to) {
 		return numericRank(from) <= numericRank(to)
 	}
+	if coltype.IsNested(from) {
+		return coltype.PartsMatch(from, to, Implicit)
+	}
 	joined, ok := commonTemporal(from, to)
 	return ok && arrow.TypeEqual(joined, to)
 }
@@ -135,6 +140,8 @@ func Assignable(from, to arrow.DataType) bool {
 		return true
 	case coltype.IsJSON(to): // drivers send JSON as text
 		return coltype.IsUTF8(from)
+	case coltype.IsNested(to):
+		return coltype.PartsMatch(from, to, Assignable)
 	case IsText(to):
 		return exec.CanCast(from, to, false) || exec.CanCast(from, to, true)
 	}

@@ -1,6 +1,10 @@
 package syntax
 
-import pgquery "github.com/pganalyze/pg_query_go/v6"
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+)
 
 // noName is what PostgreSQL calls an output column it has no name for.
 const noName = "?column?"
@@ -33,6 +37,17 @@ func figureName(n *pgquery.Node) (string, int) {
 		return sublinkName(e.SubLink)
 	case *pgquery.Node_MergeSupportFunc:
 		return "merge_action", 2
+	case *pgquery.Node_AArrayExpr:
+		return "array", 2
+	case *pgquery.Node_RowExpr:
+		return "row", 2
+	case *pgquery.Node_AIndirection:
+		for _, step := range slices.Backward(e.AIndirection.Indirection) {
+			if field := step.GetString_(); field != nil {
+				return field.Sval, 2
+			}
+		}
+		return figureName(e.AIndirection.Arg)
 	case *pgquery.Node_GroupingFunc:
 		return "grouping", 2
 	case *pgquery.Node_SqlvalueFunction:
@@ -80,6 +95,8 @@ func sublinkName(e *pgquery.SubLink) (string, int) {
 	switch e.SubLinkType {
 	case pgquery.SubLinkType_EXISTS_SUBLINK:
 		return "exists", 2
+	case pgquery.SubLinkType_ARRAY_SUBLINK:
+		return "array", 2
 	case pgquery.SubLinkType_EXPR_SUBLINK:
 		targets := e.Subselect.GetSelectStmt().GetTargetList()
 		if len(targets) != 1 {

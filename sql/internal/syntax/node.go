@@ -1,6 +1,8 @@
 package syntax
 
 import (
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
 	"strconv"
 	"strings"
 
@@ -17,6 +19,18 @@ func Strings(nodes []*pgquery.Node) []string {
 		out[i] = n.GetString_().GetSval()
 	}
 	return out
+}
+
+// NamesColumn reports whether there is a column reference anywhere in n.
+func NamesColumn(n *pgquery.Node) (found bool) {
+	_ = protorange.Range(n.ProtoReflect(), func(path protopath.Values) error {
+		if m, ok := path.Index(-1).Value.Interface().(protoreflect.Message); ok && m.Descriptor().Name() == "ColumnRef" {
+			found = true
+			return protorange.Terminate
+		}
+		return nil
+	})
+	return found
 }
 
 // Location returns the location of a node's own token, or -1.

@@ -111,8 +111,6 @@ func construct(message, field string) string {
 		return "SETOF"
 	case "TypeName.pct_type":
 		return "%TYPE"
-	case "TypeName.array_bounds":
-		return "an array type"
 	}
 	return strings.ToUpper(strings.ReplaceAll(field, "_", " "))
 }

@@ -20,7 +20,8 @@ type Checker struct {
 	report   *syntax.Reporter
 	build    *ir.Builder
 	timeZone string
-	params   []arrow.DataType // by ordinal-1; nil while not inferred
+	params   []arrow.DataType                // by ordinal-1; nil while not inferred
+	rows     map[planner.Expr][]planner.Expr // the fields of each row constructor, as written
 	uses     map[paramRef]ParamUse
 }
 

@@ -16,6 +16,7 @@ import (
 // Unify converts expressions to their common type. what names the construct in errors.
 func (c *Checker) Unify(what string, exprs []planner.Expr) ([]planner.Expr, arrow.DataType, error) {
 	var common arrow.DataType
+	exprs = c.retypeRows(exprs...)
 	decimals := anyDecimal(exprs)
 	for _, e := range exprs {
 		if IsUntyped(e) {
@@ -84,6 +85,7 @@ func (c *Checker) Convert(e planner.Expr, dt arrow.DataType) (planner.Expr, erro
 
 // Assign converts e to the type of a column by an assignment cast.
 func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
+	e = c.retypeRow(e, column.Type)
 	c.noteUse(ParamAssigned, e)
 	if !IsUntyped(e) && !sqltype.Assignable(e.Type(), column.Type) {
 		return nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e),
@@ -105,6 +107,9 @@ func (c *Checker) ToBoolean(e planner.Expr, what string) (planner.Expr, error) {
 // ExplicitCast checks and builds CAST(e AS t).
 func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
 	c.noteUse(ParamMatched, e)
+	if t.ID() == arrow.LIST {
+		return c.castToArray(e, t, location)
+	}
 	dt := t.DataType
 	if u, ok := e.(*untyped); ok {
 		if u.text != "" && t.IntervalField != "" {

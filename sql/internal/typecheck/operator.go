@@ -66,6 +66,10 @@ func (c *Checker) Comparable(op string, left, right planner.Expr, location int32
 // InferOperands gives an untyped operand the type of the other. Two untyped operands
 // become text.
 func (c *Checker) InferOperands(left, right planner.Expr) (planner.Expr, planner.Expr, error) {
+	if left.Type().ID() == arrow.STRUCT {
+		rows := c.retypeRows(left, right)
+		left, right = rows[0], rows[1]
+	}
 	var err error
 	if IsUntyped(left) && IsUntyped(right) {
 		if left, err = c.Convert(left, catalog.Text); err != nil {
@@ -173,6 +177,9 @@ func (c *Checker) guessOperand(op string, left, right planner.Expr) (planner.Exp
 // Concatenate applies ||. If one operand is text, the other is converted to text.
 func (c *Checker) Concatenate(left, right planner.Expr, location int32) (planner.Expr, error) {
 	operands := []planner.Expr{left, right}
+	if left.Type().ID() == arrow.LIST || right.Type().ID() == arrow.LIST {
+		return c.Call("||", operands, location)
+	}
 	if IsUntyped(left) || IsUntyped(right) || sqltype.IsText(left.Type()) || sqltype.IsText(right.Type()) {
 		for i, e := range operands {
 			other := operands[1-i]

@@ -28,6 +28,9 @@ func isStamp(dt arrow.DataType) bool { return dt.ID() == arrow.TIMESTAMP && !has
 // CastIn returns the cast of e to dt in a session with the given time zone.
 func CastIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
 	from := e.Type()
+	if zone != "" && zone != utc && (holdsZone(from) || holdsZone(dt)) {
+		return castPartsIn(zone, e, dt)
+	}
 	if zone == "" || zone == utc || hasZone(from) == hasZone(dt) {
 		return &planner.Cast{Arg: e, DataType: dt}
 	}

@@ -1,0 +1,44 @@
+package arrayfn
+
+import (
+	"skein/columnar"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+)
+
+func init() {
+	scalar.Register(
+		internal("row", true, values(makeRow)),
+		internal("field", false, values(field)),
+		internal("fields_null", true, values(allFields(true))),
+		internal("fields_not_null", true, values(allFields(false))),
+	)
+}
+
+func makeRow(f *kernel.Frame, b *columnar.Builder, i int) error {
+	for k, v := range f.Args {
+		if err := b.Child(k).AppendRow(v, i); err != nil {
+			return err
+		}
+	}
+	b.EndValue()
+	return nil
+}
+
+// field takes a struct and the position of a field, from 1.
+func field(f *kernel.Frame, b *columnar.Builder, i int) error {
+	v := f.Args[0]
+	return b.AppendRow(v.Children[scalar.IntArg(f.Args[1], i)-1], i&kernel.RowMask(v))
+}
+
+// allFields tests whether all fields are NULL, or none. Those of a NULL row are NULL.
+func allFields(null bool) rowFunc {
+	return func(f *kernel.Frame, b *columnar.Builder, i int) error {
+		v, all := f.Args[0], true
+		for _, child := range v.Children {
+			all = all && (v.IsNull(i) || child.IsNull(i&kernel.RowMask(v))) == null
+		}
+		columnar.AppendFixed(b, all)
+		return nil
+	}
+}

@@ -1,0 +1,43 @@
+package ir
+
+import (
+	"slices"
+
+	"skein/planner"
+)
+
+// Ordering finds the order in which a query returns its rows: that of a sort or of a
+// set. It returns the query with the keys as further columns, or n and nil.
+func Ordering(n planner.Node) (planner.Node, []planner.SortKey) {
+	switch n := n.(type) {
+	case *planner.Sort:
+		return n, n.Keys
+	case *planner.Limit:
+		if sort, ok := n.Input.(*planner.Sort); ok {
+			return n, sort.Keys
+		}
+	case *planner.Filter:
+		if in, keys := Ordering(n.Input); keys != nil {
+			return &planner.Filter{Input: in, Predicate: n.Predicate}, keys
+		}
+	case *planner.Unnest:
+		if p, ok := n.Input.(*planner.Project); ok {
+			if values, ok := p.Input.(*planner.Values); ok && len(values.Rows) == 1 {
+				return n, []planner.SortKey{{Column: len(p.Exprs)}}
+			}
+		}
+	case *planner.Project:
+		in, keys := Ordering(n.Input)
+		if keys == nil {
+			break
+		}
+		p, schema := &planner.Project{Input: in, Exprs: slices.Clone(n.Exprs), Names: slices.Clone(n.Names)}, in.Schema()
+		keys = slices.Clone(keys)
+		for i, k := range keys {
+			keys[i].Column = len(p.Exprs)
+			p.Exprs, p.Names = append(p.Exprs, planner.ColumnOf(schema, k.Column)), append(p.Names, schema.Field(k.Column).Name)
+		}
+		return p, keys
+	}
+	return n, nil
+}
