@@ -93,7 +93,7 @@ func Compile(pattern, flags string, dialect Dialect) (*Regexp, error) {
 			return nil, sqlstate.New(sqlstate.InvalidParameter, "invalid regular expression option: %q", flag)
 		}
 	}
-	if dialect == RE2 && !t.expanded && t.flavor == 0 {
+	if t.triesRE2() {
 		if re, err := regexp.Compile(t.prefix() + pattern); err == nil {
 			r.linear, r.Groups = &linear{re: re}, re.NumSubexp()
 			return r, nil

@@ -49,6 +49,20 @@ var (
 	groupFlags      = regexp.MustCompile(`^\?[imsU-]*[:)]`)
 )
 
+// triesRE2 reports whether the pattern is used unchanged if it is valid in RE2.
+func (t *translator) triesRE2() bool {
+	if t.dialect != RE2 || t.expanded || t.flavor != 0 {
+		return false
+	}
+	if !t.stopAtLine || !strings.Contains(t.rest, "[^") {
+		return true
+	}
+	// Only the translation keeps newlines out of a negated class.
+	trial := *t
+	_, _, err := trial.translate()
+	return err != nil
+}
+
 func (t *translator) translate() (string, preference, error) {
 	if len(t.rest) > maxPattern {
 		return "", first, invalid("the pattern is too long")

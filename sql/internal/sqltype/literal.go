@@ -3,6 +3,7 @@ package sqltype
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -166,15 +167,23 @@ func unitsPerSecond(unit arrow.TimeUnit) int64 {
 }
 
 // ParseDecimal parses a string that is cast to NUMERIC as the narrowest DECIMAL that
-// holds it.
+// holds it. It reports false for a number with a plus sign or an exponent that the default
+// type holds too.
 func ParseDecimal(text string) (*planner.Literal, bool) {
-	text = strings.TrimSpace(text)
-	digits := strings.TrimPrefix(text, "-")
-	if digits == "" || strings.Count(digits, ".") > 1 || strings.Trim(digits, "0123456789.") != "" || digits == "." {
+	m := decimalText.FindStringSubmatch(strings.TrimSpace(text))
+	if m == nil {
 		return nil, false
 	}
-	return decimalLiteral(text, 0)
+	shift, _ := strconv.Atoi(m[2])
+	l, ok := decimalLiteral(strings.TrimPrefix(m[1], "+"), shift)
+	if ok && (m[1][0] == '+' || m[2] != "") {
+		dt := AsDecimal(l.DataType)
+		ok = dt.Scale > DefaultScale || dt.Precision-dt.Scale > defaultPrecision-DefaultScale
+	}
+	return l, ok
 }
+
+var decimalText = regexp.MustCompile(`^([-+]?(?:\d+\.?\d*|\.\d+))(?:[eE]([-+]?\d{1,4}))?$`)
 
 // Quote returns s as a SQL string constant.
 func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
