@@ -17,7 +17,7 @@ import (
 
 func init() {
 	ordered := Param{Accepts: func(dt arrow.DataType) bool {
-		return catalog.KeyableType(dt) && dt.ID() != arrow.BOOL
+		return catalog.KeyableType(dt) && dt.ID() != arrow.BOOL && !coltype.IsJSON(dt)
 	}}
 	register(extremum(Minimum, ordered, "min"))
 	register(extremum(Maximum, ordered, "max"))

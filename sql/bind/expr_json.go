@@ -1,18 +1,23 @@
 package bind
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
 var jsonAggregateName = regexp.MustCompile(`^(jsonb?(_object)?_agg)(_unique)?(_strict)?$`)
+
+var nestedArrayText = regexp.MustCompile(`^\s*\{\s*\{`)
 
 // jsonCall binds the JSON functions that are not plain calls of the registry. It returns
 // nil for all other functions.
@@ -35,10 +40,18 @@ func (b *exprBinder) jsonCall(name string, f *pgquery.FuncCall, c *exprContext) 
 		}
 		return b.types.Call(m[1]+"_final", append([]planner.Expr{input}, flagLiterals(flags...)...), f.Location)
 	}
-	if strings.HasPrefix(name, "jsonb_path_") {
+	switch rest := strings.TrimPrefix(name[len("json"):], "b"); {
+	case jsonRecordName.MatchString(name):
+		return b.jsonRecord(name, f, c)
+	case rest == "_extract_path" && f.FuncVariadic:
+		return b.jsonVariadicPath("#>", f, c)
+	case rest == "_extract_path_text" && f.FuncVariadic:
+		return b.jsonVariadicPath("#>>", f, c)
+	case rest == "_object" && len(f.Args) == 1 && nestedArrayText.MatchString(f.Args[0].GetAConst().GetSval().GetSval()):
+		return b.jsonObjectOfPairs(name, f, c)
+	case strings.HasPrefix(rest, "_path_"):
 		return nil, b.Unsupported(f.Location, "the jsonpath function %s", name)
-	}
-	if name == "jsonb_populate_record_valid" || strings.HasSuffix(name, "_to_tsvector") {
+	case rest == "_populate_record_valid", rest == "_to_tsvector":
 		return nil, b.Unsupported(f.Location, "function %s", name)
 	}
 	return nil, nil
@@ -80,4 +93,56 @@ func (b *exprBinder) jsonOperator(name string, left, right planner.Expr, locatio
 		return b.types.Call(name, []planner.Expr{left, right}, location)
 	}
 	return nil, nil
+}
+
+// jsonVariadicPath binds json_extract_path(doc, VARIADIC path) as doc #> path.
+func (b *exprBinder) jsonVariadicPath(operator string, f *pgquery.FuncCall, c *exprContext) (planner.Expr, error) {
+	args, err := b.exprs(f.Args, c)
+	if err = cmp.Or(err, b.OnlyFields(f, "funcname", "args", "func_variadic")); err != nil {
+		return nil, err
+	}
+	return b.types.Call(operator, args, f.Location)
+}
+
+// jsonObjectOfPairs binds json_object('{{a,1},{b,2}}'), whose constant has two dimensions.
+func (b *exprBinder) jsonObjectOfPairs(name string, f *pgquery.FuncCall, c *exprContext) (planner.Expr, error) {
+	pairs, err := b.expr(f.Args[0], c)
+	if err = cmp.Or(err, b.OnlyFields(f, "funcname", "args")); err == nil {
+		pairs, err = b.types.Convert(pairs, arrow.ListOf(arrow.ListOf(catalog.Text)))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return b.types.Call(name, []planner.Expr{pairs}, f.Location)
+}
+
+// assignJSON returns the jsonb value old with val at the end of a path of subscripts.
+func (b *exprBinder) assignJSON(old planner.Expr, r *pgquery.ResTarget, steps []*pgquery.Node, val *pgquery.Node, bind valueBinder) (planner.Expr, error) {
+	value, err := b.assignPart(old, r, nil, val, bind)
+	if err != nil {
+		return nil, err
+	}
+	empty := &planner.Literal{Value: "{}", DataType: catalog.JSONB} // replaces a NULL document
+	args := []planner.Expr{old, value}
+	for i, step := range steps {
+		index := step.GetAIndices()
+		if index == nil || index.IsSlice {
+			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, r.Location, "type jsonb has no slices or fields").WithHint("Use subscripts, as in doc['a'][0].")
+		}
+		key, err := bind(index.Uidx, catalog.Text)
+		if err != nil {
+			return nil, err
+		}
+		if i == 0 && sqltype.IsInteger(key.Type()) {
+			empty.Value = "[]"
+		}
+		if key, err = b.types.JSONSubscript(key); err != nil {
+			return nil, err
+		}
+		args = append(args, key)
+	}
+	if args[0], err = b.types.Call("coalesce", []planner.Expr{old, empty}, r.Location); err != nil {
+		return nil, err
+	}
+	return b.types.Call("jsonb_assign", args, r.Location)
 }

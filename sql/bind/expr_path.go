@@ -8,7 +8,6 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
-	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -217,10 +216,7 @@ func (b *exprBinder) firstPart(e planner.Expr, steps []*pgquery.Node, bind value
 
 // jsonSubscript binds doc[key] as a path of one step, which is a key or an array index.
 func (b *exprBinder) jsonSubscript(doc, key planner.Expr, location int32) (planner.Expr, error) {
-	if !typecheck.IsUntyped(key) && !sqltype.IsText(key.Type()) && !sqltype.IsInteger(key.Type()) {
-		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, b.LocationOf(key), "a jsonb subscript must be text or an integer, not %s", catalog.TypeName(key.Type()))
-	}
-	key, err := b.types.Convert(key, catalog.Text)
+	key, err := b.types.JSONSubscript(key)
 	if err != nil {
 		return nil, err
 	}
@@ -256,7 +252,7 @@ func (b *exprBinder) assignPart(old planner.Expr, r *pgquery.ResTarget, steps []
 		}
 		return b.types.Assign(e, &catalog.Column{Name: r.Name, Type: old.Type()})
 	case old.Type() == catalog.JSONB:
-		return nil, b.Unsupported(r.Location, "assigning to a subscript of jsonb").WithHint("Use jsonb_set.")
+		return b.assignJSON(old, r, steps, val, bind)
 	case steps[0].GetAStar() != nil:
 		return nil, b.Unsupported(r.Location, "assigning to .*")
 	}

@@ -17,21 +17,12 @@ import (
 
 func init() {
 	for _, dt := range bothTypes {
-		overloads := func(result scalar.ResultRule) (all []scalar.Overload) {
-			for _, params := range [][]arrow.DataType{{nil, dt}, {nil, dt, text}} {
-				o := firstIs(scalar.Struct, form(dt, nil, params...))
-				o.Result, o.Make = result, makePopulate
-				all = append(all, o)
-			}
-			return all
-		}
 		name := dt.String() + "_populate_record"
-		declare(name, "The row with its fields replaced by the object's members of the same names. The time zone defaults to the session's.",
-			overloads(scalar.ReturnsArg(0))...).NonStrict = true
-		set := declare(name+"set", "The result of "+name+" for each object of an array.", overloads(scalar.ResultRule{
-			Name: "struct[]", Of: func(args []arrow.DataType) (arrow.DataType, error) { return arrow.ListOf(args[0]), nil },
-		})...)
-		set.NonStrict, set.SetReturning = true, true
+		o := firstIs(scalar.Struct, form(dt, nil, nil, dt, text))
+		o.Result, o.Make = scalar.ReturnsArg(0), makePopulate
+		lowered(name, "The row with its fields replaced by an object's members. The binder adds the time zone.", o).NonStrict = true
+		o.Result = scalar.ResultRule{Name: "array", Of: func(args []arrow.DataType) (arrow.DataType, error) { return arrow.ListOf(args[0]), nil }}
+		lowered(name+"set", "The list of such rows for an array of objects.", o).NonStrict = true
 	}
 }
 
@@ -58,7 +49,7 @@ func newDecoder(site *kernel.CallSite, dt arrow.DataType) (d *decoder, err error
 			d.children = append(d.children, child)
 		}
 	case coltype.IsUTF8(dt):
-	case scalar.KindOf(dt) == scalar.TimestampTZ && len(site.Args) == 3:
+	case scalar.KindOf(dt) == scalar.TimestampTZ:
 		d.cast, err = zonedParser(dt, site.Consts[2])
 	default:
 		d.cast, err = casts.Kernel(text, dt)
