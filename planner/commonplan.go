@@ -9,6 +9,7 @@ import (
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
+	"skein/sqlstate"
 )
 
 // commonTable is a common table being distributed.
@@ -199,6 +200,9 @@ func (r *recursionPlan) program(n logical.Node) ([]physical.Operator, *arrow.Sch
 		return r.join(n)
 	case *logical.Union:
 		return r.union(n)
+	case *logical.Recursive:
+		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported,
+			"the recursive query %q reads the rows of the recursive query %q around it, which is not supported", n.Name, r.node.Name)
 	}
 	inputs := n.Inputs()
 	if len(inputs) != 1 {

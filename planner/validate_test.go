@@ -33,7 +33,7 @@ func TestValidateLiteRejects(t *testing.T) {
 		{&Aggregate{Input: in, Calls: []AggCall{{Func: Sum, Arg: -1, DataType: catalog.BigInt}}}, "sum needs a column"},
 		{&Aggregate{Input: in, Calls: []AggCall{{Func: Avg, Arg: -1, DataType: catalog.Double}}}, "avg needs a column"},
 		{&Aggregate{Input: in, Calls: []AggCall{{Func: Count, Arg: 6, DataType: catalog.BigInt}}}, "count reads column 6"},
-		{&Aggregate{Input: in, Calls: []AggCall{{Func: "median", Arg: 0, DataType: catalog.BigInt}}}, `unknown aggregate "median"`},
+		{&Aggregate{Input: in, Calls: []AggCall{{Func: "no_such", Arg: 0, DataType: catalog.BigInt}}}, `unknown aggregate "no_such"`},
 		{&Aggregate{Input: in, GroupBy: []int{-1}}, "groups by column -1"},
 		{&Join{Kind: InnerJoin, Left: in, Right: in}, "join needs at least one key"},
 		{&Join{Kind: CrossJoin, Left: in, Right: in, On: []JoinKey{{}}}, "cross join has keys"},

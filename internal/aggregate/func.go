@@ -88,7 +88,7 @@ type Param struct {
 // Parameters that several functions use.
 var (
 	orderedParam  = Param{Accepts: catalog.KeyableType}
-	additiveParam = Param{Accepts: isAdditive, Untyped: catalog.Double}
+	additiveParam = Param{Accepts: isAdditive, Untyped: catalog.Double, Convert: timeToInterval}
 	doubleParam   = Param{Accepts: isNumeric, Type: catalog.Double}
 	booleanParam  = exactParam(catalog.Boolean)
 )
@@ -107,7 +107,14 @@ func isNumeric(dt arrow.DataType) bool {
 
 func isInterval(dt arrow.DataType) bool { return dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO }
 
-func isAdditive(dt arrow.DataType) bool { return isNumeric(dt) || isInterval(dt) }
+func isAdditive(dt arrow.DataType) bool { return isNumeric(dt) || isInterval(timeToInterval(dt)) }
+
+func timeToInterval(dt arrow.DataType) arrow.DataType {
+	if dt.ID() == arrow.TIME64 {
+		return catalog.Interval
+	}
+	return dt
+}
 
 func isInstant(dt arrow.DataType) bool {
 	return dt.ID() == arrow.DATE32 || dt.ID() == arrow.TIME64 || dt.ID() == arrow.TIMESTAMP

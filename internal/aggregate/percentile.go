@@ -10,7 +10,6 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/calendar"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
@@ -22,7 +21,8 @@ func init() {
 		f := q.describe(name, orderedParam, fractionParam)
 		f.OrderedSet, f.Sorted = true, false
 		if q.continuous {
-			f.Params[0] = Param{Accepts: isAdditive, Untyped: catalog.Double, Convert: numberToDouble}
+			f.Params[0] = additiveParam
+			f.Params[0].Convert = func(dt arrow.DataType) arrow.DataType { return numberToDouble(timeToInterval(dt)) }
 			// Released versions accept an ungrouped column, so emit checks the values instead.
 			f.Params[1].Direct = false
 		}
@@ -204,12 +204,15 @@ func appendInterpolated(out *columnar.Vector, values *rowstore.Column, i, j int3
 func interpolateIntervals(a, b arrow.MonthDayNanoInterval, share float64) (arrow.MonthDayNanoInterval, error) {
 	sum := intervalTerm(b, 1)
 	sum.merge(intervalTerm(a, -1))
-	// The fraction of a month moves to the days, and the fraction of a day to the time.
-	months, rest := math.Modf(float64(sum.months) * share)
-	days, rest := math.Modf(float64(sum.days)*share + math.Round(rest*30e6)/1e6)
-	micros := math.RoundToEven((fromInteger(sum.nanos).hi*share + rest*calendar.NanosPerDay) / 1000)
+	step, err := sum.quotient(1)
+	if err != nil {
+		return step, err
+	}
+	if step, err = calendar.ScaleInterval(step, share); err != nil {
+		return step, err
+	}
 	sum = intervalTerm(a, 1)
-	sum.merge(&intervalSum{months: int64(months), days: int64(days), nanos: i128.Mul64(int64(micros), 1000)})
+	sum.merge(intervalTerm(step, 1))
 	return sum.quotient(1)
 }
 

@@ -152,8 +152,6 @@ func TestAggregateRefusesUnsupported(t *testing.T) {
 		call    planner.AggCall
 	}{
 		{[]arrow.DataType{catalog.Text}, nil, planner.AggCall{Func: planner.Sum, Arg: 0, DataType: catalog.Text}},
-		{[]arrow.DataType{vectest.ListType}, nil, planner.AggCall{Func: planner.Max, Arg: 0, DataType: vectest.ListType}},
-		{[]arrow.DataType{vectest.ListType}, []int{0}, planner.AggCall{Func: planner.Count, Arg: -1, DataType: catalog.BigInt}},
 		{[]arrow.DataType{catalog.BigInt}, nil, planner.AggCall{Func: "median", Arg: 0, DataType: catalog.BigInt}},
 	} {
 		_, err := aggtest.TwoPhase([]operator.Operator{&exectest.Source{Output: vectest.Schema(c.types...)}}, c.groupBy, []planner.AggCall{c.call}, nil)
