@@ -101,8 +101,8 @@ func FloorDiv(a, b int64) int64 {
 	return q
 }
 
-// addMonths moves a day by months and clamps it to the month's last day.
-func addMonths(days, months int64) int64 {
+// AddMonths moves a day by months and clamps it to the month's last day.
+func AddMonths(days, months int64) int64 {
 	y, m, d := Civil(days)
 	t := y*12 + int64(m) - 1 + months
 	y, m = FloorDiv(t, 12), int(t-FloorDiv(t, 12)*12)+1
@@ -167,7 +167,7 @@ func AddInterval(ts int64, iv arrow.MonthDayNanoInterval, sign int64, perSecond 
 	perDay := perSecond * SecondsPerDay
 	days, rest := SplitDay(ts, perDay)
 	if iv.Months != 0 {
-		days = addMonths(days, sign*int64(iv.Months))
+		days = AddMonths(days, sign*int64(iv.Months))
 	}
 	days += sign * int64(iv.Days)
 	t, err := JoinDay(days, rest, perDay)

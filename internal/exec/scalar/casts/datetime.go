@@ -1,286 +1,345 @@
 package casts
 
 import (
-	"bytes"
 	"strings"
 
 	"skein/internal/exec/calendar"
-	"skein/internal/exec/i128"
 	"skein/sqlstate"
 )
 
-// dateScanner reads the parts of a date or time from text.
-type dateScanner struct {
-	p []byte
-	i int
-}
-
-func (s *dateScanner) done() bool { return s.i >= len(s.p) }
-
-func (s *dateScanner) peek() byte {
-	if s.done() {
-		return 0
-	}
-	return s.p[s.i]
-}
-
-// accept consumes c if it is next.
-func (s *dateScanner) accept(c byte) bool {
-	if s.peek() == c && !s.done() {
-		s.i++
-		return true
-	}
-	return false
-}
-
-func (s *dateScanner) spaces() bool {
-	from := s.i
-	for s.peek() == ' ' {
-		s.i++
-	}
-	return s.i > from
-}
-
-// digits consumes up to limit digits and returns the number and their count.
-func (s *dateScanner) digits(limit int) (n int64, width int) {
-	for width < limit && s.peek() >= '0' && s.peek() <= '9' {
-		n = n*10 + int64(s.p[s.i]-'0')
-		s.i++
-		width++
-	}
-	return n, width
-}
+// maxDatetimeText bounds the text of an interval or a zone name.
+const maxDatetimeText = 255
 
 func invalidDatetime(typeName string, p []byte) error {
 	return sqlstate.New(sqlstate.InvalidDatetime, "invalid input syntax for type %s: %q", typeName, p)
 }
 
-func fieldRange(p []byte) error {
-	return sqlstate.New(sqlstate.DatetimeOverflow, "date/time field value out of range: %q", p)
+// FieldRangeError returns the error for a text that names a day or time that does not
+// exist.
+func FieldRangeError(text []byte) error {
+	return sqlstate.New(sqlstate.DatetimeOverflow, "date/time field value out of range: %q", text)
 }
 
-// date reads year-month-day, with dashes, slashes or nothing between. syntax is
-// false when the text is no date, field when a field is out of range.
-func (s *dateScanner) date() (days int64, syntax, field bool) {
-	y, width := s.digits(8)
-	var m, d int64
+// OffsetRangeError returns the error for a text whose offset from UTC is too large.
+func OffsetRangeError(text []byte) error {
+	return sqlstate.New(sqlstate.InvalidZoneDisplacement, "time zone displacement out of range: %q", text)
+}
+
+func infinityError(typeName string) error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "infinity is not supported for type %s", typeName).
+		WithHint("Arrow has no such value. Use NULL or a distant value.")
+}
+
+// dateWords maps the names of months to their numbers, and ignored words to 0.
+var dateWords = func() map[string]int64 {
+	words := map[string]int64{"sept": 9, "tues": 0, "weds": 0, "thur": 0, "thurs": 0, "at": 0, "on": 0}
+	add := func(name string, n int) {
+		name = strings.ToLower(name)
+		words[name], words[name[:3]] = int64(n), int64(n)
+	}
+	for i, name := range calendar.MonthNames {
+		add(name, i+1)
+	}
+	for _, name := range calendar.DayNames {
+		add(name, 0)
+	}
+	return words
+}()
+
+// datetimePart is a set of the parts that a text may have once each.
+type datetimePart uint8
+
+const (
+	partDay datetimePart = 1 << iota // given as a whole, such as a Julian day
+	partMonthName
+	partClock
+	partMeridiem
+	partEra
+	partZone
+)
+
+// dateNumber is a year, month or day, with the number of its digits.
+type dateNumber struct {
+	value int64
+	width int
+}
+
+// datetimeParser reads dates, times and timestamps. The parts may come in any order.
+// The numbers of a date are year, month, day if the first has three or more digits, and
+// otherwise month, day, year.
+type datetimeParser struct {
+	Scanner
+	text     []byte
+	typeName string
+	timeOnly bool // the date is optional, and the clock is required
+
+	seen      datetimePart
+	malformed bool
+	numbers   [3]dateNumber
+	count     int   // of numbers
+	month     int64 // by name
+	time      clock
+	pm, bc    bool
+
+	days, nanos int64
+	zone        Zone
+}
+
+func (p *datetimeParser) has(part datetimePart) bool { return p.seen&part != 0 }
+
+func (p *datetimeParser) found(part datetimePart) {
+	p.malformed = p.malformed || p.has(part)
+	p.seen |= part
+}
+
+// hasDayOfYear reports a date such as 1999.008.
+func (p *datetimeParser) hasDayOfYear() bool {
+	return p.count == 2 && p.month == 0 && p.numbers[0].width > 2 && p.numbers[1].width == 3
+}
+
+func (p *datetimeParser) hasDate() bool {
+	return p.count == 3 || p.count == 2 && p.month > 0 || p.has(partDay) || p.hasDayOfYear()
+}
+
+// parse sets days, nanos and zone.
+func (p *datetimeParser) parse() error {
+	for p.Rest = p.text; !p.Done() && !p.malformed; {
+		var err error
+		switch c := p.Rest[0]; {
+		case IsDigit(c):
+			p.readNumber()
+		case IsLetter(c):
+			err = p.readWord()
+		case c == '+' || c == '-':
+			err = p.readOffset()
+		default:
+			p.malformed = !IsSpace(c) && strings.IndexByte(`,()"_:`, c) < 0
+			p.Skip(1)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	needsDate := !p.timeOnly || p.count > 0 || p.month > 0
 	switch {
-	case width == 8 && s.peek() != '-':
-		y, m, d = y/10_000, y/100%100, y%100
-	case width >= 4 && width <= 7:
-		sep := s.peek()
-		if sep != '-' && sep != '/' {
-			return 0, false, true
+	case p.malformed:
+		return invalidDatetime(p.typeName, p.text)
+	case !p.resolveClock():
+		return FieldRangeError(p.text)
+	case needsDate && !p.hasDate(), p.timeOnly && !p.has(partClock), p.has(partDay) && (p.count > 0 || p.month > 0):
+		return invalidDatetime(p.typeName, p.text)
+	case needsDate && !p.has(partDay) && !p.resolveDate():
+		return FieldRangeError(p.text)
+	}
+	return nil
+}
+
+func isDateSeparator(c byte) bool { return c == '-' || c == '/' || c == '.' }
+
+// skipDateSeparator consumes a separator between the parts of an incomplete date.
+func (p *datetimeParser) skipDateSeparator() {
+	if isDateSeparator(p.Peek(0)) && !p.hasDate() {
+		p.Skip(1)
+	}
+}
+
+func (p *datetimeParser) readNumber() {
+	n, width := p.number()
+	separated, first := isDateSeparator(p.Peek(0)), p.count == 0 && p.month == 0
+	switch {
+	case p.Peek(0) == ':' && (width <= 2 || p.count != 1 || p.month == 0):
+		p.found(partClock)
+		p.time = p.clock(n, false)
+	case p.hasDate(), p.timeOnly && first && (!separated || width == 6): // hhmmss or hhmm
+		p.found(partClock)
+		if width == 4 {
+			n *= 100
+		} else if width != 6 {
+			p.malformed = true
 		}
-		var w1, w2 int
-		s.i++
-		m, w1 = s.digits(2)
-		if w1 == 0 || !s.accept(sep) {
-			return 0, false, true
+		p.time = clock{n / 10_000, n / 100 % 100, n % 100, p.fraction(9)}
+	case first && width >= 6 && !separated: // yyyymmdd or yymmdd
+		p.found(partMonthName)
+		if p.month = n / 100 % 100; p.month == 0 {
+			p.month = 13 // also out of range, but not absent
 		}
-		d, w2 = s.digits(2)
-		if w2 == 0 {
-			return 0, false, true
-		}
+		p.numbers, p.count = [3]dateNumber{{n % 100, 2}, {n / 10_000, width - 4}}, 2
 	default:
-		return 0, false, true
+		p.numbers[p.count] = dateNumber{n, width}
+		p.count++
+		p.skipDateSeparator()
 	}
-	if rest := s.p[s.i:]; bytes.HasSuffix(bytes.ToUpper(rest), []byte(" BC")) {
-		s.p = s.p[:len(s.p)-3]
-		if y == 0 {
-			return 0, true, false
-		}
-		y = 1 - y
-	} else if y == 0 {
-		return 0, true, false
-	}
-	if y < calendar.MinYear || y > calendar.MaxYear || m < 1 || m > 12 || d < 1 || int(d) > calendar.DaysInMonth(y, int(m)) {
-		return 0, true, false
-	}
-	return calendar.DaysOf(y, int(m), int(d)), true, true
 }
 
-// clock reads hh:mm[:ss[.fraction]] [AM|PM] as nanoseconds, up to 24:00:00.
-func (s *dateScanner) clock() (nanos int64, syntax, field bool) {
-	h, w := s.digits(2)
-	if w == 0 || !s.accept(':') {
-		return 0, false, true
+func (p *datetimeParser) readOffset() error {
+	ahead := Scanner{p.Rest[1:]}
+	ahead.Spaces()
+	if ahead.AcceptWord("infinity") && !p.timeOnly {
+		return infinityError(p.typeName)
 	}
-	m, w := s.digits(2)
-	if w != 2 {
-		return 0, false, true
+	if !IsDigit(ahead.Peek(0)) {
+		return invalidDatetime(p.typeName, p.text)
 	}
-	var sec, frac int64
-	if s.accept(':') {
-		if sec, w = s.digits(2); w != 2 {
-			return 0, false, true
-		}
-		if s.accept('.') {
-			frac = s.fraction()
-		}
+	seconds, ok := p.Offset()
+	if !ok {
+		return OffsetRangeError(p.text)
 	}
-	if half, ok := s.meridiem(); ok {
-		if h < 1 || h > 12 {
-			return 0, true, false
-		}
-		h = h%12 + half
-	}
-	if h > 24 || m > 59 || sec > 60 || (h == 24 && m+sec+frac > 0) {
-		return 0, true, false
-	}
-	return (h*3600+m*60+sec)*1_000_000_000 + frac, true, true
+	p.found(partZone)
+	p.zone = FixedZone(seconds)
+	return nil
 }
 
-// fraction reads the digits after a decimal point as nanoseconds; digits past
-// the ninth are dropped.
-func (s *dateScanner) fraction() int64 {
-	frac, w := s.digits(9)
-	s.digits(len(s.p))
-	return frac * i128.Pow10Int64[9-w]
-}
-
-func (s *dateScanner) meridiem() (hours int64, ok bool) {
-	rest := strings.ToUpper(string(bytes.TrimLeft(s.p[s.i:], " ")))
-	skip := len(s.p[s.i:]) - len(rest)
-	switch {
-	case strings.HasPrefix(rest, "AM"):
-		s.i += skip + 2
-		return 0, true
-	case strings.HasPrefix(rest, "PM"):
-		s.i += skip + 2
-		return 12, true
-	}
-	return 0, false
-}
-
-// zone reads an optional offset from UTC in seconds.
-func (s *dateScanner) zone() (offset int64, syntax bool) {
-	s.spaces()
-	if s.done() {
-		return 0, true
-	}
-	switch strings.ToUpper(string(s.p[s.i:])) {
-	case "Z", "UTC", "GMT", "ZULU":
-		s.i = len(s.p)
-		return 0, true
-	}
-	sign := int64(1)
-	switch {
-	case s.accept('-'):
-		sign = -1
-	case !s.accept('+'):
-		return 0, false
-	}
-	h, w := s.digits(2)
-	if w == 0 {
-		return 0, false
-	}
-	var m, sec int64
-	if s.accept(':') || (s.peek() >= '0' && s.peek() <= '9') {
-		if m, w = s.digits(2); w != 2 {
-			return 0, false
+func (p *datetimeParser) readWord() (err error) {
+	var buf wordBuffer
+	start := p.Scanner
+	word := p.word(&buf)
+	switch string(word) {
+	case "t":
+		p.malformed = !p.timeOnly && !p.hasDate()
+	case "am", "pm":
+		p.found(partMeridiem)
+		p.pm = word[0] == 'p'
+	case "ad", "bc":
+		p.found(partEra)
+		p.bc = word[0] == 'b'
+	case "epoch":
+		p.found(partDay | partZone)
+		p.zone = FixedZone(0)
+	case "allballs":
+		p.found(partClock | partZone)
+		p.zone = FixedZone(0)
+	case "j", "jd", "julian":
+		p.Spaces()
+		day, width := p.number()
+		p.malformed, p.days = width == 0, day-calendar.JulianEpoch
+		p.found(partDay)
+		if p.Peek(0) == '.' {
+			p.found(partClock)
+			p.time.nanos = p.fraction(14) * calendar.SecondsPerDay / 100_000
 		}
-		if s.accept(':') {
-			if sec, w = s.digits(2); w != 2 {
-				return 0, false
+	case "infinity":
+		if p.malformed = p.timeOnly; !p.timeOnly {
+			return infinityError(p.typeName)
+		}
+	case "now", "today", "tomorrow", "yesterday":
+		return sqlstate.New(sqlstate.FeatureNotSupported, "%q as a value of type %s is not supported here", p.text, p.typeName).
+			WithHint("Use now() or current_date.")
+	default:
+		month, known := dateWords[string(word)]
+		if month > 0 {
+			p.malformed, p.month = p.count == 3, month
+			p.found(partMonthName)
+			p.skipDateSeparator()
+		} else if !known {
+			// A word before the date or time is no zone, and is not worth a file lookup.
+			if p.count == 0 && !p.has(partClock|partDay) {
+				return invalidDatetime(p.typeName, p.text)
+			}
+			qualified := p.Peek(0) == '/'
+			p.Scanner = start
+			p.found(partZone)
+			if p.zone, err = p.Zone(); err != nil && !qualified {
+				return invalidDatetime(p.typeName, p.text)
 			}
 		}
 	}
-	return sign * (h*3600 + m*60 + sec), h <= 15 && m < 60 && sec < 60
+	return err
 }
 
-// parseDate reads a date; a time of day after it is checked and dropped.
+// resolveClock sets nanos. It reports whether the time exists.
+func (p *datetimeParser) resolveClock() bool {
+	c := p.time
+	if c.hour > 24 || c.minute > 59 || c.second > 60 || p.has(partMeridiem) && c.hour > 12 {
+		return false
+	}
+	if p.has(partMeridiem) {
+		if c.hour %= 12; p.pm {
+			c.hour += 12
+		}
+	}
+	p.nanos = (c.hour*3600+c.minute*60+c.second)*1_000_000_000 + c.nanos
+	leapSecond := c.hour == 23 && !p.timeOnly
+	return p.nanos <= calendar.NanosPerDay || leapSecond
+}
+
+// resolveDate sets days. It reports whether the date exists.
+func (p *datetimeParser) resolveDate() bool {
+	a, b, c := p.numbers[0], p.numbers[1], p.numbers[2]
+	year, month, day, later := a, b.value, c.value, int64(0)
+	switch {
+	case p.hasDayOfYear():
+		month, day, later = 1, 1, b.value-1
+	case p.month > 0 && a.width > 2:
+		month, day = p.month, b.value
+	case p.month > 0:
+		year, month, day = b, p.month, a.value
+	case a.width <= 2:
+		year, month, day = c, a.value, b.value
+	}
+	y := year.value
+	switch {
+	case year.width <= 2 && !p.bc:
+		y = 1970 + (y+30)%100
+	case y == 0:
+		return false
+	case p.bc:
+		y = 1 - y
+	}
+	if !calendar.ValidDate(y, month, day) || later < 0 || later > 365 {
+		return false
+	}
+	p.days = calendar.DaysOf(y, int(month), int(day)) + later
+	return true
+}
+
+// local returns the date and time at a resolution, without regard to the zone.
+func (p *datetimeParser) local(perSecond int64) (int64, error) {
+	return calendar.JoinDay(p.days, RescaleUnits(p.nanos, 1_000_000_000, perSecond), perSecond*calendar.SecondsPerDay)
+}
+
+// parseDate reads a date. A time of day after it is checked and dropped.
 func parseDate(text []byte) (int32, error) {
-	days, _, _, err := parseDateTime(text, "date")
-	if err != nil {
+	p := datetimeParser{text: text, typeName: "date"}
+	if err := p.parse(); err != nil {
 		return 0, err
 	}
-	return calendar.ToDate(days)
+	return calendar.ToDate(p.days)
 }
 
-// parseTimestamp reads a timestamp at a resolution. Without zone an offset in
-// the text is checked and dropped, as PostgreSQL does.
+// parseTimestamp reads a timestamp at a resolution. If the type has no zone, a zone in
+// the text is checked and dropped.
 func parseTimestamp(text []byte, perSecond int64, zone bool) (int64, error) {
-	name := "timestamp"
 	if zone {
-		name = "timestamp with time zone"
+		utc := FixedZone(0)
+		return ParseZoned(text, perSecond, &utc)
 	}
-	days, nanos, offset, err := parseDateTime(text, name)
-	if err != nil {
+	p := datetimeParser{text: text, typeName: "timestamp"}
+	if err := p.parse(); err != nil {
 		return 0, err
 	}
-	if !zone {
-		offset = nil
-	}
-	return instantOf(days, nanos, perSecond, offset)
+	return p.local(perSecond)
 }
 
-// ParseZoned reads an instant at a resolution, whose clock is the zone's unless
-// the text has an offset.
+// ParseZoned reads an instant at a resolution. It uses z unless the text has a zone.
 func ParseZoned(text []byte, perSecond int64, z *Zone) (int64, error) {
-	days, nanos, offset, err := parseDateTime(text, "timestamp with time zone")
+	p := datetimeParser{text: text, typeName: "timestamp with time zone"}
+	if err := p.parse(); err != nil {
+		return 0, err
+	}
+	t, err := p.local(perSecond)
 	if err != nil {
 		return 0, err
 	}
-	t, err := instantOf(days, nanos, perSecond, offset)
-	if err != nil || offset != nil {
-		return t, err
+	if p.has(partZone) {
+		z = &p.zone
 	}
 	return z.Utc(t, perSecond)
 }
 
-// instantOf joins a day and a time of day that are ahead of UTC by some seconds,
-// nil for none.
-func instantOf(days, nanos, perSecond int64, ahead *int64) (int64, error) {
-	offset := int64(0)
-	if ahead != nil {
-		offset = *ahead
-	}
-	rest := RescaleUnits(nanos, 1_000_000_000, perSecond) - offset*perSecond
-	return calendar.JoinDay(days, rest, perSecond*calendar.SecondsPerDay)
-}
-
-// parseDateTime reads a date, a time of day and an offset from UTC in seconds, nil
-// if the text has none.
-func parseDateTime(text []byte, typeName string) (days, nanos int64, offset *int64, err error) {
-	s := dateScanner{p: trimSpace(text)}
-	if strings.EqualFold(string(s.p), "epoch") {
-		return 0, 0, new(int64), nil
-	}
-	days, syntax, field := s.date()
-	if syntax && field && (s.accept('T') || s.accept('t') || s.spaces()) {
-		if s.peek() >= '0' && s.peek() <= '9' {
-			nanos, syntax, field = s.clock()
-		}
-	}
-	if syntax && field {
-		s.spaces()
-		given := !s.done()
-		var seconds int64
-		seconds, syntax = s.zone()
-		syntax = syntax && s.done()
-		if given {
-			offset = &seconds
-		}
-	}
-	switch {
-	case !syntax:
-		return 0, 0, nil, invalidDatetime(typeName, text)
-	case !field:
-		return 0, 0, nil, fieldRange(text)
-	}
-	return days, nanos, offset, nil
-}
-
-// parseTime reads a time of day in microseconds.
+// parseTime reads a time of day in microseconds. A date and a zone are checked and
+// dropped.
 func parseTime(text []byte) (int64, error) {
-	s := dateScanner{p: trimSpace(text)}
-	nanos, syntax, field := s.clock()
-	switch {
-	case !syntax || !s.done():
-		return 0, invalidDatetime("time", text)
-	case !field:
-		return 0, fieldRange(text)
-	}
-	return RescaleUnits(nanos, 1_000_000_000, 1_000_000), nil
+	p := datetimeParser{text: text, typeName: "time", timeOnly: true}
+	err := p.parse()
+	return RescaleUnits(p.nanos, 1_000_000_000, 1_000_000), err
 }

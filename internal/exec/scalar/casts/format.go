@@ -220,7 +220,7 @@ func appendFraction(dst []byte, frac, perSecond int64) []byte {
 
 // AppendInterval prints in PostgreSQL's default style.
 func AppendInterval(dst []byte, iv arrow.MonthDayNanoInterval) []byte {
-	start := len(dst)
+	start, afterNegative := len(dst), false
 	field := func(n int64, unit string) {
 		if n == 0 {
 			return
@@ -228,6 +228,10 @@ func AppendInterval(dst []byte, iv arrow.MonthDayNanoInterval) []byte {
 		if len(dst) > start {
 			dst = append(dst, ' ')
 		}
+		if afterNegative && n > 0 {
+			dst = append(dst, '+')
+		}
+		afterNegative = n < 0
 		dst = append(strconv.AppendInt(dst, n, 10), ' ')
 		dst = append(dst, unit...)
 		if n != 1 {
@@ -246,7 +250,7 @@ func AppendInterval(dst []byte, iv arrow.MonthDayNanoInterval) []byte {
 	n := iv.Nanoseconds
 	if n < 0 {
 		dst = append(dst, '-')
-	} else if iv.Months < 0 || iv.Days < 0 {
+	} else if afterNegative {
 		dst = append(dst, '+')
 	}
 	sec := absUint(n)

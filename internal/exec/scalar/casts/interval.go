@@ -2,80 +2,68 @@ package casts
 
 import (
 	"math"
-	"math/big"
-	"strconv"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/i128"
+	"skein/sqlstate"
 )
 
-// intervalUnit is one unit of interval text, as months or as nanoseconds; days
-// and weeks count as days.
-type intervalUnit struct {
-	months, days, nanos int64
+// Unit is a unit of time. Exactly one of its lengths is set.
+type Unit struct {
+	Name                string // singular
+	Months, Days, Nanos int64
 }
 
-// intervalUnits maps the singular names; plurals and PostgreSQL's short forms
-// are listed too. It is never written to.
-var intervalUnits = func() map[string]intervalUnit {
-	m := map[string]intervalUnit{}
-	add := func(u intervalUnit, names ...string) {
-		for _, n := range names {
-			m[n] = u
+var (
+	unitSecond = Unit{Name: "second", Nanos: 1e9}
+	unitMinute = Unit{Name: "minute", Nanos: 60e9}
+	unitHour   = Unit{Name: "hour", Nanos: 3600e9}
+	unitDay    = Unit{Name: "day", Days: 1}
+	unitWeek   = Unit{Name: "week", Days: 7}
+	unitMonth  = Unit{Name: "month", Months: 1}
+	unitYear   = Unit{Name: "year", Months: 12}
+)
+
+// Units maps the spellings of units, in lower case. It must not be modified.
+var Units = func() map[string]Unit {
+	all := make(map[string]Unit)
+	add := func(u Unit, short string) {
+		for _, name := range append(strings.Fields(short), u.Name, u.Name+"s") {
+			all[name] = u
 		}
 	}
-	add(intervalUnit{nanos: 1_000}, "microsecond", "microseconds", "us", "usec", "usecs")
-	add(intervalUnit{nanos: 1_000_000}, "millisecond", "milliseconds", "ms", "msec", "msecs")
-	add(intervalUnit{nanos: 1_000_000_000}, "second", "seconds", "s", "sec", "secs")
-	add(intervalUnit{nanos: 60_000_000_000}, "minute", "minutes", "m", "min", "mins")
-	add(intervalUnit{nanos: 3_600_000_000_000}, "hour", "hours", "h", "hr", "hrs")
-	add(intervalUnit{days: 1}, "day", "days", "d")
-	add(intervalUnit{days: 7}, "week", "weeks", "w")
-	add(intervalUnit{months: 1}, "month", "months", "mon", "mons")
-	add(intervalUnit{months: 12}, "year", "years", "y", "yr", "yrs")
-	add(intervalUnit{months: 120}, "decade", "decades")
-	add(intervalUnit{months: 1_200}, "century", "centuries", "c")
-	add(intervalUnit{months: 12_000}, "millennium", "millennia")
-	return m
+	add(Unit{Name: "microsecond", Nanos: 1e3}, "us usec usecs usecond useconds")
+	add(Unit{Name: "millisecond", Nanos: 1e6}, "ms msec msecs msecond mseconds")
+	add(unitSecond, "s sec secs")
+	add(unitMinute, "m min mins")
+	add(unitHour, "h hr hrs")
+	add(unitDay, "d")
+	add(unitWeek, "w")
+	add(unitMonth, "mon mons")
+	add(Unit{Name: "quarter", Months: 3}, "qtr")
+	add(unitYear, "y yr yrs")
+	add(Unit{Name: "decade", Months: 120}, "dec decs")
+	add(Unit{Name: "century", Months: 1_200}, "c cent centuries")
+	add(Unit{Name: "millennium", Months: 12_000}, "mil mils millennia")
+	return all
 }()
 
-// IntervalSum adds up parts exactly: a fraction of a month goes to days of 30
-// per month, a fraction of a day to time.
+// IntervalSum holds the parts of an interval without overflow.
 type IntervalSum struct {
 	Months, Days, Nanos i128.Int
 }
 
-func (s *IntervalSum) add(quantity *big.Rat, u intervalUnit, negate bool) bool {
-	if negate {
-		quantity = new(big.Rat).Neg(quantity)
-	}
-	months, rest := splitRat(quantity, u.months)
-	moreDays, rest2 := splitRat(new(big.Rat).Add(ratMul(rest, 30), ratMul(quantity, u.days)), 1)
-	nanos, rest3 := splitRat(new(big.Rat).Add(ratMul(rest2, calendar.NanosPerDay), ratMul(quantity, u.nanos)), 1)
-	if r, _ := rest3.Float64(); math.Abs(r) >= 0.5 {
-		nanos.Add(nanos, big.NewInt(int64(rest3.Sign())))
-	}
-	m, ok1 := i128.FromBig(months)
-	d, ok2 := i128.FromBig(moreDays)
-	n, ok3 := i128.FromBig(nanos)
-	s.Months, s.Days, s.Nanos = s.Months.Add(m), s.Days.Add(d), s.Nanos.Add(n)
-	return ok1 && ok2 && ok3
+// Add adds n units.
+func (s *IntervalSum) Add(n int64, u Unit) {
+	s.Months = s.Months.Add(i128.Mul64(n, u.Months))
+	s.Days = s.Days.Add(i128.Mul64(n, u.Days))
+	s.Nanos = s.Nanos.Add(i128.Mul64(n, u.Nanos))
 }
 
-func ratMul(r *big.Rat, n int64) *big.Rat {
-	return new(big.Rat).Mul(r, new(big.Rat).SetInt64(n))
-}
-
-// splitRat is the integral part of r*n, towards zero, and what remains.
-func splitRat(r *big.Rat, n int64) (*big.Int, *big.Rat) {
-	x := ratMul(r, n)
-	q := new(big.Int).Quo(x.Num(), x.Denom())
-	return q, x.Sub(x, new(big.Rat).SetInt(q))
-}
-
+// Value returns the interval. It fails if a part is out of range.
 func (s *IntervalSum) Value() (arrow.MonthDayNanoInterval, error) {
 	m, ok1 := s.Months.Int64()
 	d, ok2 := s.Days.Int64()
@@ -86,120 +74,203 @@ func (s *IntervalSum) Value() (arrow.MonthDayNanoInterval, error) {
 	return arrow.MonthDayNanoInterval{Months: int32(m), Days: int32(d), Nanoseconds: n}, nil
 }
 
-// parseInterval reads PostgreSQL's verbose form ("1 year 2 mons 03:04:05.6 ago")
-// with any units, the SQL form "years-months", and ISO 8601 ("P1Y2M3DT4H5M6S").
-// A number without unit counts seconds.
+// quantityScale is the denominator of a quantity's fraction.
+const quantityScale = 1e18
+
+// quantity is a decimal number in the text of an interval.
+type quantity struct {
+	sign, whole, fraction int64
+	width                 int  // digits of whole
+	point                 bool // it has a decimal point
+}
+
+// intervalParser adds up the parts of an interval's text.
+type intervalParser struct {
+	Scanner
+	sum      IntervalSum
+	overflow bool // a field exceeds its own range
+}
+
+func (p *intervalParser) quantity() (q quantity, ok bool) {
+	q.sign = p.Sign()
+	p.Spaces()
+	q.whole, q.width = p.number()
+	q.point = p.Peek(0) == '.'
+	ok = q.width > 0 || q.point && IsDigit(p.Peek(1))
+	q.fraction = p.fraction(18)
+	p.overflow = p.overflow || q.whole == math.MaxInt64
+	return q, ok
+}
+
+// add adds a quantity of a unit. A fraction of years is rounded to months. A fraction of
+// months becomes days, at 30 per month, and a fraction of days becomes time.
+func (p *intervalParser) add(q quantity, u Unit) {
+	p.sum.Add(q.sign*q.whole, u)
+	if n := q.sign * q.whole; u.Nanos == 0 && n != int64(int32(n)) {
+		p.overflow = true
+	}
+	times := func(fraction, n int64) (whole, rest int64) {
+		w, rest := i128.Mul64(fraction, n).DivMod64(quantityScale)
+		return int64(w.Lo), rest
+	}
+	if u.Months >= 12 {
+		months, rest := times(q.fraction, u.Months)
+		if rest+months%2 > quantityScale/2 {
+			months++
+		}
+		p.sum.Add(q.sign*months, unitMonth)
+		return
+	}
+	if u.Nanos == 0 {
+		days, rest := times(q.fraction, u.Months*30+u.Days)
+		p.sum.Add(q.sign*days, unitDay)
+		q.fraction, u.Nanos = rest, calendar.NanosPerDay
+	}
+	nanos, rest := times(q.fraction, u.Nanos)
+	p.sum.Add(q.sign*(nanos+rest/(quantityScale/2)), Unit{Nanos: 1})
+}
+
 func parseInterval(text []byte) (arrow.MonthDayNanoInterval, error) {
-	s := strings.ToLower(string(trimSpace(text)))
-	var sum IntervalSum
-	ok := s != "" && len(s) < 256
-	if ok && strings.HasPrefix(s, "p") {
-		ok = parseISOInterval(s[1:], &sum)
+	return ParseInterval(text, unitSecond, false)
+}
+
+// ParseInterval reads PostgreSQL's format ("1 year 2 mons 03:04:05 ago"), the SQL
+// standard's ("1-2 3 4:05:06") and those of ISO 8601. A last number without a unit
+// counts the unit last. With minutesFirst, "4:05" means minutes and seconds.
+func ParseInterval(text []byte, last Unit, minutesFirst bool) (iv arrow.MonthDayNanoInterval, err error) {
+	p := intervalParser{Scanner: Scanner{trimSpace(text)}}
+	unsigned := p.Scanner
+	if unsigned.Sign(); unsigned.AcceptWord("infinity") {
+		return iv, infinityError("interval")
+	}
+	ok := len(p.Rest) <= maxDatetimeText
+	if ok && p.AcceptWord("p") {
+		ok = p.readISO()
 	} else if ok {
-		ok = parseVerboseInterval(s, &sum)
+		ok = p.readFields(last, minutesFirst)
 	}
-	if !ok {
-		return arrow.MonthDayNanoInterval{}, invalidDatetime("interval", text)
+	switch {
+	case !ok:
+		return iv, invalidDatetime("interval", text)
+	case p.overflow:
+		return iv, sqlstate.New(sqlstate.IntervalFieldOverflow, "interval field value out of range: %q", text)
 	}
-	return sum.Value()
+	return p.sum.Value()
 }
 
-func parseVerboseInterval(s string, sum *IntervalSum) bool {
-	s, ago := strings.CutSuffix(strings.TrimPrefix(s, "@"), " ago")
-	fields := strings.Fields(s)
-	for i := 0; i < len(fields); i++ {
-		f := fields[i]
-		if strings.Contains(f, ":") {
-			if !addClock(f, sum, ago) {
+func (p *intervalParser) skipPunctuation() {
+	for p.Spaces() > 0 || p.Accept(',') || p.Accept('@') {
+	}
+}
+
+// readFields reads every format but ISO 8601.
+func (p *intervalParser) readFields(last Unit, minutesFirst bool) bool {
+	var bare quantity // a number that awaits its unit; sign is 0 if there is none
+	var buf wordBuffer
+	hasClock, ago := false, false
+	p.skipPunctuation()
+	for more := true; more; more = !ago && !p.Done() {
+		q, ok := p.quantity()
+		if !ok {
+			return false
+		}
+		var unit Unit
+		switch {
+		case !q.point && p.Peek(0) == ':' && !hasClock:
+			c := p.clock(q.whole, minutesFirst)
+			p.overflow = p.overflow || c.minute > 59 || c.second > 60
+			p.sum.Add(q.sign*((c.minute*60+c.second)*1e9+c.nanos), Unit{Nanos: 1})
+			q.whole, unit, hasClock = c.hour, unitHour, true
+		case !q.point && IsDigit(p.Peek(1)) && p.Accept('-'):
+			months, _ := p.number()
+			if c := p.Peek(0); c == '-' || c == '.' {
 				return false
 			}
-			continue
+			p.overflow = p.overflow || months > 11
+			p.sum.Add(q.sign*months, unitMonth)
+			unit = unitYear
+		default:
+			p.Spaces()
+			if ahead := p.Scanner; IsLetter(p.Peek(0)) && !ahead.AcceptWord("ago") {
+				if unit, ok = Units[string(p.word(&buf))]; !ok {
+					return false
+				}
+			}
 		}
-		if y, m, found := strings.Cut(strings.TrimLeft(f, "+-"), "-"); found {
-			negative := strings.HasPrefix(f, "-")
-			years, err1 := strconv.ParseInt(y, 10, 32)
-			months, err2 := strconv.ParseInt(m, 10, 32)
-			if err1 != nil || err2 != nil || months > 11 {
+		if bare.sign != 0 { // A number before hours counts days.
+			if unit != unitHour && (unit.Name != "" || last != unitHour || !p.Done()) {
 				return false
 			}
-			sum.add(new(big.Rat).SetInt64(years*12+months), intervalUnit{months: 1}, ago != negative)
-			continue
+			p.add(bare, unitDay)
 		}
-		number, unit := splitNumber(f)
-		if unit == "" {
-			unit = "second"
-			if i+1 < len(fields) && !startsNumber(fields[i+1]) {
-				i++
-				unit = fields[i]
-			}
+		if bare = q; unit.Name != "" {
+			p.add(q, unit)
+			bare.sign = 0
 		}
-		u, known := intervalUnits[unit]
-		q, ok := parseQuantity(number)
-		if !known || !ok || !sum.add(q, u, ago) {
+		p.skipPunctuation()
+		ago = p.AcceptWord("ago")
+	}
+	if bare.sign != 0 {
+		if hasClock && last.Nanos != 0 {
 			return false
 		}
+		p.add(bare, last)
 	}
-	return len(fields) > 0
+	if ago {
+		p.sum = IntervalSum{p.sum.Months.Neg(), p.sum.Days.Neg(), p.sum.Nanos.Neg()}
+	}
+	return p.Done()
 }
 
-func startsNumber(s string) bool { return strings.IndexByte("+-.0123456789", s[0]) >= 0 }
-
-// splitNumber separates "90days" into number and unit.
-func splitNumber(s string) (number, unit string) {
-	i := 0
-	for i < len(s) && strings.IndexByte("+-.0123456789", s[i]) >= 0 {
-		i++
-	}
-	return s[:i], s[i:]
+// isoSection describes the date or the time of an ISO 8601 duration.
+type isoSection struct {
+	designators string
+	units       []Unit // by designator; the alternative format has the first three
+	separator   byte   // of the extended alternative format
+	width       int    // of the basic alternative format
 }
 
-// parseQuantity reads a plain decimal number exactly.
-func parseQuantity(s string) (*big.Rat, bool) {
-	if s == "" || len(s) > 40 || strings.Trim(s, "+-.") == "" {
-		return nil, false
-	}
-	return new(big.Rat).SetString(s)
+var (
+	isoDate = isoSection{"ymdw", []Unit{unitYear, unitMonth, unitDay, unitWeek}, '-', 8}
+	isoTime = isoSection{"hms", []Unit{unitHour, unitMinute, unitSecond}, ':', 6}
+)
+
+// readISO reads what follows the P of P1Y2M3DT4H, P0001-02-03T04:05:06 or P00010203T040506.
+func (p *intervalParser) readISO() bool {
+	return !p.Done() && p.readSection(&isoDate) && (!p.AcceptWord("t") || p.readSection(&isoTime)) && p.Done()
 }
 
-// addClock reads [+-]hh:mm[:ss[.fraction]], hours unbounded.
-func addClock(f string, sum *IntervalSum, ago bool) bool {
-	negative := strings.HasPrefix(f, "-")
-	parts := strings.Split(strings.TrimLeft(f, "+-"), ":")
-	if len(parts) > 3 {
-		return false
-	}
-	for i, unit := range []string{"hour", "minute", "second"}[:len(parts)] {
-		q, ok := parseQuantity(parts[i])
-		if !ok || q.Sign() < 0 || (i > 0 && q.Cmp(new(big.Rat).SetInt64(60)) >= 0) || (i < 2 && !q.IsInt()) {
+func (p *intervalParser) readSection(s *isoSection) bool {
+	for first := true; !p.Done() && p.Peek(0)|0x20 != 't'; first = false {
+		q, ok := p.quantity()
+		if !ok {
 			return false
 		}
-		if !sum.add(q, intervalUnits[unit], ago != negative) {
-			return false
+		at := strings.IndexByte(s.designators, p.Peek(0)|0x20)
+		if at < 0 {
+			return first && p.readAlternative(s, q)
 		}
+		p.Skip(1)
+		p.add(q, s.units[at])
 	}
 	return true
 }
 
-// parseISOInterval reads what follows the P of ISO 8601's designator form.
-func parseISOInterval(s string, sum *IntervalSum) bool {
-	date := map[byte]string{'y': "year", 'm': "month", 'w': "week", 'd': "day"}
-	clock := map[byte]string{'h': "hour", 'm': "minute", 's': "second"}
-	units, any := date, false
-	for s != "" {
-		if s[0] == 't' {
-			units, s = clock, s[1:]
-			continue
-		}
-		number, rest := splitNumber(s)
-		q, ok := parseQuantity(number)
-		if !ok || rest == "" {
-			return false
-		}
-		unit, known := units[rest[0]]
-		if !known || !sum.add(q, intervalUnits[unit], false) {
-			return false
-		}
-		s, any = rest[1:], true
+func (p *intervalParser) readAlternative(s *isoSection, q quantity) bool {
+	if q.width == s.width && p.Peek(0) != s.separator {
+		p.sum.Add(q.sign*(q.whole/10_000), s.units[0])
+		p.sum.Add(q.sign*(q.whole/100%100), s.units[1])
+		q.whole %= 100
+		p.add(q, s.units[2])
+		return true
 	}
-	return any
+	p.add(q, s.units[0])
+	for i := 1; i < 3 && p.Accept(s.separator); i++ {
+		q, ok := p.quantity()
+		if !ok {
+			return false
+		}
+		p.add(q, s.units[i])
+	}
+	return true
 }

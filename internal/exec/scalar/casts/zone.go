@@ -1,6 +1,7 @@
 package casts
 
 import (
+	"cmp"
 	"math"
 	"regexp"
 	"strconv"
@@ -17,13 +18,6 @@ import (
 
 // MaxZoneOffset is the largest offset from UTC in seconds, as PostgreSQL has it.
 const MaxZoneOffset = 16 * 3600
-
-// zoneAbbreviations are offsets that have a name in timestamps though no zone of
-// the time zone database is called so, in hours east. The map is never written to.
-var zoneAbbreviations = map[string]float64{
-	"Z": 0, "ZULU": 0, "BST": 1, "CEST": 2, "WEST": 1, "EEST": 3, "MSK": 3, "EDT": -4, "CST": -6, "CDT": -5,
-	"MDT": -6, "PST": -8, "PDT": -7, "AKST": -9, "AKDT": -8, "JST": 9, "KST": 9, "AEST": 10, "AEDT": 11, "AWST": 8, "NZST": 12, "NZDT": 13,
-}
 
 // posixZone is a zone given by its offset west of Greenwich, with or without a
 // name before it: UTC+3, <+02>-02, -05:30.
@@ -60,6 +54,20 @@ func ZoneOfOffset(seconds int64) string {
 	return "<" + string(AppendOffset(nil, seconds)) + ">" + string(AppendOffset(nil, -seconds))
 }
 
+// FixedZone returns a zone that is always some seconds ahead of UTC. It has no name of
+// its own.
+func FixedZone(seconds int64) Zone {
+	return Zone{Location: time.UTC, lo: math.MinInt64, hi: math.MaxInt64, offset: seconds}
+}
+
+// ZoneLabel removes the offset from the name of a POSIX zone such as UTC+3 or <+02>-02.
+func ZoneLabel(name string) string {
+	if end := strings.IndexByte(name, '>'); end > 0 {
+		return name[1:end]
+	}
+	return cmp.Or(strings.TrimRight(name, "+-:0123456789"), name)
+}
+
 // loadZone finds a time zone by name, in any case, by abbreviation or by offset.
 func loadZone(name string) (*time.Location, error) {
 	name = strings.TrimSpace(name)
@@ -77,8 +85,8 @@ func loadZone(name string) (*time.Location, error) {
 			return location, nil
 		}
 	}
-	if hours, ok := zoneAbbreviations[strings.ToUpper(name)]; ok {
-		return time.FixedZone(strings.ToUpper(name), int(hours*3600)), nil
+	if seconds, ok := zoneAbbreviations[strings.ToLower(name)]; ok {
+		return time.FixedZone(strings.ToUpper(name), int(seconds)), nil
 	}
 	return nil, undefinedZone(name)
 }
@@ -141,11 +149,11 @@ func (z *Zone) Ahead(sec int64) int64 {
 	return z.offset
 }
 
-// aheadAt is what the zone's clocks are ahead of UTC when they show a time, in
+// AheadAt is what the zone's clocks are ahead of UTC when they show a time, in
 // seconds since they showed the Unix epoch. A time that they show twice is the
 // later one, and one that they skip is counted from the change on, as in
 // PostgreSQL.
-func (z *Zone) aheadAt(local int64) int64 {
+func (z *Zone) AheadAt(local int64) int64 {
 	const day = 86400
 	if u := local - z.offset; u-day >= z.lo && u+day < z.hi {
 		return z.offset
@@ -167,7 +175,7 @@ func (z *Zone) Local(t, perSecond int64) (int64, error) {
 
 // Utc is the timestamp at which the zone's clocks show a time.
 func (z *Zone) Utc(local, perSecond int64) (int64, error) {
-	return moved(local, -z.aheadAt(calendar.FloorDiv(local, perSecond)), perSecond)
+	return moved(local, -z.AheadAt(calendar.FloorDiv(local, perSecond)), perSecond)
 }
 
 func moved(t, seconds, perSecond int64) (int64, error) {
@@ -195,10 +203,13 @@ func AppendOffset(dst []byte, seconds int64) []byte {
 }
 
 func (z *Zone) Shift(t int64, iv arrow.MonthDayNanoInterval, sign, per int64) (int64, error) {
-	if iv.Months != 0 || iv.Days != 0 {
+	for _, step := range []arrow.MonthDayNanoInterval{{Months: iv.Months}, {Days: iv.Days}} {
+		if step.Months == 0 && step.Days == 0 {
+			continue
+		}
 		local, err := z.Local(t, per)
 		if err == nil {
-			local, err = calendar.AddInterval(local, arrow.MonthDayNanoInterval{Months: iv.Months, Days: iv.Days}, sign, per)
+			local, err = calendar.AddInterval(local, step, sign, per)
 		}
 		if err == nil {
 			t, err = z.Utc(local, per)

@@ -1,6 +1,7 @@
 package timefn
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -8,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/calendar"
+	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
@@ -39,25 +41,25 @@ const (
 	fieldIsoYear
 	fieldEpoch
 	fieldJulian
+	fieldYearWeek
+	fieldZone
+	fieldZoneHour
+	fieldZoneMinute
 )
 
-// datetimeFields names them; it is never written to.
+// datetimeFields names the fields. casts.Units has more spellings.
 var datetimeFields = map[string]datetimeField{
-	"microsecond": fieldMicrosecond, "microseconds": fieldMicrosecond, "us": fieldMicrosecond,
-	"millisecond": fieldMillisecond, "milliseconds": fieldMillisecond, "ms": fieldMillisecond,
-	"second": fieldSecond, "seconds": fieldSecond, "sec": fieldSecond,
-	"minute": fieldMinute, "minutes": fieldMinute, "min": fieldMinute,
-	"hour": fieldHour, "hours": fieldHour, "day": fieldDay, "days": fieldDay,
-	"week": fieldWeek, "weeks": fieldWeek, "month": fieldMonth, "months": fieldMonth, "mon": fieldMonth,
-	"quarter": fieldQuarter, "year": fieldYear, "years": fieldYear,
-	"decade": fieldDecade, "decades": fieldDecade, "century": fieldCentury, "centuries": fieldCentury,
-	"millennium": fieldMillennium, "millennia": fieldMillennium,
-	"dow": fieldDow, "isodow": fieldIsoDow, "doy": fieldDoy, "isoyear": fieldIsoYear,
-	"epoch": fieldEpoch, "julian": fieldJulian,
+	"microsecond": fieldMicrosecond, "millisecond": fieldMillisecond, "second": fieldSecond, "minute": fieldMinute,
+	"hour": fieldHour, "day": fieldDay, "week": fieldWeek, "month": fieldMonth, "quarter": fieldQuarter, "year": fieldYear,
+	"decade": fieldDecade, "century": fieldCentury, "millennium": fieldMillennium,
+	"dow": fieldDow, "isodow": fieldIsoDow, "doy": fieldDoy, "isoyear": fieldIsoYear, "epoch": fieldEpoch, "julian": fieldJulian,
+	"timezone": fieldZone, "timezone_hour": fieldZoneHour, "timezone_minute": fieldZoneMinute,
+	"dayofweek": fieldDow, "weekday": fieldDow, "dayofmonth": fieldDay, "dayofyear": fieldDoy, "weekofyear": fieldWeek, "yearweek": fieldYearWeek,
 }
 
 func fieldOf(name string) (datetimeField, error) {
-	f, ok := datetimeFields[strings.ToLower(name)]
+	lower := strings.ToLower(name)
+	f, ok := datetimeFields[cmp.Or(casts.Units[lower].Name, lower)]
 	if !ok {
 		return 0, sqlstate.New(sqlstate.InvalidParameter, "unit %q is not recognized", name)
 	}
@@ -86,24 +88,21 @@ func ExtractFunction(field string) (string, error) {
 	return "extract", nil
 }
 
+var temporalKinds = []scalar.Kind{scalar.Timestamp, scalar.TimestampTZ, scalar.Date, scalar.Time, scalar.Interval}
+
 func extractFunctions() []*scalar.Function {
-	forms := func(result arrow.DataType, wide bool) []scalar.Overload {
-		var os []scalar.Overload
-		for _, k := range []scalar.Kind{scalar.Timestamp, scalar.TimestampTZ, scalar.Date, scalar.Time, scalar.Interval} {
-			os = append(os, scalar.Overload{Params: []scalar.Kind{scalar.Text, k}, Result: scalar.Returns(result), Make: makeExtract(wide)})
+	forms := func(result arrow.DataType, make maker) (all []scalar.Overload) {
+		for _, k := range temporalKinds {
+			all = append(all, form(result, make, scalar.Text, k))
 		}
-		return os
-	}
-	parts := forms(catalog.Double, true)
-	for i := range parts {
-		parts[i].Make = makeDatePart
+		return append(all, form(result, make, scalar.Text, scalar.TimestampTZ, scalar.Text))
 	}
 	return []*scalar.Function{
-		{Name: "extract", Doc: "An integer field: microseconds, minute, hour, day, week, month, quarter, year, decade, century, millennium, dow, isodow, doy, isoyear, julian.",
-			Overloads: forms(catalog.BigInt, false)},
+		{Name: "extract", Doc: "An integer field: microseconds, minute, hour, day, week, month, quarter, year, decade, century, millennium, dow, isodow, doy, isoyear, julian, timezone, timezone_hour, timezone_minute.",
+			Overloads: forms(catalog.BigInt, makeExtract(false))},
 		{Name: "extract_fraction", Doc: "A field that may have a fraction: second, milliseconds, epoch.",
-			Overloads: forms(extractDecimal, true)},
-		{Name: "date_part", Doc: "Any field of extract, as double precision.", Overloads: parts},
+			Overloads: forms(extractDecimal, makeExtract(true))},
+		{Name: "date_part", Aliases: []string{"datepart"}, Doc: "Any field of extract, as double precision.", Overloads: forms(catalog.Double, makeDatePart)},
 	}
 }
 
@@ -125,14 +124,8 @@ func fieldExtractor(name string, field datetimeField, dt arrow.DataType) (extrac
 	case scalar.Date:
 		x = dayField(field)
 	default:
-		per := calendar.UnitsPerSecond(dt)
-		if x = clockField(field, per); x == nil || field == fieldEpoch {
+		if x = clockField(field, calendar.UnitsPerSecond(dt)); x == nil {
 			x = dayField(field)
-		}
-		if field == fieldEpoch {
-			x = func(days, rest int64, _ monthDayNano) int64 {
-				return days*calendar.MicrosPerDay + casts.RescaleUnits(rest, per, 1_000_000)
-			}
 		}
 	}
 	if x == nil {
@@ -155,8 +148,6 @@ func clockField(field datetimeField, per int64) extractor {
 		return func(_, rest int64, _ monthDayNano) int64 { return rest / per / 60 % 60 }
 	case fieldHour:
 		return func(_, rest int64, _ monthDayNano) int64 { return rest / per / 3600 }
-	case fieldEpoch:
-		return func(_, rest int64, _ monthDayNano) int64 { return micro(rest) }
 	}
 	return nil
 }
@@ -200,10 +191,13 @@ func dayField(field datetimeField) extractor {
 			y, _ := calendar.ISOWeek(days)
 			return sqlYear(y)
 		}
-	case fieldEpoch:
-		return func(days, _ int64, _ monthDayNano) int64 { return days * calendar.MicrosPerDay }
+	case fieldYearWeek:
+		return func(days, _ int64, _ monthDayNano) int64 {
+			y, w := calendar.ISOWeek(days)
+			return y*100 + int64(w)
+		}
 	case fieldJulian:
-		return func(days, _ int64, _ monthDayNano) int64 { return days + 2_440_588 }
+		return func(days, _ int64, _ monthDayNano) int64 { return days + calendar.JulianEpoch }
 	}
 	return nil
 }
@@ -252,11 +246,6 @@ func intervalField(field datetimeField) extractor {
 		return months(1_200, all)
 	case fieldMillennium:
 		return months(12_000, all)
-	case fieldEpoch: // a year is 365.25 days, a month 30
-		return func(_, _ int64, iv monthDayNano) int64 {
-			days := int64(iv.Months%12)*30 + int64(iv.Days)
-			return int64(iv.Months/12)*31_557_600_000_000 + days*calendar.MicrosPerDay + micro(iv.Nanoseconds)
-		}
 	}
 	return nil
 }
@@ -282,44 +271,81 @@ func sourceReader(v *columnar.Vector) func(i int) (days, rest int64, iv monthDay
 	}
 }
 
-// extractKernel resolves the field, once when it is constant, and stores each
-// row's value through put.
-func extractKernel(site *kernel.CallSite, allowed func(datetimeField) bool, start func(f *kernel.Frame) func(i int, x int64, field datetimeField)) (kernel.Func, error) {
-	dt := site.Args[1]
-	resolve := func(name string) (extractor, datetimeField, error) {
-		field, err := fieldOf(name)
-		if err != nil {
-			return nil, 0, err
-		}
-		if !allowed(field) {
-			return nil, 0, sqlstate.New(sqlstate.FeatureNotSupported, "unit %q is not supported by %s", name, site.Name).
-				WithHint("use date_part")
-		}
-		x, err := fieldExtractor(name, field, dt)
-		return x, field, err
+// epochMicros returns the microseconds since 1970, or the length of an interval. A year
+// of an interval has 365.25 days, and a month has 30.
+func epochMicros(days, rest int64, iv monthDayNano, per int64) i128.Int {
+	quarterDays := int64(iv.Months/12)*1461 + (days+int64(iv.Months%12)*30+int64(iv.Days))*4
+	return i128.Mul64(quarterDays, calendar.MicrosPerDay/4).Add(i128.From64(casts.RescaleUnits(rest, per, 1e6) + iv.Nanoseconds/1000))
+}
+
+func secondsOf(micros i128.Int) float64 {
+	if n, ok := micros.Int64(); ok && n > -1<<53 && n < 1<<53 {
+		return float64(n) / 1e6
 	}
-	var fixed extractor
-	var fixedField datetimeField
-	if c := site.Consts[0]; c != nil && !c.IsNull(0) {
-		// A unit that does not resolve is an error of the rows that reach it.
-		fixed, fixedField, _ = resolve(string(c.BytesAt(0)))
-		if fixed != nil && fixedField == fieldYear && scalar.KindOf(dt) == scalar.Date && site.Result.ID() == arrow.INT64 {
-			return yearOfDate, nil
-		}
+	seconds, rest := micros.DivMod64(1e6)
+	return seconds.Float64() + float64(rest)/1e6
+}
+
+// dateAsTimestamp gives a date the fields of its midnight.
+func dateAsTimestamp(dt arrow.DataType) arrow.DataType {
+	if dt.ID() == arrow.DATE32 {
+		return catalog.Timestamp
 	}
+	return dt
+}
+
+// resolvedField is a field with its extractor. The epoch and the zone fields have none.
+type resolvedField struct {
+	field datetimeField
+	x     extractor
+}
+
+// extractKernel computes the field of each row, taken as a value of type dt. convert gets
+// it scaled by 10^6 if it is fractional, together with the time of day.
+func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, convert func(field datetimeField, x i128.Int, rest int64) (R, error)) kernel.Func {
+	fields := lastUsed[resolvedField]{compile: func(name string) (r resolvedField, err error) {
+		r.field, err = fieldOf(name)
+		if err == nil && r.field != fieldEpoch && (r.field < fieldZone || scalar.KindOf(dt) != scalar.TimestampTZ) {
+			r.x, err = fieldExtractor(name, r.field, dt)
+		}
+		return r, err
+	}}
+	zoned, constant := newMomentArg(site, 1, 2), site.Consts[0] != nil
 	return func(f *kernel.Frame) error {
-		put, read := start(f), sourceReader(f.Args[1])
+		out, read := kernel.FixedOut[R](f), sourceReader(f.Args[1])
 		return f.Each(func(i int) (err error) {
-			x, field := fixed, fixedField
-			if x == nil {
-				if x, field, err = resolve(string(f.Args[0].BytesAt(i))); err != nil {
+			r := fields.value
+			if !constant || !fields.valid {
+				if r, err = fields.of(f.Args[0].BytesAt(i)); err != nil {
 					return err
 				}
 			}
-			put(i, x(read(i)), field)
-			return nil
+			days, rest, iv := read(i)
+			offset := int64(0)
+			if len(f.Args) == 3 && r.field != fieldEpoch {
+				m, err := zoned.at(f, i)
+				if err != nil {
+					return err
+				}
+				days, rest, offset = m.days, m.nanos/(1e9/zoned.per), m.offset
+			}
+			var x i128.Int
+			switch r.field {
+			case fieldEpoch:
+				x = epochMicros(days, rest, iv, zoned.per)
+			case fieldZone:
+				x = i128.From64(offset)
+			case fieldZoneHour:
+				x = i128.From64(offset / 3600)
+			case fieldZoneMinute:
+				x = i128.From64(offset / 60 % 60)
+			default:
+				x = i128.From64(r.x(days, rest, iv))
+			}
+			out[i], err = convert(r.field, x, rest)
+			return err
 		})
-	}, nil
+	}
 }
 
 // yearOfDate is the loop for the commonest extraction.
@@ -340,24 +366,37 @@ func yearOfDate(f *kernel.Frame) error {
 	return nil
 }
 
-func makeExtract(fraction bool) func(*kernel.CallSite) (kernel.Func, error) {
+func makeExtract(fraction bool) maker {
 	return func(site *kernel.CallSite) (kernel.Func, error) {
-		allowed := func(f datetimeField) bool { return f.fractional() == fraction }
-		return extractKernel(site, allowed, func(f *kernel.Frame) func(int, int64, datetimeField) {
-			out := kernel.FixedOut[int64](f)
-			return func(i int, x int64, _ datetimeField) { out[i] = x }
-		})
+		if c := site.Consts[0]; c != nil && !c.IsNull(0) && !fraction && site.Args[1].ID() == arrow.DATE32 {
+			if field, _ := fieldOf(string(c.BytesAt(0))); field == fieldYear {
+				return yearOfDate, nil
+			}
+		}
+		return extractKernel(site, site.Args[1], func(field datetimeField, x i128.Int, _ int64) (int64, error) {
+			n, ok := x.Int64()
+			switch {
+			case field.fractional() != fraction:
+				return 0, sqlstate.New(sqlstate.FeatureNotSupported, "this unit is not supported by %s", site.Name).WithHint("use date_part")
+			case !ok:
+				return 0, sqlstate.New(sqlstate.NumericOutOfRange, "the epoch is out of range for type %s", catalog.TypeName(extractDecimal)).
+					WithHint("Use extract_epoch(x) or date_part('epoch', x).")
+			}
+			return n, nil
+		}), nil
 	}
 }
 
 func makeDatePart(site *kernel.CallSite) (kernel.Func, error) {
-	return extractKernel(site, func(datetimeField) bool { return true }, func(f *kernel.Frame) func(int, int64, datetimeField) {
-		out := kernel.FixedOut[float64](f)
-		return func(i int, x int64, field datetimeField) {
-			out[i] = float64(x)
-			if field.fractional() {
-				out[i] /= 1e6
-			}
+	perDay := float64(calendar.UnitsPerSecond(site.Args[1]) * calendar.SecondsPerDay)
+	return extractKernel(site, dateAsTimestamp(site.Args[1]), func(field datetimeField, x i128.Int, rest int64) (float64, error) {
+		n, _ := x.Int64()
+		switch {
+		case field.fractional():
+			return secondsOf(x), nil
+		case field == fieldJulian:
+			return float64(n) + float64(rest)/perDay, nil
 		}
-	})
+		return float64(n), nil
+	}), nil
 }

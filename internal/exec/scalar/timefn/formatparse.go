@@ -1,228 +1,352 @@
 package timefn
 
 import (
-	"strings"
+	"cmp"
+	"math"
+	"unicode/utf8"
 
+	"skein/catalog"
 	"skein/internal/exec/calendar"
+	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/casts"
 	"skein/sqlstate"
 )
 
+func init() {
+	scalar.Register(
+		&scalar.Function{Name: "to_date", Doc: "Parses a date with a to_char pattern.",
+			Overloads: []scalar.Overload{form(catalog.Date, makeToDate, scalar.Text, scalar.Text)}},
+		&scalar.Function{Name: "to_timestamp", Doc: "Parses a timestamp with a pattern and an optional time zone, or converts seconds since 1970.",
+			Overloads: []scalar.Overload{
+				form(catalog.TimestampTZ, makeToTimestamp, scalar.Text, scalar.Text),
+				form(catalog.TimestampTZ, makeToTimestamp, scalar.Text, scalar.Text, scalar.Text),
+				form(catalog.TimestampTZ, scalar.Plain(kernel.PerRow(timestampOfEpoch)), scalar.Double),
+			}})
+}
+
+func timestampOfEpoch(seconds float64) (int64, error) {
+	if !(seconds >= -210866803200 && seconds < math.MaxInt64/1_000_000) {
+		return 0, sqlstate.New(sqlstate.DatetimeOverflow, "timestamp out of range: \"%g\"", seconds)
+	}
+	whole, fraction := math.Modf(seconds)
+	return int64(whole)*1e6 + int64(math.RoundToEven(fraction*1e6)), nil
+}
+
 func makeToDate(*kernel.CallSite) (kernel.Func, error) {
-	c := &patternCache{}
-	return func(f *kernel.Frame) error {
-		out := kernel.FixedOut[int32](f)
-		return f.Each(func(i int) error {
-			p, err := parseByPattern(string(f.Args[0].BytesAt(i)), c.of(f.Args[1].BytesAt(i)))
-			if err == nil {
-				out[i], err = calendar.ToDate(p.days)
-			}
-			return err
-		})
-	}, nil
+	patterns := lastUsed[[]patternNode]{compile: compilePattern}
+	return perRow(func(f *kernel.Frame, i int) (int32, error) {
+		nodes, err := patterns.of(f.Args[1].BytesAt(i))
+		if err != nil {
+			return 0, err
+		}
+		r := patternReader{text: f.Args[0].BytesAt(i)}
+		days, _, err := r.parse(nodes)
+		if err != nil {
+			return 0, err
+		}
+		return calendar.ToDate(days)
+	}), nil
 }
 
-func makeToTimestamp(*kernel.CallSite) (kernel.Func, error) {
-	c := &patternCache{}
-	return func(f *kernel.Frame) error {
-		out := kernel.FixedOut[int64](f)
-		return f.Each(func(i int) error {
-			p, err := parseByPattern(string(f.Args[0].BytesAt(i)), c.of(f.Args[1].BytesAt(i)))
-			if err != nil {
-				return err
-			}
-			clock := int64(p.hour*3600+p.minute*60+p.second)*1_000_000 + int64(p.micro)
-			out[i], err = calendar.JoinDay(p.days, clock, calendar.MicrosPerDay)
-			return err
-		})
-	}, nil
+func makeToTimestamp(site *kernel.CallSite) (kernel.Func, error) {
+	patterns, zones := lastUsed[[]patternNode]{compile: compilePattern}, newZoneArg(site, 2)
+	return perRow(func(f *kernel.Frame, i int) (int64, error) {
+		nodes, err := patterns.of(f.Args[1].BytesAt(i))
+		if err != nil {
+			return 0, err
+		}
+		r := patternReader{text: f.Args[0].BytesAt(i)}
+		days, micros, err := r.parse(nodes)
+		if err != nil {
+			return 0, err
+		}
+		offset := r.zoneSign * (r.values[itemZoneHour]*60 + r.values[itemZoneMinute]) * 60e6
+		t, err := calendar.JoinDay(days, micros-offset, calendar.MicrosPerDay)
+		if err != nil || r.zoneSign != 0 {
+			return t, err
+		}
+		z, err := zones.at(f, i)
+		if err != nil {
+			return 0, err
+		}
+		return z.Utc(t, 1e6)
+	}), nil
 }
 
-// parseByPattern reads a text by a pattern. Fields that the pattern lacks are
-// the first of their kind, the year 1 BC as in PostgreSQL; what follows the
-// pattern's end in the text is not looked at.
-func parseByPattern(text string, nodes []patternNode) (dateParts, error) {
-	p := dateParts{month: 1, day: 1}
-	dayOfYear := 0
-	rest := text
-	for k, n := range nodes {
-		if n.field == "" {
-			rest = skipLiteral(rest, n.text)
-			continue
+// patternReader reads a text by a to_char pattern. It stops at the end of either.
+type patternReader struct {
+	casts.Scanner
+	text []byte
+
+	values               [itemCount]int64 // 0 for absent fields
+	iso, gregorian       bool             // which kinds of date fields were read
+	clock12, hasMeridiem bool
+	shortYear            bool  // the year was read by Y or YY
+	fractionStep         int64 // microseconds to which FF rounds
+	zoneSign             int64 // 0 if the text has no zone
+	skipped              int   // separators that the text had in excess of the pattern
+}
+
+// parse returns the day and the local time. The missing fields are those of 0001-01-01 BC.
+func (r *patternReader) parse(nodes []patternNode) (days, micros int64, err error) {
+	r.Rest = r.text
+	exact := false
+	for k := 0; k < len(nodes) && !r.Done(); k++ {
+		n := &nodes[k]
+		exact = exact || n.item == itemExact
+		if !exact && (k == 0 || n.item > itemExact) {
+			r.skipped += r.Spaces()
 		}
-		rest = strings.TrimLeft(rest, " ")
-		if rest == "" {
-			break
-		}
-		var err error
-		if rest, err = n.read(&p, &dayOfYear, rest, k+1 < len(nodes) && nodes[k+1].field != ""); err != nil {
-			return p, err
+		switch {
+		case n.item == itemExact, r.Done():
+		case n.item > itemExact:
+			if err := r.readField(nodes, k); err != nil {
+				return 0, 0, err
+			}
+			if !exact {
+				r.skipped = r.Spaces()
+			}
+		case exact, n.item == itemText && r.skipped <= 0, n.item == itemSeparator && isSeparator(r.Peek(0)):
+			_, size := utf8.DecodeRune(r.Rest)
+			r.Skip(size)
+		default:
+			r.skipped--
 		}
 	}
-	return p, p.finish(text, dayOfYear)
+	if micros, err = r.clock(); err == nil {
+		days, err = r.date()
+	}
+	return days, micros, err
 }
 
-// skipLiteral passes over what stands for literal text: separators match any
-// separators, other characters any one.
-func skipLiteral(rest, literal string) string {
-	for _, c := range literal {
-		if !isLetterOrDigit(c) {
-			if t := strings.TrimLeft(rest, " "); t != rest {
-				rest = t
-				if c == ' ' {
-					continue
-				}
-			}
-			if rest != "" && !isLetterOrDigit(rune(rest[0])) && c != ' ' {
-				rest = rest[1:]
-			}
-			continue
-		}
-		if rest != "" {
-			rest = rest[1:]
+func (r *patternReader) invalid(n *patternNode) error {
+	return sqlstate.New(sqlstate.InvalidDatetime, "invalid value %q for %q in %q", r.Rest, n.text, r.text)
+}
+
+func (r *patternReader) set(n *patternNode, it item, value int64) error {
+	if old := r.values[it]; old != 0 && old != value {
+		return sqlstate.New(sqlstate.InvalidDatetime, "conflicting values for %q in %q", n.text, r.text)
+	}
+	r.values[it] = value
+	return nil
+}
+
+// readName consumes the longest name of a field and returns its index, or -1.
+func readName(s *casts.Scanner, n *patternNode) int64 {
+	names := n.names()
+	for i := len(names) - 1; i >= 0; i-- { // A Roman numeral follows its prefixes.
+		if s.AcceptWord(names[i][:min(len(names[i]), n.width)]) {
+			return int64(i)
 		}
 	}
-	return rest
+	return -1
 }
 
-func isLetterOrDigit(c rune) bool {
-	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c > 127
-}
-
-// read takes one field off the text. A number before another field has a
-// fixed width, else as many digits as there are.
-func (n *patternNode) read(p *dateParts, dayOfYear *int, text string, fixed bool) (string, error) {
-	switch n.field {
-	case "MONTH", "MON":
-		for m, name := range monthNames {
-			if n.field == "MON" {
-				name = name[:3]
-			}
-			if len(text) >= len(name) && strings.EqualFold(text[:len(name)], name) {
-				p.month = m + 1
-				return text[len(name):], nil
-			}
-		}
-		return "", n.invalid(text)
-	case "DAY", "DY":
-		for _, name := range dayNames {
-			if n.field == "DY" {
-				name = name[:3]
-			}
-			if len(text) >= len(name) && strings.EqualFold(text[:len(name)], name) {
-				return text[len(name):], nil
-			}
-		}
-		return "", n.invalid(text)
-	case "AM", "PM", "A.M.", "P.M.":
-		if len(text) < len(n.field) {
-			return "", n.invalid(text)
-		}
-		mark := strings.ToUpper(strings.ReplaceAll(text[:len(n.field)], ".", ""))
-		if mark != "AM" && mark != "PM" {
-			return "", n.invalid(text)
-		}
-		p.halfDay, p.afternoon = true, mark == "PM"
-		return text[len(n.field):], nil
+func (r *patternReader) readField(nodes []patternNode, k int) error {
+	n := &nodes[k]
+	switch n.item {
+	case itemISOYear, itemISOWeek, itemISOWeekday, itemISODayOfYear:
+		r.iso = true
+	case itemYear, itemCommaYear, itemMonth, itemMonthName, itemRomanMonth, itemDay, itemDayOfYear, itemWeekday, itemWeekOfMonth, itemWeekOfYear:
+		r.gregorian = true
+	case itemZone, itemOffset, itemZoneHour:
+		return r.readZone(nodes, k)
 	}
-	return n.readNumber(p, dayOfYear, text, fixed)
+	if r.iso && r.gregorian {
+		return sqlstate.New(sqlstate.InvalidDatetime, "the pattern mixes ISO week fields and Gregorian fields at %q", n.text).
+			WithHint("Use either IYYY, IW, ID and IDDD, or YYYY, MM, DD and DDD.")
+	}
+	if n.isNumber() {
+		return r.readNumber(nodes, k)
+	}
+	index := readName(&r.Scanner, n)
+	switch {
+	case index < 0:
+		return r.invalid(n)
+	case n.item == itemDayName:
+		return r.set(n, itemWeekday, index+1)
+	case n.item == itemMonthName || n.item == itemRomanMonth:
+		return r.set(n, itemMonth, index+1)
+	}
+	r.hasMeridiem = r.hasMeridiem || n.item == itemMeridiem
+	return r.set(n, n.item, index)
 }
 
-func (n *patternNode) invalid(text string) error {
-	return sqlstate.New(sqlstate.InvalidDatetime, "invalid value %q for %q", text, n.field)
+func (r *patternReader) readZone(nodes []patternNode, k int) (err error) {
+	n := &nodes[k]
+	if n.item == itemZone {
+		if seconds, ok := r.Abbreviation(); ok {
+			if r.zoneSign = 1; seconds < 0 {
+				r.zoneSign, seconds = -1, -seconds
+			}
+			r.values[itemZoneHour], r.values[itemZoneMinute] = seconds/3600, seconds/60%60
+			return nil
+		}
+	}
+	// A separator of the pattern may have consumed the sign.
+	if at := len(r.text) - len(r.Rest); r.skipped > 0 && casts.IsDigit(r.Peek(0)) && r.text[at-1] == '-' {
+		r.Rest = r.text[at-1:]
+	}
+	r.zoneSign = r.Sign()
+	r.values[itemZoneHour], _, err = r.integer(nodes, k, 2)
+	if err == nil && n.item != itemZoneHour && r.Accept(':') {
+		r.values[itemZoneMinute], _, err = r.integer(nodes, k, 2)
+	}
+	return err
 }
 
-func (n *patternNode) readNumber(p *dateParts, dayOfYear *int, text string, fixed bool) (string, error) {
-	width := len(n.field)
-	switch n.field {
-	case "HH24", "HH12":
-		width = 2
-	case "US":
-		width = 6
-	case "MS":
+// integer reads a signed number. Directly before another number it has a fixed width.
+func (r *patternReader) integer(nodes []patternNode, k, width int) (value int64, digits int, err error) {
+	n, last := &nodes[k], k+1 == len(nodes)
+	fixed := !last && !n.fill && n.ordinal == "" && (nodes[k+1].isNumber() || casts.IsDigit(nodes[k+1].text[0]))
+	// The pattern may end before the digits do, as YYYYMMDD does in 20240305103000.
+	cut := last && (n.item == itemMillisecond || k > 0 && nodes[k-1].isNumber() && width == 2 && n.item != itemYear)
+	r.Spaces()
+	s := r.Scanner
+	sign := s.Sign()
+	width -= len(r.Rest) - len(s.Rest)
+	limit := len(s.Rest)
+	if fixed || cut {
+		limit = width
+	}
+	value, digits = s.Digits(limit)
+	switch {
+	case digits == 0, fixed && digits < width:
+		return 0, 0, r.invalid(n)
+	case value > math.MaxInt32:
+		return 0, 0, casts.FieldRangeError(r.text)
+	}
+	r.Scanner = s
+	return sign * value, digits, nil
+}
+
+func (r *patternReader) readNumber(nodes []patternNode, k int) error {
+	n := &nodes[k]
+	it, thousands, width := n.item, int64(0), n.width
+	if it == itemCommaYear {
+		if thousands, width = r.Digits(6); width == 0 || !r.Accept(',') {
+			return r.invalid(n)
+		}
 		width = 3
 	}
-	digits, value := 0, 0
-	for digits < len(text) && text[digits] >= '0' && text[digits] <= '9' && digits < 9 {
-		if digits == width && (fixed && !n.fill || n.field != "YYYY") {
-			break
+	value, digits, err := r.integer(nodes, k, width)
+	if err != nil {
+		return err
+	}
+	r.Skip(len(n.ordinal))
+	switch it {
+	case itemQuarter: // It does not determine a day.
+		return nil
+	case itemHour12:
+		it, r.clock12 = itemHour, true
+	case itemMillisecond:
+		value *= i128.Pow10Int64[max(3-digits, 0)]
+	case itemFraction:
+		value = value * i128.Pow10Int64[max(6-digits, 0)] / i128.Pow10Int64[min(max(digits-6, 0), 18)]
+		r.fractionStep = i128.Pow10Int64[6-n.width]
+	case itemYear, itemISOYear, itemCommaYear:
+		if n.width < 4 && digits < 4 {
+			value = nearestYear(value)
 		}
-		value = value*10 + int(text[digits]-'0')
-		digits++
+		it, value, r.shortYear = itemYear, thousands*1000+value, n.width <= 2
+	case itemISOWeekday:
+		it, value = itemWeekday, min(value, 7)%7+1
+	case itemISODayOfYear:
+		it = itemDayOfYear
+	case itemZoneMinute:
+		r.zoneSign = cmp.Or(r.zoneSign, 1)
 	}
-	if digits == 0 {
-		return "", n.invalid(text)
-	}
-	fraction := func(to int) int {
-		for k := digits; k < to; k++ {
-			value *= 10
-		}
-		return value
-	}
-	switch n.field {
-	case "YYYY":
-		p.year = int64(value)
-	case "YYY", "YY", "Y":
-		p.year = nearestYear(value, digits)
-	case "MM":
-		p.month = value
-	case "DD":
-		p.day = value
-	case "DDD":
-		*dayOfYear = value
-	case "HH24":
-		p.hour = value
-	case "HH", "HH12":
-		if value < 1 || value > 12 {
-			return "", sqlstate.New(sqlstate.InvalidDatetime, "hour %q is invalid for the 12-hour clock", text[:digits])
-		}
-		p.hour, p.halfDay = value, true
-	case "MI":
-		p.minute = value
-	case "SS":
-		p.second = value
-	case "MS":
-		p.micro = fraction(3) * 1000
-	case "US":
-		p.micro = fraction(6)
-	default:
-		return "", sqlstate.New(sqlstate.FeatureNotSupported, "%q is not supported in patterns that are read", n.field)
-	}
-	return text[digits:], nil
+	return r.set(n, it, value)
 }
 
-// nearestYear is the year closest to 2020 with these last digits.
-func nearestYear(value, digits int) int64 {
+// nearestYear returns the year closest to 2020 that ends in these digits.
+func nearestYear(digits int64) int64 {
 	switch {
-	case digits <= 2 && value < 70:
-		return int64(value) + 2000
-	case digits <= 2:
-		return int64(value) + 1900
-	case value < 100:
-		return int64(value) + 2000
-	case value < 520:
-		return int64(value) + 2000
-	case value < 1000:
-		return int64(value) + 1000
+	case digits >= 520:
+		return digits + 1000
+	case digits >= 70 && digits < 100:
+		return digits + 1900
 	}
-	return int64(value)
+	return digits + 2000
 }
 
-// finish checks the fields and computes the day.
-func (p *dateParts) finish(text string, dayOfYear int) error {
-	if p.halfDay {
-		p.hour %= 12
-		if p.afternoon {
-			p.hour += 12
+// clock returns the time of day in microseconds.
+func (r *patternReader) clock() (int64, error) {
+	v := &r.values
+	seconds := v[itemSecondOfDay]
+	hour, minute, second := cmp.Or(v[itemHour], seconds/3600), cmp.Or(v[itemMinute], seconds/60%60), cmp.Or(v[itemSecond], seconds%60)
+	if r.clock12 || r.hasMeridiem {
+		if (hour < 1 || hour > 12) && (r.clock12 || hour/12 != v[itemMeridiem]) {
+			return 0, sqlstate.New(sqlstate.InvalidDatetime, "hour \"%d\" is invalid for the 12-hour clock", hour).WithHint("Use HH24.")
+		}
+		hour = hour%12 + 12*v[itemMeridiem]
+	}
+	micros := v[itemMillisecond]*1000 + v[itemFraction]
+	if min(hour, minute, second, micros) < 0 || hour > 23 || minute > 59 || second > 59 || micros >= 1e6 {
+		return 0, casts.FieldRangeError(r.text)
+	}
+	if h, m := v[itemZoneHour], v[itemZoneMinute]; min(h, m) < 0 || h*3600 >= casts.MaxZoneOffset || m > 59 {
+		return 0, casts.OffsetRangeError(r.text)
+	}
+	if step := r.fractionStep; step > 1 {
+		micros = (micros + step/2) / step * step
+	}
+	return (hour*3600+minute*60+second)*1e6 + micros, nil
+}
+
+// year returns the astronomical year.
+func (r *patternReader) year() int64 {
+	year := r.values[itemYear]
+	if century := r.values[itemCentury]; century != 0 && (year == 0 || r.shortYear) {
+		within := cmp.Or(year%100, 100)
+		if year == 0 && (century < 0) == (r.values[itemEra] == 1) {
+			within = 1
+		}
+		if year = (century-1)*100 + within; century < 0 {
+			year = (century+1)*100 - within
 		}
 	}
-	if p.year < calendar.MinYear || p.year > calendar.MaxYear || p.month < 1 || p.month > 12 || p.day < 1 || p.day > calendar.DaysInMonth(p.year, p.month) ||
-		p.hour > 23 || p.minute > 59 || p.second > 59 || dayOfYear > 366 {
-		return sqlstate.New(sqlstate.DatetimeOverflow, "date/time field value out of range: %q", text)
+	if r.values[itemEra] == 1 {
+		year = -year
 	}
-	p.days = calendar.DaysOf(p.year, p.month, p.day)
-	if dayOfYear > 0 {
-		p.days = calendar.DaysOf(p.year, 1, 1) + int64(dayOfYear) - 1
+	if year < 0 {
+		year++
 	}
-	return nil
+	return year
+}
+
+func (r *patternReader) date() (int64, error) {
+	v := &r.values
+	year, month, day := r.year(), 1, 1
+	dayOfYear := v[itemDayOfYear]
+	if v[itemWeekOfYear] != 0 {
+		dayOfYear = v[itemWeekOfYear]*7 - 6
+	}
+	switch {
+	case v[itemJulian] != 0:
+		year, month, day = calendar.Civil(v[itemJulian] - calendar.JulianEpoch)
+	case v[itemISOWeek] != 0:
+		sinceMonday := (cmp.Or(v[itemWeekday], 2) + 5) % 7
+		year, month, day = calendar.Civil(calendar.ISOYearStart(year) + (v[itemISOWeek]-1)*7 + sinceMonday)
+	case dayOfYear == 0:
+	case year == 0 && v[itemEra] == 0 && v[itemMonth]*v[itemDay] == 0:
+		return 0, sqlstate.New(sqlstate.InvalidDatetime, "the day of the year in %q needs a year", r.text)
+	case r.iso:
+		year, month, day = calendar.Civil(calendar.ISOYearStart(year) + dayOfYear - 1)
+	default:
+		var actual int64
+		if actual, month, day = calendar.Civil(calendar.DaysOf(year, 1, 1) + dayOfYear - 1); actual != year {
+			return 0, casts.FieldRangeError(r.text)
+		}
+	}
+	if v[itemWeekOfMonth] != 0 {
+		v[itemDay] = v[itemWeekOfMonth]*7 - 6
+	}
+	m, d := cmp.Or(v[itemMonth], int64(month)), cmp.Or(v[itemDay], int64(day))
+	if !calendar.ValidDate(year, m, d) {
+		return 0, casts.FieldRangeError(r.text)
+	}
+	return calendar.DaysOf(year, int(m), int(d)), nil
 }

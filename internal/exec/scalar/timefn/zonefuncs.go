@@ -1,8 +1,6 @@
 package timefn
 
 import (
-	"time"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -44,15 +42,17 @@ func zoneFunctions() []*scalar.Function {
 		return scalar.Overload{Params: []scalar.Kind{zone, k}, Result: returnsStamp(i, result), Make: makeAtZone(k == scalar.TimestampTZ)}
 	}
 	shift := func(sign int64) []scalar.Overload {
-		return []scalar.Overload{{Params: []scalar.Kind{scalar.TimestampTZ, scalar.Interval, scalar.Text}, Result: scalar.ReturnsArg(0), Make: makeZonedShift(sign)}}
+		return []scalar.Overload{
+			{Params: []scalar.Kind{scalar.TimestampTZ, scalar.Interval}, Result: scalar.ReturnsArg(0), Make: stampInterval(sign)},
+			{Params: []scalar.Kind{scalar.TimestampTZ, scalar.Interval, scalar.Text}, Result: scalar.ReturnsArg(0), Make: makeZonedShift(sign)}}
 	}
 	nanos := &arrow.TimestampType{Unit: arrow.Nanosecond, TimeZone: "UTC"}
 	return []*scalar.Function{
 		{Name: "timezone", Doc: "AT TIME ZONE: converts an instant to local time, or local time to an instant.", Overloads: []scalar.Overload{
 			at(1, scalar.TimestampTZ, false, scalar.Text), at(1, scalar.Timestamp, true, scalar.Text),
 			at(1, scalar.TimestampTZ, false, scalar.Interval), at(1, scalar.Timestamp, true, scalar.Interval)}},
-		{Name: "date_add", Doc: "Adds an interval, counting months and days in the given time zone.", Overloads: shift(1)},
-		{Name: "date_subtract", Doc: "Subtracts an interval, counting months and days in the given time zone.", Overloads: shift(-1)},
+		{Name: "date_add", Doc: "Adds an interval, counting months and days in the given time zone, or in the session's.", Overloads: shift(1)},
+		{Name: "date_subtract", Doc: "Subtracts an interval, counting months and days in the given time zone, or in the session's.", Overloads: shift(-1)},
 		{Name: "timestamptz_text", Doc: "Formats an instant as local time in the given time zone.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.TimestampTZ, scalar.Text}, Result: scalar.Returns(catalog.Text), Make: makeZonedText}}},
 		{Name: "text_timestamptz", Doc: "Parses a timestamp in the given time zone, unless the text has an offset.", Overloads: []scalar.Overload{
@@ -73,8 +73,14 @@ type zoneArg struct {
 // maxZones bounds what a kernel remembers; there are some 600 zones.
 const maxZones = 1024
 
+// newZoneArg returns the reader of an argument. The zone is UTC if the call lacks it.
 func newZoneArg(site *kernel.CallSite, index int) *zoneArg {
 	a := &zoneArg{index: index}
+	if index >= len(site.Args) {
+		utc := casts.FixedZone(0)
+		a.fixed = &utc
+		return a
+	}
 	c := site.Consts[index]
 	if c != nil && !c.IsNull(0) && scalar.KindOf(site.Args[index]) == scalar.Text {
 		a.fixed, _ = casts.NewZone(string(c.BytesAt(0)))
@@ -225,31 +231,6 @@ func makeZonedParse(site *kernel.CallSite) (kernel.Func, error) {
 				out[i], err = casts.ParseZoned(f.Args[0].BytesAt(i), per, z)
 			}
 			return err
-		})
-	}, nil
-}
-
-// makeZonedToChar is to_char(t, pattern, zone).
-func makeZonedToChar(site *kernel.CallSite) (kernel.Func, error) {
-	per, zones := calendar.UnitsPerSecond(site.Args[0]), newZoneArg(site, 2)
-	c := &patternCache{}
-	return func(f *kernel.Frame) error {
-		return f.Text(func(dst []byte, i int) ([]byte, error) {
-			z, err := zones.at(f, i)
-			if err != nil {
-				return dst, err
-			}
-			t := kernel.At[int64](f.Args[0], i)
-			local, err := z.Local(t, per)
-			if err != nil {
-				return dst, err
-			}
-			p := partsOf(local, per)
-			p.zone, _ = time.Unix(calendar.FloorDiv(t, per), 0).In(z.Location).Zone()
-			for _, n := range c.of(f.Args[1].BytesAt(i)) {
-				dst = n.append(dst, p)
-			}
-			return dst, nil
 		})
 	}, nil
 }

@@ -1,0 +1,109 @@
+package timefn
+
+import (
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/exec/calendar"
+	"skein/internal/exec/i128"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+)
+
+// This file has the functions that are named after the field that they return.
+
+var datetimeKinds = []scalar.Kind{scalar.Date, scalar.Timestamp, scalar.TimestampTZ}
+
+func init() {
+	for _, names := range []string{
+		"millennium", "century", "decade", "year", "isoyear", "quarter", "month", "week weekofyear", "yearweek", "day dayofmonth",
+		"dayofweek weekday", "isodow", "dayofyear", "hour", "minute", "second", "millisecond", "microsecond",
+	} {
+		all := strings.Fields(names)
+		field := datetimeFields[all[0]]
+		f := unary(all[0], "The "+all[0]+" field as a whole number.", catalog.BigInt, makePart(field), datetimeKinds...)
+		f.Aliases = all[1:]
+		if clockField(field, 1) != nil {
+			f.Overloads = append(f.Overloads, form(catalog.BigInt, makePart(field), scalar.Time))
+		}
+		if intervalField(field) != nil {
+			f.Overloads = append(f.Overloads, form(catalog.BigInt, makePart(field), scalar.Interval))
+		}
+		scalar.Register(f)
+	}
+	millis := unary("epoch_ms", "Milliseconds since 1970, or the timestamp of so many.", catalog.BigInt, makeEpochUnits(1e6), temporalKinds...)
+	millis.Overloads = append(millis.Overloads, form(catalog.Timestamp, fromEpoch(1000), scalar.Int8))
+	scalar.Register(millis,
+		unary("epoch_us", "Microseconds since 1970.", catalog.BigInt, makeEpochUnits(1e3), temporalKinds...),
+		unary("epoch_ns", "Nanoseconds since 1970.", catalog.BigInt, makeEpochUnits(1), temporalKinds...),
+		unary("epoch", "Seconds since 1970, or the length of an interval in seconds.", catalog.Double, makeEpoch(secondsOf), temporalKinds...),
+		unary("extract_epoch", "extract(epoch FROM x) in a type that holds every result.", catalog.Decimal(38, 6),
+			makeEpoch(func(micros i128.Int) i128.Int { return micros }), temporalKinds...),
+		unary("dayname", "The English name of the weekday.", catalog.Text, makeName(fieldDow, calendar.DayNames, 0), datetimeKinds...),
+		unary("monthname", "The English name of the month.", catalog.Text, makeName(fieldMonth, calendar.MonthNames, 1), datetimeKinds...),
+		unary("last_day", "The last day of the month.", catalog.Date, scalar.Plain(perSource(func(days, _ int64, _ monthDayNano) (int32, error) {
+			y, m, d := calendar.Civil(days)
+			return calendar.ToDate(days + int64(calendar.DaysInMonth(y, m)-d))
+		})), datetimeKinds...))
+}
+
+func unary(name, doc string, result arrow.DataType, make maker, kinds ...scalar.Kind) *scalar.Function {
+	f := &scalar.Function{Name: name, Doc: doc}
+	for _, k := range kinds {
+		f.Overloads = append(f.Overloads, form(result, make, k))
+	}
+	return f
+}
+
+// perSource returns a kernel over the parts that sourceReader gives of the only argument.
+func perSource[R any](fn func(days, rest int64, iv monthDayNano) (R, error)) kernel.Func {
+	return func(f *kernel.Frame) error {
+		out, read := kernel.FixedOut[R](f), sourceReader(f.Args[0])
+		return f.Each(func(i int) (err error) {
+			out[i], err = fn(read(i))
+			return err
+		})
+	}
+}
+
+func makePart(field datetimeField) maker {
+	return func(site *kernel.CallSite) (kernel.Func, error) {
+		x, err := fieldExtractor(site.Name, field, dateAsTimestamp(site.Args[0]))
+		if field.fractional() {
+			return perSource(func(days, rest int64, iv monthDayNano) (int64, error) { return x(days, rest, iv) / 1e6, nil }), err
+		}
+		return perSource(func(days, rest int64, iv monthDayNano) (int64, error) { return x(days, rest, iv), nil }), err
+	}
+}
+
+func makeName(field datetimeField, names []string, first int64) maker {
+	x := dayField(field)
+	return scalar.Plain(func(f *kernel.Frame) error {
+		read := sourceReader(f.Args[0])
+		return f.Text(func(dst []byte, i int) ([]byte, error) { return append(dst, names[x(read(i))-first]...), nil })
+	})
+}
+
+func makeEpoch[R any](convert func(micros i128.Int) R) maker {
+	return func(site *kernel.CallSite) (kernel.Func, error) {
+		per := calendar.UnitsPerSecond(site.Args[0])
+		return perSource(func(days, rest int64, iv monthDayNano) (R, error) {
+			return convert(epochMicros(days, rest, iv, per)), nil
+		}), nil
+	}
+}
+
+// makeEpochUnits counts units of so many nanoseconds. Every month of an interval has
+// 30 days.
+func makeEpochUnits(nanos uint64) maker {
+	return func(site *kernel.CallSite) (kernel.Func, error) {
+		unit := 1e9 / calendar.UnitsPerSecond(site.Args[0])
+		return perSource(func(days, rest int64, iv monthDayNano) (int64, error) {
+			m := moment{days: days + int64(iv.Months)*30 + int64(iv.Days), nanos: rest*unit + iv.Nanoseconds}
+			n, _ := m.localNanos().DivMod64(nanos)
+			return toBigInt(n)
+		}), nil
+	}
+}
