@@ -25,6 +25,8 @@ const (
 	NumericOutOfRange       Code = "22003"
 	InvalidDatetime         Code = "22007"
 	DatetimeOverflow        Code = "22008"
+	InvalidZoneDisplacement Code = "22009"
+	IntervalFieldOverflow   Code = "22015"
 	DivisionByZero          Code = "22012"
 	InvalidSampleRepeat     Code = "2202G"
 	InvalidSampleArgument   Code = "2202H"

@@ -50,6 +50,7 @@ func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tabl
 	b := &binder{ctx: ctx, tables: tables, session: session, describes: stmt.Describes}
 	b.scalar = newExprBinder(ctx, stmt, session, params, b.exprSubquery)
 	b.Reporter, b.types, b.build = b.scalar.Reporter, b.scalar.types, b.scalar.build
+	b.types.Now = b.scalar.now
 	b.scalar.objects, _ = tables.(ObjectCatalog)
 	b.decorrelator = decorrelate.New(ctx, b.Reporter, b.build, func(n *planner.Limit) bool {
 		_, parameterized := b.limits[n]

@@ -11,7 +11,6 @@ import (
 	"skein/internal/aggregate"
 	"skein/planner"
 	"skein/sql/internal/syntax"
-	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -20,7 +19,7 @@ import (
 var foreignFunctions = []string{
 
 	"setseed", "to_ascii",
-	"clock_timestamp", "xmlexists",
+	"pg_sleep", "pg_sleep_for", "pg_sleep_until", "xmlexists",
 }
 
 // funcCall binds a call of an aggregate or of a function of the registry.
@@ -73,24 +72,11 @@ func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr
 	if fn, ok := infoFuncs(name); ok {
 		return b.infoCall(name, fn, args, f.Location)
 	}
-	if name == "extract" && len(args) > 0 {
-		if name, err = b.types.ExtractFunction(args[0]); err != nil {
-			return nil, err
-		}
+	if e, err := b.datetimeCall(name, args, f.Location); e != nil || err != nil {
+		return e, err
 	}
-	switch {
-	case name == "concat" || name == "concat_ws" || name == "format":
+	if name == "concat" || name == "concat_ws" || name == "format" {
 		if args, err = b.texts(args); err != nil {
-			return nil, err
-		}
-	case name == "timezone" && len(args) == 1: // AT LOCAL
-		args = []planner.Expr{b.types.Zone(), args[0]}
-	case name == "timezone" && typecheck.IsUntyped(args[0]):
-		if args[0], err = b.types.DefaultToText(args[0]); err != nil {
-			return nil, err
-		}
-	case name == "age" && len(args) == 1:
-		if args, err = b.sinceMidnight(args[0], f.Location); err != nil {
 			return nil, err
 		}
 	}
@@ -134,17 +120,6 @@ func (b *exprBinder) texts(args []planner.Expr) ([]planner.Expr, error) {
 		}
 	}
 	return args, nil
-}
-
-// sinceMidnight are the arguments of age with one: from a timestamp to the
-// midnight at which today began.
-func (b *exprBinder) sinceMidnight(from planner.Expr, location int32) ([]planner.Expr, error) {
-	from, err := b.types.Convert(from, catalog.Timestamp)
-	if err != nil {
-		return nil, err
-	}
-	today := b.types.Cast(b.now(location), catalog.Date, location)
-	return []planner.Expr{b.At(&planner.Cast{Arg: today, DataType: catalog.Timestamp}, location), from}, nil
 }
 
 // toPlaces gives a decimal that was rounded to a constant number of places that

@@ -181,19 +181,25 @@ func (b *exprBinder) sqlValue(f *pgquery.SQLValueFunction) (planner.Expr, error)
 		return e, nil
 	}
 	now := b.now(f.Location)
+	if f.Typmod >= 0 {
+		var err error
+		if now, err = b.roundedNow(f.Typmod, f.Location); err != nil {
+			return nil, err
+		}
+	}
 	switch f.Op {
-	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP:
+	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP, pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP_N:
 		return now, nil
 	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA:
 		return b.At(&planner.Literal{Value: b.session.currentSchema(), DataType: catalog.Text}, f.Location), nil
 	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_DATE:
 		return b.types.Cast(now, catalog.Date, f.Location), nil
-	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP:
+	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP, pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N:
 		return b.types.Cast(now, catalog.Timestamp, f.Location), nil
-	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME:
+	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME, pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME_N:
 		return b.At(&planner.Cast{Arg: b.types.Cast(now, catalog.Timestamp, f.Location), DataType: catalog.Time}, f.Location), nil
 	}
-	return nil, b.Unsupported(f.Location, "this form of CURRENT_TIME or its like")
+	return nil, b.Unsupported(f.Location, "CURRENT_TIME, whose type is timetz,").WithHint("Use LOCALTIME.")
 }
 
 // clockValue is the current time as the value of the clock parameter.

@@ -20,6 +20,8 @@ const (
 	ParamAdded      = typecheck.ParamAdded      // an operand of + or -
 	ParamMultiplied = typecheck.ParamMultiplied // an operand of *
 	ParamDivided    = typecheck.ParamDivided    // an operand of /
+	ParamWithColumn = typecheck.ParamWithColumn // in arithmetic with a column
+	ParamZoned      = typecheck.ParamZoned      // the value before AT TIME ZONE
 )
 
 // ParamUse returns how the statement uses the parameter with index i in Params.

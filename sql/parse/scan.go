@@ -166,7 +166,7 @@ func (s *scanner) operator(run string, start int) {
 // plainOperator reports whether an operator run may touch a placeholder.
 func plainOperator(op string) bool {
 	switch op {
-	case "", "=", "<>", "!=", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^", "||",
+	case "", "=", "<>", "!=", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^", "||", "=>",
 		"=-", "<-", ">-", "<=-", ">=-", "+-", "*-", "/-", "%-", "->", "->>", "#>", "#>>", "#-", "@>", "<@":
 		return true
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/sessionctx"
 	"skein/planner"
@@ -113,8 +114,37 @@ func (c *Compiler) Apply(ctx context.Context, st *Statement, args *arrowconv.Arg
 		}
 		st = next
 	}
+	st, err := c.widen(ctx, st, args)
+	if err != nil {
+		return nil, nil, err
+	}
 	sets, err := caster.Literals(args, st.Params(), st.Scope.Zone)
 	return st, sets, err
+}
+
+// widen lets integer arithmetic on columns use the width of the arguments, so that it does
+// not overflow early. It does so only if the result keeps the schema that was prepared.
+func (c *Compiler) widen(ctx context.Context, st *Statement, args *arrowconv.Arguments) (*Statement, error) {
+	var wanted []retyping
+	for i, implied := range st.Params() {
+		own, use := args.Columns[i].Type, st.Bound.ParamUse(i)
+		if use&(bind.ParamWithColumn|bind.ParamMatched) == bind.ParamWithColumn && !st.isDeclared(i) &&
+			arrow.IsInteger(own.ID()) && arrow.IsInteger(implied.ID()) && columnar.Width(own) > columnar.Width(implied) {
+			wanted = append(wanted, retyping{index: i, own: own})
+		}
+	}
+	if len(wanted) == 0 {
+		return st, nil
+	}
+	return c.variant(st.Scope, st.Text, variantKey(st.variant+"/wide", wanted), func(version uint64) (*Statement, error) {
+		declared := make([]arrow.DataType, len(st.Params()))
+		copy(declared, st.declared)
+		wide, err := c.bindWith(ctx, st.Scope, st.Text, version, declared, wanted)
+		if err == nil && wide.Schema().Equal(st.Schema()) {
+			return wide, nil
+		}
+		return c.bind(ctx, st.Scope, st.Text, version, declared)
+	})
 }
 
 func (st *Statement) isDeclared(i int) bool { return i < len(st.declared) && st.declared[i] != nil }
@@ -166,8 +196,11 @@ func computesAlike(own, implied arrow.DataType, use bind.ParamUse) bool {
 		return use&bind.ParamDivided == 0 // A decimal quotient has fewer digits.
 	case isNumber(own):
 		return arrow.IsFloating(to) || arrow.IsDecimal(to)
+	case from == arrow.DATE32:
+		return to == arrow.TIMESTAMP
 	case from == arrow.TIMESTAMP && to == arrow.TIMESTAMP:
-		return own.(*arrow.TimestampType).TimeZone == implied.(*arrow.TimestampType).TimeZone
+		zone := own.(*arrow.TimestampType).TimeZone
+		return zone == implied.(*arrow.TimestampType).TimeZone || zone == "" && use&bind.ParamZoned == 0
 	}
 	return false
 }

@@ -64,7 +64,7 @@ func travelsAsDouble(dt arrow.DataType, use bind.ParamUse) bool {
 	case *arrow.Int16Type, *arrow.Int32Type:
 		return use&(scaled|bind.ParamAdded|bind.ParamOrdered) != 0
 	case *arrow.Int64Type:
-		return use&scaled != 0 && use&^scaled == bind.ParamComputed
+		return use&scaled != 0 && use&^(scaled|bind.ParamWithColumn) == bind.ParamComputed
 	case *arrow.Decimal128Type:
 		return t.Precision <= doubleDigits
 	}

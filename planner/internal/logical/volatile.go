@@ -4,6 +4,7 @@ package logical
 // the same arguments. Calls of it are neither repeated nor moved nor folded.
 func Volatile(function string) bool {
 	return UsesSession(function) || function == "random" || function == "random_normal" || function == "gen_random_uuid" ||
+		function == "clock_timestamp" ||
 		function == "array_shuffle" || function == "array_sample"
 }
 

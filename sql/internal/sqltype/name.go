@@ -26,9 +26,10 @@ const maxVarchar = 10485760
 // express.
 type Type struct {
 	arrow.DataType
-	MaxLength     int    // of VARCHAR(n) and CHAR(n), 0 for none
-	Unbounded     bool   // NUMERIC without precision
-	IntervalField string // "day" for INTERVAL DAY, "" for none
+	MaxLength      int    // of VARCHAR(n) and CHAR(n), 0 for none
+	Unbounded      bool   // NUMERIC without precision
+	IntervalField  string // the smallest field of an INTERVAL, "minute to second", or "" for none
+	IntervalDigits int    // of the seconds, if IntervalField is set
 }
 
 // typeNames are the scalar types by every name the grammar yields: its own
@@ -193,25 +194,24 @@ func decimalType(r *syntax.Reporter, mods []int, location int32) (Type, error) {
 	return Type{DataType: catalog.Decimal(precision, scale)}, nil
 }
 
-// The grammar encodes the fields of INTERVAL ... YEAR and its like as a bit mask.
-const allIntervalFields = 0x7fff
-
+// intervalField decodes the grammar's bit mask of the fields of an INTERVAL.
 func intervalField(mask int) string {
-	switch mask {
-	case 1 << 1:
-		return "month"
-	case 1 << 2:
-		return "year"
-	case 1 << 3:
-		return "day"
-	case 1 << 10:
-		return "hour"
-	case 1 << 11:
-		return "minute"
-	case 1 << 12:
+	const month, day, hour, minute, second = 1 << 1, 1 << 3, 1 << 10, 1 << 11, 1 << 12
+	switch {
+	case mask == minute|second:
+		return "minute to second"
+	case mask&second != 0:
 		return "second"
+	case mask&minute != 0:
+		return "minute"
+	case mask&hour != 0:
+		return "hour"
+	case mask&day != 0:
+		return "day"
+	case mask&month != 0:
+		return "month"
 	}
-	return ""
+	return "year"
 }
 
 func intervalType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
@@ -219,14 +219,11 @@ func intervalType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if err != nil || len(mods) == 0 {
 		return Type{DataType: catalog.Interval}, err
 	}
+	digits := 9
 	if len(mods) > 1 {
-		return Type{}, r.Unsupported(t.Location, "the precision of an interval")
+		digits = mods[1]
 	}
-	field := intervalField(mods[0])
-	if field == "" && mods[0] != allIntervalFields {
-		return Type{}, r.Unsupported(t.Location, "an interval of several fields (such as YEAR TO MONTH)")
-	}
-	return Type{DataType: catalog.Interval, IntervalField: field}, nil
+	return Type{DataType: catalog.Interval, IntervalField: intervalField(mods[0]), IntervalDigits: digits}, nil
 }
 
 // JoinNames joins the names of types with "and", for error messages.

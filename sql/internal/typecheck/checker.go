@@ -17,12 +17,18 @@ import (
 
 // Checker types the expressions of one statement and infers the types of its parameters.
 type Checker struct {
+	// Now returns the time of execution. Without it, strings such as 'today' are refused.
+	Now func(location int32) planner.Expr
+
 	report   *syntax.Reporter
 	build    *ir.Builder
 	timeZone string
 	params   []arrow.DataType                // by ordinal-1; nil while not inferred
 	rows     map[planner.Expr][]planner.Expr // the fields of each row constructor, as written
 	uses     map[paramRef]ParamUse
+	// defaulted has the parameters that became text for lack of a context. A later
+	// context casts them, as in $1 IS NULL OR id = $1.
+	defaulted map[int]bool
 }
 
 // New returns a Checker for a session's time zone, where "" is UTC. params are the
@@ -52,7 +58,7 @@ func (c *Checker) Param(p *pgquery.ParamRef) (planner.Expr, error) {
 		c.params = append(c.params, nil)
 	}
 	c.noteRef(paramRef{n, p.Location}, 0)
-	if known := c.params[n-1]; known != nil {
+	if known := c.params[n-1]; known != nil && !c.defaulted[n] {
 		return c.report.At(&planner.Param{Ordinal: n, DataType: known}, p.Location), nil
 	}
 	return c.report.At(&untyped{param: n}, p.Location), nil

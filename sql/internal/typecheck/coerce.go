@@ -1,9 +1,6 @@
 package typecheck
 
 import (
-	"strconv"
-	"strings"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -111,23 +108,15 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 		return c.castToArray(e, t, location)
 	}
 	dt := t.DataType
-	if u, ok := e.(*untyped); ok {
-		if u.text != "" && t.IntervalField != "" {
-			text, err := c.intervalText(u.text, t.IntervalField, location)
-			if err != nil {
-				return nil, err
-			}
-			e = c.report.At(&untyped{text: text}, c.report.LocationOf(u))
-		}
-	} else {
+	if t.IntervalField != "" {
+		return c.castToIntervalFields(e, t, location)
+	}
+	if !IsUntyped(e) {
 		if t.Unbounded {
 			dt = sqltype.UnboundedNumeric(e)
 		}
 		if !arrow.TypeEqual(e.Type(), dt) && !exec.CanCast(e.Type(), dt, true) {
 			return nil, c.report.ErrorAt(sqlstate.CannotCoerce, location, "type %s cannot be cast to %s", catalog.TypeName(e.Type()), catalog.TypeName(dt))
-		}
-		if t.IntervalField != "" {
-			return nil, c.report.Unsupported(location, "a cast to a single field of an interval")
 		}
 	}
 	if u, ok := e.(*untyped); ok && t.Unbounded && u.param == 0 && !u.null {
@@ -145,17 +134,4 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 		return c.Call("left", []planner.Expr{converted, c.report.At(length, location)}, location)
 	}
 	return converted, nil
-}
-
-// intervalText gives a bare number the unit that the type names, so that
-// INTERVAL '90' DAY reads as '90 day'.
-func (c *Checker) intervalText(text, field string, location int32) (string, error) {
-	if field == "" {
-		return text, nil
-	}
-	number := strings.TrimSpace(text)
-	if _, err := strconv.ParseFloat(number, 64); err != nil {
-		return "", c.report.Unsupported(location, "interval %s with a unit of its own before %s", sqltype.Quote(text), strings.ToUpper(field))
-	}
-	return number + " " + field, nil
 }

@@ -119,7 +119,7 @@ func (c *Checker) UndefinedOperator(op string, left, right arrow.DataType, locat
 
 // Arithmetic applies a binary arithmetic operator, after converting its operands.
 func (c *Checker) Arithmetic(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
-	c.noteUse(operatorUses[op], left, right)
+	c.noteArithmetic(op, left, right)
 	if IsUntyped(left) != IsUntyped(right) {
 		l, r, err := c.guessOperand(op, left, right)
 		if err != nil {

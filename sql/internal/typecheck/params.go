@@ -2,10 +2,11 @@ package typecheck
 
 import (
 	"skein/planner"
+	"skein/sql/internal/ir"
 )
 
 // ParamUse is a set of ways in which a statement uses a parameter.
-type ParamUse uint8
+type ParamUse uint16
 
 // The uses of a parameter. Each occurrence is assigned, matched or computed.
 const (
@@ -24,6 +25,10 @@ const (
 	ParamMultiplied
 	// ParamDivided marks an operand of /.
 	ParamDivided
+	// ParamWithColumn marks an arithmetic operand whose other operand reads a column.
+	ParamWithColumn
+	// ParamZoned marks the value before AT TIME ZONE.
+	ParamZoned
 )
 
 var operatorUses = map[string]ParamUse{
@@ -69,6 +74,20 @@ func (c *Checker) noteComparison(op string, left, right planner.Expr) {
 	}
 	if typed(left) || typed(right) {
 		c.noteUse(ParamMatched|operatorUses[op], left, right)
+	}
+}
+
+// noteArithmetic records the parameters among the operands of an arithmetic operator.
+func (c *Checker) noteArithmetic(op string, left, right planner.Expr) {
+	for _, pair := range [][2]planner.Expr{{left, right}, {right, left}} {
+		if _, param := pair[0].(*planner.Param); !param && !IsUntypedParam(pair[0]) {
+			continue
+		}
+		use := operatorUses[op]
+		if ir.HasColumn(pair[1]) {
+			use |= ParamWithColumn
+		}
+		c.noteUse(use, pair[0])
 	}
 }
 

@@ -79,6 +79,9 @@ func (c *Checker) settle(u *untyped, dt arrow.DataType) (planner.Expr, error) {
 	if arrow.TypeEqual(dt, catalog.Text) {
 		return c.report.At(text, location), nil
 	}
+	if e, err := c.relativeTime(u.text, dt, location); e != nil || err != nil {
+		return e, err
+	}
 	literal, err := ir.Evaluate(CastIn(c.timeZone, text, dt))
 	if err != nil {
 		return nil, c.report.WithLocation(err, location)
@@ -89,6 +92,12 @@ func (c *Checker) settle(u *untyped, dt arrow.DataType) (planner.Expr, error) {
 // DefaultToText gives an untyped expression the type text. It returns others unchanged.
 func (c *Checker) DefaultToText(e planner.Expr) (planner.Expr, error) {
 	if u, ok := e.(*untyped); ok {
+		if u.param > 0 && c.params[u.param-1] == nil {
+			if c.defaulted == nil {
+				c.defaulted = make(map[int]bool)
+			}
+			c.defaulted[u.param] = true
+		}
 		return c.settle(u, catalog.Text)
 	}
 	return e, nil

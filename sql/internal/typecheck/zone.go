@@ -1,6 +1,7 @@
 package typecheck
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -84,10 +85,23 @@ func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planne
 	return c.report.At(CastIn(c.timeZone, e, dt), location)
 }
 
+// argumentsBeforeZone has the functions that take a time zone as an optional last argument.
+var argumentsBeforeZone = map[string]int{
+	"date_trunc": 2, "to_char": 2, "to_timestamp": 2, "strftime": 2, "extract": 2, "extract_fraction": 2, "date_part": 2,
+	"date_add": 2, "date_subtract": 2, "date_diff": 3, "date_sub": 3, "make_timestamptz": 6,
+}
+
+// localFieldFunctions have one argument and depend on its local time alone.
+var localFieldFunctions = strings.Fields(`millennium century decade year isoyear quarter month week yearweek day dayofweek
+	isodow dayofyear hour minute second millisecond microsecond dayname monthname last_day`)
+
 // inZone replaces a call of a function that depends on the session's time zone by
 // one that names it; args have the types of its signature. ok is false when the
 // call stays as it is.
 func (c *Checker) inZone(s exec.Signature, args []planner.Expr, location int32) (e planner.Expr, ok bool, err error) {
+	if s.Name == "timezone" {
+		c.noteUse(ParamZoned, args[1])
+	}
 	zone := c.timeZone
 	if zone == utc {
 		return nil, false, nil
@@ -102,27 +116,16 @@ func (c *Checker) inZone(s exec.Signature, args []planner.Expr, location int32) 
 		e, err := c.Call(name, args, location)
 		return e, true, err
 	}
-	switch {
-	case s.Name == "to_timestamp" && len(args) == 2:
-		read := c.report.At(&planner.Call{Func: s.Name, Args: args, DataType: s.Result, Null: callNullable(s, args)}, location)
-		e, err := c.build.Fold(atZone(zone, atZone(utc, read)))
-		return e, true, err
-	case !any || len(args) < 2:
+	if n, ok := argumentsBeforeZone[s.Name]; ok && n == len(args) && (any || hasZone(s.Result)) {
+		return again(s.Name, append(args, zoneName(zone))...)
+	}
+	if any && slices.Contains(localFieldFunctions, s.Name) {
+		return again(s.Name, c.report.At(atZone(zone, args[0]), location))
+	}
+	if !any || len(args) < 2 {
 		return nil, false, nil
 	}
 	switch s.Name {
-	case "date_trunc", "to_char":
-		if len(args) == 2 {
-			return again(s.Name, args[0], args[1], zoneName(zone))
-		}
-	case "extract", "extract_fraction", "date_part":
-		if field, ok := args[0].(*planner.Literal); ok {
-			if text, _ := field.Value.(string); strings.EqualFold(text, "epoch") {
-				return nil, false, nil
-			}
-			return again(s.Name, args[0], c.report.At(atZone(zone, args[1]), location))
-		}
-		return nil, false, c.report.Unsupported(location, "%s of timestamptz with a field that is not a constant, in a time zone other than UTC,", s.Name)
 	case "age":
 		return again(s.Name, c.report.At(atZone(zone, args[0]), location), c.report.At(atZone(zone, args[1]), location))
 	case "+":
