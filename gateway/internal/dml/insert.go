@@ -21,6 +21,15 @@ func (e *Executor) Insert(ctx context.Context, r Request) (Result, error) {
 
 func attemptInsert(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	b := c.st.Bound.Statement.(*sql.Insert)
+	if len(sets) == 1 && (producesRows(b.Source) || c.analysis != nil) {
+		bound, err := c.st.Substitute(sets[0])
+		if err != nil {
+			return Result{}, err
+		}
+		if rows, err := c.delegate(ctx, bound.(*sql.Insert)); !errors.Is(err, errNeedsGateway) {
+			return Result{Rows: rows}, err
+		}
+	}
 	done, err := c.together(ctx, b.Table, sets, c.insertSets)
 	if errors.Is(err, errSetsOverlap) {
 		return c.inTurn(ctx, sets)
