@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"skein/internal/testtier"
@@ -38,10 +39,16 @@ func (f *fleet) writingWorker(ctx context.Context) int {
 func (f *fleet) startWrite(t *testing.T, statement string) (worker int, done chan error) {
 	t.Helper()
 	c, ctx, done := dial(t, f.flights[0]), testContext(t), make(chan error, 1)
-	go func() {
+	var running sync.WaitGroup
+	ctx, cancel := context.WithCancel(ctx)
+	t.Cleanup(func() {
+		cancel()
+		running.Wait()
+	})
+	running.Go(func() {
 		_, err := c.Exec(ctx, statement)
 		done <- err
-	}()
+	})
 	eventually(t, "a worker stages rows", func(ctx context.Context) error {
 		if worker = f.writingWorker(ctx); worker < 0 && len(done) == 0 {
 			return errors.New("none does")
@@ -99,7 +106,7 @@ func TestWorkersWriteToEachOther(t *testing.T) {
 	})
 	t.Run("cancel", func(t *testing.T) {
 		_, done := f.startWrite(t, "CREATE OR REPLACE TABLE grown WITH (auto_split = off) AS SELECT a.id + b.id AS id FROM src a, src b")
-		ids, err := query(testContext(t), c, "SELECT query_id FROM skein.queries WHERE query LIKE 'CREATE%'")
+		ids, err := query(testContext(t), c, "SELECT query_id FROM skein.queries WHERE statement LIKE 'CREATE%'")
 		if err != nil || len(ids) != 1 {
 			t.Fatal(ids, err)
 		}

@@ -22,6 +22,15 @@ func describeChange(out *strings.Builder, s sql.Bound) {
 	case *sql.Delete:
 		fmt.Fprintf(out, "delete from %s joined=%t\n%s", s.Table.QualifiedName(), s.Joined, printNode(s.Source))
 		describeReturning(out, s.Returning)
+	case *bind.Merge:
+		fmt.Fprintf(out, "merge into %s\n%s", s.Table.QualifiedName(), printNode(s.Source))
+		describeReturning(out, s.Returning)
+	case *bind.CreateTableAs:
+		fmt.Fprintf(out, "create %s as\n%s", s.Create.Table.QualifiedName(), printNode(s.Source))
+	case *bind.ModifyingWith:
+		for i, step := range s.Steps {
+			fmt.Fprintf(out, "step %T main=%t read=%t\n", step.Statement, i == s.Main, step.Rows != nil)
+		}
 	case *sql.Truncate:
 		for _, t := range s.Tables {
 			fmt.Fprintf(out, "truncate %s\n", t.QualifiedName())

@@ -2,6 +2,7 @@ package worker_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -186,12 +187,18 @@ func (c *cluster) createTable(name string, key []int, on ...int) *catalog.Table 
 
 // The methods of worker.Node.
 
-func (n *node) ID() catalog.NodeID                                           { return n.id }
-func (n *node) Clock() *consensus.Clock                                      { return n.clock }
-func (n *node) Metadata() *consensus.MetaSnapshot                            { return n.cluster.metadata.Load() }
-func (n *node) Leader(catalog.TabletID) (catalog.NodeID, bool)               { return n.id, true }
-func (n *node) ReadAt(context.Context, catalog.TabletID, uint64) error       { return nil }
-func (n *node) DoMeta(_ context.Context, c string, b []byte) ([]byte, error) { return echo(c, b) }
+func (n *node) ID() catalog.NodeID                                     { return n.id }
+func (n *node) Clock() *consensus.Clock                                { return n.clock }
+func (n *node) Metadata() *consensus.MetaSnapshot                      { return n.cluster.metadata.Load() }
+func (n *node) Leader(catalog.TabletID) (catalog.NodeID, bool)         { return n.id, true }
+func (n *node) ReadAt(context.Context, catalog.TabletID, uint64) error { return nil }
+
+func (n *node) DoMeta(_ context.Context, command string, body []byte) ([]byte, error) {
+	if command == consensus.MetaReadSnapshot {
+		return json.Marshal(n.Metadata())
+	}
+	return echo(command, body)
+}
 
 func echo(command string, body []byte) ([]byte, error) {
 	if command == "fail" {

@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"cmp"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
@@ -76,6 +78,7 @@ func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectS
 	if err := c.queryColumns(rows, syntax.Strings(into.ColNames)); err != nil {
 		return nil, err
 	}
+	inheritLengths(c.table, rows, query)
 	if err := c.readOptions(); err != nil {
 		return nil, err
 	}
@@ -105,4 +108,20 @@ func (c *creation) queryColumns(rows *Query, names []string) error {
 		c.table.Columns = append(c.table.Columns, column)
 	}
 	return nil
+}
+
+// inheritLengths copies the length limit of each VARCHAR column that a query selects
+// unchanged. A cast to TEXT shows only in the syntax tree.
+func inheritLengths(t *catalog.Table, rows *Query, query *pgquery.SelectStmt) {
+	computed := map[string]bool{}
+	for _, n := range query.TargetList {
+		if target := n.GetResTarget(); target.Val.GetColumnRef() == nil {
+			computed[cmp.Or(target.Name, syntax.ColumnName(target.Val))] = true
+		}
+	}
+	for i, from := range planner.Origins(rows.Node) {
+		if from.Table != nil && !computed[rows.Schema.Field(i).Name] {
+			t.Columns[i].MaxLength = planner.ProjectedColumn(from.Table, from.Column).MaxLength
+		}
+	}
 }

@@ -24,7 +24,7 @@ var ErrOutgrown = errors.New("the write has outgrown its only tablet")
 
 // Expected is the size that a delegated write is expected to have.
 type Expected struct {
-	Rows, Bytes uint64 // bytes in memory
+	Rows, Bytes uint64 // as the planner estimates them
 	// Read is the number of stored rows that the query reads. A larger estimate is not
 	// fully trusted, because tablets stay after a wrong one.
 	Read uint64

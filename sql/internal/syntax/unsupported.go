@@ -50,7 +50,7 @@ func neutralEnum(value string) bool {
 func construct(message, field string) string {
 	switch message + "." + field {
 	case "SelectStmt.into_clause":
-		return "SELECT INTO"
+		return "SELECT INTO inside another statement"
 	case "SelectStmt.window_clause":
 		return "WINDOW"
 	case "SelectStmt.locking_clause":
