@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"skein/internal/exec/scalar"
 	"skein/planner"
@@ -50,4 +51,21 @@ func (b *exprBinder) arguments(function string, f *pgquery.FuncCall, c *exprCont
 		}
 	}
 	return ordered, nil
+}
+
+// spreadVariadic rewrites f(a, VARIADIC ARRAY[b, c]) as f(a, b, c) for a variadic function.
+// It returns other calls unchanged.
+func spreadVariadic(function string, f *pgquery.FuncCall) *pgquery.FuncCall {
+	fn := scalar.Lookup(function)
+	if !f.FuncVariadic || fn == nil || !slices.ContainsFunc(fn.Overloads, func(o scalar.Overload) bool { return o.Variadic }) {
+		return f
+	}
+	last := len(f.Args) - 1
+	elements := f.Args[last].GetAArrayExpr().GetElements()
+	if len(elements) == 0 || elements[0].GetAArrayExpr() != nil {
+		return f
+	}
+	spread := proto.CloneOf(f)
+	spread.Args, spread.FuncVariadic = slices.Concat(f.Args[:last], elements), false
+	return spread
 }

@@ -29,6 +29,7 @@ func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr
 	if err != nil {
 		return nil, err
 	}
+	f = spreadVariadic(name, f)
 	if e, err := b.jsonCall(name, f, c); e != nil || err != nil {
 		return e, err
 	}
