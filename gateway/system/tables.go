@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/coltype"
 	"skein/planner"
 )
 
@@ -69,7 +70,8 @@ func fillColumns(s *State, r *rows) {
 
 func typeName(c *catalog.Column) string {
 	if c.MaxLength > 0 {
-		return fmt.Sprintf("varchar(%d)", c.MaxLength)
+		_, dims := coltype.Leaf(c.Type)
+		return fmt.Sprintf("varchar(%d)", c.MaxLength) + strings.Repeat("[]", dims)
 	}
 	return catalog.TypeName(c.Type)
 }

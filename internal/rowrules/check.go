@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/eval"
@@ -64,18 +66,27 @@ func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
 	if c.MaxLength == 0 {
 		return nil
 	}
-	row := firstRow(b, func(row int) bool {
-		if v.IsNull(row) {
-			return false
-		}
-		s := v.BytesAt(row)
-		return len(s) > c.MaxLength && utf8.RuneCount(s) > c.MaxLength
-	})
+	row := firstRow(b, func(row int) bool { return overlong(v, row, c.MaxLength) > 0 })
 	if row >= 0 {
 		return sqlstate.New(sqlstate.StringTooLong, "value too long for column %q of type varchar(%d)", c.Name, c.MaxLength).
-			WithDetail("Row %d of the batch has %d characters.", row+1, utf8.RuneCount(v.BytesAt(row)))
+			WithDetail("Row %d of the batch has %d characters.", row+1, overlong(v, row, c.MaxLength))
 	}
 	return nil
+}
+
+// overlong returns the characters of a text, or of an array's element, that exceeds limit.
+// It returns 0 if there is none.
+func overlong(v *columnar.Vector, row, limit int) (n int) {
+	switch {
+	case v.IsNull(row):
+	case v.Type.ID() == arrow.LIST:
+		for at, to := v.Elements(row); at < to && n == 0; at++ {
+			n = overlong(v.Children[0], at, limit)
+		}
+	case len(v.BytesAt(row)) > limit && utf8.RuneCount(v.BytesAt(row)) > limit:
+		n = utf8.RuneCount(v.BytesAt(row))
+	}
+	return n
 }
 
 // firstRow returns the first selected row with a property, or -1.

@@ -69,6 +69,14 @@ func (b *exprBinder) anyArray(e *pgquery.A_Expr, c *exprContext) (planner.Expr, 
 		return nil, err
 	}
 	all := e.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL
+	if link := e.Rexpr.GetSubLink(); link.GetSubLinkType() == pgquery.SubLinkType_ARRAY_SUBLINK && e.Lexpr.GetRowExpr() == nil {
+		// A join with the subquery's rows avoids a search of the array for each row.
+		rows := &pgquery.SubLink{SubLinkType: pgquery.SubLinkType_ANY_SUBLINK, Testexpr: e.Lexpr, OperName: e.Name, Subselect: link.Subselect, Location: e.Location}
+		if all {
+			rows.SubLinkType = pgquery.SubLinkType_ALL_SUBLINK
+		}
+		return b.sublink(rows, c)
+	}
 	subject, err := b.expr(e.Lexpr, c)
 	if err != nil {
 		return nil, err

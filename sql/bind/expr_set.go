@@ -79,6 +79,19 @@ func isConditionalSet(e planner.Expr) bool {
 	return (isCase || isCall && call.Func == "coalesce") && typecheck.HasSet(e)
 }
 
+// expandRow plans the one row of INSERT ... VALUES if it contains sets.
+func (n *insertion) expandRow(row []planner.Expr) (_ planner.Node, err error) {
+	p := &planner.Project{Input: ir.OneRow(), Exprs: row}
+	for i, c := range n.table.Columns {
+		p.Names = append(p.Names, c.Name)
+		if p.Input, row[i], err = n.decorrelator.Attach(p.Input, row[i]); err != nil {
+			return nil, err
+		}
+	}
+	p.Input, _, err = n.scalar.expandSets(p.Input, row)
+	return p, err
+}
+
 // planSets plans the sets in the select list. Their positions break the ties of ORDER
 // BY, so the rows of one set stay in order.
 func (s *selection) planSets() error {

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -205,7 +206,7 @@ func (n *insertion) defaultRow() (planner.Node, error) {
 
 func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 	rows := make([][]planner.Expr, len(lists))
-	c := &exprContext{scope: &scope{}, clause: "VALUES"}
+	c := &exprContext{scope: &scope{}, clause: "VALUES", sets: len(lists) == 1}
 	for i, l := range lists {
 		items := l.GetList().GetItems()
 		if i == 0 {
@@ -234,6 +235,9 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 		row, err := n.row(values)
 		if err != nil {
 			return nil, err
+		}
+		if c.sets && slices.ContainsFunc(row, typecheck.HasSet) {
+			return n.expandRow(row)
 		}
 		rows[i] = row
 	}

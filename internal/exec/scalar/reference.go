@@ -57,5 +57,8 @@ func (f *Function) spell(o *Overload) string {
 			head = names[0] + " " + f.Name + " " + names[1]
 		}
 	}
+	if f.SetReturning {
+		return head + " -> setof " + strings.TrimSuffix(o.Result.Name, "[]")
+	}
 	return head + " -> " + o.Result.Name
 }

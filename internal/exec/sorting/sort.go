@@ -191,10 +191,13 @@ func (s *sortOp) workFor(b *columnar.Batch) int64 {
 		return 0
 	}
 	total := n * sortRowBytes
+	encoded := s.coder.encoded.Of(b.Cols, s.coder.columns, b.Sel, n)
 	for _, k := range s.keys {
 		v := b.Cols[k.Column]
 		width := columnar.Width(v.Type)
-		if total += n * (width + keyOverhead); width == 0 {
+		if total += n * (width + keyOverhead); vec.HasEncodedKey(v.Type) {
+			total += 2 * vec.SelectedBytes(encoded[k.Column], b.Sel, n) // its many zero bytes are escaped
+		} else if width == 0 {
 			total += vec.SelectedBytes(v, b.Sel, n)
 		}
 	}

@@ -43,7 +43,7 @@ func infix(op string) (int, bool) {
 		return precCompare, true
 	case "like", "not like", "ilike", "not ilike", "similar to", "not similar to":
 		return precLike, true
-	case "||", "~", "~*", "!~", "!~*", "&", "|", "#", "<<", ">>":
+	case "||", "~", "~*", "!~", "!~*", "&", "|", "#", "<<", ">>", "@>", "<@", "&&":
 		return precOther, true
 	case "+", "-":
 		return precAdd, true

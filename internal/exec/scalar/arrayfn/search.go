@@ -35,7 +35,15 @@ func init() {
 		return &scalar.Function{Name: name, Infix: true, Doc: doc,
 			Overloads: []scalar.Overload{operatorForm(scalar.Returns(catalog.Boolean), build, array, array)}}
 	}
+	contains := form(oneDimensional("contains", scalar.Returns(catalog.Boolean)), searching((*search).contains), array, element)
+	contains.Match = func(args []arrow.DataType) []arrow.DataType {
+		if args[0].ID() != arrow.LIST {
+			return nil // an untyped argument is text
+		}
+		return match(contains.Params, args)
+	}
 	scalar.Extend(
+		&scalar.Function{Name: "contains", Doc: "For an array, whether it has the element.", Overloads: []scalar.Overload{contains}},
 		operator("@>", "The left array has every element of the right one.", containment(0, true)),
 		operator("<@", "The right array has every element of the left one.", containment(1, true)),
 		operator("&&", "The arrays have an element in common.", containment(1, false)),
@@ -95,6 +103,15 @@ func (s *search) position(b *columnar.Builder, i int) error {
 			break
 		}
 	}
+	return nil
+}
+
+func (s *search) contains(b *columnar.Builder, i int) error {
+	v, found := s.f.Args[0], false
+	for at, to := v.Elements(i); at < to && !found; at++ {
+		found = s.matches(v.Children[0], at)
+	}
+	columnar.AppendFixed(b, found)
 	return nil
 }
 

@@ -1,0 +1,48 @@
+package operator_test
+
+import (
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/exectest"
+	"skein/internal/exec/operator"
+	"skein/internal/exec/vec"
+	"skein/internal/exec/vectest"
+	"skein/planner"
+)
+
+func TestUnnestMatchesNestedLoops(t *testing.T) {
+	in := vectest.Schema(catalog.Text, arrow.ListOf(catalog.Text), arrow.ListOf(catalog.Integer))
+	out := vectest.Schema(catalog.Text, catalog.Text, catalog.Integer, catalog.BigInt)
+	for seed := range uint64(6) {
+		batches, outer := vectest.NewGenerator(seed).Batches(in, 5000), seed%2 == 0
+		var want []vectest.Row
+		for _, b := range batches {
+			for i := range b.Rows() {
+				want = append(want, unnestRow(b, vec.RowAt(b.Sel, i), outer)...)
+			}
+		}
+		op := vectest.Must(operator.NewUnnest(&exectest.Source{Output: in, Batches: batches}, &planner.UnnestOp{Lists: 2, Outer: outer, Schema: out}))
+		vectest.EqualTexts(t, vectest.ExactTexts(exectest.Drain(t, op)), vectest.ExactTexts(want))
+	}
+}
+
+func unnestRow(b *columnar.Batch, row int, outer bool) (rows []vectest.Row) {
+	passed := vectest.Cell(b.Cols[0], row)
+	for c, list := range b.Cols[1:] {
+		from, to := list.Elements(row)
+		for k := range to - from {
+			if k == len(rows) {
+				rows = append(rows, vectest.Row{passed, nil, nil, int64(k + 1)})
+			}
+			rows[k][c+1] = vectest.Cell(list.Children[0], from+k)
+		}
+	}
+	if rows == nil && outer {
+		return []vectest.Row{{passed, nil, nil, nil}}
+	}
+	return rows
+}
