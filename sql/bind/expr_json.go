@@ -38,7 +38,7 @@ func (b *exprBinder) jsonCall(name string, f *pgquery.FuncCall, c *exprContext) 
 		if err != nil {
 			return nil, err
 		}
-		return b.types.Call(m[1]+"_final", append([]planner.Expr{input}, flagLiterals(flags...)...), f.Location)
+		return b.types.CallInternal(m[1]+"_final", append([]planner.Expr{input}, flagLiterals(flags...)...), f.Location)
 	}
 	switch rest := strings.TrimPrefix(name[len("json"):], "b"); {
 	case jsonRecordName.MatchString(name):
@@ -144,5 +144,5 @@ func (b *exprBinder) assignJSON(old planner.Expr, r *pgquery.ResTarget, steps []
 	if args[0], err = b.types.Call("coalesce", []planner.Expr{old, empty}, r.Location); err != nil {
 		return nil, err
 	}
-	return b.types.Call("jsonb_assign", args, r.Location)
+	return b.types.CallInternal("jsonb_assign", args, r.Location)
 }

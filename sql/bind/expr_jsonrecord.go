@@ -36,7 +36,7 @@ func (b *exprBinder) jsonRecord(name string, f *pgquery.FuncCall, c *exprContext
 	if err != nil {
 		return nil, err
 	}
-	e, err := b.types.Call(populate, []planner.Expr{base, doc, b.types.Zone()}, f.Location)
+	e, err := b.types.CallInternal(populate, []planner.Expr{base, doc, b.types.Zone()}, f.Location)
 	if err == nil && strings.HasSuffix(name, "set") {
 		return b.setOf(e, c, f.Location)
 	}

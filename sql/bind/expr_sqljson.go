@@ -27,7 +27,7 @@ func (b *exprBinder) sqlJSON(n *pgquery.Node, c *exprContext) (planner.Expr, err
 		if err != nil || !x.UniqueKeys {
 			return value, err
 		}
-		return b.types.Call("json_unique_keys", []planner.Expr{value}, x.Location)
+		return b.types.CallInternal("json_unique_keys", []planner.Expr{value}, x.Location)
 	case *pgquery.Node_JsonScalarExpr:
 		value, err := b.expr(e.JsonScalarExpr.Expr, c)
 		if err != nil {
@@ -81,7 +81,7 @@ func (b *exprBinder) isJSON(p *pgquery.JsonIsPredicate, c *exprContext) (planner
 		return nil, err
 	}
 	kind := &planner.Literal{Value: strings.ToLower(strings.TrimPrefix(p.ItemType.String(), "JS_TYPE_")), DataType: catalog.Text}
-	return b.types.Call("is_json", append([]planner.Expr{text, kind}, flagLiterals(p.UniqueKeys)...), p.Location)
+	return b.types.CallInternal("is_json", append([]planner.Expr{text, kind}, flagLiterals(p.UniqueKeys)...), p.Location)
 }
 
 // jsonValue returns a constructor's argument, with JSON(value) for value FORMAT JSON.
@@ -143,7 +143,7 @@ func (b *exprBinder) buildJSON(suffix string, args []planner.Expr, binary bool, 
 	if binary && output == nil {
 		dt = catalog.JSONB
 	}
-	e, err := b.types.Call(dt.String()+suffix, args, location)
+	e, err := b.types.CallInternal(dt.String()+suffix, args, location)
 	if err != nil {
 		return nil, err
 	}

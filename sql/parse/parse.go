@@ -61,23 +61,15 @@ func Parse(text string) ([]*Statement, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkPlaceholders(); err != nil {
+		return nil, err
+	}
 	rewritten, moved := s.rewrite()
 	tree, message, position, err := guardedParse(rewritten)
 	extended := message != "" && s.addDialect()
 	if extended {
 		rewritten, moved = s.rewrite()
 		tree, message, position, err = guardedParse(rewritten)
-	}
-	for reparsed := 0; position > 0 && s.toOperator(moved.original(byteOffset(rewritten, position))); {
-		if reparsed += len(text); reparsed > maxReparsedBytes {
-			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement has too many ? operators for its size").
-				WithHint("Use the function jsonb_exists.")
-		}
-		rewritten, moved = s.rewrite()
-		tree, message, position, err = guardedParse(rewritten)
-	}
-	if err := s.checkPlaceholders(); err != nil {
-		return nil, err
 	}
 	if message != "" {
 		if position == 0 {

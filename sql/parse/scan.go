@@ -37,6 +37,7 @@ type scanner struct {
 	placeholders []int     // offsets of the lone `?`s, which are among the edits
 	numbered     bool      // the text has a $n parameter
 	database     bool      // the text may name the database
+	operands     operands
 	frames       []frame
 	depth        int
 }
@@ -75,6 +76,7 @@ func scan(text string) (*scanner, error) {
 	s.begin(0)
 	for t := s.lexer.Next(); t.Kind != sqllex.EOF; t = s.lexer.Next() {
 		s.token(t)
+		s.operands.add(t)
 		s.database = s.database || isDatabase(t)
 		if n := identifierBytes(t); n > MaxNameBytes {
 			return nil, sqlstate.New(sqlstate.NameTooLong, "a name has %d bytes, %d are possible", n, MaxNameBytes).
@@ -145,7 +147,7 @@ func (s *scanner) keyword(word string) {
 // and "@?" do not.
 func (s *scanner) operator(run string, start int) {
 	s.link()
-	if !strings.Contains(run, "?") || run == "?" && s.beforeString() {
+	if !strings.Contains(run, "?") || run == "?" && s.isExistsOperator() {
 		return
 	}
 	parts := strings.Split(run, "?")

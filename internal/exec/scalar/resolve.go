@@ -49,6 +49,11 @@ func Resolve(name string, args []arrow.DataType) (Signature, error) {
 	if f == nil || f.Internal {
 		return Signature{}, Undefined(name, args).WithHint("%s", nameHint(name))
 	}
+	return f.Resolve(args)
+}
+
+// Resolve is the package's Resolve for a known function, which may be Internal.
+func (f *Function) Resolve(args []arrow.DataType) (Signature, error) {
 	o, types, err := f.choose(args)
 	if err != nil {
 		return Signature{}, err

@@ -4,17 +4,27 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/exec"
+	"skein/internal/exec/scalar"
 	"skein/planner"
 )
 
 // Call resolves a scalar function and converts the arguments to its signature. It folds
 // an immutable call on literals.
 func (c *Checker) Call(name string, args []planner.Expr, location int32) (planner.Expr, error) {
+	return c.call(func(types []arrow.DataType) (exec.Signature, error) { return exec.ResolveScalar(name, types) }, args, location)
+}
+
+// CallInternal is Call for a function that SQL text cannot name.
+func (c *Checker) CallInternal(name string, args []planner.Expr, location int32) (planner.Expr, error) {
+	return c.call(scalar.Lookup(name).Resolve, args, location)
+}
+
+func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), args []planner.Expr, location int32) (planner.Expr, error) {
 	types := make([]arrow.DataType, len(args))
 	for i, a := range args {
 		types[i] = a.Type()
 	}
-	signature, err := exec.ResolveScalar(name, types)
+	signature, err := resolve(types)
 	if err != nil {
 		return nil, c.report.WithLocation(err, location)
 	}

@@ -22,7 +22,7 @@ func (c *Checker) jsonInZone(s exec.Signature, args []planner.Expr, location int
 	}
 	for i, a := range args {
 		if err == nil && containsZoned(a.Type()) {
-			args[i], err = c.Call("json_local_times", []planner.Expr{a, c.Zone()}, location)
+			args[i], err = c.CallInternal("json_local_times", []planner.Expr{a, c.Zone()}, location)
 		}
 	}
 	return err
