@@ -41,7 +41,7 @@ type retyping struct {
 // isTypeError reports whether other parameter types might avoid err.
 func isTypeError(err error) bool {
 	switch sqlstate.CodeOf(err) {
-	case sqlstate.UndefinedFunction, sqlstate.AmbiguousFunction, sqlstate.DatatypeMismatch, sqlstate.CannotCoerce:
+	case sqlstate.UndefinedFunction, sqlstate.AmbiguousFunction, sqlstate.DatatypeMismatch, sqlstate.CannotCoerce, sqlstate.WrongObjectType:
 		return true
 	}
 	return false

@@ -166,6 +166,8 @@ func (n *patternNode) appendNumber(dst []byte, p *dateParts) []byte {
 		switch n.item {
 		case itemFraction, itemMillisecond, itemDay, itemDayOfYear, itemWeekOfYear, itemCommaYear:
 			width-- // The sign takes the place of a digit.
+		case itemISOYear:
+			width -= int(kernel.BoolToByte(p.year >= 0))
 		}
 	}
 	dst = casts.AppendPadded(dst, value, width)

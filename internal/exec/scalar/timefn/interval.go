@@ -105,7 +105,7 @@ func truncateInterval(iv monthDayNano, unit casts.Unit) monthDayNano {
 }
 
 func makeIntervalTrunc(*kernel.CallSite) (kernel.Func, error) {
-	units := lastUsed[casts.Unit]{compile: unitOf}
+	units := lastUsed[casts.Unit]{compile: truncUnit}
 	return perRow(func(f *kernel.Frame, i int) (monthDayNano, error) {
 		unit, err := units.of(f.Args[0].BytesAt(i))
 		if unit.Days > 1 {

@@ -6,6 +6,7 @@ import (
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/casts"
 	"skein/sqlstate"
 )
 
@@ -95,8 +96,19 @@ func makeDateTrunc(site *kernel.CallSite) (kernel.Func, error) {
 	}, nil
 }
 
+// truncUnit returns a unit of date_trunc.
+func truncUnit(name string) (casts.Unit, error) {
+	if field, _ := fieldOf(name); field >= fieldZone {
+		return casts.Unit{}, sqlstate.New(sqlstate.FeatureNotSupported, "unit %q is not supported by date_trunc", name)
+	}
+	return unitOf(name)
+}
+
 // truncator returns the truncation to a unit of timestamps at a resolution.
 func truncator(unit string, per int64) (func(int64) (int64, error), error) {
+	if _, err := truncUnit(unit); err != nil {
+		return nil, err
+	}
 	field, err := fieldOf(unit)
 	if err != nil {
 		return nil, err
@@ -119,9 +131,6 @@ func truncator(unit string, per int64) (func(int64) (int64, error), error) {
 		return func(t int64) (int64, error) { return t - calendar.FloorMod(t, step), nil }, nil
 	}
 	first := firstDayOf(field)
-	if first == nil {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unit %q is not supported by date_trunc", unit)
-	}
 	return func(t int64) (int64, error) {
 		days, _ := calendar.SplitDay(t, perDay)
 		return calendar.JoinDay(first(days), 0, perDay)

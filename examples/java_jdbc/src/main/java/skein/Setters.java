@@ -45,6 +45,17 @@ public final class Setters {
                     }
                 }
             }
+            try (PreparedStatement select = connection.prepareStatement("SELECT id * ?, id / ?, CAST(? AS DECIMAL(10,2)) FROM setters WHERE id = 3")) {
+                select.setDouble(1, 0.25);
+                select.setInt(2, 2);
+                select.setBigDecimal(3, new BigDecimal("3.5"));
+                try (ResultSet row = select.executeQuery()) {
+                    same(true, row.next());
+                    same(0.75, row.getObject(1));
+                    same(1, row.getObject(2));
+                    same(new BigDecimal("3.50"), row.getObject(3));
+                }
+            }
         }
         System.out.println("parameters of every type arrive, 100 of them in a batch");
         System.exit(0);
