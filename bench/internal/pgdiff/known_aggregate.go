@@ -1,0 +1,15 @@
+package pgdiff
+
+func init() {
+	const statistics = `^aggregate (var_|stddev_|corr|covar_|regr_)`
+	known = append(known,
+		rule{why: "statistics overflow only if the differences of finite values do",
+			form: statistics, expr: `1e308`, skein: `^\[`, pg: `22003`},
+		rule{why: "PostgreSQL rounds the variance of integers and decimals to a few places",
+			form: `^aggregate (var|stddev)_`, expr: `::(smallint|integer|bigint|numeric)`, skein: `\d\.\d`, pg: `^\["(\d{5,}\.\d{8}|\d{7,}(\.\d{1,6})?)"\]`},
+		rule{why: "array_agg accepts NULL, empty and ragged arrays",
+			form: `^aggregate array_agg`, skein: `^\[`, pg: `cannot accumulate`},
+		rule{why: "the sum of integers is a bigint", form: `^aggregate sum`, expr: `::bigint`, skein: `22003`, pg: `\d{19}`},
+		rule{why: "a sum of floats that overflows is infinite", form: `^aggregate (sum|avg)`, expr: `1e308|e38`, skein: `^\[`, pg: `22003`},
+	)
+}
