@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/aggregate"
 	"skein/planner"
+	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -280,6 +281,41 @@ func (b *exprBinder) windowDefinition(w *windowRef, def *pgquery.WindowDef, c *e
 		return err
 	}
 	return b.windowFrame(w, whole)
+}
+
+func isWindow(e planner.Expr) bool { _, ok := e.(*windowRef); return ok }
+
+// planSubqueriesAndWindows makes columns of both. A subquery may be the operand of a window
+// function, and a window function may be compared with a subquery.
+func (s *selection) planSubqueriesAndWindows() (err error) {
+	var attach func(e planner.Expr) (planner.Expr, error)
+	attach = func(e planner.Expr) (_ planner.Expr, err error) {
+		if decorrelate.HasSubquery(e) && !isWindow(e) && ir.Contains(e, isWindow) {
+			return ir.Rebuild(e, func(operand planner.Expr) (planner.Expr, error) {
+				if !ir.Contains(operand, isWindow) {
+					return operand, nil
+				}
+				return attach(operand)
+			})
+		}
+		s.node, e, err = s.decorrelator.Attach(s.node, e)
+		return e, err
+	}
+	attachAll := func() error {
+		for i, t := range s.targets {
+			if s.targets[i].expr, err = attach(t.expr); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if err := attachAll(); err != nil {
+		return err
+	}
+	if err := s.planWindows(); err != nil {
+		return err
+	}
+	return attachAll()
 }
 
 // planWindows computes the window functions of the targets: what they read

@@ -324,7 +324,7 @@ func (s *selection) groupingKeys(g *grouping, n *pgquery.Node) ([]int, error) {
 		if err != nil {
 			return nil, err
 		}
-		if ir.Contains(key, func(e planner.Expr) bool { _, ok := e.(*windowRef); return ok }) {
+		if ir.Contains(key, isWindow) {
 			return nil, s.ErrorAt(sqlstate.WindowingError, syntax.Location(n), "window functions are not allowed in GROUP BY")
 		}
 		if ir.Contains(key, func(e planner.Expr) bool { _, ok := e.(*groupingRef); return ok }) {

@@ -134,13 +134,7 @@ func (s *selection) bind(wanted []arrow.DataType) (*output, error) {
 	if err := s.group(); err != nil {
 		return nil, err
 	}
-	for i, t := range s.targets {
-		var err error
-		if s.node, s.targets[i].expr, err = s.decorrelator.Attach(s.node, t.expr); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.planWindows(); err != nil {
+	if err := s.planSubqueriesAndWindows(); err != nil {
 		return nil, err
 	}
 	if qualified {

@@ -138,7 +138,7 @@ func (w *windowOp) Next(ctx context.Context) (*columnar.Batch, error) {
 
 func (w *windowOp) emit() *columnar.Batch {
 	lo, hi := w.at, rowstore.BatchEnd(w.store.Cols, w.at, w.ready)
-	hi = lo + vec.Fit(hi-lo, vec.BatchBytes, func(rows int) (size int) {
+	resultBytes := func(rows int) (size int) {
 		for i, c := range w.calls {
 			if c.shared == nil {
 				size += w.results[i].RangeBytes(lo, lo+rows)
@@ -147,7 +147,8 @@ func (w *windowOp) emit() *columnar.Batch {
 			}
 		}
 		return size
-	})
+	}
+	hi = lo + vec.Fit(min(hi-lo, vec.BatchBytes/max(resultBytes(1), 1)+1), vec.BatchBytes, resultBytes)
 	w.at = hi
 	n := len(w.store.Cols)
 	w.store.View(lo, hi, w.out.Cols[:n])
