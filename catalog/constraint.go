@@ -68,3 +68,12 @@ func (c *Column) DeclaredDefault() string {
 	}
 	return c.Default
 }
+
+// SameColumns converts column ordinals of another version of the table to ordinals of t.
+// A column that t lacks becomes -1.
+func (t *Table) SameColumns(other *Table, ordinals []int) (out []int) {
+	for _, at := range ordinals {
+		out = append(out, t.ColumnByID(other.ColumnID(at)))
+	}
+	return out
+}

@@ -51,7 +51,7 @@ func (m *Meta) AlterTable(ctx context.Context, r meta.AlterTable) (meta.TableRep
 			return meta.TableReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "column %q: type %s cannot be stored", a.Column.Name, catalog.TypeName(a.Column.Type))
 		}
 	}
-	if err := meta.CheckColumnCapacity(m.Local(), r.Actions); err != nil {
+	if err := meta.CheckColumnCapacity(m.Local(), r); err != nil {
 		return meta.TableReply{}, err
 	}
 	return m.command(ctx, meta.CmdAlterTable, r)

@@ -103,7 +103,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries,
 		Describe: statement.Describe, CacheBytes: cfg.PlanMemory,
 	})
-	tables := ddl.New(ddl.Config{Cluster: g.cluster, Background: &g.background, Logger: log})
+	tables := ddl.New(ddl.Config{Cluster: g.cluster, Transactions: txns, Background: &g.background, Logger: log})
 	rows := dml.New(dml.Config{
 		Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns,
 		Budget: g.budget, RowsWritten: m.rowsWrote, Logger: log,

@@ -26,6 +26,12 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if !scan.Table.System {
 		return nil, sqlstate.New(sqlstate.InternalError, "a tablet scan was planned on the coordinator")
 	}
+	if system.ShowsPositions(scan.Table) {
+		var err error
+		if s.snap, err = s.gw.cluster.Fresh(ctx); err != nil {
+			return nil, err
+		}
+	}
 	rows, err := system.Read(scan.Table, s.state(ctx))
 	if err != nil {
 		return nil, err

@@ -111,7 +111,7 @@ func CastIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
 	return bind.CastIn(zone, e, dt)
 }
 
-// Default is the constant that a column takes when a write leaves it out.
+// Default is the value that a column takes when a write leaves it out.
 func Default(ctx context.Context, c *catalog.Column) (planner.Expr, error) {
 	return bind.Default(ctx, c)
 }

@@ -45,7 +45,8 @@ type Session struct {
 	User string // whose it is
 
 	settings atomic.Pointer[Settings]
-	set      sync.Mutex // held while settings change
+	set      sync.Mutex // held while settings change; guards drawn
+	drawn    *Drawn
 	// temporary says that the session may have temporary tables.
 	temporary atomic.Bool
 	kept      atomic.Bool

@@ -29,10 +29,10 @@ var informationTables = []table{
 		constraint_catalog constraint_schema constraint_name`)...),
 	defineIn(informationSchema, "referential_constraints", noRows, texts(`constraint_catalog constraint_schema constraint_name
 		unique_constraint_catalog unique_constraint_schema unique_constraint_name match_option update_rule delete_rule`)...),
-	defineIn(informationSchema, "check_constraints", noRows, texts(`constraint_catalog constraint_schema constraint_name check_clause`)...),
+	defineIn(informationSchema, "check_constraints", fillCheckConstraints, texts(`constraint_catalog constraint_schema constraint_name check_clause`)...),
 	defineIn(informationSchema, "views", fillInformationViews, texts(`table_catalog table_schema table_name view_definition check_option is_updatable
 		is_insertable_into is_trigger_updatable is_trigger_deletable is_trigger_insertable_into`)...),
-	defineIn(informationSchema, "sequences", noRows, slices.Concat(texts(`sequence_catalog sequence_schema sequence_name data_type`),
+	defineIn(informationSchema, "sequences", fillInformationSequences, slices.Concat(texts(`sequence_catalog sequence_schema sequence_name data_type`),
 		numbers(`numeric_precision numeric_precision_radix numeric_scale`), texts(`start_value minimum_value maximum_value increment cycle_option`))...),
 	defineIn(informationSchema, "routines", noRows, texts(`specific_catalog specific_schema specific_name routine_catalog routine_schema
 		routine_name routine_type data_type routine_definition`)...),
@@ -83,7 +83,7 @@ func fillInformationColumns(s *State, r *rows) {
 	for _, t := range s.relations() {
 		for i := range t.Columns {
 			c := &t.Columns[i]
-			kind := typeOf(c)
+			kind, g := typeOf(c), generationOf(c)
 			var length, octets, precision, radix, scale, digits any
 			switch d, decimal := c.Type.(*arrow.Decimal128Type); {
 			case decimal:
@@ -100,10 +100,11 @@ func fillInformationColumns(s *State, r *rows) {
 			case c.Type.ID() == arrow.STRING:
 				octets = int64(1 << 30)
 			}
-			r.add(Catalog, t.Schema, t.Name, c.Name, i+1, orNull(c.Default), yesNo(c.Nullable), kind.name,
+			r.add(Catalog, t.Schema, t.Name, c.Name, i+1, orNull(c.DeclaredDefault()), yesNo(c.Nullable), kind.name,
 				length, octets, precision, radix, scale, digits, nil, nil,
 				nil, nil, nil, nil, nil, nil, nil, nil, nil, Catalog, ImplicitSchema, kind.udt, nil, nil, nil, nil,
-				strconv.Itoa(i+1), "NO", "NO", nil, nil, nil, nil, nil, "NO", "NEVER", nil, yesNo(!t.ReadOnly()))
+				strconv.Itoa(i+1), "NO", yesNo(c.Identity != ""), g.identity, g.start, g.increment, g.maximum, g.minimum,
+				yesNo(g.cycle), g.generated, orNull(c.Generated), yesNo(!t.ReadOnly()))
 		}
 	}
 }
@@ -111,7 +112,10 @@ func fillInformationColumns(s *State, r *rows) {
 func fillTableConstraints(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		if len(t.PrimaryKey) > 0 {
-			r.add(Catalog, t.Schema, keyName(t), Catalog, t.Schema, t.Name, "PRIMARY KEY", "NO", "NO", "YES")
+			r.add(Catalog, t.Schema, t.PrimaryKeyName(), Catalog, t.Schema, t.Name, "PRIMARY KEY", "NO", "NO", "YES")
+		}
+		for _, check := range t.Checks {
+			r.add(Catalog, t.Schema, check.Name, Catalog, t.Schema, t.Name, "CHECK", "NO", "NO", "YES")
 		}
 	}
 }
@@ -119,7 +123,7 @@ func fillTableConstraints(s *State, r *rows) {
 func fillKeyColumnUsage(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for i, c := range t.PrimaryKey {
-			r.add(Catalog, t.Schema, keyName(t), Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, nil)
+			r.add(Catalog, t.Schema, t.PrimaryKeyName(), Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, nil)
 		}
 	}
 }
@@ -127,7 +131,12 @@ func fillKeyColumnUsage(s *State, r *rows) {
 func fillConstraintColumnUsage(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, c := range t.PrimaryKey {
-			r.add(Catalog, t.Schema, t.Name, t.Columns[c].Name, Catalog, t.Schema, keyName(t))
+			r.add(Catalog, t.Schema, t.Name, t.Columns[c].Name, Catalog, t.Schema, t.PrimaryKeyName())
+		}
+		for _, check := range t.Checks {
+			for _, c := range checkColumns(t, check) {
+				r.add(Catalog, t.Schema, t.Name, t.Columns[c].Name, Catalog, t.Schema, check.Name)
+			}
 		}
 	}
 }

@@ -34,9 +34,6 @@ func (s *State) relations() []*catalog.Table {
 	return slices.Concat(s.Meta.Tables, s.Meta.Views, s.system)
 }
 
-// keyName is the name of a table's primary key.
-func keyName(t *catalog.Table) string { return t.Name + "_pkey" }
-
 // The object identifiers of PostgreSQL are numbers. Those that clients know by
 // heart are PostgreSQL's; others are made of what names the object for ever.
 const (
@@ -47,6 +44,7 @@ const (
 	keyOIDs      = 1 << 40 // of primary keys: their tables' on top
 	rowTypeOIDs  = 1 << 41 // of tables' row types
 	defaultOIDs  = 1 << 42 // of columns' defaults
+	checkOIDs    = 1 << 50 // of CHECK constraints
 	amHeap       = 2
 	amBtree      = 403
 	catalogOID   = 11

@@ -51,7 +51,7 @@ var pgTables = []table{
 	defineIn(ImplicitSchema, "pg_inherits", noRows, numbers("inhrelid inhparent inhseqno")...),
 	defineIn(ImplicitSchema, "pg_depend", noRows, slices.Concat(numbers("classid objid objsubid refclassid refobjid refobjsubid"), texts("deptype"))...),
 	defineIn(ImplicitSchema, "pg_trigger", noRows, slices.Concat(numbers("oid tgrelid tgfoid"), texts("tgname tgenabled"))...),
-	defineIn(ImplicitSchema, "pg_sequence", noRows, numbers("seqrelid seqtypid seqstart seqincrement seqmax seqmin seqcache")...),
+	defineIn(ImplicitSchema, "pg_sequence", fillPgSequence, numbers("seqrelid seqtypid seqstart seqincrement seqmax seqmin seqcache")...),
 	defineIn(ImplicitSchema, "pg_extension", noRows, slices.Concat(numbers("oid extowner extnamespace"), texts("extname extversion"))...),
 	defineIn(ImplicitSchema, "pg_tablespace", noRows, slices.Concat(numbers("oid spcowner"), texts("spcname spcacl"))...),
 	defineIn(ImplicitSchema, "pg_collation", noRows, slices.Concat(numbers("oid collnamespace collowner collencoding"), texts("collname collprovider"))...),
@@ -67,6 +67,10 @@ func fillNamespace(s *State, r *rows) {
 const bytesPerPage = 8192
 
 func fillClass(s *State, r *rows) {
+	for _, q := range s.Meta.Sequences {
+		r.add(sequenceOID(q), q.Name, schemaOID(q.Schema), 0, 0, ownerOID, 0, sequenceOID(q), 0, 1, 1, 0,
+			false, false, "p", "S", len(SequenceTable(q).Columns), 0, false, false, false, false, true, false)
+	}
 	for _, t := range s.relations() {
 		kind, pages, tuples := "v", int64(0), int64(-1)
 		if !t.System && t.Kind() != catalog.KindView {
@@ -77,9 +81,9 @@ func fillClass(s *State, r *rows) {
 			kind = "m"
 		}
 		r.add(tableOID(t), t.Name, schemaOID(t.Schema), rowTypeOIDs+tableOID(t), 0, ownerOID, amHeap, tableOID(t), 0, pages, tuples, 0,
-			len(t.PrimaryKey) > 0, false, "p", kind, len(t.Columns), 0, t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false)
+			len(t.PrimaryKey) > 0, false, "p", kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false)
 		if len(t.PrimaryKey) > 0 {
-			r.add(keyOID(t), keyName(t), schemaOID(t.Schema), 0, 0, ownerOID, amBtree, keyOID(t), 0, int64(1), tuples, 0,
+			r.add(keyOID(t), t.PrimaryKeyName(), schemaOID(t.Schema), 0, 0, ownerOID, amBtree, keyOID(t), 0, int64(1), tuples, 0,
 				false, false, "p", "i", len(t.PrimaryKey), 0, false, false, false, false, true, false)
 		}
 	}
@@ -89,9 +93,9 @@ func fillAttribute(s *State, r *rows) {
 	for _, t := range s.relations() {
 		for i := range t.Columns {
 			c := &t.Columns[i]
-			kind := typeOf(c)
+			kind, g := typeOf(c), generationOf(c)
 			r.add(tableOID(t), c.Name, kind.oid, kind.length, i+1, typeModifier(c), 0, kind.length > 0 && kind.length <= 8, !c.Nullable,
-				c.Default != "", false, "", "", false, true, 0, 0, -1)
+				c.DeclaredDefault() != "" || c.Generated != "", false, g.identityCode, g.generatedCode, false, true, 0, 0, -1)
 		}
 		for i, ordinal := range t.PrimaryKey {
 			c := &t.Columns[ordinal]
@@ -105,7 +109,7 @@ func fillAttribute(s *State, r *rows) {
 func fillAttrDef(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for i := range t.Columns {
-			if d := t.Columns[i].Default; d != "" {
+			if d := cmp.Or(t.Columns[i].DeclaredDefault(), t.Columns[i].Generated); d != "" {
 				r.add(defaultOIDs+tableOID(t)<<12+int64(i), tableOID(t), i+1, d)
 			}
 		}
@@ -160,7 +164,7 @@ func fillIndex(s *State, r *rows) {
 func fillIndexes(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		if columns := columnNames(t, t.PrimaryKey); columns != nil {
-			r.add(t.Schema, t.Name, keyName(t), nil, "CREATE UNIQUE INDEX "+catalog.QuoteIdent(keyName(t))+" ON "+
+			r.add(t.Schema, t.Name, t.PrimaryKeyName(), nil, "CREATE UNIQUE INDEX "+catalog.QuoteIdent(t.PrimaryKeyName())+" ON "+
 				catalog.QuoteIdent(t.Schema)+"."+catalog.QuoteIdent(t.Name)+" USING btree ("+columns.(string)+")")
 		}
 	}
@@ -169,8 +173,12 @@ func fillIndexes(s *State, r *rows) {
 func fillConstraint(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		if len(t.PrimaryKey) > 0 {
-			r.add(keyOID(t), keyName(t), schemaOID(t.Schema), "p", false, false, true, tableOID(t), 0, keyOID(t), 0, 0,
+			r.add(keyOID(t), t.PrimaryKeyName(), schemaOID(t.Schema), "p", false, false, true, tableOID(t), 0, keyOID(t), 0, 0,
 				" ", " ", " ", ordinals(t.PrimaryKey, "{", ",", "}"), nil, nil)
+		}
+		for i, check := range t.Checks {
+			r.add(checkOID(t, i), check.Name, schemaOID(t.Schema), "c", false, false, !check.NotValid, tableOID(t), 0, 0, 0, 0,
+				" ", " ", " ", ordinals(checkColumns(t, check), "{", ",", "}"), nil, check.Expr)
 		}
 	}
 }

@@ -78,7 +78,7 @@ type tableName struct{ schema, name string }
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
 	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, settingsTable, jobsTable, queriesTable, usersTable, functionsTable},
-	informationTables, viewTables, pgTables,
+	informationTables, viewTables, pgTables, []table{pgSequences},
 ))
 
 func byName(all []table) map[tableName]table {
@@ -110,6 +110,9 @@ func Tables() []*catalog.Table {
 // Read makes the rows of a system table, in physical types.
 func Read(t *catalog.Table, state *State) (*columnar.Batch, error) {
 	found, ok := tables[tableName{t.Schema, t.Name}]
+	if q := state.Meta.SequenceNamed(t.Schema, t.Name); q != nil {
+		found, ok = sequenceTable(q), true
+	}
 	if !ok {
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "there is no system table %s", t.QualifiedName())
 	}
@@ -146,6 +149,9 @@ func (s *State) hideTemporary() {
 		return t.Temporary != nil && (s.Temporary == nil || *t.Temporary != *s.Temporary)
 	}
 	seen.Tables, seen.Views = slices.DeleteFunc(slices.Clone(seen.Tables), hidden), slices.DeleteFunc(slices.Clone(seen.Views), hidden)
+	seen.Sequences = slices.DeleteFunc(slices.Clone(seen.Sequences), func(q *consensus.SequenceState) bool {
+		return hidden(&catalog.Table{Temporary: q.Temporary})
+	})
 	s.Meta = &seen
 }
 

@@ -59,10 +59,10 @@ func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tabl
 	return b
 }
 
-// ddlBinder binds statements that define tables, schemas and users. It reads no catalog
-// and binds no query.
+// ddlBinder binds statements that define tables, schemas and users. It binds no query.
 type ddlBinder struct {
 	*syntax.Reporter
+	lookup  *binder // finds the relations that a definition names
 	session Session
 	scalar  *exprBinder
 	types   *typecheck.Checker

@@ -26,6 +26,8 @@ type ObjectCatalog interface {
 	Comments() []ObjectText
 	// ViewQueries lists the queries of all views.
 	ViewQueries() []ObjectText
+	// ConstraintClauses lists the SQL of all constraints.
+	ConstraintClauses() []ObjectText
 }
 
 // ObjectText is a text that belongs to an object.
@@ -46,7 +48,7 @@ func (b *exprBinder) objectCall(name string, f *pgquery.FuncCall, c *exprContext
 	case "shobj_description":
 	case "col_description":
 		second = catalog.BigInt
-	case "pg_get_viewdef":
+	case "pg_get_viewdef", "pg_get_constraintdef":
 		least, second = 1, nil // the layout is always the author's
 	default:
 		return nil, nil
@@ -70,7 +72,7 @@ func (b *exprBinder) objectCall(name string, f *pgquery.FuncCall, c *exprContext
 	}
 	if second == nil {
 		if args = args[:1]; !typecheck.IsUntyped(args[0]) && args[0].Type().ID() == arrow.STRING {
-			return nil, b.Unsupported(f.Location, "pg_get_viewdef of a computed name").WithHint("Pass the oid from pg_class.")
+			return nil, b.Unsupported(f.Location, "%s of a computed name", name).WithHint("Pass the oid.")
 		}
 	}
 	for i, dt := range []arrow.DataType{catalog.BigInt, second}[:len(args)] {
@@ -88,6 +90,8 @@ func (b *exprBinder) objectTexts(function string) []ObjectText {
 		return nil
 	case function == "pg_get_viewdef":
 		return b.objects.ViewQueries()
+	case function == "pg_get_constraintdef":
+		return b.objects.ConstraintClauses()
 	}
 	return slices.DeleteFunc(b.objects.Comments(), func(t ObjectText) bool {
 		return (t.Column > 0) != (function == "col_description") || (t.Class == "pg_database") != (function == "shobj_description")

@@ -59,7 +59,7 @@ func registerDDL[N protoreflect.ProtoMessage, S Statement](bind func(*ddlBinder,
 }
 
 func (b *binder) ddl() *ddlBinder {
-	return &ddlBinder{Reporter: b.Reporter, session: b.session, scalar: b.scalar, types: b.types}
+	return &ddlBinder{Reporter: b.Reporter, session: b.session, scalar: b.scalar, types: b.types, lookup: b}
 }
 
 // statement binds a statement with its registered function, and refuses one without.

@@ -19,6 +19,8 @@ type AlterTable struct {
 	Name     TableName
 	IfExists bool
 	Actions  []AlterAction
+
+	origin *binder // that bound the statement
 }
 
 func (a *AlterTable) substitute(*substitution) (Statement, error) { return a, nil }
@@ -35,12 +37,16 @@ const (
 	SetSchema    AlterKind = "set schema"
 	SetAutoSplit AlterKind = "set auto_split"
 	SetReplicas  AlterKind = "set replicas"
+
+	AlterColumn      AlterKind = "alter column"
+	AlterConstraint  AlterKind = "alter constraint" // ADD, DROP or VALIDATE
+	RenameConstraint AlterKind = "rename constraint"
 )
 
 // AlterAction is one step of an AlterTable.
 type AlterAction struct {
 	Kind    AlterKind
-	Name    string          // the column
+	Name    string          // the column or constraint
 	NewName string          // of RenameColumn and RenameTable, the schema of SetSchema
 	Column  *catalog.Column // of AddColumn, without an id
 	// Quiet is IF NOT EXISTS or IF EXISTS.
@@ -50,10 +56,12 @@ type AlterAction struct {
 	Cascade bool
 	// Replicas is the count of SetReplicas.
 	Replicas int
+
+	cmd *pgquery.AlterTableCmd // has the clauses that Plan binds against the table
 }
 
 // alterTable binds ALTER TABLE with its list of actions. Whether the actions fit
-// the table is for the catalog to say, which changes it.
+// the table is checked by Plan.
 func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error) {
 	if err := b.OnlyFields(stmt, "relation", "cmds", "objtype", "missing_ok"); err != nil {
 		return nil, err
@@ -81,8 +89,16 @@ func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error
 			}
 			out.Actions = append(out.Actions, actions...)
 			continue
+		case pgquery.AlterTableType_AT_AddConstraint, pgquery.AlterTableType_AT_DropConstraint, pgquery.AlterTableType_AT_ValidateConstraint:
+			action = AlterAction{Kind: AlterConstraint, Name: cmd.Name, cmd: cmd}
+			if k := cmd.Def.GetConstraint(); k != nil && k.Contype != pgquery.ConstrType_CONSTR_CHECK && k.Contype != pgquery.ConstrType_CONSTR_PRIMARY {
+				err = b.Unsupported(k.Location, "%s", constraintName(k.Contype))
+			}
 		default:
-			err = b.Unsupported(stmt.Relation.Location, "ALTER TABLE ... %s", syntax.NodeName(cmd.GetSubtype().String()[len("AT_"):]))
+			action = AlterAction{Kind: AlterColumn, Name: cmd.Name, cmd: cmd}
+			if columnAlterations[cmd.GetSubtype()] == nil {
+				err = b.Unsupported(stmt.Relation.Location, "ALTER TABLE ... %s", syntax.NodeName(cmd.GetSubtype().String()[len("AT_"):]))
+			}
 		}
 		if err != nil {
 			return nil, err
@@ -127,7 +143,7 @@ func (b *ddlBinder) alteration(r *pgquery.RangeVar, ifExists bool) (*AlterTable,
 	if err := b.CheckTableRef(r); err != nil {
 		return nil, err
 	}
-	return &AlterTable{Name: TableName{r.Schemaname, r.Relname}, IfExists: ifExists}, nil
+	return &AlterTable{Name: TableName{r.Schemaname, r.Relname}, IfExists: ifExists, origin: b.lookup}, nil
 }
 
 // addColumn binds ADD COLUMN as CREATE TABLE binds a column.
@@ -141,14 +157,7 @@ func (b *ddlBinder) addColumn(cmd *pgquery.AlterTableCmd) (AlterAction, error) {
 		return AlterAction{}, err
 	}
 	column := &c.table.Columns[0]
-	if c.keyed {
-		return AlterAction{}, b.Unsupported(def.Location, "adding a column to the primary key")
-	}
-	if !column.Nullable && column.Default == "" {
-		return AlterAction{}, b.Unsupported(def.Location, "ADD COLUMN ... NOT NULL without a DEFAULT").
-			WithHint("Give a DEFAULT, which the rows that are there get.")
-	}
-	return AlterAction{Kind: AddColumn, Name: column.Name, Column: column, Quiet: cmd.MissingOk}, nil
+	return AlterAction{Kind: AddColumn, Name: column.Name, Column: column, Quiet: cmd.MissingOk, cmd: cmd}, nil
 }
 
 // rename binds ALTER TABLE ... RENAME.
@@ -160,6 +169,8 @@ func (b *ddlBinder) rename(stmt *pgquery.RenameStmt) (*AlterTable, error) {
 	switch {
 	case stmt.RenameType == pgquery.ObjectType_OBJECT_COLUMN && stmt.RelationType == pgquery.ObjectType_OBJECT_TABLE:
 		action = AlterAction{Kind: RenameColumn, Name: stmt.Subname, NewName: stmt.Newname}
+	case stmt.RenameType == pgquery.ObjectType_OBJECT_TABCONSTRAINT:
+		action = AlterAction{Kind: RenameConstraint, Name: stmt.Subname, NewName: stmt.Newname}
 	case stmt.RenameType == pgquery.ObjectType_OBJECT_TABLE:
 	default:
 		return nil, b.Unsupported(-1, "renaming this kind of object (%s)", syntax.ObjectName(stmt.RenameType))

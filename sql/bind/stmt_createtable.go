@@ -6,7 +6,6 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
-	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -55,7 +54,6 @@ type creation struct {
 	stmt    *pgquery.CreateStmt
 	out     *CreateTable
 	table   *catalog.Table
-	keyed   bool // a primary key has been declared
 	options tableOptions
 }
 
@@ -114,7 +112,9 @@ func (c *creation) columns() error {
 			}
 		case *pgquery.Node_Constraint:
 		case *pgquery.Node_TableLikeClause:
-			return c.Unsupported(e.TableLikeClause.GetRelation().GetLocation(), "LIKE in CREATE TABLE")
+			if err := c.like(e.TableLikeClause); err != nil {
+				return err
+			}
 		default:
 			return c.UnsupportedNode(n, "")
 		}
@@ -138,6 +138,10 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 	if def.TypeName == nil {
 		return c.ErrorAt(sqlstate.SyntaxError, def.Location, "column %q has no type", def.Colname)
 	}
+	if column, ok := serialColumn(def); ok {
+		c.table.Columns = append(c.table.Columns, column)
+		return c.columnConstraints(def, len(c.table.Columns)-1)
+	}
 	t, err := c.columnType(def.TypeName)
 	if err != nil {
 		return err
@@ -159,133 +163,6 @@ func (c *creation) columnType(t *pgquery.TypeName) (sqltype.Type, error) {
 		return sqltype.Type{}, c.Unsupported(t.Location, "an array of a type with such a modifier")
 	}
 	return declared, err
-}
-
-// columnConstraints applies NULL, NOT NULL, DEFAULT and PRIMARY KEY.
-func (c *creation) columnConstraints(def *pgquery.ColumnDef, at int) error {
-	column := &c.table.Columns[at]
-	declaredNull, declaredNotNull := false, false
-	for _, n := range def.Constraints {
-		k := n.GetConstraint()
-		switch k.Contype {
-		case pgquery.ConstrType_CONSTR_NULL:
-			declaredNull = true
-		case pgquery.ConstrType_CONSTR_NOTNULL:
-			declaredNotNull = true
-			column.Nullable = false
-		case pgquery.ConstrType_CONSTR_DEFAULT:
-			if column.Default != "" {
-				return c.ErrorAt(sqlstate.SyntaxError, k.Location, "column %q has two defaults", column.Name)
-			}
-			e, err := c.scalar.defaultValue(k.RawExpr, column)
-			if err != nil {
-				return err
-			}
-			if _, ok := e.(*planner.Literal); !ok {
-				return c.Unsupported(syntax.Location(k.RawExpr), "a DEFAULT that is not a constant")
-			}
-			column.Default = sqltype.FormatLiteral(e.(*planner.Literal))
-		case pgquery.ConstrType_CONSTR_PRIMARY:
-			if err := c.primaryKey(k, []int{at}); err != nil {
-				return err
-			}
-			declaredNotNull = true
-		default:
-			return c.Unsupported(k.Location, "%s", constraintName(k.Contype))
-		}
-		if declaredNull && declaredNotNull {
-			return c.ErrorAt(sqlstate.SyntaxError, k.Location, "column %q is declared both NULL and NOT NULL", column.Name)
-		}
-	}
-	return nil
-}
-
-func constraintName(t pgquery.ConstrType) string {
-	switch t {
-	case pgquery.ConstrType_CONSTR_CHECK:
-		return "a CHECK constraint"
-	case pgquery.ConstrType_CONSTR_UNIQUE:
-		return "a UNIQUE constraint beside the primary key"
-	case pgquery.ConstrType_CONSTR_FOREIGN:
-		return "a foreign key (REFERENCES)"
-	case pgquery.ConstrType_CONSTR_IDENTITY:
-		return "GENERATED AS IDENTITY"
-	case pgquery.ConstrType_CONSTR_GENERATED:
-		return "a generated column"
-	case pgquery.ConstrType_CONSTR_EXCLUSION:
-		return "an exclusion constraint"
-	}
-	return "a deferrable constraint"
-}
-
-func (c *creation) tableConstraints() error {
-	for _, n := range c.stmt.TableElts {
-		k := n.GetConstraint()
-		if k == nil {
-			continue
-		}
-		if k.Contype != pgquery.ConstrType_CONSTR_PRIMARY {
-			return c.Unsupported(k.Location, "%s", constraintName(k.Contype))
-		}
-		ordinals, err := c.ordinals(syntax.Strings(k.Keys), k.Location)
-		if err != nil {
-			return err
-		}
-		if err := c.primaryKey(k, ordinals); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *creation) primaryKey(k *pgquery.Constraint, ordinals []int) error {
-	if err := c.OnlyFields(k, "contype", "keys"); err != nil {
-		if k.Conname == "" {
-			return err
-		}
-		return c.Unsupported(k.Location, "a named PRIMARY KEY constraint")
-	}
-	if c.keyed {
-		return c.ErrorAt(sqlstate.InvalidTableDefinition, k.Location, "table %q has two primary keys", c.table.Name)
-	}
-	c.keyed = true
-	c.table.PrimaryKey = ordinals
-	for _, at := range ordinals {
-		c.table.Columns[at].Nullable = false
-	}
-	return nil
-}
-
-// ordinals resolves the columns of a key.
-func (c *creation) ordinals(names []string, location int32) ([]int, error) {
-	columns := make([]scopeColumn, len(c.table.Columns))
-	for i, column := range c.table.Columns {
-		columns[i].name = column.Name
-	}
-	out := make([]int, len(names))
-	seen := make(map[int]bool, len(names))
-	for i, name := range names {
-		at := c.table.Column(name)
-		if at < 0 {
-			return nil, c.scalar.noColumn(name, name, columns, location)
-		}
-		if seen[at] {
-			return nil, c.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is named twice in a key", name)
-		}
-		seen[at] = true
-		out[i] = at
-	}
-	return out, nil
-}
-
-// checkKey checks that the key's columns can be encoded as one.
-func (c *creation) checkKey() error {
-	for _, at := range c.table.PrimaryKey {
-		if column := &c.table.Columns[at]; !sqltype.IsKey(column.Type) {
-			return c.Unsupported(c.stmt.Relation.Location, "column %q of type %s in a primary key", column.Name, catalog.TypeName(column.Type))
-		}
-	}
-	return nil
 }
 
 // newTableSchema is the schema that a CREATE TABLE puts its table into, none for

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,8 +75,8 @@ func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		rows[i] = []any{c.Name, columnType(c), c.Nullable, nil, nil}
-		if c.Default != "" {
-			rows[i][3] = c.Default
+		if value := cmp.Or(generatedClause(c), c.Default); value != "" {
+			rows[i][3] = value
 		}
 		if place := slices.Index(t.PrimaryKey, i); place >= 0 {
 			rows[i][4] = int64(place + 1)
@@ -144,7 +145,14 @@ func FormatCreateTable(t *catalog.Table) string {
 		out.WriteString("    " + formatColumn(&t.Columns[i]))
 	}
 	if len(t.PrimaryKey) > 0 {
-		fmt.Fprintf(&out, ",\n    PRIMARY KEY (%s)", columnNames(t, t.PrimaryKey))
+		out.WriteString(",\n    ")
+		if t.KeyName != "" {
+			out.WriteString("CONSTRAINT " + quoteIdent(t.KeyName) + " ")
+		}
+		out.WriteString(FormatPrimaryKey(t))
+	}
+	for _, check := range t.Checks {
+		fmt.Fprintf(&out, ",\n    CONSTRAINT %s %s", quoteIdent(check.Name), FormatCheck(check))
 	}
 	out.WriteString("\n)")
 	p := &t.Partitioning
@@ -176,12 +184,33 @@ func FormatCreateTable(t *catalog.Table) string {
 	return out.String()
 }
 
+// FormatPrimaryKey writes the clause that declares a table's primary key.
+func FormatPrimaryKey(t *catalog.Table) string {
+	return "PRIMARY KEY (" + columnNames(t, t.PrimaryKey) + ")"
+}
+
+// FormatCheck writes the clause that declares a CHECK constraint.
+func FormatCheck(check catalog.Check) string {
+	if check.NotValid {
+		return "CHECK (" + check.Expr + ") NOT VALID"
+	}
+	return "CHECK (" + check.Expr + ")"
+}
+
 func formatColumn(c *catalog.Column) string {
+	if serial := serialType(c); serial != "" {
+		return quoteIdent(c.Name) + " " + serial + " NOT NULL"
+	}
 	out := quoteIdent(c.Name) + " " + columnType(c)
 	if !c.Nullable {
 		out += " NOT NULL"
 	}
-	if c.Default != "" {
+	switch clause := generatedClause(c); {
+	case clause != "":
+		out += " " + clause
+	case c.Missing != "" && strings.Contains(c.Default, " "): // DEFAULT takes some operators only in parentheses
+		out += " DEFAULT (" + c.Default + ")"
+	case c.Default != "":
 		out += " DEFAULT " + c.Default
 	}
 	return out

@@ -11,7 +11,6 @@ import (
 	"skein/internal/sqllex"
 	"skein/planner"
 	"skein/sql/internal/ir"
-	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -177,7 +176,7 @@ func withoutRegclass(f *pgquery.FuncCall) *pgquery.FuncCall {
 // each with that constant.
 func sequenceNames(n *pgquery.Node) iter.Seq2[*pgquery.FuncCall, *pgquery.String] {
 	return func(yield func(*pgquery.FuncCall, *pgquery.String) bool) {
-		for _, f := range syntax.FindAll[*pgquery.FuncCall](n) {
+		for _, f := range parse.FindAll[*pgquery.FuncCall](n) {
 			if name := sequenceArgument(f).GetAConst().GetSval(); name != nil && !yield(f, name) {
 				return
 			}

@@ -9,6 +9,8 @@ import (
 	"github.com/pganalyze/pg_query_go/v6/parser"
 )
 
+func deparse(tree *pgquery.ParseResult) (string, error) { return pgquery.Deparse(tree) }
+
 // parseTree runs the grammar over text. A text that the grammar refuses yields
 // the message and its 1-based character position, 0 if unknown.
 func parseTree(text string) (tree *pgquery.ParseResult, message string, position int, err error) {

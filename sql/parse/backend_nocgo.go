@@ -10,6 +10,8 @@ import (
 	"github.com/wasilibs/go-pgquery/parser"
 )
 
+func deparse(tree *pgquery.ParseResult) (string, error) { return wasmquery.Deparse(tree) }
+
 // parseTree runs the grammar over text. A text that the grammar refuses yields
 // the message and its 1-based character position, 0 if unknown.
 func parseTree(text string) (tree *pgquery.ParseResult, message string, position int, err error) {

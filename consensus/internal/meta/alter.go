@@ -15,11 +15,13 @@ func init() {
 }
 
 // AlterTable changes a visible table, all Actions in their order or none. The
-// table keeps its id and its tablets; its version changes.
+// table keeps its id and its tablets unless it was rewritten; its version changes.
 type AlterTable struct {
 	RequestID string          `json:"request_id"`
 	ID        catalog.TableID `json:"id"`
 	Actions   []AlterAction   `json:"actions"`
+	// Definition, if set, already includes the Actions that change columns.
+	Definition *Definition `json:"definition,omitempty"`
 }
 
 // AlterKind is a kind of AlterAction.
@@ -63,8 +65,14 @@ func (s *State) alterTable(r *AlterTable) response {
 	t := *record.Table
 	t.Columns = slices.Clone(t.Columns)
 	t.AssignColumnIDs() // of a table from before columns had ids
-	changed := false
+	if err := s.define(&t, r); err != nil {
+		return rejected(err)
+	}
+	changed := r.Definition != nil
 	for i := range r.Actions {
+		if r.Definition != nil && r.Actions[i].changesColumns() {
+			continue
+		}
 		did, err := s.alter(&t, &r.Actions[i])
 		if err != nil {
 			return rejected(err)
@@ -81,15 +89,26 @@ func (s *State) alterTable(r *AlterTable) response {
 	if err != nil {
 		return rejected(err)
 	}
+	sequences, err := s.alteredSequences(record.Table, &t, r)
+	if err != nil {
+		return rejected(err)
+	}
 	s.cascade(broken...)
+	if t.ID != r.ID {
+		if err := s.redirectViews(record.Table, &t); err != nil {
+			return rejected(err)
+		}
+		s.removeRecord(r.ID)
+	}
 	s.counters.Version++
 	// Running plans and writes do not depend on the number of replicas.
-	if slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Kind != AlterReplicas }) {
+	if r.Definition != nil || slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Kind != AlterReplicas }) {
 		t.Version = s.counters.Version
 	}
 	delete(s.tables.names, tableName{record.Table.Schema, record.Table.Name})
 	s.tables.put(&tableRecord{Table: &t, CreatedUnixMS: record.CreatedUnixMS})
-	return s.accepted(&t)
+	s.applySequenceChanges(sequences)
+	return s.accepted(s.tables.byID[t.ID].Table)
 }
 
 // alter applies one action to a copy of a table, whose columns are its own, and

@@ -64,7 +64,8 @@ func (s *State) withDependents(ids ...catalog.TableID) (all []catalog.TableID) {
 	return all
 }
 
-// restrict refuses to drop relations on which a further view depends.
+// restrict refuses to drop relations on which a further view or another table's default
+// depends.
 func (s *State) restrict(ids ...catalog.TableID) *sqlstate.Error {
 	readers := s.readers()
 	for _, id := range ids {
@@ -75,7 +76,7 @@ func (s *State) restrict(ids ...catalog.TableID) *sqlstate.Error {
 			}
 		}
 	}
-	return nil
+	return s.restrictSequences(s.ownedSequences(ids...), ids...)
 }
 
 // cascade removes relations and the views that depend on them.

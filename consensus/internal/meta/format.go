@@ -2,6 +2,7 @@ package meta
 
 import (
 	"slices"
+	"strings"
 
 	"skein/catalog"
 )
@@ -13,7 +14,8 @@ type extensible interface{ needsFormat3() bool }
 func (r CreateTable) needsFormat3() bool { return r.Table != nil && tableNeedsFormat3(r.Table) }
 
 func (r AlterTable) needsFormat3() bool {
-	return slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Cascade || a.Column != nil && columnNeedsFormat3(*a.Column) })
+	return r.Definition != nil ||
+		slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Cascade || a.Column != nil && columnNeedsFormat3(*a.Column) })
 }
 
 func tableNeedsFormat3(t *catalog.Table) bool {
@@ -22,5 +24,6 @@ func tableNeedsFormat3(t *catalog.Table) bool {
 }
 
 func columnNeedsFormat3(c catalog.Column) bool {
-	return c.Comment != "" || c.Missing != "" || c.Generated != "" || c.Sequence != nil
+	return c.Comment != "" || c.Missing != "" || c.Generated != "" || c.Sequence != nil ||
+		c.Type != nil && strings.Contains(catalog.TypeName(c.Type), "json")
 }

@@ -15,6 +15,8 @@ type TableReply struct {
 	Table   *catalog.Table `json:"table,omitempty"`
 	// Replaced is the table that a publish dropped, 0 for none.
 	Replaced catalog.TableID `json:"replaced,omitempty"`
+	// Values are those that were allocated from a sequence.
+	Values *ValueRange `json:"values,omitempty"`
 	// Job is what a command about one left it as.
 	Job *Job `json:"job,omitempty"`
 	// Node is the node that a redeemed token has admitted.

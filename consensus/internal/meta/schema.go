@@ -88,7 +88,13 @@ func (s *State) dropSchema(r *DropSchema) response {
 			WithDetail("%s %s is one of them", s.tables.relation(tables[0]).Kind(), s.tables.relation(tables[0]).QualifiedName()).
 			WithHint("use DROP SCHEMA ... CASCADE to drop them too"))
 	}
+	sequences := s.sequencesWhere(func(q *SequenceState) bool { return q.Schema == r.Name })
+	if len(sequences) > 0 && !r.Cascade {
+		return rejected(sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %q because sequence %q is in it", r.Name, sequences[0].Name).
+			WithHint("use DROP SCHEMA ... CASCADE to drop it too"))
+	}
 	s.counters.Version++
+	s.removeSequences(sequences)
 	s.cascade(tables...)
 	s.setSchemaComment(r.Name, "")
 	delete(s.schemas, r.Name)

@@ -73,13 +73,15 @@ func (s *State) endSessions(r *EndSessions) response {
 	if r.ExpiredUnixMS > 0 && leased && lease.UntilUnixMS > r.ExpiredUnixMS {
 		return s.accepted(nil) // it was renewed meanwhile
 	}
-	tables := s.tables.relations(func(t *tableRecord) bool {
-		owner := t.Table.Temporary
+	ended := func(owner *catalog.Temporary) bool {
 		return owner != nil && owner.Gateway == r.Gateway && (r.Session == "" || owner.Session == r.Session)
-	})
-	if len(tables) > 0 {
+	}
+	tables := s.tables.relations(func(t *tableRecord) bool { return ended(t.Table.Temporary) })
+	sequences := s.sequencesWhere(func(q *SequenceState) bool { return ended(q.Temporary) })
+	if len(tables)+len(sequences) > 0 {
 		s.counters.Version++
 	}
+	s.removeSequences(sequences)
 	s.cascade(tables...)
 	if r.Session == "" && leased {
 		delete(s.leases, r.Gateway)

@@ -18,6 +18,8 @@ type MetaSnapshot struct {
 	Views []*catalog.Table `json:"views,omitempty"`
 	// Comments has the comments on schemas by name, and that on the database under "".
 	Comments map[string]string `json:"comments,omitempty"`
+	// Sequences are ordered by id.
+	Sequences []*SequenceState `json:"sequences,omitempty"`
 	// ClusterID tells clusters of one name apart, "" for those of early releases.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Settings are those that were set; see MetaSnapshot.Setting.
@@ -118,6 +120,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 		snap.Repairs = append(snap.Repairs, s.jobs.repairs[id])
 	}
 	snap.Views, snap.Comments = s.tables.viewList(), s.comments
+	snap.Sequences = s.sequencesWhere(func(*SequenceState) bool { return true })
 	snap.Successors = s.tables.successorList()
 	for _, id := range slices.Sorted(maps.Keys(s.jobs.byID)) {
 		snap.Jobs = append(snap.Jobs, s.jobs.byID[id])

@@ -70,10 +70,10 @@ func TestAddedColumnsAreBounded(t *testing.T) {
 	wide := consensustest.PlainTable("t", 1)
 	wide.Columns[0].Default = strings.Repeat("x", 2*MaxTableBytes)
 	s := &MetaSnapshot{Tables: []*catalog.Table{wide}}
-	if err := CheckColumnCapacity(s, []AlterAction{{Kind: AlterAddColumn}}); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
+	if err := CheckColumnCapacity(s, AlterTable{Actions: []AlterAction{{Kind: AlterAddColumn}}}); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
 		t.Errorf("adding a column: %v", err)
 	}
-	if err := CheckColumnCapacity(s, []AlterAction{{Kind: AlterDropColumn}}); err != nil {
+	if err := CheckColumnCapacity(s, AlterTable{Actions: []AlterAction{{Kind: AlterDropColumn}}}); err != nil {
 		t.Errorf("dropping a column: %v", err)
 	}
 }

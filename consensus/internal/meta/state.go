@@ -33,9 +33,12 @@ const (
 	recordSchema    = 'p'
 	recordLease     = 'l'
 	recordSuccessor = 'f'
-	recordUser      = 'u'
-	recordView      = 'w'
-	recordComments  = 'd'
+	recordSequence  = 'q'
+	// recordFormat keeps a release that would ignore the fields of format 3 from opening the state.
+	recordFormat   = 'z'
+	recordUser     = 'u'
+	recordView     = 'w'
+	recordComments = 'd'
 )
 
 // State is the metadata in memory. Its methods implement the commands that span
@@ -47,6 +50,8 @@ type State struct {
 	nodes  nodeSet
 	jobs   jobSet
 	users  userSet
+
+	sequences map[catalog.SequenceID]*SequenceState // replaced, never modified
 
 	schemas  map[string]Schema
 	leases   map[string]GatewayLease // by gateway
@@ -65,14 +70,15 @@ func NewState() *State {
 		dirty:    map[string][]byte{},
 	}
 	return &State{
-		journal: j,
-		tables:  newTableSet(j),
-		nodes:   newNodeSet(j),
-		jobs:    newJobSet(j),
-		users:   newUserSet(j),
-		schemas: map[string]Schema{},
-		leases:  map[string]GatewayLease{},
-		answers: map[string][]byte{},
+		journal:   j,
+		sequences: map[catalog.SequenceID]*SequenceState{},
+		tables:    newTableSet(j),
+		nodes:     newNodeSet(j),
+		jobs:      newJobSet(j),
+		users:     newUserSet(j),
+		schemas:   map[string]Schema{},
+		leases:    map[string]GatewayLease{},
+		answers:   map[string][]byte{},
 	}
 }
 
@@ -95,6 +101,15 @@ func (s *State) Load(key, value []byte) error {
 		}
 		if err == nil {
 			s.tables.index(r)
+		}
+	case recordSequence:
+		q := &SequenceState{}
+		if err = json.Unmarshal(value, q); err == nil {
+			s.indexSequence(q)
+		}
+	case recordFormat:
+		if number > metaFormat3 {
+			err = fmt.Errorf("this release reads formats up to %d", metaFormat3)
 		}
 	case recordNode:
 		var n NodeInfo

@@ -83,17 +83,22 @@ func (s *State) createTable(r *CreateTable) response {
 	if err != nil {
 		return rejected(err)
 	}
-	s.counters.Version++
-	t.ID, t.Version, t.Replicas = s.counters.NextTable, s.counters.Version, replicas
-	s.counters.NextTable++
-	t.Columns = slices.Clone(t.Columns)
+	t.ID, t.Columns = s.counters.NextTable, slices.Clone(t.Columns)
 	t.AssignColumnIDs()
+	sequences, err := s.newSequences(&t)
+	if err != nil {
+		return rejected(err)
+	}
+	s.counters.Version++
+	s.counters.NextTable++
+	t.Version, t.Replicas = s.counters.Version, replicas
 	t.Tablets = slices.Clone(t.Tablets)
 	for i := range t.Tablets {
 		s.tables.assign(&t.Tablets[i], p.place(replicas))
 	}
 	s.tables.put(&tableRecord{Table: &t, Hidden: r.Hidden, CreatedUnixMS: r.CreatedUnixMS})
-	return s.accepted(&t)
+	s.applySequenceChanges(sequences)
+	return s.accepted(s.tables.byID[t.ID].Table)
 }
 
 func (s *State) publishTable(r *PublishTable) response {
@@ -111,11 +116,11 @@ func (s *State) publishTable(r *PublishTable) response {
 	}
 	name := tableName{t.Schema, t.Name}
 	replaced, taken := s.tables.names[name]
-	if taken && !r.Replace {
+	if taken && (!r.Replace || s.sequences[catalog.SequenceID(replaced)] != nil) {
 		return rejected(duplicateTable(name))
 	}
 	old := s.tables.relation(replaced)
-	if err := s.checkPublished(old, &t, r.Replace); err != nil {
+	if err := cmp.Or(s.checkPublished(old, &t, r.Replace), s.restrictSequences(s.ownedSequences(replaced), replaced)); err != nil {
 		return rejected(err)
 	}
 	if taken {
@@ -159,8 +164,15 @@ func duplicateTable(name tableName) *sqlstate.Error {
 	return sqlstate.New(sqlstate.DuplicateTable, "relation %s already exists", t.QualifiedName())
 }
 
-// removeTable deletes a table and ends the jobs on its tablets.
+// removeTable deletes a table and what it owns.
 func (s *State) removeTable(id catalog.TableID) {
+	s.removeCopy(s.tables.byID[id].Table)
+	s.removeRecord(id)
+	s.removeSequences(s.ownedSequences(id))
+}
+
+// removeRecord deletes a table's record and ends the jobs on its tablets.
+func (s *State) removeRecord(id catalog.TableID) {
 	for _, tablet := range s.tables.byID[id].Table.Tablets {
 		s.jobs.dropRepair(tablet.ID)
 		s.jobs.dropMove(tablet.ID)

@@ -41,6 +41,9 @@ type tableRecord struct {
 
 func (s *tableSet) put(r *tableRecord) {
 	s.index(r)
+	if tableNeedsFormat3(r.Table) {
+		s.write(recordFormat, metaFormat3, true)
+	}
 	if r.Table.Kind() == catalog.KindView {
 		s.write(recordView, uint64(r.Table.ID), r)
 		return

@@ -183,11 +183,14 @@ func (s *tableSet) checkCapacity() *sqlstate.Error {
 // CheckColumnCapacity refuses new columns once the table descriptions exceed twice
 // MaxTableBytes. Call it before proposing the command. The state machine does not
 // check this, so that existing log entries replay with their original outcome.
-func CheckColumnCapacity(s *MetaSnapshot, actions []AlterAction) error {
-	if !slices.ContainsFunc(actions, func(a AlterAction) bool { return a.Kind == AlterAddColumn }) {
+func CheckColumnCapacity(s *MetaSnapshot, r AlterTable) error {
+	has := func(kind AlterKind) bool {
+		return slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Kind == kind })
+	}
+	if !has(AlterAddColumn) && (r.Definition == nil || has(AlterDropColumn)) {
 		return nil
 	}
-	encoded, err := json.Marshal([]any{s.Tables, s.Hidden, actions})
+	encoded, err := json.Marshal([]any{s.Tables, s.Hidden, r})
 	if err != nil {
 		return fmt.Errorf("measuring the table descriptions: %w", err)
 	}

@@ -38,7 +38,7 @@ func ColumnMetadata(dt arrow.DataType, from planner.Origin) arrow.Metadata {
 	if size > 0 {
 		md = md.Precision(size).Scale(scale)
 	}
-	return md.IsAutoIncrement(false).IsCaseSensitive(coltype.IsUTF8(dt)).
+	return md.IsAutoIncrement(from.Table != nil && from.Table.Columns[from.Column].Sequence != nil).IsCaseSensitive(coltype.IsUTF8(dt)).
 		IsReadOnly(from.Table == nil || from.Table.ReadOnly()).IsSearchable(searchable(dt)).Metadata()
 }
 

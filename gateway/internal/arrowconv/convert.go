@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -12,15 +13,16 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/internal/coltype"
+	"skein/internal/exec/eval"
 	"skein/planner"
 	"skein/sql"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 // Converter turns a client's record batches into batches of a table's columns. It
 // matches fields by name and refuses lossy conversions, but rounds floats.
-// Missing columns get their
-// default. It is not safe for concurrent use.
+// Missing columns get their default. It is not safe for concurrent use.
 type Converter struct {
 	table    *catalog.Table
 	incoming *arrow.Schema // what the client sends
@@ -36,8 +38,8 @@ type columnConverter struct {
 }
 
 // NewConverter returns a Converter for batches of the incoming schema. Values
-// without a time zone are read in zone, where "" is UTC.
-func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema, zone string) (*Converter, error) {
+// without a time zone are read in the session's. Defaults are evaluated with ctx.
+func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema, session sql.Session) (*Converter, error) {
 	c := &Converter{table: t, incoming: incoming}
 	fields := make([]arrow.Field, incoming.NumFields())
 	public := make([]arrow.DataType, len(fields))
@@ -47,11 +49,11 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		if err != nil {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be stored: %w", c.what(f.Name), err)
 		}
-		at := t.Column(f.Name)
-		if at < 0 {
-			return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", f.Name, t.Name).
-				WithHint("the table has the columns %s", columnList(t))
+		at, err := targetColumn(t, f.Name)
+		if err != nil {
+			return nil, err
 		}
+		f.Name = t.Columns[at].Name
 		if to := t.Columns[at].Type; f.Type.ID() == arrow.NULL || arrow.IsNested(to.ID()) && dt.ID() == to.ID() {
 			dt = coltype.StorageType(to) // NULLs are of any type; what is in lists and structs is converted as it is read
 		}
@@ -70,11 +72,12 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		var err error
 		if sent {
 			cc.source = source
-			err = c.compile(&cc, &planner.Column{Index: source, Name: col.Name, DataType: public[source], Null: true}, zone)
+			err = c.compile(&cc, &planner.Column{Index: source, Name: col.Name, DataType: public[source], Null: true}, session.Zone)
 		} else {
 			var def planner.Expr
-			if def, err = sql.Default(ctx, col); err == nil {
+			if def, err = bind.DefaultIn(ctx, session, col); err == nil {
 				cc.eval, err = exec.Compile(def, c.physical)
+				eval.SetContext(ctx, cc.eval)
 			}
 		}
 		if err != nil {
@@ -83,6 +86,28 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		c.columns = append(c.columns, cc)
 	}
 	return c, nil
+}
+
+// targetColumn returns the ordinal of the column that a field fills: the column of its
+// name, or else the only one whose name differs in case.
+func targetColumn(t *catalog.Table, field string) (int, error) {
+	at := t.Column(field)
+	if at < 0 {
+		similar := func(c catalog.Column) bool { return strings.EqualFold(c.Name, field) }
+		if at = slices.IndexFunc(t.Columns, similar); at < 0 {
+			return 0, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", field, t.Name).
+				WithHint("the table has the columns %s", columnList(t))
+		}
+		if slices.ContainsFunc(t.Columns[at+1:], similar) {
+			return 0, sqlstate.New(sqlstate.AmbiguousColumn, "several columns of relation %q differ from %q only in case", t.Name, field).
+				WithHint("send one of the exact names %s", columnList(t))
+		}
+	}
+	if t.Columns[at].Generated != "" {
+		return 0, sqlstate.New(sqlstate.GeneratedAlways, "generated column %q cannot be given a value", t.Columns[at].Name).
+			WithHint("leave the column out of the data")
+	}
+	return at, nil
 }
 
 func columnList(t *catalog.Table) string {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -251,8 +252,12 @@ func (c *Client) watchOnce(ctx context.Context) error {
 
 // Backoff waits before a retry, and refreshes the metadata and the workers'
 // status. If cause shows stale metadata, it reads from the quorum, since another
-// replica may be stale too. It fails only when ctx ends.
+// replica may be stale too. For a cause from Locked, it waits for the release of the
+// lock. Otherwise it fails only when ctx ends.
 func (c *Client) Backoff(ctx context.Context, attempt int, cause error) error {
+	if locked, ok := errors.AsType[lockedError](cause); ok {
+		return c.AwaitUnlocked(ctx, locked.table)
+	}
 	retry.Sleep(ctx, retry.Jitter(retry.BaseDelay<<attempt))
 	if err := ctx.Err(); err != nil {
 		return retry.Cause(ctx, err)

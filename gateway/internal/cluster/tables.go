@@ -43,6 +43,10 @@ func (c *Client) ReportDropped(ctx context.Context, err error, tables ...*catalo
 		return err
 	}
 	for _, t := range tables {
+		if now, ok := snap.Latest(t); ok && now.ID != t.ID && !retry.IsPartial(err) {
+			return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s was rewritten while the statement used it", t.QualifiedName()).
+				WithHint("Run the statement again."))
+		}
 		if _, ok := snap.Meta.Table(t.ID); !ok {
 			return sqlstate.New(sqlstate.UndefinedTable, "relation %q was dropped while the statement used it", DisplayName(t.Schema, t.Name))
 		}

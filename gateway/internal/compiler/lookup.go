@@ -56,9 +56,14 @@ func (c *Compiler) lookup(ctx context.Context, in *sessionctx.Scope, schema, nam
 }
 
 // LookupTarget finds a table that a statement is about to change. It refuses
-// system tables and views.
+// system tables and views, and waits while ALTER TABLE has locked the table.
 func (c *Compiler) LookupTarget(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
 	t, err := c.LookupRelation(ctx, in, schema, name)
+	for err == nil && t.Lock != nil {
+		if err = c.cluster.AwaitUnlocked(ctx, t.ID); err == nil {
+			t, err = c.LookupRelation(ctx, in, schema, name)
+		}
+	}
 	if err == nil && t.View != nil {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a table", t.QualifiedName(), t.Kind())
 	}
@@ -68,6 +73,9 @@ func (c *Compiler) LookupTarget(ctx context.Context, in *sessionctx.Scope, schem
 // LookupRelation is LookupTarget that also finds views.
 func (c *Compiler) LookupRelation(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
 	t, err := c.lookup(ctx, in, schema, name)
+	if err == nil && t.System && !slices.Contains(system.Schemas(), t.Schema) {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a sequence", t.QualifiedName()).WithHint("Use ALTER SEQUENCE or DROP SEQUENCE.")
+	}
 	if err == nil && t.System {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a system table: it can only be read", t.QualifiedName())
 	}

@@ -38,6 +38,10 @@ func (c bindCatalog) Comments() []bind.ObjectText { return system.Comments(c.sta
 
 func (c bindCatalog) ViewQueries() []bind.ObjectText { return system.ViewQueries(c.state()) }
 
+func (c bindCatalog) ConstraintClauses() []bind.ObjectText {
+	return system.ConstraintClauses(c.state())
+}
+
 func (c bindCatalog) state() system.State {
 	return system.State{Meta: c.compiler.cluster.Current().Meta, Temporary: c.in.Temporary()}
 }

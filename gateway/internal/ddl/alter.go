@@ -6,15 +6,13 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
-	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/sqlstate"
 )
 
 // AlterTable applies the actions in one step of the meta group. It rewrites no
 // rows. If the replica count changes, it waits until the workers have followed.
-func (e *Executor) AlterTable(ctx context.Context, id catalog.TableID, actions []consensus.AlterAction) error {
-	request := consensus.AlterTable{RequestID: cluster.NewID(), ID: id, Actions: actions}
+func (e *Executor) AlterTable(ctx context.Context, request consensus.AlterTable) error {
 	var reply consensus.TableReply
 	if err := e.cluster.Meta(ctx, consensus.MetaAlterTable, request, &reply); err != nil {
 		return err
@@ -22,7 +20,7 @@ func (e *Executor) AlterTable(ctx context.Context, id catalog.TableID, actions [
 	if err := e.cluster.SyncCommitted(ctx, reply.Version); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(actions, func(a consensus.AlterAction) bool { return a.Kind == consensus.AlterReplicas }) {
+	if !slices.ContainsFunc(request.Actions, func(a consensus.AlterAction) bool { return a.Kind == consensus.AlterReplicas }) {
 		return nil
 	}
 	err := e.awaitReplicas(ctx, reply.Table)

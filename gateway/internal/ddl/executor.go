@@ -14,20 +14,23 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
 	"skein/gateway/system"
 	"skein/sqlstate"
 )
 
 // Config holds the dependencies of an Executor.
 type Config struct {
-	Cluster    *cluster.Client // reaches the workers and the meta group
-	Background *sync.WaitGroup // tracks drops that outlive their statement
-	Logger     *slog.Logger    // must not be nil
+	Cluster      *cluster.Client // reaches the workers and the meta group
+	Transactions *txn.Manager    // fences writes
+	Background   *sync.WaitGroup // tracks drops that outlive their statement
+	Logger       *slog.Logger    // must not be nil
 }
 
 // Executor creates, alters, publishes and drops tables. It is safe for concurrent use.
 type Executor struct {
 	cluster    *cluster.Client
+	txns       *txn.Manager
 	background *sync.WaitGroup
 	log        *slog.Logger
 }
@@ -36,6 +39,7 @@ type Executor struct {
 func New(cfg Config) *Executor {
 	return &Executor{
 		cluster:    cfg.Cluster,
+		txns:       cfg.Transactions,
 		background: cfg.Background,
 		log:        cfg.Logger,
 	}

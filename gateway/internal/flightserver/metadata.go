@@ -225,7 +225,7 @@ func (s *sqlService) DoGetPrimaryKeys(ctx context.Context, ref flightsql.TableRe
 			b.Field(2).(*array.StringBuilder).Append(t.Name)
 			b.Field(3).(*array.StringBuilder).Append(t.Columns[c].Name)
 			b.Field(4).(*array.Int32Builder).Append(int32(i + 1))
-			b.Field(5).(*array.StringBuilder).Append(t.Name + "_pkey")
+			b.Field(5).(*array.StringBuilder).Append(t.PrimaryKeyName())
 		}
 	}
 	return oneBatch(b.NewRecordBatch())

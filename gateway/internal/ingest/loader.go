@@ -239,7 +239,7 @@ func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.
 	if err != nil {
 		return 0, err
 	}
-	convert, err := arrowconv.NewConverter(ctx, table, sent, in.Zone)
+	convert, err := arrowconv.NewConverter(ctx, table, sent, in.Session)
 	if err != nil {
 		return 0, err
 	}

@@ -77,6 +77,9 @@ type partial struct{ error }
 // Such a statement must not run again. The error keeps its SQLSTATE.
 func Partial(err error) error { return partial{err} }
 
+// IsPartial reports whether err was marked by Partial or AfterCommit.
+func IsPartial(err error) bool { return errors.As(err, new(partial)) }
+
 func (e partial) Unwrap() error { return e.error }
 
 // AfterCommit marks the failure of a wait that follows a committed change. The

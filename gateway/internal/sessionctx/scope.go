@@ -134,6 +134,9 @@ func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Tabl
 		if t, ok := system.Lookup(schema, name); ok {
 			return t, true
 		}
+		if q := snap.Meta.SequenceNamed(schema, name); q != nil && c.Visible(&catalog.Table{Temporary: q.Temporary}) {
+			return system.SequenceTable(q), true
+		}
 		if v, ok := snap.Meta.ViewNamed(schema, name); ok && c.Visible(v) {
 			return v, true
 		}

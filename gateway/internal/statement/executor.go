@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/procedure"
+	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/sessionctx"
 	"skein/planner"
 	"skein/sqlstate"
@@ -43,6 +44,7 @@ type Executor struct {
 	queries     *coordinator.Registry
 	ddl         *ddl.Executor
 	dml         *dml.Executor
+	sequences   *sequence.Allocator
 	procedures  *procedure.Executor
 	auth        *auth.Authenticator
 	metrics     Metrics
@@ -60,6 +62,7 @@ func New(cfg Config) *Executor {
 		queries:     cfg.Registry,
 		ddl:         cfg.DDL,
 		dml:         cfg.DML,
+		sequences:   sequence.New(cfg.Cluster, cfg.Sessions, cfg.Compiler),
 		procedures:  cfg.Procedures,
 		auth:        cfg.Auth,
 		metrics:     cfg.Metrics,

@@ -9,6 +9,7 @@ import (
 	"skein/consensus"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/retry"
 	"skein/gateway/session"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -16,7 +17,6 @@ import (
 
 func init() {
 	register(handler[*bind.CreateTable]{kind: "ddl", exec: createTable})
-	register(handler[*bind.AlterTable]{kind: "ddl", exec: alterTable})
 	register(handler[*bind.DropTable]{kind: "ddl", exec: dropTables})
 	register(handler[*bind.Truncate]{kind: "ddl", exec: truncateTables})
 }
@@ -78,54 +78,6 @@ func tabletBounds(b *bind.CreateTable) ([]catalog.Tablet, error) {
 	return tablets, nil
 }
 
-// alterTable runs ALTER TABLE: one step of the meta group. Rows are not
-// touched; workers give old ones the default of a new column when they read
-// them. SET (replicas) also waits for the workers to add or remove replicas.
-func alterTable(ctx context.Context, e *Executor, b *bind.AlterTable) error {
-	in, err := e.sessions.Scope(ctx)
-	if err != nil {
-		return err
-	}
-	t, err := e.compiler.LookupRelation(ctx, in, b.Name.Schema, b.Name.Name)
-	if err != nil {
-		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
-			return nil
-		}
-		return err
-	}
-	var actions []consensus.AlterAction
-	for _, a := range b.Actions {
-		kind, err := alterKind(a.Kind)
-		if err != nil {
-			return err
-		}
-		actions = append(actions, consensus.AlterAction{
-			Kind: kind, Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
-		})
-	}
-	return e.ddl.AlterTable(ctx, t.ID, actions)
-}
-
-func alterKind(k bind.AlterKind) (consensus.AlterKind, error) {
-	switch k {
-	case bind.AddColumn:
-		return consensus.AlterAddColumn, nil
-	case bind.DropColumn:
-		return consensus.AlterDropColumn, nil
-	case bind.RenameColumn:
-		return consensus.AlterRenameColumn, nil
-	case bind.RenameTable:
-		return consensus.AlterRenameTable, nil
-	case bind.SetSchema:
-		return consensus.AlterSetSchema, nil
-	case bind.SetAutoSplit:
-		return consensus.AlterAutoSplit, nil
-	case bind.SetReplicas:
-		return consensus.AlterReplicas, nil
-	}
-	return "", sqlstate.New(sqlstate.InternalError, "no way to %s", k)
-}
-
 // dropTables runs DROP TABLE and DROP VIEW.
 func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 	var tables []*catalog.Table
@@ -139,9 +91,9 @@ func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 			tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
 		}
 	}
-	// A cluster without views may have workers of a release that lacks this command.
+	// A cluster without views and sequences may have workers of a release that lacks this command.
 	isView := func(t *catalog.Table) bool { return t.View != nil }
-	if len(tables) > 0 && slices.ContainsFunc(e.cluster.Current().Relations(), isView) {
+	if len(tables) > 0 && (len(e.cluster.Current().Meta.Sequences) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), isView)) {
 		return e.cluster.Apply(ctx, consensus.MetaDropRelations, request)
 	}
 	for _, t := range tables {
@@ -161,5 +113,13 @@ func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 
 // truncateTables runs TRUNCATE.
 func truncateTables(ctx context.Context, e *Executor, b *bind.Truncate) error {
-	return e.dml.Truncate(ctx, b.Tables)
+	if err := e.dml.Truncate(ctx, b.Tables); err != nil || !b.RestartIdentity {
+		return err
+	}
+	for _, t := range b.Tables {
+		if err := e.sequences.RestartOwned(ctx, t); err != nil {
+			return retry.AfterCommit(err)
+		}
+	}
+	return nil
 }

@@ -53,6 +53,8 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, id, text 
 		return err
 	}
 	defer end()
+	ctx, release := e.sequences.Begin(ctx)
+	defer release()
 	return retry.Cause(ctx, f(ctx))
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
+	"skein/gateway/internal/cluster"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -31,11 +32,8 @@ func alterView(ctx context.Context, e *Executor, b *bind.AlterView) error {
 	if view == nil {
 		return err
 	}
-	kind, err := alterKind(b.Action.Kind)
-	if err != nil {
-		return err
-	}
-	return e.ddl.AlterTable(ctx, view.ID, []consensus.AlterAction{{Kind: kind, Name: b.Action.Name, NewName: b.Action.NewName}})
+	action := consensus.AlterAction{Kind: alterKinds[b.Action.Kind], Name: b.Action.Name, NewName: b.Action.NewName}
+	return e.ddl.AlterTable(ctx, consensus.AlterTable{RequestID: cluster.NewID(), ID: view.ID, Actions: []consensus.AlterAction{action}})
 }
 
 // relation finds a relation that must be of a kind. With ifExists, a missing one is nil.

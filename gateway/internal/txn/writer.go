@@ -90,6 +90,9 @@ type writePart struct {
 
 // Begin starts a transaction on a table. It contacts no worker yet.
 func (m *Manager) Begin(table *catalog.Table) (*Writer, error) {
+	if table.Lock != nil {
+		return nil, cluster.Locked(table)
+	}
 	router, err := routerOf(table)
 	if err != nil {
 		return nil, fmt.Errorf("routing rows of table %s: %w", table.QualifiedName(), err)

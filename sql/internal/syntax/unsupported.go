@@ -75,10 +75,6 @@ func construct(message, field string) string {
 		return "an alias of a join"
 	case "InferClause.where_clause":
 		return "ON CONFLICT (...) WHERE"
-	case "TruncateStmt.restart_seqs":
-		return "RESTART IDENTITY"
-	case "InsertStmt.override":
-		return "OVERRIDING"
 	case "CreateStmt.inh_relations":
 		return "INHERITS"
 	case "CreateStmt.of_typename":

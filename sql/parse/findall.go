@@ -1,4 +1,4 @@
-package syntax
+package parse
 
 import (
 	"google.golang.org/protobuf/proto"

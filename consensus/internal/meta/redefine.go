@@ -1,0 +1,65 @@
+package meta
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/sqlstate"
+)
+
+// Definition holds the columns and constraints that a gateway has derived from one
+// version of a table. The meta group cannot derive them, because it does not read SQL.
+type Definition struct {
+	// Version must be the table's. Releasing a write lock changes the version, so the
+	// holder of a lock that has expired is refused.
+	Version uint64           `json:"version"`
+	Columns []catalog.Column `json:"columns"`
+	Checks  []catalog.Check  `json:"checks,omitempty"`
+	KeyName string           `json:"key_name,omitempty"`
+	// Restarts has the next values of identity sequences.
+	Restarts map[catalog.SequenceID]int64 `json:"restarts,omitempty"`
+	// Unlock releases the write lock. If the lock has a copy, the table takes the copy's
+	// id, columns, keys and tablets.
+	Unlock bool `json:"unlock,omitempty"`
+}
+
+func (a AlterAction) changesColumns() bool {
+	return a.Kind == AlterAddColumn || a.Kind == AlterDropColumn || a.Kind == AlterRenameColumn
+}
+
+func concurrentChange(t *catalog.Table) *sqlstate.Error {
+	return sqlstate.New(sqlstate.SerializationFailure, "another statement has altered table %s", t.QualifiedName()).
+		WithHint("Run the statement again.")
+}
+
+// define applies the request's Definition, if it has one, to a copy of a table.
+func (s *State) define(t *catalog.Table, r *AlterTable) *sqlstate.Error {
+	d, old := r.Definition, *t
+	switch {
+	case d == nil && t.HasRowExpressions() && slices.ContainsFunc(r.Actions, AlterAction.changesColumns):
+		return concurrentChange(t) // the sender did not know the expressions
+	case d == nil:
+		return nil
+	case d.Version != t.Version || d.Unlock != (t.Lock != nil):
+		return concurrentChange(t)
+	}
+	t.Columns, t.Checks, t.KeyName = slices.Clone(d.Columns), d.Checks, d.KeyName
+	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&old, old.PrimaryKey), t.SameColumns(&old, old.Partitioning.Columns)
+	if lock := t.Lock; d.Unlock {
+		t.WriteEpoch, t.Lock = lock.Epoch, nil
+		if filled := s.tables.byID[lock.Copy]; filled != nil {
+			c := filled.Table
+			t.ID, t.Columns, t.PrimaryKey = c.ID, slices.Clone(c.Columns), c.PrimaryKey
+			t.Partitioning, t.Tablets, t.Layout = c.Partitioning, c.Tablets, c.Layout
+		} else if lock.Copy != 0 {
+			return concurrentChange(t)
+		}
+	}
+	t.AssignColumnIDs()
+	for i := range t.Columns {
+		if was := old.ColumnByID(t.Columns[i].ID); was >= 0 {
+			t.Columns[i].Comment = old.Columns[was].Comment
+		}
+	}
+	return nil
+}

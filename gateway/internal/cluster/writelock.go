@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// lockPoll is how often a waiting statement looks at the gateway's copy of a lock.
+const lockPoll = 10 * time.Millisecond
+
+type lockedError struct {
+	error
+	table catalog.TableID
+}
+
+func (e lockedError) Unwrap() error { return e.error }
+
+// Locked returns the error of a write to a table that has a write lock. Backoff waits for
+// the release of that lock.
+func Locked(t *catalog.Table) error {
+	return lockedError{retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s is being altered", t.QualifiedName()).
+		WithHint("Run the statement again.")), t.ID}
+}
+
+// AwaitUnlocked waits until a table has no write lock or is gone. It releases a lock that
+// has expired, whose holder may have crashed.
+func (c *Client) AwaitUnlocked(ctx context.Context, id catalog.TableID) error {
+	for ; ctx.Err() == nil; retry.Sleep(ctx, lockPoll) {
+		t, ok := c.Current().TableByID(id)
+		if !ok || t.Lock == nil {
+			return nil
+		}
+		if now := time.Now().UnixMilli(); now >= t.Lock.UntilUnixMS {
+			request := consensus.UnlockTable{RequestID: NewID(), ID: id, Epoch: t.Lock.Epoch, ExpiredUnixMS: now}
+			var reply consensus.TableReply
+			if err := c.Meta(ctx, consensus.MetaUnlockTable, request, &reply); err != nil {
+				return err
+			}
+			if err := c.SyncVersion(ctx, reply.Version); err != nil {
+				return err
+			}
+		}
+	}
+	return retry.Cause(ctx, ctx.Err())
+}
+
+// Latest returns the snapshot's version of a table. That has another id if ALTER TABLE has
+// rewritten the table.
+func (s *Snapshot) Latest(t *catalog.Table) (*catalog.Table, bool) {
+	if now, ok := s.TableByID(t.ID); ok {
+		return now, true
+	}
+	now, ok := s.Meta.TableNamed(t.Schema, t.Name)
+	return now, ok && now.WriteEpoch > t.WriteEpoch
+}

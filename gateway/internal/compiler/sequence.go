@@ -1,0 +1,35 @@
+package compiler
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/gateway/internal/sessionctx"
+	"skein/sqlstate"
+)
+
+// Sequence reads fresh metadata, because a definition is derived from its result.
+func (c bindCatalog) Sequence(ctx context.Context, schema, name string) (*catalog.Sequence, error) {
+	if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
+		return nil, err
+	}
+	return c.compiler.LookupSequence(ctx, c.in, schema, name)
+}
+
+// LookupSequence finds a sequence that a session sees.
+func (c *Compiler) LookupSequence(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Sequence, error) {
+	t, err := c.lookup(ctx, in, schema, name)
+	if err != nil {
+		return nil, err
+	}
+	q := c.cluster.Current().Meta.SequenceNamed(t.Schema, t.Name)
+	if q == nil {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not a sequence", t.QualifiedName())
+	}
+	return &q.Sequence, nil
+}
+
+// LookupAny finds a relation of any kind that a session sees.
+func (c *Compiler) LookupAny(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
+	return c.lookup(ctx, in, schema, name)
+}

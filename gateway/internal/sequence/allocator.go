@@ -1,0 +1,121 @@
+// Package sequence draws the values of sequences from the meta group, many at a time,
+// and remembers them for currval.
+package sequence
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/sessionctx"
+)
+
+// Allocator serves the statements of one gateway. It is safe for concurrent use.
+type Allocator struct {
+	cluster  *cluster.Client
+	sessions *sessionctx.Manager
+	compiler *compiler.Compiler
+
+	mu     sync.Mutex
+	caches map[catalog.SequenceID]*cache // of sequences with a CACHE above 1
+}
+
+// cache holds values that statements share.
+type cache struct {
+	turn    chan struct{} // a mutex that can be cancelled; guards the fields below
+	version uint64        // of the sequence
+	values  consensus.ValueRange
+}
+
+// New returns an Allocator.
+func New(client *cluster.Client, sessions *sessionctx.Manager, names *compiler.Compiler) *Allocator {
+	return &Allocator{cluster: client, sessions: sessions, compiler: names, caches: map[catalog.SequenceID]*cache{}}
+}
+
+// draw fills values from a range. When the range is empty, it allocates the values
+// that are missing, and no fewer than least.
+func (a *Allocator) draw(ctx context.Context, id catalog.SequenceID, from *consensus.ValueRange, least int64, values []int64) (err error) {
+	for i := range values {
+		if from.Count == 0 {
+			if *from, err = a.allocate(ctx, id, max(least, int64(len(values)-i))); err != nil {
+				return err
+			}
+		}
+		values[i] = from.First
+		from.First, from.Count = from.First+from.Increment, from.Count-1
+	}
+	return nil
+}
+
+func (a *Allocator) allocate(ctx context.Context, id catalog.SequenceID, count int64) (consensus.ValueRange, error) {
+	for attempt := 1; ; attempt++ {
+		var reply consensus.TableReply
+		err := a.cluster.Meta(ctx, consensus.MetaAllocateValues, consensus.AllocateValues{ID: id, Count: count}, &reply)
+		if err == nil {
+			return *reply.Values, nil
+		}
+		if attempt == retry.MaxAttempts || !retry.IsTransient(err) || a.cluster.Backoff(ctx, attempt, err) != nil {
+			return consensus.ValueRange{}, err
+		}
+	}
+}
+
+// drawCached fills values from the gateway's cache of a sequence.
+func (a *Allocator) drawCached(ctx context.Context, q *catalog.Sequence, least int64, values []int64) error {
+	a.mu.Lock()
+	c := a.caches[q.ID]
+	if c == nil {
+		maps.DeleteFunc(a.caches, func(id catalog.SequenceID, _ *cache) bool { return a.find(id) == nil })
+		c = &cache{turn: make(chan struct{}, 1)}
+		a.caches[q.ID] = c
+	}
+	a.mu.Unlock()
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if c.version < q.Version {
+		c.version, c.values = q.Version, consensus.ValueRange{}
+	}
+	return a.draw(ctx, q.ID, &c.values, max(least, q.Cache), values)
+}
+
+// find returns a sequence of the current metadata, or nil.
+func (a *Allocator) find(id catalog.SequenceID) *catalog.Sequence {
+	all := a.cluster.Current().Meta.Sequences
+	at, ok := slices.BinarySearchFunc(all, id, func(q *consensus.SequenceState, id catalog.SequenceID) int { return cmp.Compare(q.ID, id) })
+	if !ok {
+		return nil
+	}
+	return &all[at].Sequence
+}
+
+func (a *Allocator) set(ctx context.Context, id catalog.SequenceID, value int64, called bool) error {
+	return a.cluster.Apply(ctx, consensus.MetaSetSequence, consensus.SetSequence{RequestID: cluster.NewID(), ID: id, Last: value, Called: called})
+}
+
+// RestartOwned restarts the sequences that the columns of a table own.
+func (a *Allocator) RestartOwned(ctx context.Context, t *catalog.Table) error {
+	snap, err := a.cluster.Fresh(ctx)
+	if err != nil {
+		return err
+	}
+	if now, ok := snap.Latest(t); ok {
+		t = now
+	}
+	for _, q := range snap.Meta.Sequences {
+		if q.OwnerTable == t.ID && err == nil {
+			err = a.set(ctx, q.ID, q.Start, false)
+		}
+	}
+	return err
+}

@@ -1,0 +1,210 @@
+package sequence
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/session"
+	"skein/internal/exec/scalar/seqfn"
+	"skein/internal/sqllex"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+const (
+	// A statement that needs more values allocates growth times as many as it has drawn,
+	// up to maxAhead. The rows of VALUES ask one at a time.
+	growth   = 3
+	maxAhead = 1 << 16
+	// returnTimeout bounds giving unused values back.
+	returnTimeout = 2 * time.Second
+)
+
+// source is the seqfn.Source of one statement.
+type source struct {
+	*Allocator
+	lock   sync.Mutex
+	byName map[string]*use
+	uses   map[catalog.SequenceID]*use
+	last   *use // of the last nextval
+}
+
+// use is a statement's state for one sequence.
+type use struct {
+	sequence *catalog.Sequence
+	ahead    consensus.ValueRange // allocated and not drawn
+	drawn    int64
+	recent   []int64 // the values of the last batch
+}
+
+// Begin returns the context in which a statement can call the sequence functions. Call
+// end when the statement is over.
+func (a *Allocator) Begin(ctx context.Context) (_ context.Context, end func()) {
+	s := &source{Allocator: a}
+	return seqfn.WithSource(ctx, s), func() { s.end(ctx) }
+}
+
+// end gives back unused values and stores the last ones in the session.
+func (s *source) end(ctx context.Context) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	if len(s.uses) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), returnTimeout)
+	defer cancel()
+	for id, u := range s.uses {
+		if u.ahead.Count > 0 { // a failure only leaves a gap
+			_ = s.cluster.Meta(ctx, consensus.MetaReturnValues, consensus.ReturnValues{ID: id, Unused: u.ahead}, &consensus.TableReply{})
+			u.ahead.Count = 0
+		}
+	}
+	// This opens the session of a client with a cookie. Without a session, currval fails.
+	_, _ = s.sessions.HandleOwner(ctx)
+	if owner, _ := s.sessions.Session(ctx); owner != nil {
+		owner.WithDrawn(s.remember)
+	}
+}
+
+func (s *source) remember(d *session.Drawn) {
+	maps.DeleteFunc(d.Values, func(id catalog.SequenceID, _ int64) bool { return s.find(id) == nil })
+	for id, u := range s.uses {
+		if n := len(u.recent); n > 0 {
+			d.Values[id] = u.recent[n-1]
+		}
+	}
+	if s.last != nil {
+		d.Last = s.last.sequence.ID
+	}
+}
+
+// with calls f under the lock with the state of the named sequence.
+func (s *source) with(ctx context.Context, text string, f func(*use) error) error {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	if u := s.byName[text]; u != nil {
+		return f(u)
+	}
+	name, invalid := bind.NameOf(sqllex.SplitName(text))
+	in, err := s.sessions.Scope(ctx)
+	if err := cmp.Or(invalid, err); err != nil {
+		return err
+	}
+	q, err := s.compiler.LookupSequence(ctx, in, name.Schema, name.Name)
+	if err != nil {
+		return err
+	}
+	if s.uses == nil {
+		s.byName, s.uses = map[string]*use{}, map[catalog.SequenceID]*use{}
+	}
+	if s.uses[q.ID] == nil {
+		s.uses[q.ID] = &use{sequence: q}
+		s.byName[text] = s.uses[q.ID]
+	}
+	return f(s.uses[q.ID])
+}
+
+func (s *source) Next(ctx context.Context, name string, values []int64) error {
+	return s.with(ctx, name, func(u *use) (err error) {
+		if least := min(growth*u.drawn, maxAhead); u.sequence.Cache > 1 {
+			err = s.drawCached(ctx, u.sequence, least, values)
+		} else {
+			err = s.draw(ctx, u.sequence.ID, &u.ahead, least, values)
+		}
+		if err == nil {
+			u.drawn, u.recent, s.last = u.drawn+int64(len(values)), append(u.recent[:0], values...), u
+		}
+		return err
+	})
+}
+
+func (s *source) Current(ctx context.Context, name string, values []int64) error {
+	return s.with(ctx, name, func(u *use) error { return s.recall(ctx, u, values) })
+}
+
+func (s *source) Last(ctx context.Context, values []int64) error {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	return s.recall(ctx, s.last, values)
+}
+
+// recall fills values with the value drawn last. A nil u stands for the sequence that the
+// session used last. Beside a nextval over the same rows, each row gets its own value.
+func (s *source) recall(ctx context.Context, u *use, values []int64) (err error) {
+	var value int64
+	switch {
+	case u == nil || len(u.recent) == 0:
+		value, err = s.fromSession(ctx, u)
+	case len(u.recent) == len(values):
+		copy(values, u.recent)
+		return nil
+	default:
+		value = u.recent[len(u.recent)-1]
+	}
+	for i := range values {
+		values[i] = value
+	}
+	return err
+}
+
+func (s *source) fromSession(ctx context.Context, u *use) (value int64, err error) {
+	owner, err := s.sessions.Session(ctx)
+	if err != nil {
+		return 0, err
+	}
+	what, id, known := "lastval", catalog.SequenceID(0), false
+	if u != nil {
+		what, id = "currval of sequence "+u.sequence.QualifiedName(), u.sequence.ID
+	}
+	if owner != nil {
+		owner.WithDrawn(func(d *session.Drawn) {
+			id = cmp.Or(id, d.Last)
+			value, known = d.Values[id]
+		})
+	}
+	if !known || s.find(id) == nil {
+		return 0, sqlstate.New(sqlstate.ObjectNotInState, "%s is not yet defined in this session", what).
+			WithHint("Call nextval first, from a client with cookies turned on, or use INSERT ... RETURNING.")
+	}
+	return value, nil
+}
+
+func (s *source) Set(ctx context.Context, name string, value int64, called bool) error {
+	return s.with(ctx, name, func(u *use) error {
+		if err := s.set(ctx, u.sequence.ID, value, called); err != nil {
+			return err
+		}
+		u.sequence, u.ahead = cmp.Or(s.find(u.sequence.ID), u.sequence), consensus.ValueRange{}
+		if called {
+			u.recent = []int64{value}
+		}
+		return nil
+	})
+}
+
+func (s *source) OwnedBy(ctx context.Context, table, column string) (string, error) {
+	name, invalid := bind.NameOf(sqllex.SplitName(table))
+	in, err := s.sessions.Scope(ctx)
+	if err := cmp.Or(invalid, err); err != nil {
+		return "", err
+	}
+	t, err := s.compiler.LookupAny(ctx, in, name.Schema, name.Name)
+	if err != nil {
+		return "", err
+	}
+	at := t.Column(column)
+	if at < 0 {
+		return "", sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", column, t.Name)
+	}
+	for _, q := range s.cluster.Current().Meta.Sequences {
+		if q.OwnerTable == t.ID && q.OwnerColumn == t.ColumnID(at) {
+			return q.QualifiedName(), nil
+		}
+	}
+	return "", nil
+}

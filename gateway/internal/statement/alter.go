@@ -1,0 +1,149 @@
+package statement
+
+import (
+	"cmp"
+	"context"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/dml"
+	"skein/gateway/internal/retry"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.AlterTable]{kind: "ddl", exec: alterTable})
+}
+
+// alterAttempts bounds how often ALTER TABLE starts over after a concurrent change.
+const alterAttempts = 10
+
+// alterTable runs ALTER TABLE. One command of the meta group commits all its actions.
+func alterTable(ctx context.Context, e *Executor, b *bind.AlterTable) error {
+	for attempt := 1; ; attempt++ {
+		t, err := alteredTable(ctx, e, b)
+		if t == nil || err != nil {
+			return err
+		}
+		if err = alterVersion(ctx, e, b, t); err == nil {
+			return nil
+		}
+		again := retry.CanRerun(err, false) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, e, t)
+		if !again || attempt == alterAttempts || e.cluster.Backoff(ctx, min(attempt, 3), err) != nil {
+			return err
+		}
+	}
+}
+
+// alteredTable returns the latest version of the table, or nil if IF EXISTS finds none.
+func alteredTable(ctx context.Context, e *Executor, b *bind.AlterTable) (*catalog.Table, error) {
+	if _, err := e.cluster.Fresh(ctx); err != nil {
+		return nil, err
+	}
+	in, err := e.sessions.Scope(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t, err := e.compiler.LookupRelation(ctx, in, b.Name.Schema, b.Name.Name)
+	if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+		return nil, nil
+	}
+	return t, err
+}
+
+// rewritten reports whether another statement has rewritten a table.
+func rewritten(ctx context.Context, e *Executor, t *catalog.Table) bool {
+	snap, err := e.cluster.Fresh(ctx)
+	if err != nil {
+		return false
+	}
+	now, ok := snap.Latest(t)
+	return ok && now.ID != t.ID
+}
+
+// alterVersion applies the statement to one version of its table.
+func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catalog.Table) error {
+	if t.Lock != nil {
+		return cluster.Locked(t)
+	}
+	plan, err := b.Plan(ctx, t)
+	if err != nil {
+		return err
+	}
+	request := consensus.AlterTable{RequestID: cluster.NewID(), ID: t.ID}
+	for _, a := range plan.Actions {
+		request.Actions = append(request.Actions, consensus.AlterAction{
+			Kind: alterKinds[a.Kind], Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
+		})
+	}
+	if plan.Method >= bind.ByDefinition {
+		request.Definition = &consensus.Definition{
+			Version: t.Version, Columns: plan.Table.Columns, Checks: plan.Table.Checks, KeyName: plan.Table.KeyName, Restarts: plan.Restarts,
+		}
+	}
+	if plan.Method < bind.ByValidation {
+		return e.ddl.AlterTable(ctx, request)
+	}
+	return e.ddl.WithWriteLock(ctx, t, func(ctx context.Context, locked *catalog.Table) error {
+		prepare := validateRows
+		if plan.Method == bind.ByRewrite {
+			prepare = rewriteRows
+		}
+		if err := prepare(ctx, e, plan, locked); err != nil {
+			return err
+		}
+		request.Definition.Version, request.Definition.Unlock = locked.Version, true
+		return e.ddl.AlterTable(ctx, request)
+	})
+}
+
+var alterKinds = map[bind.AlterKind]consensus.AlterKind{
+	bind.AddColumn:    consensus.AlterAddColumn,
+	bind.DropColumn:   consensus.AlterDropColumn,
+	bind.RenameColumn: consensus.AlterRenameColumn,
+	bind.RenameTable:  consensus.AlterRenameTable,
+	bind.SetSchema:    consensus.AlterSetSchema,
+	bind.SetAutoSplit: consensus.AlterAutoSplit,
+	bind.SetReplicas:  consensus.AlterReplicas,
+}
+
+// validateRows fails if a stored row violates a new constraint.
+func validateRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) error {
+	validations, err := plan.Validations(ctx, locked)
+	if err != nil {
+		return err
+	}
+	for _, v := range validations {
+		root, err := e.compiler.Optimize(ctx, v.Query)
+		if err != nil {
+			return err
+		}
+		found := 0
+		err = e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: root}, coordinator.Sink{Batch: func(b *columnar.Batch) error {
+			found += b.Rows()
+			return nil
+		}})
+		if err != nil || found > 0 {
+			return cmp.Or(err, v.Failure)
+		}
+	}
+	return nil
+}
+
+// rewriteRows fills the copy of a locked table.
+func rewriteRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) error {
+	target, err := e.ddl.CreateCopy(ctx, locked, plan.Copy())
+	if err != nil {
+		return err
+	}
+	rows, err := plan.Rows(ctx, locked, target)
+	if err != nil {
+		return err
+	}
+	_, err = e.dml.Fill(ctx, dml.Request{ID: cluster.NewID()}, target, rows)
+	return err
+}

@@ -1,0 +1,87 @@
+package system
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/consensus"
+)
+
+var pgSequences = defineIn(ImplicitSchema, "pg_sequences", fillPgSequences, slices.Concat(texts("schemaname sequencename sequenceowner data_type"),
+	numbers("start_value min_value max_value increment_by"), flags("cycle"), numbers("cache_size last_value"))...)
+
+// SequenceTable returns the table of one row as which a sequence can be read.
+func SequenceTable(q *consensus.SequenceState) *catalog.Table { return sequenceTable(q).descriptor }
+
+func sequenceTable(q *consensus.SequenceState) table {
+	t := defineIn(q.Schema, q.Name, func(_ *State, r *rows) { r.add(q.Last, 0, q.Called) }, number("last_value"), number("log_cnt"), flag("is_called"))
+	t.descriptor.Temporary = q.Temporary
+	return t
+}
+
+// ShowsPositions reports whether a system table shows the positions of sequences. Those
+// change without a new metadata version, so the table needs fresh metadata.
+func ShowsPositions(t *catalog.Table) bool {
+	return t == pgSequences.descriptor || !slices.Contains(Schemas(), t.Schema)
+}
+
+func sequenceOID(q *consensus.SequenceState) int64 { return tableOID(SequenceTable(q)) }
+
+func decimalText(n int64) string { return strconv.FormatInt(n, 10) }
+
+func fillPgSequences(s *State, r *rows) {
+	for _, q := range s.Meta.Sequences {
+		var last any
+		if q.Called {
+			last = q.Last
+		}
+		r.add(q.Schema, q.Name, owner, q.TypeName(), q.Start, q.Min, q.Max, q.Increment, q.Cycle, q.Cache, last)
+	}
+}
+
+func fillPgSequence(s *State, r *rows) {
+	types := map[int]arrow.Type{16: arrow.INT16, 32: arrow.INT32, 64: arrow.INT64}
+	for _, q := range s.Meta.Sequences {
+		r.add(sequenceOID(q), typeNames[types[q.Bits]].oid, q.Start, q.Increment, q.Max, q.Min, q.Cache)
+	}
+}
+
+// fillInformationSequences leaves out the sequences of identity columns.
+func fillInformationSequences(s *State, r *rows) {
+	for _, q := range s.Meta.Sequences {
+		if t, ok := s.Meta.Table(q.OwnerTable); ok && t.Columns[t.ColumnByID(q.OwnerColumn)].Identity != "" {
+			continue
+		}
+		r.add(Catalog, q.Schema, q.Name, q.TypeName(), q.Bits, 2, 0,
+			decimalText(q.Start), decimalText(q.Min), decimalText(q.Max), decimalText(q.Increment), yesNo(q.Cycle))
+	}
+}
+
+// generation is how a column is generated, as the system tables show it. Nil is NULL.
+type generation struct {
+	identity, start, increment, maximum, minimum any
+	cycle                                        bool
+	generated                                    string // is_generated
+	identityCode, generatedCode                  string // of pg_attribute
+}
+
+func generationOf(c *catalog.Column) generation {
+	switch {
+	case c.Generated != "":
+		return generation{generated: "ALWAYS", generatedCode: "s"}
+	case c.Identity == "":
+		return generation{generated: "NEVER"}
+	}
+	q := c.Sequence
+	g := generation{
+		identity: string(c.Identity), start: decimalText(q.Start), increment: decimalText(q.Increment),
+		maximum: decimalText(q.Max), minimum: decimalText(q.Min), cycle: q.Cycle, generated: "NEVER", identityCode: "d",
+	}
+	if c.Identity == catalog.IdentityAlways {
+		g.identityCode = "a"
+	}
+	return g
+}

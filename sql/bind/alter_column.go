@@ -1,0 +1,252 @@
+package bind
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sqlstate"
+)
+
+// columnAlterations are the forms of ALTER COLUMN.
+var columnAlterations = map[pgquery.AlterTableType]func(*alterer, *catalog.Column, *pgquery.AlterTableCmd) error{
+	pgquery.AlterTableType_AT_AlterColumnType: (*alterer).setType,
+	pgquery.AlterTableType_AT_ColumnDefault:   (*alterer).setDefault,
+	pgquery.AlterTableType_AT_SetNotNull:      (*alterer).setNotNull,
+	pgquery.AlterTableType_AT_DropNotNull:     (*alterer).dropNotNull,
+	pgquery.AlterTableType_AT_AddIdentity:     (*alterer).addIdentity,
+	pgquery.AlterTableType_AT_SetIdentity:     (*alterer).setIdentity,
+	pgquery.AlterTableType_AT_DropIdentity:    (*alterer).dropIdentity,
+	pgquery.AlterTableType_AT_SetExpression:   (*alterer).setExpression,
+	pgquery.AlterTableType_AT_DropExpression:  (*alterer).dropExpression,
+}
+
+// columnError returns an error whose message continues "column c of relation t".
+func (a *alterer) columnError(code sqlstate.Code, column, format string, args ...any) *sqlstate.Error {
+	return sqlstate.New(code, "column %q of relation %q %s", column, a.table.Name, fmt.Sprintf(format, args...))
+}
+
+func (a *alterer) add(action AlterAction) error {
+	if a.table.Column(action.Name) >= 0 {
+		if action.Quiet {
+			return nil
+		}
+		return a.columnError(sqlstate.DuplicateColumn, action.Name, "already exists")
+	}
+	a.plan.Actions = append(a.plan.Actions, action)
+	a.table.Columns = append(a.table.Columns, *action.Column)
+	a.table.AssignColumnIDs()
+	c := &a.table.Columns[len(a.table.Columns)-1]
+	for _, n := range action.cmd.Def.GetColumnDef().Constraints {
+		switch k := n.GetConstraint(); k.Contype {
+		case pgquery.ConstrType_CONSTR_GENERATED:
+			if err := a.generate(c, k.RawExpr); err != nil {
+				return err
+			}
+		case pgquery.ConstrType_CONSTR_CHECK, pgquery.ConstrType_CONSTR_PRIMARY:
+			a.later = append(a.later, func() error { return a.addConstraint(k, []string{action.Name}) })
+		}
+	}
+	return a.fill(c)
+}
+
+// fill decides the value of a new column in the stored rows.
+func (a *alterer) fill(c *catalog.Column) error {
+	if c.Sequence != nil || c.Generated != "" {
+		a.needs(ByRewrite)
+		return nil
+	}
+	value, err := DefaultIn(a.scalar.ctx, a.session, c)
+	if err != nil {
+		return err
+	}
+	if a.plan.values[c.ID] = value; ir.Volatile(value) {
+		a.needs(ByRewrite)
+		return nil
+	}
+	constant, err := ir.Evaluate(value)
+	if err != nil {
+		return err
+	}
+	if c.Missing != "" { // the default is an expression
+		c.Missing = sqltype.FormatLiteral(constant)
+		a.needs(ByDefinition)
+	}
+	if constant.Value == nil && !c.Nullable {
+		a.validateNotNull(c)
+	}
+	return nil
+}
+
+// generatedFrom returns the names of the generated columns that read a column.
+func (a *alterer) generatedFrom(column string) (names []string, err error) {
+	for _, c := range a.table.Columns {
+		_, reads, err := renameIn(c.Generated, column, column)
+		if err != nil {
+			return nil, err
+		}
+		if reads {
+			names = append(names, c.Name)
+		}
+	}
+	return names, nil
+}
+
+// drop removes a column and the CHECK constraints that read it.
+func (a *alterer) drop(action AlterAction) error {
+	readers, err := a.generatedFrom(action.Name)
+	if err != nil {
+		return err
+	}
+	for _, name := range readers {
+		if !action.Cascade {
+			return a.columnError(sqlstate.DependentObjects, action.Name, "cannot be dropped because generated column %q reads it", name).
+				WithHint("Use CASCADE to drop that column too.")
+		}
+		if err := a.drop(AlterAction{Kind: DropColumn, Name: name, Cascade: true}); err != nil {
+			return err
+		}
+	}
+	t, before, at := a.table, *a.table, a.table.Column(action.Name)
+	switch {
+	case slices.Contains(t.PrimaryKey, at):
+		return a.columnError(sqlstate.FeatureNotSupported, action.Name, "belongs to the primary key and cannot be dropped").
+			WithHint("Drop constraint %q first.", t.PrimaryKeyName())
+	case slices.Contains(t.Partitioning.Columns, at):
+		return a.columnError(sqlstate.FeatureNotSupported, action.Name, "partitions it and cannot be dropped")
+	case len(t.Columns) == 1:
+		return a.columnError(sqlstate.FeatureNotSupported, action.Name, "is the only one and cannot be dropped").WithHint("Drop the table.")
+	}
+	t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return slices.Contains(k.Columns, t.ColumnID(at)) })
+	t.Columns = slices.Concat(t.Columns[:at], t.Columns[at+1:])
+	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&before, t.PrimaryKey), t.SameColumns(&before, t.Partitioning.Columns)
+	a.plan.Actions = append(a.plan.Actions, action)
+	return nil
+}
+
+func (a *alterer) renameColumn(action AlterAction) (err error) {
+	t := a.table
+	if t.Column(action.NewName) >= 0 {
+		return a.columnError(sqlstate.DuplicateColumn, action.NewName, "already exists")
+	}
+	t.Columns[t.Column(action.Name)].Name = action.NewName
+	a.plan.Actions = append(a.plan.Actions, action)
+	for i := 0; i < len(t.Columns) && err == nil; i++ {
+		t.Columns[i].Generated, _, err = renameIn(t.Columns[i].Generated, action.Name, action.NewName)
+	}
+	for i := 0; i < len(t.Checks) && err == nil; i++ {
+		t.Checks[i].Expr, _, err = renameIn(t.Checks[i].Expr, action.Name, action.NewName)
+	}
+	return err
+}
+
+func (a *alterer) setDefault(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err error) {
+	if c.Identity != "" || c.Generated != "" {
+		return a.columnError(sqlstate.SyntaxError, c.Name, "is an identity or generated column and has no default").
+			WithHint("Use DROP IDENTITY or DROP EXPRESSION first.")
+	}
+	if err := a.unchanged(c); err != nil {
+		return err
+	}
+	text := ""
+	if cmd.Def != nil && !cmd.Def.GetAConst().GetIsnull() {
+		text, _, err = a.defaultSQL(cmd.Def, c)
+	}
+	c.SetDefault(text)
+	c.Sequence = nil
+	return err
+}
+
+// unchanged refuses a column whose sequence or generated values the statement has yet to
+// create.
+func (a *alterer) unchanged(c *catalog.Column) error {
+	if c.Sequence != nil && c.Sequence.ID == 0 || c.Generated != "" && (a.plan.values[c.ID] != nil || a.old.ColumnByID(c.ID) < 0) {
+		return a.Unsupported(-1, "this second change to column %q in one statement", c.Name).WithHint("Use two statements.")
+	}
+	return nil
+}
+
+func (a *alterer) validateNotNull(c *catalog.Column) {
+	c.Nullable, a.plan.notNull = false, append(a.plan.notNull, c.ID)
+	a.needs(ByValidation)
+}
+
+func (a *alterer) setNotNull(c *catalog.Column, _ *pgquery.AlterTableCmd) error {
+	if c.Nullable {
+		a.validateNotNull(c)
+	}
+	return nil
+}
+
+func (a *alterer) dropNotNull(c *catalog.Column, _ *pgquery.AlterTableCmd) error {
+	switch {
+	case c.Identity != "":
+		return a.columnError(sqlstate.SyntaxError, c.Name, "is an identity column and must be NOT NULL")
+	case slices.Contains(a.table.PrimaryKey, a.table.Column(c.Name)):
+		return a.columnError(sqlstate.InvalidTableDefinition, c.Name, "belongs to the primary key and must be NOT NULL")
+	}
+	c.Nullable = true
+	return nil
+}
+
+func (a *alterer) addIdentity(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
+	if c.Nullable || c.Default != "" || c.Sequence != nil || c.Generated != "" {
+		return a.columnError(sqlstate.ObjectNotInState, c.Name, "must be NOT NULL and have no default, identity or expression before an identity is added")
+	}
+	return a.identity(c, cmd.Def.GetConstraint())
+}
+
+func (a *alterer) setIdentity(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
+	if c.Identity == "" {
+		return a.columnError(sqlstate.ObjectNotInState, c.Name, "is not an identity column")
+	}
+	given, err := a.sequenceClauses(cmd.Def.GetList().GetItems(), "restart", "generated")
+	if err := cmp.Or(err, a.unchanged(c)); err != nil {
+		return err
+	}
+	if def := given["generated"]; def != nil {
+		c.Identity = identityKind(string(def.Arg.GetInteger().GetIval()))
+	}
+	c.Sequence = new(*c.Sequence)
+	restart, err := a.applyClauses(c.Sequence, given)
+	if restart != nil {
+		a.plan.Restarts[c.Sequence.ID] = *restart
+	}
+	return err
+}
+
+func (a *alterer) dropIdentity(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err error) {
+	switch {
+	case c.Identity != "":
+		err = a.unchanged(c)
+		c.SetDefault("")
+		c.Identity, c.Sequence = "", nil
+	case !cmd.MissingOk:
+		return a.columnError(sqlstate.ObjectNotInState, c.Name, "is not an identity column")
+	}
+	return err
+}
+
+func (a *alterer) setExpression(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
+	if c.Generated == "" {
+		return a.columnError(sqlstate.ObjectNotInState, c.Name, "is not a generated column")
+	}
+	a.needs(ByRewrite)
+	a.plan.values[c.ID] = &planner.Literal{DataType: c.Type}
+	return a.generate(c, cmd.Def)
+}
+
+func (a *alterer) dropExpression(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
+	if c.Generated == "" && !cmd.MissingOk {
+		return a.columnError(sqlstate.ObjectNotInState, c.Name, "is not a generated column")
+	}
+	err := a.unchanged(c)
+	c.Generated, c.Zone = "", ""
+	return err
+}

@@ -1,0 +1,195 @@
+package bind
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// AlterMethod says how much work an ALTER TABLE takes. Each method includes the one
+// before.
+type AlterMethod int
+
+const (
+	// ByActions leaves the change to the meta group, which applies AlterPlan.Actions.
+	ByActions AlterMethod = iota
+	// ByDefinition replaces the columns and constraints by those of AlterPlan.Table.
+	ByDefinition
+	// ByValidation first locks writers out and runs AlterPlan.Validations.
+	ByValidation
+	// ByRewrite validates by copying AlterPlan.Rows into a new table.
+	ByRewrite
+)
+
+// AlterPlan is an ALTER TABLE applied to one version of a table.
+type AlterPlan struct {
+	Method AlterMethod
+	// Table has the new columns, constraints and partitioning.
+	Table *catalog.Table
+	// Actions are those that the meta group knows, with exact column names.
+	Actions []AlterAction
+	// Restarts has the next values of identity sequences.
+	Restarts map[catalog.SequenceID]int64
+
+	values  map[int]planner.Expr // of new and converted columns by id, over the old columns
+	notNull []int                // ids of the columns to validate
+	checks  []string             // names of the constraints to validate
+}
+
+// Validation is a query that must have no rows.
+type Validation struct {
+	Query planner.Node
+	// Failure is the statement's error if there is a row.
+	Failure error
+}
+
+// alterer builds an AlterPlan. Its table is the new definition.
+type alterer struct {
+	*creation
+	plan *AlterPlan
+	old  *catalog.Table
+	// later are the steps that run once all columns are there.
+	later []func() error
+}
+
+// Plan applies the actions to a copy of a table's description.
+func (s *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, error) {
+	t := *old
+	t.Columns, t.Checks = slices.Clone(t.Columns), slices.Clone(t.Checks)
+	t.AssignColumnIDs()
+	b := newBinder(ctx, s.origin.Statement(), s.origin.session, s.origin.tables, nil)
+	a := &alterer{
+		creation: &creation{ddlBinder: b.ddl(), table: &t}, old: old,
+		plan: &AlterPlan{Table: &t, Restarts: map[catalog.SequenceID]int64{}, values: map[int]planner.Expr{}},
+	}
+	for _, action := range s.Actions {
+		if err := a.apply(action); err != nil {
+			return nil, err
+		}
+	}
+	for _, step := range append(a.later, a.checkKeys, a.verifyExpressions) {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return a.plan, nil
+}
+
+func (a *alterer) needs(method AlterMethod) { a.plan.Method = max(a.plan.Method, method) }
+
+func (a *alterer) apply(action AlterAction) error {
+	if a.old.View != nil && (action.cmd != nil || action.Kind == RenameConstraint || action.Kind == DropColumn) {
+		return sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a table", a.old.QualifiedName(), a.old.Kind())
+	}
+	switch action.Kind {
+	case AlterConstraint:
+		return a.alterConstraint(action.cmd)
+	case RenameConstraint:
+		return a.renameConstraint(action.Name, action.NewName)
+	case AddColumn, DropColumn, RenameColumn, AlterColumn:
+		return a.applyToColumn(action)
+	}
+	a.plan.Actions = append(a.plan.Actions, action)
+	return nil
+}
+
+func (a *alterer) applyToColumn(action AlterAction) error {
+	if a.old.HasRowExpressions() || action.Kind == AlterColumn {
+		a.needs(ByDefinition)
+	}
+	if action.Kind == AddColumn {
+		return a.add(action)
+	}
+	at, err := a.ordinal(action.Name, -1)
+	switch missing := sqlstate.CodeOf(err) == sqlstate.UndefinedColumn; {
+	case missing && action.Quiet:
+		return nil
+	case missing:
+		return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", action.Name, a.table.Name)
+	case err != nil:
+		return err
+	}
+	action.Name = a.table.Columns[at].Name
+	switch action.Kind {
+	case DropColumn:
+		return a.drop(action)
+	case RenameColumn:
+		return a.renameColumn(action)
+	}
+	return columnAlterations[action.cmd.Subtype](a, &a.table.Columns[at], action.cmd)
+}
+
+// Copy returns the table that a rewrite fills. It lacks the constraints that stored rows
+// need not satisfy.
+func (p *AlterPlan) Copy() *catalog.Table {
+	t := *p.Table
+	t.Layout, t.WriteEpoch, t.Tablets = 0, 0, nil
+	t.Checks = slices.DeleteFunc(slices.Clone(t.Checks), func(c catalog.Check) bool { return c.NotValid })
+	for _, from := range p.Table.Tablets {
+		t.Tablets = append(t.Tablets, catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh})
+	}
+	if t.Keyless() {
+		t.Tablets = []catalog.Tablet{{}}
+	}
+	return &t
+}
+
+// Rows returns the query that converts the rows of the locked table to the columns of
+// target, which is the created Copy. The writer computes the generated columns.
+func (p *AlterPlan) Rows(ctx context.Context, locked, target *catalog.Table) (_ planner.Node, err error) {
+	_, projection := tableRelation(locked, -1)
+	out := &planner.Project{Input: &planner.Scan{Table: locked, Alias: locked.Name, Projection: projection}}
+	stored := out.Input.Schema()
+	for i := range target.Columns {
+		c := &target.Columns[i]
+		value := p.values[c.ID]
+		if at := locked.ColumnByID(c.ID); value == nil && at >= 0 {
+			value = planner.ColumnOf(stored, at)
+		} else if value == nil { // its sequence was created with the copy
+			if value, err = Default(ctx, c); err != nil {
+				return nil, err
+			}
+		}
+		out.Exprs, out.Names = append(out.Exprs, value), append(out.Names, c.Name)
+	}
+	return out, nil
+}
+
+// Validations returns the queries for rows of the locked table that violate a new
+// constraint.
+func (p *AlterPlan) Validations(ctx context.Context, locked *catalog.Table) (list []Validation, err error) {
+	t := p.Table
+	rows, err := p.Rows(ctx, locked, t)
+	if err != nil {
+		return nil, err
+	}
+	refuse := func(violation planner.Expr, failure *sqlstate.Error) {
+		found := &planner.Project{
+			Input: &planner.Filter{Input: rows, Predicate: violation},
+			Exprs: []planner.Expr{&planner.Literal{Value: true, DataType: catalog.Boolean}}, Names: []string{"found"},
+		}
+		list = append(list, Validation{&planner.Limit{Input: found, Limit: 1}, failure})
+	}
+	for at, c := range t.Columns {
+		if !c.Nullable && slices.Contains(p.notNull, c.ID) {
+			refuse(&planner.Call{Func: "is null", Args: []planner.Expr{planner.ColumnOf(rows.Schema(), at)}, DataType: catalog.Boolean},
+				sqlstate.New(sqlstate.NotNullViolation, "column %q of relation %q contains null values", c.Name, t.Name).
+					WithHint("Update those rows first. A new column needs a DEFAULT."))
+		}
+	}
+	for _, check := range t.Checks {
+		if !slices.Contains(p.checks, check.Name) {
+			continue
+		}
+		violation, err := Violates(ctx, t, check)
+		if err != nil {
+			return nil, err
+		}
+		refuse(violation, sqlstate.New(sqlstate.CheckViolation, "check constraint %q of relation %q is violated by some row", check.Name, t.Name).
+			WithHint("Find the rows with WHERE NOT (%.200s).", check.Expr))
+	}
+	return list, nil
+}

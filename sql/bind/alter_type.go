@@ -1,0 +1,110 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sqlstate"
+)
+
+// setType is ALTER COLUMN TYPE. It rewrites the table unless it only raises a length.
+func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
+	def, was := cmd.Def.GetColumnDef(), *c
+	to, err := a.columnType(def.TypeName)
+	if err := cmp.Or(err, a.OnlyFields(def, "type_name", "raw_default")); err != nil {
+		return err
+	}
+	switch readers, err := a.generatedFrom(c.Name); {
+	case err != nil:
+		return err
+	case len(readers) > 0:
+		return a.Unsupported(def.Location, "changing the type of column %q, which generated column %q reads,", c.Name, readers[0])
+	case to.IntervalField != "":
+		return a.Unsupported(def.TypeName.Location, "an interval of a single field as a column type")
+	case a.old.ColumnByID(c.ID) < 0 || c.Generated == "" && a.plan.values[c.ID] != nil:
+		return a.Unsupported(def.Location, "giving column %q two types in one statement", c.Name)
+	}
+	c.Type, c.MaxLength = to.DataType, to.MaxLength
+	if def.RawDefault == nil && arrow.TypeEqual(was.Type, c.Type) && (c.MaxLength == 0 || was.MaxLength > 0 && was.MaxLength <= c.MaxLength) {
+		return nil
+	}
+	a.needs(ByRewrite)
+	if a.plan.values[c.ID], err = a.converted(&was, c, def.RawDefault); err != nil {
+		return err
+	}
+	if p := &a.table.Partitioning; p.Buckets == 0 && slices.Contains(p.Columns, a.table.Column(c.Name)) {
+		a.table.Tablets = []catalog.Tablet{{}} // the range bounds are values of the old type
+		if id := a.table.Columns[p.Columns[0]].Type.ID(); id != arrow.DATE32 && id != arrow.TIMESTAMP {
+			p.Kind = catalog.Range
+		}
+	}
+	c.Missing = "NULL" // the rewrite stores a value in every row
+	if c.Identity != "" {
+		c.Sequence = new(*c.Sequence)
+		return a.setSequenceType(&c.Sequence.SequenceOptions, c.Type, def.Location)
+	}
+	a.later = append(a.later, func() error { return a.convertDefault(&was) })
+	return nil
+}
+
+// converted returns the new value of a column, over the old columns. using may be nil.
+func (a *alterer) converted(was, c *catalog.Column, using *pgquery.Node) (planner.Expr, error) {
+	switch {
+	case c.Generated != "" && using != nil:
+		return nil, a.columnError(sqlstate.InvalidTableDefinition, c.Name, "is generated and takes no USING")
+	case c.Generated != "":
+		return &planner.Literal{DataType: c.Type}, nil
+	case using == nil && !sqltype.Assignable(was.Type, c.Type):
+		return nil, a.columnError(sqlstate.DatatypeMismatch, c.Name, "cannot be cast automatically to type %s", catalog.TypeName(c.Type)).
+			WithHint("Add USING %s::%s.", quoteIdent(c.Name), catalog.TypeName(c.Type))
+	case using == nil:
+		return a.types.Assign(planner.ColumnOf(a.old.ArrowSchema(), a.old.ColumnByID(c.ID)), c)
+	}
+	if err := a.selfContained(using, "USING"); err != nil {
+		return nil, err
+	}
+	value, err := a.scalar.columnValue(using, c, rowContext(a.old, "USING"))
+	if err != nil {
+		return nil, err
+	}
+	return atCurrentTime(value)
+}
+
+// convertDefault casts a column's default to its new type, unless the statement has
+// replaced that default.
+func (a *alterer) convertDefault(was *catalog.Column) error {
+	at := a.table.ColumnByID(was.ID)
+	if at < 0 || was.Default == "" || a.table.Columns[at].Default != was.Default {
+		return nil
+	}
+	c := &a.table.Columns[at]
+	value, err := storedDefault(a.scalar.ctx, a.session, was)
+	if err != nil {
+		return err
+	}
+	constant, _ := value.(*planner.Literal)
+	switch {
+	case constant != nil && constant.Value == nil:
+		c.Default = ""
+		return nil
+	case !sqltype.Assignable(was.Type, c.Type):
+		return a.columnError(sqlstate.DatatypeMismatch, c.Name, "has a default that cannot be cast automatically to type %s", catalog.TypeName(c.Type)).
+			WithHint("Drop or replace the default in the same statement.")
+	case constant == nil || sqltype.FormatLiteral(constant) != was.Default:
+		return nil // each write casts the expression
+	}
+	if value, err = a.types.Assign(constant, c); err != nil {
+		return err
+	}
+	if constant, err = ir.Evaluate(value); err == nil {
+		c.Default = sqltype.FormatLiteral(constant)
+	}
+	return err
+}

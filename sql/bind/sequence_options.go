@@ -1,0 +1,178 @@
+package bind
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// serialTypes are the column types that come with a sequence.
+var serialTypes = map[string]arrow.DataType{
+	"smallserial": catalog.SmallInt, "serial": catalog.Integer, "bigserial": catalog.BigInt,
+	"serial2": catalog.SmallInt, "serial4": catalog.Integer, "serial8": catalog.BigInt,
+}
+
+// serialColumn returns the column of a definition whose type is a serial type.
+func serialColumn(def *pgquery.ColumnDef) (catalog.Column, bool) {
+	t := def.TypeName
+	dt := serialTypes[strings.Join(syntax.Strings(t.Names), ".")]
+	if dt == nil || len(t.ArrayBounds)+len(t.Typmods) > 0 {
+		return catalog.Column{}, false
+	}
+	return catalog.Column{Name: def.Colname, Type: dt, Sequence: &catalog.Sequence{SequenceOptions: plainSequence(dt)}}, true
+}
+
+// plainSequence returns the default options for an integer type.
+func plainSequence(dt arrow.DataType) catalog.SequenceOptions {
+	o := catalog.SequenceOptions{Bits: dt.(arrow.FixedWidthDataType).BitWidth(), Start: 1, Increment: 1, Min: 1, Cache: 1}
+	_, o.Max = o.TypeRange()
+	return o
+}
+
+// setSequenceType changes the data type. Bounds at the limits of the old type move to
+// those of the new one.
+func (b *ddlBinder) setSequenceType(o *catalog.SequenceOptions, dt arrow.DataType, location int32) error {
+	if !sqltype.IsInteger(dt) {
+		return b.ErrorAt(sqlstate.InvalidParameter, location, "a sequence or identity column must be smallint, integer or bigint, not %s", catalog.TypeName(dt))
+	}
+	least, greatest := o.TypeRange()
+	o.Bits = plainSequence(dt).Bits
+	if o.Min == least {
+		o.Min, _ = o.TypeRange()
+	}
+	if o.Max == greatest {
+		_, o.Max = o.TypeRange()
+	}
+	return nil
+}
+
+// sequenceClauses are the options of a statement by name.
+type sequenceClauses map[string]*pgquery.DefElem
+
+// sequenceClauses indexes a list of options. It accepts those that determine the values,
+// and the further ones named.
+func (b *ddlBinder) sequenceClauses(list []*pgquery.Node, further ...string) (sequenceClauses, error) {
+	given := sequenceClauses{}
+	for _, n := range list {
+		switch def := n.GetDefElem(); {
+		case given[def.Defname] != nil:
+			return nil, b.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
+		case !slices.Contains(append(further, "start", "increment", "minvalue", "maxvalue", "cache", "cycle"), def.Defname):
+			return nil, b.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s does not apply here", def.Defname)
+		default:
+			given[def.Defname] = def
+		}
+	}
+	return given, nil
+}
+
+// applyClauses changes the options of a sequence, and returns the value of RESTART if it
+// is given. The meta group checks that the options agree with each other.
+func (b *ddlBinder) applyClauses(q *catalog.Sequence, given sequenceClauses) (restart *int64, err error) {
+	if def := given["as"]; def != nil {
+		t, err := sqltype.Resolve(b.Reporter, def.Arg.GetTypeName())
+		if err != nil {
+			return nil, err
+		}
+		if err := b.setSequenceType(&q.SequenceOptions, t.DataType, def.Location); err != nil {
+			return nil, err
+		}
+	}
+	set := func(name string, to *int64, otherwise int64) {
+		switch def := given[name]; {
+		case def.GetArg().GetInteger() != nil:
+			*to = int64(def.Arg.GetInteger().Ival)
+		case def.GetArg() != nil: // the grammar passes large integers as text
+			var invalid error
+			if *to, invalid = strconv.ParseInt(strings.ReplaceAll(def.Arg.GetFloat().GetFval(), "_", ""), 10, 64); invalid != nil {
+				err = b.ErrorAt(sqlstate.NumericOutOfRange, def.Location, "option %s must be a bigint", name)
+			}
+		case def != nil || q.ID == 0:
+			*to = otherwise
+		}
+	}
+	set("increment", &q.Increment, 1)
+	set("cache", &q.Cache, 1)
+	if least, greatest := q.TypeRange(); q.Increment < 0 {
+		set("minvalue", &q.Min, least)
+		set("maxvalue", &q.Max, -1)
+		set("start", &q.Start, q.Max)
+	} else {
+		set("minvalue", &q.Min, 1)
+		set("maxvalue", &q.Max, greatest)
+		set("start", &q.Start, q.Min)
+	}
+	if def := given["cycle"]; def != nil {
+		q.Cycle = def.Arg.GetBoolean().GetBoolval()
+	}
+	if given["restart"] != nil {
+		restart = new(int64)
+		set("restart", restart, q.Start)
+	}
+	return restart, err
+}
+
+// identity makes a column an identity column with a new sequence.
+func (c *creation) identity(column *catalog.Column, k *pgquery.Constraint) error {
+	q := &catalog.Sequence{SequenceOptions: plainSequence(catalog.BigInt)}
+	given, err := c.sequenceClauses(k.Options, "sequence_name")
+	if err := cmp.Or(err, c.setSequenceType(&q.SequenceOptions, column.Type, k.Location)); err != nil {
+		return err
+	}
+	if name := syntax.Strings(given["sequence_name"].GetArg().GetList().GetItems()); len(name) > 0 {
+		q.Name = name[len(name)-1]
+		if len(name) > 1 && name[0] != c.table.Schema {
+			return c.ErrorAt(sqlstate.ObjectNotInState, k.Location, "an identity sequence must be in the schema of its table").
+				WithHint("Leave the schema out of SEQUENCE NAME.")
+		}
+	}
+	column.Identity, column.Sequence, column.Nullable = identityKind(k.GeneratedWhen), q, false
+	_, err = c.applyClauses(q, given)
+	return err
+}
+
+// identityKind converts the grammar's code for ALWAYS and BY DEFAULT.
+func identityKind(code string) catalog.Identity {
+	if code == "a" {
+		return catalog.IdentityAlways
+	}
+	return catalog.IdentityByDefault
+}
+
+// serialType returns the serial type that declares a column, or "" if none does.
+func serialType(c *catalog.Column) string {
+	if c.Sequence == nil || c.Identity != "" || c.Nullable || !sqltype.IsInteger(c.Type) || c.Sequence.SequenceOptions != plainSequence(c.Type) {
+		return ""
+	}
+	return map[int]string{16: "smallserial", 32: "serial", 64: "bigserial"}[c.Sequence.Bits]
+}
+
+// generatedClause returns the GENERATED clause of a column, or "".
+func generatedClause(c *catalog.Column) string {
+	switch {
+	case c.Generated != "":
+		return "GENERATED ALWAYS AS (" + c.Generated + ") STORED"
+	case c.Identity == "":
+		return ""
+	}
+	clause, o := "GENERATED "+string(c.Identity)+" AS IDENTITY", c.Sequence.SequenceOptions
+	o.Bits = plainSequence(c.Type).Bits
+	if o == plainSequence(c.Type) {
+		return clause
+	}
+	clause += fmt.Sprintf(" (START WITH %d INCREMENT BY %d MINVALUE %d MAXVALUE %d CACHE %d", o.Start, o.Increment, o.Min, o.Max, o.Cache)
+	if o.Cycle {
+		clause += " CYCLE"
+	}
+	return clause + ")"
+}

@@ -1,0 +1,188 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"skein/catalog"
+	"skein/internal/sqllex"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// selfContained refuses parameters and subqueries in an expression of a definition.
+func (b *ddlBinder) selfContained(n *pgquery.Node, what string) error {
+	if found := parse.FindAll[*pgquery.ParamRef](n); found != nil {
+		return b.ErrorAt(sqlstate.UndefinedParameter, found[0].Location, "%s cannot have parameters", what)
+	}
+	if found := parse.FindAll[*pgquery.SubLink](n); found != nil {
+		return b.Unsupported(found[0].Location, "a subquery in %s", what)
+	}
+	return nil
+}
+
+// readsSession reports whether an expression reads the session's user or schema. The
+// binder turns those into constants.
+func (b *ddlBinder) readsSession(n *pgquery.Node) bool {
+	return slices.ContainsFunc(parse.FindAll[*pgquery.SQLValueFunction](n), func(f *pgquery.SQLValueFunction) bool {
+		_, ok := b.scalar.who(f)
+		return ok || f.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA
+	}) || slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](n), func(f *pgquery.FuncCall) bool {
+		return slices.Contains(syntax.Strings(f.Funcname), "current_schema")
+	})
+}
+
+// defaultSQL checks a DEFAULT expression and returns its stored form. A constant is
+// stored as its value.
+func (b *ddlBinder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text string, constant bool, err error) {
+	if err := b.selfContained(n, "a DEFAULT expression"); err != nil {
+		return "", false, err
+	}
+	e, err := b.scalar.defaultValue(n, column)
+	if err != nil {
+		return "", false, err
+	}
+	if !ir.Volatile(e) && !ir.HasParam(e) && !b.readsSession(n) {
+		l, err := ir.Evaluate(e)
+		if err != nil {
+			return "", false, b.WithLocation(err, syntax.Location(n))
+		}
+		return sqltype.FormatLiteral(l), true, nil
+	}
+	n = proto.CloneOf(n)
+	for call, name := range sequenceNames(n) {
+		q, err := b.sequence(sqllex.SplitName(name.Sval), false)
+		if err != nil {
+			return "", false, b.WithLocation(err, call.Location)
+		}
+		_, canonical, err := parseStored(q.NextValue())
+		if err != nil {
+			return "", false, err
+		}
+		call.Args[0] = canonical.GetFuncCall().Args[0]
+	}
+	text, err = parse.FormatExpr(n)
+	return text, false, err
+}
+
+// rowSQL returns the stored form of an expression over a row of the table, and the ids
+// of the columns that it reads. Each column reference starts with a column's exact name.
+func (c *creation) rowSQL(n *pgquery.Node) (text string, ids []int, err error) {
+	n = proto.CloneOf(n)
+	for _, ref := range parse.FindAll[*pgquery.ColumnRef](n) {
+		qualifier := syntax.Strings(ref.Fields[:len(ref.Fields)-1])
+		ref.Fields = ref.Fields[slices.Index(qualifier, c.table.Name)+1:]
+		at, err := c.ordinal(ref.Fields[0].GetString_().GetSval(), ref.Location)
+		if err != nil {
+			return "", nil, c.Unsupported(ref.Location, "a whole-row reference in a table's definition")
+		}
+		ref.Fields[0] = pgquery.MakeStrNode(c.table.Columns[at].Name)
+		if id := c.table.ColumnID(at); !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	text, err = parse.FormatExpr(n)
+	return text, ids, err
+}
+
+// renameIn replaces a column's name in a stored expression, which may be "". found
+// reports whether the expression reads that column.
+func renameIn(text, from, to string) (renamed string, found bool, err error) {
+	if text == "" {
+		return "", false, nil
+	}
+	_, n, err := parseStored(text)
+	if err != nil {
+		return "", false, err
+	}
+	for _, ref := range parse.FindAll[*pgquery.ColumnRef](n) {
+		if name := ref.Fields[0].GetString_(); name.GetSval() == from {
+			name.Sval, found = to, true
+		}
+	}
+	renamed, err = parse.FormatExpr(n)
+	return renamed, found, err
+}
+
+// generate sets the expression of a generated column.
+func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
+	const what = "a generated column"
+	if err := c.selfContained(n, what); err != nil {
+		return err
+	}
+	e, err := c.scalar.columnValue(n, column, rowContext(c.table, what))
+	if err != nil {
+		return err
+	}
+	if ir.Volatile(e) || ir.HasParam(e) || c.readsSession(n) {
+		return c.ErrorAt(sqlstate.InvalidObjectDefinition, syntax.Location(n), "the expression of generated column %q is not immutable", column.Name).
+			WithHint("Use a DEFAULT for a value that does not follow from the row.")
+	}
+	text, ids, err := c.rowSQL(n)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		if read := &c.table.Columns[c.table.ColumnByID(id)]; read.Generated != "" {
+			return c.ErrorAt(sqlstate.InvalidObjectDefinition, syntax.Location(n), "generated column %q cannot read generated column %q", column.Name, read.Name)
+		}
+	}
+	column.Generated, column.Zone = text, c.session.Zone
+	return nil
+}
+
+// check adds a CHECK constraint and returns its name.
+func (c *creation) check(k *pgquery.Constraint) (string, error) {
+	if err := cmp.Or(
+		c.OnlyFields(k, "contype", "conname", "raw_expr", "initially_valid", "skip_validation", "is_no_inherit"),
+		c.selfContained(k.RawExpr, "a CHECK constraint"),
+	); err != nil {
+		return "", err
+	}
+	e, err := c.scalar.checkCondition(k.RawExpr, c.table)
+	if err != nil {
+		return "", err
+	}
+	if c.readsSession(k.RawExpr) || planner.NeedsSession(&planner.Values{Rows: [][]planner.Expr{{e}}}) {
+		return "", c.Unsupported(k.Location, "a CHECK constraint that reads the session or a sequence")
+	}
+	check := catalog.Check{Name: k.Conname, Zone: c.session.Zone}
+	if check.Expr, check.Columns, err = c.rowSQL(k.RawExpr); err != nil {
+		return "", err
+	}
+	if check.Name == "" {
+		stem := c.table.Name
+		if len(check.Columns) == 1 {
+			stem += "_" + c.table.Columns[c.table.ColumnByID(check.Columns[0])].Name
+		}
+		check.Name = catalog.DerivedName(stem, "check", c.hasConstraint)
+	}
+	return check.Name, c.addCheck(check, k.Location)
+}
+
+// verifyExpressions binds the stored expressions of the table as a write would.
+func (c *creation) verifyExpressions() (err error) {
+	for i := range c.table.Columns {
+		if column := &c.table.Columns[i]; column.Generated != "" {
+			_, err = Generated(c.scalar.ctx, c.table, column)
+		} else if column.Missing != "" {
+			_, err = storedDefault(c.scalar.ctx, c.session, column)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, check := range c.table.Checks {
+		if _, err := Violates(c.scalar.ctx, c.table, check); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package bind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sqlstate"
+)
+
+// The bits of TableLikeClause.Options that have a meaning here.
+const (
+	likeComments    = 1 << 0
+	likeConstraints = 1 << 2
+	likeDefaults    = 1 << 3
+	likeGenerated   = 1 << 4
+	likeIdentity    = 1 << 5
+	likeIndexes     = 1 << 6
+)
+
+// like appends the columns of another relation, with the properties that INCLUDING names.
+func (c *creation) like(clause *pgquery.TableLikeClause) error {
+	if err := c.CheckTableRef(clause.Relation); err != nil {
+		return err
+	}
+	source, err := c.lookup.table(clause.Relation)
+	if err != nil {
+		return err
+	}
+	first, location := len(c.table.Columns), clause.Relation.Location
+	for i := range source.Columns {
+		column := likeColumn(&source.Columns[i], clause.Options)
+		if c.table.Column(column.Name) >= 0 {
+			return c.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is defined twice", column.Name)
+		}
+		column.Nullable = column.Nullable || source.View != nil
+		c.table.Columns = append(c.table.Columns, column)
+	}
+	if clause.Options&likeConstraints != 0 {
+		for _, from := range source.Checks {
+			check := catalog.Check{Name: from.Name, Expr: from.Expr, Zone: from.Zone}
+			for _, id := range from.Columns {
+				check.Columns = append(check.Columns, c.table.ColumnID(first+source.ColumnByID(id)))
+			}
+			if err := c.addCheck(check, location); err != nil {
+				return err
+			}
+		}
+	}
+	if clause.Options&likeIndexes == 0 || len(source.PrimaryKey) == 0 {
+		return nil
+	}
+	var key []int
+	for _, at := range source.PrimaryKey {
+		key = append(key, first+at)
+	}
+	return c.primaryKey(&pgquery.Constraint{Location: location}, key)
+}
+
+func likeColumn(from *catalog.Column, options uint32) catalog.Column {
+	column := catalog.Column{Name: from.Name, Type: from.Type, Nullable: from.Nullable, MaxLength: from.MaxLength}
+	if options&likeComments != 0 {
+		column.Comment = from.Comment
+	}
+	if options&likeDefaults != 0 && from.DeclaredDefault() != "" {
+		column.SetDefault(from.Default)
+	}
+	if options&likeGenerated != 0 {
+		column.Generated, column.Zone = from.Generated, from.Zone
+	}
+	if options&likeIdentity != 0 && from.Identity != "" {
+		column.Identity, column.Sequence = from.Identity, &catalog.Sequence{SequenceOptions: from.Sequence.SequenceOptions}
+	}
+	return column
+}
