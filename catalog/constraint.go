@@ -16,6 +16,8 @@ type Check struct {
 	Columns []int `json:"columns,omitempty"`
 	// NotValid says that rows older than the constraint may violate it.
 	NotValid bool `json:"not_valid,omitempty"`
+	// Comment is the text of COMMENT ON CONSTRAINT.
+	Comment string `json:"comment,omitempty"`
 }
 
 // Identity is the kind of an identity column, or "" for another column.

@@ -63,6 +63,8 @@ type Table struct {
 	Comment string `json:"comment,omitempty"`
 	// KeyName is the declared name of the primary key. See PrimaryKeyName.
 	KeyName string `json:"key_name,omitempty"`
+	// KeyComment is the comment on the primary key.
+	KeyComment string `json:"key_comment,omitempty"`
 	// Checks are the CHECK constraints, ordered by name.
 	Checks []Check `json:"checks,omitempty"`
 	// WriteEpoch is the fencing token of writes. It is 0 until a Lock is released.

@@ -25,9 +25,16 @@ func Comments(s State) (list []bind.ObjectText) {
 	}
 	for _, t := range s.relations() {
 		add("pg_class", tableOID(t), 0, t.Comment)
+		add("pg_constraint", keyOID(t), 0, t.KeyComment)
+		for i, check := range t.Checks {
+			add("pg_constraint", checkOID(t, i), 0, check.Comment)
+		}
 		for i := range t.Columns {
 			add("pg_class", tableOID(t), i+1, t.Columns[i].Comment)
 		}
+	}
+	for _, q := range s.Meta.Sequences {
+		add("pg_class", sequenceOID(q), 0, q.Comment)
 	}
 	return list
 }

@@ -33,6 +33,10 @@ func (b *exprBinder) funcCall(f *pgquery.FuncCall, c *exprContext) (planner.Expr
 	if e, err := b.jsonCall(name, f, c); e != nil || err != nil {
 		return e, err
 	}
+	if b.view != nil && (name == "nextval" || name == "currval" || name == "setval") {
+		// The name of the sequence is resolved at run time, so it could change its meaning.
+		return nil, b.Unsupported(f.Location, "function %s in a view", name)
+	}
 	if f.Over != nil {
 		return b.windowCall(name, f, c)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -174,6 +175,8 @@ func (b *exprBinder) namedOID(typeName, text string, location int32) (*pgquery.N
 		err = b.Unsupported(location, "a table of another database")
 	case typeName == "regnamespace":
 		oid, err = b.objects.SchemaOID(name.Relname)
+	case b.view != nil && name.Schemaname == "" && !strings.HasPrefix(name.Relname, "pg_"):
+		err = b.Unsupported(location, "a regclass constant without a schema in a view")
 	default:
 		oid, err = b.objects.RelationOID(b.ctx, name.Schemaname, name.Relname)
 	}

@@ -266,8 +266,10 @@ func (s *selection) selectList(wanted []arrow.DataType) error {
 // into expressions over the groups.
 func (s *selection) group() error {
 	g := &grouping{b: s.binder, in: s.from.scope}
-	if len(s.stmt.GroupClause) == 1 && s.isAll(s.stmt.GroupClause[0]) {
+	grouped := len(s.stmt.GroupClause) > 0
+	if grouped && s.isAll(s.stmt.GroupClause[0]) {
 		s.groupByAll(g)
+		grouped = len(g.keys) > 0
 	} else if err := s.groupBy(g); err != nil {
 		return err
 	}
@@ -277,7 +279,7 @@ func (s *selection) group() error {
 	}
 	g.calls = s.context.aggregates.calls
 	g.callNames = s.callNames(len(g.calls))
-	if len(s.stmt.GroupClause) == 0 && having == nil && len(g.calls) == 0 && !s.context.aggregates.grouping {
+	if !grouped && having == nil && len(g.calls) == 0 && !s.context.aggregates.grouping {
 		return nil
 	}
 	if len(g.calls) > 0 && s.readsItself(s.stmt.FromClause) {

@@ -7,6 +7,7 @@ import (
 
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -50,7 +51,7 @@ func (s *selection) bindQualify() (bool, error) {
 		return false, nil
 	}
 	clause, c := s.context.named[at], *s.context
-	c.clause, c.outputs = "QUALIFY", s
+	c.clause, c.outputs, c.sets = "QUALIFY", s, false
 	cond, err := s.scalar.expr(clause.PartitionClause[0], &c)
 	if err != nil {
 		return false, err
@@ -59,7 +60,6 @@ func (s *selection) bindQualify() (bool, error) {
 		return false, err
 	}
 	s.targets = append(s.targets, target{cond, "qualify"})
-	isWindow := func(e planner.Expr) bool { _, ok := e.(*windowRef); return ok }
 	if !slices.ContainsFunc(s.targets, func(t target) bool { return ir.Contains(t.expr, isWindow) }) {
 		return false, s.ErrorAt(sqlstate.WindowingError, clause.Location, "QUALIFY needs a window function in the select list or in its condition").
 			WithHint("Use WHERE or HAVING.")
@@ -79,14 +79,16 @@ func (s *selection) outputColumn(n *pgquery.Node, c *exprContext) (planner.Expr,
 		return nil, err
 	}
 	e := s.targets[at].expr
+	if typecheck.HasSet(e) {
+		return nil, s.scalar.checkSetAllowed(c, ref.Location)
+	}
 	misplaced := func(e planner.Expr) bool {
-		_, window := e.(*windowRef)
-		return window && !c.windows || followsGrouping(e) && c.aggregates == nil
+		return isWindow(e) && !c.windows || followsGrouping(e) && c.aggregates == nil
 	}
 	if ir.Contains(e, misplaced) {
 		return nil, s.ErrorAt(sqlstate.WindowingError, ref.Location, "%q is an aggregate or window function, which cannot be nested here", name)
 	}
-	if _, window := e.(*windowRef); window { // equal calls are computed once
+	if isWindow(e) { // equal calls are computed once
 		return e, nil
 	}
 	return e, s.scalar.repeatable(e, ref.Location, "an output column in QUALIFY")

@@ -15,10 +15,12 @@ func init() {
 // Comment sets the comment on one object. A Comment that names none is about the
 // database. An empty Text removes the comment.
 type Comment struct {
-	Schema   string
-	Relation catalog.TableID
-	Column   string // of Relation
-	Text     string
+	Schema     string
+	Relation   catalog.TableID
+	Column     string // of Relation
+	Constraint string // of Relation
+	Sequence   catalog.SequenceID
+	Text       string
 }
 
 func (c *Comment) substitute(*substitution) (Statement, error) { return c, nil }
@@ -35,6 +37,15 @@ func (b *binder) comment(stmt *pgquery.CommentStmt) (*Comment, error) {
 	case pgquery.ObjectType_OBJECT_SCHEMA:
 		c.Schema = word
 		return c, nil
+	case pgquery.ObjectType_OBJECT_SEQUENCE:
+		q, err := b.ddl().sequence(parts, false)
+		if err != nil {
+			return nil, err
+		}
+		c.Sequence = q.ID
+		return c, nil
+	case pgquery.ObjectType_OBJECT_TABCONSTRAINT:
+		c.Constraint, parts = parts[len(parts)-1], parts[:len(parts)-1]
 	case pgquery.ObjectType_OBJECT_COLUMN:
 		if len(parts) < 2 {
 			return nil, b.ErrorAt(sqlstate.SyntaxError, -1, "the column name must be qualified with its table")
@@ -44,7 +55,7 @@ func (b *binder) comment(stmt *pgquery.CommentStmt) (*Comment, error) {
 	default:
 		return nil, b.Unsupported(-1, "COMMENT ON %s", syntax.ObjectName(stmt.Objtype))
 	}
-	name, err := tableName(b.Reporter, parts)
+	name, err := NameOf(parts)
 	if err != nil {
 		return nil, err
 	}

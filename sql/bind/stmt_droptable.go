@@ -34,24 +34,13 @@ func (b *ddlBinder) dropTable(s *pgquery.DropStmt) (*DropTable, error) {
 		d.Views = relationKinds[s.RemoveType]
 	}
 	for _, o := range s.Objects {
-		name, err := tableName(b.Reporter, syntax.Strings(o.GetList().GetItems()))
+		name, err := NameOf(syntax.Strings(o.GetList().GetItems()))
 		if err != nil {
 			return nil, err
 		}
 		d.Names = append(d.Names, name)
 	}
 	return d, nil
-}
-
-// tableName reads a name that the grammar gives as a list.
-func tableName(report *syntax.Reporter, parts []string) (TableName, error) {
-	switch len(parts) {
-	case 1:
-		return TableName{"", parts[0]}, nil
-	case 2:
-		return TableName{parts[0], parts[1]}, nil
-	}
-	return TableName{}, report.Unsupported(-1, "a table of another database")
 }
 
 // refuseDrop refuses DROP of an object type that has no registration of its own.

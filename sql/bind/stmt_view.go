@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,6 +84,9 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	}
 	second, recorded := b.checker(), &viewScope{defining: true}
 	out, err := second.viewQuery(text, recorded)
+	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
+		return nil, cause.At(stmt.Position(name.Location))
+	}
 	switch {
 	case err != nil:
 		return nil, err

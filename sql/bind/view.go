@@ -126,6 +126,9 @@ func (b *binder) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catalog
 	view, offset := b.scalar.view, b.Statement().Offset(r.Location)
 	if view == nil || view.defining {
 		if t, err = b.table(r); err == nil && view != nil {
+			if t.System && (!catalog.ReservedSchema(t.Schema) || t.Temporary != nil) {
+				return nil, nil, b.Unsupported(r.Location, "reading a sequence in a view")
+			}
 			view.record(t, offset, r.Alias != nil)
 		}
 		return t, nil, err

@@ -17,18 +17,20 @@ func init() {
 
 const (
 	maxCommentBytes = 64 << 10
-	// maxSchemaCommentBytes bounds the comments on all schemas, which share a record.
-	maxSchemaCommentBytes = 4 << 20
+	// maxOtherCommentBytes bounds the comments that MaxTableBytes does not count.
+	maxOtherCommentBytes = 4 << 20
 )
 
 // Comment sets the comment on one object. A request that names none is about the
 // database. An empty Text removes the comment.
 type Comment struct {
-	RequestID string          `json:"request_id"`
-	Schema    string          `json:"schema,omitempty"`
-	Relation  catalog.TableID `json:"relation,omitempty"`
-	Column    string          `json:"column,omitempty"` // of Relation
-	Text      string          `json:"text,omitempty"`
+	RequestID  string             `json:"request_id"`
+	Schema     string             `json:"schema,omitempty"`
+	Relation   catalog.TableID    `json:"relation,omitempty"`
+	Column     string             `json:"column,omitempty"`     // of Relation
+	Constraint string             `json:"constraint,omitempty"` // of Relation
+	Sequence   catalog.SequenceID `json:"sequence,omitempty"`
+	Text       string             `json:"text,omitempty"`
 }
 
 func (s *State) comment(r *Comment) response {
@@ -36,6 +38,8 @@ func (s *State) comment(r *Comment) response {
 	switch {
 	case len(r.Text) > maxCommentBytes:
 		err = sqlstate.New(sqlstate.ProgramLimitExceeded, "the comment has %d bytes, the limit is %d", len(r.Text), maxCommentBytes)
+	case r.Sequence != 0:
+		err = s.commentOnSequence(r.Sequence, r.Text)
 	case r.Relation != 0:
 		err = s.commentOnRelation(r)
 	default:
@@ -66,6 +70,15 @@ func (s *State) commentOnRelation(r *Comment) *sqlstate.Error {
 		}
 		t.Columns = slices.Clone(t.Columns)
 		t.Columns[at].Comment = r.Text
+	case len(t.PrimaryKey) > 0 && r.Constraint == t.PrimaryKeyName():
+		t.KeyComment = r.Text
+	case r.Constraint != "":
+		at := slices.IndexFunc(t.Checks, func(c catalog.Check) bool { return c.Name == r.Constraint })
+		if at < 0 {
+			return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of table %s does not exist", r.Constraint, t.QualifiedName())
+		}
+		t.Checks = slices.Clone(t.Checks)
+		t.Checks[at].Comment = r.Text
 	default:
 		t.Comment = r.Text
 	}
@@ -80,14 +93,37 @@ func (s *State) commentOnSchema(name, text string) *sqlstate.Error {
 	if _, ok := s.schemas[name]; !ok && name != "" && name != catalog.DefaultSchema {
 		return undefinedSchema(name)
 	}
-	size := len(text) - len(s.comments[name])
-	for _, other := range s.comments {
-		size += len(other)
-	}
-	if size > maxSchemaCommentBytes {
-		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the comments on all schemas would exceed %d MiB", maxSchemaCommentBytes>>20)
+	if err := s.checkCommentCapacity(len(text) - len(s.comments[name])); err != nil {
+		return err
 	}
 	s.setSchemaComment(name, text)
+	return nil
+}
+
+func (s *State) commentOnSequence(id catalog.SequenceID, text string) *sqlstate.Error {
+	if s.sequences[id] == nil {
+		return droppedSequence()
+	}
+	q := *s.sequences[id]
+	if err := s.checkCommentCapacity(len(text) - len(q.Comment)); err != nil {
+		return err
+	}
+	q.Comment = text
+	s.putSequence(q)
+	return nil
+}
+
+// checkCommentCapacity checks that comments on schemas and sequences may grow by size bytes.
+func (s *State) checkCommentCapacity(size int) *sqlstate.Error {
+	for _, text := range s.comments {
+		size += len(text)
+	}
+	for _, q := range s.sequences {
+		size += len(q.Comment)
+	}
+	if size > maxOtherCommentBytes {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the comments on all schemas and sequences would exceed %d MiB", maxOtherCommentBytes>>20)
+	}
 	return nil
 }
 

@@ -19,7 +19,7 @@ func (r AlterTable) needsFormat3() bool {
 }
 
 func tableNeedsFormat3(t *catalog.Table) bool {
-	return t.View != nil || t.Comment != "" || t.KeyName != "" || len(t.Checks) > 0 || t.WriteEpoch != 0 || t.Lock != nil ||
+	return t.View != nil || t.Comment != "" || t.KeyName != "" || t.KeyComment != "" || len(t.Checks) > 0 || t.WriteEpoch != 0 || t.Lock != nil ||
 		slices.ContainsFunc(t.Columns, columnNeedsFormat3)
 }
 

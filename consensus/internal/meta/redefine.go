@@ -55,6 +55,9 @@ func (s *State) define(t *catalog.Table, r *AlterTable) *sqlstate.Error {
 			return concurrentChange(t)
 		}
 	}
+	if len(t.PrimaryKey) == 0 {
+		t.KeyComment = ""
+	}
 	t.AssignColumnIDs()
 	for i := range t.Columns {
 		if was := old.ColumnByID(t.Columns[i].ID); was >= 0 {

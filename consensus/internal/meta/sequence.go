@@ -32,6 +32,8 @@ type SequenceState struct {
 	Called bool  `json:"called,omitempty"`
 	// Changes counts the changes to the record.
 	Changes uint64 `json:"changes"`
+	// Comment is the text of COMMENT ON SEQUENCE.
+	Comment string `json:"comment,omitempty"`
 }
 
 // DefineSequence creates a sequence if its ID is 0. Otherwise it replaces the
@@ -105,7 +107,7 @@ func (s *State) defineSequence(r *DefineSequence) response {
 		case s.isIdentity(old) && (q.OwnerTable != old.OwnerTable || q.OwnerColumn != old.OwnerColumn):
 			return rejected(sqlstate.New(sqlstate.FeatureNotSupported, "the owner of identity sequence %s cannot be changed", old.QualifiedName()))
 		}
-		q.Last, q.Called, q.Changes = old.Last, old.Called, old.Changes
+		q.Last, q.Called, q.Changes, q.Comment = old.Last, old.Called, old.Changes, old.Comment
 	}
 	if r.Restart != nil {
 		q.Last, q.Called = *r.Restart, false

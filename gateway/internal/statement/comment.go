@@ -14,6 +14,7 @@ func init() {
 
 func setComment(ctx context.Context, e *Executor, b *bind.Comment) error {
 	return e.cluster.Apply(ctx, consensus.MetaComment, consensus.Comment{
-		RequestID: cluster.NewID(), Schema: b.Schema, Relation: b.Relation, Column: b.Column, Text: b.Text,
+		RequestID: cluster.NewID(), Schema: b.Schema, Relation: b.Relation, Column: b.Column,
+		Constraint: b.Constraint, Sequence: b.Sequence, Text: b.Text,
 	})
 }

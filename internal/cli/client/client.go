@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -104,7 +105,8 @@ func (c *Client) run(ctx context.Context, statement string) (*Result, error) {
 		defer cancel()
 		_ = prepared.Close(closing) // the server forgets handles by itself
 	}()
-	if schema := prepared.DatasetSchema(); schema == nil || schema.NumFields() == 0 {
+	schema := prepared.DatasetSchema()
+	if update, told := prepared.IsUpdate(); update || !told && (schema == nil || schema.NumFields() == 0) {
 		n, err := prepared.ExecuteUpdate(ctx)
 		return &Result{affected: n}, err
 	}
@@ -112,7 +114,12 @@ func (c *Client) run(ctx context.Context, statement string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Result{schema: prepared.DatasetSchema(), streams: info.Endpoint, affected: info.TotalRecords}, nil
+	if schema == nil { // earlier statements of the request decide it
+		if schema, err = flight.DeserializeSchema(info.Schema, memory.DefaultAllocator); err != nil {
+			return nil, err
+		}
+	}
+	return &Result{schema: schema, streams: info.Endpoint, affected: info.TotalRecords}, nil
 }
 
 // Schema is the schema of the rows, nil where the statement has none.
