@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql"
+	binding "skein/sql/bind"
 )
 
 // describeChange prints the statements that change rows or tables.
@@ -22,12 +23,12 @@ func describeChange(out *strings.Builder, s sql.Bound) {
 	case *sql.Delete:
 		fmt.Fprintf(out, "delete from %s joined=%t\n%s", s.Table.QualifiedName(), s.Joined, printNode(s.Source))
 		describeReturning(out, s.Returning)
-	case *bind.Merge:
+	case *binding.Merge:
 		fmt.Fprintf(out, "merge into %s\n%s", s.Table.QualifiedName(), printNode(s.Source))
 		describeReturning(out, s.Returning)
-	case *bind.CreateTableAs:
+	case *binding.CreateTableAs:
 		fmt.Fprintf(out, "create %s as\n%s", s.Create.Table.QualifiedName(), printNode(s.Source))
-	case *bind.ModifyingWith:
+	case *binding.ModifyingWith:
 		for i, step := range s.Steps {
 			fmt.Fprintf(out, "step %T main=%t read=%t\n", step.Statement, i == s.Main, step.Rows != nil)
 		}

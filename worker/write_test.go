@@ -446,8 +446,8 @@ func TestMetaAndStatus(t *testing.T) {
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
 	n.mustWrite(table, 0, "a", 0, 1000)
-	response, err := n.conn.Meta(t.Context(), "snapshot", []byte(`{}`), nil)
-	if err != nil || string(response.GetBody()) != "snapshot:{}" || response.GetClock() == 0 {
+	response, err := n.conn.Meta(t.Context(), "watch", []byte(`{}`), nil)
+	if err != nil || string(response.GetBody()) != "watch:{}" || response.GetClock() == 0 {
 		t.Errorf("meta: %v, %v", response, err)
 	}
 	long := bytes.Repeat([]byte("x"), 9<<20) // takes more than one result

@@ -219,5 +219,7 @@ func (l *Ledger) Stats() Stats {
 	return s
 }
 
-// QueryFragments returns the most fragments that one plan may have.
-func (l *Ledger) QueryFragments() int { return l.limits.QueryFragments }
+// Allows reports whether a cost is within the limits of one plan.
+func (l *Ledger) Allows(n Cost) bool {
+	return n.Fragments <= l.limits.QueryFragments && (l.limits.QueryBytes == 0 || n.Bytes <= l.limits.QueryBytes)
+}

@@ -12,7 +12,7 @@ import (
 	"skein/planner"
 )
 
-// ErrWriteTooLarge says that the plan of a write has too many fragments, or does not fit
+// ErrWriteTooLarge says that the plan of a write exceeds an admission limit, or does not fit
 // into a message. The gateway can still run the query and write its rows.
 var ErrWriteTooLarge = errors.New("the plan of the write is too large for the workers")
 
@@ -22,8 +22,10 @@ func (c *Coordinator) EstimateWrite(ctx context.Context, root planner.Node, tabl
 	return planner.EstimateWrite(ctx, planner.Description{Root: root, Options: c.cfg.Planner}, tablets, snap, snap)
 }
 
-// MaxFragments returns the most worker fragments that one plan may have.
-func (c *Coordinator) MaxFragments() int { return c.cfg.Ledger.QueryFragments() }
+// AllowsFragments reports whether one plan may have so many worker fragments.
+func (c *Coordinator) AllowsFragments(n int) bool {
+	return c.cfg.Ledger.Allows(admission.Cost{Fragments: n})
+}
 
 // Write runs a query whose rows the workers stage in the transaction of header. The sink
 // receives rows of planner.WriteSchema. Write never retries, because a second attempt
@@ -52,7 +54,7 @@ func (c *Coordinator) writeTemplate(ctx context.Context, j *Job, snap *cluster.S
 		return nil, err
 	}
 	cost := admission.CostOf(plan)
-	if cost.Fragments > c.MaxFragments() {
+	if !c.cfg.Ledger.Allows(cost) {
 		return nil, ErrWriteTooLarge
 	}
 	return &Template{plan: plan, cost: cost}, nil

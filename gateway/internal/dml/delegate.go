@@ -57,7 +57,7 @@ func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, e
 		return insertPlan{}, err
 	case estimate.NeedsCoordinator:
 		return insertPlan{path: pathPinned}, nil
-	case estimate.Fragments+len(t.Tablets) > e.coordinator.MaxFragments():
+	case !e.coordinator.AllowsFragments(estimate.Fragments + len(t.Tablets)):
 		return insertPlan{path: pathTooLarge}, nil
 	}
 	plan := insertPlan{pathWorkers, root, txn.Expected{Rows: estimate.Rows, Bytes: estimate.Bytes}}
