@@ -3,6 +3,7 @@ package bind
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -62,7 +63,13 @@ func (b *exprBinder) jsonCall(name string, f *pgquery.FuncCall, c *exprContext) 
 func (b *exprBinder) collect(f *pgquery.FuncCall, c *exprContext) (planner.Expr, error) {
 	arg := f.Args[0]
 	if len(f.Args) > 1 {
-		arg = &pgquery.Node{Node: &pgquery.Node_RowExpr{RowExpr: &pgquery.RowExpr{Args: f.Args, Location: f.Location}}}
+		pair := slices.Clone(f.Args)
+		for i, n := range f.Args {
+			if endsInStar(n) { // ROW would spread t.* over several fields
+				pair[i] = &pgquery.Node{Node: &pgquery.Node_CoalesceExpr{CoalesceExpr: &pgquery.CoalesceExpr{Args: f.Args[i : i+1], Location: f.Location}}}
+			}
+		}
+		arg = &pgquery.Node{Node: &pgquery.Node_RowExpr{RowExpr: &pgquery.RowExpr{Args: pair, Location: f.Location}}}
 	}
 	return b.funcCall(&pgquery.FuncCall{
 		Funcname: []*pgquery.Node{pgquery.MakeStrNode("array_agg")}, Args: []*pgquery.Node{arg},

@@ -140,7 +140,7 @@ func (b *exprBinder) jsonArrayQuery(q *pgquery.JsonArrayQueryConstructor, c *exp
 // jsonb, which makes jsonb the default result type.
 func (b *exprBinder) buildJSON(suffix string, args []planner.Expr, binary bool, output *pgquery.JsonOutput, location int32) (planner.Expr, error) {
 	dt := catalog.JSON
-	if binary && output == nil {
+	if binary && output == nil || slices.Contains(syntax.Strings(output.GetTypeName().GetNames()), "jsonb") {
 		dt = catalog.JSONB
 	}
 	e, err := b.types.CallInternal(dt.String()+suffix, args, location)

@@ -96,7 +96,7 @@ func (c *call) object(dst []byte, style objectStyle, n int, member func(k int) (
 	dst = append(append(dst[:start], '{'), style.padding...)
 	for k, separator := 0, ""; k < n && err == nil; k++ {
 		key, value := member(k)
-		if err = c.checkKey(key); err != nil || style.omitNulls && value.v.IsNull(value.row) {
+		if err = c.checkKey(key); err != nil || style.omitNulls && c.isNullMember(value) {
 			continue
 		}
 		dst = jsondoc.AppendString(append(dst, separator...), c.scalarText(key.v, key.row))
@@ -104,6 +104,13 @@ func (c *call) object(dst []byte, style objectStyle, n int, member func(k int) (
 		separator = ", "
 	}
 	return append(append(dst, style.padding...), '}'), err
+}
+
+// isNullMember reports whether ABSENT ON NULL omits a member. As in PostgreSQL, a jsonb
+// object omits JSON null too.
+func (c *call) isNullMember(value cell) bool {
+	return value.v.IsNull(value.row) ||
+		c.Out.Type == jsonb && coltype.IsJSON(value.v.Type) && jsondoc.KindOf(value.v.BytesAt(value.row)) == jsondoc.Null
 }
 
 func (c *call) checkKey(key cell) error {
