@@ -124,9 +124,9 @@ func (a *alterer) applyToColumn(action AlterAction) error {
 
 // Copy returns the table that a rewrite fills. It lacks the constraints that stored rows
 // need not satisfy.
-func (p *AlterPlan) Copy() *catalog.Table {
+func (p *AlterPlan) Copy(locked *catalog.Table) *catalog.Table {
 	t := *p.Table
-	t.Layout, t.WriteEpoch, t.Tablets = 0, 0, nil
+	t.Layout, t.WriteEpoch, t.Tablets, t.Lock = 0, 0, nil, locked.Lock
 	t.Checks = slices.DeleteFunc(slices.Clone(t.Checks), func(c catalog.Check) bool { return c.NotValid })
 	for _, from := range p.Table.Tablets {
 		t.Tablets = append(t.Tablets, catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh})

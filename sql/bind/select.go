@@ -173,7 +173,7 @@ func (s *selection) finish(visible int) (*output, error) {
 		s.stmt = &pgquery.SelectStmt{}
 	}
 	if len(s.keys) > 0 {
-		s.node = &planner.Sort{Input: s.node, Keys: s.keys, Limit: -1}
+		s.node = sortRows(s.node, s.keys)
 	}
 	var err error
 	if s.node, err = s.limit(s.stmt, s.node); err != nil {

@@ -9,7 +9,6 @@ import (
 
 	"skein/catalog"
 	"skein/internal/sqllex"
-	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -150,7 +149,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if c.readsSession(k.RawExpr) || planner.NeedsSession(&planner.Values{Rows: [][]planner.Expr{{e}}}) {
+	if c.readsSession(k.RawExpr) || needsSession(e) {
 		return "", c.Unsupported(k.Location, "a CHECK constraint that reads the session or a sequence")
 	}
 	check := catalog.Check{Name: k.Conname, Zone: c.session.Zone}

@@ -12,6 +12,11 @@ import (
 // FormatExpr returns SQL that parses to the same expression.
 func FormatExpr(n *pgquery.Node) (string, error) {
 	want := withoutLocations(proto.CloneOf(n))
+	for _, cast := range FindAll[*pgquery.TypeCast](want) { // the library would print 't'::boolean as true
+		if text := cast.Arg.GetAConst().GetSval(); text != nil && cast.TypeName.Names[len(cast.TypeName.Names)-1].GetString_().GetSval() == "bool" {
+			text.Sval = strings.ToUpper(text.Sval)
+		}
+	}
 	query, _, _, err := guardedParse("SELECT 1")
 	if err != nil {
 		return "", err

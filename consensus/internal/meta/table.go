@@ -32,7 +32,8 @@ type CreateTable struct {
 	// three as the cluster has nodes for.
 	Table *catalog.Table `json:"table"`
 	// Hidden creates the table outside the name space, to be filled and then
-	// published. Any number of hidden tables may have one name.
+	// published. Any number of hidden tables may have one name. A Table that has the
+	// ID and the Lock of a locked table becomes that lock's copy.
 	Hidden bool `json:"hidden,omitempty"`
 	// CreatedUnixMS is the caller's clock in milliseconds since the Unix epoch.
 	// Hidden tables that are never published are swept by it.
@@ -86,6 +87,9 @@ func (s *State) createTable(r *CreateTable) response {
 	t.ID, t.Columns = s.counters.NextTable, slices.Clone(t.Columns)
 	t.AssignColumnIDs()
 	sequences, err := s.newSequences(&t)
+	if err == nil {
+		err = s.attachCopy(r, &t)
+	}
 	if err != nil {
 		return rejected(err)
 	}

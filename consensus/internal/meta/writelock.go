@@ -1,8 +1,6 @@
 package meta
 
 import (
-	"cmp"
-
 	"skein/catalog"
 	"skein/sqlstate"
 )
@@ -27,8 +25,6 @@ type LockTable struct {
 	Version     uint64 `json:"version"`
 	UntilUnixMS int64  `json:"until_unix_ms"`
 	Renew       bool   `json:"renew,omitempty"`
-	// Copy, if not 0, becomes the lock's copy.
-	Copy catalog.TableID `json:"copy,omitempty"`
 }
 
 // UnlockTable releases the write lock of an epoch and drops its copy. It does nothing if
@@ -46,15 +42,15 @@ func (s *State) lockTable(r *LockTable) response {
 	if record == nil || record.Hidden {
 		return rejected(sqlstate.New(sqlstate.UndefinedTable, "another statement has dropped or replaced the table"))
 	}
-	t, filled := *record.Table, s.tables.byID[r.Copy]
-	if t.Version != r.Version || r.Renew != (t.Lock != nil) || r.Copy != 0 && (filled == nil || !filled.Hidden) {
+	t := *record.Table
+	if t.Version != r.Version || r.Renew != (t.Lock != nil) {
 		return rejected(concurrentChange(&t))
 	}
 	s.counters.Version++
 	if !r.Renew {
 		t.Version, t.Lock = s.counters.Version, &catalog.WriteLock{Epoch: s.counters.Version}
 	}
-	t.Lock = &catalog.WriteLock{Epoch: t.Lock.Epoch, UntilUnixMS: max(r.UntilUnixMS, t.Lock.UntilUnixMS), Copy: cmp.Or(r.Copy, t.Lock.Copy)}
+	t.Lock = &catalog.WriteLock{Epoch: t.Lock.Epoch, UntilUnixMS: max(r.UntilUnixMS, t.Lock.UntilUnixMS), Copy: t.Lock.Copy}
 	s.tables.update(&t)
 	return s.accepted(&t)
 }
@@ -70,6 +66,21 @@ func (s *State) unlockTable(r *UnlockTable) response {
 	s.tables.update(&t)
 	s.removeCopy(old)
 	return s.accepted(nil)
+}
+
+// attachCopy records a new table in the lock that its request names, if it names one.
+func (s *State) attachCopy(r *CreateTable, created *catalog.Table) *sqlstate.Error {
+	if r.Table.Lock == nil {
+		return nil
+	}
+	old := s.tables.relation(r.Table.ID)
+	if !r.Hidden || old == nil || old.Lock == nil || old.Lock.Epoch != r.Table.Lock.Epoch || old.Lock.Copy != 0 {
+		return concurrentChange(r.Table)
+	}
+	t, lock := *old, *old.Lock
+	t.Lock, lock.Copy, created.Lock = &lock, created.ID, nil
+	s.tables.update(&t)
+	return nil
 }
 
 // removeCopy drops the hidden table into which t was being rewritten, if there is one.

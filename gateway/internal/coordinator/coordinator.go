@@ -158,7 +158,7 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 // it was bound.
 func (c *Coordinator) NeedsRebind(err error, root planner.Node) bool {
 	reason := flightproto.ReasonOf(err)
-	return reason == flightproto.StaleMetadata || (reason == flightproto.TabletSplit && c.altered(root))
+	return reason == flightproto.StaleMetadata || retry.TableGone(err) || (reason == flightproto.TabletSplit && c.altered(root))
 }
 
 // admit reserves what a plan needs for the statement of ctx. The caller calls the

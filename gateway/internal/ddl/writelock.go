@@ -23,7 +23,7 @@ const (
 // WithWriteLock releases it.
 func (e *Executor) WithWriteLock(ctx context.Context, t *catalog.Table, f func(ctx context.Context, locked *catalog.Table) error) error {
 	// A cancellation must not lose the reply, or the lock would be left to expire.
-	locked, err := e.lock(context.WithoutCancel(ctx), t, 0)
+	locked, err := e.lock(context.WithoutCancel(ctx), t)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (e *Executor) WithWriteLock(ctx context.Context, t *catalog.Table, f func(c
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
 		for retry.Sleep(held, lockRenewal); held.Err() == nil; retry.Sleep(held, lockRenewal) {
-			if _, err := e.lock(held, locked, 0); err != nil { // the commit finds out if the lock is lost
+			if _, err := e.lock(held, locked); err != nil { // the commit finds out if the lock is lost
 				e.log.Debug("renewing a write lock", "table", t.QualifiedName(), "err", err)
 			}
 		}
@@ -48,12 +48,12 @@ func (e *Executor) WithWriteLock(ctx context.Context, t *catalog.Table, f func(c
 }
 
 // lock takes the lock of an unlocked table, or renews that of a locked one.
-func (e *Executor) lock(ctx context.Context, t *catalog.Table, filled catalog.TableID) (*catalog.Table, error) {
+func (e *Executor) lock(ctx context.Context, t *catalog.Table) (*catalog.Table, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
 	defer cancel()
 	var reply consensus.TableReply
 	err := e.cluster.Meta(ctx, consensus.MetaLockTable, consensus.LockTable{
-		RequestID: cluster.NewID(), ID: t.ID, Version: t.Version, UntilUnixMS: time.Now().Add(lockLife).UnixMilli(), Renew: t.Lock != nil, Copy: filled,
+		RequestID: cluster.NewID(), ID: t.ID, Version: t.Version, UntilUnixMS: time.Now().Add(lockLife).UnixMilli(), Renew: t.Lock != nil,
 	}, &reply)
 	return reply.Table, err
 }
@@ -72,20 +72,4 @@ func (e *Executor) unlock(ctx context.Context, locked *catalog.Table) {
 	if err := e.cluster.Apply(ctx, consensus.MetaUnlockTable, request); err != nil {
 		e.log.Warn("a write lock could not be released and will expire", "table", locked.QualifiedName(), "err", err)
 	}
-}
-
-// CreateCopy creates the hidden table into which a locked table is rewritten. The copy is
-// dropped if the lock is released without a commit.
-func (e *Executor) CreateCopy(ctx context.Context, locked, definition *catalog.Table) (*catalog.Table, error) {
-	// A cancellation must not leave a copy behind that the lock does not know.
-	ctx = context.WithoutCancel(ctx)
-	created, err := e.CreateTable(ctx, definition, true)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := e.lock(ctx, locked, created.ID); err != nil {
-		e.DiscardTable(created)
-		return nil, err
-	}
-	return created, nil
 }

@@ -101,8 +101,11 @@ func (e *Executor) changeRows(ctx context.Context, r Request, run attemptFunc) (
 		if ctx.Err() != nil {
 			return Result{}, retry.Cause(ctx, err)
 		}
+		if !retry.CanRerun(err, c.upserts) {
+			err = e.cluster.ReportDropped(ctx, err, st.Target) // a rewrite allows another attempt
+		}
 		if attempt == changeAttempts || !retry.CanRerun(err, c.upserts) {
-			return Result{}, e.cluster.ReportDropped(ctx, err, st.Target)
+			return Result{}, err
 		}
 		e.log.Debug("a statement is run again", "query_id", id, "attempt", attempt, "err", err)
 		if !retry.NeedsReplan(err) {

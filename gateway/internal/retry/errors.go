@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"skein/flightproto"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -32,8 +33,11 @@ func IsStale(err error) bool {
 // NeedsReplan reports whether a plan's tables or tablets have changed.
 func NeedsReplan(err error) bool {
 	reason := flightproto.ReasonOf(err)
-	return reason == flightproto.StaleMetadata || reason == flightproto.TabletSplit
+	return reason == flightproto.StaleMetadata || reason == flightproto.TabletSplit || TableGone(err)
 }
+
+// TableGone reports whether a table was dropped or replaced between binding and planning.
+func TableGone(err error) bool { return errors.As(err, new(*planner.UnknownTableError)) }
 
 // AsStale marks an error so that its statement is bound again.
 func AsStale(err error) error {

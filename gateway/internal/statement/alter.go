@@ -136,7 +136,7 @@ func validateRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked
 
 // rewriteRows fills the copy of a locked table.
 func rewriteRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) error {
-	target, err := e.ddl.CreateCopy(ctx, locked, plan.Copy())
+	target, err := e.ddl.CreateTable(ctx, plan.Copy(locked), true)
 	if err != nil {
 		return err
 	}

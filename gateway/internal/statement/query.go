@@ -17,6 +17,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/retry"
 	"skein/gateway/session"
 	"skein/planner"
 	"skein/sql/bind"
@@ -76,7 +77,7 @@ func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*p
 		return nil, err
 	}
 	q := &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchema(), stmt: st, args: args}
-	return q, e.compiler.Planning(ctx, q.ID, q.Text, func(ctx context.Context) error {
+	err = e.compiler.Planning(ctx, q.ID, q.Text, func(ctx context.Context) error {
 		for _, set := range st.ParameterSets(args) {
 			if err := h.planQuery(ctx, e, q, set); err != nil {
 				return err
@@ -84,6 +85,13 @@ func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*p
 		}
 		return nil
 	})
+	if !retry.TableGone(err) || e.compiler.IsCurrent(st, st.Scope) {
+		return q, err
+	}
+	if st, err = e.compiler.Rebind(ctx, st, 1, err); err != nil {
+		return nil, err
+	}
+	return e.Plan(ctx, st, args)
 }
 
 // Stream runs a query, writes its result and adds the row count to *rows.
