@@ -10,6 +10,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/sqllex"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/parse"
@@ -234,24 +235,14 @@ func columnNames(t *catalog.Table, ordinals []int) string {
 
 // quoteIdent quotes a name that is no bare identifier, keywords included.
 func quoteIdent(name string) string {
-	if slices.Contains(reservedWords, name) {
+	if slices.Contains(sqllex.Reserved, name) {
 		return `"` + name + `"`
 	}
 	return catalog.QuoteIdent(name)
 }
 
 // ReservedWords lists the keywords that cannot name a table or column, sorted.
-func ReservedWords() []string { return slices.Clone(reservedWords) }
-
-// reservedWords are the keywords that cannot name a table or column.
-var reservedWords = strings.Fields(`
-all analyse analyze and any array as asc asymmetric authorization binary both case cast check collate collation
-column concurrently constraint create cross current_catalog current_date current_role current_schema current_time
-current_timestamp current_user default deferrable desc distinct do else end except false fetch for foreign freeze
-from full grant group having ilike in initially inner intersect into is isnull join lateral leading left like limit
-localtime localtimestamp natural not notnull null offset on only or order outer overlaps placing primary references
-returning right select session_user similar some symmetric system_user table tablesample then to trailing true union
-unique user using variadic verbose when where window with`)
+func ReservedWords() []string { return slices.Clone(sqllex.Reserved) }
 
 // formatSplits shows where range tablets are cut, when it is on the values of
 // one column.

@@ -1,8 +1,11 @@
 package operators
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/scalar"
 )
@@ -21,5 +24,14 @@ func nullCount(name, doc string, null bool) *scalar.Function {
 		return n
 	}, scalar.Any)
 	o.Variadic = true
+	o.Match = func(args []arrow.DataType) []arrow.DataType {
+		types := slices.Clone(args)
+		for i, dt := range types {
+			if dt.ID() == arrow.NULL {
+				types[i] = catalog.Text
+			}
+		}
+		return types
+	}
 	return &scalar.Function{Name: name, Doc: doc, NonStrict: true, NeverNull: true, Overloads: []scalar.Overload{o}}
 }

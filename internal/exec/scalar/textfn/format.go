@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/kernel"
+	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
 	"skein/sqlstate"
@@ -49,7 +50,7 @@ func makeFormat(*kernel.CallSite) (kernel.Func, error) {
 }
 
 func (s *formatter) expand(f *kernel.Frame, dst []byte) ([]byte, error) {
-	for {
+	for start := len(dst); ; {
 		plain, rest, found := bytes.Cut(s.rest, []byte{'%'})
 		if dst, s.rest = append(dst, plain...), rest; !found {
 			return dst, nil
@@ -60,6 +61,9 @@ func (s *formatter) expand(f *kernel.Frame, dst []byte) ([]byte, error) {
 		}
 		value, width := s.specifier()
 		padding := max(0, max(width, -width)-countRunes(value))
+		if len(dst)-start+len(value)+padding > mem.MaxText {
+			return dst, scalar.TooLong("format")
+		}
 		if s.err == nil {
 			dst, s.err = f.Grow(dst, len(value)+padding)
 		}
