@@ -12,7 +12,10 @@ func init() {
 		rule{why: "PostgreSQL overflows when it negates the length", form: `^right`, expr: `-2147483648`, skein: `^\[""\]`},
 		rule{why: "the sign at a pole is arbitrary", form: `^cotd`, skein: `Infinity`, pg: `Infinity`},
 		rule{why: "a subnormal result has few significant digits", form: `^atan2d`, skein: `e-31\d`, pg: `e-31\d`},
-		rule{why: "to_char keeps the text that follows omitted digits", form: `^to_char\(number`, expr: `'NaN'`, skein: `NaN`, pg: `NaN`},
+		rule{why: "to_char keeps the text that follows omitted digits", form: `^to_char\(number`, expr: `::(real|double).*'990.0%'`, skein: `%"`, pg: `[^%]"\]`},
+		rule{why: "a LIKE pattern that ends in its escape is refused for every text", form: `like`, skein: `must not end with escape`, pg: `^\["`},
+		rule{why: "[[:upper:]] never matches letters without case", expr: `日本語.*\[\[:upper:\]\]`, skein: `^\[`, pg: `^\[`},
+		rule{why: "RE2's character classes are ASCII", form: `^regexp_(count|substr|replace)`, expr: `größe.*\[\[:upper:\]\].*'g?i'`, skein: `^\[`, pg: `^\[`},
 		rule{why: "to_number reads group separators also with FM", form: `^to_number`, expr: `'1,234.56'.*'FM9,`, skein: `1234`},
 	)
 }
