@@ -16,6 +16,7 @@ import (
 func TestViewsAcrossGatewaysAndRestarts(t *testing.T) {
 	testtier.Long(t)
 	f := startFleet(t, 2)
+	f.awaitAll()
 	expect := func(gateway int, statement, want string) {
 		t.Helper()
 		if got, err := query(testContext(t), dial(t, f.flights[gateway]), statement); err != nil || strings.Join(got, " ") != want {
