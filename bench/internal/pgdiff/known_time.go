@@ -13,6 +13,7 @@ func init() {
 		rule{why: "to_char of an empty pattern is empty", form: `^to_char\((time|interval)`, skein: `^\[""\]`, pg: `NULL`},
 		rule{why: "an interval may repeat a unit", form: `interval`, expr: `'1 day 1 day'`, skein: `2 days`},
 		rule{why: "an interval has no stray punctuation", form: `^cast text to interval`, expr: `'\d+%_'`, skein: `ERROR 22007`},
+		rule{why: "date_trunc refuses a field that is no unit with 0A000", form: `^date_trunc`, skein: `0A000 .* not supported by date_trunc`, pg: `ERROR 22023`},
 		rule{why: "an offset is less than 16 hours", form: `^timezone\(interval`, expr: `'25 hours'`, skein: `less than 16 hours`},
 	)
 }

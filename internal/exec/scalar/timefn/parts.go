@@ -96,13 +96,20 @@ func makeEpoch[R any](convert func(micros i128.Int) R) maker {
 }
 
 // makeEpochUnits counts units of so many nanoseconds. Every month of an interval has
-// 30 days.
+// 30 days. As in DuckDB, a timestamp is rounded to the nearest millisecond, or down to
+// the microsecond.
 func makeEpochUnits(nanos uint64) maker {
 	return func(site *kernel.CallSite) (kernel.Func, error) {
+		timestamp := site.Args[0].ID() == arrow.TIMESTAMP
 		unit := 1e9 / calendar.UnitsPerSecond(site.Args[0])
 		return perSource(func(days, rest int64, iv monthDayNano) (int64, error) {
 			m := moment{days: days + int64(iv.Months)*30 + int64(iv.Days), nanos: rest*unit + iv.Nanoseconds}
-			n, _ := m.localNanos().DivMod64(nanos)
+			n, left := m.localNanos().DivMod64(nanos)
+			if timestamp && nanos == 1e6 {
+				n = n.Add(i128.From64(left / 5e5))
+			} else if timestamp && left < 0 {
+				n = n.Sub(i128.From64(1))
+			}
 			return toBigInt(n)
 		}), nil
 	}

@@ -98,7 +98,7 @@ func makeDateTrunc(site *kernel.CallSite) (kernel.Func, error) {
 
 // truncUnit returns a unit of date_trunc.
 func truncUnit(name string) (casts.Unit, error) {
-	if field, _ := fieldOf(name); field >= fieldZone {
+	if field, _ := fieldOf(name); field > fieldMillennium {
 		return casts.Unit{}, sqlstate.New(sqlstate.FeatureNotSupported, "unit %q is not supported by date_trunc", name)
 	}
 	return unitOf(name)
