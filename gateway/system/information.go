@@ -95,7 +95,7 @@ func fillInformationColumns(s *State, r *rows) {
 				}
 			case kind.timed:
 				digits = kind.digits
-			case c.MaxLength > 0:
+			case c.MaxLength > 0 && c.Type.ID() == arrow.STRING:
 				length, octets = int64(c.MaxLength), int64(octetsPerCharacter*c.MaxLength)
 			case c.Type.ID() == arrow.STRING:
 				octets = int64(1 << 30)

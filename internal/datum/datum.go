@@ -52,7 +52,7 @@ func At(v *columnar.Vector, row int) any {
 		}
 		return string(v.BytesAt(row))
 	case coltype.List, coltype.Struct:
-		return pack(nil, v, row)
+		return Pack(nil, v, row)
 	}
 	return nil
 }
@@ -65,7 +65,8 @@ func image(v *columnar.Vector, i int) []byte {
 	return v.BytesAt(i)
 }
 
-func pack(dst []byte, v *columnar.Vector, row int) []byte {
+// Pack appends the packed form of one value.
+func Pack(dst []byte, v *columnar.Vector, row int) []byte {
 	if v.Type.ID() == arrow.NULL || v.IsNull(row) {
 		return append(dst, 0)
 	}
@@ -77,12 +78,12 @@ func pack(dst []byte, v *columnar.Vector, row int) []byte {
 		from, to := v.Elements(row)
 		dst = binary.AppendUvarint(dst, uint64(to-from+1))
 		for i := from; i < to; i++ {
-			dst = pack(dst, v.Children[0], i)
+			dst = Pack(dst, v.Children[0], i)
 		}
 	case arrow.STRUCT:
 		dst = binary.AppendUvarint(dst, uint64(len(v.Children)+1))
 		for _, field := range v.Children {
-			dst = pack(dst, field, row)
+			dst = Pack(dst, field, row)
 		}
 	default:
 		p := image(v, row)

@@ -17,7 +17,7 @@ import (
 // setType is ALTER COLUMN TYPE. It rewrites the table unless it only raises a length.
 func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 	def, was := cmd.Def.GetColumnDef(), *c
-	to, err := a.columnType(def.TypeName)
+	to, err := sqltype.Resolve(a.Reporter, def.TypeName)
 	if err := cmp.Or(err, a.OnlyFields(def, "type_name", "raw_default")); err != nil {
 		return err
 	}

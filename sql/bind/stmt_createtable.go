@@ -142,7 +142,7 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 		c.table.Columns = append(c.table.Columns, column)
 		return c.columnConstraints(def, len(c.table.Columns)-1)
 	}
-	t, err := c.columnType(def.TypeName)
+	t, err := sqltype.Resolve(c.Reporter, def.TypeName)
 	if err != nil {
 		return err
 	}
@@ -153,16 +153,6 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 		Name: def.Colname, Type: t.DataType, Nullable: true, MaxLength: t.MaxLength,
 	})
 	return c.columnConstraints(def, len(c.table.Columns)-1)
-}
-
-// columnType resolves the type of a column, which may be an array of another
-// type; PostgreSQL ignores the lengths that are written, too.
-func (c *creation) columnType(t *pgquery.TypeName) (sqltype.Type, error) {
-	declared, err := sqltype.Resolve(c.Reporter, t)
-	if len(t.ArrayBounds) > 0 && declared.MaxLength > 0 {
-		return sqltype.Type{}, c.Unsupported(t.Location, "an array of a type with such a modifier")
-	}
-	return declared, err
 }
 
 // newTableSchema is the schema that a CREATE TABLE puts its table into, none for

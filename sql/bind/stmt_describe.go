@@ -10,6 +10,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/coltype"
 	"skein/internal/sqllex"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -220,7 +221,8 @@ func formatColumn(c *catalog.Column) string {
 // columnType is the type of a column as CREATE TABLE has it.
 func columnType(c *catalog.Column) string {
 	if c.MaxLength > 0 {
-		return fmt.Sprintf("varchar(%d)", c.MaxLength)
+		_, dims := coltype.Leaf(c.Type)
+		return fmt.Sprintf("varchar(%d)", c.MaxLength) + strings.Repeat("[]", dims)
 	}
 	return catalog.TypeName(c.Type)
 }

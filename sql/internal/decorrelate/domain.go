@@ -46,10 +46,12 @@ func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef) (planner.Node
 		values.Exprs = append(values.Exprs, s.argument(r))
 		values.Names = append(values.Names, r.name)
 	}
-	dom.node = ir.Distinct(domainSource(values), len(dom.refs))
+	dom.digestSets(s.plan, values)
+	dom.node = ir.Distinct(domainSource(values), len(values.Exprs))
 	if !Correlated(dom.node) {
 		dom.node = d.build.NewCTE("", dom.node).Scan()
 	}
+	dom.withValues, dom.node = dom.node, ir.FirstColumns(dom.node, len(dom.refs))
 	carried, err := dom.carry(s.plan)
 	if err != nil {
 		return nil, nil, err
@@ -64,7 +66,7 @@ func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef) (planner.Node
 		p.outputs = append(p.outputs, planner.ColumnOf(schema, i))
 	}
 	for i, r := range dom.refs {
-		p.conds = append(p.conds, sameValue(planner.ColumnOf(schema, width+i), r))
+		p.conds = append(p.conds, sameValue(planner.ColumnOf(schema, width+i), dom.key(i, r)))
 	}
 	return node, p, nil
 }
@@ -147,6 +149,10 @@ type domain struct {
 	refs    []*outerRef
 	node    planner.Node
 	working map[planner.CommonID]bool // recursions that carry the domain
+	// withValues is node followed by the values of which node holds digests. digested maps
+	// the ordinal of each digest to that of its value.
+	withValues planner.Node
+	digested   map[int]int
 }
 
 // collect finds the references in a subtree.
@@ -176,6 +182,9 @@ func (d *domain) over(e planner.Expr, at int) planner.Expr {
 			return nil
 		}
 		i := d.slot(o)
+		if value, ok := d.digested[i]; ok {
+			i = value
+		}
 		return ir.Column(at+i, d.node.Schema().Field(i))
 	})
 }
@@ -423,19 +432,6 @@ func countOrZero(count planner.Expr) planner.Expr {
 		Func: "coalesce", DataType: catalog.BigInt,
 		Args: []planner.Expr{count, &planner.Literal{Value: int64(0), DataType: catalog.BigInt}},
 	}
-}
-
-// expand passes the domain through an Unnest, whose lists must be the last columns.
-func (d *domain) expand(n *planner.Unnest) (planner.Node, error) {
-	in, err := d.carry(n.Input)
-	if err != nil {
-		return nil, err
-	}
-	at, k := n.Passed(), len(d.refs)
-	p, end := ir.Identity(in), at+n.Lists
-	p.Exprs = slices.Concat(p.Exprs[:at], p.Exprs[end:], p.Exprs[at:end])
-	p.Names = slices.Concat(p.Names[:at], p.Names[end:], p.Names[at:end])
-	return d.pick(n.Over(p), append(interval(0, at), interval(at+k, end+k+1)...), at), nil
 }
 
 // window partitions by the domain too.

@@ -103,6 +103,8 @@ func construct(message, field string) string {
 		return "WITH on a constraint"
 	case "Constraint.indexspace":
 		return "USING INDEX TABLESPACE"
+	case "ResTarget.indirection":
+		return "a subscript or field in the column list of INSERT"
 	case "TypeName.setof":
 		return "SETOF"
 	case "TypeName.pct_type":

@@ -2,6 +2,7 @@ package arrayfn
 
 import (
 	"cmp"
+	"math"
 	"math/rand/v2"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -117,7 +118,7 @@ func fillForm(params ...scalar.Kind) scalar.Overload {
 }
 
 func fill(f *kernel.Frame, b *columnar.Builder, i int) error {
-	empty, dims := false, length(f.Args[1], i, 1)
+	total, dims := 1, length(f.Args[1], i, 1)
 	for k, v := range f.Args[1:] {
 		if v.IsNull(i) {
 			return sqlstate.New(sqlstate.NullValueNotAllowed, "the lengths and lower bounds of array_fill must not be NULL")
@@ -133,24 +134,30 @@ func fill(f *kernel.Frame, b *columnar.Builder, i int) error {
 				return lowerBoundError()
 			case n < 0:
 				return sqlstate.New(sqlstate.ProgramLimitExceeded, "array_fill cannot make a dimension of length %d", n)
-			case n == 0:
-				empty = true
+			case k == 0:
+				total = min(total*n, math.MaxInt32)
 			}
 			return nil
 		}); err != nil {
 			return err
 		}
 	}
-	if empty || dims == 0 {
+	if total == 0 || dims == 0 {
 		return nil
 	}
 	if dims != dimensions(f.Out.Type) {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "array_fill with a computed number of dimensions is not supported").
 			WithHint("Write the lengths as ARRAY[m, n].")
 	}
+	if err := f.Fits(total * leastBytes(f.Args[0].Type)); err != nil {
+		return err
+	}
 	from, _ := f.Args[1].Elements(i)
 	return fillDimension(f, b, i, from)
 }
+
+// leastBytes returns the size of an element without its variable-length part.
+func leastBytes(dt arrow.DataType) int { return cmp.Or(columnar.Width(dt), 4) }
 
 // fillDimension appends the elements of the dimension whose length is at position at.
 func fillDimension(f *kernel.Frame, b *columnar.Builder, i, at int) (err error) {
@@ -159,7 +166,7 @@ func fillDimension(f *kernel.Frame, b *columnar.Builder, i, at int) (err error) 
 			err = fillDimension(f, b.Child(0), i, at+1)
 			b.EndValue()
 		} else {
-			err = cmp.Or(b.AppendRow(f.Args[0], i), f.Fits(n-1))
+			err = cmp.Or(b.AppendRow(f.Args[0], i), f.Fits(0))
 		}
 	}
 	return err

@@ -2,6 +2,7 @@ package arrayfn
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"math"
 	"math/big"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/coltype"
+	"skein/internal/datum"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -33,6 +35,7 @@ func init() {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a set-returning function in this position is not supported").
 				WithHint("Move the call to FROM.")
 		}),
+		internal("value_digest", false, stateful(values, digester)),
 		internal("series_length", false, values(seriesLength)),
 		internal("series_value", false, scalar.Plain(seriesValue)),
 		&scalar.Function{Name: "unnest", SetReturning: true, Doc: "One row for each element. In FROM it takes several arrays.",
@@ -46,6 +49,16 @@ func init() {
 			Doc:       "One row for each step from start to stop. It also takes integers or decimals, with a default step of 1.",
 			Overloads: []scalar.Overload{timeForm(scalar.Timestamp), timeForm(scalar.TimestampTZ), timeForm(scalar.TimestampTZ, scalar.Text)}},
 	)
+}
+
+// digester computes a short key for a value of any type. Decorrelation joins on it.
+func digester() rowFunc {
+	var packed []byte
+	return func(f *kernel.Frame, b *columnar.Builder, i int) error {
+		packed = datum.Pack(packed[:0], f.Args[0], i)
+		sum := sha256.Sum256(packed)
+		return b.AppendBytes(sum[:])
+	}
 }
 
 func flatten(site *kernel.CallSite) (kernel.Func, error) {

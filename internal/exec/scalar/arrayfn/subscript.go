@@ -120,7 +120,7 @@ func overwrite(f *kernel.Frame, b *columnar.Builder, i, low int, source *columna
 	err := b.AppendRange(old, from, min(start, to))
 	for gap := start - to; gap > 0 && err == nil; gap-- {
 		b.AppendNull()
-		err = f.Fits(gap)
+		err = f.Fits(gap * leastBytes(old.Type))
 	}
 	return cmp.Or(err, b.AppendRange(source, at, at+n), b.AppendRange(old, start+n, to))
 }
