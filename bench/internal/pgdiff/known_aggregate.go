@@ -8,7 +8,7 @@ func init() {
 		rule{why: "PostgreSQL rounds the variance of integers and decimals to a few places",
 			form: `^aggregate (var|stddev)_`, expr: `::(smallint|integer|bigint|decimal)`, skein: `\d\.\d`, pg: `^\["(\d{5,}\.\d{8}|\d{7,}(\.\d{1,6})?)"\]`},
 		rule{why: "PostgreSQL's regression loses digits when large terms cancel",
-			form: `^aggregate (corr|covar_|regr_(intercept|r2|slope|sxy))`, expr: `\d{7}|1e15|1e-7|3276[78]`, skein: `^\["-?\d`, pg: `^\["-?\d`},
+			form: `^aggregate (corr|covar_|regr_(avg|intercept|r2|slope|sxy))`, expr: `\d{7}|1e15|1e-7|3276[78]`, skein: `^\["-?\d`, pg: `^\["-?\d`},
 		rule{why: "PostgreSQL's regression leaves a rounding error where the result is 0",
 			form: statistics, skein: `^\["0"`, pg: `e-[1-3]\d"`},
 		rule{why: "the decimals of a column have one scale",
