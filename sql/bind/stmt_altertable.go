@@ -2,6 +2,7 @@ package bind
 
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
 	"skein/sql/internal/syntax"
@@ -140,6 +141,8 @@ func (b *ddlBinder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterActio
 
 // alteration names the table of an ALTER TABLE, without looking it up.
 func (b *ddlBinder) alteration(r *pgquery.RangeVar, ifExists bool) (*AlterTable, error) {
+	r = proto.CloneOf(r)
+	r.Inh = true // ONLY changes nothing, because no table has children
 	if err := b.CheckTableRef(r); err != nil {
 		return nil, err
 	}
