@@ -37,6 +37,8 @@ func Samples(dt arrow.DataType) []string {
 		return []string{"1970-01-01 00:00:00", "1969-12-31 23:59:59", "2024-02-29 12:34:56", "1900-01-01 00:00:01"}
 	case Interval:
 		return []string{"0 days", "1 mon", "-1 year 2 days", "30 days", "25:00:00", "1 day -00:00:01"}
+	case JSON, JSONB:
+		return []string{"null", "1.50", `"a"`, "[]", `[1, "a", null]`, `{"a": {"abc": null}, "day": [2]}`}
 	case UUID:
 		return []string{"00000000-0000-0000-0000-000000000000", "ffffffff-0000-0000-0000-000000000001"}
 	}
