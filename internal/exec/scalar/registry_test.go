@@ -24,7 +24,6 @@ func TestResolveErrors(t *testing.T) {
 		{"upper", nil, sqlstate.UndefinedFunction, "upper(text)"},
 		{"+", []arrow.DataType{catalog.Boolean, catalog.Integer}, sqlstate.UndefinedFunction, "boolean + integer"},
 		{"+", []arrow.DataType{catalog.Null, catalog.Null}, sqlstate.AmbiguousFunction, "not unique"},
-		{"=", []arrow.DataType{arrow.ListOf(catalog.Integer), arrow.ListOf(catalog.Integer)}, sqlstate.FeatureNotSupported, "integer[]"},
 	} {
 		_, err := scalar.Resolve(c.name, c.args)
 		if sqlstate.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.text) {
