@@ -69,6 +69,8 @@ func writeNode(out *strings.Builder, n planner.Node, depth int) {
 			on[i] = fmt.Sprintf("%s %s %s", n.Left.Schema().Field(k.Left).Name, op, n.Right.Schema().Field(k.Right).Name)
 		}
 		line("%s join on (%s) residual %v", n.Kind, strings.Join(on, ", "), n.Residual)
+	case *planner.Unnest:
+		line("unnest %d", n.Lists)
 	case *planner.Union:
 		line("union")
 	case *planner.With:

@@ -38,7 +38,12 @@ func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef) (planner.Node
 	dom := &domain{Decorrelator: d, working: make(map[planner.CommonID]bool)}
 	dom.collect(s.plan)
 	// The rows around are read twice, as what they are and as the domain.
-	if !Correlated(node) {
+	// A shared subplan cannot read the working table of a recursion, so such rows are computed twice.
+	shared := func(n planner.Node) bool { return !Correlated(n) && !readsWorkingTable(n) }
+	if !Correlated(node) && !shared(node) && planner.IsVolatileNode(node) {
+		return nil, nil, tooCorrelated("in a recursive term with random values")
+	}
+	if shared(node) {
 		node = d.build.NewCTE("", node).Scan()
 	}
 	values := &planner.Project{Input: node}
@@ -48,7 +53,7 @@ func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef) (planner.Node
 	}
 	dom.digestSets(s.plan, values)
 	dom.node = ir.Distinct(domainSource(values), len(values.Exprs))
-	if !Correlated(dom.node) {
+	if shared(dom.node) {
 		dom.node = d.build.NewCTE("", dom.node).Scan()
 	}
 	dom.withValues, dom.node = dom.node, ir.FirstColumns(dom.node, len(dom.refs))
