@@ -149,6 +149,9 @@ func everyOperator() *planner.Fragment {
 				Func: planner.Lag, Args: []int{3}, DataType: catalog.BigInt, Name: "before",
 				Frame: planner.Frame{Mode: planner.RowsFrame, Exclude: planner.ExcludeTies, Start: bound(planner.Preceding), End: bound(planner.Following)},
 			}}},
+			&planner.WindowOp{Schema: schema, Calls: []planner.WindowCall{{
+				Func: "array_agg", Args: []int{3}, Distinct: true, OrderBy: keys, DataType: catalog.BigInt,
+			}}},
 			&planner.UnionAll{Inputs: 2, Schema: schema},
 			&planner.MergeSort{Keys: keys, Limit: 11, Sorted: true},
 			&planner.TopK{K: 12, Keys: keys, Ties: keys, First: 6, Refill: true},
