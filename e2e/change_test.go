@@ -85,7 +85,7 @@ func TestAlterTable(t *testing.T) {
 		{"ALTER TABLE a ADD COLUMN z INT NOT NULL DEFAULT 5", ""},
 		{"ALTER TABLE a ADD COLUMN z INT", "42701"},
 		{"ALTER TABLE a ADD COLUMN IF NOT EXISTS z INT", ""},
-		{"ALTER TABLE a ADD COLUMN q INT NOT NULL", "0A000"},
+		{"ALTER TABLE a ADD COLUMN q INT NOT NULL", "23502"},
 		{"SELECT * FROM a ORDER BY id", "1,1,one,5 2,2,two,5"},
 		{"UPDATE a SET z = 6 WHERE id = 1", ""},
 		{"INSERT INTO a VALUES (3, 3, 'three')", ""},
@@ -104,7 +104,7 @@ func TestAlterTable(t *testing.T) {
 		{"ALTER TABLE a RENAME TO c", "42P01"},
 		{"ALTER TABLE IF EXISTS a RENAME TO c", ""},
 		{"ALTER TABLE b RENAME COLUMN w TO id", "42701"},
-		{"ALTER TABLE b ALTER COLUMN w TYPE BIGINT", "0A000"},
+		{"ALTER TABLE b ALTER COLUMN w TYPE BIGINT", ""},
 		{"SELECT id, w, x FROM b ORDER BY id", "1,6, 2,0,new 3,5,"},
 	})
 	server.stop()
