@@ -75,8 +75,6 @@ func matchHeader(names []string, table *arrow.Schema) (*arrow.Schema, error) {
 		for _, f := range table.Fields() {
 			if f.Name == name || !found && strings.EqualFold(f.Name, name) {
 				fields[i], found = arrow.Field{Name: f.Name, Type: f.Type, Nullable: true}, true
-			} else if strings.EqualFold(f.Name, name) && !table.HasField(name) {
-				return nil, fmt.Errorf("column %q of the header matches both %q and %q: write the exact name", name, fields[i].Name, f.Name)
 			}
 		}
 		if !found {
