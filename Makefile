@@ -111,11 +111,11 @@ bench-soak: build ## CLIENTS=100 read, write, ingest and cancel at once for SECO
 	cd bench && $(GO) build -o bin/cluster ./cmd/cluster && ./bin/cluster --only soak --sf 0.1 --clients $(CLIENTS) --soak $(SECONDS)s --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-rebalance
-bench-rebalance: build ## A fourth worker joins three with 24 tablets of TPC-H and is filled while clients ask
+bench-rebalance: build ## A fourth worker joins three with 24 tablets of TPC-H and is filled under query load
 	cd bench && $(GO) build -o bin/cluster ./cmd/cluster && ./bin/cluster --rebalance --tablets 4 --clients 4 --sf $(SF) --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: chaos
-chaos: ## A cluster suffers for SECONDS=60 while clients change and read it; SEED=1 says how, 0 is another one each time
+chaos: ## Inject faults into a cluster under load for SECONDS=60; SEED=0 picks a random seed
 	$(GO) test ./e2e -run '^TestChaos$$' -count=1 -v -timeout 24h -args -chaos.lasts=$(SECONDS)s -chaos.seed=$(SEED)
 
 .PHONY: bench-failover
@@ -163,7 +163,7 @@ fuzz: ## Run each fuzz target for FUZZ=10s
 	done
 
 .PHONY: fuzz-protocol
-fuzz-protocol: ## N=10000 calls with spoilt Flight messages of SEED=1 against a server
+fuzz-protocol: ## N=10000 calls with malformed Flight messages of SEED=1 against a server
 	$(GO) test ./e2e -run '^TestProtocol$$' -count=1 -v -timeout 60m -args -protocol.calls=$(N) -protocol.seed=$(SEED)
 
 .PHONY: clean

@@ -156,6 +156,8 @@ func everyOperator() *planner.Fragment {
 			&planner.MergeSort{Keys: keys, Limit: 11, Sorted: true},
 			&planner.TopK{K: 12, Keys: keys, Ties: keys, First: 6, Refill: true},
 			&planner.LimitOp{Limit: 13, Offset: 14},
+			&planner.UnnestOp{Lists: 1, Outer: true, Schema: schema},
+			&planner.TabletWrite{Table: wiretest.SampleTable(), Tablet: 21, MaxRows: 15, MaxBytes: 16},
 			&planner.ExchangeSink{Exchange: 9},
 		},
 	}
@@ -184,7 +186,15 @@ func TestPlanGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	toWriter, err := flightproto.EncodeExchange(&planner.Exchange{
+		ID: 1, Producer: 2, Consumer: 3, Kind: planner.HashRepartitionExchange, Partitions: 6,
+		Schema: wiretest.SampleTable().ArrowSchema(), ToWriter: true, RunRows: 7, KeyLow: []byte{8},
+	}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
 	set := map[protoreflect.FullName]bool{}
+	noteFields(toWriter.ProtoReflect(), set)
 	noteFields(fragment.ProtoReflect(), set)
 	noteFields(exchange.ProtoReflect(), set)
 	noteFields(byTablet.ProtoReflect(), set)
@@ -206,6 +216,7 @@ func TestPlanGolden(t *testing.T) {
 	line("Fragment", fragment)
 	line("Exchange", exchange)
 	line("Exchange by tablet", byTablet)
+	line("Exchange to writer", toWriter)
 	golden(t, "plan.txt", out.String())
 }
 

@@ -104,10 +104,10 @@ func TestSortKeysOfLongStrings(t *testing.T) {
 	vectest.EqualTexts(t, vectest.ExactTexts(exectest.Drain(t, vectest.Must(NewSort(in, []planner.SortKey{{}}, &operator.Env{})))), want)
 }
 
-func TestSortRefusesLists(t *testing.T) {
+func TestSortChecksItsKeys(t *testing.T) {
 	in := &exectest.Source{Output: vectest.Schema(vectest.ListType)}
-	if _, err := NewSort(in, []planner.SortKey{{}}, &operator.Env{}); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
-		t.Errorf("error %v", err)
+	if _, err := NewSort(in, []planner.SortKey{{}}, &operator.Env{}); err != nil {
+		t.Errorf("a list as the key: %v", err)
 	}
 	if _, err := NewSort(in, []planner.SortKey{{Column: 3}}, &operator.Env{}); sqlstate.CodeOf(err) != sqlstate.InternalError {
 		t.Errorf("error %v", err)
