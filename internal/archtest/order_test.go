@@ -34,7 +34,7 @@ var order = strings.Fields(`
 	flightproto/pb flightproto/internal/wire flightproto/internal/arrowipc flightproto/internal/plancodec flightproto
 
 	sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
-	sql/internal/typecheck sql/bind sql
+	sql/internal/typecheck sql/internal/querybind sql/bind sql
 
 	internal/rowrules worker
 

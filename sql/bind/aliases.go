@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/planner"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"
 )
 
@@ -11,3 +12,22 @@ import (
 func CastIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
 	return typecheck.CastIn(zone, e, dt)
 }
+
+// MaxTableRefs bounds how many FROM entries one statement may expand to.
+const MaxTableRefs = querybind.MaxTableRefs
+
+// Catalog answers what the binder asks about tables.
+type Catalog = querybind.Catalog
+
+// Session is what binding takes from the client's session. The zero value is that of
+// a client that has set nothing.
+type Session = querybind.Session
+
+// ObjectCatalog is a Catalog that knows objects by their identifiers in pg_catalog.
+type ObjectCatalog = querybind.ObjectCatalog
+
+// ObjectText is a text that belongs to an object.
+type ObjectText = querybind.ObjectText
+
+// ViewCatalog is a Catalog that has views.
+type ViewCatalog = querybind.ViewCatalog

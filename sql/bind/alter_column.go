@@ -62,7 +62,7 @@ func (a *alterer) fill(c *catalog.Column) error {
 		a.needs(ByRewrite)
 		return nil
 	}
-	value, err := DefaultIn(a.scalar.ctx, a.session, c)
+	value, err := DefaultIn(a.scalar.Ctx, a.session, c)
 	if err != nil {
 		return err
 	}

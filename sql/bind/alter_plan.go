@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/querybind"
 	"skein/sqlstate"
 )
 
@@ -60,7 +61,7 @@ func (s *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, 
 	t := *old
 	t.Columns, t.Checks = slices.Clone(t.Columns), slices.Clone(t.Checks)
 	t.AssignColumnIDs()
-	b := newBinder(ctx, s.origin.Statement(), s.origin.session, s.origin.tables, nil)
+	b := newBinder(ctx, s.origin.Statement(), s.origin.Session, s.origin.Tables, nil)
 	a := &alterer{
 		creation: &creation{ddlBinder: b.ddl(), table: &t}, old: old,
 		plan: &AlterPlan{Table: &t, Restarts: map[catalog.SequenceID]int64{}, values: map[int]planner.Expr{}},
@@ -140,7 +141,7 @@ func (p *AlterPlan) Copy(locked *catalog.Table) *catalog.Table {
 // Rows returns the query that converts the rows of the locked table to the columns of
 // target, which is the created Copy. The writer computes the generated columns.
 func (p *AlterPlan) Rows(ctx context.Context, locked, target *catalog.Table) (_ planner.Node, err error) {
-	_, projection := tableRelation(locked, -1)
+	_, projection := querybind.TableRelation(locked, -1)
 	out := &planner.Project{Input: &planner.Scan{Table: locked, Alias: locked.Name, Projection: projection}}
 	stored := out.Input.Schema()
 	for i := range target.Columns {

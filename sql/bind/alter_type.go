@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"
 )
@@ -70,7 +71,7 @@ func (a *alterer) converted(was, c *catalog.Column, using *pgquery.Node) (planne
 	if err := a.selfContained(using, "USING"); err != nil {
 		return nil, err
 	}
-	value, err := a.scalar.columnValue(using, c, rowContext(a.old, "USING"))
+	value, err := a.scalar.ColumnValue(using, c, querybind.RowContext(a.old, "USING"))
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +86,7 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 		return nil
 	}
 	c := &a.table.Columns[at]
-	value, err := storedDefault(a.scalar.ctx, a.session, was)
+	value, err := querybind.StoredDefault(a.scalar.Ctx, a.session, was)
 	if err != nil {
 		return err
 	}

@@ -1,62 +1,26 @@
 package bind
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/catalog"
 	"skein/planner"
-	"skein/sql/internal/decorrelate"
-	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
-// MaxTableRefs bounds how many FROM entries one statement may expand to:
-// WITH queries are inlined, so that their references can multiply.
-const MaxTableRefs = 512
-
-// binder binds the queries and the data changes of one statement.
+// binder binds one statement. The embedded Binder binds its queries and expressions.
 type binder struct {
-	*syntax.Reporter
-	ctx       context.Context
-	tables    Catalog
-	session   Session
+	*querybind.Binder
 	describes parse.Description
-	// readsNoRows says that the queries are only checked.
-	readsNoRows bool
-
-	scalar       *exprBinder
-	types        *typecheck.Checker
-	build        *ir.Builder
-	decorrelator *decorrelate.Decorrelator
-
-	ctes  []*cte // innermost last
-	steps withSteps
-	refs  int // FROM entries and subqueries so far
-	// targetAlias is the name by which expressions refer to the table that is being changed.
-	targetAlias string
-	// operandTypes are the types that retyped found for an operand of a set operation.
-	operandTypes map[*pgquery.SelectStmt][]arrow.DataType
-	limits       map[*planner.Limit]limitExprs
 }
 
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {
-	b := &binder{ctx: ctx, tables: tables, session: session, describes: stmt.Describes}
-	b.scalar = newExprBinder(ctx, stmt, session, params, b.exprSubquery)
-	b.Reporter, b.types, b.build = b.scalar.Reporter, b.scalar.types, b.scalar.build
-	b.types.Now = b.scalar.now
-	b.scalar.objects, _ = tables.(ObjectCatalog)
-	b.decorrelator = decorrelate.New(ctx, b.Reporter, b.build, func(n *planner.Limit) bool {
-		_, parameterized := b.limits[n]
-		return parameterized
-	})
-	return b
+	return &binder{Binder: querybind.New(ctx, stmt, session, tables, params), describes: stmt.Describes}
 }
 
 // ddlBinder binds statements that define tables, schemas and users. It binds no query.
@@ -64,7 +28,7 @@ type ddlBinder struct {
 	*syntax.Reporter
 	lookup  *binder // finds the relations that a definition names
 	session Session
-	scalar  *exprBinder
+	scalar  *querybind.ExprBinder
 	types   *typecheck.Checker
 }
 
@@ -80,34 +44,8 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if err != nil {
 		return nil, err
 	}
-	return &Bound{Statement: bound, Params: b.types.ParamTypes(), uses: b.types.ParamUses(), limits: b.limits, openFrames: b.scalar.openFrames, zone: session.Zone, clock: b.scalar.clock}, nil
+	return &Bound{Statement: bound, Params: b.Types.ParamTypes(), uses: b.Types.ParamUses(), limits: b.Limits, openFrames: b.Scalar.OpenFrames, zone: session.Zone, clock: b.Scalar.Clock}, nil
 }
-
-// Catalog answers what the binder asks about tables.
-type Catalog interface {
-	// Table returns the table, or an error with code UndefinedTable (or nil,
-	// nil) when there is none of that name. An empty schema stands for a name
-	// without one, which is looked for where the session says.
-	Table(ctx context.Context, schema, name string) (*catalog.Table, error)
-	// TableNames lists the tables of a schema, with an empty one those that can be
-	// named without, for hints in errors.
-	TableNames(ctx context.Context, schema string) []string
-}
-
-// Session is what binding takes from the client's session. The zero value is
-// that of a client that has set nothing.
-type Session struct {
-	// CreateIn is the schema of new tables whose names have none; "" is
-	// catalog.DefaultSchema.
-	CreateIn string
-	// Zone is the time zone, as exec.CheckZone takes it; "" is UTC.
-	Zone string
-	// User is who asks, "" where nobody has to say who they are.
-	User string
-}
-
-// currentSchema is where tables are created whose names have no schema.
-func (s Session) currentSchema() string { return cmp.Or(s.CreateIn, catalog.DefaultSchema) }
 
 // Bound is a statement ready for planning once its parameters have values.
 type Bound struct {
@@ -116,7 +54,7 @@ type Bound struct {
 	Params []arrow.DataType
 
 	uses   []ParamUse // of Params
-	limits map[*planner.Limit]limitExprs
+	limits map[*planner.Limit]querybind.LimitExprs
 	zone   string // of the session
 	clock  bool   // the statement asks for the time of its execution
 

@@ -5,10 +5,9 @@
 // Nothing in a statement is silently ignored: what the language does not have
 // is refused with FeatureNotSupported and the name of the construct.
 //
-// Three types do the work. binder binds queries and data changes, exprBinder binds
-// scalar expressions (expr*.go), and ddlBinder binds definitions. A statement has its
-// bound type, its binding and its call of register in one file (stmt_*.go). Type
-// checking and decorrelation are in sql/internal.
+// binder binds statements that contain queries, and ddlBinder binds definitions. Both
+// use sql/internal/querybind for queries and expressions. A statement has its bound
+// type, its binding and its call of register in one file (stmt_*.go).
 //
 // It may import parse, exec (for the function registry and constant folding),
 // planner, catalog and sqlstate; it must never know of the network or of how

@@ -37,5 +37,5 @@ func (b *Bound) ParamUse(i int) ParamUse {
 func DependsOnParamTypes(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog) bool {
 	b := newBinder(ctx, stmt, session, tables, nil)
 	_, err := b.statement(stmt.Tree)
-	return err != nil && slices.ContainsFunc(b.types.ParamUses(), func(u ParamUse) bool { return u&ParamComputed != 0 })
+	return err != nil && slices.ContainsFunc(b.Types.ParamUses(), func(u ParamUse) bool { return u&ParamComputed != 0 })
 }

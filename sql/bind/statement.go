@@ -59,7 +59,7 @@ func registerDDL[N protoreflect.ProtoMessage, S Statement](bind func(*ddlBinder,
 }
 
 func (b *binder) ddl() *ddlBinder {
-	return &ddlBinder{Reporter: b.Reporter, session: b.session, scalar: b.scalar, types: b.types, lookup: b}
+	return &ddlBinder{Reporter: b.Reporter, session: b.Session, scalar: b.Scalar, types: b.Types, lookup: b}
 }
 
 // statement binds a statement with its registered function, and refuses one without.
@@ -68,7 +68,7 @@ func (b *binder) statement(n *pgquery.Node) (Statement, error) {
 		return b.describe(n)
 	}
 	node := unwrap(n)
-	if clause := modifyingClause(node); clause != nil && b.steps.clause == nil {
+	if clause := modifyingClause(node); clause != nil && !b.HasModifyingWith() {
 		return b.modifyingWith(n, clause)
 	}
 	for _, object := range []pgquery.ObjectType{objectType(node), anyObject} {

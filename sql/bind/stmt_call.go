@@ -138,7 +138,7 @@ func (b *binder) callProcedure(stmt *pgquery.CallStmt) (*Call, error) {
 	}
 	out := &Call{Procedure: Procedure(name), Args: make([]planner.Expr, len(parameters))}
 	for i, n := range f.Args {
-		e, err := b.scalar.constantExpr(n, parameters[i].dt, "an argument of "+name)
+		e, err := b.Scalar.ConstantExpr(n, parameters[i].dt, "an argument of "+name)
 		if err != nil {
 			return nil, err
 		}

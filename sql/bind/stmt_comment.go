@@ -4,6 +4,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -30,8 +31,8 @@ func (b *binder) comment(stmt *pgquery.CommentStmt) (*Comment, error) {
 	word, parts := stmt.Object.GetString_().GetSval(), syntax.Strings(stmt.Object.GetList().GetItems())
 	switch stmt.Objtype {
 	case pgquery.ObjectType_OBJECT_DATABASE:
-		if word != databaseName {
-			return nil, b.ErrorAt(sqlstate.InvalidCatalogName, -1, "database %q does not exist", word).WithHint("The database is %q.", databaseName)
+		if word != querybind.DatabaseName {
+			return nil, b.ErrorAt(sqlstate.InvalidCatalogName, -1, "database %q does not exist", word).WithHint("The database is %q.", querybind.DatabaseName)
 		}
 		return c, nil
 	case pgquery.ObjectType_OBJECT_SCHEMA:
@@ -59,7 +60,7 @@ func (b *binder) comment(stmt *pgquery.CommentStmt) (*Comment, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := b.table(&pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: -1})
+	t, err := b.Table(&pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: -1})
 	switch kind := relationKinds[stmt.Objtype]; {
 	case err != nil:
 		return nil, err
@@ -76,10 +77,10 @@ func (b *binder) comment(stmt *pgquery.CommentStmt) (*Comment, error) {
 
 // storedColumn returns the table's spelling of a column name that has no location.
 func (b *binder) storedColumn(t *catalog.Table, name string) (string, error) {
-	rel, _ := tableRelation(t, -1)
-	name, err := b.MatchColumn(name, -1, namesOf(rel.columns))
+	rel, _ := querybind.TableRelation(t, -1)
+	name, err := b.MatchColumn(name, -1, querybind.NamesOf(rel.Columns))
 	if err == nil && t.Column(name) < 0 {
-		err = b.scalar.noColumn(t.Name+"."+name, name, rel.columns, -1)
+		err = b.Scalar.NoColumn(t.Name+"."+name, name, rel.Columns, -1)
 	}
 	return name, err
 }

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"
 )
@@ -165,12 +166,12 @@ func (b *ddlBinder) newTableSchema(r *pgquery.RangeVar) (schema string, temporar
 	switch {
 	case r.Relpersistence == "u":
 		return "", false, b.Unsupported(r.Location, "an unlogged table")
-	case r.Relpersistence == "t" && r.Schemaname != "" && r.Schemaname != tempSchema:
+	case r.Relpersistence == "t" && r.Schemaname != "" && r.Schemaname != querybind.TempSchema:
 		return "", false, b.ErrorAt(sqlstate.InvalidTableDefinition, r.Location, "cannot create temporary relation in non-temporary schema")
-	case r.Relpersistence == "t" || r.Schemaname == tempSchema:
+	case r.Relpersistence == "t" || r.Schemaname == querybind.TempSchema:
 		return "", true, nil
 	case r.Schemaname != "":
 		return r.Schemaname, false, nil
 	}
-	return b.session.currentSchema(), false, nil
+	return querybind.CurrentSchema(b.session), false, nil
 }

@@ -59,7 +59,7 @@ func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
 	if err := b.CheckTableRef(r); err != nil {
 		return nil, err
 	}
-	t, err := b.table(r)
+	t, err := b.Table(r)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		}
 		ddl := FormatCreateTable(t)
 		if t.View != nil {
-			ddl = FormatCreateView(t, b.relationByID)
+			ddl = FormatCreateView(t, b.RelationByID)
 		}
 		return constants([]arrow.Field{{Name: "ddl", Type: catalog.Text}}, [][]any{{ddl}}), nil
 	}
@@ -123,7 +123,7 @@ func (b *binder) list(query string) (Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	bound, err := Bind(b.ctx, statements[0], b.session, b.tables, nil)
+	bound, err := Bind(b.Ctx, statements[0], b.Session, b.Tables, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -55,12 +57,12 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	if err := b.CheckTableRef(stmt.Relation, "alias"); err != nil {
 		return nil, err
 	}
-	restore, err := b.with(stmt.WithClause)
+	restore, err := b.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
 		return nil, err
 	}
-	t, err := b.target(stmt.Relation)
+	t, err := b.TargetTable(stmt.Relation)
 	if err != nil {
 		return nil, err
 	}
@@ -80,16 +82,16 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &Insert{Table: t, Columns: into.columns, Source: b.build.WithCTEs(node)}
+	out := &Insert{Table: t, Columns: into.columns, Source: b.Build.WithCTEs(node)}
 	if out.Conflict, err = into.onConflict(stmt.OnConflictClause, stmt.Relation.Alias); err != nil {
 		return nil, err
 	}
 	if len(stmt.ReturningList) > 0 {
-		rel, _ := tableRelation(t, stmt.Relation.Location)
-		if err := b.applyAlias(rel, stmt.Relation.Alias); err != nil {
+		rel, _ := querybind.TableRelation(t, stmt.Relation.Location)
+		if err := b.ApplyAlias(rel, stmt.Relation.Alias); err != nil {
 			return nil, err
 		}
-		out.Returning, err = b.returning(stmt.ReturningList, &scope{[]*relation{rel}, rel.columns})
+		out.Returning, err = b.returning(stmt.ReturningList, &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns})
 	}
 	return out, err
 }
@@ -159,7 +161,7 @@ func (n *insertion) row(values []planner.Expr) ([]planner.Expr, error) {
 		if values[i] == nil {
 			continue
 		}
-		e, err := n.types.Assign(values[i], &n.table.Columns[at])
+		e, err := n.Types.Assign(values[i], &n.table.Columns[at])
 		if err != nil {
 			return nil, err
 		}
@@ -167,7 +169,7 @@ func (n *insertion) row(values []planner.Expr) ([]planner.Expr, error) {
 		if c.Identity != "" && n.override == pgquery.OverridingKind_OVERRIDING_USER_VALUE {
 			continue
 		}
-		if err := n.checkWritable(c, n.override == pgquery.OverridingKind_OVERRIDING_SYSTEM_VALUE, n.LocationOf(values[i])); err != nil {
+		if err := n.CheckWritable(c, n.override == pgquery.OverridingKind_OVERRIDING_SYSTEM_VALUE, n.LocationOf(values[i])); err != nil {
 			return nil, err
 		}
 		out[at] = e
@@ -189,7 +191,7 @@ func (n *insertion) defaultOf(at int) (planner.Expr, error) {
 	if n.fill[at] != nil {
 		return n.fill[at], nil
 	}
-	e, err := n.columnDefault(&n.table.Columns[at])
+	e, err := n.ColumnDefault(&n.table.Columns[at])
 	n.fill[at] = e
 	return e, err
 }
@@ -206,7 +208,7 @@ func (n *insertion) defaultRow() (planner.Node, error) {
 
 func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 	rows := make([][]planner.Expr, len(lists))
-	c := &exprContext{scope: &scope{}, clause: "VALUES", sets: len(lists) == 1}
+	c := &querybind.ExprContext{Scope: &querybind.Scope{}, Clause: "VALUES", Sets: len(lists) == 1}
 	for i, l := range lists {
 		items := l.GetList().GetItems()
 		if i == 0 {
@@ -219,14 +221,14 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 			}
 		}
 		if len(items) != len(n.columns) {
-			return nil, n.unevenRows(items)
+			return nil, n.UnevenRows(items)
 		}
 		values := make([]planner.Expr, len(items))
 		for j, item := range items {
 			if item.GetSetToDefault() != nil {
 				continue
 			}
-			e, err := n.scalar.expr(item, c)
+			e, err := n.Scalar.Expr(item, c)
 			if err != nil {
 				return nil, err
 			}
@@ -236,7 +238,7 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c.sets && slices.ContainsFunc(row, typecheck.HasSet) {
+		if c.Sets && slices.ContainsFunc(row, typecheck.HasSet) {
 			return n.expandRow(row)
 		}
 		rows[i] = row
@@ -263,15 +265,15 @@ func (n *insertion) query(sel *pgquery.SelectStmt) (planner.Node, error) {
 	for i, at := range n.columns {
 		wanted[i] = n.table.Columns[at].Type
 	}
-	out, err := n.selectStmt(sel, wanted)
+	out, err := n.SelectStmt(sel, wanted)
 	if err != nil {
 		return nil, err
 	}
-	if err := n.width(len(out.fields), n.location); err != nil {
+	if err := n.width(len(out.Fields), n.location); err != nil {
 		return nil, err
 	}
-	values := make([]planner.Expr, len(out.fields))
-	schema := arrow.NewSchema(out.fields, nil)
+	values := make([]planner.Expr, len(out.Fields))
+	schema := arrow.NewSchema(out.Fields, nil)
 	for i := range values {
 		location := n.location
 		if targets := sel.TargetList; len(targets) == len(values) {
@@ -283,15 +285,15 @@ func (n *insertion) query(sel *pgquery.SelectStmt) (planner.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &planner.Project{Input: out.node, Exprs: exprs}
-	same := len(exprs) == len(out.fields)
+	p := &planner.Project{Input: out.Node, Exprs: exprs}
+	same := len(exprs) == len(out.Fields)
 	for i, c := range n.table.Columns {
 		p.Names = append(p.Names, c.Name)
 		column, ok := exprs[i].(*planner.Column)
-		same = same && ok && column.Index == i && out.fields[i].Name == c.Name
+		same = same && ok && column.Index == i && out.Fields[i].Name == c.Name
 	}
 	if same {
-		return out.node, nil
+		return out.Node, nil
 	}
 	return p, nil
 }
@@ -336,7 +338,7 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	}
 	out := &OnConflict{}
 	set, err := n.assignments(n.table, clause.TargetList, func(val *pgquery.Node, wanted arrow.DataType) (planner.Expr, error) {
-		return n.scalar.expr(val, c)
+		return n.Scalar.Expr(val, c)
 	})
 	if err != nil {
 		return nil, err
@@ -344,17 +346,17 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	out.Set = set
 	for i, e := range set {
 		if e == nil {
-			out.Set[i] = n.scalar.column(c.scope.relations[0].columns[i], -1)
+			out.Set[i] = n.Scalar.Column(c.Scope.Relations[0].Columns[i], -1)
 		}
 	}
 	if clause.WhereClause != nil {
-		if out.Where, err = n.scalar.expr(clause.WhereClause, c); err != nil {
+		if out.Where, err = n.Scalar.Expr(clause.WhereClause, c); err != nil {
 			return nil, err
 		}
-		if out.Where, err = n.types.ToBoolean(out.Where, "WHERE"); err != nil {
+		if out.Where, err = n.Types.ToBoolean(out.Where, "WHERE"); err != nil {
 			return nil, err
 		}
-		if out.Where, err = n.build.Fold(out.Where); err != nil {
+		if out.Where, err = n.Build.Fold(out.Where); err != nil {
 			return nil, err
 		}
 	}
@@ -363,18 +365,18 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 }
 
 // conflictContext is where the expressions of DO UPDATE stand.
-func (n *insertion) conflictContext(alias *pgquery.Alias) (*exprContext, error) {
-	stored, _ := tableRelation(n.table, n.location)
-	if err := n.applyAlias(stored, alias); err != nil {
+func (n *insertion) conflictContext(alias *pgquery.Alias) (*querybind.ExprContext, error) {
+	stored, _ := querybind.TableRelation(n.table, n.location)
+	if err := n.ApplyAlias(stored, alias); err != nil {
 		return nil, err
 	}
-	excluded, _ := tableRelation(n.table, n.location)
-	excluded.alias, excluded.schema = "excluded", ""
-	both, err := n.joined(&scope{[]*relation{stored}, stored.columns}, &scope{[]*relation{excluded}, excluded.columns}, len(n.table.Columns))
+	excluded, _ := querybind.TableRelation(n.table, n.location)
+	excluded.Alias, excluded.Schema = "excluded", ""
+	both, err := n.Joined(&querybind.Scope{Relations: []*querybind.Relation{stored}, Columns: stored.Columns}, &querybind.Scope{Relations: []*querybind.Relation{excluded}, Columns: excluded.Columns}, len(n.table.Columns))
 	if err != nil {
 		return nil, err
 	}
-	return &exprContext{scope: both, clause: "ON CONFLICT DO UPDATE"}, nil
+	return &querybind.ExprContext{Scope: both, Clause: "ON CONFLICT DO UPDATE"}, nil
 }
 
 // replaces reports whether SET makes a stored row be the row that was to be
@@ -453,4 +455,17 @@ func (s *substitution) conflict(c *OnConflict) (*OnConflict, error) {
 		out.Where, err = s.expr(c.Where)
 	}
 	return &out, err
+}
+
+// expandRow plans the one row of INSERT ... VALUES if it contains sets.
+func (n *insertion) expandRow(row []planner.Expr) (_ planner.Node, err error) {
+	p := &planner.Project{Input: ir.OneRow(), Exprs: row}
+	for i, c := range n.table.Columns {
+		p.Names = append(p.Names, c.Name)
+		if p.Input, row[i], err = n.Decorrelator.Attach(p.Input, row[i]); err != nil {
+			return nil, err
+		}
+	}
+	p.Input, _, err = n.Scalar.ExpandSets(p.Input, row)
+	return p, err
 }

@@ -21,7 +21,7 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	if v.Schema == "" {
 		return nil, b.Unsupported(stmt.Into.Rel.Location, "a materialized view that is temporary or reads a temporary table")
 	}
-	b.readsNoRows = stmt.Into.SkipData
+	b.ReadsNoRows = stmt.Into.SkipData
 	out, err := b.tableFromQuery(stmt.Into, stmt.Query.GetSelectStmt(), stmt.IfNotExists)
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	if err := b.CheckTableRef(stmt.Relation); err != nil {
 		return nil, err
 	}
-	v, err := b.table(stmt.Relation)
+	v, err := b.Table(stmt.Relation)
 	if err != nil {
 		return nil, err
 	}
@@ -45,13 +45,13 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	if v.Kind() != catalog.KindMaterializedView {
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, location, "%s is a %s, not a materialized view", v.QualifiedName(), v.Kind())
 	}
-	b.readsNoRows = stmt.SkipData
-	rows, err := b.expand(v, location)
+	b.ReadsNoRows = stmt.SkipData
+	rows, err := b.ExpandView(v, location)
 	if err != nil {
 		return nil, err
 	}
 	for i, c := range v.Columns {
-		if now := catalog.TypeName(rows.fields[i].Type); now != catalog.TypeName(c.Type) {
+		if now := catalog.TypeName(rows.Fields[i].Type); now != catalog.TypeName(c.Type) {
 			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "the query of %s now gives column %q the type %s", v.QualifiedName(), c.Name, now).
 				WithHint("Drop the view and create it again.")
 		}
@@ -63,6 +63,6 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	}
 	return &CreateTableAs{
 		Create: &CreateTable{Table: table, Replace: true, Replicas: v.Replicas},
-		Source: b.build.WithCTEs(rows.node), NoData: stmt.SkipData, Tablets: len(v.Tablets),
+		Source: b.Build.WithCTEs(rows.Node), NoData: stmt.SkipData, Tablets: len(v.Tablets),
 	}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -67,14 +68,14 @@ type merging struct {
 	// joined has the target's columns, tablet and row id, then the source's columns and a
 	// marker that is NULL without a source row.
 	joined *arrow.Schema
-	scopes map[pgquery.MergeMatchKind]*scope // the names that each kind of clause sees
+	scopes map[pgquery.MergeMatchKind]*querybind.Scope // the names that each kind of clause sees
 }
 
 func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
 	if err := b.OnlyFields(stmt, "relation", "source_relation", "join_condition", "merge_when_clauses", "returning_list", "with_clause"); err != nil {
 		return nil, err
 	}
-	restore, err := b.with(stmt.WithClause)
+	restore, err := b.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
 		return nil, err
@@ -97,7 +98,7 @@ func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
 			return nil, err
 		}
 	}
-	out.Source = b.build.WithCTEs(rows)
+	out.Source = b.Build.WithCTEs(rows)
 	return out, nil
 }
 
@@ -125,23 +126,23 @@ func (m *merging) joinSource() error {
 	if err != nil {
 		return err
 	}
-	using, err := m.fromItem(m.stmt.SourceRelation)
+	using, err := m.FromItem(m.stmt.SourceRelation)
 	if err != nil {
 		return err
 	}
-	marked := ir.Identity(using.node)
+	marked := ir.Identity(using.Node)
 	marked.Exprs, marked.Names = append(marked.Exprs, planner.BoolLiteral(true)), append(marked.Names, "in_source")
-	both, err := m.joinOn(m.joinKind(), stored, &source{marked, using.scope, len(marked.Exprs)}, m.stmt.JoinCondition)
+	both, err := m.JoinOn(m.joinKind(), stored, &querybind.Source{Node: marked, Scope: using.Scope, Width: len(marked.Exprs)}, m.stmt.JoinCondition)
 	if err != nil {
 		return err
 	}
-	m.table, m.node = table, ir.FirstColumns(both.node, both.width)
+	m.table, m.node = table, ir.FirstColumns(both.Node, both.Width)
 	m.joined = m.node.Schema()
-	all, n := both.scope, len(table.Columns)
-	m.scopes = map[pgquery.MergeMatchKind]*scope{
+	all, n := both.Scope, len(table.Columns)
+	m.scopes = map[pgquery.MergeMatchKind]*querybind.Scope{
 		whenMatched:    all,
-		whenOnlyTarget: {relations: all.relations[:1], columns: all.columns[:n]},
-		whenOnlySource: {relations: all.relations[1:], columns: all.columns[n:]},
+		whenOnlyTarget: {Relations: all.Relations[:1], Columns: all.Columns[:n]},
+		whenOnlySource: {Relations: all.Relations[1:], Columns: all.Columns[n:]},
 	}
 	return nil
 }
@@ -195,7 +196,7 @@ func (m *merging) applies(when *pgquery.MergeWhenClause) (planner.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cond, err = m.types.ToBoolean(cond, "WHEN"); err != nil {
+	if cond, err = m.Types.ToBoolean(cond, "WHEN"); err != nil {
 		return nil, err
 	}
 	// Unlike AND, a CASE keeps the condition from failing on rows of another kind.
@@ -204,11 +205,11 @@ func (m *merging) applies(when *pgquery.MergeWhenClause) (planner.Expr, error) {
 
 // value binds an expression of a clause and joins its subqueries to the rows.
 func (m *merging) value(when *pgquery.MergeWhenClause, n *pgquery.Node) (planner.Expr, error) {
-	e, err := m.scalar.expr(n, &exprContext{scope: m.scopes[when.MatchKind], clause: "MERGE", subqueries: true})
+	e, err := m.Scalar.Expr(n, &querybind.ExprContext{Scope: m.scopes[when.MatchKind], Clause: "MERGE", Subqueries: true})
 	if err != nil {
 		return nil, err
 	}
-	m.node, e, err = m.decorrelator.Attach(m.node, e)
+	m.node, e, err = m.Decorrelator.Attach(m.node, e)
 	return e, err
 }
 
@@ -295,25 +296,17 @@ func (m *merging) returned(rows *planner.Project) (*Returning, error) {
 	for at := n + 2; at < m.joined.NumFields()-1; at++ {
 		rows.Exprs, rows.Names = append(rows.Exprs, planner.ColumnOf(m.joined, at)), append(rows.Names, m.joined.Field(at).Name)
 	}
-	stored, _ := tableRelation(m.table, m.stmt.Relation.Location)
-	if err := m.applyAlias(stored, m.stmt.Relation.Alias); err != nil {
+	stored, _ := querybind.TableRelation(m.table, m.stmt.Relation.Location)
+	if err := m.ApplyAlias(stored, m.stmt.Relation.Alias); err != nil {
 		return nil, err
 	}
 	// The action takes the place of the tablet and the row id, so the source moves by one.
-	names, err := m.binder.joined(&scope{relations: []*relation{stored}}, m.scopes[whenOnlySource], -1)
+	names, err := m.binder.Joined(&querybind.Scope{Relations: []*querybind.Relation{stored}}, m.scopes[whenOnlySource], -1)
 	if err != nil {
 		return nil, err
 	}
-	names.columns = append(names.columns, stored.columns...)
-	m.scalar.mergeAction = &planner.Column{Index: n, Name: "merge_action", DataType: catalog.Text}
-	defer func() { m.scalar.mergeAction = nil }()
+	names.Columns = append(names.Columns, stored.Columns...)
+	m.Scalar.MergeAction = &planner.Column{Index: n, Name: "merge_action", DataType: catalog.Text}
+	defer func() { m.Scalar.MergeAction = nil }()
 	return m.returning(m.stmt.ReturningList, names)
-}
-
-// mergeSupport binds merge_action().
-func (b *exprBinder) mergeSupport(f *pgquery.MergeSupportFunc) (planner.Expr, error) {
-	if b.mergeAction == nil {
-		return nil, b.ErrorAt(sqlstate.SyntaxError, f.Location, "merge_action() is allowed only in the RETURNING list of a MERGE")
-	}
-	return b.mergeAction, nil
 }

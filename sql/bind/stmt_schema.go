@@ -11,9 +11,6 @@ func init() {
 	registerDDL((*ddlBinder).dropSchema, pgquery.ObjectType_OBJECT_SCHEMA)
 }
 
-// tempSchema is what a session calls the schema of its temporary tables.
-const tempSchema = "pg_temp"
-
 // CreateSchema makes a schema.
 type CreateSchema struct {
 	Name        string

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -53,7 +54,7 @@ func NameOf(parts []string) (TableName, error) {
 	switch n := len(parts); {
 	case n == 1:
 		return TableName{Name: parts[0]}, nil
-	case n == 2 || n == 3 && parts[0] == databaseName:
+	case n == 2 || n == 3 && parts[0] == querybind.DatabaseName:
 		return TableName{parts[n-2], parts[n-1]}, nil
 	case n == 3:
 		return TableName{}, sqlstate.New(sqlstate.FeatureNotSupported, "a relation of another database is not supported")
@@ -68,8 +69,8 @@ func (b *ddlBinder) sequence(parts []string, ifExists bool) (q *catalog.Sequence
 		return nil, err
 	}
 	err = sqlstate.New(sqlstate.UndefinedTable, "sequence %q does not exist", name.Name)
-	if sequences, ok := b.lookup.tables.(SequenceCatalog); ok {
-		q, err = sequences.Sequence(b.lookup.ctx, name.Schema, name.Name)
+	if sequences, ok := b.lookup.Tables.(SequenceCatalog); ok {
+		q, err = sequences.Sequence(b.lookup.Ctx, name.Schema, name.Name)
 	}
 	if ifExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 		return nil, nil
@@ -108,7 +109,7 @@ func (b *ddlBinder) ownedBy(q *catalog.Sequence, def *pgquery.DefElem) error {
 	if err != nil {
 		return b.ErrorAt(sqlstate.SyntaxError, def.Location, "OWNED BY takes table.column or NONE")
 	}
-	t, err := b.lookup.target(&pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: def.Location})
+	t, err := b.lookup.TargetTable(&pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: def.Location})
 	if err != nil {
 		return err
 	}
@@ -121,7 +122,7 @@ func (b *ddlBinder) ownedBy(q *catalog.Sequence, def *pgquery.DefElem) error {
 
 // changeSequence binds an ALTER SEQUENCE, whose change gets a copy of the definition.
 func (b *ddlBinder) changeSequence(r *pgquery.RangeVar, ifExists bool, change func(*DefineSequence) error) (*DefineSequence, error) {
-	q, err := b.sequence([]string{cmp.Or(r.Catalogname, databaseName), r.Schemaname, r.Relname}, ifExists)
+	q, err := b.sequence([]string{cmp.Or(r.Catalogname, querybind.DatabaseName), r.Schemaname, r.Relname}, ifExists)
 	if q == nil {
 		return &DefineSequence{}, b.WithLocation(err, r.Location)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -86,39 +87,28 @@ type Returning struct {
 // that is changed, whose scan also yields where each row lives, and the tables
 // of FROM or USING beside it.
 type change struct {
-	*selection
-	table *catalog.Table
+	*querybind.Selection
+	binder *binder
+	table  *catalog.Table
 }
 
 // targetScan reads the table of an UPDATE or DELETE with all its columns and,
 // without names that the statement could use, the tablet and id of each row.
-func (b *binder) targetScan(r *pgquery.RangeVar) (*source, *catalog.Table, error) {
+func (b *binder) targetScan(r *pgquery.RangeVar) (*querybind.Source, *catalog.Table, error) {
 	if err := b.CheckTableRef(r, "alias"); err != nil {
 		return nil, nil, err
 	}
-	t, err := b.target(r)
+	t, err := b.TargetTable(r)
 	if err != nil {
 		return nil, nil, err
 	}
-	rel, projection := tableRelation(t, r.Location)
-	if err := b.applyAlias(rel, r.Alias); err != nil {
+	rel, projection := querybind.TableRelation(t, r.Location)
+	if err := b.ApplyAlias(rel, r.Alias); err != nil {
 		return nil, nil, err
 	}
 	projection = append(projection, planner.TabletColumn, planner.RowIDColumn)
-	scan := &planner.Scan{Table: t, Alias: rel.alias, Projection: projection}
-	return &source{scan, &scope{[]*relation{rel}, rel.columns}, len(projection)}, t, nil
-}
-
-// tableRelation is a table as a FROM entry, with the projection of all its
-// columns.
-func tableRelation(t *catalog.Table, location int32) (*relation, []int) {
-	rel := &relation{alias: t.Name, schema: t.Schema, location: location}
-	projection := make([]int, len(t.Columns), len(t.Columns)+2)
-	for i, c := range t.Columns {
-		projection[i] = i
-		rel.columns = append(rel.columns, scopeColumn{c.Name, i, c.Type, c.Nullable})
-	}
-	return rel, projection
+	scan := &planner.Scan{Table: t, Alias: rel.Alias, Projection: projection}
+	return &querybind.Source{Node: scan, Scope: &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns}, Width: len(projection)}, t, nil
 }
 
 // change binds what UPDATE and DELETE share: the tables and the condition.
@@ -129,44 +119,44 @@ func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgqu
 		return nil, err
 	}
 	for _, item := range others {
-		right, err := b.fromItem(item)
+		right, err := b.FromItem(item)
 		if err != nil {
 			return nil, err
 		}
-		if from, err = b.cross(from, right); err != nil {
+		if from, err = b.Cross(from, right); err != nil {
 			return nil, err
 		}
 	}
-	s := &selection{binder: b, stmt: &pgquery.SelectStmt{WhereClause: where}, from: from, node: from.node}
-	s.context = &exprContext{scope: from.scope, clause: clause, subqueries: true}
-	if err := s.filterRows(); err != nil {
+	s := &querybind.Selection{Binder: b.Binder, Stmt: &pgquery.SelectStmt{WhereClause: where}, From: from, Node: from.Node}
+	s.Context = &querybind.ExprContext{Scope: from.Scope, Clause: clause, Subqueries: true}
+	if err := s.FilterRows(); err != nil {
 		return nil, err
 	}
-	return &change{s, t}, nil
+	return &change{s, b, t}, nil
 }
 
 // location is where a changed row lives: its tablet and its id.
-func (c *change) location() []target {
+func (c *change) location() []querybind.Target {
 	n := len(c.table.Columns)
-	return []target{
-		{&planner.Column{Index: n, Name: planner.TabletName, DataType: catalog.BigInt}, planner.TabletName},
-		{&planner.Column{Index: n + 1, Name: planner.RowIDName, DataType: catalog.BigInt}, planner.RowIDName},
+	return []querybind.Target{
+		{Expr: &planner.Column{Index: n, Name: planner.TabletName, DataType: catalog.BigInt}, Name: planner.TabletName},
+		{Expr: &planner.Column{Index: n + 1, Name: planner.RowIDName, DataType: catalog.BigInt}, Name: planner.RowIDName},
 	}
 }
 
 // columns are the output columns of a FROM entry as they are.
-func (c *change) columns(of []scopeColumn) []target {
-	out := make([]target, len(of))
+func (c *change) columns(of []querybind.ScopeColumn) []querybind.Target {
+	out := make([]querybind.Target, len(of))
 	for i, col := range of {
-		out[i] = target{c.scalar.column(col, -1), col.name}
+		out[i] = querybind.Target{Expr: c.Scalar.Column(col, -1), Name: col.Name}
 	}
 	return out
 }
 
-func (c *change) projectTargets(targets []target) planner.Node {
-	p := &planner.Project{Input: c.node}
+func (c *change) projectTargets(targets []querybind.Target) planner.Node {
+	p := &planner.Project{Input: c.Node}
 	for _, t := range targets {
-		p.Exprs, p.Names = append(p.Exprs, t.expr), append(p.Names, t.name)
+		p.Exprs, p.Names = append(p.Exprs, t.Expr), append(p.Names, t.Name)
 	}
 	return p
 }
@@ -176,7 +166,7 @@ func (b *binder) deleteRows(stmt *pgquery.DeleteStmt) (*Delete, error) {
 	if err := b.OnlyFields(stmt, "relation", "using_clause", "where_clause", "returning_list", "with_clause"); err != nil {
 		return nil, err
 	}
-	restore, err := b.with(stmt.WithClause)
+	restore, err := b.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
 		return nil, err
@@ -188,42 +178,42 @@ func (b *binder) deleteRows(stmt *pgquery.DeleteStmt) (*Delete, error) {
 	out := &Delete{Table: c.table, Joined: len(stmt.UsingClause) > 0}
 	targets := c.location()
 	if len(stmt.ReturningList) > 0 {
-		row, names := c.returned(c.columns(c.from.scope.relations[0].columns))
+		row, names := c.returned(c.columns(c.From.Scope.Relations[0].Columns))
 		targets = append(targets, row...)
 		if out.Returning, err = b.returning(stmt.ReturningList, names); err != nil {
 			return nil, err
 		}
 	}
-	out.Source = c.build.WithCTEs(c.projectTargets(targets))
+	out.Source = c.Build.WithCTEs(c.projectTargets(targets))
 	return out, nil
 }
 
 // returned are the columns that RETURNING can name, the changed row's first,
 // and their names.
-func (c *change) returned(row []target) ([]target, *scope) {
-	names := &scope{}
+func (c *change) returned(row []querybind.Target) ([]querybind.Target, *querybind.Scope) {
+	names := &querybind.Scope{}
 	n := len(c.table.Columns)
-	out := append([]target(nil), row...)
-	for i, rel := range c.from.scope.relations {
-		columns := rel.columns
+	out := append([]querybind.Target(nil), row...)
+	for i, rel := range c.From.Scope.Relations {
+		columns := rel.Columns
 		if i > 0 {
 			out = append(out, c.columns(columns)...)
 		}
-		renumbered := make([]scopeColumn, len(columns))
+		renumbered := make([]querybind.ScopeColumn, len(columns))
 		for j, col := range columns {
 			at := j
 			if i > 0 {
 				at = n + j
 			} else if at < n {
-				col.null, col.dt = c.table.Columns[j].Nullable, c.table.Columns[j].Type
+				col.Null, col.Type = c.table.Columns[j].Nullable, c.table.Columns[j].Type
 			}
-			renumbered[j] = scopeColumn{col.name, at, col.dt, col.null}
+			renumbered[j] = querybind.ScopeColumn{Name: col.Name, Index: at, Type: col.Type, Null: col.Null}
 		}
 		if i > 0 {
 			n += len(columns)
 		}
-		names.relations = append(names.relations, &relation{alias: rel.alias, schema: rel.schema, columns: renumbered, location: rel.location})
-		names.columns = append(names.columns, renumbered...)
+		names.Relations = append(names.Relations, &querybind.Relation{Alias: rel.Alias, Schema: rel.Schema, Columns: renumbered, Location: rel.Location})
+		names.Columns = append(names.Columns, renumbered...)
 	}
 	return out, names
 }
@@ -233,7 +223,7 @@ func (b *binder) updateRows(stmt *pgquery.UpdateStmt) (*Update, error) {
 	if err := b.OnlyFields(stmt, "relation", "target_list", "where_clause", "from_clause", "returning_list", "with_clause"); err != nil {
 		return nil, err
 	}
-	restore, err := b.with(stmt.WithClause)
+	restore, err := b.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
 		return nil, err
@@ -247,24 +237,24 @@ func (b *binder) updateRows(stmt *pgquery.UpdateStmt) (*Update, error) {
 		return nil, err
 	}
 	out := &Update{Table: c.table, Joined: len(stmt.FromClause) > 0}
-	row := make([]target, len(c.table.Columns))
-	old := c.columns(c.from.scope.relations[0].columns)
+	row := make([]querybind.Target, len(c.table.Columns))
+	old := c.columns(c.From.Scope.Relations[0].Columns)
 	for i := range row {
-		row[i] = target{old[i].expr, c.table.Columns[i].Name}
+		row[i] = querybind.Target{Expr: old[i].Expr, Name: c.table.Columns[i].Name}
 		if set[i] != nil {
-			row[i].expr = set[i]
+			row[i].Expr = set[i]
 			out.Columns = append(out.Columns, i)
 		}
 	}
 	targets := c.location()
 	if len(stmt.ReturningList) > 0 {
-		var names *scope
+		var names *querybind.Scope
 		row, names = c.returned(row)
 		if out.Returning, err = b.returning(stmt.ReturningList, names); err != nil {
 			return nil, err
 		}
 	}
-	out.Source = c.build.WithCTEs(c.projectTargets(append(targets, row...)))
+	out.Source = c.Build.WithCTEs(c.projectTargets(append(targets, row...)))
 	return out, nil
 }
 
@@ -272,19 +262,19 @@ func (b *binder) updateRows(stmt *pgquery.UpdateStmt) (*Update, error) {
 func (c *change) assignments(list []*pgquery.Node) ([]planner.Expr, error) {
 	return c.binder.assignments(c.table, list, func(val *pgquery.Node, wanted arrow.DataType) (planner.Expr, error) {
 		// As a select list, so that whatever may stand there may stand here.
-		before := len(c.targets)
-		c.stmt.TargetList = []*pgquery.Node{{Node: &pgquery.Node_ResTarget{ResTarget: &pgquery.ResTarget{Val: val}}}}
+		before := len(c.Targets)
+		c.Stmt.TargetList = []*pgquery.Node{{Node: &pgquery.Node_ResTarget{ResTarget: &pgquery.ResTarget{Val: val}}}}
 		types := make([]arrow.DataType, before+1)
 		types[before] = wanted
-		if err := c.selectList(types); err != nil {
+		if err := c.SelectList(types); err != nil {
 			return nil, err
 		}
-		if len(c.targets) != before+1 {
+		if len(c.Targets) != before+1 {
 			return nil, c.ErrorAt(sqlstate.SyntaxError, syntax.Location(val), "* cannot be assigned to a column")
 		}
-		e := c.targets[before].expr
+		e := c.Targets[before].Expr
 		var err error
-		c.node, e, err = c.decorrelator.Attach(c.node, e)
+		c.Node, e, err = c.Decorrelator.Attach(c.Node, e)
 		return e, err
 	})
 }
@@ -313,7 +303,7 @@ func (b *binder) assignments(t *catalog.Table, list []*pgquery.Node, value func(
 		if whole[at] {
 			out[at], err = b.assignment(&t.Columns[at], val, value)
 		} else {
-			out[at], err = b.partialAssignment(&t.Columns[at], out[at], r, val, value)
+			out[at], err = b.PartialAssignment(&t.Columns[at], out[at], r, val, value)
 		}
 		if err != nil {
 			return nil, err
@@ -344,8 +334,8 @@ func targetNames(t *catalog.Table) []string {
 }
 
 func (b *binder) noTargetColumn(t *catalog.Table, name string, location int32) error {
-	rel, _ := tableRelation(t, location)
-	return b.scalar.noColumn(name, name, rel.columns, location)
+	rel, _ := querybind.TableRelation(t, location)
+	return b.Scalar.NoColumn(name, name, rel.Columns, location)
 }
 
 // assigned is the expression that a column is set to; of (a, b) = (x, y) the
@@ -367,41 +357,41 @@ func (b *binder) assigned(r *pgquery.ResTarget) (*pgquery.Node, error) {
 
 func (b *binder) assignment(c *catalog.Column, val *pgquery.Node, value func(*pgquery.Node, arrow.DataType) (planner.Expr, error)) (planner.Expr, error) {
 	if val.GetSetToDefault() != nil {
-		return b.columnDefault(c)
+		return b.ColumnDefault(c)
 	}
-	if err := b.checkWritable(c, false, syntax.Location(val)); err != nil {
+	if err := b.CheckWritable(c, false, syntax.Location(val)); err != nil {
 		return nil, err
 	}
 	e, err := value(val, c.Type)
 	if err != nil {
 		return nil, err
 	}
-	if e, err = b.types.Assign(e, c); err != nil {
+	if e, err = b.Types.Assign(e, c); err != nil {
 		return nil, err
 	}
-	return b.build.Fold(e)
+	return b.Build.Fold(e)
 }
 
 // returning binds a RETURNING list over the rows that names describes.
-func (b *binder) returning(list []*pgquery.Node, names *scope) (*Returning, error) {
-	from := &source{scope: names}
-	s := &selection{binder: b, stmt: &pgquery.SelectStmt{TargetList: list}, from: from}
-	s.context = &exprContext{scope: names, clause: "RETURNING"}
-	if err := s.selectList(nil); err != nil {
+func (b *binder) returning(list []*pgquery.Node, names *querybind.Scope) (*Returning, error) {
+	from := &querybind.Source{Scope: names}
+	s := &querybind.Selection{Binder: b.Binder, Stmt: &pgquery.SelectStmt{TargetList: list}, From: from}
+	s.Context = &querybind.ExprContext{Scope: names, Clause: "RETURNING"}
+	if err := s.SelectList(nil); err != nil {
 		return nil, err
 	}
-	if s.node != nil {
+	if s.Node != nil {
 		return nil, b.Unsupported(syntax.Location(list[0].GetResTarget().GetVal()), "a subquery in RETURNING")
 	}
 	out := &Returning{}
-	fields := make([]arrow.Field, len(s.targets))
-	for i, t := range s.targets {
-		e, err := b.build.Fold(t.expr)
+	fields := make([]arrow.Field, len(s.Targets))
+	for i, t := range s.Targets {
+		e, err := b.Build.Fold(t.Expr)
 		if err != nil {
 			return nil, err
 		}
 		out.Exprs = append(out.Exprs, e)
-		fields[i] = arrow.Field{Name: t.name, Type: e.Type(), Nullable: e.Nullable()}
+		fields[i] = arrow.Field{Name: t.Name, Type: e.Type(), Nullable: e.Nullable()}
 	}
 	out.Schema = arrow.NewSchema(fields, nil)
 	return out, nil
@@ -418,7 +408,7 @@ func (b *binder) truncate(stmt *pgquery.TruncateStmt) (*Truncate, error) {
 		if err := b.CheckTableRef(r); err != nil {
 			return nil, err
 		}
-		t, err := b.target(r)
+		t, err := b.TargetTable(r)
 		if err != nil {
 			return nil, err
 		}

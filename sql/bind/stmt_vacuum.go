@@ -46,7 +46,7 @@ func (b *binder) vacuum(stmt *pgquery.VacuumStmt) (*Vacuum, error) {
 		if err := b.CheckTableRef(r.Relation); err != nil {
 			return nil, err
 		}
-		t, err := b.table(r.Relation)
+		t, err := b.Table(r.Relation)
 		if err != nil {
 			return nil, err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -75,32 +76,32 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	}
 	// The first pass reports errors at their place in the statement. The second records
 	// the sources at their offsets in the stored text.
-	if _, err := b.checker().selectStmt(query.GetSelectStmt(), nil); err != nil {
+	if _, err := b.checker().SelectStmt(query.GetSelectStmt(), nil); err != nil {
 		return nil, err
 	}
 	text, recursive := queryText(stmt.Text[stmt.Start:stmt.End])
 	if recursive {
 		text = recursiveViewQuery(name.Relname, names, text)
 	}
-	second, recorded := b.checker(), &viewScope{defining: true}
-	out, err := second.viewQuery(text, recorded)
+	second, recorded := b.checker(), &querybind.ViewScope{Defining: true}
+	out, err := second.ViewQuery(text, recorded)
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
 		return nil, cause.At(stmt.Position(name.Location))
 	}
 	switch {
 	case err != nil:
 		return nil, err
-	case len(names) > len(out.fields):
-		return nil, b.ErrorAt(sqlstate.SyntaxError, name.Location, "view %q has %d column names, but its query returns %d columns", name.Relname, len(names), len(out.fields))
-	case recorded.temporary && schema != "" && name.Schemaname != "":
+	case len(names) > len(out.Fields):
+		return nil, b.ErrorAt(sqlstate.SyntaxError, name.Location, "view %q has %d column names, but its query returns %d columns", name.Relname, len(names), len(out.Fields))
+	case recorded.Temporary && schema != "" && name.Schemaname != "":
 		return nil, b.ErrorAt(sqlstate.InvalidTableDefinition, name.Location, "a view in schema %q cannot read a temporary table", schema)
-	case recorded.temporary:
+	case recorded.Temporary:
 		schema = ""
 	}
-	slices.SortFunc(recorded.sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
-	v := &catalog.Table{Schema: schema, Name: name.Relname, View: &catalog.View{Query: text, Sources: recorded.sources}}
-	origins := planner.Origins(second.build.WithCTEs(out.node))
-	for i, f := range out.fields {
+	slices.SortFunc(recorded.Sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
+	v := &catalog.Table{Schema: schema, Name: name.Relname, View: &catalog.View{Query: text, Sources: recorded.Sources}}
+	origins := planner.Origins(second.Build.WithCTEs(out.Node))
+	for i, f := range out.Fields {
 		c := catalog.Column{Name: f.Name, Type: f.Type, Nullable: true}
 		if i < len(names) {
 			c.Name = names[i]
@@ -122,8 +123,8 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 
 // checker returns a binder for a query that does not run.
 func (b *binder) checker() *binder {
-	c := newBinder(b.ctx, b.Statement(), b.session, b.tables, nil)
-	c.readsNoRows = true
+	c := newBinder(b.Ctx, b.Statement(), b.Session, b.Tables, nil)
+	c.ReadsNoRows = true
 	return c
 }
 

@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -9,8 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
-	"skein/planner"
-	"skein/sqlstate"
+	"skein/sql/internal/querybind"
 )
 
 // ModifyingWith is a statement whose WITH clause changes rows. Its steps run in order,
@@ -59,13 +57,6 @@ func (w *ModifyingWith) substitute(s *substitution) (Statement, error) {
 	return out, nil
 }
 
-// withSteps collects the queries of a top-level WITH clause that changes rows.
-type withSteps struct {
-	clause *pgquery.WithClause
-	bound  []*cte // each after those that it reads
-	tables int    // result tables so far
-}
-
 // modifyingClause returns the WITH clause of a statement if it changes rows, else nil.
 func modifyingClause(node any) *pgquery.WithClause {
 	stmt, ok := node.(interface{ GetWithClause() *pgquery.WithClause })
@@ -82,8 +73,18 @@ func modifyingClause(node any) *pgquery.WithClause {
 
 // modifyingWith binds a statement and its WITH clause, which changes rows.
 func (b *binder) modifyingWith(n *pgquery.Node, clause *pgquery.WithClause) (*ModifyingWith, error) {
-	b.steps.clause = clause
-	restore, err := b.with(clause)
+	changes := map[*pgquery.Node]Statement{}
+	restore, err := b.EnterModifyingWith(clause, func(change *pgquery.Node) (*arrow.Schema, error) {
+		bound, err := b.statement(change)
+		if err != nil {
+			return nil, err
+		}
+		changes[change] = bound
+		if _, returning := (Step{Statement: bound}).Target(); returning != nil {
+			return returning.Schema, nil
+		}
+		return nil, nil
+	})
 	defer restore()
 	if err != nil {
 		return nil, err
@@ -95,68 +96,16 @@ func (b *binder) modifyingWith(n *pgquery.Node, clause *pgquery.WithClause) (*Mo
 	if err != nil {
 		return nil, err
 	}
-	var before, after []Step
-	for _, c := range b.steps.bound {
-		switch {
-		case c.change != nil && c.references == 0: // as in PostgreSQL, it follows the main statement
-			after = append(after, Step{Statement: c.step.Statement})
-		case c.change != nil:
-			before = append(before, c.step)
-		case c.references > 1:
-			before = append(before, b.materialize(c))
+	steps := func(list []querybind.WithStep) []Step {
+		out := make([]Step, len(list))
+		for i, s := range list {
+			out[i] = Step{Statement: changes[s.Change], Rows: s.Rows}
+			if s.Change == nil {
+				out[i].Statement = &Query{Node: s.Query, Schema: s.Schema}
+			}
 		}
+		return out
 	}
-	return &ModifyingWith{Steps: slices.Concat(before, []Step{{Statement: main}}, after), Main: len(before)}, nil
-}
-
-// materialize makes a WITH query a step. All steps then see the same rows, even if the
-// query has a LIMIT or calls a volatile function.
-func (b *binder) materialize(c *cte) Step {
-	query := &Query{Node: b.build.WithCTEs(c.common.Input), Schema: c.common.Input.Schema()}
-	scan := b.steps.resultScan(c.name, query.Schema)
-	c.common.Input = scan
-	return Step{Statement: query, Rows: scan.Table}
-}
-
-// resultScan returns a scan of a new table for the result of a step.
-func (w *withSteps) resultScan(name string, schema *arrow.Schema) *planner.Scan {
-	w.tables++
-	t := &catalog.Table{ID: catalog.TableID(math.MaxInt64 - w.tables), Schema: "with", Name: name, System: true}
-	scan := &planner.Scan{Table: t, Alias: name}
-	for i, f := range schema.Fields() {
-		t.Columns = append(t.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: f.Nullable})
-		scan.Projection = append(scan.Projection, i)
-	}
-	return scan
-}
-
-// modifyingQuery binds an INSERT, UPDATE, DELETE or MERGE in WITH. Without RETURNING,
-// the output has no node.
-func (b *binder) modifyingQuery(c *cte) (*output, error) {
-	var err error
-	if c.step.Statement, err = b.statement(c.change); err != nil {
-		return nil, err
-	}
-	_, returning := c.step.Target()
-	if returning == nil {
-		return &output{}, nil
-	}
-	scan := b.steps.resultScan(c.name, returning.Schema)
-	c.step.Rows = scan.Table
-	out := &output{node: scan, fields: returning.Schema.Fields()}
-	return out, b.renameFields(c, out.fields)
-}
-
-// checkReadable refuses a reference to a modifying WITH query that has no rows to read.
-func (b *binder) checkReadable(c *cte, location int32) error {
-	if c.change == nil {
-		return nil
-	}
-	if c.state == cteBinding {
-		return b.ErrorAt(sqlstate.InvalidRecursion, location, "the WITH query %q changes rows, so it cannot be recursive", c.name)
-	}
-	if err := b.bindCTE(c); err != nil || c.step.Rows != nil {
-		return err
-	}
-	return b.ErrorAt(sqlstate.FeatureNotSupported, location, "the WITH query %q has no RETURNING clause, so it cannot be read", c.name)
+	before, after := b.WithSteps()
+	return &ModifyingWith{Steps: slices.Concat(steps(before), []Step{{Statement: main}}, steps(after)), Main: len(before)}, nil
 }

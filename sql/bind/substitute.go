@@ -1,12 +1,15 @@
 package bind
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/exec"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -24,7 +27,7 @@ func (s *Bound) Substitute(values []*planner.Literal) (*Bound, error) {
 	if s.Timeless() {
 		return s, nil
 	}
-	sub := &substitution{values: make([]*planner.Literal, len(values)), limits: s.limits, zone: s.zone, now: clockValue()}
+	sub := &substitution{values: make([]*planner.Literal, len(values)), limits: s.limits, zone: s.zone, now: querybind.ClockValue()}
 	for i, v := range values {
 		var err error
 		if sub.values[i], err = parameterValue(v, s.Params[i], s.zone); err != nil {
@@ -56,7 +59,7 @@ func parameterValue(v *planner.Literal, dt arrow.DataType, zone string) (*planne
 
 type substitution struct {
 	values []*planner.Literal
-	limits map[*planner.Limit]limitExprs
+	limits map[*planner.Limit]querybind.LimitExprs
 	zone   string
 	now    *planner.Literal
 }
@@ -126,13 +129,13 @@ func (s *substitution) limit(n *planner.Limit, input planner.Node) (planner.Node
 	out := &planner.Limit{Input: input, Limit: n.Limit, Offset: n.Offset}
 	open := s.limits[n]
 	var err error
-	if open.limit != nil {
-		if out.Limit, err = s.count(open.limit, "LIMIT", -1); err != nil {
+	if open.Limit != nil {
+		if out.Limit, err = s.count(open.Limit, "LIMIT", -1); err != nil {
 			return nil, err
 		}
 	}
-	if open.offset != nil {
-		if out.Offset, err = s.count(open.offset, "OFFSET", 0); err != nil {
+	if open.Offset != nil {
+		if out.Offset, err = s.count(open.Offset, "OFFSET", 0); err != nil {
 			return nil, err
 		}
 	}
@@ -148,7 +151,7 @@ func (s *substitution) count(e planner.Expr, what string, absent int64) (int64, 
 	if err != nil {
 		return 0, err
 	}
-	return countValue(l, what, absent)
+	return querybind.CountValue(l, what, absent)
 }
 
 func (s *substitution) rows(n *planner.Values) (planner.Node, error) {
@@ -187,7 +190,7 @@ func (s *substitution) expr(e planner.Expr) (planner.Expr, error) {
 
 func (s *substitution) replace(e planner.Expr) (planner.Expr, error) {
 	if p, ok := e.(*planner.Param); ok {
-		if p.Ordinal == clockParam {
+		if p.Ordinal == querybind.ClockParam {
 			return s.now, nil
 		}
 		if p.Ordinal > len(s.values) {
@@ -212,7 +215,7 @@ func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error)
 			"the statement has %d parameters, but %d values are given", len(s.Params), len(values))
 	}
 	out := make([]*planner.Literal, len(values)+1)
-	out[clockParam] = clockValue()
+	out[querybind.ClockParam] = querybind.ClockValue()
 	for i, v := range values {
 		var err error
 		if out[i+1], err = parameterValue(v, s.Params[i], s.zone); err != nil {
@@ -226,3 +229,25 @@ func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error)
 // values of its parameters. How many rows LIMIT and OFFSET let through is part
 // of a plan, and so are window frames.
 func (s *Bound) Templatable() bool { return len(s.limits) == 0 && !s.openFrames }
+
+// window gives the frames of a window their offsets.
+func (s *substitution) window(n *planner.Window, input planner.Node) (planner.Node, error) {
+	calls := slices.Clone(n.Calls)
+	for i := range calls {
+		for _, bound := range []*planner.FrameBound{&calls[i].Frame.Start, &calls[i].Frame.End} {
+			if bound.Offset == nil {
+				continue
+			}
+			if open, ok := bound.Offset.Value.(querybind.OpenOffset); ok {
+				e, err := s.expr(open.Expr)
+				if err != nil {
+					return nil, err
+				}
+				if bound.Offset, err = querybind.FrameOffset(e); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	return &planner.Window{Input: input, PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: calls}, nil
+}

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -171,11 +172,11 @@ func (c *creation) ordinal(name string, location int32) (int, error) {
 	if at := c.table.Column(name); at >= 0 {
 		return at, nil
 	}
-	rel, _ := tableRelation(c.table, location)
-	spelling, err := c.MatchColumn(name, -1, namesOf(rel.columns))
+	rel, _ := querybind.TableRelation(c.table, location)
+	spelling, err := c.MatchColumn(name, -1, querybind.NamesOf(rel.Columns))
 	at := c.table.Column(spelling)
 	if err == nil && at < 0 {
-		err = c.scalar.noColumn(name, name, rel.columns, location)
+		err = c.scalar.NoColumn(name, name, rel.Columns, location)
 	}
 	return at, err
 }

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -9,7 +10,9 @@ import (
 
 	"skein/catalog"
 	"skein/internal/sqllex"
+	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
@@ -31,7 +34,7 @@ func (b *ddlBinder) selfContained(n *pgquery.Node, what string) error {
 // binder turns those into constants.
 func (b *ddlBinder) readsSession(n *pgquery.Node) bool {
 	return slices.ContainsFunc(parse.FindAll[*pgquery.SQLValueFunction](n), func(f *pgquery.SQLValueFunction) bool {
-		_, ok := b.scalar.who(f)
+		_, ok := b.scalar.Who(f)
 		return ok || f.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA
 	}) || slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](n), func(f *pgquery.FuncCall) bool {
 		return slices.Contains(syntax.Strings(f.Funcname), "current_schema")
@@ -44,7 +47,7 @@ func (b *ddlBinder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text st
 	if err := b.selfContained(n, "a DEFAULT expression"); err != nil {
 		return "", false, err
 	}
-	e, err := b.scalar.defaultValue(n, column)
+	e, err := b.scalar.DefaultValue(n, column)
 	if err != nil {
 		return "", false, err
 	}
@@ -56,12 +59,12 @@ func (b *ddlBinder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text st
 		return sqltype.FormatLiteral(l), true, nil
 	}
 	n = proto.CloneOf(n)
-	for call, name := range sequenceNames(n) {
+	for call, name := range querybind.SequenceNames(n) {
 		q, err := b.sequence(sqllex.SplitName(name.Sval), false)
 		if err != nil {
 			return "", false, b.WithLocation(err, call.Location)
 		}
-		_, canonical, err := parseStored(q.NextValue())
+		_, canonical, err := querybind.ParseStored(q.NextValue())
 		if err != nil {
 			return "", false, err
 		}
@@ -97,7 +100,7 @@ func renameIn(text, from, to string) (renamed string, found bool, err error) {
 	if text == "" {
 		return "", false, nil
 	}
-	_, n, err := parseStored(text)
+	_, n, err := querybind.ParseStored(text)
 	if err != nil {
 		return "", false, err
 	}
@@ -116,7 +119,7 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 	if err := c.selfContained(n, what); err != nil {
 		return err
 	}
-	e, err := c.scalar.columnValue(n, column, rowContext(c.table, what))
+	e, err := c.scalar.ColumnValue(n, column, querybind.RowContext(c.table, what))
 	if err != nil {
 		return err
 	}
@@ -145,11 +148,11 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	); err != nil {
 		return "", err
 	}
-	e, err := c.scalar.checkCondition(k.RawExpr, c.table)
+	e, err := c.scalar.CheckCondition(k.RawExpr, c.table)
 	if err != nil {
 		return "", err
 	}
-	if c.readsSession(k.RawExpr) || needsSession(e) {
+	if c.readsSession(k.RawExpr) || querybind.NeedsSession(e) {
 		return "", c.Unsupported(k.Location, "a CHECK constraint that reads the session or a sequence")
 	}
 	check := catalog.Check{Name: k.Conname, Zone: c.session.Zone}
@@ -170,18 +173,57 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 func (c *creation) verifyExpressions() (err error) {
 	for i := range c.table.Columns {
 		if column := &c.table.Columns[i]; column.Generated != "" {
-			_, err = Generated(c.scalar.ctx, c.table, column)
+			_, err = Generated(c.scalar.Ctx, c.table, column)
 		} else if column.Missing != "" {
-			_, err = storedDefault(c.scalar.ctx, c.session, column)
+			_, err = querybind.StoredDefault(c.scalar.Ctx, c.session, column)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	for _, check := range c.table.Checks {
-		if _, err := Violates(c.scalar.ctx, c.table, check); err != nil {
+		if _, err := Violates(c.scalar.Ctx, c.table, check); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// Default is DefaultIn for a session without settings.
+func Default(ctx context.Context, c *catalog.Column) (planner.Expr, error) {
+	return DefaultIn(ctx, Session{}, c)
+}
+
+// DefaultIn is the value that a column takes when a write leaves it out: its DEFAULT,
+// or NULL. The expression has exactly the column's type. Its clock is the time of
+// this call.
+func DefaultIn(ctx context.Context, session Session, c *catalog.Column) (planner.Expr, error) {
+	e, err := querybind.StoredDefault(ctx, session, c)
+	if err != nil {
+		return nil, err
+	}
+	return atCurrentTime(e)
+}
+
+// Generated is the value of a generated column, over the columns of its table.
+func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planner.Expr, error) {
+	return querybind.BindStored(ctx, Session{Zone: c.Zone}, c.Generated, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		return b.ColumnValue(n, c, querybind.RowContext(t, "a generated column"))
+	})
+}
+
+// Violates is true for the rows of a table that fail a check. Its clock is the time of
+// this call.
+func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (planner.Expr, error) {
+	return querybind.BindStored(ctx, Session{Zone: check.Zone}, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		e, err := b.CheckCondition(n, t)
+		if err != nil {
+			return nil, err
+		}
+		return atCurrentTime(&planner.Call{Func: "not", Args: []planner.Expr{e}, DataType: catalog.Boolean, Null: true})
+	})
+}
+
+func atCurrentTime(e planner.Expr) (planner.Expr, error) {
+	return (&substitution{now: querybind.ClockValue()}).expr(e)
 }

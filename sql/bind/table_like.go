@@ -22,7 +22,7 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 	if err := c.CheckTableRef(clause.Relation); err != nil {
 		return err
 	}
-	source, err := c.lookup.table(clause.Relation)
+	source, err := c.lookup.Table(clause.Relation)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,39 @@
+package bind
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+)
+
+func init() {
+	register((*binder).selectOrInto)
+}
+
+// Query is a SELECT or VALUES statement, or one that describes or lists what there is.
+type Query struct {
+	Node planner.Node
+	// Schema is what the client is told and what must be streamed to it. It
+	// does not change when parameters get values, while Node's nullability may
+	// become stricter.
+	Schema *arrow.Schema
+}
+
+func (*Query) explainable() {}
+
+func (q *Query) substitute(s *substitution) (Statement, error) {
+	node, err := s.node(q.Node)
+	return &Query{Node: node, Schema: q.Schema}, err
+}
+
+func (b *binder) query(s *pgquery.SelectStmt) (*Query, error) {
+	out, err := b.SelectStmt(s, nil)
+	if err != nil {
+		return nil, err
+	}
+	if len(out.Fields) == 0 {
+		return nil, b.Unsupported(-1, "a SELECT without output columns")
+	}
+	return &Query{Node: b.Build.WithCTEs(out.Node), Schema: arrow.NewSchema(out.Fields, nil)}, nil
+}

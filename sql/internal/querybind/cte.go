@@ -1,0 +1,192 @@
+package querybind
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// cte is one query of a WITH clause. It is bound once, to a common table that is
+// scanned wherever it is named, seeing the WITH queries before it and, in WITH
+// RECURSIVE, all of its clause. It is bound anew at each place if the statement
+// says NOT MATERIALIZED, or if it refers to the query around the clause.
+type cte struct {
+	name     string
+	query    *pgquery.SelectStmt
+	columns  []string // renames
+	location int32
+	mode     pgquery.CTEMaterialize
+	outer    []*cte // that it sees
+	frame    *frame // where it was defined
+
+	recursive bool // it may name itself
+	state     cteState
+	common    *planner.Common // once bound, unless it is to be bound anew
+	fields    []arrow.Field   // of common
+	working   *workingTable   // while the recursive term is bound
+
+	// These serve a WITH clause that changes rows.
+	stepwise   bool           // the query belongs to such a clause
+	change     *pgquery.Node  // the statement that stands in place of query, or nil
+	rows       *catalog.Table // the result of change; nil without RETURNING
+	references int
+}
+
+type cteState int
+
+const (
+	cteUnbound cteState = iota
+	cteBinding
+	cteBound
+)
+
+// With makes the queries of a WITH clause visible until the returned function
+// is called. Each is bound here, so that an unused one is checked too.
+func (b *Binder) With(w *pgquery.WithClause) (restore func(), err error) {
+	outer := b.ctes
+	restore = func() { b.ctes = outer }
+	if w == nil {
+		return restore, nil
+	}
+	if err := b.OnlyFields(w, "ctes", "recursive"); err != nil {
+		return restore, err
+	}
+	named := make(map[string]bool, len(w.Ctes))
+	entries := make([]*cte, len(w.Ctes))
+	for i, n := range w.Ctes {
+		c := n.GetCommonTableExpr()
+		if err := b.OnlyFields(c, "ctename", "aliascolnames", "ctequery", "ctematerialized", "cterecursive", "cterefcount"); err != nil {
+			return restore, err
+		}
+		if named[c.Ctename] {
+			return restore, b.ErrorAt(sqlstate.DuplicateAlias, c.Location, "the WITH query name %q is used more than once", c.Ctename)
+		}
+		named[c.Ctename] = true
+		sel := c.Ctequery.GetSelectStmt()
+		if sel == nil && w != b.steps.clause {
+			return restore, b.Unsupported(c.Location, "a data-modifying WITH inside another statement").
+				WithHint("Attach the WITH clause to the outermost SELECT, INSERT, UPDATE, DELETE or MERGE.")
+		}
+		entries[i] = &cte{
+			name: c.Ctename, query: sel, columns: syntax.Strings(c.Aliascolnames), location: c.Location,
+			mode: c.Ctematerialized, frame: b.Scalar.frame, recursive: w.Recursive,
+		}
+		if w == b.steps.clause {
+			entries[i].stepwise, entries[i].mode = true, pgquery.CTEMaterialize_CTEMaterializeDefault
+		}
+		if sel == nil {
+			entries[i].change = c.Ctequery
+		}
+	}
+	visible := append(outer[:len(outer):len(outer)], entries...)
+	for i, e := range entries {
+		e.outer = visible[: len(outer)+i : len(outer)+i]
+		if w.Recursive {
+			e.outer = visible
+		}
+	}
+	for i, e := range entries {
+		b.ctes = e.outer
+		if err := b.bindCTE(e); err != nil {
+			return restore, err
+		}
+		b.ctes = visible[: len(outer)+i+1 : len(outer)+i+1]
+	}
+	b.ctes = visible
+	return restore, nil
+}
+
+// bindCTE binds a WITH query unless that has been done.
+func (b *Binder) bindCTE(c *cte) error {
+	if c.state != cteUnbound {
+		return nil
+	}
+	out, err := b.cteQuery(c)
+	if err != nil {
+		return err
+	}
+	c.state = cteBound
+	if c.stepwise {
+		b.steps.bound = append(b.steps.bound, c)
+	}
+	if out.Node == nil { // a change without RETURNING
+		return nil
+	}
+	_, recursive := out.Node.(*planner.Recursive)
+	if decorrelate.Correlated(out.Node) || readsOuterRecursion(out.Node) || c.mode == pgquery.CTEMaterialize_CTEMaterializeNever && !recursive {
+		return nil
+	}
+	c.common = b.Build.NewCTE(c.name, ir.FirstColumns(out.Node, len(out.Fields)))
+	c.common.Keep = c.mode == pgquery.CTEMaterialize_CTEMaterializeAlways
+	c.fields = out.Fields
+	return nil
+}
+
+// cteQuery binds the text of a WITH query.
+func (b *Binder) cteQuery(c *cte) (*Output, error) {
+	visible, frame, state := b.ctes, b.Scalar.frame, c.state
+	b.ctes, b.Scalar.frame, c.state = c.outer, c.frame, cteBinding
+	defer func() { b.ctes, b.Scalar.frame, c.state = visible, frame, state }()
+	if c.change != nil {
+		return b.modifyingQuery(c)
+	}
+	var out *Output
+	recursive, err := b.isRecursive(c)
+	switch {
+	case err != nil:
+		return nil, err
+	case recursive:
+		out, err = b.recursion(c)
+	default:
+		out, err = b.SelectStmt(c.query, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return out, b.renameFields(c, out.Fields)
+}
+
+// renameFields applies the column list of a WITH query.
+func (b *Binder) renameFields(c *cte, fields []arrow.Field) error {
+	if len(c.columns) > len(fields) {
+		return b.ErrorAt(sqlstate.InvalidColumnReference, c.location,
+			"%q has %d columns, but %d names are given", c.name, len(fields), len(c.columns))
+	}
+	for i, name := range c.columns {
+		fields[i].Name = name
+	}
+	return nil
+}
+
+// cteReference makes a WITH query a FROM entry.
+func (b *Binder) cteReference(c *cte, r *pgquery.RangeVar) (*Source, error) {
+	rel := &Relation{Alias: c.name, Location: r.Location}
+	if err := b.checkReadable(c, r.Location); err != nil {
+		return nil, err
+	}
+	if c.state == cteBinding {
+		if c.working == nil {
+			return nil, b.Unsupported(r.Location, "mutual recursion between WITH queries")
+		}
+		return b.subquery(c.working.scan(), rel, r.Alias)
+	}
+	if err := b.bindCTE(c); err != nil {
+		return nil, err
+	}
+	c.references++
+	if c.common != nil {
+		out := &Output{Node: c.common.Scan(), Fields: append([]arrow.Field(nil), c.fields...)}
+		return b.subquery(out, rel, r.Alias)
+	}
+	out, err := b.cteQuery(c)
+	if err != nil {
+		return nil, err
+	}
+	return b.subquery(out, rel, r.Alias)
+}

@@ -1,0 +1,110 @@
+package querybind
+
+import (
+	"math"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// withSteps collects the queries of a top-level WITH clause that changes rows.
+type withSteps struct {
+	clause     *pgquery.WithClause
+	bindChange ChangeBinder
+	bound      []*cte // each after those that it reads
+	tables     int    // result tables so far
+}
+
+// ChangeBinder binds an INSERT, UPDATE, DELETE or MERGE in WITH. It returns the columns
+// of the RETURNING clause, or nil without one.
+type ChangeBinder func(*pgquery.Node) (*arrow.Schema, error)
+
+// WithStep is a WITH query that runs separately from the main statement.
+type WithStep struct {
+	Change *pgquery.Node  // the statement that changes rows, or nil for a query
+	Query  planner.Node   // nil for a change
+	Schema *arrow.Schema  // of Query
+	Rows   *catalog.Table // the table that later steps scan for the result, or nil
+}
+
+// EnterModifyingWith binds a top-level WITH clause that changes rows. Its queries are
+// visible until restore is called.
+func (b *Binder) EnterModifyingWith(clause *pgquery.WithClause, bindChange ChangeBinder) (restore func(), err error) {
+	b.steps.clause, b.steps.bindChange = clause, bindChange
+	return b.With(clause)
+}
+
+// HasModifyingWith reports whether EnterModifyingWith has been called.
+func (b *Binder) HasModifyingWith() bool { return b.steps.clause != nil }
+
+// WithSteps returns the steps that run before and after the main statement. Call it
+// once, after the main statement is bound.
+func (b *Binder) WithSteps() (before, after []WithStep) {
+	for _, c := range b.steps.bound {
+		switch {
+		case c.change != nil && c.references == 0: // as in PostgreSQL, it follows the main statement
+			after = append(after, WithStep{Change: c.change})
+		case c.change != nil:
+			before = append(before, WithStep{Change: c.change, Rows: c.rows})
+		case c.references > 1:
+			before = append(before, b.materialize(c))
+		}
+	}
+	return before, after
+}
+
+// materialize makes a WITH query a step. All steps then see the same rows, even if the
+// query has a LIMIT or calls a volatile function.
+func (b *Binder) materialize(c *cte) WithStep {
+	step := WithStep{Query: b.Build.WithCTEs(c.common.Input), Schema: c.common.Input.Schema()}
+	scan := b.steps.resultScan(c.name, step.Schema)
+	c.common.Input = scan
+	step.Rows = scan.Table
+	return step
+}
+
+// resultScan returns a scan of a new table for the result of a step.
+func (w *withSteps) resultScan(name string, schema *arrow.Schema) *planner.Scan {
+	w.tables++
+	t := &catalog.Table{ID: catalog.TableID(math.MaxInt64 - w.tables), Schema: "with", Name: name, System: true}
+	scan := &planner.Scan{Table: t, Alias: name}
+	for i, f := range schema.Fields() {
+		t.Columns = append(t.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: f.Nullable})
+		scan.Projection = append(scan.Projection, i)
+	}
+	return scan
+}
+
+// modifyingQuery binds an INSERT, UPDATE, DELETE or MERGE in WITH. Without RETURNING,
+// the output has no node.
+func (b *Binder) modifyingQuery(c *cte) (*Output, error) {
+	returning, err := b.steps.bindChange(c.change)
+	if err != nil {
+		return nil, err
+	}
+	if returning == nil {
+		return &Output{}, nil
+	}
+	scan := b.steps.resultScan(c.name, returning)
+	c.rows = scan.Table
+	out := &Output{Node: scan, Fields: returning.Fields()}
+	return out, b.renameFields(c, out.Fields)
+}
+
+// checkReadable refuses a reference to a modifying WITH query that has no rows to read.
+func (b *Binder) checkReadable(c *cte, location int32) error {
+	if c.change == nil {
+		return nil
+	}
+	if c.state == cteBinding {
+		return b.ErrorAt(sqlstate.InvalidRecursion, location, "the WITH query %q changes rows, so it cannot be recursive", c.name)
+	}
+	if err := b.bindCTE(c); err != nil || c.rows != nil {
+		return err
+	}
+	return b.ErrorAt(sqlstate.FeatureNotSupported, location, "the WITH query %q has no RETURNING clause, so it cannot be read", c.name)
+}

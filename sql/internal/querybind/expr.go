@@ -1,0 +1,352 @@
+package querybind
+
+import (
+	"context"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// ExprBinder binds the scalar expressions of one statement.
+type ExprBinder struct {
+	*syntax.Reporter
+	Ctx          context.Context
+	session      Session
+	types        *typecheck.Checker
+	build        *ir.Builder
+	bindSubquery subqueryBinder // may be nil if no ExprContext allows subqueries
+
+	objects    ObjectCatalog // may be nil
+	view       *ViewScope    // nil outside the query of a view
+	OpenFrames bool          // a parameter decides a window frame
+
+	frame *frame // of the subquery that is being bound; nil outside
+	bound int    // expressions so far
+	Clock bool   // an expression reads the time of execution
+	sets  bool   // an expression calls a set-returning function
+
+	MergeAction planner.Expr // merge_action(); nil outside the RETURNING of a MERGE
+}
+
+// subqueryBinder binds the SELECT of a subquery in an expression.
+type subqueryBinder func(stmt *pgquery.SelectStmt, location int32) (*Output, error)
+
+func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, params []arrow.DataType, subquery subqueryBinder) *ExprBinder {
+	report := syntax.NewReporter(stmt)
+	build := ir.NewBuilder(report)
+	return &ExprBinder{
+		Reporter: report, Ctx: ctx, session: session, build: build, bindSubquery: subquery,
+		types: typecheck.New(report, build, session.Zone, params),
+	}
+}
+
+// ExprContext is where an expression stands.
+type ExprContext struct {
+	Scope *Scope
+	// aggregates collects aggregate calls; nil where they are not allowed.
+	aggregates *aggregates
+	// Clause names the place for errors, as in "WHERE".
+	Clause string
+	// windows says that window functions may stand here.
+	windows bool
+	// inWindow says that an aggregate being bound is a window's, whose argument
+	// is over the grouped rows.
+	inWindow bool
+	// named are the windows of the WINDOW clause.
+	named []*pgquery.WindowDef
+	// outputs is the SELECT whose output columns may be named here, or nil.
+	outputs *Selection
+	// Subqueries says that subqueries may stand here.
+	Subqueries bool
+	// Sets says that set-returning functions may stand here.
+	Sets bool
+	// record is the column definition list of a function in FROM, or nil.
+	record *arrow.StructType
+	// noColumns, when not empty, is why columns cannot be named here.
+	noColumns string
+}
+
+// Expr binds a scalar expression. The result may be untyped.
+func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
+	if err := b.step(1); err != nil {
+		return nil, err
+	}
+	switch e := n.GetNode().(type) {
+	case *pgquery.Node_ColumnRef:
+		if c.noColumns != "" {
+			return nil, b.ErrorAt(sqlstate.InvalidColumnReference, e.ColumnRef.Location, "%s must not refer to columns", c.noColumns)
+		}
+		if c.outputs != nil {
+			if e, err := c.outputs.outputColumn(n, c); e != nil || err != nil {
+				return e, err
+			}
+		}
+		return b.reference(e.ColumnRef, c)
+	case *pgquery.Node_AIndirection:
+		return b.indirection(e.AIndirection, c)
+	case *pgquery.Node_AArrayExpr:
+		return b.arrayExpr(e.AArrayExpr, nil, c)
+	case *pgquery.Node_RowExpr:
+		return b.rowExpr(e.RowExpr, c)
+	case *pgquery.Node_AConst:
+		return b.constant(e.AConst)
+	case *pgquery.Node_ParamRef:
+		return b.types.Param(e.ParamRef)
+	case *pgquery.Node_AExpr:
+		operation, err := b.comparedOIDs(e.AExpr)
+		if err != nil {
+			return nil, err
+		}
+		return b.operator(operation, c)
+	case *pgquery.Node_BoolExpr:
+		return b.boolExpr(e.BoolExpr, c)
+	case *pgquery.Node_TypeCast:
+		return b.typeCast(e.TypeCast, c)
+	case *pgquery.Node_FuncCall:
+		return b.callOrSet(e.FuncCall, c)
+	case *pgquery.Node_CaseExpr:
+		return b.caseExpr(e.CaseExpr, c)
+	case *pgquery.Node_CoalesceExpr:
+		return b.variadic("coalesce", "COALESCE", e.CoalesceExpr.Args, e.CoalesceExpr.Location, c)
+	case *pgquery.Node_MinMaxExpr:
+		if e.MinMaxExpr.Op == pgquery.MinMaxOp_IS_GREATEST {
+			return b.variadic("greatest", "GREATEST", e.MinMaxExpr.Args, e.MinMaxExpr.Location, c)
+		}
+		return b.variadic("least", "LEAST", e.MinMaxExpr.Args, e.MinMaxExpr.Location, c)
+	case *pgquery.Node_NullTest:
+		return b.nullTest(e.NullTest, c)
+	case *pgquery.Node_BooleanTest:
+		return b.booleanTest(e.BooleanTest, c)
+	case *pgquery.Node_GroupingFunc:
+		return b.groupingFunc(e.GroupingFunc, c)
+	case *pgquery.Node_SqlvalueFunction:
+		return b.sqlValue(e.SqlvalueFunction)
+	case *pgquery.Node_SubLink:
+		return b.sublink(e.SubLink, c)
+	case *pgquery.Node_MergeSupportFunc:
+		return b.mergeSupport(e.MergeSupportFunc)
+	case *pgquery.Node_SetToDefault:
+		return nil, b.ErrorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "%s is not allowed here", strings.ToUpper(b.Statement().WordAt(e.SetToDefault.Location)))
+	}
+	return b.sqlJSON(n, c)
+}
+
+func (b *ExprBinder) exprs(nodes []*pgquery.Node, c *ExprContext) ([]planner.Expr, error) {
+	out := make([]planner.Expr, len(nodes))
+	for i, n := range nodes {
+		var err error
+		if out[i], err = b.Expr(n, c); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func (b *ExprBinder) boolExpr(e *pgquery.BoolExpr, c *ExprContext) (planner.Expr, error) {
+	args, err := b.exprs(e.Args, c)
+	if err != nil {
+		return nil, err
+	}
+	name := "AND"
+	switch e.Boolop {
+	case pgquery.BoolExprType_OR_EXPR:
+		name = "OR"
+	case pgquery.BoolExprType_NOT_EXPR:
+		name = "NOT"
+	}
+	for i, a := range args {
+		if args[i], err = b.types.ToBoolean(a, name); err != nil {
+			return nil, err
+		}
+	}
+	switch name {
+	case "AND":
+		return b.build.Combine("and", args, e.Location), nil
+	case "OR":
+		return b.build.Combine("or", args, e.Location), nil
+	}
+	return b.build.Predicate("not", e.Location, args[0].Nullable(), args[0])
+}
+
+func (b *ExprBinder) nullTest(t *pgquery.NullTest, c *ExprContext) (planner.Expr, error) {
+	arg, err := b.Expr(t.Arg, c)
+	if err != nil {
+		return nil, err
+	}
+	if arg, err = b.types.DefaultToText(arg); err != nil {
+		return nil, err
+	}
+	name, ofRow := "is null", "fields_null"
+	if t.Nulltesttype == pgquery.NullTestType_IS_NOT_NULL {
+		name, ofRow = "is not null", "fields_not_null"
+	}
+	if b.types.IsRow(arg) {
+		name = ofRow
+	}
+	return b.build.Predicate(name, t.Location, false, arg)
+}
+
+func (b *ExprBinder) booleanTest(t *pgquery.BooleanTest, c *ExprContext) (planner.Expr, error) {
+	names := map[pgquery.BoolTestType]string{
+		pgquery.BoolTestType_IS_TRUE:        "is true",
+		pgquery.BoolTestType_IS_NOT_TRUE:    "is not true",
+		pgquery.BoolTestType_IS_FALSE:       "is false",
+		pgquery.BoolTestType_IS_NOT_FALSE:   "is not false",
+		pgquery.BoolTestType_IS_UNKNOWN:     "is null",
+		pgquery.BoolTestType_IS_NOT_UNKNOWN: "is not null",
+	}
+	name, ok := names[t.Booltesttype]
+	if !ok {
+		return nil, b.Unsupported(t.Location, "this test of a boolean")
+	}
+	arg, err := b.Expr(t.Arg, c)
+	if err != nil {
+		return nil, err
+	}
+	if arg, err = b.types.ToBoolean(arg, "IS TRUE and its like"); err != nil {
+		return nil, err
+	}
+	return b.build.Predicate(name, t.Location, false, arg)
+}
+
+func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr, error) {
+	target, err := sqltype.Resolve(b.Reporter, t.TypeName)
+	if err != nil {
+		return nil, err
+	}
+	if array := t.Arg.GetAArrayExpr(); array != nil && target.ID() == arrow.LIST {
+		return b.arrayExpr(array, &target, c)
+	}
+	arg, err := b.Expr(t.Arg, c)
+	if err != nil {
+		return nil, err
+	}
+	location := t.Location
+	if location < 0 {
+		location = t.TypeName.Location
+	}
+	return b.types.ExplicitCast(arg, target, location)
+}
+
+// variadic binds COALESCE, GREATEST and LEAST, whose arguments share one type.
+func (b *ExprBinder) variadic(name, shown string, nodes []*pgquery.Node, location int32, c *ExprContext) (planner.Expr, error) {
+	args, err := b.exprs(nodes, c)
+	if err != nil {
+		return nil, err
+	}
+	if args, _, err = b.types.Unify(shown, args); err != nil {
+		return nil, err
+	}
+	return b.types.Call(name, args, location)
+}
+
+// caseExpr binds both forms of CASE as the searched one.
+func (b *ExprBinder) caseExpr(e *pgquery.CaseExpr, c *ExprContext) (planner.Expr, error) {
+	shared := let{b: b}
+	var subject planner.Expr
+	var err error
+	if e.Arg != nil {
+		if subject, err = b.Expr(e.Arg, c); err != nil {
+			return nil, err
+		}
+		if subject, err = b.types.DefaultToText(subject); err != nil {
+			return nil, err
+		}
+		if err := b.repeatable(subject, e.Location, "the operand of CASE"); err != nil {
+			return nil, err
+		}
+		subject = shared.share(subject, len(e.Args))
+	}
+	out := &planner.Case{Whens: make([]planner.When, len(e.Args))}
+	results := make([]planner.Expr, len(e.Args)+1)
+	for i, n := range e.Args {
+		when := n.GetCaseWhen()
+		if out.Whens[i].Cond, err = b.whenCondition(subject, when, c); err != nil {
+			return nil, err
+		}
+		if results[i], err = b.Expr(when.Result, c); err != nil {
+			return nil, err
+		}
+	}
+	last := len(e.Args)
+	if e.Defresult == nil {
+		results[last] = b.At(typecheck.UntypedNull(), e.Location)
+	} else if results[last], err = b.Expr(e.Defresult, c); err != nil {
+		return nil, err
+	}
+	converted, common, err := b.types.Unify("CASE", results)
+	if err != nil {
+		return nil, err
+	}
+	for i := range out.Whens {
+		out.Whens[i].Then = converted[i]
+	}
+	out.Else, out.DataType = converted[last], common
+	return shared.around(b.At(out, e.Location)), nil
+}
+
+func (b *ExprBinder) whenCondition(subject planner.Expr, when *pgquery.CaseWhen, c *ExprContext) (planner.Expr, error) {
+	cond, err := b.Expr(when.Expr, c)
+	if err != nil {
+		return nil, err
+	}
+	if subject != nil {
+		return b.types.Compare("=", subject, cond, when.Location)
+	}
+	return b.types.ToBoolean(cond, "CASE/WHEN")
+}
+
+// ConstantExpr binds an expression that must have a value now, of a type.
+func (b *ExprBinder) ConstantExpr(n *pgquery.Node, dt arrow.DataType, what string) (planner.Expr, error) {
+	e, err := b.Expr(n, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
+	if err != nil {
+		return nil, err
+	}
+	if !typecheck.IsUntyped(e) && !sqltype.Implicit(e.Type(), dt) && !(sqltype.IsNumeric(e.Type()) && sqltype.IsNumeric(dt)) {
+		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, syntax.Location(n), "%s must be of type %s, not %s", what, sqltype.JoinNames(dt), sqltype.JoinNames(e.Type()))
+	}
+	return b.types.Convert(e, dt)
+}
+
+// constant binds a constant of the grammar. Strings and NULL are untyped.
+func (b *ExprBinder) constant(c *pgquery.A_Const) (planner.Expr, error) {
+	if c.Isnull {
+		return b.At(typecheck.UntypedNull(), c.Location), nil
+	}
+	switch v := c.Val.(type) {
+	case *pgquery.A_Const_Ival:
+		return b.At(&planner.Literal{Value: int64(v.Ival.Ival), DataType: catalog.Integer}, c.Location), nil
+	case *pgquery.A_Const_Boolval:
+		return b.At(&planner.Literal{Value: v.Boolval.Boolval, DataType: catalog.Boolean}, c.Location), nil
+	case *pgquery.A_Const_Sval:
+		return b.At(typecheck.UntypedString(v.Sval.Sval), c.Location), nil
+	case *pgquery.A_Const_Fval:
+		l, ok := sqltype.ParseNumber(v.Fval.Fval)
+		if !ok {
+			return nil, b.ErrorAt(sqlstate.NumericOutOfRange, c.Location,
+				"the number %s has more than %d digits", v.Fval.Fval, catalog.MaxDecimalPrecision).
+				WithHint("Write it with an exponent or as a string cast to double precision.")
+		}
+		return b.At(l, c.Location), nil
+	}
+	return nil, b.Unsupported(c.Location, "a bit string constant")
+}
+
+// repeatable refuses an expression that is going to be evaluated several times
+// where SQL means once, if that makes a difference.
+func (b *ExprBinder) repeatable(e planner.Expr, location int32, what string) error {
+	if !ir.Volatile(e) {
+		return nil
+	}
+	return b.Unsupported(location, "a random value as %s", what).WithHint("Compute it in a subquery in FROM.")
+}

@@ -1,0 +1,364 @@
+package querybind
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/aggregate"
+	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// aggregateRef stands for an aggregate's result while the rest of its SELECT is
+// bound; grouping replaces it by a column.
+type aggregateRef struct {
+	index int // in aggregates.calls
+	name  string
+	dt    arrow.DataType
+	null  bool
+}
+
+// Type is the aggregate's result type.
+func (a *aggregateRef) Type() arrow.DataType { return a.dt }
+
+// Nullable holds for all aggregates but counts.
+func (a *aggregateRef) Nullable() bool { return a.null }
+
+// String is the aggregate's name.
+func (a *aggregateRef) String() string { return a.name }
+
+// Equal reports whether other is the same aggregate call.
+func (a *aggregateRef) Equal(other planner.Expr) bool {
+	y, ok := other.(*aggregateRef)
+	return ok && a.index == y.index
+}
+
+// aggregates are the distinct aggregate calls of one SELECT.
+type aggregates struct {
+	calls    []aggregateCall
+	grouping bool // the SELECT calls GROUPING
+}
+
+// add returns the result of a call. Equal calls share one result.
+func (a *aggregates) add(call *aggregateCall) planner.Expr {
+	index := slices.IndexFunc(a.calls, func(known aggregateCall) bool { return known.equal(call) })
+	if index < 0 {
+		index = len(a.calls)
+		a.calls = append(a.calls, *call)
+	}
+	return &aggregateRef{index, call.fn.Name, call.dt, !call.fn.ZeroIfEmpty}
+}
+
+type aggregateCall struct {
+	fn       *aggregate.Func
+	args     []planner.Expr // over the FROM columns; none for count(*)
+	distinct bool
+	order    []aggregateOrder
+	dt       arrow.DataType
+	operands []planner.Expr // the expressions that decide which query owns the call
+	direct   []planner.Expr // the arguments that must have one value per group
+}
+
+// aggregateOrder is an entry of ORDER BY in an aggregate.
+type aggregateOrder struct {
+	expr planner.Expr
+	key  planner.SortKey // without its column
+}
+
+func (o aggregateOrder) equal(p aggregateOrder) bool {
+	return o.key == p.key && ir.Equal(o.expr, p.expr)
+}
+
+func (c *aggregateCall) equal(d *aggregateCall) bool {
+	return !slices.ContainsFunc(c.args, ir.Volatile) && c.fn == d.fn && c.distinct == d.distinct && slices.EqualFunc(c.args, d.args, ir.Equal) &&
+		slices.EqualFunc(c.order, d.order, aggregateOrder.equal)
+}
+
+// aggregateArgument is where the arguments of aggregates stand, for errors.
+const aggregateArgument = "the argument of an aggregate"
+
+// aggregate binds an aggregate call. Its arguments are over the input rows, and
+// equal calls share one result.
+func (b *ExprBinder) aggregate(fn *aggregate.Func, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+	var call *aggregateCall
+	return b.inOwningQuery(fn.Name, f.Location, c, func(c *ExprContext) (_ []planner.Expr, err error) {
+		if call, err = b.aggregateCall(fn, f, c); err != nil {
+			return nil, err
+		}
+		return call.operands, nil
+	}, func(a *aggregates) (planner.Expr, error) { return a.add(call), nil })
+}
+
+// inOwningQuery binds an aggregate or GROUPING in the innermost query whose columns its
+// operands read. A subquery refers to the result of an outer query as to a column. bind
+// runs for each query that is tried, and result runs for the owner.
+func (b *ExprBinder) inOwningQuery(name string, location int32, c *ExprContext,
+	bind func(*ExprContext) (operands []planner.Expr, err error), result func(*aggregates) (planner.Expr, error),
+) (planner.Expr, error) {
+	around := b.frame
+	var refs []decorrelate.OuterRefs
+	for f := around; f != nil; f = f.outer {
+		refs = append(refs, f.refs)
+	}
+	operands, err := bind(c)
+	if err != nil && (around != nil || c.aggregates != nil) {
+		return nil, err
+	}
+	var value planner.Expr
+	switch {
+	case around != nil && decorrelate.OnlyOuter(operands):
+		for i, f := 0, around; f != nil; i, f = i+1, f.outer {
+			f.refs = refs[i] // the subquery reads the result instead of the columns
+		}
+		b.frame = around.outer
+		if value, err = b.inOwningQuery(name, location, around.context, bind, result); err == nil {
+			value = around.refs.Ref(value, name)
+		}
+		b.frame = around
+	case c.aggregates != nil:
+		value, err = result(c.aggregates)
+	case name == "grouping":
+		err = b.ErrorAt(sqlstate.GroupingError, location, "GROUPING is not allowed in %s", c.Clause)
+	default:
+		err = b.ErrorAt(sqlstate.GroupingError, location, "aggregate functions are not allowed in %s", c.Clause)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return b.At(value, location), nil
+}
+
+// aggregateCall binds the parts of a call, as an aggregate or in a window.
+func (b *ExprBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall, c *ExprContext) (*aggregateCall, error) {
+	if err := b.OnlyFields(f, "funcname", "args", "agg_star", "agg_distinct", "agg_filter", "agg_order", "agg_within_group", "over"); err != nil {
+		return nil, err
+	}
+	if err := b.checkAggregateForm(fn, f); err != nil {
+		return nil, err
+	}
+	args, err := b.exprs(f.Args, inAggregate(c))
+	if err != nil {
+		return nil, err
+	}
+	call := &aggregateCall{fn: fn, distinct: f.AggDistinct}
+	var order []aggregateOrder
+	if f.AggWithinGroup {
+		var value aggregateOrder
+		value, err = b.sortEntry(f.AggOrder[0], inAggregate(c))
+		order, args = append(order, value), slices.Insert(args, 0, value.expr)
+	} else {
+		order, err = b.sortEntries(f.AggOrder, inAggregate(c))
+		call.operands = slices.Clone(args)
+	}
+	if err != nil {
+		return nil, err
+	}
+	types := make([]arrow.DataType, len(args))
+	for i, a := range args {
+		if a, err = b.aggregateArgument(call, a, f.Location); err != nil {
+			return nil, err
+		}
+		call.args, types[i] = append(call.args, a), a.Type()
+		if p := fn.Params[i]; p.Direct || f.Over != nil && fn.OrderedSet && i > 0 {
+			call.direct = append(call.direct, a)
+		}
+	}
+	call.dt = fn.Result(types)
+	if err := b.orderAggregate(call, args, order, f.Location); err != nil {
+		return nil, err
+	}
+	return call, b.aggregateFilter(f, c, call)
+}
+
+// checkAggregateForm checks the use of WITHIN GROUP and the number of arguments.
+func (b *ExprBinder) checkAggregateForm(fn *aggregate.Func, f *pgquery.FuncCall) error {
+	params := len(fn.Params)
+	if f.AggWithinGroup {
+		params--
+	}
+	switch {
+	case f.AggWithinGroup && !fn.OrderedSet:
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s does not take WITHIN GROUP", fn.Name).
+			WithHint("Write ORDER BY after the arguments, inside the parentheses.")
+	case f.AggWithinGroup && len(f.AggOrder) != 1, !f.AggWithinGroup && fn.OrderedSet && !fn.Sorted:
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "%s takes one value in WITHIN GROUP (ORDER BY ...)", fn.Name)
+	case f.AggStar && !fn.Star:
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s(*) does not exist", fn.Name)
+	case !f.AggStar && len(f.Args) != params:
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "aggregate %s takes %d argument(s), not %d", fn.Name, params, len(f.Args))
+	}
+	return nil
+}
+
+// sortEntries binds the ORDER BY of an aggregate or a window.
+func (b *ExprBinder) sortEntries(nodes []*pgquery.Node, c *ExprContext) ([]aggregateOrder, error) {
+	var order []aggregateOrder
+	for _, n := range nodes {
+		o, err := b.sortEntry(n, c)
+		if err != nil {
+			return nil, err
+		}
+		if o.expr, err = b.types.DefaultToText(o.expr); err != nil {
+			return nil, err
+		}
+		order = append(order, o)
+	}
+	return order, nil
+}
+
+// sortEntry binds one entry of ORDER BY. Its expression may be untyped.
+func (b *ExprBinder) sortEntry(n *pgquery.Node, c *ExprContext) (o aggregateOrder, err error) {
+	if o.key, err = b.sortKey(n.GetSortBy()); err == nil {
+		o.expr, err = b.Expr(n.GetSortBy().Node, c)
+	}
+	return o, err
+}
+
+// orderAggregate sets the order in which a call sees its rows, if that can change the
+// result. written are the arguments before their conversion.
+func (b *ExprBinder) orderAggregate(call *aggregateCall, written []planner.Expr, order []aggregateOrder, location int32) error {
+	fn := call.fn
+	for i, o := range order {
+		call.operands = append(call.operands, o.expr)
+		same := func(a planner.Expr) bool { return ir.Equal(a, o.expr) }
+		if at := max(slices.IndexFunc(written, same), slices.IndexFunc(call.args, same)); at >= 0 {
+			order[i].expr = call.args[at]
+		} else if call.distinct && (fn.Holistic != nil || fn.AppliesOrder) {
+			return b.ErrorAt(sqlstate.InvalidColumnReference, location, "in an aggregate with DISTINCT, ORDER BY must name the argument")
+		}
+	}
+	switch {
+	case fn.Sorted && len(order) > 0 && order[0].expr == call.args[0]:
+		call.order = order[:1]
+	case fn.Sorted, call.distinct && len(order) == 0 && fn.Holistic != nil:
+		call.order = []aggregateOrder{{expr: call.args[0]}}
+	case fn.Holistic != nil, fn.OrderSensitive, fn.RoundsFloats && sqltype.IsFloat(call.args[0].Type()):
+		call.order = order
+	}
+	return nil
+}
+
+func inAggregate(c *ExprContext) *ExprContext {
+	if c.inWindow {
+		inner := *c
+		inner.inWindow = false
+		return &inner
+	}
+	return &ExprContext{Scope: c.Scope, Clause: aggregateArgument, noColumns: c.noColumns, Subqueries: c.Subqueries}
+}
+
+// aggregateArgument converts the next argument of a call to the type of its parameter.
+func (b *ExprBinder) aggregateArgument(call *aggregateCall, e planner.Expr, location int32) (planner.Expr, error) {
+	name, p := call.fn.Name, call.fn.Params[len(call.args)]
+	if p.LikeFirst {
+		p.Type = call.args[0].Type()
+		p.Accepts = func(dt arrow.DataType) bool { return arrow.TypeEqual(dt, p.Type) }
+	}
+	dt := e.Type()
+	switch to := cmp.Or(p.Type, p.Untyped); {
+	case p.Type == catalog.Boolean:
+		return b.types.ToBoolean(e, name)
+	case typecheck.IsUntyped(e) && to == nil:
+		return b.types.DefaultToText(e)
+	case typecheck.IsUntyped(e):
+		dt = to
+	case p.Accepts != nil && !p.Accepts(dt):
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "function %s(%s) does not exist", name, catalog.TypeName(dt)).
+			WithHint("Cast the argument to a type that %s takes.", name)
+	case p.Convert != nil:
+		dt = p.Convert(dt)
+	}
+	return b.types.Convert(e, cmp.Or(p.Type, dt))
+}
+
+// aggregateFilter applies the FILTER clause of f, if it has one, to calls.
+func (b *ExprBinder) aggregateFilter(f *pgquery.FuncCall, c *ExprContext, calls ...*aggregateCall) error {
+	if f.AggFilter == nil {
+		return nil
+	}
+	inner := inAggregate(c)
+	inner.Clause = "FILTER"
+	cond, err := b.Expr(f.AggFilter, inner)
+	if err != nil {
+		return err
+	}
+	if cond, err = b.types.ToBoolean(cond, "FILTER"); err != nil {
+		return err
+	}
+	for _, call := range calls {
+		call.operands = append(call.operands, cond)
+		call.filter(cond)
+	}
+	return nil
+}
+
+// filter restricts the call to the rows where cond is true. In the other rows, the first
+// argument becomes NULL, and no computed operand is evaluated. A function that keeps NULLs
+// gets cond as one more argument.
+func (c *aggregateCall) filter(cond planner.Expr) {
+	if len(c.args) == 0 {
+		c.args = []planner.Expr{planner.BoolLiteral(true)}
+	}
+	guard := func(e planner.Expr, required bool) planner.Expr {
+		if _, plain := e.(*planner.Column); !required && (plain || !ir.HasColumn(e) || ir.Volatile(cond)) {
+			return e
+		}
+		return &planner.Case{Whens: []planner.When{{Cond: cond, Then: e}}, Else: &planner.Literal{DataType: e.Type()}, DataType: e.Type()}
+	}
+	unguarded := slices.Clone(c.args)
+	for i, a := range unguarded {
+		c.args[i] = guard(a, i == 0 && !c.fn.KeepsNulls)
+	}
+	for i, o := range c.order {
+		if at := slices.Index(unguarded, o.expr); at >= 0 {
+			c.order[i].expr = c.args[at]
+		} else {
+			c.order[i].expr = guard(o.expr, false)
+		}
+	}
+	if c.fn.KeepsNulls {
+		c.args = append(c.args, cond)
+	}
+}
+
+func (b *ExprBinder) groupingFunc(f *pgquery.GroupingFunc, c *ExprContext) (planner.Expr, error) {
+	if len(f.Args) > 31 {
+		return nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, f.Location, "GROUPING takes at most 31 arguments")
+	}
+	ref := &groupingRef{}
+	return b.inOwningQuery("grouping", f.Location, c, func(c *ExprContext) (_ []planner.Expr, err error) {
+		ref.args, err = b.exprs(f.Args, inAggregate(c))
+		return ref.args, err
+	}, func(a *aggregates) (planner.Expr, error) {
+		a.grouping = true
+		return ref, nil
+	})
+}
+
+// sortKey is the direction of an ORDER BY entry; NULLs sort as if larger than
+// any value.
+func (b *ExprBinder) sortKey(by *pgquery.SortBy) (planner.SortKey, error) {
+	if err := b.OnlyFields(by, "node", "sortby_dir", "sortby_nulls"); err != nil {
+		return planner.SortKey{}, err
+	}
+	key := planner.SortKey{Descending: by.SortbyDir == pgquery.SortByDir_SORTBY_DESC}
+	if by.SortbyDir == pgquery.SortByDir_SORTBY_USING {
+		return key, b.Unsupported(by.Location, "ORDER BY ... USING")
+	}
+	switch by.SortbyNulls {
+	case pgquery.SortByNulls_SORTBY_NULLS_FIRST:
+		key.NullsFirst = true
+	case pgquery.SortByNulls_SORTBY_NULLS_LAST:
+	default:
+		key.NullsFirst = key.Descending
+	}
+	return key, nil
+}

@@ -1,0 +1,71 @@
+package querybind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"skein/internal/exec/scalar"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// arguments binds the arguments of a scalar function in the order of its parameters. It
+// resolves named arguments and supplies defaults.
+func (b *ExprBinder) arguments(function string, f *pgquery.FuncCall, c *ExprContext) ([]planner.Expr, error) {
+	args := make([]planner.Expr, len(f.Args))
+	names := make([]string, len(f.Args))
+	types := make([]arrow.DataType, len(f.Args))
+	for i, n := range f.Args {
+		if named := n.GetNamedArgExpr(); named != nil {
+			if slices.Contains(names[:i], named.Name) {
+				return nil, b.ErrorAt(sqlstate.SyntaxError, named.Location, "argument name %q is used more than once", named.Name)
+			}
+			names[i], n = named.Name, named.Arg
+		} else if i > 0 && names[i-1] != "" {
+			return nil, b.ErrorAt(sqlstate.SyntaxError, syntax.Location(n), "a positional argument cannot follow a named argument")
+		}
+		var err error
+		if args[i], err = b.Expr(n, c); err != nil {
+			return nil, err
+		}
+		types[i] = args[i].Type()
+	}
+	sources, err := scalar.Arrange(function, names, types)
+	if err != nil {
+		return nil, b.WithLocation(err, f.Location)
+	}
+	if sources == nil {
+		return args, nil
+	}
+	ordered := make([]planner.Expr, len(sources))
+	for i, source := range sources {
+		if source.Index < 0 {
+			ordered[i] = b.At(typecheck.UntypedString(source.Default), f.Location)
+		} else {
+			ordered[i] = args[source.Index]
+		}
+	}
+	return ordered, nil
+}
+
+// spreadVariadic rewrites f(a, VARIADIC ARRAY[b, c]) as f(a, b, c) for a variadic function.
+// It returns other calls unchanged.
+func spreadVariadic(function string, f *pgquery.FuncCall) *pgquery.FuncCall {
+	fn := scalar.Lookup(function)
+	if !f.FuncVariadic || fn == nil || !slices.ContainsFunc(fn.Overloads, func(o scalar.Overload) bool { return o.Variadic }) {
+		return f
+	}
+	last := len(f.Args) - 1
+	elements := f.Args[last].GetAArrayExpr().GetElements()
+	if len(elements) == 0 || elements[0].GetAArrayExpr() != nil {
+		return f
+	}
+	spread := proto.CloneOf(f)
+	spread.Args, spread.FuncVariadic = slices.Concat(f.Args[:last], elements), false
+	return spread
+}

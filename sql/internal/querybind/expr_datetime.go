@@ -1,0 +1,122 @@
+package querybind
+
+import (
+	"math"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
+)
+
+// datetimeCall binds the date and time functions that need more than an entry in the
+// registry. It returns nil for other calls.
+func (b *ExprBinder) datetimeCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
+	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
+	var err error
+	switch n := len(args); {
+	case name == "extract" && n == 2:
+		return b.extract(args, location)
+	case name == "today" && n == 0:
+		return b.types.Cast(b.now(location), catalog.Date, location), nil
+	case name == "date" && n == 1:
+		return b.types.ExplicitCast(args[0], sqltype.Type{DataType: catalog.Date}, location)
+	case name == "julian" && n == 1:
+		name, args = "date_part", []planner.Expr{text(name), args[0]}
+	case name == "timeofday" && n == 0:
+		name, args = "to_char", []planner.Expr{nil, text("Dy Mon DD HH24:MI:SS.US YYYY TZ")}
+		args[0], err = b.types.Call("clock_timestamp", nil, location)
+	case name == "timezone" && n == 1: // AT LOCAL
+		args = []planner.Expr{b.types.Zone(), args[0]}
+	case name == "timezone" && n == 2:
+		args[0], err = b.types.DefaultToText(args[0])
+	case name == "age" && n == 1: // until the start of today
+		today := b.types.Cast(b.now(location), catalog.Date, location)
+		args = []planner.Expr{b.types.Cast(today, catalog.Timestamp, location), args[0]}
+		args[1], err = b.types.Convert(args[1], catalog.Timestamp)
+	case name == "to_char" && n == 2 && args[0].Type().ID() == arrow.DATE32: // so that TZ and OF print the session's zone
+		args[0], err = b.types.Convert(args[0], catalog.TimestampTZ)
+	case name == "overlaps" && n == 4:
+		args, err = b.periods(args, location)
+	case (name == "strptime" || name == "try_strptime") && n == 2:
+		if args[1], err = b.types.DefaultToText(args[1]); err == nil && readsZone(args[1]) {
+			args[1], err = b.types.Call(name, args, location)
+			name, args[0] = "timezone", text("UTC")
+		}
+	default:
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return b.types.Call(name, args, location)
+}
+
+// lowerConstant returns the value of a text literal in lower case, else "".
+func lowerConstant(e planner.Expr) string {
+	l, ok := e.(*planner.Literal)
+	if !ok {
+		return ""
+	}
+	text, _ := l.Value.(string)
+	return strings.ToLower(text)
+}
+
+// readsZone reports whether a format of strptime is a constant with %z or %Z.
+func readsZone(format planner.Expr) bool {
+	return strings.Contains(strings.ReplaceAll(lowerConstant(format), "%%", ""), "%z")
+}
+
+// extract binds EXTRACT. The epoch of a constant gets a wider type if it needs one.
+func (b *ExprBinder) extract(args []planner.Expr, location int32) (planner.Expr, error) {
+	name, err := b.types.ExtractFunction(args[0])
+	if err != nil {
+		return nil, err
+	}
+	if args[0], err = b.types.DefaultToText(args[0]); err != nil {
+		return nil, err
+	}
+	if _, constant := args[1].(*planner.Literal); constant && lowerConstant(args[0]) == "epoch" {
+		wide, _ := b.types.Call("extract_epoch", args[1:], location) // The call below reports errors.
+		if l, ok := wide.(*planner.Literal); ok && l.Value != nil && !l.Value.(decimal128.Num).FitsInPrecision(18) {
+			return l, nil
+		}
+	}
+	return b.types.Call(name, args, location)
+}
+
+// periods converts the operands of OVERLAPS to four bounds of one type.
+func (b *ExprBinder) periods(args []planner.Expr, location int32) (_ []planner.Expr, err error) {
+	for _, end := range []int{1, 3} {
+		if typecheck.IsUntyped(args[end-1]) && (typecheck.IsUntyped(args[3-end]) || args[end].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO) {
+			if args[end-1], err = b.types.Convert(args[end-1], catalog.TimestampTZ); err != nil {
+				return nil, err
+			}
+		}
+		if args[end].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO {
+			if args[end], err = b.types.Arithmetic("+", args[end-1], args[end], location); err != nil {
+				return nil, err
+			}
+		}
+	}
+	args, _, err = b.types.Unify("OVERLAPS", args)
+	return args, err
+}
+
+// roundedNow is the time of the statement with so many digits after the seconds.
+func (b *ExprBinder) roundedNow(digits, location int32) (planner.Expr, error) {
+	nanos := func(n int64) planner.Expr {
+		return &planner.Literal{Value: arrow.MonthDayNanoInterval{Nanoseconds: n}, DataType: catalog.Interval}
+	}
+	step := int64(math.Pow10(9 - int(min(digits, 6))))
+	later, err := b.types.Call("+", []planner.Expr{b.now(location), nanos(step / 2)}, location)
+	if err != nil {
+		return nil, err
+	}
+	origin := &planner.Literal{Value: int64(0), DataType: catalog.TimestampTZ}
+	return b.types.Call("date_bin", []planner.Expr{nanos(step), later, origin}, location)
+}

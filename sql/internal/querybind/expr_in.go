@@ -1,0 +1,103 @@
+package querybind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/typecheck"
+)
+
+// in binds e [NOT] IN (list): constants of e's type make an InList, the other
+// elements comparisons beside it.
+func (b *ExprBinder) in(e *pgquery.A_Expr, c *ExprContext) (planner.Expr, error) {
+	list := e.Rexpr.GetList()
+	if list == nil {
+		return nil, b.UnsupportedNode(e.Rexpr, "IN over ")
+	}
+	op, err := b.operatorName(e)
+	if err != nil {
+		return nil, err
+	}
+	if e.Lexpr.GetRowExpr() != nil {
+		return b.rowIn(op, e, list.Items, c)
+	}
+	subject, err := b.Expr(e.Lexpr, c)
+	if err != nil {
+		return nil, err
+	}
+	elements, err := b.exprs(list.Items, c)
+	if err != nil {
+		return nil, err
+	}
+	if subject, err = b.inSubject(subject, elements); err != nil {
+		return nil, err
+	}
+	return b.membership(subject, elements, op == "<>", e.Location)
+}
+
+// inSubject gives an untyped subject the type of the first element that has one.
+func (b *ExprBinder) inSubject(subject planner.Expr, elements []planner.Expr) (planner.Expr, error) {
+	for _, e := range elements {
+		if typecheck.IsUntyped(subject) && !typecheck.IsUntyped(e) {
+			return b.types.Convert(subject, e.Type())
+		}
+	}
+	return b.types.DefaultToText(subject)
+}
+
+func (b *ExprBinder) membership(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {
+	in := &planner.InList{Negate: negate}
+	if len(elements) > 1 {
+		if err := b.repeatable(subject, location, "the left side of IN"); err != nil {
+			return nil, err
+		}
+	}
+	op, connective := "=", "or"
+	if negate {
+		op, connective = "<>", "and"
+	}
+	var parts []planner.Expr
+	null := false
+	for _, e := range elements {
+		l, isNull, err := b.types.ListElement(e, subject.Type())
+		switch {
+		case err != nil:
+			return nil, err
+		case isNull:
+			null = true
+		case l != nil:
+			in.List = append(in.List, l)
+		default:
+			parts = append(parts, e)
+		}
+	}
+	shared := let{b: b}
+	in.Arg = shared.share(subject, len(parts)+min(len(in.List), 1))
+	for i, e := range parts {
+		var err error
+		if parts[i], err = b.types.Compare(op, in.Arg, e, location); err != nil {
+			return nil, err
+		}
+	}
+	if len(in.List) > 0 {
+		folded, err := b.foldIn(in, location)
+		if err != nil {
+			return nil, err
+		}
+		parts = append([]planner.Expr{folded}, parts...)
+	}
+	if null {
+		// x IN (..., NULL) is NULL where it is not true.
+		parts = append(parts, b.At(&planner.Literal{DataType: catalog.Boolean}, location))
+	}
+	return shared.around(b.build.Combine(connective, parts, location)), nil
+}
+
+func (b *ExprBinder) foldIn(in *planner.InList, location int32) (planner.Expr, error) {
+	e := b.At(in, location)
+	if _, ok := in.Arg.(*planner.Literal); ok {
+		return b.build.Fold(e)
+	}
+	return e, nil
+}

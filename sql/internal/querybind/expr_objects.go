@@ -1,0 +1,185 @@
+package querybind
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// ObjectCatalog is a Catalog that knows objects by their identifiers in pg_catalog.
+type ObjectCatalog interface {
+	// RelationOID returns the identifier of a relation. The schema may be empty.
+	RelationOID(ctx context.Context, schema, name string) (int64, error)
+	// SchemaOID returns the identifier of a schema.
+	SchemaOID(name string) (int64, error)
+	// Comments lists all comments.
+	Comments() []ObjectText
+	// ViewQueries lists the queries of all views.
+	ViewQueries() []ObjectText
+	// ConstraintClauses lists the SQL of all constraints.
+	ConstraintClauses() []ObjectText
+}
+
+// ObjectText is a text that belongs to an object.
+type ObjectText struct {
+	OID    int64
+	Class  string // the system table that lists the object
+	Column int64  // from 1, or 0 for the object itself
+	Text   string
+}
+
+// objectCall binds the functions that return a text about an object. It returns nil for
+// other calls. The texts become constants, because a plan lasts for one metadata version.
+func (b *ExprBinder) objectCall(name string, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+	least, second := 2, catalog.Text
+	switch name {
+	case "obj_description":
+		least = 1
+	case "shobj_description":
+	case "col_description":
+		second = catalog.BigInt
+	case "pg_get_viewdef", "pg_get_constraintdef":
+		least, second = 1, nil // the layout is always the author's
+	default:
+		return nil, nil
+	}
+	if len(f.Args) < least || len(f.Args) > 2 {
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s with %d arguments does not exist", name, len(f.Args))
+	}
+	nodes := slices.Clone(f.Args)
+	var err error
+	if text := nodes[0].GetAConst().GetSval(); text != nil && name == "pg_get_viewdef" {
+		nodes[0], err = b.namedOID("regclass", text.Sval, f.Location)
+	} else {
+		nodes[0], err = b.withOID(nodes[0])
+	}
+	if err != nil {
+		return nil, err
+	}
+	args, err := b.exprs(nodes, c)
+	if err != nil {
+		return nil, err
+	}
+	if second == nil {
+		if args = args[:1]; !typecheck.IsUntyped(args[0]) && args[0].Type().ID() == arrow.STRING {
+			return nil, b.Unsupported(f.Location, "%s of a computed name", name).WithHint("Pass the oid.")
+		}
+	}
+	for i, dt := range []arrow.DataType{catalog.BigInt, second}[:len(args)] {
+		if args[i], err = b.types.Convert(args[i], dt); err != nil {
+			return nil, err
+		}
+	}
+	return b.chooseText(b.objectTexts(name), args, f.Location)
+}
+
+// objectTexts lists the results that a function can have.
+func (b *ExprBinder) objectTexts(function string) []ObjectText {
+	switch {
+	case b.objects == nil:
+		return nil
+	case function == "pg_get_viewdef":
+		return b.objects.ViewQueries()
+	case function == "pg_get_constraintdef":
+		return b.objects.ConstraintClauses()
+	}
+	return slices.DeleteFunc(b.objects.Comments(), func(t ObjectText) bool {
+		return (t.Column > 0) != (function == "col_description") || (t.Class == "pg_database") != (function == "shobj_description")
+	})
+}
+
+// chooseText returns the text whose object is args[0] and, if there is an args[1], whose
+// column or class is that.
+func (b *ExprBinder) chooseText(texts []ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
+	null := &planner.Literal{DataType: catalog.Text}
+	if oid, ok := args[0].(*planner.Literal); ok {
+		texts = slices.DeleteFunc(texts, func(t ObjectText) bool { return oid.Value != t.OID })
+	}
+	if len(texts) == 0 {
+		return b.At(null, location), nil
+	}
+	shared := let{b: b}
+	for i := range args {
+		args[i] = shared.share(args[i], len(texts))
+	}
+	out := &planner.Case{DataType: catalog.Text, Else: null}
+	for _, t := range texts {
+		key := []any{t.OID, t.Class}
+		if t.Column > 0 {
+			key[1] = t.Column
+		}
+		conds := make([]planner.Expr, len(args))
+		for i, arg := range args {
+			var err error
+			if conds[i], err = b.types.Compare("=", arg, &planner.Literal{Value: key[i], DataType: arg.Type()}, location); err != nil {
+				return nil, err
+			}
+		}
+		out.Whens = append(out.Whens, planner.When{Cond: b.build.Combine("and", conds, location), Then: &planner.Literal{Value: t.Text, DataType: catalog.Text}})
+	}
+	return shared.around(b.At(out, location)), b.step(len(texts))
+}
+
+// withOID replaces 'name'::regclass and 'name'::regnamespace by the object's identifier,
+// also under a cast to oid. It returns other nodes as they are.
+func (b *ExprBinder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
+	cast := n.GetTypeCast()
+	if cast == nil {
+		return n, nil
+	}
+	names := syntax.Strings(cast.TypeName.Names)
+	switch name, text := names[len(names)-1], cast.Arg.GetAConst().GetSval(); {
+	case name == "oid":
+		return b.withOID(cast.Arg)
+	case text != nil && (name == "regclass" || name == "regnamespace"):
+		return b.namedOID(name, text.Sval, syntax.Location(cast.Arg))
+	}
+	return n, nil
+}
+
+// comparedOIDs applies withOID to the operands of = and <>.
+func (b *ExprBinder) comparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err error) {
+	if op := e.Name[0].GetString_().GetSval(); op != "=" && op != "<>" {
+		return e, nil
+	}
+	out := &pgquery.A_Expr{Kind: e.Kind, Name: e.Name, Location: e.Location}
+	if out.Lexpr, err = b.withOID(e.Lexpr); err == nil {
+		out.Rexpr, err = b.withOID(e.Rexpr)
+	}
+	return out, err
+}
+
+// namedOID returns the identifier of the object that text names, as a constant.
+func (b *ExprBinder) namedOID(typeName, text string, location int32) (*pgquery.Node, error) {
+	if b.objects == nil {
+		return nil, b.Unsupported(location, "type %s", typeName)
+	}
+	name := parse.RelationName(text)
+	var oid int64
+	var err error
+	switch {
+	case name == nil || typeName == "regnamespace" && name.Schemaname != "":
+		err = b.ErrorAt(sqlstate.InvalidName, location, "%q is not a valid name", text)
+	case name.Catalogname != "":
+		err = b.Unsupported(location, "a table of another database")
+	case typeName == "regnamespace":
+		oid, err = b.objects.SchemaOID(name.Relname)
+	case b.view != nil && name.Schemaname == "" && !strings.HasPrefix(name.Relname, "pg_"):
+		err = b.Unsupported(location, "a regclass constant without a schema in a view")
+	default:
+		oid, err = b.objects.RelationOID(b.Ctx, name.Schemaname, name.Relname)
+	}
+	number := &pgquery.A_Const{Location: location, Val: &pgquery.A_Const_Fval{Fval: &pgquery.Float{Fval: strconv.FormatInt(oid, 10)}}}
+	return &pgquery.Node{Node: &pgquery.Node_AConst{AConst: number}}, b.WithLocation(err, location)
+}

@@ -1,0 +1,104 @@
+package querybind
+
+import (
+	"cmp"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/internal/exec/scalar"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/typecheck"
+)
+
+// callOrSet binds a function call. For a set-returning function, the result stands for
+// each row of the set in turn.
+func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+	name, _ := b.functionName(f) // funcCall reports a bad name
+	if name == "generate_series" {
+		if err := cmp.Or(b.OnlyFields(f, "funcname", "args"), b.checkSetAllowed(c, f.Location)); err != nil {
+			return nil, err
+		}
+		args, err := b.exprs(f.Args, c)
+		if err != nil {
+			return nil, err
+		}
+		return b.types.Series(args, f.Location)
+	}
+	e, err := b.funcCall(f, c)
+	switch fn := scalar.Lookup(name); {
+	case err != nil:
+		return nil, err
+	case name == "array_fill":
+		return b.types.FillDimensions(e, f.Location)
+	case fn != nil && fn.SetReturning && typecheck.SetList(e) == nil:
+		return b.setOf(e, c, f.Location)
+	}
+	return e, nil
+}
+
+// setOf returns the set of the elements of a list.
+func (b *ExprBinder) setOf(list planner.Expr, c *ExprContext, location int32) (planner.Expr, error) {
+	return b.At(typecheck.SetValue(list), location), b.checkSetAllowed(c, location)
+}
+
+func (b *ExprBinder) checkSetAllowed(c *ExprContext, location int32) error {
+	if !c.Sets {
+		return b.Unsupported(location, "a set-returning function in %s", c.Clause).WithHint("Move the call to FROM.")
+	}
+	b.sets = true
+	return nil
+}
+
+// ExpandSets plans the sets in exprs over node, innermost first, and rewrites exprs in
+// place. It also returns the position column of each level.
+func (b *ExprBinder) ExpandSets(node planner.Node, exprs []planner.Expr) (_ planner.Node, positions []planner.Expr, _ error) {
+	if !b.sets {
+		return node, nil, nil
+	}
+	for _, e := range exprs {
+		if ir.Contains(e, isConditionalSet) {
+			return nil, nil, b.Unsupported(b.LocationOf(e), "a set-returning function in CASE or COALESCE").WithHint("Move the call to FROM.")
+		}
+	}
+	for slices.ContainsFunc(exprs, typecheck.HasSet) {
+		if err := b.step(ir.Width(node)); err != nil {
+			return nil, nil, err
+		}
+		u := &planner.Unnest{Input: node}
+		typecheck.ExpandSets(u, exprs)
+		node, positions = u, append(positions, planner.ColumnOf(u.Schema(), ir.Width(u.Input)))
+	}
+	return node, positions, nil
+}
+
+func isConditionalSet(e planner.Expr) bool {
+	_, isCase := e.(*planner.Case)
+	call, isCall := e.(*planner.Call)
+	return (isCase || isCall && call.Func == "coalesce") && typecheck.HasSet(e)
+}
+
+// planSets plans the sets in the select list. Their positions break the ties of ORDER
+// BY, so the rows of one set stay in order.
+func (s *Selection) planSets() error {
+	exprs := make([]planner.Expr, len(s.Targets))
+	for i, t := range s.Targets {
+		exprs[i] = t.Expr
+	}
+	node, positions, err := s.Scalar.ExpandSets(s.Node, exprs)
+	if err != nil {
+		return err
+	}
+	s.Node = node
+	for i, e := range exprs {
+		s.Targets[i].Expr = e
+	}
+	if len(s.keys) > 0 && len(s.Stmt.DistinctClause) == 0 && s.Stmt.LimitOption != pgquery.LimitOption_LIMIT_OPTION_WITH_TIES {
+		for _, position := range positions {
+			s.keys = append(s.keys, planner.SortKey{Column: len(s.Targets)})
+			s.Targets = append(s.Targets, Target{position, "ordinality"})
+		}
+	}
+	return nil
+}

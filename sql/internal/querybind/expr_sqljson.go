@@ -1,0 +1,166 @@
+package querybind
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/coltype"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// sqlJSON binds the SQL standard's JSON syntax. It refuses every other node.
+func (b *ExprBinder) sqlJSON(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
+	switch e := n.GetNode().(type) {
+	case *pgquery.Node_JsonIsPredicate:
+		return b.isJSON(e.JsonIsPredicate, c)
+	case *pgquery.Node_JsonParseExpr:
+		x := e.JsonParseExpr
+		value, err := b.jsonInput(x.Expr.RawExpr, catalog.JSON, c)
+		if err != nil || !x.UniqueKeys {
+			return value, err
+		}
+		return b.types.CallInternal("json_unique_keys", []planner.Expr{value}, x.Location)
+	case *pgquery.Node_JsonScalarExpr:
+		value, err := b.Expr(e.JsonScalarExpr.Expr, c)
+		if err != nil {
+			return nil, err
+		}
+		return b.types.Call("to_json", []planner.Expr{value}, e.JsonScalarExpr.Location)
+	case *pgquery.Node_JsonSerializeExpr:
+		x := e.JsonSerializeExpr
+		value, err := b.jsonInput(x.Expr.RawExpr, catalog.JSON, c)
+		if err != nil {
+			return nil, err
+		}
+		return b.jsonReturning(value, x.Output, catalog.Text, x.Location)
+	case *pgquery.Node_JsonArrayConstructor:
+		x := e.JsonArrayConstructor
+		return b.jsonConstructor("_array_constructor", x.Exprs, x.Output, x.Location, c, x.AbsentOnNull)
+	case *pgquery.Node_JsonObjectConstructor:
+		x := e.JsonObjectConstructor
+		return b.jsonConstructor("_object_constructor", x.Exprs, x.Output, x.Location, c, x.AbsentOnNull, x.Unique)
+	case *pgquery.Node_JsonArrayAgg:
+		x := e.JsonArrayAgg
+		return b.sqlJSONAggregate("_agg_final", x.Constructor, []*pgquery.Node{jsonValue(x.Arg)}, c, x.AbsentOnNull)
+	case *pgquery.Node_JsonObjectAgg:
+		x := e.JsonObjectAgg
+		return b.sqlJSONAggregate("_object_agg_final", x.Constructor, []*pgquery.Node{x.Arg.Key, jsonValue(x.Arg.Value)}, c, x.AbsentOnNull, x.Unique)
+	case *pgquery.Node_JsonArrayQueryConstructor:
+		return b.jsonArrayQuery(e.JsonArrayQueryConstructor, c)
+	case *pgquery.Node_JsonFuncExpr:
+		return nil, b.Unsupported(e.JsonFuncExpr.Location, "the jsonpath function %s", strings.TrimSuffix(e.JsonFuncExpr.Op.String(), "_OP"))
+	}
+	return nil, b.UnsupportedNode(n, "")
+}
+
+// jsonInput binds an operand that holds JSON text, and converts it to dt.
+func (b *ExprBinder) jsonInput(n *pgquery.Node, dt arrow.DataType, c *ExprContext) (planner.Expr, error) {
+	e, err := b.Expr(n, c)
+	switch {
+	case err != nil:
+		return nil, err
+	case e.Type().ID() == arrow.BINARY:
+		return nil, b.Unsupported(syntax.Location(n), "bytea as JSON text").WithHint("Use convert_from(value, 'UTF8').")
+	case !typecheck.IsUntyped(e) && !coltype.IsUTF8(e.Type()):
+		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, syntax.Location(n), "JSON text must be of type text, json or jsonb, not %s", catalog.TypeName(e.Type()))
+	}
+	return b.types.Convert(e, dt)
+}
+
+func (b *ExprBinder) isJSON(p *pgquery.JsonIsPredicate, c *ExprContext) (planner.Expr, error) {
+	text, err := b.jsonInput(p.Expr, catalog.Text, c)
+	if err != nil {
+		return nil, err
+	}
+	kind := &planner.Literal{Value: strings.ToLower(strings.TrimPrefix(p.ItemType.String(), "JS_TYPE_")), DataType: catalog.Text}
+	return b.types.CallInternal("is_json", append([]planner.Expr{text, kind}, flagLiterals(p.UniqueKeys)...), p.Location)
+}
+
+// jsonValue returns a constructor's argument, with JSON(value) for value FORMAT JSON.
+func jsonValue(v *pgquery.JsonValueExpr) *pgquery.Node {
+	if v.Format.GetFormatType() != pgquery.JsonFormatType_JS_FORMAT_JSON {
+		return v.RawExpr
+	}
+	return &pgquery.Node{Node: &pgquery.Node_JsonParseExpr{JsonParseExpr: &pgquery.JsonParseExpr{Expr: v, Location: v.Format.Location}}}
+}
+
+func (b *ExprBinder) jsonConstructor(suffix string, items []*pgquery.Node, output *pgquery.JsonOutput, location int32, c *ExprContext, flags ...bool) (planner.Expr, error) {
+	var nodes []*pgquery.Node
+	for _, n := range items {
+		if member := n.GetJsonKeyValue(); member != nil {
+			nodes = append(nodes, member.Key, jsonValue(member.Value))
+		} else {
+			nodes = append(nodes, jsonValue(n.GetJsonValueExpr()))
+		}
+	}
+	args, err := b.exprs(nodes, c)
+	if err != nil {
+		return nil, err
+	}
+	binary := slices.ContainsFunc(args, func(e planner.Expr) bool { return e.Type() == catalog.JSONB })
+	return b.buildJSON(suffix, append(flagLiterals(flags...), args...), binary, output, location)
+}
+
+func (b *ExprBinder) sqlJSONAggregate(suffix string, a *pgquery.JsonAggConstructor, args []*pgquery.Node, c *ExprContext, flags ...bool) (planner.Expr, error) {
+	input, err := b.collect(&pgquery.FuncCall{Args: args, AggOrder: a.AggOrder, AggFilter: a.AggFilter, Over: a.Over, Location: a.Location}, c)
+	if err != nil {
+		return nil, err
+	}
+	value := input.Type().(*arrow.ListType).Elem()
+	if len(args) == 2 {
+		value = value.(*arrow.StructType).Field(1).Type
+	}
+	return b.buildJSON(suffix, append([]planner.Expr{input}, flagLiterals(flags...)...), value == catalog.JSONB, a.Output, a.Location)
+}
+
+// jsonArrayQuery binds JSON_ARRAY(query) through ARRAY(query).
+func (b *ExprBinder) jsonArrayQuery(q *pgquery.JsonArrayQueryConstructor, c *ExprContext) (planner.Expr, error) {
+	input, err := b.Expr(&pgquery.Node{Node: &pgquery.Node_SubLink{SubLink: &pgquery.SubLink{
+		SubLinkType: pgquery.SubLinkType_ARRAY_SUBLINK, Subselect: q.Query, Location: q.Location,
+	}}}, c)
+	if err == nil && q.Format.GetFormatType() == pgquery.JsonFormatType_JS_FORMAT_JSON {
+		input, err = b.types.ExplicitCast(input, sqltype.Type{DataType: arrow.ListOf(catalog.JSON)}, q.Location)
+	}
+	if err != nil {
+		return nil, err
+	}
+	binary := input.Type().(*arrow.ListType).Elem() == catalog.JSONB
+	return b.buildJSON("_agg_final", append([]planner.Expr{input}, flagLiterals(q.AbsentOnNull)...), binary, q.Output, q.Location)
+}
+
+// buildJSON calls the json or jsonb variant of a function. binary says that a value is
+// jsonb, which makes jsonb the default result type.
+func (b *ExprBinder) buildJSON(suffix string, args []planner.Expr, binary bool, output *pgquery.JsonOutput, location int32) (planner.Expr, error) {
+	dt := catalog.JSON
+	if binary && output == nil || slices.Contains(syntax.Strings(output.GetTypeName().GetNames()), "jsonb") {
+		dt = catalog.JSONB
+	}
+	e, err := b.types.CallInternal(dt.String()+suffix, args, location)
+	if err != nil {
+		return nil, err
+	}
+	return b.jsonReturning(e, output, dt, location)
+}
+
+// jsonReturning converts e to the type of a RETURNING clause, or to dt if there is none.
+func (b *ExprBinder) jsonReturning(e planner.Expr, output *pgquery.JsonOutput, dt arrow.DataType, location int32) (planner.Expr, error) {
+	if output == nil {
+		return b.types.Convert(e, dt)
+	}
+	t, err := sqltype.Resolve(b.Reporter, output.TypeName)
+	if err != nil {
+		return nil, err
+	}
+	if !coltype.IsUTF8(t.DataType) || t.MaxLength > 0 {
+		return nil, b.Unsupported(location, "a JSON constructor RETURNING a type other than json, jsonb or text")
+	}
+	return b.types.Convert(e, t.DataType)
+}

@@ -1,0 +1,178 @@
+package querybind
+
+import (
+	"cmp"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// frame is the boundary between a subquery being bound and the query around
+// it. What the subquery reads of that query's columns become its arguments.
+type frame struct {
+	outer   *frame // of the query around
+	context *ExprContext
+	refs    decorrelate.OuterRefs
+}
+
+// nested runs bind for a query that may refer to the columns visible in c. It also
+// returns the outer references that the query made.
+func (b *ExprBinder) nested(c *ExprContext, bind func() (*Output, error)) (*Output, *decorrelate.OuterRefs, error) {
+	f := &frame{outer: b.frame, context: c}
+	b.frame = f
+	out, err := bind()
+	b.frame = f.outer
+	return out, &f.refs, err
+}
+
+// outerColumn resolves a name that the innermost query does not know in the
+// queries around it; known reports whether any does.
+func (b *ExprBinder) outerColumn(ref *pgquery.ColumnRef) (e planner.Expr, known bool, err error) {
+	f := b.frame
+	if f == nil || f.context == nil {
+		return nil, false, nil
+	}
+	b.frame = f.outer
+	found, err := b.columnRef(ref, f.context.Scope)
+	b.frame = f
+	if err != nil {
+		code := sqlstate.CodeOf(err)
+		return nil, code == sqlstate.AmbiguousColumn, err
+	}
+	if f.context.noColumns != "" {
+		return nil, true, b.ErrorAt(sqlstate.InvalidColumnReference, ref.Location, "%s must not refer to columns", f.context.noColumns)
+	}
+	name := syntax.Strings(ref.Fields)
+	return b.At(f.refs.Ref(found, name[len(name)-1]), ref.Location), true, nil
+}
+
+// sublink binds a subquery in an expression.
+func (b *ExprBinder) sublink(e *pgquery.SubLink, c *ExprContext) (planner.Expr, error) {
+	if !c.Subqueries {
+		return nil, b.Unsupported(e.Location, "a subquery in %s", c.Clause)
+	}
+	sel := e.Subselect.GetSelectStmt()
+	if sel == nil {
+		return nil, b.UnsupportedNode(e.Subselect, "")
+	}
+	out, outer, err := b.nested(c, func() (*Output, error) { return b.bindSubquery(sel, e.Location) })
+	if err != nil {
+		return nil, err
+	}
+	switch e.SubLinkType {
+	case pgquery.SubLinkType_EXISTS_SUBLINK:
+		return b.At(decorrelate.Exists(out.Node, outer), e.Location), nil
+	case pgquery.SubLinkType_EXPR_SUBLINK:
+		if len(out.Fields) != 1 {
+			return nil, b.ErrorAt(sqlstate.SyntaxError, e.Location, "a subquery used as a value must return one column, not %d", len(out.Fields))
+		}
+		return b.At(decorrelate.Scalar(out.Node, outer, out.Fields[0].Type), e.Location), nil
+	case pgquery.SubLinkType_ANY_SUBLINK, pgquery.SubLinkType_ALL_SUBLINK:
+		return b.quantified(e, out, outer, c)
+	case pgquery.SubLinkType_ARRAY_SUBLINK:
+		return b.arraySubquery(out, outer, e.Location)
+	case pgquery.SubLinkType_ROWCOMPARE_SUBLINK:
+		return b.rowComparison(e, out, outer, c)
+	}
+	return nil, b.Unsupported(e.Location, "this form of a subquery")
+}
+
+// quantified binds IN, ANY and ALL over a subquery. ALL is the opposite of the
+// opposite comparison holding for any row.
+func (b *ExprBinder) quantified(e *pgquery.SubLink, query *Output, outer *decorrelate.OuterRefs, c *ExprContext) (planner.Expr, error) {
+	op := "="
+	if len(e.OperName) > 0 {
+		names := syntax.Strings(e.OperName)
+		op = names[len(names)-1]
+	}
+	all := e.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK
+	opposite := map[string]string{"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
+	operands := []*pgquery.Node{e.Testexpr}
+	if row := e.Testexpr.GetRowExpr(); row != nil {
+		operands = row.Args
+	}
+	if len(operands) != len(query.Fields) {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, e.Location, "the subquery returns %d columns to compare with %d", len(query.Fields), len(operands))
+	}
+	rowOp := op
+	if all {
+		rowOp = cmp.Or(opposite[op], op)
+	}
+	if len(operands) > 1 && op != "=" && op != "<>" {
+		return nil, b.Unsupported(e.Location, "row comparison %s with a subquery", op)
+	}
+	var conds []planner.Expr
+	for i, n := range operands {
+		left, err := b.Expr(n, c)
+		if err != nil {
+			return nil, err
+		}
+		cond, err := b.quantifiedTest(rowOp, left, b.At(decorrelate.OutputColumn(i, query.Fields[i]), e.Location), e.Location)
+		if err == nil && all && opposite[op] == "" {
+			cond, err = b.build.Predicate("not", e.Location, cond.Nullable(), cond)
+		}
+		if err != nil {
+			return nil, err
+		}
+		conds = append(conds, cond)
+	}
+	connective := "and"
+	if rowOp == "<>" {
+		connective = "or"
+	}
+	value := b.At(decorrelate.Any(query.Node, outer, b.build.Combine(connective, conds, e.Location)), e.Location)
+	if all {
+		return b.build.Predicate("not", e.Location, value.Nullable(), value)
+	}
+	return value, nil
+}
+
+// rowComparison binds (a, b) = (SELECT x, y ...): a subquery used as a value,
+// that of the comparison.
+func (b *ExprBinder) rowComparison(e *pgquery.SubLink, query *Output, outer *decorrelate.OuterRefs, c *ExprContext) (planner.Expr, error) {
+	names := syntax.Strings(e.OperName)
+	op := names[len(names)-1]
+	operands := e.Testexpr.GetRowExpr().GetArgs()
+	if op != "=" && op != "<>" {
+		return nil, b.Unsupported(e.Location, "row comparison %s with a subquery", op)
+	}
+	if len(operands) != len(query.Fields) {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, e.Location, "the subquery returns %d columns to compare with %d", len(query.Fields), len(operands))
+	}
+	conds := make([]planner.Expr, len(operands))
+	for i, n := range operands {
+		left, err := b.Expr(n, c)
+		if err != nil {
+			return nil, err
+		}
+		if left, err = b.settledAs(left, query.Fields[i].Type); err != nil {
+			return nil, err
+		}
+		value := outer.NewRef(left, "value")
+		if conds[i], err = b.types.Compare(op, b.At(value, e.Location), b.At(ir.Column(i, query.Fields[i]), e.Location), e.Location); err != nil {
+			return nil, err
+		}
+	}
+	connective := "and"
+	if op == "<>" {
+		connective = "or"
+	}
+	p := &planner.Project{Input: query.Node, Exprs: []planner.Expr{b.build.Combine(connective, conds, e.Location)}, Names: []string{"?column?"}}
+	return b.At(decorrelate.Scalar(p, outer, catalog.Boolean), e.Location), nil
+}
+
+// settledAs settles an untyped expression as a type that it is compared with.
+func (b *ExprBinder) settledAs(e planner.Expr, dt arrow.DataType) (planner.Expr, error) {
+	if typecheck.IsUntyped(e) {
+		return b.types.Convert(e, dt)
+	}
+	return e, nil
+}

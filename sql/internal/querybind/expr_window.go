@@ -1,0 +1,410 @@
+package querybind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/aggregate"
+	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// windowFuncs are the functions that only a window can compute.
+var windowFuncs = map[string]planner.WindowFunc{
+	"row_number": planner.RowNumber, "rank": planner.Rank, "dense_rank": planner.DenseRank,
+	"percent_rank": planner.PercentRank, "cume_dist": planner.CumeDist, "ntile": planner.Ntile,
+	"lag": planner.Lag, "lead": planner.Lead, "first_value": planner.FirstValue,
+	"last_value": planner.LastValue, "nth_value": planner.NthValue,
+}
+
+// windowRef stands for a window function's result until the window is planned.
+type windowRef struct {
+	fn        planner.WindowFunc
+	args      []planner.Expr
+	distinct  bool             // of an aggregate
+	argOrder  []aggregateOrder // ORDER BY inside an aggregate
+	partition []planner.Expr
+	order     []aggregateOrder
+	frame     planner.Frame
+	dt        arrow.DataType
+}
+
+// Type is the function's result type.
+func (w *windowRef) Type() arrow.DataType { return w.dt }
+
+// Nullable is false for the functions that count rows.
+func (w *windowRef) Nullable() bool {
+	switch w.fn {
+	case planner.RowNumber, planner.Rank, planner.DenseRank, planner.PercentRank, planner.CumeDist:
+		return false
+	}
+	return !aggregate.Get(w.fn).ZeroIfEmpty
+}
+
+// String is the function's name.
+func (w *windowRef) String() string { return string(w.fn) }
+
+// Equal reports whether other is the same window call.
+func (w *windowRef) Equal(other planner.Expr) bool {
+	y, ok := other.(*windowRef)
+	return ok && w.sameCall(y)
+}
+
+func (w *windowRef) sameCall(y *windowRef) bool {
+	return w.fn == y.fn && slices.EqualFunc(w.args, y.args, ir.Equal) && w.sameWindow(y) && equalFrames(w.frame, y.frame) &&
+		w.distinct == y.distinct && slices.EqualFunc(w.argOrder, y.argOrder, aggregateOrder.equal)
+}
+
+// Rebuild returns a copy with the operands replaced.
+func (w *windowRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
+	out := *w
+	var err error
+	if out.args, err = ir.RebuildList(w.args, replace); err != nil {
+		return nil, err
+	}
+	if out.partition, err = ir.RebuildList(w.partition, replace); err != nil {
+		return nil, err
+	}
+	out.order, out.argOrder = slices.Clone(w.order), slices.Clone(w.argOrder)
+	for _, order := range [][]aggregateOrder{out.order, out.argOrder} {
+		for i := range order {
+			if order[i].expr, err = replace(order[i].expr); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return &out, nil
+}
+
+// sameWindow reports whether two functions see the same partitions in the same
+// order.
+func (w *windowRef) sameWindow(v *windowRef) bool {
+	return slices.EqualFunc(w.partition, v.partition, ir.Equal) &&
+		slices.EqualFunc(w.order, v.order, aggregateOrder.equal)
+}
+
+func equalFrames(f, g planner.Frame) bool {
+	bound := func(x, y planner.FrameBound) bool {
+		return x.Kind == y.Kind && (x.Offset == nil) == (y.Offset == nil) && (x.Offset == nil || ir.Equal(x.Offset, y.Offset))
+	}
+	return f.Mode == g.Mode && f.Exclude == g.Exclude && bound(f.Start, g.Start) && bound(f.End, g.End)
+}
+
+// windowCall binds a function with OVER.
+func (b *ExprBinder) windowCall(name string, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+	if !c.windows {
+		code := sqlstate.WindowingError
+		if c.Clause == aggregateArgument {
+			code = sqlstate.GroupingError
+		}
+		return nil, b.ErrorAt(code, f.Location, "window functions are not allowed in %s", c.Clause)
+	}
+	inner := *c
+	inner.windows = false
+	w := &windowRef{}
+	if fn, ok := aggregate.Resolve(name); ok {
+		call, err := b.aggregateCallIn(fn, f, &inner)
+		if err != nil {
+			return nil, err
+		}
+		w.fn, w.args, w.dt = planner.WindowFunc(fn.Name), call.args, call.dt
+		w.distinct, w.argOrder = call.distinct, call.order
+		if slices.ContainsFunc(call.direct, func(e planner.Expr) bool { return ir.HasColumn(e) || hasAggregate(e) || ir.Volatile(e) }) {
+			return nil, b.Unsupported(f.Location, "%s over a window with a fraction that is not constant", fn.Name)
+		}
+	} else {
+		fn := windowFuncs[name]
+		if fn == "" {
+			return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "OVER is given, but %s is neither a window function nor an aggregate", name)
+		}
+		if f.AggWithinGroup {
+			return nil, b.Unsupported(f.Location, "%s with both WITHIN GROUP and OVER", name)
+		}
+		if err := b.OnlyFields(f, "funcname", "args", "over"); err != nil {
+			return nil, err
+		}
+		if err := b.windowArguments(w, fn, f, &inner); err != nil {
+			return nil, err
+		}
+	}
+	if err := b.windowDefinition(w, f.Over, &inner); err != nil {
+		return nil, err
+	}
+	return b.At(w, f.Location), nil
+}
+
+// aggregateCallIn binds an aggregate's call over a window: unlike that of a
+// grouped aggregate, its argument may hold aggregates.
+func (b *ExprBinder) aggregateCallIn(fn *aggregate.Func, f *pgquery.FuncCall, c *ExprContext) (*aggregateCall, error) {
+	context := *c
+	context.inWindow = true
+	return b.aggregateCall(fn, f, &context)
+}
+
+// windowArguments binds the arguments of a function of windows' own; those that
+// are left out get their defaults.
+func (b *ExprBinder) windowArguments(w *windowRef, fn planner.WindowFunc, f *pgquery.FuncCall, c *ExprContext) error {
+	low, high := 0, 0
+	w.fn, w.dt = fn, catalog.BigInt
+	switch fn {
+	case planner.PercentRank, planner.CumeDist:
+		w.dt = catalog.Double
+	case planner.Ntile:
+		low, high, w.dt = 1, 1, catalog.Integer
+	case planner.Lag, planner.Lead:
+		low, high = 1, 3
+	case planner.FirstValue, planner.LastValue:
+		low, high = 1, 1
+	case planner.NthValue:
+		low, high = 2, 2
+	}
+	if len(f.Args) < low || len(f.Args) > high {
+		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "window function %s does not take %d arguments", fn, len(f.Args))
+	}
+	args, err := b.exprs(f.Args, c)
+	if err != nil {
+		return err
+	}
+	count := func(i int) error {
+		if !typecheck.IsUntyped(args[i]) && !sqltype.IsInteger(args[i].Type()) {
+			return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "window function %s takes an integer, not %s", fn, catalog.TypeName(args[i].Type()))
+		}
+		args[i], err = b.types.Convert(args[i], catalog.BigInt)
+		return err
+	}
+	switch fn {
+	case planner.Ntile:
+		w.args = args
+		return count(0)
+	case planner.Lag, planner.Lead:
+		return b.shiftArguments(w, args, count)
+	case planner.FirstValue, planner.LastValue, planner.NthValue:
+		if args[0], err = b.types.DefaultToText(args[0]); err != nil {
+			return err
+		}
+		w.args, w.dt = args, args[0].Type()
+		if fn == planner.NthValue {
+			return count(1)
+		}
+	}
+	return nil
+}
+
+func (b *ExprBinder) shiftArguments(w *windowRef, args []planner.Expr, count func(int) error) error {
+	if len(args) > 1 {
+		if err := count(1); err != nil {
+			return err
+		}
+	} else {
+		args = append(args, &planner.Literal{Value: int64(1), DataType: catalog.BigInt})
+	}
+	if len(args) < 3 {
+		settled, err := b.types.DefaultToText(args[0])
+		if err != nil {
+			return err
+		}
+		w.args, w.dt = []planner.Expr{settled, args[1], &planner.Literal{DataType: settled.Type()}}, settled.Type()
+		return nil
+	}
+	both, dt, err := b.types.Unify("LAG/LEAD", []planner.Expr{args[0], args[2]})
+	if err != nil {
+		return err
+	}
+	w.args, w.dt = []planner.Expr{both[0], args[1], both[1]}, dt
+	return nil
+}
+
+// namedWindow is what a window definition says, together with the one that it
+// builds on: `OVER name` is that, `OVER (name ...)` copies its partitions and the
+// order that it does not give itself. named are the definitions it may build on.
+func (b *ExprBinder) namedWindow(def *pgquery.WindowDef, named []*pgquery.WindowDef, over bool) (*pgquery.WindowDef, error) {
+	name := def.Refname
+	if over && def.Name != "" {
+		name = def.Name
+	}
+	if name == "" {
+		return def, nil
+	}
+	at := slices.IndexFunc(named, func(d *pgquery.WindowDef) bool { return d.Name == name })
+	if at < 0 {
+		return nil, b.ErrorAt(sqlstate.UndefinedObject, def.Location, "window %q does not exist", name)
+	}
+	base, err := b.namedWindow(named[at], named[:at], false)
+	if err != nil {
+		return nil, err
+	}
+	if over && def.Name != "" {
+		return base, nil
+	}
+	switch {
+	case len(def.PartitionClause) > 0:
+		return nil, b.ErrorAt(sqlstate.WindowingError, def.Location, "the PARTITION BY clause of window %q cannot be overridden", name)
+	case len(def.OrderClause) > 0 && len(base.OrderClause) > 0:
+		return nil, b.ErrorAt(sqlstate.WindowingError, def.Location, "the ORDER BY clause of window %q cannot be overridden", name)
+	case base.FrameOptions&1 != 0:
+		return nil, b.ErrorAt(sqlstate.WindowingError, def.Location, "window %q has a frame and cannot be copied", name)
+	}
+	merged := &pgquery.WindowDef{
+		PartitionClause: base.PartitionClause, OrderClause: base.OrderClause, FrameOptions: def.FrameOptions,
+		StartOffset: def.StartOffset, EndOffset: def.EndOffset, Location: def.Location,
+	}
+	if len(def.OrderClause) > 0 {
+		merged.OrderClause = def.OrderClause
+	}
+	return merged, nil
+}
+
+// windowDefinition binds OVER (...) or OVER name.
+func (b *ExprBinder) windowDefinition(w *windowRef, def *pgquery.WindowDef, c *ExprContext) error {
+	whole, err := b.namedWindow(def, c.named, true)
+	if err != nil {
+		return err
+	}
+	for _, n := range whole.PartitionClause {
+		e, err := b.Expr(n, c)
+		if err != nil {
+			return err
+		}
+		if e, err = b.types.DefaultToText(e); err != nil {
+			return err
+		}
+		w.partition = append(w.partition, e)
+	}
+	if w.order, err = b.sortEntries(whole.OrderClause, c); err != nil {
+		return err
+	}
+	return b.windowFrame(w, whole)
+}
+
+func isWindow(e planner.Expr) bool { _, ok := e.(*windowRef); return ok }
+
+// planSubqueriesAndWindows makes columns of both. A subquery may be the operand of a window
+// function, and a window function may be compared with a subquery.
+func (s *Selection) planSubqueriesAndWindows() (err error) {
+	var attach func(e planner.Expr) (planner.Expr, error)
+	attach = func(e planner.Expr) (_ planner.Expr, err error) {
+		if decorrelate.HasSubquery(e) && !isWindow(e) && ir.Contains(e, isWindow) {
+			return ir.Rebuild(e, func(operand planner.Expr) (planner.Expr, error) {
+				if !ir.Contains(operand, isWindow) {
+					return operand, nil
+				}
+				return attach(operand)
+			})
+		}
+		s.Node, e, err = s.Decorrelator.Attach(s.Node, e)
+		return e, err
+	}
+	attachAll := func() error {
+		for i, t := range s.Targets {
+			if s.Targets[i].Expr, err = attach(t.Expr); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if err := attachAll(); err != nil {
+		return err
+	}
+	if err := s.planWindows(); err != nil {
+		return err
+	}
+	return attachAll()
+}
+
+// planWindows computes the window functions of the targets: what they read
+// becomes columns, and each different window one node.
+func (s *Selection) planWindows() error {
+	var refs []*windowRef
+	for _, t := range s.Targets {
+		if err := s.Ctx.Err(); err != nil {
+			return err
+		}
+		ir.Contains(t.Expr, func(e planner.Expr) bool {
+			if w, ok := e.(*windowRef); ok && !slices.ContainsFunc(refs, w.sameCall) {
+				refs = append(refs, w)
+			}
+			return false
+		})
+	}
+	if len(refs) == 0 {
+		return nil
+	}
+	input := ir.Identity(s.Node)
+	column := func(e planner.Expr) int {
+		for i, known := range input.Exprs {
+			if ir.Equal(known, e) {
+				return i
+			}
+		}
+		input.Exprs, input.Names = append(input.Exprs, e), append(input.Names, "window_input")
+		return len(input.Exprs) - 1
+	}
+	var windows []*planner.Window
+	var heads []*windowRef
+	at := make(map[*windowRef][2]int) // window, call
+	for _, r := range refs {
+		if err := s.Ctx.Err(); err != nil {
+			return err
+		}
+		i := slices.IndexFunc(heads, r.sameWindow)
+		if i < 0 {
+			if i = len(heads); i == maxWindows {
+				return s.ErrorAt(sqlstate.ProgramLimitExceeded, s.LocationOf(r), "the query has more than %d different windows", maxWindows).
+					WithHint("Split the statement.")
+			}
+			heads = append(heads, r)
+			w := &planner.Window{}
+			for _, e := range r.partition {
+				w.PartitionBy = append(w.PartitionBy, column(e))
+			}
+			for _, o := range r.order {
+				key := o.key
+				key.Column = column(o.expr)
+				w.OrderBy = append(w.OrderBy, key)
+			}
+			windows = append(windows, w)
+		}
+		call := planner.WindowCall{Func: r.fn, Distinct: r.distinct, Frame: r.frame, DataType: r.dt, Name: string(r.fn)}
+		for _, a := range r.args {
+			call.Args = append(call.Args, column(a))
+		}
+		for _, o := range r.argOrder {
+			o.key.Column = column(o.expr)
+			call.OrderBy = append(call.OrderBy, o.key)
+		}
+		at[r] = [2]int{i, len(windows[i].Calls)}
+		windows[i].Calls = append(windows[i].Calls, call)
+	}
+	s.Node = input
+	first := make([]int, len(windows))
+	next := len(input.Exprs)
+	for i, w := range windows {
+		w.Input = s.Node
+		s.Node = w
+		first[i] = next
+		next += len(w.Calls)
+	}
+	for i, t := range s.Targets {
+		if err := s.Ctx.Err(); err != nil {
+			return err
+		}
+		s.Targets[i].Expr = ir.Replace(t.Expr, func(e planner.Expr) planner.Expr {
+			w, ok := e.(*windowRef)
+			if !ok {
+				return nil
+			}
+			place := at[refs[slices.IndexFunc(refs, w.sameCall)]]
+			return &planner.Column{
+				Index: first[place[0]] + place[1], Name: string(w.fn), DataType: w.dt, Null: w.Nullable(),
+			}
+		})
+	}
+	return nil
+}

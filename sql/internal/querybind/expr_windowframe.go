@@ -1,0 +1,172 @@
+package querybind
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/coltype"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sqlstate"
+)
+
+// The bits of a window's frame options, as the grammar sets them.
+const (
+	frameRange           = 0x2
+	frameRows            = 0x4
+	frameGroups          = 0x8
+	startUnbounded       = 0x20
+	endUnboundedPrevious = 0x40
+	startUnboundedNext   = 0x80
+	endUnbounded         = 0x100
+	startCurrent         = 0x200
+	endCurrent           = 0x400
+	startPreceding       = 0x800
+	endPreceding         = 0x1000
+	startFollowing       = 0x2000
+	endFollowing         = 0x4000
+	excludeCurrent       = 0x8000
+	excludeGroup         = 0x10000
+	excludeTies          = 0x20000
+)
+
+func (b *ExprBinder) windowFrame(w *windowRef, def *pgquery.WindowDef) error {
+	options := def.FrameOptions
+	f := planner.DefaultFrame()
+	switch {
+	case options&frameRows != 0:
+		f.Mode = planner.RowsFrame
+	case options&frameGroups != 0:
+		f.Mode = planner.GroupsFrame
+		if len(w.order) == 0 {
+			return b.ErrorAt(sqlstate.WindowingError, def.Location, "GROUPS mode needs an ORDER BY clause in the window")
+		}
+	}
+	pick := func(bits ...int32) planner.BoundKind {
+		kinds := []planner.BoundKind{
+			planner.UnboundedPreceding, planner.Preceding, planner.CurrentRow, planner.Following, planner.UnboundedFollowing,
+		}
+		for i, bit := range bits {
+			if options&bit != 0 {
+				return kinds[i]
+			}
+		}
+		return ""
+	}
+	if kind := pick(startUnbounded, startPreceding, startCurrent, startFollowing, startUnboundedNext); kind != "" {
+		f.Start.Kind = kind
+	}
+	if kind := pick(endUnboundedPrevious, endPreceding, endCurrent, endFollowing, endUnbounded); kind != "" {
+		f.End.Kind = kind
+	}
+	switch {
+	case options&excludeCurrent != 0:
+		f.Exclude = planner.ExcludeCurrent
+	case options&excludeGroup != 0:
+		f.Exclude = planner.ExcludeGroup
+	case options&excludeTies != 0:
+		f.Exclude = planner.ExcludeTies
+	}
+	w.frame = f
+	return b.frameOffsets(w, def)
+}
+
+// frameOffsets binds the offsets of PRECEDING and FOLLOWING.
+func (b *ExprBinder) frameOffsets(w *windowRef, def *pgquery.WindowDef) error {
+	const what = "a frame offset"
+	var bounds []*planner.FrameBound
+	var nodes []*pgquery.Node
+	if def.StartOffset != nil {
+		bounds, nodes = append(bounds, &w.frame.Start), append(nodes, def.StartOffset)
+	}
+	if def.EndOffset != nil {
+		bounds, nodes = append(bounds, &w.frame.End), append(nodes, def.EndOffset)
+	}
+	dt := catalog.BigInt
+	if w.frame.Mode == planner.RangeFrame && len(nodes) > 0 {
+		offsets, err := b.exprs(nodes, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
+		if err != nil {
+			return err
+		}
+		if dt, err = b.rangeOffsetType(w, offsets, def.Location); err != nil {
+			return err
+		}
+	}
+	for i, n := range nodes {
+		e, err := b.ConstantExpr(n, dt, what)
+		if err != nil {
+			return err
+		}
+		if ir.HasParam(e) {
+			bounds[i].Offset, b.OpenFrames = &planner.Literal{Value: OpenOffset{e}, DataType: dt}, true
+		} else if bounds[i].Offset, err = FrameOffset(e); err != nil {
+			return b.WithLocation(err, def.Location)
+		}
+	}
+	return nil
+}
+
+// rangeOffsetType returns the type of the offsets of a RANGE frame. It widens the order key
+// if an offset has more decimal places.
+func (b *ExprBinder) rangeOffsetType(w *windowRef, offsets []planner.Expr, location int32) (arrow.DataType, error) {
+	if len(w.order) != 1 {
+		return nil, b.ErrorAt(sqlstate.WindowingError, location, "RANGE with an offset needs exactly one ORDER BY column in the window")
+	}
+	key := &w.order[0].expr
+	dt := (*key).Type()
+	switch id := dt.ID(); {
+	case id == arrow.DATE32, id == arrow.TIME64, id == arrow.TIMESTAMP, id == arrow.INTERVAL_MONTH_DAY_NANO:
+		return catalog.Interval, nil
+	case sqltype.IsFloat(dt):
+		return catalog.Double, nil
+	case !sqltype.IsNumeric(dt):
+		return nil, b.Unsupported(location, "RANGE with an offset for an order key of type %s", catalog.TypeName(dt))
+	}
+	scale := sqltype.AsDecimal(dt).Scale
+	for _, e := range offsets {
+		if sqltype.IsDecimal(e.Type()) {
+			scale = max(scale, sqltype.AsDecimal(e.Type()).Scale)
+		} else if sqltype.IsFloat(e.Type()) {
+			scale = max(scale, sqltype.DefaultScale)
+		}
+	}
+	if scale == 0 && sqltype.IsInteger(dt) {
+		return catalog.BigInt, nil
+	}
+	wide := catalog.Decimal(catalog.MaxDecimalPrecision, int(scale))
+	if scale > sqltype.AsDecimal(dt).Scale {
+		*key = b.types.Cast(*key, wide, location)
+	}
+	return wide, nil
+}
+
+// FrameOffset evaluates and checks an offset.
+func FrameOffset(e planner.Expr) (*planner.Literal, error) {
+	l, err := ir.Evaluate(e)
+	if err != nil {
+		return nil, err
+	}
+	negative := false
+	switch v := l.Value.(type) {
+	case nil:
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "a frame offset must not be NULL")
+	case int64:
+		negative = v < 0
+	case float64:
+		negative = !(v >= 0)
+	case decimal128.Num:
+		negative = v.Sign() < 0
+	case arrow.MonthDayNanoInterval:
+		negative = coltype.CompareIntervals(v, arrow.MonthDayNanoInterval{}) < 0
+	}
+	if negative {
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "a frame offset must not be negative")
+	}
+	return l, nil
+}
+
+// OpenOffset is the value of a frame offset until its parameters are substituted.
+type OpenOffset struct{ planner.Expr }

@@ -1,0 +1,225 @@
+package querybind
+
+import (
+	"cmp"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// Source is a bound part of FROM: a node, its names and how many columns it has.
+type Source struct {
+	Node  planner.Node
+	Scope *Scope
+	Width int
+}
+
+// from binds a FROM list; entries after the first join by cross joins. Without
+// FROM there is one row, which has a column since a batch needs one, but no
+// name for it.
+func (b *Binder) from(items []*pgquery.Node) (*Source, error) {
+	if len(items) == 0 {
+		return &Source{Node: ir.OneRow(), Scope: &Scope{}, Width: 1}, nil
+	}
+	left, err := b.FromItem(items[0])
+	if err != nil {
+		return nil, err
+	}
+	for _, item := range items[1:] {
+		if isLateral(item) {
+			if left, err = b.lateral(planner.CrossJoin, left, item, nil); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		if j := item.GetJoinExpr(); j != nil && hasLateral(item) && startsFrom(j) {
+			if left, err = b.join(j, left); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		right, err := b.FromItem(item)
+		if err != nil {
+			return nil, err
+		}
+		if left, err = b.Cross(left, right); err != nil {
+			return nil, err
+		}
+	}
+	return left, nil
+}
+
+// countReference counts one FROM entry against MaxTableRefs.
+func (b *Binder) countReference(location int32) error {
+	if b.refs++; b.refs > MaxTableRefs {
+		return b.ErrorAt(sqlstate.ProgramLimitExceeded, location,
+			"the statement refers to tables more than %d times, counting inside its WITH queries", MaxTableRefs)
+	}
+	return b.Ctx.Err()
+}
+
+// FromItem binds one entry of FROM.
+func (b *Binder) FromItem(n *pgquery.Node) (*Source, error) {
+	if err := b.countReference(syntax.Location(n)); err != nil {
+		return nil, err
+	}
+	switch item := n.GetNode().(type) {
+	case *pgquery.Node_RangeVar:
+		return b.rangeVar(item.RangeVar)
+	case *pgquery.Node_RangeTableSample:
+		return b.tableSample(item.RangeTableSample)
+	case *pgquery.Node_RangeSubselect:
+		return b.derived(item.RangeSubselect)
+	case *pgquery.Node_JoinExpr:
+		return b.join(item.JoinExpr, nil)
+	case *pgquery.Node_RangeFunction:
+		return b.rangeFunction(item.RangeFunction)
+	}
+	return nil, b.UnsupportedNode(n, "")
+}
+
+func (b *Binder) rangeVar(r *pgquery.RangeVar) (*Source, error) {
+	if err := b.CheckTableRef(r, "alias"); err != nil {
+		return nil, err
+	}
+	if r.Schemaname == "" {
+		for i := len(b.ctes) - 1; i >= 0; i-- {
+			if b.ctes[i].name == r.Relname {
+				return b.cteReference(b.ctes[i], r)
+			}
+		}
+	}
+	return b.namedRelation(r)
+}
+
+// namedRelation binds a table or a view.
+func (b *Binder) namedRelation(r *pgquery.RangeVar) (*Source, error) {
+	t, pinned, err := b.resolve(r)
+	if err != nil {
+		return nil, err
+	}
+	rel := &Relation{Alias: t.Name, Schema: t.Schema, Location: r.Location, table: t}
+	scan := &planner.Scan{Table: t, Projection: make([]int, len(t.Columns))}
+	for i, c := range t.Columns {
+		scan.Projection[i] = i
+		rel.Columns = append(rel.Columns, ScopeColumn{c.Name, i, c.Type, c.Nullable})
+	}
+	node := planner.Node(scan)
+	switch {
+	case t.Kind() == catalog.KindView:
+		out, err := b.ExpandView(t, r.Location)
+		if err != nil {
+			return nil, err
+		}
+		node = out.Node
+		for i, f := range out.Fields {
+			rel.Columns[i].Type, rel.Columns[i].Null = f.Type, f.Nullable
+		}
+	case t.View != nil && t.View.Unpopulated && !b.ReadsNoRows:
+		return nil, b.ErrorAt(sqlstate.ObjectNotInState, r.Location, "materialized view %s has not been populated", t.QualifiedName()).
+			WithHint("Run REFRESH MATERIALIZED VIEW.")
+	}
+	if pinned != nil {
+		rel.pin(pinned)
+	}
+	if err := b.ApplyAlias(rel, r.Alias); err != nil {
+		return nil, err
+	}
+	if pinned != nil {
+		rel.trim()
+	}
+	scan.Alias = rel.Alias
+	return &Source{node, &Scope{[]*Relation{rel}, rel.Columns}, len(t.Columns)}, nil
+}
+
+// TargetTable looks up a table that the statement changes.
+func (b *Binder) TargetTable(r *pgquery.RangeVar) (*catalog.Table, error) {
+	b.targetAlias = cmp.Or(r.Alias.GetAliasname(), r.Relname)
+	t, err := b.Table(r)
+	if err == nil && t.Kind() == catalog.KindView {
+		return nil, b.Unsupported(r.Location, "writing to view %s", t.QualifiedName()).WithHint("Write to the table that it reads.")
+	}
+	if err == nil && t.View != nil {
+		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "cannot change materialized view %s", t.QualifiedName())
+	}
+	if err == nil && t.System {
+		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: it can only be read", t.QualifiedName())
+	}
+	return t, err
+}
+
+// Table looks a table up.
+func (b *Binder) Table(r *pgquery.RangeVar) (*catalog.Table, error) {
+	schema := r.Schemaname
+	t, err := b.Tables.Table(b.Ctx, schema, r.Relname)
+	if err == nil && t != nil {
+		return t, nil
+	}
+	if err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
+		return nil, err
+	}
+	shown := r.Relname
+	if r.Schemaname != "" {
+		shown = r.Schemaname + "." + r.Relname
+	}
+	missing := b.ErrorAt(sqlstate.UndefinedTable, r.Location, "table %q does not exist", shown)
+	if near := syntax.Suggest(r.Relname, b.Tables.TableNames(b.Ctx, schema)); near != "" {
+		missing = missing.WithHint("Perhaps you meant %q.", near)
+	}
+	return nil, missing
+}
+
+// ApplyAlias renames a relation and, with a column list, its columns.
+func (b *Binder) ApplyAlias(rel *Relation, alias *pgquery.Alias) error {
+	if alias == nil {
+		return nil
+	}
+	rel.Alias, rel.Schema = alias.Aliasname, ""
+	return b.renameColumns(rel, syntax.Strings(alias.Colnames))
+}
+
+func (b *Binder) renameColumns(rel *Relation, names []string) error {
+	if len(names) > len(rel.Columns) {
+		return b.ErrorAt(sqlstate.InvalidColumnReference, rel.Location,
+			"%q has %d columns, but %d names are given", rel.Alias, len(rel.Columns), len(names))
+	}
+	for i, name := range names {
+		rel.Columns[i].Name = name
+	}
+	return nil
+}
+
+// derived binds (SELECT ...) AS alias. It cannot see its siblings; with LATERAL,
+// it has none to see.
+func (b *Binder) derived(r *pgquery.RangeSubselect) (*Source, error) {
+	if err := b.OnlyFields(r, "subquery", "alias", "lateral"); err != nil {
+		return nil, err
+	}
+	sel := r.Subquery.GetSelectStmt()
+	if sel == nil {
+		return nil, b.UnsupportedNode(r.Subquery, "")
+	}
+	out, err := b.SelectStmt(sel, nil)
+	if err != nil {
+		return nil, err
+	}
+	rel := &Relation{Location: -1}
+	return b.subquery(out, rel, r.Alias)
+}
+
+// subquery makes a bound query a FROM entry.
+func (b *Binder) subquery(out *Output, rel *Relation, alias *pgquery.Alias) (*Source, error) {
+	for i, f := range out.Fields {
+		rel.Columns = append(rel.Columns, ScopeColumn{f.Name, i, f.Type, f.Nullable})
+	}
+	if err := b.ApplyAlias(rel, alias); err != nil {
+		return nil, err
+	}
+	s := &Scope{Columns: rel.Columns, Relations: []*Relation{rel}}
+	return &Source{out.Node, s, len(out.Fields)}, nil
+}

@@ -1,0 +1,207 @@
+package querybind
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/exec/scalar"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// functionEntry is a FROM entry of one or more function calls, bound but not yet planned.
+type functionEntry struct {
+	syntax  *pgquery.RangeFunction
+	rel     *Relation      // without columns
+	values  []planner.Expr // one per call; each contains a set
+	names   []string       // of the column of each call that returns no struct
+	notNull bool
+}
+
+// rangeFunction binds functions in FROM that see no other entry.
+func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
+	entry, err := b.functionEntry(r, &Scope{})
+	if err != nil {
+		return nil, err
+	}
+	return b.planFunctions(entry, nil, false)
+}
+
+// functionEntry binds the calls over the columns of s.
+func (b *Binder) functionEntry(r *pgquery.RangeFunction, s *Scope) (*functionEntry, error) {
+	entry := &functionEntry{syntax: r}
+	for _, item := range r.Functions {
+		pair := item.GetList().GetItems() // the call and its column definitions
+		record, err := b.recordType(slices.Concat(r.Coldeflist, pair[1].GetList().GetItems()))
+		if err != nil {
+			return nil, err
+		}
+		name, location := syntax.ColumnName(pair[0]), syntax.Location(pair[0])
+		if entry.rel == nil {
+			entry.rel = &Relation{Alias: name, Location: location}
+		}
+		calls := splitUnnest(pair[0], name)
+		only := len(r.Functions) == 1 && len(calls) == 1
+		entry.notNull = only && name == "generate_series"
+		if fn := scalar.Lookup(name); fn != nil && fn.SetColumn != "" {
+			name = fn.SetColumn
+		} else if only && r.Alias != nil {
+			name = r.Alias.Aliasname
+		}
+		for _, call := range calls {
+			e, err := b.Scalar.Expr(call, &ExprContext{Scope: s, Clause: "FROM", Subqueries: true, Sets: true, record: record})
+			if err == nil && record != nil {
+				e, err = b.asRecord(e, record, location)
+			}
+			if err != nil {
+				return nil, err
+			}
+			if !typecheck.HasSet(e) { // an ordinary function has one row
+				e = typecheck.NullWith(e, typecheck.SetValue(&planner.Literal{Value: int64(1), DataType: catalog.BigInt}))
+			}
+			entry.values, entry.names = append(entry.values, e), append(entry.names, name)
+		}
+	}
+	return entry, nil
+}
+
+// splitUnnest turns unnest(a, b) into unnest(a) and unnest(b).
+func splitUnnest(n *pgquery.Node, name string) (calls []*pgquery.Node) {
+	f := n.GetFuncCall()
+	if name != "unnest" || len(f.GetArgs()) < 2 || f.AggDistinct || f.FuncVariadic || f.AggOrder != nil {
+		return []*pgquery.Node{n}
+	}
+	for i := range f.Args {
+		call := &pgquery.FuncCall{Funcname: f.Funcname, Args: f.Args[i : i+1], Location: f.Location}
+		calls = append(calls, &pgquery.Node{Node: &pgquery.Node_FuncCall{FuncCall: call}})
+	}
+	return calls
+}
+
+// recordType resolves a column definition list. It returns nil for an empty one.
+func (b *Binder) recordType(defs []*pgquery.Node) (*arrow.StructType, error) {
+	if len(defs) == 0 {
+		return nil, nil
+	}
+	var fields []arrow.Field
+	for _, n := range defs {
+		def := n.GetColumnDef()
+		t, err := sqltype.Resolve(b.Reporter, def.TypeName)
+		if err = cmp.Or(err, b.OnlyFields(def, "colname", "type_name", "is_local")); err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(fields, func(f arrow.Field) bool { return f.Name == def.Colname }) {
+			return nil, b.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q is defined more than once", def.Colname)
+		}
+		fields = append(fields, arrow.Field{Name: def.Colname, Type: t.DataType, Nullable: true})
+	}
+	return arrow.StructOf(fields...), nil
+}
+
+// asRecord converts the rows of a function to its column definition list.
+func (b *Binder) asRecord(e planner.Expr, record *arrow.StructType, location int32) (planner.Expr, error) {
+	if e.Type().ID() != arrow.STRUCT {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, location, "only a function that returns rows of fields takes a column definition list").
+			WithHint("Name the columns without their types.")
+	}
+	if !sqltype.Implicit(e.Type(), record) {
+		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "the function returns %s, which does not match its column definition list", catalog.TypeName(e.Type()))
+	}
+	return b.Types.Convert(e, record)
+}
+
+// planFunctions expands the entry for each row of left, or once if left is nil. With
+// outer, a row of left that gets no rows is kept.
+func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (_ *Source, err error) {
+	if left == nil {
+		left = &Source{Node: ir.OneRow(), Scope: &Scope{}}
+	}
+	u := &planner.Unnest{Input: left.Node, Outer: outer, NotNull: entry.notNull && !outer}
+	for i, e := range entry.values {
+		if u.Input, entry.values[i], err = b.Decorrelator.Attach(u.Input, e); err != nil {
+			return nil, err
+		}
+	}
+	if typecheck.ExpandSets(u, entry.values); slices.ContainsFunc(entry.values, typecheck.HasSet) {
+		return nil, b.Unsupported(entry.rel.Location, "a set-returning function as an argument of a function in FROM")
+	}
+	p, rel := ir.Identity(u), entry.rel
+	var columns []Target
+	for i, e := range entry.values {
+		columns = append(columns, fieldsOf(e, entry.names[i])...)
+	}
+	if entry.syntax.Ordinality {
+		columns = append(columns, Target{p.Exprs[len(p.Exprs)-1], "ordinality"})
+	}
+	rel.scalar = len(columns) == 1 && entry.values[0].Type().ID() != arrow.STRUCT
+	p.Exprs, p.Names = p.Exprs[:left.Width], p.Names[:left.Width]
+	for i, c := range columns {
+		p.Exprs, p.Names = append(p.Exprs, c.Expr), append(p.Names, c.Name)
+		rel.Columns = append(rel.Columns, ScopeColumn{c.Name, i, c.Expr.Type(), c.Expr.Nullable()})
+	}
+	if err := b.ApplyAlias(rel, entry.syntax.Alias); err != nil {
+		return nil, err
+	}
+	rel.nullExtended = outer
+	s, err := b.Joined(left.Scope, &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, left.Width)
+	return &Source{p, s, len(p.Exprs)}, err
+}
+
+// joinFunctions joins a function entry to left, whose columns its arguments may read. j
+// is nil for a comma.
+func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, r *pgquery.RangeFunction, j *pgquery.JoinExpr) (*Source, error) {
+	entry, err := b.functionEntry(r, left.Scope)
+	if err != nil {
+		return nil, err
+	}
+	location, quals := entry.rel.Location, j.GetQuals()
+	if err := b.countReference(location); err != nil {
+		return nil, err
+	}
+	switch {
+	case !slices.ContainsFunc(entry.values, ir.HasColumn):
+		right, err := b.planFunctions(entry, nil, false)
+		if err != nil {
+			return nil, err
+		}
+		return b.joinSources(kind, left, right, j)
+	case kind == planner.RightJoin || kind == planner.FullJoin:
+		return nil, b.ErrorAt(sqlstate.InvalidColumnReference, location, "a function on the right of a RIGHT or FULL JOIN cannot read the left side").
+			WithHint("Use an INNER or LEFT JOIN.")
+	case j.GetIsNatural() || len(j.GetUsingClause()) > 0:
+		return nil, b.Unsupported(location, "LATERAL in a join with USING or NATURAL")
+	case quals == nil || quals.GetAConst().GetBoolval().GetBoolval():
+		return b.planFunctions(entry, left, kind == planner.LeftJoin)
+	case kind == planner.LeftJoin: // the condition decides which rows are null-extended
+		var right *Source
+		_, outer, err := b.Scalar.nested(&ExprContext{Scope: left.Scope, Clause: "FROM"}, func() (_ *Output, err error) {
+			right, err = b.rangeFunction(r)
+			return nil, err
+		})
+		if err != nil {
+			return nil, err
+		}
+		return b.joinLateral(kind, left, right, outer, quals)
+	}
+	out, err := b.planFunctions(entry, left, false)
+	if err != nil {
+		return nil, err
+	}
+	conds, err := b.joinCondition(out.Scope, quals, kind)
+	if err != nil {
+		return nil, err
+	}
+	if out.Node, err = b.Decorrelator.Filter(out.Node, b.Build.Combine("and", conds, syntax.Location(quals))); err != nil {
+		return nil, err
+	}
+	out.Node = ir.FirstColumns(out.Node, out.Width)
+	return out, nil
+}

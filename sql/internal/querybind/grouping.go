@@ -1,0 +1,262 @@
+package querybind
+
+import (
+	"fmt"
+	"slices"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sqlstate"
+)
+
+// grouping is the aggregation of one SELECT: what its expressions may refer to
+// once rows are grouped.
+type grouping struct {
+	b    *Binder
+	keys []planner.Expr // over the FROM columns
+	// computed are the keys once their subqueries are columns.
+	computed []planner.Expr
+	names    []string
+	calls    []aggregateCall
+	in       *Scope
+
+	callNames []string
+	hasSets   bool // GROUP BY uses ROLLUP, CUBE or GROUPING SETS
+	// sets are the grouping sets, each the keys it has by index; nil for plain
+	// GROUP BY.
+	sets [][]int
+	// repeated are the keys that name an output column which repeats an earlier one. In
+	// grouping sets they are keys of their own, and stand for that output column only.
+	repeated []planner.Expr
+	// setsOf lists, for each key, the numbers of the sets that have it.
+	setsOf [][]*planner.Literal
+}
+
+// node aggregates the input by the keys. Keys and arguments that are not
+// plain columns are computed by a Project below.
+func (g *grouping) node(input planner.Node) (planner.Node, error) {
+	p := &planner.Project{Input: input}
+	plain := true
+	place := func(e planner.Expr, name string) int {
+		for i, known := range p.Exprs {
+			if known == e || ir.Equal(known, e) && !ir.Volatile(e) {
+				return i
+			}
+		}
+		if _, ok := e.(*planner.Column); !ok {
+			plain = false
+		}
+		p.Exprs = append(p.Exprs, e)
+		p.Names = append(p.Names, name)
+		return len(p.Exprs) - 1
+	}
+	a := &planner.Aggregate{}
+	for i, k := range g.computed {
+		if err := g.b.Ctx.Err(); err != nil {
+			return nil, err
+		}
+		a.GroupBy = append(a.GroupBy, place(k, g.names[i]))
+	}
+	for i, c := range g.calls {
+		if err := g.b.Ctx.Err(); err != nil {
+			return nil, err
+		}
+		if err := g.checkDirect(&c); err != nil {
+			return nil, err
+		}
+		call := planner.AggCall{Func: planner.AggFunc(c.fn.Name), Arg: -1, Distinct: c.distinct, DataType: c.dt, Name: g.callNames[i]}
+		for k, e := range c.args {
+			at := place(e, argumentName(e, i))
+			if k == 0 {
+				call.Arg = at
+			} else {
+				call.Args = append(call.Args, at)
+			}
+		}
+		for _, o := range c.order {
+			key := o.key
+			key.Column = place(o.expr, argumentName(o.expr, i))
+			call.OrderBy = append(call.OrderBy, key)
+		}
+		a.Calls = append(a.Calls, call)
+	}
+	if g.sets != nil {
+		return g.setsNode(a, p), nil
+	}
+	if len(p.Exprs) == 0 {
+		plain = true
+	}
+	if !plain {
+		a.Input = p
+		return a, nil
+	}
+	a.Input = input
+	at := func(i int) int { return p.Exprs[i].(*planner.Column).Index }
+	for i, k := range a.GroupBy {
+		a.GroupBy[i] = at(k)
+	}
+	for i := range a.Calls {
+		c := &a.Calls[i]
+		if c.Arg >= 0 {
+			c.Arg = at(c.Arg)
+		}
+		for k, arg := range c.Args {
+			c.Args[k] = at(arg)
+		}
+		for k := range c.OrderBy {
+			c.OrderBy[k].Column = at(c.OrderBy[k].Column)
+		}
+	}
+	return a, nil
+}
+
+// checkDirect checks that the direct arguments of a call have one value per group.
+func (g *grouping) checkDirect(c *aggregateCall) error {
+	for _, e := range c.direct {
+		grouped, err := g.rewrite(e)
+		if err != nil {
+			return err
+		}
+		if ir.Volatile(e) || ir.Contains(grouped, func(x planner.Expr) bool {
+			key, ok := x.(*planner.Column)
+			return ok && !g.inAllSets(key.Index)
+		}) {
+			return g.b.Unsupported(g.b.LocationOf(e), "a direct argument of an aggregate that is volatile or missing from a grouping set")
+		}
+	}
+	return nil
+}
+
+func (g *grouping) inAllSets(key int) bool {
+	return !slices.ContainsFunc(g.sets, func(set []int) bool { return !slices.Contains(set, key) })
+}
+
+// keyOf returns the key that an expression stands for, or -1.
+func (g *grouping) keyOf(e planner.Expr) int {
+	if slices.Contains(g.repeated, e) {
+		return slices.Index(g.keys, e)
+	}
+	found := -1
+	for i, k := range g.keys {
+		switch {
+		case !ir.Equal(k, e):
+		case !slices.Contains(g.repeated, k):
+			return i
+		case found < 0:
+			found = i
+		}
+	}
+	return found
+}
+
+func argumentName(e planner.Expr, i int) string {
+	if c, ok := e.(*planner.Column); ok {
+		return c.Name
+	}
+	return fmt.Sprintf("arg_%d", i+1)
+}
+
+// rewrite turns an expression over the input rows into one over the groups: keys
+// and aggregates become columns, and no other column may remain.
+func (g *grouping) rewrite(e planner.Expr) (planner.Expr, error) {
+	if c, ok := e.(*planner.Call); ok && c.Func == planner.LetValueFunc {
+		return e, nil // its argument is a position, even if a key is the same constant
+	}
+	if err := g.b.Ctx.Err(); err != nil {
+		return nil, err
+	}
+	location := g.b.LocationOf(e)
+	if i := g.keyOf(e); i >= 0 {
+		k := g.keys[i]
+		return g.b.At(&planner.Column{Index: i, Name: g.names[i], DataType: k.Type(), Null: k.Nullable() || g.sets != nil}, location), nil
+	}
+	switch x := e.(type) {
+	case *aggregateRef:
+		return g.b.At(&planner.Column{Index: g.firstCall() + x.index, Name: g.callNames[x.index], DataType: x.dt, Null: x.null}, location), nil
+	case *groupingRef:
+		return g.groupingValue(x)
+	case *planner.Column:
+		return nil, g.b.ErrorAt(sqlstate.GroupingError, location,
+			"column %q must appear in GROUP BY or be used in an aggregate function", g.qualified(x))
+	}
+	out, err := ir.Rebuild(e, g.rewrite)
+	if err != nil {
+		return nil, err
+	}
+	return g.b.At(out, location), nil
+}
+
+// dependentKeys adds the columns of tables whose primary key is among the keys:
+// they have one value per group, so that expressions may refer to them.
+func (s *Selection) dependentKeys(g *grouping, having planner.Expr) {
+	if len(g.keys) == 0 {
+		return
+	}
+	free := make(map[int]string)
+	for _, r := range g.in.Relations {
+		if r.table == nil || len(r.table.PrimaryKey) == 0 || len(r.Columns) < len(r.table.Columns) || !g.hasKey(r) {
+			continue
+		}
+		for _, c := range r.Columns {
+			free[c.Index] = c.Name
+		}
+	}
+	if len(free) == 0 {
+		return
+	}
+	read := func(e planner.Expr) {
+		ir.Contains(e, func(x planner.Expr) bool {
+			if c, ok := x.(*planner.Column); ok && free[c.Index] != "" && g.keyOf(c) < 0 {
+				key := g.add(c, free[c.Index])
+				for i := range g.sets {
+					g.sets[i] = append(g.sets[i], key)
+				}
+			}
+			return false
+		})
+	}
+	for _, t := range s.Targets {
+		read(t.Expr)
+	}
+	if having != nil {
+		read(having)
+	}
+}
+
+// hasKey reports whether a table's primary key is among the keys of every grouping set.
+func (g *grouping) hasKey(r *Relation) bool {
+	for _, at := range r.table.PrimaryKey {
+		if !slices.ContainsFunc(g.keys, func(k planner.Expr) bool {
+			c, ok := k.(*planner.Column)
+			return ok && c.Index == r.Columns[at].Index && g.inAllSets(g.keyOf(k))
+		}) {
+			return false
+		}
+	}
+	return true
+}
+
+// qualified is a column's name with its relation's.
+func (g *grouping) qualified(c *planner.Column) string {
+	for _, r := range g.in.Relations {
+		for _, rc := range r.Columns {
+			if rc.Index == c.Index && r.Alias != "" {
+				return r.Alias + "." + rc.Name
+			}
+		}
+	}
+	return c.Name
+}
+
+// hasAggregate reports whether an expression contains an aggregate.
+func hasAggregate(e planner.Expr) bool {
+	if _, ok := e.(*aggregateRef); ok {
+		return true
+	}
+	found := false
+	_, _ = ir.Rebuild(e, func(a planner.Expr) (planner.Expr, error) {
+		found = found || hasAggregate(a)
+		return a, nil
+	})
+	return found
+}

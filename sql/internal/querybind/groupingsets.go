@@ -1,0 +1,345 @@
+package querybind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// maxGroupingSets bounds what CUBE and its like may multiply to.
+const maxGroupingSets = 4096
+
+// groupingRef is GROUPING(...) until its group is known.
+type groupingRef struct{ args []planner.Expr }
+
+// Type is integer.
+func (g *groupingRef) Type() arrow.DataType { return catalog.Integer }
+
+// Nullable is false.
+func (g *groupingRef) Nullable() bool { return false }
+
+// String is the function's name.
+func (g *groupingRef) String() string { return "grouping" }
+
+// Equal reports whether other is the same GROUPING call.
+func (g *groupingRef) Equal(other planner.Expr) bool {
+	y, ok := other.(*groupingRef)
+	return ok && slices.EqualFunc(g.args, y.args, ir.Equal)
+}
+
+// Rebuild returns a copy with the operands replaced.
+func (g *groupingRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
+	args, err := ir.RebuildList(g.args, replace)
+	return &groupingRef{args}, err
+}
+
+// groupingValue is the bits of the arguments that a row's grouping set lacks.
+func (g *grouping) groupingValue(r *groupingRef) (planner.Expr, error) {
+	keys := make([]int, len(r.args))
+	for i, a := range r.args {
+		keys[i] = g.keyOf(a)
+		if keys[i] < 0 {
+			return nil, g.b.ErrorAt(sqlstate.GroupingError, g.b.LocationOf(a), "arguments of GROUPING must be expressions of GROUP BY")
+		}
+	}
+	if g.sets == nil {
+		return integer(0), nil
+	}
+	var sum planner.Expr
+	for i, k := range keys {
+		bit := g.ifGrouped(k, g.setColumn(len(g.keys)), integer(0), integer(1<<(len(keys)-1-i)))
+		if sum == nil {
+			sum = bit
+		} else {
+			sum = &planner.Call{Func: "+", Args: []planner.Expr{sum, bit}, DataType: catalog.Integer}
+		}
+	}
+	return sum, nil
+}
+
+func integer(i int) *planner.Literal {
+	return &planner.Literal{Value: int64(i), DataType: catalog.Integer}
+}
+
+func (g *grouping) setColumn(at int) *planner.Column {
+	return &planner.Column{Index: at, Name: "grouping_set", DataType: catalog.Integer}
+}
+
+// ifGrouped chooses by whether a row's grouping set, whose number is in a column,
+// has a key. The cost per row does not depend on the number of sets.
+func (g *grouping) ifGrouped(key int, set *planner.Column, then, otherwise planner.Expr) planner.Expr {
+	if g.setsOf == nil {
+		g.setsOf = make([][]*planner.Literal, len(g.keys))
+		for i, keys := range g.sets {
+			number := integer(i)
+			for _, k := range keys {
+				g.setsOf[k] = append(g.setsOf[k], number)
+			}
+		}
+	}
+	in := &planner.InList{Arg: set, List: g.setsOf[key]}
+	return &planner.Case{Whens: []planner.When{{Cond: in, Then: then}}, Else: otherwise, DataType: then.Type()}
+}
+
+// firstCall is where the aggregates' results begin in the grouped node.
+func (g *grouping) firstCall() int {
+	if g.sets != nil {
+		return len(g.keys) + 1
+	}
+	return len(g.keys)
+}
+
+// setsNode aggregates by all grouping sets: every input row is repeated for
+// each of them, with the keys that the set lacks made NULL and the set's number
+// as one more key. Empty sets, which have a group even over no rows, are
+// aggregates of their own. a is over the columns of p.
+func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.Node {
+	if len(p.Exprs) == 0 {
+		p.Exprs, p.Names = []planner.Expr{planner.BoolLiteral(true)}, []string{"one"}
+	}
+	var filled, empty []int
+	for i, set := range g.sets {
+		if len(set) > 0 {
+			filled = append(filled, i)
+		} else {
+			empty = append(empty, i)
+		}
+	}
+	switch {
+	case len(empty) == 0:
+		return g.expanded(a, p, setNumbers(filled))
+	case len(filled) == 0:
+		return g.totals(a, p, empty)
+	}
+	p.Input = g.b.Decorrelator.Share(p.Input)
+	return &planner.Union{Branches: []planner.Node{g.expanded(a, p, setNumbers(filled)), g.totals(a, p, empty)}}
+}
+
+// setNumbers is a table of the numbers of grouping sets.
+func setNumbers(sets []int) *planner.Values {
+	values := &planner.Values{Fields: arrow.NewSchema([]arrow.Field{{Name: "grouping_set", Type: catalog.Integer}}, nil)}
+	for _, i := range sets {
+		values.Rows = append(values.Rows, []planner.Expr{integer(i)})
+	}
+	return values
+}
+
+// totals aggregates all of p's rows once and repeats the result for each empty set.
+func (g *grouping) totals(a *planner.Aggregate, p *planner.Project, sets []int) planner.Node {
+	out := &planner.Project{Input: &planner.Aggregate{Input: p, Calls: a.Calls}}
+	var number planner.Expr = integer(sets[0])
+	if len(sets) > 1 {
+		out.Input = &planner.Join{Kind: planner.CrossJoin, Left: out.Input, Right: setNumbers(sets)}
+		number = g.setColumn(len(a.Calls))
+	}
+	for k, key := range g.keys {
+		out.Exprs, out.Names = append(out.Exprs, &planner.Literal{DataType: key.Type()}), append(out.Names, g.names[k])
+	}
+	out.Exprs, out.Names = append(out.Exprs, number), append(out.Names, "grouping_set")
+	schema := out.Input.Schema()
+	for c := range a.Calls {
+		out.Exprs, out.Names = append(out.Exprs, planner.ColumnOf(schema, c)), append(out.Names, a.Calls[c].Name)
+	}
+	return out
+}
+
+// expanded aggregates p's rows once per set that values lists.
+func (g *grouping) expanded(a *planner.Aggregate, p *planner.Project, values *planner.Values) planner.Node {
+	crossed := &planner.Join{Kind: planner.CrossJoin, Left: p, Right: values}
+	schema := crossed.Schema()
+	width := len(p.Exprs)
+	out := &planner.Project{Input: crossed}
+	for i, at := range a.GroupBy {
+		key := planner.ColumnOf(schema, at)
+		e := g.ifGrouped(i, g.setColumn(width), key, &planner.Literal{DataType: key.DataType})
+		out.Exprs, out.Names = append(out.Exprs, e), append(out.Names, g.names[i])
+	}
+	out.Exprs, out.Names = append(out.Exprs, g.setColumn(width)), append(out.Names, "grouping_set")
+	keys := len(out.Exprs)
+	for i := range width {
+		out.Exprs, out.Names = append(out.Exprs, planner.ColumnOf(schema, i)), append(out.Names, p.Names[i])
+	}
+	grouped := &planner.Aggregate{Input: out}
+	for i := range keys {
+		grouped.GroupBy = append(grouped.GroupBy, i)
+	}
+	for _, c := range a.Calls {
+		if c.Arg >= 0 {
+			c.Arg += keys
+		}
+		c.Args = slices.Clone(c.Args)
+		for i := range c.Args {
+			c.Args[i] += keys
+		}
+		c.OrderBy = slices.Clone(c.OrderBy)
+		for i := range c.OrderBy {
+			c.OrderBy[i].Column += keys
+		}
+		grouped.Calls = append(grouped.Calls, c)
+	}
+	return grouped
+}
+
+// groupBy binds the GROUP BY clause: its keys and, where it says more than a
+// list of them, its grouping sets.
+func (s *Selection) groupBy(g *grouping) error {
+	sets := [][]int{{}}
+	var always []int // keys of every set
+	g.hasSets = slices.ContainsFunc(s.Stmt.GroupClause, func(n *pgquery.Node) bool { return n.GetGroupingSet() != nil })
+	for _, n := range s.Stmt.GroupClause {
+		next, err := s.groupingSets(g, n)
+		if err != nil {
+			return err
+		}
+		if err := s.checkSets(g, len(sets)*len(next), n); err != nil {
+			return err
+		}
+		if len(next) == 1 {
+			always = append(always, next[0]...)
+		} else {
+			sets = product(sets, next)
+		}
+	}
+	if !g.hasSets {
+		return nil
+	}
+	g.sets = product(sets, [][]int{always})
+	if s.Stmt.GroupDistinct {
+		slices.SortFunc(g.sets, slices.Compare)
+		g.sets = slices.CompactFunc(g.sets, slices.Equal)
+	}
+	return nil
+}
+
+// checkSets refuses count grouping sets over the keys bound so far if they exceed a limit.
+func (s *Selection) checkSets(g *grouping, count int, n *pgquery.Node) error {
+	if count > maxGroupingSets {
+		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)
+	}
+	if count*len(g.keys) > maxGroupingKeys {
+		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n), "GROUP BY has %d grouping sets times %d keys, the limit is %d", count, len(g.keys), maxGroupingKeys).
+			WithHint("Group by fewer keys.")
+	}
+	return nil
+}
+
+func product(a, b [][]int) [][]int {
+	var out [][]int
+	for _, x := range a {
+		for _, y := range b {
+			out = append(out, union(x, y))
+		}
+	}
+	return out
+}
+
+func union(x, y []int) []int {
+	out := slices.Concat(x, y)
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// groupingSets are the sets that one entry of GROUP BY stands for.
+func (s *Selection) groupingSets(g *grouping, n *pgquery.Node) ([][]int, error) {
+	set := n.GetGroupingSet()
+	if set == nil {
+		keys, err := s.groupingKeys(g, n)
+		return [][]int{keys}, err
+	}
+	switch set.Kind {
+	case pgquery.GroupingSetKind_GROUPING_SET_EMPTY:
+		return [][]int{{}}, nil
+	case pgquery.GroupingSetKind_GROUPING_SET_SETS:
+		var out [][]int
+		for _, c := range set.Content {
+			inner, err := s.groupingSets(g, c)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, inner...)
+			if err := s.checkSets(g, len(out), n); err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	}
+	count := len(set.Content) + 1
+	if set.Kind == pgquery.GroupingSetKind_GROUPING_SET_CUBE {
+		if len(set.Content) > 12 {
+			return nil, s.ErrorAt(sqlstate.ProgramLimitExceeded, set.Location, "CUBE takes at most 12 elements")
+		}
+		count = 1 << len(set.Content)
+	}
+	parts := make([][]int, len(set.Content))
+	for i, c := range set.Content {
+		var err error
+		if parts[i], err = s.groupingKeys(g, c); err != nil {
+			return nil, err
+		}
+		if err := s.checkSets(g, count, n); err != nil {
+			return nil, err
+		}
+	}
+	if set.Kind == pgquery.GroupingSetKind_GROUPING_SET_CUBE {
+		return cube(parts), nil
+	}
+	out := [][]int{{}}
+	for i, p := range parts {
+		out = append(out, union(out[i], p))
+	}
+	slices.Reverse(out)
+	return out, nil
+}
+
+func cube(parts [][]int) [][]int {
+	var out [][]int
+	for left := 1<<len(parts) - 1; left >= 0; left-- {
+		one := []int{}
+		for i, p := range parts {
+			if left&(1<<(len(parts)-1-i)) != 0 {
+				one = union(one, p)
+			}
+		}
+		out = append(out, one)
+	}
+	return out
+}
+
+// groupingKeys binds an expression, or several in parentheses, as keys.
+func (s *Selection) groupingKeys(g *grouping, n *pgquery.Node) ([]int, error) {
+	nodes := []*pgquery.Node{n}
+	if row := n.GetRowExpr(); row != nil {
+		nodes = row.Args
+	}
+	keys := []int{}
+	for _, n := range nodes {
+		key, name, err := s.groupKey(n)
+		if err != nil {
+			return nil, err
+		}
+		if ir.Contains(key, isWindow) {
+			return nil, s.ErrorAt(sqlstate.WindowingError, syntax.Location(n), "window functions are not allowed in GROUP BY")
+		}
+		if ir.Contains(key, func(e planner.Expr) bool { _, ok := e.(*groupingRef); return ok }) {
+			return nil, s.ErrorAt(sqlstate.GroupingError, syntax.Location(n), "GROUPING is not allowed in GROUP BY")
+		}
+		if g.hasSets && s.repeatsOutput(key) {
+			g.repeated = append(g.repeated, key)
+		}
+		keys = append(keys, g.add(key, name))
+	}
+	return keys, nil
+}
+
+// repeatsOutput reports whether e is an output column that equals an earlier one.
+func (s *Selection) repeatsOutput(e planner.Expr) bool {
+	at := slices.IndexFunc(s.Targets, func(t Target) bool { return t.Expr == e })
+	return at > 0 && slices.ContainsFunc(s.Targets[:at], func(t Target) bool { return ir.Equal(t.Expr, e) })
+}

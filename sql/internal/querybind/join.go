@@ -1,0 +1,376 @@
+package querybind
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// Cross joins two sources without a condition.
+func (b *Binder) Cross(left, right *Source) (*Source, error) {
+	s, err := b.Joined(left.Scope, right.Scope, left.Width)
+	if err != nil {
+		return nil, err
+	}
+	node := &planner.Join{Kind: planner.CrossJoin, Left: left.Node, Right: right.Node}
+	return &Source{node, s, left.Width + right.Width}, nil
+}
+
+// join binds a JOIN of any spelling. Unless before is nil, its first entry is
+// crossed with that.
+func (b *Binder) join(j *pgquery.JoinExpr, before *Source) (*Source, error) {
+	if err := b.OnlyFields(j, "jointype", "is_natural", "larg", "rarg", "using_clause", "quals"); err != nil {
+		return nil, err
+	}
+	kind := planner.InnerJoin
+	switch j.Jointype {
+	case pgquery.JoinType_JOIN_INNER:
+	case pgquery.JoinType_JOIN_LEFT:
+		kind = planner.LeftJoin
+	case pgquery.JoinType_JOIN_RIGHT:
+		kind = planner.RightJoin
+	case pgquery.JoinType_JOIN_FULL:
+		kind = planner.FullJoin
+	default:
+		return nil, b.Unsupported(fromLocation(j.Rarg), "this kind of join")
+	}
+	left, err := b.firstItem(j.Larg, before)
+	if err != nil {
+		return nil, err
+	}
+	if isLateral(j.Rarg) {
+		return b.lateral(kind, left, j.Rarg, j)
+	}
+	right, err := b.FromItem(j.Rarg)
+	if err != nil {
+		return nil, err
+	}
+	return b.joinSources(kind, left, right, j)
+}
+
+// joinSources joins two independent sources as j says. A nil j is a comma.
+func (b *Binder) joinSources(kind planner.JoinKind, left, right *Source, j *pgquery.JoinExpr) (*Source, error) {
+	names := syntax.Strings(j.GetUsingClause())
+	switch {
+	case j == nil:
+	case j.IsNatural:
+		for _, c := range left.Scope.Columns {
+			if len(find(right.Scope.Columns, c.Name)) > 0 {
+				names = append(names, c.Name)
+			}
+		}
+		return b.joinUsing(kind, left, right, names, fromLocation(j.Rarg))
+	case len(names) > 0:
+		return b.joinUsing(kind, left, right, names, fromLocation(j.Rarg))
+	case j.Quals != nil:
+		return b.JoinOn(kind, left, right, j.Quals)
+	}
+	return b.Cross(left, right)
+}
+
+// firstItem binds the first entry of a JOIN tree, crossed with what is before it.
+func (b *Binder) firstItem(n *pgquery.Node, before *Source) (*Source, error) {
+	if before == nil {
+		return b.FromItem(n)
+	}
+	if j := n.GetJoinExpr(); j != nil {
+		return b.join(j, before)
+	}
+	if isLateral(n) {
+		return b.lateral(planner.CrossJoin, before, n, nil)
+	}
+	first, err := b.FromItem(n)
+	if err != nil {
+		return nil, err
+	}
+	return b.Cross(before, first)
+}
+
+// fromLocation is where a FROM entry starts, as well as it is known.
+func fromLocation(n *pgquery.Node) int32 {
+	if j := n.GetJoinExpr(); j != nil {
+		return fromLocation(j.Larg)
+	}
+	return syntax.Location(n)
+}
+
+// JoinOn joins two sources on the condition quals.
+func (b *Binder) JoinOn(kind planner.JoinKind, left, right *Source, quals *pgquery.Node) (*Source, error) {
+	s, err := b.Joined(left.Scope, right.Scope, left.Width)
+	if err != nil {
+		return nil, err
+	}
+	conds, err := b.joinCondition(s, quals, kind)
+	if err != nil {
+		return nil, err
+	}
+	plain, hard := decorrelate.SplitConditions(conds)
+	if len(hard) > 0 && kind != planner.InnerJoin {
+		node, err := b.Decorrelator.OuterJoin(kind, left.Node, right.Node, left.Width, right.Width, plain, hard)
+		if err != nil {
+			return nil, err
+		}
+		return &Source{node, s.filledBy(kind, left.Width), left.Width + right.Width}, nil
+	}
+	out := &Source{b.Build.Join(kind, left.Node, right.Node, plain), s.filledBy(kind, left.Width), left.Width + right.Width}
+	if len(hard) == 0 {
+		return out, nil
+	}
+	if out.Node, err = b.Decorrelator.Filter(out.Node, b.Build.Combine("and", hard, syntax.Location(quals))); err != nil {
+		return nil, err
+	}
+	out.Node = ir.FirstColumns(out.Node, out.Width)
+	return out, nil
+}
+
+// joinCondition binds an ON condition, of which it returns the conjuncts.
+func (b *Binder) joinCondition(s *Scope, quals *pgquery.Node, kind planner.JoinKind) ([]planner.Expr, error) {
+	if quals == nil {
+		return nil, nil
+	}
+	cond, err := b.Scalar.Expr(quals, &ExprContext{Scope: s, Clause: "JOIN conditions", Subqueries: true})
+	if err != nil {
+		return nil, err
+	}
+	if cond, err = b.Types.ToBoolean(cond, "JOIN/ON"); err != nil {
+		return nil, err
+	}
+	return ir.Conjuncts(cond), nil
+}
+
+// filledBy is the scope of a join of the given kind: the columns of a side that
+// it fills in may be NULL.
+func (s *Scope) filledBy(kind planner.JoinKind, width int) *Scope {
+	left := kind == planner.RightJoin || kind == planner.FullJoin
+	right := kind == planner.LeftJoin || kind == planner.FullJoin
+	if !left && !right {
+		return s
+	}
+	isFilled := func(c ScopeColumn) bool { return c.Index < width && left || c.Index >= width && right }
+	fill := func(columns []ScopeColumn) []ScopeColumn {
+		out := append([]ScopeColumn(nil), columns...)
+		for i := range out {
+			if isFilled(out[i]) {
+				out[i].Null = true
+			}
+		}
+		return out
+	}
+	out := &Scope{Columns: fill(s.Columns)}
+	for _, r := range s.Relations {
+		filled := *r
+		filled.Columns = fill(r.Columns)
+		filled.nullExtended = r.nullExtended || slices.ContainsFunc(r.Columns, isFilled)
+		out.Relations = append(out.Relations, &filled)
+	}
+	return out
+}
+
+// joinUsing joins on the equality of like-named columns, which stand first
+// and once in the result: the left one's, the right one's of a right join, and
+// whichever there is of a full join.
+func (b *Binder) joinUsing(kind planner.JoinKind, left, right *Source, names []string, location int32) (*Source, error) {
+	s, err := b.Joined(left.Scope, right.Scope, left.Width)
+	if err != nil {
+		return nil, err
+	}
+	var conds []planner.Expr
+	var pairs [][2]ScopeColumn
+	used := make(map[string]bool, len(names))
+	for _, name := range names {
+		if used[name] {
+			return nil, b.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is twice in USING", name)
+		}
+		used[name] = true
+		l, err := b.usingColumn(left.Scope.Columns, name, "left", location)
+		if err != nil {
+			return nil, err
+		}
+		r, err := b.usingColumn(right.Scope.Columns, name, "right", location)
+		if err != nil {
+			return nil, err
+		}
+		r.Index += left.Width
+		b.Scalar.dependOn(s, l, r)
+		equal, err := b.Types.Compare("=", b.Scalar.Column(l, location), b.Scalar.Column(r, location), location)
+		if err != nil {
+			return nil, err
+		}
+		conds = append(conds, equal)
+		pairs = append(pairs, [2]ScopeColumn{l, r})
+	}
+	out := &Source{b.Build.Join(kind, left.Node, right.Node, conds), s.filledBy(kind, left.Width), left.Width + right.Width}
+	var merged []ScopeColumn
+	for _, pair := range pairs {
+		column, err := b.mergedColumn(kind, out, pair[0], pair[1], location)
+		if err != nil {
+			return nil, err
+		}
+		merged = append(merged, column)
+	}
+	for _, c := range out.Scope.Columns {
+		if !slices.ContainsFunc(pairs, func(p [2]ScopeColumn) bool { return c.Index == p[0].Index || c.Index == p[1].Index }) {
+			merged = append(merged, c)
+		}
+	}
+	out.Scope.Columns = merged
+	return out, nil
+}
+
+// mergedColumn is the one column that stands for two joined by USING.
+func (b *Binder) mergedColumn(kind planner.JoinKind, out *Source, l, r ScopeColumn, location int32) (ScopeColumn, error) {
+	switch kind {
+	case planner.RightJoin:
+		r.Name = l.Name
+		return r, nil
+	case planner.FullJoin:
+	default:
+		return l, nil
+	}
+	schema := out.Node.Schema()
+	args, _, err := b.Types.Unify("USING", []planner.Expr{planner.ColumnOf(schema, l.Index), planner.ColumnOf(schema, r.Index)})
+	if err != nil {
+		return ScopeColumn{}, err
+	}
+	value, err := b.Types.Call("coalesce", args, location)
+	if err != nil {
+		return ScopeColumn{}, err
+	}
+	p := ir.Identity(out.Node)
+	p.Exprs, p.Names = append(p.Exprs, value), append(p.Names, l.Name)
+	out.Node = p
+	out.Width++
+	return ScopeColumn{l.Name, out.Width - 1, value.Type(), value.Nullable()}, nil
+}
+
+func (b *Binder) usingColumn(columns []ScopeColumn, name, side string, location int32) (ScopeColumn, error) {
+	name, err := b.MatchColumn(name, -1, NamesOf(columns))
+	if err != nil {
+		return ScopeColumn{}, b.WithLocation(err, location)
+	}
+	switch matches := find(columns, name); len(matches) {
+	case 1:
+		return matches[0], nil
+	case 0:
+		return ScopeColumn{}, b.ErrorAt(sqlstate.UndefinedColumn, location, "column %q of USING does not exist in the %s table", name, side)
+	}
+	return ScopeColumn{}, b.ErrorAt(sqlstate.AmbiguousColumn, location, "column %q of USING is ambiguous in the %s table", name, side)
+}
+
+// lateral binds a FROM entry that sees the entries to the left of it, and joins it to
+// them. j is nil for a comma.
+func (b *Binder) lateral(kind planner.JoinKind, left *Source, n *pgquery.Node, j *pgquery.JoinExpr) (*Source, error) {
+	r, quals := n.GetRangeSubselect(), j.GetQuals()
+	switch {
+	case r == nil:
+		return b.joinFunctions(kind, left, n.GetRangeFunction(), j)
+	case kind == planner.RightJoin || kind == planner.FullJoin:
+		return nil, b.Unsupported(fromLocation(n), "LATERAL on the right of a RIGHT or FULL JOIN")
+	case j.GetIsNatural() || len(j.GetUsingClause()) > 0:
+		return nil, b.Unsupported(fromLocation(n), "LATERAL in a join with USING or NATURAL")
+	}
+	if err := b.OnlyFields(r, "lateral", "subquery", "alias"); err != nil {
+		return nil, err
+	}
+	sel := r.Subquery.GetSelectStmt()
+	if sel == nil {
+		return nil, b.UnsupportedNode(r.Subquery, "")
+	}
+	out, outer, err := b.Scalar.nested(&ExprContext{Scope: left.Scope, Clause: "FROM"}, func() (*Output, error) {
+		return b.SelectStmt(sel, nil)
+	})
+	if err != nil {
+		return nil, err
+	}
+	right, err := b.subquery(out, &Relation{Location: -1}, r.Alias)
+	if err != nil {
+		return nil, err
+	}
+	if !decorrelate.Correlated(out.Node) {
+		return b.joinSources(kind, left, right, j)
+	}
+	return b.joinLateral(kind, left, right, outer, quals)
+}
+
+// joinLateral decorrelates right and joins it. quals is the ON condition, nil for none.
+func (b *Binder) joinLateral(kind planner.JoinKind, left, right *Source, outer *decorrelate.OuterRefs, quals *pgquery.Node) (*Source, error) {
+	s, err := b.Joined(left.Scope, right.Scope, left.Width)
+	if err != nil {
+		return nil, err
+	}
+	conds, err := b.joinCondition(s, quals, kind)
+	if err != nil {
+		return nil, err
+	}
+	plain, hard := decorrelate.SplitConditions(conds)
+	if len(hard) > 0 && kind != planner.InnerJoin {
+		return nil, b.Unsupported(syntax.Location(quals), "a subquery in the condition of an outer join with LATERAL")
+	}
+	node, rows, pairs, err := b.Decorrelator.Lateral(left.Node, right.Node, outer)
+	if err != nil {
+		return nil, err
+	}
+	joined := b.Build.Join(kind, node, rows, append(pairs, plain...))
+	width := left.Width + right.Width
+	result := &Source{ir.FirstColumns(joined, width), s.filledBy(kind, left.Width), width}
+	if len(hard) == 0 {
+		return result, nil
+	}
+	if result.Node, err = b.Decorrelator.Filter(result.Node, b.Build.Combine("and", hard, syntax.Location(quals))); err != nil {
+		return nil, err
+	}
+	result.Node = ir.FirstColumns(result.Node, width)
+	return result, nil
+}
+
+// hasLateral reports whether a JOIN tree has a LATERAL entry, which may refer to
+// FROM entries before the tree.
+func hasLateral(n *pgquery.Node) bool {
+	if j := n.GetJoinExpr(); j != nil {
+		return hasLateral(j.Larg) || hasLateral(j.Rarg)
+	}
+	return isLateral(n)
+}
+
+// isLateral reports whether a FROM entry may read the entries before it. A function needs
+// no keyword for that.
+func isLateral(n *pgquery.Node) bool {
+	return n.GetRangeSubselect().GetLateral() || n.GetRangeFunction() != nil && syntax.NamesColumn(n)
+}
+
+// startsFrom reports whether a JOIN tree keeps all rows of its first entry next
+// to those before it: then it may as well begin with these.
+func startsFrom(j *pgquery.JoinExpr) bool {
+	if len(j.UsingClause) > 0 || j.IsNatural || j.Jointype != pgquery.JoinType_JOIN_INNER && j.Jointype != pgquery.JoinType_JOIN_LEFT {
+		return false
+	}
+	inner := j.Larg.GetJoinExpr()
+	return inner == nil || startsFrom(inner)
+}
+
+// Joined is the scope of left and right side by side.
+func (b *Binder) Joined(left, right *Scope, width int) (*Scope, error) {
+	out := &Scope{
+		Relations: append([]*Relation(nil), left.Relations...),
+		Columns:   append([]ScopeColumn(nil), left.Columns...),
+	}
+	for _, r := range right.Relations {
+		for _, l := range left.Relations {
+			if r.Alias != "" && l.Alias == r.Alias && (l.Schema == r.Schema || l.Schema == "" || r.Schema == "") {
+				return nil, b.ErrorAt(sqlstate.DuplicateAlias, r.Location, "the table name %q is used more than once", r.Alias).
+					WithHint("Give one of them another alias.")
+			}
+		}
+		moved := *r
+		moved.Columns = shifted(r.Columns, width)
+		out.Relations = append(out.Relations, &moved)
+	}
+	out.Columns = append(out.Columns, shifted(right.Columns, width)...)
+	return out, nil
+}

@@ -1,0 +1,24 @@
+package querybind
+
+import "skein/sqlstate"
+
+const (
+	// maxBoundExprs bounds the expressions that one statement binds. It exceeds what
+	// fits in a statement's text, but stars expand and some queries are bound again.
+	maxBoundExprs = 1 << 21
+	// maxWindows bounds the different PARTITION BY and ORDER BY clauses of one SELECT.
+	maxWindows = 2048
+	// maxGroupingKeys bounds the grouping sets of one SELECT times its grouping keys.
+	maxGroupingKeys = 1 << 20
+	// maxOutputColumns bounds a select list. No Arrow message may have more fields.
+	maxOutputColumns = 1 << 16
+)
+
+// step counts bound expressions and checks for cancellation.
+func (b *ExprBinder) step(exprs int) error {
+	if b.bound += exprs; b.bound > maxBoundExprs {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement expands to more than %d expressions", maxBoundExprs).
+			WithHint("Split the statement, or remove NOT MATERIALIZED from its WITH queries.")
+	}
+	return b.Ctx.Err()
+}

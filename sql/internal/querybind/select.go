@@ -1,0 +1,514 @@
+package querybind
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// Output is a bound query: its node and the columns it shows.
+type Output struct {
+	Node   planner.Node
+	Fields []arrow.Field
+}
+
+// Target is one output column of a SELECT.
+type Target struct {
+	Expr planner.Expr
+	Name string
+}
+
+// Selection is a SELECT while it is bound.
+type Selection struct {
+	*Binder
+	Stmt    *pgquery.SelectStmt
+	From    *Source
+	Node    planner.Node
+	Context *ExprContext // of the select list
+	Targets []Target
+	keys    []planner.SortKey // over targets, hidden ones last
+	visible int               // targets before the hidden ones
+	on      []int             // targets of DISTINCT ON
+}
+
+// SelectStmt binds a SELECT or VALUES. wanted are the types that untyped
+// output columns get, as the target of INSERT ... SELECT gives them; nil and
+// missing ones are text.
+func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Output, error) {
+	if stmt.Op != pgquery.SetOperation_SETOP_NONE {
+		if err := b.OnlyFields(stmt, "op", "all", "larg", "rarg", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause"); err != nil {
+			return nil, err
+		}
+		return b.setOperation(stmt, wanted)
+	}
+	if err := b.OnlyFields(stmt, "distinct_clause", "target_list", "from_clause", "where_clause", "group_clause", "group_distinct",
+		"having_clause", "values_lists", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause", "window_clause"); err != nil {
+		return nil, err
+	}
+	restore, err := b.With(stmt.WithClause)
+	defer restore()
+	if err != nil {
+		return nil, err
+	}
+	if len(stmt.ValuesLists) > 0 {
+		return b.values(stmt, wanted)
+	}
+	s := &Selection{Binder: b, Stmt: stmt}
+	if s.From, err = b.from(stmt.FromClause); err != nil {
+		return nil, err
+	}
+	s.Node = s.From.Node
+	s.Context = &ExprContext{Scope: s.From.Scope, aggregates: &aggregates{}, Clause: "SELECT", Sets: true, Subqueries: true, windows: true}
+	for _, w := range stmt.WindowClause {
+		s.Context.named = append(s.Context.named, w.GetWindowDef())
+	}
+	return s.bind(wanted)
+}
+
+// exprSubquery binds the SELECT of a subquery in an expression.
+func (b *Binder) exprSubquery(stmt *pgquery.SelectStmt, location int32) (*Output, error) {
+	if b.refs++; b.refs > MaxTableRefs {
+		return nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, location, "the statement has more than %d subqueries and table references", MaxTableRefs)
+	}
+	return b.SelectStmt(stmt, nil)
+}
+
+// bind runs the clauses in the order of their meaning.
+func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
+	if err := s.FilterRows(); err != nil {
+		return nil, err
+	}
+	if err := s.SelectList(wanted); err != nil {
+		return nil, err
+	}
+	s.visible = len(s.Targets)
+	if err := s.orderBy(); err != nil {
+		return nil, err
+	}
+	if err := s.bindDistinctOn(); err != nil {
+		return nil, err
+	}
+	qualified, err := s.bindQualify()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.group(); err != nil {
+		return nil, err
+	}
+	if err := s.planSubqueriesAndWindows(); err != nil {
+		return nil, err
+	}
+	if qualified {
+		if err := s.filterWindows(); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.planSets(); err != nil {
+		return nil, err
+	}
+	for i, t := range s.Targets {
+		folded, err := s.Build.Fold(t.Expr)
+		if err != nil {
+			return nil, err
+		}
+		s.Targets[i].Expr = folded
+	}
+	distinct, err := s.distinct()
+	if err != nil {
+		return nil, err
+	}
+	s.project()
+	if distinct {
+		s.Node = ir.Distinct(s.Node, s.visible)
+	}
+	s.distinctOn()
+	return s.finish(s.visible)
+}
+
+// finish sorts, limits and drops hidden columns.
+func (s *Selection) finish(visible int) (*Output, error) {
+	if s.Stmt.LimitOption == pgquery.LimitOption_LIMIT_OPTION_WITH_TIES {
+		if err := s.limitWithTies(); err != nil {
+			return nil, err
+		}
+		s.Stmt = &pgquery.SelectStmt{}
+	}
+	if len(s.keys) > 0 {
+		s.Node = sortRows(s.Node, s.keys)
+	}
+	var err error
+	if s.Node, err = s.limit(s.Stmt, s.Node); err != nil {
+		return nil, err
+	}
+	if err := s.Decorrelator.CheckSize(s.Node); err != nil {
+		return nil, err
+	}
+	schema := s.Node.Schema()
+	out := &Output{Node: s.Node, Fields: schema.Fields()[:visible:visible]}
+	if schema.NumFields() > visible {
+		p := &planner.Project{Input: s.Node}
+		for i := range visible {
+			p.Exprs = append(p.Exprs, planner.ColumnOf(schema, i))
+			p.Names = append(p.Names, schema.Field(i).Name)
+		}
+		out.Node = p
+	}
+	out.Fields = append([]arrow.Field(nil), out.Fields...)
+	return out, nil
+}
+
+// FilterRows binds the WHERE clause.
+func (s *Selection) FilterRows() error {
+	if s.Stmt.WhereClause == nil {
+		return nil
+	}
+	cond, err := s.Scalar.Expr(s.Stmt.WhereClause, &ExprContext{Scope: s.From.Scope, Clause: "WHERE", Subqueries: true})
+	if err != nil {
+		return err
+	}
+	if cond, err = s.Types.ToBoolean(cond, "WHERE"); err != nil {
+		return err
+	}
+	s.Node, err = s.Decorrelator.Filter(s.Node, cond)
+	return err
+}
+
+// SelectList binds the output columns, expanding stars.
+func (s *Selection) SelectList(wanted []arrow.DataType) error {
+	for _, n := range s.Stmt.TargetList {
+		if len(s.Targets) > maxOutputColumns {
+			break
+		}
+		t := n.GetResTarget()
+		if err := s.OnlyFields(t, "name", "val"); err != nil {
+			return err
+		}
+		if done, err := s.selectFields(t.Val); err != nil {
+			return err
+		} else if done {
+			continue
+		}
+		if ref, ok := isStar(t.Val); ok {
+			columns, err := s.Scalar.starTargets(ref, s.From.Scope)
+			if err != nil {
+				return err
+			}
+			if err := s.Scalar.step(len(columns)); err != nil {
+				return err
+			}
+			s.Targets = append(s.Targets, columns...)
+			continue
+		}
+		e, err := s.Scalar.Expr(t.Val, s.Context)
+		if err != nil {
+			return err
+		}
+		if at := len(s.Targets); typecheck.IsUntyped(e) && at < len(wanted) && wanted[at] != nil {
+			e, err = s.Types.Convert(e, wanted[at])
+		} else {
+			e, err = s.Types.DefaultToText(e)
+		}
+		if err != nil {
+			return err
+		}
+		name := t.Name
+		if name == "" {
+			name = outputName(t.Val, e)
+		}
+		s.Targets = append(s.Targets, Target{e, name})
+	}
+	if len(s.Targets) > maxOutputColumns {
+		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(s.Stmt.TargetList[0]), "the select list has more than %d columns", maxOutputColumns).
+			WithHint("Select fewer columns.")
+	}
+	return nil
+}
+
+// group aggregates when there is anything to aggregate, and turns the targets
+// into expressions over the groups.
+func (s *Selection) group() error {
+	g := &grouping{b: s.Binder, in: s.From.Scope}
+	grouped := len(s.Stmt.GroupClause) > 0
+	if grouped && s.isAll(s.Stmt.GroupClause[0]) {
+		s.groupByAll(g)
+		grouped = len(g.keys) > 0
+	} else if err := s.groupBy(g); err != nil {
+		return err
+	}
+	having, err := s.having()
+	if err != nil {
+		return err
+	}
+	g.calls = s.Context.aggregates.calls
+	g.callNames = s.callNames(len(g.calls))
+	if !grouped && having == nil && len(g.calls) == 0 && !s.Context.aggregates.grouping {
+		return nil
+	}
+	if len(g.calls) > 0 && s.readsItself(s.Stmt.FromClause) {
+		return s.ErrorAt(sqlstate.InvalidRecursion, -1, "aggregate functions are not allowed in the recursive term of a recursive query")
+	}
+	s.dependentKeys(g, having)
+	if err := g.attach(s); err != nil {
+		return err
+	}
+	if s.Node, _, err = s.Scalar.ExpandSets(s.Node, g.computed); err != nil {
+		return err
+	}
+	if s.Node, err = g.node(s.Node); err != nil {
+		return err
+	}
+	if having != nil {
+		if having, err = g.rewrite(having); err != nil {
+			return err
+		}
+		if s.Node, err = s.Decorrelator.Filter(s.Node, having); err != nil {
+			return err
+		}
+	}
+	for i, t := range s.Targets {
+		if s.Targets[i].Expr, err = g.rewrite(t.Expr); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// attach computes the subqueries in keys and arguments below the aggregate.
+func (g *grouping) attach(s *Selection) error {
+	for _, k := range g.keys {
+		var err error
+		if s.Node, k, err = s.Decorrelator.Attach(s.Node, k); err != nil {
+			return err
+		}
+		g.computed = append(g.computed, k)
+	}
+	for i := range g.calls {
+		c := &g.calls[i]
+		for k := range c.args {
+			var err error
+			if s.Node, c.args[k], err = s.Decorrelator.Attach(s.Node, c.args[k]); err != nil {
+				return err
+			}
+		}
+		for k := range c.order {
+			var err error
+			if s.Node, c.order[k].expr, err = s.Decorrelator.Attach(s.Node, c.order[k].expr); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// add makes an expression a key, once, and returns its index.
+func (g *grouping) add(key planner.Expr, name string) int {
+	if i := g.keyOf(key); i >= 0 && (g.keys[i] == key || !slices.Contains(g.repeated, g.keys[i])) {
+		return i
+	}
+	g.keys = append(g.keys, key)
+	g.names = append(g.names, name)
+	return len(g.keys) - 1
+}
+
+// callNames names aggregate results: as the output column that shows just the
+// aggregate, else by number.
+func (s *Selection) callNames(calls int) []string {
+	names := make([]string, calls)
+	for i, c := range s.Context.aggregates.calls {
+		names[i] = fmt.Sprintf("%s_%d", c.fn.Name, i+1)
+	}
+	for _, t := range s.Targets[:s.visible] {
+		if a, ok := t.Expr.(*aggregateRef); ok {
+			names[a.index] = t.Name
+		}
+	}
+	return names
+}
+
+func (s *Selection) having() (planner.Expr, error) {
+	if s.Stmt.HavingClause == nil {
+		return nil, nil
+	}
+	c := &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "HAVING", Subqueries: true}
+	e, err := s.Scalar.Expr(s.Stmt.HavingClause, c)
+	if err != nil {
+		return nil, err
+	}
+	return s.Types.ToBoolean(e, "HAVING")
+}
+
+// groupKey binds one entry of GROUP BY: an output column's number, a column of
+// FROM, an output column's name, or an expression.
+func (s *Selection) groupKey(n *pgquery.Node) (planner.Expr, string, error) {
+	if c := n.GetAConst(); c != nil {
+		t, err := s.ordinal(c, "GROUP BY")
+		if err != nil {
+			return nil, "", err
+		}
+		if hasAggregate(t.Expr) {
+			return nil, "", s.ErrorAt(sqlstate.GroupingError, c.Location, "aggregate functions are not allowed in GROUP BY")
+		}
+		return t.Expr, t.Name, nil
+	}
+	if name, ref := plainName(n); ref != nil && len(find(s.From.Scope.Columns, name)) == 0 {
+		i, err := s.outputNamed(name, ref.Location)
+		if err != nil {
+			return nil, "", err
+		}
+		if i >= 0 {
+			if hasAggregate(s.Targets[i].Expr) {
+				return nil, "", s.ErrorAt(sqlstate.GroupingError, ref.Location, "aggregate functions are not allowed in GROUP BY")
+			}
+			return s.Targets[i].Expr, name, nil
+		}
+	}
+	e, err := s.Scalar.Expr(n, &ExprContext{Scope: s.From.Scope, Clause: "GROUP BY", Sets: true, Subqueries: true})
+	if err != nil {
+		return nil, "", err
+	}
+	e, err = s.Types.DefaultToText(e)
+	return e, syntax.ColumnName(n), err
+}
+
+// ordinal is the output column that an integer in GROUP BY or ORDER BY names.
+func (s *Selection) ordinal(c *pgquery.A_Const, clause string) (*Target, error) {
+	if c.Isnull || c.GetIval() == nil {
+		return nil, s.ErrorAt(sqlstate.SyntaxError, c.Location, "a constant in %s must be the number of an output column", clause)
+	}
+	i := int(c.GetIval().Ival)
+	if i < 1 || i > s.visible {
+		return nil, s.ErrorAt(sqlstate.InvalidColumnReference, c.Location, "%s position %d is not in the select list", clause, i)
+	}
+	return &s.Targets[i-1], nil
+}
+
+// outputNamed is the visible output column of a name, -1 if there is none.
+func (s *Selection) outputNamed(name string, location int32) (int, error) {
+	name, err := s.outputSpelling(name, location)
+	if err != nil {
+		return -1, err
+	}
+	found := -1
+	for i, t := range s.Targets[:s.visible] {
+		if t.Name != name {
+			continue
+		}
+		if found >= 0 && !ir.Equal(s.Targets[found].Expr, t.Expr) {
+			return -1, s.ErrorAt(sqlstate.AmbiguousColumn, location, "%q names several output columns", name)
+		}
+		if found < 0 {
+			found = i
+		}
+	}
+	return found, nil
+}
+
+// plainName is the name when a node is an unqualified column reference.
+func plainName(n *pgquery.Node) (string, *pgquery.ColumnRef) {
+	ref := n.GetColumnRef()
+	if ref == nil || len(ref.Fields) != 1 || ref.Fields[0].GetString_() == nil {
+		return "", nil
+	}
+	return ref.Fields[0].GetString_().Sval, ref
+}
+
+// project computes the targets, unless the node already has just them.
+func (s *Selection) project() {
+	if s.projected() {
+		return
+	}
+	p := &planner.Project{Input: s.Node}
+	for _, t := range s.Targets {
+		p.Exprs = append(p.Exprs, t.Expr)
+		p.Names = append(p.Names, t.Name)
+	}
+	if len(s.Stmt.FromClause) > 0 || s.Node != s.From.Node {
+		s.Node = p
+		return
+	}
+	// Without FROM the one row may as well be the result.
+	fields := make([]arrow.Field, len(p.Exprs))
+	for i, e := range p.Exprs {
+		fields[i] = arrow.Field{Name: p.Names[i], Type: e.Type(), Nullable: e.Nullable()}
+	}
+	s.Node = &planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: [][]planner.Expr{p.Exprs}}
+}
+
+// projected reports whether the targets are the node's columns as they are.
+func (s *Selection) projected() bool {
+	for i, t := range s.Targets {
+		if c, ok := t.Expr.(*planner.Column); !ok || c.Index != i {
+			return false
+		}
+	}
+	schema := s.Node.Schema()
+	if len(s.Targets) != schema.NumFields() {
+		return false
+	}
+	for i, t := range s.Targets {
+		if schema.Field(i).Name != t.Name {
+			return false
+		}
+	}
+	return true
+}
+
+// distinct checks SELECT DISTINCT.
+func (s *Selection) distinct() (bool, error) {
+	if len(s.Stmt.DistinctClause) == 0 {
+		return false, nil
+	}
+	if s.Stmt.DistinctClause[0].GetNode() != nil {
+		return false, nil // DISTINCT ON
+	}
+	if len(s.Targets) > s.visible {
+		hidden := s.Targets[s.visible].Expr
+		return false, s.ErrorAt(sqlstate.InvalidColumnReference, s.LocationOf(hidden),
+			"with SELECT DISTINCT, ORDER BY expressions must be in the select list")
+	}
+	return true, nil
+}
+
+// bindDistinctOn binds the expressions of DISTINCT ON like those of ORDER BY,
+// which must begin with them.
+func (s *Selection) bindDistinctOn() error {
+	for _, n := range s.Stmt.DistinctClause {
+		if n.GetNode() == nil {
+			return nil
+		}
+		at, err := s.sortColumn(n)
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(s.on, at) {
+			s.on = append(s.on, at)
+		}
+	}
+	for i, k := range s.keys {
+		if i < len(s.on) && !slices.Contains(s.on, k.Column) {
+			return s.ErrorAt(sqlstate.InvalidColumnReference, syntax.Location(s.Stmt.DistinctClause[0]),
+				"SELECT DISTINCT ON expressions must match the first expressions of ORDER BY")
+		}
+	}
+	return nil
+}
+
+// distinctOn keeps, of the rows that agree on the DISTINCT ON columns, the
+// first in the order of ORDER BY.
+func (s *Selection) distinctOn() {
+	if len(s.on) == 0 {
+		return
+	}
+	width := len(s.Targets)
+	w := &planner.Window{Input: s.Node, PartitionBy: s.on, OrderBy: s.keys, Calls: []planner.WindowCall{ir.RowNumber()}}
+	position := planner.ColumnOf(w.Schema(), width)
+	s.Node = ir.FirstColumns(&planner.Filter{Input: w, Predicate: ir.CompareInt("=", position, 1)}, width)
+}

@@ -1,0 +1,220 @@
+package querybind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// setOperation binds UNION, INTERSECT and EXCEPT with their ORDER BY and LIMIT,
+// which see the output columns only.
+func (b *Binder) setOperation(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Output, error) {
+	restore, err := b.With(stmt.WithClause)
+	defer restore()
+	if err != nil {
+		return nil, err
+	}
+	left, right, err := b.operands(stmt, wanted)
+	if err != nil {
+		return nil, err
+	}
+	name := map[pgquery.SetOperation]string{
+		pgquery.SetOperation_SETOP_UNION: "UNION", pgquery.SetOperation_SETOP_INTERSECT: "INTERSECT",
+		pgquery.SetOperation_SETOP_EXCEPT: "EXCEPT",
+	}[stmt.Op]
+	if len(left.Fields) != len(right.Fields) {
+		location := int32(-1)
+		if targets := stmt.Rarg.GetTargetList(); len(targets) > 0 {
+			location = syntax.Location(targets[0])
+		}
+		return nil, b.ErrorAt(sqlstate.SyntaxError, location, "each %s query must have the same number of columns", name)
+	}
+	l, r, err := b.sameColumns(name, left, right)
+	if err != nil {
+		return nil, err
+	}
+	node := b.combined(stmt.Op, stmt.All, l, r)
+	return b.orderedRows(stmt, node)
+}
+
+// operands binds both sides of a set operation. Constants without a type, as NULL
+// and texts, take that of the other side's column.
+func (b *Binder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (left, right *Output, err error) {
+	first, second := &left, &right
+	sides := [2]*pgquery.SelectStmt{stmt.Larg, stmt.Rarg}
+	if slices.Contains(untypedColumns(sides[0]), true) && !slices.Contains(untypedColumns(sides[1]), true) {
+		first, second = second, first
+		sides[0], sides[1] = sides[1], sides[0]
+	}
+	refs := b.refs
+	if *first, err = b.SelectStmt(sides[0], overlaid(b.operandTypes[sides[0]], wanted)); err != nil {
+		return nil, nil, err
+	}
+	refs = b.refs - refs
+	types := typesOf((*first).Fields)
+	for i, open := range untypedColumns(sides[0]) {
+		if open && i < len(types) {
+			types[i] = nil
+		}
+	}
+	for i, dt := range wanted {
+		if dt != nil && i < len(types) {
+			types[i] = dt
+		}
+	}
+	if *second, err = b.SelectStmt(sides[1], types); err != nil {
+		return nil, nil, err
+	}
+	if found := retyped(sides, (*first).Fields, (*second).Fields, wanted); found != nil {
+		// An enclosing operation may bind this one again. It then starts from these types,
+		// or each level would double the work.
+		if b.operandTypes == nil {
+			b.operandTypes = make(map[*pgquery.SelectStmt][]arrow.DataType)
+		}
+		b.operandTypes[sides[0]] = found
+		b.refs -= refs
+		*first, err = b.SelectStmt(sides[0], overlaid(found, wanted))
+	}
+	return left, right, err
+}
+
+// overlaid returns the types of base, replaced by those of top that are not nil.
+func overlaid(base, top []arrow.DataType) []arrow.DataType {
+	types := make([]arrow.DataType, max(len(base), len(top)))
+	copy(types, base)
+	for i, dt := range top {
+		if dt != nil {
+			types[i] = dt
+		}
+	}
+	return types
+}
+
+// retyped returns the types that the untyped constants of a set operation's first
+// side take from the other side. It returns nil if they have these types already.
+func retyped(sides [2]*pgquery.SelectStmt, first, other []arrow.Field, wanted []arrow.DataType) []arrow.DataType {
+	types := make([]arrow.DataType, len(other))
+	again := false
+	typed := untypedColumns(sides[1])
+	for i, open := range untypedColumns(sides[0]) {
+		if !open || i >= len(other) || i < len(typed) && typed[i] || i < len(wanted) && wanted[i] != nil {
+			continue
+		}
+		types[i] = other[i].Type
+		again = again || i < len(first) && !arrow.TypeEqual(first[i].Type, types[i])
+	}
+	if !again {
+		return nil
+	}
+	return types
+}
+
+// untypedColumns tells which columns of a query are plain constants without a
+// type.
+func untypedColumns(stmt *pgquery.SelectStmt) []bool {
+	if stmt.Op != pgquery.SetOperation_SETOP_NONE {
+		out := untypedColumns(stmt.Larg)
+		for i, open := range untypedColumns(stmt.Rarg) {
+			if i < len(out) {
+				out[i] = out[i] && open
+			}
+		}
+		return out
+	}
+	untyped := func(n *pgquery.Node) bool {
+		c := n.GetAConst()
+		return c != nil && (c.Isnull || c.GetSval() != nil)
+	}
+	var out []bool
+	for _, n := range stmt.TargetList {
+		out = append(out, untyped(n.GetResTarget().GetVal()))
+	}
+	for r, row := range stmt.ValuesLists {
+		for i, n := range row.GetList().GetItems() {
+			switch {
+			case r == 0:
+				out = append(out, untyped(n))
+			case i < len(out):
+				out[i] = out[i] && untyped(n)
+			}
+		}
+	}
+	return out
+}
+
+// sameColumns projects two queries to columns of common types, under the left
+// one's names.
+func (b *Binder) sameColumns(what string, left, right *Output) (l, r planner.Node, err error) {
+	width := len(left.Fields)
+	projections := [2]*planner.Project{{Input: left.Node}, {Input: right.Node}}
+	changed := [2]bool{}
+	for i := range width {
+		pair, _, err := b.Types.Unify(what, []planner.Expr{ir.Column(i, left.Fields[i]), ir.Column(i, right.Fields[i])})
+		if err != nil {
+			return nil, nil, err
+		}
+		for k, e := range pair {
+			projections[k].Exprs = append(projections[k].Exprs, e)
+			projections[k].Names = append(projections[k].Names, left.Fields[i].Name)
+			_, plain := e.(*planner.Column)
+			changed[k] = changed[k] || !plain
+		}
+		changed[1] = changed[1] || right.Fields[i].Name != left.Fields[i].Name
+	}
+	l, r = projections[0], projections[1]
+	if !changed[0] && left.Node.Schema().NumFields() == width {
+		l = left.Node
+	}
+	if !changed[1] && right.Node.Schema().NumFields() == width {
+		r = right.Node
+	}
+	return l, r, nil
+}
+
+// combined applies the operation. INTERSECT and EXCEPT look for equal rows by
+// semi and anti joins that take NULLs as equal; with ALL, the copies of a row are
+// numbered, so that each finds one partner.
+func (b *Binder) combined(op pgquery.SetOperation, all bool, l, r planner.Node) planner.Node {
+	width := l.Schema().NumFields()
+	if op == pgquery.SetOperation_SETOP_UNION {
+		node := planner.Node(&planner.Union{Branches: []planner.Node{l, r}})
+		if !all {
+			node = ir.Distinct(node, width)
+		}
+		return node
+	}
+	kind := planner.SemiJoin
+	if op == pgquery.SetOperation_SETOP_EXCEPT {
+		kind = planner.AntiJoin
+	}
+	keys := width
+	if all {
+		l, r = numbered(l), numbered(r)
+		keys++
+	} else {
+		l = ir.Distinct(l, width)
+	}
+	join := &planner.Join{Kind: kind, Left: l, Right: r}
+	for i := range keys {
+		join.On = append(join.On, planner.JoinKey{Left: i, Right: i, NullSafe: true})
+	}
+	if all {
+		return ir.FirstColumns(join, width)
+	}
+	return join
+}
+
+// numbered adds a column that tells equal rows apart.
+func numbered(n planner.Node) planner.Node {
+	w := &planner.Window{Input: n, Calls: []planner.WindowCall{ir.RowNumber()}}
+	for i := range n.Schema().NumFields() {
+		w.PartitionBy = append(w.PartitionBy, i)
+	}
+	return w
+}

@@ -1,0 +1,146 @@
+package querybind
+
+import (
+	"context"
+	"iter"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"skein/catalog"
+	"skein/internal/sqllex"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// ParseStored parses an expression that the catalog keeps as SQL.
+func ParseStored(text string) (*parse.Statement, *pgquery.Node, error) {
+	statements, err := parse.Parse("SELECT " + text)
+	if err != nil || len(statements) != 1 || len(statements[0].Tree.GetSelectStmt().GetTargetList()) != 1 {
+		return nil, nil, sqlstate.New(sqlstate.DataCorrupted, "the stored SQL %q is not one expression", text)
+	}
+	return statements[0], statements[0].Tree.GetSelectStmt().TargetList[0].GetResTarget().GetVal(), nil
+}
+
+// BindStored binds a stored expression with a binder of its own. Errors have no
+// position, because the text is not the client's.
+func BindStored(ctx context.Context, session Session, text string, bind func(*ExprBinder, *pgquery.Node) (planner.Expr, error)) (planner.Expr, error) {
+	stmt, n, err := ParseStored(text)
+	if err != nil {
+		return nil, err
+	}
+	e, err := bind(newExprBinder(ctx, stmt, session, nil, nil), n)
+	if cause, ok := err.(*sqlstate.Error); ok {
+		return nil, cause.At(0).WithDetail("The table's definition has the expression %.200s.", text)
+	}
+	return e, err
+}
+
+// StoredDefault binds a column's default. The clock remains a parameter.
+func StoredDefault(ctx context.Context, session Session, c *catalog.Column) (planner.Expr, error) {
+	if c.Default == "" {
+		return &planner.Literal{DataType: c.Type}, nil
+	}
+	return BindStored(ctx, session, c.Default, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		for _, name := range SequenceNames(n) { // the search path must not change their meaning
+			if len(sqllex.SplitName(name.Sval)) == 1 {
+				name.Sval = catalog.DefaultSchema + "." + name.Sval
+			}
+		}
+		return b.DefaultValue(n, c)
+	})
+}
+
+// ColumnDefault is a column's default within the statement that is being bound.
+func (b *Binder) ColumnDefault(c *catalog.Column) (planner.Expr, error) {
+	e, err := StoredDefault(b.Ctx, b.Session, c)
+	if err == nil && ir.HasParam(e) {
+		b.Scalar.Clock = true
+	}
+	return e, err
+}
+
+// DefaultValue binds a DEFAULT expression.
+func (b *ExprBinder) DefaultValue(n *pgquery.Node, column *catalog.Column) (planner.Expr, error) {
+	return b.ColumnValue(n, column, &ExprContext{Scope: &Scope{}, Clause: "DEFAULT expressions", noColumns: "a DEFAULT expression"})
+}
+
+// ColumnValue binds an expression and converts it to the type of a column.
+func (b *ExprBinder) ColumnValue(n *pgquery.Node, column *catalog.Column, c *ExprContext) (planner.Expr, error) {
+	e, err := b.Expr(n, c)
+	if err != nil {
+		return nil, err
+	}
+	if e, err = b.types.Assign(e, column); err != nil {
+		return nil, err
+	}
+	return b.build.Fold(e)
+}
+
+// CheckCondition binds the condition of a CHECK constraint.
+func (b *ExprBinder) CheckCondition(n *pgquery.Node, t *catalog.Table) (planner.Expr, error) {
+	e, err := b.Expr(n, RowContext(t, "a CHECK constraint"))
+	if err != nil {
+		return nil, err
+	}
+	return b.types.ToBoolean(e, "CHECK")
+}
+
+// RowContext is the context of an expression over one row of a table. Every column may
+// be NULL, because the row has not been checked yet.
+func RowContext(t *catalog.Table, clause string) *ExprContext {
+	rel, _ := TableRelation(t, -1)
+	for i := range rel.Columns {
+		rel.Columns[i].Null = true
+	}
+	return &ExprContext{Scope: &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, Clause: clause}
+}
+
+// CheckWritable refuses an explicit value for a column that is always generated.
+func (b *Binder) CheckWritable(c *catalog.Column, overriding bool, location int32) error {
+	switch {
+	case c.Generated != "":
+		return b.ErrorAt(sqlstate.GeneratedAlways, location, "generated column %q cannot be given a value", c.Name).
+			WithHint("Leave the column out, or write DEFAULT.")
+	case c.Identity == catalog.IdentityAlways && !overriding:
+		return b.ErrorAt(sqlstate.GeneratedAlways, location, "column %q is GENERATED ALWAYS AS IDENTITY and cannot be given a value", c.Name).
+			WithHint("Leave the column out, or write DEFAULT. INSERT also accepts OVERRIDING SYSTEM VALUE.")
+	}
+	return nil
+}
+
+// sequenceArgument returns the argument by which a call names a sequence, without a
+// cast to regclass. It returns nil for a call of another function.
+func sequenceArgument(f *pgquery.FuncCall) *pgquery.Node {
+	last := func(name []*pgquery.Node) string { return name[len(name)-1].GetString_().GetSval() }
+	if name := last(f.Funcname); len(f.Args) == 0 || name != "nextval" && name != "currval" && name != "setval" {
+		return nil
+	}
+	if cast := f.Args[0].GetTypeCast(); cast != nil && last(cast.TypeName.Names) == "regclass" {
+		return cast.Arg
+	}
+	return f.Args[0]
+}
+
+// withoutRegclass returns a call that passes a sequence's name as text.
+func withoutRegclass(f *pgquery.FuncCall) *pgquery.FuncCall {
+	if name := sequenceArgument(f); name != nil && name != f.Args[0] {
+		f = proto.CloneOf(f)
+		f.Args[0] = name
+	}
+	return f
+}
+
+// SequenceNames yields the calls in an expression that name a sequence by a constant,
+// each with that constant.
+func SequenceNames(n *pgquery.Node) iter.Seq2[*pgquery.FuncCall, *pgquery.String] {
+	return func(yield func(*pgquery.FuncCall, *pgquery.String) bool) {
+		for _, f := range parse.FindAll[*pgquery.FuncCall](n) {
+			if name := sequenceArgument(f).GetAConst().GetSval(); name != nil && !yield(f, name) {
+				return
+			}
+		}
+	}
+}

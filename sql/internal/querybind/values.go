@@ -1,0 +1,126 @@
+package querybind
+
+import (
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// values binds a VALUES list with its ORDER BY and LIMIT; the columns are named
+// column1, column2, ...
+func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Output, error) {
+	rows, err := b.valuesRows(stmt.ValuesLists, &ExprContext{Scope: &Scope{}, Clause: "VALUES"})
+	if err != nil {
+		return nil, err
+	}
+	width := len(rows[0])
+	fields := make([]arrow.Field, width)
+	for i := range width {
+		column := make([]planner.Expr, len(rows))
+		for r := range rows {
+			column[r] = rows[r][i]
+		}
+		column, dt, err := b.valuesColumn(column, i, wanted)
+		if err != nil {
+			return nil, err
+		}
+		fields[i] = arrow.Field{Name: fmt.Sprintf("column%d", i+1), Type: dt}
+		for r := range rows {
+			rows[r][i] = column[r]
+			fields[i].Nullable = fields[i].Nullable || column[r].Nullable()
+		}
+	}
+	node := &planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: rows}
+	return b.orderedRows(stmt, node)
+}
+
+// valuesColumn brings one column of the rows to one type.
+func (b *Binder) valuesColumn(column []planner.Expr, i int, wanted []arrow.DataType) ([]planner.Expr, arrow.DataType, error) {
+	if i < len(wanted) && wanted[i] != nil && allUntyped(column) {
+		for r, e := range column {
+			converted, err := b.Types.Convert(e, wanted[i])
+			if err != nil {
+				return nil, nil, err
+			}
+			column[r] = converted
+		}
+		return column, wanted[i], nil
+	}
+	return b.Types.Unify("VALUES", column)
+}
+
+func allUntyped(exprs []planner.Expr) bool {
+	for _, e := range exprs {
+		if !typecheck.IsUntyped(e) {
+			return false
+		}
+	}
+	return true
+}
+
+func (b *Binder) valuesRows(lists []*pgquery.Node, c *ExprContext) ([][]planner.Expr, error) {
+	rows := make([][]planner.Expr, len(lists))
+	for i, l := range lists {
+		items := l.GetList().GetItems()
+		if i > 0 && len(items) != len(rows[0]) {
+			return nil, b.UnevenRows(items)
+		}
+		row, err := b.Scalar.exprs(items, c)
+		if err != nil {
+			return nil, err
+		}
+		rows[i] = row
+	}
+	return rows, nil
+}
+
+// UnevenRows returns the error for a VALUES row whose length differs from the others.
+func (b *Binder) UnevenRows(items []*pgquery.Node) error {
+	location := int32(-1)
+	if len(items) > 0 {
+		location = syntax.Location(items[0])
+	}
+	return b.ErrorAt(sqlstate.SyntaxError, location, "VALUES lists must all be the same length")
+}
+
+// orderedRows sorts and limits rows whose columns ORDER BY sees as a SELECT's,
+// as those of VALUES and of set operations.
+func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node) (*Output, error) {
+	schema := node.Schema()
+	if len(stmt.SortClause) == 0 {
+		limited, err := b.limit(stmt, node)
+		return &Output{limited, append([]arrow.Field(nil), schema.Fields()...)}, err
+	}
+	rel := &Relation{Alias: "*VALUES*", Location: -1}
+	for i, f := range schema.Fields() {
+		rel.Columns = append(rel.Columns, ScopeColumn{f.Name, i, f.Type, f.Nullable})
+	}
+	names := &Scope{[]*Relation{rel}, rel.Columns}
+	s := &Selection{
+		Binder: b, Stmt: stmt, Node: node,
+		From:    &Source{node, names, len(rel.Columns)},
+		Context: &ExprContext{Scope: names, Clause: "ORDER BY"},
+	}
+	for _, c := range rel.Columns {
+		s.Targets = append(s.Targets, Target{b.Scalar.Column(c, -1), c.Name})
+	}
+	s.visible = len(s.Targets)
+	if err := s.orderBy(); err != nil {
+		return nil, err
+	}
+	if len(s.Targets) > s.visible {
+		p := &planner.Project{Input: node}
+		for _, t := range s.Targets {
+			p.Exprs = append(p.Exprs, t.Expr)
+			p.Names = append(p.Names, t.Name)
+		}
+		s.Node = p
+	}
+	return s.finish(s.visible)
+}

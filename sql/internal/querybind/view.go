@@ -1,0 +1,180 @@
+package querybind
+
+import (
+	"errors"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// ViewCatalog is a Catalog that has views.
+type ViewCatalog interface {
+	// Relation returns the table or view with an id, or nil.
+	Relation(catalog.TableID) *catalog.Table
+}
+
+// ViewScope holds the sources of the view whose query is being bound.
+type ViewScope struct {
+	Sources []catalog.ViewSource
+	// Defining says that the view is new. Names then resolve as usual and are recorded.
+	Defining  bool
+	Temporary bool // a recorded source is temporary
+}
+
+func (v *ViewScope) source(offset int) *catalog.ViewSource {
+	at := slices.IndexFunc(v.Sources, func(s catalog.ViewSource) bool { return s.Offset == offset })
+	if at < 0 {
+		return nil
+	}
+	return &v.Sources[at]
+}
+
+// record adds a relation that a new view names.
+func (v *ViewScope) record(t *catalog.Table, offset int, aliased bool) {
+	if v.source(offset) != nil {
+		return
+	}
+	source := catalog.ViewSource{Offset: offset, Aliased: aliased, Table: t.ID, Schema: t.Schema, Name: t.Name}
+	for i, c := range t.Columns {
+		source.Columns = append(source.Columns, catalog.ViewColumn{Name: c.Name, ID: t.ColumnID(i)})
+	}
+	v.Sources, v.Temporary = append(v.Sources, source), v.Temporary || t.Temporary != nil
+}
+
+// dependOn records that a new view uses columns of a scope.
+func (b *ExprBinder) dependOn(s *Scope, columns ...ScopeColumn) {
+	if b.view == nil || !b.view.Defining {
+		return
+	}
+	for _, r := range s.Relations {
+		if r.table == nil {
+			continue
+		}
+		source := b.view.source(b.Statement().Offset(r.Location))
+		for i, c := range r.Columns {
+			if slices.ContainsFunc(columns, func(used ScopeColumn) bool { return used.Index == c.Index }) {
+				source.Columns[i].Type = catalog.TypeName(r.table.Columns[i].Type)
+			}
+		}
+	}
+}
+
+// dependOnExpr is dependOn for the columns that e reads. e may be nil.
+func (b *ExprBinder) dependOnExpr(s *Scope, e planner.Expr) {
+	if b.view == nil || e == nil {
+		return
+	}
+	ir.Contains(e, func(e planner.Expr) bool {
+		if c, ok := e.(*planner.Column); ok {
+			b.dependOn(s, ScopeColumn{Index: c.Index})
+		}
+		return false
+	})
+}
+
+// ViewQuery binds the text of a view, which sees nothing of the statement around it.
+func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
+	statements, err := parse.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	if len(statements) != 1 || statements[0].Tree.GetSelectStmt() == nil {
+		return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "the definition of a view must be one query")
+	}
+	defer b.Enter(statements[0])()
+	ctes, frame, outer := b.ctes, b.Scalar.frame, b.Scalar.view
+	defer func() { b.ctes, b.Scalar.frame, b.Scalar.view = ctes, frame, outer }()
+	b.ctes, b.Scalar.frame, b.Scalar.view = nil, nil, view
+	return b.SelectStmt(statements[0].Tree.GetSelectStmt(), nil)
+}
+
+// ExpandView binds the query of a view that the statement names at a location.
+func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
+	out, err := b.ViewQuery(v.View.Query, &ViewScope{Sources: v.View.Sources})
+	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
+		if cause.Detail == "" {
+			cause = cause.WithDetail("The error is in the query of view %s.", v.QualifiedName())
+		}
+		return nil, cause.At(b.Statement().Position(location))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(out.Fields) != len(v.Columns) {
+		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the query of view %s no longer returns its %d columns", v.QualifiedName(), len(v.Columns))
+	}
+	return out, nil
+}
+
+// RelationByID returns a table or view, or nil.
+func (b *Binder) RelationByID(id catalog.TableID) *catalog.Table {
+	if views, ok := b.Tables.(ViewCatalog); ok {
+		return views.Relation(id)
+	}
+	return nil
+}
+
+// resolve finds the relation of a FROM entry. In a stored view it also returns what the
+// entry meant when the view was created.
+func (b *Binder) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catalog.ViewSource, err error) {
+	view, offset := b.Scalar.view, b.Statement().Offset(r.Location)
+	if view == nil || view.Defining {
+		if t, err = b.Table(r); err == nil && view != nil {
+			if t.System && (!catalog.ReservedSchema(t.Schema) || t.Temporary != nil) {
+				return nil, nil, b.Unsupported(r.Location, "reading a sequence in a view")
+			}
+			view.record(t, offset, r.Alias != nil)
+		}
+		return t, nil, err
+	}
+	switch pinned = view.source(offset); {
+	case pinned == nil:
+	case pinned.Table == 0:
+		t, err = b.Tables.Table(b.Ctx, pinned.Schema, pinned.Name)
+	default:
+		t = b.RelationByID(pinned.Table)
+	}
+	if t == nil && err == nil {
+		err = b.ErrorAt(sqlstate.UndefinedTable, r.Location, "relation %q was dropped or replaced", r.Relname)
+	}
+	return t, pinned, err
+}
+
+// pin gives a relation the name and the columns that a view's source had. A column that
+// has been dropped since, and so is unused, gets a negative index.
+func (r *Relation) pin(source *catalog.ViewSource) {
+	now := r.Columns
+	r.Alias, r.Schema, r.Columns = source.Name, source.Schema, nil
+	for _, c := range source.Columns {
+		column := ScopeColumn{Index: -1}
+		if at := c.Ordinal(r.table); at >= 0 {
+			column = now[at]
+		}
+		column.Name = c.Name
+		r.Columns = append(r.Columns, column)
+	}
+}
+
+// trim removes the dropped columns of a pinned relation, after an alias list has counted
+// them. It renumbers the primary key, which GROUP BY consults.
+func (r *Relation) trim() {
+	r.Columns = slices.DeleteFunc(r.Columns, func(c ScopeColumn) bool { return c.Index < 0 })
+	t := *r.table
+	t.Columns, t.PrimaryKey = nil, nil
+	for i, c := range r.Columns {
+		t.Columns = append(t.Columns, r.table.Columns[c.Index])
+		if slices.Contains(r.table.PrimaryKey, c.Index) {
+			t.PrimaryKey = append(t.PrimaryKey, i)
+		}
+	}
+	if len(t.PrimaryKey) < len(r.table.PrimaryKey) {
+		t.PrimaryKey = nil
+	}
+	r.table = &t
+}
