@@ -29,7 +29,7 @@ func TestAgree(t *testing.T) {
 }
 
 func TestInternalErrorsAreNeverExplained(t *testing.T) {
-	if why := explain("f(text)", "f('a')", outcome{code: "XX000"}, outcome{code: "42883"}); why != "" {
+	if why := explain("f(text)", "f('a')", outcome{code: "XX000"}, outcome{code: "42883"}, 17); why != "" {
 		t.Errorf("explained as: %s", why)
 	}
 }

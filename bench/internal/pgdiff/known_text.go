@@ -9,6 +9,7 @@ func init() {
 		rule{why: "the escape character is not checked for a NULL text", form: `like\(|^substring`, skein: `^\[NULL\]`, pg: `ERROR 22025`},
 		rule{why: "a zero byte as the escape of LIKE means no escape", form: `like\(bytea`, expr: `ESCAPE (CASE WHEN yes THEN )?'\\x00'`},
 		rule{why: "PostgreSQL overflows in an intermediate integer", form: `^overlay|^to_char\(number`, skein: `^\["`, pg: `(integer|bigint) out of range`},
+		rule{why: "PostgreSQL wraps an integer around when V shifts it", form: `^to_char\(number`, expr: `214748364.*99V9`, skein: `###`, pg: `^\[`},
 		rule{why: "PostgreSQL overflows when it negates the length", form: `^right`, expr: `-2147483648`, skein: `^\[""\]`},
 		rule{why: "the sign at a pole is arbitrary", form: `^cotd`, skein: `Infinity`, pg: `Infinity`},
 		rule{why: "a subnormal result has few significant digits", form: `^atan2d`, skein: `e-31\d`, pg: `e-31\d`},

@@ -41,6 +41,10 @@ func Run(ctx context.Context, skein *skeinproc.Client, pg *pgconn.PgConn, o Opti
 	if err != nil {
 		return err
 	}
+	var version int
+	if _, err := fmt.Sscanf(pg.ParameterStatus("server_version"), "%d", &version); err != nil {
+		return fmt.Errorf("reading the version of PostgreSQL: %w", err)
+	}
 	random := rand.New(rand.NewPCG(o.Seed, 0))
 	seen, absent, explained, differences := map[string]bool{}, map[string]int{}, map[string]int{}, map[string][]string{}
 	compared := 0
@@ -65,7 +69,7 @@ func Run(ctx context.Context, skein *skeinproc.Client, pg *pgconn.PgConn, o Opti
 			if compared++; agree(got, want) {
 				continue
 			}
-			if why := explain(f.name, expr, got, want); why != "" {
+			if why := explain(f.name, expr, got, want, version); why != "" {
 				explained[why]++
 			} else {
 				differences[f.name] = append(differences[f.name], fmt.Sprintf("  %s\n    Skein %.200s\n    PG    %.200s", expr, got, want))
