@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/sqlstate"
 )
@@ -126,17 +128,20 @@ func (s *State) redefine(old, v *catalog.Table) *sqlstate.Error {
 	if len(v.Columns) < len(old.Columns) {
 		return incompatible("cannot drop columns from view %s", old.QualifiedName())
 	}
+	above := s.withDependents(old.ID)
 	for i, was := range old.Columns {
 		now := &v.Columns[i]
 		if now.Name != was.Name {
 			return incompatible("cannot change name of view column %q to %q", was.Name, now.Name)
 		}
-		if from, to := catalog.TypeName(was.Type), catalog.TypeName(now.Type); from != to {
+		// The digits of a computed decimal follow its expression. They may change unless
+		// another view has derived its own types from them.
+		resized := len(above) == 1 && arrow.IsDecimal(was.Type.ID()) && arrow.IsDecimal(now.Type.ID())
+		if from, to := catalog.TypeName(was.Type), catalog.TypeName(now.Type); from != to && !resized {
 			return incompatible("cannot change data type of view column %q from %s to %s", was.Name, from, to)
 		}
 		now.Comment = was.Comment
 	}
-	above := s.withDependents(old.ID)
 	if slices.ContainsFunc(v.View.Sources, func(source catalog.ViewSource) bool { return slices.Contains(above, source.Table) }) {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "view %s would depend on itself", old.QualifiedName())
 	}
