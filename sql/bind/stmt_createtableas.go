@@ -3,11 +3,13 @@ package bind
 import (
 	"cmp"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -75,6 +77,9 @@ func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectS
 	if err != nil {
 		return nil, err
 	}
+	if err := b.widenDecimals(rows, query); err != nil {
+		return nil, err
+	}
 	if err := c.queryColumns(rows, syntax.Strings(into.ColNames)); err != nil {
 		return nil, err
 	}
@@ -124,4 +129,32 @@ func inheritLengths(t *catalog.Table, rows *Query, query *pgquery.SelectStmt) {
 			t.Columns[i].MaxLength = planner.ProjectedColumn(from.Table, from.Column).MaxLength
 		}
 	}
+}
+
+// widenDecimals gives 38 digits and at least 9 places to the columns that are a decimal
+// constant or a cast to plain NUMERIC. Their own types fit only the present values, so
+// later writes would be rounded.
+func (b *binder) widenDecimals(rows *Query, query *pgquery.SelectStmt) (err error) {
+	unconstrained := map[string]bool{}
+	for _, n := range firstOperand(query).TargetList {
+		target := n.GetResTarget()
+		if cast := target.Val.GetTypeCast(); target.Val.GetAConst() != nil || cast != nil && len(cast.TypeName.Typmods) == 0 {
+			unconstrained[cmp.Or(target.Name, syntax.ColumnName(target.Val))] = true
+		}
+	}
+	p, fields := ir.Identity(rows.Node), rows.Schema.Fields()
+	for i, f := range fields {
+		d, ok := f.Type.(*arrow.Decimal128Type)
+		if !ok || !unconstrained[f.Name] {
+			continue
+		}
+		// The digits before the point take precedence over further places.
+		fields[i].Type = catalog.Decimal(38, int(max(d.Scale, min(9, 38-d.Precision+d.Scale))))
+		if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], fields[i].Type); err != nil {
+			return err
+		}
+		rows.Node = p
+	}
+	rows.Schema = arrow.NewSchema(fields, nil)
+	return nil
 }
