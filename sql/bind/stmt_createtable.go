@@ -148,7 +148,7 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 		return err
 	}
 	if t.IntervalField != "" {
-		return c.Unsupported(def.TypeName.Location, "an interval of a single field as a column type")
+		return c.Unsupported(def.TypeName.Location, "an interval with fields or a precision as a column type")
 	}
 	c.table.Columns = append(c.table.Columns, catalog.Column{
 		Name: def.Colname, Type: t.DataType, Nullable: true, MaxLength: t.MaxLength,

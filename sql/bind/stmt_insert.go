@@ -208,7 +208,7 @@ func (n *insertion) defaultRow() (planner.Node, error) {
 
 func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 	rows := make([][]planner.Expr, len(lists))
-	c := &querybind.ExprContext{Scope: &querybind.Scope{}, Clause: "VALUES", Sets: len(lists) == 1}
+	c := &querybind.ExprContext{Scope: &querybind.Scope{}, Clause: "VALUES", Subqueries: true, Sets: len(lists) == 1}
 	for i, l := range lists {
 		items := l.GetList().GetItems()
 		if i == 0 {
@@ -243,12 +243,12 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 		}
 		rows[i] = row
 	}
-	return n.valuesNode(rows), nil
+	return n.Decorrelator.Values(n.valuesNode(rows))
 }
 
 // valuesNode makes rows of the table a node; its columns are nullable where a
 // value is.
-func (n *insertion) valuesNode(rows [][]planner.Expr) planner.Node {
+func (n *insertion) valuesNode(rows [][]planner.Expr) *planner.Values {
 	fields := make([]arrow.Field, len(n.table.Columns))
 	for i, c := range n.table.Columns {
 		fields[i] = arrow.Field{Name: c.Name, Type: c.Type}

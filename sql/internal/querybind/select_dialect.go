@@ -71,8 +71,12 @@ func (s *Selection) bindQualify() (bool, error) {
 // name. Otherwise it returns nil.
 func (s *Selection) outputColumn(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
 	name, ref := plainName(n)
-	if ref == nil || len(find(s.From.Scope.Columns, name)) > 0 {
+	if ref == nil {
 		return nil, nil
+	}
+	input, err := s.MatchColumn(name, ref.Location, NamesOf(s.From.Scope.Columns))
+	if err != nil || len(find(s.From.Scope.Columns, input)) > 0 {
+		return nil, err
 	}
 	at, err := s.outputNamed(name, ref.Location)
 	if err != nil || at < 0 {

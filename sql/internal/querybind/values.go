@@ -15,7 +15,7 @@ import (
 // values binds a VALUES list with its ORDER BY and LIMIT; the columns are named
 // column1, column2, ...
 func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Output, error) {
-	rows, err := b.valuesRows(stmt.ValuesLists, &ExprContext{Scope: &Scope{}, Clause: "VALUES"})
+	rows, err := b.valuesRows(stmt.ValuesLists, &ExprContext{Scope: &Scope{}, Clause: "VALUES", Subqueries: true})
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,10 @@ func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Out
 			fields[i].Nullable = fields[i].Nullable || column[r].Nullable()
 		}
 	}
-	node := &planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: rows}
+	node, err := b.Decorrelator.Values(&planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: rows})
+	if err != nil {
+		return nil, err
+	}
 	return b.orderedRows(stmt, node)
 }
 
