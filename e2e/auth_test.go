@@ -24,6 +24,7 @@ import (
 	"skein/internal/certfiles"
 	"skein/internal/certfiles/certtest"
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // passwordFile writes a password to a file as a command takes it.
@@ -278,6 +279,7 @@ func TestHandshakes(t *testing.T) {
 // The first user of a cluster is made by way of a worker, users made through one
 // gateway are known at another, and a statement is for its user to cancel.
 func TestUsersOfCluster(t *testing.T) {
+	testtier.Long(t)
 	const secret = "correct horse battery staple"
 	c := startCluster(t, "--cluster-secret", secret)
 	c.awaitWorkers()

@@ -293,6 +293,7 @@ func loseWorker(ctx context.Context, t *testing.T, cluster *cluster, info *fligh
 // TestFailedDirectQueriesLeaveRoom reads a result that fails in one tablet. What other
 // fragments hold there is free for the next query once the tickets are over.
 func TestFailedDirectQueriesLeaveRoom(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster, _ := startFaultyCluster(t, "--direct-ticket-life", "2s", "--max-fragments", fmt.Sprint(directTablets), "--admission-wait", "10s")
 	directTable(t, cluster.flight)

@@ -146,6 +146,7 @@ func sortedRows(ctx context.Context, c *client.Client, text string) ([]string, e
 // TestSpreadTablesAnswerAsWholeOnes runs queries over tables on three workers and
 // over the same tables in one tablet.
 func TestSpreadTablesAnswerAsWholeOnes(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for name, settings := range map[string][]string{"as planned": nil, "with nothing gathered": {"--broadcast-threshold", "1"}} {
 		t.Run(name, func(t *testing.T) {

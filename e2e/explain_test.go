@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 	"skein/planner"
 )
 
@@ -98,6 +99,7 @@ const explainRows = 3000
 // the workers report fits together: no row gets lost between operators, stages
 // and the client.
 func TestExplainAnalyzeAddsUp(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster := startCluster(t)
 	c := dial(t, cluster.flight)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"skein/flightproto"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 )
 
@@ -34,6 +35,7 @@ func repeatedSQL(pattern, separator string, n int) string {
 
 // The nested statements here would not finish if each level doubled the work.
 func TestLargeStatements(t *testing.T) {
+	testtier.Long(t)
 	c := dial(t, startDev(t, t.TempDir()).flight)
 	mustExec(t, c, "CREATE TABLE t (a bigint PRIMARY KEY) PARTITION BY HASH (a) WITH (tablets = 2)")
 	mustExec(t, c, "INSERT INTO t SELECT * FROM generate_series(1, 10)")

@@ -171,6 +171,7 @@ func TestLoadThroughBrokenConnections(t *testing.T) {
 
 // A server that is killed during a load and started again is waited for.
 func TestLoadThroughRestart(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	data, addr := t.TempDir(), freePorts(t, 1)[0]
 	server := startDev(t, data, "--flight", addr)
@@ -200,6 +201,7 @@ func TestLoadThroughRestart(t *testing.T) {
 
 // A load that is killed goes on with its journal, whatever the server has heard of it.
 func TestLoadGoesOnAfterKill(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := startDev(t, ":memory:")
 	c := dial(t, server.flight)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"skein/internal/testtier"
 )
 
 // bestOnWorkers are queries whose best groups are found on a worker, for they meet
@@ -18,6 +20,7 @@ var bestOnWorkers = []string{
 
 // TestBestGroupsAreFoundOnWorkers compares them with the same rows in one tablet.
 func TestBestGroupsAreFoundOnWorkers(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const rows = 120_000
 	c := dial(t, startCluster(t).flight)

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // parameterRow is one set of parameters: BIGINT for int, INTEGER for int32, TEXT for
@@ -284,6 +285,7 @@ func TestKeptPlansAndAlteredTables(t *testing.T) {
 // Tables that change through another gateway are noticed, if need be by what the
 // workers answer.
 func TestKeptPlansAndOtherGateways(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster := startCluster(t)
 	ports := freePorts(t, 1)
@@ -331,6 +333,7 @@ func TestKeptPlansAndOtherGateways(t *testing.T) {
 
 // Many clients share plans while a table changes.
 func TestKeptPlansConcurrently(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := startDev(t, ":memory:")
 	c := dial(t, server.flight)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // releasedDirectory unpacks a data directory that release 5dc2c47 wrote under
@@ -60,6 +61,7 @@ func TestReleasedDevDirectory(t *testing.T) {
 }
 
 func TestReleasedDirectoryWithOversizedDelete(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := dial(t, startDev(t, releasedDirectory(t, "stuck")).flight)
 	expectAnswer(t, c, "SELECT doomed, count(*) FROM v GROUP BY doomed", "false,100624579")

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 )
 
@@ -31,6 +32,7 @@ func (w *watcher) signingKeys(ctx context.Context) []catalog.SigningKey {
 // it; what was signed with the old key is good until it runs out, and new requests
 // are signed with the new one.
 func TestRotatedKeys(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	conn := dial(t, c.flight)

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // sessionClient is a client of the flightsql package that keeps cookies.
@@ -151,6 +152,7 @@ func TestSessionCookies(t *testing.T) {
 }
 
 func TestIdleSessionsEnd(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := startDev(t, ":memory:", "--session-idle", "2s")
 	ctx := testContext(t)
@@ -193,6 +195,7 @@ func TestSessionLimits(t *testing.T) {
 // A gateway that is stopped takes its sessions' tables along; another one, which
 // does not know its sessions, says so.
 func TestSessionsOfAStoppedGateway(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	var addresses []string

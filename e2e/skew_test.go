@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"skein/internal/cli/client"
+	"skein/internal/testtier"
 )
 
 // TestCrowdedKeysAreJoinedEverywhere joins rows of which half share a key: statistics
 // tell the planner, which has all workers take part in joining these.
 func TestCrowdedKeysAreJoinedEverywhere(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster, _ := startFaultyCluster(t, "--broadcast-threshold", "1")
 	c := dial(t, cluster.flight)

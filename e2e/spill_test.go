@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"skein/internal/testtier"
 )
 
 // TestLargeSortsRunOnWorkers checks where sorts and windows are planned, and their
 // results when they spill.
 func TestLargeSortsRunOnWorkers(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := dial(t, startDev(t, t.TempDir(), "--query-memory", "16MiB", "--broadcast-threshold", "1KiB").flight)
 	for _, tablets := range []int{1, 3} {

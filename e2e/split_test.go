@@ -249,6 +249,7 @@ func (r *heldReader) Next() bool {
 
 // A split that waits for a write is given up by its number, and the write goes on.
 func TestCancelledSplit(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := startDev(t, ":memory:")
 	c := dial(t, server.flight)
