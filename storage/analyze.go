@@ -56,7 +56,7 @@ func (k *sketches) addRows(r *chunkReader, table *catalog.Table, rows *merge) (*
 		id := seg.Meta.Columns[at].ID
 		ordinal := table.ColumnByID(id)
 		if ordinal < 0 {
-			live.Columns[at] = seg.Meta.Columns[at]
+			live.Columns[at] = segment.ColumnMeta{ID: id, Nulls: seg.Meta.Columns[at].Nulls, Zone: seg.Meta.Columns[at].Zone}
 			continue
 		}
 		cols, err := r.decodeColumns(seg.ID, seg.Meta, []int{ordinal})

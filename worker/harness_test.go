@@ -207,7 +207,10 @@ func echo(command string, body []byte) ([]byte, error) {
 	return append([]byte(command+":"), body...), nil
 }
 
-func (n *node) WaitMetadata(ctx context.Context, _ uint64) error {
+func (n *node) WaitMetadata(ctx context.Context, version uint64) error {
+	if version == 0 {
+		return nil
+	}
 	<-ctx.Done()
 	return ctx.Err()
 }

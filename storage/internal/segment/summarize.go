@@ -16,5 +16,5 @@ func Summarize(column catalog.Column, b *columnar.Batch, use func(*Sketch, []Fre
 	meta := &Meta{Rows: b.Rows(), Columns: []ColumnMeta{{Nulls: v.NullCount()}}, frequent: true}
 	meta.Columns[0].Zone, _ = zonesOf(v)
 	err = ReadSketches(appendSketch(nil, v, newSampler(b.Rows())), meta, func(_ int, s *Sketch, frequent []FrequentValue) { use(s, frequent) })
-	return meta.Columns[0], err
+	return ColumnMeta{Nulls: meta.Columns[0].Nulls, Zone: meta.Columns[0].Zone}, err
 }
