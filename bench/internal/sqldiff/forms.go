@@ -64,7 +64,7 @@ var numberForms = func() []form {
 		form{result: Double, params: []Type{Double}, skein: "floor($1)"},
 		form{result: Double, params: []Type{Double}, skein: "trunc($1)"},
 		form{result: Double, params: []Type{Double}, skein: "round($1)", duck: "round_even($1, 0)"},
-		form{result: Double, params: []Type{Double}, skein: "sign($1)", duck: "(CASE WHEN isnan($1) THEN $1 ELSE CAST(sign($1) AS FLOAT8) END)"},
+		form{result: Double, params: []Type{Double}, skein: "sign($1)", duck: "CAST(sign($1) AS FLOAT8)"},
 		form{result: Double, params: []Type{Int}, skein: "CAST($1 AS FLOAT8)"},
 		form{result: Double, params: []Type{Double, Int}, skein: "($1 * $2)", small: [2]int{-4, 4}},
 

@@ -270,7 +270,9 @@ func conjunction(a, b *Expr) *Expr {
 
 // aggregate makes an aggregate of a result type, nil if there is none.
 func (g *generator) aggregate(s *scope, t Type) *Expr {
-	inner := &scope{columns: s.columns, outer: s.outer}
+	// An aggregate over only outer columns belongs to the outer query, which DuckDB
+	// does not see through a subquery. The argument therefore has no outer scope.
+	inner := &scope{columns: s.columns}
 	arg := func(t Type) *Expr { return g.expr(inner, t, 1) }
 	e := &Expr{Type: t, Whole: true}
 	set := func(skein, duck string, args ...*Expr) {
