@@ -39,8 +39,8 @@ type tornWrite struct {
 	after string
 }
 
-// tornWrites begin and end with an empty table.
-func tornWrites() []tornWrite {
+// tornWrites begin and end with an empty table. source gives the rows of the INSERT.
+func tornWrites(source string) []tornWrite {
 	exec := func(format string) func(context.Context, *client.Client, string) error {
 		return func(ctx context.Context, c *client.Client, table string) error {
 			_, err := c.Exec(ctx, fmt.Sprintf(format, table))
@@ -52,7 +52,7 @@ func tornWrites() []tornWrite {
 	}
 	none, all, changed := "0,0", fmt.Sprintf("%d,0", tornRows), fmt.Sprintf("%d,%d", tornRows, tornRows)
 	return []tornWrite{
-		{exec(fmt.Sprintf("INSERT INTO %%s SELECT 'new', n FROM generate_series(1, %d) AS s(n)", tornRows)), all},
+		{exec("INSERT INTO %s " + source), all},
 		{exec("UPDATE %s SET tag = 'changed'"), changed},
 		{exec("DELETE FROM %s"), none},
 		{ingest, all},
@@ -100,16 +100,23 @@ func TestClusterWriteFaults(t *testing.T) {
 	awaitNodes(t, c, 3)
 	mustExec(t, c, "CREATE TABLE torn (tag TEXT, n BIGINT) PARTITION BY HASH (n) WITH (tablets = 3, replicas = 1)")
 	mustExec(t, c, "CREATE TABLE whole (tag TEXT, n BIGINT) WITH (replicas = 1)")
-	writes, next := tornWrites(), map[string]int{}
+	// The gateway sends VALUES with DoPut. The rows of a query go from worker to worker.
+	values := "VALUES ('new', 0)"
+	for n := 1; n < tornRows; n++ {
+		values += fmt.Sprintf(", ('new', %d)", n)
+	}
+	series := fmt.Sprintf("SELECT 'new', n FROM generate_series(1, %d) AS s(n)", tornRows)
+	next := map[string]int{}
 	for _, step := range []struct {
-		name, table string
-		match       func(string, []byte) bool
+		name, table, source string
+		match               func(string, []byte) bool
 	}{
-		{"rows", "torn", isPut},
-		{"prepare", "torn", isStep(pb.TransactRequest_PREPARE)},
-		{"commit", "torn", isStep(pb.TransactRequest_COMMIT)}, // the first, which is the primary's
-		{"rows and commit", "whole", isPut},
+		{"rows", "torn", values, isPut},
+		{"prepare", "torn", series, isStep(pb.TransactRequest_PREPARE)},
+		{"commit", "torn", series, isStep(pb.TransactRequest_COMMIT)}, // the first, which is the primary's
+		{"rows and commit", "whole", values, isPut},
 	} {
+		writes := tornWrites(step.source)
 		for _, f := range tornFaults() {
 			w := writes[next[step.table]%len(writes)]
 			what := fmt.Sprintf("write %d with answer to %s spoiled by %s %s", next[step.table]%len(writes), step.name, f.Kind, f.Code)
