@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"skein/flightproto"
@@ -77,11 +78,10 @@ func TestTopKOutlivesItsWorkers(t *testing.T) {
 	}
 	w := watch(t, cluster)
 	w.await(testContext(t), "getting idle", allIdle)
-	killed := -1
+	var killed atomic.Bool // refills arrive concurrently, and a second kill would end the quorum
 	for i, p := range proxies {
 		p.Arm(&faultproxy.Fault{Match: func(method string, request []byte) bool {
-			if killed < 0 && refill(method, request) {
-				killed = i
+			if refill(method, request) && killed.CompareAndSwap(false, true) {
 				cluster.workers[i].kill()
 			}
 			return false
@@ -90,7 +90,7 @@ func TestTopKOutlivesItsWorkers(t *testing.T) {
 	if err := check("killed in a refill", text); err != nil {
 		t.Errorf("with two replicas left: %v", err)
 	}
-	if killed < 0 {
+	if !killed.Load() {
 		t.Fatal("nobody was asked for more")
 	}
 	if err := check("killed, the only replica", lonely); err == nil {
