@@ -1,0 +1,77 @@
+package bind
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	register((*binder).copy)
+}
+
+// copyOption is one option of COPY. PostgreSQL's old syntax yields the same options as
+// the new one: CSV HEADER is (FORMAT csv, HEADER true).
+type copyOption struct {
+	name string // in lower case
+	// values has one entry, "true" for an option without a value. A list in parentheses
+	// has one entry per item.
+	values   []string
+	location int32
+}
+
+// copy binds COPY between a table or a query and files on the server.
+func (b *binder) copy(stmt *pgquery.CopyStmt) (Statement, error) {
+	hint := "Name a file on the server, or write a file on the client with `skein sql -o FILE`."
+	if stmt.IsFrom {
+		hint = "Name a file on the server, or load from the client with `skein load`."
+	}
+	switch {
+	case stmt.IsProgram:
+		return nil, b.Unsupported(-1, "COPY with PROGRAM").WithHint("%s", hint)
+	case stmt.Filename == "":
+		return nil, b.Unsupported(-1, "COPY with STDIN or STDOUT").WithHint("%s", hint)
+	}
+	options, err := b.copyOptions(stmt.Options)
+	if err != nil {
+		return nil, err
+	}
+	if stmt.IsFrom {
+		return b.copyFrom(stmt, options)
+	}
+	return b.copyTo(stmt, options)
+}
+
+func (b *binder) copyOptions(nodes []*pgquery.Node) ([]copyOption, error) {
+	var options []copyOption
+	for _, n := range nodes {
+		def := n.GetDefElem()
+		o := copyOption{name: strings.ToLower(def.Defname), location: def.Location}
+		if slices.ContainsFunc(options, func(other copyOption) bool { return other.name == o.name }) {
+			return nil, b.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", o.name)
+		}
+		switch v := def.Arg.GetNode().(type) {
+		case nil:
+			o.values = []string{"true"}
+		case *pgquery.Node_Boolean:
+			o.values = []string{strconv.FormatBool(v.Boolean.Boolval)}
+		case *pgquery.Node_Integer:
+			o.values = []string{strconv.Itoa(int(v.Integer.Ival))}
+		case *pgquery.Node_Float:
+			o.values = []string{v.Float.Fval}
+		case *pgquery.Node_AStar:
+			o.values = []string{"*"}
+		case *pgquery.Node_List:
+			o.values = syntax.Strings(v.List.Items)
+		default:
+			o.values = []string{def.Arg.GetString_().GetSval()}
+		}
+		options = append(options, o)
+	}
+	return options, nil
+}

@@ -1,0 +1,7 @@
+package bind
+
+import pgquery "github.com/pganalyze/pg_query_go/v6"
+
+func (b *binder) copyTo(*pgquery.CopyStmt, []copyOption) (Statement, error) {
+	return nil, b.Unsupported(-1, "COPY TO")
+}
