@@ -28,7 +28,7 @@ var order = strings.Fields(`
 
 	internal/exec/scalar/jsonfn internal/exec/eval
 
-	internal/files/source
+	internal/files/source internal/files/textenc
 
 	internal/exec/hashing internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
 	internal/exec/window internal/exec/join internal/exec/exchange exec
