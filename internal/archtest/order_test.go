@@ -29,6 +29,7 @@ var order = strings.Fields(`
 	internal/exec/scalar/jsonfn internal/exec/eval
 
 	internal/files/source internal/files/textenc
+	internal/files/writer
 
 	internal/exec/hashing internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
 	internal/exec/window internal/exec/join internal/exec/exchange exec
@@ -48,7 +49,7 @@ var order = strings.Fields(`
 
 	internal/certfiles internal/server/config internal/server/ops internal/server/app
 
-	internal/cli/client internal/cli/render internal/cli/source internal/cli/demo internal/cli/shell
+	internal/cli/progress internal/cli/client internal/cli/render internal/cli/source internal/cli/demo internal/cli/shell
 
 	cmd/skein
 `)

@@ -17,7 +17,7 @@ import (
 // toText makes the kernel that prints values as PostgreSQL does, nil for types
 // without a text form.
 func toText(from arrow.DataType) kernel.Func {
-	appendOne := appender(from)
+	appendOne := Appender(from)
 	if appendOne == nil {
 		return nil
 	}
@@ -33,15 +33,16 @@ func toText(from arrow.DataType) kernel.Func {
 // FormatValue prints one non-null value as CAST(value AS TEXT) does; false for
 // types without a text form.
 func FormatValue(dst []byte, v *columnar.Vector, row int) ([]byte, bool) {
-	appendOne := appender(v.Type)
+	appendOne := Appender(v.Type)
 	if appendOne == nil {
 		return dst, false
 	}
 	return appendOne(dst, v, row), true
 }
 
-// appender returns the printer of one physical type.
-func appender(dt arrow.DataType) func(dst []byte, v *columnar.Vector, i int) []byte {
+// Appender returns the function that prints a non-null value of a type as
+// CAST(value AS TEXT) does. It is nil for lists, structs and the null type.
+func Appender(dt arrow.DataType) func(dst []byte, v *columnar.Vector, i int) []byte {
 	switch scalar.KindOf(dt) {
 	case scalar.Bool:
 		return func(dst []byte, v *columnar.Vector, i int) []byte {

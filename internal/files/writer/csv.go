@@ -1,0 +1,148 @@
+package writer
+
+import (
+	"bytes"
+	"io"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/coltype"
+)
+
+const byteOrderMark = "\ufeff"
+
+// csvWriter writes CSV, TSV and Spreadsheet. NULL is never quoted, and a value that could
+// be taken for NULL always is.
+type csvWriter struct {
+	text
+	delimiter, null, lineEnd string
+	spreadsheet              bool
+	special                  [256]bool // bytes that make a field need quotes
+	plainNumbers             bool      // no number needs quotes
+	field                    []byte
+}
+
+func newCSV(out io.Writer, schema *arrow.Schema, o Options) (Writer, error) {
+	w := &csvWriter{text: text{out: out}, delimiter: o.delimiter(), null: o.Null, lineEnd: "\n", spreadsheet: o.Format == Spreadsheet}
+	special := "\"\r\n" + w.delimiter[:1]
+	if schema.NumFields() == 1 || w.spreadsheet {
+		special += ",;\t|" // a reader might take these for the delimiter
+	}
+	for _, c := range []byte(special) {
+		w.special[c] = true
+	}
+	w.plainNumbers = w.null == "" && (w.delimiter == "," || w.delimiter == "\t") && !w.spreadsheet
+	return w, w.lines(1, func(dst []byte, _ int) []byte {
+		if w.spreadsheet {
+			// Without the mark, Excel assumes the system's legacy encoding.
+			dst, w.lineEnd = append(dst, byteOrderMark...), "\r\n"
+		}
+		if o.NoHeader {
+			return dst
+		}
+		for i, f := range schema.Fields() {
+			if i > 0 {
+				dst = append(dst, w.delimiter...)
+			}
+			dst = w.appendField(dst, []byte(f.Name), arrow.BinaryTypes.String, i == 0)
+		}
+		return append(dst, w.lineEnd...)
+	})
+}
+
+func (w *csvWriter) Write(b *columnar.Batch) error {
+	cols := dense(b)
+	printers := make([]Printer, len(cols))
+	for i, v := range cols {
+		print, err := NewPrinter(v)
+		if err != nil {
+			return err
+		}
+		if printers[i] = print; !w.plainNumbers || !IsNumber(v.Type) && v.Type.ID() != arrow.DATE32 {
+			printers[i] = func(dst []byte, row int) []byte {
+				w.field = print(w.field[:0], row)
+				return w.appendField(dst, w.field, v.Type, i == 0)
+			}
+		}
+	}
+	return w.lines(b.Rows(), func(dst []byte, row int) []byte {
+		for i, v := range cols {
+			if i > 0 {
+				dst = append(dst, w.delimiter...)
+			}
+			if v.IsNull(row) {
+				dst = append(dst, w.null...)
+			} else {
+				dst = printers[i](dst, row)
+			}
+		}
+		return append(dst, w.lineEnd...)
+	})
+}
+
+func (w *csvWriter) appendField(dst, field []byte, dt arrow.DataType, firstColumn bool) []byte {
+	formula := w.spreadsheet && startsFormula(field) && !(IsNumber(dt) && isFinite(field))
+	if !formula && !w.needsQuotes(field, firstColumn) && !(coltype.IsUTF8(dt) && spellsNull(field)) {
+		return append(dst, field...)
+	}
+	if dst = append(dst, '"'); formula {
+		dst = append(dst, '\'')
+	}
+	for {
+		before, after, found := bytes.Cut(field, []byte{'"'})
+		if dst = append(append(dst, before...), '"'); !found {
+			return dst
+		}
+		dst, field = append(dst, '"'), after
+	}
+}
+
+func (w *csvWriter) needsQuotes(field []byte, firstColumn bool) bool {
+	if len(field) == 0 || string(field) == w.null {
+		return true
+	}
+	for _, c := range field {
+		if w.special[c] {
+			return true
+		}
+	}
+	first, _ := utf8.DecodeRune(field)
+	last, _ := utf8.DecodeLastRune(field)
+	// PostgreSQL ends COPY data at \. and many readers skip lines that start with #.
+	return unicode.IsSpace(first) || unicode.IsSpace(last) || string(field) == `\.` ||
+		firstColumn && (first == '#' || first == '\ufeff')
+}
+
+// spellsNull reports whether some program writes NULL as this text.
+func spellsNull(field []byte) bool {
+	var lower [len("(null)")]byte
+	if len(field) > len(lower) {
+		return false
+	}
+	for i, c := range field {
+		if lower[i] = c; 'A' <= c && c <= 'Z' {
+			lower[i] += 'a' - 'A'
+		}
+	}
+	switch string(lower[:len(field)]) {
+	case "null", "(null)", `\n`, "na", "n/a", "n.a.", "#n/a", "#na", "<na>", "nan", "nat", "none", "nil":
+		return true
+	}
+	return false
+}
+
+// startsFormula reports whether a spreadsheet might evaluate a cell. Some trim blanks
+// first, and some accept the full-width signs.
+func startsFormula(field []byte) bool {
+	if len(field) > 0 && (field[0] == '\t' || field[0] == '\r' || field[0] == '\n') {
+		return true
+	}
+	switch first, _ := utf8.DecodeRune(bytes.TrimSpace(field)); first {
+	case '=', '+', '-', '@', '＝', '＋', '－', '＠':
+		return true
+	}
+	return false
+}
