@@ -418,6 +418,9 @@ func CheckUTF8(v *Vector) error {
 	if v.Const {
 		n = min(n, 1)
 	}
+	if n == 0 || isText(v.Data, v.Offsets[:n+1]) {
+		return nil
+	}
 	for i := range n {
 		if v.IsNull(i) {
 			continue
@@ -428,6 +431,22 @@ func CheckUTF8(v *Vector) error {
 		}
 	}
 	return nil
+}
+
+// isText checks adjacent values in one pass. They are all valid if their concatenation
+// is valid and no value starts within a character.
+func isText(data []byte, offsets []int32) bool {
+	end := offsets[len(offsets)-1]
+	all := data[offsets[0]:end]
+	if bytes.IndexByte(all, 0) >= 0 || !utf8.Valid(all) {
+		return false
+	}
+	for _, start := range offsets {
+		if start < end && !utf8.RuneStart(data[start]) {
+			return false
+		}
+	}
+	return true
 }
 
 // invalidText says what CheckUTF8 has against a value.

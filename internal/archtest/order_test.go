@@ -5,7 +5,7 @@ import "strings"
 // order lists the packages of the product from the bottom up. A package may
 // import only the packages before it.
 var order = strings.Fields(`
-	sqlstate merge internal/sqllex internal/fingerprint internal/jsondoc internal/coltype columnar internal/datum catalog
+	sqlstate merge internal/sqllex internal/fingerprint internal/jsondoc internal/coltype columnar internal/datum catalog internal/arrowtype
 
 	storage/internal/wire storage/internal/encoding storage/internal/segment storage/internal/manifest
 	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
@@ -28,7 +28,7 @@ var order = strings.Fields(`
 
 	internal/exec/scalar/jsonfn internal/exec/eval
 
-	internal/files/source internal/files/textenc
+	internal/files/source internal/files/parquetread internal/files/textenc
 	internal/files/writer
 
 	internal/exec/hashing internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/internal/arrowtype"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -60,7 +61,7 @@ func (a *Argument) append(values arrow.Array) (err error) {
 		a.Type = catalog.Null
 		return nil
 	}
-	if a.Type, err = sqlTypeOf(values.DataType()); err != nil {
+	if a.Type, err = arrowtype.SQL(values.DataType()); err != nil {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%w", err)
 	}
 	if err := columnar.Validate(values); err != nil {

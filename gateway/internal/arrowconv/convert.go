@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/internal/arrowtype"
 	"skein/internal/coltype"
 	"skein/internal/exec/eval"
 	"skein/planner"
@@ -45,7 +46,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 	public := make([]arrow.DataType, len(fields))
 	sources := make(map[string]int, len(fields))
 	for i, f := range incoming.Fields() {
-		dt, err := sqlTypeOf(f.Type)
+		dt, err := arrowtype.SQL(f.Type)
 		if err != nil {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be stored: %w", c.what(f.Name), err)
 		}

@@ -1,0 +1,129 @@
+package parquetread
+
+import (
+	"errors"
+	"fmt"
+
+	"skein/columnar"
+	"skein/internal/coltype"
+)
+
+// maxKeptEntries bounds the dictionaries that vectors keep. Expressions run once for
+// each entry, which pays only if a batch has more rows than that.
+const maxKeptEntries = columnar.BatchRows
+
+// dictionary holds the checked entries of a column chunk, in the leaf's SQL type.
+type dictionary struct {
+	entries *columnar.Vector
+	longest int  // bytes of the longest entry
+	keep    bool // vectors hold codes instead of values
+}
+
+// emptyVector returns a vector without values for a leaf. It reuses the buffers of old.
+func emptyVector(l *leaf, old *columnar.Vector) columnar.Vector {
+	v := columnar.Vector{Type: l.typ, Data: old.Data[:0]}
+	if coltype.LayoutOf(l.typ) == coltype.Bytes {
+		v.Offsets = append(old.Offsets[:0], 0)
+	}
+	return v
+}
+
+// decode appends n values to a vector of the leaf's type. It overwrites scratch.
+func decode(l *leaf, d decoder, dst, scratch *columnar.Vector, n int) error {
+	if l.convert == nil {
+		dst.Len += n
+		return d.read(dst, n)
+	}
+	*scratch = columnar.Vector{Len: n, Data: scratch.Data[:0], Offsets: append(scratch.Offsets[:0], 0)}
+	if err := d.read(scratch, n); err != nil {
+		return err
+	}
+	return l.convert(l, dst, scratch)
+}
+
+// load replaces the entries with those of a dictionary page.
+func (d *dictionary) load(l *leaf, h pageHeader, data []byte, scratch *columnar.Vector) error {
+	if h.encoding != encodingPlain && h.encoding != encodingPlainDictionary || h.values > 8*len(data) {
+		return errors.New("the dictionary page is malformed")
+	}
+	values, _, err := newDecoder(l, encodingPlain, data, h.values)
+	if err != nil {
+		return err
+	}
+	// A consumer may recognize a dictionary by its address, so kept entries never change.
+	old := d.entries
+	if old == nil || d.keep {
+		old = new(columnar.Vector)
+	}
+	entries := emptyVector(l, old)
+	if err := decode(l, values, &entries, scratch, h.values); err != nil {
+		return err
+	}
+	*d = dictionary{entries: &entries, longest: columnar.Width(l.typ)}
+	if entries.Offsets != nil {
+		for i := range entries.Len {
+			d.longest = max(d.longest, len(entries.BytesAt(i)))
+		}
+		d.keep = l.rep == 0 && entries.Len > 0 && entries.Len <= maxKeptEntries && distinct(&entries)
+	}
+	return checkValues(&entries)
+}
+
+// distinct reports whether no entry repeats. Operators compare codes in place of values.
+func distinct(entries *columnar.Vector) bool {
+	all := string(entries.Data)
+	seen := make(map[string]struct{}, entries.Len)
+	for i := range entries.Len {
+		seen[all[entries.Offsets[i]:entries.Offsets[i+1]]] = struct{}{}
+	}
+	return len(seen) == entries.Len
+}
+
+// lookUp appends the entries that codes name to dst, or only checks the codes if the
+// dictionary is kept. It returns the size of the entries.
+func (d *dictionary) lookUp(dst *columnar.Vector, codes []int32) (size int, err error) {
+	ok := true
+	switch offsets := d.entries.Offsets; {
+	case d.keep && len(codes)*d.longest <= 1<<18: // Short entries need no exact size.
+		var highest uint32
+		for _, c := range codes {
+			highest = max(highest, uint32(c))
+		}
+		ok, size = int(highest) < d.entries.Len, len(codes)*d.longest
+		dst.Len += len(codes)
+	case offsets != nil:
+		for _, c := range codes {
+			if ok = uint(c) < uint(d.entries.Len); !ok {
+				break
+			}
+			entry := d.entries.Data[offsets[c]:offsets[c+1]]
+			if size += len(entry); !d.keep {
+				dst.Data = append(dst.Data, entry...)
+				dst.Offsets = append(dst.Offsets, int32(len(dst.Data)))
+			}
+		}
+		dst.Len += len(codes)
+	default:
+		ok, size = gatherers[d.longest](dst, d.entries, codes), len(codes)*d.longest
+	}
+	if !ok {
+		return 0, fmt.Errorf("a code lies outside the dictionary of %d values", d.entries.Len)
+	}
+	return size, nil
+}
+
+// gatherers has an instance of gather for each width.
+var gatherers = [...]func(dst, entries *columnar.Vector, codes []int32) bool{
+	1: gather[uint8], 2: gather[uint16], 4: gather[uint32], 8: gather[uint64], 16: gather[[2]uint64],
+}
+
+func gather[T any](dst, entries *columnar.Vector, codes []int32) bool {
+	values, out := columnar.Values[T](entries), extend[T](dst, len(codes))[:len(codes)]
+	for i, c := range codes {
+		if uint(c) >= uint(len(values)) {
+			return false
+		}
+		out[i] = values[c]
+	}
+	return true
+}
