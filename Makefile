@@ -16,7 +16,7 @@ SHELL   := bash
 
 # The packages that start goroutines. `make test-long` runs them with the race detector.
 CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... \
-	./flightproto/... ./internal/cli/client/... ./internal/server/ops/...
+	./flightproto/... ./internal/cli/client/... ./internal/server/ops/... ./internal/files/store/...
 
 # The Python code that ruff and mypy check.
 PYTHON := bench/python

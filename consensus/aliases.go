@@ -308,3 +308,6 @@ const (
 	MoveLeaving   = meta.MoveLeaving
 	MoveAborting  = meta.MoveAborting
 )
+
+// IdentityFile is the name of the file that marks a data directory.
+const IdentityFile = datadir.IdentityFile

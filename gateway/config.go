@@ -13,6 +13,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/gateway/internal/admission"
+	"skein/internal/files/store"
 	"skein/planner"
 )
 
@@ -39,6 +40,8 @@ type Config struct {
 	// Local are workers in this process, by address; they are not connected to but
 	// called.
 	Local map[string]*flightproto.Local
+	// Files are those that SQL may read and write; nil for none.
+	Files *store.Store
 	// Version is told to clients as the server's version.
 	Version string
 	// StatementTimeout ends statements that run longer; 0 is no limit.

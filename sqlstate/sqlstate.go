@@ -94,6 +94,8 @@ const (
 	CannotConnectNow        Code = "57P03"
 	SessionExpired          Code = "57P05"
 	IOError                 Code = "58030"
+	UndefinedFile           Code = "58P01"
+	DuplicateFile           Code = "58P02"
 	InternalError           Code = "XX000"
 	DataCorrupted           Code = "XX001"
 )

@@ -15,6 +15,7 @@ import (
 
 	"skein/exec"
 	"skein/flightproto"
+	"skein/internal/files/store"
 	"skein/sqlstate"
 )
 
@@ -26,6 +27,9 @@ type Config struct {
 	Registerer prometheus.Registerer
 
 	Version string // of the program, as the status tells it
+
+	// Files are those that SQL may read and write; nil for none.
+	Files *store.Store
 
 	// Authority checks the envelopes of requests and signs those to other
 	// workers; nil lets all pass that are not oversized.

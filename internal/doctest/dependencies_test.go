@@ -24,7 +24,7 @@ func TestDependenciesMatchGoMod(t *testing.T) {
 		}
 	}
 	listed := map[string]bool{}
-	for _, m := range regexp.MustCompile("`([a-z0-9.-]+\\.[a-z]+/[^`]+)`").FindAllStringSubmatch(read(t, "docs/dependencies.md"), -1) {
+	for _, m := range regexp.MustCompile("`([a-z0-9.-]+\\.[a-z]+/[^`]+|[a-z]+\\.dev)`").FindAllStringSubmatch(read(t, "docs/dependencies.md"), -1) {
 		listed[m[1]] = true
 		if !required[m[1]] {
 			t.Errorf("docs/dependencies.md lists %s, which no go.mod requires directly", m[1])

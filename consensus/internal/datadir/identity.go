@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	identityFile = "skein-node.json"
+	// IdentityFile is in every data directory that has been provisioned.
+	IdentityFile = "skein-node.json"
 	// identityFormat is what this release writes. It reads the first one, too, in
 	// which an identity is the cluster's name and the node's id.
 	identityFormat    = 2
@@ -224,7 +225,7 @@ func MarkStarted(dir string) error {
 }
 
 func readIdentity(dir string) (Identity, error) {
-	path := filepath.Join(dir, identityFile)
+	path := filepath.Join(dir, IdentityFile)
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return Identity{}, fmt.Errorf("reading node identity: %w", err)
@@ -262,7 +263,7 @@ func writeIdentity(dir string, id Identity) error {
 	if err != nil {
 		return fmt.Errorf("encoding node identity: %w", err)
 	}
-	if err := raftdir.ReplaceFile(filepath.Join(dir, identityFile), append(data, '\n')); err != nil {
+	if err := raftdir.ReplaceFile(filepath.Join(dir, IdentityFile), append(data, '\n')); err != nil {
 		return fmt.Errorf("writing node identity: %w", err)
 	}
 	return nil
@@ -284,9 +285,9 @@ func checkEmpty(dir string) error {
 	}
 	for _, e := range entries {
 		switch e.Name() {
-		case lockFile, "lost+found", identityFile + ".tmp":
+		case lockFile, "lost+found", IdentityFile + ".tmp":
 		default:
-			return fmt.Errorf("%w: %s has no %s but holds %q", ErrForeignDirectory, dir, identityFile, e.Name())
+			return fmt.Errorf("%w: %s has no %s but holds %q", ErrForeignDirectory, dir, IdentityFile, e.Name())
 		}
 	}
 	return nil

@@ -21,7 +21,7 @@ func TestIdentityClaimsOnceAndFailsClosed(t *testing.T) {
 		if err := Provision(dir, mine); err != nil {
 			t.Fatal(err)
 		}
-		return dir, filepath.Join(dir, identityFile)
+		return dir, filepath.Join(dir, IdentityFile)
 	}
 	rewrite := func(edit func([]byte) []byte) func(t *testing.T) string {
 		return func(t *testing.T) string {
@@ -48,7 +48,7 @@ func TestIdentityClaimsOnceAndFailsClosed(t *testing.T) {
 		{"own", func(t *testing.T) string { dir, _ := claimed(t); return dir }, true},
 		{"interrupted first start", func(t *testing.T) string {
 			dir := t.TempDir()
-			for _, name := range []string{lockFile, identityFile + ".tmp"} {
+			for _, name := range []string{lockFile, IdentityFile + ".tmp"} {
 				if err := os.WriteFile(filepath.Join(dir, name), nil, 0o644); err != nil {
 					t.Fatal(err)
 				}

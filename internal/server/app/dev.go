@@ -36,6 +36,9 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 	if err != nil {
 		return err
 	}
+	if err := p.openFiles(c.Files, data, c.Key); err != nil {
+		return err
+	}
 	// The gateway's port comes first: it is the one that is likely to be taken.
 	flight, err := listen("flight", c.Flight)
 	if err != nil {

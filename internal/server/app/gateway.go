@@ -29,6 +29,9 @@ type Endpoints struct {
 func RunGateway(ctx context.Context, c config.Gateway, version string, logger *slog.Logger, started func(Endpoints)) (err error) {
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
+	if err := p.openFiles(c.Files, c.Clients.Key, c.NodeTLS.Key); err != nil {
+		return err
+	}
 	http, err := p.serveHTTP()
 	if err != nil {
 		return err
@@ -69,6 +72,7 @@ func (p *process) startGateway(l net.Listener, workers []string, statements conf
 			return 0
 		}),
 		Local:        p.workers,
+		Files:        p.files,
 		Authenticate: clients.Auth == config.AuthUsers, TokenLife: clients.TokenLife,
 		Workers: workers, Logger: p.logger.With("role", "gateway"), Registerer: p.registry, Version: version,
 		Memory: memory, QueryMemory: queryMemory, ProcessMemory: p.operators,

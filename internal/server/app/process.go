@@ -18,6 +18,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/internal/certfiles"
+	"skein/internal/files/store"
 	"skein/internal/server/config"
 	"skein/internal/server/ops"
 )
@@ -49,6 +50,8 @@ type process struct {
 	// workers are those that this process serves, by the address of their Flight
 	// service: its gateway need not go through the network to them.
 	workers map[string]*flightproto.Local
+	// files are those that SQL may read and write.
+	files *store.Store
 }
 
 type part struct {

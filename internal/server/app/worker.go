@@ -27,6 +27,9 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
 	p.cacheBytes, p.fragments = c.Bytes(&c.Memory), c.MaxFragments
+	if err := p.openFiles(c.Files, c.Data, c.Key); err != nil {
+		return err
+	}
 	http, err := p.serveHTTP()
 	if err != nil {
 		return err
@@ -124,7 +127,7 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 	}
 	memory, queryMemory := p.settings.WorkerOperators(p.cacheBytes)
 	w, err := worker.New(worker.Config{
-		Authority: authority, Version: nodeConfig.Version,
+		Authority: authority, Version: nodeConfig.Version, Files: p.files,
 		Node: worker.NodeOf(node), Logger: logger, Registerer: p.registry,
 		SpillDir: p.settings.SpillDir, SpillLimit: uint64(p.settings.SpillLimit), ProcessMemory: p.operators,
 		DialOptions: certificates.dialOptions(func(address string) catalog.NodeID { return metadata().NodeAt(address) }),

@@ -167,6 +167,7 @@ type Dev struct {
 	Cache      `koanf:",squash"`
 	Statements `koanf:",squash"`
 	Clients    `koanf:",squash"`
+	Files      `koanf:",squash"`
 	Data       string `koanf:"data"` // directory, or InMemory
 	Demo       bool   `koanf:"demo"`
 }
@@ -178,6 +179,7 @@ type Gateway struct {
 	NodeTLS    `koanf:",squash"`
 	Statements `koanf:",squash"`
 	Clients    `koanf:",squash"`
+	Files      `koanf:",squash"`
 	Workers    []string `koanf:"workers"` // Flight addresses of the workers
 }
 
@@ -187,6 +189,7 @@ type Worker struct {
 	Secret  `koanf:",squash"`
 	NodeTLS `koanf:",squash"`
 	Cache   `koanf:",squash"`
+	Files   `koanf:",squash"`
 	Cluster string   `koanf:"cluster"` // name, "" for that of the data directory
 	NodeID  uint64   `koanf:"node_id"` // 0 for that of the data directory
 	Data    string   `koanf:"data"`

@@ -44,7 +44,8 @@ members:
 func TestLaterSourcesWin(t *testing.T) {
 	path := writeConfig(t, workerYAML)
 	fs := workerFlags(t, "--config", path, "--cluster", "from-flag")
-	environ := []string{"SKEIN_CLUSTER=from-env", "SKEIN_DATA=/env", "SKEIN_NODE_ID=1", "SKEIN_NOPE=1", "HOME=/root"}
+	environ := []string{"SKEIN_CLUSTER=from-env", "SKEIN_DATA=/env", "SKEIN_NODE_ID=1", "SKEIN_NOPE=1", "HOME=/root",
+		"SKEIN_FILE_ROOTS=/in,s3://b/out", "SKEIN_S3_SECRET_ACCESS_KEY=key"}
 	got, unknown, err := LoadWorker(fs, environ)
 	if err != nil {
 		t.Fatal(err)
@@ -53,6 +54,7 @@ func TestLaterSourcesWin(t *testing.T) {
 		Process: Process{Flight: "a:2", LogLevel: slog.LevelDebug, LogFormat: "text", Grace: 3 * time.Second, Memory: Memory{GCPercent: defaultGCPercent}},
 		Cluster: "from-flag", NodeID: 1, Data: "/env",
 		Members: []Member{{1, "a:1", "a:2"}, {2, "b:1", "b:2"}},
+		Files:   Files{FileRoots: []string{"/in", "s3://b/out"}, S3SecretAccessKey: "key", ConfigFile: path},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
@@ -132,7 +134,7 @@ func TestGatewayAndDev(t *testing.T) {
 	DevFlags(fs, "/data")
 	d, _, err := LoadDev(fs, []string{"SKEIN_DEMO=true"})
 	want := Dev{Process: Process{Flight: DefaultFlight, HTTP: DefaultHTTP, LogLevel: slog.LevelWarn, LogFormat: "text", Grace: DefaultGrace, Memory: Memory{GCPercent: defaultGCPercent}},
-		Statements: Statements{SlowStatement: DefaultSlow}, Clients: Clients{Auth: AuthNone}, Data: "/data", Demo: true}
+		Statements: Statements{SlowStatement: DefaultSlow}, Clients: Clients{Auth: AuthNone}, Files: Files{FileRoots: []string{}}, Data: "/data", Demo: true}
 	if diff := cmp.Diff(want, d); err != nil || diff != "" {
 		t.Error(diff, err)
 	}

@@ -47,6 +47,7 @@ func DevFlags(fs *pflag.FlagSet, data string) {
 	cacheFlags(fs)
 	statementFlags(fs)
 	clientFlags(fs)
+	fileFlags(fs)
 	fs.Bool("demo", false, "load the sample tables and show a query")
 }
 
@@ -95,6 +96,7 @@ func GatewayFlags(fs *pflag.FlagSet) {
 	Flags(fs, DefaultFlight, DefaultHTTP, DefaultNodeLogLevel)
 	statementFlags(fs)
 	clientFlags(fs)
+	fileFlags(fs)
 	secretFlag(fs)
 	NodeTLSFlags(fs)
 	fs.StringSlice("workers", nil, "Flight addresses of the workers")
@@ -108,6 +110,7 @@ func WorkerFlags(fs *pflag.FlagSet) {
 	fs.Uint64("node-id", 0, "number of this worker, unique in the cluster, 0 for that of the data directory")
 	fs.String("data", "", "data directory")
 	cacheFlags(fs)
+	fileFlags(fs)
 	secretFlag(fs)
 	NodeTLSFlags(fs)
 	fs.StringSlice("members", nil, "workers as id=raft-address/flight-address; with init-if-empty all founders")
@@ -132,7 +135,7 @@ func LoadDev(fs *pflag.FlagSet, environ []string) (Dev, []string, error) {
 
 // LoadGateway reads the settings of `skein gateway`, like LoadDev.
 func LoadGateway(fs *pflag.FlagSet, environ []string) (Gateway, []string, error) {
-	var c Gateway
+	c := Gateway{Files: Files{ConfigFile: configPath(fs, environ)}}
 	unknown, err := load(fs, environ, &c)
 	if err == nil {
 		err = c.validate()
@@ -142,7 +145,7 @@ func LoadGateway(fs *pflag.FlagSet, environ []string) (Gateway, []string, error)
 
 // LoadWorker reads the settings of `skein worker`, like LoadDev.
 func LoadWorker(fs *pflag.FlagSet, environ []string) (Worker, []string, error) {
-	var c Worker
+	c := Worker{Files: Files{ConfigFile: configPath(fs, environ)}}
 	unknown, err := load(fs, environ, &c)
 	if err == nil {
 		err = c.validate()

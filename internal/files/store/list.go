@@ -1,0 +1,154 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+
+	"skein/sqlstate"
+)
+
+// MaxFiles bounds the files of one listing.
+const MaxFiles = 100_000
+
+const globCharacters = `*?[{\`
+
+// List returns the files that pattern names, sorted by URL: one file, all files beneath
+// a folder, or the files that match a glob. A name that exists is never read as a glob.
+// It fails with UndefinedFile if there are none.
+//
+// keep, unless it is nil, gets the last element of each name that a folder or a glob
+// yields, and List omits the files and folders that it rejects. Folders named key=value
+// are always kept.
+func (s *Store) List(ctx context.Context, pattern string, keep func(name string) bool) ([]Entry, error) {
+	url, r, err := s.resolve(pattern)
+	if err != nil {
+		return nil, err
+	}
+	glob := strings.IndexAny(url[len(r.prefix):], globCharacters)
+	isFolder := false
+	if !strings.HasSuffix(url, "/") {
+		var e Entry
+		e, isFolder, err = r.stat(ctx, url)
+		if err == nil && !isFolder {
+			return []Entry{e}, nil
+		}
+		// S3 answers 403 for a missing key if the credentials may list only a prefix.
+		denied := sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege && strings.HasPrefix(url, s3Scheme)
+		if err != nil && !isMissing(err) && !denied {
+			return nil, err
+		}
+	}
+	statErr := err
+
+	l := newListing(asFolder(url), "**", keep)
+	if err := ignoreMissing(r.list(ctx, l)); err != nil {
+		return nil, err
+	}
+	if len(l.entries) == 0 && !isFolder && glob >= 0 {
+		base := strings.LastIndexByte(url[:len(r.prefix)+glob], '/') + 1
+		l = newListing(url[:base], url[base:], keep)
+		if !doublestar.ValidatePattern(l.pattern) {
+			return nil, sqlstate.New(sqlstate.InvalidParameter, "%s does not exist and is not a valid glob", url).
+				WithHint(`Close every [ and {, or escape it with \.`)
+		}
+		if err := ignoreMissing(r.list(ctx, l)); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case len(l.entries) > 0:
+		slices.SortFunc(l.entries, func(a, b Entry) int { return cmp.Compare(a.URL, b.URL) })
+		return l.entries, nil
+	case glob >= 0:
+		return nil, sqlstate.New(sqlstate.UndefinedFile, "no file on the server matches %s", url)
+	case statErr != nil:
+		return nil, statErr
+	}
+	return nil, sqlstate.New(sqlstate.UndefinedFile, "there are no data files in %s on the server", url)
+}
+
+// ListFolder returns the files beneath a folder in no particular order, and none if the
+// folder does not exist. It reads no globs and follows no symbolic links beneath the
+// folder. See List for keep.
+func (s *Store) ListFolder(ctx context.Context, folder string, keep func(name string) bool) ([]Entry, error) {
+	url, r, err := s.resolve(folder)
+	if err != nil {
+		return nil, err
+	}
+	l := newListing(asFolder(url), "**", keep)
+	l.linksAsFiles = true
+	err = ignoreMissing(r.list(ctx, l))
+	return l.entries, err
+}
+
+// listing selects and collects the files beneath a folder. Its methods take names that
+// are relative to the folder.
+type listing struct {
+	folder  string // ends in a slash
+	pattern string
+	// segments are the patterns for each level of folders and for the file. It is nil if
+	// a slash within braces hides the levels.
+	segments     []string
+	keep         func(string) bool
+	linksAsFiles bool
+	entries      []Entry
+}
+
+func newListing(folder, pattern string, keep func(string) bool) *listing {
+	if strings.HasSuffix(pattern, "/") {
+		pattern += "**/*"
+	}
+	if strings.HasSuffix(pattern, "/**") { // which alone would match a file in place of its folder
+		pattern += "/*"
+	}
+	l := &listing{folder: folder, pattern: pattern, segments: strings.Split(pattern, "/"), keep: keep}
+	if slices.ContainsFunc(l.segments, func(s string) bool { return !doublestar.ValidatePattern(s) }) {
+		l.segments = nil
+	}
+	return l
+}
+
+// prefix is the text that every matching name starts with.
+func (l *listing) prefix() string {
+	return l.pattern[:max(0, strings.IndexAny(l.pattern, globCharacters))]
+}
+
+// flat reports whether only files directly in the folder can match.
+func (l *listing) flat() bool { return len(l.segments) == 1 && !strings.Contains(l.pattern, "**") }
+
+// enters reports whether a file beneath the subfolder can be selected.
+func (l *listing) enters(subfolder string) bool {
+	names := strings.Split(subfolder, "/")
+	if l.keep != nil && slices.ContainsFunc(names, func(n string) bool { return !strings.Contains(n, "=") && !l.keep(n) }) {
+		return false
+	}
+	for i, name := range names {
+		if l.segments == nil || strings.Contains(l.segments[i], "**") {
+			return true
+		}
+		if i == len(l.segments)-1 || !doublestar.MatchUnvalidated(l.segments[i], name) {
+			return false
+		}
+	}
+	return true
+}
+
+// selects reports whether the file belongs to the listing.
+func (l *listing) selects(name string) bool {
+	slash := strings.LastIndexByte(name, '/')
+	return doublestar.MatchUnvalidated(l.pattern, name) &&
+		(l.keep == nil || l.keep(name[slash+1:])) && (slash < 0 || l.enters(name[:slash]))
+}
+
+func (l *listing) add(e Entry) error {
+	if len(l.entries) == MaxFiles {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "more than %d files in %s match", MaxFiles, l.folder).
+			WithHint("Name a subfolder, or use a narrower glob.")
+	}
+	l.entries = append(l.entries, e)
+	return nil
+}

@@ -1,0 +1,189 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/middleware"
+	"gocloud.dev/blob/s3blob"
+)
+
+// S3 says how to reach the object store. The client is built from these fields alone. It
+// reads no AWS variables or profiles, and never asks an instance metadata service.
+type S3 struct {
+	Endpoint string // "" for AWS
+	Region   string // "" for us-east-1 if there is an endpoint
+	// URLStyle is "path" or "virtual". "" is path with an endpoint and virtual without.
+	URLStyle string
+	// Without an access key, requests are anonymous.
+	AccessKeyID, SecretAccessKey, SessionToken string
+	// Timeout is how long a connection may make no progress, 0 for 30 seconds.
+	Timeout time.Duration
+}
+
+const (
+	s3Scheme = "s3://"
+	// attempts bounds the tries of a request, and of a download that gets no further.
+	attempts = 4
+)
+
+var bucketName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+
+func (c S3) timeout() time.Duration { return cmp.Or(c.Timeout, 30*time.Second) }
+
+// validate quotes no value, because a misplaced one may be a secret.
+func (c S3) validate() error {
+	u, err := url.Parse(c.Endpoint)
+	switch {
+	case c.Endpoint == "" && c.Region == "":
+		return errors.New("an s3:// root needs s3_region for AWS, or s3_endpoint for another store")
+	case c.Endpoint != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != ""):
+		return errors.New("s3_endpoint must have the form https://host[:port] or http://host[:port]")
+	case c.URLStyle != "" && c.URLStyle != "path" && c.URLStyle != "virtual":
+		return errors.New("s3_url_style must be path or virtual")
+	case (c.AccessKeyID == "") != (c.SecretAccessKey == "") || c.SessionToken != "" && c.AccessKeyID == "":
+		return errors.New("s3_access_key_id and s3_secret_access_key must be given together, and s3_session_token needs both")
+	case c.Timeout < 0:
+		return errors.New("s3_timeout is negative; give a time such as 30s")
+	}
+	return nil
+}
+
+// root opens the bucket of a root.
+func (c S3) root(text string, client *http.Client) (root, error) {
+	name, prefix, _ := strings.Cut(strings.TrimPrefix(text, s3Scheme), "/")
+	if !bucketName.MatchString(name) || hasDotSegment(prefix) || strings.ContainsAny(prefix, "?*") {
+		return root{}, errors.New("an S3 root must have the form s3://bucket or s3://bucket/prefix, without credentials, query or glob")
+	}
+	if err := c.validate(); err != nil {
+		return root{}, err
+	}
+	options := s3.Options{
+		Region:       cmp.Or(c.Region, "us-east-1"),
+		UsePathStyle: c.URLStyle == "path" || c.URLStyle == "" && c.Endpoint != "",
+		Credentials:  aws.AnonymousCredentials{},
+		HTTPClient:   client,
+		Retryer: retry.NewStandard(func(o *retry.StandardOptions) {
+			o.MaxAttempts, o.RateLimiter = attempts, ratelimit.None
+			o.Retryables = append(o.Retryables, retry.IsErrorRetryableFunc(func(err error) aws.Ternary {
+				if errors.Is(err, io.ErrUnexpectedEOF) { // a page of a listing broke off
+					return aws.TrueTernary
+				}
+				return aws.UnknownTernary
+			}))
+			o.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) { return c.pause(attempt), nil })
+		}),
+		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
+		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
+		APIOptions: []func(*middleware.Stack) error{func(stack *middleware.Stack) error {
+			return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("skein", c.adjustUpload), middleware.Before)
+		}},
+	}
+	if c.Endpoint != "" {
+		options.BaseEndpoint = &c.Endpoint
+	}
+	if c.AccessKeyID != "" {
+		options.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
+			return aws.Credentials{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, SessionToken: c.SessionToken}, nil
+		})
+	}
+	b, err := s3blob.OpenBucket(context.Background(), s3.New(options), name, nil)
+	if err != nil {
+		return root{}, fmt.Errorf("%s: %w", text, err)
+	}
+	return root{asFolder(text), &bucket{b, s3Scheme + name + "/", c.pause}}, nil
+}
+
+// pause is the wait after a failed attempt. By default it is 0.2, 0.8 and 3.2 seconds.
+func (c S3) pause(attempt int) time.Duration {
+	return min(c.timeout(), 30*time.Second) / 600 << (2 * attempt)
+}
+
+// adjustUpload corrects two habits of the SDK's uploader. It asks for trailing checksums,
+// which many S3-compatible stores reject. It also aborts a cancelled multipart upload with
+// the cancelled context, which would leave the parts in the bucket.
+func (c S3) adjustUpload(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+	detach := false
+	switch p := in.Parameters.(type) {
+	case *s3.PutObjectInput:
+		p.ChecksumAlgorithm = ""
+	case *s3.UploadPartInput:
+		p.ChecksumAlgorithm = ""
+	case *s3.CreateMultipartUploadInput:
+		p.ChecksumAlgorithm, detach = "", true // only its answer tells what to abort
+	case *s3.AbortMultipartUploadInput:
+		detach = true
+	}
+	if detach {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), c.timeout())
+		defer cancel()
+	}
+	return next.HandleInitialize(ctx, in)
+}
+
+// httpClient returns a client that follows no redirect and gives up on a silent peer.
+func (c S3) httpClient() *http.Client {
+	dialer := net.Dialer{Timeout: c.timeout()}
+	return &http.Client{
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			Proxy: http.ProxyFromEnvironment,
+			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := dialer.DialContext(ctx, network, address)
+				if err != nil {
+					return nil, err
+				}
+				return &deadlineConn{conn, c.timeout()}, nil
+			},
+			DisableCompression:  true, // ranges count stored bytes
+			MaxIdleConnsPerHost: 32,
+			IdleConnTimeout:     c.timeout() / 2,
+		},
+	}
+}
+
+// deadlineConn fails when neither a read nor a write has started for the timeout.
+type deadlineConn struct {
+	net.Conn
+	timeout time.Duration
+}
+
+func (c *deadlineConn) Read(p []byte) (int, error) {
+	if err := c.SetDeadline(time.Now().Add(c.timeout)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Read(p)
+}
+
+func (c *deadlineConn) Write(p []byte) (int, error) {
+	if err := c.SetDeadline(time.Now().Add(c.timeout)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(p)
+}
+
+var encodedSeparators = strings.NewReplacer("%25", "%", "%2e", ".", "%2f", "/", "%5c", "/", `\`, "/")
+
+// hasDotSegment reports whether a store or a proxy that decodes and cleans paths could
+// find "." or ".." in a key.
+func hasDotSegment(key string) bool {
+	key = "/" + strings.ToLower(key) + "/"
+	for decoded := ""; decoded != key; key = encodedSeparators.Replace(key) {
+		decoded = key
+	}
+	return strings.Contains(key, "/../") || strings.Contains(key, "/./")
+}

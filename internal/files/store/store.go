@@ -1,0 +1,294 @@
+// Package store gives a server access to files: in local folders and in S3-compatible
+// object stores, and only beneath the roots that its operator has listed.
+//
+// A path is absolute, relative to the first root, or of the form s3://bucket/key. Paths
+// are plain text: they have no percent-encoding, query or user info. A path outside the
+// roots is refused before anything is looked up, so errors reveal nothing about it.
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"path"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"skein/internal/files/source"
+	"skein/sqlstate"
+)
+
+// Config is the part of a server's configuration that a Store needs.
+type Config struct {
+	// Roots are local folders and s3://bucket/prefix URLs.
+	Roots []string
+	// Private are local files and folders that stay out of reach even beneath a root.
+	Private []string
+	// PrivateMarker is a file name. A local folder that holds such a file is private too.
+	PrivateMarker string
+	S3            S3
+}
+
+// Store lists, reads and writes files. It is safe for concurrent use. A nil Store has no
+// roots.
+type Store struct {
+	roots []root
+	http  *http.Client // nil without S3 roots
+}
+
+// root is a folder that the operator has listed.
+type root struct {
+	prefix string // ends in a slash
+	backend
+}
+
+// backend is the file system or a bucket. Its methods take paths that resolve returned.
+type backend interface {
+	// stat describes a file, or reports that url is a folder. It returns an error with
+	// the code UndefinedFile if there is neither. Object stores have no folders.
+	stat(ctx context.Context, url string) (e Entry, folder bool, err error)
+	// list adds the files that l selects.
+	list(ctx context.Context, l *listing) error
+	open(ctx context.Context, e Entry, offset, length int64) (io.ReadCloser, error)
+	create(ctx context.Context, url string) (Upload, error)
+	move(ctx context.Context, from, to string) error
+	remove(ctx context.Context, url string) error
+	removeAll(ctx context.Context, folder string) error
+}
+
+// Entry is one version of a file. It is plain data.
+type Entry struct {
+	URL     string // an absolute path, or s3://bucket/key
+	Size    int64
+	Version string // the modification time of a local file, the ETag of an object
+}
+
+// Upload is a file that is being written. It is used by one goroutine at a time.
+type Upload interface {
+	io.Writer
+	// Commit makes the file durable and visible, in place of any file of its name. After
+	// an error, nothing is left of the upload.
+	Commit() error
+	// Abort discards the upload. It does nothing after Commit.
+	Abort()
+}
+
+// New checks the configuration and returns its store. It contacts no object store.
+func New(c Config) (*Store, error) {
+	s := &Store{}
+	local := &fileSystem{private: c.Private, marker: c.PrivateMarker}
+	for _, text := range c.Roots {
+		var err error
+		var r root
+		switch scheme, _, isURL := strings.Cut(text, "://"); {
+		case text == "":
+			err = errors.New("an entry is empty")
+		case !isURL:
+			r, err = local.addRoot(text)
+		case scheme == "s3":
+			if s.http == nil {
+				s.http = c.S3.httpClient()
+			}
+			r, err = c.S3.root(text, s.http)
+		default:
+			err = fmt.Errorf("the scheme %q is not supported; give a folder or s3://bucket/prefix", scheme)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("file_roots: %w", err)
+		}
+		s.roots = append(s.roots, r)
+	}
+	// A root that is a symbolic link may also be named by its target.
+	for _, folder := range local.roots {
+		s.roots = append(s.roots, root{folder, local})
+	}
+	return s, nil
+}
+
+// Close closes the idle connections to object stores.
+func (s *Store) Close() {
+	if s != nil && s.http != nil {
+		s.http.CloseIdleConnections()
+	}
+}
+
+// Resolve returns the absolute form of a path, with its trailing slash if it has one. It
+// fails if the path is not beneath a root, and looks nothing up.
+func (s *Store) Resolve(name string) (string, error) {
+	url, _, err := s.resolve(name)
+	return url, err
+}
+
+func (s *Store) resolve(name string) (string, root, error) {
+	if s == nil || len(s.roots) == 0 {
+		return "", root{}, sqlstate.New(sqlstate.InsufficientPrivilege, "this server may not access files, because its setting file_roots is empty").
+			WithHint("List folders or s3://bucket/prefix URLs in file_roots (--file-roots) of every gateway and worker. For files on the client's machine, use skein load or skein sql -o.")
+	}
+	if name == "" || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
+		return "", root{}, sqlstate.New(sqlstate.InvalidParameter, "the path %q is empty, or has control characters or invalid UTF-8", name)
+	}
+	url := name
+	switch scheme, rest, isURL := strings.Cut(name, "://"); {
+	case !isURL || strings.Contains(scheme, "/"):
+		if !path.IsAbs(name) {
+			url = s.roots[0].prefix + name
+			if strings.HasPrefix(url, s3Scheme) {
+				url = s.roots[0].prefix + strings.TrimPrefix(name, "./")
+			}
+		}
+	case strings.EqualFold(scheme, "file") && path.IsAbs(rest):
+		url = rest
+	case strings.EqualFold(scheme, "s3"):
+		url = s3Scheme + rest
+	default:
+		return "", root{}, sqlstate.New(sqlstate.InsufficientPrivilege, "a URL that starts with %s:// is not beneath a root in file_roots", scheme).
+			WithHint("Use a path on the server, or s3://bucket/key.")
+	}
+	if rest, ok := strings.CutPrefix(url, s3Scheme); ok {
+		if strings.ContainsAny(bucketOf(url), "@:?") {
+			return "", root{}, sqlstate.New(sqlstate.InsufficientPrivilege, "an S3 URL may have only a bucket and a key beneath a root in file_roots").
+				WithHint("Credentials and the endpoint come from the server's settings.")
+		}
+		if hasDotSegment(rest) {
+			return "", root{}, outside(name).WithDetail(`A key may not have "." or ".." as a segment.`)
+		}
+	} else if cleaned := path.Clean(url); strings.HasSuffix(url, "/") {
+		url = asFolder(cleaned)
+	} else {
+		url = cleaned
+	}
+	// The longest root wins, so that glob characters in its name are plain text.
+	var found root
+	for _, r := range s.roots {
+		if strings.HasPrefix(asFolder(url), r.prefix) && len(r.prefix) > len(found.prefix) {
+			found = r
+		}
+	}
+	if found.backend == nil {
+		return "", root{}, outside(name)
+	}
+	if len(url) < len(found.prefix) {
+		url = found.prefix
+	}
+	return url, found, nil
+}
+
+// resolveFile is resolve for a path that must not name a folder.
+func (s *Store) resolveFile(name string) (string, root, error) {
+	url, r, err := s.resolve(name)
+	if err == nil && strings.HasSuffix(url, "/") {
+		err = notAFile(url)
+	}
+	return url, r, err
+}
+
+// File returns the file of an entry, which may come from another node. Its reads fail if
+// the file no longer has the entry's version.
+func (s *Store) File(e Entry) (source.File, error) {
+	url, r, err := s.resolveFile(e.URL)
+	if err != nil {
+		return nil, err
+	}
+	e.URL = url
+	return &file{e, r.backend}, nil
+}
+
+type file struct {
+	entry   Entry
+	backend backend
+}
+
+func (f *file) Name() string { return f.entry.URL }
+func (f *file) Size() int64  { return f.entry.Size }
+
+func (f *file) OpenRange(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
+	if offset < 0 || length < 0 || offset > f.entry.Size {
+		return nil, sqlstate.New(sqlstate.IOError, "%d bytes at offset %d are outside %s, which has %d bytes", length, offset, f.entry.URL, f.entry.Size)
+	}
+	return f.backend.open(ctx, f.entry, offset, min(length, f.entry.Size-offset))
+}
+
+// Create starts to write a file, and creates the folders above it. The caller must call
+// Commit or Abort. Once ctx ends, Write and Commit fail.
+func (s *Store) Create(ctx context.Context, name string) (Upload, error) {
+	url, r, err := s.resolveFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return r.create(ctx, url)
+}
+
+// Move renames a file within its file system or bucket. An object must be smaller than
+// 5 GiB, and stays under its old name too until RemoveAll.
+func (s *Store) Move(ctx context.Context, from, to string) error {
+	from, source, err := s.resolveFile(from)
+	if err != nil {
+		return err
+	}
+	if to, _, err = s.resolveFile(to); err != nil {
+		return err
+	}
+	if bucketOf(from) != bucketOf(to) {
+		return sqlstate.New(sqlstate.InternalError, "%s and %s are in different stores", from, to)
+	}
+	return source.move(ctx, from, to)
+}
+
+// Remove deletes a file if it exists.
+func (s *Store) Remove(ctx context.Context, name string) error {
+	url, r, err := s.resolveFile(name)
+	if err != nil {
+		return err
+	}
+	return ignoreMissing(r.remove(ctx, url))
+}
+
+// RemoveAll deletes a folder beneath a root, with all that it holds, if it exists.
+func (s *Store) RemoveAll(ctx context.Context, folder string) error {
+	url, r, err := s.resolve(folder)
+	if err != nil {
+		return err
+	}
+	if url == r.prefix {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "the root %s cannot be removed", url)
+	}
+	return ignoreMissing(r.removeAll(ctx, asFolder(url)))
+}
+
+// bucketOf returns the bucket of a resolved path, and "" for a local one.
+func bucketOf(url string) string {
+	bucket, _, _ := strings.Cut(strings.TrimPrefix(url, s3Scheme), "/")
+	return bucket
+}
+
+func asFolder(url string) string { return strings.TrimSuffix(url, "/") + "/" }
+
+func outside(name string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "%s is not beneath a root in the server's setting file_roots", name).
+		WithHint("Use a path beneath one of the roots, or add its folder to file_roots of every gateway and worker.")
+}
+
+func missing(url string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.UndefinedFile, "%s does not exist on the server", url)
+}
+
+func isMissing(err error) bool { return sqlstate.CodeOf(err) == sqlstate.UndefinedFile }
+
+func ignoreMissing(err error) error {
+	if isMissing(err) {
+		return nil
+	}
+	return err
+}
+
+func notAFile(url string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.WrongObjectType, "%s is not a regular file", url)
+}
+
+func changed(url string) error {
+	return sqlstate.New(sqlstate.IOError, "%s changed while it was read", url).
+		WithHint("Wait until the file is complete, and try again.")
+}
