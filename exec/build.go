@@ -108,7 +108,7 @@ func (b *builder) run(ctx context.Context, ops []planner.Operator) (operator.Ope
 // after bounds the batches of operator i, and updates scanOnly.
 func (b *builder) after(i int, op planner.Operator) {
 	switch op.(type) {
-	case *planner.TabletScan:
+	case *planner.TabletScan, *planner.FileScan:
 		b.scanOnly = i == 0
 		b.split()
 	case *planner.ProjectOp, *planner.UnnestOp:
@@ -176,6 +176,8 @@ func (b *builder) step(ctx context.Context, op planner.Operator) error {
 	switch op := op.(type) {
 	case *planner.TabletScan:
 		return b.scan(ctx, op)
+	case *planner.FileScan:
+		return b.fileScan(op)
 	case *planner.ValuesSource:
 		values, err := operator.NewValues(op, b.env.Budget)
 		if err != nil {
@@ -372,18 +374,23 @@ func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 	if err := b.checkScan(op, parts[0].Schema()); err != nil {
 		return err
 	}
-	if op.Filter == nil {
-		return nil
-	}
 	if source, ok := parts[0].(interface{ Exact() bool }); ok && source.Exact() && b.profile == nil {
 		return nil // it was found by its key: comparing again takes longer than that
+	}
+	return b.filterScan(op.Filter)
+}
+
+// filterScan applies a scan's own filter, which may be nil.
+func (b *builder) filterScan(filter planner.Expr) error {
+	if filter == nil {
+		return nil
 	}
 	if b.profile != nil {
 		for k, part := range b.top().parts {
 			b.top().parts[k] = operator.MeterScan(b.profile, b.at, part)
 		}
 	}
-	return b.filter(op.Filter)
+	return b.filter(filter)
 }
 
 func (b *builder) checkScan(op *planner.TabletScan, got *arrow.Schema) error {

@@ -10,7 +10,8 @@ import (
 )
 
 // TestGolden prints TPC-H-like trees and plans, and those with common tables. Commands: "lite" is the tree as
-// bound, "optimize" the rewritten tree, "plan" the distributed plan of that.
+// bound, "optimize" the rewritten tree, "plan" the distributed plan of that,
+// "stages" that plan as EXPLAIN shows it.
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata/golden", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -23,6 +24,7 @@ func TestGolden(t *testing.T) {
 			w := plantest.TPCH(t, tablets)
 			queries := plantest.TPCHQueries(w)
 			maps.Copy(queries, commonQueries(w))
+			maps.Copy(queries, fileQueries(w))
 			root, ok := queries[query]
 			if !ok {
 				t.Fatalf("no query %q", query)
@@ -35,6 +37,8 @@ func TestGolden(t *testing.T) {
 				t.Fatal(err)
 			}
 			switch d.Cmd {
+			case "stages":
+				return ExplainStages(mustDistribute(t, w, optimized), ExplainOptions{Costs: true}).Text()
 			case "optimize":
 				return ExplainLite(optimized)
 			case "plan":

@@ -110,7 +110,7 @@ func (s *keySearch) fragment(f *physical.Fragment) {
 		switch op := op.(type) {
 		case *physical.ExchangeSink:
 			return
-		case *physical.TabletScan, *physical.ValuesSource:
+		case *physical.TabletScan, *physical.FileScan, *physical.ValuesSource:
 			stack = append(stack, &received{first: i})
 		case *physical.ExchangeSource:
 			if physical.ContinuesInput(f.Operators, i) {

@@ -16,6 +16,9 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	if NeedsSession(n) {
 		return p.planSessionScan(n)
 	}
+	if n.Files != nil {
+		return p.planFileScan(n), nil
+	}
 	tablets, partitioning, err := physical.ScanTablets(n, p.bind, p.locator)
 	if err != nil {
 		return nil, err

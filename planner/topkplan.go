@@ -75,7 +75,7 @@ func leading(n logical.Node) []logical.Expr {
 func identified(n logical.Node) (logical.Node, bool) {
 	switch n := n.(type) {
 	case *logical.Scan:
-		if n.Table.System {
+		if n.Table.System || n.Files != nil {
 			return n, false
 		}
 		scan := *n

@@ -71,7 +71,7 @@ func (x WriteHeader_OnConflict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WriteHeader_OnConflict.Descriptor instead.
 func (WriteHeader_OnConflict) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{61, 0}
+	return file_skein_proto_rawDescGZIP(), []int{64, 0}
 }
 
 type TransactRequest_Step int32
@@ -141,7 +141,7 @@ func (x TransactRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactRequest_Step.Descriptor instead.
 func (TransactRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65, 0}
+	return file_skein_proto_rawDescGZIP(), []int{68, 0}
 }
 
 type TransactResponse_Outcome int32
@@ -196,7 +196,7 @@ func (x TransactResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactResponse_Outcome.Descriptor instead.
 func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{66, 0}
+	return file_skein_proto_rawDescGZIP(), []int{69, 0}
 }
 
 type Type struct {
@@ -1659,6 +1659,7 @@ type Operator struct {
 	//	*Operator_UnionAll
 	//	*Operator_Unnest
 	//	*Operator_TabletWrite
+	//	*Operator_FileScan
 	Kind          isOperator_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1854,6 +1855,15 @@ func (x *Operator) GetTabletWrite() *TabletWrite {
 	return nil
 }
 
+func (x *Operator) GetFileScan() *FileScan {
+	if x != nil {
+		if x, ok := x.Kind.(*Operator_FileScan); ok {
+			return x.FileScan
+		}
+	}
+	return nil
+}
+
 type isOperator_Kind interface {
 	isOperator_Kind()
 }
@@ -1926,6 +1936,10 @@ type Operator_TabletWrite struct {
 	TabletWrite *TabletWrite `protobuf:"bytes,20,opt,name=tablet_write,json=tabletWrite,proto3,oneof"`
 }
 
+type Operator_FileScan struct {
+	FileScan *FileScan `protobuf:"bytes,21,opt,name=file_scan,json=fileScan,proto3,oneof"`
+}
+
 func (*Operator_TabletScan) isOperator_Kind() {}
 
 func (*Operator_Values) isOperator_Kind() {}
@@ -1960,6 +1974,224 @@ func (*Operator_Unnest) isOperator_Kind() {}
 
 func (*Operator_TabletWrite) isOperator_Kind() {}
 
+func (*Operator_FileScan) isOperator_Kind() {}
+
+// Reads parts of files. The worker checks each file against its own roots, and uses its
+// own credentials.
+type FileScan struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Schema     *Schema                `protobuf:"bytes,1,opt,name=schema,proto3" json:"schema,omitempty"` // all columns of the files
+	Projection []uint32               `protobuf:"varint,2,rep,packed,name=projection,proto3" json:"projection,omitempty"`
+	Filter     *Expr                  `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	Files      []*File                `protobuf:"bytes,4,rep,name=files,proto3" json:"files,omitempty"`
+	// The layouts of all files, concatenated and compressed with DEFLATE. They are nearly
+	// equal, so thousands of files fit into one message.
+	Layouts       []byte `protobuf:"bytes,5,opt,name=layouts,proto3" json:"layouts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileScan) Reset() {
+	*x = FileScan{}
+	mi := &file_skein_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileScan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileScan) ProtoMessage() {}
+
+func (x *FileScan) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileScan.ProtoReflect.Descriptor instead.
+func (*FileScan) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *FileScan) GetSchema() *Schema {
+	if x != nil {
+		return x.Schema
+	}
+	return nil
+}
+
+func (x *FileScan) GetProjection() []uint32 {
+	if x != nil {
+		return x.Projection
+	}
+	return nil
+}
+
+func (x *FileScan) GetFilter() *Expr {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *FileScan) GetFiles() []*File {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *FileScan) GetLayouts() []byte {
+	if x != nil {
+		return x.Layouts
+	}
+	return nil
+}
+
+type File struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Url           []byte                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"` // a file name need not be UTF-8
+	Size          int64                  `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
+	Version       []byte                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
+	LayoutBytes   uint32                 `protobuf:"varint,4,opt,name=layout_bytes,json=layoutBytes,proto3" json:"layout_bytes,omitempty"` // its length in FileScan.layouts, before compression
+	Parts         []*FilePart            `protobuf:"bytes,5,rep,name=parts,proto3" json:"parts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *File) Reset() {
+	*x = File{}
+	mi := &file_skein_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *File) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*File) ProtoMessage() {}
+
+func (x *File) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use File.ProtoReflect.Descriptor instead.
+func (*File) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *File) GetUrl() []byte {
+	if x != nil {
+		return x.Url
+	}
+	return nil
+}
+
+func (x *File) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *File) GetVersion() []byte {
+	if x != nil {
+		return x.Version
+	}
+	return nil
+}
+
+func (x *File) GetLayoutBytes() uint32 {
+	if x != nil {
+		return x.LayoutBytes
+	}
+	return 0
+}
+
+func (x *File) GetParts() []*FilePart {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+type FilePart struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"` // of the row group; 0 for a file in another format
+	Rows          int64                  `protobuf:"varint,2,opt,name=rows,proto3" json:"rows,omitempty"`
+	Bytes         int64                  `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FilePart) Reset() {
+	*x = FilePart{}
+	mi := &file_skein_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FilePart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FilePart) ProtoMessage() {}
+
+func (x *FilePart) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
+func (*FilePart) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *FilePart) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *FilePart) GetRows() int64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *FilePart) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
 // Stages its input in the transaction of StartRequest.write.
 type TabletWrite struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -1974,7 +2206,7 @@ type TabletWrite struct {
 
 func (x *TabletWrite) Reset() {
 	*x = TabletWrite{}
-	mi := &file_skein_proto_msgTypes[21]
+	mi := &file_skein_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2218,7 @@ func (x *TabletWrite) String() string {
 func (*TabletWrite) ProtoMessage() {}
 
 func (x *TabletWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[21]
+	mi := &file_skein_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2231,7 @@ func (x *TabletWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TabletWrite.ProtoReflect.Descriptor instead.
 func (*TabletWrite) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{21}
+	return file_skein_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TabletWrite) GetTableId() uint64 {
@@ -2041,7 +2273,7 @@ type UnnestOp struct {
 
 func (x *UnnestOp) Reset() {
 	*x = UnnestOp{}
-	mi := &file_skein_proto_msgTypes[22]
+	mi := &file_skein_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2053,7 +2285,7 @@ func (x *UnnestOp) String() string {
 func (*UnnestOp) ProtoMessage() {}
 
 func (x *UnnestOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[22]
+	mi := &file_skein_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2066,7 +2298,7 @@ func (x *UnnestOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnnestOp.ProtoReflect.Descriptor instead.
 func (*UnnestOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{22}
+	return file_skein_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UnnestOp) GetLists() uint32 {
@@ -2103,7 +2335,7 @@ type TabletScan struct {
 
 func (x *TabletScan) Reset() {
 	*x = TabletScan{}
-	mi := &file_skein_proto_msgTypes[23]
+	mi := &file_skein_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2115,7 +2347,7 @@ func (x *TabletScan) String() string {
 func (*TabletScan) ProtoMessage() {}
 
 func (x *TabletScan) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[23]
+	mi := &file_skein_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2128,7 +2360,7 @@ func (x *TabletScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TabletScan.ProtoReflect.Descriptor instead.
 func (*TabletScan) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{23}
+	return file_skein_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TabletScan) GetTableId() uint64 {
@@ -2176,7 +2408,7 @@ type ValuesSource struct {
 
 func (x *ValuesSource) Reset() {
 	*x = ValuesSource{}
-	mi := &file_skein_proto_msgTypes[24]
+	mi := &file_skein_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2188,7 +2420,7 @@ func (x *ValuesSource) String() string {
 func (*ValuesSource) ProtoMessage() {}
 
 func (x *ValuesSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[24]
+	mi := &file_skein_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2201,7 +2433,7 @@ func (x *ValuesSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValuesSource.ProtoReflect.Descriptor instead.
 func (*ValuesSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{24}
+	return file_skein_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ValuesSource) GetSchema() *Schema {
@@ -2227,7 +2459,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_skein_proto_msgTypes[25]
+	mi := &file_skein_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2239,7 +2471,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[25]
+	mi := &file_skein_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2252,7 +2484,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{25}
+	return file_skein_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Row) GetValues() []*Expr {
@@ -2273,7 +2505,7 @@ type ExchangeSource struct {
 
 func (x *ExchangeSource) Reset() {
 	*x = ExchangeSource{}
-	mi := &file_skein_proto_msgTypes[26]
+	mi := &file_skein_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2285,7 +2517,7 @@ func (x *ExchangeSource) String() string {
 func (*ExchangeSource) ProtoMessage() {}
 
 func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[26]
+	mi := &file_skein_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2298,7 +2530,7 @@ func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSource.ProtoReflect.Descriptor instead.
 func (*ExchangeSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{26}
+	return file_skein_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ExchangeSource) GetExchange() uint32 {
@@ -2331,7 +2563,7 @@ type ExchangeSink struct {
 
 func (x *ExchangeSink) Reset() {
 	*x = ExchangeSink{}
-	mi := &file_skein_proto_msgTypes[27]
+	mi := &file_skein_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2343,7 +2575,7 @@ func (x *ExchangeSink) String() string {
 func (*ExchangeSink) ProtoMessage() {}
 
 func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[27]
+	mi := &file_skein_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2356,7 +2588,7 @@ func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSink.ProtoReflect.Descriptor instead.
 func (*ExchangeSink) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{27}
+	return file_skein_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ExchangeSink) GetExchange() uint32 {
@@ -2375,7 +2607,7 @@ type FilterOp struct {
 
 func (x *FilterOp) Reset() {
 	*x = FilterOp{}
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2387,7 +2619,7 @@ func (x *FilterOp) String() string {
 func (*FilterOp) ProtoMessage() {}
 
 func (x *FilterOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2400,7 +2632,7 @@ func (x *FilterOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilterOp.ProtoReflect.Descriptor instead.
 func (*FilterOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{28}
+	return file_skein_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FilterOp) GetPredicate() *Expr {
@@ -2420,7 +2652,7 @@ type ProjectOp struct {
 
 func (x *ProjectOp) Reset() {
 	*x = ProjectOp{}
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2432,7 +2664,7 @@ func (x *ProjectOp) String() string {
 func (*ProjectOp) ProtoMessage() {}
 
 func (x *ProjectOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2445,7 +2677,7 @@ func (x *ProjectOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProjectOp.ProtoReflect.Descriptor instead.
 func (*ProjectOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{29}
+	return file_skein_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ProjectOp) GetExprs() []*Expr {
@@ -2473,7 +2705,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2485,7 +2717,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2498,7 +2730,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{30}
+	return file_skein_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Aggregate) GetGroupBy() []uint32 {
@@ -2536,7 +2768,7 @@ type HashJoin struct {
 
 func (x *HashJoin) Reset() {
 	*x = HashJoin{}
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2548,7 +2780,7 @@ func (x *HashJoin) String() string {
 func (*HashJoin) ProtoMessage() {}
 
 func (x *HashJoin) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2561,7 +2793,7 @@ func (x *HashJoin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashJoin.ProtoReflect.Descriptor instead.
 func (*HashJoin) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{31}
+	return file_skein_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *HashJoin) GetStrategy() string {
@@ -2618,7 +2850,7 @@ type WindowOp struct {
 
 func (x *WindowOp) Reset() {
 	*x = WindowOp{}
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2630,7 +2862,7 @@ func (x *WindowOp) String() string {
 func (*WindowOp) ProtoMessage() {}
 
 func (x *WindowOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2643,7 +2875,7 @@ func (x *WindowOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowOp.ProtoReflect.Descriptor instead.
 func (*WindowOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{32}
+	return file_skein_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *WindowOp) GetPartitionBy() []uint32 {
@@ -2684,7 +2916,7 @@ type UnionAll struct {
 
 func (x *UnionAll) Reset() {
 	*x = UnionAll{}
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2696,7 +2928,7 @@ func (x *UnionAll) String() string {
 func (*UnionAll) ProtoMessage() {}
 
 func (x *UnionAll) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2709,7 +2941,7 @@ func (x *UnionAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnionAll.ProtoReflect.Descriptor instead.
 func (*UnionAll) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{33}
+	return file_skein_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UnionAll) GetInputs() uint32 {
@@ -2737,7 +2969,7 @@ type MergeSort struct {
 
 func (x *MergeSort) Reset() {
 	*x = MergeSort{}
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2749,7 +2981,7 @@ func (x *MergeSort) String() string {
 func (*MergeSort) ProtoMessage() {}
 
 func (x *MergeSort) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2762,7 +2994,7 @@ func (x *MergeSort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MergeSort.ProtoReflect.Descriptor instead.
 func (*MergeSort) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{34}
+	return file_skein_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *MergeSort) GetKeys() []*SortKey {
@@ -2799,7 +3031,7 @@ type TopK struct {
 
 func (x *TopK) Reset() {
 	*x = TopK{}
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2811,7 +3043,7 @@ func (x *TopK) String() string {
 func (*TopK) ProtoMessage() {}
 
 func (x *TopK) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2824,7 +3056,7 @@ func (x *TopK) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopK.ProtoReflect.Descriptor instead.
 func (*TopK) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{35}
+	return file_skein_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *TopK) GetK() int64 {
@@ -2872,7 +3104,7 @@ type LimitOp struct {
 
 func (x *LimitOp) Reset() {
 	*x = LimitOp{}
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2884,7 +3116,7 @@ func (x *LimitOp) String() string {
 func (*LimitOp) ProtoMessage() {}
 
 func (x *LimitOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2897,7 +3129,7 @@ func (x *LimitOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOp.ProtoReflect.Descriptor instead.
 func (*LimitOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{36}
+	return file_skein_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LimitOp) GetLimit() int64 {
@@ -2964,7 +3196,7 @@ type Exchange struct {
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2976,7 +3208,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2989,7 +3221,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{37}
+	return file_skein_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Exchange) GetId() uint32 {
@@ -3175,7 +3407,7 @@ type Fragment struct {
 
 func (x *Fragment) Reset() {
 	*x = Fragment{}
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3187,7 +3419,7 @@ func (x *Fragment) String() string {
 func (*Fragment) ProtoMessage() {}
 
 func (x *Fragment) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3200,7 +3432,7 @@ func (x *Fragment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fragment.ProtoReflect.Descriptor instead.
 func (*Fragment) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{38}
+	return file_skein_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Fragment) GetId() uint32 {
@@ -3269,7 +3501,7 @@ type Claims struct {
 
 func (x *Claims) Reset() {
 	*x = Claims{}
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3281,7 +3513,7 @@ func (x *Claims) String() string {
 func (*Claims) ProtoMessage() {}
 
 func (x *Claims) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3294,7 +3526,7 @@ func (x *Claims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claims.ProtoReflect.Descriptor instead.
 func (*Claims) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{39}
+	return file_skein_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Claims) GetUser() string {
@@ -3361,7 +3593,7 @@ type StartRequest struct {
 
 func (x *StartRequest) Reset() {
 	*x = StartRequest{}
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3373,7 +3605,7 @@ func (x *StartRequest) String() string {
 func (*StartRequest) ProtoMessage() {}
 
 func (x *StartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3386,7 +3618,7 @@ func (x *StartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRequest.ProtoReflect.Descriptor instead.
 func (*StartRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{40}
+	return file_skein_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *StartRequest) GetQueryId() string {
@@ -3498,7 +3730,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3510,7 +3742,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3523,7 +3755,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{41}
+	return file_skein_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Program) GetFragments() []*Fragment {
@@ -3549,7 +3781,7 @@ type StartResponse struct {
 
 func (x *StartResponse) Reset() {
 	*x = StartResponse{}
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3561,7 +3793,7 @@ func (x *StartResponse) String() string {
 func (*StartResponse) ProtoMessage() {}
 
 func (x *StartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3574,7 +3806,7 @@ func (x *StartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartResponse.ProtoReflect.Descriptor instead.
 func (*StartResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{42}
+	return file_skein_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *StartResponse) GetClock() uint64 {
@@ -3608,7 +3840,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3620,7 +3852,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3633,7 +3865,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{43}
+	return file_skein_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Ticket) GetQueryId() string {
@@ -3728,7 +3960,7 @@ type PullEnd struct {
 
 func (x *PullEnd) Reset() {
 	*x = PullEnd{}
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3740,7 +3972,7 @@ func (x *PullEnd) String() string {
 func (*PullEnd) ProtoMessage() {}
 
 func (x *PullEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3753,7 +3985,7 @@ func (x *PullEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullEnd.ProtoReflect.Descriptor instead.
 func (*PullEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{44}
+	return file_skein_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PullEnd) GetQueryId() string {
@@ -3820,7 +4052,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3832,7 +4064,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3845,7 +4077,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{45}
+	return file_skein_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CancelRequest) GetQueryId() string {
@@ -3885,7 +4117,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3897,7 +4129,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3910,7 +4142,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{46}
+	return file_skein_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CancelResponse) GetFragments() uint32 {
@@ -3932,7 +4164,7 @@ type Unseen struct {
 
 func (x *Unseen) Reset() {
 	*x = Unseen{}
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3944,7 +4176,7 @@ func (x *Unseen) String() string {
 func (*Unseen) ProtoMessage() {}
 
 func (x *Unseen) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3957,7 +4189,7 @@ func (x *Unseen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unseen.ProtoReflect.Descriptor instead.
 func (*Unseen) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{47}
+	return file_skein_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Unseen) GetBound() []byte {
@@ -3982,7 +4214,7 @@ type RefillRequest struct {
 
 func (x *RefillRequest) Reset() {
 	*x = RefillRequest{}
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4226,7 @@ func (x *RefillRequest) String() string {
 func (*RefillRequest) ProtoMessage() {}
 
 func (x *RefillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4239,7 @@ func (x *RefillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillRequest.ProtoReflect.Descriptor instead.
 func (*RefillRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{48}
+	return file_skein_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RefillRequest) GetQueryId() string {
@@ -4053,7 +4285,7 @@ type RefillResponse struct {
 
 func (x *RefillResponse) Reset() {
 	*x = RefillResponse{}
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4065,7 +4297,7 @@ func (x *RefillResponse) String() string {
 func (*RefillResponse) ProtoMessage() {}
 
 func (x *RefillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4078,7 +4310,7 @@ func (x *RefillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillResponse.ProtoReflect.Descriptor instead.
 func (*RefillResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{49}
+	return file_skein_proto_rawDescGZIP(), []int{52}
 }
 
 // Action skein.keys: tells the producer of an exchange that awaits it which rows the
@@ -4096,7 +4328,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4108,7 +4340,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4121,7 +4353,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{50}
+	return file_skein_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *KeysRequest) GetQueryId() string {
@@ -4167,7 +4399,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4179,7 +4411,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4192,7 +4424,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{51}
+	return file_skein_proto_rawDescGZIP(), []int{54}
 }
 
 // KeySet is values of one column, stored as integers, and maybe others.
@@ -4210,7 +4442,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4222,7 +4454,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4235,7 +4467,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{52}
+	return file_skein_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *KeySet) GetColumn() uint32 {
@@ -4280,7 +4512,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4292,7 +4524,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4305,7 +4537,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{53}
+	return file_skein_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RenewRequest) GetQueryId() string {
@@ -4344,7 +4576,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4356,7 +4588,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4369,7 +4601,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{54}
+	return file_skein_proto_rawDescGZIP(), []int{57}
 }
 
 // Action skein.report: ends a query that was started with measure, waits until
@@ -4387,7 +4619,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4399,7 +4631,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4412,7 +4644,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{55}
+	return file_skein_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ReportRequest) GetQueryId() string {
@@ -4446,7 +4678,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4458,7 +4690,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4471,7 +4703,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{56}
+	return file_skein_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ReportResponse) GetFragments() []*FragmentReport {
@@ -4501,7 +4733,7 @@ type ScanProgress struct {
 
 func (x *ScanProgress) Reset() {
 	*x = ScanProgress{}
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4513,7 +4745,7 @@ func (x *ScanProgress) String() string {
 func (*ScanProgress) ProtoMessage() {}
 
 func (x *ScanProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4526,7 +4758,7 @@ func (x *ScanProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanProgress.ProtoReflect.Descriptor instead.
 func (*ScanProgress) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{57}
+	return file_skein_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ScanProgress) GetScans() uint64 {
@@ -4570,7 +4802,7 @@ type FragmentReport struct {
 
 func (x *FragmentReport) Reset() {
 	*x = FragmentReport{}
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4582,7 +4814,7 @@ func (x *FragmentReport) String() string {
 func (*FragmentReport) ProtoMessage() {}
 
 func (x *FragmentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4595,7 +4827,7 @@ func (x *FragmentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FragmentReport.ProtoReflect.Descriptor instead.
 func (*FragmentReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{58}
+	return file_skein_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *FragmentReport) GetFragment() uint32 {
@@ -4653,7 +4885,7 @@ type OperatorReport struct {
 
 func (x *OperatorReport) Reset() {
 	*x = OperatorReport{}
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4665,7 +4897,7 @@ func (x *OperatorReport) String() string {
 func (*OperatorReport) ProtoMessage() {}
 
 func (x *OperatorReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4678,7 +4910,7 @@ func (x *OperatorReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorReport.ProtoReflect.Descriptor instead.
 func (*OperatorReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{59}
+	return file_skein_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *OperatorReport) GetParts() uint32 {
@@ -4771,7 +5003,7 @@ type ScanReport struct {
 
 func (x *ScanReport) Reset() {
 	*x = ScanReport{}
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4783,7 +5015,7 @@ func (x *ScanReport) String() string {
 func (*ScanReport) ProtoMessage() {}
 
 func (x *ScanReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4796,7 +5028,7 @@ func (x *ScanReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanReport.ProtoReflect.Descriptor instead.
 func (*ScanReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{60}
+	return file_skein_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ScanReport) GetSegments() uint64 {
@@ -4862,7 +5094,7 @@ type WriteHeader struct {
 
 func (x *WriteHeader) Reset() {
 	*x = WriteHeader{}
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4874,7 +5106,7 @@ func (x *WriteHeader) String() string {
 func (*WriteHeader) ProtoMessage() {}
 
 func (x *WriteHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4887,7 +5119,7 @@ func (x *WriteHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader.ProtoReflect.Descriptor instead.
 func (*WriteHeader) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{61}
+	return file_skein_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WriteHeader) GetTransactionId() string {
@@ -4980,7 +5212,7 @@ type WriteEnd struct {
 
 func (x *WriteEnd) Reset() {
 	*x = WriteEnd{}
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4992,7 +5224,7 @@ func (x *WriteEnd) String() string {
 func (*WriteEnd) ProtoMessage() {}
 
 func (x *WriteEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5005,7 +5237,7 @@ func (x *WriteEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteEnd.ProtoReflect.Descriptor instead.
 func (*WriteEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{62}
+	return file_skein_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WriteEnd) GetMessages() uint64 {
@@ -5043,7 +5275,7 @@ type WriteResult struct {
 
 func (x *WriteResult) Reset() {
 	*x = WriteResult{}
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5055,7 +5287,7 @@ func (x *WriteResult) String() string {
 func (*WriteResult) ProtoMessage() {}
 
 func (x *WriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5068,7 +5300,7 @@ func (x *WriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResult.ProtoReflect.Descriptor instead.
 func (*WriteResult) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{63}
+	return file_skein_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *WriteResult) GetRows() uint64 {
@@ -5126,7 +5358,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5138,7 +5370,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5151,7 +5383,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64}
+	return file_skein_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Changes) GetInserted() uint64 {
@@ -5200,7 +5432,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5212,7 +5444,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5225,7 +5457,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65}
+	return file_skein_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *TransactRequest) GetStep() TransactRequest_Step {
@@ -5303,7 +5535,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5315,7 +5547,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5328,7 +5560,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{66}
+	return file_skein_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TransactResponse) GetOutcome() TransactResponse_Outcome {
@@ -5372,7 +5604,7 @@ type MetaRequest struct {
 
 func (x *MetaRequest) Reset() {
 	*x = MetaRequest{}
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5384,7 +5616,7 @@ func (x *MetaRequest) String() string {
 func (*MetaRequest) ProtoMessage() {}
 
 func (x *MetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5397,7 +5629,7 @@ func (x *MetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaRequest.ProtoReflect.Descriptor instead.
 func (*MetaRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67}
+	return file_skein_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *MetaRequest) GetCommand() string {
@@ -5431,7 +5663,7 @@ type MetaResponse struct {
 
 func (x *MetaResponse) Reset() {
 	*x = MetaResponse{}
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5443,7 +5675,7 @@ func (x *MetaResponse) String() string {
 func (*MetaResponse) ProtoMessage() {}
 
 func (x *MetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5456,7 +5688,7 @@ func (x *MetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaResponse.ProtoReflect.Descriptor instead.
 func (*MetaResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68}
+	return file_skein_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *MetaResponse) GetBody() []byte {
@@ -5491,7 +5723,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5503,7 +5735,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5516,7 +5748,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69}
+	return file_skein_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ErrorDetail) GetSqlstate() string {
@@ -5573,7 +5805,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5585,7 +5817,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5598,7 +5830,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{70}
+	return file_skein_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -5729,7 +5961,7 @@ const file_skein_proto_rawDesc = "" +
 	"\aJoinKey\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\rR\x04left\x12\x14\n" +
 	"\x05right\x18\x02 \x01(\rR\x05right\x12\x1b\n" +
-	"\tnull_safe\x18\x03 \x01(\bR\bnullSafe\"\xb0\a\n" +
+	"\tnull_safe\x18\x03 \x01(\bR\bnullSafe\"\xe3\a\n" +
 	"\bOperator\x127\n" +
 	"\vtablet_scan\x18\x01 \x01(\v2\x14.skein.v1.TabletScanH\x00R\n" +
 	"tabletScan\x120\n" +
@@ -5750,8 +5982,27 @@ const file_skein_proto_rawDesc = "" +
 	"\x06window\x18\x0e \x01(\v2\x12.skein.v1.WindowOpH\x00R\x06window\x121\n" +
 	"\tunion_all\x18\x0f \x01(\v2\x12.skein.v1.UnionAllH\x00R\bunionAll\x12,\n" +
 	"\x06unnest\x18\x10 \x01(\v2\x12.skein.v1.UnnestOpH\x00R\x06unnest\x12:\n" +
-	"\ftablet_write\x18\x14 \x01(\v2\x15.skein.v1.TabletWriteH\x00R\vtabletWriteB\x06\n" +
-	"\x04kind\"}\n" +
+	"\ftablet_write\x18\x14 \x01(\v2\x15.skein.v1.TabletWriteH\x00R\vtabletWrite\x121\n" +
+	"\tfile_scan\x18\x15 \x01(\v2\x12.skein.v1.FileScanH\x00R\bfileScanB\x06\n" +
+	"\x04kind\"\xbc\x01\n" +
+	"\bFileScan\x12(\n" +
+	"\x06schema\x18\x01 \x01(\v2\x10.skein.v1.SchemaR\x06schema\x12\x1e\n" +
+	"\n" +
+	"projection\x18\x02 \x03(\rR\n" +
+	"projection\x12&\n" +
+	"\x06filter\x18\x03 \x01(\v2\x0e.skein.v1.ExprR\x06filter\x12$\n" +
+	"\x05files\x18\x04 \x03(\v2\x0e.skein.v1.FileR\x05files\x12\x18\n" +
+	"\alayouts\x18\x05 \x01(\fR\alayouts\"\x93\x01\n" +
+	"\x04File\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\fR\x03url\x12\x12\n" +
+	"\x04size\x18\x02 \x01(\x03R\x04size\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\fR\aversion\x12!\n" +
+	"\flayout_bytes\x18\x04 \x01(\rR\vlayoutBytes\x12(\n" +
+	"\x05parts\x18\x05 \x03(\v2\x12.skein.v1.FilePartR\x05parts\"J\n" +
+	"\bFilePart\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
+	"\x04rows\x18\x02 \x01(\x03R\x04rows\x12\x14\n" +
+	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"}\n" +
 	"\vTabletWrite\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
 	"\ttablet_id\x18\x02 \x01(\x04R\btabletId\x12\x19\n" +
@@ -6088,7 +6339,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),   // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),     // 1: skein.v1.TransactRequest.Step
@@ -6114,56 +6365,59 @@ var file_skein_proto_goTypes = []any{
 	(*SortKey)(nil),               // 21: skein.v1.SortKey
 	(*JoinKey)(nil),               // 22: skein.v1.JoinKey
 	(*Operator)(nil),              // 23: skein.v1.Operator
-	(*TabletWrite)(nil),           // 24: skein.v1.TabletWrite
-	(*UnnestOp)(nil),              // 25: skein.v1.UnnestOp
-	(*TabletScan)(nil),            // 26: skein.v1.TabletScan
-	(*ValuesSource)(nil),          // 27: skein.v1.ValuesSource
-	(*Row)(nil),                   // 28: skein.v1.Row
-	(*ExchangeSource)(nil),        // 29: skein.v1.ExchangeSource
-	(*ExchangeSink)(nil),          // 30: skein.v1.ExchangeSink
-	(*FilterOp)(nil),              // 31: skein.v1.FilterOp
-	(*ProjectOp)(nil),             // 32: skein.v1.ProjectOp
-	(*Aggregate)(nil),             // 33: skein.v1.Aggregate
-	(*HashJoin)(nil),              // 34: skein.v1.HashJoin
-	(*WindowOp)(nil),              // 35: skein.v1.WindowOp
-	(*UnionAll)(nil),              // 36: skein.v1.UnionAll
-	(*MergeSort)(nil),             // 37: skein.v1.MergeSort
-	(*TopK)(nil),                  // 38: skein.v1.TopK
-	(*LimitOp)(nil),               // 39: skein.v1.LimitOp
-	(*Exchange)(nil),              // 40: skein.v1.Exchange
-	(*Fragment)(nil),              // 41: skein.v1.Fragment
-	(*Claims)(nil),                // 42: skein.v1.Claims
-	(*StartRequest)(nil),          // 43: skein.v1.StartRequest
-	(*Program)(nil),               // 44: skein.v1.Program
-	(*StartResponse)(nil),         // 45: skein.v1.StartResponse
-	(*Ticket)(nil),                // 46: skein.v1.Ticket
-	(*PullEnd)(nil),               // 47: skein.v1.PullEnd
-	(*CancelRequest)(nil),         // 48: skein.v1.CancelRequest
-	(*CancelResponse)(nil),        // 49: skein.v1.CancelResponse
-	(*Unseen)(nil),                // 50: skein.v1.Unseen
-	(*RefillRequest)(nil),         // 51: skein.v1.RefillRequest
-	(*RefillResponse)(nil),        // 52: skein.v1.RefillResponse
-	(*KeysRequest)(nil),           // 53: skein.v1.KeysRequest
-	(*KeysResponse)(nil),          // 54: skein.v1.KeysResponse
-	(*KeySet)(nil),                // 55: skein.v1.KeySet
-	(*RenewRequest)(nil),          // 56: skein.v1.RenewRequest
-	(*RenewResponse)(nil),         // 57: skein.v1.RenewResponse
-	(*ReportRequest)(nil),         // 58: skein.v1.ReportRequest
-	(*ReportResponse)(nil),        // 59: skein.v1.ReportResponse
-	(*ScanProgress)(nil),          // 60: skein.v1.ScanProgress
-	(*FragmentReport)(nil),        // 61: skein.v1.FragmentReport
-	(*OperatorReport)(nil),        // 62: skein.v1.OperatorReport
-	(*ScanReport)(nil),            // 63: skein.v1.ScanReport
-	(*WriteHeader)(nil),           // 64: skein.v1.WriteHeader
-	(*WriteEnd)(nil),              // 65: skein.v1.WriteEnd
-	(*WriteResult)(nil),           // 66: skein.v1.WriteResult
-	(*Changes)(nil),               // 67: skein.v1.Changes
-	(*TransactRequest)(nil),       // 68: skein.v1.TransactRequest
-	(*TransactResponse)(nil),      // 69: skein.v1.TransactResponse
-	(*MetaRequest)(nil),           // 70: skein.v1.MetaRequest
-	(*MetaResponse)(nil),          // 71: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),           // 72: skein.v1.ErrorDetail
-	(*Frame)(nil),                 // 73: skein.v1.Frame
+	(*FileScan)(nil),              // 24: skein.v1.FileScan
+	(*File)(nil),                  // 25: skein.v1.File
+	(*FilePart)(nil),              // 26: skein.v1.FilePart
+	(*TabletWrite)(nil),           // 27: skein.v1.TabletWrite
+	(*UnnestOp)(nil),              // 28: skein.v1.UnnestOp
+	(*TabletScan)(nil),            // 29: skein.v1.TabletScan
+	(*ValuesSource)(nil),          // 30: skein.v1.ValuesSource
+	(*Row)(nil),                   // 31: skein.v1.Row
+	(*ExchangeSource)(nil),        // 32: skein.v1.ExchangeSource
+	(*ExchangeSink)(nil),          // 33: skein.v1.ExchangeSink
+	(*FilterOp)(nil),              // 34: skein.v1.FilterOp
+	(*ProjectOp)(nil),             // 35: skein.v1.ProjectOp
+	(*Aggregate)(nil),             // 36: skein.v1.Aggregate
+	(*HashJoin)(nil),              // 37: skein.v1.HashJoin
+	(*WindowOp)(nil),              // 38: skein.v1.WindowOp
+	(*UnionAll)(nil),              // 39: skein.v1.UnionAll
+	(*MergeSort)(nil),             // 40: skein.v1.MergeSort
+	(*TopK)(nil),                  // 41: skein.v1.TopK
+	(*LimitOp)(nil),               // 42: skein.v1.LimitOp
+	(*Exchange)(nil),              // 43: skein.v1.Exchange
+	(*Fragment)(nil),              // 44: skein.v1.Fragment
+	(*Claims)(nil),                // 45: skein.v1.Claims
+	(*StartRequest)(nil),          // 46: skein.v1.StartRequest
+	(*Program)(nil),               // 47: skein.v1.Program
+	(*StartResponse)(nil),         // 48: skein.v1.StartResponse
+	(*Ticket)(nil),                // 49: skein.v1.Ticket
+	(*PullEnd)(nil),               // 50: skein.v1.PullEnd
+	(*CancelRequest)(nil),         // 51: skein.v1.CancelRequest
+	(*CancelResponse)(nil),        // 52: skein.v1.CancelResponse
+	(*Unseen)(nil),                // 53: skein.v1.Unseen
+	(*RefillRequest)(nil),         // 54: skein.v1.RefillRequest
+	(*RefillResponse)(nil),        // 55: skein.v1.RefillResponse
+	(*KeysRequest)(nil),           // 56: skein.v1.KeysRequest
+	(*KeysResponse)(nil),          // 57: skein.v1.KeysResponse
+	(*KeySet)(nil),                // 58: skein.v1.KeySet
+	(*RenewRequest)(nil),          // 59: skein.v1.RenewRequest
+	(*RenewResponse)(nil),         // 60: skein.v1.RenewResponse
+	(*ReportRequest)(nil),         // 61: skein.v1.ReportRequest
+	(*ReportResponse)(nil),        // 62: skein.v1.ReportResponse
+	(*ScanProgress)(nil),          // 63: skein.v1.ScanProgress
+	(*FragmentReport)(nil),        // 64: skein.v1.FragmentReport
+	(*OperatorReport)(nil),        // 65: skein.v1.OperatorReport
+	(*ScanReport)(nil),            // 66: skein.v1.ScanReport
+	(*WriteHeader)(nil),           // 67: skein.v1.WriteHeader
+	(*WriteEnd)(nil),              // 68: skein.v1.WriteEnd
+	(*WriteResult)(nil),           // 69: skein.v1.WriteResult
+	(*Changes)(nil),               // 70: skein.v1.Changes
+	(*TransactRequest)(nil),       // 71: skein.v1.TransactRequest
+	(*TransactResponse)(nil),      // 72: skein.v1.TransactResponse
+	(*MetaRequest)(nil),           // 73: skein.v1.MetaRequest
+	(*MetaResponse)(nil),          // 74: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),           // 75: skein.v1.ErrorDetail
+	(*Frame)(nil),                 // 76: skein.v1.Frame
 }
 var file_skein_proto_depIdxs = []int32{
 	3,  // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -6199,70 +6453,75 @@ var file_skein_proto_depIdxs = []int32{
 	20, // 30: skein.v1.WindowFrame.start:type_name -> skein.v1.FrameBound
 	20, // 31: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
 	9,  // 32: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
-	26, // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
-	27, // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
-	29, // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
-	30, // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
-	31, // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
-	32, // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
-	33, // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
-	33, // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
-	34, // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
-	37, // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
-	38, // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
-	39, // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
-	33, // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
-	35, // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
-	36, // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
-	25, // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
-	24, // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
-	5,  // 50: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
-	6,  // 51: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
-	5,  // 52: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
-	28, // 53: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
-	6,  // 54: skein.v1.Row.values:type_name -> skein.v1.Expr
-	5,  // 55: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
-	6,  // 56: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
-	6,  // 57: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
-	5,  // 58: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
-	17, // 59: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
-	5,  // 60: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
-	22, // 61: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
-	6,  // 62: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
-	5,  // 63: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
-	21, // 64: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
-	18, // 65: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
-	5,  // 66: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
-	5,  // 67: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
-	21, // 68: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
-	21, // 69: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
-	21, // 70: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
-	5,  // 71: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
-	9,  // 72: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
-	9,  // 73: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
-	23, // 74: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
-	41, // 75: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
-	40, // 76: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
-	9,  // 77: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	64, // 78: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	41, // 79: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
-	40, // 80: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
-	43, // 81: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	55, // 82: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	61, // 83: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	60, // 84: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	62, // 85: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	63, // 86: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,  // 87: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	67, // 88: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	1,  // 89: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	2,  // 90: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	67, // 91: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	92, // [92:92] is the sub-list for method output_type
-	92, // [92:92] is the sub-list for method input_type
-	92, // [92:92] is the sub-list for extension type_name
-	92, // [92:92] is the sub-list for extension extendee
-	0,  // [0:92] is the sub-list for field type_name
+	29, // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
+	30, // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
+	32, // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
+	33, // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
+	34, // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
+	35, // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
+	36, // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
+	36, // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
+	37, // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
+	40, // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
+	41, // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
+	42, // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
+	36, // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
+	38, // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
+	39, // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
+	28, // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
+	27, // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
+	24, // 50: skein.v1.Operator.file_scan:type_name -> skein.v1.FileScan
+	5,  // 51: skein.v1.FileScan.schema:type_name -> skein.v1.Schema
+	6,  // 52: skein.v1.FileScan.filter:type_name -> skein.v1.Expr
+	25, // 53: skein.v1.FileScan.files:type_name -> skein.v1.File
+	26, // 54: skein.v1.File.parts:type_name -> skein.v1.FilePart
+	5,  // 55: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
+	6,  // 56: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
+	5,  // 57: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
+	31, // 58: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
+	6,  // 59: skein.v1.Row.values:type_name -> skein.v1.Expr
+	5,  // 60: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
+	6,  // 61: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
+	6,  // 62: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
+	5,  // 63: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
+	17, // 64: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
+	5,  // 65: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
+	22, // 66: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
+	6,  // 67: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
+	5,  // 68: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
+	21, // 69: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
+	18, // 70: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
+	5,  // 71: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
+	5,  // 72: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
+	21, // 73: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
+	21, // 74: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
+	21, // 75: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
+	5,  // 76: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
+	9,  // 77: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
+	9,  // 78: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
+	23, // 79: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
+	44, // 80: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
+	43, // 81: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
+	9,  // 82: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
+	67, // 83: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	44, // 84: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
+	43, // 85: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
+	46, // 86: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
+	58, // 87: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	64, // 88: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	63, // 89: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	65, // 90: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	66, // 91: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,  // 92: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	70, // 93: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	1,  // 94: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	2,  // 95: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	70, // 96: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	97, // [97:97] is the sub-list for method output_type
+	97, // [97:97] is the sub-list for method input_type
+	97, // [97:97] is the sub-list for extension type_name
+	97, // [97:97] is the sub-list for extension extendee
+	0,  // [0:97] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -6306,6 +6565,7 @@ func file_skein_proto_init() {
 		(*Operator_UnionAll)(nil),
 		(*Operator_Unnest)(nil),
 		(*Operator_TabletWrite)(nil),
+		(*Operator_FileScan)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -6313,7 +6573,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   71,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

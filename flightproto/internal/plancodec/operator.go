@@ -14,6 +14,8 @@ func encodeOperator(op planner.Operator) (*pb.Operator, error) {
 	switch op := op.(type) {
 	case *planner.TabletScan:
 		return encodeScan(op)
+	case *planner.FileScan:
+		return encodeFileScan(op)
 	case *planner.ValuesSource:
 		return encodeValues(op)
 	case *planner.ExchangeSource:
@@ -195,6 +197,8 @@ func decodeOperator(p *pb.Operator, tables TableResolver) (planner.Operator, err
 	switch k := p.GetKind().(type) {
 	case *pb.Operator_TabletScan:
 		return decodeScan(k.TabletScan, tables)
+	case *pb.Operator_FileScan:
+		return decodeFileScan(k.FileScan)
 	case *pb.Operator_TabletWrite:
 		return decodeWrite(k.TabletWrite, tables)
 	case *pb.Operator_Values:

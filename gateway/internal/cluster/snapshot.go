@@ -207,6 +207,29 @@ func (s *Snapshot) FencedVersion(t *catalog.Table) uint64 {
 	return max(everywhere, oldest, written)
 }
 
+// FileWorkers returns the addresses of the workers that read files, ordered by node id.
+// These are the active workers that respond or, if there is none, all workers.
+func (s *Snapshot) FileWorkers() []string {
+	var live, all []string
+	silent := s.Unreachable()
+	for _, n := range s.Meta.InUse() {
+		if n.FlightAddress == "" {
+			continue
+		}
+		all = append(all, n.FlightAddress)
+		if n.State == consensus.NodeActive && !slices.Contains(silent, n.ID) {
+			live = append(live, n.FlightAddress)
+		}
+	}
+	if len(live) == 0 {
+		return all
+	}
+	return live
+}
+
+// WorkerCount implements planner.WorkerCounter.
+func (s *Snapshot) WorkerCount() int { return len(s.FileWorkers()) }
+
 // Unreachable lists the workers that did not answer the last status request.
 func (s *Snapshot) Unreachable() (nodes []catalog.NodeID) {
 	for _, n := range s.Meta.InUse() {

@@ -90,6 +90,16 @@ func (w *Workers) Place(snap *Snapshot, tablets ...catalog.TabletID) (string, er
 	return replicas[start], nil
 }
 
+// placeSlot chooses the worker of a slot, or the next one that is not marked as down.
+func (w *Workers) placeSlot(snap *Snapshot, slot int) (string, error) {
+	all := snap.FileWorkers()
+	if len(all) == 0 {
+		return "", flightproto.WithReason(flightproto.StaleMetadata, sqlstate.New(sqlstate.CannotConnectNow, "no worker is known that could read files"))
+	}
+	slot %= len(all)
+	return w.order(slices.Concat(all[slot:], all[:slot]))[0], nil
+}
+
 // order lists addresses with those thought down at the end.
 func (w *Workers) order(addresses []string) []string {
 	up := make([]string, 0, len(addresses))
@@ -111,6 +121,9 @@ func (w *Workers) PlaceFragment(snap *Snapshot, f *planner.Fragment) (string, er
 		return "", nil
 	}
 	tablets := f.Tablets()
+	if slot, ok := f.Assignment.Slot(); ok && len(tablets) == 0 {
+		return w.placeSlot(snap, slot)
+	}
 	if len(tablets) == 0 { // it only works on what it receives
 		tablets = append(tablets, f.Assignment.Tablet)
 	}

@@ -96,7 +96,7 @@ func (c *Coordinator) Run(ctx context.Context, id string, j *Job, to Sink) error
 // altered reports whether a table of a plan is known to have changed since the
 // plan was bound.
 func (c *Coordinator) altered(root planner.Node) bool {
-	if scan, ok := root.(*planner.Scan); ok {
+	if scan, ok := root.(*planner.Scan); ok && scan.Files == nil {
 		now, known := c.cluster.Current().Meta.Table(scan.Table.ID)
 		return known && (now.Version != scan.Table.Version || now.Layout != scan.Table.Layout)
 	}

@@ -50,7 +50,7 @@ func (t *Template) direct() bool {
 		}
 		for _, op := range t.plan.Fragments[x.Producer].Operators {
 			switch op.(type) {
-			case *planner.TabletScan, *planner.FilterOp, *planner.ProjectOp, *planner.ExchangeSink:
+			case *planner.TabletScan, *planner.FileScan, *planner.FilterOp, *planner.ProjectOp, *planner.ExchangeSink:
 			default:
 				return false
 			}

@@ -39,7 +39,7 @@ func (j *Job) Binder() planner.Binder {
 
 // ScannedTables appends the tables that a tree reads to list.
 func ScannedTables(n planner.Node, list []*catalog.Table) []*catalog.Table {
-	if scan, ok := n.(*planner.Scan); ok {
+	if scan, ok := n.(*planner.Scan); ok && scan.Files == nil {
 		list = append(list, scan.Table)
 	}
 	for _, input := range n.Inputs() {

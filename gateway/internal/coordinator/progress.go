@@ -25,7 +25,8 @@ func (c *Coordinator) Progress(ctx context.Context, id string) *float64 {
 	scans := 0
 	for _, f := range r.plan.Fragments {
 		for _, op := range f.Operators {
-			if scan, ok := op.(*planner.TabletScan); ok && !scan.Table.System {
+			_, files := op.(*planner.FileScan)
+			if scan, ok := op.(*planner.TabletScan); files || ok && !scan.Table.System {
 				scans++
 			}
 		}

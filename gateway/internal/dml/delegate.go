@@ -60,7 +60,7 @@ func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, e
 	case !e.coordinator.AllowsFragments(estimate.Fragments + len(t.Tablets)):
 		return insertPlan{path: pathTooLarge}, nil
 	}
-	plan := insertPlan{pathWorkers, root, txn.Expected{Rows: estimate.Rows, Bytes: estimate.Bytes}}
+	plan := insertPlan{pathWorkers, root, txn.Expected{Rows: estimate.Rows, Bytes: estimate.Bytes, Read: planner.FileRows(root)}}
 	for _, read := range coordinator.ScannedTables(root, nil) {
 		plan.expected.Read += e.cluster.Current().Stats[read.ID].Rows
 	}

@@ -29,6 +29,9 @@ type Env struct {
 	Keys func(context.Context) *KeyUnion
 	// Write, if not nil, returns the operator that stages its input in a tablet.
 	Write func(Operator, *planner.TabletWrite) Operator
+	// Files, if not nil, returns at least one and at most parallelism operators that share
+	// the rows of a file scan. They do not apply its filter.
+	Files func(scan *planner.FileScan, parallelism int) []Operator
 
 	spill   *mem.SpillSpace // made by Build
 	loading mem.Semaphore   // held by a sort while it reads its input

@@ -440,6 +440,9 @@ func (s *Estimator) stats(table *catalog.Table) (logical.TableStats, error) {
 func (s *Estimator) Estimate(n logical.Node) (Estimate, error) {
 	switch n := n.(type) {
 	case *logical.Scan:
+		if n.Files != nil {
+			return Scan(n.Table, n.Projection, n.Files.Stats).Filter(n.Filter), nil
+		}
 		stats, err := s.stats(n.Table)
 		if err != nil {
 			return Estimate{}, err

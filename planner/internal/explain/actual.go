@@ -126,6 +126,9 @@ func (e *explainer) millis(d time.Duration) *float64 {
 
 func (e *explainer) measureFragment(s *ExplainedStage, f *physical.FragmentStats) *ActualFragment {
 	out := &ActualFragment{Fragment: f.Fragment, Tablet: e.plan.Fragments[f.Fragment].Assignment.Tablet, Node: f.Node, Memory: f.Memory}
+	if isSlot(out.Tablet) {
+		out.Tablet = 0
+	}
 	var cpu time.Duration
 	for i := range f.Operators {
 		o := &f.Operators[i]

@@ -32,6 +32,9 @@ func explainNode(b *strings.Builder, n logical.Node, depth int) {
 func nodeLine(n logical.Node) string {
 	switch n := n.(type) {
 	case *logical.Scan:
+		if n.Files != nil {
+			return "Scan " + readTarget(n.Files.Source, logical.OutputFields(n), n.Filter)
+		}
 		s := "Scan " + scanTarget(n.Table, n.Projection, n.Filter)
 		if n.Alias != "" && n.Alias != n.Table.Name {
 			s = "Scan " + catalog.QuoteIdent(n.Alias) + " = " + s[len("Scan "):]
@@ -105,6 +108,9 @@ func explainFragment(p *physical.Plan, b *strings.Builder, f *physical.Fragment)
 	if f.Assignment != physical.Coordinator {
 		where = fmt.Sprintf("tablet %d", f.Assignment.Tablet)
 	}
+	if _, ok := f.Assignment.Slot(); ok {
+		where = "a worker"
+	}
 	if f.Assignment.Tablet == physical.NewTablet {
 		where = newTableText
 	}
@@ -126,6 +132,8 @@ func operatorLine(p *physical.Plan, op physical.Operator, stack []*arrow.Schema)
 	switch op := op.(type) {
 	case *physical.TabletScan:
 		return fmt.Sprintf("TabletScan of tablet %d, %s", op.Tablet, scanTarget(op.Table, op.Projection, op.Filter))
+	case *physical.FileScan:
+		return fileScanLine(op)
 	case *physical.ValuesSource:
 		return fmt.Sprintf("Values [%s] %d rows", fieldNames(op.Schema.Fields()), len(op.Rows))
 	case *physical.ExchangeSource:
@@ -244,11 +252,7 @@ func edgeText(p *physical.Plan, id physical.ExchangeID, fromProducer bool) strin
 }
 
 func scanTarget(t *catalog.Table, columns []int, filter logical.Expr) string {
-	s := catalog.QuoteIdent(t.Name) + " [" + fieldNames(logical.ScanFields(t, columns)) + "]"
-	if filter != nil {
-		s += " where " + filter.String()
-	}
-	return s
+	return readTarget(catalog.QuoteIdent(t.Name), logical.ScanFields(t, columns), filter)
 }
 
 func projection(exprs []logical.Expr, as []string) string {

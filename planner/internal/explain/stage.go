@@ -25,7 +25,7 @@ type Explained struct {
 // ExplainedStage is fragments that run the same operators.
 type ExplainedStage struct {
 	ID            int                   `json:"stage"` // from 1
-	Place         string                `json:"place"` // gateway, tablets or the new table
+	Place         string                `json:"place"` // gateway, tablets, workers or the new table
 	Fragments     []physical.FragmentID `json:"fragments"`
 	Tablets       []catalog.TabletID    `json:"tablets,omitempty"` // parallel to Fragments
 	Workers       []string              `json:"workers,omitempty"` // parallel to Fragments
@@ -61,6 +61,7 @@ type ExplainedOperator struct {
 	Detail        string               `json:"detail,omitempty"`
 	From          int                  `json:"from_stage,omitempty"`     // of an Exchange
 	EstimatedRows *uint64              `json:"estimated_rows,omitempty"` // of all fragments
+	Files         *ExplainedFiles      `json:"file_scan,omitempty"`
 	Actual        *ActualOperator      `json:"actual,omitempty"`
 	Inputs        []*ExplainedOperator `json:"inputs,omitempty"`
 
@@ -147,6 +148,8 @@ func (e *explainer) program(f *physical.Fragment) string {
 			fmt.Fprintf(&b, "source %d\n", op.Input)
 		case *physical.ExchangeSink:
 			b.WriteString("sink\n")
+		case *physical.FileScan: // two scans may differ in their options only
+			fmt.Fprintf(&b, "files %p\n", op.Summary)
 		default:
 			name, detail := e.operator(op, stack)
 			fmt.Fprintf(&b, "%s %s\n", name, detail)
@@ -162,6 +165,9 @@ func (e *explainer) operator(op physical.Operator, stack []*arrow.Schema) (name,
 			return "SystemScan", scanTarget(scan.Table, scan.Projection, scan.Filter)
 		}
 		return "TabletScan", scanTarget(scan.Table, scan.Projection, scan.Filter)
+	}
+	if scan, ok := op.(*physical.FileScan); ok {
+		return "FileScan", fileScanTarget(scan)
 	}
 	name, detail, _ = strings.Cut(operatorLine(e.plan, op, stack), " ")
 	return name, detail
@@ -198,6 +204,14 @@ func (e *explainer) number(out *Explained) {
 // newTableText is the place of fragments that run on physical.NewTablet.
 const newTableText = "the new table"
 
+// workersText is the place of fragments that run on worker slots.
+const workersText = "workers"
+
+func isSlot(id catalog.TabletID) bool {
+	_, ok := physical.Assignment{Tablet: id}.Slot()
+	return ok
+}
+
 // describe fills in a stage whose fragments are known.
 func (e *explainer) describe(s *ExplainedStage) {
 	slices.Sort(s.Fragments)
@@ -219,6 +233,9 @@ func (e *explainer) describe(s *ExplainedStage) {
 		if e.options.Worker != nil {
 			s.Workers = append(s.Workers, e.options.Worker(id))
 		}
+	}
+	if slices.ContainsFunc(s.Tablets, isSlot) {
+		s.Place, s.Tablets = workersText, nil
 	}
 	if e.options.Costs {
 		s.EstimatedRows, s.EstimatedSize = &rows, &bytes
@@ -277,7 +294,7 @@ func (e *explainer) tree(f *physical.Fragment, s *ExplainedStage) *ExplainedOper
 			}
 			stack = append(stack, e.source(op, at))
 			return
-		case *physical.TabletScan, *physical.ValuesSource:
+		case *physical.TabletScan, *physical.FileScan, *physical.ValuesSource:
 			pops = 0
 		case *physical.HashJoin:
 			pops = 2
@@ -286,6 +303,9 @@ func (e *explainer) tree(f *physical.Fragment, s *ExplainedStage) *ExplainedOper
 		}
 		node := &ExplainedOperator{at: []int{at}}
 		node.Name, node.Detail = e.operator(op, schemas)
+		if scan, ok := op.(*physical.FileScan); ok {
+			node.Files = explainedFiles(scan.Summary)
+		}
 		if pops > len(stack) {
 			return // WalkOperators refuses it
 		}

@@ -31,6 +31,9 @@ func (t *explainText) stage(s *ExplainedStage) {
 		head = fmt.Sprintf("Stage %d on %s", s.ID, s.Place)
 	} else if s.Place != "gateway" {
 		head = fmt.Sprintf("Stage %d on %s %s", s.ID, plural("tablet", len(s.Tablets)), ranges(s.Tablets))
+		if s.Place == workersText {
+			head = fmt.Sprintf("Stage %d on %s", s.ID, s.Place)
+		}
 		if len(s.Workers) > 0 {
 			workers := slices.Clone(s.Workers)
 			slices.Sort(workers)
@@ -63,7 +66,10 @@ func ranOf(ran, all int) string {
 
 func (t *explainText) fragment(f *ActualFragment) {
 	where := "the gateway"
-	if f.Node != 0 {
+	switch {
+	case f.Node != 0 && f.Tablet == 0:
+		where = fmt.Sprintf("node %d", f.Node)
+	case f.Node != 0:
 		where = fmt.Sprintf("tablet %d, node %d", f.Tablet, f.Node)
 	}
 	t.line(2, "fragment %d on %s: rows=%d%s%s memory=%s spilled=%s received=%s", f.Fragment, where, f.Rows,
@@ -85,8 +91,11 @@ func (t *explainText) operator(depth int, op *ExplainedOperator, fragments int) 
 		s += " " + actualText(op.Actual)
 	}
 	t.line(depth, "%s", s)
+	if op.Files != nil {
+		t.files(depth+2, op.Files)
+	}
 	if op.Actual != nil {
-		t.details(depth+2, op.Actual, fragments)
+		t.details(depth+2, op, fragments)
 	}
 	for _, in := range op.Inputs {
 		t.operator(depth+1, in, fragments)
@@ -106,8 +115,11 @@ func actualText(a *ActualOperator) string {
 }
 
 // details are the lines below an operator about what not every operator has.
-func (t *explainText) details(depth int, a *ActualOperator, fragments int) {
-	if a.Scan != nil {
+func (t *explainText) details(depth int, op *ExplainedOperator, fragments int) {
+	a := op.Actual
+	if a.Scan != nil && op.Files != nil {
+		t.line(depth, "read %d rows", a.Scan.Rows)
+	} else if a.Scan != nil {
 		t.line(depth, "read %d rows; skipped %d of %d segments, %d of %d blocks", a.Scan.Rows,
 			a.Scan.SegmentsSkipped, a.Scan.Segments, a.Scan.BlocksSkipped, a.Scan.Blocks)
 	}

@@ -24,6 +24,9 @@ type Scan struct {
 	Alias      string // for display
 	Projection []int
 	Filter     Expr
+	// Files, if not nil, are read instead of a table. Table then only names their columns,
+	// and there are no hidden columns.
+	Files *FileSet
 }
 
 // Filter keeps the rows for which Predicate is true.

@@ -26,7 +26,9 @@ func origins(n Node, commons map[CommonID][]Origin) []Origin {
 	case *Scan:
 		out := make([]Origin, len(n.Projection))
 		for i, c := range n.Projection {
-			out[i] = Origin{n.Table, c}
+			if n.Files == nil {
+				out[i] = Origin{n.Table, c}
+			}
 		}
 		return out
 	case *Filter, *Sort, *Limit:

@@ -75,6 +75,8 @@ func operatorExprs(op Operator) []logical.Expr {
 	switch op := op.(type) {
 	case *TabletScan:
 		return []logical.Expr{op.Filter}
+	case *FileScan:
+		return []logical.Expr{op.Filter}
 	case *FilterOp:
 		return []logical.Expr{op.Predicate}
 	case *ProjectOp:
@@ -118,6 +120,10 @@ func bindOperator(op Operator, bind Binder) (Operator, error) {
 	var err error
 	switch op := op.(type) {
 	case *TabletScan:
+		bound := *op
+		bound.Filter, err = bind(op.Filter)
+		return &bound, err
+	case *FileScan:
 		bound := *op
 		bound.Filter, err = bind(op.Filter)
 		return &bound, err
@@ -171,7 +177,7 @@ func PrunedTablets(root logical.Node, bind Binder, locator logical.Locator) ([]c
 			}
 		}
 		scan, ok := n.(*logical.Scan)
-		if !ok || scan.Table.System || !HasParams(scan.Filter) {
+		if !ok || scan.Table.System || scan.Files != nil || !HasParams(scan.Filter) {
 			return nil
 		}
 		tablets, _, err := ScanTablets(scan, bind, locator)

@@ -24,8 +24,8 @@ const (
 	DefaultFrequentRows       = 1 << 16   // rows with one key that are spread
 )
 
-// Assignment says where a fragment runs: on a replica of Tablet, or on the
-// coordinator when Tablet is 0.
+// Assignment says where a fragment runs: on a replica of Tablet, on the coordinator
+// when Tablet is 0, or on any worker when Tablet stands for a Slot.
 type Assignment struct {
 	Tablet catalog.TabletID
 }

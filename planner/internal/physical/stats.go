@@ -34,7 +34,7 @@ type OperatorStats struct {
 	Received int64
 	// Dropped are rows that filters made by joins above took out here.
 	Dropped uint64
-	// Scan is set for a TabletScan.
+	// Scan is set for a TabletScan. For a FileScan it has only Rows.
 	Scan *ScanStats
 }
 

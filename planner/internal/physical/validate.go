@@ -26,7 +26,7 @@ func WalkOperators(ops []Operator, visit func(op Operator, stack []*arrow.Schema
 		visit(op, stack)
 		needs := 1
 		switch op := op.(type) {
-		case *TabletScan, *ValuesSource, *ExchangeSource, *StoredSource:
+		case *TabletScan, *FileScan, *ValuesSource, *ExchangeSource, *StoredSource:
 			needs = 0
 		case *HashJoin:
 			needs = 2
@@ -41,6 +41,8 @@ func WalkOperators(ops []Operator, visit func(op Operator, stack []*arrow.Schema
 		switch op := op.(type) {
 		case *TabletScan:
 			stack = append(stack, arrow.NewSchema(logical.ScanFields(op.Table, op.Projection), nil))
+		case *FileScan:
+			stack = append(stack, op.Output())
 		case *ValuesSource:
 			stack = append(stack, op.Schema)
 		case *ExchangeSource:

@@ -19,6 +19,9 @@ type Catalog struct {
 	Apart  map[[2]catalog.TabletID]bool           // tablets that share no worker
 }
 
+// WorkerCount is the number of workers that read files.
+func (w *Catalog) WorkerCount() int { return 3 }
+
 func (w *Catalog) Version() uint64 { return 7 }
 
 func (w *Catalog) TableStats(t *catalog.Table) (logical.TableStats, error) {

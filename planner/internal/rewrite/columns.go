@@ -113,7 +113,7 @@ func pruneScan(n *logical.Scan, need []bool) (logical.Node, []int) {
 		keep[narrowest(logical.OutputFields(n))] = true // rows cannot be counted without a column
 	}
 	mapping := densely(keep)
-	out := &logical.Scan{Table: n.Table, Alias: n.Alias, Projection: make([]int, 0, len(n.Projection)), Filter: logical.Remap(n.Filter, mapping)}
+	out := &logical.Scan{Table: n.Table, Alias: n.Alias, Files: n.Files, Projection: make([]int, 0, len(n.Projection)), Filter: logical.Remap(n.Filter, mapping)}
 	for i, k := range keep {
 		if k {
 			out.Projection = append(out.Projection, n.Projection[i])

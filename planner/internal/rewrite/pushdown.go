@@ -98,9 +98,9 @@ func pushIntoScan(n *logical.Scan, conds []logical.Expr) logical.Node {
 	case neverTrue(conds):
 		return emptyOf(n)
 	case len(conds) == 0:
-		return &logical.Scan{Table: n.Table, Alias: n.Alias, Projection: n.Projection}
+		return &logical.Scan{Table: n.Table, Alias: n.Alias, Files: n.Files, Projection: n.Projection}
 	}
-	return &logical.Scan{Table: n.Table, Alias: n.Alias, Projection: n.Projection, Filter: logical.And(conds...)}
+	return &logical.Scan{Table: n.Table, Alias: n.Alias, Files: n.Files, Projection: n.Projection, Filter: logical.And(conds...)}
 }
 
 // throughFilter dissolves a filter into conditions on its input; what is

@@ -1,0 +1,136 @@
+package planner
+
+import (
+	"hash/crc32"
+
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
+)
+
+// The vocabulary of file scans.
+type (
+	// FileSet is the files that a Scan reads instead of a table.
+	FileSet = logical.FileSet
+	// File is one version of a file, with some or all of its parts.
+	File = logical.File
+	// FilePart is a piece of a file that can be read alone.
+	FilePart = logical.FilePart
+	// FileScan is the operator that reads parts of files.
+	FileScan = physical.FileScan
+)
+
+// WorkerCounter is a Locator that knows how many workers can read files. With another
+// Locator, one fragment reads all files of a scan.
+type WorkerCounter interface {
+	WorkerCount() int
+}
+
+// FileRows estimates the rows in the files that a tree scans.
+func FileRows(n Node) (rows uint64) {
+	if scan, ok := n.(*logical.Scan); ok && scan.Files != nil {
+		return scan.Files.Stats.Rows
+	}
+	for _, in := range n.Inputs() {
+		rows = cost.SaturatingAdd(rows, FileRows(in))
+	}
+	return rows
+}
+
+// ColumnsOf returns the ordinals that e reads of an input with so many columns.
+func ColumnsOf(e Expr, width int) (columns []int) {
+	used := make([]bool, width)
+	logical.MarkColumns(e, used)
+	for c := range used {
+		if used[c] {
+			columns = append(columns, c)
+		}
+	}
+	return columns
+}
+
+// planFileScan prunes the parts of a file set and divides the rest among the workers.
+func (p *distributor) planFileScan(n *logical.Scan) *stage {
+	workers := 1
+	if counter, ok := p.locator.(WorkerCounter); ok {
+		workers = max(counter.WorkerCount(), 1)
+	}
+	files, summary := pruneFiles(n)
+	var rows uint64
+	for _, f := range files {
+		for _, part := range f.Parts {
+			rows += uint64(part.Rows)
+		}
+	}
+	s := &stage{schema: n.Schema(), est: cost.Scan(n.Table, n.Projection, n.Files.Stats).Filter(n.Filter)}
+	if rows < s.est.Rows {
+		s.est = s.est.Limit(int64(rows), 0)
+	}
+	// Scans of single files start at different slots, so that they do not all use one worker.
+	first := int(crc32.ChecksumIEEE([]byte(n.Files.Source)) % uint32(workers))
+	schema := n.Table.ArrowSchema()
+	for i, share := range divideFiles(files, workers) {
+		slot := physical.Slot((first + i) % workers)
+		scan := &physical.FileScan{Schema: schema, Projection: n.Projection, Filter: n.Filter, Files: share, Summary: summary}
+		s.producers = append(s.producers, p.newFragment(physical.Assignment{Tablet: slot}, 0, 0, scan))
+		s.tablets = append(s.tablets, slot)
+	}
+	s.share()
+	return s
+}
+
+// pruneFiles returns the files and parts that may hold rows for a scan.
+func pruneFiles(n *logical.Scan) ([]File, *physical.FileScanSummary) {
+	var files []File
+	summary := &physical.FileScanSummary{Set: n.Files}
+	mayMatch := n.Files.MayMatch(n.Projection, n.Filter)
+	for _, f := range n.Files.Files {
+		all := f.Parts
+		f.Parts = nil
+		for i, part := range all {
+			if mayMatch[summary.Parts+i] {
+				f.Parts = append(f.Parts, part)
+			}
+		}
+		summary.Parts += len(all)
+		summary.PartsRead += len(f.Parts)
+		if len(f.Parts) > 0 {
+			files = append(files, f)
+		}
+	}
+	summary.FilesRead = len(files)
+	return files, summary
+}
+
+// divideFiles cuts the sequence of all parts into at least one and at most n shares of
+// about equal size. A share is a run of parts, so that few workers open each file.
+func divideFiles(files []File, n int) [][]File {
+	weight := func(p FilePart) float64 { return float64(max(p.Bytes, 1)) }
+	var total, before float64
+	for _, f := range files {
+		for _, part := range f.Parts {
+			total += weight(part)
+		}
+	}
+	var shares [][]File
+	current := -1
+	for _, f := range files {
+		for i, part := range f.Parts {
+			at := min(int((before+weight(part)/2)/total*float64(n)), n-1)
+			before += weight(part)
+			if at != current {
+				shares = append(shares, nil)
+			}
+			share := &shares[len(shares)-1]
+			if at != current || i == 0 {
+				*share = append(*share, File{URL: f.URL, Size: f.Size, Version: f.Version, Layout: f.Layout})
+			}
+			last := &(*share)[len(*share)-1]
+			last.Parts, current = append(last.Parts, part), at
+		}
+	}
+	if len(shares) == 0 {
+		return [][]File{nil}
+	}
+	return shares
+}

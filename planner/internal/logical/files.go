@@ -1,0 +1,33 @@
+package logical
+
+// FileSet is the files behind one call of read_parquet, read_csv or read_json, or behind
+// one COPY FROM, as they were listed when the statement was bound. It is immutable.
+type FileSet struct {
+	// Source is the call as EXPLAIN shows it.
+	Source string
+	Files  []File
+	Stats  TableStats
+	// RowGroups says that the parts are Parquet row groups. Otherwise each file is one part.
+	RowGroups bool
+	// Notices are the reader's remarks on what it inferred.
+	Notices []string
+	// MayMatch reports for each part, in the order of Files, whether a scan's filter may
+	// accept one of its rows.
+	MayMatch func(projection []int, filter Expr) []bool
+}
+
+// File is one version of a file, with some or all of its parts.
+type File struct {
+	URL     string
+	Size    int64
+	Version string
+	// Layout is the reader's description of the file. The planner does not interpret it.
+	Layout []byte
+	Parts  []FilePart
+}
+
+// FilePart is a piece of a file that can be read alone.
+type FilePart struct {
+	Index       int // among the parts of the file
+	Rows, Bytes int64
+}
