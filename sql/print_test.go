@@ -23,6 +23,10 @@ func writeNode(out *strings.Builder, n planner.Node, depth int) {
 	}
 	switch n := n.(type) {
 	case *planner.Scan:
+		if n.Files != nil {
+			line("scan %s", n.Files.Source)
+			break
+		}
 		line("scan %s as %s", n.Table.Name, n.Alias)
 	case *planner.Filter:
 		line("filter %s", n.Predicate)

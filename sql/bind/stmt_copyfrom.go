@@ -1,7 +1,103 @@
 package bind
 
-import pgquery "github.com/pganalyze/pg_query_go/v6"
+import (
+	"slices"
 
-func (b *binder) copyFrom(*pgquery.CopyStmt, []copyOption) (Statement, error) {
-	return nil, b.Unsupported(-1, "COPY FROM")
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/querybind"
+)
+
+type (
+	// FileCatalog is a Catalog that can read files.
+	FileCatalog = querybind.FileCatalog
+	// FileRequest names files and says how to read them.
+	FileRequest = querybind.FileRequest
+	// FileOption is a named argument of a function that reads files, or an option of COPY.
+	FileOption = querybind.FileOption
+)
+
+// copyFrom binds COPY FROM as an INSERT of the files' rows. As in PostgreSQL, the files
+// may give values to identity columns.
+func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Statement, error) {
+	if err := b.CheckTableRef(stmt.Relation); err != nil {
+		return nil, err
+	}
+	t, err := b.TargetTable(stmt.Relation)
+	if err != nil {
+		return nil, err
+	}
+	into := &insertion{binder: b, table: t, location: stmt.Relation.Location, override: pgquery.OverridingKind_OVERRIDING_SYSTEM_VALUE}
+	var named []*pgquery.Node
+	for _, n := range stmt.Attlist {
+		named = append(named, pgquery.MakeResTargetNodeWithName(n.GetString_().GetSval(), -1))
+	}
+	if err := into.namedColumns(named); err != nil {
+		return nil, err
+	}
+	if !into.explicit {
+		into.columns = slices.DeleteFunc(into.columns, func(at int) bool { return t.Columns[at].Generated != "" })
+	}
+	request := FileRequest{Function: "copy", Paths: []string{stmt.Filename}, Listed: into.explicit}
+	for _, o := range options {
+		request.Options = append(request.Options, FileOption{Name: o.name, Values: o.values})
+	}
+	source, err := into.files(request)
+	if err == nil && stmt.WhereClause != nil {
+		source, err = into.where(source, stmt.WhereClause)
+	}
+	return &Insert{Table: t, Columns: into.columns, Source: source}, err
+}
+
+// files plans the table's rows from files. A column that the files lack gets its default.
+func (n *insertion) files(request FileRequest) (planner.Node, error) {
+	var fields []arrow.Field
+	for _, at := range n.columns {
+		c := &n.table.Columns[at]
+		if err := n.CheckWritable(c, true, n.location); err != nil {
+			return nil, err
+		}
+		fields = append(fields, arrow.Field{Name: c.Name, Type: c.Type, Nullable: true})
+	}
+	request.Table = arrow.NewSchema(fields, nil)
+	scan, err := n.ScanFiles(request, -1)
+	if err != nil {
+		return nil, err
+	}
+	if len(scan.Projection) == 0 { // the files are empty
+		return n.valuesNode(nil), nil
+	}
+	found, values := scan.Schema(), make([]planner.Expr, len(fields))
+	for i, f := range fields {
+		if at := scan.Table.Column(f.Name); at >= 0 {
+			values[i] = planner.ColumnOf(found, at)
+		}
+	}
+	p := &planner.Project{Input: scan}
+	for _, c := range n.table.Columns {
+		p.Names = append(p.Names, c.Name)
+	}
+	p.Exprs, err = n.row(values)
+	return p, err
+}
+
+// where keeps the rows of source, which has the table's columns, that satisfy a condition.
+func (n *insertion) where(source planner.Node, condition *pgquery.Node) (planner.Node, error) {
+	rel, _ := querybind.TableRelation(n.table, n.location)
+	for i, f := range source.Schema().Fields() {
+		rel.Columns[i].Null = f.Nullable
+	}
+	// Generated columns are computed later, by the writer.
+	rel.Columns = slices.DeleteFunc(rel.Columns, func(c querybind.ScopeColumn) bool { return n.table.Columns[c.Index].Generated != "" })
+	scope := &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns}
+	e, err := n.Scalar.Expr(condition, &querybind.ExprContext{Scope: scope, Clause: "the WHERE of COPY"})
+	if err == nil {
+		e, err = n.Types.ToBoolean(e, "WHERE")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return n.Decorrelator.Filter(source, e)
 }

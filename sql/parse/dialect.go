@@ -12,6 +12,8 @@ import (
 // way that the grammar accepts:
 //
 //	TRY_CAST(x AS t)   try_cast(CAST(x AS t))
+//	read_csv([a, b])   read_csv(ARRAY[a, b])
+//	read_csv(a, null => b)   read_csv(a, "null" => b)
 //	GROUP BY ALL       GROUP BY DEFAULT
 //	ORDER BY ALL       ORDER BY DEFAULT
 //	QUALIFY c          WINDOW "QUALIFY" AS (PARTITION BY (c))
@@ -27,6 +29,7 @@ type dialect struct {
 type bracket struct {
 	castAt    int  // the offset after the opening bracket of TRY_CAST, or 0
 	cast      bool // TRY_CAST has had its AS
+	files     bool // these are the arguments of a function that reads files
 	selecting bool // a SELECT may still get a QUALIFY clause
 	window    bool // that SELECT has a WINDOW clause
 	qualify   bool // a QUALIFY clause is open
@@ -70,9 +73,12 @@ func (d *dialect) token(second, previous, t sqllex.Token, ahead sqllex.Lexer) {
 		d.insert(t.Start, "\n))") // the line feed ends a comment
 		top.qualify = false
 	}
+	if top.files {
+		d.fileArgument(previous, t, next)
+	}
 	switch word {
 	case "(", "[":
-		d.brackets = append(d.brackets, bracket{})
+		d.brackets = append(d.brackets, bracket{files: word == "(" && FileFormat(lower(previous)) != ""})
 		if word == "(" && lower(previous) == "try_cast" {
 			d.brackets[len(d.brackets)-1].castAt = t.End()
 		}
@@ -114,6 +120,34 @@ func (d *dialect) token(second, previous, t sqllex.Token, ahead sqllex.Lexer) {
 		d.replace(t, opening+` "QUALIFY" AS (PARTITION BY (`)
 		top.selecting, top.qualify = false, true
 	}
+}
+
+// fileArgument handles a token among the arguments of a function that reads files.
+func (d *dialect) fileArgument(previous, t sqllex.Token, next string) {
+	switch word := lower(t); word {
+	case "[":
+		if slices.Contains([]string{"(", "=", "=>", ":="}, previous.Text) {
+			d.insert(t.Start, " ARRAY")
+		}
+	case "null", "true", "false", "decimal": // options whose names are keywords
+		if previous.Text == "," && (next == "=>" || next == ":=") {
+			d.replace(t, `"`+word+`"`)
+		}
+	}
+}
+
+// FileFormat returns the format that a table function reads, or "" if the function reads
+// no files. The longer names are DuckDB's.
+func FileFormat(function string) string {
+	switch function {
+	case "read_parquet", "parquet_scan":
+		return "parquet"
+	case "read_csv", "read_csv_auto":
+		return "csv"
+	case "read_json", "read_json_auto", "read_ndjson", "read_ndjson_auto":
+		return "json"
+	}
+	return ""
 }
 
 // beginsCondition reports whether a token may be the first one of a QUALIFY condition.

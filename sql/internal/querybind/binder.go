@@ -28,6 +28,8 @@ type Binder struct {
 	Session Session
 	// ReadsNoRows says that the queries are only checked.
 	ReadsNoRows bool
+	// FileScans counts the scans of files that were bound.
+	FileScans int
 
 	Scalar       *ExprBinder
 	Types        *typecheck.Checker

@@ -28,6 +28,9 @@ type functionEntry struct {
 
 // rangeFunction binds functions in FROM that see no other entry.
 func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
+	if call := fileCall(r); call != nil {
+		return b.fileFunction(r, call)
+	}
 	entry, err := b.functionEntry(r, &Scope{})
 	if err != nil {
 		return nil, err

@@ -341,7 +341,7 @@ func hasLateral(n *pgquery.Node) bool {
 // isLateral reports whether a FROM entry may read the entries before it. A function needs
 // no keyword for that.
 func isLateral(n *pgquery.Node) bool {
-	return n.GetRangeSubselect().GetLateral() || n.GetRangeFunction() != nil && syntax.NamesColumn(n)
+	return n.GetRangeSubselect().GetLateral() || n.GetRangeFunction() != nil && fileCall(n.GetRangeFunction()) == nil && syntax.NamesColumn(n)
 }
 
 // startsFrom reports whether a JOIN tree keeps all rows of its first entry next

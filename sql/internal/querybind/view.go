@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -96,6 +97,7 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 
 // ExpandView binds the query of a view that the statement names at a location.
 func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
+	before := b.FileScans
 	out, err := b.ViewQuery(v.View.Query, &ViewScope{Sources: v.View.Sources})
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
 		if cause.Detail == "" {
@@ -105,6 +107,10 @@ func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if b.FileScans > before && !slices.EqualFunc(out.Fields, v.View.Outputs, func(f arrow.Field, name string) bool { return f.Name == name }) {
+		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the files of view %s no longer have the columns that it was created with", v.QualifiedName()).
+			WithHint("Drop the view and create it again.")
 	}
 	if len(out.Fields) != len(v.Columns) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the query of view %s no longer returns its %d columns", v.QualifiedName(), len(v.Columns))

@@ -1,0 +1,31 @@
+package sql_test
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/planner"
+	sqlbind "skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// Files answers with a file set whose Source shows the request. The files have the columns
+// id and Name, or the first two columns of a COPY.
+func (m memoryCatalog) Files(_ context.Context, r sqlbind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
+	fields := []arrow.Field{{Name: "id", Type: catalog.BigInt}, {Name: "Name", Type: catalog.Text}}
+	if r.Table != nil {
+		fields = r.Table.Fields()[:min(2, r.Table.NumFields())]
+	}
+	switch r.Paths[0] {
+	case "missing":
+		return nil, nil, sqlstate.New(sqlstate.UndefinedFile, "missing does not exist")
+	case "empty":
+		fields = nil
+	}
+	set := &planner.FileSet{Source: fmt.Sprintf("%s format=%s %q %q", r.Function, r.Format, r.Paths, r.Options)}
+	set.MayMatch = func([]int, planner.Expr) []bool { return nil }
+	return set, arrow.NewSchema(fields, nil), nil
+}

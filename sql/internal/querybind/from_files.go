@@ -1,0 +1,195 @@
+package querybind
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/datum"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// FileCatalog is a Catalog that can read files.
+type FileCatalog interface {
+	// Files lists and inspects files. The schema has public types.
+	Files(ctx context.Context, r FileRequest) (*planner.FileSet, *arrow.Schema, error)
+}
+
+// FileRequest names files and says how to read them.
+type FileRequest struct {
+	// Function is the name of the table function, or "copy".
+	Function string
+	// Paths are files, folders or globs.
+	Paths []string
+	// Format is csv, json or parquet. It is empty for COPY, which has an option for it.
+	Format  string
+	Options []FileOption
+	// Table has the columns that COPY fills. It is nil if names and types are inferred.
+	Table *arrow.Schema
+	// Listed says that Table is the column list of the COPY, in its order.
+	Listed bool
+	Zone   string
+}
+
+// FileOption is a named argument or an option of COPY. A list has one value per element.
+type FileOption struct {
+	Name   string
+	Values []string
+}
+
+// fileCall returns the call of a FROM entry that reads files, or nil.
+func fileCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
+	if len(r.GetFunctions()) != 1 {
+		return nil
+	}
+	call := r.Functions[0].GetList().GetItems()[0].GetFuncCall()
+	if name := syntax.Strings(call.GetFuncname()); len(name) != 1 || parse.FileFormat(name[0]) == "" {
+		return nil
+	}
+	return call
+}
+
+// fileFunction binds a call of read_parquet, read_csv or read_json in FROM.
+func (b *Binder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Source, error) {
+	name := syntax.Strings(call.Funcname)[0]
+	switch {
+	case r.Ordinality:
+		return nil, b.Unsupported(call.Location, "%s WITH ORDINALITY", name).WithHint("Workers read the rows in no fixed order.")
+	case len(r.Coldeflist) > 0 || len(r.Functions[0].GetList().GetItems()[1].GetList().GetItems()) > 0:
+		return nil, b.Unsupported(call.Location, "a column definition list for %s", name).
+			WithHint("Use the options `names` and `types`, as in types => 'zip text, n bigint'.")
+	}
+	if err := b.OnlyFields(call, "funcname", "args"); err != nil {
+		return nil, err
+	}
+	request := FileRequest{Function: name, Format: parse.FileFormat(name)}
+	for i, arg := range call.Args {
+		option, value := namedArgument(arg)
+		if (option == "") != (i == 0) {
+			return nil, b.fileUsage(name, syntax.Location(arg))
+		}
+		values, err := b.fileArgument(value, name, i == 0)
+		switch {
+		case err != nil:
+			return nil, err
+		case i == 0:
+			request.Paths = values
+		default:
+			request.Options = append(request.Options, FileOption{strings.ToLower(option), values})
+		}
+	}
+	if len(request.Paths) == 0 {
+		return nil, b.fileUsage(name, call.Location)
+	}
+	scan, err := b.ScanFiles(request, call.Location)
+	if err != nil {
+		return nil, err
+	}
+	if len(scan.Projection) == 0 {
+		return nil, b.ErrorAt(sqlstate.InvalidParameter, call.Location, "%s has no columns", scan.Files.Source).WithHint("The files are empty.")
+	}
+	return b.subquery(&Output{Node: scan, Fields: scan.Schema().Fields()}, &Relation{Alias: name, Location: call.Location}, r.Alias)
+}
+
+func (b *Binder) fileUsage(function string, location int32) error {
+	return b.ErrorAt(sqlstate.UndefinedFunction, location, "%s takes a path or an array of paths, and then named options", function).
+		WithHint("For example, %s(ARRAY['/data/a', '/data/b'], hive => false).", function)
+}
+
+// namedArgument splits name => value, and DuckDB's name = value. The name of another
+// argument is empty.
+func namedArgument(n *pgquery.Node) (name string, value *pgquery.Node) {
+	if named := n.GetNamedArgExpr(); named != nil {
+		return named.Name, named.Arg
+	}
+	e := n.GetAExpr()
+	if left := e.GetLexpr().GetColumnRef().GetFields(); len(left) == 1 && e.Kind == pgquery.A_Expr_Kind_AEXPR_OP && syntax.Strings(e.Name)[0] == "=" {
+		return left[0].GetString_().GetSval(), e.Rexpr
+	}
+	// The grammar reads null = 'x' and true = 'y' as comparisons with constants.
+	if left := e.GetLexpr().GetAConst(); left != nil && syntax.Strings(e.Name)[0] == "=" {
+		switch {
+		case left.Isnull:
+			return "null", e.Rexpr
+		case left.GetBoolval() != nil:
+			return strconv.FormatBool(left.GetBoolval().Boolval), e.Rexpr
+		}
+	}
+	return "", n
+}
+
+// fileArgument evaluates an argument to text, or to one text per element of an array.
+func (b *Binder) fileArgument(n *pgquery.Node, function string, isPath bool) ([]string, error) {
+	what, location := "an option of "+function, syntax.Location(n)
+	if isPath {
+		what = "the path of " + function
+	}
+	e, err := b.Scalar.Expr(n, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
+	if err != nil {
+		return nil, err
+	}
+	to := arrow.DataType(catalog.Text)
+	if !typecheck.IsUntyped(e) && e.Type().ID() == arrow.LIST {
+		to = arrow.ListOf(catalog.Text)
+	}
+	if e, err = b.Types.Convert(e, to); err != nil {
+		return nil, err
+	}
+	if ir.HasParam(e) {
+		return nil, b.Unsupported(location, "a parameter or the current time in %s", what).
+			WithHint("The files decide the columns of the statement. Write a constant.")
+	}
+	l, err := ir.Evaluate(e)
+	if err != nil {
+		return nil, b.WithLocation(err, location)
+	}
+	null := b.ErrorAt(sqlstate.NullValueNotAllowed, location, "%s cannot be NULL", what)
+	switch v := l.Value.(type) {
+	case string:
+		return []string{v}, nil
+	case []byte:
+		list, err := datum.Unpack(to, v, 1)
+		if err != nil {
+			return nil, fmt.Errorf("reading %s: %w", what, err)
+		}
+		values := make([]string, datum.Len(v))
+		for i := range values {
+			if list.Children[0].IsNull(i) {
+				return nil, null
+			}
+			values[i] = string(list.Children[0].BytesAt(i))
+		}
+		return values, nil
+	}
+	return nil, null
+}
+
+// ScanFiles returns a scan of all columns of the files that a request names.
+func (b *Binder) ScanFiles(r FileRequest, location int32) (*planner.Scan, error) {
+	files, ok := b.Tables.(FileCatalog)
+	if !ok {
+		return nil, b.Unsupported(location, "reading files without a gateway")
+	}
+	r.Zone = b.Session.Zone
+	set, schema, err := files.Files(b.Ctx, r)
+	if err != nil {
+		return nil, b.WithLocation(err, location)
+	}
+	b.FileScans++
+	scan := &planner.Scan{Table: &catalog.Table{Name: r.Function}, Files: set}
+	for i, f := range schema.Fields() {
+		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
+		scan.Projection = append(scan.Projection, i)
+	}
+	return scan, nil
+}
