@@ -136,6 +136,9 @@ func everyOperator() *planner.Fragment {
 		ID: 5, Assignment: planner.Assignment{Tablet: 21}, EstimatedRows: 100, EstimatedBytes: 2000, MaxSpill: 30_000,
 		Operators: []planner.Operator{
 			&planner.TabletScan{Table: table, Tablet: 21, Projection: []int{2, 1}, Filter: condition},
+			&planner.FileScan{Schema: schema, Projection: []int{0}, Filter: column, Files: []planner.File{{
+				URL: "/a", Size: 17, Version: "v", Layout: []byte("{}"), Parts: []planner.FilePart{{Index: 18, Rows: 19, Bytes: 20}},
+			}}},
 			&planner.ValuesSource{Schema: schema, Rows: [][]planner.Expr{{number}}},
 			&planner.ExchangeSource{Exchange: 8, Input: 1, Schema: schema},
 			&planner.FilterOp{Predicate: column},
@@ -210,6 +213,9 @@ func TestPlanGolden(t *testing.T) {
 		fmt.Fprintf(&out, "%s %x\n", name, raw)
 	}
 	for i, op := range fragment.GetOperators() {
+		if scan := op.GetFileScan(); scan != nil {
+			scan.Layouts = []byte("deflated") // the compressor's output depends on Go's version
+		}
 		line(strings.TrimPrefix(fmt.Sprintf("%T", everyOperator().Operators[i]), "*physical."), op)
 	}
 	fragment.Operators = nil
