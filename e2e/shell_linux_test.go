@@ -30,6 +30,14 @@ var escapes = regexp.MustCompile(`\x1b\[[0-9;?]*[ -/]*[@-~]|\x1b[=>]`)
 
 func startTerminal(t *testing.T, env []string, args ...string) *terminal {
 	t.Helper()
+	term := runAtTerminal(t, env, args...)
+	term.expect("skein> ")
+	return term
+}
+
+// runAtTerminal starts `skein sql` without waiting for a prompt.
+func runAtTerminal(t *testing.T, env []string, args ...string) *terminal {
+	t.Helper()
 	term := &terminal{t: t, cmd: exec.Command(binary, append([]string{"sql"}, args...)...), output: make(chan string, 1000)}
 	term.cmd.Env = append(os.Environ(), append([]string{"TERM=xterm", "INPUTRC=/dev/null"}, env...)...)
 	var err error
@@ -59,7 +67,6 @@ func startTerminal(t *testing.T, env []string, args ...string) *terminal {
 			_ = term.cmd.Wait() // it was killed
 		}
 	})
-	term.expect("skein> ")
 	return term
 }
 

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -46,16 +49,18 @@ func newSQL(stdin *os.File) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVarP(&o.commands, "command", "c", "", "statements to run")
 	f.StringVarP(&o.file, "file", "f", "", "file with statements to run, - for standard input")
-	f.StringVarP(&o.output, "output", "o", "", "file to write results to")
-	f.StringVar(&o.format, "format", string(render.Table), "table, csv, json, markdown, arrow (an IPC stream) or expanded")
+	f.StringVarP(&o.output, "output", "o", "", "file to write results to; its extension selects the format and .gz or .zst the compression")
+	f.StringVar(&o.format, "format", "", strings.Join(render.Formats(), ", ")+" (default by the extension of -o, else table)")
 	addAddr(cmd, &o.addr)
 	return cmd
 }
 
 func runSQL(cmd *cobra.Command, o *sqlOptions, stdin *os.File) (err error) {
-	f, err := render.ParseFormat(o.format)
-	if err != nil {
-		return err
+	var format render.Format
+	if cmd.Flags().Changed("format") {
+		if format, err = render.ParseFormat(o.format); err != nil {
+			return err
+		}
 	}
 	given := cmd.Flags().Changed("command")
 	if given && o.file != "" {
@@ -66,42 +71,45 @@ func runSQL(cmd *cobra.Command, o *sqlOptions, stdin *os.File) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	out := cmd.OutOrStdout()
-	terminal, _ := out.(*os.File)
-	if terminal != nil && !isTerminal(terminal) {
-		terminal = nil
-	}
-	if o.output != "" {
-		file, createErr := os.Create(o.output)
-		if createErr != nil {
-			return createErr
-		}
-		defer func() { err = errors.Join(err, file.Close()) }()
-		out, terminal = file, nil
-	}
-	s := shell.New(c, shell.Options{
-		Format: f, Out: out, Err: cmd.ErrOrStderr(), Terminal: terminal,
-		History: shell.DefaultHistory(), Pager: shell.DefaultPager(),
-	})
-	defer func() { err = errors.Join(err, s.Close()) }()
-	ctx := cmd.Context()
-	switch {
-	case given:
-		return s.Script(ctx, o.commands)
-	case o.file != "" && o.file != "-":
-		text, err := os.ReadFile(o.file)
-		if err != nil {
+	script, interactive := o.commands, !given && o.file == "" && isTerminal(stdin)
+	if !given && !interactive {
+		if script, err = readScript(o.file, stdin); err != nil {
 			return err
 		}
-		return s.Script(ctx, string(text))
-	case o.file == "" && isTerminal(stdin):
-		return s.Interactive(ctx, stdin)
 	}
-	text, err := io.ReadAll(stdin)
+	s := shell.New(c, shell.Options{
+		Format: format, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(),
+		History: shell.DefaultHistory(), Pager: shell.DefaultPager(),
+	})
+	ctx := cmd.Context()
+	if !interactive && !signal.Ignored(syscall.SIGHUP) {
+		// A closed terminal must not leave a temporary file.
+		var stop func()
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+	if o.output != "" && o.output != "-" {
+		if err := s.SetOutput(o.output); err != nil {
+			return err
+		}
+	}
+	if interactive {
+		err = s.Interactive(ctx, stdin)
+	} else {
+		err = s.Script(ctx, script)
+	}
+	return errors.Join(err, s.Close(err == nil))
+}
+
+func readScript(path string, stdin *os.File) (string, error) {
+	if path != "" && path != "-" {
+		return shell.ReadScript(path)
+	}
+	data, err := io.ReadAll(stdin)
 	if err != nil {
-		return fmt.Errorf("reading standard input: %w", err)
+		return "", fmt.Errorf("reading standard input: %w", err)
 	}
-	return s.Script(ctx, string(text))
+	return shell.DecodeScript("standard input", data)
 }
 
 func isTerminal(f *os.File) bool {

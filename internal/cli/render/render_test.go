@@ -13,6 +13,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/google/go-cmp/cmp"
+
+	"skein/internal/files/writer"
 )
 
 // everyType is one row of values and one of NULLs, in every public type.
@@ -87,7 +89,7 @@ true,9223372036854775807,0.1,-12.345,"say ""hi"", 雁",\x00ff,2024-02-29,01:00:0
 	wantJSON := `{"bool":true,"int":9223372036854775807,"double":0.1,"decimal":-12.345,"text":"say \"hi\", 雁","bytes":"\\x00ff","date":"2024-02-29","time":"01:00:00.000001","ts":"2024-02-29 00:00:00.5","tstz":"1969-12-31 23:59:59.999+00","interval":"1 year 2 mons 1 day -00:00:00.5","uuid":"30313233-3435-3637-3839-616263646566","list":["a","b c",null]}
 {"bool":null,"int":null,"double":null,"decimal":null,"text":null,"bytes":null,"date":null,"time":null,"ts":null,"tstz":null,"interval":null,"uuid":null,"list":null}
 `
-	if diff := cmp.Diff(wantJSON, print(t, JSON, b)); diff != "" {
+	if diff := cmp.Diff(wantJSON, print(t, writer.JSON, b)); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -135,14 +137,20 @@ func TestErrorAfterRows(t *testing.T) {
 }
 
 func TestFloats(t *testing.T) {
+	cell := func(v float64) string {
+		b := array.NewFloat64Builder(memory.DefaultAllocator)
+		b.AppendValues([]float64{1, v}, nil)
+		text, _ := Cell(b.NewArray(), 1)
+		return text
+	}
 	for v, want := range map[float64]string{
 		0: "0", 100: "100", 1e15: "1e+15", 1e-5: "1e-05", math.Inf(-1): "-Infinity", 123456789.25: "123456789.25",
 	} {
-		if got := float(v, 64); got != want {
+		if got := cell(v); got != want {
 			t.Errorf("%v is %q, want %q", v, got, want)
 		}
 	}
-	if got := float(math.NaN(), 64); got != "NaN" {
+	if got := cell(math.NaN()); got != "NaN" {
 		t.Errorf("NaN is %q", got)
 	}
 }
@@ -151,7 +159,7 @@ func TestArrowAndExpanded(t *testing.T) {
 	record := everyType()
 	defer record.Release()
 	var out bytes.Buffer
-	n, err := Write(&out, Arrow, record.Schema(), once(record))
+	n, err := Write(&out, writer.Arrow, record.Schema(), once(record))
 	if err != nil || n != record.NumRows() {
 		t.Fatal(n, err)
 	}
@@ -165,7 +173,7 @@ func TestArrowAndExpanded(t *testing.T) {
 	}
 	failure := errors.New("broken off")
 	out.Reset()
-	_, err = Write(&out, Arrow, record.Schema(), func() (arrow.RecordBatch, error) { return nil, failure })
+	_, err = Write(&out, writer.Arrow, record.Schema(), func() (arrow.RecordBatch, error) { return nil, failure })
 	if !errors.Is(err, failure) {
 		t.Errorf("error %v", err)
 	}
@@ -185,5 +193,26 @@ func TestArrowAndExpanded(t *testing.T) {
 	want := "─[ 1 ]─\nä    │ two\n     │ lines\nnote │ two\n     │ lines\n─[ 2 ]─\nä    │ NULL\nnote │ NULL\n"
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestControlCharactersAreEscaped(t *testing.T) {
+	const raw, shown = "a\x1b[2J\r\b\x7f\u009b\u202e\u2066é", `a\x1B[2J\r\x08\x7F\u009B\u202E\u2066é`
+	values := array.NewStringBuilder(memory.DefaultAllocator)
+	values.Append(raw)
+	b := array.NewRecordBatch(arrow.NewSchema([]arrow.Field{{Name: raw, Type: values.Type()}}, nil), []arrow.Array{values.NewArray()}, 1)
+	for format, want := range map[Format]string{Table: shown, Expanded: shown, Markdown: shown, CSV: raw} {
+		if got := print(t, format, b); strings.Count(got, want) != 2 {
+			t.Errorf("%s: %q", format, got)
+		}
+	}
+}
+
+func TestLongTableHasPages(t *testing.T) {
+	values := array.NewInt32Builder(memory.DefaultAllocator)
+	values.AppendValues(make([]int32, 2*pageRows), nil)
+	b := array.NewRecordBatch(arrow.NewSchema([]arrow.Field{{Name: "n", Type: values.Type()}}, nil), []arrow.Array{values.NewArray()}, 2*pageRows)
+	if got := print(t, Table, b); strings.Count(got, "│ n │") != 2 || strings.Count(got, "│ 0 │") != 2*pageRows {
+		t.Errorf("%d headers, %d rows", strings.Count(got, "│ n │"), strings.Count(got, "│ 0 │"))
 	}
 }

@@ -33,12 +33,12 @@ func caret(statement string, position int) string {
 	at := position - 1
 	begin, number := 0, 1
 	for i, c := range chars[:at] {
-		if c == '\n' {
+		if c == '\n' || c == '\r' && (i+1 == len(chars) || chars[i+1] != '\n') {
 			begin, number = i+1, number+1
 		}
 	}
 	end := at
-	for end < len(chars) && chars[end] != '\n' {
+	for end < len(chars) && chars[end] != '\n' && chars[end] != '\r' {
 		end++
 	}
 	before, after := plain(chars[begin:at]), plain(chars[at:end])

@@ -10,6 +10,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 
 	"skein/internal/cli/render"
+	"skein/internal/files/textenc"
 )
 
 // maxDepth bounds how deep files run other files.
@@ -35,7 +36,7 @@ func commands() []command {
 		{"x", "[on|off]", "show a line per value instead of tables", func(s *Shell, _ context.Context, a string) error { return s.toggle(&s.expanded, "expanded", a) }},
 		{"format", "[FORMAT]", "print results as " + strings.Join(render.Formats(), ", "), (*Shell).setFormat},
 		{"pager", "[on|off]", "show long results with $SKEIN_PAGER or $PAGER", (*Shell).setPager},
-		{"o", "[FILE]", "send results to a file, without one back here", func(s *Shell, _ context.Context, a string) error { return s.redirect(a) }},
+		{"o", "[FILE]", "send results to a file, in the format of its extension; without one, back here", func(s *Shell, _ context.Context, a string) error { return s.redirect(unquote(a)) }},
 		{"i", "FILE", "run the statements of a file", (*Shell).include},
 		{"?", "", "show this help", (*Shell).help},
 		{"q", "", "leave; so does Ctrl-D", func(*Shell, context.Context, string) error { return errQuit }},
@@ -44,7 +45,7 @@ func commands() []command {
 
 // command runs a line that begins with a backslash.
 func (s *Shell) command(ctx context.Context, line string) error {
-	name, argument, _ := strings.Cut(strings.TrimPrefix(line, `\`), " ")
+	name, argument := cutAny(strings.TrimPrefix(line, `\`), " \t")
 	name = strings.TrimSuffix(name, ";")
 	argument = strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(argument), ";"))
 	for _, c := range commands() {
@@ -97,7 +98,7 @@ func (s *Shell) setFormat(_ context.Context, argument string) error {
 		}
 		s.format = f
 	}
-	return s.say("format is %s", s.format)
+	return s.say("format is %s", s.formatOf(s.output()))
 }
 
 func (s *Shell) setPager(_ context.Context, argument string) error {
@@ -107,20 +108,47 @@ func (s *Shell) setPager(_ context.Context, argument string) error {
 	return s.toggle(&s.paging, "pager", argument)
 }
 
-func (s *Shell) include(ctx context.Context, path string) error {
+func (s *Shell) include(ctx context.Context, argument string) error {
+	path := unquote(argument)
 	if s.depth == maxDepth {
 		return fmt.Errorf("%s: files run each other more than %d deep", path, maxDepth)
 	}
-	text, err := os.ReadFile(path)
+	text, err := ReadScript(path)
 	if err != nil {
 		return err
 	}
 	s.depth++
 	defer func() { s.depth-- }()
-	if err := s.script(ctx, string(text)); err != nil && !errors.Is(err, errQuit) {
+	if err := s.script(ctx, text); err != nil && !errors.Is(err, errQuit) {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	return nil
+}
+
+// ReadScript returns the text of a file in UTF-8, UTF-16 or Windows-1252.
+func ReadScript(path string) (string, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	return DecodeScript(path, data)
+}
+
+// DecodeScript is ReadScript for data from elsewhere. Errors show the name.
+func DecodeScript(name string, data []byte) (string, error) {
+	text, err := textenc.Script(data)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w; save the script as UTF-8", name, err)
+	}
+	return text, nil
+}
+
+// unquote returns a file name without the quotes around it, if it has any.
+func unquote(s string) string {
+	if n := len(s); n > 2 && s[0] == s[n-1] && (s[0] == '\'' || s[0] == '"') {
+		return strings.ReplaceAll(s[1:n-1], s[:1]+s[:1], s[:1])
+	}
+	return s
 }
 
 func (s *Shell) help(context.Context, string) error {

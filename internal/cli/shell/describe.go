@@ -78,7 +78,7 @@ func where(column, pattern string) string {
 
 // list prints a statement's rows; none is said in words.
 func (s *Shell) list(ctx context.Context, statement string) error {
-	return s.print(ctx, statement, s.shown(), false)
+	return s.print(ctx, statement, false)
 }
 
 func (s *Shell) listTables(ctx context.Context, pattern string) error {
@@ -139,8 +139,8 @@ func (s *Shell) describeTable(ctx context.Context, schema, name string) error {
 	if err != nil {
 		return err
 	}
-	if s.format == render.Table {
-		if err := s.say("%s %s.%s", kind, schema, name); err != nil {
+	if s.formatOf(s.output()) == render.Table {
+		if err := s.caption("%s %s.%s", kind, schema, name); err != nil {
 			return err
 		}
 	}
@@ -148,11 +148,11 @@ func (s *Shell) describeTable(ctx context.Context, schema, name string) error {
 FROM information_schema.columns i LEFT JOIN skein.columns k
 ON k.table_schema = i.table_schema AND k.table_name = i.table_name AND k.column_name = i.column_name
 WHERE i.`+strings.Replace(this, " AND ", " AND i.", 1)+" ORDER BY i.ordinal_position")
-	if err != nil || s.format != render.Table {
+	if err != nil || s.formatOf(s.output()) != render.Table {
 		return err
 	}
 	for _, note := range notes {
-		if err := s.say("%s", note); err != nil {
+		if err := s.caption("%s", note); err != nil {
 			return err
 		}
 	}
@@ -164,14 +164,14 @@ tablets::text, replicas::text, row_count::text, bytes::text FROM skein.tables WH
 	for _, r := range rows {
 		key, kind, columns := r[0], r[1], r[2]
 		if key != "" {
-			if err := s.say("Primary key: (%s)", key); err != nil {
+			if err := s.caption("Primary key: (%s)", key); err != nil {
 				return err
 			}
 		}
 		if columns != "" {
 			kind += " (" + columns + ")"
 		}
-		if err := s.say("Partitioning: %s, tablets: %s, replicas: %s\nRows: %s, bytes: %s", kind, r[3], r[4], r[5], r[6]); err != nil {
+		if err := s.caption("Partitioning: %s, tablets: %s, replicas: %s\nRows: %s, bytes: %s", kind, r[3], r[4], r[5], r[6]); err != nil {
 			return err
 		}
 	}

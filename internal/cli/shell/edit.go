@@ -13,18 +13,22 @@ import (
 
 	"github.com/reeflective/readline"
 	"golang.org/x/term"
+
+	"skein/internal/cli/render"
 )
 
 // Interactive reads statements and commands from the process's terminal until
 // \q or Ctrl-D. Errors are printed and the next statement is read; Ctrl-C cancels
 // the running statement on the server, or drops what has been typed.
 func (s *Shell) Interactive(ctx context.Context, stdin *os.File) error {
-	s.paging = s.pager != ""
+	s.interactive, s.paging = true, s.pager != ""
 	editor := s.editor()
 	// The editor must leave the terminal as it was, whatever ends the process.
 	if state, err := term.GetState(int(stdin.Fd())); err == nil {
-		restore := func() { _ = term.Restore(int(stdin.Fd()), state) } // nothing is left to do about it
-		stop := exitOnSignals(restore)
+		stop := exitOnSignals(func() {
+			_ = term.Restore(int(stdin.Fd()), state) // nothing is left to do about it
+			s.discard()
+		})
 		defer stop()
 	}
 	if err := s.say(`\? lists commands; statements end with a semicolon; \q leaves.`); err != nil {
@@ -51,7 +55,7 @@ func (s *Shell) Interactive(ctx context.Context, stdin *os.File) error {
 		case errors.Is(err, context.Canceled): // the terminal shows ^C where the cursor was
 			_, err = fmt.Fprintln(s.err, "\ncancelled")
 		case err != nil:
-			_, err = fmt.Fprintln(s.err, "error:", err)
+			_, err = fmt.Fprintln(s.err, "error:", render.Escape(err.Error()))
 		}
 		if err != nil {
 			return err
@@ -100,6 +104,7 @@ func (s *Shell) editor() *readline.Shell {
 	}
 	e.Completer = func(line []rune, cursor int) readline.Completions {
 		found := s.names.complete(string(line[:min(cursor, len(line))]))
+		found = slices.DeleteFunc(found, func(c candidate) bool { return render.EscapeName(c.text) != c.text })
 		values := make([]readline.Completion, len(found))
 		for i, c := range found {
 			values[i] = readline.Completion{Value: c.text, Display: c.text, Description: c.kind}

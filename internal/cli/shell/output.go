@@ -1,129 +1,183 @@
 package shell
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
-	"syscall"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
 
 	"golang.org/x/term"
+
+	"skein/internal/cli/outfile"
+	"skein/internal/cli/render"
+	"skein/internal/files/writer"
 )
 
-// output is where the rows of the next statement go; finish ends it, waiting for
-// the pager if there is one.
-func (s *Shell) output() (w io.Writer, finish func() error) {
-	switch {
-	case s.file != nil:
-		return s.file, func() error { return nil }
-	case s.terminal != nil && s.paging:
-		p := &paged{terminal: s.terminal, command: s.pager}
-		return p, p.finish
-	}
-	return s.out, func() error { return nil }
+// output is where results go: standard output or a file.
+type output struct {
+	name    string
+	to      io.Writer
+	file    *outfile.File  // nil for standard output
+	implied writer.Options // by the name
+	// terminal and regular tell what to is. A pipe is neither.
+	terminal, regular bool
+
+	bytes  atomic.Int64  // written so far; the progress bar reads it
+	binary render.Format // of the result in it, if that is binary
 }
 
-// redirect sends results to a file, "" back to where they went first.
+func standardOutput(w io.Writer) *output {
+	o := &output{name: "standard output", to: w}
+	if f, ok := w.(*os.File); ok {
+		o.inspect(f)
+	}
+	return o
+}
+
+func createOutput(path string) (*output, error) {
+	f, err := outfile.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	o := &output{name: path, to: f, file: f, regular: true}
+	if o.implied, _ = writer.OptionsFor(path); strings.EqualFold(filepath.Ext(path), ".md") {
+		o.implied.Format = render.Markdown
+	}
+	if direct := f.Direct(); direct != nil {
+		o.inspect(direct)
+	}
+	return o, nil
+}
+
+func (o *output) inspect(f *os.File) {
+	info, err := f.Stat()
+	o.terminal, o.regular = isTerminal(f), err == nil && info.Mode().IsRegular()
+}
+
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	n, err := o.to.Write(p)
+	o.bytes.Add(int64(n))
+	return n, err
+}
+
+// accepts fails if a result in a format would make the output unreadable.
+func (o *output) accepts(format render.Format) error {
+	const advice = "combine the queries with UNION ALL, or put \\o FILE before each"
+	switch {
+	case o.terminal && format.Binary():
+		return fmt.Errorf("format %s is not for terminals; send it to a file with -o or \\o, or choose another format", format)
+	case o.terminal:
+		return nil
+	case o.binary != "":
+		return fmt.Errorf("%s already has a result, and format %s holds only one; %s", o.name, o.binary, advice)
+	case format.Binary() && o.bytes.Load() > 0:
+		return fmt.Errorf("%s already has text, which format %s cannot follow; start a file with \\o FILE", o.name, format)
+	}
+	return nil
+}
+
+// add writes one result, which body prints. After a failure, a file is as it was before.
+func (o *output) add(format render.Format, body func(io.Writer, writer.Options) error) error {
+	before := o.bytes.Load()
+	err := o.compress(format, body)
+	if err == nil && o.file != nil {
+		err = o.file.Keep()
+	}
+	if err != nil && o.file != nil && o.file.Undo() {
+		o.bytes.Store(before)
+	} else if format.Binary() && o.bytes.Load() > before {
+		o.binary = format
+	}
+	return err
+}
+
+// compress makes each result a gzip member or zstd frame. Readers join them.
+func (o *output) compress(format render.Format, body func(io.Writer, writer.Options) error) error {
+	if o.implied.Compression == "" || !render.ForPeople(format) {
+		return body(o, writer.Options{Format: format, Compression: o.implied.Compression})
+	}
+	stream, err := writer.Compress(o, o.implied.Compression)
+	if err != nil {
+		return err
+	}
+	if err := body(stream, writer.Options{Format: format}); err != nil {
+		return err
+	}
+	return stream.Close()
+}
+
+// output returns where the next result goes.
+func (s *Shell) output() *output {
+	if o := s.redirected.Load(); o != nil {
+		return o
+	}
+	return s.base
+}
+
+// SetOutput sends results to a file in place of standard output. Call it before the first
+// statement.
+func (s *Shell) SetOutput(path string) error {
+	o, err := createOutput(path)
+	if err == nil {
+		s.base = o
+	}
+	return err
+}
+
+// redirect completes the file of \o and starts another, unless path is "".
 func (s *Shell) redirect(path string) error {
-	if s.file != nil {
-		err := s.file.Close()
-		s.file = nil
-		if err != nil {
+	if err := s.complete(s.redirected.Swap(nil)); err != nil || path == "" {
+		return err
+	}
+	o, err := createOutput(path)
+	s.redirected.Store(o)
+	return err
+}
+
+// complete gives the file of an output its name and closes it.
+func (s *Shell) complete(o *output) (err error) {
+	if o == nil || o.file == nil {
+		return nil
+	}
+	defer func() { err = errors.Join(err, o.file.Close()) }()
+	if o.bytes.Load() == 0 {
+		if s.formatOf(o).Binary() { // an empty file would be invalid
+			_, err = fmt.Fprintf(s.err, "no statement had a result, so %s was not written\n", render.EscapeName(o.name))
+			return err
+		}
+		if err := o.add(render.Table, func(io.Writer, writer.Options) error { return nil }); err != nil {
 			return err
 		}
 	}
-	if path == "" {
-		return nil
-	}
-	f, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	s.file = f
-	return nil
+	return o.file.Publish()
 }
 
-// paged shows what is written to it on a terminal: as it is where it fits on the
-// screen, else through a pager, which is started as soon as that is known.
-type paged struct {
-	terminal *os.File
-	command  string
-	held     bytes.Buffer
-	pager    *exec.Cmd
-	in       io.WriteCloser
-}
-
-// Write fails with EPIPE once the pager has been left.
-func (p *paged) Write(b []byte) (int, error) {
-	if p.in != nil {
-		return p.in.Write(b)
-	}
-	p.held.Write(b)
-	if p.fits() {
-		return len(b), nil
-	}
-	if err := p.start(); err != nil {
-		return 0, err
-	}
-	if _, err := p.in.Write(p.held.Bytes()); err != nil {
-		return 0, err
-	}
-	p.held = bytes.Buffer{}
-	return len(b), nil
-}
-
-// fits reports whether what is held fits on the screen, with room for the prompt
-// and the number of rows.
-func (p *paged) fits() bool {
-	_, height, err := term.GetSize(int(p.terminal.Fd()))
-	if err != nil || height <= 0 {
-		return true
-	}
-	return bytes.Count(p.held.Bytes(), []byte("\n")) < height-2
-}
-
-func (p *paged) start() error {
-	p.pager = exec.Command("/bin/sh", "-c", p.command)
-	p.pager.Stdout, p.pager.Stderr = p.terminal, os.Stderr
-	in, err := p.pager.StdinPipe()
-	if err != nil {
-		return err
-	}
-	if err := p.pager.Start(); err != nil {
-		return fmt.Errorf("starting the pager %q: %w; \\pager off does without", p.command, err)
-	}
-	p.in = in
-	return nil
-}
-
-func (p *paged) finish() error {
-	if p.pager == nil {
-		_, err := p.terminal.Write(p.held.Bytes())
-		return err
-	}
-	if err := p.in.Close(); err != nil && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, os.ErrClosed) {
-		return err
-	}
-	var exit *exec.ExitError
-	if err := p.pager.Wait(); err != nil && !errors.As(err, &exit) {
-		return err
-	}
-	return nil
-}
-
-// DefaultPager is the pager of the environment: SKEIN_PAGER, else PAGER, else
-// less if it is there. Either variable may be empty, for none.
-func DefaultPager() string {
-	for _, name := range []string{"SKEIN_PAGER", "PAGER"} {
-		if value, ok := os.LookupEnv(name); ok {
-			return value
+// Close completes the output files if ok is set. Otherwise it discards them.
+func (s *Shell) Close(ok bool) (err error) {
+	for _, o := range []*output{s.redirected.Swap(nil), s.base} {
+		switch {
+		case ok && err == nil:
+			err = s.complete(o)
+		case o != nil && o.file != nil:
+			err = errors.Join(err, o.file.Close())
 		}
 	}
-	if _, err := exec.LookPath("less"); err != nil {
-		return ""
+	return err
+}
+
+// discard removes temporary files. Another goroutine may call it before the process exits.
+func (s *Shell) discard() {
+	for _, o := range []*output{s.redirected.Load(), s.base} {
+		if o != nil && o.file != nil {
+			o.file.Discard()
+		}
 	}
-	// Left by itself when the text fits, lines not folded, screen kept.
-	return "less -SRFX"
 }

@@ -3,14 +3,9 @@ package shell
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"os"
 	"strings"
-	"syscall"
-	"time"
-
-	"github.com/apache/arrow-go/v18/arrow"
+	"sync/atomic"
 
 	"skein/internal/cli/client"
 	"skein/internal/cli/render"
@@ -18,16 +13,15 @@ import (
 
 // Options are what a Shell starts with.
 type Options struct {
+	// Format may be empty. The name of the output file then decides, or it is a table.
 	Format render.Format
-	// Out receives results, Err errors and prompts.
+	// Out receives results, Err errors and progress.
 	Out, Err io.Writer
 	// Quiet prints no numbers of rows and no times.
 	Quiet bool
 	// History is the file that statements typed at a terminal are kept in; "" for
 	// none.
 	History string
-	// Terminal is Out where that is a terminal, else nil.
-	Terminal *os.File
 	// Pager is the command that long results are shown with at a terminal; "" for
 	// none.
 	Pager string
@@ -37,34 +31,32 @@ type Options struct {
 // Use it from one goroutine.
 type Shell struct {
 	client *client.Client
-	format render.Format
+	format render.Format // of --format or \format, or empty
 	// expanded shows tables with a line per value.
 	expanded bool
 	timing   bool
 	quiet    bool
-	out, err io.Writer
-	// file is where \o sends results, nil for out.
-	file *os.File
-	// terminal is out where that is one, else nil; only a shell that reads from a
-	// terminal pages what it prints there.
-	terminal *os.File
-	pager    string
-	paging   bool
-	history  string
-	depth    int // of \i
-	names    names
+	err      io.Writer
+	// Results go to redirected after \o FILE, otherwise to base. That is stdout or the
+	// file of -o.
+	stdout, base *output
+	redirected   atomic.Pointer[output]
+	interactive  bool
+	pager        string
+	paging       bool
+	history      string
+	depth        int // of \i
+	names        names
 }
 
 // New returns a shell over a connection, which stays the caller's.
 func New(c *client.Client, o Options) *Shell {
+	stdout := standardOutput(o.Out)
 	return &Shell{
-		client: c, format: o.Format, timing: true, quiet: o.Quiet, out: o.Out, err: o.Err,
-		terminal: o.Terminal, pager: o.Pager, history: o.History, names: names{client: c},
+		client: c, format: o.Format, timing: true, quiet: o.Quiet, stdout: stdout, base: stdout, err: o.Err,
+		pager: o.Pager, history: o.History, names: names{client: c},
 	}
 }
-
-// Close ends what \o began.
-func (s *Shell) Close() error { return s.redirect("") }
 
 // errQuit is what \q returns.
 var errQuit = errors.New("quit")
@@ -103,12 +95,25 @@ type item struct {
 
 // next takes the first item off a script.
 func next(script string) (item, string) {
-	if begin := client.SkipBlank(script); strings.HasPrefix(begin, `\`) {
-		line, rest, _ := strings.Cut(begin, "\n")
+	begin := client.SkipBlank(script)
+	// Joined files keep their byte order marks, and DOS editors end a file with Ctrl-Z.
+	if rest := strings.TrimLeft(begin, "\ufeff\x1a"); rest != begin {
+		return item{ended: true}, rest
+	}
+	if strings.HasPrefix(begin, `\`) {
+		line, rest := cutAny(begin, "\r\n")
 		return item{text: strings.TrimSpace(line), command: true, ended: true}, rest
 	}
 	statement, rest, ended := client.NextStatement(script)
 	return item{text: statement, ended: ended}, rest
+}
+
+// cutAny cuts s at the first of the given bytes.
+func cutAny(s, separators string) (before, after string) {
+	if i := strings.IndexAny(s, separators); i >= 0 {
+		return s[:i], s[i+1:]
+	}
+	return s, ""
 }
 
 // complete reports whether a text is whole: no statement of it waits for more.
@@ -132,7 +137,7 @@ func (s *Shell) item(ctx context.Context, it item) error {
 	case it.command:
 		return s.command(ctx, it.text)
 	}
-	return s.statement(ctx, it.text)
+	return s.print(ctx, it.text, true)
 }
 
 // StatementError is an error with the statement that it is about.
@@ -153,85 +158,3 @@ func (e *StatementError) Error() string {
 
 // Unwrap returns the error without the place.
 func (e *StatementError) Unwrap() error { return e.Err }
-
-func (s *Shell) statement(ctx context.Context, statement string) error {
-	return s.print(ctx, statement, s.shown(), true)
-}
-
-// shown is the format in effect.
-func (s *Shell) shown() render.Format {
-	if s.expanded && s.format == render.Table {
-		return render.Expanded
-	}
-	return s.format
-}
-
-// print runs a statement and prints its rows, and then how many there were where
-// notes are wanted.
-func (s *Shell) print(ctx context.Context, statement string, format render.Format, notes bool) error {
-	began := time.Now()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	r, err := s.client.Run(ctx, statement)
-	if err != nil {
-		return &StatementError{statement, err}
-	}
-	defer r.Close()
-	s.names.ran(statement)
-	if r.Schema() == nil {
-		if r.Affected() > 0 {
-			return s.note(format, notes, began, rows(r.Affected()))
-		}
-		return s.note(format, notes, began, "done")
-	}
-	if format == render.Arrow && s.file == nil && s.terminal != nil {
-		return errors.New("an Arrow stream is not for terminals; send it to a file with \\o, or choose another format with \\format")
-	}
-	n, quit, err := s.rows(format, r.Schema(), r.Next)
-	if err != nil {
-		return &StatementError{statement, err}
-	}
-	if quit {
-		return nil // nobody looked at the end
-	}
-	return s.note(format, notes, began, rows(n))
-}
-
-func rows(n int64) string {
-	if n == 1 {
-		return "1 row"
-	}
-	return fmt.Sprintf("%d rows", n)
-}
-
-// rows prints the rows where they belong; quit says that their reader, the pager
-// say, left before the end.
-func (s *Shell) rows(format render.Format, schema *arrow.Schema, next render.Batches) (n int64, quit bool, err error) {
-	out, finish := s.output()
-	n, err = render.Write(out, format, schema, next)
-	quit = errors.Is(err, syscall.EPIPE)
-	if finishErr := finish(); err == nil {
-		err = finishErr
-	}
-	if quit && s.file == nil && s.terminal != nil {
-		return n, true, nil
-	}
-	return n, false, err
-}
-
-func (s *Shell) note(format render.Format, wanted bool, began time.Time, text string) error {
-	switch {
-	case s.quiet || !wanted || (format != render.Table && format != render.Expanded && format != render.Markdown):
-		return nil
-	case s.timing:
-		text += fmt.Sprintf(" (%.1f ms)", float64(time.Since(began).Microseconds())/1000)
-	}
-	_, err := fmt.Fprintln(s.out, text)
-	return err
-}
-
-// say prints a line for a person.
-func (s *Shell) say(format string, args ...any) error {
-	_, err := fmt.Fprintf(s.out, format+"\n", args...)
-	return err
-}

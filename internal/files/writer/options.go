@@ -26,7 +26,7 @@ const (
 )
 
 // Formats lists all formats.
-func Formats() []Format { return []Format{CSV, TSV, JSON, Parquet, Arrow, Feather, Spreadsheet} }
+func Formats() []Format { return []Format{CSV, JSON, TSV, Parquet, Arrow, Feather, Spreadsheet} }
 
 // Binary reports whether files of the format are not text.
 func (f Format) Binary() bool { return f == Parquet || f == Arrow || f == Feather }

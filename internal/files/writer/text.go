@@ -3,6 +3,7 @@ package writer
 import (
 	"io"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -20,8 +21,9 @@ import (
 type Printer func(dst []byte, row int) []byte
 
 // NewPrinter returns the Printer of a vector. It prints as CAST(value AS TEXT) does, with
-// two exceptions that the cast from text reads alike. Booleans in a list are true and
-// false. A REAL gets an exponent only from 1e15, like a DOUBLE PRECISION.
+// three exceptions that the cast from text reads alike. Booleans in a list are true and
+// false. A REAL gets an exponent only from 1e15, like a DOUBLE PRECISION. An INTERVAL has
+// no plus signs, which DuckDB would refuse.
 func NewPrinter(v *columnar.Vector) (Printer, error) {
 	if v.Type.ID() == arrow.NULL {
 		return func(dst []byte, _ int) []byte { return dst }, nil
@@ -39,6 +41,11 @@ func NewPrinter(v *columnar.Vector) (Printer, error) {
 				return strconv.AppendFloat(dst, x, 'f', -1, 32)
 			}
 			return cast(dst, v, row)
+		}, nil
+	case v.Type.ID() == arrow.INTERVAL_MONTH_DAY_NANO:
+		return func(dst []byte, row int) []byte {
+			out := cast(dst, v, row)
+			return out[:len(dst)+len(slices.DeleteFunc(out[len(dst):], func(c byte) bool { return c == '+' }))]
 		}, nil
 	}
 	return func(dst []byte, row int) []byte { return cast(dst, v, row) }, nil
