@@ -43,15 +43,25 @@ func AppendPacked[T packable](dst []byte, values []T) []byte {
 
 // frame returns the minimum of a block and the bits that hold the differences.
 func frame[T packable](block []T) (base int64, width uint) {
-	lo, hi := block[0], block[0]
-	for _, v := range block {
-		lo, hi = min(lo, v), max(hi, v)
-	}
+	lo, hi := valueRange(block)
 	width = uint(bits.Len64(uint64(int64(hi)) - uint64(int64(lo))))
 	if width > maxPackWidth {
 		width = 64
 	}
 	return int64(lo), width
+}
+
+// valueRange returns the least and the greatest of one or more values.
+func valueRange[T packable](values []T) (lo, hi T) {
+	a, b := int64(values[0]), int64(values[0])
+	for ; len(values) >= 4; values = values[4:] {
+		w, x, y, z := int64(values[0]), int64(values[1]), int64(values[2]), int64(values[3])
+		a, b = min(a, min(min(w, x), min(y, z))), max(b, max(max(w, x), max(y, z)))
+	}
+	for _, v := range values {
+		a, b = min(a, int64(v)), max(b, int64(v))
+	}
+	return T(a), T(b)
 }
 
 // blockBytes is the packed size of n values: whole groups of eight.
@@ -70,26 +80,61 @@ func appendBlock[T packable](dst []byte, block []T, base int64, width uint) []by
 		}
 		return dst[:at+size]
 	}
-	var acc uint64
-	var filled uint
-	out := at
-	for _, v := range block {
-		d := uint64(int64(v)) - uint64(base)
-		acc |= d << filled
-		filled += width
-		if filled >= 64 {
-			binary.LittleEndian.PutUint64(dst[out:], acc)
-			out += 8
-			filled -= 64
-			acc = d >> (width - filled) // width-filled is 1..56: what did not fit
-		}
+	out := dst[at:]
+	switch {
+	case width <= 8:
+		block, out = packNarrow(out, block, base, width)
+	case width <= 16:
+		block, out = packMedium(out, block, base, width)
 	}
-	for ; filled > 0; filled -= min(filled, 8) {
-		dst[out] = byte(acc)
-		acc >>= 8
-		out++
-	}
+	packWide(out, block, base, width)
 	return dst[:at+size]
+}
+
+// joinFour packs four values of at most 16 bits.
+func joinFour[T packable](v *[4]T, scale, bases uint64) uint64 {
+	return ((uint64(v[3])*scale+uint64(v[2]))*scale+uint64(v[1]))*scale + uint64(v[0]) - bases
+}
+
+// joinConstants returns the factor that shifts by width, and the sum of four shifted
+// bases. Subtracting that sum once equals subtracting base from each value.
+func joinConstants(base int64, width uint) (scale, bases uint64) {
+	scale = 1 << width
+	return scale, uint64(base) * (((scale+1)*scale+1)*scale + 1)
+}
+
+// packNarrow packs whole groups of eight values of at most 8 bits. It returns the rest
+// of the values and of out.
+func packNarrow[T packable](out []byte, block []T, base int64, width uint) ([]T, []byte) {
+	scale, bases := joinConstants(base, width)
+	for ; len(block) >= 8; block, out = block[8:], out[width:] {
+		binary.LittleEndian.PutUint64(out, joinFour((*[4]T)(block), scale, bases)|joinFour((*[4]T)(block[4:]), scale, bases)<<(4*width&63))
+	}
+	return block, out
+}
+
+// packMedium is packNarrow for 9 to 16 bits.
+func packMedium[T packable](out []byte, block []T, base int64, width uint) ([]T, []byte) {
+	scale, bases := joinConstants(base, width)
+	half, odd := width/2, width&1*4
+	for ; len(block) >= 8; block, out = block[8:], out[width:] {
+		low, high := joinFour((*[4]T)(block), scale, bases), joinFour((*[4]T)(block[4:]), scale, bases)
+		binary.LittleEndian.PutUint64(out, low)
+		binary.LittleEndian.PutUint64(out[half:], high<<odd|low>>(8*half))
+	}
+	return block, out
+}
+
+// packWide packs values of at most maxPackWidth bits.
+func packWide[T packable](out []byte, block []T, base int64, width uint) {
+	var acc uint64
+	var filled, at uint // fewer than 8 bits of acc belong to the byte at
+	for _, v := range block {
+		acc |= uint64(int64(v)-base) << (filled & 7)
+		binary.LittleEndian.PutUint64(out[at:at+8], acc)
+		filled += width
+		at, acc, filled = at+filled>>3, acc>>(filled&56), filled&7
+	}
 }
 
 // unpack decodes len(dst) values that AppendPacked wrote at the start of src

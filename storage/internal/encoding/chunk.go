@@ -48,9 +48,19 @@ const (
 // Encode appends the chunk for v. The vector must be flat: neither constant nor
 // dictionary-encoded.
 func Encode(dst []byte, v *columnar.Vector) ([]byte, error) {
+	dst, _, err := new(Encoder).Encode(dst, v)
+	return dst, err
+}
+
+// Encoder encodes chunks and reuses its memory. The zero value is ready.
+type Encoder struct{ dictionary dictionaryBuilder }
+
+// Encode is the function of that name. It also returns v, with a dictionary if the
+// chunk has one. That vector is valid until the next call.
+func (e *Encoder) Encode(dst []byte, v *columnar.Vector) (_ []byte, stored *columnar.Vector, err error) {
 	nulls := v.NullCount()
 	if v.Type.ID() == arrow.NULL || (v.Len > 0 && nulls == v.Len) {
-		return append(dst, byte(encNull), 0), nil
+		return append(dst, byte(encNull), 0), v, nil
 	}
 	if nulls == 0 {
 		if v.Valid != nil {
@@ -59,23 +69,26 @@ func Encode(dst []byte, v *columnar.Vector) ([]byte, error) {
 			v = &c
 		}
 		if out, ok := encodeConst(dst, v); ok {
-			return out, nil
+			return out, v, nil
 		}
+	}
+	if stored = v; isText(v.Type) {
+		stored = e.dictionary.build(v)
 	}
 	head := len(dst)
 	dst = append(dst, 0, 0)
 	if nulls > 0 {
 		dst[head+1] |= flagHasNulls
 		dst = append(dst, v.Valid[:columnar.BitmapBytes(v.Len)]...)
-		v = fillNulls(v)
+		stored = fillNulls(stored)
 	}
-	enc, flags, dst, err := encodeBody(dst, v)
+	enc, flags, dst, err := encodeBody(dst, stored)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	dst[head] = byte(enc)
 	dst[head+1] |= flags
-	return dst, nil
+	return dst, stored, nil
 }
 
 func encodeBody(dst []byte, v *columnar.Vector) (encoding, byte, []byte, error) {
@@ -127,10 +140,8 @@ func encodeConst(dst []byte, v *columnar.Vector) ([]byte, bool) {
 	var one []byte
 	if w := columnar.Width(v.Type); w > 0 {
 		one = v.Data[:w]
-		for at := w; at < v.Len*w; at += w {
-			if string(v.Data[at:at+w]) != string(one) {
-				return dst, false
-			}
+		if string(v.Data[w:v.Len*w]) != string(v.Data[:(v.Len-1)*w]) { // each value against the next
+			return dst, false
 		}
 	} else {
 		if !isText(v.Type) {

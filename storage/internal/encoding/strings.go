@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sync"
 
-	"github.com/cespare/xxhash/v2"
 	"github.com/pierrec/lz4/v4"
 
 	"skein/columnar"
@@ -18,73 +18,15 @@ import (
 const maxDictionary = 1 << 15
 
 func encodeStrings(dst []byte, v *columnar.Vector) (encoding, byte, []byte) {
-	if codes, firsts := buildDictionary(v); codes != nil {
-		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(firsts)))
-		dst = AppendPacked(dst, codes)
-		return encDict, 0, appendStringBlock(dst, columnar.Gather(v, firsts, nil))
+	if v.Dict != nil {
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(v.Dict.Len))
+		dst = AppendPacked(dst, v.Codes)
+		return encDict, 0, appendStringBlock(dst, v.Dict)
 	}
 	if v.Len > minTextBlock && int(v.Offsets[v.Len]-v.Offsets[0]) > textBlockBytes {
 		return encSizedTextBlocks, 0, appendTextBlocks(dst, v)
 	}
 	return encBytes, 0, appendStringBlock(dst, v)
-}
-
-// buildDictionary numbers the distinct strings of v by first occurrence and
-// returns each row's number and each string's first row, or nils when too many
-// are distinct.
-func buildDictionary(v *columnar.Vector) (codes, firsts []int32) {
-	const probe = 2048 // rows after which an unpromising column is given up
-	limit := min(v.Len/4+1, maxDictionary)
-	if v.Len < 8 {
-		return nil, nil
-	}
-	mask := uint64(255)
-	table := make([]int32, mask+1) // code+1, by hash
-	codes = make([]int32, v.Len)
-	hashes := make([]uint64, 0, 256)
-	for i := range codes {
-		s := v.Data[v.Offsets[i]:v.Offsets[i+1]]
-		h := xxhash.Sum64(s)
-		slot := h & mask
-		for {
-			c := table[slot]
-			if c == 0 {
-				break
-			}
-			if f := firsts[c-1]; hashes[c-1] == h && string(v.Data[v.Offsets[f]:v.Offsets[f+1]]) == string(s) {
-				codes[i] = c - 1
-				break
-			}
-			slot = (slot + 1) & mask
-		}
-		if table[slot] != 0 {
-			continue
-		}
-		if len(firsts) >= limit || (i >= probe && len(firsts) > i/2) {
-			return nil, nil
-		}
-		codes[i] = int32(len(firsts))
-		firsts = append(firsts, int32(i))
-		hashes = append(hashes, h)
-		table[slot] = int32(len(firsts))
-		if uint64(len(firsts))*2 > mask {
-			mask = mask*2 + 1
-			table = rehash(hashes, mask)
-		}
-	}
-	return codes, firsts
-}
-
-func rehash(hashes []uint64, mask uint64) []int32 {
-	table := make([]int32, mask+1)
-	for c, h := range hashes {
-		slot := h & mask
-		for table[slot] != 0 {
-			slot = (slot + 1) & mask
-		}
-		table[slot] = int32(c + 1)
-	}
-	return table
 }
 
 // appendStringBlock appends the packed lengths of plain strings, a flag byte
@@ -155,6 +97,9 @@ func decodeBytes(v *columnar.Vector, src []byte) error {
 	return err
 }
 
+// compressors holds hash tables of 136 KiB, several times the size of a text block.
+var compressors = sync.Pool{New: func() any { return new(lz4.Compressor) }}
+
 // appendCompressed appends data as an LZ4 block behind its length, or as it is
 // when that saves less than an eighth.
 func appendCompressed(dst, data []byte) ([]byte, byte) {
@@ -162,7 +107,8 @@ func appendCompressed(dst, data []byte) ([]byte, byte) {
 	if len(data) < least {
 		return append(dst, data...), 0
 	}
-	var c lz4.Compressor
+	c := compressors.Get().(*lz4.Compressor)
+	defer compressors.Put(c)
 	if len(data) > 4*sample {
 		// Incompressible columns are recognised by their middle.
 		mid := len(data)/2 - sample/2

@@ -67,7 +67,7 @@ func (z *ZoneMap) sharedBytes(dt arrow.DataType) int {
 	return n
 }
 
-// zonesOf computes the bounds of a flat vector's values and of its blocks; the
+// zonesOf computes the bounds of a vector's values and of its blocks; the
 // latter are nil when there is only one block, or none can have bounds.
 func zonesOf(v *columnar.Vector) (ZoneMap, []blockZone) {
 	if v.Len <= BlockRows || v.Const {

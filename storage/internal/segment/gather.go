@@ -3,6 +3,7 @@ package segment
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -14,7 +15,7 @@ import (
 // gatherVectors copies the selected rows of one column of all batches into one
 // flat vector of rows values. Sizes are known beforehand, so nothing is copied
 // twice.
-func gatherVectors(dt arrow.DataType, batches []*columnar.Batch, c, rows int) (*columnar.Vector, error) {
+func gatherVectors(dt arrow.DataType, batches []*columnar.Batch, c, rows int, buffers *columnar.Vector) (*columnar.Vector, error) {
 	simple := true
 	for _, b := range batches {
 		v := b.Cols[c]
@@ -22,9 +23,9 @@ func gatherVectors(dt arrow.DataType, batches []*columnar.Batch, c, rows int) (*
 	}
 	switch w := columnar.Width(dt); {
 	case simple && w > 0:
-		return concatFixed(dt, batches, c, rows, w), nil
+		return concatFixed(dt, batches, c, rows, w, buffers), nil
 	case simple && coltype.LayoutOf(dt) == coltype.Bytes:
-		return concatStrings(dt, batches, c, rows)
+		return concatStrings(dt, batches, c, rows, buffers)
 	}
 	out, err := columnar.NewBuilder(dt)
 	if err != nil {
@@ -47,9 +48,16 @@ func gatherVectors(dt arrow.DataType, batches []*columnar.Batch, c, rows int) (*
 	return out.Finish(), nil
 }
 
-func concatFixed(dt arrow.DataType, batches []*columnar.Batch, c, rows, width int) *columnar.Vector {
-	words := make([]uint64, (rows*width+7)/8) // aligned for any value type
-	out := &columnar.Vector{Type: dt, Len: rows, Data: columnar.Bytes(words)[:rows*width]}
+// dataBuffer returns n bytes of buffers that are aligned for any value type.
+func dataBuffer(buffers *columnar.Vector, n int) []byte {
+	if cap(buffers.Data) < n {
+		buffers.Data = columnar.Bytes(make([]uint64, (n+n/8+7)/8))
+	}
+	return buffers.Data[:n]
+}
+
+func concatFixed(dt arrow.DataType, batches []*columnar.Batch, c, rows, width int, buffers *columnar.Vector) *columnar.Vector {
+	out := &columnar.Vector{Type: dt, Len: rows, Data: dataBuffer(buffers, rows*width)}
 	at := 0
 	for _, b := range batches {
 		at += copy(out.Data[at:], b.Cols[c].Data[:b.Len*width])
@@ -58,7 +66,7 @@ func concatFixed(dt arrow.DataType, batches []*columnar.Batch, c, rows, width in
 	return out
 }
 
-func concatStrings(dt arrow.DataType, batches []*columnar.Batch, c, rows int) (*columnar.Vector, error) {
+func concatStrings(dt arrow.DataType, batches []*columnar.Batch, c, rows int, buffers *columnar.Vector) (*columnar.Vector, error) {
 	total := 0
 	for _, b := range batches {
 		if v := b.Cols[c]; b.Len > 0 {
@@ -69,7 +77,8 @@ func concatStrings(dt arrow.DataType, batches []*columnar.Batch, c, rows int) (*
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the strings of one segment's column exceed 2 GiB").
 			WithHint("send fewer rows at a time")
 	}
-	out := &columnar.Vector{Type: dt, Len: rows, Data: make([]byte, 0, total), Offsets: make([]int32, 1, rows+1)}
+	buffers.Offsets = append(slices.Grow(buffers.Offsets[:0], rows+1), 0)
+	out := &columnar.Vector{Type: dt, Len: rows, Data: dataBuffer(buffers, total)[:0], Offsets: buffers.Offsets}
 	for _, b := range batches {
 		if b.Len == 0 {
 			continue
@@ -77,9 +86,11 @@ func concatStrings(dt arrow.DataType, batches []*columnar.Batch, c, rows int) (*
 		v := b.Cols[c]
 		shift := int32(len(out.Data)) - v.Offsets[0]
 		out.Data = append(out.Data, v.Data[v.Offsets[0]:v.Offsets[b.Len]]...)
-		for _, o := range v.Offsets[1 : b.Len+1] {
-			out.Offsets = append(out.Offsets, o+shift)
+		ends := out.Offsets[len(out.Offsets):][:b.Len]
+		for i, o := range v.Offsets[1:][:len(ends)] {
+			ends[i] = o + shift
 		}
+		out.Offsets = out.Offsets[:len(out.Offsets)+b.Len]
 	}
 	concatValid(out, batches, c)
 	return out, nil

@@ -69,7 +69,7 @@ func newSampler(rows int) *sampler {
 	return s
 }
 
-// appendFrequent appends the frequent values of a flat vector:
+// appendFrequent appends the frequent values of a vector:
 //
 //	count      1 byte
 //	values     rows, length of the key, key

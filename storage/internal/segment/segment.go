@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -144,17 +146,24 @@ func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
 	meta := &Meta{Rows: rows, Columns: make([]ColumnMeta, len(table.Columns)), frequent: true}
 	// All chunks share one buffer: they are copied into parts when their sizes
 	// are known.
-	arena := make([]byte, 0, rows*len(table.Columns)*3+4096)
+	s := scratches.Get().(*scratch)
+	arena := s.arena[:0]
+	defer func() { s.release(arena) }()
 	ends := make([]int, 0, len(table.Columns)+2)
 	var sketches []byte
 	frequent := newSampler(rows)
 	keyCols := make([]*columnar.Vector, len(table.PrimaryKey))
 	for c := range table.Columns {
-		v, err := gatherColumn(table, batches, c, rows)
+		buffers := &s.column
+		if slices.Contains(table.PrimaryKey, c) {
+			buffers = new(columnar.Vector) // The key index needs all key columns at once.
+		}
+		flat, err := gatherColumn(table, batches, c, rows, buffers)
 		if err != nil {
 			return nil, err
 		}
-		if arena, err = encoding.Encode(arena, v); err != nil {
+		var v *columnar.Vector
+		if arena, v, err = s.encoder.Encode(arena, flat); err != nil {
 			return nil, fmt.Errorf("encoding column %q: %w", table.Columns[c].Name, err)
 		}
 		ends = append(ends, len(arena))
@@ -167,7 +176,7 @@ func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
 		}
 		for k, ord := range table.PrimaryKey {
 			if ord == c {
-				keyCols[k] = v
+				keyCols[k] = flat
 			}
 		}
 	}
@@ -183,8 +192,26 @@ func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
 	return layOut(meta, arena, ends), nil
 }
 
-// gatherColumn returns one flat vector of the selected rows of all batches.
-func gatherColumn(table *catalog.Table, batches []*columnar.Batch, c, rows int) (*columnar.Vector, error) {
+// scratch is the memory that Encode reuses.
+type scratch struct {
+	arena   []byte
+	column  columnar.Vector
+	encoder encoding.Encoder
+}
+
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
+
+// release keeps the memory for another segment, unless it is unusually large.
+func (s *scratch) release(arena []byte) {
+	const maxKept = 16 << 20
+	if s.arena = arena; cap(arena)+cap(s.column.Data) <= maxKept {
+		scratches.Put(s)
+	}
+}
+
+// gatherColumn returns one flat vector of the selected rows of all batches. The vector
+// may use the Data and Offsets of buffers.
+func gatherColumn(table *catalog.Table, batches []*columnar.Batch, c, rows int, buffers *columnar.Vector) (*columnar.Vector, error) {
 	want := catalog.PhysicalType(table.Columns[c].Type)
 	for _, b := range batches {
 		if len(b.Cols) != len(table.Columns) {
@@ -199,7 +226,7 @@ func gatherColumn(table *catalog.Table, batches []*columnar.Batch, c, rows int) 
 	if len(batches) == 1 && batches[0].Sel == nil {
 		return batches[0].Cols[c].Flatten()
 	}
-	return gatherVectors(want, batches, c, rows)
+	return gatherVectors(want, batches, c, rows, buffers)
 }
 
 func checkKeyColumns(table *catalog.Table, keyCols []*columnar.Vector) error {

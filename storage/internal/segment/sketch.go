@@ -82,7 +82,7 @@ func mixWord(x uint64) uint64 {
 	return x ^ x>>32
 }
 
-// appendSketch appends the sketch of a flat vector's values, and those that the
+// appendSketch appends the sketch of a vector's values, and those that the
 // sampler finds to be frequent.
 func appendSketch(dst []byte, v *columnar.Vector, frequent *sampler) []byte {
 	var s Sketch
@@ -127,6 +127,12 @@ func (s *Sketch) addAll(v *columnar.Vector) bool {
 	case coltype.Float64:
 		addWords(s, v, columnar.Values[uint64](v))
 	case coltype.Bytes:
+		if v.Dict != nil {
+			for _, row := range distinctRows(v) {
+				s.add(xxhash.Sum64(v.BytesAt(int(row))))
+			}
+			break
+		}
 		for i := range v.Len {
 			if !v.IsNull(i) {
 				s.add(xxhash.Sum64(v.BytesAt(i)))

@@ -9,7 +9,7 @@ import (
 // the column's sketch and most common values to use. The sketch is nil if the type has none.
 func Summarize(column catalog.Column, b *columnar.Batch, use func(*Sketch, []FrequentValue)) (ColumnMeta, error) {
 	column.Nullable = true
-	v, err := gatherColumn(&catalog.Table{Columns: []catalog.Column{column}}, []*columnar.Batch{b}, 0, b.Rows())
+	v, err := gatherColumn(&catalog.Table{Columns: []catalog.Column{column}}, []*columnar.Batch{b}, 0, b.Rows(), new(columnar.Vector))
 	if err != nil {
 		return ColumnMeta{}, err
 	}

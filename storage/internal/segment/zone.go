@@ -3,6 +3,7 @@ package segment
 import (
 	"bytes"
 	"cmp"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -111,7 +112,33 @@ func orderedFloats[T float32 | float64](v *columnar.Vector, values []T) (lo, hi 
 	return lo, hi
 }
 
+// distinctRows returns a row for each value of a vector that has a dictionary.
+func distinctRows(v *columnar.Vector) []int32 {
+	seen := make([]bool, v.Dict.Len)
+	rows := make([]int32, 0, min(v.Dict.Len, v.Len))
+	for row, code := range v.Codes[:v.Len] {
+		if !seen[code] && !v.IsNull(row) {
+			if seen[code], rows = true, append(rows, int32(row)); len(rows) == len(seen) {
+				break
+			}
+		}
+	}
+	return rows
+}
+
+func orderedCodes(v *columnar.Vector) (lo, hi int) {
+	rows := distinctRows(v)
+	if len(rows) == 0 {
+		return -1, -1
+	}
+	byValue := func(a, b int32) int { return bytes.Compare(v.BytesAt(int(a)), v.BytesAt(int(b))) }
+	return int(slices.MinFunc(rows, byValue)), int(slices.MaxFunc(rows, byValue))
+}
+
 func orderedStrings(v *columnar.Vector) (lo, hi int) {
+	if v.Dict != nil {
+		return orderedCodes(v)
+	}
 	lo, hi = -1, -1
 	var least, most []byte
 	for i := range v.Len {
