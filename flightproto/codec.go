@@ -1,6 +1,7 @@
 package flightproto
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -144,14 +145,27 @@ func nextField(r *mem.Reader) (field protowire.Number, size int, err error) {
 	return field, int(long), nil
 }
 
-// roomFor is memory for a field of a message, at an address that any value may lie
+// readField returns the next bytes of a message, at an address that any value may lie
 // at. The body of a packed message, which a descriptor comes before, is soon given
-// back (see counted): it lies in pooled memory, which need not be cleared.
-func roomFor(field protowire.Number, size int, m *flight.FlightData) []byte {
-	if field == fieldBody && m.FlightDescriptor != nil {
-		return *bodyPool.Get(size)
+// back (see counted): it lies in pooled memory.
+func readField(r *mem.Reader, field protowire.Number, size int, m *flight.FlightData) ([]byte, error) {
+	if field == fieldBody && m.FlightDescriptor == nil && size >= minShared {
+		pieces, err := r.Peek(size, nil)
+		if err != nil {
+			return nil, err
+		}
+		value := bytes.Join(pieces, nil) // Unlike make, Join does not clear the memory first.
+		_, err = r.Discard(size)
+		return value, err
 	}
-	return make([]byte, size)
+	var value []byte
+	if field == fieldBody && m.FlightDescriptor != nil {
+		value = *bodyPool.Get(size)
+	} else {
+		value = make([]byte, size)
+	}
+	_, err := io.ReadFull(r, value)
+	return value, err
 }
 
 func unmarshalField(r *mem.Reader, m *flight.FlightData) error {
@@ -165,8 +179,8 @@ func unmarshalField(r *mem.Reader, m *flight.FlightData) error {
 		_, err := r.Discard(size)
 		return err
 	}
-	value := roomFor(field, size, m)
-	if _, err := io.ReadFull(r, value); err != nil {
+	value, err := readField(r, field, size, m)
+	if err != nil {
 		return err
 	}
 	switch field {
