@@ -41,6 +41,8 @@ var order = strings.Fields(`
 	sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
 	sql/internal/typecheck sql/internal/querybind sql/bind sql
 
+	internal/assign
+
 	internal/rowrules worker
 
 	gateway/auth gateway/session gateway/system

@@ -11,6 +11,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/internal/arrowtype"
+	"skein/internal/assign"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -64,15 +65,12 @@ func (a *Argument) append(values arrow.Array) (err error) {
 	if a.Type, err = arrowtype.SQL(values.DataType()); err != nil {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%w", err)
 	}
-	if err := columnar.Validate(values); err != nil {
-		return damaged(err)
-	}
-	v, err := columnar.FromArrow(values, catalog.PhysicalType(a.Type))
+	v, err := assign.Import(values, catalog.PhysicalType(a.Type))
 	if err != nil {
 		return err
 	}
 	a.chunks = append(a.chunks, v)
-	return checkValues(v)
+	return nil
 }
 
 // MayBeRoundedBigInt reports whether an argument of doubles has a value to which several

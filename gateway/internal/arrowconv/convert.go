@@ -13,6 +13,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/internal/arrowtype"
+	"skein/internal/assign"
 	"skein/internal/coltype"
 	"skein/internal/exec/eval"
 	"skein/planner"
@@ -33,9 +34,9 @@ type Converter struct {
 
 type columnConverter struct {
 	column *catalog.Column
-	source int // field sent, -1 for a default
-	eval   *exec.Evaluator
-	lossy  *exec.Evaluator // true where the conversion lost something; nil if it cannot
+	source int             // field sent, -1 for a default
+	cast   *assign.Cast    // of the field
+	eval   *exec.Evaluator // of the default
 }
 
 // NewConverter returns a Converter for batches of the incoming schema. Values
@@ -73,7 +74,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		var err error
 		if sent {
 			cc.source = source
-			err = c.compile(&cc, &planner.Column{Index: source, Name: col.Name, DataType: public[source], Null: true}, session.Zone)
+			cc.cast, err = assign.NewCast(col.Name, public[source], col.Type, session.Zone)
 		} else {
 			var def planner.Expr
 			if def, err = bind.DefaultIn(ctx, session, col); err == nil {
@@ -122,53 +123,13 @@ func columnList(t *catalog.Table) string {
 	return s
 }
 
-// compile prepares the conversion of one field: a cast, and where that could
-// round or cut, a check that casting back gives the value sent.
-func (c *Converter) compile(cc *columnConverter, from *planner.Column, zone string) error {
-	to := cc.column.Type
-	var value planner.Expr = from
-	if coltype.IsJSON(to) && from.DataType.ID() != arrow.STRING && from.DataType.ID() != arrow.BINARY {
-		value = &planner.Call{Func: "to_" + to.String(), Args: []planner.Expr{from}, DataType: to, Null: true}
-	} else if !arrow.TypeEqual(from.DataType, to) {
-		if !exec.CanCast(from.DataType, to, true) {
-			return sqlstate.New(sqlstate.DatatypeMismatch, "%s is of type %s but the data sent is of type %s",
-				c.what(cc.column.Name), catalog.TypeName(to), catalog.TypeName(from.DataType)).
-				WithHint("convert it before sending it")
-		}
-		value = sql.CastIn(zone, from, to)
-		rounds := arrow.IsFloating(from.DataType.ID())                                                                      // as in INSERT
-		if !rounds && !coltype.HasJSON(to) && from.DataType.ID() != arrow.STRING && exec.CanCast(to, from.DataType, true) { // parsing text loses nothing
-			var err error
-			cc.lossy, err = exec.Compile(&planner.Call{
-				Func:     "is distinct from",
-				Args:     []planner.Expr{from, sql.CastIn(zone, value, from.DataType)},
-				DataType: catalog.Boolean,
-			}, c.physical)
-			if err != nil {
-				return fmt.Errorf("checking the conversion of %s: %w", c.what(cc.column.Name), err)
-			}
-		}
-	}
-	var err error
-	if cc.eval, err = exec.Compile(value, c.physical); err != nil {
-		return fmt.Errorf("converting %s: %w", c.what(cc.column.Name), err)
-	}
-	return nil
-}
-
 // Convert returns the rows as the table's physical columns. The batch is valid
 // until the next call.
 func (c *Converter) Convert(rec arrow.RecordBatch) (*columnar.Batch, error) {
 	in := &columnar.Batch{Len: int(rec.NumRows()), Cols: make([]*columnar.Vector, rec.NumCols())}
 	for i := range in.Cols {
-		if err := columnar.Validate(rec.Column(i)); err != nil {
-			return nil, c.in(c.physical.Field(i).Name, damaged(err))
-		}
-		v, err := columnar.FromArrow(rec.Column(i), c.physical.Field(i).Type)
+		v, err := assign.Import(rec.Column(i), c.physical.Field(i).Type)
 		if err != nil {
-			return nil, c.in(c.physical.Field(i).Name, err)
-		}
-		if err := checkValues(v); err != nil {
 			return nil, c.in(c.physical.Field(i).Name, err)
 		}
 		in.Cols[i] = v
@@ -176,46 +137,19 @@ func (c *Converter) Convert(rec arrow.RecordBatch) (*columnar.Batch, error) {
 	out := &columnar.Batch{Len: in.Len, Cols: make([]*columnar.Vector, len(c.columns))}
 	for i := range c.columns {
 		cc := &c.columns[i]
-		v, err := cc.eval.Eval(in)
+		var v *columnar.Vector
+		var err error
+		if cc.cast != nil {
+			v, err = cc.cast.Apply(in.Cols[cc.source], nil)
+		} else {
+			v, err = cc.eval.Eval(in)
+		}
 		if err != nil {
 			return nil, c.in(cc.column.Name, err)
-		}
-		if cc.lossy != nil {
-			rows, err := cc.lossy.Filter(in, nil)
-			if err != nil {
-				return nil, c.in(cc.column.Name, err)
-			}
-			if len(rows) > 0 {
-				return nil, sqlstate.New(sqlstate.NumericOutOfRange, "value %s does not fit %s of type %s without loss",
-					rec.Column(cc.source).ValueStr(int(rows[0])), c.what(cc.column.Name), catalog.TypeName(cc.column.Type))
-			}
 		}
 		out.Cols[i] = v
 	}
 	return out, nil
-}
-
-// damaged is what is wrong with an array that a client has sent. Texts inside
-// other layouts are only found out there.
-func damaged(err error) error {
-	code := sqlstate.ProtocolViolation
-	if strings.Contains(err.Error(), "utf8") {
-		code = sqlstate.InvalidByteSequence
-	}
-	return sqlstate.New(code, "the data sent is damaged: %w", err)
-}
-
-// checkValues refuses what an Arrow array can hold and its SQL type cannot.
-func checkValues(v *columnar.Vector) error {
-	for _, c := range v.Children {
-		if err := checkValues(c); err != nil {
-			return err
-		}
-	}
-	if v.Type.ID() == arrow.TIME64 {
-		return columnar.CheckTime(v)
-	}
-	return columnar.CheckUTF8(v)
 }
 
 // what is a column as errors call it.

@@ -1,0 +1,78 @@
+// Package assign converts data from outside, such as an ingest or a file, to the types of
+// a table's columns. It refuses conversions that lose information, but rounds floats as
+// INSERT does.
+package assign
+
+import (
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/coltype"
+	"skein/internal/exec/eval"
+	"skein/internal/exec/scalar/casts"
+	"skein/planner"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// Cast converts vectors of one type to another. It is not safe for concurrent use.
+type Cast struct {
+	to    arrow.DataType
+	value *eval.Evaluator
+	lossy *eval.Evaluator // true where the conversion lost something; nil if it cannot
+}
+
+// NewCast returns the conversion between two public types for a column. Values without a
+// time zone are read in zone.
+func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error) {
+	in := &planner.Column{Name: column, DataType: from, Null: true}
+	schema := arrow.NewSchema([]arrow.Field{{Name: column, Type: from, Nullable: true}}, nil)
+	c := &Cast{to: to}
+	var value planner.Expr = in
+	var err error
+	switch isText := from.ID() == arrow.STRING; {
+	case arrow.TypeEqual(from, to):
+	case coltype.IsJSON(to) && !isText && from.ID() != arrow.BINARY:
+		value = &planner.Call{Func: "to_" + to.String(), Args: []planner.Expr{in}, DataType: to, Null: true}
+	case !casts.CanCast(from, to, true):
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but the data sent is of type %s",
+			column, catalog.TypeName(to), catalog.TypeName(from)).WithHint("convert it before sending it")
+	default:
+		value = sql.CastIn(zone, in, to)
+		// Parsing text loses nothing. For other types, casting back must give the value.
+		if !arrow.IsFloating(from.ID()) && !coltype.HasJSON(to) && !coltype.HasJSON(from) && !isText && casts.CanCast(to, from, true) {
+			c.lossy, err = eval.Compile(&planner.Call{
+				Func: "is distinct from", Args: []planner.Expr{in, sql.CastIn(zone, value, from)}, DataType: catalog.Boolean,
+			}, schema)
+		}
+	}
+	if err == nil {
+		c.value, err = eval.Compile(value, schema)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("converting column %q: %w", column, err)
+	}
+	return c, nil
+}
+
+// Apply converts the rows of v that sel lists, or all rows if sel is nil. The result has
+// the length of v, and is valid until the next call.
+func (c *Cast) Apply(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
+	in := &columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len, Sel: sel}
+	out, err := c.value.Eval(in)
+	if err != nil || c.lossy == nil {
+		return out, err
+	}
+	rows, err := c.lossy.Filter(in, nil)
+	if err != nil || len(rows) == 0 {
+		return out, err
+	}
+	value := "a value"
+	if text, ok := casts.FormatValue(nil, v, int(rows[0])); ok {
+		value = "value " + string(text)
+	}
+	return nil, sqlstate.New(sqlstate.NumericOutOfRange, "%s does not fit type %s without loss", value, catalog.TypeName(c.to))
+}
