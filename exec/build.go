@@ -231,6 +231,11 @@ func (b *builder) unary(op planner.Operator) error {
 			return execerr.Malformed("tablet %d cannot be written without a transaction", op.Tablet)
 		}
 		return b.single(func(in operator.Operator) (operator.Operator, error) { return b.env.Write(in, op), nil })
+	case *planner.FileWrite:
+		if b.env.WriteFiles == nil {
+			return execerr.Malformed("files cannot be written here")
+		}
+		return b.single(func(in operator.Operator) (operator.Operator, error) { return b.env.WriteFiles(in, op, b.sortEnv()) })
 	case *planner.LimitOp:
 		return b.single(func(in operator.Operator) (operator.Operator, error) {
 			return operator.NewLimit(in, op.Limit, op.Offset), nil

@@ -94,7 +94,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	coord := coordinator.New(life, coordinator.Config{
 		Cluster: g.cluster, Ledger: g.ledger, Registry: g.queries, Planner: cfg.planning(), Logger: log,
 		SystemTables: func(snap *cluster.Snapshot) exec.TableReader { return systemTables{g, snap} },
-		Budget:       g.budget, QueryMemory: cfg.QueryMemory, SpillDir: cfg.SpillDir,
+		Budget:       g.budget, QueryMemory: cfg.QueryMemory, SpillDir: cfg.SpillDir, Files: cfg.Files,
 		StartTimeout: cfg.StartTimeout, FragmentLease: cfg.FragmentLease, FirstRowsWait: cfg.startPatience,
 		DirectLife: cfg.DirectLife, ClosedWorkers: cfg.ClosedWorkers,
 		AdmissionWait: m.admission, Background: &g.background,
@@ -113,7 +113,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries,
-		DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord), Auth: g.auth,
+		DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord), Auth: g.auth, Files: cfg.Files,
 		Metrics:   statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent},
 		SlowAfter: cfg.SlowStatement, Logger: log,
 	})

@@ -29,6 +29,7 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 		SpillDir:    s.cfg.spillDir,
 		MaxSpill:    lowerLimit(f.plan.MaxSpill, s.cfg.spillLimit),
 		Spilled:     &s.spilled,
+		WriteFiles:  s.cfg.writeFiles,
 	}
 	if f.query.measured {
 		f.profile = exec.NewProfile(f.query.timed)

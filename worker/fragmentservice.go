@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -9,6 +10,8 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/files/export"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -17,6 +20,7 @@ type fragmentConfig struct {
 	parallelism      int
 	queryMemoryBytes int64
 	spillDir         string
+	writeFiles       func(exec.Operator, *planner.FileWrite, *exec.Env) (exec.Operator, error)
 	spillLimit       uint64
 	defaultLease     time.Duration
 	maxLease         time.Duration
@@ -44,6 +48,7 @@ func newFragmentService(env serviceEnv, cfg *Config, resolver *resolver) *fragme
 			parallelism:      cfg.Parallelism,
 			queryMemoryBytes: cfg.QueryMemoryBytes,
 			spillDir:         cfg.SpillDir,
+			writeFiles:       export.Writer(cfg.Files, fmt.Sprintf("worker %d", cfg.Node.ID()), cfg.Parallelism),
 			spillLimit:       cfg.SpillLimit,
 			defaultLease:     cfg.DefaultLease,
 			maxLease:         cfg.MaxLease,

@@ -71,7 +71,7 @@ func (x WriteHeader_OnConflict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WriteHeader_OnConflict.Descriptor instead.
 func (WriteHeader_OnConflict) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64, 0}
+	return file_skein_proto_rawDescGZIP(), []int{65, 0}
 }
 
 type TransactRequest_Step int32
@@ -141,7 +141,7 @@ func (x TransactRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactRequest_Step.Descriptor instead.
 func (TransactRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68, 0}
+	return file_skein_proto_rawDescGZIP(), []int{69, 0}
 }
 
 type TransactResponse_Outcome int32
@@ -196,7 +196,7 @@ func (x TransactResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactResponse_Outcome.Descriptor instead.
 func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69, 0}
+	return file_skein_proto_rawDescGZIP(), []int{70, 0}
 }
 
 type Type struct {
@@ -1660,6 +1660,7 @@ type Operator struct {
 	//	*Operator_Unnest
 	//	*Operator_TabletWrite
 	//	*Operator_FileScan
+	//	*Operator_FileWrite
 	Kind          isOperator_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1864,6 +1865,15 @@ func (x *Operator) GetFileScan() *FileScan {
 	return nil
 }
 
+func (x *Operator) GetFileWrite() *FileWrite {
+	if x != nil {
+		if x, ok := x.Kind.(*Operator_FileWrite); ok {
+			return x.FileWrite
+		}
+	}
+	return nil
+}
+
 type isOperator_Kind interface {
 	isOperator_Kind()
 }
@@ -1940,6 +1950,10 @@ type Operator_FileScan struct {
 	FileScan *FileScan `protobuf:"bytes,21,opt,name=file_scan,json=fileScan,proto3,oneof"`
 }
 
+type Operator_FileWrite struct {
+	FileWrite *FileWrite `protobuf:"bytes,22,opt,name=file_write,json=fileWrite,proto3,oneof"`
+}
+
 func (*Operator_TabletScan) isOperator_Kind() {}
 
 func (*Operator_Values) isOperator_Kind() {}
@@ -1975,6 +1989,8 @@ func (*Operator_Unnest) isOperator_Kind() {}
 func (*Operator_TabletWrite) isOperator_Kind() {}
 
 func (*Operator_FileScan) isOperator_Kind() {}
+
+func (*Operator_FileWrite) isOperator_Kind() {}
 
 // Reads parts of files. The worker checks each file against its own roots, and uses its
 // own credentials.
@@ -2262,6 +2278,116 @@ func (x *TabletWrite) GetMaxBytes() uint64 {
 	return 0
 }
 
+// Writes its input to hidden files in a folder. The worker checks the folder against its
+// own roots.
+type FileWrite struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // of the statement
+	Schema        *Schema                `protobuf:"bytes,3,opt,name=schema,proto3" json:"schema,omitempty"`
+	PartitionBy   []uint32               `protobuf:"varint,4,rep,packed,name=partition_by,json=partitionBy,proto3" json:"partition_by,omitempty"`
+	Format        string                 `protobuf:"bytes,5,opt,name=format,proto3" json:"format,omitempty"`
+	Compression   string                 `protobuf:"bytes,6,opt,name=compression,proto3" json:"compression,omitempty"`
+	Delimiter     string                 `protobuf:"bytes,7,opt,name=delimiter,proto3" json:"delimiter,omitempty"`
+	Null          string                 `protobuf:"bytes,8,opt,name=null,proto3" json:"null,omitempty"`
+	NoHeader      bool                   `protobuf:"varint,9,opt,name=no_header,json=noHeader,proto3" json:"no_header,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileWrite) Reset() {
+	*x = FileWrite{}
+	mi := &file_skein_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileWrite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileWrite) ProtoMessage() {}
+
+func (x *FileWrite) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileWrite.ProtoReflect.Descriptor instead.
+func (*FileWrite) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *FileWrite) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *FileWrite) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *FileWrite) GetSchema() *Schema {
+	if x != nil {
+		return x.Schema
+	}
+	return nil
+}
+
+func (x *FileWrite) GetPartitionBy() []uint32 {
+	if x != nil {
+		return x.PartitionBy
+	}
+	return nil
+}
+
+func (x *FileWrite) GetFormat() string {
+	if x != nil {
+		return x.Format
+	}
+	return ""
+}
+
+func (x *FileWrite) GetCompression() string {
+	if x != nil {
+		return x.Compression
+	}
+	return ""
+}
+
+func (x *FileWrite) GetDelimiter() string {
+	if x != nil {
+		return x.Delimiter
+	}
+	return ""
+}
+
+func (x *FileWrite) GetNull() string {
+	if x != nil {
+		return x.Null
+	}
+	return ""
+}
+
+func (x *FileWrite) GetNoHeader() bool {
+	if x != nil {
+		return x.NoHeader
+	}
+	return false
+}
+
 type UnnestOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lists         uint32                 `protobuf:"varint,1,opt,name=lists,proto3" json:"lists,omitempty"` // trailing input columns that are expanded
@@ -2273,7 +2399,7 @@ type UnnestOp struct {
 
 func (x *UnnestOp) Reset() {
 	*x = UnnestOp{}
-	mi := &file_skein_proto_msgTypes[25]
+	mi := &file_skein_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2285,7 +2411,7 @@ func (x *UnnestOp) String() string {
 func (*UnnestOp) ProtoMessage() {}
 
 func (x *UnnestOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[25]
+	mi := &file_skein_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2298,7 +2424,7 @@ func (x *UnnestOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnnestOp.ProtoReflect.Descriptor instead.
 func (*UnnestOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{25}
+	return file_skein_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UnnestOp) GetLists() uint32 {
@@ -2335,7 +2461,7 @@ type TabletScan struct {
 
 func (x *TabletScan) Reset() {
 	*x = TabletScan{}
-	mi := &file_skein_proto_msgTypes[26]
+	mi := &file_skein_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2347,7 +2473,7 @@ func (x *TabletScan) String() string {
 func (*TabletScan) ProtoMessage() {}
 
 func (x *TabletScan) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[26]
+	mi := &file_skein_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2360,7 +2486,7 @@ func (x *TabletScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TabletScan.ProtoReflect.Descriptor instead.
 func (*TabletScan) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{26}
+	return file_skein_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TabletScan) GetTableId() uint64 {
@@ -2408,7 +2534,7 @@ type ValuesSource struct {
 
 func (x *ValuesSource) Reset() {
 	*x = ValuesSource{}
-	mi := &file_skein_proto_msgTypes[27]
+	mi := &file_skein_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2420,7 +2546,7 @@ func (x *ValuesSource) String() string {
 func (*ValuesSource) ProtoMessage() {}
 
 func (x *ValuesSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[27]
+	mi := &file_skein_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2433,7 +2559,7 @@ func (x *ValuesSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValuesSource.ProtoReflect.Descriptor instead.
 func (*ValuesSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{27}
+	return file_skein_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ValuesSource) GetSchema() *Schema {
@@ -2459,7 +2585,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2471,7 +2597,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2484,7 +2610,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{28}
+	return file_skein_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Row) GetValues() []*Expr {
@@ -2505,7 +2631,7 @@ type ExchangeSource struct {
 
 func (x *ExchangeSource) Reset() {
 	*x = ExchangeSource{}
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2517,7 +2643,7 @@ func (x *ExchangeSource) String() string {
 func (*ExchangeSource) ProtoMessage() {}
 
 func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2530,7 +2656,7 @@ func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSource.ProtoReflect.Descriptor instead.
 func (*ExchangeSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{29}
+	return file_skein_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ExchangeSource) GetExchange() uint32 {
@@ -2563,7 +2689,7 @@ type ExchangeSink struct {
 
 func (x *ExchangeSink) Reset() {
 	*x = ExchangeSink{}
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2575,7 +2701,7 @@ func (x *ExchangeSink) String() string {
 func (*ExchangeSink) ProtoMessage() {}
 
 func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2588,7 +2714,7 @@ func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSink.ProtoReflect.Descriptor instead.
 func (*ExchangeSink) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{30}
+	return file_skein_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ExchangeSink) GetExchange() uint32 {
@@ -2607,7 +2733,7 @@ type FilterOp struct {
 
 func (x *FilterOp) Reset() {
 	*x = FilterOp{}
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2619,7 +2745,7 @@ func (x *FilterOp) String() string {
 func (*FilterOp) ProtoMessage() {}
 
 func (x *FilterOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2632,7 +2758,7 @@ func (x *FilterOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilterOp.ProtoReflect.Descriptor instead.
 func (*FilterOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{31}
+	return file_skein_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FilterOp) GetPredicate() *Expr {
@@ -2652,7 +2778,7 @@ type ProjectOp struct {
 
 func (x *ProjectOp) Reset() {
 	*x = ProjectOp{}
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2664,7 +2790,7 @@ func (x *ProjectOp) String() string {
 func (*ProjectOp) ProtoMessage() {}
 
 func (x *ProjectOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2677,7 +2803,7 @@ func (x *ProjectOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProjectOp.ProtoReflect.Descriptor instead.
 func (*ProjectOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{32}
+	return file_skein_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ProjectOp) GetExprs() []*Expr {
@@ -2705,7 +2831,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2717,7 +2843,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2730,7 +2856,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{33}
+	return file_skein_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Aggregate) GetGroupBy() []uint32 {
@@ -2768,7 +2894,7 @@ type HashJoin struct {
 
 func (x *HashJoin) Reset() {
 	*x = HashJoin{}
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2780,7 +2906,7 @@ func (x *HashJoin) String() string {
 func (*HashJoin) ProtoMessage() {}
 
 func (x *HashJoin) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2793,7 +2919,7 @@ func (x *HashJoin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashJoin.ProtoReflect.Descriptor instead.
 func (*HashJoin) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{34}
+	return file_skein_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *HashJoin) GetStrategy() string {
@@ -2850,7 +2976,7 @@ type WindowOp struct {
 
 func (x *WindowOp) Reset() {
 	*x = WindowOp{}
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +2988,7 @@ func (x *WindowOp) String() string {
 func (*WindowOp) ProtoMessage() {}
 
 func (x *WindowOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +3001,7 @@ func (x *WindowOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowOp.ProtoReflect.Descriptor instead.
 func (*WindowOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{35}
+	return file_skein_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WindowOp) GetPartitionBy() []uint32 {
@@ -2916,7 +3042,7 @@ type UnionAll struct {
 
 func (x *UnionAll) Reset() {
 	*x = UnionAll{}
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2928,7 +3054,7 @@ func (x *UnionAll) String() string {
 func (*UnionAll) ProtoMessage() {}
 
 func (x *UnionAll) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2941,7 +3067,7 @@ func (x *UnionAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnionAll.ProtoReflect.Descriptor instead.
 func (*UnionAll) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{36}
+	return file_skein_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UnionAll) GetInputs() uint32 {
@@ -2969,7 +3095,7 @@ type MergeSort struct {
 
 func (x *MergeSort) Reset() {
 	*x = MergeSort{}
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2981,7 +3107,7 @@ func (x *MergeSort) String() string {
 func (*MergeSort) ProtoMessage() {}
 
 func (x *MergeSort) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2994,7 +3120,7 @@ func (x *MergeSort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MergeSort.ProtoReflect.Descriptor instead.
 func (*MergeSort) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{37}
+	return file_skein_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *MergeSort) GetKeys() []*SortKey {
@@ -3031,7 +3157,7 @@ type TopK struct {
 
 func (x *TopK) Reset() {
 	*x = TopK{}
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3043,7 +3169,7 @@ func (x *TopK) String() string {
 func (*TopK) ProtoMessage() {}
 
 func (x *TopK) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3056,7 +3182,7 @@ func (x *TopK) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopK.ProtoReflect.Descriptor instead.
 func (*TopK) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{38}
+	return file_skein_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *TopK) GetK() int64 {
@@ -3104,7 +3230,7 @@ type LimitOp struct {
 
 func (x *LimitOp) Reset() {
 	*x = LimitOp{}
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3242,7 @@ func (x *LimitOp) String() string {
 func (*LimitOp) ProtoMessage() {}
 
 func (x *LimitOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3255,7 @@ func (x *LimitOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOp.ProtoReflect.Descriptor instead.
 func (*LimitOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{39}
+	return file_skein_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LimitOp) GetLimit() int64 {
@@ -3196,7 +3322,7 @@ type Exchange struct {
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3208,7 +3334,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3221,7 +3347,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{40}
+	return file_skein_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Exchange) GetId() uint32 {
@@ -3407,7 +3533,7 @@ type Fragment struct {
 
 func (x *Fragment) Reset() {
 	*x = Fragment{}
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3419,7 +3545,7 @@ func (x *Fragment) String() string {
 func (*Fragment) ProtoMessage() {}
 
 func (x *Fragment) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3432,7 +3558,7 @@ func (x *Fragment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fragment.ProtoReflect.Descriptor instead.
 func (*Fragment) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{41}
+	return file_skein_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Fragment) GetId() uint32 {
@@ -3501,7 +3627,7 @@ type Claims struct {
 
 func (x *Claims) Reset() {
 	*x = Claims{}
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3513,7 +3639,7 @@ func (x *Claims) String() string {
 func (*Claims) ProtoMessage() {}
 
 func (x *Claims) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3526,7 +3652,7 @@ func (x *Claims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claims.ProtoReflect.Descriptor instead.
 func (*Claims) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{42}
+	return file_skein_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Claims) GetUser() string {
@@ -3593,7 +3719,7 @@ type StartRequest struct {
 
 func (x *StartRequest) Reset() {
 	*x = StartRequest{}
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3605,7 +3731,7 @@ func (x *StartRequest) String() string {
 func (*StartRequest) ProtoMessage() {}
 
 func (x *StartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3618,7 +3744,7 @@ func (x *StartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRequest.ProtoReflect.Descriptor instead.
 func (*StartRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{43}
+	return file_skein_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *StartRequest) GetQueryId() string {
@@ -3730,7 +3856,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3742,7 +3868,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3755,7 +3881,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{44}
+	return file_skein_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Program) GetFragments() []*Fragment {
@@ -3781,7 +3907,7 @@ type StartResponse struct {
 
 func (x *StartResponse) Reset() {
 	*x = StartResponse{}
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3793,7 +3919,7 @@ func (x *StartResponse) String() string {
 func (*StartResponse) ProtoMessage() {}
 
 func (x *StartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3806,7 +3932,7 @@ func (x *StartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartResponse.ProtoReflect.Descriptor instead.
 func (*StartResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{45}
+	return file_skein_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *StartResponse) GetClock() uint64 {
@@ -3840,7 +3966,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +3978,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +3991,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{46}
+	return file_skein_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Ticket) GetQueryId() string {
@@ -3960,7 +4086,7 @@ type PullEnd struct {
 
 func (x *PullEnd) Reset() {
 	*x = PullEnd{}
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3972,7 +4098,7 @@ func (x *PullEnd) String() string {
 func (*PullEnd) ProtoMessage() {}
 
 func (x *PullEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3985,7 +4111,7 @@ func (x *PullEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullEnd.ProtoReflect.Descriptor instead.
 func (*PullEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{47}
+	return file_skein_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *PullEnd) GetQueryId() string {
@@ -4052,7 +4178,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4064,7 +4190,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4077,7 +4203,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{48}
+	return file_skein_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CancelRequest) GetQueryId() string {
@@ -4117,7 +4243,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4129,7 +4255,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4142,7 +4268,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{49}
+	return file_skein_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CancelResponse) GetFragments() uint32 {
@@ -4164,7 +4290,7 @@ type Unseen struct {
 
 func (x *Unseen) Reset() {
 	*x = Unseen{}
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4176,7 +4302,7 @@ func (x *Unseen) String() string {
 func (*Unseen) ProtoMessage() {}
 
 func (x *Unseen) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4189,7 +4315,7 @@ func (x *Unseen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unseen.ProtoReflect.Descriptor instead.
 func (*Unseen) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{50}
+	return file_skein_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Unseen) GetBound() []byte {
@@ -4214,7 +4340,7 @@ type RefillRequest struct {
 
 func (x *RefillRequest) Reset() {
 	*x = RefillRequest{}
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4226,7 +4352,7 @@ func (x *RefillRequest) String() string {
 func (*RefillRequest) ProtoMessage() {}
 
 func (x *RefillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4239,7 +4365,7 @@ func (x *RefillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillRequest.ProtoReflect.Descriptor instead.
 func (*RefillRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{51}
+	return file_skein_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RefillRequest) GetQueryId() string {
@@ -4285,7 +4411,7 @@ type RefillResponse struct {
 
 func (x *RefillResponse) Reset() {
 	*x = RefillResponse{}
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4423,7 @@ func (x *RefillResponse) String() string {
 func (*RefillResponse) ProtoMessage() {}
 
 func (x *RefillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4436,7 @@ func (x *RefillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillResponse.ProtoReflect.Descriptor instead.
 func (*RefillResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{52}
+	return file_skein_proto_rawDescGZIP(), []int{53}
 }
 
 // Action skein.keys: tells the producer of an exchange that awaits it which rows the
@@ -4328,7 +4454,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4340,7 +4466,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4353,7 +4479,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{53}
+	return file_skein_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *KeysRequest) GetQueryId() string {
@@ -4399,7 +4525,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4411,7 +4537,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4424,7 +4550,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{54}
+	return file_skein_proto_rawDescGZIP(), []int{55}
 }
 
 // KeySet is values of one column, stored as integers, and maybe others.
@@ -4442,7 +4568,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4454,7 +4580,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4467,7 +4593,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{55}
+	return file_skein_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *KeySet) GetColumn() uint32 {
@@ -4512,7 +4638,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4524,7 +4650,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4537,7 +4663,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{56}
+	return file_skein_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RenewRequest) GetQueryId() string {
@@ -4576,7 +4702,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4588,7 +4714,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4601,7 +4727,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{57}
+	return file_skein_proto_rawDescGZIP(), []int{58}
 }
 
 // Action skein.report: ends a query that was started with measure, waits until
@@ -4619,7 +4745,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4631,7 +4757,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4644,7 +4770,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{58}
+	return file_skein_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ReportRequest) GetQueryId() string {
@@ -4678,7 +4804,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4690,7 +4816,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4703,7 +4829,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{59}
+	return file_skein_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ReportResponse) GetFragments() []*FragmentReport {
@@ -4733,7 +4859,7 @@ type ScanProgress struct {
 
 func (x *ScanProgress) Reset() {
 	*x = ScanProgress{}
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4745,7 +4871,7 @@ func (x *ScanProgress) String() string {
 func (*ScanProgress) ProtoMessage() {}
 
 func (x *ScanProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4758,7 +4884,7 @@ func (x *ScanProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanProgress.ProtoReflect.Descriptor instead.
 func (*ScanProgress) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{60}
+	return file_skein_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ScanProgress) GetScans() uint64 {
@@ -4802,7 +4928,7 @@ type FragmentReport struct {
 
 func (x *FragmentReport) Reset() {
 	*x = FragmentReport{}
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4814,7 +4940,7 @@ func (x *FragmentReport) String() string {
 func (*FragmentReport) ProtoMessage() {}
 
 func (x *FragmentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4827,7 +4953,7 @@ func (x *FragmentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FragmentReport.ProtoReflect.Descriptor instead.
 func (*FragmentReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{61}
+	return file_skein_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *FragmentReport) GetFragment() uint32 {
@@ -4885,7 +5011,7 @@ type OperatorReport struct {
 
 func (x *OperatorReport) Reset() {
 	*x = OperatorReport{}
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +5023,7 @@ func (x *OperatorReport) String() string {
 func (*OperatorReport) ProtoMessage() {}
 
 func (x *OperatorReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +5036,7 @@ func (x *OperatorReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorReport.ProtoReflect.Descriptor instead.
 func (*OperatorReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{62}
+	return file_skein_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *OperatorReport) GetParts() uint32 {
@@ -5003,7 +5129,7 @@ type ScanReport struct {
 
 func (x *ScanReport) Reset() {
 	*x = ScanReport{}
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5015,7 +5141,7 @@ func (x *ScanReport) String() string {
 func (*ScanReport) ProtoMessage() {}
 
 func (x *ScanReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5028,7 +5154,7 @@ func (x *ScanReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanReport.ProtoReflect.Descriptor instead.
 func (*ScanReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{63}
+	return file_skein_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ScanReport) GetSegments() uint64 {
@@ -5094,7 +5220,7 @@ type WriteHeader struct {
 
 func (x *WriteHeader) Reset() {
 	*x = WriteHeader{}
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5106,7 +5232,7 @@ func (x *WriteHeader) String() string {
 func (*WriteHeader) ProtoMessage() {}
 
 func (x *WriteHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5119,7 +5245,7 @@ func (x *WriteHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader.ProtoReflect.Descriptor instead.
 func (*WriteHeader) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64}
+	return file_skein_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WriteHeader) GetTransactionId() string {
@@ -5212,7 +5338,7 @@ type WriteEnd struct {
 
 func (x *WriteEnd) Reset() {
 	*x = WriteEnd{}
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5224,7 +5350,7 @@ func (x *WriteEnd) String() string {
 func (*WriteEnd) ProtoMessage() {}
 
 func (x *WriteEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5237,7 +5363,7 @@ func (x *WriteEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteEnd.ProtoReflect.Descriptor instead.
 func (*WriteEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65}
+	return file_skein_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *WriteEnd) GetMessages() uint64 {
@@ -5275,7 +5401,7 @@ type WriteResult struct {
 
 func (x *WriteResult) Reset() {
 	*x = WriteResult{}
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5287,7 +5413,7 @@ func (x *WriteResult) String() string {
 func (*WriteResult) ProtoMessage() {}
 
 func (x *WriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5300,7 +5426,7 @@ func (x *WriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResult.ProtoReflect.Descriptor instead.
 func (*WriteResult) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{66}
+	return file_skein_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *WriteResult) GetRows() uint64 {
@@ -5358,7 +5484,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5370,7 +5496,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5383,7 +5509,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67}
+	return file_skein_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Changes) GetInserted() uint64 {
@@ -5432,7 +5558,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5444,7 +5570,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5457,7 +5583,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68}
+	return file_skein_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TransactRequest) GetStep() TransactRequest_Step {
@@ -5535,7 +5661,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5547,7 +5673,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5560,7 +5686,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69}
+	return file_skein_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *TransactResponse) GetOutcome() TransactResponse_Outcome {
@@ -5604,7 +5730,7 @@ type MetaRequest struct {
 
 func (x *MetaRequest) Reset() {
 	*x = MetaRequest{}
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5616,7 +5742,7 @@ func (x *MetaRequest) String() string {
 func (*MetaRequest) ProtoMessage() {}
 
 func (x *MetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5629,7 +5755,7 @@ func (x *MetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaRequest.ProtoReflect.Descriptor instead.
 func (*MetaRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{70}
+	return file_skein_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *MetaRequest) GetCommand() string {
@@ -5663,7 +5789,7 @@ type MetaResponse struct {
 
 func (x *MetaResponse) Reset() {
 	*x = MetaResponse{}
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5675,7 +5801,7 @@ func (x *MetaResponse) String() string {
 func (*MetaResponse) ProtoMessage() {}
 
 func (x *MetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5688,7 +5814,7 @@ func (x *MetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaResponse.ProtoReflect.Descriptor instead.
 func (*MetaResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{71}
+	return file_skein_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *MetaResponse) GetBody() []byte {
@@ -5723,7 +5849,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5735,7 +5861,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5748,7 +5874,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{72}
+	return file_skein_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ErrorDetail) GetSqlstate() string {
@@ -5805,7 +5931,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5817,7 +5943,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5830,7 +5956,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73}
+	return file_skein_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -5961,7 +6087,7 @@ const file_skein_proto_rawDesc = "" +
 	"\aJoinKey\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\rR\x04left\x12\x14\n" +
 	"\x05right\x18\x02 \x01(\rR\x05right\x12\x1b\n" +
-	"\tnull_safe\x18\x03 \x01(\bR\bnullSafe\"\xe3\a\n" +
+	"\tnull_safe\x18\x03 \x01(\bR\bnullSafe\"\x99\b\n" +
 	"\bOperator\x127\n" +
 	"\vtablet_scan\x18\x01 \x01(\v2\x14.skein.v1.TabletScanH\x00R\n" +
 	"tabletScan\x120\n" +
@@ -5983,7 +6109,9 @@ const file_skein_proto_rawDesc = "" +
 	"\tunion_all\x18\x0f \x01(\v2\x12.skein.v1.UnionAllH\x00R\bunionAll\x12,\n" +
 	"\x06unnest\x18\x10 \x01(\v2\x12.skein.v1.UnnestOpH\x00R\x06unnest\x12:\n" +
 	"\ftablet_write\x18\x14 \x01(\v2\x15.skein.v1.TabletWriteH\x00R\vtabletWrite\x121\n" +
-	"\tfile_scan\x18\x15 \x01(\v2\x12.skein.v1.FileScanH\x00R\bfileScanB\x06\n" +
+	"\tfile_scan\x18\x15 \x01(\v2\x12.skein.v1.FileScanH\x00R\bfileScan\x124\n" +
+	"\n" +
+	"file_write\x18\x16 \x01(\v2\x13.skein.v1.FileWriteH\x00R\tfileWriteB\x06\n" +
 	"\x04kind\"\xbc\x01\n" +
 	"\bFileScan\x12(\n" +
 	"\x06schema\x18\x01 \x01(\v2\x10.skein.v1.SchemaR\x06schema\x12\x1e\n" +
@@ -6007,7 +6135,17 @@ const file_skein_proto_rawDesc = "" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
 	"\ttablet_id\x18\x02 \x01(\x04R\btabletId\x12\x19\n" +
 	"\bmax_rows\x18\x03 \x01(\x04R\amaxRows\x12\x1b\n" +
-	"\tmax_bytes\x18\x04 \x01(\x04R\bmaxBytes\"`\n" +
+	"\tmax_bytes\x18\x04 \x01(\x04R\bmaxBytes\"\x83\x02\n" +
+	"\tFileWrite\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12(\n" +
+	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\x12!\n" +
+	"\fpartition_by\x18\x04 \x03(\rR\vpartitionBy\x12\x16\n" +
+	"\x06format\x18\x05 \x01(\tR\x06format\x12 \n" +
+	"\vcompression\x18\x06 \x01(\tR\vcompression\x12\x1c\n" +
+	"\tdelimiter\x18\a \x01(\tR\tdelimiter\x12\x12\n" +
+	"\x04null\x18\b \x01(\tR\x04null\x12\x1b\n" +
+	"\tno_header\x18\t \x01(\bR\bnoHeader\"`\n" +
 	"\bUnnestOp\x12\x14\n" +
 	"\x05lists\x18\x01 \x01(\rR\x05lists\x12\x14\n" +
 	"\x05outer\x18\x02 \x01(\bR\x05outer\x12(\n" +
@@ -6339,7 +6477,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),   // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),     // 1: skein.v1.TransactRequest.Step
@@ -6369,55 +6507,56 @@ var file_skein_proto_goTypes = []any{
 	(*File)(nil),                  // 25: skein.v1.File
 	(*FilePart)(nil),              // 26: skein.v1.FilePart
 	(*TabletWrite)(nil),           // 27: skein.v1.TabletWrite
-	(*UnnestOp)(nil),              // 28: skein.v1.UnnestOp
-	(*TabletScan)(nil),            // 29: skein.v1.TabletScan
-	(*ValuesSource)(nil),          // 30: skein.v1.ValuesSource
-	(*Row)(nil),                   // 31: skein.v1.Row
-	(*ExchangeSource)(nil),        // 32: skein.v1.ExchangeSource
-	(*ExchangeSink)(nil),          // 33: skein.v1.ExchangeSink
-	(*FilterOp)(nil),              // 34: skein.v1.FilterOp
-	(*ProjectOp)(nil),             // 35: skein.v1.ProjectOp
-	(*Aggregate)(nil),             // 36: skein.v1.Aggregate
-	(*HashJoin)(nil),              // 37: skein.v1.HashJoin
-	(*WindowOp)(nil),              // 38: skein.v1.WindowOp
-	(*UnionAll)(nil),              // 39: skein.v1.UnionAll
-	(*MergeSort)(nil),             // 40: skein.v1.MergeSort
-	(*TopK)(nil),                  // 41: skein.v1.TopK
-	(*LimitOp)(nil),               // 42: skein.v1.LimitOp
-	(*Exchange)(nil),              // 43: skein.v1.Exchange
-	(*Fragment)(nil),              // 44: skein.v1.Fragment
-	(*Claims)(nil),                // 45: skein.v1.Claims
-	(*StartRequest)(nil),          // 46: skein.v1.StartRequest
-	(*Program)(nil),               // 47: skein.v1.Program
-	(*StartResponse)(nil),         // 48: skein.v1.StartResponse
-	(*Ticket)(nil),                // 49: skein.v1.Ticket
-	(*PullEnd)(nil),               // 50: skein.v1.PullEnd
-	(*CancelRequest)(nil),         // 51: skein.v1.CancelRequest
-	(*CancelResponse)(nil),        // 52: skein.v1.CancelResponse
-	(*Unseen)(nil),                // 53: skein.v1.Unseen
-	(*RefillRequest)(nil),         // 54: skein.v1.RefillRequest
-	(*RefillResponse)(nil),        // 55: skein.v1.RefillResponse
-	(*KeysRequest)(nil),           // 56: skein.v1.KeysRequest
-	(*KeysResponse)(nil),          // 57: skein.v1.KeysResponse
-	(*KeySet)(nil),                // 58: skein.v1.KeySet
-	(*RenewRequest)(nil),          // 59: skein.v1.RenewRequest
-	(*RenewResponse)(nil),         // 60: skein.v1.RenewResponse
-	(*ReportRequest)(nil),         // 61: skein.v1.ReportRequest
-	(*ReportResponse)(nil),        // 62: skein.v1.ReportResponse
-	(*ScanProgress)(nil),          // 63: skein.v1.ScanProgress
-	(*FragmentReport)(nil),        // 64: skein.v1.FragmentReport
-	(*OperatorReport)(nil),        // 65: skein.v1.OperatorReport
-	(*ScanReport)(nil),            // 66: skein.v1.ScanReport
-	(*WriteHeader)(nil),           // 67: skein.v1.WriteHeader
-	(*WriteEnd)(nil),              // 68: skein.v1.WriteEnd
-	(*WriteResult)(nil),           // 69: skein.v1.WriteResult
-	(*Changes)(nil),               // 70: skein.v1.Changes
-	(*TransactRequest)(nil),       // 71: skein.v1.TransactRequest
-	(*TransactResponse)(nil),      // 72: skein.v1.TransactResponse
-	(*MetaRequest)(nil),           // 73: skein.v1.MetaRequest
-	(*MetaResponse)(nil),          // 74: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),           // 75: skein.v1.ErrorDetail
-	(*Frame)(nil),                 // 76: skein.v1.Frame
+	(*FileWrite)(nil),             // 28: skein.v1.FileWrite
+	(*UnnestOp)(nil),              // 29: skein.v1.UnnestOp
+	(*TabletScan)(nil),            // 30: skein.v1.TabletScan
+	(*ValuesSource)(nil),          // 31: skein.v1.ValuesSource
+	(*Row)(nil),                   // 32: skein.v1.Row
+	(*ExchangeSource)(nil),        // 33: skein.v1.ExchangeSource
+	(*ExchangeSink)(nil),          // 34: skein.v1.ExchangeSink
+	(*FilterOp)(nil),              // 35: skein.v1.FilterOp
+	(*ProjectOp)(nil),             // 36: skein.v1.ProjectOp
+	(*Aggregate)(nil),             // 37: skein.v1.Aggregate
+	(*HashJoin)(nil),              // 38: skein.v1.HashJoin
+	(*WindowOp)(nil),              // 39: skein.v1.WindowOp
+	(*UnionAll)(nil),              // 40: skein.v1.UnionAll
+	(*MergeSort)(nil),             // 41: skein.v1.MergeSort
+	(*TopK)(nil),                  // 42: skein.v1.TopK
+	(*LimitOp)(nil),               // 43: skein.v1.LimitOp
+	(*Exchange)(nil),              // 44: skein.v1.Exchange
+	(*Fragment)(nil),              // 45: skein.v1.Fragment
+	(*Claims)(nil),                // 46: skein.v1.Claims
+	(*StartRequest)(nil),          // 47: skein.v1.StartRequest
+	(*Program)(nil),               // 48: skein.v1.Program
+	(*StartResponse)(nil),         // 49: skein.v1.StartResponse
+	(*Ticket)(nil),                // 50: skein.v1.Ticket
+	(*PullEnd)(nil),               // 51: skein.v1.PullEnd
+	(*CancelRequest)(nil),         // 52: skein.v1.CancelRequest
+	(*CancelResponse)(nil),        // 53: skein.v1.CancelResponse
+	(*Unseen)(nil),                // 54: skein.v1.Unseen
+	(*RefillRequest)(nil),         // 55: skein.v1.RefillRequest
+	(*RefillResponse)(nil),        // 56: skein.v1.RefillResponse
+	(*KeysRequest)(nil),           // 57: skein.v1.KeysRequest
+	(*KeysResponse)(nil),          // 58: skein.v1.KeysResponse
+	(*KeySet)(nil),                // 59: skein.v1.KeySet
+	(*RenewRequest)(nil),          // 60: skein.v1.RenewRequest
+	(*RenewResponse)(nil),         // 61: skein.v1.RenewResponse
+	(*ReportRequest)(nil),         // 62: skein.v1.ReportRequest
+	(*ReportResponse)(nil),        // 63: skein.v1.ReportResponse
+	(*ScanProgress)(nil),          // 64: skein.v1.ScanProgress
+	(*FragmentReport)(nil),        // 65: skein.v1.FragmentReport
+	(*OperatorReport)(nil),        // 66: skein.v1.OperatorReport
+	(*ScanReport)(nil),            // 67: skein.v1.ScanReport
+	(*WriteHeader)(nil),           // 68: skein.v1.WriteHeader
+	(*WriteEnd)(nil),              // 69: skein.v1.WriteEnd
+	(*WriteResult)(nil),           // 70: skein.v1.WriteResult
+	(*Changes)(nil),               // 71: skein.v1.Changes
+	(*TransactRequest)(nil),       // 72: skein.v1.TransactRequest
+	(*TransactResponse)(nil),      // 73: skein.v1.TransactResponse
+	(*MetaRequest)(nil),           // 74: skein.v1.MetaRequest
+	(*MetaResponse)(nil),          // 75: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),           // 76: skein.v1.ErrorDetail
+	(*Frame)(nil),                 // 77: skein.v1.Frame
 }
 var file_skein_proto_depIdxs = []int32{
 	3,  // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -6453,75 +6592,77 @@ var file_skein_proto_depIdxs = []int32{
 	20, // 30: skein.v1.WindowFrame.start:type_name -> skein.v1.FrameBound
 	20, // 31: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
 	9,  // 32: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
-	29, // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
-	30, // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
-	32, // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
-	33, // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
-	34, // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
-	35, // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
-	36, // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
-	36, // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
-	37, // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
-	40, // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
-	41, // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
-	42, // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
-	36, // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
-	38, // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
-	39, // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
-	28, // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
+	30, // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
+	31, // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
+	33, // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
+	34, // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
+	35, // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
+	36, // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
+	37, // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
+	37, // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
+	38, // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
+	41, // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
+	42, // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
+	43, // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
+	37, // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
+	39, // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
+	40, // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
+	29, // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
 	27, // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
 	24, // 50: skein.v1.Operator.file_scan:type_name -> skein.v1.FileScan
-	5,  // 51: skein.v1.FileScan.schema:type_name -> skein.v1.Schema
-	6,  // 52: skein.v1.FileScan.filter:type_name -> skein.v1.Expr
-	25, // 53: skein.v1.FileScan.files:type_name -> skein.v1.File
-	26, // 54: skein.v1.File.parts:type_name -> skein.v1.FilePart
-	5,  // 55: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
-	6,  // 56: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
-	5,  // 57: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
-	31, // 58: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
-	6,  // 59: skein.v1.Row.values:type_name -> skein.v1.Expr
-	5,  // 60: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
-	6,  // 61: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
-	6,  // 62: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
-	5,  // 63: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
-	17, // 64: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
-	5,  // 65: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
-	22, // 66: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
-	6,  // 67: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
-	5,  // 68: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
-	21, // 69: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
-	18, // 70: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
-	5,  // 71: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
-	5,  // 72: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
-	21, // 73: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
-	21, // 74: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
-	21, // 75: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
-	5,  // 76: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
-	9,  // 77: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
-	9,  // 78: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
-	23, // 79: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
-	44, // 80: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
-	43, // 81: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
-	9,  // 82: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	67, // 83: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	44, // 84: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
-	43, // 85: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
-	46, // 86: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	58, // 87: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	64, // 88: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	63, // 89: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	65, // 90: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	66, // 91: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,  // 92: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	70, // 93: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	1,  // 94: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	2,  // 95: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	70, // 96: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	97, // [97:97] is the sub-list for method output_type
-	97, // [97:97] is the sub-list for method input_type
-	97, // [97:97] is the sub-list for extension type_name
-	97, // [97:97] is the sub-list for extension extendee
-	0,  // [0:97] is the sub-list for field type_name
+	28, // 51: skein.v1.Operator.file_write:type_name -> skein.v1.FileWrite
+	5,  // 52: skein.v1.FileScan.schema:type_name -> skein.v1.Schema
+	6,  // 53: skein.v1.FileScan.filter:type_name -> skein.v1.Expr
+	25, // 54: skein.v1.FileScan.files:type_name -> skein.v1.File
+	26, // 55: skein.v1.File.parts:type_name -> skein.v1.FilePart
+	5,  // 56: skein.v1.FileWrite.schema:type_name -> skein.v1.Schema
+	5,  // 57: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
+	6,  // 58: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
+	5,  // 59: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
+	32, // 60: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
+	6,  // 61: skein.v1.Row.values:type_name -> skein.v1.Expr
+	5,  // 62: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
+	6,  // 63: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
+	6,  // 64: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
+	5,  // 65: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
+	17, // 66: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
+	5,  // 67: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
+	22, // 68: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
+	6,  // 69: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
+	5,  // 70: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
+	21, // 71: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
+	18, // 72: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
+	5,  // 73: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
+	5,  // 74: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
+	21, // 75: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
+	21, // 76: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
+	21, // 77: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
+	5,  // 78: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
+	9,  // 79: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
+	9,  // 80: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
+	23, // 81: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
+	45, // 82: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
+	44, // 83: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
+	9,  // 84: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
+	68, // 85: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	45, // 86: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
+	44, // 87: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
+	47, // 88: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
+	59, // 89: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	65, // 90: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	64, // 91: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	66, // 92: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	67, // 93: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,  // 94: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	71, // 95: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	1,  // 96: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	2,  // 97: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	71, // 98: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	99, // [99:99] is the sub-list for method output_type
+	99, // [99:99] is the sub-list for method input_type
+	99, // [99:99] is the sub-list for extension type_name
+	99, // [99:99] is the sub-list for extension extendee
+	0,  // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -6566,6 +6707,7 @@ func file_skein_proto_init() {
 		(*Operator_Unnest)(nil),
 		(*Operator_TabletWrite)(nil),
 		(*Operator_FileScan)(nil),
+		(*Operator_FileWrite)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -6573,7 +6715,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   74,
+			NumMessages:   75,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -36,6 +36,8 @@ var order = strings.Fields(`
 	internal/exec/hashing internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
 	internal/exec/window internal/exec/join internal/exec/exchange exec
 
+	internal/files/export
+
 	flightproto/pb flightproto/internal/wire flightproto/internal/arrowipc flightproto/internal/plancodec flightproto
 
 	sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate

@@ -1,7 +1,161 @@
 package bind
 
-import pgquery "github.com/pganalyze/pg_query_go/v6"
+import (
+	"errors"
+	"slices"
+	"strings"
 
-func (b *binder) copyTo(*pgquery.CopyStmt, []copyOption) (Statement, error) {
-	return nil, b.Unsupported(-1, "COPY TO")
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/internal/coltype"
+	"skein/internal/files/writer"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// CopyTo writes the rows of a query to a file or a folder on the server.
+type CopyTo struct {
+	Source planner.Node
+	// Target has the path as the statement gives it, and no ID.
+	Target planner.FileWrite
+	// Append keeps the files that a folder has, and Overwrite replaces them. Without either,
+	// the folder must be empty.
+	Append, Overwrite bool
+}
+
+func (c *CopyTo) substitute(s *substitution) (Statement, error) {
+	out := *c
+	var err error
+	out.Source, err = s.node(c.Source)
+	return &out, err
+}
+
+func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement, error) {
+	query, err := b.copyQuery(stmt)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := b.query(query)
+	if err != nil {
+		return nil, err
+	}
+	c := &CopyTo{Source: rows.Node, Target: planner.FileWrite{URL: stmt.Filename, Schema: rows.Schema}}
+	format, _ := writer.OptionsFor(strings.TrimSuffix(stmt.Filename, "/"))
+	for _, o := range options {
+		if err := c.set(o, &format); err != nil {
+			if known := (*sqlstate.Error)(nil); errors.As(err, &known) {
+				err = b.ErrorAt(known.Code, o.location, "%s", known.Message).WithHint("%s", known.Hint)
+			}
+			return nil, err
+		}
+	}
+	folder := strings.HasSuffix(c.Target.URL, "/")
+	switch {
+	case c.Append && c.Overwrite:
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "options append and overwrite contradict each other")
+	case c.Append && !folder:
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "option append adds files to a folder, but %s is a file", stmt.Filename).
+			WithHint("End the path with a slash.")
+	case format.Format == "" && !folder:
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "the name %s does not tell the format", stmt.Filename).
+			WithHint("End it in .parquet, .csv, .jsonl or .arrow, or add (FORMAT csv). End it with a slash to write a folder.")
+	case format.Format == "":
+		format.Format = writer.Parquet
+	}
+	c.Target.Format = planner.FileFormat{
+		Name: string(format.Format), Compression: string(format.Compression),
+		Delimiter: format.Delimiter, Null: format.Null, NoHeader: format.NoHeader,
+	}
+	return c, format.Check()
+}
+
+// copyQuery returns the query of a COPY TO. As in PostgreSQL, a table without a column
+// list stands for its columns that are not generated, which COPY FROM accepts again.
+func (b *binder) copyQuery(stmt *pgquery.CopyStmt) (*pgquery.SelectStmt, error) {
+	if stmt.Relation == nil {
+		if query := stmt.Query.GetSelectStmt(); query != nil {
+			return query, nil
+		}
+		return nil, b.Unsupported(-1, "COPY of a statement that changes rows")
+	}
+	names := syntax.Strings(stmt.Attlist)
+	if len(names) == 0 {
+		t, err := b.Table(stmt.Relation)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range t.Columns {
+			if c.Generated == "" {
+				names = append(names, c.Name)
+			}
+		}
+	}
+	query := &pgquery.SelectStmt{
+		FromClause: []*pgquery.Node{{Node: &pgquery.Node_RangeVar{RangeVar: stmt.Relation}}},
+		Op:         pgquery.SetOperation_SETOP_NONE, LimitOption: pgquery.LimitOption_LIMIT_OPTION_DEFAULT,
+	}
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
+			return nil, b.ErrorAt(sqlstate.DuplicateColumn, stmt.Relation.Location, "column %q is listed twice", name)
+		}
+		column := &pgquery.ColumnRef{Fields: []*pgquery.Node{{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: name}}}}, Location: -1}
+		target := &pgquery.ResTarget{Val: &pgquery.Node{Node: &pgquery.Node_ColumnRef{ColumnRef: column}}, Location: -1}
+		query.TargetList = append(query.TargetList, &pgquery.Node{Node: &pgquery.Node_ResTarget{ResTarget: target}})
+	}
+	return query, nil
+}
+
+// set applies one option.
+func (c *CopyTo) set(o copyOption, format *writer.Options) error {
+	if o.name == "partition_by" {
+		return c.partitionBy(o.values)
+	}
+	if len(o.values) != 1 {
+		return sqlstate.New(sqlstate.InvalidParameter, "option %s takes one value", o.name)
+	}
+	switch word := strings.ToLower(o.values[0]); o.name {
+	case "format", "compression", "header", "delimiter", "null":
+		return format.Set(o.name, o.values[0])
+	case "encoding":
+		if word != "utf8" && word != "utf-8" {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "COPY TO writes only the encoding UTF8")
+		}
+	case "append", "overwrite":
+		on := word == "true" || word == "on" || word == "1"
+		if !on && word != "false" && word != "off" && word != "0" {
+			return sqlstate.New(sqlstate.InvalidParameter, "option %s takes true or false", o.name)
+		}
+		if o.name == "append" {
+			c.Append = on
+		} else if c.Overwrite = on; !on && !strings.HasSuffix(c.Target.URL, "/") {
+			return sqlstate.New(sqlstate.InvalidParameter, "a single file is always replaced").WithHint("End the path with a slash to write a folder.")
+		}
+	default:
+		return sqlstate.New(sqlstate.InvalidParameter, "COPY TO has no option %s", o.name).
+			WithHint("The options are format, compression, header, delimiter, null, encoding, partition_by, overwrite and append.")
+	}
+	return nil
+}
+
+// partitionBy sets the columns of the Hive folders. The target is then always a folder.
+func (c *CopyTo) partitionBy(names []string) error {
+	t := &c.Target
+	t.URL = strings.TrimSuffix(t.URL, "/") + "/"
+	for _, name := range names {
+		switch at := t.Schema.FieldIndices(name); {
+		case len(at) == 0:
+			return sqlstate.New(sqlstate.UndefinedColumn, "column %q of partition_by is not a column of the result", name)
+		case len(at) > 1 || slices.Contains(t.PartitionBy, at[0]):
+			return sqlstate.New(sqlstate.AmbiguousColumn, "column %q of partition_by occurs twice", name)
+		case coltype.IsNested(t.Schema.Field(at[0]).Type):
+			return sqlstate.New(sqlstate.FeatureNotSupported, "partition_by of the list or struct %q is not supported", name)
+		default:
+			t.PartitionBy = append(t.PartitionBy, at[0])
+		}
+	}
+	if len(t.PartitionBy) == t.Schema.NumFields() {
+		return sqlstate.New(sqlstate.InvalidParameter, "partition_by leaves no column for the files")
+	}
+	return nil
 }

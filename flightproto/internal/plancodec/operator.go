@@ -62,6 +62,8 @@ func encodeOperator(op planner.Operator) (*pb.Operator, error) {
 		return encodeTopK(op)
 	case *planner.TabletWrite:
 		return encodeWrite(op), nil
+	case *planner.FileWrite:
+		return encodeFileWrite(op)
 	case *planner.LimitOp:
 		return &pb.Operator{Kind: &pb.Operator_Limit{Limit: &pb.LimitOp{Limit: op.Limit, Offset: op.Offset}}}, nil
 	}
@@ -201,6 +203,8 @@ func decodeOperator(p *pb.Operator, tables TableResolver) (planner.Operator, err
 		return decodeFileScan(k.FileScan)
 	case *pb.Operator_TabletWrite:
 		return decodeWrite(k.TabletWrite, tables)
+	case *pb.Operator_FileWrite:
+		return decodeFileWrite(k.FileWrite)
 	case *pb.Operator_Values:
 		return decodeValues(k.Values)
 	case *pb.Operator_ExchangeSource:

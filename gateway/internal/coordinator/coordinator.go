@@ -17,6 +17,7 @@ import (
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/internal/files/store"
 	"skein/planner"
 )
 
@@ -35,6 +36,7 @@ type Config struct {
 	Budget      *exec.Budget // memory of all fragments on the gateway
 	QueryMemory int64        // bytes of Budget that one query may use
 	SpillDir    string       // where the gateway's fragments spill
+	Files       *store.Store // where they write files
 
 	StartTimeout  time.Duration // bounds starting fragments on one worker
 	FragmentLease time.Duration // how long workers keep fragments that nobody pulls
@@ -108,6 +110,9 @@ func (c *Coordinator) altered(root planner.Node) bool {
 func (c *Coordinator) template(ctx context.Context, j *Job, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
 	if j.target != nil {
 		return c.writeTemplate(ctx, j, snap)
+	}
+	if j.files != nil {
+		return c.fileWriteTemplate(ctx, j, snap)
 	}
 	if t := j.Template; t != nil && t.plan.MetadataVersion == snap.Version() {
 		return t, nil

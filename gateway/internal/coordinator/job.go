@@ -27,6 +27,8 @@ type Job struct {
 	// target and write are set if workers stage the rows.
 	target *planner.WriteTarget
 	write  *pb.WriteHeader
+	// files is set if the rows go to files.
+	files *planner.FileWrite
 }
 
 // Binder returns the binder that substitutes Values, or nil if there are none.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
+	"skein/internal/files/export"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -241,7 +243,7 @@ func (r *run) buildIn(ctx context.Context, f *planner.Fragment, env *exec.Env) (
 
 // env is what a coordinator fragment runs with.
 func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
-	return &exec.Env{
+	env := &exec.Env{
 		Tables:      r.job.Results.reader(r.owner.cfg.SystemTables(r.snap)),
 		Exchanges:   r,
 		Parallelism: 1,
@@ -250,6 +252,10 @@ func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 		MaxSpill:    f.MaxSpill,
 		Profile:     r.profile(f),
 	}
+	if r.job.files != nil {
+		env.WriteFiles = export.Writer(r.owner.cfg.Files, "the gateway", runtime.GOMAXPROCS(0))
+	}
+	return env
 }
 
 // shared is one end of a coordinator fragment with several consumers, which is

@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/procedure"
 	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/sessionctx"
+	"skein/internal/files/store"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -29,6 +30,7 @@ type Config struct {
 	DML         *dml.Executor            // changes rows
 	Procedures  *procedure.Executor      // runs CALL
 	Auth        *auth.Authenticator      // hashes passwords
+	Files       *store.Store             // receives the files of COPY TO
 	Metrics     Metrics                  // counts statements and rows
 	SlowAfter   time.Duration            // from which a statement is logged as slow; 0 is never
 	Logger      *slog.Logger             // must not be nil
@@ -47,6 +49,7 @@ type Executor struct {
 	sequences   *sequence.Allocator
 	procedures  *procedure.Executor
 	auth        *auth.Authenticator
+	files       *store.Store
 	metrics     Metrics
 	slowAfter   time.Duration
 	log         *slog.Logger
@@ -65,6 +68,7 @@ func New(cfg Config) *Executor {
 		sequences:   sequence.New(cfg.Cluster, cfg.Sessions, cfg.Compiler),
 		procedures:  cfg.Procedures,
 		auth:        cfg.Auth,
+		files:       cfg.Files,
 		metrics:     cfg.Metrics,
 		slowAfter:   cfg.SlowAfter,
 		log:         cfg.Logger,

@@ -32,6 +32,8 @@ type Env struct {
 	// Files, if not nil, returns at least one and at most parallelism operators that share
 	// the rows of a file scan. They do not apply its filter.
 	Files func(scan *planner.FileScan, parallelism int) []Operator
+	// WriteFiles, if not nil, returns the operator that writes its input to files.
+	WriteFiles func(Operator, *planner.FileWrite, *Env) (Operator, error)
 
 	spill   *mem.SpillSpace // made by Build
 	loading mem.Semaphore   // held by a sort while it reads its input

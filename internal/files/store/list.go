@@ -71,15 +71,15 @@ func (s *Store) List(ctx context.Context, pattern string, keep func(name string)
 	return nil, sqlstate.New(sqlstate.UndefinedFile, "there are no data files in %s on the server", url)
 }
 
-// ListFolder returns the files beneath a folder in no particular order, and none if the
-// folder does not exist. It reads no globs and follows no symbolic links beneath the
-// folder. See List for keep.
-func (s *Store) ListFolder(ctx context.Context, folder string, keep func(name string) bool) ([]Entry, error) {
+// ListFolder returns the files beneath a folder that match a glob, in no particular order.
+// The folder is plain text and need not exist. A symbolic link beneath it counts as a file.
+// See List for keep.
+func (s *Store) ListFolder(ctx context.Context, folder, glob string, keep func(name string) bool) ([]Entry, error) {
 	url, r, err := s.resolve(folder)
 	if err != nil {
 		return nil, err
 	}
-	l := newListing(asFolder(url), "**", keep)
+	l := newListing(asFolder(url), glob, keep)
 	l.linksAsFiles = true
 	err = ignoreMissing(r.list(ctx, l))
 	return l.entries, err

@@ -4,12 +4,14 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -180,7 +182,8 @@ func (f *fileSystem) create(ctx context.Context, url string) (Upload, error) {
 	if err != nil {
 		return nil, err
 	}
-	u := &localUpload{ctx: ctx, url: url, place: p, temporary: ".skein-" + rand.Text() + ".tmp"}
+	temporary := fmt.Sprintf(".%.50s.%s.tmp", strings.TrimPrefix(p.name, "."), rand.Text())
+	u := &localUpload{ctx: ctx, url: url, place: p, temporary: temporary}
 	mode := fs.FileMode(0o666)
 	if p.info != nil {
 		mode = p.info.Mode().Perm() // a replaced file does not become more readable
@@ -192,7 +195,7 @@ func (f *fileSystem) create(ctx context.Context, url string) (Upload, error) {
 	return u, nil
 }
 
-// localUpload writes a hidden file next to its target.
+// localUpload writes a hidden file next to its target, whose name it starts with.
 type localUpload struct {
 	ctx context.Context
 	url string
@@ -276,16 +279,8 @@ func rename(source, target place) error {
 	return syncFolder(target.dir)
 }
 
+// remove removes a symbolic link itself, not its target.
 func (f *fileSystem) remove(_ context.Context, url string) error {
-	return f.unlink(url, (*os.Root).Remove)
-}
-
-func (f *fileSystem) removeAll(_ context.Context, folder string) error {
-	return f.unlink(path.Clean(folder), (*os.Root).RemoveAll)
-}
-
-// unlink applies remove to the last element of a path. A link is removed, not followed.
-func (f *fileSystem) unlink(url string, remove func(*os.Root, string) error) error {
 	parent, err := f.existing(path.Dir(url))
 	if err != nil {
 		return localError("remove", url, err)
@@ -301,7 +296,7 @@ func (f *fileSystem) unlink(url string, remove func(*os.Root, string) error) err
 		err = errPrivate
 	}
 	if err == nil {
-		err = remove(dir, path.Base(url))
+		err = dir.Remove(path.Base(url))
 	}
 	return localError("remove", url, err)
 }

@@ -50,17 +50,6 @@ func (b *bucket) list(ctx context.Context, l *listing) error {
 	if l.flat() {
 		options.Delimiter = "/"
 	}
-	return b.each(ctx, options, func(e Entry) error {
-		// A key that ends in a slash is a console's placeholder for a folder.
-		if name, ok := strings.CutPrefix(e.URL, l.folder); ok && !strings.HasSuffix(e.URL, "/") && l.selects(name) {
-			return l.add(e)
-		}
-		return nil
-	})
-}
-
-// each visits the objects of all pages of a listing.
-func (b *bucket) each(ctx context.Context, options blob.ListOptions, visit func(Entry) error) error {
 	for objects := b.blobs.List(&options); ; {
 		next, err := objects.Next(ctx)
 		if err == io.EOF {
@@ -69,8 +58,13 @@ func (b *bucket) each(ctx context.Context, options blob.ListOptions, visit func(
 			return s3Error(ctx, "list", b.url+options.Prefix, err)
 		}
 		var o types.Object // has the key as it is stored, and the ETag
-		if !next.IsDir && next.As(&o) {
-			if err := visit(Entry{URL: b.url + aws.ToString(o.Key), Size: next.Size, Version: version(aws.ToString(o.ETag))}); err != nil {
+		if next.IsDir || !next.As(&o) {
+			continue
+		}
+		// A key that ends in a slash is a console's placeholder for a folder.
+		url := b.url + aws.ToString(o.Key)
+		if name, ok := strings.CutPrefix(url, l.folder); ok && !strings.HasSuffix(url, "/") && l.selects(name) {
+			if err := l.add(Entry{URL: url, Size: next.Size, Version: version(aws.ToString(o.ETag))}); err != nil {
 				return err
 			}
 		}
@@ -211,20 +205,14 @@ func (u *s3Upload) Abort() {
 }
 
 func (b *bucket) move(ctx context.Context, from, to string) error {
-	return s3Error(ctx, "write", to, b.blobs.Copy(ctx, b.key(to), b.key(from), nil))
+	if err := b.blobs.Copy(ctx, b.key(to), b.key(from), nil); err != nil {
+		return s3Error(ctx, "write", to, err)
+	}
+	return ignoreMissing(b.remove(ctx, from))
 }
 
 func (b *bucket) remove(ctx context.Context, url string) error {
 	return s3Error(ctx, "remove", url, b.blobs.Delete(ctx, b.key(url)))
-}
-
-func (b *bucket) removeAll(ctx context.Context, folder string) error {
-	return b.each(ctx, blob.ListOptions{Prefix: b.key(folder)}, func(e Entry) error {
-		if !strings.HasPrefix(e.URL, folder) || hasDotSegment(e.URL) {
-			return nil
-		}
-		return ignoreMissing(b.remove(ctx, e.URL))
-	})
 }
 
 // s3Error describes a failed request. It omits the endpoint and the store's own message,

@@ -56,7 +56,6 @@ type backend interface {
 	create(ctx context.Context, url string) (Upload, error)
 	move(ctx context.Context, from, to string) error
 	remove(ctx context.Context, url string) error
-	removeAll(ctx context.Context, folder string) error
 }
 
 // Entry is one version of a file. It is plain data.
@@ -221,8 +220,8 @@ func (s *Store) Create(ctx context.Context, name string) (Upload, error) {
 	return r.create(ctx, url)
 }
 
-// Move renames a file within its file system or bucket. An object must be smaller than
-// 5 GiB, and stays under its old name too until RemoveAll.
+// Move renames a file within its file system or bucket. An object is copied and then
+// deleted, and must be smaller than 5 GiB.
 func (s *Store) Move(ctx context.Context, from, to string) error {
 	from, source, err := s.resolveFile(from)
 	if err != nil {
@@ -237,6 +236,16 @@ func (s *Store) Move(ctx context.Context, from, to string) error {
 	return source.move(ctx, from, to)
 }
 
+// Exists reports whether there is a file of a name.
+func (s *Store) Exists(ctx context.Context, name string) (bool, error) {
+	url, r, err := s.resolveFile(name)
+	if err != nil {
+		return false, err
+	}
+	_, folder, err := r.stat(ctx, url)
+	return err == nil && !folder, ignoreMissing(err)
+}
+
 // Remove deletes a file if it exists.
 func (s *Store) Remove(ctx context.Context, name string) error {
 	url, r, err := s.resolveFile(name)
@@ -244,18 +253,6 @@ func (s *Store) Remove(ctx context.Context, name string) error {
 		return err
 	}
 	return ignoreMissing(r.remove(ctx, url))
-}
-
-// RemoveAll deletes a folder beneath a root, with all that it holds, if it exists.
-func (s *Store) RemoveAll(ctx context.Context, folder string) error {
-	url, r, err := s.resolve(folder)
-	if err != nil {
-		return err
-	}
-	if url == r.prefix {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "the root %s cannot be removed", url)
-	}
-	return ignoreMissing(r.removeAll(ctx, asFolder(url)))
 }
 
 // bucketOf returns the bucket of a resolved path, and "" for a local one.

@@ -100,7 +100,7 @@ func testBackend(t *testing.T, s *store.Store, root string) {
 				u.Abort()
 				cancel()
 			}
-			if got := must(s.ListFolder(t.Context(), "u", nil)); len(got) != 1 || got[0] != old {
+			if got := must(s.ListFolder(t.Context(), "u", "**", nil)); len(got) != 1 || got[0] != old {
 				t.Errorf("aborted uploads left %v, want %v", got, old)
 			}
 			check(write(t.Context(), s, "u/file", content))
@@ -120,17 +120,20 @@ func testBackend(t *testing.T, s *store.Store, root string) {
 		}
 	})
 	t.Run("MoveAndRemove", func(t *testing.T) {
-		for _, name := range strings.Fields("m/.s/1 m/.s/2 m/.s/3 m/.s/4 m/.s/5 m/.s/k=a%2Fb+c/6 m/.s2/7 m/8") {
+		for _, name := range strings.Fields("m/.s1 m/.s2 m/3") {
 			check(write(t.Context(), s, name, name))
 		}
-		check(s.Move(t.Context(), "m/.s/k=a%2Fb+c/6", "m/k=a%2Fb+c/6"))
-		for range 2 {
-			check(s.RemoveAll(t.Context(), "m/.s"))
-			check(s.Remove(t.Context(), "m/8"))
+		check(s.Move(t.Context(), "m/.s1", "m/k=a%2Fb+c/1"))
+		for _, existed := range []bool{true, false} {
+			if must(s.Exists(t.Context(), "m/3")) != existed {
+				t.Errorf("the file should exist: %t", existed)
+			}
+			check(s.Remove(t.Context(), "m/3"))
 		}
-		if got := names(root, must(s.ListFolder(t.Context(), "m", nil))); got != "m/.s2/7 m/k=a%2Fb+c/6" {
-			t.Errorf("left %s", got)
+		for glob, want := range map[string]string{"**": "m/.s2 m/k=a%2Fb+c/1", ".s*": "m/.s2"} {
+			if got := names(root, must(s.ListFolder(t.Context(), "m", glob, nil))); got != want {
+				t.Errorf("%s matches %s", glob, got)
+			}
 		}
-		wantCode(t, s.RemoveAll(t.Context(), root), sqlstate.InsufficientPrivilege, "root")
 	})
 }

@@ -168,6 +168,8 @@ func operatorLine(p *physical.Plan, op physical.Operator, stack []*arrow.Schema)
 		return text
 	case *physical.TabletWrite:
 		return "TabletWrite " + op.Table.Name
+	case *physical.FileWrite:
+		return "FileWrite " + op.URL
 	case *physical.LimitOp:
 		return limitText(op.Limit, op.Offset)
 	case *physical.StoredSource:

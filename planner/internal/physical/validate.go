@@ -60,6 +60,8 @@ func WalkOperators(ops []Operator, visit func(op Operator, stack []*arrow.Schema
 			stack[len(stack)-1] = op.Schema
 		case *TabletWrite:
 			stack[len(stack)-1] = WriteSchema()
+		case *FileWrite:
+			stack[len(stack)-1] = FileWriteSchema()
 		case *UnnestOp:
 			stack[len(stack)-1] = op.Schema
 		case *WindowOp:

@@ -1,0 +1,73 @@
+package statement
+
+import (
+	"context"
+	"fmt"
+
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/dml"
+	"skein/gateway/internal/retry"
+	"skein/internal/files/export"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.CopyTo]{kind: "copy", update: copyTo})
+}
+
+// copyTo runs COPY TO. No file is visible before the query has ended, so the statement can
+// start again after a lost worker or a changed table, however far it has got.
+func copyTo(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
+	if len(r.Sets) > 1 {
+		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY TO with several parameter sets is not supported")
+	}
+	for attempt := 1; ; attempt++ {
+		rows, err := copyOnce(ctx, e, r, fmt.Sprintf("%s-%d", r.ID, attempt))
+		if err == nil {
+			return dml.Result{Rows: rows}, nil
+		}
+		if attempt == retry.MaxAttempts || ctx.Err() != nil || !retry.NeedsReplan(err) && !retry.IsTransient(err) {
+			return dml.Result{}, retry.Cause(ctx, err)
+		}
+		e.log.Info("COPY TO failed, trying again", "query_id", r.ID, "attempt", attempt, "err", err)
+		if retry.NeedsReplan(err) {
+			r.Statement, err = e.compiler.Rebind(ctx, r.Statement, attempt, err)
+		} else {
+			err = e.cluster.Backoff(ctx, attempt, err)
+		}
+		if err != nil {
+			return dml.Result{}, err
+		}
+	}
+}
+
+func copyOnce(ctx context.Context, e *Executor, r dml.Request, id string) (int64, error) {
+	bound, err := r.Statement.Substitute(r.Sets[0])
+	if err != nil {
+		return 0, err
+	}
+	b, existing := bound.(*bind.CopyTo), export.Refuse
+	if b.Append {
+		existing = export.Append
+	} else if b.Overwrite {
+		existing = export.Overwrite
+	}
+	job, err := export.Begin(ctx, e.files, b.Target, existing)
+	if err != nil {
+		return 0, err
+	}
+	defer func() {
+		if err := job.Close(ctx); err != nil {
+			e.log.Warn("COPY TO has left hidden files", "query_id", r.ID, "folder", job.Plan.URL, "err", err)
+		}
+	}()
+	root, err := e.compiler.Optimize(ctx, b.Source)
+	if err != nil {
+		return 0, err
+	}
+	if err := e.coordinator.WriteFiles(ctx, id, root, job.Plan, coordinator.Sink{Batch: job.Record}); err != nil && !job.Visible() {
+		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
+	}
+	return job.Commit(ctx)
+}

@@ -1,0 +1,246 @@
+// Package export writes the rows of a query to a store, for COPY TO.
+//
+// A single file is one atomic upload. A folder is written in two steps. Each fragment
+// writes hidden files and reports them. After the query has succeeded, the gateway gives
+// the reported files their visible names. It then removes the statement's other hidden
+// files, which failed or repeated fragments have left.
+//
+// A hidden marker file exists while the statement runs. A fragment looks for it before it
+// writes, and so notices a folder that it does not share with the gateway. It looks again
+// after it has written, and removes its own files if the statement has ended meanwhile.
+package export
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
+
+	"skein/columnar"
+	"skein/internal/files/store"
+	"skein/internal/files/writer"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// Existing says what to do if the target folder has files.
+type Existing int
+
+// The rules for a folder that has files.
+const (
+	Refuse    Existing = iota
+	Append             // keep them
+	Overwrite          // remove them at the end, provided that COPY TO wrote them all
+)
+
+const (
+	// cleanupTime bounds the removal of one file, which also runs after a cancellation.
+	cleanupTime = time.Minute
+	// parallelRequests is how many files are renamed or removed at a time.
+	parallelRequests = 16
+)
+
+// partName matches the visible name of a file that COPY TO has written to a folder.
+var partName = regexp.MustCompile(`^part-\d{5}-[0-9a-f]{12}\.[a-z.]+$`)
+
+// Job is the gateway's side of one COPY TO.
+type Job struct {
+	// Plan is the operator for the end of the query.
+	Plan *planner.FileWrite
+
+	files *store.Store
+	old   []string // files to remove at the end
+	parts []part
+}
+
+// part is a file that a fragment has written.
+type part struct {
+	name      string // in the target folder
+	partition string // "" or Hive folders with a trailing slash
+	rows      int64
+}
+
+// Begin checks the target of a plan and prepares it. The caller must call Close.
+func Begin(ctx context.Context, files *store.Store, plan planner.FileWrite, existing Existing) (_ *Job, err error) {
+	folder := isFolder(&plan)
+	if plan.URL, err = files.Resolve(plan.URL); err != nil {
+		return nil, err
+	}
+	if !folder && isFolder(&plan) {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a folder", plan.URL).WithHint("End the path with a slash to write into the folder.")
+	}
+	id := uuid.NewString()
+	plan.ID = id[len(id)-12:]
+	j := &Job{Plan: &plan, files: files}
+	if !folder {
+		return j, nil
+	}
+	if existing != Append {
+		if j.old, err = j.replaceable(ctx, existing); err != nil {
+			return nil, err
+		}
+	}
+	marker, err := files.Create(ctx, markerURL(&plan))
+	if err != nil {
+		return nil, err
+	}
+	if err := marker.Commit(); err != nil {
+		j.Close(ctx) // a cancelled request may have arrived
+		return nil, err
+	}
+	return j, nil
+}
+
+// replaceable returns the files of the target folder, or fails if one of them must stay.
+// It ignores the names that readers pass over.
+func (j *Job) replaceable(ctx context.Context, existing Existing) (urls []string, err error) {
+	entries, err := j.files.ListFolder(ctx, j.Plan.URL, "**", func(name string) bool {
+		return !strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "_")
+	})
+	for _, e := range entries {
+		switch {
+		case existing == Refuse:
+			return nil, sqlstate.New(sqlstate.DuplicateFile, "the folder %s is not empty", j.Plan.URL).WithDetail("It has %s.", e.URL).
+				WithHint("Name an empty folder, or add the option OVERWRITE or APPEND.")
+		case !partName.MatchString(path.Base(e.URL)):
+			return nil, sqlstate.New(sqlstate.DuplicateFile, "OVERWRITE does not remove %s, because COPY TO did not write it", e.URL).
+				WithHint("Name another folder, or remove the file.")
+		}
+		urls = append(urls, e.URL)
+	}
+	return urls, err
+}
+
+// Record takes note of a batch of planner.FileWriteSchema.
+func (j *Job) Record(b *columnar.Batch) error {
+	b = b.Clone()
+	rows, err := b.Cols[2].Flatten()
+	if err != nil {
+		return err
+	}
+	for i, n := range columnar.Values[int64](rows)[:b.Len] {
+		j.parts = append(j.parts, part{string(b.Cols[0].BytesAt(i)), string(b.Cols[1].BytesAt(i)), n})
+	}
+	if len(j.parts) > store.MaxFiles {
+		return tooManyFiles()
+	}
+	return nil
+}
+
+// Visible reports whether the single file of the job is in place. A cancellation then comes
+// too late.
+func (j *Job) Visible() bool { return !isFolder(j.Plan) && len(j.parts) > 0 }
+
+// Commit makes the recorded files visible and returns their row count. If that fails, it
+// hides them again.
+func (j *Job) Commit(ctx context.Context) (rows int64, err error) {
+	for _, p := range j.parts {
+		rows += p.rows
+	}
+	if !isFolder(j.Plan) {
+		return rows, nil
+	}
+	if len(j.parts) == 0 && len(j.Plan.PartitionBy) == 0 { // readers need a file to learn the columns from
+		empty := newFileSet(j.files, j.Plan, 1)
+		if err := empty.open(ctx, ""); err != nil {
+			return 0, err
+		}
+		if err := empty.finish(); err != nil {
+			return 0, err
+		}
+		j.parts = empty.parts
+	}
+	visible := make([]string, len(j.parts))
+	group, moving := errgroup.WithContext(ctx)
+	group.SetLimit(parallelRequests)
+	for i, p := range j.parts {
+		group.Go(func() error {
+			if moving.Err() != nil {
+				return context.Cause(moving)
+			}
+			// A request that has started runs to its end. Otherwise it could overtake its undoing.
+			visible[i] = fmt.Sprintf("%s%spart-%05d-%s%s", j.Plan.URL, p.partition, i, j.Plan.ID, extension(j.Plan.Format))
+			return j.files.Move(context.WithoutCancel(ctx), j.Plan.URL+p.name, visible[i])
+		})
+	}
+	if err := group.Wait(); err != nil {
+		if left := removeAll(ctx, j.files, slices.DeleteFunc(visible, func(url string) bool { return url == "" })); left != nil {
+			return 0, sqlstate.New(sqlstate.IOError, "a part of the rows may be left in %s: %w", j.Plan.URL, err).
+				WithHint("Remove the files that have %s in their names.", j.Plan.ID)
+		}
+		return 0, err
+	}
+	if err := removeAll(ctx, j.files, j.old); err != nil {
+		return 0, sqlstate.New(sqlstate.IOError, "the new files in %s are complete, but old ones are left: %w", j.Plan.URL, err).
+			WithHint("Run the statement again.")
+	}
+	return rows, nil
+}
+
+// Close removes the statement's hidden files, even if ctx has ended.
+func (j *Job) Close(ctx context.Context) error {
+	if !isFolder(j.Plan) {
+		return nil
+	}
+	if err := removeAll(ctx, j.files, []string{markerURL(j.Plan)}); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	defer cancel()
+	entries, err := j.files.ListFolder(ctx, j.Plan.URL, hiddenPrefix(j.Plan)+"*", nil)
+	if err != nil {
+		return err
+	}
+	urls := make([]string, len(entries))
+	for i, e := range entries {
+		urls[i] = e.URL
+	}
+	return removeAll(ctx, j.files, urls)
+}
+
+// removeAll removes files, even if ctx has ended. It stops at the first failure.
+func removeAll(ctx context.Context, files *store.Store, urls []string) error {
+	group, ctx := errgroup.WithContext(context.WithoutCancel(ctx))
+	group.SetLimit(parallelRequests)
+	for _, url := range urls {
+		group.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, cleanupTime)
+			defer cancel()
+			return files.Remove(ctx, url)
+		})
+	}
+	return group.Wait()
+}
+
+func isFolder(plan *planner.FileWrite) bool       { return strings.HasSuffix(plan.URL, "/") }
+func hiddenPrefix(plan *planner.FileWrite) string { return ".skein-" + plan.ID + "-" }
+func markerURL(plan *planner.FileWrite) string    { return plan.URL + hiddenPrefix(plan) + "running" }
+
+func tooManyFiles() error {
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "COPY TO would write more than %d files", store.MaxFiles).
+		WithHint("Partition by columns with fewer distinct values.")
+}
+
+// extension is the end of a file name from which readers learn the format.
+func extension(f planner.FileFormat) string {
+	name := f.Name
+	switch writer.Format(name) {
+	case writer.Parquet:
+		return ".parquet"
+	case writer.Feather:
+		return ".arrow"
+	case writer.Arrow:
+		name = "arrows"
+	case writer.JSON:
+		name = "jsonl"
+	case writer.Spreadsheet:
+		name = "csv"
+	}
+	return "." + name + map[writer.Compression]string{writer.Gzip: ".gz", writer.Zstd: ".zst"}[writer.Compression(f.Compression)]
+}

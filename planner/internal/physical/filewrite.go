@@ -1,0 +1,38 @@
+package physical
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+)
+
+// FileWrite writes its input to one file, or to hidden files in a folder. Its output has
+// one row of FileWriteSchema per file, and starts only when all input is written.
+type FileWrite struct {
+	// URL is the file, or the folder if it ends in a slash.
+	URL string
+	// ID names the statement. The hidden files of a folder have it in their names.
+	ID string
+	// Schema has the names and public types of the input's columns.
+	Schema *arrow.Schema
+	// PartitionBy are the columns that choose a row's Hive folder. The files omit them.
+	// The input is sorted by them.
+	PartitionBy []int
+	Format      FileFormat
+}
+
+// FileFormat holds the options of package internal/files/writer.
+type FileFormat struct {
+	Name, Compression, Delimiter, Null string
+	NoHeader                           bool
+}
+
+func (*FileWrite) operator() {}
+
+// FileWriteSchema returns the output schema of a FileWrite: a file's name, the Hive
+// folders that it belongs in, and its row count.
+func FileWriteSchema() *arrow.Schema {
+	return arrow.NewSchema([]arrow.Field{
+		{Name: "name", Type: catalog.Text}, {Name: "partition", Type: catalog.Text}, {Name: "rows", Type: catalog.BigInt},
+	}, nil)
+}
