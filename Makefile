@@ -58,6 +58,15 @@ test-race: ## Run the concurrent packages with the race detector
 test-slt: ## Run the SQL suites of e2e/testdata/slt against servers of their own
 	$(GO) test ./e2e -run '^TestSLT$$' -count=1
 
+WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
+
+.PHONY: test-seaweedfs
+test-seaweedfs: $(WEED) ## Test the S3 client against SeaweedFS; also needs weed, or micromamba to install it
+	$(GO) test ./internal/files/store -run '^TestSeaweedFS$$' -count=1 -v -args -weed $(abspath $(WEED))
+
+$(CURDIR)/.cache/seaweedfs/bin/weed:
+	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/seaweedfs --channel conda-forge seaweedfs
+
 .PHONY: lint
 lint: ## Check formatting, vet and staticcheck, of bench too
 	@unformatted=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); \

@@ -14,6 +14,7 @@ import (
 //	TRY_CAST(x AS t)   try_cast(CAST(x AS t))
 //	read_csv([a, b])   read_csv(ARRAY[a, b])
 //	read_csv(a, null => b)   read_csv(a, "null" => b)
+//	COPY ... (FORMAT json)   COPY ... ("format" json)
 //	GROUP BY ALL       GROUP BY DEFAULT
 //	ORDER BY ALL       ORDER BY DEFAULT
 //	QUALIFY c          WINDOW "QUALIFY" AS (PARTITION BY (c))
@@ -30,6 +31,7 @@ type bracket struct {
 	castAt    int  // the offset after the opening bracket of TRY_CAST, or 0
 	cast      bool // TRY_CAST has had its AS
 	files     bool // these are the arguments of a function that reads files
+	copying   bool // the statement is a COPY
 	selecting bool // a SELECT may still get a QUALIFY clause
 	window    bool // that SELECT has a WINDOW clause
 	qualify   bool // a QUALIFY clause is open
@@ -93,6 +95,12 @@ func (d *dialect) token(second, previous, t sqllex.Token, ahead sqllex.Lexer) {
 		if top.castAt > 0 && !top.cast && !top.selecting {
 			d.insert(top.castAt, "CAST(")
 			top.cast = true
+		}
+	case "copy":
+		top.copying = top.copying || previous.Text == "" || previous.Text == ";"
+	case "format": // the grammar takes FORMAT JSON for a clause of the JSON functions
+		if next == "json" && len(d.brackets) == 2 && d.brackets[0].copying {
+			d.replace(t, `"format"`)
 		}
 	case "select":
 		top.selecting, top.window = true, false

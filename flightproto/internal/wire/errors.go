@@ -150,9 +150,9 @@ func grpcCode(code sqlstate.Code) codes.Code {
 	switch code {
 	case sqlstate.InsufficientPrivilege:
 		return codes.PermissionDenied
-	case sqlstate.UndefinedTable:
+	case sqlstate.UndefinedTable, sqlstate.UndefinedFile:
 		return codes.NotFound
-	case sqlstate.UniqueViolation, sqlstate.DuplicateTable, sqlstate.DuplicateSchema:
+	case sqlstate.UniqueViolation, sqlstate.DuplicateTable, sqlstate.DuplicateSchema, sqlstate.DuplicateFile:
 		return codes.AlreadyExists
 	case sqlstate.SerializationFailure, sqlstate.ObjectInUse:
 		return codes.Aborted
