@@ -297,8 +297,25 @@ func (p *datetimeParser) local(perSecond int64) (int64, error) {
 	return calendar.JoinDay(p.days, RescaleUnits(p.nanos, 1_000_000_000, perSecond), perSecond*calendar.SecondsPerDay)
 }
 
-// parseDate reads a date. A time of day after it is checked and dropped.
-func parseDate(text []byte) (int32, error) {
+// ISODate reads a valid date in the form yyyy-mm-dd, and reports false for any other text.
+func ISODate(p []byte) (days int32, ok bool) {
+	if len(p) != 10 || p[4] != '-' || p[7] != '-' ||
+		max(p[0]-'0', p[1]-'0', p[2]-'0', p[3]-'0', p[5]-'0', p[6]-'0', p[8]-'0', p[9]-'0') > 9 {
+		return 0, false
+	}
+	two := func(i int) int64 { return int64(p[i]-'0')*10 + int64(p[i+1]-'0') }
+	year, month, day := two(0)*100+two(2), two(5), two(8)
+	if year == 0 || !calendar.ValidDate(year, month, day) {
+		return 0, false
+	}
+	return int32(calendar.DaysOf(year, int(month), int(day))), true
+}
+
+// ParseDate reads a date. A time of day after it is checked and dropped.
+func ParseDate(text []byte) (int32, error) {
+	if days, ok := ISODate(text); ok {
+		return days, nil
+	}
 	p := datetimeParser{text: text, typeName: "date"}
 	if err := p.parse(); err != nil {
 		return 0, err
@@ -306,9 +323,9 @@ func parseDate(text []byte) (int32, error) {
 	return calendar.ToDate(p.days)
 }
 
-// parseTimestamp reads a timestamp at a resolution. If the type has no zone, a zone in
+// ParseTimestamp reads a timestamp at a resolution. If the type has no zone, a zone in
 // the text is checked and dropped.
-func parseTimestamp(text []byte, perSecond int64, zone bool) (int64, error) {
+func ParseTimestamp(text []byte, perSecond int64, zone bool) (int64, error) {
 	if zone {
 		utc := FixedZone(0)
 		return ParseZoned(text, perSecond, &utc)

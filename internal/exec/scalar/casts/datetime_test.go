@@ -27,15 +27,15 @@ func FuzzDatetimeInput(f *testing.F) {
 				t.Errorf("interval %q is %v, then %v, %v", text, iv, again, err)
 			}
 		}
-		if day, err := parseDate(text); accepted(err) && int64(day) < calendar.DaysOf(calendar.MaxYear, 1, 1) {
-			if again, err := parseDate(AppendEra(AppendDate(nil, int64(day)))); again != day || err != nil {
+		if day, err := ParseDate(text); accepted(err) && int64(day) < calendar.DaysOf(calendar.MaxYear, 1, 1) {
+			if again, err := ParseDate(AppendEra(AppendDate(nil, int64(day)))); again != day || err != nil {
 				t.Errorf("date %q is %v, then %v, %v", text, day, again, err)
 			}
 		}
 		if micros, err := parseTime(text); accepted(err) && (micros < 0 || micros > calendar.MicrosPerDay) {
 			t.Errorf("time %q is %d microseconds", text, micros)
 		}
-		_, err := parseTimestamp(text, 1e9, true)
+		_, err := ParseTimestamp(text, 1e9, true)
 		accepted(err)
 	})
 }

@@ -6,6 +6,32 @@ import (
 	"strings"
 )
 
+// shortNumber reads [-]digits[.digits] of at most 18 bytes as x / 10^scale. It is the fast
+// path of the number parsers, and reports false for any other text.
+func shortNumber(p []byte) (x int64, scale int, ok bool) {
+	if len(p) == 0 || len(p) > 18 {
+		return 0, 0, false
+	}
+	digits := p
+	if p[0] == '-' {
+		digits = p[1:]
+	}
+	for i, c := range digits {
+		switch {
+		case IsDigit(c):
+			x = x*10 + int64(c-'0')
+		case c == '.' && scale == 0 && i > 0 && i < len(digits)-1:
+			scale = len(digits) - 1 - i
+		default:
+			return 0, 0, false
+		}
+	}
+	if p[0] == '-' {
+		x = -x
+	}
+	return x, scale, len(digits) > 0
+}
+
 // plainDigits rewrites a number with digit separators, or an integer with the prefix 0x,
 // 0o or 0b, in plain decimal digits. It returns other text unchanged.
 func plainDigits(p []byte) []byte {

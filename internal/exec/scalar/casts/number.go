@@ -139,7 +139,7 @@ func castFloat[A kernel.Float](to arrow.DataType, digits, bits int) kernel.Func 
 			return i128.Int{}, kernel.DecimalRangeError(p, s)
 		}
 		buf = strconv.AppendFloat(buf[:0], float64(x), 'e', digits-1, bits)
-		return parseDecimal(buf, p, s)
+		return ParseDecimal(buf, p, s)
 	}
 	if kernel.IsDecimal64(to) {
 		return kernel.PerRow(func(x A) (int64, error) {

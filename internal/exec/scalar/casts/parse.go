@@ -21,7 +21,7 @@ import (
 func fromText(to arrow.DataType) kernel.Func {
 	switch scalar.KindOf(to) {
 	case scalar.Bool:
-		return kernel.PerText(parseBool)
+		return kernel.PerText(ParseBool)
 	case scalar.Int2:
 		return kernel.PerText(ParseInteger[int16])
 	case scalar.Int4:
@@ -29,21 +29,18 @@ func fromText(to arrow.DataType) kernel.Func {
 	case scalar.Int8:
 		return kernel.PerText(ParseInteger[int64])
 	case scalar.Real:
-		return kernel.PerText(func(p []byte) (float32, error) {
-			x, err := parseFloat(p, 32, "real")
-			return float32(x), err
-		})
+		return kernel.PerText(ParseReal)
 	case scalar.Double:
-		return kernel.PerText(func(p []byte) (float64, error) { return parseFloat(p, 64, "double precision") })
+		return kernel.PerText(ParseDouble)
 	case scalar.Decimal:
 		return decimalFromText(to)
 	case scalar.Date:
-		return kernel.PerText(parseDate)
+		return kernel.PerText(ParseDate)
 	case scalar.Time:
 		return kernel.PerText(parseTime)
 	case scalar.Timestamp, scalar.TimestampTZ:
 		per, zone := calendar.UnitsPerSecond(to), scalar.KindOf(to) == scalar.TimestampTZ
-		return kernel.PerText(func(p []byte) (int64, error) { return parseTimestamp(p, per, zone) })
+		return kernel.PerText(func(p []byte) (int64, error) { return ParseTimestamp(p, per, zone) })
 	case scalar.Interval:
 		return kernel.PerText(parseInterval)
 	case scalar.UUID:
@@ -66,16 +63,15 @@ func invalidText(typeName string, p []byte) error {
 // trimSpace strips what C's isspace accepts.
 func trimSpace(p []byte) []byte { return bytes.Trim(p, " \t\n\v\f\r") }
 
-// parseBool accepts PostgreSQL's words and their unique prefixes.
-func parseBool(p []byte) (byte, error) {
-	s := strings.ToLower(string(trimSpace(p)))
-	if s != "" {
+// ParseBool accepts PostgreSQL's words and their unique prefixes.
+func ParseBool(p []byte) (byte, error) {
+	if s := trimSpace(p); len(s) > 0 {
 		for _, w := range []struct {
 			word  string
 			least int
 			value byte
 		}{{"true", 1, 1}, {"false", 1, 0}, {"yes", 1, 1}, {"no", 1, 0}, {"on", 2, 1}, {"off", 2, 0}, {"1", 1, 1}, {"0", 1, 0}} {
-			if len(s) >= w.least && strings.HasPrefix(w.word, s) {
+			if len(s) >= w.least && len(s) <= len(w.word) && strings.EqualFold(w.word[:len(s)], string(s)) {
 				return w.value, nil
 			}
 		}
@@ -95,6 +91,9 @@ func integerName[T kernel.Signed]() string {
 
 // ParseInteger reads an integer as a cast from text does.
 func ParseInteger[T kernel.Signed](p []byte) (T, error) {
+	if x, scale, ok := shortNumber(p); ok && scale == 0 && int64(T(x)) == x {
+		return T(x), nil
+	}
 	x, err := strconv.ParseInt(string(plainDigits(trimSpace(p))), 10, 64)
 	switch {
 	case errors.Is(err, strconv.ErrRange), err == nil && int64(T(x)) != x:
@@ -103,6 +102,21 @@ func ParseInteger[T kernel.Signed](p []byte) (T, error) {
 		return 0, invalidText(integerName[T](), p)
 	}
 	return T(x), nil
+}
+
+// ParseReal reads a REAL as a cast from text does.
+func ParseReal(p []byte) (float32, error) {
+	x, err := parseFloat(p, 32, "real")
+	return float32(x), err
+}
+
+// ParseDouble reads a DOUBLE PRECISION as a cast from text does.
+func ParseDouble(p []byte) (float64, error) {
+	// Both operands are exact, so the quotient is rounded once. A zero may have a sign.
+	if x, scale, ok := shortNumber(p); ok && x < 1<<53 && x > -1<<53 && (x != 0 || p[0] != '-') {
+		return float64(x) / float64(i128.Pow10Int64[scale]), nil
+	}
+	return parseFloat(p, 64, "double precision")
 }
 
 func parseFloat(p []byte, bits int, typeName string) (float64, error) {
@@ -136,16 +150,21 @@ func decimalFromText(to arrow.DataType) kernel.Func {
 	p, s, _ := kernel.DecimalParts(to)
 	if kernel.IsDecimal64(to) {
 		return kernel.PerText(func(b []byte) (int64, error) {
-			x, err := parseDecimal(b, p, s)
+			x, err := ParseDecimal(b, p, s)
 			return int64(x.Lo), err
 		})
 	}
-	return kernel.PerText(func(b []byte) (i128.Int, error) { return parseDecimal(b, p, s) })
+	return kernel.PerText(func(b []byte) (i128.Int, error) { return ParseDecimal(b, p, s) })
 }
 
-// parseDecimal reads [sign] digits [. digits] [e exponent] at a scale, rounding
+// ParseDecimal reads [sign] digits [. digits] [e exponent] at a scale, rounding
 // half away from zero.
-func parseDecimal(text []byte, precision, scale int) (i128.Int, error) {
+func ParseDecimal(text []byte, precision, scale int) (i128.Int, error) {
+	if x, given, ok := shortNumber(text); ok && given <= scale && scale-given <= 18 {
+		if scaled := i128.Mul64(x, i128.Pow10Int64[scale-given]); kernel.InPrecision(scaled, precision) {
+			return scaled, nil
+		}
+	}
 	p := plainDigits(trimSpace(text))
 	negative := false
 	if len(p) > 0 && (p[0] == '-' || p[0] == '+') {
