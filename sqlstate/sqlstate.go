@@ -43,6 +43,7 @@ const (
 	DataException           Code = "22000"
 	InvalidText             Code = "22P02"
 	InvalidByteSequence     Code = "22021"
+	BadCopyFormat           Code = "22P04"
 	NotNullViolation        Code = "23502"
 	UniqueViolation         Code = "23505"
 	CheckViolation          Code = "23514"

@@ -43,7 +43,7 @@ var order = strings.Fields(`
 	sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
 	sql/internal/typecheck sql/internal/querybind sql/bind sql
 
-	internal/assign
+	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/reader
 
 	internal/rowrules worker
 

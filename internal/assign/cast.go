@@ -76,3 +76,32 @@ func (c *Cast) Apply(v *columnar.Vector, sel []int32) (*columnar.Vector, error) 
 	}
 	return nil, sqlstate.New(sqlstate.NumericOutOfRange, "%s does not fit type %s without loss", value, catalog.TypeName(c.to))
 }
+
+// Salvage runs a conversion such as Cast.Apply on all rows of v. If that fails, it calls
+// fail for each row that cannot be converted, and converts the others. It returns nil once
+// fail has returned false.
+func Salvage(convert func(*columnar.Vector, []int32) (*columnar.Vector, error), v *columnar.Vector, fail func(row int, err error) bool) *columnar.Vector {
+	out, err := convert(v, nil)
+	if err == nil {
+		return out
+	}
+	good := make([]int32, 0, v.Len)
+	var one *columnar.Vector
+	for row := range v.Len {
+		one = columnar.Gather(v, []int32{int32(row)}, one)
+		if _, err := convert(one, nil); err == nil {
+			good = append(good, int32(row))
+		} else if !fail(row, err) {
+			return nil
+		}
+	}
+	if out, err = convert(v, good); err == nil {
+		return out
+	}
+	for _, row := range good { // they fail only together, by a limit of size
+		if !fail(int(row), err) {
+			break
+		}
+	}
+	return nil
+}

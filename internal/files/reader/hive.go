@@ -1,0 +1,55 @@
+package reader
+
+import (
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"skein/internal/files/textcol"
+	"skein/internal/files/textenc"
+	"skein/internal/files/textrows"
+)
+
+// hiveNull is how Hive and Spark name the partition of NULL. DuckDB names it NULL.
+const hiveNull = "__HIVE_DEFAULT_PARTITION__"
+
+// partitionConventions are those of the values in a path. What the user has said about the
+// content of the files does not apply to them.
+func partitionConventions(l *Layout) textcol.Conventions {
+	return textcol.Conventions{Path: true, Zone: l.Conventions.Zone, DateOrder: l.Conventions.DateOrder, Syntax: l.Conventions.Syntax}
+}
+
+// addPartitions adds a column for each folder named key=value in the file's path. A column
+// of the file itself takes precedence, and so does the innermost folder.
+func (info *fileInfo) addPartitions() {
+	folders := strings.Split(filepath.ToSlash(info.file.Name()), "/")
+	own := len(info.columns)
+	conventions := partitionConventions(info.layout)
+	for _, folder := range folders[:len(folders)-1] {
+		key, value, ok := strings.Cut(folder, "=")
+		if !ok || key == "" || textenc.FirstInvalid([]byte(folder)) >= 0 {
+			continue
+		}
+		c := &fileColumn{name: unescape(key), from: Source{Field: -1}, profile: new(textcol.Profile), partition: true}
+		if value != hiveNull && value != "NULL" {
+			value = unescape(value)
+			c.from.Partition = &value
+			c.profile.Add([]byte(value), textrows.Quoted, -1, &conventions)
+		}
+		switch at := slices.IndexFunc(info.columns, func(o *fileColumn) bool { return strings.EqualFold(o.name, c.name) }); {
+		case at < 0:
+			info.columns = append(info.columns, c)
+		case at >= own:
+			info.columns[at] = c
+		}
+	}
+}
+
+// unescape decodes %XX. A text such as 100% stays as it is.
+func unescape(s string) string {
+	if plain, err := url.PathUnescape(s); err == nil && textenc.FirstInvalid([]byte(plain)) < 0 {
+		return plain
+	}
+	return s
+}

@@ -1,0 +1,188 @@
+package reader
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"golang.org/x/sync/errgroup"
+
+	"skein/internal/files/source"
+	"skein/internal/files/textcol"
+	"skein/internal/files/textrows"
+	"skein/sqlstate"
+)
+
+// concurrentFiles is how many files are inspected at once. It hides the latency of a store.
+const concurrentFiles = 8
+
+// inspection is one pass of Inspect.
+type inspection struct {
+	*Options
+	whole       bool // profile all rows of a CSV file, and not only its first block
+	parallelism int  // within one file
+}
+
+// fileInfo is what is known of one file before its columns are matched with the others.
+type fileInfo struct {
+	file    source.File
+	layout  *Layout
+	columns []*fileColumn
+	parts   []source.Part // with Bounds by field
+	notices []string
+}
+
+// fileColumn is a column as one file has it.
+type fileColumn struct {
+	name string
+	from Source
+	// A column of text has a profile. Others have a stored type.
+	profile   *textcol.Profile
+	stored    arrow.DataType
+	required  bool // the file declares it NOT NULL
+	valueless bool // the statistics say that all values are NULL
+	partition bool
+	optional  bool // it is left out if the table lacks it
+}
+
+func (info *fileInfo) notice(format string, args ...any) {
+	info.notices = append(info.notices, fmt.Sprintf(format, args...))
+}
+
+// Inspect decides how to read a set of files as one table. It reads the footer of a Parquet
+// file and all of a JSON file. It reads all of a CSV file if types must be inferred, or if
+// the first rows leave the spelling of a table's column open.
+func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, error) {
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	if len(files) == 0 {
+		return nil, sqlstate.New(sqlstate.UndefinedFile, "there is no file to read")
+	}
+	in := &inspection{Options: &o, whole: o.Table == nil, parallelism: max(1, runtime.GOMAXPROCS(0)/len(files))}
+	for {
+		infos, err := in.inspectAll(ctx, files)
+		if err != nil {
+			return nil, err
+		}
+		d, undecided, err := combine(infos, &o)
+		if err != nil || !undecided || in.whole {
+			return d, err
+		}
+		in.whole = true
+	}
+}
+
+func (in *inspection) inspectAll(ctx context.Context, files []source.File) ([]*fileInfo, error) {
+	infos := make([]*fileInfo, len(files))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(concurrentFiles)
+	for i, f := range files {
+		infos[i] = &fileInfo{file: f}
+		group.Go(func() error {
+			err := in.inspect(ctx, infos[i])
+			if _, placed := errors.AsType[*RowError](err); err == nil || placed {
+				return err
+			}
+			return inFile(f, infos[i].layout.explain(err))
+		})
+	}
+	return infos, group.Wait()
+}
+
+func (in *inspection) inspect(ctx context.Context, info *fileInfo) (err error) {
+	defer recovered(&err)
+	l := &Layout{Conventions: in.conventions}
+	l.Conventions.Syntax = in.Syntax
+	if in.Zone != "UTC" {
+		l.Conventions.Zone = in.Zone
+	}
+	info.layout = l
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if err := detectFormat(ctx, info.file, in.Options, l); err != nil {
+		return err
+	}
+	if l.Format == CSV || l.Format == JSON {
+		l.Encoding, l.MaxRow = in.encoding, cmp.Or(in.maxRow, textrows.DefaultMaxRow)
+	}
+	switch l.Format {
+	case CSV:
+		err = in.inspectCSV(ctx, info)
+	case JSON:
+		err = in.inspectJSON(ctx, info)
+	default:
+		err = inspectTyped(ctx, info)
+	}
+	if err == nil && len(info.columns) > 0 && orElse(in.hive, true) {
+		info.addPartitions()
+	}
+	return err
+}
+
+// errEnough ends a survey early.
+var errEnough = errors.New("enough rows")
+
+// survey runs a task on the blocks of a text file, and passes each to merge. It sets the
+// file's only part.
+func survey[T task](ctx context.Context, in *inspection, info *fileInfo, newTask func() (T, error), merge func(T, *textrows.Block) error) (err error) {
+	l, f := info.layout, info.file
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := openTextStream(ctx, f, l)
+	if err != nil {
+		return err
+	}
+	parallelism := parallelismFor(f, in.parallelism)
+	if l.Format == CSV && !in.whole {
+		parallelism = 1
+	}
+	blocks := newPipeline(ctx, l.scanner(stream, 0), parallelism, newTask)
+	defer func() {
+		cancel()
+		blocks.close()
+		if notice := stream.notice(l); notice != "" {
+			info.notice("%s", notice)
+		}
+		if closeErr := stream.Close(); err == nil {
+			err = closeErr
+		}
+	}()
+	info.parts = []source.Part{{Bytes: f.Size()}}
+	part := &info.parts[0]
+	for {
+		t, block, err := blocks.next()
+		if block == nil {
+			return err
+		}
+		if len(block.Bad) > 0 && !in.SkipBad && in.Table == nil {
+			first := slices.MinFunc(block.Bad, func(a, b textrows.BadRow) int { return cmp.Compare(a.Line, b.Line) })
+			return l.at(f, first.Line, "", l.hinted(first.Err))
+		}
+		part.Rows += int64(len(block.Rows))
+		if err := merge(t, block); errors.Is(err, errEnough) {
+			part.Rows = estimateRows(f, l, block)
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
+// estimateRows extrapolates from the first block of a file.
+func estimateRows(f source.File, l *Layout, first *textrows.Block) int64 {
+	const usualCompression = 4
+	size, sampled := f.Size(), int64(1)
+	if l.Compression != "" {
+		size *= usualCompression
+	}
+	for _, row := range first.Rows {
+		sampled += int64(len(first.Raw(row)) + 1)
+	}
+	return max(int64(len(first.Rows)), int64(float64(size)*float64(len(first.Rows))/float64(sampled)))
+}

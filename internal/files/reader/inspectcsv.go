@@ -1,0 +1,172 @@
+package reader
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"skein/internal/files/csvsniff"
+	"skein/internal/files/source"
+	"skein/internal/files/textcol"
+	"skein/internal/files/textrows"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// indexName is the name of an unnamed first column.
+const indexName = "index"
+
+// readSample returns the first lines of a text file, and whether they are all of it.
+func readSample(ctx context.Context, f source.File, l *Layout, skip int) (sample []byte, whole bool, err error) {
+	const least, lines = 64 << 10, 30
+	stream, err := openTextStream(ctx, f, l)
+	if err != nil {
+		return nil, false, err
+	}
+	var text bytes.Buffer
+	for n := int64(least); ; n = int64(text.Len()) {
+		_, err = io.CopyN(&text, stream, n)
+		found := max(bytes.Count(text.Bytes(), []byte("\n")), bytes.Count(text.Bytes(), []byte("\r"))) - skip
+		if whole = err == io.EOF; whole {
+			err = nil
+		}
+		if err != nil || whole || found >= lines || found > 2 && text.Len() >= 4<<20 || text.Len() >= l.MaxRow {
+			return text.Bytes(), whole, errors.Join(err, stream.Close())
+		}
+	}
+}
+
+func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
+	l := info.layout
+	sample, whole, err := readSample(ctx, info.file, l, orElse(in.skip, 0))
+	if err != nil {
+		return err
+	}
+	given := csvsniff.Given{
+		Delimiter: in.delimiter, Comment: in.comment, Quote: in.quote, Escape: in.escape, BareCR: in.bareCR, SkipSpace: in.skipSpace,
+		Header: in.header, Skip: in.skip, Conventions: &l.Conventions,
+		Usual: map[string]string{"tsv": "\t", "tab": "\t", "psv": "|", "tbl": "|"}[extension(info.file.Name())],
+	}
+	if in.Table != nil {
+		names := newMatcher(in.Table)
+		given.IsColumn = func(name string) bool { return names.find(name) >= 0 }
+	}
+	found := csvsniff.Sniff(sample, whole, given)
+	if bad := found.Broken; bad != nil {
+		return prefixed(l.hinted(bad.Err), "line %d", bad.Line)
+	}
+	l.Dialect, l.Shape, l.Conventions.QuotedNulls = found.Dialect, found.Shape, found.AllQuoted
+	info.notices = append(info.notices, found.Notices...)
+	if l.Shape.Width > sql.MaxColumns+1 {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "line %d has %d fields, but a table can have only %d columns", l.Shape.SkipLines+1, l.Shape.Width, sql.MaxColumns)
+	}
+	profiles, err := in.surveyCSV(ctx, info)
+	if err != nil || found.Empty {
+		return err
+	}
+	return in.nameColumns(info, found.Header, profiles)
+}
+
+// csvSurvey profiles the columns of one block.
+type csvSurvey struct {
+	conventions *textcol.Conventions
+	profiles    []textcol.Profile
+}
+
+func (s *csvSurvey) run(b *textrows.Block) {
+	clear(s.profiles)
+	for i := range s.profiles {
+		s.profiles[i].AddColumn(b, i, len(s.profiles), s.conventions)
+	}
+}
+
+// surveyCSV profiles the fields of a file, and decides what becomes of its empty rows.
+func (in *inspection) surveyCSV(ctx context.Context, info *fileInfo) ([]textcol.Profile, error) {
+	l := info.layout
+	// Skein writes a row of NULLs as an empty row, so such rows load into an existing table.
+	// A spreadsheet has them as padding, which a new table does not get.
+	l.Shape.SkipEmpty = orElse(in.skipEmpty, in.Table == nil && l.Shape.Width > 1)
+	profiles := make([]textcol.Profile, l.Shape.Width)
+	newSurvey := func() (*csvSurvey, error) {
+		return &csvSurvey{&l.Conventions, make([]textcol.Profile, len(profiles))}, nil
+	}
+	var lastValue int64
+	err := survey(ctx, in, info, newSurvey, func(s *csvSurvey, b *textrows.Block) error {
+		for i := range profiles {
+			profiles[i].Merge(&s.profiles[i], "")
+		}
+		for _, row := range slices.Backward(b.Rows) {
+			if len(b.Raw(row)) > 0 {
+				lastValue = row.Line
+				break
+			}
+		}
+		if !in.whole && len(b.Rows) > 0 {
+			return errEnough
+		}
+		return nil
+	})
+	if in.skipEmpty == nil && in.Table == nil && l.Shape.Width == 1 {
+		// In a single column, an empty line between values is a missing value.
+		l.Shape.SkipEmpty, l.Shape.EmptyAfter = true, lastValue
+	}
+	return profiles, err
+}
+
+// pandasUnnamed is the name that pandas gives a column without one.
+var pandasUnnamed = regexp.MustCompile(`^unnamed: \d+$`)
+
+// nameColumns makes columns of the fields of a file. header is nil if it has none.
+func (in *inspection) nameColumns(info *fileInfo, header []string, profiles []textcol.Profile) error {
+	l, option := info.layout, in.Syntax.Option
+	names := slices.Clone(header)
+	switch {
+	case in.names != nil:
+		names = slices.Clone(in.names)
+	case header == nil && in.Table != nil:
+		for _, f := range in.Table.Fields() {
+			names = append(names, f.Name)
+		}
+	}
+	// A delimiter at the end of each row makes a last field without a name or a value.
+	width := len(profiles)
+	for width > 1 && profiles[width-1].Empty() && (width > len(names) && (names != nil || width == len(profiles)) || width <= len(names) && names[width-1] == "") {
+		width--
+		l.Blank = append(l.Blank, width)
+	}
+	if header == nil && names != nil || in.names != nil {
+		if len(names) != width {
+			return sqlstate.New(sqlstate.BadCopyFormat, "the rows have %d fields, but there are %d columns to load", width, len(names)).
+				WithHint("%s lists the columns of the file.", option("names", ""))
+		}
+	}
+	for i := range width {
+		c := &fileColumn{from: Source{Field: i}, profile: &profiles[i]}
+		if i < len(names) {
+			c.name = names[i]
+		}
+		if header != nil && in.names == nil && in.Table == nil {
+			c.name = strings.ToLower(c.name)
+		}
+		unnamed := c.name == "" || pandasUnnamed.MatchString(strings.ToLower(c.name)) && (in.Table == nil || newMatcher(in.Table).find(c.name) < 0)
+		switch {
+		case i == 0 && unnamed && header != nil && width > 1:
+			if !orElse(in.index, true) {
+				continue
+			}
+			c.name, c.optional = indexName, in.index == nil && c.profile.Integers()
+			if in.Table == nil && in.index == nil {
+				info.notice("the first column has no name, and is loaded as %q; %s leaves it out", indexName, option("index", "false"))
+			}
+		case unnamed:
+			c.name = fmt.Sprintf("column%d", i+1)
+		}
+		info.columns = append(info.columns, c)
+	}
+	return nil
+}

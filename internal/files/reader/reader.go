@@ -1,0 +1,140 @@
+// Package reader reads CSV, JSON, Parquet and Arrow files as rows of one table. It serves
+// `skein load` and SQL.
+//
+// Reading has two steps. Inspect looks at a set of files, and decides their columns, their
+// types and the layout of each file. Open reads one file by its layout, in any process.
+package reader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/files/source"
+	"skein/internal/files/textcol"
+	"skein/internal/files/textrows"
+	"skein/sqlstate"
+)
+
+// Dataset is what Inspect found out about a set of files.
+type Dataset struct {
+	// Schema has the columns of all files, matched by name, in public types. With
+	// Options.Table it has those columns of the table that some file has.
+	Schema  *arrow.Schema
+	Layouts []*Layout       // of each file
+	Parts   [][]source.Part // of each file
+	Notices []string        // tell of what was detected and may be wrong
+}
+
+// Layout says how to read one file. It survives encoding/json, and is immutable.
+type Layout struct {
+	Format      Format
+	Compression string   `json:",omitempty"`
+	Columns     []Source // for each column of the dataset's schema
+	Conventions textcol.Conventions
+	// These apply to CSV and JSON.
+	Encoding string `json:",omitempty"` // "" to detect it
+	MaxRow   int    `json:",omitempty"`
+	// These apply to CSV.
+	Dialect textrows.Dialect `json:",omitzero"`
+	Shape   textrows.Shape   `json:",omitzero"`
+	Blank   []int            `json:",omitempty"` // fields that belong to no column and must be empty
+	// This applies to JSON.
+	Form textrows.JSONForm `json:",omitempty"`
+}
+
+// Source says where a file has the values of a column.
+type Source struct {
+	// Field is the column's position in the file, or -1 if the file lacks it.
+	Field int
+	Key   string `json:",omitempty"` // in a JSON record
+	// Partition is the value of all rows, from the file's path. Field is -1.
+	Partition *string          `json:",omitempty"`
+	Spelling  textcol.Spelling `json:",omitzero"`
+	// The constraints of a table's column.
+	NotNull   bool `json:",omitempty"`
+	MaxLength int  `json:",omitempty"`
+}
+
+// ReadOptions select what Open reads.
+type ReadOptions struct {
+	Parts       []int // nil for all
+	Columns     []int // ordinals in the schema; nil for all
+	Parallelism int   // goroutines that may decode; 0 and 1 start none
+	// Reject is told of each bad row, in the order of the file, and the row is left out.
+	// Without it, a bad row is an error.
+	Reject func(Rejected) error
+	// Notice is told of guesses that only reading reveals. It may be nil.
+	Notice func(string)
+}
+
+// Rejected is a row that cannot be read.
+type Rejected struct {
+	File   string
+	Line   int64  // from 1; the number of the row in a Parquet or Arrow file
+	Column string // "" if the row as a whole is bad
+	Err    *sqlstate.Error
+	// Text is the row as the file has it, or as JSON for Parquet and Arrow. It is valid only
+	// during the call.
+	Text []byte
+}
+
+// Open returns the rows of a file. schema and l are those of its Dataset. Errors name the
+// file.
+func Open(ctx context.Context, f source.File, schema *arrow.Schema, l *Layout, o ReadOptions) (source.Batches, error) {
+	r, err := newRequest(f, schema, l, o)
+	if err != nil {
+		return nil, err
+	}
+	var rows source.Batches
+	switch l.Format {
+	case CSV, JSON:
+		rows, err = openText(ctx, r)
+	case Parquet, Arrow:
+		rows, err = openTyped(ctx, r)
+	default:
+		err = sqlstate.New(sqlstate.ProtocolViolation, "unknown file format %q", l.Format)
+	}
+	if err != nil {
+		return nil, inFile(f, err)
+	}
+	return rows, nil
+}
+
+// IsData reports whether a file in a folder may hold rows. Hidden files, checksums and
+// markers such as _SUCCESS do not.
+func IsData(name string) bool {
+	base := path.Base(name)
+	return !strings.HasPrefix(base, ".") && !strings.HasPrefix(base, "_") && !strings.HasSuffix(base, ".crc") &&
+		!strings.HasSuffix(base, "_$folder$")
+}
+
+// inFile returns err with a SQLSTATE and the name of its file.
+func inFile(f source.File, err error) error {
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	e := withState(err, sqlstate.IOError)
+	if strings.Contains(e.Message, f.Name()) {
+		return e
+	}
+	return prefixed(e, "%s", f.Name())
+}
+
+// withState returns the error with a SQLSTATE in err's chain, or else gives it one.
+func withState(err error, code sqlstate.Code) *sqlstate.Error {
+	if e, ok := errors.AsType[*sqlstate.Error](err); ok {
+		return e
+	}
+	return sqlstate.New(code, "%w", err)
+}
+
+func prefixed(e *sqlstate.Error, format string, args ...any) *sqlstate.Error {
+	out := *e
+	out.Message = fmt.Sprintf(format, args...) + ": " + e.Message
+	return &out
+}

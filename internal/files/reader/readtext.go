@@ -1,0 +1,211 @@
+package reader
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"skein/columnar"
+	"skein/internal/files/source"
+	"skein/internal/files/textcol"
+	"skein/internal/files/textrows"
+	"skein/sqlstate"
+)
+
+// smallFile is the size up to which a text file is not worth goroutines.
+const smallFile = 256 << 10
+
+// textBatches reads a CSV or JSON file.
+type textBatches struct {
+	*request
+	stream  *textStream
+	scanner textrows.Scanner
+	blocks  *pipeline[*conversion]
+	nulls   []int64 // by output: values that were NULL by a detected spelling
+	ended   bool
+}
+
+func openText(ctx context.Context, r *request) (source.Batches, error) {
+	l := r.layout
+	if l.MaxRow <= 0 || l.MaxRow > textrows.LargestMaxRow || l.Format == CSV && (l.Dialect.Delimiter == "" || l.Shape.Width <= 0 && r.file.Size() > 0) {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the layout is incomplete")
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	stream, err := openTextStream(ctx, r.file, l)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	t := &textBatches{request: r, stream: stream, scanner: l.scanner(stream, len(r.outputs)), nulls: make([]int64, len(r.outputs))}
+	t.ended = r.Parts != nil && len(r.Parts) == 0
+	t.blocks = newPipeline(ctx, t.scanner, parallelismFor(r.file, r.Parallelism), func() (*conversion, error) { return newConversion(r) })
+	t.blocks.cancel = cancel // also ends a read that waits for a store
+	return t, nil
+}
+
+func parallelismFor(f source.File, allowed int) int {
+	if f.Size() <= smallFile {
+		return 1
+	}
+	return allowed
+}
+
+func (l *Layout) scanner(text *textStream, columns int) textrows.Scanner {
+	if l.Format == JSON {
+		return textrows.NewJSON(text, l.Form, columns, l.MaxRow)
+	}
+	return textrows.NewCSV(text, l.Dialect, l.Shape, l.MaxRow)
+}
+
+// Next implements source.Batches.
+func (t *textBatches) Next() (*columnar.Batch, error) {
+	for !t.ended {
+		c, block, err := t.blocks.next()
+		if err != nil {
+			return nil, inFile(t.file, t.layout.explain(err))
+		}
+		if block == nil {
+			t.ended = true
+			t.tell()
+			break
+		}
+		if err := t.reportAll(c, block); err != nil {
+			return nil, err
+		}
+		for i, converter := range c.converters {
+			if converter != nil {
+				t.nulls[i], converter.Nulls = t.nulls[i]+converter.Nulls, 0
+			}
+		}
+		if c.batch.Len > 0 {
+			return &c.batch, nil
+		}
+	}
+	return nil, nil
+}
+
+// explain is hinted for an error that may be a cancellation.
+func (l *Layout) explain(err error) error {
+	if sqlstate.CodeOf(err) == sqlstate.InternalError {
+		return err
+	}
+	return l.hinted(err)
+}
+
+// reportAll reports the bad rows of a block in the order of their lines.
+func (t *textBatches) reportAll(c *conversion, block *textrows.Block) error {
+	type bad struct {
+		textrows.Row
+		column string
+		err    error
+	}
+	var all []bad
+	for _, b := range block.Bad {
+		all = append(all, bad{b.Row, "", b.Err})
+	}
+	for _, f := range c.failures {
+		all = append(all, bad{block.Rows[f.row], f.column, f.err})
+	}
+	slices.SortFunc(all, func(x, y bad) int { return cmp.Compare(x.Line, y.Line) })
+	for _, b := range all {
+		if err := t.report(b.Line, b.column, b.err, block.Raw(b.Row)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tell sends the notices that need the whole file.
+func (t *textBatches) tell() {
+	l, option := t.layout, t.layout.Conventions.Syntax.Option
+	t.notice(t.stream.notice(l))
+	for i, n := range t.nulls {
+		if n > 0 {
+			t.notice(fmt.Sprintf("column %q: %s with a spelling such as NA or NULL read as NULL; %s overrides this", t.outputs[i].Name, counted(n, "value"), option("null", "")))
+		}
+	}
+	csv, ok := t.scanner.(*textrows.CSV)
+	if !ok {
+		return
+	}
+	if n := csv.SkippedRows; n > 0 {
+		t.notice(fmt.Sprintf("%s without any value ignored; %s loads such rows as NULLs", counted(n, "row"), option("skip_empty", "false")))
+	}
+	if n := csv.EmptyRows; n > 0 {
+		t.notice(fmt.Sprintf("%s without any value read as NULLs; %s ignores such rows", counted(n, "row"), option("skip_empty", "true")))
+	}
+}
+
+func counted(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// Close implements source.Batches.
+func (t *textBatches) Close() error {
+	t.blocks.close()
+	return t.stream.Close()
+}
+
+// conversion turns blocks into batches.
+type conversion struct {
+	assembly
+	converters []*textcol.Converter // by output; nil for a constant
+	json       *jsonCells           // nil for CSV
+}
+
+func newConversion(r *request) (*conversion, error) {
+	c := &conversion{assembly: assembly{request: r}, converters: make([]*textcol.Converter, len(r.outputs))}
+	if r.layout.Format == JSON {
+		c.json = newJSONCells(r.outputs)
+	}
+	for i, out := range r.outputs {
+		if out.constant != nil {
+			continue
+		}
+		var err error
+		if c.converters[i], err = textcol.NewConverter(out.Name, out.Type, out.from.Spelling, &r.layout.Conventions); err != nil {
+			return nil, err
+		}
+	}
+	return c, nil
+}
+
+func (c *conversion) run(b *textrows.Block) {
+	width := c.layout.Shape.Width
+	if c.json != nil {
+		c.json.fill(b)
+		width = len(c.outputs)
+	}
+	if c.begin(len(b.Rows)); len(b.Rows) == 0 {
+		return
+	}
+	for i := range c.outputs {
+		out := &c.outputs[i]
+		var v *columnar.Vector
+		if field := out.from.Field; field >= 0 {
+			if c.json != nil {
+				field = i
+			}
+			v = c.converters[i].Convert(b, field, width, c.fail(out.Name))
+		}
+		c.add(out, v)
+	}
+	for _, field := range c.layout.Blank {
+		c.checkBlank(b, field)
+	}
+	c.finish()
+}
+
+func (c *conversion) checkBlank(b *textrows.Block, field int) {
+	for row := range b.Rows {
+		text := b.Cells[row*c.layout.Shape.Width+field].Text(b.Data)
+		if len(bytes.TrimSpace(text)) > 0 && !c.fail("")(row, sqlstate.New(sqlstate.BadCopyFormat, "field %d belongs to no column, but has the value %.80q", field+1, text)) {
+			return
+		}
+	}
+}

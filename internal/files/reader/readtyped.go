@@ -1,0 +1,157 @@
+package reader
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/assign"
+	"skein/internal/files/parquetread"
+	"skein/internal/files/source"
+	"skein/internal/files/writer"
+	"skein/sqlstate"
+)
+
+// typedFile is a file that declares its types: Parquet or Arrow.
+type typedFile interface {
+	Schema() *arrow.Schema // in public types
+	RowGroups() []source.Part
+	Read(ctx context.Context, parts, columns []int, parallelism int) (source.Batches, error)
+}
+
+func openTypedFile(ctx context.Context, f source.File, l *Layout) (typedFile, error) {
+	if l.Format == Parquet {
+		return parquetread.Open(ctx, f)
+	}
+	return openArrow(ctx, f, l)
+}
+
+func inspectTyped(ctx context.Context, info *fileInfo) error {
+	file, err := openTypedFile(ctx, info.file, info.layout)
+	if err != nil {
+		return err
+	}
+	info.parts = file.RowGroups()
+	for i, f := range file.Schema().Fields() {
+		valueless := !slices.ContainsFunc(info.parts, func(p source.Part) bool { return !p.Bounds[i].AllNull })
+		info.columns = append(info.columns, &fileColumn{name: f.Name, from: Source{Field: i}, stored: f.Type, required: !f.Nullable, valueless: valueless})
+	}
+	return nil
+}
+
+// typedBatches converts the rows of a typedFile to the types of the dataset.
+type typedBatches struct {
+	assembly
+	rows   source.Batches
+	stored *arrow.Schema  // of rows
+	inputs []int          // by output: the column of rows
+	casts  []*assign.Cast // by output: nil if the type stays
+	parts  []source.Part  // of the file
+	// The next row is row offset of the first of Parts.
+	offset int64
+}
+
+func openTyped(ctx context.Context, r *request) (source.Batches, error) {
+	file, err := openTypedFile(ctx, r.file, r.layout)
+	if err != nil {
+		return nil, err
+	}
+	t := &typedBatches{assembly: assembly{request: r}, parts: file.RowGroups(), inputs: make([]int, len(r.outputs)), casts: make([]*assign.Cast, len(r.outputs))}
+	columns, fields := []int{}, []arrow.Field(nil)
+	for i, out := range r.outputs {
+		at := out.from.Field
+		if at < 0 {
+			continue
+		}
+		if at >= file.Schema().NumFields() {
+			return nil, sqlstate.New(sqlstate.IOError, "the file no longer has column %q", out.Name)
+		}
+		field := file.Schema().Field(at)
+		if t.inputs[i] = slices.Index(columns, at); t.inputs[i] < 0 {
+			t.inputs[i], columns, fields = len(columns), append(columns, at), append(fields, field)
+		}
+		if !arrow.TypeEqual(field.Type, out.Type) {
+			if t.casts[i], err = assign.NewCast(out.Name, field.Type, out.Type, r.layout.Conventions.Zone); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if r.Parts == nil {
+		r.Parts = upTo(len(t.parts))
+	}
+	t.stored = arrow.NewSchema(fields, nil)
+	t.rows, err = file.Read(ctx, r.Parts, columns, r.Parallelism)
+	return t, err
+}
+
+// Next implements source.Batches.
+func (t *typedBatches) Next() (*columnar.Batch, error) {
+	for {
+		in, err := t.rows.Next()
+		if err != nil {
+			return nil, inFile(t.file, err)
+		}
+		if in == nil {
+			return nil, nil
+		}
+		t.begin(in.Len)
+		for i := range t.outputs {
+			out := &t.outputs[i]
+			var v *columnar.Vector
+			if out.constant == nil {
+				v = in.Cols[t.inputs[i]]
+			}
+			if cast := t.casts[i]; cast != nil {
+				v = assign.Salvage(cast.Apply, v, t.fail(out.Name))
+			}
+			t.add(out, v)
+		}
+		t.finish()
+		for _, f := range t.failures {
+			text, err := t.asJSON(in, f.row)
+			if err == nil {
+				err = t.report(t.rowNumber(t.offset+int64(f.row)), f.column, f.err, text)
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
+		if t.offset += int64(in.Len); t.batch.Len > 0 {
+			return &t.batch, nil
+		}
+	}
+}
+
+// rowNumber returns the number in the file, from 1, of a row of the parts that are read.
+func (t *typedBatches) rowNumber(offset int64) int64 {
+	for i, part := range t.Parts {
+		if offset < t.parts[part].Rows || i == len(t.Parts)-1 {
+			for _, earlier := range t.parts[:part] {
+				offset += earlier.Rows
+			}
+			break
+		}
+		offset -= t.parts[part].Rows
+	}
+	return offset + 1
+}
+
+func (t *typedBatches) asJSON(b *columnar.Batch, row int) ([]byte, error) {
+	var text bytes.Buffer
+	w, err := writer.New(&text, t.stored, writer.Options{Format: writer.JSON})
+	if err == nil {
+		err = errors.Join(w.Write(&columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: []int32{int32(row)}}), w.Close())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("printing a bad row of %s: %w", t.file.Name(), err)
+	}
+	return bytes.TrimSpace(text.Bytes()), nil
+}
+
+// Close implements source.Batches.
+func (t *typedBatches) Close() error { return t.rows.Close() }

@@ -1,0 +1,58 @@
+package textcol
+
+import (
+	"cmp"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/assign"
+	"skein/internal/coltype"
+	"skein/internal/exec/eval"
+	"skein/internal/files/textrows"
+	"skein/internal/jsondoc"
+	"skein/planner"
+)
+
+// fromDocuments sets up the conversion of JSON values to a JSON, list or struct type.
+func (c *Converter) fromDocuments(name string) error {
+	var parser jsondoc.Parser
+	if coltype.IsJSON(c.public) {
+		cast, err := assign.NewCast(name, catalog.Text, c.public, "")
+		respell := func(dst, p []byte, kind textrows.Kind) []byte {
+			if kind != textrows.Quoted {
+				return append(dst, p...)
+			}
+			if !c.spelling.Inferred {
+				if _, err := parser.ParseTop(p); err == nil {
+					return append(dst, p...)
+				}
+			}
+			return jsondoc.AppendString(dst, p)
+		}
+		c.convert = func(fail Fail) *columnar.Vector { return c.apply(cast.Apply, c.gather(false, respell), fail) }
+		return err
+	}
+	// json_populate_record converts the members of an object, so each value gets one.
+	respell := func(dst, p []byte, kind textrows.Kind) []byte {
+		if dst = append(dst, `{"v":`...); kind == textrows.Quoted {
+			return append(jsondoc.AppendString(dst, p), '}')
+		}
+		return append(append(dst, p...), '}')
+	}
+	row := arrow.StructOf(arrow.Field{Name: "v", Type: c.public, Nullable: true})
+	populate := &planner.Call{Func: "json_populate_record", DataType: row, Null: true, Args: []planner.Expr{
+		&planner.Literal{DataType: row},
+		&planner.Cast{Arg: &planner.Column{Name: name, DataType: catalog.Text, Null: true}, DataType: catalog.JSON},
+		&planner.Literal{Value: cmp.Or(c.conventions.Zone, "UTC"), DataType: catalog.Text},
+	}}
+	first := &planner.Literal{Value: int64(1), DataType: catalog.Integer}
+	value, err := eval.Compile(&planner.Call{Func: "field", Args: []planner.Expr{populate, first}, DataType: c.public, Null: true},
+		arrow.NewSchema([]arrow.Field{{Name: name, Type: catalog.Text, Nullable: true}}, nil))
+	convert := func(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
+		return value.Eval(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len, Sel: sel})
+	}
+	c.convert = func(fail Fail) *columnar.Vector { return c.apply(convert, c.gather(false, respell), fail) }
+	return err
+}

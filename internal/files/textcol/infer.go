@@ -1,0 +1,250 @@
+package textcol
+
+import (
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+)
+
+// Spelling is what detection found out about the values of one column.
+type Spelling struct {
+	Marks Marks
+	Order Order // one order, or 0 if it is not known
+	// Inferred is set if all values have decided the type. In a JSON column that was not
+	// inferred, a JSON string that holds a valid document stands for that document.
+	Inferred bool
+}
+
+// Column is a column whose type and spelling are to be decided.
+type Column struct {
+	Name    string
+	Profile *Profile
+	// Type is the column's public type. Decide infers it if it is nil.
+	Type     arrow.DataType
+	Spelling Spelling
+	// Undecided is set if more values could tell the spelling.
+	Undecided bool
+}
+
+// Decide sets the types and spellings of the columns of one file or one set of files, and
+// returns notices. commas says that a comma is the delimiter.
+func Decide(columns []*Column, c *Conventions, commas bool) (notices []string) {
+	e := gather(columns, c, commas)
+	var nulls, kept []*Column
+	for _, col := range columns {
+		p, inferred := col.Profile, col.Type == nil
+		col.Spelling.Marks = e.marks(p.classes&numbers, c)
+		col.Spelling.Order = p.order(c)
+		why := ""
+		if inferred {
+			col.Type, why = infer(col, c)
+			col.Spelling.Inferred = true
+		}
+		switch id := col.Type.ID(); {
+		case why != "":
+			notices = append(notices, fmt.Sprintf("column %q stays text: %s", col.Name, why))
+		case isNumber(col.Type):
+			col.Undecided = col.Spelling.Marks.Ambiguous
+			if notice := marksNotice(col, c); notice != "" {
+				notices = append(notices, notice)
+			}
+		case id == arrow.DATE32 || id == arrow.TIMESTAMP:
+			col.Undecided = col.Spelling.Order == 0 && p.classes.has(orderNeeded)
+			if c.DateOrder == 0 && col.Spelling.Order != 0 {
+				notices = append(notices, fmt.Sprintf("column %q has dates in the order %s; %s overrides this", col.Name, col.Spelling.Order, c.Syntax.Option("date_format", "")))
+			}
+		}
+		if p.null.line != 0 && col.Type.ID() == arrow.STRING {
+			kept = append(kept, col)
+		} else if p.null.line != 0 && inferred {
+			nulls = append(nulls, col)
+		}
+	}
+	for _, col := range nulls {
+		notices = append(notices, fmt.Sprintf("column %q: %s is read as NULL; %s overrides this", col.Name, col.Profile.null, c.Syntax.Option("null", "")))
+	}
+	for _, col := range kept {
+		if v := col.Profile.null.value; len(nulls) > 0 || v == `\N` || v == "NULL" {
+			notices = append(notices, fmt.Sprintf("column %q: %s stays text; %s makes it NULL", col.Name, col.Profile.null, c.Syntax.Option("null", v)))
+		}
+	}
+	return notices
+}
+
+func isNumber(dt arrow.DataType) bool {
+	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID())
+}
+
+func marksNotice(col *Column, c *Conventions) string {
+	m, k := col.Spelling.Marks, col.Profile.classes&numbers
+	switch {
+	case m.Ambiguous || !k.only(m.accepted()):
+	case c.Thousands == "" && !k.only(Marks{Comma: m.Comma}.accepted()):
+		return fmt.Sprintf("column %q has thousands separators, as in %s; %s overrides this", col.Name, col.Profile.doubtful, c.Syntax.Option("thousands", None))
+	case c.Decimal == "" && m.Comma && k.has(comma|commaOrGroup):
+		return fmt.Sprintf("column %q has decimal commas, as in %s; %s overrides this", col.Name, col.Profile.doubtful, c.Syntax.Option("decimal", "."))
+	}
+	return ""
+}
+
+// evidence is what the numeric columns of a file prove about its marks.
+type evidence struct{ point, comma, groupedPoint, groupedComma bool }
+
+// gather takes 1,5 in a file that commas delimit, or 1.234.567 anywhere, as proof only in a
+// column that is known to be numeric. Such text may be a list or a version.
+func gather(columns []*Column, c *Conventions, commas bool) (e evidence) {
+	for _, col := range columns {
+		k, known := col.Profile.classes&^spelledNull, col.Type != nil
+		if known && !isNumber(col.Type) || !known && !k.only(numbers) {
+			continue
+		}
+		if k &= numbers; k.only(Marks{Grouped: true}.accepted()) {
+			e.point = e.point || k.has(point|groupedPoint)
+			e.groupedPoint = e.groupedPoint || k.has(groupedPoint) || known && k.has(commaGroups|spaceGroups)
+		}
+		if k.only(Marks{Comma: true, Grouped: true}.accepted()) {
+			e.comma = e.comma || k.has(groupedComma) || k.has(comma) && (known || !commas) || known && k.has(pointGroups)
+			e.groupedComma = e.groupedComma || k.has(groupedComma) || known && k.has(pointGroups|spaceGroups)
+		}
+	}
+	if c.Thousands != "" {
+		e.groupedPoint, e.groupedComma = c.Thousands != None, c.Thousands != None
+	}
+	return e
+}
+
+// marks decides the marks of a column with numbers of the classes k.
+func (e evidence) marks(k class, c *Conventions) Marks {
+	withPoint, withComma := Marks{Grouped: e.groupedPoint}, Marks{Comma: true, Grouped: e.groupedComma}
+	pointFits, commaFits := k.only(withPoint.accepted()), k.only(withComma.accepted())
+	switch {
+	case c.JSON:
+		return Marks{}
+	case c.Decimal == "," || c.Thousands == ".":
+		return withComma
+	case c.Decimal == "." || c.Thousands == ",":
+		return withPoint
+	case pointFits && (!e.comma || k.has(point|groupedPoint|commaGroups)):
+		return withPoint
+	case commaFits && e.comma && (!e.point || k.has(comma|groupedComma|pointGroups)):
+		return withComma
+	}
+	return Marks{Ambiguous: true}
+}
+
+// order returns the only order that fits all dates, or 0.
+func (p *Profile) order(c *Conventions) Order {
+	if left := allOrders &^ p.ruledOut; c.DateOrder == 0 && left&(left-1) == 0 {
+		return left
+	}
+	return c.DateOrder
+}
+
+// infer returns the type that holds all values of a column. If that is text although the
+// values look like another type, it also says why.
+func infer(col *Column, c *Conventions) (_ arrow.DataType, why string) {
+	p := col.Profile
+	declare := c.Syntax.Option("types", catalog.QuoteIdent(col.Name)+" TYPE") + " sets a type"
+	switch k := p.classes &^ spelledNull; {
+	case k == array:
+		return inferArray(p.elements), ""
+	case k.has(array | object):
+		return catalog.JSON, ""
+	case k.has(other | jsonString):
+		if p.typed >= p.texts && k.has(numbers|dates|trueFalse) {
+			why = fmt.Sprintf("%s is not like the other values; %s", p.text, declare)
+		}
+	case k.has(padded) && k.only(numbers|padded):
+		why = fmt.Sprintf("a number would lose the first character of %s; %s", p.padded, declare)
+	case k.isBoolean():
+		return catalog.Boolean, ""
+	case k.only(nonFinite | booleans):
+	case k.only(numbers):
+		return inferNumber(col, k, c, declare)
+	case k.only(dates):
+		return inferDate(col, k, c, declare)
+	default:
+		why = "its values are of several types; " + declare
+	}
+	return catalog.Text, why
+}
+
+// inferArray returns a list type if all elements are numbers, booleans or strings.
+func inferArray(elements *Profile) arrow.DataType {
+	switch k := elements.classes; {
+	case k.has(jsonString|date) && k.only(jsonString|dates|nonFinite):
+		return arrow.ListOf(catalog.Text)
+	case k == trueFalse:
+		return arrow.ListOf(catalog.Boolean)
+	case k.has(numbers&^nonFinite) && k.only(numbers):
+		if dt := elements.magnitude.typeFor(k, Marks{}); dt != nil {
+			return arrow.ListOf(dt)
+		}
+	}
+	return catalog.JSON
+}
+
+func inferNumber(col *Column, k class, c *Conventions, declare string) (arrow.DataType, string) {
+	p, m := col.Profile, col.Spelling.Marks
+	switch {
+	case !k.only(m.accepted()):
+		return catalog.Text, fmt.Sprintf("the marks in numbers such as %s are ambiguous; %s", p.doubtful, marksHint(c))
+	case k.has(bareExponent) && k.only(bareExponent|integer):
+		return catalog.Text, fmt.Sprintf("%s may be a code or a number; %s", p.doubtful, declare)
+	}
+	if dt := p.magnitude.typeFor(k, m); dt != nil {
+		return dt, ""
+	}
+	return catalog.Text, "no numeric type holds all digits of its values; " + declare
+}
+
+func marksHint(c *Conventions) string {
+	return fmt.Sprintf("%s or %s decides", c.Syntax.Option("decimal", ""), c.Syntax.Option("thousands", ""))
+}
+
+// typeFor returns the first of BIGINT, DOUBLE PRECISION and DECIMAL that holds the numbers,
+// or nil. Integers alone never become doubles.
+func (m magnitude) typeFor(k class, marks Marks) arrow.DataType {
+	whole := !k.has(marks.fractions())
+	switch {
+	case whole && !m.beyondInt64:
+		return catalog.BigInt
+	case whole && m.whole <= catalog.MaxDecimalPrecision:
+		return catalog.Decimal(catalog.MaxDecimalPrecision, 0)
+	case !whole && !m.beyondDouble:
+		return catalog.Double
+	case !whole && !k.has(nonFinite) && m.whole+m.scale <= catalog.MaxDecimalPrecision:
+		return catalog.Decimal(catalog.MaxDecimalPrecision, m.scale)
+	}
+	return nil
+}
+
+func inferDate(col *Column, k class, c *Conventions, declare string) (arrow.DataType, string) {
+	p := col.Profile
+	switch {
+	case c.DateOrder == 0 && p.ruledOut == allOrders:
+		return catalog.Text, "its dates have day and month in both orders"
+	case c.DateOrder == 0 && (k.has(shortYear) || k.has(orderNeeded) && col.Spelling.Order == 0):
+		return catalog.Text, fmt.Sprintf("%s is ambiguous as a date; %s", p.doubtful, orderHint(c))
+	case k.has(zoned) && k.has(unzoned):
+		return catalog.Text, "only some of its timestamps have an offset; " + declare
+	case k.has(nanos) && k.has(distant):
+		return catalog.Text, "no timestamp type has both the range and the precision of its values; " + declare
+	case !k.has(clock):
+		return catalog.Date, ""
+	}
+	dt := &arrow.TimestampType{Unit: arrow.Microsecond}
+	if k.has(nanos) {
+		dt.Unit = arrow.Nanosecond
+	}
+	if k.has(zoned) {
+		dt.TimeZone = "UTC"
+	}
+	return dt, ""
+}
+
+func orderHint(c *Conventions) string {
+	return fmt.Sprintf("%s or %s decides", c.Syntax.Option("date_format", "dmy"), c.Syntax.Option("date_format", "mdy"))
+}

@@ -1,0 +1,212 @@
+package textcol
+
+import (
+	"fmt"
+	"strings"
+
+	"skein/internal/exec/scalar/casts"
+	"skein/internal/files/textrows"
+	"skein/internal/jsondoc"
+)
+
+// Profile summarizes the values of a column. The zero value is that of no values.
+type Profile struct {
+	classes   class
+	magnitude magnitude
+	ruledOut  Order
+	// typed and texts count the values that look like another type, and the rest.
+	typed, texts int64
+	// The first value that is text, that is padded, that needs a decision, that spells NULL.
+	text, padded, doubtful, null example
+	elements                     *Profile // of JSON arrays
+}
+
+// example is a value and its place, for a notice.
+type example struct {
+	file  string
+	line  int64
+	value string
+}
+
+func (e *example) keep(p []byte, line int64) {
+	if e.line == 0 {
+		*e = example{line: line, value: strings.ToValidUTF8(string(p[:min(len(p), 40)]), "")}
+	}
+}
+
+func (e example) String() string {
+	if e.line < 0 {
+		return fmt.Sprintf("%q", e.value)
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%q in line %d of %s", e.value, e.line, e.file), " of ")
+}
+
+// Merge adds the values of o, which come later. file names where they are from, or is "".
+func (p *Profile) Merge(o *Profile, file string) {
+	p.classes |= o.classes
+	p.ruledOut |= o.ruledOut
+	p.magnitude.merge(o.magnitude)
+	p.typed, p.texts = p.typed+o.typed, p.texts+o.texts
+	for _, e := range [...][2]*example{{&p.text, &o.text}, {&p.padded, &o.padded}, {&p.doubtful, &o.doubtful}, {&p.null, &o.null}} {
+		if e[0].line == 0 {
+			*e[0] = *e[1]
+			e[0].file += file
+		}
+	}
+	if o.elements != nil {
+		if p.elements == nil {
+			p.elements = new(Profile)
+		}
+		p.elements.Merge(o.elements, file)
+	}
+}
+
+// Empty reports whether the column has no values.
+func (p *Profile) Empty() bool { return p.classes == 0 }
+
+// Integers reports whether the column has no values but integers.
+func (p *Profile) Integers() bool { return p.classes.only(integer) }
+
+// AddColumn adds a column of a CSV block whose rows have width fields. It stops early in a
+// column that is plainly text.
+func (p *Profile) AddColumn(b *textrows.Block, column, width int, c *Conventions) {
+	const enoughText = 16
+	fast := c.Nulls == nil && c.True == nil && c.False == nil
+	cells, data := b.Cells, b.Data
+	for r, i := 0, column; i < len(cells); r, i = r+1, i+width {
+		text := cells[i].Text(data)
+		if fast {
+			if _, ok := casts.ISODate(text); ok && text[0] == '2' && text[1] < '2' || ok && text[0] == '1' && text[1] > '6' {
+				p.classes |= date | unzoned
+				p.typed++
+				continue
+			}
+			if k := plainNumber(text, &p.magnitude); k.has(integer | point) {
+				p.classes |= k
+				p.typed++
+				continue
+			}
+		}
+		p.Add(text, cells[i].Kind(), b.Rows[r].Line, c)
+		if p.texts > enoughText && p.texts > p.typed {
+			return
+		}
+	}
+}
+
+// Add adds one CSV field. A value without a line has the line -1.
+func (p *Profile) Add(text []byte, kind textrows.Kind, line int64, c *Conventions) {
+	// A program that quotes only some fields quotes "NA" to keep it text.
+	if c.isNull(text, kind, kind == textrows.Bare || c.QuotedNulls || len(text) == 0) {
+		if len(text) > 0 && c.Nulls == nil {
+			p.classes |= spelledNull
+			if len(trim(text)) > 0 {
+				p.null.keep(text, line)
+			}
+		}
+		return
+	}
+	p.note(p.classify(trim(text), c), text, line)
+}
+
+func (p *Profile) classify(text []byte, c *Conventions) class {
+	if len(text) == 0 {
+		return other
+	}
+	if c.True != nil || c.False != nil {
+		if _, found := c.boolean(text); found {
+			return trueFalse
+		}
+	} else if k := classifyWord(text); k != other {
+		return k
+	}
+	if k := classifyNumber(text, &p.magnitude); k != other {
+		return k
+	}
+	k, ruledOut := classifyDate(text, c.DateOrder)
+	p.ruledOut |= ruledOut
+	return k
+}
+
+func (p *Profile) note(k class, text []byte, line int64) {
+	p.classes |= k
+	switch {
+	case k.has(other | jsonString):
+		p.texts++
+		p.text.keep(text, line)
+		return
+	case k == padded:
+		p.padded.keep(text, line)
+	case k.has(orderNeeded|shortYear) || k.has(numbers) && !k.has(integer|exponent|nonFinite|point):
+		p.doubtful.keep(text, line)
+	}
+	p.typed++
+}
+
+// AddJSON adds a JSON value. Of strings, only dates and non-finite numbers get a type.
+func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) {
+	raw := v.Raw()
+	switch v.Kind() {
+	case jsondoc.Number:
+		k := classifyNumber(raw, &p.magnitude)
+		if k.has(pointOrGroup | bareExponent) {
+			k = point
+		}
+		p.note(k, raw, line)
+	case jsondoc.Boolean:
+		p.note(trueFalse, raw, line)
+	case jsondoc.Object:
+		p.note(object, raw, line)
+	case jsondoc.Array:
+		p.note(array, raw, line)
+		if p.elements == nil {
+			p.elements = new(Profile)
+		}
+		for e := v.First(); e.Exists(); e = e.Next() {
+			if e.Kind() == jsondoc.Array {
+				p.elements.classes |= object // lists of lists stay JSON
+			} else {
+				p.elements.AddJSON(e, line, c)
+			}
+		}
+	case jsondoc.String:
+		text, k := raw[1:len(raw)-1], jsonString
+		switch s := string(text); {
+		case s == "NaN" || s == "Infinity" || s == "-Infinity":
+			k = nonFinite
+		case p.texts <= p.typed:
+			if d, ruledOut := classifyDate(text, c.DateOrder); d != other {
+				k, p.ruledOut = d, p.ruledOut|ruledOut
+			}
+		}
+		p.note(k, text, line)
+	}
+}
+
+// Family is a group of types whose values look alike.
+type Family uint8
+
+// The families.
+const (
+	Missing Family = iota // NULL
+	Text
+	Number
+	Datetime
+	Boolean
+)
+
+// FamilyOf returns what a CSV field looks like. Single letters, yes and no are text.
+func FamilyOf(text []byte, c *Conventions) Family {
+	var p Profile
+	switch p.Add(text, textrows.Bare, -1, c); {
+	case p.classes.only(spelledNull):
+		return Missing
+	case p.classes.has(numbers&^nonFinite | padded):
+		return Number
+	case p.classes.has(date):
+		return Datetime
+	case p.classes.has(trueFalse):
+		return Boolean
+	}
+	return Text
+}

@@ -1,0 +1,166 @@
+package textrows
+
+import (
+	"bytes"
+	"io"
+
+	"skein/sqlstate"
+)
+
+// JSONForm is how a file arranges its JSON records.
+type JSONForm string
+
+// The forms. Only Lines can resume after a record that is malformed.
+const (
+	Lines    JSONForm = "lines"    // one record on each line
+	Sequence JSONForm = "sequence" // records of any number of lines, or arrays of them
+)
+
+// DetectJSONForm tells the form by the start of a file.
+func DetectJSONForm(head []byte) JSONForm {
+	text := bytes.TrimLeft(head, jsonSpace)
+	if len(text) == 0 {
+		return Lines
+	}
+	end := valueEnd(text)
+	if text[0] == '[' {
+		return Sequence
+	}
+	line := lineLength(text)
+	switch {
+	case end > 0 && (line < 0 || end <= line):
+		if rest := bytes.TrimLeft(text[end:], " \t"); len(rest) > 0 && rest[0] == '{' {
+			return Sequence
+		}
+	case end > 0, line >= 0 && len(bytes.TrimSpace(text[:line])) == 1:
+		return Sequence
+	}
+	return Lines
+}
+
+const jsonSpace = " \t\r\n"
+
+// JSON is the Scanner of JSON records. Its blocks have rows but no cells, and the syntax
+// of a row is not checked.
+type JSON struct {
+	input
+	form    JSONForm
+	rows    int
+	inArray bool
+	afterCR bool
+}
+
+// NewJSON returns a scanner of records of at most maxRow bytes, for a table of so many
+// columns.
+func NewJSON(r io.Reader, form JSONForm, columns, maxRow int) *JSON {
+	return &JSON{input: input{r: r, maxRow: maxRow, line: 1}, form: form, rows: min(blockRows, 1+blockCells/(1+columns))}
+}
+
+// Next implements Scanner.
+func (s *JSON) Next(b *Block) (bool, error) {
+	more, err := s.begin(b)
+	if err == nil && !more && s.inArray {
+		err = sqlstate.New(sqlstate.BadCopyFormat, "the file ends in line %d, inside the array of records", s.line)
+	}
+	if !more || err != nil {
+		return false, err
+	}
+	pos := 0
+	for pos < len(b.Data) && pos < blockBytes && len(b.Rows) < s.rows {
+		if s.separates(b.Data[pos]) {
+			s.countLines(b.Data[pos : pos+1])
+			pos++
+			continue
+		}
+		text := b.Data[pos:]
+		var n int
+		if s.form == Sequence && text[0] == '{' {
+			n = valueEnd(text)
+		} else {
+			n = lineLength(text)
+		}
+		if n < 0 && s.eof {
+			n = len(text)
+		}
+		if n >= 0 {
+			b.Rows = append(b.Rows, Row{Line: s.line, start: int32(pos), end: int32(pos + n)})
+			if s.afterCR = false; s.form == Sequence {
+				s.countLines(text[:n])
+			}
+			pos += n
+			continue
+		}
+		if pos > 0 {
+			break
+		}
+		if grown, err := s.grow(b); err != nil {
+			return false, err
+		} else if !grown {
+			return false, s.tooLong()
+		}
+	}
+	s.end(b, pos, len(b.Data))
+	return true, nil
+}
+
+// separates reports whether c may stand between records. It follows the enclosing array.
+func (s *JSON) separates(c byte) bool {
+	switch {
+	case c == ' ', c == '\t', c == '\r', c == '\n', c == ',' && s.inArray:
+		return true
+	case s.form == Sequence && (c == '[' && !s.inArray || c == ']' && s.inArray):
+		s.inArray = !s.inArray
+		return true
+	}
+	return false
+}
+
+func (s *JSON) countLines(text []byte) {
+	for _, c := range text {
+		if c == '\r' || c == '\n' && !s.afterCR {
+			s.line++
+		}
+		s.afterCR = c == '\r'
+	}
+}
+
+// lineLength returns the position of the first CR or LF, or -1.
+func lineLength(text []byte) int {
+	const step = 512 // keeps the search for LF short in a file that has only CR
+	for from := 0; from < len(text); from += step {
+		part := text[from:min(from+step, len(text))]
+		lf := bytes.IndexByte(part, '\n')
+		if lf >= 0 {
+			part = part[:lf]
+		}
+		if cr := bytes.IndexByte(part, '\r'); cr >= 0 {
+			return from + cr
+		}
+		if lf >= 0 {
+			return from + lf
+		}
+	}
+	return -1
+}
+
+// valueEnd returns the length of the object or array at the start of text, or -1.
+func valueEnd(text []byte) int {
+	depth, inString := 0, false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"':
+			inString = !inString
+		case inString:
+			if c == '\\' {
+				i++
+			}
+		case c == '{' || c == '[':
+			depth++
+		case c == '}' || c == ']':
+			if depth--; depth <= 0 {
+				return i + 1
+			}
+		}
+	}
+	return -1
+}
