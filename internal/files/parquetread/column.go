@@ -75,7 +75,11 @@ func (c *column) start(f *File, ch *chunk, rows int64) error {
 	return nil
 }
 
-var errRowCount = errors.New("the column and its row group differ in their numbers of rows")
+var (
+	errRowCount  = errors.New("the column and its row group differ in their numbers of rows")
+	errLevels    = errors.New("the definition or repetition levels are invalid")
+	errValueSize = sqlstate.New(sqlstate.ProgramLimitExceeded, "a value has more than %d bytes", maxRowBytes)
+)
 
 // exhausted reports whether all entries of the chunk are decoded.
 func (c *column) exhausted() bool { return c.left == 0 && c.unread == 0 }
@@ -184,7 +188,7 @@ func (c *column) fill(ctx context.Context, maxRows, maxBytes int) error {
 			return err
 		}
 		if size += added + n*entryBytes; size > maxBytes+maxRowBytes {
-			return sqlstate.New(sqlstate.ProgramLimitExceeded, "a value has more than %d bytes", maxRowBytes)
+			return errValueSize
 		}
 		unchecked = unchecked || c.values != nil
 	}
@@ -223,8 +227,6 @@ func (c *column) takeEntries(n, rows int) (int, error) {
 	c.left -= n
 	return n, nil
 }
-
-var errLevels = errors.New("the definition or repetition levels are invalid")
 
 // entriesOfRows returns the length of the longest prefix of rep that starts at most
 // limit rows, and the number of rows that it starts.

@@ -302,7 +302,7 @@ func (c *chunk) parseMetadata(t *thrift) {
 			c.statistics.parse(t)
 		}
 	}
-	if dictionary > 0 && dictionary < c.offset { // Some writers store 0 for "none".
+	if dictionary > 0 && (dictionary < c.offset || c.offset == 0) { // Some writers store 0 for "none".
 		c.offset = dictionary
 	}
 }

@@ -13,6 +13,9 @@ import (
 	"skein/sqlstate"
 )
 
+// sparkKey names a footer entry of Spark, whose timestamps have microseconds.
+const sparkKey = "org.apache.spark.sql.parquet.row.metadata"
+
 // maxDepth bounds the nesting of the schema. A level therefore fits a byte.
 const maxDepth = 100
 
@@ -60,7 +63,7 @@ func (f *File) buildSchema() error {
 	if err != nil {
 		return fmt.Errorf("the stored Arrow schema is malformed: %w", err)
 	}
-	b := &schemaBuilder{rest: f.schema[1:], spark: f.keyValues["org.apache.spark.sql.parquet.row.metadata"] != nil}
+	b := &schemaBuilder{rest: f.schema[1:], spark: f.keyValues[sparkKey] != nil}
 	var fields []arrow.Field
 	if f.columns, fields, err = b.members(f.schema[0].children, place{stored: stored}); err != nil {
 		return err
@@ -68,11 +71,14 @@ func (f *File) buildSchema() error {
 	if len(b.rest) > 0 {
 		return errors.New("the schema has elements outside its root")
 	}
+	f.leaves, f.fields = b.leaves, fields
+	if err := f.restoreTypes(); err != nil {
+		return err
+	}
 	for i, c := range f.columns {
-		fields[i].Nullable = c.def > 0
+		fields[i].Type, fields[i].Nullable = c.typ, c.def > 0
 		c.typ = catalog.PhysicalType(c.typ) // Nested decimals stay wide.
 	}
-	f.leaves, f.fields = b.leaves, fields
 	return nil
 }
 

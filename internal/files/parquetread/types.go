@@ -2,6 +2,7 @@ package parquetread
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"math/big"
@@ -14,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/arrowtype"
+	"skein/internal/coltype"
 	"skein/internal/jsondoc"
 	"skein/sqlstate"
 )
@@ -41,6 +43,9 @@ func (l *leaf) chooseType(hint arrow.DataType, spark bool) (err error) {
 		l.width = e.length
 	}
 	dt, convert := annotatedType(e, hint)
+	if dt == nil && e.kind != 0 && e.kind != logicalInteger && e.kind != logicalUUID {
+		e.kind = logicalUnknown // The order of its statistics is unknown too.
+	}
 	switch {
 	case dt != nil:
 	case e.physical == typeInt96:
@@ -55,9 +60,6 @@ func (l *leaf) chooseType(hint arrow.DataType, spark bool) (err error) {
 		convert = viaArrow(dt)
 	default:
 		dt = physicalTypes[e.physical]
-	}
-	if convert == nil && e.kind != 0 && dt == physicalTypes[min(e.physical, typeByteArray)] && e.kind != logicalInteger {
-		e.kind = logicalUnknown
 	}
 	if l.convert, l.typ = convert, dt; dt != catalog.JSON {
 		if l.typ, err = arrowtype.SQL(dt); err != nil {
@@ -102,7 +104,7 @@ func annotatedType(e *element, hint arrow.DataType) (arrow.DataType, conversion)
 		return arrow.FixedWidthTypes.Float16, convertFloat16
 	case kind == logicalInteger && is32 && (e.bits == 8 || e.bits == 16 && !e.unsigned):
 		return catalog.SmallInt, viaArrow(catalog.Integer)
-	case kind == logicalInteger && is32 && e.unsigned && e.bits != 16:
+	case kind == logicalInteger && is32 && e.unsigned && e.bits != 16: // 16 bits fit the physical type
 		return same(arrow.PrimitiveTypes.Uint32)
 	case kind == logicalInteger && is64 && e.unsigned:
 		return same(arrow.PrimitiveTypes.Uint64)
@@ -140,7 +142,7 @@ func extend[T any](v *columnar.Vector, n int) []T {
 
 func convertNull(_ *leaf, _, stored *columnar.Vector) error {
 	if stored.Len > 0 {
-		return fmt.Errorf("a column of the null type has values")
+		return errors.New("a column of the null type has values")
 	}
 	return nil
 }
@@ -271,12 +273,12 @@ func checkValues(v *columnar.Vector) error {
 	case *arrow.Time64Type:
 		return columnar.CheckTime(v)
 	}
-	if v.Type != catalog.JSON {
+	if !coltype.IsJSON(v.Type) {
 		return columnar.CheckUTF8(v)
 	}
 	text := *v
 	text.Type = catalog.Text
-	if err := columnar.CheckUTF8(&text); err != nil {
+	if err := columnar.CheckUTF8(&text); err != nil || v.Type == catalog.JSONB { // normalizeJSON has parsed it
 		return err
 	}
 	var parser jsondoc.Parser
