@@ -411,10 +411,9 @@ func (c *Conn) Write(ctx context.Context, header *pb.WriteHeader, schema *arrow.
 		return nil, c.failed(err)
 	}
 	descriptor := &flight.FlightDescriptor{Type: flight.DescriptorCMD, Cmd: raw}
-	return &Writer{
-		conn: c, caller: caller, cancel: cancel, put: put,
-		batches: NewBatchWriter(put, PhysicalSchema(schema), descriptor),
-	}, nil
+	batches := NewBatchWriter(put, PhysicalSchema(schema), descriptor)
+	batches.payloads.gives = c.local != nil
+	return &Writer{conn: c, caller: caller, cancel: cancel, put: put, batches: batches}, nil
 }
 
 // Writer sends rows to one tablet. It is used by one goroutine.

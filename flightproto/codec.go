@@ -39,8 +39,12 @@ const (
 type outgoing struct {
 	flight.FlightData // without a body
 	body              *[]byte
-	pool              mem.BufferPool // nil for a small body, which is copied
+	pool              mem.BufferPool // nil for a small body, which is copied, and for a given one
+	given             bool           // a receiver in this process keeps the body without copying it
 }
+
+// givenBody is the last buffer of a message whose sender has given up the body.
+type givenBody struct{ mem.SliceBuffer }
 
 // ProtoReflect serves codecs that do not know this type.
 func (o *outgoing) ProtoReflect() protoreflect.Message {
@@ -62,7 +66,7 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	}
 	size := len(*m.body)
 	inside := 0 // of a body that goes into the message
-	if m.pool == nil {
+	if m.pool == nil && !m.given {
 		inside = size
 	}
 	head := make([]byte, 0, len(m.DataHeader)+len(m.AppMetadata)+32+inside)
@@ -84,6 +88,9 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	}
 	head = protowire.AppendTag(head, fieldBody, protowire.BytesType)
 	head = protowire.AppendVarint(head, uint64(size))
+	if m.given {
+		return mem.BufferSlice{mem.SliceBuffer(head), givenBody{*m.body}}, nil
+	}
 	if m.pool == nil {
 		return mem.BufferSlice{mem.SliceBuffer(append(head, *m.body...))}, nil
 	}
@@ -105,14 +112,19 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 		return nil
 	}
 	m, ok := v.(*flight.FlightData)
+	lent, pooled := v.(*lentData)
+	if pooled {
+		m, ok = lent.FlightData, true
+	}
 	if !ok || data.Len() < minShared {
 		return c.CodecV2.Unmarshal(data, v)
 	}
+	given, _ := data[len(data)-1].(givenBody)
 	m.Reset()
 	r := data.Reader()
 	defer func() { _ = r.Close() }() // only gives the references back
 	for r.Remaining() > 0 {
-		if err := unmarshalField(r, m); err != nil {
+		if err := unmarshalField(r, m, pooled, given.SliceBuffer); err != nil {
 			return fmt.Errorf("decoding a FlightData: %w", err)
 		}
 	}
@@ -145,30 +157,27 @@ func nextField(r *mem.Reader) (field protowire.Number, size int, err error) {
 	return field, int(long), nil
 }
 
-// readField returns the next bytes of a message, at an address that any value may lie
-// at. The body of a packed message, which a descriptor comes before, is soon given
-// back (see counted): it lies in pooled memory.
-func readField(r *mem.Reader, field protowire.Number, size int, m *flight.FlightData) ([]byte, error) {
-	if field == fieldBody && m.FlightDescriptor == nil && size >= minShared {
-		pieces, err := r.Peek(size, nil)
-		if err != nil {
-			return nil, err
-		}
-		value := bytes.Join(pieces, nil) // Unlike make, Join does not clear the memory first.
-		_, err = r.Discard(size)
+// readField returns the next bytes of a message, in memory of their own at an address
+// that any value may lie at.
+func readField(r *mem.Reader, size int) ([]byte, error) {
+	if size < minShared {
+		value := make([]byte, size)
+		_, err := io.ReadFull(r, value)
 		return value, err
 	}
-	var value []byte
-	if field == fieldBody && m.FlightDescriptor != nil {
-		value = *bodyPool.Get(size)
-	} else {
-		value = make([]byte, size)
+	pieces, err := r.Peek(size, nil)
+	if err != nil {
+		return nil, err
 	}
-	_, err := io.ReadFull(r, value)
+	value := bytes.Join(pieces, nil) // Unlike make, Join does not clear the memory first.
+	_, err = r.Discard(size)
 	return value, err
 }
 
-func unmarshalField(r *mem.Reader, m *flight.FlightData) error {
+// unmarshalField reads the next field into m. given is the body if the sender has given
+// it up. The body lies in pooled memory if pooled is set, or if the message is a packed
+// one, which a descriptor comes before (see counted).
+func unmarshalField(r *mem.Reader, m *flight.FlightData, pooled bool, given []byte) error {
 	field, size, err := nextField(r)
 	if err != nil {
 		return err
@@ -179,7 +188,17 @@ func unmarshalField(r *mem.Reader, m *flight.FlightData) error {
 		_, err := r.Discard(size)
 		return err
 	}
-	value, err := readField(r, field, size, m)
+	var value []byte
+	switch {
+	case field == fieldBody && given != nil:
+		value = given
+		_, err = r.Discard(size)
+	case field == fieldBody && (pooled || m.FlightDescriptor != nil):
+		value = *bodyPool.Get(size)
+		_, err = io.ReadFull(r, value)
+	default:
+		value, err = readField(r, size)
+	}
 	if err != nil {
 		return err
 	}

@@ -47,6 +47,8 @@ func TestCodecAgreesWithProtobuf(t *testing.T) {
 		message := &outgoing{body: &body}
 		if rapid.Bool().Draw(t, "pooled") {
 			message.pool = &bodyPool
+		} else {
+			message.given = rapid.Bool().Draw(t, "given")
 		}
 		message.FlightDescriptor, message.DataHeader, message.AppMetadata = want.FlightDescriptor, want.DataHeader, want.AppMetadata
 		codecs := []encoding.CodecV2{plain, own}
@@ -58,13 +60,26 @@ func TestCodecAgreesWithProtobuf(t *testing.T) {
 		sent.Free()
 		got := &flight.FlightData{AppMetadata: []byte("left over")}
 		receiver := rapid.SampledFrom(codecs).Draw(t, "receiver")
-		if err := receiver.Unmarshal(pieces(raw, rapid.IntRange(1, 5000).Draw(t, "piece")), got); err != nil {
+		into := rapid.SampledFrom([]any{got, &lentData{got}}).Draw(t, "into")
+		if err := receiver.Unmarshal(pieces(raw, rapid.IntRange(1, 5000).Draw(t, "piece")), into); err != nil {
 			t.Fatal(err)
 		}
 		if !pb.Equal(got, want) {
 			t.Fatalf("%d bytes became %v, want %v", len(raw), got, want)
 		}
 	})
+}
+
+func TestGivenBodyIsNotCopied(t *testing.T) {
+	body := bytes.Repeat([]byte{7}, minShared)
+	sent, err := newCodec().Marshal(&outgoing{FlightData: flight.FlightData{DataHeader: []byte("h")}, body: &body, given: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := &flight.FlightData{}
+	if err := newCodec().Unmarshal(sent, got); err != nil || string(got.DataHeader) != "h" || len(got.DataBody) != len(body) || &got.DataBody[0] != &body[0] {
+		t.Errorf("header %q, %d bytes, %v", got.DataHeader, len(got.DataBody), err)
+	}
 }
 
 func TestCodecSkipsUnknownFieldsAndRefusesDamage(t *testing.T) {

@@ -78,6 +78,8 @@ type payloadWriter struct {
 	packs      bool           // it is worth trying to send integers in fewer bytes
 	ready      []packedColumn // of the next record
 	standIn    []byte         // in whose place they are sent
+	// gives says that the receiver is in this process and keeps the bodies.
+	gives bool
 	// holds says that the last message with rows waits for what comes behind it.
 	holds bool
 	held  *outgoing
@@ -181,6 +183,14 @@ func (w *payloadWriter) send(p *ipc.Payload, metadata []byte) error {
 		message.DataBody = body
 		return w.to.Send(&message.FlightData)
 	}
+	if w.gives && size >= minShared {
+		var body references
+		if err := p.SerializeBody(&body); err != nil {
+			return err
+		}
+		message.pool, message.body, message.given = nil, new(bytes.Join(body, nil)), true
+		return w.raw.SendMsg(message)
+	}
 	if size <= smallMessage {
 		message.pool, message.body = nil, new([]byte)
 		*message.body = make([]byte, size)
@@ -233,6 +243,15 @@ type counter int
 
 func (c *counter) Write(p []byte) (int, error) {
 	*c += counter(len(p))
+	return len(p), nil
+}
+
+// references refers to what is written to it. A payload writes its own buffers, which stay
+// as they are until it is released.
+type references [][]byte
+
+func (s *references) Write(p []byte) (int, error) {
+	*s = append(*s, p)
 	return len(p), nil
 }
 

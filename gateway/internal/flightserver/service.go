@@ -11,6 +11,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+	flightpb "github.com/apache/arrow-go/v18/arrow/flight/gen/flight"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -79,6 +80,11 @@ func commandIsFlightSQL(cmd []byte) bool {
 	}
 	_, err := packed.UnmarshalNew()
 	return err == nil
+}
+
+func commandIsIngest(cmd []byte) bool {
+	var packed anypb.Any
+	return proto.Unmarshal(cmd, &packed) == nil && packed.MessageIs(&flightpb.CommandStatementIngest{})
 }
 
 // preparedQuery is in the type of the command that executes a prepared statement.
@@ -190,13 +196,17 @@ func (s *Service) DoPut(stream flight.FlightService_DoPutServer) error {
 	if err := check.Check(first); err != nil {
 		return flightproto.ToStatus(err)
 	}
-	put := &checkedPut{FlightService_DoPutServer: stream, first: first, check: check}
+	put := &checkedPut{FlightService_DoPutServer: stream, from: stream, first: first, check: check}
 	d := first.GetFlightDescriptor()
-	if d.GetType() == flight.DescriptorPATH && len(d.GetPath()) > 0 {
+	toPath := d.GetType() == flight.DescriptorPATH && len(d.GetPath()) > 0
+	if toPath || commandIsIngest(d.GetCmd()) {
+		put.from = &flightproto.LendingReceiver{Stream: stream} // An ingest keeps no batch.
+	}
+	if toPath {
 		return s.sql.plainPut(put, d)
 	}
 	if handle, ok := boundQuery(d.GetCmd()); ok && len(first.GetDataHeader()) > 0 {
-		return s.sql.bindQuery(handle, first, &checkedPut{FlightService_DoPutServer: stream, check: check})
+		return s.sql.bindQuery(handle, first, &checkedPut{FlightService_DoPutServer: stream, from: stream, check: check})
 	}
 	if d == nil || !commandIsFlightSQL(d.GetCmd()) {
 		return flightproto.ToStatus(sqlstate.New(sqlstate.ProtocolViolation,
@@ -210,6 +220,7 @@ func (s *Service) DoPut(stream flight.FlightService_DoPutServer) error {
 // all that follow.
 type checkedPut struct {
 	flight.FlightService_DoPutServer
+	from  flight.DataStreamReader
 	first *flight.FlightData // nil once it was handed out
 	check *flightproto.DataCheck
 }
@@ -220,7 +231,7 @@ func (r *checkedPut) Recv() (*flight.FlightData, error) {
 		r.first = nil
 		return data, nil
 	}
-	data, err := r.FlightService_DoPutServer.Recv()
+	data, err := r.from.Recv()
 	if err != nil {
 		return nil, err
 	}
