@@ -106,6 +106,10 @@ bench-tpch: build ## TPC-H against DuckDB at SF=1; also needs python3 with venv
 bench-python: .cache/venv/bench/python/installed build ## TPC-H from Python against DuckDB at SF=1, on tables without keys
 	$(<D)/bin/python bench/python/tpch.py --sf $(SF) $(BENCH_FLAGS)
 
+.PHONY: bench-files
+bench-files: .cache/venv/bench/python/installed build ## Load lineitem from CSV and Parquet and export it, against DuckDB at SF=1
+	$(<D)/bin/python bench/python/files.py --sf $(SF) $(BENCH_FLAGS)
+
 .PHONY: bench-cluster
 bench-cluster: build ## Three workers against one with TPC-H, joins over exchanges, and 100 clients at once
 	cd bench && $(GO) build -o bin/cluster ./cmd/cluster && ./bin/cluster --sf $(SF) --skein ../bin/skein $(BENCH_FLAGS)

@@ -3,38 +3,18 @@
 Both engines use default settings and tables without keys.
 """
 
-import argparse
 import math
-import subprocess
-import sys
 import tempfile
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import adbc_driver_flightsql.dbapi as flightsql
 import duckdb
 import pyarrow as pa
 import pyarrow.parquet as pq
+from common import generate, parse_flags, serve
 
 QUERIES = Path(__file__).resolve().parent.parent / "tpch" / "queries"
-
-
-@contextmanager
-def serve(binary: str, data: str) -> Iterator[str]:
-    """Run `skein dev` on free loopback ports and yield its URI."""
-    command = [binary, "dev", "--data", data, "--log-level", "warn"]
-    command += ["--flight", "127.0.0.1:0", "--http", "127.0.0.1:0"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
-        try:
-            for line in server.stdout or ():
-                if "grpc://" in line:
-                    yield line.split()[-1]
-                    return
-            raise SystemExit("skein dev ended before it was ready")
-        finally:
-            server.terminate()
 
 
 def same_rows(a: pa.Table, b: pa.Table) -> bool:
@@ -56,13 +36,7 @@ def report(name: str, skein: float, duck: float) -> None:
 
 def main() -> None:
     """Generate and load the tables, then time the queries."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--skein", default="bin/skein", help="the binary")
-    parser.add_argument("--sf", default="1", help="scale factor")
-    parser.add_argument("--runs", type=int, default=5, help="the best run counts")
-    args = parser.parse_args()
-    if args.runs < 1:
-        parser.error("--runs must be at least 1")
+    args = parse_flags(__doc__, runs=5)
     with (
         tempfile.TemporaryDirectory() as scratch,
         serve(args.skein, f"{scratch}/skein") as uri,
@@ -70,10 +44,7 @@ def main() -> None:
         connection.cursor() as skein,
         duckdb.connect(f"{scratch}/duck.db") as duck,
     ):
-        generator = Path(sys.executable).with_name("tpchgen-cli")
-        subprocess.run(
-            [generator, "parquet", "--quiet", "-s", args.sf, "-o", scratch], check=True
-        )
+        generate("parquet", args.sf, scratch)
         for path in sorted(Path(scratch).glob("*.parquet")):
             file = pq.ParquetFile(path)
             batches = file.iter_batches(batch_size=32768)
