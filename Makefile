@@ -19,7 +19,7 @@ CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exe
 	./flightproto/... ./internal/cli/client/... ./internal/server/ops/... ./internal/files/store/...
 
 # The Python code that ruff and mypy check.
-PYTHON := bench/python
+PYTHON := bench/python internal/files/parquetread/testdata
 
 .PHONY: help
 help: ## List the targets
