@@ -1,30 +1,39 @@
 package writer
 
 import (
-	"bufio"
+	"cmp"
+	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
+	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/parquet"
 	"github.com/apache/arrow-go/v18/parquet/compress"
-	"github.com/apache/arrow-go/v18/parquet/file"
+	"github.com/apache/arrow-go/v18/parquet/metadata"
 	"github.com/apache/arrow-go/v18/parquet/schema"
+	"github.com/klauspost/compress/s2"
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/coltype"
 	"skein/sqlstate"
 )
 
 // A row group ends with the batch that reaches either limit. The bytes are those of the
-// values before encoding. The encoded group is held in memory until it ends.
+// values and levels before encoding.
 const (
-	rowGroupRows  = 256 << 10
+	rowGroupRows  = 128 << 10
 	rowGroupBytes = 32 << 20
 )
+
+// maxDepth is the deepest nesting whose levels fit into a byte.
+const maxDepth = 127
+
+const parquetMagic = "PAR1"
 
 // typesKey names the footer entry that holds the SQL types of the columns, as a JSON array
 // of type names. Parquet has no type for INTERVAL, JSONB and TIMESTAMP(0).
@@ -35,18 +44,21 @@ var parquetCodecs = map[Compression]compress.Compression{
 	None: compress.Codecs.Uncompressed, Gzip: compress.Codecs.Gzip, Zstd: compress.Codecs.Zstd,
 }
 
+// parquetWriter collects a row group and then encodes its columns in parallel. Arrow's
+// library builds the schema and the footer. Its page writer is not used, because it takes
+// several times as long and writes no checksums.
 type parquetWriter struct {
-	out         *bufio.Writer
-	file        *file.Writer
-	leaves      []*leaf
-	parallelism int
-
-	group       file.BufferedRowGroupWriter // nil between row groups
-	rows, bytes int                         // of group
+	out      io.Writer
+	offset   int64
+	footer   *metadata.FileMetaDataBuilder
+	leaves   []*leaf
+	encoders []chunkEncoder // one for each goroutine
+	rows     int            // of the current row group
+	groups   int
 }
 
 func newParquet(out io.Writer, columns *arrow.Schema, o Options) (Writer, error) {
-	w := &parquetWriter{out: bufio.NewWriterSize(out, flushBytes), parallelism: o.Parallelism}
+	w := &parquetWriter{out: out}
 	root, err := w.structNode("schema", parquet.Repetitions.Required, columns.Fields(), nil)
 	if err != nil {
 		return nil, err
@@ -59,15 +71,23 @@ func newParquet(out io.Writer, columns *arrow.Schema, o Options) (Writer, error)
 	if err != nil {
 		return nil, err
 	}
-	w.file, err = file.NewParquetWriterWithError(w.out, root, file.WithWriterProps(parquet.NewWriterProperties(
-		parquet.WithRootRepetition(parquet.Repetitions.Required),
-		parquet.WithCompression(parquetCodecs[o.Compression]),
-		parquet.WithBatchSize(columnar.BatchRows),
-	)))
+	codec, err := compress.GetCodec(parquetCodecs[o.Compression])
 	if err != nil {
 		return nil, err
 	}
-	return w, w.file.AppendKeyValueMetadata(typesKey, string(encoded))
+	encode := codec.Encode
+	if parquetCodecs[o.Compression] == compress.Codecs.Snappy {
+		encode = s2.EncodeSnappy // Arrow's codec takes a slower setting
+	}
+	for range max(1, min(o.Parallelism, len(w.leaves))) {
+		w.encoders = append(w.encoders, chunkEncoder{compress: encode})
+	}
+	properties := parquet.NewWriterProperties(parquet.WithCompression(parquetCodecs[o.Compression]), parquet.WithCreatedBy("skein"))
+	w.footer = metadata.NewFileMetadataBuilder(schema.NewSchema(root), properties, nil)
+	if err := w.footer.AppendKeyValueMetadata(typesKey, string(encoded)); err != nil {
+		return nil, err
+	}
+	return w, w.emit([]byte(parquetMagic))
 }
 
 // structNode returns the schema of a struct or of the file, and adds its leaves to w.
@@ -91,13 +111,20 @@ func (w *parquetWriter) structNode(name string, repetition parquet.Repetition, f
 
 // node returns the schema of a value. Every value is optional.
 func (w *parquetWriter) node(name string, dt arrow.DataType, path []int) (schema.Node, error) {
+	if len(path) > maxDepth {
+		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "a type nested more than %d deep cannot be written as Parquet", maxDepth)
+	}
 	switch t := dt.(type) {
 	case *arrow.StructType:
 		return w.structNode(name, parquet.Repetitions.Optional, t.Fields(), path)
 	case *arrow.ListType:
+		first := len(w.leaves)
 		element, err := w.node("element", t.Elem(), append(path[:len(path):len(path)], 0))
 		if err != nil {
 			return nil, err
+		}
+		for _, l := range w.leaves[first:] {
+			l.lists++
 		}
 		return schema.ListOfWithName(name, element, parquet.Repetitions.Optional, -1)
 	}
@@ -105,109 +132,98 @@ func (w *parquetWriter) node(name string, dt arrow.DataType, path []int) (schema
 	if !ok {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "type %s cannot be written as Parquet", dt)
 	}
-	w.leaves = append(w.leaves, &leaf{path: path, encode: t.encode})
-	return schema.NewPrimitiveNodeLogical(name, parquet.Repetitions.Optional, t.logical, t.physical, t.length, -1)
+	w.leaves = append(w.leaves, &leaf{path: path, parquetType: t})
+	return schema.NewPrimitiveNodeLogical(name, parquet.Repetitions.Optional, t.logical, t.physical, t.width, -1)
 }
 
-func (w *parquetWriter) Write(b *columnar.Batch) (err error) {
+func (w *parquetWriter) Write(b *columnar.Batch) error {
 	if b.Rows() == 0 {
 		return nil
 	}
-	if w.group == nil {
-		if w.group, err = w.file.AppendBufferedRowGroupChecked(); err != nil {
-			return err
-		}
-	}
-	cols := make([]*columnar.Vector, len(b.Cols))
+	cols, size := make([]*columnar.Vector, len(b.Cols)), 0
 	for i, v := range dense(b) {
+		var err error
 		if cols[i], err = expanded(v); err != nil {
 			return err
 		}
-		w.bytes += valueBytes(cols[i])
 	}
-	if err := w.writeLeaves(cols); err != nil {
-		return err
+	for _, l := range w.leaves {
+		if err := l.collect(cols[l.path[0]]); err != nil {
+			return fmt.Errorf("column %q: %w", l.column, err)
+		}
+		size += l.size().bytes()
 	}
-	if w.rows += b.Rows(); w.rows < rowGroupRows && w.bytes < rowGroupBytes {
+	if w.rows += b.Rows(); w.rows < rowGroupRows && size < rowGroupBytes {
 		return nil
 	}
-	err = w.group.Close()
-	w.group, w.rows, w.bytes = nil, 0, 0
+	return w.writeRowGroup()
+}
+
+func (w *parquetWriter) writeRowGroup() error {
+	chunks, err := w.encodeLeaves()
+	if err != nil {
+		return err
+	}
+	group := w.footer.AppendRowGroup()
+	group.SetNumRows(w.rows)
+	for _, c := range chunks {
+		if err := c.describe(group.NextColumnChunk(), w.offset); err != nil {
+			return err
+		}
+		if err := w.emit(c.data); err != nil {
+			return err
+		}
+	}
+	w.rows, w.groups = 0, w.groups+1
+	return group.Finish(0, int16(w.groups-1)) // only encryption uses the ordinal, so it may wrap
+}
+
+// encodeLeaves encodes and empties the leaves. It starts with the largest, so that the
+// goroutines finish together.
+func (w *parquetWriter) encodeLeaves() ([]chunk, error) {
+	order := make([]int, len(w.leaves))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return w.leaves[b].size().bytes() - w.leaves[a].size().bytes() })
+	chunks := make([]chunk, len(w.leaves))
+	var next atomic.Int64
+	work := func(e *chunkEncoder) (err error) {
+		for at := int(next.Add(1)) - 1; at < len(order); at = int(next.Add(1)) - 1 {
+			l := w.leaves[order[at]]
+			if chunks[order[at]], err = e.encode(l); err != nil {
+				return fmt.Errorf("column %q: %w", l.column, err)
+			}
+			l.reset()
+		}
+		return nil
+	}
+	var others errgroup.Group
+	for i := 1; i < len(w.encoders); i++ {
+		others.Go(func() error { return work(&w.encoders[i]) })
+	}
+	return chunks, cmp.Or(work(&w.encoders[0]), others.Wait())
+}
+
+func (w *parquetWriter) emit(p []byte) error {
+	n, err := w.out.Write(p)
+	w.offset += int64(n)
 	return err
 }
 
-// writeLeaves encodes a batch. The chunks of a buffered row group share no state.
-func (w *parquetWriter) writeLeaves(cols []*columnar.Vector) error {
-	next := make(chan int, len(w.leaves))
-	for i := range w.leaves {
-		next <- len(w.leaves) - 1 - i
-	}
-	close(next)
-	work := func() error {
-		for i := range next {
-			l := w.leaves[i]
-			chunk, err := w.group.Column(i)
-			if err == nil {
-				err = l.write(chunk, cols[l.path[0]])
-			}
-			if err != nil {
-				return fmt.Errorf("column %q: %w", l.column, err)
-			}
-		}
-		return nil
-	}
-	if w.parallelism <= 1 {
-		return work()
-	}
-	var workers errgroup.Group
-	for range min(w.parallelism, len(w.leaves)) {
-		workers.Go(work)
-	}
-	return workers.Wait()
-}
-
 func (w *parquetWriter) Close() error {
-	if err := w.file.Close(); err != nil {
+	if w.rows > 0 {
+		if err := w.writeRowGroup(); err != nil {
+			return err
+		}
+	}
+	footer, err := w.footer.Finish()
+	if err != nil {
 		return err
 	}
-	return w.out.Flush()
-}
-
-// expanded returns v without constants and dictionaries at any depth.
-func expanded(v *columnar.Vector) (*columnar.Vector, error) {
-	if v.Type.ID() == arrow.NULL {
-		return v, nil
+	data, err := footer.Serialize(context.Background()) // to memory
+	if err != nil {
+		return err
 	}
-	v, err := v.Flatten()
-	if err != nil || !coltype.IsNested(v.Type) {
-		return v, err
-	}
-	out := *v
-	out.Children = make([]*columnar.Vector, len(v.Children))
-	for i, child := range v.Children {
-		if out.Children[i], err = expanded(child); err != nil {
-			return nil, err
-		}
-	}
-	return &out, nil
-}
-
-// valueBytes returns the size of the values of an expanded vector. It leaves out what a
-// slice shares with its source.
-func valueBytes(v *columnar.Vector) int {
-	switch coltype.LayoutOf(v.Type) {
-	case coltype.Bytes:
-		return 4*v.Len + int(v.Offsets[v.Len]-v.Offsets[0])
-	case coltype.List:
-		if from, to := int(v.Offsets[0]), int(v.Offsets[v.Len]); from < to {
-			return 4*v.Len + valueBytes(v.Children[0].Slice(from, to))
-		}
-	}
-	n := v.Len * columnar.Width(v.Type)
-	if v.Type.ID() == arrow.STRUCT {
-		for _, child := range v.Children {
-			n += valueBytes(child)
-		}
-	}
-	return n
+	return w.emit(append(binary.LittleEndian.AppendUint32(data, uint32(len(data))), parquetMagic...))
 }

@@ -1,12 +1,14 @@
 package writer
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/parquet"
-	"github.com/apache/arrow-go/v18/parquet/file"
 	"github.com/apache/arrow-go/v18/parquet/schema"
 
 	"skein/catalog"
@@ -14,65 +16,56 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/vec"
 	"skein/sqlstate"
 )
-
-// encoder writes levels and their values, which are an expanded vector without NULLs.
-type encoder func(chunk file.ColumnChunkWriter, values *columnar.Vector, def, rep []int16) error
 
 // parquetType tells how a scalar SQL type is stored.
 type parquetType struct {
 	physical parquet.Type
-	length   int // of FIXED_LEN_BYTE_ARRAY
+	width    int // of a value in bytes; 0 for BYTE_ARRAY
 	logical  schema.LogicalType
-	encode   encoder // for one column: it has a buffer
+	// appendPlain appends an expanded vector without NULLs in the PLAIN encoding, except
+	// that a boolean takes a byte.
+	appendPlain func(dst []byte, v *columnar.Vector) ([]byte, error)
 }
 
 func parquetTypeOf(dt arrow.DataType) (parquetType, bool) {
 	types, plain := parquet.Types, schema.NoLogicalType{}
 	switch scalar.KindOf(dt) {
 	case scalar.Unknown:
-		return parquetType{types.Int32, -1, schema.NullLogicalType{}, writeAsIs[int32]}, true
+		return parquetType{types.Int32, 4, schema.NullLogicalType{}, appendAsIs}, true
 	case scalar.Bool:
-		return parquetType{types.Boolean, -1, plain, writeAsIs[bool]}, true
+		return parquetType{types.Boolean, 1, plain, appendAsIs}, true
 	case scalar.Int2:
-		return parquetType{types.Int32, -1, schema.NewIntLogicalType(16, true), converting(func(v *columnar.Vector, i int) int32 {
-			return int32(kernel.At[int16](v, i))
-		})}, true
+		return parquetType{types.Int32, 4, schema.NewIntLogicalType(16, true), appendSmallInts}, true
 	case scalar.Int4:
-		return parquetType{types.Int32, -1, plain, writeAsIs[int32]}, true
+		return parquetType{types.Int32, 4, plain, appendAsIs}, true
 	case scalar.Int8:
-		return parquetType{types.Int64, -1, plain, writeAsIs[int64]}, true
+		return parquetType{types.Int64, 8, plain, appendAsIs}, true
 	case scalar.Real:
-		return parquetType{types.Float, -1, plain, writeAsIs[float32]}, true
+		return parquetType{types.Float, 4, plain, appendAsIs}, true
 	case scalar.Double:
-		return parquetType{types.Double, -1, plain, writeAsIs[float64]}, true
+		return parquetType{types.Double, 8, plain, appendAsIs}, true
 	case scalar.Decimal:
 		return decimalType(dt.(arrow.DecimalType)), true
 	case scalar.Text:
-		return parquetType{types.ByteArray, -1, schema.StringLogicalType{}, converting(byteArray)}, true
+		return parquetType{types.ByteArray, 0, schema.StringLogicalType{}, appendByteArrays}, true
 	case scalar.JSON, scalar.JSONB:
-		return parquetType{types.ByteArray, -1, schema.JSONLogicalType{}, converting(byteArray)}, true
+		return parquetType{types.ByteArray, 0, schema.JSONLogicalType{}, appendByteArrays}, true
 	case scalar.Bytea:
-		return parquetType{types.ByteArray, -1, plain, converting(byteArray)}, true
+		return parquetType{types.ByteArray, 0, plain, appendByteArrays}, true
 	case scalar.UUID:
-		return parquetType{types.FixedLenByteArray, 16, schema.UUIDLogicalType{}, converting(sixteenBytes)}, true
+		return parquetType{types.FixedLenByteArray, 16, schema.UUIDLogicalType{}, appendAsIs}, true
 	case scalar.Date:
-		return parquetType{types.Int32, -1, schema.DateLogicalType{}, writeAsIs[int32]}, true
+		return parquetType{types.Int32, 4, schema.DateLogicalType{}, appendAsIs}, true
 	case scalar.Time:
-		return parquetType{types.Int64, -1, schema.NewTimeLogicalType(false, schema.TimeUnitMicros), writeAsIs[int64]}, true
+		return parquetType{types.Int64, 8, schema.NewTimeLogicalType(false, schema.TimeUnitMicros), appendAsIs}, true
 	case scalar.Timestamp, scalar.TimestampTZ:
 		return timestampType(dt.(*arrow.TimestampType)), true
 	case scalar.Interval:
 		// Parquet's INTERVAL is unsigned and ends at milliseconds, and pyarrow reads it as bytes.
-		write := converting(byteArray)
-		return parquetType{types.ByteArray, -1, schema.StringLogicalType{}, func(c file.ColumnChunkWriter, v *columnar.Vector, def, rep []int16) error {
-			v, err := toText(v)
-			if err != nil {
-				return err
-			}
-			return write(c, v, def, rep)
-		}}, true
+		return parquetType{types.ByteArray, 0, schema.StringLogicalType{}, appendTexts}, true
 	}
 	return parquetType{}, false
 }
@@ -80,85 +73,141 @@ func parquetTypeOf(dt arrow.DataType) (parquetType, bool) {
 // decimalType stores a decimal in the narrowest type for its precision. A short decimal
 // inside a list or struct may come in either of its widths.
 func decimalType(dt arrow.DecimalType) parquetType {
-	logical := schema.NewDecimalLogicalType(dt.GetPrecision(), dt.GetScale())
+	t := parquetType{parquet.Types.FixedLenByteArray, 16, schema.NewDecimalLogicalType(dt.GetPrecision(), dt.GetScale()), nil}
 	if dt.GetPrecision() <= 9 {
-		return parquetType{parquet.Types.Int32, -1, logical, converting(func(v *columnar.Vector, i int) int32 { return int32(kernel.WideAt(v, i).Lo) })}
+		t.physical, t.width = parquet.Types.Int32, 4
+	} else if dt.GetPrecision() <= catalog.ShortDecimalPrecision {
+		t.physical, t.width = parquet.Types.Int64, 8
 	}
-	if dt.GetPrecision() <= catalog.ShortDecimalPrecision {
-		narrow := converting(func(v *columnar.Vector, i int) int64 { return int64(kernel.WideAt(v, i).Lo) })
-		return parquetType{parquet.Types.Int64, -1, logical, func(c file.ColumnChunkWriter, v *columnar.Vector, def, rep []int16) error {
-			if v.Type.ID() == arrow.DECIMAL64 {
-				return writeAsIs[int64](c, v, def, rep)
-			}
-			return narrow(c, v, def, rep)
-		}}
-	}
-	write, bigEndian := converting(sixteenBytes), new(columnar.Vector)
-	return parquetType{parquet.Types.FixedLenByteArray, 16, logical, func(c file.ColumnChunkWriter, v *columnar.Vector, def, rep []int16) error {
-		bigEndian.Len, bigEndian.Data = v.Len, bigEndian.Data[:0]
-		for i := range v.Len {
-			x := kernel.WideAt(v, i)
-			bigEndian.Data = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(bigEndian.Data, uint64(x.Hi)), x.Lo)
+	t.appendPlain = func(dst []byte, v *columnar.Vector) ([]byte, error) {
+		if t.width == 8 && v.Type.ID() == arrow.DECIMAL64 {
+			return appendAsIs(dst, v)
 		}
-		return write(c, bigEndian, def, rep)
-	}}
+		for i := range v.Len {
+			switch x := kernel.WideAt(v, i); t.width {
+			case 4:
+				dst = binary.LittleEndian.AppendUint32(dst, uint32(x.Lo))
+			case 8:
+				dst = binary.LittleEndian.AppendUint64(dst, x.Lo)
+			default:
+				dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(x.Hi)), x.Lo)
+			}
+		}
+		return dst, nil
+	}
+	return t
 }
 
 // timestampType keeps the unit, except that seconds become milliseconds.
 func timestampType(dt *arrow.TimestampType) parquetType {
-	unit, encode := schema.TimeUnitMillis, encoder(writeAsIs[int64])
+	unit, appendPlain := schema.TimeUnitMillis, appendAsIs
 	switch dt.Unit {
+	case arrow.Second:
+		appendPlain = appendSeconds
 	case arrow.Microsecond:
 		unit = schema.TimeUnitMicros
 	case arrow.Nanosecond:
 		unit = schema.TimeUnitNanos
-	case arrow.Second:
-		write := converting(func(v *columnar.Vector, i int) int64 { return kernel.At[int64](v, i) * 1000 })
-		encode = func(c file.ColumnChunkWriter, v *columnar.Vector, def, rep []int16) error {
-			for i := range v.Len {
-				if x := kernel.At[int64](v, i); x > math.MaxInt64/1000 || x < math.MinInt64/1000 {
-					return sqlstate.New(sqlstate.DatetimeOverflow, "timestamp %s is out of range for Parquet", casts.Appender(dt)(nil, v, i)).
-						WithHint("Cast the column to TEXT, or write Arrow.")
-				}
-			}
-			return write(c, v, def, rep)
+	}
+	return parquetType{parquet.Types.Int64, 8, schema.NewTimestampLogicalType(dt.TimeZone != "", unit), appendPlain}
+}
+
+func appendAsIs(dst []byte, v *columnar.Vector) ([]byte, error) {
+	return append(dst, v.Data[:v.Len*columnar.Width(v.Type)]...), nil
+}
+
+func appendSmallInts(dst []byte, v *columnar.Vector) ([]byte, error) {
+	for _, x := range columnar.Values[int16](v)[:v.Len] {
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(x))
+	}
+	return dst, nil
+}
+
+func appendSeconds(dst []byte, v *columnar.Vector) ([]byte, error) {
+	for i, x := range columnar.Values[int64](v)[:v.Len] {
+		if x > math.MaxInt64/1000 || x < math.MinInt64/1000 {
+			return nil, sqlstate.New(sqlstate.DatetimeOverflow, "timestamp %s is out of range for Parquet", casts.Appender(v.Type)(nil, v, i)).
+				WithHint("Cast the column to TEXT, or write Arrow.")
+		}
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(x*1000))
+	}
+	return dst, nil
+}
+
+func appendByteArrays(dst []byte, v *columnar.Vector) ([]byte, error) {
+	for i := range v.Len {
+		value := v.Data[v.Offsets[i]:v.Offsets[i+1]]
+		dst = append(binary.LittleEndian.AppendUint32(dst, uint32(len(value))), value...)
+	}
+	return dst, nil
+}
+
+func appendTexts(dst []byte, v *columnar.Vector) ([]byte, error) {
+	v, err := toText(v)
+	if err != nil {
+		return nil, err
+	}
+	return appendByteArrays(dst, v)
+}
+
+// cut splits the first value from PLAIN data. The value has no length prefix.
+func (t *parquetType) cut(plain []byte) (value, rest []byte) {
+	if t.width > 0 {
+		return plain[:t.width], plain[t.width:]
+	}
+	end := 4 + int(binary.LittleEndian.Uint32(plain))
+	return plain[4:end], plain[end:]
+}
+
+// maxBoundBytes is the longest value in statistics. The footer stays in memory.
+const maxBoundBytes = 256
+
+// bounds returns copies of the least and the greatest value of PLAIN data, or nil.
+func (t *parquetType) bounds(plain []byte) (low, high []byte) {
+	if len(plain) == 0 {
+		return nil, nil
+	}
+	switch t.physical {
+	case parquet.Types.Int32:
+		return numberBounds[int32](plain)
+	case parquet.Types.Int64:
+		return numberBounds[int64](plain)
+	case parquet.Types.Float:
+		return numberBounds[float32](plain)
+	case parquet.Types.Double:
+		return numberBounds[float64](plain)
+	}
+	compare := bytes.Compare
+	if _, signed := t.logical.(schema.DecimalLogicalType); signed {
+		compare = func(a, b []byte) int { return cmp.Or(cmp.Compare(int8(a[0]), int8(b[0])), bytes.Compare(a, b)) }
+	}
+	low, plain = t.cut(plain)
+	for high = low; len(plain) > 0; {
+		var value []byte
+		if value, plain = t.cut(plain); compare(value, low) < 0 {
+			low = value
+		} else if compare(value, high) > 0 {
+			high = value
 		}
 	}
-	return parquetType{parquet.Types.Int64, -1, schema.NewTimestampLogicalType(dt.TimeZone != "", unit), encode}
-}
-
-func byteArray(v *columnar.Vector, i int) parquet.ByteArray {
-	if value := v.Data[v.Offsets[i]:v.Offsets[i+1]]; value != nil {
-		return value
+	if max(len(low), len(high)) > maxBoundBytes {
+		return nil, nil
 	}
-	return parquet.ByteArray{} // the library's statistics skip nil
+	return bytes.Clone(low), bytes.Clone(high)
 }
 
-func sixteenBytes(v *columnar.Vector, i int) parquet.FixedLenByteArray { return v.Data[16*i:][:16] }
-
-// writeAsIs writes values whose layout in a vector is that of T.
-func writeAsIs[T any](chunk file.ColumnChunkWriter, v *columnar.Vector, def, rep []int16) error {
-	if v.Len == 0 {
-		return writeBatch(chunk, []T{}, def, rep)
+// numberBounds gives no bounds if there is a NaN, because readers disagree on its order.
+func numberBounds[T int32 | int64 | float32 | float64](plain []byte) (low, high []byte) {
+	least, greatest := slices.Min(vec.BytesAs[T](plain)), slices.Max(vec.BytesAs[T](plain))
+	if math.IsNaN(float64(least)) {
+		return nil, nil
 	}
-	return writeBatch(chunk, columnar.Values[T](v)[:v.Len], def, rep)
-}
-
-// converting returns an encoder that converts each value.
-func converting[T any](convert func(v *columnar.Vector, row int) T) encoder {
-	values := []T{}
-	return func(chunk file.ColumnChunkWriter, v *columnar.Vector, def, rep []int16) error {
-		values = values[:0]
-		for i := range v.Len {
-			values = append(values, convert(v, i))
-		}
-		return writeBatch(chunk, values, def, rep)
+	// The format wants -0 as the lower bound and +0 as the upper one.
+	if least == 0 {
+		least = T(math.Copysign(0, -1))
 	}
-}
-
-func writeBatch[T any](chunk file.ColumnChunkWriter, values []T, def, rep []int16) error {
-	_, err := chunk.(interface {
-		WriteBatch(values []T, def, rep []int16) (int64, error)
-	}).WriteBatch(values, def, rep)
-	return err
+	if greatest == 0 {
+		greatest = 0
+	}
+	return columnar.Bytes([]T{least}), columnar.Bytes([]T{greatest})
 }
