@@ -3,6 +3,9 @@ package writer
 import (
 	"bytes"
 	"context"
+	"io"
+	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +15,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet/file"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
-	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"skein/catalog"
@@ -29,34 +31,101 @@ func openParquet(t fataler, data []byte) *file.Reader {
 	return r
 }
 
-// Arrow's own reader shares no code with the levels and conversions of the writer.
-func TestParquetIsReadByArrow(t *testing.T) {
-	var types []arrow.DataType
-	for _, dt := range writertest.Types() {
-		if name := catalog.TypeName(dt); !strings.Contains(name, "interval") && !strings.Contains(name, "(0)") {
-			types = append(types, dt)
-		}
+// readByArrow returns the rows of a Parquet file as Arrow's own reader sees them.
+func readByArrow(t fataler, data []byte) []string {
+	all, err := pqarrow.ReadTable(context.Background(), bytes.NewReader(data), nil, pqarrow.ArrowReadProperties{}, memory.DefaultAllocator)
+	if err != nil {
+		t.Fatal(err)
 	}
-	schema := writertest.Schema(types...)
-	writertest.Check(t, 20, func(t *rapid.T) {
-		b := writertest.Batch(t, schema, rapid.IntRange(0, 9).Draw(t, "rows"))
-		data := write(t, schema, Options{Format: Parquet, Parallelism: 3}, b)
-		all, err := pqarrow.ReadTable(context.Background(), bytes.NewReader(data), nil, pqarrow.ArrowReadProperties{}, memory.DefaultAllocator)
+	var rows []string
+	for r := array.NewTableReader(all, -1); r.Next(); {
+		b, err := columnar.FromRecord(r.RecordBatch(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := []string{}
-		for r := array.NewTableReader(all, -1); r.Next(); {
-			read, err := columnar.FromRecord(r.RecordBatch(), nil)
+		rows = append(rows, writertest.Rows(b)...)
+	}
+	return rows
+}
+
+func TestParquetIsReadByArrow(t *testing.T) {
+	types := slices.DeleteFunc(writertest.Types(), func(dt arrow.DataType) bool { // stored as other types
+		return strings.Contains(catalog.TypeName(dt), "interval") || strings.Contains(catalog.TypeName(dt), "(0)")
+	})
+	schema := writertest.Schema(append(types, catalog.Null, arrow.ListOf(catalog.Null))...)
+	writertest.Check(t, 20, func(t *rapid.T) {
+		batches := writertest.Batches(t, schema)
+		codec := rapid.SampledFrom([]Compression{None, Snappy, Gzip, Zstd}).Draw(t, "codec")
+		data := write(t, schema, Options{Format: Parquet, Compression: codec, Parallelism: 3}, batches...)
+		writertest.Compare(t, writertest.Rows(batches...), readByArrow(t, data))
+	})
+}
+
+// The dictionaries of these columns need indexes of 1 to 15 bits, or do not pay.
+func TestParquetPagesAndDictionaries(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	schema := writertest.Schema(catalog.BigInt, catalog.Text)
+	for _, distinct := range []int64{1, 3, 257, 17_000, 1 << 40} {
+		var batches []*columnar.Batch
+		for range rowGroupRows/columnar.BatchRows + 1 {
+			numbers, err := columnar.NewBuilder(catalog.BigInt)
 			if err != nil {
 				t.Fatal(err)
 			}
-			got = append(got, writertest.Rows(read)...)
+			for numbers.Len() < columnar.BatchRows {
+				value := random.Int64N(distinct)
+				for run := 1 + random.IntN(40)*(random.IntN(50)/49); run > 0; run-- {
+					columnar.AppendFixed(numbers, value)
+				}
+				if value%7 == 2 {
+					numbers.AppendNull()
+				}
+			}
+			texts, err := toText(numbers.Vector())
+			if err != nil {
+				t.Fatal(err)
+			}
+			batches = append(batches, &columnar.Batch{Len: texts.Len, Cols: []*columnar.Vector{numbers.Vector(), texts}})
 		}
-		if diff := cmp.Diff(writertest.Rows(b), got); diff != "" {
-			t.Fatal(diff)
+		data := write(t, schema, Options{Format: Parquet}, batches...)
+		writertest.Compare(t, writertest.Rows(batches...), readByArrow(t, data))
+		for i := range 2 {
+			chunk, err := openParquet(t, data).MetaData().RowGroup(0).ColumnChunk(i)
+			if err != nil || chunk.HasDictionaryPage() != (distinct < rowGroupRows) {
+				t.Errorf("%d values: column %d has encodings %v (%v)", distinct, i, chunk.Encodings(), err)
+			}
 		}
-	})
+	}
+}
+
+func TestParquetBoundsOfFloats(t *testing.T) {
+	double, _ := parquetTypeOf(catalog.Double)
+	if low, high := double.bounds(columnar.Bytes([]float64{1, math.NaN()})); low != nil || high != nil {
+		t.Errorf("with NaN: %x to %x", low, high)
+	}
+	minusZero := math.Copysign(0, -1)
+	for _, zero := range []float64{0, minusZero} {
+		if low, high := double.bounds(columnar.Bytes([]float64{zero})); !bytes.Equal(append(low, high...), columnar.Bytes([]float64{minusZero, 0})) {
+			t.Errorf("of %v: %x to %x", zero, low, high)
+		}
+	}
+}
+
+func TestParquetRefusals(t *testing.T) {
+	seconds := &arrow.TimestampType{Unit: arrow.Second}
+	for want, v := range map[string]*columnar.Vector{
+		`column "c0": timestamp`: columnar.NewConst(seconds, columnar.Bytes([]int64{1 << 60}), 1),
+		"a row without columns":  columnar.NewNull(arrow.StructOf(), 1),
+		"nested more than 127":   columnar.NewNull(coltype.ArrayOf(catalog.Text, maxDepth), 1),
+	} {
+		w, err := New(io.Discard, writertest.Schema(v.Type), Options{Format: Parquet})
+		if err == nil {
+			err = w.Write(&columnar.Batch{Len: 1, Cols: []*columnar.Vector{v}})
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
 }
 
 func TestParquetStatistics(t *testing.T) {

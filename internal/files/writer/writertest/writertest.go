@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -55,11 +56,36 @@ func Batch(t *rapid.T, schema *arrow.Schema, n int) *columnar.Batch {
 			t.Fatal(err)
 		}
 		for range n {
-			appendValue(t, b, true)
+			appendValue(t, b)
 		}
 		batch.Cols = append(batch.Cols, b.Finish())
 	}
 	return batch
+}
+
+// Batches draws up to three batches. They have selections, slices, constants, and enough
+// repetition for a Parquet dictionary.
+func Batches(t *rapid.T, schema *arrow.Schema) (batches []*columnar.Batch) {
+	for range rapid.IntRange(0, 3).Draw(t, "batches") {
+		b := Batch(t, schema, 4)
+		shape := rapid.SampledFrom([]string{"plain", "repeated", "selection", "slice", "constant"}).Draw(t, "shape")
+		for i, v := range b.Cols {
+			switch shape {
+			case "repeated":
+				v = columnar.Gather(v, slices.Concat(slices.Repeat([]int32{0, 1, 2}, 15), slices.Repeat([]int32{3}, 30)), nil)
+			case "selection":
+				b.Sel = []int32{1, 3}
+			case "slice":
+				v = v.Slice(1, 3)
+			case "constant":
+				v = v.Slice(0, 1).Clone()
+				v.Const, v.Len = true, 3
+			}
+			b.Cols[i], b.Len = v, v.Len
+		}
+		batches = append(batches, b)
+	}
+	return batches
 }
 
 var texts = []string{
@@ -73,20 +99,22 @@ var documents = []string{
 	`null`, `true`, `1`, `1.50`, `12345678901234567890123`, `""`, `"a"`, `"null"`, `"1"`, `"a\"b\\"`, `[]`, `{}`, `[1, null]`, `{"a": {"b": ["é"]}}`,
 }
 
-func appendValue(t *rapid.T, b *columnar.Builder, nullable bool) {
-	if nullable && rapid.IntRange(0, 4).Draw(t, "null") == 4 {
+func appendValue(t *rapid.T, b *columnar.Builder) {
+	if rapid.IntRange(0, 4).Draw(t, "null") == 4 {
 		b.AppendNull()
 		return
 	}
 	switch dt := b.Type().(type) {
+	case *arrow.NullType:
+		b.AppendNull()
 	case *arrow.ListType:
 		for range rapid.IntRange(0, 3).Draw(t, "length") {
-			appendValue(t, b.Child(0), true)
+			appendValue(t, b.Child(0))
 		}
 		b.EndValue()
 	case *arrow.StructType:
 		for i := range dt.NumFields() {
-			appendValue(t, b.Child(i), true)
+			appendValue(t, b.Child(i))
 		}
 		b.EndValue()
 	default:
@@ -153,16 +181,36 @@ func float[T float32 | float64](t *rapid.T, finite *rapid.Generator[T], largest,
 	return rapid.OneOf(finite, rapid.SampledFrom(special)).Draw(t, "float")
 }
 
-// Rows returns each row of a batch as text that tells all values apart.
-func Rows(b *columnar.Batch) []string {
-	b = b.Clone()
-	rows := make([]string, b.Len)
-	for row := range rows {
-		for _, v := range b.Cols {
-			rows[row] += exact(v, row) + " "
+// Rows returns each row as text that tells all values apart. Tabs separate the columns.
+func Rows(batches ...*columnar.Batch) (rows []string) {
+	for _, b := range batches {
+		b = b.Clone()
+		cells := make([]string, len(b.Cols))
+		for row := range b.Len {
+			for i, v := range b.Cols {
+				cells[i] = exact(v, row)
+			}
+			rows = append(rows, strings.Join(cells, "\t"))
 		}
 	}
 	return rows
+}
+
+// Compare fails the test at the first value that differs between two results of Rows.
+func Compare(t interface{ Fatalf(string, ...any) }, want, got []string) {
+	if len(got) != len(want) {
+		t.Fatalf("%d rows, want %d", len(got), len(want))
+	}
+	for row := range want {
+		if got[row] == want[row] {
+			continue
+		}
+		a, b, i := strings.Split(got[row], "\t"), strings.Split(want[row], "\t"), 0
+		for i < min(len(a), len(b))-1 && a[i] == b[i] {
+			i++
+		}
+		t.Fatalf("row %d, column %d of %d: got %s, want %s", row, i, len(a), a[i], b[i])
+	}
 }
 
 func exact(v *columnar.Vector, row int) string {
