@@ -86,7 +86,7 @@ func TestLoadCommand(t *testing.T) {
 	}{
 		{"table must exist", []string{good, "--table", "nope"}, "table nope does not exist; create it first or give --create", 1},
 		{"append to a table", []string{good, "--table", "typed"}, "2 rows into typed", 0},
-		{"a bad row", []string{bad, "--table", "typed"}, `near line 3, column "day": "yesterday"`, 1},
+		{"a bad row", []string{bad, "--table", "typed"}, `bad.csv, line 3, column "day": "yesterday"`, 1},
 		{"a duplicate key", []string{good, "--table", "typed"}, "23505", 1},
 		{"duplicate keys ignored", []string{good, "--table", "typed", "--on-conflict", "ignore"}, "0 rows into typed", 0},
 		{"duplicate keys replaced", []string{good, "--table", "typed", "--on-conflict", "replace"}, "2 rows into typed", 0},

@@ -13,7 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/internal/cli/client"
-	"skein/internal/cli/source"
+	"skein/internal/cli/load"
 	"skein/internal/testtier"
 )
 
@@ -31,7 +31,7 @@ func awaitAnswer(t *testing.T, c *client.Client, statement, want string) {
 
 func csvInput(t *testing.T, text string) array.RecordReader {
 	t.Helper()
-	rows, err := source.NewCSV(strings.NewReader(text), source.Options{})
+	rows, err := load.Text(t.Context(), "input.csv", []byte(text), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

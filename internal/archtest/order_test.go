@@ -55,7 +55,7 @@ var order = strings.Fields(`
 
 	internal/certfiles internal/server/config internal/server/ops internal/server/app
 
-	internal/cli/outfile internal/cli/progress internal/cli/client internal/cli/render internal/cli/source internal/cli/demo internal/cli/shell
+	internal/cli/outfile internal/cli/progress internal/cli/client internal/cli/render internal/cli/load internal/cli/demo internal/cli/shell
 
 	cmd/skein
 `)

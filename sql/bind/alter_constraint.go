@@ -72,7 +72,7 @@ func (a *alterer) addKey(k *pgquery.Constraint, columns []string) error {
 	if err := a.namedKey(k, columns); err != nil || len(t.Partitioning.Columns) > 0 {
 		return err
 	}
-	t.Partitioning = catalog.Partitioning{Kind: catalog.Hash, Columns: t.PrimaryKey[:1], Buckets: uint32(max(defaultBuckets, len(t.Tablets)))}
+	t.Partitioning = catalog.Partitioning{Kind: catalog.Hash, Columns: t.PrimaryKey[:1], Buckets: uint32(max(DefaultBuckets, len(t.Tablets)))}
 	ranges, err := catalog.BucketRanges(t.Partitioning.Buckets, max(len(t.Tablets), 1))
 	t.Tablets = nil
 	for _, r := range ranges {

@@ -170,7 +170,7 @@ func (c *creation) hashLayout() error {
 	}
 	buckets := c.options.buckets
 	if buckets == 0 {
-		buckets = max(defaultBuckets, c.options.tablets)
+		buckets = max(DefaultBuckets, c.options.tablets)
 	}
 	c.out.Tablets = max(c.options.tablets, 1)
 	if c.out.Tablets > buckets {

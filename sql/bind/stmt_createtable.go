@@ -40,10 +40,12 @@ func (c *CreateTable) substitute(*substitution) (Statement, error) { return c, n
 
 // Bounds and defaults of a new table.
 const (
-	defaultBuckets = 256
-	maxBuckets     = 1 << 16
-	maxTablets     = 4096
-	maxReplicas    = 9
+	// DefaultBuckets is the number of hash buckets of a table that names none.
+	DefaultBuckets = 256
+
+	maxBuckets  = 1 << 16
+	maxTablets  = 4096
+	maxReplicas = 9
 
 	// MaxColumns bounds the columns of a table.
 	MaxColumns = 1600

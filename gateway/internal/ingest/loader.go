@@ -74,7 +74,7 @@ func (l *Loader) Load(ctx context.Context, cmd flightsql.StatementIngest, r flig
 		return 0, err
 	}
 	defer release()
-	target, err := l.ingestTarget(ctx, name, cmd, r)
+	target, err := l.ingestTarget(ctx, name, cmd, settings, r)
 	if err != nil {
 		return 0, err
 	}
@@ -109,7 +109,7 @@ type ingestTarget struct {
 }
 
 // ingestTarget checks the request and finds or creates its table.
-func (l *Loader) ingestTarget(ctx context.Context, name *ingestName, cmd flightsql.StatementIngest, r flight.MessageReader) (*ingestTarget, error) {
+func (l *Loader) ingestTarget(ctx context.Context, name *ingestName, cmd flightsql.StatementIngest, settings ingestSettings, r flight.MessageReader) (*ingestTarget, error) {
 	exists, missing, err := ingestModes(cmd.GetTableDefinitionOptions())
 	if err != nil {
 		return nil, err
@@ -135,8 +135,7 @@ func (l *Loader) ingestTarget(ctx context.Context, name *ingestName, cmd flights
 	if replace { // what is replaced stays where it is
 		definition.Schema, definition.Temporary = table.Schema, table.Temporary
 	}
-	definition.Partitioning, definition.Tablets = catalog.Partitioning{Kind: catalog.Unpartitioned}, []catalog.Tablet{{}}
-	if definition.Columns, err = arrowconv.Columns(sent); err != nil {
+	if err := define(definition, sent, settings); err != nil {
 		return nil, err
 	}
 	created, err := l.ddl.CreateTable(ctx, definition, true)

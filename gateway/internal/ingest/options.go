@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -29,6 +30,11 @@ const (
 	// before the first attempt, separated by commas. What became of an attempt is
 	// known to these tablets, to their successors and to tablets added since.
 	ingestWriteTablets = "skein.write_tablets"
+	// ingestPrimaryKey is a JSON array with the key columns of a table that is created.
+	ingestPrimaryKey = "skein.primary_key"
+	// ingestColumnTypes is a JSON object that names the types of a table that is created,
+	// where Arrow does not tell them: JSON and JSONB are sent as text.
+	ingestColumnTypes = "skein.column_types"
 )
 
 const (
@@ -39,8 +45,10 @@ const (
 
 // ingestSettings are the options of an ingest.
 type ingestSettings struct {
-	onConflict pb.WriteHeader_OnConflict
-	write      *txn.IdempotencyKey // nil where the client names none
+	onConflict  pb.WriteHeader_OnConflict
+	write       *txn.IdempotencyKey // nil where the client names none
+	primaryKey  []string
+	columnTypes map[string]string
 }
 
 func ingestOptions(options map[string]string) (ingestSettings, error) {
@@ -79,9 +87,18 @@ func ingestOptions(options map[string]string) (ingestSettings, error) {
 				write.Tablets = append(write.Tablets, catalog.TabletID(id))
 			}
 			slices.Sort(write.Tablets)
+		case ingestPrimaryKey:
+			if json.Unmarshal([]byte(value), &settings.primaryKey) != nil {
+				return settings, bad(`a JSON array of names, such as ["id"]`)
+			}
+		case ingestColumnTypes:
+			if json.Unmarshal([]byte(value), &settings.columnTypes) != nil {
+				return settings, bad(`a JSON object of names and types, such as {"body": "jsonb"}`)
+			}
 		default:
 			return settings, sqlstate.New(sqlstate.InvalidParameter, "unknown option %q of the ingest", key).
-				WithHint("the options are %s, %s, %s and %s", ingestOnConflict, ingestWriteID, ingestWriteAttempt, ingestWriteTablets)
+				WithHint("the options are %s, %s, %s, %s, %s and %s",
+					ingestOnConflict, ingestPrimaryKey, ingestColumnTypes, ingestWriteID, ingestWriteAttempt, ingestWriteTablets)
 		}
 	}
 	switch {

@@ -229,6 +229,34 @@ func (c *Client) findSchema(ctx context.Context, ticket *flight.Ticket, table Ta
 	return nil, nil
 }
 
+// PrimaryKey returns the key columns of a table in order, or nil.
+func (c *Client) PrimaryKey(ctx context.Context, table Table) (key []string, _ error) {
+	ref := flightsql.TableRef{Table: table.Name}
+	if table.Schema != "" {
+		ref.DBSchema = &table.Schema
+	}
+	info, err := c.sql.GetPrimaryKeys(ctx, ref)
+	if err != nil {
+		return nil, c.explain(err)
+	}
+	r := &Result{streams: info.Endpoint, client: c}
+	r.ctx, r.cancel = context.WithCancel(ctx)
+	defer r.Close()
+	for {
+		batch, err := r.Next()
+		if batch == nil {
+			return key, err
+		}
+		names, ok := column[*array.String](batch, "column_name")
+		if !ok {
+			return nil, errors.New("the server's list of keys lacks column_name")
+		}
+		for i := range names.Len() {
+			key = append(key, strings.Clone(names.Value(i)))
+		}
+	}
+}
+
 func column[A arrow.Array](batch arrow.RecordBatch, name string) (A, bool) {
 	var none A
 	indices := batch.Schema().FieldIndices(name)

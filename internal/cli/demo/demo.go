@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"bytes"
 	"context"
 	"embed"
 	"fmt"
@@ -9,8 +8,8 @@ import (
 	"strings"
 
 	"skein/internal/cli/client"
+	"skein/internal/cli/load"
 	"skein/internal/cli/render"
-	"skein/internal/cli/source"
 )
 
 //go:generate go run generate.go
@@ -96,7 +95,7 @@ func fill(ctx context.Context, c *client.Client, name string) error {
 	if err != nil {
 		return err
 	}
-	rows, err := source.NewCSV(bytes.NewReader(content), source.Options{Schema: schema})
+	rows, err := load.Text(ctx, name+".csv", content, schema)
 	if err != nil {
 		return err
 	}

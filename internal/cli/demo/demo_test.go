@@ -1,10 +1,9 @@
 package demo
 
 import (
-	"bytes"
 	"testing"
 
-	"skein/internal/cli/source"
+	"skein/internal/cli/load"
 )
 
 func TestSampleFilesAreWhole(t *testing.T) {
@@ -15,7 +14,7 @@ func TestSampleFilesAreWhole(t *testing.T) {
 			t.Fatal(err)
 		}
 		total += len(content)
-		rows, err := source.NewCSV(bytes.NewReader(content), source.Options{})
+		rows, err := load.Text(t.Context(), name, content, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

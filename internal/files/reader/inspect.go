@@ -13,6 +13,7 @@ import (
 
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
+	"skein/internal/files/textenc"
 	"skein/internal/files/textrows"
 	"skein/sqlstate"
 )
@@ -146,6 +147,7 @@ func survey[T task](ctx context.Context, in *inspection, info *fileInfo, newTask
 	defer func() {
 		cancel()
 		blocks.close()
+		l.Detected = cmp.Or(stream.Encoding(), textenc.UTF8)
 		if notice := stream.notice(l); notice != "" {
 			info.notice("%s", notice)
 		}

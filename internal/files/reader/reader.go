@@ -38,6 +38,7 @@ type Layout struct {
 	Conventions textcol.Conventions
 	// These apply to CSV and JSON.
 	Encoding string `json:",omitempty"` // "" to detect it
+	Detected string `json:"-"`          // the encoding of what Inspect has read
 	MaxRow   int    `json:",omitempty"`
 	// These apply to CSV.
 	Dialect textrows.Dialect `json:",omitzero"`

@@ -1,12 +1,13 @@
-package main
+package load
 
 import (
 	"bufio"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/gofrs/flock"
 
+	"skein/catalog"
 	"skein/internal/cli/client"
+	"skein/internal/files/reader"
 )
 
 // journal keeps in a file how far a load has come, so that another process can go
@@ -26,12 +29,16 @@ type journal struct {
 	mu     sync.Mutex
 	file   *os.File
 	writes map[int]journalEntry // by their number in the file's order
+	load   journalLoad
+	begun  bool         // the file has its first line
+	plan   *journalPlan // of an earlier run; may be nil
 }
 
 // journalEntry is a line of a journal. The first one has the load, each other one
 // a write's next attempt, or the rows that the write has stored.
 type journalEntry struct {
 	Load    *journalLoad  `json:"load,omitempty"`
+	Plan    *journalPlan  `json:"plan,omitempty"`
 	Write   int           `json:"write"`
 	Attempt *client.Write `json:"attempt,omitempty"`
 	Stored  *int64        `json:"stored,omitempty"`
@@ -45,11 +52,14 @@ type journalLoad struct {
 	Table    string    `json:"table"`
 	Conflict string    `json:"on_conflict"`
 	Rows     int       `json:"batch_rows"` // of each write; 0 where all rows are one
+	// MoreFiles is a digest of the files after the first.
+	MoreFiles string `json:"more_files,omitempty"`
+	Options   string `json:"options,omitempty"` // of reading; "" in journals of release 5dc2c47
 }
 
-// openJournal opens the journal of a load, or begins one.
+// openJournal opens the journal of a load. A new one stays empty until begin.
 func openJournal(path string, load journalLoad) (_ *journal, err error) {
-	j := &journal{lock: flock.New(path), writes: map[int]journalEntry{}}
+	j := &journal{lock: flock.New(path), load: load, writes: map[int]journalEntry{}}
 	locked, err := j.lock.TryLock()
 	if err != nil {
 		return nil, fmt.Errorf("opening the journal: %w", err)
@@ -65,12 +75,8 @@ func openJournal(path string, load journalLoad) (_ *journal, err error) {
 	if j.file, err = os.OpenFile(path, os.O_RDWR, 0); err != nil {
 		return nil, fmt.Errorf("opening the journal: %w", err)
 	}
-	begun, err := j.read(load)
-	if err != nil {
+	if j.begun, err = j.read(load); err != nil {
 		return nil, fmt.Errorf("the journal %s: %w", path, err)
-	}
-	if !begun {
-		return j, j.note(journalEntry{Load: &load})
 	}
 	return j, nil
 }
@@ -90,11 +96,14 @@ func (j *journal) read(load journalLoad) (begun bool, err error) {
 		if err := json.Unmarshal(line, &e); err != nil || begun != (e.Load == nil) {
 			return false, fmt.Errorf("is none, or damaged, at byte %d", whole)
 		}
+		if e.Load != nil && e.Load.Options == "" {
+			load.Options = ""
+		}
 		if e.Load != nil && *e.Load != load {
 			return false, fmt.Errorf("is of another load: %+v, not %+v; remove it to begin anew", *e.Load, load)
 		}
 		if !begun {
-			begun = true
+			begun, j.plan = true, e.Plan
 		} else {
 			j.writes[e.Write] = e
 		}
@@ -141,31 +150,79 @@ func (j *journal) close() error {
 	return errors.Join(err, j.lock.Unlock())
 }
 
-// finish removes the journal of a load that is complete.
-func (j *journal) finish() error {
-	return errors.Join(os.Remove(j.lock.Path()), j.close())
+// end closes the journal, and removes it if the load is complete.
+func (j *journal) end(complete bool) error {
+	if complete || !j.begun {
+		return errors.Join(os.Remove(j.lock.Path()), j.close())
+	}
+	return j.close()
 }
 
-// journalOf opens the journal that a load is told to keep, nil for none.
-func (l *loading) journalOf() (*journal, error) {
-	o := l.options
-	if o.journal == "" {
-		return nil, nil
+// begin writes the first line, unless an earlier run has.
+func (j *journal) begin(plan *journalPlan) error {
+	if j.begun {
+		return nil
 	}
-	if l.mode != client.Append && l.mode != client.CreateAppend {
-		return nil, fmt.Errorf("a load with a journal appends: --mode %s is not possible", l.mode)
+	j.begun = true
+	return j.note(journalEntry{Load: &j.load, Plan: plan})
+}
+
+// journalPlan is how the first run has read the files. Journals of release 5dc2c47 have none.
+type journalPlan struct {
+	Columns []catalog.Column `json:"columns"`
+	Layouts []*reader.Layout `json:"layouts"`
+}
+
+func planOf(d *reader.Dataset) *journalPlan {
+	p := &journalPlan{Layouts: d.Layouts}
+	for _, f := range d.Schema.Fields() {
+		p.Columns = append(p.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: f.Nullable})
 	}
-	path, err := filepath.Abs(l.path)
+	return p
+}
+
+func (p *journalPlan) dataset() *reader.Dataset {
+	return &reader.Dataset{Schema: (&catalog.Table{Columns: p.Columns}).ArrowSchema(), Layouts: p.Layouts}
+}
+
+// openJournal opens the journal of the load.
+func (l *loading) openJournal() (err error) {
+	in := l.inputs
+	if len(in.spools) > 0 {
+		return errors.New("--journal needs files: a stream cannot be read again")
+	}
+	load := journalLoad{Table: l.Table, Conflict: string(l.OnConflict)}
+	if l.Workers > 0 {
+		load.Rows = l.BatchRows
+	}
+	more := sha256.New()
+	for i, f := range in.files {
+		path, err := filepath.Abs(f.Name())
+		if err != nil {
+			return err
+		}
+		if modified := in.infos[i].ModTime().UTC(); i == 0 {
+			load.File, load.Bytes, load.Modified = path, f.Size(), modified
+		} else {
+			fmt.Fprintf(more, "%q %d %d\n", path, f.Size(), modified.UnixNano())
+			load.MoreFiles = hex.EncodeToString(more.Sum(nil))
+		}
+	}
+	load.Options = fmt.Sprintf("%q, rejects %t", l.Reading, l.Rejects != "")
+	if l.journal, err = openJournal(l.Journal, load); err != nil {
+		return err
+	}
+	rows := l.journal.storedRows()
+	switch {
+	case rows > 0 && !l.target.appends:
+		err = fmt.Errorf("table %s does not exist any more, or not here, but has %d rows by the journal %s; remove it to begin anew", l.Table, rows, l.Journal)
+	case l.journal.plan != nil && len(l.journal.plan.Layouts) != len(in.files):
+		err = fmt.Errorf("the journal %s is damaged", l.Journal)
+	case rows > 0:
+		l.bar.Note(fmt.Sprintf("skein: going on after %d rows", rows))
+	}
 	if err != nil {
-		return nil, err
+		return errors.Join(err, l.journal.close())
 	}
-	var info fs.FileInfo
-	if info, err = os.Stat(path); err != nil {
-		return nil, err
-	}
-	load := journalLoad{File: path, Bytes: info.Size(), Modified: info.ModTime().UTC(), Table: o.table, Conflict: string(l.conflict)}
-	if o.workers > 0 {
-		load.Rows = o.batchRows
-	}
-	return openJournal(o.journal, load)
+	return nil
 }
