@@ -120,6 +120,9 @@ func (f *fileSystem) descend(name string, create bool) (p place, target string, 
 			dir.Close()
 		}
 	}()
+	if f.hasMarker(dir) {
+		return place{}, "", errPrivate
+	}
 	for rest := name[len(prefix):]; ; {
 		var element string
 		if element, rest, _ = strings.Cut(rest, "/"); element == "" {
@@ -181,16 +184,19 @@ func (f *fileSystem) enter(p place) (*os.Root, error) {
 	if err == nil && !os.SameFile(opened, p.info) {
 		err = errRace
 	}
-	if err == nil && f.marker != "" {
-		if _, absent := dir.Lstat(f.marker); absent == nil {
-			err = errPrivate
-		}
+	if err == nil && f.hasMarker(dir) {
+		err = errPrivate
 	}
 	if err != nil {
 		dir.Close()
 		return nil, err
 	}
 	return dir, nil
+}
+
+func (f *fileSystem) hasMarker(dir *os.Root) bool {
+	_, err := dir.Lstat(f.marker) // fails for an empty name
+	return err == nil
 }
 
 func syncFolder(dir *os.Root) error {

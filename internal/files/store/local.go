@@ -81,7 +81,8 @@ func (f *fileSystem) listFolder(ctx context.Context, l *listing, p place, prefix
 		for _, name := range page {
 			// A listing passes over private files, dangling links and files that just went away.
 			err := f.listName(ctx, l, place{dir: dir, name: name}, prefix+name, above)
-			if err != nil && !errors.Is(err, errPrivate) && !errors.Is(err, fs.ErrNotExist) {
+			skipped := errors.Is(err, errPrivate) || errors.Is(err, fs.ErrNotExist) || name == "lost+found" && errors.Is(err, fs.ErrPermission)
+			if err != nil && !skipped {
 				return localError("list", l.folder+prefix+name, err)
 			}
 		}

@@ -242,6 +242,23 @@ func TestLocalFileThatChanges(t *testing.T) {
 	wantCode(t, err, sqlstate.IOError, "changed while it was read")
 }
 
+func TestRootThatBecomesADataDirectory(t *testing.T) {
+	s, top := localStore(t)
+	put(top+"/data/marker", "")
+	_, err := read(t.Context(), s, "in/a.csv")
+	wantCode(t, err, sqlstate.InsufficientPrivilege, "the server's own files")
+}
+
+func TestNameInAnotherEncoding(t *testing.T) {
+	s, top := localStore(t)
+	if err := os.WriteFile(top+"/data/in/caf\xe9\n.csv", []byte("b"), 0o666); err != nil {
+		t.Skip("the file system refuses the name: ", err)
+	}
+	if got, err := read(t.Context(), s, "in/c*"); got != "b" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
 func TestReplacedFileKeepsItsMode(t *testing.T) {
 	s, top := localStore(t)
 	check(os.Chmod(top+"/data/in/a.csv", 0o600))

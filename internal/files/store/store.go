@@ -126,8 +126,8 @@ func (s *Store) resolve(name string) (string, root, error) {
 		return "", root{}, sqlstate.New(sqlstate.InsufficientPrivilege, "this server may not access files, because its setting file_roots is empty").
 			WithHint("List folders or s3://bucket/prefix URLs in file_roots (--file-roots) of every gateway and worker. For files on the client's machine, use skein load or skein sql -o.")
 	}
-	if name == "" || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
-		return "", root{}, sqlstate.New(sqlstate.InvalidParameter, "the path %q is empty, or has control characters or invalid UTF-8", name)
+	if name == "" || strings.Contains(name, "\x00") {
+		return "", root{}, sqlstate.New(sqlstate.InvalidParameter, "the path %q is empty or has a NUL character", name)
 	}
 	url := name
 	switch scheme, rest, isURL := strings.Cut(name, "://"); {
@@ -150,6 +150,9 @@ func (s *Store) resolve(name string) (string, root, error) {
 		if strings.ContainsAny(bucketOf(url), "@:?") {
 			return "", root{}, sqlstate.New(sqlstate.InsufficientPrivilege, "an S3 URL may have only a bucket and a key beneath a root in file_roots").
 				WithHint("Credentials and the endpoint come from the server's settings.")
+		}
+		if !utf8.ValidString(rest) || strings.ContainsFunc(rest, unicode.IsControl) {
+			return "", root{}, sqlstate.New(sqlstate.InvalidParameter, "the S3 URL %q has control characters or invalid UTF-8", url)
 		}
 		if hasDotSegment(rest) {
 			return "", root{}, outside(name).WithDetail(`A key may not have "." or ".." as a segment.`)
