@@ -301,6 +301,11 @@ func (v *Vector) Flatten() (*Vector, error) {
 	if !v.Const && v.Dict == nil {
 		return v, nil
 	}
+	if !v.Const && v.Valid == nil && v.Dict.Len <= v.Len {
+		if flat := flattenShortEntries(v); flat != nil {
+			return flat, nil
+		}
+	}
 	b, err := NewBuilder(v.Type)
 	if err != nil {
 		return nil, err
@@ -316,4 +321,31 @@ func (v *Vector) Flatten() (*Vector, error) {
 		return nil, err
 	}
 	return b.Finish(), nil
+}
+
+// flattenShortEntries flattens a dictionary vector without NULLs by copies of one size,
+// which need no branch. It returns nil if an entry is too long for that.
+func flattenShortEntries(v *Vector) *Vector {
+	const short = 32
+	if v.Len > math.MaxInt32/short {
+		return nil
+	}
+	entries, lengths := make([][short]byte, v.Dict.Len), make([]int32, v.Dict.Len)
+	for i := range entries {
+		entry := v.Dict.BytesAt(i)
+		if len(entry) > short {
+			return nil
+		}
+		lengths[i] = int32(copy(entries[i][:], entry))
+	}
+	codes, offsets, total := v.Codes[:v.Len], make([]int32, v.Len+1), int32(0)
+	for i, code := range codes {
+		total += lengths[code]
+		offsets[i+1] = total
+	}
+	data := make([]byte, int(total)+short)
+	for i, code := range codes {
+		*(*[short]byte)(data[offsets[i]:]) = entries[code]
+	}
+	return &Vector{Type: v.Type, Len: v.Len, Data: data[:total], Offsets: offsets}
 }
