@@ -60,6 +60,7 @@ func DialAs(addr string, access Access) (*Client, error) {
 			grpc.MaxCallRecvMsgSize(math.MaxInt32), grpc.MaxCallSendMsgSize(math.MaxInt32)),
 		grpc.WithInitialWindowSize(windowBytes),
 		grpc.WithInitialConnWindowSize(windowBytes),
+		grpc.WithWriteBufferSize(256<<10), // An ingest makes an eighth of the default's system calls.
 	)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", target, err)

@@ -7,10 +7,14 @@ import (
 	"io"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
-	"github.com/apache/arrow-go/v18/arrow/memory"
+	flightpb "github.com/apache/arrow-go/v18/arrow/flight/gen/flight"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"skein/flightproto"
 )
 
 // Table names a table for ingest: exact names, not folded or quoted.
@@ -155,15 +159,11 @@ func (c *Client) ingest(ctx context.Context, table Table, mode Mode, conflict Co
 func (c *Client) IngestWithOptions(ctx context.Context, table Table, mode Mode, settings map[string]string, rows array.RecordReader) (int64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	options := &flightsql.ExecuteIngestOpts{
-		TableDefinitionOptions: mode.options(),
-		Table:                  table.Name,
-		Options:                settings,
-	}
+	command := &flightpb.CommandStatementIngest{TableDefinitionOptions: mode.options(), Table: table.Name, Options: settings}
 	if table.Schema != "" {
-		options.Schema = &table.Schema
+		command.Schema = &table.Schema
 	}
-	n, err := c.sql.ExecuteIngest(ctx, &ingestInput{RecordReader: rows, cancel: cancel}, options)
+	n, err := c.put(ctx, command, rows)
 	if readErr := rows.Err(); readErr != nil {
 		return 0, readErr
 	}
@@ -176,39 +176,50 @@ func (c *Client) IngestWithOptions(ctx context.Context, table Table, mode Mode, 
 	return n, nil
 }
 
-// ingestInput is what is sent of a reader. It cancels the call as soon as the
-// reader fails: a stream that is merely ended would look complete to the
-// server, which would commit it. A reader without batches becomes one empty
-// batch, since only a batch carries the table's name and columns.
-type ingestInput struct {
-	array.RecordReader
-	cancel context.CancelFunc
-	begun  bool
-	empty  arrow.RecordBatch // the current batch if not nil
-}
-
-func (r *ingestInput) Next() bool {
-	first := !r.begun
-	r.begun, r.empty = true, nil
-	if r.RecordReader.Next() {
-		return true
+// put runs an ingest. After an error the caller must cancel ctx. put does not end the
+// stream then, because the server would commit the rows that it has.
+func (c *Client) put(ctx context.Context, command *flightpb.CommandStatementIngest, rows array.RecordReader) (int64, error) {
+	packed, err := anypb.New(command)
+	if err != nil {
+		return 0, err
 	}
-	if r.Err() != nil {
-		r.cancel()
-		return false
+	descriptor := &flight.FlightDescriptor{Type: flight.DescriptorCMD}
+	if descriptor.Cmd, err = proto.Marshal(packed); err != nil {
+		return 0, err
 	}
-	if first {
-		builder := array.NewRecordBuilder(memory.DefaultAllocator, r.Schema())
-		defer builder.Release()
-		r.empty = builder.NewRecordBatch()
+	stream, err := c.sql.Client.DoPut(ctx, flightproto.RecordCodec())
+	if err != nil {
+		return 0, err
 	}
-	return first
-}
-
-// RecordBatch is the current batch.
-func (r *ingestInput) RecordBatch() arrow.RecordBatch {
-	if r.empty != nil {
-		return r.empty
+	w := flightproto.NewRecordWriter(stream, rows.Schema(), descriptor)
+	for err == nil && rows.Next() {
+		err = w.Write(rows.RecordBatch())
 	}
-	return r.RecordReader.RecordBatch()
+	if rows.Err() != nil {
+		return 0, rows.Err()
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	if err == nil {
+		err = stream.CloseSend()
+	}
+	if err != nil && !errors.Is(err, io.EOF) { // io.EOF means that the server has answered.
+		return 0, err
+	}
+	answer, err := stream.Recv()
+	if err != nil {
+		return 0, err
+	}
+	var result flightpb.DoPutUpdateResult
+	if err := proto.Unmarshal(answer.GetAppMetadata(), &result); err != nil {
+		return 0, err
+	}
+	for err == nil {
+		_, err = stream.Recv()
+	}
+	if !errors.Is(err, io.EOF) {
+		return 0, err
+	}
+	return result.GetRecordCount(), nil
 }
