@@ -12,12 +12,12 @@ import (
 // invalid stands for undecodable input. No UTF-8 text contains it.
 const invalid = 0xff
 
-// ASCIIPrefix returns the number of leading ASCII bytes.
-func ASCIIPrefix(p []byte) int {
+// asciiPrefix returns the number of leading ASCII bytes.
+func asciiPrefix(p []byte) int {
 	const highBits = 0x8080808080808080
-	i, word := 0, binary.LittleEndian.Uint64
+	i, le := 0, binary.LittleEndian
 	for ; i+32 <= len(p); i += 32 {
-		if q := p[i : i+32]; (word(q)|word(q[8:])|word(q[16:])|word(q[24:]))&highBits != 0 {
+		if q := (*[32]byte)(p[i:]); (le.Uint64(q[:])|le.Uint64(q[8:])|le.Uint64(q[16:])|le.Uint64(q[24:]))&highBits != 0 {
 			break
 		}
 	}

@@ -143,8 +143,8 @@ func (r *Reader) Read(p []byte) (int, error) {
 	if len(ahead) == 0 || err != nil && !errors.Is(err, io.EOF) {
 		return 0, err
 	}
-	if n := ASCIIPrefix(ahead); n > 0 {
-		return r.raw.Read(p[:min(n, len(p))])
+	if n := asciiPrefix(ahead[:min(len(p), len(ahead))]); n > 0 || len(p) == 0 {
+		return r.raw.Read(p[:n])
 	}
 	if err := r.detect(ahead); err != nil {
 		return 0, err
@@ -175,7 +175,7 @@ type counts struct {
 }
 
 func count(text []byte) (c counts) {
-	for i := ASCIIPrefix(text); i < len(text); i += ASCIIPrefix(text[i:]) {
+	for i := asciiPrefix(text); i < len(text); i += asciiPrefix(text[i:]) {
 		if len(text) == window && !utf8.FullRune(text[i:]) {
 			break
 		}

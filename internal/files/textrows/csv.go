@@ -123,7 +123,8 @@ func (s *CSV) quoteError(result outcome) *sqlstate.Error {
 // accept adds a row whose cells are the last of the block, or removes its cells.
 func (s *CSV) accept(b *Block, r Row, fields int) {
 	width := s.shape.Width
-	empty := width > 0 && b.isEmpty(r, fields != width)
+	first := b.Cells[r.first]
+	empty := width > 0 && (first.start == first.end || fields != width) && b.isEmpty(r, fields != width)
 	switch {
 	case s.shape.Header:
 		s.shape.Header = false
@@ -185,7 +186,6 @@ func (s *CSV) lineAt(text []byte, pos int) (e extent, whole bool) {
 
 // scan appends the cells of the row at pos.
 func (s *CSV) scan(b *Block, text []byte, pos int) (e extent, result outcome) {
-	const ones, highBits = 0x0101010101010101, 0x8080808080808080
 	d := &s.dialect
 	if s.shape.SkipLines > 0 || d.Comment != "" && hasPrefix(text[pos:], d.Comment) {
 		return e, ignored
@@ -194,6 +194,11 @@ func (s *CSV) scan(b *Block, text []byte, pos int) (e extent, result outcome) {
 	delimiters := ones * uint64(delimiter)
 	room := max(s.shape.Width+1, MaxFields)
 	for i := pos; ; i += len(d.Delimiter) {
+		if single && !d.SkipSpace && e.fields < room {
+			n := len(b.Cells)
+			b.Cells, i = plainFields(b.Cells, text, i, room-e.fields, delimiter, d.Quote)
+			e.fields += len(b.Cells) - n
+		}
 		for d.SkipSpace && i < len(text) && text[i] == ' ' {
 			i++
 		}
@@ -240,6 +245,30 @@ func (s *CSV) scan(b *Block, text []byte, pos int) (e extent, result outcome) {
 			return e, complete
 		}
 	}
+}
+
+const ones, highBits = 0x0101010101010101, 0x8080808080808080
+
+// plainFields is the fast path of scan. It appends the unquoted fields from text[start] on
+// that end in the delimiter, and returns the start of the first other field. It may exceed
+// limit by one word of fields.
+func plainFields(cells []Cell, text []byte, start, limit int, delimiter, quote byte) ([]Cell, int) {
+	delimiters := ones * uint64(delimiter)
+	limit += len(cells)
+	for at := start; at+8 < len(text) && text[start] != quote && len(cells) < limit; at += 8 {
+		// The high bit of a byte of found is set if that byte is the delimiter or at most CR.
+		w := binary.LittleEndian.Uint64(text[at:])
+		x := w ^ delimiters
+		found := ^((x&^highBits + ones*0x7f | x) & (w&^highBits + ones*(0x7f-'\r') | w)) & highBits
+		for ; found != 0; found &= found - 1 {
+			end := at + bits.TrailingZeros64(found)>>3
+			if text[end] != delimiter || text[start] == quote {
+				return cells, start
+			}
+			cells, start = append(cells, Cell{uint32(start), uint32(end)}), end+1
+		}
+	}
+	return cells, start
 }
 
 func hasPrefix(text []byte, prefix string) bool {
