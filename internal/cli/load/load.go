@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"time"
 
@@ -85,7 +86,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	report, err := l.run(ctx, reading, began)
 	l.bar.Stop()
 	if _, bad := errors.AsType[*reader.RowError](err); bad && o.Rejects == "" && !o.DryRun {
-		err = fmt.Errorf("%w\nNothing was stored. --rejects FILE loads the good rows and keeps the bad ones in FILE", err)
+		stop := ""
+		if !strings.HasSuffix(err.Error(), ".") {
+			stop = "."
+		}
+		err = fmt.Errorf("%w%s Nothing was stored. --rejects FILE loads the good rows and keeps the bad ones in FILE.", err, stop)
 	}
 	_, writeErr := io.WriteString(o.Out, report)
 	return cmp.Or(err, writeErr)

@@ -68,11 +68,8 @@ func sqlColumns(schema *arrow.Schema) *arrow.Schema {
 	for i := range fields {
 		f := &fields[i]
 		described := flightsql.ColumnMetadata{Data: &f.Metadata}
-		name, _ := described.TypeName()
 		length, _ := described.Precision()
-		if dt, err := catalog.ParseType(name); err == nil && coltype.HasJSON(dt) {
-			f.Type = dt
-		}
+		f.Type = reader.DeclaredType(*f)
 		if f.Metadata = (arrow.Metadata{}); f.Type.ID() == arrow.STRING && length > 0 {
 			f.Metadata = arrow.MetadataFrom(map[string]string{reader.MaxLengthKey: strconv.Itoa(int(length))})
 		}

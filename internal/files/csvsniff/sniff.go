@@ -36,6 +36,7 @@ type Result struct {
 	Header    []string // trimmed; nil if the file has none
 	Empty     bool     // the file has neither a header nor rows
 	AllQuoted bool
+	Typed     bool // some values are not text
 	// Broken is a malformed line that precedes the first row. The rest is then not set.
 	Broken  *textrows.BadRow
 	Notices []string
@@ -159,7 +160,7 @@ func (r *reading) spaced() bool {
 }
 
 func (s *sniffer) result(r *reading) Result {
-	out := Result{Dialect: r.dialect, Shape: textrows.Shape{Width: r.width, SkipLines: s.skip}, AllQuoted: r.allQuoted}
+	out := Result{Dialect: r.dialect, Shape: textrows.Shape{Width: r.width, SkipLines: s.skip}, AllQuoted: r.allQuoted, Typed: r.typed > 0}
 	option := s.Conventions.Syntax.Option
 	notice := func(format string, args ...any) { out.Notices = append(out.Notices, fmt.Sprintf(format, args...)) }
 	// A malformed line above the first row may be the header, so it cannot be passed over.

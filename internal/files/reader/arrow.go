@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -14,6 +15,7 @@ import (
 	"skein/columnar"
 	"skein/internal/arrowtype"
 	"skein/internal/assign"
+	"skein/internal/coltype"
 	"skein/internal/files/source"
 	"skein/sqlstate"
 )
@@ -45,7 +47,7 @@ func openArrow(ctx context.Context, f source.File, l *Layout) (*arrowFile, error
 		if err != nil {
 			return nil, errors.Join(sqlstate.New(sqlstate.FeatureNotSupported, "column %q cannot be read: %w", field.Name, err), records.Close())
 		}
-		fields[i] = arrow.Field{Name: field.Name, Type: dt, Nullable: field.Nullable || field.Type.ID() == arrow.NULL}
+		fields[i] = arrow.Field{Name: field.Name, Type: dt, Nullable: field.Nullable || field.Type.ID() == arrow.NULL, Metadata: field.Metadata}
 	}
 	a.schema = arrow.NewSchema(fields, nil)
 	return a, records.Close()
@@ -97,7 +99,36 @@ func (a *arrowFile) open(ctx context.Context) (_ *arrowRecords, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return &arrowRecords{content, r.Schema(), r.Read}, nil
+	schema := r.Schema()
+	read := func() (arrow.RecordBatch, error) {
+		for {
+			record, err := r.Read()
+			if err != io.EOF {
+				return record, err
+			}
+			// A script with several results writes one stream after another.
+			if _, err := in.Peek(1); err != nil {
+				return nil, err
+			}
+			if r, err = ipc.NewReader(in, allocator); err != nil {
+				return nil, fmt.Errorf("after the end of the stream: %w", err)
+			}
+			if !r.Schema().Equal(schema) {
+				return nil, sqlstate.New(sqlstate.DatatypeMismatch, "the file has several Arrow streams with different columns")
+			}
+		}
+	}
+	return &arrowRecords{content, schema, read}, nil
+}
+
+// DeclaredType returns the type of a field of a Flight SQL schema. Arrow has JSON as text,
+// but the field's metadata names it.
+func DeclaredType(f arrow.Field) arrow.DataType {
+	name, _ := f.Metadata.GetValue("ARROW:FLIGHT:SQL:TYPE_NAME")
+	if dt, err := catalog.ParseType(name); err == nil && coltype.HasJSON(dt) && arrow.TypeEqual(coltype.StorageType(dt), f.Type) {
+		return dt
+	}
+	return f.Type
 }
 
 // damagedArrow gives an error or a panic of the library a SQLSTATE.

@@ -62,6 +62,10 @@ func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
 	}
 	l.Dialect, l.Shape, l.Conventions.QuotedNulls = found.Dialect, found.Shape, found.AllQuoted
 	info.notices = append(info.notices, found.Notices...)
+	l.Conventions.QuotedEmpty = found.AllQuoted && found.Typed && l.Conventions.Nulls == nil
+	if l.Conventions.QuotedEmpty {
+		info.notice(`every field has quotes, so "" is read as NULL; %s keeps it as empty text`, in.Syntax.Option("null", textcol.Empty))
+	}
 	if l.Shape.Width > sql.MaxColumns+1 {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "line %d has %d fields, but a table can have only %d columns", l.Shape.SkipLines+1, l.Shape.Width, sql.MaxColumns)
 	}
@@ -96,13 +100,14 @@ func (in *inspection) surveyCSV(ctx context.Context, info *fileInfo) ([]textcol.
 		return &csvSurvey{&l.Conventions, make([]textcol.Profile, len(profiles))}, nil
 	}
 	var lastValue int64
+	var totals bool
 	err := survey(ctx, in, info, newSurvey, func(s *csvSurvey, b *textrows.Block) error {
 		for i := range profiles {
 			profiles[i].Merge(&s.profiles[i], "")
 		}
 		for _, row := range slices.Backward(b.Rows) {
 			if len(b.Raw(row)) > 0 {
-				lastValue = row.Line
+				lastValue, totals = row.Line, totalsLabel.Match(b.Fields(row)[0].Text(b.Data))
 				break
 			}
 		}
@@ -111,12 +116,17 @@ func (in *inspection) surveyCSV(ctx context.Context, info *fileInfo) ([]textcol.
 		}
 		return nil
 	})
+	if totals && in.whole && l.Shape.Width > 1 {
+		info.notice("line %d looks like totals, but is loaded as a row", lastValue)
+	}
 	if in.skipEmpty == nil && in.Table == nil && l.Shape.Width == 1 {
 		// In a single column, an empty line between values is a missing value.
 		l.Shape.SkipEmpty, l.Shape.EmptyAfter = true, lastValue
 	}
 	return profiles, err
 }
+
+var totalsLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt):?\s*$`)
 
 // pandasUnnamed is the name that pandas gives a column without one.
 var pandasUnnamed = regexp.MustCompile(`^unnamed: \d+$`)

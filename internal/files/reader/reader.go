@@ -120,7 +120,7 @@ func inFile(f source.File, err error) error {
 		return err
 	}
 	e := withState(err, sqlstate.IOError)
-	if strings.Contains(e.Message, f.Name()) {
+	if rest, named := strings.CutPrefix(e.Message, f.Name()); named && strings.IndexAny(rest, ",: ") == 0 {
 		return e
 	}
 	return prefixed(e, "%s", f.Name())

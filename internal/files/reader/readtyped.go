@@ -39,7 +39,7 @@ func inspectTyped(ctx context.Context, info *fileInfo) error {
 	info.parts = file.RowGroups()
 	for i, f := range file.Schema().Fields() {
 		valueless := !slices.ContainsFunc(info.parts, func(p source.Part) bool { return !p.Bounds[i].AllNull })
-		info.columns = append(info.columns, &fileColumn{name: f.Name, from: Source{Field: i}, stored: f.Type, required: !f.Nullable, valueless: valueless})
+		info.columns = append(info.columns, &fileColumn{name: f.Name, from: Source{Field: i}, stored: DeclaredType(f), required: !f.Nullable, valueless: valueless})
 	}
 	return nil
 }

@@ -21,9 +21,16 @@ const (
 	Arguments               // date_format => 'dmy'
 )
 
+// Empty stands for the empty text in a call of Option.
+const Empty = "\x00"
+
 // Option spells an option with an example value, or alone if value is "".
 func (s Syntax) Option(name, value string) string {
 	switch {
+	case value == Empty && s == Arguments:
+		return name + " => ''"
+	case value == Empty:
+		return s.Option(name, "") + " ''"
 	case s == Arguments && value == "":
 		return "the option " + name
 	case s == Arguments && (value == "true" || value == "false"):
@@ -51,6 +58,9 @@ type Conventions struct {
 	Nulls []string
 	// QuotedNulls lets a quoted field of a text column match Nulls, unless it is empty.
 	QuotedNulls bool
+	// QuotedEmpty makes "" NULL if there are no Nulls. It is for a file that quotes even
+	// its numbers, and so has no other way to spell NULL.
+	QuotedEmpty bool
 	// True and False are spellings of booleans. They replace those that are detected.
 	True, False []string
 	Decimal     string // "." or ","
@@ -71,7 +81,7 @@ func (c *Conventions) isNull(p []byte, kind textrows.Kind, typed bool) bool {
 	case c.JSON, c.Path:
 		return kind == textrows.Null
 	case c.Nulls == nil:
-		return len(p) == 0 && kind == textrows.Bare || typed && spellsNull(trim(p))
+		return len(p) == 0 && (kind == textrows.Bare || c.QuotedEmpty) || typed && spellsNull(trim(p))
 	case kind == textrows.Bare || typed || c.QuotedNulls && len(p) > 0:
 		return slices.Contains(c.Nulls, string(p))
 	}
@@ -83,7 +93,7 @@ func spellsNull(p []byte) bool {
 	if len(p) == 0 {
 		return true
 	}
-	if c := p[0]; len(p) > 6 || c|0x20 != 'n' && c != '\\' && c != '#' && c != '<' && c != '(' {
+	if c := p[0]; len(p) < 2 || len(p) > 6 || c|0x20 != 'n' && c != '\\' && c != '#' && c != '<' && c != '(' {
 		return false
 	}
 	for _, s := range [...]string{"null", "na", "n/a", "none", "nil", "nat", "#n/a", "<na>", "(null)"} {

@@ -88,7 +88,7 @@ func (p *Profile) AddColumn(b *textrows.Block, column, width int, c *Conventions
 			}
 		}
 		p.Add(text, cells[i].Kind(), b.Rows[r].Line, c)
-		if p.texts > enoughText && p.texts > p.typed {
+		if p.texts > enoughText && (p.texts > p.typed || !p.classes.has(numbers|dates|trueFalse)) {
 			return
 		}
 	}

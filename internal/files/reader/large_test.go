@@ -1,0 +1,243 @@
+package reader
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"skein/internal/files/source"
+	"skein/internal/files/writer"
+	"skein/sqlstate"
+)
+
+// manyRows is enough for several blocks.
+const manyRows = 70_000
+
+// numbered returns a CSV text with the columns id and v. Its last row has another value.
+func numbered(usual, last string) []byte {
+	var b bytes.Buffer
+	b.WriteString("id,v\n")
+	for i := range manyRows - 1 {
+		fmt.Fprintf(&b, "%d,%s\n", i, usual)
+	}
+	fmt.Fprintf(&b, "%d,%s\n", manyRows-1, last)
+	return b.Bytes()
+}
+
+func one(name string, data []byte) []source.File { return []source.File{source.Memory(name, data)} }
+
+func TestTheLastRowDecides(t *testing.T) {
+	for _, tc := range []struct{ table, usual, last, typ, first, final string }{
+		{"", "1", "1.5", "double precision", "1", "1.5"},
+		{"", "1", "007", "text", "1", "007"},
+		{"", "1.50", "x", "text", "1.50", "x"},
+		{"", "1", "89014103211118510720", "decimal(38,0)", "1", "89014103211118510720"},
+		{"", "", "2024-01-01", "date", "∅", "2024-01-01"},
+		{"", "F", "T", "boolean", "false", "true"},
+		{"", "a", "caf\xe9", "text", "a", "café"},
+		{"", "03/04/2024", "25/04/2024", "date", "2024-04-03", "2024-04-25"},
+		{"id bigint, v date", "03/04/2024", "25/04/2024", "date", "2024-04-03", "2024-04-25"},
+		{"id bigint, v real", `"1,234"`, `"1,5"`, "real", "1.234", "1.5"},
+	} {
+		var o Options
+		if tc.table != "" {
+			o.Table = tableOf(t, tc.table)
+		}
+		r, err := readAll(one("t.csv", numbered(tc.usual, tc.last)), o, ReadOptions{Parallelism: 3})
+		if err != nil || len(r.rows) != manyRows {
+			t.Fatalf("%+v: %d rows, %v", tc, len(r.rows), err)
+		}
+		got := []string{r.columns, r.rows[0], r.rows[manyRows-1]}
+		if want := []string{"id bigint, v " + tc.typ, "|0|" + tc.first + "|", fmt.Sprintf("|%d|%s|", manyRows-1, tc.final)}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestParallelReadsKeepTheOrder(t *testing.T) {
+	files, o := one("t.csv", bytes.ReplaceAll(numbered("1", "x"), []byte("999,1"), []byte("999,y"))), Options{Table: tableOf(t, "id int, v int"), SkipBad: true}
+	want, err := readAll(files, o, ReadOptions{})
+	if err != nil || len(want.rejected) != manyRows/1000 || len(want.rows) != manyRows-manyRows/1000 || !strings.HasPrefix(want.rejected[1], "2001 ") {
+		t.Fatalf("%d rows, %d rejected, %v", len(want.rows), len(want.rejected), err)
+	}
+	got, err := readAll(files, o, ReadOptions{Parallelism: 4})
+	if err != nil || !slices.Equal(got.rows, want.rows) || !slices.Equal(got.rejected, want.rejected) {
+		t.Errorf("the parallel read differs: %v", err)
+	}
+	o.SkipBad = false
+	if _, err := readAll(files, o, ReadOptions{Parallelism: 4}); err == nil || !strings.Contains(err.Error(), "line 1001,") {
+		t.Errorf("the error is not the first: %v", err)
+	}
+}
+
+func TestCancelAndEarlyClose(t *testing.T) {
+	files := one("t.csv", numbered("1", "1"))
+	d, err := Inspect(t.Context(), files, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, parallelism := range []int{1, 2} {
+		ctx, cancel := context.WithCancel(t.Context())
+		rows, err := Open(ctx, files[0], d.Schema, d.Layouts[0], ReadOptions{Parallelism: parallelism, Columns: []int{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if b, err := rows.Next(); err != nil || b.Len == 0 || len(b.Cols) != 0 {
+			t.Fatalf("%v, %v", b, err)
+		}
+		cancel()
+		if _, err := printRows(rows); !errors.Is(errors.Join(err, rows.Close()), context.Canceled) {
+			t.Errorf("after a cancellation: %v", err)
+		}
+	}
+}
+
+func TestCompressedFiles(t *testing.T) {
+	text := numbered("a", "b")
+	for _, codec := range []writer.Compression{writer.Gzip, writer.Zstd} {
+		var packed bytes.Buffer
+		for part := range slices.Chunk(text, len(text)/2+1) { // as `cat a.gz b.gz` gives
+			w, err := writer.Compress(&packed, codec)
+			if err == nil {
+				_, err = w.Write(part)
+			}
+			if err = errors.Join(err, w.Close()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		data := packed.Bytes()
+		if r, err := readAll(one("no extension", data), Options{}, ReadOptions{Parallelism: 2}); err != nil || len(r.rows) != manyRows {
+			t.Errorf("%s: %d rows, %v", codec, len(r.rows), err)
+		}
+		for _, cut := range []int{1, len(data) / 4} {
+			o := Options{Table: tableOf(t, "id int, v text"), SkipBad: true}
+			if _, err := readAll(one("t.csv.gz", data[:len(data)-cut]), o, ReadOptions{Parallelism: 2}); sqlstate.CodeOf(err) != sqlstate.DataCorrupted {
+				t.Errorf("%s without its last %d bytes: %v", codec, cut, err)
+			}
+		}
+	}
+}
+
+// convertTo returns a CSV text, read with the given types, as a file of another format.
+func convertTo(t testing.TB, format writer.Format, types, text string) []byte {
+	t.Helper()
+	files := one("t.csv", []byte(text))
+	d, err := Inspect(context.Background(), files, Options{Table: tableOf(t, types)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows, err := Open(context.Background(), files[0], d.Schema, d.Layouts[0], ReadOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	w, err := writer.New(&out, d.Schema, writer.Options{Format: format})
+	for err == nil {
+		b, readErr := rows.Next()
+		if err = readErr; b == nil {
+			break
+		}
+		err = w.Write(b)
+	}
+	if err = errors.Join(err, w.Close(), rows.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
+}
+
+func TestTypedFiles(t *testing.T) {
+	for _, format := range []writer.Format{writer.Parquet, writer.Arrow, writer.Feather} {
+		narrow := source.Memory("k=1/a", convertTo(t, format, `"Id" int, v decimal(4,2)`, "id,v\n1,1.25\n40000,2\n3,\n"))
+		wide := source.Memory("k=2/b", convertTo(t, format, "v decimal(9,1), id bigint, s text", "v,id,s\n0.5,5000000000,x\n"))
+		text := source.Memory("c", convertTo(t, format, "id text", "id\nx\n"))
+		for _, tc := range []struct {
+			files []source.File
+			o     Options
+			want  string
+		}{
+			{[]source.File{narrow, wide}, Options{}, `"Id" bigint, v decimal(10,2), s text, k bigint [|1|1.25|∅|1| |40000|2.00|∅|1| |3|∅|∅|1| |5000000000|0.50|x|2|] []`},
+			{[]source.File{narrow, text}, Options{}, `c: column "Id" is of type text, but of type integer in other files`},
+			{[]source.File{narrow}, Options{Table: tableOf(t, "id smallint, v decimal(4,1)")}, `k=1/a, row 1, column "v": value 1.25 does not fit type decimal(4,1) without loss`},
+			{[]source.File{narrow}, Options{Table: tableOf(t, "id smallint, v! real"), SkipBad: true}, `[|1|1.25|] [2 "id" 22003 `},
+			{[]source.File{narrow}, Options{Table: tableOf(t, "id int, v! real"), SkipBad: true}, `3 "v" 23502 the value is NULL, but the column is NOT NULL: "{\"Id\":3,\"v\":null}"`},
+		} {
+			r, err := readAll(tc.files, tc.o, ReadOptions{})
+			if got := fmt.Sprint(r.columns, " ", r.rows, r.rejected, err); !strings.Contains(got, tc.want) {
+				t.Errorf("%s: got %s, want %s", format, got, tc.want)
+			}
+		}
+	}
+}
+
+func TestArrowStreamsInARow(t *testing.T) {
+	a, b := convertTo(t, writer.Arrow, "id int", "id\n1\n"), convertTo(t, writer.Arrow, "n int", "n\n2\n")
+	if r, err := readAll(one("t", slices.Concat(a, a)), Options{}, ReadOptions{}); err != nil || len(r.rows) != 2 {
+		t.Errorf("%v, %v", r.rows, err)
+	}
+	for name, data := range map[string][]byte{"other columns": slices.Concat(a, b), "cut off": a[:len(a)-12], "junk": append(a, "junk and more"...)} {
+		if _, err := readAll(one("t", data), Options{}, ReadOptions{}); err == nil {
+			t.Errorf("%s: no error", name)
+		}
+	}
+}
+
+// FuzzRead checks that any content gives rows or a user's error, and that all values fit
+// the types that were inferred from them.
+func FuzzRead(f *testing.F) {
+	for _, s := range []string{
+		"a,b\n1,2024-01-01 10:00Z\n", "t\n\n;x;\n1,5;03/04/2024;1.234,5\r", "a\tb\n1e5\tNA\n-0\t5 Jan 2024\n",
+		`{"a":[1,2.5e3],"b":"2024-01-01"}` + "\n" + `{"a":[],"c":{}}`, `[{"a":1e400}]`, "\xff\xfea\x00",
+	} {
+		f.Add([]byte(s))
+	}
+	f.Add(convertTo(f, writer.Arrow, "id int, l text[]", "id,l\n1,{a}\n"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		r, err := readAll(one("k=v/t", data), Options{}, ReadOptions{})
+		if sqlstate.CodeOf(err) == sqlstate.InternalError {
+			t.Fatalf("%q: %v", data, err)
+		}
+		if err != nil && r.columns != "" && strings.Contains(err.Error(), ", line ") && strings.Contains(err.Error(), " valid ") && !strings.Contains(err.Error(), "json") {
+			t.Fatalf("%q does not fit %s: %v", data, r.columns, err)
+		}
+	})
+}
+
+func BenchmarkCSV(b *testing.B) {
+	var text bytes.Buffer
+	text.WriteString("id,part,price,discount,flag,shipped,mode,comment\n")
+	for i := range 200_000 {
+		fmt.Fprintf(&text, "%d,%d,%d.%02d,0.0%d,N,199%d-0%d-1%d,TRUCK,\"carefully final %d\"\n", i, i*7919%200_000, i*31%90_000, i%100, i%10, i%8, 1+i%9, i%10, i)
+	}
+	files := one("t.csv", text.Bytes())
+	d, err := Inspect(b.Context(), files, Options{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Run("inspect", func(b *testing.B) {
+		b.SetBytes(int64(text.Len()))
+		for b.Loop() {
+			if _, err := Inspect(b.Context(), files, Options{}); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
+	b.Run("read", func(b *testing.B) {
+		b.SetBytes(int64(text.Len()))
+		for b.Loop() {
+			rows, err := Open(b.Context(), files[0], d.Schema, d.Layouts[0], ReadOptions{})
+			for err == nil {
+				if batch, readErr := rows.Next(); batch == nil {
+					err = errors.Join(readErr, rows.Close(), io.EOF)
+				}
+			}
+			if err.Error() != io.EOF.Error() {
+				b.Fatal(err)
+			}
+		}
+	})
+}
