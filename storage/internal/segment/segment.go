@@ -147,7 +147,7 @@ func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
 	// All chunks share one buffer: they are copied into parts when their sizes
 	// are known.
 	s := scratches.Get().(*scratch)
-	arena := s.arena[:0]
+	arena := slices.Grow(s.arena[:0], rows*len(table.Columns)*3+4096)
 	defer func() { s.release(arena) }()
 	ends := make([]int, 0, len(table.Columns)+2)
 	var sketches []byte
