@@ -19,6 +19,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/flightserver"
 	"skein/gateway/internal/ingest"
 	"skein/gateway/internal/procedure"
@@ -101,7 +102,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	g.compiler = compiler.New(compiler.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries,
-		Describe: statement.Describe, CacheBytes: cfg.PlanMemory,
+		Describe: statement.Describe, Files: fileset.NewResolver(cfg.Files), CacheBytes: cfg.PlanMemory,
 	})
 	tables := ddl.New(ddl.Config{Cluster: g.cluster, Transactions: txns, Background: &g.background, Logger: log})
 	rows := dml.New(dml.Config{

@@ -16,8 +16,8 @@ import (
 // id and Name, or the first two columns of a COPY.
 func (m memoryCatalog) Files(_ context.Context, r sqlbind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
 	fields := []arrow.Field{{Name: "id", Type: catalog.BigInt}, {Name: "Name", Type: catalog.Text}}
-	if r.Table != nil {
-		fields = r.Table.Fields()[:min(2, r.Table.NumFields())]
+	if r.Columns != nil {
+		fields = (&catalog.Table{Columns: r.Columns[:2]}).ArrowSchema().Fields()
 	}
 	switch r.Paths[0] {
 	case "missing":

@@ -31,6 +31,9 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 		Spilled:     &s.spilled,
 		WriteFiles:  s.cfg.writeFiles,
 	}
+	env.Files = func(scan *planner.FileScan, parallelism int) []exec.Operator {
+		return s.openFiles(f.query, scan, parallelism)
+	}
 	if f.query.measured {
 		f.profile = exec.NewProfile(f.query.timed)
 		env.Profile = f.profile

@@ -11,6 +11,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/files/export"
+	"skein/internal/files/store"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -27,6 +28,7 @@ type fragmentConfig struct {
 	sweepInterval    time.Duration
 	metadataWait     time.Duration
 	joinKeyWait      time.Duration
+	files            *store.Store
 }
 
 // fragmentService registers and runs the fragments of queries, and serves their
@@ -55,6 +57,7 @@ func newFragmentService(env serviceEnv, cfg *Config, resolver *resolver) *fragme
 			sweepInterval:    cfg.SweepInterval,
 			metadataWait:     cfg.MetadataWait,
 			joinKeyWait:      cfg.JoinKeyWait,
+			files:            cfg.Files,
 		},
 		resolver: resolver,
 		registry: newRegistry(cfg.MaxFragments, cfg.Now),

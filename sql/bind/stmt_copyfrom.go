@@ -3,9 +3,9 @@ package bind
 import (
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 )
@@ -44,7 +44,7 @@ func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Stateme
 	for _, o := range options {
 		request.Options = append(request.Options, FileOption{Name: o.name, Values: o.values})
 	}
-	source, err := into.files(request)
+	source, err := into.files(request, stmt.WhereClause != nil)
 	if err == nil && stmt.WhereClause != nil {
 		source, err = into.where(source, stmt.WhereClause)
 	}
@@ -52,16 +52,20 @@ func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Stateme
 }
 
 // files plans the table's rows from files. A column that the files lack gets its default.
-func (n *insertion) files(request FileRequest) (planner.Node, error) {
-	var fields []arrow.Field
+// The reader checks NOT NULL and lengths too, because it knows the line, unless the rows
+// are filtered afterwards.
+func (n *insertion) files(request FileRequest, filtered bool) (planner.Node, error) {
+	request.Columns = make([]catalog.Column, 0, len(n.columns))
 	for _, at := range n.columns {
-		c := &n.table.Columns[at]
-		if err := n.CheckWritable(c, true, n.location); err != nil {
+		c := n.table.Columns[at]
+		if err := n.CheckWritable(&c, true, n.location); err != nil {
 			return nil, err
 		}
-		fields = append(fields, arrow.Field{Name: c.Name, Type: c.Type, Nullable: true})
+		if filtered {
+			c.Nullable, c.MaxLength = true, 0
+		}
+		request.Columns = append(request.Columns, c)
 	}
-	request.Table = arrow.NewSchema(fields, nil)
 	scan, err := n.ScanFiles(request, -1)
 	if err != nil {
 		return nil, err
@@ -69,9 +73,9 @@ func (n *insertion) files(request FileRequest) (planner.Node, error) {
 	if len(scan.Projection) == 0 { // the files are empty
 		return n.valuesNode(nil), nil
 	}
-	found, values := scan.Schema(), make([]planner.Expr, len(fields))
-	for i, f := range fields {
-		if at := scan.Table.Column(f.Name); at >= 0 {
+	found, values := scan.Schema(), make([]planner.Expr, len(n.columns))
+	for i, c := range request.Columns {
+		if at := scan.Table.Column(c.Name); at >= 0 {
 			values[i] = planner.ColumnOf(found, at)
 		}
 	}

@@ -58,7 +58,7 @@ func (c *Compiler) NeedsArguments(ctx context.Context, text string, err error) b
 		return false
 	}
 	statements, err := sql.Parse(text)
-	return err == nil && len(statements) == 1 && bind.DependsOnParamTypes(ctx, statements[0], in.Session, bindCatalog{c, in, nil})
+	return err == nil && len(statements) == 1 && bind.DependsOnParamTypes(ctx, statements[0], in.Session, bindCatalog{c, in, new(sources)})
 }
 
 // CompileFor compiles a text for which NeedsArguments holds. Pass the result to Apply.

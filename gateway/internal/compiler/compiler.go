@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/planner"
 	"skein/sql"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -24,6 +25,7 @@ type Config struct {
 	Coordinator *coordinator.Coordinator // distributes plans
 	Registry    *coordinator.Registry    // lists statements that are slow to plan
 	Describe    Describer                // describes bound statements
+	Files       bind.FileCatalog         // lists and inspects files
 	CacheBytes  int64                    // approximate size limit of the plan cache
 }
 
@@ -35,6 +37,7 @@ type Compiler struct {
 	coordinator *coordinator.Coordinator
 	queries     *coordinator.Registry
 	describe    Describer
+	files       bind.FileCatalog
 	plans       *planCache
 }
 
@@ -46,6 +49,7 @@ func New(cfg Config) *Compiler {
 		coordinator: cfg.Coordinator,
 		queries:     cfg.Registry,
 		describe:    cfg.Describe,
+		files:       cfg.Files,
 		plans:       newPlanCache(cfg.CacheBytes),
 	}
 }
@@ -67,7 +71,7 @@ func (c *Compiler) CompileIn(ctx context.Context, in *sessionctx.Scope, text str
 		st, err := c.variant(in, text, "", func(version uint64) (*Statement, error) { return c.bind(ctx, in, text, version, nil) })
 		// Workers refuse a plan over an outdated table, but no plan names a view. So the
 		// gateway checks whether another gateway has changed the metadata.
-		views := err == nil && st.readsView || errors.As(err, new(viewError))
+		views := err == nil && st.reads.view || errors.As(err, new(viewError))
 		if views && attempt == 1 {
 			c.cluster.CatchUp(ctx)
 		}
@@ -99,10 +103,10 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 		return c.script(ctx, in, statements)
 	}
 	var bound *sql.BoundStatement
-	readsView := false
+	var reads sources
 	bind := func(ctx context.Context) (err error) {
-		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &readsView}, declared)
-		if err != nil && readsView {
+		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
+		if err != nil && reads.view {
 			return viewError{err}
 		}
 		return err
@@ -120,7 +124,7 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 	if err != nil {
 		return nil, err
 	}
-	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, readsView: readsView}, nil
+	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}, nil
 }
 
 // withoutPassword keeps a password from being shown by the error of a statement
@@ -177,9 +181,10 @@ func (c *Compiler) Planning(ctx context.Context, id, text string, f func(context
 
 // IsCurrent reports whether a statement was bound against the current metadata
 // and in an equivalent scope. Only CompileIn can tell that for a statement over views.
+// A statement over files is never current, because the files may have changed.
 func (c *Compiler) IsCurrent(st *Statement, in *sessionctx.Scope) bool {
 	if st.Script != nil {
 		return true // its statements are compiled when they run
 	}
-	return !st.readsView && st.version == c.cluster.Current().Version() && st.Scope.Key == in.Key
+	return !st.reads.view && !st.reads.files && st.version == c.cluster.Current().Version() && st.Scope.Key == in.Key
 }

@@ -4,10 +4,14 @@ import (
 	"context"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/system"
+	"skein/planner"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -15,15 +19,20 @@ import (
 type bindCatalog struct {
 	compiler *Compiler
 	in       *sessionctx.Scope
-	sawView  *bool // set when a name resolves to a view
+	saw      *sources
 }
 
 func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
 	t, err := c.compiler.lookup(ctx, c.in, schema, name)
-	if err == nil && t.View != nil && c.sawView != nil {
-		*c.sawView = true
+	if err == nil && t.View != nil {
+		c.saw.view = true
 	}
 	return t, err
+}
+
+func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
+	c.saw.files = true
+	return c.compiler.files.Files(ctx, r)
 }
 
 func (c bindCatalog) TableNames(_ context.Context, schema string) []string {

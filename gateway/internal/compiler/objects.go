@@ -13,6 +13,7 @@ import (
 var (
 	_ bind.ViewCatalog   = bindCatalog{}
 	_ bind.ObjectCatalog = bindCatalog{}
+	_ bind.FileCatalog   = bindCatalog{}
 )
 
 func (c bindCatalog) Relation(id catalog.TableID) *catalog.Table {

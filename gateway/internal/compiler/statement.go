@@ -53,8 +53,7 @@ type Statement struct {
 	Scope *sessionctx.Scope
 	// Script is set for a request with several statements. Text and Bound are then empty.
 	Script *Script
-	// readsView says that the statement names a view.
-	readsView bool
+	reads  sources
 
 	declared []arrow.DataType // parameter types taken from arguments; nil entries are implied
 	variant  string           // tells such statements of one text apart in the plan cache
@@ -62,6 +61,12 @@ type Statement struct {
 	opened atomic.Pointer[openPlan]                 // of a query
 	result atomic.Pointer[coordinator.ResultSchema] // encoded when first asked for
 }
+
+// sources records which kinds of relations the binder has resolved.
+type sources struct{ view, files bool }
+
+// ReadsFiles reports whether the statement holds a listing of files.
+func (st *Statement) ReadsFiles() bool { return st.reads.files }
 
 // EncodedSchema returns the result schema in its wire encodings.
 func (st *Statement) EncodedSchema() *coordinator.ResultSchema {

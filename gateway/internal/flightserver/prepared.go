@@ -161,10 +161,12 @@ func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, ar
 		if stmt, err = s.cfg.Compiler.CompileIn(ctx, in, p.text); err != nil {
 			return nil, nil, err
 		}
-		// The client relies on the schemas that it was given.
-		if !stmt.Schema().Equal(p.stmt.Schema()) || !stmt.ParameterSchema().Equal(p.stmt.ParameterSchema()) {
+		// The client relies on the schemas that it was given. The columns of files may
+		// change, though, for drivers that take the schema from each execution.
+		followsFiles := stmt.ReadsFiles() && !isJava(ctx)
+		if !followsFiles && !stmt.Schema().Equal(p.stmt.Schema()) || !stmt.ParameterSchema().Equal(p.stmt.ParameterSchema()) {
 			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
-				WithHint("a table of the statement was changed: prepare it again")
+				WithHint("a table or file of the statement was changed: prepare it again")
 		}
 		p.stmt = stmt
 	}

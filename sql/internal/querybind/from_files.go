@@ -21,7 +21,8 @@ import (
 
 // FileCatalog is a Catalog that can read files.
 type FileCatalog interface {
-	// Files lists and inspects files. The schema has public types.
+	// Files lists and inspects files. The schema has public types. It has no fields only
+	// for a COPY of empty files.
 	Files(ctx context.Context, r FileRequest) (*planner.FileSet, *arrow.Schema, error)
 }
 
@@ -34,9 +35,9 @@ type FileRequest struct {
 	// Format is csv, json or parquet. It is empty for COPY, which has an option for it.
 	Format  string
 	Options []FileOption
-	// Table has the columns that COPY fills. It is nil if names and types are inferred.
-	Table *arrow.Schema
-	// Listed says that Table is the column list of the COPY, in its order.
+	// Columns are those that COPY fills. They are nil if names and types are inferred.
+	Columns []catalog.Column
+	// Listed says that Columns are the column list of the COPY, in its order.
 	Listed bool
 	Zone   string
 }
@@ -94,9 +95,6 @@ func (b *Binder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall) 
 	scan, err := b.ScanFiles(request, call.Location)
 	if err != nil {
 		return nil, err
-	}
-	if len(scan.Projection) == 0 {
-		return nil, b.ErrorAt(sqlstate.InvalidParameter, call.Location, "%s has no columns", scan.Files.Source).WithHint("The files are empty.")
 	}
 	return b.subquery(&Output{Node: scan, Fields: scan.Schema().Fields()}, &Relation{Alias: name, Location: call.Location}, r.Alias)
 }

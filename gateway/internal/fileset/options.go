@@ -1,0 +1,130 @@
+package fileset
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/files/reader"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// aliases maps DuckDB's names of options to the reader's.
+var aliases = map[string]string{
+	"delim": "delimiter", "sep": "delimiter", "nullstr": "null", "dateformat": "date_format", "all_varchar": "all_text",
+	"hive_partitioning": "hive", "decimal_separator": "decimal", "new_line": "line_end", "column_names": "names",
+	"column_types": "types", "dtypes": "types", "max_line_size": "max_row_size", "maximum_object_size": "max_row_size",
+}
+
+// implied lists options of DuckDB and PostgreSQL with the values that the reader applies anyway.
+var implied = map[string][]string{
+	"union_by_name": {"true"}, "auto_detect": {"true"}, "sample_size": {"-1"}, "ignore_errors": {"false"},
+	"on_error": {"stop"}, "freeze": {"false"}, "compression": {"auto"},
+	"format": {"auto", "array", "newline_delimited"},
+}
+
+// refused has a hint for each option of DuckDB and PostgreSQL that the reader lacks.
+var refused = map[string]string{
+	"on_error": rejectsHint, "ignore_errors": rejectsHint, "log_verbosity": rejectsHint,
+	"force_null": nullsHint, "force_not_null": nullsHint,
+	"default":       "Leave the column out of the file.",
+	"freeze":        "Leave the option out.",
+	"union_by_name": "The columns of several files are always matched by name.",
+	"auto_detect":   "Whatever no option states is detected.",
+	"sample_size":   "Types are always inferred from all rows.",
+}
+
+const (
+	rejectsHint = "Use `skein load --rejects FILE` to keep bad rows aside."
+	nullsHint   = "Use INSERT ... SELECT over read_csv, with nullif or coalesce."
+)
+
+// repeatable are the options that take several values.
+var repeatable = []string{"null", "true", "false", "types"}
+
+// options are the reader's options for a request.
+type options struct {
+	reader.Options
+	given map[string][]string // by the reader's name
+}
+
+// value returns the value of an option that has one, or "".
+func (o *options) value(name string) string { return strings.Join(o.given[name], "") }
+
+func optionsOf(r bind.FileRequest) (*options, error) {
+	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns)}, given: map[string][]string{}}
+	if r.Format != "" {
+		if err := o.Set("format", r.Format); err != nil {
+			return nil, err
+		}
+	}
+	for _, option := range r.Options {
+		if err := o.add(cmp.Or(aliases[option.Name], option.Name), option.Values); err != nil {
+			return nil, err
+		}
+	}
+	// PostgreSQL and DuckDB say that quotes are doubled by making the quote its own escape.
+	if o.value("escape") == cmp.Or(o.value("quote"), `"`) {
+		return o, o.Set("escape", "none")
+	}
+	return o, nil
+}
+
+func (o *options) add(name string, values []string) error {
+	if _, twice := o.given[name]; twice && !slices.Contains(repeatable, name) {
+		return sqlstate.New(sqlstate.SyntaxError, "option %s is given twice", name)
+	}
+	if name == "names" && len(values) > 1 {
+		values = []string{nameList(values)}
+	}
+	if len(values) != 1 && !slices.Contains(repeatable, name) && refused[name] == "" {
+		return sqlstate.New(sqlstate.InvalidParameter, "option %s takes one value", name)
+	}
+	o.given[name] = values
+	switch value := strings.ToLower(o.value(name)); {
+	case slices.Contains(implied[name], value):
+		return nil
+	case refused[name] != "":
+		return sqlstate.New(sqlstate.FeatureNotSupported, "this value of the option %s is not supported", name).WithHint("%s", refused[name])
+	case name == "format" && (value == "text" || value == "binary"):
+		return sqlstate.New(sqlstate.FeatureNotSupported, "PostgreSQL's format %s is not supported", value).WithHint("Export the rows with FORMAT csv.")
+	case name == "header" && value == headerMatch && o.Table != nil:
+		values = []string{"true"}
+	}
+	for _, v := range values {
+		if err := o.Set(name, v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nameList spells names for the option "names".
+func nameList(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+	}
+	return strings.Join(quoted, ",")
+}
+
+// tableSchema describes columns to the reader, which reports a NULL or a long text with
+// its line. It returns nil for no columns.
+func tableSchema(columns []catalog.Column) *arrow.Schema {
+	if columns == nil {
+		return nil
+	}
+	fields := make([]arrow.Field, len(columns))
+	for i, c := range columns {
+		fields[i] = arrow.Field{Name: c.Name, Type: c.Type, Nullable: c.Nullable}
+		if c.MaxLength > 0 {
+			fields[i].Metadata = arrow.NewMetadata([]string{reader.MaxLengthKey}, []string{strconv.Itoa(c.MaxLength)})
+		}
+	}
+	return arrow.NewSchema(fields, nil)
+}

@@ -1,0 +1,252 @@
+package fileset
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/internal/coltype"
+	"skein/internal/datum"
+	"skein/internal/files/source"
+	"skein/planner"
+)
+
+// zoneMap has the bounds of all parts of a file set. It is immutable.
+type zoneMap struct {
+	schema *arrow.Schema
+	parts  []source.Part
+}
+
+// bounds returns what is known of a column in a part.
+func (z *zoneMap) bounds(part, column int) source.Bounds {
+	if all := z.parts[part].Bounds; column < len(all) {
+		return all[column]
+	}
+	return source.Bounds{}
+}
+
+// mayMatch implements planner.FileSet.MayMatch.
+func (z *zoneMap) mayMatch(projection []int, filter planner.Expr) []bool {
+	p := &pruner{zoneMap: z, projection: projection}
+	keep := p.all()
+	if filter != nil {
+		keep = p.test(filter)
+	}
+	return keep
+}
+
+// pruner tests one filter against a zone map. It runs the engine's own expressions over
+// the bounds, one row per part, so that pruning and filtering agree. Whatever it does not
+// understand or cannot evaluate keeps the part.
+type pruner struct {
+	*zoneMap
+	projection []int
+}
+
+func (p *pruner) all() []bool { return slices.Repeat([]bool{true}, len(p.parts)) }
+
+// maxPrunedList is the longest IN list whose values are tested against ranges.
+const maxPrunedList = 1024
+
+// test reports for each part whether e may be true for one of its rows.
+func (p *pruner) test(e planner.Expr) []bool {
+	keep := p.all()
+	switch e := e.(type) {
+	case *planner.Call:
+		switch e.Func {
+		case "and":
+			for _, arg := range e.Args {
+				intersect(keep, p.test(arg))
+			}
+			return keep
+		case "or":
+			keep = p.any(e.Args, p.test)
+		default:
+			keep = p.testRange(e)
+		}
+	case *planner.InList:
+		if !e.Negate && len(e.List) <= maxPrunedList {
+			equalities := make([]planner.Expr, len(e.List))
+			for i, l := range e.List {
+				equalities[i] = planner.Equal(e.Arg, l)
+			}
+			keep = p.any(equalities, func(e planner.Expr) []bool { return p.testRange(e.(*planner.Call)) })
+		}
+	}
+	p.testConstant(e, keep)
+	return keep
+}
+
+func (p *pruner) any(exprs []planner.Expr, test func(planner.Expr) []bool) []bool {
+	keep := make([]bool, len(p.parts))
+	for _, e := range exprs {
+		for i, may := range test(e) {
+			keep[i] = keep[i] || may
+		}
+	}
+	return keep
+}
+
+func intersect(keep, other []bool) {
+	for i := range keep {
+		keep[i] = keep[i] && other[i]
+	}
+}
+
+// The rows of source.Bounds.Range.
+const (
+	minimum = 0
+	maximum = 1
+)
+
+// flipped maps a comparison to the one with exchanged operands.
+var flipped = map[string]string{"=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
+
+// testRange tests a comparison of a column with a constant, or a test for NULL.
+func (p *pruner) testRange(e *planner.Call) []bool {
+	keep := p.all()
+	if len(e.Args) == 1 {
+		if c, ok := e.Args[0].(*planner.Column); ok && e.Func == "is null" {
+			for i := range keep {
+				keep[i] = !p.bounds(i, p.projection[c.Index]).NoNulls
+			}
+		}
+		return keep
+	}
+	if flipped[e.Func] == "" || len(e.Args) != 2 {
+		return keep
+	}
+	op, operand, constant := e.Func, e.Args[0], e.Args[1]
+	if _, ok := operand.(*planner.Literal); ok {
+		op, operand, constant = flipped[op], constant, operand
+	}
+	column, monotonic := monotonicColumn(operand)
+	if _, ok := constant.(*planner.Literal); !ok || !monotonic {
+		return keep
+	}
+	bounded := func(b source.Bounds, _ arrow.DataType) bool { return b.Range != nil }
+	check := func(op string, bound int) {
+		test := &planner.Call{Func: op, Args: []planner.Expr{operand, constant}, DataType: catalog.Boolean, Null: true}
+		p.evaluate(test, []int{column}, bound, bounded, keep)
+	}
+	switch op {
+	case "<", "<=":
+		check(op, minimum)
+	case ">", ">=":
+		check(op, maximum)
+	default:
+		check("<=", minimum)
+		check(">=", maximum)
+	}
+	return keep
+}
+
+// monotonicColumn returns the column that e reads through casts that keep the order.
+func monotonicColumn(e planner.Expr) (int, bool) {
+	switch e := e.(type) {
+	case *planner.Column:
+		return e.Index, true
+	case *planner.Cast:
+		from, to := e.Arg.Type().ID(), e.DataType.ID()
+		if isNumber(from) && isNumber(to) || isInstant(from) && isInstant(to) {
+			return monotonicColumn(e.Arg)
+		}
+	}
+	return 0, false
+}
+
+func isNumber(t arrow.Type) bool {
+	return arrow.IsInteger(t) || arrow.IsFloating(t) || arrow.IsDecimal(t)
+}
+func isInstant(t arrow.Type) bool { return t == arrow.DATE32 || t == arrow.TIMESTAMP }
+
+// testConstant evaluates e for the parts in which all its columns are constant, as Hive
+// partition columns are.
+func (p *pruner) testConstant(e planner.Expr, keep []bool) {
+	if !planner.IsVolatile(e) {
+		p.evaluate(e, planner.ColumnsOf(e, len(p.projection)), minimum, isConstant, keep)
+	}
+}
+
+// isConstant reports whether all values of a column in a part are identical.
+func isConstant(b source.Bounds, dt arrow.DataType) bool {
+	switch {
+	case b.AllNull:
+		return true
+	case b.Range == nil || !b.NoNulls:
+		return false
+	case arrow.IsFloating(dt.ID()) || dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO || coltype.HasJSON(dt) || coltype.IsNested(dt):
+		return false // equal values may differ, as 0 and -0 do
+	}
+	low, high := datum.At(b.Range, minimum), datum.At(b.Range, maximum)
+	if bytes, ok := low.([]byte); ok {
+		return slices.Equal(bytes, high.([]byte))
+	}
+	return low == high
+}
+
+// evaluate computes e over one bound of its columns. It clears keep for the parts where e
+// is not true. It looks only at parts whose columns are all usable.
+func (p *pruner) evaluate(e planner.Expr, columns []int, bound int, usable func(source.Bounds, arrow.DataType) bool, keep []bool) {
+	fields := make([]arrow.Field, len(p.projection))
+	for i, c := range p.projection {
+		fields[i] = p.schema.Field(c)
+		fields[i].Nullable = true
+	}
+	var parts []int
+	for i := range p.parts {
+		unusable := func(c int) bool { return !usable(p.bounds(i, p.projection[c]), fields[c].Type) }
+		if keep[i] && !slices.ContainsFunc(columns, unusable) {
+			parts = append(parts, i)
+		}
+	}
+	if len(parts) == 0 {
+		return
+	}
+	evaluator, err := exec.Compile(e, arrow.NewSchema(fields, nil))
+	if err != nil {
+		return
+	}
+	for chunk := range slices.Chunk(parts, partsPerBatch) {
+		batch, err := p.batch(chunk, columns, bound)
+		if err != nil {
+			continue
+		}
+		// An error, such as a failed cast, is for the scan to report if a row causes it.
+		matches, err := evaluator.Filter(batch, nil)
+		if err != nil {
+			continue
+		}
+		for _, part := range chunk {
+			keep[part] = false
+		}
+		for _, row := range matches {
+			keep[chunk[row]] = true
+		}
+	}
+}
+
+const partsPerBatch = 1024
+
+// batch has one row per part, with one bound of each given column. Other columns are nil.
+func (p *pruner) batch(parts, columns []int, bound int) (*columnar.Batch, error) {
+	batch := &columnar.Batch{Cols: make([]*columnar.Vector, len(p.projection)), Len: len(parts)}
+	for _, c := range columns {
+		values, err := columnar.NewBuilder(catalog.PhysicalType(p.schema.Field(p.projection[c]).Type))
+		if err != nil {
+			return nil, err
+		}
+		for _, part := range parts {
+			if b := p.bounds(part, p.projection[c]); b.AllNull {
+				values.AppendNull()
+			} else if err := values.AppendRow(b.Range, bound); err != nil {
+				return nil, err
+			}
+		}
+		batch.Cols[c] = values.Finish()
+	}
+	return batch, nil
+}

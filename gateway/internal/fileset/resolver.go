@@ -1,0 +1,136 @@
+package fileset
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/internal/files/reader"
+	"skein/internal/files/source"
+	"skein/internal/files/store"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// Bounds of the cache of inspections.
+const (
+	cacheEntries = 1024
+	cacheBytes   = 128 << 20
+)
+
+// Resolver lists files on every call. It inspects them again only if the list, a
+// file's version or an option has changed. It is safe for concurrent use.
+type Resolver struct {
+	store *store.Store
+	cache *flightproto.Cache[[sha256.Size]byte, *inspection]
+}
+
+type inspection struct {
+	set    *planner.FileSet
+	schema *arrow.Schema
+}
+
+// NewResolver returns a Resolver of the files in s, which may be nil.
+func NewResolver(s *store.Store) *Resolver {
+	return &Resolver{s, flightproto.NewCache[[sha256.Size]byte, *inspection](cacheEntries, cacheBytes)}
+}
+
+// Files implements bind.FileCatalog.
+func (r *Resolver) Files(ctx context.Context, request bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
+	options, err := optionsOf(request)
+	if err != nil {
+		return nil, nil, err
+	}
+	var entries []store.Entry
+	for _, path := range request.Paths {
+		found, err := r.store.List(ctx, path, reader.IsData)
+		if err != nil {
+			return nil, nil, err
+		}
+		entries = append(entries, found...)
+	}
+	key := cacheKey(request, entries)
+	if known, ok := r.cache.Get(key); ok {
+		return known.set, known.schema, nil
+	}
+	files := make([]source.File, len(entries))
+	for i, e := range entries {
+		if files[i], err = r.store.File(e); err != nil {
+			return nil, nil, err
+		}
+	}
+	var data *reader.Dataset
+	if request.Columns == nil {
+		data, err = reader.Inspect(ctx, files, options.Options)
+	} else if data, err = inspectForCopy(ctx, files, options, request.Listed); err != nil {
+		err = inCopySyntax(err)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	set, bytes, err := newFileSet(describe(request), entries, data)
+	if err != nil {
+		return nil, nil, err
+	}
+	r.cache.Put(key, &inspection{set, data.Schema}, bytes)
+	return set, data.Schema, nil
+}
+
+// cacheKey covers all that an inspection depends on.
+func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
+	h := sha256.New()
+	fmt.Fprintf(h, "%q %q %q %q %t %q\n", r.Function, r.Paths, r.Format, r.Options, r.Listed, r.Zone)
+	for _, c := range r.Columns {
+		fmt.Fprintf(h, "column %q %q %t %d\n", c.Name, catalog.TypeName(c.Type), c.Nullable, c.MaxLength)
+	}
+	for _, e := range entries {
+		fmt.Fprintf(h, "file %q %d %q\n", e.URL, e.Size, e.Version)
+	}
+	return [sha256.Size]byte(h.Sum(nil))
+}
+
+// describe returns the call as EXPLAIN shows it: with its first path, without options.
+func describe(r bind.FileRequest) string {
+	more := ""
+	if len(r.Paths) > 1 {
+		more = fmt.Sprintf(" and %d more", len(r.Paths)-1)
+	}
+	return fmt.Sprintf("%s('%s'%s)", r.Function, strings.ReplaceAll(r.Paths[0], "'", "''"), more)
+}
+
+// Assumed sizes in memory, for the cache.
+const (
+	fileBytes   = 512
+	boundsBytes = 256
+)
+
+// newFileSet describes a dataset to the planner. It also estimates the result's memory.
+func newFileSet(name string, entries []store.Entry, data *reader.Dataset) (*planner.FileSet, int64, error) {
+	set := &planner.FileSet{Source: name, Notices: data.Notices, RowGroups: true}
+	var parts []source.Part
+	var bytes int64
+	for i, l := range data.Layouts {
+		e := entries[i]
+		layout, err := json.Marshal(l)
+		if err != nil {
+			return nil, 0, sqlstate.New(sqlstate.InternalError, "encoding the layout of %s: %w", e.URL, err)
+		}
+		file := planner.File{URL: e.URL, Size: e.Size, Version: e.Version, Layout: layout}
+		for k, p := range data.Parts[i] {
+			file.Parts = append(file.Parts, planner.FilePart{Index: k, Rows: p.Rows, Bytes: p.Bytes})
+		}
+		set.Files, parts = append(set.Files, file), append(parts, data.Parts[i]...)
+		set.RowGroups = set.RowGroups && l.Format == reader.Parquet
+		bytes += fileBytes + int64(len(layout)+len(file.Parts)*data.Schema.NumFields()*boundsBytes)
+	}
+	zones := &zoneMap{schema: data.Schema, parts: parts}
+	set.Stats, set.MayMatch = zones.stats(), zones.mayMatch
+	return set, bytes, nil
+}

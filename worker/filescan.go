@@ -1,0 +1,160 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/exec"
+	"skein/flightproto"
+	"skein/internal/files/reader"
+	"skein/internal/files/source"
+	"skein/internal/files/store"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// fileScan is what the parallel operators of one FileScan share. Each operator takes the
+// next task when it has finished one.
+type fileScan struct {
+	service *fragmentService
+	plan    *planner.FileScan
+	schema  *arrow.Schema // of the output, with physical types
+	tasks   []fileTask
+	// decoders is how many goroutines may decode one task. It exceeds 1 if there are
+	// fewer tasks than cores.
+	decoders    int
+	taken, done atomic.Int64 // tasks
+}
+
+// fileTask is consecutive parts of one file.
+type fileTask struct {
+	file  *planner.File
+	parts []int
+}
+
+// tasksPerCore balances the cores against the cost of a task, which reads a file's footer.
+const tasksPerCore = 8
+
+// openFiles implements exec.Env.Files for a query.
+func (s *fragmentService) openFiles(q *query, plan *planner.FileScan, parallelism int) []exec.Operator {
+	scan := &fileScan{service: s, plan: plan, schema: flightproto.PhysicalSchema(plan.Output()), tasks: fileTasks(plan.Files, parallelism*tasksPerCore)}
+	operators := make([]exec.Operator, max(min(parallelism, len(scan.tasks)), 1))
+	scan.decoders = (parallelism + len(operators) - 1) / len(operators)
+	for i := range operators {
+		operators[i] = &fileScanOp{fileScan: scan}
+	}
+	q.scans.add(operators[0])
+	return operators
+}
+
+// fileTasks cuts files into tasks of about one nth of all bytes, or of one whole file.
+func fileTasks(files []planner.File, n int) (tasks []fileTask) {
+	var total int64
+	for _, f := range files {
+		for _, p := range f.Parts {
+			total += p.Bytes
+		}
+	}
+	for i := range files {
+		var bytes int64
+		for k, p := range files[i].Parts {
+			if k == 0 || bytes >= total/int64(n) {
+				tasks, bytes = append(tasks, fileTask{file: &files[i]}), 0
+			}
+			last := &tasks[len(tasks)-1]
+			last.parts, bytes = append(last.parts, p.Index), bytes+p.Bytes
+		}
+	}
+	return tasks
+}
+
+// open starts a task. The store checks the file against this worker's roots.
+func (s *fileScan) open(ctx context.Context, t fileTask) (source.Batches, error) {
+	file, err := s.service.cfg.files.File(store.Entry{URL: t.file.URL, Size: t.file.Size, Version: t.file.Version})
+	if err != nil {
+		return nil, err
+	}
+	var layout reader.Layout
+	if err := json.Unmarshal(t.file.Layout, &layout); err != nil {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the layout of %s is malformed: %w", t.file.URL, err)
+	}
+	columns := append([]int{}, s.plan.Projection...) // nil would mean all
+	return reader.Open(ctx, file, s.plan.Schema, &layout, reader.ReadOptions{Parts: t.parts, Columns: columns, Parallelism: s.decoders})
+}
+
+// explain names this worker in an error that other nodes, which have listed the file,
+// may not have.
+func (s *fileScan) explain(err error) error {
+	var e *sqlstate.Error
+	if !errors.As(err, &e) {
+		return err
+	}
+	switch e.Code {
+	case sqlstate.UndefinedFile, sqlstate.InsufficientPrivilege:
+		return sqlstate.New(e.Code, "worker %d cannot read a file that the gateway has listed: %s", s.service.node.ID(), e.Message).
+			WithHint("Every gateway and worker must see the same files, beneath a root in its own file_roots.")
+	}
+	return err
+}
+
+// Progress counts tasks, where a scan of a tablet counts blocks.
+func (s *fileScan) Progress() (done, all int) { return int(s.done.Load()), len(s.tasks) }
+
+// ScanStats makes the profile count the rows that were read.
+func (s *fileScan) ScanStats() planner.ScanStats { return planner.ScanStats{} }
+
+// Schema is the projection, with physical types.
+func (s *fileScan) Schema() *arrow.Schema { return s.schema }
+
+// fileScanOp reads one task after the other.
+type fileScanOp struct {
+	*fileScan
+	batches source.Batches // nil between tasks
+}
+
+// Next returns the next batch of the current task, or of a new one.
+func (o *fileScanOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	batch, err := o.next(ctx)
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	return batch, o.explain(err)
+}
+
+func (o *fileScanOp) next(ctx context.Context) (*columnar.Batch, error) {
+	for ctx.Err() == nil {
+		if o.batches == nil {
+			task := int(o.taken.Add(1)) - 1
+			if task >= len(o.tasks) {
+				break
+			}
+			batches, err := o.open(ctx, o.tasks[task])
+			if err != nil {
+				return nil, err
+			}
+			o.batches = batches
+		}
+		if batch, err := o.batches.Next(); batch != nil || err != nil {
+			return batch, err
+		}
+		o.done.Add(1)
+		if err := o.Close(); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// Close ends the current task.
+func (o *fileScanOp) Close() error {
+	batches := o.batches
+	if o.batches = nil; batches == nil {
+		return nil
+	}
+	return batches.Close()
+}
