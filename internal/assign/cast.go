@@ -5,6 +5,8 @@ package assign
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -37,7 +39,7 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 	case arrow.TypeEqual(from, to):
 	case coltype.IsJSON(to) && !isText && from.ID() != arrow.BINARY:
 		value = &planner.Call{Func: "to_" + to.String(), Args: []planner.Expr{in}, DataType: to, Null: true}
-	case !casts.CanCast(from, to, true):
+	case !casts.CanCast(from, to, true), !sameFields(from, to):
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but the data sent is of type %s",
 			column, catalog.TypeName(to), catalog.TypeName(from)).WithHint("convert it before sending it")
 	default:
@@ -56,6 +58,19 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 		return nil, fmt.Errorf("converting column %q: %w", column, err)
 	}
 	return c, nil
+}
+
+// sameFields reports whether the structs in two types have the same names. A cast would
+// pair their fields by position.
+func sameFields(a, b arrow.DataType) bool {
+	if !coltype.IsNested(a) || !coltype.IsNested(b) {
+		return true
+	}
+	sameName := func(x, y arrow.Field) bool { return strings.EqualFold(x.Name, y.Name) }
+	if s, ok := a.(*arrow.StructType); ok && !slices.EqualFunc(s.Fields(), b.(arrow.NestedType).Fields(), sameName) {
+		return false
+	}
+	return coltype.PartsMatch(a, b, sameFields)
 }
 
 // Apply converts the rows of v that sel lists, or all rows if sel is nil. The result has

@@ -145,8 +145,12 @@ func (u *union) match() error {
 	switch n := len(u.columns); {
 	case n == 0 && len(u.infos[0].columns) > 0:
 		return inFile(u.infos[0].file, sqlstate.New(sqlstate.UndefinedColumn, "the table has none of the file's columns"))
+	case n == 0 && u.Table != nil && !slices.ContainsFunc(u.infos, func(info *fileInfo) bool { return info.layout.Format != JSON || info.parts[0].Rows > 0 }):
+		// JSON Lines without rows is an empty file. Any column serves as its schema.
+		first := u.Table.Field(0)
+		u.columns = []*column{{Column: textcol.Column{Name: first.Name}, table: &first, in: make([]*fileColumn, len(u.infos))}}
 	case n == 0:
-		return inFile(u.infos[0].file, sqlstate.New(sqlstate.BadCopyFormat, "the file is empty: it has neither columns nor rows"))
+		return inFile(u.infos[0].file, sqlstate.New(sqlstate.BadCopyFormat, "the file is empty: it has no columns"))
 	case n > sql.MaxColumns:
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the files have %d columns, but the limit is %d", n, sql.MaxColumns)
 	}
@@ -162,13 +166,19 @@ func (u *union) assign(file int, c *fileColumn, table *matcher) error {
 		if ordinal < 0 {
 			return u.unknown(info, c)
 		}
-		target = new(u.Table.Field(ordinal))
-		name, at = target.Name, slices.IndexFunc(u.columns, func(o *column) bool { return o.Name == target.Name })
-		if at >= 0 && u.columns[at].in[file] != nil {
+		// A repeated name finds the column that a new table would have given it.
+		for n := 2; ; n++ {
+			target = new(u.Table.Field(ordinal))
+			name, at = target.Name, slices.IndexFunc(u.columns, func(o *column) bool { return o.Name == target.Name })
+			if at < 0 || u.columns[at].in[file] == nil {
+				break
+			}
 			if c.partition {
 				return nil
 			}
-			return sqlstate.New(sqlstate.DuplicateColumn, "both %q and %q match column %q of the table", u.columns[at].in[file].name, c.name, name)
+			if ordinal = table.find(c.name + "_" + strconv.Itoa(n)); ordinal < 0 {
+				return sqlstate.New(sqlstate.DuplicateColumn, "both %q and %q match column %q of the table", u.columns[at].in[file].name, c.name, name)
+			}
 		}
 	} else if name == "" || at >= 0 && u.columns[at].in[file] != nil {
 		name, at = u.rename(file, c)
@@ -227,7 +237,12 @@ func (u *union) unknown(info *fileInfo, c *fileColumn) error {
 
 // decideTypes gives each column its type and its spelling.
 func (u *union) decideTypes() (notices []string, err error) {
-	for _, f := range u.types {
+	given := u.types
+	if u.Table != nil && (given != nil || u.allText) {
+		given = nil
+		notices = append(notices, fmt.Sprintf("the table exists, so its types apply, and not %s or %s", u.Syntax.Option("types", ""), u.Syntax.Option("all_text", "")))
+	}
+	for _, f := range given {
 		at := u.names.findFolded(f.Name)
 		if at < 0 {
 			return nil, sqlstate.New(sqlstate.UndefinedColumn, "%s names the column %q, which no file has", u.Syntax.Option("types", ""), f.Name)
@@ -263,7 +278,7 @@ func (u *union) decideTypes() (notices []string, err error) {
 	}
 	first := u.infos[max(0, slices.IndexFunc(u.infos, func(info *fileInfo) bool { return info.layout.Format == CSV }))].layout
 	commas := slices.ContainsFunc(u.infos, func(info *fileInfo) bool { return info.layout.Dialect.Delimiter == "," })
-	notices = append(textcol.Decide(content, &first.Conventions, commas), textcol.Decide(partitions, new(partitionConventions(first)), true)...)
+	notices = slices.Concat(notices, textcol.Decide(content, &first.Conventions, commas), textcol.Decide(partitions, new(partitionConventions(first)), true))
 	for i, c := range u.columns {
 		if !declared[i] {
 			if err := u.commonType(c); err != nil {

@@ -157,14 +157,21 @@ func survey[T task](ctx context.Context, in *inspection, info *fileInfo, newTask
 	}()
 	info.parts = []source.Part{{Bytes: f.Size()}}
 	part := &info.parts[0]
+	var firstBad error
 	for {
 		t, block, err := blocks.next()
+		if block == nil && err == nil && l.Format == JSON && part.Rows == 0 {
+			return firstBad // no record has told the columns
+		}
 		if block == nil {
 			return err
 		}
-		if len(block.Bad) > 0 && !in.SkipBad && in.Table == nil {
-			first := slices.MinFunc(block.Bad, func(a, b textrows.BadRow) int { return cmp.Compare(a.Line, b.Line) })
-			return l.at(f, first.Line, "", l.hinted(first.Err))
+		if len(block.Bad) > 0 && firstBad == nil {
+			bad := slices.MinFunc(block.Bad, func(a, b textrows.BadRow) int { return cmp.Compare(a.Line, b.Line) })
+			firstBad = l.at(f, bad.Line, "", l.hinted(bad.Err))
+		}
+		if firstBad != nil && !in.SkipBad && in.Table == nil {
+			return firstBad
 		}
 		part.Rows += int64(len(block.Rows))
 		if err := merge(t, block); errors.Is(err, errEnough) {

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
 	"skein/internal/files/source"
 	"skein/internal/files/writer"
 	"skein/sqlstate"
@@ -126,8 +129,13 @@ func TestCompressedFiles(t *testing.T) {
 // convertTo returns a CSV text, read with the given types, as a file of another format.
 func convertTo(t testing.TB, format writer.Format, types, text string) []byte {
 	t.Helper()
+	return convertAs(t, format, tableOf(t, types), text)
+}
+
+func convertAs(t testing.TB, format writer.Format, table *arrow.Schema, text string) []byte {
+	t.Helper()
 	files := one("t.csv", []byte(text))
-	d, err := Inspect(context.Background(), files, Options{Table: tableOf(t, types)})
+	d, err := Inspect(context.Background(), files, Options{Table: table})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,6 +179,23 @@ func TestTypedFiles(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", format, got, tc.want)
 			}
 		}
+	}
+}
+
+func TestStructFieldsAreNotPairedByPosition(t *testing.T) {
+	typed := func(name string) *arrow.Schema {
+		dt, err := catalog.ParseType(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return arrow.NewSchema([]arrow.Field{{Name: "s", Type: dt, Nullable: true}}, nil)
+	}
+	files := one("t", convertAs(t, writer.Parquet, typed("struct<a integer, b integer>[]"), "s\n\"{\"\"(1,2)\"\"}\"\n"))
+	if r, err := readAll(files, Options{Table: typed("struct<a bigint, b real>[]")}, ReadOptions{}); err != nil || r.rows[0] != `|{"(1,2)"}|` {
+		t.Errorf("other types: %v, %v", r.rows, err)
+	}
+	if _, err := readAll(files, Options{Table: typed("struct<b integer, a integer>[]")}, ReadOptions{}); sqlstate.CodeOf(err) != sqlstate.DatatypeMismatch {
+		t.Errorf("another order: %v", err)
 	}
 }
 

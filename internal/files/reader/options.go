@@ -170,9 +170,6 @@ func (o *Options) check() error {
 		return clash("delimiter", "quote")
 	case slices.ContainsFunc(c.True, func(w string) bool { return slices.Contains(c.False, w) }):
 		return clash("true", "false")
-	case o.Table != nil && (o.types != nil || o.allText):
-		return sqlstate.New(sqlstate.InvalidParameter, "%s and %s do not apply to an existing table, whose columns have types",
-			o.Syntax.Option("types", ""), o.Syntax.Option("all_text", ""))
 	}
 	return nil
 }
