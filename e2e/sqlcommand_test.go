@@ -178,6 +178,7 @@ func TestSQLOutputFiles(t *testing.T) {
 	r.fails("already has text", "SELECT 1;\n\\format parquet\nSELECT 2", "-o", "DIR/old.csv")
 	r.fails("no such file", "CREATE TABLE never (a int)", "-o", "DIR/missing/x.csv")
 	r.fails("42P01", "TABLE never")
+	r.fails("does not write .xlsx files", "SELECT 1", "-o", "DIR/x.xlsx")
 	if _, stderr, code := r.run("SET TimeZone = 'UTC'", "-o", "DIR/old.parquet"); code != 0 || !strings.Contains(stderr, "was not written") {
 		t.Errorf("without a result: exit code %d, %q", code, stderr)
 	}
@@ -251,5 +252,6 @@ func TestSQLScriptEncodings(t *testing.T) {
 	r.equal("joined files", r.ok("\ufeffSELECT 1 a;\r\n\ufeffSELECT 2 b;\r\n\x1a", "--format", "csv"), "a\n1\nb\n2\n")
 	r.equal("line ends in a string", r.ok("SELECT 'a\r\nb' s;\r\n", "--format", "csv"), "s\n\"a\r\nb\"\n")
 	r.fails("LINE 3: nope", "SELECT\r1,\r\nnope\r")
-	r.fails("save the script as UTF-8", "SELECT 'é'; SELECT '\xe9\x00'")
+	r.fails("Character 23 is U+00A0", "SELECT '\u00a0' AS \"\u00a0\" FROM\u00a0t t2")
+	r.fails("standard input: line 1", "SELECT 'é'; SELECT '\xe9\x00'")
 }

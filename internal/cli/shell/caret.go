@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	prettytext "github.com/jedib0t/go-pretty/v6/text"
 
+	"skein/internal/sqllex"
 	"skein/sqlstate"
 )
 
@@ -18,6 +21,23 @@ func position(err error) int {
 		return e.Position
 	}
 	return 0
+}
+
+// strayCharacter names the first invisible character or typographic quote outside the
+// strings, quoted names and comments of a statement. Text pasted from a page often has one.
+func strayCharacter(statement string) string {
+	lexer := sqllex.New(statement)
+	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
+		at := strings.IndexFunc(t.Text, func(c rune) bool {
+			return unicode.In(c, unicode.Zs, unicode.Cf, unicode.Cc, unicode.Quotation_Mark)
+		})
+		if at >= 0 && t.Kind != sqllex.String && t.Kind != sqllex.QuotedName {
+			c, _ := utf8.DecodeRuneInString(t.Text[at:])
+			return fmt.Sprintf("Character %d is %U, which SQL takes for neither a space nor a quote.",
+				utf8.RuneCountInString(statement[:t.Start+at])+1, c)
+		}
+	}
+	return ""
 }
 
 // caretWidth bounds how much of a long line is shown around the caret.

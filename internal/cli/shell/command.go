@@ -138,7 +138,7 @@ func ReadScript(path string) (string, error) {
 func DecodeScript(name string, data []byte) (string, error) {
 	text, err := textenc.Script(data)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w; save the script as UTF-8", name, err)
+		return "", fmt.Errorf("%s: %w", name, err)
 	}
 	return text, nil
 }

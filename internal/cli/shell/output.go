@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -68,14 +69,20 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// accepts fails if a result in a format would make the output unreadable.
-func (o *output) accepts(format render.Format) error {
+// foreignExtensions promise formats that Skein does not write.
+var foreignExtensions = []string{".xlsx", ".xls", ".ods", ".orc", ".avro", ".zip", ".bz2", ".xz", ".lz4"}
+
+// accepts fails if a result in a format would make the current output unreadable.
+func (s *Shell) accepts(format render.Format) error {
+	o := s.output()
 	const advice = "combine the queries with UNION ALL, or put \\o FILE before each"
 	switch {
 	case o.terminal && format.Binary():
 		return fmt.Errorf("format %s is not for terminals; send it to a file with -o or \\o, or choose another format", format)
 	case o.terminal:
 		return nil
+	case s.format == "" && slices.Contains(foreignExtensions, strings.ToLower(filepath.Ext(o.name))):
+		return fmt.Errorf("%s: Skein does not write %s files; use .parquet, .csv or .csv.gz, or --format spreadsheet for a spreadsheet", o.name, filepath.Ext(o.name))
 	case o.binary != "":
 		return fmt.Errorf("%s already has a result, and format %s holds only one; %s", o.name, o.binary, advice)
 	case format.Binary() && o.bytes.Load() > 0:

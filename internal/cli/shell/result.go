@@ -51,7 +51,7 @@ func (s *Shell) print(ctx context.Context, statement string, notes bool) error {
 	summary := "done"
 	switch {
 	case r.Schema() != nil:
-		if err := s.output().accepts(s.shown()); err != nil {
+		if err := s.accepts(s.shown()); err != nil {
 			return err
 		}
 		n, err := s.rows(ctx, r)
@@ -140,7 +140,7 @@ func (s *Shell) add(format render.Format, body func(io.Writer, writer.Options) e
 
 // caption prints text that belongs to a table, such as its title.
 func (s *Shell) caption(format string, args ...any) error {
-	if err := s.output().accepts(render.Table); err != nil {
+	if err := s.accepts(render.Table); err != nil {
 		return err
 	}
 	return s.add(render.Table, func(w io.Writer, _ writer.Options) error {

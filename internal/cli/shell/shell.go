@@ -152,6 +152,9 @@ func (e *StatementError) Error() string {
 	text := e.Err.Error()
 	if mark := caret(e.Statement, position(e.Err)); mark != "" {
 		text += "\n" + mark
+		if stray := strayCharacter(e.Statement); stray != "" {
+			text += "\n" + stray
+		}
 	}
 	return text
 }
