@@ -197,6 +197,10 @@ func TestCopyTo(t *testing.T) {
 	c.copies("(SELECT 1 AS a, unnest(ARRAY['../x y', NULL, 'NULL', '']) AS k) TO 'keys/' (FORMAT csv, HEADER false, PARTITION_BY (k))", 4)
 	c.has("keys/", "keys/k=%4EULL/part-00002.csv: 1\n", "keys/k=..%2Fx%20y/part-00001.csv: 1\n", "keys/k=/part-00000.csv: 1\n",
 		"keys/k=__HIVE_DEFAULT_PARTITION__/part-00003.csv: 1\n")
+	const keys = "SELECT string_agg(coalesce(k, '-'), '|' ORDER BY k) FROM read_csv('keys', header => false)"
+	if got, err := query(testContext(t), c.c, keys); err != nil || got[0] != `"|../x y|NULL|-"` {
+		t.Errorf("the partitions read back as %v, %v", got, err)
+	}
 	c.writesFolders()
 
 	c.all = localFiles(t, top)
@@ -309,6 +313,35 @@ func TestWorkersCopyToS3(t *testing.T) {
 	c.fails("(SELECT repeat('x', 2500) FROM series) TO 'parts/mine.csv'", "58030", "status 503")
 	if n := s3.OpenUploads(); n > 0 {
 		t.Errorf("%d multipart uploads are left", n)
+	}
+
+	// The files are read back while every download breaks off once, and then always.
+	s3.Inject(nil)
+	c.copies("series TO 'back/'", 9000)
+	c.copies("(SELECT id FROM read_parquet('back')) TO 'back.csv'", 9000)
+	mustExec(t, c.c, "CREATE TABLE loaded (id INT)")
+	for _, name := range []string{"back/", "back.csv"} {
+		for _, always := range []bool{true, false} {
+			seen := map[string]bool{}
+			s3.Inject(func(r *http.Request) (f s3test.Fault) {
+				from, to, ranged := strings.Cut(r.Header.Get("Range"), "-")
+				if to += r.URL.Path; ranged && (always || !seen[to]) {
+					seen[to], f.Break = true, true
+					if from == "bytes=0" || !always {
+						f.After = 100
+					}
+				}
+				return f
+			})
+			if always {
+				c.fails("loaded FROM '"+name+"'", "58030", "broke off")
+			} else {
+				c.copies("loaded FROM '"+name+"'", 9000)
+			}
+		}
+	}
+	if got, err := query(testContext(t), c.c, "SELECT count(*), sum(id) FROM loaded"); err != nil || got[0] != "18000,81009000" {
+		t.Errorf("loaded %v, %v", got, err)
 	}
 
 	// Each worker in turn dies while a file is uploaded. The long run has time for all.
