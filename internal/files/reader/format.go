@@ -3,6 +3,7 @@ package reader
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -102,18 +103,26 @@ func detectFormat(ctx context.Context, f source.File, o *Options, l *Layout) err
 	if len(head) > 262 && string(head[257:262]) == "ustar" && head[99] == 0 {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "the file is a tar archive").WithHint("Unpack it first.")
 	}
-	switch l.Format = o.Format; {
-	case l.Format != "":
+	var evident Format
+	switch {
 	case bytes.HasPrefix(head, []byte("PAR1\x15")):
-		l.Format = Parquet
+		evident = Parquet
 	case bytes.HasPrefix(head, []byte(arrowFileMagic+"\x00")), bytes.HasPrefix(head, []byte("\xff\xff\xff\xff")):
-		l.Format = Arrow
+		evident = Arrow
+	}
+	switch l.Format = cmp.Or(o.Format, evident); {
+	case evident != "" && l.Format != evident:
+		return sqlstate.New(sqlstate.BadCopyFormat, "the format of the file is %s, not %s", evident, l.Format)
+	case l.Format != "":
 	case extensions[extension(f.Name())] != "":
 		l.Format = extensions[extension(f.Name())]
 	case looksLikeJSON(head):
 		l.Format = JSON
 	default:
 		l.Format = CSV
+	}
+	if l.Format == Parquet && !bytes.HasPrefix(head, []byte("PAR")) {
+		return sqlstate.New(sqlstate.BadCopyFormat, "the file is not Parquet: it starts with %.12q", head)
 	}
 	if l.Compression != "" && (l.Format == Parquet || bytes.HasPrefix(head, []byte(arrowFileMagic+"\x00"))) {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a %s file cannot be read inside %s", l.Format, l.Compression).WithHint("Decompress it first.")
