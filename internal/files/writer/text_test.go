@@ -50,7 +50,7 @@ func table(t *testing.T, columns ...[3]string) (*arrow.Schema, *columnar.Batch) 
 		if err != nil {
 			t.Fatal(err)
 		}
-		values, _, err := array.FromJSON(memory.DefaultAllocator, dt, strings.NewReader(c[2]), array.WithUseNumber())
+		values, _, err := array.FromJSON(memory.DefaultAllocator, dt, strings.NewReader(c[2]))
 		if err != nil {
 			t.Fatal(err)
 		}
