@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -51,8 +52,52 @@ func (c *Converter) fromDocuments(name string) error {
 	value, err := eval.Compile(&planner.Call{Func: "field", Args: []planner.Expr{populate, first}, DataType: c.public, Null: true},
 		arrow.NewSchema([]arrow.Field{{Name: name, Type: catalog.Text, Nullable: true}}, nil))
 	convert := func(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
-		return value.Eval(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len, Sel: sel})
+		v, err := value.Eval(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len, Sel: sel})
+		if err != nil || c.spelling.Inferred {
+			return v, err
+		}
+		return unquoteDocuments(name, v, &parser)
 	}
 	c.convert = func(fail Fail) *columnar.Vector { return c.apply(convert, c.gather(false, respell), fail) }
 	return err
+}
+
+// unquoteDocuments replaces each JSON value inside v that is a string with the text of a
+// document by that document, as for a JSON column.
+func unquoteDocuments(name string, v *columnar.Vector, parser *jsondoc.Parser) (*columnar.Vector, error) {
+	if !coltype.HasJSON(v.Type) {
+		return v, nil
+	}
+	v, err := v.Flatten()
+	if err != nil {
+		return nil, err
+	}
+	if coltype.IsNested(v.Type) {
+		out := *v
+		out.Children = make([]*columnar.Vector, len(v.Children))
+		for i := 0; i < len(v.Children) && err == nil; i++ {
+			out.Children[i], err = unquoteDocuments(name, v.Children[i], parser)
+		}
+		return &out, err
+	}
+	if v.Len == 0 {
+		return v, nil
+	}
+	texts := &columnar.Vector{Type: catalog.Text, Len: v.Len, Valid: v.Valid, Offsets: make([]int32, v.Len+1)}
+	var unquoted []byte
+	for row := range v.Len {
+		document := v.BytesAt(row)
+		if unquoted, err = jsontext.AppendUnquote(unquoted[:0], document); err == nil {
+			if _, err := parser.ParseTop(unquoted); err == nil {
+				document = unquoted
+			}
+		}
+		texts.Data = append(texts.Data, document...)
+		texts.Offsets[row+1] = int32(len(texts.Data))
+	}
+	cast, err := assign.NewCast(name, catalog.Text, v.Type, "")
+	if err != nil {
+		return nil, err
+	}
+	return cast.Apply(texts, nil)
 }

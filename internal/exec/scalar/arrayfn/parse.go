@@ -32,6 +32,14 @@ type parser struct {
 	text, rest []byte
 	item       []byte
 	lengths    []int // of each dimension, or -1 while unknown
+	ragged     bool  // subarrays may be NULL or differ in length
+}
+
+// SplitRagged converts text to a list type whose leaves are text. Unlike the cast, it
+// accepts subarrays that are NULL or differ in length, which a column can hold.
+func SplitRagged(text *columnar.Vector, sel []int32, to arrow.DataType) (*columnar.Vector, error) {
+	split := step{to: to, kernel: (&parser{ragged: true}).kernel}
+	return split.run(&kernel.Frame{Scratch: new(kernel.Scratch)}, text, text.Len, sel)
 }
 
 func (p *parser) kernel(f *kernel.Frame) error {
@@ -122,6 +130,9 @@ func (p *parser) list(b *columnar.Builder, depth int) error {
 		}
 		var err error
 		switch nested := p.token('{'); {
+		case p.ragged && !nested && depth+1 < len(p.lengths) && bytes.HasPrefix(p.rest, nullWord):
+			p.rest = p.rest[len(nullWord):]
+			child.AppendNull()
 		case nested != (depth+1 < len(p.lengths)):
 			err = p.depthError(n == 0 && p.lengths[depth] < 0)
 		case nested:
@@ -136,8 +147,10 @@ func (p *parser) list(b *columnar.Builder, depth int) error {
 	if want := p.lengths[depth]; want >= 0 && want != n {
 		return p.malformed("array", "The subarrays must have the same length and match the bounds.")
 	}
-	p.lengths[depth] = n
-	if depth == 0 || child.Len() > before {
+	if !p.ragged {
+		p.lengths[depth] = n
+	}
+	if depth == 0 || p.ragged || child.Len() > before {
 		b.EndValue()
 	}
 	return nil
