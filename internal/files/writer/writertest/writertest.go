@@ -168,7 +168,7 @@ func scalarBytes(t *rapid.T, dt arrow.DataType) []byte {
 	}
 	perDay := calendar.UnitsPerSecond(dt) * calendar.SecondsPerDay
 	if dt.(*arrow.TimestampType).Unit == arrow.Nanosecond {
-		return image(between(math.MinInt64, math.MaxInt64))
+		return image(between(math.MinInt64+1, math.MaxInt64))
 	}
 	return image(between(minDay*perDay, (maxTimestampDay+1)*perDay-1))
 }
