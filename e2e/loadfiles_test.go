@@ -146,6 +146,20 @@ func TestLoadKeepsValues(t *testing.T) {
 	l.load(events, 1, "a stream cannot be read again", "-", "--table", "events", "--journal", filepath.Join(l.dir, "journal"))
 }
 
+// A large load starts with the types of its first rows, and starts again if they do not hold.
+func TestLoadWithALateTypeChange(t *testing.T) {
+	t.Parallel()
+	l := newLoader(t)
+	head := "id,v,note\n" + strings.Repeat("1,2,"+strings.Repeat("x", 200)+"\n", 30_000)
+	for _, tc := range []struct{ mode, last, typ, notice string }{
+		{"create", "007", "text", `"007" in line 30002`}, {"replace", "1.5", "float8", "from text to double"}, {"replace", "3", "int8", "to bigint"},
+	} {
+		l.load("", 0, tc.notice, l.file("late.csv", head+"2,"+tc.last+",y\n"), "--table", "t", "--mode", tc.mode)
+		l.columns("t", "id:int8 v:"+tc.typ+" note:text")
+		l.rows("SELECT count(*), max(v) FILTER (WHERE id = 2) FROM t", "30001,"+tc.last)
+	}
+}
+
 func TestLoadSeveralFiles(t *testing.T) {
 	t.Parallel()
 	l := newLoader(t)

@@ -58,10 +58,14 @@ type loading struct {
 
 	mu    sync.Mutex
 	shown map[string]bool // notices
+	held  []string        // notices that depend on a guess; nil if there is none
 }
 
 // maxNotices bounds the notices of a load.
 const maxNotices = 100
+
+// guessAbove is the size of the files above which a pass is worth saving.
+const guessAbove = 4 << 20
 
 // Run loads the files and prints how many rows were stored.
 func Run(ctx context.Context, o Options) (err error) {
@@ -145,6 +149,23 @@ func (l *loading) run(ctx context.Context, reading reader.Options, began time.Ti
 		}
 		defer func() { err = errors.Join(err, l.journal.end(err == nil)) }()
 	}
+	// One atomic write can be abandoned, so it need not wait for a pass that infers the types.
+	reading.Guess = l.inputs.bytes > guessAbove && !l.target.appends && l.Workers == 0 && l.Journal == "" && l.Rejects == "" && !l.DryRun
+	if reading.Guess {
+		l.held = []string{}
+		report, err := l.attempt(ctx, c, reading, began)
+		held := l.held
+		if l.held, reading.Guess = nil, false; !errors.Is(err, reader.ErrWrongGuess) {
+			for _, notice := range held {
+				l.notice(notice)
+			}
+			return report, err
+		}
+	}
+	return l.attempt(ctx, c, reading, began)
+}
+
+func (l *loading) attempt(ctx context.Context, c *client.Client, reading reader.Options, began time.Time) (_ string, err error) {
 	if err := l.inspect(ctx, reading); err != nil {
 		return "", err
 	}
@@ -191,6 +212,12 @@ func (l *loading) inspect(ctx context.Context, reading reader.Options) (err erro
 func (l *loading) notice(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.held != nil {
+		if len(l.held) <= maxNotices {
+			l.held = append(l.held, text)
+		}
+		return
+	}
 	if l.shown[text] || len(l.shown) > maxNotices {
 		return
 	}

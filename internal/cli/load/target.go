@@ -98,6 +98,7 @@ func firstValue(ctx context.Context, c *client.Client, query string) (string, er
 // replaced table loses.
 func (l *loading) decideKey(ctx context.Context, c *client.Client) (err error) {
 	t, wanted := &l.target, l.PrimaryKey
+	t.key = nil
 	var old []string
 	if t.existing != nil && (wanted != nil || !t.appends) {
 		if old, err = c.PrimaryKey(ctx, t.qualified()); err != nil {

@@ -338,6 +338,9 @@ func (u *union) layOut(file int, d *Dataset) error {
 				from.Spelling.Marks = textcol.Marks{}
 			}
 		}
+		if l.guessed && from.Field >= 0 && !c.Profile.IsText() {
+			from.guessedFrom = c.Profile
+		}
 		if c.table != nil {
 			limit, _ := c.table.Metadata.GetValue(MaxLengthKey)
 			from.MaxLength, _ = strconv.Atoi(limit) // 0 without the key

@@ -64,7 +64,7 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 	if len(files) == 0 {
 		return nil, sqlstate.New(sqlstate.UndefinedFile, "there is no file to read")
 	}
-	in := &inspection{Options: &o, whole: o.Table == nil, parallelism: max(1, runtime.GOMAXPROCS(0)/len(files))}
+	in := &inspection{Options: &o, whole: o.Table == nil && !o.Guess, parallelism: max(1, runtime.GOMAXPROCS(0)/len(files))}
 	for {
 		infos, err := in.inspectAll(ctx, files)
 		if err != nil {
@@ -126,6 +126,12 @@ func (in *inspection) inspect(ctx context.Context, info *fileInfo) (err error) {
 	return err
 }
 
+// samples reports whether only the first block of a CSV file is profiled. The empty rows of
+// a single column are decided by its last value, so it is never guessed.
+func (in *inspection) samples(l *Layout) bool {
+	return !in.whole && (in.Table != nil || l.Shape.Width > 1)
+}
+
 // errEnough ends a survey early.
 var errEnough = errors.New("enough rows")
 
@@ -140,7 +146,7 @@ func survey[T task](ctx context.Context, in *inspection, info *fileInfo, newTask
 		return err
 	}
 	parallelism := parallelismFor(f, in.parallelism)
-	if l.Format == CSV && !in.whole {
+	if l.Format == CSV && in.samples(l) {
 		parallelism = 1
 	}
 	blocks := newPipeline(ctx, l.scanner(stream, 0), parallelism, newTask)

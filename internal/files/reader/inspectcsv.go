@@ -100,33 +100,28 @@ func (in *inspection) surveyCSV(ctx context.Context, info *fileInfo) ([]textcol.
 		return &csvSurvey{&l.Conventions, make([]textcol.Profile, len(profiles))}, nil
 	}
 	var lastValue int64
-	var totals bool
 	err := survey(ctx, in, info, newSurvey, func(s *csvSurvey, b *textrows.Block) error {
 		for i := range profiles {
 			profiles[i].Merge(&s.profiles[i], "")
 		}
 		for _, row := range slices.Backward(b.Rows) {
 			if len(b.Raw(row)) > 0 {
-				lastValue, totals = row.Line, totalsLabel.Match(b.Fields(row)[0].Text(b.Data))
+				lastValue = row.Line
 				break
 			}
 		}
-		if !in.whole && len(b.Rows) > 0 {
+		if in.samples(l) && len(b.Rows) > 0 {
+			l.guessed = in.Table == nil
 			return errEnough
 		}
 		return nil
 	})
-	if totals && in.whole && l.Shape.Width > 1 {
-		info.notice("line %d looks like totals, but is loaded as a row", lastValue)
-	}
 	if in.skipEmpty == nil && in.Table == nil && l.Shape.Width == 1 {
 		// In a single column, an empty line between values is a missing value.
 		l.Shape.SkipEmpty, l.Shape.EmptyAfter = true, lastValue
 	}
 	return profiles, err
 }
-
-var totalsLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt):?\s*$`)
 
 // pandasUnnamed is the name that pandas gives a column without one.
 var pandasUnnamed = regexp.MustCompile(`^unnamed: \d+$`)

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/internal/files/source"
 	"skein/internal/files/writer"
 	"skein/sqlstate"
@@ -59,6 +60,44 @@ func TestTheLastRowDecides(t *testing.T) {
 		if want := []string{"id bigint, v " + tc.typ, "|0|" + tc.first + "|", fmt.Sprintf("|%d|%s|", manyRows-1, tc.final)}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+// A guess either gives what a whole pass gives, or fails. Each pair of spellings is tried as
+// the first rows and the last one.
+func TestGuessesAreChecked(t *testing.T) {
+	spellings := []string{"", "1", "1.5", "1.234", "1,5", "1e-5", "007", "NA", "x", "T", "F", "9007199254740993", "89014103211118510720",
+		"0.12345678901234567891", "2024-01-01", "2024-01-01 10:00Z", "03/04/2024", "13/04/2024", "04/13/2024"}
+	held := 0
+	for _, first := range spellings {
+		head := bytes.Repeat([]byte("a;"+first+"\n"), 16<<10) // one block
+		for _, last := range spellings {
+			if testing.Short() && first != "1.5" && last != "1" && first != "" {
+				continue
+			}
+			files := one("t.csv", slices.Concat([]byte("id;v\n"), head, []byte("b;"+last+"\n")))
+			got, err := Inspect(t.Context(), files, Options{Guess: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			rows, err := Open(t.Context(), files[0], got.Schema, got.Layouts[0], ReadOptions{})
+			for more := err == nil; more; {
+				var b *columnar.Batch
+				b, err = rows.Next()
+				more = b != nil
+			}
+			if err = errors.Join(err, rows.Close()); errors.Is(err, ErrWrongGuess) && first != last {
+				continue
+			}
+			held++
+			want, wholeErr := Inspect(t.Context(), files, Options{})
+			if err != nil || wholeErr != nil || !got.Schema.Equal(want.Schema) || got.Layouts[0].Columns[1].Spelling != want.Layouts[0].Columns[1].Spelling {
+				t.Errorf("%q, then %q: guessed %v, %v; want %v, %v", first, last, got.Schema, err, want.Schema, wholeErr)
+			}
+		}
+	}
+	if held < len(spellings)/2 {
+		t.Errorf("only %d guesses held", held)
 	}
 }
 

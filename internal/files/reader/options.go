@@ -35,6 +35,10 @@ type Options struct {
 	Syntax Syntax
 	// SkipBad makes Inspect pass over malformed rows, for a caller that rejects them.
 	SkipBad bool
+	// Guess makes Inspect infer the types of CSV files from their first rows, which saves a
+	// pass. Reading then fails with ErrWrongGuess at rows that could change a type. The
+	// layouts must be opened in this process, and without ReadOptions.Reject.
+	Guess bool
 
 	// The rest is set by Set. A nil pointer or an empty value leaves it to detection.
 	conventions               textcol.Conventions

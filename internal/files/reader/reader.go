@@ -44,6 +44,7 @@ type Layout struct {
 	Dialect textrows.Dialect `json:",omitzero"`
 	Shape   textrows.Shape   `json:",omitzero"`
 	Blank   []int            `json:",omitempty"` // fields that belong to no column and must be empty
+	guessed bool             // Inspect has not seen all rows
 	// This applies to JSON.
 	Form textrows.JSONForm `json:",omitempty"`
 }
@@ -59,7 +60,12 @@ type Source struct {
 	// The constraints of a table's column.
 	NotNull   bool `json:",omitempty"`
 	MaxLength int  `json:",omitempty"`
+
+	guessedFrom *textcol.Profile // the values that Inspect has seen, if it has not seen all
 }
+
+// ErrWrongGuess says that the rows must be read again, after an Inspect without Options.Guess.
+var ErrWrongGuess = errors.New("later rows differ from those that the types were inferred from")
 
 // ReadOptions select what Open reads.
 type ReadOptions struct {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"skein/columnar"
@@ -24,6 +25,7 @@ type textBatches struct {
 	scanner textrows.Scanner
 	blocks  *pipeline[*conversion]
 	nulls   []int64 // by output: values that were NULL by a detected spelling
+	totals  int64   // the line of the last row, if it looks like totals
 	ended   bool
 }
 
@@ -71,6 +73,14 @@ func (t *textBatches) Next() (*columnar.Batch, error) {
 			t.tell()
 			break
 		}
+		if c.wrongGuess {
+			return nil, ErrWrongGuess
+		}
+		if n := len(block.Rows); n > 0 && t.layout.Shape.Width > 1 {
+			if t.totals = 0; totalsLabel.Match(block.Fields(block.Rows[n-1])[0].Text(block.Data)) {
+				t.totals = block.Rows[n-1].Line
+			}
+		}
 		if err := t.reportAll(c, block); err != nil {
 			return nil, err
 		}
@@ -117,6 +127,8 @@ func (t *textBatches) reportAll(c *conversion, block *textrows.Block) error {
 	return nil
 }
 
+var totalsLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt):?\s*$`)
+
 // tell sends the notices that need the whole file.
 func (t *textBatches) tell() {
 	l, option := t.layout, t.layout.Conventions.Syntax.Option
@@ -129,6 +141,9 @@ func (t *textBatches) tell() {
 	csv, ok := t.scanner.(*textrows.CSV)
 	if !ok {
 		return
+	}
+	if t.totals > 0 {
+		t.notice(fmt.Sprintf("line %d looks like totals, but is loaded as a row", t.totals))
 	}
 	if n := csv.SkippedRows; n > 0 {
 		t.notice(fmt.Sprintf("%s without any value ignored; %s loads such rows as NULLs", counted(n, "row"), option("skip_empty", "false")))
@@ -156,6 +171,7 @@ type conversion struct {
 	assembly
 	converters []*textcol.Converter // by output; nil for a constant
 	json       *jsonCells           // nil for CSV
+	wrongGuess bool
 }
 
 func newConversion(r *request) (*conversion, error) {
@@ -191,6 +207,13 @@ func (c *conversion) run(b *textrows.Block) {
 			if c.json != nil {
 				field = i
 			}
+			if seen := out.from.guessedFrom; seen != nil {
+				var p textcol.Profile
+				if p.AddColumn(b, field, width, &c.layout.Conventions); !seen.Covers(&p) {
+					c.wrongGuess = true
+					return
+				}
+			}
 			v = c.converters[i].Convert(b, field, width, c.fail(out.Name))
 		}
 		c.add(out, v)
@@ -204,7 +227,10 @@ func (c *conversion) run(b *textrows.Block) {
 func (c *conversion) checkBlank(b *textrows.Block, field int) {
 	for row := range b.Rows {
 		text := b.Cells[row*c.layout.Shape.Width+field].Text(b.Data)
-		if len(bytes.TrimSpace(text)) > 0 && !c.fail("")(row, sqlstate.New(sqlstate.BadCopyFormat, "field %d belongs to no column, but has the value %.80q", field+1, text)) {
+		if len(bytes.TrimSpace(text)) == 0 {
+			continue
+		}
+		if c.wrongGuess = c.layout.guessed; !c.fail("")(row, sqlstate.New(sqlstate.BadCopyFormat, "field %d belongs to no column, but has the value %.80q", field+1, text)) {
 			return
 		}
 	}

@@ -67,6 +67,22 @@ func (p *Profile) Empty() bool { return p.classes == 0 }
 // Integers reports whether the column has no values but integers.
 func (p *Profile) Integers() bool { return p.classes.only(integer) }
 
+// IsText reports whether the column is text, whatever values are added.
+func (p *Profile) IsText() bool { return p.classes.has(other) }
+
+// Covers reports whether adding the values of o would leave the decisions of Decide as they
+// are. It may report false although they would stay.
+func (p *Profile) Covers(o *Profile) bool {
+	known, m := p.classes, p.magnitude
+	if known.has(point) && known.only(Marks{}.accepted()|spelledNull) {
+		known |= integer | exponent | pointOrGroup
+	}
+	if m.merge(o.magnitude); !m.beyondInt64 && !m.beyondDouble {
+		m = p.magnitude // the digits matter only for a decimal
+	}
+	return o.classes.only(known) && o.ruledOut&^p.ruledOut == 0 && m == p.magnitude
+}
+
 // AddColumn adds a column of a CSV block whose rows have width fields. It stops early in a
 // column that is plainly text.
 func (p *Profile) AddColumn(b *textrows.Block, column, width int, c *Conventions) {
