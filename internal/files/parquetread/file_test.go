@@ -21,6 +21,7 @@ import (
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/vectest"
 	"skein/internal/files/source"
+	"skein/sqlstate"
 )
 
 func upTo(n int) []int {
@@ -144,6 +145,20 @@ func fixtureNames() (names []string) {
 		names = append(names, filepath.Base(path))
 	}
 	return names
+}
+
+func TestInfiniteDatesAreRefused(t *testing.T) {
+	f := vectest.Must(Open(t.Context(), source.Memory("t", fixture("infinity.refused"))))
+	for column, want := range []sqlstate.Code{sqlstate.FeatureNotSupported, sqlstate.FeatureNotSupported, ""} {
+		rows := vectest.Must(f.Read(t.Context(), []int{0}, []int{column}, 1))
+		b, err := rows.Next()
+		if sqlstate.CodeOf(err) != want || err == nil && columnar.Values[int32](b.Cols[0])[0] != 19723 {
+			t.Errorf("column %d: %v, %v", column, b, err)
+		}
+		if err := rows.Close(); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 // The fixtures come from pyarrow, pandas and DuckDB: see testdata/generate.py.

@@ -49,6 +49,7 @@ type schemaBuilder struct {
 	rest   []element
 	leaves []*leaf
 	spark  bool // Spark wrote the file
+	duckdb bool // DuckDB did
 }
 
 // place describes where in the schema an element stands.
@@ -63,7 +64,7 @@ func (f *File) buildSchema() error {
 	if err != nil {
 		return fmt.Errorf("the stored Arrow schema is malformed: %w", err)
 	}
-	b := &schemaBuilder{rest: f.schema[1:], spark: f.keyValues[sparkKey] != nil}
+	b := &schemaBuilder{rest: f.schema[1:], spark: f.keyValues[sparkKey] != nil, duckdb: strings.HasPrefix(f.createdBy, "DuckDB")}
 	var fields []arrow.Field
 	if f.columns, fields, err = b.members(f.schema[0].children, place{stored: stored}); err != nil {
 		return err
@@ -144,7 +145,11 @@ func (b *schemaBuilder) value(e element, at place) (*node, error) {
 	if e.physical != typeGroup && e.children == 0 {
 		l := &leaf{node: &node{levels: at.levels, first: len(b.leaves), end: len(b.leaves) + 1}, element: e, path: strings.Join(at.path, ".")}
 		b.leaves = append(b.leaves, l)
-		return l.node, l.chooseType(at.stored.temporalType(), b.spark)
+		err := l.chooseType(at.stored.temporalType(), b.spark)
+		if err == nil && b.duckdb && l.convert == nil && (e.kind == logicalDate || e.kind == logicalTimestamp) {
+			l.convert = refuseInfinity
+		}
+		return l.node, err
 	}
 	if (e.kind == logicalList || e.kind == logicalMap) && e.children == 1 && len(b.rest) > 0 && b.rest[0].repetition == repeated {
 		return list(at, func(at place) (*node, error) { return b.listElement(e, at) })

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -144,6 +145,24 @@ func convertNull(_ *leaf, _, stored *columnar.Vector) error {
 	if stored.Len > 0 {
 		return errors.New("a column of the null type has values")
 	}
+	return nil
+}
+
+// refuseInfinity copies the dates or timestamps of DuckDB, which stores infinity as the
+// largest integer and its negation.
+func refuseInfinity(l *leaf, dst, stored *columnar.Vector) error {
+	infinite := false
+	if l.width == 4 {
+		infinite = slices.ContainsFunc(columnar.Values[int32](stored), func(x int32) bool { return x == math.MaxInt32 || x == -math.MaxInt32 })
+	} else {
+		infinite = slices.ContainsFunc(columnar.Values[int64](stored), func(x int64) bool { return x == math.MaxInt64 || x == -math.MaxInt64 })
+	}
+	if infinite {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "infinity is not supported for type %s", catalog.TypeName(l.typ)).
+			WithHint("Write the file with NULL or a distant value in its place.")
+	}
+	dst.Data = append(dst.Data, stored.Data[:stored.Len*l.width]...)
+	dst.Len += stored.Len
 	return nil
 }
 
