@@ -50,7 +50,7 @@ func TestSettings(t *testing.T) {
 		{"SHOW timezone", "<-03:30>+03:30"},
 		{"RESET ALL", ""},
 		{"SHOW TIME ZONE", "UTC"},
-		{"SHOW application_name", ""},
+		{"SHOW application_name", `""`},
 	})
 	c := dial(t, server.flight)
 	lines, err := query(testContext(t), c, "SHOW ALL")

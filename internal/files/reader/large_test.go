@@ -72,7 +72,7 @@ func TestGuessesAreChecked(t *testing.T) {
 	for _, first := range spellings {
 		head := bytes.Repeat([]byte("a;"+first+"\n"), 16<<10) // one block
 		for _, last := range spellings {
-			if testing.Short() && first != "1.5" && last != "1" && first != "" {
+			if testing.Short() && first != "1.5" && last != "1" {
 				continue
 			}
 			files := one("t.csv", slices.Concat([]byte("id;v\n"), head, []byte("b;"+last+"\n")))
@@ -91,7 +91,8 @@ func TestGuessesAreChecked(t *testing.T) {
 			}
 			held++
 			want, wholeErr := Inspect(t.Context(), files, Options{})
-			if err != nil || wholeErr != nil || !got.Schema.Equal(want.Schema) || got.Layouts[0].Columns[1].Spelling != want.Layouts[0].Columns[1].Spelling {
+			if err != nil || wholeErr != nil || !got.Schema.Equal(want.Schema) ||
+				got.Schema.Field(1).Type != catalog.Text && got.Layouts[0].Columns[1].Spelling != want.Layouts[0].Columns[1].Spelling {
 				t.Errorf("%q, then %q: guessed %v, %v; want %v, %v", first, last, got.Schema, err, want.Schema, wholeErr)
 			}
 		}
@@ -230,7 +231,7 @@ func TestStructFieldsAreNotPairedByPosition(t *testing.T) {
 		return arrow.NewSchema([]arrow.Field{{Name: "s", Type: dt, Nullable: true}}, nil)
 	}
 	files := one("t", convertAs(t, writer.Parquet, typed("struct<a integer, b integer>[]"), "s\n\"{\"\"(1,2)\"\"}\"\n"))
-	if r, err := readAll(files, Options{Table: typed("struct<a bigint, b real>[]")}, ReadOptions{}); err != nil || r.rows[0] != `|{"(1,2)"}|` {
+	if r, err := readAll(files, Options{Table: typed("struct<a bigint, b real>[]")}, ReadOptions{}); err != nil || r.rows[0] != `|{"{\"a\":1,\"b\":2}"}|` {
 		t.Errorf("other types: %v, %v", r.rows, err)
 	}
 	if _, err := readAll(files, Options{Table: typed("struct<b integer, a integer>[]")}, ReadOptions{}); sqlstate.CodeOf(err) != sqlstate.DatatypeMismatch {

@@ -16,7 +16,6 @@ import (
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
-	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/textrows"
 	"skein/sqlstate"
@@ -95,31 +94,13 @@ func NewConverter(name string, dt arrow.DataType, s Spelling, conventions *Conve
 		if conventions.JSON && (arrow.IsNested(dt.ID()) || coltype.IsJSON(dt)) {
 			return c, c.fromDocuments(name)
 		}
-		if _, dims := coltype.Leaf(dt); dims > 1 {
-			return c, c.fromRagged(name, dims)
-		}
-		cast, err := assign.NewCast(name, catalog.Text, dt, conventions.Zone)
+		cast, err := c.fromText(name)
 		if err != nil {
 			return nil, err
 		}
-		c.convert = func(fail Fail) *columnar.Vector { return c.apply(cast.Apply, c.gather(!holdsText(dt), nil), fail) }
+		c.convert = func(fail Fail) *columnar.Vector { return c.apply(cast, c.gather(!holdsText(dt), nil), fail) }
 	}
 	return c, nil
-}
-
-// fromRagged sets up the conversion to a list of lists, whose lengths may differ.
-func (c *Converter) fromRagged(name string, dims int) error {
-	texts := coltype.ArrayOf(catalog.Text, dims)
-	leaves, err := assign.NewCast(name, texts, c.public, c.conventions.Zone)
-	convert := func(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
-		v, err := arrayfn.SplitRagged(v, sel, texts)
-		if err != nil {
-			return nil, err
-		}
-		return leaves.Apply(v, sel)
-	}
-	c.convert = func(fail Fail) *columnar.Vector { return c.apply(convert, c.gather(true, nil), fail) }
-	return err
 }
 
 // Convert returns a column of a block whose rows have width fields. The vector is valid
@@ -198,7 +179,7 @@ func (c *Converter) gather(typed bool, respell func(dst, p []byte, kind textrows
 }
 
 // apply runs a conversion of vectors. After an error, it finds the failing rows one by one.
-func (c *Converter) apply(cast func(*columnar.Vector, []int32) (*columnar.Vector, error), text *columnar.Vector, fail Fail) *columnar.Vector {
+func (c *Converter) apply(cast conversion, text *columnar.Vector, fail Fail) *columnar.Vector {
 	return assign.Salvage(cast, text, func(row int, err error) bool {
 		return fail(row, c.explain(c.cells[row*c.width].Text(c.data), err))
 	})

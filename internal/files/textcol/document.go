@@ -42,6 +42,14 @@ func (c *Converter) fromDocuments(name string) error {
 		}
 		return append(append(dst, p...), '}')
 	}
+	convert, err := c.populate(name)
+	c.convert = func(fail Fail) *columnar.Vector { return c.apply(convert, c.gather(false, respell), fail) }
+	return err
+}
+
+// populate returns the conversion of texts {"v": value} to a list or struct type.
+func (c *Converter) populate(name string) (conversion, error) {
+	var parser jsondoc.Parser
 	row := arrow.StructOf(arrow.Field{Name: "v", Type: c.public, Nullable: true})
 	populate := &planner.Call{Func: "json_populate_record", DataType: row, Null: true, Args: []planner.Expr{
 		&planner.Literal{DataType: row},
@@ -51,15 +59,13 @@ func (c *Converter) fromDocuments(name string) error {
 	first := &planner.Literal{Value: int64(1), DataType: catalog.Integer}
 	value, err := eval.Compile(&planner.Call{Func: "field", Args: []planner.Expr{populate, first}, DataType: c.public, Null: true},
 		arrow.NewSchema([]arrow.Field{{Name: name, Type: catalog.Text, Nullable: true}}, nil))
-	convert := func(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
+	return func(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
 		v, err := value.Eval(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len, Sel: sel})
 		if err != nil || c.spelling.Inferred {
 			return v, err
 		}
 		return unquoteDocuments(name, v, &parser)
-	}
-	c.convert = func(fail Fail) *columnar.Vector { return c.apply(convert, c.gather(false, respell), fail) }
-	return err
+	}, err
 }
 
 // unquoteDocuments replaces each JSON value inside v that is a string with the text of a

@@ -9,13 +9,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/coltype"
 )
 
 const byteOrderMark = "\ufeff"
 
-// csvWriter writes CSV, TSV and Spreadsheet. NULL is never quoted, and a value that could
-// be taken for NULL always is.
+// csvWriter writes CSV, TSV and Spreadsheet. NULL is never quoted, and a value with the
+// same text always is.
 type csvWriter struct {
 	text
 	delimiter, null, lineEnd string
@@ -85,7 +84,7 @@ func (w *csvWriter) Write(b *columnar.Batch) error {
 
 func (w *csvWriter) appendField(dst, field []byte, dt arrow.DataType, firstColumn bool) []byte {
 	formula := w.spreadsheet && startsFormula(field) && !(IsNumber(dt) && isFinite(field))
-	if !formula && !w.needsQuotes(field, firstColumn) && !(coltype.IsUTF8(dt) && spellsNull(field)) {
+	if !formula && !w.needsQuotes(field, firstColumn) {
 		return append(dst, field...)
 	}
 	if dst = append(dst, '"'); formula {
@@ -114,24 +113,6 @@ func (w *csvWriter) needsQuotes(field []byte, firstColumn bool) bool {
 	// PostgreSQL ends COPY data at \. and many readers skip lines that start with #.
 	return unicode.IsSpace(first) || unicode.IsSpace(last) || string(field) == `\.` ||
 		firstColumn && (first == '#' || first == '\ufeff')
-}
-
-// spellsNull reports whether some program writes NULL as this text.
-func spellsNull(field []byte) bool {
-	var lower [len("(null)")]byte
-	if len(field) > len(lower) {
-		return false
-	}
-	for i, c := range field {
-		if lower[i] = c; 'A' <= c && c <= 'Z' {
-			lower[i] += 'a' - 'A'
-		}
-	}
-	switch string(lower[:len(field)]) {
-	case "null", "(null)", `\n`, "na", "n/a", "n.a.", "#n/a", "#na", "<na>", "nan", "nat", "none", "nil":
-		return true
-	}
-	return false
 }
 
 // startsFormula reports whether a spreadsheet might evaluate a cell. Some trim blanks

@@ -10,7 +10,6 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/coltype"
 	"skein/internal/exec/kernel"
 	_ "skein/internal/exec/scalar/arrayfn" // registers the casts of lists and structs
 	"skein/internal/exec/scalar/casts"
@@ -20,16 +19,20 @@ import (
 // Printer appends the text of a row that is not NULL.
 type Printer func(dst []byte, row int) []byte
 
-// NewPrinter returns the Printer of a vector. It prints as CAST(value AS TEXT) does, with
-// three exceptions that the cast from text reads alike. Booleans in a list are true and
-// false. A REAL gets an exponent only from 1e15, like a DOUBLE PRECISION. An INTERVAL has
+// NewPrinter returns the Printer of a vector. A struct is a JSON object. Other types print as
+// CAST(value AS TEXT) does, with three exceptions that the cast from text reads alike.
+// Booleans in a list are true and false.
+// A REAL gets an exponent only from 1e15, like a DOUBLE PRECISION. An INTERVAL has
 // no plus signs, which DuckDB would refuse.
 func NewPrinter(v *columnar.Vector) (Printer, error) {
 	if v.Type.ID() == arrow.NULL {
 		return func(dst []byte, _ int) []byte { return dst }, nil
 	}
-	if coltype.IsNested(v.Type) {
-		return nestedPrinter(v)
+	if v.Type.ID() == arrow.STRUCT {
+		return jsonPrinter(v)
+	}
+	if v.Type.ID() == arrow.LIST {
+		return listPrinter(v)
 	}
 	cast := casts.Appender(v.Type)
 	switch {
@@ -51,7 +54,7 @@ func NewPrinter(v *columnar.Vector) (Printer, error) {
 	return func(dst []byte, row int) []byte { return cast(dst, v, row) }, nil
 }
 
-func nestedPrinter(v *columnar.Vector) (Printer, error) {
+func listPrinter(v *columnar.Vector) (Printer, error) {
 	v, err := withTextParts(v)
 	if err != nil {
 		return nil, err
@@ -65,28 +68,22 @@ func nestedPrinter(v *columnar.Vector) (Printer, error) {
 	return func(dst []byte, row int) []byte { return append(dst, out.BytesAt(row)...) }, err
 }
 
-// withTextParts returns a list with its innermost elements as text, or a struct with its
-// fields as text. The cast prints the boolean fields of a struct itself.
+// withTextParts returns a list with its innermost elements as text.
 func withTextParts(v *columnar.Vector) (*columnar.Vector, error) {
 	v, err := v.Flatten()
 	if err != nil {
 		return nil, err
 	}
-	out := *v
-	out.Children = make([]*columnar.Vector, len(v.Children))
-	for i, child := range v.Children {
-		switch outer, inner := v.Type.ID(), child.Type.ID(); {
-		case outer == arrow.LIST && inner == arrow.LIST:
-			child, err = withTextParts(child)
-		case outer == arrow.LIST || inner != arrow.BOOL:
-			child, err = toText(child)
-		}
-		if err != nil {
-			return nil, err
-		}
-		out.Children[i] = child
+	convert := toText
+	if v.Children[0].Type.ID() == arrow.LIST {
+		convert = withTextParts
 	}
-	out.Type = coltype.MapParts(v.Type, func(i int, _ arrow.DataType) arrow.DataType { return out.Children[i].Type })
+	elements, err := convert(v.Children[0])
+	if err != nil {
+		return nil, err
+	}
+	out := *v
+	out.Type, out.Children = arrow.ListOf(elements.Type), []*columnar.Vector{elements}
 	return &out, nil
 }
 

@@ -27,7 +27,7 @@ func Types() []arrow.DataType {
 		names = append(names, name+"[]")
 	}
 	names = append(names, "integer[][]", "text[][][]", "struct<a boolean>", `struct<n decimal(5,1), "B c" text, i interval, j jsonb>`,
-		"struct<l boolean[], s struct<x real, y text[]>>", "struct<t timestamp(0), u uuid>[]")
+		"struct<l boolean[], s struct<x real, y text[]>>", "struct<t timestamp(0), u uuid>[]", "struct<r integer[][]>[][]")
 	types := make([]arrow.DataType, len(names))
 	for i, name := range names {
 		var err error
