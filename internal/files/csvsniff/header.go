@@ -3,6 +3,7 @@ package csvsniff
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"skein/internal/files/textcol"
@@ -47,6 +48,8 @@ func (t *table) sparse(r *row) bool { return r.names()*2 <= t.columns }
 
 var address = regexp.MustCompile(`^\s*([^\s@]+@[^\s@]+\.\w+|https?://\S+)\s*$`)
 
+var placeholder = regexp.MustCompile(`^\s*(-+|\?+|\.+)\s*$`)
+
 // votes compares row i with the rows below it. A field votes for a header if it is unlike
 // a typed column, and for data if it is like one.
 func (t *table) votes(i int) (header, data int) {
@@ -63,7 +66,7 @@ func (t *table) votes(i int) (header, data int) {
 		typed := textcol.Family(slices.IndexFunc(counts[:], func(n int) bool { return n*2 > values }))
 		switch {
 		case own == textcol.Missing:
-		case address.MatchString(r.fields[field]), own != textcol.Text && (values == 0 || typed == own):
+		case address.MatchString(r.fields[field]), placeholder.MatchString(r.fields[field]), own != textcol.Text && (values == 0 || typed == own):
 			data++
 		case typed > textcol.Text && typed <= textcol.Boolean:
 			header++
@@ -96,11 +99,28 @@ func (t *table) namesYears(i int) bool {
 	return years > 1 || years == 1 && r.families[0] != textcol.Number
 }
 
+// numbersColumns reports whether the only typed fields of a row are ascending integers after
+// the first field, as in id,1,2,3.
+func (r *row) numbersColumns() bool {
+	last := -1
+	for field, text := range r.fields {
+		if r.families[field] == textcol.Missing || r.families[field] == textcol.Text && !address.MatchString(text) {
+			continue
+		}
+		n, err := strconv.Atoi(strings.TrimSpace(text))
+		if err != nil || field == 0 || n <= last {
+			return false
+		}
+		last = n
+	}
+	return true
+}
+
 // locate finds the first row of the table and decides whether it is the header.
 func (r *reading) locate(s *sniffer) {
 	t := newTable(r.rows)
 	leading := r.rows[:min(len(r.rows), maxTitleRows)]
-	if s.Skip != nil || s.Header != nil && !*s.Header {
+	if s.Skip != nil || s.Header != nil {
 		leading = leading[:1]
 	}
 	r.start = slices.IndexFunc(leading, func(row row) bool {
@@ -124,7 +144,7 @@ func (r *reading) locate(s *sniffer) {
 		r.width = t.width
 	}
 	header, data := t.votes(r.start)
-	r.header = r.named || header > 0 || data == 0 || t.namesYears(r.start) || countFunc(first.fields, s.isColumn)*2 > first.filled
+	r.header = r.named || data == 0 || header > 0 && first.numbersColumns() || t.namesYears(r.start) || countFunc(first.fields, s.isColumn)*2 > first.filled
 	r.doubtful = header == 0 || data > 0
 	set(&r.header, s.Header)
 	if !r.header {
@@ -154,18 +174,26 @@ func (t *table) findStart(leading int) int {
 		if start < 0 || isHeader && t.improves(r, &t.rows[start]) {
 			start, proven = i, isHeader
 		}
-		if header == 0 { // data, or there are no types to tell by
+		if header == 0 && (data > 0 || r.names() >= t.columns) { // data, or no types to tell by
 			break
 		}
 	}
-	if start <= 0 || proven {
-		return max(start, 0)
+	if start <= 0 {
+		return 0
 	}
-	// Without the evidence of types, only what is plainly a title may be skipped.
-	set := t.rows[start].afterBlank
-	for _, r := range t.rows[:start] {
-		title := r.filled == 1 && (set || t.columns > 2 && r.used == 1 && strings.Contains(strings.TrimSpace(r.fields[0]), " "))
-		if _, data := t.votes(start); !title && !r.isComment() && (!set || data > 0 || !t.sparse(&r)) {
+	_, data := t.votes(start)
+	apart := false // an empty line separates the row from the table
+	for i := start - 1; i >= 0; i-- {
+		r := &t.rows[i]
+		apart = apart || t.rows[i+1].afterBlank
+		label := strings.TrimSpace(r.fields[0])
+		switch {
+		case r.isComment():
+		case proven && (apart || r.filled == 1 || t.sparse(r) || strings.HasSuffix(label, ":")):
+		// Without the evidence of types, only what is plainly a title may be skipped.
+		case apart && (r.filled == 1 || data == 0 && t.sparse(r)):
+		case r.used == 1 && t.columns > 2 && strings.Contains(label, " "):
+		default:
 			return 0
 		}
 	}

@@ -14,11 +14,12 @@ const sampleRows = 200
 
 // reading is the sample as one dialect reads it.
 type reading struct {
-	dialect   textrows.Dialect
-	rows      []row // without the empty ones
-	malformed int
-	firstBad  *textrows.BadRow
-	allQuoted bool
+	dialect     textrows.Dialect
+	rows        []row // without the empty ones
+	malformed   int
+	firstBad    *textrows.BadRow
+	allQuoted   bool
+	strayQuotes bool // an unquoted field contains a quote
 
 	start    int // of the table in rows
 	width    int
@@ -94,6 +95,7 @@ func (r *reading) parse(s *sniffer) {
 			quoted := true
 			for i, cell := range b.Fields(scanned) {
 				text := cell.Text(b.Data)
+				r.strayQuotes = r.strayQuotes || cell.Kind() == textrows.Bare && bytes.IndexByte(text, r.dialect.Quote) >= 0
 				next.fields, next.families = append(next.fields, string(text)), append(next.families, textcol.FamilyOf(text, s.Conventions))
 				if quoted = quoted && cell.Kind() == textrows.Quoted; len(bytes.TrimSpace(text)) > 0 {
 					next.filled, next.used = next.filled+1, i+1

@@ -119,6 +119,13 @@ func (s *sniffer) withDelimiter(delimiter string) *reading {
 	try(s.BareCR == nil && bare > 0, func(d *textrows.Dialect) { d.BareCR = true })
 	try(s.Escape == nil && d.Quote != 0 && bytes.Contains(s.sample, []byte{'\\', d.Quote}), func(d *textrows.Dialect) { d.Escape = '\\' })
 	try(s.Quote == nil && delimiter == "\t" && best.malformed > 0, func(d *textrows.Dialect) { d.Quote, d.Escape = 0, 0 })
+	if d := best.dialect; s.Quote == nil && delimiter == "\t" && best.strayQuotes {
+		// A program that quotes would have quoted these too. Two of them may hide rows.
+		d.Quote, d.Escape = 0, 0
+		if r := s.read(d); r.share == 1 && len(r.rows) > len(best.rows) {
+			return r
+		}
+	}
 	return best
 }
 

@@ -130,6 +130,7 @@ func (u *union) match() error {
 	if u.Table != nil {
 		table = newMatcher(u.Table)
 	}
+	u.inheritNames()
 	for _, partitions := range []bool{false, true} {
 		for i, info := range u.infos {
 			for _, c := range info.columns {
@@ -155,6 +156,23 @@ func (u *union) match() error {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the files have %d columns, but the limit is %d", n, sql.MaxColumns)
 	}
 	return nil
+}
+
+// inheritNames gives a CSV file without a header the names of the first file, if that has
+// a header and as many fields. Such files are the pieces of one that was split.
+func (u *union) inheritNames() {
+	first := u.infos[0]
+	for _, info := range u.infos[1:] {
+		l := info.layout
+		if l.Format != CSV || l.Shape.Header || !first.layout.Shape.Header || l.Shape.Width != first.layout.Shape.Width || len(info.columns) != len(first.columns) {
+			continue
+		}
+		for i, c := range info.columns {
+			if !c.partition {
+				c.name = first.columns[i].name
+			}
+		}
+	}
 }
 
 func (u *union) assign(file int, c *fileColumn, table *matcher) error {
@@ -277,8 +295,11 @@ func (u *union) decideTypes() (notices []string, err error) {
 		}
 	}
 	first := u.infos[max(0, slices.IndexFunc(u.infos, func(info *fileInfo) bool { return info.layout.Format == CSV }))].layout
-	commas := slices.ContainsFunc(u.infos, func(info *fileInfo) bool { return info.layout.Dialect.Delimiter == "," })
-	notices = slices.Concat(notices, textcol.Decide(content, &first.Conventions, commas), textcol.Decide(partitions, new(partitionConventions(first)), true))
+	delimiter := first.Dialect.Delimiter
+	if slices.ContainsFunc(u.infos, func(info *fileInfo) bool { return info.layout.Dialect.Delimiter == "," }) {
+		delimiter = ","
+	}
+	notices = slices.Concat(notices, textcol.Decide(content, &first.Conventions, delimiter), textcol.Decide(partitions, new(partitionConventions(first)), ","))
 	for i, c := range u.columns {
 		if !declared[i] {
 			if err := u.commonType(c); err != nil {

@@ -53,6 +53,9 @@ var foreign = []struct{ magic, what, hint string }{
 	{"\xfd7zXZ\x00", "compressed with xz", "Decompress it first."},
 	{"BZh91AY", "compressed with bzip2", "Decompress it first."},
 	{"\x04\x22\x4d\x18", "compressed with LZ4", "Decompress it first."},
+	{"<!DOCTYPE html", "a web page", "Save its table as CSV."},
+	{"<html", "a web page", "Save its table as CSV."},
+	{"<?xml ", "XML", "Convert it to CSV or JSON."},
 	{"Obj\x01", "an Avro file", "Convert it to Parquet."},
 	{"SQLite format 3\x00", "an SQLite database", "Export its tables as CSV."},
 }

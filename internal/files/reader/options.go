@@ -131,7 +131,7 @@ var options = []Option{
 		o.conventions.Thousands = v
 		return slices.Contains([]string{",", ".", "'", " ", textcol.None}, v)
 	}},
-	{Name: "date_format", Help: "order in dates such as 03/04/2024: dmy, mdy or ymd", want: "dmy, mdy, ymd or a pattern with separators, such as %d/%m/%Y", set: func(o *Options, v string) (ok bool) {
+	{Name: "date_format", Help: "order in dates such as 03/04/2024: dmy, mdy or ymd", want: "dmy, mdy, ymd, or a pattern in one of these orders with separators, such as %d/%m/%Y", set: func(o *Options, v string) (ok bool) {
 		o.conventions.DateOrder, ok = textcol.ParseOrder(v)
 		return ok
 	}},

@@ -31,6 +31,9 @@ func openTypedFile(ctx context.Context, f source.File, l *Layout) (typedFile, er
 	return openArrow(ctx, f, l)
 }
 
+// pandasIndex is the name under which pandas stores an index without a name.
+const pandasIndex = "__index_level_0__"
+
 func inspectTyped(ctx context.Context, info *fileInfo) error {
 	file, err := openTypedFile(ctx, info.file, info.layout)
 	if err != nil {
@@ -39,7 +42,8 @@ func inspectTyped(ctx context.Context, info *fileInfo) error {
 	info.parts = file.RowGroups()
 	for i, f := range file.Schema().Fields() {
 		valueless := !slices.ContainsFunc(info.parts, func(p source.Part) bool { return !p.Bounds[i].AllNull })
-		info.columns = append(info.columns, &fileColumn{name: f.Name, from: Source{Field: i}, stored: DeclaredType(f), required: !f.Nullable, valueless: valueless})
+		info.columns = append(info.columns, &fileColumn{name: f.Name, from: Source{Field: i}, stored: DeclaredType(f), required: !f.Nullable, valueless: valueless,
+			optional: f.Name == pandasIndex && arrow.IsInteger(f.Type.ID())})
 	}
 	return nil
 }

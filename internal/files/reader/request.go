@@ -203,10 +203,13 @@ func (e *RowError) Unwrap() error { return e.Err }
 func (l *Layout) hinted(cause error) *sqlstate.Error {
 	err, option := withState(cause, sqlstate.IOError), l.Conventions.Syntax.Option
 	switch {
+	case errors.Is(err, textrows.ErrWidth) && l.Shape.Width == 1:
+		return err.WithHint("If the first line is a title, give %s. If each line is one value, give a delimiter that none contains, such as %s.",
+			option("skip", "1"), option("delimiter", "tab"))
 	case errors.Is(err, textrows.ErrWidth):
-		return err.WithHint("The delimiter is %q. %s and %s override what was detected.", l.Dialect.Delimiter, option("delimiter", ""), option("skip", ""))
+		return err.WithHint("The delimiter is %q. %s, %s and %s override what was detected.", l.Dialect.Delimiter, option("delimiter", ""), option("skip", ""), option("header", ""))
 	case errors.Is(err, textrows.ErrUnclosed), errors.Is(err, textrows.ErrAfterQuote):
-		return err.WithHint("If quotes are plain text in this file, give %s.", option("quote", textcol.None))
+		return err.WithHint("If quotes are plain text in this file, give %s. If a backslash escapes them, give %s.", option("quote", textcol.None), option("escape", `\`))
 	case errors.Is(err, textrows.ErrTooLong):
 		return err.WithHint("%s raises the limit.", option("max_row_size", ""))
 	case errors.Is(err, textrows.ErrEncoding), errors.Is(err, textenc.ErrUnknown):

@@ -2,6 +2,7 @@ package textcol
 
 import (
 	"fmt"
+	"regexp"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -29,13 +30,13 @@ type Column struct {
 }
 
 // Decide sets the types and spellings of the columns of one file or one set of files, and
-// returns notices. commas says that a comma is the delimiter.
-func Decide(columns []*Column, c *Conventions, commas bool) (notices []string) {
-	e := gather(columns, c, commas)
+// returns notices. delimiter is that of the fields.
+func Decide(columns []*Column, c *Conventions, delimiter string) (notices []string) {
+	e := gather(columns, c, delimiter)
 	var nulls, kept []*Column
 	for _, col := range columns {
 		p, inferred := col.Profile, col.Type == nil
-		col.Spelling.Marks = e.marks(p.classes&numbers, c)
+		col.Spelling.Marks = e.marks(p.classes&numbers, inferred, c)
 		col.Spelling.Order = p.order(c)
 		why := ""
 		if inferred {
@@ -51,6 +52,9 @@ func Decide(columns []*Column, c *Conventions, commas bool) (notices []string) {
 				notices = append(notices, notice)
 			}
 		case id == arrow.DATE32 || id == arrow.TIMESTAMP:
+			if notice := droppedNotice(col); notice != "" {
+				notices = append(notices, notice)
+			}
 			col.Undecided = col.Spelling.Order == 0 && p.classes.has(orderNeeded)
 			if c.DateOrder == 0 && col.Spelling.Order != 0 {
 				notices = append(notices, fmt.Sprintf("column %q has dates in the order %s; %s overrides this", col.Name, col.Spelling.Order, c.Syntax.Option("date_format", "")))
@@ -77,6 +81,18 @@ func isNumber(dt arrow.DataType) bool {
 	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID())
 }
 
+// droppedNotice tells what the cast to a date or a timestamp ignores.
+func droppedNotice(col *Column) string {
+	stamp, isStamp := col.Type.(*arrow.TimestampType)
+	switch k := col.Profile.classes; {
+	case !isStamp && k.has(clock):
+		return fmt.Sprintf("column %q is a date, so the times of day in the file are ignored", col.Name)
+	case isStamp && stamp.TimeZone == "" && k.has(zoned):
+		return fmt.Sprintf("column %q has no time zone, so the offsets in the file are ignored; a TIMESTAMPTZ column applies them", col.Name)
+	}
+	return ""
+}
+
 func marksNotice(col *Column, c *Conventions) string {
 	m, k := col.Spelling.Marks, col.Profile.classes&numbers
 	switch {
@@ -90,11 +106,16 @@ func marksNotice(col *Column, c *Conventions) string {
 }
 
 // evidence is what the numeric columns of a file prove about its marks.
-type evidence struct{ point, comma, groupedPoint, groupedComma bool }
+type evidence struct {
+	point, comma, groupedPoint, groupedComma bool
+	// semicolons delimit the fields, as is usual where 1.200 means twelve hundred.
+	semicolons bool
+}
 
 // gather takes 1,5 in a file that commas delimit, or 1.234.567 anywhere, as proof only in a
 // column that is known to be numeric. Such text may be a list or a version.
-func gather(columns []*Column, c *Conventions, commas bool) (e evidence) {
+func gather(columns []*Column, c *Conventions, delimiter string) (e evidence) {
+	e.semicolons = delimiter == ";"
 	for _, col := range columns {
 		k, known := col.Profile.classes&^spelledNull, col.Type != nil
 		if known && !isNumber(col.Type) || !known && !k.only(numbers) {
@@ -105,7 +126,7 @@ func gather(columns []*Column, c *Conventions, commas bool) (e evidence) {
 			e.groupedPoint = e.groupedPoint || k.has(groupedPoint) || known && k.has(commaGroups|spaceGroups)
 		}
 		if k.only(Marks{Comma: true, Grouped: true}.accepted()) {
-			e.comma = e.comma || k.has(groupedComma) || k.has(comma) && (known || !commas) || known && k.has(pointGroups)
+			e.comma = e.comma || k.has(groupedComma) || k.has(comma) && (known || delimiter != ",") || known && k.has(pointGroups)
 			e.groupedComma = e.groupedComma || k.has(groupedComma) || known && k.has(pointGroups|spaceGroups)
 		}
 	}
@@ -116,7 +137,11 @@ func gather(columns []*Column, c *Conventions, commas bool) (e evidence) {
 }
 
 // marks decides the marks of a column with numbers of the classes k.
-func (e evidence) marks(k class, c *Conventions) Marks {
+func (e evidence) marks(k class, inferred bool, c *Conventions) Marks {
+	if inferred && c.Thousands == "" && !k.has(integer|point|comma|groupedPoint|groupedComma) {
+		// Groups alone may be addresses or lists, whatever other columns have.
+		e.groupedPoint, e.groupedComma = false, false
+	}
 	withPoint, withComma := Marks{Grouped: e.groupedPoint}, Marks{Comma: true, Grouped: e.groupedComma}
 	pointFits, commaFits := k.only(withPoint.accepted()), k.only(withComma.accepted())
 	switch {
@@ -126,6 +151,7 @@ func (e evidence) marks(k class, c *Conventions) Marks {
 		return withComma
 	case c.Decimal == "." || c.Thousands == ",":
 		return withPoint
+	case e.semicolons && !e.point && !e.comma && k.has(pointOrGroup) && !k.has(point):
 	case pointFits && (!e.comma || k.has(point|groupedPoint|commaGroups)):
 		return withPoint
 	case commaFits && e.comma && (!e.point || k.has(comma|groupedComma|pointGroups)):
@@ -186,11 +212,16 @@ func inferArray(elements *Profile) arrow.DataType {
 	return catalog.JSON
 }
 
+// numbering matches the names of columns in which 1.10 is not 1.1.
+var numbering = regexp.MustCompile(`(?i)(^|[^a-z])(version|ver|release|revision|build|section|chapter|clause|code|id|sku)s?$`)
+
 func inferNumber(col *Column, k class, c *Conventions, declare string) (arrow.DataType, string) {
 	p, m := col.Profile, col.Spelling.Marks
 	switch {
 	case !k.only(m.accepted()):
-		return catalog.Text, fmt.Sprintf("the marks in numbers such as %s are ambiguous; %s", p.doubtful, marksHint(c))
+		return catalog.Text, fmt.Sprintf("it is not clear what the points and commas in its numbers mean, starting with %s; %s", p.doubtful, marksHint(c))
+	case p.magnitude.trailingZero && (c.Path || numbering.MatchString(col.Name)):
+		return catalog.Text, "as a number, 1.10 would equal 1.1; " + declare
 	case k.has(bareExponent) && k.only(bareExponent|integer):
 		return catalog.Text, fmt.Sprintf("%s may be a code or a number; %s", p.doubtful, declare)
 	}

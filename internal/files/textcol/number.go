@@ -16,10 +16,11 @@ type magnitude struct {
 	whole, scale int  // digits before and after the decimal mark
 	beyondInt64  bool // an integer does not fit BIGINT
 	beyondDouble bool // a double would print other digits
+	trailingZero bool // a fraction of several digits ends in zero
 }
 
 func (m *magnitude) merge(o magnitude) {
-	*m = magnitude{max(m.whole, o.whole), max(m.scale, o.scale), m.beyondInt64 || o.beyondInt64, m.beyondDouble || o.beyondDouble}
+	*m = magnitude{max(m.whole, o.whole), max(m.scale, o.scale), m.beyondInt64 || o.beyondInt64, m.beyondDouble || o.beyondDouble, m.trailingZero || o.trailingZero}
 }
 
 // plainNumber is the fast path of classifyNumber. It covers -?digits[.digits] with few
@@ -46,6 +47,9 @@ func plainNumber(p []byte, m *magnitude) class {
 		return 0
 	}
 	m.whole, m.scale = max(m.whole, whole), max(m.scale, scale)
+	if !m.trailingZero && scale > 1 {
+		m.trailingZero = p[len(p)-1] == '0'
+	}
 	switch {
 	case scale < 0:
 		return integer

@@ -78,7 +78,7 @@ func (p *Profile) Covers(o *Profile) bool {
 		known |= integer | exponent | pointOrGroup
 	}
 	if m.merge(o.magnitude); !m.beyondInt64 && !m.beyondDouble {
-		m = p.magnitude // the digits matter only for a decimal
+		m.whole, m.scale = p.magnitude.whole, p.magnitude.scale // the digits matter only for a decimal
 	}
 	return o.classes.only(known) && o.ruledOut&^p.ruledOut == 0 && m == p.magnitude
 }
@@ -165,7 +165,7 @@ func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) {
 	switch v.Kind() {
 	case jsondoc.Number:
 		k := classifyNumber(raw, &p.magnitude)
-		if k.has(pointOrGroup | bareExponent) {
+		if p.magnitude.trailingZero = false; k.has(pointOrGroup | bareExponent) {
 			k = point
 		}
 		p.note(k, raw, line)

@@ -143,11 +143,14 @@ func (s *CSV) accept(b *Block, r Row, fields int) {
 	b.Cells = b.Cells[:r.first]
 }
 
+// blanks includes the character with which DOS programs end a file.
+const blanks = " \t\r\x1a"
+
 // isEmpty reports whether no field of a row has quotes or text. Blanks count as text unless
 // trim is set.
 func (b *Block) isEmpty(r Row, trim bool) bool {
 	for _, c := range b.Fields(r) {
-		if c.start != c.end && (!trim || c.Kind() != Bare || len(bytes.TrimSpace(c.Text(b.Data))) > 0) {
+		if c.start != c.end && (!trim || c.Kind() != Bare || len(bytes.Trim(c.Text(b.Data), blanks)) > 0) {
 			return false
 		}
 	}
