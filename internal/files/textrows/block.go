@@ -132,31 +132,36 @@ type Scanner interface {
 type input struct {
 	r      io.Reader
 	maxRow int
-	line   int64  // of the first byte of rest
-	rest   []byte // read, but in no row yet
-	eof    bool
+	line   int64 // of the next byte
+	// back[from:] was read but is in no row yet. It precedes the rest of r.
+	back    []byte
+	from    int
+	drained bool // r has ended
+	eof     bool // the block has the end of the text
 }
 
 // begin starts a block with the unread text, and reports whether there is any.
 func (in *input) begin(b *Block) (bool, error) {
 	b.reset()
-	b.Data = append(b.Data, in.rest...)
 	err := in.fill(b, blockBytes)
 	return len(b.Data) > 0, err
 }
 
-// fill reads until Data has n bytes or the input ends. Small files get small buffers.
+// fill reads until Data has n bytes or the text ends. Small files get small buffers.
 func (in *input) fill(b *Block, n int) error {
-	for !in.eof && len(b.Data) < n {
+	taken := min(n-len(b.Data), len(in.back)-in.from)
+	b.Data, in.from = append(b.Data, in.back[in.from:in.from+taken]...), in.from+taken
+	for !in.drained && len(b.Data) < n {
 		if len(b.Data) == cap(b.Data) {
 			b.Data = slices.Grow(b.Data, min(n-len(b.Data), max(3*len(b.Data), 16<<10)))
 		}
 		got, err := in.r.Read(b.Data[len(b.Data):min(n, cap(b.Data))])
 		b.Data = b.Data[:len(b.Data)+got]
-		if in.eof = err == io.EOF; err != nil && !in.eof {
+		if in.drained = err == io.EOF; err != nil && !in.drained {
 			return err
 		}
 	}
+	in.eof = in.drained && in.from == len(in.back)
 	return nil
 }
 
@@ -171,7 +176,12 @@ func (in *input) grow(b *Block) (bool, error) {
 
 // end keeps Data[pos:size] for the next block.
 func (in *input) end(b *Block, pos, size int) {
-	in.rest = append(in.rest[:0], b.Data[pos:size]...)
+	if rest := b.Data[pos:size]; len(rest) <= in.from {
+		in.from -= len(rest)
+		copy(in.back[in.from:], rest)
+	} else {
+		in.back, in.from = slices.Concat(rest, in.back[in.from:]), 0
+	}
 	b.checkText(pos)
 }
 
