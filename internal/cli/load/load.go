@@ -94,7 +94,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		if !strings.HasSuffix(err.Error(), ".") {
 			stop = "."
 		}
-		err = fmt.Errorf("%w%s Nothing was stored. --rejects FILE loads the good rows and keeps the bad ones in FILE.", err, stop)
+		err = fmt.Errorf("%w%s Nothing was stored. --rejects FILE loads the good rows and keeps the bad ones in FILE", err, stop)
 	}
 	_, writeErr := io.WriteString(o.Out, report)
 	return cmp.Or(err, writeErr)
