@@ -9,7 +9,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -87,15 +86,15 @@ func (a *arrowFile) open(ctx context.Context) (_ *arrowRecords, err error) {
 	}()
 	defer damagedArrow(&err)
 	in := bufio.NewReaderSize(content, 64<<10)
-	allocator := ipc.WithAllocator(boundedAllocator{memory.NewGoAllocator(), a.file.Size()})
-	if head, _ := in.Peek(len(arrowFileMagic)); string(head) == arrowFileMagic {
-		r, err := ipc.NewFileReader(io.NewSectionReader(readerAt{ctx, a.file}, 0, a.file.Size()), allocator)
-		if err != nil {
+	messages := streamMessages(in, a.file.Size())
+	head, _ := in.Peek(len(arrowFileMagic))
+	isFile := string(head) == arrowFileMagic
+	if isFile {
+		if messages, err = fileMessages(ctx, a.file); err != nil {
 			return nil, err
 		}
-		return &arrowRecords{content, r.Schema(), r.Read}, nil
 	}
-	r, err := ipc.NewReader(in, allocator)
+	r, err := ipc.NewReaderFromMessageReader(messages)
 	if err != nil {
 		return nil, err
 	}
@@ -103,14 +102,14 @@ func (a *arrowFile) open(ctx context.Context) (_ *arrowRecords, err error) {
 	read := func() (arrow.RecordBatch, error) {
 		for {
 			record, err := r.Read()
-			if err != io.EOF {
+			if err != io.EOF || isFile {
 				return record, err
 			}
 			// A script with several results writes one stream after another.
 			if _, err := in.Peek(1); err != nil {
 				return nil, err
 			}
-			if r, err = ipc.NewReader(in, allocator); err != nil {
+			if r, err = ipc.NewReaderFromMessageReader(streamMessages(in, a.file.Size())); err != nil {
 				return nil, fmt.Errorf("after the end of the stream: %w", err)
 			}
 			if !r.Schema().Equal(schema) {
@@ -138,41 +137,6 @@ func damagedArrow(err *error) {
 	} else if sqlstate.CodeOf(*err) == sqlstate.InternalError {
 		*err = sqlstate.New(sqlstate.DataCorrupted, "the Arrow data is damaged or incomplete: %w", *err)
 	}
-}
-
-// boundedAllocator refuses a buffer that a file of its size cannot plausibly hold. The
-// library allocates what a damaged length asks for.
-type boundedAllocator struct {
-	memory.Allocator
-	fileSize int64
-}
-
-func (a boundedAllocator) Allocate(size int) []byte {
-	if int64(size) > max(256<<20, min(1000*a.fileSize, a.fileSize+2<<30)) {
-		panic("a buffer is too large for the file")
-	}
-	return a.Allocator.Allocate(size)
-}
-
-func (a boundedAllocator) Reallocate(size int, b []byte) []byte {
-	grown := a.Allocate(size)
-	copy(grown, b)
-	return grown
-}
-
-// readerAt adapts a file to io.ReaderAt, for reads within its size.
-type readerAt struct {
-	ctx  context.Context
-	file source.File
-}
-
-func (r readerAt) ReadAt(p []byte, offset int64) (int, error) {
-	part, err := r.file.OpenRange(r.ctx, offset, int64(len(p)))
-	if err != nil {
-		return 0, err
-	}
-	n, err := io.ReadFull(part, p)
-	return n, errors.Join(err, part.Close())
 }
 
 type arrowBatches struct {

@@ -251,6 +251,28 @@ func TestArrowStreamsInARow(t *testing.T) {
 	}
 }
 
+// No count or length in a damaged Arrow file may be trusted.
+func TestDamagedArrowFiles(t *testing.T) {
+	for _, format := range []writer.Format{writer.Arrow, writer.Feather} {
+		whole := convertTo(t, format, "id int, l text[]", "id,l\n1,{a}\n")
+		refused := 0
+		for at := 11; at < len(whole); at += 4 {
+			data := slices.Clone(whole)
+			data[at] ^= 0x3f
+			_, err := readAll(one("t.arrow", data), Options{}, ReadOptions{})
+			if sqlstate.CodeOf(err) == sqlstate.InternalError {
+				t.Errorf("%s, byte %d: %v", format, at, err)
+			}
+			if err != nil {
+				refused++
+			}
+		}
+		if refused == 0 {
+			t.Errorf("%s: no damage was found", format)
+		}
+	}
+}
+
 // FuzzRead checks that any content gives rows or a user's error, and that all values fit
 // the types that were inferred from them.
 func FuzzRead(f *testing.F) {
@@ -260,6 +282,7 @@ func FuzzRead(f *testing.F) {
 	} {
 		f.Add([]byte(s))
 	}
+	f.Add(convertTo(f, writer.Feather, "id int, l text[]", "id,l\n1,{a}\n"))
 	f.Add(convertTo(f, writer.Arrow, "id int, l text[]", "id,l\n1,{a}\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r, err := readAll(one("k=v/t", data), Options{}, ReadOptions{})
