@@ -60,7 +60,7 @@ func TestSettings(t *testing.T) {
 	// Another client does not have this one's settings.
 	mustExec(t, c, "SET application_name = 'mine'")
 	lines, err = query(testContext(t), dial(t, server.flight), "SHOW application_name")
-	if diff := cmp.Diff([]string{""}, lines); diff != "" || err != nil {
+	if diff := cmp.Diff([]string{`""`}, lines); diff != "" || err != nil {
 		t.Errorf("%s, %v", diff, err)
 	}
 }
