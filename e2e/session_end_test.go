@@ -164,7 +164,7 @@ func TestIdleSessionsEnd(t *testing.T) {
 	if _, err := query(ctx, c, "SELECT 1"); codeOf(err) != "57P05" {
 		t.Errorf("the first statement after: %v", err)
 	}
-	if lines, err := query(ctx, c, "SHOW application_name"); err != nil || lines[0] != "" {
+	if lines, err := query(ctx, c, "SHOW application_name"); err != nil || lines[0] != `""` {
 		t.Errorf("%q, %v", lines, err)
 	}
 	mustExec(t, c, "SET application_name = 'again'")

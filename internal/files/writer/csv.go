@@ -27,8 +27,8 @@ type csvWriter struct {
 func newCSV(out io.Writer, schema *arrow.Schema, o Options) (Writer, error) {
 	w := &csvWriter{text: text{out: out}, delimiter: o.delimiter(), null: o.Null, lineEnd: "\n", spreadsheet: o.Format == Spreadsheet}
 	special := "\"\r\n" + w.delimiter[:1]
-	if schema.NumFields() == 1 || w.spreadsheet {
-		special += ",;\t|" // a reader might take these for the delimiter
+	if w.spreadsheet {
+		special += ",;\t|" // a spreadsheet might take these for the delimiter
 	}
 	for _, c := range []byte(special) {
 		w.special[c] = true
@@ -109,10 +109,8 @@ func (w *csvWriter) needsQuotes(field []byte, firstColumn bool) bool {
 		}
 	}
 	first, _ := utf8.DecodeRune(field)
-	last, _ := utf8.DecodeLastRune(field)
-	// PostgreSQL ends COPY data at \. and many readers skip lines that start with #.
-	return unicode.IsSpace(first) || unicode.IsSpace(last) || string(field) == `\.` ||
-		firstColumn && (first == '#' || first == '\ufeff')
+	// PostgreSQL ends COPY data at \. and readers drop a byte order mark.
+	return unicode.IsSpace(first) || string(field) == `\.` || firstColumn && first == '\ufeff'
 }
 
 // startsFormula reports whether a spreadsheet might evaluate a cell. Some trim blanks

@@ -74,29 +74,29 @@ func TestTextFormats(t *testing.T) {
 		o    Options
 		want string
 	}{
-		{Options{Format: CSV}, `"#t",=n,l,l
-"#a",1000000,"{{true,NULL}}","{""a"":true,""b"":[""p q""]}"
+		{Options{Format: CSV}, `#t,=n,l,l
+#a,1000000,"{{true,NULL}}","{""a"":true,""b"":[""p q""]}"
 "",-1.5,{},"{""a"":null,""b"":null}"
 ,,,
 N/A,-Infinity,{NULL},
-"b ",2e+15,,
+b ,2e+15,,
 =1+1,0,,
 "x""y,` + "\t" + `z",1,,
 `},
-		{Options{Format: CSV, Delimiter: ".", Null: "0", NoHeader: true}, `"#a".1000000.{{true,NULL}}."{""a"":true,""b"":[""p q""]}"
+		{Options{Format: CSV, Delimiter: ".", Null: "0", NoHeader: true}, `#a.1000000.{{true,NULL}}."{""a"":true,""b"":[""p q""]}"
 ""."-1.5".{}."{""a"":null,""b"":null}"
 0.0.0.0
 N/A.-Infinity.{NULL}.0
-"b ".2e+15.0.0
+b .2e+15.0.0
 =1+1."0".0.0
 "x""y,` + "\t" + `z".1.0.0
 `},
-		{Options{Format: Spreadsheet}, strings.ReplaceAll("\ufeff"+`"#t","'=n",l,l
-"#a",1000000,"{{true,NULL}}","{""a"":true,""b"":[""p q""]}"
+		{Options{Format: Spreadsheet}, strings.ReplaceAll("\ufeff"+`#t,"'=n",l,l
+#a,1000000,"{{true,NULL}}","{""a"":true,""b"":[""p q""]}"
 "",-1.5,{},"{""a"":null,""b"":null}"
 ,,,
 N/A,"'-Infinity",{NULL},
-"b ",2e+15,,
+b ,2e+15,,
 "'=1+1",0,,
 "x""y,`+"\t"+`z",1,,
 `, "\n", "\r\n")},
