@@ -198,7 +198,7 @@ func TestCopyTo(t *testing.T) {
 	c.has("keys/", "keys/k=%4EULL/part-00002.csv: 1\n", "keys/k=..%2Fx%20y/part-00001.csv: 1\n", "keys/k=/part-00000.csv: 1\n",
 		"keys/k=__HIVE_DEFAULT_PARTITION__/part-00003.csv: 1\n")
 	const keys = "SELECT string_agg(coalesce(k, '-'), '|' ORDER BY k) FROM read_csv('keys', header => false)"
-	if got, err := query(testContext(t), c.c, keys); err != nil || got[0] != `"|../x y|NULL|-"` {
+	if got, err := query(testContext(t), c.c, keys); err != nil || got[0] != `|../x y|NULL|-` {
 		t.Errorf("the partitions read back as %v, %v", got, err)
 	}
 	c.writesFolders()
