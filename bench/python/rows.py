@@ -1,0 +1,43 @@
+"""The comparison of results from engines that choose different numeric types."""
+
+import math
+from decimal import Decimal
+from typing import Any
+
+import pyarrow as pa
+
+Row = tuple[Any, ...]
+
+
+def same_value(a: Any, b: Any) -> bool:
+    """Compare exact numbers exactly, and floats to a relative difference of 1e-9.
+
+    A float also equals a decimal of six or more places that is its rounded value.
+    """
+    if a == b or a is None or b is None or float not in (type(a), type(b)):
+        return bool(a == b)
+    exponents = [int(x.as_tuple().exponent) for x in (a, b) if isinstance(x, Decimal)]
+    step = max((10.0**e for e in exponents if e <= -6), default=1e-12)
+    return math.isclose(a, b, abs_tol=step) or (a != a and b != b)
+
+
+def sorted_rows(table: pa.Table) -> list[Row]:
+    """Sort the rows in a way that rounding errors rarely change."""
+
+    def key(value: Any) -> Row:
+        if isinstance(value, int | float | Decimal):
+            return 1, round(float(value), 4), ""
+        return (0, 0, "") if value is None else (2, 0, str(value))
+
+    rows = zip(*(column.to_pylist() for column in table.columns), strict=True)
+    return sorted(rows, key=lambda row: [key(value) for value in row])
+
+
+def difference(got: pa.Table, want: pa.Table) -> str:
+    """Describe the first difference, in any row order. Equal results give ""."""
+    if got.shape != want.shape:
+        return f"{got.shape} rows and columns, not {want.shape}"
+    for row, other in zip(sorted_rows(got), sorted_rows(want), strict=True):
+        if not all(map(same_value, row, other)):
+            return f"{row}, not {other}"
+    return ""

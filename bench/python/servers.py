@@ -1,0 +1,61 @@
+"""Skein's processes, as one node or as a cluster on loopback."""
+
+import socket
+import subprocess
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+
+def free_addresses(count: int) -> list[str]:
+    """Return distinct loopback addresses on which nothing listens."""
+    with ExitStack() as stack:
+        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
+        for s in sockets:
+            s.bind(("127.0.0.1", 0))
+        return [f"127.0.0.1:{s.getsockname()[1]}" for s in sockets]
+
+
+class Servers:
+    """`skein dev` if workers is 0, and otherwise workers and a gateway."""
+
+    def __init__(self, binary: str, data: Path, workers: int, flags: list[str]) -> None:
+        flight, *self.http = free_addresses(2 + 3 * workers)
+        peers, self.http = self.http[1 + workers :], self.http[: 1 + workers]
+        pairs = zip(peers[::2], peers[1::2], strict=True)
+        members = ",".join(f"{n}={a}/{b}" for n, (a, b) in enumerate(pairs, 1))
+        roles = [
+            ["worker", "--node-id", str(n), "--data", str(data / str(n))]
+            + ["--members", members, "--init-if-empty"]
+            for n in range(1, workers + 1)
+        ]
+        if workers:
+            roles.append(["gateway", "--flight", flight, "--workers", peers[1]])
+        else:
+            roles.append(["dev", "--flight", flight, "--data", str(data)])
+        self.binary, self.uri = binary, f"grpc://{flight}"
+        self.commands = [
+            [binary, *role, "--http", http, "--log-level", "error", *flags]
+            for role, http in zip(roles, self.http, strict=True)
+        ]
+        self.processes: list[subprocess.Popen[bytes]] = []
+
+    def start(self) -> None:
+        """Start the processes and wait until each is ready."""
+        for command in self.commands:
+            self.processes.append(subprocess.Popen(command, stdout=subprocess.DEVNULL))
+        deadline = time.monotonic() + 300
+        for http in self.http:
+            health = [self.binary, "health", "--http", http]
+            while subprocess.run(health, capture_output=True).returncode:
+                ended = any(p.poll() is not None for p in self.processes)
+                if ended or time.monotonic() > deadline:
+                    raise SystemExit("Skein did not become ready")
+                time.sleep(0.1)
+
+    def stop(self) -> None:
+        """Stop the processes, the gateway first."""
+        while self.processes:
+            process = self.processes.pop()
+            process.terminate()
+            process.wait()

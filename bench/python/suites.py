@@ -1,0 +1,161 @@
+"""Time suites of statements on Skein, DuckDB and DataFusion, in turns.
+
+Every result must equal DuckDB's. The exit status is 1 if one of Skein's does not.
+"""
+
+import argparse
+import shlex
+import tempfile
+from contextlib import ExitStack, closing
+from functools import partial
+from importlib.metadata import version
+from pathlib import Path
+
+import results
+import workloads
+from engines import Client, DataFusion, DuckDB, Skein, StatementError
+from results import Figures
+from rows import difference
+from servers import Servers
+
+SUITES = {"tpch": "TPC-H", "tpcds": "TPC-DS", "web": "Web analytics", "writes": "Writes"}
+
+# What the writes must leave the same in both engines.
+CHECKSUM = """SELECT count(*), sum(hit_id), sum(duration_ms), sum(status), sum(revenue),
+    sum(length(url)), count(referrer), max(ts) FROM copied"""
+
+
+def parse_flags() -> argparse.Namespace:
+    """Read the command line."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    flag = parser.add_argument
+    flag("suites", nargs="*", default=list(SUITES), help=", ".join(SUITES))
+    flag("--skein", default="bin/skein", help="the binary")
+    flag("--sf", default="1", help="scale factor; 1 is 10 M rows of web analytics")
+    flag("--runs", type=int, default=3, help="runs after the first; the best counts")
+    flag("--only", help="statements to run, such as q01,q06")
+    flag("--workers", type=int, default=0, help="run a cluster instead of skein dev")
+    flag("--tablets", type=int, default=0, help="hash every table into this many")
+    flag("--flags", default="", help="for Skein's servers: --flags='--cache 1GiB'")
+    flag("--no-datafusion", action="store_true", help="compare with DuckDB alone")
+    flag("--tpcds-python", help="the interpreter that has the TPC-DS generator")
+    flag("--json", type=Path, default="bench/results/suites.json", help="result file")
+    flag("--chart", type=Path, help="run nothing; draw the result file as SVG")
+    args = parser.parse_args()
+    if unknown := set(args.suites) - set(SUITES):
+        parser.error(f"there is no suite {unknown.pop()}; choose {', '.join(SUITES)}")
+    if args.runs < 1:
+        parser.error("--runs must be at least 1")
+    return args
+
+
+def workload(suite: str, args: argparse.Namespace) -> workloads.Workload:
+    """Generate a suite's tables and select its statements."""
+    if suite == "tpch":
+        work = workloads.tpch(args.sf)
+    elif suite == "tpcds":
+        work = workloads.tpcds(args.sf, args.tpcds_python)
+    else:
+        work = workloads.web(args.sf, "queries.sql" if suite == "web" else "writes.sql")
+    if args.only:
+        names = args.only.split(",")
+        if unknown := set(names) - set(work.statements):
+            raise SystemExit(f"{suite} has no statement {unknown.pop()}")
+        work.statements = {name: work.statements[name] for name in names}
+    return work
+
+
+def turn(
+    clients: dict[str, Client],
+    figures: dict[str, Figures],
+    name: str,
+    sql: str,
+    check: str = "",
+) -> None:
+    """Run a statement once on each engine. Compare its rows, or those of check."""
+    rows = {}
+    for engine, client in clients.items():
+        f = figures[engine]
+        if name in f.failed:
+            continue
+        try:
+            rows[engine], seconds = client.call("run", sql)
+            if check:
+                rows[engine], _ = client.call("run", check)
+        except StatementError as error:
+            if engine == "DuckDB":
+                raise
+            f.failed[name] = str(error)
+            continue
+        if name in f.first:
+            f.warm[name] = min(seconds, f.warm.get(name, seconds))
+        f.first.setdefault(name, seconds)
+    want = rows.pop("DuckDB")
+    for engine, got in rows.items():
+        if found := difference(got, want):
+            figures[engine].failed[name] = found
+    for f in figures.values():
+        if name in f.failed:
+            f.first.pop(name, None)
+            f.warm.pop(name, None)
+
+
+def measure(suite: str, title: str, args: argparse.Namespace) -> dict[str, Figures]:
+    """Load a suite into new databases and time its statements."""
+    work = workload(suite, args)
+    with ExitStack() as stack:
+        scratch = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        flags = shlex.split(args.flags)
+        servers = Servers(args.skein, scratch / "skein", args.workers, flags)
+        clients = {
+            "Skein": Client(partial(Skein, servers, args.tablets)),
+            "DuckDB": Client(partial(DuckDB, scratch / "duck.db")),
+        }
+        if suite != "writes" and not args.no_datafusion:
+            clients["DataFusion"] = Client(DataFusion)
+        for client in clients.values():
+            stack.enter_context(closing(client)).call("load", work.tables)
+            client.reset_peak()
+        figures = {engine: Figures() for engine in clients}
+        results.print_header(title, list(clients))
+        if suite == "writes":
+            for _ in range(1 + args.runs):
+                for client in clients.values():
+                    client.call("run", "DROP TABLE IF EXISTS copied")
+                    client.call("run", "CREATE TABLE copied AS SELECT * FROM hits LIMIT 0")
+                for name, sql in work.statements.items():
+                    turn(clients, figures, name, sql, CHECKSUM)
+        for name, sql in work.statements.items():
+            if suite != "writes":
+                for _ in range(1 + args.runs):
+                    turn(clients, figures, name, sql)
+            results.print_row(name, figures)
+        for engine, client in clients.items():
+            figures[engine].peak = client.peak()
+    return figures
+
+
+def main() -> None:
+    """Run the suites, or draw their chart."""
+    args = parse_flags()
+    if args.chart:
+        args.chart.write_text(results.chart(args.json))
+        return
+    print(f"DuckDB {version('duckdb')}, DataFusion {version('datafusion')}")
+    failed = False
+    for suite in args.suites:
+        title = f"{SUITES[suite]} SF {args.sf}"
+        title += f", {args.workers} workers" if args.workers else ""
+        title += f", {args.tablets} tablets" if args.tablets else ""
+        title += f", {args.flags}" if args.flags else ""
+        figures = measure(suite, title, args)
+        results.print_summary(figures)
+        if figures["Skein"].failed:
+            failed = True
+        elif not args.only:
+            results.save(args.json, title, figures)
+    raise SystemExit(failed)
+
+
+if __name__ == "__main__":
+    main()

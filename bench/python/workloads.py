@@ -1,0 +1,76 @@
+"""The tables and statements of each suite. Tables are generated once and kept."""
+
+import re
+import shutil
+import subprocess
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+import duckdb
+from common import generate
+
+BENCH = Path(__file__).resolve().parent.parent
+WEB_ROWS = 10_000_000  # at scale factor 1
+
+
+@dataclass
+class Workload:
+    """Parquet files, each named after its table, and statements by name."""
+
+    tables: list[Path]
+    statements: dict[str, str]
+
+
+def cached(name: str, make: Callable[[Path], object]) -> Path:
+    """Return a folder that make has filled. An interrupted run leaves none."""
+    folder = BENCH / ".data" / name
+    if not folder.exists():
+        partial = folder.with_name(f"{name}.partial")
+        shutil.rmtree(partial, ignore_errors=True)
+        partial.mkdir(parents=True)
+        make(partial)
+        partial.rename(folder)
+    return folder
+
+
+def tables_in(folder: Path) -> list[Path]:
+    """List the Parquet files of a folder."""
+    return sorted(folder.glob("*.parquet"))
+
+
+def queries_in(folder: Path) -> dict[str, str]:
+    """Read one query from each file of a folder."""
+    return {path.stem: path.read_text() for path in sorted(folder.glob("q*.sql"))}
+
+
+def named_statements(path: Path) -> dict[str, str]:
+    """Read a file in which a comment line names each statement."""
+    return dict(re.findall(r"^-- (\w+)\n(.*?);$", path.read_text(), re.M | re.S))
+
+
+def tpch(sf: str) -> Workload:
+    """TPC-H. The Go benchmarks share its folder."""
+    folder = cached(f"sf{sf}", lambda to: generate("parquet", sf, str(to)))
+    return Workload(tables_in(folder), queries_in(BENCH / "tpch" / "queries"))
+
+
+def tpcds(sf: str, python: str) -> Workload:
+    """TPC-DS. python is the interpreter of the generator's environment."""
+    command = [python, str(BENCH / "python" / "tpcds" / "generate.py"), sf]
+    folder = cached(f"tpcds{sf}", lambda to: subprocess.run([*command, to], check=True))
+    return Workload(tables_in(folder), queries_in(folder))
+
+
+def web(sf: str, statements: str) -> Workload:
+    """Web analytics, with the statements of a file in bench/web."""
+
+    def make(folder: Path) -> None:
+        script = (BENCH / "web" / "generate.sql").read_text()
+        with duckdb.connect() as duck:
+            duck.execute(script.replace("$rows", str(int(float(sf) * WEB_ROWS))))
+            for table in "hits", "sites":
+                duck.view(table).to_parquet(str(folder / f"{table}.parquet"))
+
+    tables = tables_in(cached(f"web{sf}", make))
+    return Workload(tables, named_statements(BENCH / "web" / statements))
