@@ -1,0 +1,51 @@
+// Package bitmap has the inner loops over validity bitmaps. Bit i of a bitmap is bit i%8
+// of byte i/8.
+package bitmap
+
+// At returns bit i.
+func At(bits []byte, i int32) byte { return bits[i>>3] >> (i & 7) & 1 }
+
+// Gather copies the bits of src at rows to dst, from bit at on. It keeps the earlier bits
+// of dst and clears the later ones in the last byte.
+func Gather(dst []byte, at int, src []byte, rows []int32) {
+	for len(rows) > 0 {
+		if at&7 == 0 && len(rows) >= 8 {
+			r := rows[:8]
+			dst[at>>3] = At(src, r[0]) | At(src, r[1])<<1 | At(src, r[2])<<2 | At(src, r[3])<<3 |
+				At(src, r[4])<<4 | At(src, r[5])<<5 | At(src, r[6])<<6 | At(src, r[7])<<7
+			at, rows = at+8, rows[8:]
+			continue
+		}
+		dst[at>>3] = dst[at>>3]&(1<<(at&7)-1) | At(src, rows[0])<<(at&7)
+		at, rows = at+1, rows[1:]
+	}
+}
+
+// Append copies the first n bits of src to dst, from bit at on. It keeps the earlier bits
+// of dst. The later ones in the last byte are unspecified.
+func Append(dst []byte, at int, src []byte, n int) {
+	shift := at & 7
+	dst, src = dst[at>>3:(at+n+7)>>3], src[:(n+7)>>3]
+	if shift == 0 {
+		copy(dst, src)
+		return
+	}
+	carry := dst[0] & (1<<shift - 1)
+	for i, b := range src {
+		dst[i], carry = carry|b<<shift, b>>(8-shift)
+	}
+	if len(dst) > len(src) {
+		dst[len(src)] = carry
+	}
+}
+
+// Keep writes to out the rows whose bit is set, and returns their number. out may be rows.
+func Keep(out, rows []int32, bits []byte) int {
+	out = out[:len(rows)]
+	n := 0
+	for _, row := range rows {
+		out[n] = row
+		n += int(At(bits, row))
+	}
+	return n
+}

@@ -1,0 +1,99 @@
+package simd
+
+import (
+	"math"
+	"unsafe"
+)
+
+// Integer is the types that the kernels handle.
+type Integer interface{ uint8 | int16 | int32 | int64 }
+
+func sizeOf[T Integer]() int { return int(unsafe.Sizeof(T(0))) }
+
+func address[T any](s []T) *byte { return (*byte)(unsafe.Pointer(unsafe.SliceData(s))) }
+
+// isValid returns bit i of a validity bitmap. A nil bitmap has all bits set.
+func isValid(valid []byte, i int) int {
+	if valid == nil {
+		return 1
+	}
+	return int(valid[i>>3] >> (i & 7) & 1)
+}
+
+// SelectRange writes to out the positions of the valid values in [low, high], and returns
+// their number. If low is above high, the range wraps around: it leaves out the values
+// between them. valid may be nil. out must be as long as values.
+func SelectRange[T Integer](out []int32, values []T, valid []byte, low, high T) int {
+	out = out[:len(values)]
+	start, span := uint64(low), uint64(high)-uint64(low)
+	done, n := selectRangeVector(out, values, valid, start, span)
+	for i := done; i < len(values); i++ {
+		out[n] = int32(i)
+		inside := 0
+		if uint64(values[i])-start <= span {
+			inside = 1
+		}
+		n += inside & isValid(valid, i)
+	}
+	return n
+}
+
+// SelectMembers is SelectRange for a set. A value is a member if bit value-low of set is 1.
+func SelectMembers[T Integer](out []int32, values []T, valid []byte, low int64, set []uint64) int {
+	out = out[:len(values)]
+	span := uint64(len(set)) * 64
+	done, n := 0, 0
+	// 32-bit lanes must hold the offsets and, for narrow values, the whole range.
+	if span > 0 && span <= math.MaxInt32 && (sizeOf[T]() == 8 || low >= math.MinInt32 && low <= math.MaxInt32-int64(span)) {
+		done, n = selectMembersVector(out, values, valid, uint64(low), span-1, set)
+	}
+	for i := done; i < len(values); i++ {
+		out[n] = int32(i)
+		if at := uint64(values[i]) - uint64(low); at < span {
+			n += int(set[at>>6]>>(at&63)) & isValid(valid, i)
+		}
+	}
+	return n
+}
+
+// MinMax returns the least and the greatest of one or more values.
+func MinMax[T Integer](values []T) (low, high T) {
+	low, high = values[0], values[0]
+	var lanes [16]int64
+	done := minMaxVector(values, &lanes)
+	if done > 0 {
+		bounds := unsafe.Slice((*T)(unsafe.Pointer(&lanes)), 128/sizeOf[T]())
+		for _, x := range bounds {
+			low, high = min(low, x), max(high, x)
+		}
+	}
+	for _, x := range values[done:] {
+		low, high = min(low, x), max(high, x)
+	}
+	return low, high
+}
+
+// Unpack decodes a prefix of out, and returns its length. That is a multiple of 8 and may
+// be 0: the caller has the portable loop. src holds differences from base in width bits
+// each, least significant bit first.
+func Unpack[T Integer](out []T, src []byte, base int64, width uint) int {
+	if sizeOf[T]() < 4 || width == 0 || width > maxUnpackWidth || len(src) < 32 {
+		return 0
+	}
+	groups := min(len(out)/8, (len(src)-32)/int(width)) // a group reads at most 32 bytes
+	return unpackVector(out, src, groups, base, int(width))
+}
+
+// maxUnpackWidth is the widest value that fits 32 bits at any bit offset.
+const maxUnpackWidth = 25
+
+// IndexPair returns the least i with text[i]|fold == first and text[i+distance]|fold ==
+// second, or -1.
+func IndexPair(text []byte, first, second byte, distance int, fold byte) int {
+	for i := indexPairVector(text, first, second, distance, fold); i+distance < len(text); i++ {
+		if text[i]|fold == first && text[i+distance]|fold == second {
+			return i
+		}
+	}
+	return -1
+}
