@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/bitmap"
 	"skein/internal/coltype"
 )
 
@@ -98,11 +99,7 @@ func Gather(v *Vector, sel []int32, dst *Vector) *Vector {
 
 func gatherBits(dst, src []byte, sel []int32) []byte {
 	dst = resize(dst, BitmapBytes(len(sel)))
-	clear(dst)
-	for k, i := range sel {
-		bit := src[i>>3] >> (i & 7) & 1
-		dst[k>>3] |= bit << (k & 7)
-	}
+	bitmap.Gather(dst, 0, src, sel)
 	return dst
 }
 
@@ -234,12 +231,12 @@ func (v *Vector) SliceTo(s *Vector, from, to int) {
 	}
 }
 
-func sliceBits(bitmap []byte, from, n int) []byte {
+func sliceBits(bits []byte, from, n int) []byte {
 	if from&7 == 0 {
-		return bitmap[from/8 : from/8+BitmapBytes(n)]
+		return bits[from/8 : from/8+BitmapBytes(n)]
 	}
 	out := make([]byte, BitmapBytes(n))
-	CopyBits(out, 0, bitmap, from, n)
+	CopyBits(out, 0, bits, from, n)
 	return out
 }
 

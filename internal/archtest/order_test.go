@@ -5,7 +5,8 @@ import "strings"
 // order lists the packages of the product from the bottom up. A package may
 // import only the packages before it.
 var order = strings.Fields(`
-	sqlstate merge internal/sqllex internal/fingerprint internal/jsondoc internal/coltype columnar internal/datum catalog internal/arrowtype
+	sqlstate merge internal/sqllex internal/fingerprint internal/jsondoc internal/coltype
+	internal/alloc internal/bitmap internal/simd columnar internal/datum catalog internal/arrowtype
 
 	storage/internal/wire storage/internal/encoding storage/internal/segment storage/internal/manifest
 	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk

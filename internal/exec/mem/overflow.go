@@ -95,14 +95,7 @@ func growMapped[T any](acct *Account, s []T, capacity int) ([]T, error) {
 	size := int(unsafe.Sizeof(zero))
 	if capacity*size < minRegion {
 		Charge(acct, int64(capacity-cap(s))*int64(size))
-		var grown []T
-		if b, ok := any(&grown).(*[]byte); ok {
-			*b = alignedBytes(len(s), capacity)[:len(s):capacity]
-		} else {
-			grown = make([]T, len(s), capacity)
-		}
-		copy(grown, s)
-		return grown, nil
+		return withRoom(acct, s, capacity)
 	}
 	region, err := acct.overflow.space.mapFile(acct.overflow.operator, capacity*size)
 	if err != nil {

@@ -2,8 +2,9 @@ package mem
 
 import (
 	"reflect"
-	"strings"
 	"unsafe"
+
+	"skein/internal/alloc"
 )
 
 // ReuseBytes returns n bytes, using b's memory if it is large enough. New memory is
@@ -12,26 +13,7 @@ func ReuseBytes(b []byte, n int) []byte {
 	if cap(b) >= n {
 		return b[:n]
 	}
-	return alignedBytes(n, max(n, 64))
-}
-
-func alignedBytes(n, capacity int) []byte {
-	words := make([]uint64, (capacity+7)/8)
-	if len(words) == 0 {
-		return nil
-	}
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(words))), len(words)*8)[:n]
-}
-
-// dirtyBytes returns n bytes that nobody has cleared: what is large takes long to
-// clear, and Go does not stop for a cancelled query. Of all that Go's library offers,
-// only a strings.Builder has such memory. It is aligned for any type, as large
-// allocations are.
-func dirtyBytes(n int) []byte {
-	var b strings.Builder
-	b.Grow(n)
-	b.WriteByte(0) // a string without bytes has no address
-	return unsafe.Slice(unsafe.StringData(b.String()), n)
+	return alloc.Uncleared[byte](max(n, 64))[:n]
 }
 
 // ChunkBytes is the amount of memory that is processed between two checks for
@@ -56,7 +38,8 @@ func InChunks[T any](acct *Account, s []T, f func(from int, piece []T)) error {
 
 // Grow returns s with the same length and capacity for n more elements. The capacity at
 // least doubles when it changes. Grow reserves the memory before it allocates. On any
-// error, including cancellation, it returns s unchanged.
+// error, including cancellation, it returns s unchanged. The added capacity is zero only
+// if s had none.
 func Grow[T any](acct *Account, s []T, n int) ([]T, error) {
 	need := len(s) + n
 	if need <= cap(s) {
@@ -82,23 +65,16 @@ func Grow[T any](acct *Account, s []T, n int) ([]T, error) {
 	return grown, nil
 }
 
-// withRoom is a copy of s with room for more, which is cleared: of bytes, which most of
-// a store is, in pieces.
+// withRoom copies s to a slice of the given capacity, in pieces.
 func withRoom[T any](acct *Account, s []T, capacity int) ([]T, error) {
-	var grown []T
-	clean := true
-	if b, ok := any(&grown).(*[]byte); !ok {
-		grown = make([]T, capacity)
-	} else if clean = capacity < ChunkBytes; clean {
-		*b = alignedBytes(capacity, capacity)
-	} else {
-		*b = dirtyBytes(capacity)
+	if hasPointers(reflect.TypeFor[T]()) {
+		return append(make([]T, 0, capacity), s...), nil
 	}
-	err := InChunks(acct, s, func(from int, piece []T) { copy(grown[from:], piece) })
-	if err == nil && !clean {
-		err = InChunks(acct, grown[len(s):], func(_ int, piece []T) { clear(piece) })
+	grown := alloc.Uncleared[T](capacity)
+	if cap(s) == 0 {
+		return grown[:0], InChunks(acct, grown, func(_ int, piece []T) { clear(piece) })
 	}
-	return grown[:len(s):capacity], err
+	return grown[:len(s)], InChunks(acct, s, func(from int, piece []T) { copy(grown[from:], piece) })
 }
 
 // Free releases the memory of a slice from Grow and returns nil.

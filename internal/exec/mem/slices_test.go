@@ -8,23 +8,20 @@ import (
 	"testing"
 )
 
-// TestGrownMemoryIsCleared grows slices below and above what is cleared in pieces, over
-// memory that has been used.
-func TestGrownMemoryIsCleared(t *testing.T) {
+func TestGrowClearsNewSlicesAndKeepsContents(t *testing.T) {
 	for _, size := range []int{1000, ChunkBytes/2 - 8, ChunkBytes, 3*ChunkBytes + 1} {
 		for range 4 {
-			used := bytes.Repeat([]byte{0xff}, 2*size)
-			runtime.KeepAlive(used)
+			runtime.KeepAlive(bytes.Repeat([]byte{0xff}, size)) // leaves dirty memory for the allocator
 			runtime.GC()
-			budget := NewBudget("query", 0, nil)
-			acct := budget.Account("a test")
-			grown, err := Grow(acct, used[:size:size], size)
-			if err != nil {
-				t.Fatal(err)
+			acct := NewBudget("query", 0, nil).Account("a test")
+			fresh, err := Grow(acct, []byte(nil), size)
+			if err != nil || bytes.Count(fresh[:cap(fresh)], []byte{0}) != cap(fresh) {
+				t.Fatalf("a new slice of %d bytes is not zero: %v", size, err)
 			}
-			whole := grown[:cap(grown)]
-			if len(grown) != size || bytes.Count(whole[:size], []byte{0xff}) != size || bytes.Count(whole[size:], []byte{0}) != cap(grown)-size {
-				t.Errorf("%d bytes have grown to %d of %d that are not what they were, and zeros", size, len(grown), cap(grown))
+			want := bytes.Repeat([]byte{7}, size)
+			grown, err := Grow(acct, append(fresh, want...), size)
+			if err != nil || !bytes.Equal(grown, want) || cap(grown) < 2*size {
+				t.Errorf("%d bytes have grown to %d of %d, or have changed: %v", size, len(grown), cap(grown), err)
 			}
 		}
 	}

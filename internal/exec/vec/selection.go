@@ -1,6 +1,9 @@
 package vec
 
-import "skein/columnar"
+import (
+	"skein/columnar"
+	"skein/internal/bitmap"
+)
 
 // RowAt returns the row at position i of a selection.
 func RowAt(sel []int32, i int) int {
@@ -18,19 +21,19 @@ func SelectNonNull(cols []*columnar.Vector, keys []int, sel []int32, n int, buf 
 	}
 	for _, key := range keys {
 		v := cols[key]
-		if v.Valid == nil {
+		if !MayHaveNulls(v) {
 			continue
-		}
-		if *buf == nil {
-			*buf = make([]int32, 0, columnar.BatchRows)
 		}
 		// In the second round sel is buf itself: the write position never
 		// overtakes the read position.
-		kept := (*buf)[:0]
-		for i := range n {
-			if row := RowAt(sel, i); !v.IsNull(row) {
-				kept = append(kept, int32(row))
-			}
+		kept := Resize(*buf, max(n, 1))[:n]
+		switch {
+		case v.Const:
+			kept = kept[:0]
+		case sel == nil:
+			kept = kept[:bitmap.Keep(kept, Rows(nil, n), v.Valid)]
+		default:
+			kept = kept[:bitmap.Keep(kept, sel, v.Valid)]
 		}
 		*buf, sel, n = kept, kept, len(kept)
 	}
@@ -52,16 +55,32 @@ func AppendRows(dst, sel []int32, n int) []int32 {
 	if sel != nil {
 		return append(dst, sel...)
 	}
-	base := len(dst)
-	dst = Extend(dst, n)
-	for i := range n {
-		dst[base+i] = int32(i)
+	return AppendRange(dst, 0, n)
+}
+
+var ascending = func() (rows [2 * columnar.BatchRows]int32) {
+	for i := range rows {
+		rows[i] = int32(i)
 	}
-	return dst
+	return rows
+}()
+
+// Rows returns sel, or the first n rows if it is nil. The caller must not change them.
+func Rows(sel []int32, n int) []int32 {
+	switch {
+	case sel != nil:
+		return sel
+	case n <= len(ascending):
+		return ascending[:n:n]
+	}
+	return AppendRange(nil, 0, n)
 }
 
 // AppendRange appends the numbers [lo, hi).
 func AppendRange(dst []int32, lo, hi int) []int32 {
+	if lo < hi && hi <= len(ascending) {
+		return append(dst, ascending[lo:hi]...)
+	}
 	for row := lo; row < hi; row++ {
 		dst = append(dst, int32(row))
 	}

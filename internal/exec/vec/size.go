@@ -154,10 +154,9 @@ func SelectedBytes(v *columnar.Vector, sel []int32, n int) int {
 		}
 		return total
 	}
+	text := TextOf(v)
 	for i := range n {
-		if row := RowAt(sel, i); !v.IsNull(row) {
-			total += len(v.BytesAt(row))
-		}
+		total += len(text.At(RowAt(sel, i)))
 	}
 	return total
 }

@@ -66,3 +66,8 @@ func ChildVectors(have []*columnar.Vector, n int) []*columnar.Vector {
 	}
 	return have[:n]
 }
+
+// MayHaveNulls reports whether any row of v is NULL, selected or not.
+func MayHaveNulls(v *columnar.Vector) bool {
+	return v.Valid != nil && (v.Len == 0 || v.NullCount() > 0)
+}

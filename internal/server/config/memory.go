@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"skein/internal/alloc"
 )
 
 // Size is a number of bytes. Its text form is a whole number with an optional
@@ -165,7 +167,13 @@ func (m *Memory) Apply() {
 	if m.Limit() > 0 && (os.Getenv("GOMEMLIMIT") == "" || m.MemoryLimit > 0) {
 		debug.SetMemoryLimit(m.heap())
 	}
+	if m.Limit() >= hugePagesFrom {
+		alloc.UseHugePages()
+	}
 }
+
+// hugePagesFrom is the least memory limit that has room for what huge pages waste.
+const hugePagesFrom = 4 << 30
 
 // minCache is the least default of the cache, up to a quarter of the memory limit.
 const minCache = 256 << 20

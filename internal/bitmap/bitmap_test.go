@@ -1,0 +1,43 @@
+package bitmap
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+func TestLoopsAgreeWithSingleBits(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	random := func(n int) []byte {
+		bits := make([]byte, n)
+		for i := range bits {
+			bits[i] = byte(r.Uint32())
+		}
+		return bits
+	}
+	for range 2000 {
+		src, before, at := random(8), random(16), r.IntN(40)
+		rows := make([]int32, 1+r.IntN(64))
+		var set []int32
+		for i := range rows {
+			if rows[i] = r.Int32N(64); At(src, rows[i]) == 1 {
+				set = append(set, rows[i])
+			}
+		}
+		gathered, appended := slices.Clone(before), slices.Clone(before)
+		Gather(gathered, at, src, rows)
+		Append(appended, at, src, len(rows))
+		for i := range int32(at + len(rows)) {
+			want, also := At(before, i), At(before, i)
+			if k := i - int32(at); k >= 0 {
+				want, also = At(src, rows[k]), At(src, k)
+			}
+			if At(gathered, i) != want || At(appended, i) != also {
+				t.Fatalf("bit %d differs after writing %d bits at %d", i, len(rows), at)
+			}
+		}
+		if kept := rows[:Keep(rows, rows, src)]; !slices.Equal(kept, set) {
+			t.Fatalf("Keep = %v, want %v", kept, set)
+		}
+	}
+}
