@@ -43,7 +43,11 @@ type scan struct {
 	large   bool // more than the cache can hold next to anything else
 	snap    *Snapshot
 	units   []*scanUnit
-	next    atomic.Int64 // index of the first unit nobody started
+	queue   []*scanUnit  // the units in reading order
+	next    atomic.Int64 // index in queue of the first unit nobody started
+	// Set by ReadInOrder.
+	order *segment.Order
+	bound *atomic.Pointer[[]byte]
 }
 
 // ScanStats says how much of a snapshot a scan looks at. What it does not read
@@ -63,11 +67,12 @@ func (s *Scanner) ScanStats() ScanStats {
 	}
 	var last *manifest.Entry
 	for _, u := range s.scan.units {
-		if u.segment != last {
+		read := u.blocks() - int(u.skipped.Load())
+		if u.segment != last && read > 0 {
 			last = u.segment
 			stats.SegmentsRead++
 		}
-		stats.BlocksRead += u.blocks()
+		stats.BlocksRead += read
 	}
 	stats.BlocksRead = min(stats.BlocksRead, stats.Blocks) // single rows may share one
 	return stats
@@ -111,6 +116,10 @@ type scanUnit struct {
 	row      []*columnar.Vector // the columns of the only row, if it was read already
 	// sparse units are decoded block by block, not whole columns at once.
 	sparse   bool
+	skipped  atomic.Int64 // blocks that were left out after planning
+	read     atomic.Int64 // blocks that were read under a bound
+	order    []int32      // the blocks in reading order, if the scan has one
+	ordering sync.Once
 	decoding sync.Mutex
 	vectors  atomic.Pointer[decodedUnit] // set by whoever decoded first
 }
@@ -175,6 +184,7 @@ func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
 			return nil, err
 		}
 	}
+	sc.queue = sc.units
 	batches := 0
 	sc.large = s.tablet.store.cache.IsLarge(sc.decodedSize())
 	for _, u := range sc.units {
@@ -322,9 +332,10 @@ func (w *frameWindow) appendKey(dst []byte, row int) []byte {
 
 // Scanner returns part of a scan's rows.
 type Scanner struct {
-	scan *scan
-	unit *scanUnit
-	rows manifest.Selector
+	scan  *scan
+	unit  *scanUnit
+	rows  manifest.Selector
+	tests []blockTest
 }
 
 // Next returns the next batch of at most columnar.BatchRows rows, nil at the
@@ -340,17 +351,22 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 				return nil, nil
 			}
 		}
-		block := s.unit.next.Add(1) - 1
-		if block >= s.unit.end {
+		position := s.unit.next.Add(1) - 1
+		if position >= s.unit.end {
 			s.scan.letGo(s.unit) // a scan holds no more than it is reading
 			s.unit = nil
 			continue
 		}
+		block := s.scan.blockAt(s.unit, int(position))
 		if s.unit.skip != nil && s.unit.skip[block] {
 			continue
 		}
-		from := max(int(block)*segment.BlockRows, s.unit.from)
-		to := min((int(block)+1)*segment.BlockRows, s.unit.to)
+		if s.unwanted(s.unit.segment.Meta, block) {
+			s.unit.skipped.Add(1)
+			continue
+		}
+		from := max(block*segment.BlockRows, s.unit.from)
+		to := min((block+1)*segment.BlockRows, s.unit.to)
 		batch, err := s.batch(s.unit, from, to)
 		if err != nil {
 			return nil, err
@@ -364,11 +380,11 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 // take returns a unit nobody has started, else one that still has rows.
 func (s *scan) take() *scanUnit {
 	if i := s.next.Add(1) - 1; i < int64(len(s.units)) {
-		return s.units[i]
+		return s.queue[i]
 	}
 	s.next.Store(int64(len(s.units))) // keeps the counter from running away
 	for i := len(s.units) - 1; i >= 0; i-- {
-		if u := s.units[i]; u.next.Load() < u.end {
+		if u := s.queue[i]; u.next.Load() < u.end {
 			return u
 		}
 	}
@@ -385,7 +401,8 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 	switch {
 	case u.row != nil:
 		b.Cols = u.row
-	case u.sparse:
+	case u.sparse || s.scan.bound != nil && int(u.read.Add(1))*segment.BlockRows*sparseShare <= u.segment.Meta.Rows:
+		// A bound usually rules out the rest of a segment after its first blocks.
 		database := s.scan.reader.store.db.NewReader()
 		defer database.Close()
 		reader := *s.scan.reader

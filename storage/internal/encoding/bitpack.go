@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/bits"
 	"unsafe"
+
+	"skein/internal/simd"
 )
 
 // FrameRows is the number of bit-packed integers that share one frame of reference.
@@ -43,25 +45,12 @@ func AppendPacked[T packable](dst []byte, values []T) []byte {
 
 // frame returns the minimum of a block and the bits that hold the differences.
 func frame[T packable](block []T) (base int64, width uint) {
-	lo, hi := valueRange(block)
+	lo, hi := simd.MinMax(block)
 	width = uint(bits.Len64(uint64(int64(hi)) - uint64(int64(lo))))
 	if width > maxPackWidth {
 		width = 64
 	}
 	return int64(lo), width
-}
-
-// valueRange returns the least and the greatest of one or more values.
-func valueRange[T packable](values []T) (lo, hi T) {
-	a, b := int64(values[0]), int64(values[0])
-	for ; len(values) >= 4; values = values[4:] {
-		w, x, y, z := int64(values[0]), int64(values[1]), int64(values[2]), int64(values[3])
-		a, b = min(a, min(min(w, x), min(y, z))), max(b, max(max(w, x), max(y, z)))
-	}
-	for _, v := range values {
-		a, b = min(a, int64(v)), max(b, int64(v))
-	}
-	return T(a), T(b)
 }
 
 // blockBytes is the packed size of n values: whole groups of eight.
@@ -165,6 +154,8 @@ func unpack[T packable](dst []T, src []byte) ([]byte, error) {
 // unpackBlock decodes one frame. The caller has checked that src holds the
 // frame and packSlack bytes more, which keeps the unchecked loads inside it.
 func unpackBlock[T packable](out []T, src []byte, base int64, width uint) {
+	done := simd.Unpack(out, src, base, width)
+	out, src = out[done:], src[done/8*int(width):]
 	switch width {
 	case 0:
 		fill := T(base)

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/alloc"
 	"skein/internal/coltype"
 	"skein/sqlstate"
 )
@@ -280,9 +281,7 @@ func decodePlain(v *columnar.Vector, flags byte, src []byte) error {
 	if len(src) != v.Len*w {
 		return fmt.Errorf("%d values of %d bytes in %d bytes", v.Len, w, len(src))
 	}
-	// Words keep the data aligned for whatever the values are read as.
-	words := make([]uint64, (len(src)+7)/8)
-	v.Data = columnar.Bytes(words)[:len(src)]
+	v.Data = alloc.Uncleared[byte](len(src))
 	copy(v.Data, src)
 	return nil
 }
@@ -318,7 +317,7 @@ func DecodePacked[T packable](rows int, src []byte) ([]T, []byte, error) {
 	if (rows+FrameRows-1)/FrameRows*9+packSlack > len(src) {
 		return nil, nil, fmt.Errorf("%d packed integers do not fit %d bytes", rows, len(src))
 	}
-	out := make([]T, rows)
+	out := alloc.Uncleared[T](rows)
 	rest, err := unpack(out, src)
 	return out, rest, err
 }

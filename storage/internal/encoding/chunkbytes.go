@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/cespare/xxhash/v2"
+
+	"skein/internal/alloc"
 )
 
 // Buffer refers to the bytes of a stored chunk without copying them. A chunk that
@@ -51,7 +53,7 @@ func (c *Buffer) across(from, to int) []byte {
 		case out == nil && hi-lo == to-from:
 			out = p[lo:hi:hi]
 		case out == nil:
-			out = append(make([]byte, 0, to-from), p[lo:hi]...)
+			out = append(alloc.Uncleared[byte](to - from)[:0], p[lo:hi]...)
 		default:
 			out = append(out, p[lo:hi]...)
 		}

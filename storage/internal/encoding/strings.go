@@ -9,6 +9,8 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"skein/columnar"
+	"skein/internal/alloc"
+	"skein/internal/simd"
 )
 
 // Strings are stored as a dictionary when they repeat enough, else as packed
@@ -55,15 +57,10 @@ func decodeDict(v *columnar.Vector, src []byte) error {
 	if err != nil {
 		return err
 	}
-	var seen int32
-	for _, c := range codes {
-		seen |= c
-		if c >= int32(n) {
-			return fmt.Errorf("code %d of a dictionary of %d", c, n)
+	if len(codes) > 0 {
+		if low, high := simd.MinMax(codes); low < 0 || high >= int32(n) {
+			return fmt.Errorf("codes %d to %d of a dictionary of %d", low, high, n)
 		}
-	}
-	if seen < 0 {
-		return fmt.Errorf("negative dictionary code")
 	}
 	dict := &columnar.Vector{Type: v.Type, Len: int(n)}
 	if err := decodeBytes(dict, src); err != nil {
@@ -134,8 +131,7 @@ func decompress(src []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	words := make([]uint64, (size+7)/8)
-	out := columnar.Bytes(words)[:size]
+	out := alloc.Uncleared[byte](size)
 	n, err := lz4.UncompressBlock(src, out)
 	if err != nil {
 		return nil, fmt.Errorf("decompressing %d bytes: %w", len(src), err)

@@ -9,6 +9,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"skein/columnar"
+	"skein/internal/alloc"
 )
 
 // Strings that do not repeat are stored in blocks, so that one of them can be
@@ -61,15 +62,13 @@ func decodeTextBlocks(v *columnar.Vector, per int, src []byte) error {
 		return fmt.Errorf("%d text blocks do not fit %d bytes", blocks, len(src))
 	}
 	sizes, src := src[:4*blocks], src[4*blocks:]
-	offsets := make([]int32, 1, v.Len+1)
-	var data []byte
+	offsets, data := append(alloc.Uncleared[int32](v.Len + 1)[:0], 0), []byte(nil)
 	for b := range blocks {
 		size := binary.LittleEndian.Uint32(sizes[4*b:])
 		if uint64(size) > uint64(len(src)) {
 			return fmt.Errorf("text block of %d bytes does not fit %d", size, len(src))
 		}
 		rows := min(per, v.Len-b*per)
-		start := len(data)
 		var err error
 		if data, offsets, err = appendTextBlock(data, offsets, rows, src[:size]); err != nil {
 			return err
@@ -77,8 +76,8 @@ func decodeTextBlocks(v *columnar.Vector, per int, src []byte) error {
 		if len(data) > 1<<31-1 {
 			return fmt.Errorf("%d bytes of strings in one chunk", len(data))
 		}
-		if b == 0 {
-			data = slices.Grow(data, (len(data)-start)*(blocks-1)+len(data)/8)
+		if b == 0 && blocks > 1 { // the other blocks have about the first one's size
+			data = append(alloc.Uncleared[byte](len(data)*blocks + len(data)*blocks/16)[:0], data...)
 		}
 		src = src[size:]
 	}

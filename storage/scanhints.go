@@ -1,0 +1,129 @@
+package storage
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/storage/internal/segment"
+)
+
+// The methods in this file let a query's operators read less of a scan. They must be called
+// before the first Next of any scanner. A column is a position in ScanOptions.Columns.
+
+// blockTest is a condition on the bounds of an integer column.
+type blockTest struct {
+	column  int // ordinal in the table
+	mayHold func(low, high int64) bool
+}
+
+// SkipUnless lets the scanner skip a block if mayHold is false for the bounds of a column
+// that is stored as an integer, or if the column is all NULL there.
+func (s *Scanner) SkipUnless(column int, mayHold func(low, high int64) bool) {
+	s.tests = append(s.tests, blockTest{s.scan.columns[column], mayHold})
+}
+
+// ReadInOrder makes all scanners begin with the blocks that sort first by a column. If
+// bound is not nil, they skip the blocks that sort wholly after the key that it holds.
+func (s *Scanner) ReadInOrder(column int, descending, nullsFirst bool, bound *atomic.Pointer[[]byte]) {
+	sc := s.scan
+	if sc.order != nil {
+		return
+	}
+	sc.order, sc.bound = &segment.Order{Column: sc.columns[column], Descending: descending, NullsFirst: nullsFirst}, bound
+	sc.queue = slices.Clone(sc.units)
+	slices.SortStableFunc(sc.queue, func(a, b *scanUnit) int {
+		return sc.order.CompareSegments(sc.reader.table, a.segment.Meta, b.segment.Meta)
+	})
+}
+
+// blockAt returns the block that is read at a position of a unit.
+func (s *scan) blockAt(u *scanUnit, position int) int {
+	if s.order == nil {
+		return position
+	}
+	first := u.from / segment.BlockRows
+	u.ordering.Do(func() {
+		for b := first; b < int(u.end); b++ {
+			u.order = append(u.order, int32(b))
+		}
+		s.order.SortBlocks(s.reader.table, u.segment.Meta, u.order)
+	})
+	return int(u.order[position-first])
+}
+
+// unwanted reports whether the bound or a test rules a block out.
+func (s *Scanner) unwanted(meta *segment.Meta, block int) bool {
+	table := s.scan.reader.table
+	if s.scan.bound != nil {
+		if key := s.scan.bound.Load(); key != nil && s.scan.order.After(table, meta, block, *key) {
+			return true
+		}
+	}
+	for _, t := range s.tests {
+		if low, high := meta.IntegerBounds(table, t.column, block); low > high || !t.mayHold(low, high) {
+			return true
+		}
+	}
+	return false
+}
+
+// Statistic is a figure about one column that segment metadata may hold.
+type Statistic struct {
+	Kind   StatisticKind
+	Column int
+}
+
+// StatisticKind selects a Statistic.
+type StatisticKind uint8
+
+// The statistics. The counts are BIGINT, and the others have the type of the column.
+const (
+	CountRows StatisticKind = iota
+	CountValues
+	Minimum
+	Maximum
+)
+
+// Summarize takes the whole segments for which the metadata has all the statistics out of
+// the scan. For each statistic it returns one constant per such segment.
+func (s *Scanner) Summarize(statistics []Statistic) [][]*columnar.Vector {
+	out, row := make([][]*columnar.Vector, len(statistics)), make([]*columnar.Vector, len(statistics))
+	for _, u := range s.scan.units {
+		if u.wanted() < u.segment.Meta.Rows {
+			continue
+		}
+		visible := u.segment.VisibleRows(s.scan.ts)
+		for i, statistic := range statistics {
+			row[i] = s.scan.statistic(u.segment.Meta, visible, statistic)
+		}
+		if slices.Contains(row, nil) {
+			continue
+		}
+		for i, v := range row {
+			out[i] = append(out[i], v)
+		}
+		u.next.Store(u.end)
+		u.skipped.Store(int64(u.blocks()))
+	}
+	return out
+}
+
+// statistic returns nil if the rows must be read.
+func (s *scan) statistic(meta *segment.Meta, visible int, of Statistic) *columnar.Vector {
+	count, known := visible, true
+	switch {
+	case of.Kind == CountRows:
+	case visible < meta.Rows:
+		return nil
+	case of.Kind == CountValues:
+		count, known = meta.Values(s.reader.table, s.columns[of.Column])
+	default:
+		return meta.Extreme(s.reader.table, s.columns[of.Column], of.Kind == Maximum)
+	}
+	if !known {
+		return nil
+	}
+	return columnar.NewConst(catalog.BigInt, columnar.Bytes([]int64{int64(count)}), 1)
+}
