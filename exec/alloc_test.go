@@ -45,7 +45,7 @@ func steadyQueries() map[string]func(times int) Operator {
 		},
 		"Q9": func(times int) Operator {
 			hashJoin := &planner.HashJoin{Kind: planner.InnerJoin, On: []planner.JoinKey{{}}, Build: planner.BuildRight, Schema: exectest.JoinSchema(keys, keys)}
-			parts := vectest.Must(join.New(hashJoin, []Operator{in(keys, keyRows, times)}, []Operator{in(keys, keyRows[:2], 1)}, &Env{}))
+			parts := vectest.Must(join.New(hashJoin, []Operator{in(keys, keyRows, times)}, []Operator{in(keys, keyRows[:2], 1)}, nil, &Env{}))
 			calls := []planner.AggCall{{Func: planner.Sum, Arg: 2, DataType: catalog.Decimal(38, 2)}}
 			return vectest.Must(aggtest.TwoPhase(parts, []int{1, 4}, calls, nil))
 		},

@@ -133,7 +133,7 @@ func BenchmarkJoin(b *testing.B) {
 		in := func(batches []*columnar.Batch) []Operator {
 			return []Operator{&replayOp{Source: exectest.Source{Output: schema, Batches: batches}, times: 1}}
 		}
-		drainBench(b, vectest.Must(join.New(op, in(probe), in(build), &Env{}))[0])
+		drainBench(b, vectest.Must(join.New(op, in(probe), in(build), nil, &Env{}))[0])
 	}
 	reportRows(b, probeRows)
 }
@@ -156,7 +156,7 @@ func BenchmarkSort(b *testing.B) {
 		})
 		b.Run("top 100 by "+name, func(b *testing.B) {
 			for b.Loop() {
-				drainBench(b, vectest.Must(sorting.NewTopK(&replayOp{Source: exectest.Source{Output: schema, Batches: data}, times: 1}, keys, len(keys), 100, &Env{})))
+				drainBench(b, vectest.Must(sorting.NewTopK(&replayOp{Source: exectest.Source{Output: schema, Batches: data}, times: 1}, keys, len(keys), 100, nil, &Env{})))
 			}
 			reportRows(b, rows)
 		})

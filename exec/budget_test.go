@@ -42,11 +42,11 @@ func TestBudgetExhaustion(t *testing.T) {
 	for name, make := range map[string]func(*Budget) (Operator, error){
 		"sort": func(b *Budget) (Operator, error) { return sorting.NewSort(in(), keys, &Env{Budget: b}) },
 		"top-k": func(b *Budget) (Operator, error) {
-			return sorting.NewTopK(in(), keys, len(keys), 30000, &Env{Budget: b})
+			return sorting.NewTopK(in(), keys, len(keys), 30000, nil, &Env{Budget: b})
 		},
 		"aggregation": func(b *Budget) (Operator, error) { return aggtest.TwoPhase([]Operator{in()}, []int{0}, calls, b) },
 		"hash join": func(b *Budget) (Operator, error) {
-			parts, err := join.New(hashJoin, []Operator{in()}, []Operator{in()}, &Env{Budget: b})
+			parts, err := join.New(hashJoin, []Operator{in()}, []Operator{in()}, nil, &Env{Budget: b})
 			return operator.NewUnion(parts), err
 		},
 	} {

@@ -3,6 +3,7 @@ package exec
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -16,7 +17,6 @@ import (
 	"skein/internal/exec/sorting"
 	"skein/internal/exec/spill"
 	"skein/internal/exec/vec"
-	"skein/internal/exec/window"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -71,7 +71,8 @@ type builder struct {
 	stack       []*stream
 	profile     *operator.Profile // nil: nothing is measured
 	whole       *operator.Env     // env is one operator's view of it while that is measured
-	at          int               // the operator being made
+	ops         []planner.Operator
+	at          int // the operator being made
 	scans       mem.ScanLease
 	stored      []*spill.Log // what StoredSources read
 	// scanOnly says that the operators so far only read, filter and project a tablet.
@@ -79,6 +80,7 @@ type builder struct {
 }
 
 func (b *builder) run(ctx context.Context, ops []planner.Operator) (operator.Operator, error) {
+	b.ops = ops
 	sinks := false
 	for i, op := range ops {
 		_, isSink := op.(*planner.ExchangeSink)
@@ -213,15 +215,15 @@ func (b *builder) unary(op planner.Operator) error {
 	case *planner.ProjectOp:
 		return b.each(func(in operator.Operator) (operator.Operator, error) { return operator.NewProject(in, op, budget) })
 	case *planner.PartialAggregate:
-		return b.each(func(in operator.Operator) (operator.Operator, error) { return agg.NewPartial(in, op, budget) })
+		return b.partial(op)
 	case *planner.FinalAggregate:
-		return b.sharded(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewFinal(in, op, b.env, 0) })
+		return b.aggregate(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewFinal(in, op, b.env, 0) })
 	case *planner.CompleteAggregate:
-		return b.sharded(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewComplete(in, op, b.env, 0) })
+		return b.aggregate(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewComplete(in, op, b.env, 0) })
 	case *planner.UnnestOp:
 		return b.each(func(in operator.Operator) (operator.Operator, error) { return operator.NewUnnest(in, op) })
 	case *planner.WindowOp:
-		return b.single(func(in operator.Operator) (operator.Operator, error) { return window.New(in, op, b.sortEnv()) })
+		return b.window(op)
 	case *planner.MergeSort:
 		return b.mergeSort(op)
 	case *planner.TopK:
@@ -275,24 +277,6 @@ func (b *builder) single(wrap func(operator.Operator) (operator.Operator, error)
 	return b.each(wrap)
 }
 
-// sharded puts an aggregate on top of all parts, divided by group among as many
-// parts as may run in parallel.
-func (b *builder) sharded(groupBy []int, wrap func(operator.Operator) (operator.Operator, error)) error {
-	s := b.top()
-	if len(groupBy) == 0 || len(s.parts) == 1 || b.parallelism == 1 {
-		return b.single(wrap)
-	}
-	if err := execerr.CheckOrdinals("GROUP BY", groupBy, s.parts[0].Schema()); err != nil {
-		return err
-	}
-	parts, err := agg.NewShards(s.parts, groupBy, b.parallelism, wrap)
-	if err != nil {
-		return err
-	}
-	*s = stream{parts: parts}
-	return nil
-}
-
 // sorted sorts every part and merges them. Without a limit ties rank by part,
 // then by arrival; with one they rank by further columns, so that the winners
 // do not depend on which part reads what when.
@@ -309,8 +293,9 @@ func (b *builder) sorted(keys []planner.SortKey, limit int64) error {
 // limited keeps the first rows in the order of keys, by the first few of which
 // most rows are told apart.
 func (b *builder) limited(keys []planner.SortKey, few int, limit int64) error {
+	bound := new(atomic.Pointer[[]byte])
 	if err := b.each(func(in operator.Operator) (operator.Operator, error) {
-		return sorting.NewTopK(in, keys, few, limit, b.env)
+		return sorting.NewTopK(in, keys, few, limit, bound, b.env)
 	}); err != nil {
 		return err
 	}
@@ -441,7 +426,7 @@ func (b *builder) join(op *planner.HashJoin) error {
 	}
 	n := len(b.stack)
 	left, right := b.stack[n-2], b.stack[n-1]
-	parts, err := join.New(op, left.parts, right.parts, b.env)
+	parts, err := join.New(op, left.parts, right.parts, b.columnsRead(op.Schema), b.env)
 	if err != nil {
 		return err
 	}

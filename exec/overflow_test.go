@@ -29,7 +29,7 @@ func overflowCases() map[string]func(env *Env) (Operator, error) {
 			schema, left := exectest.Numbered(leftRows, leftKey)
 			_, right := exectest.Numbered(20000, rightKey)
 			op := &planner.HashJoin{Kind: kind, On: on, Residual: residual, Build: planner.BuildRight, Schema: exectest.JoinOutput(kind, schema, schema)}
-			parts, err := join.New(op, []Operator{&exectest.Source{Output: schema, Batches: left}}, []Operator{&exectest.Source{Output: schema, Batches: right}}, env)
+			parts, err := join.New(op, []Operator{&exectest.Source{Output: schema, Batches: left}}, []Operator{&exectest.Source{Output: schema, Batches: right}}, nil, env)
 			return operator.NewUnion(parts), err
 		}
 	}
@@ -82,7 +82,7 @@ func overflowCases() map[string]func(env *Env) (Operator, error) {
 			planner.WindowCall{Func: planner.FirstValue, Args: []int{2}, DataType: catalog.Text, Frame: frame}),
 		"top-k": func(env *Env) (Operator, error) {
 			schema, batches := exectest.Numbered(20000, id)
-			return sorting.NewTopK(&exectest.Source{Output: schema, Batches: batches}, sorting.WithTieBreakers([]planner.SortKey{{Column: 1}}, schema), 1, 15000, env)
+			return sorting.NewTopK(&exectest.Source{Output: schema, Batches: batches}, sorting.WithTieBreakers([]planner.SortKey{{Column: 1}}, schema), 1, 15000, nil, env)
 		},
 	}
 }

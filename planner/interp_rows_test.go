@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // joinRows joins rows to so many output columns.
@@ -151,26 +152,50 @@ func distinctOn(rows []row, column int) []row {
 	return out
 }
 
+// splitCall returns the function that a call is a stage of, whether the call takes that
+// function's states, and the state column that it returns, or -1 for the result.
+func splitCall(c AggCall) (f AggFunc, merges bool, state int) {
+	name, stage, _ := strings.Cut(string(c.Func), ".")
+	if _, n, ok := strings.Cut(stage, "state"); ok {
+		return AggFunc(name), strings.HasPrefix(stage, "merge"), int(n[0] - '1')
+	}
+	return AggFunc(name), stage == "merge", -1
+}
+
+// foldState returns the state of f from columns that hold its arguments, or its states.
+func foldState(f AggFunc, g []row, merges bool, columns []int) row {
+	count := func(i int) int64 {
+		if !merges {
+			return countRows(g, columns[0])
+		}
+		n, _ := fold(g, columns[i], add).(int64)
+		return n
+	}
+	switch f {
+	case Count:
+		return row{count(0)}
+	case Sum:
+		return row{fold(g, columns[0], add)}
+	case Avg:
+		return row{fold(g, columns[0], add), count(1)}
+	case AnyValue:
+		return row{fold(g, columns[0], keepFirst)}
+	case Min:
+		return row{fold(g, columns[0], extreme(-1))}
+	case Max:
+		return row{fold(g, columns[0], extreme(1))}
+	}
+	panic("cannot evaluate " + f)
+}
+
 func partialRows(rows []row, by []int, calls []AggCall) []row {
 	keys, groups := groupRows(rows, by)
 	var out []row
 	for i, g := range groups {
 		r := slices.Clone(keys[i])
 		for _, c := range calls {
-			switch c.Func {
-			case Count:
-				r = append(r, countRows(g, c.Arg))
-			case Sum:
-				r = append(r, fold(g, c.Arg, add))
-			case Avg:
-				r = append(r, fold(g, c.Arg, add), countRows(g, c.Arg))
-			case AnyValue:
-				r = append(r, fold(g, c.Arg, keepFirst))
-			case Min:
-				r = append(r, fold(g, c.Arg, extreme(-1)))
-			case Max:
-				r = append(r, fold(g, c.Arg, extreme(1)))
-			}
+			f, merges, _ := splitCall(c)
+			r = append(r, foldState(f, g, merges, append([]int{c.Arg}, c.Args...))...)
 		}
 		out = append(out, r)
 	}
@@ -184,24 +209,14 @@ func finalRows(rows []row, by []int, calls []AggCall) []row {
 		r := slices.Clone(keys[i])
 		at := len(by)
 		for _, c := range calls {
-			switch c.Func {
-			case Count:
-				n, _ := fold(g, at, add).(int64)
-				r = append(r, n)
-			case Sum:
-				r = append(r, fold(g, at, add))
-			case Avg:
-				n, _ := fold(g, at+1, add).(int64)
-				r = append(r, average(fold(g, at, add), n))
-				at++
-			case AnyValue:
-				r = append(r, fold(g, at, keepFirst))
-			case Min:
-				r = append(r, fold(g, at, extreme(-1)))
-			case Max:
-				r = append(r, fold(g, at, extreme(1)))
+			f, _, column := splitCall(c)
+			state := foldState(f, g, true, []int{at, at + 1})
+			if f == Avg && column < 0 {
+				r = append(r, average(state[0], state[1].(int64)))
+			} else {
+				r = append(r, state[max(column, 0)])
 			}
-			at++
+			at += len(state)
 		}
 		out = append(out, r)
 	}

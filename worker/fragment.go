@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,7 +25,7 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 	env := &exec.Env{
 		Tables:      &tableReader{service: s, query: f.query},
 		Exchanges:   &exchangeReader{service: s, fragment: f},
-		Parallelism: s.cfg.parallelism,
+		Parallelism: max(1, s.cfg.parallelism/s.registry.siblings(f)),
 		Budget:      f.query.budget,
 		SpillDir:    s.cfg.spillDir,
 		MaxSpill:    lowerLimit(f.plan.MaxSpill, s.cfg.spillLimit),
@@ -47,6 +48,38 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 		env.Keys = func(ctx context.Context) *exec.KeyUnion { return f.keys.wait(ctx, s.cfg.joinKeyWait) }
 	}
 	return env.Shared()
+}
+
+// siblings returns how many fragments on this worker, f included, get the partitions of the
+// same rows and scan nothing. They have equal work, so they divide the cores.
+func (r *registry) siblings(f *fragment) int {
+	source := func(f *fragment) (planner.FragmentID, bool) {
+		first, ok := f.plan.Operators[0].(*planner.ExchangeSource)
+		if !ok || slices.ContainsFunc(f.plan.Operators, func(op planner.Operator) bool {
+			_, scans := op.(*planner.TabletScan)
+			return scans
+		}) {
+			return 0, false
+		}
+		x := f.inputs[first.Exchange].exchange
+		if x == nil {
+			return 0, false
+		}
+		return x.Producer, x.Kind == planner.HashRepartitionExchange
+	}
+	producer, ok := source(f)
+	if !ok {
+		return 1
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := 0
+	for _, other := range f.query.fragments {
+		if p, ok := source(other); ok && p == producer {
+			n++
+		}
+	}
+	return max(n, 1)
 }
 
 // lowerLimit is the lower of two limits, where 0 means that a limit is not set.

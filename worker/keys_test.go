@@ -132,7 +132,8 @@ func TestProducersDropWhatNobodyLooksFor(t *testing.T) {
 				if awaits {
 					want = uint64(stored)
 				}
-				if rows != want || rows+dropped != 2*each {
+				// The scan skips whole blocks by the keys' range, and those rows are not counted.
+				if rows != want || rows+dropped > 2*each || awaits != (dropped > 0) {
 					t.Errorf("%s, awaiting keys %t: %d rows are sent and %d dropped", name, awaits, rows, dropped)
 				}
 			}

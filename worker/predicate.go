@@ -174,11 +174,16 @@ func comparable(scan *planner.TabletScan, operand planner.Expr, literal *planner
 		return 0, nil, false
 	}
 	dt := scan.Table.Columns[column].Type
-	if dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO || coltype.HasJSON(dt) || coltype.IsNested(dt) || !catalog.KeyableType(dt) {
-		return 0, nil, false // no order by which data could be skipped
+	if !hasZoneOrder(dt) {
+		return 0, nil, false
 	}
 	value, ok := asType(literal, dt)
 	return column, value, ok
+}
+
+// hasZoneOrder reports whether zone maps can skip data by the order of a type.
+func hasZoneOrder(dt arrow.DataType) bool {
+	return dt.ID() != arrow.INTERVAL_MONTH_DAY_NANO && !coltype.HasJSON(dt) && !coltype.IsNested(dt) && catalog.KeyableType(catalog.PublicType(dt))
 }
 
 // keepsOrder reports whether a cast maps every value to an equal one.

@@ -60,9 +60,13 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 	schema, exact := scanSchema(scan), byKey(scan, skipping)
 	operators := make([]exec.Operator, len(sources))
 	for i, source := range sources {
-		operators[i] = &scanOperator{
+		op := &scanOperator{
 			schema: schema, stored: source, source: layout.over(source), exact: exact,
 			failed: func(err error) error { return r.service.replicas.damaged(scan.Tablet, pinned, err) },
+		}
+		operators[i] = op
+		if scanner, ok := source.(*storage.Scanner); ok {
+			operators[i] = hintedScan{op, scanner, &layout}
 		}
 	}
 	return operators, nil

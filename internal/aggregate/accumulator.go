@@ -62,6 +62,14 @@ type Invertible interface {
 	CombineFrames(first int, frame FrameFunc) error
 }
 
+// FrameSlider is an Accumulator that computes frames which only move forward, each in
+// amortized constant time and without subtraction.
+type FrameSlider interface {
+	// SlideFrames is like Invertible.CombineFrames. A frame must have at most one span, and
+	// neither of its ends may move back.
+	SlideFrames(first int, frame FrameFunc) error
+}
+
 // FrameFunc returns the window frame of a row. The result is valid until the next call.
 type FrameFunc func(row int) ([]Span, error)
 

@@ -14,7 +14,6 @@ func init() {
 		PreservesNotNull:  true,
 		IgnoresDuplicates: true,
 		OrderSensitive:    true,
-		Reaggregate:       "any_value",
 		State:             []StateColumn{{Type: firstArg, Nullable: true}},
 		New:               newFirstState,
 	})

@@ -298,12 +298,28 @@ func (c *fixture) checkProperties() {
 	if c.f.IgnoresDuplicates {
 		c.equal("with duplicates", c.singlePhase(nil, all, c.between(0, 9)), want)
 	}
-	if c.f.Reaggregate != "" {
-		parts := append(c.singlePhase(nil, c.between(0, 9)), c.singlePhase(nil, c.between(9, inputRows))...)
-		schema := vectest.Schema(c.call.DataType)
-		calls := []planner.AggCall{{Func: planner.AggFunc(c.f.Reaggregate), DataType: c.call.DataType}}
-		c.equal("reaggregated", c.run(&planner.CompleteAggregate{Calls: calls, Schema: schema}, schema, parts...), want)
+	if c.f.Stages != nil {
+		c.equal("in stages", c.inStages(), want)
 	}
+}
+
+// inStages computes the call in three steps. The last one also gets a row of NULLs.
+func (c *fixture) inStages() []*columnar.Batch {
+	schema, calls := c.schema, []planner.AggCall{c.call}
+	batches := []*columnar.Batch{c.between(0, 0), c.between(0, 9), c.between(9, inputRows)}
+	for range 2 {
+		lower, merges := (&planner.Aggregate{Input: &planner.Values{Fields: schema}, Calls: calls}).InStages()
+		var states []*columnar.Batch
+		for _, b := range batches {
+			states = append(states, c.run(&planner.CompleteAggregate{Calls: lower.Calls, Schema: lower.Schema()}, schema, b)...)
+		}
+		schema, calls, batches = lower.Schema(), merges, states
+	}
+	nulls := &columnar.Batch{Len: 1}
+	for _, f := range vec.PhysicalSchema(schema).Fields() {
+		nulls.Cols = append(nulls.Cols, columnar.NewNull(f.Type, 1))
+	}
+	return c.run(&planner.CompleteAggregate{Calls: calls, Schema: vectest.Schema(c.call.DataType)}, schema, append(batches, nulls)...)
 }
 
 func (c *fixture) checkTwoPhases() {

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/bitmap"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
@@ -17,7 +18,6 @@ func init() {
 		Star:        true,
 		Result:      always(catalog.BigInt),
 		ZeroIfEmpty: true,
-		Reaggregate: "sum",
 		State:       []StateColumn{{Type: always(catalog.BigInt)}},
 		New:         newCount,
 	})
@@ -51,12 +51,17 @@ func (s *countState) CanReturn(dt arrow.DataType) bool { return dt.ID() == arrow
 
 func (s *countState) Update(b *columnar.Batch, ids []int32) error {
 	switch {
+	case s.merge && b.Cols[s.col].Valid == nil && !b.Cols[s.col].Const:
+		vals := columnar.Values[int64](b.Cols[s.col])
+		for i, row := range vec.Rows(b.Sel, b.Len) {
+			s.counts[groupAt(ids, i)] += vals[row]
+		}
 	case s.merge:
 		v := b.Cols[s.col]
 		vals := columnar.Values[int64](v)
 		forEachValue(v, b, ids, func(row int, id int32) { s.counts[id] += vals[row] })
 	case s.col >= 0 && b.Cols[s.col].Valid != nil:
-		forEachValue(b.Cols[s.col], b, ids, func(_ int, id int32) { s.counts[id]++ })
+		s.countValues(b.Cols[s.col], b, ids)
 	case ids == nil:
 		s.counts[0] += int64(b.Rows())
 	default:
@@ -65,6 +70,19 @@ func (s *countState) Update(b *columnar.Batch, ids []int32) error {
 		}
 	}
 	return nil
+}
+
+func (s *countState) countValues(v *columnar.Vector, b *columnar.Batch, ids []int32) {
+	switch {
+	case v.Const:
+		forEachValue(v, b, ids, func(_ int, id int32) { s.counts[id]++ })
+	case ids == nil && b.Sel == nil:
+		s.counts[0] += int64(columnar.CountBits(v.Valid, b.Len))
+	default:
+		for i, row := range vec.Rows(b.Sel, b.Len) {
+			s.counts[groupAt(ids, i)] += int64(bitmap.At(v.Valid, row))
+		}
+	}
 }
 
 func (s *countState) EmitState(lo, hi int, out []*columnar.Vector) { s.emit(lo, hi, out[0]) }

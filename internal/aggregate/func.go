@@ -46,9 +46,8 @@ type Func struct {
 	// AppliesOrder means that the accumulator follows Input.Order itself, so a call with
 	// ORDER BY still has partial states.
 	AppliesOrder bool
-	// Reaggregate names a function that computes the exact result from the results of
-	// subsets of the rows. It is empty if there is none.
-	Reaggregate string
+	// Stages is set for a function that a plan may compute in several steps.
+	Stages *Stages
 	// Extremum lets a sliding window use a monotonic queue instead of the accumulator.
 	Extremum Extremum
 

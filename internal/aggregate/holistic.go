@@ -15,6 +15,8 @@ type Holistic struct {
 	// Concatenates means that a result is as large as its arguments together. The operator
 	// then bounds the size of each result and of each batch.
 	Concatenates bool
+	// Selects means that Emit needs only the rows of a few ranks, so it accepts a Selector.
+	Selects bool
 	// Supports reports whether Emit handles these physical types.
 	Supports func(args []arrow.DataType, result arrow.DataType) bool
 	// Emit writes one result per group.
@@ -53,8 +55,18 @@ type Groups struct {
 	Order []int32
 	// Offsets delimit the groups in Order. There is one more offset than there are groups.
 	Offsets []int32
+	// Selector, if not nil, finds rows by rank. Order then does not follow ORDER BY.
+	Selector Selector
 	// Account is charged for large results.
 	Account *mem.Account
+}
+
+// Selector finds rows by their rank in ORDER BY.
+type Selector interface {
+	// Load sets the rows to select from.
+	Load(rows []int32) error
+	// Nth returns the row of a rank, from 0.
+	Nth(rank int) int32
 }
 
 func (g *Groups) len() int { return len(g.Offsets) - 1 }

@@ -10,8 +10,10 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/coltype"
+	"skein/internal/exec/i128"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
+	"skein/internal/simd"
 	"skein/sqlstate"
 )
 
@@ -32,7 +34,6 @@ func extremum(which Extremum, param Param, name string, aliases ...string) Func 
 		Params:            []Param{param},
 		Result:            firstArg,
 		IgnoresDuplicates: true,
-		Reaggregate:       name,
 		Extremum:          which,
 		State:             []StateColumn{{Type: firstArg, Nullable: true}},
 		New: func(in Input) (Accumulator, error) {
@@ -111,6 +112,14 @@ func (s *extremeState[T]) Update(b *columnar.Batch, ids []int32) error {
 	vals := columnar.Values[T](v)
 	plain := !v.Const && v.Valid == nil && ids != nil
 	switch {
+	case !v.Const && v.Valid == nil && ids == nil && b.Sel == nil && b.Len > 0:
+		x, high := simd.MinMax(vals[:b.Len])
+		if s.largest {
+			x = high
+		}
+		if !s.seen[0] || (x > s.vals[0]) == s.largest {
+			s.vals[0], s.seen[0] = x, true
+		}
 	case plain && s.largest:
 		for i, id := range ids {
 			if x := vals[vec.RowAt(b.Sel, i)]; !s.seen[id] || x > s.vals[id] {
@@ -187,12 +196,36 @@ func (s *extremeByState[T]) Update(b *columnar.Batch, ids []int32) error {
 	if s.largest {
 		sign = -1
 	}
+	if floats, ok := any(s).(*extremeByState[float64]); ok && !v.Const && v.Valid == nil {
+		foldFloatExtremes(floats, columnar.Values[float64](v), vec.Rows(b.Sel, b.Len), ids, sign)
+		return nil
+	}
+	if v.Type.ID() == arrow.DECIMAL128 && !v.Const && v.Valid == nil {
+		best, values := vec.BytesAs[i128.Int](columnar.Bytes(s.vals)), columnar.Values[i128.Int](v)
+		for i, row := range vec.Rows(b.Sel, b.Len) {
+			if x, id := values[row], groupAt(ids, i); !s.seen[id] || best[id].Less(x) == s.largest {
+				best[id], s.seen[id] = x, true
+			}
+		}
+		return nil
+	}
 	forEachValue(v, b, ids, func(row int, id int32) {
 		if x := vals[row]; !s.seen[id] || s.compare(x, s.vals[id])*sign < 0 {
 			s.vals[id], s.seen[id] = x, true
 		}
 	})
 	return nil
+}
+
+// foldFloatExtremes calls compare only if the processor's comparison, which does not
+// order NaN, cannot rule a value out.
+func foldFloatExtremes(s *extremeByState[float64], vals []float64, rows, ids []int32, sign int) {
+	for i, row := range rows {
+		x, id := vals[row], groupAt(ids, i)
+		if best := s.vals[id]; !s.seen[id] || !(x*float64(sign) >= best*float64(sign)) && s.compare(x, best)*sign < 0 {
+			s.vals[id], s.seen[id] = x, true
+		}
+	}
 }
 
 func (s *extremeByState[T]) EmitState(lo, hi int, out []*columnar.Vector) {

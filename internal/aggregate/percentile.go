@@ -118,7 +118,7 @@ type quantile struct {
 func (q quantile) describe(name string, params ...Param) Func {
 	return Func{
 		Name: name, Params: params, Sorted: true, Result: quantileResult,
-		Holistic: &Holistic{Supports: resultIs(quantileResult), Emit: q.emit, Slide: q.slide},
+		Holistic: &Holistic{Selects: true, Supports: resultIs(quantileResult), Emit: q.emit, Slide: q.slide},
 	}
 }
 
@@ -126,15 +126,30 @@ func (q quantile) emit(groups Groups, out *columnar.Vector) error {
 	ResetVector(out)
 	for g := range groups.len() {
 		rows := groups.rows(g)
-		if len(groups.Args) > 1 && slices.ContainsFunc(rows, func(row int32) bool { return !groups.Args[1].SameBytes(int(rows[0]), int(row)) }) {
+		if len(groups.Args) > 1 && !allSame(groups.Args[1], rows) {
 			return sqlstate.New(sqlstate.GroupingError, "the fraction of a percentile differs between the rows of a group").
 				WithHint("Use a constant or a column of GROUP BY.")
 		}
-		if err := q.appendResult(groups.Args, len(rows), func(k int) int32 { return rows[k] }, out); err != nil {
+		nth := func(k int) int32 { return rows[k] }
+		if groups.Selector != nil {
+			if err := groups.Selector.Load(rows); err != nil {
+				return err
+			}
+			nth = groups.Selector.Nth
+		}
+		if err := q.appendResult(groups.Args, len(rows), nth, out); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func allSame(col *rowstore.Column, rows []int32) bool {
+	if col.Width() == 8 && col.Valid() == nil {
+		words := vec.BytesAs[uint64](col.Fixed())
+		return !slices.ContainsFunc(rows, func(row int32) bool { return words[row] != words[rows[0]] })
+	}
+	return !slices.ContainsFunc(rows, func(row int32) bool { return !col.SameBytes(int(rows[0]), int(row)) })
 }
 
 // appendResult appends the result for n rows. nth returns the row of a rank, from 0.

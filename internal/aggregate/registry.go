@@ -1,5 +1,7 @@
 package aggregate
 
+import "cmp"
+
 // registry maps names and aliases to functions. It does not change after initialization.
 var registry = map[string]*Func{}
 
@@ -13,6 +15,9 @@ func register(f Func) {
 			panic("aggregate: " + name + " is registered twice")
 		}
 		registry[name] = &f
+	}
+	if f.New != nil && !f.OrderSensitive && !f.KeepsNulls {
+		addStages(&f)
 	}
 }
 
@@ -28,5 +33,5 @@ func Get[S ~string](name S) *Func {
 	if f := registry[string(name)]; f != nil && f.Name == string(name) {
 		return f
 	}
-	return &unknown
+	return cmp.Or(stageFuncs[string(name)], &unknown)
 }

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/bitmap"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
@@ -23,10 +24,9 @@ func init() {
 		return SumState(args[0])
 	}
 	register(Func{
-		Name:   "sum",
-		Params: []Param{additiveParam},
-		Result: sumResult,
-		// There is no Reaggregate: the sum of a subset could overflow or round.
+		Name:         "sum",
+		Params:       []Param{additiveParam},
+		Result:       sumResult,
 		State:        []StateColumn{{Type: sumType, Nullable: true}},
 		SharedState:  "sum",
 		RoundsFloats: true,
@@ -102,6 +102,14 @@ func (s *exactSum) add(x int64) {
 	s.n++
 }
 
+// addIf adds x if valid is 1, without a branch.
+func (s *exactSum) addIf(x, valid int64) {
+	var carry uint64
+	s.lo, carry = bits.Add64(s.lo, uint64(x&-valid), 0)
+	s.hi += x&-valid>>63 + int64(carry)
+	s.n += valid
+}
+
 // addWide returns false when the sum leaves 128 bits.
 func (s *exactSum) addWide(hi int64, lo uint64) bool {
 	var carry uint64
@@ -165,8 +173,12 @@ func (s *exactSumState) Update(b *columnar.Batch, ids []int32) error {
 func sumExact[T int16 | int32 | int64](sums []exactSum, v *columnar.Vector, b *columnar.Batch, ids []int32) {
 	vals := columnar.Values[T](v)
 	switch {
-	case v.Const || v.Valid != nil:
+	case v.Const:
 		forEachValue(v, b, ids, func(row int, id int32) { sums[id].add(int64(vals[row])) })
+	case v.Valid != nil:
+		for i, row := range vec.Rows(b.Sel, b.Len) {
+			sums[groupAt(ids, i)].addIf(int64(vals[row]), int64(bitmap.At(v.Valid, row)))
+		}
 	case ids == nil:
 		sumAll(&sums[0], vals, b)
 	case b.Sel == nil:
@@ -205,14 +217,16 @@ func sumAll[T int16 | int32 | int64](sum *exactSum, vals []T, b *columnar.Batch)
 func (s *exactSumState) foldWide(v *columnar.Vector, b *columnar.Batch, ids []int32) error {
 	vals := columnar.Values[vec.Word128](v)
 	fits := true
-	if v.Const || v.Valid != nil || ids == nil {
+	if v.Const {
 		forEachValue(v, b, ids, func(row int, id int32) {
 			fits = s.sums[id].addWide(int64(vals[row][1]), vals[row][0]) && fits
 		})
 	} else {
-		for i, id := range ids {
-			x := &vals[vec.RowAt(b.Sel, i)]
-			fits = s.sums[id].addWide(int64(x[1]), x[0]) && fits
+		sums, valid := s.sums, v.Valid
+		for i, row := range vec.Rows(b.Sel, b.Len) {
+			if x := &vals[row]; valid == nil || bitmap.At(valid, row) != 0 {
+				fits = sums[groupAt(ids, i)].addWide(int64(x[1]), x[0]) && fits
+			}
 		}
 	}
 	if !fits {
@@ -343,90 +357,4 @@ func exactQuotient(s *exactSum, scale int) float64 {
 	den.Mul(den, big.NewInt(s.n))
 	f, _ := new(big.Rat).SetFrac(num, den).Float64()
 	return f
-}
-
-// floatSum is the sum of a group's floats, and how many there were.
-type floatSum struct {
-	sum float64
-	n   int64
-}
-
-// floatSumState is exactSumState for floats.
-type floatSumState struct {
-	acct    *mem.Account
-	col     int
-	count   int // as in exactSumState
-	average bool
-	sums    []floatSum
-}
-
-func (s *floatSumState) Reserve(n int) error { return mem.Extend(s.acct, &s.sums, n) }
-func (s *floatSumState) Free()               { s.sums = mem.Free(s.acct, s.sums) }
-
-func (s *floatSumState) CanReturn(dt arrow.DataType) bool { return dt.ID() == arrow.FLOAT64 }
-
-func (s *floatSumState) Update(b *columnar.Batch, ids []int32) error {
-	v := b.Cols[s.col]
-	if v.Type.ID() == arrow.FLOAT32 {
-		sumFloats[float32](s.sums, v, b, ids)
-	} else {
-		sumFloats[float64](s.sums, v, b, ids)
-	}
-	if s.count < 0 {
-		return nil
-	}
-	forEachValue(v, b, ids, func(_ int, id int32) { s.sums[id].n-- })
-	c := b.Cols[s.count]
-	counts := columnar.Values[int64](c)
-	forEachValue(c, b, ids, func(row int, id int32) { s.sums[id].n += counts[row] })
-	return nil
-}
-
-func sumFloats[T float32 | float64](sums []floatSum, v *columnar.Vector, b *columnar.Batch, ids []int32) {
-	vals := columnar.Values[T](v)
-	if v.Const || v.Valid != nil || ids == nil {
-		forEachValue(v, b, ids, func(row int, id int32) {
-			sums[id].sum += float64(vals[row])
-			sums[id].n++
-		})
-		return
-	}
-	for i, id := range ids {
-		sum := &sums[id]
-		sum.sum += float64(vals[vec.RowAt(b.Sel, i)])
-		sum.n++
-	}
-}
-
-func (s *floatSumState) EmitState(lo, hi int, out []*columnar.Vector) {
-	sums := columnar.Values[float64](vec.FixedOutput(out[0], hi-lo))
-	for i := range sums {
-		sums[i] = s.sums[lo+i].sum
-		if s.sums[lo+i].n == 0 {
-			vec.SetNull(out[0], i)
-		}
-	}
-	if len(out) > 1 {
-		counts := columnar.Values[int64](vec.FixedOutput(out[1], hi-lo))
-		for i := range counts {
-			counts[i] = s.sums[lo+i].n
-		}
-	}
-}
-
-func (s *floatSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
-	vals := columnar.Values[float64](vec.FixedOutput(out, hi-lo))
-	for i := range vals {
-		sum := s.sums[lo+i]
-		switch {
-		case sum.n == 0:
-			vals[i] = 0
-			vec.SetNull(out, i)
-		case s.average:
-			vals[i] = sum.sum / float64(sum.n)
-		default:
-			vals[i] = sum.sum
-		}
-	}
-	return nil
 }

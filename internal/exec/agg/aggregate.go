@@ -35,6 +35,7 @@ type aggregateOp struct {
 
 	spill     *aggSpill       // of a final aggregate that may put states on disk
 	rest      *aggRest        // of a complete aggregate that may put rows on disk
+	bypass    *bypass         // of a partial aggregate that may stop grouping
 	clustered bool            // emitting before memory runs out
 	held      *columnar.Batch // batch that found no room before a flush
 	done      bool            // the input has ended
@@ -204,6 +205,9 @@ func (a *aggregateOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		if a.done {
 			return nil, nil
 		}
+		if a.bypass != nil && a.bypass.active {
+			return a.passOn(ctx)
+		}
 		if err := a.consume(ctx); err != nil {
 			return nil, err
 		}
@@ -236,6 +240,12 @@ func (a *aggregateOp) consume(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// Add implements operator.Sink for a final or complete aggregate.
+func (a *aggregateOp) Add(ctx context.Context, b *columnar.Batch) error {
+	_, err := a.add(ctx, b)
+	return err
 }
 
 // add folds a batch. It returns true when a partial aggregate is to emit its
@@ -280,10 +290,10 @@ func (a *aggregateOp) fold(b *columnar.Batch, ids []int32) (full bool, err error
 		}
 	}
 	if !a.final && a.len() >= flushGroups && allRecent(ids, a.len()) {
-		a.clustered = true
+		a.clustered = a.bypass == nil || !a.bypass.observeClustered(len(ids), len(a.groups.NewRows()))
 		return true, nil
 	}
-	return false, nil
+	return a.bypass != nil && a.bypass.observe(len(ids), len(a.groups.NewRows()), a.len()), nil
 }
 
 // A partial aggregate whose input is clustered by group lets go of the groups

@@ -2,6 +2,7 @@ package agg
 
 import (
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -41,6 +42,8 @@ type collectState struct {
 	// The rows of group g, in their order, are rows[starts[g]:starts[g+1]];
 	// nil until the first result is asked for.
 	starts, rows []int32
+	// selects is set if EmitResult selects ranks. The rows then stay in order of arrival.
+	selects bool
 }
 
 func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow.Schema, out arrow.DataType, acct *mem.Account) (aggregate.Accumulator, error) {
@@ -48,8 +51,11 @@ func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow
 	s := &collectState{acct: acct, call: call, fn: fn, cols: append([]int{call.Arg}, call.Args...)}
 	var keys []planner.SortKey
 	for _, k := range call.OrderBy {
-		keys = append(keys, planner.SortKey{Column: len(s.cols), Descending: k.Descending, NullsFirst: k.NullsFirst})
-		s.cols = append(s.cols, k.Column)
+		if !slices.Contains(s.cols, k.Column) {
+			s.cols = append(s.cols, k.Column)
+		}
+		k.Column = slices.Index(s.cols, k.Column)
+		keys = append(keys, k)
 	}
 	if err := execerr.CheckOrdinals(string(call.Func), s.cols, schema); err != nil {
 		return nil, err
@@ -72,6 +78,7 @@ func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow
 	if len(s.args) != len(f.Params) || (f.OrderedSet || f.Sorted) && len(keys) != 1 || !s.CanReturn(out) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s of type %s as %s is not supported", call.Func, s.args[0], out)
 	}
+	s.selects = fn.Selects && keys[0].Column == 0 && sorting.ExactPrefixes(s.args[0])
 	return s, nil
 }
 
@@ -102,16 +109,19 @@ func (s *collectState) Update(b *columnar.Batch, ids []int32) error {
 		return err
 	}
 	s.sel = s.sel[:0]
-	for i := range b.Rows() {
-		row := vec.RowAt(b.Sel, i)
-		if !keepNulls && arg.IsNull(row) {
+	rows := vec.Rows(b.Sel, b.Len)
+	if keepNulls && ids != nil {
+		s.sel, s.gids, rows = append(s.sel, rows...), append(s.gids, ids...), nil
+	}
+	for i, row := range rows {
+		if !keepNulls && arg.IsNull(int(row)) {
 			continue
 		}
 		id := int32(0)
 		if ids != nil {
 			id = ids[i]
 		}
-		s.sel, s.gids = append(s.sel, int32(row)), append(s.gids, id)
+		s.sel, s.gids = append(s.sel, row), append(s.gids, id)
 	}
 	for i, c := range s.cols {
 		s.picked[i] = b.Cols[c]
@@ -132,7 +142,7 @@ func (s *collectState) arrange() error {
 	}
 	var order []int32
 	var err error
-	if len(s.call.OrderBy) > 0 {
+	if len(s.call.OrderBy) > 0 && !s.selects {
 		if order, err = sorting.Permutation(context.Background(), s.store, s.coder, s.acct); err != nil {
 			return err
 		}
@@ -222,6 +232,14 @@ func (s *collectState) weigh(rows int) error {
 func (s *collectState) EmitState(int, int, []*columnar.Vector) {}
 
 func (s *collectState) Groups(lo, hi int) (aggregate.Groups, error) {
+	if s.selects {
+		s.selects = false
+		s.forgetOrder()
+	}
+	return s.arranged(lo, hi)
+}
+
+func (s *collectState) arranged(lo, hi int) (aggregate.Groups, error) {
 	if err := s.arrange(); err != nil {
 		return aggregate.Groups{}, err
 	}
@@ -229,9 +247,14 @@ func (s *collectState) Groups(lo, hi int) (aggregate.Groups, error) {
 }
 
 func (s *collectState) EmitResult(lo, hi int, out *columnar.Vector) error {
-	groups, err := s.Groups(lo, hi)
+	groups, err := s.arranged(lo, hi)
 	if err != nil {
 		return err
+	}
+	if s.selects {
+		selector := sorting.NewSelector(s.store.Cols[0], s.coder.Order()[0], s.acct)
+		defer selector.Free()
+		groups.Selector = selector
 	}
 	return s.fn.Emit(groups, out)
 }

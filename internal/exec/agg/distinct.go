@@ -1,6 +1,8 @@
 package agg
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -52,19 +54,13 @@ func (s *distinctState) Update(b *columnar.Batch, ids []int32) error {
 	for _, c := range s.cols {
 		s.batch.Cols = append(s.batch.Cols, b.Cols[c])
 	}
-	next := int32(s.groups.Len())
-	keys, err := s.groups.Assign(&s.batch, func(int) error { return nil })
-	if err != nil {
+	if _, err := s.groups.Assign(&s.batch, func(int) error { return nil }); err != nil {
 		return err
 	}
-	// Keys are numbered in the order of their first rows.
-	s.sel, s.ids = s.sel[:0], s.ids[:0]
-	for i, key := range keys {
-		if key == next {
-			next++
-			row := int32(vec.RowAt(b.Sel, i))
-			s.sel, s.ids = append(s.sel, row), append(s.ids, s.gids[row])
-		}
+	s.sel, s.ids = append(s.sel[:0], s.groups.NewRows()...), s.ids[:0]
+	slices.Sort(s.sel) // a hash collision may have delayed a row
+	for _, row := range s.sel {
+		s.ids = append(s.ids, s.gids[row])
 	}
 	if len(s.sel) == 0 {
 		return nil

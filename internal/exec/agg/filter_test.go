@@ -31,13 +31,13 @@ func TestFiltersReachScans(t *testing.T) {
 			}
 			grouped := vectest.Must(agg.NewFinal(operator.NewUnion(partials), final, &operator.Env{}, 0))
 			inner := &planner.HashJoin{Kind: planner.LeftJoin, On: []planner.JoinKey{{}}, Build: planner.BuildRight, Schema: exectest.JoinOutput(planner.LeftJoin, schema, schema)}
-			low := vectest.Must(join.New(inner, []operator.Operator{grouped}, []operator.Operator{&exectest.Source{Output: schema, Batches: dim}}, &operator.Env{}))
+			low := vectest.Must(join.New(inner, []operator.Operator{grouped}, []operator.Operator{&exectest.Source{Output: schema, Batches: dim}}, nil, &operator.Env{}))
 			outer := &planner.HashJoin{Kind: planner.SemiJoin, On: []planner.JoinKey{{}}, Build: planner.BuildRight, Schema: vectest.PublicSchema(low[0].Schema())}
 			if !filters { // a key that is NULL-safe has none
 				outer.On[0].NullSafe = true
 				outer.Residual = &planner.Call{Func: "is not null", DataType: catalog.Boolean, Args: []planner.Expr{&planner.Column{DataType: catalog.BigInt, Null: true}}}
 			}
-			top := vectest.Must(join.New(outer, low, []operator.Operator{&exectest.Source{Output: schema, Batches: small}}, &operator.Env{}))[0]
+			top := vectest.Must(join.New(outer, low, []operator.Operator{&exectest.Source{Output: schema, Batches: small}}, nil, &operator.Env{}))[0]
 			return exectest.Drain(t, top), partials[0]
 		}
 		with, partial := run(true)

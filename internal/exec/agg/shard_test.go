@@ -38,7 +38,7 @@ func TestAggregateShards(t *testing.T) {
 			env := &operator.Env{Budget: budget}
 			build := func(in operator.Operator) (operator.Operator, error) { return agg.NewComplete(in, op, env, 0) }
 			want := vectest.SortedTexts(exectest.Drain(t, vectest.Must(build(&exectest.Source{Output: schema, Batches: batches}))))
-			got := vectest.SortedTexts(exectest.Drain(t, operator.NewUnion(vectest.Must(agg.NewShards(parts, op.GroupBy, 4, build)))))
+			got := vectest.SortedTexts(exectest.Drain(t, operator.NewUnion(shards(parts, op.GroupBy, 4, env, build))))
 			vectest.EqualTexts(t, got, want)
 			vectest.MustBeEmpty(t, budget)
 			if closed != 3 {
@@ -65,9 +65,9 @@ func TestAggregateShardsFail(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			budget := mem.NewBudget("query", 0, nil)
-			parts := vectest.Must(agg.NewShards([]operator.Operator{ok(), c.bad, ok()}, op.GroupBy, 2, func(in operator.Operator) (operator.Operator, error) {
+			parts := shards([]operator.Operator{ok(), c.bad, ok()}, op.GroupBy, 2, &operator.Env{Budget: budget}, func(in operator.Operator) (operator.Operator, error) {
 				return agg.NewFinal(in, op, &operator.Env{Budget: budget}, 0)
-			}))
+			})
 			_, err := exectest.DrainCtx(context.Background(), operator.NewUnion(parts))
 			if err == nil || !strings.Contains(err.Error(), c.want) || c.code != "" && sqlstate.CodeOf(err) != c.code {
 				t.Errorf("error %v", err)
@@ -77,12 +77,18 @@ func TestAggregateShardsFail(t *testing.T) {
 	}
 	t.Run("cancel", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
-		parts := vectest.Must(agg.NewShards([]operator.Operator{ok(), &cancelOp{Source: exectest.Source{Output: schema, Batches: []*columnar.Batch{vectest.IntBatch(1)}, Endless: true}, cancel: cancel}},
-			op.GroupBy, 2, func(in operator.Operator) (operator.Operator, error) { return agg.NewFinal(in, op, &operator.Env{}, 0) }))
+		parts := shards([]operator.Operator{ok(), &cancelOp{Source: exectest.Source{Output: schema, Batches: []*columnar.Batch{vectest.IntBatch(1)}, Endless: true}, cancel: cancel}},
+			op.GroupBy, 2, &operator.Env{}, func(in operator.Operator) (operator.Operator, error) { return agg.NewFinal(in, op, &operator.Env{}, 0) })
 		if _, err := exectest.DrainCtx(ctx, operator.NewUnion(parts)); sqlstate.CodeOf(err) != sqlstate.QueryCanceled {
 			t.Errorf("error %v", err)
 		}
 	})
+}
+
+func shards(inputs []operator.Operator, keys []int, n int, env *operator.Env, build func(operator.Operator) (operator.Operator, error)) []operator.Operator {
+	return vectest.Must(operator.NewShards(inputs, n, operator.Sharding{Keys: keys, Outputs: keys, New: func(in operator.Operator) (operator.Sink, error) {
+		return vectest.Must(build(in)).(operator.Sink), nil
+	}}, env))
 }
 
 // cancelOp cancels a query when it is first read.

@@ -94,8 +94,22 @@ func DaysInMonth(year int64, month int) int {
 
 // FloorDiv returns a/b rounded toward negative infinity.
 func FloorDiv(a, b int64) int64 {
-	q := a / b
-	if a%b != 0 && (a < 0) != (b < 0) {
+	var q int64
+	switch b { // The compiler turns a division by a constant into a multiplication.
+	case MicrosPerDay:
+		q = a / MicrosPerDay
+	case 3600_000_000:
+		q = a / 3600_000_000
+	case 60_000_000:
+		q = a / 60_000_000
+	case 1_000_000:
+		q = a / 1_000_000
+	case 1:
+		return a
+	default:
+		q = a / b
+	}
+	if q*b != a && (a < 0) != (b < 0) {
 		q--
 	}
 	return q

@@ -28,30 +28,38 @@ type picker struct {
 	mem     kernel.Scratch
 	pick    []int32
 	sources []*columnar.Vector
+	rows    []int32 // those of each source, one after another
+	ends    []int   // by source: the end of its rows
 	open    []int32
 }
 
 func (p *picker) start(b *columnar.Batch, sel []int32) {
-	p.pick = kernel.Sized(p.pick, b.Len)
-	for i := range p.pick {
-		p.pick[i] = -1
-	}
-	p.sources = p.sources[:0]
+	p.sources, p.rows, p.ends = p.sources[:0], p.rows[:0], p.ends[:0]
 	p.open = vec.AppendRows(p.open[:0], sel, b.Len)
 }
 
 // take assigns rows to a vector.
 func (p *picker) take(v *columnar.Vector, rows []int32) {
-	k := int32(len(p.sources))
-	p.sources = append(p.sources, v)
-	for _, i := range rows {
-		p.pick[i] = k
-	}
+	p.sources, p.rows = append(p.sources, v), append(p.rows, rows...)
+	p.ends = append(p.ends, len(p.rows))
 }
 
 func (p *picker) finish(dt arrow.DataType, n int) (*columnar.Vector, error) {
 	p.out = columnar.Vector{Type: dt, Len: n}
 	f := kernel.Frame{N: n, Out: &p.out, Scratch: &p.mem}
+	if columnar.Width(dt) > 0 {
+		kernel.Scatter(&f, p.sources, p.rows, p.ends)
+		return &p.out, nil
+	}
+	p.pick = kernel.Sized(p.pick, n)
+	vec.FillMissing(p.pick, n)
+	from := 0
+	for k, end := range p.ends {
+		for _, row := range p.rows[from:end] {
+			p.pick[row] = int32(k)
+		}
+		from = end
+	}
 	if err := kernel.MergePicks(&f, p.sources, p.pick); err != nil {
 		return nil, err
 	}
@@ -105,15 +113,24 @@ func (n *caseNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error
 		if len(p.open) == 0 {
 			break
 		}
-		taken, err := choose(cond, b, p.open, n.taken[:0])
+		open := p.open
+		if len(p.sources) == 0 {
+			open = sel // nil keeps the dense kernels
+		}
+		taken, err := choose(cond, b, open, n.taken[:0])
 		if err != nil {
 			return nil, err
 		}
-		n.taken = taken
+		if n.taken = taken; len(p.sources) == 0 && len(taken) == len(p.open) {
+			return n.results[k].eval(b, sel)
+		}
 		if err := n.branch(b, k, taken); err != nil {
 			return nil, err
 		}
 		p.open = subtract(p.open, taken)
+	}
+	if len(p.sources) == 0 && len(p.open) > 0 {
+		return n.results[len(n.conds)].eval(b, sel)
 	}
 	if err := n.branch(b, len(n.conds), p.open); err != nil {
 		return nil, err

@@ -1,8 +1,6 @@
 package eval
 
 import (
-	"slices"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -130,7 +128,6 @@ func (n *logicNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error)
 
 // chooseOr tries each term on the rows that no earlier one accepted.
 func (n *logicNode) chooseOr(b *columnar.Batch, sel, dst []int32) ([]int32, error) {
-	base := len(dst)
 	open := vec.AppendRows(n.open[:0], sel, b.Len)
 	for k, t := range n.terms {
 		if len(open) == 0 {
@@ -140,28 +137,34 @@ func (n *logicNode) chooseOr(b *columnar.Batch, sel, dst []int32) ([]int32, erro
 		if k == 0 && sel == nil {
 			from = nil
 		}
-		before := len(dst)
 		var err error
-		if dst, err = choose(t, b, from, dst); err != nil {
+		if n.rows[0], err = choose(t, b, from, n.rows[0][:0]); err != nil {
 			return nil, err
 		}
-		open = subtract(open, dst[before:])
+		open = subtract(open, n.rows[0])
 	}
-	n.open = open[:0]
-	slices.Sort(dst[base:])
-	return dst, nil
+	n.open, n.rows[0] = open[:0], vec.AppendRows(n.rows[0][:0], sel, b.Len)
+	return append(dst, subtract(n.rows[0], open)...), nil
 }
 
-// subtract removes the ascending rows of taken from rows, in place.
+// subtract removes the rows of taken from rows, in place. Both are ascending, and taken is
+// a subset.
 func subtract(rows, taken []int32) []int32 {
-	k, t := 0, 0
-	for _, i := range rows {
-		if t < len(taken) && taken[t] == i {
-			t++
-			continue
-		}
-		rows[k] = i
-		k++
+	if len(taken) == 0 {
+		return rows
+	}
+	var small [columnar.BatchRows]byte
+	gone := small[:]
+	if last := int(rows[len(rows)-1]); last >= len(gone) {
+		gone = make([]byte, last+1)
+	}
+	for _, row := range taken {
+		gone[row] = 1
+	}
+	k := 0
+	for _, row := range rows {
+		rows[k] = row
+		k += int(gone[row] ^ 1)
 	}
 	return rows[:k]
 }

@@ -1,6 +1,8 @@
 package hashing
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
@@ -17,6 +19,8 @@ type Grouper struct {
 	coder *KeyEncoder
 	table Table
 	keys  *rowstore.Store // key columns, by group id
+	// columns, if not nil, is used instead of coder and table.
+	columns *columnTable
 
 	ids, fresh, rows []int32
 	picked           []*columnar.Vector
@@ -52,10 +56,16 @@ func (g *Grouper) KeyColumns() []int { return g.cols }
 func (g *Grouper) Keys() *rowstore.Store { return g.keys }
 
 // Len returns the number of groups.
-func (g *Grouper) Len() int { return g.table.Len() }
+func (g *Grouper) Len() int { return g.keys.Len() }
+
+// NewRows returns the rows of the last Assign that began a group.
+func (g *Grouper) NewRows() []int32 { return g.rows }
 
 // Reset removes all groups and releases their memory.
 func (g *Grouper) Reset() {
+	if g.columns != nil {
+		g.columns.slots = mem.Free(g.acct, g.columns.slots)
+	}
 	g.table.Reset()
 	g.keys.Free()
 	g.coder.forgetStrings()
@@ -63,6 +73,9 @@ func (g *Grouper) Reset() {
 
 // Clear removes all groups and keeps their memory.
 func (g *Grouper) Clear() {
+	if g.columns != nil {
+		clear(g.columns.slots)
+	}
 	g.table.clear()
 	g.keys.Reset()
 	g.coder.forgetMany()
@@ -73,9 +86,7 @@ func (g *Grouper) Clear() {
 // any is added; when it or a reservation of the grouper itself fails, no group
 // was added.
 func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]int32, error) {
-	for i, c := range g.cols {
-		g.picked[i] = b.Cols[c]
-	}
+	g.pick(b)
 	n := b.Rows()
 	g.ids = vec.Resize(g.ids, n)
 	if g.cells.load(g.picked, b.Sel, n) {
@@ -95,59 +106,84 @@ func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]i
 // valid until the next call.
 func (g *Grouper) Find(b *columnar.Batch) []int32 {
 	g.ids = vec.Resize(g.ids, b.Rows())
+	if g.columns != nil {
+		g.pick(b)
+		_ = g.columns.lookUp(g.picked, vec.Rows(b.Sel, b.Len), g.ids, false) // only inserts fail
+		return g.ids
+	}
 	_ = g.coder.intern(b.Cols, b.Sel, b.Len, false) // looking up takes no memory
 	g.coder.Encode(b.Cols, b.Sel, b.Len)
 	g.table.Find(g.coder, g.ids)
 	return g.ids
 }
 
-// settle chooses the shape of keys of several columns by the first batch: where
-// its strings have dictionaries they are interned.
-func (g *Grouper) settle(b *columnar.Batch) {
+func (g *Grouper) pick(b *columnar.Batch) {
+	for i, c := range g.cols {
+		g.picked[i] = b.Cols[c]
+	}
+}
+
+// settle chooses the table for wide keys by the first batch. Several keys whose strings
+// have small dictionaries are interned, if they can then be packed.
+func (g *Grouper) settle() {
 	g.settled = true
-	if g.coder.shape != bytesShape || len(g.cols) == 1 {
+	if g.coder.shape != bytesShape {
 		return
 	}
-	for i, c := range g.cols {
-		v := b.Cols[c]
-		if columnar.Width(g.coder.types[i]) == 0 && !v.Const && (v.Dict == nil || v.Dict.Len > rowstore.MaxDictionaryLen) {
+	if len(g.cols) > 1 && !slices.ContainsFunc(g.picked, func(v *columnar.Vector) bool {
+		return columnar.Width(v.Type) == 0 && !v.Const && (v.Dict == nil || v.Dict.Len > rowstore.MaxDictionaryLen)
+	}) {
+		if coder := newInternedCoder(g.cols, g.coder.types, g.coder.seed, g.acct); coder != nil {
+			g.coder, g.table = coder, newKeyTable(coder.shape, g.acct)
 			return
 		}
 	}
-	if coder := newInternedCoder(g.cols, g.coder.types, g.coder.seed, g.acct); coder != nil {
-		g.coder = coder
-		g.table = newKeyTable(coder.shape, g.acct)
+	if comparesByColumn(g.coder.types) {
+		g.columns = &columnTable{acct: g.acct, seed: g.coder.seed, keys: g.keys}
 	}
 }
 
 func (g *Grouper) upsert(b *columnar.Batch, sel, ids []int32, reserve func(int) error) error {
 	if !g.settled && b.Len > 0 {
-		g.settle(b)
+		g.settle()
+	}
+	if err := g.reserveTable(b, sel, len(ids)); err != nil {
+		return err
+	}
+	for i, c := range g.keys.Cols {
+		if err := c.Reserve(g.picked[i], sel, len(ids)); err != nil {
+			return err
+		}
+	}
+	if err := reserve(g.Len() + len(ids)); err != nil {
+		return err
+	}
+	if g.columns != nil {
+		err := g.columns.lookUp(g.picked, vec.Rows(sel, b.Len), ids, true)
+		g.rows = g.columns.fresh
+		return err
+	}
+	g.fresh = g.table.Upsert(g.coder, ids, g.fresh[:0])
+	g.rows = g.rows[:0]
+	for _, i := range g.fresh {
+		g.rows = append(g.rows, int32(vec.RowAt(sel, int(i))))
+	}
+	if len(g.rows) == 0 {
+		return nil
+	}
+	return g.keys.Append(g.picked, g.rows, len(g.rows))
+}
+
+// reserveTable encodes the keys of n selected rows, and makes room for them in the table.
+func (g *Grouper) reserveTable(b *columnar.Batch, sel []int32, n int) error {
+	if g.columns != nil {
+		return g.columns.reserve(n)
 	}
 	if err := g.coder.intern(b.Cols, sel, b.Len, true); err != nil {
 		return err
 	}
 	g.coder.Encode(b.Cols, sel, b.Len)
-	if err := g.table.Reserve(g.coder); err != nil {
-		return err
-	}
-	for i, c := range g.keys.Cols {
-		if err := c.Reserve(g.picked[i], sel, g.coder.n); err != nil {
-			return err
-		}
-	}
-	if err := reserve(g.table.Len() + g.coder.n); err != nil {
-		return err
-	}
-	g.fresh = g.table.Upsert(g.coder, ids, g.fresh[:0])
-	if len(g.fresh) == 0 {
-		return nil
-	}
-	g.rows = g.rows[:0]
-	for _, i := range g.fresh {
-		g.rows = append(g.rows, int32(vec.RowAt(sel, int(i))))
-	}
-	return g.keys.Append(g.picked, g.rows, len(g.rows))
+	return g.table.Reserve(g.coder)
 }
 
 // Bounds of the shortcut for dictionary keys.

@@ -1,6 +1,7 @@
 package hashing
 
 import (
+	"encoding/binary"
 	"hash/maphash"
 	"math"
 	"math/bits"
@@ -9,7 +10,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
+	"skein/internal/bitmap"
 	"skein/internal/coltype"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
 )
 
@@ -49,7 +52,10 @@ func normalFloat64(f float64) uint64 {
 // PartitionHasher computes the hash that assigns rows to partitions. The hash depends
 // only on the key values, not on the process or on the width of integers and decimals.
 type PartitionHasher struct {
-	Keys    []int // ordinals of the key columns
+	Keys []int // ordinals of the key columns
+	// Sampled hashes only parts of long strings. That is enough to divide work among
+	// goroutines, where a collision costs time and no memory.
+	Sampled bool
 	hashes  []uint64
 	words   []uint64
 	dict    []uint64
@@ -123,17 +129,15 @@ func (h *PartitionHasher) column(v *columnar.Vector, sel []int32) {
 	case coltype.FixedBytes:
 		hashWideColumn(words, v, sel, func(x vec.Word128) uint64 { return x[0] ^ Mix64(x[1], NullHash) })
 	case coltype.Bytes:
-		h.bytes(words, v, sel)
+		hash := xxhash.Sum64
+		if h.Sampled {
+			hash = sampleString
+		}
+		h.dict = hashStrings(words, h.dict, v, vec.Rows(sel, n), hash)
 	default:
 		LoadWords(words, v, sel)
 	}
-	if v.Valid != nil {
-		for i := range words {
-			if v.IsNull(vec.RowAt(sel, i)) {
-				words[i] = NullHash
-			}
-		}
-	}
+	hashNulls(words, v, vec.Rows(sel, n))
 	for i, x := range words {
 		h.hashes[i] = Mix64(bits.RotateLeft64(h.hashes[i], 23)^x, PartitionSeed)
 	}
@@ -159,29 +163,67 @@ func hashWideColumn[T any](words []uint64, v *columnar.Vector, sel []int32, hash
 	}
 }
 
-func (h *PartitionHasher) bytes(words []uint64, v *columnar.Vector, sel []int32) {
-	if v.Dict == nil {
-		for i := range words {
-			if row := vec.RowAt(sel, i); !v.IsNull(row) {
-				words[i] = xxhash.Sum64(v.BytesAt(row))
-			}
+// hashStrings hashes the strings in some rows of v. It hashes a small dictionary once, in
+// entries, and returns that buffer. The words of NULLs are unspecified.
+func hashStrings(words, entries []uint64, v *columnar.Vector, rows []int32, hash func([]byte) uint64) []uint64 {
+	if v.Dict == nil || v.Const || v.Dict.Len == 0 || v.Dict.Len > len(rows) {
+		text := vec.TextOf(v)
+		for i, row := range rows {
+			words[i] = hash(text.At(int(row)))
 		}
+		return entries
+	}
+	entries = entries[:0]
+	for i := range v.Dict.Len {
+		entries = append(entries, hash(v.Dict.BytesAt(i)))
+	}
+	last := uint32(len(entries) - 1) // the code of a NULL may be anything
+	for i, row := range rows {
+		words[i] = entries[min(uint32(v.Codes[row]), last)]
+	}
+	return entries
+}
+
+// hashNulls sets the words of the NULLs among some rows of v.
+func hashNulls(words []uint64, v *columnar.Vector, rows []int32) {
+	if !vec.MayHaveNulls(v) {
 		return
 	}
-	h.dict = h.dict[:0]
-	for i := 0; i < v.Dict.Len; i++ {
-		h.dict = append(h.dict, xxhash.Sum64(v.Dict.BytesAt(i)))
+	mask := int32(kernel.RowMask(v))
+	for i, row := range rows {
+		keep := -uint64(bitmap.At(v.Valid, row&mask))
+		words[i] = words[i]&keep | NullHash&^keep
 	}
-	for i := range words {
-		row := vec.RowAt(sel, i)
-		if v.IsNull(row) {
-			continue
-		}
-		if v.Const {
-			row = 0
-		}
-		words[i] = h.dict[v.Codes[row]]
+}
+
+// hashString hashes a string, a short one without a call into the runtime.
+func (s Seed) hashString(p []byte) uint64 {
+	if len(p) > 16 {
+		return maphash.Bytes(s.bytes, p)
 	}
+	a, b := ends(p)
+	return Mix64(Mix64(a, s.word)^b, s.word) + uint64(len(p))
+}
+
+// ends returns the first and the last bytes of p, up to eight each. With the length, they
+// identify a string of up to 16 bytes.
+func ends(p []byte) (first, last uint64) {
+	switch n := len(p); {
+	case n >= 8:
+		return binary.LittleEndian.Uint64(p), binary.LittleEndian.Uint64(p[n-8:])
+	case n >= 4:
+		return uint64(binary.LittleEndian.Uint32(p)), uint64(binary.LittleEndian.Uint32(p[n-4:]))
+	case n > 0:
+		return uint64(p[0]) | uint64(p[n/2])<<8, uint64(p[n-1])
+	}
+	return 0, 0
+}
+
+// sampleString hashes the length, the ends and the middle of a string.
+func sampleString(p []byte) uint64 {
+	first, last := ends(p)
+	middle, _ := ends(p[len(p)/2:])
+	return Mix64(first+uint64(len(p)), middle) + last
 }
 
 // LoadWords writes one word per selected row of a column of at most 8 bytes a

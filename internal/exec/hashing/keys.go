@@ -8,7 +8,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/bitmap"
 	"skein/internal/coltype"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/planner"
@@ -45,6 +47,7 @@ type KeyEncoder struct {
 	terns []*interner // of wideShape, by column: of strings, else nil
 	// unhashed spares the hashes of words, for tables that have no use for them.
 	unhashed bool
+	noNulls  bool // in the selected rows
 
 	// The keys of the encoded rows. Of wordShape, and of bytesShape with one
 	// column, nulls (nil when there are none) marks null keys.
@@ -109,6 +112,9 @@ func (k *KeyEncoder) IsInteger() bool { return k.shape == wordShape && planner.H
 
 // SkipHashes sets whether Encode omits the hashes of integer keys. A dense table needs none.
 func (k *KeyEncoder) SkipHashes(skip bool) { k.unhashed = skip }
+
+// AssumeNoNulls promises that no selected row will have a NULL key.
+func (k *KeyEncoder) AssumeNoNulls() { k.noNulls = true }
 
 // Len returns the number of encoded rows.
 func (k *KeyEncoder) Len() int { return k.n }
@@ -199,12 +205,13 @@ func (k *KeyEncoder) hashWords() {
 }
 
 func (k *KeyEncoder) markNulls(v *columnar.Vector, sel []int32) {
-	if v.Valid == nil {
+	if k.noNulls || !vec.MayHaveNulls(v) {
 		return
 	}
 	k.nullBuf = vec.Resize(k.nullBuf, k.n)
-	for i := range k.nullBuf {
-		k.nullBuf[i] = v.IsNull(vec.RowAt(sel, i))
+	nulls, mask := k.nullBuf, int32(kernel.RowMask(v))
+	for i, row := range vec.Rows(sel, k.n) {
+		nulls[i] = bitmap.At(v.Valid, row&mask) == 0
 	}
 	k.nulls = k.nullBuf
 }
@@ -228,11 +235,12 @@ func (k *KeyEncoder) encodeWide(cols []*columnar.Vector, sel []int32) {
 			k.loadNarrow(v, sel)
 			k.pack(slot)
 		}
-		if v.Valid == nil {
+		if k.noNulls || !vec.MayHaveNulls(v) {
 			continue
 		}
-		for i := range k.wide {
-			if v.IsNull(vec.RowAt(sel, i)) {
+		mask := int32(kernel.RowMask(v))
+		for i, row := range vec.Rows(sel, k.n) {
+			if bitmap.At(v.Valid, row&mask) == 0 {
 				k.wide[i].forget(slot, columnar.Width(v.Type) == 16)
 				k.wide[i].rest |= 1 << c
 			}

@@ -19,7 +19,7 @@ func PrepareParallel(table Table, k *KeyEncoder, rows int) (place Placer, slots 
 		t.count = rows
 		return t.placeRow, uint64(len(t.slots)), nil
 	case *wideTable:
-		t.keys, t.hashes = t.keys[:rows], t.hashes[:rows]
+		t.keys = t.keys[:rows]
 		return t.placeRow, uint64(len(t.slots)), nil
 	}
 	return nil, 0, execerr.Malformed("a join's table cannot be built by row")
@@ -44,7 +44,7 @@ func (t *wordTable) placeRow(k *KeyEncoder, i, row int, at, end uint64) int32 {
 func (t *wideTable) placeRow(k *KeyEncoder, i, row int, at, end uint64) int32 {
 	mask := uint64(len(t.slots) - 1)
 	hash := k.hashes[i]
-	t.keys[row], t.hashes[row] = k.wide[i], hash
+	t.keys[row] = k.wide[i]
 	for ; at < end; at++ {
 		s := t.slots[at&mask]
 		switch {

@@ -128,6 +128,7 @@ func (t *wordTable) Reserve(k *KeyEncoder) error {
 }
 
 func (t *wordTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
+	prefetchWords(t.slots, k.hashes)
 	mask := uint64(len(t.slots) - 1)
 	for i, hash := range k.hashes {
 		if k.nulls != nil && k.nulls[i] {
@@ -161,6 +162,7 @@ func (t *wordTable) Find(k *KeyEncoder, ids []int32) {
 		vec.FillMissing(ids, k.n)
 		return
 	}
+	prefetchWords(t.slots, k.hashes)
 	mask := uint64(len(t.slots) - 1)
 	for i, hash := range k.hashes {
 		if k.nulls != nil && k.nulls[i] {
@@ -176,20 +178,21 @@ func (t *wordTable) Find(k *KeyEncoder, ids []int32) {
 	}
 }
 
-// tagSlot is a slot of the tables that keep their keys aside: the upper half
-// of the hash, which spares most comparisons with other keys, and 1 + id.
+// tagSlot is a slot of the tables that keep their keys aside: the lower half
+// of the hash and 1 + id. That half spares most comparisons with other keys, and tells
+// the slot's place when the table grows.
 type tagSlot uint64
 
 func makeTag(hash uint64, id int) tagSlot {
-	return tagSlot(hash&^math.MaxUint32 | uint64(id+1))
+	return tagSlot(hash<<32 | uint64(id+1))
 }
 
 func (s tagSlot) id() int32 { return int32(uint32(s)) - 1 }
 
-func (s tagSlot) matches(hash uint64) bool { return uint64(s)>>32 == hash>>32 }
+func (s tagSlot) matches(hash uint64) bool { return uint32(s>>32) == uint32(hash) }
 
-// growTags returns a larger slot array for want keys, whose hashes are given.
-func growTags(acct *mem.Account, old []tagSlot, want int, hashes []uint64) ([]tagSlot, error) {
+// growTags returns a larger slot array for want keys.
+func growTags(acct *mem.Account, old []tagSlot, want int) ([]tagSlot, error) {
 	if err := CheckKeyCount(want); err != nil {
 		return old, err
 	}
@@ -203,13 +206,16 @@ func growTags(acct *mem.Account, old []tagSlot, want int, hashes []uint64) ([]ta
 	}
 	slots = slots[:size]
 	mask := uint64(size - 1)
-	err = mem.InChunks(acct, hashes, func(from int, piece []uint64) {
-		for i, hash := range piece {
-			at := hash & mask
+	err = mem.InChunks(acct, old, func(_ int, piece []tagSlot) {
+		for _, s := range piece {
+			if s == 0 {
+				continue
+			}
+			at := uint64(s>>32) & mask
 			for slots[at] != 0 {
 				at = (at + 1) & mask
 			}
-			slots[at] = makeTag(hash, from+i)
+			slots[at] = s
 		}
 	})
 	if err != nil {
@@ -222,23 +228,21 @@ func growTags(acct *mem.Account, old []tagSlot, want int, hashes []uint64) ([]ta
 
 // wideTable holds keys of wideShape.
 type wideTable struct {
-	acct   *mem.Account
-	slots  []tagSlot
-	hashes []uint64 // by id
-	keys   []wideKey
+	acct  *mem.Account
+	slots []tagSlot
+	keys  []wideKey
 }
 
 func (t *wideTable) Len() int { return len(t.keys) }
 
 func (t *wideTable) Reset() {
 	t.slots = mem.Free(t.acct, t.slots)
-	t.hashes = mem.Free(t.acct, t.hashes)
 	t.keys = mem.Free(t.acct, t.keys)
 }
 
 func (t *wideTable) clear() {
 	clear(t.slots)
-	t.hashes, t.keys = t.hashes[:0], t.keys[:0]
+	t.keys = t.keys[:0]
 }
 
 func (t *wideTable) Reserve(k *KeyEncoder) error {
@@ -246,14 +250,12 @@ func (t *wideTable) Reserve(k *KeyEncoder) error {
 	if t.keys, err = mem.Grow(t.acct, t.keys, k.n); err != nil {
 		return err
 	}
-	if t.hashes, err = mem.Grow(t.acct, t.hashes, k.n); err != nil {
-		return err
-	}
-	t.slots, err = growTags(t.acct, t.slots, len(t.keys)+k.n, t.hashes)
+	t.slots, err = growTags(t.acct, t.slots, len(t.keys)+k.n)
 	return err
 }
 
 func (t *wideTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
+	t.prefetch(k.hashes)
 	mask := uint64(len(t.slots) - 1)
 	for i, hash := range k.hashes {
 		for at := hash & mask; ; at = (at + 1) & mask {
@@ -262,7 +264,6 @@ func (t *wideTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
 				ids[i] = int32(len(t.keys))
 				t.slots[at] = makeTag(hash, len(t.keys))
 				t.keys = append(t.keys, k.wide[i])
-				t.hashes = append(t.hashes, hash)
 				fresh = append(fresh, int32(i))
 				break
 			}
@@ -276,6 +277,7 @@ func (t *wideTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
 }
 
 func (t *wideTable) Find(k *KeyEncoder, ids []int32) {
+	t.prefetch(k.hashes)
 	if len(t.slots) == 0 {
 		vec.FillMissing(ids, k.n)
 		return
@@ -297,8 +299,7 @@ func (t *wideTable) Find(k *KeyEncoder, ids []int32) {
 type bytesTable struct {
 	acct   *mem.Account
 	slots  []tagSlot
-	hashes []uint64 // by id
-	ends   []int64  // by id: end of the key in arena
+	ends   []int64 // by id: end of the key in arena
 	arena  []byte
 	nullID int32 // id of the null key, which has no slot
 }
@@ -307,7 +308,6 @@ func (t *bytesTable) Len() int { return len(t.ends) }
 
 func (t *bytesTable) Reset() {
 	t.slots = mem.Free(t.acct, t.slots)
-	t.hashes = mem.Free(t.acct, t.hashes)
 	t.ends = mem.Free(t.acct, t.ends)
 	t.arena = mem.Free(t.acct, t.arena)
 	t.nullID = -1
@@ -315,7 +315,7 @@ func (t *bytesTable) Reset() {
 
 func (t *bytesTable) clear() {
 	clear(t.slots)
-	t.hashes, t.ends, t.arena, t.nullID = t.hashes[:0], t.ends[:0], t.arena[:0], -1
+	t.ends, t.arena, t.nullID = t.ends[:0], t.arena[:0], -1
 }
 
 func (t *bytesTable) Reserve(k *KeyEncoder) error {
@@ -323,16 +323,10 @@ func (t *bytesTable) Reserve(k *KeyEncoder) error {
 	if t.ends, err = mem.Grow(t.acct, t.ends, k.n); err != nil {
 		return err
 	}
-	if t.hashes, err = mem.Grow(t.acct, t.hashes, k.n); err != nil {
-		return err
-	}
 	if t.arena, err = mem.Grow(t.acct, t.arena, k.keyBytes()); err != nil {
 		return err
 	}
-	// The null key is given a slot of its own when the table grows. It is
-	// never matched: lookups of null keys do not come to the slots, and those
-	// of empty keys are told apart by id.
-	t.slots, err = growTags(t.acct, t.slots, len(t.ends)+k.n, t.hashes)
+	t.slots, err = growTags(t.acct, t.slots, len(t.ends)+k.n)
 	return err
 }
 
@@ -344,20 +338,20 @@ func (t *bytesTable) key(id int32) []byte {
 	return t.arena[start:t.ends[id]]
 }
 
-func (t *bytesTable) add(hash uint64, key []byte) int32 {
+func (t *bytesTable) add(key []byte) int32 {
 	t.arena = append(t.arena, key...)
 	t.ends = append(t.ends, int64(len(t.arena)))
-	t.hashes = append(t.hashes, hash)
 	return int32(len(t.ends) - 1)
 }
 
 func (t *bytesTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
+	prefetchTags(t.slots, k.hashes)
 	mask := uint64(len(t.slots) - 1)
 	for i, hash := range k.hashes {
 		key := k.data[k.starts[i]:k.ends[i]]
 		if k.nulls != nil && k.nulls[i] {
 			if t.nullID < 0 {
-				t.nullID = t.add(hash, nil)
+				t.nullID = t.add(nil)
 				fresh = append(fresh, int32(i))
 			}
 			ids[i] = t.nullID
@@ -366,12 +360,12 @@ func (t *bytesTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
 		for at := hash & mask; ; at = (at + 1) & mask {
 			s := t.slots[at]
 			if s == 0 {
-				ids[i] = t.add(hash, key)
+				ids[i] = t.add(key)
 				t.slots[at] = makeTag(hash, int(ids[i]))
 				fresh = append(fresh, int32(i))
 				break
 			}
-			if s.matches(hash) && t.holds(s.id(), key) {
+			if s.matches(hash) && bytes.Equal(t.key(s.id()), key) {
 				ids[i] = s.id()
 				break
 			}
@@ -380,11 +374,8 @@ func (t *bytesTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
 	return fresh
 }
 
-func (t *bytesTable) holds(id int32, key []byte) bool {
-	return id != t.nullID && bytes.Equal(t.key(id), key)
-}
-
 func (t *bytesTable) Find(k *KeyEncoder, ids []int32) {
+	prefetchTags(t.slots, k.hashes)
 	if len(t.slots) == 0 {
 		vec.FillMissing(ids, k.n)
 		return
@@ -398,7 +389,7 @@ func (t *bytesTable) Find(k *KeyEncoder, ids []int32) {
 		key := k.data[k.starts[i]:k.ends[i]]
 		id := int32(-1)
 		for at := hash & mask; t.slots[at] != 0; at = (at + 1) & mask {
-			if s := t.slots[at]; s.matches(hash) && t.holds(s.id(), key) {
+			if s := t.slots[at]; s.matches(hash) && bytes.Equal(t.key(s.id()), key) {
 				id = s.id()
 				break
 			}

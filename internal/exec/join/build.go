@@ -51,6 +51,7 @@ type buildSide struct {
 	probedRows, probedNull atomic.Bool
 
 	filters []*operator.DynamicFilter // by key; nil where there is none
+	pushed  []pushedFilter            // those of joins above
 
 	spill *joinSpill // set when the side did not fit in memory
 }

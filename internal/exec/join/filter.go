@@ -1,6 +1,8 @@
 package join
 
 import (
+	"slices"
+
 	"skein/internal/exec/operator"
 	"skein/planner"
 )
@@ -38,23 +40,46 @@ func (s *buildSide) attachFilters(parts []*joinOp) {
 
 var _ operator.FilterPusher = (*joinOp)(nil)
 
-// PushFilter passes a filter on a probe column to the probe input.
+// PushFilter passes a filter to the input that has the column. A filter on a key of an
+// inner or semi join also goes to the build side, which loads after the filter is published.
 func (j *joinOp) PushFilter(col int, f *operator.DynamicFilter) bool {
-	at, ok := j.probeColumn(col)
-	if ok {
-		j.probe = operator.PushFilter(j.probe, at, f)
+	s := j.spec
+	first := j.probe.Schema().NumFields() // output columns of the left input
+	if s.buildLeft {
+		first = j.build.input.Schema().NumFields()
 	}
-	return ok
+	left := col < first
+	if !left {
+		col -= first
+	}
+	switch {
+	case !left && !s.pairs: // the mark
+		return false
+	case left == s.buildLeft:
+		// Rows that lose their partner must not come out with NULLs.
+		if s.keepProbe || s.single {
+			return false
+		}
+		j.build.pushFilter(col, f)
+		return true
+	}
+	j.probe = operator.PushFilter(j.probe, col, f)
+	if key := slices.Index(s.probeKeys, col); key >= 0 && (s.kind == planner.InnerJoin || s.kind == planner.SemiJoin) {
+		j.build.pushFilter(s.buildKeys[key], f)
+	}
+	return true
 }
 
-// probeColumn maps an output column to the probe input's.
-func (j *joinOp) probeColumn(col int) (int, bool) {
-	n := j.probe.Schema().NumFields()
-	if j.spec.buildLeft {
-		col -= j.build.input.Schema().NumFields()
-		if !j.spec.pairs {
-			return 0, false
-		}
+// pushedFilter is a filter on a column of the build side.
+type pushedFilter struct {
+	col    int
+	filter *operator.DynamicFilter
+}
+
+// pushFilter filters the input once, although every part of the join asks for it.
+func (s *buildSide) pushFilter(col int, f *operator.DynamicFilter) {
+	if !slices.Contains(s.pushed, pushedFilter{col, f}) {
+		s.pushed = append(s.pushed, pushedFilter{col, f})
+		s.input = operator.PushFilter(s.input, col, f)
 	}
-	return col, col >= 0 && col < n
 }

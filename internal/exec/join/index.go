@@ -176,6 +176,9 @@ func (x *indexer) fillSerial(ctx context.Context, stop bool) error {
 // list lists the rows of every key, given the key of every row and how many
 // keys there are.
 func (s *buildSide) list(keyOf []int32, keys int) error {
+	if !s.spec.pairs && !s.spec.markBuild && s.spec.residual == nil {
+		return nil // the join only asks whether a key is there
+	}
 	starts, err := mem.Grow[int32](s.acct, nil, keys+1)
 	if err != nil {
 		return err

@@ -28,6 +28,8 @@ type joinSpec struct {
 	pairSchema  *arrow.Schema // left columns, then right ones: the residual's input
 	usedBuild   []bool        // by column: whether the residual reads it
 	usedProbe   []bool
+	// By column: whether no operator above reads it. Nil if all are read.
+	unreadBuild, unreadProbe []bool
 	// nullable accepts the pairs for which a mark join's comparison is NULL,
 	// among those with a null in a strict key; nil when flags are enough.
 	nullable planner.Expr
@@ -42,11 +44,22 @@ type joinSpec struct {
 }
 
 // New returns one join operator per part of the probe side. The first operator to run
-// reads the build side for all of them.
-func New(op *planner.HashJoin, left, right []operator.Operator, env *operator.Env) ([]operator.Operator, error) {
+// reads the build side for all of them. read, if not nil, marks the output columns that
+// the consumer uses. The others may be NULL.
+func New(op *planner.HashJoin, left, right []operator.Operator, read []bool, env *operator.Env) ([]operator.Operator, error) {
 	spec, err := newJoinSpec(op, left[0].Schema(), right[0].Schema())
 	if err != nil {
 		return nil, err
+	}
+	if read != nil && spec.pairs {
+		unread := make([]bool, len(read))
+		for i := range read {
+			unread[i] = !read[i]
+		}
+		width := left[0].Schema().NumFields()
+		if spec.unreadProbe, spec.unreadBuild = unread[:width], unread[width:]; spec.buildLeft {
+			spec.unreadProbe, spec.unreadBuild = spec.unreadBuild, spec.unreadProbe
+		}
 	}
 	return spec.parts(left, right, env, 0)
 }
@@ -123,8 +136,8 @@ func newJoinSpec(op *planner.HashJoin, left, right *arrow.Schema) (*joinSpec, er
 		s.nullable = nullComparison(op, left, right)
 	}
 	used := make([]bool, s.pairSchema.NumFields())
-	readColumns(op.Residual, used)
-	readColumns(s.nullable, used)
+	ReadColumns(op.Residual, used)
+	ReadColumns(s.nullable, used)
 	s.usedProbe, s.usedBuild = used[:left.NumFields()], used[left.NumFields():]
 	if s.buildLeft {
 		s.usedProbe, s.usedBuild = s.usedBuild, s.usedProbe
@@ -216,8 +229,8 @@ func joinKeyType(dt arrow.DataType) arrow.DataType {
 	return dt
 }
 
-// readColumns marks the columns that an expression reads.
-func readColumns(e planner.Expr, used []bool) {
+// ReadColumns marks the columns that an expression reads.
+func ReadColumns(e planner.Expr, used []bool) {
 	switch e := e.(type) {
 	case *planner.Column:
 		if e.Index >= 0 && e.Index < len(used) {
@@ -225,18 +238,18 @@ func readColumns(e planner.Expr, used []bool) {
 		}
 	case *planner.Call:
 		for _, a := range e.Args {
-			readColumns(a, used)
+			ReadColumns(a, used)
 		}
 	case *planner.Cast:
-		readColumns(e.Arg, used)
+		ReadColumns(e.Arg, used)
 	case *planner.InList:
-		readColumns(e.Arg, used)
+		ReadColumns(e.Arg, used)
 	case *planner.Case:
 		for _, w := range e.Whens {
-			readColumns(w.Cond, used)
-			readColumns(w.Then, used)
+			ReadColumns(w.Cond, used)
+			ReadColumns(w.Then, used)
 		}
-		readColumns(e.Else, used)
+		ReadColumns(e.Else, used)
 	}
 }
 

@@ -47,7 +47,7 @@ func TestJoinMatchesOracle(t *testing.T) {
 			budget := mem.NewBudget("query", 0, nil)
 			closed := 0
 			nl, nr := 1+g.IntN(4), 1+g.IntN(4)
-			parts := vectest.Must(New(op, exectest.Deal(g, left, lb, nl, &closed), exectest.Deal(g, right, rb, nr, &closed), &operator.Env{Budget: budget}))
+			parts := vectest.Must(New(op, exectest.Deal(g, left, lb, nl, &closed), exectest.Deal(g, right, rb, nr, &closed), nil, &operator.Env{Budget: budget}))
 			got := exectest.Drain(t, operator.NewUnion(parts))
 			vectest.EqualTexts(t, vectest.SortedTexts(got), vectest.SortedTexts(exectest.NaiveJoin(vectest.RowsOf(lb...), vectest.RowsOf(rb...), on)))
 			vectest.MustBeEmpty(t, budget)
@@ -65,7 +65,7 @@ func TestJoinEmitsChainsInPieces(t *testing.T) {
 		return []operator.Operator{&exectest.Source{Output: schema, Batches: []*columnar.Batch{vectest.IntBatch(same...)}}}
 	}
 	op := &planner.HashJoin{Kind: planner.InnerJoin, On: []planner.JoinKey{{}}, Build: planner.BuildRight, Schema: exectest.JoinSchema(schema, schema)}
-	join := vectest.Must(New(op, in(), in(), &operator.Env{}))[0]
+	join := vectest.Must(New(op, in(), in(), nil, &operator.Env{}))[0]
 	total := 0
 	for {
 		b, err := join.Next(context.Background())
@@ -94,7 +94,7 @@ func TestJoinResidual(t *testing.T) {
 		&planner.Column{Index: 0, DataType: catalog.BigInt}, &planner.Column{Index: 1, DataType: catalog.BigInt}}}
 	for _, build := range []planner.BuildSide{planner.BuildLeft, planner.BuildRight} {
 		op := &planner.HashJoin{Kind: planner.CrossJoin, Build: build, Residual: less, Schema: exectest.JoinSchema(schema, schema)}
-		got := exectest.Drain(t, vectest.Must(New(op, in(1, 2, 3), in(2, 3, 9), &operator.Env{}))[0])
+		got := exectest.Drain(t, vectest.Must(New(op, in(1, 2, 3), in(2, 3, 9), nil, &operator.Env{}))[0])
 		want := []vectest.Row{{int64(1), int64(2)}, {int64(1), int64(3)}, {int64(1), int64(9)}, {int64(2), int64(3)}, {int64(2), int64(9)}, {int64(3), int64(9)}}
 		vectest.EqualTexts(t, vectest.SortedTexts(got), vectest.SortedTexts(want))
 	}
@@ -104,7 +104,7 @@ func TestJoinStopsAtEmptyBuildSide(t *testing.T) {
 	schema := vectest.Schema(catalog.BigInt)
 	probe := &exectest.Source{Output: schema, Batches: []*columnar.Batch{vectest.IntBatch(1)}, Endless: true}
 	op := &planner.HashJoin{Kind: planner.InnerJoin, On: []planner.JoinKey{{}}, Build: planner.BuildRight, Schema: exectest.JoinSchema(schema, schema)}
-	if got := exectest.Drain(t, vectest.Must(New(op, []operator.Operator{probe}, []operator.Operator{&exectest.Source{Output: schema}}, &operator.Env{}))[0]); len(got) != 0 {
+	if got := exectest.Drain(t, vectest.Must(New(op, []operator.Operator{probe}, []operator.Operator{&exectest.Source{Output: schema}}, nil, &operator.Env{}))[0]); len(got) != 0 {
 		t.Errorf("rows %v", got)
 	}
 	if probe.Pos != 0 {
@@ -125,7 +125,7 @@ func TestJoinChecksItsPlan(t *testing.T) {
 		"kind":        {planner.HashJoin{Kind: "theta", Build: planner.BuildLeft, Schema: exectest.JoinSchema(ints, texts)}, sqlstate.FeatureNotSupported},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := New(&c.op, []operator.Operator{&exectest.Source{Output: ints}}, []operator.Operator{&exectest.Source{Output: texts}}, &operator.Env{})
+			_, err := New(&c.op, []operator.Operator{&exectest.Source{Output: ints}}, []operator.Operator{&exectest.Source{Output: texts}}, nil, &operator.Env{})
 			if sqlstate.CodeOf(err) != c.code {
 				t.Errorf("error %v", err)
 			}

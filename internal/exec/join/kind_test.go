@@ -140,7 +140,7 @@ func (c *joinCase) check(t *testing.T, g *vectest.Generator, env *operator.Env) 
 	t.Helper()
 	closed := 0
 	nl, nr := 1+g.IntN(4), 1+g.IntN(4)
-	parts := vectest.Must(New(c.op, exectest.Deal(g, c.left, c.lb, nl, &closed), exectest.Deal(g, c.right, c.rb, nr, &closed), env))
+	parts := vectest.Must(New(c.op, exectest.Deal(g, c.left, c.lb, nl, &closed), exectest.Deal(g, c.right, c.rb, nr, &closed), nil, env))
 	got := exectest.Drain(t, operator.NewUnion(parts))
 	want := naiveJoinKind(c.op.Kind, vectest.RowsOf(c.lb...), vectest.RowsOf(c.rb...), c.left.NumFields(), c.right.NumFields(), c.op.On, c.residual)
 	vectest.EqualTexts(t, vectest.SortedTexts(got), vectest.SortedTexts(want))
@@ -189,7 +189,7 @@ func TestJoinSpills(t *testing.T) {
 					}
 				}()
 				closed := 0
-				parts := vectest.Must(New(c.op, exectest.Deal(g, c.left, c.lb, 2, &closed), exectest.Deal(g, c.right, c.rb, 2, &closed), env))
+				parts := vectest.Must(New(c.op, exectest.Deal(g, c.left, c.lb, 2, &closed), exectest.Deal(g, c.right, c.rb, 2, &closed), nil, env))
 				got, err := exectest.DrainCtx(context.Background(), operator.NewUnion(parts))
 				spilled = spilled || parts[0].(*joinOp).build.spill != nil || parts[1].(*joinOp).build.spill != nil
 				vectest.MustBeEmpty(t, env.Budget)
@@ -234,7 +234,7 @@ func TestJoinSpillsLarge(t *testing.T) {
 		env := (&operator.Env{Budget: mem.NewBudget("query", 256<<10, nil), SpillDir: t.TempDir(), MaxSpill: 64 << 20}).Shared()
 		left, right := &exectest.Source{Output: schema, Batches: side(30000, 2)}, &exectest.Source{Output: schema, Batches: side(30000, 3)}
 		op := &planner.HashJoin{Kind: kind, On: []planner.JoinKey{{}}, Build: planner.BuildRight, Schema: exectest.JoinOutput(kind, schema, schema)}
-		rows := exectest.Drain(t, vectest.Must(New(op, []operator.Operator{left}, []operator.Operator{right}, env))[0])
+		rows := exectest.Drain(t, vectest.Must(New(op, []operator.Operator{left}, []operator.Operator{right}, nil, env))[0])
 		want := map[planner.JoinKind]int{planner.InnerJoin: 10000, planner.FullJoin: 50000, planner.AntiJoin: 20000}[kind]
 		if len(rows) != want {
 			t.Errorf("%s: %d rows instead of %d", kind, len(rows), want)
@@ -264,7 +264,7 @@ func TestSpillLimit(t *testing.T) {
 	}
 	env := (&operator.Env{Budget: mem.NewBudget("query", 64<<10, nil), SpillDir: t.TempDir(), MaxSpill: 100 << 10}).Shared()
 	op := &planner.HashJoin{Kind: planner.InnerJoin, On: []planner.JoinKey{{}}, Build: planner.BuildRight, Schema: exectest.JoinOutput(planner.InnerJoin, schema, schema)}
-	parts := vectest.Must(New(op, []operator.Operator{&exectest.Source{Output: schema, Batches: batches}}, []operator.Operator{&exectest.Source{Output: schema, Batches: batches}}, env))
+	parts := vectest.Must(New(op, []operator.Operator{&exectest.Source{Output: schema, Batches: batches}}, []operator.Operator{&exectest.Source{Output: schema, Batches: batches}}, nil, env))
 	_, err := exectest.DrainCtx(context.Background(), parts[0])
 	if sqlstate.CodeOf(err) != sqlstate.DiskFull {
 		t.Errorf("error %v", err)
@@ -291,7 +291,7 @@ func TestSingleJoin(t *testing.T) {
 					left := &exectest.Source{Output: schema, Batches: []*columnar.Batch{vectest.IntBatch(1, 2)}}
 					right := &exectest.Source{Output: schema, Batches: []*columnar.Batch{vectest.IntBatch(c.right...)}}
 					op := &planner.HashJoin{Kind: planner.SingleJoin, On: on, Build: build, Schema: exectest.JoinOutput(planner.SingleJoin, schema, schema)}
-					rows, err := exectest.DrainCtx(context.Background(), vectest.Must(New(op, []operator.Operator{left}, []operator.Operator{right}, &operator.Env{}))[0])
+					rows, err := exectest.DrainCtx(context.Background(), vectest.Must(New(op, []operator.Operator{left}, []operator.Operator{right}, nil, &operator.Env{}))[0])
 					if c.fails {
 						if sqlstate.CodeOf(err) != sqlstate.CardinalityViolation {
 							t.Errorf("error %v", err)
@@ -323,7 +323,7 @@ func TestLongLoopStops(t *testing.T) {
 		&planner.Column{Index: 0, DataType: catalog.BigInt}, &planner.Column{Index: 1, DataType: catalog.BigInt}}}
 	for _, kind := range []planner.JoinKind{planner.InnerJoin, planner.FullJoin, planner.SemiJoin, planner.MarkJoin} {
 		op := &planner.HashJoin{Kind: kind, Build: planner.BuildRight, Residual: never, Schema: exectest.JoinOutput(kind, schema, schema)}
-		join := vectest.Must(New(op, []operator.Operator{many()}, []operator.Operator{many()}, &operator.Env{}))[0]
+		join := vectest.Must(New(op, []operator.Operator{many()}, []operator.Operator{many()}, nil, &operator.Env{}))[0]
 		ctx, cancel := context.WithCancel(context.Background())
 		var asked time.Time
 		timer := time.AfterFunc(30*time.Millisecond, func() { asked = time.Now(); cancel() })

@@ -17,6 +17,7 @@ type outputBuffers struct {
 
 	probe, build         []*columnar.Vector // columns of each side
 	buildView            []*columnar.Vector // build columns that may share the store's memory
+	paired               []*columnar.Vector // build, with NULL for the columns that nobody reads
 	gathers              []*columnar.Vector // reusable vectors behind probe
 	nullProbe, nullBuild []*columnar.Vector // NULL constants for the missing side of an outer join
 	mark                 *columnar.Vector   // result column of a mark join
@@ -76,14 +77,24 @@ func (o *outputBuffers) gatherCandidates(b *columnar.Batch, probeRows []int32, s
 func (o *outputBuffers) gatherPairs(b *columnar.Batch, probeRows []int32, store *rowstore.Store, buildRows []int32) *columnar.Batch {
 	whole := len(probeRows) == b.Len && isIdentity(probeRows)
 	for i, v := range b.Cols {
-		if whole {
+		switch {
+		case whole:
 			o.probe[i] = v
-			continue
+		case o.spec.unreadProbe != nil && o.spec.unreadProbe[i]:
+			o.probe[i] = o.nullProbe[i]
+		default:
+			o.probe[i] = columnar.Gather(v, probeRows, o.gathers[i])
 		}
-		o.probe[i] = columnar.Gather(v, probeRows, o.gathers[i])
 	}
-	store.Gather(buildRows, o.build)
-	return o.emit(o.probe, o.build, len(probeRows), nil)
+	o.paired = append(o.paired[:0], o.build...)
+	for i, c := range store.Cols {
+		if o.spec.unreadBuild != nil && o.spec.unreadBuild[i] {
+			o.paired[i] = o.nullBuild[i]
+		} else {
+			c.Gather(buildRows, o.build[i])
+		}
+	}
+	return o.emit(o.probe, o.paired, len(probeRows), nil)
 }
 
 // emit returns the columns of both sides as an output batch. Constants may have any

@@ -45,7 +45,7 @@ func TestJoinBuiltByAllCores(t *testing.T) {
 			var want []string
 			for _, parallelism := range []int{1, 3} {
 				budget := mem.NewBudget("query", 0, nil)
-				parts := vectest.Must(New(op, []operator.Operator{&exectest.Source{Output: schema, Batches: side(7)}}, []operator.Operator{&exectest.Source{Output: schema, Batches: side(1)}},
+				parts := vectest.Must(New(op, []operator.Operator{&exectest.Source{Output: schema, Batches: side(7)}}, []operator.Operator{&exectest.Source{Output: schema, Batches: side(1)}}, nil,
 					&operator.Env{Parallelism: parallelism, Budget: budget}))
 				got := vectest.ExactTexts(exectest.Drain(t, parts[0]))
 				if parallelism == 1 {

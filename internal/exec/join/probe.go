@@ -64,6 +64,9 @@ func (j *joinOp) prepare() error {
 		if j.coder, err = hashing.NewKeyEncoder(j.spec.probeKeys, j.spec.keyTypes, j.build.seed); err != nil {
 			return err
 		}
+		if len(j.spec.strictProbe) == len(j.spec.probeKeys) {
+			j.coder.AssumeNoNulls()
+		}
 	}
 	if j.spec.residual != nil {
 		if j.residual, err = eval.Compile(j.spec.residual, j.spec.pairSchema); err != nil {
@@ -245,12 +248,13 @@ func (j *joinOp) matchKeys() {
 
 // matchUnique pairs rows with the one build row of their key.
 func (j *joinOp) matchUnique() {
-	for i, id := range j.cur.ids[:j.cur.count] {
-		if id >= 0 {
-			j.pairs.add(int32(vec.RowAt(j.cur.sel, i)), id)
-		}
+	ids, rows := j.cur.ids[:j.cur.count], vec.Rows(j.cur.sel, j.cur.count)
+	probe, build, n := vec.Resize(j.pairs.probe, len(ids)), vec.Resize(j.pairs.build, len(ids)), 0
+	for i, id := range ids {
+		probe[n], build[n] = rows[i], id
+		n += kernel.BoolToInt(id >= 0)
 	}
-	j.cur.at = j.cur.count
+	j.pairs.probe, j.pairs.build, j.cur.at = probe[:n], build[:n], j.cur.count
 }
 
 func (j *joinOp) matchChains() {

@@ -45,7 +45,7 @@ func TestAnyMatchWillDo(t *testing.T) {
 					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 					defer cancel()
 					op := &planner.HashJoin{Kind: kind, On: []planner.JoinKey{{}}, Build: build, Residual: residual, Schema: exectest.JoinOutput(kind, schema, schema)}
-					got, err := exectest.DrainCtx(ctx, vectest.Must(New(op, side(c.left), side(c.right), &operator.Env{}))[0])
+					got, err := exectest.DrainCtx(ctx, vectest.Must(New(op, side(c.left), side(c.right), nil, &operator.Env{}))[0])
 					if err != nil || len(got) != want {
 						t.Errorf("%d rows instead of %d, error %v", len(got), want, err)
 					}

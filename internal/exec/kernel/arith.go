@@ -86,6 +86,7 @@ func divLoop[T Signed](a, b, out []T) bool {
 	b, out = b[:len(a)], out[:len(a)]
 	bad := false
 	least := MinOf[T]()
+	var d divisor
 	for i, x := range a {
 		y := b[i]
 		if y == 0 || (y == -1 && x == least) {
@@ -93,7 +94,10 @@ func divLoop[T Signed](a, b, out []T) bool {
 			out[i] = 0
 			continue
 		}
-		out[i] = x / y
+		if int64(y) != d.value {
+			d.set(int64(y))
+		}
+		out[i] = T(d.divide(int64(x)))
 	}
 	return bad
 }
@@ -101,6 +105,7 @@ func divLoop[T Signed](a, b, out []T) bool {
 func modLoop[T Signed](a, b, out []T) bool {
 	b, out = b[:len(a)], out[:len(a)]
 	bad := false
+	var d divisor
 	for i, x := range a {
 		y := b[i]
 		if y == 0 || y == -1 {
@@ -108,7 +113,10 @@ func modLoop[T Signed](a, b, out []T) bool {
 			out[i] = 0
 			continue
 		}
-		out[i] = x % y
+		if int64(y) != d.value {
+			d.set(int64(y))
+		}
+		out[i] = x - y*T(d.divide(int64(x)))
 	}
 	return bad
 }
@@ -332,6 +340,10 @@ func mul128full(a, b i128.Int) (p3, p2, p1, p0 uint64) {
 
 // div256by64 divides and reports false when the quotient exceeds 128 bits.
 func div256by64(p3, p2, p1, p0, d uint64) (q1, q0, rem uint64, ok bool) {
+	if p3|p2 == 0 && p1 < d {
+		q0, rem = bits.Div64(p1, p0, d)
+		return 0, q0, rem, true
+	}
 	if p3 != 0 {
 		var q3 uint64
 		q3, rem = bits.Div64(0, p3, d)

@@ -2,12 +2,14 @@ package kernel
 
 import (
 	"bytes"
+	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
 	"skein/internal/coltype"
 	"skein/internal/exec/vec"
+	"skein/internal/simd"
 )
 
 // Comparison is one of the six comparison operators.
@@ -167,6 +169,16 @@ func chooseAll[T number](op Comparison, a []T, c T, dst []int32) []int32 {
 	base := len(dst)
 	dst = vec.Extend(dst, len(a))
 	out := dst[base : base+len(a)]
+	switch a := any(a).(type) {
+	case []uint8:
+		return dst[:base+selectIntegers(op, a, uint8(c), 0, out)]
+	case []int16:
+		return dst[:base+selectIntegers(op, a, int16(c), math.MinInt16, out)]
+	case []int32:
+		return dst[:base+selectIntegers(op, a, int32(c), math.MinInt32, out)]
+	case []int64:
+		return dst[:base+selectIntegers(op, a, int64(c), math.MinInt64, out)]
+	}
 	k := 0
 	switch op {
 	case EQ:
@@ -201,6 +213,26 @@ func chooseAll[T number](op Comparison, a []T, c T, dst []int32) []int32 {
 		}
 	}
 	return dst[:base+k]
+}
+
+// selectIntegers states a comparison as a range. least is the smallest value of T.
+func selectIntegers[T simd.Integer](op Comparison, a []T, c, least T, out []int32) int {
+	low, high := c, c
+	switch most := ^least; {
+	case op == LT && c == least, op == GT && c == most:
+		return 0
+	case op == NE:
+		low, high = c+1, c-1
+	case op == LT:
+		low, high = least, c-1
+	case op == LE:
+		low = least
+	case op == GT:
+		low, high = c+1, most
+	case op == GE:
+		high = most
+	}
+	return simd.SelectRange(out, a, nil, low, high)
 }
 
 // chooseSome is chooseAll over selected rows.
@@ -418,6 +450,32 @@ func (c *orderComparer) Select(f *Frame, dst []int32) []int32 {
 	return dst
 }
 
+// textComparer selects by equality without a three-way comparison: strings of different
+// lengths need no look at their bytes.
+type textComparer struct{ orderComparer }
+
+func (c *textComparer) Select(f *Frame, dst []int32) []int32 {
+	if c.op != EQ && c.op != NE {
+		return c.orderComparer.Select(f, dst)
+	}
+	a, b, rows := vec.TextOf(f.Args[0]), vec.TextOf(f.Args[1]), vec.Rows(f.Sel, f.N)
+	n := len(dst)
+	var constant []byte
+	if f.Args[1].Const {
+		constant = b.At(0)
+	}
+	dst = vec.Extend(dst, len(rows))
+	for _, row := range rows {
+		other := constant
+		if !f.Args[1].Const {
+			other = b.At(int(row))
+		}
+		dst[n] = row
+		n += BoolToInt((string(a.At(int(row))) == string(other)) == (c.op == EQ))
+	}
+	return dst[:n]
+}
+
 // textOrder compares utf8, binary and dictionary columns bytewise.
 func textOrder(f *Frame) func(i int) int {
 	a, b := f.Args[0], f.Args[1]
@@ -472,7 +530,7 @@ func NewComparer(op Comparison, site *CallSite) Comparer {
 	case coltype.Float64:
 		return &floatComparer[float64]{direct: numberComparer[float64]{op: op}}
 	case coltype.Bytes:
-		return &orderComparer{op: op, order: textOrder}
+		return &textComparer{orderComparer{op: op, order: textOrder}}
 	case coltype.FixedBytes:
 		return &orderComparer{op: op, order: fixedBytesOrder}
 	case coltype.Interval:

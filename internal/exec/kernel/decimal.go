@@ -88,6 +88,9 @@ func DecimalArith(op string, site *CallSite) (Func, error) {
 	case "*":
 		return decimalProduct(site, p, s), nil
 	case "/":
+		if exact := exactQuotient(site, s+s2-s1, p, s); exact != nil {
+			return exact, nil
+		}
 		return decimalQuotient(s+s2-s1, p, s)
 	case "%":
 		return decimalModulo(max(s1, s2)-s1, max(s1, s2)-s2, p, s), nil
@@ -200,6 +203,44 @@ func checkProduct(a, b i128.Int, p, s int) error {
 		return DecimalRangeError(p, s)
 	}
 	return nil
+}
+
+// exactQuotient multiplies instead, if the divisor is a constant that divides 10^shift, as
+// 2, 100 and 1024 do. Otherwise it returns nil.
+func exactQuotient(site *CallSite, shift, p, s int) Func {
+	if len(site.Consts) < 2 || site.Consts[1] == nil || site.Consts[1].IsNull(0) || shift < 0 || shift > 38 || IsDecimal64(site.Result) {
+		return nil
+	}
+	d, ok := WideAt(site.Consts[1], 0).Int64()
+	if !ok || d <= 0 {
+		return nil
+	}
+	factor, rest := i128.Pow10[shift].DivMod64(uint64(d))
+	short, ok := factor.Int64()
+	if !ok || rest != 0 {
+		return nil
+	}
+	limit, never := i128.Pow10[min(p, 38)], p >= 38 // 126 bits are less than 38 digits
+	if IsDecimal64(site.Args[0]) {
+		return UnaryLoop(func(a []int64, out []i128.Int) (bad bool) {
+			for i, x := range a {
+				out[i] = i128.Mul64(x, short)
+				bad = bad || !never && !out[i].Abs().Less(limit)
+			}
+			return bad
+		}, func(x int64) error { return checkProduct(i128.From64(x), factor, p, s) })
+	}
+	return UnaryLoop(func(a, out []i128.Int) (bad bool) {
+		for i, x := range a {
+			if n := int64(x.Lo); n>>63 == x.Hi && never {
+				out[i] = i128.Mul64(n, short)
+				continue
+			}
+			r, exact := x.Mul(factor)
+			out[i], bad = r, bad || !exact || !InPrecision(r, p)
+		}
+		return bad
+	}, func(x i128.Int) error { return checkProduct(x, factor, p, s) })
 }
 
 // decimalQuotient computes round(a * 10^shift / b), half away from zero.

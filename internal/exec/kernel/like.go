@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"bytes"
+	"encoding/binary"
 	"unicode"
 	"unicode/utf8"
 
@@ -191,7 +192,28 @@ func (p *LikePattern) matchEnd(r *likeRun, s []byte) bool {
 }
 
 // Lower returns a lower-case copy of p, for ILIKE.
-func Lower(p []byte) []byte { return AppendMapped(nil, p, unicode.ToLower) }
+func Lower(p []byte) []byte { return AppendLower(nil, p) }
+
+// AppendLower appends p in lower case. It maps ASCII eight bytes at a time.
+func AppendLower(dst, p []byte) []byte {
+	const ones, high = 0x0101010101010101, 0x8080808080808080
+	for len(p) > 0 {
+		if len(p) >= 8 {
+			if w := binary.LittleEndian.Uint64(p); w&high == 0 {
+				upper := (w + (0x80-'A')*ones) &^ (w + (0x80-'Z'-1)*ones) & high
+				dst, p = binary.LittleEndian.AppendUint64(dst, w|upper>>2), p[8:]
+				continue
+			}
+		}
+		if c := p[0]; c < utf8.RuneSelf {
+			dst, p = append(dst, c|BoolToByte(c-'A' < 26)<<5), p[1:]
+			continue
+		}
+		n := runeStep(p)
+		dst, p = AppendMapped(dst, p[:n], unicode.ToLower), p[n:]
+	}
+	return dst
+}
 
 // AppendMapped appends p to dst with fn applied to each rune. Invalid UTF-8 is copied
 // unchanged.
@@ -211,4 +233,26 @@ func AppendMapped(dst, p []byte, fn func(rune) rune) []byte {
 		p = p[n:]
 	}
 	return dst
+}
+
+// Needle returns the longest bytes that every match contains. With fold, the pattern is in
+// lower case, and the text may have each letter of the result in either case.
+func (p *LikePattern) Needle(fold bool) (needle []byte) {
+	for _, run := range p.runs {
+		start := 0
+		for i, c := range run.text {
+			// The dotted I and the Kelvin sign are not ASCII, but their lower case is.
+			if run.any[i] || fold && (c >= utf8.RuneSelf || c == 'i' || c == 'k') {
+				start = i + 1
+			} else if i+1-start > len(needle) {
+				needle = run.text[start : i+1]
+			}
+		}
+	}
+	return needle
+}
+
+// Anchored reports whether a match is decided at the ends of the text, without a search.
+func (p *LikePattern) Anchored() bool {
+	return len(p.runs) <= BoolToInt(p.anchorStart)+BoolToInt(p.anchorEnd)
 }

@@ -1,9 +1,12 @@
 package kernel
 
 import (
+	"slices"
+
 	"skein/columnar"
 	"skein/internal/coltype"
 	"skein/internal/exec/i128"
+	"skein/internal/exec/vec"
 )
 
 // MergePicks builds the result whose row i is row i of vectors[pick[i]], NULL
@@ -70,5 +73,55 @@ func mergeFixed[T any](f *Frame, vectors []*columnar.Vector, pick []int32) {
 			continue
 		}
 		out[i] = sources[p][i&masks[p]]
+	}
+}
+
+// Scatter builds a fixed-width result that takes rows[ends[k-1]:ends[k]] from vectors[k].
+// The other rows are NULL.
+func Scatter(f *Frame, vectors []*columnar.Vector, rows []int32, ends []int) {
+	f.Out.Valid = nil
+	var valid []byte
+	if len(rows) < f.N || slices.ContainsFunc(vectors, vec.MayHaveNulls) {
+		valid = f.WritableValid()
+		clear(valid)
+	}
+	f.Scratch.data = ScratchBytes(f.Scratch.data, f.N*columnar.Width(f.Out.Type))
+	f.Out.Data = f.Scratch.data
+	from := 0
+	for k, v := range vectors {
+		own := rows[from:ends[k]]
+		if from = ends[k]; vec.AllNull(v) {
+			continue
+		}
+		switch columnar.Width(f.Out.Type) {
+		case 1:
+			scatter[uint8](f.Out, v, own)
+		case 2:
+			scatter[uint16](f.Out, v, own)
+		case 4:
+			scatter[uint32](f.Out, v, own)
+		case 8:
+			scatter[uint64](f.Out, v, own)
+		default:
+			scatter[i128.Int](f.Out, v, own)
+		}
+		switch {
+		case valid == nil:
+		case v.Valid == nil || v.Const:
+			for _, row := range own {
+				valid[row>>3] |= 1 << (row & 7)
+			}
+		default:
+			for _, row := range own {
+				valid[row>>3] |= v.Valid[row>>3] & (1 << (row & 7))
+			}
+		}
+	}
+}
+
+func scatter[T any](to, from *columnar.Vector, rows []int32) {
+	out, values, mask := columnar.Values[T](to), columnar.Values[T](from), int32(RowMask(from))
+	for _, row := range rows {
+		out[row] = values[row&mask]
 	}
 }

@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"skein/columnar"
+	"skein/internal/bitmap"
 	"skein/internal/exec/vec"
 )
 
@@ -27,10 +28,5 @@ func DropNulls(valid []byte, dst []int32, base int) []int32 {
 	if valid == nil {
 		return dst
 	}
-	k := base
-	for _, i := range dst[base:] {
-		dst[k] = i
-		k += int(valid[i>>3] >> (i & 7) & 1)
-	}
-	return dst[:k]
+	return dst[:base+bitmap.Keep(dst[base:], dst[base:], valid)]
 }

@@ -1,19 +1,18 @@
 package operator
 
 import (
-	"context"
 	"math"
 	"math/bits"
+	"slices"
 	"sync/atomic"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/columnar"
-	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
+	"skein/internal/simd"
 )
 
 // DynamicFilter holds the values of one join key on the build side. It accepts all rows
@@ -38,6 +37,8 @@ type keySet struct {
 	span  uint64 // 0 for a Bloom filter
 	words []uint64
 	shift uint // of a Bloom filter: takes a hash to a word
+	// bounds are the least and the greatest key, if they are known.
+	bounds *[2]int64
 }
 
 const (
@@ -81,6 +82,7 @@ func newKeySet(col *rowstore.Column, acct *mem.Account) *keySet {
 	if s == nil {
 		return nil
 	}
+	s.bounds = &[2]int64{low, high}
 	for i, k := range keys {
 		if col.Valid() == nil || !col.IsNull(i) {
 			s.add(k)
@@ -147,181 +149,60 @@ func (s *keySet) place(k uint64) (word, bits uint64) {
 	return h >> 1 >> (s.shift - 1), 1<<(h&63) | 1<<(h>>6&63) | 1<<(h>>12&63)
 }
 
-// choose appends the rows whose key may be in the set; keys[i] is that of the
-// i-th selected row.
-func (s *keySet) choose(keys []uint64, sel, dst []int32) []int32 {
-	base := len(dst)
-	dst = vec.Extend(dst, len(keys))
-	k := base
+// choose writes to out the selected rows of v whose key may be in the set, and returns
+// their number. out may be sel.
+func (s *keySet) choose(out []int32, v *columnar.Vector, sel []int32, n int) int {
+	switch columnar.Width(v.Type) {
+	case 2:
+		return chooseKeys[int16](s, out, v, sel, n)
+	case 4:
+		return chooseKeys[int32](s, out, v, sel, n)
+	}
+	return chooseKeys[int64](s, out, v, sel, n)
+}
+
+func chooseKeys[T simd.Integer](s *keySet, out []int32, v *columnar.Vector, sel []int32, n int) int {
+	keys, rows, words, k := columnar.Values[T](v), vec.Rows(sel, n), s.words, 0
 	switch {
+	case v.Const:
+		one := columnar.Vector{Data: v.Data, Valid: v.Valid}
+		return chooseKeys[T](s, make([]int32, 1), &one, nil, 1) * copy(out, rows)
 	case s.span == 0:
-		for i, key := range keys {
-			dst[k] = int32(vec.RowAt(sel, i))
-			word, bits := s.place(key)
-			if s.words[word]&bits == bits {
-				k++
-			}
+		for _, row := range rows {
+			out[k] = row
+			word, bits := s.place(uint64(keys[row]))
+			k += kernel.BoolToInt(words[word]&bits == bits)
 		}
 	case sel == nil:
-		for i, key := range keys {
-			dst[k] = int32(i)
-			if at := key - s.low; at < s.span {
-				k += int(s.words[at>>6] >> (at & 63) & 1)
-			}
-		}
+		return simd.SelectMembers(out, keys[:n], v.Valid, int64(s.low), words)
 	default:
-		for i, key := range keys {
-			dst[k] = sel[i]
-			if at := key - s.low; at < s.span {
-				k += int(s.words[at>>6] >> (at & 63) & 1)
-			}
+		low, span := s.low, s.span
+		for _, row := range rows {
+			out[k] = row
+			at := uint64(keys[row]) - low
+			near := min(at, span-1)
+			k += int(words[near>>6]>>(near&63)) & kernel.BoolToInt(at == near)
 		}
 	}
-	return dst[:k]
+	return len(kernel.DropNulls(v.Valid, out[:k], 0))
 }
 
-// FilterPusher is an operator that can pass a dynamic filter on to its inputs.
-type FilterPusher interface {
-	Operator
-	// PushFilter applies a filter on output column col to the operator's inputs. It
-	// returns false if that is not possible.
-	PushFilter(col int, f *DynamicFilter) bool
-}
-
-// PushFilter applies f to output column col of op, as deep in the tree as possible. It
-// returns the operator to use in place of op. Dropping a row early is safe: at most it
-// becomes a row with a NULL key, which the join also drops.
-func PushFilter(op Operator, col int, f *DynamicFilter) Operator {
-	switch op := op.(type) {
-	case *filterOp:
-		if descends(op.input) {
-			op.input = PushFilter(op.input, col, f)
-			return op
-		}
-	case *projectOp:
-		if op.exprs[col] == nil {
-			op.input = PushFilter(op.input, op.direct[col], f)
-			return op
-		}
-	case FilterPusher:
-		if op.PushFilter(col, f) {
-			return op
-		}
-	case *unionOp:
-		for i, in := range op.in.inputs {
-			op.in.inputs[i] = PushFilter(in, col, f)
-		}
-		return op
-	case *joinFilterOp:
-		op.input = PushFilter(op.input, col, f)
-		return op
-	case *rootOp:
-		op.input = PushFilter(op.input, col, f)
-		return op
-	case *splitOp:
-		op.input = PushFilter(op.input, col, f)
-		return op
-	case *compactOp:
-		op.input = PushFilter(op.input, col, f)
-		return op
-	case *announceOp:
-		// The producer may drop rows first; what still comes is filtered here.
-		op.wants = append(op.wants, soughtColumn{col: col, filter: f})
-	case *meterOp:
-		op.input = PushFilter(op.input, col, f)
-		for at, ok := op.input.(*joinFilterOp); ok; at, ok = at.input.(*joinFilterOp) {
-			at.meter = op
-		}
-		return op
-	}
-	return &joinFilterOp{input: op, col: col, filter: f}
-}
-
-// descends reports whether a filter can go below an operator's top.
-func descends(op Operator) bool {
-	switch op := op.(type) {
-	case *meterOp:
-		return descends(op.input)
-	case *splitOp:
-		return descends(op.input)
-	case *filterOp, *projectOp, FilterPusher, *joinFilterOp, *unionOp, *announceOp:
+// mayHold reports whether the filter may accept a key in [low, high].
+func (f *DynamicFilter) mayHold(low, high int64) bool {
+	s := f.ready.Load()
+	if s == nil {
 		return true
 	}
-	return false
-}
-
-// joinFilterOp drops rows that a join further up would drop. It gives up when
-// that turns out to be few.
-type joinFilterOp struct {
-	input   Operator
-	col     int
-	filter  *DynamicFilter
-	meter   *meterOp // counts the rows dropped; nil when nothing is measured
-	seen    int
-	passed  int
-	useless bool
-	keys    []uint64
-	sel     []int32
-	live    []int32
-	out     columnar.Batch
-}
-
-// A filter is judged after so many rows, by how many of them it lets pass.
-const (
-	filterTrial    = 1 << 15
-	filterPassable = 0.8
-)
-
-func (o *joinFilterOp) Schema() *arrow.Schema { return o.input.Schema() }
-func (o *joinFilterOp) Close() error          { return o.input.Close() }
-
-func (o *joinFilterOp) Next(ctx context.Context) (*columnar.Batch, error) {
-	for {
-		b, err := o.input.Next(ctx)
-		if b == nil || err != nil || o.useless {
-			return b, err
-		}
-		set := o.filter.ready.Load()
-		rows := b.Rows()
-		if set == nil || rows == 0 {
-			return b, nil
-		}
-		o.choose(set, b)
-		o.seen, o.passed = o.seen+rows, o.passed+len(o.sel)
-		if o.meter != nil {
-			o.meter.dropped += uint64(rows - len(o.sel))
-		}
-		if o.seen >= filterTrial {
-			o.useless = float64(o.passed) > filterPassable*float64(o.seen)
-			o.seen, o.passed = 0, 0
-		}
-		switch len(o.sel) {
-		case rows:
-			return b, nil
-		case 0:
-			if err := execerr.Canceled(ctx); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		o.out = columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: o.sel}
-		return &o.out, nil
+	if s.bounds != nil && (high < s.bounds[0] || low > s.bounds[1]) {
+		return false
 	}
-}
-
-func (o *joinFilterOp) choose(set *keySet, b *columnar.Batch) {
-	v := b.Cols[o.col]
-	sel := b.Sel
-	if v.Valid != nil {
-		sel = vec.SelectNonNull(b.Cols, []int{o.col}, sel, b.Len, &o.live)
+	first, last := int64(s.low), int64(s.low+s.span-1)
+	if s.span == 0 || last < first {
+		return true
 	}
-	n := b.Len
-	if sel != nil {
-		n = len(sel)
+	if high < first || low > last {
+		return false
 	}
-	o.keys = vec.Resize(o.keys, n)
-	if n > 0 {
-		hashing.LoadWords(o.keys, v, sel)
-	}
-	o.sel = set.choose(o.keys, sel, o.sel[:0])
+	words := s.words[uint64(max(low, first)-first)>>6 : uint64(min(high, last)-first)>>6+1]
+	return len(words) > 256 || slices.ContainsFunc(words, func(w uint64) bool { return w != 0 })
 }

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vectest"
@@ -29,7 +30,7 @@ func countIn(set KeySet, keys []int64) int {
 	for i, k := range keys {
 		words[i] = uint64(k)
 	}
-	return len(set.set().choose(words, nil, nil))
+	return len(chosen(set.set(), words))
 }
 
 // TestKeySetsNeverChange has the words of some sets as they are sent. A producer of
@@ -91,7 +92,7 @@ func TestUnionsLoseNoKey(t *testing.T) {
 				r.Fatal("the union has changed a consumer's set")
 			}
 		}
-		if got := union.columns[1].choose(all, nil, nil); len(got) != len(all) {
+		if got := chosen(union.columns[1], all); len(got) != len(all) {
 			r.Fatalf("%d of %d keys are found", len(got), len(all))
 		}
 		if held := int64(cap(union.columns[1].words)) * 8; budget.Used() != held {
@@ -117,7 +118,7 @@ func TestUnionsStayExact(t *testing.T) {
 	add(setOf(t, []int64{1<<40 - 1000}).told(0))
 	var got []int64
 	for i := int64(1<<40 - 2000); i < 1<<40+2000; i++ {
-		if len(union.columns[0].choose([]uint64{uint64(i)}, nil, nil)) > 0 {
+		if len(chosen(union.columns[0], []uint64{uint64(i)})) > 0 {
 			got = append(got, i-1<<40)
 		}
 	}
@@ -183,15 +184,21 @@ func TestKeySets(t *testing.T) {
 			for i, v := range vals {
 				keys[i] = uint64(v)
 			}
-			if got := set.choose(keys, nil, nil); len(got) != len(keys) {
+			if got := chosen(set, keys); len(got) != len(keys) {
 				t.Errorf("%d of %d members are found", len(got), len(keys))
 			}
 			for i := range keys {
 				keys[i]++
 			}
-			if got := set.choose(keys, nil, nil); name == "exact" && len(got) > 0 || len(got) > len(keys)/20 {
+			if got := chosen(set, keys); name == "exact" && len(got) > 0 || len(got) > len(keys)/20 {
 				t.Errorf("%d of %d others pass", len(got), len(keys))
 			}
 		})
 	}
+}
+
+// chosen returns the positions of the keys that may be in a set.
+func chosen(s *keySet, keys []uint64) []int32 {
+	out := make([]int32, len(keys))
+	return out[:s.choose(out, &columnar.Vector{Type: catalog.BigInt, Len: len(keys), Data: columnar.Bytes(keys)}, nil, len(keys))]
 }

@@ -216,3 +216,6 @@ func (s *Store) DisableDictionaries() {
 		c.plain = true
 	}
 }
+
+// HasDictionary reports whether the column keeps its strings as codes.
+func (c *Column) HasDictionary() bool { return c.dict != nil }

@@ -1,9 +1,12 @@
 package rowstore
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/bitmap"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -40,28 +43,26 @@ func (c *Column) gatherValidity(rows []int32, out *columnar.Vector) {
 		return
 	}
 	out.Valid = mem.ReuseBytes(out.Valid, (len(rows)+7)/8)
-	clear(out.Valid)
 	if c.typ.ID() == arrow.NULL {
+		clear(out.Valid)
 		return
 	}
-	for i, row := range rows {
-		bit := c.valid[row>>3] >> (row & 7) & 1
-		out.Valid[i>>3] |= bit << (i & 7)
-	}
+	bitmap.Gather(out.Valid, 0, c.valid, rows)
 }
 
+// gatherBytes finds the values in a loop of its own, in which cache misses overlap.
 func (c *Column) gatherBytes(rows []int32, out *columnar.Vector) {
-	out.Offsets = append(out.Offsets[:0], 0)
-	data := out.Data[:0]
-	for _, row := range rows {
-		start := int64(0)
-		if row > 0 {
-			start = c.ends[row-1]
-		}
-		data = append(data, c.data[start:c.ends[row]]...)
-		out.Offsets = append(out.Offsets, int32(len(data)))
+	offsets, total := append(slices.Grow(out.Offsets[:0], len(rows)+1), 0)[:len(rows)+1], int64(0)
+	for i, row := range rows {
+		total += c.ends[row] - c.startOf(int(row))
+		offsets[i+1] = int32(total)
 	}
-	out.Data = data
+	data := slices.Grow(out.Data[:0], int(total))
+	c.prefetchText(rows)
+	for _, row := range rows {
+		data = vec.AppendString(data, c.data[c.startOf(int(row)):c.ends[row]])
+	}
+	out.Offsets, out.Data = offsets, data
 }
 
 func (c *Column) gatherList(rows []int32, out *columnar.Vector) {

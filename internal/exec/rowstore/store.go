@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/bitmap"
 	"skein/internal/coltype"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
@@ -316,7 +317,7 @@ func (c *Column) isText() bool {
 }
 
 func (c *Column) appendValidity(v *columnar.Vector, sel []int32, n int) error {
-	if v.Valid == nil && c.valid == nil {
+	if c.valid == nil && !vec.MayHaveNulls(v) {
 		return nil
 	}
 	need := (c.n + n + 7) / 8
@@ -330,14 +331,16 @@ func (c *Column) appendValidity(v *columnar.Vector, sel []int32, n int) error {
 	if fresh {
 		vec.FillBits(c.valid, 0, c.n)
 	}
-	for i := range n {
-		row := vec.RowAt(sel, i)
-		at := c.n + i
-		if v.IsNull(row) {
-			c.valid[at>>3] &^= 1 << (at & 7)
-		} else {
-			c.valid[at>>3] |= 1 << (at & 7)
-		}
+	switch {
+	case v.Const && v.IsNull(0):
+		c.valid[c.n>>3] &= 1<<(c.n&7) - 1
+		clear(c.valid[c.n>>3+1:])
+	case v.Const || v.Valid == nil:
+		vec.FillBits(c.valid, c.n, c.n+n)
+	case sel == nil:
+		bitmap.Append(c.valid, c.n, v.Valid, n)
+	default:
+		bitmap.Gather(c.valid, c.n, v.Valid, sel[:n])
 	}
 	return nil
 }
@@ -398,23 +401,20 @@ func (c *Column) appendBytes(v *columnar.Vector, sel []int32, n int) error {
 	if c.data, err = mem.Grow(c.acct, c.data, vec.SelectedBytes(v, sel, n)); err != nil {
 		return err
 	}
-	if v.Valid != nil || v.Const || v.Dict != nil {
-		for i := range n {
-			row := vec.RowAt(sel, i)
-			if !v.IsNull(row) {
-				c.data = append(c.data, v.BytesAt(row)...)
-			}
-			c.ends = append(c.ends, int64(len(c.data)))
+	text, data, ends := vec.TextOf(v), c.data, c.ends
+	if sel == nil && v.Valid == nil && !v.Const && v.Dict == nil {
+		shift := int64(len(data)) - int64(v.Offsets[0])
+		for _, end := range v.Offsets[1 : n+1] {
+			ends = append(ends, int64(end)+shift)
 		}
+		c.data, c.ends = append(data, v.Data[v.Offsets[0]:v.Offsets[n]]...), ends
 		return nil
 	}
-	offsets, data := v.Offsets, c.data
 	for i := range n {
-		row := vec.RowAt(sel, i)
-		data = append(data, v.Data[offsets[row]:offsets[row+1]]...)
-		c.ends = append(c.ends, int64(len(data)))
+		data = vec.AppendString(data, text.At(vec.RowAt(sel, i)))
+		ends = append(ends, int64(len(data)))
 	}
-	c.data = data
+	c.data, c.ends = data, ends
 	return nil
 }
 
@@ -474,7 +474,7 @@ func (c *Column) startOf(i int) int64 {
 // that the append cannot fail.
 func (c *Column) Reserve(v *columnar.Vector, sel []int32, n int) error {
 	var err error
-	if v.Valid != nil || c.valid != nil {
+	if c.valid != nil || vec.MayHaveNulls(v) {
 		fresh := c.valid == nil
 		if c.valid, err = mem.Grow(c.acct, c.valid, (c.n+n+7)/8-len(c.valid)); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"math/bits"
 	"slices"
 	"sync/atomic"
 
@@ -18,8 +19,9 @@ type sortEntry struct {
 }
 
 const (
-	radixMinimum  = 512 // shorter runs are sorted by comparing
-	radixMaxDepth = 6   // words compared by radix before whole keys are
+	radixMinimum  = 32 // shorter runs are sorted by insertion
+	radixBits     = 11 // the most that one pass sorts by
+	radixMaxDepth = 6  // words compared by radix before whole keys are
 	radixStep     = 1 << 16
 )
 
@@ -41,6 +43,7 @@ func sortEntries(ctx context.Context, entries, scratch []sortEntry, keys *Keys) 
 type entrySorter struct {
 	keys    *Keys
 	stopped atomic.Bool
+	counts  []int32 // a stack of the buckets of unfinished passes
 }
 
 // ties orders the runs of equal words by the rest of their keys, of which
@@ -53,10 +56,10 @@ func (s *entrySorter) ties(entries, scratch []sortEntry, depth int) {
 		}
 		run := entries[lo:hi]
 		lo = hi
-		if len(run) == 1 || len(s.keys.Key(int(run[0].row))) <= depth*8 {
+		if len(run) == 1 || s.keys.length(int(run[0].row)) <= depth*8 {
 			continue
 		}
-		if depth >= radixMaxDepth {
+		if depth >= radixMaxDepth && s.keys.packed == nil {
 			slices.SortFunc(run, func(a, b sortEntry) int {
 				if s.stopped.Load() {
 					return 0 // all are equal: that is soon sorted
@@ -74,50 +77,62 @@ func (s *entrySorter) ties(entries, scratch []sortEntry, depth int) {
 	}
 }
 
-// words orders entries, which are in row order, by word and row: by
-// least-significant-digit radix sort, skipping bytes that are the same in all.
+// words orders entries, which are in row order, by word and row. It is a radix sort that
+// begins with the most significant digit.
 func (s *entrySorter) words(entries, scratch []sortEntry) {
 	if len(entries) < radixMinimum {
-		slices.SortFunc(entries, func(a, b sortEntry) int {
-			return cmp.Or(cmp.Compare(a.word, b.word), cmp.Compare(a.row, b.row))
-		})
+		for i := 1; i < len(entries); i++ {
+			e, at := entries[i], i
+			for ; at > 0 && entries[at-1].word > e.word; at-- {
+				entries[at] = entries[at-1]
+			}
+			entries[at] = e
+		}
 		return
 	}
-	var counts [8][256]int32
+	base, lo := len(s.counts), int32(0)
+	for _, hi := range s.distribute(entries, scratch) {
+		if hi-lo > 1 {
+			s.words(entries[lo:hi], scratch)
+		}
+		lo = hi
+	}
+	s.counts = s.counts[:base]
+}
+
+// distribute orders entries by the highest digit in which they differ. It pushes the ends
+// of the buckets on s.counts and returns them, or nil if no work remains.
+func (s *entrySorter) distribute(entries, scratch []sortEntry) []int32 {
+	low, high, last, sorted := entries[0].word, entries[0].word, entries[0].word, true
+	for _, e := range entries {
+		low, high, last, sorted = min(low, e.word), max(high, e.word), e.word, sorted && last <= e.word
+	}
+	if sorted || s.stopped.Load() {
+		return nil
+	}
+	shift := uint(max(0, bits.Len64(high-low)-min(radixBits, bits.Len(uint(len(entries)))-1))) & 63
+	buckets := int((high-low)>>shift) + 1
+	s.counts = append(s.counts, make([]int32, buckets)...)
+	ends := s.counts[len(s.counts)-buckets:]
+	for _, e := range entries {
+		ends[(e.word-low)>>shift]++
+	}
+	sum := int32(0)
+	for i, n := range ends {
+		ends[i], sum = sum, sum+n
+	}
 	for part := range slices.Chunk(entries, radixStep) {
 		if s.stopped.Load() {
-			return
+			return nil
 		}
 		for _, e := range part {
-			for d := range counts {
-				counts[d][byte(e.word>>(8*d))]++
-			}
+			at := &ends[(e.word-low)>>shift]
+			scratch[*at] = e
+			*at++
 		}
 	}
-	from, to := entries, scratch
-	for d := range counts {
-		shift := 8 * d
-		if counts[d][byte(from[0].word>>shift)] == int32(len(from)) {
-			continue
-		}
-		sum := int32(0)
-		for i, n := range counts[d] {
-			counts[d][i] = sum
-			sum += n
-		}
-		for part := range slices.Chunk(from, radixStep) {
-			if s.stopped.Load() {
-				return
-			}
-			for _, e := range part {
-				at := &counts[d][byte(e.word>>shift)]
-				to[*at] = e
-				*at++
-			}
-		}
-		from, to = to, from
+	if copy(entries, scratch); shift == 0 {
+		return nil
 	}
-	if &from[0] != &entries[0] {
-		copy(entries, from)
-	}
+	return ends
 }

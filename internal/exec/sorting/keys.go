@@ -74,6 +74,8 @@ func (c *KeyEncoder) fixedWidth() int {
 type Keys struct {
 	data []byte
 	ends []int64
+	// packed, if not nil, replaces both: it has word d of key i at [d][i], for d above 0.
+	packed [][]uint64
 }
 
 // Reset removes all keys and keeps the memory.
@@ -83,6 +85,10 @@ func (s *Keys) Reset() { s.data, s.ends = s.data[:0], s.ends[:0] }
 func (s *Keys) Free(acct *mem.Account) {
 	if s != nil {
 		s.data, s.ends = mem.Free(acct, s.data), mem.Free(acct, s.ends)
+		for _, words := range s.packed {
+			mem.Free(acct, words)
+		}
+		s.packed = nil
 	}
 }
 
@@ -97,13 +103,27 @@ func (s *Keys) Key(i int) []byte {
 
 // word is the depth-th group of 8 bytes of key i, padded with zeros.
 func (s *Keys) word(i, depth int) uint64 {
+	if s.packed != nil {
+		return s.packed[depth][i]
+	}
 	return keyWord(s.Key(i), depth)
+}
+
+// length returns the bytes of key i.
+func (s *Keys) length(i int) int {
+	if s.packed != nil {
+		return 8 * len(s.packed)
+	}
+	return len(s.Key(i))
 }
 
 func keyWord(key []byte, depth int) uint64 {
 	at := depth * 8
 	if at+8 <= len(key) {
 		return binary.BigEndian.Uint64(key[at:])
+	}
+	if at < len(key) && at+8 <= cap(key) {
+		return binary.BigEndian.Uint64(key[at:at+8]) &^ (math.MaxUint64 >> (8 * (len(key) - at)))
 	}
 	var tail [8]byte
 	if at < len(key) {

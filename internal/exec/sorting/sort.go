@@ -97,9 +97,7 @@ func (s *sortOp) Next(ctx context.Context) (*columnar.Batch, error) {
 
 func (s *sortOp) next(ctx context.Context) (*columnar.Batch, error) {
 	if !s.sorted {
-		if s.shares = operator.CanSpill(s.env); s.shares {
-			mem.Register(s.env.Budget, mem.Spillers, 1)
-		}
+		s.register()
 		if err := operator.LoadInTurn(ctx, s.env, s.consume); err != nil {
 			return nil, err
 		}
@@ -135,7 +133,7 @@ func (s *sortOp) consume(ctx context.Context) error {
 		if b == nil {
 			break
 		}
-		if err := s.add(ctx, b); err != nil {
+		if err := s.Add(ctx, b); err != nil {
 			return err
 		}
 	}
@@ -149,10 +147,18 @@ func (s *sortOp) consume(ctx context.Context) error {
 	return s.mergeAll(ctx)
 }
 
-// add stores a batch, after making room on disk if need be. One batch is kept in any
+// register claims a share of the budget, once.
+func (s *sortOp) register() {
+	if !s.shares && operator.CanSpill(s.env) {
+		s.shares = true
+		mem.Register(s.env.Budget, mem.Spillers, 1)
+	}
+}
+
+// Add stores a batch, after making room on disk if need be. One batch is kept in any
 // case, or a sort could not go on while another one has all memory.
-func (s *sortOp) add(ctx context.Context, b *columnar.Batch) error {
-	if s.shares {
+func (s *sortOp) Add(ctx context.Context, b *columnar.Batch) error {
+	if s.register(); s.shares {
 		mem.LimitToShare(s.acct)
 	}
 	before, work := s.store.Len(), s.workFor(b)
@@ -204,7 +210,7 @@ func (s *sortOp) workFor(b *columnar.Batch) int64 {
 	return int64(total)
 }
 
-// arrange orders the stored rows in the memory that add has set aside.
+// arrange orders the stored rows in the memory that Add has set aside.
 func (s *sortOp) arrange(ctx context.Context) (err error) {
 	work := mem.NewWorkingAccount(nil, "sort") // s.acct holds these bytes
 	s.order, err = Permutation(ctx, s.store, s.coder, work)
@@ -222,7 +228,10 @@ func Permutation(ctx context.Context, store *rowstore.Store, coder *KeyEncoder, 
 	if err := work.alloc(store.Len()); err != nil {
 		return nil, err
 	}
-	keys, err := encodeStore(ctx, store, coder, work.entries, acct)
+	keys, packed, err := packStore(ctx, store, coder.keys, work.entries, acct)
+	if !packed && err == nil {
+		keys, err = encodeStore(ctx, store, coder, work.entries, acct)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -52,7 +52,7 @@ func TestTopKMatchesOracle(t *testing.T) {
 			slices.SortStableFunc(want, exectest.CompareRows(keys))
 			k := []int{0, 1, 10, 100, 2000, 1 << 31}[g.IntN(6)]
 			want = want[:min(k, len(want))]
-			got := exectest.Drain(t, vectest.Must(NewTopK(&exectest.Source{Output: schema, Batches: batches}, keys, len(keys), int64(k), &operator.Env{Budget: budget})))
+			got := exectest.Drain(t, vectest.Must(NewTopK(&exectest.Source{Output: schema, Batches: batches}, keys, len(keys), int64(k), nil, &operator.Env{Budget: budget})))
 			vectest.EqualTexts(t, vectest.ExactTexts(got), vectest.ExactTexts(want))
 			vectest.MustBeEmpty(t, budget)
 		})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -25,12 +26,15 @@ type topKOp struct {
 	coder     *KeyEncoder // of all keys
 	first     *KeyEncoder // of those that most rows are told apart by; nil when these are all
 	acct      *mem.Account
-	store     *rowstore.Store // candidates, in order of arrival
-	keys      Keys            // of the candidates
-	scratch   Keys            // of the current batch
-	threshold []byte          // key that a new row must be below, nil while unknown
-	bar       []byte          // the same row's first keys, which a new row must not be above
-	passed    []int32         // rows of the batch that are not
+	store     *rowstore.Store         // candidates, in order of arrival
+	keys      Keys                    // of the candidates
+	scratch   Keys                    // of the current batch
+	threshold []byte                  // key that a new row must be below, nil while unknown
+	bar       []byte                  // the same row's first keys, which a new row must not be above
+	prefixes  []uint64                // of the first key in the current batch
+	limit     uint64                  // prefix of the threshold's first key
+	bound     *atomic.Pointer[[]byte] // that key, for the scan below; may be nil
+	passed    []int32                 // rows of the batch that are not
 	sel       []int32
 	pos       []int32
 	done      bool
@@ -68,8 +72,9 @@ func TopKOrder(op *planner.TopK, schema *arrow.Schema) []planner.SortKey {
 }
 
 // NewTopK returns an operator that emits the first k rows in the order of keys. It uses
-// keys[:few] to reject most rows early.
-func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, env *operator.Env) (operator.Operator, error) {
+// keys[:few] to reject most rows early. The parts of one stream share bound, through which
+// a scan below them skips the blocks that have no winner. It may be nil.
+func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, bound *atomic.Pointer[[]byte], env *operator.Env) (operator.Operator, error) {
 	coder, err := NewKeyEncoder(input.Schema(), keys)
 	if err != nil {
 		return nil, err
@@ -92,6 +97,13 @@ func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, 
 	}
 	if t.store, err = rowstore.New(input.Schema(), t.acct); err != nil {
 		return nil, err
+	}
+	if first := keys[0]; bound != nil {
+		var scan operator.Scan
+		if scan, first.Column = operator.ScanBelow(input, first.Column); scan != nil {
+			scan.ReadInOrder(first, bound)
+			t.bound = bound
+		}
 	}
 	t.out.Cols = vec.ForSchema(input.Schema())
 	return t, nil
@@ -126,8 +138,11 @@ func (t *topKOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	return &t.out, nil
 }
 
+// minSurplus is the fewest candidates beyond k that are worth a sort.
+const minSurplus = 8
+
 func (t *topKOp) consume(ctx context.Context) error {
-	pruneAt := t.k + max(t.k, columnar.BatchRows)
+	pruneAt := t.k + max(t.k, minSurplus)
 	for {
 		b, err := t.input.Next(ctx)
 		if err != nil {
@@ -136,10 +151,10 @@ func (t *topKOp) consume(ctx context.Context) error {
 		if b == nil {
 			return t.prune(ctx)
 		}
-		if err := t.add(b); err != nil {
+		if err := t.add(ctx, b); err != nil {
 			return err
 		}
-		if t.store.Len() >= pruneAt || t.store.Len() >= 2*t.k && t.store.Held() > 4*vec.BatchBytes {
+		if t.store.Len() >= pruneAt || t.store.Len() >= t.k && t.threshold == nil {
 			if err := t.prune(ctx); err != nil {
 				return err
 			}
@@ -148,11 +163,16 @@ func (t *topKOp) consume(ctx context.Context) error {
 }
 
 // add appends the rows of a batch that may be among the best k.
-func (t *topKOp) add(b *columnar.Batch) error {
+func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
 	sel := b.Sel
+	if key := t.coder.keys[0]; t.threshold != nil && HasPrefixes(t.coder.types[0]) {
+		if sel = t.passPrefixes(b, key); len(sel) == 0 {
+			return nil
+		}
+	}
 	if t.first != nil && t.threshold != nil {
 		var err error
-		if sel, err = t.pass(b); len(sel) == 0 || err != nil {
+		if sel, err = t.pass(b, sel); len(sel) == 0 || err != nil {
 			return err
 		}
 	}
@@ -168,11 +188,20 @@ func (t *topKOp) add(b *columnar.Batch) error {
 				continue
 			}
 		}
-		t.sel = append(t.sel, int32(vec.RowAt(sel, i)))
 		t.pos = append(t.pos, int32(i))
 	}
-	if len(t.sel) == 0 {
+	if len(t.pos) == 0 {
 		return nil
+	}
+	if len(t.pos) > 4*t.k { // only the batch's own best rows are worth copying
+		var err error
+		if t.pos, err = t.best(ctx, &t.scratch, t.pos); err != nil {
+			return err
+		}
+		slices.Sort(t.pos)
+	}
+	for _, i := range t.pos {
+		t.sel = append(t.sel, int32(vec.RowAt(sel, int(i))))
 	}
 	if err := t.store.Append(b.Cols, t.sel, len(t.sel)); err != nil {
 		return err
@@ -180,17 +209,31 @@ func (t *topKOp) add(b *columnar.Batch) error {
 	return t.keepKeys(&t.scratch, t.pos)
 }
 
-// pass returns the rows of a batch whose first keys are not above the bar.
-func (t *topKOp) pass(b *columnar.Batch) ([]int32, error) {
+// passPrefixes returns the rows of a batch that the prefix of their first key does not
+// rule out.
+func (t *topKOp) passPrefixes(b *columnar.Batch, key planner.SortKey) []int32 {
+	rows := vec.Rows(b.Sel, b.Len)
+	t.prefixes, t.passed = vec.Resize(t.prefixes, len(rows)), t.passed[:0]
+	Prefixes(t.prefixes, b.Cols[key.Column], b.Sel, key)
+	for i, prefix := range t.prefixes {
+		if prefix <= t.limit {
+			t.passed = append(t.passed, rows[i])
+		}
+	}
+	return t.passed
+}
+
+// pass returns the rows of sel whose first keys are not above the bar. sel may be t.passed.
+func (t *topKOp) pass(b *columnar.Batch, sel []int32) ([]int32, error) {
 	t.scratch.Reset()
-	if err := t.first.Encode(&t.scratch, b.Cols, b.Sel, b.Len, t.acct); err != nil {
+	if err := t.first.Encode(&t.scratch, b.Cols, sel, b.Len, t.acct); err != nil {
 		return nil, err
 	}
 	t.passed = t.passed[:0]
 	limit := keyWord(t.bar, 0)
 	for i := range t.scratch.ends {
 		if w := t.scratch.word(i, 0); w < limit || w == limit && bytes.Compare(t.scratch.Key(i), t.bar) <= 0 {
-			t.passed = append(t.passed, int32(vec.RowAt(b.Sel, i)))
+			t.passed = append(t.passed, int32(vec.RowAt(sel, i)))
 		}
 	}
 	return t.passed, nil
@@ -199,17 +242,34 @@ func (t *topKOp) pass(b *columnar.Batch) ([]int32, error) {
 // setBar raises the threshold to the k-th of the rows that are kept.
 func (t *topKOp) setBar() error {
 	t.threshold = append(t.threshold[:0], t.keys.Key(t.k-1)...)
+	t.store.Gather([]int32{int32(t.k - 1)}, t.out.Cols)
+	key := t.coder.keys[0]
+	v := t.out.Cols[key.Column]
+	if HasPrefixes(v.Type) {
+		var prefix [1]uint64
+		Prefixes(prefix[:], v, nil, key)
+		t.limit = prefix[0]
+	}
+	if t.bound != nil && !v.IsNull(0) {
+		tighten(t.bound, vec.AppendKey(nil, v, 0), key.Descending)
+	}
 	if t.first == nil {
 		return nil
 	}
-	t.store.View(t.k-1, t.k, t.out.Cols)
 	t.scratch.Reset()
 	if err := t.first.Encode(&t.scratch, t.out.Cols, nil, 1, t.acct); err != nil {
 		return err
 	}
 	t.bar = append(t.bar[:0], t.scratch.Key(0)...)
-	t.out.Cols = vec.ForSchema(t.input.Schema()) // what view shows is the store's
 	return nil
+}
+
+// tighten replaces a bound with a key that sorts before it. The k-th row of any part
+// bounds the k-th row of all. A race may keep the looser of two bounds, which is harmless.
+func tighten(bound *atomic.Pointer[[]byte], key []byte, descending bool) {
+	if old := bound.Load(); old == nil || (bytes.Compare(key, *old) > 0) == descending {
+		bound.Store(&key)
+	}
 }
 
 // keepKeys appends the keys at pos to those of the candidates.
@@ -232,34 +292,36 @@ func (t *topKOp) keepKeys(from *Keys, pos []int32) error {
 	return nil
 }
 
+// best sorts ascending positions by their keys, and returns the first k in the same memory.
+func (t *topKOp) best(ctx context.Context, keys *Keys, positions []int32) ([]int32, error) {
+	work := sortSpace{acct: t.acct}
+	defer work.free()
+	if err := work.alloc(len(positions)); err != nil {
+		return nil, err
+	}
+	for i, at := range positions {
+		work.entries[i] = sortEntry{word: keys.word(int(at), 0), row: at}
+	}
+	err := sortEntries(ctx, work.entries, work.scratch, keys)
+	positions = positions[:min(len(positions), t.k)]
+	for i := range positions {
+		positions[i] = work.entries[i].row
+	}
+	return positions, err
+}
+
 // prune sorts the candidates and keeps the best k. That the kept rows are then
 // in key order does not disturb ties: among equal keys it is still the order
 // of arrival.
 func (t *topKOp) prune(ctx context.Context) error {
-	n := t.store.Len()
-	work := sortSpace{acct: t.acct}
-	defer work.free()
-	if err := work.alloc(n); err != nil {
+	rows, err := t.best(ctx, &t.keys, vec.AppendRange(nil, 0, t.store.Len()))
+	if err != nil {
 		return err
 	}
-	for i := range work.entries {
-		work.entries[i] = sortEntry{word: t.keys.word(i, 0), row: int32(i)}
-	}
-	if err := sortEntries(ctx, work.entries, work.scratch, &t.keys); err != nil {
+	if err := t.replace(rows); err != nil || len(rows) < t.k {
 		return err
 	}
-	keep := min(n, t.k)
-	rows := make([]int32, keep)
-	for i := range rows {
-		rows[i] = work.entries[i].row
-	}
-	if err := t.replace(rows); err != nil {
-		return err
-	}
-	if keep == t.k {
-		return t.setBar()
-	}
-	return nil
+	return t.setBar()
 }
 
 // replace makes the candidates the given ones of the present ones.

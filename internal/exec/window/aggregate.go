@@ -12,6 +12,7 @@ import (
 	"skein/internal/aggregate"
 	"skein/internal/exec/agg"
 	"skein/internal/exec/execerr"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/sorting"
@@ -74,35 +75,73 @@ func (c *windowCall) aggregate(ctx context.Context, p *partition, result *rowsto
 	whole := growing && (c.frame.frame.End.Kind == planner.UnboundedFollowing ||
 		len(p.w.op.OrderBy) == 0 && c.frame.frame.Mode == planner.RangeFrame)
 	collector, collects := c.state.(agg.Collector)
+	slider, slides := c.state.(aggregate.FrameSlider)
 	switch {
+	case whole && c.tree != nil && columnar.Width(c.out) > 0:
+		return c.wholePartitions(p, result)
 	case invertible:
-		return c.differences(ctx, p, state, result)
-	case c.fn.Extremum != aggregate.NoExtremum && plain && !growing:
+		return c.combineRows(ctx, p, state.CombineFrames, result)
+	case slides && plain:
+		return c.combineRows(ctx, p, slider.SlideFrames, result)
+	case c.fn.Extremum != aggregate.NoExtremum && plain && (!growing || columnar.Width(c.out) > 0):
 		return c.extremes(ctx, p, result)
 	case c.tree != nil && !growing:
 		return c.fromTree(p, result)
 	case collects && !whole && c.fn.Holistic != nil && c.fn.Holistic.Slide != nil:
-		return c.sliding(ctx, p, collector, result)
+		for p.hi < p.w.ready {
+			p.seek(p.hi)
+			if err := c.sliding(ctx, p, collector, result); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 	return c.running(ctx, p, result)
 }
 
-// differences computes counts and exact sums of any frame from running totals:
-// those of a span are the difference of two.
-func (c *windowCall) differences(ctx context.Context, p *partition, state aggregate.Invertible, result *rowstore.Column) error {
-	n := p.rows()
+// wholePartitions computes each partition as one group, and repeats its result.
+func (c *windowCall) wholePartitions(p *partition, result *rowstore.Column) error {
+	groups, err := c.picks(p)
+	if err != nil {
+		return err
+	}
+	defer mem.Free(c.acct, groups)
+	n := int32(0)
+	for row, bound := range p.w.bounds[:len(groups)] {
+		n += int32(kernel.BoolToInt(bound == newPartition))
+		groups[row] = n - 1
+	}
+	defer c.state.Free()
+	if err := c.tree.reserve(c.state, int(n)); err != nil {
+		return err
+	}
+	if err := c.batches(p, 0, len(groups), func(b *columnar.Batch, first int) error {
+		return c.state.Update(b, groups[first:][:b.Len])
+	}); err != nil {
+		return err
+	}
+	if err := c.state.EmitResult(0, int(n), &c.value); err != nil {
+		return err
+	}
+	return result.Append(&c.value, groups, len(groups))
+}
+
+// combineRows gives each row a state of its own. combine replaces it with the state of the
+// row's frame.
+func (c *windowCall) combineRows(ctx context.Context, p *partition, combine func(int, aggregate.FrameFunc) error, result *rowstore.Column) error {
+	n := p.w.ready
 	defer c.state.Free()
 	if err := c.state.Reserve(n); err != nil {
 		return err
 	}
-	if err := c.batches(p, p.lo, p.hi, func(b *columnar.Batch, first int) error {
-		return c.state.Update(b, p.w.iota[first-p.lo:][:b.Len])
+	if err := c.batches(p, 0, p.w.ready, func(b *columnar.Batch, first int) error {
+		return c.state.Update(b, p.w.iota[first:][:b.Len])
 	}); err != nil {
 		return err
 	}
 	var spans []aggregate.Span
-	if err := state.CombineFrames(p.lo, func(row int) (_ []aggregate.Span, err error) {
-		if (row-p.lo)%columnar.BatchRows == 0 {
+	if err := combine(0, func(row int) (_ []aggregate.Span, err error) {
+		if row%columnar.BatchRows == 0 {
 			if err := execerr.Canceled(ctx); err != nil {
 				return nil, err
 			}
@@ -137,7 +176,7 @@ func (c *windowCall) extremes(ctx context.Context, p *partition, result *rowstor
 	}
 	var keys sorting.Keys
 	defer func() { keys.Free(c.acct) }()
-	if err := c.batches(p, p.lo, p.hi, func(b *columnar.Batch, _ int) error {
+	if err := c.batches(p, 0, p.w.ready, func(b *columnar.Batch, _ int) error {
 		return coder.Encode(&keys, b.Cols[arg:], nil, b.Len, c.acct)
 	}); err != nil {
 		return err
@@ -153,14 +192,14 @@ func (c *windowCall) extremes(ctx context.Context, p *partition, result *rowstor
 	}
 	defer mem.Free(c.acct, queue)
 	head, tail := 0, 0 // the queue is queue[head:tail]; each row enters it once
-	next := p.lo
+	next := 0
 	for i := range picks {
 		if i%columnar.BatchRows == 0 {
 			if err := execerr.Canceled(ctx); err != nil {
 				return err
 			}
 		}
-		s, e, err := c.frame.of(p, p.lo+i)
+		s, e, err := c.frame.of(p, i)
 		if err != nil {
 			return err
 		}
@@ -168,8 +207,8 @@ func (c *windowCall) extremes(ctx context.Context, p *partition, result *rowstor
 			if v.IsNull(next) {
 				continue
 			}
-			key := keys.Key(next - p.lo)
-			for tail > head && bytes.Compare(keys.Key(int(queue[tail-1])-p.lo), key) >= 0 {
+			key := keys.Key(next)
+			for tail > head && bytes.Compare(keys.Key(int(queue[tail-1])), key) >= 0 {
 				tail--
 			}
 			queue[tail] = int32(next)
@@ -192,7 +231,7 @@ func (c *windowCall) running(ctx context.Context, p *partition, result *rowstore
 	defer c.state.Free()
 	var last, spans []aggregate.Span
 	fresh := true
-	for row := p.lo; row < p.hi; row++ {
+	for row := range p.w.ready {
 		if err := execerr.Canceled(ctx); err != nil {
 			return err
 		}

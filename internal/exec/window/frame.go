@@ -28,6 +28,9 @@ type framer struct {
 	key        int            // order key of a range frame with offsets, else -1
 	descending bool           // of that key
 	typ        arrow.DataType // of that key
+	// byRows is set for a ROWS frame without exclusion. It spans [row+from, row+to).
+	byRows   bool
+	from, to int
 }
 
 func newFramer(f planner.Frame, order []planner.SortKey, in *arrow.Schema) (*framer, error) {
@@ -72,12 +75,32 @@ func newFramer(f planner.Frame, order []planner.SortKey, in *arrow.Schema) (*fra
 		}
 		*b.to = n
 	}
+	r.byRows = f.Mode == planner.RowsFrame && f.Exclude == planner.ExcludeNothing
+	r.from, r.to = rowOffset(f.Start, r.start), rowOffset(f.End, r.end)+1
 	return r, nil
 }
 
+// rowOffset returns the distance of a bound from the current row.
+func rowOffset(b planner.FrameBound, offset int64) int {
+	const far = math.MaxInt32 // more than the rows of any partition
+	switch b.Kind {
+	case planner.UnboundedPreceding:
+		return -far
+	case planner.UnboundedFollowing:
+		return far
+	case planner.Preceding:
+		return -int(min(offset, far))
+	}
+	return int(min(offset, far))
+}
+
 // of returns rows [s, e) of the partition, the frame of row but for exclusion.
-// Both ends never move back as the row moves on.
+// Both ends never move back as the row moves on. It moves p to the row's partition.
 func (r *framer) of(p *partition, row int) (s, e int, err error) {
+	if p.seek(row); r.byRows {
+		s = min(max(row+r.from, p.lo), p.hi)
+		return s, min(max(row+r.to, s), p.hi), nil
+	}
 	if s, err = r.bound(p, row, r.frame.Start, r.start, false); err != nil {
 		return 0, 0, err
 	}
@@ -145,7 +168,9 @@ func (r *framer) spans(p *partition, row int, dst []aggregate.Span) ([]aggregate
 	if err != nil {
 		return nil, err
 	}
-	dst = dst[:0]
+	if dst = dst[:0]; s < e && len(r.frame.Exclude) == 0 {
+		return append(dst, aggregate.Span{Start: s, End: e}), nil
+	}
 	add := func(s, e int) {
 		if s < e {
 			dst = append(dst, aggregate.Span{Start: s, End: e})
@@ -194,16 +219,16 @@ func wideKeyOf(x int64) rangeKey { return rangeKey{hi: x >> 63, lo: uint64(x)} }
 
 // load reads the order key of a partition.
 func (r *framer) load(p *partition) (*rangeKeys, error) {
-	if p.keys != nil {
-		return p.keys, nil
+	k := &p.keys
+	if len(k.keys) > 0 {
+		return k, nil
 	}
 	col := p.w.store.Cols[r.key]
-	keys, err := mem.Grow[rangeKey](p.w.acct, nil, p.rows())
+	keys, err := mem.Grow(p.w.acct, k.keys, p.rows())
 	if err != nil {
 		return nil, err
 	}
-	k := &rangeKeys{keys: keys[:p.rows()], s: p.lo, e: p.hi}
-	p.keys = k
+	*k = rangeKeys{keys: keys[:p.rows()], s: p.lo, e: p.hi}
 	for k.s < k.e && col.IsNull(k.s) {
 		k.s++
 	}
@@ -236,7 +261,7 @@ func (r *framer) load(p *partition) (*rangeKeys, error) {
 		if r.typ.ID() == arrow.DATE32 {
 			unit = calendar.MicrosPerDay
 		}
-		var words [columnar.BatchRows]uint64
+		var words [64]uint64
 		for lo := k.s; lo < k.e; lo += len(words) {
 			sel := p.w.iota[lo:min(lo+len(words), k.e)]
 			hashing.LoadWords(words[:len(sel)], v, sel)

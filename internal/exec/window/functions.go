@@ -9,13 +9,15 @@ import (
 	"skein/internal/aggregate"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
+	"skein/internal/exec/vec"
 	"skein/planner"
 	"skein/sqlstate"
 )
 
-// run appends the function's values for a partition to result.
+// run appends the function's values for all complete partitions to result.
 func (c *windowCall) run(ctx context.Context, p *partition, result *rowstore.Column) error {
 	switch c.call.Func {
 	case planner.RowNumber, planner.Rank, planner.DenseRank:
@@ -38,48 +40,48 @@ func put[T any](result *rowstore.Column, vals []T) error {
 }
 
 func (c *windowCall) ranks(p *partition, result *rowstore.Column) error {
-	vals, err := mem.Grow[int64](c.acct, nil, p.rows())
+	vals, err := mem.Grow[int64](c.acct, nil, p.w.ready)
 	if err != nil {
 		return err
 	}
 	defer mem.Free(c.acct, vals)
-	vals = vals[:p.rows()]
-	dense := int64(0)
-	for i := range vals {
-		row := p.lo + i
-		first := i == 0 || p.w.bounds[row] != sameGroup
-		if first {
-			dense++
+	vals = vals[:p.w.ready]
+	dense, numbers := c.call.Func == planner.DenseRank, c.call.Func == planner.RowNumber
+	var position, rank int64
+	for i, bound := range p.w.bounds[:len(vals)] {
+		if bound == newPartition {
+			position, rank = 0, 0
 		}
-		switch {
-		case c.call.Func == planner.DenseRank:
-			vals[i] = dense
-		case c.call.Func == planner.RowNumber || first:
-			vals[i] = int64(i) + 1
+		switch position++; {
+		case bound == sameGroup && !numbers:
+		case dense:
+			rank++
 		default:
-			vals[i] = vals[i-1]
+			rank = position
 		}
+		vals[i] = rank
 	}
 	return put(result, vals)
 }
 
 func (c *windowCall) fractions(p *partition, result *rowstore.Column) error {
-	vals, err := mem.Grow[float64](c.acct, nil, p.rows())
+	vals, err := mem.Grow[float64](c.acct, nil, p.w.ready)
 	if err != nil {
 		return err
 	}
 	defer mem.Free(c.acct, vals)
-	vals = vals[:p.rows()]
-	n := float64(len(vals))
+	vals = vals[:p.w.ready]
 	for i := range vals {
-		s, e, err := p.peersOf(p.lo + i)
+		p.seek(i)
+		n := float64(p.rows())
+		s, e, err := p.peersOf(i)
 		if err != nil {
 			return err
 		}
 		switch {
 		case c.call.Func == planner.CumeDist:
 			vals[i] = float64(e-p.lo) / n
-		case len(vals) > 1:
+		case n > 1:
 			vals[i] = float64(s-p.lo) / (n - 1)
 		default:
 			vals[i] = 0
@@ -88,69 +90,63 @@ func (c *windowCall) fractions(p *partition, result *rowstore.Column) error {
 	return put(result, vals)
 }
 
-// integers reads an integer argument of the partition's rows. The caller frees
+// integers reads an integer argument of the complete rows. The caller frees
 // vals with the call's account.
 func (c *windowCall) integers(p *partition, arg int) (vals []uint64, isNull func(i int) bool, err error) {
 	v := p.w.column(c.call.Args[arg])
-	if vals, err = mem.Grow[uint64](c.acct, nil, p.rows()); err != nil {
+	if vals, err = mem.Grow[uint64](c.acct, nil, p.w.ready); err != nil {
 		return nil, nil, err
 	}
-	vals = vals[:p.rows()]
-	hashing.LoadWords(vals, v, p.w.iota[p.lo:p.hi])
-	return vals, func(i int) bool { return v.IsNull(p.lo + i) }, nil
+	vals = vals[:p.w.ready]
+	hashing.LoadWords(vals, v, nil)
+	return vals, v.IsNull, nil
 }
 
 // picks makes room for the source of every row's value.
 func (c *windowCall) picks(p *partition) ([]int32, error) {
-	picks, err := mem.Grow[int32](c.acct, nil, p.rows())
+	picks, err := mem.Grow[int32](c.acct, nil, p.w.ready)
 	if err != nil {
 		return nil, err
 	}
-	return picks[:p.rows()], nil
+	return picks[:p.w.ready], nil
 }
 
-// ntile takes the number of buckets from the partition's first row.
+// ntile takes the number of buckets from each partition's first row.
 func (c *windowCall) ntile(p *partition, result *rowstore.Column) error {
 	args, isNull, err := c.integers(p, 0)
 	if err != nil {
 		return err
 	}
 	defer mem.Free(c.acct, args)
-	if isNull(0) {
-		return result.Append(columnar.NewNull(c.out, p.rows()), nil, p.rows())
-	}
-	buckets := int64(args[0])
-	if buckets <= 0 {
-		return sqlstate.New(sqlstate.InvalidNtileArgument, "argument of ntile must be greater than zero")
-	}
-	n := int64(p.rows())
-	vals, err := mem.Grow[int64](c.acct, nil, p.rows())
-	if err != nil {
-		return err
-	}
-	defer mem.Free(c.acct, vals)
-	vals = vals[:n]
-	size, larger := n/buckets, n%buckets // the first buckets have one row more
-	for i := range vals {
-		at := int64(i)
-		if at < larger*(size+1) {
-			vals[i] = at/(size+1) + 1
-		} else {
-			vals[i] = larger + (at-larger*(size+1))/max(size, 1) + 1
+	var vals []int32
+	defer func() { mem.Free(c.acct, vals) }()
+	for p.hi < p.w.ready && err == nil {
+		p.seek(p.hi)
+		n, buckets := int64(p.rows()), int64(args[p.lo])
+		if isNull(p.lo) {
+			err = result.Append(columnar.NewNull(c.out, p.rows()), nil, p.rows())
+			continue
+		}
+		if buckets <= 0 {
+			return sqlstate.New(sqlstate.InvalidNtileArgument, "argument of ntile must be greater than zero")
+		}
+		size, larger := n/buckets, n%buckets // the first buckets have one row more
+		tiles := args[p.lo:p.hi]
+		for at := range n {
+			if tiles[at] = uint64(at/(size+1) + 1); at >= larger*(size+1) {
+				tiles[at] = uint64(larger + (at-larger*(size+1))/max(size, 1) + 1)
+			}
+		}
+		if c.out.ID() != arrow.INT32 {
+			err = put(result, tiles)
+		} else if vals, err = mem.Grow(c.acct, vals[:0], len(tiles)); err == nil {
+			for _, tile := range tiles {
+				vals = append(vals, int32(tile))
+			}
+			err = put(result, vals)
 		}
 	}
-	if c.out.ID() != arrow.INT32 {
-		return put(result, vals)
-	}
-	narrow, err := c.picks(p)
-	if err != nil {
-		return err
-	}
-	defer mem.Free(c.acct, narrow)
-	for i, x := range vals {
-		narrow[i] = int32(x)
-	}
-	return put(result, narrow)
+	return err
 }
 
 // Sources of a picked value other than a row.
@@ -170,19 +166,21 @@ func (c *windowCall) shifted(p *partition, result *rowstore.Column) error {
 		return err
 	}
 	defer mem.Free(c.acct, picks)
+	lag, defaults := c.call.Func == planner.Lag, p.w.store.Cols[c.call.Args[2]]
 	for i := range picks {
+		p.seek(i)
 		offset := int64(offsets[i])
-		if c.call.Func == planner.Lag {
+		if lag {
 			offset = -offset
 		}
 		at := int64(i) + offset
 		switch {
 		case isNull(i):
 			picks[i] = pickNull
-		case offset > int64(p.rows()) || offset < -int64(p.rows()) || at < 0 || at >= int64(p.rows()):
-			picks[i] = pickDefault
+		case offset > int64(p.rows()) || offset < -int64(p.rows()) || at < int64(p.lo) || at >= int64(p.hi):
+			picks[i] = pickDefault + int32(kernel.BoolToInt(defaults.IsNull(i))) // or pickNull
 		default:
-			picks[i] = int32(p.lo) + int32(at)
+			picks[i] = int32(at)
 		}
 	}
 	return c.pick(p, picks, result)
@@ -210,7 +208,7 @@ func (c *windowCall) nth(ctx context.Context, p *partition, result *rowstore.Col
 				return err
 			}
 		}
-		if spans, err = c.frame.spans(p, p.lo+i, spans); err != nil {
+		if spans, err = c.frame.spans(p, i, spans); err != nil {
 			return err
 		}
 		picks[i] = pickNull
@@ -248,38 +246,38 @@ func (c *windowCall) pick(p *partition, picks []int32, result *rowstore.Column) 
 	values := p.w.store.Cols[c.call.Args[0]]
 	for lo := 0; lo < len(picks); {
 		hi := lo
-		for hi < len(picks) && picks[hi] >= 0 {
+		for hi < len(picks) && picks[hi] != pickDefault {
 			hi++
 		}
-		if err := c.copyRows(values, picks[lo:hi], result); err != nil {
+		if err := c.copyRows(values, picks[lo:hi], result); err != nil || hi == len(picks) {
 			return err
 		}
-		if hi == len(picks) {
-			break
+		if err := c.copyRows(p.w.store.Cols[c.call.Args[2]], p.w.iota[hi:hi+1], result); err != nil {
+			return err
 		}
 		lo = hi + 1
-		if picks[hi] == pickNull {
-			if err := result.Append(columnar.NewNull(c.out, 1), nil, 1); err != nil {
-				return err
-			}
-			continue
-		}
-		if err := c.copyRows(p.w.store.Cols[c.call.Args[2]], p.w.iota[p.lo+hi:][:1], result); err != nil {
-			return err
-		}
 	}
 	return nil
 }
 
-// copyRows appends stored values to result, one batch at a time.
+// copyRows appends stored values to result, one batch at a time. A row may be pickNull.
 func (c *windowCall) copyRows(from *rowstore.Column, rows []int32, result *rowstore.Column) error {
 	for len(rows) > 0 {
 		if err := mem.Interrupted(c.acct); err != nil {
 			return err
 		}
-		batch := rowstore.BatchRows([]*rowstore.Column{from}, rows)
-		rows = rows[len(batch):]
+		c.sources = vec.Resize(c.sources, min(len(rows), columnar.BatchRows))
+		for i := range c.sources {
+			c.sources[i] = max(rows[i], 0)
+		}
+		batch := rowstore.BatchRows([]*rowstore.Column{from}, c.sources)
 		from.Gather(batch, &c.picked)
+		for i, row := range rows[:len(batch)] {
+			if row == pickNull {
+				vec.SetNull(&c.picked, i)
+			}
+		}
+		rows = rows[len(batch):]
 		if err := result.Append(&c.picked, nil, len(batch)); err != nil {
 			return err
 		}

@@ -54,11 +54,11 @@ func publicSchema(physical *arrow.Schema) *arrow.Schema {
 	return arrow.NewSchema(fields, nil)
 }
 
-// fromTree computes the frames of a partition with the call's segment tree.
+// fromTree computes the frames of all complete rows with the call's segment tree.
 func (c *windowCall) fromTree(p *partition, result *rowstore.Column) error {
 	t := c.tree
 	defer t.nodes.Free()
-	if err := c.batches(p, p.lo, p.hi, func(b *columnar.Batch, _ int) error {
+	if err := c.batches(p, 0, p.w.ready, func(b *columnar.Batch, _ int) error {
 		defer c.state.Free()
 		if err := t.reserve(c.state, b.Len); err != nil {
 			return err
@@ -74,10 +74,10 @@ func (c *windowCall) fromTree(p *partition, result *rowstore.Column) error {
 		return err
 	}
 	var spans []aggregate.Span
-	return t.merge(p.rows(), func(i int, id int32) (err error) {
-		spans, err = c.frame.spans(p, p.lo+i, spans)
+	return t.merge(p.w.ready, func(i int, id int32) (err error) {
+		spans, err = c.frame.spans(p, i, spans)
 		for _, s := range spans {
-			t.cover(0, s.Start-p.lo, s.End-p.lo, id)
+			t.cover(0, s.Start, s.End, id)
 		}
 		return err
 	}, func(groups int) error {

@@ -66,8 +66,8 @@ func (c *windowCall) sliding(ctx context.Context, p *partition, state agg.Collec
 // valueRanks returns each row's position in order, or -1 if its value is NULL. order
 // numbers only the rows whose value is not NULL.
 func (c *windowCall) valueRanks(p *partition, order []int32) ([]int32, error) {
-	ranks, err := c.picks(p)
-	if err != nil {
+	var ranks []int32
+	if err := mem.Extend(c.acct, &ranks, p.rows()); err != nil {
 		return nil, err
 	}
 	for rank, row := range order {

@@ -1,8 +1,9 @@
 package window
 
 import (
-	"bytes"
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -99,6 +100,11 @@ func New(input operator.Operator, op *planner.WindowOp, env *operator.Env) (oper
 	w.out.Cols = vec.ForSchema(w.schema)
 	w.views = make([]*columnar.Vector, in.NumFields())
 	return w, nil
+}
+
+// Add implements operator.Sink for a window that has partition keys.
+func (w *windowOp) Add(ctx context.Context, b *columnar.Batch) error {
+	return w.input.(operator.Sink).Add(ctx, b)
 }
 
 func (w *windowOp) Schema() *arrow.Schema { return w.schema }
@@ -244,51 +250,15 @@ func (w *windowOp) add(b *columnar.Batch) error {
 	at := len(w.bounds)
 	w.bounds = w.bounds[:at+b.Rows()]
 	clear(w.bounds[at:])
-	if err := w.peers.mark(b, w.bounds[at:], newPeers); err != nil {
-		return err
+	if slices.ContainsFunc(w.calls, (*windowCall).needsPeers) {
+		if err := w.peers.mark(b, w.bounds[at:], newPeers); err != nil {
+			return err
+		}
 	}
 	if err := w.parts.mark(b, w.bounds[at:], newPartition); err != nil {
 		return err
 	}
 	return w.store.Append(b.Cols, b.Sel, b.Len)
-}
-
-// keyWatch finds the rows whose key differs from that of the row before.
-type keyWatch struct {
-	coder *sorting.KeyEncoder
-	keys  sorting.Keys
-	last  []byte
-	any   bool
-	acct  *mem.Account
-}
-
-func newKeyWatch(schema *arrow.Schema, keys []planner.SortKey, acct *mem.Account) (*keyWatch, error) {
-	coder, err := sorting.NewKeyEncoder(schema, keys)
-	return &keyWatch{coder: coder, acct: acct}, err
-}
-
-func (k *keyWatch) mark(b *columnar.Batch, bounds []rowBound, mark rowBound) error {
-	if !k.any {
-		bounds[0] = mark
-	}
-	if len(k.coder.Order()) == 0 {
-		k.any = true
-		return nil
-	}
-	k.keys.Reset()
-	if err := k.coder.Encode(&k.keys, b.Cols, b.Sel, b.Len, k.acct); err != nil {
-		return err
-	}
-	last := k.last
-	for i := range bounds {
-		key := k.keys.Key(i)
-		if !k.any || !bytes.Equal(key, last) {
-			bounds[i] = mark
-		}
-		k.any, last = true, key
-	}
-	k.last = append(k.last[:0], last...)
-	return nil
 }
 
 // compute fills results for the complete rows.
@@ -304,21 +274,13 @@ func (w *windowOp) compute(ctx context.Context) error {
 			return err
 		}
 		w.results = append(w.results, result)
-		for lo := 0; lo < w.ready; {
-			if err := execerr.Canceled(ctx); err != nil {
-				return err
-			}
-			hi := lo + 1
-			for hi < w.ready && w.bounds[hi] != newPartition {
-				hi++
-			}
-			p := &partition{w: w, lo: lo, hi: hi}
-			err := c.run(ctx, p, result)
+		if w.ready > 0 {
+			p := &partition{w: w}
+			err = c.run(ctx, p, result)
 			p.free()
-			if err != nil {
-				return err
-			}
-			lo = hi
+		}
+		if err = cmp.Or(err, execerr.Canceled(ctx)); err != nil {
+			return err
 		}
 		if max(result.Len(), len(c.shared)) != w.ready {
 			return execerr.Malformed("window function %s made %d values for %d rows", c.call.Func, result.Len(), w.ready)
@@ -338,63 +300,6 @@ func (w *windowOp) column(c int) *columnar.Vector {
 	return w.views[c]
 }
 
-// partition is rows [lo, hi) of a windowOp's store.
-type partition struct {
-	w      *windowOp
-	lo, hi int
-	peers  []int32 // first rows of the groups of peers, then hi; made on demand
-	group  []int32 // by row - lo: its group of peers
-	keys   *rangeKeys
-}
-
-func (p *partition) rows() int { return p.hi - p.lo }
-
-// free gives back what was made on demand.
-func (p *partition) free() {
-	p.group, p.peers = mem.Free(p.w.acct, p.group), mem.Free(p.w.acct, p.peers)
-	if p.keys != nil {
-		p.keys.keys = mem.Free(p.w.acct, p.keys.keys)
-	}
-}
-
-// groups finds the groups of peers.
-func (p *partition) groups() error {
-	if p.peers != nil {
-		return nil
-	}
-	groups := 1
-	for row := p.lo + 1; row < p.hi; row++ {
-		if p.w.bounds[row] != sameGroup {
-			groups++
-		}
-	}
-	var err error
-	if p.group, err = mem.Grow[int32](p.w.acct, nil, p.rows()); err != nil {
-		return err
-	}
-	if p.peers, err = mem.Grow[int32](p.w.acct, nil, groups+1); err != nil {
-		return err
-	}
-	p.group = p.group[:p.rows()]
-	for row := p.lo; row < p.hi; row++ {
-		if row == p.lo || p.w.bounds[row] != sameGroup {
-			p.peers = append(p.peers, int32(row))
-		}
-		p.group[row-p.lo] = int32(len(p.peers) - 1)
-	}
-	p.peers = append(p.peers, int32(p.hi))
-	return nil
-}
-
-// peersOf are the first peer of a row and the one after the last.
-func (p *partition) peersOf(row int) (int, int, error) {
-	if err := p.groups(); err != nil {
-		return 0, 0, err
-	}
-	g := p.group[row-p.lo]
-	return int(p.peers[g]), int(p.peers[g+1]), nil
-}
-
 // windowCall is one function, prepared.
 type windowCall struct {
 	call    *planner.WindowCall
@@ -408,7 +313,19 @@ type windowCall struct {
 	acct    *mem.Account
 	value   columnar.Vector // scratch: one result
 	picked  columnar.Vector // scratch: values on their way to the result
+	sources []int32         // scratch: the rows of picked
 	args    columnar.Batch  // scratch: arguments of some rows
+}
+
+// needsPeers reports whether the function depends on which rows tie in the order.
+func (c *windowCall) needsPeers() bool {
+	switch c.call.Func {
+	case planner.RowNumber, planner.Ntile, planner.Lag, planner.Lead:
+		return false
+	case planner.Rank, planner.DenseRank, planner.PercentRank, planner.CumeDist:
+		return true
+	}
+	return !c.frame.byRows
 }
 
 func newWindowCall(call *planner.WindowCall, op *planner.WindowOp, in *arrow.Schema, out arrow.DataType, acct *mem.Account) (*windowCall, error) {

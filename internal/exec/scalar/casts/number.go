@@ -90,6 +90,15 @@ func castInt[A kernel.Signed](to arrow.DataType) kernel.Func {
 			return nil
 		})
 	}
+	if p-s >= 19 && s <= 18 { // every integer fits
+		factor := i128.Pow10Int64[s]
+		return kernel.UnaryLoop(func(a []A, out []i128.Int) bool {
+			for i, x := range a {
+				out[i] = i128.Mul64(int64(x), factor)
+			}
+			return false
+		}, noCheck[A])
+	}
 	return kernel.PerRow(func(x A) (i128.Int, error) { return fitDecimal(i128.From64(int64(x)), 0, p, s) })
 }
 

@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/simd"
 	"skein/sqlstate"
 )
 
@@ -75,7 +76,7 @@ func (l *liker) prepare(source []byte, escape rune) error {
 
 func (l *liker) match(p []byte) bool {
 	if l.fold {
-		l.mapped = kernel.AppendMapped(l.mapped[:0], p, unicode.ToLower)
+		l.mapped = kernel.AppendLower(l.mapped[:0], p)
 		p = l.mapped
 	}
 	if l.binary {
@@ -83,6 +84,37 @@ func (l *liker) match(p []byte) bool {
 		p = l.mapped
 	}
 	return l.pattern.Match(p)
+}
+
+// markCandidates searches the bytes of all rows at once for a part of the pattern. It sets
+// out to 1 for the rows that may match. It returns false if such a search does not pay.
+func (l *liker) markCandidates(f *kernel.Frame, out []byte) bool {
+	text, needle := f.Args[0], l.pattern.Needle(l.fold)
+	if l.binary || len(needle) < 2 || l.pattern.Anchored() || text.Const || text.Dict != nil || f.Sel != nil && 4*len(f.Sel) < f.N {
+		return false
+	}
+	clear(out)
+	fold, last := kernel.BoolToByte(l.fold)<<5, len(needle)-1
+	data, row := text.Data[:text.Offsets[f.N]], 0
+	for at := int(text.Offsets[0]); ; {
+		found := simd.IndexPair(data[at:], needle[0]|fold, needle[last]|fold, last, fold)
+		if found < 0 {
+			return true
+		}
+		at += found
+		same := 1
+		for same < last && data[at+same]|fold == needle[same]|fold {
+			same++
+		}
+		if same < last {
+			at++
+			continue
+		}
+		for int(text.Offsets[row+1]) <= at {
+			row++
+		}
+		out[row], at = 1, int(text.Offsets[row+1])
+	}
 }
 
 func appendAsRunes(dst, p []byte) []byte {
@@ -124,6 +156,7 @@ func makeLike(fold, negate bool) func(*kernel.CallSite) (kernel.Func, error) {
 			}
 			fixed := pattern.Const && escapes.Const
 			ready := false
+			var candidates []byte // by row; nil if every row may match
 			return f.Each(func(i int) error {
 				if !ready {
 					escape, err := l.escapeOf(escapes.BytesAt(i))
@@ -135,8 +168,14 @@ func makeLike(fold, negate bool) func(*kernel.CallSite) (kernel.Func, error) {
 					}
 					if len(l.source) > longPattern {
 						l.pattern.Cancelled = func() bool { return f.Interrupted() != nil }
+					} else if fixed && l.markCandidates(f, out) {
+						candidates = out
 					}
 					ready = fixed
+				}
+				if candidates != nil && candidates[i] == 0 {
+					out[i] = flip
+					return nil
 				}
 				out[i] = kernel.BoolToByte(l.match(text.BytesAt(i))) ^ flip
 				if !l.pattern.Active() {

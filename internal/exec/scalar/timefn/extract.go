@@ -145,9 +145,13 @@ func clockField(field datetimeField, per int64) extractor {
 	case fieldSecond:
 		return func(_, rest int64, _ monthDayNano) int64 { return micro(rest % (60 * per)) }
 	case fieldMinute:
-		return func(_, rest int64, _ monthDayNano) int64 { return rest / per / 60 % 60 }
+		return func(_, rest int64, _ monthDayNano) int64 {
+			return calendar.FloorDiv(max(rest, -rest), per) / 60 % 60 * (rest>>63 | 1)
+		}
 	case fieldHour:
-		return func(_, rest int64, _ monthDayNano) int64 { return rest / per / 3600 }
+		return func(_, rest int64, _ monthDayNano) int64 {
+			return calendar.FloorDiv(max(rest, -rest), per) / 3600 * (rest>>63 | 1)
+		}
 	}
 	return nil
 }

@@ -1,0 +1,121 @@
+package exec
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/exec/agg"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/join"
+	"skein/internal/exec/operator"
+	"skein/internal/exec/window"
+	"skein/planner"
+)
+
+// neighbour returns the operator at a distance from the one being made, or nil.
+func (b *builder) neighbour(distance int) planner.Operator {
+	if at := b.at + distance; at >= 0 && at < len(b.ops) {
+		return b.ops[at]
+	}
+	return nil
+}
+
+// columnsRead marks the columns of the current operator's output that the next one reads.
+// It returns nil if all may be read.
+func (b *builder) columnsRead(schema *arrow.Schema) []bool {
+	read := make([]bool, schema.NumFields())
+	switch next := b.neighbour(1).(type) {
+	case *planner.ProjectOp:
+		for _, e := range next.Exprs {
+			join.ReadColumns(e, read)
+		}
+	case *planner.PartialAggregate:
+		columns := slices.Clone(next.GroupBy)
+		for _, call := range next.Calls {
+			columns = append(append(columns, call.Arg), call.Args...)
+			for _, key := range call.OrderBy {
+				columns = append(columns, key.Column)
+			}
+		}
+		for c := range read {
+			read[c] = slices.Contains(columns, c)
+		}
+	default:
+		return nil
+	}
+	return read
+}
+
+// partial puts a partial aggregate on every part.
+func (b *builder) partial(op *planner.PartialAggregate) error {
+	_, local := b.neighbour(1).(*planner.FinalAggregate)
+	var scan operator.Scan
+	if below, ok := b.neighbour(-1).(*planner.TabletScan); ok && below.Filter == nil {
+		scan, _ = operator.ScanBelow(b.top().parts[0], 0)
+	}
+	err := b.each(func(in operator.Operator) (operator.Operator, error) {
+		partial, err := agg.NewPartial(in, op, b.env.Budget)
+		if err == nil && local {
+			agg.AllowBypass(partial)
+		}
+		return partial, err
+	})
+	if err == nil && scan != nil {
+		if summary := agg.Summarize(scan, op); summary != nil {
+			b.top().parts = append(b.top().parts, summary)
+		}
+	}
+	return err
+}
+
+// aggregate puts a final or complete aggregate on all parts.
+func (b *builder) aggregate(groupBy []int, wrap func(operator.Operator) (operator.Operator, error)) error {
+	outputs := make([]int, len(groupBy))
+	for i := range outputs {
+		outputs[i] = i
+	}
+	if !b.canShard(groupBy) {
+		return b.single(wrap)
+	}
+	return b.shard(groupBy, outputs, b.env, wrap)
+}
+
+func (b *builder) window(op *planner.WindowOp) error {
+	if filter, ok := b.neighbour(1).(*planner.FilterOp); ok {
+		if n := window.RankLimit(op, filter.Predicate); n > 0 {
+			if err := b.each(func(in operator.Operator) (operator.Operator, error) { return window.NewTopN(in, op, n, b.env.Budget) }); err != nil {
+				return err
+			}
+		}
+	}
+	if !b.canShard(op.PartitionBy) {
+		return b.single(func(in operator.Operator) (operator.Operator, error) { return window.New(in, op, b.sortEnv()) })
+	}
+	return b.shard(op.PartitionBy, op.PartitionBy, b.sortEnv(), func(in operator.Operator) (operator.Operator, error) {
+		return window.New(in, op, b.env)
+	})
+}
+
+func (b *builder) canShard(keys []int) bool {
+	return len(keys) > 0 && len(b.top().parts) > 1 && b.parallelism > 1
+}
+
+// shard divides the rows of all parts by keys among copies of an operator.Sink.
+func (b *builder) shard(keys, outputs []int, env *operator.Env, wrap func(operator.Operator) (operator.Operator, error)) error {
+	s := b.top()
+	if err := execerr.CheckOrdinals("key", keys, s.parts[0].Schema()); err != nil {
+		return err
+	}
+	parts, err := operator.NewShards(s.parts, b.parallelism, operator.Sharding{Keys: keys, Outputs: outputs, New: func(in operator.Operator) (operator.Sink, error) {
+		op, err := wrap(in)
+		if err != nil {
+			return nil, err
+		}
+		return op.(operator.Sink), nil
+	}}, env)
+	if err == nil {
+		*s = stream{parts: parts}
+	}
+	return err
+}

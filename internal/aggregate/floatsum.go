@@ -1,0 +1,146 @@
+package aggregate
+
+import (
+	"cmp"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
+)
+
+// floatSum is the sum of a group's floats, and how many there were.
+type floatSum struct {
+	sum float64
+	n   int64
+}
+
+// floatSumState is exactSumState for floats.
+type floatSumState struct {
+	acct    *mem.Account
+	col     int
+	count   int // as in exactSumState
+	average bool
+	sums    []floatSum
+}
+
+func (s *floatSumState) Reserve(n int) error { return mem.Extend(s.acct, &s.sums, n) }
+func (s *floatSumState) Free()               { s.sums = mem.Free(s.acct, s.sums) }
+
+func (s *floatSumState) CanReturn(dt arrow.DataType) bool { return dt.ID() == arrow.FLOAT64 }
+
+func (s *floatSumState) Update(b *columnar.Batch, ids []int32) error {
+	v := b.Cols[s.col]
+	if v.Type.ID() == arrow.FLOAT32 {
+		sumFloats[float32](s.sums, v, b, ids)
+	} else {
+		sumFloats[float64](s.sums, v, b, ids)
+	}
+	if s.count < 0 {
+		return nil
+	}
+	forEachValue(v, b, ids, func(_ int, id int32) { s.sums[id].n-- })
+	c := b.Cols[s.count]
+	counts := columnar.Values[int64](c)
+	forEachValue(c, b, ids, func(row int, id int32) { s.sums[id].n += counts[row] })
+	return nil
+}
+
+func sumFloats[T float32 | float64](sums []floatSum, v *columnar.Vector, b *columnar.Batch, ids []int32) {
+	vals := columnar.Values[T](v)
+	if v.Const || v.Valid != nil {
+		forEachValue(v, b, ids, func(row int, id int32) {
+			sums[id].sum += float64(vals[row])
+			sums[id].n++
+		})
+		return
+	}
+	if ids == nil {
+		sum := sums[0].sum
+		for _, row := range vec.Rows(b.Sel, b.Len) {
+			sum += float64(vals[row])
+		}
+		sums[0] = floatSum{sum, sums[0].n + int64(b.Rows())}
+	}
+	for i, id := range ids {
+		sum := &sums[id]
+		sum.sum += float64(vals[vec.RowAt(b.Sel, i)])
+		sum.n++
+	}
+}
+
+func (s *floatSumState) EmitState(lo, hi int, out []*columnar.Vector) {
+	sums := columnar.Values[float64](vec.FixedOutput(out[0], hi-lo))
+	for i := range sums {
+		sums[i] = s.sums[lo+i].sum
+		if s.sums[lo+i].n == 0 {
+			vec.SetNull(out[0], i)
+		}
+	}
+	if len(out) > 1 {
+		counts := columnar.Values[int64](vec.FixedOutput(out[1], hi-lo))
+		for i := range counts {
+			counts[i] = s.sums[lo+i].n
+		}
+	}
+}
+
+func (s *floatSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
+	vals := columnar.Values[float64](vec.FixedOutput(out, hi-lo))
+	for i := range vals {
+		sum := s.sums[lo+i]
+		switch {
+		case sum.n == 0:
+			vals[i] = 0
+			vec.SetNull(out, i)
+		case s.average:
+			vals[i] = sum.sum / float64(sum.n)
+		default:
+			vals[i] = sum.sum
+		}
+	}
+	return nil
+}
+
+func (s floatSum) plus(o floatSum) floatSum { return floatSum{s.sum + o.sum, s.n + o.n} }
+
+// shortFrame is the length up to which a frame is summed in row order, so that its
+// rounding does not depend on its neighbours.
+const shortFrame = 16
+
+// SlideFrames divides a long frame in two. The rows before mid have suffix sums, and the
+// rows after it one running sum. The suffix sums are rebuilt when the frame passes mid.
+func (s *floatSumState) SlideFrames(first int, frame FrameFunc) error {
+	var rows, suffix []floatSum
+	defer func() { mem.Free(s.acct, rows); mem.Free(s.acct, suffix) }()
+	if err := cmp.Or(mem.Extend(s.acct, &rows, len(s.sums)), mem.Extend(s.acct, &suffix, len(s.sums)+1)); err != nil {
+		return err
+	}
+	copy(rows, s.sums)
+	var back floatSum // of [mid, end)
+	mid, end := 0, 0
+	for i := range s.sums {
+		spans, err := frame(first + i)
+		if err != nil {
+			return err
+		}
+		if s.sums[i] = (floatSum{}); len(spans) == 0 {
+			continue
+		}
+		lo, hi := spans[0].Start-first, spans[0].End-first
+		if lo != mid && (lo >= end || hi-lo <= shortFrame) {
+			back, mid, end, suffix[lo] = floatSum{}, lo, lo, floatSum{}
+		} else if lo > mid {
+			back, mid, suffix[end] = floatSum{}, end, floatSum{}
+			for row := end - 1; row >= lo; row-- {
+				suffix[row] = rows[row].plus(suffix[row+1])
+			}
+		}
+		for ; end < hi; end++ {
+			back = back.plus(rows[end])
+		}
+		s.sums[i] = suffix[lo].plus(back)
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package agg
+
+import (
+	"context"
+	"slices"
+
+	"skein/columnar"
+	"skein/internal/aggregate"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/operator"
+	"skein/internal/exec/vec"
+)
+
+// bypass lets a partial aggregate stop grouping when few rows find their group. It then
+// emits a state for each row, and the final aggregate has the only large hash table.
+type bypass struct {
+	active      bool
+	rows, fresh int // since the last decision
+	keys        []*columnar.Vector
+}
+
+// AllowBypass lets a partial aggregate emit a state per row if grouping does not pay. That
+// is cheap only if the final aggregate is in the same fragment.
+func AllowBypass(partial operator.Operator) {
+	a := partial.(*aggregateOp)
+	large := func(s aggregate.Accumulator) bool {
+		_, ok := s.(aggregate.BatchLimiter)
+		return ok
+	}
+	if a.groups != nil && !slices.ContainsFunc(a.states, large) {
+		a.bypass = &bypass{keys: vec.ForSchema(a.schema)}
+	}
+}
+
+// A partial aggregate stops grouping at bypassGroups groups if half of the recent rows
+// began a group. Each doubling of the groups halves that share.
+const (
+	bypassGroups = 1 << 16
+	bypassSample = 1 << 13
+)
+
+// observe counts rows, of which fresh began a group. It reports whether to stop grouping.
+func (p *bypass) observe(rows, fresh, groups int) bool {
+	if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= bypassSample {
+		p.active = groups >= bypassGroups && 2*p.fresh*(groups/bypassGroups) >= p.rows && 8*p.fresh >= p.rows
+		p.rows, p.fresh = 0, 0
+	}
+	return p.active
+}
+
+// observeClustered is observe for input that is clustered by group. Its table stays
+// small, so grouping pays unless nearly every row is a group.
+func (p *bypass) observeClustered(rows, fresh int) bool {
+	p.active = 4*fresh >= 3*rows
+	return p.active
+}
+
+// passOn emits the next batch with one group per row.
+func (a *aggregateOp) passOn(ctx context.Context) (*columnar.Batch, error) {
+	b, err := a.input.Next(ctx)
+	for err == nil && b != nil && b.Rows() == 0 {
+		b, err = a.input.Next(ctx)
+	}
+	if a.done = b == nil; a.done || err != nil {
+		return nil, err
+	}
+	n := b.Rows()
+	if err := mem.Overcommit(a.acct, func() error { return a.reserveStates(n) }); err != nil {
+		return nil, err
+	}
+	for _, s := range a.states {
+		if err := s.Update(b, vec.Rows(nil, n)); err != nil {
+			return nil, err
+		}
+	}
+	for i, c := range a.groups.KeyColumns() {
+		if a.out.Cols[i] = b.Cols[c]; b.Sel != nil {
+			a.out.Cols[i] = columnar.Gather(b.Cols[c], b.Sel, a.bypass.keys[i])
+		}
+	}
+	for _, call := range a.calls {
+		call.state.EmitState(0, n, a.out.Cols[call.first:call.first+call.width])
+	}
+	for _, s := range a.states {
+		s.Free()
+	}
+	a.out.Len = n
+	return &a.out, nil
+}

@@ -1,0 +1,133 @@
+package hashing
+
+import (
+	"math/bits"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/execerr"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/rowstore"
+	"skein/internal/exec/vec"
+)
+
+// columnTable is the hash table of a Grouper whose keys are too wide to pack. It keeps no
+// keys of its own. A probe stops at the first slot with the row's tag. All rows of the
+// batch are then compared with the stored keys, one column at a time, and the few that
+// differ probe on.
+type columnTable struct {
+	acct  *mem.Account
+	seed  Seed
+	keys  *rowstore.Store // by id
+	slots []tagSlot
+
+	hashes, words []uint64 // by position in the selection
+	entries       []uint64 // by dictionary code
+	next          []uint32 // by position: the slot to probe
+	open, matched []int32  // positions
+	rows, ids     []int32  // of matched
+	fresh         []int32  // rows that brought a new key
+	differs       []bool
+}
+
+// comparesByColumn reports whether equal values of all the types have equal bytes.
+func comparesByColumn(types []arrow.DataType) bool {
+	return !slices.ContainsFunc(types, func(dt arrow.DataType) bool {
+		return vec.HasEncodedKey(dt) || arrow.IsFloating(dt.ID()) || dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO
+	})
+}
+
+// reserve makes room for n more keys.
+func (t *columnTable) reserve(n int) (err error) {
+	t.slots, err = growTags(t.acct, t.slots, t.keys.Len()+n)
+	return err
+}
+
+// lookUp writes the id of each row's key to ids. With insert, it stores the unknown keys,
+// for which room must be reserved, and lists their rows in fresh. Without, they get -1.
+func (t *columnTable) lookUp(cols []*columnar.Vector, rows, ids []int32, insert bool) error {
+	if t.fresh = t.fresh[:0]; len(t.slots) == 0 {
+		vec.FillMissing(ids, len(rows))
+		return nil
+	}
+	t.hash(cols, rows)
+	prefetchTags(t.slots, t.hashes)
+	t.next = vec.Resize(t.next, len(rows))
+	for i, hash := range t.hashes {
+		t.next[i] = uint32(hash)
+	}
+	for open := vec.Rows(nil, len(rows)); len(open) > 0; open = t.open {
+		known := len(t.fresh)
+		t.probe(open, rows, ids, insert)
+		if added := t.fresh[known:]; len(added) > 0 {
+			// A second append may have to give up a dictionary, which no reservation covers.
+			if err := mem.Overcommit(t.acct, func() error { return t.keys.Append(cols, added, len(added)) }); err != nil {
+				return execerr.Internalf("storing the keys of new groups: %v", err)
+			}
+		}
+		t.differs = vec.Resize(t.differs, len(t.matched))
+		clear(t.differs)
+		for c, stored := range t.keys.Cols {
+			stored.MarkDifferent(t.ids, cols[c], t.rows, t.differs)
+		}
+		t.open = t.open[:0]
+		for k, differs := range t.differs {
+			if differs {
+				t.open = append(t.open, t.matched[k])
+			}
+		}
+	}
+	return nil
+}
+
+// probe moves each open position to the next slot that is empty or has its tag.
+func (t *columnTable) probe(open, rows, ids []int32, insert bool) {
+	slots, mask, count := t.slots, uint32(len(t.slots)-1), t.keys.Len()
+	matched, matchedRows, matchedIDs := vec.Resize(t.matched, len(open)), vec.Resize(t.rows, len(open)), vec.Resize(t.ids, len(open))
+	n := 0
+	for _, i := range open {
+		hash, at := t.hashes[i], t.next[i]&mask
+		for slots[at] != 0 && !slots[at].matches(hash) {
+			at = (at + 1) & mask
+		}
+		ids[i] = slots[at].id()
+		switch {
+		case slots[at] != 0:
+			matched[n], matchedRows[n], matchedIDs[n], t.next[i] = i, rows[i], ids[i], at+1
+			n++
+		case insert:
+			slots[at], ids[i], t.fresh = makeTag(hash, count), int32(count), append(t.fresh, rows[i])
+			count++
+		}
+	}
+	t.matched, t.rows, t.ids = matched[:n], matchedRows[:n], matchedIDs[:n]
+}
+
+// hash fills t.hashes. A value has one hash in all encodings.
+func (t *columnTable) hash(cols []*columnar.Vector, rows []int32) {
+	t.hashes, t.words = vec.Resize(t.hashes, len(rows)), vec.Resize(t.words, len(rows))
+	clear(t.hashes)
+	for _, v := range cols {
+		some := rows
+		if v.Const {
+			some = rows[:min(1, len(rows))]
+		}
+		words := t.words[:len(some)]
+		switch width := columnar.Width(v.Type); width {
+		case 0:
+			t.entries = hashStrings(words, t.entries, v, some, t.seed.hashString)
+		case 16:
+			hashWideColumn(words, v, some, func(x vec.Word128) uint64 { return x[0] ^ Mix64(x[1], t.seed.word) })
+		default:
+			LoadWords(words, v, some)
+		}
+		hashNulls(words, v, some)
+		hashes, seed, mask := t.hashes, t.seed.word, kernel.RowMask(v)
+		for i, h := range hashes {
+			hashes[i] = Mix64(bits.RotateLeft64(h, 23)^words[i&mask], seed)
+		}
+	}
+}

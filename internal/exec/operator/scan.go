@@ -1,0 +1,51 @@
+package operator
+
+import (
+	"sync/atomic"
+
+	"skein/columnar"
+	"skein/planner"
+)
+
+// Scan is one part of a tablet scan that can use its segments' metadata. Its methods are
+// called before the first Next of any part. Columns are ordinals of its output.
+type Scan interface {
+	Operator
+	// SkipUnless lets the part skip a block if mayHold is false for the bounds of an integer
+	// column, or if the column is all NULL there.
+	SkipUnless(column int, mayHold func(low, high int64) bool)
+	// ReadInOrder makes all parts begin with the blocks that sort first by a column. If
+	// bound is not nil, they may skip a block that sorts wholly after its key encoding.
+	ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byte])
+	// Summarize takes the segments for which the metadata has all the statistics out of
+	// the scan. For each statistic it returns one constant per such segment.
+	Summarize(statistics []Statistic) [][]*columnar.Vector
+}
+
+// Statistic is the count, min or max of a column. Column -1 counts rows.
+type Statistic struct {
+	Func   planner.AggFunc
+	Column int
+}
+
+// ScanBelow returns the scan from which op only filters and projects rows, and the
+// scan's column that becomes col. It returns nil if there is none.
+func ScanBelow(op Operator, col int) (Scan, int) {
+	switch op := op.(type) {
+	case Scan:
+		return op, col
+	case *filterOp:
+		return ScanBelow(op.input, col)
+	case *splitOp:
+		return ScanBelow(op.input, col)
+	case *meterOp:
+		return ScanBelow(op.input, col)
+	case *joinFilterOp:
+		return ScanBelow(op.input, col)
+	case *projectOp:
+		if op.exprs[col] == nil {
+			return ScanBelow(op.input, op.direct[col])
+		}
+	}
+	return nil, 0
+}

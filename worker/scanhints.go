@@ -1,0 +1,56 @@
+package worker
+
+import (
+	"sync/atomic"
+
+	"skein/columnar"
+	"skein/internal/exec/operator"
+	"skein/planner"
+	"skein/storage"
+)
+
+// hintedScan is a scanOperator over the store's own scanner, which can use the metadata of
+// segments. It implements operator.Scan.
+type hintedScan struct {
+	*scanOperator
+	scanner *storage.Scanner
+	layout  *scanLayout
+}
+
+var _ operator.Scan = hintedScan{}
+
+// position returns the position of an output column in the scanner, or false if it is hidden.
+func (s hintedScan) position(column int) (int, bool) {
+	if s.layout.from != nil {
+		column = s.layout.from[column]
+	}
+	return column, column >= 0 && column < len(s.layout.stored)
+}
+
+func (s hintedScan) SkipUnless(column int, mayHold func(low, high int64) bool) {
+	if at, ok := s.position(column); ok {
+		s.scanner.SkipUnless(at, mayHold)
+	}
+}
+
+func (s hintedScan) ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byte]) {
+	if at, ok := s.position(key.Column); ok && hasZoneOrder(s.schema.Field(key.Column).Type) {
+		s.scanner.ReadInOrder(at, key.Descending, key.NullsFirst, bound)
+	}
+}
+
+func (s hintedScan) Summarize(statistics []operator.Statistic) [][]*columnar.Vector {
+	kinds := map[planner.AggFunc]storage.StatisticKind{planner.Count: storage.CountValues, planner.Min: storage.Minimum, planner.Max: storage.Maximum}
+	wanted := make([]storage.Statistic, len(statistics))
+	for i, of := range statistics {
+		if of.Column < 0 {
+			continue // CountRows
+		}
+		at, ok := s.position(of.Column)
+		if !ok {
+			return nil
+		}
+		wanted[i] = storage.Statistic{Kind: kinds[of.Func], Column: at}
+	}
+	return s.scanner.Summarize(wanted)
+}
