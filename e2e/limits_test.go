@@ -109,7 +109,7 @@ func TestLargeStatements(t *testing.T) {
 		"sets times":         "SELECT 1 FROM t GROUP BY ROLLUP (" + list("a + #", 4000) + ")",
 		"31 arguments":       "SELECT grouping(" + list("a", 32) + ") FROM t GROUP BY a",
 		"2^40":               "SELECT * FROM generate_series(0, 2000000000000)",
-		"32768 operators":    "SELECT (" + from("SELECT a FROM (@) x GROUP BY ROLLUP (a)", "SELECT o.a") + ") FROM t o",
+		"32768 operators":    "SELECT (" + from("SELECT a FROM (@) x GROUP BY ROLLUP (a) HAVING mode() WITHIN GROUP (ORDER BY a) > 0", "SELECT o.a") + ") FROM t o",
 		"operators deep":     "SELECT " + nestedSQL("(("+list("a", 31)+", @) < ("+list("1", 32)+"))::int", "a", 70) + " FROM t",
 		"limit is 1600":      "CREATE TABLE w (" + list("c# int", 1601) + ")",
 	} {

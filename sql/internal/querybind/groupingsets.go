@@ -98,8 +98,9 @@ func (g *grouping) firstCall() int {
 
 // setsNode aggregates by all grouping sets: every input row is repeated for
 // each of them, with the keys that the set lacks made NULL and the set's number
-// as one more key. Empty sets, which have a group even over no rows, are
-// aggregates of their own. a is over the columns of p.
+// as one more key. If one set has all keys, its groups are repeated instead of the rows.
+// Otherwise empty sets, which have a group even over no rows, are aggregates of their
+// own. a is over the columns of p.
 func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.Node {
 	if len(p.Exprs) == 0 {
 		p.Exprs, p.Names = []planner.Expr{planner.BoolLiteral(true)}, []string{"one"}
@@ -112,6 +113,11 @@ func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.No
 			empty = append(empty, i)
 		}
 	}
+	a.Input = p
+	if finest, merges := a.InStages(); finest != nil && len(g.sets) > 1 && len(filled) > 0 &&
+		slices.ContainsFunc(g.sets, func(set []int) bool { return len(set) == len(g.keys) }) {
+		return g.fromFinest(finest, merges, empty)
+	}
 	switch {
 	case len(empty) == 0:
 		return g.expanded(a, p, setNumbers(filled))
@@ -120,6 +126,33 @@ func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.No
 	}
 	p.Input = g.b.Decorrelator.Share(p.Input)
 	return &planner.Union{Branches: []planner.Node{g.expanded(a, p, setNumbers(filled)), g.totals(a, p, empty)}}
+}
+
+// fromFinest derives all sets from the states of the finest one. Each empty set also gets
+// a row of NULLs, which makes its group exist and changes no result.
+func (g *grouping) fromFinest(finest *planner.Aggregate, merges []planner.AggCall, empty []int) planner.Node {
+	groups, upper, schema := &planner.Project{Input: finest}, &planner.Aggregate{Calls: merges}, finest.Schema()
+	for i, f := range schema.Fields() {
+		groups.Exprs, groups.Names = append(groups.Exprs, planner.ColumnOf(schema, i)), append(groups.Names, f.Name)
+	}
+	for i := range finest.GroupBy {
+		upper.GroupBy = append(upper.GroupBy, i)
+	}
+	all := make([]int, len(g.sets))
+	for i := range all {
+		all[i] = i
+	}
+	out := g.expanded(upper, groups, setNumbers(all))
+	if len(empty) == 0 {
+		return out
+	}
+	nulls := &planner.Project{Input: setNumbers(empty)}
+	for _, f := range out.Input.Schema().Fields() {
+		nulls.Exprs, nulls.Names = append(nulls.Exprs, &planner.Literal{DataType: f.Type}), append(nulls.Names, f.Name)
+	}
+	nulls.Exprs[len(g.keys)] = g.setColumn(0)
+	out.Input = &planner.Union{Branches: []planner.Node{out.Input, nulls}}
+	return out
 }
 
 // setNumbers is a table of the numbers of grouping sets.
@@ -151,7 +184,7 @@ func (g *grouping) totals(a *planner.Aggregate, p *planner.Project, sets []int) 
 }
 
 // expanded aggregates p's rows once per set that values lists.
-func (g *grouping) expanded(a *planner.Aggregate, p *planner.Project, values *planner.Values) planner.Node {
+func (g *grouping) expanded(a *planner.Aggregate, p *planner.Project, values *planner.Values) *planner.Aggregate {
 	crossed := &planner.Join{Kind: planner.CrossJoin, Left: p, Right: values}
 	schema := crossed.Schema()
 	width := len(p.Exprs)
