@@ -103,7 +103,7 @@ func TestAdmission(t *testing.T) {
 		!strings.Contains(err.Error(), "53400") || !strings.Contains(err.Error(), "max_query_fragments") {
 		t.Errorf("a statement of 18 fragments: %v", err)
 	}
-	held, err := conn.Run(ctx, shapes["scan"])
+	held, err := conn.Run(ctx, shapes["scan"]+" WHERE y.id < 8000") // a broadcast join of 12 fragments
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -128,7 +128,7 @@ var shapes = map[string]string{
 	"scan":                     `SELECT x.id, x.v, y.v FROM a x JOIN b y ON x.g = y.g`, // whose reader does not read
 	"join":                     `SELECT count(*) FROM a x JOIN b y ON x.g = y.g AND x.v || y.v < 'value 1value'`,
 	"join without keys":        `SELECT count(*) FROM a x JOIN b y ON x.v || 'z' < y.v`,
-	"aggregate":                `SELECT x.v, count(*), max(y.v) FROM a x JOIN b y ON x.g = y.g GROUP BY x.v`,
+	"aggregate":                `SELECT x.v, count(*), max(y.v || x.v) FROM a x JOIN b y ON x.g = y.g GROUP BY x.v`,
 	"sort":                     `SELECT x.v, y.v FROM a x JOIN b y ON x.g = y.g ORDER BY y.v || x.v, x.id`,
 	"window":                   `SELECT x.v, sum(y.id) OVER (PARTITION BY x.g ORDER BY y.v, x.id) FROM a x JOIN b y ON x.g = y.g`,
 	"exchange between workers": `SELECT count(*) FROM (SELECT g, v FROM a UNION ALL SELECT g, v FROM b) x JOIN (SELECT g, v FROM b UNION ALL SELECT g, v FROM a) y ON x.g = y.g AND x.v || y.v < 'w'`,

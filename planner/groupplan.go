@@ -197,6 +197,9 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 				out.sites = at
 			}
 		}
+		if len(out.producers) == len(branches) {
+			p.unite(out)
+		}
 		return out, nil
 	}
 	for _, s := range branches {

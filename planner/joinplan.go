@@ -50,13 +50,30 @@ func (p *distributor) exchangedJoin(j *joinPlan) (*stage, error) {
 	if stays, keys := j.stayingSide(); keys != nil && !(ok && j.cheaperCopied(copied, stays)) && !p.crowds(j, stays) {
 		return p.followingJoin(j, stays, keys), nil
 	}
-	if ok {
+	keyed := len(j.node.On) > 0 && j.splits()
+	if ok && !(keyed && j.cheaperRepartitioned(copied)) {
 		return p.broadcastJoin(j, copied), nil
 	}
-	if len(j.node.On) > 0 && j.splits() {
+	if keyed {
 		return p.repartitionJoin(j)
 	}
 	return p.gatherBoth(j), nil
+}
+
+// A repartition replaces a broadcast only within these bounds. It adds a stage, whose
+// fragments count against the query's limit.
+const (
+	minRepartitionedRows      = 1 << 14
+	maxRepartitionedProducers = 32
+)
+
+// cheaperRepartitioned reports whether the copies of a side, each of which is hashed where
+// it arrives, are far more rows than both sides have.
+func (j *joinPlan) cheaperRepartitioned(copied logical.BuildSide) bool {
+	small, big := j.side(copied), j.side(otherSide(copied))
+	copies := cost.SaturatingMul(small.est.Rows, uint64(len(big.producers)))
+	return small.est.Rows >= minRepartitionedRows && len(big.producers) <= maxRepartitionedProducers &&
+		copies/2 > cost.SaturatingAdd(small.est.Rows, big.est.Rows)
 }
 
 // joinWithGathered joins an input on the coordinator with one on tablets. It
@@ -291,6 +308,9 @@ func (j *joinPlan) placed(side logical.BuildSide) *placement {
 func (p *distributor) broadcastJoin(j *joinPlan, side logical.BuildSide) *stage {
 	stays := otherSide(side)
 	big, small := j.side(stays), j.side(side)
+	if len(big.producers) > 1 {
+		p.coalesce(small)
+	}
 	p.wire(small, big.producers, physical.BroadcastExchange, nil, side == logical.BuildLeft)
 	big.push(j.operator(physical.Broadcast, j.smaller()))
 	s := &stage{

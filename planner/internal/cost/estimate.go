@@ -25,7 +25,7 @@ type Estimate struct {
 // Column holds the estimated statistics of one output column.
 type Column struct {
 	Distinct     uint64  // number of distinct values; 0: unknown
-	atMost       uint64  // a bound of distinct where that is not known; 0: unknown
+	atMost       uint64  // bounds Distinct after filters, or where that is unknown; 0: no bound
 	NullFraction float64 // share of NULLs, negative: unknown
 	min, max     any     // nil: unknown; literal form
 	width        float64 // bytes per value
@@ -194,7 +194,7 @@ func (e Estimate) InnerJoin(r Estimate, on []logical.JoinKey, residual logical.E
 	out := Estimate{fraction: 1, Columns: append(append(make([]Column, 0, len(e.Columns)+len(r.Columns)), e.Columns...), r.Columns...)}
 	divisor, known := 1.0, false
 	for _, k := range on {
-		if d := max(e.Columns[k.Left].Distinct, r.Columns[k.Right].Distinct); d > 0 {
+		if d := keyDomain(e, r, k); d > 0 {
 			divisor *= float64(d)
 			known = true
 		}
@@ -223,6 +223,23 @@ func (e Estimate) InnerJoin(r Estimate, on []logical.JoinKey, residual logical.E
 	}
 	out.Bytes = SaturatingMul(out.Rows, e.rowBytes()+r.rowBytes())
 	return out.Filter(residual)
+}
+
+// keyDomain returns the number of values over which both keys of a join are spread, or 0
+// if that is unknown. It is usually the larger distinct count. A calendar table covers far
+// more keys than the facts that refer to it, but a filter that keeps few of them asks for
+// the range that the facts cover.
+func keyDomain(l, r Estimate, k logical.JoinKey) uint64 {
+	few, many, rows := &l.Columns[k.Left], r.Columns[k.Right].Distinct, r.Rows
+	if few.Distinct > many {
+		few, many, rows = &r.Columns[k.Right], few.Distinct, l.Rows
+	}
+	low, known := few.min.(int64)
+	high, also := few.max.(int64)
+	if span := uint64(high-low) + 1; known && also && span > 0 && span <= many/16 && rows < span {
+		return span
+	}
+	return many
 }
 
 // Join estimates a join of any kind with r.
@@ -314,6 +331,7 @@ func Union(branches []Estimate) Estimate {
 		out.Rows, out.Bytes = SaturatingAdd(out.Rows, b.Rows), SaturatingAdd(out.Bytes, b.Bytes)
 		for i := range out.Columns {
 			c, d := &out.Columns[i], &b.Columns[i]
+			c.atMost = SaturatingAdd(c.values(), d.values()) * min(c.values(), d.values(), 1)
 			c.Distinct = max(c.Distinct, d.Distinct)
 			c.min, c.max, c.NullFraction = nil, nil, -1
 		}

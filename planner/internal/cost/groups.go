@@ -41,12 +41,12 @@ func (e Estimate) KnownGroups(groupBy []int) uint64 {
 	return min(groups, e.Rows)
 }
 
-// values is the distinct values of a column or else their bound.
+// values is the lower of a column's distinct values and their bound, 0 if neither is known.
 func (c *Column) values() uint64 {
-	if c.Distinct > 0 {
-		return c.Distinct
+	if c.Distinct > 0 && c.atMost > 0 {
+		return min(c.Distinct, c.atMost)
 	}
-	return c.atMost
+	return max(c.Distinct, c.atMost)
 }
 
 // combinations are the distinct combinations of the columns that an expression

@@ -88,6 +88,9 @@ func columnsWhere(columns []Column, conds []logical.Expr) []Column {
 		if len(columns[i].frequent) > 0 {
 			out[i].frequent = frequentWhere(columns, i, conds)
 		}
+		if about := condsOn(i, conds); len(about) > 0 && columns[i].Distinct > 0 {
+			out[i].atMost = scaled(columns[i].values(), andSelectivity(about, columns))
+		}
 		if logical.RejectsNulls(conds, i, i+1) {
 			out[i].NullFraction = 0
 		}
@@ -106,12 +109,7 @@ func columnsWhere(columns []Column, conds []logical.Expr) []Column {
 // all conditions are true. Each gains as much as the conditions are truer of it than
 // of all rows.
 func frequentWhere(columns []Column, column int, conds []logical.Expr) []frequentShare {
-	var about []logical.Expr
-	for _, c := range conds {
-		if readsOnly(c, column) {
-			about = append(about, c)
-		}
-	}
+	about := condsOn(column, conds)
 	if len(about) == 0 {
 		return columns[column].frequent
 	}
@@ -135,6 +133,16 @@ func frequentWhere(columns []Column, column int, conds []logical.Expr) []frequen
 		left[i].share /= max(total, 1) // the conditions together may be estimated too low
 	}
 	return left
+}
+
+// condsOn returns the conditions that read only the given column.
+func condsOn(column int, conds []logical.Expr) (about []logical.Expr) {
+	for _, c := range conds {
+		if readsOnly(c, column) {
+			about = append(about, c)
+		}
+	}
+	return about
 }
 
 // readsOnly reports whether an expression reads one column and no other. What a condition

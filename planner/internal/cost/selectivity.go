@@ -90,12 +90,23 @@ func andSelectivity(conds []logical.Expr, columns []Column) float64 {
 		unplaced  int     // conditions without statistics
 	}
 	ranges := make(map[int]*bounds)
-	var order []int // keeps the product, and with it plans, reproducible
+	listed := make(map[int]float64) // by column: the share of its narrowest list
+	var order []int                 // keeps the product, and with it plans, reproducible
 	s := 1.0
 	for _, c := range conds {
 		column, upper, share, known := rangeColumn(c, columns)
 		if column < 0 {
-			s *= selectivity(c, columns)
+			share = selectivity(c, columns)
+			// Lists of values for one column tend to repeat each other.
+			if column := listedColumn(c); column >= 0 {
+				before, again := listed[column]
+				if !again {
+					before = 1
+				}
+				listed[column] = min(before, share)
+				share = listed[column] / max(before, math.SmallestNonzeroFloat64)
+			}
+			s *= share
 			continue
 		}
 		b := ranges[column]
@@ -125,6 +136,24 @@ func andSelectivity(conds []logical.Expr, columns []Column) float64 {
 		}
 	}
 	return clampShare(s)
+}
+
+// listedColumn returns the column that a condition restricts to listed values, or -1.
+func listedColumn(e logical.Expr) int {
+	column := -1
+	for _, d := range logical.Disjuncts(e) {
+		var c *logical.Column
+		if in, ok := d.(*logical.InList); ok && !in.Negate {
+			c, _ = in.Arg.(*logical.Column)
+		} else if call, ok := d.(*logical.Call); ok && call.Func == "=" && len(call.Args) == 2 {
+			c, _ = columnAndLiteral(call.Args[0], call.Args[1])
+		}
+		if c == nil || column >= 0 && column != c.Index {
+			return -1
+		}
+		column = c.Index
+	}
+	return column
 }
 
 // rangeColumn finds the column that a condition bounds, -1 for other
@@ -195,7 +224,7 @@ func equalSelectivity(a, b logical.Expr, columns []Column) float64 {
 
 func distinctOf(e logical.Expr, columns []Column) uint64 {
 	if c, ok := e.(*logical.Column); ok {
-		return columns[c.Index].Distinct
+		return columns[c.Index].values()
 	}
 	return 0
 }

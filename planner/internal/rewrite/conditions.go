@@ -3,6 +3,8 @@ package rewrite
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/planner/internal/logical"
 )
 
@@ -60,6 +62,13 @@ func simplifyCondition(e logical.Expr) logical.Expr {
 		return logical.And(parts...)
 	case "or":
 		return simplifyOr(c)
+	case "=", "<>":
+		// A condition that moves into a branch of a union may meet the branch's constants.
+		a, _ := c.Args[0].(*logical.Literal)
+		b, _ := c.Args[len(c.Args)-1].(*logical.Literal)
+		if a != nil && b != nil && arrow.TypeEqual(a.DataType, b.DataType) && identicalIfEqual(a.DataType) {
+			return logical.BoolLiteral(a.Value != nil && b.Value != nil && logical.EqualValue(a.Value, b.Value) == (c.Func == "="))
+		}
 	case "not":
 		// Below NOT, NULL and FALSE differ: only literals are folded.
 		if l, ok := c.Args[0].(*logical.Literal); ok {
@@ -106,4 +115,21 @@ func simplifyOr(e *logical.Call) logical.Expr {
 		alternatives = append(alternatives, logical.And(rest...))
 	}
 	return logical.And(append(common, logical.Or(alternatives...))...)
+}
+
+// impliedByOr returns a weaker condition than an OR, made of the conjuncts of its branches
+// that usable accepts. It returns nil if a branch has none.
+func impliedByOr(e logical.Expr, usable func(logical.Expr) bool) logical.Expr {
+	branches := logical.Disjuncts(e)
+	if len(branches) < 2 {
+		return nil
+	}
+	for i, b := range branches {
+		own, _ := partition(logical.Conjuncts(b), usable)
+		if len(own) == 0 {
+			return nil
+		}
+		branches[i] = logical.And(own...)
+	}
+	return logical.Or(branches...)
 }

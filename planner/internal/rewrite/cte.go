@@ -1,13 +1,16 @@
 package rewrite
 
-import "skein/planner/internal/logical"
+import (
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+)
 
 // inlineCommons merges common tables into what reads them where that costs
 // nothing: those that are read once, and those that merely read a table. What
 // nobody reads is dropped. A common table that the statement wants computed on
 // its own stays, and so does one with a volatile function that is read more than
-// once.
-func inlineCommons(root logical.Node) logical.Node {
+// once. With an estimator, joins that multiply rows are merged too.
+func inlineCommons(root logical.Node, estimator *cost.Estimator) logical.Node {
 	w, ok := root.(*logical.With)
 	if !ok {
 		return root
@@ -23,7 +26,7 @@ func inlineCommons(root logical.Node) logical.Node {
 		if n == 0 {
 			continue
 		}
-		if !c.Keep && (n == 1 || cheap(c.Input)) {
+		if !c.Keep && (n == 1 || cheap(c.Input) || estimator != nil && n <= maxCopiedJoins && multipliesRows(estimator, c.Input)) {
 			inlined[c.ID] = c.Input
 			each := make(map[logical.CommonID]int)
 			logical.CountCTERefs(c.Input, each)
@@ -83,6 +86,34 @@ func cheap(n logical.Node) bool {
 		return true
 	}
 	return false
+}
+
+// maxCopiedJoins is the most readers that each get their own copy of a join.
+const maxCopiedJoins = 4
+
+// multipliesRows reports whether n only joins tables, to at least twice their rows.
+// Keeping such rows costs more than joining again, and a copy can use the runtime filters
+// of its reader.
+func multipliesRows(estimator *cost.Estimator, n logical.Node) bool {
+	read, plain := uint64(0), !logical.IsVolatileNode(n)
+	logical.MapNodes(n, func(n logical.Node) logical.Node {
+		switch n := n.(type) {
+		case *logical.Scan:
+			est, err := estimator.Estimate(&logical.Scan{Table: n.Table, Files: n.Files, Projection: n.Projection})
+			read, plain = cost.SaturatingAdd(read, est.Rows), plain && err == nil && n.Files == nil
+		case *logical.Join:
+			plain = plain && len(n.On) > 0
+		case *logical.Filter, *logical.Project:
+		default:
+			plain = false
+		}
+		return n
+	})
+	if !plain || read < minRewrittenRows {
+		return false
+	}
+	est, err := estimator.Estimate(n)
+	return err == nil && est.Rows/2 >= read
 }
 
 // throughWith pushes conditions into Main, and into a common table what each of

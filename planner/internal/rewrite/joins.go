@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
@@ -205,6 +206,7 @@ func (r *joinRegion) distributeConditions() []logical.Expr {
 	}
 	r.shareConstants()
 	r.equateWithinLeaves()
+	r.rejectFilledKeys()
 	return rest
 }
 
@@ -249,22 +251,9 @@ func (r *joinRegion) asColumn(e logical.Expr, owner int) int {
 // implyFromOr derives, from an OR over several leaves, conditions on single
 // ones: if every branch restricts a leaf, one of these restrictions holds.
 func (r *joinRegion) implyFromOr(e logical.Expr) {
-	branches := logical.Disjuncts(e)
-	if len(branches) < 2 {
-		return
-	}
-	for _, i := range r.leavesOf(branches[0]) {
-		l := r.leaves[i]
-		var alternatives []logical.Expr
-		for _, b := range branches {
-			own, _ := partition(logical.Conjuncts(b), func(x logical.Expr) bool { return slices.Equal(r.leavesOf(x), []int{i}) })
-			if len(own) == 0 {
-				break
-			}
-			alternatives = append(alternatives, r.local(logical.And(own...)))
-		}
-		if len(alternatives) == len(branches) {
-			l.conds = append(l.conds, logical.Or(alternatives...))
+	for _, i := range r.leavesOf(logical.Disjuncts(e)[0]) {
+		if own := impliedByOr(e, func(x logical.Expr) bool { return slices.Equal(r.leavesOf(x), []int{i}) }); own != nil {
+			r.leaves[i].conds = append(r.leaves[i].conds, r.local(own))
 		}
 	}
 }
@@ -341,6 +330,16 @@ func (r *joinRegion) equateWithinLeaves() {
 			}
 			l := r.leaves[c.leaf]
 			l.conds = append(l.conds, logical.Equal(r.ownExpr(f), r.ownExpr(g)))
+		}
+	}
+}
+
+// rejectFilledKeys tells an outer join in a leaf that the region drops the rows whose key it
+// fills in with NULL. The outer join then becomes an inner one.
+func (r *joinRegion) rejectFilledKeys() {
+	for _, g := range slices.Concat(r.classes.all()...) {
+		if c, l := r.columns[g], r.leaves[r.columns[g].leaf]; c.local < l.width && filledByJoin(l.node, c.local) {
+			l.conds = append(l.conds, &logical.Call{Func: "is not null", Args: []logical.Expr{r.ownExpr(g)}, DataType: catalog.Boolean})
 		}
 	}
 }

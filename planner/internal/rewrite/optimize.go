@@ -17,9 +17,10 @@ import (
 //
 // In order: common tables that are cheap or read once are merged into what reads
 // them; aggregates of distinct values are split; conditions are simplified;
-// predicates move down to the scans and joins are ordered; limits move down and
-// into sorts; subtrees without rows collapse; columns that nobody reads are
-// dropped; and equal subtrees become common tables.
+// predicates move down to the scans and joins are ordered; outer joins move above
+// selective joins, and aggregates below joins; limits move down and into sorts;
+// subtrees without rows collapse; columns that nobody reads are dropped; and equal
+// subtrees become common tables.
 func Optimize(root logical.Node, metadata logical.Metadata) (logical.Node, error) {
 	return OptimizeContext(context.Background(), root, metadata)
 }
@@ -32,7 +33,7 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 		return nil, err
 	}
 	estimator := cost.NewEstimator(metadata)
-	n := splitDistinct(inlineCommons(root))
+	n := splitDistinct(inlineCommons(root, nil))
 	size, err := planSize(n)
 	if err != nil {
 		return nil, err
@@ -43,8 +44,13 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 	if n, err = newPushdown(ctx, estimator, size).push(n, nil); err != nil {
 		return nil, err
 	}
+	sizes := &estimates{ctx: ctx, estimator: estimator}
+	if n = aggregateEagerly(sizes, liftOuterJoins(sizes, n)); sizes.err != nil {
+		return nil, sizes.err
+	}
+	inline := func(n logical.Node) logical.Node { return inlineCommons(n, estimator) }
 	reduceKeys := func(n logical.Node) logical.Node { return reduceGroupKeys(ctx, n) }
-	for _, rewrite := range []func(logical.Node) logical.Node{pushLimits, collapseEmpty, inlineCommons, reduceKeys, pruneColumns} {
+	for _, rewrite := range []func(logical.Node) logical.Node{pushLimits, collapseEmpty, inline, reduceKeys, pruneColumns} {
 		n = rewrite(n)
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -94,4 +100,21 @@ func emptyOf(n logical.Node) logical.Node { return &logical.Values{Fields: n.Sch
 func isEmpty(n logical.Node) bool {
 	v, ok := n.(*logical.Values)
 	return ok && len(v.Rows) == 0
+}
+
+// underProjection returns the input of a projection and its expressions. It returns any
+// other node with its columns.
+func underProjection(n logical.Node) (logical.Node, []logical.Expr) {
+	if p, ok := n.(*logical.Project); ok {
+		return p.Input, p.Exprs
+	}
+	return n, columnExprs(logical.OutputFields(n))
+}
+
+func columnExprs(fields []arrow.Field) []logical.Expr {
+	exprs := make([]logical.Expr, len(fields))
+	for i := range fields {
+		exprs[i] = logical.ColumnAt(fields, i)
+	}
+	return exprs
 }

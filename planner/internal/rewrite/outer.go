@@ -21,7 +21,41 @@ func (p *pushdown) throughJoin(n *logical.Join, conds []logical.Expr) (logical.N
 	if simpler := simplerOuter(n, conds); simpler != nil {
 		return p.push(simpler, conds)
 	}
+	if anti, rest := asAntiJoin(n, conds); anti != nil {
+		return p.push(anti, rest)
+	}
 	return p.throughOneSided(n, conds)
+}
+
+// asAntiJoin recognises a left join of which a condition keeps only the rows without a
+// match, by asking for a NULL in a right key. It also returns the other conditions.
+func asAntiJoin(n *logical.Join, conds []logical.Expr) (logical.Node, []logical.Expr) {
+	width := logical.OutputWidth(n.Left)
+	unmatched, rest := partition(conds, func(e logical.Expr) bool {
+		test, ok := e.(*logical.Call)
+		if !ok || test.Func != "is null" {
+			return false
+		}
+		c, ok := test.Args[0].(*logical.Column)
+		return ok && slices.ContainsFunc(n.On, func(k logical.JoinKey) bool { return !k.NullSafe && width+k.Right == c.Index })
+	})
+	if n.Kind != logical.LeftJoin || len(unmatched) == 0 {
+		return nil, nil
+	}
+	return filledIn(n, &logical.Join{Kind: logical.AntiJoin, Left: n.Left, Right: n.Right, On: n.On, Residual: n.Residual}, 0), rest
+}
+
+// filledByJoin reports whether a column of n comes from the side of an outer join that may
+// be filled in with NULLs.
+func filledByJoin(n logical.Node, column int) bool {
+	join, ok := n.(*logical.Join)
+	if !ok {
+		return false
+	}
+	if column >= logical.OutputWidth(join.Left) {
+		return join.Kind == logical.LeftJoin || join.Kind == logical.FullJoin
+	}
+	return join.Kind == logical.RightJoin || join.Kind == logical.FullJoin || filledByJoin(join.Left, column)
 }
 
 // mirrored is a right join as the left join of the swapped inputs.

@@ -139,9 +139,16 @@ func (p *pushdown) throughProject(n *logical.Project, conds []logical.Expr) (log
 // move: the aggregate has a row even when its input is empty.
 func (p *pushdown) throughAggregate(n *logical.Aggregate, conds []logical.Expr) (logical.Node, error) {
 	fields := logical.OutputFields(n.Input)
-	moved, kept := partition(conds, func(e logical.Expr) bool {
+	onGroups := func(e logical.Expr) bool {
 		return logical.HasColumns(e) && logical.ColumnsWithin(e, 0, len(n.GroupBy)) && !logical.IsVolatile(e)
-	})
+	}
+	moved, kept := partition(conds, onGroups)
+	for _, e := range kept {
+		implied := impliedByOr(e, func(x logical.Expr) bool { return onGroups(x) && cannotFail(x) })
+		if implied != nil && p.grow(logical.ExprSize(implied)) {
+			moved = append(moved, implied)
+		}
+	}
 	groups := make([]logical.Expr, len(n.GroupBy))
 	for i, g := range n.GroupBy {
 		groups[i] = logical.ColumnAt(fields, g)

@@ -1,0 +1,29 @@
+package rewrite
+
+import (
+	"cmp"
+	"context"
+
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+)
+
+// minRewrittenRows is the fewest rows for which a rule that depends on estimates applies.
+// Below it, no rule saves a noticeable time.
+const minRewrittenRows = 1 << 16
+
+// estimates serves rules that cannot return an error. After an error, all estimates are 0.
+type estimates struct {
+	ctx       context.Context
+	estimator *cost.Estimator
+	err       error
+}
+
+// rows estimates the rows of a subtree.
+func (e *estimates) rows(n logical.Node) uint64 {
+	var est cost.Estimate
+	if e.err = cmp.Or(e.err, e.ctx.Err()); e.err == nil {
+		est, e.err = e.estimator.Estimate(n)
+	}
+	return est.Rows
+}

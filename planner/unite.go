@@ -1,0 +1,61 @@
+package planner
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
+)
+
+// maxUnited bounds the fragments that become one.
+const maxUnited = 16
+
+// unite turns the fragments of a stage into one, if a worker is known to host the tablets
+// of all. Their rows then meet without an exchange.
+func (p *distributor) unite(s *stage) {
+	if len(s.producers) < 2 || len(s.producers) > maxUnited {
+		return
+	}
+	var nodes []catalog.NodeID
+	for _, b := range s.producers {
+		if nodes == nil {
+			nodes = b.nodes
+		} else if b.nodes != nil {
+			if nodes = logical.IntersectNodes(nodes, b.nodes); nodes == nil {
+				return
+			}
+		}
+	}
+	if nodes == nil {
+		return
+	}
+	first := s.producers[0]
+	for _, b := range s.producers[1:] {
+		p.fuse(first, b)
+	}
+	first.push(&physical.UnionAll{Inputs: len(s.producers), Schema: s.schema})
+	s.producers, s.tablets, s.placement, s.sites = s.producers[:1], []catalog.TabletID{first.Assignment.Tablet}, nil, nil
+	s.share()
+}
+
+// coalesce unites the scans of a small table before a broadcast, which otherwise takes a
+// stream for each pair of tablets.
+func (p *distributor) coalesce(s *stage) {
+	for _, b := range s.producers {
+		scan, ok := b.Operators[0].(*physical.TabletScan)
+		if !ok || slices.ContainsFunc(b.Operators[1:], func(op physical.Operator) bool {
+			_, projects := op.(*physical.ProjectOp)
+			return !projects
+		}) {
+			return
+		}
+		if stats, err := p.metadata.TableStats(scan.Table); err != nil || stats.Rows > maxCoalescedRows {
+			return
+		}
+	}
+	p.unite(s)
+}
+
+// maxCoalescedRows is the size of a table that one worker scans in about a millisecond.
+const maxCoalescedRows = 1 << 17
