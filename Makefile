@@ -1,4 +1,4 @@
-# Needs Go 1.26 and a C compiler; bench-tpch and test-clients say what more
+# Needs Go 1.26 and a C compiler; bench and test-clients say what more
 # they need. `make help` lists the targets.
 
 GO      ?= go
@@ -98,20 +98,20 @@ apidiff: ## Check that the exported Go names of the release still compile; needs
 cluster: build ## Run three workers and a gateway on this machine, until Ctrl-C
 	./examples/cluster/run.sh
 
-.PHONY: bench-tpch
-bench-tpch: build ## TPC-H against DuckDB at SF=1; also needs python3 with venv
-	cd bench && $(GO) build -o bin/tpch ./cmd/tpch && ./bin/tpch --sf $(SF) --skein ../bin/skein $(BENCH_FLAGS)
+.PHONY: bench
+bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed build ## TPC-H, TPC-DS, web analytics and writes against DuckDB and DataFusion at SF=1; also needs python3 with venv
+	$(<D)/bin/python bench/python/suites.py --sf $(SF) --tpcds-python $(<D)/tpcds/bin/python $(BENCH_FLAGS)
 
-.PHONY: bench-python
-bench-python: .cache/venv/bench/python/installed build ## TPC-H from Python against DuckDB at SF=1, on tables without keys
-	$(<D)/bin/python bench/python/tpch.py --sf $(SF) $(BENCH_FLAGS)
+.PHONY: bench-chart
+bench-chart: .cache/venv/bench/python/installed ## Draw the README's chart from the results of make bench
+	$(<D)/bin/python bench/python/suites.py --chart docs/speed.svg
 
 .PHONY: bench-files
 bench-files: .cache/venv/bench/python/installed build ## Load lineitem from CSV and Parquet and export it, against DuckDB at SF=1
 	$(<D)/bin/python bench/python/files.py --sf $(SF) $(BENCH_FLAGS)
 
 .PHONY: bench-cluster
-bench-cluster: build ## Three workers against one with TPC-H, joins over exchanges, and 100 clients at once
+bench-cluster: build ## Cancel latency and 100 clients at once, on three workers with TPC-H
 	cd bench && $(GO) build -o bin/cluster ./cmd/cluster && ./bin/cluster --sf $(SF) --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-lifecycle
@@ -140,7 +140,7 @@ bench-idle: build ## Memory and processor time of a thousand tablets that nobody
 	cd bench && $(GO) build -o bin/idle ./cmd/idle && ./bin/idle --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-store
-bench-store: build ## Ingest, scans, point reads, disk and memory against DuckDB; bench-tpch makes its data
+bench-store: build ## Ingest, scans, point reads, disk and memory against DuckDB; make bench generates its data
 	cd bench && $(GO) build -tags duckdb_arrow -o bin/store ./cmd/store && ./bin/store --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-split

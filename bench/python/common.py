@@ -1,10 +1,8 @@
-"""What the benchmarks share: flags, the server and the data generator."""
+"""What the benchmarks share: flags and the data generator."""
 
 import argparse
 import subprocess
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 
@@ -25,19 +23,3 @@ def generate(kind: str, sf: str, folder: str, *flags: str) -> None:
     generator = Path(sys.executable).with_name("tpchgen-cli")
     command = [str(generator), kind, "--quiet", "-s", sf, "-o", folder, *flags]
     subprocess.run(command, check=True)
-
-
-@contextmanager
-def serve(binary: str, data: str) -> Iterator[str]:
-    """Run `skein dev` on free loopback ports and yield its URI."""
-    command = [binary, "dev", "--data", data, "--log-level", "warn"]
-    command += ["--flight", "127.0.0.1:0", "--http", "127.0.0.1:0"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
-        try:
-            for line in server.stdout or ():
-                if "grpc://" in line:
-                    yield line.split()[-1]
-                    return
-            raise SystemExit("skein dev ended before it was ready")
-        finally:
-            server.terminate()

@@ -4,6 +4,7 @@ import multiprocessing
 import os
 import re
 import time
+import warnings
 from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
@@ -84,6 +85,8 @@ class DuckDB:
     """DuckDB inside the calling process, on a database file."""
 
     def __init__(self, file: Path) -> None:
+        # The warning recommends sql(). That is slower here: it binds a query twice.
+        warnings.filterwarnings("ignore", "Arrow output on a DB-API result")
         self.file = file
         self.open()
 
@@ -144,7 +147,7 @@ def _call(method: str, *arguments: object) -> tuple[Any, float]:
     start = time.perf_counter()
     try:
         result = getattr(_engine, method)(*arguments)
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 - the drivers share no other base class
         raise StatementError(str(error)) from None
     return result, time.perf_counter() - start
 
@@ -167,7 +170,9 @@ class Client:
 
     def peak(self) -> int:
         """Return the sum of the processes' peak resident sizes in bytes."""
-        texts = (Path(f"/proc/{pid}/status").read_text() for pid in self.call("pids")[0])
+        texts = (
+            Path(f"/proc/{pid}/status").read_text() for pid in self.call("pids")[0]
+        )
         return sum(int(re.findall(r"VmHWM:\s+(\d+)", t)[0]) << 10 for t in texts)
 
     def close(self) -> None:

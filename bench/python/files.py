@@ -14,7 +14,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import duckdb
-from common import generate, parse_flags, serve
+from common import generate, parse_flags
+from servers import Servers
 
 MIB = 1 << 20
 
@@ -67,11 +68,16 @@ def measure(
     """Load a file, export the table, and check the rows. Return the exports' sizes."""
     with tempfile.TemporaryDirectory(dir=source.parent) as scratch:
         ours, theirs = Path(scratch, "skein.parquet"), Path(scratch, "duck.parquet")
-        with serve(binary, f"{scratch}/skein") as uri:
+        servers = Servers(binary, Path(scratch, "skein"), 0, [])
+        try:
+            servers.start()
+            uri = servers.uri
             table = ["--table", "lineitem", "--create"]
             load.run_skein([binary, "load", str(source), *table, "--addr", uri])
             query = ["-c", "SELECT * FROM lineitem", "-o", str(ours)]
             export.run_skein([binary, "sql", *query, "--addr", uri])
+        finally:
+            servers.stop()
         with duckdb.connect(f"{scratch}/duck.db") as duck:
             function = f"read_{source.suffix[1:]}"
             load.run_duck(duck, f"CREATE TABLE lineitem AS FROM {function}(?)", source)

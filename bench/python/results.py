@@ -55,7 +55,9 @@ def print_summary(figures: dict[str, Figures]) -> None:
     for name, f in figures.items():
         if f is not skein and (both := f.warm.keys() & skein.warm.keys()):
             first, warm = ratio(skein.first, f.first), ratio(skein.warm, f.warm)
-            print(f"Skein/{name}, {len(both)} statements: {warm:.2f} (first {first:.2f})")
+            print(
+                f"Skein/{name}, {len(both)} statements: {warm:.2f} (first {first:.2f})"
+            )
         for statement, why in f.failed.items():
             print(f"{name} failed {statement}: {why[:300]}")
     slow = [(t / duck.warm[q], q) for q, t in skein.warm.items() if duck.warm[q] > SLOW]
@@ -76,7 +78,9 @@ def chart(path: Path) -> str:
     """Draw the warm totals of a JSON file as SVG, relative to DuckDB's."""
     colors = {"Skein": "#0b6bcb", "DuckDB": "#8c959f", "DataFusion": "#c9d1d9"}
     suites = {
-        title: {e: ratio(f["warm"], engines["DuckDB"]["warm"]) for e, f in engines.items()}
+        title: {
+            e: ratio(f["warm"], engines["DuckDB"]["warm"]) for e, f in engines.items()
+        }
         for title, engines in json.loads(path.read_text()).items()
     }
     unit = 380 / max(r for ratios in suites.values() for r in ratios.values())

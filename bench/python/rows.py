@@ -18,7 +18,7 @@ def same_value(a: Any, b: Any) -> bool:
         return bool(a == b)
     exponents = [int(x.as_tuple().exponent) for x in (a, b) if isinstance(x, Decimal)]
     step = max((10.0**e for e in exponents if e <= -6), default=1e-12)
-    return math.isclose(a, b, abs_tol=step) or (a != a and b != b)
+    return math.isclose(a, b, abs_tol=step) or (math.isnan(a) and math.isnan(b))
 
 
 def sorted_rows(table: pa.Table) -> list[Row]:

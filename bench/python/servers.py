@@ -47,7 +47,7 @@ class Servers:
         deadline = time.monotonic() + 300
         for http in self.http:
             health = [self.binary, "health", "--http", http]
-            while subprocess.run(health, capture_output=True).returncode:
+            while subprocess.run(health, check=False, capture_output=True).returncode:
                 ended = any(p.poll() is not None for p in self.processes)
                 if ended or time.monotonic() > deadline:
                     raise SystemExit("Skein did not become ready")

@@ -18,7 +18,12 @@ from results import Figures
 from rows import difference
 from servers import Servers
 
-SUITES = {"tpch": "TPC-H", "tpcds": "TPC-DS", "web": "Web analytics", "writes": "Writes"}
+SUITES = {
+    "tpch": "TPC-H",
+    "tpcds": "TPC-DS",
+    "web": "Web analytics",
+    "writes": "Writes",
+}
 
 # What the writes must leave the same in both engines.
 CHECKSUM = """SELECT count(*), sum(hit_id), sum(duration_ms), sum(status), sum(revenue),
@@ -122,7 +127,9 @@ def measure(suite: str, title: str, args: argparse.Namespace) -> dict[str, Figur
             for _ in range(1 + args.runs):
                 for client in clients.values():
                     client.call("run", "DROP TABLE IF EXISTS copied")
-                    client.call("run", "CREATE TABLE copied AS SELECT * FROM hits LIMIT 0")
+                    client.call(
+                        "run", "CREATE TABLE copied AS SELECT * FROM hits LIMIT 0"
+                    )
                 for name, sql in work.statements.items():
                     turn(clients, figures, name, sql, CHECKSUM)
         for name, sql in work.statements.items():

@@ -46,7 +46,7 @@ def queries_in(folder: Path) -> dict[str, str]:
 
 def named_statements(path: Path) -> dict[str, str]:
     """Read a file in which a comment line names each statement."""
-    return dict(re.findall(r"^-- (\w+)\n(.*?);$", path.read_text(), re.M | re.S))
+    return dict(re.findall(r"(?ms)^-- (\w+)\n(.*?);$", path.read_text()))
 
 
 def tpch(sf: str) -> Workload:
@@ -57,7 +57,7 @@ def tpch(sf: str) -> Workload:
 
 def tpcds(sf: str, python: str) -> Workload:
     """TPC-DS. python is the interpreter of the generator's environment."""
-    command = [python, str(BENCH / "python" / "tpcds" / "generate.py"), sf]
+    command = [python, str(BENCH / "python" / "tpcds" / "dsgen.py"), sf]
     folder = cached(f"tpcds{sf}", lambda to: subprocess.run([*command, to], check=True))
     return Workload(tables_in(folder), queries_in(folder))
 
@@ -68,6 +68,7 @@ def web(sf: str, statements: str) -> Workload:
     def make(folder: Path) -> None:
         script = (BENCH / "web" / "generate.sql").read_text()
         with duckdb.connect() as duck:
+            duck.execute("SET enable_progress_bar = false")
             duck.execute(script.replace("$rows", str(int(float(sf) * WEB_ROWS))))
             for table in "hits", "sites":
                 duck.view(table).to_parquet(str(folder / f"{table}.parquet"))

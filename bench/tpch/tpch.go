@@ -14,17 +14,8 @@ var files embed.FS
 // Tables lists the tables in the order they are loaded.
 var Tables = []string{"region", "nation", "part", "supplier", "partsupp", "customer", "orders", "lineitem"}
 
-// Basic lists the queries without subqueries, the default of a run.
-var Basic = []int{1, 3, 5, 6, 10, 12, 14}
-
 // Count is the number of queries; they are numbered from 1.
 const Count = 22
-
-// orderedBy lists, for each query, the output columns of its ORDER BY.
-var orderedBy = map[int][]int{
-	1: {0, 1}, 2: {0, 2, 1, 3}, 3: {1, 2}, 4: {0}, 5: {1}, 7: {0, 1, 2}, 8: {0}, 9: {0, 1}, 10: {2},
-	11: {1}, 12: {0}, 13: {1, 0}, 15: {0}, 16: {3, 0, 1, 2}, 18: {4, 3}, 20: {0}, 21: {1, 0}, 22: {0},
-}
 
 // CreateTables returns the statements that create the schema, one a table.
 func CreateTables() []string {
@@ -72,6 +63,3 @@ func Query(n int) (string, error) {
 	}
 	return strings.TrimSpace(string(text)), nil
 }
-
-// OrderedBy returns the output columns that query n orders its result by.
-func OrderedBy(n int) []int { return orderedBy[n] }

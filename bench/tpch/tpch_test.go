@@ -18,12 +18,8 @@ func TestFilesAreWhole(t *testing.T) {
 		t.Error("an unknown table gave no error")
 	}
 	for n := 1; n <= Count; n++ {
-		text, err := Query(n)
-		if err != nil {
-			t.Error(err)
-		}
-		if ordered := strings.Contains(text[strings.LastIndex(text, "FROM"):], "ORDER BY"); ordered != (len(OrderedBy(n)) > 0) {
-			t.Errorf("query %d: ORDER BY is %t, columns are %v", n, ordered, OrderedBy(n))
+		if text, err := Query(n); err != nil || !strings.Contains(text, "SELECT") {
+			t.Errorf("query %d is %q: %v", n, text, err)
 		}
 	}
 	if _, err := Query(Count + 1); err == nil {

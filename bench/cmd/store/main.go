@@ -65,7 +65,7 @@ func parse(args []string) (*options, error) {
 	fs := flag.NewFlagSet("store", flag.ContinueOnError)
 	fs.StringVar(&o.skein, "skein", "../bin/skein", "Skein's binary")
 	fs.StringVar(&o.module, "module", "..", "directory of Skein's module, for the parts lookup and upsert")
-	dir := fs.String("parquet", ".data/sf1", "directory with lineitem.parquet, as bench-tpch makes it")
+	dir := fs.String("parquet", ".data/sf1", "directory with lineitem.parquet, as make bench writes it")
 	fs.StringVar(&o.output, "json", "results/store.json", "result file, empty for none")
 	fs.StringVar(&o.scratch, "scratch", "", "where data directories are made (default the system's)")
 	fs.IntVar(&o.runs, "runs", 5, "warm runs of each query, of which the best counts")

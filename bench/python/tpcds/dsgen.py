@@ -1,4 +1,4 @@
-"""Write the tables and queries of TPC-DS to a folder: generate.py SF FOLDER.
+"""Write the tables and queries of TPC-DS to a folder: dsgen.py SF FOLDER.
 
 The extension works with one version of DuckDB only, so this script has its own
 environment.
@@ -15,7 +15,7 @@ def main(sf: float, folder: Path) -> None:
     """Write TABLE.parquet and qNN.sql."""
     with duckdb.connect(config={"extension_directory": str(folder / "ext")}) as duck:
         import_extension("tpcds", con=duck)
-        duck.execute("LOAD tpcds")
+        duck.execute("LOAD tpcds; SET enable_progress_bar = false")
         duck.execute("CALL dsdgen(sf = ?)", [sf])
         for (table,) in duck.execute("SHOW TABLES").fetchall():
             duck.table(table).to_parquet(str(folder / f"{table}.parquet"))
