@@ -11,7 +11,7 @@ import (
 
 func TestDependenciesMatchGoMod(t *testing.T) {
 	required := map[string]bool{}
-	for _, name := range []string{"go.mod", "bench/go.mod"} {
+	for _, name := range []string{"go.mod", "bench/go.mod", "internal/simd/gen/go.mod"} {
 		file, err := modfile.Parse(name, []byte(read(t, name)), nil)
 		if err != nil {
 			t.Fatal(err)
