@@ -152,14 +152,14 @@ func distinctOn(rows []row, column int) []row {
 	return out
 }
 
-// splitCall returns the function that a call is a stage of, whether the call takes that
+// splitCall returns the function that a call is a phase of, whether the call takes that
 // function's states, and the state column that it returns, or -1 for the result.
 func splitCall(c AggCall) (f AggFunc, merges bool, state int) {
-	name, stage, _ := strings.Cut(string(c.Func), ".")
-	if _, n, ok := strings.Cut(stage, "state"); ok {
-		return AggFunc(name), strings.HasPrefix(stage, "merge"), int(n[0] - '1')
+	name, phase, _ := strings.Cut(string(c.Func), ".")
+	if _, n, ok := strings.Cut(phase, "state"); ok {
+		return AggFunc(name), strings.HasPrefix(phase, "merge"), int(n[0] - '1')
 	}
-	return AggFunc(name), stage == "merge", -1
+	return AggFunc(name), phase == "merge", -1
 }
 
 // foldState returns the state of f from columns that hold its arguments, or its states.

@@ -298,17 +298,17 @@ func (c *fixture) checkProperties() {
 	if c.f.IgnoresDuplicates {
 		c.equal("with duplicates", c.singlePhase(nil, all, c.between(0, 9)), want)
 	}
-	if c.f.Stages != nil {
-		c.equal("in stages", c.inStages(), want)
+	if c.f.Phases != nil {
+		c.equal("in phases", c.inPhases(), want)
 	}
 }
 
-// inStages computes the call in three steps. The last one also gets a row of NULLs.
-func (c *fixture) inStages() []*columnar.Batch {
+// inPhases computes the call in three steps. The last one also gets a row of NULLs.
+func (c *fixture) inPhases() []*columnar.Batch {
 	schema, calls := c.schema, []planner.AggCall{c.call}
 	batches := []*columnar.Batch{c.between(0, 0), c.between(0, 9), c.between(9, inputRows)}
 	for range 2 {
-		lower, merges := (&planner.Aggregate{Input: &planner.Values{Fields: schema}, Calls: calls}).InStages()
+		lower, merges := (&planner.Aggregate{Input: &planner.Values{Fields: schema}, Calls: calls}).InPhases()
 		var states []*columnar.Batch
 		for _, b := range batches {
 			states = append(states, c.run(&planner.CompleteAggregate{Calls: lower.Calls, Schema: lower.Schema()}, schema, b)...)

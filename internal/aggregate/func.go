@@ -46,8 +46,8 @@ type Func struct {
 	// AppliesOrder means that the accumulator follows Input.Order itself, so a call with
 	// ORDER BY still has partial states.
 	AppliesOrder bool
-	// Stages is set for a function that a plan may compute in several steps.
-	Stages *Stages
+	// Phases is set for a function that a plan may compute in several phases.
+	Phases *Phases
 	// Extremum lets a sliding window use a monotonic queue instead of the accumulator.
 	Extremum Extremum
 

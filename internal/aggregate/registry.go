@@ -17,7 +17,7 @@ func register(f Func) {
 		registry[name] = &f
 	}
 	if f.New != nil && !f.OrderSensitive && !f.KeepsNulls {
-		addStages(&f)
+		addPhases(&f)
 	}
 }
 
@@ -33,5 +33,5 @@ func Get[S ~string](name S) *Func {
 	if f := registry[string(name)]; f != nil && f.Name == string(name) {
 		return f
 	}
-	return cmp.Or(stageFuncs[string(name)], &unknown)
+	return cmp.Or(phaseFuncs[string(name)], &unknown)
 }

@@ -10,7 +10,7 @@ import (
 // splitDistinct replaces aggregates over distinct values by two levels of plain
 // ones, which can be computed from partial states: rows are grouped by the value
 // too, then the groups are folded. It applies when all distinct calls are over
-// one column and the others have stages.
+// one column and the others have phases.
 func splitDistinct(root logical.Node) logical.Node {
 	return logical.MapNodes(root, func(n logical.Node) logical.Node {
 		if a, ok := n.(*logical.Aggregate); ok {
@@ -42,7 +42,7 @@ func twoLevels(a *logical.Aggregate) logical.Node {
 	others := &logical.Aggregate{
 		Input: a.Input, GroupBy: append(slices.Clone(a.GroupBy), value), Calls: slices.DeleteFunc(slices.Clone(a.Calls), isDistinct),
 	}
-	inner, merges := others.InStages()
+	inner, merges := others.InPhases()
 	if inner == nil {
 		return a
 	}

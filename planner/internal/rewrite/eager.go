@@ -85,7 +85,7 @@ func belowJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join, 
 	}
 	var exprs []logical.Expr // the input of the lower aggregate: keys, then arguments
 	var names []string
-	staged := &logical.Aggregate{}
+	whole := &logical.Aggregate{}
 	position := make([]int, len(fields)) // of a needed column in the new join
 	for c := low; c < high; c++ {
 		if !needed[c] {
@@ -94,7 +94,7 @@ func belowJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join, 
 		if !identicalIfEqual(fields[c].Type) {
 			return nil, nil
 		}
-		position[c], staged.GroupBy = low+len(exprs), append(staged.GroupBy, len(exprs))
+		position[c], whole.GroupBy = low+len(exprs), append(whole.GroupBy, len(exprs))
 		exprs, names = append(exprs, logical.ColumnAt(logical.OutputFields(join.Inputs()[side]), c-low)), append(names, fields[c].Name)
 	}
 	argument, above := make([]int, len(inputs)), logical.OutputFields(a.Input)
@@ -109,10 +109,10 @@ func belowJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join, 
 				exprs, names = append(exprs, shiftedColumns(inputs[c], -low)), append(names, above[c].Name)
 			}
 		}
-		staged.Calls = append(staged.Calls, remapCall(call, argument))
+		whole.Calls = append(whole.Calls, remapCall(call, argument))
 	}
-	staged.Input = logical.NewProject(join.Inputs()[side], exprs, names)
-	lower, merges := staged.InStages()
+	whole.Input = logical.NewProject(join.Inputs()[side], exprs, names)
+	lower, merges := whole.InPhases()
 	if lower == nil {
 		return nil, nil
 	}

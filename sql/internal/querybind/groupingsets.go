@@ -114,7 +114,7 @@ func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.No
 		}
 	}
 	a.Input = p
-	if finest, merges := a.InStages(); finest != nil && len(g.sets) > 1 && len(filled) > 0 &&
+	if finest, merges := a.InPhases(); finest != nil && len(g.sets) > 1 && len(filled) > 0 &&
 		slices.ContainsFunc(g.sets, func(set []int) bool { return len(set) == len(g.keys) }) {
 		return g.fromFinest(finest, merges, empty)
 	}

@@ -12,17 +12,17 @@ import (
 
 // cannotFail reports whether an expression is known to raise no error for any row.
 func cannotFail(e logical.Expr) bool {
-	total := true
+	safe := true
 	logical.Walk(e, func(x logical.Expr) {
 		switch x := x.(type) {
 		case *logical.Cast:
 			from, exact := integerDigits(x.Arg)
-			total = total && exact && (x.DataType.ID() == arrow.FLOAT64 || holdsDigits(x.DataType, from))
+			safe = safe && exact && (x.DataType.ID() == arrow.FLOAT64 || holdsDigits(x.DataType, from))
 		case *logical.Call:
-			total = total && callCannotFail(x)
+			safe = safe && callCannotFail(x)
 		}
 	})
-	return total
+	return safe
 }
 
 func callCannotFail(c *logical.Call) bool {

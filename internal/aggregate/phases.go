@@ -11,9 +11,9 @@ import (
 	"skein/columnar"
 )
 
-// Stages names the functions that compute an aggregate in two steps, with ordinary
-// columns between them. A plan can therefore put a join between the steps.
-type Stages struct {
+// Phases names the functions that compute an aggregate in two phases, with ordinary
+// columns between them. A plan can therefore put a join between the phases.
+type Phases struct {
 	// States take the function's arguments. Each returns one column of its partial state.
 	States []string
 	// Merge takes those columns and returns the function's result. It ignores a row in
@@ -21,13 +21,13 @@ type Stages struct {
 	Merge string
 }
 
-// stageFuncs are the functions that Stages name. SQL cannot call them.
-var stageFuncs = map[string]*Func{}
+// phaseFuncs are the functions that Phases name. SQL cannot call them.
+var phaseFuncs = map[string]*Func{}
 
-// addStages derives the stages of f. They have stages too, so that steps can be added
+// addPhases derives the phases of f. They have phases too, so that phases can be added
 // repeatedly: for avg, these are avg.state1, avg.state2, avg.merge, avg.merge.state1 and
 // avg.merge.state2.
-func addStages(f *Func) {
+func addPhases(f *Func) {
 	merge := &Func{
 		Name: f.Name + ".merge", Params: make([]Param, len(f.State)), ZeroIfEmpty: f.ZeroIfEmpty,
 		State: slices.Clone(f.State),
@@ -39,18 +39,18 @@ func addStages(f *Func) {
 	for i := range merge.State {
 		merge.State[i].Type = func(args []arrow.DataType) arrow.DataType { return args[i] }
 	}
-	stageFuncs[merge.Name] = merge
+	phaseFuncs[merge.Name] = merge
 	stateName := func(of *Func, i int) string { return of.Name + ".state" + strconv.Itoa(i+1) }
 	for _, whole := range []*Func{f, merge} {
-		whole.Stages = &Stages{Merge: merge.Name}
+		whole.Phases = &Phases{Merge: merge.Name}
 		for i := range whole.State {
-			whole.Stages.States = append(whole.Stages.States, stateName(whole, i))
+			whole.Phases.States = append(whole.Phases.States, stateName(whole, i))
 		}
 		for i, column := range whole.State {
-			stageFuncs[stateName(whole, i)] = &Func{
+			phaseFuncs[stateName(whole, i)] = &Func{
 				Name: stateName(whole, i), Params: whole.Params, Star: whole.Star, Result: column.Type, ZeroIfEmpty: !column.Nullable,
 				State: whole.State, SharedState: cmp.Or(whole.SharedState, whole.Name),
-				Stages: &Stages{States: whole.Stages.States, Merge: stateName(merge, i)},
+				Phases: &Phases{States: whole.Phases.States, Merge: stateName(merge, i)},
 				New:    func(in Input) (Accumulator, error) { return newStateColumn(whole, i, in) },
 			}
 		}
