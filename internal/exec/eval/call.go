@@ -276,11 +276,10 @@ func (n *callNode) fillEntries(k int) error {
 	args := append([]*columnar.Vector(nil), n.f.Args...)
 	args[k] = dict
 	f := kernel.Frame{Args: args, N: dict.Len, Out: &columnar.Vector{Type: n.dt, Len: dict.Len}, Scratch: &kernel.Scratch{}, Caller: &n.f}
-	if err := n.fn.Kernel(&f); err != nil {
-		return err
-	}
-	if f.Out.Valid != nil {
-		return nil
+	// No selected row may refer to the entry that failed. Without a result the kernel runs
+	// on the rows, and reports the error if one does.
+	if err := n.fn.Kernel(&f); err != nil || f.Out.Valid != nil {
+		return n.f.Interrupted()
 	}
 	c.result = f.Out
 	if f.Out.Offsets != nil {

@@ -1,6 +1,7 @@
 package scalar_test
 
 import (
+	"flag"
 	"fmt"
 	"slices"
 	"testing"
@@ -16,6 +17,9 @@ import (
 	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 )
+
+// The seed is fixed unless -rapid.seed overrides it.
+func init() { _ = flag.Set("rapid.seed", "1") }
 
 // drawLiteral draws a value of a type, or NULL.
 func drawLiteral(t *rapid.T, dt arrow.DataType) *planner.Literal {

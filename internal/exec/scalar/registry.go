@@ -49,7 +49,7 @@ type Function struct {
 	// Internal functions implement syntax. SQL text cannot name them, and the binder
 	// determines their result types.
 	Internal bool
-	// Total kernels cannot fail, so they may run on every entry of a dictionary.
+	// Total kernels fail seldom or never, so they may run on every entry of a dictionary.
 	Total     bool
 	Overloads []Overload
 }

@@ -248,7 +248,7 @@ type Call struct {
 	Kernel    kernel.Func     // nil if the result is always NULL: a strict function of an untyped NULL
 	Comparer  kernel.Comparer // set for comparison operators, which can filter rows directly
 	NonStrict bool            // the kernel handles NULL arguments and sets the result's validity
-	Total     bool            // the kernel cannot fail, so it may run on unused dictionary entries
+	Total     bool            // the kernel may run on unused dictionary entries
 	Volatile  bool            // the kernel must run for every row, even with constant arguments
 }
 
