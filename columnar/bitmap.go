@@ -72,24 +72,24 @@ func AndBitmaps(dst, a, b []byte, n int) []byte {
 // CopyBits copies n bits of src starting at bit from into dst, whose first bit
 // becomes bit at. dst must be large enough and must not overlap src.
 func CopyBits(dst []byte, at int, src []byte, from, n int) {
-	if at&7 == 0 && from&7 == 0 {
-		whole := n / 8
-		copy(dst[at/8:], src[from/8:from/8+whole])
-		at, from, n = at+whole*8, from+whole*8, n-whole*8
-	} else if at&7 == 0 {
-		shift := from & 7
-		for n >= 8 {
-			i := from >> 3
-			dst[at>>3] = src[i]>>shift | src[i+1]<<(8-shift)
-			at, from, n = at+8, from+8, n-8
+	for n > 0 {
+		copied := n &^ 7
+		switch shift := from & 7; {
+		case at&7 != 0 || copied == 0:
+			if copied = 1; Bit(src, from) {
+				SetBit(dst, at)
+			} else {
+				ClearBit(dst, at)
+			}
+		case shift == 0:
+			copy(dst[at/8:], src[from/8:][:copied/8])
+		default:
+			to, bytes := dst[at/8:][:copied/8], src[from/8:]
+			for i := range to {
+				to[i] = bytes[i]>>shift | bytes[i+1]<<(8-shift)
+			}
 		}
-	}
-	for i := range n {
-		if Bit(src, from+i) {
-			SetBit(dst, at+i)
-		} else {
-			ClearBit(dst, at+i)
-		}
+		at, from, n = at+copied, from+copied, n-copied
 	}
 }
 

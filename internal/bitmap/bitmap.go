@@ -21,24 +21,6 @@ func Gather(dst []byte, at int, src []byte, rows []int32) {
 	}
 }
 
-// Append copies the first n bits of src to dst, from bit at on. It keeps the earlier bits
-// of dst. The later ones in the last byte are unspecified.
-func Append(dst []byte, at int, src []byte, n int) {
-	shift := at & 7
-	dst, src = dst[at>>3:(at+n+7)>>3], src[:(n+7)>>3]
-	if shift == 0 {
-		copy(dst, src)
-		return
-	}
-	carry := dst[0] & (1<<shift - 1)
-	for i, b := range src {
-		dst[i], carry = carry|b<<shift, b>>(8-shift)
-	}
-	if len(dst) > len(src) {
-		dst[len(src)] = carry
-	}
-}
-
 // Keep writes to out the rows whose bit is set, and returns their number. out may be rows.
 func Keep(out, rows []int32, bits []byte) int {
 	out = out[:len(rows)]

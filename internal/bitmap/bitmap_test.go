@@ -24,15 +24,14 @@ func TestLoopsAgreeWithSingleBits(t *testing.T) {
 				set = append(set, rows[i])
 			}
 		}
-		gathered, appended := slices.Clone(before), slices.Clone(before)
+		gathered := slices.Clone(before)
 		Gather(gathered, at, src, rows)
-		Append(appended, at, src, len(rows))
 		for i := range int32(at + len(rows)) {
-			want, also := At(before, i), At(before, i)
+			want := At(before, i)
 			if k := i - int32(at); k >= 0 {
-				want, also = At(src, rows[k]), At(src, k)
+				want = At(src, rows[k])
 			}
-			if At(gathered, i) != want || At(appended, i) != also {
+			if At(gathered, i) != want {
 				t.Fatalf("bit %d differs after writing %d bits at %d", i, len(rows), at)
 			}
 		}

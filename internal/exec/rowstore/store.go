@@ -338,7 +338,7 @@ func (c *Column) appendValidity(v *columnar.Vector, sel []int32, n int) error {
 	case v.Const || v.Valid == nil:
 		vec.FillBits(c.valid, c.n, c.n+n)
 	case sel == nil:
-		bitmap.Append(c.valid, c.n, v.Valid, n)
+		columnar.CopyBits(c.valid, c.n, v.Valid, 0, n)
 	default:
 		bitmap.Gather(c.valid, c.n, v.Valid, sel[:n])
 	}
