@@ -16,7 +16,7 @@ const large = 128 << 10
 var hugePages atomic.Bool
 
 // UseHugePages lets the process ask the operating system for huge pages. They can make
-// its resident size exceed the heap's by several percent.
+// its resident size exceed the heap's.
 func UseHugePages() { hugePages.Store(true) }
 
 // Uncleared returns n elements with unspecified contents, aligned to 8 bytes. T must not
