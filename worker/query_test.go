@@ -639,7 +639,8 @@ func testMergesOfCrossedProducersEnd(t *testing.T, over network) {
 		roots = append(roots, p.exchange(f, coordinator, planner.Exchange{Kind: planner.MergeExchange, Schema: keyed}))
 	}
 	p.start(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	// The timeout only ends a deadlock. Under the race detector the sorts take half a minute.
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	group, ctx := errgroup.WithContext(ctx)
 	got := make([][]int64, 2)
