@@ -63,8 +63,8 @@ type Groups struct {
 
 // Selector finds rows by their rank in ORDER BY.
 type Selector interface {
-	// Load sets the rows to select from.
-	Load(rows []int32) error
+	// Load sets the rows to select from, and about how many distant ranks will be asked for.
+	Load(rows []int32, ranks int) error
 	// Nth returns the row of a rank, from 0.
 	Nth(rank int) int32
 }

@@ -112,7 +112,7 @@ func forEachFraction(fractions *columnar.Vector, row int, least float64, out *co
 type quantile struct {
 	continuous bool            // interpolate if the type allows it
 	least      float64         // the lowest valid fraction; negative ones count from the last row
-	fraction   columnar.Vector // scratch
+	fraction   columnar.Vector // of the current group
 }
 
 func (q quantile) describe(name string, params ...Param) Func {
@@ -131,8 +131,11 @@ func (q quantile) emit(groups Groups, out *columnar.Vector) error {
 				WithHint("Use a constant or a column of GROUP BY.")
 		}
 		nth := func(k int) int32 { return rows[k] }
+		if len(rows) > 0 {
+			q.loadFraction(groups.Args, rows[0])
+		}
 		if groups.Selector != nil {
-			if err := groups.Selector.Load(rows); err != nil {
+			if err := groups.Selector.Load(rows, countValues(&q.fraction)); err != nil {
 				return err
 			}
 			nth = groups.Selector.Nth
@@ -144,6 +147,21 @@ func (q quantile) emit(groups Groups, out *columnar.Vector) error {
 	return nil
 }
 
+// loadFraction reads the fraction of a row's group. A median has none.
+func (q *quantile) loadFraction(args []*rowstore.Column, row int32) {
+	if len(args) > 1 {
+		args[1].Gather([]int32{row}, &q.fraction)
+	}
+}
+
+// countValues returns the length of a vector, or of its innermost list.
+func countValues(v *columnar.Vector) int {
+	for len(v.Children) > 0 {
+		v = v.Children[0]
+	}
+	return v.Len
+}
+
 func allSame(col *rowstore.Column, rows []int32) bool {
 	if col.Width() == 8 && col.Valid() == nil {
 		words := vec.BytesAs[uint64](col.Fixed())
@@ -152,7 +170,8 @@ func allSame(col *rowstore.Column, rows []int32) bool {
 	return !slices.ContainsFunc(rows, func(row int32) bool { return !col.SameBytes(int(rows[0]), int(row)) })
 }
 
-// appendResult appends the result for n rows. nth returns the row of a rank, from 0.
+// appendResult appends the result for n rows, at the loaded fraction. nth returns the row
+// of a rank, from 0.
 func (q *quantile) appendResult(args []*rowstore.Column, n int, nth func(int) int32, out *columnar.Vector) error {
 	if n == 0 {
 		appendNull(out)
@@ -178,7 +197,6 @@ func (q *quantile) appendResult(args []*rowstore.Column, n int, nth func(int) in
 	if len(args) == 1 {
 		return one(0.5, out)
 	}
-	args[1].Gather([]int32{nth(0)}, &q.fraction)
 	return forEachFraction(&q.fraction, 0, q.least, out, one)
 }
 
@@ -264,5 +282,8 @@ func (s *quantileSlider) nth(k int) int32 {
 }
 
 func (s *quantileSlider) AppendResult(out *columnar.Vector) error {
+	if s.n > 0 {
+		s.loadFraction(s.all.Args, s.nth(0))
+	}
 	return s.appendResult(s.all.Args, s.n, s.nth, out)
 }

@@ -1,6 +1,8 @@
 package sorting
 
 import (
+	"math"
+	"math/bits"
 	"slices"
 
 	"skein/columnar"
@@ -10,16 +12,30 @@ import (
 	"skein/planner"
 )
 
-// Selector finds the rows of given ranks among stored rows without sorting them all. The
-// column must have ExactPrefixes and no NULLs.
+const (
+	// selectionEntries is how many rows a Selector sorts to find one rank.
+	selectionEntries = 8 << 10
+	// selectionBits is how many bits of the keys one counting pass tells apart.
+	selectionBits = 12
+	// maxSelections is how many ranks are cheaper to select than to sort all rows for.
+	maxSelections = 6
+)
+
+// Selector finds the rows of given ranks among stored rows. It selects a few ranks among
+// many rows by radix selection, which moves no rows. The column must have ExactPrefixes
+// and no NULLs.
 type Selector struct {
-	values  columnar.Vector
-	key     planner.SortKey
-	space   sortSpace
-	sorter  entrySorter
-	words   []uint64
-	lo, hi  int // entries that are in their final place
-	retries int
+	values columnar.Vector
+	key    planner.SortKey
+	space  sortSpace
+	sorter entrySorter
+	counts []int32
+
+	rows        []int32
+	words       []uint64 // the keys of rows
+	least, most uint64   // of words
+	// space.entries has the ranks [lo, hi) in order. If these have one key, it may hold fewer rows.
+	lo, hi int
 }
 
 // NewSelector returns a selector over a column, which must not change.
@@ -28,49 +44,95 @@ func NewSelector(col *rowstore.Column, key planner.SortKey, acct *mem.Account) *
 }
 
 // Free releases the memory.
-func (s *Selector) Free() { s.space.free() }
+func (s *Selector) Free() {
+	s.space.free()
+	s.words = mem.Free(s.space.acct, s.words)
+}
 
-// Load sets the rows to select from.
-func (s *Selector) Load(rows []int32) error {
-	if len(rows) > cap(s.space.scratch) {
+// Load sets the rows to select from, and about how many distant ranks will be asked for.
+func (s *Selector) Load(rows []int32, ranks int) error {
+	room := len(rows)
+	if ranks <= maxSelections {
+		room = min(room, selectionEntries)
+	}
+	if room > cap(s.space.scratch) {
 		s.space.free()
-		if err := s.space.alloc(len(rows)); err != nil {
+		if err := s.space.alloc(room); err != nil {
 			return err
 		}
 	}
-	entries := s.space.entries[:0]
-	for part := range slices.Chunk(rows, columnar.BatchRows) {
-		s.words = vec.Resize(s.words, len(part))
-		Prefixes(s.words, &s.values, part, s.key)
-		for i, row := range part {
-			entries = append(entries, sortEntry{word: s.words[i], row: row})
+	if len(rows) > cap(s.words) {
+		s.words = mem.Free(s.space.acct, s.words)
+		var err error
+		if s.words, err = mem.Grow(s.space.acct, s.words, len(rows)); err != nil {
+			return err
 		}
 	}
-	s.space.entries, s.lo, s.hi, s.retries = entries, 0, 0, 0
+	s.rows, s.words, s.lo, s.hi = rows, s.words[:len(rows)], 0, 0
+	for from := 0; from < len(rows); from += columnar.BatchRows {
+		to := min(from+columnar.BatchRows, len(rows))
+		Prefixes(s.words[from:to], &s.values, rows[from:to], s.key)
+	}
+	if room == len(rows) {
+		s.sortRange(0, math.MaxUint64, room)
+		s.hi = room
+	} else {
+		s.least, s.most = slices.Min(s.words), slices.Max(s.words)
+	}
 	return mem.Interrupted(s.space.acct)
 }
 
-// maxSelections is how many ranks of the same rows are selected before they are sorted.
-const maxSelections = 3
-
-// Nth returns the row of a rank, from 0. It follows only the bucket that has the rank.
+// Nth returns the row of a rank, from 0.
 func (s *Selector) Nth(rank int) int32 {
-	entries, scratch := s.space.entries, s.space.scratch[:len(s.space.entries)]
-	if s.lo <= rank && rank < s.hi {
-		return entries[rank].row
+	if rank < s.lo || rank >= s.hi {
+		s.narrow(rank)
 	}
-	s.lo, s.hi, s.retries = 0, len(entries), s.retries+1
-	for s.retries <= maxSelections && s.hi-s.lo > 4*radixMinimum {
-		s.sorter.counts = s.sorter.counts[:0]
-		ends := s.sorter.distribute(entries[s.lo:s.hi], scratch)
-		if ends == nil {
-			return entries[rank].row
+	return s.space.entries[min(rank-s.lo, len(s.space.entries)-1)].row
+}
+
+// narrow counts the keys in ever smaller ranges around a rank, and sorts the last range.
+func (s *Selector) narrow(rank int) {
+	least, span := s.least, s.most-s.least
+	s.lo, s.hi = 0, len(s.rows)
+	for s.hi-s.lo > selectionEntries && span > 0 {
+		shift := max(bits.Len64(span)-selectionBits, 0)
+		counts, bucket := s.count(least, span, shift), uint64(0)
+		for ; s.lo+int(counts[bucket]) <= rank; bucket++ {
+			s.lo += int(counts[bucket])
 		}
-		bucket, _ := slices.BinarySearch(ends, int32(rank-s.lo+1))
-		if s.hi = s.lo + int(ends[bucket]); bucket > 0 {
-			s.lo += int(ends[bucket-1])
+		s.hi = s.lo + int(counts[bucket])
+		least, span = least+bucket<<shift, min(span-bucket<<shift, 1<<shift-1)
+	}
+	if span == 0 {
+		s.sortRange(least, 0, 1)
+	} else {
+		s.sortRange(least, span, s.hi-s.lo)
+	}
+}
+
+// count returns the histogram of the keys in [least, least+span].
+func (s *Selector) count(least, span uint64, shift int) []int32 {
+	s.counts = vec.Resize(s.counts, int(span>>shift)+1)
+	counts := s.counts
+	clear(counts)
+	for _, word := range s.words {
+		if offset := word - least; offset <= span {
+			counts[offset>>(shift&63)]++
 		}
 	}
-	s.sorter.words(entries[s.lo:s.hi], scratch)
-	return entries[rank].row
+	return counts
+}
+
+// sortRange sorts the first n rows with keys in [least, least+span] into space.entries.
+func (s *Selector) sortRange(least, span uint64, n int) {
+	entries := s.space.entries[:0]
+	for i, word := range s.words {
+		if word-least <= span {
+			if entries = append(entries, sortEntry{word: word, row: s.rows[i]}); len(entries) == n {
+				break
+			}
+		}
+	}
+	s.space.entries = entries
+	s.sorter.words(entries, s.space.scratch[:n])
 }
