@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"slices"
 	"sort"
 
 	"skein/sqlstate"
@@ -123,20 +124,12 @@ func locate(manifest []*manifest.Entry, ids []uint64, visit func(segment int, ro
 		}
 		last := manifest[i].LastRow()
 		rows = rows[:0]
-		start := len(ids)
-		for len(ids) > 0 && ids[0] <= last {
-			if row, ok := manifest[i].Row(ids[0]); ok {
-				rows = append(rows, uint32(row))
-			} else {
-				missing++
-			}
-			ids = ids[1:]
-		}
+		n, _ := slices.BinarySearch(ids, last+1)
+		rows = manifest[i].AppendRows(rows, ids[:n])
+		n = max(n, 1) // The first id may lie in the gap after the segment.
+		missing, ids = missing+n-len(rows), ids[n:]
 		if len(rows) > 0 {
 			visit(i, rows)
-		} else if len(ids) == start { // beyond the segment's last row
-			missing++
-			ids = ids[1:]
 		}
 	}
 	return missing

@@ -11,7 +11,6 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto/pb"
-	"skein/gateway/internal/batchutil"
 	"skein/planner"
 )
 
@@ -44,30 +43,31 @@ func (w *Writer) header(p *writePart, autoCommit bool) *pb.WriteHeader {
 // Delete adds rows to delete. The first two columns of the batch hold the tablet
 // and the row id, as read at w.Snapshot. Deletes apply before any insert.
 func (w *Writer) Delete(b *columnar.Batch) error {
-	tablets, err := b.Cols[0].Flatten()
+	ids := &columnar.Batch{Cols: b.Cols[:2], Len: b.Len, Sel: b.Sel}
+	if b.Sel != nil {
+		ids = ids.Clone()
+	}
+	tablets, err := ids.Cols[0].Flatten()
 	if err != nil {
 		return err
 	}
-	ids, err := b.Cols[1].Flatten()
+	rows, err := ids.Cols[1].Flatten()
 	if err != nil {
 		return err
 	}
-	of, id := columnar.Values[int64](tablets), columnar.Values[int64](ids)
-	var last catalog.TabletID
-	var p *writePart
-	add := func(row int) error {
-		if tablet := catalog.TabletID(of[row]); p == nil || tablet != last {
-			ordinal := slices.IndexFunc(w.table.Tablets, func(t catalog.Tablet) bool { return t.ID == tablet })
-			if ordinal < 0 {
-				return tabletsChanged(w.table)
-			}
-			last, p = tablet, w.part(ordinal)
+	of, id := columnar.Values[int64](tablets)[:ids.Len], columnar.Values[uint64](rows)
+	for from, to := 0, 0; from < len(of); from = to {
+		for to < len(of) && of[to] == of[from] {
+			to++
 		}
-		p.deletes.Add(uint64(id[row]))
-		w.deleted++
-		return nil
+		ordinal := slices.IndexFunc(w.table.Tablets, func(t catalog.Tablet) bool { return t.ID == catalog.TabletID(of[from]) })
+		if ordinal < 0 {
+			return tabletsChanged(w.table)
+		}
+		w.part(ordinal).deletes.AddMany(id[from:to])
 	}
-	return batchutil.EachRow(b, add)
+	w.deleted += len(of)
+	return nil
 }
 
 // settleDeletes counts the rows to delete and reports whether the whole write is
@@ -110,11 +110,9 @@ func (w *Writer) sendDeletes(ctx context.Context, p *writePart) error {
 	if err := w.open(ctx, list, header); err != nil {
 		return err
 	}
-	for rows := p.deletes.Iterator(); rows.HasNext(); {
-		ids := make([]int64, 0, holdRows)
-		for len(ids) < holdRows && rows.HasNext() {
-			ids = append(ids, int64(rows.Next()))
-		}
+	for rows, left := p.deletes.ManyIterator(), int(p.deletes.GetCardinality()); left > 0; left -= holdRows {
+		ids := make([]uint64, min(left, holdRows))
+		rows.NextMany(ids)
 		v := &columnar.Vector{Type: catalog.BigInt, Len: len(ids), Data: columnar.Bytes(ids)}
 		if err := list.stream.Send(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: len(ids)}); err != nil {
 			w.cluster.Workers().ReportError(list.addr, err)

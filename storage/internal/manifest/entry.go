@@ -3,6 +3,7 @@ package manifest
 import (
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 
 	"skein/storage/internal/segment"
@@ -57,6 +58,25 @@ func (s *Entry) Row(id uint64) (row int, ok bool) {
 		return int(id - s.FirstRow), id-s.FirstRow < uint64(s.Meta.Rows)
 	}
 	return s.RowIDs.row(id, s.Meta.Rows)
+}
+
+// AppendRows appends the positions of the rows that have the ids. The ids must lie between
+// FirstRow and LastRow. It skips those that compaction has dropped.
+func (s *Entry) AppendRows(dst []uint32, ids []uint64) []uint32 {
+	if s.RowIDs != nil {
+		for _, id := range ids {
+			if row, ok := s.RowIDs.row(id, s.Meta.Rows); ok {
+				dst = append(dst, uint32(row))
+			}
+		}
+		return dst
+	}
+	dst = slices.Grow(dst, len(ids))
+	rows, first := dst[len(dst):][:len(ids)], s.FirstRow
+	for i, id := range ids {
+		rows[i] = uint32(id - first)
+	}
+	return dst[:len(dst)+len(ids)]
 }
 
 // LiveRows returns the number of rows that are not deleted at any timestamp.

@@ -203,7 +203,7 @@ var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
 // release keeps the memory for another segment, unless it is unusually large.
 func (s *scratch) release(arena []byte) {
-	const maxKept = 16 << 20
+	const maxKept = 64 << 20
 	if s.arena = arena; cap(arena)+cap(s.column.Data) <= maxKept {
 		scratches.Put(s)
 	}
@@ -266,10 +266,11 @@ func layOut(meta *Meta, arena []byte, ends []int) *Segment {
 	// Positions are of fixed width, so the metadata's size is known before them.
 	meta.HeaderBytes = segmentHead + len(meta.append(nil)) + segmentSum
 	parts := [][]byte{make([]byte, meta.HeaderBytes, meta.HeaderBytes+min(meta.ChunkBytes, MaxPartBytes))}
+	left := meta.ChunkBytes
 	for i, c := range chunks {
 		last := len(parts) - 1
 		if len(parts[last])+len(c) > MaxPartBytes && len(c) <= MaxPartBytes && len(parts[last]) > meta.HeaderBytes {
-			parts = append(parts, make([]byte, 0, min(meta.ChunkBytes, MaxPartBytes)))
+			parts = append(parts, make([]byte, 0, min(left, MaxPartBytes)))
 			last++
 		}
 		refs[i].Part = uint16(last)
@@ -281,11 +282,11 @@ func layOut(meta *Meta, arena []byte, ends []int) *Segment {
 			last = len(parts) - 1
 			n := min(len(c), max(MaxPartBytes-len(parts[last]), 0))
 			if n == 0 {
-				parts = append(parts, nil)
+				parts = append(parts, make([]byte, 0, min(left, MaxPartBytes)))
 				continue
 			}
 			parts[last] = append(parts[last], c[:n]...)
-			c = c[n:]
+			c, left = c[n:], left-n
 		}
 	}
 	meta.Parts = len(parts)
