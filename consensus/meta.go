@@ -249,6 +249,7 @@ func (m *Meta) SweepSessions(ctx context.Context, now time.Time) (int, error) {
 // Names of the reads that Handle serves.
 const (
 	MetaReadSnapshot = "snapshot" // SnapshotRequest -> MetaSnapshot
+	MetaReadVersion  = "version"  // SnapshotRequest -> WatchReply
 	MetaWatch        = "watch"    // WatchRequest -> WatchReply
 )
 
@@ -293,6 +294,13 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 				return m.Local(), nil
 			}
 			return m.Snapshot(ctx)
+		})
+	case MetaReadVersion:
+		return handle(ctx, command, body, func(ctx context.Context, r SnapshotRequest) (_ WatchReply, err error) {
+			if !r.Stale {
+				_, err = m.Snapshot(ctx)
+			}
+			return WatchReply{Version: m.Local().Version}, err
 		})
 	case MetaWatch:
 		return handle(ctx, command, body, func(ctx context.Context, r WatchRequest) (WatchReply, error) {

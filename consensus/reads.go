@@ -14,8 +14,9 @@ import (
 
 // leaseSpan is how far beyond the clock a lease reaches. A tablet that is read
 // all the time costs two small log entries per span; after a change of leaders
-// the commits of the new one may lie up to a span ahead of its clock.
-const leaseSpan = 2 * time.Second
+// the commits of the new one may lie up to a span ahead of its clock, and gateways
+// wait that out before they acknowledge them.
+const leaseSpan = 500 * time.Millisecond
 
 // reads decides when the local replica of a tablet may answer reads at a
 // timestamp, and from where the proposals of this node take theirs.
@@ -47,7 +48,7 @@ const leaseSpan = 2 * time.Second
 //
 // A lease reaches some way beyond what was read, so that most reads find it. The
 // price is that the commits of others lie above its end, and so ahead of the
-// clocks, where a gateway that has not heard of them does not read yet. So a
+// clocks, which delays their acknowledgement. So a
 // leader that steps down releases what is left of its lease, and one that sees
 // the commits of others applied takes leases no further than they are needed.
 //
@@ -225,7 +226,7 @@ func (r *reads) share(ctx context.Context) error {
 
 // extend renews a lease before it ends.
 func (r *reads) extend(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, leaseSpan)
+	ctx, cancel := context.WithTimeout(ctx, minPatience)
 	defer cancel()
 	if err := r.renew(ctx, r.clock.Now()); err != nil {
 		r.group.log.Debug("extending the lease of reads", "error", err)

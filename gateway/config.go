@@ -40,6 +40,9 @@ type Config struct {
 	// Local are workers in this process, by address; they are not connected to but
 	// called.
 	Local map[string]*flightproto.Local
+	// Alone promises that the cluster has no other gateway. Changes are then acknowledged
+	// without waiting until other gateways would see them.
+	Alone bool
 	// Files are those that SQL may read and write; nil for none.
 	Files *store.Store
 	// Version is told to clients as the server's version.

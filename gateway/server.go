@@ -66,7 +66,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	g.cluster = cluster.New(cluster.Config{
 		Seeds: cfg.Workers, Pool: g.pool, Secret: cfg.ClusterSecret, WorkerLease: cfg.WorkerLease,
-		Identify: cfg.Identify, Now: cfg.now, Logger: cfg.Logger,
+		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, Logger: cfg.Logger,
 	})
 	g.sessions = sessionctx.New(sessionctx.Config{Cluster: g.cluster, Logger: cfg.Logger, Store: session.Config{
 		Limit: cfg.MaxSessions, Idle: cfg.SessionIdle, Defaults: session.NewSettings(cfg.Version, cfg.StatementTimeout),

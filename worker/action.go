@@ -148,7 +148,7 @@ func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaRes
 	if err != nil {
 		return nil, err
 	}
-	return &pb.MetaResponse{Body: body, Clock: s.cfg.Node.Clock().Now()}, nil
+	return &pb.MetaResponse{Body: body, Clock: s.cfg.Node.Clock().Now(), WallMicros: s.cfg.Node.Clock().Wall().UnixMicro()}, nil
 }
 
 func (s *Server) statusAction(ctx context.Context, body []byte) ([][]byte, error) {

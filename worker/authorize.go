@@ -103,7 +103,7 @@ func (z *authorizer) verified(ctx context.Context, verify func(*flightproto.Auth
 // shows a token, which the meta group checks.
 func (z *authorizer) authorizeMeta(ctx context.Context, request *pb.MetaRequest) error {
 	switch request.GetCommand() {
-	case consensus.MetaReadSnapshot, consensus.MetaWatch:
+	case consensus.MetaReadSnapshot, consensus.MetaReadVersion, consensus.MetaWatch:
 		if z.authority == nil || !z.authority.Closed() {
 			return nil
 		}

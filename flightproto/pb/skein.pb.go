@@ -5783,6 +5783,7 @@ type MetaResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Body          []byte                 `protobuf:"bytes,1,opt,name=body,proto3" json:"body,omitempty"`
 	Clock         uint64                 `protobuf:"varint,2,opt,name=clock,proto3" json:"clock,omitempty"`
+	WallMicros    int64                  `protobuf:"varint,3,opt,name=wall_micros,json=wallMicros,proto3" json:"wall_micros,omitempty"` // the worker's physical clock, since the Unix epoch
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5827,6 +5828,13 @@ func (x *MetaResponse) GetBody() []byte {
 func (x *MetaResponse) GetClock() uint64 {
 	if x != nil {
 		return x.Clock
+	}
+	return 0
+}
+
+func (x *MetaResponse) GetWallMicros() int64 {
+	if x != nil {
+		return x.WallMicros
 	}
 	return 0
 }
@@ -6448,10 +6456,12 @@ const file_skein_proto_rawDesc = "" +
 	"\vMetaRequest\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\tR\acommand\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12$\n" +
-	"\rauthorization\x18\x03 \x01(\fR\rauthorization\"8\n" +
+	"\rauthorization\x18\x03 \x01(\fR\rauthorization\"Y\n" +
 	"\fMetaResponse\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12\x14\n" +
-	"\x05clock\x18\x02 \x01(\x04R\x05clock\"\xa3\x01\n" +
+	"\x05clock\x18\x02 \x01(\x04R\x05clock\x12\x1f\n" +
+	"\vwall_micros\x18\x03 \x01(\x03R\n" +
+	"wallMicros\"\xa3\x01\n" +
 	"\vErrorDetail\x12\x1a\n" +
 	"\bsqlstate\x18\x01 \x01(\tR\bsqlstate\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +

@@ -61,6 +61,9 @@ func (c *Clock) Now() uint64 {
 	}
 }
 
+// Wall returns the physical time, which ignores observed timestamps.
+func (c *Clock) Wall() time.Time { return c.wall() }
+
 // Observe makes later timestamps exceed ts. It refuses, with ErrClockAhead, a
 // ts that lies further ahead of the wall clock than the clock allows: following
 // it would drag the whole cluster into the future.

@@ -42,6 +42,8 @@ type Config struct {
 	Identify func(context.Context) auth.Identity
 	// Now is the clock by which the down mark of a failed worker expires.
 	Now func() time.Time
+	// Alone says that the cluster has no other gateway, for which commits would wait.
+	Alone bool
 	// Logger must not be nil.
 	Logger *slog.Logger
 }
@@ -54,6 +56,9 @@ type Client struct {
 	seeds     []string
 	log       *slog.Logger
 	clock     *consensus.Clock
+	clocks    *workerClocks
+	lease     metaLease
+	alone     bool
 	identify  func(context.Context) auth.Identity
 	leases    *leases
 	authority *flightproto.Authority
@@ -79,6 +84,7 @@ func New(cfg Config) *Client {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &Client{
 		workers: newWorkers(cfg.Pool, cfg.Now), seeds: slices.Clone(cfg.Seeds), log: cfg.Logger, clock: consensus.NewClock(),
+		clocks: newWorkerClocks(), alone: cfg.Alone,
 		identify: cfg.Identify, leases: newLeases(cfg.WorkerLease), life: ctx, stop: stop, kick: make(chan struct{}, 1),
 	}
 	c.liveness.latest = make(map[catalog.NodeID]*report)
@@ -87,16 +93,18 @@ func New(cfg Config) *Client {
 	c.statuses = newCoalescer(ctx, c.askWorkers)
 	c.quorum = newCoalescer(ctx, c.refreshWithin(quorumTimeout, false))
 	c.replicas = newCoalescer(ctx, c.refreshWithin(MetaTimeout, true))
+	c.lease.renewals, c.lease.wake = newCoalescer(ctx, c.renewLease), make(chan struct{}, 1)
 	return c
 }
 
 // Start begins to follow the cluster in the background. Call it once.
 func (c *Client) Start() {
-	for _, r := range []*coalescer{c.statuses, c.quorum, c.replicas} {
+	for _, r := range []*coalescer{c.statuses, c.quorum, c.replicas, c.lease.renewals} {
 		c.running.Go(r.run)
 	}
 	c.running.Go(func() { c.watch(c.life) })
 	c.running.Go(func() { c.poll(c.life) })
+	c.running.Go(func() { c.keepLease(c.life) })
 }
 
 // Close stops the background work and waits for it.
@@ -160,8 +168,10 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 			last = err
 			continue
 		}
+		sent := c.clocks.now()
 		resp, err := conn.Meta(ctx, command, body, envelope)
 		if err == nil {
+			c.recordClock(addr, resp.GetWallMicros(), sent)
 			c.Observe(resp.GetClock())
 			if err := json.Unmarshal(resp.GetBody(), reply); err != nil {
 				return retry.Ambiguous(fmt.Errorf("decoding the reply to %s: %w", command, err))
@@ -202,8 +212,12 @@ func (c *Client) Fresh(ctx context.Context) (*Snapshot, error) {
 // Refresh reads the metadata once. With stale set any replica may answer;
 // otherwise the quorum does.
 func (c *Client) Refresh(ctx context.Context, stale bool) error {
+	return c.refreshAt(ctx, c.addresses(), stale)
+}
+
+func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) error {
 	reply := &consensus.MetaSnapshot{}
-	if err := c.Meta(ctx, consensus.MetaReadSnapshot, consensus.SnapshotRequest{Stale: stale}, reply); err != nil {
+	if err := c.MetaAt(ctx, addresses, consensus.MetaReadSnapshot, consensus.SnapshotRequest{Stale: stale}, reply); err != nil {
 		return err
 	}
 	c.update(func(old *Snapshot) *Snapshot {
@@ -212,6 +226,9 @@ func (c *Client) Refresh(ctx context.Context, stale bool) error {
 		}
 		if old.Meta.Version == 0 {
 			c.RequestStatus() // for the sizes of tables, which plans depend on
+		}
+		if reply.Version > old.Meta.Version {
+			c.lease.changed.Store(int64(c.clocks.now()))
 		}
 		return newSnapshot(reply, old.reports)
 	})
@@ -290,9 +307,6 @@ func (c *Client) Observe(clock uint64) {
 		c.log.Warn("a worker's clock is too far ahead", "err", err)
 	}
 }
-
-// Now returns a timestamp of the gateway's hybrid logical clock.
-func (c *Client) Now() uint64 { return c.clock.Now() }
 
 // Workers returns the connections to the workers and their health.
 func (c *Client) Workers() *Workers { return c.workers }

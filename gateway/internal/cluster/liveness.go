@@ -164,5 +164,8 @@ func (c *Client) askWorker(ctx context.Context, addr string) *flightproto.Worker
 	}
 	c.Observe(status.Clock)
 	c.leases.renew(addr)
+	if !c.alone { // A short reply bounds the worker's clock better than its status would.
+		_ = c.MetaAt(ctx, []string{addr}, consensus.MetaReadVersion, consensus.SnapshotRequest{Stale: true}, &consensus.WatchReply{})
+	}
 	return status
 }

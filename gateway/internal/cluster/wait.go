@@ -44,24 +44,6 @@ func (c *Client) SyncVersion(ctx context.Context, version uint64) error {
 	return nil
 }
 
-// catchUpTimeout bounds CatchUp.
-const catchUpTimeout = 500 * time.Millisecond
-
-// CatchUp asks one worker for its metadata version, and reads the metadata if that is
-// newer. Without an answer the last known snapshot stays, so that reads can continue.
-func (c *Client) CatchUp(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
-	defer cancel()
-	var reply consensus.WatchReply
-	err := c.Meta(ctx, consensus.MetaWatch, consensus.WatchRequest{WaitMillis: 1}, &reply)
-	if err == nil && reply.Version > c.Current().Version() {
-		err = c.replicas.ask(ctx)
-	}
-	if err != nil {
-		c.log.Debug("checking the metadata version", "err", err)
-	}
-}
-
 // jobWait is one long poll while a statement waits for the end of a job.
 const jobWait = 5 * time.Second
 

@@ -3,7 +3,6 @@ package compiler
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -66,28 +65,8 @@ func (c *Compiler) Compile(ctx context.Context, text string) (*Statement, error)
 
 // CompileIn is Compile for a given scope.
 func (c *Compiler) CompileIn(ctx context.Context, in *sessionctx.Scope, text string) (*Statement, error) {
-	for attempt := 1; ; attempt++ {
-		before := c.cluster.Current().Version()
-		st, err := c.variant(in, text, "", func(version uint64) (*Statement, error) { return c.bind(ctx, in, text, version, nil) })
-		// Workers refuse a plan over an outdated table, but no plan names a view. So the
-		// gateway checks whether another gateway has changed the metadata.
-		views := err == nil && st.reads.view || errors.As(err, new(viewError))
-		if views && attempt == 1 {
-			c.cluster.CatchUp(ctx)
-		}
-		if !views || attempt == viewAttempts || c.cluster.Current().Version() == before {
-			return st, err
-		}
-	}
+	return c.variant(in, text, "", func(version uint64) (*Statement, error) { return c.bind(ctx, in, text, version, nil) })
 }
-
-// viewAttempts bounds how often a statement over views is bound while the metadata changes.
-const viewAttempts = 3
-
-// viewError is the binder's error for a statement that names a view.
-type viewError struct{ error }
-
-func (e viewError) Unwrap() error { return e.error }
 
 // bind parses and binds a request.
 func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, version uint64, declared []arrow.DataType) (*Statement, error) {
@@ -106,9 +85,6 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 	var reads sources
 	bind := func(ctx context.Context) (err error) {
 		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
-		if err != nil && reads.view {
-			return viewError{err}
-		}
 		return err
 	}
 	// SET must be able to lift any timeout, and a password must not be listed.
@@ -180,11 +156,11 @@ func (c *Compiler) Planning(ctx context.Context, id, text string, f func(context
 }
 
 // IsCurrent reports whether a statement was bound against the current metadata
-// and in an equivalent scope. Only CompileIn can tell that for a statement over views.
+// and in an equivalent scope.
 // A statement over files is never current, because the files may have changed.
 func (c *Compiler) IsCurrent(st *Statement, in *sessionctx.Scope) bool {
 	if st.Script != nil {
 		return true // its statements are compiled when they run
 	}
-	return !st.reads.view && !st.reads.files && st.version == c.cluster.Current().Version() && st.Scope.Key == in.Key
+	return !st.reads.files && st.version == c.cluster.Current().Version() && st.Scope.Key == in.Key
 }

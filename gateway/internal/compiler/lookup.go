@@ -23,11 +23,7 @@ type bindCatalog struct {
 }
 
 func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
-	t, err := c.compiler.lookup(ctx, c.in, schema, name)
-	if err == nil && t.View != nil {
-		c.saw.view = true
-	}
-	return t, err
+	return c.compiler.lookup(ctx, c.in, schema, name)
 }
 
 func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {

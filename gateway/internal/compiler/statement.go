@@ -63,7 +63,7 @@ type Statement struct {
 }
 
 // sources records which kinds of relations the binder has resolved.
-type sources struct{ view, files bool }
+type sources struct{ files bool }
 
 // ReadsFiles reports whether the statement holds a listing of files.
 func (st *Statement) ReadsFiles() bool { return st.reads.files }

@@ -39,8 +39,12 @@ func (c *Scope) of(user string) *Scope {
 	return c
 }
 
-// Scope returns the scope in which the call's names are resolved.
+// Scope returns the scope in which the call's names are resolved. When it returns, the
+// gateway's metadata has every acknowledged change.
 func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
+	if err := m.cluster.Confirm(ctx); err != nil {
+		return nil, err
+	}
 	found, err := m.Session(ctx)
 	if err != nil {
 		return nil, err

@@ -60,6 +60,9 @@ func ResultOf(st *compiler.Statement, done dml.Result) *Query {
 // Committed reports whether the query comes from ResultOf and has nothing left to run.
 func (q *Query) Committed() bool { return q.stmt == nil }
 
+// InTransaction reports whether the query reads in an explicit transaction.
+func (q *Query) InTransaction() bool { return false }
+
 // Retain marks the query as one that may be fetched more than once.
 func (q *Query) Retain() { q.kept.Store(true) }
 

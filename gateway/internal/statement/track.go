@@ -29,10 +29,13 @@ const loggedText = 2000
 // out. It then records metrics and logs the statement. The function f sets *rows
 // to the rows returned or changed.
 func (e *Executor) Track(ctx context.Context, id, kind, text string, rows *int64, f func(ctx context.Context) error) error {
-	began := time.Now()
+	began, version := time.Now(), e.cluster.Current().Version()
 	in, err := e.sessions.Session(ctx)
 	if err == nil {
 		err = e.inSession(ctx, in, id, text, f)
+	}
+	if kind != "query" && e.cluster.Current().Version() != version {
+		e.cluster.AwaitLeases(ctx)
 	}
 	e.ended(ctx, id, kind, text, *rows, time.Since(began), err)
 	if serverFault(err) {

@@ -56,6 +56,7 @@ func (w *Writer) decide(ctx context.Context, parts []*writePart) error {
 	w.count(resp.GetChanges())
 	w.heartbeat.end() // who asks is to hear the outcome
 	w.tellOthers(ctx, parts[1:], ts)
+	w.cluster.AwaitVisible(ctx, ts)
 	return nil
 }
 

@@ -190,7 +190,7 @@ func (m *Manager) endWrite(ctx context.Context, snap *cluster.Snapshot, tablets 
 		if changes := answers[i].GetChanges(); answers[i].GetOutcome() == pb.TransactResponse_COMMITTED {
 			rows += int64(changes.GetInserted() + changes.GetReplaced())
 		}
-		m.cluster.Observe(answers[i].GetCommitTimestamp())
+		m.cluster.AwaitVisible(ctx, answers[i].GetCommitTimestamp())
 	}
 	return true, rows, nil
 }

@@ -362,7 +362,7 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 	}
 	participants := w.participants()
 	if len(participants) == 1 && participants[0].result.GetCommitTimestamp() != 0 {
-		w.cluster.Observe(participants[0].result.GetCommitTimestamp())
+		w.cluster.AwaitVisible(ctx, participants[0].result.GetCommitTimestamp())
 		w.count(participants[0].result.GetChanges())
 		return w.rows, nil
 	}
@@ -519,7 +519,7 @@ func (w *Writer) settle(ctx context.Context, failure error) (int64, error) {
 		case err != nil:
 			return 0, w.unknownOutcome(failure)
 		case resp.GetOutcome() == pb.TransactResponse_COMMITTED:
-			w.cluster.Observe(resp.GetCommitTimestamp())
+			w.cluster.AwaitVisible(ctx, resp.GetCommitTimestamp())
 			w.count(resp.GetChanges())
 			return w.rows, nil
 		}

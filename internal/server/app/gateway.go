@@ -72,6 +72,7 @@ func (p *process) startGateway(l net.Listener, workers []string, statements conf
 			return 0
 		}),
 		Local:        p.workers,
+		Alone:        p.workers != nil,
 		Files:        p.files,
 		Authenticate: clients.Auth == config.AuthUsers, TokenLife: clients.TokenLife,
 		Workers: workers, Logger: p.logger.With("role", "gateway"), Registerer: p.registry, Version: version,

@@ -1,0 +1,120 @@
+package cluster
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"skein/consensus"
+	"skein/gateway/internal/retry"
+)
+
+const (
+	// driftShare bounds how much the rates of two clocks differ: by one part in so many.
+	driftShare = 2000
+	// sampleLife is how long the clock of a silent worker is extrapolated.
+	sampleLife = 30 * time.Second
+)
+
+// offset bounds the difference between a remote clock and the gateway's monotonic clock.
+type offset struct {
+	least, most time.Duration
+	at          time.Duration // the monotonic time at which the bounds held
+}
+
+// aged returns the bounds that hold at a later time.
+func (o offset) aged(now time.Duration) offset {
+	drift := max(now-o.at, 0) / driftShare
+	return offset{o.least - drift, o.most + drift, now}
+}
+
+// workerClocks tracks the physical clocks of the workers.
+//
+// A read takes a timestamp that the clocks of a majority have not passed. A commit is
+// acknowledged when the clocks of a majority have passed its timestamp. Two majorities
+// share a worker, so a read through any gateway lies above all acknowledged commits.
+type workerClocks struct {
+	origin   time.Time // of the monotonic times
+	majority atomic.Pointer[offset]
+
+	mu      sync.Mutex
+	workers map[string]offset // by address
+}
+
+func newWorkerClocks() *workerClocks {
+	return &workerClocks{origin: time.Now(), workers: map[string]offset{}}
+}
+
+func (w *workerClocks) now() time.Duration { return time.Since(w.origin) }
+
+// record notes that a worker's clock showed wall between two monotonic times. The cluster
+// has so many workers.
+func (w *workerClocks) record(addr string, wall, sent, received time.Duration, workers int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	drift := (received - sent) / driftShare
+	sample := offset{wall - received - drift, wall + time.Microsecond - sent + drift, received}
+	if old, ok := w.workers[addr]; ok {
+		old = old.aged(received)
+		if least, most := max(old.least, sample.least), min(old.most, sample.most); least <= most { // else the clock was set
+			sample.least, sample.most = least, most
+		}
+	}
+	w.workers[addr] = sample
+	maps.DeleteFunc(w.workers, func(_ string, o offset) bool { return received-o.at > sampleLife })
+	var least, most []time.Duration
+	for _, o := range w.workers {
+		o = o.aged(received)
+		least, most = append(least, o.least), append(most, o.most)
+	}
+	slices.Sort(least)
+	slices.Sort(most)
+	n := min(workers/2+1, len(most))
+	w.majority.Store(&offset{least[len(least)-n], most[n-1], received})
+}
+
+// bounds returns a time that a majority of the clocks has passed, and one that a majority
+// has not passed. Before any worker has answered, both are the gateway's own time.
+func (w *workerClocks) bounds() (passed, ahead time.Time) {
+	known := w.majority.Load()
+	if known == nil {
+		now := time.Now()
+		return now, now
+	}
+	o := known.aged(w.now())
+	return time.Unix(0, int64(o.at+o.least)), time.Unix(0, int64(o.at+o.most))
+}
+
+// Now returns a timestamp above every commit that any gateway has acknowledged.
+func (c *Client) Now() uint64 {
+	if !c.alone {
+		_, ahead := c.clocks.bounds()
+		_ = c.clock.Observe(consensus.TimestampOf(ahead)) // Observe logs clocks that are too far ahead
+	}
+	return c.clock.Now()
+}
+
+// AwaitVisible returns when every gateway reads above a commit timestamp, or when ctx ends.
+// The wait is normally over before the commit is durable.
+func (c *Client) AwaitVisible(ctx context.Context, timestamp uint64) {
+	c.Observe(timestamp)
+	for !c.alone && ctx.Err() == nil {
+		passed, _ := c.clocks.bounds()
+		wait := consensus.TimeOf(timestamp).Sub(passed) + time.Microsecond
+		if wait <= 0 {
+			return
+		}
+		retry.Sleep(ctx, wait)
+	}
+}
+
+// recordClock notes the clock in a reply. A seed may be a second address of a worker, so
+// only registered addresses count.
+func (c *Client) recordClock(addr string, wallMicros int64, sent time.Duration) {
+	if meta := c.Current().Meta; wallMicros != 0 && meta.NodeAt(addr) != 0 {
+		c.clocks.record(addr, time.Duration(wallMicros)*time.Microsecond, sent, c.clocks.now(), len(meta.InUse()))
+	}
+}
