@@ -271,8 +271,18 @@ func TestHandshakes(t *testing.T) {
 		adbc.OptionKeyURI: "grpc+tls://" + s.flight, adbc.OptionKeyUsername: "ann", adbc.OptionKeyPassword: "ann's: secret",
 		driver.OptionSSLRootCerts: string(pem),
 	})
-	if err := execADBC(t, conn, "INSERT INTO t VALUES (1)"); err != nil {
-		t.Error(err)
+	testADBCSession(t, conn)
+
+	// Connections that share a login token do not share a session.
+	sent, _ := metadata.FromOutgoingContext(known)
+	shared := map[string]string{
+		adbc.OptionKeyURI: "grpc+tls://" + s.flight, driver.OptionSSLRootCerts: string(pem),
+		driver.OptionAuthorizationHeader: sent.Get("authorization")[0],
+	}
+	for range 2 {
+		if err := execADBC(t, openADBC(t, s.flight, shared), "CREATE TEMP TABLE mine (a INT)"); err != nil {
+			t.Error(err)
+		}
 	}
 }
 

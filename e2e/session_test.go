@@ -234,20 +234,45 @@ func execADBC(t *testing.T, conn adbc.Connection, sql string) error {
 
 func TestADBCSessions(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	// Without cookies there is no session, and a SET that would be lost is refused.
-	bare := openADBC(t, server.flight, nil)
-	if err := execADBC(t, bare, "SET application_name = 'x'"); err == nil || !strings.Contains(err.Error(), "with_cookie_middleware") {
-		t.Errorf("SET without cookies: %v", err)
+	for name, options := range map[string]map[string]string{
+		"defaults":  nil,
+		"cookies":   {flightsql.OptionCookieMiddleware: adbc.OptionValueEnabled},
+		"user name": {adbc.OptionKeyUsername: "ann", adbc.OptionKeyPassword: "unchecked"},
+		"cookies and a proxy's authorization": {
+			flightsql.OptionCookieMiddleware: adbc.OptionValueEnabled, flightsql.OptionAuthorizationHeader: "Bearer of-a-proxy",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := startDev(t, ":memory:")
+			testADBCSession(t, openADBC(t, server.flight, options))
+			other := openADBC(t, server.flight, options)
+			if got := readADBC(t, statement(t, other, "SELECT current_schema")); !cmp.Equal(got, []string{"public"}) {
+				t.Errorf("another connection is in the schema %q", got)
+			}
+		})
 	}
-	if err := execADBC(t, bare, "CREATE TEMP TABLE x (a INT)"); err == nil || !strings.Contains(err.Error(), "session") {
-		t.Errorf("a temporary table without cookies: %v", err)
+}
+
+// An authorization header that is not Skein's stays, so it cannot carry a session.
+func TestADBCWithForeignAuthorization(t *testing.T) {
+	t.Parallel()
+	conn := openADBC(t, startDev(t, ":memory:").flight, map[string]string{flightsql.OptionAuthorizationHeader: "Bearer of-a-proxy"})
+	for what, err := range map[string]error{
+		"SET":               execADBC(t, conn, "SET application_name = 'x'"),
+		"a temporary table": execADBC(t, conn, "CREATE TEMP TABLE x (a INT)"),
+		"the schema":        conn.(adbc.GetSetOptions).SetOption(adbc.OptionKeyCurrentDbSchema, "public"),
+	} {
+		if err == nil || !strings.Contains(err.Error(), "08003") || !strings.Contains(err.Error(), "with_cookie_middleware") {
+			t.Errorf("%s: %v", what, err)
+		}
 	}
-	if got := readADBC(t, statement(t, bare, "SHOW TimeZone")); !cmp.Equal(got, []string{"UTC"}) {
+	if got := readADBC(t, statement(t, conn, "SHOW TimeZone")); !cmp.Equal(got, []string{"UTC"}) {
 		t.Errorf("SHOW without a session: %q", got)
 	}
+}
 
-	conn := openADBC(t, server.flight, map[string]string{flightsql.OptionCookieMiddleware: adbc.OptionValueEnabled})
+func testADBCSession(t *testing.T, conn adbc.Connection) {
 	if err := errors.Join(execADBC(t, conn, "SET application_name = 'x'"), execADBC(t, conn, "CREATE SCHEMA s"),
 		execADBC(t, conn, "CREATE TABLE s.t (a INT)"), execADBC(t, conn, "INSERT INTO s.t VALUES (4)")); err != nil {
 		t.Fatal(err)

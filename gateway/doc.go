@@ -8,6 +8,7 @@
 //	ingest        bulk loads
 //	dml, ddl      changes of rows and of tables
 //	compiler      parsing, binding, optimizing and the plan cache
+//	callheader    the headers that carry login and session tokens
 //	sessionctx    the session of a call
 //	coordinator   distributed queries
 //	txn           write transactions and two-phase commit

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc"
 
 	"skein/catalog"
@@ -134,7 +133,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 }
 
 // Register adds the Flight service to a gRPC server made with ServerOptions.
-func (g *Server) Register(s *grpc.Server) { flight.RegisterFlightServiceServer(s, g.service) }
+func (g *Server) Register(s *grpc.Server) { g.service.Register(s) }
 
 // ServerOptions are the gRPC options that the Flight service needs.
 func ServerOptions() []grpc.ServerOption { return flightproto.ServerOptions() }

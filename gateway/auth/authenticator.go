@@ -19,6 +19,7 @@ import (
 
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/gateway/internal/callheader"
 	"skein/sqlstate"
 )
 
@@ -141,13 +142,11 @@ func (a *Authenticator) HashPassword(ctx context.Context, password string) (hash
 // returns who makes the call and, where the client should have a new one, a token.
 // Errors have SQLSTATE 28000, 28P01 or 53400.
 func (a *Authenticator) Header(ctx context.Context, value, host string) (Identity, string, error) {
-	scheme, credential, _ := strings.Cut(strings.TrimSpace(value), " ")
-	credential = strings.TrimSpace(credential)
-	switch {
-	case strings.EqualFold(scheme, "Bearer"):
-		return a.Token(ctx, credential)
-	case strings.EqualFold(scheme, "Basic"):
-		user, password, ok := decodeBasic(credential)
+	if login, _, ok := callheader.ParseBearer(value); ok {
+		return a.Token(ctx, login)
+	}
+	if scheme, credential, _ := strings.Cut(strings.TrimSpace(value), " "); strings.EqualFold(scheme, "Basic") {
+		user, password, ok := decodeBasic(strings.TrimSpace(credential))
 		if !ok {
 			return Identity{}, "", sqlstate.New(sqlstate.InvalidAuthorization, "the authorization header is not Basic with USER:PASSWORD in base64")
 		}

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"strings"
@@ -12,12 +13,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/flightproto"
+	"skein/gateway/internal/callheader"
 	"skein/sqlstate"
 )
 
 // Headers of calls, and of their answers.
 const (
-	authorizationHeader = "authorization"
+	authorizationHeader = callheader.Authorization
 	// tokenHeader has the token of clients that were given it as the payload of a
 	// handshake.
 	tokenHeader = "auth-token-bin"
@@ -38,21 +40,25 @@ func FromContext(ctx context.Context) (Identity, bool) {
 func (a *Authenticator) ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-			ctx, err := a.identified(ctx)
-			if err != nil {
-				return nil, flightproto.ToStatus(err)
-			}
-			return handle(ctx, request)
+			return callheader.Unary(ctx, request, func(ctx context.Context, request any) (any, error) {
+				ctx, err := a.identified(ctx)
+				if err != nil {
+					return nil, flightproto.ToStatus(err)
+				}
+				return handle(ctx, request)
+			})
 		}),
 		grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 			if info.FullMethod == handshakeMethod {
 				return flightproto.ToStatus(a.handshake(stream))
 			}
-			ctx, err := a.identified(stream.Context())
-			if err != nil {
-				return flightproto.ToStatus(err)
-			}
-			return handle(server, &identifiedStream{stream, ctx})
+			return callheader.Stream(server, stream, func(server any, stream grpc.ServerStream) error {
+				ctx, err := a.identified(stream.Context())
+				if err != nil {
+					return flightproto.ToStatus(err)
+				}
+				return handle(server, &identifiedStream{stream, ctx})
+			})
 		}),
 	}
 }
@@ -68,28 +74,26 @@ func (s *identifiedStream) Context() context.Context { return s.ctx }
 // identified returns the context of a call with who makes it.
 func (a *Authenticator) identified(ctx context.Context) (context.Context, error) {
 	var id Identity
-	var token string
+	var login, session, renewed string
 	var err error
 	if header := first(ctx, authorizationHeader); header != "" {
-		id, token, err = a.Header(ctx, header, hostOf(ctx))
-	} else if held := first(ctx, tokenHeader); held != "" {
-		id, _, err = a.Token(ctx, held) // its client cannot take up another one
+		login, session, _ = callheader.ParseBearer(header)
+		id, renewed, err = a.Header(ctx, header, hostOf(ctx))
+	} else if login = first(ctx, tokenHeader); login != "" {
+		id, _, err = a.Token(ctx, login) // its client cannot take up another one
 	} else {
 		err = errNobody
 	}
 	if err != nil {
 		return nil, err
 	}
-	if token != "" {
-		if err := grpc.SetHeader(ctx, metadata.Pairs(authorizationHeader, "Bearer "+token)); err != nil {
-			a.cfg.Logger.Debug("a token could not be sent", "err", err)
-		}
-	}
+	callheader.Of(ctx).Authenticated(cmp.Or(renewed, login), session, renewed != "")
 	return context.WithValue(ctx, identityKey{}, id), nil
 }
 
 // handshake answers Flight's handshake: with a token in the headers for a Basic
-// authorization, with one as the payload for a BasicAuth message.
+// authorization, with one as the payload for a BasicAuth message. The token names no
+// session, because a program may hand it to several connections.
 func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	ctx := stream.Context()
 	if header := first(ctx, authorizationHeader); header != "" {
@@ -97,7 +101,7 @@ func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 		if err != nil || token == "" {
 			return err
 		}
-		answer := metadata.Pairs(authorizationHeader, "Bearer "+token)
+		answer := metadata.Pairs(authorizationHeader, callheader.Bearer(token, ""))
 		stream.SetTrailer(answer) // where some clients look for it
 		return stream.SendHeader(answer)
 	}

@@ -46,7 +46,7 @@ func ParseCookies(headers []string) (Token, bool) {
 			if c.Name != CookieName {
 				continue
 			}
-			if t, ok := parseToken(c.Value); ok {
+			if t, ok := ParseToken(c.Value); ok {
 				return t, true
 			}
 		}
@@ -54,7 +54,8 @@ func ParseCookies(headers []string) (Token, bool) {
 	return Token{}, false
 }
 
-func parseToken(text string) (Token, bool) {
+// ParseToken is the inverse of Token.String. It returns false for any other text.
+func ParseToken(text string) (Token, bool) {
 	id, kept := strings.CutPrefix(text, keptMark)
 	if !kept {
 		var ok bool
@@ -68,13 +69,17 @@ func parseToken(text string) (Token, bool) {
 	return Token{ID: id, Kept: kept}, true
 }
 
+// String returns the token as it appears in a header.
+func (t Token) String() string {
+	if t.Kept {
+		return keptMark + t.ID
+	}
+	return offeredMark + t.ID
+}
+
 // SetCookie is the value of a Set-Cookie header that gives a client the token.
 func (t Token) SetCookie() string {
-	mark := offeredMark
-	if t.Kept {
-		mark = keptMark
-	}
-	return (&http.Cookie{Name: CookieName, Value: mark + t.ID, Path: "/", HttpOnly: true}).String()
+	return (&http.Cookie{Name: CookieName, Value: t.String(), Path: "/", HttpOnly: true}).String()
 }
 
 // DropCookie is the value of a Set-Cookie header that has a client forget its

@@ -48,7 +48,7 @@ var order = strings.Fields(`
 
 	internal/rowrules worker
 
-	gateway/auth gateway/session gateway/system
+	gateway/internal/callheader gateway/auth gateway/session gateway/system
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/admission
 	gateway/internal/cluster gateway/internal/txn gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/fileset
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/ingest gateway/internal/sequence

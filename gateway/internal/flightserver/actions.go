@@ -89,7 +89,7 @@ func (s *Service) ListActions(_ *flight.Empty, stream flight.FlightService_ListA
 func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActionServer) error {
 	switch a.GetType() {
 	case flightsql.CreatePreparedStatementActionType, flight.GetSessionOptionsActionType:
-		s.sql.cfg.Sessions.OfferCookie(stream.Context())
+		s.sql.cfg.Sessions.OfferToken(stream.Context())
 	}
 	var result any
 	switch a.GetType() {

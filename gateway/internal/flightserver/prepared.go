@@ -83,7 +83,7 @@ func preparing(err error) error {
 
 // ClosePreparedStatement forgets a prepared statement.
 func (s *sqlService) ClosePreparedStatement(ctx context.Context, req flightsql.ActionClosePreparedStatementRequest) error {
-	s.cfg.Sessions.RefreshCookie(ctx)
+	s.cfg.Sessions.RefreshToken(ctx)
 	s.prepared.drop(string(req.GetPreparedStatementHandle()))
 	return nil
 }

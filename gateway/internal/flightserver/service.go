@@ -12,12 +12,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	flightpb "github.com/apache/arrow-go/v18/arrow/flight/gen/flight"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"skein/flightproto"
+	"skein/gateway/internal/callheader"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
@@ -63,6 +65,11 @@ func New(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	return &Service{FlightServer: flightsql.NewFlightServer(handlers), sql: handlers}, nil
+}
+
+// Register adds the Service to a gRPC server.
+func (s *Service) Register(server grpc.ServiceRegistrar) {
+	flightpb.RegisterFlightServiceServer(callheader.Registrar(server), s)
 }
 
 // ReleaseSession frees the handles of a session that has ended.
@@ -112,12 +119,12 @@ func (s *Service) statementText(d *flight.FlightDescriptor) (string, error) {
 func (s *Service) GetFlightInfo(ctx context.Context, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	if d.GetType() == flight.DescriptorCMD && commandIsFlightSQL(d.GetCmd()) {
 		if !bytes.Contains(d.GetCmd(), preparedQuery) { // it had its chance when it was prepared
-			s.sql.cfg.Sessions.OfferCookie(ctx)
+			s.sql.cfg.Sessions.OfferToken(ctx)
 		}
 		info, err := s.FlightServer.GetFlightInfo(ctx, d)
 		return info, stated(err)
 	}
-	s.sql.cfg.Sessions.OfferCookie(ctx)
+	s.sql.cfg.Sessions.OfferToken(ctx)
 	text, err := s.statementText(d)
 	if err != nil {
 		return nil, flightproto.ToStatus(err)

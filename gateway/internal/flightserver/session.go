@@ -19,7 +19,7 @@ const (
 )
 
 // SetSessionOptions changes settings, "catalog" and "schema" among them. It makes
-// a session for a client that has none, whose cookie comes with the answer.
+// a session for a client that has none, whose token comes with the answer.
 func (s *sqlService) SetSessionOptions(ctx context.Context, req *flight.SetSessionOptionsRequest) (*flight.SetSessionOptionsResult, error) {
 	opened, err := s.cfg.Sessions.Open(ctx)
 	if err != nil {

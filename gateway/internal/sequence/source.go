@@ -64,7 +64,7 @@ func (s *source) end(ctx context.Context) {
 			u.ahead.Count = 0
 		}
 	}
-	// This opens the session of a client with a cookie. Without a session, currval fails.
+	// This opens the session of a client with a token. Without a session, currval fails.
 	_, _ = s.sessions.HandleOwner(ctx)
 	if owner, _ := s.sessions.Session(ctx); owner != nil {
 		owner.WithDrawn(s.remember)

@@ -1,5 +1,5 @@
 // Package sessionctx finds the session of a gRPC call. It exchanges session
-// cookies, derives the Scope in which names are resolved, and drops a session's
+// tokens, derives the Scope in which names are resolved, and drops a session's
 // temporary tables when the session ends. Package session stores the sessions and
 // knows nothing of gRPC.
 package sessionctx

@@ -6,9 +6,6 @@ import (
 	"log/slog"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
-
 	"skein/gateway/internal/cluster"
 	"skein/gateway/session"
 	"skein/sqlstate"
@@ -26,7 +23,6 @@ type Config struct {
 // Manager maps gRPC calls to sessions. It is safe for concurrent use.
 type Manager struct {
 	cluster *cluster.Client
-	log     *slog.Logger
 	store   *session.Manager
 	idle    time.Duration // after which an unused session ends
 	keeper  *keeper
@@ -37,7 +33,7 @@ type Manager struct {
 // New returns a Manager. The caller runs Run in the background.
 func New(cfg Config) *Manager {
 	m := &Manager{
-		cluster: cfg.Cluster, log: cfg.Logger, idle: cfg.Store.Idle,
+		cluster: cfg.Cluster, idle: cfg.Store.Idle,
 		keeper: newKeeper(cfg.Cluster, cfg.Logger), plainScope: plainScope(),
 	}
 	ended := cfg.Store.Ended
@@ -66,7 +62,7 @@ func (m *Manager) Begin(s *session.Session) (end func()) { return m.store.Begin(
 
 // Session returns the call's session, or nil if it has none. If the session has
 // expired, the first call fails, so that no statement silently runs with default
-// settings. After that the cookie stands for a new session.
+// settings. After that the token stands for a new session.
 func (m *Manager) Session(ctx context.Context) (*session.Session, error) {
 	token, ok := incomingToken(ctx)
 	if !ok {
@@ -77,20 +73,11 @@ func (m *Manager) Session(ctx context.Context) (*session.Session, error) {
 		return found, nil
 	}
 	return nil, sqlstate.New(sqlstate.SessionExpired, "the session has ended: it was closed, idle for longer than %s, or of another gateway", m.idle).
-		WithHint("its settings and temporary tables are gone; the next statement begins a new session")
-}
-
-// incomingToken is the token that the client of a call has.
-func incomingToken(ctx context.Context) (session.Token, bool) {
-	headers := metadata.ValueFromIncomingContext(ctx, "cookie")
-	if len(headers) == 0 {
-		return session.Token{}, false
-	}
-	return session.ParseCookies(headers)
+		WithHint("its settings and temporary tables are gone; the next statement begins a new session; a proxy must send all calls of a connection to one gateway")
 }
 
 // Require returns the call's session, or creates one. It fails if the client sent
-// no cookie. Why names the operation in that error.
+// no token. Why names the operation in that error.
 func (m *Manager) Require(ctx context.Context, why string) (*session.Session, error) {
 	found, err := m.Session(ctx)
 	if err != nil || (found != nil && found.Kept()) {
@@ -98,9 +85,8 @@ func (m *Manager) Require(ctx context.Context, why string) (*session.Session, er
 	}
 	token, ok := incomingToken(ctx)
 	if !ok {
-		m.OfferCookie(ctx)
-		return nil, sqlstate.New(sqlstate.ConnectionMissing, "%s needs a session, and the client sent no session cookie", why).
-			WithHint("turn cookies on in the client (ADBC: adbc.flight.sql.rpc.with_cookie_middleware=true); where they are on and this was the first call, repeat it")
+		m.OfferToken(ctx)
+		return nil, missingToken(ctx, why)
 	}
 	return m.keepSession(ctx, token)
 }
@@ -122,7 +108,7 @@ func (m *Manager) keepSession(ctx context.Context, token session.Token) (*sessio
 // tellKept gives a client its token as one that stands for something.
 func (m *Manager) tellKept(ctx context.Context, token session.Token) {
 	token.Kept = true
-	m.setCookie(ctx, token.SetCookie())
+	sendToken(ctx, token)
 }
 
 // remindKept finds the session of a token, and tells a client that does not know
@@ -134,20 +120,6 @@ func (m *Manager) remindKept(ctx context.Context, token session.Token) *session.
 		m.tellKept(ctx, token)
 	}
 	return found
-}
-
-// OfferCookie sends a session cookie to a client that has none. It creates no
-// session.
-func (m *Manager) OfferCookie(ctx context.Context) {
-	if _, ok := incomingToken(ctx); !ok {
-		m.setCookie(ctx, session.NewToken().SetCookie())
-	}
-}
-
-func (m *Manager) setCookie(ctx context.Context, cookie string) {
-	if err := grpc.SetHeader(ctx, metadata.Pairs("set-cookie", cookie)); err != nil {
-		m.log.Debug("a session cookie could not be sent", "err", err)
-	}
 }
 
 // Settings returns the settings of the call's session, or the defaults.
@@ -163,7 +135,7 @@ func (m *Manager) Settings(ctx context.Context) (*session.Settings, error) {
 }
 
 // HandleOwner returns the id of the session that owns the call's handles, or "".
-// It creates a session for a client with a cookie, so that its handles can be
+// It creates a session for a client with a token, so that its handles can be
 // counted.
 func (m *Manager) HandleOwner(ctx context.Context) (string, error) {
 	found, err := m.Session(ctx)
@@ -181,11 +153,15 @@ func (m *Manager) HandleOwner(ctx context.Context) (string, error) {
 }
 
 // Open returns the call's session, or creates one. Unlike Require it accepts a
-// client without a cookie, which receives one with the response.
+// client without a token, which receives one with the response.
 func (m *Manager) Open(ctx context.Context) (*session.Session, error) {
 	opened, err := m.Session(ctx)
 	if err == nil && (opened == nil || !opened.Kept()) {
 		token, ok := incomingToken(ctx)
+		if !ok && isADBC(ctx) {
+			// ADBC is offered a token when it connects, so it would lose this one too.
+			return nil, missingToken(ctx, "a session option")
+		}
 		if !ok {
 			token = session.NewToken()
 		}
@@ -194,7 +170,7 @@ func (m *Manager) Open(ctx context.Context) (*session.Session, error) {
 	return opened, err
 }
 
-// End closes the call's session, if it has one, and deletes the client's cookie.
+// End closes the call's session, if it has one, and deletes the client's token.
 func (m *Manager) End(ctx context.Context) error {
 	found, err := m.Session(ctx)
 	var gone *sqlstate.Error
@@ -202,18 +178,11 @@ func (m *Manager) End(ctx context.Context) error {
 		return err
 	}
 	if m.store.Close(found) {
-		// Its client knows. Arrow's Go client may still come with this cookie once
+		// Its client knows. Arrow's Go client may still come with this token once
 		// more: of streams not read to the end it takes the headers when it collects
 		// garbage.
 		m.store.Lost(session.Token{ID: found.ID})
 	}
-	m.setCookie(ctx, session.DropCookie())
+	dropToken(ctx)
 	return nil
-}
-
-// RefreshCookie resends the session cookie if the client's copy is out of date.
-func (m *Manager) RefreshCookie(ctx context.Context) {
-	if token, ok := incomingToken(ctx); ok {
-		m.remindKept(ctx, token)
-	}
 }
