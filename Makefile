@@ -7,6 +7,7 @@ FUZZ    ?= 10s
 SEED    ?= 1
 N       ?= 10000
 SECONDS ?= 60
+FAULTS  ?= 0
 CLIENTS ?= 100
 VERSION ?=
 LDFLAGS := $(if $(VERSION),-X main.release=$(VERSION))
@@ -128,8 +129,8 @@ bench-rebalance: build ## A fourth worker joins three with 24 tablets of TPC-H a
 	cd bench && $(GO) build -o bin/cluster ./cmd/cluster && ./bin/cluster --rebalance --tablets 4 --clients 4 --sf $(SF) --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: chaos
-chaos: ## Inject faults into a cluster under load for SECONDS=60; SEED=0 picks a random seed
-	$(GO) test ./e2e -run '^TestChaos$$' -count=1 -v -timeout 24h -args -chaos.lasts=$(SECONDS)s -chaos.seed=$(SEED)
+chaos: ## Inject faults into a cluster under load for SECONDS=60, or FAULTS=1000 of them; SEED=0 picks a random seed
+	$(GO) test ./e2e -run '^TestChaos$$' -count=1 -v -timeout 24h -args -chaos.lasts=$(SECONDS)s -chaos.faults=$(FAULTS) -chaos.seed=$(SEED)
 
 .PHONY: bench-failover
 bench-failover: build ## The worker that leads all tablets is killed 20 times while clients write and read

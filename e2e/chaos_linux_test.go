@@ -22,9 +22,10 @@ import (
 )
 
 var (
-	chaosLasts = flag.Duration("chaos.lasts", 15*time.Second, "how long TestChaos lets a cluster suffer")
-	chaosSeed  = flag.Uint64("chaos.seed", 0, "what TestChaos makes its choices from, 0 for another one each time")
-	chaosNodes = flag.Int("chaos.workers", fleetWorkers, "how many workers TestChaos has")
+	chaosLasts  = flag.Duration("chaos.lasts", 15*time.Second, "how long TestChaos lets a cluster suffer")
+	chaosFaults = flag.Int("chaos.faults", 0, "how many faults TestChaos injects; if not 0, it replaces -chaos.lasts")
+	chaosSeed   = flag.Uint64("chaos.seed", 0, "what TestChaos makes its choices from, 0 for another one each time")
+	chaosNodes  = flag.Int("chaos.workers", fleetWorkers, "how many workers TestChaos has")
 )
 
 // chaosFleet is a fleet whose processes reach workers by way of links, and whose
@@ -179,13 +180,13 @@ func (f *chaosFleet) suffer(began time.Time, blows []blow) {
 	}
 }
 
-// reshape splits, merges and moves tablets of the load's tables until ctx ends. It
+// reshape splits, merges and moves tablets of some tables until ctx ends. It
 // returns how many of its statements succeeded, by procedure.
-func (f *chaosFleet) reshape(ctx context.Context, seed uint64) map[string]int {
+func (f *chaosFleet) reshape(ctx context.Context, seed uint64, tables []string) map[string]int {
 	random, done := rand.New(rand.NewPCG(seed, 0)), map[string]int{}
 	g := f.dialAny(0)
 	for ctx.Err() == nil {
-		table := chaosTables[random.IntN(len(chaosTables))].name
+		table := tables[random.IntN(len(tables))]
 		choice := random.IntN(4)
 		asking, cancel := context.WithTimeout(ctx, chaosPatience)
 		call, err := f.nextReshape(asking, g.clients[g.at], table, choice, random)
@@ -240,7 +241,8 @@ func (f *chaosFleet) nextReshape(ctx context.Context, c *client.Client, table st
 // TestChaos lets the processes of a cluster die, stand still, lose each other and
 // have wrong clocks, while clients change and read rows through two gateways and
 // tablets are split, merged and moved. What the clients saw must be possible with one
-// row after the other in one place, and all must be well again afterwards.
+// row after the other in one place, and all must be well again afterwards. DDL must show
+// through the other gateway at once.
 func TestChaos(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -248,8 +250,12 @@ func TestChaos(t *testing.T) {
 	if seed == 0 {
 		seed = rand.Uint64N(1_000_000) + 1
 	}
-	toProcesses, toLinks := planBlows(seed, *chaosLasts, *chaosNodes, chaosGateways)
-	t.Logf("-chaos.seed=%d -chaos.lasts=%v", seed, *chaosLasts)
+	lasts := *chaosLasts
+	toProcesses, toLinks := planBlows(seed, lasts, *chaosNodes, chaosGateways)
+	if *chaosFaults > 0 {
+		toProcesses, toLinks, lasts = planFaults(seed, *chaosFaults, *chaosNodes, chaosGateways)
+	}
+	t.Logf("-chaos.seed=%d -chaos.lasts=%v -chaos.faults=%d: %d faults in %v", seed, *chaosLasts, *chaosFaults, len(toProcesses)+len(toLinks), lasts)
 	for _, b := range slices.Concat(toProcesses, toLinks) {
 		t.Log(b)
 	}
@@ -257,7 +263,9 @@ func TestChaos(t *testing.T) {
 	f.awaitAll()
 	c := dial(t, f.flights[0])
 	awaitNodes(t, c, *chaosNodes)
+	var tables []string
 	for _, table := range chaosTables {
+		tables = append(tables, table.name)
 		mustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v TEXT) PARTITION BY RANGE (k) WITH (splits = '%d', %s)",
 			table.name, chaosKeys, table.with))
 	}
@@ -271,15 +279,21 @@ func TestChaos(t *testing.T) {
 	hands.Go(func() { f.suffer(began, toProcesses) })
 	hands.Go(func() { f.suffer(began, toLinks) })
 	var reshaped map[string]int
-	var reshaper sync.WaitGroup
-	reshaper.Go(func() { reshaped = f.reshape(suffering, seed) })
+	var changers sync.WaitGroup
+	changers.Go(func() { reshaped = f.reshape(suffering, seed, tables) })
+	changers.Go(func() {
+		correct, err := keepChangingSchemas(suffering, f.dialAny(0).clients)
+		if t.Logf("%d schema changes were read through the other gateway", correct); err != nil {
+			t.Error(err)
+		}
+	})
 	hands.Wait()
-	time.Sleep(time.Until(began.Add(*chaosLasts)))
+	time.Sleep(time.Until(began.Add(lasts)))
 	end()
-	reshaper.Wait()
+	changers.Wait()
 	f.recovers()
 	load.stop()
-	t.Logf("operations %v, errors %v, reshapes %v", load.record.Counts(), load.states, reshaped)
+	t.Logf("operations %v, read back through the other gateway %d, errors %v, reshapes %v", load.record.Counts(), load.readBack.Load(), load.states, reshaped)
 	load.agree(t)
 	if load.wrong != nil {
 		t.Error(load.wrong)

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	chaosGateways, chaosClients = 2, 8
+	chaosGateways, chaosClients = 2, 6
 	// chaosKeys is how many keys each half of a table has: the first keys of groups
 	// are below it, the second ones above, in another tablet.
 	chaosKeys = 1 << 20
@@ -47,10 +47,12 @@ type chaosLoad struct {
 	record *linear.Recorder
 	over   atomic.Bool
 	all    sync.WaitGroup
+	// readBack counts the changes that were read at once through the other gateway.
+	readBack atomic.Int64
 
 	mu     sync.Mutex
 	open   []int // groups in use
-	groups int   // that there were
+	groups int   // above all that were used
 	states map[string]int
 	wrong  error // an answer that no correct store gives
 }
@@ -59,19 +61,33 @@ func newChaosLoad(f *fleet) *chaosLoad {
 	return &chaosLoad{fleet: f, record: linear.NewRecorder(), states: map[string]int{}}
 }
 
-// start runs a client whose choices follow from a seed.
+// start runs a client whose choices follow from a seed. It uses any gateway for any group,
+// and reads the group through the other gateway as soon as a change is acknowledged.
 func (l *chaosLoad) start(id int, seed uint64) {
 	random, gateways := rand.New(rand.NewPCG(seed, uint64(id)+1)), l.fleet.dialAny(0).clients
 	l.all.Go(func() {
 		for n := 0; !l.over.Load(); n++ {
-			in := l.next(random)
+			in := l.next(id, random)
 			in.Text = fmt.Sprintf("%d.%d ", id, n)
-			began := l.record.Now()
-			if out, happened := l.do(gateways[chaosGateway(in.Group)], in); happened {
-				l.record.Add(id, in, out, began, l.record.Now())
+			gateway := random.IntN(chaosGateways)
+			if l.run(id, gateways[gateway], in) && in.Kind != linear.Read {
+				read := linear.Input{Kind: linear.Read, Group: in.Group, On: [linear.Keys]bool{true, true}}
+				if l.run(id, gateways[(gateway+1)%chaosGateways], read) {
+					l.readBack.Add(1)
+				}
 			}
 		}
 	})
+}
+
+// run runs and records an operation. It reports whether the client knows the result.
+func (l *chaosLoad) run(id int, c *client.Client, in linear.Input) bool {
+	began := l.record.Now()
+	out, happened := l.do(c, in)
+	if happened {
+		l.record.Add(id, in, out, began, l.record.Now())
+	}
+	return happened && !out.Unknown
 }
 
 func (l *chaosLoad) stop() {
@@ -79,10 +95,11 @@ func (l *chaosLoad) stop() {
 	l.all.Wait()
 }
 
-// next chooses an operation on a group in use.
-func (l *chaosLoad) next(random *rand.Rand) linear.Input {
+// next chooses an operation on a group in use. Only two clients use the table with one
+// replica. The others go on working while its worker is away.
+func (l *chaosLoad) next(id int, random *rand.Rand) linear.Input {
 	kinds := []linear.Kind{
-		linear.Insert, linear.Upsert, linear.Upsert, linear.Append, linear.Append, linear.Delete, linear.Read, linear.Read, linear.Read,
+		linear.Insert, linear.Upsert, linear.Upsert, linear.Append, linear.Append, linear.Delete, linear.Read, linear.Read,
 	}
 	in := linear.Input{Kind: kinds[random.IntN(len(kinds))]}
 	switch n := random.IntN(2 * linear.Keys); n {
@@ -92,6 +109,9 @@ func (l *chaosLoad) next(random *rand.Rand) linear.Input {
 		in.On = [linear.Keys]bool{true, true}
 	}
 	at := random.IntN(chaosOpen)
+	for id >= 2 && chaosTable(at) == "once" {
+		at = random.IntN(chaosOpen)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.open) < chaosOpen {
@@ -99,18 +119,14 @@ func (l *chaosLoad) next(random *rand.Rand) linear.Input {
 		l.groups++
 	}
 	if all, unknown := l.record.Size(l.open[at]); all >= chaosOperations || unknown >= chaosUnknown {
-		l.open[at] = l.groups
-		l.groups++
+		l.open[at] += chaosOpen // the next group of the same table
+		l.groups = max(l.groups, l.open[at]+1)
 	}
 	in.Group = l.open[at]
 	return in
 }
 
 func chaosTable(group int) string { return chaosTables[group%len(chaosTables)].name }
-
-// chaosGateway is the gateway that a group is used through. Others may see its
-// commits late, by the difference of clocks or by what a lease was ahead.
-func chaosGateway(group int) int { return group / len(chaosTables) % chaosGateways }
 
 // chaosKey is a key of a group. Those of groups that follow each other lie far
 // apart, so that all tablets have some.
@@ -229,8 +245,8 @@ func (l *chaosLoad) fail(err error) {
 	l.wrong = errors.Join(l.wrong, err)
 }
 
-// readAll reads whole tables through a gateway, which is a last operation on the
-// groups that are used through it. It returns the values of all groups: each row must
+// readAll reads whole tables through a gateway, which is a last operation on each
+// group. It returns the values of all groups: each row must
 // be one of theirs.
 func (l *chaosLoad) readAll(ctx context.Context, gateway int, c *client.Client) (map[int]linear.Values, error) {
 	all := map[int]linear.Values{}
@@ -246,10 +262,8 @@ func (l *chaosLoad) readAll(ctx context.Context, gateway int, c *client.Client) 
 			return nil, fmt.Errorf("table %s: %w", table.name, err)
 		}
 		for group, values := range groups {
-			if chaosGateway(group) == gateway {
-				in := linear.Input{Kind: linear.Read, Group: group, On: [linear.Keys]bool{true, true}}
-				l.record.Add(chaosClients+gateway, in, linear.Output{Read: values}, began, ended)
-			}
+			in := linear.Input{Kind: linear.Read, Group: group, On: [linear.Keys]bool{true, true}}
+			l.record.Add(chaosClients+gateway, in, linear.Output{Read: values}, began, ended)
 		}
 		maps.Copy(all, groups)
 	}

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -88,6 +89,7 @@ func planBlows(seed uint64, lasts time.Duration, workers, gateways int) (toProce
 		}
 		return b
 	})
+	keepTurnsApart(toProcesses)
 	toLinks = plan(func() blow {
 		b := blow{on: node(), lasts: within(100*time.Millisecond, 5*time.Second)}
 		b.kind = []blowKind{blowDeaf, blowMute, blowIsolate, blowCut, blowPart, blowSlow, blowBreak}[random.IntN(7)]
@@ -103,6 +105,58 @@ func planBlows(seed uint64, lasts time.Duration, workers, gateways int) (toProce
 		return b
 	})
 	return toProcesses, toLinks
+}
+
+// clockMemory is a little more than the time for which a gateway relies on a worker's last clock reading.
+const clockMemory = 35 * time.Second
+
+// keepTurnsApart moves a turn to the worker of the previous turn, unless that one is long
+// over. Fresh reads tolerate steps in a minority of the clocks that a gateway remembers.
+func keepTurnsApart(blows []blow) {
+	var previous *blow
+	for i := range blows {
+		if b := &blows[i]; b.kind == blowTurn {
+			if previous != nil && b.at < previous.at+previous.lasts+clockMemory {
+				b.on = previous.on
+			}
+			previous = b
+		}
+	}
+}
+
+// planFaults plans exactly n blows, and returns the moment at which the last one is over.
+func planFaults(seed uint64, n, workers, gateways int) (toProcesses, toLinks []blow, lasts time.Duration) {
+	const longest = 10 * time.Second // above the length of a blow and of the pause before it
+	toProcesses, toLinks = planBlows(seed, time.Duration(n)*longest, workers, gateways)
+	processes, links := 0, 0
+	for range n {
+		var b blow
+		if toProcesses[processes].at <= toLinks[links].at {
+			b = toProcesses[processes]
+			processes++
+		} else {
+			b = toLinks[links]
+			links++
+		}
+		lasts = max(lasts, b.at+b.lasts)
+	}
+	return toProcesses[:processes], toLinks[:links], lasts
+}
+
+func TestPlanFaults(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(20) {
+		for _, n := range []int{1, 2, 1000} {
+			processes, links, lasts := planFaults(seed, n, 3, 2)
+			all := slices.Concat(processes, links)
+			if len(all) != n || slices.ContainsFunc(all, func(b blow) bool { return b.at+b.lasts > lasts }) {
+				t.Errorf("seed %d, %d faults: %v in %v", seed, n, all, lasts)
+			}
+			if n == 1000 && (min(len(processes), len(links)) < 400 || lasts > 35*time.Minute) {
+				t.Errorf("seed %d: %d and %d faults in %v", seed, len(processes), len(links), lasts)
+			}
+		}
+	}
 }
 
 // The same seed gives the same blows.
