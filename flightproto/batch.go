@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -20,11 +19,6 @@ import (
 	"skein/internal/coltype"
 	"skein/sqlstate"
 )
-
-// targetMessageBytes is where a batch is cut into several Flight messages. It
-// leaves room below the 16 MiB that ADBC's drivers take unless told otherwise;
-// only a single row can be larger.
-const targetMessageBytes = 12 << 20
 
 // PhysicalSchema maps every field to its physical type (catalog.PhysicalType),
 // the form in which nodes exchange batches.
@@ -152,29 +146,24 @@ func (w *BatchWriter) write(b *columnar.Batch, metadata []byte) error {
 	return w.writeRecord(record, metadata)
 }
 
-// writeRecord sends a record, cut in halves until each is small enough: rows may
-// be of very different sizes. The last one carries the metadata.
-func (w *BatchWriter) writeRecord(record arrow.RecordBatch, metadata []byte) error {
-	rows := record.NumRows()
-	if rows <= 1 || recordBytes(record) <= targetMessageBytes {
-		if w.dicts != nil {
-			return w.dicts.write(record, metadata)
+// writeRecord sends a record in one or more messages. The last one carries the metadata.
+func (w *BatchWriter) writeRecord(record arrow.RecordBatch, metadata []byte) (err error) {
+	parts := SplitRecord(record)
+	for i, part := range parts {
+		var riding []byte
+		if i == len(parts)-1 {
+			riding = metadata
 		}
-		return w.payloads.sendRecord(record, metadata)
+		switch {
+		case err != nil:
+		case w.dicts != nil:
+			err = w.dicts.write(part, riding)
+		default:
+			err = w.payloads.sendRecord(part, riding)
+		}
+		part.Release()
 	}
-	for i, half := range [][2]int64{{0, rows / 2}, {rows / 2, rows}} {
-		slice := record.NewSlice(half[0], half[1])
-		riding := metadata
-		if i == 0 {
-			riding = nil
-		}
-		err := w.writeRecord(slice, riding)
-		slice.Release()
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 // WriteMetadata sends a message without rows.
@@ -199,46 +188,6 @@ func (w *BatchWriter) Close() error {
 // messages, it proves to Stream and Forwarder that all of them came. Messages
 // that were forwarded do not count.
 func (w *BatchWriter) Trailer() metadata.MD { return w.payloads.sent.trailer() }
-
-// recordBytes estimates the bytes of a record's values.
-func recordBytes(record arrow.RecordBatch) int64 {
-	var total int64
-	for _, column := range record.Columns() {
-		total += arrayBytes(column)
-	}
-	return total
-}
-
-func arrayBytes(a arrow.Array) int64 {
-	n := int64(a.Len())
-	switch a := a.(type) {
-	case *array.String:
-		return 4*n + int64(len(a.ValueBytes()))
-	case *array.Binary:
-		return 4*n + int64(len(a.ValueBytes()))
-	case *array.List:
-		if a.Len() == 0 {
-			return 0
-		}
-		from, _ := a.ValueOffsets(0)
-		_, to := a.ValueOffsets(a.Len() - 1)
-		values := a.ListValues()
-		if values.Len() == 0 {
-			return 4 * n
-		}
-		return 4*n + arrayBytes(values)*(to-from)/int64(values.Len())
-	case *array.Struct:
-		var total int64
-		for i := range a.NumField() {
-			total += arrayBytes(a.Field(i))
-		}
-		return total
-	}
-	if fixed, ok := a.DataType().(arrow.FixedWidthDataType); ok {
-		return n * int64(fixed.BitWidth()) / 8
-	}
-	return n
-}
 
 // BatchReader receives a Flight stream of batches in a physical schema. It is
 // used by one goroutine.

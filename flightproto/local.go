@@ -91,7 +91,7 @@ func unimplemented(method string) error {
 }
 
 // localDepth is how many messages wait for a receiver before their sender does. One
-// is 12 MiB or little more at most, and much less mostly.
+// is at most 4 MiB unless a single row is larger, and usually much less.
 const localDepth = 2
 
 // NewStream implements grpc.ClientConnInterface.
