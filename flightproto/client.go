@@ -36,6 +36,9 @@ const (
 	streamWorkers    = 32
 	keepaliveEvery   = 60 * time.Second
 	keepaliveTimeout = 20 * time.Second
+	// minPingInterval is how often a peer may ping. gRPC closes the connection of one that
+	// pings more often while it receives nothing, as during a paused ingest.
+	minPingInterval = 100 * time.Millisecond
 )
 
 // ServerOptions are the gRPC options that a server of this protocol needs, so
@@ -52,7 +55,7 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.WriteBufferSize(socketBuffer),
 		grpc.ReadBufferSize(socketBuffer),
 		experimental.BufferPool(frames{}),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveEvery / 4, PermitWithoutStream: true}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveEvery, Timeout: keepaliveTimeout}),
 	}
 }
