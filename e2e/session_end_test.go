@@ -181,14 +181,17 @@ func TestSessionLimits(t *testing.T) {
 			t.Fatalf("session %d: %v", i+1, err)
 		}
 	}
-	for i := range 1001 {
-		_, err := clients[0].Prepare(ctx, "SELECT 1")
-		if (err == nil) != (i < 1000) {
-			t.Fatalf("prepared statement %d of a session: %v", i+1, err)
-		}
+	// Prepared statements need no session, and a client may leave any number of them open.
+	mustExecute(t, clients[2], "SELECT 1")
+	first, err := clients[2].Prepare(ctx, "SELECT 1")
+	for i := 0; i < 1100 && err == nil; i++ {
+		_, err = clients[2].Prepare(ctx, "SELECT 1")
 	}
-	if _, err := clients[1].Prepare(ctx, "SELECT 1"); err != nil {
-		t.Errorf("another session's prepared statement: %v", err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := first.Execute(ctx); err != nil {
+		t.Errorf("a prepared statement that has left the cache: %v", err)
 	}
 }
 

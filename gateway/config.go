@@ -53,11 +53,11 @@ type Config struct {
 	SlowStatement time.Duration
 	// MaxStatements bounds the statements running at a time (1,024).
 	MaxStatements int
-	// MaxHandles bounds planned queries not fetched yet, and prepared
-	// statements, each (10,000).
+	// MaxHandles bounds the planned queries not fetched yet, and the cached prepared
+	// statements, each (10,000). Self-contained handles outlive their cache entries.
 	MaxHandles int
 	// MaxSessions bounds the clients' sessions (10,000), and MaxPrepared the
-	// prepared statements of one (1,000).
+	// cached prepared statements of one (1,000).
 	MaxSessions int
 	MaxPrepared int
 	// SessionIdle is how long a session is kept that its client does not use (1

@@ -9,12 +9,11 @@ import (
 )
 
 // handles is a bounded table of things that clients hold by an unguessable
-// name: planned queries waiting for their DoGet and prepared statements.
+// name and that only this gateway can serve: polled queries and stored results.
 // Entries expire when they have not been used for ttl.
 type handles[T any] struct {
 	what  string // for error texts
 	limit int
-	each  int // how many one session may hold; 0 for any number
 	ttl   time.Duration
 	now   func() time.Time
 	// lost, when not nil, is told of values that nobody took.
@@ -53,13 +52,6 @@ func (h *handles[T]) reserve(owner string) error {
 	if now := h.now(); now.Sub(h.swept) > h.ttl/8 {
 		h.swept = now
 		h.expireLocked()
-	}
-	if owner != "" && h.each > 0 && h.owned[owner] >= h.each {
-		h.expireLocked()
-		if h.owned[owner] >= h.each {
-			return sqlstate.New(sqlstate.TooManyRequests, "the session has already %d open %ss", h.each, h.what).
-				WithHint("fetch or close the ones that are open")
-		}
 	}
 	if len(h.entries)+h.reserved >= h.limit {
 		h.expireLocked()

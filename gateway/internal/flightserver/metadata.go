@@ -15,6 +15,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/catalog"
+	"skein/flightproto"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/sessionctx"
@@ -60,10 +61,14 @@ func infoFor(d *flight.FlightDescriptor, schema *arrow.Schema) *flight.FlightInf
 	}
 }
 
-// oneBatch is the stream of a single, already built batch.
+// oneBatch is the stream of an already built batch, in messages that any client accepts.
 func oneBatch(rec arrow.RecordBatch) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	ch := make(chan flight.StreamChunk, 1)
-	ch <- flight.StreamChunk{Data: rec}
+	defer rec.Release()
+	parts := flightproto.SplitRecord(rec)
+	ch := make(chan flight.StreamChunk, len(parts))
+	for _, part := range parts {
+		ch <- flight.StreamChunk{Data: part}
+	}
 	close(ch)
 	return rec.Schema(), ch, nil
 }
@@ -174,7 +179,7 @@ func (s *sqlService) DoGetTables(ctx context.Context, cmd flightsql.GetTables) (
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
 	schemas, names := likePattern(cmd.GetDBSchemaFilterPattern()), likePattern(cmd.GetTableNameFilterPattern())
-	for _, t := range append(tables, system.Tables()...) {
+	for _, t := range append(tables, systemTablesFor(cmd)...) {
 		isOne := func(name string) bool { return strings.EqualFold(name, typeOfTable(t)) } // Grafana asks for "table"
 		wanted := len(cmd.GetTableTypes()) == 0 || slices.ContainsFunc(cmd.GetTableTypes(), isOne)
 		if !wanted || !inCatalog(cmd.GetCatalog()) || !matches(schemas, t.Schema) || !matches(names, t.Name) {
@@ -189,6 +194,17 @@ func (s *sqlService) DoGetTables(ctx context.Context, cmd flightsql.GetTables) (
 		}
 	}
 	return oneBatch(b.NewRecordBatch())
+}
+
+// systemTablesFor returns the system tables that a listing may show. A search for one name
+// without a schema or a type asks whether a statement could use that name, as pandas does
+// before it creates "users". It therefore finds only those that need no schema.
+func systemTablesFor(cmd flightsql.GetTables) []*catalog.Table {
+	name := cmd.GetTableNameFilterPattern()
+	if name == nil || strings.Contains(*name, "%") || cmd.GetDBSchemaFilterPattern() != nil || len(cmd.GetTableTypes()) > 0 {
+		return system.Tables()
+	}
+	return slices.DeleteFunc(system.Tables(), func(t *catalog.Table) bool { return t.Schema != system.ImplicitSchema })
 }
 
 func (s *sqlService) GetFlightInfoTableTypes(_ context.Context, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {

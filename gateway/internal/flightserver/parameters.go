@@ -15,6 +15,7 @@ import (
 
 	"skein/flightproto"
 	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/cluster"
 	"skein/sqlstate"
 )
 
@@ -32,31 +33,74 @@ func boundQuery(command []byte) (handle []byte, ok bool) {
 	return query.GetPreparedStatementHandle(), true
 }
 
-// bindQuery binds the parameters that a stream brings to a prepared query, as the
-// adapter's DoPut would. Where they are like those before, as they are when a
-// statement is run over and over, no reader is made for the stream.
-func (s *sqlService) bindQuery(handle []byte, first *flight.FlightData, stream flight.FlightService_DoPutServer) error {
+// bindQuery binds the parameters of a stream to a prepared query. It answers with a new
+// handle, which holds them.
+func (s *sqlService) bindQuery(handle []byte, stream flight.FlightService_DoPutServer) error {
 	ctx := stream.Context()
-	p, err := s.prepared.get(string(handle))
+	h, p, err := s.openPrepared(ctx, handle)
 	if err != nil {
 		return s.fail(ctx, err)
 	}
-	args, err := p.receive(first, stream)
+	bound, err := p.receive(stream)
 	if err != nil {
 		return s.fail(ctx, err)
+	}
+	if bound.size > 0 {
+		bound.id = cluster.NewID()
 	}
 	p.mu.Lock()
-	p.args = args
+	p.bound = bound
 	p.mu.Unlock()
-	answer, err := proto.Marshal(&flightpb.DoPutPreparedStatementResult{PreparedStatementHandle: handle})
+	s.keepPrepared(ctx, h.id, p, bound.size)
+	h.binding, h.arguments = bound.id, nil
+	if len(h.text)+bound.size <= maxInline {
+		h.arguments = bound.encoded
+	}
+	answer, err := proto.Marshal(&flightpb.DoPutPreparedStatementResult{PreparedStatementHandle: s.signer.sign(ctx, forPrepared, h.encode())})
 	if err != nil {
 		return fmt.Errorf("encoding the handle of a prepared statement: %w", err)
 	}
 	return stream.Send(&flight.PutResult{AppMetadata: answer})
 }
 
-// receive reads the parameters of a stream whose first message was read.
-func (p *preparedStatement) receive(first *flight.FlightData, stream flight.DataStreamReader) (args arrowconv.Arguments, err error) {
+// receive reads and records a stream of parameters, which may be empty.
+func (p *preparedStatement) receive(stream flight.DataStreamReader) (b binding, err error) {
+	stream = &recorded{from: stream, to: &b.recording}
+	first, err := stream.Recv()
+	if errors.Is(err, io.EOF) {
+		return b, nil
+	}
+	if err != nil {
+		return b, brokenParameters(err)
+	}
+	args, err := p.decode(first, stream)
+	b.args = args
+	return b, err
+}
+
+// recorded is a stream that records its messages. It skips those without Arrow data.
+type recorded struct {
+	from flight.DataStreamReader
+	to   *recording
+}
+
+// Recv implements flight.DataStreamReader.
+func (r *recorded) Recv() (*flight.FlightData, error) {
+	for {
+		m, err := r.from.Recv()
+		if err != nil {
+			return nil, err
+		}
+		if len(m.GetDataHeader()) > 0 {
+			_ = r.to.Send(m) // Parameters that are too large to record stay on this gateway.
+			return m, nil
+		}
+	}
+}
+
+// decode reads the parameters of a stream whose first message was read. If their schema
+// is that of the last stream, as it is for a repeated statement, it needs no reader.
+func (p *preparedStatement) decode(first *flight.FlightData, stream flight.DataStreamReader) (args arrowconv.Arguments, err error) {
 	if schema := p.knownSchema(first); schema != nil {
 		other, err := readFixed(schema, stream, &args)
 		if err != nil || other == nil {

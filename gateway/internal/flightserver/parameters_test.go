@@ -34,7 +34,7 @@ func TestParametersOfManyStreams(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		args, err := p.receive(first, stream)
+		args, err := p.decode(first, stream)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func TestParametersAreBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = p.receive(first, stream)
+		_, err = p.decode(first, stream)
 		if i == 1 && sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded || i == 0 && err != nil {
 			t.Errorf("stream %d: error %v", i, err)
 		}

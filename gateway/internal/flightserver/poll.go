@@ -10,10 +10,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/statement"
 	"skein/gateway/internal/txn"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -62,33 +64,22 @@ func (s *sqlService) pollText(ctx context.Context, text string, d *flight.Flight
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	if !st.IsQuery {
-		info, err := s.execute(ctx, text, d)
-		if err != nil {
-			return nil, s.fail(ctx, err)
-		}
-		return complete(info), nil
-	}
-	q, err := s.cfg.Executor.Plan(ctx, st, nil)
-	if err != nil {
-		return nil, s.fail(ctx, err)
-	}
-	return s.pollPlanned(ctx, q, d)
+	return s.pollCompiled(ctx, st, nil, d)
 }
 
 // PollFlightInfoPreparedStatement is PollFlightInfoStatement with the
-// parameters bound last.
+// parameters of a handle.
 func (s *sqlService) PollFlightInfoPreparedStatement(ctx context.Context, cmd flightsql.PreparedStatementQuery, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
-	p, err := s.prepared.get(string(cmd.GetPreparedStatementHandle()))
+	from, args, err := s.resolvePrepared(ctx, cmd.GetPreparedStatementHandle())
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	st, args, err := s.current(ctx, p)
-	if err != nil {
-		return nil, s.fail(ctx, err)
-	}
+	return s.pollCompiled(ctx, from.stmt, args, d)
+}
+
+func (s *sqlService) pollCompiled(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
 	if !st.IsQuery {
-		info, err := s.executePrepared(ctx, string(cmd.GetPreparedStatementHandle()), d)
+		info, err := s.updateInfo(ctx, st, args, d)
 		if err != nil {
 			return nil, s.fail(ctx, err)
 		}
@@ -279,7 +270,7 @@ func (s *sqlService) sendPolled(handle string, stream flight.FlightService_DoGet
 
 // RenewFlightEndpoint keeps a result for another while. An endpoint that was
 // renewed can be fetched any number of times until it expires, each time with
-// the rows of that moment; one that was not, and direct ones, once.
+// the rows of that moment; one that was not, a direct one and one that writes, once.
 func (s *sqlService) RenewFlightEndpoint(ctx context.Context, req *flight.RenewFlightEndpointRequest) (*flight.FlightEndpoint, error) {
 	endpoint := req.GetEndpoint()
 	if ticket := coordinator.ParseDirectTicket(endpoint.GetTicket()); ticket != nil {
@@ -290,7 +281,7 @@ func (s *sqlService) RenewFlightEndpoint(ctx context.Context, req *flight.RenewF
 	if !ok {
 		return nil, s.fail(ctx, sqlstate.New(sqlstate.FeatureNotSupported, "the endpoint is not one of a statement, whose results alone expire"))
 	}
-	ttl := s.cfg.HandleTTL
+	ticket, ttl := endpoint.GetTicket(), s.cfg.HandleTTL
 	if handle, polled := strings.CutPrefix(statement, polledPrefix); polled {
 		p, err := s.polled.get(handle)
 		if err != nil {
@@ -299,14 +290,13 @@ func (s *sqlService) RenewFlightEndpoint(ctx context.Context, req *flight.RenewF
 		ttl = polledTTL
 		p.idle.Reset(ttl)
 	} else {
-		q, err := s.planned.get(statement)
-		if err != nil {
+		var err error
+		if ticket, err = s.renewTicket(ctx, []byte(statement)); err != nil {
 			return nil, s.fail(ctx, err)
 		}
-		q.Retain()
 	}
 	return &flight.FlightEndpoint{
-		Ticket: endpoint.GetTicket(), Location: endpoint.GetLocation(), AppMetadata: endpoint.GetAppMetadata(),
+		Ticket: ticket, Location: endpoint.GetLocation(), AppMetadata: endpoint.GetAppMetadata(),
 		ExpirationTime: timestamppb.New(time.Now().Add(ttl)),
 	}, nil
 }

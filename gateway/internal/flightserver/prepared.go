@@ -2,37 +2,20 @@ package flightserver
 
 import (
 	"context"
-	"sync"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
 	"skein/internal/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )
-
-// preparedStatement is a statement kept for repeated execution. The text is
-// bound anew when the metadata has moved on, so a plan never outlives the
-// tables it was made for.
-type preparedStatement struct {
-	text string
-
-	mu sync.Mutex
-	// stmt is nil if the text can only be compiled with the types of its arguments.
-	stmt   *compiler.Statement
-	args   arrowconv.Arguments // bound last
-	caster arrowconv.Caster
-	// sent is the schema of the last parameter stream, and header is its encoding.
-	sent   *arrow.Schema
-	header []byte
-}
 
 // CreatePreparedStatement binds a statement and describes its result and
 // parameters.
@@ -46,15 +29,13 @@ func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.
 	if err != nil && (isJava(ctx) || !s.cfg.Compiler.NeedsArguments(ctx, req.GetQuery(), err)) {
 		return result, preparing(s.fail(ctx, err))
 	}
-	owner, err := s.cfg.Sessions.HandleOwner(ctx)
-	if err != nil {
-		return result, s.fail(ctx, err)
+	p := &preparedStatement{definition: definition{text: req.GetQuery(), untyped: stmt == nil}, stmt: stmt}
+	if stmt != nil {
+		p.describe(stmt)
 	}
-	handle, err := s.prepared.put(owner, &preparedStatement{text: req.GetQuery(), stmt: stmt})
-	if err != nil {
-		return result, s.fail(ctx, err)
-	}
-	result.Handle = []byte(handle)
+	h := &preparedHandle{id: cluster.NewID(), definition: p.definition}
+	s.keepPrepared(ctx, h.id, p, 0)
+	result.Handle = s.signer.sign(ctx, forPrepared, h.encode())
 	if stmt == nil {
 		return result, nil
 	}
@@ -81,66 +62,68 @@ func preparing(err error) error {
 	return status.FromProto(refused).Err()
 }
 
-// ClosePreparedStatement forgets a prepared statement.
+// ClosePreparedStatement forgets a prepared statement. An unknown handle is no error.
 func (s *sqlService) ClosePreparedStatement(ctx context.Context, req flightsql.ActionClosePreparedStatementRequest) error {
 	s.cfg.Sessions.RefreshToken(ctx)
-	s.prepared.drop(string(req.GetPreparedStatementHandle()))
+	if h, err := s.verifyPrepared(ctx, req.GetPreparedStatementHandle()); err == nil {
+		s.closePrepared(h.id)
+	}
 	return nil
 }
 
 // GetSchemaPreparedStatement answers the schema of the statement's result.
 func (s *sqlService) GetSchemaPreparedStatement(ctx context.Context, cmd flightsql.PreparedStatementQuery, _ *flight.FlightDescriptor) (*flight.SchemaResult, error) {
-	p, err := s.prepared.get(string(cmd.GetPreparedStatementHandle()))
+	h, p, err := s.openPrepared(ctx, cmd.GetPreparedStatementHandle())
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	bound, err := p.bindingOf(h, false)
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
 	p.mu.Lock()
-	stmt, bound := p.stmt, p.args.Sets > 0
+	stmt := p.stmt
 	p.mu.Unlock()
-	if stmt == nil || bound {
-		if stmt, _, err = s.current(ctx, p); err != nil {
+	if stmt == nil || bound.args.Sets > 0 {
+		if stmt, _, err = s.withArguments(ctx, p, bound.args); err != nil {
 			return nil, s.fail(ctx, err)
 		}
 	}
 	return s.schemaResult(ctx, stmt)
 }
 
-// GetFlightInfoPreparedStatement plans the statement with the parameters bound
-// last, or runs it when it is no query.
+// GetFlightInfoPreparedStatement plans the statement with the parameters of its handle,
+// or runs it when it is no query.
 func (s *sqlService) GetFlightInfoPreparedStatement(ctx context.Context, cmd flightsql.PreparedStatementQuery, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	info, err := s.executePrepared(ctx, string(cmd.GetPreparedStatementHandle()), d)
+	from, args, err := s.resolvePrepared(ctx, cmd.GetPreparedStatementHandle())
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
-	return info, nil
+	info, err := s.executeCompiled(ctx, from, args, d)
+	return info, s.fail(ctx, err)
 }
 
-func (s *sqlService) executePrepared(ctx context.Context, handle string, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	p, err := s.prepared.get(handle)
+// resolvePrepared returns the statement and the parameter sets of a handle, for one execution.
+func (s *sqlService) resolvePrepared(ctx context.Context, handle []byte) (source, [][]*planner.Literal, error) {
+	h, p, err := s.openPrepared(ctx, handle)
 	if err != nil {
-		return nil, err
+		return source{}, nil, err
 	}
-	stmt, args, err := s.current(ctx, p)
+	bound, err := p.bindingOf(h, true)
 	if err != nil {
-		return nil, err
+		return source{}, nil, err
 	}
-	if !stmt.IsQuery {
-		return s.updateInfo(ctx, stmt, args, d)
-	}
-	q, err := s.cfg.Executor.Plan(ctx, stmt, args)
-	if err != nil {
-		return nil, err
-	}
-	return s.info(ctx, q, d)
+	stmt, args, err := s.withArguments(ctx, p, bound.args)
+	return source{stmt: stmt, untyped: p.untyped, bound: bound}, args, err
 }
 
-// current is withArguments for the arguments that were bound last.
-func (s *sqlService) current(ctx context.Context, p *preparedStatement) (*compiler.Statement, [][]*planner.Literal, error) {
-	return s.withArguments(ctx, p, arrowconv.Arguments{})
+// describe records the schemas of a statement as those that the client relies on.
+func (d *definition) describe(stmt *compiler.Statement) {
+	d.result, d.parameters = fingerprint(stmt.Schema()), fingerprint(stmt.ParameterSchema())
 }
 
 // withArguments returns the statement for the current metadata and the types of the
-// arguments, and its parameter sets. Empty arguments stand for those bound last.
+// arguments, and its parameter sets.
 func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, args arrowconv.Arguments) (*compiler.Statement, [][]*planner.Literal, error) {
 	in, err := s.cfg.Sessions.Scope(ctx)
 	if err != nil {
@@ -148,23 +131,20 @@ func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, ar
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if args.Sets == 0 {
-		args = p.args
-	}
 	stmt := p.stmt
 	switch {
-	case stmt == nil:
+	case p.untyped:
 		if stmt, err = s.cfg.Compiler.CompileFor(ctx, in, p.text, &args, &p.caster); err != nil {
 			return nil, nil, err
 		}
-	case !s.cfg.Compiler.IsCurrent(stmt, in):
+	case stmt == nil || !s.cfg.Compiler.IsCurrent(stmt, in):
 		if stmt, err = s.cfg.Compiler.CompileIn(ctx, in, p.text); err != nil {
 			return nil, nil, err
 		}
 		// The client relies on the schemas that it was given. The columns of files may
 		// change, though, for drivers that take the schema from each execution.
 		followsFiles := stmt.ReadsFiles() && !isJava(ctx)
-		if !followsFiles && !stmt.Schema().Equal(p.stmt.Schema()) || !stmt.ParameterSchema().Equal(p.stmt.ParameterSchema()) {
+		if !followsFiles && fingerprint(stmt.Schema()) != p.result || fingerprint(stmt.ParameterSchema()) != p.parameters {
 			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
 				WithHint("a table or file of the statement was changed: prepare it again")
 		}
@@ -176,35 +156,22 @@ func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, ar
 	return s.cfg.Compiler.Apply(ctx, stmt, &args, &p.caster)
 }
 
-// DoPutPreparedStatementQuery binds parameters to a prepared query.
-func (s *sqlService) DoPutPreparedStatementQuery(ctx context.Context, cmd flightsql.PreparedStatementQuery, r flight.MessageReader, _ flight.MetadataWriter) ([]byte, error) {
-	handle := cmd.GetPreparedStatementHandle()
-	p, err := s.prepared.get(string(handle))
-	if err != nil {
-		return nil, s.fail(ctx, err)
-	}
-	args, err := readArguments(r, arrowconv.Arguments{})
-	if err != nil {
-		return nil, s.fail(ctx, err)
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.args = args
-	return handle, nil
-}
-
 // DoPutPreparedStatementUpdate runs a prepared statement once for each set of
-// parameters sent, all in one transaction, and returns the rows changed.
+// parameters sent, all in one transaction, and returns the rows changed. Without
+// parameters it uses those of the handle.
 func (s *sqlService) DoPutPreparedStatementUpdate(ctx context.Context, cmd flightsql.PreparedStatementUpdate, r flight.MessageReader) (int64, error) {
-	p, err := s.prepared.get(string(cmd.GetPreparedStatementHandle()))
+	h, p, err := s.openPrepared(ctx, cmd.GetPreparedStatementHandle())
 	if err != nil {
 		return 0, s.fail(ctx, err)
 	}
-	sent, err := readArguments(r, arrowconv.Arguments{})
+	var sent binding
+	if sent.args, err = readArguments(r, sent.args); err == nil && sent.args.Sets == 0 {
+		sent, err = p.bindingOf(h, true)
+	}
 	if err != nil {
 		return 0, s.fail(ctx, err)
 	}
-	stmt, args, err := s.withArguments(ctx, p, sent)
+	stmt, args, err := s.withArguments(ctx, p, sent.args)
 	if err != nil {
 		return 0, s.fail(ctx, err)
 	}

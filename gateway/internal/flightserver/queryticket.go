@@ -71,7 +71,7 @@ func (s *Service) getQuery(ticket []byte, stream flight.FlightService_DoGetServe
 	if err != nil {
 		return s.sql.fail(ctx, err)
 	}
-	return s.send(q, stream)
+	return s.sql.fail(ctx, s.sql.send(q.ID, q, stream))
 }
 
 // checkTicketStatement refuses a statement that changes something.

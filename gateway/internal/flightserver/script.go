@@ -25,7 +25,7 @@ func (s *sqlService) scriptInfo(ctx context.Context, script *compiler.Script, d 
 	if err != nil {
 		return nil, err
 	}
-	info, err := s.info(ctx, q, d)
+	info, err := s.info(ctx, q, source{stmt: last}, d)
 	return info, q.Failed(ctx, err)
 }
 

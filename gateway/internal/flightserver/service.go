@@ -44,8 +44,8 @@ type Config struct {
 	Version          string        // reported to clients
 	StatementTimeout time.Duration // reported to clients
 	MaxStatements    int           // bounds polled queries
-	MaxHandles       int           // bounds unfetched queries, and prepared statements
-	MaxPrepared      int           // bounds the prepared statements of one session
+	MaxHandles       int           // bounds unfetched queries, and cached prepared statements
+	MaxPrepared      int           // bounds the cached prepared statements of one client
 	HandleTTL        time.Duration // how long an unused handle is kept
 	QueryMemory      int64         // bounds the decoded size of an uploaded message
 }
@@ -72,9 +72,10 @@ func (s *Service) Register(server grpc.ServiceRegistrar) {
 	flightpb.RegisterFlightServiceServer(callheader.Registrar(server), s)
 }
 
-// ReleaseSession frees the handles of a session that has ended.
+// ReleaseSession frees the state of a session that has ended. Its self-contained
+// handles stay valid.
 func (s *Service) ReleaseSession(ended *session.Session) {
-	s.sql.prepared.dropOwned(ended.ID)
+	s.sql.prepared.takeOwned(ended.ID)
 	s.sql.planned.dropOwned(ended.ID)
 }
 
@@ -212,8 +213,8 @@ func (s *Service) DoPut(stream flight.FlightService_DoPutServer) error {
 	if toPath {
 		return s.sql.plainPut(put, d)
 	}
-	if handle, ok := boundQuery(d.GetCmd()); ok && len(first.GetDataHeader()) > 0 {
-		return s.sql.bindQuery(handle, first, &checkedPut{FlightService_DoPutServer: stream, from: stream, check: check})
+	if handle, ok := boundQuery(d.GetCmd()); ok {
+		return s.sql.bindQuery(handle, put)
 	}
 	if d == nil || !commandIsFlightSQL(d.GetCmd()) {
 		return flightproto.ToStatus(sqlstate.New(sqlstate.ProtocolViolation,

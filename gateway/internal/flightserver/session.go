@@ -119,6 +119,9 @@ func (s *sqlService) GetSessionOptions(ctx context.Context, _ *flight.GetSession
 // CloseSession ends the session, its handles and temporary tables. A client
 // without one has nothing to close.
 func (s *sqlService) CloseSession(ctx context.Context, _ *flight.CloseSessionRequest) (*flight.CloseSessionResult, error) {
+	for _, id := range s.prepared.takeOwned(s.cfg.Sessions.ClientID(ctx)) {
+		s.closePrepared(id)
+	}
 	if err := s.cfg.Sessions.End(ctx); err != nil {
 		return nil, s.fail(ctx, err)
 	}

@@ -7,7 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/flightproto"
+	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/statement"
@@ -22,19 +24,28 @@ type sqlService struct {
 	flightsql.BaseServer
 	cfg Config
 
-	planned  *handles[*statement.Query]
-	prepared *handles[*preparedStatement]
-	polled   *handles[*polledQuery]
+	signer *signer
+	// State that no other gateway can rebuild.
+	planned *handles[*statement.Query] // of tickets that are not self-contained
+	polled  *handles[*polledQuery]
+	// State of self-contained handles, by their ids.
+	queries  *cache[*statement.Query]
+	tickets  *cache[ticketState]
+	prepared *cache[*preparedStatement]
+	closed   *cache[struct{}] // prepared statements
 }
 
 func newSQLService(cfg Config) (*sqlService, error) {
 	s := &sqlService{
 		cfg:      cfg,
+		signer:   newSigner(cfg.Cluster),
 		planned:  newHandles[*statement.Query]("query", cfg.MaxHandles, cfg.HandleTTL),
-		prepared: newHandles[*preparedStatement]("prepared statement", cfg.MaxHandles, cfg.HandleTTL),
+		polled:   newHandles[*polledQuery]("polled query", cfg.MaxStatements, 2*polledTTL), // each has a timer of its own
+		queries:  newCache[*statement.Query](cfg.MaxHandles, 0, cfg.HandleTTL),
+		tickets:  newCache[ticketState](cfg.MaxHandles, 0, cfg.HandleTTL),
+		prepared: newCache[*preparedStatement](cfg.MaxHandles, cfg.MaxPrepared, cfg.HandleTTL),
+		closed:   newCache[struct{}](cfg.MaxHandles, 0, cfg.HandleTTL),
 	}
-	s.polled = newHandles[*polledQuery]("polled query", cfg.MaxStatements, 2*polledTTL) // each has a timer of its own
-	s.prepared.each = cfg.MaxPrepared
 	s.planned.lost = func(q *statement.Query) { q.Close() }
 	return s, registerSqlInfo(s, &cfg)
 }
@@ -42,7 +53,7 @@ func newSQLService(cfg Config) (*sqlService, error) {
 // info registers a planned query and describes it. The one endpoint has no
 // location: results come over the same connection, unless the session takes them
 // from the workers.
-func (s *sqlService) info(ctx context.Context, q *statement.Query, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *sqlService) info(ctx context.Context, q *statement.Query, from source, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	found, err := s.cfg.Sessions.Session(ctx)
 	if err != nil {
 		return nil, err
@@ -54,11 +65,13 @@ func (s *sqlService) info(ctx context.Context, q *statement.Query, d *flight.Fli
 	if endpoints != nil {
 		return flightInfo(q, d, endpoints...), nil
 	}
-	handle, err := s.planned.put(sessionID(found), q)
-	if err != nil {
+	t := ticketFor(ctx, q, from, found != nil)
+	if t.selfContained() {
+		s.queries.put(t.id, "", q, len(t.text)+len(t.stream))
+	} else if t.id, err = s.planned.put(sessionID(found), q); err != nil {
 		return nil, err
 	}
-	return handleInfo(q, handle, d)
+	return s.ticketInfo(ctx, q, t, d)
 }
 
 // sessionID is "" for no session.
@@ -69,13 +82,13 @@ func sessionID(in *session.Session) string {
 	return in.ID
 }
 
-// handleInfo describes a query that is stored under a handle.
-func handleInfo(q *statement.Query, handle string, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	ticket, err := flightsql.CreateStatementQueryTicket([]byte(handle))
+// ticketInfo describes a query whose rows a ticket stands for.
+func (s *sqlService) ticketInfo(ctx context.Context, q *statement.Query, t *ticket, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	issued, err := s.issue(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	return flightInfo(q, d, &flight.FlightEndpoint{Ticket: &flight.Ticket{Ticket: ticket}}), nil
+	return flightInfo(q, d, &flight.FlightEndpoint{Ticket: issued}), nil
 }
 
 // flightInfo describes a query with its endpoints.
@@ -97,12 +110,12 @@ func (s *sqlService) updateInfo(ctx context.Context, st *compiler.Statement, arg
 	if err != nil {
 		return nil, err
 	}
-	owner, handle := sessionID(in), ""
+	owner, t := sessionID(in), &ticket{kind: ticketRows}
 	if err := s.planned.reserve(owner); err != nil {
 		return nil, err
 	}
 	defer func() {
-		if handle == "" {
+		if t.kind != ticketStored {
 			s.planned.release(owner)
 		}
 	}()
@@ -111,13 +124,29 @@ func (s *sqlService) updateInfo(ctx context.Context, st *compiler.Statement, arg
 		return nil, err
 	}
 	q := statement.ResultOf(st, done)
-	handle = s.planned.fill(owner, q)
-	info, err := handleInfo(q, handle, d)
+	if rows, ok := s.recordResult(ctx, q, done.Returning.Batches()); ok {
+		t.id, t.stream = q.ID, rows
+		q.Close()
+	} else {
+		t.kind, t.id = ticketStored, s.planned.fill(owner, q)
+	}
+	info, err := s.ticketInfo(ctx, q, t, d)
 	if err != nil {
 		return nil, err
 	}
 	info.TotalRecords = done.Rows
 	return info, nil
+}
+
+// recordResult encodes the result of a statement that has run, if it fits into a ticket.
+func (s *sqlService) recordResult(ctx context.Context, q *statement.Query, held []*columnar.Batch) ([]byte, bool) {
+	var bytes, rows int64
+	for _, b := range held {
+		bytes += batchutil.VectorBytes(b.Cols)
+	}
+	var result recording
+	fits := bytes <= maxInline && s.cfg.Executor.Stream(ctx, q, &result, &rows) == nil
+	return result.encoded, fits
 }
 
 // GetFlightInfoStatement plans a query; other statements run here and now, so
@@ -139,14 +168,19 @@ func (s *sqlService) execute(ctx context.Context, text string, d *flight.FlightD
 	if err != nil {
 		return nil, err
 	}
-	if !stmt.IsQuery {
-		return s.updateInfo(ctx, stmt, nil, d)
+	return s.executeCompiled(ctx, source{stmt: stmt}, nil, d)
+}
+
+// executeCompiled plans a query, or runs any other statement.
+func (s *sqlService) executeCompiled(ctx context.Context, from source, args [][]*planner.Literal, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	if !from.stmt.IsQuery {
+		return s.updateInfo(ctx, from.stmt, args, d)
 	}
-	q, err := s.cfg.Executor.Plan(ctx, stmt, nil)
+	q, err := s.cfg.Executor.Plan(ctx, from.stmt, args)
 	if err != nil {
 		return nil, err
 	}
-	return s.info(ctx, q, d)
+	return s.info(ctx, q, from, d)
 }
 
 // plainInfo is GetFlightInfo for SQL text outside Flight SQL.
@@ -196,14 +230,17 @@ func (s *sqlService) CancelFlightInfo(ctx context.Context, req *flight.CancelFli
 		return flight.CancelFlightInfoResult{Status: flight.CancelStatusCancelled}, s.fail(ctx, err)
 	}
 	for _, e := range req.GetInfo().GetEndpoint() {
-		handle, ok := statementHandle(e.GetTicket())
-		if !ok {
+		handle, _ := statementHandle(e.GetTicket())
+		t, err := s.verifyTicket(ctx, []byte(handle))
+		if err != nil || !s.cancelTicket(t) {
 			continue
 		}
-		if q, err := s.planned.take(handle); err == nil {
-			q.Close()
-			return flight.CancelFlightInfoResult{Status: flight.CancelStatusCancelled}, nil
+		if t.kind == ticketQuery {
+			// Another gateway may be running it. A worker that does not answer is no
+			// reason to fail, because most such tickets were never fetched.
+			_, _ = s.cfg.Coordinator.CancelRemote(ctx, t.id)
 		}
+		return flight.CancelFlightInfoResult{Status: flight.CancelStatusCancelled}, nil
 	}
 	if cancelled, err := s.cfg.Coordinator.CancelRemote(ctx, id); err != nil || cancelled {
 		return flight.CancelFlightInfoResult{Status: flight.CancelStatusCancelled}, s.fail(ctx, err)

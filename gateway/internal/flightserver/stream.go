@@ -1,13 +1,17 @@
 package flightserver
 
 import (
+	"bytes"
 	"context"
-	"strings"
+	"errors"
+	"io"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/statement"
+	"skein/sqlstate"
 )
 
 // DoGet streams a planned query. Statement tickets are served here and not by
@@ -22,20 +26,98 @@ func (s *Service) DoGet(ticket *flight.Ticket, stream flight.FlightService_DoGet
 	if err != nil {
 		return s.getListing(ticket, stream)
 	}
-	ctx := stream.Context()
-	handle := string(query.GetStatementHandle())
-	if strings.HasPrefix(handle, polledPrefix) {
-		return s.sql.sendPolled(handle, stream)
+	handle := query.GetStatementHandle()
+	if bytes.HasPrefix(handle, []byte(polledPrefix)) {
+		return s.sql.sendPolled(string(handle), stream)
 	}
-	q, err := s.sql.planned.takeUnless(handle, (*statement.Query).Retained)
-	if err != nil {
-		return s.sql.fail(ctx, err)
-	}
-	return s.send(q, stream)
+	return s.sql.fail(stream.Context(), s.sql.sendTicket(handle, stream))
 }
 
-// send runs a planned query for a client that reads its rows.
-func (s *Service) send(q *statement.Query, stream flight.FlightService_DoGetServer) error {
+// sendTicket streams the rows that a signed ticket stands for.
+func (s *sqlService) sendTicket(handle []byte, stream flight.FlightService_DoGetServer) error {
+	ctx := stream.Context()
+	t, err := s.verifyTicket(ctx, handle)
+	if err != nil {
+		return err
+	}
+	if !t.selfContained() {
+		q, err := s.planned.takeUnless(t.id, (*statement.Query).Retained)
+		if err != nil {
+			return s.notStored()
+		}
+		return s.send(q.ID, q, stream)
+	}
+	if err := s.checkTicket(t); err != nil {
+		return err
+	}
+	var q *statement.Query
+	if t.renewed {
+		q, _ = s.queries.get(t.id)
+	} else {
+		q = s.spendTicket(t)
+	}
+	if t.kind == ticketRows {
+		return sendRecording(t.stream, stream)
+	}
+	if q == nil {
+		if q, err = s.replan(ctx, t); err != nil {
+			return err
+		}
+	}
+	return s.send(t.id, q, stream)
+}
+
+// replan plans the query of a ticketQuery that this gateway has not cached.
+func (s *sqlService) replan(ctx context.Context, t *ticket) (*statement.Query, error) {
+	in, err := s.cfg.Sessions.Scope(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := &preparedStatement{definition: definition{text: t.text, untyped: t.untyped}}
+	if !t.untyped {
+		if p.stmt, err = s.cfg.Compiler.CompileIn(ctx, in, t.text); err != nil {
+			return nil, err
+		}
+		p.describe(p.stmt)
+	}
+	bound, err := p.receive(newPlayback(t.stream))
+	if err != nil {
+		return nil, err
+	}
+	stmt, args, err := s.withArguments(ctx, p, bound.args)
+	if err != nil {
+		return nil, err
+	}
+	if meaning(ctx, stmt) != t.meaning {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the query of the ticket has other columns or session settings here than where it was planned").
+			WithHint("run the query again, and fetch it in the same session")
+	}
+	q, err := s.cfg.Executor.Plan(ctx, stmt, args)
+	if err != nil {
+		return nil, err
+	}
+	// Workers may know the ticket's id from another gateway's run. A cancel matches the prefix.
+	q.ID = t.id + "-" + cluster.NewID()[:8]
+	return q, nil
+}
+
+func sendRecording(encoded []byte, to flight.DataStreamWriter) error {
+	for from := newPlayback(encoded); ; {
+		m, err := from.Recv()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := to.Send(m); err != nil {
+			return sqlstate.New(sqlstate.QueryCanceled, "the client went away: %w", err)
+		}
+	}
+}
+
+// send runs a planned query for a client that knows it by id.
+func (s *sqlService) send(id string, q *statement.Query, stream flight.FlightService_DoGetServer) error {
 	ctx := stream.Context()
 	if !q.Retained() {
 		defer q.Close()
@@ -43,13 +125,9 @@ func (s *Service) send(q *statement.Query, stream flight.FlightService_DoGetServ
 	var rows int64
 	if q.Committed() {
 		// The statement has committed. No limit on running statements may refuse its result.
-		return s.sql.fail(ctx, s.sql.cfg.Executor.Stream(ctx, q, stream, &rows))
+		return s.cfg.Executor.Stream(ctx, q, stream, &rows)
 	}
-	err := s.sql.cfg.Executor.Track(ctx, q.ID, "query", q.Text, &rows, func(ctx context.Context) error {
-		return s.sql.cfg.Executor.Stream(ctx, q, stream, &rows)
-	})
-	if err != nil {
-		return s.sql.fail(ctx, q.Failed(ctx, err))
-	}
-	return nil
+	return q.Failed(ctx, s.cfg.Executor.Track(ctx, id, "query", q.Text, &rows, func(ctx context.Context) error {
+		return s.cfg.Executor.Stream(ctx, q, stream, &rows)
+	}))
 }

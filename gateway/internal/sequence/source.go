@@ -64,9 +64,7 @@ func (s *source) end(ctx context.Context) {
 			u.ahead.Count = 0
 		}
 	}
-	// This opens the session of a client with a token. Without a session, currval fails.
-	_, _ = s.sessions.HandleOwner(ctx)
-	if owner, _ := s.sessions.Session(ctx); owner != nil {
+	if owner, _ := s.sessions.Attach(ctx); owner != nil { // Without a session, currval fails.
 		owner.WithDrawn(s.remember)
 	}
 }
@@ -169,7 +167,7 @@ func (s *source) fromSession(ctx context.Context, u *use) (value int64, err erro
 	}
 	if !known || s.find(id) == nil {
 		return 0, sqlstate.New(sqlstate.ObjectNotInState, "%s is not yet defined in this session", what).
-			WithHint("Call nextval first, from a client with cookies turned on, or use INSERT ... RETURNING.")
+			WithHint("Call nextval first, from a client with a session, or use INSERT ... RETURNING.")
 	}
 	return value, nil
 }

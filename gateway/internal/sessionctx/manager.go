@@ -134,22 +134,15 @@ func (m *Manager) Settings(ctx context.Context) (*session.Settings, error) {
 	return found.Settings(), nil
 }
 
-// HandleOwner returns the id of the session that owns the call's handles, or "".
-// It creates a session for a client with a token, so that its handles can be
-// counted.
-func (m *Manager) HandleOwner(ctx context.Context) (string, error) {
+// Attach returns the call's session, or creates one for a client with a token. Unlike
+// Require, it does not report the later loss of that session. It returns nil for a
+// client without a token.
+func (m *Manager) Attach(ctx context.Context) (*session.Session, error) {
 	found, err := m.Session(ctx)
-	if err == nil && found == nil {
-		token, ok := incomingToken(ctx)
-		if !ok {
-			return "", nil
-		}
-		found, err = m.store.Open(token, m.cluster.Caller(ctx).User)
+	if token, ok := incomingToken(ctx); ok && found == nil && err == nil {
+		return m.store.Open(token, m.cluster.Caller(ctx).User)
 	}
-	if err != nil {
-		return "", err
-	}
-	return found.ID, nil
+	return found, err
 }
 
 // Open returns the call's session, or creates one. Unlike Require it accepts a

@@ -25,6 +25,13 @@ func cookieToken(ctx context.Context) (session.Token, bool) {
 	return session.ParseCookies(metadata.ValueFromIncomingContext(ctx, "cookie"))
 }
 
+// ClientID returns the id in the client's token, or "". A session of that client has the
+// same id. It creates no session.
+func (m *Manager) ClientID(ctx context.Context) string {
+	token, _ := incomingToken(ctx)
+	return token.ID
+}
+
 // sendToken gives the client a token. A client that returns cookies needs only the cookie.
 func sendToken(ctx context.Context, token session.Token) {
 	reply := callheader.Of(ctx)

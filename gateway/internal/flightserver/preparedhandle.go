@@ -1,0 +1,133 @@
+package flightserver
+
+import (
+	"context"
+	"sync"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/compiler"
+	"skein/sqlstate"
+)
+
+// definition is what a gateway needs to compile a prepared statement.
+type definition struct {
+	text string
+	// untyped says that the text can only be compiled with the types of its arguments.
+	untyped bool
+	// result and parameters are the fingerprints of the schemas that the client was given.
+	result, parameters uint64
+}
+
+// preparedHandle is the content of a prepared statement's handle. It belongs to no
+// session or transaction.
+type preparedHandle struct {
+	id string
+	definition
+	// binding identifies the parameters that were bound. It is empty before the first DoPut.
+	binding string
+	// arguments is the recording of these parameters, or empty if they and the text exceed maxInline.
+	arguments []byte
+}
+
+func (h *preparedHandle) encode() []byte {
+	e := make(encoder, 0, 128+len(h.text)+len(h.arguments))
+	return e.text(h.id).text(h.text).flag(h.untyped).number(h.result).number(h.parameters).text(h.binding).bytes(h.arguments)
+}
+
+func decodePreparedHandle(payload []byte) (*preparedHandle, bool) {
+	d := decoder{rest: payload}
+	h := &preparedHandle{
+		id:         d.text(),
+		definition: definition{text: d.text(), untyped: d.flag(), result: d.number(), parameters: d.number()},
+		binding:    d.text(), arguments: d.bytes(),
+	}
+	return h, d.done()
+}
+
+// binding holds the parameters of one DoPut.
+type binding struct {
+	id   string
+	args arrowconv.Arguments
+	recording
+}
+
+// preparedStatement is a gateway's cached state of a handle. The text is compiled again
+// when the metadata changes, so a plan never outlives its tables.
+type preparedStatement struct {
+	definition
+	// restored says that the state was rebuilt from a handle.
+	restored bool
+
+	mu     sync.Mutex
+	stmt   *compiler.Statement // nil until it is compiled, and if it is untyped
+	bound  binding             // the last one on this gateway
+	caster arrowconv.Caster
+	// sent is the schema of the last parameter stream, and header is its encoding.
+	sent   *arrow.Schema
+	header []byte
+}
+
+// keepPrepared caches a statement whose parameters have the given size.
+func (s *sqlService) keepPrepared(ctx context.Context, id string, p *preparedStatement, argumentBytes int) {
+	s.prepared.put(id, s.cfg.Sessions.ClientID(ctx), p, len(p.text)+argumentBytes)
+}
+
+// verifyPrepared checks and decodes a client's handle.
+func (s *sqlService) verifyPrepared(ctx context.Context, handle []byte) (*preparedHandle, error) {
+	payload, err := s.signer.verify(ctx, forPrepared, handle)
+	if err != nil {
+		return nil, err
+	}
+	h, ok := decodePreparedHandle(payload)
+	if !ok {
+		return nil, unknownHandle(forPrepared).WithHint("another release issued it; prepare the statement again")
+	}
+	return h, nil
+}
+
+// openPrepared returns the content of a handle and this gateway's state for it.
+func (s *sqlService) openPrepared(ctx context.Context, handle []byte) (*preparedHandle, *preparedStatement, error) {
+	h, err := s.verifyPrepared(ctx, handle)
+	if err != nil {
+		return nil, nil, err
+	}
+	if p, ok := s.prepared.get(h.id); ok {
+		return h, p, nil
+	}
+	if _, closed := s.closed.get(h.id); closed {
+		return nil, nil, unknownHandle(forPrepared).WithHint("the statement was closed; prepare it again")
+	}
+	p := &preparedStatement{definition: h.definition, restored: true}
+	s.keepPrepared(ctx, h.id, p, 0)
+	return h, p, nil
+}
+
+// closePrepared makes this gateway refuse a handle. Other gateways do not learn of it.
+func (s *sqlService) closePrepared(id string) {
+	s.prepared.take(id)
+	s.closed.put(id, "", struct{}{}, 0)
+}
+
+// bindingOf returns the parameters that a handle stands for. A client that ignores the
+// handle which DoPut returns gets those bound last on this gateway. Consume says that they
+// are about to be executed.
+func (p *preparedStatement) bindingOf(h *preparedHandle, consume bool) (binding, error) {
+	p.mu.Lock()
+	last := p.bound
+	if consume && p.restored {
+		// The client's calls may reach several gateways. Its next parameters could go to
+		// another one, and these must not be used in their place.
+		p.bound = binding{}
+	}
+	p.mu.Unlock()
+	switch {
+	case h.binding == "" || h.binding == last.id:
+		return last, nil
+	case len(h.arguments) == 0:
+		return binding{}, sqlstate.New(sqlstate.InvalidParameter, "the parameters of the prepared statement are not on this gateway").
+			WithHint("parameters of more than 1 MiB stay on the gateway that received them; bind and execute through one gateway, or use bulk ingest")
+	}
+	return p.receive(newPlayback(h.arguments))
+}

@@ -1,0 +1,190 @@
+package flightserver
+
+import (
+	"context"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/statement"
+	"skein/planner"
+	"skein/sql/bind"
+)
+
+// ticketKind says how a gateway gets the rows of a ticket. No kind repeats a write.
+type ticketKind uint64
+
+const (
+	// ticketQuery holds a read-only query, which any gateway can plan again.
+	ticketQuery ticketKind = iota
+	// ticketRows holds the result of a statement that has run.
+	ticketRows
+	// ticketStored names a query or a result that only the issuing gateway has.
+	ticketStored
+	// ticketOnce is ticketStored for a query that writes. Renewing does not make it repeatable.
+	ticketOnce
+)
+
+// ticket is the content of the handle in a TicketStatementQuery.
+type ticket struct {
+	kind ticketKind
+	// id is the query's id. For ticketStored and ticketOnce it is the key in sqlService.planned.
+	id      string
+	expires time.Time
+	renewed bool // it may be fetched more than once
+
+	// The source of a ticketQuery, and the meaning that planning it again must have.
+	text    string
+	untyped bool
+	meaning uint64
+	// stream is the recording of a ticketQuery's parameters or of a ticketRows' result.
+	stream []byte
+}
+
+func (t *ticket) encode() []byte {
+	e := make(encoder, 0, 80+len(t.text)+len(t.stream))
+	e = e.number(uint64(t.kind)).text(t.id).number(uint64(t.expires.Unix())).flag(t.renewed)
+	return e.text(t.text).flag(t.untyped).number(t.meaning).bytes(t.stream)
+}
+
+func decodeTicket(payload []byte) (*ticket, bool) {
+	d := decoder{rest: payload}
+	t := &ticket{
+		kind: ticketKind(d.number()), id: d.text(), expires: time.Unix(int64(d.number()), 0), renewed: d.flag(),
+		text: d.text(), untyped: d.flag(), meaning: d.number(), stream: d.bytes(),
+	}
+	return t, d.done() && t.kind <= ticketOnce
+}
+
+// selfContained reports whether any gateway can serve the ticket.
+func (t *ticket) selfContained() bool { return t.kind == ticketQuery || t.kind == ticketRows }
+
+// source is what a query was planned from.
+type source struct {
+	stmt    *compiler.Statement
+	untyped bool // see definition
+	bound   binding
+}
+
+// ticketFor returns the ticket of a planned query. A ticket that is not self-contained has no id yet.
+func ticketFor(ctx context.Context, q *statement.Query, from source, inSession bool) *ticket {
+	st := from.stmt
+	_, settings := st.Bound.Statement.(*bind.Show)
+	switch {
+	case !readsOnly(st.Bound.Statement):
+		return &ticket{kind: ticketOnce}
+	case q.InTransaction(), settings && inSession, len(st.Text)+from.bound.size > maxInline:
+		return &ticket{kind: ticketStored}
+	}
+	return &ticket{kind: ticketQuery, id: q.ID, text: st.Text, untyped: from.untyped, meaning: meaning(ctx, st), stream: from.bound.encoded}
+}
+
+// readsOnly reports whether running a statement changes nothing, not even a sequence.
+func readsOnly(b bind.Statement) bool {
+	switch b := b.(type) {
+	case *bind.Query:
+		return !planner.NeedsSession(b.Node)
+	case *bind.Explain:
+		return !b.Analyze || readsOnly(b.Statement)
+	case *bind.Show:
+		return true
+	}
+	return false
+}
+
+// meaning hashes the result schema and all that affects how a text and its parameters are read.
+func meaning(ctx context.Context, st *compiler.Statement) uint64 {
+	return encoder(nil).number(fingerprint(st.Schema())).text(st.Scope.Key).flag(len(st.Params()) > 0 && isJava(ctx)).hash()
+}
+
+// issue signs a ticket that is valid for HandleTTL from now.
+func (s *sqlService) issue(ctx context.Context, t *ticket) (*flight.Ticket, error) {
+	t.expires = time.Now().Add(s.cfg.HandleTTL + time.Second) // the encoding rounds down
+	packed, err := flightsql.CreateStatementQueryTicket(s.signer.sign(ctx, forQuery, t.encode()))
+	return &flight.Ticket{Ticket: packed}, err
+}
+
+// verifyTicket checks and decodes the handle in a client's ticket.
+func (s *sqlService) verifyTicket(ctx context.Context, handle []byte) (*ticket, error) {
+	payload, err := s.signer.verify(ctx, forQuery, handle)
+	if err != nil {
+		return nil, err
+	}
+	t, ok := decodeTicket(payload)
+	if !ok {
+		return nil, unknownHandle(forQuery).WithHint("another release issued it")
+	}
+	return t, nil
+}
+
+// ticketState is what a gateway remembers of a self-contained ticket.
+type ticketState int
+
+const (
+	ticketSpent ticketState = iota + 1 // fetched or cancelled
+	ticketRenewed
+)
+
+// checkTicket refuses a self-contained ticket that has expired, or that this gateway knows
+// to be spent.
+func (s *sqlService) checkTicket(t *ticket) error {
+	switch state, _ := s.tickets.get(t.id); {
+	case state == ticketSpent:
+		return unknownHandle(forQuery).WithHint("the result was fetched or cancelled")
+	case state == ticketRenewed: // The client may still use the ticket that it had before.
+		t.renewed = true
+	case time.Now().After(t.expires):
+		return unknownHandle(forQuery).WithHint("a result must be fetched within %s", s.cfg.HandleTTL)
+	}
+	return nil
+}
+
+// spendTicket makes this gateway refuse a self-contained ticket. It returns the query that
+// was cached for it, or nil.
+func (s *sqlService) spendTicket(t *ticket) *statement.Query {
+	s.tickets.put(t.id, "", ticketSpent, 0)
+	q, _ := s.queries.take(t.id)
+	return q
+}
+
+// notStored is the error for a ticket that is not self-contained and not known here.
+func (s *sqlService) notStored() error {
+	return unknownHandle(forQuery).WithHint("this result can be fetched once, within %s, and only from the gateway that described it: "+
+		"it depends on a session or transaction, uses a sequence, writes, or needs a ticket of more than 1 MiB", s.cfg.HandleTTL)
+}
+
+// renewTicket extends the life of a ticket and returns its replacement.
+func (s *sqlService) renewTicket(ctx context.Context, handle []byte) (*flight.Ticket, error) {
+	t, err := s.verifyTicket(ctx, handle)
+	if err != nil {
+		return nil, err
+	}
+	if t.selfContained() {
+		if err := s.checkTicket(t); err != nil {
+			return nil, err
+		}
+		t.renewed = true
+		s.tickets.put(t.id, "", ticketRenewed, 0)
+	} else if q, err := s.planned.get(t.id); err != nil {
+		return nil, s.notStored()
+	} else if t.kind == ticketStored {
+		q.Retain()
+	}
+	return s.issue(ctx, t)
+}
+
+// cancelTicket gives up the result of a ticket, and reports whether there was one.
+func (s *sqlService) cancelTicket(t *ticket) bool {
+	if t.selfContained() {
+		live := s.checkTicket(t) == nil
+		s.spendTicket(t)
+		return live
+	}
+	q, err := s.planned.take(t.id)
+	if err == nil {
+		q.Close()
+	}
+	return err == nil
+}
