@@ -20,7 +20,7 @@ CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exe
 	./flightproto/... ./internal/cli/client/... ./internal/server/ops/... ./internal/files/store/... ./internal/files/reader/...
 
 # The Python code that ruff and mypy check.
-PYTHON := bench/python internal/files/parquetread/testdata
+PYTHON := bench/python examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata
 
 .PHONY: help
 help: ## List the targets
@@ -162,7 +162,7 @@ bench-clients: build ## Loading from Python against Go, 5 M rows; test-clients m
 	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: test-clients
-test-clients: build ## Run examples/, the programs of docs/clients and ADBC's validation suite against fresh servers; also needs python3 with venv, a JDK, Maven and Node
+test-clients: build ## Run examples/, the programs of docs/clients and ADBC's validation suite against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
 	./examples/run.sh
 	cd bench && $(GO) test ./adbc -count=1 -args -skein $(CURDIR)/bin/skein
 

@@ -11,9 +11,7 @@ ROWS, TABLETS = 100_000, 4
 
 
 def main(uri):
-    # The setting is the session's, which a client without cookies has not.
-    cookies = {"adbc.flight.sql.rpc.with_cookie_middleware": "true"}
-    with flight_sql.connect(uri, autocommit=True, db_kwargs=cookies) as connection, connection.cursor() as cursor:
+    with flight_sql.connect(uri, autocommit=True) as connection, connection.cursor() as cursor:
         cursor.execute("DROP TABLE IF EXISTS direct_python")
         cursor.execute(f"CREATE TABLE direct_python (id BIGINT PRIMARY KEY) PARTITION BY HASH (id) WITH (tablets = {TABLETS})")
         cursor.execute(f"INSERT INTO direct_python SELECT * FROM generate_series(1, {ROWS})")

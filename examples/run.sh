@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs every example, and the programs in docs/clients, against a fresh server and
 # compares what they print. Needs Go, python3 with venv, a JDK, Maven, openssl and Node;
-# packages go to examples/.cache.
+# one check also needs nginx. Packages go to examples/.cache.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 skein=${SKEIN:-./bin/skein}
@@ -121,6 +121,19 @@ echo "parameters of every type arrive, 100 of them in a batch" >"$work/setters_j
 check "Java, JDBC, setters" "$work/setters_java" java_example Setters
 echo "the edge values of 26 types came back as they were sent" >"$work/edges_java"
 check "Java, JDBC, edge values" "$work/edges_java" java_example Edges
+echo "the defaults work" >"$work/defaults_python"
+check "Python, ADBC, defaults" "$work/defaults_python" "$cache/venv/bin/python" examples/defaults_adbc.py "grpc://$address"
+echo "a Statement ran 1100 queries" >"$work/defaults_java"
+check "Java, JDBC, defaults" "$work/defaults_java" java_example Defaults
+if command -v nginx >/dev/null; then
+  printf '%s\n' "any gateway serves a statement, also after a restart" "each client has its own session" |
+    cat - "$work/defaults_java" >"$work/proxy"
+  export -f java_example
+  check "ADBC and JDBC behind nginx" "$work/proxy" "$cache/venv/bin/python" examples/proxy/check.py "$skein" \
+    bash -o pipefail -c 'address=$SKEIN_ADDR java_example Defaults'
+else
+  echo "SKIPPED ADBC and JDBC behind nginx: nginx is not on PATH"
+fi
 page python python
 check "docs/clients/python.md" "$cache/python/expected.txt" "$cache/venv/bin/python" -W ignore "$cache/python/snippet.py"
 page go go
