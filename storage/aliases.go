@@ -54,6 +54,7 @@ type (
 	Stage       = command.Stage
 	StageDelete = command.StageDelete
 	Truncate    = command.Truncate
+	Absorb      = command.Absorb
 	Prepare     = command.Prepare
 	Commit      = command.Commit
 	Abort       = command.Abort
@@ -89,6 +90,18 @@ const (
 
 // MaxDeleteRows is the maximum number of rows that one command deletes by RowID.
 const MaxDeleteRows = command.MaxDeleteRows
+
+// MaxSegments is the maximum number of segments that a transaction stages in one tablet.
+const MaxSegments = command.MaxSegments
+
+// Subtransaction is a part of a transaction. See [command.Subtransaction].
+type Subtransaction = command.Subtransaction
+
+// The flags of RowIDs. See [command.LockedRow] and [command.UncommittedRow].
+const (
+	LockedRow      = command.LockedRow
+	UncommittedRow = command.UncommittedRow
+)
 
 // EncodeCommand returns the log entry for a command. See [command.Encode].
 func EncodeCommand(c Command) ([]byte, error) { return command.Encode(c) }

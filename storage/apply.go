@@ -122,6 +122,8 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		return a.seal(c), nil
 	case command.Fence:
 		return a.fence(c), nil
+	case command.Absorb:
+		return a.absorb(c)
 	case command.Adopt:
 		return a.adopt(c)
 	}
@@ -273,12 +275,12 @@ func (a *applier) check(tx *transaction, promised, lists uint32) (*sqlstate.Erro
 	}
 	tx.effect = nil
 	e := tx.decided()
-	e.rows = tx.doomed()
+	tx.markDead(tx.sortDoomed())
 	if why := a.checkDeletes(tx); why != nil {
 		return why, nil
 	}
 	if len(a.t.Table().PrimaryKey) > 0 {
-		return a.checkKeys(tx, segments)
+		return a.checkKeys(tx, nil, segments)
 	}
 	for _, s := range segments {
 		e.inserted += uint64(s.meta.Rows)

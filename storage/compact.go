@@ -366,10 +366,22 @@ func (t *Tablet) quiet() bool {
 }
 
 // historyStart is the timestamp before which row times may be forgotten.
-func (t *Tablet) historyStart() uint64 { return t.store.opts.before(t.store.opts.History) }
+func (t *Tablet) historyStart() uint64 { return t.store.historyBefore(t.store.opts.History) }
 
 // deletesStart is the timestamp up to which deleted rows may be left out.
-func (t *Tablet) deletesStart() uint64 { return t.store.opts.before(t.store.opts.DeletedHistory) }
+func (t *Tablet) deletesStart() uint64 { return t.store.historyBefore(t.store.opts.DeletedHistory) }
+
+// RetainHistory keeps what readers at a timestamp and later need, beyond Options.History and
+// Options.DeletedHistory. It replaces the previous request. Neither 0 nor a future time keeps anything.
+func (s *Store) RetainHistory(ts uint64) { s.retained.Store(ts) }
+
+// historyBefore is the timestamp that lies so far in the past, or the retained one.
+func (s *Store) historyBefore(d time.Duration) uint64 {
+	if retained := s.retained.Load(); retained != 0 {
+		return min(retained, s.opts.before(d))
+	}
+	return s.opts.before(d)
+}
 
 // before is the timestamp that lies so far in the past.
 func (o Options) before(d time.Duration) uint64 {

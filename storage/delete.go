@@ -68,17 +68,15 @@ func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 		if other == tx || !other.prepared {
 			continue
 		}
-		if tx.truncates() || other.truncates() || e.rows.Intersects(&other.effect.rows) {
+		if o := other.effect; tx.truncates() || other.truncates() || e.rows.Intersects(&o.rows) || e.rows.Intersects(&o.locked) || e.locked.Intersects(&o.rows) {
 			return a.concurrentDelete()
 		}
 	}
 	if e.deleted > 0 && e.rows.Maximum() >= a.st.counters.nextRow {
 		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s deletes row %d, which never was", tx.id, e.rows.Maximum())
 	}
-	for ids := range manifest.RowChunks(&e.rows, command.MaxDeleteRows) {
-		if a.anyGone(ids) {
-			return a.concurrentDelete()
-		}
+	if anyGone(a.st.manifest, &e.rows) || anyGone(a.st.manifest, &e.locked) {
+		return a.concurrentDelete()
 	}
 	if tx.truncates() {
 		e.deleted = a.st.rows
@@ -86,22 +84,22 @@ func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 	return nil
 }
 
-// anyGone reports whether a row with one of the ascending ids is deleted.
-func (a *applier) anyGone(ids []uint64) bool {
-	gone := false
-	missing := locate(a.st.manifest, ids, func(i int, rows []uint32) {
-		seg := a.st.manifest[i]
-		if gone = gone || seg.Dropped != 0; gone || seg.Deletes == nil {
-			return
+// anyGone reports whether one of the rows is deleted.
+func anyGone(entries []*manifest.Entry, set *manifest.RowSet) bool {
+	for ids := range manifest.RowChunks(set, command.MaxDeleteRows) {
+		gone := false
+		missing := locate(entries, ids, func(i int, rows []uint32) {
+			seg := entries[i]
+			gone = gone || seg.Dropped != 0 || seg.Deletes != nil && slices.ContainsFunc(rows, func(row uint32) bool {
+				_, dead := seg.Deletes.DeletedAt(int(row))
+				return dead
+			})
+		})
+		if gone || missing > 0 {
+			return true
 		}
-		for _, row := range rows {
-			if _, dead := seg.Deletes.DeletedAt(int(row)); dead {
-				gone = true
-				return
-			}
-		}
-	})
-	return gone || missing > 0
+	}
+	return false
 }
 
 func (a *applier) concurrentDelete() *sqlstate.Error {

@@ -60,6 +60,8 @@ type Options struct {
 // goroutines that compact tablets and reclaim space. It is safe for
 // concurrent use.
 type Store struct {
+	retained atomic.Uint64 // see RetainHistory
+
 	db    *kv.DB
 	opts  Options
 	log   *slog.Logger

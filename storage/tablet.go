@@ -319,7 +319,7 @@ func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match 
 	}
 	for _, tx := range st.txns {
 		if tx.prepared {
-			tx.effect.rows = tx.doomed()
+			tx.sortDoomed()
 			tx.effect.rows.Or(&tx.effect.replaced)
 		}
 	}

@@ -98,7 +98,8 @@ func decodeStagedDelete(value []byte) (*stagedDelete, error) {
 
 // effect is what a checked transaction does besides adding its segments.
 type effect struct {
-	rows manifest.RowSet // it deletes; all of them exist
+	rows   manifest.RowSet // it deletes; all of them exist
+	locked manifest.RowSet // that nobody else may delete
 	// dead lists, by segment, rows of its own that nobody gets to see, ascending.
 	dead     map[uint32][]uint32
 	replaced manifest.RowSet // those of rows that make room for a key

@@ -36,17 +36,19 @@ type keyCheck struct {
 }
 
 // checkKeys decides the effect of a transaction's segments, or reports why it
-// cannot commit.
-func (a *applier) checkKeys(tx *transaction, segments []*stagedSegment) (*sqlstate.Error, error) {
+// cannot commit. The keys of its checked segments are known to be free.
+func (a *applier) checkKeys(tx *transaction, checked, segments []*stagedSegment) (*sqlstate.Error, error) {
 	c := &keyCheck{a: a, tx: tx, e: tx.effect}
 	for _, other := range a.st.txns {
-		if other != tx && other.prepared && !other.effect.rows.IsEmpty() {
-			c.held = append(c.held, &other.effect.rows)
+		if other != tx && other.prepared {
+			c.held = append(c.held, &other.effect.rows, &other.effect.locked)
 		}
 	}
+	for _, s := range checked {
+		c.add(s)
+	}
 	for _, s := range segments {
-		set := &keySet{a: a, id: s.id, meta: s.meta, seq: s.seq}
-		c.sets = append(c.sets, set)
+		set := c.add(s)
 		check := c.strict
 		if s.mode != command.OnConflictError {
 			check = func(set *keySet) ([]byte, error) { return nil, c.lenient(set, s.mode) }
@@ -55,7 +57,7 @@ func (a *applier) checkKeys(tx *transaction, segments []*stagedSegment) (*sqlsta
 			if err != nil {
 				return nil, err
 			}
-			return duplicateKey(a.t.Table(), dup), nil
+			return DuplicateKey(a.t.Table(), dup), nil
 		}
 	}
 	if err := c.againstPrepared(); err != nil {
@@ -73,6 +75,16 @@ func (a *applier) checkKeys(tx *transaction, segments []*stagedSegment) (*sqlsta
 	return nil, nil
 }
 
+// add appends the set of a segment, less the rows that the transaction has deleted again.
+func (c *keyCheck) add(s *stagedSegment) *keySet {
+	set := &keySet{a: c.a, id: s.id, meta: s.meta, seq: s.seq}
+	for _, row := range c.e.dead[s.seq] {
+		set.dead.set(int(row), s.meta.Rows)
+	}
+	c.sets = append(c.sets, set)
+	return set
+}
+
 // smaller returns the smaller of two keys, of which an empty one is above all.
 func smaller(a, b []byte) []byte {
 	if len(a) > 0 && (len(b) == 0 || bytes.Compare(a, b) <= 0) {
@@ -85,9 +97,12 @@ func smaller(a, b []byte) []byte {
 func (c *keyCheck) strict(set *keySet) (best []byte, err error) {
 	best = set.meta.Key.Duplicate
 	c.e.inserted += uint64(set.meta.Rows)
-	err = c.committed(set, func(seg *manifest.Entry, key []byte, _, other int) bool {
+	err = c.committed(set, func(seg *manifest.Entry, key []byte, row, other int) bool {
 		if len(best) > 0 && bytes.Compare(key, best) >= 0 {
 			return false
+		}
+		if set.dead.has(row) {
+			return true
 		}
 		switch c.state(seg, other) {
 		case rowGone:
@@ -101,11 +116,11 @@ func (c *keyCheck) strict(set *keySet) (best []byte, err error) {
 	})
 	for i := 0; err == nil && i < len(c.sets)-1; i++ {
 		earlier := c.sets[i]
-		err = set.each(earlier, func(key []byte, _, other int) bool {
+		err = set.each(earlier, func(key []byte, row, other int) bool {
 			if len(best) > 0 && bytes.Compare(key, best) >= 0 {
 				return false
 			}
-			if earlier.dead.has(other) {
+			if set.dead.has(row) || earlier.dead.has(other) {
 				return true
 			}
 			best = bytes.Clone(key)
@@ -462,7 +477,8 @@ func (s *keySet) load() (err error) {
 	return err
 }
 
-func duplicateKey(table *catalog.Table, key []byte) *sqlstate.Error {
+// DuplicateKey returns error 23505 for an encoded primary key.
+func DuplicateKey(table *catalog.Table, key []byte) *sqlstate.Error {
 	return sqlstate.New(sqlstate.UniqueViolation,
 		"duplicate key value violates unique constraint %q", table.PrimaryKeyName()).
 		WithDetail("%s already exists.", keyText(table, key))

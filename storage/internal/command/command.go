@@ -10,7 +10,7 @@ import (
 )
 
 // Command is one replicated step of a transaction on one tablet: Begin, Stage,
-// StageDelete, Truncate, Prepare, Commit, Abort, Resolve or Adopt. Txn is an id
+// StageDelete, Truncate, Absorb, Prepare, Commit, Abort, Resolve or Adopt. Txn is an id
 // the coordinator made up, unique for ever; repeating a step returns the first
 // answer. Hold is about time and Seal about the tablet: they belong to no
 // transaction.
@@ -141,6 +141,7 @@ const (
 	kindSeal        commandKind = 10
 	kindAdopt       commandKind = 11
 	kindFence       commandKind = 12
+	kindAbsorb      commandKind = 13
 )
 
 func (Stage) kind() commandKind       { return kindStage }
@@ -168,7 +169,9 @@ const (
 	deletesCommandVersion = 2
 	// boundsCommandVersion has no write epoch. Commands without one are still written in it.
 	boundsCommandVersion = 3
-	commandVersion       = 4
+	// epochCommandVersion has no Absorb and no flags in RowIDs.
+	epochCommandVersion = 4
+	commandVersion      = 5
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
 	MaxDeleteRows = 1 << 18
 	// maxTxnID bounds the bytes of a transaction id.
@@ -202,8 +205,10 @@ func Encode(c Command) ([]byte, error) {
 		return nil, fmt.Errorf("encoding a command: %w", err)
 	}
 	b := append(make([]byte, 0, size+len(c.txn())), boundsCommandVersion, byte(c.kind()))
-	if epoch := epochOf(c); epoch != 0 {
-		b[0] = commandVersion
+	if epoch, newest := epochOf(c), needsVersion5(c); epoch != 0 || newest {
+		if b[0] = epochCommandVersion; newest {
+			b[0] = commandVersion
+		}
 		b = binary.LittleEndian.AppendUint64(b, epoch)
 	}
 	b = c.append(b)
@@ -225,6 +230,10 @@ func checkCommand(c Command) error {
 		mode = c.OnConflict
 	case StageDelete:
 		rows = len(c.Rows)
+	case Absorb:
+		if len(c.Subtransactions) > MaxSegments {
+			return fmt.Errorf("%d subtransactions, the bound is %d", len(c.Subtransactions), MaxSegments)
+		}
 	case Commit:
 		rows, mode = len(c.InlineDelete), c.OnConflict
 	}
@@ -315,6 +324,8 @@ func readCommand(r *wire.Reader, version byte, kind commandKind) Command {
 		c := Seal{Job: r.Uint64(), Number: r.Uint64(), Timestamp: r.Uint64(), Release: r.Byte() == 1}
 		c.Bounds = bounds()
 		return c
+	case kindAbsorb:
+		return readAbsorb(r)
 	case kindAdopt:
 		return readAdopt(r)
 	case kindHold:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
+	"slices"
 
 	"skein/storage/internal/segment"
 	"skein/storage/internal/wire"
@@ -168,6 +169,22 @@ func (d *DeleteBitmap) With(total int, rows []uint32, ts uint64) (out *DeleteBit
 		changed = append(changed, k)
 	}
 	return bitmapOfPages(pages), changed
+}
+
+// Backdated is With for a timestamp before all others. Rows that are marked already take it too.
+func (d *DeleteBitmap) Backdated(total int, rows []uint32, ts uint64) *DeleteBitmap {
+	if d == nil || !slices.ContainsFunc(rows, func(row uint32) bool { _, dead := d.DeletedAt(int(row)); return dead }) {
+		out, _ := d.With(total, rows, ts)
+		return out
+	}
+	var others []Tombstone
+	d.Each(func(t Tombstone) {
+		if _, named := slices.BinarySearch(rows, t.Row); !named {
+			others = append(others, t)
+		}
+	})
+	out, _ := NewDeleteBitmap(total, others).With(total, rows, ts)
+	return out
 }
 
 // CountAt returns the number of rows in [from, to) that were deleted at or before

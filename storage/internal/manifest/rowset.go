@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 )
@@ -27,4 +28,15 @@ func RowChunks(set *RowSet, size uint64) iter.Seq[[]uint64] {
 			}
 		}
 	}
+}
+
+// RowsBelow returns the ids below a bound.
+func RowsBelow(set *RowSet, bound uint64) (below RowSet) {
+	for ids := range RowChunks(set, 1<<16) {
+		n, _ := slices.BinarySearch(ids, bound)
+		if below.AddMany(ids[:n]); n < len(ids) {
+			break
+		}
+	}
+	return below
 }

@@ -1,0 +1,100 @@
+package storage
+
+import (
+	"skein/sqlstate"
+	"skein/storage/internal/command"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+)
+
+func (a *applier) absorb(c command.Absorb) (command.Result, error) {
+	tx := a.st.transaction(c.Txn)
+	if tx.prepared || len(tx.segments) > 0 { // a repetition
+		return command.Result{Outcome: tx.outcome()}, nil
+	}
+	segments, err := a.st.segmentsOf(c.Subtransactions)
+	if err != nil || len(segments) > command.MaxSegments {
+		return a.abort(c.Txn, errStagedRowsLost())
+	}
+	for _, sub := range c.Subtransactions {
+		if absorbed := a.st.txns[sub.Txn]; absorbed != nil && absorbed != tx {
+			if err := a.forget(absorbed, false); err != nil {
+				return command.Result{}, err
+			}
+		}
+	}
+	for _, s := range segments {
+		tx.segments[s.seq] = s
+		if err := a.set(stagedKey(tx.id, s.seq), s.encode()); err != nil {
+			return command.Result{}, err
+		}
+	}
+	return command.Result{Outcome: command.Staged}, nil
+}
+
+func errStagedRowsLost() *sqlstate.Error {
+	return sqlstate.New(sqlstate.SerializationFailure, "the uncommitted rows of the transaction were dropped").
+		WithDetail("Its gateway was silent for too long, or the rows held up a split or merge.").
+		WithHint("Run the transaction again.")
+}
+
+// segmentsOf returns copies of the segments of subtransactions, numbered in order. The error
+// is ErrNotStaged if the tablet has yet to apply one of them, or has forgotten it.
+func (st *tabletState) segmentsOf(subs []command.Subtransaction) (all []*stagedSegment, err error) {
+	for _, sub := range subs {
+		if _, finished := st.finished[sub.Txn]; finished {
+			return nil, errStagedRowsLost()
+		}
+		tx := st.txns[sub.Txn]
+		if tx == nil || tx.prepared {
+			return nil, ErrNotStaged
+		}
+		segments, why := tx.inOrder(sub.Segments)
+		if why != nil {
+			return nil, ErrNotStaged
+		}
+		for _, s := range segments {
+			numbered := *s
+			numbered.seq = uint32(len(all))
+			all = append(all, &numbered)
+		}
+	}
+	return all, nil
+}
+
+// firstUncommitted returns the RowID that the first row of a staged segment has until the commit.
+func firstUncommitted(segmentID uint64) uint64 {
+	return command.UncommittedRow | segmentID*segment.MaxRows
+}
+
+// sortDoomed sets the rows that the transaction deletes and locks, from its lists. It
+// returns the transaction's own rows that the lists name.
+func (t *transaction) sortDoomed() (own manifest.RowSet) {
+	e := t.decided()
+	if e.rows = t.doomed(); e.rows.IsEmpty() || e.rows.Maximum() < command.LockedRow {
+		return own
+	}
+	flagged := e.rows.Iterator()
+	for flagged.AdvanceIfNeeded(command.LockedRow); flagged.HasNext(); {
+		if id := flagged.Next(); id >= command.UncommittedRow {
+			own.Add(id)
+		} else {
+			e.locked.Add(id &^ command.LockedRow)
+		}
+	}
+	e.rows = manifest.RowsBelow(&e.rows, command.LockedRow)
+	return own
+}
+
+// markDead notes own rows as rows that nobody gets to see.
+func (t *transaction) markDead(own manifest.RowSet) {
+	if own.IsEmpty() {
+		return
+	}
+	for _, s := range t.segments {
+		first, ids := firstUncommitted(s.id), own.Iterator()
+		for ids.AdvanceIfNeeded(first); ids.HasNext() && ids.PeekNext() < first+uint64(s.meta.Rows); {
+			t.effect.dead[s.seq] = append(t.effect.dead[s.seq], uint32(ids.Next()-first))
+		}
+	}
+}

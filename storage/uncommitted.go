@@ -1,0 +1,127 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"skein/sqlstate"
+	"skein/storage/internal/command"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+)
+
+// RowSet is a compressed set of RowIDs.
+type RowSet = manifest.RowSet
+
+// Uncommitted is what an open transaction has done to a tablet.
+type Uncommitted struct {
+	// Subtransactions have staged its rows.
+	Subtransactions []Subtransaction
+	// Deleted has committed rows, and rows of its own.
+	Deleted RowSet
+}
+
+// ErrNotStaged says that a replica lacks the segments of a subtransaction. It may be behind.
+var ErrNotStaged = errors.New("the replica lacks uncommitted rows of the transaction")
+
+// SnapshotWith is Snapshot for a transaction, which also sees its own writes. The RowIDs of
+// its own rows have the flag UncommittedRow.
+func (t *Tablet) SnapshotWith(ts uint64, own *Uncommitted) (*Snapshot, error) {
+	s, err := t.Snapshot(ts)
+	if err != nil {
+		return nil, err
+	}
+	if s.view, err = t.overlay(s.view, own); err != nil {
+		s.Release()
+		return nil, err
+	}
+	return s, nil
+}
+
+// overlay returns a pinned view with a transaction's writes in it, at the earliest timestamp.
+// The pin protects the staged segments too, because it is older than their removal.
+func (t *Tablet) overlay(pinned *view, own *Uncommitted) (*view, error) {
+	const always = 1
+	v := *pinned
+	v.manifest = slices.Clone(v.manifest)
+	if len(own.Subtransactions) > 0 {
+		t.applyMu.Lock()
+		segments, err := t.state.segmentsOf(own.Subtransactions)
+		if t.state.instance != v.instance { // a Raft snapshot was installed
+			err = ErrNotStaged
+		}
+		t.applyMu.Unlock()
+		if err != nil {
+			return pinned, err
+		}
+		slices.SortFunc(segments, func(a, b *stagedSegment) int { return cmp.Compare(a.id, b.id) })
+		for _, s := range segments {
+			entry := manifest.NewEntry(s.id, s.meta, firstUncommitted(s.id), []manifest.CommitRun{{TS: always}})
+			v.manifest, v.keys, v.rows = append(v.manifest, entry), v.keys.Add(entry), v.rows+uint64(s.meta.Rows)
+		}
+	}
+	for ids := range manifest.RowChunks(&own.Deleted, command.MaxDeleteRows) {
+		locate(v.manifest, ids, func(i int, rows []uint32) {
+			entry := *v.manifest[i]
+			entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, rows, always)
+			v.manifest[i] = &entry
+		})
+	}
+	return &v, nil
+}
+
+// AnyDeleted reports whether one of the committed rows has been deleted by now.
+func (t *Tablet) AnyDeleted(rows *RowSet) bool { return anyGone(t.view.Load().manifest, rows) }
+
+// FindKeys calls found for each encoded primary key that a row has, until that returns false.
+// It sees the rows of a timestamp, or with 0 the latest, and the writes of own. Unlike a
+// Snapshot it ignores prepared transactions.
+func (t *Tablet) FindKeys(ts uint64, own *Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) (err error) {
+	if err := t.failure(); err != nil {
+		return err
+	}
+	s := &Snapshot{tablet: t, ts: cmp.Or(ts, math.MaxUint64), view: t.pinView()}
+	defer s.Release()
+	if s.view, err = t.overlay(s.view, own); err != nil {
+		return err
+	}
+	database := t.store.db.NewReader()
+	defer database.Close()
+	reader := s.chunks(nil, t.Table())
+	reader.read = database.Read
+	for _, key := range keys {
+		units, err := s.lookUp(reader, nil, []segment.KeyProbe{{Key: key, Hash: xxhash.Sum64(key)}})
+		if err != nil || len(units) > 0 && !found(key, units[0].segment.RowID(units[0].from)) {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckKeys reports what a commit would now say against the primary keys that the last
+// subtransaction has staged. It changes nothing.
+func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
+	t.applyMu.Lock()
+	defer t.applyMu.Unlock()
+	if err := t.failure(); err != nil || len(own.Subtransactions) == 0 || len(t.Table().PrimaryKey) == 0 {
+		return nil, err
+	}
+	segments, err := t.state.segmentsOf(own.Subtransactions)
+	if err != nil {
+		return nil, err
+	}
+	tx := newTransaction("")
+	for _, s := range segments {
+		tx.segments[s.seq] = s
+	}
+	tx.deletes[0] = &stagedDelete{rows: own.Deleted}
+	tx.markDead(tx.sortDoomed())
+	a := &applier{t: t, st: t.state, batch: t.store.db.NewAtomicBatch()}
+	defer a.batch.Discard()
+	last := len(segments) - int(own.Subtransactions[len(own.Subtransactions)-1].Segments)
+	return a.checkKeys(tx, segments[:last], segments[last:])
+}
