@@ -311,3 +311,22 @@ const (
 
 // IdentityFile is the name of the file that marks a data directory.
 const IdentityFile = datadir.IdentityFile
+
+// The commands of transactions that change the catalog.
+const (
+	MetaPreviewChanges     = meta.CmdPreviewChanges
+	MetaCommitTransaction  = meta.CmdCommitTransaction
+	MetaResolveTransaction = meta.CmdResolveTransaction
+)
+
+// Their requests and parts. Package [meta] documents them.
+type (
+	CatalogChange      = meta.CatalogChange
+	Preview            = meta.Preview
+	PreviewChanges     = meta.PreviewChanges
+	CommitTransaction  = meta.CommitTransaction
+	ResolveTransaction = meta.ResolveTransaction
+)
+
+// SettingAnnounceTransactions makes SqlInfo announce transactions to every client.
+const SettingAnnounceTransactions = meta.SettingAnnounceTransactions

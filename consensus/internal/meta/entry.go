@@ -21,11 +21,15 @@ const (
 	metaFormat     = 1
 	metaFormat2    = 2
 	metaFormat3    = 3
+	metaFormat4    = 4
 	metaHeaderSize = len(metaMagic) + 1 + 4
 )
 
 // formatOf returns the format version that a request is written in.
 func formatOf(command string, request any) byte {
+	if commands[command].flags&format4 != 0 {
+		return metaFormat4
+	}
 	if r, ok := request.(extensible); commands[command].flags&format3 != 0 || ok && r.needsFormat3() {
 		return metaFormat3
 	}
@@ -76,8 +80,8 @@ func DecodeEntry(entry []byte) (MetaCommand, error) {
 		return c, fmt.Errorf("%w: no header", errBadMetaEntry)
 	}
 	format := entry[len(metaMagic)]
-	if format < metaFormat || format > metaFormat3 {
-		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat3)
+	if format < metaFormat || format > metaFormat4 {
+		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat4)
 	}
 	payload := entry[metaHeaderSize:]
 	if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(entry[len(metaMagic)+1:]) {

@@ -31,7 +31,8 @@ type counters struct {
 	NextUser    uint64           `json:"next_user,omitempty"`   // the last one's id
 	NextSchema  uint64           `json:"next_schema,omitempty"` // the last one given
 	NextLease   uint64           `json:"next_lease,omitempty"`  // the last one given
-	Beats       uint64           `json:"beats,omitempty"`       // heartbeats taken
+	NextOutcome uint64           `json:"next_outcome,omitempty"`
+	Beats       uint64           `json:"beats,omitempty"` // heartbeats taken
 }
 
 // Change tells who must learn of the effects of commands.

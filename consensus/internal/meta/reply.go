@@ -19,6 +19,10 @@ type TableReply struct {
 	Values *ValueRange `json:"values,omitempty"`
 	// Job is what a command about one left it as.
 	Job *Job `json:"job,omitempty"`
+	// Preview is what the changes of an open transaction would do.
+	Preview *Preview `json:"preview,omitempty"`
+	// Timestamp is that of a committed transaction, and 0 for an aborted one.
+	Timestamp uint64 `json:"timestamp,omitempty"`
 	// Node is the node that a redeemed token has admitted.
 	Node *NodeInfo `json:"node,omitempty"`
 }

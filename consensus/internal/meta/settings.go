@@ -54,11 +54,15 @@ const (
 	SettingSpreadBytes  = "spread_bytes"
 )
 
+// SettingAnnounceTransactions is read by gateways.
+const SettingAnnounceTransactions = "announce_transactions"
+
 // leastRepairAfter is the least value of the setting, a few heartbeats.
 const leastRepairAfter = 20 * time.Second
 
 // clusterSettings are all settings, by name.
 var clusterSettings = []Setting{
+	{SettingAnnounceTransactions, "false", "whether Flight SQL announces transactions to every client; Python's ADBC then needs commit()", boolValue},
 	{SettingMetaVoters, "3", "how many nodes vote in the meta group, if there are so many", oneOf("1", "3", "5")},
 	{SettingRebalance, "true", "whether replicas and leaderships move to even out what nodes carry", boolValue},
 	{SettingRebalanceMoves, "4", "how many replicas the cluster moves by itself at once", intValue(1, 64)},

@@ -39,6 +39,7 @@ const (
 	recordUser     = 'u'
 	recordView     = 'w'
 	recordComments = 'd'
+	recordOutcome  = 'a'
 )
 
 // State is the metadata in memory. Its methods implement the commands that span
@@ -58,6 +59,8 @@ type State struct {
 	keys     []catalog.SigningKey    // oldest first
 	settings map[string]string       // those that were set
 	comments map[string]string       // see MetaSnapshot.Comments
+
+	outcomes []outcome // of transactions, oldest first
 
 	answers map[string][]byte // encoded answers by request id
 	order   []string          // request ids in log order
@@ -168,6 +171,11 @@ func (s *State) Load(key, value []byte) error {
 		var u User
 		if err = json.Unmarshal(value, &u); err == nil {
 			s.users.byName[u.Name] = u
+		}
+	case recordOutcome:
+		var o outcome
+		if err = json.Unmarshal(value, &o); err == nil {
+			s.outcomes = append(s.outcomes, o)
 		}
 	case recordAnswer:
 		var a answerRecord
