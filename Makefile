@@ -16,7 +16,7 @@ RELEASE := 5dc2c47
 SHELL   := bash
 
 # The packages that start goroutines. `make test-long` runs them with the race detector.
-CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... \
+CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... ./internal/locktable/... \
 	./flightproto/... ./internal/cli/client/... ./internal/server/ops/... ./internal/files/store/... ./internal/files/reader/...
 
 # The Python code that ruff and mypy check.

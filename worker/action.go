@@ -34,6 +34,8 @@ func (s *Server) actionTypes() []actionType {
 		{flightproto.ActionRenew, "Keep a fragment that nobody reads yet for another while", framed(s.auth, s.fragments.renew)},
 		{flightproto.ActionReport, "End a query that is measured and tell what its fragments did", framed(s.auth, s.fragments.report)},
 		{flightproto.ActionTransact, "Prepare, commit, abort or resolve a transaction on one tablet", framed(s.auth, s.writes.transact)},
+		{flightproto.ActionLock, "Lock rows and keys of one tablet for a transaction", framed(s.auth, s.writes.lock)},
+		{flightproto.ActionKeep, "Renew open transactions and release the locks of ended ones", framed(s.auth, s.writes.keep)},
 		{flightproto.ActionMeta, "Run a command or read of the meta group", s.metaAction},
 		{flightproto.ActionStatus, "Tell the state of the worker and its tablets, as JSON", s.statusAction},
 		{flightproto.ActionMaintain, "Compact or analyze the replica of a tablet", s.maintainAction},

@@ -63,6 +63,9 @@ func (w *write) stageList() error {
 	if len(w.deletes.pending) == 0 {
 		return nil
 	}
+	if err := w.lockRows(w.deletes.pending); err != nil {
+		return err
+	}
 	w.touched = true
 	err := w.propose(w.ctx, storage.StageDelete{
 		Txn: w.header.GetTransactionId(), Seq: w.deletes.lists, Snapshot: w.header.GetSnapshot(), Rows: w.deletes.pending,

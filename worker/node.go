@@ -146,6 +146,9 @@ func (n realNode) Tablet(id catalog.TabletID) (Tablet, bool) {
 	return LocalTablet(t), true
 }
 
+// RetainHistory is storage.Store.RetainHistory.
+func (n realNode) RetainHistory(timestamp uint64) { n.node.Store().RetainHistory(timestamp) }
+
 func (n realNode) MetaStatus() consensus.MetaStatus { return n.node.Meta().Status() }
 
 func (n realNode) Tablets() []consensus.TabletStatus { return n.node.Host().Tablets() }

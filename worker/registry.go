@@ -44,9 +44,10 @@ type query struct {
 	id              string
 	snapshot        uint64 // HLC timestamp of its reads
 	metadataVersion uint64
-	write           *pb.WriteHeader // the transaction of its TabletWrites, or nil
-	authorization   []byte          // envelope that the query was started with, for other workers
-	measured, timed bool            // its fragments are profiled, with their times
+	write           *pb.WriteHeader   // the transaction of its TabletWrites, or nil
+	uncommitted     []*pb.Uncommitted // of its transaction
+	authorization   []byte            // envelope that the query was started with, for other workers
+	measured, timed bool              // its fragments are profiled, with their times
 	budget          *exec.Budget
 	pins            *pins
 	scans           scans

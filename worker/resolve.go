@@ -34,8 +34,9 @@ type resolver struct {
 // beyond it may be aborted before their slowest participant is prepared.
 const maxKept = 10_000
 
-// keep notes that the coordinator of a transaction lives.
-func (r *resolver) keep(txn string) {
+// keep notes that the coordinator of transactions lives.
+func (r *resolver) keep(txns ...string) {
+	r.service.locks.Renew(txns...)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.service.now()
@@ -44,8 +45,10 @@ func (r *resolver) keep(txn string) {
 			delete(r.kept, known)
 		}
 	}
-	if len(r.kept) < maxKept {
-		r.kept[txn] = now
+	for _, txn := range txns {
+		if _, known := r.kept[txn]; known || len(r.kept) < maxKept {
+			r.kept[txn] = now
+		}
 	}
 }
 
@@ -63,8 +66,8 @@ func (r *resolver) renew(tablet catalog.TabletID, txn string) {
 func (r *resolver) lives(txn string, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	heard, ok := r.kept[txn]
-	return ok && r.service.now().Sub(heard) < within
+	oldest := r.service.now().Add(-within)
+	return r.kept[txn].After(oldest) || r.kept[flightproto.ParentTransaction(txn)].After(oldest)
 }
 
 // waiting is an unfinished transaction on a tablet.
@@ -103,6 +106,8 @@ func (r *resolver) run() {
 
 // round looks at all tablets led here once.
 func (r *resolver) round(ctx context.Context) {
+	r.service.locks.Expire(lockLease)
+	r.service.retainHistory(0)
 	now := r.service.now()
 	r.mu.Lock()
 	for _, w := range r.renewed {
@@ -127,12 +132,20 @@ func (r *resolver) round(ctx context.Context) {
 		}
 		for _, t := range tablet.Staged() {
 			idle, alone := r.idle(seen, waiting{id, t.Txn, storage.Staged}, t.Bytes, now), r.service.cfg.stagedAlone
-			if idle >= r.service.cfg.stagedIdle || idle >= alone && !r.lives(t.Txn, alone) {
+			if idle >= r.service.cfg.stagedIdle && !r.mayIdle(id, t.Txn) || idle >= alone && !r.lives(t.Txn, alone) {
 				r.drop(ctx, id, t.Txn)
 			}
 		}
 	}
 	r.seen = seen
+}
+
+// mayIdle reports whether staged rows may wait for as long as their coordinator lives. Those
+// of a subtransaction may, unless they hold up a split or merge.
+func (r *resolver) mayIdle(tablet catalog.TabletID, txn string) bool {
+	job, _ := r.service.node.Metadata().JobOf(tablet)
+	_, reshapes := job.Reshape()
+	return flightproto.ParentTransaction(txn) != txn && !reshapes
 }
 
 // idle records a sighting and tells for how long the transaction has been without
@@ -196,6 +209,7 @@ func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t stora
 		if err != nil {
 			return false, err
 		}
+		r.service.unlock(tablet, t.Txn, result.Outcome)
 		r.service.log.Info("resolved a transaction", "txn", t.Txn, "tablet", tablet, "outcome", result.Outcome)
 		if result.Err != nil && result.Outcome != storage.Aborted {
 			return false, result.Err

@@ -1,9 +1,11 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -135,7 +137,18 @@ func scanSchema(scan *planner.TabletScan) *arrow.Schema {
 
 // pinFor returns a query's snapshot of a tablet.
 func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
-	return q.pins.get(tablet.ID, func() (Snapshot, error) { return s.pin(ctx, table, tablet, q.snapshot) })
+	return q.pins.get(tablet.ID, func() (Snapshot, error) {
+		at := slices.IndexFunc(q.uncommitted, func(u *pb.Uncommitted) bool { return u.GetTabletId() == uint64(tablet.ID) })
+		if at < 0 {
+			return s.pin(ctx, table, tablet, q.snapshot, nil)
+		}
+		timestamp := cmp.Or(q.uncommitted[at].GetSnapshot(), q.snapshot)
+		own, err := decodeUncommitted(q.uncommitted[at])
+		if err = cmp.Or(err, s.observe(timestamp)); err != nil {
+			return nil, err
+		}
+		return s.pin(ctx, table, tablet, timestamp, own)
+	})
 }
 
 // pinEarly takes the snapshots that fragments will read as soon as they are
@@ -162,8 +175,9 @@ func (s *fragmentService) pinEarly(q *query, fragments []*fragment) {
 }
 
 // pin waits until the replica has applied all that was committed at or below the
-// timestamp and nothing can be committed there any more, and pins it.
-func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64) (Snapshot, error) {
+// timestamp and nothing can be committed there any more, and pins it. The snapshot also
+// has the writes of own, which may be nil.
+func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64, own *storage.Uncommitted) (Snapshot, error) {
 	tablet, err := s.replicas.replica(ctx, table, descriptor)
 	if err != nil {
 		return nil, err
@@ -171,22 +185,38 @@ func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descrip
 	if err := s.node.ReadAt(ctx, descriptor.ID, timestamp); err != nil {
 		return nil, err
 	}
-	pinned, err := tablet.Snapshot(timestamp)
+	take := func() (Snapshot, error) { return snapshotWith(ctx, tablet, timestamp, own) }
+	pinned, err := take()
 	var doubt *storage.InDoubtError
 	if errors.As(err, &doubt) {
 		err = s.resolver.awaitOutcomes(ctx, doubt, func() (err error) {
-			pinned, err = tablet.Snapshot(timestamp)
+			pinned, err = take()
 			return err
 		})
 	}
 	var sealed *storage.SealedError
 	if errors.As(err, &sealed) {
-		pinned, err = s.awaitSeal(ctx, table, descriptor.ID, func() (Snapshot, error) { return tablet.Snapshot(timestamp) })
+		pinned, err = s.awaitSeal(ctx, table, descriptor.ID, take)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading tablet %d of table %s: %w", descriptor.ID, table.QualifiedName(), err)
 	}
 	return pinned, nil
+}
+
+func snapshotWith(ctx context.Context, tablet Tablet, timestamp uint64, own *storage.Uncommitted) (Snapshot, error) {
+	if own == nil {
+		return tablet.Snapshot(timestamp)
+	}
+	able, err := transactional(tablet)
+	if err != nil {
+		return nil, err
+	}
+	var pinned *storage.Snapshot
+	if err := whenStaged(ctx, func() (err error) { pinned, err = able.SnapshotWith(timestamp, own); return err }); err != nil {
+		return nil, err
+	}
+	return realSnapshot{pinned}, nil
 }
 
 // awaitSeal waits, within bounds, until a tablet that is being split or merged can

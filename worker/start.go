@@ -89,6 +89,7 @@ func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 		budget:          exec.NewBudget("query", limit, s.budget).Until(ctx),
 		authorization:   request.GetAuthorization(),
 		write:           request.GetWrite(),
+		uncommitted:     request.GetUncommitted(),
 		measured:        request.GetMeasure(),
 		timed:           request.GetMeasureTime(),
 		pins:            newPins(),

@@ -27,10 +27,17 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 	if begin, ok := command.(storage.Begin); ok {
 		s.resolver.renew(tablet, begin.Txn)
 	}
+	if subs := decodeSubtransactions(request.GetSubtransactions()); subs != nil {
+		// If this aborts the transaction, the command that follows tells why.
+		if _, err := s.node.Propose(ctx, tablet, storage.Absorb{Txn: request.GetTransactionId(), Subtransactions: subs}); err != nil {
+			return nil, unsettled(err)
+		}
+	}
 	result, err := s.node.Propose(ctx, tablet, command)
 	if err != nil {
 		return nil, unsettled(err)
 	}
+	s.unlock(tablet, request.GetTransactionId(), result.Outcome)
 	// Aborts and questions are answered by the outcome; other steps that did
 	// not do what was asked are answered by the reason.
 	switch command.(type) {

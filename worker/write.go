@@ -63,6 +63,9 @@ func (w *write) add(batch *columnar.Batch) error {
 	if batch.Sel != nil {
 		return fmt.Errorf("writing to tablet %d: batch is not dense", w.tablet)
 	}
+	if err := w.passLockedKeys(batch); err != nil {
+		return err
+	}
 	w.total += uint64(batch.Len)
 	for batch.Len > 0 {
 		room := storage.SegmentRows - w.rows
@@ -193,6 +196,9 @@ func (w *write) finish() (*pb.WriteResult, error) {
 // segment is small.
 func (w *write) commitInline() (*pb.WriteResult, error) {
 	deleted := w.header.GetDeletedRows()
+	if err := w.lockRows(deleted); err != nil {
+		return nil, w.fail(err)
+	}
 	switch {
 	case w.rows == 0 && len(deleted) == 0:
 		return w.result(storage.Result{Timestamp: w.service.node.Clock().Now()}), nil
@@ -223,8 +229,10 @@ func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {
 		// write or asks for its abort gets to know, so nothing is done here.
 		return nil, unsettled(err)
 	}
+	w.service.unlock(w.tablet, command.Txn, result.Outcome)
 	if result.Outcome != storage.Committed && result.Outcome != storage.Aborted {
 		w.abort() // refused, so its rows are still staged
+		w.service.unlock(w.tablet, command.Txn, storage.Aborted)
 	}
 	if result.Err != nil {
 		return nil, result.Err
@@ -252,6 +260,7 @@ func (w *write) fail(err error) error {
 	if w.touched {
 		w.abort()
 	}
+	w.service.unlock(w.tablet, w.header.GetTransactionId(), storage.Aborted)
 	return err
 }
 

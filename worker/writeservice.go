@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"skein/internal/locktable"
 )
 
 // writeConfig holds the fields of Config that the writeService reads.
@@ -29,6 +31,9 @@ type writeService struct {
 	encoders chan struct{}       // one token per segment being encoded
 	memory   *semaphore.Weighted // bytes of all writes
 	resolver *resolver
+	locks    *locktable.Table
+
+	snapshots snapshots
 }
 
 func newWriteService(env serviceEnv, cfg *Config) *writeService {
@@ -50,7 +55,7 @@ func newWriteService(env serviceEnv, cfg *Config) *writeService {
 		encoders: make(chan struct{}, cfg.EncodeWorkers),
 		memory:   semaphore.NewWeighted(cfg.WriteBytes),
 	}
-	s.resolver = newResolver(s)
+	s.resolver, s.locks, s.snapshots.heard = newResolver(s), locktable.New(s.now), map[uint64]time.Time{}
 	return s
 }
 

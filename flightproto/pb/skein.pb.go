@@ -199,6 +199,113 @@ func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_skein_proto_rawDescGZIP(), []int{70, 0}
 }
 
+type LockRequest_Mode int32
+
+const (
+	LockRequest_WAIT    LockRequest_Mode = 0 // answers BUSY after some seconds
+	LockRequest_NO_WAIT LockRequest_Mode = 1 // answers BUSY at once
+	LockRequest_CHECK   LockRequest_Mode = 2 // takes no locks
+)
+
+// Enum value maps for LockRequest_Mode.
+var (
+	LockRequest_Mode_name = map[int32]string{
+		0: "WAIT",
+		1: "NO_WAIT",
+		2: "CHECK",
+	}
+	LockRequest_Mode_value = map[string]int32{
+		"WAIT":    0,
+		"NO_WAIT": 1,
+		"CHECK":   2,
+	}
+)
+
+func (x LockRequest_Mode) Enum() *LockRequest_Mode {
+	p := new(LockRequest_Mode)
+	*p = x
+	return p
+}
+
+func (x LockRequest_Mode) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (LockRequest_Mode) Descriptor() protoreflect.EnumDescriptor {
+	return file_skein_proto_enumTypes[3].Descriptor()
+}
+
+func (LockRequest_Mode) Type() protoreflect.EnumType {
+	return &file_skein_proto_enumTypes[3]
+}
+
+func (x LockRequest_Mode) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use LockRequest_Mode.Descriptor instead.
+func (LockRequest_Mode) EnumDescriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{77, 0}
+}
+
+type LockResponse_Outcome int32
+
+const (
+	LockResponse_OUTCOME_UNSPECIFIED LockResponse_Outcome = 0
+	LockResponse_GRANTED             LockResponse_Outcome = 1
+	LockResponse_BUSY                LockResponse_Outcome = 2 // nothing was locked
+	LockResponse_ROW_CHANGED         LockResponse_Outcome = 3 // the locks are held, but a row was deleted after the snapshot
+	LockResponse_KEY_EXISTS          LockResponse_Outcome = 4 // the key is in the snapshot
+	LockResponse_KEY_TAKEN           LockResponse_Outcome = 5 // the key was inserted after the snapshot
+)
+
+// Enum value maps for LockResponse_Outcome.
+var (
+	LockResponse_Outcome_name = map[int32]string{
+		0: "OUTCOME_UNSPECIFIED",
+		1: "GRANTED",
+		2: "BUSY",
+		3: "ROW_CHANGED",
+		4: "KEY_EXISTS",
+		5: "KEY_TAKEN",
+	}
+	LockResponse_Outcome_value = map[string]int32{
+		"OUTCOME_UNSPECIFIED": 0,
+		"GRANTED":             1,
+		"BUSY":                2,
+		"ROW_CHANGED":         3,
+		"KEY_EXISTS":          4,
+		"KEY_TAKEN":           5,
+	}
+)
+
+func (x LockResponse_Outcome) Enum() *LockResponse_Outcome {
+	p := new(LockResponse_Outcome)
+	*p = x
+	return p
+}
+
+func (x LockResponse_Outcome) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (LockResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
+	return file_skein_proto_enumTypes[4].Descriptor()
+}
+
+func (LockResponse_Outcome) Type() protoreflect.EnumType {
+	return &file_skein_proto_enumTypes[4]
+}
+
+func (x LockResponse_Outcome) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use LockResponse_Outcome.Descriptor instead.
+func (LockResponse_Outcome) EnumDescriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{78, 0}
+}
+
 type Type struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// SQL spelling, as catalog.TypeName prints it and catalog.ParseType reads it.
@@ -3712,7 +3819,9 @@ type StartRequest struct {
 	Measure     bool `protobuf:"varint,12,opt,name=measure,proto3" json:"measure,omitempty"`
 	MeasureTime bool `protobuf:"varint,13,opt,name=measure_time,json=measureTime,proto3" json:"measure_time,omitempty"`
 	// The transaction of the TabletWrite operators, with its own envelope and no tablet.
-	Write         *WriteHeader `protobuf:"bytes,14,opt,name=write,proto3" json:"write,omitempty"`
+	Write *WriteHeader `protobuf:"bytes,14,opt,name=write,proto3" json:"write,omitempty"`
+	// What the query's transaction has done to the tablets that are scanned.
+	Uncommitted   []*Uncommitted `protobuf:"bytes,15,rep,name=uncommitted,proto3" json:"uncommitted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3841,6 +3950,13 @@ func (x *StartRequest) GetMeasureTime() bool {
 func (x *StartRequest) GetWrite() *WriteHeader {
 	if x != nil {
 		return x.Write
+	}
+	return nil
+}
+
+func (x *StartRequest) GetUncommitted() []*Uncommitted {
+	if x != nil {
+		return x.Uncommitted
 	}
 	return nil
 }
@@ -5552,6 +5668,7 @@ type TransactRequest struct {
 	Authorization   []byte                 `protobuf:"bytes,7,opt,name=authorization,proto3" json:"authorization,omitempty"`
 	Deletes         uint32                 `protobuf:"varint,8,opt,name=deletes,proto3" json:"deletes,omitempty"`                         // staged lists of deleted rows expected
 	WriteEpoch      uint64                 `protobuf:"varint,9,opt,name=write_epoch,json=writeEpoch,proto3" json:"write_epoch,omitempty"` // with PREPARE, COMMIT and FENCE
+	Subtransactions []*Subtransaction      `protobuf:"bytes,10,rep,name=subtransactions,proto3" json:"subtransactions,omitempty"`         // to absorb before a PREPARE or COMMIT
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -5647,6 +5764,13 @@ func (x *TransactRequest) GetWriteEpoch() uint64 {
 		return x.WriteEpoch
 	}
 	return 0
+}
+
+func (x *TransactRequest) GetSubtransactions() []*Subtransaction {
+	if x != nil {
+		return x.Subtransactions
+	}
+	return nil
 }
 
 type TransactResponse struct {
@@ -5988,6 +6112,470 @@ func (x *Frame) GetCrc32C() uint32 {
 	return 0
 }
 
+// Subtransaction has staged rows for the transaction that its id begins with.
+type Subtransaction struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Segments      uint32                 `protobuf:"varint,2,opt,name=segments,proto3" json:"segments,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Subtransaction) Reset() {
+	*x = Subtransaction{}
+	mi := &file_skein_proto_msgTypes[75]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Subtransaction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Subtransaction) ProtoMessage() {}
+
+func (x *Subtransaction) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[75]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Subtransaction.ProtoReflect.Descriptor instead.
+func (*Subtransaction) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{75}
+}
+
+func (x *Subtransaction) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Subtransaction) GetSegments() uint32 {
+	if x != nil {
+		return x.Segments
+	}
+	return 0
+}
+
+// Uncommitted is what an open transaction has done to one tablet.
+type Uncommitted struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	TabletId        uint64                 `protobuf:"varint,1,opt,name=tablet_id,json=tabletId,proto3" json:"tablet_id,omitempty"`
+	Subtransactions []*Subtransaction      `protobuf:"bytes,2,rep,name=subtransactions,proto3" json:"subtransactions,omitempty"`
+	Deleted         []byte                 `protobuf:"bytes,3,opt,name=deleted,proto3" json:"deleted,omitempty"`    // row ids, as a portable 64-bit Roaring bitmap
+	Snapshot        uint64                 `protobuf:"varint,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"` // if not 0, replaces the query's: the transaction has created the table
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Uncommitted) Reset() {
+	*x = Uncommitted{}
+	mi := &file_skein_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Uncommitted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Uncommitted) ProtoMessage() {}
+
+func (x *Uncommitted) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Uncommitted.ProtoReflect.Descriptor instead.
+func (*Uncommitted) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *Uncommitted) GetTabletId() uint64 {
+	if x != nil {
+		return x.TabletId
+	}
+	return 0
+}
+
+func (x *Uncommitted) GetSubtransactions() []*Subtransaction {
+	if x != nil {
+		return x.Subtransactions
+	}
+	return nil
+}
+
+func (x *Uncommitted) GetDeleted() []byte {
+	if x != nil {
+		return x.Deleted
+	}
+	return nil
+}
+
+func (x *Uncommitted) GetSnapshot() uint64 {
+	if x != nil {
+		return x.Snapshot
+	}
+	return 0
+}
+
+// LockRequest locks rows and keys of one tablet, and checks that they can be written.
+type LockRequest struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	TransactionId   string                 `protobuf:"bytes,1,opt,name=transaction_id,json=transactionId,proto3" json:"transaction_id,omitempty"`
+	Authorization   []byte                 `protobuf:"bytes,2,opt,name=authorization,proto3" json:"authorization,omitempty"`
+	TableId         uint64                 `protobuf:"varint,3,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"`
+	MetadataVersion uint64                 `protobuf:"varint,4,opt,name=metadata_version,json=metadataVersion,proto3" json:"metadata_version,omitempty"`
+	Snapshot        uint64                 `protobuf:"varint,5,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	Uncommitted     *Uncommitted           `protobuf:"bytes,6,opt,name=uncommitted,proto3" json:"uncommitted,omitempty"`                     // names the tablet
+	Rows            []byte                 `protobuf:"bytes,7,opt,name=rows,proto3" json:"rows,omitempty"`                                   // committed rows, as Uncommitted.deleted
+	Keys            [][]byte               `protobuf:"bytes,8,rep,name=keys,proto3" json:"keys,omitempty"`                                   // encoded primary keys of new rows
+	CheckStaged     bool                   `protobuf:"varint,9,opt,name=check_staged,json=checkStaged,proto3" json:"check_staged,omitempty"` // also check the keys of the last subtransaction
+	Mode            LockRequest_Mode       `protobuf:"varint,10,opt,name=mode,proto3,enum=skein.v1.LockRequest_Mode" json:"mode,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *LockRequest) Reset() {
+	*x = LockRequest{}
+	mi := &file_skein_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockRequest) ProtoMessage() {}
+
+func (x *LockRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
+func (*LockRequest) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *LockRequest) GetTransactionId() string {
+	if x != nil {
+		return x.TransactionId
+	}
+	return ""
+}
+
+func (x *LockRequest) GetAuthorization() []byte {
+	if x != nil {
+		return x.Authorization
+	}
+	return nil
+}
+
+func (x *LockRequest) GetTableId() uint64 {
+	if x != nil {
+		return x.TableId
+	}
+	return 0
+}
+
+func (x *LockRequest) GetMetadataVersion() uint64 {
+	if x != nil {
+		return x.MetadataVersion
+	}
+	return 0
+}
+
+func (x *LockRequest) GetSnapshot() uint64 {
+	if x != nil {
+		return x.Snapshot
+	}
+	return 0
+}
+
+func (x *LockRequest) GetUncommitted() *Uncommitted {
+	if x != nil {
+		return x.Uncommitted
+	}
+	return nil
+}
+
+func (x *LockRequest) GetRows() []byte {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *LockRequest) GetKeys() [][]byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *LockRequest) GetCheckStaged() bool {
+	if x != nil {
+		return x.CheckStaged
+	}
+	return false
+}
+
+func (x *LockRequest) GetMode() LockRequest_Mode {
+	if x != nil {
+		return x.Mode
+	}
+	return LockRequest_WAIT
+}
+
+type LockResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Outcome       LockResponse_Outcome   `protobuf:"varint,1,opt,name=outcome,proto3,enum=skein.v1.LockResponse_Outcome" json:"outcome,omitempty"`
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Clock         uint64                 `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LockResponse) Reset() {
+	*x = LockResponse{}
+	mi := &file_skein_proto_msgTypes[78]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockResponse) ProtoMessage() {}
+
+func (x *LockResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[78]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
+func (*LockResponse) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{78}
+}
+
+func (x *LockResponse) GetOutcome() LockResponse_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return LockResponse_OUTCOME_UNSPECIFIED
+}
+
+func (x *LockResponse) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *LockResponse) GetClock() uint64 {
+	if x != nil {
+		return x.Clock
+	}
+	return 0
+}
+
+// KeepRequest is a gateway's heartbeat for its transactions.
+type KeepRequest struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Authorization  []byte                 `protobuf:"bytes,1,opt,name=authorization,proto3" json:"authorization,omitempty"`
+	Open           []string               `protobuf:"bytes,2,rep,name=open,proto3" json:"open,omitempty"`                                            // their locks and staged rows are kept
+	OldestSnapshot uint64                 `protobuf:"varint,3,opt,name=oldest_snapshot,json=oldestSnapshot,proto3" json:"oldest_snapshot,omitempty"` // of the open ones; history is kept from there on
+	Ended          []string               `protobuf:"bytes,4,rep,name=ended,proto3" json:"ended,omitempty"`                                          // their locks are released
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *KeepRequest) Reset() {
+	*x = KeepRequest{}
+	mi := &file_skein_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepRequest) ProtoMessage() {}
+
+func (x *KeepRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
+func (*KeepRequest) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *KeepRequest) GetAuthorization() []byte {
+	if x != nil {
+		return x.Authorization
+	}
+	return nil
+}
+
+func (x *KeepRequest) GetOpen() []string {
+	if x != nil {
+		return x.Open
+	}
+	return nil
+}
+
+func (x *KeepRequest) GetOldestSnapshot() uint64 {
+	if x != nil {
+		return x.OldestSnapshot
+	}
+	return 0
+}
+
+func (x *KeepRequest) GetEnded() []string {
+	if x != nil {
+		return x.Ended
+	}
+	return nil
+}
+
+type KeepResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Waits         []*KeepResponse_Wait   `protobuf:"bytes,1,rep,name=waits,proto3" json:"waits,omitempty"` // of all transactions on the worker
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepResponse) Reset() {
+	*x = KeepResponse{}
+	mi := &file_skein_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepResponse) ProtoMessage() {}
+
+func (x *KeepResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepResponse.ProtoReflect.Descriptor instead.
+func (*KeepResponse) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *KeepResponse) GetWaits() []*KeepResponse_Wait {
+	if x != nil {
+		return x.Waits
+	}
+	return nil
+}
+
+type KeepResponse_Wait struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Waiter        string                 `protobuf:"bytes,1,opt,name=waiter,proto3" json:"waiter,omitempty"`
+	Holder        string                 `protobuf:"bytes,2,opt,name=holder,proto3" json:"holder,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepResponse_Wait) Reset() {
+	*x = KeepResponse_Wait{}
+	mi := &file_skein_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepResponse_Wait) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepResponse_Wait) ProtoMessage() {}
+
+func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepResponse_Wait.ProtoReflect.Descriptor instead.
+func (*KeepResponse_Wait) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{80, 0}
+}
+
+func (x *KeepResponse_Wait) GetWaiter() string {
+	if x != nil {
+		return x.Waiter
+	}
+	return ""
+}
+
+func (x *KeepResponse_Wait) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
 var File_skein_proto protoreflect.FileDescriptor
 
 const file_skein_proto_rawDesc = "" +
@@ -6259,7 +6847,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x05roles\x18\x02 \x03(\tR\x05roles\x12\x18\n" +
 	"\asubject\x18\x03 \x01(\tR\asubject\x12.\n" +
 	"\x13expires_unix_millis\x18\x04 \x01(\x03R\x11expiresUnixMillis\x12\x12\n" +
-	"\x04pull\x18\x05 \x01(\tR\x04pull\"\x92\x04\n" +
+	"\x04pull\x18\x05 \x01(\tR\x04pull\"\xcb\x04\n" +
 	"\fStartRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12)\n" +
 	"\x10metadata_version\x18\x02 \x01(\x04R\x0fmetadataVersion\x12\x1a\n" +
@@ -6278,7 +6866,8 @@ const file_skein_proto_rawDesc = "" +
 	"parameters\x12\x18\n" +
 	"\ameasure\x18\f \x01(\bR\ameasure\x12!\n" +
 	"\fmeasure_time\x18\r \x01(\bR\vmeasureTime\x12+\n" +
-	"\x05write\x18\x0e \x01(\v2\x15.skein.v1.WriteHeaderR\x05write\"m\n" +
+	"\x05write\x18\x0e \x01(\v2\x15.skein.v1.WriteHeaderR\x05write\x127\n" +
+	"\vuncommitted\x18\x0f \x03(\v2\x15.skein.v1.UncommittedR\vuncommitted\"m\n" +
 	"\aProgram\x120\n" +
 	"\tfragments\x18\x01 \x03(\v2\x12.skein.v1.FragmentR\tfragments\x120\n" +
 	"\texchanges\x18\x02 \x03(\v2\x12.skein.v1.ExchangeR\texchanges\"%\n" +
@@ -6417,7 +7006,7 @@ const file_skein_proto_rawDesc = "" +
 	"\binserted\x18\x01 \x01(\x04R\binserted\x12\x1a\n" +
 	"\breplaced\x18\x02 \x01(\x04R\breplaced\x12\x18\n" +
 	"\aignored\x18\x03 \x01(\x04R\aignored\x12\x18\n" +
-	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\xe4\x03\n" +
+	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\xa8\x04\n" +
 	"\x0fTransactRequest\x122\n" +
 	"\x04step\x18\x01 \x01(\x0e2\x1e.skein.v1.TransactRequest.StepR\x04step\x12%\n" +
 	"\x0etransaction_id\x18\x02 \x01(\tR\rtransactionId\x12\x1b\n" +
@@ -6428,7 +7017,9 @@ const file_skein_proto_rawDesc = "" +
 	"\rauthorization\x18\a \x01(\fR\rauthorization\x12\x18\n" +
 	"\adeletes\x18\b \x01(\rR\adeletes\x12\x1f\n" +
 	"\vwrite_epoch\x18\t \x01(\x04R\n" +
-	"writeEpoch\"\x84\x01\n" +
+	"writeEpoch\x12B\n" +
+	"\x0fsubtransactions\x18\n" +
+	" \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\"\x84\x01\n" +
 	"\x04Step\x12\x14\n" +
 	"\x10STEP_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aPREPARE\x10\x01\x12\n" +
@@ -6472,7 +7063,53 @@ const file_skein_proto_rawDesc = "" +
 	"\x05Frame\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12\x16\n" +
-	"\x06crc32c\x18\x03 \x01(\aR\x06crc32cB\x16Z\x14skein/flightproto/pbb\x06proto3"
+	"\x06crc32c\x18\x03 \x01(\aR\x06crc32c\"<\n" +
+	"\x0eSubtransaction\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
+	"\bsegments\x18\x02 \x01(\rR\bsegments\"\xa4\x01\n" +
+	"\vUncommitted\x12\x1b\n" +
+	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12B\n" +
+	"\x0fsubtransactions\x18\x02 \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\x12\x18\n" +
+	"\adeleted\x18\x03 \x01(\fR\adeleted\x12\x1a\n" +
+	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\"\x9a\x03\n" +
+	"\vLockRequest\x12%\n" +
+	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12$\n" +
+	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x19\n" +
+	"\btable_id\x18\x03 \x01(\x04R\atableId\x12)\n" +
+	"\x10metadata_version\x18\x04 \x01(\x04R\x0fmetadataVersion\x12\x1a\n" +
+	"\bsnapshot\x18\x05 \x01(\x04R\bsnapshot\x127\n" +
+	"\vuncommitted\x18\x06 \x01(\v2\x15.skein.v1.UncommittedR\vuncommitted\x12\x12\n" +
+	"\x04rows\x18\a \x01(\fR\x04rows\x12\x12\n" +
+	"\x04keys\x18\b \x03(\fR\x04keys\x12!\n" +
+	"\fcheck_staged\x18\t \x01(\bR\vcheckStaged\x12.\n" +
+	"\x04mode\x18\n" +
+	" \x01(\x0e2\x1a.skein.v1.LockRequest.ModeR\x04mode\"(\n" +
+	"\x04Mode\x12\b\n" +
+	"\x04WAIT\x10\x00\x12\v\n" +
+	"\aNO_WAIT\x10\x01\x12\t\n" +
+	"\x05CHECK\x10\x02\"\xdb\x01\n" +
+	"\fLockResponse\x128\n" +
+	"\aoutcome\x18\x01 \x01(\x0e2\x1e.skein.v1.LockResponse.OutcomeR\aoutcome\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
+	"\x05clock\x18\x03 \x01(\x04R\x05clock\"i\n" +
+	"\aOutcome\x12\x17\n" +
+	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\v\n" +
+	"\aGRANTED\x10\x01\x12\b\n" +
+	"\x04BUSY\x10\x02\x12\x0f\n" +
+	"\vROW_CHANGED\x10\x03\x12\x0e\n" +
+	"\n" +
+	"KEY_EXISTS\x10\x04\x12\r\n" +
+	"\tKEY_TAKEN\x10\x05\"\x86\x01\n" +
+	"\vKeepRequest\x12$\n" +
+	"\rauthorization\x18\x01 \x01(\fR\rauthorization\x12\x12\n" +
+	"\x04open\x18\x02 \x03(\tR\x04open\x12'\n" +
+	"\x0foldest_snapshot\x18\x03 \x01(\x04R\x0eoldestSnapshot\x12\x14\n" +
+	"\x05ended\x18\x04 \x03(\tR\x05ended\"y\n" +
+	"\fKeepResponse\x121\n" +
+	"\x05waits\x18\x01 \x03(\v2\x1b.skein.v1.KeepResponse.WaitR\x05waits\x1a6\n" +
+	"\x04Wait\x12\x16\n" +
+	"\x06waiter\x18\x01 \x01(\tR\x06waiter\x12\x16\n" +
+	"\x06holder\x18\x02 \x01(\tR\x06holderB\x16Z\x14skein/flightproto/pbb\x06proto3"
 
 var (
 	file_skein_proto_rawDescOnce sync.Once
@@ -6486,193 +7123,209 @@ func file_skein_proto_rawDescGZIP() []byte {
 	return file_skein_proto_rawDescData
 }
 
-var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
+var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),   // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),     // 1: skein.v1.TransactRequest.Step
 	(TransactResponse_Outcome)(0), // 2: skein.v1.TransactResponse.Outcome
-	(*Type)(nil),                  // 3: skein.v1.Type
-	(*Field)(nil),                 // 4: skein.v1.Field
-	(*Schema)(nil),                // 5: skein.v1.Schema
-	(*Expr)(nil),                  // 6: skein.v1.Expr
-	(*Param)(nil),                 // 7: skein.v1.Param
-	(*Column)(nil),                // 8: skein.v1.Column
-	(*Literal)(nil),               // 9: skein.v1.Literal
-	(*Decimal)(nil),               // 10: skein.v1.Decimal
-	(*Interval)(nil),              // 11: skein.v1.Interval
-	(*Call)(nil),                  // 12: skein.v1.Call
-	(*Cast)(nil),                  // 13: skein.v1.Cast
-	(*Case)(nil),                  // 14: skein.v1.Case
-	(*When)(nil),                  // 15: skein.v1.When
-	(*InList)(nil),                // 16: skein.v1.InList
-	(*AggCall)(nil),               // 17: skein.v1.AggCall
-	(*WindowCall)(nil),            // 18: skein.v1.WindowCall
-	(*WindowFrame)(nil),           // 19: skein.v1.WindowFrame
-	(*FrameBound)(nil),            // 20: skein.v1.FrameBound
-	(*SortKey)(nil),               // 21: skein.v1.SortKey
-	(*JoinKey)(nil),               // 22: skein.v1.JoinKey
-	(*Operator)(nil),              // 23: skein.v1.Operator
-	(*FileScan)(nil),              // 24: skein.v1.FileScan
-	(*File)(nil),                  // 25: skein.v1.File
-	(*FilePart)(nil),              // 26: skein.v1.FilePart
-	(*TabletWrite)(nil),           // 27: skein.v1.TabletWrite
-	(*FileWrite)(nil),             // 28: skein.v1.FileWrite
-	(*UnnestOp)(nil),              // 29: skein.v1.UnnestOp
-	(*TabletScan)(nil),            // 30: skein.v1.TabletScan
-	(*ValuesSource)(nil),          // 31: skein.v1.ValuesSource
-	(*Row)(nil),                   // 32: skein.v1.Row
-	(*ExchangeSource)(nil),        // 33: skein.v1.ExchangeSource
-	(*ExchangeSink)(nil),          // 34: skein.v1.ExchangeSink
-	(*FilterOp)(nil),              // 35: skein.v1.FilterOp
-	(*ProjectOp)(nil),             // 36: skein.v1.ProjectOp
-	(*Aggregate)(nil),             // 37: skein.v1.Aggregate
-	(*HashJoin)(nil),              // 38: skein.v1.HashJoin
-	(*WindowOp)(nil),              // 39: skein.v1.WindowOp
-	(*UnionAll)(nil),              // 40: skein.v1.UnionAll
-	(*MergeSort)(nil),             // 41: skein.v1.MergeSort
-	(*TopK)(nil),                  // 42: skein.v1.TopK
-	(*LimitOp)(nil),               // 43: skein.v1.LimitOp
-	(*Exchange)(nil),              // 44: skein.v1.Exchange
-	(*Fragment)(nil),              // 45: skein.v1.Fragment
-	(*Claims)(nil),                // 46: skein.v1.Claims
-	(*StartRequest)(nil),          // 47: skein.v1.StartRequest
-	(*Program)(nil),               // 48: skein.v1.Program
-	(*StartResponse)(nil),         // 49: skein.v1.StartResponse
-	(*Ticket)(nil),                // 50: skein.v1.Ticket
-	(*PullEnd)(nil),               // 51: skein.v1.PullEnd
-	(*CancelRequest)(nil),         // 52: skein.v1.CancelRequest
-	(*CancelResponse)(nil),        // 53: skein.v1.CancelResponse
-	(*Unseen)(nil),                // 54: skein.v1.Unseen
-	(*RefillRequest)(nil),         // 55: skein.v1.RefillRequest
-	(*RefillResponse)(nil),        // 56: skein.v1.RefillResponse
-	(*KeysRequest)(nil),           // 57: skein.v1.KeysRequest
-	(*KeysResponse)(nil),          // 58: skein.v1.KeysResponse
-	(*KeySet)(nil),                // 59: skein.v1.KeySet
-	(*RenewRequest)(nil),          // 60: skein.v1.RenewRequest
-	(*RenewResponse)(nil),         // 61: skein.v1.RenewResponse
-	(*ReportRequest)(nil),         // 62: skein.v1.ReportRequest
-	(*ReportResponse)(nil),        // 63: skein.v1.ReportResponse
-	(*ScanProgress)(nil),          // 64: skein.v1.ScanProgress
-	(*FragmentReport)(nil),        // 65: skein.v1.FragmentReport
-	(*OperatorReport)(nil),        // 66: skein.v1.OperatorReport
-	(*ScanReport)(nil),            // 67: skein.v1.ScanReport
-	(*WriteHeader)(nil),           // 68: skein.v1.WriteHeader
-	(*WriteEnd)(nil),              // 69: skein.v1.WriteEnd
-	(*WriteResult)(nil),           // 70: skein.v1.WriteResult
-	(*Changes)(nil),               // 71: skein.v1.Changes
-	(*TransactRequest)(nil),       // 72: skein.v1.TransactRequest
-	(*TransactResponse)(nil),      // 73: skein.v1.TransactResponse
-	(*MetaRequest)(nil),           // 74: skein.v1.MetaRequest
-	(*MetaResponse)(nil),          // 75: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),           // 76: skein.v1.ErrorDetail
-	(*Frame)(nil),                 // 77: skein.v1.Frame
+	(LockRequest_Mode)(0),         // 3: skein.v1.LockRequest.Mode
+	(LockResponse_Outcome)(0),     // 4: skein.v1.LockResponse.Outcome
+	(*Type)(nil),                  // 5: skein.v1.Type
+	(*Field)(nil),                 // 6: skein.v1.Field
+	(*Schema)(nil),                // 7: skein.v1.Schema
+	(*Expr)(nil),                  // 8: skein.v1.Expr
+	(*Param)(nil),                 // 9: skein.v1.Param
+	(*Column)(nil),                // 10: skein.v1.Column
+	(*Literal)(nil),               // 11: skein.v1.Literal
+	(*Decimal)(nil),               // 12: skein.v1.Decimal
+	(*Interval)(nil),              // 13: skein.v1.Interval
+	(*Call)(nil),                  // 14: skein.v1.Call
+	(*Cast)(nil),                  // 15: skein.v1.Cast
+	(*Case)(nil),                  // 16: skein.v1.Case
+	(*When)(nil),                  // 17: skein.v1.When
+	(*InList)(nil),                // 18: skein.v1.InList
+	(*AggCall)(nil),               // 19: skein.v1.AggCall
+	(*WindowCall)(nil),            // 20: skein.v1.WindowCall
+	(*WindowFrame)(nil),           // 21: skein.v1.WindowFrame
+	(*FrameBound)(nil),            // 22: skein.v1.FrameBound
+	(*SortKey)(nil),               // 23: skein.v1.SortKey
+	(*JoinKey)(nil),               // 24: skein.v1.JoinKey
+	(*Operator)(nil),              // 25: skein.v1.Operator
+	(*FileScan)(nil),              // 26: skein.v1.FileScan
+	(*File)(nil),                  // 27: skein.v1.File
+	(*FilePart)(nil),              // 28: skein.v1.FilePart
+	(*TabletWrite)(nil),           // 29: skein.v1.TabletWrite
+	(*FileWrite)(nil),             // 30: skein.v1.FileWrite
+	(*UnnestOp)(nil),              // 31: skein.v1.UnnestOp
+	(*TabletScan)(nil),            // 32: skein.v1.TabletScan
+	(*ValuesSource)(nil),          // 33: skein.v1.ValuesSource
+	(*Row)(nil),                   // 34: skein.v1.Row
+	(*ExchangeSource)(nil),        // 35: skein.v1.ExchangeSource
+	(*ExchangeSink)(nil),          // 36: skein.v1.ExchangeSink
+	(*FilterOp)(nil),              // 37: skein.v1.FilterOp
+	(*ProjectOp)(nil),             // 38: skein.v1.ProjectOp
+	(*Aggregate)(nil),             // 39: skein.v1.Aggregate
+	(*HashJoin)(nil),              // 40: skein.v1.HashJoin
+	(*WindowOp)(nil),              // 41: skein.v1.WindowOp
+	(*UnionAll)(nil),              // 42: skein.v1.UnionAll
+	(*MergeSort)(nil),             // 43: skein.v1.MergeSort
+	(*TopK)(nil),                  // 44: skein.v1.TopK
+	(*LimitOp)(nil),               // 45: skein.v1.LimitOp
+	(*Exchange)(nil),              // 46: skein.v1.Exchange
+	(*Fragment)(nil),              // 47: skein.v1.Fragment
+	(*Claims)(nil),                // 48: skein.v1.Claims
+	(*StartRequest)(nil),          // 49: skein.v1.StartRequest
+	(*Program)(nil),               // 50: skein.v1.Program
+	(*StartResponse)(nil),         // 51: skein.v1.StartResponse
+	(*Ticket)(nil),                // 52: skein.v1.Ticket
+	(*PullEnd)(nil),               // 53: skein.v1.PullEnd
+	(*CancelRequest)(nil),         // 54: skein.v1.CancelRequest
+	(*CancelResponse)(nil),        // 55: skein.v1.CancelResponse
+	(*Unseen)(nil),                // 56: skein.v1.Unseen
+	(*RefillRequest)(nil),         // 57: skein.v1.RefillRequest
+	(*RefillResponse)(nil),        // 58: skein.v1.RefillResponse
+	(*KeysRequest)(nil),           // 59: skein.v1.KeysRequest
+	(*KeysResponse)(nil),          // 60: skein.v1.KeysResponse
+	(*KeySet)(nil),                // 61: skein.v1.KeySet
+	(*RenewRequest)(nil),          // 62: skein.v1.RenewRequest
+	(*RenewResponse)(nil),         // 63: skein.v1.RenewResponse
+	(*ReportRequest)(nil),         // 64: skein.v1.ReportRequest
+	(*ReportResponse)(nil),        // 65: skein.v1.ReportResponse
+	(*ScanProgress)(nil),          // 66: skein.v1.ScanProgress
+	(*FragmentReport)(nil),        // 67: skein.v1.FragmentReport
+	(*OperatorReport)(nil),        // 68: skein.v1.OperatorReport
+	(*ScanReport)(nil),            // 69: skein.v1.ScanReport
+	(*WriteHeader)(nil),           // 70: skein.v1.WriteHeader
+	(*WriteEnd)(nil),              // 71: skein.v1.WriteEnd
+	(*WriteResult)(nil),           // 72: skein.v1.WriteResult
+	(*Changes)(nil),               // 73: skein.v1.Changes
+	(*TransactRequest)(nil),       // 74: skein.v1.TransactRequest
+	(*TransactResponse)(nil),      // 75: skein.v1.TransactResponse
+	(*MetaRequest)(nil),           // 76: skein.v1.MetaRequest
+	(*MetaResponse)(nil),          // 77: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),           // 78: skein.v1.ErrorDetail
+	(*Frame)(nil),                 // 79: skein.v1.Frame
+	(*Subtransaction)(nil),        // 80: skein.v1.Subtransaction
+	(*Uncommitted)(nil),           // 81: skein.v1.Uncommitted
+	(*LockRequest)(nil),           // 82: skein.v1.LockRequest
+	(*LockResponse)(nil),          // 83: skein.v1.LockResponse
+	(*KeepRequest)(nil),           // 84: skein.v1.KeepRequest
+	(*KeepResponse)(nil),          // 85: skein.v1.KeepResponse
+	(*KeepResponse_Wait)(nil),     // 86: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
-	3,  // 0: skein.v1.Field.type:type_name -> skein.v1.Type
-	4,  // 1: skein.v1.Schema.fields:type_name -> skein.v1.Field
-	8,  // 2: skein.v1.Expr.column:type_name -> skein.v1.Column
-	9,  // 3: skein.v1.Expr.literal:type_name -> skein.v1.Literal
-	12, // 4: skein.v1.Expr.call:type_name -> skein.v1.Call
-	13, // 5: skein.v1.Expr.cast:type_name -> skein.v1.Cast
-	14, // 6: skein.v1.Expr.case:type_name -> skein.v1.Case
-	16, // 7: skein.v1.Expr.in_list:type_name -> skein.v1.InList
-	7,  // 8: skein.v1.Expr.param:type_name -> skein.v1.Param
-	3,  // 9: skein.v1.Param.type:type_name -> skein.v1.Type
-	3,  // 10: skein.v1.Column.type:type_name -> skein.v1.Type
-	3,  // 11: skein.v1.Literal.type:type_name -> skein.v1.Type
-	10, // 12: skein.v1.Literal.decimal_value:type_name -> skein.v1.Decimal
-	11, // 13: skein.v1.Literal.interval_value:type_name -> skein.v1.Interval
-	6,  // 14: skein.v1.Call.args:type_name -> skein.v1.Expr
-	3,  // 15: skein.v1.Call.type:type_name -> skein.v1.Type
-	6,  // 16: skein.v1.Cast.arg:type_name -> skein.v1.Expr
-	3,  // 17: skein.v1.Cast.type:type_name -> skein.v1.Type
-	15, // 18: skein.v1.Case.whens:type_name -> skein.v1.When
-	6,  // 19: skein.v1.Case.otherwise:type_name -> skein.v1.Expr
-	3,  // 20: skein.v1.Case.type:type_name -> skein.v1.Type
-	6,  // 21: skein.v1.When.cond:type_name -> skein.v1.Expr
-	6,  // 22: skein.v1.When.then:type_name -> skein.v1.Expr
-	6,  // 23: skein.v1.InList.arg:type_name -> skein.v1.Expr
-	9,  // 24: skein.v1.InList.list:type_name -> skein.v1.Literal
-	3,  // 25: skein.v1.AggCall.type:type_name -> skein.v1.Type
-	21, // 26: skein.v1.AggCall.order_by:type_name -> skein.v1.SortKey
-	19, // 27: skein.v1.WindowCall.frame:type_name -> skein.v1.WindowFrame
-	3,  // 28: skein.v1.WindowCall.type:type_name -> skein.v1.Type
-	21, // 29: skein.v1.WindowCall.order_by:type_name -> skein.v1.SortKey
-	20, // 30: skein.v1.WindowFrame.start:type_name -> skein.v1.FrameBound
-	20, // 31: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
-	9,  // 32: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
-	30, // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
-	31, // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
-	33, // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
-	34, // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
-	35, // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
-	36, // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
-	37, // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
-	37, // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
-	38, // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
-	41, // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
-	42, // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
-	43, // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
-	37, // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
-	39, // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
-	40, // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
-	29, // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
-	27, // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
-	24, // 50: skein.v1.Operator.file_scan:type_name -> skein.v1.FileScan
-	28, // 51: skein.v1.Operator.file_write:type_name -> skein.v1.FileWrite
-	5,  // 52: skein.v1.FileScan.schema:type_name -> skein.v1.Schema
-	6,  // 53: skein.v1.FileScan.filter:type_name -> skein.v1.Expr
-	25, // 54: skein.v1.FileScan.files:type_name -> skein.v1.File
-	26, // 55: skein.v1.File.parts:type_name -> skein.v1.FilePart
-	5,  // 56: skein.v1.FileWrite.schema:type_name -> skein.v1.Schema
-	5,  // 57: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
-	6,  // 58: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
-	5,  // 59: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
-	32, // 60: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
-	6,  // 61: skein.v1.Row.values:type_name -> skein.v1.Expr
-	5,  // 62: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
-	6,  // 63: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
-	6,  // 64: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
-	5,  // 65: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
-	17, // 66: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
-	5,  // 67: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
-	22, // 68: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
-	6,  // 69: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
-	5,  // 70: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
-	21, // 71: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
-	18, // 72: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
-	5,  // 73: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
-	5,  // 74: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
-	21, // 75: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
-	21, // 76: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
-	21, // 77: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
-	5,  // 78: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
-	9,  // 79: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
-	9,  // 80: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
-	23, // 81: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
-	45, // 82: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
-	44, // 83: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
-	9,  // 84: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	68, // 85: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	45, // 86: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
-	44, // 87: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
-	47, // 88: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	59, // 89: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	65, // 90: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	64, // 91: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	66, // 92: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	67, // 93: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,  // 94: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	71, // 95: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	1,  // 96: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	2,  // 97: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	71, // 98: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	99, // [99:99] is the sub-list for method output_type
-	99, // [99:99] is the sub-list for method input_type
-	99, // [99:99] is the sub-list for extension type_name
-	99, // [99:99] is the sub-list for extension extendee
-	0,  // [0:99] is the sub-list for field type_name
+	5,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
+	6,   // 1: skein.v1.Schema.fields:type_name -> skein.v1.Field
+	10,  // 2: skein.v1.Expr.column:type_name -> skein.v1.Column
+	11,  // 3: skein.v1.Expr.literal:type_name -> skein.v1.Literal
+	14,  // 4: skein.v1.Expr.call:type_name -> skein.v1.Call
+	15,  // 5: skein.v1.Expr.cast:type_name -> skein.v1.Cast
+	16,  // 6: skein.v1.Expr.case:type_name -> skein.v1.Case
+	18,  // 7: skein.v1.Expr.in_list:type_name -> skein.v1.InList
+	9,   // 8: skein.v1.Expr.param:type_name -> skein.v1.Param
+	5,   // 9: skein.v1.Param.type:type_name -> skein.v1.Type
+	5,   // 10: skein.v1.Column.type:type_name -> skein.v1.Type
+	5,   // 11: skein.v1.Literal.type:type_name -> skein.v1.Type
+	12,  // 12: skein.v1.Literal.decimal_value:type_name -> skein.v1.Decimal
+	13,  // 13: skein.v1.Literal.interval_value:type_name -> skein.v1.Interval
+	8,   // 14: skein.v1.Call.args:type_name -> skein.v1.Expr
+	5,   // 15: skein.v1.Call.type:type_name -> skein.v1.Type
+	8,   // 16: skein.v1.Cast.arg:type_name -> skein.v1.Expr
+	5,   // 17: skein.v1.Cast.type:type_name -> skein.v1.Type
+	17,  // 18: skein.v1.Case.whens:type_name -> skein.v1.When
+	8,   // 19: skein.v1.Case.otherwise:type_name -> skein.v1.Expr
+	5,   // 20: skein.v1.Case.type:type_name -> skein.v1.Type
+	8,   // 21: skein.v1.When.cond:type_name -> skein.v1.Expr
+	8,   // 22: skein.v1.When.then:type_name -> skein.v1.Expr
+	8,   // 23: skein.v1.InList.arg:type_name -> skein.v1.Expr
+	11,  // 24: skein.v1.InList.list:type_name -> skein.v1.Literal
+	5,   // 25: skein.v1.AggCall.type:type_name -> skein.v1.Type
+	23,  // 26: skein.v1.AggCall.order_by:type_name -> skein.v1.SortKey
+	21,  // 27: skein.v1.WindowCall.frame:type_name -> skein.v1.WindowFrame
+	5,   // 28: skein.v1.WindowCall.type:type_name -> skein.v1.Type
+	23,  // 29: skein.v1.WindowCall.order_by:type_name -> skein.v1.SortKey
+	22,  // 30: skein.v1.WindowFrame.start:type_name -> skein.v1.FrameBound
+	22,  // 31: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
+	11,  // 32: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
+	32,  // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
+	33,  // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
+	35,  // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
+	36,  // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
+	37,  // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
+	38,  // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
+	39,  // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
+	39,  // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
+	40,  // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
+	43,  // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
+	44,  // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
+	45,  // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
+	39,  // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
+	41,  // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
+	42,  // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
+	31,  // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
+	29,  // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
+	26,  // 50: skein.v1.Operator.file_scan:type_name -> skein.v1.FileScan
+	30,  // 51: skein.v1.Operator.file_write:type_name -> skein.v1.FileWrite
+	7,   // 52: skein.v1.FileScan.schema:type_name -> skein.v1.Schema
+	8,   // 53: skein.v1.FileScan.filter:type_name -> skein.v1.Expr
+	27,  // 54: skein.v1.FileScan.files:type_name -> skein.v1.File
+	28,  // 55: skein.v1.File.parts:type_name -> skein.v1.FilePart
+	7,   // 56: skein.v1.FileWrite.schema:type_name -> skein.v1.Schema
+	7,   // 57: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
+	8,   // 58: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
+	7,   // 59: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
+	34,  // 60: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
+	8,   // 61: skein.v1.Row.values:type_name -> skein.v1.Expr
+	7,   // 62: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
+	8,   // 63: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
+	8,   // 64: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
+	7,   // 65: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
+	19,  // 66: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
+	7,   // 67: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
+	24,  // 68: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
+	8,   // 69: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
+	7,   // 70: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
+	23,  // 71: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
+	20,  // 72: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
+	7,   // 73: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
+	7,   // 74: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
+	23,  // 75: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
+	23,  // 76: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
+	23,  // 77: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
+	7,   // 78: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
+	11,  // 79: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
+	11,  // 80: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
+	25,  // 81: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
+	47,  // 82: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
+	46,  // 83: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
+	11,  // 84: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
+	70,  // 85: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	81,  // 86: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	47,  // 87: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
+	46,  // 88: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
+	49,  // 89: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
+	61,  // 90: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	67,  // 91: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	66,  // 92: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	68,  // 93: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	69,  // 94: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,   // 95: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	73,  // 96: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	1,   // 97: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	80,  // 98: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	2,   // 99: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	73,  // 100: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	80,  // 101: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	81,  // 102: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 103: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 104: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	86,  // 105: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	106, // [106:106] is the sub-list for method output_type
+	106, // [106:106] is the sub-list for method input_type
+	106, // [106:106] is the sub-list for extension type_name
+	106, // [106:106] is the sub-list for extension extendee
+	0,   // [0:106] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -6724,8 +7377,8 @@ func file_skein_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   75,
+			NumEnums:      5,
+			NumMessages:   82,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -46,7 +46,7 @@ var order = strings.Fields(`
 
 	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/reader
 
-	internal/rowrules worker
+	internal/rowrules internal/locktable worker
 
 	gateway/internal/callheader gateway/auth gateway/session gateway/system
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/admission

@@ -154,7 +154,7 @@ func grpcCode(code sqlstate.Code) codes.Code {
 		return codes.NotFound
 	case sqlstate.UniqueViolation, sqlstate.DuplicateTable, sqlstate.DuplicateSchema, sqlstate.DuplicateFile:
 		return codes.AlreadyExists
-	case sqlstate.SerializationFailure, sqlstate.ObjectInUse:
+	case sqlstate.SerializationFailure, sqlstate.ObjectInUse, sqlstate.Deadlock, sqlstate.LockNotAvailable:
 		return codes.Aborted
 	case sqlstate.UnknownTxnOutcome:
 		return codes.Unknown
@@ -180,6 +180,8 @@ func grpcCode(code sqlstate.Code) codes.Code {
 		return codes.Unavailable
 	case "22", "23", "3F", "42":
 		return codes.InvalidArgument
+	case "25", "3B":
+		return codes.FailedPrecondition
 	case "53", "54":
 		return codes.ResourceExhausted
 	case "28":

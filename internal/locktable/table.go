@@ -1,0 +1,211 @@
+package locktable
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"skein/catalog"
+)
+
+// Request names rows and primary keys of one tablet. All locks are exclusive.
+type Request struct {
+	Owner  string // a transaction id
+	Tablet catalog.TabletID
+	Rows   roaring64.Bitmap
+	Keys   [][]byte
+	// Transient requests only wait for others' locks, and take none.
+	Transient bool
+}
+
+// Wait is an edge of the wait-for graph.
+type Wait struct{ Waiter, Holder string }
+
+// Table is the locks of one worker. It is safe for concurrent use.
+type Table struct {
+	now func() time.Time
+
+	mu      sync.Mutex
+	tablets map[catalog.TabletID]*tablet
+	heard   map[string]time.Time // by owner
+}
+
+type tablet struct {
+	holders map[string]*holding
+	queue   []*waiter // in order of arrival
+}
+
+type holding struct {
+	rows roaring64.Bitmap
+	keys map[string]struct{}
+}
+
+type waiter struct {
+	*Request
+	granted chan struct{}
+}
+
+// New returns an empty Table.
+func New(now func() time.Time) *Table {
+	return &Table{now: now, tablets: map[catalog.TabletID]*tablet{}, heard: map[string]time.Time{}}
+}
+
+// Try grants all of a request or nothing, without waiting.
+func (t *Table) Try(r *Request) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.grant(r)
+}
+
+// Acquire waits until all of a request is granted. Requests for one row are granted in order
+// of arrival. It returns false if ctx ends first, and has then locked nothing.
+func (t *Table) Acquire(ctx context.Context, r *Request) bool {
+	t.mu.Lock()
+	if t.grant(r) {
+		t.mu.Unlock()
+		return true
+	}
+	w, at := &waiter{r, make(chan struct{})}, t.tablets[r.Tablet]
+	at.queue = append(at.queue, w)
+	t.mu.Unlock()
+	select {
+	case <-w.granted:
+		return true
+	case <-ctx.Done():
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	waiting := len(at.queue)
+	at.queue = slices.DeleteFunc(at.queue, func(other *waiter) bool { return other == w })
+	return len(at.queue) == waiting
+}
+
+func (t *Table) grant(r *Request) bool {
+	at := t.tablets[r.Tablet]
+	if at != nil {
+		for owner, h := range at.holders {
+			if owner != r.Owner && h.blocks(r) {
+				return false
+			}
+		}
+	}
+	if r.Transient || r.Rows.IsEmpty() && len(r.Keys) == 0 {
+		return true
+	}
+	if at == nil {
+		at = &tablet{holders: map[string]*holding{}}
+		t.tablets[r.Tablet] = at
+	}
+	h := at.holders[r.Owner]
+	if h == nil {
+		h = &holding{keys: map[string]struct{}{}}
+		at.holders[r.Owner] = h
+	}
+	h.rows.Or(&r.Rows)
+	for _, key := range r.Keys {
+		h.keys[string(key)] = struct{}{}
+	}
+	t.heard[r.Owner] = t.now()
+	return true
+}
+
+func (h *holding) blocks(r *Request) bool {
+	return h.rows.Intersects(&r.Rows) || len(h.keys) > 0 && slices.ContainsFunc(r.Keys, func(key []byte) bool {
+		_, held := h.keys[string(key)]
+		return held
+	})
+}
+
+// HeldByOthers reports whether other owners have locked rows, and keys, of a tablet.
+func (t *Table) HeldByOthers(id catalog.TabletID, owner string) (rows, keys bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if at := t.tablets[id]; at != nil {
+		for other, h := range at.holders {
+			if other != owner {
+				rows, keys = rows || !h.rows.IsEmpty(), keys || len(h.keys) > 0
+			}
+		}
+	}
+	return rows, keys
+}
+
+// Release frees an owner's locks in one tablet.
+func (t *Table) Release(id catalog.TabletID, owner string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.release(id, owner)
+}
+
+func (t *Table) release(id catalog.TabletID, owner string) {
+	at := t.tablets[id]
+	if at == nil || at.holders[owner] == nil {
+		return
+	}
+	delete(at.holders, owner)
+	at.queue = slices.DeleteFunc(at.queue, func(w *waiter) bool {
+		granted := t.grant(w.Request)
+		if granted {
+			close(w.granted)
+		}
+		return granted
+	})
+	if len(at.holders) == 0 {
+		delete(t.tablets, id)
+	}
+}
+
+// ReleaseAll frees all locks of an owner.
+func (t *Table) ReleaseAll(owner string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id := range t.tablets {
+		t.release(id, owner)
+	}
+}
+
+// Renew notes that the gateway of the owners lives.
+func (t *Table) Renew(owners ...string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, owner := range owners {
+		if _, known := t.heard[owner]; known {
+			t.heard[owner] = t.now()
+		}
+	}
+}
+
+// Expire frees the locks of the owners that have neither locked nor renewed within a lease.
+func (t *Table) Expire(lease time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	oldest := t.now().Add(-lease)
+	for id, at := range t.tablets {
+		for owner := range at.holders {
+			if t.heard[owner].Before(oldest) {
+				t.release(id, owner)
+			}
+		}
+	}
+	maps.DeleteFunc(t.heard, func(_ string, at time.Time) bool { return at.Before(oldest) })
+}
+
+// Waits returns who waits for whom.
+func (t *Table) Waits() (edges []Wait) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, at := range t.tablets {
+		for _, w := range at.queue {
+			for owner, h := range at.holders {
+				if owner != w.Owner && h.blocks(w.Request) {
+					edges = append(edges, Wait{w.Owner, owner})
+				}
+			}
+		}
+	}
+	return edges
+}

@@ -1,0 +1,259 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/internal/locktable"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+const (
+	// lockLease is how long locks outlive the last heartbeat of their gateway.
+	lockLease = 8 * time.Second
+	// lockWait is how long one request waits. The gateway then asks the current leader again.
+	lockWait = 2 * time.Second
+	// stagedWait is how long a replica may take to apply a transaction's uncommitted rows.
+	stagedWait = 5 * time.Second
+)
+
+// transactionalTablet is a Tablet that serves open transactions. Those of LocalTablet do.
+type transactionalTablet interface {
+	SnapshotWith(timestamp uint64, own *storage.Uncommitted) (*storage.Snapshot, error)
+	AnyDeleted(rows *storage.RowSet) bool
+	FindKeys(timestamp uint64, own *storage.Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error
+	CheckKeys(own *storage.Uncommitted) (*sqlstate.Error, error)
+}
+
+func transactional(t Tablet) (transactionalTablet, error) {
+	if able, ok := t.(transactionalTablet); ok {
+		return able, nil
+	}
+	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a tablet of type %T does not support transactions", t)
+}
+
+func decodeUncommitted(u *pb.Uncommitted) (*storage.Uncommitted, error) {
+	deleted, err := flightproto.DecodeRowSet(u.GetDeleted())
+	return &storage.Uncommitted{Subtransactions: decodeSubtransactions(u.GetSubtransactions()), Deleted: deleted}, err
+}
+
+func decodeSubtransactions(list []*pb.Subtransaction) (subs []storage.Subtransaction) {
+	for _, s := range list {
+		subs = append(subs, storage.Subtransaction{Txn: s.GetId(), Segments: s.GetSegments()})
+	}
+	return subs
+}
+
+// whenStaged repeats f while the local replica lacks a transaction's uncommitted rows.
+func whenStaged(ctx context.Context, f func() error) error {
+	err, poll := f(), newPoll(time.Millisecond, 50*time.Millisecond)
+	for began := time.Now(); errors.Is(err, storage.ErrNotStaged); err = f() {
+		if time.Since(began) > stagedWait || !poll.wait(ctx) {
+			return flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "%w", err))
+		}
+	}
+	return err
+}
+
+// lock answers skein.lock.
+func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.LockResponse, error) {
+	id := request.GetUncommitted().GetTabletId()
+	if err := s.auth.authorize(ctx, request.GetTransactionId(), request.GetAuthorization()); err != nil {
+		return nil, err
+	}
+	if _, err := s.writable(ctx, &pb.WriteHeader{TableId: request.GetTableId(), TabletId: id, MetadataVersion: request.GetMetadataVersion()}); err != nil {
+		return nil, err
+	}
+	rows, err := flightproto.DecodeRowSet(request.GetRows())
+	if err != nil {
+		return nil, err
+	}
+	wanted := &locktable.Request{Owner: request.GetTransactionId(), Tablet: catalog.TabletID(id), Rows: rows, Keys: request.GetKeys()}
+	response := &pb.LockResponse{Outcome: pb.LockResponse_BUSY}
+	if request.GetMode() == pb.LockRequest_CHECK || s.locks.Try(wanted) || request.GetMode() == pb.LockRequest_WAIT && s.awaitLocks(ctx, wanted) {
+		err = whenStaged(ctx, func() error { return s.checkLocked(request, wanted, response) })
+	}
+	response.Clock = s.node.Clock().Now()
+	return response, err
+}
+
+func (s *writeService) awaitLocks(ctx context.Context, wanted *locktable.Request) bool {
+	ctx, cancel := context.WithTimeout(ctx, lockWait)
+	defer cancel()
+	return s.locks.Acquire(ctx, wanted)
+}
+
+// checkLocked sets the outcome of a request that has its locks.
+func (s *writeService) checkLocked(request *pb.LockRequest, locked *locktable.Request, response *pb.LockResponse) error {
+	tablet, err := s.transactionalTablet(locked.Tablet)
+	if err != nil {
+		return err
+	}
+	if response.Outcome = pb.LockResponse_GRANTED; tablet.AnyDeleted(&locked.Rows) {
+		response.Outcome = pb.LockResponse_ROW_CHANGED
+		return nil
+	}
+	own, err := decodeUncommitted(request.GetUncommitted())
+	if err != nil {
+		return err
+	}
+	find := func(timestamp uint64, outcome pb.LockResponse_Outcome) error {
+		if len(locked.Keys) == 0 || response.Outcome != pb.LockResponse_GRANTED {
+			return nil
+		}
+		return tablet.FindKeys(timestamp, own, locked.Keys, func(key []byte, _ uint64) bool {
+			response.Outcome, response.Key = outcome, key
+			return false
+		})
+	}
+	if err := errors.Join(find(request.GetSnapshot(), pb.LockResponse_KEY_EXISTS), find(0, pb.LockResponse_KEY_TAKEN)); err != nil || !request.GetCheckStaged() {
+		return err
+	}
+	why, err := tablet.CheckKeys(own)
+	if why != nil {
+		return why
+	}
+	return err
+}
+
+func (s *writeService) transactionalTablet(id catalog.TabletID) (transactionalTablet, error) {
+	tablet, ok := s.node.Tablet(id)
+	if !ok {
+		return nil, edge(consensus.ErrTabletNotHere)
+	}
+	return transactional(tablet)
+}
+
+// keep answers skein.keep.
+func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.KeepResponse, error) {
+	if err := s.auth.authorize(ctx, flightproto.SubjectKeep, request.GetAuthorization()); err != nil {
+		return nil, err
+	}
+	for _, txn := range request.GetEnded() {
+		s.locks.ReleaseAll(txn)
+	}
+	response := &pb.KeepResponse{}
+	if len(request.GetOpen()) == 0 {
+		return response, nil
+	}
+	s.resolver.keep(request.GetOpen()...)
+	s.retainHistory(request.GetOldestSnapshot())
+	for _, w := range s.locks.Waits() {
+		response.Waits = append(response.Waits, &pb.KeepResponse_Wait{Waiter: w.Waiter, Holder: w.Holder})
+	}
+	return response, nil
+}
+
+// snapshots are the oldest snapshots of the gateways' transactions, with when they were reported.
+type snapshots struct {
+	mu    sync.Mutex
+	heard map[uint64]time.Time
+}
+
+// retainHistory notes a snapshot, 0 for none, and has the store keep the history of all
+// that were reported lately.
+func (s *writeService) retainHistory(snapshot uint64) {
+	s.snapshots.mu.Lock()
+	defer s.snapshots.mu.Unlock()
+	heard, now := s.snapshots.heard, s.now()
+	if snapshot != 0 {
+		heard[snapshot] = now
+	}
+	maps.DeleteFunc(heard, func(_ uint64, at time.Time) bool { return now.Sub(at) > s.cfg.stagedAlone })
+	oldest := uint64(math.MaxUint64)
+	for snapshot := range heard {
+		oldest = min(oldest, snapshot)
+	}
+	if store, ok := s.node.(interface{ RetainHistory(uint64) }); ok {
+		store.RetainHistory(oldest)
+	}
+}
+
+// errLocked refuses a write that holds locks or may come to, and so must not wait. The gateway
+// runs its statement again in a transaction that queues.
+func (w *write) errLocked() error {
+	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", w.table.Name).
+		WithDetail("Another transaction has locked a row or a key.").WithHint("Run the transaction again.")
+}
+
+// lockRows locks the rows that a write deletes, until its transaction ends on the tablet.
+func (w *write) lockRows(ids []uint64) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	wanted := w.lockRequest()
+	// The flagged ids come last. Their transaction has locked them already, if anyone can see them.
+	n, _ := slices.BinarySearch(ids, storage.LockedRow)
+	if wanted.Rows.AddMany(ids[:n]); !w.service.locks.Try(wanted) {
+		return w.errLocked()
+	}
+	return nil
+}
+
+func (w *write) lockRequest() *locktable.Request {
+	return &locktable.Request{Owner: flightproto.ParentTransaction(w.header.GetTransactionId()), Tablet: w.tablet}
+}
+
+// passLockedKeys returns when no other transaction has locked a key of the rows, or a row that
+// they replace. A write that has read nothing waits for that, and any other fails.
+func (w *write) passLockedKeys(batch *columnar.Batch) error {
+	if len(w.table.PrimaryKey) == 0 {
+		return nil
+	}
+	wanted := w.lockRequest()
+	rows, keys := w.service.locks.HeldByOthers(w.tablet, wanted.Owner)
+	if rows = rows && w.header.GetOnConflict() == pb.WriteHeader_REPLACE; !rows && !keys {
+		return nil
+	}
+	columns := make([]*columnar.Vector, len(w.table.PrimaryKey))
+	for i, at := range w.table.PrimaryKey {
+		var err error
+		if columns[i], err = batch.Cols[at].Flatten(); err != nil {
+			return err
+		}
+	}
+	encoded := catalog.EncodeKeys(columns, batch.Len)
+	wanted.Transient, wanted.Keys = true, make([][]byte, batch.Len)
+	for i := range wanted.Keys {
+		wanted.Keys[i] = encoded.Key(i)
+	}
+	if rows {
+		tablet, err := w.service.transactionalTablet(w.tablet)
+		if err == nil {
+			err = tablet.FindKeys(0, &storage.Uncommitted{}, wanted.Keys, func(_ []byte, row uint64) bool { wanted.Rows.Add(row); return true })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	switch {
+	case w.service.locks.Try(wanted):
+	case w.header.GetSnapshot() != 0:
+		return w.errLocked()
+	case !w.service.locks.Acquire(w.ctx, wanted):
+		return w.cause()
+	}
+	return nil
+}
+
+// unlock frees the locks of a transaction that has ended on a tablet. An aborted
+// subtransaction leaves its parent's alone.
+func (s *writeService) unlock(tablet catalog.TabletID, txn string, outcome storage.Outcome) {
+	switch outcome {
+	case storage.Committed:
+		s.locks.Release(tablet, flightproto.ParentTransaction(txn))
+	case storage.Aborted:
+		s.locks.Release(tablet, txn)
+	}
+}
