@@ -37,6 +37,7 @@ type Server struct {
 	ledger   *admission.Ledger
 	queries  *coordinator.Registry
 	sessions *sessionctx.Manager
+	txns     *txn.Manager
 	compiler *compiler.Compiler
 	auth     *auth.Authenticator
 	service  *flightserver.Service
@@ -76,6 +77,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	g.cluster.Start() // last, because DialOptions may need the Server for NodeAt
 	g.background.Go(func() { g.sessions.Run(life) })
+	g.background.Go(func() { g.txns.Run(life) })
 	return g, nil
 }
 
@@ -91,6 +93,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		return fmt.Errorf("preparing for logins: %w", err)
 	}
 	txns := txn.New(txn.Config{Cluster: g.cluster, Budget: g.budget, Background: &g.background, Logger: log})
+	g.txns = txns
 	coord := coordinator.New(life, coordinator.Config{
 		Cluster: g.cluster, Ledger: g.ledger, Registry: g.queries, Planner: cfg.planning(), Logger: log,
 		SystemTables: func(snap *cluster.Snapshot) exec.TableReader { return systemTables{g, snap} },
@@ -103,7 +106,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries,
 		Describe: statement.Describe, Files: fileset.NewResolver(cfg.Files), CacheBytes: cfg.PlanMemory,
 	})
-	tables := ddl.New(ddl.Config{Cluster: g.cluster, Transactions: txns, Background: &g.background, Logger: log})
+	tables := ddl.New(ddl.Config{Cluster: g.cluster, Transactions: txns, Logger: log})
 	rows := dml.New(dml.Config{
 		Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns,
 		Budget: g.budget, RowsWritten: m.rowsWrote, Logger: log,
@@ -113,7 +116,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries,
-		DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord), Auth: g.auth, Files: cfg.Files,
+		Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord), Auth: g.auth, Files: cfg.Files,
 		Metrics:   statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent},
 		SlowAfter: cfg.SlowStatement, Logger: log,
 	})

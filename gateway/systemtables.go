@@ -47,12 +47,15 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 }
 
 func (s systemTables) state(ctx context.Context) *system.State {
-	state := &system.State{Meta: s.snap.Meta, Status: s.snap.Status(), Stats: func(t *catalog.Table) planner.TableStats { return s.snap.Stats[t.ID] }}
+	state := &system.State{Meta: s.gw.sessions.Catalog(ctx, s.snap.Meta), Status: s.snap.Status(), Stats: func(t *catalog.Table) planner.TableStats { return s.snap.Stats[t.ID] }}
 	who := s.gw.cfg.Identify(ctx)
 	state.Version, state.User = s.gw.cfg.Version, who.User
 	state.Temporary = s.gw.sessions.TemporaryOwner(ctx)
 	for _, q := range s.gw.queries.List() {
 		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started})
+	}
+	for _, t := range s.gw.txns.List() {
+		state.Transactions = append(state.Transactions, system.Transaction(t))
 	}
 	return state
 }

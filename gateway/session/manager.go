@@ -44,9 +44,10 @@ type Session struct {
 	Name string // what others may know it by
 	User string // whose it is
 
-	settings atomic.Pointer[Settings]
-	set      sync.Mutex // held while settings change; guards drawn
-	drawn    *Drawn
+	settings    atomic.Pointer[Settings]
+	set         sync.Mutex // held while settings change; guards drawn
+	drawn       *Drawn
+	transaction atomic.Pointer[Transaction]
 	// temporary says that the session may have temporary tables.
 	temporary atomic.Bool
 	kept      atomic.Bool
@@ -153,6 +154,9 @@ func (m *Manager) Close(s *Session) bool {
 		s.closed.Store(true)
 	}
 	m.mu.Unlock()
+	if t := s.Transaction(); found && t != nil {
+		t.Abandon()
+	}
 	if found && m.cfg.Ended != nil {
 		m.cfg.Ended(s)
 	}

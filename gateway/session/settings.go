@@ -22,6 +22,10 @@ type Settings struct {
 	Zone string
 	// Timeout ends statements that run longer; 0 is no limit.
 	Timeout time.Duration
+	// LockTimeout ends statements that wait longer for a lock; 0 is no limit.
+	LockTimeout time.Duration
+	// IdleInTransaction aborts a transaction that runs no statement for longer; 0 is no limit.
+	IdleInTransaction time.Duration
 	// QueryMemory bounds the bytes that one query's operators hold on each node; 0
 	// leaves it to the node. What a node allows at most, it does not exceed.
 	QueryMemory int64
@@ -34,9 +38,12 @@ type Settings struct {
 // UserSchema stands in a search path for the schema that is named like the user.
 const UserSchema = "$user"
 
+// DefaultIdleInTransaction is the default of Settings.IdleInTransaction.
+const DefaultIdleInTransaction = 5 * time.Minute
+
 // NewSettings are the settings of a session in which nothing was set.
 func NewSettings(version string, timeout time.Duration) Settings {
-	return Settings{SearchPath: []string{catalog.DefaultSchema}, Zone: "UTC", Timeout: timeout, ServerVersion: version}
+	return Settings{SearchPath: []string{catalog.DefaultSchema}, Zone: "UTC", Timeout: timeout, IdleInTransaction: DefaultIdleInTransaction, ServerVersion: version}
 }
 
 // Setting is one setting as SHOW ALL tells of it.

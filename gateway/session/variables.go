@@ -48,6 +48,9 @@ var variables = []variable{
 		show: func(s *Settings) string { return s.Application },
 	},
 	fixed("client_encoding", "encoding of texts", "UTF8", "utf-8", "unicode"),
+	duration("idle_in_transaction_session_timeout", "transactions that are idle for longer are aborted, 0 for never",
+		func(s *Settings) *time.Duration { return &s.IdleInTransaction }),
+	duration("lock_timeout", "statements that wait longer for a lock are ended, 0 for never", func(s *Settings) *time.Duration { return &s.LockTimeout }),
 	{
 		name: "search_path", doc: "schemas where names without one are looked for", list: true,
 		set:  setSearchPath,
@@ -78,18 +81,14 @@ var variables = []variable{
 		show: func(s *Settings) string { return spellUnits(s.QueryMemory, memoryUnits) },
 	},
 	fixed("standard_conforming_strings", "whether backslashes in '...' are literal", "on", "true", "yes", "1"),
-	{
-		name: "statement_timeout", doc: "statements that run longer are ended, 0 for never",
-		set:  setTimeout,
-		copy: func(to, from *Settings) { to.Timeout = from.Timeout },
-		show: func(s *Settings) string { return spellUnits(int64(s.Timeout), timeUnits) },
-	},
+	duration("statement_timeout", "statements that run longer are ended, 0 for never", func(s *Settings) *time.Duration { return &s.Timeout }),
 	{
 		name: "TimeZone", doc: "time zone of timestamps with time zone as text and of their fields",
 		set:  setZone,
 		copy: func(to, from *Settings) { to.Zone = from.Zone },
 		show: func(s *Settings) string { return s.Zone },
 	},
+	fixed("transaction_isolation", "isolation level of transactions, which is snapshot isolation", "repeatable read"),
 }
 
 func readOnly(name, doc string, show func(*Settings) string) variable {
@@ -170,13 +169,21 @@ func setZone(s *Settings, values []string) error {
 	return nil
 }
 
-func setTimeout(s *Settings, values []string) error {
-	n, ok := readUnits(values[0], int64(time.Millisecond), timeUnits)
-	if !ok || n > math.MaxInt32*int64(time.Millisecond) {
-		return invalidValue("statement_timeout", values[0]).WithHint("use milliseconds or a text such as '30s'; units are us, ms, s, min, h and d; 0 is never")
+// duration is a setting in milliseconds or with a unit.
+func duration(name, doc string, field func(*Settings) *time.Duration) variable {
+	return variable{
+		name: name, doc: doc,
+		set: func(s *Settings, values []string) error {
+			n, ok := readUnits(values[0], int64(time.Millisecond), timeUnits)
+			if !ok || n > math.MaxInt32*int64(time.Millisecond) {
+				return invalidValue(name, values[0]).WithHint("use milliseconds or a text such as '30s'; units are us, ms, s, min, h and d; 0 is never")
+			}
+			*field(s) = time.Duration(n)
+			return nil
+		},
+		copy: func(to, from *Settings) { *field(to) = *field(from) },
+		show: func(s *Settings) string { return spellUnits(int64(*field(s)), timeUnits) },
 	}
-	s.Timeout = time.Duration(n)
-	return nil
 }
 
 func setQueryMemory(s *Settings, values []string) error {

@@ -198,7 +198,7 @@ func fillSettings(s *State, r *rows) {
 	for _, setting := range [][3]string{
 		{"block_size", strconv.Itoa(bytesPerPage), "Size of the unit that relpages counts."},
 		{"client_encoding", "UTF8", "Encoding of texts."},
-		{"default_transaction_isolation", "serializable", "Each statement is a transaction of its own."},
+		{"default_transaction_isolation", "repeatable read", "Transactions have snapshot isolation."},
 		{"integer_datetimes", "on", "Timestamps are integers."},
 		{"lc_collate", "C", "Texts are ordered by their bytes."},
 		{"max_identifier_length", "63", "Bytes of the longest name."},

@@ -45,11 +45,12 @@ const Catalog = "skein"
 
 // State is what the tables tell about; nothing in it is changed.
 type State struct {
-	Meta    *consensus.MetaSnapshot
-	Status  []*flightproto.WorkerStatus // of the workers that answer
-	Queries []Query
-	Version string // of the server
-	User    string // who asks
+	Meta         *consensus.MetaSnapshot
+	Status       []*flightproto.WorkerStatus // of the workers that answer
+	Queries      []Query
+	Transactions []Transaction // the oldest first
+	Version      string        // of the server
+	User         string        // who asks
 	// Temporary marks the tables of the session that asks; nil if it has none.
 	Temporary *catalog.Temporary
 	// Stats has the size of a table as workers last told it.
@@ -77,7 +78,7 @@ type tableName struct{ schema, name string }
 
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
-	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, settingsTable, jobsTable, queriesTable, usersTable, functionsTable},
+	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, settingsTable, jobsTable, queriesTable, transactionsTable, usersTable, functionsTable},
 	informationTables, viewTables, pgTables, []table{pgSequences},
 ))
 

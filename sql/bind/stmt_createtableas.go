@@ -40,6 +40,9 @@ func (c *CreateTableAs) substitute(s *substitution) (Statement, error) {
 
 // selectOrInto binds a top-level SELECT. With INTO, it creates a table.
 func (b *binder) selectOrInto(stmt *pgquery.SelectStmt) (Statement, error) {
+	if len(stmt.LockingClause) > 0 && !b.HasModifyingWith() {
+		return b.lockRows(stmt)
+	}
 	into := firstOperand(stmt).IntoClause
 	if into == nil {
 		return b.query(stmt)

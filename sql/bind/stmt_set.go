@@ -35,9 +35,12 @@ func (s *Show) substitute(*substitution) (Statement, error) { return s, nil }
 
 // set binds SET and RESET. Which settings there are, and what values they take, is
 // for whoever runs it to say.
-func (b *binder) set(stmt *pgquery.VariableSetStmt) (*Set, error) {
+func (b *binder) set(stmt *pgquery.VariableSetStmt) (Statement, error) {
 	if err := b.OnlyFields(stmt, "kind", "name", "args", "is_local"); err != nil {
 		return nil, err
+	}
+	if stmt.Kind == pgquery.VariableSetKind_VAR_SET_MULTI && stmt.Name == "TRANSACTION" {
+		return b.transactionModes(&Transaction{Action: SetTransaction}, stmt.Args)
 	}
 	if stmt.IsLocal {
 		return nil, b.Unsupported(-1, "SET LOCAL").WithHint("SET lasts until the session ends.")

@@ -153,7 +153,7 @@ func (c *Client) askWorker(ctx context.Context, addr string) *flightproto.Worker
 	if err != nil {
 		return nil
 	}
-	envelope, err := c.authority.Sign(flightproto.Claims{User: gatewayUser, Subject: flightproto.SubjectStatus, Expires: time.Now().Add(time.Minute)})
+	envelope, err := c.SignOwn(flightproto.SubjectStatus)
 	if err != nil {
 		return nil // a snapshot without keys has no workers to ask for long
 	}

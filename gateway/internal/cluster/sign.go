@@ -28,6 +28,11 @@ func (c *Client) Sign(ctx context.Context, subject string) ([]byte, error) {
 	})
 }
 
+// SignOwn returns an envelope for a request that the gateway makes on its own behalf.
+func (c *Client) SignOwn(subject string) ([]byte, error) {
+	return c.authority.Sign(flightproto.Claims{User: gatewayUser, Subject: subject, Expires: time.Now().Add(time.Minute)})
+}
+
 // RotateKey makes the cluster sign with a new key.
 func (c *Client) RotateKey(ctx context.Context) error {
 	request := consensus.AddKey{

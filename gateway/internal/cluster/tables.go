@@ -43,6 +43,9 @@ func (c *Client) ReportDropped(ctx context.Context, err error, tables ...*catalo
 		return err
 	}
 	for _, t := range tables {
+		if t == nil {
+			continue
+		}
 		if now, ok := snap.Latest(t); ok && now.ID != t.ID && !retry.IsPartial(err) {
 			return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s was rewritten while the statement used it", t.QualifiedName()).
 				WithHint("Run the statement again."))

@@ -17,7 +17,7 @@ var (
 )
 
 func (c bindCatalog) Relation(id catalog.TableID) *catalog.Table {
-	return c.compiler.cluster.Current().Meta.Relation(id)
+	return c.in.Catalog(c.compiler.cluster.Current()).Relation(id)
 }
 
 func (c bindCatalog) RelationOID(ctx context.Context, schema, name string) (int64, error) {
@@ -44,5 +44,5 @@ func (c bindCatalog) ConstraintClauses() []bind.ObjectText {
 }
 
 func (c bindCatalog) state() system.State {
-	return system.State{Meta: c.compiler.cluster.Current().Meta, Temporary: c.in.Temporary()}
+	return system.State{Meta: c.in.Catalog(c.compiler.cluster.Current()), Temporary: c.in.Temporary()}
 }

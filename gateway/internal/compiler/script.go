@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
 	"skein/sql"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -24,6 +25,8 @@ type Script struct {
 	// SchemaUnknown says that the last statement returns rows, whose columns are known
 	// only after the earlier statements have run.
 	SchemaUnknown bool
+	// controls says that a statement begins or ends a transaction.
+	controls bool
 }
 
 // unknownResult stands in for the result of a script with SchemaUnknown. Only JDBC gets
@@ -40,6 +43,7 @@ func (c *Compiler) script(ctx context.Context, in *sessionctx.Scope, statements 
 	s, defines := &Script{text: statements[last].Text}, false
 	for i, one := range statements {
 		s.spans = append(s.spans, [2]int{one.Start, one.End})
+		s.controls = s.controls || one.Tree.GetTransactionStmt() != nil
 		defines = defines || i < last && mayDefine(one)
 	}
 	st := &Statement{Script: s, Bound: &sql.BoundStatement{}, Scope: in}
@@ -93,8 +97,13 @@ func (s *Script) Failed(ctx context.Context, i int, err error) error {
 		return nil
 	}
 	outcome := "the earlier statements are committed"
-	if i == 0 {
+	switch {
+	case i == 0:
 		outcome = "no other statement has run"
+	case s.controls:
+		outcome = "a transaction that the request began and did not commit is rolled back"
+	case txn.From(ctx) != nil:
+		outcome = "the earlier statements have run in the open transaction"
 	}
 	return retry.Partial(s.locate(i, retry.Cause(ctx, err), outcome))
 }

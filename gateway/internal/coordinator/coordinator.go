@@ -17,6 +17,7 @@ import (
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
 	"skein/internal/files/store"
 	"skein/planner"
 )
@@ -123,6 +124,13 @@ func (c *Coordinator) template(ctx context.Context, j *Job, snap *cluster.Snapsh
 // attempt runs one distributed plan from start to end, once it is admitted and
 // for as long as its workers are heard of.
 func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) error {
+	view := txn.View{Snapshot: to.Snapshot}
+	if in := txn.From(ctx); in != nil {
+		var err error
+		if view, err = in.View(ctx, j.Root, j.Binder()); err != nil {
+			return err
+		}
+	}
 	snap := c.cluster.Current()
 	t, err := c.template(ctx, j, snap, to.Schema)
 	if err != nil {
@@ -140,7 +148,7 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer c.cluster.HoldLease(placed.workers, cancel)()
-	r := &run{owner: c, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: to.Snapshot, analysis: to.Analysis, abandon: cancel, job: j, memory: queryMemory(ctx)}
+	r := &run{owner: c, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: view.Snapshot, uncommitted: view.Uncommitted, analysis: to.Analysis, abandon: cancel, job: j, memory: queryMemory(ctx)}
 	r.resend = to.resend
 	if r.values, err = t.parameters(j); err != nil {
 		return err

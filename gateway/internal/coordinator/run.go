@@ -34,6 +34,7 @@ type run struct {
 	values        []*pb.Literal                      // of the plan's parameters
 	bind          planner.Binder                     // of those in coordinator fragments; nil for none
 	at            uint64                             // snapshot that all tablets are read at
+	uncommitted   []*pb.Uncommitted                  // writes of the transaction that the query sees
 	resend        bool                               // see Sink
 	authorization []byte                             // envelope for the workers
 	brief         bool                               // see template
@@ -190,7 +191,7 @@ func (r *run) request(s *start) *pb.StartRequest {
 // run's fragments are known to workers by an id and pinned to a metadata version.
 func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.StartRequest {
 	return &pb.StartRequest{
-		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at,
+		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at, Uncommitted: r.uncommitted,
 		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.memory),
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
 	}

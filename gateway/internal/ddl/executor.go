@@ -4,13 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"skein/catalog"
 	"skein/consensus"
-	"skein/flightproto"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
@@ -23,25 +20,22 @@ import (
 type Config struct {
 	Cluster      *cluster.Client // reaches the workers and the meta group
 	Transactions *txn.Manager    // fences writes
-	Background   *sync.WaitGroup // tracks drops that outlive their statement
 	Logger       *slog.Logger    // must not be nil
 }
 
 // Executor creates, alters, publishes and drops tables. It is safe for concurrent use.
 type Executor struct {
-	cluster    *cluster.Client
-	txns       *txn.Manager
-	background *sync.WaitGroup
-	log        *slog.Logger
+	cluster *cluster.Client
+	txns    *txn.Manager
+	log     *slog.Logger
 }
 
 // New returns an Executor.
 func New(cfg Config) *Executor {
 	return &Executor{
-		cluster:    cfg.Cluster,
-		txns:       cfg.Transactions,
-		background: cfg.Background,
-		log:        cfg.Logger,
+		cluster: cfg.Cluster,
+		txns:    cfg.Transactions,
+		log:     cfg.Logger,
 	}
 }
 
@@ -87,61 +81,35 @@ func (e *Executor) CreateView(ctx context.Context, v *catalog.Table, replace boo
 	if err := checkSchema(v); err != nil {
 		return err
 	}
-	return e.cluster.Apply(ctx, consensus.MetaCreateView, consensus.CreateView{RequestID: cluster.NewID(), View: v, Replace: replace})
+	request := consensus.CreateView{RequestID: cluster.NewID(), View: v, Replace: replace}
+	if in := txn.From(ctx); in != nil {
+		return in.Define(ctx, consensus.CatalogChange{View: &request})
+	}
+	return e.cluster.Apply(ctx, consensus.MetaCreateView, request)
 }
 
 // PublishTable makes a hidden table visible. With replace set, it drops the table
-// that has the name. This is a commit point: PublishTable determines the outcome
-// even if replies are lost or ctx ends. If it cannot, the error has SQLSTATE
-// 40003.
+// that has the name. Outside a transaction this is a commit point: PublishTable
+// determines the outcome even if replies are lost or ctx ends. If it cannot, the
+// error has SQLSTATE 40003.
 func (e *Executor) PublishTable(ctx context.Context, t *catalog.Table, replace bool) error {
 	if err := ctx.Err(); err != nil {
 		return retry.Cause(ctx, err)
 	}
+	request := consensus.PublishTable{RequestID: cluster.NewID(), ID: t.ID, Schema: t.Schema, Name: t.Name, Replace: replace}
+	if in := txn.From(ctx); in != nil {
+		return in.Define(ctx, consensus.CatalogChange{Publish: &request})
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
 	defer cancel()
-	request := consensus.PublishTable{RequestID: cluster.NewID(), ID: t.ID, Schema: t.Schema, Name: t.Name, Replace: replace}
-	lost := false // an answer
-	for attempt := 1; ; attempt++ {
-		version, err := e.publishOnce(ctx, request)
-		if err == nil {
-			if err := e.cluster.SyncCommitted(ctx, version); err != nil {
-				e.log.Warn("a table was published, which this gateway has yet to hear of", "table", t.QualifiedName(), "err", err)
-			}
-			return nil
-		}
-		lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable
-		if !lost || groupRefuses(err) {
-			return err
-		}
-		if attempt == retry.MaxAttempts || e.cluster.Backoff(ctx, attempt, err) != nil {
-			return sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether table %s was published: %v", t.QualifiedName(), err).
-				WithHint("see whether it is there before you repeat the statement")
-		}
+	version, err := e.txns.DecideInMeta(ctx, consensus.MetaPublishTable, request, "table "+t.QualifiedName()+" was published")
+	if err != nil {
+		return err
 	}
-}
-
-// groupRefuses reports whether the meta group, which knows what it has done by the request's
-// id, says that a table cannot have its name. Other errors are a worker's own, which may
-// refuse to ask for what another one has done.
-func groupRefuses(err error) bool {
-	code := string(sqlstate.CodeOf(err))
-	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "3F") || strings.HasPrefix(code, "2B")
-}
-
-// publishOnce sends the request once and returns the metadata version that has the table.
-// Errors are Unavailable where it may have been carried out.
-func (e *Executor) publishOnce(ctx context.Context, request consensus.PublishTable) (version uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
-	defer cancel()
-	var reply consensus.TableReply
-	if err := e.cluster.Meta(ctx, consensus.MetaPublishTable, request, &reply); err != nil {
-		if ctx.Err() != nil || retry.IsAmbiguous(err) {
-			err = flightproto.WithReason(flightproto.Unavailable, err)
-		}
-		return 0, err
+	if err := e.cluster.SyncCommitted(ctx, version); err != nil {
+		e.log.Warn("a table was published, which this gateway has yet to hear of", "table", t.QualifiedName(), "err", err)
 	}
-	return reply.Version, nil
+	return nil
 }
 
 // DropTable removes a table by id.
@@ -150,12 +118,4 @@ func (e *Executor) DropTable(ctx context.Context, id catalog.TableID) error {
 }
 
 // DiscardTable drops a hidden table whose statement failed, in the background.
-func (e *Executor) DiscardTable(t *catalog.Table) {
-	e.background.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), cluster.MetaTimeout)
-		defer cancel()
-		if err := e.DropTable(ctx, t.ID); err != nil {
-			e.log.Warn("a table that was never published could not be dropped and will expire", "table", t.Name, "table_id", uint64(t.ID), "err", err)
-		}
-	})
-}
+func (e *Executor) DiscardTable(t *catalog.Table) { e.txns.DiscardTable(t.ID) }

@@ -42,7 +42,7 @@ func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, e
 		return insertPlan{path: pathConstants}, nil
 	case b.Returning != nil:
 		return insertPlan{path: pathReturning}, nil
-	case b.Conflict != nil && b.Conflict.Set != nil:
+	case b.Conflict != nil && (b.Conflict.Set != nil || txn.From(ctx) != nil):
 		return insertPlan{path: pathUpsert}, nil
 	case slices.ContainsFunc(t.Partitioning.Columns, func(at int) bool { return t.Columns[at].Generated != "" }):
 		return insertPlan{path: pathGenerated}, nil
@@ -126,7 +126,7 @@ func (c *change) delegate(ctx context.Context, b *sql.Insert) (int64, error) {
 func (c *change) stageOnWorkers(ctx context.Context, b *sql.Insert, plan insertPlan) (err error) {
 	e := c.executor
 	for attempt := 1; ; attempt++ {
-		if c.w, err = e.txns.Begin(b.Table); err != nil {
+		if c.w, err = c.begin(ctx, b.Table); err != nil {
 			return err
 		}
 		if b.Conflict != nil && len(b.Table.PrimaryKey) > 0 {

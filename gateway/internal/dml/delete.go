@@ -8,8 +8,7 @@ import (
 	"skein/sql"
 )
 
-// Delete runs a DELETE. The parameter sets share one transaction if their order
-// cannot matter.
+// Delete runs a DELETE. The parameter sets share one snapshot if their order cannot matter.
 func (e *Executor) Delete(ctx context.Context, r Request) (Result, error) {
 	return e.changeRows(ctx, r, attemptDelete)
 }

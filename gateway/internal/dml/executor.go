@@ -2,10 +2,8 @@ package dml
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,11 +15,9 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
-	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
-	"skein/sqlstate"
 )
 
 // Config holds the dependencies of an Executor.
@@ -31,7 +27,7 @@ type Config struct {
 	Coordinator  *coordinator.Coordinator // runs queries
 	Transactions *txn.Manager             // writes rows
 	Budget       *exec.Budget             // pays for RETURNING rows and ON CONFLICT expressions
-	RowsWritten  prometheus.Counter       // counts committed rows
+	RowsWritten  prometheus.Counter       // counts written rows
 	Logger       *slog.Logger             // must not be nil
 }
 
@@ -67,59 +63,12 @@ type Request struct {
 	Analysis  *coordinator.Analysis // collects measurements for EXPLAIN ANALYZE; may be nil
 }
 
-const (
-	// changeAttempts is how often a statement that changes rows is run before
-	// the client is told that others were always faster.
-	changeAttempts = 6
-	// changePause is the first wait before another attempt; it doubles.
-	changePause = 2 * time.Millisecond
-)
-
 // Result is the outcome of a statement.
 type Result struct {
 	// Rows is the number of affected rows.
 	Rows int64
 	// Returning holds the rows of a RETURNING clause, or is nil. The caller closes it.
 	Returning *RowBuffer
-}
-
-// changeRows runs an INSERT, UPDATE or DELETE. It reads at one snapshot and
-// writes in one transaction; when another transaction was faster with one of
-// the rows, or the table has been altered, the statement is run again on what
-// there is now.
-func (e *Executor) changeRows(ctx context.Context, r Request, run attemptFunc) (Result, error) {
-	id, st := r.ID, r.Statement
-	for attempt := 1; ; attempt++ {
-		r.Analysis.Reset()
-		c := &change{executor: e, id: fmt.Sprintf("%s-%d", id, attempt), st: st, run: run, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
-		done, err := run(ctx, c, r.Sets)
-		if err == nil {
-			e.rowsWritten.Add(float64(done.Rows + c.uncounted))
-			e.cluster.RequestStatus()
-			return done, nil
-		}
-		if ctx.Err() != nil {
-			return Result{}, retry.Cause(ctx, err)
-		}
-		if !retry.CanRerun(err, c.upserts) {
-			err = e.cluster.ReportDropped(ctx, err, st.Target) // a rewrite allows another attempt
-		}
-		if attempt == changeAttempts || !retry.CanRerun(err, c.upserts) {
-			return Result{}, err
-		}
-		e.log.Debug("a statement is run again", "query_id", id, "attempt", attempt, "err", err)
-		if !retry.NeedsReplan(err) {
-			retry.Sleep(ctx, retry.Jitter(changePause<<attempt))
-			continue
-		}
-		if r.Analysis != nil { // the statement is bound with its parameters
-			return Result{}, sqlstate.New(sqlstate.SerializationFailure, "a table was altered while EXPLAIN ANALYZE ran").
-				WithHint("run it again")
-		}
-		if st, err = e.compiler.Rebind(ctx, st, attempt, err); err != nil {
-			return Result{}, err
-		}
-	}
 }
 
 // change is one attempt of a statement that changes rows.
@@ -132,6 +81,8 @@ type change struct {
 	// upserts says that a taken key may be the work of a transaction that was
 	// not visible yet.
 	upserts bool
+	// fills says that the table is hidden. Its rows are committed at once, even in a transaction.
+	fills bool
 	// affected are the keys that an upsert has written.
 	affected map[string]bool
 	queries  int
@@ -150,45 +101,29 @@ type change struct {
 // attemptFunc runs one attempt of a statement with all its parameter sets.
 type attemptFunc func(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error)
 
-// inTurn runs the statement with one set of parameters after the other, each in
-// a transaction of its own, so that later ones see what earlier ones did.
-func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result, error) {
-	all := Result{}
-	for i, set := range sets {
-		one, err := c.executor.changeRows(ctx, Request{
-			ID: fmt.Sprintf("%s.%d", c.id, i+1), Statement: c.st, Sets: [][]*planner.Literal{set}, Analysis: c.analysis,
-		}, c.run)
-		if err != nil {
-			all.Returning.Close()
-			return Result{}, failedSet(err, i+1, len(sets))
-		}
-		all.Rows += one.Rows
-		all.Returning = all.Returning.join(one.Returning)
+// begin returns the writer of a table.
+func (c *change) begin(ctx context.Context, table *catalog.Table) (*txn.Writer, error) {
+	if c.fills {
+		return c.executor.txns.Begin(table)
 	}
-	return all, nil
+	return c.executor.txns.BeginIn(ctx, table)
 }
 
-// failedSet is the error of the nth of count parameter sets. Clients see only the
-// sqlstate.Error of a chain, so its message has to name the committed sets.
-func failedSet(err error, n, count int) error {
-	if n == 1 {
-		return retry.Partial(err)
+// readTimestamp returns the snapshot of the statement's transaction, or a new one.
+func (c *change) readTimestamp(ctx context.Context) uint64 {
+	if in := txn.From(ctx); in != nil {
+		return in.Snapshot()
 	}
-	told := sqlstate.New(sqlstate.CodeOf(err), "%w", err)
-	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
-		*told = *cause
-	}
-	told.Message += fmt.Sprintf(" (parameter set %d of %d; the earlier sets are committed)", n, count)
-	return retry.Partial(told)
+	return c.executor.cluster.Now()
 }
 
 // together runs the statement for all sets in one transaction.
 func (c *change) together(ctx context.Context, table *catalog.Table, sets [][]*planner.Literal, body func(context.Context, [][]*planner.Literal) error) (Result, error) {
-	w, err := c.executor.txns.Begin(table)
+	w, err := c.begin(ctx, table)
 	if err != nil {
 		return Result{}, err
 	}
-	c.w, c.snapshot = w, c.executor.cluster.Now()
+	c.w, c.snapshot = w, c.readTimestamp(ctx)
 	w.Snapshot = c.snapshot
 	if err := body(ctx, sets); err != nil {
 		w.Abort()

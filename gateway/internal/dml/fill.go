@@ -15,7 +15,7 @@ import (
 // and the Analysis of r. If retry.NeedsReplan holds for the error, the caller may bind
 // the query again.
 func (e *Executor) Fill(ctx context.Context, r Request, table *catalog.Table, source planner.Node) (int64, error) {
-	c := &change{executor: e, id: r.ID, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
+	c := &change{executor: e, id: r.ID, fills: true, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
 	rows, err := c.delegate(ctx, &sql.Insert{Table: table, Source: source})
 	done := Result{Rows: rows}
 	if errors.Is(err, errNeedsGateway) {

@@ -8,13 +8,13 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
 )
 
-// Insert runs an INSERT. All parameter sets share one transaction, unless a later
-// set depends on an earlier one.
+// Insert runs an INSERT. All parameter sets share one transaction.
 func (e *Executor) Insert(ctx context.Context, r Request) (Result, error) {
 	return e.changeRows(ctx, r, attemptInsert)
 }
@@ -66,12 +66,13 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 	if len(first.Table.PrimaryKey) == 0 {
 		conflict = nil // nothing to be in conflict with
 	}
-	write := c.insertRows
+	// The store can resolve the conflicts at the commit if nobody needs the result before.
+	write, stores := c.insertRows, first.Returning == nil && txn.From(ctx) == nil
 	switch {
 	case conflict == nil:
-	case first.Returning == nil && conflict.Set == nil:
+	case stores && conflict.Set == nil:
 		c.w.OnConflict = pb.WriteHeader_IGNORE
-	case first.Returning == nil && conflict.Replace:
+	case stores && conflict.Replace:
 		c.w.OnConflict = pb.WriteHeader_REPLACE
 		if len(sets) == 1 {
 			once := c.withGenerated(ctx, c.onceEach(write))

@@ -11,7 +11,7 @@ import (
 	"skein/sqlstate"
 )
 
-// Merge runs a MERGE. Each parameter set has its own transaction.
+// Merge runs a MERGE.
 func (e *Executor) Merge(ctx context.Context, r Request) (Result, error) {
 	return e.changeRows(ctx, r, attemptMerge)
 }

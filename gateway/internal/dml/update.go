@@ -2,13 +2,14 @@ package dml
 
 import (
 	"context"
+	"slices"
 
 	"skein/columnar"
 	"skein/planner"
 	"skein/sql"
 )
 
-// Update runs an UPDATE. Each parameter set has its own transaction.
+// Update runs an UPDATE.
 func (e *Executor) Update(ctx context.Context, r Request) (Result, error) {
 	return e.changeRows(ctx, r, attemptUpdate)
 }
@@ -18,7 +19,12 @@ func attemptUpdate(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 	if len(sets) > 1 {
 		return c.inTurn(ctx, sets)
 	}
-	return c.together(ctx, b.Table, sets, c.eachSet(c.updateRows))
+	return c.together(ctx, b.Table, sets, c.eachSet(func(ctx context.Context, bound sql.Bound) error {
+		c.w.KeepsKeys = !slices.ContainsFunc(b.Table.PrimaryKey, func(at int) bool {
+			return slices.Contains(b.Columns, at) || b.Table.Columns[at].Generated != ""
+		})
+		return c.updateRows(ctx, bound)
+	}))
 }
 
 // updateRows replaces the rows that an UPDATE finds by new ones.

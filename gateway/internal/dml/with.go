@@ -12,8 +12,7 @@ import (
 	"skein/sql/bind"
 )
 
-// With runs a statement whose WITH clause changes rows. Each parameter set has its own
-// transaction.
+// With runs a statement whose WITH clause changes rows.
 func (e *Executor) With(ctx context.Context, r Request) (Result, error) {
 	return e.changeRows(ctx, r, attemptWith)
 }
@@ -32,9 +31,9 @@ func attemptWith(ctx context.Context, c *change, sets [][]*planner.Literal) (Res
 	if err != nil {
 		return Result{}, err
 	}
-	c.snapshot, c.results = c.executor.cluster.Now(), c.executor.coordinator.NewResults(ctx)
+	c.snapshot, c.results = c.readTimestamp(ctx), c.executor.coordinator.NewResults(ctx)
 	defer c.results.Close()
-	group, result := c.executor.txns.BeginGroup(c.snapshot), c.newRowBuffer()
+	group, result := c.executor.txns.BeginGroup(ctx, c.snapshot), c.newRowBuffer()
 	rows, err := c.runSteps(ctx, bound.(*bind.ModifyingWith), group, result)
 	if err == nil {
 		err = group.Commit(ctx)
@@ -67,7 +66,7 @@ func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, group *txn
 			rows = result.rows
 			continue
 		}
-		if c.w, err = group.Writer(table); err != nil {
+		if c.w, err = group.Writer(ctx, table); err != nil {
 			return 0, err
 		}
 		c.shared, c.result = changes[table.ID], nil

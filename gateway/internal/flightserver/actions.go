@@ -60,11 +60,14 @@ func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_Li
 	return nil
 }
 
-// actionTypes are the actions that do something here: transactions, savepoints and
-// Substrait plans have some in Flight SQL, too.
+// actionTypes are the actions that do something here: Flight SQL also has one for Substrait plans.
 var actionTypes = []*flight.ActionType{
 	{Type: flightsql.CreatePreparedStatementActionType, Description: "prepare a statement"},
 	{Type: flightsql.ClosePreparedStatementActionType, Description: "forget a prepared statement"},
+	{Type: flightsql.BeginTransactionActionType, Description: "begin a transaction"},
+	{Type: flightsql.EndTransactionActionType, Description: "commit or roll back a transaction"},
+	{Type: flightsql.BeginSavepointActionType, Description: "set a savepoint"},
+	{Type: flightsql.EndSavepointActionType, Description: "release a savepoint, or roll back to it"},
 	{Type: flight.CancelFlightInfoActionType, Description: "end the query of a FlightInfo"},
 	{Type: flightsql.CancelQueryActionType, Description: "the same for older clients"},
 	{Type: flight.RenewFlightEndpointActionType, Description: "keep a result for another while"},

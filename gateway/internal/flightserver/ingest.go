@@ -16,9 +16,13 @@ import (
 // statement, one transaction. A table that the ingest creates or replaces
 // becomes visible with the rows, or not at all.
 func (s *sqlService) DoPutCommandStatementIngest(ctx context.Context, cmd flightsql.StatementIngest, r flight.MessageReader) (int64, error) {
+	ctx, err := s.inTransaction(ctx, cmd.GetTransactionId())
+	if err != nil {
+		return 0, s.fail(ctx, err)
+	}
 	var rows int64
 	id := cluster.NewID()
-	err := s.cfg.Executor.Track(ctx, id, "ingest", "INGEST INTO "+cmd.GetTable(), &rows, func(ctx context.Context) (err error) {
+	err = s.cfg.Executor.Track(ctx, id, "ingest", "INGEST INTO "+cmd.GetTable(), &rows, func(ctx context.Context) (err error) {
 		rows, err = s.cfg.Loader.Load(ctx, cmd, r)
 		return err
 	})

@@ -114,7 +114,8 @@ func (s *sqlService) visibleTables(ctx context.Context) ([]*catalog.Table, error
 	if err != nil {
 		return nil, err
 	}
-	tables := slices.DeleteFunc(snap.Relations(), func(t *catalog.Table) bool { return !in.Visible(t) })
+	meta := in.Catalog(snap)
+	tables := slices.DeleteFunc(slices.Concat(meta.Tables, meta.Views), func(t *catalog.Table) bool { return !in.Visible(t) })
 	sort.Slice(tables, func(i, j int) bool {
 		if tables[i].Schema != tables[j].Schema {
 			return tables[i].Schema < tables[j].Schema

@@ -14,7 +14,6 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/statement"
-	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -52,8 +51,9 @@ type polledQuery struct {
 // PollFlightInfoStatement starts a query and tells, a moment later, how far it
 // is. Statements that are no queries are run at once.
 func (s *sqlService) PollFlightInfoStatement(ctx context.Context, cmd flightsql.StatementQuery, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
-	if len(cmd.GetTransactionId()) > 0 {
-		return nil, s.fail(ctx, txn.ExplicitUnsupported())
+	ctx, err := s.inTransaction(ctx, cmd.GetTransactionId())
+	if err != nil {
+		return nil, s.fail(ctx, err)
 	}
 	return s.pollText(ctx, cmd.GetQuery(), d)
 }
@@ -70,7 +70,7 @@ func (s *sqlService) pollText(ctx context.Context, text string, d *flight.Flight
 // PollFlightInfoPreparedStatement is PollFlightInfoStatement with the
 // parameters of a handle.
 func (s *sqlService) PollFlightInfoPreparedStatement(ctx context.Context, cmd flightsql.PreparedStatementQuery, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
-	from, args, err := s.resolvePrepared(ctx, cmd.GetPreparedStatementHandle())
+	ctx, from, args, err := s.resolvePrepared(ctx, cmd.GetPreparedStatementHandle())
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
@@ -155,7 +155,7 @@ func (p *polledQuery) run(ctx context.Context, s *sqlService) {
 	defer p.idle.Stop()
 	out := &rendezvous{p: p}
 	var rows int64
-	p.err = s.cfg.Executor.Track(ctx, p.q.ID, "query", p.q.Text, &rows, func(ctx context.Context) error {
+	p.err = s.cfg.Executor.TrackQuery(ctx, p.q.ID, p.q, &rows, func(ctx context.Context) error {
 		close(p.opened)
 		out.ctx = ctx
 		return s.cfg.Executor.Stream(ctx, p.q, out, &rows)

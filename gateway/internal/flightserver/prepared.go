@@ -11,7 +11,6 @@ import (
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
-	"skein/gateway/internal/txn"
 	"skein/internal/coltype"
 	"skein/planner"
 	"skein/sqlstate"
@@ -21,8 +20,9 @@ import (
 // parameters.
 func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.ActionCreatePreparedStatementRequest) (flightsql.ActionCreatePreparedStatementResult, error) {
 	var result flightsql.ActionCreatePreparedStatementResult
-	if len(req.GetTransactionId()) > 0 {
-		return result, s.fail(ctx, txn.ExplicitUnsupported())
+	ctx, err := s.inTransaction(ctx, req.GetTransactionId())
+	if err != nil {
+		return result, s.fail(ctx, err)
 	}
 	stmt, err := s.cfg.Compiler.Compile(ctx, req.GetQuery())
 	// The JDBC driver cannot bind values without a parameter schema.
@@ -33,7 +33,7 @@ func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.
 	if stmt != nil {
 		p.describe(stmt)
 	}
-	h := &preparedHandle{id: cluster.NewID(), definition: p.definition}
+	h := &preparedHandle{id: cluster.NewID(), definition: p.definition, transaction: string(req.GetTransactionId())}
 	s.keepPrepared(ctx, h.id, p, 0)
 	result.Handle = s.signer.sign(ctx, forPrepared, h.encode())
 	if stmt == nil {
@@ -77,6 +77,9 @@ func (s *sqlService) GetSchemaPreparedStatement(ctx context.Context, cmd flights
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
+	if ctx, err = s.inTransactionOf(ctx, h); err != nil {
+		return nil, s.fail(ctx, err)
+	}
 	bound, err := p.bindingOf(h, false)
 	if err != nil {
 		return nil, s.fail(ctx, err)
@@ -95,7 +98,7 @@ func (s *sqlService) GetSchemaPreparedStatement(ctx context.Context, cmd flights
 // GetFlightInfoPreparedStatement plans the statement with the parameters of its handle,
 // or runs it when it is no query.
 func (s *sqlService) GetFlightInfoPreparedStatement(ctx context.Context, cmd flightsql.PreparedStatementQuery, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	from, args, err := s.resolvePrepared(ctx, cmd.GetPreparedStatementHandle())
+	ctx, from, args, err := s.resolvePrepared(ctx, cmd.GetPreparedStatementHandle())
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
@@ -103,18 +106,21 @@ func (s *sqlService) GetFlightInfoPreparedStatement(ctx context.Context, cmd fli
 	return info, s.fail(ctx, err)
 }
 
-// resolvePrepared returns the statement and the parameter sets of a handle, for one execution.
-func (s *sqlService) resolvePrepared(ctx context.Context, handle []byte) (source, [][]*planner.Literal, error) {
+// resolvePrepared returns the context, the statement and the parameter sets of a handle, for one execution.
+func (s *sqlService) resolvePrepared(ctx context.Context, handle []byte) (context.Context, source, [][]*planner.Literal, error) {
 	h, p, err := s.openPrepared(ctx, handle)
+	if err == nil {
+		ctx, err = s.inTransactionOf(ctx, h)
+	}
 	if err != nil {
-		return source{}, nil, err
+		return ctx, source{}, nil, err
 	}
 	bound, err := p.bindingOf(h, true)
 	if err != nil {
-		return source{}, nil, err
+		return ctx, source{}, nil, err
 	}
 	stmt, args, err := s.withArguments(ctx, p, bound.args)
-	return source{stmt: stmt, untyped: p.untyped, bound: bound}, args, err
+	return ctx, source{stmt: stmt, untyped: p.untyped, bound: bound}, args, err
 }
 
 // describe records the schemas of a statement as those that the client relies on.
@@ -162,6 +168,9 @@ func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, ar
 func (s *sqlService) DoPutPreparedStatementUpdate(ctx context.Context, cmd flightsql.PreparedStatementUpdate, r flight.MessageReader) (int64, error) {
 	h, p, err := s.openPrepared(ctx, cmd.GetPreparedStatementHandle())
 	if err != nil {
+		return 0, s.fail(ctx, err)
+	}
+	if ctx, err = s.inTransactionOf(ctx, h); err != nil {
 		return 0, s.fail(ctx, err)
 	}
 	var sent binding

@@ -20,8 +20,7 @@ type definition struct {
 	result, parameters uint64
 }
 
-// preparedHandle is the content of a prepared statement's handle. It belongs to no
-// session or transaction.
+// preparedHandle is the content of a prepared statement's handle. It belongs to no session.
 type preparedHandle struct {
 	id string
 	definition
@@ -29,11 +28,13 @@ type preparedHandle struct {
 	binding string
 	// arguments is the recording of these parameters, or empty if they and the text exceed maxInline.
 	arguments []byte
+	// transaction is the id of the one that the statement was prepared in, or empty.
+	transaction string
 }
 
 func (h *preparedHandle) encode() []byte {
 	e := make(encoder, 0, 128+len(h.text)+len(h.arguments))
-	return e.text(h.id).text(h.text).flag(h.untyped).number(h.result).number(h.parameters).text(h.binding).bytes(h.arguments)
+	return e.text(h.id).text(h.text).flag(h.untyped).number(h.result).number(h.parameters).text(h.binding).bytes(h.arguments).text(h.transaction)
 }
 
 func decodePreparedHandle(payload []byte) (*preparedHandle, bool) {
@@ -41,7 +42,7 @@ func decodePreparedHandle(payload []byte) (*preparedHandle, bool) {
 	h := &preparedHandle{
 		id:         d.text(),
 		definition: definition{text: d.text(), untyped: d.flag(), result: d.number(), parameters: d.number()},
-		binding:    d.text(), arguments: d.bytes(),
+		binding:    d.text(), arguments: d.bytes(), transaction: d.text(),
 	}
 	return h, d.done()
 }

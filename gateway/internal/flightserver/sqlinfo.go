@@ -1,6 +1,7 @@
 package flightserver
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/gateway/session"
 	"skein/sql"
 )
 
@@ -24,6 +26,7 @@ const (
 	forwardOnlyBit   = 1 << 1                    // of kinds of result sets
 	readOnlyBit      = 1 << 1                    // of kinds of concurrency
 	noIsolationBit   = 1 << 0
+	repeatableRead   = 3 // of isolation levels
 )
 
 // maxName is the bytes of the longest name: PostgreSQL's parser cuts longer ones.
@@ -34,9 +37,14 @@ const maxName = 63
 func registerSqlInfo(s *sqlService, cfg *Config) error {
 	for _, group := range []map[flightsql.SqlInfo]any{serverInfo(cfg), syntaxInfo(), supportInfo(), limitInfo(cfg)} {
 		for id, value := range group {
-			if err := s.RegisterSqlInfo(id, value); err != nil {
+			if err := errors.Join(s.RegisterSqlInfo(id, value), s.announcing.RegisterSqlInfo(id, value)); err != nil {
 				return err
 			}
+		}
+	}
+	for id, value := range transactionInfo() {
+		if err := s.announcing.RegisterSqlInfo(id, value); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -58,6 +66,19 @@ func serverInfo(cfg *Config) map[flightsql.SqlInfo]any {
 		flightsql.SqlInfoFlightSqlServerTransactionTimeout:          int32(0),
 		flightsql.SqlInfoFlightSqlServerBulkIngestion:               true,
 		flightsql.SqlInfoFlightSqlServerIngestTransactionsSupported: false,
+	}
+}
+
+// transactionInfo replaces entries for the clients that are told of transactions.
+func transactionInfo() map[flightsql.SqlInfo]any {
+	return map[flightsql.SqlInfo]any{
+		flightsql.SqlInfoFlightSqlServerTransaction:                 int32(flightsql.SqlTransactionSavepoint),
+		flightsql.SqlInfoFlightSqlServerTransactionTimeout:          int32(session.DefaultIdleInTransaction.Milliseconds()),
+		flightsql.SqlInfoFlightSqlServerIngestTransactionsSupported: true,
+		flightsql.SqlInfoDefaultTransactionIsolation:                int64(repeatableRead),
+		flightsql.SqlInfoTransactionsSupported:                      true,
+		flightsql.SqlInfoSupportedTransactionsIsolationlevels:       int32(1 << repeatableRead),
+		flightsql.SqlInfoSavePointsSupported:                        true,
 	}
 }
 
@@ -119,7 +140,7 @@ func syntaxInfo() map[flightsql.SqlInfo]any {
 func supportInfo() map[flightsql.SqlInfo]any {
 	return map[flightsql.SqlInfo]any{
 		flightsql.SqlInfoBatchUpdatesSupported:                 true,
-		flightsql.SqlInfoDefaultTransactionIsolation:           int64(0), // none: there are no transactions
+		flightsql.SqlInfoDefaultTransactionIsolation:           int64(0), // none, unless transactionInfo applies
 		flightsql.SqlInfoTransactionsSupported:                 false,
 		flightsql.SqlInfoSupportedTransactionsIsolationlevels:  int32(noIsolationBit),
 		flightsql.SqlInfoDataDefinitionCausesTransactionCommit: false,

@@ -13,7 +13,6 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/statement"
-	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/planner"
 	"skein/sqlstate"
@@ -22,7 +21,9 @@ import (
 // sqlService implements Flight SQL's methods.
 type sqlService struct {
 	flightsql.BaseServer
-	cfg Config
+	// announcing has the SqlInfo for clients that are told of transactions.
+	announcing flightsql.BaseServer
+	cfg        Config
 
 	signer *signer
 	// State that no other gateway can rebuild.
@@ -153,8 +154,9 @@ func (s *sqlService) recordResult(ctx context.Context, q *statement.Query, held 
 // that their errors are the call's and clients that never fetch still get
 // what they asked for.
 func (s *sqlService) GetFlightInfoStatement(ctx context.Context, cmd flightsql.StatementQuery, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	if len(cmd.GetTransactionId()) > 0 {
-		return nil, s.fail(ctx, txn.ExplicitUnsupported())
+	ctx, err := s.inTransaction(ctx, cmd.GetTransactionId())
+	if err != nil {
+		return nil, s.fail(ctx, err)
 	}
 	info, err := s.execute(ctx, cmd.GetQuery(), d)
 	if err != nil {
@@ -203,13 +205,18 @@ func (s *sqlService) statementSchema(ctx context.Context, text string) (*flight.
 
 // GetSchemaStatement answers the schema of a statement's result.
 func (s *sqlService) GetSchemaStatement(ctx context.Context, cmd flightsql.StatementQuery, _ *flight.FlightDescriptor) (*flight.SchemaResult, error) {
+	ctx, err := s.inTransaction(ctx, cmd.GetTransactionId())
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
 	return s.statementSchema(ctx, cmd.GetQuery())
 }
 
 // DoPutCommandStatementUpdate runs a statement for its effect.
 func (s *sqlService) DoPutCommandStatementUpdate(ctx context.Context, cmd flightsql.StatementUpdate) (int64, error) {
-	if len(cmd.GetTransactionId()) > 0 {
-		return 0, s.fail(ctx, txn.ExplicitUnsupported())
+	ctx, err := s.inTransaction(ctx, cmd.GetTransactionId())
+	if err != nil {
+		return 0, s.fail(ctx, err)
 	}
 	stmt, err := s.cfg.Compiler.Compile(ctx, cmd.GetQuery())
 	if err != nil {

@@ -156,8 +156,6 @@ type ingestName struct {
 
 func (l *Loader) ingestName(ctx context.Context, cmd flightsql.StatementIngest) (*ingestName, error) {
 	switch {
-	case len(cmd.GetTransactionId()) > 0:
-		return nil, txn.ExplicitUnsupported()
 	case cmd.GetCatalog() != "" && cmd.GetCatalog() != system.Catalog:
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "catalog %q does not exist", cmd.GetCatalog()).WithHint("the catalog is %q", system.Catalog)
 	case cmd.GetTable() == "":
@@ -242,7 +240,14 @@ func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.
 	if err != nil {
 		return 0, err
 	}
-	w, err := l.txns.Begin(table)
+	if target.created { // A transaction undoes a hidden table by dropping it, so its rows commit at once.
+		ctx = txn.With(ctx, nil)
+	}
+	if txn.From(ctx) != nil && (target.write != nil || target.onConflict != pb.WriteHeader_ERROR) {
+		return 0, sqlstate.New(sqlstate.ActiveTransaction, "an ingest with a write id or a conflict mode cannot run inside a transaction").
+			WithHint("Ingest into a temporary table, and use INSERT ... ON CONFLICT.")
+	}
+	w, err := l.txns.BeginIn(ctx, table)
 	if err != nil {
 		return 0, err
 	}

@@ -47,21 +47,9 @@ func AsStale(err error) error {
 	return flightproto.WithReason(flightproto.StaleMetadata, err)
 }
 
-// CanRerun reports whether a DML statement that failed with err may run again. An
-// upsert may also do so after a unique violation, because the conflicting row may
-// not have been visible yet.
-func CanRerun(err error, upsert bool) bool {
-	var done partial
-	if errors.As(err, &done) {
-		return false
-	}
-	switch sqlstate.CodeOf(err) {
-	case sqlstate.SerializationFailure:
-		return true
-	case sqlstate.UniqueViolation:
-		return upsert
-	}
-	return NeedsReplan(err)
+// CanRerun reports whether a DML statement that failed with err may run again.
+func CanRerun(err error) bool {
+	return !IsPartial(err) && (sqlstate.CodeOf(err) == sqlstate.SerializationFailure || NeedsReplan(err))
 }
 
 type ambiguous struct{ error }

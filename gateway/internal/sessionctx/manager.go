@@ -151,7 +151,7 @@ func (m *Manager) Open(ctx context.Context) (*session.Session, error) {
 	opened, err := m.Session(ctx)
 	if err == nil && (opened == nil || !opened.Kept()) {
 		token, ok := incomingToken(ctx)
-		if !ok && isADBC(ctx) {
+		if !ok && IsADBC(ctx) {
 			// ADBC is offered a token when it connects, so it would lose this one too.
 			return nil, missingToken(ctx, "a session option")
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/session"
 	"skein/gateway/system"
@@ -24,6 +25,8 @@ type Scope struct {
 	// for, after those of temporary and system tables.
 	path []string
 	temp *catalog.Temporary // the session's own; nil if it has no temporary tables
+	// preview has the uncommitted changes of the catalog, or is nil.
+	preview *consensus.Preview
 	// Key is equal for scopes in which every text binds the same way.
 	Key string
 }
@@ -37,6 +40,19 @@ func (c *Scope) of(user string) *Scope {
 		c.Key = user + "\x02" + c.Key
 	}
 	return c
+}
+
+// with lets the scope see a transaction's changes of the catalog, which key identifies.
+func (c *Scope) with(preview *consensus.Preview, key string) *Scope {
+	if c.preview = preview; preview != nil {
+		c.Key = key + "\x03" + c.Key
+	}
+	return c
+}
+
+// Catalog returns the metadata of a snapshot as the scope sees it.
+func (c *Scope) Catalog(snap *cluster.Snapshot) *consensus.MetaSnapshot {
+	return c.preview.Apply(snap.Meta)
 }
 
 // Scope returns the scope in which the call's names are resolved. When it returns, the
@@ -54,11 +70,12 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 		user = ""
 	}
 	defaults := m.store.Defaults()
+	preview, changes := TransactionOf(ctx, found).Preview()
 	if found == nil || (found.Settings() == defaults && !found.Temporary()) {
-		if user == "" {
+		if user == "" && preview == nil {
 			return m.plainScope, nil
 		}
-		return plainScope().of(user), nil
+		return plainScope().of(user).with(preview, changes), nil
 	}
 	settings := found.Settings()
 	out := &Scope{}
@@ -83,7 +100,7 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 		out.temp = m.temporaryOf(found)
 	}
 	out.Key = out.cacheKey()
-	return out.of(user), nil
+	return out.of(user).with(preview, changes), nil
 }
 
 // NoSchema is the schema of new tables when the search path is empty. No schema
@@ -134,17 +151,18 @@ func (c *Scope) Temporary() *catalog.Temporary { return c.temp }
 
 // Find looks a table or view up in a snapshot. An empty schema stands for the search path.
 func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Table, bool) {
+	meta := c.Catalog(snap)
 	for _, schema := range c.Schemas(schema) {
 		if t, ok := system.Lookup(schema, name); ok {
 			return t, true
 		}
-		if q := snap.Meta.SequenceNamed(schema, name); q != nil && c.Visible(&catalog.Table{Temporary: q.Temporary}) {
+		if q := meta.SequenceNamed(schema, name); q != nil && c.Visible(&catalog.Table{Temporary: q.Temporary}) {
 			return system.SequenceTable(q), true
 		}
-		if v, ok := snap.Meta.ViewNamed(schema, name); ok && c.Visible(v) {
+		if v, ok := meta.ViewNamed(schema, name); ok && c.Visible(v) {
 			return v, true
 		}
-		if t, ok := snap.Meta.TableNamed(schema, name); ok && c.Visible(t) {
+		if t, ok := meta.TableNamed(schema, name); ok && c.Visible(t) {
 			return t, true
 		}
 	}

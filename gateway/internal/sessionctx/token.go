@@ -62,7 +62,8 @@ func (m *Manager) RefreshToken(ctx context.Context) {
 	}
 }
 
-func isADBC(ctx context.Context) bool {
+// IsADBC reports whether the call comes from the ADBC driver.
+func IsADBC(ctx context.Context) bool {
 	agent := metadata.ValueFromIncomingContext(ctx, "user-agent")
 	return len(agent) > 0 && strings.HasPrefix(agent[0], "ADBC Flight SQL Driver")
 }

@@ -11,12 +11,13 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 func init() {
-	register(handler[*bind.AlterTable]{kind: "ddl", exec: alterTable})
+	register(handler[*bind.AlterTable]{kind: "ddl", transactional: true, exec: alterTable})
 }
 
 // alterAttempts bounds how often ALTER TABLE starts over after a concurrent change.
@@ -32,7 +33,7 @@ func alterTable(ctx context.Context, e *Executor, b *bind.AlterTable) error {
 		if err = alterVersion(ctx, e, b, t); err == nil {
 			return nil
 		}
-		again := retry.CanRerun(err, false) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, e, t)
+		again := retry.CanRerun(err) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, e, t)
 		if !again || attempt == alterAttempts || e.cluster.Backoff(ctx, min(attempt, 3), err) != nil {
 			return err
 		}
@@ -85,7 +86,7 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 			Version: t.Version, Columns: plan.Table.Columns, Checks: plan.Table.Checks, KeyName: plan.Table.KeyName, Restarts: plan.Restarts,
 		}
 	}
-	if plan.Method < bind.ByValidation {
+	if plan.Method < bind.ByValidation || txn.From(ctx) != nil { // which refuses all but renames
 		return e.ddl.AlterTable(ctx, request)
 	}
 	return e.ddl.WithWriteLock(ctx, t, func(ctx context.Context, locked *catalog.Table) error {

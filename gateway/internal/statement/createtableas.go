@@ -15,7 +15,7 @@ import (
 
 func init() {
 	register(handler[*bind.CreateTableAs]{
-		kind: "ddl", update: createTableAs,
+		kind: "ddl", transactional: true, update: createTableAs,
 		describe: func(b *bind.CreateTableAs) (compiler.Description, error) {
 			return compiler.Description{Target: b.Create.Table}, nil
 		},
@@ -77,7 +77,7 @@ func createHidden(ctx context.Context, e *Executor, b *bind.CreateTable, fill fu
 		if err != nil {
 			return err
 		}
-		if _, taken := snap.Meta.TableNamed(definition.Schema, definition.Name); taken {
+		if _, taken := e.sessions.Catalog(ctx, snap.Meta).TableNamed(definition.Schema, definition.Name); taken {
 			return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", definition.Name).
 				WithHint("Use CREATE OR REPLACE TABLE to replace it.")
 		}

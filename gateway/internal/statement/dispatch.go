@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -21,6 +24,9 @@ type handler[S bind.Statement] struct {
 	// superuser, if set, reserves the statement for superusers. It completes the
 	// error message "user x may not ...".
 	superuser string
+	// transactional says that a transaction can undo a statement of kind "ddl". Others of that
+	// kind are refused inside one.
+	transactional bool
 	// describe returns the result schema and other compile-time properties. Without
 	// it the statement has no result set and is not cached.
 	describe func(S) (compiler.Description, error)
@@ -103,6 +109,25 @@ func (h *handler[S]) runUpdate(ctx context.Context, e *Executor, r dml.Request) 
 	if err := h.authorize(ctx, e); err != nil {
 		return dml.Result{}, err
 	}
+	in := txn.From(ctx)
+	switch {
+	case in == nil || !slices.Contains(writingKinds, h.kind):
+		return h.run(ctx, e, r)
+	case h.kind == "ddl" && !h.transactional:
+		return dml.Result{}, ddl.NotInTransaction()
+	}
+	var done dml.Result
+	err := in.Write(ctx, func(ctx context.Context) (err error) {
+		done, err = h.run(ctx, e, r)
+		return err
+	})
+	return done, err
+}
+
+// writingKinds are the kinds of statements that change or lock rows, or change definitions.
+var writingKinds = []string{"insert", "update", "delete", "merge", "with", "lock", "ddl"}
+
+func (h *handler[S]) run(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
 	switch {
 	case h.exec != nil:
 		return dml.Result{}, h.exec(ctx, e, r.Statement.Bound.Statement.(S))

@@ -29,6 +29,15 @@ func init() {
 		explain:  func(b *bind.Delete) (string, planner.Node) { return "DELETE", b.Source },
 		update:   func(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) { return e.dml.Delete(ctx, r) },
 	})
+	register(handler[*bind.LockRows]{
+		kind: "lock",
+		describe: func(b *bind.LockRows) (compiler.Description, error) {
+			origins := func() []planner.Origin { return planner.Origins(b.Source)[:b.Schema.NumFields()] }
+			return compiler.Description{Result: b.Schema, Origins: origins, Target: b.Table, Cacheable: true}, nil
+		},
+		explain: func(b *bind.LockRows) (string, planner.Node) { return "SELECT FOR UPDATE", b.Source },
+		update:  func(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) { return e.dml.Lock(ctx, r) },
+	})
 	register(handler[*bind.Merge]{
 		kind:     "merge",
 		describe: func(b *bind.Merge) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },

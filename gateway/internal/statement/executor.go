@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/procedure"
 	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
 	"skein/internal/files/store"
 	"skein/planner"
 	"skein/sqlstate"
@@ -21,19 +22,20 @@ import (
 
 // Config holds the dependencies of an Executor.
 type Config struct {
-	Cluster     *cluster.Client          // reaches the workers and the meta group
-	Sessions    *sessionctx.Manager      // finds the session of a call
-	Compiler    *compiler.Compiler       // plans queries and resolves table names
-	Coordinator *coordinator.Coordinator // runs queries
-	Registry    *coordinator.Registry    // lists the running statements
-	DDL         *ddl.Executor            // changes table definitions
-	DML         *dml.Executor            // changes rows
-	Procedures  *procedure.Executor      // runs CALL
-	Auth        *auth.Authenticator      // hashes passwords
-	Files       *store.Store             // receives the files of COPY TO
-	Metrics     Metrics                  // counts statements and rows
-	SlowAfter   time.Duration            // from which a statement is logged as slow; 0 is never
-	Logger      *slog.Logger             // must not be nil
+	Cluster      *cluster.Client          // reaches the workers and the meta group
+	Sessions     *sessionctx.Manager      // finds the session of a call
+	Compiler     *compiler.Compiler       // plans queries and resolves table names
+	Coordinator  *coordinator.Coordinator // runs queries
+	Registry     *coordinator.Registry    // lists the running statements
+	Transactions *txn.Manager             // begins transactions
+	DDL          *ddl.Executor            // changes table definitions
+	DML          *dml.Executor            // changes rows
+	Procedures   *procedure.Executor      // runs CALL
+	Auth         *auth.Authenticator      // hashes passwords
+	Files        *store.Store             // receives the files of COPY TO
+	Metrics      Metrics                  // counts statements and rows
+	SlowAfter    time.Duration            // from which a statement is logged as slow; 0 is never
+	Logger       *slog.Logger             // must not be nil
 }
 
 // Executor runs compiled statements through the dispatch table. It is safe for
@@ -44,6 +46,7 @@ type Executor struct {
 	compiler    *compiler.Compiler
 	coordinator *coordinator.Coordinator
 	queries     *coordinator.Registry
+	txns        *txn.Manager
 	ddl         *ddl.Executor
 	dml         *dml.Executor
 	sequences   *sequence.Allocator
@@ -63,6 +66,7 @@ func New(cfg Config) *Executor {
 		compiler:    cfg.Compiler,
 		coordinator: cfg.Coordinator,
 		queries:     cfg.Registry,
+		txns:        cfg.Transactions,
 		ddl:         cfg.DDL,
 		dml:         cfg.DML,
 		sequences:   sequence.New(cfg.Cluster, cfg.Sessions, cfg.Compiler),

@@ -18,6 +18,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/planner"
 	"skein/sql/bind"
@@ -45,6 +46,8 @@ type Query struct {
 	// stmt and args are what jobs were planned from, for planning again.
 	stmt *compiler.Statement
 	args [][]*planner.Literal
+	// in is the transaction that the query was planned in, or nil.
+	in *txn.Transaction
 	// script is the request that the query ends, or nil.
 	script *compiler.Script
 	// kept says that the endpoint was renewed: fetching does not use it up.
@@ -61,7 +64,7 @@ func ResultOf(st *compiler.Statement, done dml.Result) *Query {
 func (q *Query) Committed() bool { return q.stmt == nil }
 
 // InTransaction reports whether the query reads in an explicit transaction.
-func (q *Query) InTransaction() bool { return false }
+func (q *Query) InTransaction() bool { return q.in != nil }
 
 // Retain marks the query as one that may be fetched more than once.
 func (q *Query) Retain() { q.kept.Store(true) }
@@ -80,6 +83,9 @@ func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*p
 		return nil, err
 	}
 	q := &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchema(), stmt: st, args: args}
+	if q.in, err = e.sessions.Transaction(ctx); err != nil {
+		return nil, err
+	}
 	err = e.compiler.Planning(ctx, q.ID, q.Text, func(ctx context.Context) error {
 		for _, set := range st.ParameterSets(args) {
 			if err := h.planQuery(ctx, e, q, set); err != nil {
@@ -206,7 +212,7 @@ func (e *Executor) StartDirect(ctx context.Context, in *session.Session, q *Quer
 	}
 	var endpoints []*flight.FlightEndpoint
 	var rows int64
-	err := e.Track(ctx, q.ID, "query", q.Text, &rows, func(ctx context.Context) error {
+	err := e.TrackQuery(ctx, q.ID, q, &rows, func(ctx context.Context) error {
 		return e.runJobs(ctx, q, coordinator.DirectSink(q.Schema, settings.Timeout, &endpoints))
 	})
 	return endpoints, err

@@ -7,18 +7,28 @@ import (
 
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/txn"
 )
 
 // RunLeading runs all statements of a script but the last, which it returns compiled.
-// Each statement is a transaction of its own.
-func (e *Executor) RunLeading(ctx context.Context, s *compiler.Script) (*compiler.Statement, error) {
+// If one fails, a transaction that the script has begun is rolled back.
+func (e *Executor) RunLeading(ctx context.Context, s *compiler.Script) (_ *compiler.Statement, err error) {
+	before, err := e.sessions.Transaction(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if open, _ := e.sessions.Transaction(ctx); err != nil && open != nil && open != before {
+			open.Rollback()
+		}
+	}()
 	for i := 0; ; i++ {
 		st, err := e.compiler.Compile(ctx, s.Statement(i))
 		if err != nil || i == s.Len()-1 {
-			return st, s.Failed(ctx, i, err)
+			return st, s.Failed(txn.With(ctx, before), i, err)
 		}
 		if _, err := e.runUnread(ctx, st); err != nil {
-			return nil, s.Failed(ctx, i, err)
+			return nil, s.Failed(txn.With(ctx, before), i, err)
 		}
 	}
 }
@@ -56,7 +66,7 @@ func (e *Executor) runUnread(ctx context.Context, st *compiler.Statement) (int64
 	}
 	defer q.Close()
 	var rows int64
-	return 0, e.Track(ctx, q.ID, "query", q.Text, &rows, func(ctx context.Context) error { return e.Stream(ctx, q, discard{}, &rows) })
+	return 0, e.TrackQuery(ctx, q.ID, q, &rows, func(ctx context.Context) error { return e.Stream(ctx, q, discard{}, &rows) })
 }
 
 // Failed adds to an error of the query which script statements ran before it, if any did.

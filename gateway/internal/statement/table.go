@@ -9,22 +9,29 @@ import (
 	"skein/consensus"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 func init() {
-	register(handler[*bind.CreateTable]{kind: "ddl", exec: createTable})
-	register(handler[*bind.DropTable]{kind: "ddl", exec: dropTables})
-	register(handler[*bind.Truncate]{kind: "ddl", exec: truncateTables})
+	register(handler[*bind.CreateTable]{kind: "ddl", transactional: true, exec: createTable})
+	register(handler[*bind.DropTable]{kind: "ddl", transactional: true, exec: dropTables})
+	register(handler[*bind.Truncate]{kind: "ddl", transactional: true, update: truncateTables})
 }
 
 // CreateTable runs CREATE TABLE.
 func createTable(ctx context.Context, e *Executor, b *bind.CreateTable) error {
-	if b.Replace {
-		return createHidden(ctx, e, b, func(*catalog.Table) error { return nil })
+	if b.Replace || txn.From(ctx) != nil {
+		err := createHidden(ctx, e, b, func(*catalog.Table) error { return nil })
+		if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
+			return nil
+		}
+		return err
 	}
 	definition, owner, err := tableDefinition(ctx, e, b)
 	if err != nil {
@@ -91,6 +98,9 @@ func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 			tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
 		}
 	}
+	if in := txn.From(ctx); in != nil && len(tables) > 0 {
+		return in.Define(ctx, consensus.CatalogChange{Drop: &request})
+	}
 	// A cluster without views and sequences may have workers of a release that lacks this command.
 	isView := func(t *catalog.Table) bool { return t.View != nil }
 	if len(tables) > 0 && (len(e.cluster.Current().Meta.Sequences) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), isView)) {
@@ -112,14 +122,18 @@ func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 }
 
 // truncateTables runs TRUNCATE.
-func truncateTables(ctx context.Context, e *Executor, b *bind.Truncate) error {
-	if err := e.dml.Truncate(ctx, b.Tables); err != nil || !b.RestartIdentity {
-		return err
+func truncateTables(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
+	b := r.Statement.Bound.Statement.(*bind.Truncate)
+	if b.RestartIdentity && txn.From(ctx) != nil {
+		return dml.Result{}, ddl.NotInTransaction()
+	}
+	if err := e.dml.Truncate(ctx, r); err != nil || !b.RestartIdentity {
+		return dml.Result{}, err
 	}
 	for _, t := range b.Tables {
 		if err := e.sequences.RestartOwned(ctx, t); err != nil {
-			return retry.AfterCommit(err)
+			return dml.Result{}, retry.AfterCommit(err)
 		}
 	}
-	return nil
+	return dml.Result{}, nil
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/sqlstate"
 )
@@ -32,7 +34,7 @@ func (e *Executor) Track(ctx context.Context, id, kind, text string, rows *int64
 	began, version := time.Now(), e.cluster.Current().Version()
 	in, err := e.sessions.Session(ctx)
 	if err == nil {
-		err = e.inSession(ctx, in, id, text, f)
+		err = e.inSession(ctx, in, id, kind, text, f)
 	}
 	if kind != "query" && e.cluster.Current().Version() != version {
 		e.cluster.AwaitLeases(ctx)
@@ -44,8 +46,22 @@ func (e *Executor) Track(ctx context.Context, id, kind, text string, rows *int64
 	return err
 }
 
-// inSession runs f as one registered statement of a session, nil for none.
-func (e *Executor) inSession(ctx context.Context, in *session.Session, id, text string, f func(ctx context.Context) error) error {
+// autocommitKey marks the context of a query that was planned outside a transaction.
+type autocommitKey struct{}
+
+// TrackQuery is Track for a query. It runs in the transaction that it was planned in, or in none.
+func (e *Executor) TrackQuery(ctx context.Context, id string, q *Query, rows *int64, f func(ctx context.Context) error) error {
+	if q.in == nil {
+		ctx = context.WithValue(ctx, autocommitKey{}, true)
+	} else {
+		ctx = txn.With(ctx, q.in)
+	}
+	return e.Track(ctx, id, "query", q.Text, rows, f)
+}
+
+// inSession runs f as one registered statement of a session, nil for none, and in the
+// transaction of the call or the session.
+func (e *Executor) inSession(ctx context.Context, in *session.Session, id, kind, text string, f func(ctx context.Context) error) error {
 	settings := e.sessions.Defaults()
 	if in != nil {
 		settings = in.Settings()
@@ -58,7 +74,21 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, id, text 
 	defer end()
 	ctx, release := e.sequences.Begin(ctx)
 	defer release()
-	return retry.Cause(ctx, f(ctx))
+	if settings.LockTimeout > 0 {
+		ctx = txn.WithLockTimeout(ctx, settings.LockTimeout)
+	}
+	t := sessionctx.TransactionOf(ctx, in)
+	switch {
+	case t == nil || ctx.Value(autocommitKey{}) != nil:
+		err = f(ctx)
+	case kind == transactionKind: // It also runs in an aborted one.
+		err = f(txn.With(ctx, t))
+	case kind == "ingest":
+		err = t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return t.Write(ctx, f) })
+	default:
+		err = t.Run(ctx, settings.IdleInTransaction, f)
+	}
+	return retry.Cause(ctx, err)
 }
 
 // ended counts a statement and logs it: at level debug, one that took long as

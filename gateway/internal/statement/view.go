@@ -11,8 +11,8 @@ import (
 )
 
 func init() {
-	register(handler[*bind.CreateView]{kind: "ddl", exec: createView})
-	register(handler[*bind.AlterView]{kind: "ddl", exec: alterView})
+	register(handler[*bind.CreateView]{kind: "ddl", transactional: true, exec: createView})
+	register(handler[*bind.AlterView]{kind: "ddl", transactional: true, exec: alterView})
 }
 
 func createView(ctx context.Context, e *Executor, b *bind.CreateView) error {

@@ -5,6 +5,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"skein/catalog"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
 	"skein/sqlstate"
@@ -21,7 +22,7 @@ func (w *Writer) decide(ctx context.Context, parts []*writePart) error {
 	if len(parts) > 1 {
 		w.startHeartbeat(ctx)
 		defer w.heartbeat.end()
-		if err := w.prepare(ctx, parts); err != nil {
+		if err := w.prepare(ctx, parts, primary.tablet); err != nil {
 			w.Abort()
 			return retry.Cause(ctx, err)
 		}
@@ -38,7 +39,11 @@ func (w *Writer) decide(ctx context.Context, parts []*writePart) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
 	defer cancel()
 	ts := w.cluster.Now()
-	resp, err := w.manager.transact(ctx, w.snap, w.commitRequest(primary, ts))
+	request := w.commitRequest(primary, ts)
+	if len(parts) == 1 {
+		request.Subtransactions = primary.absorbs
+	}
+	resp, addr, err := w.manager.transactAt(ctx, w.snap, request)
 	if err != nil {
 		if retry.IsAmbiguous(err) || ctx.Err() != nil {
 			return w.unknownOutcome(err)
@@ -51,7 +56,7 @@ func (w *Writer) decide(ctx context.Context, parts []*writePart) error {
 		return sqlstate.New(sqlstate.SerializationFailure, "the write was aborted before it could commit").
 			WithHint("retry the statement")
 	}
-	ts = resp.GetCommitTimestamp()
+	ts, primary.committedAt = resp.GetCommitTimestamp(), addr
 	w.cluster.Observe(ts)
 	w.count(resp.GetChanges())
 	w.heartbeat.end() // who asks is to hear the outcome
@@ -63,18 +68,18 @@ func (w *Writer) decide(ctx context.Context, parts []*writePart) error {
 func (w *Writer) commitRequest(p *writePart, ts uint64) *pb.TransactRequest {
 	return &pb.TransactRequest{
 		Step: pb.TransactRequest_COMMIT, TransactionId: w.txn, TabletId: uint64(p.tablet),
-		Segments: p.result.GetSegments(), Deletes: p.staged(), CommitTimestamp: ts, WriteEpoch: p.epoch,
+		Segments: p.segments(), Deletes: p.staged(), CommitTimestamp: ts, WriteEpoch: p.epoch,
 	}
 }
 
-func (w *Writer) prepare(ctx context.Context, parts []*writePart) error {
+func (w *Writer) prepare(ctx context.Context, parts []*writePart, primary catalog.TabletID) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, p := range parts {
 		group.Go(func() error {
 			resp, err := w.manager.transact(ctx, w.snap, &pb.TransactRequest{
 				Step: pb.TransactRequest_PREPARE, TransactionId: w.txn, TabletId: uint64(p.tablet),
-				Segments: p.result.GetSegments(), Deletes: p.staged(), PrimaryTabletId: uint64(parts[0].tablet),
-				WriteEpoch: p.epoch,
+				Segments: p.segments(), Deletes: p.staged(), PrimaryTabletId: uint64(primary),
+				WriteEpoch: p.epoch, Subtransactions: p.absorbs,
 			})
 			if err != nil {
 				return err
@@ -96,12 +101,12 @@ func (w *Writer) tellOthers(ctx context.Context, parts []*writePart, ts uint64) 
 	group, ctx := errgroup.WithContext(ctx)
 	for i, p := range parts {
 		group.Go(func() error {
-			resp, err := w.manager.transact(ctx, w.snap, w.commitRequest(p, ts))
+			resp, addr, err := w.manager.transactAt(ctx, w.snap, w.commitRequest(p, ts))
 			if err != nil {
 				w.manager.log.Warn("a participant did not hear of a commit and will ask for it",
 					"txn", w.txn, "tablet", p.tablet, "err", err)
 			}
-			changes[i] = resp.GetChanges()
+			changes[i], p.committedAt = resp.GetChanges(), addr
 			return nil
 		})
 	}

@@ -107,7 +107,7 @@ func TestUnansweredCommitsAreNotRepeated(t *testing.T) {
 			if code := sqlstate.CodeOf(err); code != c.want || (err == nil) != (c.want == "") {
 				t.Errorf("after %d attempts: %v", commits.Load(), err)
 			}
-			if again := retry.CanRerun(err, false); again != c.again {
+			if again := retry.CanRerun(err); again != c.again {
 				t.Errorf("a statement with error %v is run again: %v", err, again)
 			}
 		})

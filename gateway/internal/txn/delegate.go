@@ -58,7 +58,7 @@ func (w *Writer) tableSize() (total consensus.Size) {
 // awaitsSpread reports whether the table is one small tablet that a large write spreads.
 func (w *Writer) awaitsSpread() bool {
 	policy, automatic := w.snap.Meta.SpreadPolicy(w.table)
-	return automatic && policy.Workers > 1 && len(w.parts) == 1 && policy.Weight(w.tableSize()) < 1 &&
+	return automatic && (w.in == nil || w.table.Keyless()) && policy.Workers > 1 && len(w.parts) == 1 && policy.Weight(w.tableSize()) < 1 &&
 		(w.table.Keyless() || w.table.Partitioning.Buckets > 1)
 }
 

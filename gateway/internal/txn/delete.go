@@ -33,11 +33,15 @@ func (w *Writer) part(ordinal int) *writePart {
 
 // header describes a stream to one tablet.
 func (w *Writer) header(p *writePart, autoCommit bool) *pb.WriteHeader {
-	return &pb.WriteHeader{
+	header := &pb.WriteHeader{
 		TransactionId: w.txn, TableId: uint64(w.table.ID), TabletId: uint64(p.tablet),
 		MetadataVersion: max(w.table.Version, w.table.Layout), TableVersion: w.table.Version,
 		AutoCommit: autoCommit, OnConflict: w.OnConflict, Snapshot: w.Snapshot,
 	}
+	if w.in != nil { // A subtransaction deletes nothing, and waits for locked keys.
+		header.Snapshot = 0
+	}
+	return header
 }
 
 // Delete adds rows to delete. The first two columns of the batch hold the tablet
@@ -135,6 +139,9 @@ func (w *Writer) sendDeletes(ctx context.Context, p *writePart) error {
 
 // staged is how many lists of rows to delete a participant holds.
 func (p *writePart) staged() uint32 { return p.lists + p.result.GetDeletes() }
+
+// segments is how many a participant holds once it has absorbed its subtransactions.
+func (p *writePart) segments() uint32 { return p.result.GetSegments() + countSegments(p.absorbs) }
 
 // Stored returns the number of rows that a committed write inserted or replaced.
 func (w *Writer) Stored() int64 { return int64(w.changes.Inserted + w.changes.Replaced) }

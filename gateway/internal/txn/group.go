@@ -16,15 +16,17 @@ type Group struct {
 	txn      string
 	snapshot uint64
 	writers  []*Writer
+	in       *Transaction // that Commit adds to, or nil
 }
 
-// BeginGroup starts a transaction whose rows to delete are read at a snapshot.
-func (m *Manager) BeginGroup(snapshot uint64) *Group {
-	return &Group{manager: m, txn: cluster.NewID(), snapshot: snapshot}
+// BeginGroup starts a transaction whose rows to delete are read at a snapshot. In a
+// Transaction it behaves as BeginIn.
+func (m *Manager) BeginGroup(ctx context.Context, snapshot uint64) *Group {
+	return &Group{manager: m, txn: cluster.NewID(), snapshot: snapshot, in: From(ctx)}
 }
 
 // Writer returns the writer of a table.
-func (g *Group) Writer(table *catalog.Table) (*Writer, error) {
+func (g *Group) Writer(ctx context.Context, table *catalog.Table) (*Writer, error) {
 	for _, w := range g.writers {
 		if w.table.ID != table.ID {
 			continue
@@ -34,11 +36,13 @@ func (g *Group) Writer(table *catalog.Table) (*Writer, error) {
 		}
 		return w, nil
 	}
-	w, err := g.manager.Begin(table)
+	w, err := g.manager.BeginIn(With(ctx, g.in), table)
 	if err != nil {
 		return nil, err
 	}
-	w.txn, w.Snapshot, w.grouped = g.txn, g.snapshot, true
+	if g.in == nil {
+		w.txn, w.Snapshot, w.grouped = g.txn, g.snapshot, true
+	}
 	w.DisablePresplit()
 	g.writers = append(g.writers, w)
 	return w, nil
@@ -50,27 +54,49 @@ func (g *Group) Commit(ctx context.Context) error {
 	if len(g.writers) == 0 {
 		return nil
 	}
+	if g.in != nil {
+		for i, w := range g.writers {
+			if _, err := w.Commit(ctx); err != nil {
+				g.writers = g.writers[i+1:]
+				g.Abort()
+				return err
+			}
+		}
+		return nil
+	}
 	// The primary keeps the outcome, so it should outlive the session.
 	if at := slices.IndexFunc(g.writers, func(w *Writer) bool { return w.table.Temporary == nil }); at > 0 {
 		g.writers[0], g.writers[at] = g.writers[at], g.writers[0]
 	}
-	var parts []*writePart
-	for _, w := range g.writers {
-		defer w.heartbeat.end()
-		w.startHeartbeat(ctx)
-		if _, err := w.stage(ctx); err != nil {
-			g.Abort()
-			return err
-		}
-		parts = append(parts, w.participants()...)
+	defer g.endHeartbeats()
+	parts, err := g.stage(ctx)
+	if err == nil {
+		err = g.writers[0].decide(ctx, parts)
 	}
-	first := g.writers[0]
-	first.snap = g.manager.cluster.Current() // it has the tablets that other writers added
-	err := first.decide(ctx, parts)
 	if err != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
 		g.Abort()
 	}
 	return err
+}
+
+// stage stages what the writers hold, and returns the participants. The first writer can then
+// decide for all of them. The caller calls endHeartbeats.
+func (g *Group) stage(ctx context.Context) (parts []*writePart, err error) {
+	for _, w := range g.writers {
+		w.startHeartbeat(ctx)
+		if _, err := w.stage(ctx); err != nil {
+			return nil, err
+		}
+		parts = append(parts, w.participants()...)
+		g.writers[0].snap = g.manager.cluster.Current() // it has the tablets that other writers added
+	}
+	return parts, nil
+}
+
+func (g *Group) endHeartbeats() {
+	for _, w := range g.writers {
+		w.heartbeat.end()
+	}
 }
 
 // Abort drops everything that was staged.

@@ -32,6 +32,9 @@ type Manager struct {
 	budget     *exec.Budget
 	background *sync.WaitGroup
 	log        *slog.Logger
+
+	mu   sync.Mutex
+	open map[string]*Transaction // by id
 }
 
 // New returns a Manager.
@@ -41,6 +44,7 @@ func New(cfg Config) *Manager {
 		budget:     cfg.Budget,
 		background: cfg.Background,
 		log:        cfg.Logger,
+		open:       map[string]*Transaction{},
 	}
 }
 
@@ -49,11 +53,17 @@ func New(cfg Config) *Manager {
 // split or merged meanwhile go to what took its place, which knows the outcome;
 // only those that change what the tablet holds are told.
 func (m *Manager) transact(ctx context.Context, snap *cluster.Snapshot, req *pb.TransactRequest) (*pb.TransactResponse, error) {
+	resp, _, err := m.transactAt(ctx, snap, req)
+	return resp, err
+}
+
+// transactAt is transact that also returns the worker that has answered.
+func (m *Manager) transactAt(ctx context.Context, snap *cluster.Snapshot, req *pb.TransactRequest) (*pb.TransactResponse, string, error) {
 	tablet := catalog.TabletID(req.GetTabletId())
 	var last, err error
 	lost := false
 	if req.Authorization, err = m.cluster.Sign(ctx, req.GetTransactionId()); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	begins := req.GetStep() == pb.TransactRequest_BEGIN || req.GetStep() == pb.TransactRequest_TRUNCATE || req.GetStep() == pb.TransactRequest_FENCE
 	for attempt := 1; attempt <= retry.MaxAttempts; attempt++ {
@@ -64,7 +74,7 @@ func (m *Manager) transact(ctx context.Context, snap *cluster.Snapshot, req *pb.
 		resp, addr, err := m.transactOnce(ctx, snap, tablet, req)
 		if err == nil {
 			m.cluster.Observe(resp.GetClock())
-			return resp, nil
+			return resp, addr, nil
 		}
 		last = fmt.Errorf("transaction step %s on tablet %d at worker %s: %w", req.GetStep(), tablet, addr, err)
 		lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable
@@ -79,9 +89,9 @@ func (m *Manager) transact(ctx context.Context, snap *cluster.Snapshot, req *pb.
 		snap = m.cluster.Current()
 	}
 	if lost && (retry.IsTransient(last) || !decides(last)) {
-		return nil, retry.Ambiguous(last)
+		return nil, "", retry.Ambiguous(last)
 	}
-	return nil, last
+	return nil, "", last
 }
 
 // decides reports whether an error is what became of a transaction: it violated a
@@ -123,11 +133,4 @@ func patience(ctx context.Context, step pb.TransactRequest_Step) (context.Contex
 		}
 	}
 	return context.WithCancel(ctx)
-}
-
-// ExplicitUnsupported returns the error for a request that names an explicit
-// transaction.
-func ExplicitUnsupported() error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "transactions are not supported").
-		WithHint("every statement is a transaction of its own")
 }

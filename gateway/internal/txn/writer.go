@@ -46,6 +46,15 @@ type Writer struct {
 	autoCommit bool
 	// grouped: the transaction is a Group's. delegated: workers have staged its rows.
 	grouped, delegated bool
+	// in is the Transaction that Commit adds to, or nil. parent is the id of the Transaction
+	// whose locks the writer shares.
+	in     *Transaction
+	parent string
+	// KeepsKeys says that every row written replaces a deleted one with the same primary key.
+	KeepsKeys bool
+	// OnlyLock makes Delete lock rows instead, in a Transaction. With NoWait, it fails if
+	// another transaction has locked one.
+	OnlyLock, NoWait bool
 	// unheard: it has been sent so once without an answer.
 	unheard bool
 	// OnConflict says what happens to a row whose key exists. Set it before the first
@@ -86,6 +95,9 @@ type writePart struct {
 	deletes roaring64.Bitmap
 	lists   uint32
 	epoch   uint64 // the table's write epoch; set for the commit
+	// absorbs has staged the part's rows, in a Transaction.
+	absorbs     []*pb.Subtransaction
+	committedAt string // the worker that has confirmed the commit
 }
 
 // Begin starts a transaction on a table. It contacts no worker yet.
@@ -353,6 +365,9 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 	if w.empty() {
 		return 0, nil
 	}
+	if w.in != nil {
+		return w.rows, w.in.add(ctx, w)
+	}
 	w.DisablePresplit()
 	defer w.heartbeat.end()
 	if committed, err := w.stage(ctx); err != nil {
@@ -362,6 +377,7 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 	}
 	participants := w.participants()
 	if len(participants) == 1 && participants[0].result.GetCommitTimestamp() != 0 {
+		participants[0].committedAt = participants[0].addr
 		w.cluster.AwaitVisible(ctx, participants[0].result.GetCommitTimestamp())
 		w.count(participants[0].result.GetChanges())
 		return w.rows, nil
@@ -445,10 +461,13 @@ func (w *Writer) reroute(ctx context.Context, attempt int, cause error) error {
 // and reports false if a named write has used its second id already, or if other
 // writers share the id.
 func (w *Writer) restart() bool {
-	if w.grouped {
+	if w.grouped && w.in == nil {
 		return false
 	}
 	txn := cluster.NewID()
+	if w.parent != "" {
+		txn = flightproto.SubtransactionID(w.parent, txn)
+	}
 	if w.named != nil {
 		if txn = w.named.transactions(w.table, w.named.Attempt)[1]; txn == w.txn {
 			return false
@@ -658,13 +677,16 @@ func (w *Writer) Abort() {
 // abortPart tells one tablet to abort, in the background.
 func (w *Writer) abortPart(p *writePart) {
 	snap, txn := w.snap, w.txn
-	w.manager.background.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
-		defer cancel()
-		if _, err := w.manager.transact(ctx, snap, &pb.TransactRequest{
-			Step: pb.TransactRequest_ABORT, TransactionId: txn, TabletId: uint64(p.tablet),
-		}); err != nil {
-			w.manager.log.Info("abort did not reach the tablet", "txn", txn, "tablet", p.tablet, "err", err)
-		}
-	})
+	w.manager.background.Go(func() { w.manager.abort(snap, txn, p.tablet) })
+}
+
+// abort tells one tablet to abort, and reports whether it has answered.
+func (m *Manager) abort(snap *cluster.Snapshot, txn string, tablet catalog.TabletID) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
+	defer cancel()
+	_, err := m.transact(ctx, snap, &pb.TransactRequest{Step: pb.TransactRequest_ABORT, TransactionId: txn, TabletId: uint64(tablet)})
+	if err != nil {
+		m.log.Info("abort did not reach the tablet", "txn", txn, "tablet", tablet, "err", err)
+	}
+	return err == nil
 }

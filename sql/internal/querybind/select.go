@@ -28,6 +28,8 @@ type Target struct {
 
 // Selection is a SELECT while it is bound.
 type Selection struct {
+	location []Target // of the rows that FOR UPDATE locks
+
 	*Binder
 	Stmt    *pgquery.SelectStmt
 	From    *Source
@@ -73,6 +75,17 @@ func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 	return s.bind(wanted)
 }
 
+// SelectLocking binds a SELECT FOR UPDATE whose FROM is bound already. The targets of location
+// follow the select list.
+func (b *Binder) SelectLocking(stmt *pgquery.SelectStmt, from *Source, location []Target) (*Output, error) {
+	if len(stmt.DistinctClause)+len(stmt.GroupClause)+len(stmt.WindowClause) > 0 || stmt.HavingClause != nil || stmt.IntoClause != nil {
+		return nil, b.Unsupported(-1, "FOR UPDATE with DISTINCT, GROUP BY, HAVING, WINDOW or INTO")
+	}
+	s := &Selection{Binder: b, Stmt: stmt, From: from, Node: from.Node, location: location}
+	s.Context = &ExprContext{Scope: from.Scope, aggregates: &aggregates{}, Clause: "SELECT", Subqueries: true}
+	return s.bind(nil)
+}
+
 // exprSubquery binds the SELECT of a subquery in an expression.
 func (b *Binder) exprSubquery(stmt *pgquery.SelectStmt, location int32) (*Output, error) {
 	if b.refs++; b.refs > MaxTableRefs {
@@ -89,9 +102,13 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	if err := s.SelectList(wanted); err != nil {
 		return nil, err
 	}
+	s.Targets = append(s.Targets, s.location...)
 	s.visible = len(s.Targets)
 	if err := s.orderBy(); err != nil {
 		return nil, err
+	}
+	if s.location != nil && len(s.Context.aggregates.calls) > 0 {
+		return nil, s.Unsupported(-1, "FOR UPDATE with aggregate functions")
 	}
 	if err := s.bindDistinctOn(); err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ func construct(message, field string) string {
 	case "SelectStmt.window_clause":
 		return "WINDOW"
 	case "SelectStmt.locking_clause":
-		return "FOR UPDATE or FOR SHARE"
+		return "FOR UPDATE or FOR SHARE inside another statement"
 	case "SelectStmt.limit_option":
 		return "FETCH FIRST ... WITH TIES"
 	case "SortBy.use_op", "SortBy.sortby_dir":
@@ -159,8 +159,6 @@ func NodeName(message string) string {
 		return "CREATE INDEX"
 	case "ViewStmt":
 		return "CREATE VIEW"
-	case "TransactionStmt":
-		return "BEGIN, COMMIT or ROLLBACK"
 	case "CreateTableAsStmt":
 		return "CREATE TABLE AS"
 	case "RuleStmt":

@@ -1,0 +1,140 @@
+package dml
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+const (
+	// changeAttempts is how often a statement runs into anything but a locked row before it fails.
+	changeAttempts = 6
+	// changePause is the first wait before another attempt; it doubles.
+	changePause = 2 * time.Millisecond
+)
+
+// errNeedsTransaction says that a statement has several steps, which see each other's writes.
+var errNeedsTransaction = errors.New("the statement needs a transaction")
+
+// changeRows runs a statement that changes rows, in the transaction of ctx or in one of its own.
+//
+// One of its own is optimistic at first, and takes no locks ahead of the commit. After a
+// conflict it runs again with locks, so that it queues behind the other writers.
+func (e *Executor) changeRows(ctx context.Context, r Request, run attemptFunc) (Result, error) {
+	done, err := e.attempts(ctx, r, run)
+	if txn.From(ctx) != nil {
+		return done, err
+	}
+	id, optimistic := r.ID, errors.Is(err, errNeedsTransaction)
+	for round := 1; err != nil && ctx.Err() == nil && (round == 1 && optimistic || round <= changeAttempts && lostRace(err)); round++ {
+		if round > 2 {
+			retry.Sleep(ctx, retry.Jitter(changePause<<round))
+		}
+		r.ID = fmt.Sprintf("%s-t%d", id, round)
+		err = e.txns.Implicit(ctx, round == 1 && optimistic, func(ctx context.Context) (err error) {
+			done, err = e.attempts(ctx, r, run)
+			return err
+		})
+		if err != nil {
+			done.Returning.Close()
+			done = Result{}
+		}
+	}
+	return done, retry.Cause(ctx, err)
+}
+
+// lostRace reports whether another transaction has made a statement fail.
+func lostRace(err error) bool {
+	code := sqlstate.CodeOf(err)
+	return (code == sqlstate.SerializationFailure || code == sqlstate.Deadlock) && !retry.NeedsReplan(err) && !retry.IsPartial(err)
+}
+
+// attempts runs a statement until it succeeds, while its tables change. In a transaction whose
+// snapshot can still move, it also runs again after a conflict, with the locks that it has won.
+func (e *Executor) attempts(ctx context.Context, r Request, run attemptFunc) (done Result, err error) {
+	st, in := r.Statement, txn.From(ctx)
+	for attempt, replans := 1, 0; ; attempt++ {
+		r.Analysis.Reset()
+		c := &change{executor: e, id: fmt.Sprintf("%s-%d", r.ID, attempt), st: st, run: run, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
+		once := func(ctx context.Context) (err error) {
+			done, err = run(ctx, c, r.Sets)
+			return err
+		}
+		if in == nil {
+			err = once(ctx)
+		} else {
+			err = in.Write(ctx, once)
+		}
+		if err == nil {
+			e.rowsWritten.Add(float64(done.Rows + c.uncounted))
+			e.cluster.RequestStatus()
+			return done, nil
+		}
+		if ctx.Err() != nil {
+			return Result{}, retry.Cause(ctx, err)
+		}
+		// An upsert has looked its key up at the snapshot, and another transaction has inserted it since.
+		if c.upserts && (errors.Is(err, txn.ErrKeyTaken) || in == nil && sqlstate.CodeOf(err) == sqlstate.UniqueViolation) {
+			err = txn.ConcurrentUpdate(c.w.Table())
+		}
+		if in != nil && txn.IsConflict(err) && in.RenewSnapshot() {
+			continue
+		}
+		if !retry.CanRerun(err) {
+			err = e.cluster.ReportDropped(ctx, err, st.Target) // a rewrite allows another attempt
+		}
+		if replans++; replans == changeAttempts || !retry.NeedsReplan(err) || retry.IsPartial(err) {
+			return Result{}, err
+		}
+		e.log.Debug("a statement is run again", "query_id", r.ID, "attempt", attempt, "err", err)
+		if r.Analysis != nil { // the statement is bound with its parameters
+			return Result{}, sqlstate.New(sqlstate.SerializationFailure, "a table was altered while EXPLAIN ANALYZE ran").
+				WithHint("run it again")
+		}
+		if st, err = e.compiler.Rebind(ctx, st, replans, err); err != nil {
+			return Result{}, err
+		}
+		if in != nil {
+			in.RenewSnapshot() // New tablets cannot be read at the old one.
+		}
+	}
+}
+
+// inTurn runs the statement with one set of parameters after the other, in one transaction.
+// Later sets see what earlier ones did.
+func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result, error) {
+	if txn.From(ctx) == nil {
+		return Result{}, errNeedsTransaction
+	}
+	all := Result{}
+	for i, set := range sets {
+		step := &change{executor: c.executor, id: fmt.Sprintf("%s.%d", c.id, i+1), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
+		one, err := c.run(ctx, step, [][]*planner.Literal{set})
+		if err != nil {
+			all.Returning.Close()
+			c.w, c.upserts = step.w, step.upserts
+			return Result{}, failedSet(err, i+1, len(sets))
+		}
+		all.Rows, c.uncounted = all.Rows+one.Rows, c.uncounted+step.uncounted
+		all.Returning = all.Returning.join(one.Returning)
+	}
+	return all, nil
+}
+
+// failedSet names the nth of count parameter sets in an error that its values have caused.
+// Clients see only the sqlstate.Error of a chain.
+func failedSet(err error, n, count int) error {
+	cause := (*sqlstate.Error)(nil)
+	if !errors.As(err, &cause) || retry.CanRerun(err) || retry.IsTransient(err) || errors.Is(err, txn.ErrKeyTaken) {
+		return err
+	}
+	told := *cause
+	told.Message += fmt.Sprintf(" (parameter set %d of %d; no set took effect)", n, count)
+	return &told
+}

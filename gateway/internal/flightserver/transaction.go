@@ -1,0 +1,143 @@
+package flightserver
+
+import (
+	"context"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+	"google.golang.org/grpc/metadata"
+
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
+	"skein/gateway/session"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// transactionsHeader is the call header by which a client asks to be told of transactions, or not to be.
+const transactionsHeader = "skein-transactions"
+
+// DoGetSqlInfo announces transactions only on request. Python's ADBC turns autocommit off when
+// it hears of them, and a script that never commits would lose its writes.
+func (s *sqlService) DoGetSqlInfo(ctx context.Context, cmd flightsql.GetSqlInfo) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+	if err := s.cfg.Cluster.Confirm(ctx); err != nil {
+		return nil, nil, s.fail(ctx, err)
+	}
+	announce := s.cfg.Cluster.Current().Meta.SettingBool(consensus.SettingAnnounceTransactions)
+	for _, value := range metadata.ValueFromIncomingContext(ctx, transactionsHeader) {
+		switch strings.ToLower(value) {
+		case "on", "true", "1":
+			announce = true
+		case "off", "false", "0":
+			announce = false
+		default:
+			return nil, nil, s.fail(ctx, sqlstate.New(sqlstate.InvalidParameter, "the header %s is %.40q", transactionsHeader, value).WithHint("It takes on or off."))
+		}
+	}
+	if announce {
+		return s.announcing.DoGetSqlInfo(ctx, cmd)
+	}
+	return s.BaseServer.DoGetSqlInfo(ctx, cmd)
+}
+
+// BeginTransaction begins a transaction. If the client has a session token, the transaction
+// also takes the session's calls that name none: ADBC sends no id with an ingest.
+func (s *sqlService) BeginTransaction(ctx context.Context, _ flightsql.ActionBeginTransactionRequest) (id []byte, err error) {
+	var in *session.Session
+	if s.cfg.Sessions.ClientID(ctx) != "" {
+		if in, err = s.cfg.Sessions.Require(ctx, "a transaction"); err != nil {
+			return nil, s.fail(ctx, err)
+		}
+	}
+	t, err := s.cfg.Executor.Begin(ctx, in)
+	if err != nil {
+		return nil, s.fail(ctx, err)
+	}
+	return []byte(t.ID()), nil
+}
+
+// EndTransaction commits or rolls back. Rolling back a transaction that has ended is no error.
+func (s *sqlService) EndTransaction(ctx context.Context, req flightsql.ActionEndTransactionRequest) error {
+	t, err := s.cfg.Executor.FindTransaction(ctx, string(req.GetTransactionId()))
+	switch req.GetAction() {
+	case flightsql.EndTransactionRollback:
+		if err == nil {
+			t.Rollback()
+		}
+		return nil
+	case flightsql.EndTransactionCommit:
+	default:
+		return s.fail(ctx, sqlstate.New(sqlstate.ProtocolViolation, "EndTransaction names neither commit nor rollback"))
+	}
+	if err == nil {
+		err = s.cfg.Executor.Control(txn.With(ctx, t), &bind.Transaction{Action: bind.Commit})
+	}
+	if err != nil && t != nil {
+		t.Rollback() // The commit may have been refused before it began.
+	}
+	// After a failed commit ADBC begins no new transaction. Its calls without an id must not autocommit.
+	if err != nil && sessionctx.IsADBC(ctx) {
+		if in, _ := s.cfg.Sessions.Require(ctx, "a transaction"); in != nil {
+			if stopper, failed := s.cfg.Executor.Begin(ctx, in); failed == nil {
+				stopper.Fail(err)
+			}
+		}
+	}
+	return s.fail(ctx, err)
+}
+
+// BeginSavepoint sets a savepoint. Its id is the transaction's, a space and a unique name.
+func (s *sqlService) BeginSavepoint(ctx context.Context, req flightsql.ActionBeginSavepointRequest) ([]byte, error) {
+	id := string(req.GetTransactionId()) + " " + cluster.NewID()
+	return []byte(id), s.savepoint(ctx, id, bind.Savepoint)
+}
+
+// EndSavepoint releases a savepoint or rolls back to it.
+func (s *sqlService) EndSavepoint(ctx context.Context, req flightsql.ActionEndSavepointRequest) error {
+	switch req.GetAction() {
+	case flightsql.EndSavepointRelease:
+		return s.savepoint(ctx, string(req.GetSavepointId()), bind.Release)
+	case flightsql.EndSavepointRollback:
+		return s.savepoint(ctx, string(req.GetSavepointId()), bind.RollbackTo)
+	}
+	return s.fail(ctx, sqlstate.New(sqlstate.ProtocolViolation, "EndSavepoint names neither release nor rollback"))
+}
+
+func (s *sqlService) savepoint(ctx context.Context, id string, action bind.TransactionAction) error {
+	id, name, _ := strings.Cut(id, " ")
+	t, err := s.cfg.Executor.FindTransaction(ctx, id)
+	if err == nil {
+		err = s.cfg.Executor.Control(txn.With(ctx, t), &bind.Transaction{Action: action, Savepoint: name})
+	}
+	return s.fail(ctx, err)
+}
+
+// inTransaction returns the context for a command that may name a transaction.
+func (s *sqlService) inTransaction(ctx context.Context, id []byte) (context.Context, error) {
+	if len(id) == 0 {
+		return ctx, nil
+	}
+	t, err := s.cfg.Executor.FindTransaction(ctx, string(id))
+	if err != nil {
+		return ctx, err
+	}
+	return txn.With(ctx, t), nil
+}
+
+// inTransactionOf returns the context for an execution of a prepared statement. It runs in the
+// transaction that it was prepared in. Once that has ended, it follows the client's session,
+// because ADBC reuses the handle in the next transaction.
+func (s *sqlService) inTransactionOf(ctx context.Context, h *preparedHandle) (context.Context, error) {
+	within, err := s.inTransaction(ctx, []byte(h.transaction))
+	if err == nil {
+		return within, nil
+	}
+	if in, lost := s.cfg.Sessions.Session(ctx); lost != nil || in != nil && in.Kept() {
+		return ctx, lost
+	}
+	return ctx, err
+}

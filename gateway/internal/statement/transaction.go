@@ -1,0 +1,90 @@
+package statement
+
+import (
+	"context"
+
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/txn"
+	"skein/gateway/session"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+const transactionKind = "transaction"
+
+func init() {
+	register(handler[*bind.Transaction]{
+		kind: transactionKind, exec: controlTransaction,
+		describe: func(*bind.Transaction) (compiler.Description, error) {
+			return compiler.Description{Cacheable: true}, nil
+		},
+	})
+}
+
+// Control runs a transaction statement that arrives as a Flight SQL action.
+func (e *Executor) Control(ctx context.Context, b *bind.Transaction) error {
+	return e.Track(ctx, cluster.NewID(), transactionKind, string(b.Action), new(int64), func(ctx context.Context) error {
+		return controlTransaction(ctx, e, b)
+	})
+}
+
+// Begin starts a transaction, in which a session's statements then run. The session may be nil.
+func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transaction, error) {
+	t, err := e.txns.Start(ctx)
+	if err == nil && in != nil {
+		if old, ok := in.Transaction().(*txn.Transaction); ok {
+			old.SetAttached(false)
+		}
+		t.SetAttached(true)
+		in.SetTransaction(t)
+	}
+	return t, err
+}
+
+// FindTransaction returns an open transaction of the caller.
+func (e *Executor) FindTransaction(ctx context.Context, id string) (*txn.Transaction, error) {
+	return e.txns.Find(ctx, id)
+}
+
+// controlTransaction accepts what PostgreSQL only warns of: BEGIN inside a transaction, and
+// COMMIT or ROLLBACK outside one.
+func controlTransaction(ctx context.Context, e *Executor, b *bind.Transaction) (err error) {
+	t := txn.From(ctx)
+	switch {
+	case t == nil && b.Action == bind.Begin:
+		in, err := e.sessions.Require(ctx, "BEGIN")
+		if err == nil {
+			t, err = e.Begin(ctx, in)
+		}
+		if err != nil {
+			return err
+		}
+	case t == nil && (b.Action == bind.Commit || b.Action == bind.Rollback):
+		return nil
+	case t == nil:
+		return sqlstate.New(sqlstate.NoActiveTransaction, "%s can only be used inside a transaction", b.Action).WithHint("Run BEGIN first.")
+	case b.Action == bind.Commit:
+		return t.Commit(ctx)
+	case b.Action == bind.Rollback:
+		t.Rollback()
+		return nil
+	}
+	settings, err := e.sessions.Settings(ctx)
+	if err != nil {
+		return err
+	}
+	return t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error {
+		switch {
+		case b.Action == bind.Savepoint:
+			return t.Savepoint(ctx, b.Savepoint)
+		case b.Action == bind.Release:
+			return t.Release(ctx, b.Savepoint)
+		case b.Action == bind.RollbackTo:
+			return t.RollbackTo(ctx, b.Savepoint)
+		case b.ReadOnly != nil:
+			return t.SetReadOnly(*b.ReadOnly)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,201 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+// Commit makes all writes and changes of the catalog visible at once, or none. It ends the
+// transaction whatever the outcome. Only error 40003 leaves open whether it has committed.
+func (t *Transaction) Commit(ctx context.Context) error {
+	var cause error
+	t.update(func() { t.running, cause = t.running+1, t.failure })
+	if cause != nil {
+		t.Rollback()
+		return sqlstate.New(sqlstate.SerializationFailure, "the transaction was aborted, and nothing is committed").
+			WithDetail("Cause: %v", cause).WithHint("Run the transaction again.")
+	}
+	err := t.inTurn(ctx, func(ctx context.Context) error {
+		t.merge(1)
+		err := t.commit(ctx, t.levels[0])
+		if err == nil || sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome {
+			for _, writes := range t.levels[0].tables {
+				t.free(writes)
+			}
+			t.levels[0] = &level{} // The tablets and the meta group own it now.
+		}
+		t.discard()
+		t.end()
+		return err
+	})
+	if !t.Ended() {
+		t.Rollback()
+	}
+	if retry.NeedsReplan(err) {
+		return sqlstate.New(sqlstate.SerializationFailure, "a table changed while the transaction committed, and nothing is committed").
+			WithDetail("Cause: %v", err).WithHint("Run the transaction again.")
+	}
+	return err
+}
+
+func (t *Transaction) commit(ctx context.Context, all *level) error {
+	changes := len(all.changes) > 0
+	for id, writes := range all.tables {
+		if t.dropped(id) {
+			t.drop(writes)
+			delete(all.tables, id)
+		}
+		changes = changes || writes.changesRows()
+	}
+	if !changes { // Rows that were only locked need no check.
+		return nil
+	}
+	g := &Group{manager: t.manager, txn: t.id, snapshot: t.Snapshot()}
+	staged := false
+	for _, id := range slices.Sorted(maps.Keys(all.tables)) {
+		has, err := t.addWriter(ctx, g, all.tables[id])
+		if err != nil {
+			return err
+		}
+		staged = staged || has
+	}
+	var err error
+	switch g.writers = slices.DeleteFunc(g.writers, (*Writer).empty); {
+	case len(all.changes) > 0:
+		err = t.commitWithCatalog(ctx, g, all.changes)
+	case len(g.writers) == 1 && !staged: // which may then take a single log entry
+		g.writers[0].grouped = false
+		_, err = g.writers[0].Commit(ctx)
+	default:
+		err = g.Commit(ctx)
+	}
+	for _, w := range g.writers {
+		for _, p := range w.participants() {
+			delete(t.locked, lockSite{p.tablet, p.committedAt}) // The commit has released these locks.
+		}
+	}
+	t.manager.cluster.RequestStatus()
+	return err
+}
+
+func (w *tableWrites) changesRows() bool {
+	for _, tablet := range w.tablets {
+		if len(tablet.staged) > 0 || !tablet.deleted.IsEmpty() {
+			return true
+		}
+	}
+	return w.rows > 0
+}
+
+// addWriter gives a group the writes to a table, and reports whether it has staged rows to absorb.
+func (t *Transaction) addWriter(ctx context.Context, g *Group, writes *tableWrites) (staged bool, err error) {
+	for _, tablet := range writes.tablets {
+		staged = staged || len(tablet.staged) > 0
+	}
+	if staged { // A transaction that absorbs has no segments of its own.
+		if err := t.flush(ctx, writes); err != nil && (writes.rows > 0 || sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded) {
+			return false, err
+		}
+	}
+	table, err := t.latest(writes.table)
+	if err == nil {
+		_, err = t.writesTo(table)
+	}
+	if err != nil {
+		return false, err
+	}
+	w, err := g.Writer(ctx, table)
+	if err != nil {
+		return false, err
+	}
+	w.parent, w.held, w.rows = t.id, writes.buffer, int64(writes.rows)
+	for ordinal, tablet := range table.Tablets {
+		from := writes.tablets[tablet.ID]
+		if from == nil {
+			continue
+		}
+		p := w.part(ordinal)
+		p.deletes = *from.deleted.Clone()
+		for ids := from.locked.Iterator(); ids.HasNext(); {
+			if id := ids.Next(); id < storage.UncommittedRow {
+				p.deletes.Add(id | storage.LockedRow)
+			}
+		}
+		if w.deleted += int(p.deletes.GetCardinality()); len(from.staged) > 0 {
+			p.absorbs, p.begun, p.result = from.staged, true, &pb.WriteResult{}
+			w.rows++
+		}
+	}
+	return staged, nil
+}
+
+// commitWithCatalog is two-phase commit with the meta group as the primary.
+func (t *Transaction) commitWithCatalog(ctx context.Context, g *Group, changes []consensus.CatalogChange) error {
+	defer g.endHeartbeats()
+	c, request := t.manager.cluster, consensus.CommitTransaction{RequestID: t.id, Changes: changes}
+	parts, err := g.stage(ctx)
+	if err == nil && len(parts) > 0 {
+		err = g.writers[0].prepare(ctx, parts, catalog.MetaGroupID)
+		request.Timestamp = c.Now()
+	}
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		g.Abort()
+		return retry.Cause(ctx, err)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
+	defer cancel()
+	version, err := t.manager.DecideInMeta(ctx, consensus.MetaCommitTransaction, request, "the transaction was committed")
+	if err != nil {
+		if sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
+			g.Abort()
+		}
+		return err
+	}
+	if len(parts) > 0 {
+		g.writers[0].tellOthers(ctx, parts, request.Timestamp)
+		c.AwaitVisible(ctx, request.Timestamp)
+	}
+	return c.SyncCommitted(ctx, version)
+}
+
+// DecideInMeta sends a command that is a commit point, until it knows the outcome, and returns
+// the metadata version. If it cannot know, the error has SQLSTATE 40003 and names the question.
+func (m *Manager) DecideInMeta(ctx context.Context, command string, request any, question string) (version uint64, err error) {
+	lost := false // an answer
+	for attempt := 1; ; attempt++ {
+		var reply consensus.TableReply
+		asking, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
+		err := m.cluster.Meta(asking, command, request, &reply)
+		if err != nil && (asking.Err() != nil || retry.IsAmbiguous(err)) {
+			err = flightproto.WithReason(flightproto.Unavailable, err)
+		}
+		cancel()
+		if lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable; err == nil || !lost || groupRefuses(err) {
+			return reply.Version, err
+		}
+		if attempt == retry.MaxAttempts || m.cluster.Backoff(ctx, attempt, err) != nil {
+			return 0, sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether %s: %v", question, err).
+				WithHint("see whether it is there before you repeat the statement")
+		}
+	}
+}
+
+// groupRefuses reports whether the meta group, which knows what it has done by the request's
+// id, has rejected a command. Other errors are a worker's own, which may refuse to ask for what
+// another one has done.
+func groupRefuses(err error) bool {
+	code := string(sqlstate.CodeOf(err))
+	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "3F") || strings.HasPrefix(code, "2B") || code == string(sqlstate.SerializationFailure)
+}

@@ -1,0 +1,187 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+// lockPatience bounds one request for locks, which a worker answers within two seconds.
+const lockPatience = 5 * time.Second
+
+// claim is what a statement needs locked and checked in one tablet.
+type claim struct {
+	rows   roaring64.Bitmap // committed rows that it deletes or locks
+	keys   [][]byte         // of buffered rows
+	staged bool             // its staged rows have new keys
+}
+
+type claims map[catalog.TabletID]*claim
+
+func (c claims) of(id catalog.TabletID) *claim {
+	if c[id] == nil {
+		c[id] = &claim{}
+	}
+	return c[id]
+}
+
+// lock waits for the locks of a statement, and reports its conflicts. It goes through the
+// tablets in order, so that single statements do not deadlock.
+func (t *Transaction) lock(ctx context.Context, w *Writer, wanted claims) error {
+	if len(wanted) == 0 {
+		return nil
+	}
+	all, err := t.writesTo(w.table)
+	if err != nil {
+		return err
+	}
+	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, limit, sqlstate.New(sqlstate.LockNotAvailable,
+			"a row of table %s stayed locked for longer than the lock timeout of %s", w.table.QualifiedName(), limit))
+		defer cancel()
+	}
+	mode, snapshot := pb.LockRequest_WAIT, t.Snapshot()
+	switch {
+	case t.created(w.table.ID):
+		mode, snapshot = pb.LockRequest_CHECK, math.MaxUint64
+	case t.optimistic:
+		mode = pb.LockRequest_CHECK
+	case w.NoWait:
+		mode = pb.LockRequest_NO_WAIT
+	}
+	for _, id := range slices.Sorted(maps.Keys(wanted)) {
+		c := wanted[id]
+		if (mode == pb.LockRequest_CHECK || c.rows.IsEmpty()) && len(c.keys) == 0 && !c.staged {
+			continue
+		}
+		request := &pb.LockRequest{
+			TransactionId: t.id, TableId: uint64(w.table.ID), MetadataVersion: max(w.table.Version, w.table.Layout), Snapshot: snapshot,
+			Uncommitted: &pb.Uncommitted{TabletId: uint64(id)}, Rows: flightproto.EncodeRowSet(&c.rows), Keys: c.keys, CheckStaged: c.staged, Mode: mode,
+		}
+		if len(c.keys) > 0 || c.staged {
+			request.Uncommitted = uncommitted(all, id)
+		}
+		response, err := t.requestLocks(ctx, request)
+		if err == nil {
+			err = lockError(w.table, response)
+		}
+		if err != nil {
+			return retry.Cause(ctx, err)
+		}
+	}
+	return nil
+}
+
+// requestLocks asks a tablet's leader until the locks are granted or refused.
+func (t *Transaction) requestLocks(ctx context.Context, request *pb.LockRequest) (response *pb.LockResponse, err error) {
+	c := t.manager.cluster
+	if request.Authorization, err = c.Sign(ctx, t.id); err != nil {
+		return nil, err
+	}
+	for failures := 0; ; {
+		response, err = t.requestLocksOnce(ctx, request)
+		switch {
+		case err == nil && (response.GetOutcome() != pb.LockResponse_BUSY || request.GetMode() != pb.LockRequest_WAIT):
+			c.Observe(response.GetClock())
+			return response, nil
+		case err == nil:
+			failures = 0
+			continue
+		}
+		if failures++; failures == retry.MaxAttempts || ctx.Err() != nil || !retry.IsTransient(err) || retry.NeedsReplan(err) {
+			return nil, err
+		}
+		if err := c.Backoff(ctx, failures, err); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (t *Transaction) requestLocksOnce(ctx context.Context, request *pb.LockRequest) (*pb.LockResponse, error) {
+	workers, tablet := t.manager.cluster.Workers(), catalog.TabletID(request.GetUncommitted().GetTabletId())
+	addr, err := workers.Place(t.manager.cluster.Current(), tablet)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := workers.Conn(addr)
+	if err != nil {
+		return nil, err
+	}
+	if request.GetMode() != pb.LockRequest_CHECK {
+		t.locked[lockSite{tablet, addr}] = true
+	}
+	asking, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if !request.GetCheckStaged() { // which takes as long as there are rows
+		defer time.AfterFunc(lockPatience, cancel).Stop()
+	}
+	response, err := conn.Lock(asking, request)
+	if err != nil && asking.Err() != nil && ctx.Err() == nil {
+		err = flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s has not answered in time", addr))
+	}
+	if err != nil {
+		workers.ReportError(addr, err)
+		return nil, fmt.Errorf("locking rows of tablet %d at worker %s: %w", tablet, addr, err)
+	}
+	return response, nil
+}
+
+// lockSite is where a transaction may hold locks.
+type lockSite struct {
+	tablet catalog.TabletID
+	worker string
+}
+
+// ErrKeyTaken is in the chain of error 23505 if the key was inserted after the snapshot.
+var ErrKeyTaken = errors.New("the key was inserted after the snapshot")
+
+type keyTaken struct{ error }
+
+func (e keyTaken) Unwrap() []error { return []error{e.error, ErrKeyTaken} }
+
+func lockError(table *catalog.Table, response *pb.LockResponse) error {
+	switch response.GetOutcome() {
+	case pb.LockResponse_GRANTED:
+		return nil
+	case pb.LockResponse_BUSY:
+		return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on row in relation %q", table.Name)
+	case pb.LockResponse_ROW_CHANGED:
+		return ConcurrentUpdate(table)
+	case pb.LockResponse_KEY_EXISTS:
+		return storage.DuplicateKey(table, response.GetKey())
+	case pb.LockResponse_KEY_TAKEN:
+		return keyTaken{storage.DuplicateKey(table, response.GetKey())}
+	}
+	return sqlstate.New(sqlstate.ProtocolViolation, "a worker answered a request for locks with %s", response.GetOutcome())
+}
+
+// ConcurrentUpdate returns the Conflict of a statement whose row was changed after its snapshot.
+func ConcurrentUpdate(table *catalog.Table) error {
+	return Conflict(sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", table.Name).
+		WithHint("Roll back, and run the transaction again."))
+}
+
+// unlock releases the locks that are left. Those that it cannot reach expire.
+func (t *Transaction) unlock() {
+	var workers []string
+	for site := range t.locked {
+		workers = append(workers, site.worker)
+	}
+	clear(t.locked)
+	slices.Sort(workers)
+	t.manager.keep(context.Background(), slices.Compact(workers), &pb.KeepRequest{Ended: []string{t.id}})
+}

@@ -1,0 +1,167 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/sqlstate"
+)
+
+const (
+	// keepEvery is how often workers hear of the open transactions, and deadlocks are looked for.
+	keepEvery   = 500 * time.Millisecond
+	keepTimeout = 2 * time.Second
+	// forgetAfter is how long a transaction without a session is kept unused.
+	forgetAfter = time.Hour
+)
+
+// Run keeps the open transactions alive on the workers, resolves deadlocks and aborts idle
+// transactions. When ctx ends, it rolls back those that are left.
+func (m *Manager) Run(ctx context.Context) {
+	tick := time.NewTicker(keepEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			m.round(ctx)
+		case <-ctx.Done():
+			for _, t := range m.transactions() {
+				t.Abandon()
+			}
+			return
+		}
+	}
+}
+
+func (m *Manager) transactions() []*Transaction {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Collect(maps.Values(m.open))
+}
+
+func (m *Manager) round(ctx context.Context) {
+	began, open, request := time.Now(), m.transactions(), &pb.KeepRequest{}
+	for _, t := range open {
+		if snapshot, active := t.expire(began); active {
+			request.Open = append(request.Open, t.id)
+			request.OldestSnapshot = min(cmp.Or(request.OldestSnapshot, snapshot), cmp.Or(snapshot, request.OldestSnapshot))
+		}
+	}
+	if len(request.Open) == 0 {
+		return
+	}
+	var workers []string
+	for _, n := range m.cluster.Current().Meta.InUse() {
+		workers = append(workers, n.FlightAddress)
+	}
+	graph := m.keep(ctx, workers, request)
+	for _, t := range open {
+		t.update(func() {
+			if t.blocked = t.cancel != nil && t.writing.Before(began) && len(graph[t.id]) > 0; t.blocked && graph.isVictim(t.id) {
+				t.cancel(sqlstate.New(sqlstate.Deadlock, "deadlock detected").
+					WithDetail("The transaction waits for %s, which waits for it in turn.", graph[t.id][0]).WithHint("Roll back, and run the transaction again."))
+			}
+		})
+	}
+}
+
+// expire ends a transaction that has been idle for too long. Otherwise it returns the snapshot,
+// and whether the transaction may hold anything.
+func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	active = t.snapshot != 0 || t.preview != nil
+	switch idle := now.Sub(t.idleSince); {
+	case t.running > 0:
+	case active && t.failure == nil && t.idleLimit > 0 && idle > t.idleLimit:
+		t.failure = sqlstate.New(sqlstate.IdleTransaction, "the transaction was aborted after it had been idle for %s", t.idleLimit).
+			WithHint("Roll back, and run the transaction again. idle_in_transaction_session_timeout sets the limit.")
+		t.manager.background.Go(func() { t.abort(nil, false) })
+	case !t.attached && idle > max(forgetAfter, t.idleLimit) && (!active || t.idleLimit > 0):
+		t.Abandon()
+	}
+	return t.snapshot, active
+}
+
+// waitGraph has the transactions that each one waits for.
+type waitGraph map[string][]string
+
+// isVictim reports whether a transaction is the youngest in a cycle. Every gateway picks the same one.
+func (g waitGraph) isVictim(id string) bool {
+	seen := map[string]bool{}
+	for queue := slices.Clone(g[id]); len(queue) > 0; queue = queue[1:] {
+		switch next := queue[0]; {
+		case next == id:
+			return true
+		case next < id && !seen[next]:
+			seen[next], queue = true, append(queue, g[next]...)
+		}
+	}
+	return false
+}
+
+// keep sends a request to workers, and returns who waits for whom on those that answer.
+func (m *Manager) keep(ctx context.Context, workers []string, request *pb.KeepRequest) waitGraph {
+	if len(workers) == 0 {
+		return nil
+	}
+	var err error
+	if request.Authorization, err = m.cluster.SignOwn(flightproto.SubjectKeep); err != nil {
+		m.log.Warn("signing for open transactions failed", "err", err)
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, keepTimeout)
+	defer cancel()
+	responses := make([]*pb.KeepResponse, len(workers))
+	var sent sync.WaitGroup
+	for i, addr := range workers {
+		sent.Go(func() {
+			if conn, err := m.cluster.Workers().Conn(addr); err == nil {
+				responses[i], _ = conn.Keep(ctx, request) // A heartbeat is repeated, and locks expire.
+			}
+		})
+	}
+	sent.Wait()
+	graph := waitGraph{}
+	for _, response := range responses {
+		for _, w := range response.GetWaits() {
+			graph[w.GetWaiter()] = append(graph[w.GetWaiter()], w.GetHolder())
+		}
+	}
+	return graph
+}
+
+// Status describes an open transaction.
+type Status struct {
+	ID, User string
+	State    string // active, idle, waiting or aborted
+	Started  time.Time
+	ReadOnly bool
+	Written  int64 // rows, including those that were undone
+}
+
+// List returns the open transactions, the oldest first.
+func (m *Manager) List() (list []Status) {
+	for _, t := range m.transactions() {
+		t.update(func() {
+			s := Status{ID: t.id, User: t.user, State: "idle", Started: t.started, ReadOnly: t.readOnly, Written: t.written}
+			switch {
+			case t.failure != nil:
+				s.State = "aborted"
+			case t.blocked:
+				s.State = "waiting"
+			case t.running > 0:
+				s.State = "active"
+			}
+			list = append(list, s)
+		})
+	}
+	slices.SortFunc(list, func(a, b Status) int { return cmp.Compare(a.ID, b.ID) })
+	return list
+}

@@ -1,0 +1,319 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// maxOpen bounds the open transactions of a gateway.
+const maxOpen = 10_000
+
+// Transaction is a transaction of several statements, with snapshot isolation. The caller
+// ends it with Commit or Rollback. It is safe for concurrent use. Statements that write take
+// turns, and queries run beside them.
+type Transaction struct {
+	manager  *Manager
+	id, user string
+	started  time.Time
+
+	// turn has a token while the fields down to mu are in use.
+	turn    chan struct{}
+	levels  []*level                // the transaction, then its savepoints and running statements
+	catalog *consensus.MetaSnapshot // as of the snapshot
+	read    bool                    // a statement has read stored rows
+	movable bool                    // no earlier statement has, so the snapshot may still move
+	// optimistic transactions take no locks, and find their conflicts at the commit.
+	optimistic bool
+	locked     map[lockSite]bool
+	held       int // rows in the buffers of all levels
+	heldBytes  int64
+
+	mu        sync.Mutex
+	snapshot  uint64 // 0 until a statement needs it
+	preview   *consensus.Preview
+	previews  int // how often preview has changed
+	readOnly  bool
+	attached  bool  // a session refers to the transaction, and ends it
+	failure   error // why it was aborted
+	told      bool  // a statement has returned failure
+	ended     bool
+	running   int // statements
+	idleSince time.Time
+	idleLimit time.Duration
+	written   int64
+	blocked   bool                    // a worker has reported that it waits for a lock
+	cancel    context.CancelCauseFunc // of the statement that writes, or nil
+	writing   time.Time               // since when that runs
+}
+
+// Start begins a transaction for the caller. It contacts no worker.
+func (m *Manager) Start(ctx context.Context) (*Transaction, error) {
+	now := time.Now()
+	t := &Transaction{
+		manager: m, user: m.cluster.Caller(ctx).User, started: now, idleSince: now,
+		id:   fmt.Sprintf("%014x%s", now.UnixMicro(), cluster.NewID()), // ids sort by age
+		turn: make(chan struct{}, 1), levels: []*level{{}}, locked: map[lockSite]bool{},
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.open) >= maxOpen {
+		return nil, sqlstate.New(sqlstate.TooManyRequests, "%d transactions are already open on this gateway", maxOpen).
+			WithHint("Commit or roll back those that are done. skein.transactions lists them.")
+	}
+	m.open[t.id] = t
+	return t, nil
+}
+
+// Find returns an open transaction of the caller.
+func (m *Manager) Find(ctx context.Context, id string) (*Transaction, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if t := m.open[id]; t != nil && t.user == m.cluster.Caller(ctx).User {
+		return t, nil
+	}
+	return nil, sqlstate.New(sqlstate.NoActiveTransaction, "the transaction is not open on this gateway").
+		WithDetail("It has ended, or it began on another gateway or before a restart.").WithHint("Begin a new transaction.")
+}
+
+type (
+	transactionKey struct{}
+	turnKey        struct{}
+	lockTimeoutKey struct{}
+)
+
+// With returns a context whose statements run in a transaction.
+func With(ctx context.Context, t *Transaction) context.Context {
+	return context.WithValue(ctx, transactionKey{}, t)
+}
+
+// From returns the transaction of a context, or nil.
+func From(ctx context.Context) *Transaction {
+	t, _ := ctx.Value(transactionKey{}).(*Transaction)
+	return t
+}
+
+// WithLockTimeout returns a context whose statements wait only so long for a lock.
+func WithLockTimeout(ctx context.Context, limit time.Duration) context.Context {
+	return context.WithValue(ctx, lockTimeoutKey{}, limit)
+}
+
+// ID names the transaction to clients and workers.
+func (t *Transaction) ID() string { return t.id }
+
+// SetAttached says whether a session ends the transaction at the latest. Otherwise the Manager
+// forgets it after an hour without use.
+func (t *Transaction) SetAttached(attached bool) { t.update(func() { t.attached = attached }) }
+
+// Ended reports whether Commit or Rollback has finished.
+func (t *Transaction) Ended() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.ended
+}
+
+// SetReadOnly allows or forbids writes. It cannot allow them once there is a snapshot.
+func (t *Transaction) SetReadOnly(readOnly bool) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.readOnly && !readOnly && t.snapshot != 0 {
+		return sqlstate.New(sqlstate.ActiveTransaction, "READ WRITE must be set before the transaction's first query")
+	}
+	t.readOnly = readOnly
+	return nil
+}
+
+func (t *Transaction) update(f func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f()
+}
+
+// Run runs a statement in the transaction. Afterwards the transaction may be idle for so long,
+// or for ever with 0. Errors 40001 and 40P01 abort it.
+func (t *Transaction) Run(ctx context.Context, idleLimit time.Duration, statement func(context.Context) error) error {
+	t.mu.Lock()
+	err := t.usable()
+	t.running++
+	t.mu.Unlock()
+	defer t.update(func() { t.running, t.idleSince, t.idleLimit = t.running-1, time.Now(), idleLimit })
+	if err != nil {
+		return err
+	}
+	err = statement(With(ctx, t))
+	if code := sqlstate.CodeOf(err); err != nil && (code == sqlstate.SerializationFailure || code == sqlstate.Deadlock) {
+		t.Fail(err)
+	}
+	return err
+}
+
+// usable returns why no statement can run. The caller holds mu.
+func (t *Transaction) usable() error {
+	switch {
+	case t.ended:
+		return sqlstate.New(sqlstate.NoActiveTransaction, "the transaction has ended").WithHint("Fetch a query's result before COMMIT or ROLLBACK.")
+	case t.failure != nil && !t.told:
+		t.told = true
+		return t.failure
+	case t.failure != nil:
+		return sqlstate.New(sqlstate.FailedTransaction, "the transaction is aborted, and statements are refused until it ends").
+			WithDetail("Cause: %v", t.failure).WithHint("Roll back, and run the transaction again.")
+	}
+	return nil
+}
+
+// inTurn runs f with the turn, which the statement of ctx may have already.
+func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error) error {
+	if ctx.Value(turnKey{}) == t {
+		return f(ctx)
+	}
+	select {
+	case t.turn <- struct{}{}:
+		defer func() { <-t.turn }()
+	case <-ctx.Done():
+		return retry.Cause(ctx, ctx.Err())
+	}
+	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, turnKey{}, t))
+	defer cancel(nil)
+	t.mu.Lock()
+	err := t.usable()
+	t.cancel, t.writing = cancel, time.Now()
+	t.mu.Unlock()
+	defer t.update(func() { t.cancel, t.blocked = nil, false })
+	if err != nil {
+		return err
+	}
+	t.movable = !t.read
+	return retry.Cause(ctx, f(ctx))
+}
+
+// Write runs f, which writes or changes the catalog, as a unit. If f fails, it is undone and
+// the transaction goes on. Calls may nest.
+func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) error {
+	t.mu.Lock()
+	readOnly := t.readOnly
+	t.mu.Unlock()
+	if readOnly {
+		return sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot write in a read-only transaction")
+	}
+	return t.inTurn(ctx, func(ctx context.Context) error {
+		at := len(t.levels)
+		t.levels = append(t.levels, &level{})
+		if err := f(ctx); err != nil {
+			t.undo(at)
+			return err
+		}
+		t.merge(at)
+		return nil
+	})
+}
+
+// Snapshot returns the timestamp that the transaction reads at. The first call takes it. The
+// caller runs inside Write.
+func (t *Transaction) Snapshot() uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.snapshot == 0 {
+		t.snapshot, t.catalog = t.manager.cluster.Now(), t.manager.cluster.Current().Meta
+	}
+	return t.snapshot
+}
+
+// RenewSnapshot moves the snapshot to the present and keeps the locks, so that a statement can
+// run again after a conflict. It reports false if an earlier statement has read from the
+// snapshot. The caller runs inside Write.
+func (t *Transaction) RenewSnapshot() bool {
+	if t.movable {
+		t.update(func() { t.snapshot = 0 })
+		t.Snapshot()
+	}
+	return t.movable
+}
+
+// use takes the snapshot, and refuses a table that is newer than it.
+func (t *Transaction) use(table *catalog.Table) error {
+	t.Snapshot()
+	visible := func(known *catalog.Table) bool { return known.ID == table.ID }
+	if slices.ContainsFunc(t.catalog.Tables, visible) || t.created(table.ID) {
+		return nil
+	}
+	return Conflict(sqlstate.New(sqlstate.SerializationFailure, "table %s was created or replaced after the transaction's snapshot", table.QualifiedName()).
+		WithHint("Roll back, and run the transaction again."))
+}
+
+type conflict struct{ error }
+
+func (e conflict) Unwrap() error { return e.error }
+
+// Conflict marks an error that a newer snapshot avoids, because another transaction has committed.
+func Conflict(err error) error { return conflict{err} }
+
+// IsConflict reports whether err was marked by Conflict.
+func IsConflict(err error) bool { return errors.As(err, new(conflict)) }
+
+// Rollback ends the transaction without effect, and cancels its statement that writes. It does
+// nothing if the transaction has ended.
+func (t *Transaction) Rollback() {
+	t.abort(sqlstate.New(sqlstate.QueryCanceled, "the transaction was rolled back"), true)
+	t.end()
+}
+
+// Fail aborts the transaction for a cause that the client knows.
+func (t *Transaction) Fail(cause error) { t.abort(cause, true) }
+
+// Abandon is Rollback in the background.
+func (t *Transaction) Abandon() { t.manager.background.Go(t.Rollback) }
+
+// abort drops the writes and the locks, and refuses further statements. Told says that the
+// client knows the cause.
+func (t *Transaction) abort(cause error, told bool) {
+	t.update(func() {
+		if t.failure == nil && !t.ended {
+			t.failure, t.told = cause, told
+		}
+		if t.cancel != nil {
+			t.cancel(cause)
+		}
+	})
+	t.turn <- struct{}{}
+	defer func() { <-t.turn }()
+	t.discard()
+}
+
+// discard drops the writes, the locks and the snapshot. The caller has the turn.
+func (t *Transaction) discard() {
+	t.undo(0)
+	t.levels = []*level{{}}
+	t.unlock()
+	t.update(func() { t.snapshot = 0 })
+}
+
+func (t *Transaction) end() {
+	t.update(func() { t.ended = true })
+	t.manager.mu.Lock()
+	defer t.manager.mu.Unlock()
+	delete(t.manager.open, t.id)
+}
+
+// Implicit runs f in a transaction of its own, and commits it. An optimistic one takes no locks.
+func (m *Manager) Implicit(ctx context.Context, optimistic bool, f func(context.Context) error) error {
+	t, err := m.Start(ctx)
+	if err != nil {
+		return err
+	}
+	t.optimistic = optimistic
+	if err := t.Run(ctx, 0, func(ctx context.Context) error { return t.Write(ctx, f) }); err != nil {
+		t.Rollback()
+		return err
+	}
+	return t.Commit(ctx)
+}

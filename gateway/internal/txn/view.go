@@ -1,0 +1,128 @@
+package txn
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/flightproto/pb"
+	"skein/planner"
+)
+
+// View is how a query reads in a transaction.
+type View struct {
+	Snapshot    uint64 // 0 if the query scans no stored table
+	Uncommitted []*pb.Uncommitted
+}
+
+// View returns what lets a query see the snapshot and the writes of earlier statements. Bind
+// gives the parameters of the tree their values, and may be nil.
+func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.Binder) (view View, err error) {
+	scans := storedScans(root, nil)
+	if len(scans) == 0 {
+		return view, nil
+	}
+	err = t.inTurn(ctx, func(ctx context.Context) error {
+		for _, scan := range scans {
+			if err := t.stageFor(ctx, scan, bind); err != nil {
+				return err
+			}
+		}
+		t.read, view.Snapshot = true, t.Snapshot()
+		for i, scan := range scans {
+			if slices.ContainsFunc(scans[:i], func(s *planner.Scan) bool { return s.Table.ID == scan.Table.ID }) {
+				continue
+			}
+			all, err := t.writesTo(t.current(scan.Table))
+			if err != nil {
+				return err
+			}
+			for _, tablet := range t.current(scan.Table).Tablets {
+				u := uncommitted(all, tablet.ID)
+				if t.created(scan.Table.ID) { // It was filled after the snapshot, and nobody else writes to it.
+					u.Snapshot = t.manager.cluster.Now()
+				}
+				if u.Snapshot != 0 || len(u.Subtransactions) > 0 || len(u.Deleted) > 0 {
+					view.Uncommitted = append(view.Uncommitted, u)
+				}
+			}
+		}
+		return nil
+	})
+	return view, err
+}
+
+// current returns a table as the gateway knows it now, which may have more tablets than a plan.
+func (t *Transaction) current(planned *catalog.Table) *catalog.Table {
+	if table, ok := t.manager.cluster.Current().TableByID(planned.ID); ok {
+		return table
+	}
+	return planned
+}
+
+func storedScans(n planner.Node, list []*planner.Scan) []*planner.Scan {
+	if scan, ok := n.(*planner.Scan); ok && scan.Files == nil && !scan.Table.System {
+		list = append(list, scan)
+	}
+	for _, input := range n.Inputs() {
+		list = storedScans(input, list)
+	}
+	return list
+}
+
+// stageFor stages the buffers in which a scan could find a row.
+func (t *Transaction) stageFor(ctx context.Context, scan *planner.Scan, bind planner.Binder) error {
+	if err := t.use(scan.Table); err != nil {
+		return err
+	}
+	all, err := t.writesTo(t.current(scan.Table))
+	if err != nil {
+		return err
+	}
+	return t.flush(ctx, slices.DeleteFunc(all, func(w *tableWrites) bool { return w.rows == 0 || !mayFind(scan, bind, w) })...)
+}
+
+// mayFind reports whether a buffered row may pass a scan's filter. If the filter cannot be
+// evaluated here, the scan will report why.
+func mayFind(scan *planner.Scan, bind planner.Binder, writes *tableWrites) bool {
+	filter := scan.Filter
+	if filter == nil || scan.Table.Version != writes.table.Version {
+		return true
+	}
+	var err error
+	if bind != nil {
+		if filter, err = bind(filter); err != nil {
+			return true
+		}
+	}
+	fields := make([]arrow.Field, len(scan.Projection))
+	for i, ordinal := range scan.Projection {
+		c := planner.ProjectedColumn(scan.Table, ordinal)
+		fields[i] = arrow.Field{Name: c.Name, Type: catalog.PhysicalType(c.Type), Nullable: true}
+	}
+	eval, err := exec.Compile(filter, arrow.NewSchema(fields, nil))
+	if err != nil {
+		return true
+	}
+	return slices.ContainsFunc(writes.buffer, func(rows *columnar.Batch) bool {
+		for from := 0; from < rows.Len; from += columnar.BatchRows {
+			part := sliceRows(rows, from, min(from+columnar.BatchRows, rows.Len))
+			projected := &columnar.Batch{Len: part.Len, Cols: make([]*columnar.Vector, len(fields))}
+			for i, ordinal := range scan.Projection {
+				if ordinal < 0 { // No SQL can name a hidden column.
+					projected.Cols[i] = columnar.NewNull(catalog.BigInt, part.Len)
+				} else {
+					projected.Cols[i] = part.Cols[ordinal]
+				}
+			}
+			if found, err := eval.Filter(projected, nil); err != nil || len(found) > 0 {
+				return true
+			}
+		}
+		return false
+	})
+}

@@ -1,0 +1,70 @@
+package bind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+)
+
+func init() {
+	register((*binder).transaction)
+}
+
+// TransactionAction is what a Transaction does, as SQL spells it.
+type TransactionAction string
+
+// The actions.
+const (
+	Begin          TransactionAction = "BEGIN"
+	Commit         TransactionAction = "COMMIT"
+	Rollback       TransactionAction = "ROLLBACK"
+	Savepoint      TransactionAction = "SAVEPOINT"
+	Release        TransactionAction = "RELEASE SAVEPOINT"
+	RollbackTo     TransactionAction = "ROLLBACK TO SAVEPOINT"
+	SetTransaction TransactionAction = "SET TRANSACTION"
+)
+
+// Transaction begins, changes or ends a transaction.
+type Transaction struct {
+	Action    TransactionAction
+	Savepoint string
+	ReadOnly  *bool // nil if the statement does not say
+}
+
+func (t *Transaction) substitute(*substitution) (Statement, error) { return t, nil }
+
+var transactionActions = map[pgquery.TransactionStmtKind]TransactionAction{
+	pgquery.TransactionStmtKind_TRANS_STMT_BEGIN:       Begin,
+	pgquery.TransactionStmtKind_TRANS_STMT_START:       Begin,
+	pgquery.TransactionStmtKind_TRANS_STMT_COMMIT:      Commit,
+	pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK:    Rollback,
+	pgquery.TransactionStmtKind_TRANS_STMT_SAVEPOINT:   Savepoint,
+	pgquery.TransactionStmtKind_TRANS_STMT_RELEASE:     Release,
+	pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO: RollbackTo,
+}
+
+func (b *binder) transaction(stmt *pgquery.TransactionStmt) (*Transaction, error) {
+	action, ok := transactionActions[stmt.Kind]
+	switch {
+	case !ok:
+		return nil, b.Unsupported(-1, "a prepared transaction")
+	case stmt.Chain:
+		return nil, b.Unsupported(-1, "AND CHAIN").WithHint("Run BEGIN afterwards.")
+	}
+	return b.transactionModes(&Transaction{Action: action, Savepoint: stmt.SavepointName}, stmt.Options)
+}
+
+// transactionModes binds READ ONLY and ISOLATION LEVEL. The standard lets snapshot isolation
+// stand in for the weaker levels. DEFERRABLE only affects SERIALIZABLE.
+func (b *binder) transactionModes(t *Transaction, modes []*pgquery.Node) (*Transaction, error) {
+	for _, n := range modes {
+		switch mode := n.GetDefElem(); mode.GetDefname() {
+		case "transaction_read_only":
+			t.ReadOnly = new(mode.Arg.GetAConst().GetIval().GetIval() != 0)
+		case "transaction_isolation":
+			if mode.Arg.GetAConst().GetSval().GetSval() == "serializable" {
+				return nil, b.Unsupported(mode.Location, "the isolation level SERIALIZABLE").
+					WithHint("Transactions have snapshot isolation, which is REPEATABLE READ. SELECT ... FOR UPDATE prevents write skew.")
+			}
+		}
+	}
+	return t, nil
+}
