@@ -282,18 +282,18 @@ func TestListingsOfSystemTableNames(t *testing.T) {
 	c := alternatingClient(t, startDev(t, ":memory:").flight)
 	mustExecute(t, c, "CREATE TABLE jobs (a INT)")
 	for i, tc := range []struct {
-		filter flightsql.GetTablesOpts
+		filter *flightsql.GetTablesOpts
 		want   string
 	}{
-		{flightsql.GetTablesOpts{TableNameFilterPattern: ptr("users")}, ""},
-		{flightsql.GetTablesOpts{TableNameFilterPattern: ptr("key_column_usage")}, ""},
-		{flightsql.GetTablesOpts{TableNameFilterPattern: ptr("jobs")}, "public"},
-		{flightsql.GetTablesOpts{TableNameFilterPattern: ptr("pg_class")}, "pg_catalog"},
-		{flightsql.GetTablesOpts{TableNameFilterPattern: ptr("job%")}, "public skein"},
-		{flightsql.GetTablesOpts{TableNameFilterPattern: ptr("users"), DbSchemaFilterPattern: ptr("skein")}, "skein"},
-		{flightsql.GetTablesOpts{TableNameFilterPattern: ptr("users"), TableTypes: []string{"SYSTEM TABLE"}}, "skein"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("users")}, ""},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("key_column_usage")}, ""},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("jobs")}, "public"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("pg_class")}, "pg_catalog"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("job%")}, "public skein"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("users"), DbSchemaFilterPattern: ptr("skein")}, "skein"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("users"), TableTypes: []string{"SYSTEM TABLE"}}, "skein"},
 	} {
-		info, err := c.GetTables(testContext(t), &tc.filter)
+		info, err := c.GetTables(testContext(t), tc.filter)
 		if err != nil {
 			t.Fatal(err)
 		}

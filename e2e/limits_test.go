@@ -128,15 +128,15 @@ func TestWriteRefusedForItsHandleIsNotStored(t *testing.T) {
 	}
 	address := startDev(t, t.TempDir()).flight
 	c, ctx := dial(t, address), testContext(t)
-	mustExec(t, c, "CREATE TABLE t (a int)")
+	mustExec(t, c, "CREATE TABLE t (a int); CREATE SEQUENCE s")
 	raw, err := flightsql.NewClient(address, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer raw.Close()
 	var last *flight.FlightInfo
-	for range 10_000 {
-		if last, err = raw.Execute(ctx, "SELECT 1"); err != nil {
+	for range 10_000 { // Only a ticket that is not self-contained takes a place.
+		if last, err = raw.Execute(ctx, "SELECT nextval('s')"); err != nil {
 			t.Fatal(err)
 		}
 	}
