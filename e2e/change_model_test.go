@@ -14,7 +14,7 @@ import (
 )
 
 // TestChangesAgainstModel runs random statements that change rows against a
-// server and a map, and expects the same counts, errors and rows.
+// server and a map, and expects the same counts, errors and rows. Some run in transactions.
 func TestChangesAgainstModel(t *testing.T) {
 	t.Parallel()
 	server := startDev(t, ":memory:")
@@ -26,8 +26,11 @@ func TestChangesAgainstModel(t *testing.T) {
 			mustExec(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v BIGINT NOT NULL, s TEXT) WITH (tablets = %d)", table, tablets))
 			m := &rowModel{table: table, rng: rand.New(rand.NewPCG(7, uint64(tablets))), rows: map[int64]modelRow{}}
 			var script []string
-			for range 250 {
-				step := m.step()
+			for range 400 {
+				step := m.control()
+				if step.sql == "" {
+					step = m.step()
+				}
 				script = append(script, step.sql)
 				affected, err := c.Exec(testContext(t), step.sql)
 				if code := sqlstate.Code(codeOf(err)); err != nil && code != step.code || err == nil && step.code != "" {
@@ -61,6 +64,7 @@ type rowModel struct {
 	table string
 	rng   *rand.Rand
 	rows  map[int64]modelRow
+	saved []map[int64]modelRow // at BEGIN and at each savepoint
 }
 
 // modelStep is a statement and what it should answer.
@@ -71,6 +75,34 @@ type modelStep struct {
 }
 
 const modelKeys = 60
+
+// control returns a transaction statement now and then, and otherwise an empty step.
+func (m *rowModel) control() modelStep {
+	choice, open := m.rng.IntN(40), len(m.saved)
+	switch {
+	case open == 0 && choice < 6:
+		m.saved = append(m.saved, maps.Clone(m.rows))
+		return modelStep{sql: "BEGIN"}
+	case open == 0:
+	case choice < 2:
+		m.saved = nil
+		return modelStep{sql: "COMMIT"}
+	case choice < 3:
+		m.rows, m.saved = m.saved[0], nil
+		return modelStep{sql: "ROLLBACK"}
+	case choice < 7:
+		m.saved = append(m.saved, maps.Clone(m.rows))
+		return modelStep{sql: fmt.Sprint("SAVEPOINT s", open)}
+	case open > 1 && choice < 10:
+		at := 1 + m.rng.IntN(open-1)
+		m.rows, m.saved = maps.Clone(m.saved[at]), m.saved[:at+1]
+		return modelStep{sql: fmt.Sprint("ROLLBACK TO s", at)}
+	case open > 1 && choice < 12:
+		m.saved = m.saved[:1+m.rng.IntN(open-1)]
+		return modelStep{sql: fmt.Sprint("RELEASE s", len(m.saved))}
+	}
+	return modelStep{}
+}
 
 func (m *rowModel) step() modelStep {
 	switch m.rng.IntN(11) {

@@ -102,7 +102,7 @@ func (e *Executor) PublishTable(ctx context.Context, t *catalog.Table, replace b
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
 	defer cancel()
-	version, err := e.txns.DecideInMeta(ctx, consensus.MetaPublishTable, request, "table "+t.QualifiedName()+" was published")
+	version, err := e.cluster.Decide(ctx, consensus.MetaPublishTable, request, "table "+t.QualifiedName()+" was published")
 	if err != nil {
 		return err
 	}

@@ -5,13 +5,10 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"skein/catalog"
 	"skein/consensus"
-	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/sqlstate"
 	"skein/storage"
@@ -156,7 +153,7 @@ func (t *Transaction) commitWithCatalog(ctx context.Context, g *Group, changes [
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
 	defer cancel()
-	version, err := t.manager.DecideInMeta(ctx, consensus.MetaCommitTransaction, request, "the transaction was committed")
+	version, err := c.Decide(ctx, consensus.MetaCommitTransaction, request, "the transaction was committed")
 	if err != nil {
 		if sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
 			g.Abort()
@@ -168,34 +165,4 @@ func (t *Transaction) commitWithCatalog(ctx context.Context, g *Group, changes [
 		c.AwaitVisible(ctx, request.Timestamp)
 	}
 	return c.SyncCommitted(ctx, version)
-}
-
-// DecideInMeta sends a command that is a commit point, until it knows the outcome, and returns
-// the metadata version. If it cannot know, the error has SQLSTATE 40003 and names the question.
-func (m *Manager) DecideInMeta(ctx context.Context, command string, request any, question string) (version uint64, err error) {
-	lost := false // an answer
-	for attempt := 1; ; attempt++ {
-		var reply consensus.TableReply
-		asking, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
-		err := m.cluster.Meta(asking, command, request, &reply)
-		if err != nil && (asking.Err() != nil || retry.IsAmbiguous(err)) {
-			err = flightproto.WithReason(flightproto.Unavailable, err)
-		}
-		cancel()
-		if lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable; err == nil || !lost || groupRefuses(err) {
-			return reply.Version, err
-		}
-		if attempt == retry.MaxAttempts || m.cluster.Backoff(ctx, attempt, err) != nil {
-			return 0, sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether %s: %v", question, err).
-				WithHint("see whether it is there before you repeat the statement")
-		}
-	}
-}
-
-// groupRefuses reports whether the meta group, which knows what it has done by the request's
-// id, has rejected a command. Other errors are a worker's own, which may refuse to ask for what
-// another one has done.
-func groupRefuses(err error) bool {
-	code := string(sqlstate.CodeOf(err))
-	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "3F") || strings.HasPrefix(code, "2B") || code == string(sqlstate.SerializationFailure)
 }

@@ -1,0 +1,51 @@
+package meta
+
+import (
+	"testing"
+
+	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/sqlstate"
+)
+
+func TestTransactionIsAtomicAndDecidedOnce(t *testing.T) {
+	s := stateWithNodes(t, 1)
+	create := func(id string, hidden bool) *catalog.Table {
+		return mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: id, Table: consensustest.PlainTable("a", 1), Hidden: hidden})).Table
+	}
+	old, fresh := create("1", false), create("2", true)
+	drop, publish := CatalogChange{Drop: &DropRelations{IDs: []catalog.TableID{old.ID}}}, CatalogChange{Publish: &PublishTable{ID: fresh.ID}}
+	named := func(snap *MetaSnapshot, want *catalog.Table) {
+		t.Helper()
+		if got, ok := snap.TableNamed(old.Schema, "a"); !ok || got.ID != want.ID || got.Version != want.Version && snap.Version == fresh.Version {
+			t.Fatalf("the name has %+v, want table %d", got, want.ID)
+		}
+	}
+	preview := mustAccept(t, applyTo(t, s, CmdPreviewChanges, PreviewChanges{RequestID: "3", Changes: []CatalogChange{drop, publish}})).Preview
+	named(preview.Apply(s.Snapshot()), fresh)
+	mustReject(t, applyTo(t, s, CmdCommitTransaction, CommitTransaction{RequestID: "4", Changes: []CatalogChange{drop, publish, drop}}), sqlstate.UndefinedTable)
+	named(s.Snapshot(), old)
+
+	resolve := func(id, txn string) uint64 {
+		return mustAccept(t, applyTo(t, s, CmdResolveTransaction, ResolveTransaction{RequestID: id, Txn: txn})).Timestamp
+	}
+	if resolve("5", "late") != 0 {
+		t.Error("an unknown transaction counts as committed")
+	}
+	mustReject(t, applyTo(t, s, CmdCommitTransaction, CommitTransaction{RequestID: "late", Changes: []CatalogChange{drop}, Timestamp: 8}), sqlstate.SerializationFailure)
+	mustAccept(t, applyTo(t, s, CmdCommitTransaction, CommitTransaction{RequestID: "swap", Changes: []CatalogChange{drop, publish}, Timestamp: 9}))
+	named(s.Snapshot(), fresh)
+
+	keys, values := s.TakeDirty()
+	s = NewState()
+	for _, key := range keys {
+		if key[0] == recordOutcome || key[0] == recordCounters {
+			if err := s.Load([]byte(key), values[key]); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if committed, aborted := resolve("6", "swap"), resolve("7", "late"); committed != 9 || aborted != 0 {
+		t.Errorf("after a restart the outcomes are %d and %d", committed, aborted)
+	}
+}

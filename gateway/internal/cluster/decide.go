@@ -1,0 +1,41 @@
+package cluster
+
+import (
+	"context"
+	"strings"
+
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// Decide sends a command that is a commit point, until it knows the outcome, and returns
+// the metadata version. If it cannot know, the error has SQLSTATE 40003 and names the question.
+func (c *Client) Decide(ctx context.Context, command string, request any, question string) (version uint64, err error) {
+	lost := false // an answer
+	for attempt := 1; ; attempt++ {
+		var reply consensus.TableReply
+		asking, cancel := context.WithTimeout(ctx, MetaTimeout)
+		err := c.Meta(asking, command, request, &reply)
+		if err != nil && (asking.Err() != nil || retry.IsAmbiguous(err)) {
+			err = flightproto.WithReason(flightproto.Unavailable, err)
+		}
+		cancel()
+		if lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable; err == nil || !lost || groupRefuses(err) {
+			return reply.Version, err
+		}
+		if attempt == retry.MaxAttempts || c.Backoff(ctx, attempt, err) != nil {
+			return 0, sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether %s: %v", question, err).
+				WithHint("see whether it is there before you repeat the statement")
+		}
+	}
+}
+
+// groupRefuses reports whether the meta group, which knows what it has done by the request's
+// id, has rejected a command. Other errors are a worker's own, which may refuse to ask for what
+// another one has done.
+func groupRefuses(err error) bool {
+	code := string(sqlstate.CodeOf(err))
+	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "3F") || strings.HasPrefix(code, "2B") || code == string(sqlstate.SerializationFailure)
+}
