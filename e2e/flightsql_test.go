@@ -222,7 +222,6 @@ func TestFlightSQLTypesAndInfo(t *testing.T) {
 
 	// What SqlInfo denies is unimplemented.
 	for what, err := range map[string]error{
-		"a transaction": func() error { _, err := c.BeginTransaction(ctx); return err }(),
 		"a Substrait plan": func() error {
 			_, err := c.ExecuteSubstrait(ctx, flightsql.SubstraitPlan{Plan: []byte("plan")})
 			return err
@@ -231,12 +230,18 @@ func TestFlightSQLTypesAndInfo(t *testing.T) {
 			_, err := c.PrepareSubstrait(ctx, flightsql.SubstraitPlan{Plan: []byte("plan")})
 			return err
 		}(),
+	} {
+		if status.Code(err) != codes.Unimplemented || codeOf(err) != "0A000" {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+	for what, err := range map[string]error{
 		"a savepoint": action(ctx, c, flightsql.BeginSavepointActionType, &pb.ActionBeginSavepointRequest{TransactionId: []byte("t"), Name: "s"}),
 		"its end":     action(ctx, c, flightsql.EndSavepointActionType, &pb.ActionEndSavepointRequest{SavepointId: []byte("s"), Action: pb.ActionEndSavepointRequest_END_SAVEPOINT_RELEASE}),
 		"a commit":    action(ctx, c, flightsql.EndTransactionActionType, &pb.ActionEndTransactionRequest{TransactionId: []byte("t"), Action: pb.ActionEndTransactionRequest_END_TRANSACTION_COMMIT}),
 	} {
-		if status.Code(err) != codes.Unimplemented || codeOf(err) != "0A000" {
-			t.Errorf("%s: %v", what, err)
+		if status.Code(err) != codes.FailedPrecondition || codeOf(err) != "25P01" {
+			t.Errorf("%s in an unknown transaction: %v", what, err)
 		}
 	}
 }

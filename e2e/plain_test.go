@@ -57,7 +57,7 @@ func TestPlainFlight(t *testing.T) {
 		}
 		listed[a.Type] = true
 	}
-	if !listed["skein.cancel_query"] || !listed["SetSessionOptions"] || !listed["CreatePreparedStatement"] || listed["BeginTransaction"] {
+	if !listed["skein.cancel_query"] || !listed["SetSessionOptions"] || !listed["CreatePreparedStatement"] || !listed["BeginTransaction"] || listed["CreatePreparedSubstraitPlan"] {
 		t.Errorf("the actions are %v", listed)
 	}
 	var status struct {

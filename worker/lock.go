@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"maps"
@@ -26,6 +27,8 @@ const (
 	lockWait = 2 * time.Second
 	// stagedWait is how long a replica may take to apply a transaction's uncommitted rows.
 	stagedWait = 5 * time.Second
+	// fewRows is up to what size an insert waits for the locked rows that have its keys.
+	fewRows = 1024
 )
 
 // transactionalTablet is a Tablet that serves open transactions. Those of LocalTablet do.
@@ -81,26 +84,33 @@ func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.L
 	}
 	wanted := &locktable.Request{Owner: request.GetTransactionId(), Tablet: catalog.TabletID(id), Rows: rows, Keys: request.GetKeys()}
 	response := &pb.LockResponse{Outcome: pb.LockResponse_BUSY}
-	if request.GetMode() == pb.LockRequest_CHECK || s.locks.Try(wanted) || request.GetMode() == pb.LockRequest_WAIT && s.awaitLocks(ctx, wanted) {
-		err = whenStaged(ctx, func() error { return s.checkLocked(request, wanted, response) })
+	if s.acquire(ctx, request.GetMode(), wanted) {
+		err = whenStaged(ctx, func() error { return s.checkLocked(ctx, request, wanted, response) })
 	}
 	response.Clock = s.node.Clock().Now()
 	return response, err
 }
 
-func (s *writeService) awaitLocks(ctx context.Context, wanted *locktable.Request) bool {
+// acquire reports whether a request is granted in the time that its mode allows.
+func (s *writeService) acquire(ctx context.Context, mode pb.LockRequest_Mode, wanted *locktable.Request) bool {
+	switch {
+	case mode == pb.LockRequest_CHECK || s.locks.Try(wanted):
+		return true
+	case mode == pb.LockRequest_NO_WAIT:
+		return false
+	}
 	ctx, cancel := context.WithTimeout(ctx, lockWait)
 	defer cancel()
 	return s.locks.Acquire(ctx, wanted)
 }
 
 // checkLocked sets the outcome of a request that has its locks.
-func (s *writeService) checkLocked(request *pb.LockRequest, locked *locktable.Request, response *pb.LockResponse) error {
+func (s *writeService) checkLocked(ctx context.Context, request *pb.LockRequest, locked *locktable.Request, response *pb.LockResponse) error {
 	tablet, err := s.transactionalTablet(locked.Tablet)
 	if err != nil {
 		return err
 	}
-	if response.Outcome = pb.LockResponse_GRANTED; tablet.AnyDeleted(&locked.Rows) {
+	if tablet.AnyDeleted(&locked.Rows) {
 		response.Outcome = pb.LockResponse_ROW_CHANGED
 		return nil
 	}
@@ -108,16 +118,31 @@ func (s *writeService) checkLocked(request *pb.LockRequest, locked *locktable.Re
 	if err != nil {
 		return err
 	}
-	find := func(timestamp uint64, outcome pb.LockResponse_Outcome) error {
-		if len(locked.Keys) == 0 || response.Outcome != pb.LockResponse_GRANTED {
+	find := func(timestamp uint64) (key []byte, row uint64) {
+		if err == nil && len(locked.Keys) > 0 {
+			err = tablet.FindKeys(timestamp, own, locked.Keys, func(k []byte, id uint64) bool { key, row = k, id; return false })
+		}
+		return key, row
+	}
+	now, row := find(0)
+	if now != nil { // Whoever has locked that row may be deleting it.
+		holder := &locktable.Request{Owner: locked.Owner, Tablet: locked.Tablet, Transient: true}
+		if holder.Rows.Add(row); !s.acquire(ctx, request.GetMode(), holder) {
 			return nil
 		}
-		return tablet.FindKeys(timestamp, own, locked.Keys, func(key []byte, _ uint64) bool {
-			response.Outcome, response.Key = outcome, key
-			return false
-		})
+		now, _ = find(0)
 	}
-	if err := errors.Join(find(request.GetSnapshot(), pb.LockResponse_KEY_EXISTS), find(0, pb.LockResponse_KEY_TAKEN)); err != nil || !request.GetCheckStaged() {
+	switch then, _ := find(request.GetSnapshot()); {
+	case now != nil && bytes.Equal(now, then):
+		response.Outcome, response.Key = pb.LockResponse_KEY_EXISTS, now
+	case now != nil:
+		response.Outcome, response.Key = pb.LockResponse_KEY_TAKEN, now
+	case then != nil:
+		response.Outcome = pb.LockResponse_ROW_CHANGED
+	default:
+		response.Outcome = pb.LockResponse_GRANTED
+	}
+	if err != nil || response.Outcome != pb.LockResponse_GRANTED || !request.GetCheckStaged() {
 		return err
 	}
 	why, err := tablet.CheckKeys(own)
@@ -205,15 +230,17 @@ func (w *write) lockRequest() *locktable.Request {
 	return &locktable.Request{Owner: flightproto.ParentTransaction(w.header.GetTransactionId()), Tablet: w.tablet}
 }
 
-// passLockedKeys returns when no other transaction has locked a key of the rows, or a row that
-// they replace. A write that has read nothing waits for that, and any other fails.
+// passLockedKeys returns when no other transaction has locked a key of the rows, or the row that
+// has such a key. A write that has read nothing waits for that, and any other fails.
 func (w *write) passLockedKeys(batch *columnar.Batch) error {
 	if len(w.table.PrimaryKey) == 0 {
 		return nil
 	}
 	wanted := w.lockRequest()
 	rows, keys := w.service.locks.HeldByOthers(w.tablet, wanted.Owner)
-	if rows = rows && w.header.GetOnConflict() == pb.WriteHeader_REPLACE; !rows && !keys {
+	// Looking the keys up would slow a bulk load, and an UPDATE locks its rows itself.
+	inserts := w.total+uint64(batch.Len) <= fewRows && len(w.header.GetDeletedRows()) == 0
+	if rows = rows && (inserts || w.header.GetOnConflict() == pb.WriteHeader_REPLACE); !rows && !keys {
 		return nil
 	}
 	columns := make([]*columnar.Vector, len(w.table.PrimaryKey))

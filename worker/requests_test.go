@@ -85,6 +85,12 @@ func everyRequest(t *testing.T, n *node, b *brief, header *pb.WriteHeader) []req
 		{"report", "DoAction", flightproto.ActionReport, b.id, report(false)},
 		{"cancel", "DoAction", flightproto.ActionCancel, b.id, cancel(false)},
 		{"statement's cancel", "DoAction", flightproto.ActionCancel, b.id, cancel(true)},
+		{"lock", "DoAction", flightproto.ActionLock, "txn", func(e []byte) proto.Message {
+			return &pb.LockRequest{TransactionId: "txn", TableId: header.TableId, Uncommitted: &pb.Uncommitted{TabletId: header.TabletId}, Authorization: e}
+		}},
+		{"keep", "DoAction", flightproto.ActionKeep, flightproto.SubjectKeep, func(e []byte) proto.Message {
+			return &pb.KeepRequest{Open: []string{"txn"}, Authorization: e}
+		}},
 		{"status", "DoAction", flightproto.ActionStatus, flightproto.SubjectStatus, nil},
 		{"maintenance", "DoAction", flightproto.ActionMaintain, flightproto.SubjectMaintain, nil},
 		{"meta command", "DoAction", flightproto.ActionMeta, flightproto.SubjectMeta, func(e []byte) proto.Message {

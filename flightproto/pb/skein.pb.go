@@ -253,7 +253,7 @@ type LockResponse_Outcome int32
 const (
 	LockResponse_OUTCOME_UNSPECIFIED LockResponse_Outcome = 0
 	LockResponse_GRANTED             LockResponse_Outcome = 1
-	LockResponse_BUSY                LockResponse_Outcome = 2 // nothing was locked
+	LockResponse_BUSY                LockResponse_Outcome = 2 // another transaction holds a lock
 	LockResponse_ROW_CHANGED         LockResponse_Outcome = 3 // the locks are held, but a row was deleted after the snapshot
 	LockResponse_KEY_EXISTS          LockResponse_Outcome = 4 // the key is in the snapshot
 	LockResponse_KEY_TAKEN           LockResponse_Outcome = 5 // the key was inserted after the snapshot

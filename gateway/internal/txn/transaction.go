@@ -246,6 +246,9 @@ func (t *Transaction) use(table *catalog.Table) error {
 	if slices.ContainsFunc(t.catalog.Tables, visible) || t.created(table.ID) {
 		return nil
 	}
+	if !slices.ContainsFunc(t.manager.cluster.Current().Tables(), visible) {
+		return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s was dropped or replaced while the statement ran", table.QualifiedName()))
+	}
 	return Conflict(sqlstate.New(sqlstate.SerializationFailure, "table %s was created or replaced after the transaction's snapshot", table.QualifiedName()).
 		WithHint("Roll back, and run the transaction again."))
 }

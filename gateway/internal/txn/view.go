@@ -90,7 +90,9 @@ func (t *Transaction) stageFor(ctx context.Context, scan *planner.Scan, bind pla
 // evaluated here, the scan will report why.
 func mayFind(scan *planner.Scan, bind planner.Binder, writes *tableWrites) bool {
 	filter := scan.Filter
-	if filter == nil || scan.Table.Version != writes.table.Version {
+	hidden := func(at int) bool { return scan.Projection[at] < 0 }
+	if filter == nil || scan.Table.Version != writes.table.Version || planner.IsVolatile(filter) ||
+		slices.ContainsFunc(planner.ColumnsOf(filter, len(scan.Projection)), hidden) {
 		return true
 	}
 	var err error
@@ -113,7 +115,7 @@ func mayFind(scan *planner.Scan, bind planner.Binder, writes *tableWrites) bool 
 			part := sliceRows(rows, from, min(from+columnar.BatchRows, rows.Len))
 			projected := &columnar.Batch{Len: part.Len, Cols: make([]*columnar.Vector, len(fields))}
 			for i, ordinal := range scan.Projection {
-				if ordinal < 0 { // No SQL can name a hidden column.
+				if ordinal < 0 {
 					projected.Cols[i] = columnar.NewNull(catalog.BigInt, part.Len)
 				} else {
 					projected.Cols[i] = part.Cols[ordinal]
