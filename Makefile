@@ -148,6 +148,10 @@ bench-store: build ## Ingest, scans, point reads, disk and memory against DuckDB
 bench-split: build ## The split of a tablet of a million rows while statements run on it
 	cd bench && $(GO) build -o bin/split ./cmd/split && ./bin/split --skein ../bin/skein $(BENCH_FLAGS)
 
+.PHONY: bench-transactions
+bench-transactions: build ## Transactions against autocommit updates; BENCH_FLAGS="--before BINARY" compares with an older build
+	cd bench && $(GO) build -o bin/transactions ./cmd/transactions && ./bin/transactions --skein ../bin/skein $(BENCH_FLAGS)
+
 .PHONY: bench-diff
 bench-diff: build ## N=10000 random queries of SEED=1 on Skein and DuckDB, differences shrunk
 	cd bench && $(GO) build -o bin/sqldiff ./cmd/sqldiff && ./bin/sqldiff --skein ../bin/skein --seed $(SEED) --n $(N) $(BENCH_FLAGS)

@@ -31,8 +31,10 @@ type Client struct {
 }
 
 // Dial connects to host:port.
-func Dial(address string) (*Client, error) {
-	c, err := flightsql.NewClient(address, nil, nil,
+func Dial(address string) (*Client, error) { return dial(address) }
+
+func dial(address string, middleware ...flight.ClientMiddleware) (*Client, error) {
+	c, err := flightsql.NewClient(address, nil, middleware,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithInitialWindowSize(4<<20), grpc.WithInitialConnWindowSize(16<<20), // as docs/clients/go.md says
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
