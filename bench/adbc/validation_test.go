@@ -36,7 +36,6 @@ var binary = flag.String("skein", "", "the server to test; without it one is bui
 // inapplicable are the parts of the suite that cannot apply to Skein or to the
 // driver, with the reason. All other tests must pass; none may skip itself.
 var inapplicable = map[string]string{
-	"ConnectionTests/TestAutocommitToggle":                                 "there are no transactions: autocommit cannot be switched off",
 	"ConnectionTests/TestMetadataGetStatistics":                            "the driver has no statistics: the test is that it says so",
 	"StatementTests/TestSqlIngestErrors/append_to_nonexistent_table":       "asks for SQLSTATE 42S02 in the error, while the driver fills in no SQLSTATE; the test here of that name checks the rest",
 	"StatementTests/TestSqlIngestErrors/overwrite_and_incompatible_schema": "asks for an internal error where a table exists already, which the driver calls AlreadyExists; the test here of that name checks the rest",
@@ -207,7 +206,10 @@ func TestInapplicable(t *testing.T) {
 
 // quirks describe Skein and its driver to the suite. Each test gets an
 // allocator that must be empty at its end.
-type quirks struct{ mem *memory.CheckedAllocator }
+type quirks struct {
+	mem          *memory.CheckedAllocator
+	transactions bool // connections ask the server to announce them
+}
 
 func (q *quirks) SetupDriver(*testing.T) adbc.Driver {
 	q.mem = memory.NewCheckedAllocator(memory.DefaultAllocator)
@@ -221,7 +223,11 @@ func (q *quirks) TearDownDriver(t *testing.T, _ adbc.Driver) {
 }
 
 func (q *quirks) DatabaseOptions() map[string]string {
-	return map[string]string{adbc.OptionKeyURI: "grpc+tcp://" + address}
+	options := map[string]string{adbc.OptionKeyURI: "grpc+tcp://" + address}
+	if q.transactions {
+		options[driver.OptionRPCCallHeaderPrefix+"skein-transactions"] = "on"
+	}
+	return options
 }
 
 func (q *quirks) Alloc() memory.Allocator                     { return q.mem }
@@ -233,7 +239,7 @@ func (q *quirks) SupportsGetSetOptions() bool                 { return true }
 func (q *quirks) SupportsExecuteSchema() bool                 { return true }
 func (q *quirks) SupportsPartitionedData() bool               { return true }
 func (q *quirks) SupportsStatistics() bool                    { return false }
-func (q *quirks) SupportsTransactions() bool                  { return false }
+func (q *quirks) SupportsTransactions() bool                  { return q.transactions }
 func (q *quirks) SupportsGetParameterSchema() bool            { return true }
 func (q *quirks) SupportsDynamicParameterBinding() bool       { return true }
 func (q *quirks) SupportsErrorIngestIncompatibleSchema() bool { return true }
