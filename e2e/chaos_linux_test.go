@@ -242,7 +242,8 @@ func (f *chaosFleet) nextReshape(ctx context.Context, c *client.Client, table st
 // have wrong clocks, while clients change and read rows through two gateways and
 // tablets are split, merged and moved. What the clients saw must be possible with one
 // row after the other in one place, and all must be well again afterwards. DDL must show
-// through the other gateway at once.
+// through the other gateway at once. Other clients run transactions of several statements,
+// whose history must satisfy snapshot isolation in real-time order.
 func TestChaos(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -269,6 +270,15 @@ func TestChaos(t *testing.T) {
 		mustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v TEXT) PARTITION BY RANGE (k) WITH (splits = '%d', %s)",
 			table.name, chaosKeys, table.with))
 	}
+	workloads := []txnWorkload{newBankWorkload(""), newListWorkload("")}
+	for _, workload := range workloads {
+		workload.create(t, c)
+		tables = append(tables, workload.tables()...)
+	}
+	var txnLoads []*txnLoad
+	for _, workload := range workloads {
+		txnLoads = append(txnLoads, startTxnLoad(f.fleet, workload, txnClients, seed, nil))
+	}
 	load := newChaosLoad(f.fleet)
 	for i := range chaosClients {
 		load.start(i, seed)
@@ -293,6 +303,14 @@ func TestChaos(t *testing.T) {
 	changers.Wait()
 	f.recovers()
 	load.stop()
+	for _, l := range txnLoads {
+		l.awaitCommits(t, 3)
+	}
+	for _, l := range txnLoads {
+		if err := l.check(t, dial(t, f.flights[0])); err != nil {
+			t.Error(err)
+		}
+	}
 	t.Logf("operations %v, read back through the other gateway %d, errors %v, reshapes %v", load.record.Counts(), load.readBack.Load(), load.states, reshaped)
 	load.agree(t)
 	if load.wrong != nil {
