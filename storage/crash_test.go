@@ -197,7 +197,7 @@ func crashScript(t *childT, w childWork) error {
 // after some prefix of the log, and takes the rest of it. A short run has every
 // fourth point.
 func TestCrashMatrix(t *testing.T) {
-	testtier.Long(t)
+	testtier.LongSequential(t)
 	const entries, seed = 46, 20
 	t.Logf("seed %d", seed)
 	reference := newScript(t, seed, entries)

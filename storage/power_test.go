@@ -34,7 +34,7 @@ func powerOptions(dir, boot string) Options {
 // the last Sync and any of the pages that were written since. The store must
 // come back as of that Sync and take the rest of the log again.
 func TestPowerFailure(t *testing.T) {
-	testtier.Long(t)
+	testtier.LongSequential(t)
 	t.Parallel()
 	const seed = 3
 	t.Logf("seed %d", seed)

@@ -19,6 +19,14 @@ func Long(t testing.TB) {
 	}
 }
 
+// LongSequential is Long for a test without concurrency of its own. The race run skips it too.
+func LongSequential(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("long test: run it without -short, or with `make test-long`")
+	}
+}
+
 func raceEnabled() bool {
 	info, ok := debug.ReadBuildInfo()
 	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
