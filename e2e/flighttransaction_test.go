@@ -123,6 +123,14 @@ func TestTransactionsThroughFlightSQL(t *testing.T) {
 		noError(t, conn.Rollback(ctx))
 		expectRows(t, other, "SELECT count(*), max(id) FROM loaded", "99999,99998")
 
+		// SQL's COMMIT leaves the driver in a transaction.
+		_, err := statement(t, conn, "COMMIT").ExecuteUpdate(ctx)
+		noError(t, err)
+		noError(t, ingest(adbc.OptionValueIngestModeAppend, 0, 1))
+		run()
+		noError(t, conn.Rollback(ctx))
+		expectRows(t, other, "SELECT count(*), max(id) FROM loaded", "99999,99998")
+
 		// After a failed commit, no call may commit by itself.
 		run()
 		mustExec(t, other, "ALTER TABLE loaded ADD COLUMN note TEXT")
@@ -133,6 +141,22 @@ func TestTransactionsThroughFlightSQL(t *testing.T) {
 			t.Error("an ingest has run after the failed commit")
 		}
 		expectRows(t, other, "SELECT count(*) FROM loaded", "99999")
+	})
+
+	t.Run("cancelled", func(t *testing.T) {
+		gone := dial(t, server.flight)
+		mustExec(t, gone, "CREATE TABLE held AS SELECT 1 AS n")
+		mustExec(t, gone, "BEGIN; UPDATE held SET n = 2")
+		ids, err := query(ctx, other, "SELECT transaction_id FROM skein.transactions WHERE state = 'idle' AND rows_written = 1")
+		if err != nil || len(ids) != 1 {
+			t.Fatal(ids, err)
+		}
+		mustExec(t, other, "CALL skein.cancel_query('"+ids[0]+"')")
+		mustExec(t, other, "UPDATE held SET n = n + 10")
+		if _, err := query(ctx, gone, "SELECT 1"); codeOf(err) != "57014" {
+			t.Errorf("the next statement: %v", err)
+		}
+		expectRows(t, other, "SELECT n FROM held", "11")
 	})
 
 	t.Run("executemany is atomic", func(t *testing.T) {
@@ -149,4 +173,56 @@ func TestTransactionsThroughFlightSQL(t *testing.T) {
 		}
 		expectRows(t, other, "SELECT n FROM many", "10")
 	})
+}
+
+func TestNothingCommitsByItselfAfterATransactionIsLost(t *testing.T) {
+	t.Parallel()
+	data, address, ctx := t.TempDir(), freePorts(t, 1)[0], testContext(t)
+	server, conn := startDev(t, data, "--flight", address), dial(t, address)
+	mustExec(t, conn, "CREATE TABLE t (id INT)")
+	asking := map[string]string{adbcflight.OptionRPCCallHeaderPrefix + "skein-transactions": "on"}
+	bySQL, byDriver, unaware := openADBC(t, address, nil), openADBC(t, address, asking), openADBC(t, address, asking)
+	run := func(c adbc.Connection, sql string) error {
+		rows, _, err := statement(t, c, sql).ExecuteQuery(ctx)
+		if err == nil {
+			rows.Release()
+		}
+		return err
+	}
+	noError(t, run(bySQL, "BEGIN"))
+	for _, c := range []adbc.Connection{byDriver, unaware} {
+		noError(t, c.(adbc.PostInitOptions).SetOption(adbc.OptionKeyAutoCommit, adbc.OptionValueDisabled))
+	}
+	const insert = "INSERT INTO t VALUES (1)"
+	expect := func(err error, code string) {
+		t.Helper()
+		if err == nil || !strings.Contains(err.Error(), "SQLSTATE "+code) {
+			t.Fatalf("%v, want %s", err, code)
+		}
+	}
+	noError(t, errors.Join(run(bySQL, insert), run(byDriver, insert)))
+
+	server.stop()
+	startDev(t, data, "--flight", address)
+	reconnected := func(f func() error) (err error) {
+		eventually(t, "a connection", func(context.Context) error {
+			if err = f(); err != nil && !strings.Contains(err.Error(), "SQLSTATE") {
+				return err
+			}
+			return nil
+		})
+		return err
+	}
+	expect(reconnected(func() error { return run(bySQL, insert) }), "57P05")
+	expect(run(bySQL, insert), "25P02")
+	expect(run(bySQL, "COMMIT"), "40001")
+
+	expect(reconnected(func() error { return run(byDriver, insert) }), "57P05")
+	noError(t, byDriver.Rollback(ctx))
+	noError(t, errors.Join(run(byDriver, insert), byDriver.Rollback(ctx)))
+
+	eventually(t, "a rollback", unaware.Rollback)
+	expect(run(unaware, insert), "57P05")
+	noError(t, errors.Join(unaware.Rollback(ctx), run(unaware, "INSERT INTO t VALUES (2)"), unaware.Commit(ctx)))
+	expectRows(t, dial(t, address), "SELECT id FROM t", "2")
 }

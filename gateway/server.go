@@ -68,7 +68,8 @@ func New(cfg Config) (*Server, error) {
 		Seeds: cfg.Workers, Pool: g.pool, Secret: cfg.ClusterSecret, WorkerLease: cfg.WorkerLease,
 		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, Logger: cfg.Logger,
 	})
-	g.sessions = sessionctx.New(sessionctx.Config{Cluster: g.cluster, Logger: cfg.Logger, Store: session.Config{
+	g.txns = txn.New(txn.Config{Cluster: g.cluster, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
+	g.sessions = sessionctx.New(sessionctx.Config{Cluster: g.cluster, Transactions: g.txns, Logger: cfg.Logger, Store: session.Config{
 		Limit: cfg.MaxSessions, Idle: cfg.SessionIdle, Defaults: session.NewSettings(cfg.Version, cfg.StatementTimeout),
 		Ended: func(ended *session.Session) { g.service.ReleaseSession(ended) },
 	}})
@@ -92,8 +93,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("preparing for logins: %w", err)
 	}
-	txns := txn.New(txn.Config{Cluster: g.cluster, Budget: g.budget, Background: &g.background, Logger: log})
-	g.txns = txns
+	txns := g.txns
 	coord := coordinator.New(life, coordinator.Config{
 		Cluster: g.cluster, Ledger: g.ledger, Registry: g.queries, Planner: cfg.planning(), Logger: log,
 		SystemTables: func(snap *cluster.Snapshot) exec.TableReader { return systemTables{g, snap} },
@@ -116,7 +116,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries,
-		Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord), Auth: g.auth, Files: cfg.Files,
+		Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
 		Metrics:   statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent},
 		SlowAfter: cfg.SlowStatement, Logger: log,
 	})

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"net/http"
-	"strings"
 )
 
 // CookieName is the cookie that holds a session's token, by the name that Flight
@@ -19,12 +18,15 @@ type Token struct {
 	// Kept says that there was something to keep, so that not finding the session
 	// means that the client has lost it.
 	Kept bool
+	// InTransaction says that the session had a transaction. It implies Kept.
+	InTransaction bool
 }
 
 const (
-	offeredMark = "o"
-	keptMark    = "s"
-	idDigits    = 32
+	offeredMark     = "o"
+	keptMark        = "s"
+	transactionMark = "t"
+	idDigits        = 32
 )
 
 // NewToken is a token to offer.
@@ -56,21 +58,21 @@ func ParseCookies(headers []string) (Token, bool) {
 
 // ParseToken is the inverse of Token.String. It returns false for any other text.
 func ParseToken(text string) (Token, bool) {
-	id, kept := strings.CutPrefix(text, keptMark)
-	if !kept {
-		var ok bool
-		if id, ok = strings.CutPrefix(text, offeredMark); !ok {
-			return Token{}, false
-		}
-	}
-	if _, err := hex.DecodeString(id); err != nil || len(id) != idDigits {
+	if len(text) != 1+idDigits {
 		return Token{}, false
 	}
-	return Token{ID: id, Kept: kept}, true
+	mark, id := text[:1], text[1:]
+	if _, err := hex.DecodeString(id); err != nil || mark != offeredMark && mark != keptMark && mark != transactionMark {
+		return Token{}, false
+	}
+	return Token{ID: id, Kept: mark != offeredMark, InTransaction: mark == transactionMark}, true
 }
 
 // String returns the token as it appears in a header.
 func (t Token) String() string {
+	if t.InTransaction {
+		return transactionMark + t.ID
+	}
 	if t.Kept {
 		return keptMark + t.ID
 	}

@@ -110,7 +110,7 @@ func TestSessionsAreBounded(t *testing.T) {
 func TestCookies(t *testing.T) {
 	token := NewToken()
 	kept := Token{ID: token.ID, Kept: true}
-	for _, want := range []Token{token, kept} {
+	for _, want := range []Token{token, kept, {ID: token.ID, Kept: true, InTransaction: true}} {
 		cookie, _, _ := strings.Cut(want.SetCookie(), ";")
 		for _, headers := range [][]string{{cookie}, {"a=b; " + cookie}, {"a=b", cookie + ";c=d"}, {"\x00", cookie}} {
 			if got, ok := ParseCookies(headers); !ok || got != want {

@@ -100,6 +100,8 @@ func (s *Script) Failed(ctx context.Context, i int, err error) error {
 	switch {
 	case i == 0:
 		outcome = "no other statement has run"
+	case s.controls && txn.From(ctx) != nil && !txn.From(ctx).Ended():
+		outcome = "the transaction is still open"
 	case s.controls:
 		outcome = "a transaction that the request began and did not commit is rolled back"
 	case txn.From(ctx) != nil:

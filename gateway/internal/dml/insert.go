@@ -3,6 +3,7 @@ package dml
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -81,6 +82,11 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 	default:
 		c.upserts, c.affected = true, make(map[string]bool)
 		c.w.DisablePresplit() // the lookups read at the snapshot, which tablets made by a split cannot serve
+		if merged := mergeValues(roots); len(merged) < len(roots) && !slices.ContainsFunc(bound, func(b *sql.Insert) bool { return !sameConflict(conflict, b.Conflict) }) {
+			all := *first
+			all.Source = merged[0]
+			return c.upsertRows(ctx, &all, true)
+		}
 		for i, b := range bound {
 			// Later sets see the keys of earlier ones as those of a statement before.
 			if err := c.upsertRows(ctx, b, i > 0); err != nil {
@@ -155,10 +161,14 @@ func sameReturning(a, b *sql.Returning) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	for i, e := range a.Exprs {
-		if e.String() != b.Exprs[i].String() {
-			return false
-		}
-	}
-	return true
+	return slices.EqualFunc(a.Exprs, b.Exprs, sameExpr)
+}
+
+// sameConflict is sameReturning for ON CONFLICT.
+func sameConflict(a, b *sql.OnConflict) bool {
+	return slices.EqualFunc(a.Set, b.Set, sameExpr) && sameExpr(a.Where, b.Where)
+}
+
+func sameExpr(a, b planner.Expr) bool {
+	return a == b || a != nil && b != nil && a.String() == b.String()
 }

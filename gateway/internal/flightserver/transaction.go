@@ -1,6 +1,7 @@
 package flightserver
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -13,7 +14,6 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
-	"skein/gateway/session"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -47,22 +47,42 @@ func (s *sqlService) DoGetSqlInfo(ctx context.Context, cmd flightsql.GetSqlInfo)
 // BeginTransaction begins a transaction. If the client has a session token, the transaction
 // also takes the session's calls that name none: ADBC sends no id with an ingest.
 func (s *sqlService) BeginTransaction(ctx context.Context, _ flightsql.ActionBeginTransactionRequest) (id []byte, err error) {
-	var in *session.Session
-	if s.cfg.Sessions.ClientID(ctx) != "" {
-		if in, err = s.cfg.Sessions.Require(ctx, "a transaction"); err != nil {
-			return nil, s.fail(ctx, err)
-		}
-	}
-	t, err := s.cfg.Executor.Begin(ctx, in)
+	t, err := s.begin(ctx)
 	if err != nil {
 		return nil, s.fail(ctx, err)
 	}
+	t.SetHandle(t.ID())
 	return []byte(t.ID()), nil
+}
+
+// begin leaves it to the first statement to report a lost session. ADBC falls back to
+// autocommit if BeginTransaction fails.
+func (s *sqlService) begin(ctx context.Context) (*txn.Transaction, error) {
+	if s.cfg.Sessions.ClientID(ctx) == "" {
+		return s.cfg.Executor.Begin(ctx, nil)
+	}
+	previous, lost := s.cfg.Sessions.Transaction(ctx)
+	if lost != nil {
+		previous, _ = s.cfg.Sessions.Transaction(ctx) // The loss is reported once.
+	}
+	if previous != nil && previous.Aborted() {
+		previous.Rollback()
+	}
+	in, err := s.cfg.Sessions.Require(ctx, "a transaction")
+	if err != nil {
+		return nil, err
+	}
+	t, err := s.cfg.Executor.Begin(ctx, in)
+	if err == nil && lost != nil {
+		t.FailNext(lost)
+	}
+	return t, err
 }
 
 // EndTransaction commits or rolls back. Rolling back a transaction that has ended is no error.
 func (s *sqlService) EndTransaction(ctx context.Context, req flightsql.ActionEndTransactionRequest) error {
 	t, err := s.cfg.Executor.FindTransaction(ctx, string(req.GetTransactionId()))
+	defer s.cfg.Sessions.RefreshToken(ctx)
 	switch req.GetAction() {
 	case flightsql.EndTransactionRollback:
 		if err == nil {
@@ -74,17 +94,16 @@ func (s *sqlService) EndTransaction(ctx context.Context, req flightsql.ActionEnd
 		return s.fail(ctx, sqlstate.New(sqlstate.ProtocolViolation, "EndTransaction names neither commit nor rollback"))
 	}
 	if err == nil {
+		t.TakeHandle()
 		err = s.cfg.Executor.Control(txn.With(ctx, t), &bind.Transaction{Action: bind.Commit})
 	}
 	if err != nil && t != nil {
 		t.Rollback() // The commit may have been refused before it began.
 	}
 	// After a failed commit ADBC begins no new transaction. Its calls without an id must not autocommit.
-	if err != nil && sessionctx.IsADBC(ctx) {
-		if in, _ := s.cfg.Sessions.Require(ctx, "a transaction"); in != nil {
-			if stopper, failed := s.cfg.Executor.Begin(ctx, in); failed == nil {
-				stopper.Fail(err)
-			}
+	if err != nil && sessionctx.IsADBC(ctx) && s.cfg.Sessions.ClientID(ctx) != "" {
+		if stopper, failed := s.begin(ctx); failed == nil {
+			stopper.Fail(err)
 		}
 	}
 	return s.fail(ctx, err)
@@ -123,7 +142,8 @@ func (s *sqlService) inTransaction(ctx context.Context, id []byte) (context.Cont
 	}
 	t, err := s.cfg.Executor.FindTransaction(ctx, string(id))
 	if err != nil {
-		return ctx, err
+		_, lost := s.cfg.Sessions.Session(ctx)
+		return ctx, cmp.Or(lost, err)
 	}
 	return txn.With(ctx, t), nil
 }
@@ -133,8 +153,8 @@ func (s *sqlService) inTransaction(ctx context.Context, id []byte) (context.Cont
 // because ADBC reuses the handle in the next transaction.
 func (s *sqlService) inTransactionOf(ctx context.Context, h *preparedHandle) (context.Context, error) {
 	within, err := s.inTransaction(ctx, []byte(h.transaction))
-	if err == nil {
-		return within, nil
+	if err == nil || sqlstate.CodeOf(err) != sqlstate.NoActiveTransaction {
+		return within, err
 	}
 	if in, lost := s.cfg.Sessions.Session(ctx); lost != nil || in != nil && in.Kept() {
 		return ctx, lost

@@ -5,6 +5,7 @@ import (
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -14,11 +15,12 @@ import (
 type Executor struct {
 	cluster     *cluster.Client
 	coordinator *coordinator.Coordinator
+	txns        *txn.Manager
 }
 
 // New returns an Executor.
-func New(client *cluster.Client, c *coordinator.Coordinator) *Executor {
-	return &Executor{cluster: client, coordinator: c}
+func New(client *cluster.Client, c *coordinator.Coordinator, txns *txn.Manager) *Executor {
+	return &Executor{cluster: client, coordinator: c, txns: txns}
 }
 
 // Call runs a procedure and returns how many objects it affected. The arguments
@@ -44,7 +46,10 @@ func (e *Executor) callCancel(ctx context.Context, c *sql.Call) (int64, error) {
 	if !ok {
 		return 0, sqlstate.New(sqlstate.InvalidParameter, "the query id given to %s is NULL", c.Procedure)
 	}
-	cancelled, err := e.coordinator.Cancel(ctx, id)
+	cancelled, err := e.txns.Cancel(ctx, id)
+	if err == nil && !cancelled {
+		cancelled, err = e.coordinator.Cancel(ctx, id)
+	}
 	if err != nil || !cancelled {
 		return 0, err
 	}

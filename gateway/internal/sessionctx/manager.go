@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/sqlstate"
 )
@@ -15,6 +16,8 @@ import (
 type Config struct {
 	Cluster *cluster.Client // reaches the meta group
 	Logger  *slog.Logger    // must not be nil
+	// Transactions starts the transactions of sessions.
+	Transactions *txn.Manager
 	// Store configures the session store. Its Ended function runs before the
 	// session's temporary tables are dropped.
 	Store session.Config
@@ -24,6 +27,7 @@ type Config struct {
 type Manager struct {
 	cluster *cluster.Client
 	store   *session.Manager
+	txns    *txn.Manager
 	idle    time.Duration // after which an unused session ends
 	keeper  *keeper
 	// plainScope is the scope of calls without a session.
@@ -33,7 +37,7 @@ type Manager struct {
 // New returns a Manager. The caller runs Run in the background.
 func New(cfg Config) *Manager {
 	m := &Manager{
-		cluster: cfg.Cluster, idle: cfg.Store.Idle,
+		cluster: cfg.Cluster, txns: cfg.Transactions, idle: cfg.Store.Idle,
 		keeper: newKeeper(cfg.Cluster, cfg.Logger), plainScope: plainScope(),
 	}
 	ended := cfg.Store.Ended
@@ -69,6 +73,9 @@ func (m *Manager) Session(ctx context.Context) (*session.Session, error) {
 		return nil, nil
 	}
 	found := m.remindKept(ctx, token)
+	if found == nil && token.InTransaction {
+		return nil, m.replaceLostTransaction(ctx, token)
+	}
 	if found != nil || !token.Kept || !m.store.Lost(token) {
 		return found, nil
 	}
@@ -111,13 +118,13 @@ func (m *Manager) tellKept(ctx context.Context, token session.Token) {
 	sendToken(ctx, token)
 }
 
-// remindKept finds the session of a token, and tells a client that does not know
-// yet that there is something to lose: Arrow's Go client reads an update's answer
-// but not the stream's end, and so misses the headers of the call that made it so.
+// remindKept finds the session of a token, and corrects the token if it is out of date.
+// Arrow's Go client misses the headers of an update, because it does not read that
+// stream to its end.
 func (m *Manager) remindKept(ctx context.Context, token session.Token) *session.Session {
 	found := m.store.Find(token, m.cluster.Caller(ctx).User)
-	if found != nil && found.Kept() && !token.Kept {
-		m.tellKept(ctx, token)
+	if found != nil && found.Kept() && tokenOf(found) != token {
+		m.SendState(ctx, found)
 	}
 	return found
 }

@@ -33,11 +33,7 @@ func (e *Executor) Control(ctx context.Context, b *bind.Transaction) error {
 func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transaction, error) {
 	t, err := e.txns.Start(ctx)
 	if err == nil && in != nil {
-		if old, ok := in.Transaction().(*txn.Transaction); ok {
-			old.SetAttached(false)
-		}
-		t.SetAttached(true)
-		in.SetTransaction(t)
+		e.sessions.Join(ctx, in, t)
 	}
 	return t, err
 }
@@ -64,11 +60,8 @@ func controlTransaction(ctx context.Context, e *Executor, b *bind.Transaction) (
 		return nil
 	case t == nil:
 		return sqlstate.New(sqlstate.NoActiveTransaction, "%s can only be used inside a transaction", b.Action).WithHint("Run BEGIN first.")
-	case b.Action == bind.Commit:
-		return t.Commit(ctx)
-	case b.Action == bind.Rollback:
-		t.Rollback()
-		return nil
+	case b.Action == bind.Commit || b.Action == bind.Rollback:
+		return endTransaction(ctx, e, t, b.Action)
 	}
 	settings, err := e.sessions.Settings(ctx)
 	if err != nil {
@@ -87,4 +80,30 @@ func controlTransaction(ctx context.Context, e *Executor, b *bind.Transaction) (
 		}
 		return nil
 	})
+}
+
+// endTransaction runs COMMIT or ROLLBACK. A driver that has a handle believes that it is still
+// in a transaction, so the handle passes to a new one.
+func endTransaction(ctx context.Context, e *Executor, t *txn.Transaction, action bind.TransactionAction) (err error) {
+	in, _ := e.sessions.Session(ctx) // The call has reported an ended session already.
+	if in != nil && in.Transaction() != t {
+		in = nil
+	}
+	if handle := t.TakeHandle(); handle != "" {
+		next, err := e.Begin(ctx, in)
+		if err != nil {
+			t.SetHandle(handle)
+			return err
+		}
+		next.SetHandle(handle)
+	}
+	if action == bind.Commit {
+		err = t.Commit(ctx)
+	} else {
+		t.Rollback()
+	}
+	if in != nil {
+		e.sessions.SendState(ctx, in)
+	}
+	return err
 }

@@ -22,7 +22,7 @@ func (t *Transaction) Commit(ctx context.Context) error {
 	if cause != nil {
 		t.Rollback()
 		return sqlstate.New(sqlstate.SerializationFailure, "the transaction was aborted, and nothing is committed").
-			WithDetail("Cause: %v", cause).WithHint("Run the transaction again.")
+			WithDetail("%s", describeCause(cause)).WithHint("Run the transaction again.")
 	}
 	err := t.inTurn(ctx, func(ctx context.Context) error {
 		t.merge(1)
@@ -42,7 +42,7 @@ func (t *Transaction) Commit(ctx context.Context) error {
 	}
 	if retry.NeedsReplan(err) {
 		return sqlstate.New(sqlstate.SerializationFailure, "a table changed while the transaction committed, and nothing is committed").
-			WithDetail("Cause: %v", err).WithHint("Run the transaction again.")
+			WithDetail("%s", describeCause(err)).WithHint("Run the transaction again.")
 	}
 	return err
 }

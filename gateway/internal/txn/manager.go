@@ -33,8 +33,9 @@ type Manager struct {
 	background *sync.WaitGroup
 	log        *slog.Logger
 
-	mu   sync.Mutex
-	open map[string]*Transaction // by id
+	mu      sync.Mutex
+	open    map[string]*Transaction // by id
+	handles map[string]*Transaction
 }
 
 // New returns a Manager.
@@ -45,6 +46,7 @@ func New(cfg Config) *Manager {
 		background: cfg.Background,
 		log:        cfg.Logger,
 		open:       map[string]*Transaction{},
+		handles:    map[string]*Transaction{},
 	}
 }
 

@@ -165,3 +165,21 @@ func (m *Manager) List() (list []Status) {
 	slices.SortFunc(list, func(a, b Status) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
+
+// Cancel aborts the transaction with an id, and reports whether it was open. Only a superuser
+// may abort that of another user.
+func (m *Manager) Cancel(ctx context.Context, id string) (bool, error) {
+	m.mu.Lock()
+	t := m.open[id]
+	m.mu.Unlock()
+	if t == nil {
+		return false, nil
+	}
+	if who := m.cluster.Caller(ctx); !who.Superuser && who.User != t.user {
+		return false, sqlstate.New(sqlstate.InsufficientPrivilege, "transaction %s is another user's", id).
+			WithHint("Its user may cancel it, and a superuser.")
+	}
+	t.FailNext(sqlstate.New(sqlstate.QueryCanceled, "the transaction was aborted by skein.cancel_query").
+		WithHint("Roll back, and run the transaction again."))
+	return true, nil
+}

@@ -24,6 +24,7 @@ const maxOpen = 10_000
 type Transaction struct {
 	manager  *Manager
 	id, user string
+	handle   string // guarded by the Manager's mutex
 	started  time.Time
 
 	// turn has a token while the fields down to mu are in use.
@@ -72,17 +73,6 @@ func (m *Manager) Start(ctx context.Context) (*Transaction, error) {
 	}
 	m.open[t.id] = t
 	return t, nil
-}
-
-// Find returns an open transaction of the caller.
-func (m *Manager) Find(ctx context.Context, id string) (*Transaction, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if t := m.open[id]; t != nil && t.user == m.cluster.Caller(ctx).User {
-		return t, nil
-	}
-	return nil, sqlstate.New(sqlstate.NoActiveTransaction, "the transaction is not open on this gateway").
-		WithDetail("It has ended, or it began on another gateway or before a restart.").WithHint("Begin a new transaction.")
 }
 
 type (
@@ -166,7 +156,7 @@ func (t *Transaction) usable() error {
 		return t.failure
 	case t.failure != nil:
 		return sqlstate.New(sqlstate.FailedTransaction, "the transaction is aborted, and statements are refused until it ends").
-			WithDetail("Cause: %v", t.failure).WithHint("Roll back, and run the transaction again.")
+			WithDetail("%s", describeCause(t.failure)).WithHint("Roll back, and run the transaction again.")
 	}
 	return nil
 }
@@ -273,6 +263,16 @@ func (t *Transaction) Rollback() {
 // Fail aborts the transaction for a cause that the client knows.
 func (t *Transaction) Fail(cause error) { t.abort(cause, true) }
 
+// FailNext aborts the transaction for a cause that its next statement reports.
+func (t *Transaction) FailNext(cause error) { t.abort(cause, false) }
+
+// Aborted reports whether the transaction refuses statements.
+func (t *Transaction) Aborted() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.failure != nil
+}
+
 // Abandon is Rollback in the background.
 func (t *Transaction) Abandon() { t.manager.background.Go(t.Rollback) }
 
@@ -305,6 +305,7 @@ func (t *Transaction) end() {
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
 	delete(t.manager.open, t.id)
+	delete(t.manager.handles, t.handle)
 }
 
 // Implicit runs f in a transaction of its own, and commits it. An optimistic one takes no locks.
@@ -319,4 +320,12 @@ func (m *Manager) Implicit(ctx context.Context, optimistic bool, f func(context.
 		return err
 	}
 	return t.Commit(ctx)
+}
+
+// describeCause returns the detail of an error that another one has caused.
+func describeCause(err error) string {
+	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
+		return fmt.Sprintf("Cause: %s (%s).", cause.Message, cause.Code)
+	}
+	return fmt.Sprintf("Cause: %v.", err)
 }
