@@ -78,6 +78,9 @@ func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.L
 	if _, err := s.writable(ctx, &pb.WriteHeader{TableId: request.GetTableId(), TabletId: id, MetadataVersion: request.GetMetadataVersion()}); err != nil {
 		return nil, err
 	}
+	if leader, _ := s.node.Leader(catalog.TabletID(id)); request.GetLeaderOnly() && leader != s.node.ID() {
+		return &pb.LockResponse{Outcome: pb.LockResponse_NOT_LEADER}, nil
+	}
 	rows, err := flightproto.DecodeRowSet(request.GetRows())
 	if err != nil {
 		return nil, err

@@ -257,6 +257,7 @@ const (
 	LockResponse_ROW_CHANGED         LockResponse_Outcome = 3 // the locks are held, but a row was deleted after the snapshot
 	LockResponse_KEY_EXISTS          LockResponse_Outcome = 4 // the key is in the snapshot
 	LockResponse_KEY_TAKEN           LockResponse_Outcome = 5 // the key was inserted after the snapshot
+	LockResponse_NOT_LEADER          LockResponse_Outcome = 6 // the request was for the leader only
 )
 
 // Enum value maps for LockResponse_Outcome.
@@ -268,6 +269,7 @@ var (
 		3: "ROW_CHANGED",
 		4: "KEY_EXISTS",
 		5: "KEY_TAKEN",
+		6: "NOT_LEADER",
 	}
 	LockResponse_Outcome_value = map[string]int32{
 		"OUTCOME_UNSPECIFIED": 0,
@@ -276,6 +278,7 @@ var (
 		"ROW_CHANGED":         3,
 		"KEY_EXISTS":          4,
 		"KEY_TAKEN":           5,
+		"NOT_LEADER":          6,
 	}
 )
 
@@ -6247,6 +6250,7 @@ type LockRequest struct {
 	Keys            [][]byte               `protobuf:"bytes,8,rep,name=keys,proto3" json:"keys,omitempty"`                                   // encoded primary keys of new rows
 	CheckStaged     bool                   `protobuf:"varint,9,opt,name=check_staged,json=checkStaged,proto3" json:"check_staged,omitempty"` // also check the keys of the last subtransaction
 	Mode            LockRequest_Mode       `protobuf:"varint,10,opt,name=mode,proto3,enum=skein.v1.LockRequest_Mode" json:"mode,omitempty"`
+	LeaderOnly      bool                   `protobuf:"varint,11,opt,name=leader_only,json=leaderOnly,proto3" json:"leader_only,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6349,6 +6353,13 @@ func (x *LockRequest) GetMode() LockRequest_Mode {
 		return x.Mode
 	}
 	return LockRequest_WAIT
+}
+
+func (x *LockRequest) GetLeaderOnly() bool {
+	if x != nil {
+		return x.LeaderOnly
+	}
+	return false
 }
 
 type LockResponse struct {
@@ -7071,7 +7082,7 @@ const file_skein_proto_rawDesc = "" +
 	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12B\n" +
 	"\x0fsubtransactions\x18\x02 \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\x12\x18\n" +
 	"\adeleted\x18\x03 \x01(\fR\adeleted\x12\x1a\n" +
-	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\"\x9a\x03\n" +
+	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\"\xbb\x03\n" +
 	"\vLockRequest\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x19\n" +
@@ -7083,15 +7094,17 @@ const file_skein_proto_rawDesc = "" +
 	"\x04keys\x18\b \x03(\fR\x04keys\x12!\n" +
 	"\fcheck_staged\x18\t \x01(\bR\vcheckStaged\x12.\n" +
 	"\x04mode\x18\n" +
-	" \x01(\x0e2\x1a.skein.v1.LockRequest.ModeR\x04mode\"(\n" +
+	" \x01(\x0e2\x1a.skein.v1.LockRequest.ModeR\x04mode\x12\x1f\n" +
+	"\vleader_only\x18\v \x01(\bR\n" +
+	"leaderOnly\"(\n" +
 	"\x04Mode\x12\b\n" +
 	"\x04WAIT\x10\x00\x12\v\n" +
 	"\aNO_WAIT\x10\x01\x12\t\n" +
-	"\x05CHECK\x10\x02\"\xdb\x01\n" +
+	"\x05CHECK\x10\x02\"\xeb\x01\n" +
 	"\fLockResponse\x128\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1e.skein.v1.LockResponse.OutcomeR\aoutcome\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
-	"\x05clock\x18\x03 \x01(\x04R\x05clock\"i\n" +
+	"\x05clock\x18\x03 \x01(\x04R\x05clock\"y\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aGRANTED\x10\x01\x12\b\n" +
@@ -7099,7 +7112,9 @@ const file_skein_proto_rawDesc = "" +
 	"\vROW_CHANGED\x10\x03\x12\x0e\n" +
 	"\n" +
 	"KEY_EXISTS\x10\x04\x12\r\n" +
-	"\tKEY_TAKEN\x10\x05\"\x86\x01\n" +
+	"\tKEY_TAKEN\x10\x05\x12\x0e\n" +
+	"\n" +
+	"NOT_LEADER\x10\x06\"\x86\x01\n" +
 	"\vKeepRequest\x12$\n" +
 	"\rauthorization\x18\x01 \x01(\fR\rauthorization\x12\x12\n" +
 	"\x04open\x18\x02 \x03(\tR\x04open\x12'\n" +

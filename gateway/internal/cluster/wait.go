@@ -74,6 +74,12 @@ func (c *Client) Await(ctx context.Context, done func(*consensus.MetaSnapshot) (
 // tabletsTimeout bounds waiting until the tablets of a new table serve.
 const tabletsTimeout = 30 * time.Second
 
+// RefreshLeaders asks the workers which tablets they lead, and returns the new snapshot.
+func (c *Client) RefreshLeaders(ctx context.Context) *Snapshot {
+	_ = c.statuses.ask(ctx) // fails only when ctx ends
+	return c.Current()
+}
+
 // WaitTablets waits until every current tablet of a table has a leader. It fails
 // at once if the table is missing from metadata of the given version or later.
 func (c *Client) WaitTablets(ctx context.Context, t *catalog.Table, version uint64) error {

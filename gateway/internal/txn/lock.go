@@ -19,8 +19,14 @@ import (
 	"skein/storage"
 )
 
-// lockPatience bounds one request for locks, which a worker answers within two seconds.
-const lockPatience = 5 * time.Second
+const (
+	// lockPatience bounds one request for locks, which a worker answers within two seconds.
+	lockPatience = 5 * time.Second
+	// leaderSearches bounds the search for a tablet's leader. Any replica then takes the locks,
+	// so that a gateway that cannot reach the leader can still write.
+	leaderSearches = 6
+	leaderPause    = 10 * time.Millisecond // after the first search; it doubles
+)
 
 // claim is what a statement needs locked and checked in one tablet.
 type claim struct {
@@ -92,9 +98,16 @@ func (t *Transaction) requestLocks(ctx context.Context, request *pb.LockRequest)
 	if request.Authorization, err = c.Sign(ctx, t.id); err != nil {
 		return nil, err
 	}
-	for failures := 0; ; {
+	for failures, searches := 0, 0; ; {
+		request.LeaderOnly = searches < leaderSearches
 		response, err = t.requestLocksOnce(ctx, request)
 		switch {
+		case err == nil && response.GetOutcome() == pb.LockResponse_NOT_LEADER:
+			if searches++; searches > 1 {
+				retry.Sleep(ctx, leaderPause<<searches)
+			}
+			c.RefreshLeaders(ctx)
+			continue
 		case err == nil && (response.GetOutcome() != pb.LockResponse_BUSY || request.GetMode() != pb.LockRequest_WAIT):
 			c.Observe(response.GetClock())
 			return response, nil

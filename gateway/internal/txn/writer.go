@@ -55,6 +55,8 @@ type Writer struct {
 	// OnlyLock makes Delete lock rows instead, in a Transaction. With NoWait, it fails if
 	// another transaction has locked one.
 	OnlyLock, NoWait bool
+	// searched: the writer has asked the workers for the tablets' leaders.
+	searched bool
 	// unheard: it has been sent so once without an answer.
 	unheard bool
 	// OnConflict says what happens to a row whose key exists. Set it before the first
@@ -333,6 +335,9 @@ func (w *Writer) sendTo(p *writePart, b *columnar.Batch) error {
 }
 
 func (w *Writer) open(ctx context.Context, p *writePart, header *pb.WriteHeader) error {
+	if _, known := w.snap.Leaders[p.tablet]; !known && !w.searched { // The leader has the locks.
+		w.snap, w.searched = w.cluster.RefreshLeaders(ctx), true
+	}
 	addr, err := w.cluster.Workers().Place(w.snap, p.tablet)
 	if err != nil {
 		return err
