@@ -67,6 +67,8 @@ type Table struct {
 	KeyComment string `json:"key_comment,omitempty"`
 	// Checks are the CHECK constraints, ordered by name.
 	Checks []Check `json:"checks,omitempty"`
+	// Indexes are the secondary indexes, in the order of their creation.
+	Indexes []Index `json:"indexes,omitempty"`
 	// WriteEpoch is the fencing token of writes. It is 0 until a Lock is released.
 	WriteEpoch uint64 `json:"write_epoch,omitempty"`
 	// Lock is set while the table may not be written.

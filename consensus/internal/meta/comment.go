@@ -72,6 +72,9 @@ func (s *State) commentOnRelation(r *Comment) *sqlstate.Error {
 		t.Columns[at].Comment = r.Text
 	case len(t.PrimaryKey) > 0 && r.Constraint == t.PrimaryKeyName():
 		t.KeyComment = r.Text
+	case t.IndexNamed(r.Constraint) >= 0:
+		t.Indexes = slices.Clone(t.Indexes)
+		t.Indexes[t.IndexNamed(r.Constraint)].Comment = r.Text
 	case r.Constraint != "":
 		at := slices.IndexFunc(t.Checks, func(c catalog.Check) bool { return c.Name == r.Constraint })
 		if at < 0 {

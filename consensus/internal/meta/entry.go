@@ -27,7 +27,7 @@ const (
 
 // formatOf returns the format version that a request is written in.
 func formatOf(command string, request any) byte {
-	if commands[command].flags&format4 != 0 {
+	if commands[command].flags&format4 != 0 || hasIndexes(request) {
 		return metaFormat4
 	}
 	if r, ok := request.(extensible); commands[command].flags&format3 != 0 || ok && r.needsFormat3() {
@@ -94,7 +94,7 @@ func DecodeEntry(entry []byte) (MetaCommand, error) {
 	if !ok {
 		return c, fmt.Errorf("%w: unknown command %q", errBadMetaEntry, c.Command)
 	}
-	if _, extended := spec.newRequest().(extensible); format > formatOf(c.Command, nil) && (!extended || format != metaFormat3) {
+	if _, extended := spec.newRequest().(extensible); format > formatOf(c.Command, nil) && (!extended || format < metaFormat3) {
 		return c, fmt.Errorf("%w: command %q has no format %d", errBadMetaEntry, c.Command, format)
 	}
 	return c, nil

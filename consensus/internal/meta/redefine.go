@@ -15,6 +15,7 @@ type Definition struct {
 	Version uint64           `json:"version"`
 	Columns []catalog.Column `json:"columns"`
 	Checks  []catalog.Check  `json:"checks,omitempty"`
+	Indexes []catalog.Index  `json:"indexes,omitempty"`
 	KeyName string           `json:"key_name,omitempty"`
 	// Restarts has the next values of identity sequences.
 	Restarts map[catalog.SequenceID]int64 `json:"restarts,omitempty"`
@@ -36,14 +37,14 @@ func concurrentChange(t *catalog.Table) *sqlstate.Error {
 func (s *State) define(t *catalog.Table, r *AlterTable) *sqlstate.Error {
 	d, old := r.Definition, *t
 	switch {
-	case d == nil && t.HasRowExpressions() && slices.ContainsFunc(r.Actions, AlterAction.changesColumns):
-		return concurrentChange(t) // the sender did not know the expressions
+	case d == nil && (t.HasRowExpressions() || len(t.Indexes) > 0) && slices.ContainsFunc(r.Actions, AlterAction.changesColumns):
+		return concurrentChange(t) // the sender did not know what depends on the columns
 	case d == nil:
 		return nil
 	case d.Version != t.Version || d.Unlock != (t.Lock != nil):
 		return concurrentChange(t)
 	}
-	t.Columns, t.Checks, t.KeyName = slices.Clone(d.Columns), d.Checks, d.KeyName
+	t.Columns, t.Checks, t.Indexes, t.KeyName = slices.Clone(d.Columns), d.Checks, d.Indexes, d.KeyName
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&old, old.PrimaryKey), t.SameColumns(&old, old.Partitioning.Columns)
 	if lock := t.Lock; d.Unlock {
 		t.WriteEpoch, t.Lock = lock.Epoch, nil

@@ -34,7 +34,7 @@ const (
 	recordLease     = 'l'
 	recordSuccessor = 'f'
 	recordSequence  = 'q'
-	// recordFormat keeps a release that would ignore the fields of format 3 from opening the state.
+	// recordFormat keeps a release that would ignore the fields of format 3 or 4 from opening the state.
 	recordFormat   = 'z'
 	recordUser     = 'u'
 	recordView     = 'w'
@@ -111,8 +111,8 @@ func (s *State) Load(key, value []byte) error {
 			s.indexSequence(q)
 		}
 	case recordFormat:
-		if number > metaFormat3 {
-			err = fmt.Errorf("this release reads formats up to %d", metaFormat3)
+		if number > metaFormat4 {
+			err = fmt.Errorf("this release reads formats up to %d", metaFormat4)
 		}
 	case recordNode:
 		var n NodeInfo

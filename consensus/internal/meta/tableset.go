@@ -44,6 +44,9 @@ func (s *tableSet) put(r *tableRecord) {
 	if tableNeedsFormat3(r.Table) {
 		s.write(recordFormat, metaFormat3, true)
 	}
+	if len(r.Table.Indexes) > 0 {
+		s.write(recordFormat, metaFormat4, true)
+	}
 	if r.Table.Kind() == catalog.KindView {
 		s.write(recordView, uint64(r.Table.ID), r)
 		return

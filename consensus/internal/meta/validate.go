@@ -81,6 +81,14 @@ func validateTable(t *catalog.Table) *sqlstate.Error {
 	if err := validateOrdinals(t, "partition key", t.Partitioning.Columns); err != nil {
 		return err
 	}
+	for _, x := range t.Indexes {
+		if err := validateName("index", x.Name); err != nil {
+			return err
+		}
+		if err := validateOrdinals(t, "index", t.Ordinals(x.Columns)); err != nil {
+			return err
+		}
+	}
 	if t.Kind() == catalog.KindView {
 		return nil
 	}
