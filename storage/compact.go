@@ -46,7 +46,11 @@ func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 	if done, err = t.compactOnce(stop, false); err != nil {
 		return false, fmt.Errorf("compacting tablet %d: %w", t.id, err)
 	}
-	return done, t.collect()
+	indexed, err := t.buildIndexes(stop)
+	if err != nil {
+		return false, fmt.Errorf("indexing tablet %d: %w", t.id, err)
+	}
+	return done && indexed, t.collect()
 }
 
 // compactOnce does the most worthwhile pieces of work, up to turnBytes, and

@@ -13,6 +13,7 @@ import (
 //	'a'                    applied index and counters
 //	'f' number             a finished transaction and its result, by log order
 //	'h'                    the horizon: the oldest readable timestamp (local)
+//	'i' segment key page   a page of a segment's hash index (local)
 //	'm' first row          a committed segment
 //	'd' segment [page]     rows deleted from a segment: all, or of one page
 //	'p' segment part       the bytes of a segment, as replicated
@@ -26,6 +27,7 @@ const (
 	keyDeletes      = 'd'
 	keyFinished     = 'f'
 	keyHorizon      = 'h'
+	keyIndexPage    = 'i'
 	keyManifest     = 'm'
 	keyPart         = kv.PartTag
 	keyDecided      = 'w'

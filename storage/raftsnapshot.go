@@ -69,6 +69,9 @@ func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 		if (key[0] == keyPart || key[0] == keyDeletes) && !live[binary.BigEndian.Uint64(key[1:])] {
 			return nil // replaced by compaction or aborted, not deleted yet
 		}
+		if key[0] == keyIndexPage {
+			return nil // The receiver builds its own.
+		}
 		return out.Put(key, value)
 	})
 	if err == nil {

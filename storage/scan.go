@@ -218,9 +218,10 @@ func (s *Snapshot) plan(r *chunkReader, filters []segment.Filter) ([]*scanUnit, 
 		return s.lookUp(r, filters, probes)
 	}
 	var units []*scanUnit
+	index := chooseIndex(r.table, filters)
 	for _, seg := range s.segments() {
 		var err error
-		if units, err = wantedRows(units, r, seg, filters); err != nil {
+		if units, err = wantedRows(units, r, seg, filters, index); err != nil {
 			return nil, err
 		}
 	}
@@ -259,9 +260,12 @@ func (s *Snapshot) lookUp(r *chunkReader, filters []segment.Filter, probes []seg
 }
 
 // wantedRows appends the rows of a segment that may satisfy the filters.
-func wantedRows(units []*scanUnit, r *chunkReader, seg *manifest.Entry, filters []segment.Filter) ([]*scanUnit, error) {
+func wantedRows(units []*scanUnit, r *chunkReader, seg *manifest.Entry, filters []segment.Filter, index indexLookup) ([]*scanUnit, error) {
 	if segment.Prune(r.table, seg.Meta, filters) {
 		return units, nil
+	}
+	if found, ok, err := index.appendUnits(units, r, seg); ok || err != nil {
+		return found, err
 	}
 	from, to := 0, seg.Meta.Rows
 	skip, left := segment.PruneBlocks(r.table, seg.Meta, filters)

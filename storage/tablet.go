@@ -52,6 +52,7 @@ type Tablet struct {
 	broken   atomic.Pointer[error]
 	written  atomic.Int64 // when, in nanoseconds, rows were last committed or the tablet was opened
 	sketches sketches
+	indexes  builtIndexes // guarded by compactMu
 }
 
 // tabletState is what the log and compaction change.
@@ -162,7 +163,9 @@ func (t *Tablet) SetTable(table *catalog.Table) error {
 	if !same {
 		return fmt.Errorf("tablet %d of %s cannot take the columns of %s", t.id, old.QualifiedName(), table.QualifiedName())
 	}
-	t.table.Store(table)
+	if t.table.Store(table); table.Version != old.Version && len(table.Indexes)+len(old.Indexes) > 0 {
+		t.store.kick(t.id)
+	}
 	return nil
 }
 
@@ -472,7 +475,7 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 // staged and compaction replaced before the last stop. Runs before readers.
 func (t *Tablet) deleteOrphans() error {
 	live := t.state.liveSegments()
-	for _, kind := range []byte{keyPart, keyDeletes} {
+	for _, kind := range []byte{keyPart, keyDeletes, keyIndexPage} {
 		prefix := t.state.space.Key([]byte{kind})
 		err := t.store.db.DeleteKeys(context.Background(), prefix, func(key []byte) bool {
 			key = key[len(prefix):]

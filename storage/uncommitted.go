@@ -45,7 +45,6 @@ func (t *Tablet) SnapshotWith(ts uint64, own *Uncommitted) (*Snapshot, error) {
 // overlay returns a pinned view with a transaction's writes in it, at the earliest timestamp.
 // The pin protects the staged segments too, because it is older than their removal.
 func (t *Tablet) overlay(pinned *view, own *Uncommitted) (*view, error) {
-	const always = 1
 	v := *pinned
 	v.manifest = slices.Clone(v.manifest)
 	if len(own.Subtransactions) > 0 {
@@ -58,19 +57,13 @@ func (t *Tablet) overlay(pinned *view, own *Uncommitted) (*view, error) {
 		if err != nil {
 			return pinned, err
 		}
-		slices.SortFunc(segments, func(a, b *stagedSegment) int { return cmp.Compare(a.id, b.id) })
-		for _, s := range segments {
-			entry := manifest.NewEntry(s.id, s.meta, firstUncommitted(s.id), []manifest.CommitRun{{TS: always}})
-			v.manifest, v.keys, v.rows = append(v.manifest, entry), v.keys.Add(entry), v.rows+uint64(s.meta.Rows)
+		added := make([]*manifest.Entry, len(segments))
+		for i, s := range segments {
+			added[i] = manifest.NewEntry(s.id, s.meta, firstUncommitted(s.id), []manifest.CommitRun{{TS: always}})
 		}
+		v.add(added)
 	}
-	for ids := range manifest.RowChunks(&own.Deleted, command.MaxDeleteRows) {
-		locate(v.manifest, ids, func(i int, rows []uint32) {
-			entry := *v.manifest[i]
-			entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, rows, always)
-			v.manifest[i] = &entry
-		})
-	}
+	v.hide(&own.Deleted)
 	return &v, nil
 }
 
@@ -124,4 +117,26 @@ func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 	defer a.batch.Discard()
 	last := len(segments) - int(own.Subtransactions[len(own.Subtransactions)-1].Segments)
 	return a.checkKeys(tx, segments[:last], segments[last:])
+}
+
+// always is a timestamp below that of any snapshot.
+const always = 1
+
+// add puts uncommitted segments into a private copy of a view.
+func (v *view) add(entries []*manifest.Entry) {
+	slices.SortFunc(entries, func(a, b *manifest.Entry) int { return cmp.Compare(a.FirstRow, b.FirstRow) })
+	for _, entry := range entries {
+		v.manifest, v.keys, v.rows = append(v.manifest, entry), v.keys.Add(entry), v.rows+uint64(entry.Meta.Rows)
+	}
+}
+
+// hide deletes rows from a private copy of a view.
+func (v *view) hide(deleted *RowSet) {
+	for ids := range manifest.RowChunks(deleted, command.MaxDeleteRows) {
+		locate(v.manifest, ids, func(i int, rows []uint32) {
+			entry := *v.manifest[i]
+			entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, rows, always)
+			v.manifest[i] = &entry
+		})
+	}
 }

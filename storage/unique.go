@@ -2,11 +2,8 @@ package storage
 
 import (
 	"bytes"
-	"fmt"
 	"math/bits"
-	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
@@ -481,28 +478,14 @@ func (s *keySet) load() (err error) {
 func DuplicateKey(table *catalog.Table, key []byte) *sqlstate.Error {
 	return sqlstate.New(sqlstate.UniqueViolation,
 		"duplicate key value violates unique constraint %q", table.PrimaryKeyName()).
-		WithDetail("%s already exists.", keyText(table, key))
+		WithDetail("%s already exists.", table.DescribeKey(table.PrimaryKey, key))
 }
 
 func heldKey(table *catalog.Table, key []byte) *sqlstate.Error {
 	return sqlstate.New(sqlstate.SerializationFailure,
 		"could not serialize access to %q due to a concurrent insert of the same key", table.Name).
-		WithDetail("%s is being inserted by another transaction.", keyText(table, key)).
+		WithDetail("%s is being inserted by another transaction.", table.DescribeKey(table.PrimaryKey, key)).
 		WithHint("run the transaction again")
-}
-
-// keyText spells a key as in "Key (a, b)=(1, 2)".
-func keyText(table *catalog.Table, key []byte) string {
-	names := make([]string, len(table.PrimaryKey))
-	types := make([]arrow.DataType, len(table.PrimaryKey))
-	for i, c := range table.PrimaryKey {
-		names[i], types[i] = catalog.QuoteIdent(table.Columns[c].Name), table.Columns[c].Type
-	}
-	values, err := catalog.KeyText(types, key)
-	if err != nil {
-		values = []string{fmt.Sprintf("%x", key)}
-	}
-	return "Key (" + strings.Join(names, ", ") + ")=(" + strings.Join(values, ", ") + ")"
 }
 
 func (a *applier) chunks() *chunkReader {

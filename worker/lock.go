@@ -34,6 +34,7 @@ const (
 // transactionalTablet is a Tablet that serves open transactions. Those of LocalTablet do.
 type transactionalTablet interface {
 	SnapshotWith(timestamp uint64, own *storage.Uncommitted) (*storage.Snapshot, error)
+	ValidationSnapshot(timestamp uint64, txn string) (*storage.Snapshot, error)
 	AnyDeleted(rows *storage.RowSet) bool
 	FindKeys(timestamp uint64, own *storage.Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error
 	CheckKeys(own *storage.Uncommitted) (*sqlstate.Error, error)

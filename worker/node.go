@@ -132,6 +132,10 @@ func (n realNode) ReadAt(ctx context.Context, id catalog.TabletID, timestamp uin
 	return n.node.Host().ReadAt(ctx, id, timestamp)
 }
 
+func (n realNode) ReadIndex(ctx context.Context, id catalog.TabletID) error {
+	return n.node.Host().ReadIndex(ctx, id)
+}
+
 func (n realNode) ReportDamage(id catalog.TabletID, cause error) bool {
 	return n.node.Host().ReportDamage(id, cause)
 }

@@ -138,6 +138,9 @@ func scanSchema(scan *planner.TabletScan) *arrow.Schema {
 // pinFor returns a query's snapshot of a tablet.
 func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
 	return q.pins.get(tablet.ID, func() (Snapshot, error) {
+		if len(q.uncommitted) == 1 && q.uncommitted[0].GetPrepared() != "" {
+			return s.pinForValidation(ctx, table, tablet, q.snapshot, q.uncommitted[0].GetPrepared())
+		}
 		at := slices.IndexFunc(q.uncommitted, func(u *pb.Uncommitted) bool { return u.GetTabletId() == uint64(tablet.ID) })
 		if at < 0 {
 			return s.pin(ctx, table, tablet, q.snapshot, nil)
@@ -202,6 +205,40 @@ func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descrip
 		return nil, fmt.Errorf("reading tablet %d of table %s: %w", descriptor.ID, table.QualifiedName(), err)
 	}
 	return pinned, nil
+}
+
+// pinForValidation pins a storage.ValidationSnapshot with all that was prepared before the call.
+func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64, txn string) (Snapshot, error) {
+	tablet, err := s.replicas.replica(ctx, table, descriptor)
+	if err != nil {
+		return nil, err
+	}
+	able, err := transactional(tablet)
+	if err != nil {
+		return nil, err
+	}
+	node, ok := s.node.(interface {
+		ReadIndex(context.Context, catalog.TabletID) error
+	})
+	if !ok {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a node of type %T does not support unique indexes", s.node)
+	}
+	// ReadAt alone may return at once, and miss a transaction that will commit above the timestamp.
+	if err := cmp.Or(s.node.ReadAt(ctx, descriptor.ID, timestamp), node.ReadIndex(ctx, descriptor.ID)); err != nil {
+		return nil, err
+	}
+	take := func() (Snapshot, error) {
+		pinned, err := able.ValidationSnapshot(timestamp, txn)
+		if err != nil {
+			return nil, err
+		}
+		return realSnapshot{pinned}, nil
+	}
+	pinned, err := take()
+	if errors.As(err, new(*storage.SealedError)) {
+		return s.awaitSeal(ctx, table, descriptor.ID, take)
+	}
+	return pinned, err
 }
 
 func snapshotWith(ctx context.Context, tablet Tablet, timestamp uint64, own *storage.Uncommitted) (Snapshot, error) {

@@ -6175,8 +6175,10 @@ type Uncommitted struct {
 	Subtransactions []*Subtransaction      `protobuf:"bytes,2,rep,name=subtransactions,proto3" json:"subtransactions,omitempty"`
 	Deleted         []byte                 `protobuf:"bytes,3,opt,name=deleted,proto3" json:"deleted,omitempty"`    // row ids, as a portable 64-bit Roaring bitmap
 	Snapshot        uint64                 `protobuf:"varint,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"` // if not 0, replaces the query's: the transaction has created the table
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// If set, the query validates this prepared transaction on all tablets, and no other field is set.
+	Prepared      string `protobuf:"bytes,5,opt,name=prepared,proto3" json:"prepared,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Uncommitted) Reset() {
@@ -6235,6 +6237,13 @@ func (x *Uncommitted) GetSnapshot() uint64 {
 		return x.Snapshot
 	}
 	return 0
+}
+
+func (x *Uncommitted) GetPrepared() string {
+	if x != nil {
+		return x.Prepared
+	}
+	return ""
 }
 
 // LockRequest locks rows and keys of one tablet, and checks that they can be written.
@@ -7077,12 +7086,13 @@ const file_skein_proto_rawDesc = "" +
 	"\x06crc32c\x18\x03 \x01(\aR\x06crc32c\"<\n" +
 	"\x0eSubtransaction\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\bsegments\x18\x02 \x01(\rR\bsegments\"\xa4\x01\n" +
+	"\bsegments\x18\x02 \x01(\rR\bsegments\"\xc0\x01\n" +
 	"\vUncommitted\x12\x1b\n" +
 	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12B\n" +
 	"\x0fsubtransactions\x18\x02 \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\x12\x18\n" +
 	"\adeleted\x18\x03 \x01(\fR\adeleted\x12\x1a\n" +
-	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\"\xbb\x03\n" +
+	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\x12\x1a\n" +
+	"\bprepared\x18\x05 \x01(\tR\bprepared\"\xbb\x03\n" +
 	"\vLockRequest\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x19\n" +

@@ -144,7 +144,7 @@ func (z *ZoneMap) mayHold(key []byte) bool {
 	return (len(z.min) == 0 || bytes.Compare(z.min, key) <= 0) && (len(z.max) == 0 || bytes.Compare(key, z.max) <= 0)
 }
 
-// KeyProbe is a primary key for a point lookup.
+// KeyProbe is a key for a point lookup.
 type KeyProbe struct {
 	Key  []byte // the encoded key
 	Hash uint64 // xxHash64 of Key, for Bloom filters
@@ -157,11 +157,16 @@ const maxProbes = 1024
 // KeyProbes returns the primary keys that the filters allow. It returns nil if a key
 // column has no equality filter, or if there are more than maxProbes keys.
 func KeyProbes(table *catalog.Table, filters []Filter) []KeyProbe {
-	if len(table.PrimaryKey) == 0 {
+	return Probes(table.PrimaryKey, filters)
+}
+
+// Probes is KeyProbes for a key of any columns.
+func Probes(columns []int, filters []Filter) []KeyProbe {
+	if len(columns) == 0 {
 		return nil
 	}
 	keys := [][]byte{nil}
-	for _, c := range table.PrimaryKey {
+	for _, c := range columns {
 		i := slices.IndexFunc(filters, func(f Filter) bool {
 			return f.column == c && (f.op == OpEqual || f.op == OpIn)
 		})
