@@ -111,6 +111,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns,
 		Budget: g.budget, RowsWritten: m.rowsWrote, Logger: log,
 	})
+	txns.SetQueryFunc(rows.Query)
 	loader := ingest.New(ingest.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, Transactions: txns, RowsWritten: m.rowsWrote,
 	})

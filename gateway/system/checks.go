@@ -8,14 +8,6 @@ import (
 // checkOID identifies the CHECK constraint at a place in a table.
 func checkOID(t *catalog.Table, at int) int64 { return checkOIDs + tableOID(t)<<12 + int64(at) }
 
-// checkColumns returns the ordinals of the columns that a check reads.
-func checkColumns(t *catalog.Table, check catalog.Check) (ordinals []int) {
-	for _, id := range check.Columns {
-		ordinals = append(ordinals, t.ColumnByID(id))
-	}
-	return ordinals
-}
-
 func fillCheckConstraints(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, check := range t.Checks {
@@ -28,8 +20,12 @@ func fillCheckConstraints(s *State, r *rows) {
 func ConstraintClauses(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
 	for _, t := range s.Meta.Tables {
-		if len(t.PrimaryKey) > 0 {
-			list = append(list, bind.ObjectText{OID: keyOID(t), Text: bind.FormatPrimaryKey(t)})
+		for _, x := range keyConstraints(t) {
+			text := bind.FormatUnique(t, x.Index)
+			if x.primary {
+				text = bind.FormatPrimaryKey(t)
+			}
+			list = append(list, bind.ObjectText{OID: x.oid, Text: text})
 		}
 		for i, check := range t.Checks {
 			check.Expr = "(" + check.Expr + ")" // as PostgreSQL prints an operation

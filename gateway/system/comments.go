@@ -25,7 +25,9 @@ func Comments(s State) (list []bind.ObjectText) {
 	}
 	for _, t := range s.relations() {
 		add("pg_class", tableOID(t), 0, t.Comment)
-		add("pg_constraint", keyOID(t), 0, t.KeyComment)
+		for _, x := range indexesOf(t) {
+			add("pg_constraint", x.oid, 0, x.Comment)
+		}
 		for i, check := range t.Checks {
 			add("pg_constraint", checkOID(t, i), 0, check.Comment)
 		}

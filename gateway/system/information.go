@@ -111,8 +111,9 @@ func fillInformationColumns(s *State, r *rows) {
 
 func fillTableConstraints(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		if len(t.PrimaryKey) > 0 {
-			r.add(Catalog, t.Schema, t.PrimaryKeyName(), Catalog, t.Schema, t.Name, "PRIMARY KEY", "NO", "NO", "YES")
+		for _, x := range keyConstraints(t) {
+			kind, _ := x.constraintType()
+			r.add(Catalog, t.Schema, x.Name, Catalog, t.Schema, t.Name, kind, "NO", "NO", "YES")
 		}
 		for _, check := range t.Checks {
 			r.add(Catalog, t.Schema, check.Name, Catalog, t.Schema, t.Name, "CHECK", "NO", "NO", "YES")
@@ -122,19 +123,23 @@ func fillTableConstraints(s *State, r *rows) {
 
 func fillKeyColumnUsage(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		for i, c := range t.PrimaryKey {
-			r.add(Catalog, t.Schema, t.PrimaryKeyName(), Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, nil)
+		for _, x := range keyConstraints(t) {
+			for i, c := range x.ordinals {
+				r.add(Catalog, t.Schema, x.Name, Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, nil)
+			}
 		}
 	}
 }
 
 func fillConstraintColumnUsage(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		for _, c := range t.PrimaryKey {
-			r.add(Catalog, t.Schema, t.Name, t.Columns[c].Name, Catalog, t.Schema, t.PrimaryKeyName())
+		for _, x := range keyConstraints(t) {
+			for _, c := range x.ordinals {
+				r.add(Catalog, t.Schema, t.Name, t.Columns[c].Name, Catalog, t.Schema, x.Name)
+			}
 		}
 		for _, check := range t.Checks {
-			for _, c := range checkColumns(t, check) {
+			for _, c := range t.Ordinals(check.Columns) {
 				r.add(Catalog, t.Schema, t.Name, t.Columns[c].Name, Catalog, t.Schema, check.Name)
 			}
 		}

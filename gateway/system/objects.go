@@ -45,6 +45,7 @@ const (
 	rowTypeOIDs  = 1 << 41 // of tables' row types
 	defaultOIDs  = 1 << 42 // of columns' defaults
 	checkOIDs    = 1 << 50 // of CHECK constraints
+	indexOIDs    = 1 << 53 // of secondary indexes
 	amHeap       = 2
 	amBtree      = 403
 	catalogOID   = 11

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"skein/catalog"
 	"skein/consensus"
@@ -81,10 +80,10 @@ func fillClass(s *State, r *rows) {
 			kind = "m"
 		}
 		r.add(tableOID(t), t.Name, schemaOID(t.Schema), rowTypeOIDs+tableOID(t), 0, ownerOID, amHeap, tableOID(t), 0, pages, tuples, 0,
-			len(t.PrimaryKey) > 0, false, "p", kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false)
-		if len(t.PrimaryKey) > 0 {
-			r.add(keyOID(t), t.PrimaryKeyName(), schemaOID(t.Schema), 0, 0, ownerOID, amBtree, keyOID(t), 0, int64(1), tuples, 0,
-				false, false, "p", "i", len(t.PrimaryKey), 0, false, false, false, false, true, false)
+			len(indexesOf(t)) > 0, false, "p", kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false)
+		for _, x := range indexesOf(t) {
+			r.add(x.oid, x.Name, schemaOID(t.Schema), 0, 0, ownerOID, amBtree, x.oid, 0, int64(1), tuples, 0,
+				false, false, "p", "i", len(x.ordinals), 0, false, false, false, false, true, false)
 		}
 	}
 }
@@ -97,11 +96,13 @@ func fillAttribute(s *State, r *rows) {
 			r.add(tableOID(t), c.Name, kind.oid, kind.length, i+1, typeModifier(c), 0, kind.length > 0 && kind.length <= 8, !c.Nullable,
 				c.DeclaredDefault() != "" || c.Generated != "", false, g.identityCode, g.generatedCode, false, true, 0, 0, -1)
 		}
-		for i, ordinal := range t.PrimaryKey {
-			c := &t.Columns[ordinal]
-			kind := typeOf(c)
-			r.add(keyOID(t), c.Name, kind.oid, kind.length, i+1, typeModifier(c), 0, kind.length > 0 && kind.length <= 8, false,
-				false, false, "", "", false, true, 0, 0, -1)
+		for _, x := range indexesOf(t) {
+			for i, ordinal := range x.ordinals {
+				c := &t.Columns[ordinal]
+				kind := typeOf(c)
+				r.add(x.oid, c.Name, kind.oid, kind.length, i+1, typeModifier(c), 0, kind.length > 0 && kind.length <= 8, false,
+					false, false, "", "", false, true, 0, 0, -1)
+			}
 		}
 	}
 }
@@ -139,7 +140,7 @@ func fillPgTables(s *State, r *rows) {
 		if t.View != nil {
 			continue
 		}
-		r.add(t.Schema, t.Name, owner, nil, len(t.PrimaryKey) > 0, false, false, false)
+		r.add(t.Schema, t.Name, owner, nil, len(indexesOf(t)) > 0, false, false, false)
 	}
 }
 
@@ -152,33 +153,16 @@ func fillPgViews(s *State, r *rows) {
 	}
 }
 
-func fillIndex(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
-		if n := len(t.PrimaryKey); n > 0 {
-			r.add(keyOID(t), tableOID(t), n, n, true, false, true, false, true, false, true, true, true, false,
-				ordinals(t.PrimaryKey, "", " ", ""), strings.TrimSuffix(strings.Repeat("0 ", n), " "), nil, nil)
-		}
-	}
-}
-
-func fillIndexes(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
-		if columns := columnNames(t, t.PrimaryKey); columns != nil {
-			r.add(t.Schema, t.Name, t.PrimaryKeyName(), nil, "CREATE UNIQUE INDEX "+catalog.QuoteIdent(t.PrimaryKeyName())+" ON "+
-				catalog.QuoteIdent(t.Schema)+"."+catalog.QuoteIdent(t.Name)+" USING btree ("+columns.(string)+")")
-		}
-	}
-}
-
 func fillConstraint(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		if len(t.PrimaryKey) > 0 {
-			r.add(keyOID(t), t.PrimaryKeyName(), schemaOID(t.Schema), "p", false, false, true, tableOID(t), 0, keyOID(t), 0, 0,
-				" ", " ", " ", ordinals(t.PrimaryKey, "{", ",", "}"), nil, nil)
+		for _, x := range keyConstraints(t) {
+			_, code := x.constraintType()
+			r.add(x.oid, x.Name, schemaOID(t.Schema), code, false, false, !x.NotValid, tableOID(t), 0, x.oid, 0, 0,
+				" ", " ", " ", ordinals(x.ordinals, "{", ",", "}"), nil, nil)
 		}
 		for i, check := range t.Checks {
 			r.add(checkOID(t, i), check.Name, schemaOID(t.Schema), "c", false, false, !check.NotValid, tableOID(t), 0, 0, 0, 0,
-				" ", " ", " ", ordinals(checkColumns(t, check), "{", ",", "}"), nil, check.Expr)
+				" ", " ", " ", ordinals(t.Ordinals(check.Columns), "{", ",", "}"), nil, check.Expr)
 		}
 	}
 }

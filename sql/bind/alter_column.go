@@ -49,7 +49,7 @@ func (a *alterer) add(action AlterAction) error {
 			if err := a.generate(c, k.RawExpr); err != nil {
 				return err
 			}
-		case pgquery.ConstrType_CONSTR_CHECK, pgquery.ConstrType_CONSTR_PRIMARY:
+		case pgquery.ConstrType_CONSTR_CHECK, pgquery.ConstrType_CONSTR_PRIMARY, pgquery.ConstrType_CONSTR_UNIQUE:
 			a.later = append(a.later, func() error { return a.addConstraint(k, []string{action.Name}) })
 		}
 	}
@@ -98,7 +98,7 @@ func (a *alterer) generatedFrom(column string) (names []string, err error) {
 	return names, nil
 }
 
-// drop removes a column and the CHECK constraints that read it.
+// drop removes a column and the constraints and indexes that read it.
 func (a *alterer) drop(action AlterAction) error {
 	readers, err := a.generatedFrom(action.Name)
 	if err != nil {
@@ -124,6 +124,7 @@ func (a *alterer) drop(action AlterAction) error {
 		return a.columnError(sqlstate.FeatureNotSupported, action.Name, "is the only one and cannot be dropped").WithHint("Drop the table.")
 	}
 	t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return slices.Contains(k.Columns, t.ColumnID(at)) })
+	t.Indexes = slices.DeleteFunc(t.Indexes, func(x catalog.Index) bool { return slices.Contains(x.Columns, t.ColumnID(at)) })
 	t.Columns = slices.Concat(t.Columns[:at], t.Columns[at+1:])
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&before, t.PrimaryKey), t.SameColumns(&before, t.Partitioning.Columns)
 	a.plan.Actions = append(a.plan.Actions, action)

@@ -21,6 +21,8 @@ func (a *alterer) alterConstraint(cmd *pgquery.AlterTableCmd) error {
 		a.later = append(a.later, func() error { return a.validate(cmd.Name) })
 	case at >= 0:
 		a.table.Checks = slices.Delete(a.table.Checks, at, at+1)
+	case a.table.IndexNamed(cmd.Name) >= 0:
+		a.table.Indexes = slices.DeleteFunc(a.table.Indexes, func(x catalog.Index) bool { return x.Name == cmd.Name })
 	case a.isKeyName(cmd.Name):
 		a.dropKey()
 	case !cmd.MissingOk:
@@ -34,10 +36,13 @@ func (a *alterer) noConstraint(name string) error {
 		WithHint("information_schema.table_constraints lists the constraints.")
 }
 
-// addConstraint adds a CHECK, or a primary key on the named columns.
+// addConstraint adds a CHECK, or a primary or unique key on the named columns.
 func (a *alterer) addConstraint(k *pgquery.Constraint, columns []string) error {
 	if k.Contype == pgquery.ConstrType_CONSTR_PRIMARY {
 		return a.addKey(k, columns)
+	}
+	if k.Contype == pgquery.ConstrType_CONSTR_UNIQUE {
+		return a.indexAdded(a.unique(k, columns))
 	}
 	name, err := a.check(k)
 	if err != nil {
@@ -53,7 +58,7 @@ func (a *alterer) addConstraint(k *pgquery.Constraint, columns []string) error {
 
 func (a *alterer) validate(name string) error {
 	switch at := a.checkNamed(name); {
-	case a.isKeyName(name):
+	case a.isKeyName(name) || a.table.IndexNamed(name) >= 0:
 		return sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a CHECK constraint", name, a.table.Name)
 	case at < 0:
 		return a.noConstraint(name)
@@ -115,6 +120,10 @@ func (a *alterer) renameConstraint(from, to string) error {
 	}
 	if err := a.unusedName(to, -1); err != nil {
 		return err
+	}
+	if at := a.table.IndexNamed(from); at >= 0 {
+		a.table.Indexes[at].Name = to
+		return nil
 	}
 	at := a.checkNamed(from)
 	if at < 0 {

@@ -34,6 +34,8 @@ type AlterPlan struct {
 	Actions []AlterAction
 	// Restarts has the next values of identity sequences.
 	Restarts map[catalog.SequenceID]int64
+	// Unique are the new unique indexes. The stored rows must have no duplicates in them.
+	Unique []catalog.Index
 
 	values  map[int]planner.Expr // of new and converted columns by id, over the old columns
 	notNull []int                // ids of the columns to validate
@@ -59,7 +61,7 @@ type alterer struct {
 // Plan applies the actions to a copy of a table's description.
 func (s *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, error) {
 	t := *old
-	t.Columns, t.Checks = slices.Clone(t.Columns), slices.Clone(t.Checks)
+	t.Columns, t.Checks, t.Indexes = slices.Clone(t.Columns), slices.Clone(t.Checks), slices.Clone(t.Indexes)
 	t.AssignColumnIDs()
 	b := newBinder(ctx, s.origin.Statement(), s.origin.Session, s.origin.Tables, nil)
 	a := &alterer{
@@ -71,7 +73,7 @@ func (s *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, 
 			return nil, err
 		}
 	}
-	for _, step := range append(a.later, a.checkKeys, a.verifyExpressions) {
+	for _, step := range append(a.later, a.checkKeys, a.checkIndexes, a.verifyExpressions) {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -82,12 +84,14 @@ func (s *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, 
 func (a *alterer) needs(method AlterMethod) { a.plan.Method = max(a.plan.Method, method) }
 
 func (a *alterer) apply(action AlterAction) error {
-	if a.old.View != nil && (action.cmd != nil || action.Kind == RenameConstraint || action.Kind == DropColumn) {
+	if a.old.View != nil && (action.cmd != nil || action.Kind == AddIndex || action.Kind == RenameConstraint || action.Kind == DropColumn) {
 		return sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a table", a.old.QualifiedName(), a.old.Kind())
 	}
 	switch action.Kind {
 	case AlterConstraint:
 		return a.alterConstraint(action.cmd)
+	case AddIndex:
+		return a.createIndex(action.index)
 	case RenameConstraint:
 		return a.renameConstraint(action.Name, action.NewName)
 	case AddColumn, DropColumn, RenameColumn, AlterColumn:
@@ -98,7 +102,7 @@ func (a *alterer) apply(action AlterAction) error {
 }
 
 func (a *alterer) applyToColumn(action AlterAction) error {
-	if a.old.HasRowExpressions() || action.Kind == AlterColumn {
+	if a.old.HasRowExpressions() || len(a.old.Indexes) > 0 || action.Kind == AlterColumn {
 		a.needs(ByDefinition)
 	}
 	if action.Kind == AddColumn {
@@ -129,6 +133,7 @@ func (p *AlterPlan) Copy(locked *catalog.Table) *catalog.Table {
 	t := *p.Table
 	t.Layout, t.WriteEpoch, t.Tablets, t.Lock = 0, 0, nil, locked.Lock
 	t.Checks = slices.DeleteFunc(slices.Clone(t.Checks), func(c catalog.Check) bool { return c.NotValid })
+	t.Indexes = slices.DeleteFunc(slices.Clone(t.Indexes), func(x catalog.Index) bool { return x.NotValid })
 	for _, from := range p.Table.Tablets {
 		t.Tablets = append(t.Tablets, catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh})
 	}

@@ -42,6 +42,7 @@ const (
 	AlterColumn      AlterKind = "alter column"
 	AlterConstraint  AlterKind = "alter constraint" // ADD, DROP or VALIDATE
 	RenameConstraint AlterKind = "rename constraint"
+	AddIndex         AlterKind = "add index"
 )
 
 // AlterAction is one step of an AlterTable.
@@ -58,7 +59,8 @@ type AlterAction struct {
 	// Replicas is the count of SetReplicas.
 	Replicas int
 
-	cmd *pgquery.AlterTableCmd // has the clauses that Plan binds against the table
+	cmd   *pgquery.AlterTableCmd // has the clauses that Plan binds against the table
+	index *pgquery.IndexStmt     // of AddIndex
 }
 
 // alterTable binds ALTER TABLE with its list of actions. Whether the actions fit
@@ -92,7 +94,7 @@ func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error
 			continue
 		case pgquery.AlterTableType_AT_AddConstraint, pgquery.AlterTableType_AT_DropConstraint, pgquery.AlterTableType_AT_ValidateConstraint:
 			action = AlterAction{Kind: AlterConstraint, Name: cmd.Name, cmd: cmd}
-			if k := cmd.Def.GetConstraint(); k != nil && k.Contype != pgquery.ConstrType_CONSTR_CHECK && k.Contype != pgquery.ConstrType_CONSTR_PRIMARY {
+			if k := cmd.Def.GetConstraint(); k != nil && k.Contype != pgquery.ConstrType_CONSTR_CHECK && k.Contype != pgquery.ConstrType_CONSTR_PRIMARY && k.Contype != pgquery.ConstrType_CONSTR_UNIQUE {
 				err = b.Unsupported(k.Location, "%s", constraintName(k.Contype))
 			}
 		default:

@@ -135,10 +135,12 @@ func (b *binder) list(query string) (Statement, error) {
 // a table that is not placed yet counts as one tablet.
 func FormatCreateTable(t *catalog.Table) string {
 	var out strings.Builder
+	name := quoteIdent(t.Name)
 	if t.Schema == "" || t.Temporary != nil {
-		fmt.Fprintf(&out, "CREATE TEMPORARY TABLE %s (\n", quoteIdent(t.Name))
+		fmt.Fprintf(&out, "CREATE TEMPORARY TABLE %s (\n", name)
 	} else {
-		fmt.Fprintf(&out, "CREATE TABLE %s (\n", quoteIdent(t.Schema)+"."+quoteIdent(t.Name))
+		name = quoteIdent(t.Schema) + "." + name
+		fmt.Fprintf(&out, "CREATE TABLE %s (\n", name)
 	}
 	for i := range t.Columns {
 		if i > 0 {
@@ -152,6 +154,11 @@ func FormatCreateTable(t *catalog.Table) string {
 			out.WriteString("CONSTRAINT " + quoteIdent(t.KeyName) + " ")
 		}
 		out.WriteString(FormatPrimaryKey(t))
+	}
+	for _, x := range t.Indexes {
+		if x.Constraint {
+			fmt.Fprintf(&out, ",\n    CONSTRAINT %s %s", quoteIdent(x.Name), FormatUnique(t, x))
+		}
 	}
 	for _, check := range t.Checks {
 		fmt.Fprintf(&out, ",\n    CONSTRAINT %s %s", quoteIdent(check.Name), FormatCheck(check))
@@ -183,6 +190,7 @@ func FormatCreateTable(t *catalog.Table) string {
 		options = append(options, "auto_split = false")
 	}
 	fmt.Fprintf(&out, " WITH (%s)", strings.Join(options, ", "))
+	formatCreateIndexes(&out, t, name)
 	return out.String()
 }
 

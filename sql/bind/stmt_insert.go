@@ -298,7 +298,7 @@ func (n *insertion) query(sel *pgquery.SelectStmt) (planner.Node, error) {
 	return p, nil
 }
 
-// OnConflict says what an INSERT does with a row whose primary key is taken:
+// OnConflict says what an INSERT does with a row whose key is taken:
 // leave it out (Set is nil), or change the stored row.
 type OnConflict struct {
 	// Set are the values of the changed row, one per column of the table, of
@@ -311,6 +311,9 @@ type OnConflict struct {
 	// Replace says that the changed row is the row that was to be inserted, so
 	// that the stored one need not be read.
 	Replace bool
+	// Keys are the column ordinals of the unique keys that the clause is about. It is nil if
+	// that is the primary key alone, or none. With Set, there is at most one.
+	Keys [][]int
 }
 
 // onConflict binds ON CONFLICT. The rows that its expressions are over are a
@@ -322,11 +325,15 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	if err := n.OnlyFields(clause, "action", "infer", "target_list", "where_clause"); err != nil {
 		return nil, err
 	}
-	if err := n.conflictTarget(clause.Infer); err != nil {
+	keys, err := n.conflictTarget(clause.Infer)
+	if err != nil {
 		return nil, err
 	}
+	if len(keys) == 1 && slices.Equal(keys[0], n.table.PrimaryKey) {
+		keys = nil
+	}
 	if clause.Action == pgquery.OnConflictAction_ONCONFLICT_NOTHING {
-		return &OnConflict{}, nil
+		return &OnConflict{Keys: keys}, nil
 	}
 	if clause.Infer == nil {
 		return nil, n.ErrorAt(sqlstate.SyntaxError, clause.Location, "ON CONFLICT DO UPDATE needs the conflicting columns").
@@ -336,7 +343,7 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	if err != nil {
 		return nil, err
 	}
-	out := &OnConflict{}
+	out := &OnConflict{Keys: keys}
 	set, err := n.assignments(n.table, clause.TargetList, func(val *pgquery.Node, wanted arrow.DataType) (planner.Expr, error) {
 		return n.Scalar.Expr(val, c)
 	})
@@ -360,7 +367,7 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 			return nil, err
 		}
 	}
-	out.Replace = out.Where == nil && n.replaces(set)
+	out.Replace = keys == nil && out.Where == nil && n.replaces(set)
 	return out, nil
 }
 
@@ -395,54 +402,62 @@ func (n *insertion) replaces(set []planner.Expr) bool {
 	return true
 }
 
-// conflictTarget checks that the columns or the constraint named are the
-// primary key, the only one there is.
-func (n *insertion) conflictTarget(infer *pgquery.InferClause) error {
+// conflictTarget returns the unique key that the columns or the constraint name, or all keys.
+func (n *insertion) conflictTarget(infer *pgquery.InferClause) ([][]int, error) {
+	t := n.table
 	if infer == nil {
-		return nil
+		return t.UniqueKeys(), nil
 	}
 	if err := n.OnlyFields(infer, "index_elems", "conname"); err != nil {
-		return err
+		return nil, err
 	}
-	if infer.Conname != "" {
-		if len(n.table.PrimaryKey) > 0 && infer.Conname == n.table.PrimaryKeyName() {
-			return nil
-		}
-		if slices.ContainsFunc(n.table.Checks, func(c catalog.Check) bool { return c.Name == infer.Conname }) {
-			return n.ErrorAt(sqlstate.WrongObjectType, infer.Location, "ON CONFLICT needs the primary key, but %q is a CHECK constraint", infer.Conname)
-		}
-		return n.ErrorAt(sqlstate.UndefinedObject, infer.Location, "constraint %q for table %q does not exist", infer.Conname, n.table.Name)
+	switch at := t.IndexNamed(infer.Conname); {
+	case infer.Conname == "":
+	case len(t.PrimaryKey) > 0 && infer.Conname == t.PrimaryKeyName():
+		return [][]int{t.PrimaryKey}, nil
+	case at >= 0 && t.Indexes[at].Unique:
+		return [][]int{t.Ordinals(t.Indexes[at].Columns)}, nil
+	case slices.ContainsFunc(t.Checks, func(c catalog.Check) bool { return c.Name == infer.Conname }):
+		return nil, n.ErrorAt(sqlstate.WrongObjectType, infer.Location, "ON CONFLICT needs a unique key, but %q is a CHECK constraint", infer.Conname)
+	default:
+		return nil, n.ErrorAt(sqlstate.UndefinedObject, infer.Location, "constraint %q for table %q does not exist", infer.Conname, t.Name)
 	}
+	named, err := n.conflictColumns(infer)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range t.UniqueKeys() {
+		if len(key) == len(named) && !slices.ContainsFunc(key, func(at int) bool { return !named[at] }) {
+			return [][]int{key}, nil
+		}
+	}
+	return nil, n.ErrorAt(sqlstate.InvalidColumnReference, infer.Location, "there is no unique constraint on the columns of ON CONFLICT").
+		WithHint("Name all columns of the primary key, of a UNIQUE constraint or of a unique index.")
+}
+
+// conflictColumns returns the ordinals of the columns in ON CONFLICT (...).
+func (n *insertion) conflictColumns(infer *pgquery.InferClause) (map[int]bool, error) {
 	named := make(map[int]bool)
 	for _, node := range infer.IndexElems {
 		elem := node.GetIndexElem()
 		if elem.GetName() == "" {
-			return n.Unsupported(infer.Location, "an expression in ON CONFLICT (...)")
+			return nil, n.Unsupported(infer.Location, "an expression in ON CONFLICT (...)")
 		}
 		if err := n.OnlyFields(elem, "name", "ordering", "nulls_ordering"); err != nil {
-			return err
+			return nil, err
 		}
 		// The grammar keeps no location for the name.
 		name, err := n.MatchColumn(elem.Name, -1, targetNames(n.table))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		at := n.table.Column(name)
 		if at < 0 {
-			return n.noTargetColumn(n.table, name, infer.Location)
+			return nil, n.noTargetColumn(n.table, name, infer.Location)
 		}
 		named[at] = true
 	}
-	match := len(named) == len(n.table.PrimaryKey)
-	for _, at := range n.table.PrimaryKey {
-		match = match && named[at]
-	}
-	if !match {
-		return n.ErrorAt(sqlstate.InvalidColumnReference, infer.Location,
-			"there is no unique constraint on the columns of ON CONFLICT").
-			WithHint("Only the primary key of a table is unique: name all its columns.")
-	}
-	return nil
+	return named, nil
 }
 
 func (s *substitution) conflict(c *OnConflict) (*OnConflict, error) {

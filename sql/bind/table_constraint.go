@@ -27,7 +27,7 @@ func (c *creation) columnConstraints(def *pgquery.ColumnDef, at int) (err error)
 			err = c.valueSource(column, k)
 		case pgquery.ConstrType_CONSTR_PRIMARY:
 			err = c.primaryKey(k, []int{at})
-		case pgquery.ConstrType_CONSTR_CHECK:
+		case pgquery.ConstrType_CONSTR_CHECK, pgquery.ConstrType_CONSTR_UNIQUE:
 		default:
 			err = c.Unsupported(k.Location, "%s", constraintName(k.Contype))
 		}
@@ -65,8 +65,6 @@ func (c *creation) valueSource(column *catalog.Column, k *pgquery.Constraint) er
 
 func constraintName(t pgquery.ConstrType) string {
 	switch t {
-	case pgquery.ConstrType_CONSTR_UNIQUE:
-		return "a UNIQUE constraint beside the primary key"
 	case pgquery.ConstrType_CONSTR_FOREIGN:
 		return "a foreign key (REFERENCES)"
 	case pgquery.ConstrType_CONSTR_EXCLUSION:
@@ -82,6 +80,8 @@ func (c *creation) tableConstraints() (err error) {
 			switch k := clause.GetConstraint(); k.Contype {
 			case pgquery.ConstrType_CONSTR_CHECK:
 				_, err = c.check(k)
+			case pgquery.ConstrType_CONSTR_UNIQUE:
+				err = c.unique(k, []string{n.GetColumnDef().Colname})
 			case pgquery.ConstrType_CONSTR_GENERATED:
 				err = c.generate(&c.table.Columns[c.table.Column(n.GetColumnDef().Colname)], k.RawExpr)
 			}
@@ -93,6 +93,8 @@ func (c *creation) tableConstraints() (err error) {
 		case k == nil:
 		case k.Contype == pgquery.ConstrType_CONSTR_CHECK:
 			_, err = c.check(k)
+		case k.Contype == pgquery.ConstrType_CONSTR_UNIQUE:
+			err = c.unique(k, syntax.Strings(k.Keys))
 		case k.Contype == pgquery.ConstrType_CONSTR_PRIMARY:
 			err = c.namedKey(k, syntax.Strings(k.Keys))
 		default:
@@ -142,7 +144,7 @@ func (c *creation) checkNamed(name string) int {
 }
 
 func (c *creation) hasConstraint(name string) bool {
-	return c.isKeyName(name) || c.checkNamed(name) >= 0
+	return c.isKeyName(name) || c.checkNamed(name) >= 0 || c.table.IndexNamed(name) >= 0
 }
 
 func (c *creation) unusedName(name string, location int32) error {

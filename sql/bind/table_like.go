@@ -46,8 +46,11 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 			}
 		}
 	}
-	if clause.Options&likeIndexes == 0 || len(source.PrimaryKey) == 0 {
+	if clause.Options&likeIndexes == 0 {
 		return nil
+	}
+	if err := c.likeIndexes(source, location); err != nil || len(source.PrimaryKey) == 0 {
+		return err
 	}
 	var key []int
 	for _, at := range source.PrimaryKey {

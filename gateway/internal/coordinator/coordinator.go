@@ -14,6 +14,7 @@ import (
 
 	"skein/exec"
 	"skein/flightproto"
+	"skein/flightproto/pb"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
@@ -131,6 +132,10 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 			return err
 		}
 	}
+	if to.Prepared != "" {
+		view.Uncommitted = []*pb.Uncommitted{{Prepared: to.Prepared}}
+		ctx = context.WithValue(ctx, validatingKey{}, true)
+	}
 	snap := c.cluster.Current()
 	t, err := c.template(ctx, j, snap, to.Schema)
 	if err != nil {
@@ -174,11 +179,14 @@ func (c *Coordinator) NeedsRebind(err error, root planner.Node) bool {
 	return reason == flightproto.StaleMetadata || retry.TableGone(err) || (reason == flightproto.TabletSplit && c.altered(root))
 }
 
+// validatingKey marks a query that must not queue, because admitted ones may wait for its transaction.
+type validatingKey struct{}
+
 // admit reserves what a plan needs for the statement of ctx. The caller calls the
 // function returned when the plan has ended.
 func (c *Coordinator) admit(ctx context.Context, n admission.Cost) (release func(), err error) {
 	statement := runningIn(ctx)
-	p, err := c.cfg.Ledger.Reserve(ctx, n, statement != nil && statement.admitted.Load() > 0)
+	p, err := c.cfg.Ledger.Reserve(ctx, n, ctx.Value(validatingKey{}) != nil || statement != nil && statement.admitted.Load() > 0)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,8 @@ type BatchFunc func(*columnar.Batch) error
 type Sink struct {
 	// Snapshot is the read timestamp. With 0, each attempt takes a new one.
 	Snapshot uint64
+	// Prepared, if not "", is the transaction that the query validates.
+	Prepared string
 	// Schema is the schema that Message expects.
 	Schema *arrow.Schema
 	// Batch receives decoded batches.

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"skein/catalog"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/planner"
+	"skein/sql"
 	"skein/sqlstate"
 )
 
@@ -27,17 +30,20 @@ var errNeedsTransaction = errors.New("the statement needs a transaction")
 // One of its own is optimistic at first, and takes no locks ahead of the commit. After a
 // conflict it runs again with locks, so that it queues behind the other writers.
 func (e *Executor) changeRows(ctx context.Context, r Request, run attemptFunc) (Result, error) {
-	done, err := e.attempts(ctx, r, run)
 	if txn.From(ctx) != nil {
-		return done, err
+		return e.attempts(ctx, r, run)
 	}
-	id, optimistic := r.ID, errors.Is(err, errNeedsTransaction)
-	for round := 1; err != nil && ctx.Err() == nil && (round == 1 && optimistic || round <= changeAttempts && lostRace(err)); round++ {
+	done, err, locks := Result{}, errNeedsTransaction, locksValues(r.Statement.Bound.Statement)
+	if !locks {
+		done, err = e.attempts(ctx, r, run)
+	}
+	id, begins := r.ID, errors.Is(err, errNeedsTransaction)
+	for round := 1; err != nil && ctx.Err() == nil && (round == 1 && begins || round <= changeAttempts && lostRace(err)); round++ {
 		if round > 2 {
 			retry.Sleep(ctx, retry.Jitter(changePause<<round))
 		}
 		r.ID = fmt.Sprintf("%s-t%d", id, round)
-		err = e.txns.Implicit(ctx, round == 1 && optimistic, func(ctx context.Context) (err error) {
+		err = e.txns.Implicit(ctx, round == 1 && begins && !locks, func(ctx context.Context) (err error) {
 			done, err = e.attempts(ctx, r, run)
 			return err
 		})
@@ -47,6 +53,20 @@ func (e *Executor) changeRows(ctx context.Context, r Request, run attemptFunc) (
 		}
 	}
 	return done, retry.Cause(ctx, err)
+}
+
+// locksValues reports whether a statement must lock the values that it gives to a unique index.
+// It would otherwise overtake an open transaction that has written one of them.
+func locksValues(statement sql.Bound) bool {
+	switch b := statement.(type) {
+	case *sql.Insert:
+		return b.Table.HasUniqueIndex() && !producesRows(b.Source)
+	case *sql.Update:
+		return slices.ContainsFunc(b.Table.Indexes, func(x catalog.Index) bool {
+			return x.Unique && slices.ContainsFunc(b.Columns, func(at int) bool { return slices.Contains(x.Columns, b.Table.ColumnID(at)) })
+		})
+	}
+	return false
 }
 
 // lostRace reports whether another transaction has made a statement fail.

@@ -42,7 +42,7 @@ func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, e
 		return insertPlan{path: pathConstants}, nil
 	case b.Returning != nil:
 		return insertPlan{path: pathReturning}, nil
-	case b.Conflict != nil && (b.Conflict.Set != nil || txn.From(ctx) != nil):
+	case b.Conflict != nil && (b.Conflict.Set != nil || b.Conflict.Keys != nil || txn.From(ctx) != nil):
 		return insertPlan{path: pathUpsert}, nil
 	case slices.ContainsFunc(t.Partitioning.Columns, func(at int) bool { return t.Columns[at].Generated != "" }):
 		return insertPlan{path: pathGenerated}, nil

@@ -55,6 +55,15 @@ func New(cfg Config) *Executor {
 	}
 }
 
+// Query is a txn.QueryFunc.
+func (e *Executor) Query(ctx context.Context, root planner.Node, prepared string, emit func(*columnar.Batch) error) error {
+	optimized, err := e.compiler.Optimize(ctx, root)
+	if err != nil {
+		return err
+	}
+	return e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Prepared: prepared})
+}
+
 // Request is one execution of a statement.
 type Request struct {
 	ID        string                // the statement id, from which the ids of its queries derive

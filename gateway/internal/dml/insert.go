@@ -10,6 +10,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/txn"
+	"skein/gateway/internal/unique"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -64,14 +65,14 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 		return err
 	}
 	conflict := first.Conflict
-	if len(first.Table.PrimaryKey) == 0 {
+	if len(conflictKeys(first)) == 0 {
 		conflict = nil // nothing to be in conflict with
 	}
 	// The store can resolve the conflicts at the commit if nobody needs the result before.
 	write, stores := c.insertRows, first.Returning == nil && txn.From(ctx) == nil
 	switch {
 	case conflict == nil:
-	case stores && conflict.Set == nil:
+	case stores && conflict.Set == nil && conflict.Keys == nil:
 		c.w.OnConflict = pb.WriteHeader_IGNORE
 	case stores && conflict.Replace:
 		c.w.OnConflict = pb.WriteHeader_REPLACE
@@ -114,7 +115,7 @@ func (c *change) insertRows(ctx context.Context, b *columnar.Batch) error {
 func (c *change) onceEach(write func(context.Context, *columnar.Batch) error) func(context.Context, *columnar.Batch) error {
 	seen := make(map[string]struct{})
 	return func(ctx context.Context, b *columnar.Batch) error {
-		key := keyColumns(c.w.Table(), b.Cols)
+		key := unique.Columns(b, c.w.Table().PrimaryKey)
 		var buf []byte
 		err := batchutil.EachRow(b, func(row int) error {
 			buf = catalog.AppendKey(buf[:0], key, row)

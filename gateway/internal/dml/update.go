@@ -2,7 +2,6 @@ package dml
 
 import (
 	"context"
-	"slices"
 
 	"skein/columnar"
 	"skein/planner"
@@ -20,9 +19,7 @@ func attemptUpdate(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 		return c.inTurn(ctx, sets)
 	}
 	return c.together(ctx, b.Table, sets, c.eachSet(func(ctx context.Context, bound sql.Bound) error {
-		c.w.KeepsKeys = !slices.ContainsFunc(b.Table.PrimaryKey, func(at int) bool {
-			return slices.Contains(b.Columns, at) || b.Table.Columns[at].Generated != ""
-		})
+		c.w.Assigned = b.Columns
 		return c.updateRows(ctx, bound)
 	}))
 }

@@ -3,14 +3,15 @@ package dml
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/unique"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -25,12 +26,37 @@ func errSecondTime() error {
 		WithHint("make sure that no rows to be inserted by one statement have the same key")
 }
 
-func keyColumns(t *catalog.Table, cols []*columnar.Vector) []*columnar.Vector {
-	out := make([]*columnar.Vector, len(t.PrimaryKey))
-	for i, at := range t.PrimaryKey {
-		out[i] = cols[at]
+// conflictKeys returns the column ordinals of the keys that an INSERT's ON CONFLICT is about.
+func conflictKeys(b *sql.Insert) [][]int {
+	switch {
+	case b.Conflict == nil:
+		return nil
+	case b.Conflict.Keys == nil && len(b.Table.PrimaryKey) > 0:
+		return [][]int{b.Table.PrimaryKey}
+	}
+	return b.Conflict.Keys
+}
+
+// rowKey reads one unique key of a batch.
+type rowKey struct {
+	prefix  []byte // tells the keys of a table apart
+	columns []*columnar.Vector
+}
+
+func keysOf(b *columnar.Batch, keys [][]int) []rowKey {
+	out := make([]rowKey, len(keys))
+	for i, ordinals := range keys {
+		out[i] = rowKey{slices.Clip(fmt.Append(nil, ordinals)), unique.Columns(b, ordinals)}
 	}
 	return out
+}
+
+// at returns the encoded key of a row, or "" if it has a NULL.
+func (k rowKey) at(row int) string {
+	if unique.HasNull(k.columns, row) {
+		return ""
+	}
+	return string(catalog.AppendKey(k.prefix, k.columns, row))
 }
 
 // upsert runs ON CONFLICT where stored rows must be read: rows are gathered,
@@ -39,6 +65,7 @@ func keyColumns(t *catalog.Table, cols []*columnar.Vector) []*columnar.Vector {
 type upsert struct {
 	c     *change
 	table *catalog.Table
+	keys  [][]int           // one, unless set is nil
 	set   []*exec.Evaluator // over stored and incoming columns; nil: DO NOTHING
 	where *exec.Evaluator   // nil: all
 	// later says that other sets of parameters came before this statement.
@@ -54,6 +81,7 @@ func (c *change) upsertRows(ctx context.Context, b *sql.Insert, later bool) erro
 	if err != nil {
 		return err
 	}
+	u.keys = conflictKeys(b)
 	if err := c.query(ctx, b.Source, c.withGenerated(ctx, u.add)); err != nil {
 		return err
 	}
@@ -106,6 +134,9 @@ func (u *upsert) flush(ctx context.Context) error {
 		return err
 	}
 	u.held, u.heldRows = nil, 0
+	if u.set == nil {
+		return u.insertNew(ctx, rows)
+	}
 	pending := make([]int32, rows.Len)
 	for i := range pending {
 		pending[i] = int32(i)
@@ -118,21 +149,59 @@ func (u *upsert) flush(ctx context.Context) error {
 	return nil
 }
 
+// insertNew runs DO NOTHING. It inserts the rows none of whose keys is taken.
+func (u *upsert) insertNew(ctx context.Context, rows *columnar.Batch) error {
+	taken := map[string]bool{}
+	for i, columns := range u.keys {
+		stored, err := u.lookup(ctx, rows, columns)
+		if err != nil {
+			return err
+		}
+		if stored.Len == 0 {
+			continue
+		}
+		key := keysOf(stored, u.keys)[i]
+		for row := range stored.Len {
+			if !u.c.shared.rows.has(stored.Cols[len(u.table.Columns):], row) { // else an earlier step has freed the key
+				taken[key.at(row)] = true
+			}
+		}
+	}
+	keys, values, fresh := keysOf(rows, u.keys), make([]string, len(u.keys)), []int32{}
+	for row := range rows.Len {
+		for i, key := range keys {
+			values[i] = key.at(row)
+		}
+		if slices.ContainsFunc(values, func(v string) bool { return v != "" && (taken[v] || u.c.affected[v]) }) {
+			continue
+		}
+		for _, v := range values {
+			u.c.affected[v] = true
+		}
+		fresh = append(fresh, int32(row))
+	}
+	if len(fresh) == 0 {
+		return nil
+	}
+	return u.c.insertRows(ctx, &columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: fresh})
+}
+
 // round works off the first row of each key and returns the others.
 func (u *upsert) round(ctx context.Context, rows *columnar.Batch, pending []int32) ([]int32, error) {
-	key := keyColumns(u.table, rows.Cols)
+	key := keysOf(rows, u.keys)[0]
 	places := make(map[string]int, len(pending))
 	var now, rest []int32
 	for _, row := range pending {
-		k := string(catalog.AppendKey(nil, key, int(row)))
+		k := key.at(int(row))
+		if k == "" {
+			now = append(now, row)
+			continue
+		}
 		if _, twice := places[k]; twice {
 			rest = append(rest, row)
 			continue
 		}
-		if affected, met := u.c.affected[k]; met && affected {
-			if u.set == nil {
-				continue // DO NOTHING
-			}
+		if u.c.affected[k] {
 			if u.later {
 				return nil, errSetsOverlap
 			}
@@ -148,7 +217,7 @@ func (u *upsert) round(ctx context.Context, rows *columnar.Batch, pending []int3
 	if err != nil {
 		return nil, err
 	}
-	stored, err := u.lookup(ctx, incoming)
+	stored, err := u.lookup(ctx, incoming, u.keys[0])
 	if err != nil {
 		return nil, err
 	}
@@ -162,9 +231,9 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 	taken := make([]bool, incoming.Len)
 	var match, with []int32 // rows of stored, and the incoming ones of the same key
 	if stored.Len > 0 {
-		key := keyColumns(u.table, stored.Cols)
+		key := keysOf(stored, u.keys)[0]
 		for row := range stored.Len {
-			at, ok := places[string(catalog.AppendKey(nil, key, row))]
+			at, ok := places[key.at(row)]
 			if !ok {
 				continue // the lookup finds too much for keys of several columns
 			}
@@ -181,8 +250,8 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 			fresh = append(fresh, int32(row))
 		}
 	}
-	key := keyColumns(u.table, incoming.Cols)
-	mark := func(row int32) { u.c.affected[string(catalog.AppendKey(nil, key, int(row)))] = true }
+	key := keysOf(incoming, u.keys)[0]
+	mark := func(row int32) { u.c.affected[key.at(int(row))] = true }
 	if len(fresh) > 0 {
 		for _, row := range fresh {
 			mark(row)
@@ -191,7 +260,7 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 			return err
 		}
 	}
-	if u.set == nil || len(match) == 0 {
+	if len(match) == 0 {
 		return nil
 	}
 	both := &columnar.Batch{Len: len(match), Cols: make([]*columnar.Vector, 0, 2*n)}
@@ -243,25 +312,19 @@ func (u *upsert) update(ctx context.Context, row, stored *columnar.Batch, match 
 	return u.c.insertRows(ctx, row)
 }
 
-// lookup reads the stored rows that may have one of the keys: all columns, then
+// lookup reads the stored rows that may have the key of an incoming one: all columns, then
 // tablet and row id.
-func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch) (*columnar.Batch, error) {
+func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch, key []int) (*columnar.Batch, error) {
 	projection := make([]int, len(u.table.Columns), len(u.table.Columns)+2)
 	for i := range projection {
 		projection[i] = i
 	}
-	projection = append(projection, planner.TabletColumn, planner.RowIDColumn)
-	scan := &planner.Scan{Table: u.table, Alias: u.table.Name, Projection: projection}
-	var conditions []planner.Expr
-	for _, at := range u.table.PrimaryKey {
-		condition, err := keyCondition(u.table, at, incoming)
-		if err != nil {
-			return nil, err
-		}
-		conditions = append(conditions, condition)
+	root, err := unique.LookupRows(u.table, append(projection, planner.TabletColumn, planner.RowIDColumn), key, incoming)
+	if root == nil {
+		return &columnar.Batch{}, err
 	}
 	var found []*columnar.Batch
-	err := u.c.query(ctx, &planner.Filter{Input: scan, Predicate: planner.And(conditions...)}, func(b *columnar.Batch) error {
+	err = u.c.query(ctx, root, func(b *columnar.Batch) error {
 		found = append(found, b.Clone())
 		return nil
 	})
@@ -273,32 +336,4 @@ func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch) (*columna
 		return nil, err
 	}
 	return batchutil.Compact(stored)
-}
-
-// keyCondition says that a key column has one of the values of some rows.
-func keyCondition(t *catalog.Table, at int, rows *columnar.Batch) (planner.Expr, error) {
-	c := &t.Columns[at]
-	column := &planner.Column{Index: at, Name: c.Name, DataType: c.Type}
-	seen := make(map[string]bool)
-	var list []*planner.Literal
-	for row := range rows.Len {
-		k := string(catalog.AppendKey(nil, rows.Cols[at:at+1], row))
-		if seen[k] {
-			continue
-		}
-		seen[k] = true
-		l, err := arrowconv.LiteralAt(rows.Cols[at], row, c.Type)
-		if err != nil {
-			return nil, err
-		}
-		if l.Value == nil {
-			return nil, sqlstate.New(sqlstate.NotNullViolation,
-				"null value in column %q of relation %q violates not-null constraint", c.Name, t.Name)
-		}
-		list = append(list, l)
-	}
-	if len(list) == 1 {
-		return &planner.Call{Func: "=", Args: []planner.Expr{column, list[0]}, DataType: catalog.Boolean}, nil
-	}
-	return &planner.InList{Arg: column, List: list}, nil
 }

@@ -94,7 +94,7 @@ func changesOf(steps []bind.Step) map[catalog.TableID]tableChanges {
 			continue
 		}
 		changes := tableChanges{rows: rowSet{}, keys: all[table.ID].keys}
-		if b, ok := step.Statement.(*sql.Insert); ok && b.Conflict != nil && len(table.PrimaryKey) > 0 {
+		if b, ok := step.Statement.(*sql.Insert); ok && len(conflictKeys(b)) > 0 {
 			changes.keys = map[string]bool{}
 		}
 		all[table.ID] = changes
@@ -120,7 +120,7 @@ func (c *change) insertStep(ctx context.Context, b *sql.Insert) error {
 	if err := c.returning(b.Returning, tableFields(b.Table)); err != nil {
 		return err
 	}
-	if b.Conflict == nil || len(b.Table.PrimaryKey) == 0 {
+	if len(conflictKeys(b)) == 0 {
 		return c.query(ctx, b.Source, func(rows *columnar.Batch) error { return c.insertRows(ctx, rows) })
 	}
 	c.upserts, c.affected = true, c.shared.keys
@@ -133,11 +133,13 @@ func (c *change) write(ctx context.Context, b *columnar.Batch) error {
 		return err
 	}
 	return c.withGenerated(ctx, func(_ context.Context, b *columnar.Batch) error {
-		columns := keyColumns(c.w.Table(), b.Cols)
-		var key []byte
+		keys := keysOf(b, c.w.Table().UniqueKeys())
 		return batchutil.EachRow(b, func(row int) error {
-			key = catalog.AppendKey(key[:0], columns, row)
-			c.shared.keys[string(key)] = true
+			for _, key := range keys {
+				if value := key.at(row); value != "" {
+					c.shared.keys[value] = true
+				}
+			}
 			return nil
 		})
 	})(b)

@@ -83,11 +83,15 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 	}
 	if plan.Method >= bind.ByDefinition {
 		request.Definition = &consensus.Definition{
-			Version: t.Version, Columns: plan.Table.Columns, Checks: plan.Table.Checks, KeyName: plan.Table.KeyName, Restarts: plan.Restarts,
+			Version: t.Version, Columns: plan.Table.Columns, Checks: plan.Table.Checks, Indexes: plan.Table.Indexes,
+			KeyName: plan.Table.KeyName, Restarts: plan.Restarts,
 		}
 	}
 	if plan.Method < bind.ByValidation || txn.From(ctx) != nil { // which refuses all but renames
 		return e.ddl.AlterTable(ctx, request)
+	}
+	if plan.Method == bind.ByValidation && len(plan.Unique) == 1 && len(b.Actions) == 1 && len(plan.Actions) == 0 {
+		return addUniqueOnline(ctx, e, plan, t, request)
 	}
 	return e.ddl.WithWriteLock(ctx, t, func(ctx context.Context, locked *catalog.Table) error {
 		prepare := validateRows
@@ -132,7 +136,7 @@ func validateRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked
 			return cmp.Or(err, v.Failure)
 		}
 	}
-	return nil
+	return findDuplicates(ctx, e, plan, locked)
 }
 
 // rewriteRows fills the copy of a locked table.

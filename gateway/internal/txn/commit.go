@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 
 	"golang.org/x/sync/errgroup"
@@ -11,15 +12,15 @@ import (
 	"skein/sqlstate"
 )
 
-// decide commits a staged transaction. With several participants it prepares
-// all of them, takes a commit timestamp above every clock seen, and commits
+// decide commits a staged transaction. With several participants or new unique keys, it prepares
+// and validates it, takes a commit timestamp above every clock seen, and commits
 // the primary: that is the commit point. Participants that do not hear of the
 // decision ask the primary themselves, so failing to tell them is no error. They
 // are told to abort only where the primary has refused: while its outcome is not
 // known they wait for it.
 func (w *Writer) decide(ctx context.Context, parts []*writePart) error {
-	primary := parts[0]
-	if len(parts) > 1 {
+	primary, prepares := parts[0], len(parts) > 1 || w.validates()
+	if prepares {
 		w.startHeartbeat(ctx)
 		defer w.heartbeat.end()
 		if err := w.prepare(ctx, parts, primary.tablet); err != nil {
@@ -40,7 +41,7 @@ func (w *Writer) decide(ctx context.Context, parts []*writePart) error {
 	defer cancel()
 	ts := w.cluster.Now()
 	request := w.commitRequest(primary, ts)
-	if len(parts) == 1 {
+	if !prepares {
 		request.Subtransactions = primary.absorbs
 	}
 	resp, addr, err := w.manager.transactAt(ctx, w.snap, request)
@@ -73,14 +74,20 @@ func (w *Writer) commitRequest(p *writePart, ts uint64) *pb.TransactRequest {
 }
 
 func (w *Writer) prepare(ctx context.Context, parts []*writePart, primary catalog.TabletID) error {
-	group, ctx := errgroup.WithContext(ctx)
-	for _, p := range parts {
+	// A conflict on any tablet takes precedence over a duplicate key, which it may have caused.
+	duplicates := make([]error, len(parts))
+	group, preparing := errgroup.WithContext(ctx)
+	for i, p := range parts {
 		group.Go(func() error {
-			resp, err := w.manager.transact(ctx, w.snap, &pb.TransactRequest{
+			resp, err := w.manager.transact(preparing, w.snap, &pb.TransactRequest{
 				Step: pb.TransactRequest_PREPARE, TransactionId: w.txn, TabletId: uint64(p.tablet),
 				Segments: p.segments(), Deletes: p.staged(), PrimaryTabletId: uint64(primary),
 				WriteEpoch: p.epoch, Subtransactions: p.absorbs,
 			})
+			if sqlstate.CodeOf(err) == sqlstate.UniqueViolation {
+				duplicates[i] = err
+				return nil
+			}
 			if err != nil {
 				return err
 			}
@@ -91,7 +98,13 @@ func (w *Writer) prepare(ctx context.Context, parts []*writePart, primary catalo
 			return nil
 		})
 	}
-	return group.Wait()
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	if err := cmp.Or(duplicates...); err != nil {
+		return err
+	}
+	return w.validate(ctx)
 }
 
 // tellOthers commits the secondary participants before the client is told, so

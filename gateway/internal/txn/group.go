@@ -88,6 +88,7 @@ func (g *Group) stage(ctx context.Context) (parts []*writePart, err error) {
 			return nil, err
 		}
 		parts = append(parts, w.participants()...)
+		g.writers[0].peers = g.writers[1:]
 		g.writers[0].snap = g.manager.cluster.Current() // it has the tablets that other writers added
 	}
 	return parts, nil

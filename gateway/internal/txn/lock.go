@@ -69,6 +69,7 @@ func (t *Transaction) lock(ctx context.Context, w *Writer, wanted claims) error 
 	case w.NoWait:
 		mode = pb.LockRequest_NO_WAIT
 	}
+	var taken error // A changed row on a later tablet may be its cause.
 	for _, id := range slices.Sorted(maps.Keys(wanted)) {
 		c := wanted[id]
 		if (mode == pb.LockRequest_CHECK || c.rows.IsEmpty()) && len(c.keys) == 0 && !c.staged {
@@ -85,11 +86,13 @@ func (t *Transaction) lock(ctx context.Context, w *Writer, wanted claims) error 
 		if err == nil {
 			err = lockError(w.table, response)
 		}
-		if err != nil {
+		if errors.Is(err, ErrKeyTaken) {
+			taken = err
+		} else if err != nil {
 			return retry.Cause(ctx, err)
 		}
 	}
-	return nil
+	return taken
 }
 
 // requestLocks asks a tablet's leader until the locks are granted or refused.

@@ -32,6 +32,7 @@ type Manager struct {
 	budget     *exec.Budget
 	background *sync.WaitGroup
 	log        *slog.Logger
+	query      QueryFunc
 
 	mu      sync.Mutex
 	open    map[string]*Transaction // by id

@@ -32,7 +32,9 @@ func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.
 				return err
 			}
 		}
-		t.read, view.Snapshot = true, t.Snapshot()
+		if view.Snapshot, _ = ctx.Value(checkTimeKey{}).(uint64); view.Snapshot == 0 {
+			t.read, view.Snapshot = true, t.Snapshot()
+		}
 		for i, scan := range scans {
 			if slices.ContainsFunc(scans[:i], func(s *planner.Scan) bool { return s.Table.ID == scan.Table.ID }) {
 				continue

@@ -50,8 +50,11 @@ type Writer struct {
 	// whose locks the writer shares.
 	in     *Transaction
 	parent string
-	// KeepsKeys says that every row written replaces a deleted one with the same primary key.
-	KeepsKeys bool
+	// Assigned, if not nil, says that every row written replaces a deleted one, from which it
+	// differs only in these columns and the generated ones.
+	Assigned []int
+	keys     newKeys
+	peers    []*Writer // the other writers of the Group that this one decides for
 	// OnlyLock makes Delete lock rows instead, in a Transaction. With NoWait, it fails if
 	// another transaction has locked one.
 	OnlyLock, NoWait bool
@@ -160,6 +163,7 @@ func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
 // add holds or streams rows that have passed the table's rules.
 func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
 	w.rows += int64(b.Rows())
+	w.noteKeys(b)
 	if w.held == nil && w.streaming() {
 		return w.stream(ctx, b)
 	}
@@ -608,7 +612,7 @@ func (w *Writer) sendHeldOnce(ctx context.Context) error {
 			count++
 		}
 	}
-	w.autoCommit = count == 1 && !w.grouped
+	w.autoCommit = count == 1 && !w.grouped && !w.validates()
 	for _, p := range w.parts {
 		if p == nil {
 			continue

@@ -36,6 +36,7 @@ type tableWrites struct {
 	rows    int                 // of the buffer
 	bytes   int64               // of the buffer
 	tablets map[catalog.TabletID]*tabletWrites
+	newKeys newKeys
 }
 
 type tabletWrites struct {
@@ -63,6 +64,7 @@ func (w *tableWrites) add(later *tableWrites) {
 	} else {
 		maps.Copy(w.keys, later.keys)
 	}
+	w.newKeys.merge(later.newKeys)
 	for id, from := range later.tablets {
 		to := w.tablet(id)
 		to.staged = append(to.staged, from.staged...)
@@ -153,14 +155,7 @@ func (t *Transaction) add(ctx context.Context, w *Writer) error {
 			wanted.of(p.tablet).rows, p.deletes = committedRows(&p.deletes), roaring64.Bitmap{}
 		}
 	}
-	if w.delegated || w.streaming() {
-		if err := t.addStaged(ctx, w, top, wanted); err != nil {
-			return err
-		}
-	} else if err := t.addBuffered(w, top, wanted); err != nil {
-		return err
-	}
-	if err := t.lock(ctx, w, wanted); err != nil {
+	if err := t.addRows(ctx, w, top, wanted); err != nil {
 		return err
 	}
 	if !w.OnlyLock {
@@ -175,6 +170,34 @@ func (t *Transaction) add(ctx context.Context, w *Writer) error {
 		}
 	}
 	return nil
+}
+
+// addRows takes over the new rows of a statement, and takes its locks.
+func (t *Transaction) addRows(ctx context.Context, w *Writer, top *tableWrites, wanted claims) (err error) {
+	large := w.delegated || w.streaming()
+	// Few values are checked before the rows are added, so that these can stay in the buffer.
+	early := len(w.keys) > 0 && !large && w.keys.listed()
+	if early {
+		w.claimValues(wanted)
+		if err = t.lock(ctx, w, wanted); err == nil {
+			err = t.checkLatest(ctx, func(ctx context.Context) error { return t.manager.taken(ctx, w.table, w.keys) })
+		}
+		clear(wanted)
+	}
+	switch {
+	case err != nil:
+	case large:
+		err = t.addStaged(ctx, w, top, wanted)
+	default:
+		err = t.addBuffered(w, top, wanted)
+	}
+	if err == nil {
+		err = t.lock(ctx, w, wanted)
+	}
+	if top.newKeys.merge(w.keys); err != nil || early || len(w.keys) == 0 {
+		return err
+	}
+	return t.checkLatest(ctx, func(ctx context.Context) error { return t.manager.collisions(ctx, w.table, w.keys, "") })
 }
 
 // committedRows returns the ids that are not those of the transaction's own rows.
@@ -204,7 +227,7 @@ func (t *Transaction) addStaged(ctx context.Context, w *Writer, top *tableWrites
 		return err
 	}
 	for _, p := range w.participants() {
-		if len(w.table.PrimaryKey) > 0 && !w.KeepsKeys && p.result.GetSegments() > 0 {
+		if len(w.table.PrimaryKey) > 0 && w.assigns(w.table.PrimaryKey) && p.result.GetSegments() > 0 {
 			wanted.of(p.tablet).staged = true
 		}
 	}
@@ -258,7 +281,7 @@ func (w *Writer) claimKeys(rows *columnar.Batch, buffers []*tableWrites, wanted 
 		if taken || slices.ContainsFunc(buffers, func(b *tableWrites) bool { _, ok := b.keys[string(key)]; return ok }) {
 			return nil, storage.DuplicateKey(w.table, key)
 		}
-		if keys[string(key)] = struct{}{}; !w.KeepsKeys {
+		if keys[string(key)] = struct{}{}; w.assigns(w.table.PrimaryKey) {
 			c := wanted.of(w.table.Tablets[ordinal].ID)
 			c.keys = append(c.keys, key)
 		}

@@ -1,0 +1,55 @@
+package e2e
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+// Clients compete for few values through paths that lock them and paths that do not.
+func TestConcurrentWritersKeepAnIndexUnique(t *testing.T) {
+	t.Parallel()
+	server, ctx := startDev(t, ":memory:"), testContext(t)
+	admin := dial(t, server.flight)
+	mustExec(t, admin, "CREATE TABLE t (id INT PRIMARY KEY, v INT UNIQUE) WITH (tablets = 3)")
+	mustExec(t, admin, "CREATE TABLE counts (name INT UNIQUE, n INT)")
+	const clients, rounds = 6, 40
+	var inserted atomic.Int64
+	var all sync.WaitGroup
+	for client := range clients {
+		c, random := dial(t, server.flight), rand.New(rand.NewPCG(1, uint64(client)))
+		all.Go(func() {
+			for round := range rounds {
+				id := round*clients + client
+				statement := []string{
+					"INSERT INTO t VALUES (%d, %d)",
+					"INSERT INTO t SELECT %d, i FROM generate_series(%[2]d, %[2]d) g(i)",
+					"INSERT INTO t SELECT %d, i FROM generate_series(%[2]d, %[2]d) g(i)",
+					"INSERT INTO t VALUES (%d, %d) ON CONFLICT DO NOTHING",
+				}[random.IntN(4)]
+				switch n, err := c.Exec(ctx, fmt.Sprintf(statement, id, round)); {
+				case err == nil:
+					inserted.Add(n)
+				case codeOf(err) != "23505":
+					t.Errorf("%s: %v", statement, err)
+				}
+				for _, statement := range []string{
+					"UPDATE t SET id = id + 1000 WHERE v = %d", // The row moves to another tablet.
+					"INSERT INTO counts VALUES (%d, 1) ON CONFLICT (name) DO UPDATE SET n = counts.n + 1",
+				} {
+					if _, err := c.Exec(ctx, fmt.Sprintf(statement, round)); err != nil {
+						t.Errorf("%s: %v", statement, err)
+					}
+				}
+			}
+		})
+	}
+	all.Wait()
+	expectRows(t, admin, "SELECT count(*), count(DISTINCT v) FROM t", fmt.Sprintf("%d,%[1]d", rounds))
+	expectRows(t, admin, "SELECT count(*), min(n), max(n) FROM counts", fmt.Sprintf("%d,%d,%[2]d", rounds, clients))
+	if inserted.Load() != rounds {
+		t.Errorf("%d inserts were acknowledged", inserted.Load())
+	}
+}

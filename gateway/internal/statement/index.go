@@ -1,0 +1,161 @@
+package statement
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/unique"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.CreateIndex]{kind: "ddl", exec: createIndex})
+	register(handler[*bind.DropIndex]{kind: "ddl", exec: dropIndexes})
+}
+
+func createIndex(ctx context.Context, e *Executor, b *bind.CreateIndex) error {
+	t, err := alteredTable(ctx, e, b.Alter)
+	switch {
+	case err != nil:
+		return err
+	case len(tablesWithIndex(e, t.Schema, b.Name)) == 0:
+		return alterTable(ctx, e, b.Alter)
+	case b.IfNotExists:
+		return nil
+	}
+	return sqlstate.New(sqlstate.DuplicateTable, "index %q already exists", b.Name)
+}
+
+// tablesWithIndex returns the tables of a schema that have an index or a primary key of that name.
+func tablesWithIndex(e *Executor, schema, name string) (tables []*catalog.Table) {
+	for _, t := range e.cluster.Current().Tables() {
+		if t.Schema == schema && (t.IndexNamed(name) >= 0 || len(t.PrimaryKey) > 0 && t.PrimaryKeyName() == name) {
+			tables = append(tables, t)
+		}
+	}
+	return tables
+}
+
+// dropIndexes finds all indexes before it drops the first.
+func dropIndexes(ctx context.Context, e *Executor, b *bind.DropIndex) error {
+	if _, err := e.cluster.Fresh(ctx); err != nil {
+		return err
+	}
+	in, err := e.sessions.Scope(ctx)
+	if err != nil {
+		return err
+	}
+	var drops []*bind.AlterTable
+	for _, name := range b.Names {
+		var tables []*catalog.Table
+		for _, schema := range in.Schemas(name.Schema) {
+			if tables = slices.DeleteFunc(tablesWithIndex(e, schema, name.Name), func(t *catalog.Table) bool { return !in.Visible(t) }); len(tables) > 0 {
+				break
+			}
+		}
+		switch {
+		case len(tables) == 0 && b.IfExists:
+			continue
+		case len(tables) == 0:
+			return sqlstate.New(sqlstate.UndefinedObject, "index %q does not exist", name.Name).WithHint("pg_indexes lists the indexes.")
+		case len(tables) > 1:
+			return sqlstate.New(sqlstate.AmbiguousAlias, "tables %s and %s both have an index %q", tables[0].QualifiedName(), tables[1].QualifiedName(), name.Name).
+				WithHint("Use ALTER TABLE ... DROP CONSTRAINT.")
+		}
+		drop, err := b.From(tables[0], name.Name)
+		if err != nil {
+			return err
+		}
+		drops = append(drops, drop)
+	}
+	for _, drop := range drops {
+		if err := alterTable(ctx, e, drop); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addUniqueOnline adds the plan's one unique index. Writers wait only until all of them enforce
+// it. The stored rows are checked afterwards, and the index is dropped again if that fails.
+func addUniqueOnline(ctx context.Context, e *Executor, plan *bind.AlterPlan, t *catalog.Table, request consensus.AlterTable) error {
+	name, d := plan.Unique[0].Name, request.Definition
+	d.Indexes = slices.Clone(d.Indexes)
+	d.Indexes[plan.Table.IndexNamed(name)].NotValid = true
+	err := e.ddl.WithWriteLock(ctx, t, func(ctx context.Context, locked *catalog.Table) error {
+		d.Version, d.Unlock = locked.Version, true
+		return e.ddl.AlterTable(ctx, request)
+	})
+	if err != nil {
+		return err
+	}
+	failure := withIndex(ctx, e, t, name, func(now *catalog.Table, at int) error {
+		rows := &bind.AlterPlan{Table: now, Unique: now.Indexes[at : at+1]}
+		return findDuplicates(ctx, e, rows, now)
+	})
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.MetaTimeout)
+	defer cancel()
+	err = withIndex(ctx, e, t, name, func(now *catalog.Table, at int) error {
+		indexes := slices.Clone(now.Indexes)
+		if indexes[at].NotValid = false; failure != nil {
+			indexes = slices.Delete(indexes, at, at+1)
+		}
+		return e.ddl.AlterTable(ctx, consensus.AlterTable{RequestID: cluster.NewID(), ID: now.ID, Definition: &consensus.Definition{
+			Version: now.Version, Columns: now.Columns, Checks: now.Checks, Indexes: indexes, KeyName: now.KeyName,
+		}})
+	})
+	if err != nil {
+		return sqlstate.New(sqlstate.ObjectNotInState, "unique index %q was not completed: %v", name, err).
+			WithHint("Drop it if it is still there, and create it again.")
+	}
+	return failure
+}
+
+// withIndex calls f with the latest version of a table and the place of its index, and again
+// after a concurrent change.
+func withIndex(ctx context.Context, e *Executor, t *catalog.Table, name string, f func(now *catalog.Table, at int) error) error {
+	for attempt := 1; ; attempt++ {
+		snap, err := e.cluster.Fresh(ctx)
+		if err != nil {
+			return err
+		}
+		now, ok := snap.Latest(t)
+		if !ok || now.IndexNamed(name) < 0 {
+			return sqlstate.New(sqlstate.UndefinedObject, "another statement has dropped index %q", name)
+		}
+		err = f(now, now.IndexNamed(name))
+		again := retry.CanRerun(err) || retry.NeedsReplan(err)
+		if err == nil || !again || attempt == alterAttempts || e.cluster.Backoff(ctx, min(attempt, 3), err) != nil {
+			return err
+		}
+	}
+}
+
+// findDuplicates fails if stored rows violate one of the plan's new unique indexes.
+func findDuplicates(ctx context.Context, e *Executor, plan *bind.AlterPlan, stored *catalog.Table) error {
+	for _, x := range plan.Unique {
+		rows, err := plan.Rows(ctx, stored, plan.Table)
+		if err != nil {
+			return err
+		}
+		columns := plan.Table.Ordinals(x.Columns)
+		err = e.dml.Query(ctx, unique.Duplicates(rows, columns), "", func(b *columnar.Batch) error {
+			return batchutil.EachRow(b, func(row int) error {
+				return sqlstate.New(sqlstate.UniqueViolation, "could not create unique index %q", x.Name).
+					WithDetail("%s is duplicated.", plan.Table.DescribeKey(columns, catalog.AppendKey(nil, b.Cols[:len(columns)], row))).
+					WithHint("Remove the duplicates first.")
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,114 @@
+package bind
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	registerDDL((*ddlBinder).createIndex)
+	registerDDL((*ddlBinder).dropIndex, pgquery.ObjectType_OBJECT_INDEX)
+}
+
+// CreateIndex is CREATE INDEX.
+type CreateIndex struct {
+	// Name is "" if the statement leaves it to the table.
+	Name        string
+	IfNotExists bool
+	// Alter adds the index.
+	Alter *AlterTable
+}
+
+func (c *CreateIndex) substitute(*substitution) (Statement, error) { return c, nil }
+
+func (b *ddlBinder) createIndex(stmt *pgquery.IndexStmt) (*CreateIndex, error) {
+	location := stmt.Relation.GetLocation()
+	switch {
+	case stmt.WhereClause != nil:
+		return nil, b.Unsupported(location, "a partial index").WithHint("Index a generated column that is NULL in the other rows.")
+	case stmt.NullsNotDistinct:
+		return nil, b.Unsupported(location, "NULLS NOT DISTINCT")
+	case !slices.Contains([]string{"btree", "hash", "art"}, stmt.AccessMethod):
+		return nil, b.Unsupported(location, "the index method %q", stmt.AccessMethod)
+	}
+	if err := b.OnlyFields(stmt, "idxname", "relation", "access_method", "index_params", "unique", "concurrent", "if_not_exists"); err != nil {
+		return nil, err
+	}
+	for _, n := range stmt.IndexParams {
+		if n.GetIndexElem().GetName() == "" {
+			return nil, b.Unsupported(location, "an index on an expression").WithHint("Index a generated column.")
+		}
+		if err := b.OnlyFields(n.GetIndexElem(), "name", "ordering", "nulls_ordering"); err != nil {
+			return nil, err
+		}
+	}
+	alter, err := b.alteration(stmt.Relation, false)
+	if err != nil {
+		return nil, err
+	}
+	alter.Actions = []AlterAction{{Kind: AddIndex, index: stmt}}
+	return &CreateIndex{Name: stmt.Idxname, IfNotExists: stmt.IfNotExists, Alter: alter}, nil
+}
+
+// DropIndex is DROP INDEX.
+type DropIndex struct {
+	Names    []TableName
+	IfExists bool
+
+	origin *binder
+}
+
+func (d *DropIndex) substitute(*substitution) (Statement, error) { return d, nil }
+
+func (b *ddlBinder) dropIndex(stmt *pgquery.DropStmt) (*DropIndex, error) {
+	if err := b.OnlyFields(stmt, "objects", "remove_type", "behavior", "missing_ok", "concurrent"); err != nil {
+		return nil, err
+	}
+	d := &DropIndex{IfExists: stmt.MissingOk, origin: b.lookup}
+	for _, o := range stmt.Objects {
+		name, err := NameOf(syntax.Strings(o.GetList().GetItems()))
+		if err != nil {
+			return nil, err
+		}
+		d.Names = append(d.Names, name)
+	}
+	return d, nil
+}
+
+// From returns the statement that drops an index of a table. It refuses that of a constraint.
+func (d *DropIndex) From(t *catalog.Table, name string) (*AlterTable, error) {
+	if at := t.IndexNamed(name); at < 0 || t.Indexes[at].Constraint {
+		return nil, sqlstate.New(sqlstate.DependentObjects, "index %q belongs to a constraint of table %s", name, t.QualifiedName()).
+			WithHint("Use ALTER TABLE ... DROP CONSTRAINT.")
+	}
+	drop := &pgquery.AlterTableCmd{Subtype: pgquery.AlterTableType_AT_DropConstraint, Name: name, MissingOk: d.IfExists}
+	return &AlterTable{
+		Name: TableName{t.Schema, t.Name}, IfExists: d.IfExists, origin: d.origin, Actions: []AlterAction{{Kind: AlterConstraint, Name: name, cmd: drop}},
+	}, nil
+}
+
+// createIndex applies the action of a CREATE INDEX.
+func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
+	var columns []string
+	for _, n := range stmt.IndexParams {
+		columns = append(columns, n.GetIndexElem().GetName())
+	}
+	return a.indexAdded(a.addIndex(catalog.Index{Name: stmt.Idxname, Unique: stmt.Unique}, columns, -1))
+}
+
+// indexAdded plans the work for the newest index, unless adding it has failed.
+func (a *alterer) indexAdded(failure error) error {
+	if a.needs(ByDefinition); failure != nil {
+		return failure
+	}
+	if x := a.table.Indexes[len(a.table.Indexes)-1]; x.Unique {
+		a.plan.Unique = append(a.plan.Unique, x)
+		a.needs(ByValidation)
+	}
+	return nil
+}

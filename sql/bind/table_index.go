@@ -1,0 +1,99 @@
+package bind
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sql/internal/sqltype"
+	"skein/sqlstate"
+)
+
+// Bounds of a table's indexes.
+const (
+	maxIndexes      = 64
+	maxIndexColumns = 32
+)
+
+// unique adds a UNIQUE constraint on the named columns.
+func (c *creation) unique(k *pgquery.Constraint, columns []string) error {
+	if k.NullsNotDistinct {
+		return c.Unsupported(k.Location, "NULLS NOT DISTINCT")
+	}
+	if err := c.OnlyFields(k, "contype", "conname", "keys"); err != nil {
+		return err
+	}
+	return c.addIndex(catalog.Index{Name: k.Conname, Unique: true, Constraint: true}, columns, k.Location)
+}
+
+// addIndex appends an index on the named columns, and names it if necessary.
+func (c *creation) addIndex(x catalog.Index, columns []string, location int32) error {
+	t := c.table
+	if len(t.Indexes) == maxIndexes || len(columns) > maxIndexColumns {
+		return c.ErrorAt(sqlstate.ProgramLimitExceeded, location, "a table can have %d indexes of %d columns each", maxIndexes, maxIndexColumns)
+	}
+	ordinals, err := c.ordinals(columns, location)
+	if err != nil {
+		return err
+	}
+	stem, label := t.Name, "idx"
+	for _, at := range ordinals {
+		x.Columns, stem = append(x.Columns, t.ColumnID(at)), stem+"_"+t.Columns[at].Name
+	}
+	if x.Constraint {
+		label = "key"
+	}
+	if x.Name == "" {
+		x.Name = catalog.DerivedName(stem, label, c.hasConstraint)
+	}
+	if err := c.unusedName(x.Name, location); err != nil {
+		return err
+	}
+	t.Indexes = append(t.Indexes, x)
+	return nil
+}
+
+// checkIndexes checks that the columns of each index can be encoded as a key.
+func (c *creation) checkIndexes() error {
+	for _, x := range c.table.Indexes {
+		for _, at := range c.table.Ordinals(x.Columns) {
+			if column := &c.table.Columns[at]; !sqltype.IsKey(column.Type) {
+				return c.Unsupported(-1, "column %q of type %s in an index or UNIQUE constraint", column.Name, catalog.TypeName(column.Type))
+			}
+		}
+	}
+	return nil
+}
+
+// likeIndexes copies the indexes of another table, under new names.
+func (c *creation) likeIndexes(source *catalog.Table, location int32) error {
+	for _, from := range source.Indexes {
+		var columns []string
+		for _, at := range source.Ordinals(from.Columns) {
+			columns = append(columns, source.Columns[at].Name)
+		}
+		if err := c.addIndex(catalog.Index{Unique: from.Unique, Constraint: from.Constraint}, columns, location); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// FormatUnique writes the clause that declares a UNIQUE constraint.
+func FormatUnique(t *catalog.Table, x catalog.Index) string {
+	return "UNIQUE (" + columnNames(t, t.Ordinals(x.Columns)) + ")"
+}
+
+// formatCreateIndexes writes a statement, after a semicolon, for each index that is no constraint.
+func formatCreateIndexes(out *strings.Builder, t *catalog.Table, table string) {
+	for _, x := range slices.DeleteFunc(slices.Clone(t.Indexes), func(x catalog.Index) bool { return x.Constraint }) {
+		kind := "INDEX"
+		if x.Unique {
+			kind = "UNIQUE INDEX"
+		}
+		fmt.Fprintf(out, ";\nCREATE %s %s ON %s (%s)", kind, quoteIdent(x.Name), table, columnNames(t, t.Ordinals(x.Columns)))
+	}
+}
