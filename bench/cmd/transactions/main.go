@@ -1,6 +1,7 @@
 // Command transactions measures transactions of two updates against single autocommit
 // updates, on one node and on three workers. With --before, it also compares autocommit
-// writes and point reads with an older build.
+// writes and point reads with an older build. On one node, it also compares lookups by an
+// index with lookups by primary key.
 //
 // The two sides of a comparison take turns. The report has the median rate of each side,
 // and the median and the range of the rounds' ratios. A failed statement or a wrong result
@@ -114,6 +115,9 @@ func measure(ctx context.Context, o *options, workers int) (err error) {
 		return fmt.Errorf("executemany: %w", err)
 	}
 	fmt.Printf("executemany of %d updates: %.1f ms\n", batchUpdates, 1000/rate)
+	if workers == 1 {
+		err = compareIndex(ctx, o, now)
+	}
 	for _, s := range servers {
 		err = errors.Join(err, s.verify(ctx))
 	}
