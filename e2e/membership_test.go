@@ -233,18 +233,18 @@ func TestReadsGoOnWithoutMetaQuorum(t *testing.T) {
 	c.workers[1].kill()
 	c.workers[2].kill()
 	c.workers[3].kill()
-	slowest := time.Duration(0)
+	// One read waits for an election, to learn of any new definitions. The others must not.
+	var took []time.Duration
 	for range 20 {
 		began := time.Now()
 		got, err := query(testContext(t), conn, fmt.Sprintf("SELECT id FROM t WHERE id = %d", alive))
 		if err != nil || !slices.Equal(got, []string{fmt.Sprint(alive)}) {
 			t.Fatalf("%v, %v", got, err)
 		}
-		slowest = max(slowest, time.Since(began))
+		took = append(took, time.Since(began))
 	}
-	t.Logf("the slowest read without a quorum of the meta group took %v", slowest)
-	if slowest > 5*time.Second {
-		t.Error("that is too long")
+	if slices.Sort(took); took[len(took)-2] > 4*time.Second {
+		t.Errorf("several reads have waited for a quorum of the meta group: %v", took)
 	}
 	ctx, cancel := context.WithTimeout(testContext(t), 3*time.Second)
 	defer cancel()
