@@ -17,8 +17,8 @@ const (
 	metadataLease = 50 * time.Millisecond
 	// keepLeaseFor is how long after a statement the lease is renewed ahead of need.
 	keepLeaseFor = 2 * time.Second
-	// leasePatience bounds the wait for one worker, and leaseTimeout the wait for a quorum.
-	// The latter outlasts an election.
+	// leasePatience is the wait before a further worker is asked. leaseTimeout bounds the wait
+	// for a quorum, and outlasts an election.
 	leasePatience = 500 * time.Millisecond
 	leaseTimeout  = 5 * time.Second
 )
@@ -27,7 +27,7 @@ const (
 // are those of workerClocks.now.
 type metaLease struct {
 	renewals *coalescer
-	slow     string // the worker that last failed to answer in time; only renewals use it
+	answered string // the worker that answered last; only renewals use it
 	wake     chan struct{}
 	until    atomic.Int64
 	used     atomic.Int64
@@ -35,10 +35,17 @@ type metaLease struct {
 	noQuorum atomic.Bool  // the last renewal has failed
 }
 
+type unconfirmedKey struct{}
+
+// WithoutConfirm returns a context in which Confirm does nothing.
+func WithoutConfirm(ctx context.Context) context.Context {
+	return context.WithValue(ctx, unconfirmedKey{}, true)
+}
+
 // Confirm returns when Current includes every change that any gateway has acknowledged.
 // While the meta group has no quorum, it returns at once and the last known metadata serves.
 func (c *Client) Confirm(ctx context.Context) error {
-	if c.alone {
+	if c.alone || ctx.Value(unconfirmedKey{}) != nil {
 		return nil
 	}
 	l, now := &c.lease, int64(c.clocks.now())
@@ -102,30 +109,48 @@ func (c *Client) renewLease(ctx context.Context) (err error) {
 	}
 }
 
-// readVersion brings Current up to the quorum's version. A worker that hangs is passed over.
+// readVersion brings Current up to the quorum's version. If a worker is slow, it asks the next
+// one too, and takes the first answer. A busy cluster may need longer than leasePatience.
 func (c *Client) readVersion(ctx context.Context) (err error) {
 	addresses := c.addresses()
-	if at := slices.Index(addresses, c.lease.slow); at >= 0 {
-		addresses = slices.Concat(addresses[at+1:], addresses[:at+1])
+	if at := slices.Index(addresses, c.lease.answered); at >= 0 {
+		addresses = slices.Concat(addresses[at:], addresses[:at])
 	}
-	for _, addr := range addresses {
-		asking, cancel := context.WithTimeout(ctx, leasePatience)
-		var reply consensus.WatchReply
-		err = c.MetaAt(asking, []string{addr}, consensus.MetaReadVersion, consensus.SnapshotRequest{}, &reply)
-		late := asking.Err() != nil
-		cancel()
-		if err == nil && reply.Version > c.Current().Version() {
-			asking, cancel = context.WithTimeout(ctx, leaseTimeout)
-			err = c.refreshAt(asking, []string{addr}, true)
-			cancel()
+	type answer struct {
+		addr string
+		err  error
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	answers, patience := make(chan answer, len(addresses)), time.NewTimer(leasePatience)
+	defer patience.Stop()
+	for pending := 0; pending+len(addresses) > 0; {
+		if len(addresses) > 0 {
+			addr := addresses[0]
+			addresses, pending = addresses[1:], pending+1
+			c.running.Go(func() { answers <- answer{addr, c.readVersionAt(ctx, addr)} })
+			patience.Reset(leasePatience)
 		}
-		if err == nil {
-			return nil
+		select {
+		case a := <-answers:
+			if pending, err = pending-1, a.err; err == nil {
+				c.lease.answered = a.addr
+				return nil
+			}
+		case <-patience.C:
 		}
-		if late {
-			err = flightproto.WithReason(flightproto.Unavailable, err)
-			c.lease.slow = addr
-		}
+	}
+	return err
+}
+
+func (c *Client) readVersionAt(ctx context.Context, addr string) error {
+	var reply consensus.WatchReply
+	err := c.MetaAt(ctx, []string{addr}, consensus.MetaReadVersion, consensus.SnapshotRequest{}, &reply)
+	if err == nil && reply.Version > c.Current().Version() {
+		err = c.refreshAt(ctx, []string{addr}, true)
+	}
+	if err != nil && ctx.Err() != nil {
+		return flightproto.WithReason(flightproto.Unavailable, err)
 	}
 	return err
 }

@@ -56,11 +56,28 @@ func New(cfg Config) *Compiler {
 // Compile parses and binds a request in the caller's scope. The result
 // may come from the plan cache.
 func (c *Compiler) Compile(ctx context.Context, text string) (*Statement, error) {
+	if isCancel(text) { // It reads no definition, and must not wait for the workers that it is to relieve.
+		ctx = cluster.WithoutConfirm(ctx)
+	}
 	in, err := c.sessions.Scope(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return c.CompileIn(ctx, in, text)
+}
+
+// isCancel reports whether a request is one CALL of skein.cancel_query.
+func isCancel(text string) bool {
+	const name, maxBytes = "cancel_query", 256
+	if len(text) > maxBytes || !strings.Contains(text, name) {
+		return false
+	}
+	statements, err := sql.Parse(text)
+	if err != nil || len(statements) != 1 {
+		return false
+	}
+	called := statements[0].Tree.GetCallStmt().GetFunccall().GetFuncname()
+	return len(called) > 0 && called[len(called)-1].GetString_().GetSval() == name
 }
 
 // CompileIn is Compile for a given scope.
