@@ -55,10 +55,13 @@ func (t *Transaction) lock(ctx context.Context, w *Writer, wanted claims) error 
 		return err
 	}
 	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); limit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, limit, sqlstate.New(sqlstate.LockNotAvailable,
-			"a row of table %s stayed locked for longer than the lock timeout of %s", w.table.QualifiedName(), limit))
-		defer cancel()
+		// gRPC would pass a deadline to the worker, whose error could arrive before this cause.
+		expired := sqlstate.New(sqlstate.LockNotAvailable,
+			"a row of table %s stayed locked for longer than the lock timeout of %s", w.table.QualifiedName(), limit)
+		var cancel context.CancelCauseFunc
+		ctx, cancel = context.WithCancelCause(ctx)
+		defer cancel(nil)
+		defer time.AfterFunc(limit, func() { cancel(expired) }).Stop()
 	}
 	mode, snapshot := pb.LockRequest_WAIT, t.Snapshot()
 	switch {
