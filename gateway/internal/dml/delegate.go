@@ -22,6 +22,7 @@ const (
 	pathConstants = "through the gateway (the rows are part of the statement)"
 	pathReturning = "through the gateway (RETURNING)"
 	pathUpsert    = "through the gateway (ON CONFLICT DO UPDATE)"
+	pathLookup    = "through the gateway (ON CONFLICT on a unique index or in a transaction)"
 	pathPinned    = "through the gateway (the query has a recursion, a system table or a sequence)"
 	pathGenerated = "through the gateway (a generated column chooses the tablet)"
 	pathTooLarge  = "through the gateway (the plan is too large for the workers)"
@@ -42,8 +43,10 @@ func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, e
 		return insertPlan{path: pathConstants}, nil
 	case b.Returning != nil:
 		return insertPlan{path: pathReturning}, nil
-	case b.Conflict != nil && (b.Conflict.Set != nil || b.Conflict.Keys != nil || txn.From(ctx) != nil):
+	case b.Conflict != nil && b.Conflict.Set != nil:
 		return insertPlan{path: pathUpsert}, nil
+	case b.Conflict != nil && (b.Conflict.Keys != nil || txn.From(ctx) != nil):
+		return insertPlan{path: pathLookup}, nil
 	case slices.ContainsFunc(t.Partitioning.Columns, func(at int) bool { return t.Columns[at].Generated != "" }):
 		return insertPlan{path: pathGenerated}, nil
 	}
