@@ -116,4 +116,11 @@ func TestValidationSeesPreparedAndLaterRows(t *testing.T) {
 		ids[10] < UncommittedRow || ids[20] >= PreparedRow || ids[30] < PreparedRow || ids[30] >= UncommittedRow {
 		t.Errorf("%x", ids)
 	}
+	// All three old rows are deleted or may be, and the third writer may abort.
+	if s, err = tab.CertainSnapshot(20, own); err != nil {
+		t.Fatal(err)
+	}
+	if ids = scanned(t, s); !slices.Equal(slices.Sorted(maps.Keys(ids)), []int64{10, 20}) || ids[10] < UncommittedRow {
+		t.Errorf("certain rows: %x", ids)
+	}
 }

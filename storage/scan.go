@@ -28,6 +28,8 @@ type ScanOptions struct {
 	Parallelism int
 	// RowIDs appends a BIGINT column with the rows' ids.
 	RowIDs bool
+	// FirstRow lets the scan skip the segments that have only smaller row ids.
+	FirstRow uint64
 	// DefaultOf returns, as a constant vector of the physical type, the value
 	// of a column (its ordinal in the table) in rows that were written before
 	// the column was added. Nil, or a nil answer, is NULL.
@@ -174,7 +176,7 @@ func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
 	defer database.Close()
 	planning := *sc.reader
 	planning.read = database.Read
-	if sc.units, err = s.plan(&planning, filters); err != nil {
+	if sc.units, err = s.plan(&planning, filters, opts.FirstRow); err != nil {
 		return nil, err
 	}
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {
@@ -209,7 +211,7 @@ func (s *Snapshot) chunks(defaultOf func(int) *columnar.Vector, table *catalog.T
 const rowsPerProbe = 64
 
 // plan lists the segments that survive the filters, with the rows to read.
-func (s *Snapshot) plan(r *chunkReader, filters []segment.Filter) ([]*scanUnit, error) {
+func (s *Snapshot) plan(r *chunkReader, filters []segment.Filter, firstRow uint64) ([]*scanUnit, error) {
 	if segment.Unsatisfiable(filters) {
 		return nil, nil
 	}
@@ -220,6 +222,9 @@ func (s *Snapshot) plan(r *chunkReader, filters []segment.Filter) ([]*scanUnit, 
 	var units []*scanUnit
 	index := chooseIndex(r.table, filters)
 	for _, seg := range s.segments() {
+		if firstRow > 0 && seg.LastRow() < firstRow {
+			continue
+		}
 		var err error
 		if units, err = wantedRows(units, r, seg, filters, index); err != nil {
 			return nil, err

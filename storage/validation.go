@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"math"
 	"slices"
 
 	"skein/storage/internal/manifest"
@@ -19,6 +20,58 @@ const PreparedRow = 1 << 60
 func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
+	s, err := t.privateSnapshot(ts)
+	if err != nil {
+		return nil, err
+	}
+	v := s.view
+	for i, seg := range v.manifest {
+		if seg.MaxTS > ts {
+			entry := *seg
+			entry.Commits, entry.MinTS, entry.MaxTS = []manifest.CommitRun{{TS: always}}, always, always
+			v.manifest[i] = &entry
+		}
+	}
+	var added []*manifest.Entry
+	for _, tx := range t.state.txns {
+		if tx.prepared && tx.id == txn {
+			added = tx.appendEntries(added, UncommittedRow)
+			v.hide(&tx.effect.rows)
+		} else if tx.prepared {
+			added = tx.appendEntries(added, PreparedRow)
+		}
+	}
+	v.add(added)
+	return s, nil
+}
+
+// CertainSnapshot returns the rows that a prepared transaction can rely on, whatever becomes of
+// the others. These are the latest committed rows that no prepared transaction deletes, and its
+// own, which have the flag UncommittedRow. The tablet must be readable at the timestamp.
+func (t *Tablet) CertainSnapshot(ts uint64, txn string) (*Snapshot, error) {
+	t.applyMu.Lock()
+	defer t.applyMu.Unlock()
+	s, err := t.privateSnapshot(ts)
+	if err != nil {
+		return nil, err
+	}
+	s.ts = math.MaxUint64
+	var own []*manifest.Entry
+	for _, tx := range t.state.txns {
+		if !tx.prepared {
+			continue
+		}
+		if s.view.hide(&tx.effect.rows); tx.id == txn {
+			own = tx.appendEntries(own, UncommittedRow)
+		}
+	}
+	s.view.add(own)
+	return s, nil
+}
+
+// privateSnapshot returns a snapshot whose view the caller may change, and which waits for no
+// prepared transaction. The caller holds applyMu.
+func (t *Tablet) privateSnapshot(ts uint64) (*Snapshot, error) {
 	if err := t.failure(); err != nil {
 		return nil, err
 	}
@@ -29,33 +82,17 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 		s.Release()
 		return nil, err
 	}
-	for i, seg := range v.manifest {
-		if seg.MaxTS > ts {
-			entry := *seg
-			entry.Commits, entry.MinTS, entry.MaxTS = []manifest.CommitRun{{TS: always}}, always, always
-			v.manifest[i] = &entry
-		}
-	}
-	var added []*manifest.Entry
-	for _, tx := range t.state.txns {
-		if !tx.prepared {
-			continue
-		}
-		for _, staged := range tx.segments {
-			first := firstUncommitted(staged.id)
-			if tx.id != txn {
-				first ^= UncommittedRow | PreparedRow
-			}
-			entry := manifest.NewEntry(staged.id, staged.meta, first, []manifest.CommitRun{{TS: always}})
-			if dead := tx.effect.dead[staged.seq]; len(dead) > 0 {
-				entry.Deletes = entry.Deletes.Backdated(staged.meta.Rows, dead, always)
-			}
-			added = append(added, entry)
-		}
-		if tx.id == txn {
-			v.hide(&tx.effect.rows)
-		}
-	}
-	v.add(added)
 	return s, nil
+}
+
+// appendEntries appends the segments of a prepared transaction, with a flag in their row ids.
+func (tx *transaction) appendEntries(entries []*manifest.Entry, flag uint64) []*manifest.Entry {
+	for _, staged := range tx.segments {
+		entry := manifest.NewEntry(staged.id, staged.meta, firstUncommitted(staged.id)&^UncommittedRow|flag, []manifest.CommitRun{{TS: always}})
+		if dead := tx.effect.dead[staged.seq]; len(dead) > 0 {
+			entry.Deletes = entry.Deletes.Backdated(staged.meta.Rows, dead, always)
+		}
+		entries = append(entries, entry)
+	}
+	return entries
 }

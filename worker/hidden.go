@@ -82,3 +82,22 @@ func (s *arrangedSource) Next(ctx context.Context) (*columnar.Batch, error) {
 	}
 	return out, nil
 }
+
+// firstRow returns a row id below which no row passes a condition of a scan.
+func firstRow(scan *planner.TabletScan, condition planner.Expr) (first uint64) {
+	call, ok := condition.(*planner.Call)
+	switch {
+	case !ok:
+	case call.Func == "and":
+		for _, arg := range call.Args {
+			first = max(first, firstRow(scan, arg))
+		}
+	case call.Func == ">=":
+		column, isColumn := call.Args[0].(*planner.Column)
+		if bound, ok := call.Args[1].(*planner.Literal); ok && isColumn && scan.Projection[column.Index] == planner.RowIDColumn {
+			id, _ := bound.Value.(int64)
+			first = uint64(max(id, 0))
+		}
+	}
+	return first
+}

@@ -35,6 +35,7 @@ const (
 type transactionalTablet interface {
 	SnapshotWith(timestamp uint64, own *storage.Uncommitted) (*storage.Snapshot, error)
 	ValidationSnapshot(timestamp uint64, txn string) (*storage.Snapshot, error)
+	CertainSnapshot(timestamp uint64, txn string) (*storage.Snapshot, error)
 	AnyDeleted(rows *storage.RowSet) bool
 	FindKeys(timestamp uint64, own *storage.Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error
 	CheckKeys(own *storage.Uncommitted) (*sqlstate.Error, error)
@@ -86,7 +87,7 @@ func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.L
 	if err != nil {
 		return nil, err
 	}
-	wanted := &locktable.Request{Owner: request.GetTransactionId(), Tablet: catalog.TabletID(id), Rows: rows, Keys: request.GetKeys()}
+	wanted := &locktable.Request{Owner: request.GetTransactionId(), Tablet: catalog.TabletID(id), Rows: rows, Keys: request.GetKeys(), SharedKeys: request.GetSharedKeys()}
 	response := &pb.LockResponse{Outcome: pb.LockResponse_BUSY}
 	if s.acquire(ctx, request.GetMode(), wanted) {
 		err = whenStaged(ctx, func() error { return s.checkLocked(ctx, request, wanted, response) })

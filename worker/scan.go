@@ -48,6 +48,7 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 		Predicates:  skipping,
 		Parallelism: max(parallelism, 1),
 		RowIDs:      layout.rowIDs,
+		FirstRow:    firstRow(scan, scan.Filter),
 		DefaultOf:   defaultsOf(ctx, scan.Table),
 	})
 	if err != nil {
@@ -139,7 +140,7 @@ func scanSchema(scan *planner.TabletScan) *arrow.Schema {
 func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
 	return q.pins.get(tablet.ID, func() (Snapshot, error) {
 		if len(q.uncommitted) == 1 && q.uncommitted[0].GetPrepared() != "" {
-			return s.pinForValidation(ctx, table, tablet, q.snapshot, q.uncommitted[0].GetPrepared())
+			return s.pinForValidation(ctx, table, tablet, q.snapshot, q.uncommitted[0])
 		}
 		at := slices.IndexFunc(q.uncommitted, func(u *pb.Uncommitted) bool { return u.GetTabletId() == uint64(tablet.ID) })
 		if at < 0 {
@@ -207,8 +208,8 @@ func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descrip
 	return pinned, nil
 }
 
-// pinForValidation pins a storage.ValidationSnapshot with all that was prepared before the call.
-func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64, txn string) (Snapshot, error) {
+// pinForValidation pins a snapshot that knows all that was prepared before the call.
+func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64, of *pb.Uncommitted) (Snapshot, error) {
 	tablet, err := s.replicas.replica(ctx, table, descriptor)
 	if err != nil {
 		return nil, err
@@ -221,14 +222,18 @@ func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.T
 		ReadIndex(context.Context, catalog.TabletID) error
 	})
 	if !ok {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a node of type %T does not support unique indexes", s.node)
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a node of type %T does not support unique indexes and foreign keys", s.node)
 	}
 	// ReadAt alone may return at once, and miss a transaction that will commit above the timestamp.
 	if err := cmp.Or(s.node.ReadAt(ctx, descriptor.ID, timestamp), node.ReadIndex(ctx, descriptor.ID)); err != nil {
 		return nil, err
 	}
+	snapshot := able.ValidationSnapshot
+	if of.GetCertain() {
+		snapshot = able.CertainSnapshot
+	}
 	take := func() (Snapshot, error) {
-		pinned, err := able.ValidationSnapshot(timestamp, txn)
+		pinned, err := snapshot(timestamp, of.GetPrepared())
 		if err != nil {
 			return nil, err
 		}

@@ -6175,8 +6175,10 @@ type Uncommitted struct {
 	Subtransactions []*Subtransaction      `protobuf:"bytes,2,rep,name=subtransactions,proto3" json:"subtransactions,omitempty"`
 	Deleted         []byte                 `protobuf:"bytes,3,opt,name=deleted,proto3" json:"deleted,omitempty"`    // row ids, as a portable 64-bit Roaring bitmap
 	Snapshot        uint64                 `protobuf:"varint,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"` // if not 0, replaces the query's: the transaction has created the table
-	// If set, the query validates this prepared transaction on all tablets, and no other field is set.
-	Prepared      string `protobuf:"bytes,5,opt,name=prepared,proto3" json:"prepared,omitempty"`
+	// If set, the query validates this prepared transaction on all tablets, and no earlier field is set.
+	Prepared string `protobuf:"bytes,5,opt,name=prepared,proto3" json:"prepared,omitempty"`
+	// The query reads the rows that stay whatever becomes of other prepared transactions, and not all that may exist.
+	Certain       bool `protobuf:"varint,6,opt,name=certain,proto3" json:"certain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6246,6 +6248,13 @@ func (x *Uncommitted) GetPrepared() string {
 	return ""
 }
 
+func (x *Uncommitted) GetCertain() bool {
+	if x != nil {
+		return x.Certain
+	}
+	return false
+}
+
 // LockRequest locks rows and keys of one tablet, and checks that they can be written.
 type LockRequest struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -6260,6 +6269,7 @@ type LockRequest struct {
 	CheckStaged     bool                   `protobuf:"varint,9,opt,name=check_staged,json=checkStaged,proto3" json:"check_staged,omitempty"` // also check the keys of the last subtransaction
 	Mode            LockRequest_Mode       `protobuf:"varint,10,opt,name=mode,proto3,enum=skein.v1.LockRequest_Mode" json:"mode,omitempty"`
 	LeaderOnly      bool                   `protobuf:"varint,11,opt,name=leader_only,json=leaderOnly,proto3" json:"leader_only,omitempty"`
+	SharedKeys      [][]byte               `protobuf:"bytes,12,rep,name=shared_keys,json=sharedKeys,proto3" json:"shared_keys,omitempty"` // conflict only with the keys of other requests
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6369,6 +6379,13 @@ func (x *LockRequest) GetLeaderOnly() bool {
 		return x.LeaderOnly
 	}
 	return false
+}
+
+func (x *LockRequest) GetSharedKeys() [][]byte {
+	if x != nil {
+		return x.SharedKeys
+	}
+	return nil
 }
 
 type LockResponse struct {
@@ -7086,13 +7103,14 @@ const file_skein_proto_rawDesc = "" +
 	"\x06crc32c\x18\x03 \x01(\aR\x06crc32c\"<\n" +
 	"\x0eSubtransaction\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\bsegments\x18\x02 \x01(\rR\bsegments\"\xc0\x01\n" +
+	"\bsegments\x18\x02 \x01(\rR\bsegments\"\xda\x01\n" +
 	"\vUncommitted\x12\x1b\n" +
 	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12B\n" +
 	"\x0fsubtransactions\x18\x02 \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\x12\x18\n" +
 	"\adeleted\x18\x03 \x01(\fR\adeleted\x12\x1a\n" +
 	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\x12\x1a\n" +
-	"\bprepared\x18\x05 \x01(\tR\bprepared\"\xbb\x03\n" +
+	"\bprepared\x18\x05 \x01(\tR\bprepared\x12\x18\n" +
+	"\acertain\x18\x06 \x01(\bR\acertain\"\xdc\x03\n" +
 	"\vLockRequest\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x19\n" +
@@ -7106,7 +7124,9 @@ const file_skein_proto_rawDesc = "" +
 	"\x04mode\x18\n" +
 	" \x01(\x0e2\x1a.skein.v1.LockRequest.ModeR\x04mode\x12\x1f\n" +
 	"\vleader_only\x18\v \x01(\bR\n" +
-	"leaderOnly\"(\n" +
+	"leaderOnly\x12\x1f\n" +
+	"\vshared_keys\x18\f \x03(\fR\n" +
+	"sharedKeys\"(\n" +
 	"\x04Mode\x12\b\n" +
 	"\x04WAIT\x10\x00\x12\v\n" +
 	"\aNO_WAIT\x10\x01\x12\t\n" +

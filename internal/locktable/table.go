@@ -12,12 +12,14 @@ import (
 	"skein/catalog"
 )
 
-// Request names rows and primary keys of one tablet. All locks are exclusive.
+// Request names rows and primary keys of one tablet. All locks but SharedKeys are exclusive.
 type Request struct {
 	Owner  string // a transaction id
 	Tablet catalog.TabletID
 	Rows   roaring64.Bitmap
 	Keys   [][]byte
+	// SharedKeys conflict only with the Keys of other owners.
+	SharedKeys [][]byte
 	// Transient requests only wait for others' locks, and take none.
 	Transient bool
 }
@@ -40,8 +42,8 @@ type tablet struct {
 }
 
 type holding struct {
-	rows roaring64.Bitmap
-	keys map[string]struct{}
+	rows         roaring64.Bitmap
+	keys, shared map[string]struct{}
 }
 
 type waiter struct {
@@ -93,7 +95,7 @@ func (t *Table) grant(r *Request) bool {
 			}
 		}
 	}
-	if r.Transient || r.Rows.IsEmpty() && len(r.Keys) == 0 {
+	if r.Transient || r.Rows.IsEmpty() && len(r.Keys)+len(r.SharedKeys) == 0 {
 		return true
 	}
 	if at == nil {
@@ -109,14 +111,24 @@ func (t *Table) grant(r *Request) bool {
 	for _, key := range r.Keys {
 		h.keys[string(key)] = struct{}{}
 	}
+	if h.shared == nil && len(r.SharedKeys) > 0 {
+		h.shared = map[string]struct{}{}
+	}
+	for _, key := range r.SharedKeys {
+		h.shared[string(key)] = struct{}{}
+	}
 	t.heard[r.Owner] = t.now()
 	return true
 }
 
 func (h *holding) blocks(r *Request) bool {
-	return h.rows.Intersects(&r.Rows) || len(h.keys) > 0 && slices.ContainsFunc(r.Keys, func(key []byte) bool {
-		_, held := h.keys[string(key)]
-		return held
+	return h.rows.Intersects(&r.Rows) || hasAny(h.keys, r.Keys) || hasAny(h.keys, r.SharedKeys) || hasAny(h.shared, r.Keys)
+}
+
+func hasAny(held map[string]struct{}, keys [][]byte) bool {
+	return len(held) > 0 && slices.ContainsFunc(keys, func(key []byte) bool {
+		_, ok := held[string(key)]
+		return ok
 	})
 }
 

@@ -63,3 +63,18 @@ func TestKeysAndExpiry(t *testing.T) {
 		t.Errorf("%d tablets and %d owners are left", len(table.tablets), len(table.heard))
 	}
 }
+
+func TestSharedKeys(t *testing.T) {
+	table, key := New(time.Now), [][]byte{[]byte("k")}
+	shared := func(owner string) *Request { return &Request{Owner: owner, Tablet: 1, SharedKeys: key} }
+	if !table.Try(shared("a")) || !table.Try(shared("b")) {
+		t.Fatal("two owners cannot share a key")
+	}
+	upgrade := queue(t.Context(), table, &Request{Owner: "a", Tablet: 1, Keys: key})
+	if want := []Wait{{"a", "b"}}; !slices.Equal(table.Waits(), want) {
+		t.Errorf("the waits are %v, want %v", table.Waits(), want)
+	}
+	if table.ReleaseAll("b"); !<-upgrade || table.Try(shared("c")) {
+		t.Error("the only owner that is left has no exclusive lock")
+	}
+}
