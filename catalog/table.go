@@ -69,6 +69,8 @@ type Table struct {
 	Checks []Check `json:"checks,omitempty"`
 	// Indexes are the secondary indexes, in the order of their creation.
 	Indexes []Index `json:"indexes,omitempty"`
+	// ForeignKeys are in the order of their creation.
+	ForeignKeys []ForeignKey `json:"foreign_keys,omitempty"`
 	// WriteEpoch is the fencing token of writes. It is 0 until a Lock is released.
 	WriteEpoch uint64 `json:"write_epoch,omitempty"`
 	// Lock is set while the table may not be written.

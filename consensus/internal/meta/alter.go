@@ -85,6 +85,13 @@ func (s *State) alterTable(r *AlterTable) response {
 	if err := validateTable(&t); err != nil {
 		return rejected(err)
 	}
+	children, err := s.followParent(r.ID, &t, r.Definition != nil && r.Definition.Cascade)
+	if err == nil && r.Definition != nil {
+		err = s.checkForeignKeys(&t, false, record.Table.ForeignKeys, r.Definition.ParentLocks)
+	}
+	if err != nil {
+		return rejected(err)
+	}
 	broken, err := s.brokenViews(record.Table, &t, r.Actions)
 	if err != nil {
 		return rejected(err)
@@ -99,6 +106,9 @@ func (s *State) alterTable(r *AlterTable) response {
 			return rejected(err)
 		}
 		s.removeRecord(r.ID)
+	}
+	for _, child := range children {
+		s.tables.put(child)
 	}
 	s.counters.Version++
 	// Running plans and writes do not depend on the number of replicas.

@@ -75,6 +75,9 @@ func (s *State) commentOnRelation(r *Comment) *sqlstate.Error {
 	case t.IndexNamed(r.Constraint) >= 0:
 		t.Indexes = slices.Clone(t.Indexes)
 		t.Indexes[t.IndexNamed(r.Constraint)].Comment = r.Text
+	case t.ForeignKeyNamed(r.Constraint) >= 0:
+		t.ForeignKeys = slices.Clone(t.ForeignKeys)
+		t.ForeignKeys[t.ForeignKeyNamed(r.Constraint)].Comment = r.Text
 	case r.Constraint != "":
 		at := slices.IndexFunc(t.Checks, func(c catalog.Check) bool { return c.Name == r.Constraint })
 		if at < 0 {

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"slices"
 
 	"skein/catalog"
@@ -19,7 +20,7 @@ type DropRelations struct {
 	RequestID string            `json:"request_id"`
 	IDs       []catalog.TableID `json:"ids"`
 	IfExists  bool              `json:"if_exists,omitempty"`
-	// Cascade also drops the views that depend on them.
+	// Cascade also drops the views and foreign keys that depend on them.
 	Cascade bool `json:"cascade,omitempty"`
 }
 
@@ -64,8 +65,8 @@ func (s *State) withDependents(ids ...catalog.TableID) (all []catalog.TableID) {
 	return all
 }
 
-// restrict refuses to drop relations on which a further view or another table's default
-// depends.
+// restrict refuses to drop relations on which a further view, or another table's default or
+// foreign key, depends.
 func (s *State) restrict(ids ...catalog.TableID) *sqlstate.Error {
 	readers := s.readers()
 	for _, id := range ids {
@@ -76,7 +77,7 @@ func (s *State) restrict(ids ...catalog.TableID) *sqlstate.Error {
 			}
 		}
 	}
-	return s.restrictSequences(s.ownedSequences(ids...), ids...)
+	return cmp.Or(s.restrictChildren("drop", "Use DROP TABLE ... CASCADE to drop the foreign key too.", ids...), s.restrictSequences(s.ownedSequences(ids...), ids...))
 }
 
 // cascade removes relations and the views that depend on them.

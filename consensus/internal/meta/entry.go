@@ -27,7 +27,7 @@ const (
 
 // formatOf returns the format version that a request is written in.
 func formatOf(command string, request any) byte {
-	if commands[command].flags&format4 != 0 || hasIndexes(request) {
+	if commands[command].flags&format4 != 0 || needsFormat4(request) {
 		return metaFormat4
 	}
 	if r, ok := request.(extensible); commands[command].flags&format3 != 0 || ok && r.needsFormat3() {

@@ -28,17 +28,19 @@ func columnNeedsFormat3(c catalog.Column) bool {
 		c.Type != nil && strings.Contains(catalog.TypeName(c.Type), "json")
 }
 
-// hasIndexes reports whether a request has indexes, which format 4 has added.
-func hasIndexes(request any) bool {
+func tableNeedsFormat4(t *catalog.Table) bool { return len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 }
+
+// needsFormat4 reports whether a request has indexes or foreign keys.
+func needsFormat4(request any) bool {
 	switch r := request.(type) {
 	case CreateTable:
-		return r.Table != nil && len(r.Table.Indexes) > 0
+		return r.Table != nil && tableNeedsFormat4(r.Table)
 	case AlterTable:
-		return r.Definition != nil && len(r.Definition.Indexes) > 0
+		return r.Definition != nil && (len(r.Definition.Indexes) > 0 || len(r.Definition.ForeignKeys) > 0)
 	case *CreateTable:
-		return hasIndexes(*r)
+		return needsFormat4(*r)
 	case *AlterTable:
-		return hasIndexes(*r)
+		return needsFormat4(*r)
 	}
 	return false
 }

@@ -12,11 +12,16 @@ import (
 type Definition struct {
 	// Version must be the table's. Releasing a write lock changes the version, so the
 	// holder of a lock that has expired is refused.
-	Version uint64           `json:"version"`
-	Columns []catalog.Column `json:"columns"`
-	Checks  []catalog.Check  `json:"checks,omitempty"`
-	Indexes []catalog.Index  `json:"indexes,omitempty"`
-	KeyName string           `json:"key_name,omitempty"`
+	Version     uint64               `json:"version"`
+	Columns     []catalog.Column     `json:"columns"`
+	Checks      []catalog.Check      `json:"checks,omitempty"`
+	Indexes     []catalog.Index      `json:"indexes,omitempty"`
+	KeyName     string               `json:"key_name,omitempty"`
+	ForeignKeys []catalog.ForeignKey `json:"foreign_keys,omitempty"`
+	// ParentLocks are the epochs of the caller's write locks on the parents of new foreign keys.
+	ParentLocks []uint64 `json:"parent_locks,omitempty"`
+	// Cascade drops the foreign keys that reference a key which the table loses.
+	Cascade bool `json:"cascade,omitempty"`
 	// Restarts has the next values of identity sequences.
 	Restarts map[catalog.SequenceID]int64 `json:"restarts,omitempty"`
 	// Unlock releases the write lock. If the lock has a copy, the table takes the copy's
@@ -37,14 +42,14 @@ func concurrentChange(t *catalog.Table) *sqlstate.Error {
 func (s *State) define(t *catalog.Table, r *AlterTable) *sqlstate.Error {
 	d, old := r.Definition, *t
 	switch {
-	case d == nil && (t.HasRowExpressions() || len(t.Indexes) > 0) && slices.ContainsFunc(r.Actions, AlterAction.changesColumns):
+	case d == nil && (t.HasRowExpressions() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0) && slices.ContainsFunc(r.Actions, AlterAction.changesColumns):
 		return concurrentChange(t) // the sender did not know what depends on the columns
 	case d == nil:
 		return nil
 	case d.Version != t.Version || d.Unlock != (t.Lock != nil):
 		return concurrentChange(t)
 	}
-	t.Columns, t.Checks, t.Indexes, t.KeyName = slices.Clone(d.Columns), d.Checks, d.Indexes, d.KeyName
+	t.Columns, t.Checks, t.Indexes, t.ForeignKeys, t.KeyName = slices.Clone(d.Columns), d.Checks, d.Indexes, d.ForeignKeys, d.KeyName
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&old, old.PrimaryKey), t.SameColumns(&old, old.Partitioning.Columns)
 	if lock := t.Lock; d.Unlock {
 		t.WriteEpoch, t.Lock = lock.Epoch, nil

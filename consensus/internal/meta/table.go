@@ -38,6 +38,8 @@ type CreateTable struct {
 	// CreatedUnixMS is the caller's clock in milliseconds since the Unix epoch.
 	// Hidden tables that are never published are swept by it.
 	CreatedUnixMS int64 `json:"created_unix_ms"`
+	// ParentLocks are the epochs of the caller's write locks on the tables that Table references.
+	ParentLocks []uint64 `json:"parent_locks,omitempty"`
 }
 
 // PublishTable makes a hidden table visible as Schema.Name.
@@ -76,7 +78,7 @@ func (s *State) createTable(r *CreateTable) response {
 	if _, taken := s.tables.names[name]; taken && !r.Hidden {
 		return rejected(duplicateTable(name))
 	}
-	if err := s.tables.checkCapacity(); err != nil {
+	if err := cmp.Or(s.tables.checkCapacity(), s.checkForeignKeys(&t, r.Hidden, nil, r.ParentLocks)); err != nil {
 		return rejected(err)
 	}
 	p := newPlacer(s.nodes.placeable(), s.tables.list(), s.nodes.silent)
@@ -127,7 +129,16 @@ func (s *State) publishTable(r *PublishTable) response {
 	if err := cmp.Or(s.checkPublished(old, &t, r.Replace), s.restrictSequences(s.ownedSequences(replaced), replaced)); err != nil {
 		return rejected(err)
 	}
+	if err := s.checkForeignKeys(&t, false, t.ForeignKeys, nil); err != nil {
+		return rejected(err)
+	}
 	if taken {
+		if slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Parent == replaced }) {
+			return rejected(sqlstate.New(sqlstate.DependentObjects, "table %s cannot reference the table that it replaces", t.QualifiedName()))
+		}
+		if err := s.restrictChildren("replace", "Drop the foreign key first, or change the rows with MERGE.", replaced); err != nil {
+			return rejected(err)
+		}
 		if err := s.redirectViews(old, &t); err != nil {
 			return rejected(err)
 		}
@@ -168,8 +179,9 @@ func duplicateTable(name tableName) *sqlstate.Error {
 	return sqlstate.New(sqlstate.DuplicateTable, "relation %s already exists", t.QualifiedName())
 }
 
-// removeTable deletes a table and what it owns.
+// removeTable deletes a table, what it owns and the foreign keys that reference it.
 func (s *State) removeTable(id catalog.TableID) {
+	s.dropForeignKeysTo(id)
 	s.removeCopy(s.tables.byID[id].Table)
 	s.removeRecord(id)
 	s.removeSequences(s.ownedSequences(id))

@@ -44,7 +44,7 @@ func (s *tableSet) put(r *tableRecord) {
 	if tableNeedsFormat3(r.Table) {
 		s.write(recordFormat, metaFormat3, true)
 	}
-	if len(r.Table.Indexes) > 0 {
+	if tableNeedsFormat4(r.Table) {
 		s.write(recordFormat, metaFormat4, true)
 	}
 	if r.Table.Kind() == catalog.KindView {

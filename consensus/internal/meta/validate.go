@@ -2,6 +2,7 @@ package meta
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -86,6 +87,11 @@ func validateTable(t *catalog.Table) *sqlstate.Error {
 			return err
 		}
 		if err := validateOrdinals(t, "index", t.Ordinals(x.Columns)); err != nil {
+			return err
+		}
+	}
+	for _, key := range t.ForeignKeys {
+		if err := cmp.Or(validateName("foreign key", key.Name), validateOrdinals(t, "foreign key", t.Ordinals(key.Columns))); err != nil {
 			return err
 		}
 	}
