@@ -270,7 +270,7 @@ func TestChaos(t *testing.T) {
 		mustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v TEXT) PARTITION BY RANGE (k) WITH (splits = '%d', %s)",
 			table.name, chaosKeys, table.with))
 	}
-	workloads := []txnWorkload{newBankWorkload(""), newListWorkload("")}
+	workloads := []txnWorkload{newBankWorkload(""), newListWorkload(""), &keyWorkload{}}
 	for _, workload := range workloads {
 		workload.create(t, c)
 		tables = append(tables, workload.tables()...)

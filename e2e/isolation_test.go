@@ -56,6 +56,15 @@ func TestIsolation(t *testing.T) {
 			}
 		}
 	})
+	t.Run("unique and foreign keys", func(t *testing.T) {
+		workload := &keyWorkload{}
+		workload.create(t, c)
+		load := startTxnLoad(f, workload, txnClients, 1, nil)
+		load.awaitCommits(t, 40)
+		if err := load.check(t, c); err != nil {
+			t.Error(err)
+		}
+	})
 	t.Run("planted fault", func(t *testing.T) {
 		testtier.Long(t)
 		testPlantedFaults(t, f)

@@ -67,6 +67,9 @@ func describeStatement(out *strings.Builder, s sql.Bound) {
 	case *sql.CreateTable:
 		fmt.Fprintf(out, "create if-not-exists=%t tablets=%d replicas=%d buckets=%d splits=%v kind=%s\n%s\n",
 			s.IfNotExists, s.Tablets, s.Replicas, s.Buckets, s.Splits, s.Table.Partitioning.Kind, sql.FormatCreateTable(s.Table))
+		for _, key := range s.Table.ForeignKeys {
+			fmt.Fprintf(out, "foreign key %+v\n", key)
+		}
 	case *sql.DropTable:
 		fmt.Fprintf(out, "drop %v if-exists=%t\n", s.Names, s.IfExists)
 	case *sql.Explain:

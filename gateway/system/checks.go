@@ -31,6 +31,9 @@ func ConstraintClauses(s State) (list []bind.ObjectText) {
 			check.Expr = "(" + check.Expr + ")" // as PostgreSQL prints an operation
 			list = append(list, bind.ObjectText{OID: checkOID(t, i), Text: bind.FormatCheck(check)})
 		}
+		for _, k := range s.foreignKeysOf(t) {
+			list = append(list, bind.ObjectText{OID: k.oid, Text: bind.FormatForeignKey(k.Reference)})
+		}
 	}
 	return list
 }

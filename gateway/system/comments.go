@@ -31,6 +31,9 @@ func Comments(s State) (list []bind.ObjectText) {
 		for i, check := range t.Checks {
 			add("pg_constraint", checkOID(t, i), 0, check.Comment)
 		}
+		for _, k := range s.foreignKeysOf(t) {
+			add("pg_constraint", k.oid, 0, k.Key.Comment)
+		}
 		for i := range t.Columns {
 			add("pg_class", tableOID(t), i+1, t.Columns[i].Comment)
 		}

@@ -27,7 +27,7 @@ var informationTables = []table{
 		numbers(`ordinal_position position_in_unique_constraint`))...),
 	defineIn(informationSchema, "constraint_column_usage", fillConstraintColumnUsage, texts(`table_catalog table_schema table_name column_name
 		constraint_catalog constraint_schema constraint_name`)...),
-	defineIn(informationSchema, "referential_constraints", noRows, texts(`constraint_catalog constraint_schema constraint_name
+	defineIn(informationSchema, "referential_constraints", fillReferentialConstraints, texts(`constraint_catalog constraint_schema constraint_name
 		unique_constraint_catalog unique_constraint_schema unique_constraint_name match_option update_rule delete_rule`)...),
 	defineIn(informationSchema, "check_constraints", fillCheckConstraints, texts(`constraint_catalog constraint_schema constraint_name check_clause`)...),
 	defineIn(informationSchema, "views", fillInformationViews, texts(`table_catalog table_schema table_name view_definition check_option is_updatable
@@ -118,6 +118,9 @@ func fillTableConstraints(s *State, r *rows) {
 		for _, check := range t.Checks {
 			r.add(Catalog, t.Schema, check.Name, Catalog, t.Schema, t.Name, "CHECK", "NO", "NO", "YES")
 		}
+		for _, k := range s.foreignKeysOf(t) {
+			r.add(Catalog, t.Schema, k.Key.Name, Catalog, t.Schema, t.Name, "FOREIGN KEY", "NO", "NO", "YES")
+		}
 	}
 }
 
@@ -126,6 +129,11 @@ func fillKeyColumnUsage(s *State, r *rows) {
 		for _, x := range keyConstraints(t) {
 			for i, c := range x.ordinals {
 				r.add(Catalog, t.Schema, x.Name, Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, nil)
+			}
+		}
+		for _, k := range s.foreignKeysOf(t) {
+			for i, c := range k.ChildOrdinals() {
+				r.add(Catalog, t.Schema, k.Key.Name, Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, slices.Index(k.parentKey.ordinals, k.ParentOrdinals()[i])+1)
 			}
 		}
 	}
@@ -141,6 +149,11 @@ func fillConstraintColumnUsage(s *State, r *rows) {
 		for _, check := range t.Checks {
 			for _, c := range t.Ordinals(check.Columns) {
 				r.add(Catalog, t.Schema, t.Name, t.Columns[c].Name, Catalog, t.Schema, check.Name)
+			}
+		}
+		for _, k := range s.foreignKeysOf(t) {
+			for _, c := range k.ParentOrdinals() {
+				r.add(Catalog, k.Parent.Schema, k.Parent.Name, k.Parent.Columns[c].Name, Catalog, t.Schema, k.Key.Name)
 			}
 		}
 	}

@@ -37,20 +37,21 @@ func (s *State) relations() []*catalog.Table {
 // The object identifiers of PostgreSQL are numbers. Those that clients know by
 // heart are PostgreSQL's; others are made of what names the object for ever.
 const (
-	ownerOID     = 10
-	databaseOID  = 1
-	firstOID     = 1 << 14 // of tables: their ids come on top
-	hashedOID    = 1 << 30 // from here on, of names
-	keyOIDs      = 1 << 40 // of primary keys: their tables' on top
-	rowTypeOIDs  = 1 << 41 // of tables' row types
-	defaultOIDs  = 1 << 42 // of columns' defaults
-	checkOIDs    = 1 << 50 // of CHECK constraints
-	indexOIDs    = 1 << 53 // of secondary indexes
-	amHeap       = 2
-	amBtree      = 403
-	catalogOID   = 11
-	defaultOID   = 2200
-	noLimitModes = -1 // of a type without parameters
+	ownerOID       = 10
+	databaseOID    = 1
+	firstOID       = 1 << 14 // of tables: their ids come on top
+	hashedOID      = 1 << 30 // from here on, of names
+	keyOIDs        = 1 << 40 // of primary keys: their tables' on top
+	rowTypeOIDs    = 1 << 41 // of tables' row types
+	defaultOIDs    = 1 << 42 // of columns' defaults
+	checkOIDs      = 1 << 50 // of CHECK constraints
+	indexOIDs      = 1 << 53 // of secondary indexes
+	foreignKeyOIDs = 1 << 56 // of foreign keys
+	amHeap         = 2
+	amBtree        = 403
+	catalogOID     = 11
+	defaultOID     = 2200
+	noLimitModes   = -1 // of a type without parameters
 )
 
 func hashOID(name string) int64 {

@@ -164,6 +164,10 @@ func fillConstraint(s *State, r *rows) {
 			r.add(checkOID(t, i), check.Name, schemaOID(t.Schema), "c", false, false, !check.NotValid, tableOID(t), 0, 0, 0, 0,
 				" ", " ", " ", ordinals(t.Ordinals(check.Columns), "{", ",", "}"), nil, check.Expr)
 		}
+		for _, k := range s.foreignKeysOf(t) {
+			r.add(k.oid, k.Key.Name, schemaOID(t.Schema), "f", false, false, !k.Key.NotValid, tableOID(t), 0, k.parentKey.oid, 0, tableOID(k.Parent),
+				actionCodes[k.Key.OnUpdate], actionCodes[k.Key.OnDelete], "s", ordinals(k.ChildOrdinals(), "{", ",", "}"), ordinals(k.ParentOrdinals(), "{", ",", "}"), nil)
+		}
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/sql"
 	"skein/sql/bind"
 )
 
@@ -23,7 +22,7 @@ func (s *State) definition(t *catalog.Table) string {
 	if t.View != nil {
 		return bind.FormatCreateView(t, s.Meta.Relation)
 	}
-	return sql.FormatCreateTable(t)
+	return bind.FormatCreateTableIn(t, s.Meta.Relation)
 }
 
 // ViewQueries lists the queries of the views that the state's session sees.

@@ -51,6 +51,8 @@ func (a *alterer) add(action AlterAction) error {
 			}
 		case pgquery.ConstrType_CONSTR_CHECK, pgquery.ConstrType_CONSTR_PRIMARY, pgquery.ConstrType_CONSTR_UNIQUE:
 			a.later = append(a.later, func() error { return a.addConstraint(k, []string{action.Name}) })
+		case pgquery.ConstrType_CONSTR_FOREIGN:
+			a.last = append(a.last, func() error { return a.addForeignKey(k, []string{action.Name}) })
 		}
 	}
 	return a.fill(c)
@@ -125,6 +127,7 @@ func (a *alterer) drop(action AlterAction) error {
 	}
 	t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return slices.Contains(k.Columns, t.ColumnID(at)) })
 	t.Indexes = slices.DeleteFunc(t.Indexes, func(x catalog.Index) bool { return slices.Contains(x.Columns, t.ColumnID(at)) })
+	t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return slices.Contains(k.Columns, t.ColumnID(at)) })
 	t.Columns = slices.Concat(t.Columns[:at], t.Columns[at+1:])
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&before, t.PrimaryKey), t.SameColumns(&before, t.Partitioning.Columns)
 	a.plan.Actions = append(a.plan.Actions, action)
@@ -237,6 +240,9 @@ func (a *alterer) dropIdentity(c *catalog.Column, cmd *pgquery.AlterTableCmd) (e
 func (a *alterer) setExpression(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 	if c.Generated == "" {
 		return a.columnError(sqlstate.ObjectNotInState, c.Name, "is not a generated column")
+	}
+	if err := a.keepsForeignKeys(c); err != nil {
+		return err
 	}
 	a.needs(ByRewrite)
 	a.plan.values[c.ID] = &planner.Literal{DataType: c.Type}

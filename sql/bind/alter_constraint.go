@@ -15,14 +15,18 @@ import (
 func (a *alterer) alterConstraint(cmd *pgquery.AlterTableCmd) error {
 	a.needs(ByDefinition)
 	switch at, k := a.checkNamed(cmd.Name), cmd.Def.GetConstraint(); {
+	case k.GetContype() == pgquery.ConstrType_CONSTR_FOREIGN:
+		a.last = append(a.last, func() error { return a.addForeignKey(k, syntax.Strings(k.FkAttrs)) })
 	case k != nil:
 		a.later = append(a.later, func() error { return a.addConstraint(k, syntax.Strings(k.Keys)) })
 	case cmd.Subtype == pgquery.AlterTableType_AT_ValidateConstraint:
-		a.later = append(a.later, func() error { return a.validate(cmd.Name) })
+		a.last = append(a.last, func() error { return a.validate(cmd.Name) })
 	case at >= 0:
 		a.table.Checks = slices.Delete(a.table.Checks, at, at+1)
 	case a.table.IndexNamed(cmd.Name) >= 0:
 		a.table.Indexes = slices.DeleteFunc(a.table.Indexes, func(x catalog.Index) bool { return x.Name == cmd.Name })
+	case a.table.ForeignKeyNamed(cmd.Name) >= 0:
+		a.table.ForeignKeys = slices.DeleteFunc(a.table.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Name == cmd.Name })
 	case a.isKeyName(cmd.Name):
 		a.dropKey()
 	case !cmd.MissingOk:
@@ -57,9 +61,14 @@ func (a *alterer) addConstraint(k *pgquery.Constraint, columns []string) error {
 }
 
 func (a *alterer) validate(name string) error {
-	switch at := a.checkNamed(name); {
+	switch at, foreign := a.checkNamed(name), a.table.ForeignKeyNamed(name); {
+	case foreign >= 0:
+		if key := &a.table.ForeignKeys[foreign]; key.NotValid {
+			key.NotValid, a.plan.ForeignKeys = false, append(a.plan.ForeignKeys, *key)
+			a.needs(ByValidation)
+		}
 	case a.isKeyName(name) || a.table.IndexNamed(name) >= 0:
-		return sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a CHECK constraint", name, a.table.Name)
+		return sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a CHECK constraint or a foreign key", name, a.table.Name)
 	case at < 0:
 		return a.noConstraint(name)
 	case a.table.Checks[at].NotValid:
@@ -123,6 +132,10 @@ func (a *alterer) renameConstraint(from, to string) error {
 	}
 	if at := a.table.IndexNamed(from); at >= 0 {
 		a.table.Indexes[at].Name = to
+		return nil
+	}
+	if at := a.table.ForeignKeyNamed(from); at >= 0 {
+		a.table.ForeignKeys[at].Name = to
 		return nil
 	}
 	at := a.checkNamed(from)

@@ -36,6 +36,12 @@ type AlterPlan struct {
 	Restarts map[catalog.SequenceID]int64
 	// Unique are the new unique indexes. The stored rows must have no duplicates in them.
 	Unique []catalog.Index
+	// ForeignKeys are those that the stored rows must be checked against.
+	ForeignKeys []catalog.ForeignKey
+	// Parents are the other tables that new foreign keys reference.
+	Parents []catalog.TableID
+	// Cascade allows the table to lose a key that foreign keys reference. They are then dropped.
+	Cascade bool
 
 	values  map[int]planner.Expr // of new and converted columns by id, over the old columns
 	notNull []int                // ids of the columns to validate
@@ -56,12 +62,15 @@ type alterer struct {
 	old  *catalog.Table
 	// later are the steps that run once all columns are there.
 	later []func() error
+	// last are those that run once all keys are there.
+	last []func() error
 }
 
 // Plan applies the actions to a copy of a table's description.
 func (s *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, error) {
 	t := *old
 	t.Columns, t.Checks, t.Indexes = slices.Clone(t.Columns), slices.Clone(t.Checks), slices.Clone(t.Indexes)
+	t.ForeignKeys = slices.Clone(t.ForeignKeys)
 	t.AssignColumnIDs()
 	b := newBinder(ctx, s.origin.Statement(), s.origin.Session, s.origin.Tables, nil)
 	a := &alterer{
@@ -72,8 +81,9 @@ func (s *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, 
 		if err := a.apply(action); err != nil {
 			return nil, err
 		}
+		a.plan.Cascade = a.plan.Cascade || action.Cascade
 	}
-	for _, step := range append(a.later, a.checkKeys, a.checkIndexes, a.verifyExpressions) {
+	for _, step := range append(slices.Concat(a.later, a.last), a.checkKeys, a.checkIndexes, a.verifyExpressions) {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -102,7 +112,7 @@ func (a *alterer) apply(action AlterAction) error {
 }
 
 func (a *alterer) applyToColumn(action AlterAction) error {
-	if a.old.HasRowExpressions() || len(a.old.Indexes) > 0 || action.Kind == AlterColumn {
+	if a.old.HasRowExpressions() || len(a.old.Indexes) > 0 || len(a.old.ForeignKeys) > 0 || action.Kind == AlterColumn {
 		a.needs(ByDefinition)
 	}
 	if action.Kind == AddColumn {
@@ -127,11 +137,11 @@ func (a *alterer) applyToColumn(action AlterAction) error {
 	return columnAlterations[action.cmd.Subtype](a, &a.table.Columns[at], action.cmd)
 }
 
-// Copy returns the table that a rewrite fills. It lacks the constraints that stored rows
-// need not satisfy.
+// Copy returns the table that a rewrite fills. It lacks the foreign keys, and the other
+// constraints that stored rows need not satisfy.
 func (p *AlterPlan) Copy(locked *catalog.Table) *catalog.Table {
 	t := *p.Table
-	t.Layout, t.WriteEpoch, t.Tablets, t.Lock = 0, 0, nil, locked.Lock
+	t.Layout, t.WriteEpoch, t.Tablets, t.ForeignKeys, t.Lock = 0, 0, nil, nil, locked.Lock
 	t.Checks = slices.DeleteFunc(slices.Clone(t.Checks), func(c catalog.Check) bool { return c.NotValid })
 	t.Indexes = slices.DeleteFunc(slices.Clone(t.Indexes), func(x catalog.Index) bool { return x.NotValid })
 	for _, from := range p.Table.Tablets {

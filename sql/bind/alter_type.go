@@ -36,6 +36,11 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 	if def.RawDefault == nil && arrow.TypeEqual(was.Type, c.Type) && (c.MaxLength == 0 || was.MaxLength > 0 && was.MaxLength <= c.MaxLength) {
 		return nil
 	}
+	if def.RawDefault != nil || !arrow.IsSignedInteger(was.Type.ID()) || !arrow.IsSignedInteger(c.Type.ID()) {
+		if err := a.keepsForeignKeys(c); err != nil {
+			return err
+		}
+	}
 	a.needs(ByRewrite)
 	if a.plan.values[c.ID], err = a.converted(&was, c, def.RawDefault); err != nil {
 		return err

@@ -54,7 +54,7 @@ type AlterAction struct {
 	// Quiet is IF NOT EXISTS or IF EXISTS.
 	Quiet bool
 	On    bool // of SetAutoSplit
-	// Cascade drops the views that use a dropped column.
+	// Cascade drops the views and foreign keys that use a dropped column or constraint.
 	Cascade bool
 	// Replicas is the count of SetReplicas.
 	Replicas int
@@ -93,8 +93,8 @@ func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error
 			out.Actions = append(out.Actions, actions...)
 			continue
 		case pgquery.AlterTableType_AT_AddConstraint, pgquery.AlterTableType_AT_DropConstraint, pgquery.AlterTableType_AT_ValidateConstraint:
-			action = AlterAction{Kind: AlterConstraint, Name: cmd.Name, cmd: cmd}
-			if k := cmd.Def.GetConstraint(); k != nil && k.Contype != pgquery.ConstrType_CONSTR_CHECK && k.Contype != pgquery.ConstrType_CONSTR_PRIMARY && k.Contype != pgquery.ConstrType_CONSTR_UNIQUE {
+			action = AlterAction{Kind: AlterConstraint, Name: cmd.Name, Cascade: cmd.Behavior == pgquery.DropBehavior_DROP_CASCADE, cmd: cmd}
+			if k := cmd.Def.GetConstraint(); k.GetContype() == pgquery.ConstrType_CONSTR_EXCLUSION {
 				err = b.Unsupported(k.Location, "%s", constraintName(k.Contype))
 			}
 		default:

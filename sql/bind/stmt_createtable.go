@@ -66,7 +66,7 @@ func (b *ddlBinder) createTable(stmt *pgquery.CreateStmt) (*CreateTable, error) 
 	if err != nil {
 		return nil, err
 	}
-	for _, step := range []func() error{c.columns, c.tableConstraints, c.checkKey, c.checkIndexes, c.readOptions, c.partition} {
+	for _, step := range []func() error{c.columns, c.tableConstraints, c.checkKey, c.checkIndexes, c.foreignKeys, c.readOptions, c.partition} {
 		if err := step(); err != nil {
 			return nil, err
 		}

@@ -67,7 +67,7 @@ func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		if t.System {
 			return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: no statement creates it", t.QualifiedName())
 		}
-		ddl := FormatCreateTable(t)
+		ddl := FormatCreateTableIn(t, b.RelationByID)
 		if t.View != nil {
 			ddl = FormatCreateView(t, b.RelationByID)
 		}
@@ -132,8 +132,14 @@ func (b *binder) list(query string) (Statement, error) {
 
 // FormatCreateTable writes the canonical CREATE TABLE statement of a table,
 // with every default visible. Binding it yields the same table without ids;
-// a table that is not placed yet counts as one tablet.
+// a table that is not placed yet counts as one tablet. It omits the foreign keys
+// that reference other tables.
 func FormatCreateTable(t *catalog.Table) string {
+	return FormatCreateTableIn(t, func(catalog.TableID) *catalog.Table { return nil })
+}
+
+// FormatCreateTableIn is FormatCreateTable with the foreign keys whose parents relation finds.
+func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
 	var out strings.Builder
 	name := quoteIdent(t.Name)
 	if t.Schema == "" || t.Temporary != nil {
@@ -162,6 +168,15 @@ func FormatCreateTable(t *catalog.Table) string {
 	}
 	for _, check := range t.Checks {
 		fmt.Fprintf(&out, ",\n    CONSTRAINT %s %s", quoteIdent(check.Name), FormatCheck(check))
+	}
+	for _, key := range t.ForeignKeys {
+		r := catalog.Reference{Key: key, Child: t, Parent: t}
+		if key.Parent != 0 {
+			r.Parent = relation(key.Parent)
+		}
+		if r.Parent != nil && r.Fits() {
+			fmt.Fprintf(&out, ",\n    CONSTRAINT %s %s", quoteIdent(key.Name), FormatForeignKey(r))
+		}
 	}
 	out.WriteString("\n)")
 	p := &t.Partitioning

@@ -18,7 +18,7 @@ type DropTable struct {
 	IfExists bool
 	// Views is the kind of the relations, or "" for tables.
 	Views catalog.RelationKind
-	// Cascade also removes the views that depend on them.
+	// Cascade also removes the views and foreign keys that depend on them.
 	Cascade bool
 }
 

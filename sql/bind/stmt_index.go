@@ -59,6 +59,8 @@ func (b *ddlBinder) createIndex(stmt *pgquery.IndexStmt) (*CreateIndex, error) {
 type DropIndex struct {
 	Names    []TableName
 	IfExists bool
+	// Cascade also drops the foreign keys that need the indexes.
+	Cascade bool
 
 	origin *binder
 }
@@ -69,7 +71,7 @@ func (b *ddlBinder) dropIndex(stmt *pgquery.DropStmt) (*DropIndex, error) {
 	if err := b.OnlyFields(stmt, "objects", "remove_type", "behavior", "missing_ok", "concurrent"); err != nil {
 		return nil, err
 	}
-	d := &DropIndex{IfExists: stmt.MissingOk, origin: b.lookup}
+	d := &DropIndex{IfExists: stmt.MissingOk, Cascade: stmt.Behavior == pgquery.DropBehavior_DROP_CASCADE, origin: b.lookup}
 	for _, o := range stmt.Objects {
 		name, err := NameOf(syntax.Strings(o.GetList().GetItems()))
 		if err != nil {
@@ -88,7 +90,7 @@ func (d *DropIndex) From(t *catalog.Table, name string) (*AlterTable, error) {
 	}
 	drop := &pgquery.AlterTableCmd{Subtype: pgquery.AlterTableType_AT_DropConstraint, Name: name, MissingOk: d.IfExists}
 	return &AlterTable{
-		Name: TableName{t.Schema, t.Name}, IfExists: d.IfExists, origin: d.origin, Actions: []AlterAction{{Kind: AlterConstraint, Name: name, cmd: drop}},
+		Name: TableName{t.Schema, t.Name}, IfExists: d.IfExists, origin: d.origin, Actions: []AlterAction{{Kind: AlterConstraint, Name: name, Cascade: d.Cascade, cmd: drop}},
 	}, nil
 }
 

@@ -31,13 +31,15 @@ const (
 //   - the tablet and the id of the stored row, which are NULL for an insert;
 //   - one value per column of the table: the new row, or the old row of a delete;
 //   - the action;
-//   - with Returning, the columns of USING.
+//   - with Returning, the columns of USING;
+//   - the old values of the Referenced columns.
 //
 // Returning's columns are Source's after the first two.
 type Merge struct {
-	Table     *catalog.Table
-	Source    planner.Node
-	Returning *Returning
+	Table      *catalog.Table
+	Source     planner.Node
+	Returning  *Returning
+	Referenced []int // as in Update
 }
 
 func (*Merge) explainable() {}
@@ -97,6 +99,10 @@ func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
 		if out.Returning, err = m.returned(rows); err != nil {
 			return nil, err
 		}
+	}
+	out.Referenced = b.referenced(m.table, nil)
+	for _, at := range out.Referenced {
+		rows.Exprs, rows.Names = append(rows.Exprs, planner.ColumnOf(m.joined, at)), append(rows.Names, m.table.Columns[at].Name)
 	}
 	out.Source = b.Build.WithCTEs(rows)
 	return out, nil

@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -14,7 +16,6 @@ import (
 func init() {
 	register((*binder).updateRows)
 	register((*binder).deleteRows)
-	register((*binder).truncate)
 }
 
 // Update changes rows of Table. The columns of Source are the tablet and the
@@ -29,6 +30,9 @@ type Update struct {
 	// of the repetitions is as good as another.
 	Joined    bool
 	Returning *Returning
+	// Referenced are the ordinals of columns that foreign keys reference. Source ends with
+	// their old values.
+	Referenced []int
 }
 
 func (*Update) explainable() {}
@@ -48,10 +52,11 @@ func (u *Update) substitute(s *substitution) (Statement, error) {
 // columns and those of USING. Returning's columns are Source's after the first
 // two.
 type Delete struct {
-	Table     *catalog.Table
-	Source    planner.Node
-	Joined    bool // as in Update
-	Returning *Returning
+	Table      *catalog.Table
+	Source     planner.Node
+	Joined     bool // as in Update
+	Returning  *Returning
+	Referenced []int // as in Update
 }
 
 func (*Delete) explainable() {}
@@ -65,15 +70,6 @@ func (d *Delete) substitute(s *substitution) (Statement, error) {
 	out.Returning, err = s.returning(d.Returning)
 	return &out, err
 }
-
-// Truncate empties tables.
-type Truncate struct {
-	Tables []*catalog.Table
-	// RestartIdentity restarts the sequences that the tables own.
-	RestartIdentity bool
-}
-
-func (t *Truncate) substitute(*substitution) (Statement, error) { return t, nil }
 
 // Returning is a RETURNING clause. Its expressions are over the rows that the
 // statement wrote or deleted; see the statement for their columns.
@@ -153,6 +149,14 @@ func (c *change) columns(of []querybind.ScopeColumn) []querybind.Target {
 	return out
 }
 
+// oldValues are stored columns of the changed row.
+func (c *change) oldValues(ordinals []int) (out []querybind.Target) {
+	for _, at := range ordinals {
+		out = append(out, c.columns(c.From.Scope.Relations[0].Columns[at:at+1])...)
+	}
+	return out
+}
+
 func (c *change) projectTargets(targets []querybind.Target) planner.Node {
 	p := &planner.Project{Input: c.Node}
 	for _, t := range targets {
@@ -184,7 +188,8 @@ func (b *binder) deleteRows(stmt *pgquery.DeleteStmt) (*Delete, error) {
 			return nil, err
 		}
 	}
-	out.Source = c.Build.WithCTEs(c.projectTargets(targets))
+	out.Referenced = b.referenced(c.table, nil)
+	out.Source = c.Build.WithCTEs(c.projectTargets(append(targets, c.oldValues(out.Referenced)...)))
 	return out, nil
 }
 
@@ -254,7 +259,8 @@ func (b *binder) updateRows(stmt *pgquery.UpdateStmt) (*Update, error) {
 			return nil, err
 		}
 	}
-	out.Source = c.Build.WithCTEs(c.projectTargets(append(targets, row...)))
+	out.Referenced = b.referenced(c.table, out.Columns)
+	out.Source = c.Build.WithCTEs(c.projectTargets(slices.Concat(targets, row, c.oldValues(out.Referenced))))
 	return out, nil
 }
 
@@ -394,26 +400,6 @@ func (b *binder) returning(list []*pgquery.Node, names *querybind.Scope) (*Retur
 		fields[i] = arrow.Field{Name: t.Name, Type: e.Type(), Nullable: e.Nullable()}
 	}
 	out.Schema = arrow.NewSchema(fields, nil)
-	return out, nil
-}
-
-// truncate binds TRUNCATE.
-func (b *binder) truncate(stmt *pgquery.TruncateStmt) (*Truncate, error) {
-	if err := b.OnlyFields(stmt, "relations", "behavior", "restart_seqs"); err != nil {
-		return nil, err
-	}
-	out := &Truncate{RestartIdentity: stmt.RestartSeqs}
-	for _, n := range stmt.Relations {
-		r := n.GetRangeVar()
-		if err := b.CheckTableRef(r); err != nil {
-			return nil, err
-		}
-		t, err := b.TargetTable(r)
-		if err != nil {
-			return nil, err
-		}
-		out.Tables = append(out.Tables, t)
-	}
 	return out, nil
 }
 

@@ -27,7 +27,8 @@ func (c *creation) columnConstraints(def *pgquery.ColumnDef, at int) (err error)
 			err = c.valueSource(column, k)
 		case pgquery.ConstrType_CONSTR_PRIMARY:
 			err = c.primaryKey(k, []int{at})
-		case pgquery.ConstrType_CONSTR_CHECK, pgquery.ConstrType_CONSTR_UNIQUE:
+		case pgquery.ConstrType_CONSTR_CHECK, pgquery.ConstrType_CONSTR_UNIQUE, pgquery.ConstrType_CONSTR_FOREIGN:
+		case pgquery.ConstrType_CONSTR_ATTR_NOT_DEFERRABLE, pgquery.ConstrType_CONSTR_ATTR_IMMEDIATE: // as all constraints are
 		default:
 			err = c.Unsupported(k.Location, "%s", constraintName(k.Contype))
 		}
@@ -64,10 +65,7 @@ func (c *creation) valueSource(column *catalog.Column, k *pgquery.Constraint) er
 }
 
 func constraintName(t pgquery.ConstrType) string {
-	switch t {
-	case pgquery.ConstrType_CONSTR_FOREIGN:
-		return "a foreign key (REFERENCES)"
-	case pgquery.ConstrType_CONSTR_EXCLUSION:
+	if t == pgquery.ConstrType_CONSTR_EXCLUSION {
 		return "an exclusion constraint"
 	}
 	return "a deferrable constraint"
@@ -90,7 +88,7 @@ func (c *creation) tableConstraints() (err error) {
 			}
 		}
 		switch k := n.GetConstraint(); {
-		case k == nil:
+		case k == nil, k.Contype == pgquery.ConstrType_CONSTR_FOREIGN:
 		case k.Contype == pgquery.ConstrType_CONSTR_CHECK:
 			_, err = c.check(k)
 		case k.Contype == pgquery.ConstrType_CONSTR_UNIQUE:
@@ -144,7 +142,7 @@ func (c *creation) checkNamed(name string) int {
 }
 
 func (c *creation) hasConstraint(name string) bool {
-	return c.isKeyName(name) || c.checkNamed(name) >= 0 || c.table.IndexNamed(name) >= 0
+	return c.isKeyName(name) || c.checkNamed(name) >= 0 || c.table.IndexNamed(name) >= 0 || c.table.ForeignKeyNamed(name) >= 0
 }
 
 func (c *creation) unusedName(name string, location int32) error {

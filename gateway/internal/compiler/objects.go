@@ -11,13 +11,18 @@ import (
 )
 
 var (
-	_ bind.ViewCatalog   = bindCatalog{}
-	_ bind.ObjectCatalog = bindCatalog{}
-	_ bind.FileCatalog   = bindCatalog{}
+	_ bind.ViewCatalog      = bindCatalog{}
+	_ bind.ObjectCatalog    = bindCatalog{}
+	_ bind.ReferenceCatalog = bindCatalog{}
+	_ bind.FileCatalog      = bindCatalog{}
 )
 
 func (c bindCatalog) Relation(id catalog.TableID) *catalog.Table {
 	return c.in.Catalog(c.compiler.cluster.Current()).Relation(id)
+}
+
+func (c bindCatalog) ReferencesTo(id catalog.TableID) []catalog.Reference {
+	return c.in.Catalog(c.compiler.cluster.Current()).ReferencesTo(id)
 }
 
 func (c bindCatalog) RelationOID(ctx context.Context, schema, name string) (int64, error) {

@@ -132,8 +132,8 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 			return err
 		}
 	}
-	if to.Prepared != "" {
-		view.Uncommitted = []*pb.Uncommitted{{Prepared: to.Prepared}}
+	if to.Validation != nil {
+		view.Uncommitted = []*pb.Uncommitted{to.Validation}
 		ctx = context.WithValue(ctx, validatingKey{}, true)
 	}
 	snap := c.cluster.Current()

@@ -7,6 +7,7 @@ import (
 
 	"skein/columnar"
 	"skein/flightproto"
+	"skein/flightproto/pb"
 )
 
 // BatchFunc receives a query's batches in order. A batch is valid only during the
@@ -17,8 +18,8 @@ type BatchFunc func(*columnar.Batch) error
 type Sink struct {
 	// Snapshot is the read timestamp. With 0, each attempt takes a new one.
 	Snapshot uint64
-	// Prepared, if not "", is the transaction that the query validates.
-	Prepared string
+	// Validation, if not nil, names the prepared transaction that the query validates.
+	Validation *pb.Uncommitted
 	// Schema is the schema that Message expects.
 	Schema *arrow.Schema
 	// Batch receives decoded batches.

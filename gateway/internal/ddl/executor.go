@@ -46,9 +46,15 @@ func (e *Executor) CreateTable(ctx context.Context, t *catalog.Table, hidden boo
 		return nil, err
 	}
 	var reply consensus.TableReply
-	err := e.cluster.Meta(ctx, consensus.MetaCreateTable, consensus.CreateTable{
-		RequestID: cluster.NewID(), Table: t, Hidden: hidden, CreatedUnixMS: time.Now().UnixMilli(),
-	}, &reply)
+	var parents []catalog.TableID
+	for _, key := range t.ForeignKeys {
+		parents = append(parents, key.Parent)
+	}
+	err := e.WithParentsLocked(ctx, parents, func(ctx context.Context, epochs []uint64) error {
+		return e.cluster.Meta(ctx, consensus.MetaCreateTable, consensus.CreateTable{
+			RequestID: cluster.NewID(), Table: t, Hidden: hidden, CreatedUnixMS: time.Now().UnixMilli(), ParentLocks: epochs,
+		}, &reply)
+	})
 	if err != nil {
 		return nil, err
 	}

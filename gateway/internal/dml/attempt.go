@@ -38,6 +38,7 @@ func (e *Executor) changeRows(ctx context.Context, r Request, run attemptFunc) (
 		done, err = e.attempts(ctx, r, run)
 	}
 	id, begins := r.ID, errors.Is(err, errNeedsTransaction)
+	locks = locks || errors.Is(err, errNeedsLocks)
 	for round := 1; err != nil && ctx.Err() == nil && (round == 1 && begins || round <= changeAttempts && lostRace(err)); round++ {
 		if round > 2 {
 			retry.Sleep(ctx, retry.Jitter(changePause<<round))
@@ -55,16 +56,16 @@ func (e *Executor) changeRows(ctx context.Context, r Request, run attemptFunc) (
 	return done, retry.Cause(ctx, err)
 }
 
-// locksValues reports whether a statement must lock the values that it gives to a unique index.
-// It would otherwise overtake an open transaction that has written one of them.
+// locksValues reports whether a statement must lock the values that it gives to a unique index or
+// a foreign key. It would otherwise overtake an open transaction that has written one of them.
 func locksValues(statement sql.Bound) bool {
 	switch b := statement.(type) {
 	case *sql.Insert:
-		return b.Table.HasUniqueIndex() && !producesRows(b.Source)
+		return (b.Table.HasUniqueIndex() || len(b.Table.ForeignKeys) > 0) && !producesRows(b.Source)
 	case *sql.Update:
-		return slices.ContainsFunc(b.Table.Indexes, func(x catalog.Index) bool {
-			return x.Unique && slices.ContainsFunc(b.Columns, func(at int) bool { return slices.Contains(x.Columns, b.Table.ColumnID(at)) })
-		})
+		assigns := func(ids []int) bool { return b.Table.MayChange(b.Table.Ordinals(ids), b.Columns) }
+		return slices.ContainsFunc(b.Table.Indexes, func(x catalog.Index) bool { return x.Unique && assigns(x.Columns) }) ||
+			slices.ContainsFunc(b.Table.ForeignKeys, func(k catalog.ForeignKey) bool { return assigns(k.Columns) })
 	}
 	return false
 }
@@ -83,7 +84,7 @@ func (e *Executor) attempts(ctx context.Context, r Request, run attemptFunc) (do
 		r.Analysis.Reset()
 		c := &change{executor: e, id: fmt.Sprintf("%s-%d", r.ID, attempt), st: st, run: run, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
 		once := func(ctx context.Context) (err error) {
-			done, err = run(ctx, c, r.Sets)
+			done, err = c.runWithActions(ctx, r.Sets)
 			return err
 		}
 		if in == nil {
@@ -96,6 +97,7 @@ func (e *Executor) attempts(ctx context.Context, r Request, run attemptFunc) (do
 			e.cluster.RequestStatus()
 			return done, nil
 		}
+		done.Returning.Close() // A foreign key may have failed after the statement.
 		if ctx.Err() != nil {
 			return Result{}, retry.Cause(ctx, err)
 		}
@@ -135,7 +137,7 @@ func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result,
 	all := Result{}
 	for i, set := range sets {
 		step := &change{executor: c.executor, id: fmt.Sprintf("%s.%d", c.id, i+1), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
-		one, err := c.run(ctx, step, [][]*planner.Literal{set})
+		one, err := step.runWithActions(ctx, [][]*planner.Literal{set})
 		if err != nil {
 			all.Returning.Close()
 			c.w, c.upserts = step.w, step.upserts

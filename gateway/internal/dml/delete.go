@@ -32,12 +32,19 @@ func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
 		return err
 	}
+	watch, err := c.watchKeys(ctx, b.Referenced)
+	if err != nil {
+		return err
+	}
 	return c.query(ctx, b.Source, func(rows *columnar.Batch) error {
 		rows, err := once.first(rows)
 		if err != nil {
 			return err
 		}
 		if err := c.w.Delete(rows); err != nil {
+			return err
+		}
+		if err := watch.deleted(ctx, rows); err != nil {
 			return err
 		}
 		c.removed += int64(rows.Rows())

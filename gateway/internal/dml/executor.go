@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
@@ -56,12 +57,12 @@ func New(cfg Config) *Executor {
 }
 
 // Query is a txn.QueryFunc.
-func (e *Executor) Query(ctx context.Context, root planner.Node, prepared string, emit func(*columnar.Batch) error) error {
+func (e *Executor) Query(ctx context.Context, root planner.Node, validation *pb.Uncommitted, emit func(*columnar.Batch) error) error {
 	optimized, err := e.compiler.Optimize(ctx, root)
 	if err != nil {
 		return err
 	}
-	return e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Prepared: prepared})
+	return e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Validation: validation})
 }
 
 // Request is one execution of a statement.
@@ -100,6 +101,9 @@ type change struct {
 	result   *RowBuffer
 	memory   int64 // bytes that the statement may hold
 	removed  int64 // rows that were deleted and not replaced
+
+	removals removals // of referenced keys
+	depth    int      // how many ON UPDATE actions have led to this change
 
 	// These serve a data-modifying WITH.
 	results   *coordinator.Results

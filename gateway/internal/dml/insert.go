@@ -74,7 +74,7 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 	case conflict == nil:
 	case stores && conflict.Set == nil && conflict.Keys == nil:
 		c.w.OnConflict = pb.WriteHeader_IGNORE
-	case stores && conflict.Replace:
+	case stores && conflict.Replace && len(c.changedByUpsert(ctx, first)) == 0:
 		c.w.OnConflict = pb.WriteHeader_REPLACE
 		if len(sets) == 1 {
 			once := c.withGenerated(ctx, c.onceEach(write))

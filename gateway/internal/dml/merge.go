@@ -31,18 +31,23 @@ func (c *change) mergeRows(ctx context.Context, bound sql.Bound) error {
 	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
 		return err
 	}
+	watch, err := c.watchKeys(ctx, b.Referenced)
+	if err != nil {
+		return err
+	}
 	once, width := c.rowSet(true), len(b.Table.Columns)
 	// A nil selection would mean all rows.
-	deleted, written := []int32{}, []int32{}
+	deleted, written, dropped, updated := []int32{}, []int32{}, []int32{}, []int32{}
 	return c.query(ctx, b.Source, func(rows *columnar.Batch) error {
-		deleted, written = deleted[:0], written[:0]
+		deleted, written, dropped, updated = deleted[:0], written[:0], dropped[:0], updated[:0]
 		_ = batchutil.EachRow(rows, func(row int) error {
-			action := rows.Cols[2+width].BytesAt(row)
-			if string(action) != bind.MergeInsert {
-				deleted = append(deleted, int32(row))
-			}
-			if string(action) != bind.MergeDelete {
-				written = append(written, int32(row))
+			switch at := int32(row); string(rows.Cols[2+width].BytesAt(row)) {
+			case bind.MergeInsert:
+				written = append(written, at)
+			case bind.MergeDelete:
+				deleted, dropped = append(deleted, at), append(dropped, at)
+			default:
+				deleted, written, updated = append(deleted, at), append(written, at), append(updated, at)
 			}
 			return nil
 		})
@@ -60,7 +65,13 @@ func (c *change) mergeRows(ctx context.Context, bound sql.Bound) error {
 		if err := c.write(ctx, &columnar.Batch{Cols: rows.Cols[2 : 2+width], Len: rows.Len, Sel: written}); err != nil {
 			return err
 		}
-		c.removed += int64(rows.Rows() - len(written))
+		if err := watch.deleted(ctx, &columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: dropped}); err != nil {
+			return err
+		}
+		if err := watch.updated(ctx, &columnar.Batch{Cols: rows.Cols[2:], Len: rows.Len, Sel: updated}); err != nil {
+			return err
+		}
+		c.removed += int64(len(dropped))
 		return c.returnStored(ctx, &columnar.Batch{Cols: rows.Cols[2:], Len: rows.Len, Sel: rows.Sel})
 	})
 }

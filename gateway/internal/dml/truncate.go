@@ -2,22 +2,28 @@ package dml
 
 import (
 	"context"
+	"slices"
 
+	"skein/catalog"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/gateway/internal/unique"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
-// Truncate empties tables. Outside a transaction, each table commits by itself.
+// Truncate empties tables. Outside a transaction, each table commits by itself, unless a foreign
+// key references one of them.
 func (e *Executor) Truncate(ctx context.Context, r Request) error {
-	if txn.From(ctx) != nil {
-		_, err := e.changeRows(ctx, r, attemptDeleteAll)
-		return err
-	}
-	for _, t := range r.Statement.Bound.Statement.(*bind.Truncate).Tables {
+	tables := r.Statement.Bound.Statement.(*bind.Truncate).Tables
+	referenced := func(t *catalog.Table) bool { return len(e.cluster.Current().Meta.ReferencesTo(t.ID)) > 0 }
+	for _, t := range tables {
 		for attempt := 1; ; attempt++ {
+			if txn.From(ctx) != nil || slices.ContainsFunc(tables, referenced) || referenced(t) {
+				_, err := e.changeRows(ctx, r, attemptDeleteAll)
+				return err
+			}
 			err := e.cluster.ReportDropped(ctx, e.txns.Truncate(ctx, t), t)
 			if err == nil {
 				break
@@ -39,9 +45,17 @@ func (e *Executor) Truncate(ctx context.Context, r Request) error {
 
 // attemptDeleteAll runs TRUNCATE as a DELETE of the rows that the transaction sees.
 func attemptDeleteAll(ctx context.Context, c *change, _ [][]*planner.Literal) (Result, error) {
+	if txn.From(ctx) == nil {
+		return Result{}, errNeedsLocks
+	}
 	for _, t := range c.st.Bound.Statement.(*bind.Truncate).Tables {
-		all := &planner.Scan{Table: t, Alias: t.Name, Projection: []int{planner.TabletColumn, planner.RowIDColumn}}
-		if _, err := c.together(ctx, t, nil, func(ctx context.Context, _ [][]*planner.Literal) error { return c.query(ctx, all, c.w.Delete) }); err != nil {
+		_, err := c.together(ctx, t, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
+			for _, r := range c.executor.txns.Catalog(txn.From(ctx)).ReferencesTo(t.ID) {
+				c.w.RemoveKeys(r, unique.Many())
+			}
+			return c.query(ctx, &planner.Scan{Table: t, Alias: t.Name, Projection: []int{planner.TabletColumn, planner.RowIDColumn}}, c.w.Delete)
+		})
+		if err != nil {
 			return Result{}, err
 		}
 	}

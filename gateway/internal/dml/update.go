@@ -31,6 +31,10 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
 		return err
 	}
+	watch, err := c.watchKeys(ctx, b.Referenced)
+	if err != nil {
+		return err
+	}
 	return c.query(ctx, b.Source, func(rows *columnar.Batch) error {
 		rows, err := once.first(rows)
 		if err != nil {
@@ -43,6 +47,10 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 		if err := c.write(ctx, &columnar.Batch{Cols: row[:len(b.Table.Columns)], Len: rows.Len, Sel: rows.Sel}); err != nil {
 			return err
 		}
-		return c.returnStored(ctx, &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel})
+		rows = &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel}
+		if err := watch.updated(ctx, rows); err != nil {
+			return err
+		}
+		return c.returnStored(ctx, rows)
 	})
 }

@@ -68,6 +68,7 @@ type upsert struct {
 	keys  [][]int           // one, unless set is nil
 	set   []*exec.Evaluator // over stored and incoming columns; nil: DO NOTHING
 	where *exec.Evaluator   // nil: all
+	watch *keyWatch         // of the keys that set may change
 	// later says that other sets of parameters came before this statement.
 	later bool
 
@@ -82,10 +83,28 @@ func (c *change) upsertRows(ctx context.Context, b *sql.Insert, later bool) erro
 		return err
 	}
 	u.keys = conflictKeys(b)
+	if u.watch, err = c.watchKeys(ctx, c.changedByUpsert(ctx, b)); err != nil {
+		return err
+	}
 	if err := c.query(ctx, b.Source, c.withGenerated(ctx, u.add)); err != nil {
 		return err
 	}
 	return u.flush(ctx)
+}
+
+// changedByUpsert returns the ordinals of the referenced columns that ON CONFLICT may change.
+func (c *change) changedByUpsert(ctx context.Context, b *sql.Insert) []int {
+	if b.Conflict.Set == nil {
+		return nil
+	}
+	assigned := []int{}
+	for at, value := range b.Conflict.Set {
+		column, ok := value.(*planner.Column)
+		if kept := ok && (column.Index == at || column.Index == len(b.Table.Columns)+at && slices.Contains(conflictKeys(b)[0], at)); !kept {
+			assigned = append(assigned, at)
+		}
+	}
+	return c.referencedColumns(ctx, b.Table, assigned)
 }
 
 func (c *change) newUpsert(conflict *sql.OnConflict, later bool) (*upsert, error) {
@@ -308,6 +327,15 @@ func (u *upsert) update(ctx context.Context, row, stored *columnar.Batch, match 
 	}
 	if err := batchutil.EachRow(row, func(at int) error { mark(at); return nil }); err != nil {
 		return err
+	}
+	if u.watch != nil {
+		both := &columnar.Batch{Len: row.Len, Sel: row.Sel, Cols: slices.Clone(row.Cols)}
+		for _, at := range u.watch.referenced {
+			both.Cols = append(both.Cols, columnar.Gather(stored.Cols[at], match, nil))
+		}
+		if err := u.watch.updated(ctx, both); err != nil {
+			return err
+		}
 	}
 	return u.c.insertRows(ctx, row)
 }

@@ -221,65 +221,6 @@ func (s *sqlService) DoGetTableTypes(context.Context) (*arrow.Schema, <-chan fli
 	return oneBatch(b.NewRecordBatch())
 }
 
-func (s *sqlService) GetFlightInfoPrimaryKeys(_ context.Context, _ flightsql.TableRef, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return infoFor(d, schema_ref.PrimaryKeys), nil
-}
-
-func (s *sqlService) DoGetPrimaryKeys(ctx context.Context, ref flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	tables, err := s.visibleTables(ctx)
-	if err != nil {
-		return nil, nil, s.fail(ctx, err)
-	}
-	b := array.NewRecordBuilder(memory.DefaultAllocator, schema_ref.PrimaryKeys)
-	defer b.Release()
-	for _, t := range tables {
-		if t.Name != ref.Table || !inCatalog(ref.Catalog) || (ref.DBSchema != nil && *ref.DBSchema != t.Schema) {
-			continue
-		}
-		for i, c := range t.PrimaryKey {
-			b.Field(0).(*array.StringBuilder).Append(catalogName)
-			b.Field(1).(*array.StringBuilder).Append(t.Schema)
-			b.Field(2).(*array.StringBuilder).Append(t.Name)
-			b.Field(3).(*array.StringBuilder).Append(t.Columns[c].Name)
-			b.Field(4).(*array.Int32Builder).Append(int32(i + 1))
-			b.Field(5).(*array.StringBuilder).Append(t.PrimaryKeyName())
-		}
-	}
-	return oneBatch(b.NewRecordBatch())
-}
-
-// Skein has no foreign keys, so the three key listings are empty.
-
-func (s *sqlService) GetFlightInfoExportedKeys(_ context.Context, _ flightsql.TableRef, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return infoFor(d, schema_ref.ExportedKeys), nil
-}
-
-func (s *sqlService) DoGetExportedKeys(context.Context, flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return emptyBatch(schema_ref.ExportedKeys)
-}
-
-func (s *sqlService) GetFlightInfoImportedKeys(_ context.Context, _ flightsql.TableRef, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return infoFor(d, schema_ref.ImportedKeys), nil
-}
-
-func (s *sqlService) DoGetImportedKeys(context.Context, flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return emptyBatch(schema_ref.ImportedKeys)
-}
-
-func (s *sqlService) GetFlightInfoCrossReference(_ context.Context, _ flightsql.CrossTableRef, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return infoFor(d, schema_ref.CrossReference), nil
-}
-
-func (s *sqlService) DoGetCrossReference(context.Context, flightsql.CrossTableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return emptyBatch(schema_ref.CrossReference)
-}
-
-func emptyBatch(schema *arrow.Schema) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
-	defer b.Release()
-	return oneBatch(b.NewRecordBatch())
-}
-
 func (s *sqlService) GetFlightInfoSqlInfo(_ context.Context, _ flightsql.GetSqlInfo, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	return infoFor(d, schema_ref.SqlInfo), nil
 }

@@ -111,7 +111,7 @@ func syntaxInfo() map[flightsql.SqlInfo]any {
 		flightsql.SqlInfoSupportsNonNullableColumns:                          true,
 		flightsql.SqlInfoSupportedGrammar:                                    int32(grammarBits),
 		flightsql.SqlInfoANSI92SupportedLevel:                                int32(ansi92Bits),
-		flightsql.SqlInfoSupportsIntegrityEnhancementFacility:                false,
+		flightsql.SqlInfoSupportsIntegrityEnhancementFacility:                true,
 		flightsql.SqlInfoOuterJoinsSupportLevel:                              int32(outerJoinBits),
 		flightsql.SqlInfoSchemaTerm:                                          "schema",
 		flightsql.SqlInfoProcedureTerm:                                       "procedure",

@@ -247,6 +247,14 @@ func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.
 		return 0, sqlstate.New(sqlstate.ActiveTransaction, "an ingest with a write id or a conflict mode cannot run inside a transaction").
 			WithHint("Ingest into a temporary table, and use INSERT ... ON CONFLICT.")
 	}
+	if target.onConflict == pb.WriteHeader_REPLACE {
+		for _, r := range l.cluster.Current().Meta.ReferencesTo(table.ID) {
+			if r.ParentKeyName() != r.Parent.PrimaryKeyName() {
+				return 0, sqlstate.New(sqlstate.FeatureNotSupported, "an ingest cannot replace rows of table %s, because foreign key %q references other columns than its primary key",
+					table.QualifiedName(), r.Key.Name).WithHint("Ingest into a temporary table, and use INSERT ... ON CONFLICT.")
+			}
+		}
+	}
 	w, err := l.txns.BeginIn(ctx, table)
 	if err != nil {
 		return 0, err

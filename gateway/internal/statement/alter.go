@@ -84,7 +84,7 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 	if plan.Method >= bind.ByDefinition {
 		request.Definition = &consensus.Definition{
 			Version: t.Version, Columns: plan.Table.Columns, Checks: plan.Table.Checks, Indexes: plan.Table.Indexes,
-			KeyName: plan.Table.KeyName, Restarts: plan.Restarts,
+			ForeignKeys: plan.Table.ForeignKeys, KeyName: plan.Table.KeyName, Restarts: plan.Restarts, Cascade: plan.Cascade,
 		}
 	}
 	if plan.Method < bind.ByValidation || txn.From(ctx) != nil { // which refuses all but renames
@@ -93,16 +93,18 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 	if plan.Method == bind.ByValidation && len(plan.Unique) == 1 && len(b.Actions) == 1 && len(plan.Actions) == 0 {
 		return addUniqueOnline(ctx, e, plan, t, request)
 	}
-	return e.ddl.WithWriteLock(ctx, t, func(ctx context.Context, locked *catalog.Table) error {
-		prepare := validateRows
-		if plan.Method == bind.ByRewrite {
-			prepare = rewriteRows
-		}
-		if err := prepare(ctx, e, plan, locked); err != nil {
-			return err
-		}
-		request.Definition.Version, request.Definition.Unlock = locked.Version, true
-		return e.ddl.AlterTable(ctx, request)
+	return e.ddl.WithParentsLocked(ctx, plan.Parents, func(ctx context.Context, epochs []uint64) error {
+		return e.ddl.WithWriteLock(ctx, t, func(ctx context.Context, locked *catalog.Table) error {
+			prepare := validateRows
+			if plan.Method == bind.ByRewrite {
+				prepare = rewriteRows
+			}
+			if err := prepare(ctx, e, plan, locked); err != nil {
+				return err
+			}
+			request.Definition.Version, request.Definition.Unlock, request.Definition.ParentLocks = locked.Version, true, epochs
+			return e.ddl.AlterTable(ctx, request)
+		})
 	})
 }
 
@@ -136,7 +138,10 @@ func validateRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked
 			return cmp.Or(err, v.Failure)
 		}
 	}
-	return findDuplicates(ctx, e, plan, locked)
+	if err := findDuplicates(ctx, e, plan, locked); err != nil {
+		return err
+	}
+	return findOrphans(ctx, e, plan, plan, locked)
 }
 
 // rewriteRows fills the copy of a locked table.
@@ -149,6 +154,11 @@ func rewriteRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked 
 	if err != nil {
 		return err
 	}
-	_, err = e.dml.Fill(ctx, dml.Request{ID: cluster.NewID()}, target, rows)
-	return err
+	if _, err = e.dml.Fill(ctx, dml.Request{ID: cluster.NewID()}, target, rows); err != nil || len(plan.ForeignKeys) == 0 {
+		return err
+	}
+	if target, err = e.cluster.LatestTable(ctx, target); err != nil {
+		return err
+	}
+	return findOrphans(ctx, e, plan, &bind.AlterPlan{}, target)
 }

@@ -108,7 +108,7 @@ func addUniqueOnline(ctx context.Context, e *Executor, plan *bind.AlterPlan, t *
 			indexes = slices.Delete(indexes, at, at+1)
 		}
 		return e.ddl.AlterTable(ctx, consensus.AlterTable{RequestID: cluster.NewID(), ID: now.ID, Definition: &consensus.Definition{
-			Version: now.Version, Columns: now.Columns, Checks: now.Checks, Indexes: indexes, KeyName: now.KeyName,
+			Version: now.Version, Columns: now.Columns, Checks: now.Checks, Indexes: indexes, ForeignKeys: now.ForeignKeys, KeyName: now.KeyName,
 		}})
 	})
 	if err != nil {
@@ -146,7 +146,7 @@ func findDuplicates(ctx context.Context, e *Executor, plan *bind.AlterPlan, stor
 			return err
 		}
 		columns := plan.Table.Ordinals(x.Columns)
-		err = e.dml.Query(ctx, unique.Duplicates(rows, columns), "", func(b *columnar.Batch) error {
+		err = e.dml.Query(ctx, unique.Duplicates(rows, columns), nil, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				return sqlstate.New(sqlstate.UniqueViolation, "could not create unique index %q", x.Name).
 					WithDetail("%s is duplicated.", plan.Table.DescribeKey(columns, catalog.AppendKey(nil, b.Cols[:len(columns)], row))).

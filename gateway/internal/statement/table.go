@@ -26,7 +26,8 @@ func init() {
 
 // CreateTable runs CREATE TABLE.
 func createTable(ctx context.Context, e *Executor, b *bind.CreateTable) error {
-	if b.Replace || txn.From(ctx) != nil {
+	// createHidden checks the name first, so IF NOT EXISTS locks no parent in vain.
+	if b.Replace || txn.From(ctx) != nil || len(b.Table.ForeignKeys) > 0 {
 		err := createHidden(ctx, e, b, func(*catalog.Table) error { return nil })
 		if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
 			return nil
@@ -101,9 +102,9 @@ func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 	if in := txn.From(ctx); in != nil && len(tables) > 0 {
 		return in.Define(ctx, consensus.CatalogChange{Drop: &request})
 	}
-	// A cluster without views and sequences may have workers of a release that lacks this command.
-	isView := func(t *catalog.Table) bool { return t.View != nil }
-	if len(tables) > 0 && (len(e.cluster.Current().Meta.Sequences) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), isView)) {
+	// A cluster without views, sequences and foreign keys may have workers of a release that lacks this command.
+	depends := func(t *catalog.Table) bool { return t.View != nil || len(t.ForeignKeys) > 0 }
+	if len(tables) > 0 && (len(e.cluster.Current().Meta.Sequences) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), depends)) {
 		return e.cluster.Apply(ctx, consensus.MetaDropRelations, request)
 	}
 	for _, t := range tables {

@@ -12,7 +12,7 @@ import (
 	"skein/sqlstate"
 )
 
-// decide commits a staged transaction. With several participants or new unique keys, it prepares
+// decide commits a staged transaction. With several participants or with constraints to check, it prepares
 // and validates it, takes a commit timestamp above every clock seen, and commits
 // the primary: that is the commit point. Participants that do not hear of the
 // decision ask the primary themselves, so failing to tell them is no error. They

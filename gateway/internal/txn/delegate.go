@@ -151,6 +151,7 @@ func (w *Writer) Delegate(ctx context.Context, to *planner.WriteTarget, run func
 	}
 	w.delegated = true
 	w.noteKeys(nil)
+	w.noteReferences(nil)
 	w.startHeartbeat(ctx)
 	stop := w.keepRenewing(ctx)
 	err = run(header, func(b *columnar.Batch) error { return w.record(parts, b) })

@@ -117,7 +117,7 @@ func (t *Transaction) addWriter(ctx context.Context, g *Group, writes *tableWrit
 	if err != nil {
 		return false, err
 	}
-	w.parent, w.held, w.rows, w.keys = t.id, writes.buffer, int64(writes.rows), writes.newKeys
+	w.parent, w.held, w.rows, w.keys, w.references = t, writes.buffer, int64(writes.rows), writes.newKeys, writes.references
 	for ordinal, tablet := range table.Tablets {
 		from := writes.tablets[tablet.ID]
 		if from == nil {

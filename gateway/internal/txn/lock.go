@@ -32,6 +32,7 @@ const (
 type claim struct {
 	rows   roaring64.Bitmap // committed rows that it deletes or locks
 	keys   [][]byte         // of buffered rows
+	shared [][]byte         // referenced keys that must stay
 	staged bool             // its staged rows have new keys
 }
 
@@ -46,18 +47,18 @@ func (c claims) of(id catalog.TabletID) *claim {
 
 // lock waits for the locks of a statement, and reports its conflicts. It goes through the
 // tablets in order, so that single statements do not deadlock.
-func (t *Transaction) lock(ctx context.Context, w *Writer, wanted claims) error {
+func (t *Transaction) lock(ctx context.Context, table *catalog.Table, noWait bool, wanted claims) error {
 	if len(wanted) == 0 {
 		return nil
 	}
-	all, err := t.writesTo(w.table)
+	all, err := t.writesTo(table)
 	if err != nil {
 		return err
 	}
 	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); limit > 0 {
 		// gRPC would pass a deadline to the worker, whose error could arrive before this cause.
 		expired := sqlstate.New(sqlstate.LockNotAvailable,
-			"a row of table %s stayed locked for longer than the lock timeout of %s", w.table.QualifiedName(), limit)
+			"a row of table %s stayed locked for longer than the lock timeout of %s", table.QualifiedName(), limit)
 		var cancel context.CancelCauseFunc
 		ctx, cancel = context.WithCancelCause(ctx)
 		defer cancel(nil)
@@ -65,29 +66,30 @@ func (t *Transaction) lock(ctx context.Context, w *Writer, wanted claims) error 
 	}
 	mode, snapshot := pb.LockRequest_WAIT, t.Snapshot()
 	switch {
-	case t.created(w.table.ID):
+	case t.created(table.ID):
 		mode, snapshot = pb.LockRequest_CHECK, math.MaxUint64
 	case t.optimistic:
 		mode = pb.LockRequest_CHECK
-	case w.NoWait:
+	case noWait:
 		mode = pb.LockRequest_NO_WAIT
 	}
 	var taken error // A changed row on a later tablet may be its cause.
 	for _, id := range slices.Sorted(maps.Keys(wanted)) {
 		c := wanted[id]
-		if (mode == pb.LockRequest_CHECK || c.rows.IsEmpty()) && len(c.keys) == 0 && !c.staged {
+		if (mode == pb.LockRequest_CHECK || c.rows.IsEmpty()) && len(c.keys)+len(c.shared) == 0 && !c.staged {
 			continue
 		}
 		request := &pb.LockRequest{
-			TransactionId: t.id, TableId: uint64(w.table.ID), MetadataVersion: max(w.table.Version, w.table.Layout), Snapshot: snapshot,
-			Uncommitted: &pb.Uncommitted{TabletId: uint64(id)}, Rows: flightproto.EncodeRowSet(&c.rows), Keys: c.keys, CheckStaged: c.staged, Mode: mode,
+			TransactionId: t.id, TableId: uint64(table.ID), MetadataVersion: max(table.Version, table.Layout), Snapshot: snapshot,
+			Uncommitted: &pb.Uncommitted{TabletId: uint64(id)}, Rows: flightproto.EncodeRowSet(&c.rows), Keys: c.keys, SharedKeys: c.shared,
+			CheckStaged: c.staged, Mode: mode,
 		}
 		if len(c.keys) > 0 || c.staged {
 			request.Uncommitted = uncommitted(all, id)
 		}
 		response, err := t.requestLocks(ctx, request)
 		if err == nil {
-			err = lockError(w.table, response)
+			err = lockError(table, response)
 		}
 		if errors.Is(err, ErrKeyTaken) {
 			taken = err

@@ -37,8 +37,8 @@ func (w *Writer) restart() bool {
 		return false
 	}
 	txn := cluster.NewID()
-	if w.parent != "" {
-		txn = flightproto.SubtransactionID(w.parent, txn)
+	if w.parent != nil {
+		txn = flightproto.SubtransactionID(w.parent.id, txn)
 	}
 	if w.named != nil {
 		if txn = w.named.transactions(w.table, w.named.Attempt)[1]; txn == w.txn {

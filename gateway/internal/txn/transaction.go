@@ -186,8 +186,8 @@ func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error)
 	return retry.Cause(ctx, f(ctx))
 }
 
-// Write runs f, which writes or changes the catalog, as a unit. If f fails, it is undone and
-// the transaction goes on. Calls may nest.
+// Write runs f, which writes or changes the catalog, as a unit, and then checks the foreign keys.
+// If either fails, f is undone and the transaction goes on. Calls may nest.
 func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) error {
 	t.mu.Lock()
 	readOnly := t.readOnly
@@ -198,7 +198,11 @@ func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) 
 	return t.inTurn(ctx, func(ctx context.Context) error {
 		at := len(t.levels)
 		t.levels = append(t.levels, &level{})
-		if err := f(ctx); err != nil {
+		err := f(ctx)
+		if err == nil {
+			err = t.checkReferences(ctx, t.levels[at])
+		}
+		if err != nil {
 			t.undo(at)
 			return err
 		}

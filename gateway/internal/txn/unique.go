@@ -3,29 +3,20 @@ package txn
 import (
 	"context"
 	"encoding/binary"
-	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
-	"skein/gateway/internal/retry"
 	"skein/gateway/internal/unique"
-	"skein/planner"
 	"skein/sqlstate"
 )
 
 // A write that gives new values to a unique index is validated between its prepare and its
 // commit. That alone keeps the index unique. A Transaction also locks and checks the values of
 // each statement, so that writers queue and the statement reports the error.
-
-// QueryFunc optimizes and runs a query in the transaction of ctx. If prepared is not "", the
-// query reads the validation snapshots of that transaction instead.
-type QueryFunc func(ctx context.Context, root planner.Node, prepared string, emit func(*columnar.Batch) error) error
-
-// SetQueryFunc must be called before the first write.
-func (m *Manager) SetQueryFunc(query QueryFunc) { m.query = query }
 
 // newKeys has the values that rows give to the unique indexes of a table, by place in Table.Indexes.
 type newKeys map[int]*unique.Keys
@@ -48,9 +39,7 @@ func (k *newKeys) merge(other newKeys) {
 
 // assigns reports whether a write may give new values to some columns.
 func (w *Writer) assigns(columns []int) bool {
-	return w.Assigned == nil || slices.ContainsFunc(columns, func(at int) bool {
-		return slices.Contains(w.Assigned, at) || w.table.Columns[at].Generated != ""
-	})
+	return w.Assigned == nil || w.table.MayChange(columns, w.Assigned)
 }
 
 // noteKeys records the unique keys of rows. Nil stands for rows that the gateway does not see.
@@ -66,40 +55,15 @@ func (w *Writer) noteKeys(rows *columnar.Batch) {
 	}
 }
 
-// validates reports whether the transaction that w decides must be validated.
-func (w *Writer) validates() bool {
-	return len(w.keys) > 0 || slices.ContainsFunc(w.peers, func(peer *Writer) bool { return len(peer.keys) > 0 })
-}
-
-// validate fails if a prepared row collides with a committed or a prepared one.
-func (w *Writer) validate(ctx context.Context) error {
-	for _, writer := range append([]*Writer{w}, w.peers...) {
-		for attempt := 1; len(writer.keys) > 0; attempt++ {
-			table, ok := w.cluster.Current().TableByID(writer.table.ID) // with its present tablets
-			if !ok || table.Version != writer.table.Version {
-				return tabletsChanged(writer.table)
-			}
-			err := w.manager.collisions(With(ctx, nil), table, writer.keys, w.txn)
-			if err == nil {
-				break
-			}
-			if attempt == retry.MaxAttempts || !retry.NeedsReplan(err) || w.cluster.Backoff(ctx, attempt, err) != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // collisions fails if one of the transaction's staged rows shares a unique key with another row.
-func (m *Manager) collisions(ctx context.Context, table *catalog.Table, keys newKeys, prepared string) error {
+func (m *Manager) collisions(ctx context.Context, table *catalog.Table, keys newKeys, validation *pb.Uncommitted) error {
 	for i, x := range table.Indexes {
 		if keys[i] == nil {
 			continue
 		}
 		root, err := unique.Collisions(table, x, keys[i])
 		if root != nil {
-			err = m.query(ctx, root, prepared, func(b *columnar.Batch) error {
+			err = m.query(ctx, root, validation, func(b *columnar.Batch) error {
 				found, err := batchutil.Compact(b)
 				if err != nil || found.Len == 0 {
 					return err
@@ -152,7 +116,7 @@ func (m *Manager) taken(ctx context.Context, table *catalog.Table, keys newKeys)
 		root, err := unique.Lookup(table, columns, columns, keys[i])
 		if root != nil {
 			var key []byte
-			err = m.query(ctx, root, "", func(b *columnar.Batch) error {
+			err = m.query(ctx, root, nil, func(b *columnar.Batch) error {
 				return batchutil.EachRow(b, func(row int) error {
 					if key = catalog.AppendKey(key[:0], b.Cols, row); written[string(key)] {
 						return unique.Violation(table, x, key)
@@ -168,15 +132,11 @@ func (m *Manager) taken(ctx context.Context, table *catalog.Table, keys newKeys)
 	return nil
 }
 
-// checkTimeKey has the timestamp that a check reads at. Such a read leaves the snapshot movable.
-type checkTimeKey struct{}
-
-// checkLatest runs a check of unique keys on the latest rows and the transaction's own. The error
-// has ErrKeyTaken if the check passes on the snapshot.
-func (t *Transaction) checkLatest(ctx context.Context, check func(context.Context) error) error {
-	ctx = With(ctx, t)
-	err := check(context.WithValue(ctx, checkTimeKey{}, t.manager.cluster.Now()))
-	if sqlstate.CodeOf(err) == sqlstate.UniqueViolation && check(context.WithValue(ctx, checkTimeKey{}, t.Snapshot())) == nil {
+// checkUnique runs a check of unique keys with checkLatest. The error has ErrKeyTaken if the check
+// passes on the snapshot.
+func (t *Transaction) checkUnique(ctx context.Context, check func(context.Context) error) error {
+	concurrent, err := t.checkLatest(ctx, sqlstate.UniqueViolation, check)
+	if concurrent {
 		return keyTaken{err}
 	}
 	return err

@@ -41,15 +41,15 @@ type Writer struct {
 	autoCommit bool
 	// grouped: the transaction is a Group's. delegated: workers have staged its rows.
 	grouped, delegated bool
-	// in is the Transaction that Commit adds to, or nil. parent is the id of the Transaction
-	// whose locks the writer shares.
-	in     *Transaction
-	parent string
+	// in is the Transaction that Commit adds to, or nil. parent is the Transaction whose
+	// locks the writer shares, or nil.
+	in, parent *Transaction
 	// Assigned, if not nil, says that every row written replaces a deleted one, from which it
 	// differs only in these columns and the generated ones.
-	Assigned []int
-	keys     newKeys
-	peers    []*Writer // the other writers of the Group that this one decides for
+	Assigned   []int
+	keys       newKeys
+	references references
+	peers      []*Writer // the other writers of the Group that this one decides for
 	// OnlyLock makes Delete lock rows instead, in a Transaction. With NoWait, it fails if
 	// another transaction has locked one.
 	OnlyLock, NoWait bool
@@ -159,6 +159,7 @@ func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
 func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
 	w.rows += int64(b.Rows())
 	w.noteKeys(b)
+	w.noteReferences(b)
 	if w.held == nil && w.streaming() {
 		return w.stream(ctx, b)
 	}

@@ -37,6 +37,8 @@ type tableWrites struct {
 	bytes   int64               // of the buffer
 	tablets map[catalog.TabletID]*tabletWrites
 	newKeys newKeys
+	// unchecked becomes part of references when its statement ends.
+	references, unchecked references
 }
 
 type tabletWrites struct {
@@ -65,6 +67,7 @@ func (w *tableWrites) add(later *tableWrites) {
 		maps.Copy(w.keys, later.keys)
 	}
 	w.newKeys.merge(later.newKeys)
+	w.references.merge(later.references)
 	for id, from := range later.tablets {
 		to := w.tablet(id)
 		to.staged = append(to.staged, from.staged...)
@@ -131,7 +134,7 @@ func (t *Transaction) subtransaction(table *catalog.Table) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.in, w.grouped, w.parent = t, true, t.id
+	w.in, w.grouped, w.parent = t, true, t
 	w.txn = flightproto.SubtransactionID(t.id, cluster.NewID())
 	w.DisablePresplit() // the tablets that a split makes cannot be read at the snapshot
 	return w, nil
@@ -158,7 +161,7 @@ func (t *Transaction) add(ctx context.Context, w *Writer) error {
 	if err := t.addRows(ctx, w, top, wanted); err != nil {
 		return err
 	}
-	if !w.OnlyLock {
+	if top.unchecked.merge(w.references); !w.OnlyLock {
 		t.update(func() { t.written += max(w.rows, int64(w.deleted)) })
 	}
 	if t.held < holdRows && t.heldBytes < holdBytes {
@@ -179,8 +182,8 @@ func (t *Transaction) addRows(ctx context.Context, w *Writer, top *tableWrites, 
 	early := len(w.keys) > 0 && !large && w.keys.listed()
 	if early {
 		w.claimValues(wanted)
-		if err = t.lock(ctx, w, wanted); err == nil {
-			err = t.checkLatest(ctx, func(ctx context.Context) error { return t.manager.taken(ctx, w.table, w.keys) })
+		if err = t.lock(ctx, w.table, w.NoWait, wanted); err == nil {
+			err = t.checkUnique(ctx, func(ctx context.Context) error { return t.manager.taken(ctx, w.table, w.keys) })
 		}
 		clear(wanted)
 	}
@@ -192,12 +195,12 @@ func (t *Transaction) addRows(ctx context.Context, w *Writer, top *tableWrites, 
 		err = t.addBuffered(w, top, wanted)
 	}
 	if err == nil {
-		err = t.lock(ctx, w, wanted)
+		err = t.lock(ctx, w.table, w.NoWait, wanted)
 	}
 	if top.newKeys.merge(w.keys); err != nil || early || len(w.keys) == 0 {
 		return err
 	}
-	return t.checkLatest(ctx, func(ctx context.Context) error { return t.manager.collisions(ctx, w.table, w.keys, "") })
+	return t.checkUnique(ctx, func(ctx context.Context) error { return t.manager.collisions(ctx, w.table, w.keys, nil) })
 }
 
 // committedRows returns the ids that are not those of the transaction's own rows.

@@ -14,7 +14,7 @@ const (
 	maxBytes = 4 << 20
 )
 
-// Keys are the values that a write gives to one unique key. If there are too many, it lists none.
+// Keys are the values that a write gives to one key, or takes from it. If there are too many, it lists none.
 type Keys struct {
 	batches     []*columnar.Batch // dense, with the key's columns
 	rows, bytes int
@@ -29,7 +29,7 @@ func (k *Keys) Listed() bool { return !k.many }
 
 // Add copies the key's columns of some rows.
 func (k *Keys) Add(rows *columnar.Batch, columns []int) {
-	if k.many {
+	if k.many || rows.Rows() == 0 {
 		return
 	}
 	key := &columnar.Batch{Cols: Columns(rows, columns), Len: rows.Len, Sel: rows.Sel}
@@ -54,6 +54,15 @@ func (k *Keys) Encoded() (keys [][]byte) {
 		}
 	}
 	return keys
+}
+
+// Set returns the keys of Encoded as a set.
+func (k *Keys) Set() map[string]bool {
+	set := make(map[string]bool, k.rows)
+	for _, key := range k.Encoded() {
+		set[string(key)] = true
+	}
+	return set
 }
 
 // Columns returns some columns of a batch.

@@ -3,6 +3,8 @@ package unique
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/arrowconv"
@@ -50,10 +52,24 @@ func (k *Keys) literals(at int, c *catalog.Column) (list []*planner.Literal, err
 			if err != nil {
 				return nil, err
 			}
-			seen[string(key)], list = true, append(list, value)
+			if seen[string(key)] = true; inRange(value) {
+				list = append(list, value)
+			}
 		}
 	}
 	return list, nil
+}
+
+// inRange reports whether a literal's type can hold its value, which may come from a wider integer.
+func inRange(value *planner.Literal) bool {
+	n, _ := value.Value.(int64)
+	switch value.DataType.ID() {
+	case arrow.INT16:
+		return n == int64(int16(n))
+	case arrow.INT32:
+		return n == int64(int32(n))
+	}
+	return true
 }
 
 // Duplicates returns the query for one value that several rows have in some columns.
@@ -63,15 +79,31 @@ func Duplicates(rows planner.Node, columns []int) planner.Node {
 
 // repeated groups rows by a key, and keeps the groups of several rows. The calls follow the count.
 func repeated(rows planner.Node, columns []int, calls ...planner.AggCall) planner.Node {
+	groups := &planner.Aggregate{
+		Input: WithoutNulls(rows, columns), GroupBy: columns,
+		Calls: append([]planner.AggCall{{Func: planner.Count, Arg: columns[0], DataType: catalog.BigInt, Name: "count"}}, calls...),
+	}
+	return &planner.Filter{Input: groups, Predicate: atLeast(groups, len(columns), 2)}
+}
+
+// WithoutNulls keeps the rows that have a value in each of some columns.
+func WithoutNulls(rows planner.Node, columns []int) planner.Node {
 	var present []planner.Expr
 	for _, at := range columns {
 		present = append(present, call("is not null", planner.ColumnOf(rows.Schema(), at)))
 	}
-	groups := &planner.Aggregate{
-		Input: &planner.Filter{Input: rows, Predicate: planner.And(present...)}, GroupBy: columns,
-		Calls: append([]planner.AggCall{{Func: planner.Count, Arg: columns[0], DataType: catalog.BigInt, Name: "count"}}, calls...),
-	}
-	return &planner.Filter{Input: groups, Predicate: atLeast(groups, len(columns), 2)}
+	return &planner.Filter{Input: rows, Predicate: planner.And(present...)}
+}
+
+// OwnRows keeps the transaction's own rows. The last column has the row ids.
+func OwnRows(rows planner.Node) planner.Node {
+	return &planner.Filter{Input: rows, Predicate: atLeast(rows, rows.Schema().NumFields()-1, storage.UncommittedRow)}
+}
+
+// WithoutPrepared drops the rows of other prepared transactions. The last column has the row ids.
+func WithoutPrepared(rows planner.Node) planner.Node {
+	id := rows.Schema().NumFields() - 1
+	return &planner.Filter{Input: rows, Predicate: call("or", call("not", atLeast(rows, id, storage.PreparedRow)), atLeast(rows, id, storage.UncommittedRow))}
 }
 
 // Collisions returns the query for one value that a transaction's own row shares with another
@@ -88,7 +120,7 @@ func Collisions(t *catalog.Table, x catalog.Index, keys *Keys) (planner.Node, er
 		own := &planner.Scan{Table: t, Alias: t.Name, Projection: projection}
 		rows = &planner.Join{
 			Kind: planner.SemiJoin, On: on, Left: &planner.Scan{Table: t, Alias: t.Name, Projection: slices.Clone(projection)},
-			Right: &planner.Filter{Input: own, Predicate: atLeast(own, n, storage.UncommittedRow)},
+			Right: OwnRows(own),
 		}
 	}
 	if rows == nil || err != nil {

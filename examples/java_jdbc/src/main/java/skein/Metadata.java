@@ -70,6 +70,19 @@ public final class Metadata {
         same(List.of(), column(data.getTables(null, "public", "meta_geese", new String[] {"SYSTEM TABLE"}), "TABLE_NAME"));
     }
 
+    private static void foreignKeys(DatabaseMetaData data) throws SQLException {
+        try (var statement = data.getConnection().createStatement()) {
+            statement.executeUpdate("CREATE TABLE meta_sightings (r BIGINT, y INTEGER, FOREIGN KEY (r, y) REFERENCES meta_geese ON DELETE CASCADE)");
+            same(List.of("r", "y"), column(data.getImportedKeys(null, "public", "meta_sightings"), "FKCOLUMN_NAME"));
+            same(List.of("ring", "year"), column(data.getExportedKeys(null, "public", "meta_geese"), "PKCOLUMN_NAME"));
+            try (ResultSet key = data.getCrossReference(null, "public", "meta_geese", null, "public", "meta_sightings")) {
+                same(true, key.next());
+                same(DatabaseMetaData.importedKeyCascade, key.getInt("DELETE_RULE"));
+            }
+            statement.executeUpdate("DROP TABLE meta_sightings");
+        }
+    }
+
     private static void columns(DatabaseMetaData data) throws SQLException {
         same(List.of("ring", "year", "name", "mass"), column(data.getColumns("skein", "public", "meta_geese", "%"), "COLUMN_NAME"));
         try (ResultSet mass = data.getColumns(null, "public", "meta_geese", "mass")) {
@@ -84,6 +97,7 @@ public final class Metadata {
         same(List.of(), column(data.getImportedKeys(null, "public", "meta_geese"), "FKCOLUMN_NAME"));
         same(List.of(), column(data.getExportedKeys(null, "public", "meta_geese"), "FKCOLUMN_NAME"));
         same(List.of(), column(data.getCrossReference(null, "public", "meta_geese", null, "public", "meta_geese"), "FKCOLUMN_NAME"));
+        foreignKeys(data);
         // The driver answers these by itself, with nothing.
         same(List.of(), column(data.getTypeInfo(), "TYPE_NAME"));
         same(List.of(), column(data.getIndexInfo(null, "public", "meta_geese", false, true), "INDEX_NAME"));

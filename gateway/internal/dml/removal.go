@@ -1,0 +1,176 @@
+package dml
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/txn"
+	"skein/gateway/internal/unique"
+)
+
+// errNeedsLocks says that a statement removes referenced keys, which only a transaction can lock.
+var errNeedsLocks = fmt.Errorf("%w with locks", errNeedsTransaction)
+
+// removal is the values that one statement takes from some referenced columns, either by deleting
+// rows or by updating them.
+type removal struct {
+	references []catalog.Reference // all have the same ParentColumns
+	updates    bool
+	keys       unique.Keys
+	// rows has each old key, followed by the new one after an update. It is nil if all the
+	// references have NO ACTION.
+	rows   *catalog.Table
+	append coordinator.BatchFunc
+}
+
+func (r *removal) action(key catalog.ForeignKey) catalog.ReferentialAction {
+	if r.updates {
+		return key.OnUpdate
+	}
+	return key.OnDelete
+}
+
+// removals are those of one statement.
+type removals struct {
+	list    []*removal
+	results *coordinator.Results // holds their rows; nil until there are any
+}
+
+func (r *removals) close() {
+	if r.results != nil {
+		_ = r.results.Close() // A spill file that stays is removed at the next start.
+	}
+	*r = removals{}
+}
+
+// keyWatch finds the referenced keys that the rows of a statement lose. A nil keyWatch does nothing.
+type keyWatch struct {
+	c          *change
+	referenced []int                 // ordinals of the columns whose old values the rows have
+	groups     [][]catalog.Reference // by their ParentColumns
+}
+
+// watchKeys returns the keyWatch of some columns of the writer's table, or nil if no foreign key
+// references them.
+func (c *change) watchKeys(ctx context.Context, referenced []int) (*keyWatch, error) {
+	if len(referenced) == 0 {
+		return nil, nil
+	}
+	w, table := &keyWatch{c: c, referenced: referenced}, c.w.Table()
+	for _, r := range c.executor.txns.Catalog(txn.From(ctx)).ReferencesTo(table.ID) {
+		if slices.ContainsFunc(table.Ordinals(r.Key.ParentColumns), func(at int) bool { return !slices.Contains(referenced, at) }) {
+			continue
+		}
+		if at := slices.IndexFunc(w.groups, func(g []catalog.Reference) bool { return slices.Equal(g[0].Key.ParentColumns, r.Key.ParentColumns) }); at >= 0 {
+			w.groups[at] = append(w.groups[at], r)
+		} else {
+			w.groups = append(w.groups, []catalog.Reference{r})
+		}
+	}
+	switch {
+	case len(w.groups) == 0:
+		return nil, nil
+	case txn.From(ctx) == nil:
+		return nil, errNeedsLocks
+	}
+	return w, nil
+}
+
+// referencedColumns returns the ordinals of the keys of a table that foreign keys reference and
+// that an update of some columns may change. With nil it returns all of them.
+func (c *change) referencedColumns(ctx context.Context, table *catalog.Table, assigned []int) (ordinals []int) {
+	for _, r := range c.executor.txns.Catalog(txn.From(ctx)).ReferencesTo(table.ID) {
+		if key := table.Ordinals(r.Key.ParentColumns); !slices.Contains(key, -1) && (assigned == nil || table.MayChange(key, assigned)) {
+			ordinals = append(ordinals, key...)
+		}
+	}
+	slices.Sort(ordinals)
+	return slices.Compact(ordinals)
+}
+
+// deleted takes rows that end with the old values.
+func (w *keyWatch) deleted(ctx context.Context, rows *columnar.Batch) error {
+	if w == nil || rows.Rows() == 0 {
+		return nil
+	}
+	return w.note(ctx, rows, false)
+}
+
+// updated takes rows that begin with the table's new columns and end with the old values.
+func (w *keyWatch) updated(ctx context.Context, rows *columnar.Batch) error {
+	if w == nil || rows.Rows() == 0 {
+		return nil
+	}
+	return w.c.withGenerated(ctx, func(ctx context.Context, rows *columnar.Batch) error { return w.note(ctx, rows, true) })(rows)
+}
+
+func (w *keyWatch) note(ctx context.Context, rows *columnar.Batch, updates bool) (err error) {
+	old := rows.Cols[len(rows.Cols)-len(w.referenced):]
+	for _, group := range w.groups {
+		key := w.c.w.Table().Ordinals(group[0].Key.ParentColumns)
+		lost, places := &columnar.Batch{Len: rows.Len, Sel: make([]int32, 0, rows.Rows())}, make([]int, len(key))
+		for i, at := range key {
+			lost.Cols, places[i] = append(lost.Cols, old[slices.Index(w.referenced, at)]), i
+		}
+		if updates {
+			lost.Cols = append(lost.Cols, unique.Columns(rows, key)...)
+		}
+		var before, after []byte
+		_ = batchutil.EachRow(rows, func(row int) error {
+			if updates {
+				before, after = catalog.AppendKey(before[:0], lost.Cols[:len(key)], row), catalog.AppendKey(after[:0], lost.Cols[len(key):], row)
+			}
+			if !unique.HasNull(lost.Cols[:len(key)], row) && (!updates || !bytes.Equal(before, after)) {
+				lost.Sel = append(lost.Sel, int32(row))
+			}
+			return nil
+		})
+		if len(lost.Sel) == 0 {
+			continue
+		}
+		var keys unique.Keys
+		keys.Add(lost, places)
+		w.c.w.RemoveKeys(group[0], &keys)
+		r := w.c.removal(ctx, group, updates)
+		if r.keys.Merge(&keys); r.rows != nil {
+			err = errors.Join(err, r.append(lost))
+		}
+	}
+	return err
+}
+
+// removal finds or adds one of the statement's.
+func (c *change) removal(ctx context.Context, group []catalog.Reference, updates bool) *removal {
+	all, first := &c.removals, group[0]
+	for _, r := range all.list {
+		if known := r.references[0]; r.updates == updates && known.Parent.ID == first.Parent.ID && slices.Equal(known.Key.ParentColumns, first.Key.ParentColumns) {
+			return r
+		}
+	}
+	r := &removal{references: group, updates: updates}
+	all.list = append(all.list, r)
+	if !slices.ContainsFunc(group, func(ref catalog.Reference) bool { return r.action(ref.Key) != catalog.NoAction }) {
+		return r
+	}
+	r.rows = &catalog.Table{ID: catalog.TableID(math.MaxInt64 - len(all.list)), Schema: "removed", Name: first.Parent.Name, System: true}
+	columns := first.ParentOrdinals()
+	if updates {
+		columns = append(columns, columns...)
+	}
+	for i, at := range columns {
+		r.rows.Columns = append(r.rows.Columns, catalog.Column{Name: fmt.Sprint("key", i), Type: first.Parent.Columns[at].Type, Nullable: true})
+	}
+	if all.results == nil {
+		all.results = c.executor.coordinator.NewResults(ctx)
+	}
+	r.append = all.results.Add(r.rows)
+	return r
+}

@@ -1,0 +1,46 @@
+package statement
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/foreignkey"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// findOrphans fails if stored rows violate one of the plan's foreign keys. The Rows of conversion
+// give them the plan's columns.
+func findOrphans(ctx context.Context, e *Executor, plan, conversion *bind.AlterPlan, stored *catalog.Table) error {
+	for _, key := range plan.ForeignKeys {
+		r := catalog.Reference{Key: key, Child: plan.Table, Parent: plan.Table}
+		children, err := conversion.Rows(ctx, stored, plan.Table)
+		if err != nil {
+			return err
+		}
+		var parents planner.Node
+		if key.Parent == 0 {
+			if parents, err = conversion.Rows(ctx, stored, plan.Table); err != nil {
+				return err
+			}
+			parents = foreignkey.Columns(parents, r.ParentOrdinals())
+		} else if r.Parent, _ = e.cluster.Current().TableByID(key.Parent); r.Parent != nil && r.Fits() {
+			parents = &planner.Scan{Table: r.Parent, Alias: r.Parent.Name, Projection: r.ParentOrdinals()}
+		} else {
+			return sqlstate.New(sqlstate.SerializationFailure, "another statement has altered the table that foreign key %q references", key.Name).WithHint("Run the statement again.")
+		}
+		orphans := foreignkey.Orphans(foreignkey.Columns(children, r.ChildOrdinals()), parents, len(key.Columns))
+		err = e.dml.Query(ctx, orphans, nil, func(b *columnar.Batch) error {
+			return batchutil.EachRow(b, func(row int) error {
+				return foreignkey.NotPresent(r, catalog.AppendKey(nil, b.Cols, row)).WithHint("Correct the stored rows first, or add the constraint NOT VALID.")
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

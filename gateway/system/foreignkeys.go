@@ -1,0 +1,40 @@
+package system
+
+import (
+	"slices"
+
+	"skein/catalog"
+)
+
+// foreignKey is one as the catalogs list it.
+type foreignKey struct {
+	catalog.Reference
+	oid       int64
+	parentKey index
+}
+
+// foreignKeysOf lists a table's foreign keys.
+func (s *State) foreignKeysOf(t *catalog.Table) (list []foreignKey) {
+	if len(t.ForeignKeys) == 0 {
+		return nil
+	}
+	for i, r := range s.Meta.ReferencesFrom(t.ID) {
+		keys := indexesOf(r.Parent)
+		at := slices.IndexFunc(keys, func(x index) bool { return x.Name == r.ParentKeyName() })
+		list = append(list, foreignKey{r, foreignKeyOIDs + tableOID(t)<<12 + int64(i), keys[at]})
+	}
+	return list
+}
+
+// actionCodes are PostgreSQL's.
+var actionCodes = map[catalog.ReferentialAction]string{
+	catalog.NoAction: "a", catalog.Restrict: "r", catalog.Cascade: "c", catalog.SetNull: "n", catalog.SetDefault: "d",
+}
+
+func fillReferentialConstraints(s *State, r *rows) {
+	for _, t := range s.Meta.Tables {
+		for _, k := range s.foreignKeysOf(t) {
+			r.add(Catalog, t.Schema, k.Key.Name, Catalog, k.Parent.Schema, k.parentKey.Name, "NONE", string(k.Key.OnUpdate), string(k.Key.OnDelete))
+		}
+	}
+}

@@ -1,0 +1,231 @@
+package bind
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// ReferenceCatalog is a Catalog that has foreign keys.
+type ReferenceCatalog interface {
+	// ReferencesTo returns the foreign keys that reference a table.
+	ReferencesTo(catalog.TableID) []catalog.Reference
+}
+
+func (b *binder) referencesTo(t *catalog.Table) []catalog.Reference {
+	if c, ok := b.Tables.(ReferenceCatalog); ok {
+		return c.ReferencesTo(t.ID)
+	}
+	return nil
+}
+
+// referenced returns the ordinals of the referenced keys that a statement may remove from a
+// table. Assigned is nil unless the statement only updates.
+func (b *binder) referenced(t *catalog.Table, assigned []int) (ordinals []int) {
+	for _, r := range b.referencesTo(t) {
+		if key := t.Ordinals(r.Key.ParentColumns); !slices.Contains(key, -1) && (assigned == nil || t.MayChange(key, assigned)) {
+			ordinals = append(ordinals, key...)
+		}
+	}
+	slices.Sort(ordinals)
+	return slices.Compact(ordinals)
+}
+
+const maxForeignKeys = 256
+
+// referentialActions has the actions by the parser's codes.
+var referentialActions = map[string]catalog.ReferentialAction{
+	"a": catalog.NoAction, "r": catalog.Restrict, "c": catalog.Cascade, "n": catalog.SetNull, "d": catalog.SetDefault,
+}
+
+// foreignKeys binds the foreign keys of CREATE TABLE, which may reference any of its keys.
+func (c *creation) foreignKeys() error {
+	for _, n := range c.stmt.TableElts {
+		clauses, columns := n.GetColumnDef().GetConstraints(), []string{n.GetColumnDef().GetColname()}
+		if k := n.GetConstraint(); k != nil {
+			clauses, columns = []*pgquery.Node{n}, syntax.Strings(k.FkAttrs)
+		}
+		for _, clause := range clauses {
+			if k := clause.GetConstraint(); k.Contype == pgquery.ConstrType_CONSTR_FOREIGN {
+				if err := c.foreignKey(k, columns); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// foreignKey appends a foreign key on the named columns.
+func (c *creation) foreignKey(k *pgquery.Constraint, columns []string) error {
+	t := c.table
+	switch {
+	case k.Deferrable:
+		return c.Unsupported(k.Location, "a deferrable constraint")
+	case k.FkMatchtype == "f" && len(columns) > 1:
+		return c.Unsupported(k.Location, "MATCH FULL on several columns").WithHint("Add a CHECK that all of them are NULL or none is.")
+	case len(k.FkDelSetCols) > 0:
+		return c.Unsupported(k.Location, "a list of columns after SET NULL or SET DEFAULT")
+	case len(t.ForeignKeys) == maxForeignKeys:
+		return c.ErrorAt(sqlstate.ProgramLimitExceeded, k.Location, "a table can have %d foreign keys", maxForeignKeys)
+	}
+	err := c.OnlyFields(k, "contype", "conname", "pktable", "fk_attrs", "pk_attrs", "fk_matchtype", "fk_upd_action", "fk_del_action", "initially_valid", "skip_validation")
+	if err != nil {
+		return err
+	}
+	r := catalog.Reference{Child: t, Key: catalog.ForeignKey{
+		Name: k.Conname, OnDelete: referentialActions[k.FkDelAction], OnUpdate: referentialActions[k.FkUpdAction],
+	}}
+	ordinals, err := c.ordinals(columns, k.Location)
+	if err != nil {
+		return err
+	}
+	stem := t.Name
+	for _, at := range ordinals {
+		r.Key.Columns, stem = append(r.Key.Columns, t.ColumnID(at)), stem+"_"+t.Columns[at].Name
+	}
+	if r.Key.Name == "" {
+		r.Key.Name = catalog.DerivedName(stem, "fkey", c.hasConstraint)
+	}
+	if err := c.unusedName(r.Key.Name, k.Location); err != nil {
+		return err
+	}
+	if err := c.referencedKey(&r, k); err != nil {
+		return err
+	}
+	t.ForeignKeys = append(t.ForeignKeys, r.Key)
+	return c.checkReference(r, k.Location)
+}
+
+// referencedKey sets the parent and its columns.
+func (c *creation) referencedKey(r *catalog.Reference, k *pgquery.Constraint) (err error) {
+	location := k.Pktable.Location
+	if r.Parent, err = c.parent(k.Pktable); err != nil {
+		return err
+	}
+	if r.Parent != r.Child {
+		r.Key.Parent = r.Parent.ID
+	}
+	ordinals := r.Parent.PrimaryKey
+	if len(k.PkAttrs) > 0 {
+		if ordinals, err = (&creation{ddlBinder: c.ddlBinder, table: r.Parent}).ordinals(syntax.Strings(k.PkAttrs), location); err != nil {
+			return err
+		}
+	}
+	for _, at := range ordinals {
+		r.Key.ParentColumns = append(r.Key.ParentColumns, r.Parent.ColumnID(at))
+	}
+	switch {
+	case len(ordinals) == 0:
+		return c.ErrorAt(sqlstate.UndefinedObject, location, "referenced table %q has no primary key", r.Parent.Name).
+			WithHint("Name the columns of a UNIQUE constraint, or add a key first.")
+	case len(ordinals) != len(r.Key.Columns):
+		return c.ErrorAt(sqlstate.InvalidForeignKey, location, "foreign key %q has %d columns, but references %d", r.Key.Name, len(r.Key.Columns), len(ordinals))
+	case r.ParentKeyName() == "":
+		return c.ErrorAt(sqlstate.InvalidForeignKey, location, "referenced table %q has no unique key on (%s)", r.Parent.Name, columnNames(r.Parent, ordinals)).
+			WithHint("Add one with ALTER TABLE %s ADD UNIQUE (%s).", quoteIdent(r.Parent.Name), columnNames(r.Parent, ordinals))
+	}
+	return nil
+}
+
+// parent finds a referenced table, which may be the one that is defined.
+func (c *creation) parent(name *pgquery.RangeVar) (*catalog.Table, error) {
+	if err := c.CheckTableRef(name); err != nil {
+		return nil, err
+	}
+	t, creates := c.table, c.out != nil
+	temporary := t.Temporary != nil || creates && c.out.Temporary
+	if creates && name.Relname == t.Name &&
+		(name.Schemaname == t.Schema || temporary && name.Schemaname == querybind.TempSchema || name.Schemaname == "" && t.Schema == querybind.CurrentSchema(c.session)) {
+		return t, nil
+	}
+	parent, err := c.lookup.Table(name)
+	switch {
+	case sqlstate.CodeOf(err) == sqlstate.UndefinedTable && creates && name.Relname == t.Name && name.Schemaname == "":
+		return t, nil
+	case err != nil:
+		return nil, err
+	case parent.ReadOnly():
+		return nil, c.ErrorAt(sqlstate.WrongObjectType, name.Location, "referenced relation %q is not a table", parent.Name)
+	case !creates && parent.ID == t.ID, creates && parent.Schema == t.Schema && parent.Name == t.Name:
+		return t, nil
+	case temporary != (parent.Temporary != nil):
+		return nil, c.ErrorAt(sqlstate.InvalidTableDefinition, name.Location, "a foreign key cannot join a temporary table and a permanent one")
+	}
+	return parent, nil
+}
+
+// checkReference checks the referencing columns against the referenced ones and the actions.
+func (c *creation) checkReference(r catalog.Reference, location int32) error {
+	assigns := func(a catalog.ReferentialAction) bool { return a == catalog.SetNull || a == catalog.SetDefault }
+	parents := r.ParentOrdinals()
+	for i, at := range r.ChildOrdinals() {
+		switch from, to := &r.Child.Columns[at], &r.Parent.Columns[parents[i]]; {
+		case !catalog.CanReference(from.Type, to.Type):
+			return c.ErrorAt(sqlstate.DatatypeMismatch, location, "column %q of type %s cannot reference column %q of type %s",
+				from.Name, catalog.TypeName(from.Type), to.Name, catalog.TypeName(to.Type)).WithHint("Give both the same type, or two integer types.")
+		case from.Generated != "" && (assigns(r.Key.OnDelete) || assigns(r.Key.OnUpdate) || r.Key.OnUpdate == catalog.Cascade):
+			return c.ErrorAt(sqlstate.SyntaxError, location, "foreign key %q cannot assign to generated column %q", r.Key.Name, from.Name)
+		}
+	}
+	return nil
+}
+
+// addForeignKey is ALTER TABLE ... ADD FOREIGN KEY.
+func (a *alterer) addForeignKey(k *pgquery.Constraint, columns []string) error {
+	if err := a.foreignKey(k, columns); err != nil {
+		return err
+	}
+	key := &a.table.ForeignKeys[len(a.table.ForeignKeys)-1]
+	if key.Parent != 0 {
+		a.plan.Parents = append(a.plan.Parents, key.Parent)
+	}
+	if key.NotValid = k.SkipValidation; !key.NotValid {
+		a.plan.ForeignKeys = append(a.plan.ForeignKeys, *key)
+	}
+	a.needs(ByValidation) // also with NOT VALID, to stop the writes that do not know it
+	return nil
+}
+
+// keepsForeignKeys refuses to give new values to a column on either side of a foreign key.
+func (a *alterer) keepsForeignKeys(c *catalog.Column) error {
+	refuse := func(key catalog.ForeignKey, child *catalog.Table) error {
+		return a.columnError(sqlstate.DependentObjects, c.Name, "cannot be converted because foreign key %q of table %s uses it", key.Name, child.QualifiedName()).
+			WithHint("Drop the foreign key first, and add it again afterwards.")
+	}
+	for _, key := range a.table.ForeignKeys {
+		if slices.Contains(key.Columns, c.ID) || key.Parent == 0 && slices.Contains(key.ParentColumns, c.ID) {
+			return refuse(key, a.table)
+		}
+	}
+	for _, r := range a.lookup.referencesTo(a.old) {
+		if r.Key.Parent != 0 && slices.Contains(r.Key.ParentColumns, c.ID) {
+			return refuse(r.Key, r.Child)
+		}
+	}
+	return nil
+}
+
+// FormatForeignKey writes the clause that declares a foreign key.
+func FormatForeignKey(r catalog.Reference) string {
+	parent := quoteIdent(r.Parent.Name)
+	if r.Parent.Temporary == nil && r.Parent.Schema != "" {
+		parent = quoteIdent(r.Parent.Schema) + "." + parent
+	}
+	out := "FOREIGN KEY (" + columnNames(r.Child, r.ChildOrdinals()) + ") REFERENCES " + parent + "(" + columnNames(r.Parent, r.ParentOrdinals()) + ")"
+	if r.Key.OnUpdate != catalog.NoAction {
+		out += " ON UPDATE " + string(r.Key.OnUpdate)
+	}
+	if r.Key.OnDelete != catalog.NoAction {
+		out += " ON DELETE " + string(r.Key.OnDelete)
+	}
+	if r.Key.NotValid {
+		out += " NOT VALID"
+	}
+	return out
+}
