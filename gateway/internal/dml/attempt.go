@@ -10,7 +10,6 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
-	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
 )
@@ -128,35 +127,3 @@ func (e *Executor) attempts(ctx context.Context, r Request, run attemptFunc) (do
 	}
 }
 
-// inTurn runs the statement with one set of parameters after the other, in one transaction.
-// Later sets see what earlier ones did.
-func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result, error) {
-	if txn.From(ctx) == nil {
-		return Result{}, errNeedsTransaction
-	}
-	all := Result{}
-	for i, set := range sets {
-		step := &change{executor: c.executor, id: fmt.Sprintf("%s.%d", c.id, i+1), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
-		one, err := step.runWithActions(ctx, [][]*planner.Literal{set})
-		if err != nil {
-			all.Returning.Close()
-			c.w, c.upserts = step.w, step.upserts
-			return Result{}, failedSet(err, i+1, len(sets))
-		}
-		all.Rows, c.uncounted = all.Rows+one.Rows, c.uncounted+step.uncounted
-		all.Returning = all.Returning.join(one.Returning)
-	}
-	return all, nil
-}
-
-// failedSet names the nth of count parameter sets in an error that its values have caused.
-// Clients see only the sqlstate.Error of a chain.
-func failedSet(err error, n, count int) error {
-	cause := (*sqlstate.Error)(nil)
-	if !errors.As(err, &cause) || retry.CanRerun(err) || retry.IsTransient(err) || errors.Is(err, txn.ErrKeyTaken) {
-		return err
-	}
-	told := *cause
-	told.Message += fmt.Sprintf(" (parameter set %d of %d; no set took effect)", n, count)
-	return &told
-}

@@ -15,7 +15,7 @@ func (e *Executor) Delete(ctx context.Context, r Request) (Result, error) {
 
 func attemptDelete(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	b := c.st.Bound.Statement.(*sql.Delete)
-	if len(sets) > 1 && (b.Returning != nil || scans(b.Source) != 1) {
+	if len(sets) > 1 && (b.Returning != nil || scans(b.Source) != 1 || c.st.Bound.Batcher() != nil) {
 		return c.inTurn(ctx, sets)
 	}
 	done, err := c.together(ctx, b.Table, sets, c.eachSet(c.deleteRows))

@@ -1,0 +1,97 @@
+package dml
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
+	"skein/planner"
+	"skein/sql"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// inTurn runs the statement with one set of parameters after the other, in one transaction.
+// Later sets see what earlier ones did. Sets whose order cannot matter run as a batch.
+func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result, error) {
+	if txn.From(ctx) == nil {
+		return Result{}, errNeedsTransaction
+	}
+	all, batcher := Result{}, c.st.Bound.Batcher()
+	for i := 0; i < len(sets); {
+		n, done := 1, false
+		if batcher != nil {
+			batch, size := batcher.Next(sets[i:])
+			if n = max(size, 1); n > 1 {
+				rows, err := c.step(i).runBatch(ctx, batch)
+				if done = err == nil; !done && !causedByValues(err) {
+					return Result{}, err
+				}
+				all.Rows += rows
+			}
+		}
+		for end := i + n; i < end; i++ {
+			if done {
+				continue
+			}
+			// After a batch has failed, this finds the set that is to blame.
+			step := c.step(i)
+			one, err := step.runWithActions(ctx, sets[i:i+1])
+			if err != nil {
+				all.Returning.Close()
+				c.w, c.upserts = step.w, step.upserts
+				return Result{}, failedSet(err, i+1, len(sets))
+			}
+			all.Rows, c.uncounted = all.Rows+one.Rows, c.uncounted+step.uncounted
+			all.Returning = all.Returning.join(one.Returning)
+		}
+	}
+	return all, nil
+}
+
+// step returns the change for the parameter set at a place.
+func (c *change) step(at int) *change {
+	c.queries++
+	return &change{executor: c.executor, id: fmt.Sprintf("%s.%d.%d", c.id, at+1, c.queries), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
+}
+
+// runBatch runs a statement of a bind.Batcher, and undoes it if it fails.
+func (c *change) runBatch(ctx context.Context, batch bind.Statement) (rows int64, err error) {
+	err = txn.From(ctx).Write(ctx, func(ctx context.Context) error {
+		_, err := c.together(ctx, c.st.Target, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
+			if update, ok := batch.(*sql.Update); ok {
+				c.w.Assigned = update.Columns
+				return c.updateRows(ctx, update)
+			}
+			return c.deleteRows(ctx, batch)
+		})
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	return c.w.Deleted(), nil
+}
+
+// causedByValues reports whether single sets may meet another fate than their batch. That holds for
+// invalid data, violated constraints, size limits, and functions that take only constants.
+func causedByValues(err error) bool {
+	code := string(sqlstate.CodeOf(err))
+	return !retry.NeedsReplan(err) && (strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23") || strings.HasPrefix(code, "42") ||
+		strings.HasPrefix(code, "54") || strings.HasPrefix(code, "0A"))
+}
+
+// failedSet names the nth of count parameter sets in an error that its values have caused.
+// Clients see only the sqlstate.Error of a chain.
+func failedSet(err error, n, count int) error {
+	cause := (*sqlstate.Error)(nil)
+	if !errors.As(err, &cause) || retry.CanRerun(err) || retry.IsTransient(err) || errors.Is(err, txn.ErrKeyTaken) {
+		return err
+	}
+	told := *cause
+	told.Message += fmt.Sprintf(" (parameter set %d of %d; no set took effect)", n, count)
+	return &told
+}
