@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"reflect"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -54,17 +53,3 @@ func (m *Manager) pass(ctx context.Context, timestamp uint64) error {
 	return ctx.Err()
 }
 
-// FollowFence lets the transaction keep its writes to a table that it has itself locked and
-// unlocked under an epoch, which has changed the table's version. The caller runs inside Write.
-func (t *Transaction) FollowFence(before *catalog.Table, epoch uint64) {
-	now, ok := t.manager.cluster.Current().TableByID(before.ID)
-	if !ok || now.WriteEpoch != epoch || !reflect.DeepEqual(now.Columns, before.Columns) || !reflect.DeepEqual(now.Indexes, before.Indexes) ||
-		!reflect.DeepEqual(now.ForeignKeys, before.ForeignKeys) {
-		return
-	}
-	for _, l := range t.levels {
-		if writes := l.tables[before.ID]; writes != nil && writes.table.Version == before.Version {
-			writes.table = now
-		}
-	}
-}

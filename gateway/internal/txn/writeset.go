@@ -83,8 +83,11 @@ func (t *Transaction) writesTo(table *catalog.Table) (all []*tableWrites, err er
 		if writes == nil {
 			continue
 		}
-		if writes.table.Version != table.Version {
+		if !writable(writes.table, table) {
 			return nil, errChanged(table, "was altered")
+		}
+		if table.Version > writes.table.Version {
+			writes.table = table
 		}
 		for id := range writes.tablets {
 			if _, ok := table.Tablet(id); !ok {
@@ -359,7 +362,7 @@ func (t *Transaction) latest(written *catalog.Table) (*catalog.Table, error) {
 	switch {
 	case !ok:
 		return nil, errChanged(written, "was dropped or replaced")
-	case table.Version != written.Version || table.Lock != nil:
+	case !writable(written, table) || table.Lock != nil:
 		return nil, errChanged(written, "was altered")
 	}
 	return table, nil

@@ -1,0 +1,38 @@
+package txn
+
+import (
+	"reflect"
+	"slices"
+
+	"skein/catalog"
+)
+
+// writable reports whether rows that were written to one version of a table may be committed to
+// another.
+func writable(written, now *catalog.Table) bool {
+	return written.Version == now.Version || written.Version < now.Version && written.WriteEpoch == now.WriteEpoch && sameRules(written, now)
+}
+
+// sameRules reports whether a table has the name, the columns and the constraints that it had. It
+// may have gained indexes that are not unique.
+func sameRules(was, now *catalog.Table) bool {
+	kept := min(len(was.Indexes), len(now.Indexes))
+	return was.Schema == now.Schema && was.Name == now.Name && reflect.DeepEqual(was.Columns, now.Columns) &&
+		reflect.DeepEqual(was.Checks, now.Checks) && reflect.DeepEqual(was.ForeignKeys, now.ForeignKeys) &&
+		slices.EqualFunc(was.Indexes, now.Indexes[:kept], func(a, b catalog.Index) bool { return reflect.DeepEqual(a, b) }) &&
+		!slices.ContainsFunc(now.Indexes[kept:], func(x catalog.Index) bool { return x.Unique })
+}
+
+// FollowFence lets the transaction keep its writes to a table that it has itself locked and
+// unlocked under an epoch. The caller runs inside Write.
+func (t *Transaction) FollowFence(before *catalog.Table, epoch uint64) {
+	now, ok := t.manager.cluster.Current().TableByID(before.ID)
+	if !ok || now.WriteEpoch != epoch || !sameRules(before, now) {
+		return
+	}
+	for _, l := range t.levels {
+		if writes := l.tables[before.ID]; writes != nil && writable(writes.table, before) {
+			writes.table = now
+		}
+	}
+}
