@@ -206,6 +206,7 @@ func TestKeyText(t *testing.T) {
 		{Double, 0.5, "0.5"},
 		{Interval, arrow.MonthDayNanoInterval{Months: 1, Nanoseconds: 1e9}, "30 days 1s"},
 		{UUID, []byte("0123456789abcdef"), "30313233-3435-3637-3839-616263646566"},
+		{Time, int64(86400e6), "24:00:00"},
 		{Text, nil, "null"},
 	} {
 		key, err := AppendKeyValue(nil, tc.dt, tc.v)

@@ -166,6 +166,9 @@ func fixedKeyText(dt arrow.DataType, b []byte) string {
 	case arrow.DATE32:
 		return time.Unix(keyInt(b)*86400, 0).UTC().Format(time.DateOnly)
 	case arrow.TIME64:
+		if keyInt(b) == (24 * time.Hour).Microseconds() {
+			return "24:00:00"
+		}
 		return time.UnixMicro(keyInt(b)).UTC().Format("15:04:05.999999")
 	case arrow.INTERVAL_MONTH_DAY_NANO:
 		return intervalText(keyInt128(b))

@@ -1,6 +1,9 @@
 package e2e
 
 import (
+	"encoding/csv"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -56,6 +59,32 @@ func TestForeignKeysThroughFlightSQL(t *testing.T) {
 		mustExec(t, c, "ALTER TABLE c ADD COLUMN v BIGINT CONSTRAINT by_unique REFERENCES p (u)")
 		ingest("0A000", "p", client.Append, client.ReplaceOnConflict, 1, 3, 0)
 		expectRows(t, c, "SELECT count(*), min(c.u), min(p.u) FROM c JOIN p ON p.k = c.u", "50000,1,-8")
+	})
+
+	t.Run("SHOW CREATE TABLE", func(t *testing.T) {
+		mustExec(t, c, `CREATE SCHEMA "Odd"; CREATE TABLE "Odd".root (k INT PRIMARY KEY);
+			CREATE TABLE staff (id INT, boss INT, "Root" INT REFERENCES "Odd".root ON UPDATE SET DEFAULT);
+			CREATE UNIQUE INDEX ON staff (id); ALTER TABLE staff ADD FOREIGN KEY (boss) REFERENCES staff (id)`)
+		shown := func() string {
+			rows, err := query(ctx, c, "SHOW CREATE TABLE staff")
+			noError(t, err)
+			fields, err := csv.NewReader(strings.NewReader(strings.Join(rows, "\n"))).Read()
+			noError(t, err)
+			return fields[0]
+		}
+		first := shown()
+		mustExec(t, c, "DROP TABLE staff; "+first)
+		if again := shown(); again != first || strings.Count(first, "FOREIGN KEY") != 2 {
+			t.Errorf("%s\nmakes\n%s", first, again)
+		}
+	})
+
+	t.Run("load", func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "staff.csv")
+		noError(t, os.WriteFile(file, []byte("id\n1\n"), 0o600))
+		if _, notices, code := command(t, "", "load", file, "--addr", server.flight, "--table", "staff", "--mode", "replace"); code != 0 || !strings.Contains(notices, "foreign keys are not kept") {
+			t.Errorf("exit code %d: %s", code, notices)
+		}
 	})
 
 	t.Run("listings", func(t *testing.T) {

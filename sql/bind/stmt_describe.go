@@ -169,13 +169,20 @@ func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catal
 	for _, check := range t.Checks {
 		fmt.Fprintf(&out, ",\n    CONSTRAINT %s %s", quoteIdent(check.Name), FormatCheck(check))
 	}
+	afterIndexes := ""
 	for _, key := range t.ForeignKeys {
 		r := catalog.Reference{Key: key, Child: t, Parent: t}
 		if key.Parent != 0 {
 			r.Parent = relation(key.Parent)
 		}
-		if r.Parent != nil && r.Fits() {
-			fmt.Fprintf(&out, ",\n    CONSTRAINT %s %s", quoteIdent(key.Name), FormatForeignKey(r))
+		if r.Parent == nil || !r.Fits() {
+			continue
+		}
+		clause := "CONSTRAINT " + quoteIdent(key.Name) + " " + FormatForeignKey(r)
+		if at := t.IndexNamed(r.ParentKeyName()); key.Parent == 0 && at >= 0 && !t.Indexes[at].Constraint {
+			afterIndexes += ";\nALTER TABLE " + name + " ADD " + clause
+		} else {
+			out.WriteString(",\n    " + clause)
 		}
 	}
 	out.WriteString("\n)")
@@ -206,7 +213,7 @@ func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catal
 	}
 	fmt.Fprintf(&out, " WITH (%s)", strings.Join(options, ", "))
 	formatCreateIndexes(&out, t, name)
-	return out.String()
+	return out.String() + afterIndexes
 }
 
 // FormatPrimaryKey writes the clause that declares a table's primary key.

@@ -12,6 +12,12 @@ import (
 	"skein/sqlstate"
 )
 
+// IndexCatalog is a Catalog that has indexes.
+type IndexCatalog interface {
+	// IndexElsewhere reports whether a table with t's schema and another name has an index of a name.
+	IndexElsewhere(t *catalog.Table, name string) bool
+}
+
 // Bounds of a table's indexes.
 const (
 	maxIndexes      = 64
@@ -47,7 +53,10 @@ func (c *creation) addIndex(x catalog.Index, columns []string, location int32) e
 		label = "key"
 	}
 	if x.Name == "" {
-		x.Name = catalog.DerivedName(stem, label, c.hasConstraint)
+		x.Name = catalog.DerivedName(stem, label, func(name string) bool {
+			others, ok := c.lookup.Tables.(IndexCatalog)
+			return c.hasConstraint(name) || ok && others.IndexElsewhere(t, name)
+		})
 	}
 	if err := c.unusedName(x.Name, location); err != nil {
 		return err

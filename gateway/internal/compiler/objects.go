@@ -14,6 +14,7 @@ var (
 	_ bind.ViewCatalog      = bindCatalog{}
 	_ bind.ObjectCatalog    = bindCatalog{}
 	_ bind.ReferenceCatalog = bindCatalog{}
+	_ bind.IndexCatalog     = bindCatalog{}
 	_ bind.FileCatalog      = bindCatalog{}
 )
 
@@ -23,6 +24,12 @@ func (c bindCatalog) Relation(id catalog.TableID) *catalog.Table {
 
 func (c bindCatalog) ReferencesTo(id catalog.TableID) []catalog.Reference {
 	return c.in.Catalog(c.compiler.cluster.Current()).ReferencesTo(id)
+}
+
+func (c bindCatalog) IndexElsewhere(t *catalog.Table, name string) bool {
+	return slices.ContainsFunc(c.in.Catalog(c.compiler.cluster.Current()).Tables, func(other *catalog.Table) bool {
+		return other.Schema == t.Schema && other.Name != t.Name && other.IndexNamed(name) >= 0
+	})
 }
 
 func (c bindCatalog) RelationOID(ctx context.Context, schema, name string) (int64, error) {

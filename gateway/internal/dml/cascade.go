@@ -1,6 +1,7 @@
 package dml
 
 import (
+	"errors"
 	"context"
 	"fmt"
 	"slices"
@@ -82,7 +83,13 @@ func (c *change) act(ctx context.Context, a action) error {
 		}
 		return c.updateChildren(ctx, a, kind)
 	})
-	return err
+	var cause *sqlstate.Error // Clients see only this error of a chain.
+	if !causedByValues(err) || !errors.As(err, &cause) {
+		return err
+	}
+	told := *cause
+	told.Message += fmt.Sprintf(" (in the %s action of foreign key %q on table %q)", kind, a.reference.Key.Name, child.Name)
+	return &told
 }
 
 // children returns the query for the children of the removed keys, or nil. It has the columns

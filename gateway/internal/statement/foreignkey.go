@@ -35,7 +35,7 @@ func findOrphans(ctx context.Context, e *Executor, plan, conversion *bind.AlterP
 		orphans := foreignkey.Orphans(foreignkey.Columns(children, r.ChildOrdinals()), parents, len(key.Columns))
 		err = e.dml.Query(ctx, orphans, nil, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
-				return foreignkey.NotPresent(r, catalog.AppendKey(nil, b.Cols, row)).WithHint("Correct the stored rows first, or add the constraint NOT VALID.")
+				return foreignkey.NotPresent(r, catalog.AppendKey(nil, b.Cols, row)).WithHint("Correct the stored rows first. Until then, the constraint can only be NOT VALID.")
 			})
 		})
 		if err != nil {

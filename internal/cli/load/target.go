@@ -151,6 +151,9 @@ func columnNamed(schema *arrow.Schema, name string) int {
 // declarations finds what only DDL gives a table, in the text of SHOW CREATE TABLE.
 var declarations = regexp.MustCompile(` (DEFAULT|CHECK|GENERATED|PARTITION BY RANGE) |(?i: (small|big)?serial\b)`)
 
+// keyDeclarations finds the keys that a replacement loses, in the same text.
+var keyDeclarations = regexp.MustCompile(` (UNIQUE|FOREIGN KEY|INDEX) `)
+
 func (l *loading) tellOfReplacement(ctx context.Context, c *client.Client) error {
 	t := &l.target
 	var changes []string
@@ -170,6 +173,9 @@ func (l *loading) tellOfReplacement(ctx context.Context, c *client.Client) error
 	}
 	if declarations.MatchString(ddl) {
 		changes = append(changes, "defaults, checks, generated columns and partitioning are not kept")
+	}
+	if keyDeclarations.MatchString(ddl) {
+		changes = append(changes, "unique keys, indexes and foreign keys are not kept")
 	}
 	if changes != nil {
 		l.notice("the new table is defined by the files: " + strings.Join(changes, ", ") + "; TRUNCATE and an append keep the definition")

@@ -97,6 +97,8 @@ func construct(message, field string) string {
 		return "STORAGE"
 	case "Constraint.deferrable", "Constraint.initdeferred":
 		return "a deferrable constraint"
+	case "Constraint.indexname":
+		return "USING INDEX"
 	case "Constraint.including":
 		return "INCLUDE"
 	case "Constraint.options":
