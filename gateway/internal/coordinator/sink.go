@@ -18,7 +18,7 @@ type BatchFunc func(*columnar.Batch) error
 type Sink struct {
 	// Snapshot is the read timestamp. With 0, each attempt takes a new one.
 	Snapshot uint64
-	// Validation, if not nil, names the prepared transaction that the query validates.
+	// Validation, if not nil, names the uncommitted rows that the query reads. The query does not queue.
 	Validation *pb.Uncommitted
 	// Schema is the schema that Message expects.
 	Schema *arrow.Schema

@@ -47,6 +47,7 @@ func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result,
 			}
 			all.Rows, c.uncounted = all.Rows+one.Rows, c.uncounted+step.uncounted
 			all.Returning = all.Returning.join(one.Returning)
+			txn.From(ctx).Compact(ctx)
 		}
 	}
 	return all, nil

@@ -52,4 +52,3 @@ func (m *Manager) pass(ctx context.Context, timestamp uint64) error {
 	}
 	return ctx.Err()
 }
-

@@ -207,6 +207,7 @@ func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) 
 			return err
 		}
 		t.merge(at)
+		t.Compact(ctx)
 		return nil
 	})
 }

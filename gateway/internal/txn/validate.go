@@ -12,7 +12,7 @@ import (
 )
 
 // QueryFunc optimizes and runs a query in the transaction of ctx. If validation is not nil, the
-// query reads the snapshots that it names instead.
+// query reads the uncommitted rows that it names instead.
 type QueryFunc func(ctx context.Context, root planner.Node, validation *pb.Uncommitted, emit func(*columnar.Batch) error) error
 
 // SetQueryFunc must be called before the first write.

@@ -43,6 +43,7 @@ type tableWrites struct {
 
 type tabletWrites struct {
 	staged          []*pb.Subtransaction
+	small           []*pb.Subtransaction // those of staged that have few rows
 	deleted, locked roaring64.Bitmap
 }
 
@@ -70,7 +71,7 @@ func (w *tableWrites) add(later *tableWrites) {
 	w.references.merge(later.references)
 	for id, from := range later.tablets {
 		to := w.tablet(id)
-		to.staged = append(to.staged, from.staged...)
+		to.staged, to.small = append(to.staged, from.staged...), append(to.small, from.small...)
 		to.deleted.Or(&from.deleted)
 		to.locked.Or(&from.locked)
 	}
@@ -256,11 +257,16 @@ func (t *Transaction) addBuffered(w *Writer, top *tableWrites, wanted claims) er
 			return err
 		}
 	}
+	return t.buffer(top, added)
+}
+
+// buffer pays for rows and adds them to a buffer.
+func (t *Transaction) buffer(to, added *tableWrites) error {
 	if err := t.manager.budget.Reserve("transaction", added.bytes); err != nil {
 		return err
 	}
 	t.held, t.heldBytes = t.held+added.rows, t.heldBytes+added.bytes
-	top.add(added)
+	to.add(added)
 	return nil
 }
 
@@ -303,7 +309,10 @@ func (t *Transaction) record(w *Writer, to *tableWrites) (err error) {
 			continue
 		}
 		tablet := to.tablet(p.tablet)
-		tablet.staged = append(tablet.staged, &pb.Subtransaction{Id: w.txn, Segments: p.result.GetSegments()})
+		sub := &pb.Subtransaction{Id: w.txn, Segments: p.result.GetSegments()}
+		if tablet.staged = append(tablet.staged, sub); p.result.GetRows() < smallRows {
+			tablet.small = append(tablet.small, sub)
+		}
 		segments := uint32(0)
 		for _, l := range t.levels {
 			if writes := l.tables[w.table.ID]; writes != nil && writes.tablets[p.tablet] != nil {
@@ -312,7 +321,7 @@ func (t *Transaction) record(w *Writer, to *tableWrites) (err error) {
 		}
 		if segments > maxStaged {
 			err = sqlstate.New(sqlstate.ProgramLimitExceeded, "the transaction has staged more than %d segments in a tablet of table %s", maxStaged, w.table.QualifiedName()).
-				WithDetail("A statement stages one whenever it reads rows that earlier statements have written.").WithHint("Commit, and go on in a new transaction.")
+				WithHint("Release savepoints, or commit and go on in a new transaction.")
 		}
 	}
 	return err

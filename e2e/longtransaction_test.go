@@ -1,0 +1,65 @@
+package e2e
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"skein/internal/testtier"
+)
+
+// A transaction that keeps reading its own writes compacts them. Its table must end up like one
+// that had the same statements outside a transaction.
+func TestTransactionOfManyStatements(t *testing.T) {
+	t.Parallel()
+	server := startDev(t, ":memory:")
+	inside, outside, random := dial(t, server.flight), dial(t, server.flight), rand.New(rand.NewPCG(1, 2))
+	for i, definition := range []string{"(k INT PRIMARY KEY, v INT, s TEXT) WITH (tablets = 2)", "(k INT, v INT, s TEXT)"} {
+		a, b := fmt.Sprint("a", i), fmt.Sprint("b", i)
+		for _, table := range []string{a, b} {
+			mustExec(t, outside, fmt.Sprintf("CREATE TABLE %s %s; INSERT INTO %[1]s VALUES (0, 0, NULL), (1, 0, 'x')", table, definition))
+		}
+		next := 2
+		run := func(statements int, kept bool) {
+			for range statements {
+				statement := []string{
+					"UPDATE %s SET v = v + 1 WHERE k <= 2",
+					fmt.Sprintf("UPDATE %%s SET v = v * 2 %%%% 101, s = s || 'y' WHERE k = %d", random.IntN(next)),
+					fmt.Sprintf("INSERT INTO %%s VALUES (%d, 1, 'new')", next),
+					fmt.Sprintf("INSERT INTO %%s SELECT %d, count(*), 'counted' FROM %%[1]s", next),
+					fmt.Sprintf("DELETE FROM %%s WHERE k = %d AND k > 2", random.IntN(next)),
+				}[random.IntN(5)]
+				next++
+				if mustExec(t, inside, fmt.Sprintf(statement, a)); kept {
+					mustExec(t, outside, fmt.Sprintf(statement, b))
+				}
+			}
+		}
+		mustExec(t, inside, "BEGIN")
+		run(100, true)
+		mustExec(t, inside, "SAVEPOINT s")
+		run(100, false)
+		mustExec(t, inside, "ROLLBACK TO s")
+		run(100, true)
+		mustExec(t, inside, "COMMIT")
+		expectRows(t, outside, fmt.Sprintf("(TABLE %s EXCEPT ALL TABLE %s) UNION ALL (TABLE %[2]s EXCEPT ALL TABLE %[1]s)", a, b))
+	}
+}
+
+func TestTransactionLargerThanMemory(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	server := startDev(t, t.TempDir(), "--memory-limit", "256MiB")
+	inside, outside := dial(t, server.flight), dial(t, server.flight)
+	mustExec(t, inside, "CREATE TABLE t (k BIGINT, s TEXT); BEGIN")
+	// A recursion makes the rows pass the gateway, like those of an ingest.
+	for _, with := range []string{"WITH one (n) AS (VALUES (1))", "WITH RECURSIVE one (n) AS (VALUES (1) UNION ALL SELECT n FROM one WHERE n > 1)"} {
+		mustExec(t, inside, "INSERT INTO t "+with+" SELECT i, repeat(md5(i::TEXT), 32) FROM one, generate_series(1, 300000) g (i)")
+	}
+	const total = "SELECT count(*), sum(length(s)) FROM t"
+	mustExec(t, inside, "DELETE FROM t WHERE k % 3 = 0")
+	expectRows(t, inside, total, "400000,409600000")
+	expectRows(t, outside, "SELECT count(*) FROM t", "0")
+	mustExec(t, inside, "COMMIT")
+	expectRows(t, outside, total, "400000,409600000")
+}
