@@ -88,7 +88,7 @@ func newSession() uint64 { return rand.Uint64() | 1 }
 func (r *reads) depart(c storage.Command) (storage.Command, *flight) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	bounds := storage.Bounds{After: r.served}
+	bounds := storage.Bounds{After: r.served, Ordered: true}
 	if !r.group.lone.Load() {
 		bounds.Session = r.session
 	}

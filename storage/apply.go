@@ -254,7 +254,7 @@ func (a *applier) prepare(c command.Prepare) (command.Result, error) {
 	if why != nil {
 		return a.abort(c.Txn, why)
 	}
-	tx.prepared, tx.primary, tx.floor, tx.promised = true, c.Primary, max(c.Floor, a.st.counters.floor(c.Bounds)), c.Segments
+	tx.prepared, tx.primary, tx.floor, tx.promised = true, c.Primary, max(c.Floor, a.st.counters.commitFloor(c.Bounds)), c.Segments
 	err = tx.decidedRecords(func(number uint32, value []byte) error { return a.set(decidedKey(c.Txn, number), value) })
 	if err != nil {
 		return command.Result{}, err
@@ -326,7 +326,7 @@ func (a *applier) commit(c command.Commit) (command.Result, error) {
 	if c.Epoch < a.st.counters.fence {
 		return a.abortFenced(c.Txn)
 	}
-	c.Timestamp = max(c.Timestamp, a.st.counters.floor(c.Bounds)+1)
+	c.Timestamp = max(c.Timestamp, a.st.counters.commitFloor(c.Bounds)+1)
 	why, err := a.checkUnprepared(tx, c, segments)
 	if err != nil {
 		return command.Result{}, err

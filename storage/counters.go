@@ -41,6 +41,14 @@ func (h *holdCounters) floor(b command.Bounds) uint64 {
 	return floor
 }
 
+// commitFloor is what the timestamp of a commit with some bounds must exceed.
+func (c *counters) commitFloor(b command.Bounds) uint64 {
+	if b.Ordered {
+		return max(c.floor(b), c.lastTS)
+	}
+	return c.floor(b)
+}
+
 // Promised returns the greatest timestamp at or below which nothing commits any
 // more that could be missing here: to anybody, and to a session.
 func (t *Tablet) Promised(session uint64) (closed, own uint64) {

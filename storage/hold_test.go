@@ -8,6 +8,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"skein/catalog"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/vectortest"
@@ -152,5 +153,41 @@ func TestVerifyFindsDamage(t *testing.T) {
 				t.Fatalf("a damaged snapshot is sent: %v", err)
 			}
 		})
+	}
+}
+
+// A write that has read nothing may have an older timestamp than the commit that made room for its
+// key. No snapshot may have the key twice.
+func TestCommitFollowsEarlierCommits(t *testing.T) {
+	for name, write := range map[string]func(inline []byte, b Bounds) []Command{
+		"insert": func(inline []byte, b Bounds) []Command {
+			return []Command{Commit{Txn: "late", Timestamp: 20, Inline: inline, Bounds: b}}
+		},
+		"prepared upsert": func(inline []byte, b Bounds) []Command {
+			return []Command{Stage{Txn: "late", Parts: 1, Data: inline, OnConflict: OnConflictReplace}, Prepare{Txn: "late", Segments: 1, Primary: 1, Floor: 19, Bounds: b}}
+		},
+	} {
+		for ordered, want := range map[bool]uint64{false: 20, true: 31} { // Older entries replay as they did.
+			tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt))
+			mustOutcome(t, tab, Committed, Commit{Txn: "first", Timestamp: 10, Inline: pairs(t, 1, 0).Parts()[0]})
+			mustOutcome(t, tab, Committed, Commit{Txn: "delete", Timestamp: 30, InlineDelete: []uint64{0}})
+			var got uint64
+			for _, c := range write(pairs(t, 1, 1).Parts()[0], Bounds{Ordered: ordered}) {
+				entry, err := command.Encode(c)
+				if err == nil {
+					c, err = command.Decode(entry)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				got = apply(t, tab, c)[0].Timestamp
+			}
+			if doubt := tab.InDoubt(); len(doubt) > 0 {
+				got = doubt[0].Floor + 1
+			}
+			if got != want {
+				t.Errorf("%s, ordered %v: commits from %d on, want %d", name, ordered, got, want)
+			}
+		}
 	}
 }

@@ -92,6 +92,9 @@ func (s *Snapshot) hold(n int64) {
 // Timestamp is what the snapshot was taken at.
 func (s *Snapshot) Timestamp() uint64 { return s.ts }
 
+// LastCommit is the greatest timestamp of a commit that the tablet had applied.
+func (s *Snapshot) LastCommit() uint64 { return s.view.lastTS }
+
 // Err says why the tablet has stopped and the snapshot's data may be gone, nil
 // while it has not.
 func (s *Snapshot) Err() error { return s.tablet.failure() }

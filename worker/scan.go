@@ -237,6 +237,12 @@ func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.T
 		if err != nil {
 			return nil, err
 		}
+		if of.GetCertain() { // The transaction must commit after the rows that it relies on.
+			if err := s.observe(pinned.LastCommit()); err != nil {
+				pinned.Release()
+				return nil, err
+			}
+		}
 		return realSnapshot{pinned}, nil
 	}
 	pinned, err := take()

@@ -118,6 +118,10 @@ func (w *Writer) validateReferences(ctx context.Context, txn string) error {
 		for attempt := range doubtAttempts {
 			doubt, err := c.validate(ctx, w.manager.query, txn)
 			switch {
+			case err == nil && !c.removed && !c.keys.Listed():
+				// The commit must follow those of the parents. A join does not bring back the clock of every worker.
+				w.cluster.RefreshLeaders(ctx)
+				return nil
 			case err == nil || sqlstate.CodeOf(err) != sqlstate.ForeignKeyViolation:
 				return err
 			case doubt:

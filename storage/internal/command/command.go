@@ -171,7 +171,9 @@ const (
 	boundsCommandVersion = 3
 	// epochCommandVersion has no Absorb and no flags in RowIDs.
 	epochCommandVersion = 4
-	commandVersion      = 5
+	// absorbCommandVersion has no Bounds.Ordered. The next version has the same fields, and implies it.
+	absorbCommandVersion = 5
+	commandVersion       = 6
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
 	MaxDeleteRows = 1 << 18
 	// maxTxnID bounds the bytes of a transaction id.
@@ -204,15 +206,26 @@ func Encode(c Command) ([]byte, error) {
 	if err := checkCommand(c); err != nil {
 		return nil, fmt.Errorf("encoding a command: %w", err)
 	}
-	b := append(make([]byte, 0, size+len(c.txn())), boundsCommandVersion, byte(c.kind()))
-	if epoch, newest := epochOf(c), needsVersion5(c); epoch != 0 || newest {
-		if b[0] = epochCommandVersion; newest {
-			b[0] = commandVersion
-		}
-		b = binary.LittleEndian.AppendUint64(b, epoch)
+	version := versionOf(c)
+	b := append(make([]byte, 0, size+len(c.txn())), version, byte(c.kind()))
+	if version >= epochCommandVersion {
+		b = binary.LittleEndian.AppendUint64(b, epochOf(c))
 	}
 	b = c.append(b)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, wire.Castagnoli)), nil
+}
+
+// versionOf returns the oldest version that can hold a command.
+func versionOf(c Command) byte {
+	switch bounded, ok := c.(interface{ ordered() bool }); {
+	case ok && bounded.ordered():
+		return commandVersion
+	case needsVersion5(c):
+		return absorbCommandVersion
+	case epochOf(c) != 0:
+		return epochCommandVersion
+	}
+	return boundsCommandVersion
 }
 
 // checkCommand bounds what every replica would have to carry.
@@ -279,7 +292,7 @@ func readCommand(r *wire.Reader, version byte, kind commandKind) Command {
 	modes := version > firstCommandVersion
 	bounds := func() (b Bounds) {
 		if version > deletesCommandVersion {
-			b = Bounds{Session: r.Uint64(), After: r.Uvarint()}
+			b = Bounds{Session: r.Uint64(), After: r.Uvarint(), Ordered: version > absorbCommandVersion}
 		}
 		return b
 	}

@@ -10,7 +10,13 @@ type Bounds struct {
 	// After is a timestamp that the command's must exceed: the greatest at which
 	// the proposer has served a read.
 	After uint64
+	// Ordered says that the timestamp must also exceed that of the tablet's last commit. A write
+	// that has read nothing may depend on that commit, for example on the delete of its key.
+	// Entries from before command version 6 lack it, and replay as they did.
+	Ordered bool
 }
+
+func (b Bounds) ordered() bool { return b.Ordered }
 
 func (b Bounds) append(dst []byte) []byte {
 	return binary.AppendUvarint(binary.LittleEndian.AppendUint64(dst, b.Session), b.After)
