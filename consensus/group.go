@@ -203,8 +203,9 @@ func (g *group) isOpen() bool {
 
 // leaderEvents tells groups about their leaders.
 type leaderEvents struct {
-	mu     sync.Mutex
-	groups map[uint64]*group
+	mu        sync.Mutex
+	groups    map[uint64]*group
+	elections atomic.Uint64 // that local replicas have won
 }
 
 // LeaderUpdated implements raftio.IRaftEventListener.
@@ -216,8 +217,10 @@ func (l *leaderEvents) LeaderUpdated(info raftio.LeaderInfo) {
 		return
 	}
 	if info.LeaderID != 0 || !g.waking.Load() { // nobody else can lead a group that rested
-		g.waking.Store(false)
-		g.leader.Store(&info)
+		woke := g.waking.Swap(false)
+		if before := g.leader.Swap(&info); info.LeaderID == g.replica && !woke && (before == nil || *before != info) {
+			l.elections.Add(1)
+		}
 		g.notify()
 	}
 }

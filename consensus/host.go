@@ -101,6 +101,8 @@ type Config struct {
 	ScrubBytes int64
 	ScrubEvery time.Duration
 	Logger     *slog.Logger // nil for slog.Default
+	// Committed, if not nil, is told how long each proposal of this node has taken to be applied here.
+	Committed func(time.Duration)
 
 	files       config.IFS                 // of the Raft log; nil for the operating system's
 	repair      func(changePoint)          // called in the middle of repairs and moves, for tests

@@ -40,7 +40,14 @@ var errLeaderChanged = errors.New("the leader changed")
 // propose replicates an entry and returns the state machine's result. It
 // repeats the proposal when the group is busy, has no leader, changes leaders
 // or does not answer, so entries must be idempotent.
-func (g *group) propose(ctx context.Context, entry []byte) (sm.Result, error) {
+func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure error) {
+	if committed := g.host.cfg.Committed; committed != nil {
+		defer func(began time.Time) {
+			if failure == nil {
+				committed(time.Since(began))
+			}
+		}(time.Now())
+	}
 	if len(entry) > smallEntry {
 		weight := min(int64(len(entry)), g.host.cfg.InFlightBytes)
 		if err := g.host.inFlight.Acquire(ctx, weight); err != nil {

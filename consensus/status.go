@@ -41,6 +41,9 @@ func (h *Host) Tablets() []TabletStatus {
 	return list
 }
 
+// Elections returns how often a local replica has become its group's leader.
+func (h *Host) Elections() uint64 { return h.leaders.elections.Load() }
+
 // Leader returns the node that leads a tablet hosted here, as far as the local
 // replica knows.
 func (h *Host) Leader(id catalog.TabletID) (catalog.NodeID, bool) {

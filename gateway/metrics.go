@@ -53,7 +53,7 @@ func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 		return nil
 	}
 	for _, c := range []prometheus.Collector{
-		m.statements, m.duration, m.slow, m.rowsSent, m.rowsWrote, m.admission, m.logins,
+		m.statements, m.duration, m.slow, m.rowsSent, m.rowsWrote, m.admission, m.logins, clusterCollector{g.cluster},
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_admission_queue", Help: "Queries that wait to be admitted.",
 		}, func() float64 { return float64(g.ledger.Stats().Waiting) }),

@@ -80,6 +80,7 @@ func (s *Store) compactTablet(id catalog.TabletID) bool {
 		return false
 	}
 	done, err := t.compact(s.stop)
+	t.compacting.Store(!done || err != nil)
 	if err != nil && !errors.Is(err, kv.ErrClosed) {
 		s.log.Warn("tablet maintenance failed", "tablet", uint64(id), "error", err)
 	}

@@ -53,6 +53,8 @@ type Tablet struct {
 	written  atomic.Int64 // when, in nanoseconds, rows were last committed or the tablet was opened
 	sketches sketches
 	indexes  builtIndexes // guarded by compactMu
+
+	compacting atomic.Bool // the last turn of compaction has left work
 }
 
 // tabletState is what the log and compaction change.

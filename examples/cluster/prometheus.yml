@@ -1,6 +1,7 @@
 # What Prometheus scrapes in the topology of docker-compose.yml.
 global:
   scrape_interval: 10s
+rule_files: [alerts.yml]
 scrape_configs:
   - job_name: skein-worker
     static_configs:

@@ -114,6 +114,8 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 	nodeConfig.Ask = func(ctx context.Context, address, command string, body []byte) ([]byte, error) {
 		return askMeta(ctx, certificates, authority, address, command, body)
 	}
+	commits := newCommitDurations()
+	nodeConfig.Host.Committed = func(took time.Duration) { commits.Observe(took.Seconds()) }
 	node, err := consensus.StartNode(ctx, nodeConfig)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("starting the worker in %s: %w", nodeConfig.DataDir, err), l.Close())
@@ -122,7 +124,7 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 	p.onStop("node", node.Close)
 	p.watch(node)
 	p.settings.SpillDir = cmp.Or(p.settings.SpillDir, filepath.Join(nodeConfig.DataDir, "spill"))
-	if err := p.makeSpillDir(); err != nil {
+	if err := errors.Join(p.makeSpillDir(), p.registry.Register(commits), p.registry.Register(nodeCollector{node})); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	memory, queryMemory := p.settings.WorkerOperators(p.cacheBytes)

@@ -45,9 +45,10 @@ const cacheShards = 16
 var errLoadPanicked = errors.New("decoding panicked")
 
 type cacheShard struct {
-	mu      sync.Mutex
-	entries map[Key]*cacheEntry
-	lru     list.List // of *cacheEntry, most recent first; only ready ones
+	mu           sync.Mutex
+	entries      map[Key]*cacheEntry
+	lru          list.List // of *cacheEntry, most recent first; only ready ones
+	hits, misses uint64
 }
 
 type cacheEntry struct {
@@ -103,7 +104,7 @@ func (c *Cache) entry(k Key, large bool, load func() (any, int64, error)) *cache
 	s := c.shard(k)
 	s.mu.Lock()
 	if e := s.entries[k]; e != nil {
-		if !large {
+		if s.hits++; !large {
 			s.touch(e)
 		}
 		s.mu.Unlock()
@@ -112,6 +113,7 @@ func (c *Cache) entry(k Key, large bool, load func() (any, int64, error)) *cache
 	}
 	e := &cacheEntry{key: k, large: large, ready: make(chan struct{})}
 	s.entries[k] = e
+	s.misses++
 	s.mu.Unlock()
 	c.fill(s, e, load)
 	return e
@@ -142,8 +144,20 @@ func (c *Cache) Peek(k Key) (any, bool) {
 	if e == nil || e.elem == nil {
 		return nil, false
 	}
+	s.hits++
 	s.touch(e)
 	return e.value, true
+}
+
+// Requests returns how often a value was there, and how often it had to be loaded.
+func (c *Cache) Requests() (hits, misses uint64) {
+	for i := range c.shards {
+		s := &c.shards[i]
+		s.mu.Lock()
+		hits, misses = hits+s.hits, misses+s.misses
+		s.mu.Unlock()
+	}
+	return hits, misses
 }
 
 // touch makes an entry the most recent one of its locked shard.

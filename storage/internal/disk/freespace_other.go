@@ -2,10 +2,15 @@
 
 package disk
 
-import "math"
+import (
+	"io/fs"
+	"math"
+)
 
 // FreeBytes is unknown here: running out is noticed by Badger alone.
 func FreeBytes(string) (uint64, error) { return math.MaxUint64, nil }
 
 // VolumeBytes is the size of dir's volume, 0 where that is unknown, as here.
 func VolumeBytes(string) int64 { return 0 }
+
+func allocated(info fs.FileInfo) int64 { return info.Size() }

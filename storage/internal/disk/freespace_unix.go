@@ -2,7 +2,10 @@
 
 package disk
 
-import "syscall"
+import (
+	"io/fs"
+	"syscall"
+)
 
 // FreeBytes returns the space on dir's volume that an unprivileged process can use.
 func FreeBytes(dir string) (uint64, error) {
@@ -20,4 +23,12 @@ func VolumeBytes(dir string) int64 {
 		return 0
 	}
 	return int64(st.Blocks) * int64(st.Bsize)
+}
+
+// allocated returns the space that a file takes, which is less than the size of a sparse one.
+func allocated(info fs.FileInfo) int64 {
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		return int64(st.Blocks) * 512
+	}
+	return info.Size()
 }

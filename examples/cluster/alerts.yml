@@ -1,0 +1,60 @@
+# Alert rules for Prometheus. `make test-alerts` runs alerts_test.yml against them.
+# Each gateway reports the whole cluster. A rule with min() fires only if all of them agree.
+groups:
+  - name: skein
+    rules:
+      - alert: SkeinProcessDown
+        expr: up{job=~"skein-.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} does not answer scrapes."}
+      - alert: SkeinWorkerUnreachable
+        expr: max(skein_cluster_workers{state="unreachable"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "Workers that a gateway cannot reach: {{ $value }}. See skein.nodes."}
+      - alert: SkeinTabletsLeaderless
+        expr: min(skein_cluster_leaderless_tablets) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Tablets that can be neither read nor written: {{ $value }}. See skein.tablets."}
+      - alert: SkeinTabletsUnderReplicated
+        expr: min(skein_cluster_under_replicated_tablets) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "Tablets that lack a replica: {{ $value }}. See skein.replicas."}
+      - alert: SkeinReplicaLagging
+        expr: min by (node) (skein_cluster_replica_lag_entries) > 5000
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "Worker {{ $labels.node }} is {{ $value }} log entries behind. Check its disk and network."}
+      - alert: SkeinReplicaFailed
+        expr: skein_raft_replicas{state="failed"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "A replica on {{ $labels.instance }} has stopped. Its log has the cause."}
+      - alert: SkeinFrequentElections
+        expr: increase(skein_raft_elections_total[10m]) > 3 * sum without (state) (skein_raft_replicas) + 30
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "Leaders keep changing on {{ $labels.instance }}. Check its disk and network."}
+      - alert: SkeinSlowCommits
+        expr: histogram_quantile(0.9, rate(skein_raft_commit_duration_seconds_bucket[5m])) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "One commit in ten on {{ $labels.instance }} takes over a second. Check its disk."}
+      - alert: SkeinDiskAlmostFull
+        expr: skein_store_free_bytes < 2 * 1024 ^ 3 or skein_store_free_bytes < skein_store_disk_bytes / 10
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "The volume of {{ $labels.instance }} is almost full. Writes will fail."}
+      - alert: SkeinDiskNotReclaimed
+        expr: skein_store_disk_bytes > 3 * skein_store_live_bytes + 2 * 1024 ^ 3
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "Most of the store of {{ $labels.instance }} is garbage. Look for an old transaction in skein.transactions."}
+      - alert: SkeinCompactionBehind
+        expr: skein_store_compaction_backlog_tablets > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "Compaction on {{ $labels.instance }} has not caught up for an hour."}

@@ -1,0 +1,121 @@
+# Each rule stays quiet through a harmless phase, and then fires.
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="skein-worker",instance="w"}', values: 1x9 0 1x9 0x9}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: SkeinProcessDown}
+      - eval_time: 25m
+        alertname: SkeinProcessDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skein-worker, instance: w}
+            exp_annotations: {summary: "w does not answer scrapes."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_cluster_workers{instance="a",state="unreachable"}', values: 0x19 1x9}
+      - {series: 'skein_cluster_workers{instance="b",state="unreachable"}', values: 0x29}
+    alert_rule_test:
+      - {eval_time: 21m, alertname: SkeinWorkerUnreachable}
+      - eval_time: 23m
+        alertname: SkeinWorkerUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "Workers that a gateway cannot reach: 1. See skein.nodes."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_cluster_leaderless_tablets{instance="a"}', values: 4x29}
+      - {series: 'skein_cluster_leaderless_tablets{instance="b"}', values: 0x19 2x9}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: SkeinTabletsLeaderless}
+      - eval_time: 22m
+        alertname: SkeinTabletsLeaderless
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Tablets that can be neither read nor written: 2. See skein.tablets."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_cluster_under_replicated_tablets{instance="a"}', values: 3x5 0x3 3x20}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: SkeinTabletsUnderReplicated}
+      - eval_time: 21m
+        alertname: SkeinTabletsUnderReplicated
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "Tablets that lack a replica: 3. See skein.replicas."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_cluster_replica_lag_entries{instance="a",node="2"}', values: 100x14 9000x15}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: SkeinReplicaLagging}
+      - eval_time: 26m
+        alertname: SkeinReplicaLagging
+        exp_alerts:
+          - exp_labels: {severity: warning, node: "2"}
+            exp_annotations: {summary: "Worker 2 is 9000 log entries behind. Check its disk and network."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_raft_replicas{job="skein-worker",instance="w",state="failed"}', values: 0x9 1x9}
+      - {series: 'skein_raft_replicas{job="skein-worker",instance="w",state="leader"}', values: 5x19}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: SkeinReplicaFailed}
+      - eval_time: 16m
+        alertname: SkeinReplicaFailed
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skein-worker, instance: w, state: failed}
+            exp_annotations: {summary: "A replica on w has stopped. Its log has the cause."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_raft_elections_total{job="skein-worker",instance="w"}', values: 0+2x29 60+20x39}
+      - {series: 'skein_raft_replicas{job="skein-worker",instance="w",state="leader"}', values: 10x69}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: SkeinFrequentElections}
+      - eval_time: 60m
+        alertname: SkeinFrequentElections
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skein-worker, instance: w}
+            exp_annotations: {summary: "Leaders keep changing on w. Check its disk and network."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_raft_commit_duration_seconds_bucket{job="skein-worker",instance="w",le="0.512"}', values: 0+100x29 2900x39}
+      - {series: 'skein_raft_commit_duration_seconds_bucket{job="skein-worker",instance="w",le="4.096"}', values: 0+100x69}
+      - {series: 'skein_raft_commit_duration_seconds_bucket{job="skein-worker",instance="w",le="+Inf"}', values: 0+100x69}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: SkeinSlowCommits}
+      - eval_time: 60m
+        alertname: SkeinSlowCommits
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skein-worker, instance: w}
+            exp_annotations: {summary: "One commit in ten on w takes over a second. Check its disk."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_store_free_bytes{job="skein-worker",instance="w"}', values: 50000000000x9 5000000000x9}
+      - {series: 'skein_store_disk_bytes{job="skein-worker",instance="w"}', values: 100000000000x19}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: SkeinDiskAlmostFull}
+      - eval_time: 16m
+        alertname: SkeinDiskAlmostFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skein-worker, instance: w}
+            exp_annotations: {summary: "The volume of w is almost full. Writes will fail."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_store_disk_bytes{job="skein-worker",instance="w"}', values: 20000000000x159}
+      - {series: 'skein_store_live_bytes{job="skein-worker",instance="w"}', values: 10000000000x79 1000000000x79}
+    alert_rule_test:
+      - {eval_time: 79m, alertname: SkeinDiskNotReclaimed}
+      - eval_time: 150m
+        alertname: SkeinDiskNotReclaimed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skein-worker, instance: w}
+            exp_annotations: {summary: "Most of the store of w is garbage. Look for an old transaction in skein.transactions."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_store_compaction_backlog_tablets{job="skein-worker",instance="w"}', values: 2x40 0 2x79}
+    alert_rule_test:
+      - {eval_time: 79m, alertname: SkeinCompactionBehind}
+      - eval_time: 110m
+        alertname: SkeinCompactionBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skein-worker, instance: w}
+            exp_annotations: {summary: "Compaction on w has not caught up for an hour."}

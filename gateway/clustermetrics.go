@@ -1,0 +1,47 @@
+package gateway
+
+import (
+	"fmt"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"skein/gateway/internal/cluster"
+)
+
+var (
+	workersDesc         = prometheus.NewDesc("skein_cluster_workers", "Workers in use, by whether they answer this gateway.", []string{"state"}, nil)
+	tabletsDesc         = prometheus.NewDesc("skein_cluster_tablets", "Tablets of all tables.", nil, nil)
+	leaderlessDesc      = prometheus.NewDesc("skein_cluster_leaderless_tablets", "Tablets that no reachable worker leads.", nil, nil)
+	underReplicatedDesc = prometheus.NewDesc("skein_cluster_under_replicated_tablets", "Tablets with fewer working replicas than their table asks for.", nil, nil)
+	lagDesc             = prometheus.NewDesc("skein_cluster_replica_lag_entries", "The most log entries that a replica of a worker has yet to apply.", []string{"node"}, nil)
+)
+
+// clusterCollector reports the state of replication. It asks no worker, so a scrape never waits.
+type clusterCollector struct{ cluster *cluster.Client }
+
+// Describe implements prometheus.Collector.
+func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, lagDesc} {
+		out <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, value int, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value), labels...)
+	}
+	snap := c.cluster.Current()
+	if len(snap.Meta.Nodes) == 0 { // Without metadata, zeros would claim that all is well.
+		return
+	}
+	health, away := snap.Health(), len(snap.Unreachable())
+	gauge(workersDesc, len(snap.Meta.InUse())-away, "reachable")
+	gauge(workersDesc, away, "unreachable")
+	gauge(tabletsDesc, health.Tablets)
+	gauge(leaderlessDesc, health.Leaderless)
+	gauge(underReplicatedDesc, health.UnderReplicated)
+	for node, lag := range health.Lag {
+		gauge(lagDesc, int(lag), fmt.Sprint(uint64(node)))
+	}
+}

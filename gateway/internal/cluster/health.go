@@ -1,0 +1,58 @@
+package cluster
+
+import (
+	"skein/catalog"
+	"skein/flightproto"
+)
+
+// Health is the state of replication, as the workers have last reported it. A replica counts only
+// if its worker responds.
+type Health struct {
+	Tablets int // of visible tables
+	// Leaderless tablets have no replica that says it leads.
+	Leaderless int
+	// UnderReplicated tablets have fewer replicas that know a leader than their table asks for.
+	UnderReplicated int
+	// Lag has, for each worker that responds, the most log entries that one of its replicas is behind.
+	Lag map[catalog.NodeID]uint64
+}
+
+// Health summarizes the reports.
+func (s *Snapshot) Health() Health {
+	h := Health{Lag: map[catalog.NodeID]uint64{}}
+	reported := map[catalog.TabletID]map[catalog.NodeID]*flightproto.TabletStatus{}
+	for _, w := range s.Status() {
+		h.Lag[w.Node] = 0
+		for i, replica := range w.Tablets {
+			if reported[replica.Tablet] == nil {
+				reported[replica.Tablet] = map[catalog.NodeID]*flightproto.TabletStatus{}
+			}
+			reported[replica.Tablet][w.Node] = &w.Tablets[i]
+		}
+	}
+	for _, t := range s.Tables() {
+		for i := range t.Tablets {
+			replicas := reported[t.Tablets[i].ID]
+			var led bool
+			var furthest uint64
+			for node, replica := range replicas {
+				led, furthest = led || replica.Leader == node, max(furthest, replica.Applied)
+			}
+			working := 0
+			for _, member := range t.Tablets[i].Replicas {
+				if replica := replicas[member.Node]; replica != nil {
+					if h.Lag[member.Node] = max(h.Lag[member.Node], furthest-replica.Applied); replica.Leader != 0 {
+						working++
+					}
+				}
+			}
+			if h.Tablets++; !led {
+				h.Leaderless++
+			}
+			if working < t.Replicas {
+				h.UnderReplicated++
+			}
+		}
+	}
+	return h
+}

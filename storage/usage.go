@@ -1,0 +1,42 @@
+package storage
+
+import (
+	"maps"
+	"slices"
+
+	"skein/storage/internal/disk"
+)
+
+// Usage describes what a store holds, and how its background work keeps up.
+type Usage struct {
+	// DiskBytes is the space that the store's files take. FreeBytes is what their volume has left.
+	DiskBytes, FreeBytes uint64
+	// LiveBytes estimates the encoded size of the rows that are not deleted.
+	LiveBytes uint64
+	// Compacting is the number of tablets whose last turn of compaction has left work.
+	Compacting int
+	// CacheHits and CacheMisses count the requests for decoded chunks.
+	CacheHits, CacheMisses uint64
+	CacheBytes             int64
+}
+
+// Usage lists the store's directory, and reads no rows.
+func (s *Store) Usage() (u Usage, err error) {
+	s.mu.Lock()
+	tablets := slices.Collect(maps.Values(s.tablets))
+	s.mu.Unlock()
+	for _, t := range tablets {
+		if t.compacting.Load() {
+			u.Compacting++
+		}
+		for _, seg := range t.view.Load().manifest {
+			if seg.Dropped == 0 && seg.Meta.Rows > 0 {
+				u.LiveBytes += uint64(seg.Meta.ChunkBytes) * uint64(seg.LiveRows()) / uint64(seg.Meta.Rows)
+			}
+		}
+	}
+	u.CacheHits, u.CacheMisses = s.cache.Requests()
+	u.CacheBytes, u.DiskBytes = s.cache.Used(), uint64(disk.UsedBytes(s.opts.Dir))
+	u.FreeBytes, err = disk.FreeBytes(s.opts.Dir)
+	return u, err
+}
