@@ -12,6 +12,13 @@ CLIENTS ?= 100
 VERSION ?=
 LDFLAGS := $(if $(VERSION),-X main.release=$(VERSION))
 
+PREFIX    ?= $(HOME)/.local
+PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
+PLATFORM  := $(shell $(GO) env GOOS)-$(shell $(GO) env GOARCH)
+PACKAGE   := skein$(if $(VERSION),-$(VERSION))
+SHA256    := $(if $(shell command -v sha256sum),sha256sum,shasum -a 256)
+CA_FILE   ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
+
 RELEASE := 5dc2c47
 SHELL   := bash
 
@@ -34,6 +41,40 @@ run: build ## Run Skein on this machine with sample tables, until Ctrl-C
 build: ## Build bin/skein
 	@test -x bin/skein || echo "The first build takes some minutes: it downloads the dependencies and compiles PostgreSQL's parser."
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/skein ./cmd/skein
+
+.PHONY: install
+install: build ## Copy bin/skein to PREFIX/bin; PREFIX is ~/.local
+	install -d "$(DESTDIR)$(PREFIX)/bin"
+	install -m 755 bin/skein "$(DESTDIR)$(PREFIX)/bin/skein"
+
+# Static binaries need no C compiler. They run PostgreSQL's parser as WebAssembly.
+dist/bin/%/skein: FORCE
+	CGO_ENABLED=0 GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO) build -trimpath -ldflags "-s -w $(LDFLAGS)" -o $@ ./cmd/skein
+
+dist/$(PACKAGE)-%.tar.gz: dist/bin/%/skein LICENSE README.md
+	rm -rf $(@:.tar.gz=) && mkdir $(@:.tar.gz=) && cp $^ $(@:.tar.gz=)
+	tar -C dist -czf $@ $(PACKAGE)-$*
+	rm -r $(@:.tar.gz=)
+
+.PHONY: dist FORCE
+.PRECIOUS: dist/bin/%/skein
+dist: $(PLATFORMS:%=dist/$(PACKAGE)-%.tar.gz) ## Make archives and SHA256SUMS in dist/, for Linux and macOS on amd64 and arm64, or for PLATFORMS
+	cd dist && $(SHA256) $(notdir $^) > SHA256SUMS
+
+.PHONY: test-dist
+test-dist: ## Unpack this platform's archive elsewhere, and run a load and a query with it
+	$(MAKE) dist PLATFORMS=$(PLATFORM)
+	E2E_BINARY=unused $(GO) test ./e2e -run '^TestArchive$$' -count=1 -args -archive $(CURDIR)/dist/$(PACKAGE)-$(PLATFORM).tar.gz
+
+.PHONY: image-root
+image-root: dist/bin/linux-$(shell $(GO) env GOARCH)/skein ## Put the files of the Dockerfile's target "local" into dist/image
+	rm -rf dist/image && mkdir -p dist/image/tmp dist/image/var/lib/skein dist/image/etc/ssl/certs
+	cp $< dist/image/skein
+	$(if $(CA_FILE),cp $(CA_FILE) dist/image/etc/ssl/certs/ca-certificates.crt,@echo "No CA_FILE: the image cannot verify the certificates of S3 stores.")
+
+.PHONY: test-compose
+test-compose: image-root ## Load, kill and recreate the compose cluster: with Docker, or else in Linux namespaces
+	E2E_BINARY=unused $(GO) test ./e2e -run '^TestComposeCluster$$' -count=1 -v -args -compose.image $(CURDIR)/dist/image
 
 # The end-to-end tests are one package, so they print a line per test to show progress.
 .PHONY: test
@@ -67,6 +108,17 @@ test-seaweedfs: $(WEED) ## Test the S3 client against SeaweedFS; also needs weed
 
 $(CURDIR)/.cache/seaweedfs/bin/weed:
 	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/seaweedfs --channel conda-forge seaweedfs
+
+PROMTOOL ?= $(or $(shell command -v promtool),$(CURDIR)/.cache/prometheus/usr/bin/promtool)
+
+.PHONY: test-alerts
+test-alerts: $(PROMTOOL) ## Test the alert rules; also needs promtool, or apt-get to download it
+	$(PROMTOOL) check config examples/cluster/prometheus.yml
+	$(PROMTOOL) test rules examples/cluster/alerts_test.yml
+
+$(CURDIR)/.cache/prometheus/usr/bin/promtool:
+	mkdir -p .cache/prometheus
+	cd .cache/prometheus && apt-get download prometheus && dpkg --extract prometheus_*.deb . && rm prometheus_*.deb
 
 .PHONY: lint
 lint: ## Check formatting, vet and staticcheck, of bench too
@@ -186,4 +238,4 @@ fuzz-protocol: ## N=10000 calls with malformed Flight messages of SEED=1 against
 
 .PHONY: clean
 clean: ## Remove what the other targets made
-	rm -rf bin .cache .cluster bench/bin bench/.data bench/results examples/.cache examples/java_jdbc/target
+	rm -rf bin dist .cache .cluster bench/bin bench/.data bench/results examples/.cache examples/java_jdbc/target

@@ -2,7 +2,7 @@
 # grpc://127.0.0.1:8815 or, if that gateway is away, to grpc://127.0.0.1:8825.
 x-skein: &skein
   image: skein:dev
-  build: .
+  pull_policy: never # worker-1 builds it
   restart: unless-stopped
   stop_grace_period: 15s
   healthcheck: &health
@@ -36,6 +36,7 @@ x-gateway: &gateway
 services:
   worker-1:
     <<: *skein
+    build: {context: ., target: "${SKEIN_IMAGE:-release}"}
     hostname: worker-1
     command: [worker]
     environment: {<<: *worker, SKEIN_NODE_ID: "1"}
@@ -63,6 +64,7 @@ services:
     restart: unless-stopped
     volumes:
       - ./examples/cluster/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./examples/cluster/alerts.yml:/etc/prometheus/alerts.yml:ro
       - prometheus:/prometheus
     ports: ["127.0.0.1:9090:9090"]
     depends_on: [gateway-1, gateway-2]
