@@ -89,3 +89,15 @@ func CanReference(child, parent arrow.DataType) bool {
 func (t *Table) MayChange(key, assigned []int) bool {
 	return slices.ContainsFunc(key, func(at int) bool { return slices.Contains(assigned, at) || t.Columns[at].Generated != "" })
 }
+
+// Referenced returns the ordinals of the columns of the keys that some foreign keys reference in the
+// table. Unless assigned is nil, it takes only the keys that an update of those columns may change.
+func (t *Table) Referenced(references []Reference, assigned []int) (ordinals []int) {
+	for _, r := range references {
+		if key := t.Ordinals(r.Key.ParentColumns); !slices.Contains(key, -1) && (assigned == nil || t.MayChange(key, assigned)) {
+			ordinals = append(ordinals, key...)
+		}
+	}
+	slices.Sort(ordinals)
+	return slices.Compact(ordinals)
+}

@@ -24,16 +24,9 @@ func (b *binder) referencesTo(t *catalog.Table) []catalog.Reference {
 	return nil
 }
 
-// referenced returns the ordinals of the referenced keys that a statement may remove from a
-// table. Assigned is nil unless the statement only updates.
-func (b *binder) referenced(t *catalog.Table, assigned []int) (ordinals []int) {
-	for _, r := range b.referencesTo(t) {
-		if key := t.Ordinals(r.Key.ParentColumns); !slices.Contains(key, -1) && (assigned == nil || t.MayChange(key, assigned)) {
-			ordinals = append(ordinals, key...)
-		}
-	}
-	slices.Sort(ordinals)
-	return slices.Compact(ordinals)
+// referenced is catalog.Table.Referenced for all foreign keys.
+func (b *binder) referenced(t *catalog.Table, assigned []int) []int {
+	return t.Referenced(b.referencesTo(t), assigned)
 }
 
 const maxForeignKeys = 256

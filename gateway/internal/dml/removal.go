@@ -84,16 +84,9 @@ func (c *change) watchKeys(ctx context.Context, referenced []int) (*keyWatch, er
 	return w, nil
 }
 
-// referencedColumns returns the ordinals of the keys of a table that foreign keys reference and
-// that an update of some columns may change. With nil it returns all of them.
-func (c *change) referencedColumns(ctx context.Context, table *catalog.Table, assigned []int) (ordinals []int) {
-	for _, r := range c.executor.txns.Catalog(txn.From(ctx)).ReferencesTo(table.ID) {
-		if key := table.Ordinals(r.Key.ParentColumns); !slices.Contains(key, -1) && (assigned == nil || table.MayChange(key, assigned)) {
-			ordinals = append(ordinals, key...)
-		}
-	}
-	slices.Sort(ordinals)
-	return slices.Compact(ordinals)
+// referencedColumns is catalog.Table.Referenced for all foreign keys.
+func (c *change) referencedColumns(ctx context.Context, table *catalog.Table, assigned []int) []int {
+	return table.Referenced(c.executor.txns.Catalog(txn.From(ctx)).ReferencesTo(table.ID), assigned)
 }
 
 // deleted takes rows that end with the old values.
