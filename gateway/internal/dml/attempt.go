@@ -126,4 +126,3 @@ func (e *Executor) attempts(ctx context.Context, r Request, run attemptFunc) (do
 		}
 	}
 }
-

@@ -1,8 +1,8 @@
 package dml
 
 import (
-	"errors"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
