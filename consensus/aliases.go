@@ -330,3 +330,6 @@ type (
 
 // SettingAnnounceTransactions makes SqlInfo announce transactions to every client.
 const SettingAnnounceTransactions = meta.SettingAnnounceTransactions
+
+// ParentLocks names the caller's write locks on the tables that new foreign keys reference.
+type ParentLocks = meta.ParentLocks

@@ -45,7 +45,7 @@ func (s *Bound) Batcher() *Batcher {
 			source = b.Source
 		}
 	case *Delete:
-		if b.Returning == nil && len(b.Referenced) == 0 {
+		if b.Returning == nil && b.Referenced == 0 {
 			source = b.Source
 		}
 	}

@@ -52,11 +52,25 @@ func (u *Update) substitute(s *substitution) (Statement, error) {
 // columns and those of USING. Returning's columns are Source's after the first
 // two.
 type Delete struct {
-	Table      *catalog.Table
-	Source     planner.Node
-	Joined     bool // as in Update
-	Returning  *Returning
-	Referenced []int // as in Update
+	Table     *catalog.Table
+	Source    planner.Node
+	Joined    bool // as in Update
+	Returning *Returning
+	// Referenced is the number of columns that foreign keys reference. Source ends with their
+	// values, under their names. A list would make the type incomparable.
+	Referenced int
+}
+
+// ReferencedColumns returns the ordinals of the Referenced columns.
+func (d *Delete) ReferencedColumns() (ordinals []int) {
+	if d.Referenced == 0 {
+		return nil
+	}
+	fields := d.Source.Schema().Fields()
+	for _, f := range fields[len(fields)-d.Referenced:] {
+		ordinals = append(ordinals, d.Table.Column(f.Name))
+	}
+	return ordinals
 }
 
 func (*Delete) explainable() {}
@@ -152,7 +166,7 @@ func (c *change) columns(of []querybind.ScopeColumn) []querybind.Target {
 // oldValues are stored columns of the changed row.
 func (c *change) oldValues(ordinals []int) (out []querybind.Target) {
 	for _, at := range ordinals {
-		out = append(out, c.columns(c.From.Scope.Relations[0].Columns[at:at+1])...)
+		out = append(out, querybind.Target{Expr: c.Scalar.Column(c.From.Scope.Relations[0].Columns[at], -1), Name: c.table.Columns[at].Name})
 	}
 	return out
 }
@@ -188,8 +202,8 @@ func (b *binder) deleteRows(stmt *pgquery.DeleteStmt) (*Delete, error) {
 			return nil, err
 		}
 	}
-	out.Referenced = b.referenced(c.table, nil)
-	out.Source = c.Build.WithCTEs(c.projectTargets(append(targets, c.oldValues(out.Referenced)...)))
+	old := c.oldValues(b.referenced(c.table, nil))
+	out.Source, out.Referenced = c.Build.WithCTEs(c.projectTargets(append(targets, old...))), len(old)
 	return out, nil
 }
 

@@ -53,11 +53,16 @@ func parentOf(child *catalog.Table, key catalog.ForeignKey) catalog.TableID {
 	return key.Parent
 }
 
+// ParentLocks names the caller's write locks on the tables that new foreign keys reference.
+type ParentLocks struct {
+	Epochs []uint64 `json:"epochs"`
+}
+
 // checkForeignKeys refuses a table whose foreign keys were bound against outdated metadata.
 //
-// A visible parent must be locked, under one of the epochs, for each key that is not among
+// A visible parent must be locked, by one of locks, for each key that is not among
 // known. Writers that do not know of the key then cannot commit to the parent.
-func (s *State) checkForeignKeys(t *catalog.Table, hidden bool, known []catalog.ForeignKey, epochs []uint64) *sqlstate.Error {
+func (s *State) checkForeignKeys(t *catalog.Table, hidden bool, known []catalog.ForeignKey, locks *ParentLocks) *sqlstate.Error {
 	for _, key := range t.ForeignKeys {
 		parent := &tableRecord{Table: t, Hidden: hidden}
 		if key.Parent != 0 {
@@ -73,7 +78,7 @@ func (s *State) checkForeignKeys(t *catalog.Table, hidden bool, known []catalog.
 		if key.Parent == 0 || parent.Hidden || slices.ContainsFunc(known, same) {
 			continue
 		}
-		if lock := parent.Table.Lock; lock == nil || !slices.Contains(epochs, lock.Epoch) {
+		if lock := parent.Table.Lock; lock == nil || locks == nil || !slices.Contains(locks.Epochs, lock.Epoch) {
 			return concurrentChange(parent.Table)
 		}
 	}

@@ -16,7 +16,7 @@ func TestForeignKeyNeedsItsParent(t *testing.T) {
 	child := consensustest.PlainTable("c", 1)
 	child.ForeignKeys = []catalog.ForeignKey{{Name: "to_p", Columns: []int{1}, Parent: p.ID, ParentColumns: []int{1}}}
 	create := func(id string, epochs ...uint64) CreateTable {
-		return CreateTable{RequestID: id, Table: child, Hidden: true, ParentLocks: epochs}
+		return CreateTable{RequestID: id, Table: child, Hidden: true, ParentLocks: &ParentLocks{epochs}}
 	}
 	if format := formatOf(CmdCreateTable, create("")); format != metaFormat4 {
 		t.Errorf("a foreign key is written in format %d", format)

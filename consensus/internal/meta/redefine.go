@@ -18,8 +18,8 @@ type Definition struct {
 	Indexes     []catalog.Index      `json:"indexes,omitempty"`
 	KeyName     string               `json:"key_name,omitempty"`
 	ForeignKeys []catalog.ForeignKey `json:"foreign_keys,omitempty"`
-	// ParentLocks are the epochs of the caller's write locks on the parents of new foreign keys.
-	ParentLocks []uint64 `json:"parent_locks,omitempty"`
+	// ParentLocks are needed for new foreign keys.
+	ParentLocks *ParentLocks `json:"parent_locks,omitempty"`
 	// Cascade drops the foreign keys that reference a key which the table loses.
 	Cascade bool `json:"cascade,omitempty"`
 	// Restarts has the next values of identity sequences.

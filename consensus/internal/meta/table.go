@@ -38,8 +38,8 @@ type CreateTable struct {
 	// CreatedUnixMS is the caller's clock in milliseconds since the Unix epoch.
 	// Hidden tables that are never published are swept by it.
 	CreatedUnixMS int64 `json:"created_unix_ms"`
-	// ParentLocks are the epochs of the caller's write locks on the tables that Table references.
-	ParentLocks []uint64 `json:"parent_locks,omitempty"`
+	// ParentLocks are needed if Table references visible tables.
+	ParentLocks *ParentLocks `json:"parent_locks,omitempty"`
 }
 
 // PublishTable makes a hidden table visible as Schema.Name.

@@ -50,9 +50,9 @@ func (e *Executor) CreateTable(ctx context.Context, t *catalog.Table, hidden boo
 	for _, key := range t.ForeignKeys {
 		parents = append(parents, key.Parent)
 	}
-	err := e.WithParentsLocked(ctx, parents, func(ctx context.Context, epochs []uint64) error {
+	err := e.WithParentsLocked(ctx, parents, func(ctx context.Context, locks *consensus.ParentLocks) error {
 		return e.cluster.Meta(ctx, consensus.MetaCreateTable, consensus.CreateTable{
-			RequestID: cluster.NewID(), Table: t, Hidden: hidden, CreatedUnixMS: time.Now().UnixMilli(), ParentLocks: epochs,
+			RequestID: cluster.NewID(), Table: t, Hidden: hidden, CreatedUnixMS: time.Now().UnixMilli(), ParentLocks: locks,
 		}, &reply)
 	})
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
@@ -15,15 +16,18 @@ import (
 const parentAttempts = 50
 
 // WithParentsLocked runs f while it holds the write locks of the tables that new foreign keys
-// reference, and gives it their epochs. Later writers of those tables know the keys that f adds.
-func (e *Executor) WithParentsLocked(ctx context.Context, parents []catalog.TableID, f func(ctx context.Context, epochs []uint64) error) error {
+// reference. Later writers of those tables know the keys that f adds.
+func (e *Executor) WithParentsLocked(ctx context.Context, parents []catalog.TableID, f func(context.Context, *consensus.ParentLocks) error) error {
 	// The fixed order prevents deadlocks.
 	return e.lockParents(ctx, slices.Compact(slices.Sorted(slices.Values(parents))), nil, f)
 }
 
-func (e *Executor) lockParents(ctx context.Context, parents []catalog.TableID, epochs []uint64, f func(context.Context, []uint64) error) error {
+func (e *Executor) lockParents(ctx context.Context, parents []catalog.TableID, epochs []uint64, f func(context.Context, *consensus.ParentLocks) error) error {
 	if len(parents) == 0 {
-		return f(ctx, epochs)
+		if len(epochs) == 0 {
+			return f(ctx, nil)
+		}
+		return f(ctx, &consensus.ParentLocks{Epochs: epochs})
 	}
 	for attempt := 1; ; attempt++ {
 		if err := e.cluster.AwaitUnlocked(ctx, parents[0]); err != nil {

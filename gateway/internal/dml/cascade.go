@@ -128,8 +128,9 @@ func (c *change) restrict(ctx context.Context, a action) error {
 }
 
 func (c *change) deleteChildren(ctx context.Context, a action) (err error) {
-	b := &sql.Delete{Table: a.reference.Child, Referenced: c.referencedColumns(ctx, a.reference.Child, nil)}
-	if b.Source, err = a.children(planner.SemiJoin, append([]int{planner.TabletColumn, planner.RowIDColumn}, b.Referenced...)...); b.Source == nil {
+	referenced := c.referencedColumns(ctx, a.reference.Child, nil)
+	b := &sql.Delete{Table: a.reference.Child, Referenced: len(referenced)}
+	if b.Source, err = a.children(planner.SemiJoin, append([]int{planner.TabletColumn, planner.RowIDColumn}, referenced...)...); b.Source == nil {
 		return err
 	}
 	return c.deleteRows(ctx, b)

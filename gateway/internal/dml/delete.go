@@ -32,7 +32,7 @@ func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
 		return err
 	}
-	watch, err := c.watchKeys(ctx, b.Referenced)
+	watch, err := c.watchKeys(ctx, b.ReferencedColumns())
 	if err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 	if plan.Method == bind.ByValidation && len(plan.Unique) == 1 && len(b.Actions) == 1 && len(plan.Actions) == 0 {
 		return addUniqueOnline(ctx, e, plan, t, request)
 	}
-	return e.ddl.WithParentsLocked(ctx, plan.Parents, func(ctx context.Context, epochs []uint64) error {
+	return e.ddl.WithParentsLocked(ctx, plan.Parents, func(ctx context.Context, locks *consensus.ParentLocks) error {
 		return e.ddl.WithWriteLock(ctx, t, func(ctx context.Context, locked *catalog.Table) error {
 			prepare := validateRows
 			if plan.Method == bind.ByRewrite {
@@ -102,7 +102,7 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 			if err := prepare(ctx, e, plan, locked); err != nil {
 				return err
 			}
-			request.Definition.Version, request.Definition.Unlock, request.Definition.ParentLocks = locked.Version, true, epochs
+			request.Definition.Version, request.Definition.Unlock, request.Definition.ParentLocks = locked.Version, true, locks
 			return e.ddl.AlterTable(ctx, request)
 		})
 	})
