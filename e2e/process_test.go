@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -111,6 +112,9 @@ func startProgram(t *testing.T, program string, args ...string) *process {
 	trackSources()
 	p := &process{t: t, cmd: exec.Command(program, args...), exited: make(chan struct{}), lines: make(chan string, 1000)}
 	p.cmd.Stderr = &p.stderr
+	if slices.Contains(args, ":memory:") { // A server that is killed cannot remove its directory.
+		p.cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
+	}
 	out, err := p.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
