@@ -23,6 +23,8 @@ type Config struct {
 	// with; the others are learnt from the meta group.
 	Workers []string
 	Logger  *slog.Logger
+	// AuditLogger receives logins, definitions, grants and denials; nil is Logger.
+	AuditLogger *slog.Logger
 	// Registerer receives the gateway's metrics; nil for none.
 	Registerer prometheus.Registerer
 	// ClusterSecret is what workers and gateways know each other by; workers that
@@ -125,6 +127,9 @@ func (c *Config) setDefaults() {
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.AuditLogger == nil {
+		c.AuditLogger = c.Logger
 	}
 	if c.MaxStatements == 0 {
 		c.MaxStatements = 1024

@@ -54,6 +54,12 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	for _, q := range s.gw.queries.List() {
 		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started})
 	}
+	state.Recent = func() (list []system.RecentQuery) {
+		for _, q := range s.gw.queries.History.List(who) {
+			list = append(list, system.RecentQuery(q))
+		}
+		return list
+	}
 	for _, t := range s.gw.txns.List() {
 		state.Transactions = append(state.Transactions, system.Transaction(t))
 	}

@@ -3,6 +3,9 @@ package system
 import (
 	"cmp"
 	"slices"
+	"time"
+
+	"skein/sqlstate"
 )
 
 // queriesTable has a row per statement that runs on this gateway, the oldest
@@ -15,5 +18,29 @@ func fillQueries(s *State, r *rows) {
 	})
 	for _, q := range running {
 		r.add(q.ID, q.Started, q.Text, q.User)
+	}
+}
+
+// RecentQuery is a statement that has ended.
+type RecentQuery struct {
+	ID, User, Kind string
+	Text           string
+	Started        time.Time
+	Took           time.Duration
+	Rows           int64
+	Code           sqlstate.Code
+	Error          string
+}
+
+// recentQueriesTable has a row per statement that has lately ended on this gateway.
+var recentQueriesTable = define("recent_queries", fillRecentQueries, text("query_id"), moment("started"), text("statement"), text("user_name"),
+	text("kind"), number("duration_us"), number("row_count"), text("sqlstate"), text("error"))
+
+func fillRecentQueries(s *State, r *rows) {
+	if s.Recent == nil {
+		return
+	}
+	for _, q := range s.Recent() {
+		r.add(q.ID, q.Started, q.Text, q.User, q.Kind, q.Took.Microseconds(), q.Rows, string(q.Code), orNull(q.Error))
 	}
 }

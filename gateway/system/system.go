@@ -53,6 +53,8 @@ type State struct {
 	User         string        // who asks
 	// Temporary marks the tables of the session that asks; nil if it has none.
 	Temporary *catalog.Temporary
+	// Recent lists the ended statements that the user may see. It may be nil.
+	Recent func() []RecentQuery
 	// Stats has the size of a table as workers last told it.
 	Stats func(*catalog.Table) planner.TableStats
 
@@ -78,7 +80,7 @@ type tableName struct{ schema, name string }
 
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
-	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, settingsTable, jobsTable, queriesTable, transactionsTable, usersTable, functionsTable},
+	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, settingsTable, jobsTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, functionsTable},
 	informationTables, viewTables, pgTables, []table{pgSequences},
 ))
 

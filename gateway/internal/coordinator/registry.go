@@ -15,7 +15,9 @@ import (
 // Registry holds the running statements by id, so that they can be listed and
 // cancelled. It is safe for concurrent use.
 type Registry struct {
-	limit int
+	// History has the statements that have ended.
+	History History
+	limit   int
 
 	mu      sync.Mutex
 	running map[string]*RunningStatement

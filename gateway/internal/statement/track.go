@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
@@ -24,8 +25,11 @@ type Metrics struct {
 	RowsSent   prometheus.Counter       // rows streamed to clients
 }
 
-// loggedText is how many bytes of a statement the log shows.
-const loggedText = 2000
+// The log and the history of statements show at most this many bytes of a text.
+const (
+	loggedText  = 2000
+	historyText = 16 << 10
+)
 
 // Track runs f as a registered statement that can be listed, cancelled and timed
 // out. It then records metrics and logs the statement. The function f sets *rows
@@ -39,7 +43,7 @@ func (e *Executor) Track(ctx context.Context, id, kind, text string, rows *int64
 	if kind != "query" && e.cluster.Current().Version() != version {
 		e.cluster.AwaitLeases(ctx)
 	}
-	e.ended(ctx, id, kind, text, *rows, time.Since(began), err)
+	e.ended(ctx, id, kind, text, *rows, began, err)
 	if serverFault(err) {
 		return &failedStatement{id: id, err: err}
 	}
@@ -93,11 +97,15 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, id, kind,
 
 // ended counts a statement and logs it: at level debug, one that took long as
 // a warning. The keys are what operators search for; they stay as they are.
-func (e *Executor) ended(ctx context.Context, id, kind, text string, rows int64, took time.Duration, err error) {
-	code := sqlstate.CodeOf(err)
-	if err == nil {
-		code = "00000"
+func (e *Executor) ended(ctx context.Context, id, kind, text string, rows int64, began time.Time, err error) {
+	took, code, failure := time.Since(began), sqlstate.Code("00000"), ""
+	if err != nil {
+		code, failure = sqlstate.CodeOf(err), clipped(err.Error(), loggedText)
 	}
+	e.queries.History.Add(coordinator.EndedStatement{
+		ID: id, User: e.cluster.Caller(ctx).User, Kind: kind, Text: clipped(text, historyText),
+		Started: began, Took: took, Rows: rows, Code: code, Error: failure,
+	})
 	e.metrics.Statements.WithLabelValues(kind, string(code)).Inc()
 	e.metrics.Duration.WithLabelValues(kind).Observe(took.Seconds())
 	level, message := slog.LevelDebug, "statement ended"

@@ -36,7 +36,7 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 	if err != nil {
 		return err
 	}
-	if err := p.openFiles(c.Files, data, c.Key); err != nil {
+	if err := p.openFiles(c.Files, data, c.Key, c.AuditLog); err != nil {
 		return err
 	}
 	// The gateway's port comes first: it is the one that is likely to be taken.

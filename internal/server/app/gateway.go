@@ -29,7 +29,7 @@ type Endpoints struct {
 func RunGateway(ctx context.Context, c config.Gateway, version string, logger *slog.Logger, started func(Endpoints)) (err error) {
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
-	if err := p.openFiles(c.Files, c.Clients.Key, c.NodeTLS.Key); err != nil {
+	if err := p.openFiles(c.Files, c.Clients.Key, c.NodeTLS.Key, c.AuditLog); err != nil {
 		return err
 	}
 	http, err := p.serveHTTP()
@@ -62,6 +62,10 @@ func (p *process) startGateway(l net.Listener, workers []string, statements conf
 	if err := p.makeSpillDir(); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
+	audit, err := p.openAuditLog(statements.AuditLog)
+	if err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
 	var started atomic.Pointer[gateway.Server]
 	memory, queryMemory := p.settings.GatewayOperators(p.cacheBytes)
 	g, err := gateway.New(gateway.Config{
@@ -74,6 +78,7 @@ func (p *process) startGateway(l net.Listener, workers []string, statements conf
 		Local:        p.workers,
 		Alone:        p.workers != nil,
 		Files:        p.files,
+		AuditLogger:  audit,
 		Authenticate: clients.Auth == config.AuthUsers, TokenLife: clients.TokenLife,
 		Workers: workers, Logger: p.logger.With("role", "gateway"), Registerer: p.registry, Version: version,
 		Memory: memory, QueryMemory: queryMemory, ProcessMemory: p.operators,

@@ -48,6 +48,7 @@ type Statements struct {
 	DirectTicketLife time.Duration `koanf:"direct_ticket_life"` // of direct endpoints, 0 for 1m
 	SessionIdle      time.Duration `koanf:"session_idle"`       // sessions that are not used end after this long, 0 for 1h
 	MaxSessions      int           `koanf:"max_sessions"`
+	AuditLog         string        `koanf:"audit_log"` // file of the audit log, "" for the process's log
 	// BroadcastThreshold is the largest input that is copied or gathered instead of
 	// divided, 0 for 8 MiB.
 	BroadcastThreshold Size `koanf:"broadcast_threshold"`

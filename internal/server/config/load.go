@@ -60,6 +60,7 @@ func clientFlags(fs *pflag.FlagSet) {
 }
 
 func statementFlags(fs *pflag.FlagSet) {
+	fs.String("audit-log", "", "append logins, definitions, grants and denials to this file as JSON lines (default: the process's log, at level info)")
 	fs.Duration("slow-statement", DefaultSlow, "log statements that take this long as slow, 0 for never")
 	fs.Duration("statement-timeout", 0, "end statements that run longer, 0 for never")
 	fs.Duration("direct-ticket-life", 0, "how long the tickets of direct endpoints are good, 0 for 1m")
