@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/privilege"
 )
 
 // TableID names a table for ever: ids are handed out by the meta group and are
@@ -75,6 +77,8 @@ type Table struct {
 	WriteEpoch uint64 `json:"write_epoch,omitempty"`
 	// Lock is set while the table may not be written.
 	Lock *WriteLock `json:"lock,omitempty"`
+	// ACL has the owner and the grants. In a request to create the table, only its owner counts.
+	ACL *privilege.ACL `json:"acl,omitempty"`
 	// System marks a table without tablets, whose rows a gateway makes when it
 	// is read. The meta group has none of these.
 	System bool `json:"-"`

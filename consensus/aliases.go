@@ -181,6 +181,8 @@ const (
 	MetaSetSetting = meta.CmdSetSetting
 	MetaPutUser    = meta.CmdPutUser
 	MetaDropUser   = meta.CmdDropUser
+
+	MetaChangeAccess = meta.CmdChangeAccess
 )
 
 // Requests and records about users, signing keys and settings. Package [meta]
@@ -192,6 +194,9 @@ type (
 	User       = meta.User
 	PutUser    = meta.PutUser
 	DropUser   = meta.DropUser
+
+	Access       = meta.Access
+	ChangeAccess = meta.ChangeAccess
 )
 
 // MinSecretBytes is the minimum length of a signing key's secret.

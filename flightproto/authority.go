@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"hash"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -53,6 +55,10 @@ type Claims struct {
 	// Pull is the one exchange that a client may pull with it, and that is all;
 	// empty in what nodes hold.
 	Pull string
+	// Coverage limits the data that may be touched. Nil is no limit.
+	Coverage *Coverage
+	// Needs are the privileges that must still be held when a client pulls.
+	Needs []privilege.Need
 }
 
 // Authority signs and checks envelopes with a cluster's keys. It is safe for
@@ -148,7 +154,10 @@ func (a *Authority) SignMeta(user string) ([]byte, error) {
 }
 
 func (a *Authority) sign(key catalog.SigningKey, c Claims) ([]byte, error) {
-	m := pb.Claims{User: c.User, Roles: c.Roles, Subject: c.Subject, ExpiresUnixMillis: c.Expires.UnixMilli(), Pull: c.Pull}
+	m := pb.Claims{User: c.User, Roles: c.Roles, Subject: c.Subject, ExpiresUnixMillis: c.Expires.UnixMilli(), Pull: c.Pull, Coverage: encodeCoverage(c.Coverage)}
+	if len(c.Needs) > 0 {
+		m.Needs, _ = json.Marshal(c.Needs) // strings and numbers always encode
+	}
 	out := make([]byte, envelopeHeader, envelopeHeader+proto.Size(&m))
 	out, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(out, &m)
 	if err != nil {
@@ -214,6 +223,11 @@ func (a *Authority) Open(envelope []byte) (*Claims, error) {
 		return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request's authorization claims what this release does not know")
 	}
 	c := &Claims{User: m.GetUser(), Roles: m.GetRoles(), Subject: m.GetSubject(), Expires: time.UnixMilli(m.GetExpiresUnixMillis()), Pull: m.GetPull()}
+	if c.Coverage = decodeCoverage(m.GetCoverage()); len(m.GetNeeds()) > 0 {
+		if err := json.Unmarshal(m.GetNeeds(), &c.Needs); err != nil {
+			return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request's authorization cannot be read: %w", err)
+		}
+	}
 	if late := a.now().Sub(c.Expires); late > skew {
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the authorization of user %q for %s expired %s ago", c.User, c.Subject, late.Round(time.Second)).
 			WithHint("Run the statement again.")

@@ -87,7 +87,7 @@ func New(cfg Config) (*Server, error) {
 func (g *Server) assemble(life context.Context) (err error) {
 	cfg, log, m := &g.cfg, g.cfg.Logger, newMetrics()
 	g.auth, err = auth.New(auth.Config{
-		Directory: usersDirectory{g.cluster}, Logger: log, TokenLife: cfg.TokenLife,
+		Directory: usersDirectory{g.cluster}, Logger: log, AuditLogger: cfg.AuditLogger, TokenLife: cfg.TokenLife,
 		Counted: func(result string) { m.logins.WithLabelValues(result).Inc() },
 	})
 	if err != nil {
@@ -113,13 +113,14 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	txns.SetQueryFunc(rows.Query)
 	loader := ingest.New(ingest.Config{
-		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, Transactions: txns, RowsWritten: m.rowsWrote,
+		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, Transactions: txns,
+		RowsWritten: m.rowsWrote, AuditLogger: cfg.AuditLogger,
 	})
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries,
 		Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
 		Metrics:   statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent},
-		SlowAfter: cfg.SlowStatement, Logger: log,
+		SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
 	g.service, err = flightserver.New(flightserver.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Executor: executor, Loader: loader,

@@ -32,7 +32,13 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 			return nil, err
 		}
 	}
-	rows, err := system.Read(scan.Table, s.state(ctx))
+	in, err := s.gw.sessions.Scope(cluster.WithoutConfirm(ctx))
+	if err != nil {
+		return nil, err
+	}
+	state := s.state(ctx)
+	state.Role = in.Role
+	rows, err := system.Read(scan.Table, state)
 	if err != nil {
 		return nil, err
 	}

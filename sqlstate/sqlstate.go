@@ -57,6 +57,7 @@ const (
 	Deadlock                Code = "40P01"
 	LockNotAvailable        Code = "55P03"
 	InvalidAuthorization    Code = "28000"
+	InvalidGrant            Code = "0LP01"
 	InvalidPassword         Code = "28P01"
 	DependentObjects        Code = "2BP01"
 	SerializationFailure    Code = "40001"

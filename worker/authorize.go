@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -70,12 +71,24 @@ func (z *authorizer) decode(ctx context.Context, frame []byte, request proto.Mes
 }
 
 // authorizeTicket is authorize for a ticket that starts nothing, which a client may
-// hold as well as a node.
+// hold as well as a node. A client's ticket does not outlive a REVOKE.
 func (z *authorizer) authorizeTicket(ctx context.Context, ticket *pb.Ticket) error {
-	_, err := z.verified(ctx, func(a *flightproto.Authority) (*flightproto.Claims, error) {
+	claims, err := z.verified(ctx, func(a *flightproto.Authority) (*flightproto.Claims, error) {
 		return a.VerifyTicket(ticket)
 	})
-	return err
+	if claims == nil || len(claims.Needs) == 0 {
+		return err
+	}
+	return z.node.Metadata().CheckNeeds(claims.Needs)
+}
+
+// authorizeWrite is authorize for a write, whose envelope must cover its table.
+func (z *authorizer) authorizeWrite(ctx context.Context, header *pb.WriteHeader) error {
+	claims, err := z.claims(ctx, header.GetTransactionId(), header.GetAuthorization())
+	if err != nil {
+		return err
+	}
+	return claims.Covers(flightproto.Coverage{Tables: []catalog.TableID{catalog.TableID(header.GetTableId())}})
 }
 
 // verified has an envelope checked, for a second time if its key is new.

@@ -107,3 +107,33 @@ func TestSecretsCloseTheMetadata(t *testing.T) {
 		t.Errorf("without any secret: %v", err)
 	}
 }
+
+func TestEnvelopesMustCoverTheTables(t *testing.T) {
+	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = authority(1) })
+	n, table := c.nodes[0], c.createTable("t", nil, 0)
+	for want, covered := range map[sqlstate.Code][]catalog.TableID{"": {table.ID + 1, table.ID}, sqlstate.InsufficientPrivilege: {table.ID + 1}} {
+		envelope := func(subject string) []byte {
+			signed, err := authority(1).Sign(flightproto.Claims{
+				User: "ann", Subject: subject, Expires: time.Now().Add(time.Hour), Coverage: &flightproto.Coverage{Tables: covered},
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return signed
+		}
+		header := &pb.WriteHeader{TransactionId: "w" + string(want), AutoCommit: true, Authorization: envelope("w" + string(want))}
+		if _, err := n.change(table, header, table.ArrowSchema(), rows(t, 0, 10)); sqlstate.CodeOf(err) != want {
+			t.Errorf("a write covered for %v: %v", covered, err)
+		}
+		p := newPlan()
+		p.exchange(p.scan(n, table, 0, nil), coordinator, merge(table))
+		request := p.requests(t, n.clock.Now())[n]
+		request.Authorization = envelope(p.id)
+		if _, err := n.conn.StartFragments(t.Context(), request); sqlstate.CodeOf(err) != want {
+			t.Errorf("a scan covered for %v: %v", covered, err)
+		}
+		if _, err := n.conn.Cancel(t.Context(), p.id, "over", request.Authorization); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -161,7 +161,7 @@ func (s *writeService) header(ctx context.Context, first *flight.FlightData) (*p
 	if header.GetTransactionId() == "" {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a write needs a transaction id")
 	}
-	return header, s.auth.authorize(ctx, header.GetTransactionId(), header.GetAuthorization())
+	return header, s.auth.authorizeWrite(ctx, header)
 }
 
 // writable finds the table of a header.

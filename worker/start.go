@@ -27,11 +27,12 @@ func (s *fragmentService) register(ctx context.Context, request *pb.StartRequest
 	if request.GetQueryId() == "" || len(request.GetFragments()) == 0 && len(request.GetPlanDigest()) == 0 {
 		return nil, nil, sqlstate.New(sqlstate.ProtocolViolation, "a start needs a query id and fragments")
 	}
-	if err := s.auth.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
+	claims, err := s.auth.claims(ctx, request.GetQueryId(), request.GetAuthorization())
+	if err != nil {
 		return nil, nil, err
 	}
 	if write := request.GetWrite(); write != nil {
-		if err := s.auth.authorize(ctx, write.GetTransactionId(), write.GetAuthorization()); err != nil {
+		if err := s.auth.authorizeWrite(ctx, write); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -43,6 +44,13 @@ func (s *fragmentService) register(ctx context.Context, request *pb.StartRequest
 	}
 	fragments, err := s.fragments(request)
 	if err != nil {
+		return nil, nil, err
+	}
+	var used flightproto.Coverage
+	for _, f := range fragments {
+		used.Add(f.plan)
+	}
+	if err := claims.Covers(used); err != nil {
 		return nil, nil, err
 	}
 	if err := checkAddedTablets(fragments, request.GetMetadataVersion()); err != nil {

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -19,7 +20,9 @@ import (
 
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/gateway/internal/audit"
 	"skein/gateway/internal/callheader"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -51,7 +54,9 @@ const (
 type Config struct {
 	Directory Directory
 	Logger    *slog.Logger
-	TokenLife time.Duration
+	// AuditLogger receives a record of each login; nil is Logger.
+	AuditLogger *slog.Logger
+	TokenLife   time.Duration
 	// Counted is told the result of each login; it must not block.
 	Counted func(result string)
 	Now     func() time.Time
@@ -173,10 +178,14 @@ func decodeBasic(text string) (user, password string, ok bool) {
 // Password checks a user's password, as Header does, and gives out a token.
 func (a *Authenticator) Password(ctx context.Context, user, password, host string) (Identity, string, error) {
 	found, err := a.login(ctx, user, password, host)
+	if err == nil {
+		err = admit(a.cfg.Directory.Metadata(), found)
+	}
+	audit.Record(ctx, cmp.Or(a.cfg.AuditLogger, a.cfg.Logger), audit.Login, clip(user), err)
 	switch sqlstate.CodeOf(err) {
 	case sqlstate.TooManyRequests:
 		a.counted(LoginRefused)
-	case sqlstate.InvalidPassword:
+	case sqlstate.InvalidPassword, sqlstate.InvalidAuthorization:
 		a.counted(LoginFailed)
 		a.cfg.Logger.Info("a login failed", "user", clip(user), "host", host)
 	}
@@ -189,6 +198,17 @@ func (a *Authenticator) Password(ctx context.Context, user, password, host strin
 	}
 	a.counted(LoginOK)
 	return identityOf(found), token, nil
+}
+
+// admit refuses a user who has proven who it is, but may not connect.
+func admit(meta *consensus.MetaSnapshot, u consensus.User) error {
+	if u.NoLogin {
+		return sqlstate.New(sqlstate.InvalidAuthorization, "role %q is not permitted to log in", u.Name).WithHint("A superuser can run ALTER ROLE ... LOGIN.")
+	}
+	if meta.Policy != nil && meta.AccessOf(u.Name).Database(privilege.Connect) != nil {
+		return sqlstate.New(sqlstate.InvalidAuthorization, "role %q lacks CONNECT on the database", u.Name).WithHint("A superuser can run GRANT CONNECT ON DATABASE skein.")
+	}
+	return nil
 }
 
 func (a *Authenticator) counted(result string) {
@@ -326,6 +346,9 @@ func (a *Authenticator) Token(ctx context.Context, token string) (Identity, stri
 	u, ok := meta.User(opened.user)
 	if !ok || u.ID != opened.userID || u.Credential != opened.credential || u.PasswordHash == "" {
 		return Identity{}, "", refusedToken("is void: the user was dropped or has another password now")
+	}
+	if err := admit(meta, u); err != nil {
+		return Identity{}, "", err
 	}
 	if now.Sub(opened.issued) < opened.expires.Sub(opened.issued)/2 {
 		return identityOf(u), "", nil

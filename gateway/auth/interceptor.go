@@ -3,16 +3,14 @@ package auth
 import (
 	"cmp"
 	"context"
-	"net"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
 	"skein/flightproto"
+	"skein/gateway/internal/audit"
 	"skein/gateway/internal/callheader"
 	"skein/sqlstate"
 )
@@ -78,7 +76,7 @@ func (a *Authenticator) identified(ctx context.Context) (context.Context, error)
 	var err error
 	if header := first(ctx, authorizationHeader); header != "" {
 		login, session, _ = callheader.ParseBearer(header)
-		id, renewed, err = a.Header(ctx, header, hostOf(ctx))
+		id, renewed, err = a.Header(ctx, header, audit.Host(ctx))
 	} else if login = first(ctx, tokenHeader); login != "" {
 		id, _, err = a.Token(ctx, login) // its client cannot take up another one
 	} else {
@@ -97,7 +95,7 @@ func (a *Authenticator) identified(ctx context.Context) (context.Context, error)
 func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	ctx := stream.Context()
 	if header := first(ctx, authorizationHeader); header != "" {
-		_, token, err := a.Header(ctx, header, hostOf(ctx))
+		_, token, err := a.Header(ctx, header, audit.Host(ctx))
 		if err != nil || token == "" {
 			return err
 		}
@@ -113,7 +111,7 @@ func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	if err := proto.Unmarshal(request.GetPayload(), &basic); err != nil {
 		return sqlstate.New(sqlstate.ProtocolViolation, "the payload of the handshake is not a BasicAuth message")
 	}
-	_, token, err := a.Password(ctx, basic.GetUsername(), basic.GetPassword(), hostOf(ctx))
+	_, token, err := a.Password(ctx, basic.GetUsername(), basic.GetPassword(), audit.Host(ctx))
 	if err != nil {
 		return err
 	}
@@ -125,17 +123,4 @@ func first(ctx context.Context, header string) string {
 		return values[0]
 	}
 	return ""
-}
-
-// hostOf is the address, without the port, that a call comes from.
-func hostOf(ctx context.Context) string {
-	p, ok := peer.FromContext(ctx)
-	if !ok || p.Addr == nil {
-		return ""
-	}
-	host, _, err := net.SplitHostPort(p.Addr.String())
-	if err != nil {
-		return strings.Clone(p.Addr.String())
-	}
-	return host
 }

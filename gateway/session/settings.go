@@ -31,6 +31,8 @@ type Settings struct {
 	QueryMemory int64
 	// Direct lets results come from the workers themselves.
 	Direct bool
+	// Role is that of SET ROLE, or "". Whoever uses it checks that the user may.
+	Role string
 	// ServerVersion is what SHOW tells.
 	ServerVersion string
 }
@@ -72,7 +74,8 @@ func (s *Settings) Set(name string, values ...string) error {
 // defaults.
 func (s *Settings) Reset(name string, defaults *Settings) error {
 	if name == "" {
-		*s = *defaults
+		role := s.Role // as in PostgreSQL
+		*s, s.Role = *defaults, role
 		return nil
 	}
 	v, err := find(name)

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
@@ -51,6 +52,20 @@ var variables = []variable{
 	duration("idle_in_transaction_session_timeout", "transactions that are idle for longer are aborted, 0 for never",
 		func(s *Settings) *time.Duration { return &s.IdleInTransaction }),
 	duration("lock_timeout", "statements that wait longer for a lock are ended, 0 for never", func(s *Settings) *time.Duration { return &s.LockTimeout }),
+	{
+		name: "role", doc: "role whose privileges apply, none for those of the user who has logged in",
+		set: func(s *Settings, v []string) error {
+			if len(v[0]) > maxApplication {
+				return invalidValue("role", v[0])
+			}
+			if s.Role = v[0]; s.Role == "none" {
+				s.Role = ""
+			}
+			return nil
+		},
+		copy: func(to, from *Settings) { to.Role = from.Role },
+		show: func(s *Settings) string { return cmp.Or(s.Role, "none") },
+	},
 	{
 		name: "search_path", doc: "schemas where names without one are looked for", list: true,
 		set:  setSearchPath,

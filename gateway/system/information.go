@@ -47,7 +47,7 @@ func noRows(*State, *rows) {}
 
 func fillSchemata(s *State, r *rows) {
 	for _, name := range s.schemas() {
-		r.add(Catalog, name, owner)
+		r.add(Catalog, name, ownerName(s.Meta.SchemaACL(name)))
 	}
 }
 

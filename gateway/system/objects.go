@@ -13,9 +13,6 @@ import (
 	"skein/internal/coltype"
 )
 
-// owner is who everything belongs to as long as nothing has an owner.
-const owner = "skein"
-
 // schemas are all schemas, sorted.
 func (s *State) schemas() []string {
 	names := append(Schemas(), catalog.DefaultSchema)

@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"skein/catalog"
-	"skein/consensus"
 	"skein/exec"
+	"skein/internal/privilege"
 	"skein/sql"
 )
 
@@ -58,7 +58,8 @@ var pgTables = []table{
 
 func fillNamespace(s *State, r *rows) {
 	for _, name := range s.schemas() {
-		r.add(schemaOID(name), name, ownerOID, nil)
+		acl := s.Meta.SchemaACL(name)
+		r.add(schemaOID(name), name, roleOID(acl.OwnerName()), aclText(privilege.Schema, acl))
 	}
 }
 
@@ -67,8 +68,8 @@ const bytesPerPage = 8192
 
 func fillClass(s *State, r *rows) {
 	for _, q := range s.Meta.Sequences {
-		r.add(sequenceOID(q), q.Name, schemaOID(q.Schema), 0, 0, ownerOID, 0, sequenceOID(q), 0, 1, 1, 0,
-			false, false, "p", "S", len(SequenceTable(q).Columns), 0, false, false, false, false, true, false)
+		r.add(sequenceOID(q), q.Name, schemaOID(q.Schema), 0, 0, roleOID(q.ACL.OwnerName()), 0, sequenceOID(q), 0, 1, 1, 0,
+			false, false, "p", "S", len(SequenceTable(q).Columns), 0, false, false, false, false, true, false, aclText(privilege.Sequence, q.ACL))
 	}
 	for _, t := range s.relations() {
 		kind, pages, tuples := "v", int64(0), int64(-1)
@@ -79,10 +80,11 @@ func fillClass(s *State, r *rows) {
 		if t.Kind() == catalog.KindMaterializedView {
 			kind = "m"
 		}
-		r.add(tableOID(t), t.Name, schemaOID(t.Schema), rowTypeOIDs+tableOID(t), 0, ownerOID, amHeap, tableOID(t), 0, pages, tuples, 0,
-			len(indexesOf(t)) > 0, false, "p", kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false)
+		r.add(tableOID(t), t.Name, schemaOID(t.Schema), rowTypeOIDs+tableOID(t), 0, roleOID(t.ACL.OwnerName()), amHeap, tableOID(t), 0, pages, tuples, 0,
+			len(indexesOf(t)) > 0, false, "p", kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false,
+			aclText(privilege.Table, t.ACL))
 		for _, x := range indexesOf(t) {
-			r.add(x.oid, x.Name, schemaOID(t.Schema), 0, 0, ownerOID, amBtree, x.oid, 0, int64(1), tuples, 0,
+			r.add(x.oid, x.Name, schemaOID(t.Schema), 0, 0, roleOID(t.ACL.OwnerName()), amBtree, x.oid, 0, int64(1), tuples, 0,
 				false, false, "p", "i", len(x.ordinals), 0, false, false, false, false, true, false)
 		}
 	}
@@ -123,7 +125,7 @@ func fillType(s *State, r *rows) {
 			0, 0, 0, t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
 	}
 	for _, t := range s.relations() {
-		r.add(rowTypeOIDs+tableOID(t), t.Name, schemaOID(t.Schema), ownerOID, -1, false, "c", "C", false, true, ",",
+		r.add(rowTypeOIDs+tableOID(t), t.Name, schemaOID(t.Schema), roleOID(t.ACL.OwnerName()), -1, false, "c", "C", false, true, ",",
 			tableOID(t), 0, 0, "record_in", "record_out", false, 0, -1, 0, 0, nil)
 	}
 }
@@ -131,8 +133,8 @@ func fillType(s *State, r *rows) {
 // utf8Encoding is PostgreSQL's number of UTF-8.
 const utf8Encoding = 6
 
-func fillDatabase(_ *State, r *rows) {
-	r.add(databaseOID, Catalog, ownerOID, utf8Encoding, "C", "C", false, true, -1, 0, nil)
+func fillDatabase(s *State, r *rows) {
+	r.add(databaseOID, Catalog, roleOID(s.Meta.Policy.OrInitial().Database.OwnerName()), utf8Encoding, "C", "C", false, true, -1, 0, nil)
 }
 
 func fillPgTables(s *State, r *rows) {
@@ -140,16 +142,16 @@ func fillPgTables(s *State, r *rows) {
 		if t.View != nil {
 			continue
 		}
-		r.add(t.Schema, t.Name, owner, nil, len(indexesOf(t)) > 0, false, false, false)
+		r.add(t.Schema, t.Name, ownerName(t.ACL), nil, len(indexesOf(t)) > 0, false, false, false)
 	}
 }
 
 func fillPgViews(s *State, r *rows) {
 	for _, v := range s.Meta.Views {
-		r.add(v.Schema, v.Name, owner, s.viewQuery(v))
+		r.add(v.Schema, v.Name, ownerName(v.ACL), s.viewQuery(v))
 	}
 	for _, t := range s.system {
-		r.add(t.Schema, t.Name, owner, nil)
+		r.add(t.Schema, t.Name, ownerName(t.ACL), nil)
 	}
 }
 
@@ -197,28 +199,6 @@ func fillSettings(s *State, r *rows) {
 		{"standard_conforming_strings", "on", "Backslashes in strings are ordinary characters."},
 	} {
 		r.add(setting[0], setting[1], nil, "Preset Options", setting[2], "internal", "string", "default", nil, nil, setting[1], setting[1])
-	}
-}
-
-func fillRoles(s *State, r *rows) {
-	r.add(ownerOID, owner, true, true, true, true, false, false, true, -1)
-	for _, u := range s.users() {
-		r.add(hashOID(u.Name), u.Name, u.Superuser, true, u.Superuser, false, u.PasswordHash != "", false, false, -1)
-	}
-}
-
-// users are those of the cluster, and who asks, where nobody is asked who it is.
-func (s *State) users() []consensus.User {
-	users := slices.DeleteFunc(slices.Clone(s.Meta.Users), func(u consensus.User) bool { return u.Name == owner })
-	if _, known := s.Meta.User(s.User); !known && s.User != owner {
-		users = append(users, consensus.User{Name: s.User, Superuser: true, PasswordHash: "none"})
-	}
-	return users
-}
-
-func fillUser(s *State, r *rows) {
-	for _, u := range s.users() {
-		r.add(u.Name, hashOID(u.Name), false, u.Superuser, false, false)
 	}
 }
 

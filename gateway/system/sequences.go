@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
+	"skein/internal/privilege"
 )
 
 var pgSequences = defineIn(ImplicitSchema, "pg_sequences", fillPgSequences, slices.Concat(texts("schemaname sequencename sequenceowner data_type"),
@@ -33,12 +34,13 @@ func sequenceOID(q *consensus.SequenceState) int64 { return tableOID(SequenceTab
 func decimalText(n int64) string { return strconv.FormatInt(n, 10) }
 
 func fillPgSequences(s *State, r *rows) {
+	access := s.Meta.AccessOf(s.Role)
 	for _, q := range s.Meta.Sequences {
 		var last any
-		if q.Called {
+		if q.Called && access.Sequence(q, privilege.Usage|privilege.Select) == nil {
 			last = q.Last
 		}
-		r.add(q.Schema, q.Name, owner, q.TypeName(), q.Start, q.Min, q.Max, q.Increment, q.Cycle, q.Cache, last)
+		r.add(q.Schema, q.Name, ownerName(q.ACL), q.TypeName(), q.Start, q.Min, q.Max, q.Increment, q.Cycle, q.Cache, last)
 	}
 }
 

@@ -51,6 +51,8 @@ type State struct {
 	Transactions []Transaction // the oldest first
 	Version      string        // of the server
 	User         string        // who asks
+	// Role is the role whose privileges apply. "" is a superuser.
+	Role string
 	// Temporary marks the tables of the session that asks; nil if it has none.
 	Temporary *catalog.Temporary
 	// Recent lists the ended statements that the user may see. It may be nil.
@@ -81,7 +83,7 @@ type tableName struct{ schema, name string }
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
 	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, settingsTable, jobsTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, functionsTable},
-	informationTables, viewTables, pgTables, []table{pgSequences},
+	informationTables, viewTables, accessTables, pgTables, []table{pgSequences},
 ))
 
 func byName(all []table) map[tableName]table {
@@ -126,6 +128,7 @@ func Read(t *catalog.Table, state *State) (*columnar.Batch, error) {
 	if t.Schema != Schema { // whose tables are for those who run the cluster
 		known.hideTemporary()
 	}
+	known.hideForbidden(t.Schema == informationSchema)
 	filled := &rows{b: b}
 	found.fill(&known, filled)
 	if filled.surplus > 0 {

@@ -5,6 +5,8 @@ var usersTable = define("users", fillUsers, number("user_id"), text("user_name")
 
 func fillUsers(s *State, r *rows) {
 	for _, u := range s.Meta.Users {
-		r.add(u.ID, u.Name, u.Superuser, u.PasswordHash != "")
+		if !u.NoLogin {
+			r.add(u.ID, u.Name, u.Superuser, u.PasswordHash != "")
+		}
 	}
 }

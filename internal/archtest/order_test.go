@@ -6,7 +6,7 @@ import "strings"
 // import only the packages before it.
 var order = strings.Fields(`
 	sqlstate merge internal/sqllex internal/fingerprint internal/jsondoc internal/coltype
-	internal/alloc internal/bitmap internal/simd columnar internal/datum catalog internal/arrowtype
+	internal/alloc internal/bitmap internal/simd columnar internal/datum internal/privilege catalog internal/arrowtype
 
 	storage/internal/wire storage/internal/encoding storage/internal/segment storage/internal/manifest
 	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
@@ -48,7 +48,7 @@ var order = strings.Fields(`
 
 	internal/rowrules internal/locktable worker
 
-	gateway/internal/callheader gateway/auth gateway/session gateway/system
+	gateway/internal/callheader gateway/internal/audit gateway/auth gateway/session gateway/system
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/unique gateway/internal/foreignkey gateway/internal/admission
 	gateway/internal/cluster gateway/internal/txn gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/fileset
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/ingest gateway/internal/sequence

@@ -31,3 +31,9 @@ type ObjectText = querybind.ObjectText
 
 // ViewCatalog is a Catalog that has views.
 type ViewCatalog = querybind.ViewCatalog
+
+// AccessCatalog is a Catalog that enforces privileges.
+type AccessCatalog = querybind.AccessCatalog
+
+// PrivilegeQuestion is a call of a function such as has_table_privilege.
+type PrivilegeQuestion = querybind.PrivilegeQuestion

@@ -10,7 +10,7 @@ import (
 )
 
 func init() {
-	registerDDL((*ddlBinder).alterTable)
+	registerDDL((*ddlBinder).alterRelation)
 	registerDDL((*ddlBinder).rename)
 	registerDDL((*ddlBinder).setSchema)
 }
@@ -63,6 +63,14 @@ type AlterAction struct {
 	index *pgquery.IndexStmt     // of AddIndex
 }
 
+// alterRelation binds ALTER TABLE, or OWNER TO of any relation.
+func (b *ddlBinder) alterRelation(stmt *pgquery.AlterTableStmt) (Statement, error) {
+	if cmd := stmt.Cmds[0].GetAlterTableCmd(); len(stmt.Cmds) == 1 && cmd.Subtype == pgquery.AlterTableType_AT_ChangeOwner {
+		return b.alterRelationOwner(stmt, cmd.Newowner)
+	}
+	return b.alterTable(stmt)
+}
+
 // alterTable binds ALTER TABLE with its list of actions. Whether the actions fit
 // the table is checked by Plan.
 func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error) {
@@ -85,6 +93,8 @@ func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error
 		case pgquery.AlterTableType_AT_DropColumn:
 			err = b.OnlyFields(cmd, "subtype", "name", "behavior", "missing_ok")
 			action = AlterAction{Kind: DropColumn, Name: cmd.Name, Quiet: cmd.MissingOk, Cascade: cmd.Behavior == pgquery.DropBehavior_DROP_CASCADE}
+		case pgquery.AlterTableType_AT_ChangeOwner:
+			err = b.Unsupported(stmt.Relation.Location, "OWNER TO together with other actions").WithHint("Run it as a statement of its own.")
 		case pgquery.AlterTableType_AT_SetRelOptions:
 			actions, err := b.setOptions(cmd)
 			if err != nil {

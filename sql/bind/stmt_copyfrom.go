@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 )
@@ -26,6 +27,9 @@ func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Stateme
 		return nil, err
 	}
 	t, err := b.TargetTable(stmt.Relation)
+	if err == nil {
+		err = b.Require(t, privilege.Insert, stmt.Relation.Location)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"skein/internal/coltype"
 	"skein/internal/files/writer"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -32,6 +33,9 @@ func (c *CopyTo) substitute(s *substitution) (Statement, error) {
 }
 
 func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement, error) {
+	if err := b.Require(nil, privilege.Insert, -1); err != nil {
+		return nil, err
+	}
 	query, err := b.copyQuery(stmt)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/coltype"
+	"skein/internal/privilege"
 	"skein/internal/sqllex"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -67,6 +68,9 @@ func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		if t.System {
 			return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: no statement creates it", t.QualifiedName())
 		}
+		if err := b.Require(t, privilege.Select, r.Location); err != nil { // The splits are values of the table.
+			return nil, err
+		}
 		ddl := FormatCreateTableIn(t, b.RelationByID)
 		if t.View != nil {
 			ddl = FormatCreateView(t, b.RelationByID)
@@ -111,6 +115,10 @@ func listing(name string) string {
 	case "schemas":
 		return `SELECT schema_name FROM information_schema.schemata
 			WHERE schema_name NOT IN ('skein', 'information_schema') AND schema_name NOT LIKE 'pg\_%' ORDER BY 1`
+	case "roles":
+		return `SELECT * FROM skein.roles ORDER BY 1`
+	case "grants":
+		return `SELECT * FROM skein.grants ORDER BY 1, 2, 3, 4, 5`
 	case "databases":
 		return `SELECT catalog_name AS database_name FROM information_schema.information_schema_catalog_name`
 	}

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
@@ -64,6 +65,16 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	}
 	t, err := b.TargetTable(stmt.Relation)
 	if err != nil {
+		return nil, err
+	}
+	wanted := privilege.Insert
+	if stmt.OnConflictClause.GetInfer() != nil {
+		wanted |= privilege.Select
+	}
+	if stmt.OnConflictClause.GetAction() == pgquery.OnConflictAction_ONCONFLICT_UPDATE {
+		wanted |= privilege.Update
+	}
+	if err := b.RequireTarget(t, stmt.Relation, wanted, stmt.ReturningList...); err != nil {
 		return nil, err
 	}
 	into := &insertion{binder: b, table: t, location: stmt.Relation.Location, override: stmt.Override}

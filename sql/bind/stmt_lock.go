@@ -5,6 +5,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -43,7 +44,7 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt) (*LockRows, error) {
 	if err != nil {
 		return nil, err
 	}
-	from, t, err := b.targetScan(stmt.FromClause[0].GetRangeVar())
+	from, t, err := b.targetScan(stmt.FromClause[0].GetRangeVar(), privilege.Select|privilege.Update)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
@@ -127,8 +128,16 @@ func (m *merging) joinKind() planner.JoinKind {
 	return planner.InnerJoin
 }
 
+var mergePrivileges = map[pgquery.CmdType]privilege.Set{
+	pgquery.CmdType_CMD_INSERT: privilege.Insert, pgquery.CmdType_CMD_UPDATE: privilege.Update, pgquery.CmdType_CMD_DELETE: privilege.Delete,
+}
+
 func (m *merging) joinSource() error {
-	stored, table, err := m.targetScan(m.stmt.Relation)
+	wanted := privilege.Select
+	for _, n := range m.stmt.MergeWhenClauses {
+		wanted |= mergePrivileges[n.GetMergeWhenClause().CommandType]
+	}
+	stored, table, err := m.targetScan(m.stmt.Relation, wanted)
 	if err != nil {
 		return err
 	}

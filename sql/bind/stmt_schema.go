@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"cmp"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/sql/internal/syntax"
@@ -15,6 +17,7 @@ func init() {
 type CreateSchema struct {
 	Name        string
 	IfNotExists bool
+	Owner       string // "" is the role that asks
 }
 
 func (c *CreateSchema) substitute(*substitution) (Statement, error) { return c, nil }
@@ -30,16 +33,18 @@ type DropSchema struct {
 func (d *DropSchema) substitute(*substitution) (Statement, error) { return d, nil }
 
 func (b *ddlBinder) createSchema(stmt *pgquery.CreateSchemaStmt) (*CreateSchema, error) {
-	switch {
-	case stmt.Authrole != nil:
-		return nil, b.Unsupported(stmt.Authrole.Location, "CREATE SCHEMA ... AUTHORIZATION")
-	case len(stmt.SchemaElts) > 0:
+	if len(stmt.SchemaElts) > 0 {
 		return nil, b.Unsupported(-1, "creating tables in CREATE SCHEMA").WithHint("Create them afterwards.")
 	}
-	if err := b.OnlyFields(stmt, "schemaname", "if_not_exists"); err != nil {
+	if err := b.OnlyFields(stmt, "schemaname", "if_not_exists", "authrole"); err != nil {
 		return nil, err
 	}
-	return &CreateSchema{Name: stmt.Schemaname, IfNotExists: stmt.IfNotExists}, nil
+	out := &CreateSchema{Name: stmt.Schemaname, IfNotExists: stmt.IfNotExists}
+	if stmt.Authrole != nil {
+		out.Owner = b.roleName(stmt.Authrole)
+		out.Name = cmp.Or(out.Name, out.Owner)
+	}
+	return out, nil
 }
 
 func (b *ddlBinder) dropSchema(s *pgquery.DropStmt) (*DropSchema, error) {

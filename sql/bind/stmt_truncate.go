@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -40,6 +41,9 @@ func (b *binder) truncate(stmt *pgquery.TruncateStmt) (*Truncate, error) {
 		out.Tables = append(out.Tables, t)
 	}
 	for i := 0; i < len(out.Tables); i++ {
+		if err := b.Require(out.Tables[i], privilege.Truncate, -1); err != nil {
+			return nil, err
+		}
 		for _, r := range b.referencesTo(out.Tables[i]) {
 			if r.Hidden || slices.ContainsFunc(out.Tables, func(t *catalog.Table) bool { return t.ID == r.Child.ID }) {
 				continue

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -104,12 +105,19 @@ type change struct {
 
 // targetScan reads the table of an UPDATE or DELETE with all its columns and,
 // without names that the statement could use, the tablet and id of each row.
-func (b *binder) targetScan(r *pgquery.RangeVar) (*querybind.Source, *catalog.Table, error) {
+// The last arguments are those of RequireTarget.
+func (b *binder) targetScan(r *pgquery.RangeVar, wanted privilege.Set, clauses ...*pgquery.Node) (*querybind.Source, *catalog.Table, error) {
 	if err := b.CheckTableRef(r, "alias"); err != nil {
 		return nil, nil, err
 	}
 	t, err := b.TargetTable(r)
 	if err != nil {
+		return nil, nil, err
+	}
+	if b.Explaining { // The plan shows statistics of the table.
+		wanted |= privilege.Select
+	}
+	if err := b.RequireTarget(t, r, wanted, clauses...); err != nil {
 		return nil, nil, err
 	}
 	rel, projection := querybind.TableRelation(t, r.Location)
@@ -122,9 +130,9 @@ func (b *binder) targetScan(r *pgquery.RangeVar) (*querybind.Source, *catalog.Ta
 }
 
 // change binds what UPDATE and DELETE share: the tables and the condition.
-// targets, of an UPDATE, become the select list.
-func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgquery.Node, clause string) (*change, error) {
-	from, t, err := b.targetScan(r)
+// The action is UPDATE or DELETE, and lists are the statement's other expressions.
+func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgquery.Node, action privilege.Set, lists []*pgquery.Node) (*change, error) {
+	from, t, err := b.targetScan(r, action, append(slices.Concat(lists, others), where)...)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +146,7 @@ func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgqu
 		}
 	}
 	s := &querybind.Selection{Binder: b.Binder, Stmt: &pgquery.SelectStmt{WhereClause: where}, From: from, Node: from.Node}
-	s.Context = &querybind.ExprContext{Scope: from.Scope, Clause: clause, Subqueries: true}
+	s.Context = &querybind.ExprContext{Scope: from.Scope, Clause: action.String(), Subqueries: true}
 	if err := s.FilterRows(); err != nil {
 		return nil, err
 	}
@@ -189,7 +197,7 @@ func (b *binder) deleteRows(stmt *pgquery.DeleteStmt) (*Delete, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := b.change(stmt.Relation, stmt.UsingClause, stmt.WhereClause, "DELETE")
+	c, err := b.change(stmt.Relation, stmt.UsingClause, stmt.WhereClause, privilege.Delete, stmt.ReturningList)
 	if err != nil {
 		return nil, err
 	}
@@ -247,7 +255,7 @@ func (b *binder) updateRows(stmt *pgquery.UpdateStmt) (*Update, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := b.change(stmt.Relation, stmt.FromClause, stmt.WhereClause, "UPDATE")
+	c, err := b.change(stmt.Relation, stmt.FromClause, stmt.WhereClause, privilege.Update, slices.Concat(stmt.TargetList, stmt.ReturningList))
 	if err != nil {
 		return nil, err
 	}

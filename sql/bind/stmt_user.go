@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -24,11 +25,14 @@ func (Password) String() string { return "***" }
 // GoString hides the password.
 func (Password) GoString() string { return "***" }
 
-// CreateUser makes a user.
+// CreateUser makes a user or a role.
 type CreateUser struct {
 	Name      string
 	Password  Password // "" is none: nobody can log in
 	Superuser bool
+	NoLogin   bool
+	// InRoles grants the roles of IN ROLE, or is nil.
+	InRoles *ChangeAccess
 }
 
 func (c *CreateUser) substitute(*substitution) (Statement, error) { return c, nil }
@@ -38,6 +42,7 @@ type AlterUser struct {
 	Name      string    // "" is the one who asks
 	Password  *Password // of "" is none
 	Superuser *bool
+	NoLogin   *bool
 }
 
 func (a *AlterUser) substitute(*substitution) (Statement, error) { return a, nil }
@@ -54,12 +59,11 @@ func (d *DropUser) substitute(*substitution) (Statement, error) { return d, nil 
 type userOptions struct {
 	password  *Password
 	superuser *bool
+	noLogin   *bool
+	inRoles   []string
 }
 
 func (b *ddlBinder) createUser(stmt *pgquery.CreateRoleStmt) (*CreateUser, error) {
-	if stmt.StmtType != pgquery.RoleStmtType_ROLESTMT_USER {
-		return nil, b.Unsupported(-1, "CREATE %s", strings.TrimPrefix(stmt.StmtType.String(), "ROLESTMT_")).WithHint("Use CREATE USER.")
-	}
 	if err := b.OnlyFields(stmt, "stmt_type", "role", "options"); err != nil {
 		return nil, err
 	}
@@ -68,6 +72,13 @@ func (b *ddlBinder) createUser(stmt *pgquery.CreateRoleStmt) (*CreateUser, error
 		return nil, err
 	}
 	out := &CreateUser{Name: stmt.Role, Superuser: options.superuser != nil && *options.superuser}
+	out.NoLogin = stmt.StmtType != pgquery.RoleStmtType_ROLESTMT_USER
+	if options.noLogin != nil {
+		out.NoLogin = *options.noLogin
+	}
+	if options.inRoles != nil {
+		out.InRoles = &ChangeAccess{privilege.Change{Action: privilege.OnRoles, Roles: options.inRoles, Grantees: []string{stmt.Role}}}
+	}
 	if options.password != nil {
 		out.Password = *options.password
 	}
@@ -89,7 +100,7 @@ func (b *ddlBinder) alterUser(stmt *pgquery.AlterRoleStmt) (*AlterUser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &AlterUser{Name: name, Password: options.password, Superuser: options.superuser}, nil
+	return &AlterUser{Name: name, Password: options.password, Superuser: options.superuser, NoLogin: options.noLogin}, nil
 }
 
 func (b *ddlBinder) dropUser(stmt *pgquery.DropRoleStmt) (*DropUser, error) {
@@ -118,6 +129,9 @@ func (b *ddlBinder) userName(role *pgquery.RoleSpec) (string, error) {
 	return "", b.Unsupported(role.GetLocation(), "this form of a user's name")
 }
 
+// fixedRoleOptions are the attributes that all roles have, or lack. A statement may say so.
+var fixedRoleOptions = map[string]bool{"inherit": true, "createdb": false, "createrole": false, "isreplication": false, "bypassrls": false}
+
 func (b *ddlBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 	var out userOptions
 	for _, n := range nodes {
@@ -137,12 +151,14 @@ func (b *ddlBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 			on := option.Arg.GetBoolean().GetBoolval()
 			out.superuser = &on
 		case "canlogin":
-			if !option.Arg.GetBoolean().GetBoolval() {
-				return out, b.Unsupported(option.Location, "NOLOGIN").WithHint("PASSWORD NULL keeps a user from logging in.")
-			}
+			again, out.noLogin = out.noLogin != nil, new(!option.Arg.GetBoolean().GetBoolval())
+		case "addroleto":
+			again, out.inRoles = out.inRoles != nil, b.roleNames(option.Arg.GetList().GetItems())
 		default:
-			return out, b.Unsupported(option.GetLocation(), "the user option %s", strings.ToUpper(option.GetDefname())).
-				WithHint("There are PASSWORD, SUPERUSER, NOSUPERUSER and LOGIN.")
+			if always, fixed := fixedRoleOptions[option.GetDefname()]; !fixed || always != option.Arg.GetBoolean().GetBoolval() {
+				return out, b.Unsupported(option.GetLocation(), "the user option %s", strings.ToUpper(option.GetDefname())).
+					WithHint("There are PASSWORD, SUPERUSER, NOSUPERUSER, LOGIN, NOLOGIN and IN ROLE.")
+			}
 		}
 		if again {
 			return out, b.ErrorAt(sqlstate.SyntaxError, option.Location, "conflicting or redundant options")

@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -138,6 +139,9 @@ func (c *creation) parent(name *pgquery.RangeVar) (*catalog.Table, error) {
 		return t, nil
 	}
 	parent, err := c.lookup.Table(name)
+	if err == nil && !parent.ReadOnly() {
+		err = c.lookup.Require(parent, privilege.References, name.Location)
+	}
 	switch {
 	case sqlstate.CodeOf(err) == sqlstate.UndefinedTable && creates && name.Relname == t.Name && name.Schemaname == "":
 		return t, nil

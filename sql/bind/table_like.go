@@ -4,6 +4,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -23,6 +24,9 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 		return err
 	}
 	source, err := c.lookup.Table(clause.Relation)
+	if err == nil {
+		err = c.lookup.Require(source, privilege.Select, clause.Relation.Location)
+	}
 	if err != nil {
 		return err
 	}

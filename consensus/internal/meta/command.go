@@ -24,7 +24,7 @@ const (
 	// format3 commands are written in entry format 3. That format adds views, comments,
 	// sequences, constraints and write locks. See also extensible.
 	format3
-	// format4 commands are written in entry format 4, which adds transactions and indexes.
+	// format4 commands are written in entry format 4, which adds transactions, indexes and privileges.
 	format4
 	// periodic commands report a node's status or allocate sequence values. They have no
 	// request id, and repeating one is harmless.

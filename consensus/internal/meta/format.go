@@ -18,6 +18,11 @@ func (r AlterTable) needsFormat3() bool {
 		slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Cascade || a.Column != nil && columnNeedsFormat3(*a.Column) })
 }
 
+func (CreateView) needsFormat3() bool     { return true }
+func (DefineSequence) needsFormat3() bool { return true }
+func (CreateSchema) needsFormat3() bool   { return false }
+func (PutUser) needsFormat3() bool        { return false }
+
 func tableNeedsFormat3(t *catalog.Table) bool {
 	return t.View != nil || t.Comment != "" || t.KeyName != "" || t.KeyComment != "" || len(t.Checks) > 0 || t.WriteEpoch != 0 || t.Lock != nil ||
 		slices.ContainsFunc(t.Columns, columnNeedsFormat3)
@@ -28,19 +33,22 @@ func columnNeedsFormat3(c catalog.Column) bool {
 		c.Type != nil && strings.Contains(catalog.TypeName(c.Type), "json")
 }
 
-func tableNeedsFormat4(t *catalog.Table) bool { return len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 }
+func tableNeedsFormat4(t *catalog.Table) bool {
+	return len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || t.ACL != nil
+}
 
-// needsFormat4 reports whether a request has indexes or foreign keys.
+// needsFormat4 reports whether a request has indexes, foreign keys, owners or roles.
 func needsFormat4(request any) bool {
-	switch r := request.(type) {
-	case CreateTable:
-		return r.Table != nil && tableNeedsFormat4(r.Table)
-	case AlterTable:
-		return r.Definition != nil && (len(r.Definition.Indexes) > 0 || len(r.Definition.ForeignKeys) > 0)
-	case *CreateTable:
-		return needsFormat4(*r)
-	case *AlterTable:
-		return needsFormat4(*r)
-	}
-	return false
+	r, ok := request.(interface{ needsFormat4() bool })
+	return ok && r.needsFormat4()
+}
+
+func (r CreateTable) needsFormat4() bool    { return r.Table != nil && tableNeedsFormat4(r.Table) }
+func (r CreateView) needsFormat4() bool     { return r.View != nil && tableNeedsFormat4(r.View) }
+func (r DefineSequence) needsFormat4() bool { return r.Owner != "" }
+func (r CreateSchema) needsFormat4() bool   { return r.Owner != "" }
+func (r PutUser) needsFormat4() bool        { return r.NoLogin != nil }
+
+func (r AlterTable) needsFormat4() bool {
+	return r.Definition != nil && (len(r.Definition.Indexes) > 0 || len(r.Definition.ForeignKeys) > 0)
 }

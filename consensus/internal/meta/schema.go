@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -28,12 +29,15 @@ const maxSchemas = 10_000
 type Schema struct {
 	ID   uint64 `json:"id"`
 	Name string `json:"name"`
+	// ACL has the owner and the grants.
+	ACL *privilege.ACL `json:"acl,omitempty"`
 }
 
 // CreateSchema asks for a schema.
 type CreateSchema struct {
 	RequestID string `json:"request_id"`
 	Name      string `json:"name"`
+	Owner     string `json:"owner,omitempty"`
 }
 
 // DropSchema removes a schema, with Cascade also the tables in it; without, one
@@ -68,10 +72,16 @@ func (s *State) createSchema(r *CreateSchema) response {
 	}
 	s.counters.Version++
 	s.counters.NextSchema++
-	schema := Schema{ID: s.counters.NextSchema, Name: r.Name}
-	s.schemas[r.Name] = schema
-	s.write(recordSchema, schema.ID, schema)
+	s.putSchema(Schema{ID: s.counters.NextSchema, Name: r.Name, ACL: s.policy.OrInitial().NewACL(privilege.Schema, r.Owner, "")})
 	return s.accepted(nil)
+}
+
+func (s *State) putSchema(schema Schema) {
+	s.schemas[schema.Name] = schema
+	s.write(recordSchema, schema.ID, schema)
+	if schema.ACL != nil {
+		s.write(recordFormat, metaFormat4, true)
+	}
 }
 
 func (s *State) dropSchema(r *DropSchema) response {
@@ -97,6 +107,9 @@ func (s *State) dropSchema(r *DropSchema) response {
 	s.removeSequences(sequences)
 	s.cascade(tables...)
 	s.setSchemaComment(r.Name, "")
+	if s.policy != nil {
+		s.setPolicy(s.policy.WithoutDefaults(func(d privilege.Default) bool { return d.Schema == r.Name }))
+	}
 	delete(s.schemas, r.Name)
 	s.erase(recordSchema, schema.ID)
 	return s.accepted(nil)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -34,6 +35,8 @@ type SequenceState struct {
 	Changes uint64 `json:"changes"`
 	// Comment is the text of COMMENT ON SEQUENCE.
 	Comment string `json:"comment,omitempty"`
+	// ACL has the owner and the grants.
+	ACL *privilege.ACL `json:"acl,omitempty"`
 }
 
 // DefineSequence creates a sequence if its ID is 0. Otherwise it replaces the
@@ -43,6 +46,8 @@ type DefineSequence struct {
 	Sequence  catalog.Sequence `json:"sequence"`
 	// Restart, if set, is the next value.
 	Restart *int64 `json:"restart,omitempty"`
+	// Owner is the role that owns a new sequence.
+	Owner string `json:"owner,omitempty"`
 }
 
 // DropSequences drops all of the sequences, or none. It ignores unknown ids.
@@ -91,11 +96,15 @@ func (s *State) putSequence(q SequenceState) *SequenceState {
 	q.Changes++
 	s.indexSequence(&q)
 	s.write(recordSequence, uint64(q.ID), q)
+	if q.ACL != nil {
+		s.write(recordFormat, metaFormat4, true)
+	}
 	return &q
 }
 
 func (s *State) defineSequence(r *DefineSequence) response {
 	q := SequenceState{Sequence: r.Sequence, Last: r.Sequence.Start}
+	q.ACL = s.policy.OrInitial().NewACL(privilege.Sequence, r.Owner, q.Schema)
 	if q.ID != 0 {
 		old := s.sequences[q.ID]
 		switch {
@@ -107,7 +116,7 @@ func (s *State) defineSequence(r *DefineSequence) response {
 		case s.isIdentity(old) && (q.OwnerTable != old.OwnerTable || q.OwnerColumn != old.OwnerColumn):
 			return rejected(sqlstate.New(sqlstate.FeatureNotSupported, "the owner of identity sequence %s cannot be changed", old.QualifiedName()))
 		}
-		q.Last, q.Called, q.Changes, q.Comment = old.Last, old.Called, old.Changes, old.Comment
+		q.Last, q.Called, q.Changes, q.Comment, q.ACL = old.Last, old.Called, old.Changes, old.Comment, old.ACL
 	}
 	if r.Restart != nil {
 		q.Last, q.Called = *r.Restart, false
@@ -118,6 +127,9 @@ func (s *State) defineSequence(r *DefineSequence) response {
 	}
 	s.counters.Version++
 	s.storeSequence(q)
+	if t := s.tables.relation(q.OwnerTable); t != nil {
+		s.setSequenceOwners(t.ID, t.ACL.OwnerName())
+	}
 	return s.accepted(nil)
 }
 

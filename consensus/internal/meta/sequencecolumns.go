@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -118,6 +119,7 @@ func (s *State) newSequences(t *catalog.Table) (changes sequenceChanges, err *sq
 		}
 		q := SequenceState{Sequence: *c.Sequence, Last: c.Sequence.Start}
 		q.Schema, q.Temporary, q.OwnerTable, q.OwnerColumn = t.Schema, t.Temporary, t.ID, c.ID
+		q.ACL = s.policy.OrInitial().NewACL(privilege.Sequence, t.ACL.OwnerName(), t.Schema)
 		if q.Name = cmp.Or(q.Name, catalog.DerivedName(t.Name+"_"+c.Name, "seq", taken)); taken(q.Name) {
 			return changes, duplicateTable(tableName{q.Schema, q.Name})
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 )
 
 // MetaSnapshot describes the cluster as of one metadata version. It is shared:
@@ -40,8 +41,10 @@ type MetaSnapshot struct {
 	// Reports are what each node led when it last told. It moves on without a new
 	// version, and only workers have it.
 	Reports map[catalog.NodeID][]TabletReport `json:"-"`
-	// Users are those who may connect, by name.
+	// Users are the users and the roles that cannot log in, by name.
 	Users []User `json:"users,omitempty"`
+	// Policy is nil until it is first changed. See AccessOf.
+	Policy *privilege.Policy `json:"policy,omitempty"`
 
 	leases []GatewayLease
 	// Successors are the tablets that were split or merged, by id.
@@ -119,7 +122,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 	for _, id := range slices.Sorted(maps.Keys(s.jobs.repairs)) {
 		snap.Repairs = append(snap.Repairs, s.jobs.repairs[id])
 	}
-	snap.Views, snap.Comments = s.tables.viewList(), s.comments
+	snap.Views, snap.Comments, snap.Policy = s.tables.viewList(), s.comments, s.policy
 	snap.Sequences = s.sequencesWhere(func(*SequenceState) bool { return true })
 	snap.Successors = s.tables.successorList()
 	for _, id := range slices.Sorted(maps.Keys(s.jobs.byID)) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 )
 
 // First ids handed out. Group ids below firstTabletID are kept for groups of
@@ -40,6 +41,7 @@ const (
 	recordView     = 'w'
 	recordComments = 'd'
 	recordOutcome  = 'a'
+	recordPolicy   = 'g'
 )
 
 // State is the metadata in memory. Its methods implement the commands that span
@@ -59,6 +61,8 @@ type State struct {
 	keys     []catalog.SigningKey    // oldest first
 	settings map[string]string       // those that were set
 	comments map[string]string       // see MetaSnapshot.Comments
+
+	policy *privilege.Policy // nil until it is first changed; replaced, never modified
 
 	outcomes []outcome // of transactions, oldest first
 
@@ -95,6 +99,8 @@ func (s *State) Load(key, value []byte) error {
 	switch key[0] {
 	case recordCounters:
 		err = json.Unmarshal(value, &s.counters)
+	case recordPolicy:
+		err = json.Unmarshal(value, &s.policy)
 	case recordComments:
 		err = json.Unmarshal(value, &s.comments)
 	case recordTable, recordView:

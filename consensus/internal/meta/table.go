@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -48,7 +49,7 @@ type PublishTable struct {
 	ID        catalog.TableID `json:"id"`
 	Schema    string          `json:"schema,omitempty"` // "" keeps the table's
 	Name      string          `json:"name,omitempty"`   // "" keeps the table's
-	// Replace drops, in the same step, a visible table that has the name.
+	// Replace drops, in the same step, a visible table that has the name. The new table takes its ACL.
 	Replace bool `json:"replace,omitempty"`
 }
 
@@ -87,6 +88,7 @@ func (s *State) createTable(r *CreateTable) response {
 		return rejected(err)
 	}
 	t.ID, t.Columns = s.counters.NextTable, slices.Clone(t.Columns)
+	t.ACL = s.policy.OrInitial().NewACL(privilege.Table, t.ACL.OwnerName(), t.Schema)
 	t.AssignColumnIDs()
 	sequences, err := s.newSequences(&t)
 	if err == nil {
@@ -126,7 +128,7 @@ func (s *State) publishTable(r *PublishTable) response {
 		return rejected(duplicateTable(name))
 	}
 	old := s.tables.relation(replaced)
-	if err := cmp.Or(s.checkPublished(old, &t, r.Replace), s.restrictSequences(s.ownedSequences(replaced), replaced)); err != nil {
+	if err := cmp.Or(s.checkReplace(old, &t), s.checkPublished(old, &t, r.Replace), s.restrictSequences(s.ownedSequences(replaced), replaced)); err != nil {
 		return rejected(err)
 	}
 	if err := s.checkForeignKeys(&t, false, t.ForeignKeys, nil); err != nil {
@@ -143,6 +145,8 @@ func (s *State) publishTable(r *PublishTable) response {
 			return rejected(err)
 		}
 		s.removeTable(replaced)
+		t.ACL = old.ACL
+		s.setSequenceOwners(t.ID, t.ACL.OwnerName())
 	}
 	s.counters.Version++
 	t.Version = s.counters.Version

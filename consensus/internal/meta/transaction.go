@@ -27,6 +27,7 @@ type CatalogChange struct {
 	Drop    *DropRelations `json:"drop,omitempty"`
 	Rename  *AlterTable    `json:"rename,omitempty"`
 	View    *CreateView    `json:"view,omitempty"`
+	Access  *ChangeAccess  `json:"access,omitempty"`
 	// ViewID is the id that a Preview has reserved for View.
 	ViewID catalog.TableID `json:"view_id,omitempty"`
 }
@@ -70,7 +71,8 @@ type outcome struct {
 const rememberedOutcomes = 65536
 
 // Apply returns a copy of a snapshot in which the changes are made. Its tables keep their
-// versions and tablets, so workers accept plans over them. A nil Preview returns s.
+// versions and tablets, so workers accept plans over them. Relations keep their committed
+// ACLs, so an open transaction does not escape a REVOKE. A nil Preview returns s.
 func (p *Preview) Apply(s *MetaSnapshot) *MetaSnapshot {
 	if p == nil {
 		return s
@@ -79,7 +81,11 @@ func (p *Preview) Apply(s *MetaSnapshot) *MetaSnapshot {
 	out.Tables, out.Views = nil, nil
 	for _, r := range p.Relations {
 		if r.Kind() == catalog.KindView {
-			out.Views = append(out.Views, r)
+			v := *r
+			if stored := s.Relation(r.ID); stored != nil {
+				v.ACL = stored.ACL
+			}
+			out.Views = append(out.Views, &v)
 		} else if stored, ok := s.Table(r.ID); ok {
 			t := *stored
 			t.Schema, t.Name, t.View = r.Schema, r.Name, r.View
@@ -165,10 +171,12 @@ func (s *State) recordOutcome(o outcome) {
 // applyChanges makes changes in order, up to the first that is rejected.
 func (s *State) applyChanges(changes []CatalogChange) response {
 	for _, c := range changes {
-		answer := rejected(sqlstate.New(sqlstate.InvalidParameter, "a transaction can only create, drop and rename relations"))
+		answer := rejected(sqlstate.New(sqlstate.InvalidParameter, "a transaction can only create, drop and rename relations, and change privileges"))
 		switch {
 		case c.Publish != nil:
 			answer = s.publishTable(c.Publish)
+		case c.Access != nil:
+			answer = s.changeAccess(c.Access)
 		case c.Drop != nil:
 			answer = s.dropRelations(c.Drop)
 		case c.Rename != nil && c.Rename.OnlyRenames():
@@ -197,6 +205,6 @@ func (s *State) fork() *State {
 	f.journal = &journal{counters: s.counters, dirty: map[string][]byte{}}
 	f.tables = tableSet{f.journal, maps.Clone(s.tables.byID), maps.Clone(s.tables.names), maps.Clone(s.tables.views), maps.Clone(s.tables.successors)}
 	f.jobs = jobSet{f.journal, maps.Clone(s.jobs.byID), maps.Clone(s.jobs.moves), maps.Clone(s.jobs.repairs)}
-	f.sequences = maps.Clone(s.sequences)
+	f.sequences, f.schemas = maps.Clone(s.sequences), maps.Clone(s.schemas)
 	return &f
 }

@@ -17,7 +17,7 @@ const (
 
 func init() {
 	register(CmdPutUser, remote, func(s *State, r *PutUser) response { return s.users.put(r) })
-	register(CmdDropUser, remote, func(s *State, r *DropUser) response { return s.users.drop(r) })
+	register(CmdDropUser, remote, (*State).dropUser)
 }
 
 const (
@@ -37,7 +37,12 @@ type User struct {
 	// Credential changes with the password: tokens that were given out for another
 	// one are void.
 	Credential uint64 `json:"credential"`
+	// NoLogin marks a role that cannot log in, even with a password.
+	NoLogin bool `json:"no_login,omitempty"`
 }
+
+// CanLogIn reports whether the user may log in and has a password.
+func (u User) CanLogIn() bool { return !u.NoLogin && u.PasswordHash != "" }
 
 // PutUser makes a user, or changes one: nil fields are left as they are.
 type PutUser struct {
@@ -47,6 +52,7 @@ type PutUser struct {
 	Create       bool    `json:"create,omitempty"`
 	Superuser    *bool   `json:"superuser,omitempty"`
 	PasswordHash *string `json:"password_hash,omitempty"`
+	NoLogin      *bool   `json:"no_login,omitempty"`
 }
 
 // DropUser removes a user.
@@ -105,7 +111,11 @@ func (s *userSet) put(r *PutUser) response {
 	if r.PasswordHash != nil {
 		user.PasswordHash = *r.PasswordHash
 	}
-	if !s.administrable(user) {
+	wasRole := r.Create || user.NoLogin
+	if r.NoLogin != nil {
+		user.NoLogin = *r.NoLogin
+	}
+	if !(wasRole && user.NoLogin) && !s.administrable(user) {
 		return rejected(sqlstate.New(sqlstate.ObjectInUse, "nobody would be left who may administer users").
 			WithHint("The first user has to be a SUPERUSER with a password; make another one before this one stops to be."))
 	}
@@ -119,17 +129,20 @@ func (s *userSet) put(r *PutUser) response {
 	}
 	s.byName[user.Name] = user
 	s.write(recordUser, user.ID, user)
+	if user.NoLogin {
+		s.write(recordFormat, metaFormat4, true)
+	}
 	return s.accepted(nil)
 }
 
 // administrable reports whether somebody can log in and administer users when a
 // user is as given.
 func (s *userSet) administrable(changed User) bool {
-	if changed.Superuser && changed.PasswordHash != "" {
+	if changed.Superuser && changed.CanLogIn() {
 		return true
 	}
 	for _, u := range s.byName {
-		if u.Name != changed.Name && u.Superuser && u.PasswordHash != "" {
+		if u.Name != changed.Name && u.Superuser && u.CanLogIn() {
 			return true
 		}
 	}
@@ -137,11 +150,8 @@ func (s *userSet) administrable(changed User) bool {
 }
 
 func (s *userSet) drop(r *DropUser) response {
-	user, known := s.byName[r.Name]
-	if !known {
-		return rejected(undefinedUser(r.Name))
-	}
-	if !s.administrable(User{Name: r.Name}) {
+	user := s.byName[r.Name]
+	if !user.NoLogin && !s.administrable(User{Name: r.Name}) {
 		return rejected(sqlstate.New(sqlstate.ObjectInUse, "user %q is the last one who may administer users", r.Name).
 			WithHint("Make another SUPERUSER first."))
 	}

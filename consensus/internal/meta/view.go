@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -23,7 +24,7 @@ func init() {
 type CreateView struct {
 	RequestID string         `json:"request_id"`
 	View      *catalog.Table `json:"view"`
-	// Replace redefines a view of that name, which keeps its id and its comments.
+	// Replace redefines a view of that name, which keeps its id, its comments and its ACL.
 	Replace bool `json:"replace,omitempty"`
 }
 
@@ -101,13 +102,14 @@ func (s *State) createView(r *CreateView) response {
 	old := s.tables.relation(s.tables.names[name])
 	switch {
 	case old != nil && r.Replace:
-		if err := s.redefine(old, &v); err != nil {
+		if err := cmp.Or(s.checkReplace(old, &v), s.redefine(old, &v)); err != nil {
 			return rejected(err)
 		}
+		v.ACL = old.ACL
 	case s.tables.names[name] != 0:
 		return rejected(duplicateTable(name))
 	default:
-		v.ID = s.counters.NextTable
+		v.ID, v.ACL = s.counters.NextTable, s.policy.OrInitial().NewACL(privilege.Table, v.ACL.OwnerName(), v.Schema)
 		s.counters.NextTable++
 	}
 	s.counters.Version++

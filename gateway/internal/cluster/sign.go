@@ -7,6 +7,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/gateway/auth"
+	"skein/internal/privilege"
 )
 
 // gatewayUser is in the envelopes of what a gateway asks on its own behalf.
@@ -20,17 +21,22 @@ const envelopeLife = 24 * time.Hour
 // that are signed with it, by gateways too that hear of the new one late.
 const keyOverlap = envelopeLife + time.Hour
 
-// Sign returns the caller's authorization envelope for a query or transaction id.
+// Sign returns the caller's authorization envelope for a query or transaction id. It covers no data.
 func (c *Client) Sign(ctx context.Context, subject string) ([]byte, error) {
+	return c.SignFor(ctx, subject, flightproto.Coverage{})
+}
+
+// SignFor is Sign for a request that reads or writes data. The caller has checked the privileges.
+func (c *Client) SignFor(ctx context.Context, subject string, data flightproto.Coverage) ([]byte, error) {
 	who := c.Caller(ctx)
 	return c.authority.Sign(flightproto.Claims{
-		User: who.User, Roles: who.Roles, Subject: subject, Expires: time.Now().Add(envelopeLife),
+		User: who.User, Roles: who.Roles, Subject: subject, Expires: time.Now().Add(envelopeLife), Coverage: &data,
 	})
 }
 
 // SignOwn returns an envelope for a request that the gateway makes on its own behalf.
 func (c *Client) SignOwn(subject string) ([]byte, error) {
-	return c.authority.Sign(flightproto.Claims{User: gatewayUser, Subject: subject, Expires: time.Now().Add(time.Minute)})
+	return c.authority.Sign(flightproto.Claims{User: gatewayUser, Subject: subject, Expires: time.Now().Add(time.Minute), Coverage: &flightproto.Coverage{}})
 }
 
 // RotateKey makes the cluster sign with a new key.
@@ -51,3 +57,14 @@ func (c *Client) Caller(ctx context.Context) auth.Identity { return c.identify(c
 
 // Authority signs and verifies envelopes and tickets with the cluster's keys.
 func (c *Client) Authority() *flightproto.Authority { return c.authority }
+
+// CheckNeeds checks privileges against metadata that has every acknowledged REVOKE.
+func (c *Client) CheckNeeds(ctx context.Context, needs []privilege.Need) error {
+	if len(needs) == 0 {
+		return nil
+	}
+	if err := c.Confirm(ctx); err != nil {
+		return err
+	}
+	return c.Current().Meta.CheckNeeds(needs)
+}

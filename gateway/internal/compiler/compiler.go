@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -99,7 +100,7 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 		return c.script(ctx, in, statements)
 	}
 	var bound *sql.BoundStatement
-	var reads sources
+	reads := sources{needs: slices.Clone(in.Needs)}
 	bind := func(ctx context.Context) (err error) {
 		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
 		return err
@@ -113,6 +114,7 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 	if err != nil {
 		return nil, err
 	}
+	reads.bound = true
 	d, err := c.describe(bound.Statement)
 	if err != nil {
 		return nil, err

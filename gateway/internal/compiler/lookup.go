@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/system"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -56,6 +57,9 @@ func (c *Compiler) lookup(ctx context.Context, in *sessionctx.Scope, schema, nam
 	}
 	if t, ok := in.Find(snap, schema, name); ok {
 		return t, nil
+	}
+	if err := in.Access(snap).Schema(schema, privilege.Usage); err != nil {
+		return nil, err
 	}
 	return nil, UndefinedTable(schema, name)
 }

@@ -1,10 +1,12 @@
 package compiler
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"skein/catalog"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/system"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -56,5 +58,5 @@ func (c bindCatalog) ConstraintClauses() []bind.ObjectText {
 }
 
 func (c bindCatalog) state() system.State {
-	return system.State{Meta: c.in.Catalog(c.compiler.cluster.Current()), Temporary: c.in.Temporary()}
+	return system.State{Meta: c.in.Catalog(c.compiler.cluster.Current()), Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/gateway/internal/sessionctx"
 	"skein/sqlstate"
 )
@@ -13,11 +14,15 @@ func (c bindCatalog) Sequence(ctx context.Context, schema, name string) (*catalo
 	if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
 		return nil, err
 	}
-	return c.compiler.LookupSequence(ctx, c.in, schema, name)
+	q, err := c.compiler.LookupSequence(ctx, c.in, schema, name)
+	if err != nil {
+		return nil, err
+	}
+	return &q.Sequence, nil
 }
 
 // LookupSequence finds a sequence that a session sees.
-func (c *Compiler) LookupSequence(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Sequence, error) {
+func (c *Compiler) LookupSequence(ctx context.Context, in *sessionctx.Scope, schema, name string) (*consensus.SequenceState, error) {
 	t, err := c.lookup(ctx, in, schema, name)
 	if err != nil {
 		return nil, err
@@ -26,7 +31,7 @@ func (c *Compiler) LookupSequence(ctx context.Context, in *sessionctx.Scope, sch
 	if q == nil {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not a sequence", t.QualifiedName())
 	}
-	return &q.Sequence, nil
+	return q, nil
 }
 
 // LookupAny finds a relation of any kind that a session sees.

@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/sessionctx"
 	"skein/internal/coltype"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -62,8 +63,12 @@ type Statement struct {
 	result atomic.Pointer[coordinator.ResultSchema] // encoded when first asked for
 }
 
-// sources records which kinds of relations the binder has resolved.
-type sources struct{ files bool }
+// sources records what the binder has resolved.
+type sources struct {
+	files bool
+	needs []privilege.Need
+	bound bool // The statement may be shared, so nothing is recorded any more.
+}
 
 // ReadsFiles reports whether the statement holds a listing of files.
 func (st *Statement) ReadsFiles() bool { return st.reads.files }

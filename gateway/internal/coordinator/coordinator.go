@@ -158,7 +158,7 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 	if r.values, err = t.parameters(j); err != nil {
 		return err
 	}
-	if r.authorization, err = c.cluster.Sign(ctx, id); err != nil {
+	if r.authorization, err = r.sign(ctx, id); err != nil {
 		return err
 	}
 	if to.direct != nil {

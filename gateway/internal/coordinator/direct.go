@@ -143,7 +143,7 @@ func (r *run) encodeDirect(ctx context.Context, schema *ResultSchema, expires ti
 		ticket, err := r.cluster.Authority().ClientTicket(&pb.Ticket{
 			QueryId: r.id, Fragment: uint32(f.ID), Exchange: uint32(x.ID), MetadataVersion: r.plan.MetadataVersion,
 			TabletGeneration: r.snap.Generation(f.Assignment.Tablet),
-		}, flightproto.Claims{User: who.User, Roles: who.Roles, Expires: expires})
+		}, flightproto.Claims{User: who.User, Roles: who.Roles, Expires: expires, Needs: r.job.Needs})
 		if err != nil {
 			return nil, nil, fmt.Errorf("making the ticket of fragment %d: %w", f.ID, err)
 		}
@@ -175,6 +175,9 @@ func (c *Coordinator) RenewDirect(ctx context.Context, e *flight.FlightEndpoint,
 	}
 	if who := c.cluster.Caller(ctx); who.User != claims.User {
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the endpoint is another user's").WithHint("Its user may renew it.")
+	}
+	if err := c.cluster.CheckNeeds(ctx, claims.Needs); err != nil {
+		return nil, err
 	}
 	addr, err := c.workerAt(e.GetLocation())
 	if err != nil {

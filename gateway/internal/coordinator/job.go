@@ -5,6 +5,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -23,6 +24,8 @@ type Job struct {
 	Args []*planner.Literal
 	// Results has the intermediate results that Root scans. It may be nil.
 	Results *Results
+	// Needs go into the tickets of direct endpoints.
+	Needs []privilege.Need
 
 	// target and write are set if workers stage the rows.
 	target *planner.WriteTarget

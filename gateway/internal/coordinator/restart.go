@@ -158,7 +158,7 @@ func (r *run) adopt(ctx context.Context, addr string) (startedQuery, error) {
 	}
 	q := startedQuery{addr: addr, id: fmt.Sprintf("%s+%d", r.id, len(r.restarts.list)+1)}
 	var err error
-	if q.authorization, err = r.cluster.Sign(ctx, q.id); err != nil {
+	if q.authorization, err = r.sign(ctx, q.id); err != nil {
 		return startedQuery{}, err
 	}
 	r.restarts.list = append(r.restarts.list, q)

@@ -51,6 +51,15 @@ type run struct {
 	restarts      restarted
 }
 
+// sign returns the envelope that lets workers run the plan under an id.
+func (r *run) sign(ctx context.Context, id string) ([]byte, error) {
+	var data flightproto.Coverage
+	for _, f := range r.plan.Fragments {
+		data.Add(f)
+	}
+	return r.cluster.SignFor(ctx, id, data)
+}
+
 // execute starts the fragments and passes the root's rows on.
 func (r *run) execute(ctx context.Context, t *Template, j *Job, to Sink) error {
 	began := time.Now()

@@ -1,6 +1,7 @@
 package flightserver
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 
@@ -9,8 +10,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/flightproto"
-	"skein/gateway/auth"
+	"skein/gateway/internal/cluster"
 	"skein/internal/coltype"
 	"skein/sqlstate"
 )
@@ -109,7 +111,11 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 		}
 		result = map[string]bool{"cancelled": cancelled}
 	case actionClusterStatus:
-		result = s.sql.status(s.sql.cfg.Cluster.Caller(stream.Context()))
+		access, err := s.sql.cfg.Sessions.Access(cluster.WithoutConfirm(stream.Context()))
+		if err != nil {
+			return s.sql.fail(stream.Context(), err)
+		}
+		result = s.sql.status(stream.Context(), access)
 	default:
 		return stated(s.FlightServer.DoAction(a, stream))
 	}
@@ -120,9 +126,18 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 	return stream.Send(&flight.Result{Body: body})
 }
 
-func (s *sqlService) status(who auth.Identity) *clusterStatus {
-	snap := s.cfg.Cluster.Current()
+func (s *sqlService) status(ctx context.Context, access consensus.Access) *clusterStatus {
+	snap, who := s.cfg.Cluster.Current(), s.cfg.Cluster.Caller(ctx)
 	st := &clusterStatus{MetadataVersion: snap.Version(), Queries: []queryStatus{}, Workers: snap.Status()}
+	for i, shared := range st.Workers { // The statistics of columns hold their values.
+		w := *shared
+		w.Tablets, st.Workers[i] = slices.Clone(w.Tablets), &w
+		for k := range w.Tablets {
+			if t, ok := snap.Meta.Table(w.Tablets[k].Table); !access.Superuser && (!ok || !access.Reads(t)) {
+				w.Tablets[k].Columns = nil
+			}
+		}
+	}
 	for _, q := range s.cfg.Registry.List() {
 		st.Queries = append(st.Queries, queryStatus{ID: q.ID, User: q.User, Text: q.TextFor(who), StartedUnixMS: q.Started.UnixMilli()})
 	}

@@ -115,7 +115,8 @@ func (s *sqlService) visibleTables(ctx context.Context) ([]*catalog.Table, error
 		return nil, err
 	}
 	meta := in.Catalog(snap)
-	tables := slices.DeleteFunc(slices.Concat(meta.Tables, meta.Views), func(t *catalog.Table) bool { return !in.Visible(t) })
+	access := meta.AccessOf(in.Role)
+	tables := slices.DeleteFunc(slices.Concat(meta.Tables, meta.Views), func(t *catalog.Table) bool { return !in.Visible(t) || !access.Sees(t) })
 	sort.Slice(tables, func(i, j int) bool {
 		if tables[i].Schema != tables[j].Schema {
 			return tables[i].Schema < tables[j].Schema

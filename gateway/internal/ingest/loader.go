@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/flight"
@@ -14,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/audit"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/ddl"
@@ -21,6 +23,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -32,6 +35,7 @@ type Config struct {
 	DDL          *ddl.Executor       // creates and publishes tables
 	Transactions *txn.Manager        // writes rows
 	RowsWritten  prometheus.Counter  // counts committed rows
+	AuditLogger  *slog.Logger        // is told of tables that are created
 }
 
 // Loader runs bulk ingests. It is safe for concurrent use.
@@ -42,6 +46,7 @@ type Loader struct {
 	ddl         *ddl.Executor
 	txns        *txn.Manager
 	rowsWritten prometheus.Counter
+	audit       *slog.Logger
 	pending     *pendingTables
 }
 
@@ -54,6 +59,7 @@ func New(cfg Config) *Loader {
 		ddl:         cfg.DDL,
 		txns:        cfg.Transactions,
 		rowsWritten: cfg.RowsWritten,
+		audit:       cfg.AuditLogger,
 		pending:     newPendingTables(),
 	}
 }
@@ -135,6 +141,11 @@ func (l *Loader) ingestTarget(ctx context.Context, name *ingestName, cmd flights
 	if replace { // what is replaced stays where it is
 		definition.Schema, definition.Temporary = table.Schema, table.Temporary
 	}
+	access := name.scope.Access(l.cluster.Current())
+	if err := access.Create(definition, replace); err != nil {
+		return nil, err
+	}
+	definition.ACL = privilege.OwnedBy(access.Name)
 	if err := define(definition, sent, settings); err != nil {
 		return nil, err
 	}
@@ -209,6 +220,8 @@ func (l *Loader) publish(ctx context.Context, target *ingestTarget) error {
 	if err != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
 		l.ddl.DiscardTable(target.table)
 	}
+	audit.Record(ctx, l.audit, audit.DDL, l.cluster.Caller(ctx).User, err,
+		slog.String("statement", "INGEST INTO "+target.table.QualifiedName()), slog.Bool("replace", target.replace))
 	return err
 }
 
@@ -234,6 +247,13 @@ func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.
 	}
 	in, err := l.sessions.Scope(ctx)
 	if err != nil {
+		return 0, err
+	}
+	wanted := privilege.Insert
+	if target.onConflict == pb.WriteHeader_REPLACE {
+		wanted |= privilege.Update
+	}
+	if err := in.Access(l.cluster.Current()).Table(table, wanted); err != nil {
 		return 0, err
 	}
 	convert, err := arrowconv.NewConverter(ctx, table, sent, in.Session)

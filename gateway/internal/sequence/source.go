@@ -11,6 +11,7 @@ import (
 	"skein/consensus"
 	"skein/gateway/session"
 	"skein/internal/exec/scalar/seqfn"
+	"skein/internal/privilege"
 	"skein/internal/sqllex"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -37,9 +38,25 @@ type source struct {
 // use is a statement's state for one sequence.
 type use struct {
 	sequence *catalog.Sequence
-	ahead    consensus.ValueRange // allocated and not drawn
-	drawn    int64
-	recent   []int64 // the values of the last batch
+	// denied has the error for each function that the role may not call.
+	denied struct{ next, current, set error }
+	ahead  consensus.ValueRange // allocated and not drawn
+	drawn  int64
+	recent []int64 // the values of the last batch
+}
+
+// newUse checks the role's privileges. Whoever may write a table may draw its identity values.
+func newUse(q *consensus.SequenceState, meta *consensus.MetaSnapshot, role string) *use {
+	u, access := &use{sequence: &q.Sequence}, meta.AccessOf(role)
+	u.denied.next = access.Sequence(q, privilege.Usage|privilege.Update)
+	u.denied.current = access.Sequence(q, privilege.Usage|privilege.Select)
+	u.denied.set = access.Sequence(q, privilege.Update)
+	if t, ok := meta.Table(q.OwnerTable); ok && access.Held(privilege.Table, t.ACL)&(privilege.Insert|privilege.Update) != 0 {
+		if at := t.ColumnByID(q.OwnerColumn); at >= 0 && t.Columns[at].Identity != "" {
+			u.denied.next = nil
+		}
+	}
+	return u
 }
 
 // Begin returns the context in which a statement can call the sequence functions. Call
@@ -101,7 +118,7 @@ func (s *source) with(ctx context.Context, text string, f func(*use) error) erro
 		s.byName, s.uses = map[string]*use{}, map[catalog.SequenceID]*use{}
 	}
 	if s.uses[q.ID] == nil {
-		s.uses[q.ID] = &use{sequence: q}
+		s.uses[q.ID] = newUse(q, in.Catalog(s.cluster.Current()), in.Role)
 		s.byName[text] = s.uses[q.ID]
 	}
 	return f(s.uses[q.ID])
@@ -109,6 +126,9 @@ func (s *source) with(ctx context.Context, text string, f func(*use) error) erro
 
 func (s *source) Next(ctx context.Context, name string, values []int64) error {
 	return s.with(ctx, name, func(u *use) (err error) {
+		if u.denied.next != nil {
+			return u.denied.next
+		}
 		if least := min(growth*u.drawn, maxAhead); u.sequence.Cache > 1 {
 			err = s.drawCached(ctx, u.sequence, least, values)
 		} else {
@@ -122,7 +142,7 @@ func (s *source) Next(ctx context.Context, name string, values []int64) error {
 }
 
 func (s *source) Current(ctx context.Context, name string, values []int64) error {
-	return s.with(ctx, name, func(u *use) error { return s.recall(ctx, u, values) })
+	return s.with(ctx, name, func(u *use) error { return cmp.Or(u.denied.current, s.recall(ctx, u, values)) })
 }
 
 func (s *source) Last(ctx context.Context, values []int64) error {
@@ -174,6 +194,9 @@ func (s *source) fromSession(ctx context.Context, u *use) (value int64, err erro
 
 func (s *source) Set(ctx context.Context, name string, value int64, called bool) error {
 	return s.with(ctx, name, func(u *use) error {
+		if u.denied.set != nil {
+			return u.denied.set
+		}
 		if err := s.set(ctx, u.sequence.ID, value, called); err != nil {
 			return err
 		}

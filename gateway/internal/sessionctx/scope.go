@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/session"
 	"skein/gateway/system"
+	"skein/internal/privilege"
 	"skein/sql"
 )
 
@@ -21,6 +22,9 @@ const AnonymousUser = "anonymous"
 // temporary tables. It is immutable.
 type Scope struct {
 	sql.Session
+	// Role is the role whose privileges apply. Needs are the conditions of that.
+	Role  string
+	Needs []privilege.Need
 	// path are the schemas, all of which exist, where names without one are looked
 	// for, after those of temporary and system tables.
 	path []string
@@ -35,9 +39,9 @@ type Scope struct {
 func plainScope() *Scope { return &Scope{path: []string{catalog.DefaultSchema}} }
 
 // of makes the scope a user's, whose name a text may ask for.
-func (c *Scope) of(user string) *Scope {
-	if c.User = user; user != "" {
-		c.Key = user + "\x02" + c.Key
+func (c *Scope) of(user, role string) *Scope {
+	if c.User, c.Role = user, role; user != "" || role != privilege.System {
+		c.Key = user + "\x02" + role + "\x02" + c.Key
 	}
 	return c
 }
@@ -65,17 +69,17 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 	if err != nil {
 		return nil, err
 	}
-	user := m.cluster.Caller(ctx).User
+	user, role := m.cluster.Caller(ctx).User, m.loginRole(ctx)
 	if user == AnonymousUser {
 		user = ""
 	}
 	defaults := m.store.Defaults()
 	preview, changes := TransactionOf(ctx, found).Preview()
 	if found == nil || (found.Settings() == defaults && !found.Temporary()) {
-		if user == "" && preview == nil {
+		if user == "" && role == privilege.System && preview == nil {
 			return m.plainScope, nil
 		}
-		return plainScope().of(user).with(preview, changes), nil
+		return plainScope().of(user, role).with(preview, changes), nil
 	}
 	settings := found.Settings()
 	out := &Scope{}
@@ -85,7 +89,7 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 	snap := m.cluster.Current()
 	for _, name := range settings.SearchPath {
 		if name == session.UserSchema {
-			name = m.cluster.Caller(ctx).User
+			name = cmp.Or(settings.Role, m.cluster.Caller(ctx).User)
 		}
 		if snap.Meta.HasSchema(name) || slices.Contains(system.Schemas(), name) {
 			out.path = append(out.path, name)
@@ -100,7 +104,7 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 		out.temp = m.temporaryOf(found)
 	}
 	out.Key = out.cacheKey()
-	return out.of(user).with(preview, changes), nil
+	return m.as(ctx, out.of(user, role), settings.Role).with(preview, changes), nil
 }
 
 // NoSchema is the schema of new tables when the search path is empty. No schema
@@ -150,9 +154,14 @@ func (c *Scope) Visible(t *catalog.Table) bool {
 func (c *Scope) Temporary() *catalog.Temporary { return c.temp }
 
 // Find looks a table or view up in a snapshot. An empty schema stands for the search path.
+// Schemas that the role may not use are skipped.
 func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Table, bool) {
 	meta := c.Catalog(snap)
+	access := meta.AccessOf(c.Role)
 	for _, schema := range c.Schemas(schema) {
+		if access.Schema(schema, privilege.Usage) != nil {
+			continue
+		}
 		if t, ok := system.Lookup(schema, name); ok {
 			return t, true
 		}

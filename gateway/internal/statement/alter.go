@@ -40,7 +40,8 @@ func alterTable(ctx context.Context, e *Executor, b *bind.AlterTable) error {
 	}
 }
 
-// alteredTable returns the latest version of the table, or nil if IF EXISTS finds none.
+// alteredTable returns the latest version of the table, or nil if IF EXISTS finds none. The
+// caller must own it.
 func alteredTable(ctx context.Context, e *Executor, b *bind.AlterTable) (*catalog.Table, error) {
 	if _, err := e.cluster.Fresh(ctx); err != nil {
 		return nil, err
@@ -52,6 +53,9 @@ func alteredTable(ctx context.Context, e *Executor, b *bind.AlterTable) (*catalo
 	t, err := e.compiler.LookupRelation(ctx, in, b.Name.Schema, b.Name.Name)
 	if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 		return nil, nil
+	}
+	if err == nil {
+		err = e.mayAlter(ctx, t, b.Actions...)
 	}
 	return t, err
 }

@@ -3,12 +3,13 @@ package statement
 import (
 	"context"
 
+	"skein/gateway/internal/audit"
 	"skein/gateway/internal/dml"
 	"skein/sql/bind"
 )
 
 func init() {
-	register(handler[*bind.Call]{kind: "call", update: callProcedure})
+	register(handler[*bind.Call]{kind: "call", event: audit.Call, update: callProcedure})
 }
 
 // callProcedure runs a procedure once per parameter set and counts what it

@@ -13,8 +13,28 @@ func init() {
 }
 
 func setComment(ctx context.Context, e *Executor, b *bind.Comment) error {
+	if err := mayComment(ctx, e, b); err != nil {
+		return err
+	}
 	return e.cluster.Apply(ctx, consensus.MetaComment, consensus.Comment{
 		RequestID: cluster.NewID(), Schema: b.Schema, Relation: b.Relation, Column: b.Column,
 		Constraint: b.Constraint, Sequence: b.Sequence, Text: b.Text,
+	})
+}
+
+// mayComment checks that the caller owns the object. The meta group reports one that is gone.
+func mayComment(ctx context.Context, e *Executor, b *bind.Comment) error {
+	if b.Schema != "" {
+		return e.ownSchema(ctx, b.Schema)
+	}
+	return e.check(ctx, func(a consensus.Access) error {
+		meta := e.cluster.Current().Meta
+		if t := meta.Relation(b.Relation); t != nil {
+			return a.OwnTable(t)
+		}
+		if q := meta.SequenceByID(b.Sequence); q != nil {
+			return a.Own("sequence "+q.QualifiedName(), q.ACL)
+		}
+		return a.Own("database skein", meta.Policy.OrInitial().Database)
 	})
 }

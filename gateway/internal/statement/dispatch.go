@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"skein/gateway/internal/audit"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/ddl"
@@ -21,6 +22,8 @@ import (
 type handler[S bind.Statement] struct {
 	// kind labels the statement in metrics and logs.
 	kind string
+	// event is the statement's record in the audit log. It is audit.DDL by default for kind "ddl".
+	event audit.Event
 	// superuser, if set, reserves the statement for superusers. It completes the
 	// error message "user x may not ...".
 	superuser string
@@ -68,6 +71,9 @@ func register[S bind.Statement](h handler[S]) {
 	if handlers[t] != nil || h.kind == "" || ways != 1 {
 		panic(fmt.Sprintf("%s needs one handler, with a kind and one of exec, update and plan", t))
 	}
+	if h.kind == "ddl" && h.event == "" {
+		h.event = audit.DDL
+	}
 	handlers[t] = &h
 }
 
@@ -106,6 +112,17 @@ func (h *handler[S]) authorize(ctx context.Context, e *Executor) error {
 }
 
 func (h *handler[S]) runUpdate(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
+	done, err := h.runChecked(ctx, e, r)
+	if err != nil {
+		err = e.withoutValues(ctx, r.Statement.Target, err)
+	}
+	if h.event != "" {
+		e.record(ctx, h.event, r.ID, r.Statement.Text, err)
+	}
+	return done, err
+}
+
+func (h *handler[S]) runChecked(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
 	if err := h.authorize(ctx, e); err != nil {
 		return dml.Result{}, err
 	}

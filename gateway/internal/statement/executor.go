@@ -17,7 +17,6 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/files/store"
 	"skein/planner"
-	"skein/sqlstate"
 )
 
 // Config holds the dependencies of an Executor.
@@ -36,6 +35,7 @@ type Config struct {
 	Metrics      Metrics                  // counts statements and rows
 	SlowAfter    time.Duration            // from which a statement is logged as slow; 0 is never
 	Logger       *slog.Logger             // must not be nil
+	AuditLogger  *slog.Logger             // must not be nil
 }
 
 // Executor runs compiled statements through the dispatch table. It is safe for
@@ -56,6 +56,7 @@ type Executor struct {
 	metrics     Metrics
 	slowAfter   time.Duration
 	log         *slog.Logger
+	audit       *slog.Logger
 }
 
 // New returns an Executor.
@@ -76,6 +77,7 @@ func New(cfg Config) *Executor {
 		metrics:     cfg.Metrics,
 		slowAfter:   cfg.SlowAfter,
 		log:         cfg.Logger,
+		audit:       cfg.AuditLogger,
 	}
 }
 
@@ -95,12 +97,4 @@ func (e *Executor) Update(ctx context.Context, st *compiler.Statement, args [][]
 		return err
 	})
 	return done, err
-}
-
-// requireSuperuser fails with SQLSTATE 42501 unless the caller is a superuser.
-func (e *Executor) requireSuperuser(ctx context.Context, what string) error {
-	if who := e.cluster.Caller(ctx); !who.Superuser {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "user %q may not %s", who.User, what).WithHint("A superuser may.")
-	}
-	return nil
 }

@@ -69,6 +69,9 @@ func dropIndexes(ctx context.Context, e *Executor, b *bind.DropIndex) error {
 			return sqlstate.New(sqlstate.AmbiguousAlias, "tables %s and %s both have an index %q", tables[0].QualifiedName(), tables[1].QualifiedName(), name.Name).
 				WithHint("Use ALTER TABLE ... DROP CONSTRAINT.")
 		}
+		if err := e.mayAlter(ctx, tables[0]); err != nil {
+			return err
+		}
 		drop, err := b.From(tables[0], name.Name)
 		if err != nil {
 			return err

@@ -105,6 +105,10 @@ func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*p
 
 // Stream runs a query, writes its result and adds the row count to *rows.
 func (e *Executor) Stream(ctx context.Context, q *Query, to flight.DataStreamWriter, rows *int64) error {
+	q, err := e.stillPermitted(ctx, q)
+	if err != nil {
+		return err
+	}
 	w := flightproto.NewStreamWriter(to, q.Schema.Stream, nil)
 	send := func(b *columnar.Batch) error {
 		*rows += int64(b.Rows())
@@ -147,6 +151,28 @@ func (e *Executor) Stream(ctx context.Context, q *Query, to flight.DataStreamWri
 		return err
 	}
 	return w.Close()
+}
+
+// stillPermitted checks the privileges of a query again, because its ticket may be older than a
+// REVOKE. If a relation has been replaced since, it returns the query planned anew.
+func (e *Executor) stillPermitted(ctx context.Context, q *Query) (*Query, error) {
+	if q.stmt == nil {
+		return q, nil
+	}
+	err := e.compiler.Recheck(ctx, q.stmt)
+	if sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
+		return q, err
+	}
+	stmt, err := e.compiler.Rebind(ctx, q.stmt, 1, err)
+	if err != nil {
+		return nil, err
+	}
+	again, err := e.Plan(ctx, stmt, q.args)
+	if err != nil {
+		return nil, err
+	}
+	again.ID, again.Schema = q.ID, q.Schema
+	return again, nil
 }
 
 // maxReplans bounds how often a query is planned anew for one execution.

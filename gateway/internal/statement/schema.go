@@ -1,12 +1,15 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
+	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/system"
+	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -18,7 +21,21 @@ func init() {
 
 // createSchema runs CREATE SCHEMA.
 func createSchema(ctx context.Context, e *Executor, b *bind.CreateSchema) error {
-	err := e.cluster.Apply(ctx, consensus.MetaCreateSchema, consensus.CreateSchema{RequestID: cluster.NewID(), Name: b.Name})
+	access, err := e.sessions.Access(ctx)
+	if err != nil {
+		return err
+	}
+	meta, owner := e.cluster.Current().Meta, cmp.Or(b.Owner, access.Name)
+	if b.IfNotExists && meta.HasSchema(b.Name) { // Tools send this whether or not they may create.
+		return nil
+	}
+	if _, known := meta.User(b.Owner); b.Owner != "" && !known {
+		return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", b.Owner)
+	}
+	if err := cmp.Or(access.Database(privilege.Create), access.Member(owner)); err != nil {
+		return err
+	}
+	err = e.cluster.Apply(ctx, consensus.MetaCreateSchema, consensus.CreateSchema{RequestID: cluster.NewID(), Name: b.Name, Owner: owner})
 	if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateSchema {
 		return nil
 	}
@@ -38,6 +55,9 @@ func dropSchemas(ctx context.Context, e *Executor, b *bind.DropSchema) error {
 		}
 		switch {
 		case snap.Meta.HasSchema(name) || slices.Contains(system.Schemas(), name):
+			if err := e.ownSchema(ctx, name); err != nil {
+				return err
+			}
 			names = append(names, name)
 		case !b.IfExists:
 			return sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name)
@@ -53,4 +73,10 @@ func dropSchemas(ctx context.Context, e *Executor, b *bind.DropSchema) error {
 		}
 	}
 	return nil
+}
+
+func (e *Executor) ownSchema(ctx context.Context, name string) error {
+	return e.check(ctx, func(a consensus.Access) error {
+		return a.Own("schema "+catalog.QuoteIdent(name), e.cluster.Current().Meta.SchemaACL(name))
+	})
 }

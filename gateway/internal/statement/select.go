@@ -25,6 +25,7 @@ func planSelect(ctx context.Context, e *Executor, q *Query, b *bind.Query, set [
 	if err != nil {
 		return err
 	}
+	j.Needs = q.stmt.Needs()
 	q.jobs = append(q.jobs, j)
 	return nil
 }

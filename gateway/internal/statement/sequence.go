@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/internal/cluster"
+	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -26,13 +27,46 @@ func defineSequence(ctx context.Context, e *Executor, b *bind.DefineSequence) er
 		return err
 	}
 	q.Schema, q.Temporary = place.Schema, place.Temporary
-	err = e.cluster.Apply(ctx, consensus.MetaDefineSequence, consensus.DefineSequence{RequestID: cluster.NewID(), Sequence: q, Restart: b.Restart})
+	request := consensus.DefineSequence{RequestID: cluster.NewID(), Sequence: q, Restart: b.Restart}
+	if err := e.check(ctx, func(a consensus.Access) error {
+		request.Owner = a.Name
+		return mayDefineSequence(a, e.cluster.Current().Meta, &q)
+	}); err != nil {
+		return err
+	}
+	err = e.cluster.Apply(ctx, consensus.MetaDefineSequence, request)
 	if err != nil && (!b.IfNotExists || sqlstate.CodeOf(err) != sqlstate.DuplicateTable) {
 		return err
 	}
 	return e.sessions.CheckOwner(owner)
 }
 
+// mayDefineSequence checks that the role owns the sequence and the table that it belongs to, and
+// may create what has a new name.
+func mayDefineSequence(a consensus.Access, meta *consensus.MetaSnapshot, q *catalog.Sequence) error {
+	if t, ok := meta.Table(q.OwnerTable); ok {
+		if err := a.OwnTable(t); err != nil {
+			return err
+		}
+	}
+	if old := meta.SequenceByID(q.ID); old != nil {
+		if err := a.Own("sequence "+old.QualifiedName(), old.ACL); err != nil || old.Schema == q.Schema && old.Name == q.Name {
+			return err
+		}
+	}
+	if q.Temporary != nil {
+		return a.Database(privilege.Temporary)
+	}
+	return a.Schema(q.Schema, privilege.Create)
+}
+
 func dropSequences(ctx context.Context, e *Executor, b *bind.DropSequence) error {
+	for _, id := range b.IDs {
+		if q := e.cluster.Current().Meta.SequenceByID(id); q != nil {
+			if err := e.check(ctx, func(a consensus.Access) error { return e.mayDrop(a, "sequence "+q.QualifiedName(), q.Schema, q.ACL) }); err != nil {
+				return err
+			}
+		}
+	}
 	return e.cluster.Apply(ctx, consensus.MetaDropSequences, consensus.DropSequences{RequestID: cluster.NewID(), IDs: b.IDs, Cascade: b.Cascade})
 }

@@ -63,7 +63,10 @@ func setSetting(ctx context.Context, e *Executor, b *bind.Set) error {
 		if b.Reset {
 			return to.Reset(b.Name, e.sessions.Defaults())
 		}
-		return to.Set(b.Name, b.Values...)
+		if err := to.Set(b.Name, b.Values...); err != nil || b.Name != "role" || to.Role == "" {
+			return err
+		}
+		return e.sessions.CheckRole(ctx, to.Role)
 	})
 }
 

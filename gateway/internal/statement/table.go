@@ -58,6 +58,9 @@ func tableDefinition(ctx context.Context, e *Executor, b *bind.CreateTable) (*ca
 	}
 	definition.Tablets, definition.Replicas = tablets, b.Replicas
 	owner, err := e.sessions.AssignOwner(ctx, &definition, b.Temporary)
+	if err == nil {
+		err = e.claim(ctx, &definition, b.Replace)
+	}
 	return &definition, owner, err
 }
 
@@ -95,9 +98,15 @@ func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 		if err != nil {
 			return err
 		}
-		if t != nil {
-			tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
+		if t == nil {
+			continue
 		}
+		if err := e.check(ctx, func(a consensus.Access) error {
+			return e.mayDrop(a, string(t.Kind())+" "+t.QualifiedName(), t.Schema, t.ACL)
+		}); err != nil {
+			return err
+		}
+		tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
 	}
 	if in := txn.From(ctx); in != nil && len(tables) > 0 {
 		return in.Define(ctx, consensus.CatalogChange{Drop: &request})
@@ -127,6 +136,11 @@ func truncateTables(ctx context.Context, e *Executor, r dml.Request) (dml.Result
 	b := r.Statement.Bound.Statement.(*bind.Truncate)
 	if b.RestartIdentity && txn.From(ctx) != nil {
 		return dml.Result{}, ddl.NotInTransaction()
+	}
+	for _, t := range b.Tables {
+		if err := e.mayAlter(ctx, t); err != nil && b.RestartIdentity {
+			return dml.Result{}, err
+		}
 	}
 	if err := e.dml.Truncate(ctx, r); err != nil || !b.RestartIdentity {
 		return dml.Result{}, err

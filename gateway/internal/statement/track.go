@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skein/catalog"
+	"skein/gateway/internal/audit"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
@@ -53,12 +56,22 @@ func (e *Executor) Track(ctx context.Context, id, kind, text string, rows *int64
 // autocommitKey marks the context of a query that was planned outside a transaction.
 type autocommitKey struct{}
 
+// monitoringKey marks the context of a query of system tables alone. Tools repeat those so often
+// that they would push all else out of the history.
+type monitoringKey struct{}
+
 // TrackQuery is Track for a query. It runs in the transaction that it was planned in, or in none.
 func (e *Executor) TrackQuery(ctx context.Context, id string, q *Query, rows *int64, f func(ctx context.Context) error) error {
 	if q.in == nil {
 		ctx = context.WithValue(ctx, autocommitKey{}, true)
 	} else {
 		ctx = txn.With(ctx, q.in)
+	}
+	if len(q.jobs) == 1 {
+		tables := coordinator.ScannedTables(q.jobs[0].Root, nil)
+		if len(tables) > 0 && !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return !t.System }) {
+			ctx = context.WithValue(ctx, monitoringKey{}, true)
+		}
 	}
 	return e.Track(ctx, id, "query", q.Text, rows, f)
 }
@@ -102,10 +115,12 @@ func (e *Executor) ended(ctx context.Context, id, kind, text string, rows int64,
 	if err != nil {
 		code, failure = sqlstate.CodeOf(err), clipped(err.Error(), loggedText)
 	}
-	e.queries.History.Add(coordinator.EndedStatement{
-		ID: id, User: e.cluster.Caller(ctx).User, Kind: kind, Text: clipped(text, historyText),
-		Started: began, Took: took, Rows: rows, Code: code, Error: failure,
-	})
+	if err != nil || ctx.Value(monitoringKey{}) == nil {
+		e.queries.History.Add(coordinator.EndedStatement{
+			ID: id, User: e.cluster.Caller(ctx).User, Kind: kind, Text: clipped(text, historyText),
+			Started: began, Took: took, Rows: rows, Code: code, Error: failure,
+		})
+	}
 	e.metrics.Statements.WithLabelValues(kind, string(code)).Inc()
 	e.metrics.Duration.WithLabelValues(kind).Observe(took.Seconds())
 	level, message := slog.LevelDebug, "statement ended"
@@ -156,8 +171,11 @@ func serverFault(err error) bool {
 }
 
 // LogFault logs an error if it is the server's fault. The entry names the
-// statement if the error comes from Track.
+// statement if the error comes from Track. A denial goes to the audit log.
 func (e *Executor) LogFault(ctx context.Context, err error) {
+	if sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+		audit.Record(ctx, e.audit, audit.Denial, e.cluster.Caller(ctx).User, err)
+	}
 	if serverFault(err) {
 		attrs := []slog.Attr{slog.Any("err", err)}
 		var failed *failedStatement

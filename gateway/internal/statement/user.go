@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -8,22 +9,33 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/auth"
+	"skein/gateway/internal/audit"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
+	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 func init() {
-	register(handler[*bind.CreateUser]{kind: "ddl", superuser: "create users", describe: describeCreateUser, exec: createUser})
-	register(handler[*bind.AlterUser]{kind: "ddl", describe: describeAlterUser, exec: alterUser})
-	register(handler[*bind.DropUser]{kind: "ddl", superuser: "drop users", exec: dropUsers})
+	register(handler[*bind.CreateUser]{kind: "ddl", event: audit.Grant, superuser: "create users", describe: describeCreateUser, exec: createUser})
+	register(handler[*bind.AlterUser]{kind: "ddl", event: audit.Grant, describe: describeAlterUser, exec: alterUser})
+	register(handler[*bind.DropUser]{kind: "ddl", event: audit.Grant, superuser: "drop users", exec: dropUsers})
 }
 
 // describeCreateUser hides the password, which prints as stars.
 func describeCreateUser(b *bind.CreateUser) (d compiler.Description, err error) {
 	if b.Password != "" {
 		d.Redacted = fmt.Sprintf("CREATE USER %s PASSWORD %s", catalog.QuoteIdent(b.Name), b.Password)
+		if b.Superuser {
+			d.Redacted += " SUPERUSER"
+		}
+		if b.NoLogin {
+			d.Redacted += " NOLOGIN"
+		}
+		if b.InRoles != nil {
+			d.Redacted += " IN ROLE " + strings.Join(b.InRoles.Change.Roles, ", ")
+		}
 	}
 	return d, nil
 }
@@ -36,6 +48,12 @@ func describeAlterUser(b *bind.AlterUser) (d compiler.Description, err error) {
 			name = catalog.QuoteIdent(b.Name)
 		}
 		d.Redacted = fmt.Sprintf("ALTER USER %s PASSWORD %s", name, b.Password)
+		if b.Superuser != nil {
+			d.Redacted += map[bool]string{true: " SUPERUSER", false: " NOSUPERUSER"}[*b.Superuser]
+		}
+		if b.NoLogin != nil {
+			d.Redacted += map[bool]string{true: " NOLOGIN", false: " LOGIN"}[*b.NoLogin]
+		}
 	}
 	return d, nil
 }
@@ -43,6 +61,16 @@ func describeAlterUser(b *bind.AlterUser) (d compiler.Description, err error) {
 // createUser runs CREATE USER.
 func createUser(ctx context.Context, e *Executor, b *bind.CreateUser) error {
 	request := consensus.PutUser{RequestID: cluster.NewID(), Name: b.Name, Create: true, Superuser: &b.Superuser}
+	if b.NoLogin {
+		request.NoLogin = &b.NoLogin
+	}
+	if b.InRoles != nil {
+		for _, role := range b.InRoles.Change.Roles {
+			if _, known := e.cluster.Current().Meta.User(role); !known && !privilege.IsPredefined(role) {
+				return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", role)
+			}
+		}
+	}
 	if b.Password != "" {
 		hash, err := passwordHash(ctx, e, b.Password)
 		if err != nil {
@@ -50,17 +78,24 @@ func createUser(ctx context.Context, e *Executor, b *bind.CreateUser) error {
 		}
 		request.PasswordHash = &hash
 	}
-	return e.cluster.Apply(ctx, consensus.MetaPutUser, request)
+	if err := e.cluster.Apply(ctx, consensus.MetaPutUser, request); err != nil || b.InRoles == nil {
+		return err
+	}
+	return changeAccess(ctx, e, b.InRoles)
 }
 
 // alterUser runs ALTER USER. Everybody may change the own password.
 func alterUser(ctx context.Context, e *Executor, b *bind.AlterUser) error {
 	own := e.cluster.Caller(ctx).User
-	request := consensus.PutUser{RequestID: cluster.NewID(), Name: b.Name, Superuser: b.Superuser}
+	request := consensus.PutUser{RequestID: cluster.NewID(), Name: b.Name, Superuser: b.Superuser, NoLogin: b.NoLogin}
 	if request.Name == "" {
-		request.Name = own
+		in, err := e.sessions.Scope(ctx)
+		if err != nil {
+			return err
+		}
+		request.Name = cmp.Or(in.User, own)
 	}
-	if request.Name != own || b.Superuser != nil {
+	if request.Name != own || b.Superuser != nil || b.NoLogin != nil {
 		if err := e.requireSuperuser(ctx, "change users"); err != nil {
 			return err
 		}

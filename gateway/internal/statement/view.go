@@ -18,6 +18,9 @@ func init() {
 func createView(ctx context.Context, e *Executor, b *bind.CreateView) error {
 	view := *b.View
 	owner, err := e.sessions.AssignOwner(ctx, &view, b.Temporary)
+	if err == nil {
+		err = e.claim(ctx, &view, b.Replace)
+	}
 	if err != nil {
 		return err
 	}
@@ -30,6 +33,9 @@ func createView(ctx context.Context, e *Executor, b *bind.CreateView) error {
 func alterView(ctx context.Context, e *Executor, b *bind.AlterView) error {
 	view, err := e.relation(ctx, b.Name, b.Kind, b.IfExists)
 	if view == nil {
+		return err
+	}
+	if err := e.mayAlter(ctx, view, b.Action); err != nil {
 		return err
 	}
 	action := consensus.AlterAction{Kind: alterKinds[b.Action.Kind], Name: b.Action.Name, NewName: b.Action.NewName}

@@ -136,7 +136,7 @@ func (w *Writer) smallestTablets(policy consensus.SpreadPolicy, incoming consens
 func (w *Writer) Delegate(ctx context.Context, to *planner.WriteTarget, run func(header *pb.WriteHeader, report func(*columnar.Batch) error) error) error {
 	header := w.header(&writePart{}, false)
 	var err error
-	if header.Authorization, err = w.cluster.Sign(ctx, w.txn); err != nil {
+	if header.Authorization, err = w.sign(ctx); err != nil {
 		return err
 	}
 	parts := make(map[catalog.TabletID]*writePart, len(to.Tablets))

@@ -7,7 +7,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"skein/catalog"
 	"skein/columnar"
+	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
 )
@@ -177,7 +179,7 @@ func (w *Writer) open(ctx context.Context, p *writePart, header *pb.WriteHeader)
 	if err != nil {
 		return err
 	}
-	if header.Authorization, err = w.cluster.Sign(ctx, w.txn); err != nil {
+	if header.Authorization, err = w.sign(ctx); err != nil {
 		return err
 	}
 	schema := w.schema
@@ -222,4 +224,9 @@ func (p *writePart) close() {
 		p.stream.Abort()
 		p.stream = nil
 	}
+}
+
+// sign returns the envelope that lets workers take the writer's rows.
+func (w *Writer) sign(ctx context.Context) ([]byte, error) {
+	return w.cluster.SignFor(ctx, w.txn, flightproto.Coverage{Tables: []catalog.TableID{w.table.ID}})
 }

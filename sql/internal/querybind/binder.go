@@ -28,6 +28,8 @@ type Binder struct {
 	Session Session
 	// ReadsNoRows says that the queries are only checked.
 	ReadsNoRows bool
+	// Explaining says that the statement is bound for EXPLAIN.
+	Explaining bool
 	// FileScans counts the scans of files that were bound.
 	FileScans int
 
@@ -53,6 +55,7 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b.Reporter, b.Types, b.Build = b.Scalar.Reporter, b.Scalar.types, b.Scalar.build
 	b.Types.Now = b.Scalar.now
 	b.Scalar.objects, _ = tables.(ObjectCatalog)
+	b.Scalar.access, _ = tables.(AccessCatalog)
 	b.Decorrelator = decorrelate.New(ctx, b.Reporter, b.Build, func(n *planner.Limit) bool {
 		_, parameterized := b.Limits[n]
 		return parameterized
@@ -81,6 +84,8 @@ type Session struct {
 	Zone string
 	// User is who asks, "" where nobody has to say who they are.
 	User string
+	// Login is who has logged in, if SET ROLE has made User another role. Otherwise it is "".
+	Login string
 }
 
 // CurrentSchema is where tables are created whose names have no schema.

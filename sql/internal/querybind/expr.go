@@ -27,6 +27,7 @@ type ExprBinder struct {
 	bindSubquery subqueryBinder // may be nil if no ExprContext allows subqueries
 
 	objects    ObjectCatalog // may be nil
+	access     AccessCatalog // may be nil
 	view       *ViewScope    // nil outside the query of a view
 	OpenFrames bool          // a parameter decides a window frame
 

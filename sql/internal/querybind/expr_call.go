@@ -46,6 +46,9 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if windowFuncs[name] != "" {
 		return nil, b.ErrorAt(sqlstate.WindowingError, f.Location, "window function %s needs an OVER clause", name)
 	}
+	if _, ok := privilegeFuncs[name]; ok {
+		return b.privilegeCall(name, f, c)
+	}
 	if e, err := b.objectCall(name, f, c); e != nil || err != nil {
 		return e, err
 	}

@@ -29,6 +29,8 @@ type ObjectCatalog interface {
 	ViewQueries() []ObjectText
 	// ConstraintClauses lists the SQL of all constraints.
 	ConstraintClauses() []ObjectText
+	// RoleNames lists the names of all roles.
+	RoleNames() []ObjectText
 }
 
 // ObjectText is a text that belongs to an object.
@@ -49,7 +51,7 @@ func (b *ExprBinder) objectCall(name string, f *pgquery.FuncCall, c *ExprContext
 	case "shobj_description":
 	case "col_description":
 		second = catalog.BigInt
-	case "pg_get_viewdef", "pg_get_constraintdef":
+	case "pg_get_viewdef", "pg_get_constraintdef", "pg_get_userbyid":
 		least, second = 1, nil // the layout is always the author's
 	default:
 		return nil, nil
@@ -89,6 +91,8 @@ func (b *ExprBinder) objectTexts(function string) []ObjectText {
 	switch {
 	case b.objects == nil:
 		return nil
+	case function == "pg_get_userbyid":
+		return b.objects.RoleNames()
 	case function == "pg_get_viewdef":
 		return b.objects.ViewQueries()
 	case function == "pg_get_constraintdef":

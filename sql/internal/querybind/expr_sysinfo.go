@@ -16,8 +16,6 @@ const (
 	DatabaseName = parse.Database
 	// userName is who everybody is where nobody has to say who they are.
 	userName = "anonymous"
-	// ownerName is who everything belongs to.
-	ownerName = "skein"
 	// versionText begins as PostgreSQL's does, whose clients read it.
 	versionText = "PostgreSQL 17.0 (Skein)"
 )
@@ -30,7 +28,6 @@ type infoFunc struct {
 }
 
 // infoFuncs are the functions by which clients of PostgreSQL read its catalog.
-// All objects have one owner, and all users have all privileges.
 func infoFuncs(name string) (infoFunc, bool) {
 	switch name {
 	case "version":
@@ -41,8 +38,6 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{0, 0, func(b *ExprBinder, _ []planner.Expr, location int32) (planner.Expr, error) {
 			return b.At(&planner.Literal{Value: CurrentSchema(b.session), DataType: catalog.Text}, location), nil
 		}}, true
-	case "pg_get_userbyid":
-		return infoFunc{1, 1, constantly(ownerName)}, true
 	case "pg_encoding_to_char":
 		return infoFunc{1, 1, constantly("UTF8")}, true
 	case "pg_get_expr":
@@ -51,10 +46,6 @@ func infoFuncs(name string) (infoFunc, bool) {
 		}}, true
 	case "pg_table_is_visible", "pg_type_is_visible", "pg_function_is_visible":
 		return infoFunc{1, 1, constantly(true)}, true
-	case "has_schema_privilege", "has_table_privilege", "has_database_privilege":
-		return infoFunc{2, 3, constantly(true)}, true
-	case "has_column_privilege":
-		return infoFunc{3, 4, constantly(true)}, true
 	case "format_type":
 		return infoFunc{2, 2, (*ExprBinder).formatType}, true
 	}
@@ -151,8 +142,9 @@ func (b *ExprBinder) formatType(args []planner.Expr, location int32) (planner.Ex
 func (b *ExprBinder) Who(f *pgquery.SQLValueFunction) (planner.Expr, bool) {
 	text := ""
 	switch f.Op {
-	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_USER, pgquery.SQLValueFunctionOp_SVFOP_SESSION_USER,
-		pgquery.SQLValueFunctionOp_SVFOP_USER, pgquery.SQLValueFunctionOp_SVFOP_CURRENT_ROLE:
+	case pgquery.SQLValueFunctionOp_SVFOP_SESSION_USER:
+		text = cmp.Or(b.session.Login, b.session.User, userName)
+	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_USER, pgquery.SQLValueFunctionOp_SVFOP_USER, pgquery.SQLValueFunctionOp_SVFOP_CURRENT_ROLE:
 		text = cmp.Or(b.session.User, userName)
 	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_CATALOG:
 		text = DatabaseName

@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
@@ -100,6 +101,9 @@ func (b *Binder) rangeVar(r *pgquery.RangeVar) (*Source, error) {
 // namedRelation binds a table or a view.
 func (b *Binder) namedRelation(r *pgquery.RangeVar) (*Source, error) {
 	t, pinned, err := b.resolve(r)
+	if err == nil {
+		err = b.Require(t, privilege.Select, r.Location)
+	}
 	if err != nil {
 		return nil, err
 	}

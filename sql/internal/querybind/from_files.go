@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/datum"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
@@ -177,6 +178,9 @@ func (b *Binder) ScanFiles(r FileRequest, location int32) (*planner.Scan, error)
 	files, ok := b.Tables.(FileCatalog)
 	if !ok {
 		return nil, b.Unsupported(location, "reading files without a gateway")
+	}
+	if err := b.Require(nil, privilege.Select, location); err != nil {
+		return nil, err
 	}
 	r.Zone = b.Session.Zone
 	set, schema, err := files.Files(b.Ctx, r)

@@ -23,6 +23,8 @@ type ViewCatalog interface {
 // ViewScope holds the sources of the view whose query is being bound.
 type ViewScope struct {
 	Sources []catalog.ViewSource
+	// View is the stored view, or nil while it is being defined.
+	View *catalog.Table
 	// Defining says that the view is new. Names then resolve as usual and are recorded.
 	Defining  bool
 	Temporary bool // a recorded source is temporary
@@ -98,7 +100,7 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 // ExpandView binds the query of a view that the statement names at a location.
 func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	before := b.FileScans
-	out, err := b.ViewQuery(v.View.Query, &ViewScope{Sources: v.View.Sources})
+	out, err := b.ViewQuery(v.View.Query, &ViewScope{Sources: v.View.Sources, View: v})
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
 		if cause.Detail == "" {
 			cause = cause.WithDetail("The error is in the query of view %s.", v.QualifiedName())

@@ -1,0 +1,188 @@
+package meta
+
+import (
+	"strings"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/sqlstate"
+)
+
+// Access answers what one role may do at one metadata version. Its errors have SQLSTATE 42501.
+type Access struct {
+	privilege.Actor
+	meta *MetaSnapshot
+}
+
+// AccessOf returns the access of a role. An unknown role has the privileges of PUBLIC.
+func (s *MetaSnapshot) AccessOf(role string) Access {
+	u, _ := s.User(role)
+	return Access{s.Policy.OrInitial().Actor(role, role == privilege.System || u.Superuser), s}
+}
+
+// SchemaACL returns the ACL of a schema.
+func (s *MetaSnapshot) SchemaACL(name string) *privilege.ACL {
+	if name == catalog.DefaultSchema {
+		return s.Policy.OrInitial().DefaultSchema
+	}
+	for _, schema := range s.Schemas {
+		if schema.Name == name {
+			return schema.ACL
+		}
+	}
+	return nil
+}
+
+// SequenceByID returns a sequence, or nil.
+func (s *MetaSnapshot) SequenceByID(id catalog.SequenceID) *SequenceState {
+	for _, q := range s.Sequences {
+		if q.ID == id {
+			return q
+		}
+	}
+	return nil
+}
+
+func (a Access) require(k privilege.Kind, name string, acl *privilege.ACL, wanted privilege.Set) error {
+	lacks := wanted &^ a.Held(k, acl)
+	if lacks == 0 {
+		return nil
+	}
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for %s %s", k, name).
+		WithDetail("Role %q lacks %s.", a.Name, lacks).
+		WithHint("Its owner can run GRANT %s ON %s %s TO %s.", lacks, strings.ToUpper(string(k)), name, catalog.QuoteIdent(a.Name))
+}
+
+// Table checks privileges on a table or view. Every role may read the system tables.
+func (a Access) Table(t *catalog.Table, wanted privilege.Set) error {
+	if a.Superuser || t.System {
+		return nil
+	}
+	return a.require(privilege.Table, t.QualifiedName(), t.ACL, wanted)
+}
+
+// Reads reports whether the role may see the values of a table or view.
+func (a Access) Reads(t *catalog.Table) bool {
+	return t.System || a.Held(privilege.Table, t.ACL)&privilege.Select != 0
+}
+
+// Sees reports whether the role owns a table or view, or has a privilege on it.
+func (a Access) Sees(t *catalog.Table) bool {
+	return t.System || a.Owns(t.ACL) || a.Held(privilege.Table, t.ACL) != 0
+}
+
+// Sequence checks that the role has at least one of the privileges on a sequence.
+func (a Access) Sequence(q *SequenceState, anyOf privilege.Set) error {
+	if a.Held(privilege.Sequence, q.ACL)&anyOf != 0 {
+		return nil
+	}
+	return a.require(privilege.Sequence, q.QualifiedName(), q.ACL, anyOf)
+}
+
+// Schema checks privileges on a schema. Every role may use those of the system and of sessions.
+// A schema that does not exist passes, because its absence is the better error.
+func (a Access) Schema(name string, wanted privilege.Set) error {
+	if a.Is(privilege.AllAccess) || !a.meta.HasSchema(name) {
+		return nil
+	}
+	return a.require(privilege.Schema, catalog.QuoteIdent(name), a.meta.SchemaACL(name), wanted)
+}
+
+// Database checks privileges on the database.
+func (a Access) Database(wanted privilege.Set) error {
+	return a.require(privilege.Database, databaseName, a.meta.Policy.OrInitial().Database, wanted)
+}
+
+// Files checks privilege.Select to read files on the server, or privilege.Insert to write them.
+func (a Access) Files(wanted privilege.Set) error {
+	if a.Held(privilege.Files, nil)&wanted != 0 {
+		return nil
+	}
+	verb, role := "read", privilege.ReadFiles
+	if wanted == privilege.Insert {
+		verb, role = "write", privilege.WriteFiles
+	}
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to %s files on the server", verb).
+		WithHint("A superuser can run GRANT %s TO %s.", role, catalog.QuoteIdent(a.Name))
+}
+
+// Member checks that the role has the privileges of another.
+func (a Access) Member(role string) error {
+	if a.Is(role) {
+		return nil
+	}
+	return notMember(a.Actor, role)
+}
+
+// Own checks that the role may alter and drop an object. What names it, as in "table public.t".
+func (a Access) Own(what string, acl *privilege.ACL) error {
+	if a.Owns(acl) {
+		return nil
+	}
+	return notOwner(what, acl)
+}
+
+// OwnTable is Own for a table or view.
+func (a Access) OwnTable(t *catalog.Table) error { return a.Own(describeRelation(t), t.ACL) }
+
+// Create checks that the role may create a relation, or replace the one that has its name.
+func (a Access) Create(t *catalog.Table, replace bool) error {
+	old, taken := a.meta.TableNamed(t.Schema, t.Name)
+	if !taken {
+		old, taken = a.meta.ViewNamed(t.Schema, t.Name)
+	}
+	switch {
+	case taken && replace:
+		return a.OwnTable(old)
+	case t.Temporary != nil:
+		return a.Database(privilege.Temporary)
+	}
+	return a.Schema(t.Schema, privilege.Create)
+}
+
+// CheckNeeds checks what a statement was bound under. It fails with SQLSTATE 42P01 if a relation
+// is gone.
+func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
+	gone := sqlstate.New(sqlstate.UndefinedTable, "another statement has dropped or replaced a relation of the query").WithHint("Run the query again.")
+	for _, n := range needs {
+		if n.View != 0 {
+			v := s.Relation(catalog.TableID(n.View))
+			if v == nil {
+				return gone
+			}
+			n.Role = v.ACL.OwnerName()
+		}
+		a, err := s.AccessOf(n.Role), error(gone)
+		switch n.Kind {
+		case privilege.Table:
+			if t := s.Relation(catalog.TableID(n.ID)); t != nil {
+				err = a.Table(t, n.Privileges)
+			}
+		case privilege.Sequence:
+			if q := s.SequenceByID(catalog.SequenceID(n.ID)); q != nil {
+				err = a.Sequence(q, n.Privileges)
+			}
+		case privilege.Schema:
+			err = a.Schema(n.Name, n.Privileges)
+		case privilege.Files:
+			err = a.Files(n.Privileges)
+		case privilege.Role:
+			err = a.Member(n.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func describeRelation(t *catalog.Table) string { return string(t.Kind()) + " " + t.QualifiedName() }
+
+func notOwner(what string, acl *privilege.ACL) *sqlstate.Error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be owner of %s", what).WithDetail("Its owner is %q.", privilege.Shown(acl.OwnerName()))
+}
+
+func notMember(a privilege.Actor, role string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be a member of role %q", privilege.Shown(role)).
+		WithHint("A superuser can run GRANT %s TO %s.", catalog.QuoteIdent(privilege.Shown(role)), catalog.QuoteIdent(a.Name))
+}

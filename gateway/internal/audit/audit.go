@@ -1,0 +1,50 @@
+// Package audit writes the records of the audit log. Operators search for its message and its
+// keys, so they stay as they are.
+package audit
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"strings"
+
+	"google.golang.org/grpc/peer"
+
+	"skein/sqlstate"
+)
+
+// Event is the kind of a record.
+type Event string
+
+// The events.
+const (
+	Login  Event = "login"
+	DDL    Event = "ddl"
+	Grant  Event = "grant" // also users, roles and owners
+	Call   Event = "call"
+	Denial Event = "denial"
+)
+
+// Record logs an event of the call that ctx belongs to. Err is its outcome.
+func Record(ctx context.Context, log *slog.Logger, event Event, user string, err error, attrs ...slog.Attr) {
+	code := "00000"
+	if err != nil {
+		code, attrs = string(sqlstate.CodeOf(err)), append(attrs, slog.String("err", err.Error()))
+	}
+	log.LogAttrs(ctx, slog.LevelInfo, "audit", append([]slog.Attr{
+		slog.String("event", string(event)), slog.String("user", user), slog.String("host", Host(ctx)), slog.String("sqlstate", code),
+	}, attrs...)...)
+}
+
+// Host returns the address, without the port, that a call comes from.
+func Host(ctx context.Context) string {
+	p, ok := peer.FromContext(ctx)
+	if !ok || p.Addr == nil {
+		return ""
+	}
+	host, _, err := net.SplitHostPort(p.Addr.String())
+	if err != nil {
+		return strings.Clone(p.Addr.String())
+	}
+	return host
+}

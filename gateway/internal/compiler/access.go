@@ -1,0 +1,69 @@
+package compiler
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/gateway/system"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+)
+
+var _ bind.AccessCatalog = bindCatalog{}
+
+// Require checks a privilege, and records it with the statement.
+func (c bindCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catalog.Table) error {
+	if c.in.Role == privilege.System && view == nil {
+		return nil
+	}
+	meta := c.in.Catalog(c.compiler.cluster.Current())
+	need := privilege.Need{Object: privilege.Object{Kind: privilege.Files}, Privileges: wanted, Role: c.in.Role}
+	if view != nil {
+		need.View = uint64(view.ID)
+	}
+	var schema []privilege.Need
+	if t != nil {
+		need.Object = privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}
+		if q := meta.SequenceNamed(t.Schema, t.Name); t.System && q != nil {
+			need.Object = privilege.Object{Kind: privilege.Sequence, ID: uint64(q.ID)}
+		} else if t.System {
+			return nil
+		}
+		if view == nil { // A view has resolved its names already.
+			schema = []privilege.Need{{Object: privilege.Object{Kind: privilege.Schema, Name: t.Schema}, Privileges: privilege.Usage, Role: c.in.Role}}
+		}
+	}
+	needs := append(schema, need)
+	for _, n := range needs {
+		if !c.saw.bound && !slices.Contains(c.saw.needs, n) {
+			c.saw.needs = append(c.saw.needs, n)
+		}
+	}
+	return meta.CheckNeeds(needs)
+}
+
+func (c bindCatalog) Denials(ctx context.Context, q bind.PrivilegeQuestion) ([][2]any, error) {
+	return system.Denials(c.state(), q, c.in.Schemas(""), func(name bind.TableName) (*catalog.Table, error) {
+		return c.Table(ctx, name.Schema, name.Name)
+	})
+}
+
+func (c bindCatalog) RoleNames() []bind.ObjectText { return system.RoleNames(c.state()) }
+
+// Needs returns the privileges that the statement was bound under.
+func (st *Statement) Needs() []privilege.Need { return st.reads.needs }
+
+// Recheck fails if a statement has lost a privilege since it was bound.
+func (c *Compiler) Recheck(ctx context.Context, st *Statement) error {
+	if len(st.Needs()) == 0 {
+		return nil
+	}
+	if err := c.cluster.Confirm(ctx); err != nil {
+		return err
+	}
+	if snap := c.cluster.Current(); snap.Version() != st.version {
+		return st.Scope.Catalog(snap).CheckNeeds(st.Needs())
+	}
+	return nil
+}

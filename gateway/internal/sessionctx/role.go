@@ -1,0 +1,61 @@
+package sessionctx
+
+import (
+	"context"
+
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/internal/privilege"
+	"skein/sqlstate"
+)
+
+// loginRole returns the role of the user who makes the call. A superuser whom the metadata does
+// not know as one, such as the anonymous user, acts as the system role.
+func (m *Manager) loginRole(ctx context.Context) string {
+	who := m.cluster.Caller(ctx)
+	if u, _ := m.cluster.Current().Meta.User(who.User); who.Superuser && !u.Superuser {
+		return privilege.System
+	}
+	if who.User == "" {
+		return privilege.Nobody
+	}
+	return who.User
+}
+
+// CheckRole fails unless the caller may SET ROLE to a role.
+func (m *Manager) CheckRole(ctx context.Context, role string) error {
+	meta := m.cluster.Current().Meta
+	if _, ok := meta.User(role); !ok && !privilege.IsPredefined(role) {
+		return sqlstate.New(sqlstate.InvalidParameter, "role %q does not exist", role).WithHint("skein.roles lists the roles.")
+	}
+	return meta.AccessOf(m.loginRole(ctx)).Member(role)
+}
+
+// as makes the scope that of the role which the session has set. A user who may no longer set
+// that role keeps only the privileges of PUBLIC, so that RESET ROLE still runs.
+func (m *Manager) as(ctx context.Context, c *Scope, role string) *Scope {
+	if role == "" {
+		return c
+	}
+	if m.CheckRole(ctx, role) != nil {
+		role = privilege.Nobody
+	} else if c.Role != privilege.System {
+		c.Needs = []privilege.Need{{Object: privilege.Object{Kind: privilege.Role, Name: role}, Role: c.Role}}
+	}
+	c.Login, c.User, c.Role, c.Key = m.cluster.Caller(ctx).User, role, role, role+"\x04"+c.Key
+	return c
+}
+
+// Access returns what the scope's role may do.
+func (c *Scope) Access(snap *cluster.Snapshot) consensus.Access {
+	return c.Catalog(snap).AccessOf(c.Role)
+}
+
+// Access returns what the call's role may do. It reflects every acknowledged change.
+func (m *Manager) Access(ctx context.Context) (consensus.Access, error) {
+	in, err := m.Scope(ctx)
+	if err != nil {
+		return consensus.Access{}, err
+	}
+	return in.Access(m.cluster.Current()), nil
+}

@@ -1,0 +1,137 @@
+package system
+
+import (
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/internal/privilege"
+	"skein/internal/sqllex"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// maxQuestions bounds the pairs of a role and an object that one call may ask about.
+const maxQuestions = 1 << 20
+
+// Denials answers a function such as has_table_privilege; see bind.AccessCatalog. Path lists the
+// schemas whose relations need no qualifier, and find looks a relation up.
+func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.TableName) (*catalog.Table, error)) (denials [][2]any, err error) {
+	holds, err := s.privilegeTest(q)
+	if err != nil {
+		return nil, err
+	}
+	roles, err := s.asked(privilege.Role, q.Args[0], find)
+	if err != nil {
+		return nil, err
+	}
+	objects, err := s.asked(q.Kind, q.Args[1], find)
+	if err != nil {
+		return nil, err
+	}
+	if len(roles)*len(objects) > maxQuestions {
+		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the call asks about %d roles and %d objects", len(roles), len(objects)).WithHint("Query skein.grants instead.")
+	}
+	for _, role := range roles {
+		name := role.name
+		if _, stored := s.Meta.User(name); !stored && (name == privilege.SystemName || name == s.User && s.Role == privilege.System) {
+			name = privilege.System
+		}
+		access := s.Meta.AccessOf(name)
+		for _, o := range objects {
+			if holds(access, o) {
+				continue
+			}
+			for _, key := range o.keys(q.ByOID[1], path) {
+				denials = append(denials, [2]any{role.keys(q.ByOID[0], nil)[0], key})
+			}
+		}
+	}
+	return denials, nil
+}
+
+// keys returns the values by which an argument can name the object.
+func (o secured) keys(byOID bool, path []string) []any {
+	name := strings.ReplaceAll(o.name, `"`, "")
+	qualified := strings.ReplaceAll(o.schema, `"`, "") + "." + name
+	switch {
+	case byOID:
+		return []any{o.oid}
+	case o.schema == "":
+		return []any{name}
+	case slices.Contains(path, o.schema):
+		return []any{qualified, name}
+	}
+	return []any{qualified}
+}
+
+// asked returns the objects of a kind that an argument names: all for nil.
+func (s *State) asked(kind privilege.Kind, arg any, find func(bind.TableName) (*catalog.Table, error)) ([]secured, error) {
+	all := slices.DeleteFunc(s.securedObjects(), func(o secured) bool {
+		return o.kind != kind && (kind != privilege.Table || o.kind != privilege.Sequence)
+	})
+	if kind == privilege.Role {
+		for _, u := range append(s.roles(), consensus.User{Name: privilege.Public}) {
+			all = append(all, secured{kind: kind, name: u.Name, oid: roleOID(u.Name)})
+		}
+	}
+	text, named := arg.(string)
+	switch {
+	case arg == nil:
+		return all, nil
+	case !named:
+		return slices.DeleteFunc(all, func(o secured) bool { return o.oid != arg }), nil
+	case kind == privilege.Table || kind == privilege.Sequence:
+		name, err := bind.NameOf(sqllex.SplitName(text))
+		if err != nil {
+			return nil, err
+		}
+		t, err := find(name)
+		if err != nil {
+			return nil, err
+		}
+		return slices.DeleteFunc(all, func(o secured) bool { return o.schema != t.Schema || o.name != t.Name }), nil
+	}
+	if all = slices.DeleteFunc(all, func(o secured) bool { return o.name != text }); len(all) > 0 || kind == privilege.Schema && catalog.ReservedSchema(text) {
+		return all, nil
+	}
+	code := map[privilege.Kind]sqlstate.Code{privilege.Role: sqlstate.UndefinedObject, privilege.Schema: sqlstate.InvalidSchemaName, privilege.Database: sqlstate.InvalidCatalogName}
+	return nil, sqlstate.New(code[kind], "%s %q does not exist", kind, text)
+}
+
+// privilegeTest parses the list of privileges in a question.
+func (s *State) privilegeTest(q bind.PrivilegeQuestion) (func(consensus.Access, secured) bool, error) {
+	if q.Privileges == nil {
+		return func(a consensus.Access, o secured) bool {
+			return o.kind == privilege.Role && a.Is(o.name) || o.kind != privilege.Role && a.Held(o.kind, o.acl) == o.kind.All()
+		}, nil
+	}
+	var plain, grantable privilege.Set
+	for item := range strings.SplitSeq(strings.ToUpper(*q.Privileges), ",") {
+		name, option := strings.CutSuffix(strings.Replace(strings.TrimSpace(item), "ADMIN", "GRANT", 1), " WITH GRANT OPTION")
+		one := privilege.Named(name) & q.Kind.All()
+		if q.Kind == privilege.Role && slices.Contains([]string{"MEMBER", "USAGE", "SET"}, name) {
+			one = privilege.Usage
+		}
+		switch {
+		case one == 0:
+			return nil, sqlstate.New(sqlstate.InvalidParameter, "unrecognized privilege type %q", strings.TrimSpace(item))
+		case option:
+			grantable |= one
+		default:
+			plain |= one
+		}
+	}
+	return func(a consensus.Access, o secured) bool {
+		if o.kind == privilege.Role {
+			return plain != 0 && a.Is(o.name) || grantable != 0 && a.Administers(s.Meta.Policy.OrInitial(), o.name)
+		}
+		for one := range grantable.Each() {
+			if _, ok := a.Grantor(o.kind, o.acl, one); ok {
+				return true
+			}
+		}
+		return a.Held(o.kind, o.acl)&plain != 0
+	}, nil
+}

@@ -1,0 +1,141 @@
+package system
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/internal/privilege"
+	"skein/planner"
+)
+
+// accessTables are the system tables about roles and privileges.
+var accessTables = []table{
+	define("roles", fillOwnRoles, text("role_name"), flag("can_login"), flag("superuser"), flag("predefined")),
+	define("grants", fillGrants, append(texts("object_type object_schema object_name grantee privilege grantor"), flag("grantable"))...),
+	define("default_privileges", fillDefaults, append(texts("role_name object_schema object_type grantee privilege"), flag("grantable"))...),
+	defineIn(informationSchema, "table_privileges", fillTablePrivileges(true), tablePrivilegeColumns()...),
+	defineIn(informationSchema, "role_table_grants", fillTablePrivileges(false), tablePrivilegeColumns()...),
+	defineIn(ImplicitSchema, "pg_auth_members", fillAuthMembers, slices.Concat(numbers("roleid member grantor"), flags("admin_option inherit_option set_option"))...),
+}
+
+func tablePrivilegeColumns() []catalog.Column {
+	return texts("grantor grantee table_catalog table_schema table_name privilege_type is_grantable with_hierarchy")
+}
+
+// secured is an object with an ACL.
+type secured struct {
+	kind         privilege.Kind
+	typeName     string
+	schema, name string
+	oid          int64
+	acl          *privilege.ACL
+}
+
+// securedObjects lists the objects that have an ACL.
+func (s *State) securedObjects() []secured {
+	list := []secured{{privilege.Database, "database", "", Catalog, databaseOID, s.Meta.Policy.OrInitial().Database}}
+	for _, schema := range append([]consensus.Schema{{Name: catalog.DefaultSchema}}, s.Meta.Schemas...) {
+		list = append(list, secured{privilege.Schema, "schema", "", schema.Name, schemaOID(schema.Name), s.Meta.SchemaACL(schema.Name)})
+	}
+	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+		list = append(list, secured{privilege.Table, string(t.Kind()), t.Schema, t.Name, tableOID(t), t.ACL})
+	}
+	for _, q := range s.Meta.Sequences {
+		list = append(list, secured{privilege.Sequence, "sequence", q.Schema, q.Name, sequenceOID(q), q.ACL})
+	}
+	return list
+}
+
+func granteeName(role string) string {
+	if role == privilege.Public {
+		return "PUBLIC"
+	}
+	return privilege.Shown(role)
+}
+
+// aclText is NULL until there is a grant to another role than the owner, as in PostgreSQL.
+func aclText(k privilege.Kind, acl *privilege.ACL) any {
+	if g := acl.Entries(k); len(g) == 1 && g[0].Grantee == acl.OwnerName() && g[0].Privileges == k.All() {
+		return nil
+	}
+	return acl.Text(k)
+}
+
+// fillGrants shows an owner as one row with the privilege OWNER, in place of its own grants.
+func fillGrants(s *State, r *rows) {
+	for _, m := range s.Meta.Policy.OrInitial().Members {
+		r.add("role", nil, m.Role, granteeName(m.Member), "MEMBER", nil, m.Admin)
+	}
+	for _, o := range s.securedObjects() {
+		r.add(o.typeName, orNull(o.schema), o.name, ownerName(o.acl), "OWNER", nil, true)
+		for _, g := range o.acl.Entries(o.kind) {
+			for one := range g.Privileges.Each() {
+				if g.Grantee != o.acl.OwnerName() {
+					r.add(o.typeName, orNull(o.schema), o.name, granteeName(g.Grantee), one.String(), privilege.Shown(g.Grantor), g.Options&one != 0)
+				}
+			}
+		}
+	}
+}
+
+func fillDefaults(s *State, r *rows) {
+	for _, d := range s.Meta.Policy.OrInitial().Defaults {
+		for one := range d.Privileges.Each() {
+			r.add(privilege.Shown(d.Grantor), orNull(d.Schema), string(d.Kind), granteeName(d.Grantee), one.String(), d.Options&one != 0)
+		}
+	}
+}
+
+// fillTablePrivileges lists the grants that the role has given or received, with or without those to PUBLIC.
+func fillTablePrivileges(public bool) func(*State, *rows) {
+	return func(s *State, r *rows) {
+		access := s.Meta.AccessOf(s.Role)
+		for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+			for _, g := range t.ACL.Entries(privilege.Table) {
+				if !access.Is(g.Grantor) && (!access.Is(g.Grantee) || g.Grantee == privilege.Public && !public) {
+					continue
+				}
+				for one := range g.Privileges.Each() {
+					r.add(privilege.Shown(g.Grantor), granteeName(g.Grantee), Catalog, t.Schema, t.Name, one.String(),
+						yesNo(g.Options&one != 0 || g.Grantee == t.ACL.OwnerName()), yesNo(one == privilege.Select))
+				}
+			}
+		}
+	}
+}
+
+// hideForbidden removes the statistics and the split keys of the tables that the role may not read,
+// because both are values of their rows. With unlisted, it leaves out the relations on which
+// the role has no privilege at all.
+func (s *State) hideForbidden(unlisted bool) {
+	access := s.Meta.AccessOf(s.Role)
+	if access.Is(privilege.AllAccess) {
+		return
+	}
+	seen, stats := *s.Meta, s.Stats
+	seen.Tables = slices.Clone(seen.Tables)
+	for i, t := range seen.Tables {
+		if !access.Reads(t) {
+			masked := *t
+			masked.Tablets, seen.Tables[i] = slices.Clone(t.Tablets), &masked
+			for k := range masked.Tablets {
+				masked.Tablets[k].KeyLow, masked.Tablets[k].KeyHigh = nil, nil
+			}
+		}
+	}
+	if unlisted {
+		hidden := func(t *catalog.Table) bool { return !access.Sees(t) }
+		seen.Tables, seen.Views = slices.DeleteFunc(seen.Tables, hidden), slices.DeleteFunc(slices.Clone(seen.Views), hidden)
+		seen.Sequences = slices.DeleteFunc(slices.Clone(seen.Sequences), func(q *consensus.SequenceState) bool {
+			return !access.Owns(q.ACL) && access.Held(privilege.Sequence, q.ACL) == 0
+		})
+	}
+	s.Meta, s.Stats = &seen, func(t *catalog.Table) planner.TableStats {
+		known := stats(t)
+		if !access.Reads(t) {
+			known.Columns = nil
+		}
+		return known
+	}
+}

@@ -1,0 +1,78 @@
+package system
+
+import (
+	"slices"
+
+	"skein/consensus"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+)
+
+func ownerName(acl *privilege.ACL) string { return privilege.Shown(acl.OwnerName()) }
+
+func roleOID(role string) int64 {
+	if role == privilege.System || role == privilege.SystemName {
+		return ownerOID
+	}
+	return hashOID(role)
+}
+
+// users are those of the cluster, and the superuser who asks if the cluster does not know it.
+func (s *State) users() []consensus.User {
+	users := slices.DeleteFunc(slices.Clone(s.Meta.Users), func(u consensus.User) bool { return u.Name == privilege.SystemName })
+	if _, known := s.Meta.User(s.User); !known && s.User != privilege.SystemName && s.Role == privilege.System {
+		users = append(users, consensus.User{Name: s.User, Superuser: true, PasswordHash: "none"})
+	}
+	return users
+}
+
+// roles are the users, the system role and the predefined roles.
+func (s *State) roles() []consensus.User {
+	roles := append([]consensus.User{{Name: privilege.SystemName, Superuser: true, NoLogin: true}}, s.users()...)
+	for _, name := range privilege.Predefined() {
+		roles = append(roles, consensus.User{Name: name, NoLogin: true})
+	}
+	return roles
+}
+
+// RoleNames lists the roles by their identifiers.
+func RoleNames(s State) (list []bind.ObjectText) {
+	for _, u := range s.roles() {
+		list = append(list, bind.ObjectText{OID: roleOID(u.Name), Text: u.Name})
+	}
+	return list
+}
+
+func fillRoles(s *State, r *rows) {
+	for _, u := range s.roles() {
+		system := u.Name == privilege.SystemName
+		r.add(roleOID(u.Name), u.Name, u.Superuser, true, u.Superuser, system, u.CanLogIn(), false, system, -1)
+	}
+}
+
+func fillUser(s *State, r *rows) {
+	for _, u := range s.users() {
+		if !u.NoLogin {
+			r.add(u.Name, roleOID(u.Name), false, u.Superuser, false, false)
+		}
+	}
+}
+
+func fillOwnRoles(s *State, r *rows) {
+	for _, u := range s.Meta.Users {
+		r.add(u.Name, !u.NoLogin, u.Superuser, false)
+	}
+	for _, name := range privilege.Predefined() {
+		r.add(name, false, false, true)
+	}
+}
+
+func fillAuthMembers(s *State, r *rows) {
+	for _, m := range s.Meta.Policy.OrInitial().Members {
+		member := roleOID(m.Member)
+		if m.Member == privilege.Public {
+			member = 0
+		}
+		r.add(roleOID(m.Role), member, ownerOID, m.Admin, true, true)
+	}
+}

@@ -1,0 +1,217 @@
+package bind
+
+import (
+	"cmp"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"skein/internal/privilege"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	registerDDL((*ddlBinder).grant)
+	registerDDL((*ddlBinder).grantRole)
+	registerDDL((*ddlBinder).alterDefaultPrivileges)
+	registerDDL((*ddlBinder).alterOwner)
+	registerDDL((*ddlBinder).reassignOwned)
+	registerDDL((*ddlBinder).dropOwned)
+}
+
+// ChangeAccess is GRANT, REVOKE, ALTER DEFAULT PRIVILEGES, OWNER TO, REASSIGN OWNED or DROP OWNED.
+// The meta group checks the roles and the authority.
+type ChangeAccess struct {
+	Change privilege.Change
+}
+
+func (c *ChangeAccess) substitute(*substitution) (Statement, error) { return c, nil }
+
+var privilegeKinds = map[pgquery.ObjectType]privilege.Kind{
+	pgquery.ObjectType_OBJECT_TABLE: privilege.Table, pgquery.ObjectType_OBJECT_SEQUENCE: privilege.Sequence,
+	pgquery.ObjectType_OBJECT_SCHEMA: privilege.Schema, pgquery.ObjectType_OBJECT_DATABASE: privilege.Database,
+}
+
+func (b *ddlBinder) roleName(role *pgquery.RoleSpec) string {
+	switch role.GetRoletype() {
+	case pgquery.RoleSpecType_ROLESPEC_CSTRING:
+		return role.Rolename
+	case pgquery.RoleSpecType_ROLESPEC_PUBLIC:
+		return privilege.Public
+	case pgquery.RoleSpecType_ROLESPEC_SESSION_USER:
+		return cmp.Or(b.session.Login, b.session.User)
+	}
+	return b.session.User
+}
+
+func (b *ddlBinder) roleNames(roles []*pgquery.Node) (names []string) {
+	for _, n := range roles {
+		names = append(names, b.roleName(n.GetRoleSpec()))
+	}
+	return names
+}
+
+// grantClauses binds all of a GRANT or REVOKE but its objects.
+func (b *ddlBinder) grantClauses(stmt *pgquery.GrantStmt, action privilege.Action) (*ChangeAccess, privilege.Kind, error) {
+	kind, ok := privilegeKinds[stmt.Objtype]
+	if !ok {
+		return nil, "", b.Unsupported(-1, "a privilege on a %s", syntax.ObjectName(stmt.Objtype)).
+			WithHint("Tables, views, sequences, schemas and the database have privileges.")
+	}
+	c := privilege.Change{
+		Action: action, Revoke: !stmt.IsGrant, Option: stmt.GrantOption,
+		Cascade: stmt.Behavior == pgquery.DropBehavior_DROP_CASCADE, Grantees: b.roleNames(stmt.Grantees),
+	}
+	if stmt.Grantor != nil {
+		c.GrantedBy = b.roleName(stmt.Grantor)
+	}
+	for _, n := range stmt.Privileges {
+		p := n.GetAccessPriv()
+		switch named := privilege.Named(p.PrivName); {
+		case len(p.Cols) > 0:
+			return nil, "", b.Unsupported(-1, "a privilege on columns").WithHint("Grant on a view that has only those columns.")
+		case named == 0:
+			return nil, "", b.ErrorAt(sqlstate.SyntaxError, -1, "unrecognized privilege type %q", p.PrivName).WithHint("A %s has %s.", kind, kind.All())
+		default:
+			c.Privileges |= named
+		}
+	}
+	return &ChangeAccess{c}, kind, nil
+}
+
+func (b *ddlBinder) grant(stmt *pgquery.GrantStmt) (*ChangeAccess, error) {
+	out, kind, err := b.grantClauses(stmt, privilege.OnObjects)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range stmt.Objects {
+		var o privilege.Object
+		if r := n.GetRangeVar(); r != nil {
+			o, err = b.securedRelation(r, stmt.Objtype)
+		} else {
+			o, err = b.securedByName(kind, n.GetString_().GetSval())
+		}
+		if err != nil {
+			return nil, err
+		}
+		out.Change.Objects = append(out.Change.Objects, o)
+	}
+	return out, nil
+}
+
+// securedByName returns the database, a schema, or all relations of a kind in a schema.
+func (b *ddlBinder) securedByName(kind privilege.Kind, name string) (privilege.Object, error) {
+	if kind != privilege.Database {
+		return privilege.Object{Kind: kind, Name: name}, nil
+	}
+	if name != querybind.DatabaseName {
+		return privilege.Object{}, b.ErrorAt(sqlstate.InvalidCatalogName, -1, "database %q does not exist", name).WithHint("The database is %q.", querybind.DatabaseName)
+	}
+	return privilege.Object{Kind: kind}, nil
+}
+
+// securedRelation finds a relation. As in PostgreSQL, TABLE also names views and sequences.
+func (b *ddlBinder) securedRelation(r *pgquery.RangeVar, object pgquery.ObjectType) (privilege.Object, error) {
+	r = proto.CloneOf(r)
+	r.Inh = true // ONLY changes nothing, because no table has children
+	if err := b.CheckTableRef(r); err != nil {
+		return privilege.Object{}, err
+	}
+	t, err := b.lookup.Table(r)
+	switch {
+	case err != nil:
+		return privilege.Object{}, err
+	case t.System || object == pgquery.ObjectType_OBJECT_SEQUENCE:
+		q, err := b.sequence([]string{t.Schema, t.Name}, false)
+		if err == nil {
+			return privilege.Object{Kind: privilege.Sequence, ID: uint64(q.ID)}, nil
+		}
+		if object != pgquery.ObjectType_OBJECT_SEQUENCE {
+			err = b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table, and every role may read it", t.QualifiedName())
+		}
+		return privilege.Object{}, err
+	case object != pgquery.ObjectType_OBJECT_TABLE && relationKinds[object] != t.Kind():
+		return privilege.Object{}, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a %s, not a %s", t.QualifiedName(), t.Kind(), syntax.ObjectName(object))
+	}
+	return privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, nil
+}
+
+func (b *ddlBinder) grantRole(stmt *pgquery.GrantRoleStmt) (*ChangeAccess, error) {
+	c := privilege.Change{Action: privilege.OnRoles, Revoke: !stmt.IsGrant, Grantees: b.roleNames(stmt.GranteeRoles)}
+	if stmt.Grantor != nil {
+		c.GrantedBy = b.roleName(stmt.Grantor)
+	}
+	for _, n := range stmt.GrantedRoles {
+		role := n.GetAccessPriv()
+		if len(role.Cols) > 0 || role.PrivName == "" {
+			return nil, b.ErrorAt(sqlstate.SyntaxError, -1, "a grant of a role has no column list")
+		}
+		c.Roles = append(c.Roles, role.PrivName)
+	}
+	for _, n := range stmt.Opt {
+		switch def := n.GetDefElem(); {
+		case def.Defname == "admin" && (c.Revoke || def.Arg.GetBoolean().GetBoolval()):
+			c.Option = true
+		case c.Revoke || def.Defname != "inherit" && def.Defname != "set" || !def.Arg.GetBoolean().GetBoolval():
+			return nil, b.Unsupported(def.Location, "this option of a membership").WithHint("Members always inherit. There is WITH ADMIN OPTION.")
+		}
+	}
+	return &ChangeAccess{c}, nil
+}
+
+func (b *ddlBinder) alterDefaultPrivileges(stmt *pgquery.AlterDefaultPrivilegesStmt) (*ChangeAccess, error) {
+	out, kind, err := b.grantClauses(stmt.Action, privilege.OnDefaults)
+	if err != nil {
+		return nil, err
+	}
+	c := &out.Change
+	for _, n := range stmt.Options {
+		def := n.GetDefElem()
+		items := def.Arg.GetList().GetItems()
+		if def.Defname == "roles" {
+			c.Roles = append(c.Roles, b.roleNames(items)...)
+			continue
+		}
+		if kind == privilege.Schema {
+			return nil, b.ErrorAt(sqlstate.InvalidGrant, def.Location, "IN SCHEMA cannot be used with ON SCHEMAS")
+		}
+		for _, schema := range syntax.Strings(items) {
+			c.Objects = append(c.Objects, privilege.Object{Kind: kind, Name: schema})
+		}
+	}
+	if c.Objects == nil {
+		c.Objects = []privilege.Object{{Kind: kind}}
+	}
+	return out, nil
+}
+
+func (b *ddlBinder) newOwner(role *pgquery.RoleSpec, objects ...privilege.Object) *ChangeAccess {
+	return &ChangeAccess{privilege.Change{Action: privilege.SetOwner, Objects: objects, Grantees: []string{b.roleName(role)}}}
+}
+
+func (b *ddlBinder) alterRelationOwner(stmt *pgquery.AlterTableStmt, role *pgquery.RoleSpec) (*ChangeAccess, error) {
+	o, err := b.securedRelation(stmt.Relation, stmt.Objtype)
+	if stmt.MissingOk && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+		return b.newOwner(role), nil
+	}
+	return b.newOwner(role, o), err
+}
+
+func (b *ddlBinder) alterOwner(stmt *pgquery.AlterOwnerStmt) (*ChangeAccess, error) {
+	kind := privilegeKinds[stmt.ObjectType]
+	if kind != privilege.Schema && kind != privilege.Database {
+		return nil, b.Unsupported(-1, "ALTER %s ... OWNER TO", syntax.ObjectName(stmt.ObjectType))
+	}
+	o, err := b.securedByName(kind, stmt.Object.GetString_().GetSval())
+	return b.newOwner(stmt.Newowner, o), err
+}
+
+func (b *ddlBinder) reassignOwned(stmt *pgquery.ReassignOwnedStmt) (*ChangeAccess, error) {
+	return &ChangeAccess{privilege.Change{Action: privilege.ReassignOwned, Roles: b.roleNames(stmt.Roles), Grantees: []string{b.roleName(stmt.Newrole)}}}, nil
+}
+
+func (b *ddlBinder) dropOwned(stmt *pgquery.DropOwnedStmt) (*ChangeAccess, error) {
+	return &ChangeAccess{privilege.Change{Action: privilege.DropOwned, Roles: b.roleNames(stmt.Roles), Cascade: stmt.Behavior == pgquery.DropBehavior_DROP_CASCADE}}, nil
+}
