@@ -54,7 +54,7 @@ var order = strings.Fields(`
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/ingest gateway/internal/sequence
 	gateway/internal/procedure gateway/internal/statement gateway/internal/flightserver gateway
 
-	internal/certfiles internal/server/config internal/server/ops internal/server/app
+	internal/certfiles internal/console internal/server/config internal/server/ops internal/server/app
 
 	internal/cli/outfile internal/cli/progress internal/cli/client internal/cli/render internal/cli/load internal/cli/demo internal/cli/shell
 

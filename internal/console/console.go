@@ -1,0 +1,168 @@
+package console
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
+
+	"skein/flightproto"
+	"skein/gateway/session"
+	"skein/sqlstate"
+)
+
+//go:embed static
+var static embed.FS
+
+const (
+	// maxRequestBytes bounds the body of a request.
+	maxRequestBytes = 1 << 20
+	// maxCalls bounds the requests that use the gateway at a time.
+	maxCalls = 64
+	// transferTimeout bounds the time to read a request, and the time to write a response.
+	transferTimeout = 30 * time.Second
+)
+
+// Console is the http.Handler of the root path and of the paths below /console/.
+type Console struct {
+	hosts    []string
+	mux      *http.ServeMux
+	listener *bufconn.Listener
+	conn     *grpc.ClientConn
+	client   *flightsql.Client // Its Close is not safe during calls, so Close closes conn.
+	calls    chan struct{}     // a semaphore of maxCalls
+}
+
+// New returns a console that answers to localhost, to IP addresses and to the given
+// host names. The caller serves the gateway on Listener, with ServerOptions.
+func New(hosts []string) (*Console, error) {
+	c := &Console{hosts: hosts, mux: http.NewServeMux(), calls: make(chan struct{}, maxCalls)}
+	if err := c.connect(); err != nil {
+		return nil, err
+	}
+	c.mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFileFS(w, r, static, "static/index.html")
+	})
+	c.mux.HandleFunc("GET /console/{file}", func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFileFS(w, r, static, "static/"+r.PathValue("file"))
+	})
+	for name, op := range map[string]operation{
+		"login": c.login, "open": c.openSession, "close": c.closeSession, "query": c.query, "plan": c.plan,
+	} {
+		c.mux.HandleFunc("POST /console/api/"+name, func(w http.ResponseWriter, r *http.Request) { c.call(w, r, op) })
+	}
+	return c, nil
+}
+
+// Close cancels the running statements of the console and disconnects from the gateway.
+func (c *Console) Close() error { return c.conn.Close() }
+
+// ServeHTTP implements http.Handler.
+func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	for name, value := range securityHeaders {
+		w.Header().Set(name, value)
+	}
+	if status, reason := c.refusal(r); status != 0 {
+		http.Error(w, reason, status)
+		return
+	}
+	c.mux.ServeHTTP(w, r)
+}
+
+// request is the body of a call.
+type request struct {
+	Token string `json:"token"` // of the login, "" for none
+	// Session is the session token, "" to start a session. A call without the field
+	// runs outside any session.
+	Session  *string  `json:"session"`
+	User     string   `json:"user"`
+	Password string   `json:"password"`
+	SQL      string   `json:"sql"`
+	Params   []string `json:"params"`
+	Analyze  bool     `json:"analyze"`
+}
+
+// response is the body of the answer. The tokens replace those of the request, also
+// after an error.
+type response struct {
+	Token         string   `json:"token"`
+	Session       *string  `json:"session,omitempty"`
+	InTransaction bool     `json:"in_transaction"`
+	Result        any      `json:"result,omitempty"`
+	Error         *failure `json:"error,omitempty"`
+}
+
+// failure is the JSON form of a sqlstate.Error.
+type failure struct {
+	Code     sqlstate.Code `json:"code"`
+	Message  string        `json:"message"`
+	Detail   string        `json:"detail,omitempty"`
+	Hint     string        `json:"hint,omitempty"`
+	Position int           `json:"position,omitempty"`
+}
+
+// operation computes the result of a call.
+type operation func(context.Context, *request) (any, error)
+
+// call answers a request with an operation. An error of the gateway has status 200.
+func (c *Console) call(w http.ResponseWriter, r *http.Request, op operation) {
+	// A statement may outlast the server's deadlines, so they cover only the transfers.
+	// Setting a deadline fails only on a closed connection.
+	conn := http.NewResponseController(w)
+	_ = conn.SetReadDeadline(time.Now().Add(transferTimeout))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
+	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+		http.Error(w, "the request is larger than 1 MiB; run the statement with skein sql", http.StatusRequestEntityTooLarge)
+		return
+	}
+	var req request
+	if err == nil {
+		err = json.Unmarshal(body, &req)
+	}
+	if err != nil {
+		http.Error(w, "the body is not a JSON request of the console: "+err.Error(), http.StatusBadRequest)
+		return
+	}
+	select {
+	case c.calls <- struct{}{}:
+		defer func() { <-c.calls }()
+	default:
+		http.Error(w, "the console is running too many statements; retry when one has ended", http.StatusTooManyRequests)
+		return
+	}
+	_ = conn.SetReadDeadline(time.Time{})
+	_ = conn.SetWriteDeadline(time.Time{})
+
+	who := &caller{address: r.RemoteAddr, token: req.Token, session: req.Session}
+	result, err := op(withCaller(r.Context(), who), &req)
+	reply := response{Token: who.token, Session: who.session}
+	if who.session != nil {
+		token, _ := session.ParseToken(*who.session)
+		reply.InTransaction = token.InTransaction
+	}
+	if err != nil {
+		e := sqlError(err)
+		reply.Error = &failure{Code: e.Code, Message: e.Message, Detail: e.Detail, Hint: e.Hint, Position: e.Position}
+	} else {
+		reply.Result = result
+	}
+	_ = conn.SetWriteDeadline(time.Now().Add(transferTimeout))
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(reply) // fails only if the browser has gone
+}
+
+// sqlError returns a copy of the SQL error in an error or in a gRPC status.
+func sqlError(err error) *sqlstate.Error {
+	err = flightproto.FromStatus(err)
+	if e := (*sqlstate.Error)(nil); errors.As(err, &e) {
+		return new(*e)
+	}
+	return sqlstate.New(sqlstate.CodeOf(err), "%w", err)
+}

@@ -1,0 +1,96 @@
+package console
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/sqlstate"
+)
+
+// closeTimeout bounds the closing of a prepared statement or a session.
+const closeTimeout = 5 * time.Second
+
+// query runs the SQL of a request.
+func (c *Console) query(ctx context.Context, req *request) (any, error) {
+	return c.run(ctx, req.SQL, req.Params)
+}
+
+// run executes a statement or a script. It cancels a query whose result is cut.
+func (c *Console) run(ctx context.Context, sql string, params []string) (*result, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	prepared, err := c.client.Prepare(ctx, sql)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+		defer cancel()
+		_ = prepared.Close(ctx) // The gateway also evicts unused handles.
+	}()
+	if len(params) > 0 {
+		record := textRecord(params)
+		defer record.Release()
+		prepared.SetParameters(record)
+	}
+	if update, _ := prepared.IsUpdate(); update {
+		affected, err := prepared.ExecuteUpdate(ctx)
+		return &result{Affected: affected}, err
+	}
+	info, err := prepared.Execute(ctx)
+	if err != nil {
+		return nil, err
+	}
+	schema, err := flight.DeserializeSchema(info.GetSchema(), memory.DefaultAllocator)
+	if err != nil {
+		return nil, err
+	}
+	out := newResult(schema)
+	for _, endpoint := range info.GetEndpoint() {
+		if err := c.fetch(ctx, endpoint, out); err != nil || out.Cut != "" {
+			return out, err
+		}
+	}
+	return out, nil
+}
+
+// fetch adds the rows of an endpoint to a result, until the result is cut.
+func (c *Console) fetch(ctx context.Context, endpoint *flight.FlightEndpoint, out *result) error {
+	if len(endpoint.GetLocation()) > 0 {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "the console cannot fetch rows directly from workers").
+			WithHint("Run SET skein.direct_endpoints = off.")
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reader, err := c.client.DoGet(ctx, endpoint.GetTicket())
+	if err != nil {
+		return err
+	}
+	defer reader.Release()
+	for out.Cut == "" && reader.Next() {
+		if err := out.add(reader.RecordBatch()); err != nil {
+			return err
+		}
+	}
+	return reader.Err()
+}
+
+// textRecord returns one row with a text column for each value.
+func textRecord(values []string) arrow.RecordBatch {
+	fields := make([]arrow.Field, len(values))
+	for i := range fields {
+		fields[i] = arrow.Field{Name: strconv.Itoa(i + 1), Type: arrow.BinaryTypes.String}
+	}
+	b := array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema(fields, nil))
+	defer b.Release()
+	for i, value := range values {
+		b.Field(i).(*array.StringBuilder).Append(value)
+	}
+	return b.NewRecordBatch()
+}

@@ -1,0 +1,72 @@
+// The cluster view: nodes, tablets and jobs.
+import { select } from "./api.js";
+import { badge, bytes, count, duration, el, link, modal, moment } from "./dom.js";
+import { panel, tableMatches, tableName, view } from "./panel.js";
+
+const node = (id) => `node ${id}`;
+const lag = { title: "Lag (entries)", key: "lag", class: "number", show: (n) => (n === "0" ? n : badge(count(n), "warn")) };
+const size = [{ title: "Rows", key: "row_count", class: "number", show: count }, { title: "Size", key: "bytes", class: "number", show: bytes }];
+
+const nodes = panel({
+  id: "nodes", title: "Nodes", empty: "No nodes are visible.",
+  load: ({ page }) => select(`SELECT *, extract(epoch FROM now() - last_seen) AS silence, count(*) OVER () AS total
+    FROM skein.nodes ORDER BY state = 'removed', node_id ${page}`),
+  columns: [
+    { title: "Node", key: "node_id" },
+    {
+      title: "State", key: "state",
+      show: (state, n) => (n.reachable === "false" && state !== "removed" ? badge(state === "active" ? "unreachable" : `${state}, unreachable`, "bad") : badge(state, state === "active" ? "good" : "")),
+    },
+    { title: "Address", key: "flight_address" }, { title: "Zone", key: "zone" }, { title: "Version", key: "version" },
+    { title: "Meta group", key: "meta_role" },
+    { title: "Replicas", key: "tablets", class: "number", show: count },
+    { title: "Leaders", key: "leaders", class: "number", show: count },
+    { title: "Data", key: "bytes", class: "number", show: bytes },
+    { title: "Query memory", key: "memory_bytes", class: "number", show: bytes },
+    { title: "Fragments", key: "fragments", class: "number", show: count },
+    { title: "Last seen", key: "silence", class: "number", show: (s) => `${duration(Math.max(s, 0) * 1000)} ago` },
+  ],
+});
+
+function showReplicas(tablet) {
+  const replicas = panel({
+    id: "replicas", title: "Replicas", empty: "The tablet no longer exists.",
+    load: () => select("SELECT * FROM skein.replicas WHERE tablet_id = CAST($1 AS BIGINT) ORDER BY node_id", tablet),
+    columns: [
+      { title: "Node", key: "node_id", show: node },
+      { title: "Role", key: "role", show: (role) => badge(role, role === "leader" ? "good" : ""), missing: () => badge("no report", "bad") },
+      { title: "Applied index", key: "applied_index", class: "number", show: count }, lag, ...size,
+    ],
+  });
+  modal(`Tablet ${tablet}`, replicas.node);
+  replicas.refresh();
+}
+
+const troubled = el("input", { type: "checkbox" });
+const tablets = panel({
+  id: "tablets", title: "Tablets", empty: "No tablets match.", search: "Filter by table",
+  controls: [el("label", {}, troubled, "Only with lag or without a leader")],
+  load: ({ page, filter }) => select(`SELECT *, ${tableName} AS name, count(*) OVER () AS total FROM skein.ranges
+    WHERE ${tableMatches} ${troubled.checked ? "AND (lag > 0 OR leader_node IS NULL)" : ""} ORDER BY name, tablet_id ${page}`, filter),
+  columns: [
+    { title: "Tablet", key: "tablet_id", show: (id) => link(id, () => showReplicas(id)) },
+    { title: "Table", key: "name" },
+    { title: "Range", key: "partitioning", show: (kind, t) => ((t.range_low ?? t.range_high) === null ? kind : `${kind} ${t.range_low ?? "…"} to ${t.range_high ?? "…"}`) },
+    { title: "Leader", key: "leader_node", show: node, missing: () => badge("none", "bad") },
+    { title: "Replica nodes", key: "replica_nodes" }, lag, ...size,
+  ],
+});
+
+const jobs = panel({
+  id: "jobs", title: "Jobs", empty: "No splits, merges or moves.",
+  load: ({ page }) => select(`SELECT *, ${tableName} AS name, coalesce(error, note, '') AS remark, count(*) OVER () AS total
+    FROM skein.jobs ORDER BY state <> 'running', job_id DESC ${page}`),
+  columns: [
+    { title: "Job", key: "job_id" }, { title: "Kind", key: "kind" }, { title: "Table", key: "name" }, { title: "Tablets", key: "tablets" },
+    { title: "State", key: "state", show: (state) => badge(state, { done: "good", aborted: "bad" }[state] ?? "warn") },
+    { title: "Phase", key: "phase" }, { title: "Owner", key: "owner_node", show: node },
+    { title: "Updated (UTC)", key: "updated", show: moment }, { title: "Note", key: "remark" },
+  ],
+});
+
+export const cluster = { ...view(nodes, tablets, jobs), every: 5000 };

@@ -1,0 +1,93 @@
+// The SQL view: an editor with a session of its own, and a result grid.
+import { call } from "./api.js";
+import { badge, duration, el, errorBox, grid, note, plural } from "./dom.js";
+import { stageGraph } from "./graph.js";
+
+// The session is in memory only, so a duplicated tab does not share its transaction.
+let session = { token: "" };
+let abort = null; // of the running statement
+
+const text = el("textarea", {
+  id: "editor", rows: 6, spellcheck: "false", autocapitalize: "off", "aria-label": "SQL", placeholder: "SELECT * FROM skein.tables",
+  keydown(event) {
+    if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    run();
+  },
+});
+const actions = [
+  el("button", { id: "run", class: "primary", click: run }, "Run"),
+  el("button", { id: "plan", title: "Shows the stages without running the statement", click: () => explain(false) }, "Plan"),
+  el("button", { id: "profile", title: "Runs a query and measures its stages. It does not run a statement that writes.", click: () => explain(true) }, "Run and profile"),
+];
+const cancel = el("button", { id: "cancel", class: "danger", hidden: true, click: () => abort.abort() }, "Cancel");
+const transaction = el("span", { id: "transaction", hidden: true }, badge("Transaction open", "warn"));
+const output = el("section", { id: "output", class: "card", hidden: true });
+
+function setRunning(controller) {
+  abort = controller;
+  for (const button of actions) button.disabled = abort !== null;
+  cancel.hidden = abort === null;
+  transaction.hidden = !session.inTransaction;
+  output.ariaBusy = abort !== null;
+}
+
+// execute passes the selection, or else the whole text, to action and shows the nodes that it returns.
+async function execute(action) {
+  const sql = text.value.slice(text.selectionStart, text.selectionEnd) || text.value;
+  if (abort || !sql.trim()) return;
+  setRunning(new AbortController());
+  output.hidden = false;
+  output.replaceChildren(note("Running…"));
+  try {
+    if (!session.token) await call("open", {}, { session });
+    output.replaceChildren(...(await action(sql, { session, signal: abort.signal })));
+  } catch (error) {
+    const cancelled = { code: "57014", message: "the statement was cancelled", detail: "A write that had reached its commit stays committed." };
+    output.replaceChildren(errorBox(abort.signal.aborted ? cancelled : error, sql));
+    // A cancelled script may have begun or ended a transaction. The next statement reports any failure.
+    if (abort.signal.aborted) await call("open", {}, { session }).catch(() => {});
+  }
+  setRunning(null);
+}
+
+function run() {
+  execute(async (sql, options) => {
+    const began = performance.now();
+    const result = await call("query", { sql }, options);
+    const took = duration(performance.now() - began);
+    if (!result.columns) {
+      const counts = result.affected > 0 || /^\s*(insert|update|delete|merge)\b[^;]*;?\s*$/i.test(sql);
+      return [note(`${counts ? `${plural(result.affected, "row")} affected` : "Done"} in ${took}`)];
+    }
+    const columns = result.columns.map((c, key) => ({
+      key, title: [c.name, el("small", {}, c.type.toLowerCase())], class: c.number ? "number" : null,
+      missing: () => el("span", { class: "null" }, "NULL"),
+    }));
+    const cut = result.cut && badge(`The result is cut at ${result.cut}. Use skein sql to get all of it.`, "warn");
+    return [note(`${plural(result.rows.length, "row")} in ${took} `, cut), el("div", { class: "scroll result", tabindex: 0 }, grid(columns, result.rows))];
+  });
+}
+
+function explain(analyze) {
+  execute(async (sql, options) => [stageGraph(await call("plan", { sql, analyze }, options))]);
+}
+
+// endSession rolls back the editor's transaction and drops its temporary tables.
+export async function endSession() {
+  const ended = session;
+  session = { token: "" };
+  transaction.hidden = true;
+  abort?.abort();
+  // If the call fails, the gateway ends the session when it has been idle.
+  if (ended.token) await call("close", {}, { session: ended, keepalive: true }).catch(() => {});
+}
+
+addEventListener("pagehide", endSession);
+addEventListener("beforeunload", (event) => { if (session.inTransaction) event.preventDefault(); });
+
+const help = el("span", { class: "muted end" }, "Ctrl-Enter runs the selection, or all statements");
+export const sql = {
+  node: el("div", {}, el("section", { class: "card" }, text, el("div", { class: "bar" }, actions, cancel, transaction, help)), output),
+  refresh: () => text.focus(),
+};

@@ -1,0 +1,81 @@
+// Login, navigation and the refresh of the visible view.
+import { call, forgetLogin, hasLogin, select } from "./api.js";
+import { cluster } from "./cluster.js";
+import { errorBox, visible } from "./dom.js";
+import { endSession, sql } from "./editor.js";
+import { collectRecent, queries } from "./queries.js";
+import { tables } from "./tables.js";
+
+const views = new Map(Object.entries({ "#cluster": cluster, "#tables": tables, "#queries": queries, "#sql": sql }));
+const $ = (selector) => document.querySelector(selector);
+const form = $("#login");
+let user, timer, round = 0, collected = 0;
+
+// refresh updates the current view, and repeats that while the page is visible.
+async function refresh() {
+  clearTimeout(timer);
+  const mine = ++round, view = views.get(location.hash) ?? cluster;
+  if (user === undefined || !form.hidden) return;
+  for (const a of document.querySelectorAll("nav a")) a.ariaCurrent = views.get(a.hash) === view ? "page" : null;
+  if (!view.node.isConnected) $("main").replaceChildren(view.node);
+  if (document.hidden) return;
+  if (view.every && view !== queries && Date.now() - collected > 60e3) {
+    collected = Date.now();
+    collectRecent().catch(() => {}); // The queries view reports a lasting failure.
+  }
+  await view.refresh();
+  if (view.every && mine === round) timer = setTimeout(refresh, view.every);
+}
+
+function showLogin(shown, error) {
+  form.hidden = !shown;
+  $("main").hidden = $("nav").hidden = $("#user").hidden = shown;
+  $("#logout").hidden = !hasLogin();
+  $("#login-error").replaceChildren(...(error ? [errorBox(error)] : []));
+}
+
+async function start() {
+  try {
+    const [{ name }] = await select("SELECT current_user AS name");
+    if (user !== undefined && user !== name) return location.reload(); // The views hold the rows of another user.
+    user = name;
+    $("#user").textContent = visible(name);
+    showLogin(false);
+    refresh();
+  } catch (error) {
+    if (error.code === "28000") return;
+    showLogin(false);
+    $("main").replaceChildren(errorBox(error));
+    setTimeout(start, 2000);
+  }
+}
+
+addEventListener("unauthenticated", ({ detail }) => {
+  if (!form.hidden) return;
+  forgetLogin();
+  $("dialog")?.close();
+  showLogin(true, detail);
+  form.user.focus();
+});
+
+form.addEventListener("submit", async (event) => {
+  event.preventDefault();
+  const fields = { user: form.user.value, password: form.password.value };
+  form.password.value = "";
+  try {
+    await call("login", fields);
+    await start();
+  } catch (error) {
+    showLogin(true, error);
+  }
+});
+
+$("#logout").addEventListener("click", async () => {
+  await endSession();
+  forgetLogin();
+  location.reload();
+});
+
+addEventListener("hashchange", refresh);
+document.addEventListener("visibilitychange", refresh);
+start();
