@@ -61,6 +61,9 @@ func announceDev(ctx context.Context, w io.Writer, c *config.Dev, e app.Endpoint
 		text += fmt.Sprintf("  health      %s://%s/readyz\n", web, e.HTTP) +
 			fmt.Sprintf("  metrics     %s://%s/metrics\n", web, e.HTTP)
 	}
+	if c.ConsoleOn {
+		text += fmt.Sprintf("  console     %s://%s/\n", web, e.HTTP)
+	}
 	text += "  access      " + access(&c.Clients) + "\n"
 	text += fmt.Sprintf("  data        %s\n", e.Data)
 	_, err := io.WriteString(w, text)
@@ -107,7 +110,7 @@ func newGateway() *cobra.Command {
 			}
 			logger := newLogger(&c.Process, unknown)
 			return app.RunGateway(cmd.Context(), c, version(), logger, func(e app.Endpoints) {
-				logger.Info("gateway started", "version", version(), "flight", e.Flight, "http", e.HTTP, "workers", c.Workers)
+				logger.Info("gateway started", "version", version(), "flight", e.Flight, "http", e.HTTP, "workers", c.Workers, "console", c.ConsoleOn)
 			})
 		},
 	}

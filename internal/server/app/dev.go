@@ -44,7 +44,7 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 	if err != nil {
 		return err
 	}
-	http, err := p.serveHTTP()
+	http, err := p.serveHTTP(p.consoleHandler(c.Console))
 	if err != nil {
 		return errors.Join(err, flight.Close())
 	}
@@ -84,6 +84,9 @@ func (p *process) startDev(ctx context.Context, l net.Listener, data, version st
 	}
 	g, err := p.startGateway(l, []string{inner.Addr().String()}, c.Statements, c.Clients, secret, nil, version)
 	if err != nil {
+		return err
+	}
+	if err := p.startConsole(c.Console, c.Clients, g); err != nil {
 		return err
 	}
 	if err := poll(ctx, g.Ready); err != nil {

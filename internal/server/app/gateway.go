@@ -32,7 +32,7 @@ func RunGateway(ctx context.Context, c config.Gateway, version string, logger *s
 	if err := p.openFiles(c.Files, c.Clients.Key, c.NodeTLS.Key, c.AuditLog); err != nil {
 		return err
 	}
-	http, err := p.serveHTTP()
+	http, err := p.serveHTTP(p.consoleHandler(c.Console))
 	if err != nil {
 		return err
 	}
@@ -46,6 +46,9 @@ func RunGateway(ctx context.Context, c config.Gateway, version string, logger *s
 	}
 	g, err := p.startGateway(l, c.Workers, c.Statements, c.Clients, c.ClusterSecret, certificates, version)
 	if err != nil {
+		return err
+	}
+	if err := p.startConsole(c.Console, c.Clients, g); err != nil {
 		return err
 	}
 	p.setReady(g.Ready)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -18,6 +19,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/internal/certfiles"
+	"skein/internal/console"
 	"skein/internal/files/store"
 	"skein/internal/server/config"
 	"skein/internal/server/ops"
@@ -52,6 +54,8 @@ type process struct {
 	workers map[string]*flightproto.Local
 	// files are those that SQL may read and write.
 	files *store.Store
+	// console is nil until the console has started.
+	console atomic.Pointer[console.Console]
 }
 
 type part struct {
@@ -157,8 +161,8 @@ func stopPart(ctx context.Context, p part) (ended bool, err error) {
 }
 
 // serveHTTP starts health and metrics unless the settings have no address.
-// It returns the address.
-func (p *process) serveHTTP() (string, error) {
+// web is the handler of the console, nil for none. It returns the address.
+func (p *process) serveHTTP(web http.Handler) (string, error) {
 	if p.settings.HTTP == "" {
 		return "", nil
 	}
@@ -174,7 +178,7 @@ func (p *process) serveHTTP() (string, error) {
 		l = tls.NewListener(l, source.Public("http/1.1"))
 	}
 	s := ops.Serve(l, ops.Endpoints{
-		Metrics: p.registry, Ready: func() error { return (*p.ready.Load())() }, Profiles: p.settings.PProf,
+		Metrics: p.registry, Ready: func() error { return (*p.ready.Load())() }, Profiles: p.settings.PProf, Console: web,
 	}, p.logger)
 	p.onStop("HTTP", s.Close)
 	return l.Addr().String(), nil

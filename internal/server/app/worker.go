@@ -30,7 +30,7 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 	if err := p.openFiles(c.Files, c.Data, c.Key); err != nil {
 		return err
 	}
-	http, err := p.serveHTTP()
+	http, err := p.serveHTTP(nil)
 	if err != nil {
 		return err
 	}

@@ -168,6 +168,7 @@ type Dev struct {
 	Cache      `koanf:",squash"`
 	Statements `koanf:",squash"`
 	Clients    `koanf:",squash"`
+	Console    `koanf:",squash"`
 	Files      `koanf:",squash"`
 	Data       string `koanf:"data"` // directory, or InMemory
 	Demo       bool   `koanf:"demo"`
@@ -180,6 +181,7 @@ type Gateway struct {
 	NodeTLS    `koanf:",squash"`
 	Statements `koanf:",squash"`
 	Clients    `koanf:",squash"`
+	Console    `koanf:",squash"`
 	Files      `koanf:",squash"`
 	Workers    []string `koanf:"workers"` // Flight addresses of the workers
 }
@@ -320,7 +322,10 @@ func (d *Dev) validate() error {
 	if d.Demo && (d.TLS() || d.Auth != AuthNone) {
 		return errors.New("demo loads its tables as a client without TLS and password; load them once without tls_cert and auth")
 	}
-	return d.Clients.validate(d.Flight)
+	if err := d.Clients.validate(d.Flight); err != nil {
+		return err
+	}
+	return d.Console.validate(&d.Process, &d.Clients)
 }
 
 func (g *Gateway) validate() error {
@@ -347,7 +352,10 @@ func (g *Gateway) validate() error {
 	if err := g.Process.validate(); err != nil {
 		return err
 	}
-	return g.Clients.validate(g.Flight)
+	if err := g.Clients.validate(g.Flight); err != nil {
+		return err
+	}
+	return g.Console.validate(&g.Process, &g.Clients)
 }
 
 func (w *Worker) validate() error {

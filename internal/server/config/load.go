@@ -47,6 +47,7 @@ func DevFlags(fs *pflag.FlagSet, data string) {
 	cacheFlags(fs)
 	statementFlags(fs)
 	clientFlags(fs)
+	consoleFlags(fs, "on by default if that is a loopback address")
 	fileFlags(fs)
 	fs.Bool("demo", false, "load the sample tables and show a query")
 }
@@ -97,6 +98,7 @@ func GatewayFlags(fs *pflag.FlagSet) {
 	Flags(fs, DefaultFlight, DefaultHTTP, DefaultNodeLogLevel)
 	statementFlags(fs)
 	clientFlags(fs)
+	consoleFlags(fs, "off by default")
 	fileFlags(fs)
 	secretFlag(fs)
 	NodeTLSFlags(fs)
@@ -128,6 +130,9 @@ func WorkerFlags(fs *pflag.FlagSet) {
 func LoadDev(fs *pflag.FlagSet, environ []string) (Dev, []string, error) {
 	var c Dev
 	unknown, err := load(fs, environ, &c)
+	if !consoleChosen(fs, environ) {
+		c.ConsoleOn = loopback(c.HTTP)
+	}
 	if err == nil {
 		err = c.validate()
 	}

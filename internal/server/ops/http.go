@@ -45,6 +45,8 @@ type Endpoints struct {
 	// Profiles adds the runtime's profiles below /debug/pprof/. Taking one costs
 	// time and tells what the process does, so it is off unless asked for.
 	Profiles bool
+	// Console answers the root and the paths below /console/; nil for none.
+	Console http.Handler
 }
 
 // Serve starts answering on listener.
@@ -63,6 +65,10 @@ func Serve(listener net.Listener, e Endpoints, logger *slog.Logger) *Server {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(e.Metrics, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 	}))
+	if e.Console != nil {
+		mux.Handle("/{$}", e.Console)
+		mux.Handle("/console/", e.Console)
+	}
 	writeTimeout := 30 * time.Second
 	if e.Profiles {
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
