@@ -24,7 +24,7 @@ SHELL   := bash
 
 # The packages that start goroutines. `make test-long` runs them with the race detector.
 CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... ./internal/locktable/... \
-	./flightproto/... ./internal/cli/client/... ./internal/server/ops/... ./internal/files/store/... ./internal/files/reader/...
+	./flightproto/... ./internal/cli/client/... ./internal/console/... ./internal/server/ops/... ./internal/files/store/... ./internal/files/reader/...
 
 # The Python code that ruff and mypy check.
 PYTHON := bench/python examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata
@@ -108,6 +108,13 @@ test-seaweedfs: $(WEED) ## Test the S3 client against SeaweedFS; also needs weed
 
 $(CURDIR)/.cache/seaweedfs/bin/weed:
 	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/seaweedfs --channel conda-forge seaweedfs
+
+CHROMIUM ?= chromium
+
+.PHONY: test-console
+test-console: ## Test the console in a headless browser; also needs chromium. SCREENSHOTS=DIR saves pictures
+	$(if $(SCREENSHOTS),mkdir -p $(SCREENSHOTS))
+	$(GO) test ./e2e -run '^TestBrowser' -count=1 -v -args -console.browser=$(CHROMIUM) -console.screenshots=$(abspath $(SCREENSHOTS))
 
 PROMTOOL ?= $(or $(shell command -v promtool),$(CURDIR)/.cache/prometheus/usr/bin/promtool)
 

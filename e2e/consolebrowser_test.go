@@ -1,0 +1,234 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"skein/internal/cli/client"
+	"skein/internal/cli/demo"
+)
+
+const endlessQuery = "SELECT sum(n % 7) FROM generate_series(1, 1000000000000) AS g(n)"
+
+// startEndless runs a query until someone cancels it, and delivers its error.
+func startEndless(t *testing.T, c *client.Client) <-chan error {
+	ctx, ended := testContext(t), make(chan error, 1)
+	go func() {
+		_, err := c.Exec(ctx, endlessQuery)
+		ended <- err
+	}()
+	return ended
+}
+
+func TestBrowserEditor(t *testing.T) {
+	p := newBrowserTab(t)
+	server := startDev(t, ":memory:")
+	c := dial(t, server.flight)
+	p.do(chromedp.Navigate("http://" + server.http + "/#sql"))
+
+	p.run("SELECT 9007199254740993 AS big, NULL AS missing, 'NULL' AS word, 'a' || chr(8238) || chr(13) AS reordered")
+	p.see("#output td.number", "9007199254740993")
+	p.see("#output th", "bigint")
+	p.see("#output td", `a\u202E\r`)
+	p.count("#output .null", 1)
+	p.run("SELECT n, n * 1.5 AS scaled, md5(n::text) AS hash, nullif(n % 3, 0) AS rest FROM generate_series(1, 5000) AS g(n)")
+	p.see("#output", "cut at 1000 rows")
+	p.screenshot("result")
+	p.run("SELECT '🪿',\n  lenght('a')")
+	p.see("#output .error", "42883")
+	p.see("#output .error", "Hint:")
+	p.see("#output pre", "Line 2:   lenght('a')")
+	p.see("#output mark", "l")
+	p.screenshot("error")
+
+	p.run("CREATE TABLE t (a INT)")
+	p.see("#output", "Done")
+	p.run("BEGIN")
+	p.see("#transaction", "Transaction open")
+	p.run("INSERT INTO t VALUES (1), (2)")
+	p.see("#output", "2 rows affected")
+	p.run(endlessQuery)
+	awaitValue(t, c, "SELECT count(*) FROM skein.queries WHERE statement LIKE 'SELECT sum%'", "1")
+	p.click("#cancel", "Cancel")
+	p.see("#output .error", "57014")
+	awaitValue(t, c, "SELECT count(*) FROM skein.queries WHERE statement LIKE 'SELECT sum%'", "0")
+	p.run("COMMIT")
+	p.count("#transaction[hidden]", 1)
+	awaitValue(t, c, "SELECT count(*) FROM t", "2")
+
+	p.fill("#editor", "DELETE FROM t")
+	p.click("#profile", "")
+	p.see("#output", "does not run it")
+	p.see("#output .stage", "Stage 1")
+	awaitValue(t, c, "SELECT count(*) FROM t", "2")
+
+	// The queries view cancels the statement of another client, and hides its own.
+	ended := startEndless(t, c)
+	p.click("nav a", "Queries")
+	p.see("#running", endlessQuery)
+	p.screenshot("queries")
+	p.click("#running button.danger", "Cancel")
+	if err := <-ended; stateOf(err) != "57014" {
+		t.Errorf("the cancelled query ended with %v", err)
+	}
+	p.see("#running", "No statement is running")
+	p.see("#recent", "cancel_query")
+	p.fill("#recent input", "/* console */")
+	p.see("#recent", "No recent statements match")
+
+	// Leaving the page ends its session. Another site cannot run SQL.
+	p.click("nav a", "SQL")
+	p.run("CREATE TEMP TABLE scratch (a INT)")
+	awaitValue(t, c, "SELECT count(*) FROM skein.tables", "2")
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<p>other</p>") }))
+	defer other.Close()
+	p.do(chromedp.Navigate(other.URL))
+	p.until(`async (url) => { await fetch(url, {method: "POST", mode: "no-cors", body: '{"sql": "DELETE FROM t"}'}).catch(() => {}); return ""; }`,
+		"http://"+server.http+"/console/api/query")
+	awaitValue(t, c, "SELECT count(*) FROM t", "2")
+	awaitValue(t, c, "SELECT count(*) FROM skein.tables", "1")
+}
+
+// awaitValue waits until a query returns one value.
+func awaitValue(t *testing.T, c *client.Client, sql, want string) {
+	t.Helper()
+	eventually(t, sql, func(ctx context.Context) error {
+		if got, err := query(ctx, c, sql); err != nil || len(got) != 1 || got[0] != want {
+			return fmt.Errorf("got %v, %v; want %s", got, err, want)
+		}
+		return nil
+	})
+}
+
+func TestBrowserShowsMarkupAsText(t *testing.T) {
+	p := newBrowserTab(t)
+	server := startDev(t, ":memory:")
+	const markup = `<img src=x onerror=alert(1)>'`
+	name, literal := `"`+markup+`"`, "'"+strings.ReplaceAll(markup, "'", "''")+"'"
+	c := dial(t, server.flight)
+	mustExec(t, c, fmt.Sprintf("CREATE TABLE %s (%[1]s TEXT PRIMARY KEY DEFAULT %s); INSERT INTO %[1]s VALUES (%[2]s)", name, literal))
+	asText := func(selectors ...string) {
+		t.Helper()
+		for _, selector := range selectors {
+			p.see(selector, markup)
+		}
+		p.count("img", 1) // the logo
+	}
+	p.do(chromedp.Navigate("http://" + server.http))
+	asText("#tablets td")
+	p.click("nav a", "Tables")
+	p.fill("#table-list input", markup)
+	p.click("#table-list .link", markup)
+	asText("dialog h2", "#columns td", "#definition pre")
+	p.click("dialog button", "Close")
+	p.click("nav a", "SQL")
+	p.run("SELECT 1 FROM " + name + " AS a, " + name + ".missing")
+	asText("#output .error p")
+	p.run("SELECT * FROM " + name)
+	asText("#output th", "#output td")
+	p.click("nav a", "Queries")
+	p.click("#recent .link", "SELECT * FROM "+name)
+	p.see("dialog", "did not run")
+	p.click("#rerun", "run it again")
+	p.see("dialog", "ran for this profile")
+	asText("dialog .statement", "dialog .operator")
+}
+
+func TestBrowserLogin(t *testing.T) {
+	p := newBrowserTab(t)
+	_, files := publicFiles(t)
+	server := securedDev(t, files)
+	ann := dialAs(t, server.flight, client.Access{CA: files.CA, User: "ann", Password: "ann's: secret"})
+	mustExec(t, ann, "CREATE USER bob PASSWORD 'the password of bob'")
+	p.do(chromedp.Navigate("http://" + server.http + "/#queries"))
+	p.login("bob", "wrong")
+	p.see("#login .error", "28P01")
+	p.screenshot("login")
+	ended := startEndless(t, ann)
+	p.login("bob", "the password of bob")
+	p.see("#user", "bob")
+	p.see("#running", "Hidden: another user's statement")
+	p.click("#running button.danger", "Cancel")
+	p.see("dialog .error", "42501")
+	p.until(`() => document.cookie + (localStorage.length || "")`)
+
+	p.do(chromedp.Reload())
+	p.see("#user", "bob")
+	p.click("#logout", "Log out")
+	p.login("ann", "ann's: secret")
+	p.see("#running", endlessQuery)
+	p.click("#running button.danger", "Cancel")
+	if err := <-ended; stateOf(err) != "57014" {
+		t.Errorf("the cancelled query ended with %v", err)
+	}
+	mustExec(t, ann, "ALTER USER ann PASSWORD 'another password'")
+	p.see("#login .error", "28000")
+}
+
+func TestBrowserCluster(t *testing.T) {
+	p := newBrowserTab(t)
+	f := startFleet(t, 1)
+	f.gateways[0].kill()
+	f.gateArgs[0] = append(f.gateArgs[0], "--console")
+	f.startGateway(0)
+	f.awaitAll()
+	c := dial(t, f.flights[0])
+	if err := demo.Load(testContext(t), c); err != nil {
+		t.Fatal(err)
+	}
+	mustExec(t, c, "CREATE TABLE sightings (id BIGINT PRIMARY KEY, tag TEXT, km INT) WITH (tablets = 3)")
+	mustExec(t, c, "INSERT INTO sightings SELECT n, tag, n % 90 FROM (SELECT tag, row_number() OVER () AS n FROM geese, generate_series(1, 5000)) AS s")
+	p.do(chromedp.Navigate("http://" + f.healths[fleetWorkers] + "/#sql"))
+
+	p.fill("#editor", "SELECT g.species, count(*) AS sightings, max(s.km) AS farthest\nFROM sightings AS s JOIN geese AS g USING (tag)\nGROUP BY g.species ORDER BY sightings DESC")
+	p.click("#profile", "")
+	p.see(".stage", "on the gateway")
+	p.see(".stage", "on 3 tablets")
+	p.see(".operator", "120,000")
+	p.see(".operator", " ms")
+	p.see(".exchange", "24 rows")
+	p.screenshot("stages")
+
+	p.click("nav a", "Tables")
+	p.see("#table-list tr", "public.sightings120,000")
+	p.screenshot("tables")
+	p.click("#table-list .link", "fixes")
+	p.see("#columns", "speed_kmh")
+	p.see("#definition", "CREATE TABLE")
+	p.screenshot("schema")
+	p.click("dialog button", "Close")
+
+	tablets, err := query(testContext(t), c, "SELECT tablet_id FROM skein.tablets WHERE table_name = 'sightings'")
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustExec(t, c, "CALL skein.split_tablet("+tablets[0]+")")
+	p.click("nav a", "Cluster")
+	p.count("#nodes .good", 3)
+	p.see("#jobs td", "split")
+	p.see("#tablets td", "node ")
+	p.screenshot("cluster")
+	p.click("#tablets .link", "")
+	p.count("#replicas tbody tr", 3)
+	p.see("#replicas", "leader")
+	p.click("dialog button", "Close")
+
+	mustExec(t, c, "CREATE TABLE wide (a INT PRIMARY KEY) WITH (tablets = 52, replicas = 1)")
+	p.fill("#tablets input[type=search]", "WIDE")
+	p.see("#tablets", "1–50 of 52")
+	p.click("#tablets button", "Next")
+	p.count("#tablets tbody tr", 2)
+
+	f.workers[2].kill()
+	p.see("#nodes .bad", "unreachable")
+	p.click("#tablets input[type=checkbox]", "")
+	p.see("#tablets .bad", "none")
+	p.screenshot("failure")
+}
