@@ -242,6 +242,10 @@ func formatColumn(c *catalog.Column) string {
 		return quoteIdent(c.Name) + " " + serial + " NOT NULL"
 	}
 	out := quoteIdent(c.Name) + " " + columnType(c)
+	if leaf, dims := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT {
+		fields := strings.TrimSuffix(strings.TrimPrefix(catalog.TypeName(leaf), "struct<"), ">")
+		out = quoteIdent(c.Name) + " struct(" + sqltype.Quote(fields) + ")" + strings.Repeat("[]", dims)
+	}
 	if !c.Nullable {
 		out += " NOT NULL"
 	}

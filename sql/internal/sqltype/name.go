@@ -102,6 +102,9 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if len(parts) > 1 && !system {
 		return Type{}, r.ErrorAt(sqlstate.UndefinedObject, t.Location, "type %q does not exist", strings.Join(parts, "."))
 	}
+	if name == "struct" {
+		return structType(r, t)
+	}
 	dt, ok := typeNames(name)
 	if !ok {
 		return Type{}, unknownType(r, name, t.Location)
@@ -114,6 +117,32 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 		return Type{}, err
 	}
 	return applyModifiers(r, name, dt, mods, t.Location)
+}
+
+// structType reads struct('name type, ...'). The grammar allows only constants after a type's name.
+func structType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
+	const hint = "Write the fields as DESCRIBE shows them, as in struct('a integer, b text')."
+	if len(t.Typmods) != 1 || t.Typmods[0].GetAConst().GetSval() == nil {
+		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, t.Location, "type struct takes its fields as one string").WithHint(hint)
+	}
+	fields := t.Typmods[0].GetAConst().GetSval().Sval
+	dt, err := catalog.ParseType("struct<" + fields + ">")
+	if err != nil || !declarable(dt, 0) {
+		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, t.Location, "%q are not the fields of a struct", fields).WithHint(hint)
+	}
+	return Type{DataType: dt}, nil
+}
+
+// maxNesting is the depth of nested types that Arrow's IPC format takes.
+const maxNesting = 64
+
+func declarable(dt arrow.DataType, depth int) bool {
+	nested, ok := dt.(arrow.NestedType)
+	if !ok {
+		return dt.ID() != arrow.NULL
+	}
+	return depth < maxNesting && nested.NumFields() > 0 &&
+		!slices.ContainsFunc(nested.Fields(), func(f arrow.Field) bool { return !declarable(f.Type, depth+1) })
 }
 
 func unknownType(r *syntax.Reporter, name string, location int32) error {
