@@ -170,6 +170,10 @@ bench-chart: .cache/venv/bench/python/installed ## Draw the README's chart from 
 bench-files: .cache/venv/bench/python/installed build ## Load lineitem from CSV and Parquet and export it, against DuckDB at SF=1
 	$(<D)/bin/python bench/python/files.py --sf $(SF) $(BENCH_FLAGS)
 
+.PHONY: bench-backup
+bench-backup: .cache/venv/bench/python/installed build ## Back up and restore lineitem, against its ingest at SF=1
+	$(<D)/bin/python bench/python/backup.py --sf $(SF) $(BENCH_FLAGS)
+
 .PHONY: bench-cluster
 bench-cluster: build ## Cancel latency and 100 clients at once, on three workers with TPC-H
 	cd bench && $(GO) build -o bin/cluster ./cmd/cluster && ./bin/cluster --sf $(SF) --skein ../bin/skein $(BENCH_FLAGS)

@@ -183,6 +183,7 @@ const (
 	MetaDropUser   = meta.CmdDropUser
 
 	MetaChangeAccess = meta.CmdChangeAccess
+	MetaRecordBackup = meta.CmdRecordBackup
 )
 
 // Requests and records about users, signing keys and settings. Package [meta]
@@ -197,6 +198,7 @@ type (
 
 	Access       = meta.Access
 	ChangeAccess = meta.ChangeAccess
+	RecordBackup = meta.RecordBackup
 )
 
 // MinSecretBytes is the minimum length of a signing key's secret.

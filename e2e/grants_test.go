@@ -241,7 +241,7 @@ func TestValuesStayHiddenWithoutSelect(t *testing.T) {
 	g := startGuarded(t)
 	mustExec(t, g.ann, `GRANT USAGE ON SCHEMA s TO bob; GRANT UPDATE ON s.t TO bob; SELECT setval('s.q', 77); ANALYZE;
 		CREATE TABLE s.r (k TEXT PRIMARY KEY) PARTITION BY RANGE (k) WITH (splits = 'classified');
-		CREATE TABLE s.c (a INT CHECK (a > 0), v TEXT); INSERT INTO s.c VALUES (1, 'classified'); GRANT UPDATE ON s.c TO bob`)
+		CREATE TABLE s.c (a INT CHECK (a > length(v) - 10), v TEXT); INSERT INTO s.c VALUES (1, 'classified'); GRANT UPDATE ON s.c TO bob`)
 	listings := []string{"skein.columns", "skein.tablets", "skein.ranges", "skein.tables", "skein.recent_queries"}
 	shows := func(c *client.Client, listing string) bool {
 		rows, err := query(testContext(t), c, "SELECT * FROM "+listing)

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -13,6 +14,7 @@ var (
 	tabletsDesc         = prometheus.NewDesc("skein_cluster_tablets", "Tablets of all tables.", nil, nil)
 	leaderlessDesc      = prometheus.NewDesc("skein_cluster_leaderless_tablets", "Tablets that no reachable worker leads.", nil, nil)
 	underReplicatedDesc = prometheus.NewDesc("skein_cluster_under_replicated_tablets", "Tablets with fewer working replicas than their table asks for.", nil, nil)
+	backupAgeDesc       = prometheus.NewDesc("skein_cluster_last_backup_age_seconds", "Age of the snapshot in the last finished backup. Absent until there is one.", nil, nil)
 	lagDesc             = prometheus.NewDesc("skein_cluster_replica_lag_entries", "The most log entries that a replica of a worker has yet to apply.", []string{"node"}, nil)
 )
 
@@ -21,7 +23,7 @@ type clusterCollector struct{ cluster *cluster.Client }
 
 // Describe implements prometheus.Collector.
 func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, lagDesc} {
+	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, lagDesc} {
 		out <- d
 	}
 }
@@ -41,6 +43,9 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(tabletsDesc, health.Tablets)
 	gauge(leaderlessDesc, health.Leaderless)
 	gauge(underReplicatedDesc, health.UnderReplicated)
+	if taken := snap.Meta.LastBackupUnixMS; taken != 0 {
+		gauge(backupAgeDesc, int(time.Since(time.UnixMilli(taken)).Seconds()))
+	}
 	for node, lag := range health.Lag {
 		gauge(lagDesc, int(lag), fmt.Sprint(uint64(node)))
 	}

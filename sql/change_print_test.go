@@ -42,6 +42,11 @@ func describeChange(out *strings.Builder, s sql.Bound) {
 		fmt.Fprintf(out, "drop schema %q if-exists=%t cascade=%t\n", s.Names, s.IfExists, s.Cascade)
 	case *sql.CreateUser:
 		fmt.Fprintf(out, "create user %q password=%v:%d superuser=%t\n", s.Name, s.Password, len(s.Password), s.Superuser)
+		if s.NoLogin {
+			out.WriteString("no login\n")
+		}
+	case *binding.ChangeAccess:
+		fmt.Fprintf(out, "%+v\n", s.Change)
 	case *sql.AlterUser:
 		fmt.Fprintf(out, "alter user %q", s.Name)
 		if s.Password != nil {
@@ -49,6 +54,9 @@ func describeChange(out *strings.Builder, s sql.Bound) {
 		}
 		if s.Superuser != nil {
 			fmt.Fprintf(out, " superuser=%t", *s.Superuser)
+		}
+		if s.NoLogin != nil {
+			fmt.Fprintf(out, " no-login=%t", *s.NoLogin)
 		}
 		out.WriteString("\n")
 	case *sql.DropUser:

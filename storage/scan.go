@@ -30,6 +30,8 @@ type ScanOptions struct {
 	RowIDs bool
 	// FirstRow lets the scan skip the segments that have only smaller row ids.
 	FirstRow uint64
+	// EndRow, unless it is 0, lets the scan skip the segments that have no smaller row id.
+	EndRow uint64
 	// DefaultOf returns, as a constant vector of the physical type, the value
 	// of a column (its ordinal in the table) in rows that were written before
 	// the column was added. Nil, or a nil answer, is NULL.
@@ -176,7 +178,7 @@ func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
 	defer database.Close()
 	planning := *sc.reader
 	planning.read = database.Read
-	if sc.units, err = s.plan(&planning, filters, opts.FirstRow); err != nil {
+	if sc.units, err = s.plan(&planning, filters, opts.FirstRow, opts.EndRow); err != nil {
 		return nil, err
 	}
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {
@@ -211,7 +213,7 @@ func (s *Snapshot) chunks(defaultOf func(int) *columnar.Vector, table *catalog.T
 const rowsPerProbe = 64
 
 // plan lists the segments that survive the filters, with the rows to read.
-func (s *Snapshot) plan(r *chunkReader, filters []segment.Filter, firstRow uint64) ([]*scanUnit, error) {
+func (s *Snapshot) plan(r *chunkReader, filters []segment.Filter, firstRow, endRow uint64) ([]*scanUnit, error) {
 	if segment.Unsatisfiable(filters) {
 		return nil, nil
 	}
@@ -222,7 +224,7 @@ func (s *Snapshot) plan(r *chunkReader, filters []segment.Filter, firstRow uint6
 	var units []*scanUnit
 	index := chooseIndex(r.table, filters)
 	for _, seg := range s.segments() {
-		if firstRow > 0 && seg.LastRow() < firstRow {
+		if firstRow > 0 && seg.LastRow() < firstRow || endRow > 0 && seg.FirstRow >= endRow {
 			continue
 		}
 		var err error

@@ -83,21 +83,22 @@ func (s *arrangedSource) Next(ctx context.Context) (*columnar.Batch, error) {
 	return out, nil
 }
 
-// firstRow returns a row id below which no row passes a condition of a scan.
-func firstRow(scan *planner.TabletScan, condition planner.Expr) (first uint64) {
+// rowBound returns a constant that a scan's condition requires row ids to compare with in some
+// way, or 0. Of several, it returns the greatest.
+func rowBound(scan *planner.TabletScan, condition planner.Expr, comparison string) (bound uint64) {
 	call, ok := condition.(*planner.Call)
 	switch {
 	case !ok:
 	case call.Func == "and":
 		for _, arg := range call.Args {
-			first = max(first, firstRow(scan, arg))
+			bound = max(bound, rowBound(scan, arg, comparison))
 		}
-	case call.Func == ">=":
+	case call.Func == comparison:
 		column, isColumn := call.Args[0].(*planner.Column)
-		if bound, ok := call.Args[1].(*planner.Literal); ok && isColumn && scan.Projection[column.Index] == planner.RowIDColumn {
-			id, _ := bound.Value.(int64)
-			first = uint64(max(id, 0))
+		if value, ok := call.Args[1].(*planner.Literal); ok && isColumn && scan.Projection[column.Index] == planner.RowIDColumn {
+			id, _ := value.Value.(int64)
+			bound = uint64(max(id, 0))
 		}
 	}
-	return first
+	return bound
 }

@@ -48,7 +48,8 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 		Predicates:  skipping,
 		Parallelism: max(parallelism, 1),
 		RowIDs:      layout.rowIDs,
-		FirstRow:    firstRow(scan, scan.Filter),
+		FirstRow:    rowBound(scan, scan.Filter, ">="),
+		EndRow:      rowBound(scan, scan.Filter, "<"),
 		DefaultOf:   defaultsOf(ctx, scan.Table),
 	})
 	if err != nil {

@@ -58,3 +58,12 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "Compaction on {{ $labels.instance }} has not caught up for an hour."}
+      - alert: SkeinBackupOld
+        expr: min(skein_cluster_last_backup_age_seconds) > 36 * 3600
+        labels: {severity: warning}
+        annotations: {summary: "The last backup is over 36 hours old. Check the job that runs skein backup."}
+      - alert: SkeinNoBackup
+        expr: max(skein_cluster_tablets) > 0 unless min(skein_cluster_last_backup_age_seconds)
+        for: 36h
+        labels: {severity: warning}
+        annotations: {summary: "The cluster has tables and has never been backed up. Run skein backup."}

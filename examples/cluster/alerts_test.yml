@@ -119,3 +119,21 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: skein-worker, instance: w}
             exp_annotations: {summary: "Compaction on w has not caught up for an hour."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_cluster_tablets{job="skein-gateway",instance="g"}', values: 3x4600}
+      - {series: 'skein_cluster_last_backup_age_seconds{job="skein-gateway",instance="g"}', values: _x2280 0+60x2320}
+    alert_rule_test:
+      - {eval_time: 35h, alertname: SkeinNoBackup}
+      - eval_time: 37h
+        alertname: SkeinNoBackup
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "The cluster has tables and has never been backed up. Run skein backup."}
+      - {eval_time: 39h, alertname: SkeinNoBackup}
+      - {eval_time: 73h, alertname: SkeinBackupOld}
+      - eval_time: 75h
+        alertname: SkeinBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "The last backup is over 36 hours old. Check the job that runs skein backup."}

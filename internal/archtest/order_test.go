@@ -27,14 +27,14 @@ var order = strings.Fields(`
 	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/arrayfn internal/exec/scalar/operators internal/exec/scalar/mathfn
 	internal/exec/scalar/textfn internal/exec/scalar/regexfn internal/exec/scalar/timefn internal/exec/scalar/seqfn
 
-	internal/exec/scalar/jsonfn internal/exec/eval
+	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/scalar/jsonfn internal/exec/eval
 
 	internal/files/source internal/files/parquetread internal/files/textenc
 	internal/files/writer
 
 	internal/files/store
 
-	internal/exec/hashing internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
+	internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
 	internal/exec/window internal/exec/join internal/exec/exchange exec
 
 	internal/files/export
@@ -56,7 +56,7 @@ var order = strings.Fields(`
 
 	internal/certfiles internal/console internal/server/config internal/server/ops internal/server/app
 
-	internal/cli/outfile internal/cli/progress internal/cli/client internal/cli/render internal/cli/load internal/cli/demo internal/cli/shell
+	internal/cli/outfile internal/cli/progress internal/cli/client internal/cli/render internal/cli/load internal/cli/backup internal/cli/demo internal/cli/shell
 
 	cmd/skein
 `)

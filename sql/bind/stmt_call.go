@@ -58,6 +58,8 @@ const (
 	MergeTablets Procedure = "skein.merge_tablets"
 	// CancelJob gives up a split, merge or move that has not taken effect.
 	CancelJob Procedure = "skein.cancel_job"
+	// RecordBackup notes a finished backup, whose snapshot is some seconds old.
+	RecordBackup Procedure = "skein.record_backup"
 )
 
 // parameter is one of a procedure's.
@@ -85,6 +87,7 @@ var procedures = []struct {
 	{SplitTablet, []parameter{{"tablet", catalog.BigInt}, {"key", catalog.Text}}, 1},
 	{MergeTablets, []parameter{{"tablet", catalog.BigInt}, {"next_tablet", catalog.BigInt}}, 0},
 	{CancelJob, []parameter{{"job", catalog.BigInt}}, 0},
+	{RecordBackup, []parameter{{"age_seconds", catalog.BigInt}}, 0},
 }
 
 // parameters are a procedure's, those of a number of arguments.

@@ -32,7 +32,8 @@ type counters struct {
 	NextSchema  uint64           `json:"next_schema,omitempty"` // the last one given
 	NextLease   uint64           `json:"next_lease,omitempty"`  // the last one given
 	NextOutcome uint64           `json:"next_outcome,omitempty"`
-	Beats       uint64           `json:"beats,omitempty"` // heartbeats taken
+	Beats       uint64           `json:"beats,omitempty"`       // heartbeats taken
+	LastBackup  int64            `json:"last_backup,omitempty"` // see RecordBackup
 }
 
 // Change tells who must learn of the effects of commands.

@@ -43,6 +43,8 @@ type MetaSnapshot struct {
 	Reports map[catalog.NodeID][]TabletReport `json:"-"`
 	// Users are the users and the roles that cannot log in, by name.
 	Users []User `json:"users,omitempty"`
+	// LastBackupUnixMS is 0 until a backup is recorded.
+	LastBackupUnixMS int64 `json:"last_backup_unix_ms,omitempty"`
 	// Policy is nil until it is first changed. See AccessOf.
 	Policy *privilege.Policy `json:"policy,omitempty"`
 
@@ -109,7 +111,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 		Version: s.counters.Version, ClusterID: s.nodes.clusterID, Tables: []*catalog.Table{}, Nodes: s.nodes.list(),
 		Keys: s.keys, Settings: s.settings, Tokens: s.nodes.tokens, Seen: maps.Clone(s.nodes.seen), Users: s.users.list(),
 		Schemas: s.schemaList(), leases: s.leaseList(),
-		Moves: s.jobs.moveList(), Reports: maps.Clone(s.nodes.reports),
+		Moves: s.jobs.moveList(), Reports: maps.Clone(s.nodes.reports), LastBackupUnixMS: s.counters.LastBackup,
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.tables.byID)) {
 		r := s.tables.byID[id]

@@ -21,6 +21,7 @@ import (
 const (
 	actionCancelQuery   = "skein.cancel_query"   // {"query_id": "..."} -> {"cancelled": true}
 	actionClusterStatus = "skein.cluster_status" // "" -> clusterStatus
+	actionDumpCatalog   = "skein.dump_catalog"   // "" -> consensus.MetaSnapshot
 )
 
 // clusterStatus is what skein.cluster_status tells.
@@ -78,6 +79,7 @@ var actionTypes = []*flight.ActionType{
 	{Type: flight.CloseSessionActionType, Description: "end the session and drop its temporary tables"},
 	{Type: actionCancelQuery, Description: `cancel a running query: {"query_id": "..."}`},
 	{Type: actionClusterStatus, Description: "workers, tablets and running queries as JSON"},
+	{Type: actionDumpCatalog, Description: "definitions, users and settings as JSON, for skein backup"},
 }
 
 // ListActions lists the actions of Flight and Flight SQL that there are, and Skein's own.
@@ -110,6 +112,11 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 			return s.sql.fail(stream.Context(), err)
 		}
 		result = map[string]bool{"cancelled": cancelled}
+	case actionDumpCatalog:
+		var err error
+		if result, err = s.sql.cfg.Executor.DumpCatalog(stream.Context()); err != nil {
+			return s.sql.fail(stream.Context(), err)
+		}
 	case actionClusterStatus:
 		access, err := s.sql.cfg.Sessions.Access(cluster.WithoutConfirm(stream.Context()))
 		if err != nil {

@@ -2,12 +2,15 @@ package procedure
 
 import (
 	"context"
+	"time"
 
+	"skein/consensus"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -31,6 +34,8 @@ func (e *Executor) Call(ctx context.Context, c *sql.Call) (int64, error) {
 		return e.callCancel(ctx, c)
 	case sql.RotateKey:
 		return 1, e.cluster.RotateKey(ctx)
+	case bind.RecordBackup:
+		return e.callRecordBackup(ctx, c)
 	case sql.SetSetting:
 		return e.callSetSetting(ctx, c)
 	case sql.MoveReplica, sql.AbortMove, sql.TransferLeader, sql.DrainNode, sql.ActivateNode, sql.RemoveNode, sql.CancelJob:
@@ -54,4 +59,14 @@ func (e *Executor) callCancel(ctx context.Context, c *sql.Call) (int64, error) {
 		return 0, err
 	}
 	return 1, nil
+}
+
+// callRecordBackup takes an age and not a time, so that the client's clock does not matter.
+func (e *Executor) callRecordBackup(ctx context.Context, c *sql.Call) (int64, error) {
+	now := time.Now()
+	age, ok := c.Args[0].(*planner.Literal).Value.(int64)
+	if !ok || age < 0 || age > now.Unix() {
+		return 0, sqlstate.New(sqlstate.InvalidParameter, "%s takes the seconds since the backup began", c.Procedure)
+	}
+	return 1, e.cluster.Apply(ctx, consensus.MetaRecordBackup, consensus.RecordBackup{RequestID: cluster.NewID(), UnixMS: now.UnixMilli() - 1000*age})
 }

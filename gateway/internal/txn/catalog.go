@@ -79,3 +79,11 @@ func (m *Manager) DiscardTable(id catalog.TableID) {
 		}
 	})
 }
+
+// SnapshotCatalog takes the snapshot if there is none, and returns the metadata as of then.
+func (t *Transaction) SnapshotCatalog() *consensus.MetaSnapshot {
+	t.Snapshot()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.catalog
+}

@@ -182,6 +182,21 @@ func (c *Client) Exec(ctx context.Context, statement string) (int64, error) {
 	}
 }
 
+// Action runs a Flight action that has no body, and returns its one result.
+func (c *Client) Action(ctx context.Context, name string) ([]byte, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := c.sql.Client.DoAction(ctx, &flight.Action{Type: name})
+	if err != nil {
+		return nil, c.explain(err)
+	}
+	result, err := stream.Recv()
+	if err != nil {
+		return nil, c.explain(err)
+	}
+	return result.GetBody(), nil
+}
+
 // TableSchema returns the Arrow schema of a table, and false where the server
 // has no such table.
 func (c *Client) TableSchema(ctx context.Context, table Table) (*arrow.Schema, bool, error) {

@@ -105,7 +105,7 @@ func IngestOnce(ctx context.Context, dial func() (*Client, error), table Table, 
 		if failed.IsZero() {
 			failed = time.Now()
 		}
-		if !mayRepeat(err) || ctx.Err() != nil || time.Since(failed) > retry.Elapsed {
+		if !MayRepeat(err) || ctx.Err() != nil || time.Since(failed) > retry.Elapsed {
 			return 0, backoff.Permanent(err)
 		}
 		return 0, err
@@ -155,8 +155,8 @@ func ingestAttempt(ctx context.Context, dial func() (*Client, error), table Tabl
 	return 0, err
 }
 
-// mayRepeat reports whether another attempt of a write may do better.
-func mayRepeat(err error) bool {
+// MayRepeat reports whether another attempt may do better.
+func MayRepeat(err error) bool {
 	var gone *UnreachableError
 	if errors.As(err, &gone) {
 		return true

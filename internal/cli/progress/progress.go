@@ -90,18 +90,18 @@ func (b *Bar) print(s string, isBar bool) {
 
 // line returns the bar in at most width cells. A wrapped line could not be erased.
 func line(name string, s State, elapsed time.Duration, width int) string {
-	figures := size(float64(s.Bytes))
+	figures := Size(float64(s.Bytes))
 	if s.Total > 0 {
 		// The work after the last byte, such as a commit, is the last percent.
 		percent := min(max(s.Bytes*100/s.Total, 0), 99)
 		filled := int(percent) * barWidth / 100
-		figures = fmt.Sprintf("%2d%% [%s%s] %s of %s", percent, strings.Repeat("#", filled), strings.Repeat(".", barWidth-filled), figures, size(float64(s.Total)))
+		figures = fmt.Sprintf("%2d%% [%s%s] %s of %s", percent, strings.Repeat("#", filled), strings.Repeat(".", barWidth-filled), figures, Size(float64(s.Total)))
 	}
 	if s.Rows > 0 {
 		figures += fmt.Sprintf(", %d rows", s.Rows)
 	}
 	if elapsed >= time.Second {
-		figures += ", " + size(float64(s.Bytes)/elapsed.Seconds()) + "/s"
+		figures += ", " + Size(float64(s.Bytes)/elapsed.Seconds()) + "/s"
 	}
 	name = shorten(name, max(width-len(figures)-1, width/4))
 	return shorten(name+" "+figures, width)
@@ -116,7 +116,8 @@ func shorten(s string, width int) string {
 	return s
 }
 
-func size(bytes float64) string {
+// Size prints a number of bytes with a decimal unit.
+func Size(bytes float64) string {
 	units := []string{"kB", "MB", "GB", "TB"}
 	for bytes /= 1000; bytes >= 1000 && len(units) > 1; bytes /= 1000 {
 		units = units[1:]

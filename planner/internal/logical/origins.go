@@ -26,7 +26,7 @@ func origins(n Node, commons map[CommonID][]Origin) []Origin {
 	case *Scan:
 		out := make([]Origin, len(n.Projection))
 		for i, c := range n.Projection {
-			if n.Files == nil {
+			if n.Files == nil && c >= 0 {
 				out[i] = Origin{n.Table, c}
 			}
 		}

@@ -16,15 +16,18 @@ const maxPrunedKeys = 256
 // pruneTablets drops the tablets that cannot hold a row for which the scan's
 // filter is true. At least one tablet is left.
 func pruneTablets(n *logical.Scan, tablets []catalog.Tablet, partitioning catalog.Partitioning) []catalog.Tablet {
-	if n.Filter == nil || len(tablets) < 2 || len(partitioning.Columns) == 0 {
+	if n.Filter == nil || len(tablets) < 2 {
 		return tablets
 	}
 	conds := logical.Conjuncts(n.Filter)
 	var keep func(*catalog.Tablet) bool
-	switch partitioning.Kind {
-	case catalog.Hash, catalog.Tenant:
+	switch id, named := namedTablet(n, conds); {
+	case named:
+		keep = func(t *catalog.Tablet) bool { return int64(t.ID) == id }
+	case len(partitioning.Columns) == 0:
+	case partitioning.Kind == catalog.Hash, partitioning.Kind == catalog.Tenant:
 		keep = bucketFilter(n, conds, partitioning)
-	case catalog.Range, catalog.TimeRange:
+	case partitioning.Kind == catalog.Range, partitioning.Kind == catalog.TimeRange:
 		keep = rangeFilter(n, conds, partitioning)
 	}
 	if keep == nil {
@@ -40,6 +43,20 @@ func pruneTablets(n *logical.Scan, tablets []catalog.Tablet, partitioning catalo
 		return tablets[:1]
 	}
 	return kept
+}
+
+// namedTablet returns the constant that a condition equates with the tablet column.
+func namedTablet(n *logical.Scan, conds []logical.Expr) (id int64, ok bool) {
+	for _, c := range conds {
+		if call, isCall := c.(*logical.Call); isCall && call.Func == "=" {
+			column, isColumn := call.Args[0].(*logical.Column)
+			if value, isLiteral := call.Args[1].(*logical.Literal); isColumn && isLiteral && n.Projection[column.Index] == logical.TabletColumn {
+				id, ok = value.Value.(int64)
+				return id, ok
+			}
+		}
+	}
+	return 0, false
 }
 
 // bucketFilter keeps the owners of the buckets that the partition columns'

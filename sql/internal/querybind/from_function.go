@@ -31,6 +31,9 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 	if call := fileCall(r); call != nil {
 		return b.fileFunction(r, call)
 	}
+	if call := storedRowsCall(r); call != nil {
+		return b.storedRows(r, call)
+	}
 	entry, err := b.functionEntry(r, &Scope{})
 	if err != nil {
 		return nil, err

@@ -1,0 +1,107 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"skein/internal/cli/backup"
+	"skein/internal/cli/client"
+)
+
+func newBackup() *cobra.Command {
+	var o backup.Options
+	cmd := &cobra.Command{
+		Use:   "backup DEST",
+		Short: "Copy a snapshot of a running cluster to a folder or to S3",
+		Long: "Copies the tables, views, sequences, users, grants and settings as of one moment, while the cluster keeps working.\n" +
+			"DEST is a folder on this machine or s3://bucket/prefix. Rows that DEST already has are not copied again, so the same\n" +
+			"command takes an incremental backup or resumes an interrupted one. It needs a superuser.",
+	}
+	cmd.Flags().IntVar(&o.Keep, "keep", 0, "afterwards delete all but the latest N backups in DEST; 0 keeps all")
+	return withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
+		switch {
+		case o.Keep < 0:
+			return errors.New("--keep may not be negative")
+		case o.Manifest != "":
+			return errors.New("--manifest needs --verify")
+		}
+		return backup.Run(ctx, o)
+	})
+}
+
+func newRestore() *cobra.Command {
+	var o backup.Options
+	var tables []string
+	cmd := &cobra.Command{
+		Use:   "restore SRC",
+		Short: "Restore a backup, or some of its tables, into a running cluster",
+		Long: "Checks the backup in SRC, a folder or s3://bucket/prefix, and loads it into a cluster of any size. The tables appear\n" +
+			"together, once all are complete. Nothing that exists is overwritten without --replace. It needs a superuser.",
+	}
+	f := cmd.Flags()
+	f.StringArrayVar(&tables, "table", nil, "restore only this table or view, name or schema.name; may be repeated")
+	f.StringVar(&o.Into, "into", "", "schema to restore the --table tables into, instead of their own")
+	f.BoolVar(&o.Replace, "replace", false, "overwrite existing tables, views, sequences, users and settings of the same names")
+	return withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
+		if o.Into != "" && len(tables) == 0 {
+			return errors.New("--into needs --table")
+		}
+		for _, name := range tables {
+			t, err := client.ParseTable(name)
+			if err != nil {
+				return err
+			}
+			o.Tables = append(o.Tables, t)
+		}
+		return backup.Restore(ctx, o)
+	})
+}
+
+// withBackupFlags adds what backup and restore share, and makes the command call run.
+func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Context, backup.Options) error) *cobra.Command {
+	var addr string
+	var verify, list bool
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.BoolVar(&verify, "verify", false, "only check a backup against its checksums; needs no server")
+	f.BoolVar(&list, "list", false, "only list the backups; needs no server")
+	f.StringVar(&o.Manifest, "manifest", "", "backup to read, as --list names it; empty for the latest")
+	f.IntVar(&o.Jobs, "jobs", min(runtime.GOMAXPROCS(0), 8), "files to copy at a time")
+	f.DurationVar(&o.Retry, "retry", 2*time.Minute, "how long to go on when the connection or the cluster fails")
+	f.BoolVarP(&o.Quiet, "quiet", "q", false, "show no progress")
+	f.StringVar(&o.S3.Endpoint, "s3-endpoint", os.Getenv("SKEIN_S3_ENDPOINT"), "URL of an S3-compatible store, empty for AWS")
+	f.StringVar(&o.S3.Region, "s3-region", os.Getenv("SKEIN_S3_REGION"), "region of the bucket; with --s3-endpoint, empty for us-east-1")
+	f.StringVar(&o.S3.URLStyle, "s3-url-style", os.Getenv("SKEIN_S3_URL_STYLE"), "path or virtual; empty for path with --s3-endpoint and virtual without")
+	f.StringVar(&o.S3.AccessKeyID, "s3-access-key-id", os.Getenv("SKEIN_S3_ACCESS_KEY_ID"), "id of the access key; set its secret as SKEIN_S3_SECRET_ACCESS_KEY")
+	addAddr(cmd, &addr)
+	cmd.MarkFlagsMutuallyExclusive("verify", "list")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case len(args) != 1 || args[0] == "":
+			return fmt.Errorf("name one folder or s3://bucket/prefix, as in: skein %s /backups/skein", cmd.Name())
+		case o.Jobs < 1:
+			return errors.New("--jobs must be at least 1")
+		}
+		o.Location, o.Release, o.Out, o.Status = args[0], version(), cmd.OutOrStdout(), cmd.ErrOrStderr()
+		o.S3.SecretAccessKey, o.S3.SessionToken = os.Getenv("SKEIN_S3_SECRET_ACCESS_KEY"), os.Getenv("SKEIN_S3_SESSION_TOKEN")
+		if verify {
+			return backup.Verify(cmd.Context(), *o)
+		}
+		if list {
+			return backup.List(cmd.Context(), *o)
+		}
+		access, err := accessOf(cmd)
+		if err != nil {
+			return err
+		}
+		o.Dial = func() (*client.Client, error) { return client.DialAs(addr, access) }
+		return run(cmd.Context(), *o)
+	}
+	return cmd
+}

@@ -1,0 +1,380 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+
+	"skein/e2e/internal/isolation"
+	"skein/internal/cli/client"
+	"skein/internal/files/s3test"
+	"skein/internal/testtier"
+)
+
+var writeBackupFixture = flag.Bool("backup.write-fixture", false, "write testdata/backup-format-1 anew")
+
+// richCatalog has one of everything that a backup holds.
+const richCatalog = `
+CREATE USER ann SUPERUSER PASSWORD 'a'; CREATE ROLE readers; CREATE USER "Bob's" PASSWORD 'b' IN ROLE readers; CREATE ROLE etl;
+REVOKE pg_all_access FROM PUBLIC; GRANT pg_read_server_files TO etl WITH ADMIN OPTION; REVOKE TEMPORARY ON DATABASE skein FROM PUBLIC;
+CALL skein.set_setting('rebalance_moves', '7');
+CREATE SCHEMA "Sales/x" AUTHORIZATION etl; CREATE SCHEMA empty; GRANT USAGE ON SCHEMA "Sales/x" TO readers, etl;
+CREATE SEQUENCE tickets AS integer START 100 INCREMENT -3 MINVALUE -50 MAXVALUE 100 CYCLE; SELECT nextval('tickets');
+CREATE TABLE kinds (b boolean, i2 smallint, f4 real, f8 float8, d decimal(12,2), wide decimal(38,9), s varchar(9), by bytea, day date, t time,
+	ts timestamp(9), tz timestamptz, iv interval, u uuid, j json, jb jsonb, list int[][], "select" text);
+INSERT INTO kinds VALUES (true, -1, 'NaN', '-0', 1.25, 1e20, 'ü''', '\x00ff', '0001-01-01', '23:59:59.999999', '2020-01-01 00:00:00.123456789',
+	'2020-01-01 00:00+05', '1 month -2 days 3 us', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', '{"b": 1,  "a": [ ]}', '{"b": 1.50}', '{{1,NULL},{3,4}}', '');
+INSERT INTO kinds DEFAULT VALUES; INSERT INTO kinds DEFAULT VALUES;
+CREATE TABLE structs AS SELECT ROW(1, 'x') AS r, ARRAY[ROW(2.5)] AS rs;
+CREATE TABLE nothing (a int);
+SET TIME ZONE 'Asia/Tokyo';
+CREATE TABLE "Sales/x"."Or""ders" (id bigint GENERATED ALWAYS AS IDENTITY (START WITH 10) CONSTRAINT pk PRIMARY KEY, n serial, gone int,
+	ticket int DEFAULT nextval('tickets'), code text UNIQUE, parent bigint REFERENCES "Sales/x"."Or""ders", price int CHECK (price > 0),
+	twice int GENERATED ALWAYS AS (2 * price) STORED) WITH (tablets = 3);
+RESET TIME ZONE;
+INSERT INTO "Sales/x"."Or""ders" (code, parent, price) SELECT 'c' || i, 10, i FROM generate_series(1, 20) i;
+ALTER TABLE "Sales/x"."Or""ders" DROP COLUMN gone; ALTER TABLE "Sales/x"."Or""ders" ADD COLUMN late text DEFAULT 'was missing';
+ALTER TABLE "Sales/x"."Or""ders" ADD CONSTRAINT small CHECK (price < 5) NOT VALID; ALTER TABLE "Sales/x"."Or""ders" OWNER TO etl;
+CREATE TABLE lines (k text, o bigint REFERENCES "Sales/x"."Or""ders" ON DELETE CASCADE) PARTITION BY RANGE (k) WITH (splits = 'm', auto_split = false);
+INSERT INTO lines VALUES ('a', 11), ('z', 12), ('z', 12); CREATE INDEX by_order ON lines (o);
+CREATE VIEW v (n) AS SELECT count(*) FROM lines; CREATE MATERIALIZED VIEW m AS SELECT * FROM v; CREATE VIEW a AS SELECT * FROM m;
+CREATE MATERIALIZED VIEW unfilled AS SELECT 1 AS one WITH NO DATA; ALTER TABLE lines RENAME TO items;
+COMMENT ON TABLE items IS 'it''s'; COMMENT ON COLUMN items.k IS 'key'; COMMENT ON VIEW v IS 'view'; COMMENT ON SCHEMA empty IS 'schema';
+COMMENT ON SEQUENCE tickets IS 'sequence'; COMMENT ON CONSTRAINT small ON "Sales/x"."Or""ders" IS 'check';
+GRANT SELECT ON items TO readers WITH GRANT OPTION; GRANT SELECT ON items TO etl GRANTED BY readers; GRANT SELECT ON v TO PUBLIC; GRANT USAGE ON tickets TO etl;
+ALTER DEFAULT PRIVILEGES FOR ROLE etl IN SCHEMA "Sales/x" GRANT SELECT ON TABLES TO readers;
+CREATE TEMPORARY TABLE scratch AS SELECT 1 AS a`
+
+// contents prints the definitions and the rows of a cluster.
+func contents(t *testing.T, c *client.Client) string {
+	t.Helper()
+	statements := []string{
+		"SELECT table_schema, table_name, regexp_replace(ddl, 'replicas = .', '') FROM skein.tables WHERE table_schema NOT LIKE 'pg_temp%'",
+		"SELECT * FROM skein.grants WHERE coalesce(object_schema, '') NOT LIKE 'pg_temp%'", "SELECT * FROM skein.default_privileges", "SHOW ROLES", "SHOW SCHEMAS",
+		"SELECT * FROM pg_sequences", "SELECT * FROM pg_views", "SELECT * FROM pg_matviews", "SELECT description FROM pg_description", "SELECT * FROM skein.settings",
+		"SELECT * FROM kinds", "SELECT * FROM structs", `SELECT * FROM "Sales/x"."Or""ders"`, "SELECT * FROM items", "SELECT * FROM a",
+	}
+	var all []string
+	for _, statement := range statements {
+		rows, err := query(testContext(t), c, statement)
+		if err != nil {
+			t.Fatalf("%s: %v", statement, err)
+		}
+		slices.Sort(rows)
+		all = append(all, rows...)
+	}
+	return strings.Join(all, "\n")
+}
+
+func expectContents(t *testing.T, c *client.Client, want string) {
+	t.Helper()
+	got, wanted := strings.Split(contents(t, c), "\n"), strings.Split(want, "\n")
+	if !slices.Equal(got, wanted) {
+		t.Errorf("has %q\nlacks %q", slices.DeleteFunc(slices.Clone(got), func(l string) bool { return slices.Contains(wanted, l) }),
+			slices.DeleteFunc(slices.Clone(wanted), func(l string) bool { return slices.Contains(got, l) }))
+	}
+}
+
+// succeeds runs a command whose output must have a text.
+func succeeds(t *testing.T, want string, args ...string) {
+	t.Helper()
+	if stdout, stderr, code := command(t, "", args...); code != 0 || !strings.Contains(stdout+stderr, want) {
+		t.Fatalf("skein %q exits with %d, want %q:\n%s%s", args, code, want, stdout, stderr)
+	}
+}
+
+// failsWith runs a command that must fail with a text.
+func failsWith(t *testing.T, want string, args ...string) {
+	t.Helper()
+	if stdout, stderr, code := command(t, "", args...); code != 1 || !strings.Contains(stderr, want) {
+		t.Errorf("skein %q exits with %d, want a failure with %q:\n%s%s", args, code, want, stdout, stderr)
+	}
+}
+
+func glob(t *testing.T, pattern ...string) []string {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(pattern...))
+	noError(t, err)
+	return names
+}
+
+func TestBackupRestoresEverything(t *testing.T) {
+	t.Parallel()
+	from, to, folder := startDev(t, ":memory:"), startDev(t, ":memory:"), filepath.Join(t.TempDir(), "new [1]")
+	source, target := dial(t, from.flight), dial(t, to.flight)
+	mustExec(t, source, "SET application_name = 'test'")
+	mustExec(t, source, richCatalog)
+	want := contents(t, source)
+	succeeds(t, "5 tables, 27 rows", "backup", folder, "--addr", from.flight)
+	if *writeBackupFixture {
+		noError(t, os.CopyFS("testdata/backup-format-1", os.DirFS(folder)))
+	}
+	if series, err := scrape(testContext(t), from.http); err != nil || !strings.Contains(fmt.Sprint(series), "skein_cluster_last_backup_age_seconds") {
+		t.Errorf("the backup has no metric: %v", err)
+	}
+	succeeds(t, "5 tables, 27 rows", "restore", folder, "--addr", to.flight)
+	expectContents(t, target, want)
+
+	mustExec(t, target, `DELETE FROM items; SELECT nextval('tickets'); INSERT INTO "Sales/x"."Or""ders" (price) VALUES (1); CREATE VIEW mine AS SELECT * FROM kinds`)
+	expectRows(t, target, `SELECT id, n, twice FROM "Sales/x"."Or""ders" WHERE code IS NULL`, "30,21,2")
+	failsWith(t, "already has public.kinds", "restore", folder, "--addr", to.flight)
+	failsWith(t, "is used by public.mine", "restore", folder, "--addr", to.flight, "--replace")
+	failsWith(t, "no table or view public.item", "restore", folder, "--addr", to.flight, "--table", "item")
+	expectRows(t, target, "SELECT count(*) FROM items", "0")
+	succeeds(t, "is left out", "restore", folder, "--addr", to.flight, "--table", "items", "--table", "v", "--into", "beside")
+	expectRows(t, target, "SELECT * FROM beside.v", "3")
+	succeeds(t, "1 table", "restore", folder, "--addr", to.flight, "--table", `"Sales/x"."Or""ders"`, "--into", "beside")
+	mustExec(t, target, `INSERT INTO beside."Or""ders" (price) VALUES (1); DROP SCHEMA beside CASCADE; DROP VIEW mine`)
+	succeeds(t, "5 tables", "restore", folder, "--addr", to.flight, "--replace")
+	expectContents(t, target, want)
+	mustExec(t, target, "DROP TABLE items CASCADE")
+	succeeds(t, "1 table", "restore", folder, "--addr", to.flight, "--table", "a", "--table", "m", "--table", "v", "--table", "items")
+	expectContents(t, target, want)
+	failsWith(t, "another cluster", "backup", folder, "--addr", to.flight)
+
+	// A backup of format 1 restores in every later release.
+	old := startDev(t, ":memory:")
+	succeeds(t, "5 tables, 27 rows", "restore", "testdata/backup-format-1", "--addr", old.flight)
+	expectContents(t, dial(t, old.flight), want)
+}
+
+func TestBackupNeedsASuperuser(t *testing.T) {
+	g, folder := startGuarded(t), t.TempDir()
+	as := func(user string) []string {
+		return []string{folder, "--addr", g.server.flight, "--user", user, "--password-file", passwordFile(t, user[:1])}
+	}
+	failsWith(t, "42501", append([]string{"backup"}, as("bob")...)...)
+	refused(t, g.bob, "SELECT * FROM skein.stored_rows(1)", "42501")
+	succeeds(t, "50 rows", append([]string{"backup"}, as("ann")...)...)
+	mustExec(t, g.ann, "DROP USER bob")
+	succeeds(t, "50 rows", append([]string{"restore", "--replace"}, as("ann")...)...)
+	mustExec(t, dialAs(t, g.server.flight, client.Access{User: "bob", Password: "b"}), "SELECT 1")
+	expectRows(t, g.ann, "SELECT tableowner FROM pg_tables", "ann")
+}
+
+func TestLaterBackupsCopyWhatChanged(t *testing.T) {
+	t.Parallel()
+	s, folder := startDev(t, ":memory:"), t.TempDir()
+	c := dial(t, s.flight)
+	backup := func(want string, flags ...string) {
+		t.Helper()
+		succeeds(t, want, append([]string{"backup", folder, "--addr", s.flight}, flags...)...)
+	}
+	mustExec(t, c, "CREATE TABLE t AS SELECT i, 0 AS v FROM generate_series(1, 1100000) i")
+	backup("in 3 files; copied 3 files")
+	mustExec(t, c, "VACUUM t; ALTER TABLE t RENAME TO u")
+	backup("copied 0 files")
+	mustExec(t, c, "INSERT INTO u VALUES (0, 0)")
+	backup("copied 1 file")
+	mustExec(t, c, "UPDATE u SET v = 1 WHERE i = 7")
+	backup("copied 2 files") // where the row was, and where it is
+	first := filepath.Base(glob(t, folder, "manifest-*")[0])
+	succeeds(t, first, "restore", folder, "--list")
+	succeeds(t, "1100000 rows", "restore", folder, "--addr", s.flight, "--manifest", first)
+	succeeds(t, "1100001 rows", "restore", folder, "--addr", s.flight, "--table", "u", "--into", "r")
+	expectRows(t, c, "SELECT count(*), sum(i), sum(v) FROM t UNION ALL SELECT count(*), sum(i), sum(v) FROM r.u ORDER BY 1", "1100000,605000550000,0", "1100001,605000550000,1")
+
+	mustExec(t, c, "DROP TABLE t, r.u; ALTER TABLE u RENAME COLUMN v TO w")
+	noError(t, os.WriteFile(filepath.Join(folder, "data", "public.t", "notes.txt"), nil, 0o600))
+	backup("copied 3 files", "--keep", "1")
+	files := glob(t, folder, "data", "*", "*.arrow*")
+	if len(files) != 3 || len(glob(t, folder, "manifest-*")) != 1 || len(glob(t, folder, "data", "*", "notes.txt")) != 1 {
+		t.Errorf("--keep 1 leaves %q", glob(t, folder, "*", "*", "*"))
+	}
+	file, err := os.Open(files[0])
+	noError(t, err)
+	defer file.Close()
+	if r, err := ipc.NewFileReader(file); err != nil || r.Schema().Field(1).Name != "w" || r.NumRecords() == 0 {
+		t.Errorf("Arrow cannot read %s: %v", files[0], err)
+	}
+}
+
+func TestDamagedBackupsAreRefused(t *testing.T) {
+	t.Parallel()
+	s, folder := startDev(t, ":memory:"), t.TempDir()
+	c := dial(t, s.flight)
+	failsWith(t, "no complete backup", "restore", folder, "--addr", s.flight)
+	mustExec(t, c, "CREATE TABLE t AS SELECT i FROM generate_series(1, 1000) i")
+	succeeds(t, "1000 rows", "backup", folder, "--addr", s.flight)
+	mustExec(t, c, "DELETE FROM t WHERE i > 1")
+	data, manifest := glob(t, folder, "data", "*", "*")[0], glob(t, folder, "manifest-*")[0]
+	for _, path := range []string{data, manifest} {
+		intact, err := os.ReadFile(path)
+		noError(t, err)
+		flipped := slices.Clone(intact)
+		flipped[len(flipped)/2] ^= 1
+		for _, damaged := range [][]byte{flipped, intact[:len(intact)-1], append(slices.Clone(intact), ' '), {}} {
+			noError(t, os.WriteFile(path, damaged, 0o600))
+			failsWith(t, path, "backup", folder, "--verify")
+			failsWith(t, path, "restore", folder, "--addr", s.flight, "--replace")
+		}
+		if path == manifest {
+			noError(t, os.WriteFile(path, []byte(strings.Replace(string(intact), `"format": 1`, `"format": 99`, 1)), 0o600))
+			failsWith(t, "it has format 99", "restore", folder, "--verify")
+		}
+		noError(t, os.WriteFile(path, intact, 0o600))
+	}
+	succeeds(t, "is intact", "backup", folder, "--verify")
+	noError(t, os.Remove(data))
+	failsWith(t, data+" is missing", "restore", folder, "--addr", s.flight, "--replace")
+	expectRows(t, c, "SELECT count(*) FROM t", "1")
+}
+
+func useS3(t *testing.T) *s3test.Server {
+	s3 := s3test.Start(t)
+	for _, variable := range s3.Env() {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+	return s3
+}
+
+func uploadsRows(r *http.Request) bool {
+	return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, ".arrow")
+}
+
+func TestInterruptedBackupsResume(t *testing.T) {
+	s3, s, place := useS3(t), startDev(t, ":memory:"), "s3://"+s3test.Bucket+"/backups"
+	c := dial(t, s.flight)
+	mustExec(t, c, "CREATE TABLE t (i INT PRIMARY KEY) WITH (tablets = 5); INSERT INTO t SELECT generate_series(1, 100)")
+	// interrupt kills the command at the nth request that passes a test.
+	interrupt := func(n int64, counts func(*http.Request) bool, args ...string) {
+		cmd, started := exec.Command(binary, append(args, place, "--addr", s.flight, "--jobs", "1")...), make(chan struct{})
+		var seen atomic.Int64
+		s3.Inject(func(r *http.Request) s3test.Fault {
+			if <-started; !counts(r) || seen.Add(1) < n {
+				return s3test.Fault{}
+			}
+			_ = cmd.Process.Kill() // It may have ended.
+			return s3test.Fault{Status: http.StatusForbidden}
+		})
+		noError(t, cmd.Start())
+		close(started)
+		if cmd.Wait() == nil {
+			t.Fatal("the command was not interrupted")
+		}
+		s3.Inject(nil)
+	}
+	interrupt(4, uploadsRows, "backup")
+	failsWith(t, "no complete backup", "restore", place, "--verify")
+	succeeds(t, "in 5 files; copied 2 files", "backup", place, "--addr", s.flight)
+	if keys := s3.Keys(); len(keys) != 6 {
+		t.Errorf("the bucket has %q", keys)
+	}
+	mustExec(t, c, "DELETE FROM t WHERE i > 1")
+	downloads := func(r *http.Request) bool { return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".arrow") }
+	interrupt(5+3, downloads, "restore", "--replace") // It checks five files first.
+	expectRows(t, c, "SELECT count(*) FROM t", "1")
+	succeeds(t, "100 rows", "restore", place, "--addr", s.flight, "--replace")
+	expectRows(t, c, "SELECT count(*), sum(i) FROM t", "100,5050")
+	expectRows(t, c, "SHOW SCHEMAS", "public")
+}
+
+// Each fault happens while the backup uploads a file, and transfers commit before it goes on.
+func TestBackupUnderFaultsKeepsTheBanksSum(t *testing.T) {
+	testtier.Long(t)
+	s3, f, place := useS3(t), startFleet(t, 2), "s3://"+s3test.Bucket+"/bank"
+	f.awaitAll()
+	c, bank := dial(t, f.flights[1]), &bankWorkload{}
+	awaitNodes(t, c, fleetWorkers)
+	bank.create(t, c)
+	load := startTxnLoad(f, bank, 3, 1, nil)
+	load.awaitCommits(t, 5)
+	split := func() {
+		tablets, err := query(testContext(t), c, "SELECT min(tablet_id) FROM skein.tablets WHERE table_name LIKE '%accounts' GROUP BY table_name UNION SELECT max(tablet_id) FROM skein.tablets WHERE table_name LIKE '%accounts' GROUP BY table_name")
+		noError(t, err)
+		for _, id := range tablets {
+			mustExec(t, c, "CALL skein.split_tablet("+id+")")
+		}
+	}
+	restartWorker := func(i int) func() {
+		return func() {
+			f.workers[i].kill()
+			load.awaitCommits(t, 1)
+			f.startWorker(i)
+			f.awaitWorker(i)
+		}
+	}
+	faults := []func(){
+		restartWorker(0),
+		func() { f.gateways[0].kill(); f.startGateway(0); f.awaitGateway(0) },
+		func() {}, split, restartWorker(1), func() {},
+	}
+	uploading, resume := make(chan struct{}), make(chan struct{})
+	s3.Inject(func(r *http.Request) s3test.Fault {
+		if uploadsRows(r) {
+			select {
+			case uploading <- struct{}{}:
+				<-resume
+			case <-resume: // closed after the last fault
+			}
+		}
+		return s3test.Fault{}
+	})
+	bank.mu.Lock()
+	before := slices.DeleteFunc(slices.Clone(bank.transfers), func(x isolation.Transfer) bool { return x.Outcome != isolation.Committed })
+	bank.mu.Unlock()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() {
+		out, err := exec.CommandContext(ctx, binary, "backup", place, "--addr", f.flights[0], "--jobs", "1").CombinedOutput()
+		if err == nil && !strings.Contains(string(out), "new snapshot") {
+			err = errors.New("it has not noticed the loss of its gateway")
+		}
+		if err != nil {
+			err = fmt.Errorf("%w: %s", err, out)
+		}
+		ended <- err
+	}()
+	func() {
+		defer close(resume)
+		for i, fault := range faults {
+			select {
+			case <-uploading:
+			case err := <-ended:
+				t.Fatalf("the backup ended before fault %d: %v", i, err)
+			}
+			fault()
+			load.awaitCommits(t, 2)
+			resume <- struct{}{}
+		}
+	}()
+	noError(t, <-ended)
+	load.stop()
+
+	single := startDev(t, ":memory:")
+	succeeds(t, "3 tables", "restore", place, "--addr", single.flight)
+	restored := dial(t, single.flight)
+	ledger, err := query(testContext(t), restored, "SELECT id FROM ledger")
+	noError(t, err)
+	want := slices.Repeat([]int{chaosBank.Opening}, chaosBank.Accounts)
+	for _, x := range bank.transfers {
+		if slices.Contains(ledger, fmt.Sprint(x.ID)) {
+			want[x.From], want[x.To] = want[x.From]-x.Amount, want[x.To]+x.Amount
+		} else if slices.Contains(before, x) {
+			t.Errorf("transfer %d had committed before the backup, and is not in it", x.ID)
+		}
+	}
+	balances := strings.Fields(strings.Trim(fmt.Sprint(want), "[]"))
+	const all = "SELECT balance FROM (SELECT * FROM keyed_accounts UNION ALL SELECT * FROM keyless_accounts) a ORDER BY id"
+	expectRows(t, restored, all, balances...)
+
+	// The backup of one process restores into the cluster, with three replicas.
+	folder := t.TempDir()
+	succeeds(t, "3 tables", "backup", folder, "--addr", single.flight)
+	succeeds(t, "3 tables", "restore", folder, "--addr", f.flights[1], "--replace")
+	expectRows(t, c, all, balances...)
+	expectRows(t, c, "SELECT DISTINCT replicas FROM skein.tables", "3")
+}

@@ -1,0 +1,58 @@
+package statement
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/audit"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/txn"
+	"skein/sqlstate"
+)
+
+// DumpCatalog returns the definitions, users and settings of the cluster to a superuser. In a
+// transaction, they are those of its snapshot. The result has no keys and no temporary objects.
+func (e *Executor) DumpCatalog(ctx context.Context) (dump *consensus.MetaSnapshot, err error) {
+	id, text := cluster.NewID(), "DUMP CATALOG"
+	err = e.Track(ctx, id, "call", text, new(int64), func(ctx context.Context) error {
+		if err := e.requireSuperuser(ctx, "back up or restore the cluster"); err != nil {
+			return err
+		}
+		dump, err = e.dumpCatalog(ctx)
+		return err
+	})
+	e.record(ctx, audit.Call, id, text, err)
+	return dump, err
+}
+
+func (e *Executor) dumpCatalog(ctx context.Context) (*consensus.MetaSnapshot, error) {
+	if err := e.cluster.Refresh(ctx, false); err != nil {
+		return nil, err
+	}
+	now := e.cluster.Current().Meta
+	if t := txn.From(ctx); t != nil {
+		// The metadata is read again after the snapshot. No sequence is then behind a row.
+		before := t.SnapshotCatalog()
+		if err := e.cluster.Refresh(ctx, false); err != nil {
+			return nil, err
+		}
+		now = e.cluster.Current().Meta
+		if !slices.EqualFunc(lasting(before.Tables), lasting(now.Tables), func(a, b *catalog.Table) bool { return a.ID == b.ID && a.Version == b.Version }) {
+			return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was defined while the snapshot was taken").WithHint("Roll back, and run the transaction again.")
+		}
+	}
+	dump := &consensus.MetaSnapshot{
+		Version: now.Version, ClusterID: now.ClusterID, Tables: lasting(now.Tables), Views: lasting(now.Views), Schemas: now.Schemas,
+		Comments: now.Comments, Settings: now.Settings, Users: now.Users, Policy: now.Policy, Nodes: now.InUse(),
+		Sequences: slices.DeleteFunc(slices.Clone(now.Sequences), func(q *consensus.SequenceState) bool {
+			return q.Temporary != nil || q.OwnerTable != 0 && !slices.ContainsFunc(now.Tables, func(t *catalog.Table) bool { return t.ID == q.OwnerTable })
+		}),
+	}
+	return dump, nil
+}
+
+func lasting(relations []*catalog.Table) []*catalog.Table {
+	return slices.DeleteFunc(slices.Clone(relations), func(t *catalog.Table) bool { return t.Temporary != nil })
+}

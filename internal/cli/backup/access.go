@@ -1,0 +1,217 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/internal/privilege"
+)
+
+func roleIdent(role string) string {
+	if role == privilege.Public {
+		return "PUBLIC"
+	}
+	return ident(privilege.Shown(role))
+}
+
+// hasRole reports whether the cluster has a role once addRoles has run.
+func (r *restore) hasRole(role string) bool {
+	_, exists := r.target.User(role)
+	_, restored := r.source.User(role)
+	return exists || restored && len(r.Tables) == 0 || role == privilege.System || role == privilege.Public || privilege.IsPredefined(role)
+}
+
+func (r *restore) currentUser(ctx context.Context) (string, error) {
+	result, err := r.client.Run(ctx, "SELECT current_user")
+	if err != nil {
+		return "", err
+	}
+	defer result.Close()
+	batch, err := result.Next()
+	if batch == nil {
+		return "", fmt.Errorf("asking for the current user: %w", err)
+	}
+	return strings.Clone(batch.Column(0).ValueStr(0)), nil
+}
+
+// addRoles creates the users and roles of a whole restore. It never changes the user who runs it.
+func (r *restore) addRoles(ctx context.Context, s *script) error {
+	if len(r.Tables) > 0 {
+		return nil
+	}
+	me, err := r.currentUser(ctx)
+	if err != nil {
+		return err
+	}
+	// A cluster needs a superuser who can log in before it takes other users.
+	var admins, others script
+	for _, u := range r.source.Users {
+		verb, options, to := "CREATE", "LOGIN NOSUPERUSER", &others
+		if existing, exists := r.target.User(u.Name); exists && (!r.Replace || u.Name == me) {
+			if existing.PasswordHash != u.PasswordHash || existing.Superuser != u.Superuser || existing.NoLogin != u.NoLogin {
+				r.note("role %q exists, and keeps its password and attributes", u.Name)
+			}
+			continue
+		} else if exists {
+			verb = "ALTER"
+		}
+		if u.NoLogin {
+			options = "NO" + options
+		}
+		if u.Superuser {
+			options = strings.Replace(options, "NOSUPERUSER", "SUPERUSER", 1)
+		}
+		if u.Superuser && u.CanLogIn() {
+			to = &admins
+		}
+		password := "NULL"
+		if u.PasswordHash != "" {
+			password = literal(u.PasswordHash)
+		}
+		to.add("%s ROLE %s %s PASSWORD %s", verb, ident(u.Name), options, password)
+	}
+	*s = slices.Concat(*s, admins, others)
+	return nil
+}
+
+// addSchemas creates the schemas that the target lacks. The owners and grants of the others
+// change only if the target adopts the backup.
+func (r *restore) addSchemas(s *script) {
+	names := r.schemas()
+	for _, v := range r.views {
+		names = append(names, v.Schema)
+	}
+	if len(r.Tables) == 0 {
+		names = append(names, catalog.DefaultSchema)
+		for _, schema := range r.source.Schemas {
+			names = append(names, schema.Name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		exists := r.target.HasSchema(name)
+		if !exists {
+			s.add("CREATE SCHEMA %s", ident(name))
+		}
+		if (!exists || r.adopts) && r.source.HasSchema(name) {
+			s.comment(r.source.Comments[name], "SCHEMA %s", ident(name))
+			r.addACL(s, privilege.Schema, ident(name), catalog.QuoteIdent(name), r.target.SchemaACL(name), r.source.SchemaACL(name))
+		}
+	}
+}
+
+// addACL gives an object the owner and the grants that it had. Existing is its ACL now, or nil
+// for a new object. Shown names it in notes.
+func (r *restore) addACL(s *script, kind privilege.Kind, name, shown string, existing, acl *privilege.ACL) {
+	owner, object := acl.OwnerName(), string(kind)+" "+name
+	if r.hasRole(owner) {
+		s.add("ALTER %s OWNER TO %s", object, roleIdent(owner))
+	} else {
+		r.note("%s %s belongs to the restoring user, because the cluster has no role %q", kind, shown, owner)
+	}
+	for _, g := range existing.Entries(kind) {
+		if g.Grantee != existing.OwnerName() {
+			s.add("REVOKE ALL ON %s FROM %s CASCADE", object, roleIdent(g.Grantee))
+		}
+	}
+	// A grant follows those that give its grantor the option.
+	own, options := privilege.Set(0), map[string]privilege.Set{owner: kind.All()}
+	pending := slices.Clone(acl.Entries(kind))
+	for before := 0; before != len(pending); {
+		before = len(pending)
+		pending = slices.DeleteFunc(pending, func(g privilege.Grant) bool {
+			if g.Grantee == owner && g.Grantor == owner {
+				own = g.Privileges
+				return true
+			}
+			if g.Privileges&^options[g.Grantor] != 0 || !r.hasRole(g.Grantee) {
+				return false
+			}
+			by := ""
+			if options[g.Grantee] |= g.Options; g.Grantor != owner {
+				by = " GRANTED BY " + roleIdent(g.Grantor)
+			}
+			addGrant(s, "", object, g, by)
+			return true
+		})
+	}
+	for _, g := range pending {
+		r.note("the grant of %s on %s %s to %q is left out, because a role is missing", g.Privileges, kind, shown, g.Grantee)
+	}
+	if lacks := kind.All() &^ own; lacks != 0 && r.hasRole(owner) {
+		s.add("REVOKE %s ON %s FROM %s", lacks, object, roleIdent(owner))
+	}
+}
+
+func addGrant(s *script, prefix, object string, g privilege.Grant, suffix string) {
+	if plain := g.Privileges &^ g.Options; plain != 0 {
+		s.add("%sGRANT %s ON %s TO %s%s", prefix, plain, object, roleIdent(g.Grantee), suffix)
+	}
+	if g.Options != 0 {
+		s.add("%sGRANT %s ON %s TO %s WITH GRANT OPTION%s", prefix, g.Options, object, roleIdent(g.Grantee), suffix)
+	}
+}
+
+// clusterWide restores memberships, default privileges, the database's grants and the settings.
+// Unless the target adopts the backup, only those of new roles are restored.
+func (r *restore) clusterWide() (scripts []script) {
+	from, to := r.source.Policy.OrInitial(), r.target.Policy.OrInitial()
+	isOpen := func(c *consensus.MetaSnapshot) bool { return c.AccessOf(privilege.Nobody).Is(privilege.AllAccess) }
+	if !r.adopts && isOpen(r.target) && !isOpen(r.source) {
+		r.note("every user can read and change the restored tables until you run REVOKE pg_all_access FROM PUBLIC")
+	}
+	if len(r.Tables) > 0 {
+		return nil
+	}
+	applies := func(role string) bool {
+		_, restored := r.source.User(role)
+		_, existed := r.target.User(role)
+		return r.adopts || restored && !existed
+	}
+	var s script
+	for _, m := range from.Members {
+		if m.Member == privilege.Public && m.Role == privilege.AllAccess && !isOpen(r.target) {
+			r.note("PUBLIC had pg_all_access in the backup, and does not get it back")
+		} else if applies(m.Member) {
+			s.add("GRANT %s TO %s%s", ident(m.Role), roleIdent(m.Member), map[bool]string{true: " WITH ADMIN OPTION"}[m.Admin])
+		}
+	}
+	for _, d := range from.Defaults {
+		prefix := "ALTER DEFAULT PRIVILEGES FOR ROLE " + roleIdent(d.Grantor) + " "
+		if d.Schema != "" {
+			prefix += "IN SCHEMA " + ident(d.Schema) + " "
+		}
+		if applies(d.Grantor) {
+			addGrant(&s, prefix, string(d.Kind)+"s", d.Grant, "")
+		}
+	}
+	if r.adopts {
+		r.addACL(&s, privilege.Database, "skein", "skein", to.Database, from.Database)
+		s.comment(r.source.Comments[""], "DATABASE skein")
+	} else {
+		r.note("the cluster has other tables, so it keeps its settings and the grants on its database and schemas")
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.source.Settings)) {
+		if set, ok := r.target.Settings[name]; r.adopts && (!ok || r.Replace) {
+			s.add("CALL skein.set_setting(%s, %s)", literal(name), literal(r.source.Settings[name]))
+		} else if r.adopts && set != r.source.Settings[name] {
+			r.note("setting %s stays %s; the backup has %s", name, set, r.source.Settings[name])
+		}
+	}
+	for _, statement := range s {
+		scripts = append(scripts, script{statement})
+	}
+	return scripts
+}
+
+// addClosing ends open access before any row arrives, if the backup's cluster had ended it.
+func (r *restore) addClosing(s *script) {
+	if r.adopts && !r.source.AccessOf(privilege.Nobody).Is(privilege.AllAccess) {
+		s.add("REVOKE %s FROM PUBLIC", privilege.AllAccess)
+	}
+}

@@ -1,0 +1,236 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+)
+
+func ident(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+func qualified(schema, name string) string { return ident(schema) + "." + ident(name) }
+
+func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+
+func (s *script) comment(text, format string, args ...any) {
+	if text != "" {
+		s.add("COMMENT ON %s IS %s", fmt.Sprintf(format, args...), literal(text))
+	}
+}
+
+// inZone adds a statement whose expressions are evaluated in a time zone; "" is UTC.
+func (s *script) inZone(zone, statement string) {
+	if zone == "" {
+		*s = append(*s, statement)
+	} else {
+		*s = append(*s, "SET TIME ZONE "+literal(zone), statement, "RESET TIME ZONE")
+	}
+}
+
+func sequenceOptions(o catalog.SequenceOptions) string {
+	cycle := "NO CYCLE"
+	if o.Cycle {
+		cycle = "CYCLE"
+	}
+	return fmt.Sprintf("START WITH %d INCREMENT BY %d MINVALUE %d MAXVALUE %d CACHE %d %s", o.Start, o.Increment, o.Min, o.Max, o.Cache, cycle)
+}
+
+func (r *restore) stagedName(t *catalog.Table) string { return qualified(r.staging(t.Schema), t.Name) }
+
+// staged returns a selected table under its staging name, and nil for any other.
+func (r *restore) staged(id catalog.TableID) *catalog.Table {
+	if r.placed[id] == nil {
+		return nil
+	}
+	t := *r.placed[id]
+	t.Schema = r.staging(t.Schema)
+	return &t
+}
+
+// stays reports whether the target has a sequence of that name which outlives the replaced tables.
+func (r *restore) stays(q *consensus.SequenceState) bool {
+	existing := r.target.SequenceNamed(r.sequenceSchema(q), q.Name)
+	return existing != nil && r.placed[q.OwnerTable] == nil && !slices.ContainsFunc(r.old, func(t *catalog.Table) bool { return t.ID == existing.OwnerTable })
+}
+
+// stagedSequence returns a sequence under the name that staged tables know it by.
+func (r *restore) stagedSequence(q *consensus.SequenceState) *catalog.Sequence {
+	staged := q.Sequence
+	if staged.Schema = r.sequenceSchema(q); !r.stays(q) {
+		staged.Schema = r.staging(staged.Schema)
+	}
+	return &staged
+}
+
+// owningColumn returns the selected table and the column that own a sequence, or nil.
+func (r *restore) owningColumn(q *consensus.SequenceState) (*catalog.Table, *catalog.Column) {
+	t := r.placed[q.OwnerTable]
+	if t == nil {
+		return nil, nil
+	}
+	return t, &t.Columns[t.ColumnByID(q.OwnerColumn)]
+}
+
+func (r *restore) isIdentity(q *consensus.SequenceState) bool {
+	_, c := r.owningColumn(q)
+	return c != nil && c.Identity != "" && c.Default == q.NextValue()
+}
+
+// addTables creates the staged sequences and tables. Constraints other than the primary key
+// come after the rows.
+func (r *restore) addTables(s *script) {
+	var renames []string
+	for _, q := range r.sequences {
+		staged := r.stagedSequence(q)
+		renames = append(renames, q.Reference(), staged.Reference())
+		if !r.stays(q) && !r.isIdentity(q) {
+			s.add("CREATE SEQUENCE %s AS %s %s", qualified(staged.Schema, q.Name), q.TypeName(), sequenceOptions(q.SequenceOptions))
+		}
+	}
+	rename := strings.NewReplacer(renames...)
+	for _, placed := range r.tables {
+		t, zone := r.staged(placed.ID), ""
+		t.Columns, t.Checks, t.Indexes, t.ForeignKeys = slices.Clone(t.Columns), nil, nil, nil
+		for i := range t.Columns {
+			c := &t.Columns[i]
+			c.Default, c.Identity, c.Sequence = rename.Replace(c.DeclaredDefault()), "", nil
+			if zone = cmp.Or(zone, c.Zone); c.Zone != "" && c.Zone != zone {
+				r.note("generated column %q of table %s is computed in time zone %s instead of %s", c.Name, placed.QualifiedName(), zone, c.Zone)
+			}
+		}
+		// A small cluster had no choice of replicas, and a small target has none.
+		if len(r.source.Nodes) < 3 || t.Replicas > len(r.target.Nodes) {
+			t.Replicas = 0
+		}
+		s.inZone(zone, bind.FormatCreateTable(t))
+	}
+}
+
+// addConstraints completes the staged tables and sequences.
+func (r *restore) addConstraints(s *script) {
+	for _, t := range r.tables {
+		name := r.stagedName(t)
+		for _, check := range t.Checks {
+			s.inZone(check.Zone, fmt.Sprintf("ALTER TABLE %s ADD CONSTRAINT %s %s", name, ident(check.Name), bind.FormatCheck(check)))
+			s.comment(check.Comment, "CONSTRAINT %s ON %s", ident(check.Name), name)
+		}
+		for _, x := range t.Indexes {
+			r.addIndex(s, t, x)
+		}
+		s.comment(t.KeyComment, "CONSTRAINT %s ON %s", ident(t.PrimaryKeyName()), name)
+		r.addRelationProperties(s, t, name)
+	}
+	for _, t := range r.tables {
+		for _, key := range t.ForeignKeys {
+			if parent := r.staged(cmp.Or(key.Parent, t.ID)); parent != nil {
+				addForeignKey(s, catalog.Reference{Key: key, Child: r.staged(t.ID), Parent: parent})
+			}
+		}
+	}
+	for _, q := range r.sequences {
+		if r.stays(q) {
+			continue
+		}
+		name := qualified(r.stagedSequence(q).Schema, q.Name)
+		if t, c := r.owningColumn(q); r.isIdentity(q) {
+			s.add("ALTER TABLE %s ALTER COLUMN %s ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s %s)",
+				r.stagedName(t), ident(c.Name), c.Identity, ident(q.Name), sequenceOptions(q.SequenceOptions))
+		} else if t != nil {
+			s.add("ALTER SEQUENCE %s OWNED BY %s.%s", name, r.stagedName(t), ident(c.Name))
+		}
+		r.addSequenceProperties(s, q, name, nil)
+	}
+}
+
+func (r *restore) addIndex(s *script, t *catalog.Table, x catalog.Index) {
+	var columns []string
+	for _, at := range t.Ordinals(x.Columns) {
+		columns = append(columns, ident(t.Columns[at].Name))
+	}
+	name, list := r.stagedName(t), strings.Join(columns, ", ")
+	switch {
+	case x.NotValid:
+		r.note("unique index %q of table %s was still being built, and is left out", x.Name, t.QualifiedName())
+		return
+	case x.Constraint:
+		s.add("ALTER TABLE %s ADD CONSTRAINT %s UNIQUE (%s)", name, ident(x.Name), list)
+	case x.Unique:
+		s.add("CREATE UNIQUE INDEX %s ON %s (%s)", ident(x.Name), name, list)
+	default:
+		s.add("CREATE INDEX %s ON %s (%s)", ident(x.Name), name, list)
+	}
+	s.comment(x.Comment, "CONSTRAINT %s ON %s", ident(x.Name), name)
+}
+
+func addForeignKey(s *script, k catalog.Reference) {
+	child := qualified(k.Child.Schema, k.Child.Name)
+	s.add("ALTER TABLE %s ADD CONSTRAINT %s %s", child, ident(k.Key.Name), bind.FormatForeignKey(k))
+	s.comment(k.Key.Comment, "CONSTRAINT %s ON %s", ident(k.Key.Name), child)
+}
+
+func (r *restore) addRelationProperties(s *script, t *catalog.Table, name string) {
+	s.comment(t.Comment, "%s %s", t.Kind(), name)
+	for _, c := range t.Columns {
+		s.comment(c.Comment, "COLUMN %s.%s", name, ident(c.Name))
+	}
+	r.addACL(s, privilege.Table, name, t.QualifiedName(), nil, t.ACL)
+}
+
+func (r *restore) addSequenceProperties(s *script, q *consensus.SequenceState, name string, existing *privilege.ACL) {
+	s.add("SELECT setval(%s, %s, %t)", literal(name), literal(fmt.Sprint(q.Last)), q.Called)
+	s.comment(q.Comment, "SEQUENCE %s", name)
+	r.addACL(s, privilege.Sequence, name, q.QualifiedName(), existing, q.ACL)
+}
+
+// placeSequence moves a staged sequence that no table has taken along, or overwrites an existing one.
+func (r *restore) placeSequence(q *consensus.SequenceState) (s script) {
+	schema := r.sequenceSchema(q)
+	switch name := qualified(schema, q.Name); {
+	case r.placed[q.OwnerTable] != nil:
+	case !r.stays(q):
+		s.add("ALTER SEQUENCE %s SET SCHEMA %s", qualified(r.staging(schema), q.Name), ident(schema))
+	case !r.shared[q.ID]:
+		s.add("ALTER SEQUENCE %s AS %s %s RESTART", name, q.TypeName(), sequenceOptions(q.SequenceOptions))
+		r.addSequenceProperties(&s, q, name, r.target.SequenceNamed(schema, q.Name).ACL)
+	}
+	return s
+}
+
+// outsideForeignKeys adds the foreign keys whose parents are not restored.
+func (r *restore) outsideForeignKeys() (scripts []script) {
+	for _, t := range r.tables {
+		for _, key := range t.ForeignKeys {
+			if key.Parent == 0 || r.placed[key.Parent] != nil {
+				continue
+			}
+			parent := r.source.Relation(key.Parent)
+			if r.Into != "" || relationNamed(r.target, parent.Schema, parent.Name) == nil {
+				r.note("foreign key %q of table %s is left out, because table %s is not restored with it", key.Name, t.QualifiedName(), parent.QualifiedName())
+				continue
+			}
+			var s script
+			addForeignKey(&s, catalog.Reference{Key: key, Child: t, Parent: parent})
+			scripts = append(scripts, s)
+		}
+	}
+	return scripts
+}
+
+// createViews creates the views. A materialized view runs its query again.
+func (r *restore) createViews() (scripts []script) {
+	for _, v := range r.views {
+		s := script{bind.FormatCreateView(v, r.relation)}
+		if v.View.Unpopulated {
+			s[0] += " WITH NO DATA"
+		}
+		r.addRelationProperties(&s, v, qualified(v.Schema, v.Name))
+		scripts = append(scripts, s)
+	}
+	return scripts
+}

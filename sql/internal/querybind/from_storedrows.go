@@ -1,0 +1,53 @@
+package querybind
+
+import (
+	"fmt"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// storedRowsCall returns the call of a FROM entry skein.stored_rows(table_id), or nil.
+func storedRowsCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
+	call := r.Functions[0].GetList().GetItems()[0].GetFuncCall()
+	if len(r.Functions) != 1 || !slices.Equal(syntax.Strings(call.GetFuncname()), []string{"skein", "stored_rows"}) {
+		return nil
+	}
+	return call
+}
+
+// storedRows binds the scan by which a backup reads a table. Its columns are tablet, row_id and
+// c1, c2 and so on by column id, so that renames during a backup change nothing.
+func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Source, error) {
+	if len(call.Args) != 1 || call.Args[0].GetAConst().GetIval() == nil || r.Ordinality || b.Scalar.view != nil {
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, call.Location, "skein.stored_rows takes a constant table id, and cannot be used in a view")
+	}
+	id := catalog.TableID(call.Args[0].GetAConst().GetIval().Ival)
+	t := b.RelationByID(id)
+	if t != nil { // The lookup by name refuses what the session may not see.
+		var err error
+		if t, err = b.Tables.Table(b.Ctx, t.Schema, t.Name); err != nil {
+			return nil, err
+		}
+	}
+	if t == nil || t.ID != id || t.Kind() == catalog.KindView {
+		return nil, b.ErrorAt(sqlstate.UndefinedTable, call.Location, "there is no table with id %d", id)
+	}
+	if err := b.Require(t, privilege.Select, call.Location); err != nil {
+		return nil, err
+	}
+	_, projection := TableRelation(t, call.Location)
+	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append(projection, planner.TabletColumn, planner.RowIDColumn)}
+	fields := scan.Schema().Fields()
+	for i := range t.Columns {
+		fields[i].Name = fmt.Sprintf("c%d", t.ColumnID(i))
+	}
+	fields[len(t.Columns)].Name, fields[len(t.Columns)+1].Name = "tablet", "row_id"
+	return b.subquery(&Output{Node: scan, Fields: fields}, &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
+}
