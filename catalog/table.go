@@ -120,6 +120,8 @@ type Column struct {
 	// Sequence describes the sequence of a serial or identity column. The meta group
 	// keeps it current, and creates the sequence and the Default if its ID is 0.
 	Sequence *Sequence
+	// ArrowType records the Arrow type that the column was ingested as, or is "". It is opaque here.
+	ArrowType string
 }
 
 // PartitionKind says how rows map onto tablets.
@@ -273,13 +275,14 @@ type columnJSON struct {
 	Zone      string    `json:"zone,omitempty"`
 	Identity  Identity  `json:"identity,omitempty"`
 	Sequence  *Sequence `json:"sequence,omitempty"`
+	ArrowType string    `json:"arrow_type,omitempty"`
 }
 
 // MarshalJSON spells the type as SQL.
 func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
 		c.Name, TypeName(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
-		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence,
+		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType,
 	})
 }
 
@@ -295,7 +298,7 @@ func (c *Column) UnmarshalJSON(b []byte) error {
 	}
 	*c = Column{
 		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
-		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence,
+		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence, ArrowType: j.ArrowType,
 	}
 	return nil
 }

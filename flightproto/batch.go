@@ -39,6 +39,7 @@ type BatchWriter struct {
 	dicts    *dictionaries // of a stream that does so
 	packs    bool          // integers may be sent in fewer bytes
 	unpacked columnar.Unpacker
+	divert   func(arrow.RecordBatch) error // takes the records instead of payloads
 }
 
 // NewBatchWriter starts a stream of batches of the given physical schema. The
@@ -57,6 +58,12 @@ func NewStreamWriter(to flight.DataStreamWriter, schema *StreamSchema, descripto
 // the first Write; such a stream carries no metadata, and its small batches are
 // not gathered, which would spell their texts out.
 func (w *BatchWriter) SendDictionaries() { w.codes = true }
+
+// Divert passes each record that would be a message to f, which must not keep it. The writer then
+// sends nothing, and takes only Write and Close.
+func (w *BatchWriter) Divert(f func(arrow.RecordBatch) error) {
+	w.divert, w.payloads.schemaSent = f, true
+}
 
 // Pack lets integers be sent in fewer bytes where that saves much: the reader must be
 // one that takes them (Ticket.packed).
@@ -156,6 +163,8 @@ func (w *BatchWriter) writeRecord(record arrow.RecordBatch, metadata []byte) (er
 		}
 		switch {
 		case err != nil:
+		case w.divert != nil:
+			err = w.divert(part)
 		case w.dicts != nil:
 			err = w.dicts.write(part, riding)
 		default:

@@ -31,6 +31,8 @@ type Settings struct {
 	QueryMemory int64
 	// Direct lets results come from the workers themselves.
 	Direct bool
+	// ArrowTypes returns columns in the Arrow types that they were ingested as.
+	ArrowTypes bool
 	// Role is that of SET ROLE, or "". Whoever uses it checks that the user may.
 	Role string
 	// ServerVersion is what SHOW tells.

@@ -81,6 +81,15 @@ var variables = []variable{
 	readOnly("server_encoding", "encoding of texts in the store", func(*Settings) string { return "UTF8" }),
 	readOnly("server_version", "version of the gateway", func(s *Settings) string { return s.ServerVersion }),
 	{
+		name: "skein.arrow_types", doc: "whether columns are returned in the Arrow types that they were ingested as",
+		set: func(s *Settings, v []string) (err error) {
+			s.ArrowTypes, err = boolean("skein.arrow_types", v[0])
+			return err
+		},
+		copy: func(to, from *Settings) { to.ArrowTypes = from.ArrowTypes },
+		show: func(s *Settings) string { return onOff(s.ArrowTypes) },
+	},
+	{
 		name: "skein.direct_endpoints", doc: "whether results may come from the workers themselves",
 		set: func(s *Settings, v []string) (err error) {
 			s.Direct, err = boolean("skein.direct_endpoints", v[0])

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -24,6 +26,8 @@ var columnAlterations = map[pgquery.AlterTableType]func(*alterer, *catalog.Colum
 	pgquery.AlterTableType_AT_SetIdentity:     (*alterer).setIdentity,
 	pgquery.AlterTableType_AT_DropIdentity:    (*alterer).dropIdentity,
 	pgquery.AlterTableType_AT_SetExpression:   (*alterer).setExpression,
+	pgquery.AlterTableType_AT_SetOptions:      (*alterer).setArrowType,
+	pgquery.AlterTableType_AT_ResetOptions:    (*alterer).setArrowType,
 	pgquery.AlterTableType_AT_DropExpression:  (*alterer).dropExpression,
 }
 
@@ -256,4 +260,19 @@ func (a *alterer) dropExpression(c *catalog.Column, cmd *pgquery.AlterTableCmd) 
 	err := a.unchanged(c)
 	c.Generated, c.Zone = "", ""
 	return err
+}
+
+// setArrowType binds SET (arrow_type = '...') and RESET (arrow_type).
+func (a *alterer) setArrowType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
+	for _, item := range cmd.Def.GetList().GetItems() {
+		def := item.GetDefElem()
+		if def.Defname != "arrow_type" {
+			return a.Unsupported(def.Location, "the column option %s", def.Defname)
+		}
+		c.ArrowType = def.Arg.GetString_().GetSval()
+		if _, err := arrowtype.Ingested(arrow.Field{Type: c.Type}, c.ArrowType); err != nil {
+			return a.ErrorAt(sqlstate.InvalidParameter, def.Location, "%v", err)
+		}
+	}
+	return nil
 }

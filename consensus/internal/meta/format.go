@@ -34,10 +34,12 @@ func columnNeedsFormat3(c catalog.Column) bool {
 }
 
 func tableNeedsFormat4(t *catalog.Table) bool {
-	return len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || t.ACL != nil
+	return len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || t.ACL != nil || slices.ContainsFunc(t.Columns, columnNeedsFormat4)
 }
 
-// needsFormat4 reports whether a request has indexes, foreign keys, owners or roles.
+func columnNeedsFormat4(c catalog.Column) bool { return c.ArrowType != "" }
+
+// needsFormat4 reports whether a request has indexes, foreign keys, owners, roles or Arrow types.
 func needsFormat4(request any) bool {
 	r, ok := request.(interface{ needsFormat4() bool })
 	return ok && r.needsFormat4()
@@ -50,5 +52,6 @@ func (r CreateSchema) needsFormat4() bool   { return r.Owner != "" }
 func (r PutUser) needsFormat4() bool        { return r.NoLogin != nil }
 
 func (r AlterTable) needsFormat4() bool {
-	return r.Definition != nil && (len(r.Definition.Indexes) > 0 || len(r.Definition.ForeignKeys) > 0)
+	d := r.Definition
+	return d != nil && tableNeedsFormat4(&catalog.Table{Columns: d.Columns, Indexes: d.Indexes, ForeignKeys: d.ForeignKeys})
 }

@@ -24,7 +24,7 @@ func Columns(schema *arrow.Schema) ([]catalog.Column, error) {
 			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column name %q is empty or specified more than once", f.Name)
 		}
 		seen[f.Name] = true
-		columns[i] = catalog.Column{Name: f.Name, Type: dt, Nullable: f.Nullable || f.Type.ID() == arrow.NULL}
+		columns[i] = catalog.Column{Name: f.Name, Type: dt, Nullable: f.Nullable || f.Type.ID() == arrow.NULL, ArrowType: arrowtype.Remember(f)}
 	}
 	return columns, nil
 }

@@ -78,9 +78,10 @@ func (st *Statement) EncodedSchema() *coordinator.ResultSchema {
 	if r := st.result.Load(); r != nil {
 		return r
 	}
-	r := &coordinator.ResultSchema{
-		Info:   flight.SerializeSchema(st.SchemaWithMetadata(), memory.DefaultAllocator),
-		Stream: flightproto.NewStreamSchema(st.Schema()),
+	told, ingested := st.clientSchema()
+	r := &coordinator.ResultSchema{Info: flight.SerializeSchema(told, memory.DefaultAllocator), Stream: flightproto.NewStreamSchema(st.Schema())}
+	if ingested {
+		r.Ingested = told
 	}
 	st.result.Store(r)
 	return r
@@ -134,6 +135,12 @@ func (st *Statement) ParameterSets(args [][]*planner.Literal) [][]*planner.Liter
 // SchemaWithMetadata returns the result schema with Flight SQL column metadata,
 // which JDBC and ADBC show to their users.
 func (st *Statement) SchemaWithMetadata() *arrow.Schema {
+	told, _ := st.clientSchema()
+	return told
+}
+
+// clientSchema also reports whether a column has the type that it was ingested as, and not its SQL type.
+func (st *Statement) clientSchema() (_ *arrow.Schema, ingested bool) {
 	schema := st.Schema()
 	var from []planner.Origin
 	if st.Origins != nil {
@@ -145,7 +152,13 @@ func (st *Statement) SchemaWithMetadata() *arrow.Schema {
 	for i := range fields {
 		fields[i].Metadata = arrowconv.ColumnMetadata(fields[i].Type, from[i])
 	}
-	return coltype.StorageSchema(arrow.NewSchema(fields, nil))
+	told := coltype.StorageSchema(arrow.NewSchema(fields, nil))
+	if st.Scope != nil && st.Scope.ArrowTypes {
+		if other := arrowconv.IngestedSchema(told, from); other != nil {
+			return other, true
+		}
+	}
+	return told, false
 }
 
 // emptySchema is the result of statements that return no rows.

@@ -59,4 +59,6 @@ type ResultSchema struct {
 	// Stream starts a stream. It omits the metadata, which would outweigh a small
 	// result.
 	Stream *flightproto.StreamSchema
+	// Ingested, if not nil, has the types that the client gets instead of those of Stream.
+	Ingested *arrow.Schema
 }

@@ -25,6 +25,8 @@ type Scope struct {
 	// Role is the role whose privileges apply. Needs are the conditions of that.
 	Role  string
 	Needs []privilege.Need
+	// ArrowTypes returns columns in the types that they were ingested as.
+	ArrowTypes bool
 	// path are the schemas, all of which exist, where names without one are looked
 	// for, after those of temporary and system tables.
 	path []string
@@ -82,7 +84,7 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 		return plainScope().of(user, role).with(preview, changes), nil
 	}
 	settings := found.Settings()
-	out := &Scope{}
+	out := &Scope{ArrowTypes: settings.ArrowTypes}
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
 	}
@@ -115,6 +117,9 @@ func (c *Scope) cacheKey() string {
 	parts := append([]string{c.Zone, c.CreateIn}, c.path...)
 	if c.temp != nil {
 		parts = append(parts, "", c.temp.Session)
+	}
+	if c.ArrowTypes {
+		parts = append(parts, "\x05")
 	}
 	key := strings.Join(parts, "\x00")
 	if key == "\x00"+catalog.DefaultSchema+"\x00"+catalog.DefaultSchema {

@@ -2,6 +2,7 @@ package statement
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 
 	"skein/columnar"
 	"skein/flightproto"
+	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
@@ -115,10 +117,20 @@ func (e *Executor) Stream(ctx context.Context, q *Query, to flight.DataStreamWri
 		e.metrics.RowsSent.Add(float64(b.Rows()))
 		return unsent(w.Write(b))
 	}
-	pass := func(m *flightproto.Message) error {
+	finish, pass := w.Close, func(m *flightproto.Message) error {
 		*rows += m.Rows
 		e.metrics.RowsSent.Add(float64(m.Rows))
 		return unsent(w.Forward(m))
+	}
+	if q.Schema.Ingested != nil { // The gateway converts the rows, so it forwards no messages.
+		converting := arrowconv.NewIngestedWriter(to, q.Schema.Ingested)
+		w.Divert(converting.Write)
+		pass, finish = nil, func() error {
+			if err := w.Close(); err != nil {
+				return err
+			}
+			return converting.Close()
+		}
 	}
 	lines := q.lines
 	for _, x := range q.analyze {
@@ -150,7 +162,7 @@ func (e *Executor) Stream(ctx context.Context, q *Query, to flight.DataStreamWri
 	if err := e.runJobs(ctx, q, coordinator.Sink{Schema: q.Schema.Stream.Schema(), Batch: send, Message: pass}); err != nil {
 		return err
 	}
-	return w.Close()
+	return finish()
 }
 
 // stillPermitted checks the privileges of a query again, because its ticket may be older than a
@@ -216,6 +228,9 @@ func unsent(err error) error {
 	if err == nil {
 		return nil
 	}
+	if errors.As(err, new(*sqlstate.Error)) {
+		return err
+	}
 	if code := status.Code(err); code == codes.Unavailable || code == codes.Canceled {
 		return sqlstate.New(sqlstate.QueryCanceled, "the client went away: %w", err)
 	}
@@ -226,7 +241,7 @@ func unsent(err error) error {
 // returns one endpoint per tablet. It returns nil if the session has not asked
 // for direct endpoints or the query does not qualify.
 func (e *Executor) StartDirect(ctx context.Context, in *session.Session, q *Query) ([]*flight.FlightEndpoint, error) {
-	if in == nil || len(q.jobs) != 1 {
+	if in == nil || len(q.jobs) != 1 || q.Schema.Ingested != nil {
 		return nil, nil
 	}
 	settings := in.Settings()

@@ -120,6 +120,15 @@ func (r *restore) addConstraints(s *script) {
 			s.inZone(check.Zone, fmt.Sprintf("ALTER TABLE %s ADD CONSTRAINT %s %s", name, ident(check.Name), bind.FormatCheck(check)))
 			s.comment(check.Comment, "CONSTRAINT %s ON %s", ident(check.Name), name)
 		}
+		var types []string
+		for _, c := range t.Columns {
+			if c.ArrowType != "" {
+				types = append(types, fmt.Sprintf("ALTER COLUMN %s SET (arrow_type = %s)", ident(c.Name), literal(c.ArrowType)))
+			}
+		}
+		if types != nil {
+			s.add("ALTER TABLE %s %s", name, strings.Join(types, ", "))
+		}
 		for _, x := range t.Indexes {
 			r.addIndex(s, t, x)
 		}

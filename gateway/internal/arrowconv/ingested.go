@@ -1,0 +1,68 @@
+package arrowconv
+
+import (
+	"errors"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+
+	"skein/catalog"
+	"skein/internal/arrowtype"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// IngestedSchema gives the columns of a result the Arrow types that they were ingested as. It
+// returns nil if that changes nothing.
+func IngestedSchema(result *arrow.Schema, from []planner.Origin) *arrow.Schema {
+	fields := result.Fields()
+	for i, f := range fields {
+		remembered := ""
+		if t := from[i].Table; t != nil {
+			remembered = t.Columns[from[i].Column].ArrowType
+		}
+		// It fails only for a result column that has another SQL type than its origin.
+		fields[i], _ = arrowtype.Ingested(f, remembered)
+	}
+	if ingested := arrow.NewSchema(fields, nil); !sameFields(ingested, result) {
+		return ingested
+	}
+	return nil
+}
+
+func sameFields(a, b *arrow.Schema) bool {
+	return arrow.TypeEqual(arrow.StructOf(a.Fields()...), arrow.StructOf(b.Fields()...), arrow.CheckMetadata())
+}
+
+// IngestedWriter writes a result in the types of an IngestedSchema.
+type IngestedWriter struct {
+	*flight.Writer
+	schema *arrow.Schema
+}
+
+// NewIngestedWriter starts a stream. The caller must Close it to send the schema of an empty one.
+func NewIngestedWriter(to flight.DataStreamWriter, schema *arrow.Schema) *IngestedWriter {
+	return &IngestedWriter{flight.NewRecordWriter(to, ipc.WithSchema(schema)), schema}
+}
+
+// Write converts and sends a record of SQL types.
+func (w *IngestedWriter) Write(r arrow.RecordBatch) error {
+	columns := make([]arrow.Array, r.NumCols())
+	for i, in := range r.Columns() {
+		var err error
+		f, half := w.schema.Field(i), r.NumRows()/2
+		if columns[i], err = arrowtype.Convert(in, f.Type); errors.Is(err, arrowtype.ErrManyValues) && half > 0 {
+			if err := w.Write(r.NewSlice(0, half)); err != nil {
+				return err
+			}
+			return w.Write(r.NewSlice(half, r.NumRows()))
+		}
+		if err != nil {
+			return sqlstate.New(sqlstate.NumericOutOfRange, "column %q cannot be returned as it was ingested: %w", f.Name, err).
+				WithHint("Run ALTER TABLE ... ALTER COLUMN %s RESET (arrow_type), or SET skein.arrow_types = off.", catalog.QuoteIdent(f.Name))
+		}
+	}
+	return w.Writer.Write(array.NewRecordBatch(w.schema, columns, r.NumRows()))
+}
