@@ -1,0 +1,82 @@
+"""Turns a frame into record batches that each fit a Flight message."""
+
+from collections.abc import Iterator
+from typing import Any
+
+import pyarrow as pa
+import pyarrow.dataset
+
+# The size of the batches that are sent. The server decodes one while the next is on its way.
+BATCH_BYTES = 4 << 20
+# Views are converted in slices, because the conversion copies them.
+_CAST_ROWS = 32768
+
+
+def reader_of(data: Any) -> pa.RecordBatchReader:
+    """Return at least one batch, and none much larger than BATCH_BYTES unless a row is."""
+    source = _open(data)
+    schema = pa.schema(map(_without_views, source.schema), source.schema.metadata)
+
+    def batches() -> Iterator[pa.RecordBatch]:
+        sent = False
+        for batch in source:
+            sent = True
+            if schema == source.schema:
+                yield from _cut(batch)
+                continue
+            for start in range(0, max(1, batch.num_rows), _CAST_ROWS):
+                yield from _cut(batch.slice(start, _CAST_ROWS).cast(schema))
+        if not sent:  # The driver sends the table's name with the first batch.
+            yield pa.RecordBatch.from_pylist([], schema=schema)
+
+    return pa.RecordBatchReader.from_batches(schema, batches())
+
+
+def _open(data: Any) -> pa.RecordBatchReader:
+    if isinstance(data, pyarrow.dataset.Dataset):
+        data = data.scanner()
+    if isinstance(data, pyarrow.dataset.Scanner):
+        return data.to_reader()
+    if hasattr(data, "__arrow_c_stream__"):
+        return pa.RecordBatchReader.from_stream(data)
+    if hasattr(data, "__arrow_c_array__"):
+        return pa.table(pa.record_batch(data)).to_reader()
+    if type(data).__name__ == "PyCapsule":
+        return pa.RecordBatchReader._import_from_c_capsule(data)
+    return pa.Table.from_batches(data).to_reader()
+
+
+def _cut(batch: pa.RecordBatch) -> Iterator[pa.RecordBatch]:
+    """Halve a batch until its parts are small, so that rows of any size are handled."""
+    if batch.num_rows <= 1 or sum(map(_size, batch.columns)) <= BATCH_BYTES:
+        yield batch
+    else:
+        half = batch.num_rows // 2
+        yield from _cut(batch.slice(0, half))
+        yield from _cut(batch.slice(half))
+
+
+def _size(column: pa.Array) -> int:
+    """Return the bytes that a slice adds to a message. A dictionary is sent once."""
+    if pa.types.is_dictionary(column.type):
+        column = column.indices
+    return int(column.nbytes)
+
+
+def _without_views(field: pa.Field) -> pa.Field:
+    """Replace view types. A slice of them would carry the values of the whole column."""
+    kind = field.type
+    if kind == pa.string_view():
+        return field.with_type(pa.large_string())
+    if kind == pa.binary_view():
+        return field.with_type(pa.large_binary())
+    if pa.types.is_large_list(kind):
+        return field.with_type(pa.large_list(_without_views(kind.value_field)))
+    if pa.types.is_list(kind):
+        return field.with_type(pa.list_(_without_views(kind.value_field)))
+    if pa.types.is_fixed_size_list(kind):
+        item = _without_views(kind.value_field)
+        return field.with_type(pa.list_(item, kind.list_size))
+    if pa.types.is_struct(kind):
+        return field.with_type(pa.struct(map(_without_views, kind)))
+    return field

@@ -1,0 +1,26 @@
+import pytest
+import servers
+
+import skein
+
+
+@pytest.fixture(scope="session")
+def address():
+    with servers.dev() as address:
+        yield address
+
+
+@pytest.fixture
+def schema(address, request):
+    """An empty schema for one test."""
+    name = f"test_{abs(hash(request.node.nodeid))}"
+    with skein.connect(address, autocommit=True) as c:
+        c.execute(f"CREATE SCHEMA {name}").close()
+        yield name
+        c.execute(f"DROP SCHEMA {name} CASCADE").close()
+
+
+@pytest.fixture
+def connection(address, schema):
+    with skein.connect(address, settings={"search_path": schema}) as c:
+        yield c
