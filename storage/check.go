@@ -41,14 +41,16 @@ type CheckReport struct {
 // changes nothing. An error means that the store could not be read at all, with
 // code 55006 when a node uses it; damage is in the report.
 func Check(dir string) (*CheckReport, error) {
-	report, err := check(dir)
+	report, err := inspect(dir, (*checker).verify)
 	if err != nil {
 		return nil, disk.WrapError(err, "checking the store in %s", dir)
 	}
 	return report, nil
 }
 
-func check(dir string) (report *CheckReport, err error) {
+// inspect opens a stopped node's store read-only, as its next start will find it, and calls
+// run. It does not call run if the files are damaged, which the report then says.
+func inspect(dir string, run func(*checker, []*kv.Space) error) (report *CheckReport, err error) {
 	files, err := disk.List(dir)
 	if err != nil {
 		return nil, err
@@ -82,7 +84,12 @@ func check(dir string) (report *CheckReport, err error) {
 		return nil, err
 	}
 	c.store = &Store{db: db, opts: opts, log: opts.Logger, cache: cache.New(opts.CacheBytes)}
-	return c.report, errors.Join(c.run(found.Version()), db.Close())
+	defer func() { err = errors.Join(err, db.Close()) }()
+	c.txn = db.Badger().NewTransactionAt(found.Version(), false)
+	defer c.txn.Discard()
+	var spaces []*kv.Space
+	spaces, c.report.Records, c.report.Orphans = db.ListSpaces(c.txn, c.problem)
+	return c.report, run(c, spaces)
 }
 
 type checker struct {
@@ -95,12 +102,8 @@ func (c *checker) problem(format string, args ...any) {
 	c.report.Problems = append(c.report.Problems, fmt.Sprintf(format, args...))
 }
 
-// run verifies what the database holds as of a version.
-func (c *checker) run(version uint64) error {
-	c.txn = c.store.db.Badger().NewTransactionAt(version, false)
-	defer c.txn.Discard()
-	var spaces []*kv.Space
-	spaces, c.report.Records, c.report.Orphans = c.store.db.ListSpaces(c.txn, c.problem)
+// verify checks what the spaces hold.
+func (c *checker) verify(spaces []*kv.Space) error {
 	for _, sp := range spaces {
 		switch sp.Kind() {
 		case kv.TabletSpace:

@@ -1,0 +1,81 @@
+package storage
+
+import (
+	"strings"
+
+	"skein/catalog"
+	"skein/sqlstate"
+	"skein/storage/internal/disk"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/segment"
+)
+
+// Summary is what the store of a stopped node will hold at its next start.
+type Summary struct {
+	Applied uint64 // log index of the record group that was read
+	Tablets map[catalog.TabletID]TabletSummary
+}
+
+// TabletSummary describes a replica as of the log entry Applied.
+type TabletSummary struct {
+	Applied    uint64
+	Rows       uint64
+	LastCommit uint64 // timestamp, 0 for none
+	Prepared   int    // transactions without an outcome
+	Err        error  // why the replica cannot be read
+}
+
+// Summarize reads a stopped node's store without changing it. It passes the records of one
+// group to visit, in key order. Unlike Check, it does not read rows. Error 55006 says that
+// a node uses the store, and XX001 that its files are damaged.
+func Summarize(dir string, group uint64, visit func(key, value []byte) error) (*Summary, error) {
+	summary := &Summary{Tablets: map[catalog.TabletID]TabletSummary{}}
+	report, err := inspect(dir, func(c *checker, spaces []*kv.Space) error {
+		for _, sp := range spaces {
+			switch {
+			case sp.Kind() == kv.TabletSpace:
+				summary.Tablets[catalog.TabletID(sp.ID())] = c.summarize(sp)
+			case sp.Kind() == kv.RecordSpace && sp.ID() == group:
+				var err error
+				if summary.Applied, err = appliedFrom(kv.Get(c.txn, sp.Key([]byte{keyApplied}))); err != nil {
+					return err
+				}
+				err = sp.Scan(c.txn, []byte{keyRecord}, func(key, stored []byte) error {
+					value, err := recordValue(sp, key[1:], stored, c.read)
+					if err != nil {
+						return err
+					}
+					return visit(key[1:], value)
+				})
+				if err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, disk.WrapError(err, "reading the store in %s", dir)
+	}
+	if len(report.Problems) > 0 {
+		return nil, sqlstate.New(sqlstate.DataCorrupted, "the store in %s is damaged: %s", dir, strings.Join(report.Problems, "; "))
+	}
+	return summary, nil
+}
+
+func (c *checker) summarize(sp *kv.Space) TabletSummary {
+	st, err := readState(c.txn, sp)
+	if err == nil {
+		err = st.loadSegments(c.txn, catalog.TabletID(sp.ID()), func(*segment.Meta) error { return nil })
+	}
+	if err != nil {
+		return TabletSummary{Err: err}
+	}
+	s := TabletSummary{Applied: st.counters.applied, Rows: st.rows, LastCommit: st.counters.lastTS}
+	for _, tx := range st.txns {
+		if tx.prepared {
+			s.Prepared++
+		}
+	}
+	return s
+}
