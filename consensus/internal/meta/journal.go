@@ -33,6 +33,8 @@ type counters struct {
 	NextLease   uint64           `json:"next_lease,omitempty"`  // the last one given
 	NextOutcome uint64           `json:"next_outcome,omitempty"`
 	Beats       uint64           `json:"beats,omitempty"` // heartbeats taken
+	// Recoveries has the request ids of all Recover commands, separated by spaces.
+	Recoveries string `json:"recoveries,omitempty"`
 }
 
 // Change tells who must learn of the effects of commands.

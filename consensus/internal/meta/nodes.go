@@ -54,6 +54,8 @@ type NodeInfo struct {
 	State NodeState `json:"state,omitempty"`
 	// Voter has a vote in the meta group; the others follow it.
 	Voter bool `json:"voter,omitempty"`
+	// Lost says that a recovery has removed the node. Its logs may contradict the cluster's.
+	Lost bool `json:"lost,omitempty"`
 }
 
 // Status is the node's state, NodeActive where the record has none.
@@ -66,7 +68,7 @@ func (n NodeInfo) Status() NodeState {
 
 // SelfReported returns n without the fields that the meta group assigns.
 func SelfReported(n NodeInfo) NodeInfo {
-	n.State, n.Voter = "", false
+	n.State, n.Voter, n.Lost = "", false, false
 	return n
 }
 

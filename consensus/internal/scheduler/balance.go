@@ -197,6 +197,7 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 	gone := map[catalog.NodeID]bool{}
 	for _, n := range snapshot.Nodes {
 		if n.State == meta.NodeRemoved {
+			gone[n.ID] = true // After a recovery, tablets may still list it.
 			continue
 		}
 		lost := b.silent(n.ID) >= snapshot.SettingDuration(meta.SettingRepairAfter)
