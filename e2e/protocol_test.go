@@ -27,9 +27,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"skein/internal/compat"
 )
 
 var (
@@ -221,6 +224,8 @@ func (f *protocolFuzz) call() error {
 
 // exchange sends messages on one stream and reads what comes back to its end.
 func exchange(ctx context.Context, conn *grpc.ClientConn, method string, messages [][]byte, end bool) error {
+	// Without a version, a worker would refuse most calls before it reads them.
+	ctx = metadata.AppendToOutgoingContext(ctx, "skein-compatibility", strconv.Itoa(compat.Version))
 	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
 		"/arrow.flight.protocol.FlightService/"+method, grpc.ForceCodecV2(rawCodec{}))
 	if err != nil {

@@ -46,6 +46,7 @@ const (
 func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(newCodec()),
+		grpc.ChainStreamInterceptor(announceVersion),
 		// Goroutines that stay save growing a new stack for every call.
 		grpc.NumStreamWorkers(streamWorkers),
 		grpc.MaxRecvMsgSize(maxGRPCMessage),
@@ -83,18 +84,22 @@ type Conn struct {
 	address string
 	client  flight.Client
 	pulls   sessions
-	local   LocalPuller // the worker if it is in this process
+	local   LocalPuller   // the worker if it is in this process
+	check   *versionCheck // nil for a worker in this process
 }
 
 // Dial makes a client of the worker at host:port; the connection is made when
 // first used and again whenever it is lost. Without options it is plaintext;
-// options are applied after the defaults.
+// options are applied after the defaults. Calls to a worker with another
+// compatibility version are not sent: they fail with 57P03 and the reason Unavailable.
 func Dial(address string, opts ...grpc.DialOption) (*Conn, error) {
-	client, err := flight.NewClientWithMiddleware("passthrough:///"+address, nil, nil, append(dialOptions(), opts...)...)
+	check := &versionCheck{address: address}
+	conn, err := grpc.NewClient("passthrough:///"+address, append(append(dialOptions(), grpc.WithChainStreamInterceptor(check.intercept)), opts...)...)
 	if err != nil {
 		return nil, fmt.Errorf("dialing worker %s: %w", address, err)
 	}
-	return &Conn{address: address, client: client}, nil
+	check.conn = conn
+	return &Conn{address: address, client: flight.NewClientFromConn(conn, nil), check: check}, nil
 }
 
 // Address is the worker's host:port.
@@ -103,7 +108,11 @@ func (c *Conn) Address() string { return c.address }
 // Close ends the connection; calls under way fail.
 func (c *Conn) Close() error {
 	c.pulls.close()
-	return c.client.Close()
+	err := c.client.Close()
+	if c.check != nil {
+		c.check.close()
+	}
+	return err
 }
 
 // StartFragments registers fragments on the worker.

@@ -33,6 +33,8 @@ type usersDirectory struct{ cluster *cluster.Client }
 
 func (d usersDirectory) Metadata() *consensus.MetaSnapshot { return d.cluster.Current().Meta }
 
+func (d usersDirectory) Refusal() error { return d.cluster.Refusal() }
+
 func (d usersDirectory) Refresh(ctx context.Context) error {
 	_, err := d.cluster.Fresh(ctx)
 	return err

@@ -87,6 +87,9 @@ func (s *Server) DoAction(action *flight.Action, stream flight.FlightService_DoA
 		if a.name != action.GetType() {
 			continue
 		}
+		if err := s.callers.admit(ctx, action); err != nil {
+			return flightproto.ToStatus(err)
+		}
 		results, err := a.run(ctx, action.GetBody())
 		if err != nil {
 			return flightproto.ToStatus(surfaced(ctx, err))

@@ -10,6 +10,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/compat"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -49,6 +50,13 @@ func (s *fragmentService) get(t *flight.Ticket, stream flight.FlightService_DoGe
 // startRiding registers the fragments that a ticket brings along. The answer to
 // a start, the clock, goes behind the rows.
 func (s *fragmentService) startRiding(stream flight.FlightService_DoGetServer, ticket *pb.Ticket) error {
+	if ctx := stream.Context(); flightproto.CallerVersion(ctx) != compat.Version {
+		// A client announces no version either. Only the envelope tells it from a node.
+		if err := s.auth.authorize(ctx, ticket.GetQueryId(), ticket.GetStart().GetAuthorization()); err != nil {
+			return err
+		}
+		return s.callers.admit(ctx, nil)
+	}
 	if got := ticket.GetStart().GetQueryId(); got != ticket.GetQueryId() {
 		return sqlstate.New(sqlstate.ProtocolViolation, "the ticket of query %s starts query %s", ticket.GetQueryId(), got)
 	}

@@ -20,6 +20,9 @@ import (
 // DoExchange serves pulls, one after the other: queries of few rows that their
 // ticket starts. See flightproto.Conn.Pull.
 func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error {
+	if err := s.callers.admit(stream.Context(), nil); err != nil {
+		return flightproto.ToStatus(err)
+	}
 	leave, err := s.enterNew()
 	if err != nil {
 		return flightproto.ToStatus(err)

@@ -23,6 +23,9 @@ import (
 // A stream takes nothing that others need, and does not hold up the worker's end,
 // before its header has come and shown that it may write.
 func (s *Server) DoPut(stream flight.FlightService_DoPutServer) error {
+	if err := s.callers.admit(stream.Context(), nil); err != nil {
+		return flightproto.ToStatus(err)
+	}
 	first, err := stream.Recv()
 	if err != nil {
 		return flightproto.ToStatus(fmt.Errorf("receiving the header of a write: %w", err))

@@ -190,7 +190,7 @@ func TestEveryRequestIsAuthorized(t *testing.T) {
 	table := c.createTable("t", nil, 0)
 	b := newBrief(t, n, table)
 	requests := everyRequest(t, n, b, &pb.WriteHeader{TableId: uint64(table.ID), TabletId: uint64(table.Tablets[0].ID), AutoCommit: true})
-	conn, err := grpc.NewClient("passthrough:///"+n.address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient("passthrough:///"+n.address, grpc.WithTransportCredentials(insecure.NewCredentials()), asNode)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +240,7 @@ func TestEveryRequestIsAuthorized(t *testing.T) {
 // Of a request that would take much memory the envelope is looked at before the rest.
 func TestLargeRequestsAreVouchedForFirst(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = authority(1) })
-	conn, err := grpc.NewClient("passthrough:///"+c.nodes[0].address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient("passthrough:///"+c.nodes[0].address, grpc.WithTransportCredentials(insecure.NewCredentials()), asNode)
 	if err != nil {
 		t.Fatal(err)
 	}

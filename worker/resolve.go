@@ -273,7 +273,7 @@ func (r *resolver) replicas(id catalog.TabletID) []string {
 			continue
 		}
 		for _, replica := range tablet.Replicas {
-			if node, ok := metadata.Node(replica.Node); ok && node.FlightAddress != "" {
+			if node, ok := metadata.Node(replica.Node); ok && !node.Lost && node.FlightAddress != "" {
 				addresses = append(addresses, node.FlightAddress)
 			}
 		}

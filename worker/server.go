@@ -113,6 +113,7 @@ type Server struct {
 
 	cfg       Config
 	auth      *authorizer
+	callers   *callerCheck
 	fragments *fragmentService
 	writes    *writeService
 	actions   []actionType
@@ -150,6 +151,8 @@ func New(cfg Config) (*Server, error) {
 		node: cfg.Node, replicas: &localReplicas{node: cfg.Node, wait: cfg.MetadataWait}, auth: s.auth, pool: s.pool,
 		log: cfg.Logger.With("component", "worker", "node", cfg.Node.ID()), now: cfg.Now, ctx: ctx, tasks: &s.tasks,
 	}
+	s.callers = &callerCheck{node: cfg.Node, log: env.log}
+	env.callers = s.callers
 	s.writes = newWriteService(env, &cfg)
 	s.fragments = newFragmentService(env, &cfg, s.writes.resolver)
 	s.actions = s.actionTypes()
@@ -265,6 +268,7 @@ type serviceEnv struct {
 	node     Node
 	replicas *localReplicas
 	auth     *authorizer
+	callers  *callerCheck
 	pool     *flightproto.Pool // connections to other workers
 	log      *slog.Logger
 	now      func() time.Time

@@ -172,6 +172,12 @@ func decodeBasic(text string) (user, password string, ok bool) {
 
 // Password checks a user's password, as Header does, and gives out a token.
 func (a *Authenticator) Password(ctx context.Context, user, password, host string) (Identity, string, error) {
+	// A directory that cannot know any user says why, so that the password is not blamed.
+	if d, ok := a.cfg.Directory.(interface{ Refusal() error }); ok {
+		if err := d.Refusal(); err != nil {
+			return Identity{}, "", err
+		}
+	}
 	found, err := a.login(ctx, user, password, host)
 	switch sqlstate.CodeOf(err) {
 	case sqlstate.TooManyRequests:

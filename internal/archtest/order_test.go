@@ -12,7 +12,7 @@ var order = strings.Fields(`
 	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
 	storage/internal/kv storage
 
-	consensus/placement consensus/internal/syncutil consensus/internal/strictjson consensus/internal/hlc
+	internal/compat consensus/placement consensus/internal/syncutil consensus/internal/strictjson consensus/internal/hlc
 	consensus/internal/raftlogger consensus/internal/raftdir consensus/internal/datadir consensus/internal/jointoken
 	consensus/internal/meta consensus/internal/transport consensus/internal/scheduler consensus
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/auth"
 	"skein/gateway/internal/retry"
+	"skein/internal/compat"
 	"skein/sqlstate"
 )
 
@@ -70,6 +72,7 @@ type Client struct {
 	quorum, replicas *coalescer // reads of the metadata
 	statuses         *coalescer // of the workers
 	liveness         liveness
+	logged           string // the last message of checkVersions
 
 	mu      sync.Mutex      // serialises updates of current
 	life    context.Context // ends with Close
@@ -120,24 +123,27 @@ func (c *Client) Current() *Snapshot { return c.current.Load() }
 func (c *Client) Ready() error {
 	snap := c.Current()
 	if len(snap.Meta.Nodes) == 0 {
-		return fmt.Errorf("no worker of %v has told the cluster's metadata yet", c.seeds)
+		return errors.Join(fmt.Errorf("no worker of %v has told the cluster's metadata yet", c.seeds), c.incompatible())
 	}
 	for _, n := range snap.Meta.InUse() {
-		if !c.workers.IsDown(n.FlightAddress) {
+		if !c.workers.IsDown(n.FlightAddress) && c.workers.pool.Incompatible("", []string{n.FlightAddress}) == nil {
 			return nil
 		}
 	}
-	return fmt.Errorf("none of the %d workers can be reached", len(snap.Meta.Nodes))
+	return errors.Join(fmt.Errorf("none of the %d workers can be reached", len(snap.Meta.Nodes)), c.incompatible())
 }
 
-// addresses lists the workers to ask: known ones and seeds, likely ones first.
+// addresses lists the workers to ask: known ones and seeds, likely ones first. A worker
+// that a recovery has removed is not asked, because its metadata is that of another history.
 func (c *Client) addresses() []string {
 	var list []string
-	for _, n := range c.Current().Meta.InUse() {
+	meta := c.Current().Meta
+	for _, n := range meta.InUse() {
 		list = append(list, n.FlightAddress)
 	}
 	for _, s := range c.seeds {
-		if !slices.Contains(list, s) {
+		lost := slices.ContainsFunc(meta.Nodes, func(n consensus.NodeInfo) bool { return n.Lost && n.FlightAddress == s })
+		if !lost && !slices.Contains(list, s) {
 			list = append(list, s)
 		}
 	}
@@ -182,7 +188,7 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 		if ctx.Err() != nil || flightproto.ReasonOf(err) != flightproto.Unavailable {
 			break
 		}
-		lost = true
+		lost = lost || !errors.Is(err, compat.ErrMismatch) // an incompatible worker was sent nothing
 		c.workers.ReportError(addr, err)
 		c.RequestStatus() // others lead what it led
 	}
@@ -201,7 +207,7 @@ func (c *Client) Fresh(ctx context.Context) (*Snapshot, error) {
 	err := c.Refresh(asking, false)
 	snap := c.Current()
 	if err != nil && len(snap.Meta.Nodes) == 0 {
-		return nil, err
+		return nil, cmp.Or(c.Refusal(), err)
 	}
 	if err != nil {
 		c.log.Warn("metadata could not be refreshed, serving the last known", "version", snap.Meta.Version, "err", err)

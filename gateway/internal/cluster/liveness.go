@@ -137,6 +137,7 @@ func (c *Client) askWorkers(ctx context.Context) error {
 		c.workers.suspect(addr)
 	}
 	c.publish()
+	c.checkVersions(ctx)
 	return nil
 }
 

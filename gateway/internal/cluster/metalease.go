@@ -44,6 +44,7 @@ func WithoutConfirm(ctx context.Context) context.Context {
 
 // Confirm returns when Current includes every change that any gateway has acknowledged.
 // While the meta group has no quorum, it returns at once and the last known metadata serves.
+// It fails with the Refusal if there is one.
 func (c *Client) Confirm(ctx context.Context) error {
 	if c.alone || ctx.Value(unconfirmedKey{}) != nil {
 		return nil
@@ -59,6 +60,9 @@ func (c *Client) Confirm(ctx context.Context) error {
 	}
 	if !l.noQuorum.Load() {
 		_ = l.renewals.ask(ctx) // renewLease logs a failure
+	}
+	if err := c.Refusal(); err != nil {
+		return err
 	}
 	return retry.Cause(ctx, ctx.Err())
 }

@@ -156,7 +156,7 @@ func (s *Snapshot) ReplicaAddresses(ids ...catalog.TabletID) []string {
 	}
 	var addresses []string
 	for _, id := range nodes {
-		if n, ok := s.Meta.Node(id); ok && n.FlightAddress != "" {
+		if n, ok := s.Meta.Node(id); ok && !n.Lost && n.FlightAddress != "" {
 			addresses = append(addresses, n.FlightAddress)
 		}
 	}

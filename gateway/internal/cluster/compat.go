@@ -1,0 +1,44 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+)
+
+// incompatible names the workers that have another compatibility version, or returns nil.
+func (c *Client) incompatible() error {
+	return c.workers.pool.Incompatible("this gateway", c.addresses())
+}
+
+// Refusal says why the gateway has no metadata, if workers of an incompatible release are
+// in its way. Otherwise it returns nil.
+func (c *Client) Refusal() error {
+	if len(c.Current().Meta.Nodes) > 0 {
+		return nil
+	}
+	return c.incompatible()
+}
+
+// checkVersions logs each change in the set of incompatible workers. Status polls reach
+// only the workers in the metadata, so until that is known it contacts the seeds itself.
+// Only status rounds call it.
+func (c *Client) checkVersions(ctx context.Context) {
+	if len(c.Current().Meta.Nodes) == 0 {
+		ctx, cancel := context.WithTimeout(ctx, statusPatience)
+		defer cancel()
+		var all sync.WaitGroup
+		for _, addr := range c.seeds {
+			if conn, err := c.workers.Conn(addr); err == nil {
+				all.Go(func() { conn.Probe(ctx) })
+			}
+		}
+		all.Wait()
+	}
+	before := c.logged
+	c.logged = ""
+	if err := c.incompatible(); err != nil {
+		if c.logged = err.Error(); c.logged != before {
+			c.log.Error("refusing workers of an incompatible release", "err", err)
+		}
+	}
+}

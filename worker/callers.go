@@ -1,0 +1,61 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"google.golang.org/grpc/peer"
+
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/internal/compat"
+	"skein/sqlstate"
+)
+
+// callerCheck refuses the requests of nodes with another compatibility version. Clients
+// announce no version, so the calls that they may make are not checked.
+type callerCheck struct {
+	node   Node
+	log    *slog.Logger
+	logged compat.Peers // by address, so each connection is logged once
+}
+
+// admit returns the refusal of an incompatible caller. action is nil for other calls. The
+// reason Unavailable makes the caller turn to the workers that it can work with.
+func (c *callerCheck) admit(ctx context.Context, action *flight.Action) error {
+	version := flightproto.CallerVersion(ctx)
+	if version == compat.Version {
+		return nil
+	}
+	from, _ := peer.FromContext(ctx) // a caller in this process has the same version
+	host, _, _ := net.SplitHostPort(from.Addr.String())
+	name := "the gateway, worker or tool that calls from " + host
+	registering, registers := registration(action)
+	if registers {
+		name = fmt.Sprintf("worker %d at %s", registering.ID, registering.RaftAddress)
+	}
+	err := compat.Refusal(fmt.Sprintf("worker %d", c.node.ID()), map[string]int{name: version})
+	if c.logged.Add(from.Addr.String(), version) {
+		c.log.Error("refusing a caller of an incompatible release", "error", err)
+	}
+	if registers && c.node.MetaStatus().Leader != 0 {
+		// The quorum has this worker's version. At this SQLSTATE, the caller logs the error and exits.
+		err.Code = sqlstate.ObjectNotInState
+		return err
+	}
+	return flightproto.WithReason(flightproto.Unavailable, err)
+}
+
+// registration returns the worker that asks to be registered by an action, if one does.
+func registration(action *flight.Action) (consensus.NodeInfo, bool) {
+	var request pb.MetaRequest
+	var body consensus.RegisterNode
+	ok := action.GetType() == flightproto.ActionMeta && flightproto.Decode(action.GetBody(), &request, unvouched) == nil &&
+		request.GetCommand() == consensus.MetaRegisterNode && json.Unmarshal(request.GetBody(), &body) == nil
+	return body.Node, ok
+}
