@@ -104,6 +104,9 @@ type Config struct {
 	// Committed, if not nil, is told how long each proposal of this node has taken to be applied here.
 	Committed func(time.Duration)
 
+	// declaredLost, if not nil, is told when a peer says that a recovery has removed this node.
+	declaredLost func(by catalog.NodeID)
+
 	files       config.IFS                 // of the Raft log; nil for the operating system's
 	repair      func(changePoint)          // called in the middle of repairs and moves, for tests
 	reshape     func(scheduler.FaultPoint) // the same for splits and merges
@@ -151,12 +154,7 @@ func (c *Config) validate() error {
 }
 
 // space separates the cluster's names and messages from those of others.
-func (c *Config) space() string {
-	if c.ClusterID == "" {
-		return c.Cluster
-	}
-	return c.Cluster + "/" + c.ClusterID
-}
+func (c *Config) space() string { return transport.Space(c.Cluster, c.ClusterID) }
 
 // Host runs the Raft replicas of one node. Its methods are safe for concurrent
 // use.
@@ -224,7 +222,8 @@ func OpenHost(cfg Config) (*Host, error) {
 	}
 	h.succession = newSuccession(h)
 	h.transport = transport.New(transport.Config{
-		Certificates: cfg.Certificates, Addresses: book, Logger: h.log, OnDisconnect: h.succession.lost, Intercept: cfg.alter,
+		Node: cfg.NodeID, Certificates: cfg.Certificates, Addresses: book, Logger: h.log,
+		OnDisconnect: h.succession.lost, OnLost: cfg.declaredLost, Intercept: cfg.alter,
 	})
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	if err := h.openRaft(); err != nil {
@@ -249,13 +248,14 @@ func (h *Host) openRaft() (err error) {
 	if err := raftdir.SetHostname(h.cfg.DataDir, h.hostname); err != nil {
 		return err
 	}
-	h.raft, err = newNodeHost(h.raftConfig())
+	raft := h.cfg.raft(h.book)
+	raft.RaftEventListener, raft.Expert.TransportFactory = h.leaders, h.transport
+	h.raft, err = newNodeHost(raft)
 	return err
 }
 
-// raftConfig is the configuration of the Raft library.
-func (h *Host) raftConfig() config.NodeHostConfig {
-	cfg := &h.cfg
+// raft is the configuration of the Raft library, without a transport and an event listener.
+func (c *Config) raft(book *transport.AddressBook) config.NodeHostConfig {
 	logDB := config.GetTinyMemLogDBConfig()
 	logDB.Shards = logStores
 	logDB.KVWriteBufferSize = memtableSize
@@ -263,24 +263,22 @@ func (h *Host) raftConfig() config.NodeHostConfig {
 	// Levels sized for logs of tens of MiB, which are cut before they sink.
 	logDB.KVMaxBytesForLevelBase = 256 << 20
 	return config.NodeHostConfig{
-		DeploymentID:   transport.DeploymentID(cfg.space()),
-		NodeHostID:     h.book.Target(cfg.NodeID),
-		NodeHostDir:    cfg.DataDir,
-		RTTMillisecond: uint64(cfg.RTT.Milliseconds()),
-		RaftAddress:    cfg.RaftAddress,
-		ListenAddress:  cfg.ListenAddress,
+		DeploymentID:   transport.DeploymentID(c.space()),
+		NodeHostID:     book.Target(c.NodeID),
+		NodeHostDir:    c.DataDir,
+		RTTMillisecond: uint64(c.RTT.Milliseconds()),
+		RaftAddress:    c.RaftAddress,
+		ListenAddress:  c.ListenAddress,
 		// A peer that stops reading must not take the sender's memory.
 		MaxSendQueueSize:    128 << 20,
 		MaxReceiveQueueSize: 128 << 20,
-		RaftEventListener:   h.leaders,
 		Expert: config.ExpertConfig{
-			LogDB: logDB, FS: cfg.files,
+			LogDB: logDB, FS: c.files,
 			Engine: config.EngineConfig{
 				ExecShards: execShards, CommitShards: execShards, ApplyShards: execShards,
 				SnapshotShards: 8, CloseShards: 4,
 			},
-			NodeRegistryFactory: h.book,
-			TransportFactory:    h.transport,
+			NodeRegistryFactory: book,
 		},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"sync"
 
 	"github.com/google/uuid"
@@ -28,6 +29,7 @@ type AddressBook struct {
 	ids      map[string]catalog.NodeID  // reverse of targets
 	followed map[catalog.NodeID]string  // addresses in the metadata that were seen
 	expelled map[catalog.NodeID]bool    // nodes that were removed
+	lost     map[catalog.NodeID]bool    // those of them that a recovery removed
 }
 
 // nodeAddress is an address and the connection keys derived from it: groups are
@@ -52,7 +54,16 @@ func NewAddressBook(cluster string, onRemoved func(group uint64)) *AddressBook {
 		ids:      map[string]catalog.NodeID{},
 		followed: map[catalog.NodeID]string{},
 		expelled: map[catalog.NodeID]bool{},
+		lost:     map[catalog.NodeID]bool{},
 	}
+}
+
+// Space returns the name that separates a cluster's nodes and messages from those of others.
+func Space(cluster, clusterID string) string {
+	if clusterID == "" {
+		return cluster
+	}
+	return cluster + "/" + clusterID
 }
 
 // Target returns the stable name of a node in Raft memberships.
@@ -95,6 +106,9 @@ func (b *AddressBook) Update(nodes []meta.NodeInfo, own catalog.NodeID, told map
 			b.expelled[n.ID] = true
 			b.mu.Unlock()
 		}
+		if n.Lost {
+			b.MarkLost(n.ID)
+		}
 		b.mu.RLock()
 		last, seen := b.followed[n.ID]
 		b.mu.RUnlock()
@@ -115,6 +129,47 @@ func (b *AddressBook) isExpelled(node catalog.NodeID) bool {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	return b.expelled[node]
+}
+
+// MarkLost ends all Raft traffic with a node that a recovery has removed.
+func (b *AddressBook) MarkLost(node catalog.NodeID) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.expelled[node], b.lost[node] = true, true
+}
+
+// IsLost reports whether a recovery has removed a node.
+func (b *AddressBook) IsLost(node catalog.NodeID) bool {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return b.lost[node]
+}
+
+// addressOf returns the address of a Target, "" if it is unknown.
+func (b *AddressBook) addressOf(target string) string {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return b.nodes[target].address
+}
+
+// addressesBesides lists the addresses of all nodes in use but one.
+func (b *AddressBook) addressesBesides(own catalog.NodeID) (list []string) {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	for node, target := range b.targets {
+		if node != own && !b.expelled[node] {
+			list = append(list, b.nodes[target].address)
+		}
+	}
+	return list
+}
+
+// describe names the worker at an address for messages.
+func (b *AddressBook) describe(address string) string {
+	if nodes := slices.DeleteFunc(b.NodesAt(address), b.isExpelled); len(nodes) == 1 {
+		return fmt.Sprintf("worker %d at %s", nodes[0], address)
+	}
+	return "the worker at " + address
 }
 
 // NodesAt returns the nodes that are recorded at an address.

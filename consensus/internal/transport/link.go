@@ -48,7 +48,7 @@ var _ raftio.IConnection = (*link)(nil)
 // SendMessageBatch implements raftio.IConnection. It never fails.
 func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 	for range 2 { // the first connection may turn out to be at its end
-		if l.conn != nil && syncutil.IsClosed(l.ended) {
+		if l.conn != nil && (syncutil.IsClosed(l.ended) || l.transport.book.IsLost(l.conn.peer)) {
 			l.Close()
 		}
 		if l.conn == nil && !l.connect() {
@@ -69,7 +69,7 @@ func (l *link) connect() bool {
 	if time.Now().Before(l.next) {
 		return false
 	}
-	conn, err := l.transport.dial(l.ctx, l.address)
+	conn, err := l.transport.connect(l.ctx, l.address)
 	l.transport.note(l.address, err)
 	if err != nil {
 		l.next = time.Now().Add(strangePause)
@@ -79,10 +79,10 @@ func (l *link) connect() bool {
 		return false
 	}
 	ended := make(chan struct{})
-	l.conn, l.ended, l.made = &connection{conn: conn}, ended, time.Now()
+	l.conn, l.ended, l.made = conn, ended, time.Now()
 	l.watching.Go(func() {
-		// The peer says nothing: this returns when the connection ends.
-		_, err := conn.Read(make([]byte, 1))
+		// The peer says nothing after its hello: this returns when the connection ends.
+		_, err := conn.conn.Read(make([]byte, 1))
 		close(ended)
 		if !errors.Is(err, net.ErrClosed) {
 			l.transport.lost(l.address)

@@ -21,6 +21,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/compat"
 )
 
 // Certificates are those that nodes know each other by. They may be replaced
@@ -42,9 +43,9 @@ type Certificates interface {
 // must be the node that the address book expects. Incoming messages must name the
 // peer as their source.
 //
-// A connection carries frames in one direction:
+// A connection begins with a hello in each direction. Then it carries frames in one direction:
 //
-//	kind, 1 byte | length, 4 bytes big-endian | CRC-32C of the payload, 4 bytes | a MessageBatch or Chunk
+//	kind, 1 byte | length, 4 bytes big-endian | CRC-32C of the payload, 4 bytes | a hello, MessageBatch or Chunk
 type Transport struct {
 	address  string
 	certs    Certificates // nil for none: plaintext
@@ -54,6 +55,10 @@ type Transport struct {
 	messages raftio.MessageHandler
 	chunks   raftio.ChunkHandler
 	alter    func(*raftpb.Message) // changes what comes; nil but in tests
+
+	node         catalog.NodeID
+	declaredLost func(by catalog.NodeID)
+	others       compat.Peers // nodes with another compatibility version
 
 	listener net.Listener
 	stop     context.CancelFunc // ends a pause in accepting
@@ -66,18 +71,23 @@ type Transport struct {
 
 // Config configures a Transport.
 type Config struct {
+	Node         catalog.NodeID
 	Certificates Certificates // nil for plaintext
 	Addresses    *AddressBook // resolves and authorizes peers
 	Logger       *slog.Logger // must not be nil
 	// OnDisconnect is called when a peer closes an outgoing connection.
 	OnDisconnect func(address string)
+	// OnLost, if not nil, is called when a peer says that a recovery has removed this node.
+	OnLost func(by catalog.NodeID)
 	// Intercept, if not nil, may change each incoming message, to inject faults.
 	Intercept func(*raftpb.Message)
 }
 
 // New returns a transport. The Raft library starts and closes it.
 func New(c Config) *Transport {
-	return &Transport{certs: c.Certificates, book: c.Addresses, log: c.Logger, lost: c.OnDisconnect, alter: c.Intercept}
+	return &Transport{
+		node: c.Node, certs: c.Certificates, book: c.Addresses, log: c.Logger, lost: c.OnDisconnect, declaredLost: c.OnLost, alter: c.Intercept,
+	}
 }
 
 // Deliver passes messages to local replicas as if a peer had sent them.
@@ -89,6 +99,7 @@ func (t *Transport) Deliver(messages ...raftpb.Message) {
 const (
 	frameBatch = 1
 	frameChunk = 2
+	frameHello = 3
 )
 
 const (
@@ -205,22 +216,24 @@ func (t *Transport) Close() error {
 // serve reads a connection's frames until it ends or sends what it should not.
 func (t *Transport) serve(conn net.Conn) {
 	defer t.untrack(conn)
-	from := ""
+	from, node := "", catalog.NodeID(0)
 	if secure, ok := conn.(*tls.Conn); ok {
-		node, err := t.shake(context.Background(), secure)
+		var err error
+		node, err = t.shake(context.Background(), secure)
 		switch {
 		case errors.Is(err, io.EOF): // somebody looked whether this node listens
 			return
 		case err != nil:
 			t.log.Warn("refused a Raft connection", "from", conn.RemoteAddr().String(), "error", err)
 			return
-		case t.book.isExpelled(node):
-			t.log.Warn("refused a Raft connection of a removed node", "from", conn.RemoteAddr().String(), "peer", uint64(node))
-			return
 		}
 		from = t.book.Target(node)
 	}
-	if err := t.receive(conn, from); !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
+	node, err := t.admit(conn, node)
+	if err == nil {
+		err = t.receive(conn, node, from)
+	}
+	if !errors.Is(err, errRefused) && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
 		t.log.Info("a Raft connection has ended", "from", conn.RemoteAddr().String(), "error", err)
 	}
 }
@@ -235,14 +248,17 @@ func (t *Transport) shake(ctx context.Context, conn *tls.Conn) (catalog.NodeID, 
 	return t.certs.Node(conn.ConnectionState().PeerCertificates[0])
 }
 
-// receive hands on what comes from the node with a membership name, "" for any,
+// receive hands on what comes from a peer under a membership name, "" for any,
 // until the connection ends, and returns why it did.
-func (t *Transport) receive(conn net.Conn, from string) error {
+func (t *Transport) receive(conn net.Conn, peer catalog.NodeID, from string) error {
 	var buffer []byte
 	for {
 		kind, payload, err := readFrame(conn, &buffer)
 		if err != nil {
 			return err
+		}
+		if t.book.IsLost(peer) {
+			return fmt.Errorf("a recovery has removed node %d", peer)
 		}
 		switch kind {
 		case frameBatch:
@@ -353,16 +369,17 @@ func (t *Transport) GetConnection(ctx context.Context, target string) (raftio.IC
 
 // GetSnapshotConnection implements raftio.ITransport.
 func (t *Transport) GetSnapshotConnection(ctx context.Context, target string) (raftio.ISnapshotConnection, error) {
-	conn, err := t.dial(ctx, target)
+	conn, err := t.connect(ctx, target)
 	if err != nil {
 		return nil, err
 	}
-	return &connection{conn: conn}, nil
+	return conn, nil
 }
 
 // connection is the sending end. It is used by one goroutine.
 type connection struct {
 	conn   net.Conn
+	peer   catalog.NodeID
 	buffer []byte
 }
 

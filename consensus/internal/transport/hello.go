@@ -1,0 +1,218 @@
+package transport
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/catalog"
+	"skein/internal/compat"
+)
+
+// hello is the first frame of a connection in each direction. Its form is the same in all
+// releases that have one, and unknown fields are ignored.
+type hello struct {
+	Version int            `json:"version"` // compat.Version
+	Cluster uint64         `json:"cluster"` // DeploymentID
+	Node    catalog.NodeID `json:"node"`
+	// Removed and Lost are set in an answer that refuses the caller. Lost means that a
+	// recovery has removed it.
+	Removed bool `json:"removed,omitempty"`
+	Lost    bool `json:"lost,omitempty"`
+}
+
+// greetTime bounds Greet, and the connection of a removed node.
+const greetTime = time.Second
+
+// errRefused ends a connection whose refusal was logged already.
+var errRefused = errors.New("the peer is refused")
+
+func (t *Transport) hello() hello {
+	return hello{Version: compat.Version, Cluster: DeploymentID(t.book.cluster), Node: t.node}
+}
+
+func sendHello(conn net.Conn, h hello) error {
+	payload, err := json.Marshal(h)
+	if err != nil {
+		return err
+	}
+	return (&connection{conn: conn}).send(frameHello, len(payload), func(to []byte) (int, error) { return copy(to, payload), nil })
+}
+
+// admit answers the hello of an accepted connection and returns the peer. certified is the
+// node in the peer's certificate, 0 without TLS.
+func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.NodeID, error) {
+	if certified != 0 && t.book.isExpelled(certified) { // It may stay only to be told so.
+		defer time.AfterFunc(greetTime, func() { _ = conn.Close() }).Stop()
+	}
+	var buffer []byte
+	kind, payload, err := readFrame(conn, &buffer)
+	if err != nil {
+		return 0, err
+	}
+	if kind != frameHello {
+		// Of such frames, only a batch names its sender.
+		if batch := (raftpb.MessageBatch{}); kind == frameBatch && batch.Unmarshal(payload) == nil {
+			if address := t.book.addressOf(batch.SourceAddress); address != "" {
+				return 0, errors.Join(errRefused, t.mismatch(address, compat.Unannounced))
+			}
+		}
+		return 0, errors.New("it does not announce its compatibility version")
+	}
+	var peer hello
+	if err := json.Unmarshal(payload, &peer); err != nil {
+		return 0, fmt.Errorf("decoding its hello: %w", err)
+	}
+	if certified != 0 {
+		peer.Node = certified
+	}
+	answer := t.hello()
+	if peer.Cluster != answer.Cluster {
+		return 0, errors.Join(errors.New("it belongs to another cluster"), sendHello(conn, answer))
+	}
+	answer.Lost = t.book.IsLost(peer.Node)
+	answer.Removed = answer.Lost || certified != 0 && t.book.isExpelled(peer.Node)
+	if err := sendHello(conn, answer); err != nil {
+		return 0, err
+	}
+	if answer.Removed {
+		t.log.Warn("refused a Raft connection of a removed node", "from", conn.RemoteAddr().String(), "peer", uint64(peer.Node))
+		return 0, errRefused
+	}
+	address := t.book.addressOf(t.book.Target(peer.Node))
+	if peer.Version != compat.Version {
+		if address == "" {
+			address = conn.RemoteAddr().String()
+		}
+		return 0, errors.Join(errRefused, t.mismatch(address, peer.Version))
+	}
+	t.others.Remove(t.book.describe(address))
+	return peer.Node, nil
+}
+
+// connect dials a node and exchanges hellos. It fails unless the two may work together.
+func (t *Transport) connect(ctx context.Context, address string) (*connection, error) {
+	conn, peer, err := t.exchange(ctx, address, 0)
+	if hungUp(err) {
+		// Release 5dc2c47 hangs up at a hello, but so does a process that exits. Only the
+		// release keeps a silent connection open first.
+		if conn, peer, err = t.exchange(ctx, address, probeTime); hungUp(err) {
+			return nil, t.mismatch(address, compat.Unannounced)
+		}
+	}
+	if err != nil {
+		t.others.Remove(t.book.describe(address))
+		return nil, err
+	}
+	switch {
+	case peer.Cluster != t.hello().Cluster:
+		err = fmt.Errorf("a node of another cluster answers at %s", address)
+	case t.book.IsLost(peer.Node):
+		err = fmt.Errorf("node %d answers at %s, but a recovery has removed it", peer.Node, address)
+	case peer.Removed:
+		if peer.Lost && t.declaredLost != nil {
+			t.declaredLost(peer.Node)
+		}
+		err = fmt.Errorf("node %d says that this node was removed", peer.Node)
+	case peer.Version != compat.Version:
+		err = t.mismatch(address, peer.Version)
+	default:
+		t.others.Remove(t.book.describe(address))
+		return &connection{conn: conn, peer: peer.Node}, nil
+	}
+	return nil, errors.Join(err, conn.Close())
+}
+
+// errUnanswered marks a failure to read the answer to a hello.
+var errUnanswered = errors.New("the node does not answer the hello")
+
+func hungUp(err error) bool {
+	return errors.Is(err, errUnanswered) && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET))
+}
+
+// exchange dials, stays silent for a time, sends the hello and reads the answer.
+func (t *Transport) exchange(ctx context.Context, address string, silence time.Duration) (_ net.Conn, peer hello, err error) {
+	conn, err := t.dial(ctx, address)
+	if err != nil {
+		return nil, peer, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, partTime)
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() }) // interrupts the reads
+	peer, err = t.greet(conn, silence)
+	if !stop() {
+		return nil, peer, fmt.Errorf("%w: %w", errUnanswered, ctx.Err())
+	}
+	if err != nil {
+		_ = conn.Close() // err has the cause
+		return nil, peer, err
+	}
+	return conn, peer, nil
+}
+
+func (t *Transport) greet(conn net.Conn, silence time.Duration) (peer hello, err error) {
+	if silence > 0 {
+		if err := conn.SetReadDeadline(time.Now().Add(silence)); err != nil {
+			return peer, err
+		}
+		if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return peer, errors.Join(errors.New("the node ends connections before the hello"), err)
+		}
+	}
+	if err := sendHello(conn, t.hello()); err != nil {
+		return peer, err
+	}
+	var buffer []byte
+	kind, payload, err := readFrame(conn, &buffer)
+	switch {
+	case err != nil:
+		return peer, fmt.Errorf("%w: %w", errUnanswered, err)
+	case kind != frameHello:
+		return peer, fmt.Errorf("the node answers the hello with a frame of kind %d", kind)
+	}
+	if err := json.Unmarshal(payload, &peer); err != nil {
+		return peer, fmt.Errorf("decoding the answer to the hello: %w", err)
+	}
+	return peer, conn.SetReadDeadline(time.Time{})
+}
+
+// mismatch records that the node at an address has another version, and returns the refusal.
+func (t *Transport) mismatch(address string, version int) error {
+	name := t.book.describe(address)
+	err := compat.Refusal(t.name(), map[string]int{name: version})
+	if t.others.Add(name, version) {
+		t.log.Error("refusing a worker of an incompatible release", "error", err)
+	}
+	return err
+}
+
+func (t *Transport) name() string { return fmt.Sprintf("worker %d", t.node) }
+
+// Incompatible names the nodes that had another compatibility version at the last
+// contact. It returns nil if there are none.
+func (t *Transport) Incompatible() error { return t.others.Err(t.name()) }
+
+// Greet exchanges hellos with all other nodes that answer within greetTime. A node that
+// starts thus learns of incompatible peers, and of its own removal by a recovery.
+func (t *Transport) Greet(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, greetTime)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, address := range t.book.addressesBesides(t.node) {
+		all.Go(func() {
+			if conn, err := t.connect(ctx, address); err == nil { // links report the failures
+				conn.Close()
+			}
+		})
+	}
+	all.Wait()
+}
