@@ -16,7 +16,9 @@ import (
 	"skein/consensus/internal/datadir"
 	"skein/consensus/internal/hlc"
 	"skein/consensus/internal/meta"
+	"skein/consensus/internal/recovery"
 	"skein/consensus/internal/syncutil"
+	"skein/sqlstate"
 	"skein/storage"
 )
 
@@ -75,8 +77,9 @@ type Node struct {
 	loops  sync.WaitGroup
 	ready  chan struct{} // closed once this node is registered
 
-	refused chan struct{} // closed once refusal is set
-	refusal error
+	refusing sync.Once
+	refused  chan struct{} // closed once refusal is set
+	refusal  error
 }
 
 // StartNode opens the node's directory and starts everything. It returns when
@@ -133,6 +136,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := datadir.CheckStarted(cfg.DataDir, "store", "raft"); err != nil {
 		return err
 	}
+	recovered, err := recovery.Pending(cfg.DataDir)
+	if err != nil {
+		return err
+	}
 	options := cfg.Store
 	options.Dir, options.Logger = filepath.Join(cfg.DataDir, "store"), cfg.Logger
 	if n.store, err = storage.Open(options); err != nil {
@@ -143,6 +150,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	if err := datadir.MarkStarted(cfg.DataDir); err != nil {
 		return err
+	}
+	for _, command := range recovered {
+		for _, id := range command.Lost {
+			n.host.book.MarkLost(id)
+		}
 	}
 	var reconcile *reconciler
 	started := make(chan struct{})
@@ -157,18 +169,33 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	reconcile = newReconciler(n.host, n.meta)
 	close(started)
+	// Lost nodes that return together have a majority of their own, and must not serve.
+	n.host.transport.Greet(ctx)
+	if err := n.Refusal(); err != nil {
+		return err
+	}
 	loops, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	n.cancel = cancel
-	n.loops.Go(func() { reconcile.run(loops) })
-	n.loops.Go(func() { newRepairer(n.host, n.meta).run(loops) })
-	n.loops.Go(func() { newMover(n.host, n.meta).run(loops) })
-	n.loops.Go(func() { n.schedule(loops) })
-	n.loops.Go(func() { n.host.scrub(loops) })
 	n.loops.Go(func() { n.register(loops) })
-	if !cfg.Standalone {
-		n.loops.Go(func() { newSeats(n.host, n.meta).run(loops) })
-	}
+	n.loops.Go(func() {
+		// Until a recovery is recorded, the metadata contradicts the logs.
+		if n.recordRecovery(loops, recovered) {
+			n.follow(loops, reconcile)
+		}
+	})
 	return nil
+}
+
+// follow starts the loops that act on the metadata.
+func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
+	n.loops.Go(func() { reconcile.run(ctx) })
+	n.loops.Go(func() { newRepairer(n.host, n.meta).run(ctx) })
+	n.loops.Go(func() { newMover(n.host, n.meta).run(ctx) })
+	n.loops.Go(func() { n.schedule(ctx) })
+	n.loops.Go(func() { n.host.scrub(ctx) })
+	if !n.cfg.Standalone {
+		n.loops.Go(func() { newSeats(n.host, n.meta).run(ctx) })
+	}
 }
 
 func (n *Node) hostConfig() Config {
@@ -178,6 +205,10 @@ func (n *Node) hostConfig() Config {
 	c.RaftAddress = n.own.RaftAddress
 	c.ListenAddress = n.cfg.ListenAddress
 	c.Store, c.Logger = n.store, n.cfg.Logger
+	c.declaredLost = func(by catalog.NodeID) {
+		n.refuse(sqlstate.New(sqlstate.ObjectNotInState, "node %d says that a recovery has removed node %d from the cluster", by, c.NodeID).
+			WithHint("Do not start this data directory again. Join its machine as a new node, with an empty data directory."))
+	}
 	c.Peers = map[catalog.NodeID]string{}
 	for id, peer := range peersOf(n.identity) {
 		c.Peers[id] = peer.RaftAddress
@@ -256,6 +287,10 @@ func (n *Node) WaitReady(ctx context.Context) error {
 // Ready reports whether the meta group has had a quorum and this node is
 // registered, and its meta replica is well.
 func (n *Node) Ready() bool { return syncutil.IsClosed(n.ready) && n.meta.sm.err() == nil }
+
+// Incompatible names the workers that this node refuses because they have another
+// compatibility version. It returns nil if there are none.
+func (n *Node) Incompatible() error { return n.meta.host.transport.Incompatible() }
 
 // Refused returns a channel that is closed when the cluster refuses this node for
 // good, and then Refusal tells why, with ErrNodeRefused.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"skein/catalog"
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
@@ -71,9 +72,11 @@ func (n *Node) refuse(err error) bool {
 	if sqlstate.CodeOf(err) != sqlstate.ObjectNotInState {
 		return false
 	}
-	n.refusal = fmt.Errorf("%w: %w", ErrNodeRefused, err)
-	n.log.Error("the cluster refuses this node", "error", err)
-	close(n.refused)
+	n.refusing.Do(func() {
+		n.refusal = fmt.Errorf("%w: %w", ErrNodeRefused, err)
+		n.log.Error("the cluster refuses this node", "error", err)
+		close(n.refused)
+	})
 	return true
 }
 
@@ -119,8 +122,8 @@ func (n *Node) askOthers(ctx context.Context, request meta.RegisterNode) error {
 	}
 	addresses := map[string]bool{n.own.FlightAddress: true, "": true}
 	last := errNobodyAsked
-	ask := func(address string) bool {
-		if addresses[address] {
+	ask := func(id catalog.NodeID, address string) bool {
+		if addresses[address] || n.host.book.IsLost(id) {
 			return false
 		}
 		addresses[address] = true
@@ -129,18 +132,18 @@ func (n *Node) askOthers(ctx context.Context, request meta.RegisterNode) error {
 		_, last = n.cfg.Ask(asking, address, meta.CmdRegisterNode, body)
 		return last == nil || sqlstate.CodeOf(last) == sqlstate.ObjectNotInState
 	}
-	for _, peer := range n.cfg.Members {
-		if ask(peer.FlightAddress) {
+	for id, peer := range n.cfg.Members {
+		if ask(id, peer.FlightAddress) {
 			return last
 		}
 	}
 	for _, node := range n.meta.Local().Nodes {
-		if node.State != meta.NodeRemoved && ask(node.FlightAddress) {
+		if node.State != meta.NodeRemoved && ask(node.ID, node.FlightAddress) {
 			return last
 		}
 	}
-	for _, peer := range peersOf(n.identity) {
-		if ask(peer.FlightAddress) {
+	for id, peer := range peersOf(n.identity) {
+		if ask(id, peer.FlightAddress) {
 			return last
 		}
 	}

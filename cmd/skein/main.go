@@ -23,7 +23,7 @@ const (
 	exitFailure     = 1
 	exitUnreachable = 2 // of sql
 	exitDamaged     = 3 // of admin check
-	exitInUse       = 4 // of admin check
+	exitInUse       = 4 // of admin check and admin recover
 	exitInterrupted = 130
 )
 

@@ -212,6 +212,15 @@ func CheckStarted(dir string, parts ...string) error {
 	return nil
 }
 
+// HasStarted reports whether a node may have run in dir. It is false only if the node
+// has no Raft directory and has not noted a start.
+func HasStarted(dir string) bool {
+	return slices.ContainsFunc([]string{startedFile, "raft"}, func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
 // MarkStarted records that a node has run in dir. Call it after the store and the
 // log exist, and before the node joins any Raft group.
 func MarkStarted(dir string) error {

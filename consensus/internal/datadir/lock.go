@@ -30,11 +30,7 @@ func Acquire(dir, holder string) (*Lock, error) {
 		return nil, fmt.Errorf("locking directory %s: %w", dir, err)
 	}
 	if !locked {
-		by := "an unknown holder"
-		if text, err := os.ReadFile(path); err == nil && len(text) > 0 {
-			by = strings.TrimSpace(string(text))
-		}
-		return nil, fmt.Errorf("%w: %s is held by %s", ErrDirectoryInUse, dir, by)
+		return nil, inUse(dir)
 	}
 	host, err := os.Hostname()
 	if err != nil {
@@ -45,6 +41,28 @@ func Acquire(dir, holder string) (*Lock, error) {
 		return nil, fmt.Errorf("writing lock file %s: %w", path, joinUnlock(err, file))
 	}
 	return &Lock{file: file}, nil
+}
+
+// Share locks dir for reading, and leaves the holder's name in the lock file as it is.
+// Errors are those of Acquire.
+func Share(dir string) (*Lock, error) {
+	file := flock.New(filepath.Join(dir, lockFile))
+	locked, err := file.TryRLock()
+	if err != nil {
+		return nil, fmt.Errorf("locking directory %s: %w", dir, err)
+	}
+	if !locked {
+		return nil, inUse(dir)
+	}
+	return &Lock{file: file}, nil
+}
+
+func inUse(dir string) error {
+	by := "an unknown holder"
+	if text, err := os.ReadFile(filepath.Join(dir, lockFile)); err == nil && len(text) > 0 {
+		by = strings.TrimSpace(string(text))
+	}
+	return fmt.Errorf("%w: %s is held by %s", ErrDirectoryInUse, dir, by)
 }
 
 func joinUnlock(err error, file *flock.Flock) error {

@@ -53,7 +53,7 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 	}
 	p.setReady(func() error {
 		if !running.Ready() {
-			return errors.New("this worker has not reached a majority of the cluster's workers yet")
+			return errors.Join(errors.New("this worker has not reached a majority of the cluster's workers yet"), running.Incompatible())
 		}
 		return nil
 	})

@@ -1,0 +1,216 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+
+	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/config"
+	"github.com/lni/dragonboat/v4/raftio"
+	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/catalog"
+	"skein/consensus/internal/raftdir"
+)
+
+// withLogs opens the Raft logs in cfg.NodeHostDir for f. No replica runs, and nothing listens.
+//
+// The library's own tool, ImportSnapshot, does not fit. It needs a snapshot exported by a
+// running replica, drops the log behind it, cannot promote a learner, and expects members
+// to be named by address. The library does not export its log store, so this function takes
+// the store from an unexported field of the host.
+func withLogs(cfg config.NodeHostConfig, f func(raftio.ILogDB) error) (err error) {
+	defer func() {
+		if r := recover(); r != nil { // the library's answer to damaged files
+			err = fmt.Errorf("raft library: %.300s", fmt.Sprint(r))
+		}
+	}()
+	hostname, err := os.Hostname()
+	if err != nil {
+		return err
+	}
+	if err := raftdir.SetHostname(cfg.NodeHostDir, hostname); err != nil {
+		return err
+	}
+	cfg.RaftEventListener, cfg.Expert.TransportFactory = nil, noNetwork{}
+	host, err := dragonboat.NewNodeHost(cfg)
+	if host == nil {
+		return cmp.Or(err, errors.New("the files are damaged"))
+	}
+	defer host.Close()
+	field := reflect.ValueOf(host).Elem().FieldByName("mu").FieldByName("logdb")
+	return f(reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Interface().(raftio.ILogDB))
+}
+
+// noNetwork is the transport of a host that runs no replica.
+type noNetwork struct{}
+
+func (n noNetwork) Create(config.NodeHostConfig, raftio.MessageHandler, raftio.ChunkHandler) raftio.ITransport {
+	return n
+}
+func (noNetwork) Validate(string) bool { return true }
+func (noNetwork) Name() string         { return "none" }
+func (noNetwork) Start() error         { return nil }
+func (noNetwork) Close() error         { return nil }
+
+func (noNetwork) GetConnection(context.Context, string) (raftio.IConnection, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (noNetwork) GetSnapshotConnection(context.Context, string) (raftio.ISnapshotConnection, error) {
+	return nil, errors.ErrUnsupported
+}
+
+// mirror fills target with a view of a Raft directory, because opening the original would
+// write to it. Immutable tables are linked, snapshots left out, and other files copied.
+func mirror(dir, target string) error {
+	dir, err := filepath.Abs(dir)
+	if err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
+	}
+	if err != nil {
+		return err
+	}
+	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		to := filepath.Join(target, strings.TrimPrefix(path, dir))
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && strings.HasPrefix(entry.Name(), "snapshot-part-"):
+			return fs.SkipDir
+		case entry.IsDir():
+			return os.MkdirAll(to, 0o700)
+		case filepath.Ext(path) == ".sst":
+			return os.Symlink(path, to)
+		}
+		in, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		out, err := os.Create(to)
+		if err != nil {
+			return errors.Join(err, in.Close())
+		}
+		_, err = io.Copy(out, in)
+		return errors.Join(err, in.Close(), out.Close())
+	})
+}
+
+// replicaLog describes the Raft log of one replica.
+type replicaLog struct {
+	node           catalog.NodeID
+	replica        uint64
+	term           uint64 // the greatest that the replica has seen
+	commit         uint64
+	last, lastTerm uint64
+	// needs is the index that the store must have applied for the log to continue it.
+	needs uint64
+	// committed is the membership at commit, and final the one at last.
+	committed, final members
+}
+
+// compareLogs orders logs as a Raft election does. The greatest has every committed entry
+// that any of the others has.
+func compareLogs(a, b *replicaLog) int {
+	return cmp.Or(cmp.Compare(a.lastTerm, b.lastTerm), cmp.Compare(a.last, b.last), cmp.Compare(b.node, a.node))
+}
+
+// readLog describes a log, and passes the commands after its snapshot to visit.
+func readLog(db raftio.ILogDB, group, replica uint64, visit func(index uint64, command []byte) error) (*replicaLog, error) {
+	snapshot, err := db.GetSnapshot(group, replica)
+	if err != nil {
+		return nil, err
+	}
+	m := snapshot.Membership
+	l := &replicaLog{
+		replica: replica, last: snapshot.Index, lastTerm: snapshot.Term, needs: snapshot.OnDiskIndex,
+		committed: newMembers(m.Addresses, m.NonVotings, m.Removed), final: newMembers(m.Addresses, m.NonVotings, m.Removed),
+	}
+	state, err := db.ReadRaftState(group, replica, snapshot.Index)
+	if err != nil && !errors.Is(err, raftio.ErrNoSavedLog) {
+		return nil, err
+	}
+	l.term, l.commit = max(state.State.Term, snapshot.Term), max(state.State.Commit, snapshot.Index)
+	const part = 4 << 20 // bytes read at once
+	for end := state.FirstIndex + state.EntryCount; l.last+1 < end; {
+		entries, _, err := db.IterateEntries(nil, 0, group, replica, l.last+1, end, part)
+		if err != nil || len(entries) == 0 {
+			return nil, fmt.Errorf("reading entry %d: %w", l.last+1, cmp.Or(err, io.ErrUnexpectedEOF))
+		}
+		for _, e := range entries {
+			if err := l.add(e, visit); err != nil {
+				return nil, fmt.Errorf("entry %d: %w", e.Index, err)
+			}
+		}
+	}
+	return l, nil
+}
+
+func (l *replicaLog) add(e raftpb.Entry, visit func(index uint64, command []byte) error) error {
+	l.last, l.lastTerm = e.Index, e.Term
+	switch {
+	case e.Type == raftpb.ConfigChangeEntry:
+		var change raftpb.ConfigChange
+		if err := change.Unmarshal(e.Cmd); err != nil {
+			return err
+		}
+		if l.final.apply(change); e.Index <= l.commit {
+			l.committed.apply(change)
+		}
+		return nil
+	case len(e.Cmd) == 0: // of a new leader
+		return nil
+	case e.Type == raftpb.EncodedEntry: // one byte says that it is not compressed
+		return visit(e.Index, e.Cmd[1:])
+	}
+	return visit(e.Index, e.Cmd)
+}
+
+// extension is what a recovery appends to one log, in a term of its own.
+type extension struct {
+	Node    catalog.NodeID `json:"node"`
+	Group   uint64         `json:"group"`
+	Replica uint64         `json:"replica"`
+	After   uint64         `json:"after"` // the last index of the log before
+	Term    uint64         `json:"term"`
+	// Changes are encoded changes of the membership. Commands follow them.
+	Changes  [][]byte `json:"changes,omitempty"`
+	Commands [][]byte `json:"commands,omitempty"`
+}
+
+// write appends the entries and commits the whole log, in one synced write. It does nothing
+// if that was done before. The library has several writers, and each group belongs to one.
+func (x extension) write(db raftio.ILogDB, writers uint64) error {
+	var entries []raftpb.Entry
+	for _, change := range x.Changes {
+		entries = append(entries, raftpb.Entry{Type: raftpb.ConfigChangeEntry, Cmd: change})
+	}
+	for _, command := range x.Commands {
+		entries = append(entries, raftpb.Entry{Type: raftpb.ApplicationEntry, Cmd: command, ClientID: 1, Key: 1}) // the library refuses 0 for both
+	}
+	entries = append(entries, raftpb.Entry{}) // Even without changes, the log must win the election.
+	for i := range entries {
+		entries[i].Index, entries[i].Term = x.After+1+uint64(i), x.Term
+	}
+	last := x.After + uint64(len(entries))
+	now, err := readLog(db, x.Group, x.Replica, func(uint64, []byte) error { return nil })
+	switch {
+	case err != nil:
+		return err
+	case now.last == last && now.lastTerm == x.Term:
+		return nil
+	case now.last != x.After || now.term >= x.Term:
+		return fmt.Errorf("the log has changed since the plan: it ends at entry %d in term %d", now.last, now.term)
+	}
+	return db.SaveRaftState([]raftpb.Update{{
+		ShardID: x.Group, ReplicaID: x.Replica, EntriesToSave: entries, State: raftpb.State{Term: x.Term, Vote: x.Replica, Commit: last},
+	}}, x.Group%writers+1)
+}

@@ -1,0 +1,316 @@
+package recovery
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/lni/dragonboat/v4/raftio"
+	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/transport"
+)
+
+// plan is the state of a cluster's groups, as the survivors' directories show it.
+type plan struct {
+	survivors survivors
+	metadata  *meta.MetaSnapshot
+	pending   []meta.Recover   // of earlier recoveries, which no worker may have submitted yet
+	lost      []catalog.NodeID // including those of earlier recoveries, ascending
+	book      *transport.AddressBook
+	nodes     map[string]catalog.NodeID // by their names in memberships
+
+	meta    *group
+	tablets []*group
+}
+
+// group is the meta group or a tablet.
+type group struct {
+	id     uint64
+	table  *catalog.Table // nil for the meta group
+	tablet *catalog.Tablet
+	// logs are those of the surviving replicas that hold anything. The most recent is first.
+	logs []*replicaLog
+	// missing are the surviving members whose directories were not given.
+	missing []catalog.NodeID
+	// alive of voters survive. They are no majority if the group is broken.
+	alive, voters int
+	selected      bool // to be recovered
+}
+
+func (g *group) broken() bool { return g.alive <= g.voters/2 }
+
+// empty reports whether no replica survives.
+func (g *group) empty() bool { return len(g.logs) == 0 && len(g.missing) == 0 }
+
+func (g *group) String() string {
+	if g.table == nil {
+		return "the meta group"
+	}
+	return fmt.Sprintf("tablet %d of %s", g.id, g.table.QualifiedName())
+}
+
+func newPlan(all survivors, lost []catalog.NodeID) (*plan, error) {
+	p := &plan{survivors: all, meta: &group{id: catalog.MetaGroupID}, nodes: map[string]catalog.NodeID{}}
+	for _, s := range all {
+		p.meta.add(s.metaLog())
+	}
+	if len(p.meta.logs) == 0 {
+		return nil, errors.New("none of the directories has a replica of the meta group; give those of workers that have run in the cluster")
+	}
+	newest := all.find(p.meta.logs[0].node)
+	if p.meta.logs[0].needs > newest.store.Applied {
+		return nil, fmt.Errorf("node %d has not installed a snapshot of the meta group that it received; start that worker, stop it, and try again", newest.id.Node)
+	}
+	if err := p.loadMetadata(newest); err != nil {
+		return nil, err
+	}
+	p.lost = slices.Clone(lost)
+	p.book = transport.NewAddressBook(transport.Space(newest.id.Cluster, newest.id.ClusterID), nil)
+	for _, n := range p.metadata.Nodes {
+		if p.nodes[p.book.Target(n.ID)] = n.ID; n.Lost {
+			p.lost = append(p.lost, n.ID)
+		}
+	}
+	for _, n := range newest.id.Nodes { // A founder votes before it registers.
+		p.nodes[p.book.Target(n.ID)] = n.ID
+	}
+	slices.Sort(p.lost)
+	p.lost = slices.Compact(p.lost)
+	for _, s := range all {
+		if n, _ := p.metadata.Node(s.id.Node); slices.Contains(p.lost, s.id.Node) || n.State == meta.NodeRemoved {
+			return nil, fmt.Errorf("%s belongs to node %d, which is lost or removed; give only the directories of surviving workers", s.dir, s.id.Node)
+		} else if n.Incarnation != "" && n.Incarnation != s.id.Incarnation {
+			return nil, fmt.Errorf("%s is not the directory that the cluster knows for node %d; leave it out and list the node as lost", s.dir, s.id.Node)
+		}
+	}
+	p.assessMeta()
+	for _, id := range lost {
+		// A meta group that has lost entries may not know a node that joined last.
+		if p.nodes[p.book.Target(id)] == 0 && (id == 0 || !p.meta.broken()) {
+			return nil, fmt.Errorf("the cluster has no node %d; correct --lost", id)
+		}
+	}
+	meta.EachTable(p.metadata, func(t *catalog.Table) {
+		for i := range t.Tablets {
+			p.tablets = append(p.tablets, p.assessTablet(t, &t.Tablets[i]))
+		}
+	})
+	return p, nil
+}
+
+// loadMetadata takes a survivor's metadata, with the effect of all earlier recoveries.
+func (p *plan) loadMetadata(from *survivor) error {
+	for _, s := range p.survivors {
+		for _, command := range s.note.Commands {
+			if slices.ContainsFunc(p.pending, func(c meta.Recover) bool { return c.RequestID == command.RequestID }) {
+				continue
+			}
+			entry, err := meta.EncodeEntry(meta.CmdRecover, command)
+			if err == nil {
+				err = from.apply(entry)
+			}
+			if err != nil {
+				return fmt.Errorf("applying an earlier recovery in %s: %w", s.dir, err)
+			}
+			p.pending = append(p.pending, command)
+		}
+	}
+	p.metadata = from.state.Snapshot()
+	return nil
+}
+
+// add takes a log into account, unless it is empty or its replica has left the group.
+func (g *group) add(l *replicaLog) {
+	if l != nil && len(l.final.voters) > 0 && !l.final.removed[l.replica] {
+		g.logs = append(g.logs, l)
+		slices.SortFunc(g.logs, func(a, b *replicaLog) int { return compareLogs(b, a) })
+	}
+}
+
+func (p *plan) survives(node catalog.NodeID) bool { return node != 0 && !slices.Contains(p.lost, node) }
+
+// count records how many of some voters survive, unless the group is known to be broken.
+func (p *plan) count(g *group, voters []catalog.NodeID) {
+	if g.voters > 0 && g.broken() {
+		return
+	}
+	g.voters, g.alive = len(voters), 0
+	for _, node := range voters {
+		if p.survives(node) {
+			g.alive++
+		}
+	}
+}
+
+// countLog counts the voters in a group's most recent log. The group needs a majority both
+// before and after a change of members that is under way.
+func (p *plan) countLog(g *group) {
+	for _, m := range []members{g.logs[0].committed, g.logs[0].final} {
+		var voters []catalog.NodeID
+		for _, target := range m.voters {
+			voters = append(voters, p.nodes[target])
+		}
+		if len(voters) > 0 {
+			p.count(g, voters)
+		}
+	}
+}
+
+func (p *plan) assessMeta() {
+	p.countLog(p.meta)
+	for _, id := range slices.Sorted(maps.Values(p.nodes)) {
+		// A learner may have entries that no surviving voter has, so every worker counts.
+		n, _ := p.metadata.Node(id)
+		if p.survives(id) && n.State != meta.NodeRemoved && p.survivors.find(id) == nil {
+			p.meta.missing = append(p.meta.missing, id)
+		}
+	}
+}
+
+func (p *plan) assessTablet(table *catalog.Table, tablet *catalog.Tablet) *group {
+	g := &group{id: uint64(tablet.ID), table: table, tablet: tablet}
+	for _, r := range meta.Involved(p.metadata, tablet) {
+		if s := p.survivors.find(r.Node); s != nil {
+			g.add(s.logs[raftio.GetNodeInfo(g.id, r.ID)])
+		} else if p.survives(r.Node) {
+			g.missing = append(g.missing, r.Node)
+		}
+	}
+	var described []catalog.NodeID
+	for _, r := range tablet.Replicas {
+		described = append(described, r.Node)
+	}
+	p.count(g, described)
+	if len(g.logs) > 0 && len(g.missing) == 0 {
+		p.countLog(g)
+	}
+	return g
+}
+
+func (p *plan) groups() []*group { return append([]*group{p.meta}, p.tablets...) }
+
+// errNothing says that every group has a majority.
+var errNothing = errors.New("no group has lost its majority, so there is nothing to recover; " +
+	"replace a lost worker as usual, with skein admin cluster join, drain and remove")
+
+// choose selects the named groups, or all broken ones if none is named.
+func (p *plan) choose(metaGroup bool, tablets []catalog.TabletID) error {
+	p.meta.selected = metaGroup
+	for _, id := range tablets {
+		at := slices.IndexFunc(p.tablets, func(g *group) bool { return g.tablet.ID == id })
+		if at < 0 {
+			return fmt.Errorf("no table has tablet %d; without --tablet, the plan lists the tablets that need recovery", id)
+		}
+		p.tablets[at].selected = true
+	}
+	for _, g := range p.groups() {
+		if !metaGroup && len(tablets) == 0 {
+			g.selected = g.broken()
+		}
+		if g.selected && !g.broken() {
+			return fmt.Errorf("%s still has a majority: %d of its %d voters survive; start those workers instead", g, g.alive, g.voters)
+		}
+	}
+	if !slices.ContainsFunc(p.groups(), func(g *group) bool { return g.selected }) {
+		return errNothing
+	}
+	return nil
+}
+
+// obstacle says why the selected groups cannot be recovered with the given directories.
+func (p *plan) obstacle() error {
+	if p.meta.broken() && !p.meta.selected {
+		return errors.New("the meta group has lost its majority too, and it must record the recovery of a tablet; add --meta")
+	}
+	for _, g := range p.groups() {
+		if g.selected && len(g.missing) > 0 {
+			return fmt.Errorf("%s has a replica on %s, which may be more recent; give the data directory of every such worker, or list it in --lost",
+				g, nodeList(g.missing))
+		}
+	}
+	return nil
+}
+
+// tabletsPerCommand keeps a command well below meta.MaxEntryBytes.
+const tabletsPerCommand = 2000
+
+// work returns the changes that recover the selected groups.
+func (p *plan) work() (*work, error) {
+	w := &work{}
+	for _, s := range p.survivors {
+		w.Nodes = append(w.Nodes, s.id.Node)
+	}
+	var tablets []meta.RecoveredTablet
+	for i, g := range p.tablets {
+		switch {
+		case !g.selected:
+		case g.empty():
+			tablets = append(tablets, meta.RecoveredTablet{Tablet: g.tablet.ID, EmptyOn: w.Nodes[i%len(w.Nodes)], Generation: g.tablet.Generation})
+		default:
+			keep := p.kept(g)
+			x, err := p.extend(g, func(id uint64) bool {
+				return slices.ContainsFunc(keep, func(r catalog.Replica) bool { return r.ID == id })
+			})
+			if err != nil {
+				return nil, err
+			}
+			w.Extensions, tablets = append(w.Extensions, x), append(tablets, meta.RecoveredTablet{Tablet: g.tablet.ID, Keep: keep})
+		}
+	}
+	for first := true; first || len(tablets) > 0; first = false {
+		n := min(len(tablets), tabletsPerCommand)
+		w.Commands = append(w.Commands, meta.Recover{
+			RequestID: rand.Text()[:12], Lost: p.lost, Meta: first && p.meta.selected, Tablets: tablets[:n], AtUnixMS: time.Now().UnixMilli(),
+		})
+		tablets = tablets[n:]
+	}
+	if !p.meta.selected {
+		return w, nil
+	}
+	all := p.meta.logs[0].final.all()
+	x, err := p.extend(p.meta, func(id uint64) bool { return p.survives(p.nodes[all[id]]) })
+	if err != nil {
+		return nil, err
+	}
+	// In the log, the commands precede everything that a gateway may ask for.
+	for _, command := range slices.Concat(p.pending, w.Commands) {
+		entry, err := meta.EncodeEntry(meta.CmdRecover, command)
+		if err != nil {
+			return nil, err
+		}
+		x.Commands = append(x.Commands, entry)
+	}
+	w.Extensions = append(w.Extensions, x)
+	return w, nil
+}
+
+// kept lists the replicas that a tablet keeps: the most recent one, and the other surviving voters.
+func (p *plan) kept(g *group) []catalog.Replica {
+	return slices.DeleteFunc(meta.Involved(p.metadata, g.tablet), func(r catalog.Replica) bool {
+		survives := slices.ContainsFunc(g.logs, func(l *replicaLog) bool { return l.replica == r.ID })
+		return !survives || r.ID != g.logs[0].replica && g.logs[0].final.voters[r.ID] == ""
+	})
+}
+
+// extend returns the entries that reduce a group to its most recent replica and the members to keep.
+func (p *plan) extend(g *group, keep func(id uint64) bool) (extension, error) {
+	best := g.logs[0]
+	x := extension{Node: best.node, Group: g.id, Replica: best.replica, After: best.last}
+	for _, l := range g.logs {
+		x.Term = max(x.Term, l.term+1)
+	}
+	changes, err := best.final.reduce(best.replica, p.book.Target(best.node), keep)
+	if err != nil {
+		return x, fmt.Errorf("recovering %s on node %d: %w", g, best.node, err)
+	}
+	for i := range changes {
+		x.Changes = append(x.Changes, raftpb.MustMarshal(&changes[i]))
+	}
+	return x, nil
+}

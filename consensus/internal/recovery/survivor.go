@@ -1,0 +1,92 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/lni/dragonboat/v4/raftio"
+
+	"skein/catalog"
+	"skein/consensus/internal/datadir"
+	"skein/consensus/internal/meta"
+	"skein/storage"
+)
+
+// survivor is the data directory of a worker that was not lost.
+type survivor struct {
+	dir  string
+	id   datadir.Identity
+	note Note
+
+	// The following are set by read.
+	store *storage.Summary
+	logs  map[raftio.NodeInfo]*replicaLog
+	// state is as of the end of its log of the meta group, and so are the heartbeats.
+	state      *meta.State
+	heartbeats map[catalog.NodeID]meta.Heartbeat
+}
+
+func (s *survivor) raftDir() string { return filepath.Join(s.dir, "raft") }
+
+// metaLog returns nil for a worker that has not started its replica of the meta group.
+func (s *survivor) metaLog() *replicaLog {
+	return s.logs[raftio.GetNodeInfo(catalog.MetaGroupID, uint64(s.id.Node))]
+}
+
+// read loads what the directory holds, and changes nothing in it.
+func (s *survivor) read(configure RaftConfig) (err error) {
+	s.state, s.logs, s.store = meta.NewState(), map[raftio.NodeInfo]*replicaLog{}, &storage.Summary{}
+	if !datadir.HasStarted(s.dir) {
+		return nil
+	}
+	if err := datadir.CheckStarted(s.dir, "store", "raft"); err != nil {
+		return err
+	}
+	if s.store, err = storage.Summarize(filepath.Join(s.dir, "store"), catalog.MetaGroupID, s.state.Load); err != nil {
+		return err
+	}
+	twin, err := os.MkdirTemp("", "skein-recover-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(twin)) }()
+	if err = mirror(s.raftDir(), twin); err == nil {
+		err = withLogs(configure(s.id, twin), s.readLogs)
+	}
+	if err != nil {
+		return fmt.Errorf("reading the Raft logs in %s: %w", s.raftDir(), err)
+	}
+	s.heartbeats = s.state.Snapshot().Seen
+	return nil
+}
+
+func (s *survivor) readLogs(db raftio.ILogDB) error {
+	list, err := db.ListNodeInfo()
+	if err != nil {
+		return err
+	}
+	for _, info := range list {
+		l, err := readLog(db, info.ShardID, info.ReplicaID, func(index uint64, entry []byte) error {
+			if info.ShardID != catalog.MetaGroupID || index <= s.store.Applied {
+				return nil
+			}
+			return s.apply(entry)
+		})
+		if err != nil {
+			return fmt.Errorf("group %d: %w", info.ShardID, err)
+		}
+		l.node, s.logs[info] = s.id.Node, l
+	}
+	return nil
+}
+
+// apply applies an entry of the meta group to the state in memory.
+func (s *survivor) apply(entry []byte) error {
+	command, err := meta.DecodeEntry(entry)
+	if err == nil {
+		_, err = s.state.Apply(command)
+	}
+	return err
+}

@@ -1,0 +1,61 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"github.com/lni/dragonboat/v4/config"
+
+	"skein/consensus/internal/datadir"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/raftlogger"
+	"skein/consensus/internal/recovery"
+	"skein/consensus/internal/syncutil"
+	"skein/consensus/internal/transport"
+)
+
+// RecoveryOptions say what Recover works on.
+type RecoveryOptions = recovery.Options
+
+// Recover works offline on the groups that have lost their majority. It writes the plan to
+// out, and carries it out if the options confirm that. After an interruption, another call
+// completes the recovery. ErrDirectoryInUse refuses the directory of a running worker.
+func Recover(ctx context.Context, options RecoveryOptions, out io.Writer, log *slog.Logger) error {
+	raftlogger.Redirect(log)
+	return recovery.Run(ctx, options, func(id datadir.Identity, dir string) config.NodeHostConfig {
+		cfg := Config{Cluster: id.Cluster, ClusterID: id.ClusterID, NodeID: id.Node, DataDir: dir, RaftAddress: "offline:1", RTT: defaultRTT}
+		return cfg.raft(transport.NewAddressBook(cfg.space(), nil))
+	}, out)
+}
+
+// recordRecovery submits the commands that a recovery has left in the node's directory. It
+// retries until that is done, and returns false if ctx ends first.
+func (n *Node) recordRecovery(ctx context.Context, commands []meta.Recover) bool {
+	for len(commands) > 0 {
+		err := n.submitRecovery(ctx, commands)
+		if err == nil {
+			break
+		}
+		if !syncutil.Sleep(ctx, registerPause) {
+			return false
+		}
+		n.log.Warn("the meta group has not recorded the recovery yet, will retry", "error", err)
+	}
+	return true
+}
+
+func (n *Node) submitRecovery(ctx context.Context, commands []meta.Recover) error {
+	n.host.book.Update(n.meta.Local().Nodes, n.identity.Node, n.host.cfg.Told) // the reconciler does not run yet
+	for _, command := range commands {
+		trying, cancel := context.WithTimeout(ctx, registerPatience)
+		_, err := n.meta.command(trying, meta.CmdRecover, command)
+		cancel()
+		if err != nil {
+			return err
+		}
+		n.log.Info("the meta group has recorded a recovery", "lost", fmt.Sprint(command.Lost), "tablets", len(command.Tablets))
+	}
+	return recovery.Done(n.cfg.DataDir)
+}
