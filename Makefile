@@ -100,6 +100,10 @@ test-race: ## Run the concurrent packages with the race detector
 test-slt: ## Run the SQL suites of e2e/testdata/slt against servers of their own
 	$(GO) test ./e2e -run '^TestSLT$$' -count=1
 
+.PHONY: test-upgrade
+test-upgrade: ## Upgrade a cluster from the released commit, and try mixed releases; needs the git history
+	$(GO) test ./e2e -run '^TestUpgrade$$' -count=1 -timeout 20m -v -args -release $(RELEASE)
+
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
 
 .PHONY: test-seaweedfs

@@ -34,6 +34,8 @@ type counters struct {
 	NextOutcome uint64           `json:"next_outcome,omitempty"`
 	Beats       uint64           `json:"beats,omitempty"`       // heartbeats taken
 	LastBackup  int64            `json:"last_backup,omitempty"` // see RecordBackup
+	// Recoveries has the request ids of all Recover commands, separated by spaces.
+	Recoveries string `json:"recoveries,omitempty"`
 }
 
 // Change tells who must learn of the effects of commands.
