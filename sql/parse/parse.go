@@ -65,11 +65,15 @@ func Parse(text string) ([]*Statement, error) {
 		return nil, err
 	}
 	rewritten, moved := s.rewrite()
-	tree, message, position, err := guardedParse(rewritten)
+	parse := guardedParse
+	if s.longNames {
+		parse = parseLongNames
+	}
+	tree, message, position, err := parse(rewritten)
 	extended := message != "" && s.addDialect()
 	if extended {
 		rewritten, moved = s.rewrite()
-		tree, message, position, err = guardedParse(rewritten)
+		tree, message, position, err = parse(rewritten)
 	}
 	if message != "" {
 		if position == 0 {

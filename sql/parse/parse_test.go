@@ -261,9 +261,33 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// PostgreSQL cuts long names down; a statement that has one means another name.
-func TestLongNamesAreRefused(t *testing.T) {
-	name := strings.Repeat("n", MaxNameBytes)
+func TestLongNamesStayWhole(t *testing.T) {
+	long := strings.Repeat("é", 40)
+	statements, err := Parse(`SELECT "` + long + `""?" A` + long + `, ? FROM t`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	targets := statements[0].Tree.GetSelectStmt().TargetList
+	first := targets[0].GetResTarget()
+	if got := first.Val.GetColumnRef().Fields[0].GetString_().Sval; got != long+`"?` || first.Name != "a"+long {
+		t.Errorf("the names are %q and %q", got, first.Name)
+	}
+	if got := statements[0].Position(targets[1].GetResTarget().Location); got != 97 {
+		t.Errorf("the parameter is at character %d", got)
+	}
+	for text, want := range map[string]string{
+		"SELECT " + long + " a " + long: `syntax error at or near "` + long + `" (SQLSTATE 42601, at character 51)`,
+		`SELECT "` + long:               "unterminated quoted identifier",
+		`SELECT U&"` + long + `"`:       "42622",
+	} {
+		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestLongerNamesAreRefused(t *testing.T) {
+	name := strings.Repeat("n", maxLongName)
 	for text, long := range map[string]bool{
 		"SELECT " + name + " FROM t":                                            false,
 		"SELECT " + name + "n FROM t":                                           true,

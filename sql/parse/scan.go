@@ -16,10 +16,6 @@ const MaxTextBytes = 1 << 20
 // MaxParams is the highest parameter number, as in PostgreSQL's protocol.
 const MaxParams = 65535
 
-// MaxNameBytes is what PostgreSQL's lexer, which is in the parser, cuts names down
-// to. Longer ones are refused, for another name than the statement's would be meant.
-const MaxNameBytes = 63
-
 // maxNesting bounds an upper estimate of the depth of the syntax tree, in tree
 // nodes: WebAssembly's stack, the smallest one involved, takes more than it.
 const maxNesting = 1400
@@ -37,6 +33,7 @@ type scanner struct {
 	placeholders []int     // offsets of the lone `?`s, which are among the edits
 	numbered     bool      // the text has a $n parameter
 	database     bool      // the text may name the database
+	longNames    bool      // the text has a name of more than MaxNameBytes
 	operands     operands
 	frames       []frame
 	depth        int
@@ -78,10 +75,10 @@ func scan(text string) (*scanner, error) {
 		s.token(t)
 		s.operands.add(t)
 		s.database = s.database || isDatabase(t)
-		if n := identifierBytes(t); n > MaxNameBytes {
-			return nil, sqlstate.New(sqlstate.NameTooLong, "a name has %d bytes, %d are possible", n, MaxNameBytes).
-				At(characters(text, t.Start)).
-				WithHint("Give it a shorter name.")
+		if len(t.Text) > MaxNameBytes {
+			if err := s.longName(t); err != nil {
+				return nil, err
+			}
 		}
 		if s.depth > maxNesting {
 			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement is nested too deeply").
@@ -92,15 +89,19 @@ func scan(text string) (*scanner, error) {
 	return s, nil
 }
 
-// identifierBytes is the length of the name that a token is, 0 if it is none.
-func identifierBytes(t sqllex.Token) int {
-	switch t.Kind {
-	case sqllex.Word:
-		return len(t.Text)
-	case sqllex.QuotedName:
-		return len(t.Text) - strings.Count(t.Text[1:], `"`) + strings.Count(t.Text[1:], `""`) - 1
+// longName checks a long token, in case it is a name.
+func (s *scanner) longName(t sqllex.Token) error {
+	n, limit := len(nameOf(t)), maxLongName
+	if strings.EqualFold(s.text[max(t.Start-2, 0):t.Start], "u&") { // Only the grammar reads its escapes.
+		limit = MaxNameBytes
 	}
-	return 0
+	if n > limit {
+		return sqlstate.New(sqlstate.NameTooLong, "a name has %d bytes, %d are possible", n, limit).
+			At(characters(s.text, t.Start)).
+			WithHint("Give it a shorter name.")
+	}
+	s.longNames = s.longNames || n > MaxNameBytes
+	return nil
 }
 
 // token records the nesting and the parameters that one token adds.

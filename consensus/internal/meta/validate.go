@@ -18,9 +18,8 @@ const (
 	maxColumns = 1600
 	// MaxTablets is the maximum number of tablets in a table.
 	MaxTablets = 4096
-	// maxName bounds a name in bytes: as many as a statement can say. A column's may
-	// be longer, which an ingest sends and SELECT * returns, but must still fit into
-	// errors and listings.
+	// maxName bounds a name in bytes, as in PostgreSQL. Columns may have longer names, because
+	// the headers of files do.
 	maxName       = 63
 	maxColumnName = 255
 )
