@@ -305,6 +305,17 @@ func TestUsersWithTablesCanBeDroppedWhileAccessIsOpen(t *testing.T) {
 	expectRows(t, g.ann, "SELECT grantee, count(*) FROM skein.grants WHERE 'b' IN (object_schema, object_name) GROUP BY 1", "skein,3")
 }
 
+func TestRefusedStatementsAreRecorded(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	refused(t, g.bob, "SELECT * FROM s.t", "42501")
+	refused(t, g.bob, "SELECT nope", "42703")
+	refused(t, g.bob, "CREATE USER eve PASSWORD 'secret' nonsense", "42601")
+	expectRows(t, g.bob, "SELECT statement, sqlstate FROM skein.recent_queries WHERE kind = 'refused' ORDER BY started",
+		"SELECT * FROM s.t,42501", "SELECT nope,42703", "a statement that may hold a password,42601")
+	failsWith(t, "42501", "load", filepath.Join(g.files, "in.csv"), "--table", "s.t", "--addr", g.server.flight, "--user", "bob", "--password-file", passwordFile(t, "b"))
+}
+
 func TestAuditLog(t *testing.T) {
 	g := startGuarded(t)
 	mustExec(t, g.ann, "GRANT ALL ON SCHEMA s TO bob")
@@ -325,7 +336,7 @@ func TestAuditLog(t *testing.T) {
 	for _, want := range []string{
 		"login ann 127.0.0.1 00000", "login bob 127.0.0.1 28P01", "ddl ann 127.0.0.1 00000 CREATE SCHEMA s",
 		"grant ann 127.0.0.1 00000 GRANT ALL ON SCHEMA s TO bob", "grant ann 127.0.0.1 00000 ALTER USER bob PASSWORD *** NOSUPERUSER",
-		"denial bob 127.0.0.1 42501", "ddl bob 127.0.0.1 00000 INGEST INTO s.\"line\nbreak\"",
+		"denial bob 127.0.0.1 42501 SELECT * FROM s.t", "ddl bob 127.0.0.1 00000 INGEST INTO s.\"line\nbreak\"",
 	} {
 		if !slices.Contains(got, want) {
 			t.Errorf("%q is not among %q", want, got)

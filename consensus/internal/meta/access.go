@@ -76,6 +76,9 @@ func (a Access) Sequence(q *SequenceState, anyOf privilege.Set) error {
 	if a.Held(privilege.Sequence, q.ACL)&anyOf != 0 {
 		return nil
 	}
+	if anyOf&privilege.Usage != 0 { // The hint names the weakest privilege that suffices.
+		anyOf = privilege.Usage
+	}
 	return a.require(privilege.Sequence, q.QualifiedName(), q.ACL, anyOf)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -60,11 +61,16 @@ func (c *Compiler) Compile(ctx context.Context, text string) (*Statement, error)
 	if isCancel(text) { // It reads no definition, and must not wait for the workers that it is to relieve.
 		ctx = cluster.WithoutConfirm(ctx)
 	}
+	began := time.Now()
 	in, err := c.sessions.Scope(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return c.CompileIn(ctx, in, text)
+	st, err := c.CompileIn(ctx, in, text)
+	if err != nil {
+		return nil, refused(text, began, err)
+	}
+	return st, nil
 }
 
 // isCancel reports whether a request is one CALL of skein.cancel_query.
@@ -120,17 +126,6 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 		return nil, err
 	}
 	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}, nil
-}
-
-// withoutPassword keeps a password from being shown by the error of a statement
-// that cannot be parsed, whose message repeats part of it.
-func withoutPassword(text string, err error) error {
-	e, ok := err.(*sqlstate.Error)
-	upper := strings.ToUpper(text)
-	if !ok || !strings.Contains(upper, "PASSWORD") || !(strings.Contains(upper, "USER") || strings.Contains(upper, "ROLE")) {
-		return err
-	}
-	return sqlstate.New(e.Code, "syntax error in a statement that may hold a password").At(e.Position)
 }
 
 // Rebind backs off after cause and compiles a statement again with fresh metadata.

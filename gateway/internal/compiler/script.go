@@ -119,5 +119,8 @@ func (s *Script) locate(i int, err error, outcome string) error {
 	if told.Position > 0 {
 		told.Position += utf8.RuneCountInString(s.text[:s.spans[i][0]])
 	}
+	if f, ok := errors.AsType[*Failure](err); ok {
+		return &Failure{ID: f.ID, Text: f.Text, Began: f.Began, Err: told}
+	}
 	return told
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc/codes"
@@ -88,6 +89,7 @@ func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*p
 	if q.in, err = e.sessions.Transaction(ctx); err != nil {
 		return nil, err
 	}
+	began := time.Now()
 	err = e.compiler.Planning(ctx, q.ID, q.Text, func(ctx context.Context) error {
 		for _, set := range st.ParameterSets(args) {
 			if err := h.planQuery(ctx, e, q, set); err != nil {
@@ -96,8 +98,11 @@ func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*p
 		}
 		return nil
 	})
+	if err == nil {
+		return q, nil
+	}
 	if !retry.TableGone(err) || e.compiler.IsCurrent(st, st.Scope) {
-		return q, err
+		return q, &compiler.Failure{Text: q.Text, Began: began, Err: err}
 	}
 	if st, err = e.compiler.Rebind(ctx, st, 1, err); err != nil {
 		return nil, err

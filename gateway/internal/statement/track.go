@@ -12,6 +12,8 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/audit"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
@@ -47,8 +49,8 @@ func (e *Executor) Track(ctx context.Context, id, kind, text string, rows *int64
 		e.cluster.AwaitLeases(ctx)
 	}
 	e.ended(ctx, id, kind, text, *rows, began, err)
-	if serverFault(err) {
-		return &failedStatement{id: id, err: err}
+	if serverFault(err) || sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+		return &compiler.Failure{ID: id, Text: text, Began: began, Err: err}
 	}
 	return err
 }
@@ -152,15 +154,6 @@ func clipped(text string, limit int) string {
 	return text[:limit] + "..."
 }
 
-// failedStatement remembers which statement failed, for the log.
-type failedStatement struct {
-	id  string
-	err error
-}
-
-func (e *failedStatement) Error() string { return e.err.Error() }
-func (e *failedStatement) Unwrap() error { return e.err }
-
 // serverFault reports whether an error is not the client's doing.
 func serverFault(err error) bool {
 	switch sqlstate.CodeOf(err) {
@@ -170,18 +163,30 @@ func serverFault(err error) bool {
 	return false
 }
 
-// LogFault logs an error if it is the server's fault. The entry names the
-// statement if the error comes from Track. A denial goes to the audit log.
+// LogFault takes the error that ends a call. It adds a statement that was refused before it ran
+// to the history, a denial to the audit log, and a fault of the server to the log.
 func (e *Executor) LogFault(ctx context.Context, err error) {
-	if sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
-		audit.Record(ctx, e.audit, audit.Denial, e.cluster.Caller(ctx).User, err)
+	var attrs []slog.Attr
+	user, code := e.cluster.Caller(ctx).User, sqlstate.CodeOf(err)
+	f, known := errors.AsType[*compiler.Failure](err)
+	if known {
+		id := f.ID
+		if id == "" {
+			id = cluster.NewID()
+			e.queries.History.Add(coordinator.EndedStatement{
+				ID: id, User: user, Kind: "refused", Text: clipped(f.Text, historyText),
+				Started: f.Began, Took: time.Since(f.Began), Code: code, Error: clipped(err.Error(), loggedText),
+			})
+		}
+		attrs = append(attrs, slog.String("query_id", id))
+	}
+	if code == sqlstate.InsufficientPrivilege {
+		if known {
+			attrs = append(attrs, slog.String("statement", clipped(f.Text, historyText)))
+		}
+		audit.Record(ctx, e.audit, audit.Denial, user, err, attrs...)
 	}
 	if serverFault(err) {
-		attrs := []slog.Attr{slog.Any("err", err)}
-		var failed *failedStatement
-		if errors.As(err, &failed) {
-			attrs = append(attrs, slog.String("query_id", failed.id))
-		}
-		e.log.LogAttrs(ctx, slog.LevelError, "statement failed", attrs...)
+		e.log.LogAttrs(ctx, slog.LevelError, "statement failed", append(attrs, slog.Any("err", err))...)
 	}
 }

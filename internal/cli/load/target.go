@@ -49,6 +49,10 @@ func (l *loading) lookUp(ctx context.Context, c *client.Client, reading *reader.
 	case !found && l.Mode == client.Append && l.DryRun:
 		l.notice(fmt.Sprintf("table %s does not exist; the load needs --create", l.Table))
 	case !found && l.Mode == client.Append:
+		// The list of tables leaves out those on which the user has no privilege.
+		if _, err := c.Exec(ctx, "EXPLAIN INSERT INTO "+t.sqlName()+" DEFAULT VALUES"); sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+			return err
+		}
 		return sqlstate.New(sqlstate.UndefinedTable, "table %s does not exist; create it first or give --create", l.Table)
 	case found && l.Mode == client.Create:
 		return sqlstate.New(sqlstate.DuplicateTable, "table %s already exists", l.Table).WithHint("Use --mode append or --mode replace.")
