@@ -231,6 +231,56 @@ func TestDamagedBackupsAreRefused(t *testing.T) {
 	expectRows(t, c, "SELECT count(*) FROM t", "1")
 }
 
+func TestANewBackupRepairsEarlierOnes(t *testing.T) {
+	t.Parallel()
+	s, folder := startDev(t, ":memory:"), t.TempDir()
+	mustExec(t, dial(t, s.flight), "CREATE TABLE t AS SELECT i, md5(i::text) FROM generate_series(1, 300000) i")
+	succeeds(t, "copied 1 file", "backup", folder, "--addr", s.flight)
+	first := glob(t, folder, "manifest-*")[0]
+	noError(t, os.Remove(glob(t, folder, "data", "*", "*")[0]))
+	succeeds(t, "copied 1 file", "backup", folder, "--addr", s.flight)
+	succeeds(t, "300000 rows", "restore", folder, "--addr", s.flight, "--manifest", filepath.Base(first), "--replace")
+
+	noError(t, os.Truncate(first, 500))
+	failsWith(t, "or delete it", "backup", folder, "--addr", s.flight, "--keep", "1")
+	noError(t, os.Remove(first))
+	succeeds(t, "copied 0 files", "backup", folder, "--addr", s.flight, "--keep", "1")
+	succeeds(t, "is intact", "backup", folder, "--verify")
+}
+
+func TestRestoreKeepsValues(t *testing.T) {
+	t.Parallel()
+	s, folder := startDev(t, ":memory:"), t.TempDir()
+	c, long := dial(t, s.flight), `"`+strings.Repeat("How was it? ", 20)+`"`
+	mustExec(t, c, "SET application_name = 'test'")
+	mustExec(t, c, `CREATE SEQUENCE up; CREATE SEQUENCE down INCREMENT -1;
+		CREATE TABLE t (at timestamptz, up bigint DEFAULT nextval('up'), down bigint DEFAULT nextval('down'), `+long+` serial UNIQUE CHECK (`+long+` > 0));
+		INSERT INTO t VALUES ('2020-01-01 16:00+00'); CREATE VIEW v AS SELECT * FROM t;
+		SET TIME ZONE 'Asia/Tokyo'; ALTER TABLE t ADD day date GENERATED ALWAYS AS (at::date) STORED;
+		RESET TIME ZONE; ALTER TABLE t ADD hour int GENERATED ALWAYS AS (extract(hour FROM at)) STORED`)
+	succeeds(t, "1 row", "backup", folder, "--addr", s.flight)
+	mustExec(t, c, "CREATE TABLE outside (up bigint DEFAULT nextval('up')); INSERT INTO outside DEFAULT VALUES")
+	succeeds(t, "public.up keeps its position", "restore", folder, "--addr", s.flight, "--replace")
+	expectRows(t, c, "SELECT day::text, hour, (SELECT "+long+" FROM v), nextval('up') > (SELECT up FROM outside) FROM t", "2020-01-02,16,1,true")
+	mustExec(t, c, "ALTER SEQUENCE down RESTART")
+	succeeds(t, "restored beside.t from", "restore", folder, "--addr", s.flight, "--table", "T", "--into", "Beside")
+	expectRows(t, c, "SELECT nextval('down') < down FROM beside.t", "true")
+}
+
+func TestRestoreGrantsNothingNew(t *testing.T) {
+	t.Parallel()
+	g, folder := startGuarded(t), t.TempDir()
+	as := []string{folder, "--addr", g.server.flight, "--user", "ann", "--password-file", passwordFile(t, "a")}
+	mustExec(t, g.ann, "CREATE SCHEMA b AUTHORIZATION bob; GRANT USAGE ON SCHEMA s TO bob; GRANT SELECT ON s.t TO bob")
+	mustExec(t, g.bob, "CREATE MATERIALIZED VIEW b.m AS SELECT * FROM s.t")
+	mustExec(t, g.ann, "REVOKE SELECT ON s.t FROM bob; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO bob")
+	succeeds(t, "50 rows", append([]string{"backup"}, as...)...)
+	failsWith(t, `REFRESH MATERIALIZED VIEW "b"."m": permission denied`, append([]string{"restore", "--replace"}, as...)...)
+	refused(t, g.bob, "SELECT * FROM s.t", "42501")
+	refused(t, g.bob, "SELECT * FROM b.m", "55000")
+	expectRows(t, g.ann, "SELECT count(*) FROM s.t", "50")
+}
+
 func useS3(t *testing.T) *s3test.Server {
 	s3 := s3test.Start(t)
 	for _, variable := range s3.Env() {

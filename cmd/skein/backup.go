@@ -48,9 +48,16 @@ func newRestore() *cobra.Command {
 	f.StringArrayVar(&tables, "table", nil, "restore only this table or view, name or schema.name; may be repeated")
 	f.StringVar(&o.Into, "into", "", "schema to restore the --table tables into, instead of their own")
 	f.BoolVar(&o.Replace, "replace", false, "overwrite existing tables, views, sequences, users and settings of the same names")
-	return withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
+	withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
 		if o.Into != "" && len(tables) == 0 {
 			return errors.New("--into needs --table")
+		}
+		if o.Into != "" {
+			schema, err := client.ParseTable(o.Into)
+			if err != nil || schema.Schema != "" {
+				return fmt.Errorf("--into %q is not the name of a schema; put a name with dots or quotes in double quotes", o.Into)
+			}
+			o.Into = schema.Name
 		}
 		for _, name := range tables {
 			t, err := client.ParseTable(name)
@@ -61,6 +68,8 @@ func newRestore() *cobra.Command {
 		}
 		return backup.Restore(ctx, o)
 	})
+	cmd.MarkFlagsMutuallyExclusive("verify", "list", "table")
+	return cmd
 }
 
 // withBackupFlags adds what backup and restore share, and makes the command call run.

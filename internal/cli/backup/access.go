@@ -52,13 +52,14 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 	var admins, others script
 	for _, u := range r.source.Users {
 		verb, options, to := "CREATE", "LOGIN NOSUPERUSER", &others
-		if existing, exists := r.target.User(u.Name); exists && (!r.Replace || u.Name == me) {
-			if existing.PasswordHash != u.PasswordHash || existing.Superuser != u.Superuser || existing.NoLogin != u.NoLogin {
-				r.note("role %q exists, and keeps its password and attributes", u.Name)
+		if existing, exists := r.target.User(u.Name); exists {
+			if existing.PasswordHash == u.PasswordHash && existing.Superuser == u.Superuser && existing.NoLogin == u.NoLogin {
+				continue // Setting the password again would end the user's logins.
 			}
-			continue
-		} else if exists {
-			verb = "ALTER"
+			if verb = "ALTER"; !r.Replace || u.Name == me {
+				r.note("role %q exists, and keeps its password and attributes", u.Name)
+				continue
+			}
 		}
 		if u.NoLogin {
 			options = "NO" + options
@@ -117,6 +118,13 @@ func (r *restore) addACL(s *script, kind privilege.Kind, name, shown string, exi
 	for _, g := range existing.Entries(kind) {
 		if g.Grantee != existing.OwnerName() {
 			s.add("REVOKE ALL ON %s FROM %s CASCADE", object, roleIdent(g.Grantee))
+		}
+	}
+	if existing == nil { // The default privileges of the restoring user may have applied.
+		for _, d := range r.target.Policy.OrInitial().Defaults {
+			if d.Kind == kind && d.Grantee != owner {
+				s.add("REVOKE ALL ON %s FROM %s CASCADE", object, roleIdent(d.Grantee))
+			}
 		}
 	}
 	// A grant follows those that give its grantor the option.

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -27,12 +26,12 @@ type backup struct {
 	Options
 	to      *location
 	earlier []*manifest // the oldest first
-	// unreadable says that the location has a manifest whose files are not known.
-	unreadable bool
+	// unreadable is the error of a manifest whose files are not known.
+	unreadable error
 	meter      *meter
 
 	mu       sync.Mutex
-	stored   map[string]file // the files that need no copy, by base name
+	stored   map[string]file // the files that need no copy, by key
 	copied   map[string]bool // the paths that this run has written
 	advanced time.Time       // when a file was last written
 }
@@ -41,32 +40,38 @@ type backup struct {
 // the manifest.
 func Run(ctx context.Context, o Options) (err error) {
 	b := &backup{Options: o, stored: map[string]file{}, copied: map[string]bool{}}
+	c, err := o.Dial()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	// A wrong address, password or user fails at once, and is not retried.
+	if _, err := dumpCatalog(ctx, c); err != nil {
+		return err
+	}
 	if b.to, err = openLocation(ctx, o, true); err != nil {
 		return err
 	}
 	defer b.to.store.Close()
 	b.meter = o.startMeter("backup", 0)
-	m, err := b.run(ctx)
+	m, err := b.run(ctx, c)
 	b.meter.Stop()
 	if err != nil {
 		return err
 	}
 	copied := slices.DeleteFunc(m.files(), func(f file) bool { return !b.copied[f.Path] })
 	_, err = fmt.Fprintf(o.Out, "wrote %s%s: %s; copied %s\n", b.to.root, m.name, describe(len(m.Tables), m.files()), count(len(copied), "file"))
-	return err
+	if err != nil {
+		return err
+	}
+	if err := b.prune(ctx, m); err != nil {
+		return fmt.Errorf("the backup is complete, but old backups and unused files were not removed: %w", err)
+	}
+	return nil
 }
 
-func (b *backup) run(ctx context.Context) (m *manifest, err error) {
+func (b *backup) run(ctx context.Context, c *client.Client) (m *manifest, err error) {
 	if err := b.findStored(ctx); err != nil {
-		return nil, err
-	}
-	c, err := b.Dial()
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	// A wrong address or password fails at once, and is not retried.
-	if _, err := c.Exec(ctx, "SELECT 1"); err != nil {
 		return nil, err
 	}
 	b.advanced = time.Now()
@@ -79,9 +84,6 @@ func (b *backup) run(ctx context.Context) (m *manifest, err error) {
 	}
 	if err := b.writeManifest(ctx, m); err != nil {
 		return nil, err
-	}
-	if err := b.prune(ctx, m); err != nil {
-		b.meter.Note("the backup is complete, but unused files were not removed: " + err.Error())
 	}
 	err = b.retry(ctx, "trying again", client.MayRepeat, func() error {
 		_, err := c.Exec(ctx, fmt.Sprintf("CALL skein.record_backup(%d)", int64(time.Since(m.Taken).Seconds())))
@@ -99,8 +101,7 @@ func (b *backup) findStored(ctx context.Context) error {
 	for _, name := range b.to.manifests() {
 		m, err := b.to.choose(ctx, name)
 		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
-			b.unreadable = true
-			b.meter.Note(err.Error())
+			b.unreadable = err
 			continue
 		} else if err != nil {
 			return err
@@ -118,11 +119,7 @@ func (b *backup) findStored(ctx context.Context) error {
 			}
 		}
 	}
-	for _, f := range files {
-		if b.to.has(f) == nil {
-			b.stored[path.Base(f.Path)] = f
-		}
-	}
+	b.to.addIntact(b.stored, files)
 	return nil
 }
 
@@ -236,8 +233,11 @@ func (b *backup) writeManifest(ctx context.Context, m *manifest) error {
 
 // prune removes the backups beyond Keep, and then the files that no backup lists.
 func (b *backup) prune(ctx context.Context, latest *manifest) error {
-	if b.unreadable || len(b.to.manifests()) != len(b.earlier) {
-		return errors.New("another backup is damaged or has just been written")
+	if b.unreadable != nil {
+		return b.unreadable
+	}
+	if len(b.to.manifests()) != len(b.earlier) {
+		return errors.New("another backup to this place has run at the same time")
 	}
 	kept := append(b.earlier, latest)
 	for ; b.Keep > 0 && len(kept) > b.Keep; kept = kept[1:] {

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
@@ -38,8 +39,8 @@ var errTabletChanged = errors.New("a tablet was split or merged")
 // chunk is the rows of a tablet whose ids lie in one range.
 type chunk struct {
 	tablet, number, rows int64
-	// name is that of its file. It changes with the rows and with the table's columns.
-	name string
+	// key begins the name of its file. It changes with the rows and with the table's columns.
+	key string
 }
 
 // columnRefs returns the names that skein.stored_rows gives to the columns of a table.
@@ -73,7 +74,7 @@ func listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks
 			number := func(column int) int64 { return batch.Column(column).(*array.Int64).Value(i) }
 			k := chunk{tablet: number(0), number: number(1), rows: number(2)}
 			key := sha256.Sum256(fmt.Appendln(columns.Sum(nil), k.tablet, k.number, k.rows, batch.Column(3).ValueStr(i)))
-			k.name = hex.EncodeToString(key[:16]) + ".arrow"
+			k.key = hex.EncodeToString(key[:16])
 			chunks = append(chunks, k)
 		}
 	}
@@ -90,7 +91,7 @@ func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Tab
 	group.SetLimit(b.Jobs)
 	for i, k := range chunks {
 		b.mu.Lock()
-		f, stored := b.stored[k.name]
+		f, stored := b.stored[k.key]
 		b.mu.Unlock()
 		if files[i] = f; !stored {
 			group.Go(func() (err error) {
@@ -107,7 +108,8 @@ var unsafeInPaths = regexp.MustCompile(`[^A-Za-z0-9_-]`)
 
 func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Table, k chunk) (file, error) {
 	folder := unsafeInPaths.ReplaceAllString(t.Schema, "_") + "." + unsafeInPaths.ReplaceAllString(t.Name, "_")
-	f := file{Path: "data/" + strings.ToLower(folder) + "/" + k.name}
+	// A path is never written twice, because another copy of the rows has another checksum.
+	f := file{Path: fmt.Sprintf("data/%s/%s-%08x.arrow", strings.ToLower(folder), k.key, rand.Uint32())}
 	r, err := c.Run(ctx, fmt.Sprintf("SELECT %s FROM skein.stored_rows(%d) WHERE tablet = %d AND row_id >= %d AND row_id < %d",
 		strings.Join(columnRefs(t), ", "), t.ID, k.tablet, k.number*chunkRows, (k.number+1)*chunkRows))
 	if err != nil {
@@ -139,7 +141,7 @@ func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Tab
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.stored[k.name], b.copied[f.Path], b.advanced = f, true, time.Now()
+	b.stored[k.key], b.copied[f.Path], b.advanced = f, true, time.Now()
 	return f, nil
 }
 

@@ -94,21 +94,40 @@ func (r *restore) addTables(s *script) {
 		}
 	}
 	rename := strings.NewReplacer(renames...)
+	var fewer []*catalog.Table
 	for _, placed := range r.tables {
-		t, zone := r.staged(placed.ID), ""
+		t := r.staged(placed.ID)
 		t.Columns, t.Checks, t.Indexes, t.ForeignKeys = slices.Clone(t.Columns), nil, nil, nil
 		for i := range t.Columns {
 			c := &t.Columns[i]
 			c.Default, c.Identity, c.Sequence = rename.Replace(c.DeclaredDefault()), "", nil
-			if zone = cmp.Or(zone, c.Zone); c.Zone != "" && c.Zone != zone {
-				r.note("generated column %q of table %s is computed in time zone %s instead of %s", c.Name, placed.QualifiedName(), zone, c.Zone)
-			}
 		}
 		// A small cluster had no choice of replicas, and a small target has none.
+		if t.Replicas > len(r.target.Nodes) {
+			fewer = append(fewer, placed)
+		}
 		if len(r.source.Nodes) < 3 || t.Replicas > len(r.target.Nodes) {
 			t.Replicas = 0
 		}
-		s.inZone(zone, bind.FormatCreateTable(t))
+		addTable(s, t)
+	}
+	if fewer != nil {
+		r.note("the cluster has %s, so these tables get fewer replicas than they had: %s", count(len(r.target.Nodes), "worker"), nameList(fewer))
+	}
+}
+
+// addTable creates a table whose generated columns each keep their time zone.
+func addTable(s *script, t *catalog.Table) {
+	generated := slices.DeleteFunc(slices.Clone(t.Columns), func(c catalog.Column) bool { return c.Generated == "" })
+	zone := ""
+	if len(generated) > 0 {
+		zone = generated[0].Zone
+	}
+	s.inZone(zone, bind.FormatCreateTable(t))
+	for _, c := range generated {
+		if c.Zone != zone {
+			s.inZone(c.Zone, fmt.Sprintf("ALTER TABLE %s ALTER COLUMN %s SET EXPRESSION AS (%s)", qualified(t.Schema, t.Name), ident(c.Name), c.Generated))
+		}
 	}
 }
 
@@ -204,11 +223,23 @@ func (r *restore) placeSequence(q *consensus.SequenceState) (s script) {
 	case r.placed[q.OwnerTable] != nil:
 	case !r.stays(q):
 		s.add("ALTER SEQUENCE %s SET SCHEMA %s", qualified(r.staging(schema), q.Name), ident(schema))
-	case !r.shared[q.ID]:
+	case r.shared[q.ID] || r.usedOutside(q):
+		// It must not repeat a value of the restored tables, nor one of the others.
+		if now := r.target.SequenceNamed(schema, q.Name); q.Called && cmp.Compare(q.Last, now.Last) != -cmp.Compare(now.Increment, 0) {
+			s.add("SELECT setval(%s, %s)", literal(name), literal(fmt.Sprint(q.Last)))
+		} else if !r.shared[q.ID] {
+			r.note("sequence %s keeps its position, because a table outside the backup uses it", q.QualifiedName())
+		}
+	default:
 		s.add("ALTER SEQUENCE %s AS %s %s RESTART", name, q.TypeName(), sequenceOptions(q.SequenceOptions))
 		r.addSequenceProperties(&s, q, name, r.target.SequenceNamed(schema, q.Name).ACL)
 	}
 	return s
+}
+
+// usedOutside reports whether a table that is not replaced takes defaults from a sequence.
+func (r *restore) usedOutside(q *consensus.SequenceState) bool {
+	return slices.ContainsFunc(r.target.Tables, func(t *catalog.Table) bool { return !slices.Contains(r.old, t) && usesSequence(t, q) })
 }
 
 // outsideForeignKeys adds the foreign keys whose parents are not restored.
@@ -231,15 +262,26 @@ func (r *restore) outsideForeignKeys() (scripts []script) {
 	return scripts
 }
 
-// createViews creates the views. A materialized view runs its query again.
+// createViews creates the views. Materialized ones stay empty.
 func (r *restore) createViews() (scripts []script) {
 	for _, v := range r.views {
 		s := script{bind.FormatCreateView(v, r.relation)}
-		if v.View.Unpopulated {
+		if v.View.Materialized {
 			s[0] += " WITH NO DATA"
 		}
 		r.addRelationProperties(&s, v, qualified(v.Schema, v.Name))
 		scripts = append(scripts, s)
+	}
+	return scripts
+}
+
+// refreshViews fills the materialized views. It must follow all owners and grants, because a
+// refresh reads with the privileges of the view's owner.
+func (r *restore) refreshViews() (scripts []script) {
+	for _, v := range r.views {
+		if v.View.Materialized && !v.View.Unpopulated {
+			scripts = append(scripts, script{"REFRESH MATERIALIZED VIEW " + qualified(v.Schema, v.Name)})
+		}
 	}
 	return scripts
 }

@@ -19,14 +19,14 @@ import (
 
 // A location holds
 //
-//	manifest-TIME.json                for each complete backup
-//	data/SCHEMA.TABLE/KEY.arrow       which backups share
-//	data/SCHEMA.TABLE/KEY.arrow.done  the entry of a file that no manifest lists yet
+//	manifest-TIME.json                     for each complete backup
+//	data/SCHEMA.TABLE/KEY-COPY.arrow       which backups share
+//	data/SCHEMA.TABLE/KEY-COPY.arrow.done  the entry of a file that no manifest lists yet
 //
 // A backup removes only files whose names have these forms, or those of their unfinished uploads.
 var (
 	manifestName = regexp.MustCompile(`^manifest-\d{8}T\d{6}\.\d{3}Z\.json$`)
-	dataName     = regexp.MustCompile(`^data/[^/]+/\.?[0-9a-f]{32}\.arrow(\.done)?(\.\w+\.tmp)?$`)
+	dataName     = regexp.MustCompile(`^data/[^/]+/\.?[0-9a-f]{32}(-[0-9a-f]{8})?\.arrow(\.done)?(\.\w+\.tmp)?$`)
 )
 
 const (
@@ -112,10 +112,45 @@ func (l *location) choose(ctx context.Context, name string) (*manifest, error) {
 	}
 	m, err := decodeManifest(text)
 	if err != nil {
-		return nil, sqlstate.New(sqlstate.DataCorrupted, "%s%s cannot be used: %v", l.root, name, err).WithHint("--manifest chooses another backup.")
+		return nil, sqlstate.New(sqlstate.DataCorrupted, "%s%s cannot be used: %v", l.root, name, err).WithHint("Put back a copy of it, or delete it to give that backup up. --list shows the others.")
 	}
 	m.name = name
 	return m, nil
+}
+
+// chooseRepaired is choose. It replaces each lost file by another backup's copy of the same rows.
+func (l *location) chooseRepaired(ctx context.Context, name string) (*manifest, error) {
+	m, err := l.choose(ctx, name)
+	if err != nil || !slices.ContainsFunc(m.files(), func(f file) bool { return l.has(f) != nil }) {
+		return m, err
+	}
+	copies := map[string]file{}
+	for _, name := range l.manifests() {
+		other, err := l.choose(ctx, name)
+		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		l.addIntact(copies, other.files())
+	}
+	for _, t := range m.Tables {
+		for i, f := range t.Files {
+			if other, ok := copies[f.key()]; ok && l.has(f) != nil {
+				t.Files[i] = other
+			}
+		}
+	}
+	return m, nil
+}
+
+// addIntact adds the files that exist with their size to a map by key.
+func (l *location) addIntact(byKey map[string]file, files []file) {
+	for _, f := range files {
+		if l.has(f) == nil {
+			byKey[f.key()] = f
+		}
+	}
 }
 
 func (l *location) open(ctx context.Context, name string) (io.ReadCloser, error) {
@@ -160,7 +195,7 @@ func (l *location) has(f file) error {
 
 func (l *location) damaged(f file, how string) error {
 	return sqlstate.New(sqlstate.DataCorrupted, "the backup is damaged: %s%s %s", l.root, f.Path, how).
-		WithHint("Put back a copy of the file. Or delete it, and take a new backup.")
+		WithHint("Put back a copy of the file. Or delete it and take a new backup, which writes it again if those rows are unchanged.")
 }
 
 // checkedFile reads a data file, and fails at its end unless the checksum matches.

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
+	"strings"
 	"time"
 
 	"skein/catalog"
@@ -41,6 +43,12 @@ type file struct {
 	Rows   int64  `json:"rows"`
 	Bytes  int64  `json:"bytes"`
 	SHA256 string `json:"sha256"`
+}
+
+// key identifies the rows of a file. Files with one key may differ in the order of the rows.
+func (f file) key() string {
+	key, _, _ := strings.Cut(strings.TrimSuffix(path.Base(f.Path), ".arrow"), "-")
+	return key
 }
 
 // filesOf returns the files of all tables that pass a test.

@@ -39,7 +39,7 @@ func Restore(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer r.from.store.Close()
-	if r.manifest, err = r.from.choose(ctx, o.Manifest); err != nil {
+	if r.manifest, err = r.from.chooseRepaired(ctx, o.Manifest); err != nil {
 		return err
 	}
 	if r.selection, err = selectObjects(r.manifest.Catalog, o); err != nil {
@@ -69,7 +69,11 @@ func Restore(ctx context.Context, o Options) (err error) {
 	if err := r.finish(ctx); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(o.Out, "restored the backup of %s: %s\n", r.manifest.Taken.Format(time.RFC3339), describe(len(r.tables), r.files()))
+	what := "the backup"
+	if len(o.Tables) > 0 {
+		what = nameList(slices.Concat(r.tables, r.views)) + " from the backup"
+	}
+	_, err = fmt.Fprintf(o.Out, "restored %s of %s: %s\n", what, r.manifest.Taken.Format(time.RFC3339), describe(len(r.tables), r.files()))
 	return err
 }
 
@@ -192,7 +196,7 @@ func (r *restore) finish(ctx context.Context) error {
 	if errors.Join(failures...) == nil { // Otherwise a staging schema still has a sequence in use.
 		failures = append(failures, r.dropStaging(ctx))
 	}
-	for _, s := range slices.Concat(r.outsideForeignKeys(), r.createViews(), r.clusterWide()) {
+	for _, s := range slices.Concat(r.outsideForeignKeys(), r.createViews(), r.clusterWide(), r.refreshViews()) {
 		failures = append(failures, r.run(ctx, s...))
 	}
 	if err := errors.Join(failures...); err != nil {

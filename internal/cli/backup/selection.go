@@ -58,14 +58,16 @@ func selectObjects(source *consensus.MetaSnapshot, o Options) (*selection, error
 		place(t)
 	}
 	for _, q := range source.Sequences {
-		uses := func(t *catalog.Table) bool {
-			return slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return strings.Contains(c.Default, q.Reference()) })
-		}
+		uses := func(t *catalog.Table) bool { return usesSequence(t, q) }
 		if own := len(o.Tables) == 0 || s.placed[q.OwnerTable] != nil; own || slices.ContainsFunc(s.tables, uses) {
 			s.sequences, s.shared[q.ID] = append(s.sequences, q), !own
 		}
 	}
 	return s, nil
+}
+
+func usesSequence(t *catalog.Table, q *consensus.SequenceState) bool {
+	return slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return strings.Contains(c.Default, q.Reference()) })
 }
 
 // relation returns a table or view of the backup under the name that it has after the restore.

@@ -20,7 +20,7 @@ func Verify(ctx context.Context, o Options) error {
 		return err
 	}
 	defer l.store.Close()
-	m, err := l.choose(ctx, o.Manifest)
+	m, err := l.chooseRepaired(ctx, o.Manifest)
 	if err != nil {
 		return err
 	}
