@@ -139,11 +139,25 @@ lint: ## Check formatting, vet and staticcheck, of bench too
 	$(GO) tool staticcheck ./...
 	cd bench && $(GO) vet ./...
 
+# The environment in which the Python package is tested. It cannot hold mypy, whose dependencies conflict with dbt's.
+CLIENT_VENV := .cache/venv/clients/python/tests
+PYTEST      := $(CURDIR)/$(CLIENT_VENV)/bin/pytest -q -p no:cacheprovider
+
 .PHONY: lint-python
-lint-python: .cache/venv/.ci/installed ## Run ruff and mypy; also needs python3 with venv
-	$(<D)/bin/ruff check --no-cache $(PYTHON)
-	$(<D)/bin/ruff format --no-cache --check $(PYTHON)
+lint-python: .cache/venv/.ci/installed $(CLIENT_VENV)/installed ## Run ruff and mypy; also needs python3 with venv
+	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python
+	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python
 	$(<D)/bin/mypy --cache-dir .cache/mypy --strict --ignore-missing-imports $(PYTHON)
+	cd clients/python && $(CURDIR)/$(<D)/bin/mypy --cache-dir $(CURDIR)/.cache/mypy-client --python-executable $(CURDIR)/$(CLIENT_VENV)/bin/python src
+
+# The tests use the package as pip installs it.
+.PHONY: python-package
+python-package: $(CLIENT_VENV)/installed
+	$(<D)/bin/pip install --quiet --disable-pip-version-check "./clients/python[sqlalchemy,dbt]"
+
+.PHONY: test-python
+test-python: build python-package ## Run the quick tests of the Python package; also needs python3 with venv
+	cd clients/python && $(PYTEST)
 
 # One Python environment for each requirements.txt.
 .cache/venv/%/installed: %/requirements.txt
@@ -177,6 +191,10 @@ bench-files: .cache/venv/bench/python/installed build ## Load lineitem from CSV 
 .PHONY: bench-backup
 bench-backup: .cache/venv/bench/python/installed build ## Back up and restore lineitem, against its ingest at SF=1
 	$(<D)/bin/python bench/python/backup.py --sf $(SF) $(BENCH_FLAGS)
+
+.PHONY: bench-frames
+bench-frames: build python-package ## Write and read a frame of 5 M rows through skein.connect(), against hand-tuned ADBC
+	$(CLIENT_VENV)/bin/python bench/python/frames.py $(BENCH_FLAGS)
 
 .PHONY: bench-cluster
 bench-cluster: build ## Cancel latency and 100 clients at once, on three workers with TPC-H
@@ -233,9 +251,11 @@ bench-clients: build ## Loading from Python against Go, 5 M rows; test-clients m
 	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: test-clients
-test-clients: build ## Run examples/, the programs of docs/clients and ADBC's validation suite against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
+test-clients: test-python ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy and dbt against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
 	./examples/run.sh
 	cd bench && $(GO) test ./adbc -count=1 -args -skein $(CURDIR)/bin/skein
+	cd clients/python/suites/sqlalchemy && $(PYTEST)
+	cd clients/python/suites/dbt && $(PYTEST)
 
 # Making each new input smaller would take the time of all others: a minute by default.
 .PHONY: fuzz

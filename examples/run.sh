@@ -136,6 +136,9 @@ else
 fi
 page python python
 check "docs/clients/python.md" "$cache/python/expected.txt" "$cache/venv/bin/python" -W ignore "$cache/python/snippet.py"
+page python-package python
+check "docs/clients/python-package.md" "$cache/python-package/expected.txt" \
+  env PYTHONPATH=clients/python/src "$cache/venv/bin/python" "$cache/python-package/snippet.py"
 page go go
 check "docs/clients/go.md" "$cache/go/expected.txt" each "go run" "$cache"/go/snippet-*/main.go
 page java java

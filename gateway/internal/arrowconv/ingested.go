@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"skein/catalog"
+	"skein/flightproto"
 	"skein/internal/arrowtype"
 	"skein/planner"
 	"skein/sqlstate"
@@ -38,13 +39,13 @@ func sameFields(a, b *arrow.Schema) bool {
 
 // IngestedWriter writes a result in the types of an IngestedSchema.
 type IngestedWriter struct {
-	*flight.Writer
+	*ipc.Writer
 	schema *arrow.Schema
 }
 
 // NewIngestedWriter starts a stream. The caller must Close it to send the schema of an empty one.
 func NewIngestedWriter(to flight.DataStreamWriter, schema *arrow.Schema) *IngestedWriter {
-	return &IngestedWriter{flight.NewRecordWriter(to, ipc.WithSchema(schema)), schema}
+	return &IngestedWriter{flightproto.NewRecordWriter(to, schema, nil), schema}
 }
 
 // Write converts and sends a record of SQL types.
