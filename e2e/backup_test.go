@@ -323,7 +323,9 @@ func TestInterruptedBackupsResume(t *testing.T) {
 		t.Errorf("the bucket has %q", keys)
 	}
 	mustExec(t, c, "DELETE FROM t WHERE i > 1")
-	downloads := func(r *http.Request) bool { return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".arrow") }
+	downloads := func(r *http.Request) bool {
+		return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".arrow")
+	}
 	interrupt(5+3, downloads, "restore", "--replace") // It checks five files first.
 	expectRows(t, c, "SELECT count(*) FROM t", "1")
 	succeeds(t, "100 rows", "restore", place, "--addr", s.flight, "--replace")
