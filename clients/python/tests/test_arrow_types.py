@@ -71,6 +71,20 @@ def test_types_come_back(cursor, kind, values):
             assert got == pa.chunked_array([want])
 
 
+def test_all_types_in_one_scan(cursor):
+    # Workers encode a plain scan for the client, unless one column needs converting.
+    columns = {f"c{i}": pa.array(v[-1:], kind) for i, (kind, v) in enumerate(CASES)}
+    table = pa.table({"n": [1], "d": pa.array([1], pa.decimal128(5, 2)), **columns})
+    cursor.adbc_ingest("t", table)
+    for where, parameters in ("true", None), ("n = ?", (1,)), ("n = ?", (1,)):
+        cursor.execute(f"SELECT * FROM t WHERE {where}", parameters)
+        got = cursor.fetch_arrow_table()
+        assert got.schema.types == table.schema.types
+        assert all(
+            a.to_string() == b.to_string() for a, b in zip(got, table, strict=True)
+        )
+
+
 def test_only_plain_references_and_only_on_request(cursor, address, schema):
     cursor.adbc_ingest("t", pa.table({"u": pa.array([255], pa.uint8())}))
     cursor.execute("CREATE VIEW v AS SELECT u AS w FROM t")

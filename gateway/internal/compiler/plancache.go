@@ -171,7 +171,7 @@ func (c *Compiler) template(ctx context.Context, open *openPlan, j *coordinator.
 		return t, nil
 	}
 	c.plans.misses.Add(1)
-	t, err := c.coordinator.Prepare(ctx, j, snap, st.Schema())
+	t, err := c.coordinator.Prepare(ctx, j, snap, st.EncodedSchema().Forwarded())
 	if err != nil {
 		return nil, err
 	}

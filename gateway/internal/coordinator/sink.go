@@ -62,3 +62,12 @@ type ResultSchema struct {
 	// Ingested, if not nil, has the types that the client gets instead of those of Stream.
 	Ingested *arrow.Schema
 }
+
+// Forwarded returns the schema in which workers may encode the result for the client. It is nil if
+// the gateway must convert the rows.
+func (r *ResultSchema) Forwarded() *arrow.Schema {
+	if r.Ingested != nil {
+		return nil
+	}
+	return r.Stream.Schema()
+}

@@ -164,7 +164,7 @@ func (e *Executor) Stream(ctx context.Context, q *Query, to flight.DataStreamWri
 			return err
 		}
 	}
-	if err := e.runJobs(ctx, q, coordinator.Sink{Schema: q.Schema.Stream.Schema(), Batch: send, Message: pass}); err != nil {
+	if err := e.runJobs(ctx, q, coordinator.Sink{Schema: q.Schema.Forwarded(), Batch: send, Message: pass}); err != nil {
 		return err
 	}
 	return finish()
