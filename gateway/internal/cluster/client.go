@@ -147,7 +147,9 @@ func (c *Client) addresses() []string {
 			list = append(list, s)
 		}
 	}
-	return c.workers.order(list)
+	silent := slices.DeleteFunc(slices.Clone(list), func(addr string) bool { return c.silence(addr) == 0 })
+	list = slices.DeleteFunc(list, func(addr string) bool { return slices.Contains(silent, addr) })
+	return append(c.workers.order(list), silent...)
 }
 
 // Meta sends a command to the meta group, trying the workers in turn. Requests
@@ -163,19 +165,27 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 	if err != nil {
 		return fmt.Errorf("encoding %s: %w", command, err)
 	}
-	envelope, err := c.authority.SignMeta(gatewayUser)
-	if err != nil {
-		return err
-	}
 	last, lost := error(sqlstate.New(sqlstate.CannotConnectNow, "no worker is known")), false
-	for _, addr := range addresses {
+	for i, addr := range addresses {
+		envelope, err := c.authority.SignMeta(gatewayUser) // An earlier attempt may have outlasted its own.
+		if err != nil {
+			return err
+		}
 		conn, err := c.workers.Conn(addr)
 		if err != nil {
 			last = err
 			continue
 		}
+		asking, done := ctx, func() {}
+		if i < len(addresses)-1 {
+			asking, done = c.whileAnswering(ctx, addr)
+		}
 		sent := c.clocks.now()
-		resp, err := conn.Meta(ctx, command, body, envelope)
+		resp, err := conn.Meta(asking, command, body, envelope)
+		if err != nil && ctx.Err() == nil && asking.Err() != nil {
+			err = context.Cause(asking)
+		}
+		done()
 		if err == nil {
 			c.recordClock(addr, resp.GetWallMicros(), sent)
 			c.Observe(resp.GetClock())

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"skein/sqlstate"
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
@@ -20,6 +21,8 @@ const (
 	// statusPatience is for how long a round waits for workers that are slow to
 	// answer; what they say counts when it comes.
 	statusPatience = 500 * time.Millisecond
+	// hungAfter is how long a worker may be silent before another one is asked in its place.
+	hungAfter = 6 * time.Second
 )
 
 // liveness holds the last status of each worker. A status is kept when its worker
@@ -76,6 +79,37 @@ func (h *liveness) of(nodes []consensus.NodeInfo) []report {
 	}
 	slices.SortFunc(list, func(a, b report) int { return a.at.Compare(b.at) })
 	return list
+}
+
+// silence returns how long ago a worker gave its last status, or 0 unless it has missed one since.
+func (c *Client) silence(addr string) time.Duration {
+	nodes := c.Current().Meta.Nodes
+	c.liveness.mu.Lock()
+	defer c.liveness.mu.Unlock()
+	for i := range nodes {
+		if r := c.liveness.latest[nodes[i].ID]; r != nil && r.silent && nodes[i].FlightAddress == addr && nodes[i].State != consensus.NodeRemoved {
+			return time.Since(r.at)
+		}
+	}
+	return 0
+}
+
+// whileAnswering returns a context that ends if a worker hangs. The connection's keepalive would
+// take more than a minute to notice. The caller must call done.
+func (c *Client) whileAnswering(ctx context.Context, addr string) (_ context.Context, done func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for retry.Sleep(ctx, statusEvery); ctx.Err() == nil; retry.Sleep(ctx, statusPause) {
+			if c.silence(addr) >= hungAfter {
+				cancel(flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s has stopped answering", addr)))
+			}
+		}
+	})
+	return ctx, func() {
+		cancel(nil)
+		watcher.Wait()
+	}
 }
 
 // poll keeps leaders and sizes current.
