@@ -102,11 +102,13 @@ func TestRecoverFromLostMajority(t *testing.T) {
 	c.workers[2].kill()
 	c.workers[3].kill()
 
+	expectRecover(t, []string{c.dirs[1], "--lost", "2", "--skip-probe"}, 0, "counts on node 3")
+	expectRecover(t, []string{c.dirs[1], "--lost", "2,3,33", "--skip-probe"}, 0, "WARNING: no survivor has heard of node 33")
 	recovery = append(recovery, "--skip-probe") // Another test may take their ports.
 	t.Log(expectRecover(t, recovery, 0, `the meta group +1 of 3 +1 +\d+ +\d+ +\d+ `,
 		`tablet \d+ of public.keyless +1 of 3 +1 +\d+ +\d+ +\d+ +20\d\d-\S+ +500 `,
 		`without a surviving replica.*\n +tablet \d+ of public.single .*\n +tablet \d+ of public.single`,
-		"Acknowledged writes", "Acknowledged definitions", "partly present", "foreign keys.*Check public.keyed", "Nothing was changed"))
+		"Acknowledged writes", "Acknowledged definitions", "partly present.*public.keyless", "foreign keys.*Check public.keyed", "Nothing was changed"))
 	if !maps.Equal(before, fileSums(t, c.dirs[1])) {
 		t.Error("the plan has changed the directory")
 	}

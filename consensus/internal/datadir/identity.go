@@ -171,7 +171,7 @@ func ReadIdentity(dir string) (Identity, error) {
 	if err := checkEmpty(dir); err != nil {
 		return Identity{}, err
 	}
-	return Identity{}, fmt.Errorf("%w: %s is empty", ErrNotProvisioned, dir)
+	return Identity{}, fmt.Errorf("%w: %s is empty or missing", ErrNotProvisioned, dir)
 }
 
 func (id Identity) same(other Identity) bool {

@@ -22,6 +22,7 @@ type plan struct {
 	metadata  *meta.MetaSnapshot
 	pending   []meta.Recover   // of earlier recoveries, which no worker may have submitted yet
 	lost      []catalog.NodeID // including those of earlier recoveries, ascending
+	unknown   []catalog.NodeID // the lost ones that no survivor has heard of
 	book      *transport.AddressBook
 	nodes     map[string]catalog.NodeID // by their names in memberships
 
@@ -92,9 +93,13 @@ func newPlan(all survivors, lost []catalog.NodeID) (*plan, error) {
 	p.assessMeta()
 	for _, id := range lost {
 		// A meta group that has lost entries may not know a node that joined last.
-		if p.nodes[p.book.Target(id)] == 0 && (id == 0 || !p.meta.broken()) {
+		if p.nodes[p.book.Target(id)] != 0 {
+			continue
+		}
+		if id == 0 || !p.meta.broken() {
 			return nil, fmt.Errorf("the cluster has no node %d; correct --lost", id)
 		}
+		p.unknown = append(p.unknown, id)
 	}
 	meta.EachTable(p.metadata, func(t *catalog.Table) {
 		for i := range t.Tablets {

@@ -13,6 +13,9 @@ import (
 )
 
 func nodeList(nodes []catalog.NodeID) string {
+	if len(nodes) == 0 {
+		return "no further node"
+	}
 	if len(nodes) == 1 {
 		return fmt.Sprint("node ", nodes[0])
 	}
@@ -24,7 +27,16 @@ func (p *plan) report() string {
 	var text strings.Builder
 	out := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(out, format+"\n", args...) } // into memory
-	line("Cluster %q loses %s for good.", p.survivors[0].id.Cluster, nodeList(p.lost))
+	line("Cluster %q loses %s for good.", p.survivors[0].id.Cluster, nodeList(slices.DeleteFunc(slices.Clone(p.lost), func(id catalog.NodeID) bool {
+		n, _ := p.metadata.Node(id)
+		return n.Lost
+	})))
+	if len(p.unknown) > 0 {
+		line("WARNING: no survivor has heard of %s. Name such an id only if it joined just before the failure. No worker can take it afterwards.", nodeList(p.unknown))
+	}
+	if len(p.meta.missing) > 0 {
+		line("This plan counts on %s. If such a worker is gone too, add it to --lost.", nodeList(p.meta.missing))
+	}
 	for _, s := range p.survivors {
 		line("Node %d survives in %s.", s.id.Node, s.dir)
 	}
@@ -99,7 +111,7 @@ func (p *plan) describe(g *group, l *replicaLog, action string) string {
 			when = hlc.TimeOf(t.LastCommit).UTC().Format(time.RFC3339)
 		}
 		if t.Prepared > 0 {
-			action += fmt.Sprintf("; %d transactions are undecided", t.Prepared)
+			action += fmt.Sprintf("; undecided transactions: %d", t.Prepared)
 		}
 		if t.Err != nil {
 			when, rows, action = "?", "?", fmt.Sprintf("%s; DAMAGED: %v", action, t.Err)
@@ -113,25 +125,24 @@ func (p *plan) losses() (list []string) {
 	if p.meta.selected {
 		list = append(list,
 			"Acknowledged definitions that only the lost workers had: tables, columns, indexes, splits, users, passwords and settings. A table whose creation is lost goes with its rows.",
-			"Sequences may hand out values again that rows already have.")
+			"Sequences may hand out values again that rows already have. Keep clients out until you have checked them.")
 	}
-	var constrained []string
-	selected := false
+	var tables, constrained []string
 	for _, g := range p.tablets {
 		if !g.selected {
 			continue
 		}
-		selected = true
 		t := g.table
+		tables = append(tables, t.QualifiedName())
 		unique := slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Unique })
 		if unique || len(t.ForeignKeys) > 0 || len(p.metadata.ReferencesTo(t.ID)) > 0 {
 			constrained = append(constrained, t.QualifiedName())
 		}
 	}
-	if selected {
+	if len(tables) > 0 {
 		list = append(list,
 			"Acknowledged writes that only the lost workers had. Deleted rows may return. The whole surviving log is kept, so an unacknowledged write may appear.",
-			"A transaction that wrote to several tablets may be partly present.",
+			"A transaction that wrote to several tablets may be partly present. This concerns "+strings.Join(slices.Compact(tables), ", ")+".",
 			"Uniqueness and foreign keys may no longer hold across tablets.")
 	}
 	if len(constrained) > 0 {

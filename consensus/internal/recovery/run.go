@@ -57,7 +57,7 @@ func Run(ctx context.Context, o Options, configure RaftConfig, out io.Writer) (e
 	for _, dir := range o.Dirs {
 		s := &survivor{dir: dir}
 		if s.id, err = datadir.ReadIdentity(dir); err != nil {
-			return fmt.Errorf("%w; give the data directory of a worker", err)
+			return fmt.Errorf("%w; give the data directory of a worker, and separate the ids of --lost by commas", err)
 		}
 		if other := all.find(s.id.Node); other != nil {
 			return fmt.Errorf("%s and %s both belong to node %d; give one directory for each worker", other.dir, dir, s.id.Node)
@@ -105,7 +105,7 @@ func (r *run) say(format string, args ...any) error {
 	return err
 }
 
-const nextSteps = "Start the surviving workers. Then join new workers, and the tables regain their replicas."
+const nextSteps = "Start the surviving workers, and check the data before clients return. Then join new workers, and the tables regain their replicas."
 
 func (r *run) start(ctx context.Context) error {
 	for _, s := range r.survivors {
@@ -125,7 +125,7 @@ func (r *run) start(ctx context.Context) error {
 	if err := r.say("%s", p.report()); err != nil {
 		return err
 	}
-	if err := cmp.Or(p.obstacle(), r.probe(ctx, p.metadata)); err != nil {
+	if err := cmp.Or(p.obstacle(), r.probe(ctx, p.metadata), r.warnOfAbsent(ctx, p)); err != nil {
 		return err
 	}
 	w, err := p.work()
@@ -150,18 +150,33 @@ func (r *run) start(ctx context.Context) error {
 
 // probe refuses to give up a worker that seems to run.
 func (r *run) probe(ctx context.Context, metadata *meta.MetaSnapshot) error {
-	dialer := net.Dialer{Timeout: time.Second}
 	for _, id := range r.Lost {
-		n, ok := metadata.Node(id)
-		if r.SkipProbe || !ok || n.State == meta.NodeRemoved {
-			continue
-		}
-		if conn, err := dialer.DialContext(ctx, "tcp", n.RaftAddress); err == nil {
-			return errors.Join(fmt.Errorf("node %d may not be lost: a process listens at its Raft address %s; "+
-				"correct --lost, stop that process, or add --skip-probe if it is not that worker", id, n.RaftAddress), conn.Close())
+		if n, ok := metadata.Node(id); !r.SkipProbe && ok && n.State != meta.NodeRemoved && listens(ctx, n.RaftAddress) {
+			return fmt.Errorf("node %d may not be lost: a process listens at its Raft address %s; "+
+				"correct --lost, stop that process, or add --skip-probe if it is not that worker", id, n.RaftAddress)
 		}
 	}
 	return nil
+}
+
+// warnOfAbsent names the workers that the plan counts on, and that do not run.
+func (r *run) warnOfAbsent(ctx context.Context, p *plan) error {
+	absent := slices.DeleteFunc(slices.Clone(p.meta.missing), func(id catalog.NodeID) bool {
+		n, ok := p.metadata.Node(id)
+		return r.SkipProbe || !ok || listens(ctx, n.RaftAddress)
+	})
+	if len(absent) == 0 {
+		return nil
+	}
+	return r.say("WARNING: nothing listens at the Raft address of %s. The cluster may stay down until it runs again.", nodeList(absent))
+}
+
+func listens(ctx context.Context, address string) bool {
+	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
+	if err == nil {
+		_ = conn.Close() // Nothing was sent.
+	}
+	return err == nil
 }
 
 // resume completes an interrupted recovery. It returns false if there is none, or if the
