@@ -1,0 +1,151 @@
+"""The operations that dbt and the macros call on Skein."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+import agate
+from dbt.adapters.base import AdapterConfig, BaseRelation, ConstraintSupport, available
+from dbt.adapters.contracts.connection import AdapterResponse
+from dbt.adapters.sql import SQLAdapter
+from dbt_common.contracts.constraints import ConstraintType
+from dbt_common.exceptions import DbtDatabaseError
+
+from . import seeds
+from .column import SkeinColumn
+from .connections import SkeinConnectionManager, logger, sqlstate
+from .relation import SkeinRelation
+
+_UNDEFINED_TABLE = "42P01"
+_HAS_DEPENDENTS = "2BP01"
+_INVALID_DEFINITION = "42P16"
+
+
+@dataclass
+class SkeinConfig(AdapterConfig):
+    """The configuration of a model, seed or snapshot that defines its table."""
+
+    primary_key: str | list[str] | None = None
+    partition_by: str | list[str] | None = None
+    partition_method: str | None = None
+    partition_kind: str | None = None
+    tablets: int | None = None
+    buckets: int | None = None
+    splits: str | list[Any] | None = None
+    replicas: int | None = None
+    auto_split: bool | None = None
+    indexes: list[dict[str, Any]] | None = None
+
+
+class SkeinAdapter(SQLAdapter):
+    """The adapter. Its SQL is in the macros of dbt.include.skein."""
+
+    ConnectionManager = SkeinConnectionManager
+    Relation = SkeinRelation
+    Column = SkeinColumn
+    AdapterSpecificConfigs = SkeinConfig
+    connections: SkeinConnectionManager
+
+    CONSTRAINT_SUPPORT = dict.fromkeys(ConstraintType, ConstraintSupport.ENFORCED)
+
+    @classmethod
+    def date_function(cls) -> str:
+        """Return the SQL for the current time."""
+        return "now()"
+
+    @classmethod
+    def convert_number_type(cls, agate_table: agate.Table, col_idx: int) -> str:
+        """Return the type of a seed's column of numbers."""
+        return seeds.number_type(agate_table.columns[col_idx])
+
+    @classmethod
+    def convert_datetime_type(cls, agate_table: agate.Table, col_idx: int) -> str:
+        """Return the type of a seed's column of timestamps."""
+        return seeds.datetime_type(agate_table.columns[col_idx])
+
+    def valid_incremental_strategies(self) -> list[str]:
+        """Return the values of incremental_strategy."""
+        return ["append", "delete+insert", "merge", "microbatch"]
+
+    @available.parse_list
+    def get_columns_in_relation(self, relation: BaseRelation) -> list[SkeinColumn]:
+        """Return the columns of a relation, or none if it does not exist."""
+        try:
+            _, rows = self.execute(f"describe {relation.render()}", fetch=True)
+        except DbtDatabaseError as error:
+            if sqlstate(error) != _UNDEFINED_TABLE:
+                raise
+            return []
+        return [SkeinColumn.from_description(r["column_name"], r["type"]) for r in rows]
+
+    def expand_column_types(self, goal: BaseRelation, current: BaseRelation) -> None:
+        """Lengthen the text columns that are too short for the new rows."""
+        wanted = {column.name: column for column in self.get_columns_in_relation(goal)}
+        for column in self.get_columns_in_relation(current):
+            if (new := wanted.get(column.name)) and column.can_expand_to(new):
+                change = f"alter column {column.quoted} type {new.data_type}"
+                self.execute(f"alter table {current.render()} {change}")
+
+    @available.parse_none
+    def ingest_seed(
+        self, relation: BaseRelation, seed: agate.Table, names: list[str]
+    ) -> int:
+        """Append a seed's rows to its table with one bulk ingest."""
+        quoted = relation.quote_policy
+        schema, table = str(relation.schema), str(relation.identifier)
+        with self.connections.exception_handler(f"ingest into {relation}"):
+            return self.connections.session.ingest(
+                schema if quoted.schema else schema.lower(),
+                table if quoted.identifier else table.lower(),
+                seeds.to_arrow(seed, names),
+            )
+
+    @available.parse_none
+    def replace_relation(
+        self, old: BaseRelation | None, new: BaseRelation, sql: str
+    ) -> AdapterResponse:
+        """Run a CREATE OR REPLACE in the transaction.
+
+        The views on the old relation stay, unless the new one cannot serve them.
+        """
+        if not self.connections.get_thread_connection().transaction_open:
+            self.connections.begin()
+        if old is None:
+            return self.execute(sql)[0]
+        if old.type == new.type and not new.is_materialized_view:
+            try:
+                return self.execute(sql)[0]
+            except DbtDatabaseError as error:
+                refusal = _INVALID_DEFINITION if new.is_view else _HAS_DEPENDENTS
+                if sqlstate(error) != refusal:
+                    raise
+                logger.debug(f"{old} cannot be replaced in place: {error.msg}")
+        views = list(self._views_on(old))
+        self.drop_relation(old)
+        response = self.execute(sql)[0]
+        self._forget(views, f"{old} has changed")
+        return response
+
+    @available.parse_none
+    def drop_views_on_column(self, relation: BaseRelation, column: str) -> None:
+        """Drop the views that prevent a change of a column."""
+        views = list(self._views_on(relation, column))
+        for view in views:
+            self.drop_relation(view)
+        self._forget(views, f"the column {column} of {relation} has changed")
+
+    def _views_on(
+        self, relation: BaseRelation, column: str | None = None
+    ) -> Iterator[BaseRelation]:
+        """Yield the views that read a relation or its column, also through others."""
+        arguments = {"relation": relation, "column": column}
+        rows: Any = self.execute_macro("skein_views_on", kwargs=arguments)
+        for schema, name, kind in rows:
+            view = self.Relation.create(relation.database, schema, name, kind)
+            yield view
+            yield from self._views_on(view)
+
+    def _forget(self, views: list[BaseRelation], reason: str) -> None:
+        for view in dict.fromkeys(views):
+            self.cache_dropped(view)
+            logger.info(f"The view {view} is dropped, because {reason}.")

@@ -1,0 +1,71 @@
+"""The fields of a target in profiles.yml."""
+
+from dataclasses import dataclass, field
+from typing import Any
+
+from dbt.adapters.contracts.connection import Credentials
+from dbt_common.exceptions import DbtRuntimeError
+
+import skein
+
+
+@dataclass
+class SkeinCredentials(Credentials):
+    """Where the gateways are, and how to log in."""
+
+    database: str = "skein"
+    schema: str = "public"
+    host: str | list[str] = "127.0.0.1"
+    port: int = 8815
+    user: str | None = None
+    password: str | None = field(default=None, repr=False)
+    tls: bool = False
+    tls_ca: str | None = None
+    settings: dict[str, Any] = field(default_factory=dict)
+    connect_timeout: float = 10
+    retries: int = 1
+
+    _ALIASES = {"dbname": "database", "pass": "password", "username": "user"}  # noqa: RUF012
+
+    def __post_init__(self) -> None:
+        if self.database != "skein":
+            raise DbtRuntimeError(
+                f'Skein has one database, "skein". Remove "database: {self.database}".'
+            )
+
+    @property
+    def type(self) -> str:
+        """The name of the adapter."""
+        return "skein"
+
+    @property
+    def unique_field(self) -> str:
+        """A value that identifies the cluster."""
+        return str(self.host)
+
+    def _connection_keys(self) -> tuple[str, ...]:
+        return ("host", "port", "user", "database", "schema", "tls", "tls_ca")
+
+    def connect(self) -> skein.Connection:
+        """Connect to the first gateway that answers."""
+        hosts = self.host.split(",") if isinstance(self.host, str) else self.host
+        # dbt has no use for the Arrow types that the columns were ingested as.
+        settings = {"application_name": "dbt", "skein.arrow_types": "off"}
+        for name, value in self.settings.items():
+            # YAML reads on and off as booleans.
+            is_switch = isinstance(value, bool)
+            settings[name] = ("on" if value else "off") if is_switch else str(value)
+        return skein.connect(
+            [self._with_port(host.strip()) for host in hosts],
+            user=self.user,
+            password=self.password,
+            tls=self.tls,
+            tls_ca=self.tls_ca,
+            autocommit=True,
+            settings=settings,
+            connect_timeout=self.connect_timeout,
+        )
+
+    def _with_port(self, host: str) -> str:
+        has_port = host.removesuffix("/").rpartition(":")[2].isdigit()
+        return host if has_port else f"{host}:{self.port}"

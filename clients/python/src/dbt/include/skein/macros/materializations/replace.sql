@@ -1,0 +1,39 @@
+{# Tables and views are replaced in place. dbt's default renames and drops them, which would drop their views too. #}
+
+{% macro skein_materialize(type, refresh=false) %}
+  {% set relation = this.incorporate(type=type) %}
+
+  {{ run_hooks(pre_hooks, inside_transaction=false) }}
+  {{ run_hooks(pre_hooks, inside_transaction=true) }}
+
+  {% set old = load_cached_relation(this) %}
+  {% if refresh and old and old.type == type %}
+    {% call statement('main') %}{{ refresh_materialized_view(relation) }}{% endcall %}
+  {% else %}
+    {% set definition = get_create_sql(relation, sql) %}
+    {% do write(definition) %}
+    {% do store_result('main', response=adapter.replace_relation(old, relation, definition)) %}
+  {% endif %}
+
+  {% do apply_grants(relation, config.get('grants'), should_revoke=old is not none) %}
+  {{ run_hooks(post_hooks, inside_transaction=true) }}
+  {% do adapter.commit() %}
+
+  {# No transaction can hold indexes or comments. #}
+  {% if relation.is_table %}{% do create_indexes(relation) %}{% endif %}
+  {% do persist_docs(relation, model) %}
+  {{ run_hooks(post_hooks, inside_transaction=false) }}
+  {{ return({'relations': [relation]}) }}
+{% endmacro %}
+
+{% materialization table, adapter='skein' %}
+  {{ return(skein_materialize('table')) }}
+{% endmaterialization %}
+
+{% materialization view, adapter='skein' %}
+  {{ return(skein_materialize('view')) }}
+{% endmaterialization %}
+
+{% materialization materialized_view, adapter='skein' %}
+  {{ return(skein_materialize('materialized_view', refresh=not should_full_refresh())) }}
+{% endmaterialization %}
