@@ -1,9 +1,7 @@
 package system
 
 import (
-	"cmp"
 	"hash/fnv"
-	"maps"
 	"slices"
 	"strings"
 
@@ -81,6 +79,7 @@ type sqlType struct {
 	name     string // of the standard, as information_schema has it
 	udt      string // PostgreSQL's name
 	oid      int64
+	item     int64  // the identifier of an array's elements
 	length   int64  // of values in bytes, -1 if they differ
 	category string // by pg_type
 	bits     int64  // of a binary number
@@ -111,10 +110,11 @@ var (
 	jsonbType       = sqlType{name: "jsonb", udt: "jsonb", oid: 3802, length: -1, category: "U"}
 	timestampType   = sqlType{name: "timestamp without time zone", udt: "timestamp", oid: 1114, length: 8, category: "D", timed: true}
 	timestampTZType = sqlType{name: "timestamp with time zone", udt: "timestamptz", oid: 1184, length: 8, category: "D", timed: true}
+	recordType      = sqlType{name: "record", udt: "record", oid: 2249, length: -1, category: "P"}
 )
 
-// typeOf is the type of a column. One that PostgreSQL lacks has our name and an
-// identifier made of it.
+// typeOf is the type of a column. A list or struct keeps our name, which says
+// more than PostgreSQL's array and record types do.
 func typeOf(c *catalog.Column) sqlType {
 	switch t := c.Type.(type) {
 	case *arrow.TimestampType:
@@ -137,37 +137,44 @@ func typeOf(c *catalog.Column) sqlType {
 	if t, ok := typeNames[c.Type.ID()]; ok {
 		return t
 	}
-	name := catalog.TypeName(c.Type)
-	return sqlType{name: name, udt: name, oid: hashOID(name), length: -1, category: "U"}
+	out := recordType
+	if item := itemOf(c); item != c {
+		out = arrayOf(typeOf(item))
+	}
+	out.name = catalog.TypeName(c.Type)
+	out.udt = out.name
+	return out
+}
+
+// itemOf describes the innermost elements of a list column. Any other column is its own.
+func itemOf(c *catalog.Column) *catalog.Column {
+	if list, ok := c.Type.(*arrow.ListType); ok {
+		return itemOf(&catalog.Column{Type: list.Elem(), MaxLength: c.MaxLength})
+	}
+	return c
+}
+
+// arrayOf is the type of the arrays of a type, of any number of dimensions.
+func arrayOf(item sqlType) sqlType {
+	return sqlType{udt: "_" + item.udt, oid: catalog.PostgresArrayOID(item.oid), item: item.oid, length: -1, category: "A"}
 }
 
 // allTypes are the types of pg_type, by identifier.
 func allTypes() []sqlType {
-	out := []sqlType{varcharType, jsonType, jsonbType, timestampType, timestampTZType}
+	out := []sqlType{varcharType, jsonType, jsonbType, timestampType, timestampTZType, recordType}
 	for _, t := range typeNames {
 		out = append(out, t)
+	}
+	for _, t := range out {
+		out = append(out, arrayOf(t))
 	}
 	slices.SortFunc(out, func(a, b sqlType) int { return int(a.oid - b.oid) })
 	return out
 }
 
-// nestedTypes are the types of columns that allTypes lacks, by identifier.
-func nestedTypes(tables []*catalog.Table) []sqlType {
-	used := map[int64]sqlType{}
-	for _, t := range tables {
-		for i := range t.Columns {
-			if c := &t.Columns[i]; arrow.IsNested(c.Type.ID()) {
-				nested := typeOf(c)
-				used[nested.oid] = nested
-			}
-		}
-	}
-	return slices.SortedFunc(maps.Values(used), func(a, b sqlType) int { return cmp.Compare(a.oid, b.oid) })
-}
-
 // typeModifier is atttypmod: a type's parameters in PostgreSQL's encoding.
 func typeModifier(c *catalog.Column) int64 {
-	switch t := c.Type.(type) {
+	switch t := itemOf(c).Type.(type) {
 	case *arrow.Decimal128Type:
 		return int64(t.Precision)<<16 | int64(t.Scale) + 4
 	case *arrow.TimestampType:

@@ -120,9 +120,9 @@ func fillAttrDef(s *State, r *rows) {
 }
 
 func fillType(s *State, r *rows) {
-	for _, t := range append(allTypes(), nestedTypes(s.relations())...) {
+	for _, t := range allTypes() {
 		r.add(t.oid, t.udt, catalogOID, ownerOID, t.length, t.length > 0 && t.length <= 8, "b", t.category, false, true, ",",
-			0, 0, 0, t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
+			0, t.item, catalog.PostgresArrayOID(t.oid), t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
 	}
 	for _, t := range s.relations() {
 		r.add(rowTypeOIDs+tableOID(t), t.Name, schemaOID(t.Schema), roleOID(t.ACL.OwnerName()), -1, false, "c", "C", false, true, ",",

@@ -2,6 +2,7 @@ package querybind
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -72,20 +73,8 @@ func (b *ExprBinder) infoCall(name string, fn infoFunc, args []planner.Expr, loc
 	return fn.result(b, args, location)
 }
 
-// typeOIDs are the identifiers of PostgreSQL's types by the names that
-// format_type gives them.
-var typeOIDs = []struct {
-	oid  int64
-	name string
-}{
-	{16, "boolean"}, {17, "bytea"}, {20, "bigint"}, {21, "smallint"}, {23, "integer"}, {25, "text"}, {700, "real"},
-	{701, "double precision"}, {1043, "character varying"}, {1082, "date"}, {1083, "time without time zone"},
-	{1114, "timestamp without time zone"}, {1184, "timestamp with time zone"}, {1186, "interval"}, {1700, "numeric"}, {2950, "uuid"},
-	{114, "json"}, {3802, "jsonb"},
-}
-
-// formatType is the name of a type, and its parameters where it is a VARCHAR or
-// a DECIMAL: a CASE over the identifiers that pg_type has.
+// formatType is the name of a type, with the parameters of a VARCHAR, a DECIMAL
+// or a timestamp: a CASE over the identifiers that pg_type has.
 func (b *ExprBinder) formatType(args []planner.Expr, location int32) (planner.Expr, error) {
 	oid, err := b.types.Convert(args[0], catalog.BigInt)
 	if err != nil {
@@ -107,29 +96,35 @@ func (b *ExprBinder) formatType(args []planner.Expr, location int32) (planner.Ex
 	}
 	print := func(e planner.Expr) planner.Expr { return &planner.Cast{Arg: e, DataType: catalog.Text} }
 	out := &planner.Case{DataType: catalog.Text, Else: text("???")}
-	for _, t := range typeOIDs {
-		name := text(t.name)
-		parameters := planner.Expr(nil)
-		switch t.name {
+	for _, t := range catalog.PostgresTypes {
+		var parameters, given planner.Expr
+		base, rest := t.Name, ""
+		switch t.Name {
 		case "character varying":
-			parameters = print(call("-", mod, number(4)))
+			parameters, given = print(call("-", mod, number(4))), call(">=", mod, number(4))
 		case "numeric":
 			precision := print(call("/", call("-", mod, number(4)), number(1<<16)))
 			scale := print(call("%", call("-", mod, number(4)), number(1<<16)))
-			parameters = call("||", call("||", precision, text(",")), scale)
-		}
-		if parameters != nil && failed == nil {
-			whole := call("||", call("||", call("||", name, text("(")), parameters), text(")"))
-			name = &planner.Case{
-				Whens:    []planner.When{{Cond: call(">=", mod, number(4)), Then: whole}},
-				Else:     name,
-				DataType: catalog.Text,
+			parameters, given = call("||", call("||", precision, text(",")), scale), call(">=", mod, number(4))
+		case "timestamp without time zone", "timestamp with time zone":
+			// A column without a declared precision has the modifier 6.
+			base, rest = "timestamp", strings.TrimPrefix(t.Name, "timestamp")
+			parameters, given = print(mod), &planner.Case{
+				Whens:    []planner.When{{Cond: call("<>", mod, number(6)), Then: call(">=", mod, number(0))}},
+				Else:     &planner.Literal{Value: false, DataType: catalog.Boolean},
+				DataType: catalog.Boolean,
 			}
 		}
-		if failed != nil {
-			return nil, failed
+		add := func(id int64, suffix string) {
+			name := text(t.Name + suffix)
+			if parameters != nil && failed == nil {
+				whole := call("||", call("||", text(base+"("), parameters), text(")"+rest+suffix))
+				name = &planner.Case{Whens: []planner.When{{Cond: given, Then: whole}}, Else: name, DataType: catalog.Text}
+			}
+			out.Whens = append(out.Whens, planner.When{Cond: call("=", oid, number(id)), Then: name})
 		}
-		out.Whens = append(out.Whens, planner.When{Cond: call("=", oid, number(t.oid)), Then: name})
+		add(t.OID, "")
+		add(t.ArrayOID, "[]")
 	}
 	if failed != nil {
 		return nil, failed
