@@ -26,6 +26,9 @@ type Session = querybind.Session
 // ObjectCatalog is a Catalog that knows objects by their identifiers in pg_catalog.
 type ObjectCatalog = querybind.ObjectCatalog
 
+// SettingCatalog is a Catalog that knows the session's settings.
+type SettingCatalog = querybind.SettingCatalog
+
 // ObjectText is a text that belongs to an object.
 type ObjectText = querybind.ObjectText
 

@@ -19,13 +19,18 @@ import (
 	"skein/sqlstate"
 )
 
-// selfContained refuses parameters and subqueries in an expression of a definition.
+// selfContained refuses parameters, subqueries and settings in an expression of a definition.
 func (b *ddlBinder) selfContained(n *pgquery.Node, what string) error {
 	if found := parse.FindAll[*pgquery.ParamRef](n); found != nil {
 		return b.ErrorAt(sqlstate.UndefinedParameter, found[0].Location, "%s cannot have parameters", what)
 	}
 	if found := parse.FindAll[*pgquery.SubLink](n); found != nil {
 		return b.Unsupported(found[0].Location, "a subquery in %s", what)
+	}
+	for _, f := range parse.FindAll[*pgquery.FuncCall](n) {
+		if slices.Contains(syntax.Strings(f.Funcname), "current_setting") {
+			return b.Unsupported(f.Location, "current_setting in %s", what)
+		}
 	}
 	return nil
 }

@@ -176,10 +176,10 @@ func (c *Compiler) Planning(ctx context.Context, id, text string, f func(context
 
 // IsCurrent reports whether a statement was bound against the current metadata
 // and in an equivalent scope.
-// A statement over files is never current, because the files may have changed.
+// A statement that reads files or settings is never current, because they may have changed.
 func (c *Compiler) IsCurrent(st *Statement, in *sessionctx.Scope) bool {
 	if st.Script != nil {
 		return true // its statements are compiled when they run
 	}
-	return !st.reads.files && st.version == c.cluster.Current().Version() && st.Scope.Key == in.Key
+	return !st.reads.unversioned() && st.version == c.cluster.Current().Version() && st.Scope.Key == in.Key
 }

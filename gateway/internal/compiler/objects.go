@@ -17,6 +17,7 @@ var (
 	_ bind.ObjectCatalog    = bindCatalog{}
 	_ bind.ReferenceCatalog = bindCatalog{}
 	_ bind.IndexCatalog     = bindCatalog{}
+	_ bind.SettingCatalog   = bindCatalog{}
 	_ bind.FileCatalog      = bindCatalog{}
 )
 
@@ -47,6 +48,16 @@ func (c bindCatalog) SchemaOID(name string) (int64, error) {
 		return 0, sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name)
 	}
 	return system.SchemaOID(name), nil
+}
+
+func (c bindCatalog) Setting(ctx context.Context, name string) (string, error) {
+	c.saw.settings = true
+	settings, err := c.compiler.sessions.Settings(ctx)
+	if err != nil {
+		return "", err
+	}
+	one, err := settings.Show(name)
+	return one.Value, err
 }
 
 func (c bindCatalog) Comments() []bind.ObjectText { return system.Comments(c.state()) }

@@ -70,9 +70,9 @@ func (c *planCache) statement(in *sessionctx.Scope, text, variant string, versio
 }
 
 // keep stores a bound statement. Those that define tables are run once, and those that
-// read files must list them again.
+// read files or settings must read them again.
 func (c *planCache) keep(st *Statement) {
-	if st.Cacheable && !st.reads.files && len(st.Text) <= maxCachedText {
+	if st.Cacheable && !st.reads.unversioned() && len(st.Text) <= maxCachedText {
 		c.statements.Put(statementKey{st.Scope.Key, st.Text, st.variant}, st, statementBase+treeFactor*int64(len(st.Text))+int64(len(st.variant)))
 	}
 }
@@ -129,7 +129,7 @@ func (o *openPlan) stillGood(snap *cluster.Snapshot) bool {
 // plan unless the best plan depends on the values.
 func (c *Compiler) Plan(ctx context.Context, st *Statement, q *sql.Query, set []*planner.Literal) (*coordinator.Job, error) {
 	snap := c.cluster.Current()
-	if st.version != snap.Version() || !st.Bound.Templatable() || st.reads.files {
+	if st.version != snap.Version() || !st.Bound.Templatable() || st.reads.unversioned() {
 		return c.customJob(ctx, st, set)
 	}
 	open, err := c.open(ctx, st, q, snap)

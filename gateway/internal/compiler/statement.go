@@ -65,10 +65,15 @@ type Statement struct {
 
 // sources records what the binder has resolved.
 type sources struct {
-	files bool
-	needs []privilege.Need
-	bound bool // The statement may be shared, so nothing is recorded any more.
+	files    bool
+	settings bool
+	needs    []privilege.Need
+	bound    bool // The statement may be shared, so nothing is recorded any more.
 }
+
+// unversioned reports whether the statement holds something that can change while the
+// metadata version and the scope stay the same.
+func (s sources) unversioned() bool { return s.files || s.settings }
 
 // ReadsFiles reports whether the statement holds a listing of files.
 func (st *Statement) ReadsFiles() bool { return st.reads.files }

@@ -55,6 +55,7 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b.Reporter, b.Types, b.Build = b.Scalar.Reporter, b.Scalar.types, b.Scalar.build
 	b.Types.Now = b.Scalar.now
 	b.Scalar.objects, _ = tables.(ObjectCatalog)
+	b.Scalar.settings, _ = tables.(SettingCatalog)
 	b.Scalar.access, _ = tables.(AccessCatalog)
 	b.Decorrelator = decorrelate.New(ctx, b.Reporter, b.Build, func(n *planner.Limit) bool {
 		_, parameterized := b.Limits[n]

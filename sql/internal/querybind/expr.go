@@ -26,10 +26,11 @@ type ExprBinder struct {
 	build        *ir.Builder
 	bindSubquery subqueryBinder // may be nil if no ExprContext allows subqueries
 
-	objects    ObjectCatalog // may be nil
-	access     AccessCatalog // may be nil
-	view       *ViewScope    // nil outside the query of a view
-	OpenFrames bool          // a parameter decides a window frame
+	objects    ObjectCatalog  // may be nil
+	settings   SettingCatalog // may be nil
+	access     AccessCatalog  // may be nil
+	view       *ViewScope     // nil outside the query of a view
+	OpenFrames bool           // a parameter decides a window frame
 
 	frame *frame // of the subquery that is being bound; nil outside
 	bound int    // expressions so far

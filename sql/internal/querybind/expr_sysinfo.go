@@ -39,6 +39,8 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{0, 0, func(b *ExprBinder, _ []planner.Expr, location int32) (planner.Expr, error) {
 			return b.At(&planner.Literal{Value: CurrentSchema(b.session), DataType: catalog.Text}, location), nil
 		}}, true
+	case "current_setting":
+		return infoFunc{1, 2, (*ExprBinder).currentSetting}, true
 	case "pg_encoding_to_char":
 		return infoFunc{1, 1, constantly("UTF8")}, true
 	case "pg_get_expr":
