@@ -8,7 +8,7 @@ import time
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).resolve().parents[3]
 BINARY = os.environ.get("SKEIN_BINARY", str(ROOT / "bin" / "skein"))
 
 

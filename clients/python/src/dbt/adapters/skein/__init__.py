@@ -1,6 +1,7 @@
 """The dbt adapter for Skein. dbt imports this package for a profile of `type: skein`."""
 
-from dbt.adapters.base import AdapterPlugin
+from dbt.adapters.base.plugin import AdapterPlugin
+
 from dbt.include.skein import PACKAGE_PATH
 
 from .adapter import SkeinAdapter

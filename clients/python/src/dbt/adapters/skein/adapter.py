@@ -5,10 +5,14 @@ from dataclasses import dataclass
 from typing import Any
 
 import agate
-from dbt.adapters.base import AdapterConfig, BaseRelation, ConstraintSupport, available
+from dbt.adapters.base.impl import ConstraintSupport
+from dbt.adapters.base.meta import available
+from dbt.adapters.base.relation import BaseRelation
 from dbt.adapters.contracts.connection import AdapterResponse
-from dbt.adapters.sql import SQLAdapter
+from dbt.adapters.protocol import AdapterConfig
+from dbt.adapters.sql.impl import SQLAdapter
 from dbt_common.contracts.constraints import ConstraintType
+from dbt_common.contracts.metadata import CatalogTable, ColumnMetadata, TableMetadata
 from dbt_common.exceptions import DbtDatabaseError
 
 from . import seeds
@@ -78,6 +82,22 @@ class SkeinAdapter(SQLAdapter):
             return []
         return [SkeinColumn.from_description(r["column_name"], r["type"]) for r in rows]
 
+    def get_catalog_for_single_relation(
+        self, relation: BaseRelation
+    ) -> CatalogTable | None:
+        """Return what `dbt docs generate` records of a relation, if it exists."""
+        arguments = {"information_schema": None, "schemas": [relation.schema]}
+        catalog: Any = self.execute_macro("get_catalog", kwargs=arguments)
+        name = (relation.schema, relation.identifier)
+        rows = [r for r in catalog if (r["table_schema"], r["table_name"]) == name]
+        if not rows:
+            return None
+        fields = ("type", "schema", "name", "database", "comment", "owner")
+        table = TableMetadata(**{f: rows[0][f"table_{f}"] for f in fields})
+        parts = ("type", "index", "name", "comment")
+        columns = [ColumnMetadata(**{f: r[f"column_{f}"] for f in parts}) for r in rows]
+        return CatalogTable(table, {column.name: column for column in columns}, {})
+
     def expand_column_types(self, goal: BaseRelation, current: BaseRelation) -> None:
         """Lengthen the text columns that are too short for the new rows."""
         wanted = {column.name: column for column in self.get_columns_in_relation(goal)}
@@ -108,21 +128,20 @@ class SkeinAdapter(SQLAdapter):
 
         The views on the old relation stay, unless the new one cannot serve them.
         """
-        if not self.connections.get_thread_connection().transaction_open:
-            self.connections.begin()
+        self.connections.begin()
         if old is None:
-            return self.execute(sql)[0]
+            return self.connections.execute(sql)[0]
         if old.type == new.type and not new.is_materialized_view:
             try:
-                return self.execute(sql)[0]
+                return self.connections.execute(sql)[0]
             except DbtDatabaseError as error:
                 refusal = _INVALID_DEFINITION if new.is_view else _HAS_DEPENDENTS
                 if sqlstate(error) != refusal:
                     raise
                 logger.debug(f"{old} cannot be replaced in place: {error.msg}")
         views = list(self._views_on(old))
-        self.drop_relation(old)
-        response = self.execute(sql)[0]
+        self.drop_relation(old)  # type: ignore[no-untyped-call]
+        response = self.connections.execute(sql)[0]
         self._forget(views, f"{old} has changed")
         return response
 
@@ -131,7 +150,7 @@ class SkeinAdapter(SQLAdapter):
         """Drop the views that prevent a change of a column."""
         views = list(self._views_on(relation, column))
         for view in views:
-            self.drop_relation(view)
+            self.drop_relation(view)  # type: ignore[no-untyped-call]
         self._forget(views, f"the column {column} of {relation} has changed")
 
     def _views_on(

@@ -2,7 +2,7 @@
 
 import re
 
-from dbt.adapters.base import Column
+from dbt.adapters.base.column import Column
 
 _STANDARD_NAMES = {
     "varchar": "character varying",

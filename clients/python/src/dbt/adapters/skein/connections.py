@@ -1,5 +1,7 @@
 """Opens a session for each of dbt's threads, and reports its errors."""
 
+import signal
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -12,8 +14,7 @@ from dbt.adapters.contracts.connection import (
     ConnectionState,
 )
 from dbt.adapters.events.logging import AdapterLogger
-from dbt.adapters.sql import SQLConnectionManager
-from dbt_common.clients.agate_helper import empty_table
+from dbt.adapters.sql.connections import SQLConnectionManager
 from dbt_common.exceptions import DbtDatabaseError
 
 import skein
@@ -22,6 +23,11 @@ from .column import SkeinColumn
 from .session import Session
 
 logger = AdapterLogger("Skein")
+
+# The driver imports polars if it is installed. Its handler makes Ctrl-C restart system
+# calls, so dbt would go on waiting for its threads.
+if sys.platform != "win32":
+    signal.siginterrupt(signal.SIGINT, True)
 
 
 class SkeinConnectionManager(SQLConnectionManager):
@@ -88,14 +94,17 @@ class SkeinConnectionManager(SQLConnectionManager):
         # dbt sends this before the hooks that run outside the transaction.
         if sql.strip().rstrip(";").lower() == "commit":
             self.commit()
-            return AdapterResponse("COMMIT"), empty_table()
+            return AdapterResponse("COMMIT"), agate.Table([])
         return super().execute(sql, auto_begin, fetch, limit)
 
-    def add_begin_query(self) -> None:
-        """Begin a transaction."""
-        logger.debug("BEGIN")
-        with self.exception_handler("BEGIN"):
-            self.session.begin()
+    def begin(self) -> None:
+        """Begin a transaction, unless there is one."""
+        connection = self.get_thread_connection()
+        if not connection.transaction_open:
+            logger.debug("BEGIN")
+            with self.exception_handler("BEGIN"):
+                self.session.begin()
+            connection.transaction_open = True
 
     def commit(self) -> None:
         """Commit the transaction, if there is one."""

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from dbt.adapters.base import BaseRelation
+from dbt.adapters.base.relation import BaseRelation
 
 _MAX_NAME_BYTES = 63
 

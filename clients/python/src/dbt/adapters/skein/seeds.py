@@ -26,7 +26,9 @@ def datetime_type(column: agate.Column) -> str:
 
 def to_arrow(seed: agate.Table, names: list[str]) -> pa.Table:
     """Return the rows as text, which the server parses as the table's column types."""
-    columns = [pa.array(map(_text, c.values()), pa.large_string()) for c in seed.columns]
+    columns = [
+        pa.array(map(_text, c.values()), pa.large_string()) for c in seed.columns
+    ]
     return pa.table(columns, names=names)
 
 

@@ -5,7 +5,7 @@
 {%- endmacro %}
 
 {% macro skein__current_timestamp_in_utc_backcompat() -%}
-  (now() at time zone 'UTC')
+  (current_timestamp at time zone 'utc')::timestamp
 {%- endmacro %}
 
 {% macro skein__snapshot_get_time() -%}
@@ -16,8 +16,14 @@
   cast({{ skein_text(timestamp) }} as timestamp)
 {%- endmacro %}
 
+{% macro skein__safe_cast(field, type) -%}
+  try_cast({{ field }} as {{ type }})
+{%- endmacro %}
+
+{# A string without a type would be read as an interval. #}
 {% macro skein__dateadd(datepart, interval, from_date_or_timestamp) -%}
-  ({{ from_date_or_timestamp }} + interval '1 {{ datepart }}' * ({{ interval }}))
+  {%- set is_string = modules.re.fullmatch("'[^']*'", from_date_or_timestamp | trim) -%}
+  ({{ 'timestamp ' if is_string }}{{ from_date_or_timestamp }} + interval '1 {{ datepart }}' * ({{ interval }}))
 {%- endmacro %}
 
 {# dbt counts the boundaries between two times, and its weeks begin on Sunday. #}

@@ -1,5 +1,11 @@
 {# Tables and views are replaced in place. dbt's default renames and drops them, which would drop their views too. #}
 
+{% macro skein_replace(old, relation, definition) %}
+  {# The new relation inherits the grants, but the catalog shows them only after the commit. #}
+  {% if old %}{% do apply_grants(old, config.get('grants'), should_revoke=true) %}{% endif %}
+  {{ return(adapter.replace_relation(old, relation, definition)) }}
+{% endmacro %}
+
 {% macro skein_materialize(type, refresh=false) %}
   {% set relation = this.incorporate(type=type) %}
 
@@ -8,14 +14,15 @@
 
   {% set old = load_cached_relation(this) %}
   {% if refresh and old and old.type == type %}
+    {% do apply_grants(old, config.get('grants'), should_revoke=true) %}
     {% call statement('main') %}{{ refresh_materialized_view(relation) }}{% endcall %}
   {% else %}
     {% set definition = get_create_sql(relation, sql) %}
     {% do write(definition) %}
-    {% do store_result('main', response=adapter.replace_relation(old, relation, definition)) %}
+    {% do store_result('main', response=skein_replace(old, relation, definition)) %}
+    {% do apply_grants(relation, config.get('grants'), should_revoke=false) %}
   {% endif %}
 
-  {% do apply_grants(relation, config.get('grants'), should_revoke=old is not none) %}
   {{ run_hooks(post_hooks, inside_transaction=true) }}
   {% do adapter.commit() %}
 

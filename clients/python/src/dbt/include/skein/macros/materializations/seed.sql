@@ -8,7 +8,7 @@
   {% endfor %}
   {% set relation = this.incorporate(type='table') %}
   {% set definition = skein_define_table(relation, columns) %}
-  {% do adapter.replace_relation(load_cached_relation(this), relation, definition) %}
+  {% do skein_replace(load_cached_relation(this), relation, definition) %}
   {{ return(definition) }}
 {% endmacro %}
 

@@ -1,0 +1,1 @@
+select name, route from {{ ref('journeys') }} where days > 0
