@@ -52,11 +52,13 @@ def test_table_options(project):
     project.model(
         "ranged", rows, partition_by="n", partition_method="range", splits=[3, 6]
     )
+    project.rows("CREATE TABLE own_rows AS SELECT 1 AS n")
+    project.model("own_rows", "select n + 1 as n from {{ this }}", primary_key="n")
     project.model("wrong", rows, indexes=[{"column": "m"}])
     assert list(project.errors("run")) == ["wrong"]
     assert project.rows(
         "SELECT table_name, partition_columns, tablets, ddl LIKE '%auto_split = false%' "
-        "FROM skein.tables WHERE table_schema = current_schema ORDER BY 1"
+        "FROM skein.tables WHERE table_schema = current_schema AND tablets > 1 ORDER BY 1"
     ) == [
         ("hashed", "m", 4, False),
         ("plain", None, 2, True),
@@ -66,13 +68,7 @@ def test_table_options(project):
     for part in "PRIMARY KEY (n, m)", "UNIQUE (n)", "INDEX", "buckets = 8", "tenant":
         assert part in ddl
     assert project.rows("SELECT sum(n) FROM ranged") == [(45,)]
-
-
-def test_a_table_with_a_key_reads_its_old_rows(project):
-    project.rows("CREATE TABLE t AS SELECT 1 AS n")
-    project.model("t", "select n + 1 as n from {{ this }}", primary_key="n")
-    project.dbt("run")
-    assert project.rows("SELECT * FROM t") == [(2,)]
+    assert project.rows("SELECT * FROM own_rows") == [(2,)]
 
 
 def test_incremental_models_follow_their_columns(project):
@@ -118,7 +114,7 @@ def test_seeds(project):
     assert project.rows("SELECT * FROM odd ORDER BY 1") == expected
     assert project.rows("SELECT a, b FROM empty") == []
 
-    project.write("seeds/odd.csv", "select,zip\n3,toolong\n")
+    project.write("seeds/odd.csv", "select,zip,price\n3,toolong,1\n")
     for flags in [], ["--full-refresh"]:
         assert "22001" in project.errors("seed", *flags)["odd"]
         assert project.rows("SELECT * FROM odd ORDER BY 1") == expected
@@ -137,7 +133,11 @@ def test_hooks_share_the_transaction_of_their_model(project):
     project.model(
         "fine", "select 1 as n", post_hook=log + "('once'); analyze {{ this }}"
     )
-    assert list(project.errors("run")) == ["failing"]
+    project.rows("CREATE TABLE headed AS SELECT 1 AS n")
+    header = f"analyze {project.schema}.log;"
+    project.model("headed", "select null::int as n", primary_key="n", sql_header=header)
+    assert set(project.errors("run")) == {"failing", "headed"}
+    assert project.rows("SELECT * FROM headed") == [(1,)]
     assert project.rows("SELECT * FROM failing") == [(1,)]
     assert project.rows("SELECT * FROM log ORDER BY 1") == [("once",), ("outside",)]
 

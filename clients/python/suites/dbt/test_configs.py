@@ -86,7 +86,7 @@ class TypeNames:
     @pytest.fixture
     def data_types(self):
         return [
-            ["1", "int", "integer"],
+            ["1", "integer", "integer"],
             ["'1'", "text", "text"],
             ["now()", "timestamptz", "timestamp with time zone"],
             ["array[1, 2]", "int[]", "integer[]"],

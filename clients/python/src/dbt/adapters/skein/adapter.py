@@ -129,6 +129,12 @@ class SkeinAdapter(SQLAdapter):
         The views on the old relation stay, unless the new one cannot serve them.
         """
         self.connections.begin()
+        with self.connections.exception_handler(sql), self.connections.session.atomic():
+            return self._replace(old, new, sql)
+
+    def _replace(
+        self, old: BaseRelation | None, new: BaseRelation, sql: str
+    ) -> AdapterResponse:
         if old is None:
             return self.connections.execute(sql)[0]
         if old.type == new.type and not new.is_materialized_view:

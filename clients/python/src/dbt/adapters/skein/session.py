@@ -23,6 +23,7 @@ class Session:
     def __init__(self, connection: skein.Connection) -> None:
         self._connection = connection
         self._in_transaction = False
+        self._atomic = False
         self._running: skein.Cursor | None = None
         self._cancelled = False
 
@@ -58,13 +59,23 @@ class Session:
             with suppress(skein.Error):  # The statement has just ended.
                 cursor.adbc_cancel()
 
+    @contextmanager
+    def atomic(self) -> Iterator[None]:
+        """Let a request that no transaction can hold fail, and not commit."""
+        self.begin()  # A hook may have ended the transaction with its own COMMIT.
+        self._atomic = True
+        try:
+            yield
+        finally:
+            self._atomic = False
+
     def run(self, sql: str, parameters: Any = None) -> tuple[pa.Table, int]:
         """Return the rows and the row count of a request.
 
         A request that no transaction can hold, such as ALTER TABLE or COMMENT, commits
         the open transaction and runs before the next one begins.
         """
-        if not self._in_transaction:
+        if self._atomic or not self._in_transaction:
             return self._send(sql, parameters)
         is_script = ";" in sql.rstrip("; \t\r\n")
         if is_script:  # Its first statements must not take effect twice.
