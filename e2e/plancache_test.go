@@ -153,6 +153,8 @@ func TestKeptPlans(t *testing.T) {
 			{[]any{1, "a"}, "8,a"}, {[]any{-7, "b"}, "0,b"}, {[]any{nil, nil}, "(null),(null)"}}},
 		{"SELECT k FROM c ORDER BY k LIMIT $1 OFFSET $2", true, []run{
 			{[]any{2, 0}, "0 1"}, {[]any{1, 5}, "5"}, {[]any{0, 0}, ""}, {[]any{nil, 38}, "38 39"}}},
+		{"SELECT k / 2 FROM c ORDER BY 1 OFFSET $2 FETCH FIRST $1 ROWS WITH TIES", true, []run{
+			{[]any{3, 0}, "0 0 1 1"}, {[]any{1, 5}, "2"}, {[]any{1, nil}, "0 0"}, {[]any{0, 0}, ""}, {[]any{nil, 38}, "19 19"}}},
 		{"SELECT count(*) FROM c WHERE (CAST($1 AS INTEGER) IS NULL OR v = $1)", false, []run{
 			{[]any{int32(3)}, "5"}, {[]any{nil}, "40"}, {[]any{int32(9)}, "0"}}},
 		{"SELECT count(*) FROM c WHERE $1 = 'on'", true, []run{{[]any{"on"}, "40"}, {[]any{"off"}, "0"}, {[]any{nil}, "0"}}},

@@ -1,8 +1,10 @@
 package querybind
 
 import (
+	"math"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -88,10 +90,7 @@ func (b *Binder) limit(stmt *pgquery.SelectStmt, input planner.Node) (planner.No
 		}
 	}
 	if open != (LimitExprs{}) {
-		if b.Limits == nil {
-			b.Limits = make(map[*planner.Limit]LimitExprs)
-		}
-		b.Limits[node] = open
+		b.deferLimit(node, open)
 		return node, nil
 	}
 	if node.Limit < 0 && node.Offset == 0 {
@@ -106,24 +105,26 @@ func (s *Selection) limitWithTies() error {
 	if len(s.keys) == 0 {
 		return s.ErrorAt(sqlstate.SyntaxError, syntax.Location(s.Stmt.LimitCount), "WITH TIES needs an ORDER BY clause")
 	}
-	count, open, err := s.rowCount(s.Stmt.LimitCount, "LIMIT", -1)
-	if err != nil {
+	var open LimitExprs
+	var count, offset int64
+	var err error
+	if count, open.Limit, err = s.rowCount(s.Stmt.LimitCount, "LIMIT", -1); err != nil {
 		return err
 	}
-	offset := int64(0)
-	if s.Stmt.LimitOffset != nil && open == nil {
-		if offset, open, err = s.rowCount(s.Stmt.LimitOffset, "OFFSET", 0); err != nil {
+	if s.Stmt.LimitOffset != nil {
+		if offset, open.Offset, err = s.rowCount(s.Stmt.LimitOffset, "OFFSET", 0); err != nil {
 			return err
 		}
-	}
-	if open != nil {
-		return s.Unsupported(syntax.Location(s.Stmt.LimitCount), "WITH TIES over a number of rows that is a parameter")
 	}
 	at := s.Node.Schema().NumFields()
 	rank := ir.RowNumber()
 	rank.Func, rank.Name = planner.Rank, "rank"
 	w := &planner.Window{Input: s.Node, OrderBy: s.keys, Calls: []planner.WindowCall{ir.RowNumber(), rank}}
 	schema := w.Schema()
+	if open != (LimitExprs{}) {
+		s.Node = ir.FirstColumns(s.tiesByParameters(w, count, offset, open), at)
+		return nil
+	}
 	kept := ir.CompareInt(">", planner.ColumnOf(schema, at), offset)
 	if count >= 0 {
 		upTo := ir.CompareInt("<=", planner.ColumnOf(schema, at+1), ir.SaturatingAdd(offset, count))
@@ -131,6 +132,46 @@ func (s *Selection) limitWithTies() error {
 	}
 	s.Node = ir.FirstColumns(&planner.Filter{Input: w, Predicate: kept}, at)
 	return nil
+}
+
+// tiesByParameters filters the rows of w, whose last columns are the row number and the rank.
+// An expression in open takes the place of count or offset.
+func (s *Selection) tiesByParameters(w *planner.Window, count, offset int64, open LimitExprs) planner.Node {
+	number := func(n int64) planner.Expr { return &planner.Literal{Value: n, DataType: catalog.BigInt} }
+	call := func(op string, dt arrow.DataType, x, y planner.Expr) planner.Expr {
+		return &planner.Call{Func: op, DataType: dt, Args: []planner.Expr{x, y}}
+	}
+	// A Limit node refuses a negative parameter, and gets NULL for any other.
+	bound := func(e planner.Expr, otherwise int64) (value, negative planner.Expr) {
+		if e == nil {
+			return number(otherwise), nil
+		}
+		when := func(op string) []planner.When { return []planner.When{{Cond: ir.CompareInt(op, e, 0), Then: e}} }
+		return &planner.Case{DataType: catalog.BigInt, Whens: when(">="), Else: number(otherwise)},
+			&planner.Case{DataType: catalog.BigInt, Whens: when("<"), Else: &planner.Literal{DataType: catalog.BigInt}}
+	}
+	if count < 0 {
+		count = math.MaxInt64
+	}
+	most, negativeCount := bound(open.Limit, count)
+	skipped, negativeOffset := bound(open.Offset, offset)
+	schema := w.Schema()
+	row, rank := planner.ColumnOf(schema, schema.NumFields()-2), planner.ColumnOf(schema, schema.NumFields()-1)
+	kept := s.Build.Combine("and", []planner.Expr{
+		call(">", catalog.Boolean, row, skipped),
+		call("<=", catalog.Boolean, call("-", catalog.BigInt, rank, skipped), most),
+	}, -1)
+	check := &planner.Limit{Input: &planner.Filter{Input: w, Predicate: kept}, Limit: -1}
+	s.deferLimit(check, LimitExprs{negativeCount, negativeOffset})
+	return check
+}
+
+// deferLimit records the bounds that node gets when the parameters are known.
+func (b *Binder) deferLimit(node *planner.Limit, open LimitExprs) {
+	if b.Limits == nil {
+		b.Limits = make(map[*planner.Limit]LimitExprs)
+	}
+	b.Limits[node] = open
 }
 
 // rowCount is the value of a LIMIT or OFFSET, or the expression that parameters
