@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/sql/bind"
 )
 
 // index is a primary key or a secondary index, as the catalogs list it.
@@ -56,11 +57,31 @@ func fillIndex(s *State, r *rows) {
 func fillIndexes(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, x := range indexesOf(t) {
-			create := "CREATE INDEX "
-			if x.Unique {
-				create = "CREATE UNIQUE INDEX "
-			}
-			r.add(t.Schema, t.Name, x.Name, nil, create+catalog.QuoteIdent(x.Name)+" ON "+t.QualifiedName()+" USING btree ("+columnNames(t, x.ordinals).(string)+")")
+			r.add(t.Schema, t.Name, x.Name, nil, x.definition(t))
 		}
 	}
+}
+
+// definition is the statement that creates an index of t.
+func (x index) definition(t *catalog.Table) string {
+	create := "CREATE INDEX "
+	if x.Unique {
+		create = "CREATE UNIQUE INDEX "
+	}
+	return create + catalog.QuoteIdent(x.Name) + " ON " + t.QualifiedName() + " USING btree (" + columnNames(t, x.ordinals).(string) + ")"
+}
+
+// IndexDefinitions lists the statement of each index that the state's session sees, followed
+// by the names of its columns.
+func IndexDefinitions(s State) (list []bind.ObjectText) {
+	s.hideTemporary()
+	for _, t := range s.Meta.Tables {
+		for _, x := range indexesOf(t) {
+			list = append(list, bind.ObjectText{OID: x.oid, Text: x.definition(t)})
+			for i, at := range x.ordinals {
+				list = append(list, bind.ObjectText{OID: x.oid, Column: int64(i + 1), Text: catalog.QuoteIdent(t.Columns[at].Name)})
+			}
+		}
+	}
+	return list
 }

@@ -2,6 +2,7 @@ package system
 
 import (
 	"cmp"
+	"fmt"
 	"hash/fnv"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/coltype"
+	"skein/sql/bind"
 )
 
 // schemas are all schemas, sorted.
@@ -163,6 +165,75 @@ func nestedTypes(tables []*catalog.Table) []sqlType {
 		}
 	}
 	return slices.SortedFunc(maps.Values(used), func(a, b sqlType) int { return cmp.Compare(a.oid, b.oid) })
+}
+
+// NestedTypeNames lists what format_type calls the arrays and structs of the columns that the
+// state's session sees. Column holds the type modifier, if it is a length.
+func NestedTypeNames(s State) (list []bind.ObjectText) {
+	s.hideTemporary()
+	add := func(name bind.ObjectText) {
+		if !slices.Contains(list, name) {
+			list = append(list, name)
+		}
+	}
+	for _, t := range s.relations() {
+		for i := range t.Columns {
+			c := &t.Columns[i]
+			if !arrow.IsNested(c.Type.ID()) {
+				continue
+			}
+			leaf, dims := coltype.Leaf(c.Type)
+			oid, brackets := typeOf(c).oid, strings.Repeat("[]", dims)
+			add(bind.ObjectText{OID: oid, Text: elementName(leaf) + brackets})
+			if c.MaxLength > 0 {
+				add(bind.ObjectText{OID: oid, Column: typeModifier(c), Text: fmt.Sprintf("%s(%d)%s", varcharType.name, c.MaxLength, brackets)})
+			}
+		}
+	}
+	return list
+}
+
+// elementName is PostgreSQL's name of a type, with its parameters.
+func elementName(dt arrow.DataType) string {
+	kind := typeOf(&catalog.Column{Type: dt})
+	switch t := dt.(type) {
+	case *arrow.Decimal128Type:
+		return fmt.Sprintf("%s(%d,%d)", kind.name, t.Precision, t.Scale)
+	case *arrow.TimestampType:
+		if t.Unit != arrow.Microsecond {
+			return strings.Replace(kind.name, " ", fmt.Sprintf("(%d) ", kind.digits), 1)
+		}
+	}
+	return kind.name
+}
+
+// VisibleRelations lists the relations and indexes that a name without a schema finds. path has
+// the schemas in lookup order.
+func VisibleRelations(s State, path []string) (oids []int64) {
+	s.hideTemporary()
+	s.system = Tables()
+	relations := s.relations()
+	for _, q := range s.Meta.Sequences {
+		relations = append(relations, SequenceTable(q))
+	}
+	found := map[string]string{} // the first schema that has each name
+	for _, schema := range path {
+		add := func(name string, oid int64) {
+			if found[name] = cmp.Or(found[name], schema); found[name] == schema {
+				oids = append(oids, oid)
+			}
+		}
+		for _, t := range relations {
+			if t.Schema != schema {
+				continue
+			}
+			add(t.Name, tableOID(t))
+			for _, x := range indexesOf(t) {
+				add("\x00"+x.Name, x.oid) // indexes have a name space of their own
+			}
+		}
+	}
+	return oids
 }
 
 // typeModifier is atttypmod: a type's parameters in PostgreSQL's encoding.

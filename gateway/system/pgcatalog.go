@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/privilege"
 	"skein/sql"
+	"skein/sql/bind"
 )
 
 // pgTables are those of PostgreSQL's catalog that clients ask for. Vectors, which
@@ -48,9 +50,9 @@ var pgTables = []table{
 	defineIn(ImplicitSchema, "pg_shdescription", fillSharedDescription, slices.Concat(numbers("objoid classoid"), texts("description"))...),
 	defineIn(ImplicitSchema, "pg_enum", noRows, slices.Concat(numbers("oid enumtypid enumsortorder"), texts("enumlabel"))...),
 	defineIn(ImplicitSchema, "pg_inherits", noRows, numbers("inhrelid inhparent inhseqno")...),
-	defineIn(ImplicitSchema, "pg_depend", noRows, slices.Concat(numbers("classid objid objsubid refclassid refobjid refobjsubid"), texts("deptype"))...),
+	defineIn(ImplicitSchema, "pg_depend", fillDepend, slices.Concat(numbers("classid objid objsubid refclassid refobjid refobjsubid"), texts("deptype"))...),
 	defineIn(ImplicitSchema, "pg_trigger", noRows, slices.Concat(numbers("oid tgrelid tgfoid"), texts("tgname tgenabled"))...),
-	defineIn(ImplicitSchema, "pg_sequence", fillPgSequence, numbers("seqrelid seqtypid seqstart seqincrement seqmax seqmin seqcache")...),
+	defineIn(ImplicitSchema, "pg_sequence", fillPgSequence, slices.Concat(numbers("seqrelid seqtypid seqstart seqincrement seqmax seqmin seqcache"), flags("seqcycle"))...),
 	defineIn(ImplicitSchema, "pg_extension", noRows, slices.Concat(numbers("oid extowner extnamespace"), texts("extname extversion"))...),
 	defineIn(ImplicitSchema, "pg_tablespace", noRows, slices.Concat(numbers("oid spcowner"), texts("spcname spcacl"))...),
 	defineIn(ImplicitSchema, "pg_collation", noRows, slices.Concat(numbers("oid collnamespace collowner collencoding"), texts("collname collprovider"))...),
@@ -69,7 +71,7 @@ const bytesPerPage = 8192
 func fillClass(s *State, r *rows) {
 	for _, q := range s.Meta.Sequences {
 		r.add(sequenceOID(q), q.Name, schemaOID(q.Schema), 0, 0, roleOID(q.ACL.OwnerName()), 0, sequenceOID(q), 0, 1, 1, 0,
-			false, false, "p", "S", len(SequenceTable(q).Columns), 0, false, false, false, false, true, false, aclText(privilege.Sequence, q.ACL))
+			false, false, persistence(q.Temporary), "S", len(SequenceTable(q).Columns), 0, false, false, false, false, true, false, aclText(privilege.Sequence, q.ACL))
 	}
 	for _, t := range s.relations() {
 		kind, pages, tuples := "v", int64(0), int64(-1)
@@ -81,13 +83,37 @@ func fillClass(s *State, r *rows) {
 			kind = "m"
 		}
 		r.add(tableOID(t), t.Name, schemaOID(t.Schema), rowTypeOIDs+tableOID(t), 0, roleOID(t.ACL.OwnerName()), amHeap, tableOID(t), 0, pages, tuples, 0,
-			len(indexesOf(t)) > 0, false, "p", kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false,
-			aclText(privilege.Table, t.ACL))
+			len(indexesOf(t)) > 0, false, persistence(t.Temporary), kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false,
+			aclText(privilege.Table, t.ACL), relationOptions(t))
 		for _, x := range indexesOf(t) {
 			r.add(x.oid, x.Name, schemaOID(t.Schema), 0, 0, roleOID(t.ACL.OwnerName()), amBtree, x.oid, 0, int64(1), tuples, 0,
-				false, false, "p", "i", len(x.ordinals), 0, false, false, false, false, true, false)
+				false, false, persistence(t.Temporary), "i", len(x.ordinals), 0, false, false, false, false, true, false)
 		}
 	}
+}
+
+// persistence is relpersistence.
+func persistence(owner *catalog.Temporary) string {
+	if owner != nil {
+		return "t"
+	}
+	return "p"
+}
+
+// relationOptions is reloptions: a text array of name=value, or nil for a view.
+func relationOptions(t *catalog.Table) any {
+	if t.System || t.Kind() == catalog.KindView {
+		return nil
+	}
+	var list []string
+	for _, o := range bind.TableOptions(t) {
+		element := o.Name + "=" + o.Value
+		if o.IsText {
+			element = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(element) + `"`
+		}
+		list = append(list, element)
+	}
+	return "{" + strings.Join(list, ",") + "}"
 }
 
 func fillAttribute(s *State, r *rows) {

@@ -47,7 +47,21 @@ func fillPgSequences(s *State, r *rows) {
 func fillPgSequence(s *State, r *rows) {
 	types := map[int]arrow.Type{16: arrow.INT16, 32: arrow.INT32, 64: arrow.INT64}
 	for _, q := range s.Meta.Sequences {
-		r.add(sequenceOID(q), typeNames[types[q.Bits]].oid, q.Start, q.Increment, q.Max, q.Min, q.Cache)
+		r.add(sequenceOID(q), typeNames[types[q.Bits]].oid, q.Start, q.Increment, q.Max, q.Min, q.Cache, q.Cycle)
+	}
+}
+
+// fillDepend lists the columns that own sequences.
+func fillDepend(s *State, r *rows) {
+	class := classOID("pg_class")
+	for _, q := range s.Meta.Sequences {
+		if t, ok := s.Meta.Table(q.OwnerTable); ok {
+			at, kind := t.ColumnByID(q.OwnerColumn), "a"
+			if t.Columns[at].Identity != "" {
+				kind = "i"
+			}
+			r.add(class, sequenceOID(q), 0, class, tableOID(t), at+1, kind)
+		}
 	}
 }
 

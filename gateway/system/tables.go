@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/internal/coltype"
 	"skein/planner"
+	"skein/sql/bind"
 )
 
 // tablesTable has a row per table. ddl is the statement that makes the table
@@ -27,6 +28,17 @@ func fillTables(s *State, r *rows) {
 		r.add(t.Schema, t.Name, t.ID, t.Version, string(t.Partitioning.Kind), columnNames(t, t.Partitioning.Columns),
 			buckets, len(t.Tablets), t.Replicas, columnNames(t, t.PrimaryKey), stats.Rows, stats.Bytes, s.definition(t))
 	}
+}
+
+// PartitionKeys lists the partitioning of the tables that the state's session sees.
+func PartitionKeys(s State) (list []bind.ObjectText) {
+	s.hideTemporary()
+	for _, t := range s.Meta.Tables {
+		if key := bind.FormatPartitionKey(t); key != "" {
+			list = append(list, bind.ObjectText{OID: tableOID(t), Text: key})
+		}
+	}
+	return list
 }
 
 // columnNames lists columns by ordinal, nil when there are none.

@@ -27,7 +27,7 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 		return err
 	case len(readers) > 0:
 		return a.Unsupported(def.Location, "changing the type of column %q, which generated column %q reads,", c.Name, readers[0])
-	case to.IntervalField != "":
+	case to.RoundsIntervals():
 		return a.Unsupported(def.TypeName.Location, "an interval with fields or a precision as a column type")
 	case a.old.ColumnByID(c.ID) < 0 || c.Generated == "" && a.plan.values[c.ID] != nil:
 		return a.Unsupported(def.Location, "giving column %q two types in one statement", c.Name)

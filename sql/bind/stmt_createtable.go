@@ -149,7 +149,7 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 	if err != nil {
 		return err
 	}
-	if t.IntervalField != "" {
+	if t.RoundsIntervals() {
 		return c.Unsupported(def.TypeName.Location, "an interval with fields or a precision as a column type")
 	}
 	c.table.Columns = append(c.table.Columns, catalog.Column{

@@ -40,6 +40,11 @@ func (c *CreateTableAs) substitute(s *substitution) (Statement, error) {
 
 // selectOrInto binds a top-level SELECT. With INTO, it creates a table.
 func (b *binder) selectOrInto(stmt *pgquery.SelectStmt) (Statement, error) {
+	if locks := stmt.LockingClause; len(locks) == 1 && len(locks[0].GetLockingClause().LockedRels) == 0 &&
+		len(stmt.FromClause) == 0 && len(stmt.TargetList) > 0 {
+		stmt = proto.CloneOf(stmt)
+		stmt.LockingClause = nil // a query without FROM has no rows to lock
+	}
 	if len(stmt.LockingClause) > 0 && !b.HasModifyingWith() {
 		return b.lockRows(stmt)
 	}

@@ -194,30 +194,15 @@ func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catal
 		}
 	}
 	out.WriteString("\n)")
-	p := &t.Partitioning
-	options := []string{fmt.Sprintf("tablets = %d", max(len(t.Tablets), 1))}
-	switch p.Kind {
-	case catalog.Hash, catalog.Tenant:
-		fmt.Fprintf(&out, " PARTITION BY HASH (%s)", columnNames(t, p.Columns))
-		options = append(options, fmt.Sprintf("buckets = %d", p.Buckets))
-	case catalog.Range, catalog.TimeRange:
-		fmt.Fprintf(&out, " PARTITION BY RANGE (%s)", columnNames(t, p.Columns))
-		splits := formatSplits(t)
-		if splits == nil {
-			options[0] = "tablets = 1" // cut where no value of one column is
+	if key := FormatPartitionKey(t); key != "" {
+		out.WriteString(" PARTITION BY " + key)
+	}
+	var options []string
+	for _, o := range TableOptions(t) {
+		if o.IsText {
+			o.Value = sqltype.Quote(o.Value)
 		}
-		options = append(options, splits...)
-	default:
-		options[0] = "tablets = 1" // a keyless table gets more as it grows
-	}
-	if p.Kind == catalog.Tenant || p.Kind == catalog.TimeRange {
-		options = append(options, "partition_kind = "+sqltype.Quote(string(p.Kind)))
-	}
-	if t.Replicas > 0 {
-		options = append(options, fmt.Sprintf("replicas = %d", t.Replicas))
-	}
-	if t.ManualSplit {
-		options = append(options, "auto_split = false")
+		options = append(options, o.Name+" = "+o.Value)
 	}
 	fmt.Fprintf(&out, " WITH (%s)", strings.Join(options, ", "))
 	formatCreateIndexes(&out, t, name)
@@ -288,20 +273,65 @@ func quoteIdent(name string) string {
 // ReservedWords lists the keywords that cannot name a table or column, sorted.
 func ReservedWords() []string { return slices.Clone(sqllex.Reserved) }
 
+// FormatPartitionKey writes what follows PARTITION BY, or "" for a table without the clause.
+func FormatPartitionKey(t *catalog.Table) string {
+	switch p := &t.Partitioning; p.Kind {
+	case catalog.Hash, catalog.Tenant:
+		return "HASH (" + columnNames(t, p.Columns) + ")"
+	case catalog.Range, catalog.TimeRange:
+		return "RANGE (" + columnNames(t, p.Columns) + ")"
+	}
+	return ""
+}
+
+// TableOption is an entry of a table's WITH clause.
+type TableOption struct {
+	Name, Value string
+	IsText      bool // SQL writes the value in quotes
+}
+
+// TableOptions lists the options that recreate a table.
+func TableOptions(t *catalog.Table) []TableOption {
+	// Splits that no option describes are left out. The new table splits as it grows.
+	options := []TableOption{{Name: "tablets", Value: "1"}}
+	tablets := fmt.Sprint(max(len(t.Tablets), 1))
+	p := &t.Partitioning
+	switch p.Kind {
+	case catalog.Hash, catalog.Tenant:
+		options[0].Value = tablets
+		options = append(options, TableOption{Name: "buckets", Value: fmt.Sprint(p.Buckets)})
+	case catalog.Range, catalog.TimeRange:
+		if splits := formatSplits(t); splits != "" {
+			options[0].Value = tablets
+			options = append(options, TableOption{"splits", splits, true})
+		}
+	}
+	if p.Kind == catalog.Tenant || p.Kind == catalog.TimeRange {
+		options = append(options, TableOption{"partition_kind", string(p.Kind), true})
+	}
+	if t.Replicas > 0 {
+		options = append(options, TableOption{Name: "replicas", Value: fmt.Sprint(t.Replicas)})
+	}
+	if t.ManualSplit {
+		options = append(options, TableOption{Name: "auto_split", Value: "false"})
+	}
+	return options
+}
+
 // formatSplits shows where range tablets are cut, when it is on the values of
 // one column.
-func formatSplits(t *catalog.Table) []string {
+func formatSplits(t *catalog.Table) string {
 	if len(t.Partitioning.Columns) != 1 || len(t.Tablets) < 2 {
-		return nil
+		return ""
 	}
 	dt := t.Columns[t.Partitioning.Columns[0]].Type
 	var splits []string
 	for _, tablet := range t.Tablets[1:] {
 		text, err := catalog.KeyText([]arrow.DataType{dt}, tablet.KeyLow)
 		if err != nil || len(text) != 1 {
-			return nil
+			return ""
 		}
 		splits = append(splits, text[0])
 	}
-	return []string{"splits = " + sqltype.Quote(strings.Join(splits, ", "))}
+	return strings.Join(splits, ", ")
 }

@@ -13,6 +13,7 @@ import (
 func init() {
 	registerDDL((*ddlBinder).createIndex)
 	registerDDL((*ddlBinder).dropIndex, pgquery.ObjectType_OBJECT_INDEX)
+	registerDDL((*ddlBinder).renameIndex, pgquery.ObjectType_OBJECT_INDEX)
 }
 
 // CreateIndex is CREATE INDEX.
@@ -92,6 +93,35 @@ func (d *DropIndex) From(t *catalog.Table, name string) (*AlterTable, error) {
 	return &AlterTable{
 		Name: TableName{t.Schema, t.Name}, IfExists: d.IfExists, origin: d.origin, Actions: []AlterAction{{Kind: AlterConstraint, Name: name, Cascade: d.Cascade, cmd: drop}},
 	}, nil
+}
+
+// RenameIndex is ALTER INDEX ... RENAME TO.
+type RenameIndex struct {
+	Name     TableName
+	NewName  string
+	IfExists bool
+
+	origin *binder
+}
+
+func (r *RenameIndex) substitute(*substitution) (Statement, error) { return r, nil }
+
+func (b *ddlBinder) renameIndex(stmt *pgquery.RenameStmt) (*RenameIndex, error) {
+	if err := b.OnlyFields(stmt, "rename_type", "relation_type", "relation", "newname", "behavior", "missing_ok"); err != nil {
+		return nil, err
+	}
+	named, err := b.alteration(stmt.Relation, stmt.MissingOk)
+	if err != nil {
+		return nil, err
+	}
+	return &RenameIndex{Name: named.Name, NewName: stmt.Newname, IfExists: stmt.MissingOk, origin: b.lookup}, nil
+}
+
+// Of returns the statement that renames the index, which belongs to t.
+func (r *RenameIndex) Of(t *catalog.Table) *AlterTable {
+	return &AlterTable{
+		Name: TableName{t.Schema, t.Name}, origin: r.origin, Actions: []AlterAction{{Kind: RenameConstraint, Name: r.Name.Name, NewName: r.NewName}},
+	}
 }
 
 // createIndex applies the action of a CREATE INDEX.

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/system"
+	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -55,6 +56,20 @@ func (c bindCatalog) ViewQueries() []bind.ObjectText { return system.ViewQueries
 
 func (c bindCatalog) ConstraintClauses() []bind.ObjectText {
 	return system.ConstraintClauses(c.state())
+}
+
+func (c bindCatalog) IndexDefinitions() []bind.ObjectText { return system.IndexDefinitions(c.state()) }
+
+func (c bindCatalog) PartitionKeys() []bind.ObjectText { return system.PartitionKeys(c.state()) }
+
+func (c bindCatalog) NestedTypeNames() []bind.ObjectText { return system.NestedTypeNames(c.state()) }
+
+func (c bindCatalog) VisibleRelations() []int64 {
+	state := c.state()
+	access := state.Meta.AccessOf(c.in.Role)
+	return system.VisibleRelations(state, slices.DeleteFunc(c.in.Schemas(""), func(schema string) bool {
+		return access.Schema(schema, privilege.Usage) != nil
+	}))
 }
 
 func (c bindCatalog) state() system.State {

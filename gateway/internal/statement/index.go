@@ -18,6 +18,7 @@ import (
 func init() {
 	register(handler[*bind.CreateIndex]{kind: "ddl", exec: createIndex})
 	register(handler[*bind.DropIndex]{kind: "ddl", exec: dropIndexes})
+	register(handler[*bind.RenameIndex]{kind: "ddl", exec: renameIndex})
 }
 
 func createIndex(ctx context.Context, e *Executor, b *bind.CreateIndex) error {
@@ -43,36 +44,57 @@ func tablesWithIndex(e *Executor, schema, name string) (tables []*catalog.Table)
 	return tables
 }
 
-// dropIndexes finds all indexes before it drops the first.
-func dropIndexes(ctx context.Context, e *Executor, b *bind.DropIndex) error {
+// indexedTable returns the table that has an index, if the session may alter it. With ifExists,
+// it returns nil for an unknown index.
+func indexedTable(ctx context.Context, e *Executor, name bind.TableName, ifExists bool) (*catalog.Table, error) {
 	if _, err := e.cluster.Fresh(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	in, err := e.sessions.Scope(ctx)
 	if err != nil {
+		return nil, err
+	}
+	var tables []*catalog.Table
+	for _, schema := range in.Schemas(name.Schema) {
+		if tables = slices.DeleteFunc(tablesWithIndex(e, schema, name.Name), func(t *catalog.Table) bool { return !in.Visible(t) }); len(tables) > 0 {
+			break
+		}
+	}
+	switch {
+	case len(tables) == 0 && ifExists:
+		return nil, nil
+	case len(tables) == 0:
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "index %q does not exist", name.Name).WithHint("pg_indexes lists the indexes.")
+	case len(tables) > 1:
+		return nil, sqlstate.New(sqlstate.AmbiguousAlias, "tables %s and %s both have an index %q", tables[0].QualifiedName(), tables[1].QualifiedName(), name.Name).
+			WithHint("Use ALTER TABLE ... DROP CONSTRAINT or RENAME CONSTRAINT.")
+	}
+	return tables[0], e.mayAlter(ctx, tables[0])
+}
+
+func renameIndex(ctx context.Context, e *Executor, b *bind.RenameIndex) error {
+	t, err := indexedTable(ctx, e, b.Name, b.IfExists)
+	if t == nil || err != nil {
 		return err
 	}
+	if len(tablesWithIndex(e, t.Schema, b.NewName)) > 0 {
+		return sqlstate.New(sqlstate.DuplicateTable, "index %q already exists", b.NewName)
+	}
+	return alterTable(ctx, e, b.Of(t))
+}
+
+// dropIndexes finds all indexes before it drops the first.
+func dropIndexes(ctx context.Context, e *Executor, b *bind.DropIndex) error {
 	var drops []*bind.AlterTable
 	for _, name := range b.Names {
-		var tables []*catalog.Table
-		for _, schema := range in.Schemas(name.Schema) {
-			if tables = slices.DeleteFunc(tablesWithIndex(e, schema, name.Name), func(t *catalog.Table) bool { return !in.Visible(t) }); len(tables) > 0 {
-				break
-			}
-		}
-		switch {
-		case len(tables) == 0 && b.IfExists:
-			continue
-		case len(tables) == 0:
-			return sqlstate.New(sqlstate.UndefinedObject, "index %q does not exist", name.Name).WithHint("pg_indexes lists the indexes.")
-		case len(tables) > 1:
-			return sqlstate.New(sqlstate.AmbiguousAlias, "tables %s and %s both have an index %q", tables[0].QualifiedName(), tables[1].QualifiedName(), name.Name).
-				WithHint("Use ALTER TABLE ... DROP CONSTRAINT.")
-		}
-		if err := e.mayAlter(ctx, tables[0]); err != nil {
+		t, err := indexedTable(ctx, e, name, b.IfExists)
+		if err != nil {
 			return err
 		}
-		drop, err := b.From(tables[0], name.Name)
+		if t == nil {
+			continue
+		}
+		drop, err := b.From(t, name.Name)
 		if err != nil {
 			return err
 		}

@@ -31,6 +31,15 @@ type ObjectCatalog interface {
 	ConstraintClauses() []ObjectText
 	// RoleNames lists the names of all roles.
 	RoleNames() []ObjectText
+	// IndexDefinitions lists the SQL of each index, and then the names of its columns.
+	IndexDefinitions() []ObjectText
+	// PartitionKeys lists what follows PARTITION BY for all tables that have the clause.
+	PartitionKeys() []ObjectText
+	// NestedTypeNames lists the array and struct types of all columns. A Column above 0 is a
+	// type modifier.
+	NestedTypeNames() []ObjectText
+	// VisibleRelations lists the relations that a name without a schema finds.
+	VisibleRelations() []int64
 }
 
 // ObjectText is a text that belongs to an object.
@@ -41,22 +50,26 @@ type ObjectText struct {
 	Text   string
 }
 
-// objectCall binds the functions that return a text about an object. It returns nil for
+// objectCall binds the functions that describe an object. It returns nil for
 // other calls. The texts become constants, because a plan lasts for one metadata version.
 func (b *ExprBinder) objectCall(name string, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
-	least, second := 2, catalog.Text
+	least, most, second := 2, 2, catalog.Text
 	switch name {
 	case "obj_description":
 		least = 1
 	case "shobj_description":
 	case "col_description":
 		second = catalog.BigInt
+	case "pg_get_indexdef":
+		least, most, second = 1, 3, catalog.BigInt
+	case "pg_get_partkeydef", "pg_table_is_visible":
+		least, most = 1, 1
 	case "pg_get_viewdef", "pg_get_constraintdef", "pg_get_userbyid":
 		least, second = 1, nil // the layout is always the author's
 	default:
 		return nil, nil
 	}
-	if len(f.Args) < least || len(f.Args) > 2 {
+	if len(f.Args) < least || len(f.Args) > most {
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s with %d arguments does not exist", name, len(f.Args))
 	}
 	nodes := slices.Clone(f.Args)
@@ -78,12 +91,28 @@ func (b *ExprBinder) objectCall(name string, f *pgquery.FuncCall, c *ExprContext
 			return nil, b.Unsupported(f.Location, "%s of a computed name", name).WithHint("Pass the oid.")
 		}
 	}
+	args = args[:min(len(args), 2)] // a third argument chooses a layout
 	for i, dt := range []arrow.DataType{catalog.BigInt, second}[:len(args)] {
 		if args[i], err = b.types.Convert(args[i], dt); err != nil {
 			return nil, err
 		}
 	}
+	if name == "pg_table_is_visible" {
+		return b.isVisible(args[0], f.Location), nil
+	}
 	return b.chooseText(b.objectTexts(name), args, f.Location)
+}
+
+// isVisible tests whether the search path finds the relation with an identifier.
+func (b *ExprBinder) isVisible(oid planner.Expr, location int32) planner.Expr {
+	if b.objects == nil {
+		return b.At(&planner.Literal{Value: true, DataType: catalog.Boolean}, location)
+	}
+	in := &planner.InList{Arg: oid}
+	for _, visible := range b.objects.VisibleRelations() {
+		in.List = append(in.List, &planner.Literal{Value: visible, DataType: catalog.BigInt})
+	}
+	return b.At(in, location)
 }
 
 // objectTexts lists the results that a function can have.
@@ -93,6 +122,10 @@ func (b *ExprBinder) objectTexts(function string) []ObjectText {
 		return nil
 	case function == "pg_get_userbyid":
 		return b.objects.RoleNames()
+	case function == "pg_get_indexdef":
+		return b.objects.IndexDefinitions()
+	case function == "pg_get_partkeydef":
+		return b.objects.PartitionKeys()
 	case function == "pg_get_viewdef":
 		return b.objects.ViewQueries()
 	case function == "pg_get_constraintdef":
@@ -120,7 +153,7 @@ func (b *ExprBinder) chooseText(texts []ObjectText, args []planner.Expr, locatio
 	out := &planner.Case{DataType: catalog.Text, Else: null}
 	for _, t := range texts {
 		key := []any{t.OID, t.Class}
-		if t.Column > 0 {
+		if t.Column > 0 || t.Class == "" {
 			key[1] = t.Column
 		}
 		conds := make([]planner.Expr, len(args))

@@ -2,6 +2,8 @@ package querybind
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -44,7 +46,7 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{2, 3, func(b *ExprBinder, args []planner.Expr, _ int32) (planner.Expr, error) {
 			return b.types.Convert(args[0], catalog.Text)
 		}}, true
-	case "pg_table_is_visible", "pg_type_is_visible", "pg_function_is_visible":
+	case "pg_type_is_visible", "pg_function_is_visible":
 		return infoFunc{1, 1, constantly(true)}, true
 	case "format_type":
 		return infoFunc{2, 2, (*ExprBinder).formatType}, true
@@ -84,8 +86,8 @@ var typeOIDs = []struct {
 	{114, "json"}, {3802, "jsonb"},
 }
 
-// formatType is the name of a type, and its parameters where it is a VARCHAR or
-// a DECIMAL: a CASE over the identifiers that pg_type has.
+// formatType is the name of a type, and its parameters where they are not the
+// default: a CASE over the identifiers that pg_type has.
 func (b *ExprBinder) formatType(args []planner.Expr, location int32) (planner.Expr, error) {
 	oid, err := b.types.Convert(args[0], catalog.BigInt)
 	if err != nil {
@@ -109,19 +111,24 @@ func (b *ExprBinder) formatType(args []planner.Expr, location int32) (planner.Ex
 	out := &planner.Case{DataType: catalog.Text, Else: text("???")}
 	for _, t := range typeOIDs {
 		name := text(t.name)
-		parameters := planner.Expr(nil)
+		parameters, given := planner.Expr(nil), call(">=", mod, number(4))
+		before, after := t.name, ""
 		switch t.name {
 		case "character varying":
 			parameters = print(call("-", mod, number(4)))
+		case "timestamp without time zone", "timestamp with time zone":
+			parameters = print(mod)
+			given = b.build.Combine("and", []planner.Expr{call(">=", mod, number(0)), call("<>", mod, number(6))}, location)
+			before, after = "timestamp", strings.TrimPrefix(t.name, "timestamp")
 		case "numeric":
 			precision := print(call("/", call("-", mod, number(4)), number(1<<16)))
 			scale := print(call("%", call("-", mod, number(4)), number(1<<16)))
 			parameters = call("||", call("||", precision, text(",")), scale)
 		}
 		if parameters != nil && failed == nil {
-			whole := call("||", call("||", call("||", name, text("(")), parameters), text(")"))
+			whole := call("||", call("||", text(before+"("), parameters), text(")"+after))
 			name = &planner.Case{
-				Whens:    []planner.When{{Cond: call(">=", mod, number(4)), Then: whole}},
+				Whens:    []planner.When{{Cond: given, Then: whole}},
 				Else:     name,
 				DataType: catalog.Text,
 			}
@@ -130,6 +137,17 @@ func (b *ExprBinder) formatType(args []planner.Expr, location int32) (planner.Ex
 			return nil, failed
 		}
 		out.Whens = append(out.Whens, planner.When{Cond: call("=", oid, number(t.oid)), Then: name})
+	}
+	if b.objects != nil {
+		nested := b.objects.NestedTypeNames()
+		slices.SortStableFunc(nested, func(x, y ObjectText) int { return cmp.Compare(y.Column, x.Column) })
+		for _, t := range nested {
+			conds := []planner.Expr{call("=", oid, number(t.OID))}
+			if t.Column > 0 {
+				conds = append(conds, call("=", mod, number(t.Column)))
+			}
+			out.Whens = append(out.Whens, planner.When{Cond: b.build.Combine("and", conds, location), Then: text(t.Text)})
+		}
 	}
 	if failed != nil {
 		return nil, failed

@@ -32,6 +32,12 @@ type Type struct {
 	IntervalDigits int    // of the seconds, if IntervalField is set
 }
 
+// RoundsIntervals reports whether the type is an interval that does not keep microseconds, or
+// whose fields change how text is read.
+func (t Type) RoundsIntervals() bool {
+	return t.IntervalField != "" && (t.IntervalField != "second" || t.IntervalDigits < 6)
+}
+
 // typeNames are the scalar types by every name the grammar yields: its own
 // spellings ("pg_catalog.int4") and what users write as plain identifiers.
 func typeNames(name string) (arrow.DataType, bool) {
