@@ -1,0 +1,14 @@
+"""The SQLAlchemy dialect for URLs that begin with skein://."""
+
+from importlib import import_module
+from importlib.util import find_spec
+
+from sqlalchemy.dialects.postgresql import ARRAY, JSONB, Insert, insert
+
+from .dialect import SkeinDialect
+
+__all__ = ["ARRAY", "JSONB", "Insert", "SkeinDialect", "insert"]
+
+# Alembic knows only the dialects whose support has been imported.
+if find_spec("alembic"):
+    import_module(".migration", __name__)

@@ -1,0 +1,68 @@
+"""The cursor that an engine uses: it converts whole columns at a time."""
+
+from collections.abc import Iterator, Sequence
+from itertools import chain, islice
+from typing import Any
+
+from ..batches import reader_of
+from ..cursor import Cursor
+from ..errors import error, translated
+from .values import Row, parameter_batch, rows_of
+
+# The server takes this many parameter sets in one execution.
+_MAX_SETS = 100_000
+
+
+class RowCursor:
+    """Reads a result when its statement runs or, if it streams, as rows are fetched."""
+
+    arraysize = 1
+
+    def __init__(self, connection: Any, streams: bool) -> None:
+        self.description: list[tuple[Any, ...]] | None = None
+        self.rowcount = -1
+        self._cursor: Cursor = connection.cursor()
+        self.streams = streams
+        self._rows: Iterator[Row] = iter(())
+
+    def execute(self, statement: str, parameters: Sequence[Any] | None = None) -> None:
+        if isinstance(parameters, dict) and parameters:
+            raise error(
+                "42P02", "parameters are a sequence, for ? or $1 (SQLSTATE 42P02)"
+            )
+        cursor = self._cursor
+        cursor.execute(statement, parameter_batch([parameters]) if parameters else None)
+        self.description, self.rowcount = cursor.description, cursor.rowcount
+        if self.streams:
+            batches = cursor.fetch_record_batch()
+        else:
+            batches = cursor.fetch_arrow_table().to_batches()
+        self._rows = chain.from_iterable(map(rows_of, batches))
+
+    def executemany(self, statement: str, sets: Sequence[Sequence[Any]]) -> None:
+        self.description, self.rowcount = None, 0
+        if not any(sets):  # A batch without columns cannot say how many rows it has.
+            for _ in sets:
+                self.rowcount += self._cursor.execute(statement).rowcount
+            return
+        for start in range(0, len(sets), _MAX_SETS):
+            batch = parameter_batch(sets[start : start + _MAX_SETS])
+            self._cursor.executemany(statement, reader_of(batch))
+            self.rowcount += self._cursor.rowcount
+
+    def fetchone(self) -> Row | None:
+        with translated():
+            return next(self._rows, None)
+
+    def fetchmany(self, size: int | None = None) -> list[Row]:
+        with translated():
+            return list(islice(self._rows, self.arraysize if size is None else size))
+
+    def fetchall(self) -> list[Row]:
+        with translated():
+            return list(self._rows)
+
+    def close(self) -> None:
+        self._rows = iter(())
+        with translated():
+            self._cursor.close()

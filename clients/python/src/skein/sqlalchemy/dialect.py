@@ -1,0 +1,100 @@
+# mypy: allow-untyped-calls
+"""The dialect: connections, transactions and the features that the server has."""
+
+from types import ModuleType
+from typing import Any
+
+from sqlalchemy import URL, Table
+from sqlalchemy.dialects.postgresql.base import PGExecutionContext
+from sqlalchemy.sql.compiler import InsertmanyvaluesSentinelOpts
+
+import skein
+
+from .compiler import (
+    TABLE_OPTIONS,
+    SkeinCompiler,
+    SkeinDDLCompiler,
+    SkeinIdentifierPreparer,
+)
+from .cursor import RowCursor
+from .reflection import ReflectingDialect
+from .types import COLSPECS, SkeinTypeCompiler
+from .url import connect_arguments
+
+# The server's successor of an ended session lacks the connection's settings.
+_SESSION_ENDED = "57P05"
+_TABLE_ARGUMENTS: Any = [(Table, dict.fromkeys(["partition_by", *TABLE_OPTIONS]))]
+
+
+class SkeinExecutionContext(PGExecutionContext):
+    def create_default_cursor(self) -> Any:
+        return RowCursor(self._dbapi_connection, streams=False)
+
+    def create_server_side_cursor(self) -> Any:
+        return RowCursor(self._dbapi_connection, streams=True)
+
+
+class SkeinDialect(ReflectingDialect):
+    """Skein through its DB-API module."""
+
+    name = "skein"
+    driver = "adbc"
+    supports_statement_cache = True
+
+    # A numbered parameter can occur twice, as in a select list and its GROUP BY.
+    default_paramstyle = "numeric_dollar"
+    supports_native_decimal = True
+    supports_native_enum = False
+    supports_server_side_cursors = True
+    supports_virtual_generated_columns = False
+    # The rows of VALUES draw their keys in order. PostgreSQL's INSERT ... SELECT would
+    # make the server check unique columns against the whole table.
+    insertmanyvalues_implicit_sentinel = InsertmanyvaluesSentinelOpts.ANY_AUTOINCREMENT
+
+    colspecs = COLSPECS
+    construct_arguments = _TABLE_ARGUMENTS
+
+    statement_compiler = SkeinCompiler
+    ddl_compiler = SkeinDDLCompiler
+    type_compiler_cls = SkeinTypeCompiler
+    preparer = SkeinIdentifierPreparer
+    execution_ctx_cls = SkeinExecutionContext
+
+    def __init__(self, paramstyle: str | None = None, **kw: Any) -> None:
+        super().__init__(paramstyle=paramstyle or self.default_paramstyle, **kw)
+
+    @classmethod
+    def import_dbapi(cls) -> ModuleType:
+        return skein
+
+    def create_connect_args(self, url: URL) -> tuple[list[Any], dict[str, Any]]:
+        return [], connect_arguments(url)
+
+    def connect(self, *arguments: Any, **options: Any) -> Any:
+        # Values must have the SQL types that reflection reports.
+        settings = {"skein.arrow_types": "off", **options.pop("settings", {})}
+        return skein.connect(*arguments, settings=settings, **options)
+
+    def do_ping(self, dbapi_connection: Any) -> bool:
+        # A ping must not leave a transaction open.
+        before, dbapi_connection.autocommit = dbapi_connection.autocommit, True
+        try:
+            return super().do_ping(dbapi_connection)
+        finally:
+            dbapi_connection.autocommit = before
+
+    def is_disconnect(self, e: Exception, connection: Any, cursor: Any) -> bool:
+        sqlstate = getattr(e, "sqlstate", None) or ""
+        return sqlstate.startswith("08") or sqlstate == _SESSION_ENDED
+
+    def get_isolation_level_values(self, dbapi_conn: Any) -> Any:
+        return "AUTOCOMMIT", "REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED"
+
+    def get_isolation_level(self, dbapi_connection: Any) -> Any:
+        return "REPEATABLE READ"  # The weaker levels get snapshot isolation too.
+
+    def set_isolation_level(self, dbapi_connection: Any, level: str) -> None:
+        dbapi_connection.autocommit = level == "AUTOCOMMIT"
+
+    def detect_autocommit_setting(self, dbapi_conn: Any) -> bool:
+        return bool(dbapi_conn.autocommit)

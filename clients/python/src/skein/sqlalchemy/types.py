@@ -1,0 +1,95 @@
+"""SQLAlchemy's types as Skein spells, returns and reflects them."""
+
+import re
+from collections.abc import Callable
+from decimal import Decimal
+from typing import Any
+
+import pyarrow as pa
+from sqlalchemy import types, util
+from sqlalchemy.dialects import postgresql
+from sqlalchemy.dialects.postgresql.base import PGDialect, PGTypeCompiler
+from sqlalchemy.engine import Dialect
+
+
+class _Numeric(types.Numeric[Any]):
+    """Returns the Python type that the column asks for, whichever the server computed."""
+
+    def result_processor(
+        self, dialect: Dialect, coltype: Any
+    ) -> Callable[[Any], Any] | None:
+        if not self.asdecimal:
+            return lambda value: None if value is None else float(value)
+        if pa.types.is_floating(coltype):
+            digits = self._effective_decimal_return_scale
+            return lambda v: None if v is None else Decimal(f"{v:.{digits}f}")
+        return None
+
+
+class _JSONPath(postgresql.JSONPATH):
+    """Sends a path as an array, so that a key may contain commas and quotes."""
+
+    def bind_processor(self, dialect: Dialect) -> Callable[[Any], Any]:
+        return lambda path: path if isinstance(path, str) else list(map(str, path))
+
+
+COLSPECS: dict[Any, Any] = {
+    **PGDialect.colspecs,
+    types.Enum: types.Enum,
+    types.Numeric: _Numeric,
+    types.Float: types.Float,
+    types.JSON.JSONPathType: _JSONPath,
+}
+
+
+class SkeinTypeCompiler(PGTypeCompiler):
+    """Writes the type that Skein stores, so that a model equals its reflection."""
+
+    def visit_VARCHAR(self, type_: Any, **kw: Any) -> str:
+        if type_.length is None:
+            return self.visit_TEXT(type_, **kw)
+        return super().visit_VARCHAR(type_, **kw)
+
+    def visit_CHAR(self, type_: Any, **kw: Any) -> str:
+        return self.visit_VARCHAR(type_.adapt(types.VARCHAR, length=type_.length or 1))
+
+    def visit_TEXT(self, type_: Any, **kw: Any) -> str:
+        return super().visit_TEXT(types.TEXT(collation=type_.collation), **kw)
+
+    def visit_FLOAT(self, type_: Any, **kw: Any) -> str:
+        return "REAL" if 0 < (type_.precision or 0) <= 24 else "DOUBLE PRECISION"
+
+    def visit_BLOB(self, type_: Any, **kw: Any) -> str:
+        return "BYTEA"
+
+    def visit_DATETIME(self, type_: Any, **kw: Any) -> str:
+        return self.process(types.TIMESTAMP(timezone=type_.timezone), **kw)
+
+    def visit_DECIMAL(self, type_: Any, **kw: Any) -> str:
+        return self.visit_NUMERIC(type_, **kw)
+
+    visit_NVARCHAR = visit_VARCHAR
+    visit_NCHAR = visit_CHAR
+    visit_CLOB = visit_TEXT
+    visit_BINARY = visit_VARBINARY = visit_BLOB
+
+
+_FORMATTED = re.compile(r"([a-z ]+)(?:\(([\d,]+)\))?([a-z ]*)((?:\[\])*)")
+
+
+def reflected_type(formatted: str, column: str) -> types.TypeEngine[Any]:
+    """Return the type that the server's format_type() names."""
+    parts = _FORMATTED.fullmatch(formatted)
+    kind: Any = parts and PGDialect.ischema_names.get(parts[1] + parts[3])
+    if not parts or not kind:
+        util.warn(f"SQLAlchemy has no type for {formatted} of column {column!r}")
+        return types.NullType()
+    numbers = [int(n) for n in parts[2].split(",")] if parts[2] else []
+    if kind is postgresql.TIMESTAMP:
+        numbers.insert(0, formatted.count("with time zone") > 0)
+    element: types.TypeEngine[Any] = kind(*numbers)
+    if dimensions := len(parts[4]) // 2:
+        return postgresql.ARRAY(
+            element, dimensions=dimensions if dimensions > 1 else None
+        )
+    return element

@@ -1,0 +1,49 @@
+"""Turns an engine's URL into the arguments of skein.connect()."""
+
+from collections.abc import Callable
+from typing import Any
+
+from sqlalchemy import URL, exc
+from sqlalchemy.util import asbool
+
+_ARGUMENTS: dict[str, Callable[[str], Any]] = {
+    "user": str,
+    "password": str,
+    "tls": asbool,
+    "tls_ca": str,
+    "ddl_commits": asbool,
+    "connect_timeout": float,
+}
+
+
+def connect_arguments(url: URL) -> dict[str, Any]:
+    """Return the arguments. An option that is none of them is a session setting."""
+    if url.database not in (None, "", "skein"):
+        raise exc.ArgumentError(
+            f"the only database is 'skein', not {url.database!r}. "
+            "Choose a schema with ?search_path=NAME."
+        )
+    options = dict(url.normalized_query)
+    gateways = list(options.pop("host", ()))
+    if url.host or url.port:
+        host = url.host or "127.0.0.1"
+        host = f"[{host}]" if ":" in host else host
+        gateways.insert(0, f"{host}:{url.port}" if url.port else host)
+    arguments: dict[str, Any] = {
+        "address": ",".join(gateways) or None,
+        "user": url.username,
+        "password": url.password and str(url.password),
+        "ddl_commits": True,
+        "settings": {},
+    }
+    for name, (value, *others) in options.items():
+        if others:
+            raise exc.ArgumentError(f"the URL repeats the option {name!r}")
+        if name not in _ARGUMENTS:
+            arguments["settings"][name] = value
+            continue
+        try:
+            arguments[name] = _ARGUMENTS[name](value)
+        except ValueError as cause:
+            raise exc.ArgumentError(f"URL option {name!r}: {cause}") from None
+    return arguments

@@ -1,0 +1,388 @@
+import enum
+import subprocess
+import sys
+from datetime import date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from uuid import UUID
+
+import pandas
+import polars
+import pytest
+import servers
+import sqlalchemy as sa
+from sqlalchemy import Column, Integer, Table, Text, orm
+from sqlalchemy.dialects import postgresql
+
+from skein.sqlalchemy import JSONB, insert
+from skein.sqlalchemy.url import connect_arguments
+
+
+@pytest.fixture
+def engine(address, schema):
+    engine = sa.create_engine(f"skein://{address}?search_path={schema}")
+    yield engine
+    engine.dispose()
+
+
+@pytest.fixture
+def c(engine):
+    with engine.connect() as c:
+        yield c
+
+
+def create(c, *columns, name="t", **options):
+    table = Table(name, sa.MetaData(), *columns, **options)
+    table.create(c)
+    return table
+
+
+def test_url_options():
+    url = "skein://ann:a%40b@[::1]:1/skein?host=b:2&host=c&tls_ca=ca.pem&tls=true"
+    assert connect_arguments(sa.make_url(url + "&ddl_commits=no&TimeZone=CET")) == {
+        "address": "[::1]:1,b:2,c",
+        "user": "ann",
+        "password": "a@b",
+        "tls": True,
+        "tls_ca": "ca.pem",
+        "ddl_commits": False,
+        "settings": {"TimeZone": "CET"},
+    }
+
+
+@pytest.mark.parametrize("tail", ["/sales", "?tls=maybe", "?tls=1&tls=0"])
+def test_bad_urls(address, tail):
+    with pytest.raises(sa.exc.ArgumentError):
+        sa.create_engine(f"skein://{address}{tail}")
+
+
+def test_unknown_url_option(address):
+    with pytest.raises(sa.exc.ProgrammingError, match="sslmode"):
+        sa.create_engine(f"skein://{address}?sslmode=require").connect()
+
+
+def test_next_gateway(address):
+    (closed,) = servers.free_addresses(1)
+    url = f"skein://{closed}?host={address}&TimeZone=Asia/Tokyo"
+    with sa.create_engine(url, poolclass=sa.NullPool).connect() as c:
+        assert c.scalar(sa.text("SHOW TimeZone")) == "Asia/Tokyo"
+
+
+def test_restart_with_passwords(tmp_path):
+    (address,) = servers.free_addresses(1)
+    dev = ["dev", "--data", str(tmp_path), "--flight", address]
+    with (
+        servers.running(dev),
+        sa.create_engine(f"skein://{address}", poolclass=sa.NullPool).begin() as c,
+    ):
+        c.execute(sa.text("CREATE USER ann SUPERUSER PASSWORD 'a@b'"))
+    dev += ["--auth", "users"]
+    url = f"skein://ann:a%40b@{address}?application_name=kept"
+    pinged, plain = sa.create_engine(url, pool_pre_ping=True), sa.create_engine(url)
+    setting = sa.text("SHOW application_name")
+    with servers.running(dev):
+        pinged.connect().close()
+        stopped, restarted = plain.connect(), plain.connect()
+        restarted.execute(setting)
+    with stopped, pytest.raises(sa.exc.OperationalError) as failure:
+        stopped.execute(setting)
+    assert failure.value.connection_invalidated
+    with servers.running(dev):
+        with restarted, pytest.raises(sa.exc.OperationalError) as failure:
+            restarted.execute(setting)
+        assert failure.value.connection_invalidated
+        for engine in pinged, plain:
+            with engine.connect() as c:
+                assert c.scalar(setting) == "kept"
+            engine.dispose()
+
+
+def test_autocommit_after_a_ping(engine):
+    pinged = sa.create_engine(engine.url, pool_pre_ping=True)
+    with pinged.begin() as c:
+        t = create(c, Column("n", Integer))
+    with pinged.connect().execution_options(isolation_level="AUTOCOMMIT") as c:
+        c.execute(t.insert(), {"n": 1})
+    with pinged.connect() as c:
+        c.execute(t.insert(), {"n": 2})
+    with pinged.connect() as c:
+        assert c.scalars(t.select()).all() == [1]
+    pinged.dispose()
+
+
+def test_orm_session(engine):
+    class Base(orm.DeclarativeBase):
+        pass
+
+    class Flock(Base):
+        __tablename__ = "flocks"
+        __table_args__ = ({"skein_tablets": 4},)
+        id: orm.Mapped[int] = orm.mapped_column(sa.Identity(), primary_key=True)
+        name: orm.Mapped[str] = orm.mapped_column(unique=True)
+        seen: orm.Mapped[datetime] = orm.mapped_column(server_default=sa.func.now())
+        geese: orm.Mapped[list["Goose"]] = orm.relationship(
+            cascade="all, delete-orphan"
+        )
+
+    class Goose(Base):
+        __tablename__ = "geese"
+        id: orm.Mapped[int] = orm.mapped_column(primary_key=True)
+        flock = orm.mapped_column(sa.ForeignKey("flocks.id"), index=True)
+        mass: orm.Mapped[float]
+        version: orm.Mapped[int] = orm.mapped_column()
+        __mapper_args__ = {"version_id_col": version}  # noqa: RUF012
+
+    Base.metadata.create_all(engine)
+    with orm.Session(engine) as s:
+        flocks = [Flock(name=f"f{n}") for n in range(1100)]
+        flocks[0].geese = [Goose(mass=3), Goose(mass=3.5)]
+        s.add_all(flocks)
+        s.flush()
+        stored = dict(s.execute(sa.select(Flock.id, Flock.name)).all())
+        assert {f.id: f.name for f in flocks} == stored
+        assert isinstance(flocks[0].seen, datetime)
+        with pytest.raises(sa.exc.IntegrityError), s.begin_nested():
+            s.add(Goose(mass=9))
+            s.flush()
+            s.add(Flock(name="f0"))
+        s.commit()
+        first = s.get(Flock, 1, with_for_update=True)
+        for goose in first.geese:
+            goose.mass += 1
+        s.commit()
+        assert sorted((g.mass, g.version) for g in s.query(Goose)) == [(4, 2), (4.5, 2)]
+        s.delete(first)
+        s.commit()
+        assert s.query(Goose).count() == 0
+    Base.metadata.drop_all(engine)
+    assert sa.inspect(engine).get_table_names() == []
+
+
+def test_upserts_and_returning(c):
+    t = create(c, Column("k", Text, primary_key=True), Column("n", Integer))
+    new = insert(t)
+    add = new.on_conflict_do_update(
+        index_elements=["k"], set_={"n": t.c.n + new.excluded.n}
+    )
+    c.execute(add, [{"k": "a", "n": 1}, {"k": "a", "n": 2}])
+    rows = c.execute(add.returning(t), [{"k": "a", "n": 4}, {"k": "b", "n": 1}])
+    assert sorted(rows) == [("a", 7), ("b", 1)]
+    skip = new.values(k="a").on_conflict_do_nothing(constraint="t_pkey")
+    assert c.execute(skip.returning(t)).all() == []
+    assert c.scalar(t.update().where(t.c.k == "b").values(n=5).returning(t.c.n)) == 5
+    assert sorted(c.scalars(t.delete().returning(t.c.n))) == [5, 7]
+
+
+class Colour(enum.Enum):
+    GREY = 1
+
+
+ID = UUID(int=7)
+VALUES = [
+    (sa.JSON, {"a?": [1, None]}),
+    (JSONB, ["x"]),
+    (sa.Uuid, ID),
+    (sa.Uuid(as_uuid=False), str(ID)),
+    (sa.Interval, timedelta(days=-400_000, microseconds=1)),
+    (sa.Numeric(30, 2), Decimal("1234567890123456789012345678.91")),
+    (sa.Enum(Colour), Colour.GREY),
+    (postgresql.ENUM("a", "b", name="letter"), "b"),
+    (sa.DateTime(timezone=True), datetime(2024, 1, 2, 3, tzinfo=timezone.max)),
+    (
+        postgresql.TIMESTAMP(precision=3),
+        datetime.fromisoformat("2024-01-02 03:04:05.678"),
+    ),
+    (sa.Time, time(1, 2, 3, 4)),
+    (sa.LargeBinary, b"\x00\xff"),
+    (sa.ARRAY(sa.String(3)), ["a,b", None, '"']),
+    (sa.ARRAY(Integer, dimensions=2), [[1, 2], [3, 4]]),
+    (sa.ARRAY(Integer), []),
+    (sa.ARRAY(sa.Numeric(4, 1)), [Decimal("1.5")]),
+    (sa.ARRAY(sa.Uuid), [ID, None]),
+    (sa.ARRAY(sa.Interval), [timedelta(hours=25)]),
+    (sa.ARRAY(sa.Enum(Colour)), [Colour.GREY]),
+    (sa.ARRAY(JSONB, dimensions=1), [{"a": 1}]),
+]
+
+
+def test_types(c):
+    t = create(c, *(Column(f"c{n}", kind) for n, (kind, _) in enumerate(VALUES)))
+    row = {f"c{n}": value for n, (_, value) in enumerate(VALUES)}
+    nulls = dict.fromkeys(row)
+    c.execute(t.insert(), row)
+    c.execute(t.insert(), [nulls, row])
+    returned = c.execute(t.insert().returning(t), [nulls, row]).mappings().all()
+    assert returned == [nulls, row]
+    assert c.execute(t.select()).mappings().all().count(row) == 3
+    equal = [t.c[name] == value for name, value in row.items() if name != "c0"]
+    assert len(c.execute(t.select().where(*equal)).all()) == 3
+    reflected = [column["type"] for column in sa.inspect(c).get_columns("t")]
+    declared = [column.type.compile(c.dialect) for column in t.c]
+    assert [kind.compile(c.dialect) for kind in reflected] == declared
+
+
+def test_operators_with_parameters(c):
+    t = create(c, Column("doc", JSONB), Column("tags", postgresql.ARRAY(Text)))
+    c.execute(t.insert(), {"doc": {"a, b": [{"n": 2}]}, "tags": ["x", "y"]})
+    n = t.c.doc["a, b", 0, "n"].as_integer() + 1
+    conditions = [
+        t.c.doc.has_key("a, b"),
+        t.c.doc.has_any(postgresql.array(["a, b"])),
+        t.c.doc.contains({"a, b": []}),
+        t.c.doc["a, b"][0]["n"].astext == "2",
+        t.c.tags.contains(["y"]),
+        t.c.tags[1] == "x",
+        sa.any_(t.c.tags) == "y",
+    ]
+    assert c.scalar(sa.select(n).where(*conditions).group_by(n)) == 3
+
+
+@pytest.mark.parametrize(
+    ("kind", "sent", "stored"),
+    [
+        (sa.Numeric(38, 1), [2**70, 1], [2**70, 1]),
+        (sa.Numeric(3, 1), [Decimal.from_float(0.1), 1.5], [Decimal("0.1"), 1.5]),
+        (
+            sa.Date,
+            [date(2024, 1, 1), "2024-01-02"],
+            [date(2024, 1, 1), date(2024, 1, 2)],
+        ),
+        (
+            sa.DateTime,
+            [date(2024, 1, 1), datetime.fromisoformat("2024-01-02 03:00")],
+            [datetime.fromisoformat(t) for t in ("2024-01-01", "2024-01-02 03:00")],
+        ),
+    ],
+)
+def test_values_without_a_common_arrow_type(c, kind, sent, stored):
+    t = create(c, Column("n", Integer), Column("v", kind))
+    c.execute(t.insert(), [{"n": n, "v": v} for n, v in enumerate(sent)])
+    assert c.scalars(sa.select(t.c.v).order_by(t.c.n)).all() == stored
+
+
+def test_value_without_a_sql_type(c):
+    with pytest.raises(sa.exc.ProgrammingError, match="type object has no SQL type"):
+        c.execute(sa.text("SELECT :v"), {"v": object()})
+
+
+@pytest.mark.parametrize("name", ["""a'b"c, d.e""", "50% ? $1 :x \\", "%(x)s \\ %s"])
+def test_names_and_values_stay_text(c, name):
+    t = create(
+        c,
+        Column("id " + name, Integer, primary_key=True, key="id"),
+        Column(name, Text, server_default=name, comment=name, key="v", unique=True),
+        name=name,
+        comment=name,
+    )
+    assert c.execute(t.insert()).inserted_primary_key == (1,)
+    c.execute(t.insert().returning(t), [{"v": name + "1"}, {"v": name + "2"}])
+    inline = sa.literal(name, literal_execute=True)
+    query = t.select().where(t.c.v.in_([name]), t.c.v == inline, t.c.id == 1)
+    assert c.execute(query).all() == [(1, name)]
+    found = Table(name, sa.MetaData(), autoload_with=c)
+    assert (found.comment, found.c[name].comment) == (name, name)
+    assert c.execute(found.select().where(found.c[name] == name)).all() == [(1, name)]
+
+
+def test_fetch_with_ties(c):
+    n = sa.func.generate_series(0, 9).column_valued() // 2
+    query = sa.select(n).order_by(n)
+    assert c.scalars(query.fetch(2, with_ties=True).offset(1)).all() == [0, 1, 1]
+    for negative in (
+        query.fetch(-1, with_ties=True),
+        query.fetch(1, with_ties=True).offset(-1),
+    ):
+        with pytest.raises(sa.exc.DataError, match="must not be negative"):
+            c.execute(negative)
+
+
+def test_results_outlive_their_connection_unless_they_stream(engine):
+    query = sa.text("SELECT generate_series(1, 20000)")
+    with engine.begin() as c:
+        result = c.execute(query)
+        parts = c.execute(query, execution_options={"yield_per": 8000}).partitions(8000)
+        assert [len(part) for part in parts] == [8000, 8000, 4000]
+    assert len(result.all()) == 20000
+
+
+def test_reflects_what_the_search_path_finds(c, schema):
+    c.exec_driver_sql("CREATE TABLE public.t (elsewhere int)")
+    for statement in [
+        "CREATE TABLE t (a int)",
+        "CREATE TEMP TABLE scratch (a int)",
+        "CREATE VIEW v AS SELECT a FROM t",
+        "CREATE MATERIALIZED VIEW m AS SELECT a FROM t",
+        "CREATE SEQUENCE s",
+    ]:
+        c.exec_driver_sql(statement)
+    found = sa.inspect(c)
+    assert schema in found.get_schema_names()
+    assert found.get_table_names() == ["t"]
+    assert found.get_temp_table_names() == ["scratch"]
+    assert found.get_view_names() == ["v"]
+    assert found.get_materialized_view_names() == ["m"]
+    assert found.get_sequence_names() == ["s"]
+    assert "SELECT a FROM" in found.get_view_definition("m")
+    for name in "t", "scratch", "v", "m":
+        assert [column["name"] for column in found.get_columns(name)] == ["a"]
+    c.exec_driver_sql("DROP TABLE public.t")
+    c.commit()
+
+
+def test_table_options(c):
+    options = {
+        "skein_partition_by": 'RANGE ("K")',
+        "skein_splits": "it's, x\"y",
+        "skein_tablets": 3,
+        "skein_replicas": 1,
+        "skein_auto_split": False,
+    }
+    create(c, Column("K", Text, primary_key=True), **options)
+    assert sa.inspect(c).get_table_options("t") == options
+    found = Table("t", sa.MetaData(), autoload_with=c)
+    found.drop(c)
+    found.create(c)
+    assert sa.inspect(c).get_table_options("t") == options
+
+
+def test_pandas(engine):
+    frame = pandas.DataFrame(
+        {
+            "n": [1, 2],
+            "share %": [0.5, None],
+            "name": ["a", None],
+            "ok": [True, False],
+            "day": pandas.to_datetime(["2024-01-02 03:04:05", None]),
+            "moment": pandas.to_datetime(["2024-01-02", "2024-06-01"], utc=True),
+        }
+    )
+    for written in frame, frame.iloc[:0], frame:
+        assert written.to_sql("t", engine, if_exists="replace") == len(written)
+        assert len(pandas.read_sql("t", engine)) == len(written)
+    read = pandas.read_sql_table("t", engine, index_col="index").rename_axis(None)
+    pandas.testing.assert_frame_equal(read, frame, check_dtype=False)
+    frame.to_sql("t", engine, if_exists="append", method="multi")
+    query = "SELECT n FROM t WHERE name LIKE '%a' AND n = ?"
+    assert pandas.read_sql(query, engine, params=(1,)).n.tolist() == [1, 1]
+
+
+def test_pandas_with_more_rows_than_one_execution_takes(engine):
+    frame = pandas.DataFrame({"n": range(110_000), "text": "x" * 200})
+    assert frame.to_sql("t", engine, index=False) == len(frame)
+    assert pandas.read_sql("SELECT * FROM t ORDER BY n", engine).equals(frame)
+
+
+def test_polars(engine):
+    frame = polars.DataFrame({"n": [1, None], "day": [date(2024, 1, 2), None]})
+    assert frame.write_database("t", engine) == 2
+    query = "SELECT * FROM t ORDER BY n"
+    assert polars.read_database(query, engine).equals(frame)
+
+
+def test_alembic_is_optional():
+    program = (
+        "import sys; sys.modules['alembic'] = None; import sqlalchemy;"
+        "print(sqlalchemy.create_engine('skein://').name)"
+    )
+    assert (
+        subprocess.check_output([sys.executable, "-c", program], text=True) == "skein\n"
+    )
