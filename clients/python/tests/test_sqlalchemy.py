@@ -259,6 +259,10 @@ def test_values_without_a_common_arrow_type(c, kind, sent, stored):
     assert c.scalars(sa.select(t.c.v).order_by(t.c.n)).all() == stored
 
 
+def test_integer_beyond_bigint(c):
+    assert c.scalar(sa.text("SELECT :n"), {"n": 2**63}) == 2**63
+
+
 def test_value_without_a_sql_type(c):
     with pytest.raises(sa.exc.ProgrammingError, match="type object has no SQL type"):
         c.execute(sa.text("SELECT :v"), {"v": object()})
@@ -363,6 +367,14 @@ def test_pandas(engine):
     frame.to_sql("t", engine, if_exists="append", method="multi")
     query = "SELECT n FROM t WHERE name LIKE '%a' AND n = ?"
     assert pandas.read_sql(query, engine, params=(1,)).n.tolist() == [1, 1]
+
+
+def test_pandas_replaces_atomically_in_a_transaction(engine):
+    pandas.DataFrame({"n": [1]}).to_sql("t", engine)
+    too_large = pandas.DataFrame({"n": [2**40]})
+    with pytest.raises(Exception, match="out of range"), engine.begin() as c:
+        too_large.to_sql("t", c, if_exists="replace", index=False, dtype=Integer)
+    assert pandas.read_sql("t", engine).n.tolist() == [1]
 
 
 def test_pandas_with_more_rows_than_one_execution_takes(engine):

@@ -32,6 +32,8 @@ def _column(values: Sequence[Any]) -> pa.Array:
     kinds = set(map(type, values)) - {type(None)}
     if any(issubclass(kind, (list, tuple, timedelta, UUID)) for kind in kinds):
         values = [_leaves(value, _for_arrow) for value in values]
+    if kinds == {int} and any(v is not None and v.bit_length() > 63 for v in values):
+        values = [_leaves(value, Decimal) for value in values]
     uniform = len(kinds) < 2 or kinds in _SAFE_MIXTURES
     if any(issubclass(kind, (datetime, time)) for kind in kinds):
         zoned = {
