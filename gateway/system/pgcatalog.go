@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/coltype"
 	"skein/internal/privilege"
 	"skein/sql"
 	"skein/sql/bind"
@@ -121,7 +122,8 @@ func fillAttribute(s *State, r *rows) {
 		for i := range t.Columns {
 			c := &t.Columns[i]
 			kind, g := typeOf(c), generationOf(c)
-			r.add(tableOID(t), c.Name, kind.oid, kind.length, i+1, typeModifier(c), 0, kind.length > 0 && kind.length <= 8, !c.Nullable,
+			_, dims := coltype.Leaf(c.Type)
+			r.add(tableOID(t), c.Name, kind.oid, kind.length, i+1, typeModifier(c), dims, kind.length > 0 && kind.length <= 8, !c.Nullable,
 				c.DeclaredDefault() != "" || c.Generated != "", false, g.identityCode, g.generatedCode, false, true, 0, 0, -1)
 		}
 		for _, x := range indexesOf(t) {
@@ -146,9 +148,9 @@ func fillAttrDef(s *State, r *rows) {
 }
 
 func fillType(s *State, r *rows) {
-	for _, t := range append(allTypes(), nestedTypes(s.relations())...) {
+	for _, t := range allTypes() {
 		r.add(t.oid, t.udt, catalogOID, ownerOID, t.length, t.length > 0 && t.length <= 8, "b", t.category, false, true, ",",
-			0, 0, 0, t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
+			0, t.item, catalog.PostgresArrayOID(t.oid), t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
 	}
 	for _, t := range s.relations() {
 		r.add(rowTypeOIDs+tableOID(t), t.Name, schemaOID(t.Schema), roleOID(t.ACL.OwnerName()), -1, false, "c", "C", false, true, ",",

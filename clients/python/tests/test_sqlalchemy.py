@@ -332,6 +332,13 @@ def test_reflects_what_the_search_path_finds(c, schema):
     c.commit()
 
 
+def test_struct_column(c):
+    c.exec_driver_sql("CREATE TABLE t AS SELECT ROW(1, 'a') AS s")
+    with pytest.warns(sa.exc.SAWarning, match="no type for record"):
+        t = Table("t", sa.MetaData(), autoload_with=c)
+    assert c.scalar(t.select()) == {"f1": 1, "f2": "a"}
+
+
 def test_table_options(c):
     options = {
         "skein_partition_by": 'RANGE ("K")',

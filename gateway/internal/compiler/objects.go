@@ -62,8 +62,6 @@ func (c bindCatalog) IndexDefinitions() []bind.ObjectText { return system.IndexD
 
 func (c bindCatalog) PartitionKeys() []bind.ObjectText { return system.PartitionKeys(c.state()) }
 
-func (c bindCatalog) NestedTypeNames() []bind.ObjectText { return system.NestedTypeNames(c.state()) }
-
 func (c bindCatalog) VisibleRelations() []int64 {
 	state := c.state()
 	access := state.Meta.AccessOf(c.in.Role)

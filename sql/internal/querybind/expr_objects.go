@@ -35,9 +35,6 @@ type ObjectCatalog interface {
 	IndexDefinitions() []ObjectText
 	// PartitionKeys lists what follows PARTITION BY for all tables that have the clause.
 	PartitionKeys() []ObjectText
-	// NestedTypeNames lists the array and struct types of all columns. A Column above 0 is a
-	// type modifier.
-	NestedTypeNames() []ObjectText
 	// VisibleRelations lists the relations that a name without a schema finds.
 	VisibleRelations() []int64
 }

@@ -27,7 +27,7 @@ _IDENTITY = ("always", "start", "increment", "minvalue", "maxvalue", "cache", "c
 # Each query has the columns relation and position, which orders the rows of a relation.
 _COLUMNS = """
 SELECT attrelid AS relation, attnum AS position, attname AS name, attnotnull, attidentity,
-    attgenerated, format_type(atttypid, atttypmod) AS type, adbin, description,
+    attgenerated, format_type(atttypid, atttypmod) AS type, attndims, adbin, description,
     attidentity = 'a' AS always, seqstart AS start, seqincrement AS increment,
     seqmin AS minvalue, seqmax AS maxvalue, seqcache AS cache, seqcycle AS cycle
 FROM pg_attribute
@@ -115,7 +115,7 @@ def _reflect(
 
 
 def _column(row: Row[Any]) -> dict[str, Any]:
-    kind = reflected_type(row.type, row.name)
+    kind = reflected_type(row.type, row.attndims, row.name)
     draws = bool(row.attidentity) or (row.adbin or "").startswith("nextval(")
     column = {
         "name": row.name,

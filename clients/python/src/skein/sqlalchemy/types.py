@@ -74,10 +74,12 @@ class SkeinTypeCompiler(PGTypeCompiler):
     visit_BINARY = visit_VARBINARY = visit_BLOB
 
 
-_FORMATTED = re.compile(r"([a-z ]+)(?:\(([\d,]+)\))?([a-z ]*)((?:\[\])*)")
+_FORMATTED = re.compile(r"([a-z ]+)(?:\(([\d,]+)\))?([a-z ]*)(?:\[\])?")
 
 
-def reflected_type(formatted: str, column: str) -> types.TypeEngine[Any]:
+def reflected_type(
+    formatted: str, dimensions: int, column: str
+) -> types.TypeEngine[Any]:
     """Return the type that the server's format_type() names."""
     parts = _FORMATTED.fullmatch(formatted)
     kind: Any = parts and PGDialect.ischema_names.get(parts[1] + parts[3])
@@ -88,7 +90,7 @@ def reflected_type(formatted: str, column: str) -> types.TypeEngine[Any]:
     if kind is postgresql.TIMESTAMP:
         numbers.insert(0, formatted.count("with time zone") > 0)
     element: types.TypeEngine[Any] = kind(*numbers)
-    if dimensions := len(parts[4]) // 2:
+    if dimensions:
         return postgresql.ARRAY(
             element, dimensions=dimensions if dimensions > 1 else None
         )
