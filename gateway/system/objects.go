@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"hash/fnv"
 	"slices"
 	"strings"
@@ -170,6 +171,35 @@ func allTypes() []sqlType {
 	}
 	slices.SortFunc(out, func(a, b sqlType) int { return int(a.oid - b.oid) })
 	return out
+}
+
+// VisibleRelations lists the relations and indexes that a name without a schema finds. path has
+// the schemas in lookup order.
+func VisibleRelations(s State, path []string) (oids []int64) {
+	s.hideTemporary()
+	s.system = Tables()
+	relations := s.relations()
+	for _, q := range s.Meta.Sequences {
+		relations = append(relations, SequenceTable(q))
+	}
+	found := map[string]string{} // the first schema that has each name
+	for _, schema := range path {
+		add := func(name string, oid int64) {
+			if found[name] = cmp.Or(found[name], schema); found[name] == schema {
+				oids = append(oids, oid)
+			}
+		}
+		for _, t := range relations {
+			if t.Schema != schema {
+				continue
+			}
+			add(t.Name, tableOID(t))
+			for _, x := range indexesOf(t) {
+				add("\x00"+x.Name, x.oid) // indexes have a name space of their own
+			}
+		}
+	}
+	return oids
 }
 
 // typeModifier is atttypmod: a type's parameters in PostgreSQL's encoding.

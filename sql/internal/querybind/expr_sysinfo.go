@@ -47,7 +47,7 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{2, 3, func(b *ExprBinder, args []planner.Expr, _ int32) (planner.Expr, error) {
 			return b.types.Convert(args[0], catalog.Text)
 		}}, true
-	case "pg_table_is_visible", "pg_type_is_visible", "pg_function_is_visible":
+	case "pg_type_is_visible", "pg_function_is_visible":
 		return infoFunc{1, 1, constantly(true)}, true
 	case "format_type":
 		return infoFunc{2, 2, (*ExprBinder).formatType}, true
