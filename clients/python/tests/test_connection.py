@@ -226,3 +226,16 @@ def test_uuids(other):
     assert rows(other, "SELECT k, coalesce(k, k) FROM t WHERE k = ?", (key,)) == [
         (key, key)
     ]
+
+
+@pytest.mark.parametrize("ddl_commits", [False, True])
+def test_a_refused_script_does_not_run_twice(address, schema, ddl_commits):
+    settings = {"search_path": schema}
+    with skein.connect(address, settings=settings, ddl_commits=ddl_commits) as c:
+        cursor = c.cursor()
+        cursor.executescript("CREATE TABLE t (a int); CREATE INDEX first ON t (a)")
+        with pytest.raises(skein.ProgrammingError, match="statement 2 of 2"):
+            cursor.execute("INSERT INTO t VALUES (1); CREATE INDEX second ON t (a)")
+        assert cursor.execute("SELECT count(*) FROM t").fetchall() == [(1,)]
+        c.rollback()
+        assert cursor.execute("SELECT count(*) FROM t").fetchall() == [(0,)]

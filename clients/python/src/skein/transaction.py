@@ -3,6 +3,7 @@
 The driver's own transactions cannot go on after a failed commit.
 """
 
+import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TypeVar
@@ -14,6 +15,7 @@ from .errors import error
 T = TypeVar("T")
 
 _NOT_IN_TRANSACTION = "25001"
+_IN_SCRIPT = re.compile(r"\(statement \d+ of \d+; ")
 
 
 class Transaction:
@@ -48,6 +50,11 @@ class Transaction:
             result = statement()
         except Error as refusal:
             alone = self.open and (self._ddl_commits or not self._used)
+            if _IN_SCRIPT.search(str(refusal)):
+                self._used = (
+                    True  # Its earlier statements have run, and must not run again.
+                )
+                raise
             if refusal.sqlstate != _NOT_IN_TRANSACTION or not alone:
                 raise
             self.commit()
