@@ -33,6 +33,8 @@ type Settings struct {
 	Direct bool
 	// ArrowTypes returns columns in the Arrow types that they were ingested as.
 	ArrowTypes bool
+	// NarrowOffsets exempts large strings and binaries from ArrowTypes, for a client that widens them.
+	NarrowOffsets bool
 	// Role is that of SET ROLE, or "". Whoever uses it checks that the user may.
 	Role string
 	// ServerVersion is what SHOW tells.

@@ -99,6 +99,15 @@ var variables = []variable{
 		show: func(s *Settings) string { return onOff(s.Direct) },
 	},
 	{
+		name: "skein.narrow_offsets", doc: "whether columns that were ingested as large strings or binaries are returned as plain ones",
+		set: func(s *Settings, v []string) (err error) {
+			s.NarrowOffsets, err = boolean("skein.narrow_offsets", v[0])
+			return err
+		},
+		copy: func(to, from *Settings) { to.NarrowOffsets = from.NarrowOffsets },
+		show: func(s *Settings) string { return onOff(s.NarrowOffsets) },
+	},
+	{
 		name: "skein.query_memory", doc: "memory that the operators of one query may hold on each node, 0 for what the nodes allow",
 		set:  setQueryMemory,
 		copy: func(to, from *Settings) { to.QueryMemory = from.QueryMemory },

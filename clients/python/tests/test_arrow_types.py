@@ -80,9 +80,26 @@ def test_all_types_in_one_scan(cursor):
         cursor.execute(f"SELECT * FROM t WHERE {where}", parameters)
         got = cursor.fetch_arrow_table()
         assert got.schema.types == table.schema.types
+        batches = cursor.execute("TABLE t").fetch_record_batch()
+        assert batches.read_all().schema == got.schema
         assert all(
             a.to_string() == b.to_string() for a, b in zip(got, table, strict=True)
         )
+
+
+def test_large_types_in_each_way(cursor, address, schema):
+    text, data = (
+        pa.array(["é", None], pa.large_string()),
+        pa.array([b"", b"x"], pa.large_binary()),
+    )
+    table = pa.table({"text": text, "data": data, "plain": ["a", "b"]})
+    cursor.adbc_ingest("t", table)
+    assert cursor.execute("TABLE t").fetch_arrow_table() == table
+    assert cursor.execute("TABLE t").fetch_record_batch().read_all() == table
+    with plain.connect(f"grpc://{address}", autocommit=True) as c, c.cursor() as other:
+        other.executescript("SET skein.arrow_types = on")
+        other.execute(f"TABLE {schema}.t")
+        assert other.fetch_arrow_table() == table
 
 
 def test_only_plain_references_and_only_on_request(cursor, address, schema):

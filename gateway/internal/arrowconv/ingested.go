@@ -15,9 +15,13 @@ import (
 	"skein/sqlstate"
 )
 
-// IngestedSchema gives the columns of a result the Arrow types that they were ingested as. It
-// returns nil if that changes nothing.
-func IngestedSchema(result *arrow.Schema, from []planner.Origin) *arrow.Schema {
+// largeKey marks a field that has 32-bit offsets although it was ingested with 64-bit ones.
+const largeKey = "skein.large"
+
+// IngestedSchema gives the columns of a result the Arrow types that they were ingested as, and
+// reports whether the rows need an IngestedWriter. With narrow, large strings and binaries are
+// only marked, so that the gateway can forward the workers' messages.
+func IngestedSchema(result *arrow.Schema, from []planner.Origin, narrow bool) (_ *arrow.Schema, converts bool) {
 	fields := result.Fields()
 	for i, f := range fields {
 		remembered := ""
@@ -25,16 +29,14 @@ func IngestedSchema(result *arrow.Schema, from []planner.Origin) *arrow.Schema {
 			remembered = t.Columns[from[i].Column].ArrowType
 		}
 		// It fails only for a result column that has another SQL type than its origin.
-		fields[i], _ = arrowtype.Ingested(f, remembered)
+		ingested, _ := arrowtype.Ingested(f, remembered)
+		if narrow && arrow.IsLargeBinaryLike(ingested.Type.ID()) && ingested.Metadata.Equal(f.Metadata) {
+			fields[i].Metadata = arrow.NewMetadata(append([]string{largeKey}, f.Metadata.Keys()...), append([]string{"true"}, f.Metadata.Values()...))
+			continue
+		}
+		fields[i], converts = ingested, converts || !arrow.TypeEqual(arrow.StructOf(f), arrow.StructOf(ingested), arrow.CheckMetadata())
 	}
-	if ingested := arrow.NewSchema(fields, nil); !sameFields(ingested, result) {
-		return ingested
-	}
-	return nil
-}
-
-func sameFields(a, b *arrow.Schema) bool {
-	return arrow.TypeEqual(arrow.StructOf(a.Fields()...), arrow.StructOf(b.Fields()...), arrow.CheckMetadata())
+	return arrow.NewSchema(fields, nil), converts
 }
 
 // IngestedWriter writes a result in the types of an IngestedSchema.

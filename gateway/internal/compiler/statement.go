@@ -159,9 +159,7 @@ func (st *Statement) clientSchema() (_ *arrow.Schema, ingested bool) {
 	}
 	told := coltype.StorageSchema(arrow.NewSchema(fields, nil))
 	if st.Scope != nil && st.Scope.ArrowTypes {
-		if other := arrowconv.IngestedSchema(told, from); other != nil {
-			return other, true
-		}
+		return arrowconv.IngestedSchema(told, from, st.Scope.NarrowOffsets)
 	}
 	return told, false
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"skein/catalog"
@@ -25,8 +26,8 @@ type Scope struct {
 	// Role is the role whose privileges apply. Needs are the conditions of that.
 	Role  string
 	Needs []privilege.Need
-	// ArrowTypes returns columns in the types that they were ingested as.
-	ArrowTypes bool
+	// ArrowTypes and NarrowOffsets are the session's settings.
+	ArrowTypes, NarrowOffsets bool
 	// path are the schemas, all of which exist, where names without one are looked
 	// for, after those of temporary and system tables.
 	path []string
@@ -84,7 +85,7 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 		return plainScope().of(user, role).with(preview, changes), nil
 	}
 	settings := found.Settings()
-	out := &Scope{ArrowTypes: settings.ArrowTypes}
+	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets}
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
 	}
@@ -119,7 +120,7 @@ func (c *Scope) cacheKey() string {
 		parts = append(parts, "", c.temp.Session)
 	}
 	if c.ArrowTypes {
-		parts = append(parts, "\x05")
+		parts = append(parts, "\x05"+strconv.FormatBool(c.NarrowOffsets))
 	}
 	key := strings.Join(parts, "\x00")
 	if key == "\x00"+catalog.DefaultSchema+"\x00"+catalog.DefaultSchema {

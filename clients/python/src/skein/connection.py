@@ -19,6 +19,8 @@ from .cursor import Cursor
 from .errors import CONNECTION_FAILURE, error, translated
 from .transaction import Transaction
 
+# The cursor widens offsets, which costs less than converting and sending them.
+_SETTINGS = {"skein.arrow_types": "on", "skein.narrow_offsets": "on"}
 _DEFAULT_PORT = 8815
 _MAX_MESSAGE_BYTES = 2**31 - 1
 _TIMEOUT_CONNECT = "adbc.flight.sql.rpc.timeout_seconds.connect"
@@ -175,7 +177,7 @@ def _open(
             db.close()
             raise
     try:
-        for name, value in {"skein.arrow_types": "on", **settings}.items():
+        for name, value in {**_SETTINGS, **settings}.items():
             connection._send(_set_statement(name, value))
         connection.adbc_connection.set_options(
             **{k: options.get(k, "0") for k in limits}

@@ -20,6 +20,15 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
+def _widened(field: pa.Field) -> pa.Field:
+    """Give a field its large type back, if the server has marked it as narrowed."""
+    if b"skein.large" not in (field.metadata or ()):
+        return field
+    return field.with_type(
+        pa.large_string() if field.type == pa.string() else pa.large_binary()
+    )
+
+
 class Cursor(dbapi.Cursor):
     """A cursor of a Skein connection."""
 
@@ -120,7 +129,18 @@ class Cursor(dbapi.Cursor):
     def fetch_arrow_table(self) -> pa.Table:
         """Return the rows as an Arrow table."""
         with translated():
-            return super().fetch_arrow_table()
+            table = super().fetch_arrow_table()
+        for i, field in enumerate(map(_widened, table.schema)):
+            if field.type != table[i].type:
+                table = table.set_column(i, field, table[i].cast(field.type))
+        return table
+
+    def fetch_record_batch(self) -> pa.RecordBatchReader:
+        """Return the rows as a stream of Arrow batches."""
+        with translated():
+            reader = super().fetch_record_batch()
+        schema = pa.schema(map(_widened, reader.schema), reader.schema.metadata)
+        return reader if schema == reader.schema else reader.cast(schema)
 
     def fetch_df(self) -> pandas.DataFrame:
         """Return the rows as a pandas frame."""
