@@ -355,7 +355,7 @@ func TestWorkersCopyToS3(t *testing.T) {
 		})
 		c.copies("series TO 'killed/' (FORMAT csv, OVERWRITE)", 9000)
 		c.hasSeries("killed/", 9000)
-		if testing.Short() {
+		if reduced(t) {
 			break
 		}
 		f.startWorker(i)

@@ -36,6 +36,10 @@ func TestMain(m *testing.M) {
 }
 
 func buildAndTest(m *testing.M) int {
+	if err := skipPassed(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	if binary = os.Getenv("E2E_BINARY"); binary != "" {
 		return m.Run()
 	}

@@ -69,7 +69,7 @@ func TestTablesSpread(t *testing.T) {
 	}
 	// These two are split in the background while the other cases run.
 	stored := map[string]string{"stored": "", "stored_keyed": "PRIMARY KEY"}
-	if testing.Short() {
+	if reduced(t) {
 		clear(stored)
 	}
 	for table, key := range stored {

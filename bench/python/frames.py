@@ -24,6 +24,7 @@ from servers import Servers
 
 ROWS = 5_000_000
 BATCH_ROWS = (16384, 65536, 262144)
+ARROW_DTYPES = "pandas, Arrow dtypes"
 QUERY = "SELECT * FROM frame"
 LARGE = {"adbc.flight.sql.client_option.with_max_msg_size": str(256 << 20)}
 
@@ -53,14 +54,14 @@ def tuned_write(connection: Any, frame: Any, batch_rows: int) -> None:
         cursor.adbc_ingest("frame", table.to_reader(batch_rows))
 
 
-def tuned_read(connection: Any, like: Any) -> Any:
-    """Fetch the table as Arrow, and wrap it without a copy."""
+def tuned_read(connection: Any, kind: str) -> Any:
+    """Fetch the table as Arrow, and make a frame of it."""
     with connection.cursor() as cursor:
         cursor.execute(QUERY)
         table = cursor.fetch_arrow_table()
-    if isinstance(like, pl.DataFrame):
+    if kind == "polars":
         return pl.DataFrame(table)
-    return table.to_pandas(types_mapper=pd.ArrowDtype)
+    return table.to_pandas(types_mapper=pd.ArrowDtype if kind == ARROW_DTYPES else None)
 
 
 def plain_write(connection: Any, frame: Any) -> None:
@@ -71,17 +72,19 @@ def plain_write(connection: Any, frame: Any) -> None:
         frame.to_sql("frame", connection, index=False)
 
 
-def plain_read(connection: Any, like: Any) -> Any:
+def plain_read(connection: Any, kind: str) -> Any:
     """Read a frame as its library's manual says."""
-    if isinstance(like, pl.DataFrame):
+    if kind == "polars":
         frame = pl.read_database(QUERY, connection)
-    else:
+    elif kind == ARROW_DTYPES:
         frame = pd.read_sql(QUERY, connection, dtype_backend="pyarrow")
+    else:
+        frame = pd.read_sql(QUERY, connection)
     connection.commit()
     return frame
 
 
-def measure(uri: str, frame: Any, runs: int) -> dict[str, float]:
+def measure(uri: str, frame: Any, kinds: list[str], runs: int) -> dict[str, float]:
     """Return the least seconds of each way to write and to read."""
     best: dict[str, float] = defaultdict(lambda: math.inf)
 
@@ -99,11 +102,13 @@ def measure(uri: str, frame: Any, runs: int) -> dict[str, float]:
         for _ in range(runs):
             for batch_rows in BATCH_ROWS:
                 tuned.execute("DROP TABLE IF EXISTS frame").close()
-                timed("tuned write", tuned_write, tuned, frame, batch_rows)
-                timed("tuned read", tuned_read, tuned, frame)
+                timed(f"tuned write {kinds[0]}", tuned_write, tuned, frame, batch_rows)
+                for kind in kinds:
+                    timed(f"tuned read {kind}", tuned_read, tuned, kind)
                 tuned.execute("DROP TABLE frame").close()
-                timed("write", plain_write, plain, frame)
-                timed("read", plain_read, plain, frame)
+                timed(f"write {kinds[0]}", plain_write, plain, frame)
+                for kind in kinds:
+                    timed(f"read {kind}", plain_read, plain, kind)
     return best
 
 
@@ -111,16 +116,16 @@ def main() -> None:
     """Print the times and the ratios of the rates."""
     args = parse_flags(__doc__, runs=3)
     frame = sample(int(ROWS * float(args.sf)))
-    print(f"{len(frame)} rows\ntask           tuned s  connect() s  rate")
+    print(f"{len(frame)} rows\n{'task':27}tuned s  connect() s  rate")
     with tempfile.TemporaryDirectory() as data:
         server = Servers(args.skein, Path(data), 0, [])
         try:
             server.start()
-            for name, rows in ("pandas", frame), ("polars", pl.from_pandas(frame)):
-                best = measure(server.uri, rows, args.runs)
-                for task in "write", "read":
-                    tuned, ours = best[f"tuned {task}"], best[task]
-                    print(f"{name} {task:6}{tuned:9.2f}{ours:13.2f}{tuned / ours:6.2f}")
+            best = measure(server.uri, frame, ["pandas", ARROW_DTYPES], args.runs)
+            best |= measure(server.uri, pl.from_pandas(frame), ["polars"], args.runs)
+            for task, ours in best.items():
+                if tuned := best.get(f"tuned {task}"):
+                    print(f"{task:26}{tuned:8.2f}{ours:13.2f}{tuned / ours:6.2f}")
         finally:
             server.stop()
 
