@@ -1,6 +1,9 @@
 import datetime as dt
 import subprocess
+import time
 import uuid
+from contextlib import ExitStack
+from functools import partial
 
 import pandas as pd
 import polars as pl
@@ -164,11 +167,11 @@ def test_pandas_frames_of_any_size(connection, schema):
     assert list(pd.read_sql("SELECT * FROM t", connection).columns) == ["n", "s"]
 
 
-def test_failed_replace_keeps_the_table(connection, schema, other):
+def test_a_failed_ingest_undoes_the_transaction(connection, other):
     rows(other, "CREATE TABLE t AS SELECT 1 AS a")
-    with pytest.raises(pd.errors.DatabaseError):
-        bad = pd.DataFrame({"s": ["\0"]})
-        bad.to_sql("t", connection, schema=schema, if_exists="replace")
+    rows(connection, "DROP TABLE t")
+    with pytest.raises(skein.DataError), connection.cursor() as cursor:
+        cursor.adbc_ingest("t", pa.table({"s": ["\0"]}))
     with pytest.raises(skein.OperationalError):
         connection.commit()
     assert rows(connection, "SELECT * FROM t") == [(1,)]
@@ -239,3 +242,87 @@ def test_a_refused_script_does_not_run_twice(address, schema, ddl_commits):
         assert cursor.execute("SELECT count(*) FROM t").fetchall() == [(1,)]
         c.rollback()
         assert cursor.execute("SELECT count(*) FROM t").fetchall() == [(0,)]
+
+
+@pytest.mark.parametrize("autocommit", [False, True])
+@pytest.mark.parametrize("if_exists", ["replace", "delete_rows"])
+@pytest.mark.parametrize("bad", [["x", 1], ["a\0"]], ids=["client", "server"])
+def test_a_failed_to_sql_keeps_the_table(connection, autocommit, if_exists, bad):
+    connection.autocommit = autocommit
+
+    def write(name, values, if_exists):
+        pd.DataFrame({"a": values}).to_sql(
+            name, connection, index=False, if_exists=if_exists
+        )
+
+    write("kept", ["old"], "fail")
+    with pytest.raises((pa.ArrowException, pd.errors.DatabaseError)):
+        write("kept", bad, if_exists)
+    write("kept", ["more"], "append")
+    assert connection.execute("TABLE kept ORDER BY a").fetchall() == [
+        ("more",),
+        ("old",),
+    ]
+    write("kept", ["new"], if_exists)
+    connection.rollback()
+    assert connection.execute("TABLE kept").fetchall() == [("new",)]
+
+
+@pytest.mark.parametrize("if_exists", ["replace", "append"])
+def test_to_sql_beside_a_table_of_another_schema(
+    address, connection, schema, if_exists
+):
+    frame = pd.DataFrame({"a": [1]})
+    frame.to_sql(schema, connection)
+    with skein.connect(address, autocommit=True) as other:
+        frame.to_sql(schema, other, index=False, if_exists=if_exists)
+        assert other.execute(f"TABLE public.{schema}").fetchall() == [(1,)]
+        other.execute(f"DROP TABLE public.{schema}").close()
+
+
+def test_parameters_that_arrow_cannot_infer(connection):
+    key = uuid.uuid4()
+    sql = "SELECT ? - 1 = 9223372036854775807, ?::uuid = ANY(?)"
+    assert connection.execute(sql, (2**63, key, [key])).fetchall() == [(True, True)]
+
+
+def test_settings_outlast_a_restart(tmp_path):
+    (address,) = servers.free_addresses(1)
+    command = ["dev", "--data", str(tmp_path), "--flight", address]
+    with ExitStack() as stack:
+        with servers.running(command):
+            unused, listing, committed, writing, by_sql = (
+                stack.enter_context(
+                    skein.connect(address, settings={"search_path": "s"})
+                )
+                for _ in range(5)
+            )
+            with skein.connect(address) as c, c.cursor() as cursor:
+                cursor.executescript("CREATE SCHEMA s; CREATE TABLE s.t (a int)")
+            committed.execute("INSERT INTO t VALUES (1)").close()
+            committed.commit()
+            writing.execute("INSERT INTO t VALUES (2)").close()
+            by_sql.autocommit = True
+            by_sql.execute("BEGIN; INSERT INTO t VALUES (3)").close()
+        with servers.running(command):
+            for c in unused, listing, committed, writing, by_sql:
+                call = (
+                    c.adbc_get_objects
+                    if c is listing
+                    else partial(c.execute, "SELECT 1")
+                )
+                deadline, sqlstate = time.monotonic() + 60, "08006"
+                while sqlstate == "08006" and time.monotonic() < deadline:
+                    with pytest.raises(skein.OperationalError) as failure:
+                        call()
+                    sqlstate = failure.value.sqlstate
+                assert sqlstate == "57P05"
+                if c is writing:
+                    with pytest.raises(skein.OperationalError, match="25P02"):
+                        c.commit()
+                if c is by_sql:
+                    with pytest.raises(skein.OperationalError, match="25P02"):
+                        c.execute("INSERT INTO s.t VALUES (4)")
+                    c.execute("ROLLBACK").close()
+                assert c.execute("TABLE t").fetchall() == [(1,)]
+                c.close()

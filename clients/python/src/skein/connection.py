@@ -2,10 +2,12 @@
 
 import os
 from collections.abc import Mapping, Sequence
+from itertools import starmap
 from pathlib import Path
 from typing import Any
 
 import adbc_driver_flightsql
+import pyarrow as pa
 from adbc_driver_flightsql import DatabaseOptions
 from adbc_driver_manager import (
     AdbcConnection,
@@ -17,6 +19,7 @@ from adbc_driver_manager import (
 
 from .cursor import Cursor
 from .errors import CONNECTION_FAILURE, error, translated
+from .to_sql import Clearing
 from .transaction import Transaction
 
 # The cursor widens offsets, which costs less than converting and sending them.
@@ -33,15 +36,41 @@ class Connection(dbapi.Connection):
     __module__ = "adbc_driver_skein"
 
     def __init__(
-        self, db: AdbcDatabase, conn: AdbcConnection, ddl_commits: bool
+        self,
+        db: AdbcDatabase,
+        conn: AdbcConnection,
+        settings: Mapping[str, str],
+        ddl_commits: bool,
     ) -> None:
         super().__init__(db, conn, autocommit=True)
-        self._transaction = Transaction(self._send, ddl_commits)
+        self._settings = {**_SETTINGS, **settings}
+        self._transaction = Transaction(self._send, self._set_up, ddl_commits)
+        self._clearing: Clearing | None = None
 
     def _send(self, sql: str) -> None:
-        with translated(), AdbcStatement(self._conn) as statement:
+        with self._transaction.watched(), AdbcStatement(self._conn) as statement:
             statement.set_sql_query(sql)
             statement.execute_update()
+
+    def _set_up(self) -> None:
+        """Apply the settings, by a query. The driver ignores the session token of an update."""
+        script = "; ".join(starmap(_set_statement, self._settings.items()))
+        with self._transaction.watched(), AdbcStatement(self._conn) as statement:
+            statement.set_sql_query(script)
+            stream, _ = statement.execute_query()
+            pa.RecordBatchReader._import_from_c(stream.address).read_all()
+
+    def adbc_get_objects(self, **filters: Any) -> pa.RecordBatchReader:
+        """List the schemas, tables and columns that pass ADBC's filters."""
+        self._transaction.renew()
+        with self._transaction.watched():
+            return super().adbc_get_objects(**filters)
+
+    def adbc_get_table_schema(self, table_name: str, **filters: Any) -> pa.Schema:
+        """Return the columns of a table."""
+        self._transaction.renew()
+        with self._transaction.watched():
+            return super().adbc_get_table_schema(table_name, **filters)
 
     @property
     def autocommit(self) -> bool:
@@ -172,13 +201,12 @@ def _open(
     with translated():
         db = adbc_driver_flightsql.connect(uri, {**options, **bounded})
         try:
-            connection = Connection(db, AdbcConnection(db), ddl_commits)
+            connection = Connection(db, AdbcConnection(db), settings, ddl_commits)
         except BaseException:
             db.close()
             raise
     try:
-        for name, value in {**_SETTINGS, **settings}.items():
-            connection._send(_set_statement(name, value))
+        connection._set_up()
         connection.adbc_connection.set_options(
             **{k: options.get(k, "0") for k in limits}
         )

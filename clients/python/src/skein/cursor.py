@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 import pyarrow as pa
 from adbc_driver_manager import dbapi
 
 from .batches import reader_of
-from .errors import translated
+from .parameters import parameter_batch
+from .to_sql import DELETE, DROP, Clearing, calling_to_sql
 
 if TYPE_CHECKING:
     import pandas
@@ -34,12 +36,15 @@ class Cursor(dbapi.Cursor):
 
     _conn: Connection
 
+    def _watched(self) -> AbstractContextManager[None]:
+        return self._conn._transaction.watched()
+
     def _statement(self, run: Callable[[], T]) -> T:
         """Run a statement. It is prepared anew after an error or a change of its columns."""
 
         def attempt() -> T:
             try:
-                with translated():
+                with self._watched():
                     return run()
             except BaseException:
                 self._last_query = None
@@ -55,18 +60,35 @@ class Cursor(dbapi.Cursor):
 
     def execute(self, operation: bytes | str, parameters: Any = None) -> Cursor:
         """Run a statement. Parameters are written ? or $1."""
+        self._conn._clearing = None
+        clears = isinstance(operation, str) and operation.startswith((DROP, DELETE))
+        if clears and (call := calling_to_sql()):
+            self._conn._clearing = Clearing(call, str(operation))
+            return self
+        if isinstance(parameters, (list, tuple)) and parameters:
+            parameters = parameter_batch([parameters])
         execute = super().execute
         return self._statement(lambda: execute(operation, parameters))
 
     def executemany(self, operation: bytes | str, seq_of_parameters: Any) -> None:
         """Run a statement once for each set of parameters, all or none."""
-        executemany = super().executemany
-        self._statement(lambda: executemany(operation, seq_of_parameters))
+        executemany, sets = super().executemany, seq_of_parameters
+        if (
+            isinstance(sets, (list, tuple))
+            and sets
+            and isinstance(sets[0], (list, tuple))
+            and sets[0]
+        ):
+            batch = parameter_batch(sets)
+            self._statement(lambda: executemany(operation, reader_of(batch)))
+        else:
+            self._statement(lambda: executemany(operation, sets))
 
     def executescript(self, operation: str) -> None:
         """Commit, and then run several statements that each commit by themselves."""
         self._conn.commit()
-        with translated():
+        self._conn._transaction.renew()
+        with self._watched():
             super().executescript(operation)
 
     def adbc_ingest(
@@ -80,7 +102,16 @@ class Cursor(dbapi.Cursor):
         temporary: bool = False,
     ) -> int:
         """Load a frame or a stream of any size, also an empty one, and count its rows."""
-        with self._conn._transaction.ingest(), translated():
+        held, self._conn._clearing = self._conn._clearing, None
+        call = calling_to_sql()
+        clearing = held.statement if held and held.call is call else ""
+        if clearing.startswith(DROP):
+            mode, clearing = "replace", ""
+        elif (
+            call and mode == "append"
+        ):  # pandas may have found the table in another schema.
+            mode = "create_append"
+        with self._conn._transaction.ingest(clearing), self._watched():
             self._rowcount = super().adbc_ingest(
                 table_name,
                 reader_of(data),
@@ -108,27 +139,27 @@ class Cursor(dbapi.Cursor):
     @property
     def description(self) -> list[tuple[Any, ...]] | None:
         """Describe the columns, or return None for a statement that has no rows."""
-        with translated():
+        with self._watched():
             return super().description or None
 
     def fetchone(self) -> tuple[Any, ...] | None:
         """Return the next row, or None."""
-        with translated():
+        with self._watched():
             return super().fetchone()
 
     def fetchmany(self, size: int | None = None) -> list[tuple[Any, ...]]:
         """Return up to size rows."""
-        with translated():
+        with self._watched():
             return super().fetchmany(size)
 
     def fetchall(self) -> list[tuple[Any, ...]]:
         """Return the remaining rows."""
-        with translated():
+        with self._watched():
             return super().fetchall()
 
     def fetch_arrow_table(self) -> pa.Table:
         """Return the rows as an Arrow table."""
-        with translated():
+        with self._watched():
             table = super().fetch_arrow_table()
         for i, field in enumerate(map(_widened, table.schema)):
             if field.type != table[i].type:
@@ -137,14 +168,14 @@ class Cursor(dbapi.Cursor):
 
     def fetch_record_batch(self) -> pa.RecordBatchReader:
         """Return the rows as a stream of Arrow batches."""
-        with translated():
+        with self._watched():
             reader = super().fetch_record_batch()
         schema = pa.schema(map(_widened, reader.schema), reader.schema.metadata)
         return reader if schema == reader.schema else reader.cast(schema)
 
     def fetch_df(self) -> pandas.DataFrame:
         """Return the rows as a pandas frame."""
-        with translated():
+        with self._watched():
             return super().fetch_df()
 
     def fetch_polars(self) -> polars.DataFrame:

@@ -10,32 +10,67 @@ from typing import TypeVar
 
 from adbc_driver_manager import Error
 
-from .errors import error
+from .errors import error, translated
 
 T = TypeVar("T")
 
 _NOT_IN_TRANSACTION = "25001"
+_SESSION_ENDED = "57P05"
 _IN_SCRIPT = re.compile(r"\(statement \d+ of \d+; ")
 
 
 class Transaction:
     """Begins a transaction before the first statement, and ends it on request."""
 
-    def __init__(self, send: Callable[[str], None], ddl_commits: bool) -> None:
+    def __init__(
+        self, send: Callable[[str], None], set_up: Callable[[], None], ddl_commits: bool
+    ) -> None:
         self.autocommit = False
         self.open = False
         self._send = send
+        self._set_up = set_up  # Gives a new session the connection's settings.
         self._ddl_commits = ddl_commits
         self._used = False  # A statement of the open transaction has succeeded.
-        self._failed = False
+        self._failure = (
+            ""  # Why the transaction was rolled back, until rollback() is called.
+        )
+        self._session_ended = False
+
+    @contextmanager
+    def watched(self) -> Iterator[None]:
+        """Surround a call of the server. This translates its errors, and notes a lost session."""
+        try:
+            with translated():
+                yield
+        except Error as failure:
+            if failure.sqlstate == _SESSION_ENDED:
+                if self.open and self._used:
+                    self._failure = "its session has ended"
+                self.open, self._session_ended = False, True
+            raise
+
+    def renew(self) -> None:
+        """Set up the successor of a session that has ended."""
+        if not self._session_ended:
+            return
+        if not self.autocommit:
+            self._send("ROLLBACK")  # It may begin with an aborted transaction.
+        try:
+            self._set_up()
+            self._session_ended = False
+        except Error as refusal:
+            # A transaction that the caller began by SQL stays aborted until the caller ends it.
+            if refusal.sqlstate != "25P02":
+                raise
 
     def _begin(self) -> None:
-        if self._failed:
+        if self._failure:
             raise error(
                 "25P02",
-                "the transaction was rolled back after a failed ingest "
+                f"the transaction was rolled back, because {self._failure} "
                 "(SQLSTATE 25P02). Hint: Call rollback(), and run it again.",
             )
+        self.renew()
         if not self.open and not self.autocommit:
             self._send("BEGIN")
             self.open, self._used = True, False
@@ -63,31 +98,38 @@ class Transaction:
         return result
 
     @contextmanager
-    def ingest(self) -> Iterator[None]:
-        """Surround an ingest. Its failure rolls the transaction back.
+    def ingest(self, first: str) -> Iterator[None]:
+        """Surround an ingest and a statement before it, or "". A failure undoes both.
 
-        pandas drops a table before it loads the replacement, and does not roll back.
-        The next commit would lose the table.
+        It rolls the whole transaction back, because a caller may have dropped the old table.
         """
         self._begin()
+        own = bool(first) and not self.open
+        if own:
+            self._send("BEGIN")
+            self.open, self._used = True, False
         try:
+            if first:
+                self._send(first)
             yield
         except BaseException:
             if self.open:
                 lost = self._used
                 with suppress(Error):  # The ingest's error says more.
                     self.rollback()
-                self._failed = lost
+                self._failure = "an ingest has failed" if lost else ""
             raise
         self._used = True
+        if own:
+            self.commit()
 
     def commit(self) -> None:
         """Commit. The transaction is over even if that fails."""
-        if self._failed:
+        if self._failure:
             try:
                 self._begin()
             finally:
-                self._failed = False
+                self._failure = ""
         if self.open:
             try:
                 self._send("COMMIT")
@@ -99,14 +141,10 @@ class Transaction:
 
     def rollback(self) -> None:
         """Undo the transaction."""
-        self._failed = False
-        if not self.open:
-            return
         try:
-            self._send("ROLLBACK")
+            if self.open or self._session_ended:
+                self._send("ROLLBACK")
         except Error as lost:
-            if lost.sqlstate != "57P05":
+            if lost.sqlstate != _SESSION_ENDED:
                 raise
-            # The session has ended. Its successor begins with an aborted transaction.
-            self._send("ROLLBACK")
-        self.open = False
+        self.open, self._failure = False, ""

@@ -4,10 +4,9 @@ from collections.abc import Iterator, Sequence
 from itertools import chain, islice
 from typing import Any
 
-from ..batches import reader_of
 from ..cursor import Cursor
 from ..errors import error, translated
-from .values import Row, parameter_batch, rows_of
+from .values import Row, rows_of
 
 # The server takes this many parameter sets in one execution.
 _MAX_SETS = 100_000
@@ -31,7 +30,7 @@ class RowCursor:
                 "42P02", "parameters are a sequence, for ? or $1 (SQLSTATE 42P02)"
             )
         cursor = self._cursor
-        cursor.execute(statement, parameter_batch([parameters]) if parameters else None)
+        cursor.execute(statement, parameters or None)
         self.description, self.rowcount = cursor.description, cursor.rowcount
         if self.streams:
             batches = cursor.fetch_record_batch()
@@ -46,8 +45,7 @@ class RowCursor:
                 self.rowcount += self._cursor.execute(statement).rowcount
             return
         for start in range(0, len(sets), _MAX_SETS):
-            batch = parameter_batch(sets[start : start + _MAX_SETS])
-            self._cursor.executemany(statement, reader_of(batch))
+            self._cursor.executemany(statement, sets[start : start + _MAX_SETS])
             self.rowcount += self._cursor.rowcount
 
     def fetchone(self) -> Row | None:

@@ -21,7 +21,7 @@ from .reflection import ReflectingDialect
 from .types import COLSPECS, SkeinTypeCompiler
 from .url import connect_arguments
 
-# The server's successor of an ended session lacks the connection's settings.
+# The successor of an ended session lacks what the pool's connect events have set.
 _SESSION_ENDED = "57P05"
 _TABLE_ARGUMENTS: Any = [(Table, dict.fromkeys(["partition_by", *TABLE_OPTIONS]))]
 
