@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"skein/sqlstate"
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/gateway/internal/retry"
+	"skein/sqlstate"
 )
 
 const (
