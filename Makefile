@@ -77,12 +77,13 @@ test-compose: image-root ## Load, kill and recreate the compose cluster: with Do
 	E2E_BINARY=unused $(GO) test ./e2e -run '^TestComposeCluster$$' -count=1 -v -args -compose.image $(CURDIR)/dist/image
 
 # The end-to-end tests are one package, so they print a line per test to show progress.
+# They wait half of the time, so one more runs than there are cores.
 .PHONY: test
 test: ## Run the quick tests; RACE=1 adds test-race
 	@echo "Unit tests. The first run compiles for some minutes."
 	@set -o pipefail; $(GO) test -short $$($(GO) list ./... | grep -vx skein/e2e) | grep --line-buffered -v 'no test files'
 	@echo "End-to-end tests."
-	@set -o pipefail; $(GO) test -short -v ./e2e | grep --line-buffered -Ev '^=== |^ +--- PASS|: long test: '
+	@set -o pipefail; $(GO) test -short -v -parallel $$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./e2e | grep --line-buffered -Ev '^=== |^ +--- PASS|: long test: '
 	$(if $(RACE),$(MAKE) test-race)
 
 .PHONY: test-long

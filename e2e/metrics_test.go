@@ -80,6 +80,9 @@ func TestMetricsOfReplicationAndStorage(t *testing.T) {
 	await(worker, "skein_raft_elections_total > 2", `skein_raft_replicas{state="leader"} > 0`, "skein_raft_commit_duration_seconds_count > 0",
 		`skein_store_cache_requests_total{result="miss"} > 0`, "skein_store_cache_bytes > 0")
 
+	succeeds(t, "1 table", "backup", t.TempDir(), "--addr", f.flights[0])
+	await(gateway, "skein_cluster_last_backup_age_seconds < 600")
+
 	f.workers[2].kill()
 	await(gateway, `skein_cluster_workers{state="unreachable"} = 1`, "skein_cluster_under_replicated_tablets = 3", "skein_cluster_leaderless_tablets = 0")
 	f.workers[1].kill()
