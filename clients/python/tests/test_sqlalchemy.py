@@ -384,6 +384,36 @@ def test_pandas_replaces_atomically_in_a_transaction(engine):
     assert pandas.read_sql("t", engine).n.tolist() == [1]
 
 
+def index_names(engine):
+    return [index["name"] for index in sa.inspect(engine).get_indexes("t")]
+
+
+@pytest.mark.parametrize("if_exists", ["replace", "append"])
+@pytest.mark.parametrize("bad", [2**40, object()], ids=["server", "client"])
+@pytest.mark.parametrize("by_engine", [True, False])
+def test_a_failed_to_sql_changes_nothing(engine, c, by_engine, if_exists, bad):
+    to = engine if by_engine else c
+    pandas.DataFrame({"n": [1]}).to_sql("t", to, dtype=Integer)
+    frame = pandas.DataFrame({"n": [2, bad]})
+    with pytest.raises(Exception, match="out of range|parameter"):
+        frame.to_sql("t", to, if_exists=if_exists, dtype=Integer, chunksize=1)
+    assert pandas.read_sql("t", engine).n.tolist() == [1]
+    assert index_names(engine) == ["ix_t_index"]
+
+    # The connection's later transactions are the caller's own.
+    Table("t", sa.MetaData(), Column("n", Integer, index=True)).indexes.pop().create(c)
+    assert index_names(engine) == ["ix_t_index", "ix_t_n"]
+
+
+def test_to_sql_commits_in_an_except_block(engine):
+    try:
+        raise KeyError
+    except KeyError:
+        pandas.DataFrame({"n": [1]}).rename_axis("a 'b'; %").to_sql("t", engine)
+    assert pandas.read_sql("t", engine).n.tolist() == [1]
+    assert index_names(engine) == ["ix_t_a 'b'; %"]
+
+
 def test_pandas_with_more_rows_than_one_execution_takes(engine):
     frame = pandas.DataFrame({"n": range(110_000), "text": "x" * 200})
     assert frame.to_sql("t", engine, index=False) == len(frame)

@@ -9,8 +9,8 @@ from types import FrameType
 from typing import NamedTuple
 
 DROP, DELETE = "DROP TABLE ", "DELETE FROM "
-# pandas calls the cursor through at most this many functions.
-_MAX_DEPTH = 6
+# pandas calls this package through at most this many functions.
+_MAX_DEPTH = 8
 
 
 class Clearing(NamedTuple):
@@ -20,15 +20,20 @@ class Clearing(NamedTuple):
     statement: str
 
 
-def calling_to_sql() -> FrameType | None:
-    """Return the call of pandas' to_sql for ADBC that has led here, if there is one."""
+def pandas_call(owner: str, method: str) -> FrameType | None:
+    """Return the call of a method in pandas.io.sql that has led here, if there is one."""
     frame: FrameType | None = sys._getframe(1)
     for _ in range(_MAX_DEPTH):
         if frame is None:
             break
-        if frame.f_code.co_name == "to_sql":
-            owner = type(frame.f_locals.get("self"))
-            if (owner.__module__, owner.__name__) == ("pandas.io.sql", "ADBCDatabase"):
+        if frame.f_code.co_name == method:
+            found = type(frame.f_locals.get("self"))
+            if (found.__module__, found.__name__) == ("pandas.io.sql", owner):
                 return frame
         frame = frame.f_back
     return None
+
+
+def calling_to_sql() -> FrameType | None:
+    """Return the call of pandas' to_sql for ADBC that has led here, if there is one."""
+    return pandas_call("ADBCDatabase", "to_sql")

@@ -18,6 +18,7 @@ from .compiler import (
 )
 from .cursor import RowCursor
 from .reflection import ReflectingDialect
+from .to_sql import ToSQLDialect
 from .types import COLSPECS, SkeinTypeCompiler
 from .url import connect_arguments
 
@@ -34,7 +35,7 @@ class SkeinExecutionContext(PGExecutionContext):
         return RowCursor(self._dbapi_connection, streams=True)
 
 
-class SkeinDialect(ReflectingDialect):
+class SkeinDialect(ToSQLDialect, ReflectingDialect):
     """Skein through its DB-API module."""
 
     name = "skein"
