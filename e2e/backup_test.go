@@ -130,6 +130,7 @@ func TestBackupRestoresEverything(t *testing.T) {
 	expectRows(t, target, `SELECT id, n, twice FROM "Sales/x"."Or""ders" WHERE code IS NULL`, "30,21,2")
 	failsWith(t, "already has public.kinds", "restore", folder, "--addr", to.flight)
 	failsWith(t, "is used by public.mine", "restore", folder, "--addr", to.flight, "--replace")
+	failsWith(t, `It has "Sales/x"."Or""ders".`, "restore", folder, "--addr", to.flight, "--table", `"or""ders"`)
 	failsWith(t, "no table or view public.item", "restore", folder, "--addr", to.flight, "--table", "item")
 	expectRows(t, target, "SELECT count(*) FROM items", "0")
 	succeeds(t, "is left out", "restore", folder, "--addr", to.flight, "--table", "items", "--table", "v", "--into", "beside")
@@ -139,6 +140,7 @@ func TestBackupRestoresEverything(t *testing.T) {
 	succeeds(t, "5 tables", "restore", folder, "--addr", to.flight, "--replace")
 	expectContents(t, target, want)
 	mustExec(t, target, "DROP TABLE items CASCADE")
+	failsWith(t, "nothing was restored, because view public.v reads public.items", "restore", folder, "--addr", to.flight, "--table", "v")
 	succeeds(t, "1 table", "restore", folder, "--addr", to.flight, "--table", "a", "--table", "m", "--table", "v", "--table", "items")
 	expectContents(t, target, want)
 	failsWith(t, "another cluster", "backup", folder, "--addr", to.flight)
@@ -281,6 +283,16 @@ func TestRestoreGrantsNothingNew(t *testing.T) {
 	expectRows(t, g.ann, "SELECT count(*) FROM s.t", "50")
 }
 
+func TestRestoreRefusesTablesOfOneName(t *testing.T) {
+	t.Parallel()
+	s, folder := startDev(t, ":memory:"), t.TempDir()
+	c := dial(t, s.flight)
+	mustExec(t, c, "CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TABLE t (a int)")
+	succeeds(t, "2 tables", "backup", folder, "--addr", s.flight)
+	failsWith(t, "s.t and public.t would get the same name", "restore", folder, "--addr", s.flight, "--table", "s.t", "--table", "t", "--into", "both")
+	expectRows(t, c, "SHOW SCHEMAS", "public", "s")
+}
+
 func useS3(t *testing.T) *s3test.Server {
 	s3 := s3test.Start(t)
 	for _, variable := range s3.Env() {
@@ -331,6 +343,51 @@ func TestInterruptedBackupsResume(t *testing.T) {
 	succeeds(t, "100 rows", "restore", place, "--addr", s.flight, "--replace")
 	expectRows(t, c, "SELECT count(*), sum(i) FROM t", "100,5050")
 	expectRows(t, c, "SHOW SCHEMAS", "public")
+}
+
+func TestASecondRestoreKeepsTheGrantsOfNewRoles(t *testing.T) {
+	s3, from, to, place := useS3(t), startDev(t, ":memory:"), startDev(t, ":memory:"), "s3://"+s3test.Bucket+"/roles"
+	mustExec(t, dial(t, from.flight), `CREATE ROLE readers; CREATE ROLE new IN ROLE readers; CREATE ROLE old IN ROLE readers;
+		ALTER DEFAULT PRIVILEGES FOR ROLE new GRANT SELECT ON TABLES TO readers; ALTER DEFAULT PRIVILEGES FOR ROLE old GRANT SELECT ON TABLES TO readers;
+		CREATE TABLE t AS SELECT 1 AS a`)
+	succeeds(t, "1 row", "backup", place, "--addr", from.flight)
+	c := dial(t, to.flight)
+	mustExec(t, c, "CREATE ROLE old; CREATE TABLE other (a int)")
+	var downloads atomic.Int64
+	s3.Inject(func(r *http.Request) s3test.Fault {
+		if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".arrow") && downloads.Add(1) > 1 { // The first is the check.
+			return s3test.Fault{Status: http.StatusForbidden}
+		}
+		return s3test.Fault{}
+	})
+	failsWith(t, "no table was restored", "restore", place, "--addr", to.flight)
+	s3.Inject(nil)
+	_, notes, code := command(t, "", "restore", place, "--addr", to.flight)
+	if code != 0 || !strings.Contains(notes, `GRANT "readers" TO "old"`) || !strings.Contains(notes, `FOR ROLE "old" GRANT`) || strings.Contains(notes, `"new"`) {
+		t.Errorf("the second restore exits with %d:\n%s", code, notes)
+	}
+	expectRows(t, c, "SELECT pg_has_role('new', 'readers', 'member'), pg_has_role('old', 'readers', 'member'), count(*) FROM skein.default_privileges", "true,false,1")
+}
+
+func TestBackupWhileTablesAreReplaced(t *testing.T) {
+	s3, s := useS3(t), startDev(t, ":memory:")
+	c := dial(t, s.flight)
+	mustExec(t, c, "CREATE TABLE a AS SELECT 1 AS n; CREATE TABLE b AS SELECT 2 AS n; CREATE TABLE hot AS SELECT 3 AS n")
+	// Each upload replaces a table. Without --retry, the backup takes no second snapshot.
+	replacing := func(table string) []string {
+		s3.Inject(func(r *http.Request) s3test.Fault {
+			if uploadsRows(r) {
+				if _, err := c.Exec(t.Context(), "CREATE OR REPLACE TABLE "+table+" AS SELECT 4 AS n"); err != nil {
+					t.Error(err)
+				}
+			}
+			return s3test.Fault{}
+		})
+		return []string{"backup", "s3://" + s3test.Bucket + "/" + table, "--addr", s.flight, "--retry", "0s"}
+	}
+	succeeds(t, "3 rows", replacing("hot")...)
+	failsWith(t, "table public.a was dropped or replaced", replacing("a")...)
+	failsWith(t, "the --s3-... flags", "backup", "s3://no-such-bucket/x", "--addr", s.flight)
 }
 
 // Each fault happens while the backup uploads a file, and transfers commit before it goes on.

@@ -101,7 +101,7 @@ func (r *restore) addSchemas(s *script) {
 		}
 		if (!exists || r.adopts) && r.source.HasSchema(name) {
 			s.comment(r.source.Comments[name], "SCHEMA %s", ident(name))
-			r.addACL(s, privilege.Schema, ident(name), catalog.QuoteIdent(name), r.target.SchemaACL(name), r.source.SchemaACL(name))
+			r.addACL(s, privilege.Schema, ident(name), "schema "+catalog.QuoteIdent(name), r.target.SchemaACL(name), r.source.SchemaACL(name))
 		}
 	}
 }
@@ -113,7 +113,7 @@ func (r *restore) addACL(s *script, kind privilege.Kind, name, shown string, exi
 	if r.hasRole(owner) {
 		s.add("ALTER %s OWNER TO %s", object, roleIdent(owner))
 	} else {
-		r.note("%s %s belongs to the restoring user, because the cluster has no role %q", kind, shown, owner)
+		r.note("%s belongs to the restoring user, because the cluster has no role %q", shown, owner)
 	}
 	for _, g := range existing.Entries(kind) {
 		if g.Grantee != existing.OwnerName() {
@@ -149,7 +149,7 @@ func (r *restore) addACL(s *script, kind privilege.Kind, name, shown string, exi
 		})
 	}
 	for _, g := range pending {
-		r.note("the grant of %s on %s %s to %q is left out, because a role is missing", g.Privileges, kind, shown, g.Grantee)
+		r.note("the grant of %s on %s to %q is left out, because a role is missing", g.Privileges, shown, g.Grantee)
 	}
 	if lacks := kind.All() &^ own; lacks != 0 && r.hasRole(owner) {
 		s.add("REVOKE %s ON %s FROM %s", lacks, object, roleIdent(owner))
@@ -165,28 +165,38 @@ func addGrant(s *script, prefix, object string, g privilege.Grant, suffix string
 	}
 }
 
-// clusterWide restores memberships, default privileges, the database's grants and the settings.
-// Unless the target adopts the backup, only those of new roles are restored.
-func (r *restore) clusterWide() (scripts []script) {
-	from, to := r.source.Policy.OrInitial(), r.target.Policy.OrInitial()
-	isOpen := func(c *consensus.MetaSnapshot) bool { return c.AccessOf(privilege.Nobody).Is(privilege.AllAccess) }
-	if !r.adopts && isOpen(r.target) && !isOpen(r.source) {
-		r.note("every user can read and change the restored tables until you run REVOKE pg_all_access FROM PUBLIC")
-	}
+// isOpen reports whether every user of a cluster has pg_all_access.
+func isOpen(c *consensus.MetaSnapshot) bool {
+	return c.AccessOf(privilege.Nobody).Is(privilege.AllAccess)
+}
+
+// addRoleGrants restores the memberships and default privileges of a whole restore. Unless the
+// target adopts the backup, the roles that it had before keep theirs.
+func (r *restore) addRoleGrants(s *script) {
 	if len(r.Tables) > 0 {
-		return nil
+		return
 	}
+	from, to := r.source.Policy.OrInitial(), r.target.Policy.OrInitial()
 	applies := func(role string) bool {
 		_, restored := r.source.User(role)
 		_, existed := r.target.User(role)
 		return r.adopts || restored && !existed
 	}
-	var s script
+	leaveOut := func(statements script) {
+		for _, statement := range statements {
+			r.note("this is left out, because it changes an existing role: %s", statement)
+		}
+	}
 	for _, m := range from.Members {
-		if m.Member == privilege.Public && m.Role == privilege.AllAccess && !isOpen(r.target) {
+		var grant script
+		grant.add("GRANT %s TO %s%s", ident(m.Role), roleIdent(m.Member), map[bool]string{true: " WITH ADMIN OPTION"}[m.Admin])
+		switch {
+		case m.Member == privilege.Public && m.Role == privilege.AllAccess && !isOpen(r.target):
 			r.note("PUBLIC had pg_all_access in the backup, and does not get it back")
-		} else if applies(m.Member) {
-			s.add("GRANT %s TO %s%s", ident(m.Role), roleIdent(m.Member), map[bool]string{true: " WITH ADMIN OPTION"}[m.Admin])
+		case applies(m.Member):
+			*s = append(*s, grant...)
+		case !slices.Contains(to.Members, m):
+			leaveOut(grant)
 		}
 	}
 	for _, d := range from.Defaults {
@@ -194,12 +204,29 @@ func (r *restore) clusterWide() (scripts []script) {
 		if d.Schema != "" {
 			prefix += "IN SCHEMA " + ident(d.Schema) + " "
 		}
+		var grants script
+		addGrant(&grants, prefix, string(d.Kind)+"s", d.Grant, "")
 		if applies(d.Grantor) {
-			addGrant(&s, prefix, string(d.Kind)+"s", d.Grant, "")
+			*s = append(*s, grants...)
+		} else if !slices.Contains(to.Defaults, d) {
+			leaveOut(grants)
 		}
 	}
+}
+
+// clusterWide restores what belongs to the whole cluster, if the target adopts the backup.
+func (r *restore) clusterWide() (scripts []script) {
+	from, to := r.source.Policy.OrInitial(), r.target.Policy.OrInitial()
+	if !r.adopts && isOpen(r.target) && !isOpen(r.source) {
+		r.note("every user can read and change the restored tables until you run REVOKE pg_all_access FROM PUBLIC")
+	}
+	if len(r.Tables) > 0 {
+		return nil
+	}
+	var s script
 	if r.adopts {
-		r.addACL(&s, privilege.Database, "skein", "skein", to.Database, from.Database)
+		r.addRoleGrants(&s)
+		r.addACL(&s, privilege.Database, "skein", "database skein", to.Database, from.Database)
 		s.comment(r.source.Comments[""], "DATABASE skein")
 	} else {
 		r.note("the cluster has other tables, so it keeps its settings and the grants on its database and schemas")
@@ -219,7 +246,7 @@ func (r *restore) clusterWide() (scripts []script) {
 
 // addClosing ends open access before any row arrives, if the backup's cluster had ended it.
 func (r *restore) addClosing(s *script) {
-	if r.adopts && !r.source.AccessOf(privilege.Nobody).Is(privilege.AllAccess) {
+	if r.adopts && !isOpen(r.source) {
 		s.add("REVOKE %s FROM PUBLIC", privilege.AllAccess)
 	}
 }

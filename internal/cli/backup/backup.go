@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -176,7 +177,9 @@ func (b *backup) copySnapshot(ctx context.Context) (*manifest, error) {
 		return nil, sqlstate.New(sqlstate.ObjectInUse, "%s has backups of another cluster", b.to.root).WithHint("Give each cluster a folder of its own.")
 	}
 	withoutStaging(m.Catalog)
-	for _, t := range m.Catalog.Tables {
+	// A table that is often replaced is among the newest, and must be copied before its next replacement.
+	newestFirst := slices.SortedFunc(slices.Values(m.Catalog.Tables), func(a, b *catalog.Table) int { return cmp.Compare(b.ID, a.ID) })
+	for _, t := range newestFirst {
 		if t.View != nil {
 			continue
 		}
@@ -185,6 +188,10 @@ func (b *backup) copySnapshot(ctx context.Context) (*manifest, error) {
 			r.Files, err = b.copyTable(ctx, c, t)
 			return err
 		})
+		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+			return nil, sqlstate.New(sqlstate.UndefinedTable, "table %s was dropped or replaced before it was copied", t.QualifiedName()).
+				WithHint("If this repeats, pause what replaces the table, or let it use TRUNCATE and INSERT.")
+		}
 		if err != nil {
 			return nil, fmt.Errorf("backing up table %s: %w", t.QualifiedName(), err)
 		}

@@ -207,13 +207,13 @@ func (r *restore) addRelationProperties(s *script, t *catalog.Table, name string
 	for _, c := range t.Columns {
 		s.comment(c.Comment, "COLUMN %s.%s", name, ident(c.Name))
 	}
-	r.addACL(s, privilege.Table, name, t.QualifiedName(), nil, t.ACL)
+	r.addACL(s, privilege.Table, name, string(t.Kind())+" "+t.QualifiedName(), nil, t.ACL)
 }
 
 func (r *restore) addSequenceProperties(s *script, q *consensus.SequenceState, name string, existing *privilege.ACL) {
 	s.add("SELECT setval(%s, %s, %t)", literal(name), literal(fmt.Sprint(q.Last)), q.Called)
 	s.comment(q.Comment, "SEQUENCE %s", name)
-	r.addACL(s, privilege.Sequence, name, q.QualifiedName(), existing, q.ACL)
+	r.addACL(s, privilege.Sequence, name, "sequence "+q.QualifiedName(), existing, q.ACL)
 }
 
 // placeSequence moves a staged sequence that no table has taken along, or overwrites an existing one.

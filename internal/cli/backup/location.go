@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"hash"
 	"io"
@@ -64,6 +65,10 @@ func openLocation(ctx context.Context, o Options, create bool) (l *location, err
 	}
 	if err := l.list(ctx); err != nil {
 		l.store.Close()
+		// The store's own hints name the settings of a server.
+		if failure := (*sqlstate.Error)(nil); strings.HasPrefix(root, "s3://") && errors.As(err, &failure) {
+			return nil, failure.WithHint("Check that the bucket exists, the --s3-... flags, and SKEIN_S3_SECRET_ACCESS_KEY.")
+		}
 		return nil, err
 	}
 	return l, nil

@@ -57,6 +57,9 @@ func Restore(ctx context.Context, o Options) (err error) {
 	if r.old, err = r.replaced(r.target, o); err != nil {
 		return err
 	}
+	if err := r.checkViewSources(r.target); err != nil {
+		return err
+	}
 	if err := r.from.verify(ctx, o, r.files()); err != nil {
 		return err
 	}
@@ -128,6 +131,9 @@ func (r *restore) build(ctx context.Context) error {
 	}
 	r.addClosing(&s)
 	r.addSchemas(&s)
+	if !r.adopts { // After an interruption, the next run could not tell which roles are new.
+		r.addRoleGrants(&s)
+	}
 	for _, schema := range r.schemas() {
 		s.add("DROP SCHEMA IF EXISTS %s CASCADE", r.staging(schema))
 		s.add("CREATE SCHEMA %s", r.staging(schema))

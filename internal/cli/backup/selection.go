@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 
@@ -32,8 +33,11 @@ func selectObjects(source *consensus.MetaSnapshot, o Options) (*selection, error
 		for _, name := range o.Tables {
 			t := relationNamed(source, cmp.Or(name.Schema, catalog.DefaultSchema), name.Name)
 			if t == nil {
-				return nil, sqlstate.New(sqlstate.UndefinedTable, "the backup has no table or view %s.%s", catalog.QuoteIdent(cmp.Or(name.Schema, catalog.DefaultSchema)), catalog.QuoteIdent(name.Name)).
-					WithHint("It has %s.", nameList(slices.Concat(source.Tables, source.Views)))
+				return nil, notInBackup(source, name)
+			}
+			if i := slices.IndexFunc(chosen, func(c *catalog.Table) bool { return c != t && c.Name == t.Name }); i >= 0 && o.Into != "" {
+				return nil, sqlstate.New(sqlstate.DuplicateTable, "nothing was restored, because %s and %s would get the same name", chosen[i].QualifiedName(), t.QualifiedName()).
+					WithHint("Restore them into different schemas.")
 			}
 			chosen = append(chosen, t)
 		}
@@ -64,6 +68,29 @@ func selectObjects(source *consensus.MetaSnapshot, o Options) (*selection, error
 		}
 	}
 	return s, nil
+}
+
+// notInBackup returns the error for an unknown name. Its hint prefers tables with a similar name.
+func notInBackup(source *consensus.MetaSnapshot, name client.Table) error {
+	known := slices.Concat(source.Tables, source.Views)
+	if similar := slices.DeleteFunc(slices.Clone(known), func(t *catalog.Table) bool { return !strings.EqualFold(t.Name, name.Name) }); len(similar) > 0 {
+		known = similar
+	}
+	return sqlstate.New(sqlstate.UndefinedTable, "the backup has no table or view %s.%s", catalog.QuoteIdent(cmp.Or(name.Schema, catalog.DefaultSchema)), catalog.QuoteIdent(name.Name)).
+		WithHint("It has %s.", nameList(known))
+}
+
+// checkViewSources fails if a view reads a relation that neither the selection nor the target has.
+func (s *selection) checkViewSources(target *consensus.MetaSnapshot) error {
+	for _, v := range s.views {
+		for _, read := range v.View.Sources {
+			if t := s.source.Relation(read.Table); t != nil && s.placed[t.ID] == nil && relationNamed(target, t.Schema, t.Name) == nil {
+				return sqlstate.New(sqlstate.UndefinedTable, "nothing was restored, because %s %s reads %s, which the cluster lacks", v.Kind(), v.QualifiedName(), t.QualifiedName()).
+					WithHint("Name that with --table too.")
+			}
+		}
+	}
+	return nil
 }
 
 func usesSequence(t *catalog.Table, q *consensus.SequenceState) bool {
