@@ -286,6 +286,46 @@ def test_parameters_that_arrow_cannot_infer(connection):
     assert connection.execute(sql, (2**63, key, [key])).fetchall() == [(True, True)]
 
 
+@pytest.mark.parametrize("zone", [None, "Asia/Tokyo"])
+def test_timestamp_parameters_keep_nanoseconds(connection, zone):
+    moment = pd.Timestamp("2020-01-01 00:00:00.123456789", tz=zone)
+    pd.DataFrame({"t": [moment]}).to_sql("moments", connection, index=False)
+    connection.cursor().executemany(
+        "INSERT INTO moments VALUES (?)", [(moment,), (pd.NaT,), (moment.floor("s"),)]
+    )
+    connection.execute("INSERT INTO moments VALUES (?)", (pd.NA,)).close()
+    sql = "SELECT count(*), count(t), count(*) FILTER (WHERE t = ?) FROM moments"
+    assert connection.execute(sql, (moment,)).fetchall() == [(5, 3, 2)]
+
+
+@pytest.mark.parametrize(
+    ("kind", "values"), [("bigint", [2**53 + 1, 2.0]), ("text", [True, "a", 2.0, 2.5])]
+)
+def test_mixed_parameter_sets_store_what_single_ones_do(connection, kind, values):
+    cursor = connection.execute(f"CREATE TABLE mixed (v {kind}, many boolean)")
+    cursor.executemany("INSERT INTO mixed VALUES (?, true)", [(v,) for v in values])
+    for value in values:
+        cursor.execute("INSERT INTO mixed VALUES (?, false)", (value,))
+    sql = "SELECT v FROM mixed WHERE many = ? ORDER BY v"
+    many, single = (cursor.execute(sql, (m,)).fetchall() for m in (True, False))
+    assert len(many) == len(values)
+    assert many == single
+
+
+def test_a_failed_commit_does_not_succeed_when_repeated(address, connection, schema):
+    with skein.connect(address, settings={"search_path": schema}) as other:
+        for c in connection, other:
+            c.execute("CREATE TABLE taken (a int)").close()
+        other.commit()
+    with pytest.raises(skein.ProgrammingError, match="42P07"):
+        connection.commit()
+    with pytest.raises(skein.OperationalError, match="25P02"):
+        connection.commit()
+    connection.cursor().executescript("INSERT INTO taken VALUES (1)")
+    connection.commit()
+    assert connection.execute("TABLE taken").fetchall() == [(1,)]
+
+
 def test_settings_outlast_a_restart(tmp_path):
     (address,) = servers.free_addresses(1)
     command = ["dev", "--data", str(tmp_path), "--flight", address]
@@ -318,8 +358,9 @@ def test_settings_outlast_a_restart(tmp_path):
                     sqlstate = failure.value.sqlstate
                 assert sqlstate == "57P05"
                 if c is writing:
-                    with pytest.raises(skein.OperationalError, match="25P02"):
-                        c.commit()
+                    for _ in range(2):
+                        with pytest.raises(skein.OperationalError, match="25P02"):
+                            c.commit()
                 if c is by_sql:
                     with pytest.raises(skein.OperationalError, match="25P02"):
                         c.execute("INSERT INTO s.t VALUES (4)")

@@ -384,6 +384,17 @@ def test_pandas_replaces_atomically_in_a_transaction(engine):
     assert pandas.read_sql("t", engine).n.tolist() == [1]
 
 
+def test_an_empty_transaction_after_a_failed_commit(engine, c):
+    c.exec_driver_sql("CREATE TABLE taken (a int)")
+    with engine.begin() as other:
+        other.exec_driver_sql("CREATE TABLE taken (b int)")
+    with pytest.raises(sa.exc.ProgrammingError, match="42P07"):
+        c.commit()
+    c.rollback()
+    c.begin().commit()
+    assert list(c.exec_driver_sql("TABLE taken").keys()) == ["b"]
+
+
 def index_names(engine):
     return [index["name"] for index in sa.inspect(engine).get_indexes("t")]
 

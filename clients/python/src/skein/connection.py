@@ -161,9 +161,12 @@ def connect(
         else:
             connection.autocommit = autocommit
             return connection
+    reasons = "; ".join(failures)
+    if "error reading server preface" in reasons:
+        reasons += ". Hint: If the gateway uses TLS, pass tls=True or tls_ca."
     raise error(
         CONNECTION_FAILURE,
-        f"no gateway answers (SQLSTATE {CONNECTION_FAILURE}). " + "; ".join(failures),
+        f"no gateway answers (SQLSTATE {CONNECTION_FAILURE}). {reasons}",
     )
 
 

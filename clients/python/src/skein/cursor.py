@@ -86,8 +86,7 @@ class Cursor(dbapi.Cursor):
 
     def executescript(self, operation: str) -> None:
         """Commit, and then run several statements that each commit by themselves."""
-        self._conn.commit()
-        self._conn._transaction.renew()
+        self._conn._transaction.before_script()
         with self._watched():
             super().executescript(operation)
 

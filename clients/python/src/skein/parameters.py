@@ -14,6 +14,7 @@ from .errors import error
 
 # Arrow would convert other mixtures to the first value's type, and lose data.
 _SAFE_MIXTURES = ({int, float}, {int, Decimal})
+_PANDAS_NULLS = ("NaTType", "NAType")
 
 
 def parameter_batch(sets: Sequence[Sequence[Any]]) -> pa.RecordBatch:
@@ -28,6 +29,9 @@ def _column(values: Sequence[Any]) -> pa.Array:
     Values that share no Arrow type are sent as text, which takes its type from the statement.
     """
     kinds = set(map(type, values)) - {type(None)}
+    if missing := {kind for kind in kinds if kind.__name__ in _PANDAS_NULLS}:
+        values = [None if type(value) in missing else value for value in values]
+        kinds -= missing
     if any(issubclass(kind, (list, tuple, timedelta, UUID)) for kind in kinds):
         values = [map_leaves(value, _for_arrow) for value in values]
     if kinds == {int} and any(v is not None and v.bit_length() > 63 for v in values):
@@ -42,6 +46,11 @@ def _column(values: Sequence[Any]) -> pa.Array:
     if uniform:
         with suppress(pa.ArrowException, OverflowError, TypeError):
             column = pa.array(values)
+            # Arrow infers microseconds even for a timestamp of pandas.
+            if pa.types.is_timestamp(column.type) and any(
+                getattr(value, "nanosecond", 0) for value in values
+            ):
+                column = pa.array(values, pa.timestamp("ns", column.type.tz))
             if not pa.types.is_decimal256(column.type):
                 return column
     if all(issubclass(kind, (bytes, bytearray, memoryview)) for kind in kinds):
@@ -73,6 +82,10 @@ def _as_text(value: Any) -> str:
         return "\\x" + value.hex()
     if hasattr(value, "isoformat"):
         return str(value.isoformat())
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    if isinstance(value, float) and value.is_integer() and abs(value) < 1e15:
+        return f"{value:.0f}"  # An integer column would refuse "2.0".
     if isinstance(value, Number):
         return str(value)
     raise error(

@@ -35,6 +35,7 @@ class Transaction:
             ""  # Why the transaction was rolled back, until rollback() is called.
         )
         self._session_ended = False
+        self._commit_failed = False  # Nothing has run since a commit failed.
 
     @contextmanager
     def watched(self) -> Iterator[None]:
@@ -70,6 +71,7 @@ class Transaction:
                 f"the transaction was rolled back, because {self._failure} "
                 "(SQLSTATE 25P02). Hint: Call rollback(), and run it again.",
             )
+        self._commit_failed = False
         self.renew()
         if not self.open and not self.autocommit:
             self._send("BEGIN")
@@ -124,7 +126,26 @@ class Transaction:
             self.commit()
 
     def commit(self) -> None:
-        """Commit. The transaction is over even if that fails."""
+        """Commit. The transaction is over even if that fails, so a second try fails too."""
+        if self._commit_failed:
+            raise error(
+                "25P02",
+                "the transaction has ended with a failed commit (SQLSTATE 25P02). "
+                "Hint: Run its statements again, or call rollback().",
+            )
+        try:
+            self._commit()
+        except Error:
+            self._commit_failed = True
+            raise
+
+    def before_script(self) -> None:
+        """Commit what is open, before statements that commit by themselves."""
+        self._commit_failed = False
+        self.commit()
+        self.renew()
+
+    def _commit(self) -> None:
         if self._failure:
             try:
                 self._begin()
@@ -147,4 +168,4 @@ class Transaction:
         except Error as lost:
             if lost.sqlstate != _SESSION_ENDED:
                 raise
-        self.open, self._failure = False, ""
+        self.open, self._failure, self._commit_failed = False, "", False

@@ -1,6 +1,7 @@
 # mypy: allow-untyped-calls
 """The dialect: connections, transactions and the features that the server has."""
 
+from contextlib import suppress
 from types import ModuleType
 from typing import Any
 
@@ -75,6 +76,15 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
         # Values must have the SQL types that reflection reports.
         settings = {"skein.arrow_types": "off", **options.pop("settings", {})}
         return skein.connect(*arguments, settings=settings, **options)
+
+    def do_commit(self, dbapi_connection: Any) -> None:
+        try:
+            super().do_commit(dbapi_connection)
+        except skein.Error:
+            # SQLAlchemy sends no rollback now, and its next transaction may be empty.
+            with suppress(skein.Error):
+                dbapi_connection.rollback()
+            raise
 
     def do_ping(self, dbapi_connection: Any) -> bool:
         # A ping must not leave a transaction open.
