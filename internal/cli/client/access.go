@@ -36,6 +36,9 @@ type Access struct {
 // parseAddress takes an address apart: host:port, with grpc:// or grpc+tcp:// in
 // front where it is plaintext, grpc+tls:// where it is not.
 func parseAddress(addr string, a Access) (target string, encrypted bool, err error) {
+	if strings.Contains(addr, ",") {
+		return "", false, fmt.Errorf("address %q names several servers; give one", addr)
+	}
 	scheme, rest, ok := strings.Cut(addr, "://")
 	if !ok {
 		return addr, a.CA != "", nil

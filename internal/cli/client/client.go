@@ -294,6 +294,9 @@ type UnreachableError struct {
 
 // Error says what to do where nothing answers.
 func (e *UnreachableError) Error() string {
+	if e.Refused && strings.Contains(e.Err.Error(), "error reading server preface") {
+		return fmt.Sprintf("the server at %s has closed the connection; if it uses TLS, give --tls-ca or a grpc+tls:// address (%v)", e.Addr, e.Err)
+	}
 	if e.Refused {
 		return fmt.Sprintf("no Flight SQL server answers at %s; start one with `skein dev` or give --addr (%v)", e.Addr, e.Err)
 	}
