@@ -80,33 +80,9 @@ var variables = []variable{
 	},
 	readOnly("server_encoding", "encoding of texts in the store", func(*Settings) string { return "UTF8" }),
 	readOnly("server_version", "version of the gateway", func(s *Settings) string { return s.ServerVersion }),
-	{
-		name: "skein.arrow_types", doc: "whether columns are returned in the Arrow types that they were ingested as",
-		set: func(s *Settings, v []string) (err error) {
-			s.ArrowTypes, err = boolean("skein.arrow_types", v[0])
-			return err
-		},
-		copy: func(to, from *Settings) { to.ArrowTypes = from.ArrowTypes },
-		show: func(s *Settings) string { return onOff(s.ArrowTypes) },
-	},
-	{
-		name: "skein.direct_endpoints", doc: "whether results may come from the workers themselves",
-		set: func(s *Settings, v []string) (err error) {
-			s.Direct, err = boolean("skein.direct_endpoints", v[0])
-			return err
-		},
-		copy: func(to, from *Settings) { to.Direct = from.Direct },
-		show: func(s *Settings) string { return onOff(s.Direct) },
-	},
-	{
-		name: "skein.narrow_offsets", doc: "whether columns that were ingested as large strings or binaries are returned as plain ones",
-		set: func(s *Settings, v []string) (err error) {
-			s.NarrowOffsets, err = boolean("skein.narrow_offsets", v[0])
-			return err
-		},
-		copy: func(to, from *Settings) { to.NarrowOffsets = from.NarrowOffsets },
-		show: func(s *Settings) string { return onOff(s.NarrowOffsets) },
-	},
+	flag("skein.arrow_types", "whether columns are returned in the Arrow types that they were ingested as", func(s *Settings) *bool { return &s.ArrowTypes }),
+	flag("skein.direct_endpoints", "whether results may come from the workers themselves", func(s *Settings) *bool { return &s.Direct }),
+	flag("skein.narrow_offsets", "whether columns that were ingested as large strings or binaries are returned as plain ones", func(s *Settings) *bool { return &s.NarrowOffsets }),
 	{
 		name: "skein.query_memory", doc: "memory that the operators of one query may hold on each node, 0 for what the nodes allow",
 		set:  setQueryMemory,
@@ -126,6 +102,19 @@ var variables = []variable{
 
 func readOnly(name, doc string, show func(*Settings) string) variable {
 	return variable{name: name, doc: doc, show: show}
+}
+
+// flag is a setting that is on or off.
+func flag(name, doc string, field func(*Settings) *bool) variable {
+	return variable{
+		name: name, doc: doc,
+		set: func(s *Settings, v []string) (err error) {
+			*field(s), err = boolean(name, v[0])
+			return err
+		},
+		copy: func(to, from *Settings) { *field(to) = *field(from) },
+		show: func(s *Settings) string { return onOff(*field(s)) },
+	}
 }
 
 // fixed is a setting that clients of other servers make, with the one value that
