@@ -283,6 +283,22 @@ func TestRestoreGrantsNothingNew(t *testing.T) {
 	expectRows(t, g.ann, "SELECT count(*) FROM s.t", "50")
 }
 
+// A restore creates tables in several sessions, and each session here creates more than one.
+func TestRestoreManyTables(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	from, to, folder := startDev(t, ":memory:"), startDev(t, ":memory:"), t.TempDir()
+	c := dial(t, from.flight)
+	var selects []string
+	for i := range 35 {
+		mustExec(t, c, fmt.Sprintf("CREATE TABLE t%d AS SELECT %d AS n", i, i))
+		selects = append(selects, fmt.Sprintf("SELECT n = %d AS same FROM t%d", i, i))
+	}
+	succeeds(t, "35 tables", "backup", folder, "--addr", from.flight)
+	succeeds(t, "35 tables", "restore", folder, "--addr", to.flight)
+	expectRows(t, dial(t, to.flight), "SELECT count(*) FROM ("+strings.Join(selects, " UNION ALL ")+") t WHERE same", "35")
+}
+
 func TestRestoreRefusesTablesOfOneName(t *testing.T) {
 	t.Parallel()
 	s, folder := startDev(t, ":memory:"), t.TempDir()

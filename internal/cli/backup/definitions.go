@@ -82,9 +82,9 @@ func (r *restore) isIdentity(q *consensus.SequenceState) bool {
 	return c != nil && c.Identity != "" && c.Default == q.NextValue()
 }
 
-// addTables creates the staged sequences and tables. Constraints other than the primary key
-// come after the rows.
-func (r *restore) addTables(s *script) {
+// addTables creates the staged sequences, and returns a script for each staged table.
+// Constraints other than the primary key come after the rows.
+func (r *restore) addTables(s *script) (tables []script) {
 	var renames []string
 	for _, q := range r.sequences {
 		staged := r.stagedSequence(q)
@@ -109,15 +109,16 @@ func (r *restore) addTables(s *script) {
 		if len(r.source.Nodes) < 3 || t.Replicas > len(r.target.Nodes) {
 			t.Replicas = 0
 		}
-		addTable(s, t)
+		tables = append(tables, createTable(t))
 	}
 	if fewer != nil {
 		r.note("the cluster has %s, so these tables get fewer replicas than they had: %s", count(len(r.target.Nodes), "worker"), nameList(fewer))
 	}
+	return tables
 }
 
-// addTable creates a table whose generated columns each keep their time zone.
-func addTable(s *script, t *catalog.Table) {
+// createTable creates a table whose generated columns each keep their time zone.
+func createTable(t *catalog.Table) (s script) {
 	generated := slices.DeleteFunc(slices.Clone(t.Columns), func(c catalog.Column) bool { return c.Generated == "" })
 	zone := ""
 	if len(generated) > 0 {
@@ -129,6 +130,7 @@ func addTable(s *script, t *catalog.Table) {
 			s.inZone(c.Zone, fmt.Sprintf("ALTER TABLE %s ALTER COLUMN %s SET EXPRESSION AS (%s)", qualified(t.Schema, t.Name), ident(c.Name), c.Generated))
 		}
 	}
+	return s
 }
 
 // addConstraints completes the staged tables and sequences.

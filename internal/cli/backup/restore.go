@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"skein/catalog"
 	"skein/consensus"
 	"skein/internal/cli/client"
@@ -114,13 +116,42 @@ func (s *script) add(format string, args ...any) { *s = append(*s, fmt.Sprintf(f
 
 // run runs statements up to the first that fails.
 func (r *restore) run(ctx context.Context, statements ...string) error {
-	for _, statement := range statements {
-		if _, err := r.client.Exec(ctx, statement); err != nil {
+	return script(statements).run(ctx, r.client)
+}
+
+func (s script) run(ctx context.Context, c *client.Client) error {
+	for _, statement := range s {
+		if _, err := c.Exec(ctx, statement); err != nil {
 			shown, _, _ := strings.Cut(statement, " PASSWORD '")
 			return fmt.Errorf("%s: %w", shown, err)
 		}
 	}
 	return nil
+}
+
+// createSessions is how many tables are created at a time. CREATE TABLE mostly waits for an election.
+const createSessions = 16
+
+// createTables runs independent scripts in several sessions. A failure lets the running
+// statements end, so that no table appears after the staging schemas are dropped.
+func (r *restore) createTables(ctx context.Context, scripts []script) error {
+	group, failed := errgroup.WithContext(ctx)
+	for first := range min(createSessions, len(scripts)) {
+		group.Go(func() error {
+			c, err := r.Dial()
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			for i := first; i < len(scripts) && err == nil; i += createSessions {
+				if err = failed.Err(); err == nil {
+					err = scripts[i].run(ctx, c)
+				}
+			}
+			return err
+		})
+	}
+	return group.Wait()
 }
 
 // build creates the roles and schemas, and the staged tables with their rows and constraints.
@@ -138,8 +169,11 @@ func (r *restore) build(ctx context.Context) error {
 		s.add("DROP SCHEMA IF EXISTS %s CASCADE", r.staging(schema))
 		s.add("CREATE SCHEMA %s", r.staging(schema))
 	}
-	r.addTables(&s)
+	tables := r.addTables(&s)
 	if err := r.run(ctx, s...); err != nil {
+		return err
+	}
+	if err := r.createTables(ctx, tables); err != nil {
 		return err
 	}
 	if err := r.loadRows(ctx); err != nil {
