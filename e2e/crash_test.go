@@ -270,7 +270,12 @@ func (c *cluster) awaitWorkers() {
 // eventually retries an operation that may fail while leaders are elected.
 func eventually(t *testing.T, what string, f func(context.Context) error) {
 	t.Helper()
-	ctx := testContext(t)
+	eventuallyIn(testContext(t), t, what, f)
+}
+
+// eventuallyIn is eventually with the deadline of ctx.
+func eventuallyIn(ctx context.Context, t *testing.T, what string, f func(context.Context) error) {
+	t.Helper()
 	pace := time.NewTicker(50 * time.Millisecond)
 	defer pace.Stop()
 	for {

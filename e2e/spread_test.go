@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -46,10 +48,20 @@ func wantSeries(t *testing.T, c *client.Client, table string, copies, n int64) {
 }
 
 // awaitSpread waits until each of three workers leads a fifth of a table's rows or more.
+// The balancer leaves a tablet alone for a minute after a failed transfer, so the wait is longer.
 func awaitSpread(t *testing.T, c *client.Client, table string, rows int64) {
 	t.Helper()
-	until(t, c, fmt.Sprintf(`SELECT count(*), sum(n) FROM (SELECT sum(row_count) n FROM skein.tablets
-		WHERE table_name = '%s' GROUP BY leader_node) WHERE n >= %d`, table, rows/5), fmt.Sprint("3,", rows))
+	ctx, cancel := context.WithTimeout(t.Context(), 3*timeout)
+	defer cancel()
+	eventuallyIn(ctx, t, "spreading "+table, func(context.Context) error {
+		got, err := query(t.Context(), c, fmt.Sprintf(`SELECT count(*), sum(n) FROM (SELECT sum(row_count) n FROM skein.tablets
+			WHERE table_name = '%s' GROUP BY leader_node) WHERE n >= %d`, table, rows/5))
+		if err != nil || got[0] == fmt.Sprint("3,", rows) {
+			return err
+		}
+		tablets, err := query(t.Context(), c, "SELECT tablet_id, leader_node, row_count FROM skein.tablets WHERE table_name = '"+table+"'")
+		return errors.Join(fmt.Errorf("the tablets, leaders and rows are %q", tablets), err)
+	})
 }
 
 func TestTablesSpread(t *testing.T) {
