@@ -278,6 +278,7 @@ func eventuallyIn(ctx context.Context, t *testing.T, what string, f func(context
 	t.Helper()
 	pace := time.NewTicker(50 * time.Millisecond)
 	defer pace.Stop()
+	var before error // The last attempt often reports only the deadline.
 	for {
 		err := f(ctx)
 		if err == nil {
@@ -285,8 +286,11 @@ func eventuallyIn(ctx context.Context, t *testing.T, what string, f func(context
 		}
 		select {
 		case <-pace.C:
+			if ctx.Err() == nil {
+				before = err
+			}
 		case <-ctx.Done():
-			t.Fatalf("%s: %v", what, err)
+			t.Fatalf("%s: %v (the attempt before: %v)", what, err, before)
 		}
 	}
 }
