@@ -1,24 +1,16 @@
 package client
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/base64"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"os"
 	"strings"
-	"sync"
 
-	"github.com/apache/arrow-go/v18/arrow/flight"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 )
 
 // Access says how to reach a server and as whom.
@@ -88,57 +80,4 @@ func (a Access) TLS() (*tls.Config, error) {
 		return nil, fmt.Errorf("reading the CA's certificates: %s holds none", a.CA)
 	}
 	return c, nil
-}
-
-// authorization shows user and password until the server has given a token for
-// them, and then the newest token.
-type authorization struct {
-	basic string
-
-	mu    sync.Mutex
-	token string // "" for none
-}
-
-// middleware is that of a client with the access, none for nobody.
-func (a Access) middleware() ([]flight.ClientMiddleware, error) {
-	if a.User == "" {
-		return nil, nil
-	}
-	if strings.Contains(a.User, ":") {
-		return nil, errors.New("a user whose name has a colon cannot log in with a password")
-	}
-	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte(a.User+":"+a.Password))
-	return []flight.ClientMiddleware{flight.CreateClientMiddleware(&authorization{basic: basic})}, nil
-}
-
-// StartCall implements flight.CustomClientMiddleware.
-func (a *authorization) StartCall(ctx context.Context) context.Context {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	shown := a.token
-	if shown == "" {
-		shown = a.basic
-	}
-	return metadata.AppendToOutgoingContext(ctx, "authorization", shown)
-}
-
-// HeadersReceived implements flight.ClientHeadersMiddleware.
-func (a *authorization) HeadersReceived(_ context.Context, headers metadata.MD) {
-	for _, value := range headers.Get("authorization") {
-		if strings.HasPrefix(value, "Bearer ") {
-			a.mu.Lock()
-			a.token = value
-			a.mu.Unlock()
-		}
-	}
-}
-
-// CallCompleted implements flight.ClientPostCallMiddleware. A token that is not
-// taken any more is dropped, so that the next call logs in anew.
-func (a *authorization) CallCompleted(_ context.Context, err error) {
-	if status.Code(err) == codes.Unauthenticated {
-		a.mu.Lock()
-		a.token = ""
-		a.mu.Unlock()
-	}
 }

@@ -1,18 +1,12 @@
 package client
 
 import (
-	"context"
-	"errors"
 	"io"
 	"net"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 )
 
 func TestAddresses(t *testing.T) {
@@ -37,32 +31,6 @@ func TestAddresses(t *testing.T) {
 				t.Error(err)
 			}
 		}
-	}
-}
-
-// A client shows its password until it has a token, takes up newer ones, and shows
-// the password again when its token is not taken any more.
-func TestAuthorization(t *testing.T) {
-	a := &authorization{basic: "Basic x"}
-	shown := func() string {
-		sent, _ := metadata.FromOutgoingContext(a.StartCall(t.Context()))
-		return strings.Join(sent.Get("authorization"), ",")
-	}
-	if got := shown(); got != "Basic x" {
-		t.Error(got)
-	}
-	for _, token := range []string{"Bearer 1", "Bearer 2"} {
-		a.HeadersReceived(t.Context(), metadata.Pairs("authorization", token))
-		a.HeadersReceived(t.Context(), metadata.Pairs("other", "y"))
-		a.CallCompleted(t.Context(), errors.New("something else"))
-		a.CallCompleted(t.Context(), nil)
-		if got := shown(); got != token {
-			t.Errorf("%s, want %s", got, token)
-		}
-	}
-	a.CallCompleted(context.Background(), status.Error(codes.Unauthenticated, "expired"))
-	if got := shown(); got != "Basic x" {
-		t.Error(got)
 	}
 }
 
