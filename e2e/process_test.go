@@ -135,9 +135,15 @@ func startProgram(t *testing.T, program string, args ...string) *process {
 		close(p.exited)
 	}()
 	t.Cleanup(func() {
+		state := "was running"
+		select {
+		case <-p.exited:
+			state = fmt.Sprintf("had ended with %v", p.cmd.ProcessState)
+		default:
+		}
 		p.kill()
 		if t.Failed() {
-			t.Logf("log of skein %s:\n%s", strings.Join(args, " "), p.stderr.String())
+			t.Logf("log of skein %s, which %s:\n%s", strings.Join(args, " "), state, p.stderr.String())
 		}
 	})
 	return p
