@@ -65,6 +65,7 @@ dist: $(PLATFORMS:%=dist/$(PACKAGE)-%.tar.gz) ## Make archives and SHA256SUMS in
 test-dist: ## Unpack this platform's archive elsewhere, and run a load and a query with it
 	$(MAKE) dist PLATFORMS=$(PLATFORM)
 	E2E_BINARY=unused $(GO) test ./e2e -run '^TestArchive$$' -count=1 -args -archive $(CURDIR)/dist/$(PACKAGE)-$(PLATFORM).tar.gz
+	CGO_ENABLED=0 $(GO) test -trimpath ./sql/parse
 
 .PHONY: image-root
 image-root: dist/bin/linux-$(shell $(GO) env GOARCH)/skein ## Put the files of the Dockerfile's target "local" into dist/image

@@ -26,6 +26,7 @@ import (
 	"skein/gateway/internal/statement"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
+	"skein/sql/parse"
 )
 
 // Server is one gateway. It keeps no state that must survive it.
@@ -77,6 +78,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, errors.Join(err, g.Close(context.Background()))
 	}
 	g.cluster.Start() // last, because DialOptions may need the Server for NodeAt
+	g.background.Go(parse.WarmUp)
 	g.background.Go(func() { g.sessions.Run(life) })
 	g.background.Go(func() { g.txns.Run(life) })
 	return g, nil

@@ -107,6 +107,12 @@ func Parse(text string) ([]*Statement, error) {
 	return statements, nil
 }
 
+// WarmUp loads the parser, so that the first statement does not wait for that.
+// Loading takes seconds in a build without cgo.
+func WarmUp() {
+	_, _, _, _ = guardedParse("SELECT 1") // The first statement reports a failure.
+}
+
 // refusal is the error for what the grammar says of a text.
 func refusal(message string) *sqlstate.Error {
 	code := sqlstate.SyntaxError
