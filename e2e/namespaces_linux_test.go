@@ -42,7 +42,9 @@ func newNamespaceRunner(t *testing.T) *namespaceRunner {
 	readYAML(t, "../docker-compose.yml", &n.file)
 	n.run("mount", "-t", "tmpfs", "run", "/run") // ip keeps its namespaces there
 	n.run("ip", "link", "set", "lo", "up")
-	n.run("ip", "link", "add", "bridge0", "type", "bridge")
+	// A bridge without an address takes that of a port. Its connections would stall
+	// when the kernel removes that port, which can be seconds after down.
+	n.run("ip", "link", "add", "bridge0", "address", "02:00:00:00:00:01", "type", "bridge")
 	n.run("ip", "address", "add", "10.231.0.1/16", "dev", "bridge0")
 	n.run("ip", "link", "set", "bridge0", "up")
 	return n
