@@ -160,10 +160,10 @@ func (p *polledQuery) run(ctx context.Context, s *sqlService) {
 		out.ctx = ctx
 		return s.cfg.Executor.Stream(ctx, p.q, out, &rows)
 	})
+	close(p.done) // First, so that a poll that wakes up finds the error.
 	if !out.open {
 		close(p.ready)
 	}
-	close(p.done)
 }
 
 // rendezvous is the stream of a polled query: the first message waits for the
