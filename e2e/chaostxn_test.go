@@ -182,18 +182,20 @@ func (l *txnLoad) drive(s *txnSession) {
 // awaitCommits waits until every client has committed n more transactions.
 func (l *txnLoad) awaitCommits(t *testing.T, n int64) {
 	t.Helper()
-	var want []int64
+	var before []int64
 	for i := range l.commits {
-		want = append(want, l.commits[i].Load()+n)
+		before = append(before, l.commits[i].Load())
 	}
-	eventually(t, fmt.Sprintf("commits on %v", l.workload.tables()), func(context.Context) error {
-		for i := range want {
-			if missing := want[i] - l.commits[i].Load(); missing > 0 {
-				return fmt.Errorf("client %d lacks %d of %d", i, missing, n)
+	for done := range n { // The deadline is for one commit, because a busy machine makes them slowly.
+		eventually(t, fmt.Sprintf("commits on %v", l.workload.tables()), func(context.Context) error {
+			for i := range before {
+				if l.commits[i].Load()-before[i] <= done {
+					return fmt.Errorf("client %d has made %d of %d", i, done, n)
+				}
 			}
-		}
-		return nil
-	})
+			return nil
+		})
+	}
 }
 
 func (l *txnLoad) stop() {

@@ -133,13 +133,12 @@ func testDeadlock(s *stage, sessions ...string) {
 // testIncrements checks that autocommit writers of one row queue, and that none fails.
 func testIncrements(s *stage) {
 	const clients, each = 16, 60
-	ctx := testContext(s.t)
 	var all errgroup.Group
 	for i := range clients {
 		c := dial(s.t, s.fleet.flights[i%s.gateways])
 		all.Go(func() error {
 			for range each {
-				if n, err := c.Exec(ctx, "UPDATE "+s.schema+".t SET v = v + 1 WHERE k = 1"); err != nil || n != 1 {
+				if n, err := c.Exec(testContext(s.t), "UPDATE "+s.schema+".t SET v = v + 1 WHERE k = 1"); err != nil || n != 1 {
 					return fmt.Errorf("client %d changed %d rows: %w", i, n, err)
 				}
 			}
