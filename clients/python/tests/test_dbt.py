@@ -71,6 +71,15 @@ def test_table_options(project):
     assert project.rows("SELECT * FROM own_rows") == [(2,)]
 
 
+def test_a_keyed_table_reads_itself_through_views(project):
+    project.rows("CREATE TABLE t AS SELECT 1 AS n")
+    project.rows("CREATE VIEW near AS SELECT n FROM t")
+    project.rows("CREATE VIEW far AS SELECT n FROM near")
+    project.model("t", "select n + 1 as n from {{ this.schema }}.far", primary_key="n")
+    project.dbt("run")
+    assert project.rows("SELECT * FROM t") == [(2,)]
+
+
 def test_incremental_models_follow_their_columns(project):
     strategies = {"a": "append", "d": "delete+insert", "m": "merge"}
 

@@ -1,5 +1,6 @@
 """The operations that dbt and the macros call on Skein."""
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
@@ -150,6 +151,15 @@ class SkeinAdapter(SQLAdapter):
         response = self.connections.execute(sql)[0]
         self._forget(views, f"{old} has changed")
         return response
+
+    @available.parse_none
+    def may_read(self, sql: str, relation: BaseRelation) -> bool:
+        """Return whether a query names a relation, or a view that reads it."""
+        names = (
+            re.escape(str(read.identifier).replace('"', '""'))
+            for read in (relation, *self._views_on(relation))
+        )
+        return re.search(rf"(?i)(?<!\w)({'|'.join(names)})(?!\w)", sql) is not None
 
     @available.parse_none
     def drop_views_on_column(self, relation: BaseRelation, column: str) -> None:

@@ -60,7 +60,7 @@
   {%- else -%}
     {%- if enforced %}{% do get_assert_columns_equivalent(sql) %}{% endif -%}
     {#- A query that may read the old table has to run before the definition replaces it. -#}
-    {%- set staged = skein_may_read(sql, relation) -%}
+    {%- set staged = adapter.may_read(sql, relation) -%}
     {%- set stage = make_temp_relation(relation, '__dbt_stage') -%}
     {%- if staged or not enforced -%}
       create or replace temporary table {{ stage }} as (
@@ -81,11 +81,6 @@
     {%- endif -%}
   {%- endif %};
 {%- endmacro %}
-
-{% macro skein_may_read(sql, relation) %}
-  {% set name = modules.re.escape(relation.identifier | replace('"', '""')) %}
-  {{ return(modules.re.search('(?i)(?<!\\w)' ~ name ~ '(?!\\w)', sql) is not none) }}
-{% endmacro %}
 
 {% macro skein__create_indexes(relation) %}
   {% for index in skein_indexes() if not index.get('unique') %}
