@@ -86,3 +86,34 @@ func TestScriptsRunOnce(t *testing.T) {
 	}
 	ran(nil, nil)
 }
+
+func TestFailedScriptsSayWhatIsCommitted(t *testing.T) {
+	t.Parallel()
+	c := dial(t, startDev(t, ":memory:").flight)
+	mustExec(t, c, "CREATE TABLE t (k INT PRIMARY KEY)")
+	for _, failing := range []string{"SELECT x", "INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (1) RETURNING k", "SELECT 1 / (k - 1) FROM t"} {
+		for _, test := range []struct{ before, script, says, rowsAfterRollback string }{
+			{"SELECT 1", "INSERT INTO t VALUES (1); %s", "statements are committed", "1"},
+			{"BEGIN", "INSERT INTO t VALUES (1); %s; DELETE FROM t", "have run in the open transaction", "0"},
+			{"BEGIN", "CREATE OR REPLACE VIEW v AS SELECT 1; INSERT INTO t VALUES (1); %s", "have run in the open transaction", "0"},
+			{"SELECT 1", "BEGIN; INSERT INTO t VALUES (1); %s; COMMIT", "is rolled back", "0"},
+		} {
+			if failing == "SELECT x" && test.rowsAfterRollback == "1" {
+				continue // It is refused before any statement runs.
+			}
+			mustExec(t, c, test.before)
+			script := fmt.Sprintf(test.script, failing)
+			if _, err := c.Exec(testContext(t), script); !strings.Contains(fmt.Sprint(err), test.says) {
+				t.Errorf("%s after %s: %v, want %q", script, test.before, err, test.says)
+			}
+			mustExec(t, c, "ROLLBACK")
+			expectRows(t, c, "SELECT count(*) FROM t", test.rowsAfterRollback)
+			mustExec(t, c, "DELETE FROM t")
+		}
+	}
+	if _, err := c.Exec(testContext(t), "BEGIN; INSERT INTO t VALUES (1); INSERT INTO t VALUES (1)"); !strings.Contains(fmt.Sprint(err), "is still open") {
+		t.Errorf("a failure of the last statement: %v", err)
+	}
+	mustExec(t, c, "COMMIT")
+	expectRows(t, c, "SELECT count(*) FROM t", "1")
+}

@@ -19,14 +19,14 @@ func (s *sqlService) scriptInfo(ctx context.Context, script *compiler.Script, d 
 	}
 	if !last.IsQuery {
 		info, err := s.updateInfo(ctx, last, nil, d)
-		return info, script.Failed(ctx, script.Len()-1, err)
+		return info, s.cfg.Executor.LastFailed(ctx, script, err)
 	}
 	q, err := s.cfg.Executor.PlanLast(ctx, script, last)
 	if err != nil {
 		return nil, err
 	}
 	info, err := s.info(ctx, q, source{stmt: last}, d)
-	return info, q.Failed(ctx, err)
+	return info, s.cfg.Executor.QueryFailed(ctx, q, err)
 }
 
 // planTicketScript runs a script from a ticket, if all its statements are queries.

@@ -127,7 +127,7 @@ func (s *sqlService) send(id string, q *statement.Query, stream flight.FlightSer
 		// The statement has committed. No limit on running statements may refuse its result.
 		return s.cfg.Executor.Stream(ctx, q, stream, &rows)
 	}
-	return q.Failed(ctx, s.cfg.Executor.TrackQuery(ctx, id, q, &rows, func(ctx context.Context) error {
+	return s.cfg.Executor.QueryFailed(ctx, q, s.cfg.Executor.TrackQuery(ctx, id, q, &rows, func(ctx context.Context) error {
 		return s.cfg.Executor.Stream(ctx, q, stream, &rows)
 	}))
 }

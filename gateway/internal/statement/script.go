@@ -37,7 +37,7 @@ func (e *Executor) RunLeading(ctx context.Context, s *compiler.Script) (_ *compi
 func (e *Executor) PlanLast(ctx context.Context, s *compiler.Script, last *compiler.Statement) (*Query, error) {
 	q, err := e.Plan(ctx, last, nil)
 	if err != nil {
-		return nil, s.Failed(ctx, s.Len()-1, err)
+		return nil, e.LastFailed(ctx, s, err)
 	}
 	q.script = s
 	return q, nil
@@ -50,7 +50,7 @@ func (e *Executor) updateScript(ctx context.Context, s *compiler.Script) (dml.Re
 		return dml.Result{}, err
 	}
 	rows, err := e.runUnread(ctx, last)
-	return dml.Result{Rows: rows}, s.Failed(ctx, s.Len()-1, err)
+	return dml.Result{Rows: rows}, e.LastFailed(ctx, s, err)
 }
 
 // runUnread runs a statement to its end, discards its result and counts the changed rows.
@@ -69,12 +69,22 @@ func (e *Executor) runUnread(ctx context.Context, st *compiler.Statement) (int64
 	return 0, e.TrackQuery(ctx, q.ID, q, &rows, func(ctx context.Context) error { return e.Stream(ctx, q, discard{}, &rows) })
 }
 
-// Failed adds to an error of the query which script statements ran before it, if any did.
-func (q *Query) Failed(ctx context.Context, err error) error {
+// LastFailed adds to the error of a script's last statement what has become of the earlier
+// ones. It returns nil for nil.
+func (e *Executor) LastFailed(ctx context.Context, s *compiler.Script, err error) error {
+	if err == nil {
+		return nil
+	}
+	open, _ := e.sessions.Transaction(ctx) // The statement has reported an ended session.
+	return s.Failed(txn.With(ctx, open), s.Len()-1, err)
+}
+
+// QueryFailed is LastFailed for a query that ends a script. It returns err for another query.
+func (e *Executor) QueryFailed(ctx context.Context, q *Query, err error) error {
 	if q.script == nil {
 		return err
 	}
-	return q.script.Failed(ctx, q.script.Len()-1, err)
+	return e.LastFailed(ctx, q.script, err)
 }
 
 // discard is a stream that no client reads.
