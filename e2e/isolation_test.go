@@ -21,6 +21,7 @@ func TestIsolation(t *testing.T) {
 	f.awaitAll()
 	c := dial(t, f.flights[0])
 	awaitNodes(t, c, fleetWorkers)
+	mustExec(t, c, "CALL skein.set_setting('rebalance', 'false')") // A change of leader loses the locks.
 	scenarios := readScenarios(t)
 	for _, schema := range isolationSchemas {
 		mustExec(t, c, "CREATE SCHEMA "+schema.name)
