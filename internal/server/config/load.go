@@ -23,7 +23,7 @@ const envPrefix = "SKEIN_"
 
 // clientVariables are read by commands that are clients, of whose settings a process
 // that serves has none.
-var clientVariables = []string{"addr", "user", "password", "new_password", "join_token"}
+var clientVariables = []string{"addr", "user", "password", "new_password", "join_token", "history", "pager"}
 
 // FileFlag is the flag, and with SKEIN_ the variable, that names the YAML file.
 const FileFlag = "config"
