@@ -105,6 +105,39 @@ def test_incremental_models_follow_their_columns(project):
         assert project.rows(query.format(name)) == [old, new]
 
 
+def test_a_change_of_columns_does_not_commit_the_pre_hooks(project):
+    project.rows("CREATE TABLE log (entry text)")
+    log = f"insert into {project.schema}.log values "
+
+    def write(columns, post_hook):
+        sql = f"select 1 as id, {columns}"
+        changing = {"on_schema_change": "sync_all_columns", "post_hook": post_hook}
+        clear = "{% if is_incremental() %}delete from {{ this }}{% endif %}"
+        project.model("i", sql, "incremental", pre_hook=clear, **changing)
+        committing = log + "('c'); commit; begin"
+        project.model("c", sql, "incremental", pre_hook=committing, **changing)
+        config = {"unique_key": "id", "strategy": "check", "check_cols": "all"}
+        config |= {"pre_hook": log + "('s')", "post_hook": post_hook}
+        project.write(
+            "snapshots/s.sql",
+            f"{{% snapshot s %}}{{{{ config({config!r}) }}}}{sql}{{% endsnapshot %}}",
+        )
+
+    entries = "SELECT entry, count(*) FROM log GROUP BY 1 ORDER BY 1"
+    write("1 as n", "select 1")
+    project.dbt("build")
+    write("2::bigint as n, 2 as added", "select 1 / 0")
+    assert set(project.errors("build")) == {"i", "c", "s"}
+    assert project.rows("SELECT * FROM i") == [(1, 1, None)]
+    assert project.rows(entries) == [("c", 2), ("s", 1)]
+
+    write("3 as n, 3 as added, 3 as more", "select 1")
+    project.dbt("build")
+    assert project.rows("SELECT * FROM i") == [(1, 3, 3, 3)]
+    assert project.rows("SELECT n, more FROM s ORDER BY n") == [(1, None), (3, 3)]
+    assert project.rows(entries) == [("c", 3), ("s", 2)]
+
+
 def test_seeds(project):
     project.write(
         "seeds/odd.csv",

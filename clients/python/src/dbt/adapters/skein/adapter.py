@@ -1,7 +1,7 @@
 """The operations that dbt and the macros call on Skein."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -161,13 +161,23 @@ class SkeinAdapter(SQLAdapter):
         )
         return re.search(rf"(?i)(?<!\w)({'|'.join(names)})(?!\w)", sql) is not None
 
+    def pre_model_hook(self, config: Mapping[str, Any]) -> None:
+        """Record a node with pre-hooks, for alter_columns()."""
+        self.connections.session.record_requests(bool(config.get("pre_hook")))
+
     @available.parse_none
-    def drop_views_on_column(self, relation: BaseRelation, column: str) -> None:
-        """Drop the views that prevent a change of a column."""
-        views = list(self._views_on(relation, column))
-        for view in views:
-            self.drop_relation(view)  # type: ignore[no-untyped-call]
-        self._forget(views, f"the column {column} of {relation} has changed")
+    def alter_columns(
+        self, relation: BaseRelation, changed: list[str], sql: str
+    ) -> None:
+        """Run an ALTER TABLE, after dropping the views that read the changed columns."""
+        session = self.connections.session
+        with self.connections.exception_handler(sql), session.ahead_of_transaction():
+            for column in changed:
+                views = list(self._views_on(relation, column))
+                for view in views:
+                    self.drop_relation(view)  # type: ignore[no-untyped-call]
+                self._forget(views, f"the column {column} of {relation} has changed")
+            self.connections.execute(sql)
 
     def _views_on(
         self, relation: BaseRelation, column: str | None = None
