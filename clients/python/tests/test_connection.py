@@ -151,6 +151,39 @@ def test_login_and_restart(tmp_path):
     assert failure.value.sqlstate == "08006"
 
 
+def test_a_cursor_closes_after_its_password_has_changed(tmp_path):
+    (address,) = servers.free_addresses(1)
+    dev = ["dev", "--data", str(tmp_path), "--flight", address]
+    with servers.running(dev), skein.connect(address) as c:
+        rows(c, "CREATE USER ann SUPERUSER PASSWORD 'old'")
+    with servers.running([*dev, "--auth", "users"]):
+        with skein.connect(address, user="ann", password="old", autocommit=True) as c:
+            rows(c, "ALTER USER ann PASSWORD 'new'")
+        with skein.connect(address, user="ann", password="new") as c:
+            assert rows(c, "SELECT current_user") == [("ann",)]
+
+
+def test_a_nul_does_not_cut_text_off(connection, schema):
+    rows(connection, "CREATE TABLE t AS SELECT generate_series(1, 3) AS n")
+    delete, frame = "DELETE FROM t\0 WHERE n = 1", pa.table({"n": [1]})
+    with connection.cursor() as cursor:
+        for call in (
+            partial(cursor.execute, delete),
+            partial(cursor.executemany, delete, [[]]),
+            partial(cursor.executescript, delete),
+            partial(cursor.adbc_prepare, delete),
+            partial(cursor.adbc_execute_schema, delete),
+            partial(cursor.adbc_execute_partitions, delete),
+            partial(cursor.adbc_ingest, "t\0u", frame, "replace"),
+            partial(cursor.adbc_ingest, "t", frame, db_schema_name=f"{schema}\0u"),
+            partial(connection.adbc_get_table_schema, "t\0u"),
+            partial(connection.adbc_get_objects, table_name_filter="t\0u"),
+        ):
+            with pytest.raises(skein.DataError, match="NUL.*22021"):
+                call()
+    assert rows(connection, "SELECT count(*) FROM t") == [(3,)]
+
+
 def test_pandas_frames_of_any_size(connection, schema):
     def write(frame):
         return frame.to_sql(

@@ -13,6 +13,7 @@ import sqlalchemy as sa
 from sqlalchemy import Column, Integer, Table, Text, orm
 from sqlalchemy.dialects import postgresql
 
+import skein
 from skein.sqlalchemy import JSONB, insert
 from skein.sqlalchemy.url import connect_arguments
 
@@ -65,6 +66,21 @@ def test_next_gateway(address):
     url = f"skein://{closed}?host={address}&TimeZone=Asia/Tokyo"
     with sa.create_engine(url, poolclass=sa.NullPool).connect() as c:
         assert c.scalar(sa.text("SHOW TimeZone")) == "Asia/Tokyo"
+
+
+def test_the_pool_replaces_a_connection_whose_token_is_void(tmp_path):
+    (address,) = servers.free_addresses(1)
+    dev = ["dev", "--data", str(tmp_path), "--flight", address]
+    with servers.running(dev), skein.connect(address) as c:
+        c.execute("CREATE USER ann SUPERUSER PASSWORD 'same'").close()
+    engine = sa.create_engine(f"skein://ann:same@{address}", pool_pre_ping=True)
+    with servers.running([*dev, "--auth", "users"]):
+        engine.connect().close()
+        with skein.connect(address, user="ann", password="same") as c:
+            c.execute("ALTER USER ann PASSWORD 'same'").close()
+        with engine.connect() as c:
+            assert c.scalar(sa.text("SELECT current_user")) == "ann"
+        engine.dispose()
 
 
 def test_restart_with_passwords(tmp_path):

@@ -18,7 +18,7 @@ from adbc_driver_manager import (
 )
 
 from .cursor import Cursor
-from .errors import CONNECTION_FAILURE, error, translated
+from .errors import CONNECTION_FAILURE, error, refuse_nul, translated
 from .to_sql import Clearing
 from .transaction import Transaction
 
@@ -62,12 +62,14 @@ class Connection(dbapi.Connection):
 
     def adbc_get_objects(self, **filters: Any) -> pa.RecordBatchReader:
         """List the schemas, tables and columns that pass ADBC's filters."""
+        refuse_nul(*filters.values())
         self._transaction.renew()
         with self._transaction.watched():
             return super().adbc_get_objects(**filters)
 
     def adbc_get_table_schema(self, table_name: str, **filters: Any) -> pa.Schema:
         """Return the columns of a table."""
+        refuse_nul(table_name, *filters.values())
         self._transaction.renew()
         with self._transaction.watched():
             return super().adbc_get_table_schema(table_name, **filters)

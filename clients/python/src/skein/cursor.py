@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 import pyarrow as pa
 from adbc_driver_manager import dbapi
 
 from .batches import reader_of
+from .errors import refuse_nul
 from .parameters import parameter_batch
 from .to_sql import DELETE, DROP, Clearing, calling_to_sql
 
@@ -61,6 +62,7 @@ class Cursor(dbapi.Cursor):
     def execute(self, operation: bytes | str, parameters: Any = None) -> Cursor:
         """Run a statement. Parameters are written ? or $1."""
         self._conn._clearing = None
+        refuse_nul(operation)
         clears = isinstance(operation, str) and operation.startswith((DROP, DELETE))
         if clears and (call := calling_to_sql()):
             self._conn._clearing = Clearing(call, str(operation))
@@ -72,6 +74,7 @@ class Cursor(dbapi.Cursor):
 
     def executemany(self, operation: bytes | str, seq_of_parameters: Any) -> None:
         """Run a statement once for each set of parameters, all or none."""
+        refuse_nul(operation)
         executemany, sets = super().executemany, seq_of_parameters
         if (
             isinstance(sets, (list, tuple))
@@ -86,6 +89,7 @@ class Cursor(dbapi.Cursor):
 
     def executescript(self, operation: str) -> None:
         """Commit, and then run several statements that each commit by themselves."""
+        refuse_nul(operation)
         self._conn._transaction.before_script()
         with self._watched():
             super().executescript(operation)
@@ -102,6 +106,7 @@ class Cursor(dbapi.Cursor):
     ) -> int:
         """Load a frame or a stream of any size, also an empty one, and count its rows."""
         held, self._conn._clearing = self._conn._clearing, None
+        refuse_nul(table_name, catalog_name, db_schema_name)
         call = calling_to_sql()
         clearing = held.statement if held and held.call is call else ""
         if clearing.startswith(DROP):
@@ -125,6 +130,7 @@ class Cursor(dbapi.Cursor):
         self, operation: bytes | str, parameters: Any = None
     ) -> tuple[list[bytes], pa.Schema]:
         """Plan a query whose parts adbc_read_partition reads."""
+        refuse_nul(operation)
         partitions = super().adbc_execute_partitions
         return self._statement(lambda: partitions(operation, parameters))
 
@@ -132,8 +138,21 @@ class Cursor(dbapi.Cursor):
         self, operation: bytes | str, parameters: Any = None
     ) -> pa.Schema:
         """Return the columns of a query without running it."""
+        refuse_nul(operation)
         schema = super().adbc_execute_schema
         return self._statement(lambda: schema(operation, parameters))
+
+    def adbc_prepare(self, operation: bytes | str) -> pa.Schema | None:
+        """Prepare a statement, and return the types of its parameters."""
+        refuse_nul(operation)
+        with self._watched():
+            return super().adbc_prepare(operation)
+
+    def close(self) -> None:
+        """Close the cursor, even if the server can no longer be told."""
+        with suppress(dbapi.Error):  # The server drops unused statements by itself.
+            super().close()
+        self._closed = True
 
     @property
     def description(self) -> list[tuple[Any, ...]] | None:

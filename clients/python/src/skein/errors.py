@@ -28,6 +28,17 @@ def error(sqlstate: str, message: str) -> adbc.DatabaseError:
     return _error(sqlstate, message, adbc.AdbcStatusCode.INVALID_STATE)
 
 
+def refuse_nul(*texts: object) -> None:
+    """Raise 22021 for SQL or a name with a NUL, at which the driver would cut it off."""
+    for text in texts:
+        if isinstance(text, str) and (at := text.find("\0")) >= 0:
+            raise error(
+                "22021",
+                f"the text that begins with {text[:40]!r} has a NUL character "
+                f"(SQLSTATE 22021, at character {at + 1}). Hint: Remove it.",
+            )
+
+
 def _error(sqlstate: str, message: str, status: int) -> adbc.DatabaseError:
     kind = _BY_CLASS.get(sqlstate[:2], adbc.OperationalError)
     if sqlstate in ("25P02", "25P03"):  # The program is not at fault.

@@ -25,6 +25,7 @@ from .url import connect_arguments
 
 # The successor of an ended session lacks what the pool's connect events have set.
 _SESSION_ENDED = "57P05"
+_TOKEN_REFUSED = "28000"  # It has expired, or the password has changed.
 _TABLE_ARGUMENTS: Any = [(Table, dict.fromkeys(["partition_by", *TABLE_OPTIONS]))]
 
 
@@ -96,7 +97,7 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
 
     def is_disconnect(self, e: Exception, connection: Any, cursor: Any) -> bool:
         sqlstate = getattr(e, "sqlstate", None) or ""
-        return sqlstate.startswith("08") or sqlstate == _SESSION_ENDED
+        return sqlstate.startswith("08") or sqlstate in (_SESSION_ENDED, _TOKEN_REFUSED)
 
     def get_isolation_level_values(self, dbapi_conn: Any) -> Any:
         return "AUTOCOMMIT", "REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED"
