@@ -187,7 +187,9 @@ func TestBrowserCluster(t *testing.T) {
 	mustExec(t, c, "INSERT INTO sightings SELECT n, tag, n % 90 FROM (SELECT tag, row_number() OVER () AS n FROM geese, generate_series(1, 5000)) AS s")
 	p.do(chromedp.Navigate("http://" + f.healths[fleetWorkers] + "/#sql"))
 
-	p.fill("#editor", "SELECT g.species, count(*) AS sightings, max(s.km) AS farthest\nFROM sightings AS s JOIN geese AS g USING (tag)\nGROUP BY g.species ORDER BY sightings DESC")
+	const join = "SELECT g.species, count(*) AS sightings, max(s.km) AS farthest\nFROM sightings AS s JOIN geese AS g USING (tag)\nGROUP BY g.species ORDER BY sightings DESC"
+	awaitPlan(t, c, join, "(rows=120000)", "merge [tag, species]") // The statistics arrive after the commit.
+	p.fill("#editor", join)
 	p.click("#profile", "")
 	p.see(".stage", "on the gateway")
 	p.see(".stage", "on 3 tablets")
