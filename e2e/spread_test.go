@@ -48,7 +48,7 @@ func wantSeries(t *testing.T, c *client.Client, table string, copies, n int64) {
 }
 
 // awaitSpread waits until each of three workers leads a fifth of a table's rows or more.
-// The balancer leaves a tablet alone for a minute after a failed transfer, so the wait is longer.
+// The wait is longer than the minute for which the balancer leaves a transferred tablet alone.
 func awaitSpread(t *testing.T, c *client.Client, table string, rows int64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*timeout)

@@ -69,9 +69,20 @@ func TestSilentWorkersAreRemembered(t *testing.T) {
 	if !knows(d) {
 		t.Errorf("leaders %v and %d rows are left", d.Current().Leaders, d.Current().Stats[7].Rows)
 	}
+	// These marks outlast the test. Only the worker that was silent loses its own.
+	silent, answering := f.Workers[1].Address, f.Workers[2].Address
+	d.workers.mu.Lock()
+	d.workers.now = func() time.Time { return began }
+	d.workers.mu.Unlock()
+	d.workers.suspect(silent)
+	d.workers.suspect(answering)
 	close(awake)
 	d.RequestStatus()
 	f.Eventually("it answers again", func() bool { return len(d.Current().Status()) == 3 })
+	f.Eventually("it is no longer avoided", func() bool { return !d.workers.IsDown(silent) })
+	if !d.workers.IsDown(answering) {
+		t.Error("a worker that has answered all along has lost its mark")
+	}
 }
 
 // Workers are asked for their status now and then, however much is written, and once

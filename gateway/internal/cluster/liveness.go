@@ -56,15 +56,18 @@ func (h *liveness) ask(id catalog.NodeID) bool {
 	return true
 }
 
-// answer ends what ask began; nil is no answer.
-func (h *liveness) answer(id catalog.NodeID, status *flightproto.WorkerStatus) {
+// answer ends what ask began; nil is no answer. It reports whether the worker answers
+// for the first time, or again after a silence.
+func (h *liveness) answer(id catalog.NodeID, status *flightproto.WorkerStatus) (back bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.latest[id]
+	back = status != nil && (r.silent || r.WorkerStatus == nil)
 	r.asked, r.silent = false, status == nil
 	if status != nil {
 		r.WorkerStatus, r.at = status, time.Now()
 	}
+	return back
 }
 
 // of lists the reports of some workers, the newest last.
@@ -148,7 +151,10 @@ func (c *Client) askWorkers(ctx context.Context) error {
 		}
 		waiting++
 		c.running.Go(func() {
-			c.liveness.answer(n.ID, c.askWorker(ctx, n.FlightAddress))
+			// Other marks stay, because a worker that answers may still refuse work.
+			if c.liveness.answer(n.ID, c.askWorker(ctx, n.FlightAddress)) {
+				c.workers.markUp(n.FlightAddress)
+			}
 			select {
 			case answers <- struct{}{}:
 			case <-over:

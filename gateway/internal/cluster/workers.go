@@ -51,6 +51,13 @@ func (w *Workers) suspect(addr string) {
 	w.down[addr] = w.now().Add(downFor)
 }
 
+// markUp removes a worker's mark.
+func (w *Workers) markUp(addr string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.down, addr)
+}
+
 // IsDown reports whether a worker is marked as down.
 func (w *Workers) IsDown(addr string) bool {
 	w.mu.Lock()
