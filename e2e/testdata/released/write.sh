@@ -8,7 +8,7 @@
 #   stuck       `skein dev`, killed after a DELETE that release 5dc2c47 commits but cannot apply
 #   worker1..3  a cluster, killed
 set -euo pipefail
-skein=$(realpath "$1") out=$(realpath "$2") tables=$(realpath "$(dirname "$0")/tables.sql")
+skein=$(realpath "$1") out=$(realpath "$2") tables=$(realpath "$(dirname "$0")/5dc2c47.sql")
 hostname fixture-host
 dir=$(mktemp -d)
 cd "$dir"
