@@ -11,14 +11,14 @@ import (
 
 func TestDependenciesMatchGoMod(t *testing.T) {
 	required := map[string]bool{}
-	for _, name := range []string{"go.mod", "bench/go.mod", "internal/simd/gen/go.mod"} {
+	for _, name := range []string{"go.mod", "bench/go.mod", "e2e/adbc/go.mod", "examples/go_adbc/go.mod", "internal/simd/gen/go.mod"} {
 		file, err := modfile.Parse(name, []byte(read(t, name)), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, r := range file.Require {
 			providesTool := func(tool *modfile.Tool) bool { return strings.HasPrefix(tool.Path, r.Mod.Path+"/") }
-			if !r.Indirect || slices.ContainsFunc(file.Tool, providesTool) {
+			if r.Mod.Path != "skein" && (!r.Indirect || slices.ContainsFunc(file.Tool, providesTool)) {
 				required[r.Mod.Path] = true
 			}
 		}
