@@ -140,6 +140,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	// Opening the store writes to it. A refused conversion must leave it to the earlier release.
+	host := n.hostConfig()
+	if _, err := host.prepareDir(); err != nil {
+		return err
+	}
 	options := cfg.Store
 	options.Dir, options.Logger = filepath.Join(cfg.DataDir, "store"), cfg.Logger
 	if n.store, err = storage.Open(options); err != nil {

@@ -83,7 +83,7 @@ func TestNodeDiesReshaping(t *testing.T) {
 					continue
 				}
 				run++
-				if testing.Short() && run%6 != 0 {
+				if testtier.Reduced(t) && run%6 != 0 {
 					continue
 				}
 				t.Run(fmt.Sprintf("%s %s, given up %t", kind, point, cancel), func(t *testing.T) {

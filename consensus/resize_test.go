@@ -49,7 +49,7 @@ func TestLeaderDiesDuringResize(t *testing.T) {
 		from, to int
 		point    changePoint
 	}{{1, 3, movePromoted}, {2, 1, moveRemoved}, {1, 3, moveAdded}, {1, 2, moveSwitched}, {3, 1, moveRemoved}}
-	if testing.Short() {
+	if testtier.Reduced(t) {
 		cases = cases[:1]
 	}
 	for _, tc := range cases {

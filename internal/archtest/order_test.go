@@ -13,7 +13,7 @@ var order = strings.Fields(`
 	storage/internal/kv storage
 
 	internal/compat consensus/placement consensus/internal/syncutil consensus/internal/strictjson consensus/internal/hlc
-	consensus/internal/raftlogger consensus/internal/raftdir consensus/internal/datadir consensus/internal/jointoken
+	consensus/internal/raftlogger consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir consensus/internal/jointoken
 	consensus/internal/meta consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus
 
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/i128 internal/exec/calendar

@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 )
 
@@ -64,9 +65,7 @@ func TestMetaFormat1IsRead(t *testing.T) {
 }
 
 func TestAddedColumnsAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("encodes 64 MiB of metadata")
-	}
+	testtier.LongSequential(t) // It encodes 64 MiB of metadata.
 	wide := consensustest.PlainTable("t", 1)
 	wide.Columns[0].Default = strings.Repeat("x", 2*MaxTableBytes)
 	s := &MetaSnapshot{Tables: []*catalog.Table{wide}}

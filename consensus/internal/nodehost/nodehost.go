@@ -1,0 +1,103 @@
+// Package nodehost opens and closes dragonboat's NodeHost. It turns the library's panics
+// into errors.
+//
+// It is also the only package that uses unexported fields of the library. The revision in
+// go.mod has no option for a node registry, and does not export its log store. If another
+// revision lacks such a field, every call here fails with an error that names it.
+package nodehost
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/config"
+	"github.com/lni/dragonboat/v4/raftio"
+)
+
+// Registry has the methods of the library's internal interface INodeRegistry.
+type Registry interface {
+	Add(group, replica uint64, target string)
+	Remove(group, replica uint64)
+	RemoveShard(group uint64)
+	Resolve(group, replica uint64) (address, connectionKey string, err error)
+	Close() error
+}
+
+// Open starts a host that uses registry in place of the library's static registry. The static
+// one panics when it finds a replica on two nodes, and never forgets a stopped group.
+//
+// The transport already receives while the registry is replaced. It must pass on batches
+// without a source address, because the library then does not use the registry for them.
+func Open(cfg config.NodeHostConfig, registry Registry) (*dragonboat.NodeHost, error) {
+	host, err := open(cfg)
+	if err != nil {
+		return nil, err
+	}
+	err = catch(func() error {
+		field(host, "nodes").Set(reflect.ValueOf(registry))
+		field(host, "transport", "resolver").Set(reflect.ValueOf(registry))
+		return nil
+	})
+	if err != nil {
+		return nil, errors.Join(err, Close(host))
+	}
+	return host, nil
+}
+
+// WithLogs opens a host, passes its log store to f, and closes it.
+func WithLogs(cfg config.NodeHostConfig, f func(raftio.ILogDB) error) error {
+	host, err := open(cfg)
+	if err != nil {
+		return err
+	}
+	err = catch(func() error { return f(field(host, "mu", "logdb").Interface().(raftio.ILogDB)) })
+	return errors.Join(err, Close(host))
+}
+
+// Close stops a host.
+func Close(host *dragonboat.NodeHost) error {
+	if err := catch(func() error { host.Close(); return nil }); err != nil {
+		return fmt.Errorf("closing Raft host: %w", err)
+	}
+	return nil
+}
+
+func open(cfg config.NodeHostConfig) (host *dragonboat.NodeHost, err error) {
+	err = catch(func() error {
+		// The library returns neither a host nor an error for some damaged files.
+		if host, err = dragonboat.NewNodeHost(cfg); host == nil {
+			return cmp.Or(err, fmt.Errorf("raft library: the files in %s are damaged", cfg.NodeHostDir))
+		}
+		return nil
+	})
+	return host, err
+}
+
+// catch returns a panic of f as an error. The library panics at bad directories and ports.
+func catch(f func() error) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("raft library: %.300s", fmt.Sprint(r))
+		}
+	}()
+	return f()
+}
+
+// field follows a path of unexported fields, and returns the last one in a settable form.
+func field(host *dragonboat.NodeHost, path ...string) reflect.Value {
+	v := reflect.ValueOf(host)
+	for _, name := range path {
+		for v.Kind() != reflect.Struct {
+			v = v.Elem()
+		}
+		f := v.FieldByName(name)
+		if !f.IsValid() {
+			panic(fmt.Sprintf("%s has no field %s in this revision", v.Type(), name))
+		}
+		v = reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem()
+	}
+	return v
+}
