@@ -7,20 +7,26 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
 	"skein/sqlstate"
 )
 
-const (
-	// Version is the compatibility version of this build. Raise it once per release that
-	// sends anything that the previous release cannot read, or reads with another meaning:
-	// log entries, snapshots, plans and other messages.
-	Version = 2
-	// Unannounced is the version of a node that announces none, which is release 5dc2c47.
-	Unannounced = 1
-)
+// Version is the compatibility version of this build. Raise it once per release that
+// sends anything that the previous release cannot read, or reads with another meaning:
+// log entries, snapshots, plans and other messages.
+var Version, _ = strconv.Atoi(version)
+
+// version is text so that the test of mixed releases can link a program with another one.
+var version = "3"
+
+// Unannounced is the version of a node that announces none, which is release 5dc2c47.
+const Unannounced = 1
+
+// releases names the earlier releases by their versions.
+var releases = map[int]string{Unannounced: "5dc2c47", 2: "fe1c4ab"}
 
 // ErrMismatch is in the chain of the errors that this package makes.
 var ErrMismatch = errors.New("nodes of incompatible releases cannot work together")
@@ -31,8 +37,8 @@ func Refusal(own string, peers map[string]int) *sqlstate.Error {
 	var list []string
 	for _, name := range slices.Sorted(maps.Keys(peers)) {
 		text := fmt.Sprintf("%s has version %d", name, peers[name])
-		if peers[name] == Unannounced {
-			text += " (release 5dc2c47)"
+		if release, ok := releases[peers[name]]; ok {
+			text += " (release " + release + ")"
 		}
 		list = append(list, text)
 	}
