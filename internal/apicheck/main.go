@@ -1,10 +1,10 @@
-// Command apicheck compares the exported Go API of two copies of the module.
-// It fails if a program written against the first might not compile against
-// the second. `make apidiff` runs it.
+// Command apicheck compares the exported Go API of a release with that of the current
+// module. It fails if a program written against the release might not compile any more.
+// `make apidiff` runs it.
 //
-// The comparison is apidiff's. The apidiff command reports every type that
-// became an alias as changed, and then skips its fields and methods. This
-// command resolves such aliases first.
+// The comparison is apidiff's. The apidiff command reports every type that became an alias
+// as changed, and skips the fields and methods of types in internal packages. This command
+// resolves such aliases first.
 package main
 
 import (
@@ -12,11 +12,11 @@ import (
 	"go/types"
 	"log"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
-	"golang.org/x/tools/go/packages"
 )
 
 func main() {
@@ -31,15 +31,15 @@ func main() {
 	if len(changes) > 0 {
 		log.Fatalf("incompatible changes:\n%s", strings.Join(changes, "\n"))
 	}
-	fmt.Println("The Go API is compatible with the release.")
+	fmt.Printf("The Go API is compatible with release %s.\n", filepath.Base(os.Args[1]))
 }
 
 func incompatibleChanges(releasedDir, currentDir string) ([]string, error) {
-	released, err := load(releasedDir)
+	current, thirdParty, err := loadCurrent(currentDir)
 	if err != nil {
 		return nil, err
 	}
-	current, err := load(currentDir)
+	released, err := loadRelease(releasedDir, thirdParty)
 	if err != nil {
 		return nil, err
 	}
@@ -60,42 +60,34 @@ func incompatibleChanges(releasedDir, currentDir string) ([]string, error) {
 	return changes, nil
 }
 
-// load returns the packages in dir that another module can import.
-func load(dir string) (*apidiff.Module, error) {
-	config := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports}
-	loaded, err := packages.Load(config, "./...")
-	if err != nil {
-		return nil, err
-	}
-	if len(loaded) == 0 || packages.PrintErrors(loaded) > 0 {
-		return nil, fmt.Errorf("cannot load the packages in %s", dir)
-	}
-	module := &apidiff.Module{Path: "skein"}
-	for _, p := range loaded {
-		if p.Name != "main" && !isInternal(p.Types) {
-			module.Packages = append(module.Packages, p.Types)
-		}
-	}
-	return module, nil
-}
-
 func isInternal(p *types.Package) bool {
 	return p != nil && strings.Contains(p.Path(), "/internal/")
 }
 
-// resolveAliases finds the types that before defines and that after aliases
-// from an internal package. It relabels each as if after defined it.
+// resolveAliases relabels the types that a package aliases from an internal one, as if the
+// package defined them. It does so in the release first, and then for the same names in after.
 func resolveAliases(before, after *types.Package) {
 	for _, name := range before.Scope().Names() {
-		defined, _ := before.Scope().Lookup(name).(*types.TypeName)
-		alias, _ := after.Scope().Lookup(name).(*types.TypeName)
-		if defined == nil || defined.IsAlias() || alias == nil {
+		if t := namedType(before, name); t != nil && isInternal(t.Obj().Pkg()) {
+			relabel(t, before, name)
+		}
+		if t := namedType(before, name); t == nil || t.Obj().Pkg() != before {
 			continue
 		}
-		if target, ok := types.Unalias(alias.Type()).(*types.Named); ok && isInternal(target.Obj().Pkg()) {
-			relabel(target, after, name)
+		if t := namedType(after, name); t != nil && isInternal(t.Obj().Pkg()) {
+			relabel(t, after, name)
 		}
 	}
+}
+
+// namedType returns the defined type that a name stands for, nil for none.
+func namedType(pkg *types.Package, name string) *types.Named {
+	object, _ := pkg.Scope().Lookup(name).(*types.TypeName)
+	if object == nil {
+		return nil
+	}
+	t, _ := types.Unalias(object.Type()).(*types.Named)
+	return t
 }
 
 // relabel assigns a type to another package. Its methods go with it, because an

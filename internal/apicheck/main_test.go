@@ -20,16 +20,27 @@ func TestAliasedTypesAreCompared(t *testing.T) {
 		}
 		return dir
 	}
-	released := module("type T struct{ A int }; func (T) M() {}", "")
-	for moved, want := range map[string]string{
-		"type T struct{ A, B int }; func (T) M() {}": "",
-		"type T struct{ A uint }; func (T) M() {}":   "A: changed from int to uint",
-		"type T struct{ A int }":                     "M: removed",
+	const original, alias = "type T struct{ A int }; func (T) M() {}", `import "skein/internal/q"; type T = q.T`
+	for form, released := range map[string]string{
+		"defined": module(original, ""),
+		"aliased": module(alias, original),
+		// The release uses a module that cannot be downloaded.
+		"unbuildable": module(alias, `import "example.invalid/gone"; var _ gone.T; `+original),
 	} {
-		changes, err := incompatibleChanges(released, module(`import "skein/internal/q"; type T = q.T`, moved))
-		got := strings.Join(changes, "\n")
-		if err != nil || !strings.Contains(got, want) || (got == "") != (want == "") {
-			t.Errorf("%s: got %q, %v; want %q", moved, got, err, want)
+		for moved, want := range map[string]string{
+			"type T struct{ A, B int }; func (T) M() {}": "",
+			"type T struct{ A uint }; func (T) M() {}":   "A: changed from int to uint",
+			"type T struct{ A int }":                     "M: removed",
+		} {
+			changes, err := incompatibleChanges(released, module(alias, moved))
+			got := strings.Join(changes, "\n")
+			if err != nil || !strings.Contains(got, want) || (got == "") != (want == "") {
+				t.Errorf("%s, then %s: got %q, %v; want %q", form, moved, got, err, want)
+			}
 		}
+	}
+	changes, err := incompatibleChanges(module(`import "example.invalid/gone"; type T struct{ A gone.T }`, ""), module("type T struct{ A int }", ""))
+	if err != nil || len(changes) != 1 || !strings.Contains(changes[0], "invalid type") {
+		t.Errorf("an unknown type in the API: got %q, %v", changes, err)
 	}
 }
