@@ -209,7 +209,7 @@ func TestCrashMatrix(t *testing.T) {
 		t.Fatalf("the first process ended with %d:\n%s", c.before.code, c.before.stderr)
 	}
 	for i, point := range FaultPoints() {
-		if testing.Short() && i%4 != 0 {
+		if testtier.Reduced(t) && i%4 != 0 {
 			continue
 		}
 		hit := 1

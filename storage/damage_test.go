@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/internal/testtier"
 	"skein/storage/internal/disk"
 )
 
@@ -77,7 +78,7 @@ func asError(r any) error {
 func TestDamagedFiles(t *testing.T) {
 	const seed, entries = 5, 24
 	places := 3
-	if testing.Short() { // what the race detector sees: its children take long
+	if testtier.Reduced(t) { // what the race detector sees: its children take long
 		places = 1
 	}
 	log := newScript(t, seed, entries)

@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 	"skein/storage/internal/vectortest"
 )
@@ -213,7 +214,7 @@ func rapidFlag(t *testing.T, name, value string) {
 func TestAgainstModel(t *testing.T) {
 	t.Parallel() // the flags are read by no other parallel test
 	checks := modelChecks
-	if testing.Short() {
+	if testtier.Reduced(t) {
 		checks /= 4
 	}
 	rapidFlag(t, "seed", "20240917")

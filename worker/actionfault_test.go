@@ -51,6 +51,7 @@ func tellsKeys(query string) func(string, []byte) bool {
 // producer on the other of the keys that it looks for. The join is exact in any case:
 // keys only save work, and a producer that was not told goes on without them.
 func TestFaultsNeverChangeKeyedJoins(t *testing.T) {
+	t.Parallel()
 	const each, stored = 10_000, 100
 	overNetworks(t, func(t *testing.T, over network) {
 		check := func(faults []faultproxy.Fault, heard bool, configure func(*worker.Config)) {
@@ -91,6 +92,7 @@ func TestFaultsNeverChangeKeyedJoins(t *testing.T) {
 // where the worker has not heard of it another one gets through. The query then ends
 // as cancelled for everybody, and nothing stays behind.
 func TestFaultsOfCancels(t *testing.T) {
+	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 1, patient)
 		n := c.nodes[0]

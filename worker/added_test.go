@@ -12,6 +12,7 @@ import (
 )
 
 func TestPlansOlderThanAnAddedTabletAreRefused(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -35,6 +36,7 @@ func TestPlansOlderThanAnAddedTabletAreRefused(t *testing.T) {
 
 // Two transactions stage nothing more. Only the one that repeats Begin survives.
 func TestBeginRenewsAnIdleTransaction(t *testing.T) {
+	t.Parallel()
 	start := time.Now()
 	var passed atomic.Int64
 	c := newCluster(t, 1, func(cfg *worker.Config) {
@@ -62,6 +64,7 @@ func TestBeginRenewsAnIdleTransaction(t *testing.T) {
 
 // Scarce memory shortens segments, except those of a write that may be sent again.
 func TestOnlyBegunWritesEndSegmentsEarly(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.WriteBytes = 8 << 20 })
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

@@ -10,6 +10,7 @@ import (
 // TestFullDiskRefusesRowsOnly: what ends transactions must reach the log when
 // no space is left for rows.
 func TestFullDiskRefusesRowsOnly(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		command storage.Command
 		rows    bool

@@ -32,6 +32,7 @@ func sign(t *testing.T, a *flightproto.Authority, subject string, life time.Dura
 // A worker that pulls from another passes the query's envelope and the
 // generation of the producer's tablet on; it signs what it asks for itself.
 func TestWorkersShowEnvelopesToEachOther(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, func(cfg *worker.Config) { cfg.Authority = authority(1) })
 	table := c.createTable("t", nil, 0)
 	header := &pb.WriteHeader{TransactionId: "w", AutoCommit: true, Authorization: sign(t, authority(1), "w", time.Hour)}
@@ -88,6 +89,7 @@ func TestWorkersShowEnvelopesToEachOther(t *testing.T) {
 // In a cluster with a secret not even the metadata, which holds the keys, is told
 // to those who do not know it.
 func TestSecretsCloseTheMetadata(t *testing.T) {
+	t.Parallel()
 	const secret = "correct horse battery staple"
 	none := func() []catalog.SigningKey { return nil }
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = flightproto.NewAuthority(none, secret, time.Now) })
@@ -109,6 +111,7 @@ func TestSecretsCloseTheMetadata(t *testing.T) {
 }
 
 func TestEnvelopesMustCoverTheTables(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = authority(1) })
 	n, table := c.nodes[0], c.createTable("t", nil, 0)
 	for want, covered := range map[sqlstate.Code][]catalog.TableID{"": {table.ID + 1, table.ID}, sqlstate.InsufficientPrivilege: {table.ID + 1}} {

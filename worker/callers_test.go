@@ -22,6 +22,7 @@ var asNode = grpc.WithStreamInterceptor(func(ctx context.Context, desc *grpc.Str
 })
 
 func TestCallersWithoutAVersionAreRefused(t *testing.T) {
+	t.Parallel()
 	conn, err := grpc.NewClient("passthrough:///"+newCluster(t, 1, nil).nodes[0].address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)

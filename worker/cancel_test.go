@@ -10,6 +10,7 @@ import (
 // Cancelling a statement ends all its queries, those of other statements go on,
 // and what it starts later is refused.
 func TestCancellingAStatementEndsItsQueries(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

@@ -60,6 +60,7 @@ func (n *node) change(table *catalog.Table, header *pb.WriteHeader, schema *arro
 }
 
 func TestScansLocateRowsAndWritesDeleteThem(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)
@@ -127,6 +128,7 @@ func TestScansLocateRowsAndWritesDeleteThem(t *testing.T) {
 }
 
 func TestWritesForAnotherVersionAreStale(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)

@@ -11,6 +11,7 @@ import (
 // One fragment of a query fails and nobody cancels the rest, which does not run yet: a
 // client reads from the worker itself, or the gateway is gone.
 func TestFailedQueriesLeaveNothing(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

@@ -153,6 +153,7 @@ func faultCases() []faultCase {
 // says what happened, and nothing stays behind.
 func TestFaultsNeverChangeRows(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 2, nil)
 		table := c.createTable("t", nil, 0, 1)
@@ -191,6 +192,7 @@ func TestFaultsNeverChangeRows(t *testing.T) {
 // A message that never comes is an error when the caller's time is up.
 func TestLostRequestsEndWithTheirDeadline(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 2, nil)
 		table := c.createTable("t", nil, 0, 1)
@@ -298,6 +300,7 @@ func refillFaults() []faultCase {
 // more of them, at every step: the winners are exact, or there is an error.
 func TestFaultsNeverChangeTopK(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	const k, first = 300, 20
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 2, nil)

@@ -32,6 +32,7 @@ func wantMismatch(t *testing.T, err error) {
 
 // Producer and consumer are started by separate requests, so their plans can differ.
 func TestConsumersCompareFingerprints(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, nil)
 	table := c.createTable("t", nil, 0)
 	c.nodes[0].mustWrite(table, 0, "a", 0, 10)
@@ -83,6 +84,7 @@ func TestConsumersCompareFingerprints(t *testing.T) {
 }
 
 func TestPullsCompareFingerprints(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

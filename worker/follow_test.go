@@ -29,6 +29,7 @@ func toTablets(n *node, table *catalog.Table, buckets uint32, ranges ...catalog.
 // Rows go where a table has its rows with the same keys; those that no consumer's
 // tablet would have, are spread by their buckets.
 func TestRowsFollowTheTabletsOfATable(t *testing.T) {
+	t.Parallel()
 	const rows, buckets = 20_000, 64
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
@@ -73,6 +74,7 @@ func TestRowsFollowTheTabletsOfATable(t *testing.T) {
 }
 
 func TestTabletsToFollowAreChecked(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

@@ -115,6 +115,7 @@ func (j *keyedJoin) sent(t *testing.T, c *cluster) (rows, dropped uint64) {
 // Producers that await keys drop other rows where they read them, and the join is the
 // same. With one stored row a fragment has none: it says so, too.
 func TestProducersDropWhatNobodyLooksFor(t *testing.T) {
+	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
 		const each = 30_000
 		c := newClusterOn(t, over, false, 2, patient)
@@ -145,6 +146,7 @@ func TestProducersDropWhatNobodyLooksFor(t *testing.T) {
 // A consumer whose own part of the small table is empty has nothing to look for, and
 // may leave before the producers have heard of it.
 func TestProducersDoNotWaitForThoseWithNothingToFind(t *testing.T) {
+	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, false, 2, patient)
 		large, small := c.createTable("large", nil, 0, 1), c.createTable("small", nil, 0, 1)
@@ -198,6 +200,7 @@ func keysBelow64(word uint64) []exec.KeySet {
 
 // Who says nothing may want any row, after a while.
 func TestProducersDoNotWaitForEver(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.JoinKeyWait = time.Millisecond })
 	p, ends := awaited(c, t)
 	other, err := p.fetch(t.Context(), ends[1])
@@ -220,6 +223,7 @@ func TestProducersDoNotWaitForEver(t *testing.T) {
 
 // A consumer that leaves before it has told anything is not waited for.
 func TestProducersDoNotWaitForThoseWhoLeave(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, patient)
 	p, ends := awaited(c, t)
 	ctx := soon(t)
@@ -262,6 +266,7 @@ func TestProducersDoNotWaitForThoseWhoLeave(t *testing.T) {
 
 // A query that is cancelled while its producers wait is over at once.
 func TestWaitingProducersCanBeCancelled(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, patient)
 	p, ends := awaited(c, t)
 	s, err := p.fetch(t.Context(), ends[0])

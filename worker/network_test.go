@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"skein/flightproto"
+	"skein/internal/testtier"
 	"skein/worker"
 )
 
@@ -51,7 +52,7 @@ func connect(over network, address string, server *worker.Server) (*flightproto.
 // overNetworks runs a test over memory, which depends on nothing around it, and
 // over the network that processes use; over that alone if it is to be short.
 func overNetworks(t *testing.T, test func(*testing.T, network)) {
-	if !testing.Short() {
+	if !testtier.Reduced(t) {
 		t.Run("memory", func(t *testing.T) { test(t, &memory{}) })
 	}
 	t.Run("tcp", func(t *testing.T) { test(t, tcp{}) })

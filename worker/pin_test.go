@@ -14,6 +14,7 @@ import (
 // TestStartPinsWhatItWillRead: between the start of a fragment and its first
 // reader all rows are deleted and forgotten.
 func TestStartPinsWhatItWillRead(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)
@@ -66,6 +67,7 @@ func TestPinsEndWithTheLease(t *testing.T) {
 // TestDamageSendsReadersElsewhere: what a reader is told of damaged data depends
 // on whether there are other replicas.
 func TestDamageSendsReadersElsewhere(t *testing.T) {
+	t.Parallel()
 	for _, healing := range []bool{false, true} {
 		c := newCluster(t, 1, nil)
 		n := c.nodes[0]

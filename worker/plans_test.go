@@ -57,6 +57,7 @@ func bigint(v any) *planner.Literal { return &planner.Literal{Value: v, DataType
 // A worker keeps a plan and runs it again with other parameters, until metadata
 // changes.
 func TestPlansAreKeptByDigest(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)
@@ -87,6 +88,7 @@ func TestPlansAreKeptByDigest(t *testing.T) {
 }
 
 func TestPlansAreChecked(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)
@@ -119,6 +121,7 @@ func TestPlansAreChecked(t *testing.T) {
 
 // A worker with little room forgets plans and says so.
 func TestPlansAreBounded(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.MaxPlans = 1 })
 	n := c.nodes[0]
 	table, other := c.createTable("t", []int{0}, 0), c.createTable("u", []int{0}, 0)

@@ -13,6 +13,7 @@ import (
 )
 
 func TestPredicates(t *testing.T) {
+	t.Parallel()
 	table := &catalog.Table{Columns: []catalog.Column{
 		{Name: "skipped", Type: catalog.Text}, {Name: "small", Type: catalog.SmallInt}, {Name: "price", Type: catalog.Decimal(12, 2)},
 		{Name: "name", Type: catalog.Text}, {Name: "day", Type: catalog.Date}, {Name: "x", Type: catalog.Double}, {Name: "span", Type: catalog.Interval},
@@ -80,6 +81,7 @@ func nan() float64 {
 
 // TestByKey: a filter is left out only where the look-up of a key says as much.
 func TestByKey(t *testing.T) {
+	t.Parallel()
 	table := &catalog.Table{Columns: []catalog.Column{
 		{Name: "k", Type: catalog.BigInt}, {Name: "name", Type: arrow.BinaryTypes.String}, {Name: "v", Type: catalog.BigInt}, {Name: "f", Type: arrow.PrimitiveTypes.Float64},
 	}, PrimaryKey: []int{0, 1}}

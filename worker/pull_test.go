@@ -96,6 +96,7 @@ func (b *brief) answer(ctx context.Context, conn *flightproto.Conn) (ids []int64
 
 // Pulls take turns on one connection, whether they end well or not.
 func TestPulls(t *testing.T) {
+	t.Parallel()
 	overAll(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, false, 1, nil)
 		n := c.nodes[0]
@@ -184,6 +185,7 @@ func testPanicsEndTheirPull(t *testing.T, over network) {
 // query, and other pulls go on.
 func TestStalledPullsEnd(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	overAll(t, testStalledPullsEnd)
 }
 
@@ -281,6 +283,7 @@ func testClosingEndsIdleSessions(t *testing.T, over network) {
 // behind it are exact or fail, and nothing stays behind.
 func TestFaultsNeverChangePulls(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	c := newClusterOn(t, tcp{}, true, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

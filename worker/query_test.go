@@ -65,6 +65,7 @@ func testScanReturnsWrittenRows(t *testing.T, over network) {
 // Two producers repartition to three consumers: every row arrives once, and rows
 // of one key arrive at one consumer.
 func TestRepartitionRoutesEveryRowOnce(t *testing.T) {
+	t.Parallel()
 	overAll(t, testRepartitionRoutesEveryRowOnce)
 }
 
@@ -117,6 +118,7 @@ func testRepartitionRoutesEveryRowOnce(t *testing.T, over network) {
 }
 
 func TestBroadcastReachesEveryConsumer(t *testing.T) {
+	t.Parallel()
 	overAll(t, testBroadcastReachesEveryConsumer)
 }
 
@@ -236,6 +238,7 @@ func testErrorsReachTheClient(t *testing.T, over network) {
 }
 
 func TestStartAndClaimRules(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.MaxFragments = 4 })
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -294,6 +297,7 @@ func TestStartAndClaimRules(t *testing.T) {
 
 // Who claims rows that another consumer reads is refused, and that one gets them all.
 func TestRowsAreClaimedOnce(t *testing.T) {
+	t.Parallel()
 	const count = 300_000 // more than a stream's window
 	c := newCluster(t, 1, nil)
 	table := c.createTable("t", nil, 0)
@@ -326,6 +330,7 @@ func TestRowsAreClaimedOnce(t *testing.T) {
 }
 
 func TestStartRefusesBadRequests(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, func(cfg *worker.Config) { cfg.MetadataWait = 20 * time.Millisecond })
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -373,6 +378,7 @@ func TestStartRefusesBadRequests(t *testing.T) {
 }
 
 func TestCancelEndsStreamsAndRefusesLateStarts(t *testing.T) {
+	t.Parallel()
 	overAll(t, testCancelEndsStreamsAndRefusesLateStarts)
 }
 
@@ -424,6 +430,7 @@ func testCancelEndsStreamsAndRefusesLateStarts(t *testing.T, over network) {
 
 func TestLeaseSweepsForgottenQueries(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.SweepInterval = 5 * time.Millisecond })
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -465,6 +472,7 @@ func TestLeaseSweepsForgottenQueries(t *testing.T) {
 }
 
 func TestDisconnectAndDeadlineEndFragments(t *testing.T) {
+	t.Parallel()
 	overAll(t, testDisconnectAndDeadlineEndFragments)
 }
 
@@ -507,6 +515,7 @@ func testDisconnectAndDeadlineEndFragments(t *testing.T, over network) {
 }
 
 func TestMemoryBudgetIsReleased(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -531,6 +540,7 @@ func TestMemoryBudgetIsReleased(t *testing.T) {
 
 // A plan says how much each of its fragments may put aside on disk.
 func TestSpillAllowanceOfThePlan(t *testing.T) {
+	t.Parallel()
 	const count = 200_000
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.SpillDir, cfg.Parallelism = t.TempDir(), 1 })
 	n := c.nodes[0]
@@ -559,6 +569,7 @@ func TestSpillAllowanceOfThePlan(t *testing.T) {
 
 // Close cancels what does not finish in time and refuses newcomers.
 func TestCloseDrains(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -595,6 +606,7 @@ func TestCloseDrains(t *testing.T) {
 // merge: each waits for rows behind those that only the other one can take.
 func TestMergesOfCrossedProducersEnd(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	overAll(t, testMergesOfCrossedProducersEnd)
 }
 

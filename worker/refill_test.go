@@ -132,6 +132,7 @@ func (c *cluster) idle(t *testing.T) {
 // Eight tablets and a large k: less than a fifth of k rows per tablet cross the
 // wire, and they are the right ones.
 func TestTopKSendsLittleOverTheWire(t *testing.T) {
+	t.Parallel()
 	const tablets, each, k, first = 8, 20_000, 10_000, 1424
 	c := newCluster(t, 2, nil)
 	table := c.createTable("t", nil, 0, 1, 0, 1, 0, 1, 0, 1)
@@ -176,6 +177,7 @@ func TestTopKSendsLittleOverTheWire(t *testing.T) {
 // over the network that processes use.
 func TestTopKMatchesSortOverTheWire(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	c := newCluster(t, 2, nil)
 	total := 0
 	for seed := range uint64(1000) {
@@ -240,6 +242,7 @@ func waiting(t *testing.T, configure func(*worker.Config)) (*cluster, *topK, *fl
 }
 
 func TestWaitingFragmentIsReleased(t *testing.T) {
+	t.Parallel()
 	for name, end := range map[string]func(t *testing.T, c *cluster, q *topK, s *flightproto.Stream){
 		"by its consumer": func(t *testing.T, _ *cluster, _ *topK, s *flightproto.Stream) {
 			if err := s.Close(); err != nil {
@@ -297,6 +300,7 @@ func TestWaitingFragmentIsReleased(t *testing.T) {
 }
 
 func TestWaitingFragmentHasALease(t *testing.T) {
+	t.Parallel()
 	c, _, s := waiting(t, func(cfg *worker.Config) { cfg.DefaultLease, cfg.MaxLease = 50*time.Millisecond, 50*time.Millisecond })
 	defer s.Close()
 	if _, err := s.Next(t.Context()); sqlstate.CodeOf(err) != sqlstate.QueryCanceled {
@@ -306,6 +310,7 @@ func TestWaitingFragmentHasALease(t *testing.T) {
 }
 
 func TestRefillRules(t *testing.T) {
+	t.Parallel()
 	c, q, s := waiting(t, nil)
 	defer s.Close()
 	plain := newPlan() // what it starts ends with the worker

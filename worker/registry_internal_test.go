@@ -26,6 +26,7 @@ func registered(r *registry, id string, fragments int, lease time.Time) error {
 }
 
 func TestRegistryCountsFragments(t *testing.T) {
+	t.Parallel()
 	now := time.Unix(0, 0)
 	r := newRegistry(5, func() time.Time { return now })
 	for id, want := range map[string]bool{"a": true} {
@@ -65,6 +66,7 @@ func TestRegistryCountsFragments(t *testing.T) {
 }
 
 func TestTombstonesAreBounded(t *testing.T) {
+	t.Parallel()
 	now := time.Unix(0, 0)
 	r := newRegistry(5, func() time.Time { return now })
 	for i := range maxTombstones + 100 {
@@ -84,6 +86,7 @@ func TestTombstonesAreBounded(t *testing.T) {
 }
 
 func TestSweepSparesAQueryThatIsBeingRead(t *testing.T) {
+	t.Parallel()
 	now := time.Unix(1000, 0)
 	r := newRegistry(10, func() time.Time { return now })
 	if err := registered(r, "idle", 1, now.Add(time.Second)); err != nil {
@@ -103,6 +106,7 @@ func TestSweepSparesAQueryThatIsBeingRead(t *testing.T) {
 }
 
 func TestRenewedQueriesOutliveTheirLease(t *testing.T) {
+	t.Parallel()
 	now := time.Unix(1000, 0)
 	r := newRegistry(10, func() time.Time { return now })
 	for _, id := range []string{"kept", "left"} {

@@ -24,6 +24,7 @@ func measuredQuery(r *registry, id string, lease time.Time) (*fragment, error) {
 // Reports are bounded in number, and those that nobody comes for go with the
 // lease.
 func TestReportsAreBounded(t *testing.T) {
+	t.Parallel()
 	now := time.Unix(0, 0)
 	r := newRegistry(10_000, func() time.Time { return now })
 	for i := range maxReports {
@@ -49,6 +50,7 @@ func TestReportsAreBounded(t *testing.T) {
 // Whoever takes a report waits for fragments that still run, but not for ever,
 // and not when the report is dropped.
 func TestReportWaitsForFragments(t *testing.T) {
+	t.Parallel()
 	over := errors.New("over")
 	for name, c := range map[string]struct {
 		during func(r *registry, f *fragment, cancel func())

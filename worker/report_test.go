@@ -24,6 +24,7 @@ func (p *plan) startMeasured(t *testing.T) {
 // Two workers repartition a table among each other. Each reports on its own
 // fragments, and what is sent is what is received.
 func TestReportCoversExchangesBetweenWorkers(t *testing.T) {
+	t.Parallel()
 	const each, consumers = 30_000, 2
 	c := newCluster(t, 2, nil)
 	table := c.createTable("t", nil, 0, 1)
@@ -98,6 +99,7 @@ func TestReportCoversExchangesBetweenWorkers(t *testing.T) {
 // A consumer that has enough leaves early; what ran until then is reported, and
 // what never ran is not.
 func TestReportOfQueriesThatStopEarly(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0, 0)
@@ -130,6 +132,7 @@ func TestReportOfQueriesThatStopEarly(t *testing.T) {
 
 // Only measured queries have reports, and those that are cancelled lose theirs.
 func TestReportRefusals(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -160,6 +163,7 @@ func mustCancel(t *testing.T, n *node, id string) {
 
 // Segments and blocks that bounds rule out are told apart from those read.
 func TestReportShowsWhatScansSkip(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

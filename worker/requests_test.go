@@ -185,6 +185,7 @@ func call(t *testing.T, conn *grpc.ClientConn, method string, message, answer pr
 // Every way to a worker's data or to a query asks for an envelope, and refuses
 // those that are no good before it does anything.
 func TestEveryRequestIsAuthorized(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = authority(1) })
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -239,6 +240,7 @@ func TestEveryRequestIsAuthorized(t *testing.T) {
 
 // Of a request that would take much memory the envelope is looked at before the rest.
 func TestLargeRequestsAreVouchedForFirst(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = authority(1) })
 	conn, err := grpc.NewClient("passthrough:///"+c.nodes[0].address, grpc.WithTransportCredentials(insecure.NewCredentials()), asNode)
 	if err != nil {

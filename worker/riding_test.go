@@ -8,6 +8,7 @@ import (
 
 // A ticket may bring the fragments along; the clock then comes behind the rows.
 func TestTicketStartsItsQuery(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)
@@ -41,6 +42,7 @@ func TestTicketStartsItsQuery(t *testing.T) {
 
 // What a start refuses, a ticket that starts refuses, too.
 func TestTicketStartsAreChecked(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)

@@ -29,6 +29,7 @@ func (s *silentPut) Recv() (*flight.FlightData, error) {
 
 // Streams that have not shown that they may write leave room for those that have.
 func TestSilentStreamsTakeNoWrites(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.MaxWrites = 1 })
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)

@@ -8,6 +8,7 @@ import (
 
 // Of 10,000 rows each of ten groups has a tenth, and ids are all different.
 func TestStatusTellsFrequentValues(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestTabletWrite(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = authority(1) })
 	n, table := c.nodes[0], c.createTable("t", nil, 0)
 	tablet := table.Tablets[0].ID
@@ -59,6 +60,7 @@ func TestTabletWrite(t *testing.T) {
 }
 
 func TestTransactionsOutliveTheirPrimary(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, func(cfg *worker.Config) { cfg.ResolveInterval, cfg.ResolveAfter = time.Hour, time.Millisecond })
 	table := c.createTable("t", []int{0}, 0, 1)
 	const droppedTablet = 999

@@ -70,6 +70,7 @@ func uploadFaults() []faultCase {
 // spoiled all of it is there.
 func TestUploadsComeWholeOrNotAtAll(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 1, nil)
 		n := c.nodes[0]

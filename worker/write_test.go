@@ -76,6 +76,7 @@ func (n *node) transact(step pb.TransactRequest_Step, tablet catalog.TabletID, t
 }
 
 func TestSmallWritesCommitInOneEntry(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)
@@ -96,6 +97,7 @@ func TestSmallWritesCommitInOneEntry(t *testing.T) {
 }
 
 func TestTwoParticipantsCommitTogether(t *testing.T) {
+	t.Parallel()
 	const each = 150_000 // two segments
 	c := newCluster(t, 2, nil)
 	table := c.createTable("t", []int{0}, 0, 1)
@@ -138,6 +140,7 @@ func TestTwoParticipantsCommitTogether(t *testing.T) {
 }
 
 func TestBrokenWritesAreAborted(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", []int{0}, 0)
@@ -192,6 +195,7 @@ func TestBrokenWritesAreAborted(t *testing.T) {
 }
 
 func TestWriteHeadersAreChecked(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, func(cfg *worker.Config) { cfg.MetadataWait, cfg.MaxWrites = 20*time.Millisecond, 1 })
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -233,6 +237,7 @@ func TestWriteHeadersAreChecked(t *testing.T) {
 }
 
 func TestTransactRefusesBadSteps(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -276,6 +281,7 @@ func (c *cluster) prepareBoth(table *catalog.Table, txn string, from int) (clock
 
 // Participants whose coordinator has died ask the primary, on another worker.
 func TestTransactionsInDoubtAreResolved(t *testing.T) {
+	t.Parallel()
 	start := time.Now()
 	var passed atomic.Int64
 	c := newCluster(t, 2, func(cfg *worker.Config) {
@@ -309,6 +315,7 @@ func TestTransactionsInDoubtAreResolved(t *testing.T) {
 // While its coordinator is heard of, nobody decides a transaction in its stead,
 // however long the prepare of another participant takes.
 func TestLivingCoordinatorsDecide(t *testing.T) {
+	t.Parallel()
 	start := time.Now()
 	var passed atomic.Int64
 	c := newCluster(t, 2, func(cfg *worker.Config) {
@@ -399,6 +406,7 @@ func TestReadersWaitForOutcomes(t *testing.T) {
 // Rows that were staged wait for their coordinator while it is heard of, though not
 // for ever, and are dropped soon after it has fallen silent.
 func TestForgottenRowsAreDropped(t *testing.T) {
+	t.Parallel()
 	start := time.Now()
 	var passed atomic.Int64
 	c := newCluster(t, 1, func(cfg *worker.Config) {
@@ -442,6 +450,7 @@ func TestForgottenRowsAreDropped(t *testing.T) {
 }
 
 func TestMetaAndStatus(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -472,6 +481,7 @@ func TestMetaAndStatus(t *testing.T) {
 // A stream that fails when its transaction is prepared, since its rows came by another
 // one as well, leaves the transaction to the primary, which may have committed it.
 func TestFailedStreamsLeavePreparedTransactions(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table, primary := c.createTable("t", nil, 0), c.createTable("u", nil, 0)

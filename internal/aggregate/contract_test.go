@@ -22,6 +22,7 @@ import (
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
 	"skein/internal/exec/window"
+	"skein/internal/testtier"
 	"skein/planner"
 	"skein/sql"
 )
@@ -336,7 +337,7 @@ func (c *fixture) checkTwoPhases() {
 // checkWindows compares a growing, a sliding and a shrinking frame with plain aggregation.
 func (c *fixture) checkWindows() {
 	rows := inputRows // enough for two levels of a segment tree
-	if testing.Short() {
+	if testtier.Reduced(c.T) {
 		rows = 8
 	}
 	current := planner.FrameBound{Kind: planner.CurrentRow}

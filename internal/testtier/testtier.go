@@ -2,12 +2,14 @@
 //
 // `make test` runs with -short. `make test-long` runs all tests without it,
 // and then runs the concurrent packages with -race -short. A test that only
-// needs smaller inputs in the short runs reads testing.Short itself.
+// needs smaller inputs in the short runs calls Reduced.
 package testtier
 
 import (
+	"flag"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"testing"
 )
 
@@ -24,6 +26,29 @@ func LongSequential(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("long test: run it without -short, or with `make test-long`")
+	}
+}
+
+// ReducedMark is in the log of a test that has done less than it can.
+const ReducedMark = "reduced test: run it without -short for the full size"
+
+// Reduced reports whether a test should do less, and then marks it in the log. `.ci/run` repeats
+// only the tests that were skipped or marked.
+func Reduced(t testing.TB) bool {
+	t.Helper()
+	if testing.Short() {
+		t.Log(ReducedMark)
+	}
+	return testing.Short()
+}
+
+// SetParallel sets the default of -parallel. TestMain calls it where tests wait more than they compute.
+func SetParallel(tests int) {
+	if flag.Parsed() {
+		panic("SetParallel would override the command line")
+	}
+	if err := flag.Set("test.parallel", strconv.Itoa(tests)); err != nil {
+		panic(err) // the flag is package testing's
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"skein/columnar"
 	"skein/internal/files/source"
 	"skein/internal/files/writer"
+	"skein/internal/testtier"
 	"skein/sqlstate"
 )
 
@@ -72,7 +73,7 @@ func TestGuessesAreChecked(t *testing.T) {
 	for _, first := range spellings {
 		head := bytes.Repeat([]byte("a;"+first+"\n"), 16<<10) // one block
 		for _, last := range spellings {
-			if testing.Short() && first != "1.5" && last != "1" {
+			if first != "1.5" && last != "1" && testtier.Reduced(t) {
 				continue
 			}
 			files := one("t.csv", slices.Concat([]byte("id;v\n"), head, []byte("b;"+last+"\n")))
