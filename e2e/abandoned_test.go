@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/protobuf/proto"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/faultproxy"
 	"skein/internal/testtier"
 )
@@ -22,24 +23,24 @@ func TestFragmentsOfAKilledGatewayAreSwept(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	const lease = 8 * time.Second
-	cluster, proxies := startFaultyCluster(t, "--fragment-lease", lease.String())
-	c := dial(t, cluster.flight)
+	cluster, proxies := harness.StartFaultyCluster(t, "--fragment-lease", lease.String())
+	c := harness.Dial(t, cluster.Flight)
 	spreadTables(t, c)
-	w := watch(t, cluster)
-	ctx := testContext(t)
-	w.await(ctx, "getting idle", allIdle)
+	w := harness.Watch(t, cluster)
+	ctx := harness.Context(t)
+	w.Await(ctx, "getting idle", harness.AllIdle)
 	// The first pull from each worker never gets there.
 	for _, p := range proxies {
 		p.Arm(&faultproxy.Fault{Kind: faultproxy.Drop, Place: faultproxy.Request, Match: isPull})
 	}
 	failed := make(chan error, 1)
 	go func() {
-		_, err := query(ctx, c, spread("SELECT id, k FROM F ORDER BY k, id", "cut"))
+		_, err := harness.Query(ctx, c, spread("SELECT id, k FROM F ORDER BY k, id", "cut"))
 		failed <- err
 	}()
 	// Those that lead the tablets run fragments: one worker, two or all.
 	held := 0
-	w.await(ctx, "fragments are started and no pull gets there", func(busy, _ int, _ int64) bool {
+	w.Await(ctx, "fragments are started and no pull gets there", func(busy, _ int, _ int64) bool {
 		fired := 0
 		for _, p := range proxies {
 			fired += p.Fired()
@@ -48,15 +49,15 @@ func TestFragmentsOfAKilledGatewayAreSwept(t *testing.T) {
 		return busy > 0 && fired == busy
 	})
 	began := time.Now()
-	cluster.gateway.kill()
+	cluster.Gateways[0].Kill()
 	if err := <-failed; err == nil {
 		t.Error("the client of a killed gateway got an answer")
 	}
 	// Another worker's fragment may have started between that count and the kill.
-	if busy, _, _ := w.fragments(ctx); busy < held {
+	if busy, _, _ := w.Fragments(ctx); busy < held {
 		t.Errorf("%d workers of %d held on to unread fragments", busy, held)
 	}
-	took := w.await(ctx, "the lease runs out", allIdle)
+	took := w.Await(ctx, "the lease runs out", harness.AllIdle)
 	t.Logf("idle %s after the gateway was killed", time.Since(began).Round(time.Millisecond))
 	if took > lease+10*time.Second {
 		t.Errorf("fragments were swept after %s only", took)
@@ -81,25 +82,25 @@ func TestAdmission(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	const wait = 3 * time.Second
-	c := startCluster(t)
-	setup := dial(t, c.flight)
-	cancelTables(t, setup, len(c.members))
+	c := harness.StartCluster(t)
+	setup := harness.Dial(t, c.Flight)
+	cancelTables(t, setup, len(c.Members))
 	var workers []string
-	for _, conn := range watch(t, c).conns {
+	for _, conn := range harness.Watch(t, c).Conns {
 		workers = append(workers, conn.Address())
 	}
-	narrow := freePorts(t, 1)[0]
-	start(t, "gateway", "--workers", strings.Join(workers, ","), "--flight", narrow, "--http", "", "--log-level", "warn",
+	narrow := harness.FreePorts(t, 1)[0]
+	harness.Start(t, "gateway", "--workers", strings.Join(workers, ","), "--flight", narrow, "--http", "", "--log-level", "warn",
 		"--max-fragments", "12", "--admission-queue", "1", "--admission-wait", wait.String())
-	conn := dial(t, narrow)
-	eventually(t, "reaching the narrow gateway", func(ctx context.Context) error {
-		_, err := query(ctx, conn, "SELECT count(*) FROM a")
+	conn := harness.Dial(t, narrow)
+	harness.Eventually(t, "reaching the narrow gateway", func(ctx context.Context) error {
+		_, err := harness.Query(ctx, conn, "SELECT count(*) FROM a")
 		return err
 	})
 	const count = "SELECT count(*) FROM a"
-	ctx := testContext(t)
+	ctx := harness.Context(t)
 	// More fragments than there may be are never admitted.
-	if _, err := query(ctx, conn, "SELECT count(*) FROM a UNION ALL SELECT count(*) FROM b UNION ALL SELECT count(*) FROM a x"); err == nil ||
+	if _, err := harness.Query(ctx, conn, "SELECT count(*) FROM a UNION ALL SELECT count(*) FROM b UNION ALL SELECT count(*) FROM a x"); err == nil ||
 		!strings.Contains(err.Error(), "53400") || !strings.Contains(err.Error(), "max_query_fragments") {
 		t.Errorf("a statement of 18 fragments: %v", err)
 	}
@@ -116,7 +117,7 @@ func TestAdmission(t *testing.T) {
 	waited := make(chan error, 2)
 	for range 2 {
 		go func() {
-			_, err := query(ctx, dial(t, narrow), count)
+			_, err := harness.Query(ctx, harness.Dial(t, narrow), count)
 			waited <- err
 		}()
 	}
@@ -130,12 +131,12 @@ func TestAdmission(t *testing.T) {
 	}
 	// With room again the next one runs.
 	go func() {
-		_, err := query(ctx, dial(t, narrow), count)
+		_, err := harness.Query(ctx, harness.Dial(t, narrow), count)
 		waited <- err
 	}()
 	// What needs no worker is not held up, so that it can be seen what is.
-	eventually(t, "it is there", func(ctx context.Context) error {
-		rows, err := query(ctx, conn, "SELECT query_id FROM skein.queries WHERE statement = '"+count+"'")
+	harness.Eventually(t, "it is there", func(ctx context.Context) error {
+		rows, err := harness.Query(ctx, conn, "SELECT query_id FROM skein.queries WHERE statement = '"+count+"'")
 		if err == nil && len(rows) != 1 {
 			err = fmt.Errorf("%d statements are", len(rows))
 		}
@@ -152,18 +153,17 @@ func TestAdmission(t *testing.T) {
 func TestWorkerHasRoomForSoManyFragments(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	ports := freePorts(t, 2)
-	f := planFleet(t, []nodePorts{{raft: ports[0], flight: ports[1]}}, 1)
-	f.workerArgs[0] = append(f.workerArgs[0], "--max-fragments", "2")
-	f.startAll()
-	f.awaitAll()
-	c := dial(t, f.flights[0])
-	mustExec(t, c, "CREATE TABLE n (id BIGINT PRIMARY KEY) PARTITION BY HASH (id) WITH (tablets = 3, replicas = 1)")
-	mustExec(t, c, "INSERT INTO n VALUES (1), (2), (3)")
-	if got, err := query(testContext(t), c, "SELECT id FROM n WHERE id = 2"); err != nil || !slices.Equal(got, []string{"2"}) {
+	f := harness.PlanCluster(t, harness.FreeNodePorts(t, 1), 1)
+	f.WorkerArgs[0] = append(f.WorkerArgs[0], "--max-fragments", "2")
+	f.StartAll()
+	f.AwaitAll()
+	c := harness.Dial(t, f.Flights[0])
+	harness.MustExec(t, c, "CREATE TABLE n (id BIGINT PRIMARY KEY) PARTITION BY HASH (id) WITH (tablets = 3, replicas = 1)")
+	harness.MustExec(t, c, "INSERT INTO n VALUES (1), (2), (3)")
+	if got, err := harness.Query(harness.Context(t), c, "SELECT id FROM n WHERE id = 2"); err != nil || !slices.Equal(got, []string{"2"}) {
 		t.Errorf("one fragment: %q, %v", got, err)
 	}
-	if _, err := query(testContext(t), c, "SELECT id FROM n"); codeOf(err) != "53400" || !strings.Contains(err.Error(), "max_fragments") {
+	if _, err := harness.Query(harness.Context(t), c, "SELECT id FROM n"); harness.SQLState(err) != "53400" || !strings.Contains(err.Error(), "max_fragments") {
 		t.Errorf("three fragments: %v", err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"skein/e2e/internal/harness"
 )
 
 // listing is the names, sizes and times of a directory's files.
@@ -29,20 +31,20 @@ func listing(t *testing.T, dir string) string {
 func TestAdminCheck(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
-	server := startDev(t, data)
-	c := dial(t, server.flight)
-	mustExec(t, c, crashTables["single"])
+	server := harness.StartDev(t, data)
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, crashTables["single"])
 	b := batch{"b", "single", 50_000}
-	if err := b.ingest(testContext(t), c); err != nil {
+	if err := b.ingest(harness.Context(t), c); err != nil {
 		t.Fatal(err)
 	}
 	expect := func(when, dir string, code int, want ...string) {
 		t.Helper()
 		before := ""
-		if code != exitInUse && code != exitFailure {
+		if code != harness.ExitInUse && code != harness.ExitFailure {
 			before = listing(t, dir)
 		}
-		out, errs, got := command(t, "", "admin", "check", dir)
+		out, errs, got := harness.Command(t, "", "admin", "check", dir)
 		if got != code {
 			t.Errorf("%s: code %d, not %d: %s%s", when, got, code, out, errs)
 		}
@@ -55,12 +57,12 @@ func TestAdminCheck(t *testing.T) {
 			t.Errorf("%s: the directory has changed", when)
 		}
 	}
-	expect("running", data, exitInUse, "55006", "in use by process", "stop the node")
-	server.kill()
+	expect("running", data, harness.ExitInUse, "55006", "in use by process", "stop the node")
+	server.Kill()
 	expect("killed", data, 0, "the node was not stopped", "1 tablets", "50000 rows")
-	startDev(t, data).stop()
+	harness.StartDev(t, data).Stop()
 	expect("stopped", data, 0, "1 tablets", "50000 rows")
-	expect("missing", filepath.Join(data, "nothing"), exitFailure, "no such file")
+	expect("missing", filepath.Join(data, "nothing"), harness.ExitFailure, "no such file")
 
 	store := filepath.Join(data, "worker", "store")
 	tables, err := filepath.Glob(filepath.Join(store, "*.sst"))
@@ -77,14 +79,14 @@ func TestAdminCheck(t *testing.T) {
 		if err := os.WriteFile(path, bad, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		expect("damaged", data, exitDamaged, "damaged: ", filepath.Base(path), "1 damages in "+data)
-		_, errs, code := command(t, "", "dev", "--data", data, "--flight", "127.0.0.1:0", "--http", "")
-		if code != exitFailure || !strings.Contains(errs, "XX001") || !strings.Contains(errs, filepath.Base(path)) || strings.Contains(errs, "goroutine ") {
+		expect("damaged", data, harness.ExitDamaged, "damaged: ", filepath.Base(path), "1 damages in "+data)
+		_, errs, code := harness.Command(t, "", "dev", "--data", data, "--flight", "127.0.0.1:0", "--http", "")
+		if code != harness.ExitFailure || !strings.Contains(errs, "XX001") || !strings.Contains(errs, filepath.Base(path)) || strings.Contains(errs, "goroutine ") {
 			t.Errorf("starting with a damaged %s: code %d, %q", filepath.Base(path), code, errs)
 		}
 		if err := os.WriteFile(path, good, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	startDev(t, data).stop()
+	harness.StartDev(t, data).Stop()
 }

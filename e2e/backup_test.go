@@ -16,6 +16,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
+	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
 	"skein/internal/cli/client"
 	"skein/internal/files/s3test"
@@ -67,7 +68,7 @@ func contents(t *testing.T, c *client.Client) string {
 	}
 	var all []string
 	for _, statement := range statements {
-		rows, err := query(testContext(t), c, statement)
+		rows, err := harness.Query(harness.Context(t), c, statement)
 		if err != nil {
 			t.Fatalf("%s: %v", statement, err)
 		}
@@ -89,7 +90,7 @@ func expectContents(t *testing.T, c *client.Client, want string) {
 // succeeds runs a command whose output must have a text.
 func succeeds(t *testing.T, want string, args ...string) {
 	t.Helper()
-	if stdout, stderr, code := command(t, "", args...); code != 0 || !strings.Contains(stdout+stderr, want) {
+	if stdout, stderr, code := harness.Command(t, "", args...); code != 0 || !strings.Contains(stdout+stderr, want) {
 		t.Fatalf("skein %q exits with %d, want %q:\n%s%s", args, code, want, stdout, stderr)
 	}
 }
@@ -97,7 +98,7 @@ func succeeds(t *testing.T, want string, args ...string) {
 // failsWith runs a command that must fail with a text.
 func failsWith(t *testing.T, want string, args ...string) {
 	t.Helper()
-	if stdout, stderr, code := command(t, "", args...); code != 1 || !strings.Contains(stderr, want) {
+	if stdout, stderr, code := harness.Command(t, "", args...); code != 1 || !strings.Contains(stderr, want) {
 		t.Errorf("skein %q exits with %d, want a failure with %q:\n%s%s", args, code, want, stdout, stderr)
 	}
 }
@@ -105,97 +106,97 @@ func failsWith(t *testing.T, want string, args ...string) {
 func glob(t *testing.T, pattern ...string) []string {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(pattern...))
-	noError(t, err)
+	harness.NoError(t, err)
 	return names
 }
 
 func TestBackupRestoresEverything(t *testing.T) {
 	t.Parallel()
-	from, to, folder := startDev(t, ":memory:"), startDev(t, ":memory:"), filepath.Join(t.TempDir(), "new [1]")
-	source, target := dial(t, from.flight), dial(t, to.flight)
-	mustExec(t, source, "SET application_name = 'test'")
-	mustExec(t, source, richCatalog)
+	from, to, folder := harness.StartDev(t, ":memory:"), harness.StartDev(t, ":memory:"), filepath.Join(t.TempDir(), "new [1]")
+	source, target := harness.Dial(t, from.Flight), harness.Dial(t, to.Flight)
+	harness.MustExec(t, source, "SET application_name = 'test'")
+	harness.MustExec(t, source, richCatalog)
 	want := contents(t, source)
-	succeeds(t, "5 tables, 27 rows", "backup", folder, "--addr", from.flight)
+	succeeds(t, "5 tables, 27 rows", "backup", folder, "--addr", from.Flight)
 	if *writeBackupFixture {
-		noError(t, os.CopyFS("testdata/backup-format-1", os.DirFS(folder)))
+		harness.NoError(t, os.CopyFS("testdata/backup-format-1", os.DirFS(folder)))
 	}
-	if series, err := scrape(testContext(t), from.http); err != nil || !strings.Contains(fmt.Sprint(series), "skein_cluster_last_backup_age_seconds") {
+	if series, err := scrape(harness.Context(t), from.HTTP); err != nil || !strings.Contains(fmt.Sprint(series), "skein_cluster_last_backup_age_seconds") {
 		t.Errorf("the backup has no metric: %v", err)
 	}
-	succeeds(t, "5 tables, 27 rows", "restore", folder, "--addr", to.flight)
+	succeeds(t, "5 tables, 27 rows", "restore", folder, "--addr", to.Flight)
 	expectContents(t, target, want)
 
-	mustExec(t, target, `DELETE FROM items; SELECT nextval('tickets'); INSERT INTO "Sales/x"."Or""ders" (price) VALUES (1); CREATE VIEW mine AS SELECT * FROM kinds`)
-	expectRows(t, target, `SELECT id, n, twice FROM "Sales/x"."Or""ders" WHERE code IS NULL`, "30,21,2")
-	failsWith(t, "already has public.kinds", "restore", folder, "--addr", to.flight)
-	failsWith(t, "is used by public.mine", "restore", folder, "--addr", to.flight, "--replace")
-	failsWith(t, `It has "Sales/x"."Or""ders".`, "restore", folder, "--addr", to.flight, "--table", `"or""ders"`)
-	failsWith(t, "no table or view public.item", "restore", folder, "--addr", to.flight, "--table", "item")
-	expectRows(t, target, "SELECT count(*) FROM items", "0")
-	succeeds(t, "is left out", "restore", folder, "--addr", to.flight, "--table", "items", "--table", "v", "--into", "beside")
-	expectRows(t, target, "SELECT * FROM beside.v", "3")
-	succeeds(t, "1 table", "restore", folder, "--addr", to.flight, "--table", `"Sales/x"."Or""ders"`, "--into", "beside")
-	mustExec(t, target, `INSERT INTO beside."Or""ders" (price) VALUES (1); DROP SCHEMA beside CASCADE; DROP VIEW mine`)
-	succeeds(t, "5 tables", "restore", folder, "--addr", to.flight, "--replace")
+	harness.MustExec(t, target, `DELETE FROM items; SELECT nextval('tickets'); INSERT INTO "Sales/x"."Or""ders" (price) VALUES (1); CREATE VIEW mine AS SELECT * FROM kinds`)
+	harness.ExpectRows(t, target, `SELECT id, n, twice FROM "Sales/x"."Or""ders" WHERE code IS NULL`, "30,21,2")
+	failsWith(t, "already has public.kinds", "restore", folder, "--addr", to.Flight)
+	failsWith(t, "is used by public.mine", "restore", folder, "--addr", to.Flight, "--replace")
+	failsWith(t, `It has "Sales/x"."Or""ders".`, "restore", folder, "--addr", to.Flight, "--table", `"or""ders"`)
+	failsWith(t, "no table or view public.item", "restore", folder, "--addr", to.Flight, "--table", "item")
+	harness.ExpectRows(t, target, "SELECT count(*) FROM items", "0")
+	succeeds(t, "is left out", "restore", folder, "--addr", to.Flight, "--table", "items", "--table", "v", "--into", "beside")
+	harness.ExpectRows(t, target, "SELECT * FROM beside.v", "3")
+	succeeds(t, "1 table", "restore", folder, "--addr", to.Flight, "--table", `"Sales/x"."Or""ders"`, "--into", "beside")
+	harness.MustExec(t, target, `INSERT INTO beside."Or""ders" (price) VALUES (1); DROP SCHEMA beside CASCADE; DROP VIEW mine`)
+	succeeds(t, "5 tables", "restore", folder, "--addr", to.Flight, "--replace")
 	expectContents(t, target, want)
-	mustExec(t, target, "DROP TABLE items CASCADE")
-	failsWith(t, "nothing was restored, because view public.v reads public.items", "restore", folder, "--addr", to.flight, "--table", "v")
-	succeeds(t, "1 table", "restore", folder, "--addr", to.flight, "--table", "a", "--table", "m", "--table", "v", "--table", "items")
+	harness.MustExec(t, target, "DROP TABLE items CASCADE")
+	failsWith(t, "nothing was restored, because view public.v reads public.items", "restore", folder, "--addr", to.Flight, "--table", "v")
+	succeeds(t, "1 table", "restore", folder, "--addr", to.Flight, "--table", "a", "--table", "m", "--table", "v", "--table", "items")
 	expectContents(t, target, want)
-	failsWith(t, "another cluster", "backup", folder, "--addr", to.flight)
+	failsWith(t, "another cluster", "backup", folder, "--addr", to.Flight)
 
 	// A backup of format 1 restores in every later release.
-	old := startDev(t, ":memory:")
-	succeeds(t, "5 tables, 27 rows", "restore", "testdata/backup-format-1", "--addr", old.flight)
-	expectContents(t, dial(t, old.flight), want)
+	old := harness.StartDev(t, ":memory:")
+	succeeds(t, "5 tables, 27 rows", "restore", "testdata/backup-format-1", "--addr", old.Flight)
+	expectContents(t, harness.Dial(t, old.Flight), want)
 }
 
 func TestBackupNeedsASuperuser(t *testing.T) {
 	g, folder := startGuarded(t), t.TempDir()
 	as := func(user string) []string {
-		return []string{folder, "--addr", g.server.flight, "--user", user, "--password-file", passwordFile(t, user[:1])}
+		return []string{folder, "--addr", g.server.Flight, "--user", user, "--password-file", harness.PasswordFile(t, user[:1])}
 	}
 	failsWith(t, "42501", append([]string{"backup"}, as("bob")...)...)
-	refused(t, g.bob, "SELECT * FROM skein.stored_rows(1)", "42501")
+	harness.Refused(t, g.bob, "SELECT * FROM skein.stored_rows(1)", "42501")
 	succeeds(t, "50 rows", append([]string{"backup"}, as("ann")...)...)
-	mustExec(t, g.ann, "DROP USER bob")
+	harness.MustExec(t, g.ann, "DROP USER bob")
 	succeeds(t, "50 rows", append([]string{"restore", "--replace"}, as("ann")...)...)
-	mustExec(t, dialAs(t, g.server.flight, client.Access{User: "bob", Password: "b"}), "SELECT 1")
-	expectRows(t, g.ann, "SELECT tableowner FROM pg_tables", "ann")
+	harness.MustExec(t, harness.DialAs(t, g.server.Flight, client.Access{User: "bob", Password: "b"}), "SELECT 1")
+	harness.ExpectRows(t, g.ann, "SELECT tableowner FROM pg_tables", "ann")
 }
 
 func TestLaterBackupsCopyWhatChanged(t *testing.T) {
 	t.Parallel()
-	s, folder := startDev(t, ":memory:"), t.TempDir()
-	c := dial(t, s.flight)
+	s, folder := harness.StartDev(t, ":memory:"), t.TempDir()
+	c := harness.Dial(t, s.Flight)
 	backup := func(want string, flags ...string) {
 		t.Helper()
-		succeeds(t, want, append([]string{"backup", folder, "--addr", s.flight}, flags...)...)
+		succeeds(t, want, append([]string{"backup", folder, "--addr", s.Flight}, flags...)...)
 	}
-	mustExec(t, c, "CREATE TABLE t AS SELECT i, 0 AS v FROM generate_series(1, 1100000) i")
+	harness.MustExec(t, c, "CREATE TABLE t AS SELECT i, 0 AS v FROM generate_series(1, 1100000) i")
 	backup("in 3 files; copied 3 files")
-	mustExec(t, c, "VACUUM t; ALTER TABLE t RENAME TO u")
+	harness.MustExec(t, c, "VACUUM t; ALTER TABLE t RENAME TO u")
 	backup("copied 0 files")
-	mustExec(t, c, "INSERT INTO u VALUES (0, 0)")
+	harness.MustExec(t, c, "INSERT INTO u VALUES (0, 0)")
 	backup("copied 1 file")
-	mustExec(t, c, "UPDATE u SET v = 1 WHERE i = 7")
+	harness.MustExec(t, c, "UPDATE u SET v = 1 WHERE i = 7")
 	backup("copied 2 files") // where the row was, and where it is
 	first := filepath.Base(glob(t, folder, "manifest-*")[0])
 	succeeds(t, first, "restore", folder, "--list")
-	succeeds(t, "1100000 rows", "restore", folder, "--addr", s.flight, "--manifest", first)
-	succeeds(t, "1100001 rows", "restore", folder, "--addr", s.flight, "--table", "u", "--into", "r")
-	expectRows(t, c, "SELECT count(*), sum(i), sum(v) FROM t UNION ALL SELECT count(*), sum(i), sum(v) FROM r.u ORDER BY 1", "1100000,605000550000,0", "1100001,605000550000,1")
+	succeeds(t, "1100000 rows", "restore", folder, "--addr", s.Flight, "--manifest", first)
+	succeeds(t, "1100001 rows", "restore", folder, "--addr", s.Flight, "--table", "u", "--into", "r")
+	harness.ExpectRows(t, c, "SELECT count(*), sum(i), sum(v) FROM t UNION ALL SELECT count(*), sum(i), sum(v) FROM r.u ORDER BY 1", "1100000,605000550000,0", "1100001,605000550000,1")
 
-	mustExec(t, c, "DROP TABLE t, r.u; ALTER TABLE u RENAME COLUMN v TO w")
-	noError(t, os.WriteFile(filepath.Join(folder, "data", "public.t", "notes.txt"), nil, 0o600))
+	harness.MustExec(t, c, "DROP TABLE t, r.u; ALTER TABLE u RENAME COLUMN v TO w")
+	harness.NoError(t, os.WriteFile(filepath.Join(folder, "data", "public.t", "notes.txt"), nil, 0o600))
 	backup("copied 3 files", "--keep", "1")
 	files := glob(t, folder, "data", "*", "*.arrow*")
 	if len(files) != 3 || len(glob(t, folder, "manifest-*")) != 1 || len(glob(t, folder, "data", "*", "notes.txt")) != 1 {
 		t.Errorf("--keep 1 leaves %q", glob(t, folder, "*", "*", "*"))
 	}
 	file, err := os.Open(files[0])
-	noError(t, err)
+	harness.NoError(t, err)
 	defer file.Close()
 	if r, err := ipc.NewFileReader(file); err != nil || r.Schema().Field(1).Name != "w" || r.NumRecords() == 0 {
 		t.Errorf("Arrow cannot read %s: %v", files[0], err)
@@ -204,109 +205,109 @@ func TestLaterBackupsCopyWhatChanged(t *testing.T) {
 
 func TestDamagedBackupsAreRefused(t *testing.T) {
 	t.Parallel()
-	s, folder := startDev(t, ":memory:"), t.TempDir()
-	c := dial(t, s.flight)
-	failsWith(t, "no complete backup", "restore", folder, "--addr", s.flight)
-	mustExec(t, c, "CREATE TABLE t AS SELECT i FROM generate_series(1, 1000) i")
-	succeeds(t, "1000 rows", "backup", folder, "--addr", s.flight)
-	mustExec(t, c, "DELETE FROM t WHERE i > 1")
+	s, folder := harness.StartDev(t, ":memory:"), t.TempDir()
+	c := harness.Dial(t, s.Flight)
+	failsWith(t, "no complete backup", "restore", folder, "--addr", s.Flight)
+	harness.MustExec(t, c, "CREATE TABLE t AS SELECT i FROM generate_series(1, 1000) i")
+	succeeds(t, "1000 rows", "backup", folder, "--addr", s.Flight)
+	harness.MustExec(t, c, "DELETE FROM t WHERE i > 1")
 	data, manifest := glob(t, folder, "data", "*", "*")[0], glob(t, folder, "manifest-*")[0]
 	for _, path := range []string{data, manifest} {
 		intact, err := os.ReadFile(path)
-		noError(t, err)
+		harness.NoError(t, err)
 		flipped := slices.Clone(intact)
 		flipped[len(flipped)/2] ^= 1
 		for _, damaged := range [][]byte{flipped, intact[:len(intact)-1], append(slices.Clone(intact), ' '), {}} {
-			noError(t, os.WriteFile(path, damaged, 0o600))
+			harness.NoError(t, os.WriteFile(path, damaged, 0o600))
 			failsWith(t, path, "backup", folder, "--verify")
-			failsWith(t, path, "restore", folder, "--addr", s.flight, "--replace")
+			failsWith(t, path, "restore", folder, "--addr", s.Flight, "--replace")
 		}
 		if path == manifest {
-			noError(t, os.WriteFile(path, []byte(strings.Replace(string(intact), `"format": 1`, `"format": 99`, 1)), 0o600))
+			harness.NoError(t, os.WriteFile(path, []byte(strings.Replace(string(intact), `"format": 1`, `"format": 99`, 1)), 0o600))
 			failsWith(t, "it has format 99", "restore", folder, "--verify")
 		}
-		noError(t, os.WriteFile(path, intact, 0o600))
+		harness.NoError(t, os.WriteFile(path, intact, 0o600))
 	}
 	succeeds(t, "is intact", "backup", folder, "--verify")
-	noError(t, os.Remove(data))
-	failsWith(t, data+" is missing", "restore", folder, "--addr", s.flight, "--replace")
-	expectRows(t, c, "SELECT count(*) FROM t", "1")
+	harness.NoError(t, os.Remove(data))
+	failsWith(t, data+" is missing", "restore", folder, "--addr", s.Flight, "--replace")
+	harness.ExpectRows(t, c, "SELECT count(*) FROM t", "1")
 }
 
 func TestANewBackupRepairsEarlierOnes(t *testing.T) {
 	t.Parallel()
-	s, folder := startDev(t, ":memory:"), t.TempDir()
-	mustExec(t, dial(t, s.flight), "CREATE TABLE t AS SELECT i, md5(i::text) FROM generate_series(1, 300000) i")
-	succeeds(t, "copied 1 file", "backup", folder, "--addr", s.flight)
+	s, folder := harness.StartDev(t, ":memory:"), t.TempDir()
+	harness.MustExec(t, harness.Dial(t, s.Flight), "CREATE TABLE t AS SELECT i, md5(i::text) FROM generate_series(1, 300000) i")
+	succeeds(t, "copied 1 file", "backup", folder, "--addr", s.Flight)
 	first := glob(t, folder, "manifest-*")[0]
-	noError(t, os.Remove(glob(t, folder, "data", "*", "*")[0]))
-	succeeds(t, "copied 1 file", "backup", folder, "--addr", s.flight)
-	succeeds(t, "300000 rows", "restore", folder, "--addr", s.flight, "--manifest", filepath.Base(first), "--replace")
+	harness.NoError(t, os.Remove(glob(t, folder, "data", "*", "*")[0]))
+	succeeds(t, "copied 1 file", "backup", folder, "--addr", s.Flight)
+	succeeds(t, "300000 rows", "restore", folder, "--addr", s.Flight, "--manifest", filepath.Base(first), "--replace")
 
-	noError(t, os.Truncate(first, 500))
-	failsWith(t, "or delete it", "backup", folder, "--addr", s.flight, "--keep", "1")
-	noError(t, os.Remove(first))
-	succeeds(t, "copied 0 files", "backup", folder, "--addr", s.flight, "--keep", "1")
+	harness.NoError(t, os.Truncate(first, 500))
+	failsWith(t, "or delete it", "backup", folder, "--addr", s.Flight, "--keep", "1")
+	harness.NoError(t, os.Remove(first))
+	succeeds(t, "copied 0 files", "backup", folder, "--addr", s.Flight, "--keep", "1")
 	succeeds(t, "is intact", "backup", folder, "--verify")
 }
 
 func TestRestoreKeepsValues(t *testing.T) {
 	t.Parallel()
-	s, folder := startDev(t, ":memory:"), t.TempDir()
-	c, long := dial(t, s.flight), `"`+strings.Repeat("How was it? ", 20)+`"`
-	mustExec(t, c, "SET application_name = 'test'")
-	mustExec(t, c, `CREATE SEQUENCE up; CREATE SEQUENCE down INCREMENT -1;
+	s, folder := harness.StartDev(t, ":memory:"), t.TempDir()
+	c, long := harness.Dial(t, s.Flight), `"`+strings.Repeat("How was it? ", 20)+`"`
+	harness.MustExec(t, c, "SET application_name = 'test'")
+	harness.MustExec(t, c, `CREATE SEQUENCE up; CREATE SEQUENCE down INCREMENT -1;
 		CREATE TABLE t (at timestamptz, up bigint DEFAULT nextval('up'), down bigint DEFAULT nextval('down'), `+long+` serial UNIQUE CHECK (`+long+` > 0));
 		INSERT INTO t VALUES ('2020-01-01 16:00+00'); CREATE VIEW v AS SELECT * FROM t;
 		SET TIME ZONE 'Asia/Tokyo'; ALTER TABLE t ADD day date GENERATED ALWAYS AS (at::date) STORED;
 		RESET TIME ZONE; ALTER TABLE t ADD hour int GENERATED ALWAYS AS (extract(hour FROM at)) STORED`)
-	succeeds(t, "1 row", "backup", folder, "--addr", s.flight)
-	mustExec(t, c, "CREATE TABLE outside (up bigint DEFAULT nextval('up')); INSERT INTO outside DEFAULT VALUES")
-	succeeds(t, "public.up keeps its position", "restore", folder, "--addr", s.flight, "--replace")
-	expectRows(t, c, "SELECT day::text, hour, (SELECT "+long+" FROM v), nextval('up') > (SELECT up FROM outside) FROM t", "2020-01-02,16,1,true")
-	mustExec(t, c, "ALTER SEQUENCE down RESTART")
-	succeeds(t, "restored beside.t from", "restore", folder, "--addr", s.flight, "--table", "T", "--into", "Beside")
-	expectRows(t, c, "SELECT nextval('down') < down FROM beside.t", "true")
+	succeeds(t, "1 row", "backup", folder, "--addr", s.Flight)
+	harness.MustExec(t, c, "CREATE TABLE outside (up bigint DEFAULT nextval('up')); INSERT INTO outside DEFAULT VALUES")
+	succeeds(t, "public.up keeps its position", "restore", folder, "--addr", s.Flight, "--replace")
+	harness.ExpectRows(t, c, "SELECT day::text, hour, (SELECT "+long+" FROM v), nextval('up') > (SELECT up FROM outside) FROM t", "2020-01-02,16,1,true")
+	harness.MustExec(t, c, "ALTER SEQUENCE down RESTART")
+	succeeds(t, "restored beside.t from", "restore", folder, "--addr", s.Flight, "--table", "T", "--into", "Beside")
+	harness.ExpectRows(t, c, "SELECT nextval('down') < down FROM beside.t", "true")
 }
 
 func TestRestoreGrantsNothingNew(t *testing.T) {
 	t.Parallel()
 	g, folder := startGuarded(t), t.TempDir()
-	as := []string{folder, "--addr", g.server.flight, "--user", "ann", "--password-file", passwordFile(t, "a")}
-	mustExec(t, g.ann, "CREATE SCHEMA b AUTHORIZATION bob; GRANT USAGE ON SCHEMA s TO bob; GRANT SELECT ON s.t TO bob")
-	mustExec(t, g.bob, "CREATE MATERIALIZED VIEW b.m AS SELECT * FROM s.t")
-	mustExec(t, g.ann, "REVOKE SELECT ON s.t FROM bob; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO bob")
+	as := []string{folder, "--addr", g.server.Flight, "--user", "ann", "--password-file", harness.PasswordFile(t, "a")}
+	harness.MustExec(t, g.ann, "CREATE SCHEMA b AUTHORIZATION bob; GRANT USAGE ON SCHEMA s TO bob; GRANT SELECT ON s.t TO bob")
+	harness.MustExec(t, g.bob, "CREATE MATERIALIZED VIEW b.m AS SELECT * FROM s.t")
+	harness.MustExec(t, g.ann, "REVOKE SELECT ON s.t FROM bob; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO bob")
 	succeeds(t, "50 rows", append([]string{"backup"}, as...)...)
 	failsWith(t, `REFRESH MATERIALIZED VIEW "b"."m": permission denied`, append([]string{"restore", "--replace"}, as...)...)
-	refused(t, g.bob, "SELECT * FROM s.t", "42501")
-	refused(t, g.bob, "SELECT * FROM b.m", "55000")
-	expectRows(t, g.ann, "SELECT count(*) FROM s.t", "50")
+	harness.Refused(t, g.bob, "SELECT * FROM s.t", "42501")
+	harness.Refused(t, g.bob, "SELECT * FROM b.m", "55000")
+	harness.ExpectRows(t, g.ann, "SELECT count(*) FROM s.t", "50")
 }
 
 // A restore creates tables in several sessions, and each session here creates more than one.
 func TestRestoreManyTables(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	from, to, folder := startDev(t, ":memory:"), startDev(t, ":memory:"), t.TempDir()
-	c := dial(t, from.flight)
+	from, to, folder := harness.StartDev(t, ":memory:"), harness.StartDev(t, ":memory:"), t.TempDir()
+	c := harness.Dial(t, from.Flight)
 	var selects []string
 	for i := range 35 {
-		mustExec(t, c, fmt.Sprintf("CREATE TABLE t%d AS SELECT %d AS n", i, i))
+		harness.MustExec(t, c, fmt.Sprintf("CREATE TABLE t%d AS SELECT %d AS n", i, i))
 		selects = append(selects, fmt.Sprintf("SELECT n = %d AS same FROM t%d", i, i))
 	}
-	succeeds(t, "35 tables", "backup", folder, "--addr", from.flight)
-	succeeds(t, "35 tables", "restore", folder, "--addr", to.flight)
-	expectRows(t, dial(t, to.flight), "SELECT count(*) FROM ("+strings.Join(selects, " UNION ALL ")+") t WHERE same", "35")
+	succeeds(t, "35 tables", "backup", folder, "--addr", from.Flight)
+	succeeds(t, "35 tables", "restore", folder, "--addr", to.Flight)
+	harness.ExpectRows(t, harness.Dial(t, to.Flight), "SELECT count(*) FROM ("+strings.Join(selects, " UNION ALL ")+") t WHERE same", "35")
 }
 
 func TestRestoreRefusesTablesOfOneName(t *testing.T) {
 	t.Parallel()
-	s, folder := startDev(t, ":memory:"), t.TempDir()
-	c := dial(t, s.flight)
-	mustExec(t, c, "CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TABLE t (a int)")
-	succeeds(t, "2 tables", "backup", folder, "--addr", s.flight)
-	failsWith(t, "s.t and public.t would get the same name", "restore", folder, "--addr", s.flight, "--table", "s.t", "--table", "t", "--into", "both")
-	expectRows(t, c, "SHOW SCHEMAS", "public", "s")
+	s, folder := harness.StartDev(t, ":memory:"), t.TempDir()
+	c := harness.Dial(t, s.Flight)
+	harness.MustExec(t, c, "CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TABLE t (a int)")
+	succeeds(t, "2 tables", "backup", folder, "--addr", s.Flight)
+	failsWith(t, "s.t and public.t would get the same name", "restore", folder, "--addr", s.Flight, "--table", "s.t", "--table", "t", "--into", "both")
+	harness.ExpectRows(t, c, "SHOW SCHEMAS", "public", "s")
 }
 
 func useS3(t *testing.T) *s3test.Server {
@@ -323,12 +324,12 @@ func uploadsRows(r *http.Request) bool {
 }
 
 func TestInterruptedBackupsResume(t *testing.T) {
-	s3, s, place := useS3(t), startDev(t, ":memory:"), "s3://"+s3test.Bucket+"/backups"
-	c := dial(t, s.flight)
-	mustExec(t, c, "CREATE TABLE t (i INT PRIMARY KEY) WITH (tablets = 5); INSERT INTO t SELECT generate_series(1, 100)")
+	s3, s, place := useS3(t), harness.StartDev(t, ":memory:"), "s3://"+s3test.Bucket+"/backups"
+	c := harness.Dial(t, s.Flight)
+	harness.MustExec(t, c, "CREATE TABLE t (i INT PRIMARY KEY) WITH (tablets = 5); INSERT INTO t SELECT generate_series(1, 100)")
 	// interrupt kills the command at the nth request that passes a test.
 	interrupt := func(n int64, counts func(*http.Request) bool, args ...string) {
-		cmd, started := exec.Command(binary, append(args, place, "--addr", s.flight, "--jobs", "1")...), make(chan struct{})
+		cmd, started := exec.Command(harness.Binary, append(args, place, "--addr", s.Flight, "--jobs", "1")...), make(chan struct{})
 		var seen atomic.Int64
 		s3.Inject(func(r *http.Request) s3test.Fault {
 			if <-started; !counts(r) || seen.Add(1) < n {
@@ -337,7 +338,7 @@ func TestInterruptedBackupsResume(t *testing.T) {
 			_ = cmd.Process.Kill() // It may have ended.
 			return s3test.Fault{Status: http.StatusForbidden}
 		})
-		noError(t, cmd.Start())
+		harness.NoError(t, cmd.Start())
 		close(started)
 		if cmd.Wait() == nil {
 			t.Fatal("the command was not interrupted")
@@ -346,29 +347,29 @@ func TestInterruptedBackupsResume(t *testing.T) {
 	}
 	interrupt(4, uploadsRows, "backup")
 	failsWith(t, "no complete backup", "restore", place, "--verify")
-	succeeds(t, "in 5 files; copied 2 files", "backup", place, "--addr", s.flight)
+	succeeds(t, "in 5 files; copied 2 files", "backup", place, "--addr", s.Flight)
 	if keys := s3.Keys(); len(keys) != 6 {
 		t.Errorf("the bucket has %q", keys)
 	}
-	mustExec(t, c, "DELETE FROM t WHERE i > 1")
+	harness.MustExec(t, c, "DELETE FROM t WHERE i > 1")
 	downloads := func(r *http.Request) bool {
 		return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".arrow")
 	}
 	interrupt(5+3, downloads, "restore", "--replace") // It checks five files first.
-	expectRows(t, c, "SELECT count(*) FROM t", "1")
-	succeeds(t, "100 rows", "restore", place, "--addr", s.flight, "--replace")
-	expectRows(t, c, "SELECT count(*), sum(i) FROM t", "100,5050")
-	expectRows(t, c, "SHOW SCHEMAS", "public")
+	harness.ExpectRows(t, c, "SELECT count(*) FROM t", "1")
+	succeeds(t, "100 rows", "restore", place, "--addr", s.Flight, "--replace")
+	harness.ExpectRows(t, c, "SELECT count(*), sum(i) FROM t", "100,5050")
+	harness.ExpectRows(t, c, "SHOW SCHEMAS", "public")
 }
 
 func TestASecondRestoreKeepsTheGrantsOfNewRoles(t *testing.T) {
-	s3, from, to, place := useS3(t), startDev(t, ":memory:"), startDev(t, ":memory:"), "s3://"+s3test.Bucket+"/roles"
-	mustExec(t, dial(t, from.flight), `CREATE ROLE readers; CREATE ROLE new IN ROLE readers; CREATE ROLE old IN ROLE readers;
+	s3, from, to, place := useS3(t), harness.StartDev(t, ":memory:"), harness.StartDev(t, ":memory:"), "s3://"+s3test.Bucket+"/roles"
+	harness.MustExec(t, harness.Dial(t, from.Flight), `CREATE ROLE readers; CREATE ROLE new IN ROLE readers; CREATE ROLE old IN ROLE readers;
 		ALTER DEFAULT PRIVILEGES FOR ROLE new GRANT SELECT ON TABLES TO readers; ALTER DEFAULT PRIVILEGES FOR ROLE old GRANT SELECT ON TABLES TO readers;
 		CREATE TABLE t AS SELECT 1 AS a`)
-	succeeds(t, "1 row", "backup", place, "--addr", from.flight)
-	c := dial(t, to.flight)
-	mustExec(t, c, "CREATE ROLE old; CREATE TABLE other (a int)")
+	succeeds(t, "1 row", "backup", place, "--addr", from.Flight)
+	c := harness.Dial(t, to.Flight)
+	harness.MustExec(t, c, "CREATE ROLE old; CREATE TABLE other (a int)")
 	var downloads atomic.Int64
 	s3.Inject(func(r *http.Request) s3test.Fault {
 		if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".arrow") && downloads.Add(1) > 1 { // The first is the check.
@@ -376,19 +377,19 @@ func TestASecondRestoreKeepsTheGrantsOfNewRoles(t *testing.T) {
 		}
 		return s3test.Fault{}
 	})
-	failsWith(t, "no table was restored", "restore", place, "--addr", to.flight)
+	failsWith(t, "no table was restored", "restore", place, "--addr", to.Flight)
 	s3.Inject(nil)
-	_, notes, code := command(t, "", "restore", place, "--addr", to.flight)
+	_, notes, code := harness.Command(t, "", "restore", place, "--addr", to.Flight)
 	if code != 0 || !strings.Contains(notes, `GRANT "readers" TO "old"`) || !strings.Contains(notes, `FOR ROLE "old" GRANT`) || strings.Contains(notes, `"new"`) {
 		t.Errorf("the second restore exits with %d:\n%s", code, notes)
 	}
-	expectRows(t, c, "SELECT pg_has_role('new', 'readers', 'member'), pg_has_role('old', 'readers', 'member'), count(*) FROM skein.default_privileges", "true,false,1")
+	harness.ExpectRows(t, c, "SELECT pg_has_role('new', 'readers', 'member'), pg_has_role('old', 'readers', 'member'), count(*) FROM skein.default_privileges", "true,false,1")
 }
 
 func TestBackupWhileTablesAreReplaced(t *testing.T) {
-	s3, s := useS3(t), startDev(t, ":memory:")
-	c := dial(t, s.flight)
-	mustExec(t, c, "CREATE TABLE a AS SELECT 1 AS n; CREATE TABLE b AS SELECT 2 AS n; CREATE TABLE hot AS SELECT 3 AS n")
+	s3, s := useS3(t), harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, s.Flight)
+	harness.MustExec(t, c, "CREATE TABLE a AS SELECT 1 AS n; CREATE TABLE b AS SELECT 2 AS n; CREATE TABLE hot AS SELECT 3 AS n")
 	// Each upload replaces a table. Without --retry, the backup takes no second snapshot.
 	replacing := func(table string) []string {
 		s3.Inject(func(r *http.Request) s3test.Fault {
@@ -399,41 +400,41 @@ func TestBackupWhileTablesAreReplaced(t *testing.T) {
 			}
 			return s3test.Fault{}
 		})
-		return []string{"backup", "s3://" + s3test.Bucket + "/" + table, "--addr", s.flight, "--retry", "0s"}
+		return []string{"backup", "s3://" + s3test.Bucket + "/" + table, "--addr", s.Flight, "--retry", "0s"}
 	}
 	succeeds(t, "3 rows", replacing("hot")...)
 	failsWith(t, "table public.a was dropped or replaced", replacing("a")...)
-	failsWith(t, "the --s3-... flags", "backup", "s3://no-such-bucket/x", "--addr", s.flight)
+	failsWith(t, "the --s3-... flags", "backup", "s3://no-such-bucket/x", "--addr", s.Flight)
 }
 
 // Each fault happens while the backup uploads a file, and transfers commit before it goes on.
 func TestBackupUnderFaultsKeepsTheBanksSum(t *testing.T) {
 	testtier.Long(t)
-	s3, f, place := useS3(t), startFleet(t, 2), "s3://"+s3test.Bucket+"/bank"
-	f.awaitAll()
-	c, bank := dial(t, f.flights[1]), &bankWorkload{}
-	awaitNodes(t, c, fleetWorkers)
+	s3, f, place := useS3(t), harness.StartClusterOf(t, harness.Workers, 2), "s3://"+s3test.Bucket+"/bank"
+	f.AwaitAll()
+	c, bank := harness.Dial(t, f.Flights[1]), &bankWorkload{}
+	harness.AwaitNodes(t, c, harness.Workers)
 	bank.create(t, c)
 	load := startTxnLoad(f, bank, 3, 1, nil)
 	load.awaitCommits(t, 5)
 	split := func() {
-		tablets, err := query(testContext(t), c, "SELECT min(tablet_id) FROM skein.tablets WHERE table_name LIKE '%accounts' GROUP BY table_name UNION SELECT max(tablet_id) FROM skein.tablets WHERE table_name LIKE '%accounts' GROUP BY table_name")
-		noError(t, err)
+		tablets, err := harness.Query(harness.Context(t), c, "SELECT min(tablet_id) FROM skein.tablets WHERE table_name LIKE '%accounts' GROUP BY table_name UNION SELECT max(tablet_id) FROM skein.tablets WHERE table_name LIKE '%accounts' GROUP BY table_name")
+		harness.NoError(t, err)
 		for _, id := range tablets {
-			mustExec(t, c, "CALL skein.split_tablet("+id+")")
+			harness.MustExec(t, c, "CALL skein.split_tablet("+id+")")
 		}
 	}
 	restartWorker := func(i int) func() {
 		return func() {
-			f.workers[i].kill()
+			f.Workers[i].Kill()
 			load.awaitCommits(t, 1)
-			f.startWorker(i)
-			f.awaitWorker(i)
+			f.StartWorker(i)
+			f.AwaitWorker(i)
 		}
 	}
 	faults := []func(){
 		restartWorker(0),
-		func() { f.gateways[0].kill(); f.startGateway(0); f.awaitGateway(0) },
+		func() { f.Gateways[0].Kill(); f.StartGateway(0); f.AwaitGateway(0) },
 		func() {}, split, restartWorker(1), func() {},
 	}
 	uploading, resume := make(chan struct{}), make(chan struct{})
@@ -454,7 +455,7 @@ func TestBackupUnderFaultsKeepsTheBanksSum(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() {
-		out, err := exec.CommandContext(ctx, binary, "backup", place, "--addr", f.flights[0], "--jobs", "1").CombinedOutput()
+		out, err := exec.CommandContext(ctx, harness.Binary, "backup", place, "--addr", f.Flights[0], "--jobs", "1").CombinedOutput()
 		if err == nil && !strings.Contains(string(out), "new snapshot") {
 			err = errors.New("it has not noticed the loss of its gateway")
 		}
@@ -476,14 +477,14 @@ func TestBackupUnderFaultsKeepsTheBanksSum(t *testing.T) {
 			resume <- struct{}{}
 		}
 	}()
-	noError(t, <-ended)
+	harness.NoError(t, <-ended)
 	load.stop()
 
-	single := startDev(t, ":memory:")
-	succeeds(t, "3 tables", "restore", place, "--addr", single.flight)
-	restored := dial(t, single.flight)
-	ledger, err := query(testContext(t), restored, "SELECT id FROM ledger")
-	noError(t, err)
+	single := harness.StartDev(t, ":memory:")
+	succeeds(t, "3 tables", "restore", place, "--addr", single.Flight)
+	restored := harness.Dial(t, single.Flight)
+	ledger, err := harness.Query(harness.Context(t), restored, "SELECT id FROM ledger")
+	harness.NoError(t, err)
 	want := slices.Repeat([]int{chaosBank.Opening}, chaosBank.Accounts)
 	for _, x := range bank.transfers {
 		if slices.Contains(ledger, fmt.Sprint(x.ID)) {
@@ -494,12 +495,12 @@ func TestBackupUnderFaultsKeepsTheBanksSum(t *testing.T) {
 	}
 	balances := strings.Fields(strings.Trim(fmt.Sprint(want), "[]"))
 	const all = "SELECT balance FROM (SELECT * FROM keyed_accounts UNION ALL SELECT * FROM keyless_accounts) a ORDER BY id"
-	expectRows(t, restored, all, balances...)
+	harness.ExpectRows(t, restored, all, balances...)
 
 	// The backup of one process restores into the cluster, with three replicas.
 	folder := t.TempDir()
-	succeeds(t, "3 tables", "backup", folder, "--addr", single.flight)
-	succeeds(t, "3 tables", "restore", folder, "--addr", f.flights[1], "--replace")
-	expectRows(t, c, all, balances...)
-	expectRows(t, c, "SELECT DISTINCT replicas FROM skein.tables", "3")
+	succeeds(t, "3 tables", "backup", folder, "--addr", single.Flight)
+	succeeds(t, "3 tables", "restore", folder, "--addr", f.Flights[1], "--replace")
+	harness.ExpectRows(t, c, all, balances...)
+	harness.ExpectRows(t, c, "SELECT DISTINCT replicas FROM skein.tables", "3")
 }

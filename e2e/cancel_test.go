@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,8 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"skein/catalog"
-	"skein/consensus"
+	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
@@ -27,87 +25,19 @@ import (
 // one that runs other tests as well.
 const idleWithin = 5 * time.Second
 
-// watcher sees what workers are doing.
-type watcher struct {
-	t     *testing.T
-	conns []*flightproto.Conn
-	*flightproto.Authority
-}
-
-func watch(t *testing.T, c *cluster) *watcher {
-	t.Helper()
-	w := &watcher{t: t}
-	for _, member := range c.members {
-		_, flight, _ := strings.Cut(member, "/")
-		conn, err := flightproto.Dial(flight)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = conn.Close() })
-		w.conns = append(w.conns, conn)
-	}
-	var snapshot consensus.MetaSnapshot
-	reply, err := w.conns[0].Meta(testContext(t), consensus.MetaReadSnapshot, []byte("{}"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(reply.GetBody(), &snapshot); err != nil {
-		t.Fatal(err)
-	}
-	w.Authority = flightproto.NewAuthority(func() []catalog.SigningKey { return snapshot.Keys }, "", time.Now)
-	return w
-}
-
-// fragments is how many each worker holds, running ones until they have stopped.
-func (w *watcher) fragments(ctx context.Context) (busy, idle int, memory int64) {
-	w.t.Helper()
-	envelope, err := w.Sign(flightproto.Claims{Subject: flightproto.SubjectStatus, Expires: time.Now().Add(time.Minute)})
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	for _, conn := range w.conns {
-		status, err := conn.Status(ctx, envelope)
-		if err != nil {
-			w.t.Fatal(err)
-		}
-		memory += status.MemoryBytes
-		if status.Fragments+status.Queries > 0 {
-			busy++
-		} else {
-			idle++
-		}
-	}
-	return busy, idle, memory
-}
-
-// await polls until a condition holds and tells how long that took.
-func (w *watcher) await(ctx context.Context, what string, condition func(busy, idle int, memory int64) bool) time.Duration {
-	w.t.Helper()
-	began := time.Now()
-	for {
-		busy, idle, memory := w.fragments(ctx)
-		if condition(busy, idle, memory) {
-			return time.Since(began)
-		}
-		if time.Since(began) > timeout/2 {
-			w.t.Fatalf("%s: %d workers are busy, %d idle, %d bytes", what, busy, idle, memory)
-		}
-	}
-}
-
 // cancelTables makes tables that the queries of shapes run long on.
 func cancelTables(t *testing.T, c *client.Client, workers int) {
 	t.Helper()
-	ctx := testContext(t)
+	ctx := harness.Context(t)
 	// Tablets go only to workers that have registered.
-	eventually(t, "the registration of all workers", func(ctx context.Context) error {
-		rows, err := query(ctx, c, "SELECT node_id FROM skein.nodes WHERE state = 'active' AND reachable")
+	harness.Eventually(t, "the registration of all workers", func(ctx context.Context) error {
+		rows, err := harness.Query(ctx, c, "SELECT node_id FROM skein.nodes WHERE state = 'active' AND reachable")
 		if err == nil && len(rows) < workers {
 			err = fmt.Errorf("only %v are there", rows)
 		}
 		return err
 	})
-	eventually(t, "creating a table", func(ctx context.Context) error {
+	harness.Eventually(t, "creating a table", func(ctx context.Context) error {
 		_, err := c.Exec(ctx, `CREATE TABLE IF NOT EXISTS a (id BIGINT NOT NULL PRIMARY KEY, g INTEGER, v TEXT) PARTITION BY HASH (id) WITH (tablets = 6, replicas = 1)`)
 		return err
 	})
@@ -148,7 +78,7 @@ var cancels = map[string]func(ctx context.Context, c *cancelCase) error{
 	},
 	"skein admin cancel": func(ctx context.Context, c *cancelCase) error {
 		return c.byID(ctx, func(id string) error {
-			if _, stderr, code := command(c.t, "", "admin", "cancel", id, "--addr", c.flight); code != 0 {
+			if _, stderr, code := harness.Command(c.t, "", "admin", "cancel", id, "--addr", c.flight); code != 0 {
 				return errors.New(stderr)
 			}
 			return nil
@@ -156,7 +86,7 @@ var cancels = map[string]func(ctx context.Context, c *cancelCase) error{
 	},
 	"procedure of another gateway": func(ctx context.Context, c *cancelCase) error {
 		return c.byID(ctx, func(id string) error {
-			n, err := dial(c.t, c.impatient).Exec(ctx, "CALL skein.cancel_query('"+id+"')")
+			n, err := harness.Dial(c.t, c.impatient).Exec(ctx, "CALL skein.cancel_query('"+id+"')")
 			if err == nil && n != 1 {
 				err = fmt.Errorf("%d queries were cancelled", n)
 			}
@@ -165,7 +95,7 @@ var cancels = map[string]func(ctx context.Context, c *cancelCase) error{
 	},
 	"skein admin cancel at another gateway": func(ctx context.Context, c *cancelCase) error {
 		return c.byID(ctx, func(id string) error {
-			if _, stderr, code := command(c.t, "", "admin", "cancel", id, "--addr", c.impatient); code != 0 {
+			if _, stderr, code := harness.Command(c.t, "", "admin", "cancel", id, "--addr", c.impatient); code != 0 {
 				return errors.New(stderr)
 			}
 			return nil
@@ -210,26 +140,6 @@ var cancels = map[string]func(ctx context.Context, c *cancelCase) error{
 		c.gone = true
 		return c.runInfo(ctx, func(sql *flightsql.Client, _ *flight.FlightInfo) error { return sql.Close() })
 	},
-	"ADBC": func(ctx context.Context, c *cancelCase) error {
-		c.gone = true
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		s := statement(c.t, connectADBC(c.t, c.flight), c.statement)
-		var group sync.WaitGroup
-		defer group.Wait()
-		group.Go(func() {
-			c.ready(context.WithoutCancel(ctx))
-			cancel()
-		})
-		r, _, err := s.ExecuteQuery(ctx)
-		if err != nil {
-			return err
-		}
-		defer r.Release()
-		for r.Next() {
-		}
-		return r.Err()
-	},
 	"statement timeout": func(ctx context.Context, c *cancelCase) error {
 		c.flight = c.impatient
 		err := c.run(ctx, func() {})
@@ -245,7 +155,7 @@ type cancelCase struct {
 	impatient string // a gateway with a statement timeout
 	statement string
 	other     *client.Client
-	watcher   *watcher
+	watcher   *harness.Watcher
 	stalled   bool // the client reads one batch and no more
 	gone      bool // it was the client that broke off, in whatever words
 	cancelled time.Time
@@ -253,13 +163,13 @@ type cancelCase struct {
 
 // ready waits until the statement's fragments are at work on several workers.
 func (c *cancelCase) ready(ctx context.Context) {
-	c.watcher.await(ctx, "starting", func(busy, _ int, memory int64) bool { return busy > 1 && (memory > 1<<20 || c.stalled) })
+	c.watcher.Await(ctx, "starting", func(busy, _ int, memory int64) bool { return busy > 1 && (memory > 1<<20 || c.stalled) })
 	c.cancelled = time.Now()
 }
 
 // run runs the statement and calls cancel when it is at work.
 func (c *cancelCase) run(ctx context.Context, cancel func()) error {
-	own := dial(c.t, c.flight)
+	own := harness.Dial(c.t, c.flight)
 	defer func() { _ = own.Close() }()
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -283,7 +193,7 @@ func (c *cancelCase) run(ctx context.Context, cancel func()) error {
 		}
 		if c.stalled {
 			<-cancelled
-			c.watcher.await(context.WithoutCancel(ctx), "ending", allIdle)
+			c.watcher.Await(context.WithoutCancel(ctx), "ending", harness.AllIdle)
 		}
 	}
 }
@@ -292,7 +202,7 @@ func (c *cancelCase) byID(ctx context.Context, cancel func(id string) error) err
 	var failed error
 	err := c.run(ctx, func() {
 		var ids []string
-		if ids, failed = query(ctx, c.other, "SELECT query_id FROM skein.queries WHERE statement NOT LIKE '%skein.queries%'"); failed == nil {
+		if ids, failed = harness.Query(ctx, c.other, "SELECT query_id FROM skein.queries WHERE statement NOT LIKE '%skein.queries%'"); failed == nil {
 			c.cancelled = time.Now()
 			failed = cancel(ids[0])
 		}
@@ -331,35 +241,33 @@ func (c *cancelCase) runInfo(ctx context.Context, cancel func(*flightsql.Client,
 	return flightproto.FromStatus(err)
 }
 
-func allIdle(busy, _ int, memory int64) bool { return busy == 0 && memory == 0 }
-
 // However a statement is cancelled, and whatever it is doing, the workers are idle
 // soon.
 func TestWorkersAreIdleSoonAfterACancel(t *testing.T) {
 	testtier.Long(t)
-	c := startCluster(t, "--query-memory", "64MiB")
-	c.awaitWorkers()
-	other := dial(t, c.flight)
-	cancelTables(t, other, len(c.members))
-	w := watch(t, c)
+	c := harness.StartCluster(t, "--query-memory", "64MiB")
+	c.AwaitWorkers()
+	other := harness.Dial(t, c.Flight)
+	cancelTables(t, other, len(c.Members))
+	w := harness.Watch(t, c)
 	var workers []string
-	for _, conn := range w.conns {
+	for _, conn := range w.Conns {
 		workers = append(workers, conn.Address())
 	}
-	impatient := freePorts(t, 1)[0]
-	start(t, "gateway", "--workers", strings.Join(workers, ","), "--flight", impatient, "--http", "", "--statement-timeout", "3s")
-	eventually(t, "reaching the second gateway", func(ctx context.Context) error {
-		_, err := query(ctx, dial(t, impatient), "SELECT count(*) FROM b")
+	impatient := harness.FreePorts(t, 1)[0]
+	harness.Start(t, "gateway", "--workers", strings.Join(workers, ","), "--flight", impatient, "--http", "", "--statement-timeout", "3s")
+	harness.Eventually(t, "reaching the second gateway", func(ctx context.Context) error {
+		_, err := harness.Query(ctx, harness.Dial(t, impatient), "SELECT count(*) FROM b")
 		return err
 	})
 	measure := func(name, statement string, cancel func(context.Context, *cancelCase) error) {
 		t.Run(name, func(t *testing.T) {
-			ctx := testContext(t)
-			w := &watcher{t: t, conns: w.conns, Authority: w.Authority}
-			w.await(ctx, "getting idle", allIdle)
-			one := &cancelCase{t: t, flight: c.flight, impatient: impatient, statement: statement, other: other, watcher: w, stalled: statement == shapes["scan"]}
+			ctx := harness.Context(t)
+			w := w.For(t)
+			w.Await(ctx, "getting idle", harness.AllIdle)
+			one := &cancelCase{t: t, flight: c.Flight, impatient: impatient, statement: statement, other: other, watcher: w, stalled: statement == shapes["scan"]}
 			err := cancel(ctx, one)
-			w.await(ctx, "ending", allIdle)
+			w.Await(ctx, "ending", harness.AllIdle)
 			took := time.Since(one.cancelled)
 			if err == nil || !one.gone && !strings.Contains(err.Error(), "57014") {
 				t.Errorf("the client got %v", err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/testtier"
 )
 
@@ -21,11 +22,11 @@ const (
 // Whatever a query does at the moment, workers stop soon, and not only now and then.
 func TestWorkersAreSoonIdleAfterMostCancels(t *testing.T) {
 	testtier.Long(t)
-	c := startCluster(t, "--query-memory", "64MiB")
-	c.awaitWorkers()
-	own := dial(t, c.flight)
-	cancelTables(t, own, len(c.members))
-	w := watch(t, c)
+	c := harness.StartCluster(t, "--query-memory", "64MiB")
+	c.AwaitWorkers()
+	own := harness.Dial(t, c.Flight)
+	cancelTables(t, own, len(c.Members))
+	w := harness.Watch(t, c)
 	for name, statement := range map[string]string{
 		"scan":        shapes["scan"],
 		"loop":        shapes["join without keys"],
@@ -34,12 +35,12 @@ func TestWorkersAreSoonIdleAfterMostCancels(t *testing.T) {
 		"sort":        shapes["sort"],
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx := testContext(t)
-			w := &watcher{t: t, conns: w.conns, Authority: w.Authority}
+			ctx := harness.Context(t)
+			w := w.For(t)
 			took := make([]time.Duration, cancelsOfEach)
 			for i := range took {
-				w.await(ctx, "getting idle", allIdle)
-				took[i] = cancelSoon(ctx, t, c.flight, statement, w, time.Duration(7*i)*time.Millisecond)
+				w.Await(ctx, "getting idle", harness.AllIdle)
+				took[i] = cancelSoon(ctx, t, c.Flight, statement, w, time.Duration(7*i)*time.Millisecond)
 			}
 			slices.Sort(took)
 			t.Logf("idle after %s in the middle, %s at most", took[len(took)/2], took[len(took)-1])
@@ -52,11 +53,11 @@ func TestWorkersAreSoonIdleAfterMostCancels(t *testing.T) {
 
 // cancelSoon cancels a query some time after several workers have begun and tells
 // how long they went on.
-func cancelSoon(ctx context.Context, t *testing.T, flight, statement string, w *watcher, after time.Duration) time.Duration {
+func cancelSoon(ctx context.Context, t *testing.T, flight, statement string, w *harness.Watcher, after time.Duration) time.Duration {
 	t.Helper()
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
-	own := dial(t, flight)
+	own := harness.Dial(t, flight)
 	defer func() { _ = own.Close() }()
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -73,12 +74,12 @@ func cancelSoon(ctx context.Context, t *testing.T, flight, statement string, w *
 			r.Close()
 		}
 	})
-	w.await(ctx, "starting", func(busy, _ int, _ int64) bool { return busy > 1 })
+	w.Await(ctx, "starting", func(busy, _ int, _ int64) bool { return busy > 1 })
 	timer := time.NewTimer(after)
 	defer timer.Stop()
 	<-timer.C
 	cancelled := time.Now()
 	cancel()
-	w.await(ctx, "ending", allIdle)
+	w.Await(ctx, "ending", harness.AllIdle)
 	return time.Since(cancelled)
 }

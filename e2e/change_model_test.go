@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"skein/e2e/internal/harness"
 	"skein/sqlstate"
 )
 
@@ -17,13 +18,13 @@ import (
 // server and a map, and expects the same counts, errors and rows. Some run in transactions.
 func TestChangesAgainstModel(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
+	server := harness.StartDev(t, ":memory:")
 	for _, tablets := range []int{1, 3} {
 		t.Run(fmt.Sprintf("%d tablets", tablets), func(t *testing.T) {
 			t.Parallel()
 			table := fmt.Sprintf("model%d", tablets)
-			c := dial(t, server.flight)
-			mustExec(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v BIGINT NOT NULL, s TEXT) WITH (tablets = %d)", table, tablets))
+			c := harness.Dial(t, server.Flight)
+			harness.MustExec(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v BIGINT NOT NULL, s TEXT) WITH (tablets = %d)", table, tablets))
 			m := &rowModel{table: table, rng: rand.New(rand.NewPCG(7, uint64(tablets))), rows: map[int64]modelRow{}}
 			var script []string
 			for range 400 {
@@ -32,8 +33,8 @@ func TestChangesAgainstModel(t *testing.T) {
 					step = m.step()
 				}
 				script = append(script, step.sql)
-				affected, err := c.Exec(testContext(t), step.sql)
-				if code := sqlstate.Code(codeOf(err)); err != nil && code != step.code || err == nil && step.code != "" {
+				affected, err := c.Exec(harness.Context(t), step.sql)
+				if code := sqlstate.Code(harness.SQLState(err)); err != nil && code != step.code || err == nil && step.code != "" {
 					t.Fatalf("%s: got %v, want code %q, after\n%s", step.sql, err, step.code, strings.Join(script, ";\n"))
 				}
 				if err == nil && affected != step.affected {
@@ -42,7 +43,7 @@ func TestChangesAgainstModel(t *testing.T) {
 				if m.rng.IntN(5) > 0 {
 					continue
 				}
-				got, err := query(testContext(t), c, "SELECT k, v, s FROM "+table+" ORDER BY k")
+				got, err := harness.Query(harness.Context(t), c, "SELECT k, v, s FROM "+table+" ORDER BY k")
 				if err != nil {
 					t.Fatal(err)
 				}

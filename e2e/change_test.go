@@ -6,12 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sync/errgroup"
 
+	"skein/e2e/internal/harness"
 	"skein/sqlstate"
 )
 
@@ -22,24 +20,15 @@ type scriptStep struct {
 	want string
 }
 
-// codeOf is the SQLSTATE in the text of an error, "" for none.
-func codeOf(err error) string {
-	if err == nil {
-		return ""
-	}
-	_, rest, _ := strings.Cut(err.Error(), "(SQLSTATE ")
-	return rest[:min(5, len(rest))]
-}
-
 func runScript(t *testing.T, address string, steps []scriptStep) {
 	t.Helper()
-	c := dial(t, address)
+	c := harness.Dial(t, address)
 	for _, step := range steps {
 		var got string
-		lines, err := query(testContext(t), c, step.sql)
+		lines, err := harness.Query(harness.Context(t), c, step.sql)
 		switch {
 		case err != nil:
-			got = codeOf(err)
+			got = harness.SQLState(err)
 		default:
 			got = strings.Join(lines, " ")
 		}
@@ -51,8 +40,8 @@ func runScript(t *testing.T, address string, steps []scriptStep) {
 
 func TestReturning(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	runScript(t, server.flight, []scriptStep{
+	server := harness.StartDev(t, ":memory:")
+	runScript(t, server.Flight, []scriptStep{
 		{"CREATE TABLE r (id INT PRIMARY KEY, v DECIMAL(8,2) DEFAULT 1.5, n TEXT) WITH (tablets = 2)", ""},
 		{"INSERT INTO r (id, n) VALUES (1, 'a') RETURNING *", "1,1.50,a"},
 		{"INSERT INTO r (id) VALUES (2) RETURNING id * 10 AS ten, upper(n), v", "20,,1.50"},
@@ -78,8 +67,8 @@ func TestReturning(t *testing.T) {
 func TestAlterTable(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	server := startDev(t, dir)
-	runScript(t, server.flight, []scriptStep{
+	server := harness.StartDev(t, dir)
+	runScript(t, server.Flight, []scriptStep{
 		{"CREATE TABLE a (x INT, id INT PRIMARY KEY, y TEXT) WITH (tablets = 2)", ""},
 		{"INSERT INTO a VALUES (1, 1, 'one'), (2, 2, 'two')", ""},
 		{"ALTER TABLE a ADD COLUMN z INT NOT NULL DEFAULT 5", ""},
@@ -107,9 +96,9 @@ func TestAlterTable(t *testing.T) {
 		{"ALTER TABLE b ALTER COLUMN w TYPE BIGINT", ""},
 		{"SELECT id, w, x FROM b ORDER BY id", "1,6, 2,0,new 3,5,"},
 	})
-	server.stop()
-	server = startDev(t, dir)
-	runScript(t, server.flight, []scriptStep{
+	server.Stop()
+	server = harness.StartDev(t, dir)
+	runScript(t, server.Flight, []scriptStep{
 		{"SELECT id, w, x FROM b ORDER BY id", "1,6, 2,0,new 3,5,"},
 		{"TRUNCATE b", ""},
 		{"SELECT count(*) FROM b", "0"},
@@ -120,27 +109,27 @@ func TestAlterTable(t *testing.T) {
 // Concurrent increments of one row must all count, however often they meet.
 func TestConcurrentIncrements(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
-	mustExec(t, c, "CREATE TABLE n (id INT PRIMARY KEY, v BIGINT NOT NULL) WITH (tablets = 3)")
-	mustExec(t, c, "INSERT INTO n VALUES (1, 0), (2, 0)")
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, "CREATE TABLE n (id INT PRIMARY KEY, v BIGINT NOT NULL) WITH (tablets = 3)")
+	harness.MustExec(t, c, "INSERT INTO n VALUES (1, 0), (2, 0)")
 	const writers, each = 6, 15
 	var group errgroup.Group
 	for w := range writers {
 		group.Go(func() error {
-			own := dial(t, server.flight)
+			own := harness.Dial(t, server.Flight)
 			for i := 0; i < each; {
 				statement := "UPDATE n SET v = v + 1 WHERE id = 1"
 				if w%2 == 1 {
 					statement = "INSERT INTO n VALUES (1, 1) ON CONFLICT (id) DO UPDATE SET v = n.v + excluded.v"
 				}
-				affected, err := own.Exec(testContext(t), statement)
+				affected, err := own.Exec(harness.Context(t), statement)
 				switch {
 				case err == nil && affected == 1:
 					i++
 				case err == nil:
 					return fmt.Errorf("%s: %d rows", statement, affected)
-				case codeOf(err) != string(sqlstate.SerializationFailure):
+				case harness.SQLState(err) != string(sqlstate.SerializationFailure):
 					return errors.Join(fmt.Errorf("%s failed", statement), err)
 				}
 			}
@@ -150,7 +139,7 @@ func TestConcurrentIncrements(t *testing.T) {
 	if err := group.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	got, err := query(testContext(t), c, "SELECT id, v FROM n ORDER BY id")
+	got, err := harness.Query(harness.Context(t), c, "SELECT id, v FROM n ORDER BY id")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,10 +151,10 @@ func TestConcurrentIncrements(t *testing.T) {
 // Changes of more rows than a gateway holds back go to the tablets as streams.
 func TestBulkChanges(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	const digits = "(VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9))"
-	mustExec(t, c, "CREATE TABLE big (id BIGINT PRIMARY KEY, v BIGINT NOT NULL) WITH (tablets = 2)")
+	harness.MustExec(t, c, "CREATE TABLE big (id BIGINT PRIMARY KEY, v BIGINT NOT NULL) WITH (tablets = 2)")
 	for _, step := range []struct {
 		sql  string
 		rows int64
@@ -181,59 +170,16 @@ func TestBulkChanges(t *testing.T) {
 		{"INSERT INTO big SELECT id + 1, 1 FROM big WHERE id < 50000 ON CONFLICT (id) DO UPDATE SET v = big.v + excluded.v", 37500, ""},
 		{"DELETE FROM big", -1, "0,,"},
 	} {
-		affected, err := c.Exec(testContext(t), step.sql)
+		affected, err := c.Exec(harness.Context(t), step.sql)
 		if err != nil || step.rows >= 0 && affected != step.rows {
 			t.Fatalf("%s: %d rows, %v; want %d", step.sql, affected, err, step.rows)
 		}
-		got, err := query(testContext(t), c, "SELECT count(*), sum(id), sum(v) FROM big")
+		got, err := harness.Query(harness.Context(t), c, "SELECT count(*), sum(id), sum(v) FROM big")
 		if err != nil {
 			t.Fatal(err)
 		}
 		if step.want != "" && got[0] != step.want {
 			t.Fatalf("after %s: %q, want %q", step.sql, got[0], step.want)
-		}
-	}
-}
-
-// A DELETE that is executed with several sets of parameters counts each row
-// once, and an upsert sees what earlier sets wrote.
-func TestChangesWithParameterSets(t *testing.T) {
-	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
-	mustExec(t, c, "CREATE TABLE s (id BIGINT PRIMARY KEY, v BIGINT NOT NULL) WITH (tablets = 2)")
-	conn := connectADBC(t, server.flight)
-	for _, step := range []struct {
-		sql  string
-		ids  []int64
-		rows int64
-		want string
-	}{
-		{"INSERT INTO s VALUES (?, 1)", []int64{1, 2, 3, 4}, 4, "1,1 2,1 3,1 4,1"},
-		{"UPDATE s SET v = v + 1 WHERE id = ?", []int64{1, 1, 2}, 3, "1,3 2,2 3,1 4,1"},
-		{"INSERT INTO s VALUES (?, 5) ON CONFLICT (id) DO UPDATE SET v = s.v + excluded.v", []int64{1, 9, 9}, 3, "1,8 2,2 3,1 4,1 9,10"},
-		{"INSERT INTO s VALUES (?, 6) ON CONFLICT (id) DO UPDATE SET v = excluded.v", []int64{4, 4, 5}, 3, "1,8 2,2 3,1 4,6 5,6 9,10"},
-		{"INSERT INTO s VALUES (?, 0) ON CONFLICT DO NOTHING", []int64{1, 6, 6}, 1, "1,8 2,2 3,1 4,6 5,6 6,0 9,10"},
-		{"DELETE FROM s WHERE id = ?", []int64{6, 6, 7, 9}, 2, "1,8 2,2 3,1 4,6 5,6"},
-	} {
-		s := statement(t, conn, step.sql)
-		if err := s.Prepare(testContext(t)); err != nil {
-			t.Fatal(err)
-		}
-		b := array.NewInt64Builder(memory.DefaultAllocator)
-		b.AppendValues(step.ids, nil)
-		ids := b.NewArray()
-		rec := array.NewRecordBatch(arrow.NewSchema([]arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64}}, nil), []arrow.Array{ids}, int64(len(step.ids)))
-		if err := s.Bind(testContext(t), rec); err != nil {
-			t.Fatal(err)
-		}
-		affected, err := s.ExecuteUpdate(testContext(t))
-		if err != nil || affected != step.rows {
-			t.Errorf("%s: %d rows, %v; want %d", step.sql, affected, err, step.rows)
-		}
-		got, err := query(testContext(t), c, "SELECT * FROM s ORDER BY id")
-		if err != nil || strings.Join(got, " ") != step.want {
-			t.Errorf("after %s: %q, %v; want %q", step.sql, got, err, step.want)
 		}
 	}
 }

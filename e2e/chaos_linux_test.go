@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/faultproxy"
 	"skein/internal/linear"
@@ -25,13 +26,13 @@ var (
 	chaosLasts  = flag.Duration("chaos.lasts", 15*time.Second, "how long TestChaos lets a cluster suffer")
 	chaosFaults = flag.Int("chaos.faults", 0, "how many faults TestChaos injects; if not 0, it replaces -chaos.lasts")
 	chaosSeed   = flag.Uint64("chaos.seed", 0, "what TestChaos makes its choices from, 0 for another one each time")
-	chaosNodes  = flag.Int("chaos.workers", fleetWorkers, "how many workers TestChaos has")
+	chaosNodes  = flag.Int("chaos.workers", harness.Workers, "how many workers TestChaos has")
 )
 
 // chaosFleet is a fleet whose processes reach workers by way of links, and whose
 // workers have clocks of their own.
 type chaosFleet struct {
-	*fleet
+	*harness.Cluster
 	links  *faultproxy.Links
 	clocks []*clockHand
 }
@@ -44,8 +45,8 @@ func newChaosFleet(t *testing.T) *chaosFleet {
 			t.Error(err)
 		}
 	})
-	behind := freePorts(t, 2**chaosNodes)
-	nodes := make([]nodePorts, *chaosNodes)
+	behind := harness.FreePorts(t, 2**chaosNodes)
+	nodes := make([]harness.NodePorts, *chaosNodes)
 	for i := range nodes {
 		front := func(address string) string {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -55,23 +56,23 @@ func newChaosFleet(t *testing.T) *chaosFleet {
 			f.links.Serve(l, workerName(i), address)
 			return l.Addr().String()
 		}
-		nodes[i] = nodePorts{raftListen: behind[2*i], flightHere: behind[2*i+1]}
-		nodes[i].raft, nodes[i].flight = front(behind[2*i]), front(behind[2*i+1])
+		nodes[i] = harness.NodePorts{RaftListen: behind[2*i], FlightListen: behind[2*i+1]}
+		nodes[i].Raft, nodes[i].Flight = front(behind[2*i]), front(behind[2*i+1])
 	}
-	f.fleet = planFleet(t, nodes, chaosGateways)
+	f.Cluster = harness.PlanCluster(t, nodes, chaosGateways)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range nodes {
 		f.clocks = append(f.clocks, newClockHand(t))
-		f.workerArgs[i] = append([]string{turnedWorker, f.clocks[i].path}, f.workerArgs[i][1:]...)
+		f.WorkerArgs[i] = append([]string{turnedWorker, f.clocks[i].path}, f.WorkerArgs[i][1:]...)
 	}
 	for i := range nodes {
 		f.start(workerName(i), self)
 	}
 	for i := range chaosGateways {
-		f.start(gatewayName(i), binary)
+		f.start(gatewayName(i), harness.Binary)
 	}
 	return f
 }
@@ -80,27 +81,27 @@ func workerName(i int) string  { return fmt.Sprintf("w%d", i) }
 func gatewayName(i int) string { return fmt.Sprintf("g%d", i) }
 
 // place is where the fleet keeps a process, and the arguments to start it with.
-func (f *chaosFleet) place(name string) (at **process, args []string) {
+func (f *chaosFleet) place(name string) (at **harness.Process, args []string) {
 	i, err := strconv.Atoi(name[1:])
 	if err != nil {
-		f.t.Fatal(err)
+		f.T.Fatal(err)
 	}
 	if name[0] == 'w' {
-		return &f.workers[i], f.workerArgs[i]
+		return &f.Workers[i], f.WorkerArgs[i]
 	}
-	return &f.gateways[i], f.gateArgs[i]
+	return &f.Gateways[i], f.GatewayArgs[i]
 }
 
 func (f *chaosFleet) start(name, program string) {
 	at, args := f.place(name)
-	*at = startProgram(f.t, program, args...)
-	f.links.Know(name, (*at).cmd.Process.Pid)
+	*at = harness.StartProgram(f.T, program, args...)
+	f.links.Know(name, (*at).Cmd.Process.Pid)
 }
 
 func (f *chaosFleet) signal(name string, s syscall.Signal) {
 	at, _ := f.place(name)
-	if err := (*at).cmd.Process.Signal(s); err != nil {
-		f.t.Errorf("signalling %s: %v\n%s", name, err, (*at).stderr.String())
+	if err := (*at).Cmd.Process.Signal(s); err != nil {
+		f.T.Errorf("signalling %s: %v\n%s", name, err, (*at).Stderr.String())
 	}
 }
 
@@ -109,7 +110,7 @@ func (f *chaosFleet) strike(b blow) {
 	switch b.kind {
 	case blowKill:
 		at, _ := f.place(b.on)
-		(*at).kill()
+		(*at).Kill()
 	case blowPause:
 		f.signal(b.on, syscall.SIGSTOP)
 	case blowTurn:
@@ -131,7 +132,7 @@ func (f *chaosFleet) soothe(b blow) {
 	switch b.kind {
 	case blowKill:
 		at, _ := f.place(b.on)
-		f.start(b.on, (*at).cmd.Path)
+		f.start(b.on, (*at).Cmd.Path)
 	case blowPause:
 		f.signal(b.on, syscall.SIGCONT)
 	case blowTurn:
@@ -147,10 +148,10 @@ func (f *chaosFleet) soothe(b blow) {
 // ways lists the directions that a blow to links is about.
 func (f *chaosFleet) ways(b blow) (ways [][2]string) {
 	var others []string
-	for i := range f.workers {
+	for i := range f.Workers {
 		others = append(others, workerName(i))
 	}
-	for i := range f.gateways {
+	for i := range f.Gateways {
 		others = append(others, gatewayName(i))
 	}
 	if b.peer != "" {
@@ -184,7 +185,7 @@ func (f *chaosFleet) suffer(began time.Time, blows []blow) {
 // returns how many of its statements succeeded, by procedure.
 func (f *chaosFleet) reshape(ctx context.Context, seed uint64, tables []string) map[string]int {
 	random, done := rand.New(rand.NewPCG(seed, 0)), map[string]int{}
-	g := f.dialAny(0)
+	g := dialAny(f.Cluster, 0)
 	for ctx.Err() == nil {
 		table := tables[random.IntN(len(tables))]
 		choice := random.IntN(4)
@@ -198,7 +199,7 @@ func (f *chaosFleet) reshape(ctx context.Context, seed uint64, tables []string) 
 		}
 		cancel()
 		if err != nil {
-			f.t.Logf("%s: %v", call, err)
+			f.T.Logf("%s: %v", call, err)
 			g.at = random.IntN(len(g.clients))
 		}
 		pauseFor(ctx, 50*time.Millisecond)
@@ -209,7 +210,7 @@ func (f *chaosFleet) reshape(ctx context.Context, seed uint64, tables []string) 
 // nextReshape chooses a procedure and its arguments for what a table's tablets are,
 // "" for none.
 func (f *chaosFleet) nextReshape(ctx context.Context, c *client.Client, table string, choice int, random *rand.Rand) (string, error) {
-	rows, err := query(ctx, c, "SELECT r.tablet_id, r.node_id FROM skein.replicas AS r JOIN skein.tablets AS t ON r.tablet_id = t.tablet_id "+
+	rows, err := harness.Query(ctx, c, "SELECT r.tablet_id, r.node_id FROM skein.replicas AS r JOIN skein.tablets AS t ON r.tablet_id = t.tablet_id "+
 		"WHERE t.table_name = '"+table+"' ORDER BY 1, 2")
 	if err != nil || len(rows) == 0 {
 		return "", err
@@ -224,7 +225,7 @@ func (f *chaosFleet) nextReshape(ctx context.Context, c *client.Client, table st
 		nodes[tablet] = append(nodes[tablet], node)
 	}
 	at := random.IntN(len(tablets))
-	tablet, from, to := tablets[at], nodes[tablets[at]][0], strconv.Itoa(random.IntN(len(f.workers))+1)
+	tablet, from, to := tablets[at], nodes[tablets[at]][0], strconv.Itoa(random.IntN(len(f.Workers))+1)
 	switch {
 	case choice == 0 && len(tablets) < 5:
 		return fmt.Sprintf("split_tablet(%s)", tablet), nil
@@ -261,13 +262,13 @@ func TestChaos(t *testing.T) {
 		t.Log(b)
 	}
 	f := newChaosFleet(t)
-	f.awaitAll()
-	c := dial(t, f.flights[0])
-	awaitNodes(t, c, *chaosNodes)
+	f.AwaitAll()
+	c := harness.Dial(t, f.Flights[0])
+	harness.AwaitNodes(t, c, *chaosNodes)
 	var tables []string
 	for _, table := range chaosTables {
 		tables = append(tables, table.name)
-		mustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v TEXT) PARTITION BY RANGE (k) WITH (splits = '%d', %s)",
+		harness.MustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v TEXT) PARTITION BY RANGE (k) WITH (splits = '%d', %s)",
 			table.name, chaosKeys, table.with))
 	}
 	workloads := []txnWorkload{newBankWorkload(""), newListWorkload(""), &keyWorkload{}}
@@ -277,9 +278,9 @@ func TestChaos(t *testing.T) {
 	}
 	var txnLoads []*txnLoad
 	for _, workload := range workloads {
-		txnLoads = append(txnLoads, startTxnLoad(f.fleet, workload, txnClients, seed, nil))
+		txnLoads = append(txnLoads, startTxnLoad(f.Cluster, workload, txnClients, seed, nil))
 	}
-	load := newChaosLoad(f.fleet)
+	load := newChaosLoad(f.Cluster)
 	for i := range chaosClients {
 		load.start(i, seed)
 	}
@@ -292,7 +293,7 @@ func TestChaos(t *testing.T) {
 	var changers sync.WaitGroup
 	changers.Go(func() { reshaped = f.reshape(suffering, seed, tables) })
 	changers.Go(func() {
-		correct, err := keepChangingSchemas(suffering, f.dialAny(0).clients)
+		correct, err := keepChangingSchemas(suffering, dialAny(f.Cluster, 0).clients)
 		if t.Logf("%d schema changes were read through the other gateway", correct); err != nil {
 			t.Error(err)
 		}
@@ -307,7 +308,7 @@ func TestChaos(t *testing.T) {
 		l.awaitCommits(t, 3)
 	}
 	for _, l := range txnLoads {
-		if err := l.check(t, dial(t, f.flights[0])); err != nil {
+		if err := l.check(t, harness.Dial(t, f.Flights[0])); err != nil {
 			t.Error(err)
 		}
 	}
@@ -328,12 +329,12 @@ func TestChaos(t *testing.T) {
 
 // recovers waits until all processes are ready and no job runs.
 func (f *chaosFleet) recovers() {
-	f.t.Helper()
-	f.awaitAll()
-	for _, address := range f.flights {
-		c := dial(f.t, address)
-		eventually(f.t, "the end of all jobs", func(ctx context.Context) error {
-			rows, err := query(ctx, c, "SELECT job_id, kind, phase, note FROM skein.jobs WHERE state = 'running'")
+	f.T.Helper()
+	f.AwaitAll()
+	for _, address := range f.Flights {
+		c := harness.Dial(f.T, address)
+		harness.Eventually(f.T, "the end of all jobs", func(ctx context.Context) error {
+			rows, err := harness.Query(ctx, c, "SELECT job_id, kind, phase, note FROM skein.jobs WHERE state = 'running'")
 			if err == nil && len(rows) > 0 {
 				err = fmt.Errorf("these still run: %v", rows)
 			}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
 	"skein/internal/cli/client"
 )
@@ -37,11 +38,11 @@ func (w *bankWorkload) ledger() string { return w.prefix + "ledger" }
 func (w *bankWorkload) tableOf(account int) string { return w.tables()[account%2] }
 
 func (w *bankWorkload) create(t *testing.T, c *client.Client) {
-	mustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (id BIGINT) WITH (replicas = 3)", w.ledger()))
+	harness.MustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (id BIGINT) WITH (replicas = 3)", w.ledger()))
 	for i, key := range []string{"PRIMARY KEY", ""} {
-		mustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (id BIGINT %s, balance BIGINT) PARTITION BY RANGE (id) WITH (splits = '%d', replicas = 3)",
+		harness.MustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (id BIGINT %s, balance BIGINT) PARTITION BY RANGE (id) WITH (splits = '%d', replicas = 3)",
 			w.tableOf(i), key, chaosBank.Accounts/2))
-		mustExec(t, c, fmt.Sprintf("INSERT INTO %s SELECT id, %d FROM generate_series(%d, %d, 2) AS s (id)",
+		harness.MustExec(t, c, fmt.Sprintf("INSERT INTO %s SELECT id, %d FROM generate_series(%d, %d, 2) AS s (id)",
 			w.tableOf(i), chaosBank.Opening, i, chaosBank.Accounts-1))
 	}
 }
@@ -132,7 +133,7 @@ func (w *bankWorkload) check(ctx context.Context, c *client.Client) error {
 	// One statement reads one snapshot, even if a transfer of unknown outcome commits now.
 	statement := fmt.Sprintf("SELECT id, balance FROM %s UNION ALL SELECT id, balance FROM %s UNION ALL SELECT -1, id FROM %s",
 		w.tableOf(0), w.tableOf(1), w.ledger())
-	rows, err := query(ctx, c, statement)
+	rows, err := harness.Query(ctx, c, statement)
 	if err != nil {
 		return err
 	}

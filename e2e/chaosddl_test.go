@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 )
 
@@ -33,7 +34,7 @@ func changeSchemas(ctx context.Context, round int, gateways []*client.Client) (c
 	run := func(c *client.Client, statement string) ([]string, error) {
 		ctx, cancel := context.WithTimeout(ctx, chaosPatience)
 		defer cancel()
-		return query(ctx, c, strings.ReplaceAll(statement, "#", fmt.Sprint(round)))
+		return harness.Query(ctx, c, strings.ReplaceAll(statement, "#", fmt.Sprint(round)))
 	}
 	writer, reader := gateways[round%2], gateways[1-round%2]
 	for _, step := range schemaChanges {
@@ -44,10 +45,10 @@ func changeSchemas(ctx context.Context, round int, gateways []*client.Client) (c
 		}
 		got, err := run(reader, step.query)
 		if err != nil {
-			if !strings.HasPrefix(stateOf(err), "42") {
+			if !strings.HasPrefix(harness.SQLState(err), "42") {
 				continue
 			}
-			got = []string{stateOf(err)}
+			got = []string{harness.SQLState(err)}
 		}
 		if !slices.Equal(got, []string{step.want}) {
 			return correct, fmt.Errorf("round %d: after %s, the other gateway answers %s with %q, want %q", round, step.change, step.query, got, step.want)

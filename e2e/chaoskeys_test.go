@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
 	"skein/internal/cli/client"
 )
@@ -27,7 +28,7 @@ func (*keyWorkload) create(t *testing.T, c *client.Client) {
 		"pets (k BIGINT REFERENCES owners (k) ON DELETE CASCADE ON UPDATE CASCADE, id BIGINT)",
 		"debts (k BIGINT REFERENCES owners (k), id BIGINT)",
 	} {
-		mustCreate(t, c, "CREATE TABLE "+table+" PARTITION BY RANGE (id) WITH (splits = '4', replicas = 3)")
+		harness.MustCreate(t, c, "CREATE TABLE "+table+" PARTITION BY RANGE (id) WITH (splits = '4', replicas = 3)")
 	}
 }
 
@@ -74,7 +75,7 @@ func (w *keyWorkload) check(ctx context.Context, c *client.Client) error {
 	if wrong := w.wrong.Load(); wrong != nil {
 		return *wrong
 	}
-	rows, err := query(ctx, c, keyAudit)
+	rows, err := harness.Query(ctx, c, keyAudit)
 	if len(rows) > 0 {
 		return garbage("the last audit", rows)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
 	"skein/internal/cli/client"
 )
@@ -50,7 +51,7 @@ func (w *listWorkload) tables() []string { return []string{w.prefix + "lists3", 
 
 func (w *listWorkload) create(t *testing.T, c *client.Client) {
 	for i, replicas := range []int{3, 1} {
-		mustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v TEXT) PARTITION BY RANGE (k) WITH (splits = '%d', replicas = %d)",
+		harness.MustCreate(t, c, fmt.Sprintf("CREATE TABLE %s (k BIGINT PRIMARY KEY, v TEXT) PARTITION BY RANGE (k) WITH (splits = '%d', replicas = %d)",
 			w.tables()[i], chaosKeys, replicas))
 	}
 }
@@ -187,7 +188,7 @@ func (w *listWorkload) check(ctx context.Context, c *client.Client) error {
 	}
 	last := isolation.Transaction{Client: -1, Began: time.Since(w.began), Outcome: isolation.Committed}
 	statement := "SELECT k, v FROM " + strings.Join(w.tables(), " UNION ALL SELECT k, v FROM ")
-	rows, err := query(ctx, c, statement)
+	rows, err := harness.Query(ctx, c, statement)
 	if err != nil {
 		return err
 	}

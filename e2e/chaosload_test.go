@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/linear"
 	"skein/sqlstate"
@@ -43,7 +44,7 @@ var chaosTables = []struct{ name, with string }{
 // chaosLoad is clients that change and read the groups of keys of some tables, as a
 // history records.
 type chaosLoad struct {
-	fleet  *fleet
+	fleet  *harness.Cluster
 	record *linear.Recorder
 	over   atomic.Bool
 	all    sync.WaitGroup
@@ -57,14 +58,14 @@ type chaosLoad struct {
 	wrong  error // an answer that no correct store gives
 }
 
-func newChaosLoad(f *fleet) *chaosLoad {
+func newChaosLoad(f *harness.Cluster) *chaosLoad {
 	return &chaosLoad{fleet: f, record: linear.NewRecorder(), states: map[string]int{}}
 }
 
 // start runs a client whose choices follow from a seed. It uses any gateway for any group,
 // and reads the group through the other gateway as soon as a change is acknowledged.
 func (l *chaosLoad) start(id int, seed uint64) {
-	random, gateways := rand.New(rand.NewPCG(seed, uint64(id)+1)), l.fleet.dialAny(0).clients
+	random, gateways := rand.New(rand.NewPCG(seed, uint64(id)+1)), dialAny(l.fleet, 0).clients
 	l.all.Go(func() {
 		for n := 0; !l.over.Load(); n++ {
 			in := l.next(id, random)
@@ -186,12 +187,12 @@ func (l *chaosLoad) do(c *client.Client, in linear.Input) (out linear.Output, ha
 	if err == nil {
 		return out, true
 	}
-	state := stateOf(err)
+	state := harness.SQLState(err)
 	l.mu.Lock()
 	l.states[string(in.Kind)+" "+state]++
 	l.mu.Unlock()
 	switch {
-	case errors.As(err, new(unread)) && in.Kind != linear.Read: // it was run before
+	case errors.As(err, new(harness.ReadError)) && in.Kind != linear.Read: // it was run before
 		return linear.Output{Unknown: true}, true
 	case in.Kind == linear.Insert && state == string(sqlstate.UniqueViolation):
 		return linear.Output{Exists: true}, true
@@ -220,7 +221,7 @@ func pauseFor(ctx context.Context, d time.Duration) {
 
 // read runs a statement that answers keys and values.
 func (l *chaosLoad) read(ctx context.Context, c *client.Client, in linear.Input) (found linear.Values, err error) {
-	rows, err := query(ctx, c, chaosStatement(in))
+	rows, err := harness.Query(ctx, c, chaosStatement(in))
 	if err != nil {
 		return found, err
 	}
@@ -252,7 +253,7 @@ func (l *chaosLoad) readAll(ctx context.Context, gateway int, c *client.Client) 
 	all := map[int]linear.Values{}
 	for at, table := range chaosTables {
 		began := l.record.Now()
-		rows, err := query(ctx, c, "SELECT k, v FROM "+table.name)
+		rows, err := harness.Query(ctx, c, "SELECT k, v FROM "+table.name)
 		if err != nil {
 			return nil, fmt.Errorf("reading table %s: %w", table.name, err)
 		}
@@ -274,10 +275,10 @@ func (l *chaosLoad) readAll(ctx context.Context, gateway int, c *client.Client) 
 func (l *chaosLoad) agree(t *testing.T) {
 	t.Helper()
 	var readers []*client.Client
-	for _, address := range l.fleet.flights {
-		readers = append(readers, dial(t, address))
+	for _, address := range l.fleet.Flights {
+		readers = append(readers, harness.Dial(t, address))
 	}
-	eventually(t, "the gateways agree", func(ctx context.Context) error {
+	harness.Eventually(t, "the gateways agree", func(ctx context.Context) error {
 		var first map[int]linear.Values
 		for i, c := range readers {
 			all, err := l.readAll(ctx, i, c)

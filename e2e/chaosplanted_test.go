@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
 )
 
@@ -68,9 +69,9 @@ func staleReadOnly(run runSQL) runSQL {
 
 // testPlantedFaults runs the chaos test's workloads on a healthy cluster. Their checks must
 // pass without a planted fault, and fail with each.
-func testPlantedFaults(t *testing.T, f *fleet) {
+func testPlantedFaults(t *testing.T, f *harness.Cluster) {
 	const commits, attempts = 10, 10
-	c := dial(t, f.flights[0])
+	c := harness.Dial(t, f.Flights[0])
 	for i, fault := range plantedFaults {
 		t.Run(fault.name, func(t *testing.T) {
 			workload := fault.workload(fmt.Sprintf("planted%d_", i))
@@ -86,7 +87,7 @@ func testPlantedFaults(t *testing.T, f *fleet) {
 			if errors.As(err, &anomaly) && !slices.Contains(fault.kinds, anomaly.Kind) || err == nil && fault.kinds != nil {
 				t.Errorf("the check returns %v, want one of %q", err, fault.kinds)
 			}
-			mustExec(t, c, "DROP TABLE "+strings.Join(workload.tables(), ", "))
+			harness.MustExec(t, c, "DROP TABLE "+strings.Join(workload.tables(), ", "))
 		})
 	}
 }

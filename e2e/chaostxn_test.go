@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
 	"skein/internal/cli/client"
 	"skein/sqlstate"
@@ -66,11 +67,11 @@ func (s *txnSession) send(statement string) ([]string, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), chaosPatience)
 	defer cancel()
-	rows, err := query(ctx, s.client, statement)
+	rows, err := harness.Query(ctx, s.client, statement)
 	if err == nil {
 		return rows, nil
 	}
-	state := stateOf(err)
+	state := harness.SQLState(err)
 	s.states[state]++
 	switch state {
 	case "", string(sqlstate.QueryCanceled): // the deadline may pass on the gateway first
@@ -84,7 +85,7 @@ func (s *txnSession) send(statement string) ([]string, error) {
 
 // survives reports whether a transaction goes on after the error of a statement.
 func (s *txnSession) survives(err error) bool {
-	state := stateOf(err)
+	state := harness.SQLState(err)
 	return s.client != nil && !strings.HasPrefix(state, "40") && !strings.HasPrefix(state, "25")
 }
 
@@ -115,7 +116,7 @@ func outcomeOf(err error) isolation.Outcome {
 	switch {
 	case err == nil:
 		return isolation.Committed
-	case errors.Is(err, errNoReply), stateOf(err) == string(sqlstate.UnknownTxnOutcome):
+	case errors.Is(err, errNoReply), harness.SQLState(err) == string(sqlstate.UnknownTxnOutcome):
 		return isolation.Unknown
 	}
 	return isolation.Aborted
@@ -148,17 +149,17 @@ type txnLoad struct {
 
 // startTxnLoad starts clients whose choices follow from a seed. If plant is not nil, each
 // session sends its statements through the function that plant makes for it.
-func startTxnLoad(f *fleet, workload txnWorkload, clients int, seed uint64, plant func(runSQL) runSQL) *txnLoad {
+func startTxnLoad(f *harness.Cluster, workload txnWorkload, clients int, seed uint64, plant func(runSQL) runSQL) *txnLoad {
 	l := &txnLoad{workload: workload, commits: make([]atomic.Int64, clients), outcomes: map[isolation.Outcome]int{}}
 	for id := range clients {
-		s := &txnSession{id: id, random: rand.New(rand.NewPCG(seed, uint64(id))), address: f.flights[id%len(f.flights)], states: map[string]int{}}
+		s := &txnSession{id: id, random: rand.New(rand.NewPCG(seed, uint64(id))), address: f.Flights[id%len(f.Flights)], states: map[string]int{}}
 		if s.run = s.send; plant != nil {
 			s.run = plant(s.send)
 		}
 		l.sessions = append(l.sessions, s)
 		l.all.Go(func() { l.drive(s) })
 	}
-	f.t.Cleanup(l.stop)
+	f.T.Cleanup(l.stop)
 	return l
 }
 
@@ -187,7 +188,7 @@ func (l *txnLoad) awaitCommits(t *testing.T, n int64) {
 		before = append(before, l.commits[i].Load())
 	}
 	for done := range n { // The deadline is for one commit, because a busy machine makes them slowly.
-		eventually(t, fmt.Sprintf("commits on %v", l.workload.tables()), func(context.Context) error {
+		harness.Eventually(t, fmt.Sprintf("commits on %v", l.workload.tables()), func(context.Context) error {
 			for i := range before {
 				if l.commits[i].Load()-before[i] <= done {
 					return fmt.Errorf("client %d has made %d of %d", i, done, n)
@@ -220,7 +221,7 @@ func (l *txnLoad) check(t *testing.T, c *client.Client) (anomaly error) {
 			t.Errorf("statements on %v failed with %s", l.workload.tables(), state)
 		}
 	}
-	eventually(t, "the final read", func(ctx context.Context) error {
+	harness.Eventually(t, "the final read", func(ctx context.Context) error {
 		err := l.workload.check(ctx, c)
 		if errors.As(err, new(*isolation.Anomaly)) {
 			anomaly, err = err, nil

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"skein/e2e/internal/harness"
 )
 
 func TestSQLCommand(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
+	server := harness.StartDev(t, ":memory:")
 	file := filepath.Join(t.TempDir(), "script.sql")
 	script := "CREATE TABLE t (a INTEGER PRIMARY KEY, b TEXT);\n-- a comment;\nINSERT INTO t VALUES (1, 'x;y'), (2, NULL);\nSELECT * FROM t ORDER BY a"
 	if err := os.WriteFile(file, []byte(script), 0o600); err != nil {
@@ -37,7 +39,7 @@ func TestSQLCommand(t *testing.T) {
 		{"expanded", "", []string{"-c", "SELECT a, b FROM t WHERE a = 2", "--format", "expanded"}, "─[ 1 ]─\na │ 2\nb │ NULL\n1 row", "", 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			out, stderr, code := command(t, tc.stdin, append([]string{"sql", "--addr", server.flight}, tc.args...)...)
+			out, stderr, code := harness.Command(t, tc.stdin, append([]string{"sql", "--addr", server.Flight}, tc.args...)...)
 			out, _, _ = strings.Cut(out, " (") // the time
 			if diff := cmp.Diff(tc.out, out); diff != "" {
 				t.Error(diff)
@@ -47,20 +49,20 @@ func TestSQLCommand(t *testing.T) {
 			}
 		})
 	}
-	out, _, _ := command(t, "", "sql", "--addr", "grpc://"+server.flight, "-c", "select 1 as one")
+	out, _, _ := harness.Command(t, "", "sql", "--addr", "grpc://"+server.Flight, "-c", "select 1 as one")
 	if !strings.Contains(out, "│ one │") || !strings.Contains(out, "1 row (") {
 		t.Errorf("table output is\n%s", out)
 	}
-	server.stop()
-	_, stderr, code := command(t, "", "sql", "--addr", server.flight, "-c", "select 1")
-	if code != exitUnreachable || !strings.Contains(stderr, "no Flight SQL server answers at "+server.flight) {
+	server.Stop()
+	_, stderr, code := harness.Command(t, "", "sql", "--addr", server.Flight, "-c", "select 1")
+	if code != harness.ExitUnreachable || !strings.Contains(stderr, "no Flight SQL server answers at "+server.Flight) {
 		t.Errorf("code %d, %q", code, stderr)
 	}
 }
 
 func TestLoadCommand(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
+	server := harness.StartDev(t, ":memory:")
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)
@@ -73,10 +75,10 @@ func TestLoadCommand(t *testing.T) {
 	bad := write("bad.csv", "id,day,amount\n3,2024-03-01,2.00\n4,yesterday,1\n")
 	other := write("other.csv", "colour\nred\n")
 	load := func(args ...string) (string, string, int) {
-		return command(t, "", append([]string{"load", "--addr", server.flight}, args...)...)
+		return harness.Command(t, "", append([]string{"load", "--addr", server.Flight}, args...)...)
 	}
-	c := dial(t, server.flight)
-	mustExec(t, c, "CREATE TABLE typed (id BIGINT PRIMARY KEY, day DATE, amount DECIMAL(10,2), note TEXT DEFAULT 'none')")
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, "CREATE TABLE typed (id BIGINT PRIMARY KEY, day DATE, amount DECIMAL(10,2), note TEXT DEFAULT 'none')")
 
 	for _, tc := range []struct {
 		name string
@@ -112,7 +114,7 @@ func TestLoadCommand(t *testing.T) {
 		"SELECT id, day, amount, note FROM typed ORDER BY id": {"1,2024-02-29,1.50,none", "2,,,none"},
 		"SELECT id, day, amount FROM made ORDER BY id":        {"1,2024-02-29,1.5", "2,,"},
 	} {
-		got, err := query(testContext(t), c, statement)
+		got, err := harness.Query(harness.Context(t), c, statement)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +126,7 @@ func TestLoadCommand(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	t.Parallel()
-	out, _, code := command(t, "", "version")
+	out, _, code := harness.Command(t, "", "version")
 	if code != 0 || !strings.HasPrefix(out, "skein ") {
 		t.Errorf("code %d, %q", code, out)
 	}

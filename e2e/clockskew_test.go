@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/server/app"
 	"skein/internal/server/config"
 )
@@ -85,7 +86,7 @@ func runTurnedWorker(hand string, args []string) int {
 	}()
 	if err != nil && ctx.Err() == nil {
 		fmt.Fprintln(os.Stderr, "skein:", err)
-		return exitFailure
+		return harness.ExitFailure
 	}
 	return 0
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 )
 
@@ -51,22 +52,22 @@ func TestComposeCluster(t *testing.T) {
 			rows = append(rows, fmt.Sprintf("%d,bird %[1]d", id))
 		}
 		address := cluster.address("gateway-1")
-		if out, errors, code := command(t, strings.Join(rows, "\n"), "load", "-", "--format", "csv", "--table", "birds", "--addr", address); code != 0 {
+		if out, errors, code := harness.Command(t, strings.Join(rows, "\n"), "load", "-", "--format", "csv", "--table", "birds", "--addr", address); code != 0 {
 			t.Fatal(out, errors)
 		}
 		last := first + 9_999
-		expectRows(t, c, total, fmt.Sprintf("%d,%d,%[1]d", last, last*(last+1)/2))
+		harness.ExpectRows(t, c, total, fmt.Sprintf("%d,%d,%[1]d", last, last*(last+1)/2))
 	}
-	binary = *composeImage + "/skein"
+	harness.Binary = *composeImage + "/skein"
 
 	cluster.up()
-	other := dial(t, cluster.address("gateway-2"))
-	awaitNodes(t, other, fleetWorkers)
-	mustExec(t, other, "CREATE TABLE birds (id BIGINT PRIMARY KEY, name TEXT) WITH (tablets = 6)")
-	expectRows(t, other, "SELECT DISTINCT replicas FROM skein.tablets", "3")
+	other := harness.Dial(t, cluster.address("gateway-2"))
+	harness.AwaitNodes(t, other, harness.Workers)
+	harness.MustExec(t, other, "CREATE TABLE birds (id BIGINT PRIMARY KEY, name TEXT) WITH (tablets = 6)")
+	harness.ExpectRows(t, other, "SELECT DISTINCT replicas FROM skein.tablets", "3")
 	load(other, 1)
 	cluster.kill("worker-1")
-	eventually(t, "a write without the worker", func(ctx context.Context) error {
+	harness.Eventually(t, "a write without the worker", func(ctx context.Context) error {
 		_, err := other.Exec(ctx, "UPDATE birds SET name = upper(name) WHERE id <= 100")
 		return err
 	})
@@ -74,12 +75,12 @@ func TestComposeCluster(t *testing.T) {
 
 	cluster.down()
 	cluster.up()
-	other = dial(t, cluster.address("gateway-2"))
-	expectAnswer(t, other, total+" WHERE name = 'bird ' || id OR id <= 100 AND name = 'BIRD ' || id", "20000,200010000,20000")
-	expectAnswer(t, other, "SELECT count(*) FROM birds WHERE name LIKE 'BIRD%'", "100")
+	other = harness.Dial(t, cluster.address("gateway-2"))
+	harness.ExpectAnswer(t, other, total+" WHERE name = 'bird ' || id OR id <= 100 AND name = 'BIRD ' || id", "20000,200010000,20000")
+	harness.ExpectAnswer(t, other, "SELECT count(*) FROM birds WHERE name LIKE 'BIRD%'", "100")
 	// The worker that was killed must now be part of each majority.
 	cluster.kill("worker-2")
-	eventually(t, "a write with the first worker", func(ctx context.Context) error {
+	harness.Eventually(t, "a write with the first worker", func(ctx context.Context) error {
 		_, err := other.Exec(ctx, "UPDATE birds SET name = lower(name) WHERE id <= 100")
 		return err
 	})

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 )
 
@@ -51,7 +52,7 @@ func (c *consoleTab) call(operation string, fields map[string]any) (reply consol
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	request, err := http.NewRequestWithContext(testContext(c.t), http.MethodPost, c.origin+"/console/api/"+operation, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(harness.Context(c.t), http.MethodPost, c.origin+"/console/api/"+operation, bytes.NewReader(body))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -87,17 +88,17 @@ func (c *consoleTab) expect(sql, want string) {
 
 func TestConsoleStatements(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	if !slices.Contains(server.output, "  console     http://"+server.http+"/") {
-		t.Errorf("skein dev does not print the console's address: %q", server.output)
+	server := harness.StartDev(t, ":memory:")
+	if !slices.Contains(server.Output, "  console     http://"+server.HTTP+"/") {
+		t.Errorf("skein dev does not print the console's address: %q", server.Output)
 	}
-	newConsoleTab(t, server.http).run("CREATE TABLE t (a INT PRIMARY KEY); CREATE SEQUENCE s", "")
+	newConsoleTab(t, server.HTTP).run("CREATE TABLE t (a INT PRIMARY KEY); CREATE SEQUENCE s", "")
 
 	t.Run("values print as in the shell", func(t *testing.T) {
 		const sql = `SELECT 9007199254740993, 123456789012345678901234567890.12::DECIMAL(38,2), 1.50::DECIMAL(5,2), 1e7::REAL, 'NaN'::FLOAT8,
 			true, DATE '2020-01-02', TIME '03:04:05', TIMESTAMPTZ '2020-01-02 03:04:05+02', INTERVAL '1 day -2 hours', '\x00ff'::BYTEA,
 			ARRAY[1, NULL], '{"a": 1}'::JSONB, 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::UUID, 'NULL', NULL`
-		lines, err := query(testContext(t), dial(t, server.flight), sql)
+		lines, err := harness.Query(harness.Context(t), harness.Dial(t, server.Flight), sql)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,7 +106,7 @@ func TestConsoleStatements(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i, got := range newConsoleTab(t, server.http).run(sql, "").Result.Rows[0] {
+		for i, got := range newConsoleTab(t, server.HTTP).run(sql, "").Result.Rows[0] {
 			if (got == nil) != (i == len(want)-1) || got != nil && *got != want[i] {
 				t.Errorf("column %d differs from %q", i+1, want[i])
 			}
@@ -113,7 +114,7 @@ func TestConsoleStatements(t *testing.T) {
 	})
 
 	t.Run("results are bounded", func(t *testing.T) {
-		tab := newConsoleTab(t, server.http)
+		tab := newConsoleTab(t, server.HTTP)
 		for _, tc := range []struct {
 			sql, cut string
 			rows     int
@@ -128,7 +129,7 @@ func TestConsoleStatements(t *testing.T) {
 				t.Errorf("%s: %d rows, cut at %q", tc.sql, len(got.Rows), got.Cut)
 			}
 		}
-		eventually(t, "the end of the cut queries", func(context.Context) error {
+		harness.Eventually(t, "the end of the cut queries", func(context.Context) error {
 			if n := *tab.run("SELECT count(*) FROM skein.queries WHERE statement LIKE 'SELECT *%'", "").Result.Rows[0][0]; n != "0" {
 				return fmt.Errorf("%s are running", n)
 			}
@@ -137,7 +138,7 @@ func TestConsoleStatements(t *testing.T) {
 	})
 
 	t.Run("each tab has a session", func(t *testing.T) {
-		a, b := newConsoleTab(t, server.http), newConsoleTab(t, server.http)
+		a, b := newConsoleTab(t, server.HTTP), newConsoleTab(t, server.HTTP)
 		a.run("SET application_name = 'a'", "")
 		a.run("CREATE TEMP TABLE mine (a INT)", "")
 		if !a.run("BEGIN", "").InTransaction || a.run("INSERT INTO t VALUES (1), (2)", "").Result.Affected != 2 {
@@ -160,7 +161,7 @@ func TestConsoleStatements(t *testing.T) {
 	})
 
 	t.Run("a profile never writes", func(t *testing.T) {
-		tab := newConsoleTab(t, server.http)
+		tab := newConsoleTab(t, server.HTTP)
 		profile := func(sql string) consoleReply { return tab.call("plan", map[string]any{"sql": sql, "analyze": true}) }
 		tab.run("CREATE TABLE kept AS SELECT 1 AS a", "")
 		for _, sql := range []string{"SELECT ';' FROM kept; -- end", "(VALUES (1))", "WITH x AS (SELECT 1) SELECT * FROM x", "TABLE kept"} {
@@ -194,14 +195,14 @@ func TestConsoleStatements(t *testing.T) {
 
 func TestConsoleLogin(t *testing.T) {
 	t.Parallel()
-	_, files := publicFiles(t)
-	server := securedDev(t, files, "--http-tls-cert", files.Cert, "--http-tls-key", files.Key, "--log-level", "info")
+	_, files := harness.PublicFiles(t)
+	server := harness.StartSecuredDev(t, files, "--http-tls-cert", files.Cert, "--http-tls-key", files.Key, "--log-level", "info")
 	config, err := client.Access{CA: files.CA}.TLS()
 	if err != nil {
 		t.Fatal(err)
 	}
 	tab := &consoleTab{t: t, http: &http.Client{Transport: &http.Transport{TLSClientConfig: config}}}
-	for _, line := range server.output {
+	for _, line := range server.Output {
 		if address, ok := strings.CutPrefix(line, "  console     "); ok {
 			tab.origin = strings.TrimSuffix(address, "/")
 		}
@@ -213,8 +214,8 @@ func TestConsoleLogin(t *testing.T) {
 	if code := login("ann", "wrong"); code != "28P01" {
 		t.Errorf("a wrong password: %q", code)
 	}
-	eventually(t, "the browser's host in the log", func(context.Context) error {
-		if !strings.Contains(server.stderr.String(), "host=127.0.0.1") {
+	harness.Eventually(t, "the browser's host in the log", func(context.Context) error {
+		if !strings.Contains(server.Stderr.String(), "host=127.0.0.1") {
 			return errors.New("it is missing")
 		}
 		return nil
@@ -231,12 +232,12 @@ func TestConsoleLogin(t *testing.T) {
 
 func TestConsoleOff(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:", "--console=false")
-	if text := strings.Join(server.output, "\n"); strings.Contains(text, "  console ") {
+	server := harness.StartDev(t, ":memory:", "--console=false")
+	if text := strings.Join(server.Output, "\n"); strings.Contains(text, "  console ") {
 		t.Errorf("skein dev prints %s", text)
 	}
 	for _, path := range []string{"/", "/console/main.js", "/console/api/query"} {
-		response, err := http.Get("http://" + server.http + path)
+		response, err := http.Get("http://" + server.HTTP + path)
 		if err != nil {
 			t.Fatal(err)
 		}

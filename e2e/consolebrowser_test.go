@@ -11,6 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/cli/demo"
 )
@@ -19,7 +20,7 @@ const endlessQuery = "SELECT sum(n % 7) FROM generate_series(1, 1000000000000) A
 
 // startEndless runs a query until someone cancels it, and delivers its error.
 func startEndless(t *testing.T, c *client.Client) <-chan error {
-	ctx, ended := testContext(t), make(chan error, 1)
+	ctx, ended := harness.Context(t), make(chan error, 1)
 	go func() {
 		_, err := c.Exec(ctx, endlessQuery)
 		ended <- err
@@ -29,9 +30,9 @@ func startEndless(t *testing.T, c *client.Client) <-chan error {
 
 func TestBrowserEditor(t *testing.T) {
 	p := newBrowserTab(t)
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
-	p.do(chromedp.Navigate("http://" + server.http + "/#sql"))
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
+	p.do(chromedp.Navigate("http://" + server.HTTP + "/#sql"))
 
 	p.run("SELECT 9007199254740993 AS big, NULL AS missing, 'NULL' AS word, 'a' || chr(8238) || chr(13) AS reordered")
 	p.see("#output td.number", "9007199254740993")
@@ -75,7 +76,7 @@ func TestBrowserEditor(t *testing.T) {
 	p.see("#running", endlessQuery)
 	p.screenshot("queries")
 	p.click("#running button.danger", "Cancel")
-	if err := <-ended; stateOf(err) != "57014" {
+	if err := <-ended; harness.SQLState(err) != "57014" {
 		t.Errorf("the cancelled query ended with %v", err)
 	}
 	p.see("#running", "No statement is running")
@@ -91,7 +92,7 @@ func TestBrowserEditor(t *testing.T) {
 	defer other.Close()
 	p.do(chromedp.Navigate(other.URL))
 	p.until(`async (url) => { await fetch(url, {method: "POST", mode: "no-cors", body: '{"sql": "DELETE FROM t"}'}).catch(() => {}); return ""; }`,
-		"http://"+server.http+"/console/api/query")
+		"http://"+server.HTTP+"/console/api/query")
 	awaitValue(t, c, "SELECT count(*) FROM t", "2")
 	awaitValue(t, c, "SELECT count(*) FROM skein.tables", "1")
 }
@@ -99,8 +100,8 @@ func TestBrowserEditor(t *testing.T) {
 // awaitValue waits until a query returns one value.
 func awaitValue(t *testing.T, c *client.Client, sql, want string) {
 	t.Helper()
-	eventually(t, sql, func(ctx context.Context) error {
-		if got, err := query(ctx, c, sql); err != nil || len(got) != 1 || got[0] != want {
+	harness.Eventually(t, sql, func(ctx context.Context) error {
+		if got, err := harness.Query(ctx, c, sql); err != nil || len(got) != 1 || got[0] != want {
 			return fmt.Errorf("got %v, %v; want %s", got, err, want)
 		}
 		return nil
@@ -109,11 +110,11 @@ func awaitValue(t *testing.T, c *client.Client, sql, want string) {
 
 func TestBrowserShowsMarkupAsText(t *testing.T) {
 	p := newBrowserTab(t)
-	server := startDev(t, ":memory:")
+	server := harness.StartDev(t, ":memory:")
 	const markup = `<img src=x onerror=alert(1)>'`
 	name, literal := `"`+markup+`"`, "'"+strings.ReplaceAll(markup, "'", "''")+"'"
-	c := dial(t, server.flight)
-	mustExec(t, c, fmt.Sprintf("CREATE TABLE %s (%[1]s TEXT PRIMARY KEY DEFAULT %s); INSERT INTO %[1]s VALUES (%[2]s)", name, literal))
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, fmt.Sprintf("CREATE TABLE %s (%[1]s TEXT PRIMARY KEY DEFAULT %s); INSERT INTO %[1]s VALUES (%[2]s)", name, literal))
 	asText := func(selectors ...string) {
 		t.Helper()
 		for _, selector := range selectors {
@@ -121,7 +122,7 @@ func TestBrowserShowsMarkupAsText(t *testing.T) {
 		}
 		p.count("img", 1) // the logo
 	}
-	p.do(chromedp.Navigate("http://" + server.http))
+	p.do(chromedp.Navigate("http://" + server.HTTP))
 	asText("#tablets td")
 	p.click("nav a", "Tables")
 	p.fill("#table-list input", markup)
@@ -143,11 +144,11 @@ func TestBrowserShowsMarkupAsText(t *testing.T) {
 
 func TestBrowserLogin(t *testing.T) {
 	p := newBrowserTab(t)
-	_, files := publicFiles(t)
-	server := securedDev(t, files)
-	ann := dialAs(t, server.flight, client.Access{CA: files.CA, User: "ann", Password: "ann's: secret"})
-	mustExec(t, ann, "CREATE USER bob PASSWORD 'the password of bob'")
-	p.do(chromedp.Navigate("http://" + server.http + "/#queries"))
+	_, files := harness.PublicFiles(t)
+	server := harness.StartSecuredDev(t, files)
+	ann := harness.DialAs(t, server.Flight, client.Access{CA: files.CA, User: "ann", Password: "ann's: secret"})
+	harness.MustExec(t, ann, "CREATE USER bob PASSWORD 'the password of bob'")
+	p.do(chromedp.Navigate("http://" + server.HTTP + "/#queries"))
 	p.login("bob", "wrong")
 	p.see("#login .error", "28P01")
 	p.screenshot("login")
@@ -165,27 +166,27 @@ func TestBrowserLogin(t *testing.T) {
 	p.login("ann", "ann's: secret")
 	p.see("#running", endlessQuery)
 	p.click("#running button.danger", "Cancel")
-	if err := <-ended; stateOf(err) != "57014" {
+	if err := <-ended; harness.SQLState(err) != "57014" {
 		t.Errorf("the cancelled query ended with %v", err)
 	}
-	mustExec(t, ann, "ALTER USER ann PASSWORD 'another password'")
+	harness.MustExec(t, ann, "ALTER USER ann PASSWORD 'another password'")
 	p.see("#login .error", "28000")
 }
 
 func TestBrowserCluster(t *testing.T) {
 	p := newBrowserTab(t)
-	f := startFleet(t, 1)
-	f.gateways[0].kill()
-	f.gateArgs[0] = append(f.gateArgs[0], "--console")
-	f.startGateway(0)
-	f.awaitAll()
-	c := dial(t, f.flights[0])
-	if err := demo.Load(testContext(t), c); err != nil {
+	f := harness.StartCluster(t)
+	f.Gateways[0].Kill()
+	f.GatewayArgs[0] = append(f.GatewayArgs[0], "--console")
+	f.StartGateway(0)
+	f.AwaitAll()
+	c := harness.Dial(t, f.Flights[0])
+	if err := demo.Load(harness.Context(t), c); err != nil {
 		t.Fatal(err)
 	}
-	mustExec(t, c, "CREATE TABLE sightings (id BIGINT PRIMARY KEY, tag TEXT, km INT) WITH (tablets = 3)")
-	mustExec(t, c, "INSERT INTO sightings SELECT n, tag, n % 90 FROM (SELECT tag, row_number() OVER () AS n FROM geese, generate_series(1, 5000)) AS s")
-	p.do(chromedp.Navigate("http://" + f.healths[fleetWorkers] + "/#sql"))
+	harness.MustExec(t, c, "CREATE TABLE sightings (id BIGINT PRIMARY KEY, tag TEXT, km INT) WITH (tablets = 3)")
+	harness.MustExec(t, c, "INSERT INTO sightings SELECT n, tag, n % 90 FROM (SELECT tag, row_number() OVER () AS n FROM geese, generate_series(1, 5000)) AS s")
+	p.do(chromedp.Navigate("http://" + f.Healths[harness.Workers] + "/#sql"))
 
 	const join = "SELECT g.species, count(*) AS sightings, max(s.km) AS farthest\nFROM sightings AS s JOIN geese AS g USING (tag)\nGROUP BY g.species ORDER BY sightings DESC"
 	awaitPlan(t, c, join, "(rows=120000)", "merge [tag, species]") // The statistics arrive after the commit.
@@ -207,11 +208,11 @@ func TestBrowserCluster(t *testing.T) {
 	p.screenshot("schema")
 	p.click("dialog button", "Close")
 
-	tablets, err := query(testContext(t), c, "SELECT tablet_id FROM skein.tablets WHERE table_name = 'sightings'")
+	tablets, err := harness.Query(harness.Context(t), c, "SELECT tablet_id FROM skein.tablets WHERE table_name = 'sightings'")
 	if err != nil {
 		t.Fatal(err)
 	}
-	mustExec(t, c, "CALL skein.split_tablet("+tablets[0]+")")
+	harness.MustExec(t, c, "CALL skein.split_tablet("+tablets[0]+")")
 	p.click("nav a", "Cluster")
 	p.count("#nodes .good", 3)
 	p.see("#jobs td", "split")
@@ -222,13 +223,13 @@ func TestBrowserCluster(t *testing.T) {
 	p.see("#replicas", "leader")
 	p.click("dialog button", "Close")
 
-	mustExec(t, c, "CREATE TABLE wide (a INT PRIMARY KEY) WITH (tablets = 52, replicas = 1)")
+	harness.MustExec(t, c, "CREATE TABLE wide (a INT PRIMARY KEY) WITH (tablets = 52, replicas = 1)")
 	p.fill("#tablets input[type=search]", "WIDE")
 	p.see("#tablets", "1–50 of 52")
 	p.click("#tablets button", "Next")
 	p.count("#tablets tbody tr", 2)
 
-	f.workers[2].kill()
+	f.Workers[2].Kill()
 	p.see("#nodes .bad", "unreachable")
 	p.click("#tablets input[type=checkbox]", "")
 	p.see("#tablets .bad", "none")

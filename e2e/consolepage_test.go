@@ -12,6 +12,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"skein/e2e/internal/harness"
 )
 
 var (
@@ -37,7 +39,7 @@ func newBrowserTab(t *testing.T) *browserTab {
 	}
 	// The sandbox does not start in a container, and the browser opens only the test's pages.
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU)
-	ctx, stop := chromedp.NewExecAllocator(testContext(t), options...)
+	ctx, stop := chromedp.NewExecAllocator(harness.Context(t), options...)
 	ctx, closeTab := chromedp.NewContext(ctx)
 	t.Cleanup(stop)
 	t.Cleanup(closeTab)
@@ -77,7 +79,7 @@ func (p *browserTab) until(function string, args ...any) {
 		p.t.Fatal(err)
 	}
 	var missing string
-	eventually(p.t, fmt.Sprintf("waiting for %q", args), func(context.Context) error {
+	harness.Eventually(p.t, fmt.Sprintf("waiting for %q", args), func(context.Context) error {
 		got, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](fmt.Sprintf("(%s)(...%s)", function, list), chromedp.EvalAwaitPromise))
 		if err == nil {
 			if missing = got; got == "" {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/parquet/file"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/files/s3test"
 	"skein/internal/testtier"
@@ -52,7 +53,7 @@ func localFiles(t *testing.T, root string) func() map[string]string {
 
 func (c copier) copies(statement string, want int64) {
 	c.Helper()
-	if got, err := c.c.Exec(testContext(c.T), "COPY "+statement); err != nil || got != want {
+	if got, err := c.c.Exec(harness.Context(c.T), "COPY "+statement); err != nil || got != want {
 		c.Fatalf("COPY %s: %d rows, want %d: %v", statement, got, want, err)
 	}
 }
@@ -61,8 +62,8 @@ func (c copier) copies(statement string, want int64) {
 func (c copier) fails(statement, code, text string) {
 	c.Helper()
 	before := c.all()
-	_, err := c.c.Exec(testContext(c.T), "COPY "+statement)
-	if err == nil || stateOf(err) != code || !strings.Contains(err.Error(), text) {
+	_, err := c.c.Exec(harness.Context(c.T), "COPY "+statement)
+	if err == nil || harness.SQLState(err) != code || !strings.Contains(err.Error(), text) {
 		c.Errorf("COPY %s: %v, want %s with %q", statement, err, code, text)
 	}
 	c.await(before)
@@ -70,7 +71,7 @@ func (c copier) fails(statement, code, text string) {
 
 func (c copier) await(want map[string]string) {
 	c.Helper()
-	eventually(c.T, "the files are as before", func(context.Context) error {
+	harness.Eventually(c.T, "the files are as before", func(context.Context) error {
 		if got := c.all(); !maps.Equal(got, want) {
 			return fmt.Errorf("%q, were %q", slices.Sorted(maps.Keys(got)), slices.Sorted(maps.Keys(want)))
 		}
@@ -116,8 +117,8 @@ func (c copier) hasSeries(folder string, n int) (files int) {
 
 // createSeries creates the table series with the ids 1 to 9000 in three tablets.
 func (c copier) createSeries() {
-	mustCreate(c.T, c.c, "CREATE TABLE series (id INT PRIMARY KEY) WITH (tablets = 3)")
-	mustExec(c.T, c.c, "INSERT INTO series SELECT generate_series(1, 9000)")
+	harness.MustCreate(c.T, c.c, "CREATE TABLE series (id INT PRIMARY KEY) WITH (tablets = 3)")
+	harness.MustExec(c.T, c.c, "INSERT INTO series SELECT generate_series(1, 9000)")
 }
 
 // writesFolders checks the rules for folders on the table series.
@@ -159,10 +160,10 @@ func TestCopyTo(t *testing.T) {
 	if err := os.Symlink(top, filepath.Join(root, "link")); err != nil {
 		t.Fatal(err)
 	}
-	c := copier{t, dial(t, startDev(t, t.TempDir(), "--file-roots", root).flight), localFiles(t, root)}
+	c := copier{t, harness.Dial(t, harness.StartDev(t, t.TempDir(), "--file-roots", root).Flight), localFiles(t, root)}
 	c.createSeries()
-	mustExec(t, c.c, `CREATE TABLE t (a INT, "B" TEXT, twice INT GENERATED ALWAYS AS (a * 2) STORED)`)
-	mustExec(t, c.c, "INSERT INTO t VALUES (1, 'x;y'), (2, NULL), (3, '')")
+	harness.MustExec(t, c.c, `CREATE TABLE t (a INT, "B" TEXT, twice INT GENERATED ALWAYS AS (a * 2) STORED)`)
+	harness.MustExec(t, c.c, "INSERT INTO t VALUES (1, 'x;y'), (2, NULL), (3, '')")
 
 	for statement, want := range map[string]string{
 		"t TO 'one.csv'":                      "a,B\n1,x;y\n2,\n3,\"\"\n",
@@ -198,7 +199,7 @@ func TestCopyTo(t *testing.T) {
 	c.has("keys/", "keys/k=%4EULL/part-00002.csv: 1\n", "keys/k=..%2Fx%20y/part-00001.csv: 1\n", "keys/k=/part-00000.csv: 1\n",
 		"keys/k=__HIVE_DEFAULT_PARTITION__/part-00003.csv: 1\n")
 	const keys = "SELECT string_agg(coalesce(k, '-'), '|' ORDER BY k) FROM read_csv('keys', header => false)"
-	if got, err := query(testContext(t), c.c, keys); err != nil || got[0] != `|../x y|NULL|-` {
+	if got, err := harness.Query(harness.Context(t), c.c, keys); err != nil || got[0] != `|../x y|NULL|-` {
 		t.Errorf("the partitions read back as %v, %v", got, err)
 	}
 	c.writesFolders()
@@ -232,12 +233,12 @@ func TestCopyTo(t *testing.T) {
 
 	for _, target := range []string{"'one.csv'", "'cancelled/'"} {
 		before, done := c.all(), make(chan error, 1)
-		ctx, cancel := context.WithCancel(testContext(t))
+		ctx, cancel := context.WithCancel(harness.Context(t))
 		go func() {
 			_, err := c.c.Exec(ctx, "COPY (SELECT a.id FROM series a, series b, series c WHERE md5((a.id + b.id + c.id)::text) < '001') TO "+target)
 			done <- err
 		}()
-		eventually(t, "a file is being written", func(context.Context) error {
+		harness.Eventually(t, "a file is being written", func(context.Context) error {
 			for name := range c.all() {
 				if strings.HasSuffix(name, ".tmp") && !strings.Contains(name, "running") {
 					return nil
@@ -255,14 +256,14 @@ func TestCopyToNeedsRootsAndSparesServerFiles(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	none := func() map[string]string { return nil }
-	c := copier{t, dial(t, startDev(t, filepath.Join(root, "other")).flight), none}
+	c := copier{t, harness.Dial(t, harness.StartDev(t, filepath.Join(root, "other")).Flight), none}
 	c.fails("(SELECT 1) TO '"+root+"/a.csv'", "42501", "file_roots is empty")
 
-	c.c = dial(t, startDev(t, filepath.Join(root, "own"), "--file-roots", root).flight)
+	c.c = harness.Dial(t, harness.StartDev(t, filepath.Join(root, "own"), "--file-roots", root).Flight)
 	for _, target := range []string{"own/a.csv", "own/worker/", "other/worker/a.csv", "other/worker/skein-node.json"} {
 		c.fails("(SELECT 1) TO '"+target+"' (FORMAT csv)", "42501", "the server's own files")
 	}
-	if _, stderr, code := command(t, "", "dev", "--data", t.TempDir(), "--flight", "127.0.0.1:0", "--http", "", "--file-roots", root+"/none"); code == 0 || !strings.Contains(stderr, "file_roots") {
+	if _, stderr, code := harness.Command(t, "", "dev", "--data", t.TempDir(), "--flight", "127.0.0.1:0", "--http", "", "--file-roots", root+"/none"); code == 0 || !strings.Contains(stderr, "file_roots") {
 		t.Errorf("a missing root: exit %d, %s", code, stderr)
 	}
 }
@@ -276,16 +277,16 @@ func TestWorkersCopyToS3(t *testing.T) {
 	if err := os.WriteFile(settings, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f := startFleet(t, 1, "--config", settings, "--log-level", "debug")
-	f.awaitAll()
-	c := copier{t, dial(t, f.flights[0]), func() map[string]string {
+	f := harness.StartCluster(t, "--config", settings, "--log-level", "debug")
+	f.AwaitAll()
+	c := copier{t, harness.Dial(t, f.Flights[0]), func() map[string]string {
 		files := map[string]string{}
 		for _, key := range s3.Keys() {
 			files[key] = string(s3.Get(key))
 		}
 		return files
 	}}
-	awaitNodes(t, c.c, 3)
+	harness.AwaitNodes(t, c.c, 3)
 	c.createSeries()
 	c.writesFolders()
 	c.fails("series TO '"+settings+"' (FORMAT csv)", "42501", "the server's own files")
@@ -319,7 +320,7 @@ func TestWorkersCopyToS3(t *testing.T) {
 	s3.Inject(nil)
 	c.copies("series TO 'back/'", 9000)
 	c.copies("(SELECT id FROM read_parquet('back')) TO 'back.csv'", 9000)
-	mustExec(t, c.c, "CREATE TABLE loaded (id INT)")
+	harness.MustExec(t, c.c, "CREATE TABLE loaded (id INT)")
 	for _, name := range []string{"back/", "back.csv"} {
 		for _, always := range []bool{true, false} {
 			seen := map[string]bool{}
@@ -340,30 +341,30 @@ func TestWorkersCopyToS3(t *testing.T) {
 			}
 		}
 	}
-	if got, err := query(testContext(t), c.c, "SELECT count(*), sum(id) FROM loaded"); err != nil || got[0] != "18000,81009000" {
+	if got, err := harness.Query(harness.Context(t), c.c, "SELECT count(*), sum(id) FROM loaded"); err != nil || got[0] != "18000,81009000" {
 		t.Errorf("loaded %v, %v", got, err)
 	}
 
 	// Each worker in turn dies while a file is uploaded. The long run has time for all.
-	for i := range f.workers {
+	for i := range f.Workers {
 		var once sync.Once
 		s3.Inject(func(r *http.Request) s3test.Fault {
 			if isPart(r) {
-				once.Do(f.workers[i].kill)
+				once.Do(f.Workers[i].Kill)
 			}
 			return s3test.Fault{}
 		})
 		c.copies("series TO 'killed/' (FORMAT csv, OVERWRITE)", 9000)
 		c.hasSeries("killed/", 9000)
-		if reduced(t) {
+		if testtier.Reduced(t) {
 			break
 		}
-		f.startWorker(i)
-		f.awaitWorker(i)
-		awaitNodes(t, c.c, 3)
+		f.StartWorker(i)
+		f.AwaitWorker(i)
+		harness.AwaitNodes(t, c.c, 3)
 	}
-	for _, p := range append(f.gateways, f.workers...) {
-		if strings.Contains(p.stderr.String(), s3test.SecretAccessKey) {
+	for _, p := range append(f.Gateways, f.Workers...) {
+		if strings.Contains(p.Stderr.String(), s3test.SecretAccessKey) {
 			t.Error("the secret key is in a log")
 		}
 	}
@@ -373,18 +374,18 @@ func TestWorkersCopyToSharedFolder(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	root := t.TempDir()
-	f := startFleet(t, 1, "--file-roots", root)
-	f.awaitAll()
-	c := copier{t, dial(t, f.flights[0]), localFiles(t, root)}
-	awaitNodes(t, c.c, 3)
+	f := harness.StartCluster(t, "--file-roots", root)
+	f.AwaitAll()
+	c := copier{t, harness.Dial(t, f.Flights[0]), localFiles(t, root)}
+	harness.AwaitNodes(t, c.c, 3)
 	c.createSeries()
 	c.writesFolders()
 
-	f.gateways[0].stop()
-	f.gateArgs[0][len(f.gateArgs[0])-1] = t.TempDir()
-	f.startGateway(0)
-	f.awaitGateway(0)
-	c.c, c.all = dial(t, f.flights[0]), localFiles(t, f.gateArgs[0][len(f.gateArgs[0])-1])
+	f.Gateways[0].Stop()
+	f.GatewayArgs[0][len(f.GatewayArgs[0])-1] = t.TempDir()
+	f.StartGateway(0)
+	f.AwaitGateway(0)
+	c.c, c.all = harness.Dial(t, f.Flights[0]), localFiles(t, f.GatewayArgs[0][len(f.GatewayArgs[0])-1])
 	c.fails("series TO 'parts/'", "42501", "The gateway may write to")
 	c.copies("series TO 'one.csv'", 9000)
 	c.hasSeries("one.csv", 9000)

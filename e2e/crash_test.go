@@ -4,18 +4,16 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
 )
@@ -85,7 +83,7 @@ func (b batch) ingest(ctx context.Context, c *client.Client) error {
 func (h *history) check(ctx context.Context, c *client.Client, tables []string) error {
 	found := map[string]bool{}
 	for _, table := range tables {
-		rows, err := query(ctx, c, "SELECT tag, count(*), min(n), max(n), sum(n) FROM "+table+" GROUP BY tag")
+		rows, err := harness.Query(ctx, c, "SELECT tag, count(*), min(n), max(n), sum(n) FROM "+table+" GROUP BY tag")
 		if err != nil {
 			return fmt.Errorf("reading %s: %w", table, err)
 		}
@@ -125,19 +123,19 @@ func TestCrashDuringIngest(t *testing.T) {
 	data, tables := t.TempDir(), []string{"single", "spread"}
 	r := rand.New(rand.NewPCG(20, 26))
 	h := &history{attempted: map[string]batch{}, acked: map[string]bool{}}
-	server := startDev(t, data)
+	server := harness.StartDev(t, data)
 	for _, table := range tables {
-		mustExec(t, dial(t, server.flight), crashTables[table])
+		harness.MustExec(t, harness.Dial(t, server.Flight), crashTables[table])
 	}
 	for round := range rounds {
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), harness.Timeout)
 		// The kill comes when so many batches have begun, so that it meets them
 		// at any age.
 		begun := make(chan struct{}, 1000)
 		killAfter := r.IntN(5)
 		var group sync.WaitGroup
 		for w := range writers {
-			c, seed := dial(t, server.flight), r.Uint64()
+			c, seed := harness.Dial(t, server.Flight), r.Uint64()
 			group.Go(func() {
 				sizes := rand.New(rand.NewPCG(seed, 1))
 				for i := 0; ; i++ {
@@ -155,18 +153,18 @@ func TestCrashDuringIngest(t *testing.T) {
 			select {
 			case <-begun:
 			case <-ctx.Done():
-				t.Fatalf("round %d: writers are stuck:\n%s", round, server.stderr.String())
+				t.Fatalf("round %d: writers are stuck:\n%s", round, server.Stderr.String())
 			}
 		}
-		server.kill()
+		server.Kill()
 		group.Wait()
-		server = startDev(t, data)
-		if err := h.check(ctx, dial(t, server.flight), tables); err != nil {
+		server = harness.StartDev(t, data)
+		if err := h.check(ctx, harness.Dial(t, server.Flight), tables); err != nil {
 			t.Fatalf("round %d: %v", round, err)
 		}
 		cancel()
 	}
-	server.stop()
+	server.Stop()
 	t.Logf("%d batches attempted, %d acknowledged", len(h.attempted), len(h.acked))
 	if len(h.acked) == 0 || len(h.acked) == len(h.attempted) {
 		t.Errorf("%d of %d batches acknowledged: nothing was put to the test", len(h.acked), len(h.attempted))
@@ -175,14 +173,14 @@ func TestCrashDuringIngest(t *testing.T) {
 
 func TestHistoryCheckFindsLosses(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	for _, ddl := range crashTables {
-		mustExec(t, c, ddl)
+		harness.MustExec(t, c, ddl)
 	}
 	whole, half := batch{"whole", "single", 10}, batch{"half", "spread", 10}
 	for _, b := range []batch{whole, half} {
-		if err := b.ingest(testContext(t), c); err != nil {
+		if err := b.ingest(harness.Context(t), c); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -204,93 +202,9 @@ func TestHistoryCheckFindsLosses(t *testing.T) {
 		for _, tag := range tc.acked {
 			h.ack(batch{tag: tag})
 		}
-		err := h.check(testContext(t), c, []string{"single", "spread"})
+		err := h.check(harness.Context(t), c, []string{"single", "spread"})
 		if (err == nil) != (tc.want == "") || err != nil && !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%v, acknowledged %v: %v, want %q", tc.attempted, tc.acked, err, tc.want)
-		}
-	}
-}
-
-// cluster is three workers and a gateway.
-type cluster struct {
-	t        *testing.T
-	members  []string // of --members
-	data     []string
-	settings []string // of all
-	workers  []*process
-	gateway  *process
-	flight   string
-}
-
-// startCluster starts three workers and a gateway, all with further settings.
-func startCluster(t *testing.T, settings ...string) *cluster {
-	return startClusterOf(t, 3, settings...)
-}
-
-// startClusterOf is startCluster with so many workers.
-func startClusterOf(t *testing.T, size int, settings ...string) *cluster {
-	t.Helper()
-	ports := freePorts(t, 2*size+2)
-	c := &cluster{t: t, settings: settings, workers: make([]*process, size), flight: ports[2*size]}
-	var flights []string
-	for i := range size {
-		c.members = append(c.members, fmt.Sprintf("%d=%s/%s", i+1, ports[2*i], ports[2*i+1]))
-		c.data = append(c.data, t.TempDir())
-		flights = append(flights, ports[2*i+1])
-	}
-	for i := range size {
-		c.startWorker(i)
-	}
-	c.gateway = start(t, append([]string{"gateway", "--workers", strings.Join(flights, ","), "--flight", c.flight, "--http", "",
-		"--log-level", "warn"}, settings...)...)
-	return c
-}
-
-func (c *cluster) startWorker(i int) {
-	c.workers[i] = start(c.t, append([]string{"worker", "--cluster", "test", "--node-id", strconv.Itoa(i + 1), "--data", c.data[i],
-		"--members", strings.Join(c.members, ","), "--init-if-empty", "--log-level", "warn"}, c.settings...)...)
-}
-
-// awaitWorkers waits until all workers serve: one that is just starting does not
-// end on a signal as it should.
-func (c *cluster) awaitWorkers() {
-	c.t.Helper()
-	for _, member := range c.members {
-		_, flight, _ := strings.Cut(member, "/")
-		eventually(c.t, "reaching "+member, func(ctx context.Context) error {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", flight)
-			if err != nil {
-				return err
-			}
-			return conn.Close()
-		})
-	}
-}
-
-// eventually retries an operation that may fail while leaders are elected.
-func eventually(t *testing.T, what string, f func(context.Context) error) {
-	t.Helper()
-	eventuallyIn(testContext(t), t, what, f)
-}
-
-// eventuallyIn is eventually with the deadline of ctx.
-func eventuallyIn(ctx context.Context, t *testing.T, what string, f func(context.Context) error) {
-	t.Helper()
-	pace := time.NewTicker(50 * time.Millisecond)
-	defer pace.Stop()
-	var before error // The last attempt often reports only the deadline.
-	for {
-		err := f(ctx)
-		if err == nil {
-			return
-		}
-		select {
-		case <-pace.C:
-			if ctx.Err() == nil {
-				before = err
-			}
-		case <-ctx.Done():
-			t.Fatalf("%s: %v (the attempt before: %v)", what, err, before)
 		}
 	}
 }
@@ -300,10 +214,10 @@ func eventuallyIn(ctx context.Context, t *testing.T, what string, f func(context
 func TestClusterSurvivesWorkers(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	c := startCluster(t)
-	conn := dial(t, c.flight)
+	c := harness.StartCluster(t)
+	conn := harness.Dial(t, c.Flight)
 	table := "CREATE TABLE IF NOT EXISTS spread (tag TEXT, n BIGINT, PRIMARY KEY (tag, n)) PARTITION BY HASH (n) WITH (tablets = 3, replicas = 3)"
-	eventually(t, "creating the table", func(ctx context.Context) error {
+	harness.Eventually(t, "creating the table", func(ctx context.Context) error {
 		_, err := conn.Exec(ctx, table)
 		return err
 	})
@@ -311,7 +225,7 @@ func TestClusterSurvivesWorkers(t *testing.T) {
 	write := func(tag string) {
 		t.Helper()
 		attempt := 0
-		eventually(t, "writing "+tag, func(ctx context.Context) error {
+		harness.Eventually(t, "writing "+tag, func(ctx context.Context) error {
 			attempt++ // a failed write may have happened: the next has a name of its own
 			b := batch{fmt.Sprintf("%s-%d", tag, attempt), "spread", 1000}
 			h.attempt(b)
@@ -324,24 +238,24 @@ func TestClusterSurvivesWorkers(t *testing.T) {
 	}
 	check := func(when string) {
 		t.Helper()
-		eventually(t, "reading "+when, func(ctx context.Context) error { return h.check(ctx, conn, []string{"spread"}) })
+		harness.Eventually(t, "reading "+when, func(ctx context.Context) error { return h.check(ctx, conn, []string{"spread"}) })
 	}
 	write("before")
 	check("before")
-	for i := range c.workers {
-		c.workers[i].kill()
+	for i := range c.Workers {
+		c.Workers[i].Kill()
 		write(fmt.Sprintf("without-%d", i+1))
 		check(fmt.Sprintf("without worker %d", i+1))
-		c.startWorker(i)
+		c.StartWorker(i)
 		write(fmt.Sprintf("with-%d-again", i+1))
 	}
 	check("at the end")
-	c.gateway.stop()
-	c.awaitWorkers()
-	for _, w := range slices.Backward(c.workers) {
-		w.stop()
+	c.Gateways[0].Stop()
+	c.AwaitWorkers()
+	for _, w := range slices.Backward(c.Workers) {
+		w.Stop()
 	}
-	if len(h.acked) != 1+2*len(c.workers) {
+	if len(h.acked) != 1+2*len(c.Workers) {
 		t.Errorf("%d batches acknowledged", len(h.acked))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
 )
@@ -23,17 +24,17 @@ import (
 func TestDamagedReplicaIsRebuilt(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	c := startCluster(t)
-	conn := dial(t, c.flight)
-	eventually(t, "creating the table", func(ctx context.Context) error {
+	c := harness.StartCluster(t)
+	conn := harness.Dial(t, c.Flight)
+	harness.Eventually(t, "creating the table", func(ctx context.Context) error {
 		_, err := conn.Exec(ctx, "CREATE TABLE IF NOT EXISTS t (n BIGINT PRIMARY KEY, v TEXT) WITH (tablets = 1, replicas = 3)")
 		return err
 	})
 	const rows = 20_000
-	eventually(t, "loading", func(ctx context.Context) error { return ingestRandom(ctx, conn, rows) })
+	harness.Eventually(t, "loading", func(ctx context.Context) error { return ingestRandom(ctx, conn, rows) })
 	leader, old := "", ""
-	eventually(t, "finding the leader", func(ctx context.Context) error {
-		found, err := query(ctx, conn, "SELECT node_id, replica_id FROM skein.replicas WHERE role = 'leader'")
+	harness.Eventually(t, "finding the leader", func(ctx context.Context) error {
+		found, err := harness.Query(ctx, conn, "SELECT node_id, replica_id FROM skein.replicas WHERE role = 'leader'")
 		if err == nil && len(found) != 1 {
 			err = fmt.Errorf("leaders: %v", found)
 		}
@@ -43,27 +44,27 @@ func TestDamagedReplicaIsRebuilt(t *testing.T) {
 		return err
 	})
 	node := int(leader[0] - '0')
-	damageStore(t, c.data[node-1])
+	damageStore(t, c.Data[node-1])
 	want := fmt.Sprintf("%d,%d,%d", rows, rows*(rows-1)/2, rows*64)
 	ask := func(ctx context.Context) {
 		t.Helper()
-		got, err := query(ctx, conn, "SELECT count(*), sum(n), sum(length(v)) FROM t")
+		got, err := harness.Query(ctx, conn, "SELECT count(*), sum(n), sum(length(v)) FROM t")
 		if err != nil || len(got) != 1 || got[0] != want {
 			t.Fatalf("read %v, want %s: %v", got, want, err)
 		}
 	}
-	ask(testContext(t))
-	eventually(t, "rebuilding", func(ctx context.Context) error {
+	ask(harness.Context(t))
+	harness.Eventually(t, "rebuilding", func(ctx context.Context) error {
 		ask(ctx)
-		found, err := query(ctx, conn, "SELECT replica_id, row_count FROM skein.replicas WHERE node_id = "+leader)
+		found, err := harness.Query(ctx, conn, "SELECT replica_id, row_count FROM skein.replicas WHERE node_id = "+leader)
 		if err == nil && (len(found) != 1 || strings.HasPrefix(found[0], old+",") || !strings.HasSuffix(found[0], fmt.Sprint(",", rows))) {
 			err = fmt.Errorf("replica %s on node %s is still %v", old, leader, found)
 		}
 		return err
 	})
-	c.gateway.stop()
-	for _, w := range c.workers {
-		w.stop()
+	c.Gateways[0].Stop()
+	for _, w := range c.Workers {
+		w.Stop()
 	}
 }
 

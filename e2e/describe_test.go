@@ -5,12 +5,14 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"skein/e2e/internal/harness"
 )
 
 func TestDescribe(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	runScript(t, server.flight, []scriptStep{
+	server := harness.StartDev(t, ":memory:")
+	runScript(t, server.Flight, []scriptStep{
 		{"SHOW TABLES", ""},
 		{"CREATE SCHEMA sales", ""},
 		{"CREATE TABLE sales.orders (day DATE, id BIGINT, PRIMARY KEY (id, day))", ""},
@@ -31,8 +33,8 @@ func TestDescribe(t *testing.T) {
 		{"DROP TABLE pg_temp.t", ""},
 		{"DESCRIBE t", "42P01"},
 	})
-	c := dial(t, server.flight)
-	lines, err := query(testContext(t), c, "SHOW CREATE TABLE t")
+	c := harness.Dial(t, server.Flight)
+	lines, err := harness.Query(harness.Context(t), c, "SHOW CREATE TABLE t")
 	if err != nil || !strings.HasPrefix(lines[0], `"CREATE TABLE public.t (`) {
 		t.Errorf("SHOW CREATE TABLE: %q, %v", lines, err)
 	}
@@ -42,8 +44,8 @@ func TestDescribe(t *testing.T) {
 // follows the table.
 func TestDescribePrepared(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c, ctx := sqlClient(t, server.flight), testContext(t)
+	server := harness.StartDev(t, ":memory:")
+	c, ctx := sqlClient(t, server.Flight), harness.Context(t)
 	mustExecute(t, c, "CREATE TABLE t (a INT PRIMARY KEY)")
 	want := []string{"column_name", "type", "nullable", "default_value", "primary_key"}
 	described, err := c.GetExecuteSchema(ctx, "DESCRIBE t")

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/testtier"
@@ -30,15 +31,15 @@ const directTablets, directRows = 6, 5000
 // directTable makes a table of several tablets on all workers.
 func directTable(t *testing.T, address string) {
 	t.Helper()
-	c := dial(t, address)
-	eventually(t, "three workers", func(ctx context.Context) error {
-		rows, err := query(ctx, c, "SELECT count(*) FROM skein.nodes")
+	c := harness.Dial(t, address)
+	harness.Eventually(t, "three workers", func(ctx context.Context) error {
+		rows, err := harness.Query(ctx, c, "SELECT count(*) FROM skein.nodes")
 		if err == nil && !slices.Equal(rows, []string{"3"}) {
 			err = fmt.Errorf("there are %v", rows)
 		}
 		return err
 	})
-	eventually(t, "creating a table", func(ctx context.Context) error {
+	harness.Eventually(t, "creating a table", func(ctx context.Context) error {
 		_, err := c.Exec(ctx, fmt.Sprintf(`CREATE TABLE IF NOT EXISTS d (id BIGINT PRIMARY KEY, v DECIMAL(12, 2), s TEXT)
 			PARTITION BY HASH (id) WITH (tablets = %d, replicas = 1)`, directTablets))
 		return err
@@ -47,7 +48,7 @@ func directTable(t *testing.T, address string) {
 	for i := range values {
 		values[i] = fmt.Sprintf("(%d, %d.%02d, 's%d')", i, i, i%100, i%17)
 	}
-	mustExec(t, c, "INSERT INTO d VALUES "+strings.Join(values, ","))
+	harness.MustExec(t, c, "INSERT INTO d VALUES "+strings.Join(values, ","))
 }
 
 // directClient is a client whose session takes rows from the workers.
@@ -117,8 +118,8 @@ func refusedWith(err error, allowed ...sqlstate.Code) bool {
 
 func TestDirectEndpoints(t *testing.T) {
 	t.Parallel()
-	cluster := startCluster(t)
-	directTable(t, cluster.flight)
+	cluster := harness.StartCluster(t)
+	directTable(t, cluster.Flight)
 	const text = "SELECT id + 1 AS next, v, s FROM d WHERE id % 10 <> 3"
 	var want []string
 	for i := range directRows {
@@ -128,11 +129,11 @@ func TestDirectEndpoints(t *testing.T) {
 	}
 	slices.Sort(want)
 
-	if info := mustExecute(t, sessionClient(t, cluster.flight), text); len(info.Endpoint) != 1 || len(info.Endpoint[0].Location) != 0 {
+	if info := mustExecute(t, sessionClient(t, cluster.Flight), text); len(info.Endpoint) != 1 || len(info.Endpoint[0].Location) != 0 {
 		t.Fatalf("a session that has not asked gets the endpoints %v", info.Endpoint)
 	}
-	c := directClient(t, cluster.flight)
-	ctx := testContext(t)
+	c := directClient(t, cluster.Flight)
+	ctx := harness.Context(t)
 	info := mustExecute(t, c, text)
 	places := map[string]bool{}
 	for _, e := range info.Endpoint {
@@ -145,7 +146,7 @@ func TestDirectEndpoints(t *testing.T) {
 		t.Fatalf("%d endpoints at %v", len(info.Endpoint), places)
 	}
 	// All read one snapshot, that of the FlightInfo.
-	mustExec(t, dial(t, cluster.flight), "UPDATE d SET s = 'later' WHERE id % 2 = 0")
+	harness.MustExec(t, harness.Dial(t, cluster.Flight), "UPDATE d SET s = 'later' WHERE id % 2 = 0")
 	refuseForgeries(ctx, t, info)
 	renewed := renewDirect(ctx, t, c, info.Endpoint[0])
 	if first := info.Endpoint[0].ExpirationTime.AsTime(); !renewed.ExpirationTime.AsTime().After(first) {
@@ -173,12 +174,12 @@ func TestDirectEndpoints(t *testing.T) {
 	if _, err := c.RenewFlightEndpoint(ctx, &flight.RenewFlightEndpointRequest{Endpoint: renewed}); !refusedWith(err, sqlstate.UndefinedObject) {
 		t.Errorf("renewing what was fetched: %v", err)
 	}
-	w := watch(t, cluster)
-	w.await(ctx, "the workers keep nothing", func(busy, _ int, memory int64) bool { return busy == 0 && memory == 0 })
+	w := harness.Watch(t, cluster)
+	w.Await(ctx, "the workers keep nothing", func(busy, _ int, memory int64) bool { return busy == 0 && memory == 0 })
 
-	shell := dial(t, cluster.flight)
-	mustExec(t, shell, "SET skein.direct_endpoints = on")
-	if lines, err := query(ctx, shell, text); err != nil || len(lines) != len(want) {
+	shell := harness.Dial(t, cluster.Flight)
+	harness.MustExec(t, shell, "SET skein.direct_endpoints = on")
+	if lines, err := harness.Query(ctx, shell, text); err != nil || len(lines) != len(want) {
 		t.Errorf("the shell has %d rows, %v", len(lines), err)
 	}
 	prepared, err := c.Prepare(ctx, "SELECT id, v FROM d WHERE v >= 0")
@@ -267,10 +268,10 @@ func refuseForgeries(ctx context.Context, t *testing.T, info *flight.FlightInfo)
 
 // loseWorker kills a worker behind a FlightInfo: its endpoints fail as away, the
 // others give their rows.
-func loseWorker(ctx context.Context, t *testing.T, cluster *cluster, info *flight.FlightInfo) {
+func loseWorker(ctx context.Context, t *testing.T, cluster *harness.Cluster, info *flight.FlightInfo) {
 	t.Helper()
-	_, lost, _ := strings.Cut(cluster.members[0], "/")
-	cluster.workers[0].kill()
+	lost := cluster.WorkerFlights[0]
+	cluster.Workers[0].Kill()
 	schema := schemaOf(t, info.Schema)
 	failed, rows := 0, 0
 	for _, e := range info.Endpoint {
@@ -295,10 +296,10 @@ func loseWorker(ctx context.Context, t *testing.T, cluster *cluster, info *fligh
 func TestFailedDirectQueriesLeaveRoom(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cluster, _ := startFaultyCluster(t, "--direct-ticket-life", "2s", "--max-fragments", fmt.Sprint(directTablets), "--admission-wait", "10s")
-	directTable(t, cluster.flight)
-	ctx := testContext(t)
-	info := mustExecute(t, directClient(t, cluster.flight), "SELECT 100 / (id - 7) AS q FROM d")
+	cluster, _ := harness.StartFaultyCluster(t, "--direct-ticket-life", "2s", "--max-fragments", fmt.Sprint(directTablets), "--admission-wait", "10s")
+	directTable(t, cluster.Flight)
+	ctx := harness.Context(t)
+	info := mustExecute(t, directClient(t, cluster.Flight), "SELECT 100 / (id - 7) AS q FROM d")
 	failed := 0
 	for _, e := range info.Endpoint {
 		if _, err := fetchDirect(ctx, t, e, schemaOf(t, info.Schema)); err != nil {
@@ -308,7 +309,7 @@ func TestFailedDirectQueriesLeaveRoom(t *testing.T) {
 	if failed == 0 {
 		t.Fatal("nothing failed")
 	}
-	if _, err := query(ctx, dial(t, cluster.flight), "SELECT count(*) FROM d"); err != nil {
+	if _, err := harness.Query(ctx, harness.Dial(t, cluster.Flight), "SELECT count(*) FROM d"); err != nil {
 		t.Error(err)
 	}
 }
@@ -319,17 +320,17 @@ func TestDirectEndpointsExpire(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	const life = 2 * time.Second
-	cluster, _ := startFaultyCluster(t, "--direct-ticket-life", life.String(), "--max-fragments", fmt.Sprint(directTablets))
-	directTable(t, cluster.flight)
-	c := directClient(t, cluster.flight)
-	ctx := testContext(t)
+	cluster, _ := harness.StartFaultyCluster(t, "--direct-ticket-life", life.String(), "--max-fragments", fmt.Sprint(directTablets))
+	directTable(t, cluster.Flight)
+	c := directClient(t, cluster.Flight)
+	ctx := harness.Context(t)
 	began := time.Now()
 	left := mustExecute(t, c, "SELECT id, v FROM d")
 	if len(left.Endpoint) != directTablets {
 		t.Fatalf("%d endpoints", len(left.Endpoint))
 	}
 	// There is no room for another query until the first one's tickets are over.
-	info := mustExecute(t, sessionClient(t, cluster.flight), "SELECT id, v FROM d")
+	info := mustExecute(t, sessionClient(t, cluster.Flight), "SELECT id, v FROM d")
 	rows, err := fetched(ctx, c, info)
 	if waited := time.Since(began); err != nil || rows != directRows || waited < life {
 		t.Errorf("%d rows after %s, %v", rows, waited, err)
@@ -345,7 +346,7 @@ func TestDirectEndpointsExpire(t *testing.T) {
 			}
 		}
 	}
-	watch(t, cluster).await(ctx, "the workers keep nothing", func(busy, _ int, memory int64) bool { return busy == 0 && memory == 0 })
+	harness.Watch(t, cluster).Await(ctx, "the workers keep nothing", func(busy, _ int, memory int64) bool { return busy == 0 && memory == 0 })
 	// Those that are renewed outlive their first tickets.
 	info = mustExecute(t, c, "SELECT id, v FROM d")
 	if len(info.Endpoint) != directTablets {
@@ -362,7 +363,7 @@ func TestDirectEndpointsExpire(t *testing.T) {
 		t.Errorf("%d rows, %v", len(got), err)
 	}
 	// There is room again when the gateway has seen that they were fetched.
-	if rows, err := fetched(ctx, c, mustExecute(t, sessionClient(t, cluster.flight), "SELECT id, v FROM d")); err != nil || rows != directRows {
+	if rows, err := fetched(ctx, c, mustExecute(t, sessionClient(t, cluster.Flight), "SELECT id, v FROM d")); err != nil || rows != directRows {
 		t.Errorf("%d rows, %v", rows, err)
 	}
 	// A statement that may not take as long as its client does is ended.
@@ -370,7 +371,7 @@ func TestDirectEndpointsExpire(t *testing.T) {
 		t.Fatal(err)
 	}
 	late := mustExecute(t, c, "SELECT id, v FROM d")
-	watch(t, cluster).await(ctx, "the workers keep nothing", func(busy, _ int, memory int64) bool { return busy == 0 && memory == 0 })
+	harness.Watch(t, cluster).Await(ctx, "the workers keep nothing", func(busy, _ int, memory int64) bool { return busy == 0 && memory == 0 })
 	if _, err := fetchAllDirect(ctx, t, late); !refusedWith(err, sqlstate.QueryCanceled) {
 		t.Errorf("after the statement timeout: %v", err)
 	}

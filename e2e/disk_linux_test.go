@@ -6,6 +6,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/testtier"
 )
 
@@ -26,14 +27,14 @@ func TestDiskTakesNoMore(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	data := t.TempDir()
-	server := startDev(t, data)
-	c := dial(t, server.flight)
-	mustExec(t, c, crashTables["single"])
+	server := harness.StartDev(t, data)
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, crashTables["single"])
 	h := &history{attempted: map[string]batch{}, acked: map[string]bool{}}
 	write := func(i int) error {
 		b := batch{fmt.Sprint("b", i), "single", 20_000}
 		h.attempt(b)
-		err := b.ingest(testContext(t), c)
+		err := b.ingest(harness.Context(t), c)
 		if err == nil {
 			h.ack(b)
 		}
@@ -44,7 +45,7 @@ func TestDiskTakesNoMore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	limitFiles(t, server.cmd.Process.Pid, 1<<20)
+	limitFiles(t, server.Cmd.Process.Pid, 1<<20)
 	var failed error
 	for i := 3; failed == nil && i < 500; i++ {
 		failed = write(i)
@@ -53,10 +54,10 @@ func TestDiskTakesNoMore(t *testing.T) {
 		t.Fatal("writes go on without space")
 	}
 	t.Logf("%d of %d batches acknowledged, then: %v", len(h.acked), len(h.attempted), failed)
-	server.kill()
-	server = startDev(t, data)
-	if err := h.check(testContext(t), dial(t, server.flight), []string{"single"}); err != nil {
+	server.Kill()
+	server = harness.StartDev(t, data)
+	if err := h.check(harness.Context(t), harness.Dial(t, server.Flight), []string{"single"}); err != nil {
 		t.Fatal(err)
 	}
-	server.stop()
+	server.Stop()
 }

@@ -3,12 +3,12 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/internal/cli/client"
 	"skein/internal/faultproxy"
@@ -59,11 +59,11 @@ func spreadTables(t *testing.T, c *client.Client) {
 				columns, rows = "did BIGINT, dk BIGINT, label TEXT", dims
 			}
 			statement := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s_%s (%s)%s", prefix, table, columns, options[i])
-			eventually(t, "creating a table", func(ctx context.Context) error {
+			harness.Eventually(t, "creating a table", func(ctx context.Context) error {
 				_, err := c.Exec(ctx, statement)
 				return err
 			})
-			mustExec(t, c, fmt.Sprintf("INSERT INTO %s_%s VALUES %s", prefix, table, strings.Join(rows, ",")))
+			harness.MustExec(t, c, fmt.Sprintf("INSERT INTO %s_%s VALUES %s", prefix, table, strings.Join(rows, ",")))
 		}
 	}
 }
@@ -136,7 +136,7 @@ func spread(query, prefix string) string {
 
 // sortedRows are the rows of a query in an order of their own, unless it has one.
 func sortedRows(ctx context.Context, c *client.Client, text string) ([]string, error) {
-	rows, err := query(ctx, c, text)
+	rows, err := harness.Query(ctx, c, text)
 	if !strings.Contains(text[strings.LastIndex(text, ")")+1:], " ORDER BY ") {
 		slices.Sort(rows)
 	}
@@ -150,16 +150,16 @@ func TestSpreadTablesAnswerAsWholeOnes(t *testing.T) {
 	t.Parallel()
 	for name, settings := range map[string][]string{"as planned": nil, "with nothing gathered": {"--broadcast-threshold", "1"}} {
 		t.Run(name, func(t *testing.T) {
-			cluster, _ := startFaultyCluster(t, settings...)
-			c := dial(t, cluster.flight)
+			cluster, _ := harness.StartFaultyCluster(t, settings...)
+			c := harness.Dial(t, cluster.Flight)
 			spreadTables(t, c)
 			for _, q := range spreadQueries {
-				want, err := sortedRows(testContext(t), c, spread(q, "whole"))
+				want, err := sortedRows(harness.Context(t), c, spread(q, "whole"))
 				if err != nil {
 					t.Errorf("%s: %v", spread(q, "whole"), err)
 					continue
 				}
-				got, err := sortedRows(testContext(t), c, spread(q, "cut"))
+				got, err := sortedRows(harness.Context(t), c, spread(q, "cut"))
 				if err != nil || !slices.Equal(got, want) {
 					t.Errorf("%s: %d rows instead of %d, error %v", spread(q, "cut"), len(got), len(want), err)
 				}
@@ -190,21 +190,21 @@ var manyGroups = []string{
 func TestManyGroupsMeetOnWorkers(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	c := dial(t, startCluster(t).flight)
+	c := harness.Dial(t, harness.StartCluster(t).Flight)
 	for prefix, option := range map[string]string{"whole": "", "cut": " PARTITION BY HASH (id) WITH (tablets = 3, replicas = 1)"} {
 		for _, table := range []string{"m", "n"} {
 			statement := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s_%s (id BIGINT PRIMARY KEY, k BIGINT, g INTEGER, name TEXT, v DECIMAL(12, 2))%s", prefix, table, option)
-			eventually(t, "creating a table", func(ctx context.Context) error {
+			harness.Eventually(t, "creating a table", func(ctx context.Context) error {
 				_, err := c.Exec(ctx, statement)
 				return err
 			})
 			step := map[string]int{"m": 1, "n": 2}[table]
-			mustExec(t, c, fmt.Sprintf("INSERT INTO %s_%s SELECT i, CASE WHEN i %% 100 = 0 THEN NULL ELSE i * %d %% 90001 END, i %% 13, "+
+			harness.MustExec(t, c, fmt.Sprintf("INSERT INTO %s_%s SELECT i, CASE WHEN i %% 100 = 0 THEN NULL ELSE i * %d %% 90001 END, i %% 13, "+
 				"CASE WHEN i %% 70 > 0 THEN 'n' || (i %% 80021)::text END, (i %% 90001) / 100.0 FROM generate_series(1, 120000) AS s(i)", prefix, table, step))
 		}
 	}
-	eventually(t, "the tables' statistics", func(ctx context.Context) error {
-		rows, err := query(ctx, c, "SELECT min(row_count) FROM skein.tables")
+	harness.Eventually(t, "the tables' statistics", func(ctx context.Context) error {
+		rows, err := harness.Query(ctx, c, "SELECT min(row_count) FROM skein.tables")
 		if err == nil && !slices.Equal(rows, []string{"120000"}) {
 			err = fmt.Errorf("the least table has %v rows", rows)
 		}
@@ -212,16 +212,16 @@ func TestManyGroupsMeetOnWorkers(t *testing.T) {
 	})
 	for _, cut := range manyGroups {
 		whole := strings.ReplaceAll(cut, "cut_", "whole_")
-		plan, err := query(testContext(t), c, "EXPLAIN "+cut)
+		plan, err := harness.Query(harness.Context(t), c, "EXPLAIN "+cut)
 		if err != nil || !slices.ContainsFunc(plan, meetsOnWorkers) {
 			t.Errorf("%s finishes its groups on the gateway: %v\n%s", cut, err, strings.Join(plan, "\n"))
 		}
-		want, err := sortedRows(testContext(t), c, whole)
+		want, err := sortedRows(harness.Context(t), c, whole)
 		if err != nil {
 			t.Errorf("%s: %v", whole, err)
 			continue
 		}
-		got, err := sortedRows(testContext(t), c, cut)
+		got, err := sortedRows(harness.Context(t), c, cut)
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: %d rows instead of %d, error %v", cut, len(got), len(want), err)
 		}
@@ -232,38 +232,6 @@ func TestManyGroupsMeetOnWorkers(t *testing.T) {
 // stage than the first reads.
 func meetsOnWorkers(line string) bool {
 	return strings.Contains(line, "-> stage") && !strings.Contains(line, "-> stage 1:") && strings.Contains(line, "hash-repartition")
-}
-
-// startFaultyCluster is three workers, each behind a proxy, and a gateway with
-// further settings.
-func startFaultyCluster(t *testing.T, settings ...string) (*cluster, []*faultproxy.Proxy) {
-	t.Helper()
-	ports := freePorts(t, 11)
-	c := &cluster{t: t, workers: make([]*process, 3), flight: ports[9]}
-	var proxies []*faultproxy.Proxy
-	var fronts []string
-	for i := range 3 {
-		l := listenAt(t, ports[3*i+2])
-		proxy, err := faultproxy.New(l, ports[3*i+1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		proxies, fronts = append(proxies, proxy), append(fronts, l.Addr().String())
-		c.members = append(c.members, fmt.Sprintf("%d=%s/%s", i+1, ports[3*i], l.Addr()))
-	}
-	for i := range 3 {
-		c.workers[i] = start(t, "worker", "--cluster", "test", "--node-id", fmt.Sprint(i+1), "--data", t.TempDir(),
-			"--members", strings.Join(c.members, ","), "--flight", ports[3*i+1], "--init-if-empty", "--log-level", "warn")
-	}
-	c.gateway = start(t, append([]string{"gateway", "--workers", strings.Join(fronts, ","), "--flight", c.flight, "--http", "", "--log-level", "warn"}, settings...)...)
-	t.Cleanup(func() {
-		for _, p := range proxies {
-			if err := p.Close(); err != nil {
-				t.Error(err)
-			}
-		}
-	})
-	return c, proxies
 }
 
 // spoiledQuery is a query whose streams are spoiled. What it survives does not depend
@@ -330,9 +298,9 @@ func clusterFaults() []*clusterFault {
 func TestClusterFaults(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cluster, proxies := startFaultyCluster(t)
-	c := dial(t, cluster.flight)
-	awaitNodes(t, c, 3) // or all tablets would be on those that there are
+	cluster, proxies := harness.StartFaultyCluster(t)
+	c := harness.Dial(t, cluster.Flight)
+	harness.AwaitNodes(t, c, 3) // or all tablets would be on those that there are
 	spreadTables(t, c)
 	faults := clusterFaults()
 	for _, q := range []spoiledQuery{
@@ -342,7 +310,7 @@ func TestClusterFaults(t *testing.T) {
 		{text: "SELECT id, k FROM F ORDER BY k DESC NULLS LAST, id", apart: true},
 	} {
 		text := spread(q.text, "cut")
-		want, err := sortedRows(testContext(t), c, text)
+		want, err := sortedRows(harness.Context(t), c, text)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -351,7 +319,7 @@ func TestClusterFaults(t *testing.T) {
 			at := proxies[i%len(proxies)]
 			before := at.Fired()
 			at.Arm(&f.Fault)
-			got, err := sortedRows(testContext(t), c, text)
+			got, err := sortedRows(harness.Context(t), c, text)
 			at.Arm(nil)
 			fired += at.Fired() - before
 			what := fmt.Sprintf("%s of %s %d (%s): %s", f.Kind, f.Place, f.Message, f.action, text)
@@ -368,12 +336,12 @@ func TestClusterFaults(t *testing.T) {
 			t.Errorf("only %d of %d faults happened: %s", fired, len(faults), text)
 		}
 		loseCancels(t, proxies, func() {
-			if got, err := sortedRows(testContext(t), c, text); err != nil || !slices.Equal(got, want) {
+			if got, err := sortedRows(harness.Context(t), c, text); err != nil || !slices.Equal(got, want) {
 				t.Errorf("%s with a start and cancels lost: %d rows instead of %d, error %v", text, len(got), len(want), err)
 			}
 		})
 	}
-	watch(t, cluster).await(testContext(t), "the workers keep nothing", func(busy, _ int, memory int64) bool {
+	harness.Watch(t, cluster).Await(harness.Context(t), "the workers keep nothing", func(busy, _ int, memory int64) bool {
 		return busy == 0 && memory == 0
 	})
 }
@@ -393,7 +361,7 @@ func loseCancels(t *testing.T, proxies []*faultproxy.Proxy, query func()) {
 		p.Arm(f)
 	}
 	query()
-	eventually(t, "losing a start and the cancels that follow", func(context.Context) error {
+	harness.Eventually(t, "losing a start and the cancels that follow", func(context.Context) error {
 		for i, p := range proxies {
 			if p.Fired() == fired[i] {
 				return fmt.Errorf("worker %d was not asked", i+1)
@@ -401,18 +369,6 @@ func loseCancels(t *testing.T, proxies []*faultproxy.Proxy, query func()) {
 		}
 		return nil
 	})
-}
-
-// listenAt listens on an address that was free a moment ago.
-func listenAt(t *testing.T, address string) net.Listener {
-	t.Helper()
-	var l net.Listener
-	// A process that another test is just starting may still have what freePorts has closed.
-	eventually(t, "listening at "+address, func(context.Context) (err error) {
-		l, err = net.Listen("tcp", address)
-		return err
-	})
-	return l
 }
 
 // scannedRows is how many rows the scans of a measured plan have read.
@@ -438,20 +394,20 @@ func scannedRows(p *explainPlan) uint64 {
 func TestLimitsStopTheWorkers(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cluster := startCluster(t)
-	c := dial(t, cluster.flight)
+	cluster := harness.StartCluster(t)
+	c := harness.Dial(t, cluster.Flight)
 	const rows = 3_000_000
-	eventually(t, "creating a table", func(ctx context.Context) error {
+	harness.Eventually(t, "creating a table", func(ctx context.Context) error {
 		_, err := c.Exec(ctx, "CREATE TABLE IF NOT EXISTS wide (id BIGINT, word TEXT) PARTITION BY HASH (id) WITH (tablets = 3, replicas = 1)")
 		return err
 	})
-	patient, cancel := context.WithTimeout(t.Context(), 3*timeout)
+	patient, cancel := context.WithTimeout(t.Context(), 3*harness.Timeout)
 	defer cancel()
 	if _, err := c.Exec(patient, fmt.Sprintf("INSERT INTO wide SELECT n, repeat('x', 40) || n FROM generate_series(1, %d) AS t(n)", rows)); err != nil {
 		t.Fatal(err)
 	}
 	for _, text := range []string{"SELECT * FROM wide LIMIT 5", "SELECT a.word FROM wide AS a WHERE a.id > 0 LIMIT 1000 OFFSET 10"} {
-		x, err := explainJSON(testContext(t), c, "EXPLAIN (ANALYZE, FORMAT JSON) "+text)
+		x, err := explainJSON(harness.Context(t), c, "EXPLAIN (ANALYZE, FORMAT JSON) "+text)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,7 +2,7 @@
 // as one process or as a cluster on the loopback interface, and use it through
 // its command line and through Flight SQL.
 //
-// process_test.go starts processes and fleet_test.go starts clusters. The SQL
-// suites are in testdata/slt. Data directories of released versions are in
+// Package harness starts the processes and clusters. The module in adbc has the tests that
+// need ADBC's driver. The SQL suites are in testdata/slt. Data directories of released versions are in
 // testdata/released.
 package e2e

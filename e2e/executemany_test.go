@@ -9,21 +9,23 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/e2e/internal/harness"
 )
 
 // A statement with many parameter sets must do what it does with one set after the other, whether
 // or not the sets run as batches.
 func TestExecuteManyEqualsItsSets(t *testing.T) {
 	t.Parallel()
-	server, ctx := startDev(t, ":memory:"), testContext(t)
-	c, raw, random := dial(t, server.flight), sqlClient(t, server.flight), rand.New(rand.NewPCG(1, 2))
+	server, ctx := harness.StartDev(t, ":memory:"), harness.Context(t)
+	c, raw, random := harness.Dial(t, server.Flight), sqlClient(t, server.Flight), rand.New(rand.NewPCG(1, 2))
 	for _, table := range []string{"together", "apart"} {
-		mustExec(t, c, fmt.Sprintf(`CREATE TABLE %s (k INT, g INT, v BIGINT CHECK (v < 1000));
+		harness.MustExec(t, c, fmt.Sprintf(`CREATE TABLE %s (k INT, g INT, v BIGINT CHECK (v < 1000));
 			INSERT INTO %[1]s SELECT i %% 40, i %% 3, i %% 5 FROM generate_series(1, 100) s (i)`, table))
 	}
 	run := func(statement string, sets [][2]int64) (int64, error) {
 		prepared, err := raw.Prepare(ctx, statement)
-		noError(t, err)
+		harness.NoError(t, err)
 		defer prepared.Close(ctx)
 		number := arrow.Field{Name: "n", Type: arrow.PrimitiveTypes.Int64, Nullable: true}
 		b := array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema([]arrow.Field{number, number}, nil))
@@ -37,7 +39,7 @@ func TestExecuteManyEqualsItsSets(t *testing.T) {
 	}
 	same := func() {
 		t.Helper()
-		expectRows(t, c, "(TABLE together EXCEPT ALL TABLE apart) UNION ALL (TABLE apart EXCEPT ALL TABLE together)")
+		harness.ExpectRows(t, c, "(TABLE together EXCEPT ALL TABLE apart) UNION ALL (TABLE apart EXCEPT ALL TABLE together)")
 	}
 	for _, statement := range []string{
 		"UPDATE %s SET v = (v * 2 + $2) %% 5 WHERE k = $1",
@@ -52,7 +54,7 @@ func TestExecuteManyEqualsItsSets(t *testing.T) {
 		for i := range sets {
 			sets[i] = [2]int64{random.Int64N(40), random.Int64N(40)}
 			n, err := run(fmt.Sprintf(statement, "apart"), sets[i:i+1])
-			noError(t, err)
+			harness.NoError(t, err)
 			want += n
 		}
 		if got, err := run(fmt.Sprintf(statement, "together"), sets); err != nil || got != want || want == 0 {
@@ -61,7 +63,7 @@ func TestExecuteManyEqualsItsSets(t *testing.T) {
 		same()
 	}
 	for _, table := range []string{"together", "apart"} {
-		mustExec(t, c, "INSERT INTO "+table+" VALUES (51), (52), (53)")
+		harness.MustExec(t, c, "INSERT INTO "+table+" VALUES (51), (52), (53)")
 	}
 	if _, err := run("UPDATE together SET v = $2 WHERE k = $1", [][2]int64{{51, 1}, {52, 1000}, {53, 1}}); err == nil || !strings.Contains(err.Error(), "parameter set 2 of 3") {
 		t.Errorf("a failed batch: %v", err)

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
 	"skein/planner"
@@ -75,7 +76,7 @@ func explainTables(t *testing.T, c *client.Client) {
 		"CREATE TABLE a (id BIGINT PRIMARY KEY, g INTEGER, name TEXT) WITH (tablets = 3, replicas = 1)",
 		"CREATE TABLE b (bid BIGINT PRIMARY KEY, aid BIGINT, v DOUBLE PRECISION) WITH (tablets = 3, replicas = 1)",
 	} {
-		eventually(t, "creating a table", func(ctx context.Context) error {
+		harness.Eventually(t, "creating a table", func(ctx context.Context) error {
 			_, err := c.Exec(ctx, strings.Replace(statement, "TABLE", "TABLE IF NOT EXISTS", 1))
 			return err
 		})
@@ -86,7 +87,7 @@ func explainTables(t *testing.T, c *client.Client) {
 		b = append(b, fmt.Sprintf("(%d, %d, %d)", i, i*7%explainRows, i))
 	}
 	for table, rows := range map[string][]string{"a": a, "b": b} {
-		eventually(t, "filling "+table, func(ctx context.Context) error {
+		harness.Eventually(t, "filling "+table, func(ctx context.Context) error {
 			_, err := c.Exec(ctx, "INSERT INTO "+table+" VALUES "+strings.Join(rows, ",")+" ON CONFLICT DO NOTHING")
 			return err
 		})
@@ -101,8 +102,8 @@ const explainRows = 3000
 func TestExplainAnalyzeAddsUp(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cluster := startCluster(t)
-	c := dial(t, cluster.flight)
+	cluster := harness.StartCluster(t)
+	c := harness.Dial(t, cluster.Flight)
 	explainTables(t, c)
 	for _, q := range []struct {
 		sql   string
@@ -121,11 +122,11 @@ func TestExplainAnalyzeAddsUp(t *testing.T) {
 	} {
 		for _, options := range []string{"", ", TIMING OFF", ", VERBOSE, COSTS OFF"} {
 			t.Run(q.sql+options, func(t *testing.T) {
-				rows, err := query(testContext(t), c, q.sql)
+				rows, err := harness.Query(harness.Context(t), c, q.sql)
 				if err != nil {
 					t.Fatal(err)
 				}
-				x, err := explainJSON(testContext(t), c, "EXPLAIN (ANALYZE, FORMAT JSON"+options+") "+q.sql)
+				x, err := explainJSON(harness.Context(t), c, "EXPLAIN (ANALYZE, FORMAT JSON"+options+") "+q.sql)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -140,7 +141,7 @@ func TestExplainAnalyzeAddsUp(t *testing.T) {
 			})
 		}
 	}
-	x, err := explainJSON(testContext(t), c, "EXPLAIN (ANALYZE, FORMAT JSON) SELECT id, rank() OVER (PARTITION BY g ORDER BY id) FROM a JOIN b ON id = aid")
+	x, err := explainJSON(harness.Context(t), c, "EXPLAIN (ANALYZE, FORMAT JSON) SELECT id, rank() OVER (PARTITION BY g ORDER BY id) FROM a JOIN b ON id = aid")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -204,11 +205,11 @@ func checkExplained(t *testing.T, p *explainPlan, whole bool) {
 // to run replaced.
 func TestExplainGolden(t *testing.T) {
 	t.Parallel()
-	s := startDev(t, ":memory:")
-	c := dial(t, s.flight)
+	s := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, s.Flight)
 	explainTables(t, c)
 	// Estimates follow the workers' reports; these are about to come.
-	eventually(t, "statistics", func(ctx context.Context) error {
+	harness.Eventually(t, "statistics", func(ctx context.Context) error {
 		for _, table := range []string{"a", "b"} {
 			lines, err := explainLines(ctx, c, "EXPLAIN SELECT * FROM "+table)
 			if err != nil {
@@ -230,7 +231,7 @@ func TestExplainGolden(t *testing.T) {
 		"EXPLAIN (ANALYZE, TIMING OFF) UPDATE a SET name = 'x' WHERE id < 10",
 		"EXPLAIN DELETE FROM a",
 	} {
-		lines, err := explainLines(testContext(t), c, statement)
+		lines, err := explainLines(harness.Context(t), c, statement)
 		if err != nil {
 			t.Fatalf("%s: %v", statement, err)
 		}
@@ -275,8 +276,8 @@ func normalized(text string) string {
 // and that EXPLAIN alone does not.
 func TestExplainAnalyzeChangesRows(t *testing.T) {
 	t.Parallel()
-	c := dial(t, startDev(t, ":memory:").flight)
-	mustExec(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY, n INTEGER) WITH (tablets = 3)")
+	c := harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
+	harness.MustExec(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY, n INTEGER) WITH (tablets = 3)")
 	for _, step := range []struct {
 		sql     string
 		changed int64
@@ -289,26 +290,26 @@ func TestExplainAnalyzeChangesRows(t *testing.T) {
 		{"DELETE FROM t WHERE n > 1000", 0, "2,16"},
 	} {
 		for _, explain := range []string{"EXPLAIN ", "EXPLAIN (FORMAT JSON) "} {
-			if _, err := explainLines(testContext(t), c, explain+step.sql); err != nil {
+			if _, err := explainLines(harness.Context(t), c, explain+step.sql); err != nil {
 				t.Fatalf("%s%s: %v", explain, step.sql, err)
 			}
 		}
-		x, err := explainJSON(testContext(t), c, "EXPLAIN (ANALYZE, FORMAT JSON) "+step.sql)
+		x, err := explainJSON(harness.Context(t), c, "EXPLAIN (ANALYZE, FORMAT JSON) "+step.sql)
 		if err != nil {
 			t.Fatalf("%s: %v", step.sql, err)
 		}
 		if x.Changed == nil || *x.Changed != step.changed || x.Statement != strings.Fields(step.sql)[0] || x.Table != "t" || len(x.Plans) == 0 {
 			t.Errorf("%s: %+v", step.sql, x)
 		}
-		rows, err := query(testContext(t), c, "SELECT count(*), sum(n) FROM t")
+		rows, err := harness.Query(harness.Context(t), c, "SELECT count(*), sum(n) FROM t")
 		if err != nil || len(rows) != 1 || rows[0] != step.after {
 			t.Errorf("after %s there is %v, %v, want %s", step.sql, rows, err, step.after)
 		}
 	}
-	if _, err := explainLines(testContext(t), c, "EXPLAIN ANALYZE INSERT INTO t VALUES (1, 1)"); err == nil || !strings.Contains(err.Error(), "23505") {
+	if _, err := explainLines(harness.Context(t), c, "EXPLAIN ANALYZE INSERT INTO t VALUES (1, 1)"); err == nil || !strings.Contains(err.Error(), "23505") {
 		t.Errorf("a taken key: %v", err)
 	}
-	if _, err := explainLines(testContext(t), c, "EXPLAIN ANALYZE SELECT 1 / (n - n) FROM t"); err == nil || !strings.Contains(err.Error(), "22012") {
+	if _, err := explainLines(harness.Context(t), c, "EXPLAIN ANALYZE SELECT 1 / (n - n) FROM t"); err == nil || !strings.Contains(err.Error(), "22012") {
 		t.Errorf("an error in a worker: %v", err)
 	}
 }
@@ -317,17 +318,17 @@ func TestExplainAnalyzeChangesRows(t *testing.T) {
 // gateway's slow-statement line to the worker's log.
 func TestQueryIDsInLogs(t *testing.T) {
 	t.Parallel()
-	s := startDev(t, ":memory:", "--slow-statement", "1ns", "--log-format", "json", "--log-level", "debug")
-	c := dial(t, s.flight)
-	mustExec(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY) WITH (tablets = 2)")
-	mustExec(t, c, "INSERT INTO t VALUES (1), (2), (3)")
-	x, err := explainJSON(testContext(t), c, "EXPLAIN (ANALYZE, FORMAT JSON) SELECT id FROM t /* mark */")
+	s := harness.StartDev(t, ":memory:", "--slow-statement", "1ns", "--log-format", "json", "--log-level", "debug")
+	c := harness.Dial(t, s.Flight)
+	harness.MustExec(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY) WITH (tablets = 2)")
+	harness.MustExec(t, c, "INSERT INTO t VALUES (1), (2), (3)")
+	x, err := explainJSON(harness.Context(t), c, "EXPLAIN (ANALYZE, FORMAT JSON) SELECT id FROM t /* mark */")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var slow, fragments map[string]any
-	eventually(t, "the log", func(context.Context) error {
-		for _, line := range strings.Split(s.stderr.String(), "\n") {
+	harness.Eventually(t, "the log", func(context.Context) error {
+		for _, line := range strings.Split(s.Stderr.String(), "\n") {
 			var entry map[string]any
 			if json.Unmarshal([]byte(line), &entry) != nil {
 				continue
@@ -350,7 +351,7 @@ func TestQueryIDsInLogs(t *testing.T) {
 	if slow["level"] != "WARN" || slow["kind"] != "query" || slow["sqlstate"] != "00000" || slow["rows"] != 1.0 || took <= 0 || !strings.Contains(text, "mark") {
 		t.Errorf("the slow statement is logged as %v", slow)
 	}
-	r, err := http.Get("http://" + s.http + "/metrics")
+	r, err := http.Get("http://" + s.HTTP + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -371,14 +372,14 @@ func TestQueryIDsInLogs(t *testing.T) {
 // on a busy machine once.
 func TestGatewayTellsKeys(t *testing.T) {
 	t.Parallel()
-	c := dial(t, startDev(t, ":memory:").flight)
-	mustExec(t, c, "CREATE TABLE many (id BIGINT PRIMARY KEY, v BIGINT)")
-	mustExec(t, c, "INSERT INTO many SELECT n, n % 1000 FROM generate_series(1, 200000) AS s(n)")
+	c := harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
+	harness.MustExec(t, c, "CREATE TABLE many (id BIGINT PRIMARY KEY, v BIGINT)")
+	harness.MustExec(t, c, "INSERT INTO many SELECT n, n % 1000 FROM generate_series(1, 200000) AS s(n)")
 	const join = "SELECT count(*) FROM (VALUES (BIGINT '5'), (7)) AS few(x) JOIN many ON v = x"
-	if rows, err := query(testContext(t), c, join); err != nil || len(rows) != 1 || rows[0] != "400" {
+	if rows, err := harness.Query(harness.Context(t), c, join); err != nil || len(rows) != 1 || rows[0] != "400" {
 		t.Fatalf("%v, %v", rows, err)
 	}
-	eventually(t, "dropping rows in the scan", func(ctx context.Context) error {
+	harness.Eventually(t, "dropping rows in the scan", func(ctx context.Context) error {
 		lines, err := explainLines(ctx, c, "EXPLAIN ANALYZE "+join)
 		text := strings.Join(lines, "\n")
 		if err == nil && !(strings.Contains(text, "awaiting keys") && strings.Contains(text, "dropped 199600 rows")) {

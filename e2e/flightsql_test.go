@@ -21,6 +21,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"skein/e2e/internal/harness"
 )
 
 // sqlClient is a bare Flight SQL client of a server.
@@ -55,7 +57,7 @@ func fetched(ctx context.Context, c *flightsql.Client, info *flight.FlightInfo) 
 
 func mustExecute(t *testing.T, c *flightsql.Client, statement string) *flight.FlightInfo {
 	t.Helper()
-	info, err := c.Execute(testContext(t), statement)
+	info, err := c.Execute(harness.Context(t), statement)
 	if err != nil {
 		t.Fatalf("%s: %v", statement, err)
 	}
@@ -73,8 +75,8 @@ func schemaOf(t *testing.T, serialized []byte) *arrow.Schema {
 
 func TestFlightSQLColumnMetadata(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c, ctx := sqlClient(t, server.flight), testContext(t)
+	server := harness.StartDev(t, ":memory:")
+	c, ctx := sqlClient(t, server.Flight), harness.Context(t)
 	mustExecute(t, c, "CREATE TABLE typed (id BIGINT PRIMARY KEY, word VARCHAR(20), amount DECIMAL(12,3) NOT NULL, at TIMESTAMP(3), zoned TIMESTAMPTZ, key UUID)")
 
 	want := map[string]map[string]string{
@@ -161,8 +163,8 @@ func TestFlightSQLColumnMetadata(t *testing.T) {
 
 func TestFlightSQLTypesAndInfo(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c, ctx := sqlClient(t, server.flight), testContext(t)
+	server := harness.StartDev(t, ":memory:")
+	c, ctx := sqlClient(t, server.Flight), harness.Context(t)
 
 	listing := func(info *flight.FlightInfo, err error) arrow.RecordBatch {
 		t.Helper()
@@ -231,7 +233,7 @@ func TestFlightSQLTypesAndInfo(t *testing.T) {
 			return err
 		}(),
 	} {
-		if status.Code(err) != codes.Unimplemented || codeOf(err) != "0A000" {
+		if status.Code(err) != codes.Unimplemented || harness.SQLState(err) != "0A000" {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -240,7 +242,7 @@ func TestFlightSQLTypesAndInfo(t *testing.T) {
 		"its end":     action(ctx, c, flightsql.EndSavepointActionType, &pb.ActionEndSavepointRequest{SavepointId: []byte("s"), Action: pb.ActionEndSavepointRequest_END_SAVEPOINT_RELEASE}),
 		"a commit":    action(ctx, c, flightsql.EndTransactionActionType, &pb.ActionEndTransactionRequest{TransactionId: []byte("t"), Action: pb.ActionEndTransactionRequest_END_TRANSACTION_COMMIT}),
 	} {
-		if status.Code(err) != codes.FailedPrecondition || codeOf(err) != "25P01" {
+		if status.Code(err) != codes.FailedPrecondition || harness.SQLState(err) != "25P01" {
 			t.Errorf("%s in an unknown transaction: %v", what, err)
 		}
 	}
@@ -266,8 +268,8 @@ func action(ctx context.Context, c *flightsql.Client, name string, request proto
 
 func TestFlightSQLPoll(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c, ctx := sqlClient(t, server.flight), testContext(t)
+	server := harness.StartDev(t, ":memory:")
+	c, ctx := sqlClient(t, server.Flight), harness.Context(t)
 	mustExecute(t, c, "CREATE TABLE n (a BIGINT PRIMARY KEY)")
 	mustExecute(t, c, "INSERT INTO n SELECT * FROM generate_series(1, 300000)")
 
@@ -333,8 +335,8 @@ func TestFlightSQLPoll(t *testing.T) {
 
 func TestFlightSQLRenew(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c, ctx := sqlClient(t, server.flight), testContext(t)
+	server := harness.StartDev(t, ":memory:")
+	c, ctx := sqlClient(t, server.Flight), harness.Context(t)
 	mustExecute(t, c, "CREATE TABLE n (a BIGINT PRIMARY KEY)")
 	for _, statement := range []string{
 		"SELECT * FROM (VALUES (1), (2)) v",

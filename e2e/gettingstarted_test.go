@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"skein/e2e/internal/harness"
 )
 
 // TestGettingStarted runs the sh blocks of the page in one shell. A text block
@@ -17,13 +19,13 @@ import (
 // from what a reader runs.
 func TestGettingStarted(t *testing.T) {
 	t.Parallel()
-	trackSources()
+	harness.TrackSources()
 	dir := t.TempDir()
 	addresses := map[string]string{}
 	withFreePorts := func(text string) string {
 		return regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(text, func(address string) string {
 			if addresses[address] == "" {
-				addresses[address] = freePorts(t, 1)[0]
+				addresses[address] = harness.FreePorts(t, 1)[0]
 			}
 			return addresses[address]
 		})
@@ -72,10 +74,10 @@ exec "$BINARY" "$command" $defaults "$@"
 	}
 	write("script", script)
 
-	ctx, cancel := context.WithTimeout(t.Context(), 3*timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*harness.Timeout)
 	defer cancel()
 	shell := exec.CommandContext(ctx, "bash", "-eu", "script")
-	shell.Dir, shell.Env = dir, append(os.Environ(), "TMPDIR="+dir, "BINARY="+binary)
+	shell.Dir, shell.Env = dir, append(os.Environ(), "TMPDIR="+dir, "BINARY="+harness.Binary)
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := shell.Start(); err != nil {
 		t.Fatal(err)

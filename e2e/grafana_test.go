@@ -13,6 +13,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	"google.golang.org/grpc/metadata"
+
+	"skein/e2e/internal/harness"
 )
 
 // grafanaMacros are what Grafana's data source for Flight SQL makes of its macros
@@ -36,14 +38,14 @@ func TestGrafana(t *testing.T) {
 	if len(queries) == 0 {
 		t.Fatal("the page has no queries")
 	}
-	server := startDev(t, ":memory:")
-	shell := dial(t, server.flight)
-	mustExec(t, shell, "CREATE TABLE sightings (seen TIMESTAMP, species TEXT, mass DECIMAL(6,2))")
-	mustExec(t, shell, `INSERT INTO sightings VALUES ('2024-03-01 10:00:01', 'greylag', 3.5), ('2024-03-01 10:00:59', 'greylag', 4.5),
+	server := harness.StartDev(t, ":memory:")
+	shell := harness.Dial(t, server.Flight)
+	harness.MustExec(t, shell, "CREATE TABLE sightings (seen TIMESTAMP, species TEXT, mass DECIMAL(6,2))")
+	harness.MustExec(t, shell, `INSERT INTO sightings VALUES ('2024-03-01 10:00:01', 'greylag', 3.5), ('2024-03-01 10:00:59', 'greylag', 4.5),
 		('2024-03-01 10:01:00', 'bean', 2.75), ('2024-03-01 11:00:00', 'bean', 3)`)
 
-	c := sqlClient(t, server.flight)
-	ctx := metadata.AppendToOutgoingContext(testContext(t), "database", "skein")
+	c := sqlClient(t, server.Flight)
+	ctx := metadata.AppendToOutgoingContext(harness.Context(t), "database", "skein")
 	for _, q := range queries {
 		text := q[1]
 		for _, m := range grafanaMacros {
@@ -103,7 +105,7 @@ func TestGrafana(t *testing.T) {
 // stringsIn reads a column of a result as the data source does: bytes as texts, too.
 func stringsIn(t *testing.T, c *flightsql.Client, info *flight.FlightInfo, column string) []string {
 	t.Helper()
-	rows, err := c.DoGet(testContext(t), info.Endpoint[0].Ticket)
+	rows, err := c.DoGet(harness.Context(t), info.Endpoint[0].Ticket)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,13 +20,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"google.golang.org/grpc/metadata"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 )
 
 // guarded is a server that asks for passwords and has no grant to PUBLIC. Its superuser is ann.
 type guarded struct {
 	t             *testing.T
-	server        *devServer
+	server        *harness.DevServer
 	ann, bob      *client.Client
 	flight        *flightsql.Client // with a session; calls as bob if they have ctx
 	ctx           context.Context
@@ -36,17 +37,17 @@ type guarded struct {
 func startGuarded(t *testing.T) *guarded {
 	data := t.TempDir()
 	g := &guarded{t: t, files: t.TempDir(), audits: filepath.Join(t.TempDir(), "audit.log")}
-	open := startDev(t, data)
-	mustExec(t, dial(t, open.flight), "CREATE USER ann SUPERUSER PASSWORD 'a'; CREATE USER bob PASSWORD 'b'; REVOKE pg_all_access FROM PUBLIC")
-	open.stop()
-	g.server = startDev(t, data, "--auth", "users", "--audit-log", g.audits, "--file-roots", g.files)
-	g.ann = dialAs(t, g.server.flight, client.Access{User: "ann", Password: "a"})
-	g.bob = dialAs(t, g.server.flight, client.Access{User: "bob", Password: "b"})
-	g.flight = sessionClient(t, g.server.flight)
+	open := harness.StartDev(t, data)
+	harness.MustExec(t, harness.Dial(t, open.Flight), "CREATE USER ann SUPERUSER PASSWORD 'a'; CREATE USER bob PASSWORD 'b'; REVOKE pg_all_access FROM PUBLIC")
+	open.Stop()
+	g.server = harness.StartDev(t, data, "--auth", "users", "--audit-log", g.audits, "--file-roots", g.files)
+	g.ann = harness.DialAs(t, g.server.Flight, client.Access{User: "ann", Password: "a"})
+	g.bob = harness.DialAs(t, g.server.Flight, client.Access{User: "bob", Password: "b"})
+	g.flight = sessionClient(t, g.server.Flight)
 	g.ctx = metadata.AppendToOutgoingContext(t.Context(), "authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("bob:b")))
-	mustExec(t, g.ann, `CREATE SCHEMA s; CREATE TABLE s.t (id BIGINT PRIMARY KEY, v TEXT CHECK (v <> 'bad')) WITH (tablets = 2);
+	harness.MustExec(t, g.ann, `CREATE SCHEMA s; CREATE TABLE s.t (id BIGINT PRIMARY KEY, v TEXT CHECK (v <> 'bad')) WITH (tablets = 2);
 		INSERT INTO s.t SELECT i, 'classified' FROM generate_series(1, 50) i; CREATE SEQUENCE s.q`)
-	noError(t, os.WriteFile(filepath.Join(g.files, "in.csv"), []byte("a\n1\n"), 0o600))
+	harness.NoError(t, os.WriteFile(filepath.Join(g.files, "in.csv"), []byte("a\n1\n"), 0o600))
 	return g
 }
 
@@ -63,9 +64,9 @@ func (g *guarded) fetchTicket(ticket string) error {
 
 func (g *guarded) setDirect(on bool) {
 	values, err := flight.NewSessionOptionValues(map[string]any{"skein.direct_endpoints": on})
-	noError(g.t, err)
+	harness.NoError(g.t, err)
 	_, err = g.flight.SetSessionOptions(g.ctx, &flight.SetSessionOptionsRequest{SessionOptions: values})
-	noError(g.t, err)
+	harness.NoError(g.t, err)
 }
 
 func (g *guarded) planDirect() (*flight.FlightInfo, error) {
@@ -87,7 +88,7 @@ func idRow(id int) array.RecordReader {
 
 func (g *guarded) putToPath(id int) error {
 	stream, err := g.flight.Client.DoPut(g.ctx)
-	noError(g.t, err)
+	harness.NoError(g.t, err)
 	rows := idRow(id)
 	w := flight.NewRecordWriter(stream, ipc.WithSchema(rows.Schema()))
 	w.SetFlightDescriptor(&flight.FlightDescriptor{Type: flight.DescriptorPATH, Path: []string{"s", "t"}})
@@ -119,37 +120,37 @@ func TestPrivilegesHoldOnEveryWayIn(t *testing.T) {
 	once := func(f step) func() step { return func() step { return f } }
 	sql := func(text string) func() step {
 		return once(func() error {
-			_, err := query(testContext(t), g.bob, strings.ReplaceAll(text, "#", fmt.Sprint(fresh())))
+			_, err := harness.Query(harness.Context(t), g.bob, strings.ReplaceAll(text, "#", fmt.Sprint(fresh())))
 			return err
 		})
 	}
 	ingest := func(name string, mode client.Mode, conflict client.Conflict) func() step {
 		return once(func() error {
 			table := client.Table{Schema: "s", Name: strings.ReplaceAll(name, "#", fmt.Sprint(fresh()))}
-			_, err := g.bob.IngestOnConflict(testContext(t), table, mode, conflict, idRow(fresh()))
+			_, err := g.bob.IngestOnConflict(harness.Context(t), table, mode, conflict, idRow(fresh()))
 			return err
 		})
 	}
 	ticket := func(plan func() (*flight.FlightInfo, error)) func() step {
 		return func() step {
 			info, err := plan()
-			noError(t, err)
+			harness.NoError(t, err)
 			return func() error { return g.fetch(info, nil) }
 		}
 	}
 	prepared := func(text string, run func(*flightsql.PreparedStatement) error) func() step {
 		return func() step {
 			p, err := g.flight.Prepare(g.ctx, text)
-			noError(t, err)
+			harness.NoError(t, err)
 			use := func() error { p.SetParameters(argumentRow(fresh())); return run(p) }
-			noError(t, use())
+			harness.NoError(t, use())
 			return use
 		}
 	}
 	direct := func(use func(*flight.FlightInfo) error) func() step {
 		return func() step {
 			info, err := g.planDirect()
-			noError(t, err)
+			harness.NoError(t, err)
 			return func() error { return use(info) }
 		}
 	}
@@ -161,7 +162,7 @@ func TestPrivilegesHoldOnEveryWayIn(t *testing.T) {
 		needs []string
 		begin func() step
 	}{
-		{"cached plan", []string{usage, read}, func() step { use := sql(scan)(); noError(t, use()); return use }},
+		{"cached plan", []string{usage, read}, func() step { use := sql(scan)(); harness.NoError(t, use()); return use }},
 		{"script", []string{usage, read}, sql("SELECT 1; " + scan + "; SELECT 2")},
 		{"EXPLAIN", []string{usage, read}, sql("EXPLAIN " + scan)},
 		{"EXPLAIN ANALYZE", []string{usage, insert}, sql("EXPLAIN ANALYZE INSERT INTO s.t VALUES (#)")},
@@ -189,7 +190,7 @@ func TestPrivilegesHoldOnEveryWayIn(t *testing.T) {
 		{"issued ticket of EXPLAIN", []string{usage, read}, ticket(func() (*flight.FlightInfo, error) { return g.flight.Execute(g.ctx, "EXPLAIN "+scan) })},
 		{"renewed ticket", []string{usage, read}, ticket(func() (*flight.FlightInfo, error) {
 			info, err := g.flight.Execute(g.ctx, scan)
-			noError(t, err)
+			harness.NoError(t, err)
 			info.Endpoint[0], err = g.flight.RenewFlightEndpoint(g.ctx, &flight.RenewFlightEndpointRequest{Endpoint: info.Endpoint[0]})
 			return info, g.fetch(info, err)
 		})},
@@ -199,7 +200,7 @@ func TestPrivilegesHoldOnEveryWayIn(t *testing.T) {
 			return err
 		})},
 		{"direct endpoint", []string{usage, read}, direct(func(info *flight.FlightInfo) error {
-			_, err := fetchAllDirect(testContext(t), t, info)
+			_, err := fetchAllDirect(harness.Context(t), t, info)
 			return err
 		})},
 		{"renewal of a direct endpoint", []string{usage, read}, direct(func(info *flight.FlightInfo) error {
@@ -216,7 +217,7 @@ func TestPrivilegesHoldOnEveryWayIn(t *testing.T) {
 					script += "REVOKE " + p + " FROM bob; "
 				}
 			}
-			mustExec(t, g.ann, script+"COMMIT")
+			harness.MustExec(t, g.ann, script+"COMMIT")
 		}
 		hold(way.needs)
 		if err := way.begin()(); err != nil {
@@ -225,31 +226,31 @@ func TestPrivilegesHoldOnEveryWayIn(t *testing.T) {
 		hold(all)
 		for _, lacking := range way.needs {
 			use := way.begin()
-			mustExec(t, g.ann, "REVOKE "+lacking+" FROM bob")
+			harness.MustExec(t, g.ann, "REVOKE "+lacking+" FROM bob")
 			if err := use(); !isDenied(err) {
 				t.Errorf("%s without %s: %v", way.name, lacking, err)
 			}
-			mustExec(t, g.ann, "GRANT "+lacking+" TO bob")
+			harness.MustExec(t, g.ann, "GRANT "+lacking+" TO bob")
 		}
 	}
-	if _, err := g.bob.Ingest(testContext(t), client.Table{Schema: "s", Name: "t"}, client.Replace, idRow(1)); !isDenied(err) {
+	if _, err := g.bob.Ingest(harness.Context(t), client.Table{Schema: "s", Name: "t"}, client.Replace, idRow(1)); !isDenied(err) {
 		t.Errorf("an ingest replaces another's table: %v", err)
 	}
 }
 
 func TestValuesStayHiddenWithoutSelect(t *testing.T) {
 	g := startGuarded(t)
-	mustExec(t, g.ann, `GRANT USAGE ON SCHEMA s TO bob; GRANT UPDATE ON s.t TO bob; SELECT setval('s.q', 77); ANALYZE;
+	harness.MustExec(t, g.ann, `GRANT USAGE ON SCHEMA s TO bob; GRANT UPDATE ON s.t TO bob; SELECT setval('s.q', 77); ANALYZE;
 		CREATE TABLE s.r (k TEXT PRIMARY KEY) PARTITION BY RANGE (k) WITH (splits = 'classified');
 		CREATE TABLE s.c (a INT CHECK (a > length(v) - 10), v TEXT); INSERT INTO s.c VALUES (1, 'classified'); GRANT UPDATE ON s.c TO bob`)
 	listings := []string{"skein.columns", "skein.tablets", "skein.ranges", "skein.tables", "skein.recent_queries"}
 	shows := func(c *client.Client, listing string) bool {
-		rows, err := query(testContext(t), c, "SELECT * FROM "+listing)
-		noError(t, err)
+		rows, err := harness.Query(harness.Context(t), c, "SELECT * FROM "+listing)
+		harness.NoError(t, err)
 		return strings.Contains(strings.Join(rows, "\n"), "classified")
 	}
 	for _, listing := range listings {
-		eventually(t, "the value in "+listing, func(context.Context) error {
+		harness.Eventually(t, "the value in "+listing, func(context.Context) error {
 			if !shows(g.ann, listing) {
 				return errors.New("a superuser does not see it")
 			}
@@ -259,78 +260,78 @@ func TestValuesStayHiddenWithoutSelect(t *testing.T) {
 			t.Errorf("%s shows a value", listing)
 		}
 	}
-	expectRows(t, g.bob, "SELECT count(last_value) FROM pg_sequences", "0")
+	harness.ExpectRows(t, g.bob, "SELECT count(last_value) FROM pg_sequences", "0")
 	if status := plainAction(g.ctx, t, g.flight.Client, "skein.cluster_status", ""); strings.Contains(string(status), `"columns"`) {
 		t.Errorf("the status has statistics: %s", status)
 	}
 	for c, want := range map[*client.Client]bool{g.ann: true, g.bob: false} {
-		if _, err := c.Exec(testContext(t), "UPDATE s.c SET a = 0"); stateOf(err) != "23514" || strings.Contains(err.Error(), "classified") != want {
+		if _, err := c.Exec(harness.Context(t), "UPDATE s.c SET a = 0"); harness.SQLState(err) != "23514" || strings.Contains(err.Error(), "classified") != want {
 			t.Errorf("a violation: %v", err)
 		}
 	}
-	expectRows(t, g.bob, "SELECT statement, kind, sqlstate FROM skein.recent_queries", "UPDATE s.c SET a = 0,update,23514")
-	if _, found, err := g.bob.TableSchema(testContext(t), client.Table{Schema: "s", Name: "r"}); found || err != nil {
+	harness.ExpectRows(t, g.bob, "SELECT statement, kind, sqlstate FROM skein.recent_queries", "UPDATE s.c SET a = 0,update,23514")
+	if _, found, err := g.bob.TableSchema(harness.Context(t), client.Table{Schema: "s", Name: "r"}); found || err != nil {
 		t.Errorf("a table without privileges is listed: %v", err)
 	}
 }
 
 func TestLoginsFollowTheRole(t *testing.T) {
 	g := startGuarded(t)
-	mustExec(t, g.ann, "CREATE ROLE staff; GRANT staff TO bob; GRANT USAGE ON SCHEMA s TO staff; GRANT SELECT ON s.t TO staff")
-	refused(t, g.bob, "SET ROLE ann", "42501")
-	mustExec(t, g.bob, "SET ROLE staff")
-	expectRows(t, g.bob, "SELECT current_user, session_user, count(*) FROM s.t", "staff,bob,50")
-	mustExec(t, g.ann, "REVOKE staff FROM bob")
-	refused(t, g.bob, "SELECT count(*) FROM s.t", "42501")
-	mustExec(t, g.bob, "RESET ROLE")
+	harness.MustExec(t, g.ann, "CREATE ROLE staff; GRANT staff TO bob; GRANT USAGE ON SCHEMA s TO staff; GRANT SELECT ON s.t TO staff")
+	harness.Refused(t, g.bob, "SET ROLE ann", "42501")
+	harness.MustExec(t, g.bob, "SET ROLE staff")
+	harness.ExpectRows(t, g.bob, "SELECT current_user, session_user, count(*) FROM s.t", "staff,bob,50")
+	harness.MustExec(t, g.ann, "REVOKE staff FROM bob")
+	harness.Refused(t, g.bob, "SELECT count(*) FROM s.t", "42501")
+	harness.MustExec(t, g.bob, "RESET ROLE")
 	for _, lock := range [][2]string{
 		{"ALTER ROLE bob NOLOGIN", "ALTER ROLE bob LOGIN"},
 		{"REVOKE CONNECT ON DATABASE skein FROM PUBLIC", "GRANT CONNECT ON DATABASE skein TO bob"},
 	} {
-		mustExec(t, g.ann, lock[0])
-		refused(t, g.bob, "SELECT 1", "28000") // with its token
-		refused(t, g.bob, "SELECT 1", "28000") // with its password
-		mustExec(t, g.ann, lock[1])
-		mustExec(t, g.bob, "SELECT 1")
+		harness.MustExec(t, g.ann, lock[0])
+		harness.Refused(t, g.bob, "SELECT 1", "28000") // with its token
+		harness.Refused(t, g.bob, "SELECT 1", "28000") // with its password
+		harness.MustExec(t, g.ann, lock[1])
+		harness.MustExec(t, g.bob, "SELECT 1")
 	}
-	refused(t, g.ann, "ALTER ROLE ann NOLOGIN", "55006")
+	harness.Refused(t, g.ann, "ALTER ROLE ann NOLOGIN", "55006")
 }
 
 // A released program drops users that have created tables.
 func TestUsersWithTablesCanBeDroppedWhileAccessIsOpen(t *testing.T) {
 	g := startGuarded(t)
-	mustExec(t, g.ann, "GRANT pg_all_access TO PUBLIC")
-	mustExec(t, g.bob, "CREATE SCHEMA b; CREATE TABLE b.t (id SERIAL); DROP TABLE s.t")
-	mustExec(t, g.ann, "DROP USER bob")
-	expectRows(t, g.ann, "SELECT grantee, count(*) FROM skein.grants WHERE 'b' IN (object_schema, object_name) GROUP BY 1", "skein,3")
+	harness.MustExec(t, g.ann, "GRANT pg_all_access TO PUBLIC")
+	harness.MustExec(t, g.bob, "CREATE SCHEMA b; CREATE TABLE b.t (id SERIAL); DROP TABLE s.t")
+	harness.MustExec(t, g.ann, "DROP USER bob")
+	harness.ExpectRows(t, g.ann, "SELECT grantee, count(*) FROM skein.grants WHERE 'b' IN (object_schema, object_name) GROUP BY 1", "skein,3")
 }
 
 func TestRefusedStatementsAreRecorded(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t)
-	refused(t, g.bob, "SELECT * FROM s.t", "42501")
-	refused(t, g.bob, "SELECT nope", "42703")
-	refused(t, g.bob, "CREATE USER eve PASSWORD 'secret' nonsense", "42601")
-	expectRows(t, g.bob, "SELECT statement, sqlstate FROM skein.recent_queries WHERE kind = 'refused' ORDER BY started",
+	harness.Refused(t, g.bob, "SELECT * FROM s.t", "42501")
+	harness.Refused(t, g.bob, "SELECT nope", "42703")
+	harness.Refused(t, g.bob, "CREATE USER eve PASSWORD 'secret' nonsense", "42601")
+	harness.ExpectRows(t, g.bob, "SELECT statement, sqlstate FROM skein.recent_queries WHERE kind = 'refused' ORDER BY started",
 		"SELECT * FROM s.t,42501", "SELECT nope,42703", "a statement that may hold a password,42601")
-	failsWith(t, "42501", "load", filepath.Join(g.files, "in.csv"), "--table", "s.t", "--addr", g.server.flight, "--user", "bob", "--password-file", passwordFile(t, "b"))
+	failsWith(t, "42501", "load", filepath.Join(g.files, "in.csv"), "--table", "s.t", "--addr", g.server.Flight, "--user", "bob", "--password-file", harness.PasswordFile(t, "b"))
 }
 
 func TestAuditLog(t *testing.T) {
 	g := startGuarded(t)
-	mustExec(t, g.ann, "GRANT ALL ON SCHEMA s TO bob")
-	mustExec(t, g.ann, "ALTER USER bob PASSWORD 'hidden word' NOSUPERUSER")
-	refused(t, g.bob, "SELECT 1", "28P01")
-	bob := dialAs(t, g.server.flight, client.Access{User: "bob", Password: "hidden word"})
-	refused(t, bob, "SELECT * FROM s.t", "42501")
-	_, err := bob.Ingest(testContext(t), client.Table{Schema: "s", Name: "line\nbreak"}, client.Create, idRow(1))
-	noError(t, err)
+	harness.MustExec(t, g.ann, "GRANT ALL ON SCHEMA s TO bob")
+	harness.MustExec(t, g.ann, "ALTER USER bob PASSWORD 'hidden word' NOSUPERUSER")
+	harness.Refused(t, g.bob, "SELECT 1", "28P01")
+	bob := harness.DialAs(t, g.server.Flight, client.Access{User: "bob", Password: "hidden word"})
+	harness.Refused(t, bob, "SELECT * FROM s.t", "42501")
+	_, err := bob.Ingest(harness.Context(t), client.Table{Schema: "s", Name: "line\nbreak"}, client.Create, idRow(1))
+	harness.NoError(t, err)
 	text, err := os.ReadFile(g.audits)
-	noError(t, err)
+	harness.NoError(t, err)
 	var got []string
 	for line := range strings.Lines(string(text)) {
 		var r struct{ Event, User, Host, Sqlstate, Statement string }
-		noError(t, json.Unmarshal([]byte(line), &r))
+		harness.NoError(t, json.Unmarshal([]byte(line), &r))
 		got = append(got, strings.TrimSpace(fmt.Sprintln(r.Event, r.User, r.Host, r.Sqlstate, r.Statement)))
 	}
 	for _, want := range []string{

@@ -19,6 +19,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"skein/e2e/internal/harness"
 )
 
 // alternating sends each call over the next connection.
@@ -55,7 +57,7 @@ func alternatingClient(t *testing.T, addresses ...string) *flightsql.Client {
 // fetchColumn fetches a result. It returns the values of the first column, or the error's text.
 func fetchColumn(t *testing.T, c *flightsql.Client, info *flight.FlightInfo) string {
 	t.Helper()
-	r, err := c.DoGet(testContext(t), info.Endpoint[0].Ticket)
+	r, err := c.DoGet(harness.Context(t), info.Endpoint[0].Ticket)
 	if err != nil {
 		return err.Error()
 	}
@@ -90,7 +92,7 @@ func argumentRow(values ...any) arrow.RecordBatch {
 
 func mustPrepare(t *testing.T, c *flightsql.Client, sql string) *flightsql.PreparedStatement {
 	t.Helper()
-	p, err := c.Prepare(testContext(t), sql)
+	p, err := c.Prepare(harness.Context(t), sql)
 	if err != nil {
 		t.Fatalf("%.80s: %v", sql, err)
 	}
@@ -103,7 +105,7 @@ func runPrepared(t *testing.T, c *flightsql.Client, p *flightsql.PreparedStateme
 	if len(values) > 0 {
 		p.SetParameters(argumentRow(values...))
 	}
-	info, err := p.Execute(testContext(t))
+	info, err := p.Execute(harness.Context(t))
 	if err != nil {
 		return err.Error()
 	}
@@ -112,13 +114,15 @@ func runPrepared(t *testing.T, c *flightsql.Client, p *flightsql.PreparedStateme
 
 func TestHandlesOnAnyGateway(t *testing.T) {
 	t.Parallel()
-	cluster := startClusterOf(t, 1)
-	_, worker, _ := strings.Cut(cluster.members[0], "/")
-	second := freePorts(t, 1)[0]
-	startSecond := func() *process { return start(t, "gateway", "--workers", worker, "--flight", second, "--http", "") }
+	cluster := harness.StartClusterOf(t, 1, 1)
+	worker := cluster.WorkerFlights[0]
+	second := harness.FreePorts(t, 1)[0]
+	startSecond := func() *harness.Process {
+		return harness.Start(t, "gateway", "--workers", worker, "--flight", second, "--http", "")
+	}
 	gateway := startSecond()
-	a, b, both := alternatingClient(t, cluster.flight), alternatingClient(t, second), alternatingClient(t, cluster.flight, second)
-	eventually(t, "a cluster that serves", func(ctx context.Context) error {
+	a, b, both := alternatingClient(t, cluster.Flight), alternatingClient(t, second), alternatingClient(t, cluster.Flight, second)
+	harness.Eventually(t, "a cluster that serves", func(ctx context.Context) error {
 		_, err := a.ExecuteUpdate(ctx, "CREATE TABLE IF NOT EXISTS t (id BIGINT PRIMARY KEY, n BIGINT)")
 		return err
 	})
@@ -165,7 +169,7 @@ func TestHandlesOnAnyGateway(t *testing.T) {
 			"SELECT (SELECT nextval('s')) FROM t WHERE id = 1":                     onlyIssuer,
 		} {
 			info := mustExecute(t, a, sql)
-			renewed, err := a.RenewFlightEndpoint(testContext(t), &flight.RenewFlightEndpointRequest{Endpoint: info.Endpoint[0]})
+			renewed, err := a.RenewFlightEndpoint(harness.Context(t), &flight.RenewFlightEndpointRequest{Endpoint: info.Endpoint[0]})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -208,7 +212,7 @@ func TestHandlesOnAnyGateway(t *testing.T) {
 
 	t.Run("a ticket keeps its meaning", func(t *testing.T) {
 		mustExecute(t, a, "CREATE SCHEMA other; CREATE TABLE other.t (id BIGINT PRIMARY KEY, n BIGINT); CREATE TABLE wide (a INT)")
-		inSession := sessionClient(t, cluster.flight)
+		inSession := sessionClient(t, cluster.Flight)
 		setOption(t, inSession, "schema", "other")
 		infos := []*flight.FlightInfo{mustExecute(t, inSession, "SELECT count(*) FROM t"), mustExecute(t, a, "SELECT * FROM wide")}
 		mustExecute(t, a, "ALTER TABLE wide ADD COLUMN b INT")
@@ -220,7 +224,7 @@ func TestHandlesOnAnyGateway(t *testing.T) {
 	})
 
 	t.Run("a client that ignores the new handle", func(t *testing.T) {
-		ctx, handle := testContext(t), mustPrepare(t, a, "SELECT ? + 0").Handle()
+		ctx, handle := harness.Context(t), mustPrepare(t, a, "SELECT ? + 0").Handle()
 		command, _ := anypb.New(&pb.CommandPreparedStatementQuery{PreparedStatementHandle: handle})
 		packed, _ := proto.Marshal(command)
 		for c, again := range map[*flightsql.Client]string{a: "4", b: "08P01"} {
@@ -246,7 +250,7 @@ func TestHandlesOnAnyGateway(t *testing.T) {
 
 	t.Run("restart", func(t *testing.T) {
 		p, info := mustPrepare(t, b, "SELECT n FROM t WHERE id = ?"), mustExecute(t, b, "SELECT sum(n) FROM t")
-		gateway.stop()
+		gateway.Stop()
 		startSecond()
 		restarted := alternatingClient(t, second)
 		if got := runPrepared(t, restarted, flightsql.NewPreparedStatement(restarted, p.Handle()), 1); got != "10" {
@@ -261,7 +265,7 @@ func TestHandlesOnAnyGateway(t *testing.T) {
 // Results fit into gRPC's default message size, whether the gateway encodes or forwards them.
 func TestResultMessagesFitTheDefaultLimit(t *testing.T) {
 	t.Parallel()
-	c := alternatingClient(t, startDev(t, ":memory:").flight)
+	c := alternatingClient(t, harness.StartDev(t, ":memory:").Flight)
 	mustExecute(t, c, "CREATE TABLE wide AS SELECT i, repeat('x', 2500) || i AS a FROM generate_series(1, 4000) g(i)")
 	for _, sql := range []string{
 		"SELECT * FROM wide",
@@ -270,7 +274,7 @@ func TestResultMessagesFitTheDefaultLimit(t *testing.T) {
 		"SELECT ARRAY[CASE WHEN i <= 8 THEN repeat(a, 400) ELSE '' END] FROM wide ORDER BY i",
 		"UPDATE wide SET i = i RETURNING a",
 	} {
-		if rows, err := fetched(testContext(t), c, mustExecute(t, c, sql)); rows != 4000 || err != nil {
+		if rows, err := fetched(harness.Context(t), c, mustExecute(t, c, sql)); rows != 4000 || err != nil {
 			t.Errorf("%s: %d rows, %v", sql, rows, err)
 		}
 	}
@@ -279,21 +283,21 @@ func TestResultMessagesFitTheDefaultLimit(t *testing.T) {
 // A search for a bare name finds no system table that needs its schema.
 func TestListingsOfSystemTableNames(t *testing.T) {
 	t.Parallel()
-	c := alternatingClient(t, startDev(t, ":memory:").flight)
+	c := alternatingClient(t, harness.StartDev(t, ":memory:").Flight)
 	mustExecute(t, c, "CREATE TABLE jobs (a INT)")
 	for i, tc := range []struct {
 		filter *flightsql.GetTablesOpts
 		want   string
 	}{
-		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("users")}, ""},
-		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("key_column_usage")}, ""},
-		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("jobs")}, "public"},
-		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("pg_class")}, "pg_catalog"},
-		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("job%")}, "public skein"},
-		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("users"), DbSchemaFilterPattern: ptr("skein")}, "skein"},
-		{&flightsql.GetTablesOpts{TableNameFilterPattern: ptr("users"), TableTypes: []string{"SYSTEM TABLE"}}, "skein"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: new("users")}, ""},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: new("key_column_usage")}, ""},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: new("jobs")}, "public"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: new("pg_class")}, "pg_catalog"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: new("job%")}, "public skein"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: new("users"), DbSchemaFilterPattern: new("skein")}, "skein"},
+		{&flightsql.GetTablesOpts{TableNameFilterPattern: new("users"), TableTypes: []string{"SYSTEM TABLE"}}, "skein"},
 	} {
-		info, err := c.GetTables(testContext(t), tc.filter)
+		info, err := c.GetTables(harness.Context(t), tc.filter)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/testtier"
 )
 
@@ -17,12 +18,12 @@ func TestMetaCommandsAvoidAHungWorker(t *testing.T) {
 	c.start(1, 2, 3)
 	conn := c.gateway(2)
 	for node := 1; node <= 2; node++ {
-		until(t, conn, "SELECT count(*) FROM skein.nodes WHERE reachable AND state = 'active'", "3")
-		mustExec(t, conn, fmt.Sprintf("CREATE SEQUENCE s%d", node))
-		process := c.workers[node].cmd.Process
-		noError(t, process.Signal(syscall.SIGSTOP))
-		rows, err := query(testContext(t), conn, fmt.Sprintf("SELECT nextval('s%d') > 0", node))
-		noError(t, process.Signal(syscall.SIGCONT))
+		harness.Until(t, conn, "SELECT count(*) FROM skein.nodes WHERE reachable AND state = 'active'", "3")
+		harness.MustExec(t, conn, fmt.Sprintf("CREATE SEQUENCE s%d", node))
+		process := c.workers[node].Cmd.Process
+		harness.NoError(t, process.Signal(syscall.SIGSTOP))
+		rows, err := harness.Query(harness.Context(t), conn, fmt.Sprintf("SELECT nextval('s%d') > 0", node))
+		harness.NoError(t, process.Signal(syscall.SIGCONT))
 		if err != nil || rows[0] != "true" {
 			t.Fatalf("while worker %d hangs: %v, %v", node, rows, err)
 		}

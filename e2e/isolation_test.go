@@ -8,51 +8,54 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"skein/e2e/internal/harness"
+	"skein/internal/cli/client"
 	"skein/internal/testtier"
 )
 
 // isolationSchemas each hold a table t (k, v). Its rows with k = 1 and k = 2 are in different tablets.
 var isolationSchemas = []struct{ name, key string }{{"keyed", "PRIMARY KEY"}, {"keyless", ""}}
 
-// TestIsolation runs concurrent sessions on one cluster of three workers and two gateways.
-func TestIsolation(t *testing.T) {
-	t.Parallel()
-	f := startFleet(t, 2)
-	f.awaitAll()
-	c := dial(t, f.flights[0])
-	awaitNodes(t, c, fleetWorkers)
-	mustExec(t, c, "CALL skein.set_setting('rebalance', 'false')") // A change of leader loses the locks.
+// startIsolationCluster starts three workers and two gateways, and creates the isolationSchemas.
+func startIsolationCluster(t *testing.T) (*harness.Cluster, *client.Client) {
+	f := harness.StartClusterOf(t, harness.Workers, 2)
+	f.AwaitAll()
+	c := harness.Dial(t, f.Flight)
+	harness.AwaitNodes(t, c, harness.Workers)
+	harness.MustExec(t, c, "CALL skein.set_setting('rebalance', 'false')") // A change of leader loses the locks.
+	for _, schema := range isolationSchemas {
+		harness.MustExec(t, c, "CREATE SCHEMA "+schema.name)
+		harness.MustCreate(t, c, fmt.Sprintf("CREATE TABLE %s.t (k INT %s, v INT) PARTITION BY RANGE (k) WITH (splits = '2', replicas = 3)", schema.name, schema.key))
+	}
+	return f, c
+}
+
+// playScenarios runs the scenarios and the deadlocks with sessions on a number of gateways.
+func playScenarios(t *testing.T, f *harness.Cluster, gateways int) {
 	scenarios := readScenarios(t)
 	for _, schema := range isolationSchemas {
-		mustExec(t, c, "CREATE SCHEMA "+schema.name)
-		mustCreate(t, c, fmt.Sprintf("CREATE TABLE %s.t (k INT %s, v INT) PARTITION BY RANGE (k) WITH (splits = '2', replicas = 3)", schema.name, schema.key))
-		for i, name := range []string{"one gateway", "two gateways"} {
-			t.Run(schema.name+"/"+name, func(t *testing.T) {
-				if i == 0 {
-					testtier.Long(t)
-				}
-				run := func(name string, test func(*stage)) {
-					t.Run(name, func(t *testing.T) { test(newStage(t, f, schema.name, i+1)) })
-				}
-				for _, scenario := range scenarios {
-					if only, _, ok := strings.Cut(scenario.name, ":"); !ok || only == schema.name {
-						run(scenario.name, scenario.play)
-					}
-				}
-				run("deadlock of two", func(s *stage) { testDeadlock(s, "a", "b") })
-				run("deadlock of three", func(s *stage) { testDeadlock(s, "a", "b", "c") })
-			})
+		run := func(name string, test func(*stage)) {
+			t.Run(schema.name+"/"+name, func(t *testing.T) { test(newStage(t, f, schema.name, gateways)) })
 		}
-		t.Run(schema.name+"/increments", func(t *testing.T) {
-			if schema.key == "" {
-				testtier.Long(t)
+		for _, scenario := range scenarios {
+			if only, _, ok := strings.Cut(scenario.name, ":"); !ok || only == schema.name {
+				run(scenario.name, scenario.play)
 			}
-			testIncrements(newStage(t, f, schema.name, 2))
-		})
+		}
+		run("deadlock of two", func(s *stage) { testDeadlock(s, "a", "b") })
+		run("deadlock of three", func(s *stage) { testDeadlock(s, "a", "b", "c") })
 	}
+}
+
+// TestIsolation runs concurrent sessions on two gateways.
+func TestIsolation(t *testing.T) {
+	t.Parallel()
+	f, c := startIsolationCluster(t)
+	playScenarios(t, f, 2)
+	t.Run("keyed/increments", func(t *testing.T) { testIncrements(newStage(t, f, "keyed", 2)) })
 	t.Run("schema changes", func(t *testing.T) {
 		for round := range 2 {
-			if n, err := changeSchemas(testContext(t), round, f.dialAny(0).clients); err != nil || n != len(schemaChanges) {
+			if n, err := changeSchemas(harness.Context(t), round, dialAny(f, 0).clients); err != nil || n != len(schemaChanges) {
 				t.Errorf("%d of %d changes were read through the other gateway: %v", n, len(schemaChanges), err)
 			}
 		}
@@ -66,14 +69,17 @@ func TestIsolation(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	t.Run("planted fault", func(t *testing.T) {
-		testtier.Long(t)
-		testPlantedFaults(t, f)
-	})
-	t.Run("killed gateway", func(t *testing.T) {
-		testtier.Long(t)
-		testKilledGateway(newStage(t, f, "keyed", 2))
-	})
+}
+
+// TestIsolationAtLength runs the sessions on one gateway, and the cases with faults.
+func TestIsolationAtLength(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	f, _ := startIsolationCluster(t)
+	playScenarios(t, f, 1)
+	t.Run("keyless/increments", func(t *testing.T) { testIncrements(newStage(t, f, "keyless", 2)) })
+	t.Run("planted fault", func(t *testing.T) { testPlantedFaults(t, f) })
+	t.Run("killed gateway", func(t *testing.T) { testKilledGateway(newStage(t, f, "keyed", 2)) })
 }
 
 func (sc scenario) play(s *stage) {
@@ -105,7 +111,7 @@ func testDeadlock(s *stage, sessions ...string) {
 	var victims []string
 	for remaining := len(sessions); remaining > 0; remaining-- {
 		var name string
-		eventually(s.t, "the end of the deadlock", func(context.Context) error {
+		harness.Eventually(s.t, "the end of the deadlock", func(context.Context) error {
 			for _, name = range sessions {
 				if len(s.session(name).pending) > 0 {
 					return nil
@@ -136,10 +142,10 @@ func testIncrements(s *stage) {
 	const clients, each = 16, 60
 	var all errgroup.Group
 	for i := range clients {
-		c := dial(s.t, s.fleet.flights[i%s.gateways])
+		c := harness.Dial(s.t, s.fleet.Flights[i%s.gateways])
 		all.Go(func() error {
 			for range each {
-				if n, err := c.Exec(testContext(s.t), "UPDATE "+s.schema+".t SET v = v + 1 WHERE k = 1"); err != nil || n != 1 {
+				if n, err := c.Exec(harness.Context(s.t), "UPDATE "+s.schema+".t SET v = v + 1 WHERE k = 1"); err != nil || n != 1 {
 					return fmt.Errorf("client %d changed %d rows: %w", i, n, err)
 				}
 			}
@@ -166,20 +172,20 @@ func testKilledGateway(s *stage) {
 	s.do("b", "UPDATE t SET v = v + 1", "waits")
 	s.do("d", "INSERT INTO t VALUES (3, 30)", "waits")
 	s.do("f", "UPDATE keyless.t SET v = v + 1", "waits")
-	s.fleet.gateways[0].kill()
+	s.fleet.Gateways[0].Kill()
 	s.do("d", "", "changed 1")
 	s.do("f", "", "changed 1")
 	s.do("b", "", "")
 	s.do("b", "SELECT * FROM t WHERE k <> 3 UNION ALL TABLE keyless.t", "1,11 1,11 2,21")
 
-	s.fleet.startGateway(0)
-	s.fleet.awaitGateway(0)
-	eventually(s.t, "a reply to COMMIT", func(ctx context.Context) error {
+	s.fleet.StartGateway(0)
+	s.fleet.AwaitGateway(0)
+	harness.Eventually(s.t, "a reply to COMMIT", func(ctx context.Context) error {
 		_, err := s.session("a").client.Exec(ctx, "COMMIT")
 		switch {
 		case err == nil:
 			s.t.Error("the restarted gateway acknowledges the COMMIT of a lost transaction")
-		case stateOf(err) == "": // the client has not connected again
+		case harness.SQLState(err) == "": // the client has not connected again
 			return err
 		}
 		return nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/cli/render"
 )
@@ -69,7 +70,7 @@ type outcome struct {
 }
 
 func runForOutcome(ctx context.Context, c *client.Client, statement string) outcome {
-	failed := func(err error) outcome { return outcome{"error " + stateOf(err), err} }
+	failed := func(err error) outcome { return outcome{"error " + harness.SQLState(err), err} }
 	r, err := c.Run(ctx, statement)
 	if err != nil {
 		return failed(err)
@@ -101,14 +102,14 @@ type scenarioSession struct {
 // so that all waiting transactions are those of the stage.
 type stage struct {
 	t        *testing.T
-	fleet    *fleet
+	fleet    *harness.Cluster
 	schema   string
 	gateways int // the sessions a, b, c and so on alternate between so many gateways
 	sessions map[string]*scenarioSession
 }
 
 // newStage resets the table t of a schema to the rows (1, 10) and (2, 20).
-func newStage(t *testing.T, f *fleet, schema string, gateways int) *stage {
+func newStage(t *testing.T, f *harness.Cluster, schema string, gateways int) *stage {
 	t.Helper()
 	s := &stage{t, f, schema, gateways, map[string]*scenarioSession{}}
 	s.do("a", "DELETE FROM t", "")
@@ -120,8 +121,8 @@ func (s *stage) session(name string) *scenarioSession {
 	s.t.Helper()
 	if s.sessions[name] == nil {
 		gateway := int(name[0]-'a') % s.gateways
-		c := dial(s.t, s.fleet.flights[gateway])
-		mustExec(s.t, c, "SET search_path = "+s.schema)
+		c := harness.Dial(s.t, s.fleet.Flights[gateway])
+		harness.MustExec(s.t, c, "SET search_path = "+s.schema)
 		s.t.Cleanup(func() {
 			if s.t.Failed() { // its locks would fail later scenarios too
 				ctx, cancel := context.WithTimeout(context.Background(), chaosPatience)
@@ -141,7 +142,7 @@ func (s *stage) start(name, statement string) {
 	if session.pending != nil {
 		s.t.Fatalf("session %s still waits, and cannot run %s", name, statement)
 	}
-	ctx, pending := testContext(s.t), make(chan outcome, 1)
+	ctx, pending := harness.Context(s.t), make(chan outcome, 1)
 	session.pending = pending
 	go func() { pending <- runForOutcome(ctx, session.client, statement) }()
 }
@@ -168,9 +169,9 @@ func (s *stage) awaitWaiting(name string) outcome {
 			running++
 		}
 	}
-	observer := dial(s.t, s.fleet.flights[session.gateway])
-	eventually(s.t, "the wait of session "+name, func(ctx context.Context) error {
-		rows, err := query(ctx, observer, "SELECT transaction_id FROM skein.transactions WHERE state = 'waiting'")
+	observer := harness.Dial(s.t, s.fleet.Flights[session.gateway])
+	harness.Eventually(s.t, "the wait of session "+name, func(ctx context.Context) error {
+		rows, err := harness.Query(ctx, observer, "SELECT transaction_id FROM skein.transactions WHERE state = 'waiting'")
 		if err == nil && len(rows) != running && len(session.pending) == 0 {
 			err = fmt.Errorf("%d transactions wait, want %d", len(rows), running)
 		}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/internal/testtier"
 	"skein/sqlstate"
@@ -36,9 +37,9 @@ func repeatedSQL(pattern, separator string, n int) string {
 // The nested statements here would not finish if each level doubled the work.
 func TestLargeStatements(t *testing.T) {
 	testtier.Long(t)
-	c := dial(t, startDev(t, t.TempDir()).flight)
-	mustExec(t, c, "CREATE TABLE t (a bigint PRIMARY KEY) PARTITION BY HASH (a) WITH (tablets = 2)")
-	mustExec(t, c, "INSERT INTO t SELECT * FROM generate_series(1, 10)")
+	c := harness.Dial(t, harness.StartDev(t, t.TempDir()).Flight)
+	harness.MustExec(t, c, "CREATE TABLE t (a bigint PRIMARY KEY) PARTITION BY HASH (a) WITH (tablets = 2)")
+	harness.MustExec(t, c, "INSERT INTO t SELECT * FROM generate_series(1, 10)")
 	const depth = 40
 	const step = "CASE WHEN a > 5 THEN a - 1 ELSE a END a"
 	chain := func(body string) string {
@@ -90,7 +91,7 @@ func TestLargeStatements(t *testing.T) {
 		"comma join":           {"SELECT count(*) FROM t x0, " + list("t x#", 65) + ", " + list("t y#", 65) + " WHERE " + repeatedSQL("x~.a = y#.a AND y#.a = x#.a AND x~.a + x#.a > 2", " AND ", 65), "9"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			rows, err := query(testContext(t), c, test.sql)
+			rows, err := harness.Query(harness.Context(t), c, test.sql)
 			if got := strings.Join(rows, " "); err != nil || got != test.want {
 				t.Errorf("got %q, %v; want %q", got, err, test.want)
 			}
@@ -114,7 +115,7 @@ func TestLargeStatements(t *testing.T) {
 		"limit is 1600":      "CREATE TABLE w (" + list("c# int", 1601) + ")",
 	} {
 		t.Run(message, func(t *testing.T) {
-			_, err := query(testContext(t), c, sql)
+			_, err := harness.Query(harness.Context(t), c, sql)
 			if sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded || !strings.Contains(err.Error(), message) {
 				t.Errorf("got %v", err)
 			}
@@ -123,12 +124,10 @@ func TestLargeStatements(t *testing.T) {
 }
 
 func TestWriteRefusedForItsHandleIsNotStored(t *testing.T) {
-	if testing.Short() {
-		t.Skip("opens 10,000 results")
-	}
-	address := startDev(t, t.TempDir()).flight
-	c, ctx := dial(t, address), testContext(t)
-	mustExec(t, c, "CREATE TABLE t (a int); CREATE SEQUENCE s")
+	testtier.LongSequential(t) // It opens 10,000 results.
+	address := harness.StartDev(t, t.TempDir()).Flight
+	c, ctx := harness.Dial(t, address), harness.Context(t)
+	harness.MustExec(t, c, "CREATE TABLE t (a int); CREATE SEQUENCE s")
 	raw, err := flightsql.NewClient(address, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
@@ -158,7 +157,7 @@ func TestWriteRefusedForItsHandleIsNotStored(t *testing.T) {
 	if _, err := raw.Execute(ctx, "INSERT INTO t VALUES (1 / 0)"); err == nil {
 		t.Fatal("the division by zero succeeded")
 	}
-	if rows, err := query(ctx, c, "SELECT count(*) FROM t"); err != nil || rows[0] != "0" {
+	if rows, err := harness.Query(ctx, c, "SELECT count(*) FROM t"); err != nil || rows[0] != "0" {
 		t.Errorf("stored rows: %v, %v", rows, err)
 	}
 }

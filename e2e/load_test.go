@@ -19,6 +19,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
 )
@@ -122,8 +123,8 @@ func numbersFile(t *testing.T, n int) string {
 func TestLoadThroughBrokenConnections(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	const rows = 60_000
 	file := numbersFile(t, rows)
 	for i, tc := range []struct {
@@ -142,14 +143,14 @@ func TestLoadThroughBrokenConnections(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Logf("seed %d", seed)
 			table := "numbers_" + strconv.Itoa(i)
-			mustExec(t, c, fmt.Sprintf(tc.ddl, table))
-			b := startBreaker(t, server.flight, seed, tc.breaks, tc.limit)
+			harness.MustExec(t, c, fmt.Sprintf(tc.ddl, table))
+			b := startBreaker(t, server.Flight, seed, tc.breaks, tc.limit)
 			args := append([]string{"load", file, "--addr", b.listener.Addr().String(), "--table", table}, tc.args...)
-			out, stderr, code := command(t, "", args...)
+			out, stderr, code := harness.Command(t, "", args...)
 			// The connection may also break before the first write; nothing is stored then.
 			for range 12 {
 				if code != 0 && !strings.Contains(stderr, "trying again") {
-					out, stderr, code = command(t, "", args...)
+					out, stderr, code = harness.Command(t, "", args...)
 				}
 			}
 			if code != 0 {
@@ -161,7 +162,7 @@ func TestLoadThroughBrokenConnections(t *testing.T) {
 			if !strings.Contains(stderr, "trying again") {
 				t.Errorf("nothing broke: %s", stderr)
 			}
-			got, err := query(testContext(t), c, "SELECT count(*), count(DISTINCT id), min(id), max(id) FROM "+table)
+			got, err := harness.Query(harness.Context(t), c, "SELECT count(*), count(DISTINCT id), min(id), max(id) FROM "+table)
 			if want := fmt.Sprintf("%d,%d,0,%d", rows, rows, rows-1); err != nil || len(got) != 1 || got[0] != want {
 				t.Errorf("the table has %v, %v; want %s", got, err, want)
 			}
@@ -173,29 +174,29 @@ func TestLoadThroughBrokenConnections(t *testing.T) {
 func TestLoadThroughRestart(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	data, addr := t.TempDir(), freePorts(t, 1)[0]
-	server := startDev(t, data, "--flight", addr)
-	mustExec(t, dial(t, addr), "CREATE TABLE numbers (id BIGINT, name TEXT)")
+	data, addr := t.TempDir(), harness.FreePorts(t, 1)[0]
+	server := harness.StartDev(t, data, "--flight", addr)
+	harness.MustExec(t, harness.Dial(t, addr), "CREATE TABLE numbers (id BIGINT, name TEXT)")
 	const rows = 200_000
 	file := numbersFile(t, rows)
-	load := start(t, "load", file, "--addr", addr, "--table", "numbers", "--workers", "2", "--batch-rows", "1000")
-	c := dial(t, addr)
+	load := harness.Start(t, "load", file, "--addr", addr, "--table", "numbers", "--workers", "2", "--batch-rows", "1000")
+	c := harness.Dial(t, addr)
 	for n := "0"; n == "0"; { // until some writes are stored
-		got, err := query(testContext(t), c, "SELECT count(*) FROM numbers")
+		got, err := harness.Query(harness.Context(t), c, "SELECT count(*) FROM numbers")
 		if err != nil {
 			t.Fatal(err)
 		}
 		n = got[0]
 	}
-	server.kill()
-	startDev(t, data, "--flight", addr)
-	<-load.exited
-	if load.err != nil {
-		t.Fatalf("%v: %s", load.err, load.stderr.String())
+	server.Kill()
+	harness.StartDev(t, data, "--flight", addr)
+	<-load.Exited
+	if load.Err != nil {
+		t.Fatalf("%v: %s", load.Err, load.Stderr.String())
 	}
-	got, err := query(testContext(t), dial(t, addr), "SELECT count(*), count(DISTINCT id) FROM numbers")
+	got, err := harness.Query(harness.Context(t), harness.Dial(t, addr), "SELECT count(*), count(DISTINCT id) FROM numbers")
 	if want := fmt.Sprintf("%d,%d", rows, rows); err != nil || got[0] != want {
-		t.Errorf("the table has %v, %v; want %s\n%s", got, err, want, load.stderr.String())
+		t.Errorf("the table has %v, %v; want %s\n%s", got, err, want, load.Stderr.String())
 	}
 }
 
@@ -203,15 +204,15 @@ func TestLoadThroughRestart(t *testing.T) {
 func TestLoadGoesOnAfterKill(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	const rows = 100_000
 	file := numbersFile(t, rows)
 	for name, options := range map[string][]string{"one write": nil, "workers": {"--workers", "2", "--batch-rows", "1000"}} {
 		t.Run(name, func(t *testing.T) {
 			table := "killed_" + strconv.Itoa(len(options))
 			journal := filepath.Join(t.TempDir(), "journal")
-			args := append([]string{"load", file, "--addr", server.flight, "--table", table, "--create", "--journal", journal}, options...)
+			args := append([]string{"load", file, "--addr", server.Flight, "--table", table, "--create", "--journal", journal}, options...)
 			size := func() int64 {
 				info, err := os.Stat(journal)
 				if err != nil {
@@ -225,27 +226,27 @@ func TestLoadGoesOnAfterKill(t *testing.T) {
 				if complete {
 					break
 				}
-				load, before := start(t, args...), size()
+				load, before := harness.Start(t, args...), size()
 				for !complete && size() <= max(before, 300) { // the first line is shorter
 					select {
-					case <-load.exited:
+					case <-load.Exited:
 						complete = true
 					case <-time.After(time.Millisecond):
 					}
 				}
-				load.kill()
+				load.Kill()
 				complete = size() < 0
 			}
 			if !complete {
-				if _, stderr, code := command(t, "", append(args, "--on-conflict", "ignore")...); code == 0 || !strings.Contains(stderr, "another load") {
+				if _, stderr, code := harness.Command(t, "", append(args, "--on-conflict", "ignore")...); code == 0 || !strings.Contains(stderr, "another load") {
 					t.Errorf("another load with this journal: code %d, %s", code, stderr)
 				}
-				out, stderr, code := command(t, "", args...)
+				out, stderr, code := harness.Command(t, "", args...)
 				if code != 0 || !strings.Contains(out, fmt.Sprintf("%d rows into", rows)) {
 					t.Errorf("code %d, %s%s", code, out, stderr)
 				}
 			}
-			got, err := query(testContext(t), c, "SELECT count(*), count(DISTINCT id) FROM "+table)
+			got, err := harness.Query(harness.Context(t), c, "SELECT count(*), count(DISTINCT id) FROM "+table)
 			if want := fmt.Sprintf("%d,%d", rows, rows); err != nil || got[0] != want {
 				t.Errorf("the table has %v, %v; want %s", got, err, want)
 			}
@@ -259,10 +260,10 @@ func TestLoadGoesOnAfterKill(t *testing.T) {
 // The server's part: a write happens once, and answers as it did the first time.
 func TestNamedWrites(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
-	mustExec(t, c, "CREATE TABLE named (id BIGINT) PARTITION BY HASH (id) WITH (tablets = 2)")
-	ids, err := query(testContext(t), c, "SELECT tablet_id FROM skein.tablets WHERE table_name = 'named'")
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, "CREATE TABLE named (id BIGINT) PARTITION BY HASH (id) WITH (tablets = 2)")
+	ids, err := harness.Query(harness.Context(t), c, "SELECT tablet_id FROM skein.tablets WHERE table_name = 'named'")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,7 +282,7 @@ func TestNamedWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer rows.Release()
-		return c.IngestWithOptions(testContext(t), client.Table{Name: "named"}, client.Append, options, rows)
+		return c.IngestWithOptions(harness.Context(t), client.Table{Name: "named"}, client.Append, options, rows)
 	}
 	named := func(id, attempt, tablets string) map[string]string {
 		return map[string]string{"skein.write_id": id, "skein.write_attempt": attempt, "skein.write_tablets": tablets}
@@ -318,7 +319,7 @@ func TestNamedWrites(t *testing.T) {
 			case tc.err != "" && (err == nil || !strings.Contains(err.Error(), tc.err)):
 				t.Errorf("%v, want an error with %s", err, tc.err)
 			}
-			got, err := query(testContext(t), c, "SELECT count(*) FROM named")
+			got, err := harness.Query(harness.Context(t), c, "SELECT count(*) FROM named")
 			if err != nil || got[0] != tc.total {
 				t.Errorf("%v, %v; want %s rows", got, err, tc.total)
 			}
@@ -328,7 +329,7 @@ func TestNamedWrites(t *testing.T) {
 
 func TestIngestOnceGivesUp(t *testing.T) {
 	t.Parallel()
-	nobody := freePorts(t, 1)[0]
+	nobody := harness.FreePorts(t, 1)[0]
 	failures := 0
 	_, err := client.IngestOnce(context.Background(), func() (*client.Client, error) { return client.Dial(nobody) },
 		client.Table{Name: "t"}, client.FailOnConflict, client.Retry{Elapsed: 200 * time.Millisecond, Notify: func(error) { failures++ }},

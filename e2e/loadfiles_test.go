@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 )
 
@@ -24,8 +25,8 @@ type loader struct {
 }
 
 func newLoader(t *testing.T) loader {
-	server := startDev(t, ":memory:")
-	return loader{t, server.flight, t.TempDir(), dial(t, server.flight)}
+	server := harness.StartDev(t, ":memory:")
+	return loader{t, server.Flight, t.TempDir(), harness.Dial(t, server.Flight)}
 }
 
 func (l loader) file(name, content string) string {
@@ -40,7 +41,7 @@ func (l loader) file(name, content string) string {
 // load checks the exit code and that the output has a text. It returns standard output.
 func (l loader) load(stdin string, code int, want string, args ...string) string {
 	l.Helper()
-	out, stderr, got := command(l.T, stdin, append([]string{"load", "--addr", l.addr}, args...)...)
+	out, stderr, got := harness.Command(l.T, stdin, append([]string{"load", "--addr", l.addr}, args...)...)
 	if got != code || !strings.Contains(out+stderr, want) {
 		l.Errorf("%q: code %d, %s%s; want %d with %q", args, got, out, stderr, code, want)
 	}
@@ -50,7 +51,7 @@ func (l loader) load(stdin string, code int, want string, args ...string) string
 // rows checks the rows of a query, as lines of CSV with spaces between them.
 func (l loader) rows(statement, want string) {
 	l.Helper()
-	rows, err := query(testContext(l.T), l.client, statement)
+	rows, err := harness.Query(harness.Context(l.T), l.client, statement)
 	if got := strings.Join(rows, " "); err != nil || got != want {
 		l.Errorf("%s: %s, %v; want %s", statement, got, err, want)
 	}
@@ -193,7 +194,7 @@ func TestLoadPrimaryKey(t *testing.T) {
 	l.rows(key, "id n")
 	l.load("", 1, "its primary key is (id, n)", unique, "--table", "t", "--create", "--primary-key", "n")
 
-	mustExec(t, l.client, "ALTER TABLE t ADD note text DEFAULT 'none'")
+	harness.MustExec(t, l.client, "ALTER TABLE t ADD note text DEFAULT 'none'")
 	l.load("", 1, "23505", repeated, "--table", "t", "--mode", "replace")
 	l.load("", 1, "key of the table that is replaced", l.file("other.csv", "x\n1\n"), "--table", "t", "--mode", "replace")
 	l.rows("SELECT * FROM t", "1,a,none")
@@ -206,7 +207,7 @@ func TestLoadPrimaryKey(t *testing.T) {
 func TestLoadRejects(t *testing.T) {
 	t.Parallel()
 	l := newLoader(t)
-	mustExec(t, l.client, "CREATE TABLE t (id int NOT NULL, amount decimal(12,2), code varchar(2))")
+	harness.MustExec(t, l.client, "CREATE TABLE t (id int NOT NULL, amount decimal(12,2), code varchar(2))")
 	file := l.file("t.csv", "id,amount,code\n1,1.5,é\n2,inf,a\n3\n,4,a\n5,5,abc\n6,6,\"b\"\n")
 	l.load("", 1, `line 3, column "amount": "inf" is not a valid decimal(12,2) (SQLSTATE 22P02)`, file, "--table", "t")
 	l.load("", 1, "would overwrite", file, "--table", "t", "--rejects", file)
@@ -239,7 +240,7 @@ func TestLoadDryRun(t *testing.T) {
 		t.Errorf("the script has a control character: %q", script)
 	}
 	l.columns("t", "")
-	if _, stderr, code := command(t, script, "sql", "--addr", l.addr); code != 0 {
+	if _, stderr, code := harness.Command(t, script, "sql", "--addr", l.addr); code != 0 {
 		t.Fatalf("%s: %s", script, stderr)
 	}
 	l.load("", 0, "Table t exists", file, "--dry-run", "--table", "t")
@@ -248,6 +249,6 @@ func TestLoadDryRun(t *testing.T) {
 	l.rows(`SELECT "order" FROM t WHERE id = 1`, "1.5")
 	l.load("", 1, "line 3", l.file("bad.csv", "id\n1\nx\n"), "--dry-run", "--table", "t")
 
-	l.addr = freePorts(t, 1)[0] // a dry run needs no server
+	l.addr = harness.FreePorts(t, 1)[0] // a dry run needs no server
 	l.load("", 0, "CREATE TABLE bad (", filepath.Join(l.dir, "bad.csv"), "--dry-run")
 }

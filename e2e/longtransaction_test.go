@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/testtier"
 )
 
@@ -12,12 +13,12 @@ import (
 // that had the same statements outside a transaction.
 func TestTransactionOfManyStatements(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	inside, outside, random := dial(t, server.flight), dial(t, server.flight), rand.New(rand.NewPCG(1, 2))
+	server := harness.StartDev(t, ":memory:")
+	inside, outside, random := harness.Dial(t, server.Flight), harness.Dial(t, server.Flight), rand.New(rand.NewPCG(1, 2))
 	for i, definition := range []string{"(k INT PRIMARY KEY, v INT, s TEXT) WITH (tablets = 2)", "(k INT, v INT, s TEXT)"} {
 		a, b := fmt.Sprint("a", i), fmt.Sprint("b", i)
 		for _, table := range []string{a, b} {
-			mustExec(t, outside, fmt.Sprintf("CREATE TABLE %s %s; INSERT INTO %[1]s VALUES (0, 0, NULL), (1, 0, 'x')", table, definition))
+			harness.MustExec(t, outside, fmt.Sprintf("CREATE TABLE %s %s; INSERT INTO %[1]s VALUES (0, 0, NULL), (1, 0, 'x')", table, definition))
 		}
 		next := 2
 		run := func(statements int, kept bool) {
@@ -30,36 +31,36 @@ func TestTransactionOfManyStatements(t *testing.T) {
 					fmt.Sprintf("DELETE FROM %%s WHERE k = %d AND k > 2", random.IntN(next)),
 				}[random.IntN(5)]
 				next++
-				if mustExec(t, inside, fmt.Sprintf(statement, a)); kept {
-					mustExec(t, outside, fmt.Sprintf(statement, b))
+				if harness.MustExec(t, inside, fmt.Sprintf(statement, a)); kept {
+					harness.MustExec(t, outside, fmt.Sprintf(statement, b))
 				}
 			}
 		}
-		mustExec(t, inside, "BEGIN")
+		harness.MustExec(t, inside, "BEGIN")
 		run(100, true)
-		mustExec(t, inside, "SAVEPOINT s")
+		harness.MustExec(t, inside, "SAVEPOINT s")
 		run(100, false)
-		mustExec(t, inside, "ROLLBACK TO s")
+		harness.MustExec(t, inside, "ROLLBACK TO s")
 		run(100, true)
-		mustExec(t, inside, "COMMIT")
-		expectRows(t, outside, fmt.Sprintf("(TABLE %s EXCEPT ALL TABLE %s) UNION ALL (TABLE %[2]s EXCEPT ALL TABLE %[1]s)", a, b))
+		harness.MustExec(t, inside, "COMMIT")
+		harness.ExpectRows(t, outside, fmt.Sprintf("(TABLE %s EXCEPT ALL TABLE %s) UNION ALL (TABLE %[2]s EXCEPT ALL TABLE %[1]s)", a, b))
 	}
 }
 
 func TestTransactionLargerThanMemory(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	server := startDev(t, t.TempDir(), "--memory-limit", "256MiB")
-	inside, outside := dial(t, server.flight), dial(t, server.flight)
-	mustExec(t, inside, "CREATE TABLE t (k BIGINT, s TEXT); BEGIN")
+	server := harness.StartDev(t, t.TempDir(), "--memory-limit", "256MiB")
+	inside, outside := harness.Dial(t, server.Flight), harness.Dial(t, server.Flight)
+	harness.MustExec(t, inside, "CREATE TABLE t (k BIGINT, s TEXT); BEGIN")
 	// A recursion makes the rows pass the gateway, like those of an ingest.
 	for _, with := range []string{"WITH one (n) AS (VALUES (1))", "WITH RECURSIVE one (n) AS (VALUES (1) UNION ALL SELECT n FROM one WHERE n > 1)"} {
-		mustExec(t, inside, "INSERT INTO t "+with+" SELECT i, repeat(md5(i::TEXT), 32) FROM one, generate_series(1, 300000) g (i)")
+		harness.MustExec(t, inside, "INSERT INTO t "+with+" SELECT i, repeat(md5(i::TEXT), 32) FROM one, generate_series(1, 300000) g (i)")
 	}
 	const total = "SELECT count(*), sum(length(s)) FROM t"
-	mustExec(t, inside, "DELETE FROM t WHERE k % 3 = 0")
-	expectRows(t, inside, total, "400000,409600000")
-	expectRows(t, outside, "SELECT count(*) FROM t", "0")
-	mustExec(t, inside, "COMMIT")
-	expectRows(t, outside, total, "400000,409600000")
+	harness.MustExec(t, inside, "DELETE FROM t WHERE k % 3 = 0")
+	harness.ExpectRows(t, inside, total, "400000,409600000")
+	harness.ExpectRows(t, outside, "SELECT count(*) FROM t", "0")
+	harness.MustExec(t, inside, "COMMIT")
+	harness.ExpectRows(t, outside, total, "400000,409600000")
 }

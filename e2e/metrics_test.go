@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"skein/e2e/internal/harness"
 )
 
 // scrape returns the series of a process by name and labels.
@@ -33,15 +35,15 @@ func scrape(ctx context.Context, address string) (map[string]float64, error) {
 
 func TestMetricsOfReplicationAndStorage(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 1)
-	f.awaitAll()
-	c := dial(t, f.flights[0])
-	awaitNodes(t, c, fleetWorkers)
-	gateway, worker, seen := f.healths[fleetWorkers], f.healths[0], ""
+	f := harness.StartCluster(t)
+	f.AwaitAll()
+	c := harness.Dial(t, f.Flights[0])
+	harness.AwaitNodes(t, c, harness.Workers)
+	gateway, worker, seen := f.Healths[harness.Workers], f.Healths[0], ""
 	// await waits for conditions such as "name = 1" and "name > 0".
 	await := func(address string, conditions ...string) (series map[string]float64) {
 		t.Helper()
-		eventually(t, "the metrics", func(ctx context.Context) (err error) {
+		harness.Eventually(t, "the metrics", func(ctx context.Context) (err error) {
 			if series, err = scrape(ctx, address); err != nil {
 				return err
 			}
@@ -57,39 +59,39 @@ func TestMetricsOfReplicationAndStorage(t *testing.T) {
 		seen += fmt.Sprint(series)
 		return series
 	}
-	mustCreate(t, c, "CREATE TABLE t (k INT PRIMARY KEY, s TEXT) WITH (tablets = 3, replicas = 3)")
-	mustExec(t, c, "INSERT INTO t SELECT i, md5(i::TEXT) FROM generate_series(1, 30000) g (i)")
+	harness.MustCreate(t, c, "CREATE TABLE t (k INT PRIMARY KEY, s TEXT) WITH (tablets = 3, replicas = 3)")
+	harness.MustExec(t, c, "INSERT INTO t SELECT i, md5(i::TEXT) FROM generate_series(1, 30000) g (i)")
 	await(gateway, "skein_cluster_tablets = 3", "skein_cluster_leaderless_tablets = 0", "skein_cluster_under_replicated_tablets = 0",
 		`skein_cluster_workers{state="reachable"} = 3`, `skein_cluster_replica_lag_entries{node="2"} = 0`)
 	full := await(worker, "skein_store_live_bytes > 400000", "skein_store_disk_bytes > 400000", "skein_store_free_bytes > 0",
 		"skein_store_compaction_backlog_tablets = 0", `skein_raft_replicas{state="failed"} = 0`)
-	mustExec(t, c, "DELETE FROM t WHERE k % 4 > 0")
+	harness.MustExec(t, c, "DELETE FROM t WHERE k % 4 > 0")
 	await(worker, fmt.Sprintf("skein_store_live_bytes < %f", full["skein_store_live_bytes"]/2))
 
-	rows, err := query(testContext(t), c, "SELECT tablet_id FROM skein.tablets")
-	noError(t, err)
+	rows, err := harness.Query(harness.Context(t), c, "SELECT tablet_id FROM skein.tablets")
+	harness.NoError(t, err)
 	for _, tablet := range rows {
-		eventually(t, "the handover", func(ctx context.Context) error {
+		harness.Eventually(t, "the handover", func(ctx context.Context) error {
 			_, err := c.Exec(ctx, "CALL skein.transfer_leader("+tablet+", 1)")
 			return err
 		})
 	}
 	for range 2 {
-		mustExec(t, c, "UPDATE t SET s = upper(s)")
+		harness.MustExec(t, c, "UPDATE t SET s = upper(s)")
 	}
 	await(worker, "skein_raft_elections_total > 2", `skein_raft_replicas{state="leader"} > 0`, "skein_raft_commit_duration_seconds_count > 0",
 		`skein_store_cache_requests_total{result="miss"} > 0`, "skein_store_cache_bytes > 0")
 
-	succeeds(t, "1 table", "backup", t.TempDir(), "--addr", f.flights[0])
+	succeeds(t, "1 table", "backup", t.TempDir(), "--addr", f.Flights[0])
 	await(gateway, "skein_cluster_last_backup_age_seconds < 600")
 
-	f.workers[2].kill()
+	f.Workers[2].Kill()
 	await(gateway, `skein_cluster_workers{state="unreachable"} = 1`, "skein_cluster_under_replicated_tablets = 3", "skein_cluster_leaderless_tablets = 0")
-	f.workers[1].kill()
+	f.Workers[1].Kill()
 	await(gateway, "skein_cluster_leaderless_tablets = 3")
 
 	rules, err := os.ReadFile("../examples/cluster/alerts.yml")
-	noError(t, err)
+	harness.NoError(t, err)
 	for _, name := range regexp.MustCompile(`skein_\w+`).FindAllString(string(rules), -1) {
 		if !regexp.MustCompile(name + "[:{]").MatchString(seen) {
 			t.Errorf("an alert reads %s, which no process has", name)

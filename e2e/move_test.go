@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
 	"skein/sqlstate"
@@ -33,7 +34,7 @@ type traffic struct {
 func startTraffic(t *testing.T, flight string) *traffic {
 	l := &traffic{t: t}
 	var cancel context.CancelFunc
-	l.ctx, cancel = context.WithTimeout(context.Background(), 3*timeout)
+	l.ctx, cancel = context.WithTimeout(context.Background(), 3*harness.Timeout)
 	t.Cleanup(cancel)
 	for w := range 2 {
 		l.run(flight, func(c *client.Client, i int) error {
@@ -54,7 +55,7 @@ func startTraffic(t *testing.T, flight string) *traffic {
 	for range 2 {
 		l.run(flight, func(c *client.Client, _ int) error {
 			before := l.writes.Load()
-			rows, err := query(l.ctx, c, "SELECT count(*), count(DISTINCT k) FROM moving")
+			rows, err := harness.Query(l.ctx, c, "SELECT count(*), count(DISTINCT k) FROM moving")
 			if err != nil {
 				return err
 			}
@@ -74,7 +75,7 @@ func startTraffic(t *testing.T, flight string) *traffic {
 }
 
 func (l *traffic) run(flight string, statement func(c *client.Client, i int) error) {
-	c := dial(l.t, flight)
+	c := harness.Dial(l.t, flight)
 	l.all.Go(func() {
 		for i := 0; !l.over.Load(); i++ {
 			if err := statement(c, i); err != nil {
@@ -107,7 +108,7 @@ func (l *traffic) finish() {
 // placement lists the nodes of each tablet's replicas.
 func placement(t *testing.T, c *client.Client) map[string][]string {
 	t.Helper()
-	rows, err := query(testContext(t), c, "SELECT tablet_id || '/' || node_id FROM skein.replicas ORDER BY 1")
+	rows, err := harness.Query(harness.Context(t), c, "SELECT tablet_id || '/' || node_id FROM skein.replicas ORDER BY 1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,29 +120,6 @@ func placement(t *testing.T, c *client.Client) map[string][]string {
 	return found
 }
 
-// awaitNodes waits until so many workers serve.
-func awaitNodes(t *testing.T, c *client.Client, n int) {
-	t.Helper()
-	eventually(t, "waiting for the workers", func(ctx context.Context) error {
-		rows, err := query(ctx, c, "SELECT count(*) FROM skein.nodes WHERE reachable")
-		if err == nil && rows[0] != strconv.Itoa(n) {
-			err = fmt.Errorf("%s of %d serve", rows[0], n)
-		}
-		return err
-	})
-}
-
-func mustCreate(t *testing.T, c *client.Client, table string) {
-	t.Helper()
-	eventually(t, "creating the table", func(ctx context.Context) error {
-		_, err := c.Exec(ctx, table)
-		if err != nil && codeOf(err) == string(sqlstate.DuplicateTable) {
-			return nil
-		}
-		return err
-	})
-}
-
 // TestReplicasMoveUnderLoad moves a replica of every tablet, from the leader as
 // often as not, while statements run, none of which fails.
 func TestReplicasMoveUnderLoad(t *testing.T) {
@@ -149,34 +127,34 @@ func TestReplicasMoveUnderLoad(t *testing.T) {
 	t.Parallel()
 	for _, replicas := range []int{3, 1} {
 		t.Run(fmt.Sprint(replicas, " replicas"), func(t *testing.T) {
-			cluster := startClusterOf(t, 4)
-			c := dial(t, cluster.flight)
-			awaitNodes(t, c, 4)
-			mustExec(t, c, "CALL skein.set_setting('rebalance', 'false')") // which would undo what is moved
-			mustCreate(t, c, fmt.Sprintf("CREATE TABLE moving (k BIGINT PRIMARY KEY, v BIGINT, changed BIGINT) WITH (tablets = 4, replicas = %d)", replicas))
-			mustExec(t, c, "INSERT INTO moving SELECT k, k, 0 FROM generate_series(0, 99) AS g(k)")
-			l := startTraffic(t, cluster.flight)
+			cluster := harness.StartClusterOf(t, 4, 1)
+			c := harness.Dial(t, cluster.Flight)
+			harness.AwaitNodes(t, c, 4)
+			harness.MustExec(t, c, "CALL skein.set_setting('rebalance', 'false')") // which would undo what is moved
+			harness.MustCreate(t, c, fmt.Sprintf("CREATE TABLE moving (k BIGINT PRIMARY KEY, v BIGINT, changed BIGINT) WITH (tablets = 4, replicas = %d)", replicas))
+			harness.MustExec(t, c, "INSERT INTO moving SELECT k, k, 0 FROM generate_series(0, 99) AS g(k)")
+			l := startTraffic(t, cluster.Flight)
 			for tablet, nodes := range placement(t, c) {
 				to := 1
 				for slices.Contains(nodes, strconv.Itoa(to)) {
 					to++
 				}
-				eventually(t, "moving the leadership", func(ctx context.Context) error {
+				harness.Eventually(t, "moving the leadership", func(ctx context.Context) error {
 					_, err := c.Exec(ctx, fmt.Sprintf("CALL skein.transfer_leader(%s, %s)", tablet, nodes[0]))
 					return err
 				})
-				mustExec(t, c, fmt.Sprintf("CALL skein.move_replica(%s, %s, %d)", tablet, nodes[0], to))
+				harness.MustExec(t, c, fmt.Sprintf("CALL skein.move_replica(%s, %s, %d)", tablet, nodes[0], to))
 				now := placement(t, c)[tablet]
 				if slices.Contains(now, nodes[0]) || !slices.Contains(now, strconv.Itoa(to)) || len(now) != replicas {
 					t.Errorf("tablet %s was on %v and is on %v after a move from %s to %d", tablet, nodes, now, nodes[0], to)
 				}
 			}
 			l.finish()
-			rows, err := query(testContext(t), c, "SELECT count(*) FROM moving")
+			rows, err := harness.Query(harness.Context(t), c, "SELECT count(*) FROM moving")
 			if err != nil || strings.TrimSpace(rows[0]) != strconv.FormatInt(l.writes.Load()+100, 10) {
 				t.Fatalf("%v rows, %d were written, %v", rows, l.writes.Load()+100, err)
 			}
-			jobs, err := query(testContext(t), c, "SELECT count(*) FROM skein.jobs WHERE kind = 'move' AND state = 'done'")
+			jobs, err := harness.Query(harness.Context(t), c, "SELECT count(*) FROM skein.jobs WHERE kind = 'move' AND state = 'done'")
 			if err != nil || strings.TrimSpace(jobs[0]) != "4" {
 				t.Errorf("jobs: %v, %v", jobs, err)
 			}
@@ -190,7 +168,7 @@ func TestReplicasMoveUnderLoad(t *testing.T) {
 				"CALL skein.move_replica(NULL, 1, 2)":  sqlstate.InvalidParameter,
 				"CALL skein.transfer_leader(1, 2, 33)": sqlstate.UndefinedFunction,
 			} {
-				if _, err := c.Exec(testContext(t), call); err == nil || code != "" && codeOf(err) != string(code) {
+				if _, err := c.Exec(harness.Context(t), call); err == nil || code != "" && harness.SQLState(err) != string(code) {
 					t.Errorf("%s: %v, want %s", call, err, code)
 				}
 			}
@@ -203,14 +181,14 @@ func TestReplicasMoveUnderLoad(t *testing.T) {
 func TestNodesComeAndGoUnderLoad(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cluster := startClusterOf(t, 4)
-	c := dial(t, cluster.flight)
-	awaitNodes(t, c, 4)
-	cluster.workers[3].stop()
-	awaitNodes(t, c, 3)
-	mustCreate(t, c, "CREATE TABLE moving (k BIGINT PRIMARY KEY, v BIGINT, changed BIGINT) WITH (tablets = 8, replicas = 3)")
-	mustExec(t, c, "INSERT INTO moving SELECT k, k, 0 FROM generate_series(0, 99) AS g(k)")
-	l := startTraffic(t, cluster.flight)
+	cluster := harness.StartClusterOf(t, 4, 1)
+	c := harness.Dial(t, cluster.Flight)
+	harness.AwaitNodes(t, c, 4)
+	cluster.Workers[3].Stop()
+	harness.AwaitNodes(t, c, 3)
+	harness.MustCreate(t, c, "CREATE TABLE moving (k BIGINT PRIMARY KEY, v BIGINT, changed BIGINT) WITH (tablets = 8, replicas = 3)")
+	harness.MustExec(t, c, "INSERT INTO moving SELECT k, k, 0 FROM generate_series(0, 99) AS g(k)")
+	l := startTraffic(t, cluster.Flight)
 	held := func(node string) int {
 		n := 0
 		for _, nodes := range placement(t, c) {
@@ -220,26 +198,26 @@ func TestNodesComeAndGoUnderLoad(t *testing.T) {
 		}
 		return n
 	}
-	cluster.startWorker(3)
-	awaitNodes(t, c, 4)
-	eventually(t, "filling the new node", func(context.Context) error {
+	cluster.StartWorker(3)
+	harness.AwaitNodes(t, c, 4)
+	harness.Eventually(t, "filling the new node", func(context.Context) error {
 		if n := held("4"); n < 5 {
 			return fmt.Errorf("it has %d replicas", n)
 		}
 		return nil
 	})
-	if out, err := exec.Command(binary, "admin", "drain", "1", "--addr", cluster.flight).CombinedOutput(); err != nil {
+	if out, err := exec.Command(harness.Binary, "admin", "drain", "1", "--addr", cluster.Flight).CombinedOutput(); err != nil {
 		t.Fatalf("draining: %v, %s", err, out)
 	}
 	if n := held("1"); n != 0 {
 		t.Fatalf("the drained node has %d replicas", n)
 	}
-	if _, err := c.Exec(testContext(t), "CALL skein.drain_node(2)"); codeOf(err) != string(sqlstate.ObjectNotInState) {
+	if _, err := c.Exec(harness.Context(t), "CALL skein.drain_node(2)"); harness.SQLState(err) != string(sqlstate.ObjectNotInState) {
 		t.Errorf("draining a node that is needed: %v", err)
 	}
-	if _, err := c.Exec(testContext(t), "CALL skein.remove_node(2)"); codeOf(err) != string(sqlstate.ObjectInUse) {
+	if _, err := c.Exec(harness.Context(t), "CALL skein.remove_node(2)"); harness.SQLState(err) != string(sqlstate.ObjectInUse) {
 		t.Errorf("removing a node with replicas: %v", err)
 	}
-	mustExec(t, c, "CALL skein.activate_node(1)")
+	harness.MustExec(t, c, "CALL skein.activate_node(1)")
 	l.finish()
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/testtier"
 )
 
@@ -23,28 +24,28 @@ func TestBestGroupsAreFoundOnWorkers(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	const rows = 120_000
-	c := dial(t, startCluster(t).flight)
+	c := harness.Dial(t, harness.StartCluster(t).Flight)
 	for prefix, option := range map[string]string{"whole": "", "cut": " PARTITION BY HASH (id) WITH (tablets = 3, replicas = 1)"} {
-		eventually(t, "creating a table", func(ctx context.Context) error {
+		harness.Eventually(t, "creating a table", func(ctx context.Context) error {
 			_, err := c.Exec(ctx, fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s_w (id BIGINT PRIMARY KEY, k BIGINT, pad TEXT)%s", prefix, option))
 			return err
 		})
-		mustExec(t, c, fmt.Sprintf("INSERT INTO %s_w SELECT i, i * 7 %% 5000, md5(i::text) || md5((i * 3)::text) || md5((i * 5)::text) || md5((i * 11)::text) "+
+		harness.MustExec(t, c, fmt.Sprintf("INSERT INTO %s_w SELECT i, i * 7 %% 5000, md5(i::text) || md5((i * 3)::text) || md5((i * 5)::text) || md5((i * 11)::text) "+
 			"FROM generate_series(1, %d) AS s(i)", prefix, rows))
 	}
 	for _, cut := range bestOnWorkers {
-		eventually(t, "a plan that finds the best groups on a worker", func(ctx context.Context) error {
-			plan, err := query(ctx, c, "EXPLAIN "+cut)
+		harness.Eventually(t, "a plan that finds the best groups on a worker", func(ctx context.Context) error {
+			plan, err := harness.Query(ctx, c, "EXPLAIN "+cut)
 			if err == nil && !findsBestOnWorker(plan) {
 				err = fmt.Errorf("the plan is\n%s", strings.Join(plan, "\n"))
 			}
 			return err
 		})
-		want, err := sortedRows(testContext(t), c, strings.ReplaceAll(cut, "cut_", "whole_"))
+		want, err := sortedRows(harness.Context(t), c, strings.ReplaceAll(cut, "cut_", "whole_"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := sortedRows(testContext(t), c, cut)
+		got, err := sortedRows(harness.Context(t), c, cut)
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: %d rows instead of %d, error %v", cut, len(got), len(want), err)
 		}

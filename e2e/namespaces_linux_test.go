@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"skein/e2e/internal/harness"
 )
 
 // inNamespaces is set in the environment of a test that has a network and mounts of its own.
@@ -34,11 +36,11 @@ type namespaceRunner struct {
 	file       composeFile
 	volumes    string
 	generation int
-	running    map[string]*process
+	running    map[string]*harness.Process
 }
 
 func newNamespaceRunner(t *testing.T) *namespaceRunner {
-	n := &namespaceRunner{t: t, volumes: t.TempDir(), running: map[string]*process{}}
+	n := &namespaceRunner{t: t, volumes: t.TempDir(), running: map[string]*harness.Process{}}
 	readYAML(t, "../docker-compose.yml", &n.file)
 	n.run("mount", "-t", "tmpfs", "run", "/run") // ip keeps its namespaces there
 	n.run("ip", "link", "set", "lo", "up")
@@ -80,11 +82,11 @@ func (n *namespaceRunner) up() {
 		hosts += n.ip(name) + " " + name + "\n"
 	}
 	chroot, err := exec.LookPath("chroot")
-	noError(n.t, err)
+	harness.NoError(n.t, err)
 	for _, name := range composeServices {
 		service, root, network := n.file.Services[name], n.t.TempDir(), n.network(name)
-		noError(n.t, os.CopyFS(root, os.DirFS(*composeImage)))
-		noError(n.t, os.WriteFile(filepath.Join(root, "etc/hosts"), []byte(hosts), 0o644))
+		harness.NoError(n.t, os.CopyFS(root, os.DirFS(*composeImage)))
+		harness.NoError(n.t, os.WriteFile(filepath.Join(root, "etc/hosts"), []byte(hosts), 0o644))
 		n.run("ip", "netns", "add", network)
 		n.run("ip", "link", "add", network, "master", "bridge0", "up", "type", "veth", "peer", "name", "eth0", "netns", network)
 		n.run("ip", "-n", network, "address", "add", n.ip(name)+"/16", "dev", "eth0")
@@ -94,17 +96,17 @@ func (n *namespaceRunner) up() {
 		if len(service.Volumes) > 0 {
 			volume, place, _ = strings.Cut(service.Volumes[0], ":")
 			volume = filepath.Join(n.volumes, volume)
-			noError(n.t, os.MkdirAll(volume, 0o755))
+			harness.NoError(n.t, os.MkdirAll(volume, 0o755))
 		}
 		args := []string{"netns", "exec", network, "unshare", "--mount", "--uts", "sh", "-c", enterContainer, "sh", root, name, volume, place, "env", "-i"}
 		for key, value := range service.Environment {
 			args = append(args, key+"="+value)
 		}
-		n.running[name] = startProgram(n.t, "ip", slices.Concat(args, []string{chroot, root, "/skein"}, service.Command)...)
+		n.running[name] = harness.StartProgram(n.t, "ip", slices.Concat(args, []string{chroot, root, "/skein"}, service.Command)...)
 	}
 	for _, name := range composeServices {
-		check := slices.Concat([]string{"netns", "exec", n.network(name), binary}, n.file.Services[name].Healthcheck.Test[2:])
-		eventually(n.t, "the health of "+name, func(ctx context.Context) error {
+		check := slices.Concat([]string{"netns", "exec", n.network(name), harness.Binary}, n.file.Services[name].Healthcheck.Test[2:])
+		harness.Eventually(n.t, "the health of "+name, func(ctx context.Context) error {
 			if out, err := exec.CommandContext(ctx, "ip", check...).CombinedOutput(); err != nil {
 				return fmt.Errorf("%w: %s", err, out)
 			}
@@ -114,14 +116,14 @@ func (n *namespaceRunner) up() {
 }
 
 func (n *namespaceRunner) kill(service string) {
-	n.running[service].kill()
+	n.running[service].Kill()
 	delete(n.running, service)
 }
 
 func (n *namespaceRunner) down() {
 	for _, name := range slices.Backward(composeServices) {
 		if p := n.running[name]; p != nil {
-			p.stop()
+			p.Stop()
 		}
 		n.run("ip", "netns", "delete", n.network(name))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
@@ -18,8 +19,8 @@ import (
 func TestNestedColumns(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
-	server := startDev(t, data)
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, data)
+	c := harness.Dial(t, server.Flight)
 	ingest := func(table string, mode client.Mode, fields []arrow.Field, rows string) error {
 		t.Helper()
 		rec, _, err := array.RecordFromJSON(memory.DefaultAllocator, arrow.NewSchema(fields, nil), strings.NewReader(rows))
@@ -32,7 +33,7 @@ func TestNestedColumns(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer reader.Release()
-		_, err = c.Ingest(testContext(t), client.Table{Name: table}, mode, reader)
+		_, err = c.Ingest(harness.Context(t), client.Table{Name: table}, mode, reader)
 		return err
 	}
 	id := arrow.Field{Name: "id", Type: arrow.PrimitiveTypes.Int64}
@@ -40,7 +41,7 @@ func TestNestedColumns(t *testing.T) {
 		return arrow.Field{Name: name, Type: dt, Nullable: true}
 	}
 
-	mustExec(t, c, "CREATE TABLE geese (id BIGINT PRIMARY KEY, rings TEXT[], masses DECIMAL(6,2)[], counts INTEGER[]) PARTITION BY HASH (id)")
+	harness.MustExec(t, c, "CREATE TABLE geese (id BIGINT PRIMARY KEY, rings TEXT[], masses DECIMAL(6,2)[], counts INTEGER[]) PARTITION BY HASH (id)")
 	masses := arrow.ListOf(&arrow.Decimal128Type{Precision: 2, Scale: 1})
 	fields := []arrow.Field{id, column("rings", arrow.LargeListOf(arrow.BinaryTypes.LargeString)), column("masses", masses), column("counts", arrow.ListOf(arrow.PrimitiveTypes.Int64))}
 	if err := ingest("geese", client.Append, fields, `[
@@ -54,7 +55,7 @@ func TestNestedColumns(t *testing.T) {
 		`[{"id": 1, "track": {"at": 0.5, "say \"hi\"": [1, 255]}}, {"id": 2, "track": null}]`); err != nil {
 		t.Fatal(err)
 	}
-	mustExec(t, c, "UPDATE geese SET id = id + 10 WHERE id < 3")
+	harness.MustExec(t, c, "UPDATE geese SET id = id + 10 WHERE id < 3")
 	check := func(c *client.Client) {
 		t.Helper()
 		for _, tc := range []struct {
@@ -67,7 +68,7 @@ func TestNestedColumns(t *testing.T) {
 			{"SELECT count(*) FROM geese WHERE masses IS NULL", []string{"2"}},
 			{"SELECT data_type FROM information_schema.columns WHERE column_name = 'track'", []string{`"struct<at real, ""say """"hi"""""" smallint[]>"`}},
 		} {
-			if got, err := query(testContext(t), c, tc.statement); err != nil || !slices.Equal(got, tc.want) {
+			if got, err := harness.Query(harness.Context(t), c, tc.statement); err != nil || !slices.Equal(got, tc.want) {
 				t.Errorf("%s: %q, %v; want %q", tc.statement, got, err, tc.want)
 			}
 		}
@@ -88,7 +89,7 @@ func TestNestedColumns(t *testing.T) {
 			t.Errorf("%s: %v", tc.what, err)
 		}
 	}
-	server.stop()
-	server = startDev(t, data)
-	check(dial(t, server.flight))
+	server.Stop()
+	server = harness.StartDev(t, data)
+	check(harness.Dial(t, server.Flight))
 }

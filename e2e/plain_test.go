@@ -11,17 +11,19 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"skein/e2e/internal/harness"
 )
 
 // TestPlainFlight uses the server as a client that knows Flight but not Flight
 // SQL does: commands are SQL text, paths are tables, actions take JSON.
 func TestPlainFlight(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	ctx := testContext(t)
-	mustExec(t, dial(t, server.flight), "CREATE TABLE birds (id BIGINT PRIMARY KEY, name TEXT)")
-	mustExec(t, dial(t, server.flight), "INSERT INTO birds VALUES (1, 'goose'), (2, 'swan')")
-	c, err := flight.NewClientWithMiddleware(server.flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	server := harness.StartDev(t, ":memory:")
+	ctx := harness.Context(t)
+	harness.MustExec(t, harness.Dial(t, server.Flight), "CREATE TABLE birds (id BIGINT PRIMARY KEY, name TEXT)")
+	harness.MustExec(t, harness.Dial(t, server.Flight), "INSERT INTO birds VALUES (1, 'goose'), (2, 'swan')")
+	c, err := flight.NewClientWithMiddleware(server.Flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/compat"
 )
 
@@ -56,12 +57,12 @@ const (
 // nothing of it is left at the end.
 func TestProtocol(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:", "--statement-timeout", "2s")
-	c := dial(t, server.flight)
-	mustExec(t, c, "CREATE TABLE target (a BIGINT, b TEXT)")
-	mustExec(t, c, "CREATE TABLE kept (a BIGINT PRIMARY KEY)")
-	mustExec(t, c, "INSERT INTO kept SELECT * FROM generate_series(1, 1000)")
-	nodes, err := query(testContext(t), c, "SELECT flight_address FROM skein.nodes")
+	server := harness.StartDev(t, ":memory:", "--statement-timeout", "2s")
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, "CREATE TABLE target (a BIGINT, b TEXT)")
+	harness.MustExec(t, c, "CREATE TABLE kept (a BIGINT PRIMARY KEY)")
+	harness.MustExec(t, c, "INSERT INTO kept SELECT * FROM generate_series(1, 1000)")
+	nodes, err := harness.Query(harness.Context(t), c, "SELECT flight_address FROM skein.nodes")
 	if err != nil || len(nodes) != 1 {
 		t.Fatalf("nodes %q, %v", nodes, err)
 	}
@@ -75,7 +76,7 @@ func TestProtocol(t *testing.T) {
 		answers[i] = map[codes.Code]int{}
 		clients.Go(func() {
 			f := &protocolFuzz{corpus: protocolCorpus(t), answers: answers[i]}
-			for _, address := range []string{server.flight, nodes[0]} {
+			for _, address := range []string{server.Flight, nodes[0]} {
 				conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 				if err != nil {
 					t.Error(err)
@@ -105,23 +106,23 @@ func TestProtocol(t *testing.T) {
 		t.Errorf("the messages were all good, or all bad: %v", total)
 	}
 	// Not one came through to where it could do harm.
-	rows, err := query(testContext(t), c, "SELECT count(*), sum(a) FROM kept")
+	rows, err := harness.Query(harness.Context(t), c, "SELECT count(*), sum(a) FROM kept")
 	if err != nil || rows[0] != "1000,500500" {
 		t.Errorf("afterwards: %q, %v", rows, err)
 	}
-	if log := server.stderr.String(); strings.Contains(log, "panic") || strings.Contains(log, "goroutine ") {
+	if log := server.Stderr.String(); strings.Contains(log, "panic") || strings.Contains(log, "goroutine ") {
 		t.Errorf("the server panicked:\n%s", log)
 	}
 	waitForGoroutines(t, server, before)
-	server.stop()
+	server.Stop()
 }
 
 var goroutineMetric = regexp.MustCompile(`(?m)^go_goroutines (\d+)$`)
 
 // goroutines is how many a server has.
-func goroutines(t *testing.T, server *devServer) int {
+func goroutines(t *testing.T, server *harness.DevServer) int {
 	t.Helper()
-	response, err := http.Get("http://" + server.http + "/metrics")
+	response, err := http.Get("http://" + server.HTTP + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,11 +146,11 @@ func goroutines(t *testing.T, server *devServer) int {
 const goroutineSlack = 25
 
 // waitForGoroutines waits until a server has about as many as it had before.
-func waitForGoroutines(t *testing.T, server *devServer, before int) {
+func waitForGoroutines(t *testing.T, server *harness.DevServer, before int) {
 	t.Helper()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
-	deadline := time.After(timeout)
+	deadline := time.After(harness.Timeout)
 	for {
 		n := goroutines(t, server)
 		if n <= before+goroutineSlack {

@@ -9,18 +9,20 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"skein/e2e/internal/harness"
 )
 
 // TestQueriesInTickets: one call has the rows of a query that is in the ticket, and says
 // what is wrong with one that is none.
 func TestQueriesInTickets(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	ctx := testContext(t)
-	db := dial(t, server.flight)
-	mustExec(t, db, "CREATE TABLE birds (id BIGINT PRIMARY KEY, name TEXT, small SMALLINT, mass DECIMAL(6, 2), seen TIMESTAMPTZ, ringed BOOLEAN, wing DOUBLE)")
-	mustExec(t, db, "INSERT INTO birds VALUES (1, 'goose', 3, 3.25, '2026-05-01 06:00:00+00', true, 1.5), (2, 'swan', NULL, 11.50, '2026-05-02 06:00:00+00', false, 2.25)")
-	c, err := flight.NewClientWithMiddleware(server.flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	server := harness.StartDev(t, ":memory:")
+	ctx := harness.Context(t)
+	db := harness.Dial(t, server.Flight)
+	harness.MustExec(t, db, "CREATE TABLE birds (id BIGINT PRIMARY KEY, name TEXT, small SMALLINT, mass DECIMAL(6, 2), seen TIMESTAMPTZ, ringed BOOLEAN, wing DOUBLE)")
+	harness.MustExec(t, db, "INSERT INTO birds VALUES (1, 'goose', 3, 3.25, '2026-05-01 06:00:00+00', true, 1.5), (2, 'swan', NULL, 11.50, '2026-05-02 06:00:00+00', false, 2.25)")
+	c, err := flight.NewClientWithMiddleware(server.Flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +60,7 @@ func TestQueriesInTickets(t *testing.T) {
 	} {
 		got, err := ticketRows(ctx, c, tc.ticket)
 		switch {
-		case tc.code != "" && codeOf(err) != tc.code:
+		case tc.code != "" && harness.SQLState(err) != tc.code:
 			t.Errorf("%s: %v, %v, want SQLSTATE %s", tc.ticket, got, err, tc.code)
 		case tc.code == "" && (err != nil || !strings.HasPrefix(got, tc.want)):
 			t.Errorf("%s: %s, %v, want %s", tc.ticket, got, err, tc.want)

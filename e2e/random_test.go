@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/relations"
 	"skein/internal/testtier"
@@ -33,13 +34,13 @@ const (
 func TestRandomQueriesAnswerAsOnOneNode(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cluster, _ := startFaultyCluster(t, "--broadcast-threshold", "1")
-	cut, whole := dial(t, cluster.flight), dial(t, startDev(t, ":memory:").flight)
-	awaitNodes(t, cut, 3) // or all tablets would be on those that there are
+	cluster, _ := harness.StartFaultyCluster(t, "--broadcast-threshold", "1")
+	cut, whole := harness.Dial(t, cluster.Flight), harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
+	harness.AwaitNodes(t, cut, 3) // or all tablets would be on those that there are
 	relationTables(t, cut, 3, 2, 4, 3, 5)
 	relationTables(t, whole, 1, 1, 1, 1, 1)
-	eventually(t, "a plan whose rows meet on workers", func(ctx context.Context) error {
-		plan, err := query(ctx, cut, "EXPLAIN SELECT a.id, b.id FROM a JOIN b ON a.v = b.v")
+	harness.Eventually(t, "a plan whose rows meet on workers", func(ctx context.Context) error {
+		plan, err := harness.Query(ctx, cut, "EXPLAIN SELECT a.id, b.id FROM a JOIN b ON a.v = b.v")
 		if err == nil && !slices.ContainsFunc(plan, meetsOnWorkers) {
 			err = fmt.Errorf("the plan is\n%s", strings.Join(plan, "\n"))
 		}
@@ -82,14 +83,14 @@ func sameAnswer(cut, whole *client.Client, text string) error {
 func relationTables(t *testing.T, c *client.Client, tablets ...int) {
 	t.Helper()
 	for i, table := range relations.Tables() {
-		mustExec(t, c, table.Create(fmt.Sprintf(" WITH (tablets = %d, replicas = 1)", tablets[i])))
-		mustExec(t, c, table.Insert())
+		harness.MustExec(t, c, table.Create(fmt.Sprintf(" WITH (tablets = %d, replicas = 1)", tablets[i])))
+		harness.MustExec(t, c, table.Insert())
 	}
 }
 
 // timed runs a query as sortedRows does and tells how long it took.
 func timed(c *client.Client, text string) (rows []string, took time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Timeout)
 	defer cancel()
 	began := time.Now()
 	rows, err = sortedRows(ctx, c, text)

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/files/s3test"
 	"skein/internal/testtier"
@@ -75,7 +76,7 @@ type fileQueries struct {
 
 func (q fileQueries) rows(statement string) string {
 	q.Helper()
-	got, err := query(testContext(q.T), q.c, statement)
+	got, err := harness.Query(harness.Context(q.T), q.c, statement)
 	if err != nil {
 		q.Fatalf("%s: %v", statement, err)
 	}
@@ -101,15 +102,15 @@ func (q fileQueries) shows(statement string, texts ...string) {
 
 func (q fileQueries) changes(statement string, want int64) {
 	q.Helper()
-	if got, err := q.c.Exec(testContext(q.T), statement); err != nil || got != want {
+	if got, err := q.c.Exec(harness.Context(q.T), statement); err != nil || got != want {
 		q.Errorf("%s: %d rows, want %d: %v", statement, got, want, err)
 	}
 }
 
 func (q fileQueries) fails(statement, code, text string) {
 	q.Helper()
-	if _, err := query(testContext(q.T), q.c, statement); stateOf(err) != code || !strings.Contains(err.Error(), text) {
-		q.Errorf("%s: %s %v, want %s with %q", statement, stateOf(err), err, code, text)
+	if _, err := harness.Query(harness.Context(q.T), q.c, statement); harness.SQLState(err) != code || !strings.Contains(err.Error(), text) {
+		q.Errorf("%s: %s %v, want %s with %q", statement, harness.SQLState(err), err, code, text)
 	}
 }
 
@@ -149,7 +150,7 @@ func TestReadFiles(t *testing.T) {
 	root := t.TempDir()
 	put := putIn(t, root)
 	putSales(t, put)
-	q := fileQueries{t, dial(t, startDev(t, ":memory:", "--file-roots", root).flight)}
+	q := fileQueries{t, harness.Dial(t, harness.StartDev(t, ":memory:", "--file-roots", root).Flight)}
 	q.sales()
 
 	q.fails("SELECT * FROM read_csv('nothing.csv')", "58P01", "nothing.csv")
@@ -170,17 +171,17 @@ func TestReadFiles(t *testing.T) {
 
 func TestStatementsSeeChangedFiles(t *testing.T) {
 	t.Parallel()
-	root, ctx := t.TempDir(), testContext(t)
-	put, server := putIn(t, root), startDev(t, ":memory:", "--file-roots", root)
-	q := fileQueries{t, dial(t, server.flight)}
-	c, err := flightsql.NewClient(server.flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	root, ctx := t.TempDir(), harness.Context(t)
+	put, server := putIn(t, root), harness.StartDev(t, ":memory:", "--file-roots", root)
+	q := fileQueries{t, harness.Dial(t, server.Flight)}
+	c, err := flightsql.NewClient(server.Flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
 	const all = "SELECT * FROM read_csv('in') ORDER BY 1"
 	put("in/a.csv", []byte("n\n1\n"))
-	mustExec(t, q.c, "CREATE VIEW v AS "+all+"; CREATE MATERIALIZED VIEW m AS TABLE v")
+	harness.MustExec(t, q.c, "CREATE VIEW v AS "+all+"; CREATE MATERIALIZED VIEW m AS TABLE v")
 	prepared, err := c.Prepare(ctx, all)
 	if err != nil {
 		t.Fatal(err)
@@ -219,8 +220,8 @@ func TestStatementsSeeChangedFiles(t *testing.T) {
 func TestCopyFrom(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	q := fileQueries{t, dial(t, startDev(t, ":memory:", "--file-roots", root).flight)}
-	mustExec(t, q.c, `CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, zip varchar(5) NOT NULL,
+	q := fileQueries{t, harness.Dial(t, harness.StartDev(t, ":memory:", "--file-roots", root).Flight)}
+	harness.MustExec(t, q.c, `CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, zip varchar(5) NOT NULL,
 		n int DEFAULT 7 CHECK (n > 0), twice int GENERATED ALWAYS AS (2 * n) STORED)`)
 	file := func(i int, content string) string {
 		putIn(t, root)(fmt.Sprint(i, ".csv"), []byte(content))
@@ -243,7 +244,7 @@ func TestCopyFrom(t *testing.T) {
 	} {
 		q.changes(fmt.Sprintf(c.statement, file(i, c.content)), int64(len(strings.Fields(c.want))))
 		q.expect("SELECT * FROM t ORDER BY id", c.want)
-		mustExec(t, q.c, "DELETE FROM t")
+		harness.MustExec(t, q.c, "DELETE FROM t")
 	}
 	for i, c := range []struct{ statement, content, code, text string }{
 		{"COPY t FROM %s", "id,zip,n\n1,a,1\n2,b,x\n", "22P02", "line 3"},
@@ -293,7 +294,7 @@ func (q fileQueries) readers(statement string) (nodes []uint64) {
 
 // awaitReaders waits until the gateway has heard of all workers and uses them.
 func (q fileQueries) awaitReaders(statement string) {
-	for ctx := testContext(q.T); !slices.Equal(q.readers(statement), []uint64{1, 2, 3}); {
+	for ctx := harness.Context(q.T); !slices.Equal(q.readers(statement), []uint64{1, 2, 3}); {
 		if ctx.Err() != nil {
 			q.Fatalf("the nodes %v read the files", q.readers(statement))
 		}
@@ -307,9 +308,9 @@ func TestWorkersReadFromS3(t *testing.T) {
 	folder := t.TempDir()
 	putIn(t, folder)("skein.yaml", fmt.Appendf(nil, "file_roots: [s3://%s]\ns3_endpoint: %s\ns3_access_key_id: %s\ns3_secret_access_key: %s\n",
 		s3test.Bucket, s3.URL, s3test.AccessKeyID, s3test.SecretAccessKey))
-	f := startFleet(t, 1, "--config", filepath.Join(folder, "skein.yaml"))
-	f.awaitAll()
-	q := fileQueries{t, dial(t, f.flights[0])}
+	f := harness.StartCluster(t, "--config", filepath.Join(folder, "skein.yaml"))
+	f.AwaitAll()
+	q := fileQueries{t, harness.Dial(t, f.Flights[0])}
 	q.awaitReaders("SELECT id FROM read_parquet('sales')")
 	q.sales()
 
@@ -336,7 +337,7 @@ func TestWorkersReadFromS3(t *testing.T) {
 		})
 	}
 	spoil(s3test.Fault{Stall: true, After: 10})
-	ctx, cancel := context.WithCancel(testContext(t))
+	ctx, cancel := context.WithCancel(harness.Context(t))
 	stalled := make(chan error)
 	go func() {
 		_, err := q.c.Exec(ctx, "COPY sales FROM 'sales'")
@@ -354,7 +355,7 @@ func TestWorkersReadFromS3(t *testing.T) {
 	var once sync.Once
 	s3.Inject(func(r *http.Request) s3test.Fault {
 		if strings.HasSuffix(r.URL.Path, ".parquet") && r.Method == http.MethodGet {
-			once.Do(f.workers[2].kill)
+			once.Do(f.Workers[2].Kill)
 		}
 		return s3test.Fault{}
 	})
@@ -368,21 +369,21 @@ func TestWorkersReadLocalFiles(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	putSales(t, putIn(t, root))
-	f := startFleet(t, 1, "--file-roots", root)
-	f.awaitAll()
-	q := fileQueries{t, dial(t, f.flights[0])}
+	f := harness.StartCluster(t, "--file-roots", root)
+	f.AwaitAll()
+	q := fileQueries{t, harness.Dial(t, f.Flights[0])}
 	q.awaitReaders("SELECT id FROM read_parquet('sales/year=2020/part.parquet')")
 	q.sales()
 
-	f.workers[1].stop()
-	f.workerArgs[1][len(f.workerArgs[1])-1] = t.TempDir()
-	f.startWorker(1)
-	f.awaitWorker(1)
+	f.Workers[1].Stop()
+	f.WorkerArgs[1][len(f.WorkerArgs[1])-1] = t.TempDir()
+	f.StartWorker(1)
+	f.AwaitWorker(1)
 	var err error
-	for ctx := testContext(t); err == nil; { // until the gateway uses the worker again
-		_, err = query(ctx, q.c, "SELECT sum(id) FROM read_parquet('sales')")
+	for ctx := harness.Context(t); err == nil; { // until the gateway uses the worker again
+		_, err = harness.Query(ctx, q.c, "SELECT sum(id) FROM read_parquet('sales')")
 	}
-	if stateOf(err) != "42501" || !strings.Contains(err.Error(), "file_roots") || !strings.Contains(err.Error(), "worker 2") {
+	if harness.SQLState(err) != "42501" || !strings.Contains(err.Error(), "file_roots") || !strings.Contains(err.Error(), "worker 2") {
 		t.Errorf("a worker without the root: %v", err)
 	}
 }

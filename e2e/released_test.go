@@ -1,83 +1,156 @@
 package e2e
 
 import (
-	"context"
-	"fmt"
+	"crypto/sha256"
+	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
 )
 
-// releasedDirectory unpacks a data directory that release 5dc2c47 wrote under
-// another host name and path. See testdata/released/write.sh.
-func releasedDirectory(t *testing.T, name string) string {
+// release describes the data directories that a release wrote, under another host name and
+// path. See testdata/released/README.md.
+type release struct {
+	commit, cluster string
+	workers         []string
+	use             func(*testing.T, *client.Client) // checks the tables, and changes them
+	query, answer   string                           // check those changes
+}
+
+var (
+	release5dc2c47 = release{"5dc2c47", "test", []string{"worker1", "worker2", "worker3"}, useTablesOf5dc2c47, "SELECT count(*) FROM keyless", "900"}
+	releaseFe1c4ab = release{"fe1c4ab", "skein", []string{"w0", "w1", "w2"}, useTablesOfFe1c4ab, "SELECT n FROM shop.totals", "2671"}
+	releases       = []release{release5dc2c47, releaseFe1c4ab}
+)
+
+// unpack returns a directory of the release's archive.
+func (r release) unpack(t *testing.T, name string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzf", "testdata/released/5dc2c47.tar.gz", "-C", dir, name).CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-xzf", "testdata/released/"+r.commit+".tar.gz", "-C", dir, name).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	return filepath.Join(dir, name)
 }
 
-// expectAnswer waits for an answer to a query. The first one must be right.
-func expectAnswer(t *testing.T, c *client.Client, statement, want string) {
-	t.Helper()
-	var rows []string
-	eventually(t, statement, func(ctx context.Context) (err error) {
-		rows, err = query(ctx, c, statement)
-		return err
-	})
-	if got := strings.Join(rows, " "); got != want {
-		t.Fatalf("%s: got %s, want %s", statement, got, want)
+// useDirectories gives the workers of a planned cluster the release's directories.
+func (r release) useDirectories(c *harness.Cluster) {
+	for i, name := range r.workers {
+		c.SetWorkerFlag(i, "--cluster", r.cluster)
+		c.SetWorkerFlag(i, "--data", r.unpack(c.T, name))
 	}
 }
 
-func useReleasedTables(t *testing.T, c *client.Client) {
+func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	for _, r := range releases {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+func useTablesOf5dc2c47(t *testing.T, c *client.Client) {
 	t.Helper()
-	expectAnswer(t, c, "SELECT count(*), sum(id), sum(price), sum(added) FROM keyless WHERE name = 'name ' || id", "1800,1800000,89987.50,12600")
-	expectAnswer(t, c, "SELECT count(*), sum(k) FROM other.keyed WHERE v = 'v' || k", "300,45150")
-	expectAnswer(t, c, "SELECT a FROM truncated", "3")
-	mustExec(t, c, "CREATE TABLE dropped (a INTEGER)")
-	mustExec(t, c, "UPDATE other.keyed SET v = 'new' WHERE k <= 10")
-	mustExec(t, c, "DELETE FROM keyless WHERE id > 1000")
-	expectAnswer(t, c, "SELECT (SELECT count(*) FROM other.keyed WHERE v = 'new'), count(*) FROM keyless", "10,900")
+	harness.ExpectAnswer(t, c, "SELECT count(*), sum(id), sum(price), sum(added) FROM keyless WHERE name = 'name ' || id", "1800,1800000,89987.50,12600")
+	harness.ExpectAnswer(t, c, "SELECT count(*), sum(k) FROM other.keyed WHERE v = 'v' || k", "300,45150")
+	harness.ExpectAnswer(t, c, "SELECT a FROM truncated", "3")
+	harness.MustExec(t, c, "CREATE TABLE dropped (a INTEGER)")
+	harness.MustExec(t, c, "UPDATE other.keyed SET v = 'new' WHERE k <= 10")
+	harness.MustExec(t, c, "DELETE FROM keyless WHERE id > 1000")
+	harness.ExpectAnswer(t, c, "SELECT (SELECT count(*) FROM other.keyed WHERE v = 'new'), count(*) FROM keyless", "10,900")
+}
+
+func useTablesOfFe1c4ab(t *testing.T, c *client.Client) {
+	t.Helper()
+	for statement, want := range map[string]string{
+		"SELECT * FROM shop.totals": "2700,1737257.50",
+		"SELECT * FROM shop.frozen": "90",
+		"SELECT count(*), sum((profile ->> 'n')::int), count(DISTINCT tags[1]) FROM shop.customers": "90,4500,3",
+		"SELECT count(*) FROM shop.orders WHERE customer = 7":                                       "30",
+		"SELECT count(*), sum(v) FROM bulk":                                                         "400001,199800005",
+		"SELECT has_table_privilege('readers', 'shop.totals', 'SELECT')":                            "true",
+		"SELECT obj_description('bulk'::regclass)":                                                  "kept",
+	} {
+		harness.ExpectAnswer(t, c, statement, want)
+	}
+	harness.Refused(t, c, "INSERT INTO shop.customers (email) VALUES ('c1@example.org')", "23505")
+	harness.Refused(t, c, "INSERT INTO shop.customers (email) VALUES ('')", "23514")
+	harness.Refused(t, c, "INSERT INTO shop.orders (id, customer) VALUES (9000, 10)", "23503")
+	harness.ExpectRows(t, c, "INSERT INTO shop.customers (email) VALUES ('new') RETURNING id > 100", "true")
+	harness.MustExec(t, c, "BEGIN; DELETE FROM shop.customers WHERE id = 7; INSERT INTO shop.orders (id, customer, net) VALUES (9000, 1, 2); COMMIT")
+	harness.ExpectRows(t, c, "SELECT gross FROM shop.orders WHERE id = 9000", "4.00")
 }
 
 func TestReleasedDevDirectory(t *testing.T) {
 	t.Parallel()
-	dir := releasedDirectory(t, "dev")
-	server := startDev(t, dir)
-	useReleasedTables(t, dial(t, server.flight))
-	server.kill()
-	if out, stderr, code := command(t, "", "admin", "check", dir); code != 0 {
-		t.Fatal(out, stderr)
-	}
-	expectAnswer(t, dial(t, startDev(t, dir).flight), "SELECT count(*) FROM keyless", "900")
+	forEachRelease(t, func(t *testing.T, r release) {
+		dir := r.unpack(t, "dev")
+		server := harness.StartDev(t, dir)
+		r.use(t, harness.Dial(t, server.Flight))
+		server.Kill()
+		moved := filepath.Join(t.TempDir(), "moved")
+		harness.NoError(t, os.Rename(dir, moved))
+		if out, stderr, code := harness.Command(t, "", "admin", "check", moved); code != 0 {
+			t.Fatal(out, stderr)
+		}
+		harness.ExpectAnswer(t, harness.Dial(t, harness.StartDev(t, moved).Flight), r.query, r.answer)
+	})
 }
 
 func TestReleasedDirectoryWithOversizedDelete(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	c := dial(t, startDev(t, releasedDirectory(t, "stuck")).flight)
-	expectAnswer(t, c, "SELECT doomed, count(*) FROM v GROUP BY doomed", "false,100624579")
+	c := harness.Dial(t, harness.StartDev(t, release5dc2c47.unpack(t, "stuck")).Flight)
+	harness.ExpectAnswer(t, c, "SELECT doomed, count(*) FROM v GROUP BY doomed", "false,100624579")
 }
 
 func TestReleasedClusterDirectories(t *testing.T) {
 	t.Parallel()
-	var nodes []nodePorts
-	for ports := range slices.Chunk(freePorts(t, 2*fleetWorkers), 2) {
-		nodes = append(nodes, nodePorts{raft: ports[0], flight: ports[1]})
+	forEachRelease(t, func(t *testing.T, r release) {
+		c := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 1)
+		r.useDirectories(c)
+		c.StartAll()
+		c.AwaitAll()
+		conn := harness.Dial(t, c.Flight)
+		r.use(t, conn)
+		for _, worker := range c.Workers {
+			worker.Kill()
+		}
+		for i := range c.Workers {
+			c.StartWorker(i)
+		}
+		harness.ExpectAnswer(t, conn, r.query, r.answer)
+	})
+}
+
+func TestReleasedBackup(t *testing.T) {
+	t.Parallel()
+	server := harness.StartDev(t, ":memory:")
+	succeeds(t, "3 tables", "restore", releaseFe1c4ab.unpack(t, "backup"), "--addr", server.Flight)
+	releaseFe1c4ab.use(t, harness.Dial(t, server.Flight))
+}
+
+// A start that cannot convert the Raft logs leaves the whole directory to the earlier release.
+func TestRefusedConversionChangesNothing(t *testing.T) {
+	t.Parallel()
+	dir := releaseFe1c4ab.unpack(t, "dev")
+	harness.NoError(t, os.Remove(glob(t, dir, "worker/raft/*/*/logdb-3/CURRENT")[0]))
+	sums := func() map[string][sha256.Size]byte {
+		all := fileSums(t, dir)
+		maps.DeleteFunc(all, func(path string, _ [sha256.Size]byte) bool { return filepath.Base(path) == "LOCK.skein" })
+		return all
 	}
-	f := planFleet(t, nodes, 1)
-	for i, args := range f.workerArgs {
-		args[slices.Index(args, "--data")+1] = releasedDirectory(t, fmt.Sprint("worker", i+1))
+	before := sums()
+	failsWith(t, "logdb-3 lack the file that names their manifest (SQLSTATE XX001)", "dev", "--data", dir, "--flight", "127.0.0.1:0", "--http", "")
+	if diff := cmp.Diff(before, sums()); diff != "" {
+		t.Error(diff)
 	}
-	f.startAll()
-	f.awaitAll()
-	useReleasedTables(t, dial(t, f.flights[0]))
 }

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 )
 
@@ -49,8 +50,8 @@ func text(values ...string) func(array.Builder) {
 // column, and leaves no table behind.
 func TestIngestRefusesWhatSQLCannotHold(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	long := strings.Repeat("n", 256)
 	wide := func(b array.Builder) {
 		b.(*array.Decimal256Builder).Append(decimal256.FromI64(10).Mul(decimal256.GetScaleMultiplier(40)))
@@ -70,7 +71,7 @@ func TestIngestRefusesWhatSQLCannotHold(t *testing.T) {
 		"NUL in a name":     {oneColumn(t, "a\x00b", arrow.BinaryTypes.String, text("a")), "refused", []string{"22021"}},
 		"long table name":   {oneColumn(t, "x", arrow.BinaryTypes.String, text("a")), long, []string{"42622"}},
 	} {
-		_, err := c.Ingest(testContext(t), client.Table{Name: tc.table}, client.Create, tc.rows)
+		_, err := c.Ingest(harness.Context(t), client.Table{Name: tc.table}, client.Create, tc.rows)
 		if err == nil {
 			t.Errorf("%s: stored", name)
 			continue
@@ -84,34 +85,34 @@ func TestIngestRefusesWhatSQLCannotHold(t *testing.T) {
 			t.Errorf("%s: %q has %d SQLSTATEs", name, err, n)
 		}
 	}
-	if _, err := query(testContext(t), c, "SELECT * FROM refused"); err == nil || !strings.Contains(err.Error(), "42P01") {
+	if _, err := harness.Query(harness.Context(t), c, "SELECT * FROM refused"); err == nil || !strings.Contains(err.Error(), "42P01") {
 		t.Errorf("the refused table: %v", err)
 	}
 }
 
 func TestIngestOfNoBatches(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	rows, err := array.NewRecordReader(batchSchema, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer rows.Release()
-	if n, err := c.Ingest(testContext(t), client.Table{Name: "none"}, client.Create, rows); n != 0 || err != nil {
+	if n, err := c.Ingest(harness.Context(t), client.Table{Name: "none"}, client.Create, rows); n != 0 || err != nil {
 		t.Fatalf("ingest: %d rows, %v", n, err)
 	}
-	if got, err := query(testContext(t), c, "SELECT count(*) FROM none"); err != nil || got[0] != "0" {
+	if got, err := harness.Query(harness.Context(t), c, "SELECT count(*) FROM none"); err != nil || got[0] != "0" {
 		t.Errorf("the table made of no batches: %v, %v", got, err)
 	}
 
 	// Other drivers send nothing at all, not even the table's name.
-	bare, err := flight.NewClientWithMiddleware(server.flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	bare, err := flight.NewClientWithMiddleware(server.Flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = bare.Close() }()
-	put, err := bare.DoPut(testContext(t))
+	put, err := bare.DoPut(harness.Context(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,11 +130,11 @@ func TestIngestOfNoBatches(t *testing.T) {
 func TestConcurrentCreateAppend(t *testing.T) {
 	t.Parallel()
 	const writers = 8
-	server := startDev(t, ":memory:")
+	server := harness.StartDev(t, ":memory:")
 	errs := make([]error, writers)
 	var group sync.WaitGroup
 	for i := range writers {
-		c := dial(t, server.flight)
+		c := harness.Dial(t, server.Flight)
 		rows := oneColumn(t, "x", arrow.BinaryTypes.String, text(fmt.Sprint(i)))
 		group.Go(func() {
 			_, errs[i] = c.Ingest(context.Background(), client.Table{Name: "shared"}, client.CreateAppend, rows)
@@ -145,7 +146,7 @@ func TestConcurrentCreateAppend(t *testing.T) {
 			t.Errorf("writer %d: %v", i, err)
 		}
 	}
-	got, err := query(testContext(t), dial(t, server.flight), "SELECT count(*) FROM shared")
+	got, err := harness.Query(harness.Context(t), harness.Dial(t, server.Flight), "SELECT count(*) FROM shared")
 	if err != nil || got[0] != fmt.Sprint(writers) {
 		t.Errorf("%v rows, %v", got, err)
 	}
@@ -155,14 +156,14 @@ func TestConcurrentCreateAppend(t *testing.T) {
 // it ends with all rows or with an error that says what happened.
 func TestDropWhileReading(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, t.TempDir())
-	c := dial(t, server.flight)
-	mustExec(t, c, crashTables["single"])
+	server := harness.StartDev(t, t.TempDir())
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, crashTables["single"])
 	big := batch{"big", "single", 400_000}
-	if err := big.ingest(testContext(t), c); err != nil {
+	if err := big.ingest(harness.Context(t), c); err != nil {
 		t.Fatal(err)
 	}
-	r, err := c.Run(testContext(t), "SELECT tag, n FROM single")
+	r, err := c.Run(harness.Context(t), "SELECT tag, n FROM single")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +173,7 @@ func TestDropWhileReading(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := b.NumRows()
-	mustExec(t, dial(t, server.flight), "DROP TABLE single")
+	harness.MustExec(t, harness.Dial(t, server.Flight), "DROP TABLE single")
 	for err == nil {
 		if b, err = r.Next(); b == nil {
 			break
@@ -189,34 +190,16 @@ func TestDropWhileReading(t *testing.T) {
 
 func TestShellWithoutTerminal(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
+	server := harness.StartDev(t, ":memory:")
 	for _, args := range [][]string{{"-c", ""}, {"-c", " ; "}, {}} {
-		out, errs, code := command(t, "", append([]string{"sql", "--addr", server.flight}, args...)...)
+		out, errs, code := harness.Command(t, "", append([]string{"sql", "--addr", server.Flight}, args...)...)
 		if out != "" || errs != "" || code != 0 {
 			t.Errorf("skein sql %q printed %q and %q, code %d", args, out, errs, code)
 		}
 	}
-	out, errs, code := command(t, "", "sql", "--addr", server.flight, "-c", "SELECT 1 / 0")
+	out, errs, code := harness.Command(t, "", "sql", "--addr", server.Flight, "-c", "SELECT 1 / 0")
 	if out != "" || !strings.Contains(errs, "22012") || code != 1 {
 		t.Errorf("a failing query printed %q and %q, code %d", out, errs, code)
-	}
-}
-
-// TestResultsFitClients reads rows of very different sizes: no message may be
-// larger than what ADBC's drivers take.
-func TestResultsFitClients(t *testing.T) {
-	t.Parallel()
-	server := startDev(t, ":memory:")
-	conn := connectADBC(t, server.flight)
-	rows := readADBC(t, statement(t, conn, "SELECT length(s) FROM (SELECT repeat('x', a) AS s FROM (VALUES (1), (1), (1), (1), (7000000), (7000000), (7000000), (15000000), (1)) t(a)) u"))
-	if len(rows) != 9 {
-		t.Errorf("%d rows", len(rows))
-	}
-	rows = readADBC(t, statement(t, conn, "SELECT repeat('x', a) AS s FROM (VALUES (1), (1), (1), (1), (7000000), (7000000), (7000000), (15000000), (1)) t(a)"))
-	for i, want := range []int{1, 1, 1, 1, 7_000_000, 7_000_000, 7_000_000, 15_000_000, 1} {
-		if i >= len(rows) || len(rows[i]) != want {
-			t.Fatalf("row %d of %d is not of %d bytes", i, len(rows), want)
-		}
 	}
 }
 
@@ -226,7 +209,7 @@ func TestResultsFitClients(t *testing.T) {
 func TestDamagedDirectory(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
-	startDev(t, data).stop()
+	harness.StartDev(t, data).Stop()
 	for _, pattern := range []string{"NODEHOST.ID", "dragonboat.ds", "*/*/logdb-*/OPTIONS-*", "*/*/logdb-*/*.sst"} {
 		files, err := filepath.Glob(filepath.Join(data, "worker", "raft", pattern))
 		if err != nil || len(files) == 0 {
@@ -240,7 +223,7 @@ func TestDamagedDirectory(t *testing.T) {
 			if err := os.WriteFile(file, bytes.Repeat([]byte{0x9b, 1, 0xff, 7}, 100), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			_, errs, code := command(t, "", "dev", "--data", data, "--flight", "127.0.0.1:0", "--http", "")
+			_, errs, code := harness.Command(t, "", "dev", "--data", data, "--flight", "127.0.0.1:0", "--http", "")
 			line := errs[strings.LastIndex(strings.TrimSpace(errs), "\n")+1:]
 			if code != 1 || !strings.HasPrefix(line, "skein: starting the worker in "+data) || strings.Contains(errs, "goroutine ") || strings.ContainsAny(errs, "\x1b\x01\x07") {
 				t.Errorf("%s: code %d, %q", filepath.Base(file), code, errs)
@@ -250,5 +233,5 @@ func TestDamagedDirectory(t *testing.T) {
 			}
 		}
 	}
-	startDev(t, data).stop()
+	harness.StartDev(t, data).Stop()
 }

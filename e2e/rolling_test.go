@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
 )
@@ -37,7 +38,7 @@ func rollingClient(ctx context.Context, g *anyGateway, id int, stop <-chan struc
 	statement := func(text string) (rows []string, err error) {
 		began, moves := time.Now(), g.moves
 		err = g.do(ctx, func(ctx context.Context, c *client.Client) error {
-			rows, err = query(ctx, c, text)
+			rows, err = harness.Query(ctx, c, text)
 			return err
 		})
 		if g.moves > moves {
@@ -91,11 +92,11 @@ func rollingClient(ctx context.Context, g *anyGateway, id int, stop <-chan struc
 func TestRollingRestart(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	f := startFleet(t, 2)
-	f.awaitAll()
-	mustExec(t, dial(t, f.flights[0]), rollingTable)
+	f := harness.StartClusterOf(t, harness.Workers, 2)
+	f.AwaitAll()
+	harness.MustExec(t, harness.Dial(t, f.Flights[0]), rollingTable)
 	const clients = 4
-	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(*rollingRounds)*2*timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(*rollingRounds)*2*harness.Timeout)
 	defer cancel()
 	stop := make(chan struct{})
 	var all sync.WaitGroup
@@ -103,7 +104,7 @@ func TestRollingRestart(t *testing.T) {
 	var slowest [clients]time.Duration
 	for i := range clients {
 		all.Go(func() {
-			g := f.dialAny(i)
+			g := dialAny(f, i)
 			n, slow, err := rollingClient(ctx, g, i, stop)
 			statements.Add(int64(n))
 			moves.Add(int64(g.moves))
@@ -115,19 +116,19 @@ func TestRollingRestart(t *testing.T) {
 	}
 	var stops []time.Duration
 	for range *rollingRounds {
-		for i := range f.workers {
+		for i := range f.Workers {
 			began := time.Now()
-			f.workers[i].stop()
+			f.Workers[i].Stop()
 			stops = append(stops, time.Since(began))
-			f.startWorker(i)
-			f.awaitWorker(i)
+			f.StartWorker(i)
+			f.AwaitWorker(i)
 		}
-		for i := range f.gateways {
+		for i := range f.Gateways {
 			began := time.Now()
-			f.gateways[i].stop()
+			f.Gateways[i].Stop()
 			stops = append(stops, time.Since(began))
-			f.startGateway(i)
-			f.awaitGateway(i)
+			f.StartGateway(i)
+			f.AwaitGateway(i)
 		}
 	}
 	close(stop)
@@ -137,5 +138,5 @@ func TestRollingRestart(t *testing.T) {
 	if statements.Load() < 50 || moves.Load() == 0 {
 		t.Errorf("%d statements and %d moves: nothing was put to the test", statements.Load(), moves.Load())
 	}
-	f.stopAll()
+	f.StopAll()
 }

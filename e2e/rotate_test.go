@@ -9,21 +9,22 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
+	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/internal/testtier"
 	"skein/sqlstate"
 )
 
 // signingKeys are those that a worker tells.
-func (w *watcher) signingKeys(ctx context.Context) []catalog.SigningKey {
-	w.t.Helper()
-	reply, err := w.conns[0].Meta(ctx, consensus.MetaReadSnapshot, []byte("{}"), nil)
+func signingKeys(ctx context.Context, t *testing.T, w *harness.Watcher) []catalog.SigningKey {
+	t.Helper()
+	reply, err := w.Conns[0].Meta(ctx, consensus.MetaReadSnapshot, []byte("{}"), nil)
 	if err != nil {
-		w.t.Fatal(err)
+		t.Fatal(err)
 	}
 	var snapshot consensus.MetaSnapshot
 	if err := json.Unmarshal(reply.GetBody(), &snapshot); err != nil {
-		w.t.Fatal(err)
+		t.Fatal(err)
 	}
 	return snapshot.Keys
 }
@@ -34,12 +35,12 @@ func (w *watcher) signingKeys(ctx context.Context) []catalog.SigningKey {
 func TestRotatedKeys(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	c := startCluster(t)
-	conn := dial(t, c.flight)
+	c := harness.StartCluster(t)
+	conn := harness.Dial(t, c.Flight)
 	spreadTables(t, conn)
-	w := watch(t, c)
-	ctx := testContext(t)
-	before := w.signingKeys(ctx)
+	w := harness.Watch(t, c)
+	ctx := harness.Context(t)
+	before := signingKeys(ctx, t, w)
 	old := flightproto.NewAuthority(func() []catalog.SigningKey { return before }, "", time.Now)
 	sign := func(a *flightproto.Authority) []byte {
 		envelope, err := a.Sign(flightproto.Claims{User: "test", Subject: flightproto.SubjectStatus, Expires: time.Now().Add(time.Hour)})
@@ -56,10 +57,10 @@ func TestRotatedKeys(t *testing.T) {
 	if b, err := open.Next(); err != nil || b == nil {
 		t.Fatalf("first rows %v, error %v", b, err)
 	}
-	if _, stderr, code := command(t, "", "admin", "rotate-key", "--addr", c.flight); code != 0 {
+	if _, stderr, code := harness.Command(t, "", "admin", "rotate-key", "--addr", c.Flight); code != 0 {
 		t.Fatal(stderr)
 	}
-	after := w.signingKeys(ctx)
+	after := signingKeys(ctx, t, w)
 	if len(before) != 1 || len(after) != 2 || after[0].ValidUntil == 0 || slices.Equal(after[0].Secret, after[1].Secret) {
 		t.Fatalf("the keys were %v and are %v", before, after)
 	}
@@ -74,11 +75,11 @@ func TestRotatedKeys(t *testing.T) {
 		}
 		rows++
 	}
-	if _, err := query(ctx, conn, spread("SELECT count(*) FROM F", "cut")); err != nil {
+	if _, err := harness.Query(ctx, conn, spread("SELECT count(*) FROM F", "cut")); err != nil {
 		t.Errorf("a statement after it: %v", err)
 	}
-	for _, worker := range w.conns {
-		eventually(t, "a worker knows both keys", func(ctx context.Context) error {
+	for _, worker := range w.Conns {
+		harness.Eventually(t, "a worker knows both keys", func(ctx context.Context) error {
 			for _, a := range []*flightproto.Authority{old, flightproto.NewAuthority(func() []catalog.SigningKey { return after }, "", time.Now)} {
 				if _, err := worker.Status(ctx, sign(a)); err != nil {
 					return err

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/coltype"
 	"skein/internal/files/writer/writertest"
@@ -20,7 +21,7 @@ import (
 // The test is not parallel, because writertest.Check sets flags.
 func TestEveryTypeSurvivesExportAndLoad(t *testing.T) {
 	r := newSQLRunner(t)
-	c := dial(t, r.addr)
+	c := harness.Dial(t, r.addr)
 	schema := writertest.Schema(writertest.Types()...)
 	store := func(mode client.Mode, schema *arrow.Schema, b *columnar.Batch) error {
 		record, err := columnar.ToArrow(b, schema)
@@ -29,7 +30,7 @@ func TestEveryTypeSurvivesExportAndLoad(t *testing.T) {
 		}
 		rows, err := array.NewRecordReader(record.Schema(), []arrow.RecordBatch{record})
 		if err == nil {
-			_, err = c.Ingest(testContext(t), client.Table{Name: "original"}, mode, rows)
+			_, err = c.Ingest(harness.Context(t), client.Table{Name: "original"}, mode, rows)
 		}
 		return err
 	}
@@ -47,11 +48,11 @@ func TestEveryTypeSurvivesExportAndLoad(t *testing.T) {
 	if err := store(client.Create, arrow.NewSchema(structs, nil), empty); err != nil {
 		t.Fatal(err)
 	}
-	mustExec(t, c, "ALTER TABLE original "+strings.Join(others, ", "))
-	mustExec(t, c, "CREATE TABLE loaded AS SELECT * FROM original")
+	harness.MustExec(t, c, "ALTER TABLE original "+strings.Join(others, ", "))
+	harness.MustExec(t, c, "CREATE TABLE loaded AS SELECT * FROM original")
 
 	writertest.Check(t, 3, func(rt *rapid.T) {
-		mustExec(t, c, "TRUNCATE original")
+		harness.MustExec(t, c, "TRUNCATE original")
 		if err := store(client.Append, schema, writertest.Batch(rt, schema, 25)); err != nil {
 			rt.Fatal(err)
 		}
@@ -59,7 +60,7 @@ func TestEveryTypeSurvivesExportAndLoad(t *testing.T) {
 		for _, name := range []string{"x.parquet", "x.arrow", "x.arrows", "x.csv", "x.jsonl"} {
 			path := filepath.Join(r.dir, name)
 			r.ok("TRUNCATE loaded; SELECT * FROM original", "-o", path)
-			if _, stderr, code := command(t, "", "load", path, "--addr", r.addr, "--table", "loaded"); code != 0 {
+			if _, stderr, code := harness.Command(t, "", "load", path, "--addr", r.addr, "--table", "loaded"); code != 0 {
 				rt.Fatalf("%s: %s", name, stderr)
 			}
 			rt.Log(name)
@@ -71,7 +72,7 @@ func TestEveryTypeSurvivesExportAndLoad(t *testing.T) {
 // exactRows returns the sorted rows of a table as writertest.Rows gives them.
 func exactRows(t *testing.T, c *client.Client, table string) (rows []string) {
 	t.Helper()
-	result, err := c.Run(testContext(t), "SELECT * FROM "+table)
+	result, err := c.Run(harness.Context(t), "SELECT * FROM "+table)
 	if err != nil {
 		t.Fatal(err)
 	}

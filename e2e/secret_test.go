@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"skein/consensus"
+	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
@@ -15,22 +16,22 @@ import (
 // who do not know the secret, nor do they tell them the keys.
 func TestClusterSecret(t *testing.T) {
 	const secret = "correct horse battery staple"
-	c := startCluster(t, "--cluster-secret", secret)
-	c.awaitWorkers()
-	own := dial(t, c.flight)
-	eventually(t, "creating a table", func(ctx context.Context) error {
+	c := harness.StartCluster(t, "--cluster-secret", secret)
+	c.AwaitWorkers()
+	own := harness.Dial(t, c.Flight)
+	harness.Eventually(t, "creating a table", func(ctx context.Context) error {
 		_, err := own.Exec(ctx, `CREATE TABLE IF NOT EXISTS t (id BIGINT PRIMARY KEY) WITH (tablets = 3)`)
 		return err
 	})
-	ctx := testContext(t)
+	ctx := harness.Context(t)
 	if _, err := own.Exec(ctx, "INSERT INTO t VALUES (1), (2), (3), (4)"); err != nil {
 		t.Fatal(err)
 	}
-	rows, err := query(ctx, own, "SELECT count(*) FROM t x JOIN t y ON x.id = y.id + 1")
+	rows, err := harness.Query(ctx, own, "SELECT count(*) FROM t x JOIN t y ON x.id = y.id + 1")
 	if err != nil || strings.Join(rows, ",") != "3" {
 		t.Fatalf("%v, %v", rows, err)
 	}
-	_, address, _ := strings.Cut(c.members[0], "/")
+	address := c.WorkerFlights[0]
 	stranger, err := flightproto.Dial(address)
 	if err != nil {
 		t.Fatal(err)

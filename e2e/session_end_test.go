@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
 )
@@ -41,7 +42,7 @@ func option(t *testing.T, name string, value any) *flight.SetSessionOptionsReque
 // setOption sets an option of a client's session.
 func setOption(t *testing.T, c *flightsql.Client, name string, value any) {
 	t.Helper()
-	result, err := c.SetSessionOptions(testContext(t), option(t, name, value))
+	result, err := c.SetSessionOptions(harness.Context(t), option(t, name, value))
 	if err != nil || len(result.GetErrors()) > 0 {
 		t.Fatalf("setting %s: %v, %v", name, result, err)
 	}
@@ -50,7 +51,7 @@ func setOption(t *testing.T, c *flightsql.Client, name string, value any) {
 // temporaryTables lists the temporary tables of all sessions.
 func temporaryTables(ctx context.Context, t *testing.T, address string) []string {
 	t.Helper()
-	lines, err := query(ctx, dial(t, address), "SELECT table_name FROM skein.tables WHERE table_schema LIKE 'pg\\_temp\\_%' ORDER BY 1")
+	lines, err := harness.Query(ctx, harness.Dial(t, address), "SELECT table_name FROM skein.tables WHERE table_schema LIKE 'pg\\_temp\\_%' ORDER BY 1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +60,7 @@ func temporaryTables(ctx context.Context, t *testing.T, address string) []string
 
 func awaitNoTemporaryTables(t *testing.T, address string) {
 	t.Helper()
-	eventually(t, "no temporary tables", func(ctx context.Context) error {
+	harness.Eventually(t, "no temporary tables", func(ctx context.Context) error {
 		if left := temporaryTables(ctx, t, address); len(left) > 0 {
 			return fmt.Errorf("there are %v", left)
 		}
@@ -69,9 +70,9 @@ func awaitNoTemporaryTables(t *testing.T, address string) {
 
 func TestSessionsEnd(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	ctx := testContext(t)
-	c := sessionClient(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	ctx := harness.Context(t)
+	c := sessionClient(t, server.Flight)
 	setOption(t, c, "timezone", "Asia/Tokyo")
 	got, err := c.GetSessionOptions(ctx, &flight.GetSessionOptionsRequest{})
 	if zone := got.GetSessionOptions()["TimeZone"].GetStringValue(); err != nil || zone != "Asia/Tokyo" {
@@ -86,14 +87,14 @@ func TestSessionsEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if tables := temporaryTables(ctx, t, server.flight); len(tables) != 1 {
+	if tables := temporaryTables(ctx, t, server.Flight); len(tables) != 1 {
 		t.Fatalf("temporary tables: %v", tables)
 	}
 	closed, err := c.CloseSession(ctx, &flight.CloseSessionRequest{})
 	if err != nil || closed.GetStatus() != flight.CloseSessionResultClosed {
 		t.Fatalf("%v, %v", closed, err)
 	}
-	awaitNoTemporaryTables(t, server.flight)
+	awaitNoTemporaryTables(t, server.Flight)
 	if _, err := prepared.Execute(ctx); err == nil || !strings.Contains(err.Error(), "prepared statement handle") {
 		t.Errorf("a prepared statement of a closed session: %v", err)
 	}
@@ -112,13 +113,13 @@ func TestSessionsEnd(t *testing.T) {
 // statement, or it would not be told of a session that is lost after that.
 func TestSessionCookies(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c, err := flightsql.NewClient(server.flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	server := harness.StartDev(t, ":memory:")
+	c, err := flightsql.NewClient(server.Flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
-	ctx := testContext(t)
+	ctx := harness.Context(t)
 	var offered, reminded metadata.MD
 	if _, err := c.Execute(ctx, "SELECT 1", grpc.Header(&offered)); err != nil || len(offered["set-cookie"]) != 1 {
 		t.Fatalf("the first call was answered with %v, %v", offered, err)
@@ -141,7 +142,7 @@ func TestSessionCookies(t *testing.T) {
 	// A client that closed its session need not be told that it is gone, even if it
 	// still has the cookie.
 	cookie, _, _ = strings.Cut(reminded["set-cookie"][0], ";")
-	ctx = metadata.AppendToOutgoingContext(testContext(t), "cookie", cookie)
+	ctx = metadata.AppendToOutgoingContext(harness.Context(t), "cookie", cookie)
 	if _, err := c.CloseSession(ctx, &flight.CloseSessionRequest{}); err != nil {
 		t.Fatal(err)
 	}
@@ -154,27 +155,27 @@ func TestSessionCookies(t *testing.T) {
 func TestIdleSessionsEnd(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	server := startDev(t, ":memory:", "--session-idle", "2s")
-	ctx := testContext(t)
-	c := dial(t, server.flight)
-	mustExec(t, c, "CREATE TEMP TABLE t (a INT)")
-	mustExec(t, c, "SET application_name = 'x'")
-	awaitNoTemporaryTables(t, server.flight)
+	server := harness.StartDev(t, ":memory:", "--session-idle", "2s")
+	ctx := harness.Context(t)
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, "CREATE TEMP TABLE t (a INT)")
+	harness.MustExec(t, c, "SET application_name = 'x'")
+	awaitNoTemporaryTables(t, server.Flight)
 	// The client is told once that its session is gone.
-	if _, err := query(ctx, c, "SELECT 1"); codeOf(err) != "57P05" {
+	if _, err := harness.Query(ctx, c, "SELECT 1"); harness.SQLState(err) != "57P05" {
 		t.Errorf("the first statement after: %v", err)
 	}
-	if lines, err := query(ctx, c, "SHOW application_name"); err != nil || lines[0] != `""` {
+	if lines, err := harness.Query(ctx, c, "SHOW application_name"); err != nil || lines[0] != `""` {
 		t.Errorf("%q, %v", lines, err)
 	}
-	mustExec(t, c, "SET application_name = 'again'")
+	harness.MustExec(t, c, "SET application_name = 'again'")
 }
 
 func TestSessionLimits(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:", "--max-sessions", "2")
-	ctx := testContext(t)
-	clients := []*flightsql.Client{sessionClient(t, server.flight), sessionClient(t, server.flight), sessionClient(t, server.flight)}
+	server := harness.StartDev(t, ":memory:", "--max-sessions", "2")
+	ctx := harness.Context(t)
+	clients := []*flightsql.Client{sessionClient(t, server.Flight), sessionClient(t, server.Flight), sessionClient(t, server.Flight)}
 	for i, c := range clients {
 		_, err := c.SetSessionOptions(ctx, option(t, "application_name", "x"))
 		if (err == nil) != (i < 2) {
@@ -200,26 +201,25 @@ func TestSessionLimits(t *testing.T) {
 func TestSessionsOfAStoppedGateway(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	c := startCluster(t)
+	c := harness.StartCluster(t)
 	var addresses []string
-	for _, member := range c.members {
-		_, flight, _ := strings.Cut(member, "/")
+	for _, flight := range c.WorkerFlights {
 		addresses = append(addresses, flight)
 	}
-	address := freePorts(t, 1)[0]
-	other := start(t, "gateway", "--workers", strings.Join(addresses, ","), "--flight", address, "--http", "")
-	conn := dial(t, address)
-	eventually(t, "a gateway that serves", func(ctx context.Context) error {
-		_, err := query(ctx, conn, "CREATE TEMP TABLE IF NOT EXISTS t (a INT)")
+	address := harness.FreePorts(t, 1)[0]
+	other := harness.Start(t, "gateway", "--workers", strings.Join(addresses, ","), "--flight", address, "--http", "")
+	conn := harness.Dial(t, address)
+	harness.Eventually(t, "a gateway that serves", func(ctx context.Context) error {
+		_, err := harness.Query(ctx, conn, "CREATE TEMP TABLE IF NOT EXISTS t (a INT)")
 		return err
 	})
-	until(t, dial(t, c.flight), "SELECT count(*) FROM skein.tables WHERE table_schema LIKE 'pg\\_temp\\_%'", "1")
-	other.stop()
-	awaitNoTemporaryTables(t, c.flight)
-	start(t, "gateway", "--workers", strings.Join(addresses, ","), "--flight", address, "--http", "")
-	eventually(t, "an error that says that the session is gone", func(ctx context.Context) error {
-		_, err := query(ctx, conn, "SELECT 1")
-		if codeOf(err) != "57P05" {
+	harness.Until(t, harness.Dial(t, c.Flight), "SELECT count(*) FROM skein.tables WHERE table_schema LIKE 'pg\\_temp\\_%'", "1")
+	other.Stop()
+	awaitNoTemporaryTables(t, c.Flight)
+	harness.Start(t, "gateway", "--workers", strings.Join(addresses, ","), "--flight", address, "--http", "")
+	harness.Eventually(t, "an error that says that the session is gone", func(ctx context.Context) error {
+		_, err := harness.Query(ctx, conn, "SELECT 1")
+		if harness.SQLState(err) != "57P05" {
 			return errors.Join(errors.New("it does not say so"), err)
 		}
 		return nil

@@ -1,22 +1,18 @@
 package e2e
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
-	"github.com/apache/arrow-adbc/go/adbc"
-	"github.com/apache/arrow-adbc/go/adbc/driver/flightsql"
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/google/go-cmp/cmp"
+
+	"skein/e2e/internal/harness"
 )
 
 func TestSettings(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	runScript(t, server.flight, []scriptStep{
+	server := harness.StartDev(t, ":memory:")
+	runScript(t, server.Flight, []scriptStep{
 		{"SHOW statement_timeout", "0"},
 		{"SET statement_timeout = '1500ms'", ""},
 		{"SHOW statement_timeout", "1500ms"},
@@ -52,14 +48,14 @@ func TestSettings(t *testing.T) {
 		{"SHOW TIME ZONE", "UTC"},
 		{"SHOW application_name", `""`},
 	})
-	c := dial(t, server.flight)
-	lines, err := query(testContext(t), c, "SHOW ALL")
+	c := harness.Dial(t, server.Flight)
+	lines, err := harness.Query(harness.Context(t), c, "SHOW ALL")
 	if err != nil || len(lines) < 8 || !strings.HasPrefix(lines[0], "application_name,") {
 		t.Errorf("SHOW ALL: %q, %v", lines, err)
 	}
 	// Another client does not have this one's settings.
-	mustExec(t, c, "SET application_name = 'mine'")
-	lines, err = query(testContext(t), dial(t, server.flight), "SHOW application_name")
+	harness.MustExec(t, c, "SET application_name = 'mine'")
+	lines, err = harness.Query(harness.Context(t), harness.Dial(t, server.Flight), "SHOW application_name")
 	if diff := cmp.Diff([]string{`""`}, lines); diff != "" || err != nil {
 		t.Errorf("%s, %v", diff, err)
 	}
@@ -68,8 +64,8 @@ func TestSettings(t *testing.T) {
 // A statement that takes long ends when the session says.
 func TestSettingsBoundStatements(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	runScript(t, server.flight, []scriptStep{
+	server := harness.StartDev(t, ":memory:")
+	runScript(t, server.Flight, []scriptStep{
 		{"CREATE TABLE n (i BIGINT)", ""},
 		{"INSERT INTO n SELECT * FROM generate_series(1, 200000)", ""},
 		{"SET statement_timeout = '50ms'", ""},
@@ -82,8 +78,8 @@ func TestSettingsBoundStatements(t *testing.T) {
 func TestSchemas(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	server := startDev(t, dir)
-	runScript(t, server.flight, []scriptStep{
+	server := harness.StartDev(t, dir)
+	runScript(t, server.Flight, []scriptStep{
 		{"CREATE TABLE sales.t (a INT PRIMARY KEY)", "3F000"},
 		{"CREATE SCHEMA sales", ""},
 		{"CREATE SCHEMA sales", "42P06"},
@@ -135,9 +131,9 @@ func TestSchemas(t *testing.T) {
 		{"SELECT a FROM sales.t", "42P01"},
 		{"CREATE TABLE sales.t (a INT)", "3F000"},
 	})
-	server.stop()
-	server = startDev(t, dir)
-	runScript(t, server.flight, []scriptStep{
+	server.Stop()
+	server = harness.StartDev(t, dir)
+	runScript(t, server.Flight, []scriptStep{
 		{"SELECT count(*) FROM kept.k", "0"},
 		{"DROP TABLE kept.k", ""},
 		{"DROP SCHEMA kept RESTRICT", ""},
@@ -147,15 +143,15 @@ func TestSchemas(t *testing.T) {
 
 func TestTemporaryTables(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	ctx := testContext(t)
-	mine, other := dial(t, server.flight), dial(t, server.flight)
-	mustExec(t, mine, "CREATE TABLE t (a INT)")
-	mustExec(t, mine, "INSERT INTO t VALUES (1)")
-	mustExec(t, mine, "CREATE TEMP TABLE t (a INT, b TEXT) ON COMMIT PRESERVE ROWS")
-	mustExec(t, mine, "INSERT INTO t VALUES (10, 'x'), (20, 'y')")
-	mustExec(t, mine, "CREATE TABLE pg_temp.u (a INT PRIMARY KEY)")
-	mustExec(t, other, "CREATE TEMPORARY TABLE t (c INT)")
+	server := harness.StartDev(t, ":memory:")
+	ctx := harness.Context(t)
+	mine, other := harness.Dial(t, server.Flight), harness.Dial(t, server.Flight)
+	harness.MustExec(t, mine, "CREATE TABLE t (a INT)")
+	harness.MustExec(t, mine, "INSERT INTO t VALUES (1)")
+	harness.MustExec(t, mine, "CREATE TEMP TABLE t (a INT, b TEXT) ON COMMIT PRESERVE ROWS")
+	harness.MustExec(t, mine, "INSERT INTO t VALUES (10, 'x'), (20, 'y')")
+	harness.MustExec(t, mine, "CREATE TABLE pg_temp.u (a INT PRIMARY KEY)")
+	harness.MustExec(t, other, "CREATE TEMPORARY TABLE t (c INT)")
 	for _, tc := range []struct {
 		who  string
 		sql  string
@@ -184,184 +180,21 @@ func TestTemporaryTables(t *testing.T) {
 		if tc.who == "other" {
 			c = other
 		}
-		lines, err := query(ctx, c, tc.sql)
+		lines, err := harness.Query(ctx, c, tc.sql)
 		got := strings.Join(lines, " ")
 		if err != nil {
-			got = codeOf(err)
+			got = harness.SQLState(err)
 		}
 		if got != tc.want {
 			t.Errorf("%s: %s: got %q, want %q (%v)", tc.who, tc.sql, got, tc.want, err)
 		}
 	}
 	// What the other session may not name, whatever its schema is called.
-	schemas, err := query(ctx, other, "SELECT table_schema FROM skein.tables WHERE table_name = 'u'")
+	schemas, err := harness.Query(ctx, other, "SELECT table_schema FROM skein.tables WHERE table_name = 'u'")
 	if err != nil || len(schemas) != 1 {
 		t.Fatalf("%q, %v", schemas, err)
 	}
-	if _, err := query(ctx, other, "SELECT count(*) FROM "+schemas[0]+".u"); codeOf(err) != "42P01" {
+	if _, err := harness.Query(ctx, other, "SELECT count(*) FROM "+schemas[0]+".u"); harness.SQLState(err) != "42P01" {
 		t.Errorf("another session's table: %v", err)
 	}
 }
-
-// openADBC connects with options of the database.
-func openADBC(t *testing.T, address string, options map[string]string) adbc.Connection {
-	t.Helper()
-	all := map[string]string{adbc.OptionKeyURI: "grpc://" + address}
-	for k, v := range options {
-		all[k] = v
-	}
-	db, err := flightsql.NewDriver(memory.DefaultAllocator).NewDatabase(all)
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn, err := db.Open(testContext(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := errors.Join(conn.Close(), db.Close()); err != nil {
-			t.Error(err)
-		}
-	})
-	return conn
-}
-
-func execADBC(t *testing.T, conn adbc.Connection, sql string) error {
-	t.Helper()
-	_, err := statement(t, conn, sql).ExecuteUpdate(testContext(t))
-	return err
-}
-
-func TestADBCSessions(t *testing.T) {
-	t.Parallel()
-	for name, options := range map[string]map[string]string{
-		"defaults":  nil,
-		"cookies":   {flightsql.OptionCookieMiddleware: adbc.OptionValueEnabled},
-		"user name": {adbc.OptionKeyUsername: "ann", adbc.OptionKeyPassword: "unchecked"},
-		"cookies and a proxy's authorization": {
-			flightsql.OptionCookieMiddleware: adbc.OptionValueEnabled, flightsql.OptionAuthorizationHeader: "Bearer of-a-proxy",
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			server := startDev(t, ":memory:")
-			testADBCSession(t, openADBC(t, server.flight, options))
-			other := openADBC(t, server.flight, options)
-			if got := readADBC(t, statement(t, other, "SELECT current_schema")); !cmp.Equal(got, []string{"public"}) {
-				t.Errorf("another connection is in the schema %q", got)
-			}
-		})
-	}
-}
-
-// An authorization header that is not Skein's stays, so it cannot carry a session.
-func TestADBCWithForeignAuthorization(t *testing.T) {
-	t.Parallel()
-	conn := openADBC(t, startDev(t, ":memory:").flight, map[string]string{flightsql.OptionAuthorizationHeader: "Bearer of-a-proxy"})
-	for what, err := range map[string]error{
-		"SET":               execADBC(t, conn, "SET application_name = 'x'"),
-		"a temporary table": execADBC(t, conn, "CREATE TEMP TABLE x (a INT)"),
-		"the schema":        conn.(adbc.GetSetOptions).SetOption(adbc.OptionKeyCurrentDbSchema, "public"),
-	} {
-		if err == nil || !strings.Contains(err.Error(), "08003") || !strings.Contains(err.Error(), "with_cookie_middleware") {
-			t.Errorf("%s: %v", what, err)
-		}
-	}
-	if got := readADBC(t, statement(t, conn, "SHOW TimeZone")); !cmp.Equal(got, []string{"UTC"}) {
-		t.Errorf("SHOW without a session: %q", got)
-	}
-}
-
-func testADBCSession(t *testing.T, conn adbc.Connection) {
-	if err := errors.Join(execADBC(t, conn, "SET application_name = 'x'"), execADBC(t, conn, "CREATE SCHEMA s"),
-		execADBC(t, conn, "CREATE TABLE s.t (a INT)"), execADBC(t, conn, "INSERT INTO s.t VALUES (4)")); err != nil {
-		t.Fatal(err)
-	}
-	if got := readADBC(t, statement(t, conn, "SHOW application_name")); !cmp.Equal(got, []string{"x"}) {
-		t.Errorf("%q", got)
-	}
-	options := conn.(adbc.GetSetOptions)
-	prepared := statement(t, conn, "SELECT count(*) FROM t")
-	if err := options.SetOption(adbc.OptionKeyCurrentDbSchema, "s"); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := options.GetOption(adbc.OptionKeyCurrentDbSchema); got != "s" || err != nil {
-		t.Errorf("the schema is %q, %v", got, err)
-	}
-	if got, err := options.GetOption(adbc.OptionKeyCurrentCatalog); got != "skein" || err != nil {
-		t.Errorf("the catalog is %q, %v", got, err)
-	}
-	if err := prepared.Prepare(testContext(t)); err != nil {
-		t.Fatal(err)
-	}
-	if got := readADBC(t, prepared); !cmp.Equal(got, []string{"1"}) {
-		t.Errorf("%q", got)
-	}
-	for name, value := range map[string]string{"no_such_thing": "1", "statement_timeout": "soon", "schema": "nowhere"} {
-		if err := options.SetOption(flightsql.OptionSessionOptionPrefix+name, value); err == nil {
-			t.Errorf("option %s was set to %s", name, value)
-		}
-	}
-	if err := options.SetOption(flightsql.OptionBoolSessionOptionPrefix+"skein.direct_endpoints", "true"); err != nil {
-		t.Error(err)
-	}
-	if got := readADBC(t, statement(t, conn, "SHOW skein.direct_endpoints")); !cmp.Equal(got, []string{"on"}) {
-		t.Errorf("%q", got)
-	}
-	if err := options.SetOption(flightsql.OptionEraseSessionOptionPrefix+"application_name", ""); err != nil {
-		t.Error(err)
-	}
-	if got := readADBC(t, statement(t, conn, "SHOW application_name")); !cmp.Equal(got, []string{""}) {
-		t.Errorf("%q", got)
-	}
-	testADBCTemporary(t, conn)
-}
-
-func testADBCTemporary(t *testing.T, conn adbc.Connection) {
-	ctx := testContext(t)
-	ingest := func(table string, options map[string]string) {
-		t.Helper()
-		s := statement(t, conn, "")
-		for k, v := range options {
-			if err := s.SetOption(k, v); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := s.SetOption(adbc.OptionKeyIngestTargetTable, table); err != nil {
-			t.Fatal(err)
-		}
-		b := array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema([]arrow.Field{{Name: "n", Type: arrow.PrimitiveTypes.Int64}}, nil))
-		defer b.Release()
-		b.Field(0).(*array.Int64Builder).AppendValues([]int64{1, 2, 3}, nil)
-		rec := b.NewRecordBatch()
-		defer rec.Release()
-		if err := s.Bind(ctx, rec); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.ExecuteUpdate(ctx); err != nil {
-			t.Fatalf("ingest into %s: %v", table, err)
-		}
-	}
-	ingest("scratch", map[string]string{
-		adbc.OptionKeyIngestMode: adbc.OptionValueIngestModeCreate, adbc.OptionValueIngestTemporary: adbc.OptionValueEnabled,
-	})
-	ingest("scratch", map[string]string{
-		adbc.OptionKeyIngestMode: adbc.OptionValueIngestModeAppend, adbc.OptionValueIngestTemporary: adbc.OptionValueEnabled,
-	})
-	ingest("lasting", map[string]string{
-		adbc.OptionKeyIngestMode: adbc.OptionValueIngestModeCreateAppend, adbc.OptionValueIngestTargetDBSchema: "s",
-	})
-	for sql, want := range map[string]string{
-		"SELECT count(*) FROM scratch": "6", "SELECT count(*) FROM pg_temp.scratch": "6", "SELECT sum(n) FROM s.lasting": "6",
-	} {
-		if got := readADBC(t, statement(t, conn, sql)); !cmp.Equal(got, []string{want}) {
-			t.Errorf("%s: %q", sql, got)
-		}
-	}
-	schema, err := conn.GetTableSchema(ctx, nil, ptr("s"), "lasting")
-	if err != nil || schema.NumFields() != 1 {
-		t.Errorf("%v, %v", schema, err)
-	}
-}
-
-func ptr[T any](v T) *T { return &v }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/creack/pty"
 	"golang.org/x/sys/unix"
+
+	"skein/e2e/internal/harness"
 )
 
 // terminal is a `skein sql` at a terminal.
@@ -38,7 +40,7 @@ func startTerminal(t *testing.T, env []string, args ...string) *terminal {
 // runAtTerminal starts `skein sql` without waiting for a prompt.
 func runAtTerminal(t *testing.T, env []string, args ...string) *terminal {
 	t.Helper()
-	term := &terminal{t: t, cmd: exec.Command(binary, append([]string{"sql"}, args...)...), output: make(chan string, 1000)}
+	term := &terminal{t: t, cmd: exec.Command(harness.Binary, append([]string{"sql"}, args...)...), output: make(chan string, 1000)}
 	term.cmd.Env = append(os.Environ(), append([]string{"TERM=xterm", "INPUTRC=/dev/null"}, env...)...)
 	var err error
 	if term.pty, err = pty.StartWithSize(term.cmd, &pty.Winsize{Rows: 24, Cols: 100}); err != nil {
@@ -81,7 +83,7 @@ func (term *terminal) typed(keys string) {
 // expect waits until a text is shown and returns what came before it.
 func (term *terminal) expect(text string) string {
 	term.t.Helper()
-	deadline := time.After(timeout)
+	deadline := time.After(harness.Timeout)
 	for {
 		shown := strings.ReplaceAll(escapes.ReplaceAllString(term.unread, ""), "\r", "")
 		if before, after, ok := strings.Cut(shown, text); ok {
@@ -121,7 +123,7 @@ func (term *terminal) ended() int {
 		if err != nil && !errors.As(err, &exit) {
 			term.t.Fatal(err)
 		}
-	case <-time.After(timeout):
+	case <-time.After(harness.Timeout):
 		term.t.Fatal("the shell did not end")
 	}
 	return term.cmd.ProcessState.ExitCode()
@@ -129,11 +131,11 @@ func (term *terminal) ended() int {
 
 func TestShellAtTerminal(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
+	server := harness.StartDev(t, ":memory:")
 	dir := t.TempDir()
 	history := filepath.Join(dir, "state", "history")
-	env := []string{"SKEIN_HISTORY=" + history, "SKEIN_PAGER=sed 's/^/paged: /'", "SKEIN_ADDR=" + server.flight}
-	mustExec(t, dial(t, server.flight), "CREATE TABLE distinguished_geese (ring BIGINT PRIMARY KEY, wingspan DECIMAL(5,2) NOT NULL, note TEXT DEFAULT 'none')")
+	env := []string{"SKEIN_HISTORY=" + history, "SKEIN_PAGER=sed 's/^/paged: /'", "SKEIN_ADDR=" + server.Flight}
+	harness.MustExec(t, harness.Dial(t, server.Flight), "CREATE TABLE distinguished_geese (ring BIGINT PRIMARY KEY, wingspan DECIMAL(5,2) NOT NULL, note TEXT DEFAULT 'none')")
 
 	term := startTerminal(t, env)
 	term.typed("select 41\r")
@@ -221,10 +223,10 @@ const endless = "WITH RECURSIVE s(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s 
 
 func TestShellCancels(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	running := func() int {
-		rows, err := query(testContext(t), c, "SELECT query_id FROM skein.queries WHERE statement LIKE 'WITH RECURSIVE%'")
+		rows, err := harness.Query(harness.Context(t), c, "SELECT query_id FROM skein.queries WHERE statement LIKE 'WITH RECURSIVE%'")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -232,14 +234,14 @@ func TestShellCancels(t *testing.T) {
 	}
 	until := func(what string, done func() bool) {
 		t.Helper()
-		ctx := testContext(t)
+		ctx := harness.Context(t)
 		for !done() {
 			if ctx.Err() != nil {
 				t.Fatalf("waited too long for %s", what)
 			}
 		}
 	}
-	term := startTerminal(t, []string{"SKEIN_HISTORY=", "SKEIN_ADDR=" + server.flight})
+	term := startTerminal(t, []string{"SKEIN_HISTORY=", "SKEIN_ADDR=" + server.Flight})
 	for range 2 { // the shell takes more than one interrupt
 		term.typed(endless + ";\r")
 		until("the statement to run", func() bool { return running() == 1 })
@@ -255,7 +257,7 @@ func TestShellCancels(t *testing.T) {
 	}
 
 	// A script ends instead, and says so in its exit code.
-	script := exec.Command(binary, "sql", "--addr", server.flight, "-c", endless)
+	script := exec.Command(harness.Binary, "sql", "--addr", server.Flight, "-c", endless)
 	if err := script.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -264,7 +266,7 @@ func TestShellCancels(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = script.Wait() // the exit code is what counts
-	if code := script.ProcessState.ExitCode(); code != exitInterrupted {
+	if code := script.ProcessState.ExitCode(); code != harness.ExitInterrupted {
 		t.Errorf("an interrupted script ends with %d", code)
 	}
 	until("the statement to end on the server", func() bool { return running() == 0 })
@@ -273,8 +275,8 @@ func TestShellCancels(t *testing.T) {
 // An end from outside leaves the terminal as it was.
 func TestShellRestoresTerminal(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	term := startTerminal(t, []string{"SKEIN_HISTORY=", "SKEIN_ADDR=" + server.flight})
+	server := harness.StartDev(t, ":memory:")
+	term := startTerminal(t, []string{"SKEIN_HISTORY=", "SKEIN_ADDR=" + server.Flight})
 	canonical := func() bool {
 		settings, err := unix.IoctlGetTermios(int(term.pty.Fd()), unix.TCGETS)
 		if err != nil {

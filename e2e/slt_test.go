@@ -12,24 +12,55 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/e2e/internal/harness"
 	"skein/e2e/internal/slt"
 	"skein/internal/cli/client"
 	"skein/internal/cli/render"
 	"skein/internal/testtier"
 )
 
-// TestSLT runs the suites of testdata/slt, each against a server of its own.
-// SKEIN_ADDR names a running one to use instead; its tables are then in the
-// way of a second run.
+// TestSLT runs the suites of testdata/slt. SKEIN_ADDR names a running server to use;
+// the tables of a suite then stay, and are in the way of a second run.
 func TestSLT(t *testing.T) {
 	t.Parallel()
-	forEachSuite(t, func(t *testing.T, records []slt.Record) {
-		address := os.Getenv("SKEIN_ADDR")
-		if address == "" {
-			address = startDev(t, ":memory:").flight
+	if address := os.Getenv("SKEIN_ADDR"); address != "" {
+		forEachSuite(t, func(t *testing.T, _ string, records []slt.Record) { checkRecords(t, harness.Dial(t, address), records) })
+		return
+	}
+	runSuites(t, func(t *testing.T) string { return harness.StartDev(t, ":memory:").Flight }, slices.Clone)
+}
+
+// ownServer marks a suite that changes roles or cluster settings, and so cannot share its server.
+const ownServer = "# own server"
+
+// runSuites runs the suites one after the other on one server, which is emptied after each.
+func runSuites(t *testing.T, start func(*testing.T) (address string), adapt func([]slt.Record) []slt.Record) {
+	shared := start(t)
+	forEachSuite(t, func(t *testing.T, text string, records []slt.Record) {
+		address := shared
+		if strings.Contains(text, ownServer) {
+			address = start(t)
+		} else {
+			t.Cleanup(func() { dropEverything(t, harness.Dial(t, shared)) }) // after the suite's session has ended
 		}
-		checkRecords(t, dial(t, address), records)
+		checkRecords(t, harness.Dial(t, address), adapt(records))
 	})
+}
+
+// dropEverything drops all schemas, and the contents of the schema public.
+func dropEverything(t *testing.T, c *client.Client) {
+	for _, objects := range []string{
+		`SELECT 'SCHEMA', quote_ident(schema_name) FROM information_schema.schemata WHERE schema_name NOT IN ('public', 'skein', 'pg_catalog', 'information_schema') AND schema_name NOT LIKE 'pg_temp%'`,
+		`SELECT replace(table_type, 'BASE ', ''), quote_ident(table_name) FROM information_schema.tables WHERE table_schema = 'public'`,
+		`SELECT 'SEQUENCE', quote_ident(sequence_name) FROM information_schema.sequences WHERE sequence_schema = 'public'`,
+	} {
+		found, err := flightDatabase{c}.Run(harness.Context(t), objects)
+		harness.NoError(t, err)
+		for _, row := range found.Rows {
+			harness.MustExec(t, c, fmt.Sprintf("DROP %s IF EXISTS %s CASCADE", row[0], row[1]))
+		}
+	}
+	harness.ExpectRows(t, c, "SELECT table_name FROM skein.tables WHERE table_schema NOT LIKE 'pg_temp%'")
 }
 
 var (
@@ -63,35 +94,36 @@ func withTablets(sql string) string {
 func TestSLTOnCluster(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	forEachSuite(t, func(t *testing.T, records []slt.Record) {
+	start := func(t *testing.T) string {
+		cluster, _ := harness.StartFaultyCluster(t)
+		harness.AwaitNodes(t, harness.Dial(t, cluster.Flight), harness.Workers)
+		return cluster.Flight
+	}
+	runSuites(t, start, func(records []slt.Record) []slt.Record {
 		records = slices.DeleteFunc(records, func(r slt.Record) bool { return r.Kind == slt.Query && strings.Contains(r.SQL, oneTablet) })
 		for i, r := range records {
 			records[i].SQL = withTablets(r.SQL)
 			records[i].Sort = r.Sort || !orderBy.MatchString(r.SQL)
 		}
-		cluster, _ := startFaultyCluster(t)
-		c := dial(t, cluster.flight)
-		awaitNodes(t, c, 3)
-		checkRecords(t, c, records)
+		return records
 	})
 }
 
 func checkRecords(t *testing.T, c *client.Client, records []slt.Record) {
 	for _, r := range records {
-		if err := r.Check(testContext(t), flightDatabase{c}); err != nil {
+		if err := r.Check(harness.Context(t), flightDatabase{c}); err != nil {
 			t.Errorf("line %d: %s\n%v", r.Line, r.SQL, err)
 		}
 	}
 }
 
-func forEachSuite(t *testing.T, run func(*testing.T, []slt.Record)) {
+func forEachSuite(t *testing.T, run func(t *testing.T, text string, records []slt.Record)) {
 	files, err := filepath.Glob("testdata/slt/*.slt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no suites: %v", err)
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			t.Parallel()
 			text, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
@@ -100,7 +132,7 @@ func forEachSuite(t *testing.T, run func(*testing.T, []slt.Record)) {
 			if err != nil {
 				t.Fatalf("%s: %v", file, err)
 			}
-			run(t, records)
+			run(t, string(text), records)
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/testtier"
 )
@@ -27,9 +28,9 @@ const (
 // after the second one. `make bench-soak` is the long form, on several workers.
 func TestNothingStaysBehindManyClients(t *testing.T) {
 	testtier.Long(t)
-	s := startDev(t, t.TempDir())
-	cancelTables(t, dial(t, s.flight), 1)
-	if _, err := dial(t, s.flight).Exec(testContext(t), `CREATE TABLE c (client BIGINT NOT NULL, id BIGINT NOT NULL, PRIMARY KEY (client, id)) PARTITION BY HASH (client) WITH (tablets = 3)`); err != nil {
+	s := harness.StartDev(t, t.TempDir())
+	cancelTables(t, harness.Dial(t, s.Flight), 1)
+	if _, err := harness.Dial(t, s.Flight).Exec(harness.Context(t), `CREATE TABLE c (client BIGINT NOT NULL, id BIGINT NOT NULL, PRIMARY KEY (client, id)) PARTITION BY HASH (client) WITH (tablets = 3)`); err != nil {
 		t.Fatal(err)
 	}
 	var left int64
@@ -38,19 +39,19 @@ func TestNothingStaysBehindManyClients(t *testing.T) {
 		var all sync.WaitGroup
 		for i := range soakClients {
 			all.Go(func() {
-				if err := soakClient(testContext(t), s.flight, int64(round*soakClients+i), end); err != nil {
+				if err := soakClient(harness.Context(t), s.Flight, int64(round*soakClients+i), end); err != nil {
 					t.Errorf("client %d: %v", i, err)
 				}
 			})
 		}
 		all.Wait()
 		most := left + spareGoroutines
-		eventually(t, "nothing is left", func(ctx context.Context) error {
-			n, err := devMetric(ctx, s.http, "go_goroutines")
+		harness.Eventually(t, "nothing is left", func(ctx context.Context) error {
+			n, err := devMetric(ctx, s.HTTP, "go_goroutines")
 			if err != nil {
 				return err
 			}
-			fragments, err := devMetric(ctx, s.http, "skein_worker_fragments")
+			fragments, err := devMetric(ctx, s.HTTP, "skein_worker_fragments")
 			if err != nil || fragments > 0 {
 				return fmt.Errorf("%d fragments, %v", fragments, err)
 			}
@@ -81,26 +82,26 @@ func soakClient(ctx context.Context, flight string, id int64, end time.Time) err
 			inserted += 2
 		case 1:
 			short, cancel := context.WithTimeout(ctx, time.Duration(random.IntN(100))*time.Millisecond)
-			_, err := query(short, c, shapes["exchange between workers"])
+			_, err := harness.Query(short, c, shapes["exchange between workers"])
 			cancel()
 			if err == nil {
 				return fmt.Errorf("a query that was cancelled gave an answer")
 			}
 		case 2:
-			if rows, err := query(ctx, c, "SELECT v FROM a WHERE id = 77"); err != nil || len(rows) != 1 || rows[0] != "value 77" {
+			if rows, err := harness.Query(ctx, c, "SELECT v FROM a WHERE id = 77"); err != nil || len(rows) != 1 || rows[0] != "value 77" {
 				return fmt.Errorf("reading a row: %v, error %v", rows, err)
 			}
 		case 3:
-			if rows, err := query(ctx, c, "SELECT x.g, count(*) FROM a x JOIN b y ON x.id = y.id WHERE x.g < 2 GROUP BY x.g ORDER BY x.g"); err != nil || strings.Join(rows, " ") != "0,4000 1,4000" {
+			if rows, err := harness.Query(ctx, c, "SELECT x.g, count(*) FROM a x JOIN b y ON x.id = y.id WHERE x.g < 2 GROUP BY x.g ORDER BY x.g"); err != nil || strings.Join(rows, " ") != "0,4000 1,4000" {
 				return fmt.Errorf("joining: %v, error %v", rows, err)
 			}
 		case 4:
-			if rows, err := query(ctx, c, "SELECT id FROM b ORDER BY id DESC LIMIT 2 OFFSET 1"); err != nil || strings.Join(rows, " ") != "159998 159997" {
+			if rows, err := harness.Query(ctx, c, "SELECT id FROM b ORDER BY id DESC LIMIT 2 OFFSET 1"); err != nil || strings.Join(rows, " ") != "159998 159997" {
 				return fmt.Errorf("taking the greatest: %v, error %v", rows, err)
 			}
 		}
 	}
-	rows, err := query(ctx, c, fmt.Sprintf("SELECT count(*) FROM c WHERE client = %d", id))
+	rows, err := harness.Query(ctx, c, fmt.Sprintf("SELECT count(*) FROM c WHERE client = %d", id))
 	if err != nil || len(rows) != 1 || rows[0] != strconv.Itoa(inserted) {
 		return fmt.Errorf("%d rows were written, %v are there, error %v", inserted, rows, err)
 	}

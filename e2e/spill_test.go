@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/testtier"
 )
 
@@ -14,10 +15,10 @@ import (
 func TestLargeSortsRunOnWorkers(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	c := dial(t, startDev(t, t.TempDir(), "--query-memory", "16MiB", "--broadcast-threshold", "1KiB").flight)
+	c := harness.Dial(t, harness.StartDev(t, t.TempDir(), "--query-memory", "16MiB", "--broadcast-threshold", "1KiB").Flight)
 	for _, tablets := range []int{1, 3} {
-		mustExec(t, c, fmt.Sprintf("CREATE TABLE t (id BIGINT PRIMARY KEY, s TEXT) WITH (tablets = %d)", tablets))
-		mustExec(t, c, "INSERT INTO t SELECT g, (1000 + g % 500)::text FROM generate_series(1, 1000) AS s(g)")
+		harness.MustExec(t, c, fmt.Sprintf("CREATE TABLE t (id BIGINT PRIMARY KEY, s TEXT) WITH (tablets = %d)", tablets))
+		harness.MustExec(t, c, "INSERT INTO t SELECT g, (1000 + g % 500)::text FROM generate_series(1, 1000) AS s(g)")
 		for _, text := range []string{
 			"SELECT * FROM t ORDER BY s",
 			"SELECT rank() OVER (ORDER BY s) FROM t",
@@ -26,7 +27,7 @@ func TestLargeSortsRunOnWorkers(t *testing.T) {
 			"SELECT * FROM (SELECT * FROM t LIMIT 900) AS x ORDER BY s",
 			"SELECT * FROM t AS a FULL JOIN t AS b ON a.id < b.id ORDER BY a.s",
 		} {
-			eventually(t, "a gateway that only merges", func(ctx context.Context) error {
+			harness.Eventually(t, "a gateway that only merges", func(ctx context.Context) error {
 				lines, err := explainLines(ctx, c, "EXPLAIN "+text)
 				_, plan, _ := strings.Cut(strings.Join(lines, "\n"), "Stage 1 ")
 				gateway, workers, _ := strings.Cut(plan, "Stage 2 ")
@@ -36,18 +37,18 @@ func TestLargeSortsRunOnWorkers(t *testing.T) {
 				return err
 			})
 		}
-		until(t, c, "SELECT sum(r) FROM (SELECT rank() OVER (ORDER BY lpad(s, 30000)) AS r FROM t) AS x", "500000")
-		until(t, c, "SELECT sum(id) FROM (SELECT DISTINCT ON (lpad(s, 30000)) id FROM t ORDER BY lpad(s, 30000), id) AS x", "125250")
-		mustExec(t, c, "DROP TABLE t")
+		harness.Until(t, c, "SELECT sum(r) FROM (SELECT rank() OVER (ORDER BY lpad(s, 30000)) AS r FROM t) AS x", "500000")
+		harness.Until(t, c, "SELECT sum(id) FROM (SELECT DISTINCT ON (lpad(s, 30000)) id FROM t ORDER BY lpad(s, 30000), id) AS x", "125250")
+		harness.MustExec(t, c, "DROP TABLE t")
 	}
 }
 
 func TestSpillLimitSetting(t *testing.T) {
 	t.Parallel()
-	c := dial(t, startDev(t, t.TempDir(), "--query-memory", "16MiB", "--spill-limit", "16KiB", "--spill-dir", t.TempDir()+"/new").flight)
-	mustExec(t, c, "CREATE TABLE t (s TEXT)")
-	mustExec(t, c, "INSERT INTO t SELECT g::text FROM generate_series(1, 1000) AS s(g)")
-	_, err := query(testContext(t), c, "SELECT s FROM t ORDER BY lpad(s, 30000)")
+	c := harness.Dial(t, harness.StartDev(t, t.TempDir(), "--query-memory", "16MiB", "--spill-limit", "16KiB", "--spill-dir", t.TempDir()+"/new").Flight)
+	harness.MustExec(t, c, "CREATE TABLE t (s TEXT)")
+	harness.MustExec(t, c, "INSERT INTO t SELECT g::text FROM generate_series(1, 1000) AS s(g)")
+	_, err := harness.Query(harness.Context(t), c, "SELECT s FROM t ORDER BY lpad(s, 30000)")
 	if err == nil || !strings.Contains(err.Error(), "spill budget of 16.0 KiB") {
 		t.Errorf("error %v", err)
 	}
@@ -56,17 +57,17 @@ func TestSpillLimitSetting(t *testing.T) {
 // TestWideChanges computes more text for one batch of a write than is evaluated at once.
 func TestWideChanges(t *testing.T) {
 	t.Parallel()
-	c := dial(t, startDev(t, t.TempDir()).flight)
+	c := harness.Dial(t, harness.StartDev(t, t.TempDir()).Flight)
 	const insert = "INSERT INTO t SELECT g, 'a' FROM generate_series(1, 100) AS s(g)"
 	const sums = "SELECT count(*), sum(length(s)) FROM t"
-	mustExec(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY, s TEXT)")
-	mustExec(t, c, insert)
-	mustExec(t, c, insert+" ON CONFLICT (id) DO UPDATE SET s = lpad(t.s, 100000) WHERE length(lpad(t.s, 100000 + t.id::int)) > 100010")
-	until(t, c, sums, "100,9000010")
-	mustExec(t, c, "UPDATE t SET s = rpad(s, 60000)")
-	until(t, c, sums, "100,6000000")
-	until(t, c, "SELECT length(repeat('x', 20000000) || s) FROM t WHERE id = 1", "20060000")
-	rows, err := query(testContext(t), c, "DELETE FROM t RETURNING length(repeat(s, 10))")
+	harness.MustExec(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY, s TEXT)")
+	harness.MustExec(t, c, insert)
+	harness.MustExec(t, c, insert+" ON CONFLICT (id) DO UPDATE SET s = lpad(t.s, 100000) WHERE length(lpad(t.s, 100000 + t.id::int)) > 100010")
+	harness.Until(t, c, sums, "100,9000010")
+	harness.MustExec(t, c, "UPDATE t SET s = rpad(s, 60000)")
+	harness.Until(t, c, sums, "100,6000000")
+	harness.Until(t, c, "SELECT length(repeat('x', 20000000) || s) FROM t WHERE id = 1", "20060000")
+	rows, err := harness.Query(harness.Context(t), c, "DELETE FROM t RETURNING length(repeat(s, 10))")
 	if got := strings.Count(strings.Join(rows, " "), "600000"); err != nil || got != 100 {
 		t.Errorf("RETURNING gave %d of 100 values, error %v", got, err)
 	}

@@ -18,6 +18,8 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
+
+	"skein/e2e/internal/harness"
 )
 
 // sqlRunner runs `skein sql` against one server. In its arguments and standard input, DIR
@@ -28,7 +30,7 @@ type sqlRunner struct {
 }
 
 func newSQLRunner(t *testing.T) sqlRunner {
-	return sqlRunner{t, startDev(t, ":memory:").flight, t.TempDir()}
+	return sqlRunner{t, harness.StartDev(t, ":memory:").Flight, t.TempDir()}
 }
 
 func (r sqlRunner) run(stdin string, args ...string) (stdout, stderr string, code int) {
@@ -37,7 +39,7 @@ func (r sqlRunner) run(stdin string, args ...string) (stdout, stderr string, cod
 	for _, a := range args {
 		all = append(all, strings.ReplaceAll(a, "DIR", r.dir))
 	}
-	return command(r.t, strings.ReplaceAll(stdin, "DIR", r.dir), all...)
+	return harness.Command(r.t, strings.ReplaceAll(stdin, "DIR", r.dir), all...)
 }
 
 // ok returns the standard output of a run that must succeed.
@@ -52,7 +54,7 @@ func (r sqlRunner) ok(stdin string, args ...string) string {
 
 func (r sqlRunner) fails(want, stdin string, args ...string) {
 	r.t.Helper()
-	if _, stderr, code := r.run(stdin, args...); code != exitFailure || !strings.Contains(stderr, want) {
+	if _, stderr, code := r.run(stdin, args...); code != harness.ExitFailure || !strings.Contains(stderr, want) {
 		r.t.Errorf("%q %q: exit code %d, %q; want %q", stdin, args, code, stderr, want)
 	}
 }

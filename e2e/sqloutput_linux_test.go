@@ -5,6 +5,8 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"skein/e2e/internal/harness"
 )
 
 const endlessRows = "SELECT n FROM generate_series(1, 1000000000000) n;"
@@ -13,7 +15,7 @@ func TestSQLInterruptedExport(t *testing.T) {
 	t.Parallel()
 	r := newSQLRunner(t)
 	r.write("old.parquet", "old")
-	for signal, want := range map[syscall.Signal]int{syscall.SIGINT: exitInterrupted, syscall.SIGTERM: exitInterrupted, syscall.SIGHUP: exitFailure} {
+	for signal, want := range map[syscall.Signal]int{syscall.SIGINT: harness.ExitInterrupted, syscall.SIGTERM: harness.ExitInterrupted, syscall.SIGHUP: harness.ExitFailure} {
 		term := runAtTerminal(t, nil, "--addr", r.addr, "-c", endlessRows, "-o", filepath.Join(r.dir, "old.parquet"))
 		term.expect(" rows") // of the progress bar
 		if len(r.files()) != 2 {
@@ -29,7 +31,7 @@ func TestSQLInterruptedExport(t *testing.T) {
 	for _, format := range []string{"parquet", "arrow", "feather"} {
 		term := runAtTerminal(t, nil, "--addr", r.addr, "-c", "SELECT 1", "--format", format)
 		term.expect("format " + format + " is not for terminals")
-		if code := term.ended(); code != exitFailure {
+		if code := term.ended(); code != harness.ExitFailure {
 			t.Errorf("%s: exit code %d", format, code)
 		}
 	}

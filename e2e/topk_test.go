@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/internal/cli/client"
 	"skein/internal/faultproxy"
@@ -18,12 +19,12 @@ import (
 func topKTable(t *testing.T, c *client.Client, name string, replicas int) (text string, want []string) {
 	t.Helper()
 	const rows, groups, k = 60_000, 6, 5000
-	eventually(t, "creating a table", func(ctx context.Context) error {
+	harness.Eventually(t, "creating a table", func(ctx context.Context) error {
 		_, err := c.Exec(ctx, fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (id BIGINT, g BIGINT, v BIGINT) PARTITION BY HASH (g) WITH (tablets = %d, replicas = %d)",
 			name, groups, replicas))
 		return err
 	})
-	mustExec(t, c, fmt.Sprintf("INSERT INTO %s SELECT n, n %% %d, CASE WHEN n %% %d = 0 THEN %d + n ELSE n END FROM generate_series(1, %d) AS s(n)",
+	harness.MustExec(t, c, fmt.Sprintf("INSERT INTO %s SELECT n, n %% %d, CASE WHEN n %% %d = 0 THEN %d + n ELSE n END FROM generate_series(1, %d) AS s(n)",
 		name, groups, groups, 10*rows, rows))
 	for n := rows; len(want) < k; n -= groups {
 		want = append(want, fmt.Sprintf("%d,%d", n, 10*rows+n))
@@ -37,14 +38,14 @@ func topKTable(t *testing.T, c *client.Client, name string, replicas int) (text 
 func TestTopKOutlivesItsWorkers(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cluster, proxies := startFaultyCluster(t)
-	c := dial(t, cluster.flight)
+	cluster, proxies := harness.StartFaultyCluster(t)
+	c := harness.Dial(t, cluster.Flight)
 	text, want := topKTable(t, c, "safe", 3)
 	lonely, _ := topKTable(t, c, "lonely", 1)
 	refill := isAction(flightproto.ActionRefill)
 	check := func(what, text string) error {
 		t.Helper()
-		got, err := query(testContext(t), c, text)
+		got, err := harness.Query(harness.Context(t), c, text)
 		switch {
 		case err != nil && !sqlstateText.MatchString(err.Error()):
 			t.Errorf("%s: an error without SQLSTATE: %v", what, err)
@@ -76,13 +77,13 @@ func TestTopKOutlivesItsWorkers(t *testing.T) {
 			t.Errorf("%s of %s: %v", f.Kind, f.Place, err)
 		}
 	}
-	w := watch(t, cluster)
-	w.await(testContext(t), "getting idle", allIdle)
+	w := harness.Watch(t, cluster)
+	w.Await(harness.Context(t), "getting idle", harness.AllIdle)
 	var killed atomic.Bool // refills arrive concurrently, and a second kill would end the quorum
 	for i, p := range proxies {
 		p.Arm(&faultproxy.Fault{Match: func(method string, request []byte) bool {
 			if refill(method, request) && killed.CompareAndSwap(false, true) {
-				cluster.workers[i].kill()
+				cluster.Workers[i].Kill()
 			}
 			return false
 		}})

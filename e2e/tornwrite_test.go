@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/consensus"
+	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/cli/client"
@@ -95,11 +96,11 @@ func armOnce(proxies []*faultproxy.Proxy, f faultproxy.Fault, match func(string,
 func TestClusterWriteFaults(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cluster, proxies := startFaultyCluster(t)
-	c := dial(t, cluster.flight)
-	awaitNodes(t, c, 3)
-	mustExec(t, c, "CREATE TABLE torn (tag TEXT, n BIGINT) PARTITION BY HASH (n) WITH (tablets = 3, replicas = 1)")
-	mustExec(t, c, "CREATE TABLE whole (tag TEXT, n BIGINT) WITH (replicas = 1)")
+	cluster, proxies := harness.StartFaultyCluster(t)
+	c := harness.Dial(t, cluster.Flight)
+	harness.AwaitNodes(t, c, 3)
+	harness.MustExec(t, c, "CREATE TABLE torn (tag TEXT, n BIGINT) PARTITION BY HASH (n) WITH (tablets = 3, replicas = 1)")
+	harness.MustExec(t, c, "CREATE TABLE whole (tag TEXT, n BIGINT) WITH (replicas = 1)")
 	// The gateway sends VALUES with DoPut. The rows of a query go from worker to worker.
 	values := "VALUES ('new', 0)"
 	for n := 1; n < tornRows; n++ {
@@ -122,11 +123,11 @@ func TestClusterWriteFaults(t *testing.T) {
 			what := fmt.Sprintf("write %d with answer to %s spoiled by %s %s", next[step.table]%len(writes), step.name, f.Kind, f.Code)
 			next[step.table]++
 			fired := armOnce(proxies, f, step.match)
-			err := w.run(testContext(t), c, step.table)
+			err := w.run(harness.Context(t), c, step.table)
 			if !fired() {
 				t.Errorf("%s: it was not spoiled", what)
 			}
-			rows, readErr := query(testContext(t), c, "SELECT count(*), count(CASE WHEN tag = 'changed' THEN 1 END) FROM "+step.table)
+			rows, readErr := harness.Query(harness.Context(t), c, "SELECT count(*), count(CASE WHEN tag = 'changed' THEN 1 END) FROM "+step.table)
 			if err != nil || readErr != nil || !slices.Equal(rows, []string{w.after}) {
 				t.Fatalf("%s: error %v; rows %v instead of %s, error %v", what, err, rows, w.after, readErr)
 			}
@@ -139,9 +140,9 @@ func TestClusterWriteFaults(t *testing.T) {
 func TestSpoiledPublication(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cluster, proxies := startFaultyCluster(t)
-	c := dial(t, cluster.flight)
-	awaitNodes(t, c, 3)
+	cluster, proxies := harness.StartFaultyCluster(t)
+	c := harness.Dial(t, cluster.Flight)
+	harness.AwaitNodes(t, c, 3)
 	publishes := func(method string, request []byte) bool {
 		action, r := &flight.Action{}, &pb.MetaRequest{}
 		return method == "DoAction" && proto.Unmarshal(request, action) == nil && action.GetType() == flightproto.ActionMeta &&
@@ -153,12 +154,12 @@ func TestSpoiledPublication(t *testing.T) {
 			t.Fatal(err)
 		}
 		fired := armOnce(proxies, f, publishes)
-		_, err = c.Ingest(testContext(t), client.Table{Name: "replaced"}, client.Replace, rows)
+		_, err = c.Ingest(harness.Context(t), client.Table{Name: "replaced"}, client.Replace, rows)
 		rows.Release()
 		if !fired() {
 			t.Errorf("%s %s: the publication was not spoiled", f.Kind, f.Code)
 		}
-		count, readErr := query(testContext(t), c, "SELECT count(*) FROM replaced")
+		count, readErr := harness.Query(harness.Context(t), c, "SELECT count(*) FROM replaced")
 		if err != nil || readErr != nil || !slices.Equal(count, []string{fmt.Sprint(i + 1)}) {
 			t.Fatalf("%s %s: error %v; %v rows instead of %d, error %v", f.Kind, f.Code, err, count, i+1, readErr)
 		}

@@ -6,20 +6,22 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"skein/e2e/internal/harness"
 )
 
 // Clients compete for few values through paths that lock them and paths that do not.
 func TestConcurrentWritersKeepAnIndexUnique(t *testing.T) {
 	t.Parallel()
-	server, ctx := startDev(t, ":memory:"), testContext(t)
-	admin := dial(t, server.flight)
-	mustExec(t, admin, "CREATE TABLE t (id INT PRIMARY KEY, v INT UNIQUE) WITH (tablets = 3)")
-	mustExec(t, admin, "CREATE TABLE counts (name INT UNIQUE, n INT)")
+	server, ctx := harness.StartDev(t, ":memory:"), harness.Context(t)
+	admin := harness.Dial(t, server.Flight)
+	harness.MustExec(t, admin, "CREATE TABLE t (id INT PRIMARY KEY, v INT UNIQUE) WITH (tablets = 3)")
+	harness.MustExec(t, admin, "CREATE TABLE counts (name INT UNIQUE, n INT)")
 	const clients, rounds = 6, 40
 	var inserted atomic.Int64
 	var all sync.WaitGroup
 	for client := range clients {
-		c, random := dial(t, server.flight), rand.New(rand.NewPCG(1, uint64(client)))
+		c, random := harness.Dial(t, server.Flight), rand.New(rand.NewPCG(1, uint64(client)))
 		all.Go(func() {
 			for round := range rounds {
 				id := round*clients + client
@@ -32,7 +34,7 @@ func TestConcurrentWritersKeepAnIndexUnique(t *testing.T) {
 				switch n, err := c.Exec(ctx, fmt.Sprintf(statement, id, round)); {
 				case err == nil:
 					inserted.Add(n)
-				case codeOf(err) != "23505":
+				case harness.SQLState(err) != "23505":
 					t.Errorf("%s: %v", statement, err)
 				}
 				for _, statement := range []string{
@@ -47,8 +49,8 @@ func TestConcurrentWritersKeepAnIndexUnique(t *testing.T) {
 		})
 	}
 	all.Wait()
-	expectRows(t, admin, "SELECT count(*), count(DISTINCT v) FROM t", fmt.Sprintf("%d,%[1]d", rounds))
-	expectRows(t, admin, "SELECT count(*), min(n), max(n) FROM counts", fmt.Sprintf("%d,%d,%[2]d", rounds, clients))
+	harness.ExpectRows(t, admin, "SELECT count(*), count(DISTINCT v) FROM t", fmt.Sprintf("%d,%[1]d", rounds))
+	harness.ExpectRows(t, admin, "SELECT count(*), min(n), max(n) FROM counts", fmt.Sprintf("%d,%d,%[2]d", rounds, clients))
 	if inserted.Load() != rounds {
 		t.Errorf("%d inserts were acknowledged", inserted.Load())
 	}

@@ -10,30 +10,31 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/testtier"
 )
 
 func TestViewsAcrossGatewaysAndRestarts(t *testing.T) {
 	testtier.Long(t)
-	f := startFleet(t, 2)
-	f.awaitAll()
+	f := harness.StartClusterOf(t, harness.Workers, 2)
+	f.AwaitAll()
 	expect := func(gateway int, statement, want string) {
 		t.Helper()
-		if got, err := query(testContext(t), dial(t, f.flights[gateway]), statement); err != nil || strings.Join(got, " ") != want {
+		if got, err := harness.Query(harness.Context(t), harness.Dial(t, f.Flights[gateway]), statement); err != nil || strings.Join(got, " ") != want {
 			t.Fatalf("%s: %q, %v, want %s", statement, got, err, want)
 		}
 	}
-	writer := dial(t, f.flights[0])
-	mustExec(t, writer, "CREATE TABLE t (n int); INSERT INTO t VALUES (1)")
+	writer := harness.Dial(t, f.Flights[0])
+	harness.MustExec(t, writer, "CREATE TABLE t (n int); INSERT INTO t VALUES (1)")
 	for i := range 10 {
-		mustExec(t, writer, fmt.Sprintf("CREATE OR REPLACE VIEW v AS SELECT n * %d AS n FROM t", i))
+		harness.MustExec(t, writer, fmt.Sprintf("CREATE OR REPLACE VIEW v AS SELECT n * %d AS n FROM t", i))
 		expect(1, "SELECT n FROM v", fmt.Sprint(i))
 	}
-	mustExec(t, writer, `CREATE MATERIALIZED VIEW m AS TABLE v; ALTER TABLE t RENAME n TO k; UPDATE t SET k = 2;
+	harness.MustExec(t, writer, `CREATE MATERIALIZED VIEW m AS TABLE v; ALTER TABLE t RENAME n TO k; UPDATE t SET k = 2;
 		COMMENT ON VIEW v IS 'a'; COMMENT ON SCHEMA public IS 'b'; VACUUM ANALYZE`)
-	f.stopAll()
-	f.startAll()
-	f.awaitAll()
+	f.StopAll()
+	f.StartAll()
+	f.AwaitAll()
 	expect(1, "SELECT n FROM m", "9")
 	expect(0, "REFRESH MATERIALIZED VIEW m; SELECT n FROM m", "18")
 	expect(1, "SELECT description FROM pg_description ORDER BY 1", "a b")
@@ -42,9 +43,9 @@ func TestViewsAcrossGatewaysAndRestarts(t *testing.T) {
 // Every way to execute a request runs its statements once. Describing it runs none.
 func TestScriptsRunOnce(t *testing.T) {
 	t.Parallel()
-	server, ctx := startDev(t, ":memory:"), testContext(t)
-	mustExec(t, dial(t, server.flight), "CREATE TABLE t (n int); CREATE VIEW v AS TABLE t")
-	c, err := flightsql.NewClient(server.flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	server, ctx := harness.StartDev(t, ":memory:"), harness.Context(t)
+	harness.MustExec(t, harness.Dial(t, server.Flight), "CREATE TABLE t (n int); CREATE VIEW v AS TABLE t")
+	c, err := flightsql.NewClient(server.Flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +67,7 @@ func TestScriptsRunOnce(t *testing.T) {
 	if _, err := c.GetExecuteSchema(ctx, script); err != nil {
 		t.Error(err)
 	}
-	if _, err := ticketRows(ctx, c.Client, script); codeOf(err) != "0A000" {
+	if _, err := ticketRows(ctx, c.Client, script); harness.SQLState(err) != "0A000" {
 		t.Errorf("a write in a ticket: %v", err)
 	}
 	if got, err := ticketRows(ctx, c.Client, "SELECT 1; SELECT 2"); got != "[2]" {
@@ -89,8 +90,8 @@ func TestScriptsRunOnce(t *testing.T) {
 
 func TestFailedScriptsSayWhatIsCommitted(t *testing.T) {
 	t.Parallel()
-	c := dial(t, startDev(t, ":memory:").flight)
-	mustExec(t, c, "CREATE TABLE t (k INT PRIMARY KEY)")
+	c := harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
+	harness.MustExec(t, c, "CREATE TABLE t (k INT PRIMARY KEY)")
 	for _, failing := range []string{"SELECT x", "INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (1) RETURNING k", "SELECT 1 / (k - 1) FROM t"} {
 		for _, test := range []struct{ before, script, says, rowsAfterRollback string }{
 			{"SELECT 1", "INSERT INTO t VALUES (1); %s", "statements are committed", "1"},
@@ -101,19 +102,19 @@ func TestFailedScriptsSayWhatIsCommitted(t *testing.T) {
 			if failing == "SELECT x" && test.rowsAfterRollback == "1" {
 				continue // It is refused before any statement runs.
 			}
-			mustExec(t, c, test.before)
+			harness.MustExec(t, c, test.before)
 			script := fmt.Sprintf(test.script, failing)
-			if _, err := c.Exec(testContext(t), script); !strings.Contains(fmt.Sprint(err), test.says) {
+			if _, err := c.Exec(harness.Context(t), script); !strings.Contains(fmt.Sprint(err), test.says) {
 				t.Errorf("%s after %s: %v, want %q", script, test.before, err, test.says)
 			}
-			mustExec(t, c, "ROLLBACK")
-			expectRows(t, c, "SELECT count(*) FROM t", test.rowsAfterRollback)
-			mustExec(t, c, "DELETE FROM t")
+			harness.MustExec(t, c, "ROLLBACK")
+			harness.ExpectRows(t, c, "SELECT count(*) FROM t", test.rowsAfterRollback)
+			harness.MustExec(t, c, "DELETE FROM t")
 		}
 	}
-	if _, err := c.Exec(testContext(t), "BEGIN; INSERT INTO t VALUES (1); INSERT INTO t VALUES (1)"); !strings.Contains(fmt.Sprint(err), "is still open") {
+	if _, err := c.Exec(harness.Context(t), "BEGIN; INSERT INTO t VALUES (1); INSERT INTO t VALUES (1)"); !strings.Contains(fmt.Sprint(err), "is still open") {
 		t.Errorf("a failure of the last statement: %v", err)
 	}
-	mustExec(t, c, "COMMIT")
-	expectRows(t, c, "SELECT count(*) FROM t", "1")
+	harness.MustExec(t, c, "COMMIT")
+	harness.ExpectRows(t, c, "SELECT count(*) FROM t", "1")
 }

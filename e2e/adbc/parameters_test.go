@@ -1,4 +1,4 @@
-package e2e
+package adbc
 
 import (
 	"strconv"
@@ -9,6 +9,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/e2e/internal/harness"
 )
 
 // bindTyped binds columns named c0, c1 and so on. Each is written as a type and its
@@ -30,17 +32,17 @@ func bindTyped(t *testing.T, s adbc.Statement, columns ...string) {
 		}
 		fields, arrays = append(fields, arrow.Field{Name: "c" + strconv.Itoa(i), Type: a.DataType(), Nullable: true}), append(arrays, a)
 	}
-	if err := s.Bind(testContext(t), array.NewRecordBatch(arrow.NewSchema(fields, nil), arrays, int64(arrays[0].Len()))); err != nil {
+	if err := s.Bind(harness.Context(t), array.NewRecordBatch(arrow.NewSchema(fields, nil), arrays, int64(arrays[0].Len()))); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestParametersKeepTheirTypes(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	db, conn, ctx := dial(t, server.flight), connectADBC(t, server.flight), testContext(t)
-	mustExec(t, db, "CREATE TABLE p (id INT PRIMARY KEY, n INT, price DECIMAL(10,2), r REAL, d DATE) PARTITION BY HASH (id) WITH (tablets = 3)")
-	mustExec(t, db, "INSERT INTO p VALUES (1, 3, 10, 0.5, '2024-01-01')")
+	server := harness.StartDev(t, ":memory:")
+	db, conn, ctx := harness.Dial(t, server.Flight), connectADBC(t, server.Flight), harness.Context(t)
+	harness.MustExec(t, db, "CREATE TABLE p (id INT PRIMARY KEY, n INT, price DECIMAL(10,2), r REAL, d DATE) PARTITION BY HASH (id) WITH (tablets = 3)")
+	harness.MustExec(t, db, "INSERT INTO p VALUES (1, 3, 10, 0.5, '2024-01-01')")
 	prepared := map[string]adbc.Statement{}
 	run := func(sql string, columns ...string) string {
 		if prepared[sql] == nil {
@@ -94,7 +96,7 @@ func TestParametersKeepTheirTypes(t *testing.T) {
 		t.Errorf("got %s, want 0.75 from a cached plan", got)
 	}
 
-	mustExec(t, db, "CREATE TABLE rounded (c0 INT, c1 DECIMAL(4,2), c2 REAL)")
+	harness.MustExec(t, db, "CREATE TABLE rounded (c0 INT, c1 DECIMAL(4,2), c2 REAL)")
 	if got := run(lookup, "double 4", "int 1"); got != "0.75" {
 		t.Errorf("after a catalog change: got %s", got)
 	}

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/apache/arrow-adbc/go/adbc"
-	driver "github.com/apache/arrow-adbc/go/adbc/driver/flightsql"
 	"github.com/apache/arrow-adbc/go/adbc/validation"
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/e2e/internal/harness"
 )
 
 // edges are values of each SQL type in Arrow's JSON: the least, the largest, and
@@ -55,20 +55,9 @@ var edges = []struct {
 // TestEdgeValues sends the edge values of every type in an ingest and, but for
 // nested ones, as parameters and reads back what was sent.
 func TestEdgeValues(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
-	mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
-	defer mem.AssertSize(t, 0)
-	db, err := driver.NewDriver(mem).NewDatabase(map[string]string{adbc.OptionKeyURI: "grpc+tcp://" + address})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer validation.CheckedClose(t, db)
-	connection, err := db.Open(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer validation.CheckedClose(t, connection)
+	t.Parallel()
+	ctx, mem := t.Context(), memory.DefaultAllocator
+	connection := connectADBC(t, harness.StartDev(t, ":memory:").Flight)
 	for i, e := range edges {
 		t.Run(fmt.Sprint(e.sql, e.dt), func(t *testing.T) {
 			sent, _, err := array.FromJSON(mem, e.dt, strings.NewReader(e.values))

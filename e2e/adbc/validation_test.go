@@ -1,26 +1,15 @@
-// Package adbc runs the validation suite of the ADBC project against a Skein
-// process, with the Go driver for Flight SQL.
-//
-//	go test ./adbc -skein ../bin/skein
 package adbc
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
-	"os/exec"
-	"path"
-	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/apache/arrow-adbc/go/adbc"
-	driver "github.com/apache/arrow-adbc/go/adbc/driver/flightsql"
 	"github.com/apache/arrow-adbc/go/adbc/validation"
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -28,10 +17,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/stretchr/testify/suite"
 
-	"skein/bench/internal/skeinproc"
+	"skein/e2e/adbc/internal/driver"
+	"skein/e2e/internal/harness"
 )
-
-var binary = flag.String("skein", "", "the server to test; without it one is built")
 
 // inapplicable are the parts of the suite that cannot apply to Skein or to the
 // driver, with the reason. All other tests must pass; none may skip itself.
@@ -41,89 +29,28 @@ var inapplicable = map[string]string{
 	"StatementTests/TestSqlIngestErrors/overwrite_and_incompatible_schema": "asks for an internal error where a table exists already, which the driver calls AlreadyExists; the test here of that name checks the rest",
 }
 
-// leaking are the tests whose bound batches the driver does not release: it
-// makes a reader of each for an ingest and forgets it. In all others, everything
-// allocated must be released.
-var leaking = []string{"TestSqlIngestInts", "TestSqlIngestAppend", "TestSqlIngestReplace", "TestSqlIngestCreateAppend"}
-
-var (
-	address string // where the server under test listens
-	release string // its version, as `skein version` names it
-)
-
-func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(serve(m))
-}
-
-func serve(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "skein")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+// newQuirks starts a server for a suite.
+func newQuirks(t *testing.T, transactions bool) *quirks {
+	version, stderr, code := harness.Command(t, "", "version")
+	if code != 0 {
+		t.Fatal(stderr)
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	absolute, err := executable(dir)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	if release, err = versionOf(absolute); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	server, err := skeinproc.Start(context.Background(), absolute, ":memory:")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	address = server.Address
-	code := m.Run()
-	if err := server.Stop(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return code
-}
-
-// executable is the server to test, built in dir if none was named.
-func executable(dir string) (string, error) {
-	if *binary != "" {
-		return filepath.Abs(*binary)
-	}
-	built := filepath.Join(dir, "skein")
-	build := exec.Command("go", "build", "-o", built, "./cmd/skein")
-	build.Dir = filepath.Join("..", "..") // the module of the server
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building the server: %w\n%s", err, out)
-	}
-	return built, nil
-}
-
-// versionOf asks a server's binary for its version: a release, or the commit that it was
-// built from if Go was to record that.
-func versionOf(binary string) (string, error) {
-	out, err := exec.Command(binary, "version").Output()
-	if err != nil {
-		return "", fmt.Errorf("asking %s for its version: %w", binary, err)
-	}
-	words := strings.Fields(string(out))
-	if len(words) < 2 {
-		return "", fmt.Errorf("%s has no version: %q", binary, out)
-	}
-	return words[1], nil
+	return &quirks{address: harness.StartDev(t, ":memory:").Flight, release: strings.Fields(version)[1], transactions: transactions}
 }
 
 func TestDatabase(t *testing.T) {
-	suite.Run(t, &databaseTests{validation.DatabaseTests{Quirks: &quirks{}}})
+	t.Parallel()
+	suite.Run(t, &databaseTests{validation.DatabaseTests{Quirks: newQuirks(t, false)}})
 }
 
 func TestConnection(t *testing.T) {
-	suite.Run(t, &connectionTests{validation.ConnectionTests{Quirks: &quirks{}}})
+	t.Parallel()
+	suite.Run(t, &connectionTests{validation.ConnectionTests{Quirks: newQuirks(t, false)}})
 }
 
 func TestStatement(t *testing.T) {
-	suite.Run(t, &statementTests{validation.StatementTests{Quirks: &quirks{}}})
+	t.Parallel()
+	suite.Run(t, &statementTests{validation.StatementTests{Quirks: newQuirks(t, false)}})
 }
 
 // The suites fail where a test skips itself.
@@ -204,33 +131,25 @@ func TestInapplicable(t *testing.T) {
 	}
 }
 
-// quirks describe Skein and its driver to the suite. Each test gets an
-// allocator that must be empty at its end.
+// quirks describe Skein and its driver to the suite.
 type quirks struct {
-	mem          *memory.CheckedAllocator
-	transactions bool // connections ask the server to announce them
+	address      string // of the server
+	release      string // its version, as `skein version` names it
+	transactions bool   // connections ask the server to announce them
 }
 
-func (q *quirks) SetupDriver(*testing.T) adbc.Driver {
-	q.mem = memory.NewCheckedAllocator(memory.DefaultAllocator)
-	return driver.NewDriver(q.mem)
-}
-
-func (q *quirks) TearDownDriver(t *testing.T, _ adbc.Driver) {
-	if !slices.Contains(leaking, path.Base(t.Name())) {
-		q.mem.AssertSize(t, 0)
-	}
-}
+func (q *quirks) SetupDriver(*testing.T) adbc.Driver     { return driver.Driver{} }
+func (q *quirks) TearDownDriver(*testing.T, adbc.Driver) {}
 
 func (q *quirks) DatabaseOptions() map[string]string {
-	options := map[string]string{adbc.OptionKeyURI: "grpc+tcp://" + address}
+	options := map[string]string{adbc.OptionKeyURI: "grpc+tcp://" + q.address}
 	if q.transactions {
 		options[driver.OptionRPCCallHeaderPrefix+"skein-transactions"] = "on"
 	}
 	return options
 }
 
-func (q *quirks) Alloc() memory.Allocator                     { return q.mem }
+func (q *quirks) Alloc() memory.Allocator                     { return memory.DefaultAllocator }
 func (q *quirks) BindParameter(index int) string              { return fmt.Sprintf("$%d", index+1) }
 func (q *quirks) SupportsBulkIngest(string) bool              { return true }
 func (q *quirks) SupportsConcurrentStatements() bool          { return true }
@@ -246,8 +165,7 @@ func (q *quirks) SupportsErrorIngestIncompatibleSchema() bool { return true }
 func (q *quirks) Catalog() string                             { return "skein" }
 func (q *quirks) DBSchema() string                            { return "public" }
 
-// undeclared is the driver's version of itself in a test's binary, which has no
-// record of its modules.
+// undeclared is the version that the library in requirements.txt reports of itself.
 const undeclared = "(unknown or development build)"
 
 func (q *quirks) GetMetadata(code adbc.InfoCode) any {
@@ -257,13 +175,13 @@ func (q *quirks) GetMetadata(code adbc.InfoCode) any {
 	case adbc.InfoDriverVersion:
 		return undeclared
 	case adbc.InfoDriverArrowVersion:
-		return undeclared
+		return "v18.8.0"
 	case adbc.InfoDriverADBCVersion:
 		return adbc.AdbcVersion1_1_0
 	case adbc.InfoVendorName:
 		return "Skein"
 	case adbc.InfoVendorVersion:
-		return release
+		return q.release
 	case adbc.InfoVendorArrowVersion:
 		return arrow.PkgVersion
 	case adbc.InfoVendorSql:
@@ -289,7 +207,7 @@ func (q *quirks) SampleTableSchemaMetadata(table string, dt arrow.DataType) arro
 func (q *quirks) CreateSampleTable(table string, rec arrow.RecordBatch) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	db, err := driver.NewDriver(q.mem).NewDatabase(q.DatabaseOptions())
+	db, err := driver.Driver{}.NewDatabase(q.DatabaseOptions())
 	if err != nil {
 		return err
 	}

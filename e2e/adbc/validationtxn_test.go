@@ -11,11 +11,12 @@ import (
 
 // TestWithTransactions runs the suite on connections that ask for transactions.
 func TestWithTransactions(t *testing.T) {
+	t.Parallel()
 	t.Run("connection", func(t *testing.T) {
-		suite.Run(t, &connectionTests{validation.ConnectionTests{Quirks: &quirks{transactions: true}}})
+		suite.Run(t, &connectionTests{validation.ConnectionTests{Quirks: newQuirks(t, true)}})
 	})
 	t.Run("statement", func(t *testing.T) {
-		suite.Run(t, &transactionTests{statementTests{validation.StatementTests{Quirks: &quirks{transactions: true}}}})
+		suite.Run(t, &transactionTests{statementTests{validation.StatementTests{Quirks: newQuirks(t, true)}}})
 	})
 }
 

@@ -1,4 +1,4 @@
-package e2e
+package adbc
 
 import (
 	"context"
@@ -11,82 +11,15 @@ import (
 	"testing"
 
 	"github.com/apache/arrow-adbc/go/adbc"
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
-	"skein/internal/testtier"
 )
 
-// parameterRow is one set of parameters: BIGINT for int, INTEGER for int32, TEXT for
-// string, and the type null for nil.
-func parameterRow(values ...any) arrow.RecordBatch {
-	fields := make([]arrow.Field, len(values))
-	for i, v := range values {
-		fields[i] = arrow.Field{Name: strconv.Itoa(i + 1), Nullable: true, Type: map[string]arrow.DataType{
-			"int": arrow.PrimitiveTypes.Int64, "int32": arrow.PrimitiveTypes.Int32, "string": arrow.BinaryTypes.String, "<nil>": arrow.Null,
-		}[fmt.Sprintf("%T", v)]}
-	}
-	b := array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema(fields, nil))
-	defer b.Release()
-	for i, v := range values {
-		switch v := v.(type) {
-		case int:
-			b.Field(i).(*array.Int64Builder).Append(int64(v))
-		case int32:
-			b.Field(i).(*array.Int32Builder).Append(v)
-		case string:
-			b.Field(i).(*array.StringBuilder).Append(v)
-		default:
-			b.Field(i).AppendNull()
-		}
-	}
-	return b.NewRecordBatch()
-}
-
-func prepare(t *testing.T, conn adbc.Connection, sql string) adbc.Statement {
-	t.Helper()
-	s := statement(t, conn, sql)
-	if err := s.Prepare(testContext(t)); err != nil {
-		t.Fatalf("preparing %s: %v", sql, err)
-	}
-	return s
-}
-
-// execute binds parameters and returns the rows, or the error's text.
-func execute(ctx context.Context, s adbc.Statement, values ...any) string {
-	if len(values) > 0 {
-		if err := s.Bind(ctx, parameterRow(values...)); err != nil {
-			return "bind: " + err.Error()
-		}
-	}
-	r, _, err := s.ExecuteQuery(ctx)
-	if err != nil {
-		return err.Error()
-	}
-	defer r.Release()
-	var rows []string
-	for r.Next() {
-		b := r.RecordBatch()
-		for i := range int(b.NumRows()) {
-			cells := make([]string, b.NumCols())
-			for c, column := range b.Columns() {
-				cells[c] = column.ValueStr(i)
-			}
-			rows = append(rows, strings.Join(cells, ","))
-		}
-	}
-	if r.Err() != nil {
-		return r.Err().Error()
-	}
-	return strings.Join(rows, " ")
-}
-
 // planRequests reads a counter of the plan cache.
-func planRequests(t *testing.T, server *devServer, result string) int {
+func planRequests(t *testing.T, server *harness.DevServer, result string) int {
 	t.Helper()
-	r, err := http.Get("http://" + server.http + "/metrics")
+	r, err := http.Get("http://" + server.HTTP + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +48,7 @@ const cacheTable = "CREATE TABLE c (k BIGINT PRIMARY KEY, v INTEGER, s TEXT) PAR
 
 func fillCacheTable(t *testing.T, c *client.Client) {
 	t.Helper()
-	mustExec(t, c, cacheTable)
+	harness.MustExec(t, c, cacheTable)
 	var rows []string
 	for k := range 40 {
 		v := strconv.Itoa(k % 7)
@@ -124,16 +57,16 @@ func fillCacheTable(t *testing.T, c *client.Client) {
 		}
 		rows = append(rows, fmt.Sprintf("(%d, %s, 's%d')", k, v, k))
 	}
-	mustExec(t, c, "INSERT INTO c VALUES "+strings.Join(rows, ", "))
+	harness.MustExec(t, c, "INSERT INTO c VALUES "+strings.Join(rows, ", "))
 }
 
 // A statement gives the same rows whether its plan was kept or not, and whatever
 // values it was made with.
 func TestKeptPlans(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	fillCacheTable(t, dial(t, server.flight))
-	conn := connectADBC(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	fillCacheTable(t, harness.Dial(t, server.Flight))
+	conn := connectADBC(t, server.Flight)
 	type run struct {
 		values []any
 		want   string
@@ -181,7 +114,7 @@ func TestKeptPlans(t *testing.T) {
 			s := prepare(t, conn, tc.sql)
 			for range 2 {
 				for _, r := range tc.runs {
-					if got := execute(testContext(t), s, r.values...); got != r.want {
+					if got := execute(harness.Context(t), s, r.values...); got != r.want {
 						t.Errorf("with %v: %q, want %q", r.values, got, r.want)
 					}
 				}
@@ -194,7 +127,7 @@ func TestKeptPlans(t *testing.T) {
 	if hits, misses := planRequests(t, server, "hit"), planRequests(t, server, "miss"); hits == 0 || misses == 0 || hits < misses {
 		t.Errorf("%d hits, %d misses", hits, misses)
 	}
-	if got := execute(testContext(t), prepare(t, conn, "SELECT 10 / $1 AS q"), int32(0)); !strings.Contains(got, "22012") {
+	if got := execute(harness.Context(t), prepare(t, conn, "SELECT 10 / $1 AS q"), int32(0)); !strings.Contains(got, "22012") {
 		t.Errorf("division by zero answers %q", got)
 	}
 }
@@ -202,12 +135,12 @@ func TestKeptPlans(t *testing.T) {
 // Statements that are not prepared find the plan of the same text.
 func TestRepeatedTextKeepsItsPlan(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	fillCacheTable(t, c)
 	hits := planRequests(t, server, "hit")
 	for range 3 {
-		got, err := query(testContext(t), c, "SELECT s FROM c WHERE k = 5")
+		got, err := harness.Query(harness.Context(t), c, "SELECT s FROM c WHERE k = 5")
 		if err != nil || strings.Join(got, " ") != "s5" {
 			t.Fatalf("%q, %v", got, err)
 		}
@@ -215,17 +148,17 @@ func TestRepeatedTextKeepsItsPlan(t *testing.T) {
 	if now := planRequests(t, server, "hit"); now != hits+2 {
 		t.Errorf("%d hits of two repetitions", now-hits)
 	}
-	mustExec(t, c, "UPDATE c SET s = 'new' WHERE k = 5")
-	if got, err := query(testContext(t), c, "SELECT s FROM c WHERE k = 5"); err != nil || strings.Join(got, " ") != "new" {
+	harness.MustExec(t, c, "UPDATE c SET s = 'new' WHERE k = 5")
+	if got, err := harness.Query(harness.Context(t), c, "SELECT s FROM c WHERE k = 5"); err != nil || strings.Join(got, " ") != "new" {
 		t.Errorf("after an update: %q, %v", got, err)
 	}
-	mustExec(t, c, "DROP TABLE c")
-	if _, err := query(testContext(t), c, "SELECT s FROM c WHERE k = 5"); codeOf(err) != "42P01" {
+	harness.MustExec(t, c, "DROP TABLE c")
+	if _, err := harness.Query(harness.Context(t), c, "SELECT s FROM c WHERE k = 5"); harness.SQLState(err) != "42P01" {
 		t.Errorf("after DROP TABLE: %v", err)
 	}
-	mustExec(t, c, "CREATE TABLE c (s INTEGER, k BIGINT PRIMARY KEY)")
-	mustExec(t, c, "INSERT INTO c VALUES (77, 5)")
-	if got, err := query(testContext(t), c, "SELECT s FROM c WHERE k = 5"); err != nil || strings.Join(got, " ") != "77" {
+	harness.MustExec(t, c, "CREATE TABLE c (s INTEGER, k BIGINT PRIMARY KEY)")
+	harness.MustExec(t, c, "INSERT INTO c VALUES (77, 5)")
+	if got, err := harness.Query(harness.Context(t), c, "SELECT s FROM c WHERE k = 5"); err != nil || strings.Join(got, " ") != "77" {
 		t.Errorf("another table of the name: %q, %v", got, err)
 	}
 }
@@ -233,12 +166,12 @@ func TestRepeatedTextKeepsItsPlan(t *testing.T) {
 // The time is that of each execution.
 func TestKeptPlansReadTheClock(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	conn := connectADBC(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	conn := connectADBC(t, server.Flight)
 	s := prepare(t, conn, "SELECT extract(epoch FROM now()) AS n, $1 AS p")
 	last := 0.0
 	for i := range 5 {
-		got := execute(testContext(t), s, strconv.Itoa(i))
+		got := execute(harness.Context(t), s, strconv.Itoa(i))
 		text, ok := strings.CutSuffix(got, ","+strconv.Itoa(i))
 		now, err := strconv.ParseFloat(text, 64)
 		if !ok || err != nil || now <= last {
@@ -251,81 +184,75 @@ func TestKeptPlansReadTheClock(t *testing.T) {
 // A prepared statement meets tables that change between its executions.
 func TestKeptPlansAndAlteredTables(t *testing.T) {
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	fillCacheTable(t, c)
-	conn := connectADBC(t, server.flight)
+	conn := connectADBC(t, server.Flight)
 	named := prepare(t, conn, "SELECT s, v FROM c WHERE k = $1")
 	star := prepare(t, conn, "SELECT * FROM c WHERE k = $1")
 	check := func(when string, s adbc.Statement, key int, want string) {
 		t.Helper()
-		if got := execute(testContext(t), s, key); got != want && (want == "" || !strings.Contains(got, want)) {
+		if got := execute(harness.Context(t), s, key); got != want && (want == "" || !strings.Contains(got, want)) {
 			t.Errorf("%s: %q, want %q", when, got, want)
 		}
 	}
 	check("at first", named, 3, "s3,3")
 	check("at first", star, 3, "3,3,s3")
-	mustExec(t, c, "ALTER TABLE c ADD COLUMN w INTEGER DEFAULT 9")
+	harness.MustExec(t, c, "ALTER TABLE c ADD COLUMN w INTEGER DEFAULT 9")
 	check("with a column more", named, 3, "s3,3")
 	check("with a column more", star, 3, "cached plan must not change result type")
-	mustExec(t, c, "INSERT INTO c VALUES (100, 1, 's100', 2)")
+	harness.MustExec(t, c, "INSERT INTO c VALUES (100, 1, 's100', 2)")
 	check("with a row more", named, 100, "s100,1")
-	mustExec(t, c, "ALTER TABLE c DROP COLUMN w")
+	harness.MustExec(t, c, "ALTER TABLE c DROP COLUMN w")
 	check("without it", named, 100, "s100,1")
 	check("without it", star, 3, "3,3,s3")
-	mustExec(t, c, "ALTER TABLE c RENAME COLUMN v TO v2")
+	harness.MustExec(t, c, "ALTER TABLE c RENAME COLUMN v TO v2")
 	check("with a column renamed", named, 3, "42703")
-	mustExec(t, c, "ALTER TABLE c RENAME COLUMN v2 TO v")
+	harness.MustExec(t, c, "ALTER TABLE c RENAME COLUMN v2 TO v")
 	check("renamed back", named, 4, "s4,4")
-	mustExec(t, c, "DROP TABLE c")
+	harness.MustExec(t, c, "DROP TABLE c")
 	check("without the table", named, 3, "42P01")
-	mustExec(t, c, "CREATE TABLE c (s TEXT, v INTEGER, k BIGINT PRIMARY KEY)")
-	mustExec(t, c, "INSERT INTO c VALUES ('other', 1, 3)")
+	harness.MustExec(t, c, "CREATE TABLE c (s TEXT, v INTEGER, k BIGINT PRIMARY KEY)")
+	harness.MustExec(t, c, "INSERT INTO c VALUES ('other', 1, 3)")
 	check("with another table of the name", named, 3, "other,1")
 }
 
 // Tables that change through another gateway are noticed, if need be by what the
 // workers answer.
 func TestKeptPlansAndOtherGateways(t *testing.T) {
-	testtier.Long(t)
 	t.Parallel()
-	cluster := startCluster(t)
-	ports := freePorts(t, 1)
-	var flights []string
-	for _, m := range cluster.members {
-		_, flight, _ := strings.Cut(m, "/")
-		flights = append(flights, flight)
-	}
-	start(t, "gateway", "--workers", strings.Join(flights, ","), "--flight", ports[0], "--http", "", "--log-level", "warn")
-	here, there := dial(t, cluster.flight), dial(t, ports[0])
-	eventually(t, "creating the table", func(ctx context.Context) error {
+	cluster := harness.StartCluster(t)
+	ports := harness.FreePorts(t, 1)
+	harness.Start(t, "gateway", "--workers", strings.Join(cluster.WorkerFlights, ","), "--flight", ports[0], "--http", "", "--log-level", "warn")
+	here, there := harness.Dial(t, cluster.Flight), harness.Dial(t, ports[0])
+	harness.Eventually(t, "creating the table", func(ctx context.Context) error {
 		_, err := here.Exec(ctx, "CREATE TABLE IF NOT EXISTS g (k BIGINT PRIMARY KEY, v BIGINT) PARTITION BY HASH (k) WITH (tablets = 3, replicas = 3)")
 		return err
 	})
-	eventually(t, "filling it", func(ctx context.Context) error {
+	harness.Eventually(t, "filling it", func(ctx context.Context) error {
 		_, err := here.Exec(ctx, "INSERT INTO g SELECT * FROM (VALUES (1, 10), (2, 20), (3, 30)) AS t(k, v) ON CONFLICT DO NOTHING")
 		return err
 	})
-	eventually(t, "the other gateway knows the table", func(ctx context.Context) error {
-		_, err := query(ctx, there, "SELECT v FROM g WHERE k = 1")
+	harness.Eventually(t, "the other gateway knows the table", func(ctx context.Context) error {
+		_, err := harness.Query(ctx, there, "SELECT v FROM g WHERE k = 1")
 		return err
 	})
-	conn := connectADBC(t, cluster.flight)
+	conn := connectADBC(t, cluster.Flight)
 	s := prepare(t, conn, "SELECT v FROM g WHERE k = $1")
 	for i := range 12 {
 		for k := 1; k <= 3; k++ {
-			if got := execute(testContext(t), s, k); got != strconv.Itoa(10*k) {
+			if got := execute(harness.Context(t), s, k); got != strconv.Itoa(10*k) {
 				t.Fatalf("round %d, key %d: %q", i, k, got)
 			}
 		}
-		mustExec(t, there, fmt.Sprintf("ALTER TABLE g ADD COLUMN c%d BIGINT DEFAULT %d", i, i))
+		harness.MustExec(t, there, fmt.Sprintf("ALTER TABLE g ADD COLUMN c%d BIGINT DEFAULT %d", i, i))
 		if i%2 == 1 {
-			mustExec(t, there, fmt.Sprintf("ALTER TABLE g DROP COLUMN c%d", i))
+			harness.MustExec(t, there, fmt.Sprintf("ALTER TABLE g DROP COLUMN c%d", i))
 		}
 	}
-	mustExec(t, there, "DROP TABLE g")
+	harness.MustExec(t, there, "DROP TABLE g")
 	// Rows may be read until this gateway or the worker has heard of it.
-	eventually(t, "the table is gone here, too", func(ctx context.Context) error {
+	harness.Eventually(t, "the table is gone here, too", func(ctx context.Context) error {
 		if got := execute(ctx, s, 1); !strings.Contains(got, "42P01") {
 			return fmt.Errorf("after DROP TABLE elsewhere: %q", got)
 		}
@@ -335,16 +262,15 @@ func TestKeptPlansAndOtherGateways(t *testing.T) {
 
 // Many clients share plans while a table changes.
 func TestKeptPlansConcurrently(t *testing.T) {
-	testtier.Long(t)
 	t.Parallel()
-	server := startDev(t, ":memory:")
-	c := dial(t, server.flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	fillCacheTable(t, c)
 	var group sync.WaitGroup
 	for i := range 8 {
-		conn := connectADBC(t, server.flight)
+		conn := connectADBC(t, server.Flight)
 		s := prepare(t, conn, "SELECT s FROM c WHERE k = $1")
-		ctx := testContext(t)
+		ctx := harness.Context(t)
 		group.Go(func() {
 			for n := range 60 {
 				k := (n*7 + i) % 40
@@ -356,7 +282,7 @@ func TestKeptPlansConcurrently(t *testing.T) {
 		})
 	}
 	for i := range 6 {
-		mustExec(t, c, fmt.Sprintf("ALTER TABLE c ADD COLUMN n%d INTEGER", i))
+		harness.MustExec(t, c, fmt.Sprintf("ALTER TABLE c ADD COLUMN n%d INTEGER", i))
 	}
 	group.Wait()
 }

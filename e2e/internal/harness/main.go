@@ -1,0 +1,69 @@
+// Package harness runs the skein binary for end-to-end tests, as one process or as a cluster
+// on the loopback interface. It also has the clients and the wait helpers of those tests.
+//
+// A test's end kills its processes, and prints their logs if the test has failed.
+package harness
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"testing"
+
+	"skein/internal/testtier"
+)
+
+// Binary is the program under test. Main builds it, unless E2E_BINARY gives the absolute path of a build.
+var Binary string
+
+// Main runs the tests of a package, and returns the exit code.
+func Main(m *testing.M) int {
+	testtier.SetParallel(runtime.GOMAXPROCS(0) + 1) // The tests wait half of the time.
+	if Binary = os.Getenv("E2E_BINARY"); Binary != "" {
+		return m.Run()
+	}
+	dir, err := os.MkdirTemp("", "skein-test-")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	Binary = filepath.Join(dir, "skein")
+	if err := Build(Binary, ""); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return m.Run()
+}
+
+// Build builds the program, with further flags for the linker.
+func Build(program, linkerFlags string) error {
+	build := exec.Command("go", "build", "-ldflags=-w "+linkerFlags, "-o", program, "./cmd/skein")
+	build.Dir = Root()
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("building skein: %w\n%s", err, out)
+	}
+	return nil
+}
+
+// Root returns the directory of the module skein, relative to that of the test's package.
+func Root() string {
+	dir := ".."
+	for range 8 {
+		if _, err := os.Stat(filepath.Join(dir, "cmd", "skein")); err == nil {
+			return dir
+		}
+		dir = filepath.Join(dir, "..")
+	}
+	panic("the test does not run below the module skein")
+}
+
+// TrackSources lists the source directories of the binary that the tests do not import. The go
+// command records the listing, and so discards cached test results when a file in them changes.
+var TrackSources = sync.OnceFunc(func() {
+	_, _ = filepath.Glob(Root() + "/cmd/skein/*") // the patterns are well formed
+	_, _ = filepath.Glob(Root() + "/internal/cli/*/*")
+})

@@ -1,0 +1,47 @@
+package harness
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"sync/atomic"
+	"testing"
+)
+
+// FreePorts returns addresses that were free a moment ago.
+func FreePorts(t *testing.T, n int) []string {
+	t.Helper()
+	const first, ports = 30_000, 2_700
+	var addresses []string
+	for range ports {
+		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", first+nextPort.Add(1)%ports))
+		if err != nil {
+			continue // somebody has it
+		}
+		defer func() { _ = l.Close() }() // held until all are chosen
+		if addresses = append(addresses, l.Addr().String()); len(addresses) == n {
+			return addresses
+		}
+	}
+	t.Fatalf("no %d ports are free", n)
+	return nil
+}
+
+// nextPort is where the search for free ports goes on. They lie below those that
+// systems take for outgoing connections, or one would take them before they are used.
+var nextPort atomic.Int64
+
+func init() { nextPort.Store(int64(os.Getpid()) * 61) }
+
+// ListenAt listens on an address that was free a moment ago.
+func ListenAt(t *testing.T, address string) net.Listener {
+	t.Helper()
+	var l net.Listener
+	// A process that another test is just starting may still have what FreePorts has closed.
+	Eventually(t, "listening at "+address, func(context.Context) (err error) {
+		l, err = net.Listen("tcp", address)
+		return err
+	})
+	return l
+}
