@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs every example, and the programs in docs/clients, against a fresh server and
-# compares what they print. Needs Go, python3 with venv, a JDK, Maven, openssl and Node;
+# compares what they print. Needs Go, a C++ compiler, python3 with venv, a JDK, Maven, openssl and Node;
 # one check also needs nginx. Packages go to examples/.cache.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -28,6 +28,8 @@ if ! cmp -s examples/requirements.txt "$cache/venv/requirements.txt"; then
   "$cache/venv/bin/pip" install --quiet -r examples/requirements.txt
   cp examples/requirements.txt "$cache/venv/requirements.txt"
 fi
+ADBC_FLIGHTSQL_LIBRARY=$(echo "$PWD/$cache"/venv/lib/*/site-packages/adbc_driver_flightsql/libadbc_driver_flightsql.so)
+export ADBC_FLIGHTSQL_LIBRARY
 if [ ! -d "$cache/node/node_modules" ]; then
   mkdir -p "$cache/node"
   cp examples/package.json "$cache/node/"
@@ -110,7 +112,7 @@ check "Python, ADBC, cancel" "$work/cancel_python" "$cache/venv/bin/python" exam
 echo "100000 rows together, 100000 from 4 endpoints" >"$work/direct_python"
 check "Python, ADBC, direct endpoints" "$work/direct_python" "$cache/venv/bin/python" examples/direct_adbc.py "grpc://$address"
 check "Python, pyarrow.flight" "$birds" "$cache/venv/bin/python" examples/python_flight.py "grpc://$address"
-check "Go, ADBC" "$birds" go run ./examples/go_adbc "grpc://$address" examples/birds.csv
+check "Go, ADBC" "$birds" go run -C examples/go_adbc . "grpc://$address" ../birds.csv
 check "Java, JDBC" "$birds" java_example Birds
 check "Java, JDBC, cancel" "$work/cancel_java" java_example Cancel
 check "Python, ADBC, every type" "$work/types_python" "$cache/venv/bin/python" examples/python_types.py "grpc://$address"
@@ -140,7 +142,7 @@ page python-package python
 check "docs/clients/python-package.md" "$cache/python-package/expected.txt" \
   env PYTHONPATH=clients/python/src "$cache/venv/bin/python" "$cache/python-package/snippet.py"
 page go go
-check "docs/clients/go.md" "$cache/go/expected.txt" each "go run" "$cache"/go/snippet-*/main.go
+check "docs/clients/go.md" "$cache/go/expected.txt" each "go run -C e2e/adbc" "$PWD/$cache"/go/snippet-*/main.go
 page java java
 check "docs/clients/java.md" "$cache/java/expected.txt" java_page
 rm -rf "$cache/node-page"

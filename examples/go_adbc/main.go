@@ -1,7 +1,7 @@
 // Command go_adbc loads birds.csv into Skein and queries it, with the ADBC
-// driver.
+// driver. ADBC_FLIGHTSQL_LIBRARY names the driver's shared library; see docs/clients/go.md.
 //
-//	go run ./examples/go_adbc grpc://127.0.0.1:8815 examples/birds.csv
+//	go run -C examples/go_adbc . grpc://127.0.0.1:8815 ../birds.csv
 package main
 
 import (
@@ -12,11 +12,10 @@ import (
 	"os"
 
 	"github.com/apache/arrow-adbc/go/adbc"
-	"github.com/apache/arrow-adbc/go/adbc/driver/flightsql"
+	"github.com/apache/arrow-adbc/go/adbc/drivermgr"
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/csv"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
 var birds = arrow.NewSchema([]arrow.Field{
@@ -29,7 +28,7 @@ var birds = arrow.NewSchema([]arrow.Field{
 
 func main() {
 	log.SetFlags(0)
-	uri, path := "grpc://127.0.0.1:8815", "examples/birds.csv"
+	uri, path := "grpc://127.0.0.1:8815", "../birds.csv"
 	if len(os.Args) > 1 {
 		uri = os.Args[1]
 	}
@@ -42,7 +41,11 @@ func main() {
 }
 
 func run(ctx context.Context, uri, path string) (err error) {
-	db, err := flightsql.NewDriver(memory.DefaultAllocator).NewDatabase(map[string]string{adbc.OptionKeyURI: uri})
+	library := os.Getenv("ADBC_FLIGHTSQL_LIBRARY")
+	if library == "" {
+		return errors.New("set ADBC_FLIGHTSQL_LIBRARY to the path of libadbc_driver_flightsql.so; see docs/clients/go.md")
+	}
+	db, err := drivermgr.Driver{}.NewDatabase(map[string]string{"driver": library, adbc.OptionKeyURI: uri})
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/apache/arrow-adbc/go/adbc"
-	"github.com/apache/arrow-adbc/go/adbc/driver/flightsql"
+	"github.com/apache/arrow-adbc/go/adbc/drivermgr"
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -42,6 +42,7 @@ func mainError(ctx context.Context, args []string) (err error) {
 	fs := flag.NewFlagSet("clients", flag.ContinueOnError)
 	binary := fs.String("skein", "../bin/skein", "Skein's binary")
 	python := fs.String("python", "../examples/.cache/venv/bin/python", "a Python with adbc-driver-flightsql and pyarrow, as `make test-clients` makes it")
+	library := fs.String("library", os.Getenv("ADBC_FLIGHTSQL_LIBRARY"), "the shared library of the Flight SQL driver")
 	rows := fs.Int("rows", 5_000_000, "rows of each load")
 	rounds := fs.Int("rounds", 3, "loads of each client; the fastest counts")
 	if err := fs.Parse(args); err != nil {
@@ -49,6 +50,9 @@ func mainError(ctx context.Context, args []string) (err error) {
 	}
 	if fs.NArg() > 0 || *rows < 1 || *rounds < 1 {
 		return fmt.Errorf("unexpected arguments %v, or no rows or rounds", fs.Args())
+	}
+	if *library == "" {
+		return errors.New("give --library, or run `make bench-clients`")
 	}
 	data, err := os.MkdirTemp("", "skein-clients-")
 	if err != nil {
@@ -70,7 +74,7 @@ func mainError(ctx context.Context, args []string) (err error) {
 	best := map[string]time.Duration{}
 	for range *rounds {
 		for name, load := range map[string]func() (time.Duration, error){
-			"Go":     func() (time.Duration, error) { return loadGo(ctx, uri, batches) },
+			"Go":     func() (time.Duration, error) { return loadGo(ctx, *library, uri, batches) },
 			"Python": func() (time.Duration, error) { return loadPython(ctx, *python, uri, *rows) },
 		} {
 			for _, text := range []string{"DROP TABLE IF EXISTS loaded", "CREATE TABLE loaded (id BIGINT PRIMARY KEY, grp INTEGER, name TEXT)"} {
@@ -123,8 +127,8 @@ func makeRows(rows int) []arrow.RecordBatch {
 	return out
 }
 
-func loadGo(ctx context.Context, uri string, batches []arrow.RecordBatch) (took time.Duration, err error) {
-	db, err := flightsql.NewDriver(memory.DefaultAllocator).NewDatabase(map[string]string{adbc.OptionKeyURI: uri})
+func loadGo(ctx context.Context, library, uri string, batches []arrow.RecordBatch) (took time.Duration, err error) {
+	db, err := drivermgr.Driver{}.NewDatabase(map[string]string{"driver": library, adbc.OptionKeyURI: uri})
 	if err != nil {
 		return 0, err
 	}
