@@ -19,8 +19,14 @@ PACKAGE   := skein$(if $(VERSION),-$(VERSION))
 SHA256    := $(if $(shell command -v sha256sum),sha256sum,shasum -a 256)
 CA_FILE   ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
 
-RELEASE := 5dc2c47
-SHELL   := bash
+RELEASES := 5dc2c47 fe1c4ab
+SHELL    := bash
+
+# The packages of internal/raftdeps, under the names of the modules that they replace.
+STAND_INS := github.com/lni/goutils/... github.com/lni/vfs github.com/cockroachdb/pebble github.com/cockroachdb/pebble/vfs
+
+# $(call gotest,NAME) runs `go test`, prints a line per package, and writes the events to .cache/test/NAME.json.
+gotest = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(1).json -- -vet=off
 
 # The packages that start goroutines. `make test-long` runs them with the race detector.
 CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... ./internal/locktable/... \
@@ -77,34 +83,56 @@ image-root: dist/bin/linux-$(shell $(GO) env GOARCH)/skein ## Put the files of t
 test-compose: image-root ## Load, kill and recreate the compose cluster: with Docker, or else in Linux namespaces
 	E2E_BINARY=unused $(GO) test ./e2e -run '^TestComposeCluster$$' -count=1 -v -args -compose.image $(CURDIR)/dist/image
 
-# The end-to-end tests are one package, so they print a line per test to show progress.
-# They wait half of the time, so one more runs than there are cores.
+# The end-to-end tests come first because they take longest. The other packages run beside them.
 .PHONY: test
 test: ## Run the quick tests; RACE=1 adds test-race
-	@echo "Unit tests. The first run compiles for some minutes."
-	@set -o pipefail; $(GO) test -short $$($(GO) list ./... | grep -vx skein/e2e) | grep --line-buffered -v 'no test files'
-	@echo "End-to-end tests."
-	@set -o pipefail; $(GO) test -short -v -parallel $$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./e2e | grep --line-buffered -Ev '^=== |^ +--- PASS|: long test: '
+	@echo "The first run compiles for some minutes. The end-to-end tests report last."
+	$(call gotest,quick) -short -timeout 20m ./e2e ./... $(STAND_INS)
 	$(if $(RACE),$(MAKE) test-race)
 
 .PHONY: test-long
 test-long: ## Run all tests at full size, with the crash and chaos tests, and then test-race
-	$(GO) test -timeout 30m ./...
+	$(call gotest,long) -timeout 30m ./e2e ./... $(STAND_INS)
 	$(MAKE) test-race
 
 # The consensus tests run alone: under the detector, their elections need two cores.
 .PHONY: test-race
 test-race: ## Run the concurrent packages with the race detector
-	CGO_ENABLED=1 $(GO) test -race -short -timeout 20m -p 1 ./consensus/...
-	CGO_ENABLED=1 $(GO) test -race -short -timeout 20m $(CONCURRENT)
+	CGO_ENABLED=1 $(call gotest,race-consensus) -race -short -timeout 20m -p 1 ./consensus/...
+	CGO_ENABLED=1 $(call gotest,race) -race -short -timeout 20m $(CONCURRENT)
+
+.PHONY: test-remaining
+test-remaining: ## After test and test-race, run at full size the tests that those have skipped or reduced
+	@arguments=$$($(GO) run ./internal/testtier/remaining .cache/test/{quick,race-consensus,race}.json) && \
+	  $(call gotest,remaining) -timeout 30m $$arguments
 
 .PHONY: test-slt
-test-slt: ## Run the SQL suites of e2e/testdata/slt against servers of their own
+test-slt: ## Run the SQL suites of e2e/testdata/slt
 	$(GO) test ./e2e -run '^TestSLT$$' -count=1
 
 .PHONY: test-upgrade
-test-upgrade: ## Upgrade a cluster from the released commit, and try mixed releases; needs the git history
-	$(GO) test ./e2e -run '^TestUpgrade$$' -count=1 -timeout 20m -v -args -release $(RELEASE)
+test-upgrade: ## Open the data and backups of the releases, upgrade a cluster, and try mixed releases
+	$(GO) test ./e2e -run 'Upgrade|Released|Conversion' -count=1 -v
+
+ADBC_LIBRARY := $(CURDIR)/.cache/adbc/adbc_driver_flightsql/libadbc_driver_flightsql.so
+
+$(ADBC_LIBRARY): e2e/adbc/requirements.txt .cache/venv/.ci/installed
+	.cache/venv/.ci/bin/pip install --quiet --disable-pip-version-check --no-deps --upgrade --target .cache/adbc -r $<
+	touch $@
+
+.PHONY: test-adbc
+test-adbc: build $(ADBC_LIBRARY) ## Test through ADBC's driver in Go, and run its validation suite; also needs a C++ compiler and python3 with venv
+	cd e2e/adbc && E2E_BINARY=$(CURDIR)/bin/skein ADBC_FLIGHTSQL_LIBRARY=$(ADBC_LIBRARY) $(GO) test -count=1 ./...
+
+# A copy of go.mod keeps the command from writing to the checkout.
+.PHONY: download
+download: ## Check that the modules of every go.mod download into an empty cache
+	@set -e; scratch=$$(mktemp -d); trap 'rm -rf "$$scratch"' EXIT; \
+	for file in $$(git ls-files '*go.mod'); do \
+	  echo "$$file"; dir=$$(dirname "$$file"); \
+	  rm -f "$$scratch"/go.*; cp "$$dir"/go.* "$$scratch"; \
+	  GOMODCACHE="$$scratch/modules" $(GO) -C "$$dir" mod download -modcacherw -modfile "$$scratch/go.mod"; \
+	done
 
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
 
@@ -134,11 +162,12 @@ $(CURDIR)/.cache/prometheus/usr/bin/promtool:
 	cd .cache/prometheus && apt-get download prometheus && dpkg --extract prometheus_*.deb . && rm prometheus_*.deb
 
 .PHONY: lint
-lint: ## Check formatting, vet and staticcheck, of bench too
+lint: ## Check formatting, vet and staticcheck, of the nested modules too
 	@unformatted=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not formatted: $$unformatted" >&2; exit 1; fi
-	$(GO) vet ./...
-	$(GO) tool staticcheck ./...
+	$(GO) vet ./... $(STAND_INS)
+	$(GO) tool staticcheck ./... $(STAND_INS)
+	set -e; staticcheck=$$($(GO) tool -n staticcheck); for module in e2e/adbc examples/go_adbc; do (cd $$module && $(GO) vet ./... && "$$staticcheck" ./...); done
 	cd bench && $(GO) vet ./...
 
 # The environment in which the Python package is tested. It cannot hold mypy, whose dependencies conflict with dbt's.
@@ -168,11 +197,13 @@ test-python: build python-package ## Run the quick tests of the Python package; 
 	touch $@
 
 .PHONY: apidiff
-apidiff: ## Check that the exported Go names of the release still compile; needs the git history
-	rm -rf .cache/release && mkdir -p .cache/release
-	set -o pipefail; git archive $(RELEASE) | tar -x -C .cache/release
-	$(GO) run ./internal/apicheck .cache/release .
-	rm -rf .cache/release
+apidiff: ## Check that the exported Go names of the releases still compile; needs the git history
+	@set -eo pipefail; for release in $(RELEASES); do \
+	  dir=.cache/release/$$release; rm -rf $$dir; mkdir -p $$dir; \
+	  git archive $$release | tar -x -C $$dir; \
+	  $(GO) run ./internal/apicheck $$dir .; \
+	done
+	@rm -rf .cache/release
 
 .PHONY: cluster
 cluster: build ## Run three workers and a gateway on this machine, until Ctrl-C
@@ -249,13 +280,12 @@ bench-pgdiff: build ## N=100000 expressions of SEED=1 on Skein and a scratch Pos
 	cd bench && $(GO) build -o bin/pgdiff ./cmd/pgdiff && ./bin/pgdiff --skein ../bin/skein --seed $(SEED) --n $(N) $(BENCH_FLAGS)
 
 .PHONY: bench-clients
-bench-clients: build ## Loading from Python against Go, 5 M rows; test-clients makes its Python
-	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein $(BENCH_FLAGS)
+bench-clients: build $(ADBC_LIBRARY) ## Loading from Python against Go, 5 M rows; test-clients makes its Python
+	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein --library $(ADBC_LIBRARY) $(BENCH_FLAGS)
 
 .PHONY: test-clients
-test-clients: test-python ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy and dbt against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
+test-clients: test-python test-adbc ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy and dbt against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
 	./examples/run.sh
-	cd bench && $(GO) test ./adbc -count=1 -args -skein $(CURDIR)/bin/skein
 	cd clients/python/suites/sqlalchemy && $(PYTEST)
 	cd clients/python/suites/dbt && $(PYTEST)
 
