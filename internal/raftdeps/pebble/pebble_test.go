@@ -5,8 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
+
+	disk "github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/cockroachdb/pebble/vfs"
 )
 
 type testLogger struct{ *testing.T }
@@ -75,5 +80,31 @@ func TestFormat1IsRefused(t *testing.T) {
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
 		t.Errorf("the directory holds %v, %v", files, err)
+	}
+}
+
+// noRoomForTables has the methods that the adapter calls.
+type noRoomForTables struct{ vfs.FS }
+
+func (noRoomForTables) OpenDir(name string) (vfs.File, error) { return disk.Default.OpenDir(name) }
+
+func (noRoomForTables) Create(name string) (vfs.File, error) {
+	if filepath.Ext(name) == ".sst" {
+		return nil, syscall.ENOSPC
+	}
+	return disk.Default.Create(name, disk.WriteCategoryUnspecified)
+}
+
+func TestOpenFailsOnAFullDisk(t *testing.T) {
+	dir := t.TempDir()
+	db, err := Open(dir, &Options{Logger: testLogger{t}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(db.Set([]byte("key"), nil, nil), db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(dir, &Options{Logger: testLogger{t}, FS: noRoomForTables{}}); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("got %v", err)
 	}
 }
