@@ -29,8 +29,8 @@ type Registry interface {
 // Open starts a host that uses registry in place of the library's static registry. The static
 // one panics when it finds a replica on two nodes, and never forgets a stopped group.
 //
-// The transport already receives while the registry is replaced. It must pass on batches
-// without a source address, because the library then does not use the registry for them.
+// The transport already receives while the registry is replaced. It must not make the library
+// use the registry before a group has started, so it passes on no source address and no snapshot.
 func Open(cfg config.NodeHostConfig, registry Registry) (*dragonboat.NodeHost, error) {
 	host, err := open(cfg)
 	if err != nil {

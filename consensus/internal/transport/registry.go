@@ -112,6 +112,11 @@ func (r *Registry) target(group, replica uint64) (target string, tracked bool) {
 	return "", false
 }
 
+func (r *Registry) tracks(group uint64) bool {
+	_, tracked := r.target(group, 0)
+	return tracked
+}
+
 // screen records the senders of an incoming batch. It removes the messages of a replica that
 // is a member on another node, because Raft would count them as that member's. It clears the
 // source address, so that the library does not report the senders as members.
