@@ -139,6 +139,12 @@ func (r *run) start(ctx context.Context) error {
 		return fmt.Errorf("%s has no surviving replica, and nothing was changed; add --replace-lost-tablets to go on without the rows of such tablets, "+
 			"or select other groups with --meta and --tablet", p.tablets[at])
 	}
+	// A refused conversion must come before the notes, which keep the workers from starting.
+	for _, s := range r.survivors {
+		if err := prepare(r.configure(s.id, s.raftDir())); err != nil {
+			return err
+		}
+	}
 	for _, s := range r.survivors {
 		s.note = Note{Commands: p.pending, Unfinished: w}
 		if err := save(ctx, s); err != nil {

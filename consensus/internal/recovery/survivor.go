@@ -56,7 +56,7 @@ func (s *survivor) read(configure RaftConfig) (err error) {
 		err = withLogs(configure(s.id, twin), s.readLogs)
 	}
 	if err != nil {
-		return fmt.Errorf("reading the Raft logs in %s: %w", s.raftDir(), err)
+		return fmt.Errorf("reading the Raft logs in %s through a copy in %s, which TMPDIR sets: %w", s.raftDir(), os.TempDir(), err)
 	}
 	s.heartbeats = s.state.Snapshot().Seen
 	return nil
