@@ -202,12 +202,8 @@ func TestSessionsOfAStoppedGateway(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	c := harness.StartCluster(t)
-	var addresses []string
-	for _, flight := range c.WorkerFlights {
-		addresses = append(addresses, flight)
-	}
 	address := harness.FreePorts(t, 1)[0]
-	other := harness.Start(t, "gateway", "--workers", strings.Join(addresses, ","), "--flight", address, "--http", "")
+	other := harness.Start(t, "gateway", "--workers", strings.Join(c.WorkerFlights, ","), "--flight", address, "--http", "")
 	conn := harness.Dial(t, address)
 	harness.Eventually(t, "a gateway that serves", func(ctx context.Context) error {
 		_, err := harness.Query(ctx, conn, "CREATE TEMP TABLE IF NOT EXISTS t (a INT)")
@@ -216,7 +212,7 @@ func TestSessionsOfAStoppedGateway(t *testing.T) {
 	harness.Until(t, harness.Dial(t, c.Flight), "SELECT count(*) FROM skein.tables WHERE table_schema LIKE 'pg\\_temp\\_%'", "1")
 	other.Stop()
 	awaitNoTemporaryTables(t, c.Flight)
-	harness.Start(t, "gateway", "--workers", strings.Join(addresses, ","), "--flight", address, "--http", "")
+	harness.Start(t, "gateway", "--workers", strings.Join(c.WorkerFlights, ","), "--flight", address, "--http", "")
 	harness.Eventually(t, "an error that says that the session is gone", func(ctx context.Context) error {
 		_, err := harness.Query(ctx, conn, "SELECT 1")
 		if harness.SQLState(err) != "57P05" {
