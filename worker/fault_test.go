@@ -159,8 +159,11 @@ func TestFaultsNeverChangeRows(t *testing.T) {
 		table := c.createTable("t", nil, 0, 1)
 		c.nodes[0].mustWrite(table, 0, "a", 0, shuffleRows)
 		c.nodes[1].mustWrite(table, 1, "b", shuffleRows, shuffleRows)
-		for _, f := range faultCases() {
+		for i, f := range faultCases() {
 			for edge := range 3 {
+				if edge != i%3 && testtier.Reduced(t) {
+					continue
+				}
 				s := newShuffle(c, table)
 				x := append(slices.Clone(s.between[1:3]), s.roots[0])[edge] // both directions, and to the coordinator
 				f.fault.Match = s.pulls(x)

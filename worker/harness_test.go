@@ -22,14 +22,12 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/faultproxy"
 	"skein/internal/fingerprint"
-	"skein/internal/testtier"
 	"skein/planner"
 	"skein/storage"
 	"skein/worker"
 )
 
 func TestMain(m *testing.M) {
-	testtier.SetParallel(4)
 	// glog, which the store's database links, flushes for ever.
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/golang/glog.(*fileSink).flushDaemon"))
 }

@@ -225,7 +225,11 @@ func testStalledPullsEnd(t *testing.T, over network) {
 	}
 	p.Close()
 
-	for range 40 { // nobody else hears of a cancel
+	cancels := 40
+	if testtier.Reduced(t) {
+		cancels = 4
+	}
+	for range cancels { // nobody else hears of a cancel
 		b, p := stall(t.Context())
 		if _, err := n.conn.Cancel(t.Context(), b.id, "a cancel", nil); err != nil {
 			t.Fatal(err)

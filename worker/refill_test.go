@@ -179,8 +179,11 @@ func TestTopKMatchesSortOverTheWire(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 2, nil)
-	total := 0
-	for seed := range uint64(1000) {
+	total, seeds := 0, uint64(1000)
+	if testtier.Reduced(t) {
+		seeds = 100
+	}
+	for seed := range seeds {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		on := make([]int, 1+rng.IntN(5))
 		for i := range on {

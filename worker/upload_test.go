@@ -75,7 +75,10 @@ func TestUploadsComeWholeOrNotAtAll(t *testing.T) {
 		c := newClusterOn(t, over, true, 1, nil)
 		n := c.nodes[0]
 		for _, autoCommit := range []bool{true, false} {
-			for _, f := range uploadFaults() {
+			for i, f := range uploadFaults() {
+				if (i%2 == 0) == autoCommit && testtier.Reduced(t) {
+					continue
+				}
 				name := fmt.Sprintf("commits-%t-%s-%s-%d", autoCommit, f.fault.Kind, f.fault.Place, f.fault.Message)
 				t.Run(name, func(t *testing.T) { checkUpload(t, c, n, name, autoCommit, f) })
 			}
