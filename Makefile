@@ -22,11 +22,14 @@ CA_FILE   ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/
 RELEASES := 5dc2c47 fe1c4ab
 SHELL    := bash
 
+# Without the checkout's path, all checkouts and all targets share one build cache.
+export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+
 # The packages of internal/raftdeps, under the names of the modules that they replace.
 STAND_INS := github.com/lni/goutils/... github.com/lni/vfs github.com/cockroachdb/pebble github.com/cockroachdb/pebble/vfs
 
 # $(call gotest,NAME) runs `go test`, prints a line per package, and writes the events to .cache/test/NAME.json.
-gotest = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(1).json -- -vet=off
+gotest = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(1).json -- -vet=off $(TEST_FLAGS)
 
 # The packages that start goroutines. `make test-long` runs them with the race detector.
 CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... ./internal/locktable/... \
@@ -55,7 +58,7 @@ install: build ## Copy bin/skein to PREFIX/bin; PREFIX is ~/.local
 
 # Static binaries need no C compiler. They run PostgreSQL's parser as WebAssembly.
 dist/bin/%/skein: FORCE
-	CGO_ENABLED=0 GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO) build -trimpath -ldflags "-s -w $(LDFLAGS)" -o $@ ./cmd/skein
+	CGO_ENABLED=0 GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO) build -ldflags "-s -w $(LDFLAGS)" -o $@ ./cmd/skein
 
 dist/$(PACKAGE)-%.tar.gz: dist/bin/%/skein LICENSE README.md
 	rm -rf $(@:.tar.gz=) && mkdir $(@:.tar.gz=) && cp $^ $(@:.tar.gz=)
@@ -71,7 +74,7 @@ dist: $(PLATFORMS:%=dist/$(PACKAGE)-%.tar.gz) ## Make archives and SHA256SUMS in
 test-dist: ## Unpack this platform's archive elsewhere, and run a load and a query with it
 	$(MAKE) dist PLATFORMS=$(PLATFORM)
 	E2E_BINARY=unused $(GO) test ./e2e -run '^TestArchive$$' -count=1 -args -archive $(CURDIR)/dist/$(PACKAGE)-$(PLATFORM).tar.gz
-	CGO_ENABLED=0 $(GO) test -trimpath ./sql/parse
+	CGO_ENABLED=0 $(GO) test ./sql/parse
 
 .PHONY: image-root
 image-root: dist/bin/linux-$(shell $(GO) env GOARCH)/skein ## Put the files of the Dockerfile's target "local" into dist/image
@@ -95,9 +98,11 @@ test-long: ## Run all tests at full size, with the crash and chaos tests, and th
 	$(call gotest,long) -timeout 30m ./e2e ./... $(STAND_INS)
 	$(MAKE) test-race
 
-# The consensus tests run alone: under the detector, their elections need two cores.
+# The consensus tests run alone: under the detector, their elections need two cores. Their
+# packages are built first, because -p 1 would compile on one core.
 .PHONY: test-race
 test-race: ## Run the concurrent packages with the race detector
+	CGO_ENABLED=1 $(GO) build -race ./consensus/...
 	CGO_ENABLED=1 $(call gotest,race-consensus) -race -short -timeout 20m -p 1 ./consensus/...
 	CGO_ENABLED=1 $(call gotest,race) -race -short -timeout 20m $(CONCURRENT)
 
