@@ -1,6 +1,7 @@
 package doctest
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -33,6 +34,20 @@ func TestDependenciesMatchGoMod(t *testing.T) {
 	for module := range required {
 		if !listed[module] {
 			t.Errorf("docs/dependencies.md does not list %s", module)
+		}
+	}
+}
+
+// The image downloads modules before it has the sources, and needs the replacements for that.
+func TestDockerfileCopiesTheReplacements(t *testing.T) {
+	file, err := modfile.Parse("go.mod", []byte(read(t, "go.mod")), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, _, downloads := strings.Cut(read(t, "Dockerfile"), "RUN go mod download")
+	for _, r := range file.Replace {
+		if dir := path.Dir(r.New.Path); !downloads || !strings.Contains(before, "COPY "+dir+" "+dir+"\n") {
+			t.Errorf("the Dockerfile does not copy %s before it downloads modules", dir)
 		}
 	}
 }
