@@ -35,6 +35,9 @@ gotest = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --hide-su
 CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... ./internal/locktable/... \
 	./flightproto/... ./internal/cli/client/... ./internal/console/... ./internal/server/ops/... ./internal/files/store/... ./internal/files/reader/...
 
+# Those among them whose tests run in one goroutine.
+SEQUENTIAL := /exec/(scalar|calendar|eval|numformat|regex)|/flightproto/internal/(plancodec|wire)|/storage/internal/(command|manifest)
+
 # The Python code that ruff and mypy check.
 PYTHON := bench/python examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata
 
@@ -98,13 +101,21 @@ test-long: ## Run all tests at full size, with the crash and chaos tests, and th
 	$(call gotest,long) -timeout 30m ./e2e ./... $(STAND_INS)
 	$(MAKE) test-race
 
-# The consensus tests run alone: under the detector, their elections need two cores. Their
-# packages are built first, because -p 1 would compile on one core.
 .PHONY: test-race
 test-race: ## Run the concurrent packages with the race detector
+	$(MAKE) test-race-consensus
+	$(MAKE) test-race-others
+
+# The consensus tests run alone: under the detector, their elections need two cores. Their
+# packages are built first, because -p 1 would compile on one core.
+.PHONY: test-race-consensus
+test-race-consensus:
 	CGO_ENABLED=1 $(GO) build -race ./consensus/...
 	CGO_ENABLED=1 $(call gotest,race-consensus) -race -short -timeout 20m -p 1 ./consensus/...
-	CGO_ENABLED=1 $(call gotest,race) -race -short -timeout 20m $(CONCURRENT)
+
+.PHONY: test-race-others
+test-race-others:
+	CGO_ENABLED=1 $(call gotest,race) -race -short -timeout 20m $$($(GO) list $(CONCURRENT) | grep -Ev '$(SEQUENTIAL)')
 
 .PHONY: test-remaining
 test-remaining: ## After test and test-race, run at full size the tests that those have skipped or reduced

@@ -158,7 +158,7 @@ func TestJoinKindsMatchOracle(t *testing.T) {
 		for seed := range uint64(60) {
 			t.Run(fmt.Sprintf("%s/%d", kind, seed), func(t *testing.T) {
 				if seed >= 15 {
-					testtier.Long(t)
+					testtier.LongSequential(t)
 				}
 				g := vectest.NewGenerator(seed)
 				c := randomJoinCase(g, kind, 160)
