@@ -12,7 +12,7 @@ import (
 
 func TestGoExample(t *testing.T) {
 	t.Parallel()
-	examples := filepath.Join(harness.Root(), "examples")
+	examples := filepath.Join(harness.Root, "examples")
 	want, err := os.ReadFile(filepath.Join(examples, "expected.txt"))
 	harness.NoError(t, err)
 	var stderr strings.Builder

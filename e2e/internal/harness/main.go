@@ -42,28 +42,27 @@ func Main(m *testing.M) int {
 // Build builds the program, with further flags for the linker.
 func Build(program, linkerFlags string) error {
 	build := exec.Command("go", "build", "-ldflags=-w "+linkerFlags, "-o", program, "./cmd/skein")
-	build.Dir = Root()
+	build.Dir = Root
 	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("building skein: %w\n%s", err, out)
 	}
 	return nil
 }
 
-// Root returns the directory of the module skein, relative to that of the test's package.
-func Root() string {
-	dir := ".."
-	for range 8 {
+// Root is the directory of the module skein. It is found before a test changes its directory.
+var Root = func() string {
+	dir, _ := os.Getwd() // Without it, the build reports that it finds no sources.
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "cmd", "skein")); err == nil {
-			return dir
+			break
 		}
-		dir = filepath.Join(dir, "..")
 	}
-	panic("the test does not run below the module skein")
-}
+	return dir
+}()
 
 // TrackSources lists the source directories of the binary that the tests do not import. The go
 // command records the listing, and so discards cached test results when a file in them changes.
 var TrackSources = sync.OnceFunc(func() {
-	_, _ = filepath.Glob(Root() + "/cmd/skein/*") // the patterns are well formed
-	_, _ = filepath.Glob(Root() + "/internal/cli/*/*")
+	_, _ = filepath.Glob(Root + "/cmd/skein/*") // the patterns are well formed
+	_, _ = filepath.Glob(Root + "/internal/cli/*/*")
 })
