@@ -32,8 +32,8 @@ STAND_INS := github.com/lni/goutils/... github.com/lni/vfs github.com/cockroachd
 gotest = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(1).json -- -vet=off $(TEST_FLAGS)
 
 # The packages that start goroutines. `make test-long` runs them with the race detector.
-CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... ./internal/locktable/... \
-	./flightproto/... ./internal/cli/client/... ./internal/console/... ./internal/server/ops/... ./internal/files/store/... ./internal/files/reader/...
+CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... \
+	./flightproto/... ./internal/app/cli/client/... ./internal/app/console/... ./internal/app/server/ops/... ./internal/files/store/... ./internal/files/reader/...
 
 # Those among them whose tests run in one goroutine.
 SEQUENTIAL := /exec/(scalar|calendar|eval|numformat|regex)|/flightproto/internal/(plancodec|wire)|/storage/internal/(command|manifest)
@@ -119,7 +119,7 @@ test-race-others:
 
 .PHONY: test-remaining
 test-remaining: ## After test and test-race, run at full size the tests that those have skipped or reduced
-	@arguments=$$($(GO) run ./internal/testtier/remaining .cache/test/{quick,race-consensus,race}.json) && \
+	@arguments=$$($(GO) run ./internal/testing/testtier/remaining .cache/test/{quick,race-consensus,race}.json) && \
 	  $(call gotest,remaining) -timeout 30m $$arguments
 
 .PHONY: test-slt
@@ -217,7 +217,7 @@ apidiff: ## Check that the exported Go names of the releases still compile; need
 	@set -eo pipefail; for release in $(RELEASES); do \
 	  dir=.cache/release/$$release; rm -rf $$dir; mkdir -p $$dir; \
 	  git archive $$release | tar -x -C $$dir; \
-	  $(GO) run ./internal/apicheck $$dir .; \
+	  $(GO) run ./internal/testing/apicheck $$dir .; \
 	done
 	@rm -rf .cache/release
 

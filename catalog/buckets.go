@@ -2,7 +2,7 @@ package catalog
 
 import (
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 // MaxBuckets bounds the hash space of a table.

@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
-	"skein/internal/coltype"
-	"skein/internal/jsondoc"
+	"skein/internal/base/coltype"
+	"skein/internal/base/jsondoc"
 	"skein/sqlstate"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 // Keys holds the encoded keys of consecutive rows in one allocation.

@@ -16,7 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 var errKeyTruncated = errors.New("encoded key ends early")

@@ -7,7 +7,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/sqlstate"
 )
 

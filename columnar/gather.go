@@ -5,8 +5,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/bitmap"
-	"skein/internal/coltype"
+	"skein/internal/base/bitmap"
+	"skein/internal/base/coltype"
 )
 
 // NewConst returns a constant vector of n rows. data is the one value's bytes:

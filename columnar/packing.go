@@ -6,7 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 // Packing tells how integers are kept in fewer bytes: as unsigned differences from

@@ -9,7 +9,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/syncutil"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/lni/dragonboat/v4/config"
 
 	"skein/consensus/internal/consensustest"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -22,7 +22,7 @@ import (
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/scheduler"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )

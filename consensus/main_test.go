@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // TestMain fails the package if goroutines are left when all tests are done.

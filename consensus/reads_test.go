@@ -16,7 +16,7 @@ import (
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/hlc"
 	"skein/consensus/internal/syncutil"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/storage"
 )
 

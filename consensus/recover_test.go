@@ -15,7 +15,7 @@ import (
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/recovery"
 	"skein/consensus/internal/syncutil"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // recovering returns the options that recover everything on some survivors.

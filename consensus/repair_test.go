@@ -20,7 +20,7 @@ import (
 	"skein/columnar"
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/meta"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // TestNodeDiesDuringRepairOfTwo kills the node of the healthy one of two replicas at

@@ -14,7 +14,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/consensus/internal/consensustest"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )

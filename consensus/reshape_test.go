@@ -19,7 +19,7 @@ import (
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/scheduler"
 	"skein/consensus/internal/syncutil"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -12,7 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/storage"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"skein/consensus/internal/consensustest"
 	"skein/consensus/internal/meta"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 func (c *moveCase) setReplicas(n int) {

@@ -11,8 +11,8 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
-	"skein/internal/certfiles"
-	"skein/internal/certfiles/certtest"
+	"skein/internal/base/certfiles"
+	"skein/internal/base/certfiles/certtest"
 )
 
 // testCerts are certificates of a test's cluster.

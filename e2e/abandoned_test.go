@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/faultproxy"
-	"skein/internal/testtier"
+	"skein/internal/testing/faultproxy"
+	"skein/internal/testing/testtier"
 )
 
 // A gateway that is killed leaves fragments that it has started and not pulled. The

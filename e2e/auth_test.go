@@ -18,8 +18,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 )
 
 func TestUsers(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
-	"skein/internal/cli/client"
+	"skein/internal/app/cli/client"
 	"skein/internal/files/s3test"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 var writeBackupFixture = flag.Bool("backup.write-fixture", false, "write testdata/backup-format-1 anew")

@@ -16,8 +16,8 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 )
 
 // idleWithin is how soon workers must be idle after a cancel. The aim is 100 ms on a

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 const (

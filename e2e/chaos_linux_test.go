@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/faultproxy"
-	"skein/internal/linear"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/faultproxy"
+	"skein/internal/testing/linear"
+	"skein/internal/testing/testtier"
 )
 
 var (

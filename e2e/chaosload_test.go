@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/linear"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/linear"
 	"skein/sqlstate"
 )
 

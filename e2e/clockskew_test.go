@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/server/app"
-	"skein/internal/server/config"
+	"skein/internal/app/server/app"
+	"skein/internal/app/server/config"
 )
 
 // turnedWorker as its first argument makes the test binary a worker whose wall

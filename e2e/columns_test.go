@@ -12,9 +12,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/cli/load"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/cli/load"
+	"skein/internal/testing/testtier"
 )
 
 func csvInput(t *testing.T, text string) array.RecordReader {

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
+	"skein/internal/app/cli/client"
 )
 
 // consoleTab calls the console as its page does, and keeps the tokens.

@@ -12,8 +12,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/cli/demo"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/cli/demo"
 )
 
 const endlessQuery = "SELECT sum(n % 7) FROM generate_series(1, 1000000000000) AS g(n)"

@@ -21,9 +21,9 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/file"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
+	"skein/internal/app/cli/client"
 	"skein/internal/files/s3test"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // copier runs COPY TO and looks at the files that it leaves.

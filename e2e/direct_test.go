@@ -22,7 +22,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // limitFiles sets how large a process's files may grow.

@@ -10,9 +10,9 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
-	"skein/internal/cli/client"
-	"skein/internal/faultproxy"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/faultproxy"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 )
 

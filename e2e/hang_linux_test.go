@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // A gateway sends its commands for the meta group to one worker. Each in turn is frozen here.

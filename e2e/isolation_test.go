@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 )
 
 // isolationSchemas each hold a table t (k, v). Its rows with k = 1 and k = 2 are in different tablets.

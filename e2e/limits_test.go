@@ -13,7 +13,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

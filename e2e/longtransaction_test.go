@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // A transaction that keeps reading its own writes compacts them. Its table must end up like one

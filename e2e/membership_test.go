@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/certfiles"
-	"skein/internal/certfiles/certtest"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/base/certfiles"
+	"skein/internal/base/certfiles/certtest"
+	"skein/internal/testing/testtier"
 )
 
 // grownCluster is a cluster whose workers are provisioned one by one.

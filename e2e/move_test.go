@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

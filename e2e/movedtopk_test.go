@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // bestOnWorkers are queries whose best groups are found on a worker, for they meet

@@ -10,7 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
+	"skein/internal/app/cli/client"
 	"skein/sqlstate"
 )
 

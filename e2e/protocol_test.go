@@ -33,7 +33,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/compat"
+	"skein/internal/base/compat"
 )
 
 var (

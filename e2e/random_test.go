@@ -11,9 +11,9 @@ import (
 	"pgregory.net/rapid"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/relations"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/relations"
+	"skein/internal/testing/testtier"
 )
 
 const (

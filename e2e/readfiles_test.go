@@ -22,9 +22,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
+	"skein/internal/app/cli/client"
 	"skein/internal/files/s3test"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // salesFile is a Parquet file with the ids from first on, in four row groups of 100 rows.

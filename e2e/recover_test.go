@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // tableReplicas has the replicas with the names of their tables.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 )
 
 var rollingRounds = flag.Int("rolling.rounds", 1, "how often TestRollingRestart restarts all processes")

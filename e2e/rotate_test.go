@@ -11,7 +11,7 @@ import (
 	"skein/consensus"
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

@@ -13,8 +13,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/coltype"
+	"skein/internal/app/cli/client"
+	"skein/internal/base/coltype"
 	"skein/internal/files/writer/writertest"
 )
 

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 )
 
 // sessionClient is a client of the flightsql package that keeps cookies.

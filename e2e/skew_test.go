@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 )
 
 // TestCrowdedKeysAreJoinedEverywhere joins rows of which half share a key: statistics

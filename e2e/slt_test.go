@@ -14,9 +14,9 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/slt"
-	"skein/internal/cli/client"
-	"skein/internal/cli/render"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/cli/render"
+	"skein/internal/testing/testtier"
 )
 
 // TestSLT runs the suites of testdata/slt. SKEIN_ADDR names a running server to use;

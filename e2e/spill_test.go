@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // TestLargeSortsRunOnWorkers checks where sorts and windows are planned, and their

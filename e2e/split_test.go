@@ -12,8 +12,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 )
 
 // tabletsOf lists the tablets of a table in its order.

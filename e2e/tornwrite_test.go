@@ -15,9 +15,9 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/cli/client"
-	"skein/internal/faultproxy"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/faultproxy"
+	"skein/internal/testing/testtier"
 )
 
 // isStep matches a step of a transaction.

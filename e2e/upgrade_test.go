@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/cli/client"
-	"skein/internal/testtier"
+	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 )
 
 // previousRelease links a program that announces the compatibility version of release fe1c4ab.
@@ -18,7 +18,7 @@ import (
 func previousRelease(t *testing.T) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "skein")
-	harness.NoError(t, harness.Build(program, "-X skein/internal/compat.version=2"))
+	harness.NoError(t, harness.Build(program, "-X skein/internal/base/compat.version=2"))
 	return program
 }
 

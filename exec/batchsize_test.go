@@ -16,7 +16,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -13,7 +13,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vectest"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 )
 

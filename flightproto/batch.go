@@ -16,7 +16,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto/internal/arrowipc"
 	"skein/flightproto/internal/wire"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/sqlstate"
 )
 

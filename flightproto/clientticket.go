@@ -7,7 +7,7 @@ import (
 
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"skein/flightproto/internal/wire"
-	"skein/internal/compat"
+	"skein/internal/base/compat"
 )
 
 // Every call of a node carries its compatibility version in this header. A server returns

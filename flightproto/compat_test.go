@@ -11,7 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc"
 
-	"skein/internal/compat"
+	"skein/internal/base/compat"
 )
 
 // versionedWorker answers every action, and counts those of compatible callers and of others.

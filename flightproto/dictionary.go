@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/sqlstate"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/flightproto/internal/arrowipc"
-	"skein/internal/coltype"
-	"skein/internal/fingerprint"
+	"skein/internal/base/coltype"
+	"skein/internal/base/fingerprint"
 	"skein/planner"
 )
 

@@ -16,7 +16,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"skein/catalog"
-	"skein/internal/fingerprint"
+	"skein/internal/base/fingerprint"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"

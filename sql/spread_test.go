@@ -15,7 +15,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/relations"
+	"skein/internal/testing/relations"
 	"skein/planner"
 )
 

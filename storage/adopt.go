@@ -3,10 +3,10 @@ package storage
 import (
 	"fmt"
 
+	"skein/internal/base/wire"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
-	"skein/storage/internal/wire"
 )
 
 func (a *applier) adopt(c command.Adopt) (command.Result, error) {

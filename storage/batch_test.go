@@ -8,7 +8,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // tinyTransactions limits a Badger transaction to about ten keys.

@@ -9,10 +9,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/wire"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
-	"skein/storage/internal/wire"
 )
 
 // Compaction merges adjacent small segments, in RowID order, so that inserts of

@@ -16,7 +16,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // childEnv has the test binary do a childWork instead of running tests.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/storage/internal/disk"
 )
 

@@ -8,10 +8,10 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/internal/base/wire"
 	"skein/sqlstate"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
-	"skein/storage/internal/wire"
 )
 
 // InDoubtError says that transactions which are prepared but undecided could

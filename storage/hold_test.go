@@ -9,10 +9,10 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/internal/base/wire"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/vectortest"
-	"skein/storage/internal/wire"
 )
 
 func TestHoldsKeepTheirPromises(t *testing.T) {

@@ -11,11 +11,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/wire"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
-	"skein/storage/internal/wire"
 )
 
 // A secondary index is a hash index for each segment. Every replica builds its own in the

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"skein/internal/base/wire"
 	"skein/storage/internal/kv"
-	"skein/storage/internal/wire"
 )
 
 // Keys of a tablet's space, after the epoch:

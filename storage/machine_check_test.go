@@ -13,7 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage/internal/vectortest"
 )

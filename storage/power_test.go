@@ -14,7 +14,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
 )

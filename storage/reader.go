@@ -10,11 +10,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/wire"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/segment"
-	"skein/storage/internal/wire"
 )
 
 // chunkReader reads decoded chunks of one tablet state through the cache.

@@ -14,10 +14,10 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/internal/base/wire"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/vectortest"
-	"skein/storage/internal/wire"
 )
 
 // reclaim collects the garbage of a store that has no long readers.

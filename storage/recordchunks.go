@@ -9,8 +9,8 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"skein/internal/base/wire"
 	"skein/storage/internal/kv"
-	"skein/storage/internal/wire"
 )
 
 // Badger refuses a value that is larger than a value log file, so a large record

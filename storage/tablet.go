@@ -13,12 +13,12 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/internal/base/wire"
 	"skein/storage/internal/command"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
-	"skein/storage/internal/wire"
 )
 
 // maxFinished is how many outcomes of finished transactions a tablet remembers.

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/wire"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
-	"skein/storage/internal/wire"
 )
 
 // Versions of the records of unfinished transactions; the first knew no

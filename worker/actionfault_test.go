@@ -8,7 +8,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/faultproxy"
+	"skein/internal/testing/faultproxy"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker"

@@ -13,7 +13,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/compat"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 

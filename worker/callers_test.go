@@ -13,7 +13,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/compat"
+	"skein/internal/base/compat"
 )
 
 // asNode makes a plain gRPC client announce this build's compatibility version.

@@ -15,8 +15,8 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/faultproxy"
-	"skein/internal/testtier"
+	"skein/internal/testing/faultproxy"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -8,7 +8,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/fingerprint"
+	"skein/internal/base/fingerprint"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -10,7 +10,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/compat"
+	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -7,7 +7,7 @@ import (
 
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/fingerprint"
+	"skein/internal/base/fingerprint"
 	"skein/planner"
 )
 

@@ -15,9 +15,9 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/locktable"
 	"skein/sqlstate"
 	"skein/storage"
+	"skein/worker/internal/locktable"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"skein/flightproto"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/worker"
 )
 

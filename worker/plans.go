@@ -4,6 +4,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/lru"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -11,11 +12,11 @@ import (
 // plans keeps the programs that gateways have sent, decoded and checked, so that
 // another execution sends a digest and parameters only.
 type plans struct {
-	kept *flightproto.Cache[flightproto.Digest, *program]
+	kept *lru.Cache[flightproto.Digest, *program]
 }
 
 func newPlans(entries int, bytes int64) *plans {
-	return &plans{flightproto.NewCache[flightproto.Digest, *program](entries, bytes)}
+	return &plans{lru.New[flightproto.Digest, *program](entries, bytes)}
 }
 
 // program is a decoded Program. A kept one is shared by its executions and not

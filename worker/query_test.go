@@ -15,7 +15,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker"

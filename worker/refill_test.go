@@ -16,7 +16,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker"

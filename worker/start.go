@@ -7,7 +7,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/fingerprint"
+	"skein/internal/base/fingerprint"
 	"skein/planner"
 	"skein/sqlstate"
 )

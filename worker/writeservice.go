@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"skein/internal/locktable"
+	"skein/worker/internal/locktable"
 )
 
 // writeConfig holds the fields of Config that the writeService reads.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/cli/client"
-	"skein/internal/cli/render"
-	"skein/internal/cli/shell"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/cli/render"
+	"skein/internal/app/cli/shell"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/cli/client"
-	"skein/internal/cli/render"
-	"skein/internal/cli/shell"
-	"skein/internal/server/app"
-	"skein/internal/server/config"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/cli/render"
+	"skein/internal/app/cli/shell"
+	"skein/internal/app/server/app"
+	"skein/internal/app/server/config"
 )
 
 func newCluster() *cobra.Command {

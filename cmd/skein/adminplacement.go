@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/cli/client"
+	"skein/internal/app/cli/client"
 	"skein/sql"
 )
 

@@ -10,9 +10,9 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/auth"
-	"skein/internal/cli/client"
-	"skein/internal/server/app"
-	"skein/internal/server/config"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/server/app"
+	"skein/internal/app/server/config"
 )
 
 func newUser() *cobra.Command {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/cli/backup"
-	"skein/internal/cli/client"
+	"skein/internal/app/cli/backup"
+	"skein/internal/app/cli/client"
 )
 
 func newBackup() *cobra.Command {

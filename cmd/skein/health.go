@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/cli/client"
-	"skein/internal/server/config"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/server/config"
 )
 
 func newHealth() *cobra.Command {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/cli/client"
-	"skein/internal/cli/load"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/cli/load"
 	"skein/internal/files/reader"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
-	"skein/internal/server/config"
+	"skein/internal/app/server/config"
 )
 
 func newRecover() *cobra.Command {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/cli/client"
+	"skein/internal/app/cli/client"
 )
 
 func newRotateKey() *cobra.Command {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/cli/client"
-	"skein/internal/cli/demo"
-	"skein/internal/server/app"
-	"skein/internal/server/config"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/cli/demo"
+	"skein/internal/app/server/app"
+	"skein/internal/app/server/config"
 )
 
 func newDev() *cobra.Command {

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"skein/internal/cli/client"
-	"skein/internal/cli/render"
-	"skein/internal/cli/shell"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/cli/render"
+	"skein/internal/app/cli/shell"
 )
 
 type sqlOptions struct {

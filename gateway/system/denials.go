@@ -6,8 +6,8 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
+	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
-	"skein/internal/sqllex"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 // schemas are all schemas, sorted.

@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/privilege"
 	"skein/sql"
 	"skein/sql/bind"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql/bind"
 )

@@ -2,7 +2,7 @@ package aggregate
 
 import (
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/vec"
 )
 

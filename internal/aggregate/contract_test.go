@@ -22,7 +22,7 @@ import (
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
 	"skein/internal/exec/window"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sql"
 )

@@ -5,7 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/bitmap"
+	"skein/internal/base/bitmap"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"

@@ -9,11 +9,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
+	"skein/internal/base/simd"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
-	"skein/internal/simd"
 	"skein/sqlstate"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/bitmap"
+	"skein/internal/base/bitmap"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"

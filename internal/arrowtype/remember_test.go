@@ -8,7 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 func fromJSON(t *testing.T, dt arrow.DataType, text string) arrow.Array {

@@ -14,7 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 // At returns one value in the form that planner.Literal documents. The result shares no

@@ -7,7 +7,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/files/writer"
 	"skein/internal/privilege"
 	"skein/planner"

@@ -10,9 +10,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
+	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
-	"skein/internal/sqllex"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/parse"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 )
 
 // FormatViewQuery returns a query that has the result of a view, written with the

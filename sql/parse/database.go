@@ -6,7 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 )
 
 // Database is the name of the only database, which the SQL standard calls a catalog.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 )
 
 // dialect finds the constructs that PostgreSQL's grammar lacks and spells them in a

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 )
 
 // MaxNameBytes is the length to which PostgreSQL's lexer cuts a name.

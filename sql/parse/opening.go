@@ -4,7 +4,7 @@ import (
 	"sort"
 	"strings"
 
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 )
 
 // Description is what a statement asks about a table or query. PostgreSQL's grammar

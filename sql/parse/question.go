@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 	"skein/sqlstate"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 )
 
 // explainWords are the tokens that may precede the statement that EXPLAIN shows.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 	"skein/sqlstate"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

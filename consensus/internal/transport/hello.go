@@ -15,7 +15,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/catalog"
-	"skein/internal/compat"
+	"skein/internal/base/compat"
 )
 
 // hello is the first frame of a connection in each direction. Its form is the same in all

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"skein/internal/faultproxy"
+	"skein/internal/testing/faultproxy"
 )
 
 // Workers is the number of workers in a cluster of the usual size.

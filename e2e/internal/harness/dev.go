@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"skein/internal/certfiles"
-	"skein/internal/certfiles/certtest"
+	"skein/internal/base/certfiles"
+	"skein/internal/base/certfiles/certtest"
 )
 
 // DevServer is a running `skein dev`.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 )
 
 // Binary is the program under test. Main builds it, unless E2E_BINARY gives the absolute path of a build.

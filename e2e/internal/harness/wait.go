@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"skein/internal/cli/client"
+	"skein/internal/app/cli/client"
 	"skein/sqlstate"
 )
 

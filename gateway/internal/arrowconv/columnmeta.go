@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/system"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/planner"
 )
 

@@ -14,7 +14,7 @@ import (
 	"skein/exec"
 	"skein/internal/arrowtype"
 	"skein/internal/assign"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/planner"
 	"skein/sql"

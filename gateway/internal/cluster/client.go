@@ -17,7 +17,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/auth"
 	"skein/gateway/internal/retry"
-	"skein/internal/compat"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 

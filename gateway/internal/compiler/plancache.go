@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 
 	"skein/catalog"
-	"skein/flightproto"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/sessionctx"
+	"skein/internal/base/lru"
 	"skein/planner"
 	"skein/sql"
 )
@@ -37,16 +37,16 @@ const (
 // statement and tablets, both with their parameters open. What it holds is good
 // for one metadata version. It is safe for concurrent use.
 type planCache struct {
-	statements *flightproto.Cache[statementKey, *Statement]
-	templates  *flightproto.Cache[templateKey, *coordinator.Template]
+	statements *lru.Cache[statementKey, *Statement]
+	templates  *lru.Cache[templateKey, *coordinator.Template]
 
 	hits, misses, custom atomic.Uint64 // of executions that asked for a template
 }
 
 func newPlanCache(bytes int64) *planCache {
 	return &planCache{
-		statements: flightproto.NewCache[statementKey, *Statement](maxStatements, bytes/2),
-		templates:  flightproto.NewCache[templateKey, *coordinator.Template](maxTemplates, bytes/2),
+		statements: lru.New[statementKey, *Statement](maxStatements, bytes/2),
+		templates:  lru.New[templateKey, *coordinator.Template](maxTemplates, bytes/2),
 	}
 }
 

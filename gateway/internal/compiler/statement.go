@@ -13,7 +13,7 @@ import (
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/sessionctx"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql"

@@ -11,7 +11,7 @@ import (
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

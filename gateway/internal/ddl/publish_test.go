@@ -8,7 +8,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/cluster/clustertest"
 	"skein/gateway/internal/gatewaytest"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

@@ -8,7 +8,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/datum"
 	"skein/internal/files/source"
 	"skein/planner"

@@ -10,7 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/flightproto"
+	"skein/internal/base/lru"
 	"skein/internal/files/reader"
 	"skein/internal/files/source"
 	"skein/internal/files/store"
@@ -29,7 +29,7 @@ const (
 // file's version or an option has changed. It is safe for concurrent use.
 type Resolver struct {
 	store *store.Store
-	cache *flightproto.Cache[[sha256.Size]byte, *inspection]
+	cache *lru.Cache[[sha256.Size]byte, *inspection]
 }
 
 type inspection struct {
@@ -39,7 +39,7 @@ type inspection struct {
 
 // NewResolver returns a Resolver of the files in s, which may be nil.
 func NewResolver(s *store.Store) *Resolver {
-	return &Resolver{s, flightproto.NewCache[[sha256.Size]byte, *inspection](cacheEntries, cacheBytes)}
+	return &Resolver{s, lru.New[[sha256.Size]byte, *inspection](cacheEntries, cacheBytes)}
 }
 
 // Files implements bind.FileCatalog.

@@ -13,7 +13,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/gateway/internal/cluster"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/sqlstate"
 )
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/flight"
+
+	"skein/internal/base/wire"
 )
 
 // maxInline bounds the SQL text, parameters and rows in one handle. Any valid text fits alone.
@@ -19,8 +21,8 @@ const maxInline = 1 << 20
 type encoder []byte
 
 func (e encoder) number(n uint64) encoder { return binary.AppendUvarint(e, n) }
-func (e encoder) bytes(b []byte) encoder  { return append(e.number(uint64(len(b))), b...) }
-func (e encoder) text(s string) encoder   { return append(e.number(uint64(len(s))), s...) }
+func (e encoder) bytes(b []byte) encoder  { return wire.AppendBytes(e, b) }
+func (e encoder) text(s string) encoder   { return wire.AppendString(e, s) }
 
 func (e encoder) flag(set bool) encoder {
 	if set {
@@ -28,39 +30,6 @@ func (e encoder) flag(set bool) encoder {
 	}
 	return e.number(0)
 }
-
-// decoder reads what an encoder wrote. After a failure it returns zero values.
-type decoder struct {
-	rest   []byte
-	failed bool
-}
-
-func (d *decoder) number() uint64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 {
-		*d = decoder{failed: true}
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-func (d *decoder) bytes() []byte {
-	n := d.number()
-	if n > uint64(len(d.rest)) {
-		*d = decoder{failed: true}
-		return nil
-	}
-	b := d.rest[:n:n]
-	d.rest = d.rest[n:]
-	return b
-}
-
-func (d *decoder) text() string { return string(d.bytes()) }
-func (d *decoder) flag() bool   { return d.number() != 0 }
-
-// done reports whether the whole payload was read without a failure.
-func (d *decoder) done() bool { return !d.failed && len(d.rest) == 0 }
 
 // recording encodes the messages of an Arrow stream for a handle.
 type recording struct {
@@ -81,18 +50,18 @@ func (r *recording) Send(m *flight.FlightData) error {
 }
 
 // playback returns the messages of a recording.
-type playback struct{ decoder }
+type playback struct{ record *wire.Reader }
 
-func newPlayback(encoded []byte) *playback { return &playback{decoder{rest: encoded}} }
+func newPlayback(encoded []byte) *playback { return &playback{wire.NewReader(encoded)} }
 
 // Recv implements flight.DataStreamReader.
 func (p *playback) Recv() (*flight.FlightData, error) {
-	if p.done() {
+	if p.record.Done() == nil {
 		return nil, io.EOF
 	}
 	// The copies are aligned, as Arrow's buffers must be.
-	m := &flight.FlightData{DataHeader: bytes.Clone(p.bytes()), DataBody: bytes.Clone(p.bytes())}
-	if p.failed {
+	m := &flight.FlightData{DataHeader: bytes.Clone(p.record.Bytes()), DataBody: bytes.Clone(p.record.Bytes())}
+	if p.record.Err() != nil {
 		return nil, io.ErrUnexpectedEOF
 	}
 	return m, nil

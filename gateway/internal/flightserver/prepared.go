@@ -11,7 +11,7 @@ import (
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )

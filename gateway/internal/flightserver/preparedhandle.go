@@ -8,6 +8,7 @@ import (
 
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
+	"skein/internal/base/wire"
 	"skein/sqlstate"
 )
 
@@ -38,13 +39,13 @@ func (h *preparedHandle) encode() []byte {
 }
 
 func decodePreparedHandle(payload []byte) (*preparedHandle, bool) {
-	d := decoder{rest: payload}
+	d := wire.NewReader(payload)
 	h := &preparedHandle{
-		id:         d.text(),
-		definition: definition{text: d.text(), untyped: d.flag(), result: d.number(), parameters: d.number()},
-		binding:    d.text(), arguments: d.bytes(), transaction: d.text(),
+		id:         d.Text(),
+		definition: definition{text: d.Text(), untyped: d.Uvarint() != 0, result: d.Uvarint(), parameters: d.Uvarint()},
+		binding:    d.Text(), arguments: d.Bytes(), transaction: d.Text(),
 	}
-	return h, d.done()
+	return h, d.Done() == nil
 }
 
 // binding holds the parameters of one DoPut.

@@ -9,6 +9,7 @@ import (
 
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/statement"
+	"skein/internal/base/wire"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -50,12 +51,12 @@ func (t *ticket) encode() []byte {
 }
 
 func decodeTicket(payload []byte) (*ticket, bool) {
-	d := decoder{rest: payload}
+	d := wire.NewReader(payload)
 	t := &ticket{
-		kind: ticketKind(d.number()), id: d.text(), expires: time.Unix(int64(d.number()), 0), renewed: d.flag(),
-		text: d.text(), untyped: d.flag(), meaning: d.number(), stream: d.bytes(),
+		kind: ticketKind(d.Uvarint()), id: d.Text(), expires: time.Unix(int64(d.Uvarint()), 0), renewed: d.Uvarint() != 0,
+		text: d.Text(), untyped: d.Uvarint() != 0, meaning: d.Uvarint(), stream: d.Bytes(),
 	}
-	return t, d.done() && t.kind <= ticketOnce
+	return t, d.Done() == nil && t.kind <= ticketOnce
 }
 
 // selfContained reports whether any gateway can serve the ticket.

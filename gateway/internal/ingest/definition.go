@@ -7,7 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/arrowconv"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

@@ -10,9 +10,9 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/session"
+	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/seqfn"
 	"skein/internal/privilege"
-	"skein/internal/sqllex"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

@@ -18,7 +18,7 @@ import (
 	"skein/gateway/internal/cluster/clustertest"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

@@ -16,7 +16,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/exec/sorting"
 	"skein/internal/exec/vectest"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )

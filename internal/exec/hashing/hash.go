@@ -10,8 +10,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
-	"skein/internal/bitmap"
-	"skein/internal/coltype"
+	"skein/internal/base/bitmap"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
 )

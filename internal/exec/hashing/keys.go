@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/bitmap"
-	"skein/internal/coltype"
+	"skein/internal/base/bitmap"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"

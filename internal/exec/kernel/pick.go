@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/vec"
 )

@@ -2,7 +2,7 @@ package kernel
 
 import (
 	"skein/columnar"
-	"skein/internal/bitmap"
+	"skein/internal/base/bitmap"
 	"skein/internal/exec/vec"
 )
 

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"unsafe"
 
-	"skein/internal/alloc"
+	"skein/internal/base/alloc"
 )
 
 // ReuseBytes returns n bytes, using b's memory if it is large enough. New memory is

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
-	"skein/internal/simd"
 )
 
 // DynamicFilter holds the values of one join key on the build side. It accepts all rows

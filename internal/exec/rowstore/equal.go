@@ -7,7 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/bitmap"
+	"skein/internal/base/bitmap"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
 )

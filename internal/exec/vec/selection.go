@@ -2,7 +2,7 @@ package vec
 
 import (
 	"skein/columnar"
-	"skein/internal/bitmap"
+	"skein/internal/base/bitmap"
 )
 
 // RowAt returns the row at position i of a selection.

@@ -10,7 +10,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/aggregate"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 // maxKeptEntries bounds the dictionaries that vectors keep. Expressions run once for

@@ -17,7 +17,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/arrowtype"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/vectest"
 	"skein/internal/files/source"

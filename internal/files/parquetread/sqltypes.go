@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar/casts"
-	"skein/internal/jsondoc"
 )
 
 // typesKey names the footer entry in which package writer lists the SQL types of the

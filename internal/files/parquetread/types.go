@@ -16,8 +16,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/arrowtype"
-	"skein/internal/coltype"
-	"skein/internal/jsondoc"
+	"skein/internal/base/coltype"
+	"skein/internal/base/jsondoc"
 	"skein/sqlstate"
 )
 

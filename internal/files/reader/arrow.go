@@ -14,7 +14,7 @@ import (
 	"skein/columnar"
 	"skein/internal/arrowtype"
 	"skein/internal/assign"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/files/source"
 	"skein/sqlstate"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"skein/internal/base/jsondoc"
 	"skein/internal/files/textcol"
 	"skein/internal/files/textrows"
-	"skein/internal/jsondoc"
 	"skein/sql"
 	"skein/sqlstate"
 )

@@ -16,7 +16,7 @@ import (
 	"skein/columnar"
 	"skein/internal/files/source"
 	"skein/internal/files/writer"
-	"skein/internal/testtier"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 

@@ -11,7 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/assign"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"

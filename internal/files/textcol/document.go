@@ -9,10 +9,10 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/assign"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
+	"skein/internal/base/jsondoc"
 	"skein/internal/exec/eval"
 	"skein/internal/files/textrows"
-	"skein/internal/jsondoc"
 	"skein/planner"
 )
 

@@ -8,7 +8,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/assign"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/arrayfn"
 )
 

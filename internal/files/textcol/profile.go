@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/textrows"
-	"skein/internal/jsondoc"
 )
 
 // Profile summarizes the values of a column. The zero value is that of no values.

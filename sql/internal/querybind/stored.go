@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/parse"

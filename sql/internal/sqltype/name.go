@@ -8,7 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )

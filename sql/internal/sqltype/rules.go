@@ -5,7 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/planner"
 )
 

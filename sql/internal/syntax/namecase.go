@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"skein/internal/sqllex"
+	"skein/internal/base/sqllex"
 	"skein/sqlstate"
 )
 

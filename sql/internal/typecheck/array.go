@@ -6,7 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/datum"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/planner"

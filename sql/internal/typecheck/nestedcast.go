@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/planner"
 	"skein/sql/internal/ir"

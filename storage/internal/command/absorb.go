@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // The flags of the RowIDs in a list of rows to delete.

@@ -3,7 +3,7 @@ package command
 import (
 	"encoding/binary"
 
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // Adopt takes rows, marks and outcomes over from another tablet. It checks no

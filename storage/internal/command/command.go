@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 
 	"skein/catalog"
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // Command is one replicated step of a transaction on one tablet: Begin, Stage,

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"skein/internal/base/wire"
 	"skein/sqlstate"
-	"skein/storage/internal/wire"
 )
 
 // Outcome is where a transaction stands after a command.

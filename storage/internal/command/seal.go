@@ -3,7 +3,7 @@ package command
 import (
 	"encoding/binary"
 
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // Begin makes a transaction known to the tablet before it stages anything. A

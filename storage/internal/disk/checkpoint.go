@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // Checkpoint records the last database version that is fully durable. Badger does

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"syscall"
 
+	"skein/internal/base/wire"
 	"skein/sqlstate"
-	"skein/storage/internal/wire"
 )
 
 // oneLine makes a line of an error's text, and not too long a one.

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // Badger's two kinds of log, both append-only: a .mem file holds the writes of

@@ -6,7 +6,7 @@ import (
 	"math/bits"
 	"unsafe"
 
-	"skein/internal/simd"
+	"skein/internal/base/simd"
 )
 
 // FrameRows is the number of bit-packed integers that share one frame of reference.

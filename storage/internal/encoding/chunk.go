@@ -7,8 +7,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/alloc"
-	"skein/internal/coltype"
+	"skein/internal/base/alloc"
+	"skein/internal/base/coltype"
 	"skein/sqlstate"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"skein/internal/alloc"
+	"skein/internal/base/alloc"
 )
 
 // Buffer refers to the bytes of a stored chunk without copying them. A chunk that

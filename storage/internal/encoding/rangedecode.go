@@ -7,7 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 // fewRows: so many values at most are unpacked one by one, not by frame.

@@ -9,8 +9,8 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"skein/columnar"
-	"skein/internal/alloc"
-	"skein/internal/simd"
+	"skein/internal/base/alloc"
+	"skein/internal/base/simd"
 )
 
 // Strings are stored as a dictionary when they repeat enough, else as packed

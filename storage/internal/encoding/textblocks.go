@@ -9,7 +9,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"skein/columnar"
-	"skein/internal/alloc"
+	"skein/internal/base/alloc"
 )
 
 // Strings that do not repeat are stored in blocks, so that one of them can be

@@ -10,9 +10,9 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"skein/internal/base/wire"
 	"skein/sqlstate"
 	"skein/storage/internal/disk"
-	"skein/storage/internal/wire"
 )
 
 // A snapshot stream carries the keys and values of one space:

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // Badger verifies small values, which lie in its tables and logs, but not the

@@ -7,8 +7,8 @@ import (
 	"math/bits"
 	"slices"
 
+	"skein/internal/base/wire"
 	"skein/storage/internal/segment"
-	"skein/storage/internal/wire"
 )
 
 // Rows are deleted by marks next to their segment, which itself never changes.

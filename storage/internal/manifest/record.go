@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"skein/internal/base/wire"
 	"skein/storage/internal/segment"
-	"skein/storage/internal/wire"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/coltype"
-	"skein/storage/internal/wire"
+	"skein/internal/base/coltype"
+	"skein/internal/base/wire"
 )
 
 // BlockRows is the number of rows that share a block-level zone map. A scan's

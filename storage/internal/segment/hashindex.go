@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // The hash index of a segment finds the rows that may have a key. The high bits of the key's

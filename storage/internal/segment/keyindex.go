@@ -11,8 +11,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
+	"skein/internal/base/wire"
 	"skein/storage/internal/encoding"
-	"skein/storage/internal/wire"
 )
 
 // The key index of a segment answers whether, and in which row, a primary key

@@ -11,7 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/storage/internal/wire"
+	"skein/internal/base/wire"
 )
 
 // FrequentValue is a value that many rows of a column share. NULL is none.

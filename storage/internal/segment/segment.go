@@ -13,9 +13,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/wire"
 	"skein/sqlstate"
 	"skein/storage/internal/encoding"
-	"skein/storage/internal/wire"
 )
 
 const (

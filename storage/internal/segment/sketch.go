@@ -9,8 +9,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
-	"skein/internal/coltype"
-	"skein/storage/internal/wire"
+	"skein/internal/base/coltype"
+	"skein/internal/base/wire"
 )
 
 // A sketch estimates how many different values a column has: a HyperLogLog of

@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 // zoneBytes is how much of a string's bounds a zone map keeps.

@@ -10,7 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 )
 
 // EveryType returns each column type that a segment can hold.

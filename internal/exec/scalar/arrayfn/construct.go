@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/vec"

@@ -12,7 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
 	"skein/internal/datum"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar"
-	"skein/internal/jsondoc"
 	"skein/sqlstate"
 )
 

@@ -3,7 +3,7 @@ package jsonfn
 import (
 	"testing"
 
-	"skein/internal/jsondoc"
+	"skein/internal/base/jsondoc"
 )
 
 func FuzzDuckPath(f *testing.F) {

@@ -3,9 +3,9 @@ package jsonfn
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/coltype"
+	"skein/internal/base/coltype"
+	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar"
-	"skein/internal/jsondoc"
 )
 
 func init() {

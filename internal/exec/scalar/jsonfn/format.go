@@ -1,6 +1,6 @@
 package jsonfn
 
-import "skein/internal/jsondoc"
+import "skein/internal/base/jsondoc"
 
 func init() {
 	for _, dt := range bothTypes {

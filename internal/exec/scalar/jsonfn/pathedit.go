@@ -1,7 +1,7 @@
 package jsonfn
 
 import (
-	"skein/internal/jsondoc"
+	"skein/internal/base/jsondoc"
 	"skein/sqlstate"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/jsondoc"
+	"skein/internal/base/jsondoc"
 	"skein/sqlstate"
 )
 

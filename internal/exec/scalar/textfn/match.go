@@ -7,9 +7,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
-	"skein/internal/simd"
 	"skein/sqlstate"
 )
 

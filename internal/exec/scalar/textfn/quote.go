@@ -9,9 +9,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/sqllex"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
-	"skein/internal/sqllex"
 	"skein/sqlstate"
 )
 

@@ -1,0 +1,83 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"skein/consensus"
+	"skein/internal/app/cli/client"
+	"skein/internal/app/cli/progress"
+	"skein/internal/files/store"
+)
+
+// Options configure a backup, a restore or a check.
+type Options struct {
+	Location string // a folder, or s3://bucket/prefix
+	S3       store.S3
+	Dial     func() (*client.Client, error)
+	Release  string
+	// Jobs is how many files are copied at a time.
+	Jobs int
+	// Retry is how long to go on without progress while the connection or the cluster fails.
+	Retry time.Duration
+	// Out receives the result, and Status the progress and the notes.
+	Out, Status io.Writer
+	Quiet       bool // shows no progress
+
+	// Keep is how many backups stay after a new one; 0 is all.
+	Keep int
+
+	// Manifest names the backup to read; "" is the latest.
+	Manifest string
+	// Tables limits a restore to these tables and views.
+	Tables []client.Table
+	// Into, if not "", is the schema that Tables are restored into.
+	Into string
+	// Replace lets a restore overwrite what exists.
+	Replace bool
+}
+
+// meter counts the progress of one phase and draws it.
+type meter struct {
+	*progress.Bar
+	bytes, rows atomic.Int64
+}
+
+// startMeter starts a meter, which the caller must Stop. Total is 0 if it is not known.
+func (o *Options) startMeter(name string, total int64) *meter {
+	m, w := &meter{}, o.Status
+	if o.Quiet {
+		w = struct{ io.Writer }{w} // no terminal, so only notes appear
+	}
+	m.Bar = progress.Start(w, name, func() progress.State { return progress.State{Bytes: m.bytes.Load(), Total: total, Rows: m.rows.Load()} })
+	return m
+}
+
+func dumpCatalog(ctx context.Context, c *client.Client) (*consensus.MetaSnapshot, error) {
+	body, err := c.Action(ctx, "skein.dump_catalog")
+	if err != nil {
+		return nil, err
+	}
+	dump := &consensus.MetaSnapshot{}
+	if err := json.Unmarshal(body, dump); err != nil {
+		return nil, fmt.Errorf("reading the server's catalog: %w", err)
+	}
+	return dump, nil
+}
+
+// describe summarizes the files of some tables.
+func describe(tables int, files []file) string {
+	rows, bytes := totals(files)
+	return fmt.Sprintf("%s, %s, %s in %s", count(tables, "table"), count(int(rows), "row"), progress.Size(float64(bytes)), count(len(files), "file"))
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

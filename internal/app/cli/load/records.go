@@ -1,0 +1,111 @@
+package load
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/coltype"
+	"skein/internal/files/reader"
+	"skein/internal/files/source"
+)
+
+// Records is the rows of a dataset as the array.RecordReader that an ingest sends. A
+// record's memory is reused by the next call of Next, even if the record is retained.
+type Records struct {
+	ctx     context.Context
+	files   []source.File
+	dataset *reader.Dataset
+	options reader.ReadOptions
+	atEnd   func() error // runs after the last row; may be nil
+	schema  *arrow.Schema
+
+	next       int            // of files
+	rows       source.Batches // of the current file
+	batch      *columnar.Batch
+	record     arrow.RecordBatch
+	err        error
+	references atomic.Int64
+}
+
+// NewRecords returns the rows of files, one file after another. Release it after use.
+func NewRecords(ctx context.Context, files []source.File, d *reader.Dataset, o reader.ReadOptions) *Records {
+	fields := d.Schema.Fields()
+	for i := range fields {
+		fields[i].Type = catalog.PhysicalType(fields[i].Type)
+	}
+	r := &Records{ctx: ctx, files: files, dataset: d, options: o, schema: coltype.StorageSchema(arrow.NewSchema(fields, nil))}
+	r.references.Store(1)
+	return r
+}
+
+// Text returns the rows of one CSV text for a table, or with inferred types if table is nil.
+func Text(ctx context.Context, name string, text []byte, table *arrow.Schema) (*Records, error) {
+	files := []source.File{source.Memory(name, text)}
+	d, err := reader.Inspect(ctx, files, reader.Options{Format: reader.CSV, Table: table})
+	if err != nil {
+		return nil, err
+	}
+	return NewRecords(ctx, files, d, reader.ReadOptions{}), nil
+}
+
+// Schema returns the schema of the records. JSON columns are text.
+func (r *Records) Schema() *arrow.Schema { return r.schema }
+
+// RecordBatch returns the current record.
+func (r *Records) RecordBatch() arrow.RecordBatch { return r.record }
+
+// Record is RecordBatch.
+func (r *Records) Record() arrow.RecordBatch { return r.record }
+
+// Err returns the error that has ended the records.
+func (r *Records) Err() error { return r.err }
+
+// Retain adds a reference.
+func (r *Records) Retain() { r.references.Add(1) }
+
+// Release closes the current file with the last reference.
+func (r *Records) Release() {
+	if r.references.Add(-1) == 0 && r.rows != nil {
+		_ = r.rows.Close() // its rows are not wanted any more
+	}
+}
+
+// Next advances to the next record.
+func (r *Records) Next() bool {
+	if r.record = nil; r.nextBatch() {
+		r.record, r.err = columnar.ToArrow(r.batch, r.schema)
+	}
+	return r.record != nil
+}
+
+func (r *Records) nextBatch() bool {
+	for r.err == nil && (r.rows != nil || r.next < len(r.files)) {
+		if r.rows == nil {
+			r.rows, r.err = reader.Open(r.ctx, r.files[r.next], r.dataset.Schema, r.dataset.Layouts[r.next], r.options)
+			r.next++
+			continue
+		}
+		if r.batch, r.err = r.rows.Next(); r.batch != nil {
+			return true
+		}
+		r.rows, r.err = nil, errors.Join(r.err, r.rows.Close())
+	}
+	if r.err == nil && r.atEnd != nil {
+		r.err = r.atEnd()
+	}
+	return false
+}
+
+// copyRows returns some rows of the current record in memory of their own.
+func (r *Records) copyRows(from, to int) (arrow.RecordBatch, error) {
+	part := columnar.Batch{Cols: r.batch.Cols, Len: r.batch.Len, Sel: make([]int32, to-from)}
+	for i := range part.Sel {
+		part.Sel[i] = int32(from + i)
+	}
+	return columnar.ToArrow(&part, r.schema)
+}

@@ -1,0 +1,86 @@
+package archtest
+
+import "strings"
+
+// order lists the packages of the product from the bottom up. A package may
+// import only the packages before it.
+var order = strings.Fields(`
+	sqlstate merge internal/base/wire internal/base/lru internal/base/compat internal/base/certfiles internal/base/sqllex internal/base/fingerprint internal/base/jsondoc internal/base/coltype
+	internal/base/alloc internal/base/bitmap internal/base/simd columnar internal/datum internal/privilege catalog internal/arrowtype
+
+	storage/internal/encoding storage/internal/segment storage/internal/manifest
+	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
+	storage/internal/kv storage
+
+	consensus/placement consensus/internal/syncutil consensus/internal/strictjson consensus/internal/hlc
+	consensus/internal/raftlogger consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir consensus/internal/jointoken
+	consensus/internal/meta consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus
+
+	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/i128 internal/exec/calendar
+	internal/exec/kernel internal/exec/rowstore internal/exec/regex internal/exec/numformat
+
+	internal/aggregate
+
+	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
+	planner/internal/rewrite planner
+
+	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/arrayfn internal/exec/scalar/operators internal/exec/scalar/mathfn
+	internal/exec/scalar/textfn internal/exec/scalar/regexfn internal/exec/scalar/timefn internal/exec/scalar/seqfn
+
+	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/scalar/jsonfn internal/exec/eval
+
+	internal/files/source internal/files/parquetread internal/files/textenc
+	internal/files/writer
+
+	internal/files/store
+
+	internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
+	internal/exec/window internal/exec/join internal/exec/exchange exec
+
+	internal/files/export
+
+	flightproto/pb flightproto/internal/wire flightproto/internal/arrowipc flightproto/internal/plancodec flightproto
+
+	sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
+	sql/internal/typecheck sql/internal/querybind sql/bind sql
+
+	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/reader
+
+	internal/rowrules worker/internal/locktable worker
+
+	gateway/internal/callheader gateway/internal/audit gateway/auth gateway/session gateway/system
+	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/unique gateway/internal/foreignkey gateway/internal/admission
+	gateway/internal/cluster gateway/internal/txn gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/fileset
+	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/ingest gateway/internal/sequence
+	gateway/internal/procedure gateway/internal/statement gateway/internal/flightserver gateway
+
+	internal/app/console internal/app/server/config internal/app/server/ops internal/app/server/app
+
+	internal/app/cli/outfile internal/app/cli/progress internal/app/cli/client internal/app/cli/render internal/app/cli/load internal/app/cli/backup internal/app/cli/demo internal/app/cli/shell
+
+	cmd/skein
+`)
+
+// support lists the directories of test helpers, tools and examples. Packages
+// whose name ends in "test" belong to them too. The product imports none of them.
+var support = []string{"e2e", "examples", "internal/testing"}
+
+const (
+	grpc       = "google.golang.org/grpc"
+	badger     = "github.com/dgraph-io/badger"
+	dragonboat = "github.com/lni/dragonboat"
+)
+
+// forbidden lists what the packages in a directory must not depend on, even
+// through other packages.
+var forbidden = map[string][]string{
+	"gateway":       {module + "/worker"},
+	"sql":           {grpc, badger, dragonboat},
+	"exec":          {grpc, badger, dragonboat},
+	"internal/exec": {grpc, badger, dragonboat},
+	"planner":       {grpc, badger, dragonboat},
+	"storage":       {grpc, dragonboat},
+	"catalog":       {grpc, badger, dragonboat},
+	"columnar":      {grpc, badger, dragonboat},
+	"merge":         {grpc, badger, dragonboat},
+}
