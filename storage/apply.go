@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"skein/internal/base/retention"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/disk"
@@ -387,7 +388,7 @@ func (a *applier) finish(txn string, res command.Result) (command.Result, error)
 	st.finished[txn] = res
 	st.order = append(st.order, txn)
 	st.counters.finished++
-	if len(st.order) > maxFinished {
+	if len(st.order) > retention.TabletOutcomes {
 		oldest := st.counters.finished - uint64(len(st.order))
 		if err := a.delete(finishedKey(oldest)); err != nil {
 			return command.Result{}, err

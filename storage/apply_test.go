@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/retention"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/vectortest"
@@ -206,14 +207,14 @@ func TestOutcomesAreForgottenByLogOrder(t *testing.T) {
 		t.Fatal(r.Err)
 	}
 	var batch []Command
-	for i := range maxFinished {
+	for i := range retention.TabletOutcomes {
 		batch = append(batch, Abort{Txn: fmt.Sprint(i)})
 		if len(batch) == 8192 {
 			mustOutcome(t, tab, Aborted, batch...)
 			batch = nil
 		}
 	}
-	if n := len(tab.state.finished); n != maxFinished || len(tab.state.order) != n {
+	if n := len(tab.state.finished); n != retention.TabletOutcomes || len(tab.state.order) != n {
 		t.Fatalf("%d outcomes", n)
 	}
 	if _, ok := tab.state.finished["first"]; ok {

@@ -21,10 +21,6 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// maxFinished is how many outcomes of finished transactions a tablet remembers.
-// It is part of the replicated state: all replicas must use the same number.
-const maxFinished = 65536
-
 // Tablet is one replica of one tablet. Apply, InstallSnapshot and
 // PrepareSnapshot are called in log order by one goroutine at a time; everything
 // else is safe for concurrent use.

@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"skein/consensus/internal/strictjson"
+	"skein/internal/base/retention"
 	"skein/sqlstate"
 )
 
@@ -111,9 +112,6 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	return encoded, s.err
 }
 
-// rememberedAnswers is how many requests, newest first, can be repeated.
-const rememberedAnswers = 1024
-
 type answerRecord struct {
 	RequestID string          `json:"request_id"`
 	Answer    json.RawMessage `json:"answer"`
@@ -125,7 +123,7 @@ func (s *State) remember(id string, answer []byte) {
 	s.counters.NextAnswer++
 	s.answers[id] = answer
 	s.order = append(s.order, id)
-	if len(s.order) > rememberedAnswers {
+	if len(s.order) > retention.MetaAnswers {
 		oldest := seq - uint64(len(s.order)) + 1
 		delete(s.answers, s.order[0])
 		s.order = s.order[1:]

@@ -14,6 +14,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/internal/base/retention"
 	"skein/sqlstate"
 )
 
@@ -199,10 +200,10 @@ func TestMetaRepeatsReturnTheFirstAnswer(t *testing.T) {
 	mustReject(t, applyTo(t, s, CmdDropTable, missing), sqlstate.UndefinedTable)
 	mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: "l", Table: consensustest.PlainTable("later", 1)}))
 	mustReject(t, applyTo(t, s, CmdDropTable, missing), sqlstate.UndefinedTable)
-	for i := range rememberedAnswers + 10 {
+	for i := range retention.MetaAnswers + 10 {
 		applyTo(t, s, CmdDropTable, DropTable{RequestID: fmt.Sprint("fill", i), ID: 12345})
 	}
-	if len(s.answers) != rememberedAnswers || len(s.order) != rememberedAnswers {
+	if len(s.answers) != retention.MetaAnswers || len(s.order) != retention.MetaAnswers {
 		t.Fatalf("%d answers remembered", len(s.answers))
 	}
 	mustAccept(t, applyTo(t, s, CmdDropTable, missing)) // forgotten, so run anew

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/retention"
 	"skein/sqlstate"
 )
 
@@ -66,9 +67,6 @@ type outcome struct {
 	Txn       string `json:"txn"`
 	Timestamp uint64 `json:"timestamp"`
 }
-
-// rememberedOutcomes is how many outcomes, newest first, can be asked for.
-const rememberedOutcomes = 65536
 
 // Apply returns a copy of a snapshot in which the changes are made. Its tables keep their
 // versions and tablets, so workers accept plans over them. Relations keep their committed
@@ -162,7 +160,7 @@ func (s *State) outcomeOf(txn string) (outcome, bool) {
 func (s *State) recordOutcome(o outcome) {
 	s.write(recordOutcome, s.counters.NextOutcome, o)
 	s.counters.NextOutcome++
-	if s.outcomes = append(s.outcomes, o); len(s.outcomes) > rememberedOutcomes {
+	if s.outcomes = append(s.outcomes, o); len(s.outcomes) > retention.MetaOutcomes {
 		s.erase(recordOutcome, s.counters.NextOutcome-uint64(len(s.outcomes)))
 		s.outcomes = s.outcomes[1:]
 	}
