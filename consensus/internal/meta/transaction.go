@@ -5,21 +5,18 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/base/retention"
 	"skein/sqlstate"
 )
 
 // Commands about transactions that create, drop or rename relations. Each answers a TableReply.
 const (
-	CmdPreviewChanges     = "preview_changes"     // PreviewChanges
-	CmdCommitTransaction  = "commit_transaction"  // CommitTransaction
-	CmdResolveTransaction = "resolve_transaction" // ResolveTransaction
+	CmdPreviewChanges    = "preview_changes"    // PreviewChanges
+	CmdCommitTransaction = "commit_transaction" // CommitTransaction
 )
 
 func init() {
 	register(CmdPreviewChanges, remote|format4, (*State).previewChanges)
 	register(CmdCommitTransaction, remote|format4, (*State).commitTransaction)
-	register(CmdResolveTransaction, remote|format4, (*State).resolveTransaction)
 }
 
 // CatalogChange is one step of a transaction. Exactly one of its requests is set.
@@ -54,18 +51,6 @@ type CommitTransaction struct {
 	RequestID string          `json:"request_id"`
 	Changes   []CatalogChange `json:"changes"`
 	Timestamp uint64          `json:"timestamp,omitempty"`
-}
-
-// ResolveTransaction asks for the outcome of a transaction, and aborts it if there is none.
-type ResolveTransaction struct {
-	RequestID string `json:"request_id"`
-	Txn       string `json:"txn"`
-}
-
-// outcome is the commit timestamp of a transaction, or 0 if it was aborted.
-type outcome struct {
-	Txn       string `json:"txn"`
-	Timestamp uint64 `json:"timestamp"`
 }
 
 // Apply returns a copy of a snapshot in which the changes are made. Its tables keep their
@@ -126,44 +111,14 @@ func (s *State) previewChanges(r *PreviewChanges) response {
 }
 
 func (s *State) commitTransaction(r *CommitTransaction) response {
-	if o, known := s.outcomeOf(r.RequestID); known && o.Timestamp == 0 {
-		return rejected(sqlstate.New(sqlstate.SerializationFailure, "the transaction was aborted before it could commit").WithHint("Run the transaction again."))
-	} else if known {
-		return s.accepted(nil)
+	if answer, decided := s.decided(r); decided {
+		return answer
 	}
 	if answer := s.fork().applyChanges(r.Changes); answer.Rejected != nil {
 		return answer
 	}
-	if r.Timestamp != 0 {
-		s.recordOutcome(outcome{r.RequestID, r.Timestamp})
-	}
+	s.recordCommit(r)
 	return s.applyChanges(r.Changes)
-}
-
-func (s *State) resolveTransaction(r *ResolveTransaction) response {
-	o, known := s.outcomeOf(r.Txn)
-	if !known {
-		s.recordOutcome(outcome{Txn: r.Txn})
-	}
-	answer := s.accepted(nil)
-	answer.Timestamp = o.Timestamp
-	return answer
-}
-
-func (s *State) outcomeOf(txn string) (outcome, bool) {
-	if at := slices.IndexFunc(s.outcomes, func(o outcome) bool { return o.Txn == txn }); at >= 0 {
-		return s.outcomes[at], true
-	}
-	return outcome{}, false
-}
-
-func (s *State) recordOutcome(o outcome) {
-	s.write(recordOutcome, s.counters.NextOutcome, o)
-	s.counters.NextOutcome++
-	if s.outcomes = append(s.outcomes, o); len(s.outcomes) > retention.MetaOutcomes {
-		s.erase(recordOutcome, s.counters.NextOutcome-uint64(len(s.outcomes)))
-		s.outcomes = s.outcomes[1:]
-	}
 }
 
 // applyChanges makes changes in order, up to the first that is rejected.
