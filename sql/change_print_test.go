@@ -63,6 +63,12 @@ func describeChange(out *strings.Builder, s sql.Bound) {
 		fmt.Fprintf(out, "drop user %q if-exists=%t\n", s.Names, s.IfExists)
 	case *sql.Set:
 		fmt.Fprintf(out, "set %q %q reset=%t\n", s.Name, s.Values, s.Reset)
+		if s.Local {
+			out.WriteString("local\n")
+		}
+	case *binding.LockRows:
+		offset, limit := s.Bounds()
+		fmt.Fprintf(out, "%s of %s nowait=%t offset=%d limit=%d\n%s", s.Command(), s.Table.QualifiedName(), s.NoWait, offset, limit, printNode(s.Candidates(100)))
 	case *sql.Show:
 		fmt.Fprintf(out, "show %q\n", s.Name)
 	case *sql.Call:

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
 	"skein/sql/internal/querybind"
@@ -17,6 +18,8 @@ import (
 type binder struct {
 	*querybind.Binder
 	describes parse.Description
+	// locks has the subqueries that lock rows. It is nil unless the statement may have steps.
+	locks map[*pgquery.SelectStmt]*LockRows
 }
 
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {

@@ -68,8 +68,8 @@ func (b *binder) statement(n *pgquery.Node) (Statement, error) {
 		return b.describe(n)
 	}
 	node := unwrap(n)
-	if clause := modifyingClause(node); clause != nil && !b.HasModifyingWith() {
-		return b.modifyingWith(n, clause)
+	if b.locks == nil && mayHaveSteps(node) {
+		return b.withSteps(n)
 	}
 	for _, object := range []pgquery.ObjectType{objectType(node), anyObject} {
 		if bind := statementBinders[statementKey{reflect.TypeOf(node), object}]; bind != nil {

@@ -24,6 +24,8 @@ type CreateTable struct {
 	// Temporary tables are the session's own; their schema, which is empty here, is
 	// for whoever runs the statement to give.
 	Temporary bool
+	// DropOnCommit says that the temporary table ends with its transaction.
+	DropOnCommit bool
 	// Tablets is how many tablets to cut the table into: for hash partitioning
 	// even runs of buckets, for ranges len(Splits)+1, else 1.
 	Tablets int
@@ -79,25 +81,24 @@ func (b *ddlBinder) newCreation(stmt *pgquery.CreateStmt) (*creation, error) {
 	if stmt.Partbound != nil {
 		return nil, b.Unsupported(stmt.Relation.GetLocation(), "PARTITION OF")
 	}
-	handled := []string{"relation", "table_elts", "partspec", "options", "if_not_exists"}
-	if stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_PRESERVE_ROWS {
-		handled = append(handled, "oncommit") // what temporary tables do anyway
+	if stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_DELETE_ROWS {
+		return nil, b.Unsupported(-1, "ON COMMIT DELETE ROWS").WithHint("Use ON COMMIT DROP, and create the table in each transaction.")
 	}
-	if err := b.OnlyFields(stmt, handled...); err != nil {
+	if err := b.OnlyFields(stmt, "relation", "table_elts", "partspec", "options", "if_not_exists", "oncommit"); err != nil {
 		return nil, err
 	}
 	schema, temporary, err := b.newTableSchema(stmt.Relation)
 	if err != nil {
 		return nil, err
 	}
-	if stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_PRESERVE_ROWS && !temporary {
+	if stmt.Oncommit > pgquery.OnCommitAction_ONCOMMIT_NOOP && !temporary {
 		return nil, b.ErrorAt(sqlstate.InvalidTableDefinition, stmt.Relation.Location, "ON COMMIT can only be used on temporary tables")
 	}
 	c := &creation{
 		ddlBinder: b, stmt: stmt,
 		table: &catalog.Table{Schema: schema, Name: stmt.Relation.Relname},
 	}
-	c.out = &CreateTable{Table: c.table, IfNotExists: stmt.IfNotExists, Temporary: temporary}
+	c.out = &CreateTable{Table: c.table, IfNotExists: stmt.IfNotExists, Temporary: temporary, DropOnCommit: stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP}
 	if c.out.Replace = b.ReplacesTable(); c.out.Replace && stmt.IfNotExists {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, stmt.Relation.Location, "OR REPLACE cannot be combined with IF NOT EXISTS")
 	}

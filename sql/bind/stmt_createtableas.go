@@ -45,8 +45,8 @@ func (b *binder) selectOrInto(stmt *pgquery.SelectStmt) (Statement, error) {
 		stmt = proto.CloneOf(stmt)
 		stmt.LockingClause = nil // a query without FROM has no rows to lock
 	}
-	if len(stmt.LockingClause) > 0 && !b.HasModifyingWith() {
-		return b.lockRows(stmt)
+	if len(stmt.LockingClause) > 0 {
+		return b.lockRows(stmt, nil)
 	}
 	into := firstOperand(stmt).IntoClause
 	if into == nil {

@@ -10,13 +10,63 @@ import (
 	"skein/sqlstate"
 )
 
-// LockRows is a SELECT FOR UPDATE. The columns of Source are those of Schema, and then the
+// LockRows is a SELECT with a locking clause. The columns of Source are those of Schema, and then the
 // tablet and the id of the row of Table.
 type LockRows struct {
 	Table  *catalog.Table
 	Source planner.Node
 	Schema *arrow.Schema
 	NoWait bool
+	// Shared locks conflict only with writes and with locks that are not shared.
+	Shared bool
+	// SkipLocked leaves out the rows that cannot be locked at once. LIMIT and OFFSET count the others.
+	SkipLocked bool
+}
+
+// Command returns the statement's name in EXPLAIN.
+func (l *LockRows) Command() string {
+	command := "SELECT FOR UPDATE"
+	if l.Shared {
+		command = "SELECT FOR SHARE"
+	}
+	if l.SkipLocked {
+		command += " SKIP LOCKED"
+	}
+	return command
+}
+
+// Bounds returns the statement's OFFSET and LIMIT. Limit is negative if there is none.
+func (l *LockRows) Bounds() (offset, limit int64) {
+	limit = -1
+	replaceLimit(l.Source, func(n *planner.Limit) planner.Node {
+		offset, limit = n.Offset, n.Limit
+		return n
+	})
+	return offset, limit
+}
+
+// Candidates returns Source without its OFFSET, and with another LIMIT if it has either. A negative
+// one stands for none.
+func (l *LockRows) Candidates(limit int64) planner.Node {
+	return replaceLimit(l.Source, func(n *planner.Limit) planner.Node {
+		if limit < 0 {
+			return n.Input
+		}
+		return &planner.Limit{Input: n.Input, Limit: limit}
+	})
+}
+
+// replaceLimit returns a copy of a query of one table, in which f has replaced the outermost LIMIT.
+func replaceLimit(node planner.Node, f func(*planner.Limit) planner.Node) planner.Node {
+	switch n := node.(type) {
+	case *planner.With:
+		return &planner.With{Commons: n.Commons, Main: replaceLimit(n.Main, f)}
+	case *planner.Project:
+		return &planner.Project{Input: replaceLimit(n.Input, f), Exprs: n.Exprs, Names: n.Names}
+	case *planner.Limit:
+		return f(n)
+	}
+	return node
 }
 
 func (*LockRows) explainable() {}
@@ -28,17 +78,11 @@ func (l *LockRows) substitute(s *substitution) (Statement, error) {
 	return &out, err
 }
 
-func (b *binder) lockRows(stmt *pgquery.SelectStmt) (*LockRows, error) {
+func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*LockRows, error) {
 	if len(stmt.FromClause) != 1 || stmt.FromClause[0].GetRangeVar() == nil || len(stmt.LockingClause) > 1 {
 		return nil, b.Unsupported(-1, "FOR UPDATE of anything but one table").WithHint("Name one table in FROM, and the others in subqueries.")
 	}
 	clause := stmt.LockingClause[0].GetLockingClause()
-	switch {
-	case clause.Strength < pgquery.LockClauseStrength_LCS_FORNOKEYUPDATE:
-		return nil, b.Unsupported(-1, "FOR SHARE").WithHint("Use FOR UPDATE.")
-	case clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitSkip:
-		return nil, b.Unsupported(-1, "SKIP LOCKED").WithHint("Use NOWAIT, or wait for the lock.")
-	}
 	restore, err := b.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
@@ -54,7 +98,7 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt) (*LockRows, error) {
 		}
 	}
 	location := (&change{table: t}).location()
-	out, err := b.SelectLocking(stmt, from, location)
+	out, err := b.SelectLocking(stmt, from, location, wanted)
 	if err != nil {
 		return nil, err
 	}
@@ -62,5 +106,23 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt) (*LockRows, error) {
 	if schema.NumFields() == 0 {
 		return nil, b.Unsupported(-1, "a SELECT without output columns")
 	}
-	return &LockRows{Table: t, Source: b.Build.WithCTEs(out.Node), Schema: schema, NoWait: clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitError}, nil
+	return &LockRows{
+		Table: t, Source: b.Build.WithCTEs(out.Node), Schema: schema,
+		Shared:     clause.Strength < pgquery.LockClauseStrength_LCS_FORNOKEYUPDATE,
+		NoWait:     clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitError,
+		SkipLocked: clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitSkip,
+	}, nil
+}
+
+// allowLocks lets the subqueries of a statement lock rows.
+func (b *binder) allowLocks() {
+	b.locks = map[*pgquery.SelectStmt]*LockRows{}
+	b.AllowLocks(func(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (planner.Node, *arrow.Schema, error) {
+		bound, err := b.lockRows(stmt, wanted)
+		if err != nil {
+			return nil, nil, err
+		}
+		b.locks[stmt] = bound
+		return bound.Source, bound.Schema, nil
+	})
 }

@@ -22,6 +22,8 @@ type Set struct {
 	Values []string
 	// Reset gives back the value that the session began with.
 	Reset bool
+	// Local changes last until the transaction ends.
+	Local bool
 }
 
 func (s *Set) substitute(*substitution) (Statement, error) { return s, nil }
@@ -42,20 +44,20 @@ func (b *binder) set(stmt *pgquery.VariableSetStmt) (Statement, error) {
 	if stmt.Kind == pgquery.VariableSetKind_VAR_SET_MULTI && stmt.Name == "TRANSACTION" {
 		return b.transactionModes(&Transaction{Action: SetTransaction}, stmt.Args)
 	}
-	if stmt.IsLocal {
-		return nil, b.Unsupported(-1, "SET LOCAL").WithHint("SET lasts until the session ends.")
+	if stmt.Kind == pgquery.VariableSetKind_VAR_SET_MULTI && stmt.Name == "SESSION CHARACTERISTICS" {
+		return b.sessionCharacteristics(stmt)
 	}
 	name := strings.ToLower(stmt.Name)
 	switch stmt.Kind {
 	case pgquery.VariableSetKind_VAR_RESET_ALL:
 		return &Set{Reset: true}, nil
 	case pgquery.VariableSetKind_VAR_RESET, pgquery.VariableSetKind_VAR_SET_DEFAULT:
-		return &Set{Name: name, Reset: true}, nil
+		return &Set{Name: name, Reset: true, Local: stmt.IsLocal}, nil
 	case pgquery.VariableSetKind_VAR_SET_VALUE:
 	default:
 		return nil, b.Unsupported(-1, "SET %s", strings.ToUpper(name))
 	}
-	out := &Set{Name: name}
+	out := &Set{Name: name, Local: stmt.IsLocal}
 	for _, n := range stmt.Args {
 		value, ok := settingText(n.GetAConst())
 		if !ok {
@@ -64,6 +66,20 @@ func (b *binder) set(stmt *pgquery.VariableSetStmt) (Statement, error) {
 		out.Values = append(out.Values, value)
 	}
 	return out, nil
+}
+
+// sessionCharacteristics binds SET SESSION CHARACTERISTICS as a change of default_transaction_isolation.
+func (b *binder) sessionCharacteristics(stmt *pgquery.VariableSetStmt) (*Set, error) {
+	modes, err := b.transactionModes(&Transaction{}, stmt.Args)
+	switch {
+	case err != nil:
+		return nil, err
+	case modes.ReadOnly != nil && *modes.ReadOnly:
+		return nil, b.Unsupported(-1, "READ ONLY as a characteristic of the session").WithHint("Use BEGIN READ ONLY.")
+	case modes.Isolation == "":
+		return &Set{Name: "default_transaction_read_only", Values: []string{"off"}, Local: stmt.IsLocal}, nil
+	}
+	return &Set{Name: "default_transaction_isolation", Values: []string{modes.Isolation}, Local: stmt.IsLocal}, nil
 }
 
 // settingText is a constant of SET as text.

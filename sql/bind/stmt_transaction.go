@@ -26,7 +26,8 @@ const (
 type Transaction struct {
 	Action    TransactionAction
 	Savepoint string
-	ReadOnly  *bool // nil if the statement does not say
+	ReadOnly  *bool  // nil if the statement does not say
+	Isolation string // the level in lower case; "" if the statement does not say
 }
 
 func (t *Transaction) substitute(*substitution) (Statement, error) { return t, nil }
@@ -52,15 +53,14 @@ func (b *binder) transaction(stmt *pgquery.TransactionStmt) (*Transaction, error
 	return b.transactionModes(&Transaction{Action: action, Savepoint: stmt.SavepointName}, stmt.Options)
 }
 
-// transactionModes binds READ ONLY and ISOLATION LEVEL. The standard lets snapshot isolation
-// stand in for the weaker levels. DEFERRABLE only affects SERIALIZABLE.
+// transactionModes binds READ ONLY and ISOLATION LEVEL. DEFERRABLE only affects SERIALIZABLE.
 func (b *binder) transactionModes(t *Transaction, modes []*pgquery.Node) (*Transaction, error) {
 	for _, n := range modes {
 		switch mode := n.GetDefElem(); mode.GetDefname() {
 		case "transaction_read_only":
 			t.ReadOnly = new(mode.Arg.GetAConst().GetIval().GetIval() != 0)
 		case "transaction_isolation":
-			if mode.Arg.GetAConst().GetSval().GetSval() == "serializable" {
+			if t.Isolation = mode.Arg.GetAConst().GetSval().GetSval(); t.Isolation == "serializable" {
 				return nil, b.Unsupported(mode.Location, "the isolation level SERIALIZABLE").
 					WithHint("Transactions have snapshot isolation, which is REPEATABLE READ. SELECT ... FOR UPDATE prevents write skew.")
 			}

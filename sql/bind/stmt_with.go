@@ -11,8 +11,8 @@ import (
 	"skein/sql/internal/querybind"
 )
 
-// ModifyingWith is a statement whose WITH clause changes rows. Its steps run in order,
-// read at one snapshot, and commit together.
+// ModifyingWith is a statement whose WITH clause changes rows, or whose subqueries lock rows. Its
+// steps run in order, read at one snapshot, and commit together.
 type ModifyingWith struct {
 	Steps []Step
 	// Main is the index of the step that yields the statement's result.
@@ -21,7 +21,7 @@ type ModifyingWith struct {
 
 // Step is one part of a ModifyingWith.
 type Step struct {
-	// Statement is a *Query, *Insert, *Update, *Delete or *Merge.
+	// Statement is a *Query, *LockRows, *Insert, *Update, *Delete or *Merge.
 	Statement Statement
 	// Rows is the table that later steps scan for the result of this one, or nil. It is
 	// marked as a system table, because only the gateway has its rows.
@@ -29,7 +29,7 @@ type Step struct {
 }
 
 // Target returns the table that the step changes and its RETURNING clause. Both are nil
-// for a query.
+// for a query, even one that locks rows.
 func (s Step) Target() (*catalog.Table, *Returning) {
 	switch b := s.Statement.(type) {
 	case *Insert:
@@ -57,18 +57,32 @@ func (w *ModifyingWith) substitute(s *substitution) (Statement, error) {
 	return out, nil
 }
 
-// modifyingClause returns the WITH clause of a statement if it changes rows, else nil.
-func modifyingClause(node any) *pgquery.WithClause {
-	stmt, ok := node.(interface{ GetWithClause() *pgquery.WithClause })
-	if !ok || !slices.ContainsFunc(stmt.GetWithClause().GetCtes(), func(n *pgquery.Node) bool {
-		return n.GetCommonTableExpr().Ctequery.GetSelectStmt() == nil
-	}) {
-		return nil
+// mayHaveSteps reports whether a statement is a query or changes rows.
+func mayHaveSteps(node any) bool {
+	if query, ok := node.(*pgquery.SelectStmt); ok {
+		return firstOperand(query).IntoClause == nil
 	}
-	if query, ok := node.(*pgquery.SelectStmt); ok && firstOperand(query).IntoClause != nil {
-		return nil
+	_, ok := node.(hasWithClause)
+	return ok
+}
+
+type hasWithClause interface{ GetWithClause() *pgquery.WithClause }
+
+// withSteps binds a statement that mayHaveSteps. The result is a *ModifyingWith if it has some.
+func (b *binder) withSteps(n *pgquery.Node) (Statement, error) {
+	b.allowLocks()
+	clause := unwrap(n).(hasWithClause).GetWithClause()
+	if slices.ContainsFunc(clause.GetCtes(), func(n *pgquery.Node) bool { return n.GetCommonTableExpr().Ctequery.GetSelectStmt() == nil }) {
+		return b.modifyingWith(n, clause)
 	}
-	return stmt.GetWithClause()
+	main, err := b.statement(n)
+	if err != nil || len(b.locks) == 0 {
+		return main, err
+	}
+	if all := b.around(main, nil); len(all.Steps) > 1 {
+		return all, nil
+	}
+	return main, nil
 }
 
 // modifyingWith binds a statement and its WITH clause, which changes rows.
@@ -96,16 +110,23 @@ func (b *binder) modifyingWith(n *pgquery.Node, clause *pgquery.WithClause) (*Mo
 	if err != nil {
 		return nil, err
 	}
+	return b.around(main, changes), nil
+}
+
+// around puts the steps of a statement around its main part.
+func (b *binder) around(main Statement, changes map[*pgquery.Node]Statement) *ModifyingWith {
 	steps := func(list []querybind.WithStep) []Step {
 		out := make([]Step, len(list))
 		for i, s := range list {
 			out[i] = Step{Statement: changes[s.Change], Rows: s.Rows}
-			if s.Change == nil {
+			if s.Lock != nil {
+				out[i].Statement = b.locks[s.Lock]
+			} else if s.Change == nil {
 				out[i].Statement = &Query{Node: s.Query, Schema: s.Schema}
 			}
 		}
 		return out
 	}
 	before, after := b.WithSteps()
-	return &ModifyingWith{Steps: slices.Concat(steps(before), []Step{{Statement: main}}, steps(after)), Main: len(before)}, nil
+	return &ModifyingWith{Steps: slices.Concat(steps(before), []Step{{Statement: main}}, steps(after)), Main: len(before)}
 }

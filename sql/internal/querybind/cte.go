@@ -36,6 +36,10 @@ type cte struct {
 	change     *pgquery.Node  // the statement that stands in place of query, or nil
 	rows       *catalog.Table // the result of change; nil without RETURNING
 	references int
+
+	// These serve queries with a locking clause.
+	locks  bool // the entry stands for such a query, and rows is its result
+	within *cte // the WITH query whose text has this one, or nil
 }
 
 type cteState int
@@ -75,7 +79,7 @@ func (b *Binder) With(w *pgquery.WithClause) (restore func(), err error) {
 		}
 		entries[i] = &cte{
 			name: c.Ctename, query: sel, columns: syntax.Strings(c.Aliascolnames), location: c.Location,
-			mode: c.Ctematerialized, frame: b.Scalar.frame, recursive: w.Recursive,
+			mode: c.Ctematerialized, frame: b.Scalar.frame, recursive: w.Recursive, within: b.steps.binding,
 		}
 		if w == b.steps.clause {
 			entries[i].stepwise, entries[i].mode = true, pgquery.CTEMaterialize_CTEMaterializeDefault
@@ -130,9 +134,9 @@ func (b *Binder) bindCTE(c *cte) error {
 
 // cteQuery binds the text of a WITH query.
 func (b *Binder) cteQuery(c *cte) (*Output, error) {
-	visible, frame, state := b.ctes, b.Scalar.frame, c.state
-	b.ctes, b.Scalar.frame, c.state = c.outer, c.frame, cteBinding
-	defer func() { b.ctes, b.Scalar.frame, c.state = visible, frame, state }()
+	visible, frame, state, binding := b.ctes, b.Scalar.frame, c.state, b.steps.binding
+	b.ctes, b.Scalar.frame, c.state, b.steps.binding = c.outer, c.frame, cteBinding, c
+	defer func() { b.ctes, b.Scalar.frame, c.state, b.steps.binding = visible, frame, state, binding }()
 	if c.change != nil {
 		return b.modifyingQuery(c)
 	}

@@ -11,10 +11,13 @@ import (
 	"skein/sqlstate"
 )
 
-// withSteps collects the queries of a top-level WITH clause that changes rows.
+// withSteps collects the queries of a top-level WITH clause that changes rows, and the subqueries
+// that lock rows.
 type withSteps struct {
 	clause     *pgquery.WithClause
 	bindChange ChangeBinder
+	bindLock   LockBinder
+	binding    *cte   // the innermost WITH query that is being bound
 	bound      []*cte // each after those that it reads
 	tables     int    // result tables so far
 }
@@ -23,12 +26,13 @@ type withSteps struct {
 // of the RETURNING clause, or nil without one.
 type ChangeBinder func(*pgquery.Node) (*arrow.Schema, error)
 
-// WithStep is a WITH query that runs separately from the main statement.
+// WithStep is a query that runs separately from the main statement. It has one of Lock, Change and Query.
 type WithStep struct {
-	Change *pgquery.Node  // the statement that changes rows, or nil for a query
-	Query  planner.Node   // nil for a change
-	Schema *arrow.Schema  // of Query
-	Rows   *catalog.Table // the table that later steps scan for the result, or nil
+	Lock   *pgquery.SelectStmt // a query with a locking clause
+	Change *pgquery.Node       // a statement that changes rows
+	Query  planner.Node        // any other query
+	Schema *arrow.Schema       // of Query
+	Rows   *catalog.Table      // the table that later steps scan for the result, or nil
 }
 
 // EnterModifyingWith binds a top-level WITH clause that changes rows. Its queries are
@@ -38,14 +42,14 @@ func (b *Binder) EnterModifyingWith(clause *pgquery.WithClause, bindChange Chang
 	return b.With(clause)
 }
 
-// HasModifyingWith reports whether EnterModifyingWith has been called.
-func (b *Binder) HasModifyingWith() bool { return b.steps.clause != nil }
-
 // WithSteps returns the steps that run before and after the main statement. Call it
 // once, after the main statement is bound.
 func (b *Binder) WithSteps() (before, after []WithStep) {
 	for _, c := range b.steps.bound {
 		switch {
+		case !c.needed():
+		case c.locks:
+			before = append(before, WithStep{Lock: c.query, Rows: c.rows})
 		case c.change != nil && c.references == 0: // as in PostgreSQL, it follows the main statement
 			after = append(after, WithStep{Change: c.change})
 		case c.change != nil:
@@ -71,12 +75,21 @@ func (b *Binder) materialize(c *cte) WithStep {
 func (w *withSteps) resultScan(name string, schema *arrow.Schema) *planner.Scan {
 	w.tables++
 	t := &catalog.Table{ID: catalog.TableID(math.MaxInt64 - w.tables), Schema: "with", Name: name, System: true}
-	scan := &planner.Scan{Table: t, Alias: name}
-	for i, f := range schema.Fields() {
+	for _, f := range schema.Fields() {
 		t.Columns = append(t.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: f.Nullable})
-		scan.Projection = append(scan.Projection, i)
 	}
-	return scan
+	return scanResult(t).Node.(*planner.Scan)
+}
+
+// scanResult returns a query of all columns of a step's result.
+func scanResult(t *catalog.Table) *Output {
+	scan := &planner.Scan{Table: t, Alias: t.Name}
+	out := &Output{Node: scan}
+	for i, c := range t.Columns {
+		scan.Projection = append(scan.Projection, i)
+		out.Fields = append(out.Fields, arrow.Field{Name: c.Name, Type: c.Type, Nullable: c.Nullable})
+	}
+	return out
 }
 
 // modifyingQuery binds an INSERT, UPDATE, DELETE or MERGE in WITH. Without RETURNING,

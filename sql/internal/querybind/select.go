@@ -51,6 +51,9 @@ func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 		}
 		return b.setOperation(stmt, wanted)
 	}
+	if len(stmt.LockingClause) > 0 && b.steps.bindLock != nil {
+		return b.lockingSubquery(stmt, wanted)
+	}
 	if err := b.OnlyFields(stmt, "distinct_clause", "target_list", "from_clause", "where_clause", "group_clause", "group_distinct",
 		"having_clause", "values_lists", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause", "window_clause"); err != nil {
 		return nil, err
@@ -73,17 +76,6 @@ func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 		s.Context.named = append(s.Context.named, w.GetWindowDef())
 	}
 	return s.bind(wanted)
-}
-
-// SelectLocking binds a SELECT FOR UPDATE whose FROM is bound already. The targets of location
-// follow the select list.
-func (b *Binder) SelectLocking(stmt *pgquery.SelectStmt, from *Source, location []Target) (*Output, error) {
-	if len(stmt.DistinctClause)+len(stmt.GroupClause)+len(stmt.WindowClause) > 0 || stmt.HavingClause != nil || stmt.IntoClause != nil {
-		return nil, b.Unsupported(-1, "FOR UPDATE with DISTINCT, GROUP BY, HAVING, WINDOW or INTO")
-	}
-	s := &Selection{Binder: b, Stmt: stmt, From: from, Node: from.Node, location: location}
-	s.Context = &ExprContext{Scope: from.Scope, aggregates: &aggregates{}, Clause: "SELECT", Subqueries: true}
-	return s.bind(nil)
 }
 
 // exprSubquery binds the SELECT of a subquery in an expression.

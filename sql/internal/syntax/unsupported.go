@@ -54,7 +54,7 @@ func construct(message, field string) string {
 	case "SelectStmt.window_clause":
 		return "WINDOW"
 	case "SelectStmt.locking_clause":
-		return "FOR UPDATE or FOR SHARE inside another statement"
+		return "FOR UPDATE or FOR SHARE in this place"
 	case "SelectStmt.limit_option":
 		return "FETCH FIRST ... WITH TIES"
 	case "SortBy.use_op", "SortBy.sortby_dir":
@@ -79,8 +79,6 @@ func construct(message, field string) string {
 		return "INHERITS"
 	case "CreateStmt.of_typename":
 		return "CREATE TABLE OF"
-	case "CreateStmt.oncommit":
-		return "ON COMMIT"
 	case "CreateStmt.tablespacename":
 		return "TABLESPACE"
 	case "CreateStmt.access_method":
