@@ -334,8 +334,11 @@ func (s *moveStep) leave(ctx context.Context) error {
 	return s.finish(ctx)
 }
 
-// handOver has another member lead, the new one if it can.
+// handOver has another member lead, the new one if it can. It does nothing while the move awaits locks.
 func (s *moveStep) handOver(ctx context.Context) error {
+	if s.awaitsLocks() {
+		return nil
+	}
 	others := s.leader.others(s.voters(s.move.Old.ID))
 	if i := slices.Index(others, s.move.New.ID); i > 0 {
 		others = slices.Insert(slices.Delete(others, i, i+1), 0, s.move.New.ID)

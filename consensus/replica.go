@@ -70,6 +70,8 @@ type replicaSet struct {
 	// lifecycle serializes the start, stop and removal of replicas. Callers hold it
 	// for the whole operation. Lookups do not need it.
 	lifecycle sync.Mutex
+	// locked reports whether a replica holds row locks. It is nil before Host.ObserveLocks.
+	locked atomic.Pointer[func(catalog.TabletID) bool]
 
 	mu       sync.Mutex
 	started  map[catalog.TabletID]*replica

@@ -47,6 +47,8 @@ func (r *replica) describe() scheduler.Replica {
 	}
 }
 
+func (h schedulerHost) HoldsLocks(id catalog.TabletID) bool { return h.holdsLocks(id) }
+
 func (h schedulerHost) Unreachable(address string) bool { return h.transport.Unreachable(address) }
 
 // AwaitLeader waits until a local replica is open and its group has a leader.

@@ -153,6 +153,11 @@ func (n realNode) Tablet(id catalog.TabletID) (Tablet, bool) {
 // RetainHistory is storage.Store.RetainHistory.
 func (n realNode) RetainHistory(timestamp uint64) { n.node.Store().RetainHistory(timestamp) }
 
+// ObserveLocks is consensus.Host.ObserveLocks.
+func (n realNode) ObserveLocks(locked func(catalog.TabletID) bool) {
+	n.node.Host().ObserveLocks(locked)
+}
+
 func (n realNode) MetaStatus() consensus.MetaStatus { return n.node.Meta().Status() }
 
 func (n realNode) Tablets() []consensus.TabletStatus { return n.node.Host().Tablets() }

@@ -313,12 +313,13 @@ func (b *balancer) giveUp(ctx context.Context, snapshot *meta.MetaSnapshot) {
 	}
 }
 
-// transfer carries out a few of the planned transfers of this node's leaderships.
+// transfer carries out a few of the planned transfers of this node's leaderships. It leaves out
+// the leaders that hold locks, which a transfer would lose.
 func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) {
 	maps.DeleteFunc(b.transferred, func(_ catalog.TabletID, at time.Time) bool { return time.Since(at) > transferRest })
 	left := transfersPerRound
 	for _, m := range transfers {
-		if _, rests := b.transferred[m.Tablet]; rests || m.From != b.NodeID || !b.Host.Replica(m.Tablet).Leader {
+		if _, rests := b.transferred[m.Tablet]; rests || m.From != b.NodeID || !b.Host.Replica(m.Tablet).Leader || b.Host.HoldsLocks(m.Tablet) {
 			continue
 		}
 		b.transferred[m.Tablet] = time.Now()

@@ -44,6 +44,8 @@ type Host interface {
 	AwaitLeader(ctx context.Context, id catalog.TabletID) error
 	// TransferLeader moves a tablet's leadership to another node.
 	TransferLeader(ctx context.Context, id catalog.TabletID, to catalog.NodeID) error
+	// HoldsLocks reports whether open transactions hold locks in a local replica.
+	HoldsLocks(id catalog.TabletID) bool
 	// Unreachable reports whether the last connection attempt to a Raft address failed.
 	Unreachable(address string) bool
 }

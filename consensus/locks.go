@@ -1,0 +1,36 @@
+package consensus
+
+import (
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/placement"
+)
+
+// A change of leader loses a tablet's row locks. These bound how long a move waits for them.
+const (
+	lockPatience     = 10 * time.Second
+	evenLockPatience = 5 * time.Minute // for a move that only balances load
+)
+
+// ObserveLocks tells the host how to find out whether open transactions hold locks in a local
+// replica. The balancer then leaves its leadership alone, and a move waits for a while.
+func (h *Host) ObserveLocks(locked func(catalog.TabletID) bool) { h.replicas.locked.Store(&locked) }
+
+func (h *Host) holdsLocks(id catalog.TabletID) bool {
+	locked := h.replicas.locked.Load()
+	return locked != nil && (*locked)(id)
+}
+
+// awaitsLocks reports whether the old replica should lead for longer, because it holds locks. A move
+// that only balances load gives way sooner while a node drains, because moves are limited.
+func (s *moveStep) awaitsLocks() bool {
+	patience := lockPatience
+	draining := func(n meta.NodeInfo) bool { return n.State == meta.NodeDraining }
+	if s.move.Cause == string(placement.Even) && !slices.ContainsFunc(s.meta.Local().Nodes, draining) {
+		patience = evenLockPatience
+	}
+	return s.host.holdsLocks(s.move.Tablet) && s.leavingFor(s.move) < patience
+}
