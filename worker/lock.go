@@ -87,23 +87,35 @@ func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.L
 	if err != nil {
 		return nil, err
 	}
-	wanted := &locktable.Request{Owner: request.GetTransactionId(), Tablet: catalog.TabletID(id), Rows: rows, Keys: request.GetKeys(), SharedKeys: request.GetSharedKeys()}
+	wanted := &locktable.Request{
+		Owner: request.GetTransactionId(), Tablet: catalog.TabletID(id), Open: true,
+		Rows: rows, Shared: request.GetSharedRows(), Keys: request.GetKeys(), SharedKeys: request.GetSharedKeys(),
+	}
+	added := &locktable.Request{Tablet: wanted.Tablet, Rows: *s.locks.Missing(wanted), Shared: wanted.Shared}
 	response := &pb.LockResponse{Outcome: pb.LockResponse_BUSY}
-	if s.acquire(ctx, request.GetMode(), wanted) {
+	if request.GetMode() == pb.LockRequest_SKIP {
+		err = s.lockAvailable(request, wanted, response)
+		added.Rows.And(&wanted.Rows)
+	} else if s.acquire(ctx, request.GetMode(), wanted, response) {
 		err = whenStaged(ctx, func() error { return s.checkLocked(ctx, request, wanted, response) })
+	}
+	if request.GetMode() != pb.LockRequest_CHECK && !response.Contended {
+		response.Contended = s.locks.ReleasedSince(added, request.GetSnapshot())
 	}
 	response.Clock = s.node.Clock().Now()
 	return response, err
 }
 
-// acquire reports whether a request is granted in the time that its mode allows.
-func (s *writeService) acquire(ctx context.Context, mode pb.LockRequest_Mode, wanted *locktable.Request) bool {
+// acquire reports whether a request is granted in the time that its mode allows. It notes a wait
+// in the response.
+func (s *writeService) acquire(ctx context.Context, mode pb.LockRequest_Mode, wanted *locktable.Request, response *pb.LockResponse) bool {
 	switch {
 	case mode == pb.LockRequest_CHECK || s.locks.Try(wanted):
 		return true
 	case mode == pb.LockRequest_NO_WAIT:
 		return false
 	}
+	response.Contended = true
 	ctx, cancel := context.WithTimeout(ctx, lockWait)
 	defer cancel()
 	return s.locks.Acquire(ctx, wanted)
@@ -131,8 +143,8 @@ func (s *writeService) checkLocked(ctx context.Context, request *pb.LockRequest,
 	}
 	now, row := find(0)
 	if now != nil { // Whoever has locked that row may be deleting it.
-		holder := &locktable.Request{Owner: locked.Owner, Tablet: locked.Tablet, Transient: true}
-		if holder.Rows.Add(row); !s.acquire(ctx, request.GetMode(), holder) {
+		holder := &locktable.Request{Owner: locked.Owner, Tablet: locked.Tablet, Shared: true, Transient: true}
+		if holder.Rows.Add(row); !s.acquire(ctx, request.GetMode(), holder, response) {
 			return nil
 		}
 		now, _ = find(0)

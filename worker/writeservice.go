@@ -5,6 +5,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"skein/catalog"
 	"skein/worker/internal/locktable"
 )
 
@@ -36,6 +37,11 @@ type writeService struct {
 	snapshots snapshots
 }
 
+// lockObserver is a Node that avoids moving the leaders that hold locks.
+type lockObserver interface {
+	ObserveLocks(locked func(catalog.TabletID) bool)
+}
+
 func newWriteService(env serviceEnv, cfg *Config) *writeService {
 	s := &writeService{
 		serviceEnv: env,
@@ -55,7 +61,10 @@ func newWriteService(env serviceEnv, cfg *Config) *writeService {
 		encoders: make(chan struct{}, cfg.EncodeWorkers),
 		memory:   semaphore.NewWeighted(cfg.WriteBytes),
 	}
-	s.resolver, s.locks, s.snapshots.heard = newResolver(s), locktable.New(s.now), map[uint64]time.Time{}
+	s.resolver, s.locks, s.snapshots.heard = newResolver(s), locktable.New(s.now, s.node.Clock().Now), map[uint64]time.Time{}
+	if balancer, ok := s.node.(lockObserver); ok {
+		balancer.ObserveLocks(s.locks.HeldOpen)
+	}
 	return s
 }
 

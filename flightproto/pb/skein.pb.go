@@ -205,6 +205,7 @@ const (
 	LockRequest_WAIT    LockRequest_Mode = 0 // answers BUSY after some seconds
 	LockRequest_NO_WAIT LockRequest_Mode = 1 // answers BUSY at once
 	LockRequest_CHECK   LockRequest_Mode = 2 // takes no locks
+	LockRequest_SKIP    LockRequest_Mode = 3 // locks the rows that are neither busy nor changed, and no keys
 )
 
 // Enum value maps for LockRequest_Mode.
@@ -213,11 +214,13 @@ var (
 		0: "WAIT",
 		1: "NO_WAIT",
 		2: "CHECK",
+		3: "SKIP",
 	}
 	LockRequest_Mode_value = map[string]int32{
 		"WAIT":    0,
 		"NO_WAIT": 1,
 		"CHECK":   2,
+		"SKIP":    3,
 	}
 )
 
@@ -6339,7 +6342,9 @@ type LockRequest struct {
 	CheckStaged     bool                   `protobuf:"varint,9,opt,name=check_staged,json=checkStaged,proto3" json:"check_staged,omitempty"` // also check the keys of the last subtransaction
 	Mode            LockRequest_Mode       `protobuf:"varint,10,opt,name=mode,proto3,enum=skein.v1.LockRequest_Mode" json:"mode,omitempty"`
 	LeaderOnly      bool                   `protobuf:"varint,11,opt,name=leader_only,json=leaderOnly,proto3" json:"leader_only,omitempty"`
-	SharedKeys      [][]byte               `protobuf:"bytes,12,rep,name=shared_keys,json=sharedKeys,proto3" json:"shared_keys,omitempty"` // conflict only with the keys of other requests
+	SharedKeys      [][]byte               `protobuf:"bytes,12,rep,name=shared_keys,json=sharedKeys,proto3" json:"shared_keys,omitempty"`  // conflict only with the keys of other requests
+	SharedRows      bool                   `protobuf:"varint,13,opt,name=shared_rows,json=sharedRows,proto3" json:"shared_rows,omitempty"` // rows conflict only with those that are not shared
+	Candidates      []byte                 `protobuf:"bytes,14,opt,name=candidates,proto3" json:"candidates,omitempty"`                    // with SKIP: further rows to report on, which are not locked
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6458,11 +6463,29 @@ func (x *LockRequest) GetSharedKeys() [][]byte {
 	return nil
 }
 
+func (x *LockRequest) GetSharedRows() bool {
+	if x != nil {
+		return x.SharedRows
+	}
+	return false
+}
+
+func (x *LockRequest) GetCandidates() []byte {
+	if x != nil {
+		return x.Candidates
+	}
+	return nil
+}
+
 type LockResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Outcome       LockResponse_Outcome   `protobuf:"varint,1,opt,name=outcome,proto3,enum=skein.v1.LockResponse_Outcome" json:"outcome,omitempty"`
-	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Clock         uint64                 `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Outcome LockResponse_Outcome   `protobuf:"varint,1,opt,name=outcome,proto3,enum=skein.v1.LockResponse_Outcome" json:"outcome,omitempty"`
+	Key     []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Clock   uint64                 `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`
+	// The request has waited, or a conflicting lock on its rows may have been released after the snapshot.
+	Contended     bool   `protobuf:"varint,4,opt,name=contended,proto3" json:"contended,omitempty"`
+	Busy          []byte `protobuf:"bytes,5,opt,name=busy,proto3" json:"busy,omitempty"`       // with SKIP: the rows and candidates that others have locked
+	Changed       []byte `protobuf:"bytes,6,opt,name=changed,proto3" json:"changed,omitempty"` // with SKIP: those that were deleted after the snapshot
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6516,6 +6539,27 @@ func (x *LockResponse) GetClock() uint64 {
 		return x.Clock
 	}
 	return 0
+}
+
+func (x *LockResponse) GetContended() bool {
+	if x != nil {
+		return x.Contended
+	}
+	return false
+}
+
+func (x *LockResponse) GetBusy() []byte {
+	if x != nil {
+		return x.Busy
+	}
+	return nil
+}
+
+func (x *LockResponse) GetChanged() []byte {
+	if x != nil {
+		return x.Changed
+	}
+	return nil
 }
 
 // KeepRequest is a gateway's heartbeat for its transactions.
@@ -7185,7 +7229,7 @@ const file_skein_proto_rawDesc = "" +
 	"\adeleted\x18\x03 \x01(\fR\adeleted\x12\x1a\n" +
 	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\x12\x1a\n" +
 	"\bprepared\x18\x05 \x01(\tR\bprepared\x12\x18\n" +
-	"\acertain\x18\x06 \x01(\bR\acertain\"\xdc\x03\n" +
+	"\acertain\x18\x06 \x01(\bR\acertain\"\xa7\x04\n" +
 	"\vLockRequest\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x19\n" +
@@ -7201,15 +7245,24 @@ const file_skein_proto_rawDesc = "" +
 	"\vleader_only\x18\v \x01(\bR\n" +
 	"leaderOnly\x12\x1f\n" +
 	"\vshared_keys\x18\f \x03(\fR\n" +
-	"sharedKeys\"(\n" +
+	"sharedKeys\x12\x1f\n" +
+	"\vshared_rows\x18\r \x01(\bR\n" +
+	"sharedRows\x12\x1e\n" +
+	"\n" +
+	"candidates\x18\x0e \x01(\fR\n" +
+	"candidates\"2\n" +
 	"\x04Mode\x12\b\n" +
 	"\x04WAIT\x10\x00\x12\v\n" +
 	"\aNO_WAIT\x10\x01\x12\t\n" +
-	"\x05CHECK\x10\x02\"\xeb\x01\n" +
+	"\x05CHECK\x10\x02\x12\b\n" +
+	"\x04SKIP\x10\x03\"\xb7\x02\n" +
 	"\fLockResponse\x128\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1e.skein.v1.LockResponse.OutcomeR\aoutcome\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
-	"\x05clock\x18\x03 \x01(\x04R\x05clock\"y\n" +
+	"\x05clock\x18\x03 \x01(\x04R\x05clock\x12\x1c\n" +
+	"\tcontended\x18\x04 \x01(\bR\tcontended\x12\x12\n" +
+	"\x04busy\x18\x05 \x01(\fR\x04busy\x12\x18\n" +
+	"\achanged\x18\x06 \x01(\fR\achanged\"y\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aGRANTED\x10\x01\x12\b\n" +

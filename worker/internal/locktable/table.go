@@ -12,16 +12,25 @@ import (
 	"skein/catalog"
 )
 
-// Request names rows and primary keys of one tablet. All locks but SharedKeys are exclusive.
+// Request names rows and primary keys of one tablet. Its locks are exclusive unless it says otherwise.
 type Request struct {
 	Owner  string // a transaction id
 	Tablet catalog.TabletID
 	Rows   roaring64.Bitmap
+	// Shared says that Rows conflict only with the exclusive locks of other owners.
+	Shared bool
 	Keys   [][]byte
 	// SharedKeys conflict only with the Keys of other owners.
 	SharedKeys [][]byte
 	// Transient requests only wait for others' locks, and take none.
 	Transient bool
+	// Open says that the owner is an open transaction, and not a write that is committing.
+	Open bool
+}
+
+// conflicts reports whether the request's rows conflict with those of another owner.
+func (r *Request) conflicts(exclusive, shared *roaring64.Bitmap) bool {
+	return exclusive.Intersects(&r.Rows) || !r.Shared && shared.Intersects(&r.Rows)
 }
 
 // Wait is an edge of the wait-for graph.
@@ -29,11 +38,13 @@ type Wait struct{ Waiter, Holder string }
 
 // Table is the locks of one worker. It is safe for concurrent use.
 type Table struct {
-	now func() time.Time
+	now   func() time.Time
+	clock func() uint64
 
-	mu      sync.Mutex
-	tablets map[catalog.TabletID]*tablet
-	heard   map[string]time.Time // by owner
+	mu       sync.Mutex
+	tablets  map[catalog.TabletID]*tablet
+	heard    map[string]time.Time // by owner
+	released releaseLog
 }
 
 type tablet struct {
@@ -42,8 +53,9 @@ type tablet struct {
 }
 
 type holding struct {
-	rows         roaring64.Bitmap
-	keys, shared map[string]struct{}
+	rows, sharedRows roaring64.Bitmap
+	open             bool
+	keys, shared     map[string]struct{}
 }
 
 type waiter struct {
@@ -51,9 +63,12 @@ type waiter struct {
 	granted chan struct{}
 }
 
-// New returns an empty Table.
-func New(now func() time.Time) *Table {
-	return &Table{now: now, tablets: map[catalog.TabletID]*tablet{}, heard: map[string]time.Time{}}
+// New returns an empty Table. Now times its leases, and clock gives releases their timestamps.
+func New(now func() time.Time, clock func() uint64) *Table {
+	return &Table{
+		now: now, clock: clock, tablets: map[catalog.TabletID]*tablet{}, heard: map[string]time.Time{},
+		released: releaseLog{forgotten: clock()},
+	}
 }
 
 // Try grants all of a request or nothing, without waiting.
@@ -61,6 +76,40 @@ func (t *Table) Try(r *Request) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.grant(r)
+}
+
+// TryEach grants each row of a request that is free. It returns the candidates that are not, which
+// must include the request's rows.
+func (t *Table) TryEach(r *Request, candidates *roaring64.Bitmap) (busy *roaring64.Bitmap) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	busy = roaring64.New()
+	if at := t.tablets[r.Tablet]; at != nil {
+		for owner, h := range at.holders {
+			if owner == r.Owner {
+				continue
+			}
+			if busy.Or(roaring64.And(&h.rows, candidates)); !r.Shared {
+				busy.Or(roaring64.And(&h.sharedRows, candidates))
+			}
+		}
+	}
+	t.grant(&Request{Owner: r.Owner, Tablet: r.Tablet, Rows: *roaring64.AndNot(&r.Rows, busy), Shared: r.Shared, Open: r.Open})
+	return busy
+}
+
+// Missing returns the rows of a request that its owner has yet to lock.
+func (t *Table) Missing(r *Request) *roaring64.Bitmap {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	missing := r.Rows.Clone()
+	if at := t.tablets[r.Tablet]; at != nil && at.holders[r.Owner] != nil {
+		h := at.holders[r.Owner]
+		if missing.AndNot(&h.rows); r.Shared {
+			missing.AndNot(&h.sharedRows)
+		}
+	}
+	return missing
 }
 
 // Acquire waits until all of a request is granted. Requests for one row are granted in order
@@ -107,7 +156,11 @@ func (t *Table) grant(r *Request) bool {
 		h = &holding{keys: map[string]struct{}{}}
 		at.holders[r.Owner] = h
 	}
-	h.rows.Or(&r.Rows)
+	if h.open = h.open || r.Open; r.Shared {
+		h.sharedRows.Or(&r.Rows)
+	} else {
+		h.rows.Or(&r.Rows)
+	}
 	for _, key := range r.Keys {
 		h.keys[string(key)] = struct{}{}
 	}
@@ -122,8 +175,10 @@ func (t *Table) grant(r *Request) bool {
 }
 
 func (h *holding) blocks(r *Request) bool {
-	return h.rows.Intersects(&r.Rows) || hasAny(h.keys, r.Keys) || hasAny(h.keys, r.SharedKeys) || hasAny(h.shared, r.Keys)
+	return r.conflicts(&h.rows, &h.sharedRows) || hasAny(h.keys, r.Keys) || hasAny(h.keys, r.SharedKeys) || hasAny(h.shared, r.Keys)
 }
+
+func (h *holding) hasRows() bool { return !h.rows.IsEmpty() || !h.sharedRows.IsEmpty() }
 
 func hasAny(held map[string]struct{}, keys [][]byte) bool {
 	return len(held) > 0 && slices.ContainsFunc(keys, func(key []byte) bool {
@@ -139,11 +194,25 @@ func (t *Table) HeldByOthers(id catalog.TabletID, owner string) (rows, keys bool
 	if at := t.tablets[id]; at != nil {
 		for other, h := range at.holders {
 			if other != owner {
-				rows, keys = rows || !h.rows.IsEmpty(), keys || len(h.keys) > 0
+				rows, keys = rows || h.hasRows(), keys || len(h.keys) > 0
 			}
 		}
 	}
 	return rows, keys
+}
+
+// HeldOpen reports whether an open transaction holds a lock in a tablet.
+func (t *Table) HeldOpen(id catalog.TabletID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if at := t.tablets[id]; at != nil {
+		for _, h := range at.holders {
+			if h.open {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Release frees an owner's locks in one tablet.
@@ -157,6 +226,9 @@ func (t *Table) release(id catalog.TabletID, owner string) {
 	at := t.tablets[id]
 	if at == nil || at.holders[owner] == nil {
 		return
+	}
+	if h := at.holders[owner]; h.hasRows() {
+		t.released.add(t.clock(), id, h)
 	}
 	delete(at.holders, owner)
 	at.queue = slices.DeleteFunc(at.queue, func(w *waiter) bool {

@@ -25,7 +25,7 @@ func queue(ctx context.Context, table *Table, r *Request) <-chan bool {
 }
 
 func TestWaitersAreServedInOrder(t *testing.T) {
-	table := New(time.Now)
+	table := New(time.Now, counter())
 	if !table.Try(rows("a", 1, 2)) || !table.Try(rows("a", 2)) || table.Try(rows("b", 2, 3)) || !table.Try(rows("x", 3)) {
 		t.Fatal("a request is not granted whole or not at all")
 	}
@@ -45,7 +45,7 @@ func TestWaitersAreServedInOrder(t *testing.T) {
 
 func TestKeysAndExpiry(t *testing.T) {
 	now := time.Unix(0, 0)
-	table := New(func() time.Time { return now })
+	table := New(func() time.Time { return now }, counter())
 	key := func(owner, key string, transient bool) bool {
 		return table.Try(&Request{Owner: owner, Tablet: 1, Keys: [][]byte{[]byte(key)}, Transient: transient})
 	}
@@ -65,7 +65,7 @@ func TestKeysAndExpiry(t *testing.T) {
 }
 
 func TestSharedKeys(t *testing.T) {
-	table, key := New(time.Now), [][]byte{[]byte("k")}
+	table, key := New(time.Now, counter()), [][]byte{[]byte("k")}
 	shared := func(owner string) *Request { return &Request{Owner: owner, Tablet: 1, SharedKeys: key} }
 	if !table.Try(shared("a")) || !table.Try(shared("b")) {
 		t.Fatal("two owners cannot share a key")
@@ -77,4 +77,82 @@ func TestSharedKeys(t *testing.T) {
 	if table.ReleaseAll("b"); !<-upgrade || table.Try(shared("c")) {
 		t.Error("the only owner that is left has no exclusive lock")
 	}
+}
+
+// counter returns a clock that advances with each reading.
+func counter() func() uint64 {
+	now := uint64(0)
+	return func() uint64 { now++; return now }
+}
+
+func shared(owner string, ids ...uint64) *Request {
+	r := rows(owner, ids...)
+	r.Shared = true
+	return r
+}
+
+func TestSharedRows(t *testing.T) {
+	table := New(time.Now, counter())
+	if !table.Try(shared("a", 1)) || !table.Try(shared("b", 1)) || table.Try(rows("c", 1)) {
+		t.Fatal("shared locks do not admit just each other")
+	}
+	upgrade := queue(t.Context(), table, rows("a", 1))
+	if table.Release(1, "b"); !<-upgrade || table.Try(shared("b", 1)) {
+		t.Error("the last sharer has not got the row for itself")
+	}
+}
+
+func TestTryEach(t *testing.T) {
+	table := New(time.Now, counter())
+	table.Try(rows("a", 1, 4, 9))
+	table.Try(shared("b", 2))
+	candidates := roaring64.BitmapOf(1, 2, 3, 4, 5)
+	if busy := table.TryEach(shared("c", 1, 2), candidates).ToArray(); !slices.Equal(busy, []uint64{1, 4}) {
+		t.Errorf("a sharer finds %v busy", busy)
+	}
+	wanted := rows("d", 1, 2, 3)
+	if wanted.Open = true; table.HeldOpen(1) {
+		t.Error("a committing write counts as an open transaction")
+	}
+	if busy := table.TryEach(wanted, candidates).ToArray(); !slices.Equal(busy, []uint64{1, 2, 4}) {
+		t.Errorf("a writer finds %v busy", busy)
+	}
+	if missing := table.Missing(rows("d", 1, 2, 3, 5)).ToArray(); !slices.Equal(missing, []uint64{1, 2, 5}) || !table.HeldOpen(1) {
+		t.Errorf("the writer lacks %v", missing)
+	}
+}
+
+func TestReleasedSince(t *testing.T) {
+	clock := counter()
+	table := New(time.Now, clock)
+	before := clock()
+	table.Try(rows("a", 1))
+	table.Try(shared("a", 2))
+	table.ReleaseAll("a")
+	after := clock()
+	check := func(what string, r *Request, since uint64, want bool) {
+		t.Helper()
+		if got := table.ReleasedSince(r, since); got != want {
+			t.Errorf("%s: %t, want %t", what, got, want)
+		}
+	}
+	check("an exclusive lock", shared("b", 1), before, true)
+	check("a shared lock, for a writer", rows("b", 2), before, true)
+	check("a shared lock, for a sharer", shared("b", 2), before, false)
+	check("another row", rows("b", 3), before, false)
+	check("a later snapshot", rows("b", 1), after, false)
+	check("before the start", rows("b", 3), 0, true)
+	for range keptReleases {
+		table.Try(rows("a", 7))
+		table.ReleaseAll("a")
+	}
+	check("a forgotten release", rows("b", 1), before, true)
+	check("a remembered time", rows("b", 1), after, false)
+	large := rows("a")
+	for id := range uint64(maxReleaseBytes) {
+		large.Rows.Add(100 + 2*id)
+	}
+	table.Try(large)
+	table.ReleaseAll("a")
+	check("a large release", rows("b", 100), clock()-2, true)
 }

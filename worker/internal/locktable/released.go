@@ -1,0 +1,61 @@
+package locktable
+
+import (
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"skein/catalog"
+)
+
+const (
+	// keptReleases is how many releases a Table remembers.
+	keptReleases = 4096
+	// maxReleaseBytes bounds the rows of a remembered release. A larger one stands for its whole tablet.
+	maxReleaseBytes = 1024
+)
+
+// release is the end of one owner's row locks in a tablet.
+type release struct {
+	at           uint64
+	tablet       catalog.TabletID
+	whole        bool
+	rows, shared roaring64.Bitmap
+}
+
+// releaseLog is a ring of the latest releases.
+type releaseLog struct {
+	entries   []release
+	next      int    // the oldest entry, once the ring is full
+	forgotten uint64 // releases up to this timestamp are unknown
+}
+
+func (l *releaseLog) add(at uint64, id catalog.TabletID, h *holding) {
+	r := release{at: at, tablet: id, whole: h.rows.GetSizeInBytes()+h.sharedRows.GetSizeInBytes() > maxReleaseBytes}
+	if !r.whole {
+		r.rows, r.shared = h.rows, h.sharedRows
+	}
+	if len(l.entries) < keptReleases {
+		l.entries = append(l.entries, r)
+		return
+	}
+	l.forgotten, l.entries[l.next], l.next = l.entries[l.next].at, r, (l.next+1)%keptReleases
+}
+
+// ReleasedSince reports whether a lock that conflicts with the rows of a request may have been
+// released after a timestamp. It reports true for a time that the Table does not remember.
+func (t *Table) ReleasedSince(r *Request, timestamp uint64) bool {
+	if r.Rows.IsEmpty() {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l := &t.released
+	for i := len(l.entries) - 1; i >= 0; i-- {
+		switch e := &l.entries[(l.next+i)%len(l.entries)]; {
+		case e.at <= timestamp:
+			return false
+		case e.tablet == r.Tablet && (e.whole || r.conflicts(&e.rows, &e.shared)):
+			return true
+		}
+	}
+	return timestamp < l.forgotten
+}
