@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
@@ -24,6 +25,8 @@ import (
 	"skein/gateway/internal/procedure"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/statement"
+	"skein/gateway/internal/tablewrite"
+	"skein/gateway/internal/twophase"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/sql/parse"
@@ -38,6 +41,9 @@ type Server struct {
 	ledger   *admission.Ledger
 	queries  *coordinator.Registry
 	sessions *sessionctx.Manager
+	commits  *twophase.Client
+	checker  *constraint.Checker
+	writes   *tablewrite.Client
 	txns     *txn.Manager
 	compiler *compiler.Compiler
 	auth     *auth.Authenticator
@@ -69,7 +75,9 @@ func New(cfg Config) (*Server, error) {
 		Seeds: cfg.Workers, Pool: g.pool, Secret: cfg.ClusterSecret, WorkerLease: cfg.WorkerLease,
 		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, Logger: cfg.Logger,
 	})
-	g.txns = txn.New(txn.Config{Cluster: g.cluster, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
+	g.commits, g.checker = twophase.New(g.cluster, cfg.Logger), &constraint.Checker{Cluster: g.cluster}
+	g.writes = tablewrite.New(tablewrite.Config{Cluster: g.cluster, Commits: g.commits, Checker: g.checker, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
+	g.txns = txn.New(txn.Config{Cluster: g.cluster, Commits: g.commits, Writes: g.writes, Checker: g.checker, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
 	g.sessions = sessionctx.New(sessionctx.Config{Cluster: g.cluster, Transactions: g.txns, Logger: cfg.Logger, Store: session.Config{
 		Limit: cfg.MaxSessions, Idle: cfg.SessionIdle, Defaults: session.NewSettings(cfg.Version, cfg.StatementTimeout),
 		Ended: func(ended *session.Session) { g.service.ReleaseSession(ended) },
@@ -108,14 +116,14 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries,
 		Describe: statement.Describe, Files: fileset.NewResolver(cfg.Files), CacheBytes: cfg.PlanMemory,
 	})
-	tables := ddl.New(ddl.Config{Cluster: g.cluster, Transactions: txns, Logger: log})
+	tables := ddl.New(ddl.Config{Cluster: g.cluster, Transactions: txns, Commits: g.commits, Logger: log})
 	rows := dml.New(dml.Config{
-		Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns,
+		Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns, Writes: g.writes,
 		Budget: g.budget, RowsWritten: m.rowsWrote, Logger: log,
 	})
-	txns.SetQueryFunc(rows.Query)
+	g.checker.Query = rows.Query
 	loader := ingest.New(ingest.Config{
-		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, Transactions: txns,
+		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, Transactions: txns, Writes: g.writes,
 		RowsWritten: m.rowsWrote, AuditLogger: cfg.AuditLogger,
 	})
 	executor := statement.New(statement.Config{

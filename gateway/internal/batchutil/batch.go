@@ -98,3 +98,36 @@ func VectorBytes(vectors []*columnar.Vector) int64 {
 	}
 	return total
 }
+
+// RowWidth estimates the bytes of one row. Unlike VectorBytes it leaves out
+// memory that a slice or a dictionary shares with other batches.
+func RowWidth(cols ...*columnar.Vector) (width int64) {
+	for _, v := range cols {
+		switch rows := int64(v.Len); {
+		case v.Const || rows == 0:
+			width++
+		case v.Dict != nil:
+			width += RowWidth(v.Dict)
+		case v.Offsets != nil:
+			width += 4 + int64(v.Offsets[v.Len]-v.Offsets[0])*max(RowWidth(v.Children...), 1)/rows
+		default:
+			width += max(int64(len(v.Data))/rows+RowWidth(v.Children...), 1)
+		}
+	}
+	return width
+}
+
+// SliceRows returns some of the selected rows of a batch without copying them.
+func SliceRows(b *columnar.Batch, from, to int) *columnar.Batch {
+	switch {
+	case to-from == b.Rows():
+		return b
+	case b.Sel != nil:
+		return &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: b.Sel[from:to]}
+	}
+	out := &columnar.Batch{Cols: make([]*columnar.Vector, len(b.Cols)), Len: to - from}
+	for i, v := range b.Cols {
+		out.Cols[i] = v.Slice(from, to)
+	}
+	return out
+}

@@ -65,3 +65,9 @@ func DisplayName(schema, name string) string {
 	}
 	return schema + "." + name
 }
+
+// TabletsChanged makes the gateway bind and run a statement again.
+func TabletsChanged(t *catalog.Table) error {
+	return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "the tablets of table %s changed while the statement ran", t.QualifiedName()).
+		WithHint("Run the statement again."))
+}

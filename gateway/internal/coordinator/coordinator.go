@@ -128,20 +128,19 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 	view := txn.View{Snapshot: to.Snapshot}
 	if in := txn.From(ctx); in != nil {
 		var err error
-		if view, err = in.View(ctx, j.Root, j.Binder()); err != nil {
+		if view, err = in.View(ctx, j.Root, j.Binder(), to.CheckAt); err != nil {
 			return err
 		}
 	}
 	if to.Validation != nil {
 		view.Uncommitted = []*pb.Uncommitted{to.Validation}
-		ctx = context.WithValue(ctx, validatingKey{}, true)
 	}
 	snap := c.cluster.Current()
 	t, err := c.template(ctx, j, snap, to.Schema)
 	if err != nil {
 		return err
 	}
-	release, err := c.admit(ctx, t.cost)
+	release, err := c.admit(ctx, t.cost, to.Validation != nil)
 	if err != nil {
 		return err
 	}
@@ -179,14 +178,12 @@ func (c *Coordinator) NeedsRebind(err error, root planner.Node) bool {
 	return reason == flightproto.StaleMetadata || retry.TableGone(err) || (reason == flightproto.TabletSplit && c.altered(root))
 }
 
-// validatingKey marks a query that must not queue, because admitted ones may wait for its transaction.
-type validatingKey struct{}
-
 // admit reserves what a plan needs for the statement of ctx. The caller calls the
-// function returned when the plan has ended.
-func (c *Coordinator) admit(ctx context.Context, n admission.Cost) (release func(), err error) {
+// function returned when the plan has ended. A query that validates does not queue, because admitted
+// ones may wait for its transaction.
+func (c *Coordinator) admit(ctx context.Context, n admission.Cost, validates bool) (release func(), err error) {
 	statement := runningIn(ctx)
-	p, err := c.cfg.Ledger.Reserve(ctx, n, ctx.Value(validatingKey{}) != nil || statement != nil && statement.admitted.Load() > 0)
+	p, err := c.cfg.Ledger.Reserve(ctx, n, validates || statement != nil && statement.admitted.Load() > 0)
 	if err != nil {
 		return nil, err
 	}

@@ -24,11 +24,11 @@ func TestPlansWithinPlansDoNotWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer end()
-	outer, err := c.admit(ctx, admission.Cost{Fragments: 4})
+	outer, err := c.admit(ctx, admission.Cost{Fragments: 4}, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	inner, err := c.admit(ctx, admission.Cost{Fragments: 4})
+	inner, err := c.admit(ctx, admission.Cost{Fragments: 4}, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,8 @@ type Sink struct {
 	Snapshot uint64
 	// Validation, if not nil, names the uncommitted rows that the query reads. The query does not queue.
 	Validation *pb.Uncommitted
+	// CheckAt, if not 0, replaces the snapshot of the transaction.
+	CheckAt uint64
 	// Schema is the schema that Message expects.
 	Schema *arrow.Schema
 	// Batch receives decoded batches.

@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/twophase"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
 	"skein/sqlstate"
@@ -18,15 +19,17 @@ import (
 
 // Config holds the dependencies of an Executor.
 type Config struct {
-	Cluster      *cluster.Client // reaches the workers and the meta group
-	Transactions *txn.Manager    // fences writes
-	Logger       *slog.Logger    // must not be nil
+	Cluster      *cluster.Client  // reaches the workers and the meta group
+	Transactions *txn.Manager     // drops hidden tables
+	Commits      *twophase.Client // fences writes
+	Logger       *slog.Logger     // must not be nil
 }
 
 // Executor creates, alters, publishes and drops tables. It is safe for concurrent use.
 type Executor struct {
 	cluster *cluster.Client
 	txns    *txn.Manager
+	commits *twophase.Client
 	log     *slog.Logger
 }
 
@@ -35,6 +38,7 @@ func New(cfg Config) *Executor {
 	return &Executor{
 		cluster: cfg.Cluster,
 		txns:    cfg.Transactions,
+		commits: cfg.Commits,
 		log:     cfg.Logger,
 	}
 }

@@ -62,7 +62,7 @@ func (e *Executor) fence(ctx context.Context, locked *catalog.Table) error {
 	if err := e.cluster.SyncVersion(ctx, locked.Version); err != nil {
 		return err
 	}
-	return e.txns.Fence(ctx, locked)
+	return e.commits.Fence(ctx, locked)
 }
 
 func (e *Executor) unlock(ctx context.Context, locked *catalog.Table) {

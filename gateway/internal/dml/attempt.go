@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/sql"
@@ -24,35 +25,126 @@ const (
 // errNeedsTransaction says that a statement has several steps, which see each other's writes.
 var errNeedsTransaction = errors.New("the statement needs a transaction")
 
+// nextStep is how a statement goes on.
+type nextStep int
+
+const (
+	fail          nextStep = iota
+	runAsIs                // in the caller's transaction, or in none
+	planAgain              // bind it to the present tables, and run it
+	runOptimistic          // in a transaction of its own, which takes no locks
+	runWithLocks           // in a transaction of its own, which queues behind other writers
+)
+
+// attempts is the history of one statement.
+type attempts struct {
+	in           *txn.Transaction // of the caller, or nil
+	transactions int              // of its own so far
+	replans      int
+}
+
+// after returns the step that follows a failed attempt.
+func (a *attempts) after(err error) nextStep {
+	switch {
+	case a.in != nil && txn.IsConflict(err) && a.in.RenewSnapshot(): // It keeps the locks that it has won.
+		return runAsIs
+	case a.transactions == 0 && a.replans+1 < changeAttempts && retry.NeedsReplan(err) && !retry.IsPartial(err):
+		return planAgain
+	case a.in != nil || a.transactions == changeAttempts:
+		return fail
+	case errors.Is(err, errNeedsLocks) || lostRace(err):
+		return runWithLocks
+	case errors.Is(err, errNeedsTransaction):
+		return runOptimistic
+	}
+	return fail
+}
+
 // changeRows runs a statement that changes rows, in the transaction of ctx or in one of its own.
-//
-// One of its own is optimistic at first, and takes no locks ahead of the commit. After a
-// conflict it runs again with locks, so that it queues behind the other writers.
-func (e *Executor) changeRows(ctx context.Context, r Request, run attemptFunc) (Result, error) {
-	if txn.From(ctx) != nil {
-		return e.attempts(ctx, r, run)
+// Outside a transaction it is optimistic at first, and takes no locks ahead of the commit.
+func (e *Executor) changeRows(ctx context.Context, r Request, body attemptFunc) (done Result, err error) {
+	a, id, next := attempts{in: txn.From(ctx)}, r.ID, runAsIs
+	if a.in == nil && locksValues(r.Statement.Bound.Statement) {
+		next = runWithLocks
 	}
-	done, err, locks := Result{}, errNeedsTransaction, locksValues(r.Statement.Bound.Statement)
-	if !locks {
-		done, err = e.attempts(ctx, r, run)
-	}
-	id, begins := r.ID, errors.Is(err, errNeedsTransaction)
-	locks = locks || errors.Is(err, errNeedsLocks)
-	for round := 1; err != nil && ctx.Err() == nil && (round == 1 && begins || round <= changeAttempts && lostRace(err)); round++ {
-		if round > 2 {
-			retry.Sleep(ctx, retry.Jitter(changePause<<round))
+	for n := 1; next != fail; n, next = n+1, a.after(err) {
+		r.ID = fmt.Sprintf("%s-%d", id, n)
+		switch next {
+		case planAgain:
+			a.replans++
+			if r.Statement, err = e.rebind(ctx, r, a.replans, err); err != nil {
+				return Result{}, err
+			}
+			fallthrough
+		case runAsIs:
+			done, err = e.attempt(ctx, r, body)
+		default:
+			if a.transactions++; a.transactions > 2 {
+				retry.Sleep(ctx, retry.Jitter(changePause<<a.transactions))
+			}
+			done, err = e.inOwnTransaction(ctx, next == runOptimistic, r, body)
 		}
-		r.ID = fmt.Sprintf("%s-t%d", id, round)
-		err = e.txns.Implicit(ctx, round == 1 && begins && !locks, func(ctx context.Context) (err error) {
-			done, err = e.attempts(ctx, r, run)
-			return err
-		})
-		if err != nil {
-			done.Returning.Close()
-			done = Result{}
+		if err == nil || ctx.Err() != nil {
+			break
 		}
 	}
 	return done, retry.Cause(ctx, err)
+}
+
+// attempt runs a statement once.
+func (e *Executor) attempt(ctx context.Context, r Request, body attemptFunc) (done Result, err error) {
+	r.Analysis.Reset()
+	c := &change{executor: e, id: r.ID, st: r.Statement, run: body, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
+	once := func(ctx context.Context) (err error) {
+		done, err = c.runWithActions(ctx, r.Sets)
+		return err
+	}
+	in := txn.From(ctx)
+	if in == nil {
+		err = once(ctx)
+	} else {
+		err = in.Write(ctx, once)
+	}
+	if err == nil {
+		e.rowsWritten.Add(float64(done.Rows + c.uncounted))
+		e.cluster.RequestStatus()
+		return done, nil
+	}
+	done.Returning.Close() // A foreign key may have failed after the statement.
+	switch {
+	case c.upserts && (errors.Is(err, txn.ErrKeyTaken) || in == nil && sqlstate.CodeOf(err) == sqlstate.UniqueViolation):
+		// The upsert has looked its key up at the snapshot, and another transaction has inserted it since.
+		err = txn.ConcurrentUpdate(c.w.Table())
+	case !retry.CanRerun(err):
+		err = e.cluster.ReportDropped(ctx, err, r.Statement.Target) // A rewrite allows another attempt.
+	}
+	return Result{}, err
+}
+
+// inOwnTransaction runs a statement in a new transaction, and commits that.
+func (e *Executor) inOwnTransaction(ctx context.Context, optimistic bool, r Request, body attemptFunc) (done Result, err error) {
+	err = e.txns.Implicit(ctx, optimistic, func(ctx context.Context) (err error) {
+		done, err = e.changeRows(ctx, r, body)
+		return err
+	})
+	if err != nil {
+		done.Returning.Close()
+		return Result{}, err
+	}
+	return done, nil
+}
+
+// rebind binds a statement again after its tables have changed.
+func (e *Executor) rebind(ctx context.Context, r Request, replans int, cause error) (*compiler.Statement, error) {
+	e.log.Debug("a statement is run again", "query_id", r.ID, "attempt", replans, "err", cause)
+	if r.Analysis != nil { // The statement is bound with its parameters.
+		return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was altered while EXPLAIN ANALYZE ran").WithHint("run it again")
+	}
+	st, err := e.compiler.Rebind(ctx, r.Statement, replans, cause)
+	if in := txn.From(ctx); in != nil && err == nil {
+		in.RenewSnapshot() // New tablets cannot be read at the old one.
+	}
+	return st, err
 }
 
 // locksValues reports whether a statement must lock the values that it gives to a unique index or
@@ -73,56 +165,4 @@ func locksValues(statement sql.Bound) bool {
 func lostRace(err error) bool {
 	code := sqlstate.CodeOf(err)
 	return (code == sqlstate.SerializationFailure || code == sqlstate.Deadlock) && !retry.NeedsReplan(err) && !retry.IsPartial(err)
-}
-
-// attempts runs a statement until it succeeds, while its tables change. In a transaction whose
-// snapshot can still move, it also runs again after a conflict, with the locks that it has won.
-func (e *Executor) attempts(ctx context.Context, r Request, run attemptFunc) (done Result, err error) {
-	st, in := r.Statement, txn.From(ctx)
-	for attempt, replans := 1, 0; ; attempt++ {
-		r.Analysis.Reset()
-		c := &change{executor: e, id: fmt.Sprintf("%s-%d", r.ID, attempt), st: st, run: run, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
-		once := func(ctx context.Context) (err error) {
-			done, err = c.runWithActions(ctx, r.Sets)
-			return err
-		}
-		if in == nil {
-			err = once(ctx)
-		} else {
-			err = in.Write(ctx, once)
-		}
-		if err == nil {
-			e.rowsWritten.Add(float64(done.Rows + c.uncounted))
-			e.cluster.RequestStatus()
-			return done, nil
-		}
-		done.Returning.Close() // A foreign key may have failed after the statement.
-		if ctx.Err() != nil {
-			return Result{}, retry.Cause(ctx, err)
-		}
-		// An upsert has looked its key up at the snapshot, and another transaction has inserted it since.
-		if c.upserts && (errors.Is(err, txn.ErrKeyTaken) || in == nil && sqlstate.CodeOf(err) == sqlstate.UniqueViolation) {
-			err = txn.ConcurrentUpdate(c.w.Table())
-		}
-		if in != nil && txn.IsConflict(err) && in.RenewSnapshot() {
-			continue
-		}
-		if !retry.CanRerun(err) {
-			err = e.cluster.ReportDropped(ctx, err, st.Target) // a rewrite allows another attempt
-		}
-		if replans++; replans == changeAttempts || !retry.NeedsReplan(err) || retry.IsPartial(err) {
-			return Result{}, err
-		}
-		e.log.Debug("a statement is run again", "query_id", r.ID, "attempt", attempt, "err", err)
-		if r.Analysis != nil { // the statement is bound with its parameters
-			return Result{}, sqlstate.New(sqlstate.SerializationFailure, "a table was altered while EXPLAIN ANALYZE ran").
-				WithHint("run it again")
-		}
-		if st, err = e.compiler.Rebind(ctx, st, replans, err); err != nil {
-			return Result{}, err
-		}
-		if in != nil {
-			in.RenewSnapshot() // New tablets cannot be read at the old one.
-		}
-	}
 }

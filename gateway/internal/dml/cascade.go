@@ -9,7 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
-	"skein/gateway/internal/foreignkey"
+	"skein/gateway/internal/constraint"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"
@@ -102,7 +102,7 @@ func (a action) children(kind planner.JoinKind, columns ...int) (planner.Node, e
 			places[i], further = len(key)+len(further), append(further, column)
 		}
 	}
-	rows, err := foreignkey.Rows(a.reference.Child, key, &a.keys, further...)
+	rows, err := constraint.Rows(a.reference.Child, key, &a.keys, further...)
 	if rows == nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (a action) children(kind planner.JoinKind, columns ...int) (planner.Node, e
 			places = append(places, len(key)+len(further)+i)
 		}
 	}
-	return foreignkey.Columns(foreignkey.Join(kind, rows, removed, len(key)), places), nil
+	return constraint.Project(constraint.Join(kind, rows, removed, len(key)), places), nil
 }
 
 func (c *change) restrict(ctx context.Context, a action) error {
@@ -122,7 +122,7 @@ func (c *change) restrict(ctx context.Context, a action) error {
 	}
 	return c.query(ctx, rows, func(b *columnar.Batch) error {
 		return batchutil.EachRow(b, func(row int) error {
-			return foreignkey.StillReferenced(a.reference, catalog.AppendKey(nil, b.Cols, row))
+			return constraint.StillReferenced(a.reference, catalog.AppendKey(nil, b.Cols, row))
 		})
 	})
 }
@@ -157,7 +157,7 @@ func (c *change) updateChildren(ctx context.Context, a action, kind catalog.Refe
 		switch place := slices.Index(key, at); {
 		case place < 0 || i >= len(columns):
 		case kind == catalog.Cascade:
-			value = foreignkey.Cast(planner.ColumnOf(schema, len(columns)+place), child.Columns[at].Type)
+			value = constraint.Cast(planner.ColumnOf(schema, len(columns)+place), child.Columns[at].Type)
 		case kind == catalog.SetNull:
 			value = &planner.Literal{DataType: child.Columns[at].Type}
 		default:

@@ -11,6 +11,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
@@ -33,7 +34,7 @@ const (
 type insertPlan struct {
 	path     string
 	root     planner.Node // optimized
-	expected txn.Expected
+	expected tablewrite.Expected
 }
 
 func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, error) {
@@ -63,7 +64,7 @@ func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, e
 	case !e.coordinator.AllowsFragments(estimate.Fragments + len(t.Tablets)):
 		return insertPlan{path: pathTooLarge}, nil
 	}
-	plan := insertPlan{pathWorkers, root, txn.Expected{Rows: estimate.Rows, Bytes: estimate.Bytes, Read: planner.FileRows(root)}}
+	plan := insertPlan{pathWorkers, root, tablewrite.Expected{Rows: estimate.Rows, Bytes: estimate.Bytes, Read: planner.FileRows(root)}}
 	for _, read := range coordinator.ScannedTables(root, nil) {
 		plan.expected.Read += e.cluster.Current().Stats[read.ID].Rows
 	}
@@ -89,7 +90,7 @@ func (e *Executor) ExplainInsert(ctx context.Context, b *sql.Insert) (string, *p
 	if len(b.Table.Tablets) == 0 {
 		return plan.path, &planner.WriteTarget{Table: b.Table, Tablets: []catalog.Tablet{{ID: planner.NewTablet}}}, nil
 	}
-	w, err := e.txns.Begin(b.Table)
+	w, err := e.writes.Begin(b.Table, tablewrite.Options{})
 	if err != nil {
 		return "", nil, err
 	}
@@ -139,7 +140,7 @@ func (c *change) stageOnWorkers(ctx context.Context, b *sql.Insert, plan insertP
 			return nil
 		}
 		c.w.Abort()
-		if errors.Is(err, txn.ErrOutgrown) && !plan.expected.Outgrown {
+		if errors.Is(err, tablewrite.ErrOutgrown) && !plan.expected.Outgrown {
 			plan.expected.Outgrown = true
 			continue
 		}

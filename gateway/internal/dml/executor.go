@@ -11,11 +11,12 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
@@ -26,7 +27,8 @@ type Config struct {
 	Cluster      *cluster.Client          // reaches the workers and the meta group
 	Compiler     *compiler.Compiler       // optimizes source queries and rebinds statements
 	Coordinator  *coordinator.Coordinator // runs queries
-	Transactions *txn.Manager             // writes rows
+	Transactions *txn.Manager             // begins writes in transactions
+	Writes       *tablewrite.Client       // begins writes outside them
 	Budget       *exec.Budget             // pays for RETURNING rows and ON CONFLICT expressions
 	RowsWritten  prometheus.Counter       // counts written rows
 	Logger       *slog.Logger             // must not be nil
@@ -38,6 +40,7 @@ type Executor struct {
 	compiler    *compiler.Compiler
 	coordinator *coordinator.Coordinator
 	txns        *txn.Manager
+	writes      *tablewrite.Client
 	budget      *exec.Budget
 	rowsWritten prometheus.Counter
 	log         *slog.Logger
@@ -50,19 +53,23 @@ func New(cfg Config) *Executor {
 		compiler:    cfg.Compiler,
 		coordinator: cfg.Coordinator,
 		txns:        cfg.Transactions,
+		writes:      cfg.Writes,
 		budget:      cfg.Budget,
 		rowsWritten: cfg.RowsWritten,
 		log:         cfg.Logger,
 	}
 }
 
-// Query is a txn.QueryFunc.
-func (e *Executor) Query(ctx context.Context, root planner.Node, validation *pb.Uncommitted, emit func(*columnar.Batch) error) error {
+// Query is a constraint.QueryFunc.
+func (e *Executor) Query(ctx context.Context, root planner.Node, read constraint.Read, emit func(*columnar.Batch) error) error {
+	if read.Validation != nil {
+		ctx = txn.With(ctx, nil)
+	}
 	optimized, err := e.compiler.Optimize(ctx, root)
 	if err != nil {
 		return err
 	}
-	return e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Validation: validation})
+	return e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Validation: read.Validation, CheckAt: read.At})
 }
 
 // Request is one execution of a statement.
@@ -97,7 +104,7 @@ type change struct {
 	affected map[string]bool
 	queries  int
 	snapshot uint64
-	w        *txn.Writer
+	w        *tablewrite.Writer
 	result   *RowBuffer
 	memory   int64 // bytes that the statement may hold
 	removed  int64 // rows that were deleted and not replaced
@@ -115,11 +122,11 @@ type change struct {
 type attemptFunc func(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error)
 
 // begin returns the writer of a table.
-func (c *change) begin(ctx context.Context, table *catalog.Table) (*txn.Writer, error) {
+func (c *change) begin(ctx context.Context, table *catalog.Table) (*tablewrite.Writer, error) {
 	if c.fills {
-		return c.executor.txns.Begin(table)
+		return c.executor.writes.Begin(table, tablewrite.Options{})
 	}
-	return c.executor.txns.BeginIn(ctx, table)
+	return c.executor.txns.Begin(ctx, table)
 }
 
 // readTimestamp returns the snapshot of the statement's transaction, or a new one.

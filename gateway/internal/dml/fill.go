@@ -30,5 +30,5 @@ func (e *Executor) Fill(ctx context.Context, r Request, table *catalog.Table, so
 
 // AddTablets raises the tablets of a keyless table to a total and returns the table.
 func (e *Executor) AddTablets(ctx context.Context, table *catalog.Table, total int) (*catalog.Table, error) {
-	return e.txns.AddTablets(ctx, table, total)
+	return e.writes.AddTablets(ctx, table, total)
 }

@@ -9,8 +9,8 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/txn"
-	"skein/gateway/internal/unique"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -115,7 +115,7 @@ func (c *change) insertRows(ctx context.Context, b *columnar.Batch) error {
 func (c *change) onceEach(write func(context.Context, *columnar.Batch) error) func(context.Context, *columnar.Batch) error {
 	seen := make(map[string]struct{})
 	return func(ctx context.Context, b *columnar.Batch) error {
-		key := unique.Columns(b, c.w.Table().PrimaryKey)
+		key := constraint.Columns(b, c.w.Table().PrimaryKey)
 		var buf []byte
 		err := batchutil.EachRow(b, func(row int) error {
 			buf = catalog.AppendKey(buf[:0], key, row)

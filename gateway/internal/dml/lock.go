@@ -11,19 +11,11 @@ import (
 )
 
 // Lock runs a SELECT FOR UPDATE. Its rows are the Returning of the result.
-func (e *Executor) Lock(ctx context.Context, r Request) (done Result, err error) {
+func (e *Executor) Lock(ctx context.Context, r Request) (Result, error) {
 	if txn.From(ctx) != nil {
 		return e.changeRows(ctx, r, attemptLock)
 	}
-	err = e.txns.Implicit(ctx, false, func(ctx context.Context) (err error) {
-		done, err = e.changeRows(ctx, r, attemptLock)
-		return err
-	})
-	if err != nil {
-		done.Returning.Close()
-		return Result{}, err
-	}
-	return done, nil
+	return e.inOwnTransaction(ctx, false, r, attemptLock)
 }
 
 func attemptLock(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {

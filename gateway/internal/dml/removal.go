@@ -11,9 +11,9 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
-	"skein/gateway/internal/unique"
 )
 
 // errNeedsLocks says that a statement removes referenced keys, which only a transaction can lock.
@@ -24,7 +24,7 @@ var errNeedsLocks = fmt.Errorf("%w with locks", errNeedsTransaction)
 type removal struct {
 	references []catalog.Reference // all have the same ParentColumns
 	updates    bool
-	keys       unique.Keys
+	keys       constraint.Keys
 	// rows has each old key, followed by the new one after an update. It is nil if all the
 	// references have NO ACTION.
 	rows   *catalog.Table
@@ -114,14 +114,14 @@ func (w *keyWatch) note(ctx context.Context, rows *columnar.Batch, updates bool)
 			lost.Cols, places[i] = append(lost.Cols, old[slices.Index(w.referenced, at)]), i
 		}
 		if updates {
-			lost.Cols = append(lost.Cols, unique.Columns(rows, key)...)
+			lost.Cols = append(lost.Cols, constraint.Columns(rows, key)...)
 		}
 		var before, after []byte
 		_ = batchutil.EachRow(rows, func(row int) error {
 			if updates {
 				before, after = catalog.AppendKey(before[:0], lost.Cols[:len(key)], row), catalog.AppendKey(after[:0], lost.Cols[len(key):], row)
 			}
-			if !unique.HasNull(lost.Cols[:len(key)], row) && (!updates || !bytes.Equal(before, after)) {
+			if !constraint.HasNull(lost.Cols[:len(key)], row) && (!updates || !bytes.Equal(before, after)) {
 				lost.Sel = append(lost.Sel, int32(row))
 			}
 			return nil
@@ -129,7 +129,7 @@ func (w *keyWatch) note(ctx context.Context, rows *columnar.Batch, updates bool)
 		if len(lost.Sel) == 0 {
 			continue
 		}
-		var keys unique.Keys
+		var keys constraint.Keys
 		keys.Add(lost, places)
 		w.c.w.RemoveKeys(group[0], &keys)
 		r := w.c.removal(ctx, group, updates)

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
-	"skein/gateway/internal/unique"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -24,7 +24,7 @@ func (e *Executor) Truncate(ctx context.Context, r Request) error {
 				_, err := e.changeRows(ctx, r, attemptDeleteAll)
 				return err
 			}
-			err := e.cluster.ReportDropped(ctx, e.txns.Truncate(ctx, t), t)
+			err := e.cluster.ReportDropped(ctx, e.writes.Truncate(ctx, t), t)
 			if err == nil {
 				break
 			}
@@ -51,7 +51,7 @@ func attemptDeleteAll(ctx context.Context, c *change, _ [][]*planner.Literal) (R
 	for _, t := range c.st.Bound.Statement.(*bind.Truncate).Tables {
 		_, err := c.together(ctx, t, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
 			for _, r := range c.executor.txns.Catalog(txn.From(ctx)).ReferencesTo(t.ID) {
-				c.w.RemoveKeys(r, unique.Many())
+				c.w.RemoveKeys(r, constraint.Many())
 			}
 			return c.query(ctx, &planner.Scan{Table: t, Alias: t.Name, Projection: []int{planner.TabletColumn, planner.RowIDColumn}}, c.w.Delete)
 		})

@@ -11,7 +11,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
-	"skein/gateway/internal/unique"
+	"skein/gateway/internal/constraint"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -46,14 +46,14 @@ type rowKey struct {
 func keysOf(b *columnar.Batch, keys [][]int) []rowKey {
 	out := make([]rowKey, len(keys))
 	for i, ordinals := range keys {
-		out[i] = rowKey{slices.Clip(fmt.Append(nil, ordinals)), unique.Columns(b, ordinals)}
+		out[i] = rowKey{slices.Clip(fmt.Append(nil, ordinals)), constraint.Columns(b, ordinals)}
 	}
 	return out
 }
 
 // at returns the encoded key of a row, or "" if it has a NULL.
 func (k rowKey) at(row int) string {
-	if unique.HasNull(k.columns, row) {
+	if constraint.HasNull(k.columns, row) {
 		return ""
 	}
 	return string(catalog.AppendKey(k.prefix, k.columns, row))
@@ -347,7 +347,7 @@ func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch, key []int
 	for i := range projection {
 		projection[i] = i
 	}
-	root, err := unique.LookupRows(u.table, append(projection, planner.TabletColumn, planner.RowIDColumn), key, incoming)
+	root, err := constraint.LookupRows(u.table, append(projection, planner.TabletColumn, planner.RowIDColumn), key, incoming)
 	if root == nil {
 		return &columnar.Batch{}, err
 	}

@@ -6,7 +6,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
-	"skein/gateway/internal/txn"
+	"skein/gateway/internal/tablewrite"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"
@@ -49,7 +49,7 @@ func attemptWith(ctx context.Context, c *change, sets [][]*planner.Literal) (Res
 
 // runSteps runs all steps. It returns the row count of the main one, whose result rows it
 // adds to result.
-func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, group *txn.Group, result *RowBuffer) (rows int64, err error) {
+func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, group *tablewrite.Group, result *RowBuffer) (rows int64, err error) {
 	changes := changesOf(b.Steps)
 	for i, step := range b.Steps {
 		emit := func(*columnar.Batch) error { return nil }
@@ -66,7 +66,7 @@ func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, group *txn
 			rows = result.rows
 			continue
 		}
-		if c.w, err = group.Writer(ctx, table); err != nil {
+		if c.w, err = group.Writer(table); err != nil {
 			return 0, err
 		}
 		c.shared, c.result = changes[table.ID], nil

@@ -20,6 +20,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
@@ -33,7 +34,8 @@ type Config struct {
 	Sessions     *sessionctx.Manager // finds the session of a call
 	Compiler     *compiler.Compiler  // resolves table names
 	DDL          *ddl.Executor       // creates and publishes tables
-	Transactions *txn.Manager        // writes rows
+	Transactions *txn.Manager        // begins writes
+	Writes       *tablewrite.Client  // knows the outcome of named writes
 	RowsWritten  prometheus.Counter  // counts committed rows
 	AuditLogger  *slog.Logger        // is told of tables that are created
 }
@@ -45,6 +47,7 @@ type Loader struct {
 	compiler    *compiler.Compiler
 	ddl         *ddl.Executor
 	txns        *txn.Manager
+	writes      *tablewrite.Client
 	rowsWritten prometheus.Counter
 	audit       *slog.Logger
 	pending     *pendingTables
@@ -58,6 +61,7 @@ func New(cfg Config) *Loader {
 		compiler:    cfg.Compiler,
 		ddl:         cfg.DDL,
 		txns:        cfg.Transactions,
+		writes:      cfg.Writes,
 		rowsWritten: cfg.RowsWritten,
 		audit:       cfg.AuditLogger,
 		pending:     newPendingTables(),
@@ -275,7 +279,7 @@ func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.
 			}
 		}
 	}
-	w, err := l.txns.BeginIn(ctx, table)
+	w, err := l.txns.Begin(ctx, table)
 	if err != nil {
 		return 0, err
 	}
@@ -292,8 +296,8 @@ func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.
 	}
 	if err := copyRows(ctx, convert, w, r); err != nil {
 		w.Abort()
-		if errors.Is(err, txn.ErrAttemptCommitted) {
-			return l.txns.CommittedRows(ctx, target.write, table)
+		if errors.Is(err, tablewrite.ErrAttemptCommitted) {
+			return l.writes.CommittedRows(ctx, target.write, table)
 		}
 		return 0, err
 	}
@@ -304,7 +308,7 @@ func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.
 	return rows, err
 }
 
-func copyRows(ctx context.Context, convert *arrowconv.Converter, w *txn.Writer, r flight.MessageReader) error {
+func copyRows(ctx context.Context, convert *arrowconv.Converter, w *tablewrite.Writer, r flight.MessageReader) error {
 	for r.Next() {
 		b, err := convert.Convert(r.RecordBatch())
 		if err != nil {

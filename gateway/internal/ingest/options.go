@@ -11,7 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto/pb"
-	"skein/gateway/internal/txn"
+	"skein/gateway/internal/tablewrite"
 	"skein/sqlstate"
 )
 
@@ -46,14 +46,14 @@ const (
 // ingestSettings are the options of an ingest.
 type ingestSettings struct {
 	onConflict  pb.WriteHeader_OnConflict
-	write       *txn.IdempotencyKey // nil where the client names none
+	write       *tablewrite.IdempotencyKey // nil where the client names none
 	primaryKey  []string
 	columnTypes map[string]string
 }
 
 func ingestOptions(options map[string]string) (ingestSettings, error) {
 	settings := ingestSettings{onConflict: pb.WriteHeader_ERROR}
-	write := txn.IdempotencyKey{}
+	write := tablewrite.IdempotencyKey{}
 	for key, value := range options {
 		bad := func(want string) error {
 			return sqlstate.New(sqlstate.InvalidParameter, "%s of the ingest is %q, not %s", key, value, want)

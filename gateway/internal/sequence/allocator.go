@@ -55,16 +55,15 @@ func (a *Allocator) draw(ctx context.Context, id catalog.SequenceID, from *conse
 }
 
 func (a *Allocator) allocate(ctx context.Context, id catalog.SequenceID, count int64) (consensus.ValueRange, error) {
-	for attempt := 1; ; attempt++ {
-		var reply consensus.TableReply
+	var reply consensus.TableReply
+	err := a.cluster.Retry(ctx, retry.MaxAttempts, retry.MaxAttempts, func() (bool, error) {
 		err := a.cluster.Meta(ctx, consensus.MetaAllocateValues, consensus.AllocateValues{ID: id, Count: count}, &reply)
-		if err == nil {
-			return *reply.Values, nil
-		}
-		if attempt == retry.MaxAttempts || !retry.IsTransient(err) || a.cluster.Backoff(ctx, attempt, err) != nil {
-			return consensus.ValueRange{}, err
-		}
+		return retry.IsTransient(err), err
+	})
+	if err != nil {
+		return consensus.ValueRange{}, err
 	}
+	return *reply.Values, nil
 }
 
 // drawCached fills values from the gateway's cache of a sequence.

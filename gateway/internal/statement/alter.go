@@ -21,23 +21,19 @@ func init() {
 }
 
 // alterAttempts bounds how often ALTER TABLE starts over after a concurrent change.
-const alterAttempts = 10
+// alterDoublings bounds the pause in between.
+const alterAttempts, alterDoublings = 10, 3
 
 // alterTable runs ALTER TABLE. One command of the meta group commits all its actions.
 func alterTable(ctx context.Context, e *Executor, b *bind.AlterTable) error {
-	for attempt := 1; ; attempt++ {
+	return e.cluster.Retry(ctx, alterAttempts, alterDoublings, func() (bool, error) {
 		t, err := alteredTable(ctx, e, b)
 		if t == nil || err != nil {
-			return err
+			return false, err
 		}
-		if err = alterVersion(ctx, e, b, t); err == nil {
-			return nil
-		}
-		again := retry.CanRerun(err) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, e, t)
-		if !again || attempt == alterAttempts || e.cluster.Backoff(ctx, min(attempt, 3), err) != nil {
-			return err
-		}
-	}
+		err = alterVersion(ctx, e, b, t)
+		return retry.CanRerun(err) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, e, t), err
+	})
 }
 
 // alteredTable returns the latest version of the table, or nil if IF EXISTS finds none. The

@@ -6,7 +6,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
-	"skein/gateway/internal/foreignkey"
+	"skein/gateway/internal/constraint"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -26,16 +26,16 @@ func findOrphans(ctx context.Context, e *Executor, plan, conversion *bind.AlterP
 			if parents, err = conversion.Rows(ctx, stored, plan.Table); err != nil {
 				return err
 			}
-			parents = foreignkey.Columns(parents, r.ParentOrdinals())
+			parents = constraint.Project(parents, r.ParentOrdinals())
 		} else if r.Parent, _ = e.cluster.Current().TableByID(key.Parent); r.Parent != nil && r.Fits() {
 			parents = &planner.Scan{Table: r.Parent, Alias: r.Parent.Name, Projection: r.ParentOrdinals()}
 		} else {
 			return sqlstate.New(sqlstate.SerializationFailure, "another statement has altered the table that foreign key %q references", key.Name).WithHint("Run the statement again.")
 		}
-		orphans := foreignkey.Orphans(foreignkey.Columns(children, r.ChildOrdinals()), parents, len(key.Columns))
-		err = e.dml.Query(ctx, orphans, nil, func(b *columnar.Batch) error {
+		orphans := constraint.Orphans(constraint.Project(children, r.ChildOrdinals()), parents, len(key.Columns))
+		err = e.dml.Query(ctx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
-				return foreignkey.NotPresent(r, catalog.AppendKey(nil, b.Cols, row)).WithHint("Correct the stored rows first. Until then, the constraint can only be NOT VALID.")
+				return constraint.NotPresent(r, catalog.AppendKey(nil, b.Cols, row)).WithHint("Correct the stored rows first. Until then, the constraint can only be NOT VALID.")
 			})
 		})
 		if err != nil {

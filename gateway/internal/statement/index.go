@@ -9,8 +9,8 @@ import (
 	"skein/consensus"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
-	"skein/gateway/internal/unique"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -146,21 +146,18 @@ func addUniqueOnline(ctx context.Context, e *Executor, plan *bind.AlterPlan, t *
 // withIndex calls f with the latest version of a table and the place of its index, and again
 // after a concurrent change.
 func withIndex(ctx context.Context, e *Executor, t *catalog.Table, name string, f func(now *catalog.Table, at int) error) error {
-	for attempt := 1; ; attempt++ {
+	return e.cluster.Retry(ctx, alterAttempts, alterDoublings, func() (bool, error) {
 		snap, err := e.cluster.Fresh(ctx)
 		if err != nil {
-			return err
+			return false, err
 		}
 		now, ok := snap.Latest(t)
 		if !ok || now.IndexNamed(name) < 0 {
-			return sqlstate.New(sqlstate.UndefinedObject, "another statement has dropped index %q", name)
+			return false, sqlstate.New(sqlstate.UndefinedObject, "another statement has dropped index %q", name)
 		}
 		err = f(now, now.IndexNamed(name))
-		again := retry.CanRerun(err) || retry.NeedsReplan(err)
-		if err == nil || !again || attempt == alterAttempts || e.cluster.Backoff(ctx, min(attempt, 3), err) != nil {
-			return err
-		}
-	}
+		return retry.CanRerun(err) || retry.NeedsReplan(err), err
+	})
 }
 
 // findDuplicates fails if stored rows violate one of the plan's new unique indexes.
@@ -171,7 +168,7 @@ func findDuplicates(ctx context.Context, e *Executor, plan *bind.AlterPlan, stor
 			return err
 		}
 		columns := plan.Table.Ordinals(x.Columns)
-		err = e.dml.Query(ctx, unique.Duplicates(rows, columns), nil, func(b *columnar.Batch) error {
+		err = e.dml.Query(ctx, constraint.Duplicates(rows, columns), constraint.Read{}, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				return sqlstate.New(sqlstate.UniqueViolation, "could not create unique index %q", x.Name).
 					WithDetail("%s is duplicated.", plan.Table.DescribeKey(columns, catalog.AppendKey(nil, b.Cols[:len(columns)], row))).

@@ -87,3 +87,9 @@ func (t *Transaction) SnapshotCatalog() *consensus.MetaSnapshot {
 	defer t.mu.Unlock()
 	return t.catalog
 }
+
+// Catalog returns the present metadata with the transaction's own changes. T may be nil.
+func (m *Manager) Catalog(t *Transaction) *consensus.MetaSnapshot {
+	preview, _ := t.Preview()
+	return preview.Apply(m.cluster.Current().Meta)
+}

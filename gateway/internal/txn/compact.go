@@ -10,7 +10,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
-	"skein/gateway/internal/unique"
+	"skein/gateway/internal/constraint"
 	"skein/planner"
 )
 
@@ -55,7 +55,8 @@ func (t *Transaction) compactTablet(ctx context.Context, writes *tableWrites, id
 	tablet, width := writes.tablets[id], len(table.Columns)
 	merged := &tableWrites{table: table, tablets: map[catalog.TabletID]*tabletWrites{}}
 	var dead roaring64.Bitmap
-	err = t.manager.query(With(ctx, nil), unique.OwnRows(scan), &pb.Uncommitted{TabletId: uint64(id), Subtransactions: tablet.small}, func(b *columnar.Batch) error {
+	small := constraint.Read{Validation: &pb.Uncommitted{TabletId: uint64(id), Subtransactions: tablet.small}}
+	err = t.manager.checker.Query(ctx, constraint.OwnRows(scan), small, func(b *columnar.Batch) error {
 		b, err := batchutil.Compact(b)
 		if err != nil {
 			return err

@@ -1,15 +1,18 @@
 package txn
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/tablewrite"
+	"skein/gateway/internal/twophase"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -27,7 +30,7 @@ func (t *Transaction) Commit(ctx context.Context) error {
 	err := t.inTurn(ctx, func(ctx context.Context) error {
 		t.merge(1)
 		err := t.commit(ctx, t.levels[0])
-		if err == nil || sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome {
+		if !twophase.MustAbort(err) {
 			for _, writes := range t.levels[0].tables {
 				t.free(writes)
 			}
@@ -59,29 +62,17 @@ func (t *Transaction) commit(ctx context.Context, all *level) error {
 	if !changes { // Rows that were only locked need no check.
 		return nil
 	}
-	g := &Group{manager: t.manager, txn: t.id, snapshot: t.Snapshot()}
-	staged := false
+	opts := tablewrite.Options{ParentID: t.id, Catalog: func() *consensus.MetaSnapshot { return t.manager.Catalog(t) }}
+	g := t.manager.writes.BeginGroup(t.id, t.Snapshot(), func(table *catalog.Table) (*tablewrite.Writer, error) { return t.manager.writes.Begin(table, opts) })
+	g.Catalog = all.changes
 	for _, id := range slices.Sorted(maps.Keys(all.tables)) {
-		has, err := t.addWriter(ctx, g, all.tables[id])
-		if err != nil {
+		if err := t.addWriter(ctx, g, all.tables[id]); err != nil {
 			return err
 		}
-		staged = staged || has
 	}
-	var err error
-	switch g.writers = slices.DeleteFunc(g.writers, (*Writer).empty); {
-	case len(all.changes) > 0:
-		err = t.commitWithCatalog(ctx, g, all.changes)
-	case len(g.writers) == 1 && !staged: // which may then take a single log entry
-		g.writers[0].grouped = false
-		_, err = g.writers[0].Commit(ctx)
-	default:
-		err = g.Commit(ctx)
-	}
-	for _, w := range g.writers {
-		for _, p := range w.participants() {
-			delete(t.locked, lockSite{p.tablet, p.committedAt}) // The commit has released these locks.
-		}
+	err := g.Commit(ctx)
+	for _, p := range g.Participants() {
+		delete(t.locked, lockSite{p.Tablet, p.Worker}) // The commit has released these locks.
 	}
 	t.manager.cluster.RequestStatus()
 	return err
@@ -96,14 +87,15 @@ func (w *tableWrites) changesRows() bool {
 	return w.rows > 0
 }
 
-// addWriter gives a group the writes to a table, and reports whether it has staged rows to absorb.
-func (t *Transaction) addWriter(ctx context.Context, g *Group, writes *tableWrites) (staged bool, err error) {
+// addWriter gives a group the writes to a table.
+func (t *Transaction) addWriter(ctx context.Context, g *tablewrite.Group, writes *tableWrites) error {
+	staged := false
 	for _, tablet := range writes.tablets {
 		staged = staged || len(tablet.staged) > 0
 	}
 	if staged { // A transaction that absorbs has no segments of its own.
 		if err := t.flush(ctx, writes); err != nil && (writes.rows > 0 || sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded) {
-			return false, err
+			return err
 		}
 	}
 	table, err := t.latest(writes.table)
@@ -111,58 +103,29 @@ func (t *Transaction) addWriter(ctx context.Context, g *Group, writes *tableWrit
 		_, err = t.writesTo(table)
 	}
 	if err != nil {
-		return false, err
-	}
-	w, err := g.Writer(ctx, table)
-	if err != nil {
-		return false, err
-	}
-	w.parent, w.held, w.rows, w.keys, w.references = t, writes.buffer, int64(writes.rows), writes.newKeys, writes.references
-	for ordinal, tablet := range table.Tablets {
-		from := writes.tablets[tablet.ID]
-		if from == nil {
-			continue
-		}
-		p := w.part(ordinal)
-		p.deletes = *from.deleted.Clone()
-		for ids := from.locked.Iterator(); ids.HasNext(); {
-			if id := ids.Next(); id < storage.UncommittedRow {
-				p.deletes.Add(id | storage.LockedRow)
-			}
-		}
-		if w.deleted += int(p.deletes.GetCardinality()); len(from.staged) > 0 {
-			p.absorbs, p.begun, p.result = from.staged, true, &pb.WriteResult{}
-			w.rows++
-		}
-	}
-	return staged, nil
-}
-
-// commitWithCatalog is two-phase commit with the meta group as the primary.
-func (t *Transaction) commitWithCatalog(ctx context.Context, g *Group, changes []consensus.CatalogChange) error {
-	defer g.endHeartbeats()
-	c, request := t.manager.cluster, consensus.CommitTransaction{RequestID: t.id, Changes: changes}
-	parts, err := g.stage(ctx)
-	if err == nil && len(parts) > 0 {
-		err = g.writers[0].prepare(ctx, parts, catalog.MetaGroupID)
-		request.Timestamp = c.Now()
-	}
-	if err = cmp.Or(err, ctx.Err()); err != nil {
-		g.Abort()
-		return retry.Cause(ctx, err)
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
-	defer cancel()
-	version, err := c.Decide(ctx, consensus.MetaCommitTransaction, request, "the transaction was committed")
-	if err != nil {
-		if sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
-			g.Abort()
-		}
 		return err
 	}
-	if len(parts) > 0 {
-		g.writers[0].tellOthers(ctx, parts, request.Timestamp)
-		c.AwaitVisible(ctx, request.Timestamp)
+	w, err := g.Writer(table)
+	if err != nil {
+		return err
 	}
-	return c.SyncCommitted(ctx, version)
+	w.Resume(writes.changes())
+	return nil
+}
+
+// changes returns the writes as the commit takes them. Locked rows travel with the deleted ones, under a flag.
+func (w *tableWrites) changes() tablewrite.Changes {
+	c := tablewrite.Changes{
+		Rows: w.buffer, Pending: w.pending, Deletes: map[catalog.TabletID]*roaring64.Bitmap{}, Staged: map[catalog.TabletID][]*pb.Subtransaction{},
+	}
+	for id, tablet := range w.tablets {
+		deletes := tablet.deleted.Clone()
+		for ids := tablet.locked.Iterator(); ids.HasNext(); {
+			if row := ids.Next(); row < storage.UncommittedRow {
+				deletes.Add(row | storage.LockedRow)
+			}
+		}
+		c.Deletes[id], c.Staged[id] = deletes, tablet.staged
+	}
+	return c
 }

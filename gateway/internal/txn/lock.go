@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,11 +11,15 @@ import (
 	"time"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
+	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/tablewrite"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -43,6 +48,48 @@ func (c claims) of(id catalog.TabletID) *claim {
 		c[id] = &claim{}
 	}
 	return c[id]
+}
+
+// claimKeys returns the primary keys of rows, and adds those that are new to wanted.
+func claimKeys(w *tablewrite.Writer, rows *columnar.Batch, buffers []*tableWrites, wanted claims) (map[string]struct{}, error) {
+	table, ordinals := w.Table(), make([]int32, rows.Len)
+	if len(table.Tablets) > 1 {
+		var err error
+		if ordinals, err = w.Router().Route(rows.Cols, rows.Len, ordinals[:0]); err != nil {
+			return nil, err
+		}
+	}
+	columns := make([]*columnar.Vector, len(table.PrimaryKey))
+	for i, at := range table.PrimaryKey {
+		var err error
+		if columns[i], err = rows.Cols[at].Flatten(); err != nil {
+			return nil, err
+		}
+	}
+	encoded, keys := catalog.EncodeKeys(columns, rows.Len), make(map[string]struct{}, rows.Len)
+	for row, ordinal := range ordinals {
+		key := encoded.Key(row)
+		_, taken := keys[string(key)]
+		if taken || slices.ContainsFunc(buffers, func(b *tableWrites) bool { _, ok := b.keys[string(key)]; return ok }) {
+			return nil, storage.DuplicateKey(table, key)
+		}
+		if keys[string(key)] = struct{}{}; w.Assigns(table.PrimaryKey) {
+			c := wanted.of(table.Tablets[ordinal].ID)
+			c.keys = append(c.keys, key)
+		}
+	}
+	return keys, nil
+}
+
+// claimValues adds a lock for each value to wanted. All are kept on the table's first tablet.
+// Their first byte is that of no primary key.
+func claimValues(table *catalog.Table, values constraint.UniqueKeys, wanted claims) {
+	for i, keys := range values {
+		for _, key := range keys.Encoded() {
+			c := wanted.of(table.Tablets[0].ID)
+			c.keys = append(c.keys, binary.BigEndian.AppendUint64([]byte{0xff, byte(i)}, xxhash.Sum64(key)))
+		}
+	}
 }
 
 // lock waits for the locks of a statement, and reports its conflicts. It goes through the

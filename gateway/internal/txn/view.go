@@ -10,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/batchutil"
 	"skein/planner"
 )
 
@@ -20,8 +21,8 @@ type View struct {
 }
 
 // View returns what lets a query see the snapshot and the writes of earlier statements. Bind
-// gives the parameters of the tree their values, and may be nil.
-func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.Binder) (view View, err error) {
+// gives the parameters of the tree their values, and may be nil. At, if not 0, replaces the snapshot.
+func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.Binder, at uint64) (view View, err error) {
 	scans := storedScans(root, nil)
 	if len(scans) == 0 {
 		return view, nil
@@ -32,7 +33,7 @@ func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.
 				return err
 			}
 		}
-		if view.Snapshot, _ = ctx.Value(checkTimeKey{}).(uint64); view.Snapshot == 0 {
+		if view.Snapshot = at; at == 0 {
 			t.read, view.Snapshot = true, t.Snapshot()
 		}
 		for i, scan := range scans {
@@ -114,7 +115,7 @@ func mayFind(scan *planner.Scan, bind planner.Binder, writes *tableWrites) bool 
 	}
 	return slices.ContainsFunc(writes.buffer, func(rows *columnar.Batch) bool {
 		for from := 0; from < rows.Len; from += columnar.BatchRows {
-			part := sliceRows(rows, from, min(from+columnar.BatchRows, rows.Len))
+			part := batchutil.SliceRows(rows, from, min(from+columnar.BatchRows, rows.Len))
 			projected := &columnar.Batch{Len: part.Len, Cols: make([]*columnar.Vector, len(fields))}
 			for i, ordinal := range scan.Projection {
 				if ordinal < 0 {

@@ -49,8 +49,9 @@ var order = strings.Fields(`
 	internal/rowrules worker/internal/locktable worker
 
 	gateway/internal/callheader gateway/internal/audit gateway/auth gateway/session gateway/system
-	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/unique gateway/internal/foreignkey gateway/internal/admission
-	gateway/internal/cluster gateway/internal/txn gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/fileset
+	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/admission
+	gateway/internal/cluster gateway/internal/twophase gateway/internal/constraint gateway/internal/tablewrite
+	gateway/internal/txn gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/fileset
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/ingest gateway/internal/sequence
 	gateway/internal/procedure gateway/internal/statement gateway/internal/flightserver gateway
 

@@ -1,0 +1,152 @@
+package constraint
+
+import (
+	"context"
+	"time"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/retry"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// ReferenceCheck is the search for the orphans that a transaction may have made in one foreign key.
+type ReferenceCheck struct {
+	catalog.Reference
+	Keys    *Keys
+	Removed bool // the parent has lost the keys; otherwise new children have them
+}
+
+// Run fails with 23503 if it finds an orphan.
+func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) error {
+	eachKey := func(root planner.Node, f func(key []byte) error) error {
+		var key []byte
+		return query(ctx, root, read, func(b *columnar.Batch) error {
+			return batchutil.EachRow(b, func(row int) error {
+				key = catalog.AppendKey(key[:0], b.Cols[:len(c.Key.Columns)], row)
+				return f(key)
+			})
+		})
+	}
+	suspects := c.Keys.Set()
+	if !c.Removed && c.Keys.Listed() { // The parents are usually there, and the children need not be read.
+		parents, err := c.parents(read.Validation)
+		if parents != nil {
+			err = eachKey(parents, func(key []byte) error { delete(suspects, string(key)); return nil })
+		}
+		if err != nil || len(suspects) == 0 {
+			return err
+		}
+	}
+	orphans, err := c.orphans(read.Validation)
+	if orphans == nil {
+		return err
+	}
+	return eachKey(orphans, func(key []byte) error {
+		switch {
+		case c.Keys.Listed() && !suspects[string(key)]: // a lookup by several columns finds too much
+			return nil
+		case !c.Removed:
+			return NotPresent(c.Reference, key)
+		case c.Key.NotValid && !c.Keys.Listed():
+			return StillReferenced(c.Reference, key).WithHint("The constraint is NOT VALID, and a large change checks all rows. Remove the older violations first.")
+		}
+		return StillReferenced(c.Reference, key)
+	})
+}
+
+// parents returns the query for the rows that can be the parents, or nil.
+func (c ReferenceCheck) parents(validation *pb.Uncommitted) (planner.Node, error) {
+	if validation == nil || !c.Removed {
+		return Rows(c.Parent, c.ParentOrdinals(), c.Keys)
+	}
+	rows, err := Rows(c.Parent, c.ParentOrdinals(), c.Keys, planner.RowIDColumn)
+	if rows == nil {
+		return nil, err
+	}
+	return WithoutPrepared(rows), nil
+}
+
+// orphans returns the query for the children without a parent, or nil.
+func (c ReferenceCheck) orphans(validation *pb.Uncommitted) (planner.Node, error) {
+	children, err := Rows(c.Child, c.ChildOrdinals(), c.Keys, planner.RowIDColumn)
+	if children == nil {
+		return nil, err
+	}
+	if !c.Removed {
+		children = OwnRows(children)
+	}
+	parents, err := c.parents(validation)
+	if err != nil {
+		return nil, err
+	}
+	return Orphans(children, parents, len(c.Key.Columns)), nil
+}
+
+// ConcurrentChange returns error 40001 for an orphan that two transactions would make together.
+func (c ReferenceCheck) ConcurrentChange() error {
+	written, other := c.Child, c.Parent
+	if c.Removed {
+		written, other = other, written
+	}
+	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to a concurrent change of %q", written.Name, other.Name).
+		WithDetail("Together the two transactions would violate foreign key constraint %q.", c.Key.Name).WithHint("Roll back, and run the transaction again.")
+}
+
+const (
+	// doubtAttempts is how often a validation looks at rows whose transactions are undecided.
+	doubtAttempts = 10
+	// doubtPause is the first pause between these attempts. It doubles.
+	doubtPause = time.Millisecond
+)
+
+// validateReferences fails if a prepared transaction may leave an orphan. Of a new child and the
+// removal of its parent, the one that prepares later sees the other.
+func (k *Checker) validateReferences(ctx context.Context, w Prepared) error {
+	if w.Pending.References.Empty() {
+		return nil
+	}
+	if err := k.Cluster.Confirm(ctx); err != nil { // The other table may have been rewritten.
+		return err
+	}
+	return w.Pending.References.Each(w.Catalog(), w.Table.ID, func(c ReferenceCheck) error {
+		for attempt := range doubtAttempts {
+			doubt, err := c.validate(ctx, k.Query, w.Txn)
+			switch {
+			case err == nil && !c.Removed && !c.Keys.Listed():
+				// The commit must follow those of the parents. A join does not bring back the clock of every worker.
+				k.Cluster.RefreshLeaders(ctx)
+				return nil
+			case err == nil || sqlstate.CodeOf(err) != sqlstate.ForeignKeyViolation:
+				return err
+			case doubt:
+				retry.Sleep(ctx, retry.Jitter(doubtPause<<attempt))
+			case !w.Checked:
+				return err
+			default:
+				return c.ConcurrentChange()
+			}
+		}
+		return c.ConcurrentChange()
+	})
+}
+
+// validate runs the check for a prepared transaction. Doubt says that an orphan may be none once
+// other prepared transactions have ended.
+func (c ReferenceCheck) validate(ctx context.Context, query QueryFunc, txn string) (doubt bool, err error) {
+	possible := &pb.Uncommitted{Prepared: txn}
+	if c.Removed { // Without a list, the check also meets the new children of others' new parents.
+		return !c.Keys.Listed(), c.Run(ctx, query, Read{Validation: possible})
+	}
+	err = c.Run(ctx, query, Read{Validation: &pb.Uncommitted{Prepared: txn, Certain: true}})
+	if err == nil || sqlstate.CodeOf(err) != sqlstate.ForeignKeyViolation {
+		return false, err
+	}
+	if definite := c.Run(ctx, query, Read{Validation: possible}); definite != nil {
+		return false, definite
+	}
+	return true, err
+}

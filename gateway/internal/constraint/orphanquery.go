@@ -1,0 +1,93 @@
+package constraint
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// Rows returns the query for a table's rows that may have one of the keys in some columns, or nil
+// if there are none. Its columns are those of the key, and then further ones.
+func Rows(t *catalog.Table, key []int, keys *Keys, further ...int) (planner.Node, error) {
+	projection := append(key[:len(key):len(key)], further...)
+	if keys.Listed() {
+		return Lookup(t, projection, key, keys)
+	}
+	return &planner.Scan{Table: t, Alias: t.Name, Projection: projection}, nil
+}
+
+// Orphans returns the query for the children that have no NULL in their key and no parent. Both
+// inputs begin with the n columns of the key. Parents may be nil.
+func Orphans(children, parents planner.Node, n int) planner.Node {
+	if children = WithoutNulls(children, firstColumns(n)); parents == nil {
+		return children
+	}
+	return Join(planner.AntiJoin, children, parents, n)
+}
+
+// Join joins two inputs on their first n columns. The result begins with the columns of left. That
+// of an inner join ends with those of right.
+func Join(kind planner.JoinKind, left, right planner.Node, n int) planner.Node {
+	join := &planner.Join{Kind: kind, Left: left, Right: right}
+	l, r := left.Schema(), right.Schema()
+	var wideLeft, wideRight []planner.Expr // integer keys of two widths are compared as BIGINT
+	for i := range n {
+		if arrow.TypeEqual(l.Field(i).Type, r.Field(i).Type) {
+			join.On = append(join.On, planner.JoinKey{Left: i, Right: i})
+			continue
+		}
+		join.On = append(join.On, planner.JoinKey{Left: l.NumFields() + len(wideLeft), Right: r.NumFields() + len(wideRight)})
+		wideLeft, wideRight = append(wideLeft, Cast(planner.ColumnOf(l, i), catalog.BigInt)), append(wideRight, Cast(planner.ColumnOf(r, i), catalog.BigInt))
+	}
+	if len(wideLeft) == 0 {
+		return join
+	}
+	join.Left, join.Right = Project(left, firstColumns(l.NumFields()), wideLeft...), Project(right, firstColumns(r.NumFields()), wideRight...)
+	kept := firstColumns(l.NumFields())
+	for i := 0; kind == planner.InnerJoin && i < r.NumFields(); i++ {
+		kept = append(kept, l.NumFields()+len(wideLeft)+i)
+	}
+	return Project(join, kept)
+}
+
+// Cast converts a value of one side of a foreign key to a type.
+func Cast(value planner.Expr, to arrow.DataType) planner.Expr {
+	if arrow.TypeEqual(value.Type(), to) {
+		return value
+	}
+	return &planner.Cast{Arg: value, DataType: to}
+}
+
+// Project returns the query for some columns of rows, followed by computed ones.
+func Project(rows planner.Node, columns []int, computed ...planner.Expr) planner.Node {
+	p, schema := &planner.Project{Input: rows}, rows.Schema()
+	for _, at := range columns {
+		p.Exprs, p.Names = append(p.Exprs, planner.ColumnOf(schema, at)), append(p.Names, schema.Field(at).Name)
+	}
+	for _, e := range computed {
+		p.Exprs, p.Names = append(p.Exprs, e), append(p.Names, "key")
+	}
+	return p
+}
+
+func firstColumns(n int) []int {
+	columns := make([]int, n)
+	for i := range columns {
+		columns[i] = i
+	}
+	return columns
+}
+
+// NotPresent returns error 23503 for a child row whose encoded key has no parent.
+func NotPresent(r catalog.Reference, key []byte) *sqlstate.Error {
+	return sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", r.Child.Name, r.Key.Name).
+		WithDetail("%s is not present in table %q.", r.Child.DescribeKey(r.ChildOrdinals(), key), r.Parent.Name)
+}
+
+// StillReferenced returns error 23503 for an encoded key that was taken from under a child row.
+func StillReferenced(r catalog.Reference, key []byte) *sqlstate.Error {
+	return sqlstate.New(sqlstate.ForeignKeyViolation, "update or delete on table %q violates foreign key constraint %q on table %q", r.Parent.Name, r.Key.Name, r.Child.Name).
+		WithDetail("%s is still referenced from table %q.", r.Parent.DescribeKey(r.ParentOrdinals(), key), r.Child.Name)
+}

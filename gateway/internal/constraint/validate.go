@@ -1,0 +1,55 @@
+package constraint
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/planner"
+)
+
+// QueryFunc optimizes and runs a query.
+type QueryFunc func(ctx context.Context, root planner.Node, read Read, emit func(*columnar.Batch) error) error
+
+// Read says which rows a query reads. The zero value reads as a statement does, in the transaction of the context.
+type Read struct {
+	// At, if not 0, replaces the transaction's snapshot. The snapshot may then still move.
+	At uint64
+	// Validation, if not nil, names the uncommitted rows to read. The query is then in no transaction.
+	Validation *pb.Uncommitted
+}
+
+// Checker validates prepared transactions. Its fields are set before the first write.
+type Checker struct {
+	Cluster *cluster.Client
+	Query   QueryFunc
+}
+
+// Prepared is what a prepared transaction has written to one table.
+type Prepared struct {
+	Txn     string
+	Table   *catalog.Table
+	Pending Pending
+	// Catalog returns the present metadata, with the transaction's own changes.
+	Catalog func() *consensus.MetaSnapshot
+	// Checked says that each statement has passed its own check. A violation is then a conflict.
+	Checked bool
+}
+
+// Validate checks the keys of a write against the committed and the other prepared transactions.
+func (k *Checker) Validate(ctx context.Context, w Prepared) error {
+	return k.Cluster.Retry(ctx, retry.MaxAttempts, retry.MaxAttempts, func() (again bool, err error) {
+		table, ok := k.Cluster.Current().TableByID(w.Table.ID) // with its present tablets
+		if !ok || table.Version != w.Table.Version {
+			return false, cluster.TabletsChanged(w.Table)
+		}
+		if err = w.Pending.Unique.Collisions(ctx, k.Query, Read{Validation: &pb.Uncommitted{Prepared: w.Txn}}, table); err == nil {
+			err = k.validateReferences(ctx, w)
+		}
+		return retry.NeedsReplan(err), err
+	})
+}

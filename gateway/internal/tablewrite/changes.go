@@ -1,0 +1,95 @@
+package tablewrite
+
+import (
+	"context"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/constraint"
+)
+
+// Changes are writes to one table that a transaction of several statements keeps between Writers.
+type Changes struct {
+	Rows    []*columnar.Batch // that no worker has
+	Deletes map[catalog.TabletID]*roaring64.Bitmap
+	Staged  map[catalog.TabletID][]*pb.Subtransaction
+	Pending constraint.Pending
+}
+
+// Changes takes from a subtransaction what it has not sent. Stage finishes the rest.
+func (w *Writer) Changes() Changes {
+	c := Changes{Rows: w.held, Deletes: map[catalog.TabletID]*roaring64.Bitmap{}, Pending: w.pending}
+	w.held, w.deleted = nil, 0
+	for _, p := range w.parts {
+		if p != nil && !p.deletes.IsEmpty() {
+			ids := p.deletes
+			c.Deletes[p.tablet], p.deletes = &ids, roaring64.Bitmap{}
+			w.deleted += int(ids.GetCardinality())
+		}
+	}
+	return c
+}
+
+// Resume gives changes to a new Writer. The table must have all their tablets.
+func (w *Writer) Resume(c Changes) {
+	w.held, w.pending = c.Rows, c.Pending
+	for _, b := range c.Rows {
+		w.rows += int64(b.Rows())
+	}
+	for ordinal, tablet := range w.table.Tablets {
+		if ids := c.Deletes[tablet.ID]; ids != nil && !ids.IsEmpty() {
+			w.part(ordinal).deletes = *ids
+			w.deleted += int(ids.GetCardinality())
+		}
+		if subs := c.Staged[tablet.ID]; len(subs) > 0 {
+			p := w.part(ordinal)
+			p.absorbs, p.begun, p.result = subs, true, &pb.WriteResult{}
+		}
+	}
+}
+
+// Large reports whether the writer's rows have gone to the workers instead of being held.
+func (w *Writer) Large() bool { return w.delegated || w.streaming() }
+
+// Staged is what a subtransaction has staged on one tablet.
+type Staged struct {
+	Tablet         catalog.TabletID
+	Subtransaction *pb.Subtransaction
+	Rows           uint64
+}
+
+// Stage waits until all rows of a subtransaction are staged. It ends the Writer.
+func (w *Writer) Stage(ctx context.Context) (staged []Staged, err error) {
+	defer w.heartbeat.Stop()
+	switch {
+	case w.delegated:
+	case w.streaming():
+		if err = w.finishStreams(ctx); err != nil {
+			w.Abort()
+		}
+	default:
+		_, _, err = w.sendSmall(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range w.stagedParts() {
+		if p.result.GetSegments() == 0 {
+			w.abortPart(p)
+			continue
+		}
+		staged = append(staged, Staged{p.tablet, &pb.Subtransaction{Id: w.txn, Segments: p.result.GetSegments()}, p.result.GetRows()})
+	}
+	return staged, nil
+}
+
+// CountSegments returns how many segments subtransactions have.
+func CountSegments(subs []*pb.Subtransaction) (n uint32) {
+	for _, s := range subs {
+		n += s.GetSegments()
+	}
+	return n
+}

@@ -1,0 +1,40 @@
+package tablewrite
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"skein/consensus"
+	"skein/exec"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/twophase"
+)
+
+// Config holds the dependencies of a Client.
+type Config struct {
+	Cluster    *cluster.Client     // reaches the workers and the meta group
+	Commits    *twophase.Client    // sends the steps of transactions
+	Checker    *constraint.Checker // validates keys
+	Budget     *exec.Budget        // pays for replay buffers and row rules
+	Background *sync.WaitGroup     // tracks aborts that outlive their statement
+	Logger     *slog.Logger        // must not be nil
+}
+
+// Client begins writes. It is safe for concurrent use.
+type Client struct{ cfg Config }
+
+// New returns a Client.
+func New(cfg Config) *Client { return &Client{cfg} }
+
+// Options make a Writer part of a transaction of several statements. The zero value makes it a
+// transaction of its own.
+type Options struct {
+	// ParentID is the transaction whose locks the Writer shares. Its statements have checked their keys.
+	ParentID string
+	// Catalog returns the present metadata with the parent's changes.
+	Catalog func() *consensus.MetaSnapshot
+	// Collect makes the Writer a subtransaction, which only stages rows. Commit then calls Collect.
+	Collect func(context.Context, *Writer) error
+}

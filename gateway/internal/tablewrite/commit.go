@@ -1,0 +1,155 @@
+package tablewrite
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"skein/consensus"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/twophase"
+)
+
+// Commit makes the rows visible, all or none, and returns their number.
+func (w *Writer) Commit(ctx context.Context) (int64, error) {
+	if w.empty() {
+		return 0, nil
+	}
+	defer w.heartbeat.Stop()
+	if w.collected() {
+		return w.rows, w.opts.Collect(ctx, w)
+	}
+	w.DisablePresplit()
+	if committed, err := w.stage(ctx); err != nil {
+		return 0, err
+	} else if committed {
+		return w.rows, nil
+	}
+	if parts := w.stagedParts(); len(parts) == 1 && parts[0].result.GetCommitTimestamp() != 0 {
+		p := parts[0]
+		w.committed = []*twophase.Participant{{Tablet: p.tablet, Worker: p.addr, Changes: p.result.GetChanges()}}
+		w.cluster.AwaitVisible(ctx, p.result.GetCommitTimestamp())
+		return w.rows, nil
+	}
+	if err := commitStaged(ctx, w.cfg, &twophase.Commit{ID: w.txn, Snapshot: w.snap}, w); err != nil {
+		return 0, err
+	}
+	return w.rows, nil
+}
+
+// commitStaged adds what writers have staged to a commit, and runs it. It aborts them if it is refused.
+func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, writers ...*Writer) error {
+	var constrained []*Writer
+	for _, w := range writers {
+		for _, p := range w.stagedParts() {
+			w.committed = append(w.committed, &twophase.Participant{
+				Tablet: p.tablet, Segments: p.segments(), Deletes: p.staged(), Epoch: w.table.WriteEpoch, Subtransactions: p.absorbs,
+			})
+		}
+		w.startHeartbeat(ctx)
+		commit.What = cmp.Or(commit.What, w.describe())
+		commit.Participants, commit.Heartbeats = append(commit.Participants, w.committed...), append(commit.Heartbeats, w.heartbeat)
+		if !w.pending.Empty() {
+			constrained = append(constrained, w)
+		}
+	}
+	if len(constrained) > 0 {
+		commit.Validate = func(ctx context.Context) error {
+			for _, w := range constrained {
+				if err := w.validate(ctx); err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+	}
+	err := cfg.Commits.Commit(ctx, commit)
+	if twophase.MustAbort(err) {
+		for _, w := range writers {
+			w.Abort()
+		}
+	}
+	return err
+}
+
+func (w *Writer) validate(ctx context.Context) error {
+	catalog := w.opts.Catalog
+	if catalog == nil {
+		catalog = func() *consensus.MetaSnapshot { return w.cluster.Current().Meta }
+	}
+	return w.cfg.Checker.Validate(ctx, constraint.Prepared{Txn: w.txn, Table: w.table, Pending: w.pending, Catalog: catalog, Checked: w.opts.ParentID != ""})
+}
+
+func (w *Writer) describe() string {
+	return fmt.Sprintf("%d rows into %s", w.rows, w.table.QualifiedName())
+}
+
+func (w *Writer) startHeartbeat(ctx context.Context) { w.heartbeat.Start(ctx, w.txn, w.table.ID) }
+
+func (w *Writer) empty() bool { return w.rows == 0 && w.deleted == 0 && !w.absorbs() }
+
+// absorbs reports whether subtransactions have staged rows for the writer.
+func (w *Writer) absorbs() bool {
+	return slices.ContainsFunc(w.parts, func(p *writePart) bool { return p != nil && len(p.absorbs) > 0 })
+}
+
+// stagedParts returns the parts that have something staged.
+func (w *Writer) stagedParts() (parts []*writePart) {
+	for _, p := range w.parts {
+		if p != nil && p.result != nil {
+			parts = append(parts, p)
+		}
+	}
+	return parts
+}
+
+// Stored returns the number of rows that a committed write inserted or replaced.
+func (w *Writer) Stored() (rows int64) {
+	for _, p := range w.committed {
+		rows += int64(p.Changes.GetInserted() + p.Changes.GetReplaced())
+	}
+	return rows
+}
+
+// stage sends what is left and waits until it is staged. It reports whether a small
+// write turned out to be committed. After an error, the transaction is over.
+func (w *Writer) stage(ctx context.Context) (committed bool, err error) {
+	if w.delegated {
+		return false, nil
+	}
+	small, err := w.settleDeletes(ctx)
+	if small {
+		_, committed, err = w.sendSmall(ctx)
+		return committed, err
+	}
+	if err == nil {
+		err = w.finishStreams(ctx)
+	}
+	if err != nil {
+		w.Abort()
+	}
+	return false, err
+}
+
+// Abort drops everything that was staged. It never fails: what it cannot reach
+// expires on the workers.
+func (w *Writer) Abort() {
+	w.DisablePresplit()
+	w.heartbeat.Stop()
+	for _, p := range w.parts {
+		if p == nil {
+			continue
+		}
+		p.close()
+		if p.addr != "" || p.begun {
+			w.abortPart(p)
+		}
+	}
+}
+
+// abortPart tells one tablet to abort, in the background.
+func (w *Writer) abortPart(p *writePart) {
+	snap, txn := w.snap, w.txn
+	w.cfg.Background.Go(func() { w.cfg.Commits.Abort(snap, txn, p.tablet) })
+}

@@ -1,0 +1,106 @@
+package tablewrite
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/twophase"
+)
+
+// Group is one transaction over several tables, with a Writer for each. The caller must
+// call exactly one of Commit and Abort, and neither on the writers.
+type Group struct {
+	// Catalog has changes of the catalog that commit together with the rows.
+	Catalog []consensus.CatalogChange
+
+	cfg      *Config
+	txn      string
+	snapshot uint64
+	begin    func(*catalog.Table) (*Writer, error)
+	writers  []*Writer
+}
+
+// BeginGroup starts a transaction whose rows to delete are read at a snapshot. Begin makes its
+// writers. If they are subtransactions, each keeps its own id.
+func (c *Client) BeginGroup(id string, snapshot uint64, begin func(*catalog.Table) (*Writer, error)) *Group {
+	return &Group{cfg: &c.cfg, txn: id, snapshot: snapshot, begin: begin}
+}
+
+// Writer returns the writer of a table.
+func (g *Group) Writer(table *catalog.Table) (*Writer, error) {
+	for _, w := range g.writers {
+		if w.table.ID != table.ID {
+			continue
+		}
+		if w.table.Version != table.Version {
+			return nil, cluster.TabletsChanged(table)
+		}
+		return w, nil
+	}
+	w, err := g.begin(table)
+	if err != nil {
+		return nil, err
+	}
+	if !w.collected() {
+		w.txn, w.Snapshot, w.grouped = g.txn, g.snapshot, true
+	}
+	w.DisablePresplit()
+	g.writers = append(g.writers, w)
+	return w, nil
+}
+
+// Commit makes the changes to all tables visible at one timestamp, or none of them.
+func (g *Group) Commit(ctx context.Context) error {
+	g.writers = slices.DeleteFunc(g.writers, (*Writer).empty)
+	switch {
+	case len(g.Catalog) > 0:
+	case len(g.writers) == 0 || g.writers[0].collected():
+		return g.commitEach(ctx)
+	case len(g.writers) == 1 && !g.writers[0].absorbs(): // which may then take a single log entry
+		g.writers[0].grouped = false
+		return g.commitEach(ctx)
+	}
+	// The primary keeps the outcome, so it should outlive the session.
+	if at := slices.IndexFunc(g.writers, func(w *Writer) bool { return w.table.Temporary == nil }); at > 0 {
+		g.writers[0], g.writers[at] = g.writers[at], g.writers[0]
+	}
+	for _, w := range g.writers {
+		defer w.heartbeat.Stop()
+		w.startHeartbeat(ctx)
+		if _, err := w.stage(ctx); err != nil {
+			g.Abort()
+			return err
+		}
+	}
+	// The snapshot has the tablets that the writers have added.
+	return commitStaged(ctx, g.cfg, &twophase.Commit{ID: g.txn, Snapshot: g.cfg.Cluster.Current(), Catalog: g.Catalog}, g.writers...)
+}
+
+func (g *Group) commitEach(ctx context.Context) error {
+	for i, w := range g.writers {
+		if _, err := w.Commit(ctx); err != nil {
+			g.writers = g.writers[i+1:]
+			g.Abort()
+			return err
+		}
+	}
+	return nil
+}
+
+// Participants returns the tablets that Commit has sent the transaction to.
+func (g *Group) Participants() (all []*twophase.Participant) {
+	for _, w := range g.writers {
+		all = append(all, w.committed...)
+	}
+	return all
+}
+
+// Abort drops everything that was staged.
+func (g *Group) Abort() {
+	for _, w := range g.writers {
+		w.Abort()
+	}
+}

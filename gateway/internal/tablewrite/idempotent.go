@@ -1,0 +1,196 @@
+package tablewrite
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// writeDoubtPause is about how often a tablet that does not know the outcome of
+// an attempt yet is asked again.
+const writeDoubtPause = 50 * time.Millisecond
+
+// IdempotencyKey identifies a write that its client may repeat.
+type IdempotencyKey struct {
+	// ID is the client's name for the write.
+	ID string
+	// Attempt counts the repetitions, from 0.
+	Attempt int
+	// Tablets are the table's tablets before the first attempt, in ascending order.
+	Tablets []catalog.TabletID
+}
+
+// transactions are the two ids that an attempt may use. It takes the second one
+// when it starts again after a split or merge.
+func (c *IdempotencyKey) transactions(table *catalog.Table, attempt int) [2]string {
+	first := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", table.ID, attempt, c.ID))
+	second := sha256.Sum256(first[:])
+	return [2]string{hex.EncodeToString(first[:cluster.IDBytes]), hex.EncodeToString(second[:cluster.IDBytes])}
+}
+
+// anchor is the ordinal of the tablet of a keyless table that gets the write's
+// first rows. It depends only on the write's options, so all attempts meet there.
+func (c *IdempotencyKey) anchor(meta *consensus.MetaSnapshot, table *catalog.Table, fenced uint64) (int, bool) {
+	start := int(crc32.ChecksumIEEE([]byte(c.ID)) % uint32(len(c.Tablets)))
+	for i := range c.Tablets {
+		now := meta.Follow(c.Tablets[(start+i)%len(c.Tablets)])
+		at := slices.IndexFunc(table.Tablets, func(t catalog.Tablet) bool { return t.Added <= fenced && slices.Contains(now, t.ID) })
+		if at >= 0 {
+			return at, true
+		}
+	}
+	return 0, false
+}
+
+// ErrAttemptCommitted says that a client has sent a committed attempt again.
+var ErrAttemptCommitted = errors.New("this attempt of the write has already committed")
+
+// Deduplicate makes the write idempotent under a key. Call it before the first
+// Write. If an earlier attempt has committed, it returns done and that attempt's
+// row count. Otherwise it aborts all earlier attempts.
+func (w *Writer) Deduplicate(ctx context.Context, key *IdempotencyKey) (done bool, rows int64, err error) {
+	if done, rows, err = key.earlier(ctx, w.cfg, w.table); done || err != nil {
+		return done, rows, err
+	}
+	w.named, w.txn = key, key.transactions(w.table, key.Attempt)[0]
+	w.follow(w.cluster.Current()) // if the table was altered, sending fails
+	return false, 0, nil
+}
+
+// CommittedRows returns the row count of an attempt that ended with
+// ErrAttemptCommitted.
+func (c *Client) CommittedRows(ctx context.Context, key *IdempotencyKey, table *catalog.Table) (int64, error) {
+	next := *key
+	next.Attempt++
+	_, rows, err := next.earlier(ctx, &c.cfg, table)
+	return rows, err
+}
+
+// traceable reports whether the table's tablets know the outcome of every attempt.
+// That holds if tablets were only added or split since the client listed them.
+// A merge keeps just one of two tablets' outcomes.
+func (c *IdempotencyKey) traceable(meta *consensus.MetaSnapshot, table *catalog.Table) bool {
+	known := map[catalog.TabletID]bool{}
+	for i := range table.Tablets {
+		known[table.Tablets[i].ID] = true
+	}
+	for _, s := range meta.Successors {
+		if s.Table != table.ID {
+			continue
+		}
+		known[s.Tablet] = true
+		// Ids only grow, so a tablet above all listed ones was made later.
+		if len(s.Followers) == 1 && (s.Followers[0] > slices.Max(c.Tablets) || slices.Contains(c.Tablets, s.Tablet)) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(c.Tablets, func(id catalog.TabletID) bool { return !known[id] })
+}
+
+// earlier reports whether an attempt before this one has stored the rows, and how
+// many. Otherwise none of them ever will: they are ended.
+func (c *IdempotencyKey) earlier(ctx context.Context, cfg *Config, table *catalog.Table) (done bool, rows int64, err error) {
+	snap := cfg.Cluster.Current()
+	tablets := make([]catalog.TabletID, len(table.Tablets))
+	for i := range table.Tablets {
+		tablets[i] = table.Tablets[i].ID
+	}
+	if !c.traceable(snap.Meta, table) {
+		if c.Attempt == 0 {
+			return false, 0, sqlstate.New(sqlstate.SerializationFailure, "table %s has other tablets than the write is for", table.QualifiedName()).
+				WithHint("read the ids of its tablets again and repeat the write under another id")
+		}
+		return false, 0, sqlstate.New(sqlstate.ObjectNotInState,
+			"the tablets of %s have changed since the write was first tried, so its outcome is not known", table.QualifiedName()).
+			WithHint("check whether the rows are there before you repeat the write")
+	}
+	if c.Attempt == 0 {
+		return false, 0, nil
+	}
+	if done, rows, err = c.endAttempts(ctx, cfg, snap, table, tablets); err != nil {
+		return false, 0, err
+	}
+	// An earlier attempt may have committed on tablets that were not asked.
+	now, err := cfg.Cluster.LatestTable(ctx, table)
+	if err != nil {
+		return false, 0, err
+	}
+	if now.Layout != table.Layout {
+		return c.earlier(ctx, cfg, now)
+	}
+	return done, rows, nil
+}
+
+// endAttempts ends all earlier attempts, up to one that has committed.
+func (c *IdempotencyKey) endAttempts(ctx context.Context, cfg *Config, snap *cluster.Snapshot, table *catalog.Table, tablets []catalog.TabletID) (done bool, rows int64, err error) {
+	for attempt := range c.Attempt {
+		for _, txn := range c.transactions(table, attempt) {
+			if done, rows, err = endWrite(ctx, cfg, snap, tablets, txn); done || err != nil {
+				return done, rows, err
+			}
+		}
+	}
+	return false, 0, nil
+}
+
+// endWrite asks all tablets of a table how a transaction has ended, and ends it
+// where it has not. It is committed if any tablet says so: only its primary
+// decides that, and is asked, too.
+func endWrite(ctx context.Context, cfg *Config, snap *cluster.Snapshot, tablets []catalog.TabletID, txn string) (committed bool, rows int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, retry.DecisionTimeout)
+	defer cancel()
+	answers := make([]*pb.TransactResponse, len(tablets))
+	ask := func(ctx context.Context, i int) (err error) {
+		answers[i], _, err = cfg.Commits.Step(ctx, snap, &pb.TransactRequest{
+			Step: pb.TransactRequest_END, TransactionId: txn, TabletId: uint64(tablets[i]),
+		})
+		return err
+	}
+	group, groupCtx := errgroup.WithContext(ctx)
+	for i := range tablets {
+		group.Go(func() error { return ask(groupCtx, i) })
+	}
+	if err := group.Wait(); err != nil {
+		return false, 0, fmt.Errorf("asking what became of an earlier attempt: %w", err)
+	}
+	for _, a := range answers {
+		committed = committed || a.GetOutcome() == pb.TransactResponse_COMMITTED
+	}
+	if !committed {
+		return false, 0, nil
+	}
+	for i := range tablets {
+		// A tablet that is prepared hears of the decision soon, from the earlier
+		// attempt's gateway or from the primary.
+		for answers[i].GetOutcome() == pb.TransactResponse_PREPARED {
+			select {
+			case <-time.After(writeDoubtPause/2 + rand.N(writeDoubtPause)):
+			case <-ctx.Done():
+				return false, 0, retry.Cause(ctx, ctx.Err())
+			}
+			if err := ask(ctx, i); err != nil {
+				return false, 0, fmt.Errorf("waiting for a commit to reach tablet %d: %w", tablets[i], err)
+			}
+		}
+		if changes := answers[i].GetChanges(); answers[i].GetOutcome() == pb.TransactResponse_COMMITTED {
+			rows += int64(changes.GetInserted() + changes.GetReplaced())
+		}
+		cfg.Cluster.AwaitVisible(ctx, answers[i].GetCommitTimestamp())
+	}
+	return true, rows, nil
+}

@@ -1,0 +1,39 @@
+package tablewrite
+
+import (
+	"testing"
+	"time"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/gateway/internal/cluster/clustertest"
+	"skein/gateway/internal/gatewaytest"
+)
+
+// An added tablet takes rows only when no worker can still accept a plan that misses it.
+func TestAddedTabletsWaitForAllWorkers(t *testing.T) {
+	replicas := []catalog.Replica{{ID: 1, Node: 1}, {ID: 2, Node: 2}}
+	table := &catalog.Table{ID: 1, Tablets: []catalog.Tablet{{ID: 100, Replicas: replicas}, {ID: 101, Replicas: replicas, Added: 7}}}
+	for _, tc := range []struct {
+		version, rows uint64 // of the second worker, and of the added tablet
+		want          int
+	}{{6, 0, 0}, {7, 0, 1}, {0, 1, 1}} {
+		f := gatewaytest.NewCluster(t, 2)
+		meta := *f.Metadata.Load()
+		meta.Version, meta.Tables = 7, []*catalog.Table{table}
+		f.Metadata.Store(&meta)
+		f.Workers[0].OnReport = func(s *flightproto.WorkerStatus) {
+			s.MetadataVersion = 7
+			s.Tablets = []flightproto.TabletStatus{{Tablet: 100, Table: 1, Rows: 1000}, {Tablet: 101, Table: 1, Rows: tc.rows}}
+		}
+		f.Workers[1].OnReport = func(s *flightproto.WorkerStatus) { s.MetadataVersion = tc.version }
+		client := clustertest.Connect(t, f, time.Now)
+		f.Eventually("both workers have reported", func() bool { return len(client.Current().Status()) == 2 })
+		snap := client.Current()
+		policy, _ := snap.Meta.SpreadPolicy(table)
+		w := &Writer{snap: snap, table: table, parts: make([]*writePart, 2)}
+		if got := w.chooseTablet(policy, false); got != tc.want {
+			t.Errorf("%+v: chose tablet %d", tc, got)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package tablewrite
+
+import (
+	"context"
+	"time"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
+)
+
+// maxReplayBytes bounds the replay buffer of one write.
+const maxReplayBytes = 64 << 20
+
+// replayBuffer has a copy of all rows that a write has streamed to the only
+// tablet of a small hashed table. It counts against the gateway's memory.
+type replayBuffer struct {
+	batches []*columnar.Batch
+	rows    uint64
+	bytes   int64
+	closed  bool // rows were sent without a copy
+}
+
+// presplit spreads a hashed table during its first large write. A tablet cannot
+// be split under an open transaction. So when the write turns out to be large,
+// presplit aborts it, splits the still small tablet, and sends the rows again.
+// The caller sends next afterwards. Where presplit does not apply, the workers
+// split the table after the commit.
+func (w *Writer) presplit(ctx context.Context, next *columnar.Batch) error {
+	if w.replay.closed {
+		return nil
+	}
+	policy, automatic := w.snap.Meta.SpreadPolicy(w.table)
+	tablet := &w.table.Tablets[0]
+	if !automatic || policy.Workers < 2 || len(w.parts) > 1 || w.table.Partitioning.Buckets < 2 || w.deleted > 0 ||
+		policy.Weight(w.snap.Sizes[tablet.ID]) >= 1 {
+		w.DisablePresplit()
+		return nil
+	}
+	bytes := batchutil.RowWidth(next.Cols...) * int64(next.Rows())
+	w.replay.rows += uint64(next.Rows())
+	if total := w.replay.bytes + bytes; policy.Weight(consensus.Size{Rows: w.replay.rows, Bytes: uint64(total)}) < 1 {
+		if total > maxReplayBytes || w.cfg.Budget.Reserve("write", bytes) != nil {
+			w.DisablePresplit()
+			return nil
+		}
+		w.replay.batches, w.replay.bytes = append(w.replay.batches, next.Clone()), total
+		return nil
+	}
+	sent := w.replay
+	w.replay = replayBuffer{closed: true}
+	defer w.cfg.Budget.Release(sent.bytes)
+	if !w.follow(w.cluster.Current()) || len(w.parts) > 1 || w.streaming() && !w.restart() {
+		return nil
+	}
+	at := w.table.EvenSplitter(tablet, min(policy.Workers, catalog.MaxSplitParts))
+	if err := w.splitOnlyTablet(ctx, at); err != nil && ctx.Err() == nil {
+		w.cfg.Logger.Info("the table was not split, the write continues on one tablet", "table", w.table.QualifiedName(), "err", err)
+	}
+	w.follow(w.cluster.Current()) // if the table was altered, sending fails
+	for _, b := range sent.batches {
+		if err := w.send(ctx, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// DisablePresplit keeps the write from splitting its table, and frees the replay
+// buffer.
+func (w *Writer) DisablePresplit() {
+	if w.replay.bytes > 0 {
+		w.cfg.Budget.Release(w.replay.bytes)
+	}
+	w.replay = replayBuffer{closed: true}
+}
+
+// splitOnlyTablet starts a split, unless another write has, and waits until the
+// new tablets serve.
+func (w *Writer) splitOnlyTablet(ctx context.Context, at *catalog.Splitter) error {
+	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
+	defer cancel()
+	d, id := w.cluster, w.table.Tablets[0].ID
+	refusal := d.Meta(ctx, consensus.MetaReshape, consensus.ReshapeTablets{
+		RequestID: cluster.NewID(), Kind: consensus.JobSplit, Tablets: []catalog.TabletID{id}, At: at, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
+	}, &consensus.TableReply{})
+	if err := d.Refresh(ctx, false); err != nil {
+		return err
+	}
+	if err := d.Await(ctx, func(meta *consensus.MetaSnapshot) (bool, error) {
+		if meta.Replaced(id) {
+			return true, nil
+		}
+		job, _ := meta.JobOf(id)
+		return job.Kind != consensus.JobSplit, refusal
+	}); err != nil {
+		return err
+	}
+	return w.cluster.WaitTablets(ctx, w.table, 0)
+}

@@ -1,0 +1,134 @@
+package tablewrite
+
+import (
+	"context"
+	"fmt"
+
+	"skein/columnar"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/twophase"
+)
+
+// sendSmall sends a write whole, anew to the tablets that there are when those it
+// was routed to were split or merged. It answers true if that has committed it.
+func (w *Writer) sendSmall(ctx context.Context) (rows int64, over bool, err error) {
+	for attempt := 1; ; attempt++ {
+		err := w.sendHeld(ctx)
+		if err == nil {
+			return 0, false, nil
+		}
+		rows, err := w.settle(ctx, err)
+		if err == nil {
+			return rows, true, nil
+		}
+		if attempt == retry.MaxAttempts || w.reroute(ctx, attempt, err) != nil {
+			return 0, false, err
+		}
+	}
+}
+
+// settle ends a small write that failed. When the failure leaves open whether
+// the one participant committed by itself, its word decides: asking it to abort
+// answers what it did.
+func (w *Writer) settle(ctx context.Context, failure error) (int64, error) {
+	if !w.autoCommit || (ctx.Err() == nil && !w.unheard && flightproto.ReasonOf(failure) != flightproto.Unavailable) {
+		w.Abort()
+		return 0, failure
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
+	defer cancel()
+	for _, p := range w.parts {
+		if p == nil {
+			continue
+		}
+		p.close()
+		resp, _, err := w.cfg.Commits.Step(ctx, w.snap, &pb.TransactRequest{
+			Step: pb.TransactRequest_ABORT, TransactionId: w.txn, TabletId: uint64(p.tablet),
+		})
+		switch {
+		case err != nil:
+			return 0, twophase.UnknownOutcome(w.describe(), failure)
+		case resp.GetOutcome() == pb.TransactResponse_COMMITTED:
+			w.cluster.AwaitVisible(ctx, resp.GetCommitTimestamp())
+			w.committed = []*twophase.Participant{{Tablet: p.tablet, Changes: resp.GetChanges()}}
+			return w.rows, nil
+		}
+	}
+	return 0, failure
+}
+
+// sendHeld sends a small write whole, again on other replicas if need be.
+func (w *Writer) sendHeld(ctx context.Context) error {
+	for attempt := 1; ; attempt++ {
+		err := w.sendHeldOnce(ctx)
+		if err == nil || ctx.Err() != nil || attempt == retry.MaxAttempts || !retry.IsTransient(err) {
+			return retry.Cause(ctx, err)
+		}
+		if retry.NeedsReplan(err) {
+			return err // the table's layout is part of this writer
+		}
+		w.unheard = w.unheard || (w.autoCommit && flightproto.ReasonOf(err) == flightproto.Unavailable)
+		for _, p := range w.parts {
+			if p != nil {
+				p.close()
+			}
+		}
+		if err := w.cluster.Backoff(ctx, attempt, err); err != nil {
+			return err
+		}
+		w.snap = w.cluster.Current()
+	}
+}
+
+func (w *Writer) sendHeldOnce(ctx context.Context) error {
+	rows, err := batchutil.Concat(w.held)
+	if err != nil {
+		return fmt.Errorf("gathering the rows of a write: %w", err)
+	}
+	var whole *writePart // gets all rows, where they are not routed by key
+	switch {
+	case rows.Len == 0:
+	case w.table.Keyless():
+		if w.run.part == nil { // a repetition must reach the same tablet
+			w.startRun(ctx, true)
+		}
+		whole = w.run.part
+	case len(w.table.Tablets) == 1:
+		whole = w.part(0)
+	default:
+		if err := w.route(rows); err != nil {
+			return err
+		}
+	}
+	count := 0
+	for _, p := range w.parts {
+		if p != nil {
+			count++
+		}
+	}
+	w.autoCommit = count == 1 && !w.grouped && w.pending.Empty()
+	for _, p := range w.parts {
+		if p == nil {
+			continue
+		}
+		header := w.header(p, w.autoCommit)
+		header.DeletedRows = p.deletes.ToArray()
+		if err := w.open(ctx, p, header); err != nil {
+			return err
+		}
+		if p != whole && len(p.sel) == 0 {
+			continue // it only deletes
+		}
+		part := rows
+		if p != whole {
+			part = &columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: p.sel}
+		}
+		if err := w.sendTo(p, part); err != nil {
+			return err
+		}
+	}
+	return w.finishStreams(ctx)
+}

@@ -1,0 +1,55 @@
+package tablewrite
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/twophase"
+)
+
+// Truncate deletes all rows of a table in one transaction.
+func (c *Client) Truncate(ctx context.Context, t *catalog.Table) error {
+	w, err := c.Begin(t, Options{})
+	if err != nil {
+		return err
+	}
+	commit := &twophase.Commit{ID: w.txn, Snapshot: w.snap}
+	if t.Keyless() { // no tablet reports that others were added beside it
+		commit.BeforeCommit = func(ctx context.Context) error {
+			now, err := w.cluster.LatestTable(ctx, t)
+			if err == nil && now.Layout != t.Layout {
+				err = cluster.TabletsChanged(t)
+			}
+			return err
+		}
+	}
+	w.startHeartbeat(ctx)
+	defer w.heartbeat.Stop()
+	for i := range t.Tablets {
+		p := w.part(i)
+		p.result = &pb.WriteResult{}
+		if p.addr, err = w.cluster.Workers().Place(w.snap, p.tablet); err == nil {
+			_, _, err = w.cfg.Commits.Step(ctx, w.snap, &pb.TransactRequest{
+				Step: pb.TransactRequest_TRUNCATE, TransactionId: w.txn, TabletId: uint64(p.tablet),
+			})
+		}
+		if err != nil {
+			w.Abort()
+			return err
+		}
+	}
+	if err := commitStaged(ctx, w.cfg, commit, w); err != nil {
+		return err
+	}
+	// A single tablet is not prepared, so a write may have added tablets and
+	// committed since the check. The caller then truncates those too.
+	if len(t.Tablets) == 1 && commit.BeforeCommit != nil {
+		if err := commit.BeforeCommit(ctx); retry.NeedsReplan(err) {
+			return err
+		}
+	}
+	return nil
+}

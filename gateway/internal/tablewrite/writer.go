@@ -1,0 +1,204 @@
+package tablewrite
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/exec"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/twophase"
+	"skein/internal/rowrules"
+)
+
+// HoldRows is how many rows a write gathers before it opens streams to
+// workers. A write that ends below it is sent in one go, committed in the same
+// step when one tablet takes it all, and can be repeated on another replica.
+const HoldRows = 32 << 10
+
+// Writer is a transaction that deletes and inserts rows of one table. Nothing is
+// visible before Commit. The caller must call exactly one of Commit and Abort. A
+// Writer is not safe for concurrent use.
+type Writer struct {
+	cfg     *Config
+	opts    Options
+	cluster *cluster.Client
+	snap    *cluster.Snapshot
+	table   *catalog.Table
+	schema  *arrow.Schema   // physical
+	router  *catalog.Router // nil for a keyless table
+	rules   *rowrules.Rules // compiled by the first Write
+	txn     string
+	rows    int64
+
+	// autoCommit: the write went to its only tablet to commit by itself.
+	autoCommit bool
+	// grouped: the transaction is a Group's. delegated: workers have staged its rows.
+	grouped, delegated bool
+	// Assigned, if not nil, says that every row written replaces a deleted one, from which it
+	// differs only in these columns and the generated ones.
+	Assigned []int
+	pending  constraint.Pending
+	// OnlyLock makes Delete lock rows instead, in a subtransaction. With NoWait, it fails if
+	// another transaction has locked one.
+	OnlyLock, NoWait bool
+	// searched: the writer has asked the workers for the tablets' leaders.
+	searched bool
+	// unheard: it has been sent so once without an answer.
+	unheard bool
+	// OnConflict says what happens to a row whose key exists. Set it before the first
+	// Write.
+	OnConflict pb.WriteHeader_OnConflict
+	// Snapshot is the timestamp at which the rows to delete were read.
+	Snapshot  uint64
+	deleted   int                     // rows to delete, over all parts
+	committed []*twophase.Participant // what the commit has done
+
+	held      []*columnar.Batch // own copies, in order, while streams are not open
+	heldRows  int
+	heldBytes int                 // of variable-length values
+	parts     []*writePart        // per tablet ordinal; nil until a row goes there
+	heartbeat *twophase.Heartbeat // while something is staged
+
+	ordinals []int32 // scratch of route
+
+	named   *IdempotencyKey // nil unless the client may repeat the write
+	renewed time.Time       // when renew last ran
+	run     keylessRun
+	replay  replayBuffer
+}
+
+// writePart is the stream to one tablet.
+type writePart struct {
+	tablet catalog.TabletID
+	addr   string
+	stream *flightproto.Writer
+	sel    []int32
+	result *pb.WriteResult
+	begun  bool           // the tablet knows the transaction
+	sent   consensus.Size // estimated; kept for keyless tables only
+	// deletes are rows to delete that no worker has been told of yet; lists is
+	// how many lists of such rows a stream of their own has staged.
+	deletes roaring64.Bitmap
+	lists   uint32
+	// absorbs has staged the part's rows, in a transaction of several statements.
+	absorbs []*pb.Subtransaction
+}
+
+// Begin starts a transaction on a table. It contacts no worker yet.
+func (c *Client) Begin(table *catalog.Table, opts Options) (*Writer, error) {
+	if table.Lock != nil {
+		return nil, cluster.Locked(table)
+	}
+	router, err := routerOf(table)
+	if err != nil {
+		return nil, fmt.Errorf("routing rows of table %s: %w", table.QualifiedName(), err)
+	}
+	fields := make([]arrow.Field, len(table.Columns))
+	for i, c := range table.Columns {
+		fields[i] = arrow.Field{Name: c.Name, Type: catalog.PhysicalType(c.Type), Nullable: c.Nullable}
+	}
+	w := &Writer{
+		cfg: &c.cfg, opts: opts, cluster: c.cfg.Cluster, snap: c.cfg.Cluster.Current(), table: table, schema: arrow.NewSchema(fields, nil), router: router,
+		parts: make([]*writePart, len(table.Tablets)), heartbeat: c.cfg.Commits.NewHeartbeat(), renewed: time.Now(),
+	}
+	if w.txn = w.newID(); w.collected() {
+		w.grouped = true
+		w.DisablePresplit() // The tablets that a split makes cannot be read at the snapshot.
+	}
+	return w, nil
+}
+
+func (w *Writer) newID() string {
+	if w.opts.ParentID != "" {
+		return flightproto.SubtransactionID(w.opts.ParentID, cluster.NewID())
+	}
+	return cluster.NewID()
+}
+
+// collected reports whether the writer is a subtransaction.
+func (w *Writer) collected() bool { return w.opts.Collect != nil }
+
+// Assigns reports whether the write may give new values to some columns.
+func (w *Writer) Assigns(columns []int) bool {
+	return w.Assigned == nil || w.table.MayChange(columns, w.Assigned)
+}
+
+// RemoveKeys records that the write takes values from the columns that r references. The writer
+// must be a subtransaction.
+func (w *Writer) RemoveKeys(r catalog.Reference, keys *constraint.Keys) {
+	w.pending.References.Remove(r, keys)
+}
+
+// Table returns the table with the tablets that the writer routes to now.
+func (w *Writer) Table() *catalog.Table { return w.table }
+
+// Router returns the router of Table, or nil if that is keyless.
+func (w *Writer) Router() *catalog.Router { return w.router }
+
+// Schema returns the physical schema of the rows that Write takes.
+func (w *Writer) Schema() *arrow.Schema { return w.schema }
+
+// Written returns the number of rows passed to Write so far.
+func (w *Writer) Written() int64 { return w.rows }
+
+// Deleted returns the number of distinct rows that a committed write deleted.
+func (w *Writer) Deleted() int64 { return int64(w.deleted) }
+
+// routerOf returns nil for a keyless table, whose rows the writer places itself.
+func routerOf(table *catalog.Table) (*catalog.Router, error) {
+	if table.Keyless() {
+		return nil, nil
+	}
+	return catalog.NewRouter(table)
+}
+
+// Write adds rows: one physical vector per column of the table. The batch is
+// the caller's again when Write returns. Write computes the generated columns and
+// enforces the constraints.
+func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
+	if b.Rows() == 0 {
+		return nil
+	}
+	if w.rules == nil {
+		var err error
+		if w.rules, err = rowrules.New(ctx, w.table, w.cfg.Budget); err != nil {
+			return err
+		}
+	}
+	return w.rules.Apply(ctx, b, func(rows *columnar.Batch) error { return w.add(ctx, rows) })
+}
+
+// add holds or streams rows that have passed the table's rules.
+func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
+	w.rows += int64(b.Rows())
+	w.pending.Note(w.table, b, w.Assigns)
+	if w.held == nil && w.streaming() {
+		return w.stream(ctx, b)
+	}
+	w.held = append(w.held, b.Clone())
+	w.heldRows += b.Rows()
+	w.heldBytes += exec.VariableBytes(b)
+	if w.heldRows < HoldRows && w.heldBytes < HoldBytes {
+		return nil
+	}
+	for _, h := range w.held {
+		if err := w.stream(ctx, h); err != nil {
+			return err
+		}
+	}
+	w.held, w.heldRows, w.heldBytes = nil, 0, 0
+	return nil
+}
+
+// HoldBytes is the size from which a write of few rows is streamed too.
+const HoldBytes = 8 << 20

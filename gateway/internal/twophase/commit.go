@@ -1,0 +1,211 @@
+package twophase
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// Participant is what a transaction has staged on one tablet.
+type Participant struct {
+	Tablet          catalog.TabletID
+	Segments        uint32 // including those of Subtransactions
+	Deletes         uint32 // lists of rows to delete
+	Epoch           uint64 // the table's write epoch
+	Subtransactions []*pb.Subtransaction
+
+	// The commit sets these if the tablet confirms it.
+	Worker  string
+	Changes *pb.Changes
+}
+
+// Commit is the commit of one transaction. It has three phases:
+//
+//  1. Prepare: each participant checks its keys and promises to commit.
+//  2. Decide: one log entry of the primary is the commit point.
+//  3. Announce: the other participants commit.
+//
+// The primary is the meta group if the transaction changes the catalog, and otherwise the first
+// participant. A single tablet with nothing to validate skips the first phase.
+//
+// Invariants:
+//   - The commit timestamp is above the clock of every reply in the first phase.
+//   - No participant is aborted while the outcome is unknown. It asks the primary instead.
+//   - Heartbeats stop between the second phase and the third.
+type Commit struct {
+	ID string
+	// What names the transaction in error 40003, as in "3 rows into t".
+	What         string
+	Snapshot     *cluster.Snapshot // lists the participants' tablets
+	Participants []*Participant
+	Heartbeats   []*Heartbeat // which the caller has started
+	Catalog      []consensus.CatalogChange
+	// Validate, if set, runs when all participants are prepared. BeforeCommit, if set, runs last
+	// before the commit point. An error of either prevents the commit.
+	Validate, BeforeCommit func(context.Context) error
+}
+
+// Commit runs all phases. After an error for which MustAbort holds, the caller aborts the participants.
+func (c *Client) Commit(ctx context.Context, t *Commit) error {
+	if err := c.prepare(ctx, t); err != nil {
+		return retry.Cause(ctx, err)
+	}
+	// A cancellation must not hide the outcome.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
+	defer cancel()
+	decide := c.decideOnTablet
+	if t.primary() == catalog.MetaGroupID {
+		decide = c.decideInMetaGroup
+	}
+	d, err := decide(ctx, t)
+	if err != nil {
+		return err
+	}
+	c.cluster.Observe(d.timestamp)
+	for _, h := range t.Heartbeats {
+		h.Stop()
+	}
+	c.announce(ctx, t, d.timestamp)
+	c.cluster.AwaitVisible(ctx, d.timestamp)
+	if d.version == 0 {
+		return nil
+	}
+	return c.cluster.SyncCommitted(ctx, d.version)
+}
+
+// MustAbort reports whether an error of Commit says that the transaction has not committed.
+func MustAbort(err error) bool {
+	return err != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome
+}
+
+// UnknownOutcome returns error 40003. It omits the reason of the cause, which could say that the
+// write may be tried again.
+func UnknownOutcome(what string, cause error) error {
+	return sqlstate.New(sqlstate.UnknownTxnOutcome, "the commit of %s was sent but not answered: %v", what, cause).
+		WithHint("check whether the rows are there before you repeat the statement")
+}
+
+func (t *Commit) primary() catalog.TabletID {
+	if len(t.Catalog) > 0 {
+		return catalog.MetaGroupID
+	}
+	return t.Participants[0].Tablet
+}
+
+func (t *Commit) prepares() bool {
+	return len(t.Participants) > 1 || t.Validate != nil || len(t.Catalog) > 0
+}
+
+func (t *Commit) request(step pb.TransactRequest_Step, p *Participant) *pb.TransactRequest {
+	return &pb.TransactRequest{Step: step, TransactionId: t.ID, TabletId: uint64(p.Tablet), Segments: p.Segments, Deletes: p.Deletes, WriteEpoch: p.Epoch}
+}
+
+// prepare is the first phase.
+func (c *Client) prepare(ctx context.Context, t *Commit) error {
+	if t.prepares() {
+		if err := c.prepareTablets(ctx, t); err != nil {
+			return err
+		}
+	}
+	for _, check := range []func(context.Context) error{t.Validate, t.BeforeCommit} {
+		if check != nil && ctx.Err() == nil {
+			if err := check(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return ctx.Err()
+}
+
+func (c *Client) prepareTablets(ctx context.Context, t *Commit) error {
+	// A conflict on any tablet takes precedence over a duplicate key, which it may have caused.
+	duplicates := make([]error, len(t.Participants))
+	group, ctx := errgroup.WithContext(ctx)
+	for i, p := range t.Participants {
+		group.Go(func() error {
+			request := t.request(pb.TransactRequest_PREPARE, p)
+			request.PrimaryTabletId, request.Subtransactions = uint64(t.primary()), p.Subtransactions
+			resp, _, err := c.Step(ctx, t.Snapshot, request)
+			switch {
+			case sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
+				duplicates[i] = err
+			case err != nil:
+				return err
+			case resp.GetOutcome() != pb.TransactResponse_PREPARED:
+				return sqlstate.New(sqlstate.SerializationFailure, "the write was aborted on tablet %d before it was prepared", p.Tablet).
+					WithHint("retry the statement")
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return cmp.Or(duplicates...)
+}
+
+// decision is what the primary has recorded.
+type decision struct {
+	timestamp uint64
+	version   uint64 // of the metadata, if the catalog has changed
+}
+
+// decideOnTablet is the second phase if a tablet is the primary.
+func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error) {
+	primary := t.Participants[0]
+	request := t.request(pb.TransactRequest_COMMIT, primary)
+	if request.CommitTimestamp = c.cluster.Now(); !t.prepares() {
+		request.Subtransactions = primary.Subtransactions
+	}
+	resp, worker, err := c.Step(ctx, t.Snapshot, request)
+	switch {
+	case err != nil && (retry.IsAmbiguous(err) || ctx.Err() != nil):
+		return decision{}, UnknownOutcome(t.What, err)
+	case err != nil:
+		return decision{}, err
+	case resp.GetOutcome() != pb.TransactResponse_COMMITTED:
+		return decision{}, sqlstate.New(sqlstate.SerializationFailure, "the write was aborted before it could commit").WithHint("retry the statement")
+	}
+	primary.Worker, primary.Changes = worker, resp.GetChanges()
+	return decision{timestamp: resp.GetCommitTimestamp()}, nil
+}
+
+// decideInMetaGroup is the second phase if the meta group is the primary.
+func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, error) {
+	request := consensus.CommitTransaction{RequestID: t.ID, Changes: t.Catalog}
+	if len(t.Participants) > 0 {
+		request.Timestamp = c.cluster.Now()
+	}
+	version, err := c.cluster.Decide(ctx, consensus.MetaCommitTransaction, request, "the transaction was committed")
+	return decision{request.Timestamp, version}, err
+}
+
+// announce is the third phase. It runs before the client is told, so that the next read need not
+// wait. A participant that it does not reach asks the primary, so that is no error.
+func (c *Client) announce(ctx context.Context, t *Commit, timestamp uint64) {
+	var told sync.WaitGroup
+	for _, p := range t.Participants {
+		if p.Tablet == t.primary() {
+			continue
+		}
+		told.Go(func() {
+			request := t.request(pb.TransactRequest_COMMIT, p)
+			request.CommitTimestamp = timestamp
+			resp, worker, err := c.Step(ctx, t.Snapshot, request)
+			if err != nil {
+				c.log.Warn("a participant did not hear of a commit and will ask for it", "txn", t.ID, "tablet", p.Tablet, "err", err)
+			}
+			p.Worker, p.Changes = worker, resp.GetChanges()
+		})
+	}
+	told.Wait()
+}

@@ -1,0 +1,113 @@
+package twophase
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"skein/catalog"
+	"skein/flightproto/pb"
+)
+
+// heartbeatInterval is how often workers are told that the coordinator of a transaction
+// lives. Readers ask for the outcome after a good two seconds, and what nobody has
+// vouched for is dropped after half a minute.
+const heartbeatInterval = time.Second
+
+// Heartbeat tells a table's workers that a transaction's coordinator is alive. It
+// runs from the first staged row until the outcome is known. Without it, workers
+// could abort the transaction while the client or a participant is slow.
+type Heartbeat struct {
+	client *Client
+
+	mu   sync.Mutex
+	stop context.CancelFunc // nil while nobody is told
+	over <-chan struct{}    // closed when the context has ended that it was begun with
+	told sync.WaitGroup
+}
+
+// NewHeartbeat returns a Heartbeat that has not started.
+func (c *Client) NewHeartbeat() *Heartbeat { return &Heartbeat{client: c} }
+
+// Start sends heartbeats until Stop is called or ctx ends. It does nothing while they are sent
+// already. A step that outlives the one before calls it again with its own context.
+func (h *Heartbeat) Start(ctx context.Context, txn string, table catalog.TableID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.stop != nil && !isDone(h.over) {
+		return
+	}
+	h.halt()
+	ctx, h.stop = context.WithCancel(ctx)
+	h.over = ctx.Done()
+	h.told.Go(func() {
+		tick := time.NewTicker(heartbeatInterval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+				h.client.sendHeartbeat(ctx, txn, table)
+			}
+		}
+	})
+}
+
+// Stop returns when no further heartbeat is sent.
+func (h *Heartbeat) Stop() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.halt()
+}
+
+// halt is Stop for a caller that holds mu.
+func (h *Heartbeat) halt() {
+	if h.stop != nil {
+		h.stop()
+		h.told.Wait()
+		h.stop = nil
+	}
+}
+
+func isDone(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// sendHeartbeat sends one heartbeat to every worker with a replica of the table.
+func (c *Client) sendHeartbeat(ctx context.Context, txn string, id catalog.TableID) {
+	authorization, err := c.cluster.Sign(ctx, txn)
+	if err != nil {
+		c.log.Warn("signing for a transaction that goes on failed", "txn", txn, "err", err)
+		return
+	}
+	snap := c.cluster.Current()
+	table, ok := snap.TableByID(id)
+	if !ok {
+		return // dropped: the transaction will hear of it
+	}
+	var addresses []string
+	for i := range table.Tablets {
+		addresses = append(addresses, snap.ReplicaAddresses(table.Tablets[i].ID)...)
+	}
+	slices.Sort(addresses)
+	var told sync.WaitGroup
+	for _, addr := range slices.Compact(addresses) {
+		told.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, heartbeatInterval)
+			defer cancel()
+			if conn, err := c.cluster.Workers().Conn(addr); err == nil {
+				_, _ = conn.Transact(ctx, &pb.TransactRequest{ // told again soon
+					Step: pb.TransactRequest_KEEP, TransactionId: txn, Authorization: authorization,
+				})
+			}
+		})
+	}
+	told.Wait()
+}

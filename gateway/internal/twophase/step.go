@@ -1,0 +1,119 @@
+package twophase
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// Client sends the steps of transactions to tablets. It is safe for concurrent use.
+type Client struct {
+	cluster *cluster.Client
+	log     *slog.Logger
+}
+
+// New returns a Client.
+func New(c *cluster.Client, log *slog.Logger) *Client { return &Client{cluster: c, log: log} }
+
+// Step sends one step to a tablet, and tries its replicas until one answers. It also returns the
+// worker that has answered. If the tablet was split or merged, a step that begins something
+// fails. Other steps go to the successor, which knows the outcome.
+func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.TransactRequest) (*pb.TransactResponse, string, error) {
+	tablet := catalog.TabletID(req.GetTabletId())
+	var last, err error
+	lost := false
+	if req.Authorization, err = c.cluster.Sign(ctx, req.GetTransactionId()); err != nil {
+		return nil, "", err
+	}
+	begins := req.GetStep() == pb.TransactRequest_BEGIN || req.GetStep() == pb.TransactRequest_TRUNCATE || req.GetStep() == pb.TransactRequest_FENCE
+	for attempt := 1; attempt <= retry.MaxAttempts; attempt++ {
+		if now := snap.Meta.Follow(tablet); len(now) > 0 && !begins {
+			tablet = now[0]
+			req.TabletId = uint64(tablet)
+		}
+		resp, addr, err := c.stepOnce(ctx, snap, tablet, req)
+		if err == nil {
+			c.cluster.Observe(resp.GetClock())
+			return resp, addr, nil
+		}
+		last = fmt.Errorf("transaction step %s on tablet %d at worker %s: %w", req.GetStep(), tablet, addr, err)
+		lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable
+		// Where one may have taken the step, the refusal of another to take it says nothing.
+		again := retry.IsTransient(err) || lost && !decides(err)
+		if ctx.Err() != nil || !again || (begins && retry.NeedsReplan(err)) {
+			break
+		}
+		if err := c.cluster.Backoff(ctx, attempt, err); err != nil {
+			break
+		}
+		snap = c.cluster.Current()
+	}
+	if lost && (retry.IsTransient(last) || !decides(last)) {
+		return nil, "", retry.Ambiguous(last)
+	}
+	return nil, "", last
+}
+
+// decides reports whether an error is what became of a transaction: it violated a
+// constraint or was aborted. Others say why a worker did not take a step.
+func decides(err error) bool {
+	code := string(sqlstate.CodeOf(err))
+	return strings.HasPrefix(code, "23") || strings.HasPrefix(code, "40")
+}
+
+func (c *Client) stepOnce(ctx context.Context, snap *cluster.Snapshot, tablet catalog.TabletID, req *pb.TransactRequest) (*pb.TransactResponse, string, error) {
+	addr, err := c.cluster.Workers().Place(snap, tablet)
+	if err != nil {
+		return nil, "", err
+	}
+	conn, err := c.cluster.Workers().Conn(addr)
+	if err != nil {
+		return nil, addr, err
+	}
+	asking, cancel := patience(ctx, req.GetStep())
+	defer cancel()
+	resp, err := conn.Transact(asking, req)
+	if err != nil && asking.Err() != nil && ctx.Err() == nil {
+		err = flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s has not answered in time", addr))
+	}
+	if err != nil {
+		c.cluster.Workers().ReportError(addr, err)
+	}
+	return resp, addr, err
+}
+
+// patience bounds one attempt of a step that decides or asks for an outcome to a third of
+// the time that is left, so that others can be asked when a worker hangs; asking again is
+// harmless if it was only slow. Other steps last as long as there is something to check.
+func patience(ctx context.Context, step pb.TransactRequest_Step) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		switch step {
+		case pb.TransactRequest_COMMIT, pb.TransactRequest_ABORT, pb.TransactRequest_END:
+			return context.WithTimeout(ctx, time.Until(deadline)/3)
+		}
+	}
+	return context.WithCancel(ctx)
+}
+
+// abortTimeout bounds telling one tablet to abort.
+const abortTimeout = 5 * time.Second
+
+// Abort tells one tablet to abort, and reports whether it has answered.
+func (c *Client) Abort(snap *cluster.Snapshot, txn string, tablet catalog.TabletID) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
+	defer cancel()
+	_, _, err := c.Step(ctx, snap, &pb.TransactRequest{Step: pb.TransactRequest_ABORT, TransactionId: txn, TabletId: uint64(tablet)})
+	if err != nil {
+		c.log.Info("abort did not reach the tablet", "txn", txn, "tablet", tablet, "err", err)
+	}
+	return err == nil
+}
