@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/planner"
+	"skein/sql/internal/infobind"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"
 )
@@ -24,13 +25,13 @@ type Catalog = querybind.Catalog
 type Session = querybind.Session
 
 // ObjectCatalog is a Catalog that knows objects by their identifiers in pg_catalog.
-type ObjectCatalog = querybind.ObjectCatalog
+type ObjectCatalog = infobind.ObjectCatalog
 
 // SettingCatalog is a Catalog that knows the session's settings.
-type SettingCatalog = querybind.SettingCatalog
+type SettingCatalog = infobind.SettingCatalog
 
 // ObjectText is a text that belongs to an object.
-type ObjectText = querybind.ObjectText
+type ObjectText = infobind.ObjectText
 
 // ViewCatalog is a Catalog that has views.
 type ViewCatalog = querybind.ViewCatalog
@@ -39,4 +40,4 @@ type ViewCatalog = querybind.ViewCatalog
 type AccessCatalog = querybind.AccessCatalog
 
 // PrivilegeQuestion is a call of a function such as has_table_privilege.
-type PrivilegeQuestion = querybind.PrivilegeQuestion
+type PrivilegeQuestion = infobind.PrivilegeQuestion

@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -31,8 +32,8 @@ func (b *binder) comment(stmt *pgquery.CommentStmt) (*Comment, error) {
 	word, parts := stmt.Object.GetString_().GetSval(), syntax.Strings(stmt.Object.GetList().GetItems())
 	switch stmt.Objtype {
 	case pgquery.ObjectType_OBJECT_DATABASE:
-		if word != querybind.DatabaseName {
-			return nil, b.ErrorAt(sqlstate.InvalidCatalogName, -1, "database %q does not exist", word).WithHint("The database is %q.", querybind.DatabaseName)
+		if word != parse.Database {
+			return nil, b.ErrorAt(sqlstate.InvalidCatalogName, -1, "database %q does not exist", word).WithHint("The database is %q.", parse.Database)
 		}
 		return c, nil
 	case pgquery.ObjectType_OBJECT_SCHEMA:

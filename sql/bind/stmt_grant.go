@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/internal/privilege"
-	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -106,8 +106,8 @@ func (b *ddlBinder) securedByName(kind privilege.Kind, name string) (privilege.O
 	if kind != privilege.Database {
 		return privilege.Object{Kind: kind, Name: name}, nil
 	}
-	if name != querybind.DatabaseName {
-		return privilege.Object{}, b.ErrorAt(sqlstate.InvalidCatalogName, -1, "database %q does not exist", name).WithHint("The database is %q.", querybind.DatabaseName)
+	if name != parse.Database {
+		return privilege.Object{}, b.ErrorAt(sqlstate.InvalidCatalogName, -1, "database %q does not exist", name).WithHint("The database is %q.", parse.Database)
 	}
 	return privilege.Object{Kind: kind}, nil
 }

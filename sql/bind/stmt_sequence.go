@@ -7,8 +7,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -54,7 +54,7 @@ func NameOf(parts []string) (TableName, error) {
 	switch n := len(parts); {
 	case n == 1:
 		return TableName{Name: parts[0]}, nil
-	case n == 2 || n == 3 && parts[0] == querybind.DatabaseName:
+	case n == 2 || n == 3 && parts[0] == parse.Database:
 		return TableName{parts[n-2], parts[n-1]}, nil
 	case n == 3:
 		return TableName{}, sqlstate.New(sqlstate.FeatureNotSupported, "a relation of another database is not supported")
@@ -122,7 +122,7 @@ func (b *ddlBinder) ownedBy(q *catalog.Sequence, def *pgquery.DefElem) error {
 
 // changeSequence binds an ALTER SEQUENCE, whose change gets a copy of the definition.
 func (b *ddlBinder) changeSequence(r *pgquery.RangeVar, ifExists bool, change func(*DefineSequence) error) (*DefineSequence, error) {
-	q, err := b.sequence([]string{cmp.Or(r.Catalogname, querybind.DatabaseName), r.Schemaname, r.Relname}, ifExists)
+	q, err := b.sequence([]string{cmp.Or(r.Catalogname, parse.Database), r.Schemaname, r.Relname}, ifExists)
 	if q == nil {
 		return &DefineSequence{}, b.WithLocation(err, r.Location)
 	}

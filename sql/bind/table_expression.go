@@ -35,17 +35,6 @@ func (b *ddlBinder) selfContained(n *pgquery.Node, what string) error {
 	return nil
 }
 
-// readsSession reports whether an expression reads the session's user or schema. The
-// binder turns those into constants.
-func (b *ddlBinder) readsSession(n *pgquery.Node) bool {
-	return slices.ContainsFunc(parse.FindAll[*pgquery.SQLValueFunction](n), func(f *pgquery.SQLValueFunction) bool {
-		_, ok := b.scalar.Who(f)
-		return ok || f.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA
-	}) || slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](n), func(f *pgquery.FuncCall) bool {
-		return slices.Contains(syntax.Strings(f.Funcname), "current_schema")
-	})
-}
-
 // defaultSQL checks a DEFAULT expression and returns its stored form. A constant is
 // stored as its value.
 func (b *ddlBinder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text string, constant bool, err error) {
@@ -56,7 +45,7 @@ func (b *ddlBinder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text st
 	if err != nil {
 		return "", false, err
 	}
-	if !ir.Volatile(e) && !ir.HasParam(e) && !b.readsSession(n) {
+	if !ir.Volatile(e) && !ir.HasParam(e) && !b.scalar.ReadsSession(n) {
 		l, err := ir.Evaluate(e)
 		if err != nil {
 			return "", false, b.WithLocation(err, syntax.Location(n))
@@ -128,7 +117,7 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 	if err != nil {
 		return err
 	}
-	if ir.Volatile(e) || ir.HasParam(e) || c.readsSession(n) {
+	if ir.Volatile(e) || ir.HasParam(e) || c.scalar.ReadsSession(n) {
 		return c.ErrorAt(sqlstate.InvalidObjectDefinition, syntax.Location(n), "the expression of generated column %q is not immutable", column.Name).
 			WithHint("Use a DEFAULT for a value that does not follow from the row.")
 	}
@@ -157,7 +146,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if c.readsSession(k.RawExpr) || querybind.NeedsSession(e) {
+	if c.scalar.ReadsSession(k.RawExpr) || querybind.NeedsSession(e) {
 		return "", c.Unsupported(k.Location, "a CHECK constraint that reads the session or a sequence")
 	}
 	check := catalog.Check{Name: k.Conname, Zone: c.session.Zone}

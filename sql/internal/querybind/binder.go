@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -54,8 +55,8 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b.Scalar = newExprBinder(ctx, stmt, session, params, b.exprSubquery)
 	b.Reporter, b.Types, b.Build = b.Scalar.Reporter, b.Scalar.types, b.Scalar.build
 	b.Types.Now = b.Scalar.now
-	b.Scalar.objects, _ = tables.(ObjectCatalog)
-	b.Scalar.settings, _ = tables.(SettingCatalog)
+	b.Scalar.objects, _ = tables.(infobind.ObjectCatalog)
+	b.Scalar.settings, _ = tables.(infobind.SettingCatalog)
 	b.Scalar.access, _ = tables.(AccessCatalog)
 	b.Decorrelator = decorrelate.New(ctx, b.Reporter, b.Build, func(n *planner.Limit) bool {
 		_, parameterized := b.Limits[n]

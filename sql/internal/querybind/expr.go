@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -26,11 +27,11 @@ type ExprBinder struct {
 	build        *ir.Builder
 	bindSubquery subqueryBinder // may be nil if no ExprContext allows subqueries
 
-	objects    ObjectCatalog  // may be nil
-	settings   SettingCatalog // may be nil
-	access     AccessCatalog  // may be nil
-	view       *ViewScope     // nil outside the query of a view
-	OpenFrames bool           // a parameter decides a window frame
+	objects    infobind.ObjectCatalog  // may be nil
+	settings   infobind.SettingCatalog // may be nil
+	access     AccessCatalog           // may be nil
+	view       *ViewScope              // nil outside the query of a view
+	OpenFrames bool                    // a parameter decides a window frame
 
 	frame *frame // of the subquery that is being bound; nil outside
 	bound int    // expressions so far
@@ -97,7 +98,7 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	case *pgquery.Node_AIndirection:
 		return b.indirection(e.AIndirection, c)
 	case *pgquery.Node_AArrayExpr:
-		return b.arrayExpr(e.AArrayExpr, nil, c)
+		return b.operators(c).Array(e.AArrayExpr, nil)
 	case *pgquery.Node_RowExpr:
 		return b.rowExpr(e.RowExpr, c)
 	case *pgquery.Node_AConst:
@@ -105,11 +106,11 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	case *pgquery.Node_ParamRef:
 		return b.types.Param(e.ParamRef)
 	case *pgquery.Node_AExpr:
-		operation, err := b.comparedOIDs(e.AExpr)
+		operation, err := b.info(c).ComparedOIDs(e.AExpr)
 		if err != nil {
 			return nil, err
 		}
-		return b.operator(operation, c)
+		return b.operators(c).Operator(operation)
 	case *pgquery.Node_BoolExpr:
 		return b.boolExpr(e.BoolExpr, c)
 	case *pgquery.Node_TypeCast:
@@ -132,7 +133,7 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	case *pgquery.Node_GroupingFunc:
 		return b.groupingFunc(e.GroupingFunc, c)
 	case *pgquery.Node_SqlvalueFunction:
-		return b.sqlValue(e.SqlvalueFunction)
+		return b.sqlValue(e.SqlvalueFunction, c)
 	case *pgquery.Node_SubLink:
 		return b.sublink(e.SubLink, c)
 	case *pgquery.Node_MergeSupportFunc:
@@ -140,7 +141,7 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	case *pgquery.Node_SetToDefault:
 		return nil, b.ErrorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "%s is not allowed here", strings.ToUpper(b.Statement().WordAt(e.SetToDefault.Location)))
 	}
-	return b.sqlJSON(n, c)
+	return b.json(c).Syntax(n)
 }
 
 func (b *ExprBinder) exprs(nodes []*pgquery.Node, c *ExprContext) ([]planner.Expr, error) {
@@ -227,7 +228,7 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 		return nil, err
 	}
 	if array := t.Arg.GetAArrayExpr(); array != nil && target.ID() == arrow.LIST {
-		return b.arrayExpr(array, &target, c)
+		return b.operators(c).Array(array, &target)
 	}
 	arg, err := b.Expr(t.Arg, c)
 	if err != nil {
@@ -254,7 +255,7 @@ func (b *ExprBinder) variadic(name, shown string, nodes []*pgquery.Node, locatio
 
 // caseExpr binds both forms of CASE as the searched one.
 func (b *ExprBinder) caseExpr(e *pgquery.CaseExpr, c *ExprContext) (planner.Expr, error) {
-	shared := let{b: b}
+	shared := b.types.Let()
 	var subject planner.Expr
 	var err error
 	if e.Arg != nil {
@@ -264,10 +265,10 @@ func (b *ExprBinder) caseExpr(e *pgquery.CaseExpr, c *ExprContext) (planner.Expr
 		if subject, err = b.types.DefaultToText(subject); err != nil {
 			return nil, err
 		}
-		if err := b.repeatable(subject, e.Location, "the operand of CASE"); err != nil {
+		if err := b.types.Repeatable(subject, e.Location, "the operand of CASE"); err != nil {
 			return nil, err
 		}
-		subject = shared.share(subject, len(e.Args))
+		subject = shared.Share(subject, len(e.Args))
 	}
 	out := &planner.Case{Whens: make([]planner.When, len(e.Args))}
 	results := make([]planner.Expr, len(e.Args)+1)
@@ -294,7 +295,7 @@ func (b *ExprBinder) caseExpr(e *pgquery.CaseExpr, c *ExprContext) (planner.Expr
 		out.Whens[i].Then = converted[i]
 	}
 	out.Else, out.DataType = converted[last], common
-	return shared.around(b.At(out, e.Location)), nil
+	return shared.Around(b.At(out, e.Location)), nil
 }
 
 func (b *ExprBinder) whenCondition(subject planner.Expr, when *pgquery.CaseWhen, c *ExprContext) (planner.Expr, error) {
@@ -342,13 +343,4 @@ func (b *ExprBinder) constant(c *pgquery.A_Const) (planner.Expr, error) {
 		return b.At(l, c.Location), nil
 	}
 	return nil, b.Unsupported(c.Location, "a bit string constant")
-}
-
-// repeatable refuses an expression that is going to be evaluated several times
-// where SQL means once, if that makes a difference.
-func (b *ExprBinder) repeatable(e planner.Expr, location int32, what string) error {
-	if !ir.Volatile(e) {
-		return nil
-	}
-	return b.Unsupported(location, "a random value as %s", what).WithHint("Compute it in a subquery in FROM.")
 }

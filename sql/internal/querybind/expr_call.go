@@ -4,12 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/catalog"
 	"skein/internal/aggregate"
 	"skein/planner"
+	"skein/sql/internal/funcbind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -29,8 +28,11 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if err != nil {
 		return nil, err
 	}
-	f = spreadVariadic(name, f)
-	if e, err := b.jsonCall(name, f, c); e != nil || err != nil {
+	f = funcbind.SpreadVariadic(name, f)
+	if jsonRecordName.MatchString(name) {
+		return b.jsonRecord(name, f, c)
+	}
+	if e, err := b.json(c).Call(name, f); e != nil || err != nil {
 		return e, err
 	}
 	if b.view != nil && (name == "nextval" || name == "currval" || name == "setval") {
@@ -46,10 +48,7 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if windowFuncs[name] != "" {
 		return nil, b.ErrorAt(sqlstate.WindowingError, f.Location, "window function %s needs an OVER clause", name)
 	}
-	if _, ok := privilegeFuncs[name]; ok {
-		return b.privilegeCall(name, f, c)
-	}
-	if e, err := b.objectCall(name, f, c); e != nil || err != nil {
+	if e, err := b.info(c).CatalogCall(name, f); e != nil || err != nil {
 		return e, err
 	}
 	if clockFuncs[name] && len(f.Args) == 0 {
@@ -68,31 +67,16 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 		return nil, err
 	}
 	if name == "try_cast" {
-		return b.tryCast(f, c)
+		return b.functions(c).TryCast(f)
 	}
-	args, err := b.arguments(name, f, c)
+	args, err := b.functions(c).Arguments(name, f)
 	if err != nil {
 		return nil, err
 	}
-	if e, err := b.loweredCall(name, args, f.Location); e != nil || err != nil {
+	if e, err := b.info(c).ServerCall(name, args, f.Location); e != nil || err != nil {
 		return e, err
 	}
-	if fn, ok := infoFuncs(name); ok {
-		return b.infoCall(name, fn, args, f.Location)
-	}
-	if e, err := b.datetimeCall(name, args, f.Location); e != nil || err != nil {
-		return e, err
-	}
-	if name == "concat" || name == "concat_ws" || name == "format" {
-		if args, err = b.texts(args); err != nil {
-			return nil, err
-		}
-	}
-	e, err := b.types.Call(name, args, f.Location)
-	if err == nil && (name == "round" || name == "trunc") && len(args) == 2 {
-		return b.toPlaces(e, args), nil
-	}
-	return e, err
+	return b.functions(c).Call(name, args, f.Location)
 }
 
 // functionName is the plain name of a function; the grammar's own calls are
@@ -110,50 +94,6 @@ func (b *ExprBinder) functionName(f *pgquery.FuncCall) (string, error) {
 		return "strpos", nil
 	}
 	return parts[0], nil
-}
-
-// texts converts arguments that take any type to text.
-func (b *ExprBinder) texts(args []planner.Expr) ([]planner.Expr, error) {
-	for i, a := range args {
-		var err error
-		boolean := a.Type().ID() == arrow.BOOL
-		if args[i], err = b.types.Convert(a, catalog.Text); err != nil {
-			return nil, err
-		}
-		if boolean { // t and f, where a cast gives true and false
-			one := &planner.Literal{Value: int64(1), DataType: catalog.Integer}
-			if args[i], err = b.types.Call("left", []planner.Expr{args[i], one}, b.LocationOf(a)); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return args, nil
-}
-
-// toPlaces gives a decimal that was rounded to a constant number of places that
-// many, as PostgreSQL prints it. The value fits: its digits are no more than before.
-func (b *ExprBinder) toPlaces(e planner.Expr, args []planner.Expr) planner.Expr {
-	places, ok := args[1].(*planner.Literal)
-	if !ok {
-		return e
-	}
-	n, ok := places.Value.(int64)
-	dt, decimal := e.Type().(*arrow.Decimal128Type)
-	if !ok || !decimal {
-		return e
-	}
-	whole := int(dt.Precision - dt.Scale)
-	scale := int(min(max(n, 0), int64(catalog.MaxDecimalPrecision-whole)))
-	to := catalog.Decimal(max(whole+scale, 1), scale)
-	if arrow.TypeEqual(to, e.Type()) {
-		return e
-	}
-	cast := &planner.Cast{Arg: e, DataType: to}
-	b.At(cast, b.LocationOf(e))
-	if folded, err := b.build.Fold(cast); err == nil {
-		return folded
-	}
-	return cast
 }
 
 // mergeSupport binds merge_action().

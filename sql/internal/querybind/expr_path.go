@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -85,7 +86,7 @@ func (b *ExprBinder) rowExpr(r *pgquery.RowExpr, c *ExprContext) (planner.Expr, 
 		if err != nil {
 			return nil, err
 		}
-		if !endsInStar(n) {
+		if !syntax.EndsInStar(n) {
 			values = append(values, e)
 			continue
 		}
@@ -94,13 +95,6 @@ func (b *ExprBinder) rowExpr(r *pgquery.RowExpr, c *ExprContext) (planner.Expr, 
 		}
 	}
 	return b.types.Row(values, nil, r.Location)
-}
-
-// endsInStar reports whether n is x.* or (x).*.
-func endsInStar(n *pgquery.Node) bool {
-	_, star := isStar(n)
-	steps := n.GetAIndirection().GetIndirection()
-	return star || len(steps) > 0 && steps[len(steps)-1].GetAStar() != nil
 }
 
 // fieldsOf returns the fields of a struct. Any other value is one column of the given name.
@@ -118,7 +112,7 @@ func fieldsOf(e planner.Expr, name string) (fields []Target) {
 // selectFields adds the fields of s.* or (s).* to the select list. It reports false for
 // other entries, including the star of one of the query's own FROM entries.
 func (s *Selection) selectFields(n *pgquery.Node) (bool, error) {
-	if !endsInStar(n) {
+	if !syntax.EndsInStar(n) {
 		return false, nil
 	}
 	if ref, ok := isStar(n); ok {
@@ -274,4 +268,35 @@ func (b *ExprBinder) assignPart(old planner.Expr, r *pgquery.ResTarget, steps []
 		return typecheck.WithField(old, p.field, value), nil
 	}
 	return b.types.WithElements(old, p.bounds, value, r.Location)
+}
+
+// assignJSON returns the jsonb value old with val at the end of a path of subscripts.
+func (b *ExprBinder) assignJSON(old planner.Expr, r *pgquery.ResTarget, steps []*pgquery.Node, val *pgquery.Node, bind valueBinder) (planner.Expr, error) {
+	value, err := b.assignPart(old, r, nil, val, bind)
+	if err != nil {
+		return nil, err
+	}
+	empty := &planner.Literal{Value: "{}", DataType: catalog.JSONB} // replaces a NULL document
+	args := []planner.Expr{old, value}
+	for i, step := range steps {
+		index := step.GetAIndices()
+		if index == nil || index.IsSlice {
+			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, r.Location, "type jsonb has no slices or fields").WithHint("Use subscripts, as in doc['a'][0].")
+		}
+		key, err := bind(index.Uidx, catalog.Text)
+		if err != nil {
+			return nil, err
+		}
+		if i == 0 && sqltype.IsInteger(key.Type()) {
+			empty.Value = "[]"
+		}
+		if key, err = b.types.JSONSubscript(key); err != nil {
+			return nil, err
+		}
+		args = append(args, key)
+	}
+	if args[0], err = b.types.Call("coalesce", []planner.Expr{old, empty}, r.Location); err != nil {
+		return nil, err
+	}
+	return b.types.CallInternal("jsonb_assign", args, r.Location)
 }

@@ -115,7 +115,7 @@ func (b *ExprBinder) quantified(e *pgquery.SubLink, query *Output, outer *decorr
 		if err != nil {
 			return nil, err
 		}
-		cond, err := b.quantifiedTest(rowOp, left, b.At(decorrelate.OutputColumn(i, query.Fields[i]), e.Location), e.Location)
+		cond, err := b.operators(c).QuantifiedTest(rowOp, left, b.At(decorrelate.OutputColumn(i, query.Fields[i]), e.Location), e.Location)
 		if err == nil && all && opposite[op] == "" {
 			cond, err = b.build.Predicate("not", e.Location, cond.Nullable(), cond)
 		}
@@ -175,4 +175,15 @@ func (b *ExprBinder) settledAs(e planner.Expr, dt arrow.DataType) (planner.Expr,
 		return b.types.Convert(e, dt)
 	}
 	return e, nil
+}
+
+// arraySubquery binds ARRAY(SELECT ...) as array_agg in the order of the subquery.
+func (b *ExprBinder) arraySubquery(query *Output, outer *decorrelate.OuterRefs, location int32) (planner.Expr, error) {
+	if len(query.Fields) != 1 {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, location, "the subquery of ARRAY must return one column, not %d", len(query.Fields))
+	}
+	dt := arrow.ListOf(query.Fields[0].Type)
+	rows, order := ir.Ordering(query.Node)
+	node := &planner.Aggregate{Input: rows, Calls: []planner.AggCall{{Func: planner.ArrayAgg, OrderBy: order, DataType: dt, Name: "array"}}}
+	return b.types.Call("coalesce", []planner.Expr{b.At(decorrelate.Scalar(node, outer, dt), location), typecheck.EmptyArray(dt)}, location)
 }

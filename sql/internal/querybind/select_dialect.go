@@ -95,7 +95,7 @@ func (s *Selection) outputColumn(n *pgquery.Node, c *ExprContext) (planner.Expr,
 	if isWindow(e) { // equal calls are computed once
 		return e, nil
 	}
-	return e, s.Scalar.repeatable(e, ref.Location, "an output column in QUALIFY")
+	return e, s.Scalar.types.Repeatable(e, ref.Location, "an output column in QUALIFY")
 }
 
 // filterWindows applies the condition that bindQualify has added.

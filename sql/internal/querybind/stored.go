@@ -3,6 +3,7 @@ package querybind
 import (
 	"context"
 	"iter"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -11,6 +12,7 @@ import (
 	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -143,4 +145,15 @@ func SequenceNames(n *pgquery.Node) iter.Seq2[*pgquery.FuncCall, *pgquery.String
 			}
 		}
 	}
+}
+
+// ReadsSession reports whether an expression reads the session's user or schema. The
+// binder turns those into constants.
+func (b *ExprBinder) ReadsSession(n *pgquery.Node) bool {
+	return slices.ContainsFunc(parse.FindAll[*pgquery.SQLValueFunction](n), func(f *pgquery.SQLValueFunction) bool {
+		_, ok := b.info(nil).Who(f)
+		return ok || f.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA
+	}) || slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](n), func(f *pgquery.FuncCall) bool {
+		return slices.Contains(syntax.Strings(f.Funcname), "current_schema")
+	})
 }

@@ -1,12 +1,12 @@
 package syntax
 
 import (
-	"google.golang.org/protobuf/reflect/protopath"
-	"google.golang.org/protobuf/reflect/protorange"
 	"strconv"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"skein/sqlstate"
@@ -31,6 +31,15 @@ func NamesColumn(n *pgquery.Node) (found bool) {
 		return nil
 	})
 	return found
+}
+
+// EndsInStar reports whether n is x.* or (x).*.
+func EndsInStar(n *pgquery.Node) bool {
+	steps := n.GetColumnRef().GetFields()
+	if steps == nil {
+		steps = n.GetAIndirection().GetIndirection()
+	}
+	return len(steps) > 0 && steps[len(steps)-1].GetAStar() != nil
 }
 
 // Location returns the location of a node's own token, or -1.

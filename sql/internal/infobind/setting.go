@@ -1,4 +1,4 @@
-package querybind
+package infobind
 
 import (
 	"context"
@@ -16,7 +16,7 @@ type SettingCatalog interface {
 }
 
 // currentSetting binds current_setting(name [, missing_ok]).
-func (b *ExprBinder) currentSetting(args []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) currentSetting(args []planner.Expr, location int32) (planner.Expr, error) {
 	values := []any{"", false}
 	for i, arg := range args {
 		to := catalog.Text
@@ -33,12 +33,12 @@ func (b *ExprBinder) currentSetting(args []planner.Expr, location int32) (planne
 		}
 		values[i] = constant.Value
 	}
-	if b.settings == nil {
+	if b.env.Settings == nil {
 		return nil, b.Unsupported(location, "current_setting without a session's settings")
 	}
 	out := &planner.Literal{DataType: catalog.Text}
 	if name, ok := values[0].(string); ok && values[1] != nil {
-		value, err := b.settings.Setting(b.Ctx, name)
+		value, err := b.env.Settings.Setting(b.ctx, name)
 		if err == nil {
 			out.Value = value
 		} else if values[1] == false || sqlstate.CodeOf(err) != sqlstate.UndefinedObject {

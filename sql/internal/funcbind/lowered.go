@@ -1,4 +1,4 @@
-package querybind
+package funcbind
 
 import (
 	"strings"
@@ -11,7 +11,6 @@ import (
 	"skein/internal/exec/scalar"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
-	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
@@ -19,7 +18,7 @@ import (
 // loweredCall binds the functions that the registry alone cannot resolve. They become
 // other expressions, or their types depend on the values of constants. It returns nil
 // for all other calls.
-func (b *ExprBinder) loweredCall(name string, args []planner.Expr, location int32) (_ planner.Expr, err error) {
+func (b *Binder) loweredCall(name string, args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	switch n := len(args); {
 	case (name == "ifnull" || name == "nvl") && n == 2:
 		if args, _, err = b.types.Unify(name, args); err != nil {
@@ -45,7 +44,7 @@ func (b *ExprBinder) loweredCall(name string, args []planner.Expr, location int3
 	return nil, nil
 }
 
-func (b *ExprBinder) ifCall(args []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) ifCall(args []planner.Expr, location int32) (planner.Expr, error) {
 	cond, err := b.types.ToBoolean(args[0], "if")
 	if err != nil {
 		return nil, err
@@ -78,7 +77,7 @@ func postgresTypeName(dt arrow.DataType) string {
 
 // substring decides between a position and a pattern. substr has no patterns. A parameter
 // without a cast is a position, unless an escape character follows it.
-func (b *ExprBinder) substring(name string, args []planner.Expr, location int32) (_ planner.Expr, err error) {
+func (b *Binder) substring(name string, args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	if name == "substr" && sqltype.IsText(args[1].Type()) {
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "function substr does not take a pattern").WithHint("Use substring, or cast the position to integer.")
 	}
@@ -93,7 +92,7 @@ func (b *ExprBinder) substring(name string, args []planner.Expr, location int32)
 }
 
 // toNumber gives the result the scale of a constant template.
-func (b *ExprBinder) toNumber(args []planner.Expr, location int32) (_ planner.Expr, err error) {
+func (b *Binder) toNumber(args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	for i := range args {
 		if args[i], err = b.types.DefaultToText(args[i]); err != nil {
 			return nil, err
@@ -113,7 +112,7 @@ func (b *ExprBinder) toNumber(args []planner.Expr, location int32) (_ planner.Ex
 }
 
 // trimScale gives a constant its least scale.
-func (b *ExprBinder) trimScale(args []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) trimScale(args []planner.Expr, location int32) (planner.Expr, error) {
 	e, err := b.types.Call("trim_scale", args, location)
 	if err != nil {
 		return nil, err
@@ -125,8 +124,8 @@ func (b *ExprBinder) trimScale(args []planner.Expr, location int32) (planner.Exp
 	return b.toPlaces(e, []planner.Expr{e, places}), nil
 }
 
-// tryCast binds try_cast(CAST(x AS t)), which the parser makes of TRY_CAST(x AS t).
-func (b *ExprBinder) tryCast(f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+// TryCast binds try_cast(CAST(x AS t)), which the parser makes of TRY_CAST(x AS t).
+func (b *Binder) TryCast(f *pgquery.FuncCall) (planner.Expr, error) {
 	if len(f.Args) != 1 || f.Args[0].GetTypeCast() == nil {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, f.Location, "TRY_CAST must have the form TRY_CAST(value AS type)")
 	}
@@ -135,28 +134,9 @@ func (b *ExprBinder) tryCast(f *pgquery.FuncCall, c *ExprContext) (planner.Expr,
 	if err != nil {
 		return nil, err
 	}
-	arg, err := b.Expr(cast.Arg, c)
+	arg, err := b.operands.Expr(cast.Arg)
 	if err != nil {
 		return nil, err
 	}
 	return b.types.TryCast(arg, target, f.Location)
-}
-
-// similarTo binds [NOT] SIMILAR TO. The grammar wraps the pattern in similar_to_escape.
-func (b *ExprBinder) similarTo(e *pgquery.A_Expr, c *ExprContext) (planner.Expr, error) {
-	text, pattern, err := b.pair(e, c)
-	if err == nil {
-		text, err = b.types.DefaultToText(text)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if !sqltype.IsText(text.Type()) {
-		return nil, b.types.UndefinedOperator("SIMILAR TO", text.Type(), pattern.Type(), e.Location)
-	}
-	match, err := b.build.Predicate("similar to", e.Location, text.Nullable() || pattern.Nullable(), text, pattern)
-	if err != nil || syntax.Strings(e.Name)[0] == "~" {
-		return match, err
-	}
-	return b.build.Predicate("not", e.Location, match.Nullable(), match)
 }

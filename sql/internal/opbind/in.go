@@ -1,4 +1,4 @@
-package querybind
+package opbind
 
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -10,7 +10,7 @@ import (
 
 // in binds e [NOT] IN (list): constants of e's type make an InList, the other
 // elements comparisons beside it.
-func (b *ExprBinder) in(e *pgquery.A_Expr, c *ExprContext) (planner.Expr, error) {
+func (b *Binder) in(e *pgquery.A_Expr) (planner.Expr, error) {
 	list := e.Rexpr.GetList()
 	if list == nil {
 		return nil, b.UnsupportedNode(e.Rexpr, "IN over ")
@@ -20,13 +20,13 @@ func (b *ExprBinder) in(e *pgquery.A_Expr, c *ExprContext) (planner.Expr, error)
 		return nil, err
 	}
 	if e.Lexpr.GetRowExpr() != nil {
-		return b.rowIn(op, e, list.Items, c)
+		return b.rowIn(op, e, list.Items)
 	}
-	subject, err := b.Expr(e.Lexpr, c)
+	subject, err := b.operands.Expr(e.Lexpr)
 	if err != nil {
 		return nil, err
 	}
-	elements, err := b.exprs(list.Items, c)
+	elements, err := b.operands.Exprs(list.Items)
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +37,7 @@ func (b *ExprBinder) in(e *pgquery.A_Expr, c *ExprContext) (planner.Expr, error)
 }
 
 // inSubject gives an untyped subject the type of the first element that has one.
-func (b *ExprBinder) inSubject(subject planner.Expr, elements []planner.Expr) (planner.Expr, error) {
+func (b *Binder) inSubject(subject planner.Expr, elements []planner.Expr) (planner.Expr, error) {
 	for _, e := range elements {
 		if typecheck.IsUntyped(subject) && !typecheck.IsUntyped(e) {
 			return b.types.Convert(subject, e.Type())
@@ -46,10 +46,10 @@ func (b *ExprBinder) inSubject(subject planner.Expr, elements []planner.Expr) (p
 	return b.types.DefaultToText(subject)
 }
 
-func (b *ExprBinder) membership(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {
+func (b *Binder) membership(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {
 	in := &planner.InList{Negate: negate}
 	if len(elements) > 1 {
-		if err := b.repeatable(subject, location, "the left side of IN"); err != nil {
+		if err := b.types.Repeatable(subject, location, "the left side of IN"); err != nil {
 			return nil, err
 		}
 	}
@@ -72,8 +72,8 @@ func (b *ExprBinder) membership(subject planner.Expr, elements []planner.Expr, n
 			parts = append(parts, e)
 		}
 	}
-	shared := let{b: b}
-	in.Arg = shared.share(subject, len(parts)+min(len(in.List), 1))
+	shared := b.types.Let()
+	in.Arg = shared.Share(subject, len(parts)+min(len(in.List), 1))
 	for i, e := range parts {
 		var err error
 		if parts[i], err = b.types.Compare(op, in.Arg, e, location); err != nil {
@@ -91,10 +91,10 @@ func (b *ExprBinder) membership(subject planner.Expr, elements []planner.Expr, n
 		// x IN (..., NULL) is NULL where it is not true.
 		parts = append(parts, b.At(&planner.Literal{DataType: catalog.Boolean}, location))
 	}
-	return shared.around(b.build.Combine(connective, parts, location)), nil
+	return shared.Around(b.build.Combine(connective, parts, location)), nil
 }
 
-func (b *ExprBinder) foldIn(in *planner.InList, location int32) (planner.Expr, error) {
+func (b *Binder) foldIn(in *planner.InList, location int32) (planner.Expr, error) {
 	e := b.At(in, location)
 	if _, ok := in.Arg.(*planner.Literal); ok {
 		return b.build.Fold(e)

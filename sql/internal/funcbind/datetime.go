@@ -1,7 +1,6 @@
-package querybind
+package funcbind
 
 import (
-	"math"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -15,14 +14,14 @@ import (
 
 // datetimeCall binds the date and time functions that need more than an entry in the
 // registry. It returns nil for other calls.
-func (b *ExprBinder) datetimeCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) datetimeCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
 	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
 	var err error
 	switch n := len(args); {
 	case name == "extract" && n == 2:
 		return b.extract(args, location)
 	case name == "today" && n == 0:
-		return b.types.Cast(b.now(location), catalog.Date, location), nil
+		return b.types.Cast(b.operands.Now(location), catalog.Date, location), nil
 	case name == "date" && n == 1:
 		return b.types.ExplicitCast(args[0], sqltype.Type{DataType: catalog.Date}, location)
 	case name == "julian" && n == 1:
@@ -35,7 +34,7 @@ func (b *ExprBinder) datetimeCall(name string, args []planner.Expr, location int
 	case name == "timezone" && n == 2:
 		args[0], err = b.types.DefaultToText(args[0])
 	case name == "age" && n == 1: // until the start of today
-		today := b.types.Cast(b.now(location), catalog.Date, location)
+		today := b.types.Cast(b.operands.Now(location), catalog.Date, location)
 		args = []planner.Expr{b.types.Cast(today, catalog.Timestamp, location), args[0]}
 		args[1], err = b.types.Convert(args[1], catalog.Timestamp)
 	case name == "to_char" && n == 2 && args[0].Type().ID() == arrow.DATE32: // so that TZ and OF print the session's zone
@@ -72,7 +71,7 @@ func readsZone(format planner.Expr) bool {
 }
 
 // extract binds EXTRACT. The epoch of a constant gets a wider type if it needs one.
-func (b *ExprBinder) extract(args []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, error) {
 	name, err := b.types.ExtractFunction(args[0])
 	if err != nil {
 		return nil, err
@@ -90,7 +89,7 @@ func (b *ExprBinder) extract(args []planner.Expr, location int32) (planner.Expr,
 }
 
 // periods converts the operands of OVERLAPS to four bounds of one type.
-func (b *ExprBinder) periods(args []planner.Expr, location int32) (_ []planner.Expr, err error) {
+func (b *Binder) periods(args []planner.Expr, location int32) (_ []planner.Expr, err error) {
 	for _, end := range []int{1, 3} {
 		if typecheck.IsUntyped(args[end-1]) && (typecheck.IsUntyped(args[3-end]) || args[end].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO) {
 			if args[end-1], err = b.types.Convert(args[end-1], catalog.TimestampTZ); err != nil {
@@ -105,18 +104,4 @@ func (b *ExprBinder) periods(args []planner.Expr, location int32) (_ []planner.E
 	}
 	args, _, err = b.types.Unify("OVERLAPS", args)
 	return args, err
-}
-
-// roundedNow is the time of the statement with so many digits after the seconds.
-func (b *ExprBinder) roundedNow(digits, location int32) (planner.Expr, error) {
-	nanos := func(n int64) planner.Expr {
-		return &planner.Literal{Value: arrow.MonthDayNanoInterval{Nanoseconds: n}, DataType: catalog.Interval}
-	}
-	step := int64(math.Pow10(9 - int(min(digits, 6))))
-	later, err := b.types.Call("+", []planner.Expr{b.now(location), nanos(step / 2)}, location)
-	if err != nil {
-		return nil, err
-	}
-	origin := &planner.Literal{Value: int64(0), DataType: catalog.TimestampTZ}
-	return b.types.Call("date_bin", []planner.Expr{nanos(step), later, origin}, location)
 }

@@ -1,4 +1,4 @@
-package querybind
+package jsonbind
 
 import (
 	"slices"
@@ -16,45 +16,45 @@ import (
 	"skein/sqlstate"
 )
 
-// sqlJSON binds the SQL standard's JSON syntax. It refuses every other node.
-func (b *ExprBinder) sqlJSON(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
+// Syntax binds the SQL standard's JSON syntax. It refuses every other node.
+func (b *Binder) Syntax(n *pgquery.Node) (planner.Expr, error) {
 	switch e := n.GetNode().(type) {
 	case *pgquery.Node_JsonIsPredicate:
-		return b.isJSON(e.JsonIsPredicate, c)
+		return b.isJSON(e.JsonIsPredicate)
 	case *pgquery.Node_JsonParseExpr:
 		x := e.JsonParseExpr
-		value, err := b.jsonInput(x.Expr.RawExpr, catalog.JSON, c)
+		value, err := b.jsonInput(x.Expr.RawExpr, catalog.JSON)
 		if err != nil || !x.UniqueKeys {
 			return value, err
 		}
 		return b.types.CallInternal("json_unique_keys", []planner.Expr{value}, x.Location)
 	case *pgquery.Node_JsonScalarExpr:
-		value, err := b.Expr(e.JsonScalarExpr.Expr, c)
+		value, err := b.operands.Expr(e.JsonScalarExpr.Expr)
 		if err != nil {
 			return nil, err
 		}
 		return b.types.Call("to_json", []planner.Expr{value}, e.JsonScalarExpr.Location)
 	case *pgquery.Node_JsonSerializeExpr:
 		x := e.JsonSerializeExpr
-		value, err := b.jsonInput(x.Expr.RawExpr, catalog.JSON, c)
+		value, err := b.jsonInput(x.Expr.RawExpr, catalog.JSON)
 		if err != nil {
 			return nil, err
 		}
 		return b.jsonReturning(value, x.Output, catalog.Text, x.Location)
 	case *pgquery.Node_JsonArrayConstructor:
 		x := e.JsonArrayConstructor
-		return b.jsonConstructor("_array_constructor", x.Exprs, x.Output, x.Location, c, x.AbsentOnNull)
+		return b.jsonConstructor("_array_constructor", x.Exprs, x.Output, x.Location, x.AbsentOnNull)
 	case *pgquery.Node_JsonObjectConstructor:
 		x := e.JsonObjectConstructor
-		return b.jsonConstructor("_object_constructor", x.Exprs, x.Output, x.Location, c, x.AbsentOnNull, x.Unique)
+		return b.jsonConstructor("_object_constructor", x.Exprs, x.Output, x.Location, x.AbsentOnNull, x.Unique)
 	case *pgquery.Node_JsonArrayAgg:
 		x := e.JsonArrayAgg
-		return b.sqlJSONAggregate("_agg_final", x.Constructor, []*pgquery.Node{jsonValue(x.Arg)}, c, x.AbsentOnNull)
+		return b.aggregate("_agg_final", x.Constructor, []*pgquery.Node{jsonValue(x.Arg)}, x.AbsentOnNull)
 	case *pgquery.Node_JsonObjectAgg:
 		x := e.JsonObjectAgg
-		return b.sqlJSONAggregate("_object_agg_final", x.Constructor, []*pgquery.Node{x.Arg.Key, jsonValue(x.Arg.Value)}, c, x.AbsentOnNull, x.Unique)
+		return b.aggregate("_object_agg_final", x.Constructor, []*pgquery.Node{x.Arg.Key, jsonValue(x.Arg.Value)}, x.AbsentOnNull, x.Unique)
 	case *pgquery.Node_JsonArrayQueryConstructor:
-		return b.jsonArrayQuery(e.JsonArrayQueryConstructor, c)
+		return b.jsonArrayQuery(e.JsonArrayQueryConstructor)
 	case *pgquery.Node_JsonFuncExpr:
 		return nil, b.Unsupported(e.JsonFuncExpr.Location, "the jsonpath function %s", strings.TrimSuffix(e.JsonFuncExpr.Op.String(), "_OP"))
 	}
@@ -62,8 +62,8 @@ func (b *ExprBinder) sqlJSON(n *pgquery.Node, c *ExprContext) (planner.Expr, err
 }
 
 // jsonInput binds an operand that holds JSON text, and converts it to dt.
-func (b *ExprBinder) jsonInput(n *pgquery.Node, dt arrow.DataType, c *ExprContext) (planner.Expr, error) {
-	e, err := b.Expr(n, c)
+func (b *Binder) jsonInput(n *pgquery.Node, dt arrow.DataType) (planner.Expr, error) {
+	e, err := b.operands.Expr(n)
 	switch {
 	case err != nil:
 		return nil, err
@@ -75,8 +75,8 @@ func (b *ExprBinder) jsonInput(n *pgquery.Node, dt arrow.DataType, c *ExprContex
 	return b.types.Convert(e, dt)
 }
 
-func (b *ExprBinder) isJSON(p *pgquery.JsonIsPredicate, c *ExprContext) (planner.Expr, error) {
-	text, err := b.jsonInput(p.Expr, catalog.Text, c)
+func (b *Binder) isJSON(p *pgquery.JsonIsPredicate) (planner.Expr, error) {
+	text, err := b.jsonInput(p.Expr, catalog.Text)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func jsonValue(v *pgquery.JsonValueExpr) *pgquery.Node {
 	return &pgquery.Node{Node: &pgquery.Node_JsonParseExpr{JsonParseExpr: &pgquery.JsonParseExpr{Expr: v, Location: v.Format.Location}}}
 }
 
-func (b *ExprBinder) jsonConstructor(suffix string, items []*pgquery.Node, output *pgquery.JsonOutput, location int32, c *ExprContext, flags ...bool) (planner.Expr, error) {
+func (b *Binder) jsonConstructor(suffix string, items []*pgquery.Node, output *pgquery.JsonOutput, location int32, flags ...bool) (planner.Expr, error) {
 	var nodes []*pgquery.Node
 	for _, n := range items {
 		if member := n.GetJsonKeyValue(); member != nil {
@@ -101,7 +101,7 @@ func (b *ExprBinder) jsonConstructor(suffix string, items []*pgquery.Node, outpu
 			nodes = append(nodes, jsonValue(n.GetJsonValueExpr()))
 		}
 	}
-	args, err := b.exprs(nodes, c)
+	args, err := b.operands.Exprs(nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -109,8 +109,8 @@ func (b *ExprBinder) jsonConstructor(suffix string, items []*pgquery.Node, outpu
 	return b.buildJSON(suffix, append(flagLiterals(flags...), args...), binary, output, location)
 }
 
-func (b *ExprBinder) sqlJSONAggregate(suffix string, a *pgquery.JsonAggConstructor, args []*pgquery.Node, c *ExprContext, flags ...bool) (planner.Expr, error) {
-	input, err := b.collect(&pgquery.FuncCall{Args: args, AggOrder: a.AggOrder, AggFilter: a.AggFilter, Over: a.Over, Location: a.Location}, c)
+func (b *Binder) aggregate(suffix string, a *pgquery.JsonAggConstructor, args []*pgquery.Node, flags ...bool) (planner.Expr, error) {
+	input, err := b.collect(&pgquery.FuncCall{Args: args, AggOrder: a.AggOrder, AggFilter: a.AggFilter, Over: a.Over, Location: a.Location})
 	if err != nil {
 		return nil, err
 	}
@@ -122,10 +122,10 @@ func (b *ExprBinder) sqlJSONAggregate(suffix string, a *pgquery.JsonAggConstruct
 }
 
 // jsonArrayQuery binds JSON_ARRAY(query) through ARRAY(query).
-func (b *ExprBinder) jsonArrayQuery(q *pgquery.JsonArrayQueryConstructor, c *ExprContext) (planner.Expr, error) {
-	input, err := b.Expr(&pgquery.Node{Node: &pgquery.Node_SubLink{SubLink: &pgquery.SubLink{
+func (b *Binder) jsonArrayQuery(q *pgquery.JsonArrayQueryConstructor) (planner.Expr, error) {
+	input, err := b.operands.Expr(&pgquery.Node{Node: &pgquery.Node_SubLink{SubLink: &pgquery.SubLink{
 		SubLinkType: pgquery.SubLinkType_ARRAY_SUBLINK, Subselect: q.Query, Location: q.Location,
-	}}}, c)
+	}}})
 	if err == nil && q.Format.GetFormatType() == pgquery.JsonFormatType_JS_FORMAT_JSON {
 		input, err = b.types.ExplicitCast(input, sqltype.Type{DataType: arrow.ListOf(catalog.JSON)}, q.Location)
 	}
@@ -138,7 +138,7 @@ func (b *ExprBinder) jsonArrayQuery(q *pgquery.JsonArrayQueryConstructor, c *Exp
 
 // buildJSON calls the json or jsonb variant of a function. binary says that a value is
 // jsonb, which makes jsonb the default result type.
-func (b *ExprBinder) buildJSON(suffix string, args []planner.Expr, binary bool, output *pgquery.JsonOutput, location int32) (planner.Expr, error) {
+func (b *Binder) buildJSON(suffix string, args []planner.Expr, binary bool, output *pgquery.JsonOutput, location int32) (planner.Expr, error) {
 	dt := catalog.JSON
 	if binary && output == nil || slices.Contains(syntax.Strings(output.GetTypeName().GetNames()), "jsonb") {
 		dt = catalog.JSONB
@@ -151,7 +151,7 @@ func (b *ExprBinder) buildJSON(suffix string, args []planner.Expr, binary bool, 
 }
 
 // jsonReturning converts e to the type of a RETURNING clause, or to dt if there is none.
-func (b *ExprBinder) jsonReturning(e planner.Expr, output *pgquery.JsonOutput, dt arrow.DataType, location int32) (planner.Expr, error) {
+func (b *Binder) jsonReturning(e planner.Expr, output *pgquery.JsonOutput, dt arrow.DataType, location int32) (planner.Expr, error) {
 	if output == nil {
 		return b.types.Convert(e, dt)
 	}

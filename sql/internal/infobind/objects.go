@@ -1,4 +1,4 @@
-package querybind
+package infobind
 
 import (
 	"context"
@@ -49,7 +49,7 @@ type ObjectText struct {
 
 // objectCall binds the functions that describe an object. It returns nil for
 // other calls. The texts become constants, because a plan lasts for one metadata version.
-func (b *ExprBinder) objectCall(name string, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	least, most, second := 2, 2, catalog.Text
 	switch name {
 	case "obj_description":
@@ -79,7 +79,7 @@ func (b *ExprBinder) objectCall(name string, f *pgquery.FuncCall, c *ExprContext
 	if err != nil {
 		return nil, err
 	}
-	args, err := b.exprs(nodes, c)
+	args, err := b.operands.Exprs(nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -101,41 +101,41 @@ func (b *ExprBinder) objectCall(name string, f *pgquery.FuncCall, c *ExprContext
 }
 
 // isVisible tests whether the search path finds the relation with an identifier.
-func (b *ExprBinder) isVisible(oid planner.Expr, location int32) planner.Expr {
-	if b.objects == nil {
+func (b *Binder) isVisible(oid planner.Expr, location int32) planner.Expr {
+	if b.env.Objects == nil {
 		return b.At(&planner.Literal{Value: true, DataType: catalog.Boolean}, location)
 	}
 	in := &planner.InList{Arg: oid}
-	for _, visible := range b.objects.VisibleRelations() {
+	for _, visible := range b.env.Objects.VisibleRelations() {
 		in.List = append(in.List, &planner.Literal{Value: visible, DataType: catalog.BigInt})
 	}
 	return b.At(in, location)
 }
 
 // objectTexts lists the results that a function can have.
-func (b *ExprBinder) objectTexts(function string) []ObjectText {
+func (b *Binder) objectTexts(function string) []ObjectText {
 	switch {
-	case b.objects == nil:
+	case b.env.Objects == nil:
 		return nil
 	case function == "pg_get_userbyid":
-		return b.objects.RoleNames()
+		return b.env.Objects.RoleNames()
 	case function == "pg_get_indexdef":
-		return b.objects.IndexDefinitions()
+		return b.env.Objects.IndexDefinitions()
 	case function == "pg_get_partkeydef":
-		return b.objects.PartitionKeys()
+		return b.env.Objects.PartitionKeys()
 	case function == "pg_get_viewdef":
-		return b.objects.ViewQueries()
+		return b.env.Objects.ViewQueries()
 	case function == "pg_get_constraintdef":
-		return b.objects.ConstraintClauses()
+		return b.env.Objects.ConstraintClauses()
 	}
-	return slices.DeleteFunc(b.objects.Comments(), func(t ObjectText) bool {
+	return slices.DeleteFunc(b.env.Objects.Comments(), func(t ObjectText) bool {
 		return (t.Column > 0) != (function == "col_description") || (t.Class == "pg_database") != (function == "shobj_description")
 	})
 }
 
 // chooseText returns the text whose object is args[0] and, if there is an args[1], whose
 // column or class is that.
-func (b *ExprBinder) chooseText(texts []ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) chooseText(texts []ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
 	null := &planner.Literal{DataType: catalog.Text}
 	if oid, ok := args[0].(*planner.Literal); ok {
 		texts = slices.DeleteFunc(texts, func(t ObjectText) bool { return oid.Value != t.OID })
@@ -143,9 +143,9 @@ func (b *ExprBinder) chooseText(texts []ObjectText, args []planner.Expr, locatio
 	if len(texts) == 0 {
 		return b.At(null, location), nil
 	}
-	shared := let{b: b}
+	shared := b.types.Let()
 	for i := range args {
-		args[i] = shared.share(args[i], len(texts))
+		args[i] = shared.Share(args[i], len(texts))
 	}
 	out := &planner.Case{DataType: catalog.Text, Else: null}
 	for _, t := range texts {
@@ -162,12 +162,12 @@ func (b *ExprBinder) chooseText(texts []ObjectText, args []planner.Expr, locatio
 		}
 		out.Whens = append(out.Whens, planner.When{Cond: b.build.Combine("and", conds, location), Then: &planner.Literal{Value: t.Text, DataType: catalog.Text}})
 	}
-	return shared.around(b.At(out, location)), b.step(len(texts))
+	return shared.Around(b.At(out, location)), b.operands.Step(len(texts))
 }
 
 // withOID replaces 'name'::regclass and 'name'::regnamespace by the object's identifier,
 // also under a cast to oid. It returns other nodes as they are.
-func (b *ExprBinder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
+func (b *Binder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
 	cast := n.GetTypeCast()
 	if cast == nil {
 		return n, nil
@@ -182,8 +182,8 @@ func (b *ExprBinder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
 	return n, nil
 }
 
-// comparedOIDs applies withOID to the operands of = and <>.
-func (b *ExprBinder) comparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err error) {
+// ComparedOIDs replaces the regclass and regnamespace constants on both sides of = or <>.
+func (b *Binder) ComparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err error) {
 	if op := e.Name[0].GetString_().GetSval(); op != "=" && op != "<>" {
 		return e, nil
 	}
@@ -195,8 +195,8 @@ func (b *ExprBinder) comparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err err
 }
 
 // namedOID returns the identifier of the object that text names, as a constant.
-func (b *ExprBinder) namedOID(typeName, text string, location int32) (*pgquery.Node, error) {
-	if b.objects == nil {
+func (b *Binder) namedOID(typeName, text string, location int32) (*pgquery.Node, error) {
+	if b.env.Objects == nil {
 		return nil, b.Unsupported(location, "type %s", typeName)
 	}
 	name := parse.RelationName(text)
@@ -208,11 +208,11 @@ func (b *ExprBinder) namedOID(typeName, text string, location int32) (*pgquery.N
 	case name.Catalogname != "":
 		err = b.Unsupported(location, "a table of another database")
 	case typeName == "regnamespace":
-		oid, err = b.objects.SchemaOID(name.Relname)
-	case b.view != nil && name.Schemaname == "" && !strings.HasPrefix(name.Relname, "pg_"):
+		oid, err = b.env.Objects.SchemaOID(name.Relname)
+	case b.env.InView && name.Schemaname == "" && !strings.HasPrefix(name.Relname, "pg_"):
 		err = b.Unsupported(location, "a regclass constant without a schema in a view")
 	default:
-		oid, err = b.objects.RelationOID(b.Ctx, name.Schemaname, name.Relname)
+		oid, err = b.env.Objects.RelationOID(b.ctx, name.Schemaname, name.Relname)
 	}
 	number := &pgquery.A_Const{Location: location, Val: &pgquery.A_Const_Fval{Fval: &pgquery.Float{Fval: strconv.FormatInt(oid, 10)}}}
 	return &pgquery.Node{Node: &pgquery.Node_AConst{AConst: number}}, b.WithLocation(err, location)

@@ -1,4 +1,4 @@
-package querybind
+package funcbind
 
 import (
 	"slices"
@@ -14,9 +14,9 @@ import (
 	"skein/sqlstate"
 )
 
-// arguments binds the arguments of a scalar function in the order of its parameters. It
+// Arguments binds the arguments of a scalar function in the order of its parameters. It
 // resolves named arguments and supplies defaults.
-func (b *ExprBinder) arguments(function string, f *pgquery.FuncCall, c *ExprContext) ([]planner.Expr, error) {
+func (b *Binder) Arguments(function string, f *pgquery.FuncCall) ([]planner.Expr, error) {
 	args := make([]planner.Expr, len(f.Args))
 	names := make([]string, len(f.Args))
 	types := make([]arrow.DataType, len(f.Args))
@@ -30,7 +30,7 @@ func (b *ExprBinder) arguments(function string, f *pgquery.FuncCall, c *ExprCont
 			return nil, b.ErrorAt(sqlstate.SyntaxError, syntax.Location(n), "a positional argument cannot follow a named argument")
 		}
 		var err error
-		if args[i], err = b.Expr(n, c); err != nil {
+		if args[i], err = b.operands.Expr(n); err != nil {
 			return nil, err
 		}
 		types[i] = args[i].Type()
@@ -53,9 +53,9 @@ func (b *ExprBinder) arguments(function string, f *pgquery.FuncCall, c *ExprCont
 	return ordered, nil
 }
 
-// spreadVariadic rewrites f(a, VARIADIC ARRAY[b, c]) as f(a, b, c) for a variadic function.
+// SpreadVariadic rewrites f(a, VARIADIC ARRAY[b, c]) as f(a, b) for a variadic function.
 // It returns other calls unchanged.
-func spreadVariadic(function string, f *pgquery.FuncCall) *pgquery.FuncCall {
+func SpreadVariadic(function string, f *pgquery.FuncCall) *pgquery.FuncCall {
 	fn := scalar.Lookup(function)
 	if !f.FuncVariadic || fn == nil || !slices.ContainsFunc(fn.Overloads, func(o scalar.Overload) bool { return o.Variadic }) {
 		return f

@@ -1,4 +1,4 @@
-package querybind
+package opbind
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -15,29 +16,29 @@ import (
 // subquery. A NULL field can make such a comparison NULL. Other rows compare as values.
 func comparesFields(op string, e *pgquery.A_Expr) bool {
 	written := func(n *pgquery.Node) bool {
-		return n.GetRowExpr() != nil && !slices.ContainsFunc(n.GetRowExpr().Args, endsInStar)
+		return n.GetRowExpr() != nil && !slices.ContainsFunc(n.GetRowExpr().Args, syntax.EndsInStar)
 	}
 	return op != "||" && written(e.Lexpr) && (written(e.Rexpr) || e.Rexpr.GetSubLink().GetSubLinkType() == pgquery.SubLinkType_EXPR_SUBLINK)
 }
 
 // compareRows binds (a, b) op (c, d): field by field, from the left, until one
 // pair differs.
-func (b *ExprBinder) compareRows(op string, e *pgquery.A_Expr, c *ExprContext) (planner.Expr, error) {
+func (b *Binder) compareRows(op string, e *pgquery.A_Expr) (planner.Expr, error) {
 	left, right := e.Lexpr.GetRowExpr().GetArgs(), e.Rexpr.GetRowExpr().GetArgs()
 	if sub := e.Rexpr.GetSubLink(); sub != nil && sub.SubLinkType == pgquery.SubLinkType_EXPR_SUBLINK {
-		return b.sublink(&pgquery.SubLink{
+		return b.operands.SubLink(&pgquery.SubLink{
 			SubLinkType: pgquery.SubLinkType_ROWCOMPARE_SUBLINK, Testexpr: e.Lexpr, OperName: e.Name,
 			Subselect: sub.Subselect, Location: sub.Location,
-		}, c)
+		})
 	}
 	if len(left) != len(right) || len(left) == 0 {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, e.Location, "rows of %d and %d values cannot be compared", len(left), len(right))
 	}
-	l, err := b.exprs(left, c)
+	l, err := b.operands.Exprs(left)
 	if err != nil {
 		return nil, err
 	}
-	r, err := b.exprs(right, c)
+	r, err := b.operands.Exprs(right)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +46,7 @@ func (b *ExprBinder) compareRows(op string, e *pgquery.A_Expr, c *ExprContext) (
 }
 
 // rowComparisonOf compares two rows of values.
-func (b *ExprBinder) rowComparisonOf(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) rowComparisonOf(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
 	connective := "and"
 	switch op {
 	case "<>":
@@ -65,7 +66,7 @@ func (b *ExprBinder) rowComparisonOf(op string, left, right []planner.Expr, loca
 		return nil, b.Unsupported(location, "operator %s over rows", op)
 	}
 	for _, e := range slices.Concat(left, right) {
-		if err := b.repeatable(e, location, "a field of rows in order"); err != nil {
+		if err := b.types.Repeatable(e, location, "a field of rows in order"); err != nil {
 			return nil, err
 		}
 	}
@@ -77,11 +78,11 @@ func (b *ExprBinder) rowComparisonOf(op string, left, right []planner.Expr, loca
 
 // wideRowOrder is rowOrder as one CASE, whose depth does not grow with the fields.
 // The first pair that is not equal decides.
-func (b *ExprBinder) wideRowOrder(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
-	shared, last := let{b: b}, len(left)-1
+func (b *Binder) wideRowOrder(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
+	shared, last := b.types.Let(), len(left)-1
 	out := &planner.Case{Whens: make([]planner.When, last), DataType: catalog.Boolean}
 	for i := range out.Whens {
-		l, r := shared.share(left[i], 2), shared.share(right[i], 2)
+		l, r := shared.Share(left[i], 2), shared.Share(right[i], 2)
 		equal, err := b.types.Compare("=", l, r, location)
 		if err != nil {
 			return nil, err
@@ -97,16 +98,16 @@ func (b *ExprBinder) wideRowOrder(op string, left, right []planner.Expr, locatio
 	if out.Else, err = b.types.Compare(op, left[last], right[last], location); err != nil {
 		return nil, err
 	}
-	return shared.around(b.At(out, location)), nil
+	return shared.Around(b.At(out, location)), nil
 }
 
 // rowOrder compares the first fields, and the others where the first are equal.
-func (b *ExprBinder) rowOrder(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) rowOrder(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
 	if len(left) == 1 {
 		return b.types.Compare(op, left[0], right[0], location)
 	}
-	shared := let{b: b}
-	l, r := shared.share(left[0], 2), shared.share(right[0], 2)
+	shared := b.types.Let()
+	l, r := shared.Share(left[0], 2), shared.Share(right[0], 2)
 	equal, err := b.types.Compare("=", l, r, location)
 	if err != nil {
 		return nil, err
@@ -120,41 +121,41 @@ func (b *ExprBinder) rowOrder(op string, left, right []planner.Expr, location in
 		return nil, err
 	}
 	rest = b.build.Combine("and", []planner.Expr{equal, rest}, location)
-	return shared.around(b.build.Combine("or", []planner.Expr{strict, rest}, location)), nil
+	return shared.Around(b.build.Combine("or", []planner.Expr{strict, rest}, location)), nil
 }
 
 // rowIn binds (a, b) [NOT] IN ((c, d), ...).
-func (b *ExprBinder) rowIn(op string, e *pgquery.A_Expr, items []*pgquery.Node, c *ExprContext) (planner.Expr, error) {
+func (b *Binder) rowIn(op string, e *pgquery.A_Expr, items []*pgquery.Node) (planner.Expr, error) {
 	conds := make([]planner.Expr, len(items))
-	left, err := b.exprs(e.Lexpr.GetRowExpr().GetArgs(), c)
+	left, err := b.operands.Exprs(e.Lexpr.GetRowExpr().GetArgs())
 	if err != nil {
 		return nil, err
 	}
 	for _, x := range left {
-		if err := b.repeatable(x, e.Location, "the left side of IN"); err != nil {
+		if err := b.types.Repeatable(x, e.Location, "the left side of IN"); err != nil {
 			return nil, err
 		}
 	}
-	shared := let{b: b}
+	shared := b.types.Let()
 	for i, x := range left {
-		left[i] = shared.share(x, len(items))
+		left[i] = shared.Share(x, len(items))
 	}
 	for i, item := range items {
 		if fields := item.GetRowExpr().GetArgs(); len(fields) > 0 && len(fields) == len(left) {
 			var right []planner.Expr
-			if right, err = b.exprs(fields, c); err == nil {
+			if right, err = b.operands.Exprs(fields); err == nil {
 				conds[i], err = b.rowComparisonOf(op, left, right, e.Location)
 			}
 		} else { // a subquery or a struct
 			each := &pgquery.A_Expr{Kind: pgquery.A_Expr_Kind_AEXPR_OP, Name: e.Name, Lexpr: e.Lexpr, Rexpr: item, Location: e.Location}
-			conds[i], err = b.plainOperator(each, c)
+			conds[i], err = b.plainOperator(each)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
 	if op == "<>" {
-		return shared.around(b.build.Combine("and", conds, e.Location)), nil
+		return shared.Around(b.build.Combine("and", conds, e.Location)), nil
 	}
-	return shared.around(b.build.Combine("or", conds, e.Location)), nil
+	return shared.Around(b.build.Combine("or", conds, e.Location)), nil
 }

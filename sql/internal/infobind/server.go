@@ -1,9 +1,8 @@
-package querybind
+package infobind
 
 import (
 	"cmp"
 	"strings"
-	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -13,8 +12,6 @@ import (
 )
 
 const (
-	// DatabaseName is the one database, or catalog in the standard's words.
-	DatabaseName = parse.Database
 	// userName is who everybody is where nobody has to say who they are.
 	userName = "anonymous"
 	// versionText begins as PostgreSQL's does, whose clients read it.
@@ -25,7 +22,7 @@ const (
 // and so checked, before it is asked.
 type infoFunc struct {
 	least, most int // arguments
-	result      func(b *ExprBinder, args []planner.Expr, location int32) (planner.Expr, error)
+	result      func(b *Binder, args []planner.Expr, location int32) (planner.Expr, error)
 }
 
 // infoFuncs are the functions by which clients of PostgreSQL read its catalog.
@@ -34,41 +31,46 @@ func infoFuncs(name string) (infoFunc, bool) {
 	case "version":
 		return infoFunc{0, 0, constantly(versionText)}, true
 	case "current_database":
-		return infoFunc{0, 0, constantly(DatabaseName)}, true
+		return infoFunc{0, 0, constantly(parse.Database)}, true
 	case "current_schema":
-		return infoFunc{0, 0, func(b *ExprBinder, _ []planner.Expr, location int32) (planner.Expr, error) {
-			return b.At(&planner.Literal{Value: CurrentSchema(b.session), DataType: catalog.Text}, location), nil
+		return infoFunc{0, 0, func(b *Binder, _ []planner.Expr, location int32) (planner.Expr, error) {
+			return b.At(&planner.Literal{Value: b.env.Schema, DataType: catalog.Text}, location), nil
 		}}, true
 	case "current_setting":
-		return infoFunc{1, 2, (*ExprBinder).currentSetting}, true
+		return infoFunc{1, 2, (*Binder).currentSetting}, true
 	case "pg_encoding_to_char":
 		return infoFunc{1, 1, constantly("UTF8")}, true
 	case "pg_get_expr":
-		return infoFunc{2, 3, func(b *ExprBinder, args []planner.Expr, _ int32) (planner.Expr, error) {
+		return infoFunc{2, 3, func(b *Binder, args []planner.Expr, _ int32) (planner.Expr, error) {
 			return b.types.Convert(args[0], catalog.Text)
 		}}, true
 	case "pg_type_is_visible", "pg_function_is_visible":
 		return infoFunc{1, 1, constantly(true)}, true
 	case "format_type":
-		return infoFunc{2, 2, (*ExprBinder).formatType}, true
+		return infoFunc{2, 2, (*Binder).formatType}, true
 	}
 	return infoFunc{}, false
 }
 
 // constantly answers the same text or truth value for all arguments, NULL of
 // type text for nil.
-func constantly(value any) func(*ExprBinder, []planner.Expr, int32) (planner.Expr, error) {
+func constantly(value any) func(*Binder, []planner.Expr, int32) (planner.Expr, error) {
 	dt := catalog.Text
 	if _, ok := value.(bool); ok {
 		dt = catalog.Boolean
 	}
-	return func(b *ExprBinder, _ []planner.Expr, location int32) (planner.Expr, error) {
+	return func(b *Binder, _ []planner.Expr, location int32) (planner.Expr, error) {
 		return b.At(&planner.Literal{Value: value, DataType: dt}, location), nil
 	}
 }
 
-// infoCall binds a call of one of infoFuncs.
-func (b *ExprBinder) infoCall(name string, fn infoFunc, args []planner.Expr, location int32) (planner.Expr, error) {
+// ServerCall applies a function about the server or the session to bound arguments. It
+// returns nil for other functions.
+func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
+	fn, ok := infoFuncs(name)
+	if !ok {
+		return nil, nil
+	}
 	if len(args) < fn.least || len(args) > fn.most {
 		return b.types.Call(name, args, location) // which says that there is no such function
 	}
@@ -77,7 +79,7 @@ func (b *ExprBinder) infoCall(name string, fn infoFunc, args []planner.Expr, loc
 
 // formatType is the name of a type, with the parameters of a VARCHAR, a DECIMAL
 // or a timestamp: a CASE over the identifiers that pg_type has.
-func (b *ExprBinder) formatType(args []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) formatType(args []planner.Expr, location int32) (planner.Expr, error) {
 	oid, err := b.types.Convert(args[0], catalog.BigInt)
 	if err != nil {
 		return nil, err
@@ -136,62 +138,17 @@ func (b *ExprBinder) formatType(args []planner.Expr, location int32) (planner.Ex
 
 // Who binds CURRENT_USER and its like, and what else PostgreSQL writes without
 // parentheses; false for others.
-func (b *ExprBinder) Who(f *pgquery.SQLValueFunction) (planner.Expr, bool) {
+func (b *Binder) Who(f *pgquery.SQLValueFunction) (planner.Expr, bool) {
 	text := ""
 	switch f.Op {
 	case pgquery.SQLValueFunctionOp_SVFOP_SESSION_USER:
-		text = cmp.Or(b.session.Login, b.session.User, userName)
+		text = cmp.Or(b.env.Login, b.env.User, userName)
 	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_USER, pgquery.SQLValueFunctionOp_SVFOP_USER, pgquery.SQLValueFunctionOp_SVFOP_CURRENT_ROLE:
-		text = cmp.Or(b.session.User, userName)
+		text = cmp.Or(b.env.User, userName)
 	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_CATALOG:
-		text = DatabaseName
+		text = parse.Database
 	default:
 		return nil, false
 	}
 	return b.At(&planner.Literal{Value: text, DataType: catalog.Text}, f.Location), true
-}
-
-// ClockParam is the ordinal of the parameter that stands for the time at which
-// a statement is executed.
-const ClockParam = 0
-
-// clockFuncs are the functions that return it.
-var clockFuncs = map[string]bool{"now": true, "statement_timestamp": true, "transaction_timestamp": true}
-
-// now is the time of the statement, the same wherever it is asked for.
-func (b *ExprBinder) now(location int32) planner.Expr {
-	b.Clock = true
-	return b.At(&planner.Param{Ordinal: ClockParam, DataType: catalog.TimestampTZ}, location)
-}
-
-// sqlValue binds CURRENT_DATE and its like, in the session's time zone.
-func (b *ExprBinder) sqlValue(f *pgquery.SQLValueFunction) (planner.Expr, error) {
-	if e, ok := b.Who(f); ok {
-		return e, nil
-	}
-	now := b.now(f.Location)
-	if f.Typmod >= 0 {
-		var err error
-		if now, err = b.roundedNow(f.Typmod, f.Location); err != nil {
-			return nil, err
-		}
-	}
-	switch f.Op {
-	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP, pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP_N:
-		return now, nil
-	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA:
-		return b.At(&planner.Literal{Value: CurrentSchema(b.session), DataType: catalog.Text}, f.Location), nil
-	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_DATE:
-		return b.types.Cast(now, catalog.Date, f.Location), nil
-	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP, pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N:
-		return b.types.Cast(now, catalog.Timestamp, f.Location), nil
-	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME, pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME_N:
-		return b.At(&planner.Cast{Arg: b.types.Cast(now, catalog.Timestamp, f.Location), DataType: catalog.Time}, f.Location), nil
-	}
-	return nil, b.Unsupported(f.Location, "CURRENT_TIME, whose type is timetz,").WithHint("Use LOCALTIME.")
-}
-
-// ClockValue is the current time as the value of the clock parameter.
-func ClockValue() *planner.Literal {
-	return &planner.Literal{Value: time.Now().UnixMicro(), DataType: catalog.TimestampTZ}
 }

@@ -1,4 +1,4 @@
-package querybind
+package jsonbind
 
 import (
 	"cmp"
@@ -11,8 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
-	"skein/sql/internal/sqltype"
-	"skein/sql/internal/typecheck"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -20,9 +19,9 @@ var jsonAggregateName = regexp.MustCompile(`^(jsonb?(_object)?_agg)(_unique)?(_s
 
 var nestedArrayText = regexp.MustCompile(`^\s*\{\s*\{`)
 
-// jsonCall binds the JSON functions that are not plain calls of the registry. It returns
+// Call binds the JSON functions that are not plain calls of the registry. It returns
 // nil for all other functions.
-func (b *ExprBinder) jsonCall(name string, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+func (b *Binder) Call(name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	if !strings.HasPrefix(name, "json") {
 		return nil, nil
 	}
@@ -35,21 +34,19 @@ func (b *ExprBinder) jsonCall(name string, f *pgquery.FuncCall, c *ExprContext) 
 			return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s with %d arguments does not exist", name, len(f.Args)).
 				WithHint("It takes %d.", len(flags))
 		}
-		input, err := b.collect(f, c)
+		input, err := b.collect(f)
 		if err != nil {
 			return nil, err
 		}
 		return b.types.CallInternal(m[1]+"_final", append([]planner.Expr{input}, flagLiterals(flags...)...), f.Location)
 	}
 	switch rest := strings.TrimPrefix(name[len("json"):], "b"); {
-	case jsonRecordName.MatchString(name):
-		return b.jsonRecord(name, f, c)
 	case rest == "_extract_path" && f.FuncVariadic:
-		return b.jsonVariadicPath("#>", f, c)
+		return b.jsonVariadicPath("#>", f)
 	case rest == "_extract_path_text" && f.FuncVariadic:
-		return b.jsonVariadicPath("#>>", f, c)
+		return b.jsonVariadicPath("#>>", f)
 	case rest == "_object" && len(f.Args) == 1 && nestedArrayText.MatchString(f.Args[0].GetAConst().GetSval().GetSval()):
-		return b.jsonObjectOfPairs(name, f, c)
+		return b.jsonObjectOfPairs(name, f)
 	case strings.HasPrefix(rest, "_path_"):
 		return nil, b.Unsupported(f.Location, "the jsonpath function %s", name)
 	case rest == "_populate_record_valid", rest == "_to_tsvector":
@@ -60,22 +57,22 @@ func (b *ExprBinder) jsonCall(name string, f *pgquery.FuncCall, c *ExprContext) 
 
 // collect binds a JSON aggregate's input as array_agg with the same clauses. A key and a
 // value are collected as one row.
-func (b *ExprBinder) collect(f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+func (b *Binder) collect(f *pgquery.FuncCall) (planner.Expr, error) {
 	arg := f.Args[0]
 	if len(f.Args) > 1 {
 		pair := slices.Clone(f.Args)
 		for i, n := range f.Args {
-			if endsInStar(n) { // ROW would spread t.* over several fields
+			if syntax.EndsInStar(n) { // ROW would spread t.* over several fields
 				pair[i] = &pgquery.Node{Node: &pgquery.Node_CoalesceExpr{CoalesceExpr: &pgquery.CoalesceExpr{Args: f.Args[i : i+1], Location: f.Location}}}
 			}
 		}
 		arg = &pgquery.Node{Node: &pgquery.Node_RowExpr{RowExpr: &pgquery.RowExpr{Args: pair, Location: f.Location}}}
 	}
-	return b.funcCall(&pgquery.FuncCall{
+	return b.operands.FuncCall(&pgquery.FuncCall{
 		Funcname: []*pgquery.Node{pgquery.MakeStrNode("array_agg")}, Args: []*pgquery.Node{arg},
 		AggOrder: f.AggOrder, AggFilter: f.AggFilter, AggDistinct: f.AggDistinct, AggWithinGroup: f.AggWithinGroup,
 		Over: f.Over, FuncVariadic: f.FuncVariadic, Location: f.Location,
-	}, c)
+	})
 }
 
 func flagLiterals(flags ...bool) (out []planner.Expr) {
@@ -85,26 +82,9 @@ func flagLiterals(flags ...bool) (out []planner.Expr) {
 	return out
 }
 
-// jsonOperator binds the operators whose rules for JSON operands are special. It returns
-// nil for all others.
-func (b *ExprBinder) jsonOperator(name string, left, right planner.Expr, location int32) (planner.Expr, error) {
-	switch {
-	case left.Type() != catalog.JSONB && right.Type() != catalog.JSONB:
-	case name == "@?" || name == "@@":
-		return nil, b.Unsupported(location, "the jsonpath operator %s", name)
-	case name == "||" && (typecheck.IsUntyped(left) || typecheck.IsUntyped(right)):
-		left, right, err := b.types.InferOperands(left, right)
-		if err != nil {
-			return nil, err
-		}
-		return b.types.Call(name, []planner.Expr{left, right}, location)
-	}
-	return nil, nil
-}
-
 // jsonVariadicPath binds json_extract_path(doc, VARIADIC path) as doc #> path.
-func (b *ExprBinder) jsonVariadicPath(operator string, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
-	args, err := b.exprs(f.Args, c)
+func (b *Binder) jsonVariadicPath(operator string, f *pgquery.FuncCall) (planner.Expr, error) {
+	args, err := b.operands.Exprs(f.Args)
 	if err = cmp.Or(err, b.OnlyFields(f, "funcname", "args", "func_variadic")); err != nil {
 		return nil, err
 	}
@@ -112,8 +92,8 @@ func (b *ExprBinder) jsonVariadicPath(operator string, f *pgquery.FuncCall, c *E
 }
 
 // jsonObjectOfPairs binds json_object('{{a,1},{b,2}}'), whose constant has two dimensions.
-func (b *ExprBinder) jsonObjectOfPairs(name string, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
-	pairs, err := b.Expr(f.Args[0], c)
+func (b *Binder) jsonObjectOfPairs(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	pairs, err := b.operands.Expr(f.Args[0])
 	if err = cmp.Or(err, b.OnlyFields(f, "funcname", "args")); err == nil {
 		pairs, err = b.types.Convert(pairs, arrow.ListOf(arrow.ListOf(catalog.Text)))
 	}
@@ -121,35 +101,4 @@ func (b *ExprBinder) jsonObjectOfPairs(name string, f *pgquery.FuncCall, c *Expr
 		return nil, err
 	}
 	return b.types.Call(name, []planner.Expr{pairs}, f.Location)
-}
-
-// assignJSON returns the jsonb value old with val at the end of a path of subscripts.
-func (b *ExprBinder) assignJSON(old planner.Expr, r *pgquery.ResTarget, steps []*pgquery.Node, val *pgquery.Node, bind valueBinder) (planner.Expr, error) {
-	value, err := b.assignPart(old, r, nil, val, bind)
-	if err != nil {
-		return nil, err
-	}
-	empty := &planner.Literal{Value: "{}", DataType: catalog.JSONB} // replaces a NULL document
-	args := []planner.Expr{old, value}
-	for i, step := range steps {
-		index := step.GetAIndices()
-		if index == nil || index.IsSlice {
-			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, r.Location, "type jsonb has no slices or fields").WithHint("Use subscripts, as in doc['a'][0].")
-		}
-		key, err := bind(index.Uidx, catalog.Text)
-		if err != nil {
-			return nil, err
-		}
-		if i == 0 && sqltype.IsInteger(key.Type()) {
-			empty.Value = "[]"
-		}
-		if key, err = b.types.JSONSubscript(key); err != nil {
-			return nil, err
-		}
-		args = append(args, key)
-	}
-	if args[0], err = b.types.Call("coalesce", []planner.Expr{old, empty}, r.Location); err != nil {
-		return nil, err
-	}
-	return b.types.CallInternal("jsonb_assign", args, r.Location)
 }

@@ -1,0 +1,60 @@
+package infobind
+
+import (
+	"context"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+)
+
+// Operands binds the arguments of a call, in the place where the call stands.
+type Operands interface {
+	// Exprs binds a list of expressions, in order.
+	Exprs([]*pgquery.Node) ([]planner.Expr, error)
+	// Step counts generated expressions. It fails if the statement has too many, or is canceled.
+	Step(exprs int) error
+}
+
+// Environment is what the functions report on.
+type Environment struct {
+	// User is the current role, or "" without authentication.
+	User string
+	// Login is the role that has logged in, or "" if that is User.
+	Login string
+	// Schema is the current schema.
+	Schema string
+	// InView says that the expression belongs to a view, and must not depend on the search path.
+	InView bool
+
+	Objects    ObjectCatalog    // may be nil
+	Settings   SettingCatalog   // may be nil
+	Privileges PrivilegeCatalog // may be nil
+}
+
+// Binder binds the system information functions in one place of a statement.
+type Binder struct {
+	*syntax.Reporter
+	ctx      context.Context
+	types    *typecheck.Checker
+	build    *ir.Builder
+	operands Operands
+	env      Environment
+}
+
+// New returns a Binder that uses the context, reporter, checker and builder of a statement.
+func New(ctx context.Context, report *syntax.Reporter, types *typecheck.Checker, build *ir.Builder, operands Operands, env Environment) *Binder {
+	return &Binder{Reporter: report, ctx: ctx, types: types, build: build, operands: operands, env: env}
+}
+
+// CatalogCall binds a function that describes an object or asks about privileges. It
+// returns nil for other calls.
+func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	if _, ok := privilegeFuncs[name]; ok {
+		return b.privilegeCall(name, f)
+	}
+	return b.objectCall(name, f)
+}

@@ -1,0 +1,31 @@
+package jsonbind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+)
+
+// Operands binds the arguments of a JSON construct, in the place where the construct stands.
+type Operands interface {
+	// Expr binds an expression. The result may be untyped.
+	Expr(*pgquery.Node) (planner.Expr, error)
+	// Exprs binds a list of expressions, in order.
+	Exprs([]*pgquery.Node) ([]planner.Expr, error)
+	// FuncCall binds a call, which may be that of an aggregate or a window function.
+	FuncCall(*pgquery.FuncCall) (planner.Expr, error)
+}
+
+// Binder binds the JSON constructs in one place of a statement.
+type Binder struct {
+	*syntax.Reporter
+	types    *typecheck.Checker
+	operands Operands
+}
+
+// New returns a Binder that uses the reporter and checker of a statement.
+func New(report *syntax.Reporter, types *typecheck.Checker, operands Operands) *Binder {
+	return &Binder{Reporter: report, types: types, operands: operands}
+}

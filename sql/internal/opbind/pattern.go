@@ -1,0 +1,74 @@
+package opbind
+
+import (
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+)
+
+// like binds LIKE and ILIKE with an optional ESCAPE.
+func (b *Binder) like(e *pgquery.A_Expr) (planner.Expr, error) {
+	symbol, err := b.operatorName(e)
+	if err != nil {
+		return nil, err
+	}
+	name := "like"
+	if e.Kind == pgquery.A_Expr_Kind_AEXPR_ILIKE {
+		name = "ilike"
+	}
+	if strings.HasPrefix(symbol, "!") {
+		name = "not " + name
+	}
+	nodes := []*pgquery.Node{e.Lexpr, e.Rexpr}
+	if f := e.Rexpr.GetFuncCall(); f != nil && isLikeEscape(f) {
+		nodes = append(nodes[:1], f.Args...)
+	}
+	args, err := b.operands.Exprs(nodes)
+	if err != nil {
+		return nil, err
+	}
+	if args[0].Type().ID() == arrow.BINARY || args[1].Type().ID() == arrow.BINARY {
+		return b.types.Call(name, args, e.Location)
+	}
+	for i, a := range args {
+		if !typecheck.IsUntyped(a) && !sqltype.IsText(a.Type()) {
+			return nil, b.types.UndefinedOperator(strings.ToUpper(name), args[0].Type(), args[1].Type(), e.Location)
+		}
+		if args[i], err = b.types.Convert(a, catalog.Text); err != nil {
+			return nil, err
+		}
+	}
+	return b.types.Call(name, args, e.Location)
+}
+
+// isLikeEscape recognises what the grammar makes of LIKE ... ESCAPE.
+func isLikeEscape(f *pgquery.FuncCall) bool {
+	parts := syntax.Strings(f.Funcname)
+	return len(parts) == 2 && parts[0] == "pg_catalog" && parts[1] == "like_escape" && len(f.Args) == 2
+}
+
+// similarTo binds [NOT] SIMILAR TO. The grammar wraps the pattern in similar_to_escape.
+func (b *Binder) similarTo(e *pgquery.A_Expr) (planner.Expr, error) {
+	text, pattern, err := b.pair(e)
+	if err == nil {
+		text, err = b.types.DefaultToText(text)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !sqltype.IsText(text.Type()) {
+		return nil, b.types.UndefinedOperator("SIMILAR TO", text.Type(), pattern.Type(), e.Location)
+	}
+	match, err := b.build.Predicate("similar to", e.Location, text.Nullable() || pattern.Nullable(), text, pattern)
+	if err != nil || syntax.Strings(e.Name)[0] == "~" {
+		return match, err
+	}
+	return b.build.Predicate("not", e.Location, match.Nullable(), match)
+}

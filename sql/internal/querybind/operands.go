@@ -1,0 +1,44 @@
+package querybind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/funcbind"
+	"skein/sql/internal/infobind"
+	"skein/sql/internal/jsonbind"
+	"skein/sql/internal/opbind"
+)
+
+// operands lets the packages that bind families of expressions bind their operands. It
+// hides the scope and the clause from them.
+type operands struct {
+	b *ExprBinder
+	c *ExprContext
+}
+
+func (o operands) Expr(n *pgquery.Node) (planner.Expr, error)         { return o.b.Expr(n, o.c) }
+func (o operands) Exprs(n []*pgquery.Node) ([]planner.Expr, error)    { return o.b.exprs(n, o.c) }
+func (o operands) SubLink(l *pgquery.SubLink) (planner.Expr, error)   { return o.b.sublink(l, o.c) }
+func (o operands) FuncCall(f *pgquery.FuncCall) (planner.Expr, error) { return o.b.funcCall(f, o.c) }
+func (o operands) Now(location int32) planner.Expr                    { return o.b.now(location) }
+func (o operands) Step(exprs int) error                               { return o.b.step(exprs) }
+
+func (b *ExprBinder) operators(c *ExprContext) *opbind.Binder {
+	return opbind.New(b.Reporter, b.types, b.build, operands{b, c})
+}
+
+func (b *ExprBinder) functions(c *ExprContext) *funcbind.Binder {
+	return funcbind.New(b.Reporter, b.types, b.build, operands{b, c})
+}
+
+func (b *ExprBinder) json(c *ExprContext) *jsonbind.Binder {
+	return jsonbind.New(b.Reporter, b.types, operands{b, c})
+}
+
+func (b *ExprBinder) info(c *ExprContext) *infobind.Binder {
+	return infobind.New(b.Ctx, b.Reporter, b.types, b.build, operands{b, c}, infobind.Environment{
+		User: b.session.User, Login: b.session.Login, Schema: CurrentSchema(b.session), InView: b.view != nil,
+		Objects: b.objects, Settings: b.settings, Privileges: b.access,
+	})
+}
