@@ -112,7 +112,7 @@ func (k *Checker) validateReferences(ctx context.Context, w Prepared) error {
 	if err := k.Cluster.Confirm(ctx); err != nil { // The other table may have been rewritten.
 		return err
 	}
-	return w.Pending.References.Each(w.Catalog(), w.Table.ID, func(c ReferenceCheck) error {
+	return w.Pending.References.Each(w.Catalog(), w.Table, func(c ReferenceCheck) error {
 		for attempt := range doubtAttempts {
 			doubt, err := c.validate(ctx, k.Query, w.Txn)
 			switch {

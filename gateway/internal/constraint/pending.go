@@ -2,10 +2,14 @@ package constraint
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/consensus"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
 )
 
 // Pending has the keys of the writes to one table that must be validated.
@@ -14,17 +18,24 @@ type Pending struct {
 	References References
 }
 
-// UniqueKeys has the values that rows give to unique indexes, by place in Table.Indexes.
-type UniqueKeys map[int]*Keys
+// UniqueKeys has the values that rows give to unique indexes.
+type UniqueKeys keysByColumns
 
 // References is what writes to one table mean to foreign keys.
 type References struct {
-	added   map[string]*Keys // the keys of new children, by the name of the foreign key
-	removed map[string]*Keys // the keys that parents have lost, by RemovedName
+	added   keysByColumns // the keys of new children
+	removed keysByColumns // the keys that parents have lost
 }
 
+// keysByColumns has keys under the ColumnsName of their columns. They serve all constraints on
+// those columns, whatever these are called.
+type keysByColumns = map[string]*Keys
+
+// ColumnsName identifies a key by its column ids, which no ALTER TABLE changes or reuses.
+func ColumnsName(ids []int) string { return fmt.Sprint(ids) }
+
 // entry returns the keys under a name, which it adds if there are none.
-func entry[M ~map[K]*Keys, K comparable](m *M, name K) *Keys {
+func entry[M ~keysByColumns](m *M, name string) *Keys {
 	if *m == nil {
 		*m = M{}
 	}
@@ -34,7 +45,7 @@ func entry[M ~map[K]*Keys, K comparable](m *M, name K) *Keys {
 	return (*m)[name]
 }
 
-func mergeAll[M ~map[K]*Keys, K comparable](into *M, from M) {
+func mergeAll[M ~keysByColumns](into *M, from M) {
 	for name, keys := range from {
 		entry(into, name).Merge(keys)
 	}
@@ -43,23 +54,63 @@ func mergeAll[M ~map[K]*Keys, K comparable](into *M, from M) {
 // Note records the keys of written rows. Nil stands for rows that the gateway does not see.
 // Assigns reports whether the write may give new values to some columns.
 func (p *Pending) Note(table *catalog.Table, rows *columnar.Batch, assigns func(columns []int) bool) {
+	var noted []*Keys
 	note := func(keys *Keys, columns []int) {
-		if rows == nil {
+		switch {
+		case slices.Contains(noted, keys): // for another constraint on the same columns
+		case rows == nil:
 			keys.Merge(Many())
-		} else {
+		default:
 			keys.Add(rows, columns)
 		}
+		noted = append(noted, keys)
 	}
-	for i, x := range table.Indexes {
+	for _, x := range table.Indexes {
 		if columns := table.Ordinals(x.Columns); x.Unique && assigns(columns) {
-			note(entry(&p.Unique, i), columns)
+			note(entry(&p.Unique, ColumnsName(x.Columns)), columns)
 		}
 	}
 	for _, key := range table.ForeignKeys {
 		if columns := table.Ordinals(key.Columns); assigns(columns) {
-			note(entry(&p.References.added, key.Name), columns)
+			note(entry(&p.References.added, ColumnsName(key.Columns)), columns)
 		}
 	}
+}
+
+// Retain forgets the keys of constraints that a table no longer has. It serves a transaction that
+// has dropped them itself.
+func (p *Pending) Retain(table *catalog.Table) {
+	maps.DeleteFunc(p.Unique, func(name string, _ *Keys) bool { return uniqueIndex(table, name) < 0 })
+	maps.DeleteFunc(p.References.added, func(name string, _ *Keys) bool {
+		return !slices.ContainsFunc(table.ForeignKeys, func(k catalog.ForeignKey) bool { return ColumnsName(k.Columns) == name })
+	})
+}
+
+func uniqueIndex(table *catalog.Table, name string) int {
+	return slices.IndexFunc(table.Indexes, func(x catalog.Index) bool { return x.Unique && ColumnsName(x.Columns) == name })
+}
+
+// each calls f for the unique indexes that have values, in the table's order. It fails if values have no index.
+func (k UniqueKeys) each(table *catalog.Table, f func(catalog.Index, *Keys) error) error {
+	for name := range k {
+		if uniqueIndex(table, name) < 0 {
+			return errConstraintGone(table)
+		}
+	}
+	for i, x := range table.Indexes {
+		if name := ColumnsName(x.Columns); k[name] != nil && uniqueIndex(table, name) == i {
+			if err := f(x, k[name]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// errConstraintGone refuses keys that cannot be checked.
+func errConstraintGone(table *catalog.Table) error {
+	return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "a constraint of table %s changed while rows were written to it", table.QualifiedName()).
+		WithHint("Run the statement again."))
 }
 
 // Empty reports whether there is nothing to validate.
@@ -81,13 +132,10 @@ func (k UniqueKeys) Listed() bool {
 	return true
 }
 
-// RemovedName is the same for all foreign keys that reference the same columns.
-func RemovedName(r catalog.Reference) string { return fmt.Sprint(r.Key.ParentColumns) }
-
 // Remove records that a write takes values from the columns that ref references. It serves all
 // foreign keys on those columns.
 func (r *References) Remove(ref catalog.Reference, keys *Keys) {
-	entry(&r.removed, RemovedName(ref)).Merge(keys)
+	entry(&r.removed, ColumnsName(ref.Key.ParentColumns)).Merge(keys)
 }
 
 // Empty reports whether no foreign key is affected.
@@ -99,21 +147,28 @@ func (r *References) Merge(other References) {
 	mergeAll(&r.removed, other.removed)
 }
 
-// Each calls f for the foreign keys that the writes to a table bear on.
-func (r *References) Each(meta *consensus.MetaSnapshot, table catalog.TableID, f func(ReferenceCheck) error) error {
+// Each calls f for the foreign keys that the writes to a table bear on. It fails if the metadata
+// has no foreign key for new children. Removed keys need no check if nothing references them.
+func (r *References) Each(meta *consensus.MetaSnapshot, table *catalog.Table, f func(ReferenceCheck) error) error {
 	var checks []ReferenceCheck
 	if len(r.removed) > 0 {
-		for _, ref := range meta.ReferencesTo(table) {
-			checks = append(checks, ReferenceCheck{Reference: ref, Keys: r.removed[RemovedName(ref)], Removed: true})
+		for _, ref := range meta.ReferencesTo(table.ID) {
+			if keys := r.removed[ColumnsName(ref.Key.ParentColumns)]; keys != nil {
+				checks = append(checks, ReferenceCheck{Reference: ref, Keys: keys, Removed: true})
+			}
 		}
 	}
-	for _, ref := range meta.ReferencesFrom(table) {
-		checks = append(checks, ReferenceCheck{Reference: ref, Keys: r.added[ref.Key.Name]})
+	missed := maps.Clone(r.added)
+	for _, ref := range meta.ReferencesFrom(table.ID) {
+		if name := ColumnsName(ref.Key.Columns); r.added[name] != nil {
+			checks = append(checks, ReferenceCheck{Reference: ref, Keys: r.added[name]})
+			delete(missed, name)
+		}
+	}
+	if len(missed) > 0 {
+		return errConstraintGone(table)
 	}
 	for _, c := range checks {
-		if c.Keys == nil {
-			continue
-		}
 		if err := f(c); err != nil {
 			return err
 		}

@@ -10,11 +10,8 @@ import (
 
 // Collisions fails if one of the transaction's staged rows shares a unique key with another row.
 func (k UniqueKeys) Collisions(ctx context.Context, query QueryFunc, read Read, table *catalog.Table) error {
-	for i, x := range table.Indexes {
-		if k[i] == nil {
-			continue
-		}
-		root, err := collisionQuery(table, x, k[i])
+	return k.each(table, func(x catalog.Index, keys *Keys) error {
+		root, err := collisionQuery(table, x, keys)
 		if root != nil {
 			err = query(ctx, root, read, func(b *columnar.Batch) error {
 				found, err := batchutil.Compact(b)
@@ -24,28 +21,22 @@ func (k UniqueKeys) Collisions(ctx context.Context, query QueryFunc, read Read, 
 				return collisionOf(table, x, found)
 			})
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return err
+	})
 }
 
 // Taken fails if the listed values of a write repeat, or if a row has one of them already.
 func (k UniqueKeys) Taken(ctx context.Context, query QueryFunc, read Read, table *catalog.Table) error {
-	for i, x := range table.Indexes {
-		if k[i] == nil {
-			continue
-		}
+	return k.each(table, func(x catalog.Index, keys *Keys) error {
 		written := map[string]bool{}
-		for _, key := range k[i].Encoded() {
+		for _, key := range keys.Encoded() {
 			if written[string(key)] {
 				return Violation(table, x, key)
 			}
 			written[string(key)] = true
 		}
 		columns := table.Ordinals(x.Columns)
-		root, err := Lookup(table, columns, columns, k[i])
+		root, err := Lookup(table, columns, columns, keys)
 		if root != nil {
 			var key []byte
 			err = query(ctx, root, read, func(b *columnar.Batch) error {
@@ -57,9 +48,6 @@ func (k UniqueKeys) Taken(ctx context.Context, query QueryFunc, read Read, table
 				})
 			})
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return err
+	})
 }

@@ -45,7 +45,8 @@ func (t *Transaction) checkReferences(ctx context.Context, l *level) error {
 		if writes.unchecked.Empty() {
 			continue
 		}
-		if err := writes.unchecked.Each(t.manager.Catalog(t), id, func(c constraint.ReferenceCheck) error { return t.checkReference(ctx, c) }); err != nil {
+		t.forgetDropped(id, &constraint.Pending{References: writes.unchecked})
+		if err := writes.unchecked.Each(t.manager.Catalog(t), writes.table, func(c constraint.ReferenceCheck) error { return t.checkReference(ctx, c) }); err != nil {
 			return err
 		}
 		writes.pending.References.Merge(writes.unchecked)
@@ -90,7 +91,7 @@ func (t *Transaction) lockReference(ctx context.Context, c constraint.ReferenceC
 		return nil
 	}
 	wanted := claims{}
-	prefix := slices.Clip(append([]byte{0xfe}, constraint.RemovedName(c.Reference)...))
+	prefix := slices.Clip(append([]byte{0xfe}, constraint.ColumnsName(c.Key.ParentColumns)...))
 	for key := range c.Keys.Set() {
 		claim, name := wanted.of(c.Parent.Tablets[0].ID), binary.BigEndian.AppendUint64(prefix, xxhash.Sum64String(key))
 		if c.Removed {

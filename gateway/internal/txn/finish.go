@@ -109,6 +109,7 @@ func (t *Transaction) addWriter(ctx context.Context, g *tablewrite.Group, writes
 	if err != nil {
 		return err
 	}
+	t.forgetDropped(table.ID, &writes.pending)
 	w.Resume(writes.changes())
 	return nil
 }

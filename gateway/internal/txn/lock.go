@@ -84,10 +84,11 @@ func claimKeys(w *tablewrite.Writer, rows *columnar.Batch, buffers []*tableWrite
 // claimValues adds a lock for each value to wanted. All are kept on the table's first tablet.
 // Their first byte is that of no primary key.
 func claimValues(table *catalog.Table, values constraint.UniqueKeys, wanted claims) {
-	for i, keys := range values {
+	for name, keys := range values {
+		prefix := slices.Clip(append([]byte{0xff}, name...))
 		for _, key := range keys.Encoded() {
 			c := wanted.of(table.Tablets[0].ID)
-			c.keys = append(c.keys, binary.BigEndian.AppendUint64([]byte{0xff, byte(i)}, xxhash.Sum64(key)))
+			c.keys = append(c.keys, binary.BigEndian.AppendUint64(prefix, xxhash.Sum64(key)))
 		}
 	}
 }

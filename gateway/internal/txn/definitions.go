@@ -1,0 +1,43 @@
+package txn
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/gateway/internal/constraint"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// TooNew returns the Conflict of a statement whose relation was defined after its snapshot.
+func TooNew(relation *catalog.Table) error {
+	return Conflict(sqlstate.New(sqlstate.SerializationFailure, "%s %s was created, replaced or altered after the transaction's snapshot", relation.Kind(), relation.QualifiedName()).
+		WithHint("Roll back, and run the transaction again."))
+}
+
+// checkDefinitions fails if a query would see a definition that is not that of the snapshot. It
+// moves a snapshot that nothing was read from.
+func (t *Transaction) checkDefinitions(scans []*planner.Scan, verify func(at uint64) error) error {
+	check := func(at uint64) error {
+		for _, scan := range scans {
+			if slices.ContainsFunc(scan.Projection, func(column int) bool { return column >= 0 && scan.Table.Columns[column].Added > at }) {
+				return TooNew(scan.Table)
+			}
+		}
+		return verify(at)
+	}
+	err := check(t.Snapshot())
+	if IsConflict(err) && !t.read && t.RenewSnapshot() {
+		err = check(t.Snapshot())
+	}
+	return err
+}
+
+// forgetDropped removes the keys of the constraints that the transaction has dropped from a table.
+func (t *Transaction) forgetDropped(id catalog.TableID, pending *constraint.Pending) {
+	if preview, _ := t.Preview(); preview != nil {
+		if at := slices.IndexFunc(preview.Relations, func(r *catalog.Table) bool { return r.ID == id }); at >= 0 {
+			pending.Retain(preview.Relations[at])
+		}
+	}
+}
