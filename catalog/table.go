@@ -79,6 +79,11 @@ type Table struct {
 	Lock *WriteLock `json:"lock,omitempty"`
 	// ACL has the owner and the grants. In a request to create the table, only its owner counts.
 	ACL *privilege.ACL `json:"acl,omitempty"`
+	// Defined is the commit timestamp of the last change that a query can see: the creation, a new name,
+	// query or column type, or a dropped or renamed column. It is 0 if an earlier release made that change.
+	Defined uint64 `json:"defined,omitempty"`
+	// Draft marks the uncommitted definition of a transaction that has locked or created the table. See Over.
+	Draft bool `json:"-"`
 	// System marks a table without tablets, whose rows a gateway makes when it
 	// is read. The meta group has none of these.
 	System bool `json:"-"`
@@ -122,6 +127,8 @@ type Column struct {
 	Sequence *Sequence
 	// ArrowType records the Arrow type that the column was ingested as, or is "". It is opaque here.
 	ArrowType string
+	// Added is the commit timestamp of the ALTER TABLE that added the column, or 0.
+	Added uint64
 }
 
 // PartitionKind says how rows map onto tablets.
@@ -276,13 +283,14 @@ type columnJSON struct {
 	Identity  Identity  `json:"identity,omitempty"`
 	Sequence  *Sequence `json:"sequence,omitempty"`
 	ArrowType string    `json:"arrow_type,omitempty"`
+	Added     uint64    `json:"added,omitempty"`
 }
 
 // MarshalJSON spells the type as SQL.
 func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
 		c.Name, TypeName(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
-		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType,
+		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added,
 	})
 }
 
@@ -299,6 +307,7 @@ func (c *Column) UnmarshalJSON(b []byte) error {
 	*c = Column{
 		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
 		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence, ArrowType: j.ArrowType,
+		Added: j.Added,
 	}
 	return nil
 }

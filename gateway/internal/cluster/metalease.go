@@ -158,3 +158,6 @@ func (c *Client) readVersionAt(ctx context.Context, addr string) error {
 	}
 	return err
 }
+
+// ConfirmAt is Confirm for a read at a timestamp.
+func (c *Client) ConfirmAt(ctx context.Context, _ uint64) error { return c.Confirm(ctx) }

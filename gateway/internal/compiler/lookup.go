@@ -24,7 +24,9 @@ type bindCatalog struct {
 }
 
 func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
-	return c.compiler.lookup(ctx, c.in, schema, name)
+	t, err := c.compiler.lookup(ctx, c.in, schema, name)
+	c.resolved(schema, name, t)
+	return t, err
 }
 
 func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {

@@ -23,7 +23,9 @@ var (
 )
 
 func (c bindCatalog) Relation(id catalog.TableID) *catalog.Table {
-	return c.in.Catalog(c.compiler.cluster.Current()).Relation(id)
+	t := c.in.Catalog(c.compiler.cluster.Current()).Relation(id)
+	c.resolved("", "", t)
+	return t
 }
 
 func (c bindCatalog) ReferencesTo(id catalog.TableID) []catalog.Reference {

@@ -65,10 +65,11 @@ type Statement struct {
 
 // sources records what the binder has resolved.
 type sources struct {
-	files    bool
-	settings bool
-	needs    []privilege.Need
-	bound    bool // The statement may be shared, so nothing is recorded any more.
+	files     bool
+	settings  bool
+	needs     []privilege.Need
+	relations []resolution
+	bound     bool // The statement may be shared, so nothing is recorded any more.
 }
 
 // unversioned reports whether the statement holds something that can change while the

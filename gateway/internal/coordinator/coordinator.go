@@ -3,6 +3,7 @@ package coordinator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"strconv"
@@ -84,7 +85,7 @@ func (c *Coordinator) Run(ctx context.Context, id string, j *Job, to Sink) error
 		if flightproto.ReasonOf(err) == flightproto.UnknownPlan {
 			continue // the next attempt sends it along
 		}
-		if c.altered(j.Root) {
+		if c.altered(j.Root) || errors.Is(err, ErrRedefined) {
 			return err
 		}
 		c.log.Info("query attempt failed, trying again", "query_id", id, "attempt", attempt, "err", err)
@@ -125,10 +126,10 @@ func (c *Coordinator) template(ctx context.Context, j *Job, snap *cluster.Snapsh
 // attempt runs one distributed plan from start to end, once it is admitted and
 // for as long as its workers are heard of.
 func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) error {
-	view := txn.View{Snapshot: to.Snapshot}
-	if in := txn.From(ctx); in != nil {
+	view, in, verify := txn.View{Snapshot: to.Snapshot}, txn.From(ctx), c.verifier(ctx, to)
+	if in != nil {
 		var err error
-		if view, err = in.View(ctx, j.Root, j.Binder(), to.CheckAt); err != nil {
+		if view, err = in.View(ctx, j.Root, j.Binder(), to.CheckAt, verify); err != nil {
 			return err
 		}
 	}
@@ -145,6 +146,12 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 		return err
 	}
 	defer release()
+	if in == nil || view.Snapshot == 0 {
+		view.Snapshot = cmp.Or(view.Snapshot, c.cluster.Now())
+		if err := verify(view.Snapshot); err != nil {
+			return err
+		}
+	}
 	placed, err := t.place(c.cluster.Workers(), snap)
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -92,7 +91,6 @@ func DirectSink(schema *ResultSchema, timeout time.Duration, endpoints *[]*fligh
 // reservation lasts for as long as workers hold something.
 func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema, timeout time.Duration) ([]*flight.FlightEndpoint, error) {
 	c := r.owner
-	r.at = cmp.Or(r.at, c.cluster.Now())
 	q := &directRun{id: r.id, workers: r.placed.workers, authorization: r.authorization, began: time.Now(), timeout: timeout}
 	requests, endpoints, err := r.encodeDirect(ctx, schema, q.began.Add(c.cfg.DirectLife))
 	if err != nil {

@@ -63,9 +63,6 @@ func (r *run) sign(ctx context.Context, id string) ([]byte, error) {
 // execute starts the fragments and passes the root's rows on.
 func (r *run) execute(ctx context.Context, t *Template, j *Job, to Sink) error {
 	began := time.Now()
-	if r.at == 0 {
-		r.at = r.cluster.Now()
-	}
 	if statement := runningIn(ctx); statement != nil {
 		statement.runs.Store(r)
 	}

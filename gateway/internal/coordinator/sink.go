@@ -22,6 +22,8 @@ type Sink struct {
 	Validation *pb.Uncommitted
 	// CheckAt, if not 0, replaces the snapshot of the transaction.
 	CheckAt uint64
+	// Verify, if not nil, fails unless the query was bound to the catalog of a read timestamp.
+	Verify func(at uint64) error
 	// Schema is the schema that Message expects.
 	Schema *arrow.Schema
 	// Batch receives decoded batches.

@@ -144,7 +144,7 @@ func (c *change) stageOnWorkers(ctx context.Context, b *sql.Insert, plan insertP
 			plan.expected.Outgrown = true
 			continue
 		}
-		if ctx.Err() != nil || attempt >= retry.MaxAttempts || !retry.IsTransient(err) {
+		if ctx.Err() != nil || attempt >= retry.MaxAttempts || !retry.IsTransient(err) || errors.Is(err, coordinator.ErrRedefined) {
 			return err
 		}
 		e.log.Info("a write between workers failed, trying again", "query_id", c.id, "attempt", attempt, "err", err)
@@ -163,7 +163,9 @@ func (c *change) stageOnce(ctx context.Context, id string, plan insertPlan) erro
 	}
 	target := c.w.Target(plan.expected)
 	return c.w.Delegate(ctx, target, func(header *pb.WriteHeader, report func(*columnar.Batch) error) error {
-		return c.executor.coordinator.Write(ctx, id, plan.root, target, header, coordinator.Sink{Batch: report, Analysis: c.analysis})
+		return c.executor.coordinator.Write(ctx, id, plan.root, target, header, coordinator.Sink{
+			Batch: report, Analysis: c.analysis, Verify: c.executor.compiler.Verifier(c.st),
+		})
 	})
 }
 

@@ -181,7 +181,9 @@ func (c *change) query(ctx context.Context, root planner.Node, emit coordinator.
 	if err != nil {
 		return err
 	}
-	return c.executor.coordinator.Run(ctx, fmt.Sprintf("%s-q%d", c.id, c.queries), &coordinator.Job{Root: optimized, Results: c.results}, coordinator.Sink{Batch: emit, Snapshot: c.snapshot, Analysis: c.analysis})
+	return c.executor.coordinator.Run(ctx, fmt.Sprintf("%s-q%d", c.id, c.queries), &coordinator.Job{Root: optimized, Results: c.results}, coordinator.Sink{
+		Batch: emit, Snapshot: c.snapshot, Analysis: c.analysis, Verify: c.executor.compiler.Verifier(c.st),
+	})
 }
 
 // rowSet remembers rows, to take each only once. A nil one takes all.

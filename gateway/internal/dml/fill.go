@@ -11,11 +11,11 @@ import (
 )
 
 // Fill writes the rows of a query to a hidden table in one transaction and returns
-// their number. Source has one column per column of the table. Fill reads only the ID
-// and the Analysis of r. If retry.NeedsReplan holds for the error, the caller may bind
+// their number. Source has one column per column of the table. Fill does not read the
+// Sets of r, whose Statement may be nil. If retry.NeedsReplan holds for the error, the caller may bind
 // the query again.
 func (e *Executor) Fill(ctx context.Context, r Request, table *catalog.Table, source planner.Node) (int64, error) {
-	c := &change{executor: e, id: r.ID, fills: true, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
+	c := &change{executor: e, id: r.ID, st: r.Statement, fills: true, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
 	rows, err := c.delegate(ctx, &sql.Insert{Table: table, Source: source})
 	done := Result{Rows: rows}
 	if errors.Is(err, errNeedsGateway) {

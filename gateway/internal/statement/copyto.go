@@ -66,7 +66,7 @@ func copyOnce(ctx context.Context, e *Executor, r dml.Request, id string) (int64
 	if err != nil {
 		return 0, err
 	}
-	if err := e.coordinator.WriteFiles(ctx, id, root, job.Plan, coordinator.Sink{Batch: job.Record}); err != nil && !job.Visible() {
+	if err := e.coordinator.WriteFiles(ctx, id, root, job.Plan, coordinator.Sink{Batch: job.Record, Verify: e.compiler.Verifier(r.Statement)}); err != nil && !job.Visible() {
 		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
 	}
 	return job.Commit(ctx)

@@ -206,6 +206,7 @@ func (e *Executor) runJobs(ctx context.Context, q *Query, to coordinator.Sink) e
 		if len(q.jobs) > 1 {
 			id = fmt.Sprintf("%s-%d", q.ID, i+1)
 		}
+		to.Verify = e.compiler.Verifier(q.stmt)
 		err := e.coordinator.Run(ctx, id, q.jobs[i], to)
 		if err == nil {
 			continue

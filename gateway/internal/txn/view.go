@@ -22,7 +22,8 @@ type View struct {
 
 // View returns what lets a query see the snapshot and the writes of earlier statements. Bind
 // gives the parameters of the tree their values, and may be nil. At, if not 0, replaces the snapshot.
-func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.Binder, at uint64) (view View, err error) {
+// Verify checks the query's relations against the snapshot.
+func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.Binder, at uint64, verify func(at uint64) error) (view View, err error) {
 	scans := storedScans(root, nil)
 	if len(scans) == 0 {
 		return view, nil
@@ -34,6 +35,9 @@ func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.
 			}
 		}
 		if view.Snapshot = at; at == 0 {
+			if err := t.checkDefinitions(scans, verify); err != nil {
+				return err
+			}
 			t.read, view.Snapshot = true, t.Snapshot()
 		}
 		for i, scan := range scans {

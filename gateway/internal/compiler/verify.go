@@ -1,0 +1,54 @@
+package compiler
+
+import (
+	"skein/catalog"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/txn"
+)
+
+// resolution is a relation that the binder has found: by a name, or by id if that is empty.
+type resolution struct {
+	schema, name string
+	relation     *catalog.Table
+}
+
+// resolved records a relation for Verifier. Later timestamps of the gateway are above its definition.
+func (c bindCatalog) resolved(schema, name string, t *catalog.Table) {
+	if t == nil || t.System || c.saw.bound {
+		return
+	}
+	c.saw.relations = append(c.saw.relations, resolution{schema, name, t})
+	c.compiler.cluster.Observe(t.Defined)
+	for i := range t.Columns {
+		c.compiler.cluster.Observe(t.Columns[i].Added)
+	}
+}
+
+// Verifier returns the check that a statement's relations are those of the timestamp that it reads at.
+// The check expects that the gateway knows all changes up to that timestamp. St may be nil.
+func (c *Compiler) Verifier(st *Statement) func(at uint64) error {
+	if st == nil || len(st.reads.relations) == 0 {
+		return nil
+	}
+	return func(at uint64) error {
+		snap := c.cluster.Current()
+		for _, r := range st.reads.relations {
+			bound, now := r.relation, r.relation
+			switch {
+			case snap.Version() == st.version:
+			case r.name == "":
+				now = st.Scope.Catalog(snap).Relation(bound.ID)
+			default:
+				now, _ = st.Scope.Find(snap, r.schema, r.name)
+			}
+			if now == nil || now.ID != bound.ID || now.Defined != bound.Defined {
+				return coordinator.Redefined(bound)
+			}
+			// Who names a table by id also names its columns so, and sees no rename.
+			if bound.Defined > at && (r.name != "" || bound.Kind() == catalog.KindView) {
+				return txn.TooNew(bound)
+			}
+		}
+		return nil
+	}
+}

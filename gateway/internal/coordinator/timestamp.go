@@ -1,0 +1,32 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+
+	"skein/catalog"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// ErrRedefined is in the chain of an error that only a new binding of the statement avoids.
+var ErrRedefined = errors.New("was changed while the statement was planned")
+
+// Redefined returns the error of a Sink.Verify whose statement must be bound again.
+func Redefined(relation *catalog.Table) error {
+	return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "%s %s %w", relation.Kind(), relation.QualifiedName(), ErrRedefined).
+		WithHint("Run the statement again."))
+}
+
+// verifier returns the check that the catalog and the rows of a query are of one timestamp.
+func (c *Coordinator) verifier(ctx context.Context, to Sink) func(at uint64) error {
+	return func(at uint64) error {
+		if to.Verify == nil {
+			return nil
+		}
+		if err := c.cluster.ConfirmAt(ctx, at); err != nil {
+			return err
+		}
+		return to.Verify(at)
+	}
+}
