@@ -28,7 +28,6 @@ func TestSettings(t *testing.T) {
 		{"SHOW no_such_thing", "42704"},
 		{"RESET no_such_thing", "42704"},
 		{"SET server_version = 'x'", "55P02"},
-		{"SET LOCAL statement_timeout = 1", "0A000"},
 		{"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "0A000"},
 		{"SET application_name TO 'nightly'", ""},
 		{"SHOW application_name", "nightly"},

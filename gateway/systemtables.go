@@ -57,6 +57,9 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	who := s.gw.cfg.Identify(ctx)
 	state.Version, state.User = s.gw.cfg.Version, who.User
 	state.Temporary = s.gw.sessions.TemporaryOwner(ctx)
+	if settings, err := s.gw.sessions.Settings(ctx); err == nil { // The call has reported an ended session already.
+		state.Isolation = settings.DefaultIsolation
+	}
 	for _, q := range s.gw.queries.List() {
 		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started})
 	}

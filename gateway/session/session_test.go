@@ -197,6 +197,7 @@ func TestReset(t *testing.T) {
 	for _, v := range defaults.All() {
 		value := map[string]string{
 			"application_name": "x", "client_encoding": "UTF8", "search_path": "x", "skein.direct_endpoints": "on",
+			"default_transaction_isolation": "read committed", "default_transaction_read_only": "off",
 			"skein.query_memory": "1GB", "standard_conforming_strings": "on", "statement_timeout": "5", "TimeZone": "Asia/Tokyo",
 		}[v.Name]
 		if value == "" {

@@ -37,6 +37,10 @@ type Settings struct {
 	NarrowOffsets bool
 	// Role is that of SET ROLE, or "". Whoever uses it checks that the user may.
 	Role string
+	// DefaultIsolation is the level of new transactions.
+	DefaultIsolation string
+	// Isolation is the level of the open transaction, or "" for DefaultIsolation.
+	Isolation string
 	// ServerVersion is what SHOW tells.
 	ServerVersion string
 }
@@ -49,7 +53,7 @@ const DefaultIdleInTransaction = 5 * time.Minute
 
 // NewSettings are the settings of a session in which nothing was set.
 func NewSettings(version string, timeout time.Duration) Settings {
-	return Settings{SearchPath: []string{catalog.DefaultSchema}, Zone: "UTC", Timeout: timeout, IdleInTransaction: DefaultIdleInTransaction, ServerVersion: version}
+	return Settings{SearchPath: []string{catalog.DefaultSchema}, Zone: "UTC", Timeout: timeout, IdleInTransaction: DefaultIdleInTransaction, ServerVersion: version, DefaultIsolation: RepeatableRead}
 }
 
 // Setting is one setting as SHOW ALL tells of it.

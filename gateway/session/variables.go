@@ -49,6 +49,8 @@ var variables = []variable{
 		show: func(s *Settings) string { return s.Application },
 	},
 	fixed("client_encoding", "encoding of texts", "UTF8", "utf-8", "unicode"),
+	defaultIsolation,
+	fixed("default_transaction_read_only", "whether new transactions are read-only", "off", "false", "no", "0"),
 	duration("idle_in_transaction_session_timeout", "transactions that are idle for longer are aborted, 0 for never",
 		func(s *Settings) *time.Duration { return &s.IdleInTransaction }),
 	duration("lock_timeout", "statements that wait longer for a lock are ended, 0 for never", func(s *Settings) *time.Duration { return &s.LockTimeout }),
@@ -97,7 +99,7 @@ var variables = []variable{
 		copy: func(to, from *Settings) { to.Zone = from.Zone },
 		show: func(s *Settings) string { return s.Zone },
 	},
-	fixed("transaction_isolation", "isolation level of transactions, which is snapshot isolation", "repeatable read"),
+	transactionIsolation,
 }
 
 func readOnly(name, doc string, show func(*Settings) string) variable {

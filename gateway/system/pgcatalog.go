@@ -216,7 +216,7 @@ func fillSettings(s *State, r *rows) {
 	for _, setting := range [][3]string{
 		{"block_size", strconv.Itoa(bytesPerPage), "Size of the unit that relpages counts."},
 		{"client_encoding", "UTF8", "Encoding of texts."},
-		{"default_transaction_isolation", "repeatable read", "Transactions have snapshot isolation."},
+		{"default_transaction_isolation", cmp.Or(s.Isolation, "repeatable read"), "Isolation level of new transactions."},
 		{"integer_datetimes", "on", "Timestamps are integers."},
 		{"lc_collate", "C", "Texts are ordered by their bytes."},
 		{"max_identifier_length", "63", "Bytes of the longest name."},

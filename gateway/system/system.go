@@ -53,6 +53,8 @@ type State struct {
 	User         string        // who asks
 	// Role is the role whose privileges apply. "" is a superuser.
 	Role string
+	// Isolation is the default_transaction_isolation of the session that asks. "" is repeatable read.
+	Isolation string
 	// Temporary marks the tables of the session that asks; nil if it has none.
 	Temporary *catalog.Temporary
 	// Recent lists the ended statements that the user may see. It may be nil.

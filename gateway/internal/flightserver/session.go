@@ -3,11 +3,13 @@ package flightserver
 import (
 	"context"
 	"strconv"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	pb "github.com/apache/arrow-go/v18/arrow/flight/gen/flight"
 
 	"skein/catalog"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/session"
 	"skein/sqlstate"
 )
@@ -27,12 +29,27 @@ func (s *sqlService) SetSessionOptions(ctx context.Context, req *flight.SetSessi
 	}
 	failed := make(map[string]*flight.SetSessionOptionsResultError)
 	for name, value := range req.GetSessionOptions() {
-		err := opened.Change(func(to *session.Settings) error { return s.setOption(to, name, value) })
-		if err != nil {
+		if err := s.changeOption(ctx, opened, name, value); err != nil {
 			failed[name] = &flight.SetSessionOptionsResultError{Value: optionError(err)}
 		}
 	}
 	return &flight.SetSessionOptionsResult{Errors: failed}, nil
+}
+
+// changeOption is SET for a session option.
+func (s *sqlService) changeOption(ctx context.Context, in *session.Session, name string, value *flight.SessionOptionValue) error {
+	if t := sessionctx.TransactionOf(ctx, in); t != nil && strings.EqualFold(name, session.IsolationSetting) {
+		level, err := session.ParseIsolation(name, value.GetStringValue())
+		if err != nil {
+			return err
+		}
+		return t.SetIsolation(ctx, level)
+	}
+	setting := name
+	if name == schemaOption {
+		setting = "search_path"
+	}
+	return s.cfg.Sessions.Change(ctx, in, setting, func(to *session.Settings) error { return s.setOption(to, name, value) })
 }
 
 func (s *sqlService) setOption(to *session.Settings, name string, value *flight.SessionOptionValue) error {

@@ -26,7 +26,8 @@ const (
 	forwardOnlyBit   = 1 << 1                    // of kinds of result sets
 	readOnlyBit      = 1 << 1                    // of kinds of concurrency
 	noIsolationBit   = 1 << 0
-	repeatableRead   = 3 // of isolation levels
+	repeatableRead   = 3                               // of isolation levels
+	isolationBits    = 1<<1 | 1<<2 | 1<<repeatableRead // with read uncommitted and read committed
 )
 
 // maxName is the bytes of the longest name: PostgreSQL's parser cuts longer ones.
@@ -77,7 +78,7 @@ func transactionInfo() map[flightsql.SqlInfo]any {
 		flightsql.SqlInfoFlightSqlServerIngestTransactionsSupported: true,
 		flightsql.SqlInfoDefaultTransactionIsolation:                int64(repeatableRead),
 		flightsql.SqlInfoTransactionsSupported:                      true,
-		flightsql.SqlInfoSupportedTransactionsIsolationlevels:       int32(1 << repeatableRead),
+		flightsql.SqlInfoSupportedTransactionsIsolationlevels:       int32(isolationBits),
 		flightsql.SqlInfoSavePointsSupported:                        true,
 	}
 }

@@ -129,16 +129,22 @@ func (m *Manager) remindKept(ctx context.Context, token session.Token) *session.
 	return found
 }
 
-// Settings returns the settings of the call's session, or the defaults.
+// Settings returns the settings of the call's session or the defaults, with those of its transaction.
 func (m *Manager) Settings(ctx context.Context) (*session.Settings, error) {
 	found, err := m.Session(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if found == nil {
-		return m.store.Defaults(), nil
+	return m.SettingsOf(ctx, found), nil
+}
+
+// SettingsOf is Settings for a call whose session is known. The session may be nil.
+func (m *Manager) SettingsOf(ctx context.Context, s *session.Session) *session.Settings {
+	settings := m.store.Defaults()
+	if s != nil {
+		settings = s.Settings()
 	}
-	return found.Settings(), nil
+	return TransactionOf(ctx, s).Settings(settings)
 }
 
 // Attach returns the call's session, or creates one for a client with a token. Unlike

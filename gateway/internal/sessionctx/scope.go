@@ -78,13 +78,13 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 	}
 	defaults := m.store.Defaults()
 	preview, changes := TransactionOf(ctx, found).Preview()
-	if found == nil || (found.Settings() == defaults && !found.Temporary()) {
+	settings := m.SettingsOf(ctx, found)
+	if found == nil || (settings == defaults && !found.Temporary()) {
 		if user == "" && role == privilege.System && preview == nil {
 			return m.plainScope, nil
 		}
 		return plainScope().of(user, role).with(preview, changes), nil
 	}
-	settings := found.Settings()
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets}
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone

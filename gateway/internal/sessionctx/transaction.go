@@ -67,3 +67,16 @@ func (m *Manager) replaceLostTransaction(ctx context.Context, token session.Toke
 	m.Join(ctx, s, t)
 	return lost
 }
+
+// Change changes one of a session's settings with f, or all of them if name is "". The new value
+// replaces one of SET LOCAL.
+func (m *Manager) Change(ctx context.Context, s *session.Session, name string, f func(*session.Settings) error) error {
+	if err := s.Change(f); err != nil {
+		return err
+	}
+	if t := TransactionOf(ctx, s); t != nil {
+		changed, _ := s.Settings().Show(name) // An unknown name matches none.
+		t.DropLocal(func(local string) bool { return local == changed.Name || name == "" && local != "role" })
+	}
+	return nil
+}

@@ -100,8 +100,6 @@ func Describe(b bind.Statement) (compiler.Description, error) {
 // executable reports whether the handler of a statement implements all its clauses.
 func executable(b bind.Statement) bool {
 	switch b := b.(type) {
-	case *bind.Set:
-		return !b.Local
 	case *bind.LockRows:
 		return !b.Shared && !b.SkipLocked
 	case *bind.CreateTable:

@@ -250,7 +250,7 @@ func (e *Executor) StartDirect(ctx context.Context, in *session.Session, q *Quer
 	if in == nil || len(q.jobs) != 1 || q.Schema.Ingested != nil {
 		return nil, nil
 	}
-	settings := in.Settings()
+	settings := e.sessions.SettingsOf(ctx, in)
 	if !settings.Direct {
 		return nil, nil
 	}

@@ -27,7 +27,10 @@ func (e *Executor) RunLeading(ctx context.Context, s *compiler.Script) (_ *compi
 		if err != nil || i == s.Len()-1 {
 			return st, s.Failed(txn.With(ctx, before), i, err)
 		}
-		if _, err := e.runUnread(ctx, st); err != nil {
+		if err = e.checkLeading(ctx, st); err == nil {
+			_, err = e.runUnread(ctx, st)
+		}
+		if err != nil {
 			return nil, s.Failed(txn.With(ctx, before), i, err)
 		}
 	}

@@ -9,9 +9,11 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/planner"
 	"skein/sql/bind"
+	"skein/sqlstate"
 )
 
 func init() {
@@ -49,8 +51,25 @@ func planShow(ctx context.Context, e *Executor, q *Query, b *bind.Show, _ []*pla
 	return err
 }
 
-// setSetting runs SET and RESET.
+// setSetting runs SET and RESET. Outside a transaction, SET LOCAL only checks its value.
 func setSetting(ctx context.Context, e *Executor, b *bind.Set) error {
+	in := txn.From(ctx)
+	if in != nil && b.Name == session.IsolationSetting && !b.Reset {
+		level, err := session.ParseIsolation(b.Name, b.Values...)
+		if err != nil {
+			return err
+		}
+		return in.SetIsolation(ctx, level)
+	}
+	change := func(to *session.Settings) error {
+		if b.Reset {
+			return to.Reset(b.Name, e.sessions.Defaults())
+		}
+		if err := to.Set(b.Name, b.Values...); err != nil || b.Name != "role" || to.Role == "" {
+			return err
+		}
+		return e.sessions.CheckRole(ctx, to.Role)
+	}
 	what := "SET"
 	if b.Reset {
 		what = "RESET"
@@ -59,15 +78,30 @@ func setSetting(ctx context.Context, e *Executor, b *bind.Set) error {
 	if err != nil {
 		return err
 	}
-	return opened.Change(func(to *session.Settings) error {
-		if b.Reset {
-			return to.Reset(b.Name, e.sessions.Defaults())
-		}
-		if err := to.Set(b.Name, b.Values...); err != nil || b.Name != "role" || to.Role == "" {
-			return err
-		}
-		return e.sessions.CheckRole(ctx, to.Role)
-	})
+	if !b.Local {
+		return e.sessions.Change(ctx, opened, b.Name, change)
+	}
+	changed := *opened.Settings()
+	if err := change(&changed); err != nil || in == nil {
+		return err
+	}
+	setting, err := changed.Show(b.Name)
+	if err != nil {
+		return err
+	}
+	return in.SetLocal(ctx, setting.Name, &changed)
+}
+
+// checkLeading refuses a SET LOCAL that the later statements of its script would not see, because
+// each of them commits by itself.
+func (e *Executor) checkLeading(ctx context.Context, st *compiler.Statement) error {
+	if set, ok := st.Bound.Statement.(*bind.Set); !ok || !set.Local {
+		return nil
+	}
+	if in, err := e.sessions.Transaction(ctx); in != nil || err != nil {
+		return err
+	}
+	return sqlstate.New(sqlstate.NoActiveTransaction, "SET LOCAL in a script needs a transaction").WithHint("Begin the script with BEGIN.")
 }
 
 // showSettings makes the rows of a SHOW.

@@ -81,9 +81,8 @@ func (e *Executor) TrackQuery(ctx context.Context, id string, q *Query, rows *in
 // inSession runs f as one registered statement of a session, nil for none, and in the
 // transaction of the call or the session.
 func (e *Executor) inSession(ctx context.Context, in *session.Session, id, kind, text string, f func(ctx context.Context) error) error {
-	settings := e.sessions.Defaults()
+	settings := e.sessions.SettingsOf(ctx, in)
 	if in != nil {
-		settings = in.Settings()
 		defer e.sessions.Begin(in)()
 	}
 	ctx, end, err := e.queries.Start(ctx, id, e.cluster.Caller(ctx).User, text, settings)

@@ -32,10 +32,15 @@ func (e *Executor) Control(ctx context.Context, b *bind.Transaction) error {
 // Begin starts a transaction, in which a session's statements then run. The session may be nil.
 func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transaction, error) {
 	t, err := e.txns.Start(ctx)
-	if err == nil && in != nil {
-		e.sessions.Join(ctx, in, t)
+	if err != nil || in == nil {
+		return t, err
 	}
-	return t, err
+	if err := t.SetIsolation(ctx, in.Settings().DefaultIsolation); err != nil {
+		t.Rollback()
+		return nil, err
+	}
+	e.sessions.Join(ctx, in, t)
+	return t, nil
 }
 
 // FindTransaction returns an open transaction of the caller.
@@ -75,7 +80,13 @@ func controlTransaction(ctx context.Context, e *Executor, b *bind.Transaction) (
 			return t.Release(ctx, b.Savepoint)
 		case b.Action == bind.RollbackTo:
 			return t.RollbackTo(ctx, b.Savepoint)
-		case b.ReadOnly != nil:
+		}
+		if b.Isolation != "" {
+			if err := t.SetIsolation(ctx, b.Isolation); err != nil {
+				return err
+			}
+		}
+		if b.ReadOnly != nil {
 			return t.SetReadOnly(*b.ReadOnly)
 		}
 		return nil

@@ -10,6 +10,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/session"
 	"skein/sqlstate"
 )
 
@@ -71,8 +72,8 @@ func (m *Manager) round(ctx context.Context) {
 	}
 }
 
-// expire ends a transaction that has been idle for too long. Otherwise it returns the snapshot,
-// and whether the transaction may hold anything.
+// expire ends a transaction that has been idle for too long. Otherwise it returns the snapshot
+// that it needs, and whether the transaction may hold anything.
 func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -85,6 +86,9 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 		t.manager.background.Go(func() { t.abort(nil, false) })
 	case !t.attached && idle > max(forgetAfter, t.idleLimit) && (!active || t.idleLimit > 0):
 		t.Abandon()
+	}
+	if t.running == 0 && t.isolation != session.RepeatableRead { // Its next statement takes a new one.
+		return 0, active
 	}
 	return t.snapshot, active
 }

@@ -69,6 +69,7 @@ func (t *Transaction) atSavepoint(ctx context.Context, name string, f func(at in
 
 // merge moves the levels from at on into the one before.
 func (t *Transaction) merge(at int) {
+	t.update(func() { t.local.merge(at) })
 	into := t.levels[at-1]
 	for _, l := range t.levels[at:] {
 		for _, writes := range l.tables {
@@ -83,6 +84,7 @@ func (t *Transaction) merge(at int) {
 
 // undo removes the levels from at on, and drops what they have staged and created.
 func (t *Transaction) undo(at int) {
+	t.update(func() { t.local.cut(at) })
 	redefined := false
 	for _, l := range t.levels[at:] {
 		for _, writes := range l.tables {

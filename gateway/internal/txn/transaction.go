@@ -4,21 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
-	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/session"
 	"skein/sqlstate"
 )
 
 // maxOpen bounds the open transactions of a gateway.
 const maxOpen = 10_000
 
-// Transaction is a transaction of several statements, with snapshot isolation. The caller
+// Transaction is a transaction of several statements. The caller
 // ends it with Commit or Rollback. It is safe for concurrent use. Statements that write take
 // turns, and queries run beside them.
 type Transaction struct {
@@ -41,6 +40,10 @@ type Transaction struct {
 
 	mu        sync.Mutex
 	snapshot  uint64 // 0 until a statement needs it
+	outdated  bool   // the statement needs a new snapshot
+	fresh     bool   // the statement has taken the snapshot
+	isolation string
+	local     localSettings
 	preview   *consensus.Preview
 	previews  int // how often preview has changed
 	readOnly  bool
@@ -57,11 +60,11 @@ type Transaction struct {
 	writing   time.Time               // since when that runs
 }
 
-// Start begins a transaction for the caller. It contacts no worker.
+// Start begins a transaction for the caller, with snapshot isolation. It contacts no worker.
 func (m *Manager) Start(ctx context.Context) (*Transaction, error) {
 	now := time.Now()
 	t := &Transaction{
-		manager: m, user: m.cluster.Caller(ctx).User, started: now, idleSince: now,
+		manager: m, user: m.cluster.Caller(ctx).User, started: now, idleSince: now, isolation: session.RepeatableRead,
 		id:   fmt.Sprintf("%014x%s", now.UnixMicro(), cluster.NewID()), // ids sort by age
 		turn: make(chan struct{}, 1), levels: []*level{{}}, locked: map[lockSite]bool{},
 	}
@@ -182,7 +185,7 @@ func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error)
 	if err != nil {
 		return err
 	}
-	t.movable = !t.read
+	t.beginStatement()
 	return retry.Cause(ctx, f(ctx))
 }
 
@@ -210,42 +213,6 @@ func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) 
 		t.Compact(ctx)
 		return nil
 	})
-}
-
-// Snapshot returns the timestamp that the transaction reads at. The first call takes it. The
-// caller runs inside Write.
-func (t *Transaction) Snapshot() uint64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.snapshot == 0 {
-		t.snapshot, t.catalog = t.manager.cluster.Now(), t.manager.cluster.Current().Meta
-	}
-	return t.snapshot
-}
-
-// RenewSnapshot moves the snapshot to the present and keeps the locks, so that a statement can
-// run again after a conflict. It reports false if an earlier statement has read from the
-// snapshot. The caller runs inside Write.
-func (t *Transaction) RenewSnapshot() bool {
-	if t.movable {
-		t.update(func() { t.snapshot = 0 })
-		t.Snapshot()
-	}
-	return t.movable
-}
-
-// use takes the snapshot, and refuses a table that is newer than it.
-func (t *Transaction) use(table *catalog.Table) error {
-	t.Snapshot()
-	visible := func(known *catalog.Table) bool { return known.ID == table.ID }
-	if slices.ContainsFunc(t.catalog.Tables, visible) || t.created(table.ID) {
-		return nil
-	}
-	if !slices.ContainsFunc(t.manager.cluster.Current().Tables(), visible) {
-		return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s was dropped or replaced while the statement ran", table.QualifiedName()))
-	}
-	return Conflict(sqlstate.New(sqlstate.SerializationFailure, "table %s was created or replaced after the transaction's snapshot", table.QualifiedName()).
-		WithHint("Roll back, and run the transaction again."))
 }
 
 type conflict struct{ error }

@@ -24,6 +24,7 @@ from .transaction import Transaction
 
 # The cursor widens offsets, which costs less than converting and sending them.
 _SETTINGS = {"skein.arrow_types": "on", "skein.narrow_offsets": "on"}
+_ISOLATION_LEVELS = ("REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED")
 _DEFAULT_PORT = 8815
 _MAX_MESSAGE_BYTES = 2**31 - 1
 _TIMEOUT_CONNECT = "adbc.flight.sql.rpc.timeout_seconds.connect"
@@ -88,6 +89,28 @@ class Connection(dbapi.Connection):
                 "(SQLSTATE 25001). Hint: Call commit() or rollback() first.",
             )
         self._transaction.autocommit = on
+
+    @property
+    def isolation_level(self) -> str | None:
+        """The level of the next transactions. None is the session's default."""
+        return self._transaction.isolation_level
+
+    @isolation_level.setter
+    def isolation_level(self, level: str | None) -> None:
+        level = None if level is None else level.upper()
+        if level is not None and level not in _ISOLATION_LEVELS:
+            raise error(
+                "22023",
+                f"{level!r} is not a supported isolation level (SQLSTATE 22023). "
+                f"Hint: Use one of {', '.join(_ISOLATION_LEVELS)}.",
+            )
+        if level != self.isolation_level and self._transaction.open:
+            raise error(
+                "25001",
+                "the isolation level cannot be changed inside a transaction "
+                "(SQLSTATE 25001). Hint: Call commit() or rollback() first.",
+            )
+        self._transaction.isolation_level = level
 
     @property
     def in_transaction(self) -> bool:

@@ -16,6 +16,7 @@ T = TypeVar("T")
 
 _NOT_IN_TRANSACTION = "25001"
 _SESSION_ENDED = "57P05"
+_LATE_MODE = "must be set before the transaction's first query"
 _IN_SCRIPT = re.compile(r"\(statement \d+ of \d+; ")
 
 
@@ -27,6 +28,7 @@ class Transaction:
     ) -> None:
         self.autocommit = False
         self.open = False
+        self.isolation_level: str | None = None
         self._send = send
         self._set_up = set_up  # Gives a new session the connection's settings.
         self._ddl_commits = ddl_commits
@@ -74,8 +76,12 @@ class Transaction:
         self._commit_failed = False
         self.renew()
         if not self.open and not self.autocommit:
-            self._send("BEGIN")
-            self.open, self._used = True, False
+            self._start()
+
+    def _start(self) -> None:
+        level = self.isolation_level
+        self._send(f"BEGIN ISOLATION LEVEL {level}" if level else "BEGIN")
+        self.open, self._used = True, False
 
     def run(self, statement: Callable[[], T]) -> T:
         """Run a statement in the transaction.
@@ -92,7 +98,8 @@ class Transaction:
                     True  # Its earlier statements have run, and must not run again.
                 )
                 raise
-            if refusal.sqlstate != _NOT_IN_TRANSACTION or not alone:
+            late = _LATE_MODE in str(refusal)
+            if refusal.sqlstate != _NOT_IN_TRANSACTION or not alone or late:
                 raise
             self.commit()
             return statement()
@@ -108,8 +115,7 @@ class Transaction:
         self._begin()
         own = bool(first) and not self.open
         if own:
-            self._send("BEGIN")
-            self.open, self._used = True, False
+            self._start()
         try:
             if first:
                 self._send(first)

@@ -32,11 +32,6 @@ EXCLUDED = {
     "CHAR(n) is another name of VARCHAR(n), and is reflected as that.": [
         "ComponentReflectionTestExtra.test_string_length_reflection[CHAR-",
     ],
-    "The weaker isolation levels are accepted, but get and report REPEATABLE READ.": [
-        "IsolationLevelTest.test_all_levels",
-        "IsolationLevelTest.test_dialect_user_setting_is_restored",
-        "IsolationLevelTest.test_non_default_isolation_level",
-    ],
     # Tests that do not apply to PostgreSQL either.
     "PostgreSQL's grammar has no FETCH FIRST n PERCENT.": [
         "FetchLimitOffsetTest.test_fetch_offset_percent",

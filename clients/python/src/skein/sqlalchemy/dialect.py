@@ -1,7 +1,8 @@
 # mypy: allow-untyped-calls
 """The dialect: connections, transactions and the features that the server has."""
 
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from types import ModuleType
 from typing import Any
 
@@ -35,6 +36,18 @@ class SkeinExecutionContext(PGExecutionContext):
 
     def create_server_side_cursor(self) -> Any:
         return RowCursor(self._dbapi_connection, streams=True)
+
+
+@contextmanager
+def _without_begin(connection: Any) -> Iterator[None]:
+    """Keep a connection that has no transaction from beginning one."""
+    before = connection.autocommit
+    connection.autocommit = before or not connection.in_transaction
+    try:
+        yield
+    finally:
+        if connection.autocommit != before:
+            connection.autocommit = before
 
 
 class SkeinDialect(ToSQLDialect, ReflectingDialect):
@@ -89,11 +102,8 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
 
     def do_ping(self, dbapi_connection: Any) -> bool:
         # A ping must not leave a transaction open.
-        before, dbapi_connection.autocommit = dbapi_connection.autocommit, True
-        try:
+        with _without_begin(dbapi_connection):
             return super().do_ping(dbapi_connection)
-        finally:
-            dbapi_connection.autocommit = before
 
     def is_disconnect(self, e: Exception, connection: Any, cursor: Any) -> bool:
         sqlstate = getattr(e, "sqlstate", None) or ""
@@ -103,9 +113,15 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
         return "AUTOCOMMIT", "REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED"
 
     def get_isolation_level(self, dbapi_connection: Any) -> Any:
-        return "REPEATABLE READ"  # The weaker levels get snapshot isolation too.
+        if not dbapi_connection.in_transaction and dbapi_connection.isolation_level:
+            return dbapi_connection.isolation_level
+        with _without_begin(dbapi_connection), dbapi_connection.cursor() as cursor:
+            cursor.execute("SHOW transaction_isolation")
+            return cursor.fetchall()[0][0].upper()
 
     def set_isolation_level(self, dbapi_connection: Any, level: str) -> None:
+        if level != "AUTOCOMMIT":
+            dbapi_connection.isolation_level = level
         dbapi_connection.autocommit = level == "AUTOCOMMIT"
 
     def detect_autocommit_setting(self, dbapi_conn: Any) -> bool:

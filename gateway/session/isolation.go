@@ -1,0 +1,58 @@
+package session
+
+import (
+	"cmp"
+	"strings"
+
+	"skein/sqlstate"
+)
+
+// The isolation levels, as SHOW spells them.
+const (
+	RepeatableRead  = "repeatable read"  // snapshot isolation
+	ReadCommitted   = "read committed"   // a snapshot per statement
+	ReadUncommitted = "read uncommitted" // the same
+)
+
+// IsolationSetting is the setting that has the level of the open transaction.
+const IsolationSetting = "transaction_isolation"
+
+// ParseIsolation returns the level that the value of a setting names.
+func ParseIsolation(setting string, values ...string) (string, error) {
+	text := strings.Join(values, ", ")
+	switch level := strings.ToLower(text); level {
+	case RepeatableRead, ReadCommitted, ReadUncommitted:
+		return level, nil
+	case "serializable":
+		return "", sqlstate.New(sqlstate.FeatureNotSupported, "the isolation level SERIALIZABLE is not supported").
+			WithHint("REPEATABLE READ is snapshot isolation. SELECT ... FOR UPDATE prevents write skew.")
+	}
+	return "", invalidValue(setting, text).WithHint("use 'repeatable read' or 'read committed'")
+}
+
+var defaultIsolation = variable{
+	name: "default_transaction_isolation", doc: "isolation level of new transactions",
+	set: func(s *Settings, v []string) (err error) {
+		s.DefaultIsolation, err = ParseIsolation("default_transaction_isolation", v...)
+		return err
+	},
+	copy: func(to, from *Settings) { to.DefaultIsolation = from.DefaultIsolation },
+	show: func(s *Settings) string { return cmp.Or(s.DefaultIsolation, RepeatableRead) },
+}
+
+// transactionIsolation belongs to the open transaction. Outside one, it takes only the value that it has.
+var transactionIsolation = variable{
+	name: IsolationSetting, doc: "isolation level of the open transaction",
+	set: func(s *Settings, v []string) error {
+		level, err := ParseIsolation(IsolationSetting, v...)
+		if err == nil && level != s.isolation() {
+			return sqlstate.New(sqlstate.NoActiveTransaction, "%s can only be changed inside a transaction", IsolationSetting).
+				WithHint("Run BEGIN first, or set default_transaction_isolation.")
+		}
+		return err
+	},
+	copy: func(_, _ *Settings) {},
+	show: (*Settings).isolation,
+}
+
+func (s *Settings) isolation() string { return cmp.Or(s.Isolation, s.DefaultIsolation, RepeatableRead) }
