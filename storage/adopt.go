@@ -37,13 +37,8 @@ func (a *applier) adopt(c command.Adopt) (command.Result, error) {
 		}
 		a.st.horizon = c.Horizon
 	}
-	for _, f := range c.Finished {
-		if _, known := a.st.finished[f.Txn]; known {
-			continue
-		}
-		if _, err := a.finish(f.Txn, f.Result); err != nil {
-			return command.Result{}, err
-		}
+	if err := a.adoptOutcomes(c); err != nil {
+		return command.Result{}, err
 	}
 	a.st.counters.closed = max(a.st.counters.closed, c.Closed)
 	a.grown = true

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"skein/internal/base/retention"
+	"skein/internal/base/wire"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/disk"
@@ -28,6 +28,10 @@ type applier struct {
 	// owned says that the manifest is this applier's own copy: its elements may
 	// be replaced.
 	owned bool
+	// stamp is that of the outcome which the current command may cause.
+	stamp uint64
+	// forgot says that tabletState.forgotten has risen.
+	forgot bool
 }
 
 // Apply applies the commands of the log entries up to index, in order, and
@@ -75,6 +79,11 @@ func (a *applier) flush(applied uint64) error {
 	if err := a.set([]byte{keyApplied}, a.st.counters.encode()); err != nil {
 		return err
 	}
+	if a.forgot {
+		if err := a.set([]byte{keyForgotten}, wire.BigEndian64(a.st.forgotten)); err != nil {
+			return err
+		}
+	}
 	return disk.WrapError(a.batch.Commit(), "writing tablet %d", a.t.id)
 }
 
@@ -92,11 +101,21 @@ func (a *applier) read(key []byte, read func([]byte) error) error {
 }
 
 func (a *applier) apply(c command.Command) (command.Result, error) {
-	if res, ok := a.st.finished[command.TxnOf(c)]; ok {
+	txn := command.TxnOf(c)
+	since, stamp := timesOf(c)
+	a.stamp = stamp
+	forgotten := a.st.mayHaveForgotten(txn, since)
+	if res, known := a.st.resultOf(txn); known && forgotten {
+		return a.forgottenResult(c), nil
+	} else if known {
 		return repeated(c, res), nil
 	}
 	if res, refused := a.refused(c); refused {
 		return res, nil
+	}
+	if forgotten {
+		_, err := a.finish(txn, abortedResult(txn))
+		return a.forgottenResult(c), err
 	}
 	switch c := c.(type) {
 	case command.Stage:
@@ -125,6 +144,8 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		return a.fence(c), nil
 	case command.Absorb:
 		return a.absorb(c)
+	case command.Release:
+		return a.release(c)
 	case command.Adopt:
 		return a.adopt(c)
 	}
@@ -322,7 +343,10 @@ func (a *applier) commit(c command.Commit) (command.Result, error) {
 		case c.Timestamp <= least:
 			return refuse(command.Prepared, "transaction %s was to commit above %d, not at %d", c.Txn, least, c.Timestamp), nil
 		}
-		return a.land(tx, c.Timestamp)
+		return a.decide(tx, c)
+	}
+	if len(c.Participants) > 0 { // The Prepare was never applied, or it was aborted.
+		return a.finish(c.Txn, abortedResult(c.Txn))
 	}
 	if c.Epoch < a.st.counters.fence {
 		return a.abortFenced(c.Txn)
@@ -376,27 +400,16 @@ func (a *applier) resolve(c command.Resolve) (command.Result, error) {
 
 // finish records the outcome of a transaction and forgets the rest of it.
 func (a *applier) finish(txn string, res command.Result) (command.Result, error) {
-	if tx := a.st.txns[txn]; tx != nil {
-		if err := a.forget(tx, res.Outcome == command.Aborted); err != nil {
-			return command.Result{}, err
+	return res, a.finishWith(command.FinishedTxn{Txn: txn, Result: res, Stamp: a.stamp})
+}
+
+func (a *applier) finishWith(f command.FinishedTxn) error {
+	if tx := a.st.txns[f.Txn]; tx != nil {
+		if err := a.forget(tx, f.Result.Outcome == command.Aborted); err != nil {
+			return err
 		}
 	}
-	st := a.st
-	if err := a.set(finishedKey(st.counters.finished), command.EncodeFinished(txn, res)); err != nil {
-		return command.Result{}, err
-	}
-	st.finished[txn] = res
-	st.order = append(st.order, txn)
-	st.counters.finished++
-	if len(st.order) > retention.TabletOutcomes {
-		oldest := st.counters.finished - uint64(len(st.order))
-		if err := a.delete(finishedKey(oldest)); err != nil {
-			return command.Result{}, err
-		}
-		delete(st.finished, st.order[0])
-		st.order = st.order[1:]
-	}
-	return res, nil
+	return a.remember(f)
 }
 
 func (a *applier) forget(tx *transaction, dropData bool) error {

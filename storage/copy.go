@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -52,9 +53,11 @@ type CopyRound struct {
 
 // copyPin is a pinned view with the log's numbers as of it.
 type copyPin struct {
-	view     *view
-	nextRow  uint64
-	finished uint64 // number of the next finished transaction
+	view      *view
+	nextRow   uint64
+	finished  uint64 // number of the next finished transaction
+	forgotten uint64
+	commits   map[string]CommitRecord
 }
 
 // What becomes of a row of a copiedSegment, besides the index of its target.
@@ -143,7 +146,7 @@ func (c *Copy) Round(ctx context.Context, emit func(CopyStep) error) (CopyRound,
 				return err
 			}
 		}
-		return c.settle(now.view, outcomes)
+		return c.settle(now, outcomes)
 	}()
 	if err != nil {
 		c.source.unpin(now.view)
@@ -170,9 +173,11 @@ func (c *Copy) take() (*copyPin, []command.FinishedTxn, error) {
 	count := min(st.counters.finished-known, uint64(len(st.order)))
 	outcomes := make([]command.FinishedTxn, 0, count)
 	for _, id := range st.order[uint64(len(st.order))-count:] {
-		outcomes = append(outcomes, command.FinishedTxn{Txn: id, Result: st.finished[id]})
+		outcomes = append(outcomes, command.FinishedTxn{Txn: id, Result: st.finished[id].Result, Stamp: st.finished[id].stamp})
 	}
-	return &copyPin{view: t.pinView(), nextRow: st.counters.nextRow, finished: st.counters.finished}, outcomes, nil
+	return &copyPin{
+		view: t.pinView(), nextRow: st.counters.nextRow, finished: st.counters.finished, forgotten: st.forgotten, commits: maps.Clone(st.commits),
+	}, outcomes, nil
 }
 
 // newRows copies the rows whose ids start at from.
@@ -483,20 +488,30 @@ func (c *Copy) bury(copied []*copiedSegment, id uint64) (target int, row uint64,
 	return int(route), row, true
 }
 
-// settle emits the outcomes of transactions and the horizon to all targets.
-func (c *Copy) settle(v *view, outcomes []command.FinishedTxn) error {
-	horizon := max(v.horizon, c.since)
-	for i := range c.targets {
-		if len(outcomes) == 0 && c.pin != nil && c.pin.view.horizon == v.horizon {
+// settle emits the outcomes of transactions, the new commit records and the horizon to all targets.
+func (c *Copy) settle(now *copyPin, outcomes []command.FinishedTxn) error {
+	var adopts []command.Adopt
+	for chunk := range slices.Chunk(outcomes, copyFinished) {
+		adopts = append(adopts, command.Adopt{Finished: chunk})
+	}
+	room := 0 // for participants in the last Adopt
+	for _, txn := range slices.Sorted(maps.Keys(now.commits)) {
+		if c.pin != nil && c.pin.commits[txn].Txn == txn {
 			continue
 		}
-		if len(outcomes) == 0 {
-			if err := c.emit(CopyStep{Target: i, Adopt: command.Adopt{Horizon: horizon}}); err != nil {
-				return err
-			}
+		if room <= 0 {
+			adopts, room = append(adopts, command.Adopt{}), copyFinished
 		}
-		for chunk := range slices.Chunk(outcomes, copyFinished) {
-			if err := c.emit(CopyStep{Target: i, Adopt: command.Adopt{Finished: chunk, Horizon: horizon}}); err != nil {
+		last, record := &adopts[len(adopts)-1], now.commits[txn]
+		last.Records, room = append(last.Records, record), room-len(record.Participants)
+	}
+	if len(adopts) == 0 && (c.pin == nil || c.pin.view.horizon != now.view.horizon) {
+		adopts = append(adopts, command.Adopt{})
+	}
+	for i := range c.targets {
+		for _, adopt := range adopts {
+			adopt.Horizon, adopt.Forgotten = max(now.view.horizon, c.since), now.forgotten
+			if err := c.emit(CopyStep{Target: i, Adopt: adopt}); err != nil {
 				return err
 			}
 		}

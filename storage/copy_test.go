@@ -177,7 +177,7 @@ func copyFollows(t *testing.T, seed uint64) {
 	// A write that is repeated with the same id answers as it did before.
 	for _, target := range c.targets {
 		for id, want := range source.state.finished {
-			if got, ok := target.state.finished[id]; !ok || got != want {
+			if got, ok := target.state.finished[id]; !ok || got.Result != want.Result {
 				t.Fatalf("transaction %s is %+v, not %+v", id, got, want)
 			}
 		}

@@ -11,7 +11,9 @@ import (
 // Keys of a tablet's space, after the epoch:
 //
 //	'a'                    applied index and counters
+//	'c' txn                a commit record
 //	'f' number             a finished transaction and its result, by log order
+//	'g'                    the greatest stamp of an evicted outcome
 //	'h'                    the horizon: the oldest readable timestamp (local)
 //	'i' segment key page   a page of a segment's hash index (local)
 //	'm' first row          a committed segment
@@ -24,8 +26,10 @@ import (
 //
 // Numbers are big endian, so keys sort by them.
 const (
+	keyCommitRecord = 'c'
 	keyDeletes      = 'd'
 	keyFinished     = 'f'
+	keyForgotten    = 'g'
 	keyHorizon      = 'h'
 	keyIndexPage    = 'i'
 	keyManifest     = 'm'
@@ -78,6 +82,8 @@ func deletesKey(segment uint64) []byte {
 func deletePageKey(segment uint64, page int) []byte {
 	return binary.BigEndian.AppendUint16(deletesKey(segment), uint16(page))
 }
+
+func commitRecordKey(txn string) []byte { return append([]byte{keyCommitRecord}, txn...) }
 
 func preparedKey(txn string) []byte { return append([]byte{keyPrepared}, txn...) }
 

@@ -14,7 +14,6 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/wire"
-	"skein/storage/internal/command"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
@@ -55,17 +54,19 @@ type Tablet struct {
 
 // tabletState is what the log and compaction change.
 type tabletState struct {
-	space    *kv.Space
-	instance uint64 // of the cache keys
-	counters counters
-	manifest []*manifest.Entry // ascending FirstRow; appended to, never changed in place
-	keys     *manifest.KeyTree // of the manifest's segments
-	txns     map[string]*transaction
-	finished map[string]command.Result
-	order    []string // finished transactions, oldest first
-	horizon  uint64   // readers below it cannot be served
-	local    uint64   // last number of a local segment
-	rows     uint64
+	space     *kv.Space
+	instance  uint64 // of the cache keys
+	counters  counters
+	manifest  []*manifest.Entry // ascending FirstRow; appended to, never changed in place
+	keys      *manifest.KeyTree // of the manifest's segments
+	txns      map[string]*transaction
+	finished  map[string]outcome
+	order     []string // finished transactions, oldest first
+	forgotten uint64   // greatest stamp of an evicted outcome
+	commits   map[string]CommitRecord
+	horizon   uint64 // readers below it cannot be served
+	local     uint64 // last number of a local segment
+	rows      uint64
 }
 
 // view is what readers see. It is immutable.
@@ -84,6 +85,7 @@ type view struct {
 	seal     sealCounters
 	// unfinished is how many transactions are not over.
 	unfinished int
+	commits    int // number of commit records
 }
 
 // deadData is what no reader of a view numbered seq or later needs.
@@ -188,15 +190,6 @@ func (t *Tablet) LastTimestamp() uint64 { return t.view.Load().lastTS }
 // InDoubt lists the transactions that are prepared and undecided, ordered by id.
 func (t *Tablet) InDoubt() []InDoubt { return slices.Clone(t.view.Load().prepared) }
 
-// Finished reports whether the outcome of a transaction is known here. It waits for a
-// running Apply.
-func (t *Tablet) Finished(txn string) bool {
-	t.applyMu.Lock()
-	defer t.applyMu.Unlock()
-	_, known := t.state.finished[txn]
-	return known
-}
-
 // Staged lists the transactions that have staged data and are not prepared,
 // ordered by id. It waits for a running Apply.
 func (t *Tablet) Staged() []StagedTxn {
@@ -249,7 +242,7 @@ func (t *Tablet) publish() {
 	v := &view{
 		space: st.space, instance: st.instance, applied: st.counters.applied,
 		manifest: st.manifest, keys: st.keys, horizon: st.horizon, rows: st.rows, lastTS: st.counters.lastTS,
-		hold: st.counters.holdCounters, seal: st.counters.sealCounters, unfinished: len(st.txns),
+		hold: st.counters.holdCounters, seal: st.counters.sealCounters, unfinished: len(st.txns), commits: len(st.commits),
 	}
 	for _, tx := range st.txns {
 		if tx.prepared {
@@ -288,13 +281,15 @@ func (t *Tablet) load(sp *kv.Space) (*tabletState, error) {
 // readState reads the records of a tablet's space; segments have no metadata
 // yet.
 func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
-	st := &tabletState{space: sp, txns: make(map[string]*transaction), finished: make(map[string]command.Result)}
+	st := &tabletState{space: sp, txns: make(map[string]*transaction), finished: make(map[string]outcome), commits: make(map[string]CommitRecord)}
 	steps := []struct {
 		prefix byte
 		read   func(key, value []byte) error
 	}{
 		{keyApplied, func(_, v []byte) (err error) { st.counters, err = decodeCounters(v); return err }},
 		{keyFinished, st.loadFinished},
+		{keyForgotten, st.loadForgotten},
+		{keyCommitRecord, st.loadCommitRecord},
 		{keyHorizon, st.loadHorizon},
 		{keyManifest, st.loadManifest},
 		{keyStaged, st.loadStaged},
@@ -329,16 +324,6 @@ func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match 
 		st.keys = st.keys.Add(s)
 		st.counters.lastTS = max(st.counters.lastTS, s.MaxTS, s.Dropped)
 	}
-	return nil
-}
-
-func (st *tabletState) loadFinished(_, value []byte) error {
-	id, res, err := command.DecodeFinished(value)
-	if err != nil {
-		return err
-	}
-	st.finished[id] = res
-	st.order = append(st.order, id)
 	return nil
 }
 

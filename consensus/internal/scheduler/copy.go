@@ -135,10 +135,13 @@ func (d *reshape) adopt(ctx context.Context, step storage.CopyStep) error {
 	command.Txn = fmt.Sprintf("adopt-%d-%d-%d", d.job.ID, d.job.Epoch, d.adopts)
 	d.adopts++
 	if step.Target > 0 { // a repeated write adds up the row counts of all tablets
-		command.Finished = slices.Clone(command.Finished)
+		uncount := func(r *storage.Result) { r.Inserted, r.Replaced, r.Ignored, r.Deleted = 0, 0, 0, 0 }
+		command.Finished, command.Records = slices.Clone(command.Finished), slices.Clone(command.Records)
 		for i := range command.Finished {
-			r := &command.Finished[i].Result
-			r.Inserted, r.Replaced, r.Ignored, r.Deleted = 0, 0, 0, 0
+			uncount(&command.Finished[i].Result)
+		}
+		for i := range command.Records {
+			uncount(&command.Records[i].Result)
 		}
 	}
 	if step.Segment != nil {

@@ -27,6 +27,10 @@ type Adopt struct {
 	Marks []RowTime
 	// Finished are outcomes of transactions, the oldest first.
 	Finished []FinishedTxn
+	// Forgotten is the greatest Stamp of the outcomes that the other tablet has evicted.
+	Forgotten uint64
+	// Records are commit records that wait for their release.
+	Records []CommitRecord
 	// Horizon is the least timestamp that the rows can be read at, and Closed one
 	// at or below which nothing is ever committed.
 	Horizon, Closed uint64
@@ -35,10 +39,13 @@ type Adopt struct {
 // RowTime is a row and when something happened to it.
 type RowTime struct{ Row, Time uint64 }
 
-// FinishedTxn is a transaction and what it answers for ever.
+// FinishedTxn is a transaction and its outcome.
 type FinishedTxn struct {
 	Txn    string
 	Result Result
+	// Stamp is not below the Since of any step that must not run again. It is 0 if the step
+	// that finished the transaction had no time.
+	Stamp uint64
 }
 
 func (Adopt) kind() commandKind { return kindAdopt }

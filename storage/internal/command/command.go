@@ -12,8 +12,7 @@ import (
 // Command is one replicated step of a transaction on one tablet: Begin, Stage,
 // StageDelete, Truncate, Absorb, Prepare, Commit, Abort, Resolve or Adopt. Txn is an id
 // the coordinator made up, unique for ever; repeating a step returns the first
-// answer. Hold is about time and Seal about the tablet: they belong to no
-// transaction.
+// answer. Hold, Seal, Fence and Release belong to no transaction.
 //
 // A transaction first deletes what its StageDeletes and its Truncate name, then
 // inserts its segments in the order of their numbers, all at one timestamp.
@@ -23,7 +22,7 @@ type Command interface {
 	append(dst []byte) []byte
 }
 
-// TxnOf returns the id of a command's transaction. It returns "" for Hold, Seal and Fence.
+// TxnOf returns the id of a command's transaction. It returns "" for a command without one.
 func TxnOf(c Command) string { return c.txn() }
 
 // ConflictMode says what becomes of an incoming row whose primary key exists.
@@ -94,6 +93,8 @@ type Prepare struct {
 	Bounds
 	// Epoch is the write epoch of the table that the rows were checked against. See Fence.
 	Epoch uint64
+	// Since is as in Commit. A Prepare that is too old aborts the transaction.
+	Since uint64
 }
 
 // Commit makes the rows visible to readers at Timestamp and later. Of a
@@ -116,15 +117,35 @@ type Commit struct {
 	Bounds
 	// Epoch is as in Prepare. It is ignored when the transaction is prepared.
 	Epoch uint64
+	// Since is a timestamp from before the first attempt to prepare or commit the transaction.
+	// All attempts carry the same one. If the tablet has evicted an outcome of that time or
+	// later, it cannot tell a first attempt from a repetition. It then commits only a prepared
+	// transaction, and otherwise answers Forgotten. 0 skips this check.
+	Since uint64
+	// Participants are the other tablets of a prepared transaction. Only the Commit of the
+	// primary has them. It leaves a CommitRecord.
+	Participants []catalog.TabletID
 }
 
 // Abort drops what the transaction staged, prepared or not.
-type Abort struct{ Txn string }
+type Abort struct {
+	Txn string
+	// Since is as in Commit. Without it, the answer Aborted may hide an evicted commit.
+	Since uint64
+	// Now is the proposer's clock. A Prepare or Commit with a Since up to it is refused
+	// even after the abort is evicted.
+	Now uint64
+}
 
 // Resolve asks the primary for the outcome of a transaction and records an
 // abort if there is none yet. On a participant that is not the primary it
 // changes nothing for a prepared transaction.
-type Resolve struct{ Txn string }
+type Resolve struct {
+	Txn string
+	// Since and Now are as in Abort. A prepared participant needs no Since, because the
+	// primary keeps a CommitRecord for it.
+	Since, Now uint64
+}
 
 type commandKind byte
 
@@ -142,6 +163,7 @@ const (
 	kindAdopt       commandKind = 11
 	kindFence       commandKind = 12
 	kindAbsorb      commandKind = 13
+	kindRelease     commandKind = 14
 )
 
 func (Stage) kind() commandKind       { return kindStage }
@@ -173,7 +195,9 @@ const (
 	epochCommandVersion = 4
 	// absorbCommandVersion has no Bounds.Ordered. The next version has the same fields, and implies it.
 	absorbCommandVersion = 5
-	commandVersion       = 6
+	// orderedCommandVersion has no trailer and no Release.
+	orderedCommandVersion = 6
+	commandVersion        = 7
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
 	MaxDeleteRows = 1 << 18
 	// maxTxnID bounds the bytes of a transaction id.
@@ -211,15 +235,19 @@ func Encode(c Command) ([]byte, error) {
 	if version >= epochCommandVersion {
 		b = binary.LittleEndian.AppendUint64(b, epochOf(c))
 	}
-	b = c.append(b)
+	if b = c.append(b); version > orderedCommandVersion {
+		b = appendTrailer(b, c)
+	}
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, wire.Castagnoli)), nil
 }
 
 // versionOf returns the oldest version that can hold a command.
 func versionOf(c Command) byte {
 	switch bounded, ok := c.(interface{ ordered() bool }); {
-	case ok && bounded.ordered():
+	case needsVersion7(c):
 		return commandVersion
+	case ok && bounded.ordered():
+		return orderedCommandVersion
 	case needsVersion5(c):
 		return absorbCommandVersion
 	case epochOf(c) != 0:
@@ -230,9 +258,14 @@ func versionOf(c Command) byte {
 
 // checkCommand bounds what every replica would have to carry.
 func checkCommand(c Command) error {
-	switch c.(type) {
+	switch c := c.(type) {
 	case Hold, Seal, Fence:
 		return nil // of no transaction
+	case Release:
+		if len(c.Txns) > MaxRelease {
+			return fmt.Errorf("a release of %d commit records, the bound is %d", len(c.Txns), MaxRelease)
+		}
+		return nil
 	}
 	if n := len(c.txn()); n == 0 || n > maxTxnID {
 		return fmt.Errorf("a transaction id of %d bytes, the bounds are 1 and %d", n, maxTxnID)
@@ -277,6 +310,9 @@ func Decode(b []byte) (Command, error) {
 	c := readCommand(r, version, commandKind(body[1]))
 	if c == nil {
 		return nil, fmt.Errorf("unknown command kind %d", body[1])
+	}
+	if version > orderedCommandVersion {
+		c = readTrailer(r, c)
 	}
 	if err := r.Done(); err != nil {
 		return nil, fmt.Errorf("command: %w", err)
@@ -339,6 +375,8 @@ func readCommand(r *wire.Reader, version byte, kind commandKind) Command {
 		return c
 	case kindAbsorb:
 		return readAbsorb(r)
+	case kindRelease:
+		return readRelease(r)
 	case kindAdopt:
 		return readAdopt(r)
 	case kindHold:

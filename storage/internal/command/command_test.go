@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"skein/catalog"
 	"skein/sqlstate"
 )
 
@@ -20,6 +21,12 @@ func TestCommandRoundTrip(t *testing.T) {
 		Truncate{Txn: "h", Timestamp: 9},
 		Prepare{Txn: "i", Deletes: 2},
 		Commit{Txn: "j", Timestamp: 1, OnConflict: OnConflictIgnore, Deletes: 8, InlineDelete: []uint64{1, 2}},
+		Prepare{Txn: "k", Since: 1 << 62, Bounds: Bounds{Ordered: true}},
+		Commit{Txn: "l", Timestamp: 2, Since: 1, Participants: []catalog.TabletID{100, 1 << 40}},
+		Abort{Txn: "m", Since: 3, Now: 4},
+		Resolve{Txn: "n", Now: 5},
+		Release{Txns: []string{"o", "p"}},
+		Adopt{Txn: "q", Forgotten: 6, Finished: []FinishedTxn{{Txn: "r", Stamp: 7}}, Records: []CommitRecord{{Txn: "s", Participants: []catalog.TabletID{8}}}},
 	} {
 		b, err := Encode(c)
 		if err != nil {
@@ -42,6 +49,7 @@ func TestCommandRoundTrip(t *testing.T) {
 	}
 	for _, bad := range []Command{
 		Abort{}, Stage{Txn: "a", OnConflict: 3}, StageDelete{Txn: "a", Rows: make([]uint64, MaxDeleteRows+1)},
+		Release{Txns: make([]string, MaxRelease+1)},
 	} {
 		if _, err := Encode(bad); err == nil {
 			t.Errorf("%T was encoded", bad)

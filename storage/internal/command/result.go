@@ -12,13 +12,15 @@ import (
 type Outcome byte
 
 // The outcomes. Aborted and Committed are final. Sealed says that the tablet
-// knows nothing of the transaction and takes on no others.
+// knows nothing of the transaction and takes on no others. Forgotten says that the
+// transaction may have committed earlier, and will not commit from now on.
 const (
 	Staged    Outcome = 1
 	Prepared  Outcome = 2
 	Committed Outcome = 3
 	Aborted   Outcome = 4
 	Sealed    Outcome = 5
+	Forgotten Outcome = 6
 )
 
 // String names the outcome in lower case.
@@ -34,6 +36,8 @@ func (o Outcome) String() string {
 		return "aborted"
 	case Sealed:
 		return "sealed"
+	case Forgotten:
+		return "forgotten"
 	}
 	return fmt.Sprintf("outcome %d", byte(o))
 }
@@ -57,6 +61,8 @@ type Result struct {
 const (
 	firstResultVersion = 1
 	resultVersion      = 2
+	// stampedVersion is that of a stored outcome with a Stamp.
+	stampedVersion = 3
 )
 
 // EncodeResult returns the bytes of a result for the way through Raft.
@@ -106,18 +112,25 @@ func readResult(r *wire.Reader, version byte) Result {
 }
 
 // EncodeFinished returns the record that stores a finished transaction's result.
-func EncodeFinished(txn string, res Result) []byte {
-	return res.append(wire.AppendString([]byte{resultVersion}, txn))
+func EncodeFinished(f FinishedTxn) []byte {
+	b := f.Result.append(wire.AppendString([]byte{resultVersion}, f.Txn))
+	if f.Stamp != 0 {
+		b[0] = stampedVersion
+		b = binary.AppendUvarint(b, f.Stamp)
+	}
+	return b
 }
 
 // DecodeFinished reverses EncodeFinished.
-func DecodeFinished(value []byte) (string, Result, error) {
+func DecodeFinished(value []byte) (FinishedTxn, error) {
 	r := wire.NewReader(value)
 	version := r.Byte()
-	if version < firstResultVersion || version > resultVersion {
-		return "", Result{}, fmt.Errorf("outcome version %d, this release reads up to %d", version, resultVersion)
+	if version < firstResultVersion || version > stampedVersion {
+		return FinishedTxn{}, fmt.Errorf("outcome version %d, this release reads up to %d", version, stampedVersion)
 	}
-	txn := r.Text()
-	res := readResult(r, version)
-	return txn, res, r.Done()
+	f := FinishedTxn{Txn: r.Text(), Result: readResult(r, version)}
+	if version == stampedVersion {
+		f.Stamp = r.Uvarint()
+	}
+	return f, r.Done()
 }

@@ -1,0 +1,66 @@
+package storage
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"skein/storage/internal/command"
+)
+
+// CommitRecord is a commit that a participant may still ask for. See [command.CommitRecord].
+type CommitRecord = command.CommitRecord
+
+// Release is the command that deletes commit records. See [command.Release].
+type Release = command.Release
+
+// MaxRelease bounds the transactions of one Release.
+const MaxRelease = command.MaxRelease
+
+// CommitRecords lists the commit records that wait for their release, ordered by id. It
+// waits for a running Apply. Do not modify their participants.
+func (t *Tablet) CommitRecords() []CommitRecord {
+	t.applyMu.Lock()
+	records := slices.Collect(maps.Values(t.state.commits))
+	t.applyMu.Unlock()
+	slices.SortFunc(records, func(a, b CommitRecord) int { return strings.Compare(a.Txn, b.Txn) })
+	return records
+}
+
+// CommitRecordCount is the number of CommitRecords. It does not wait.
+func (t *Tablet) CommitRecordCount() int { return t.view.Load().commits }
+
+// decide commits a prepared transaction, and keeps a record if it has other participants.
+func (a *applier) decide(tx *transaction, c command.Commit) (command.Result, error) {
+	res, err := a.land(tx, c.Timestamp)
+	if err != nil || len(c.Participants) == 0 {
+		return res, err
+	}
+	return res, a.keepRecord(CommitRecord{Txn: c.Txn, Result: res, Participants: c.Participants})
+}
+
+func (a *applier) keepRecord(record CommitRecord) error {
+	a.st.commits[record.Txn] = record
+	return a.set(commitRecordKey(record.Txn), record.Encode())
+}
+
+func (a *applier) release(c command.Release) (command.Result, error) {
+	for _, txn := range c.Txns {
+		if _, kept := a.st.commits[txn]; !kept {
+			continue
+		}
+		delete(a.st.commits, txn)
+		if err := a.delete(commitRecordKey(txn)); err != nil {
+			return command.Result{}, err
+		}
+	}
+	return command.Result{}, nil
+}
+
+func (st *tabletState) loadCommitRecord(_, value []byte) error {
+	record, err := command.DecodeCommitRecord(value)
+	if err == nil {
+		st.commits[record.Txn] = record
+	}
+	return err
+}
