@@ -324,6 +324,7 @@ const (
 	MetaPreviewChanges     = meta.CmdPreviewChanges
 	MetaCommitTransaction  = meta.CmdCommitTransaction
 	MetaResolveTransaction = meta.CmdResolveTransaction
+	MetaReleaseCommits     = meta.CmdReleaseCommits
 )
 
 // Their requests and parts. Package [meta] documents them.
@@ -333,7 +334,13 @@ type (
 	PreviewChanges     = meta.PreviewChanges
 	CommitTransaction  = meta.CommitTransaction
 	ResolveTransaction = meta.ResolveTransaction
+	ReleaseCommits     = meta.ReleaseCommits
+	CommitRecord       = meta.CommitRecord
+	DroppedTable       = meta.DroppedTable
 )
+
+// DatedRequest keeps the meta group from running a request twice. See [meta.Dated].
+func DatedRequest(request any, version uint64) any { return meta.Dated(request, version) }
 
 // SettingAnnounceTransactions makes SqlInfo announce transactions to every client.
 const SettingAnnounceTransactions = meta.SettingAnnounceTransactions

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -39,8 +40,11 @@ func (r *reconciler) changed() {
 }
 
 // run makes a pass now, after every change and, with growing pauses, after a
-// pass that failed, until ctx ends.
+// pass that failed, until ctx ends. It also hands over dropped tablets.
 func (r *reconciler) run(ctx context.Context) {
+	var handing sync.WaitGroup
+	defer handing.Wait()
+	handing.Go(func() { (&handOvers{r.host, r.meta, r.changed}).run(ctx) })
 	pause := &backoff.ExponentialBackOff{
 		InitialInterval: 100 * time.Millisecond, RandomizationFactor: 0.3, Multiplier: 2, MaxInterval: 10 * time.Second,
 	}

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"skein/catalog"
@@ -139,7 +140,11 @@ func TestDroppedTablesEndTheWorkOnTheirTablets(t *testing.T) {
 	if len(snapshot.Moves)+len(snapshot.Repairs)+len(snapshot.Successors) != 0 {
 		t.Errorf("moves %+v, repairs %+v, successors %+v", snapshot.Moves, snapshot.Repairs, snapshot.Successors)
 	}
-	EachPlacedTable(snapshot, func(left *catalog.Table) { t.Errorf("nodes are to run %+v", left) })
+	if tablets := snapshot.Dropped[0].Table.Tablets; len(tablets) != len(c.table.Tablets) || !slices.Contains(tablets[0].Replicas, under.New) {
+		t.Errorf("the dropped tablets are %+v", tablets)
+	}
+	mustAccept(t, c.do(CmdHandOver, HandOver{Table: c.table.ID, Complete: TabletIDs(c.table.Tablets)}))
+	EachPlacedTable(c.s.Snapshot(), func(left *catalog.Table) { t.Errorf("nodes are to run %+v", left) })
 	mustReject(t, c.do(CmdPublishReshape, PublishReshape{RequestID: c.id(), ID: split.ID, Epoch: 1}), sqlstate.SerializationFailure)
 	mustReject(t, c.do(CmdClaimJob, ClaimJob{RequestID: c.id(), ID: split.ID, Epoch: 1, Owner: 2}), sqlstate.SerializationFailure)
 	mustReject(t, c.do(CmdAdvanceMove, AdvanceMove{RequestID: c.id(), Tablet: under.Tablet, New: under.New.ID, To: MovePromoting}), sqlstate.UndefinedObject)

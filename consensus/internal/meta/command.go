@@ -6,7 +6,6 @@ import (
 	"reflect"
 
 	"skein/consensus/internal/strictjson"
-	"skein/internal/base/retention"
 	"skein/sqlstate"
 )
 
@@ -27,8 +26,8 @@ const (
 	format3
 	// format4 commands are written in entry format 4, which adds transactions, indexes and privileges.
 	format4
-	// periodic commands report a node's status or allocate sequence values. They have no
-	// request id, and repeating one is harmless.
+	// periodic commands report status, allocate sequence values or move commit records. They
+	// have no request id, and repeating one is harmless.
 	periodic
 )
 
@@ -36,8 +35,8 @@ const (
 type commandSpec struct {
 	flags      commandFlags
 	newRequest func() any
-	// run returns the request id and the answer. The id is "" if the answer must not
-	// be remembered.
+	// run returns the request id, with its date if it has one, and the answer. The id is ""
+	// if the answer must not be remembered.
 	run func(s *State, body []byte) (string, response)
 }
 
@@ -64,14 +63,20 @@ func register[R any](name string, flags commandFlags, apply func(*State, *R) res
 			s.mark(StatusChanged)
 			return "", apply(s, request)
 		}
-		id := reflect.ValueOf(request).Elem().FieldByIndex(idField.Index).String()
+		field := reflect.ValueOf(request).Elem().FieldByIndex(idField.Index)
+		dated := field.String()
+		id, version := cutDate(dated)
 		if id == "" {
 			return "", rejected(sqlstate.New(sqlstate.InvalidParameter, "the request has no request_id"))
 		}
 		if _, answered := s.answers[id]; answered {
-			return id, response{}
+			return dated, response{}
 		}
-		return id, apply(s, request)
+		if version != 0 && version < s.counters.ForgottenAnswer {
+			return "", rejected(errAnswerForgotten(id))
+		}
+		field.SetString(id)
+		return dated, apply(s, request)
 	}
 	commands[name] = commandSpec{flags: flags, newRequest: func() any { return new(R) }, run: run}
 }
@@ -94,12 +99,15 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 		return nil, fmt.Errorf("%w: unknown command %q", errBadMetaEntry, c.Command)
 	}
 	before := s.counters.Version
-	id, answer := spec.run(s, c.Body)
+	s.keepsDropped = c.KeepsDropped
+	dated, answer := spec.run(s, c.Body)
+	id, version := cutDate(dated)
 	if s.counters.Version != before {
 		s.mark(VersionChanged)
+		s.pruneDropped()
 	}
 	if first, ok := s.answers[id]; ok {
-		return first, nil
+		return first.Answer, nil
 	}
 	encoded, err := json.Marshal(answer)
 	if err != nil {
@@ -108,27 +116,10 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	if id == "" {
 		return encoded, nil
 	}
-	s.remember(id, encoded)
-	return encoded, s.err
-}
-
-type answerRecord struct {
-	RequestID string          `json:"request_id"`
-	Answer    json.RawMessage `json:"answer"`
-}
-
-// remember keeps an answer and forgets the oldest one above the limit.
-func (s *State) remember(id string, answer []byte) {
-	seq := s.counters.NextAnswer
-	s.counters.NextAnswer++
-	s.answers[id] = answer
-	s.order = append(s.order, id)
-	if len(s.order) > retention.MetaAnswers {
-		oldest := seq - uint64(len(s.order)) + 1
-		delete(s.answers, s.order[0])
-		s.order = s.order[1:]
-		s.erase(recordAnswer, oldest)
+	record := answerRecord{RequestID: id, Answer: encoded}
+	if version != 0 {
+		record.Version = s.counters.Version
 	}
-	s.write(recordAnswer, seq, answerRecord{RequestID: id, Answer: answer})
-	s.write(recordCounters, 0, s.counters)
+	s.remember(record)
+	return encoded, s.err
 }

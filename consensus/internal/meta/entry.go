@@ -53,6 +53,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type MetaCommand struct {
 	Command string          `json:"command"`
 	Body    json.RawMessage `json:"body"`
+	// KeepsDropped says that a table which the command removes becomes a DroppedTable. The
+	// entries of earlier releases lack it, and replay as they did.
+	KeepsDropped bool `json:"keeps_dropped,omitempty"`
 }
 
 // EncodeEntry returns the Raft log entry for a command.
@@ -61,7 +64,7 @@ func EncodeEntry(command string, request any) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encoding meta command %s: %w", command, err)
 	}
-	payload, err := json.Marshal(MetaCommand{Command: command, Body: body})
+	payload, err := json.Marshal(MetaCommand{Command: command, Body: body, KeepsDropped: true})
 	if err != nil {
 		return nil, fmt.Errorf("encoding meta command %s: %w", command, err)
 	}

@@ -34,6 +34,11 @@ type counters struct {
 	NextOutcome uint64           `json:"next_outcome,omitempty"`
 	Beats       uint64           `json:"beats,omitempty"`       // heartbeats taken
 	LastBackup  int64            `json:"last_backup,omitempty"` // see RecordBackup
+	NextCommit  uint64           `json:"next_commit,omitempty"` // the last record's number
+	// ForgottenOutcome is the greatest Stamp of an evicted outcome.
+	ForgottenOutcome uint64 `json:"forgotten_outcome,omitempty"`
+	// ForgottenAnswer is the greatest Version of an evicted answer.
+	ForgottenAnswer uint64 `json:"forgotten_answer,omitempty"`
 	// Recoveries has the request ids of all Recover commands, separated by spaces.
 	Recoveries string `json:"recoveries,omitempty"`
 }
@@ -47,7 +52,7 @@ const (
 	Unchanged Change = iota
 	// StatusChanged means new heartbeats, reports or leases. No one waits for these.
 	StatusChanged
-	// ProgressChanged means that a move or repair advanced. Only workers wait for this.
+	// ProgressChanged means that a move, repair or hand-over advanced. Only workers wait for this.
 	ProgressChanged
 	// VersionChanged means a new metadata version, which gateways follow too.
 	VersionChanged

@@ -41,6 +41,10 @@ type MetaSnapshot struct {
 	// Reports are what each node led when it last told. It moves on without a new
 	// version, and only workers have it.
 	Reports map[catalog.NodeID][]TabletReport `json:"-"`
+	// CommitRecords wait for their release, and Dropped for their hand-over. Both are ordered
+	// by id. They move on without a new version, and only workers have them.
+	CommitRecords []CommitRecord  `json:"-"`
+	Dropped       []*DroppedTable `json:"-"`
 	// Users are the users and the roles that cannot log in, by name.
 	Users []User `json:"users,omitempty"`
 	// LastBackupUnixMS is 0 until a backup is recorded.
@@ -126,6 +130,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 	}
 	snap.Views, snap.Comments, snap.Policy = s.tables.viewList(), s.comments, s.policy
 	snap.Sequences = s.sequencesWhere(func(*SequenceState) bool { return true })
+	snap.CommitRecords, snap.Dropped = s.commitList(), s.droppedList()
 	snap.Successors = s.tables.successorList()
 	for _, id := range slices.Sorted(maps.Keys(s.jobs.byID)) {
 		snap.Jobs = append(snap.Jobs, s.jobs.byID[id])

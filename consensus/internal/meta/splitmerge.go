@@ -133,8 +133,8 @@ func (s *MetaSnapshot) TableOf(id catalog.TabletID) (table *catalog.Table) {
 }
 
 // EachPlacedTable is EachTable with all tablets that nodes must run. These include
-// the targets of running splits and merges, and replaced sources that may still have
-// readers.
+// the targets of running splits and merges, replaced sources that may still have
+// readers, and dropped tablets that await their hand-over.
 func EachPlacedTable(s *MetaSnapshot, f func(*catalog.Table)) {
 	more := map[catalog.TableID][]catalog.Tablet{}
 	for i := range s.Jobs {
@@ -155,6 +155,9 @@ func EachPlacedTable(s *MetaSnapshot, f func(*catalog.Table)) {
 		}
 		f(t)
 	})
+	for _, d := range s.Dropped {
+		f(d.Table)
+	}
 }
 
 func (s *State) reshapeTablets(r *ReshapeTablets) response {

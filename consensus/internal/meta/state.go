@@ -42,6 +42,8 @@ const (
 	recordComments = 'd'
 	recordOutcome  = 'a'
 	recordPolicy   = 'g'
+	recordCommit   = 'b'
+	recordDropped  = 'y'
 )
 
 // State is the metadata in memory. Its methods implement the commands that span
@@ -64,10 +66,14 @@ type State struct {
 
 	policy *privilege.Policy // nil until it is first changed; replaced, never modified
 
-	outcomes []outcome // of transactions, oldest first
+	outcomes []outcome             // of transactions, oldest first
+	commits  map[string]keptCommit // by transaction
 
-	answers map[string][]byte // encoded answers by request id
-	order   []string          // request ids in log order
+	dropped      map[catalog.TableID]*DroppedTable // replaced, never modified
+	keepsDropped bool                              // of the command that is being applied
+
+	answers map[string]answerRecord // by request id
+	order   []string                // request ids in log order
 }
 
 // NewState returns the state of a new cluster.
@@ -85,7 +91,9 @@ func NewState() *State {
 		users:     newUserSet(j),
 		schemas:   map[string]Schema{},
 		leases:    map[string]GatewayLease{},
-		answers:   map[string][]byte{},
+		answers:   map[string]answerRecord{},
+		commits:   map[string]keptCommit{},
+		dropped:   map[catalog.TableID]*DroppedTable{},
 	}
 }
 
@@ -183,10 +191,23 @@ func (s *State) Load(key, value []byte) error {
 		if err = json.Unmarshal(value, &o); err == nil {
 			s.outcomes = append(s.outcomes, o)
 		}
+	case recordCommit:
+		var c keptCommit
+		if err = json.Unmarshal(value, &c); err == nil {
+			s.commits[c.Txn] = c
+		}
+	case recordDropped:
+		d := &DroppedTable{}
+		if err = json.Unmarshal(value, d); err == nil && d.Table == nil {
+			err = fmt.Errorf("record does not hold table %d", number)
+		}
+		if err == nil {
+			s.dropped[d.Table.ID] = d
+		}
 	case recordAnswer:
 		var a answerRecord
 		if err = json.Unmarshal(value, &a); err == nil {
-			s.answers[a.RequestID] = a.Answer
+			s.answers[a.RequestID] = a
 			s.order = append(s.order, a.RequestID)
 		}
 	default:

@@ -193,6 +193,9 @@ func (s *State) removeTable(id catalog.TableID) {
 
 // removeRecord deletes a table's record and ends the jobs on its tablets.
 func (s *State) removeRecord(id catalog.TableID) {
+	if s.keepsDropped {
+		s.keepDropped(id)
+	}
 	for _, tablet := range s.tables.byID[id].Table.Tablets {
 		s.jobs.dropRepair(tablet.ID)
 		s.jobs.dropMove(tablet.ID)

@@ -51,6 +51,11 @@ type CommitTransaction struct {
 	RequestID string          `json:"request_id"`
 	Changes   []CatalogChange `json:"changes"`
 	Timestamp uint64          `json:"timestamp,omitempty"`
+	// Participants are those tablets. The meta group keeps a CommitRecord for them.
+	Participants []catalog.TabletID `json:"participants,omitempty"`
+	// Since is a timestamp from before they were prepared. If the meta group has evicted an
+	// outcome of that time or later, it answers 40003 instead of committing.
+	Since uint64 `json:"since,omitempty"`
 }
 
 // Apply returns a copy of a snapshot in which the changes are made. Its tables keep their
@@ -159,5 +164,6 @@ func (s *State) fork() *State {
 	f.tables = tableSet{f.journal, maps.Clone(s.tables.byID), maps.Clone(s.tables.names), maps.Clone(s.tables.views), maps.Clone(s.tables.successors)}
 	f.jobs = jobSet{f.journal, maps.Clone(s.jobs.byID), maps.Clone(s.jobs.moves), maps.Clone(s.jobs.repairs)}
 	f.sequences, f.schemas = maps.Clone(s.sequences), maps.Clone(s.schemas)
+	f.dropped = maps.Clone(s.dropped)
 	return &f
 }

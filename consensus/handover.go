@@ -1,0 +1,162 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+	"skein/consensus/internal/syncutil"
+	"skein/storage"
+)
+
+const (
+	// fencePatience bounds one attempt to fence a dropped tablet.
+	fencePatience = 3 * time.Second
+	// leaderHeadStart is for how long the followers of a dropped tablet leave it to the leader.
+	leaderHeadStart = 500 * time.Millisecond
+	// handOverFences bounds the tablets of one table that are fenced at a time.
+	handOverFences = 64
+	// handOverBytes is about the size of the records in one HandOver.
+	handOverBytes = meta.MaxEntryBytes / 4
+)
+
+// handOvers moves the commit records of dropped tablets to the meta group, after which the
+// reconciler removes their replicas. Any replica may do so, and may repeat it.
+type handOvers struct {
+	host      *Host
+	meta      *Meta
+	reconcile func() // asks the reconciler for a pass
+}
+
+// run works until ctx ends. Each dropped table with replicas here gets a goroutine, so that
+// one without a quorum does not hold up the others.
+func (o *handOvers) run(ctx context.Context) {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	known := map[catalog.TableID]*meta.DroppedTable{}
+	for {
+		changed := o.meta.sm.version.Next()
+		dropped, differs := map[catalog.TableID]*meta.DroppedTable{}, false
+		for _, d := range o.meta.Local().Dropped {
+			id := d.Table.ID
+			if dropped[id], differs = d, differs || known[id] != d; known[id] == nil {
+				tasks.Go(func() { o.drain(ctx, id) })
+			}
+		}
+		if differs || len(dropped) != len(known) {
+			o.reconcile()
+		}
+		known = dropped
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// drain works until a dropped table has no replicas here.
+func (o *handOvers) drain(ctx context.Context, id catalog.TableID) {
+	began := time.Now()
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+		list := o.meta.Local().Dropped
+		at := slices.IndexFunc(list, func(d *meta.DroppedTable) bool { return d.Table.ID == id })
+		if at < 0 || !slices.ContainsFunc(list[at].Table.Tablets, func(t catalog.Tablet) bool { return meta.HasReplica(&t, o.host.cfg.NodeID) }) {
+			return
+		}
+		if err := o.attempt(ctx, list[at], time.Since(began) >= leaderHeadStart); err != nil && ctx.Err() == nil {
+			o.host.log.Warn("handing over the commit records of a dropped table failed, will retry", "table_id", uint64(id), "error", err)
+		}
+		if !syncutil.Sleep(ctx, pause) {
+			return
+		}
+	}
+}
+
+// attempt hands over the tablets that this node leads, or with followers all that it has.
+func (o *handOvers) attempt(ctx context.Context, d *meta.DroppedTable, followers bool) error {
+	var mu sync.Mutex
+	request := meta.HandOver{Table: d.Table.ID, Node: o.host.cfg.NodeID}
+	var group errgroup.Group
+	group.SetLimit(handOverFences)
+	for i := range d.Table.Tablets {
+		tablet := &d.Table.Tablets[i]
+		if !meta.HasReplica(tablet, request.Node) || !followers && !o.host.IsLeader(tablet.ID) {
+			continue
+		}
+		group.Go(func() error {
+			err := o.fence(ctx, tablet.ID)
+			r, started := o.host.replicas.get(tablet.ID)
+			broken := started && (r.health() != nil || d.QuorumLost(tablet)) || !started && o.host.replicas.isUnopened(tablet.ID)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case err == nil && started:
+				request.Complete = append(request.Complete, tablet.ID)
+			case broken && ctx.Err() == nil:
+				request.Partial = append(request.Partial, tablet.ID)
+			default:
+				o.host.log.Debug("a dropped tablet waits for its quorum", "tablet", uint64(tablet.ID), "error", err)
+				return nil
+			}
+			if started {
+				for _, record := range r.sm.tablet.CommitRecords() {
+					request.Records = append(request.Records, meta.CommitRecord{Txn: record.Txn, Timestamp: record.Result.Timestamp, Participants: record.Participants})
+				}
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // no task fails
+	if len(request.Complete)+len(request.Partial) == 0 {
+		return nil
+	}
+	return o.send(ctx, request)
+}
+
+// fence makes a tablet's commit records final: nothing is prepared any more, and the
+// transactions that it is the primary of are decided. The local replica has applied all that.
+func (o *handOvers) fence(ctx context.Context, id catalog.TabletID) error {
+	ctx, cancel := context.WithTimeout(ctx, fencePatience)
+	defer cancel()
+	if _, err := o.host.Propose(ctx, id, storage.Fence{Epoch: math.MaxUint64}); err != nil {
+		return err
+	}
+	tablet, ok := o.host.Tablet(id)
+	if !ok {
+		return fmt.Errorf("tablet %d: %w", id, ErrTabletNotHere)
+	}
+	for _, t := range tablet.InDoubt() {
+		if t.Primary != id {
+			continue
+		}
+		if _, err := o.host.Propose(ctx, id, storage.Resolve{Txn: t.Txn, Now: o.host.clock.Now()}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// send proposes a request in parts that fit a log entry.
+func (o *handOvers) send(ctx context.Context, last meta.HandOver) error {
+	records, first, size := last.Records, 0, 0
+	for i, record := range records {
+		if size += 64 + len(record.Txn) + 12*len(record.Participants); size < handOverBytes {
+			continue
+		}
+		if _, err := o.meta.command(ctx, meta.CmdHandOver, meta.HandOver{Table: last.Table, Records: records[first : i+1]}); err != nil {
+			return err
+		}
+		first, size = i+1, 0
+	}
+	last.Records = records[first:]
+	_, err := o.meta.command(ctx, meta.CmdHandOver, last)
+	return err
+}
