@@ -194,8 +194,11 @@ func (n *node) Leader(catalog.TabletID) (catalog.NodeID, bool)         { return 
 func (n *node) ReadAt(context.Context, catalog.TabletID, uint64) error { return nil }
 
 func (n *node) DoMeta(_ context.Context, command string, body []byte) ([]byte, error) {
-	if command == consensus.MetaReadSnapshot {
+	switch command {
+	case consensus.MetaReadSnapshot:
 		return json.Marshal(n.Metadata())
+	case consensus.MetaResolveTransaction: // It has no commit records.
+		return json.Marshal(consensus.TableReply{})
 	}
 	return echo(command, body)
 }
@@ -246,14 +249,18 @@ func (n *node) Tablet(id catalog.TabletID) (worker.Tablet, bool) {
 	if !ok {
 		return nil, false
 	}
-	return countedTablet{Tablet: worker.LocalTablet(tablet), node: n}, true
+	return countedTablet{Tablet: worker.LocalTablet(tablet), node: n, stored: tablet}, true
 }
 
 // countedTablet counts the snapshots that are taken and released.
 type countedTablet struct {
 	worker.Tablet
-	node *node
+	node   *node
+	stored *storage.Tablet
 }
+
+func (c countedTablet) CommitRecords() []storage.CommitRecord { return c.stored.CommitRecords() }
+func (c countedTablet) CommitRecordCount() int                { return c.stored.CommitRecordCount() }
 
 func (c countedTablet) Snapshot(timestamp uint64) (worker.Snapshot, error) {
 	s, err := c.Tablet.Snapshot(timestamp)

@@ -25,6 +25,15 @@ func registerMetrics(to prometheus.Registerer, fragments *fragmentService, write
 		}),
 		gauge("skein_worker_memory_bytes", "Bytes reserved by operators.", func() float64 { return float64(fragments.budget.Used()) }),
 		gauge("skein_worker_writes", "Streams of rows being written.", func() float64 { return float64(writes.openStreams()) }),
+		gauge("skein_worker_commit_records", "Commit records of groups led here that wait for their participants.", func() float64 {
+			return float64(releaser{writes}.waiting())
+		}),
+		gauge("skein_worker_dropped_tablets", "Dropped tablets in the cluster that have yet to hand over their commit records.", func() (n float64) {
+			for _, d := range writes.node.Metadata().Dropped {
+				n += float64(len(d.Table.Tablets))
+			}
+			return n
+		}),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "skein_worker_spilled_bytes_total", Help: "Bytes that operators out of memory have written to disk.",
 		}, func() float64 { return float64(fragments.spilled.Load()) }),

@@ -7,22 +7,39 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto/pb"
+	"skein/sqlstate"
 	"skein/storage"
 )
 
 // outcome finds the outcome of a transaction that is prepared on a tablet.
-//
-// A transaction over several tables loses its primary if that table is dropped. Once the
-// coordinator is silent, it is committed if any tablet of this table has committed it.
 func (r *resolver) outcome(ctx context.Context, tablet catalog.TabletID, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
 	if t.Primary == catalog.MetaGroupID {
 		return r.askMeta(ctx, t.Txn)
 	}
-	metadata := r.service.node.Metadata()
-	table := metadata.TableOf(tablet)
-	if table == nil || len(metadata.Follow(t.Primary)) > 0 || r.lives(t.Txn, r.service.cfg.stagedAlone) || !r.dropped(ctx, t.Primary) {
+	if len(r.service.node.Metadata().Follow(t.Primary)) > 0 {
 		return r.ask(ctx, t)
 	}
+	// The local metadata may be older than the primary.
+	metadata, err := r.service.latestMetadata(ctx)
+	switch {
+	case err != nil:
+		return 0, 0, err
+	case len(metadata.Follow(t.Primary)) > 0:
+		return r.ask(ctx, t)
+	case metadata.AwaitsHandOver(t.Primary):
+		return 0, 0, sqlstate.New(sqlstate.ConnectionFailure, "primary tablet %d was dropped and has yet to hand over its commit records", t.Primary)
+	}
+	outcome, timestamp, err := r.askMeta(ctx, t.Txn)
+	if table := metadata.TableOf(tablet); err == nil && outcome == pb.TransactResponse_ABORTED && table != nil {
+		return r.askSiblings(ctx, table, t)
+	}
+	return outcome, timestamp, err
+}
+
+// askSiblings finds the outcome of a transaction whose dropped primary has left no commit record.
+// It may have committed even so, under an earlier release or on replicas that are lost. It is
+// committed if any tablet of the participant's table has committed it.
+func (r *resolver) askSiblings(ctx context.Context, table *catalog.Table, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
 	for _, sibling := range table.Tablets {
 		t.Primary = sibling.ID
 		outcome, timestamp, err := r.ask(ctx, t)
@@ -33,12 +50,13 @@ func (r *resolver) outcome(ctx context.Context, tablet catalog.TabletID, t stora
 	return pb.TransactResponse_ABORTED, 0, nil
 }
 
-// askMeta finds the outcome of a transaction that also changes the catalog.
+// askMeta finds the outcome of a transaction that also changes the catalog, or whose primary
+// has handed over its commit records.
 func (r *resolver) askMeta(ctx context.Context, txn string) (pb.TransactResponse_Outcome, uint64, error) {
 	if r.lives(txn, r.service.cfg.resolveAfter) {
 		return pb.TransactResponse_STAGED, 0, nil
 	}
-	body, err := json.Marshal(consensus.ResolveTransaction{RequestID: "resolve-" + txn, Txn: txn})
+	body, err := json.Marshal(consensus.ResolveTransaction{RequestID: "resolve-" + txn, Txn: txn, Now: r.service.node.Clock().Now()})
 	if err == nil {
 		body, err = r.service.node.DoMeta(ctx, consensus.MetaResolveTransaction, body)
 	}
@@ -50,12 +68,4 @@ func (r *resolver) askMeta(ctx context.Context, txn string) (pb.TransactResponse
 		return pb.TransactResponse_ABORTED, 0, err
 	}
 	return pb.TransactResponse_COMMITTED, reply.Timestamp, err
-}
-
-// dropped reports whether the meta group's quorum confirms that a tablet is gone. The
-// local metadata alone may be older than the tablet.
-func (r *resolver) dropped(ctx context.Context, tablet catalog.TabletID) bool {
-	body, err := r.service.node.DoMeta(ctx, consensus.MetaReadSnapshot, []byte("{}"))
-	var latest consensus.MetaSnapshot
-	return err == nil && json.Unmarshal(body, &latest) == nil && len(latest.Follow(tablet)) == 0
 }

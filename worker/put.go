@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
@@ -164,7 +165,15 @@ func (s *writeService) header(ctx context.Context, first *flight.FlightData) (*p
 	if header.GetTransactionId() == "" {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a write needs a transaction id")
 	}
-	return header, s.auth.authorizeWrite(ctx, header)
+	if err := s.auth.authorizeWrite(ctx, header); err != nil {
+		return nil, err
+	}
+	// A stamp far in the future would make the tablet doubt every write once it is evicted.
+	// One nearby is not observed, because that would lengthen the commit wait.
+	if consensus.TimeOf(header.GetSince()).Sub(s.node.Clock().Wall()) > consensus.DefaultMaxAhead {
+		return header, s.observe(header.GetSince())
+	}
+	return header, nil
 }
 
 // writable finds the table of a header.

@@ -176,7 +176,7 @@ func (r *resolver) attempt(ctx context.Context, tablet catalog.TabletID, t stora
 func (r *resolver) drop(ctx context.Context, tablet catalog.TabletID, txn string) {
 	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
 	defer cancel()
-	result, err := r.service.node.Propose(ctx, tablet, storage.Resolve{Txn: txn})
+	result, err := r.service.node.Propose(ctx, tablet, storage.Resolve{Txn: txn, Now: r.service.node.Clock().Now()})
 	switch {
 	case err != nil:
 		r.service.log.Warn("dropping forgotten rows failed, will retry", "txn", txn, "tablet", tablet, "err", err)
@@ -197,9 +197,9 @@ func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t stora
 		var command storage.Command
 		switch outcome {
 		case pb.TransactResponse_COMMITTED:
-			command = storage.Commit{Txn: t.Txn, Segments: t.Segments, Timestamp: timestamp}
+			command = storage.Commit{Txn: t.Txn, Segments: t.Segments, Timestamp: timestamp, Since: timestamp}
 		case pb.TransactResponse_ABORTED:
-			command = storage.Abort{Txn: t.Txn}
+			command = storage.Abort{Txn: t.Txn, Now: r.service.node.Clock().Now()}
 		case pb.TransactResponse_STAGED:
 			return true, nil
 		default:
@@ -211,7 +211,8 @@ func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t stora
 		}
 		r.service.unlock(tablet, t.Txn, result.Outcome)
 		r.service.log.Info("resolved a transaction", "txn", t.Txn, "tablet", tablet, "outcome", result.Outcome)
-		if result.Err != nil && result.Outcome != storage.Aborted {
+		// Forgotten says that the transaction has ended here since it was seen in doubt.
+		if result.Err != nil && result.Outcome != storage.Aborted && result.Outcome != storage.Forgotten {
 			return false, result.Err
 		}
 		return false, nil
@@ -225,60 +226,10 @@ func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactRespo
 	if now := r.service.node.Metadata().Follow(t.Primary); len(now) > 0 {
 		t.Primary = now[0]
 	}
-	envelope, err := r.service.auth.signed(t.Txn)
-	if err != nil {
-		return 0, 0, err
-	}
-	request := &pb.TransactRequest{
-		Step: pb.TransactRequest_RESOLVE, TransactionId: t.Txn, TabletId: uint64(t.Primary), Authorization: envelope,
-	}
-	if _, ok := r.service.node.Tablet(t.Primary); ok {
-		response, err := r.service.transact(ctx, request)
-		return response.GetOutcome(), response.GetCommitTimestamp(), err
-	}
-	addresses := r.replicas(t.Primary)
-	if len(addresses) == 0 {
-		return 0, 0, sqlstate.New(sqlstate.ConnectionFailure, "primary tablet %d of transaction %s is on no known node", t.Primary, t.Txn)
-	}
-	var errs []error
-	for _, address := range addresses {
-		response, err := r.askAt(ctx, address, request)
-		if err == nil {
-			return response.GetOutcome(), response.GetCommitTimestamp(), r.service.observe(response.GetClock())
-		}
-		errs = append(errs, err)
-	}
-	return 0, 0, errors.Join(errs...)
-}
-
-func (r *resolver) askAt(ctx context.Context, address string, request *pb.TransactRequest) (*pb.TransactResponse, error) {
-	conn, err := r.service.pool.Conn(address)
-	if err != nil {
-		return nil, err
-	}
-	return conn.Transact(ctx, request)
-}
-
-// replicas are the Flight addresses of the nodes that host a tablet.
-func (r *resolver) replicas(id catalog.TabletID) []string {
-	metadata := r.service.node.Metadata()
-	tables := append([]*catalog.Table(nil), metadata.Tables...)
-	for _, hidden := range metadata.Hidden {
-		tables = append(tables, hidden.Table)
-	}
-	var addresses []string
-	for _, table := range tables {
-		tablet, ok := table.Tablet(id)
-		if !ok {
-			continue
-		}
-		for _, replica := range tablet.Replicas {
-			if node, ok := metadata.Node(replica.Node); ok && !node.Lost && node.FlightAddress != "" {
-				addresses = append(addresses, node.FlightAddress)
-			}
-		}
-	}
-	return addresses
+	response, err := r.service.send(ctx, &pb.TransactRequest{
+		Step: pb.TransactRequest_RESOLVE, TransactionId: t.Txn, TabletId: uint64(t.Primary), Since: r.service.node.Clock().Now(),
+	})
+	return response.GetOutcome(), response.GetCommitTimestamp(), err
 }
 
 // awaitOutcomes waits for transactions in doubt that a reader ran into. Most are

@@ -162,6 +162,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.tasks.Go(s.fragments.sweepLeases)
 	s.tasks.Go(s.writes.resolver.run)
+	s.tasks.Go(releaser{s.writes}.run)
 	return s, nil
 }
 

@@ -16,6 +16,9 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 	if err := s.auth.authorize(ctx, request.GetTransactionId(), request.GetAuthorization()); err != nil {
 		return nil, err
 	}
+	if request.GetStep() == pb.TransactRequest_IN_DOUBT {
+		return s.listInDoubt(ctx, request)
+	}
 	if s.undecided(request) {
 		return &pb.TransactResponse{Outcome: pb.TransactResponse_STAGED, Clock: s.node.Clock().Now()}, nil
 	}
@@ -38,6 +41,9 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 		return nil, unsettled(err)
 	}
 	s.unlock(tablet, request.GetTransactionId(), result.Outcome)
+	if result.Outcome == storage.Forgotten {
+		return nil, result.Err
+	}
 	// Aborts and questions are answered by the outcome; other steps that did
 	// not do what was asked are answered by the reason.
 	switch command.(type) {
@@ -111,6 +117,10 @@ func (s *writeService) stepCommand(request *pb.TransactRequest) (storage.Command
 	if txn == "" {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a transaction step needs a transaction id")
 	}
+	since := request.GetSince()
+	if err := s.observe(since); err != nil {
+		return nil, err
+	}
 	switch request.GetStep() {
 	case pb.TransactRequest_BEGIN:
 		return storage.Begin{Txn: txn}, nil
@@ -123,7 +133,7 @@ func (s *writeService) stepCommand(request *pb.TransactRequest) (storage.Command
 		return storage.Prepare{
 			Txn: txn, Segments: request.GetSegments(),
 			Primary: catalog.TabletID(request.GetPrimaryTabletId()), Floor: s.node.Clock().Now(),
-			Deletes: request.GetDeletes(), Epoch: request.GetWriteEpoch(),
+			Deletes: request.GetDeletes(), Epoch: request.GetWriteEpoch(), Since: since,
 		}, nil
 	case pb.TransactRequest_COMMIT:
 		if request.GetCommitTimestamp() == 0 {
@@ -132,9 +142,13 @@ func (s *writeService) stepCommand(request *pb.TransactRequest) (storage.Command
 		if err := s.observe(request.GetCommitTimestamp()); err != nil {
 			return nil, err
 		}
+		var participants []catalog.TabletID
+		for _, id := range request.GetParticipants() {
+			participants = append(participants, catalog.TabletID(id))
+		}
 		return storage.Commit{
 			Txn: txn, Segments: request.GetSegments(), Deletes: request.GetDeletes(), Timestamp: request.GetCommitTimestamp(),
-			Epoch: request.GetWriteEpoch(),
+			Epoch: request.GetWriteEpoch(), Since: since, Participants: participants,
 		}, nil
 	case pb.TransactRequest_TRUNCATE:
 		if err := s.observe(request.GetCommitTimestamp()); err != nil {
@@ -144,9 +158,11 @@ func (s *writeService) stepCommand(request *pb.TransactRequest) (storage.Command
 	case pb.TransactRequest_FENCE:
 		return storage.Fence{Epoch: request.GetWriteEpoch()}, nil
 	case pb.TransactRequest_ABORT:
-		return storage.Abort{Txn: txn}, nil
-	case pb.TransactRequest_RESOLVE, pb.TransactRequest_END:
-		return storage.Resolve{Txn: txn}, nil
+		return storage.Abort{Txn: txn, Since: since, Now: s.node.Clock().Now()}, nil
+	case pb.TransactRequest_RESOLVE: // of a prepared participant, whose commit record is kept
+		return storage.Resolve{Txn: txn, Now: s.node.Clock().Now()}, nil
+	case pb.TransactRequest_END:
+		return storage.Resolve{Txn: txn, Since: since, Now: s.node.Clock().Now()}, nil
 	}
 	return nil, sqlstate.New(sqlstate.ProtocolViolation, "transaction %s: unknown step %d", txn, request.GetStep())
 }

@@ -222,7 +222,7 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 
 func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {
 	command.Txn, command.Epoch = w.header.GetTransactionId(), w.table.WriteEpoch
-	command.Timestamp = w.service.node.Clock().Now()
+	command.Since, command.Timestamp = w.header.GetSince(), w.service.node.Clock().Now()
 	result, err := w.service.node.Propose(w.parent, w.tablet, command)
 	if err != nil {
 		// Whether it happened only the tablet can tell; whoever repeats the
@@ -272,7 +272,7 @@ func (w *write) abort() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.parent), abortPatience)
 	defer cancel()
 	txn := w.header.GetTransactionId()
-	_, err := w.service.node.Propose(ctx, w.tablet, storage.Resolve{Txn: txn})
+	_, err := w.service.node.Propose(ctx, w.tablet, storage.Resolve{Txn: txn, Now: max(w.service.node.Clock().Now(), w.header.GetSince())})
 	if err != nil && !errors.Is(err, consensus.ErrTabletReplaced) { // which has nothing staged
 		w.service.log.Warn("aborting a failed write failed, its rows will be dropped later", "txn", txn, "tablet", w.tablet, "err", err)
 	}

@@ -81,27 +81,29 @@ const (
 	TransactRequest_PREPARE          TransactRequest_Step = 1 // check keys, promise to commit
 	TransactRequest_COMMIT           TransactRequest_Step = 2 // on the primary this decides the transaction
 	TransactRequest_ABORT            TransactRequest_Step = 3
-	TransactRequest_RESOLVE          TransactRequest_Step = 4 // on the primary: the outcome, aborting if undecided and the coordinator is silent
-	TransactRequest_TRUNCATE         TransactRequest_Step = 5 // empty the tablet: at commit_timestamp, or if 0 as part of the transaction
-	TransactRequest_KEEP             TransactRequest_Step = 7 // to all who host the table, again and again: the coordinator lives
-	TransactRequest_BEGIN            TransactRequest_Step = 6 // make the transaction known: the tablet is not split or merged before it is over
-	TransactRequest_END              TransactRequest_Step = 8 // RESOLVE though the coordinator may live: what has not committed yet never will
-	TransactRequest_FENCE            TransactRequest_Step = 9 // stop writes below write_epoch; answers PREPARED while one of them may still commit
+	TransactRequest_RESOLVE          TransactRequest_Step = 4  // on the primary: the outcome, aborting if undecided and the coordinator is silent
+	TransactRequest_TRUNCATE         TransactRequest_Step = 5  // empty the tablet: at commit_timestamp, or if 0 as part of the transaction
+	TransactRequest_KEEP             TransactRequest_Step = 7  // to all who host the table, again and again: the coordinator lives
+	TransactRequest_BEGIN            TransactRequest_Step = 6  // make the transaction known: the tablet is not split or merged before it is over
+	TransactRequest_END              TransactRequest_Step = 8  // RESOLVE though the coordinator may live: what has not committed yet never will
+	TransactRequest_FENCE            TransactRequest_Step = 9  // stop writes below write_epoch; answers PREPARED while one of them may still commit
+	TransactRequest_IN_DOUBT         TransactRequest_Step = 10 // list the prepared transactions, with all that commit at or below commit_timestamp
 )
 
 // Enum value maps for TransactRequest_Step.
 var (
 	TransactRequest_Step_name = map[int32]string{
-		0: "STEP_UNSPECIFIED",
-		1: "PREPARE",
-		2: "COMMIT",
-		3: "ABORT",
-		4: "RESOLVE",
-		5: "TRUNCATE",
-		7: "KEEP",
-		6: "BEGIN",
-		8: "END",
-		9: "FENCE",
+		0:  "STEP_UNSPECIFIED",
+		1:  "PREPARE",
+		2:  "COMMIT",
+		3:  "ABORT",
+		4:  "RESOLVE",
+		5:  "TRUNCATE",
+		7:  "KEEP",
+		6:  "BEGIN",
+		8:  "END",
+		9:  "FENCE",
+		10: "IN_DOUBT",
 	}
 	TransactRequest_Step_value = map[string]int32{
 		"STEP_UNSPECIFIED": 0,
@@ -114,6 +116,7 @@ var (
 		"BEGIN":            6,
 		"END":              8,
 		"FENCE":            9,
+		"IN_DOUBT":         10,
 	}
 )
 
@@ -5405,7 +5408,9 @@ type WriteHeader struct {
 	OnConflict WriteHeader_OnConflict `protobuf:"varint,10,opt,name=on_conflict,json=onConflict,proto3,enum=skein.v1.WriteHeader_OnConflict" json:"on_conflict,omitempty"`
 	// Version of the table whose columns the batches have. Another one here is
 	// stale metadata; 0 is not compared.
-	TableVersion  uint64 `protobuf:"varint,11,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
+	TableVersion uint64 `protobuf:"varint,11,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
+	// With auto_commit: as in TransactRequest.
+	Since         uint64 `protobuf:"varint,12,opt,name=since,proto3" json:"since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5513,6 +5518,13 @@ func (x *WriteHeader) GetOnConflict() WriteHeader_OnConflict {
 func (x *WriteHeader) GetTableVersion() uint64 {
 	if x != nil {
 		return x.TableVersion
+	}
+	return 0
+}
+
+func (x *WriteHeader) GetSince() uint64 {
+	if x != nil {
+		return x.Since
 	}
 	return 0
 }
@@ -5745,8 +5757,13 @@ type TransactRequest struct {
 	Deletes         uint32                 `protobuf:"varint,8,opt,name=deletes,proto3" json:"deletes,omitempty"`                         // staged lists of deleted rows expected
 	WriteEpoch      uint64                 `protobuf:"varint,9,opt,name=write_epoch,json=writeEpoch,proto3" json:"write_epoch,omitempty"` // with PREPARE, COMMIT and FENCE
 	Subtransactions []*Subtransaction      `protobuf:"bytes,10,rep,name=subtransactions,proto3" json:"subtransactions,omitempty"`         // to absorb before a PREPARE or COMMIT
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// A timestamp from before the first attempt to prepare or commit. A tablet that may have
+	// evicted the outcome answers 40003. With RESOLVE it is the participant's clock.
+	Since uint64 `protobuf:"varint,11,opt,name=since,proto3" json:"since,omitempty"`
+	// With the COMMIT of a primary: the other tablets, for which it keeps a commit record.
+	Participants  []uint64 `protobuf:"varint,12,rep,packed,name=participants,proto3" json:"participants,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TransactRequest) Reset() {
@@ -5849,12 +5866,27 @@ func (x *TransactRequest) GetSubtransactions() []*Subtransaction {
 	return nil
 }
 
+func (x *TransactRequest) GetSince() uint64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *TransactRequest) GetParticipants() []uint64 {
+	if x != nil {
+		return x.Participants
+	}
+	return nil
+}
+
 type TransactResponse struct {
 	state           protoimpl.MessageState   `protogen:"open.v1"`
 	Outcome         TransactResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=skein.v1.TransactResponse_Outcome" json:"outcome,omitempty"`
 	CommitTimestamp uint64                   `protobuf:"varint,2,opt,name=commit_timestamp,json=commitTimestamp,proto3" json:"commit_timestamp,omitempty"`
-	Clock           uint64                   `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`    // at least the timestamp of every read served so far
-	Changes         *Changes                 `protobuf:"bytes,4,opt,name=changes,proto3" json:"changes,omitempty"` // with COMMITTED
+	Clock           uint64                   `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`                   // at least the timestamp of every read served so far
+	Changes         *Changes                 `protobuf:"bytes,4,opt,name=changes,proto3" json:"changes,omitempty"`                // with COMMITTED
+	InDoubt         []string                 `protobuf:"bytes,5,rep,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"` // of IN_DOUBT, which has no outcome
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -5913,6 +5945,13 @@ func (x *TransactResponse) GetClock() uint64 {
 func (x *TransactResponse) GetChanges() *Changes {
 	if x != nil {
 		return x.Changes
+	}
+	return nil
+}
+
+func (x *TransactResponse) GetInDoubt() []string {
+	if x != nil {
+		return x.InDoubt
 	}
 	return nil
 }
@@ -7125,7 +7164,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06blocks\x18\x03 \x01(\x04R\x06blocks\x12\x1f\n" +
 	"\vblocks_read\x18\x04 \x01(\x04R\n" +
 	"blocksRead\x12\x12\n" +
-	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xd1\x03\n" +
+	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xe7\x03\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +
@@ -7140,7 +7179,8 @@ const file_skein_proto_rawDesc = "" +
 	"\von_conflict\x18\n" +
 	" \x01(\x0e2 .skein.v1.WriteHeader.OnConflictR\n" +
 	"onConflict\x12#\n" +
-	"\rtable_version\x18\v \x01(\x04R\ftableVersion\"0\n" +
+	"\rtable_version\x18\v \x01(\x04R\ftableVersion\x12\x14\n" +
+	"\x05since\x18\f \x01(\x04R\x05since\"0\n" +
 	"\n" +
 	"OnConflict\x12\t\n" +
 	"\x05ERROR\x10\x00\x12\n" +
@@ -7162,7 +7202,7 @@ const file_skein_proto_rawDesc = "" +
 	"\binserted\x18\x01 \x01(\x04R\binserted\x12\x1a\n" +
 	"\breplaced\x18\x02 \x01(\x04R\breplaced\x12\x18\n" +
 	"\aignored\x18\x03 \x01(\x04R\aignored\x12\x18\n" +
-	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\xa8\x04\n" +
+	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\xf0\x04\n" +
 	"\x0fTransactRequest\x122\n" +
 	"\x04step\x18\x01 \x01(\x0e2\x1e.skein.v1.TransactRequest.StepR\x04step\x12%\n" +
 	"\x0etransaction_id\x18\x02 \x01(\tR\rtransactionId\x12\x1b\n" +
@@ -7175,7 +7215,9 @@ const file_skein_proto_rawDesc = "" +
 	"\vwrite_epoch\x18\t \x01(\x04R\n" +
 	"writeEpoch\x12B\n" +
 	"\x0fsubtransactions\x18\n" +
-	" \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\"\x84\x01\n" +
+	" \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\x12\x14\n" +
+	"\x05since\x18\v \x01(\x04R\x05since\x12\"\n" +
+	"\fparticipants\x18\f \x03(\x04R\fparticipants\"\x92\x01\n" +
 	"\x04Step\x12\x14\n" +
 	"\x10STEP_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aPREPARE\x10\x01\x12\n" +
@@ -7187,12 +7229,15 @@ const file_skein_proto_rawDesc = "" +
 	"\x04KEEP\x10\a\x12\t\n" +
 	"\x05BEGIN\x10\x06\x12\a\n" +
 	"\x03END\x10\b\x12\t\n" +
-	"\x05FENCE\x10\t\"\x98\x02\n" +
+	"\x05FENCE\x10\t\x12\f\n" +
+	"\bIN_DOUBT\x10\n" +
+	"\"\xb3\x02\n" +
 	"\x10TransactResponse\x12<\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\".skein.v1.TransactResponse.OutcomeR\aoutcome\x12)\n" +
 	"\x10commit_timestamp\x18\x02 \x01(\x04R\x0fcommitTimestamp\x12\x14\n" +
 	"\x05clock\x18\x03 \x01(\x04R\x05clock\x12+\n" +
-	"\achanges\x18\x04 \x01(\v2\x11.skein.v1.ChangesR\achanges\"X\n" +
+	"\achanges\x18\x04 \x01(\v2\x11.skein.v1.ChangesR\achanges\x12\x19\n" +
+	"\bin_doubt\x18\x05 \x03(\tR\ainDoubt\"X\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bPREPARED\x10\x01\x12\r\n" +

@@ -161,7 +161,7 @@ func (c *Client) Meta(ctx context.Context, command string, request, reply any) e
 
 // MetaAt is Meta restricted to the given workers.
 func (c *Client) MetaAt(ctx context.Context, addresses []string, command string, request, reply any) error {
-	body, err := json.Marshal(request)
+	body, err := json.Marshal(c.dated(request))
 	if err != nil {
 		return fmt.Errorf("encoding %s: %w", command, err)
 	}

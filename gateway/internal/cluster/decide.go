@@ -13,6 +13,7 @@ import (
 // Decide sends a command that is a commit point, until it knows the outcome, and returns
 // the metadata version. If it cannot know, the error has SQLSTATE 40003 and names the question.
 func (c *Client) Decide(ctx context.Context, command string, request any, question string) (version uint64, err error) {
+	request = c.dated(request)
 	lost := false // an answer
 	for attempt := 1; ; attempt++ {
 		var reply consensus.TableReply
@@ -30,6 +31,11 @@ func (c *Client) Decide(ctx context.Context, command string, request any, questi
 				WithHint("see whether it is there before you repeat the statement")
 		}
 	}
+}
+
+// dated returns a request that the meta group runs at most once, however late it is repeated.
+func (c *Client) dated(request any) any {
+	return consensus.DatedRequest(request, c.Current().Meta.Version)
 }
 
 // groupRefuses reports whether the meta group, which knows what it has done by the request's

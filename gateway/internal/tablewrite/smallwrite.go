@@ -16,11 +16,12 @@ import (
 // was routed to were split or merged. It answers true if that has committed it.
 func (w *Writer) sendSmall(ctx context.Context) (rows int64, over bool, err error) {
 	for attempt := 1; ; attempt++ {
-		err := w.sendHeld(ctx)
+		since := w.cluster.Now()
+		err := w.sendHeld(ctx, since)
 		if err == nil {
 			return 0, false, nil
 		}
-		rows, err := w.settle(ctx, err)
+		rows, err := w.settle(ctx, since, err)
 		if err == nil {
 			return rows, true, nil
 		}
@@ -33,7 +34,7 @@ func (w *Writer) sendSmall(ctx context.Context) (rows int64, over bool, err erro
 // settle ends a small write that failed. When the failure leaves open whether
 // the one participant committed by itself, its word decides: asking it to abort
 // answers what it did.
-func (w *Writer) settle(ctx context.Context, failure error) (int64, error) {
+func (w *Writer) settle(ctx context.Context, since uint64, failure error) (int64, error) {
 	if !w.autoCommit || (ctx.Err() == nil && !w.unheard && flightproto.ReasonOf(failure) != flightproto.Unavailable) {
 		w.Abort()
 		return 0, failure
@@ -46,7 +47,7 @@ func (w *Writer) settle(ctx context.Context, failure error) (int64, error) {
 		}
 		p.close()
 		resp, _, err := w.cfg.Commits.Step(ctx, w.snap, &pb.TransactRequest{
-			Step: pb.TransactRequest_ABORT, TransactionId: w.txn, TabletId: uint64(p.tablet),
+			Step: pb.TransactRequest_ABORT, TransactionId: w.txn, TabletId: uint64(p.tablet), Since: since,
 		})
 		switch {
 		case err != nil:
@@ -60,10 +61,11 @@ func (w *Writer) settle(ctx context.Context, failure error) (int64, error) {
 	return 0, failure
 }
 
-// sendHeld sends a small write whole, again on other replicas if need be.
-func (w *Writer) sendHeld(ctx context.Context) error {
+// sendHeld sends a small write whole, again on other replicas if need be. All attempts
+// carry the timestamp since, by which the tablet tells whether it would remember an earlier one.
+func (w *Writer) sendHeld(ctx context.Context, since uint64) error {
 	for attempt := 1; ; attempt++ {
-		err := w.sendHeldOnce(ctx)
+		err := w.sendHeldOnce(ctx, since)
 		if err == nil || ctx.Err() != nil || attempt == retry.MaxAttempts || !retry.IsTransient(err) {
 			return retry.Cause(ctx, err)
 		}
@@ -83,7 +85,7 @@ func (w *Writer) sendHeld(ctx context.Context) error {
 	}
 }
 
-func (w *Writer) sendHeldOnce(ctx context.Context) error {
+func (w *Writer) sendHeldOnce(ctx context.Context, since uint64) error {
 	rows, err := batchutil.Concat(w.held)
 	if err != nil {
 		return fmt.Errorf("gathering the rows of a write: %w", err)
@@ -115,7 +117,7 @@ func (w *Writer) sendHeldOnce(ctx context.Context) error {
 			continue
 		}
 		header := w.header(p, w.autoCommit)
-		header.DeletedRows = p.deletes.ToArray()
+		header.DeletedRows, header.Since = p.deletes.ToArray(), since
 		if err := w.open(ctx, p, header); err != nil {
 			return err
 		}

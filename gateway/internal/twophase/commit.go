@@ -40,6 +40,7 @@ type Participant struct {
 // Invariants:
 //   - The commit timestamp is above the clock of every reply in the first phase.
 //   - No participant is aborted while the outcome is unknown. It asks the primary instead.
+//   - The primary keeps a commit record until every other participant has applied the commit.
 //   - Heartbeats stop between the second phase and the third.
 type Commit struct {
 	ID string
@@ -49,6 +50,9 @@ type Commit struct {
 	Participants []*Participant
 	Heartbeats   []*Heartbeat // which the caller has started
 	Catalog      []consensus.CatalogChange
+	// Since is a timestamp from before the first step that must not run twice. A participant or
+	// primary that has evicted outcomes of that time does not guess. 0 stands for the start of Commit.
+	Since uint64
 	// Validate, if set, runs when all participants are prepared. BeforeCommit, if set, runs last
 	// before the commit point. An error of either prevents the commit.
 	Validate, BeforeCommit func(context.Context) error
@@ -56,6 +60,9 @@ type Commit struct {
 
 // Commit runs all phases. After an error for which MustAbort holds, the caller aborts the participants.
 func (c *Client) Commit(ctx context.Context, t *Commit) error {
+	if t.Since == 0 {
+		t.Since = c.cluster.Now()
+	}
 	if err := c.prepare(ctx, t); err != nil {
 		return retry.Cause(ctx, err)
 	}
@@ -106,7 +113,9 @@ func (t *Commit) prepares() bool {
 }
 
 func (t *Commit) request(step pb.TransactRequest_Step, p *Participant) *pb.TransactRequest {
-	return &pb.TransactRequest{Step: step, TransactionId: t.ID, TabletId: uint64(p.Tablet), Segments: p.Segments, Deletes: p.Deletes, WriteEpoch: p.Epoch}
+	return &pb.TransactRequest{
+		Step: step, TransactionId: t.ID, TabletId: uint64(p.Tablet), Segments: p.Segments, Deletes: p.Deletes, WriteEpoch: p.Epoch, Since: t.Since,
+	}
 }
 
 // prepare is the first phase.
@@ -163,6 +172,9 @@ type decision struct {
 func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error) {
 	primary := t.Participants[0]
 	request := t.request(pb.TransactRequest_COMMIT, primary)
+	for _, p := range t.Participants[1:] {
+		request.Participants = append(request.Participants, uint64(p.Tablet))
+	}
 	if request.CommitTimestamp = c.cluster.Now(); !t.prepares() {
 		request.Subtransactions = primary.Subtransactions
 	}
@@ -183,7 +195,10 @@ func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error
 func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, error) {
 	request := consensus.CommitTransaction{RequestID: t.ID, Changes: t.Catalog}
 	if len(t.Participants) > 0 {
-		request.Timestamp = c.cluster.Now()
+		request.Timestamp, request.Since = c.cluster.Now(), t.Since
+	}
+	for _, p := range t.Participants {
+		request.Participants = append(request.Participants, p.Tablet)
 	}
 	version, err := c.cluster.Decide(ctx, consensus.MetaCommitTransaction, request, "the transaction was committed")
 	return decision{request.Timestamp, version}, err

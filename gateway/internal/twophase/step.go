@@ -111,7 +111,10 @@ const abortTimeout = 5 * time.Second
 func (c *Client) Abort(snap *cluster.Snapshot, txn string, tablet catalog.TabletID) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 	defer cancel()
-	_, _, err := c.Step(ctx, snap, &pb.TransactRequest{Step: pb.TransactRequest_ABORT, TransactionId: txn, TabletId: uint64(tablet)})
+	_, _, err := c.Step(ctx, snap, &pb.TransactRequest{
+		Step: pb.TransactRequest_ABORT, TransactionId: txn, TabletId: uint64(tablet),
+		Since: c.cluster.Now(), // above that of any step still on its way
+	})
 	if err != nil {
 		c.log.Info("abort did not reach the tablet", "txn", txn, "tablet", tablet, "err", err)
 	}

@@ -1,0 +1,206 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto/pb"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+const (
+	// releaseSubject stands in for the transaction id of an IN_DOUBT step.
+	releaseSubject = "release"
+	// releaseCalls bounds the participants that are asked, and the groups that release, at a time.
+	releaseCalls = 32
+)
+
+// recordKeeper is a Tablet that can be the primary of a transaction with several participants.
+type recordKeeper interface {
+	CommitRecords() []storage.CommitRecord
+	CommitRecordCount() int
+}
+
+var _ recordKeeper = realTablet{}
+
+// releaser deletes the commit records that all participants have applied. It looks after the
+// tablets that this node leads, and after the meta group if it leads that. A round asks each
+// participant once, and proposes one entry per primary.
+type releaser struct{ service *writeService }
+
+// run works until the server ends.
+func (r releaser) run() {
+	tick := time.NewTicker(max(r.service.cfg.resolveAfter, r.service.cfg.resolveInterval))
+	defer tick.Stop()
+	for {
+		select {
+		case <-r.service.ctx.Done():
+			return
+		case <-tick.C:
+			r.round(r.service.ctx)
+		}
+	}
+}
+
+func (r releaser) leadsMeta() bool { return r.service.node.MetaStatus().Leader == r.service.node.ID() }
+
+// keepers returns the tablets that this node leads. Replaced ones have passed their records on.
+func (r releaser) keepers() map[catalog.TabletID]recordKeeper {
+	node, led := r.service.node, map[catalog.TabletID]recordKeeper{}
+	for _, status := range node.Tablets() {
+		tablet, _ := node.Tablet(status.Tablet)
+		if keeper, ok := tablet.(recordKeeper); ok && status.Leader == node.ID() && keeper.CommitRecordCount() > 0 && !node.Metadata().Replaced(status.Tablet) {
+			led[status.Tablet] = keeper
+		}
+	}
+	return led
+}
+
+// waiting counts the records that this node has to release.
+func (r releaser) waiting() (n int) {
+	for _, keeper := range r.keepers() {
+		n += keeper.CommitRecordCount()
+	}
+	if r.leadsMeta() {
+		n += len(r.service.node.Metadata().CommitRecords)
+	}
+	return n
+}
+
+// records lists the records that this node has to release, by primary.
+func (r releaser) records() map[catalog.TabletID][]consensus.CommitRecord {
+	all := map[catalog.TabletID][]consensus.CommitRecord{}
+	for id, keeper := range r.keepers() {
+		for _, c := range keeper.CommitRecords() {
+			all[id] = append(all[id], consensus.CommitRecord{Txn: c.Txn, Timestamp: c.Result.Timestamp, Participants: c.Participants})
+		}
+	}
+	if r.leadsMeta() {
+		all[catalog.MetaGroupID] = r.service.node.Metadata().CommitRecords
+	}
+	return all
+}
+
+func (r releaser) round(ctx context.Context) {
+	records := r.records()
+	newest := map[catalog.TabletID]uint64{} // commit timestamp, by participant
+	for _, list := range records {
+		for _, record := range list {
+			for _, id := range record.Participants {
+				newest[id] = max(newest[id], record.Timestamp)
+			}
+		}
+	}
+	inDoubt := r.askAll(ctx, newest)
+	var group errgroup.Group
+	group.SetLimit(releaseCalls)
+	for _, primary := range slices.Sorted(maps.Keys(records)) {
+		var applied []string
+		for _, record := range records[primary] {
+			if !slices.ContainsFunc(record.Participants, func(id catalog.TabletID) bool { return inDoubt[id] == nil || inDoubt[id][record.Txn] }) {
+				applied = append(applied, record.Txn)
+			}
+		}
+		for txns := range slices.Chunk(applied, storage.MaxRelease) {
+			group.Go(func() error { return r.release(ctx, primary, txns) })
+		}
+	}
+	if err := group.Wait(); err != nil && ctx.Err() == nil {
+		r.service.log.Warn("releasing commit records failed, will retry", "err", err)
+	}
+}
+
+// askAll returns the transactions that participants have yet to apply, among those committed up
+// to a timestamp. A participant that does not answer has no entry.
+func (r releaser) askAll(ctx context.Context, upTo map[catalog.TabletID]uint64) map[catalog.TabletID]map[string]bool {
+	// The local metadata may be older than a participant. Only the quorum can say that it is gone.
+	latest := sync.OnceValues(func() (*consensus.MetaSnapshot, error) { return r.service.latestMetadata(ctx) })
+	var mu sync.Mutex
+	answers := map[catalog.TabletID]map[string]bool{}
+	var group errgroup.Group
+	group.SetLimit(releaseCalls)
+	for _, id := range slices.Sorted(maps.Keys(upTo)) {
+		group.Go(func() error {
+			txns, err := r.ask(ctx, id, upTo[id], latest)
+			if err != nil {
+				return err
+			}
+			set := make(map[string]bool, len(txns))
+			for _, txn := range txns {
+				set[txn] = true
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			answers[id] = set
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil && ctx.Err() == nil {
+		r.service.log.Warn("commit records wait for participants that do not answer", "tablets", len(upTo)-len(answers), "err", err)
+	}
+	return answers
+}
+
+// ask lists the transactions in doubt on a tablet. A tablet that has left its table has none
+// that matter: a split, merge or rewrite waits for them, and a drop discards their rows.
+func (r releaser) ask(ctx context.Context, id catalog.TabletID, upTo uint64, latest func() (*consensus.MetaSnapshot, error)) ([]string, error) {
+	if r.service.node.Metadata().TableOf(id) == nil {
+		if metadata, err := latest(); err != nil || metadata.TableOf(id) == nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
+	defer cancel()
+	response, err := r.service.send(ctx, &pb.TransactRequest{
+		Step: pb.TransactRequest_IN_DOUBT, TransactionId: releaseSubject, TabletId: uint64(id), CommitTimestamp: upTo,
+	})
+	return response.GetInDoubt(), err
+}
+
+func (r releaser) release(ctx context.Context, primary catalog.TabletID, txns []string) error {
+	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
+	defer cancel()
+	if primary != catalog.MetaGroupID {
+		_, err := r.service.node.Propose(ctx, primary, storage.Release{Txns: txns})
+		return err
+	}
+	body, err := json.Marshal(consensus.ReleaseCommits{Txns: txns})
+	if err == nil {
+		_, err = r.service.node.DoMeta(ctx, consensus.MetaReleaseCommits, body)
+	}
+	return err
+}
+
+// listInDoubt answers IN_DOUBT. A replica that can be read at a commit timestamp has applied the
+// transaction's Prepare, however far it lagged and whatever a restart rolled back. If the
+// transaction is not in doubt there, its Commit is therefore durable in the tablet's log.
+func (s *writeService) listInDoubt(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
+	id, timestamp := catalog.TabletID(request.GetTabletId()), request.GetCommitTimestamp()
+	if timestamp == 0 {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "listing the transactions in doubt on tablet %d needs a timestamp", id)
+	}
+	if err := s.observe(timestamp); err != nil {
+		return nil, err
+	}
+	if err := s.node.ReadAt(ctx, id, timestamp); err != nil {
+		return nil, edge(err)
+	}
+	tablet, ok := s.node.Tablet(id)
+	if !ok {
+		return nil, edge(consensus.ErrTabletNotHere)
+	}
+	response := &pb.TransactResponse{Clock: s.node.Clock().Now()}
+	for _, t := range tablet.InDoubt() {
+		response.InDoubt = append(response.InDoubt, t.Txn)
+	}
+	return response, nil
+}
