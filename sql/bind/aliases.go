@@ -1,11 +1,17 @@
 package bind
 
 import (
+	"context"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/infobind"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/tabledef"
 	"skein/sql/internal/typecheck"
 )
 
@@ -41,3 +47,140 @@ type AccessCatalog = querybind.AccessCatalog
 
 // PrivilegeQuestion is a call of a function such as has_table_privilege.
 type PrivilegeQuestion = infobind.PrivilegeQuestion
+
+// ParseType returns the public type that a SQL type name such as numeric(9,2) stands for.
+// It ignores the length of a VARCHAR.
+func ParseType(name string) (arrow.DataType, error) {
+	return sqltype.ParseType(name)
+}
+
+// FormatPrimaryKey writes the clause that declares a table's primary key.
+func FormatPrimaryKey(t *catalog.Table) string {
+	return ddltext.FormatPrimaryKey(t)
+}
+
+// FormatCheck writes the clause that declares a CHECK constraint.
+func FormatCheck(check catalog.Check) string {
+	return ddltext.FormatCheck(check)
+}
+
+// FormatUnique writes the clause that declares a UNIQUE constraint.
+func FormatUnique(t *catalog.Table, x catalog.Index) string {
+	return ddltext.FormatUnique(t, x)
+}
+
+// FormatForeignKey writes the clause that declares a foreign key.
+func FormatForeignKey(r catalog.Reference) string {
+	return ddltext.FormatForeignKey(r)
+}
+
+// FormatCreateTable writes the canonical CREATE TABLE statement of a table,
+// with every default visible. Binding it yields the same table without ids;
+// a table that is not placed yet counts as one tablet. It omits the foreign keys
+// that reference other tables.
+func FormatCreateTable(t *catalog.Table) string {
+	return ddltext.FormatCreateTable(t)
+}
+
+// FormatCreateTableIn is FormatCreateTable with the foreign keys whose parents relation finds.
+func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
+	return ddltext.FormatCreateTableIn(t, relation)
+}
+
+// FormatPartitionKey writes what follows PARTITION BY, or "" for a table without the clause.
+func FormatPartitionKey(t *catalog.Table) string {
+	return ddltext.FormatPartitionKey(t)
+}
+
+// TableOptions lists the options that recreate a table.
+func TableOptions(t *catalog.Table) []TableOption {
+	return ddltext.TableOptions(t)
+}
+
+// TableOption is an entry of a table's WITH clause.
+type TableOption = ddltext.TableOption
+
+// FormatViewQuery returns a query that has the result of a view, written with the
+// current names of its sources. relation finds a source by its id.
+func FormatViewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
+	return ddltext.FormatViewQuery(v, relation)
+}
+
+// FormatCreateView returns the statement that creates a view or materialized view.
+func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
+	return ddltext.FormatCreateView(v, relation)
+}
+
+// Default is DefaultIn for a session without settings.
+func Default(ctx context.Context, c *catalog.Column) (planner.Expr, error) {
+	return DefaultIn(ctx, Session{}, c)
+}
+
+// DefaultIn is the value that a column takes when a write leaves it out: its DEFAULT,
+// or NULL. The expression has exactly the column's type. Its clock is the time of
+// this call.
+func DefaultIn(ctx context.Context, session Session, c *catalog.Column) (planner.Expr, error) {
+	return tabledef.DefaultIn(ctx, session, c)
+}
+
+// Generated is the value of a generated column, over the columns of its table.
+func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planner.Expr, error) {
+	return tabledef.Generated(ctx, t, c)
+}
+
+// Violates is true for the rows of a table that fail a check. Its clock is the time of
+// this call.
+func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (planner.Expr, error) {
+	return tabledef.Violates(ctx, t, check)
+}
+
+// AlterKind is a kind of AlterAction.
+type AlterKind = tabledef.AlterKind
+
+// AlterAction is one step of an AlterTable.
+type AlterAction = tabledef.AlterAction
+
+// AlterMethod says how much work an ALTER TABLE takes. Each method includes the one
+// before.
+type AlterMethod = tabledef.AlterMethod
+
+// AlterPlan is an ALTER TABLE applied to one version of a table.
+type AlterPlan = tabledef.AlterPlan
+
+// Validation is a query that must have no rows.
+type Validation = tabledef.Validation
+
+// ReferenceCatalog is a Catalog that has foreign keys.
+type ReferenceCatalog = tabledef.ReferenceCatalog
+
+// IndexCatalog is a Catalog that has indexes.
+type IndexCatalog = tabledef.IndexCatalog
+
+// What can be altered.
+const (
+	AddColumn        = tabledef.AddColumn
+	DropColumn       = tabledef.DropColumn
+	RenameColumn     = tabledef.RenameColumn
+	RenameTable      = tabledef.RenameTable
+	SetSchema        = tabledef.SetSchema
+	SetAutoSplit     = tabledef.SetAutoSplit
+	SetReplicas      = tabledef.SetReplicas
+	AlterColumn      = tabledef.AlterColumn
+	AlterConstraint  = tabledef.AlterConstraint
+	RenameConstraint = tabledef.RenameConstraint
+	AddIndex         = tabledef.AddIndex
+)
+
+// The methods of an ALTER TABLE, in ascending order of work.
+const (
+	ByActions    = tabledef.ByActions
+	ByDefinition = tabledef.ByDefinition
+	ByValidation = tabledef.ByValidation
+	ByRewrite    = tabledef.ByRewrite
+)
+
+// The default number of hash buckets, and the maximum number of columns of a table.
+const (
+	DefaultBuckets = tabledef.DefaultBuckets
+	MaxColumns     = tabledef.MaxColumns
+)

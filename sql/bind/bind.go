@@ -6,10 +6,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
-	"skein/sql/internal/typecheck"
+	"skein/sql/internal/tabledef"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -31,8 +32,11 @@ type ddlBinder struct {
 	*syntax.Reporter
 	lookup  *binder // finds the relations that a definition names
 	session Session
-	scalar  *querybind.ExprBinder
-	types   *typecheck.Checker
+}
+
+// definitions returns the binder of columns, constraints and options.
+func (b *ddlBinder) definitions() *tabledef.Binder {
+	return tabledef.New(b.lookup.Binder, func(name []string) (*catalog.Sequence, error) { return b.sequence(name, false) })
 }
 
 // Bind resolves a statement against the catalog. params gives the types of

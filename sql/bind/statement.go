@@ -59,7 +59,7 @@ func registerDDL[N protoreflect.ProtoMessage, S Statement](bind func(*ddlBinder,
 }
 
 func (b *binder) ddl() *ddlBinder {
-	return &ddlBinder{Reporter: b.Reporter, session: b.Session, scalar: b.Scalar, types: b.Types, lookup: b}
+	return &ddlBinder{Reporter: b.Reporter, session: b.Session, lookup: b}
 }
 
 // statement binds a statement with its registered function, and refuses one without.

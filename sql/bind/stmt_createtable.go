@@ -6,7 +6,7 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/querybind"
-	"skein/sql/internal/sqltype"
+	"skein/sql/internal/tabledef"
 	"skein/sqlstate"
 )
 
@@ -40,44 +40,26 @@ type CreateTable struct {
 
 func (c *CreateTable) substitute(*substitution) (Statement, error) { return c, nil }
 
-// Bounds and defaults of a new table.
-const (
-	// DefaultBuckets is the number of hash buckets of a table that names none.
-	DefaultBuckets = 256
-
-	maxBuckets  = 1 << 16
-	maxTablets  = 4096
-	maxReplicas = 9
-
-	// MaxColumns bounds the columns of a table.
-	MaxColumns = 1600
-)
-
-// creation is a CREATE TABLE while it is bound.
-type creation struct {
-	*ddlBinder
-	stmt    *pgquery.CreateStmt
-	out     *CreateTable
-	table   *catalog.Table
-	options tableOptions
-}
-
 // createTable binds CREATE TABLE.
 func (b *ddlBinder) createTable(stmt *pgquery.CreateStmt) (*CreateTable, error) {
-	c, err := b.newCreation(stmt)
+	out, err := b.newTable(stmt)
 	if err != nil {
 		return nil, err
 	}
-	for _, step := range []func() error{c.columns, c.tableConstraints, c.checkKey, c.checkIndexes, c.foreignKeys, c.readOptions, c.partition} {
-		if err := step(); err != nil {
-			return nil, err
-		}
+	layout, err := b.definitions().Create(out.Table, stmt, out.Temporary)
+	if err != nil {
+		return nil, err
 	}
-	return c.out, nil
+	out.setLayout(layout)
+	return out, nil
 }
 
-// newCreation binds the name and the persistence of a new table.
-func (b *ddlBinder) newCreation(stmt *pgquery.CreateStmt) (*creation, error) {
+func (c *CreateTable) setLayout(l tabledef.Layout) {
+	c.Tablets, c.Replicas, c.Buckets, c.Splits = l.Tablets, c.Table.Replicas, l.Buckets, l.Splits
+}
+
+// newTable binds the name and the persistence of a new table.
+func (b *ddlBinder) newTable(stmt *pgquery.CreateStmt) (*CreateTable, error) {
 	if stmt.Partbound != nil {
 		return nil, b.Unsupported(stmt.Relation.GetLocation(), "PARTITION OF")
 	}
@@ -94,69 +76,14 @@ func (b *ddlBinder) newCreation(stmt *pgquery.CreateStmt) (*creation, error) {
 	if stmt.Oncommit > pgquery.OnCommitAction_ONCOMMIT_NOOP && !temporary {
 		return nil, b.ErrorAt(sqlstate.InvalidTableDefinition, stmt.Relation.Location, "ON COMMIT can only be used on temporary tables")
 	}
-	c := &creation{
-		ddlBinder: b, stmt: stmt,
-		table: &catalog.Table{Schema: schema, Name: stmt.Relation.Relname},
+	c := &CreateTable{
+		Table: &catalog.Table{Schema: schema, Name: stmt.Relation.Relname}, IfNotExists: stmt.IfNotExists, Replace: b.ReplacesTable(),
+		Temporary: temporary, DropOnCommit: stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP,
 	}
-	c.out = &CreateTable{Table: c.table, IfNotExists: stmt.IfNotExists, Temporary: temporary, DropOnCommit: stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP}
-	if c.out.Replace = b.ReplacesTable(); c.out.Replace && stmt.IfNotExists {
+	if c.Replace && stmt.IfNotExists {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, stmt.Relation.Location, "OR REPLACE cannot be combined with IF NOT EXISTS")
 	}
 	return c, nil
-}
-
-// columns binds the column definitions, so that table constraints can refer
-// to columns that follow them.
-func (c *creation) columns() error {
-	for _, n := range c.stmt.TableElts {
-		switch e := n.GetNode().(type) {
-		case *pgquery.Node_ColumnDef:
-			if err := c.column(e.ColumnDef); err != nil {
-				return err
-			}
-		case *pgquery.Node_Constraint:
-		case *pgquery.Node_TableLikeClause:
-			if err := c.like(e.TableLikeClause); err != nil {
-				return err
-			}
-		default:
-			return c.UnsupportedNode(n, "")
-		}
-	}
-	switch n := len(c.table.Columns); {
-	case n == 0:
-		return c.ErrorAt(sqlstate.InvalidTableDefinition, c.stmt.Relation.Location, "table %q has no columns", c.table.Name)
-	case n > MaxColumns:
-		return c.ErrorAt(sqlstate.ProgramLimitExceeded, c.stmt.Relation.Location, "table %q has %d columns, the limit is %d", c.table.Name, n, MaxColumns)
-	}
-	return nil
-}
-
-func (c *creation) column(def *pgquery.ColumnDef) error {
-	if err := c.OnlyFields(def, "colname", "type_name", "is_local", "constraints"); err != nil {
-		return err
-	}
-	if c.table.Column(def.Colname) >= 0 {
-		return c.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q is defined twice", def.Colname)
-	}
-	if def.TypeName == nil {
-		return c.ErrorAt(sqlstate.SyntaxError, def.Location, "column %q has no type", def.Colname)
-	}
-	if column, ok := serialColumn(def); ok {
-		c.table.Columns = append(c.table.Columns, column)
-		return c.columnConstraints(def, len(c.table.Columns)-1)
-	}
-	t, err := sqltype.Resolve(c.Reporter, def.TypeName)
-	if err != nil {
-		return err
-	}
-	if t.RoundsIntervals() {
-		return c.Unsupported(def.TypeName.Location, "an interval with fields or a precision as a column type")
-	}
-	c.table.Columns = append(c.table.Columns, catalog.Column{
-		Name: def.Colname, Type: t.DataType, Nullable: true, MaxLength: t.MaxLength,
-	})
-	return c.columnConstraints(def, len(c.table.Columns)-1)
 }
 
 // newTableSchema is the schema that a CREATE TABLE puts its table into, none for

@@ -74,7 +74,7 @@ func (b *binder) createTableAs(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs,
 }
 
 func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
-	c, err := b.ddl().newCreation(&pgquery.CreateStmt{
+	c, err := b.ddl().newTable(&pgquery.CreateStmt{
 		Relation: into.Rel, Options: into.Options, IfNotExists: ifNotExists,
 		Oncommit: into.OnCommit, AccessMethod: into.AccessMethod, Tablespacename: into.TableSpaceName,
 	})
@@ -88,37 +88,36 @@ func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectS
 	if err := b.widenDecimals(rows, query); err != nil {
 		return nil, err
 	}
-	if err := c.queryColumns(rows, syntax.Strings(into.ColNames)); err != nil {
+	if err := b.queryColumns(c.Table, rows, syntax.Strings(into.ColNames), into.Rel.Location); err != nil {
 		return nil, err
 	}
-	inheritLengths(c.table, rows, query)
-	if err := c.readOptions(); err != nil {
+	inheritLengths(c.Table, rows, query)
+	layout, tablets, err := b.ddl().definitions().CreateKeyless(c.Table, into.Options)
+	if err != nil {
 		return nil, err
 	}
-	out := &CreateTableAs{Create: c.out, Source: rows.Node, NoData: into.SkipData, Tablets: c.options.tablets}
-	c.options.tablets = 0 // a keyless table is created with one tablet and gains the others
-	return out, c.partition()
+	c.setLayout(layout)
+	return &CreateTableAs{Create: c, Source: rows.Node, NoData: into.SkipData, Tablets: tablets}, nil
 }
 
-// queryColumns gives the table the columns of a query. Names renames the first ones.
-func (c *creation) queryColumns(rows *Query, names []string) error {
-	location := c.stmt.Relation.Location
+// queryColumns gives a table the columns of a query. Names renames the first ones.
+func (b *binder) queryColumns(t *catalog.Table, rows *Query, names []string, location int32) error {
 	switch n := rows.Schema.NumFields(); {
 	case len(names) > n:
-		return c.ErrorAt(sqlstate.SyntaxError, location, "table %q has %d column names, but its query has %d columns", c.table.Name, len(names), n)
+		return b.ErrorAt(sqlstate.SyntaxError, location, "table %q has %d column names, but its query has %d columns", t.Name, len(names), n)
 	case n > MaxColumns:
-		return c.ErrorAt(sqlstate.ProgramLimitExceeded, location, "table %q has %d columns, the limit is %d", c.table.Name, n, MaxColumns)
+		return b.ErrorAt(sqlstate.ProgramLimitExceeded, location, "table %q has %d columns, the limit is %d", t.Name, n, MaxColumns)
 	}
 	for i, f := range rows.Schema.Fields() {
 		column := catalog.Column{Name: f.Name, Type: f.Type, Nullable: true}
 		if i < len(names) {
 			column.Name = names[i]
 		}
-		if c.table.Column(column.Name) >= 0 {
-			return c.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is defined twice", column.Name).
+		if t.Column(column.Name) >= 0 {
+			return b.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is defined twice", column.Name).
 				WithHint("Rename one of the query's columns with AS.")
 		}
-		c.table.Columns = append(c.table.Columns, column)
+		t.Columns = append(t.Columns, column)
 	}
 	return nil
 }

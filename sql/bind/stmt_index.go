@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/tabledef"
 	"skein/sqlstate"
 )
 
@@ -52,7 +53,7 @@ func (b *ddlBinder) createIndex(stmt *pgquery.IndexStmt) (*CreateIndex, error) {
 	if err != nil {
 		return nil, err
 	}
-	alter.Actions = []AlterAction{{Kind: AddIndex, index: stmt}}
+	alter.Actions = []AlterAction{tabledef.IndexAction(stmt)}
 	return &CreateIndex{Name: stmt.Idxname, IfNotExists: stmt.IfNotExists, Alter: alter}, nil
 }
 
@@ -89,9 +90,8 @@ func (d *DropIndex) From(t *catalog.Table, name string) (*AlterTable, error) {
 		return nil, sqlstate.New(sqlstate.DependentObjects, "index %q belongs to a constraint of table %s", name, t.QualifiedName()).
 			WithHint("Use ALTER TABLE ... DROP CONSTRAINT.")
 	}
-	drop := &pgquery.AlterTableCmd{Subtype: pgquery.AlterTableType_AT_DropConstraint, Name: name, MissingOk: d.IfExists}
 	return &AlterTable{
-		Name: TableName{t.Schema, t.Name}, IfExists: d.IfExists, origin: d.origin, Actions: []AlterAction{{Kind: AlterConstraint, Name: name, Cascade: d.Cascade, cmd: drop}},
+		Name: TableName{t.Schema, t.Name}, IfExists: d.IfExists, origin: d.origin, Actions: []AlterAction{tabledef.DropConstraintAction(name, d.IfExists, d.Cascade)},
 	}, nil
 }
 
@@ -122,25 +122,4 @@ func (r *RenameIndex) Of(t *catalog.Table) *AlterTable {
 	return &AlterTable{
 		Name: TableName{t.Schema, t.Name}, origin: r.origin, Actions: []AlterAction{{Kind: RenameConstraint, Name: r.Name.Name, NewName: r.NewName}},
 	}
-}
-
-// createIndex applies the action of a CREATE INDEX.
-func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
-	var columns []string
-	for _, n := range stmt.IndexParams {
-		columns = append(columns, n.GetIndexElem().GetName())
-	}
-	return a.indexAdded(a.addIndex(catalog.Index{Name: stmt.Idxname, Unique: stmt.Unique}, columns, -1))
-}
-
-// indexAdded plans the work for the newest index, unless adding it has failed.
-func (a *alterer) indexAdded(failure error) error {
-	if a.needs(ByDefinition); failure != nil {
-		return failure
-	}
-	if x := a.table.Indexes[len(a.table.Indexes)-1]; x.Unique {
-		a.plan.Unique = append(a.plan.Unique, x)
-		a.needs(ByValidation)
-	}
-	return nil
 }

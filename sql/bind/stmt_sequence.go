@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -83,20 +84,17 @@ func (b *ddlBinder) createSequence(stmt *pgquery.CreateSeqStmt) (*DefineSequence
 	if err != nil {
 		return nil, err
 	}
-	q := &catalog.Sequence{Schema: schema, Name: stmt.Sequence.Relname, SequenceOptions: plainSequence(catalog.BigInt)}
+	q := &catalog.Sequence{Schema: schema, Name: stmt.Sequence.Relname, SequenceOptions: sqltype.PlainSequence(catalog.BigInt)}
 	out := &DefineSequence{Sequence: q, IfNotExists: stmt.IfNotExists, Temporary: temporary}
 	return out, b.sequenceOptions(out, stmt.Options)
 }
 
 func (b *ddlBinder) sequenceOptions(out *DefineSequence, options []*pgquery.Node) error {
-	given, err := b.sequenceClauses(options, "as", "restart", "owned_by")
-	if err != nil {
+	restart, owner, err := b.definitions().SequenceOptions(out.Sequence, options)
+	if out.Restart = restart; err != nil || owner == nil {
 		return err
 	}
-	if out.Restart, err = b.applyClauses(out.Sequence, given); err != nil || given["owned_by"] == nil {
-		return err
-	}
-	return b.ownedBy(out.Sequence, given["owned_by"])
+	return b.ownedBy(out.Sequence, owner)
 }
 
 func (b *ddlBinder) ownedBy(q *catalog.Sequence, def *pgquery.DefElem) error {
@@ -113,7 +111,7 @@ func (b *ddlBinder) ownedBy(q *catalog.Sequence, def *pgquery.DefElem) error {
 	if err != nil {
 		return err
 	}
-	at, err := (&creation{ddlBinder: b, table: t}).ordinal(parts[len(parts)-1], def.Location)
+	at, err := b.definitions().Ordinal(t, parts[len(parts)-1], def.Location)
 	if err == nil {
 		q.OwnerTable, q.OwnerColumn = t.ID, t.ColumnID(at)
 	}

@@ -11,6 +11,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/tabledef"
 	"skein/sqlstate"
 )
 
@@ -431,4 +432,9 @@ func (s *substitution) returning(r *Returning) (*Returning, error) {
 	}
 	exprs, err := s.exprs(r.Exprs)
 	return &Returning{Exprs: exprs, Schema: r.Schema}, err
+}
+
+// referenced is catalog.Table.Referenced for all foreign keys.
+func (b *binder) referenced(t *catalog.Table, assigned []int) []int {
+	return t.Referenced(tabledef.ReferencesTo(b.Tables, t), assigned)
 }

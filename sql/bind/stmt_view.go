@@ -9,7 +9,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/sqllex"
 	"skein/planner"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -132,9 +134,9 @@ func (b *binder) checker() *binder {
 func recursiveViewQuery(name string, columns []string, query string) string {
 	quoted := make([]string, len(columns))
 	for i, c := range columns {
-		quoted[i] = quoteIdent(c)
+		quoted[i] = ddltext.QuoteIdent(c)
 	}
-	return fmt.Sprintf("WITH RECURSIVE %[1]s (%[2]s) AS (%[3]s) SELECT %[2]s FROM %[1]s", quoteIdent(name), strings.Join(quoted, ", "), query)
+	return fmt.Sprintf("WITH RECURSIVE %[1]s (%[2]s) AS (%[3]s) SELECT %[2]s FROM %[1]s", ddltext.QuoteIdent(name), strings.Join(quoted, ", "), query)
 }
 
 func (b *ddlBinder) renameView(stmt *pgquery.RenameStmt) (*AlterView, error) {
@@ -151,4 +153,26 @@ func (b *ddlBinder) setViewSchema(stmt *pgquery.AlterObjectSchemaStmt) (*AlterVi
 
 func (b *ddlBinder) alterView(r *pgquery.RangeVar, object pgquery.ObjectType, ifExists bool, action AlterAction) (*AlterView, error) {
 	return &AlterView{Name: TableName{r.Schemaname, r.Relname}, Kind: relationKinds[object], IfExists: ifExists, Action: action}, b.CheckTableRef(r)
+}
+
+// queryText returns what follows AS in a CREATE VIEW, without WITH [NO] DATA and
+// surrounding comments. It also reports whether the view is RECURSIVE.
+func queryText(statement string) (query string, recursive bool) {
+	var tokens []sqllex.Token
+	lexer := sqllex.New(statement)
+	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
+		tokens = append(tokens, t)
+	}
+	is := func(at int, word string) bool { return strings.EqualFold(tokens[at].Text, word) }
+	as, end := 1, len(tokens)
+	for ; !is(as, "as") || is(as-1, "."); as++ {
+		recursive = recursive || is(as, "recursive") && is(as+1, "view")
+	}
+	switch {
+	case is(end-1, "data") && is(end-2, "with"):
+		end -= 2
+	case is(end-1, "data") && is(end-2, "no") && is(end-3, "with"):
+		end -= 3
+	}
+	return statement[tokens[as+1].Start:tokens[end-1].End()], recursive
 }

@@ -177,32 +177,20 @@ func (s *substitution) exprs(exprs []planner.Expr) ([]planner.Expr, error) {
 }
 
 // expr replaces parameters and folds what has become constant.
-func (s *substitution) expr(e planner.Expr) (planner.Expr, error) {
-	if !ir.HasParam(e) {
-		return e, nil
-	}
-	replaced, err := s.replace(e)
-	if err != nil {
-		return nil, err
-	}
-	return exec.Fold(replaced)
-}
+func (s *substitution) expr(e planner.Expr) (planner.Expr, error) { return ir.Substitute(e, s.value) }
 
-func (s *substitution) replace(e planner.Expr) (planner.Expr, error) {
-	if p, ok := e.(*planner.Param); ok {
-		if p.Ordinal == querybind.ClockParam {
-			return s.now, nil
-		}
-		if p.Ordinal > len(s.values) {
-			return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.Ordinal)
-		}
-		l := s.values[p.Ordinal-1]
-		if !arrow.TypeEqual(l.DataType, p.DataType) {
-			return parameterValue(l, p.DataType, s.zone)
-		}
-		return l, nil
+func (s *substitution) value(p *planner.Param) (planner.Expr, error) {
+	if p.Ordinal == querybind.ClockParam {
+		return s.now, nil
 	}
-	return ir.Rebuild(e, s.replace)
+	if p.Ordinal > len(s.values) {
+		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.Ordinal)
+	}
+	l := s.values[p.Ordinal-1]
+	if !arrow.TypeEqual(l.DataType, p.DataType) {
+		return parameterValue(l, p.DataType, s.zone)
+	}
+	return l, nil
 }
 
 // Arguments converts values, one per entry of Params, to the parameters' types

@@ -43,7 +43,7 @@ var order = strings.Fields(`
 
 	sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
 	sql/internal/typecheck sql/internal/opbind sql/internal/funcbind sql/internal/jsonbind sql/internal/infobind
-	sql/internal/querybind sql/bind sql
+	sql/internal/querybind sql/internal/ddltext sql/internal/tabledef sql/bind sql
 
 	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/reader
 

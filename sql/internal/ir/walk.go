@@ -230,3 +230,22 @@ func Evaluate(e planner.Expr) (*planner.Literal, error) {
 	}
 	return exec.EvalConst(e)
 }
+
+// Substitute replaces the parameters of e by their values, and folds what has become constant.
+func Substitute(e planner.Expr, value func(*planner.Param) (planner.Expr, error)) (planner.Expr, error) {
+	if !HasParam(e) {
+		return e, nil
+	}
+	var replace func(planner.Expr) (planner.Expr, error)
+	replace = func(e planner.Expr) (planner.Expr, error) {
+		if p, ok := e.(*planner.Param); ok {
+			return value(p)
+		}
+		return Rebuild(e, replace)
+	}
+	replaced, err := replace(e)
+	if err != nil {
+		return nil, err
+	}
+	return exec.Fold(replaced)
+}

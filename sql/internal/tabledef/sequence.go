@@ -1,8 +1,7 @@
-package bind
+package tabledef
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,24 +28,17 @@ func serialColumn(def *pgquery.ColumnDef) (catalog.Column, bool) {
 	if dt == nil || len(t.ArrayBounds)+len(t.Typmods) > 0 {
 		return catalog.Column{}, false
 	}
-	return catalog.Column{Name: def.Colname, Type: dt, Sequence: &catalog.Sequence{SequenceOptions: plainSequence(dt)}}, true
-}
-
-// plainSequence returns the default options for an integer type.
-func plainSequence(dt arrow.DataType) catalog.SequenceOptions {
-	o := catalog.SequenceOptions{Bits: dt.(arrow.FixedWidthDataType).BitWidth(), Start: 1, Increment: 1, Min: 1, Cache: 1}
-	_, o.Max = o.TypeRange()
-	return o
+	return catalog.Column{Name: def.Colname, Type: dt, Sequence: &catalog.Sequence{SequenceOptions: sqltype.PlainSequence(dt)}}, true
 }
 
 // setSequenceType changes the data type. Bounds at the limits of the old type move to
 // those of the new one.
-func (b *ddlBinder) setSequenceType(o *catalog.SequenceOptions, dt arrow.DataType, location int32) error {
+func (b *Binder) setSequenceType(o *catalog.SequenceOptions, dt arrow.DataType, location int32) error {
 	if !sqltype.IsInteger(dt) {
 		return b.ErrorAt(sqlstate.InvalidParameter, location, "a sequence or identity column must be smallint, integer or bigint, not %s", catalog.TypeName(dt))
 	}
 	least, greatest := o.TypeRange()
-	o.Bits = plainSequence(dt).Bits
+	o.Bits = sqltype.PlainSequence(dt).Bits
 	if o.Min == least {
 		o.Min, _ = o.TypeRange()
 	}
@@ -56,12 +48,23 @@ func (b *ddlBinder) setSequenceType(o *catalog.SequenceOptions, dt arrow.DataTyp
 	return nil
 }
 
+// SequenceOptions applies the options of CREATE or ALTER SEQUENCE to q. It returns the value
+// of RESTART and the OWNED BY clause. Each is nil if it is not given.
+func (b *Binder) SequenceOptions(q *catalog.Sequence, options []*pgquery.Node) (restart *int64, ownedBy *pgquery.DefElem, err error) {
+	given, err := b.sequenceClauses(options, "as", "restart", "owned_by")
+	if err != nil {
+		return nil, nil, err
+	}
+	restart, err = b.applyClauses(q, given)
+	return restart, given["owned_by"], err
+}
+
 // sequenceClauses are the options of a statement by name.
 type sequenceClauses map[string]*pgquery.DefElem
 
 // sequenceClauses indexes a list of options. It accepts those that determine the values,
 // and the further ones named.
-func (b *ddlBinder) sequenceClauses(list []*pgquery.Node, further ...string) (sequenceClauses, error) {
+func (b *Binder) sequenceClauses(list []*pgquery.Node, further ...string) (sequenceClauses, error) {
 	given := sequenceClauses{}
 	for _, n := range list {
 		switch def := n.GetDefElem(); {
@@ -78,7 +81,7 @@ func (b *ddlBinder) sequenceClauses(list []*pgquery.Node, further ...string) (se
 
 // applyClauses changes the options of a sequence, and returns the value of RESTART if it
 // is given. The meta group checks that the options agree with each other.
-func (b *ddlBinder) applyClauses(q *catalog.Sequence, given sequenceClauses) (restart *int64, err error) {
+func (b *Binder) applyClauses(q *catalog.Sequence, given sequenceClauses) (restart *int64, err error) {
 	if def := given["as"]; def != nil {
 		t, err := sqltype.Resolve(b.Reporter, def.Arg.GetTypeName())
 		if err != nil {
@@ -124,7 +127,7 @@ func (b *ddlBinder) applyClauses(q *catalog.Sequence, given sequenceClauses) (re
 
 // identity makes a column an identity column with a new sequence.
 func (c *creation) identity(column *catalog.Column, k *pgquery.Constraint) error {
-	q := &catalog.Sequence{SequenceOptions: plainSequence(catalog.BigInt)}
+	q := &catalog.Sequence{SequenceOptions: sqltype.PlainSequence(catalog.BigInt)}
 	given, err := c.sequenceClauses(k.Options, "sequence_name")
 	if err := cmp.Or(err, c.setSequenceType(&q.SequenceOptions, column.Type, k.Location)); err != nil {
 		return err
@@ -147,32 +150,4 @@ func identityKind(code string) catalog.Identity {
 		return catalog.IdentityAlways
 	}
 	return catalog.IdentityByDefault
-}
-
-// serialType returns the serial type that declares a column, or "" if none does.
-func serialType(c *catalog.Column) string {
-	if c.Sequence == nil || c.Identity != "" || c.Nullable || !sqltype.IsInteger(c.Type) || c.Sequence.SequenceOptions != plainSequence(c.Type) {
-		return ""
-	}
-	return map[int]string{16: "smallserial", 32: "serial", 64: "bigserial"}[c.Sequence.Bits]
-}
-
-// generatedClause returns the GENERATED clause of a column, or "".
-func generatedClause(c *catalog.Column) string {
-	switch {
-	case c.Generated != "":
-		return "GENERATED ALWAYS AS (" + c.Generated + ") STORED"
-	case c.Identity == "":
-		return ""
-	}
-	clause, o := "GENERATED "+string(c.Identity)+" AS IDENTITY", c.Sequence.SequenceOptions
-	o.Bits = plainSequence(c.Type).Bits
-	if o == plainSequence(c.Type) {
-		return clause
-	}
-	clause += fmt.Sprintf(" (START WITH %d INCREMENT BY %d MINVALUE %d MAXVALUE %d CACHE %d", o.Start, o.Increment, o.Min, o.Max, o.Cache)
-	if o.Cycle {
-		clause += " CYCLE"
-	}
-	return clause + ")"
 }

@@ -1,4 +1,4 @@
-package bind
+package tabledef
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ import (
 )
 
 // selfContained refuses parameters, subqueries and settings in an expression of a definition.
-func (b *ddlBinder) selfContained(n *pgquery.Node, what string) error {
+func (b *Binder) selfContained(n *pgquery.Node, what string) error {
 	if found := parse.FindAll[*pgquery.ParamRef](n); found != nil {
 		return b.ErrorAt(sqlstate.UndefinedParameter, found[0].Location, "%s cannot have parameters", what)
 	}
@@ -37,7 +37,7 @@ func (b *ddlBinder) selfContained(n *pgquery.Node, what string) error {
 
 // defaultSQL checks a DEFAULT expression and returns its stored form. A constant is
 // stored as its value.
-func (b *ddlBinder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text string, constant bool, err error) {
+func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text string, constant bool, err error) {
 	if err := b.selfContained(n, "a DEFAULT expression"); err != nil {
 		return "", false, err
 	}
@@ -54,7 +54,7 @@ func (b *ddlBinder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text st
 	}
 	n = proto.CloneOf(n)
 	for call, name := range querybind.SequenceNames(n) {
-		q, err := b.sequence(sqllex.SplitName(name.Sval), false)
+		q, err := b.sequence(sqllex.SplitName(name.Sval))
 		if err != nil {
 			return "", false, b.WithLocation(err, call.Location)
 		}
@@ -183,15 +183,10 @@ func (c *creation) verifyExpressions() (err error) {
 	return nil
 }
 
-// Default is DefaultIn for a session without settings.
-func Default(ctx context.Context, c *catalog.Column) (planner.Expr, error) {
-	return DefaultIn(ctx, Session{}, c)
-}
-
 // DefaultIn is the value that a column takes when a write leaves it out: its DEFAULT,
 // or NULL. The expression has exactly the column's type. Its clock is the time of
 // this call.
-func DefaultIn(ctx context.Context, session Session, c *catalog.Column) (planner.Expr, error) {
+func DefaultIn(ctx context.Context, session querybind.Session, c *catalog.Column) (planner.Expr, error) {
 	e, err := querybind.StoredDefault(ctx, session, c)
 	if err != nil {
 		return nil, err
@@ -201,7 +196,7 @@ func DefaultIn(ctx context.Context, session Session, c *catalog.Column) (planner
 
 // Generated is the value of a generated column, over the columns of its table.
 func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planner.Expr, error) {
-	return querybind.BindStored(ctx, Session{Zone: c.Zone}, c.Generated, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return querybind.BindStored(ctx, querybind.Session{Zone: c.Zone}, c.Generated, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.ColumnValue(n, c, querybind.RowContext(t, "a generated column"))
 	})
 }
@@ -209,7 +204,7 @@ func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planne
 // Violates is true for the rows of a table that fail a check. Its clock is the time of
 // this call.
 func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (planner.Expr, error) {
-	return querybind.BindStored(ctx, Session{Zone: check.Zone}, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return querybind.BindStored(ctx, querybind.Session{Zone: check.Zone}, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		e, err := b.CheckCondition(n, t)
 		if err != nil {
 			return nil, err
@@ -218,6 +213,13 @@ func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (plann
 	})
 }
 
+// atCurrentTime replaces the clock, which is the only parameter that a stored expression has.
 func atCurrentTime(e planner.Expr) (planner.Expr, error) {
-	return (&substitution{now: querybind.ClockValue()}).expr(e)
+	now := querybind.ClockValue()
+	return ir.Substitute(e, func(p *planner.Param) (planner.Expr, error) {
+		if p.Ordinal != querybind.ClockParam {
+			return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.Ordinal)
+		}
+		return now, nil
+	})
 }

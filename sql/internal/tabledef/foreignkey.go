@@ -1,4 +1,4 @@
-package bind
+package tabledef
 
 import (
 	"slices"
@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -18,16 +19,12 @@ type ReferenceCatalog interface {
 	ReferencesTo(catalog.TableID) []catalog.Reference
 }
 
-func (b *binder) referencesTo(t *catalog.Table) []catalog.Reference {
-	if c, ok := b.Tables.(ReferenceCatalog); ok {
+// ReferencesTo returns the foreign keys that reference a table, if the catalog has any.
+func ReferencesTo(tables querybind.Catalog, t *catalog.Table) []catalog.Reference {
+	if c, ok := tables.(ReferenceCatalog); ok {
 		return c.ReferencesTo(t.ID)
 	}
 	return nil
-}
-
-// referenced is catalog.Table.Referenced for all foreign keys.
-func (b *binder) referenced(t *catalog.Table, assigned []int) []int {
-	return t.Referenced(b.referencesTo(t), assigned)
 }
 
 const maxForeignKeys = 256
@@ -107,7 +104,7 @@ func (c *creation) referencedKey(r *catalog.Reference, k *pgquery.Constraint) (e
 	}
 	ordinals := r.Parent.PrimaryKey
 	if len(k.PkAttrs) > 0 {
-		if ordinals, err = (&creation{ddlBinder: c.ddlBinder, table: r.Parent}).ordinals(syntax.Strings(k.PkAttrs), location); err != nil {
+		if ordinals, err = (&creation{Binder: c.Binder, table: r.Parent}).ordinals(syntax.Strings(k.PkAttrs), location); err != nil {
 			return err
 		}
 	}
@@ -121,8 +118,8 @@ func (c *creation) referencedKey(r *catalog.Reference, k *pgquery.Constraint) (e
 	case len(ordinals) != len(r.Key.Columns):
 		return c.ErrorAt(sqlstate.InvalidForeignKey, location, "foreign key %q has %d columns, but references %d", r.Key.Name, len(r.Key.Columns), len(ordinals))
 	case r.ParentKeyName() == "":
-		return c.ErrorAt(sqlstate.InvalidForeignKey, location, "referenced table %q has no unique key on (%s)", r.Parent.Name, columnNames(r.Parent, ordinals)).
-			WithHint("Add one with ALTER TABLE %s ADD UNIQUE (%s).", quoteIdent(r.Parent.Name), columnNames(r.Parent, ordinals))
+		return c.ErrorAt(sqlstate.InvalidForeignKey, location, "referenced table %q has no unique key on (%s)", r.Parent.Name, ddltext.ColumnNames(r.Parent, ordinals)).
+			WithHint("Add one with ALTER TABLE %s ADD UNIQUE (%s).", ddltext.QuoteIdent(r.Parent.Name), ddltext.ColumnNames(r.Parent, ordinals))
 	}
 	return nil
 }
@@ -132,8 +129,8 @@ func (c *creation) parent(name *pgquery.RangeVar) (*catalog.Table, error) {
 	if err := c.CheckTableRef(name); err != nil {
 		return nil, err
 	}
-	t, creates := c.table, c.out != nil
-	temporary := t.Temporary != nil || creates && c.out.Temporary
+	t, creates := c.table, c.stmt != nil
+	temporary := t.Temporary != nil || c.temporary
 	if creates && name.Relname == t.Name &&
 		(name.Schemaname == t.Schema || temporary && name.Schemaname == querybind.TempSchema || name.Schemaname == "" && t.Schema == querybind.CurrentSchema(c.session)) {
 		return t, nil
@@ -200,29 +197,10 @@ func (a *alterer) keepsForeignKeys(c *catalog.Column) error {
 			return refuse(key, a.table)
 		}
 	}
-	for _, r := range a.lookup.referencesTo(a.old) {
+	for _, r := range ReferencesTo(a.lookup.Tables, a.old) {
 		if r.Key.Parent != 0 && slices.Contains(r.Key.ParentColumns, c.ID) {
 			return refuse(r.Key, r.Child)
 		}
 	}
 	return nil
-}
-
-// FormatForeignKey writes the clause that declares a foreign key.
-func FormatForeignKey(r catalog.Reference) string {
-	parent := quoteIdent(r.Parent.Name)
-	if r.Parent.Temporary == nil && r.Parent.Schema != "" {
-		parent = quoteIdent(r.Parent.Schema) + "." + parent
-	}
-	out := "FOREIGN KEY (" + columnNames(r.Child, r.ChildOrdinals()) + ") REFERENCES " + parent + "(" + columnNames(r.Parent, r.ParentOrdinals()) + ")"
-	if r.Key.OnUpdate != catalog.NoAction {
-		out += " ON UPDATE " + string(r.Key.OnUpdate)
-	}
-	if r.Key.OnDelete != catalog.NoAction {
-		out += " ON DELETE " + string(r.Key.OnDelete)
-	}
-	if r.Key.NotValid {
-		out += " NOT VALID"
-	}
-	return out
 }

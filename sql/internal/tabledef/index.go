@@ -1,10 +1,6 @@
-package bind
+package tabledef
 
 import (
-	"fmt"
-	"slices"
-	"strings"
-
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -91,18 +87,23 @@ func (c *creation) likeIndexes(source *catalog.Table, location int32) error {
 	return nil
 }
 
-// FormatUnique writes the clause that declares a UNIQUE constraint.
-func FormatUnique(t *catalog.Table, x catalog.Index) string {
-	return "UNIQUE (" + columnNames(t, t.Ordinals(x.Columns)) + ")"
+// createIndex applies the action of a CREATE INDEX.
+func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
+	var columns []string
+	for _, n := range stmt.IndexParams {
+		columns = append(columns, n.GetIndexElem().GetName())
+	}
+	return a.indexAdded(a.addIndex(catalog.Index{Name: stmt.Idxname, Unique: stmt.Unique}, columns, -1))
 }
 
-// formatCreateIndexes writes a statement, after a semicolon, for each index that is no constraint.
-func formatCreateIndexes(out *strings.Builder, t *catalog.Table, table string) {
-	for _, x := range slices.DeleteFunc(slices.Clone(t.Indexes), func(x catalog.Index) bool { return x.Constraint }) {
-		kind := "INDEX"
-		if x.Unique {
-			kind = "UNIQUE INDEX"
-		}
-		fmt.Fprintf(out, ";\nCREATE %s %s ON %s (%s)", kind, quoteIdent(x.Name), table, columnNames(t, t.Ordinals(x.Columns)))
+// indexAdded plans the work for the newest index, unless adding it has failed.
+func (a *alterer) indexAdded(failure error) error {
+	if a.needs(ByDefinition); failure != nil {
+		return failure
 	}
+	if x := a.table.Indexes[len(a.table.Indexes)-1]; x.Unique {
+		a.plan.Unique = append(a.plan.Unique, x)
+		a.needs(ByValidation)
+	}
+	return nil
 }

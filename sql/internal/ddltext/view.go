@@ -1,4 +1,4 @@
-package bind
+package ddltext
 
 import (
 	"fmt"
@@ -14,16 +14,16 @@ import (
 func FormatViewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
 	query := currentQuery(v.View, relation)
 	if list := viewColumnList(v); list != "" {
-		return "SELECT * FROM (" + query + ") AS " + quoteIdent(v.Name) + list
+		return "SELECT * FROM (" + query + ") AS " + QuoteIdent(v.Name) + list
 	}
 	return query
 }
 
 // FormatCreateView returns the statement that creates a view or materialized view.
 func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
-	kind, name := strings.ToUpper(string(v.Kind())), quoteIdent(v.Schema)+"."+quoteIdent(v.Name)
+	kind, name := strings.ToUpper(string(v.Kind())), QuoteIdent(v.Schema)+"."+QuoteIdent(v.Name)
 	if v.Temporary != nil {
-		kind, name = "TEMPORARY VIEW", quoteIdent(v.Name)
+		kind, name = "TEMPORARY VIEW", QuoteIdent(v.Name)
 	}
 	return fmt.Sprintf("CREATE %s %s%s AS %s", kind, name, viewColumnList(v), currentQuery(v.View, relation))
 }
@@ -35,7 +35,7 @@ func viewColumnList(v *catalog.Table) string {
 	}
 	names := make([]string, len(v.Columns))
 	for i, c := range v.Columns {
-		names[i] = quoteIdent(c.Name)
+		names[i] = QuoteIdent(c.Name)
 	}
 	return " (" + strings.Join(names, ", ") + ")"
 }
@@ -73,9 +73,9 @@ func nameLength(text string) int {
 // fromEntry spells t as a view's query must see it. A subquery restores the columns if
 // they have changed in a way that the query could notice.
 func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string) string {
-	entry := quoteIdent(t.Name)
+	entry := QuoteIdent(t.Name)
 	if t.Schema != catalog.DefaultSchema && t.Temporary == nil {
-		entry = quoteIdent(t.Schema) + "." + entry
+		entry = QuoteIdent(t.Schema) + "." + entry
 	}
 	if t.System {
 		return entry
@@ -83,12 +83,12 @@ func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string) strin
 	var list []string
 	changed, star := false, true
 	for i, c := range source.Columns {
-		at, item := c.Ordinal(t), quoteIdent(c.Name)
+		at, item := c.Ordinal(t), QuoteIdent(c.Name)
 		switch {
 		case at < 0:
 			item = "NULL AS " + item
 		case t.Columns[at].Name != c.Name:
-			item, changed = quoteIdent(t.Columns[at].Name)+" AS "+item, true
+			item, changed = QuoteIdent(t.Columns[at].Name)+" AS "+item, true
 		}
 		list, changed, star = append(list, item), changed || at != i, star && c.Used()
 	}
@@ -99,7 +99,7 @@ func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string) strin
 		entry = "(SELECT " + strings.Join(list, ", ") + " FROM " + entry + ")"
 	}
 	if !source.Aliased && (changed || t.Name != source.Name) {
-		entry += " AS " + quoteIdent(source.Name)
+		entry += " AS " + QuoteIdent(source.Name)
 	}
 	return entry
 }
@@ -113,26 +113,4 @@ func mentions(query, word string) bool {
 		}
 	}
 	return false
-}
-
-// queryText returns what follows AS in a CREATE VIEW, without WITH [NO] DATA and
-// surrounding comments. It also reports whether the view is RECURSIVE.
-func queryText(statement string) (query string, recursive bool) {
-	var tokens []sqllex.Token
-	lexer := sqllex.New(statement)
-	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
-		tokens = append(tokens, t)
-	}
-	is := func(at int, word string) bool { return strings.EqualFold(tokens[at].Text, word) }
-	as, end := 1, len(tokens)
-	for ; !is(as, "as") || is(as-1, "."); as++ {
-		recursive = recursive || is(as, "recursive") && is(as+1, "view")
-	}
-	switch {
-	case is(end-1, "data") && is(end-2, "with"):
-		end -= 2
-	case is(end-1, "data") && is(end-2, "no") && is(end-3, "with"):
-		end -= 3
-	}
-	return statement[tokens[as+1].Start:tokens[end-1].End()], recursive
 }

@@ -1,9 +1,8 @@
-package bind
+package sqltype
 
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -20,6 +19,6 @@ func ParseType(name string) (arrow.DataType, error) {
 	if len(statements) > 1 || len(targets) != 1 || !targets[0].GetResTarget().GetVal().GetTypeCast().GetArg().GetAConst().GetIsnull() {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "%q is not the name of a type", name)
 	}
-	t, err := sqltype.Resolve(syntax.NewReporter(statements[0]), targets[0].GetResTarget().GetVal().GetTypeCast().GetTypeName())
+	t, err := Resolve(syntax.NewReporter(statements[0]), targets[0].GetResTarget().GetVal().GetTypeCast().GetTypeName())
 	return t.DataType, err
 }

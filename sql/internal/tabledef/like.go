@@ -1,4 +1,4 @@
-package bind
+package tabledef
 
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"

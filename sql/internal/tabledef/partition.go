@@ -1,4 +1,4 @@
-package bind
+package tabledef
 
 import (
 	"slices"
@@ -71,7 +71,6 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 // partition decides how the table is cut. Without PARTITION BY a table is hashed on
 // the first column of its primary key; without a key it starts as one tablet.
 func (c *creation) partition() error {
-	c.out.Replicas = c.options.replicas
 	c.table.Replicas = c.options.replicas
 	spec := c.stmt.Partspec
 	var err error

@@ -1,4 +1,4 @@
-package bind
+package tabledef
 
 import (
 	"context"
@@ -66,18 +66,17 @@ type alterer struct {
 	last []func() error
 }
 
-// Plan applies the actions to a copy of a table's description.
-func (s *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, error) {
+// Plan applies actions to a copy of a table's description.
+func (b *Binder) Plan(old *catalog.Table, actions []AlterAction) (*AlterPlan, error) {
 	t := *old
 	t.Columns, t.Checks, t.Indexes = slices.Clone(t.Columns), slices.Clone(t.Checks), slices.Clone(t.Indexes)
 	t.ForeignKeys = slices.Clone(t.ForeignKeys)
 	t.AssignColumnIDs()
-	b := newBinder(ctx, s.origin.Statement(), s.origin.Session, s.origin.Tables, nil)
 	a := &alterer{
-		creation: &creation{ddlBinder: b.ddl(), table: &t}, old: old,
+		creation: &creation{Binder: b, table: &t}, old: old,
 		plan: &AlterPlan{Table: &t, Restarts: map[catalog.SequenceID]int64{}, values: map[int]planner.Expr{}},
 	}
-	for _, action := range s.Actions {
+	for _, action := range actions {
 		if err := a.apply(action); err != nil {
 			return nil, err
 		}
@@ -165,7 +164,7 @@ func (p *AlterPlan) Rows(ctx context.Context, locked, target *catalog.Table) (_ 
 		if at := locked.ColumnByID(c.ID); value == nil && at >= 0 {
 			value = planner.ColumnOf(stored, at)
 		} else if value == nil { // its sequence was created with the copy
-			if value, err = Default(ctx, c); err != nil {
+			if value, err = DefaultIn(ctx, querybind.Session{}, c); err != nil {
 				return nil, err
 			}
 		}

@@ -1,4 +1,4 @@
-package bind
+package tabledef
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
@@ -69,7 +70,7 @@ func (a *alterer) converted(was, c *catalog.Column, using *pgquery.Node) (planne
 		return &planner.Literal{DataType: c.Type}, nil
 	case using == nil && !sqltype.Assignable(was.Type, c.Type):
 		return nil, a.columnError(sqlstate.DatatypeMismatch, c.Name, "cannot be cast automatically to type %s", catalog.TypeName(c.Type)).
-			WithHint("Add USING %s::%s.", quoteIdent(c.Name), catalog.TypeName(c.Type))
+			WithHint("Add USING %s::%s.", ddltext.QuoteIdent(c.Name), catalog.TypeName(c.Type))
 	case using == nil:
 		return a.types.Assign(planner.ColumnOf(a.old.ArrowSchema(), a.old.ColumnByID(c.ID)), c)
 	}

@@ -1,0 +1,91 @@
+package ddltext
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/sqllex"
+	"skein/sql/internal/sqltype"
+)
+
+func formatColumn(c *catalog.Column) string {
+	if serial := serialType(c); serial != "" {
+		return QuoteIdent(c.Name) + " " + serial + " NOT NULL"
+	}
+	out := QuoteIdent(c.Name) + " " + ColumnType(c)
+	if leaf, dims := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT {
+		fields := strings.TrimSuffix(strings.TrimPrefix(catalog.TypeName(leaf), "struct<"), ">")
+		out = QuoteIdent(c.Name) + " struct(" + sqltype.Quote(fields) + ")" + strings.Repeat("[]", dims)
+	}
+	if !c.Nullable {
+		out += " NOT NULL"
+	}
+	switch clause := GeneratedClause(c); {
+	case clause != "":
+		out += " " + clause
+	case c.Missing != "" && strings.Contains(c.Default, " "): // DEFAULT takes some operators only in parentheses
+		out += " DEFAULT (" + c.Default + ")"
+	case c.Default != "":
+		out += " DEFAULT " + c.Default
+	}
+	return out
+}
+
+// ColumnType is the type of a column as CREATE TABLE has it.
+func ColumnType(c *catalog.Column) string {
+	if c.MaxLength > 0 {
+		_, dims := coltype.Leaf(c.Type)
+		return fmt.Sprintf("varchar(%d)", c.MaxLength) + strings.Repeat("[]", dims)
+	}
+	return catalog.TypeName(c.Type)
+}
+
+// serialType returns the serial type that declares a column, or "" if none does.
+func serialType(c *catalog.Column) string {
+	if c.Sequence == nil || c.Identity != "" || c.Nullable || !sqltype.IsInteger(c.Type) || c.Sequence.SequenceOptions != sqltype.PlainSequence(c.Type) {
+		return ""
+	}
+	return map[int]string{16: "smallserial", 32: "serial", 64: "bigserial"}[c.Sequence.Bits]
+}
+
+// GeneratedClause returns the GENERATED clause of a column, or "".
+func GeneratedClause(c *catalog.Column) string {
+	switch {
+	case c.Generated != "":
+		return "GENERATED ALWAYS AS (" + c.Generated + ") STORED"
+	case c.Identity == "":
+		return ""
+	}
+	clause, o := "GENERATED "+string(c.Identity)+" AS IDENTITY", c.Sequence.SequenceOptions
+	o.Bits = sqltype.PlainSequence(c.Type).Bits
+	if o == sqltype.PlainSequence(c.Type) {
+		return clause
+	}
+	clause += fmt.Sprintf(" (START WITH %d INCREMENT BY %d MINVALUE %d MAXVALUE %d CACHE %d", o.Start, o.Increment, o.Min, o.Max, o.Cache)
+	if o.Cycle {
+		clause += " CYCLE"
+	}
+	return clause + ")"
+}
+
+// ColumnNames lists the quoted names of some columns, separated by commas.
+func ColumnNames(t *catalog.Table, ordinals []int) string {
+	names := make([]string, len(ordinals))
+	for i, at := range ordinals {
+		names[i] = QuoteIdent(t.Columns[at].Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// QuoteIdent quotes a name that is no bare identifier, keywords included.
+func QuoteIdent(name string) string {
+	if slices.Contains(sqllex.Reserved, name) {
+		return `"` + name + `"`
+	}
+	return catalog.QuoteIdent(name)
+}

@@ -1,0 +1,57 @@
+package ddltext
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+)
+
+// FormatPrimaryKey writes the clause that declares a table's primary key.
+func FormatPrimaryKey(t *catalog.Table) string {
+	return "PRIMARY KEY (" + ColumnNames(t, t.PrimaryKey) + ")"
+}
+
+// FormatCheck writes the clause that declares a CHECK constraint.
+func FormatCheck(check catalog.Check) string {
+	if check.NotValid {
+		return "CHECK (" + check.Expr + ") NOT VALID"
+	}
+	return "CHECK (" + check.Expr + ")"
+}
+
+// FormatUnique writes the clause that declares a UNIQUE constraint.
+func FormatUnique(t *catalog.Table, x catalog.Index) string {
+	return "UNIQUE (" + ColumnNames(t, t.Ordinals(x.Columns)) + ")"
+}
+
+// FormatForeignKey writes the clause that declares a foreign key.
+func FormatForeignKey(r catalog.Reference) string {
+	parent := QuoteIdent(r.Parent.Name)
+	if r.Parent.Temporary == nil && r.Parent.Schema != "" {
+		parent = QuoteIdent(r.Parent.Schema) + "." + parent
+	}
+	out := "FOREIGN KEY (" + ColumnNames(r.Child, r.ChildOrdinals()) + ") REFERENCES " + parent + "(" + ColumnNames(r.Parent, r.ParentOrdinals()) + ")"
+	if r.Key.OnUpdate != catalog.NoAction {
+		out += " ON UPDATE " + string(r.Key.OnUpdate)
+	}
+	if r.Key.OnDelete != catalog.NoAction {
+		out += " ON DELETE " + string(r.Key.OnDelete)
+	}
+	if r.Key.NotValid {
+		out += " NOT VALID"
+	}
+	return out
+}
+
+// formatCreateIndexes writes a statement, after a semicolon, for each index that is no constraint.
+func formatCreateIndexes(out *strings.Builder, t *catalog.Table, table string) {
+	for _, x := range slices.DeleteFunc(slices.Clone(t.Indexes), func(x catalog.Index) bool { return x.Constraint }) {
+		kind := "INDEX"
+		if x.Unique {
+			kind = "UNIQUE INDEX"
+		}
+		fmt.Fprintf(out, ";\nCREATE %s %s ON %s (%s)", kind, QuoteIdent(x.Name), table, ColumnNames(t, t.Ordinals(x.Columns)))
+	}
+}

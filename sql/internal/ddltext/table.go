@@ -1,0 +1,145 @@
+package ddltext
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/sql/internal/sqltype"
+)
+
+// FormatCreateTable writes the canonical CREATE TABLE statement of a table,
+// with every default visible. Binding it yields the same table without ids;
+// a table that is not placed yet counts as one tablet. It omits the foreign keys
+// that reference other tables.
+func FormatCreateTable(t *catalog.Table) string {
+	return FormatCreateTableIn(t, func(catalog.TableID) *catalog.Table { return nil })
+}
+
+// FormatCreateTableIn is FormatCreateTable with the foreign keys whose parents relation finds.
+func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
+	var out strings.Builder
+	name := QuoteIdent(t.Name)
+	if t.Schema == "" || t.Temporary != nil {
+		fmt.Fprintf(&out, "CREATE TEMPORARY TABLE %s (\n", name)
+	} else {
+		name = QuoteIdent(t.Schema) + "." + name
+		fmt.Fprintf(&out, "CREATE TABLE %s (\n", name)
+	}
+	for i := range t.Columns {
+		if i > 0 {
+			out.WriteString(",\n")
+		}
+		out.WriteString("    " + formatColumn(&t.Columns[i]))
+	}
+	if len(t.PrimaryKey) > 0 {
+		out.WriteString(",\n    ")
+		if t.KeyName != "" {
+			out.WriteString("CONSTRAINT " + QuoteIdent(t.KeyName) + " ")
+		}
+		out.WriteString(FormatPrimaryKey(t))
+	}
+	for _, x := range t.Indexes {
+		if x.Constraint {
+			fmt.Fprintf(&out, ",\n    CONSTRAINT %s %s", QuoteIdent(x.Name), FormatUnique(t, x))
+		}
+	}
+	for _, check := range t.Checks {
+		fmt.Fprintf(&out, ",\n    CONSTRAINT %s %s", QuoteIdent(check.Name), FormatCheck(check))
+	}
+	afterIndexes := ""
+	for _, key := range t.ForeignKeys {
+		r := catalog.Reference{Key: key, Child: t, Parent: t}
+		if key.Parent != 0 {
+			r.Parent = relation(key.Parent)
+		}
+		if r.Parent == nil || !r.Fits() {
+			continue
+		}
+		clause := "CONSTRAINT " + QuoteIdent(key.Name) + " " + FormatForeignKey(r)
+		if at := t.IndexNamed(r.ParentKeyName()); key.Parent == 0 && at >= 0 && !t.Indexes[at].Constraint {
+			afterIndexes += ";\nALTER TABLE " + name + " ADD " + clause
+		} else {
+			out.WriteString(",\n    " + clause)
+		}
+	}
+	out.WriteString("\n)")
+	if key := FormatPartitionKey(t); key != "" {
+		out.WriteString(" PARTITION BY " + key)
+	}
+	var options []string
+	for _, o := range TableOptions(t) {
+		if o.IsText {
+			o.Value = sqltype.Quote(o.Value)
+		}
+		options = append(options, o.Name+" = "+o.Value)
+	}
+	fmt.Fprintf(&out, " WITH (%s)", strings.Join(options, ", "))
+	formatCreateIndexes(&out, t, name)
+	return out.String() + afterIndexes
+}
+
+// FormatPartitionKey writes what follows PARTITION BY, or "" for a table without the clause.
+func FormatPartitionKey(t *catalog.Table) string {
+	switch p := &t.Partitioning; p.Kind {
+	case catalog.Hash, catalog.Tenant:
+		return "HASH (" + ColumnNames(t, p.Columns) + ")"
+	case catalog.Range, catalog.TimeRange:
+		return "RANGE (" + ColumnNames(t, p.Columns) + ")"
+	}
+	return ""
+}
+
+// TableOption is an entry of a table's WITH clause.
+type TableOption struct {
+	Name, Value string
+	IsText      bool // SQL writes the value in quotes
+}
+
+// TableOptions lists the options that recreate a table.
+func TableOptions(t *catalog.Table) []TableOption {
+	// Splits that no option describes are left out. The new table splits as it grows.
+	options := []TableOption{{Name: "tablets", Value: "1"}}
+	tablets := fmt.Sprint(max(len(t.Tablets), 1))
+	p := &t.Partitioning
+	switch p.Kind {
+	case catalog.Hash, catalog.Tenant:
+		options[0].Value = tablets
+		options = append(options, TableOption{Name: "buckets", Value: fmt.Sprint(p.Buckets)})
+	case catalog.Range, catalog.TimeRange:
+		if splits := formatSplits(t); splits != "" {
+			options[0].Value = tablets
+			options = append(options, TableOption{"splits", splits, true})
+		}
+	}
+	if p.Kind == catalog.Tenant || p.Kind == catalog.TimeRange {
+		options = append(options, TableOption{"partition_kind", string(p.Kind), true})
+	}
+	if t.Replicas > 0 {
+		options = append(options, TableOption{Name: "replicas", Value: fmt.Sprint(t.Replicas)})
+	}
+	if t.ManualSplit {
+		options = append(options, TableOption{Name: "auto_split", Value: "false"})
+	}
+	return options
+}
+
+// formatSplits shows where range tablets are cut, when it is on the values of
+// one column.
+func formatSplits(t *catalog.Table) string {
+	if len(t.Partitioning.Columns) != 1 || len(t.Tablets) < 2 {
+		return ""
+	}
+	dt := t.Columns[t.Partitioning.Columns[0]].Type
+	var splits []string
+	for _, tablet := range t.Tablets[1:] {
+		text, err := catalog.KeyText([]arrow.DataType{dt}, tablet.KeyLow)
+		if err != nil || len(text) != 1 {
+			return ""
+		}
+		splits = append(splits, text[0])
+	}
+	return strings.Join(splits, ", ")
+}

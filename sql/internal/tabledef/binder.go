@@ -1,0 +1,31 @@
+package tabledef
+
+import (
+	"skein/catalog"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+)
+
+// SequenceFinder returns the sequence with a dotted name, or an error if there is none.
+type SequenceFinder func(name []string) (*catalog.Sequence, error)
+
+// Binder binds the definitions in one statement.
+type Binder struct {
+	*syntax.Reporter
+	lookup   *querybind.Binder // finds the relations that a definition names
+	session  querybind.Session
+	scalar   *querybind.ExprBinder
+	types    *typecheck.Checker
+	sequence SequenceFinder
+}
+
+// New returns a Binder for the statement that b binds.
+func New(b *querybind.Binder, sequence SequenceFinder) *Binder {
+	return &Binder{Reporter: b.Reporter, lookup: b, session: b.Session, scalar: b.Scalar, types: b.Types, sequence: sequence}
+}
+
+// Ordinal resolves the name of a column of t. An unquoted name may differ from it in case.
+func (b *Binder) Ordinal(t *catalog.Table, name string, location int32) (int, error) {
+	return (&creation{Binder: b, table: t}).ordinal(name, location)
+}
