@@ -53,6 +53,9 @@ func TestIsolation(t *testing.T) {
 	f, c := startIsolationCluster(t)
 	playScenarios(t, f, 2)
 	t.Run("keyed/increments", func(t *testing.T) { testIncrements(newStage(t, f, "keyed", 2)) })
+	t.Run("bookings", func(t *testing.T) { testBookings(t, f, c) })
+	t.Run("job queue", func(t *testing.T) { testJobQueue(t, f, c) })
+	t.Run("lost locks", func(t *testing.T) { testLostLocks(newStage(t, f, "keyed", 2)) })
 	t.Run("schema changes", func(t *testing.T) {
 		for round := range 2 {
 			if n, err := changeSchemas(harness.Context(t), round, dialAny(f, 0).clients); err != nil || n != len(schemaChanges) {

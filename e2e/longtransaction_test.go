@@ -2,7 +2,10 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -45,6 +48,67 @@ func TestTransactionOfManyStatements(t *testing.T) {
 		harness.MustExec(t, inside, "COMMIT")
 		harness.ExpectRows(t, outside, fmt.Sprintf("(TABLE %s EXCEPT ALL TABLE %s) UNION ALL (TABLE %[2]s EXCEPT ALL TABLE %[1]s)", a, b))
 	}
+}
+
+// A transaction with many savepoints folds their writes. It must keep the rows of a model through
+// rollbacks and releases at any depth.
+func TestTransactionOfManySavepoints(t *testing.T) {
+	t.Parallel()
+	server := harness.StartDev(t, ":memory:")
+	c, random := harness.Dial(t, server.Flight), rand.New(rand.NewPCG(3, 4))
+	harness.MustExec(t, c, "CREATE TABLE t (k INT PRIMARY KEY, v INT, pad TEXT) WITH (tablets = 2); INSERT INTO t SELECT i, 0 FROM generate_series(0, 99) s (i); BEGIN")
+	rows := map[int]int{}
+	for k := range 100 {
+		rows[k] = 0
+	}
+	check := func() {
+		t.Helper()
+		var want []string
+		for _, k := range slices.Sorted(maps.Keys(rows)) {
+			want = append(want, fmt.Sprint(k, "=", rows[k]))
+		}
+		harness.ExpectRows(t, c, "SELECT string_agg(k || '=' || v, ' ' ORDER BY k) FROM t", strings.Join(want, " "))
+	}
+	var saved []map[int]int
+	write := func(v int) {
+		harness.MustExec(t, c, fmt.Sprint("SAVEPOINT s", len(saved)))
+		saved = append(saved, maps.Clone(rows))
+		k := random.IntN([]int{3, 200}[random.IntN(2)])
+		statement := fmt.Sprintf("INSERT INTO t VALUES (%d, %d, repeat('x', %d))", k, v, 5000*(v%9/8))
+		_, exists := rows[k]
+		switch rows[k] = v; {
+		case exists && v%7 == 0:
+			statement = fmt.Sprint("DELETE FROM t WHERE k = ", k)
+			delete(rows, k)
+		case exists && v%11 == 0:
+			if _, err := c.Exec(harness.Context(t), statement); harness.SQLState(err) != "23505" {
+				t.Fatalf("%s: %v", statement, err)
+			}
+			fallthrough
+		case exists:
+			statement = fmt.Sprintf("UPDATE t SET v = %d WHERE k = %d", v, k)
+		}
+		harness.MustExec(t, c, statement)
+	}
+	for v := range 300 { // enough for a fold of folds
+		write(v)
+	}
+	for round := range 12 {
+		at := len(saved) - 1 - random.IntN(min(len(saved), 70))
+		if round%2 == 0 {
+			harness.MustExec(t, c, fmt.Sprint("ROLLBACK TO s", at))
+			rows, saved = maps.Clone(saved[at]), saved[:at+1]
+			check()
+		} else {
+			harness.MustExec(t, c, fmt.Sprint("RELEASE s", at))
+			saved = saved[:at]
+		}
+		for v := range 25 {
+			write(1000*round + v)
+		}
+	}
+	harness.MustExec(t, c, "COMMIT")
+	check()
 }
 
 func TestTransactionLargerThanMemory(t *testing.T) {

@@ -64,7 +64,7 @@ func (a *attempts) after(err error) nextStep {
 // Outside a transaction it is optimistic at first, and takes no locks ahead of the commit.
 func (e *Executor) changeRows(ctx context.Context, r Request, body attemptFunc) (done Result, err error) {
 	a, id, next := attempts{in: txn.From(ctx)}, r.ID, runAsIs
-	if a.in == nil && locksValues(r.Statement.Bound.Statement) {
+	if b := r.Statement.Bound.Statement; a.in == nil && (locksRows(b) || locksValues(b)) {
 		next = runWithLocks
 	}
 	for n := 1; next != fail; n, next = n+1, a.after(err) {

@@ -12,7 +12,7 @@ import (
 	"skein/sql/bind"
 )
 
-// With runs a statement whose WITH clause changes rows.
+// With runs a statement whose WITH clause changes rows, or whose subqueries lock rows.
 func (e *Executor) With(ctx context.Context, r Request) (Result, error) {
 	return e.changeRows(ctx, r, attemptWith)
 }
@@ -60,7 +60,12 @@ func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, group *tab
 		}
 		table, returning := step.Target()
 		if table == nil {
-			if err := c.query(ctx, step.Statement.(*bind.Query).Node, emit); err != nil {
+			if lock, ok := step.Statement.(*bind.LockRows); ok {
+				err = c.executor.cluster.ReportDropped(ctx, c.lockRows(ctx, lock, emit), lock.Table)
+			} else {
+				err = c.query(ctx, step.Statement.(*bind.Query).Node, emit)
+			}
+			if err != nil {
 				return 0, err
 			}
 			rows = result.rows

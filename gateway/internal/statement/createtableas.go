@@ -8,6 +8,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -86,12 +87,16 @@ func createHidden(ctx context.Context, e *Executor, b *bind.CreateTable, fill fu
 	if err != nil {
 		return err
 	}
-	if err := fill(t); err != nil {
+	in := txn.From(ctx)
+	if err := fill(t); err != nil || b.DropOnCommit && in == nil { // The statement is the table's transaction.
 		e.ddl.DiscardTable(t)
 		return err
 	}
 	if err = e.ddl.PublishTable(ctx, t, b.Replace); err == nil {
 		err = e.sessions.CheckOwner(owner)
+	}
+	if err == nil && b.DropOnCommit {
+		in.DropOnCommit(t.ID)
 	}
 	if err != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
 		e.ddl.DiscardTable(t)

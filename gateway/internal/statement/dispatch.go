@@ -91,25 +91,7 @@ func Describe(b bind.Statement) (compiler.Description, error) {
 	if err != nil {
 		return compiler.Description{}, err
 	}
-	if !executable(b) {
-		return compiler.Description{}, sqlstate.New(sqlstate.FeatureNotSupported, "this form of the statement is not supported")
-	}
 	return h.description(b)
-}
-
-// executable reports whether the handler of a statement implements all its clauses.
-func executable(b bind.Statement) bool {
-	switch b := b.(type) {
-	case *bind.LockRows:
-		return !b.Shared && !b.SkipLocked
-	case *bind.CreateTable:
-		return !b.DropOnCommit
-	case *bind.CreateTableAs:
-		return !b.Create.DropOnCommit
-	case *bind.ModifyingWith:
-		return !slices.ContainsFunc(b.Steps, func(s bind.Step) bool { _, locks := s.Statement.(*bind.LockRows); return locks })
-	}
-	return true
 }
 
 func (h *handler[S]) metricKind() string { return h.kind }

@@ -35,7 +35,7 @@ func init() {
 			origins := func() []planner.Origin { return planner.Origins(b.Source)[:b.Schema.NumFields()] }
 			return compiler.Description{Result: b.Schema, Origins: origins, Target: b.Table, Cacheable: true}, nil
 		},
-		explain: func(b *bind.LockRows) (string, planner.Node) { return "SELECT FOR UPDATE", b.Source },
+		explain: func(b *bind.LockRows) (string, planner.Node) { return b.Command(), b.Source },
 		update:  func(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) { return e.dml.Lock(ctx, r) },
 	})
 	register(handler[*bind.Merge]{

@@ -27,7 +27,7 @@ func init() {
 // CreateTable runs CREATE TABLE.
 func createTable(ctx context.Context, e *Executor, b *bind.CreateTable) error {
 	// createHidden checks the name first, so IF NOT EXISTS locks no parent in vain.
-	if b.Replace || txn.From(ctx) != nil || len(b.Table.ForeignKeys) > 0 {
+	if b.Replace || b.DropOnCommit || txn.From(ctx) != nil || len(b.Table.ForeignKeys) > 0 {
 		err := createHidden(ctx, e, b, func(*catalog.Table) error { return nil })
 		if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
 			return nil

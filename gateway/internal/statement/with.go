@@ -19,7 +19,7 @@ func init() {
 }
 
 // describeWith describes the main statement. If that is a query, the target is the first
-// table that a step changes.
+// table that a step changes or locks.
 func describeWith(b *bind.ModifyingWith) (compiler.Description, error) {
 	d, err := Describe(b.Steps[b.Main].Statement)
 	if d.Target == nil {
@@ -27,6 +27,9 @@ func describeWith(b *bind.ModifyingWith) (compiler.Description, error) {
 	}
 	for _, step := range b.Steps {
 		target, _ := step.Target()
+		if lock, ok := step.Statement.(*bind.LockRows); ok {
+			target = lock.Table
+		}
 		d.Target = cmp.Or(d.Target, target)
 	}
 	return d, err

@@ -48,9 +48,6 @@ type Writer struct {
 	// differs only in these columns and the generated ones.
 	Assigned []int
 	pending  constraint.Pending
-	// OnlyLock makes Delete lock rows instead, in a subtransaction. With NoWait, it fails if
-	// another transaction has locked one.
-	OnlyLock, NoWait bool
 	// searched: the writer has asked the workers for the tablets' leaders.
 	searched bool
 	// unheard: it has been sent so once without an answer.

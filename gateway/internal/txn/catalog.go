@@ -10,6 +10,19 @@ import (
 	"skein/gateway/internal/cluster"
 )
 
+// definition is one change of the catalog.
+type definition struct {
+	change  consensus.CatalogChange
+	preview *consensus.Preview // of all changes up to this one
+	level   int
+	// dropOnCommit says that the table which the change publishes ends with the transaction.
+	dropOnCommit bool
+}
+
+func (d definition) publishes(id catalog.TableID) bool {
+	return d.change.Publish != nil && d.change.Publish.ID == id
+}
+
 // Define adds a change of the catalog, which only this transaction sees until the commit. A
 // table that it publishes is dropped if the change is undone. The caller runs inside Write.
 func (t *Transaction) Define(ctx context.Context, change consensus.CatalogChange) error {
@@ -18,39 +31,80 @@ func (t *Transaction) Define(ctx context.Context, change consensus.CatalogChange
 	if err := t.manager.cluster.Meta(ctx, consensus.MetaPreviewChanges, request, &reply); err != nil {
 		return err
 	}
-	top := t.levels[len(t.levels)-1]
 	change.ViewID = reply.Preview.ViewID
-	top.changes, top.preview = append(top.changes, change), reply.Preview
+	t.definitions = append(t.definitions, definition{change: change, preview: reply.Preview, level: len(t.levels) - 1})
 	t.publishPreview()
 	return nil
 }
 
 func (t *Transaction) changes() (all []consensus.CatalogChange) {
-	for _, l := range t.levels {
-		all = append(all, l.changes...)
+	for _, d := range t.definitions {
+		all = append(all, d.change)
 	}
 	return all
 }
 
+// definitionsBefore returns how many definitions belong to the levels before one.
+func (t *Transaction) definitionsBefore(level int) int {
+	n := len(t.definitions)
+	for n > 0 && t.definitions[n-1].level >= level {
+		n--
+	}
+	return n
+}
+
+// undoDefinitions removes the definitions from a level on, and drops the tables that they publish.
+func (t *Transaction) undoDefinitions(level int) {
+	n := t.definitionsBefore(level)
+	if n == len(t.definitions) {
+		return
+	}
+	for _, d := range t.definitions[n:] {
+		if d.change.Publish != nil {
+			t.manager.DiscardTable(d.change.Publish.ID)
+		}
+	}
+	t.definitions = slices.Delete(t.definitions, n, len(t.definitions))
+	t.publishPreview()
+}
+
+// DropOnCommit makes the commit drop a table that the transaction has created. The caller runs
+// inside Write.
+func (t *Transaction) DropOnCommit(id catalog.TableID) {
+	for i, d := range t.definitions {
+		t.definitions[i].dropOnCommit = d.dropOnCommit || d.publishes(id)
+	}
+}
+
+// dropExpiring drops the tables of DropOnCommit that are left, and the views that read them.
+func (t *Transaction) dropExpiring(ctx context.Context) error {
+	var ids []catalog.TableID
+	for _, d := range t.definitions {
+		if d.dropOnCommit && !t.dropped(d.change.Publish.ID) {
+			ids = append(ids, d.change.Publish.ID)
+		}
+	}
+	if ids == nil {
+		return nil
+	}
+	return t.Define(ctx, consensus.CatalogChange{Drop: &consensus.DropRelations{RequestID: cluster.NewID(), IDs: ids, Cascade: true}})
+}
+
 // created reports whether the transaction has created a table.
 func (t *Transaction) created(id catalog.TableID) bool {
-	return slices.ContainsFunc(t.levels, func(l *level) bool {
-		return slices.ContainsFunc(l.changes, func(c consensus.CatalogChange) bool { return c.Publish != nil && c.Publish.ID == id })
-	})
+	return slices.ContainsFunc(t.definitions, func(d definition) bool { return d.publishes(id) })
 }
 
 // dropped reports whether the transaction has dropped a table, which may be one of its own.
 func (t *Transaction) dropped(id catalog.TableID) bool {
-	p := t.levels[0].preview
+	p, _ := t.Preview()
 	return p != nil && (slices.Contains(p.Dropped, id) || t.created(id) && !p.Has(id))
 }
 
 func (t *Transaction) publishPreview() {
 	var newest *consensus.Preview
-	for _, l := range t.levels {
-		if l.preview != nil {
-			newest = l.preview
-		}
+	if n := len(t.definitions); n > 0 {
+		newest = t.definitions[n-1].preview
 	}
 	t.update(func() { t.preview, t.previews = newest, t.previews+1 })
 }

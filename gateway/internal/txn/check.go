@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"encoding/binary"
-	"maps"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -38,14 +37,13 @@ func (t *Transaction) checkUnique(ctx context.Context, table *catalog.Table, che
 	return err
 }
 
-// checkReferences locks and checks the keys that a statement has left unchecked in its level.
-func (t *Transaction) checkReferences(ctx context.Context, l *level) error {
-	for _, id := range slices.Sorted(maps.Keys(l.tables)) {
-		writes := l.tables[id]
+// checkReferences locks and checks the keys that a statement has left unchecked in its level, the last one.
+func (t *Transaction) checkReferences(ctx context.Context) error {
+	for _, writes := range t.lastLayers() {
 		if writes.unchecked.Empty() {
 			continue
 		}
-		t.forgetDropped(id, &constraint.Pending{References: writes.unchecked})
+		t.forgetDropped(writes.table.ID, &constraint.Pending{References: writes.unchecked})
 		if err := writes.unchecked.Each(t.manager.Catalog(t), writes.table, func(c constraint.ReferenceCheck) error { return t.checkReference(ctx, c) }); err != nil {
 			return err
 		}
@@ -66,7 +64,7 @@ func (t *Transaction) checkReference(ctx context.Context, c constraint.Reference
 	switch {
 	case !concurrent:
 		return err
-	case c.Keys.Listed(): // The locks keep another attempt from meeting the same fate.
+	case c.Keys.Listed() || t.ReadCommitted(): // The locks of listed keys keep another attempt from meeting the same fate.
 		return Conflict(c.ConcurrentChange())
 	}
 	return c.ConcurrentChange()
@@ -100,5 +98,5 @@ func (t *Transaction) lockReference(ctx context.Context, c constraint.ReferenceC
 			claim.shared = append(claim.shared, name)
 		}
 	}
-	return t.lock(ctx, c.Parent, false, wanted)
+	return t.lock(ctx, c.Parent, LockMode{}, wanted)
 }

@@ -2,8 +2,6 @@ package txn
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
@@ -42,30 +40,17 @@ func (t *Transaction) subtransaction(table *catalog.Table) (*tablewrite.Writer, 
 // collect takes over what a statement has written, and locks and checks it. After an error, the
 // caller undoes the level.
 func (t *Transaction) collect(ctx context.Context, w *tablewrite.Writer) error {
-	top, changes, wanted := t.levels[len(t.levels)-1].of(w.Table()), w.Changes(), claims{}
+	top, changes, wanted := t.top(w.Table()), w.Changes(), claims{}
 	for tablet, ids := range changes.Deletes {
-		if to := top.tablet(tablet); w.OnlyLock {
-			to.locked.Or(ids)
-		} else {
-			to.deleted.Or(ids)
-		}
+		top.tablet(tablet).deleted.Or(ids)
 		wanted.of(tablet).rows = committedRows(ids)
 	}
 	if err := t.addRows(ctx, w, changes, top, wanted); err != nil {
 		return err
 	}
-	if top.unchecked.Merge(changes.Pending.References); !w.OnlyLock {
-		t.update(func() { t.written += max(w.Written(), w.Deleted()) })
-	}
-	if t.held < tablewrite.HoldRows && t.heldBytes < tablewrite.HoldBytes {
-		return nil
-	}
-	for _, l := range t.levels {
-		if err := t.flush(ctx, slices.Collect(maps.Values(l.tables))...); err != nil {
-			return err
-		}
-	}
-	return nil
+	top.unchecked.Merge(changes.Pending.References)
+	t.update(func() { t.written += max(w.Written(), w.Deleted()) })
+	return t.flushIfFull(ctx)
 }
 
 // addRows takes over the new rows of a statement, and takes its locks.
@@ -75,7 +60,7 @@ func (t *Transaction) addRows(ctx context.Context, w *tablewrite.Writer, changes
 	early := len(values) > 0 && !w.Large() && values.Listed()
 	if early {
 		claimValues(table, values, wanted)
-		if err = t.lock(ctx, table, w.NoWait, wanted); err == nil {
+		if err = t.lock(ctx, table, LockMode{}, wanted); err == nil {
 			err = t.checkUnique(ctx, table, values.Taken)
 		}
 		clear(wanted)
@@ -88,7 +73,7 @@ func (t *Transaction) addRows(ctx context.Context, w *tablewrite.Writer, changes
 		err = t.addBuffered(w, changes.Rows, top, wanted)
 	}
 	if err == nil {
-		err = t.lock(ctx, table, w.NoWait, wanted)
+		err = t.lock(ctx, table, LockMode{}, wanted)
 	}
 	if top.pending.Merge(constraint.Pending{Unique: values}); err != nil || early || len(values) == 0 {
 		return err

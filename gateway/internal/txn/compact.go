@@ -19,25 +19,31 @@ import (
 const (
 	// smallRows is the size below which a subtransaction counts as small in a tablet.
 	smallRows = 1024
-	// compactAt is how many small subtransactions a level may have in a tablet.
+	// compactAt is how many small subtransactions a layer may have in a tablet.
 	compactAt = 32
 )
 
-// Compact runs inside Write, while no Writer is open. It changes the ids of the rows that it moves,
-// so it takes only the last level, whose rows no other level deletes. A failure leaves the level as it was.
+// Compact runs inside Write, while no Writer is open. It compacts the layers of the last level.
 func (t *Transaction) Compact(ctx context.Context) {
+	for _, writes := range t.lastLayers() {
+		t.compact(ctx, writes, compactAt)
+	}
+}
+
+// compact takes the tablets in which a layer has at least so many small subtransactions. It changes
+// the ids of the rows that it moves, so the layer must be the last of its stack. A failure leaves the
+// layer as it was.
+func (t *Transaction) compact(ctx context.Context, writes *tableWrites, least int) {
 	t.mu.Lock()
 	alone := t.running <= 1 // A running query may still have to open the old subtransactions.
 	t.mu.Unlock()
-	for _, writes := range t.levels[len(t.levels)-1].tables {
-		for id, tablet := range writes.tablets {
-			if !alone || len(tablet.small) < compactAt {
-				continue
-			}
-			if err := t.compactTablet(ctx, writes, id); err != nil {
-				tablet.small = nil // They are not tried again.
-				t.manager.log.Info("compacting the writes of a transaction failed", "txn", t.id, "tablet", id, "err", err)
-			}
+	for id, tablet := range writes.tablets {
+		if !alone || len(tablet.small) < least {
+			continue
+		}
+		if err := t.compactTablet(ctx, writes, id); err != nil {
+			tablet.small = nil // They are not tried again.
+			t.manager.log.Info("compacting the writes of a transaction failed", "txn", t.id, "tablet", id, "err", err)
 		}
 	}
 }
@@ -53,7 +59,7 @@ func (t *Transaction) compactTablet(ctx context.Context, writes *tableWrites, id
 	}
 	scan.Projection = append(scan.Projection, planner.RowIDColumn)
 	tablet, width := writes.tablets[id], len(table.Columns)
-	merged := &tableWrites{table: table, tablets: map[catalog.TabletID]*tabletWrites{}}
+	merged := newLayer(table, writes.level)
 	var dead roaring64.Bitmap
 	small := constraint.Read{Validation: &pb.Uncommitted{TabletId: uint64(id), Subtransactions: tablet.small}}
 	err = t.manager.checker.Query(ctx, constraint.OwnRows(scan), small, func(b *columnar.Batch) error {

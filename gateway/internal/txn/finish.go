@@ -2,8 +2,6 @@ package txn
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
@@ -29,12 +27,13 @@ func (t *Transaction) Commit(ctx context.Context) error {
 	}
 	err := t.inTurn(ctx, func(ctx context.Context) error {
 		t.merge(1)
-		err := t.commit(ctx, t.levels[0])
+		err := t.commit(ctx)
 		if !twophase.MustAbort(err) {
-			for _, writes := range t.levels[0].tables {
+			for _, writes := range t.lastLayers() {
 				t.free(writes)
 			}
-			t.levels[0] = &level{} // The tablets and the meta group own it now.
+			clear(t.layers)
+			t.levels[0], t.definitions = &level{}, nil // The tablets and the meta group own the rest now.
 		}
 		t.discard()
 		t.end()
@@ -50,12 +49,17 @@ func (t *Transaction) Commit(ctx context.Context) error {
 	return err
 }
 
-func (t *Transaction) commit(ctx context.Context, all *level) error {
-	changes := len(all.changes) > 0
-	for id, writes := range all.tables {
-		if t.dropped(id) {
+// commit commits a transaction that has one level.
+func (t *Transaction) commit(ctx context.Context) error {
+	if err := t.dropExpiring(ctx); err != nil {
+		return err
+	}
+	changes := len(t.definitions) > 0
+	for _, writes := range t.lastLayers() {
+		if id := writes.table.ID; t.dropped(id) {
 			t.drop(writes)
-			delete(all.tables, id)
+			delete(t.layers, id)
+			delete(t.levels[0].tables, id)
 		}
 		changes = changes || writes.changesRows()
 	}
@@ -64,9 +68,9 @@ func (t *Transaction) commit(ctx context.Context, all *level) error {
 	}
 	opts := tablewrite.Options{ParentID: t.id, Catalog: func() *consensus.MetaSnapshot { return t.manager.Catalog(t) }}
 	g := t.manager.writes.BeginGroup(t.id, t.Snapshot(), func(table *catalog.Table) (*tablewrite.Writer, error) { return t.manager.writes.Begin(table, opts) })
-	g.Catalog = all.changes
-	for _, id := range slices.Sorted(maps.Keys(all.tables)) {
-		if err := t.addWriter(ctx, g, all.tables[id]); err != nil {
+	g.Catalog = t.changes()
+	for _, writes := range t.lastLayers() {
+		if err := t.addWriter(ctx, g, writes); err != nil {
 			return err
 		}
 	}
@@ -102,6 +106,9 @@ func (t *Transaction) addWriter(ctx context.Context, g *tablewrite.Group, writes
 	if err == nil {
 		_, err = t.writesTo(table)
 	}
+	if err == nil {
+		err = t.confirmLocks(ctx, table, writes)
+	}
 	if err != nil {
 		return err
 	}
@@ -121,7 +128,7 @@ func (w *tableWrites) changes() tablewrite.Changes {
 	}
 	for id, tablet := range w.tablets {
 		deletes := tablet.deleted.Clone()
-		for ids := tablet.locked.Iterator(); ids.HasNext(); {
+		for ids := roaring64.Or(&tablet.locked, &tablet.shared).Iterator(); ids.HasNext(); {
 			if row := ids.Next(); row < storage.UncommittedRow {
 				deletes.Add(row | storage.LockedRow)
 			}

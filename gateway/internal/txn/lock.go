@@ -95,7 +95,7 @@ func claimValues(table *catalog.Table, values constraint.UniqueKeys, wanted clai
 
 // lock waits for the locks of a statement, and reports its conflicts. It goes through the
 // tablets in order, so that single statements do not deadlock.
-func (t *Transaction) lock(ctx context.Context, table *catalog.Table, noWait bool, wanted claims) error {
+func (t *Transaction) lock(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) error {
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -118,20 +118,21 @@ func (t *Transaction) lock(ctx context.Context, table *catalog.Table, noWait boo
 		mode, snapshot = pb.LockRequest_CHECK, math.MaxUint64
 	case t.optimistic:
 		mode = pb.LockRequest_CHECK
-	case noWait:
+	case how.NoWait:
 		mode = pb.LockRequest_NO_WAIT
 	}
+	if !t.read && t.ReadCommitted() { // No statement relies on the keys of the snapshot.
+		snapshot = math.MaxUint64
+	}
+	contended := false
 	var taken error // A changed row on a later tablet may be its cause.
 	for _, id := range slices.Sorted(maps.Keys(wanted)) {
 		c := wanted[id]
 		if (mode == pb.LockRequest_CHECK || c.rows.IsEmpty()) && len(c.keys)+len(c.shared) == 0 && !c.staged {
 			continue
 		}
-		request := &pb.LockRequest{
-			TransactionId: t.id, TableId: uint64(table.ID), MetadataVersion: max(table.Version, table.Layout), Snapshot: snapshot,
-			Uncommitted: &pb.Uncommitted{TabletId: uint64(id)}, Rows: flightproto.EncodeRowSet(&c.rows), Keys: c.keys, SharedKeys: c.shared,
-			CheckStaged: c.staged, Mode: mode,
-		}
+		request := t.lockRequest(table, id, mode, snapshot, &c.rows)
+		request.SharedRows, request.Keys, request.SharedKeys, request.CheckStaged = how.Shared, c.keys, c.shared, c.staged
 		if len(c.keys) > 0 || c.staged {
 			request.Uncommitted = uncommitted(all, id)
 		}
@@ -144,8 +145,19 @@ func (t *Transaction) lock(ctx context.Context, table *catalog.Table, noWait boo
 		} else if err != nil {
 			return retry.Cause(ctx, err)
 		}
+		contended = contended || response.GetContended()
+	}
+	if taken == nil && contended {
+		return t.afterContention(table)
 	}
 	return taken
+}
+
+func (t *Transaction) lockRequest(table *catalog.Table, id catalog.TabletID, mode pb.LockRequest_Mode, snapshot uint64, rows *roaring64.Bitmap) *pb.LockRequest {
+	return &pb.LockRequest{
+		TransactionId: t.id, TableId: uint64(table.ID), MetadataVersion: max(table.Version, table.Layout), Snapshot: snapshot,
+		Uncommitted: &pb.Uncommitted{TabletId: uint64(id)}, Rows: flightproto.EncodeRowSet(rows), Mode: mode,
+	}
 }
 
 // requestLocks asks a tablet's leader until the locks are granted or refused.
@@ -154,6 +166,7 @@ func (t *Transaction) requestLocks(ctx context.Context, request *pb.LockRequest)
 	if request.Authorization, err = c.Sign(ctx, t.id); err != nil {
 		return nil, err
 	}
+	waited := false
 	for failures, searches := 0, 0; ; {
 		request.LeaderOnly = searches < leaderSearches
 		response, err = t.requestLocksOnce(ctx, request)
@@ -166,11 +179,13 @@ func (t *Transaction) requestLocks(ctx context.Context, request *pb.LockRequest)
 			continue
 		case err == nil && (response.GetOutcome() != pb.LockResponse_BUSY || request.GetMode() != pb.LockRequest_WAIT):
 			c.Observe(response.GetClock())
+			response.Contended = response.GetContended() || waited && request.GetMode() == pb.LockRequest_WAIT
 			return response, nil
 		case err == nil:
-			failures = 0
+			failures, waited = 0, true
 			continue
 		}
+		waited = true // The answer that was lost may have said so.
 		if failures++; failures == retry.MaxAttempts || ctx.Err() != nil || !retry.IsTransient(err) || retry.NeedsReplan(err) {
 			return nil, err
 		}

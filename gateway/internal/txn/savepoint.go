@@ -5,38 +5,32 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/consensus"
 	"skein/sqlstate"
 )
 
 // maxSavepoints bounds the savepoints that a transaction has at a time.
 const maxSavepoints = 10_000
 
-// level is what a transaction has done since a savepoint or the start of a statement.
+// level is the part of a transaction since a savepoint or the start of a statement.
 type level struct {
-	name    string // of a savepoint
-	tables  map[catalog.TableID]*tableWrites
-	changes []consensus.CatalogChange
-	preview *consensus.Preview // of all changes up to these; nil if changes is empty
+	name   string                       // of a savepoint
+	tables map[catalog.TableID]struct{} // in which it has a layer
 }
 
-// of returns the level's writes to a table, which it adds if there are none.
-func (l *level) of(table *catalog.Table) *tableWrites {
+func (l *level) note(id catalog.TableID) {
 	if l.tables == nil {
-		l.tables = map[catalog.TableID]*tableWrites{}
+		l.tables = map[catalog.TableID]struct{}{}
 	}
-	if l.tables[table.ID] == nil {
-		l.tables[table.ID] = &tableWrites{table: table, tablets: map[catalog.TabletID]*tabletWrites{}}
-	}
-	return l.tables[table.ID]
+	l.tables[id] = struct{}{}
 }
 
 // Savepoint marks the present state. Of several savepoints with one name, the newest counts.
 func (t *Transaction) Savepoint(ctx context.Context, name string) error {
-	return t.inTurn(ctx, func(context.Context) error {
+	return t.inTurn(ctx, func(ctx context.Context) error {
 		if len(t.levels) > maxSavepoints {
 			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the transaction has %d savepoints", maxSavepoints).WithHint("Release those that are not needed.")
 		}
+		t.fold(ctx)
 		t.levels = append(t.levels, &level{name: name})
 		return nil
 	})
@@ -70,33 +64,38 @@ func (t *Transaction) atSavepoint(ctx context.Context, name string, f func(at in
 // merge moves the levels from at on into the one before.
 func (t *Transaction) merge(at int) {
 	t.update(func() { t.local.merge(at) })
-	into := t.levels[at-1]
-	for _, l := range t.levels[at:] {
-		for _, writes := range l.tables {
-			into.of(writes.table).add(writes)
-		}
-		if l.preview != nil {
-			into.changes, into.preview = append(into.changes, l.changes...), l.preview
-		}
+	for i := t.definitionsBefore(at); i < len(t.definitions); i++ {
+		t.definitions[i].level = at - 1
 	}
-	t.levels = slices.Delete(t.levels, at, len(t.levels))
+	var removed []*tableWrites
+	for id := range t.cutLevels(at) {
+		t.levels[at-1].note(id)
+		t.mergeLayers(id, at-1, &removed)
+	}
+	t.drop(removed...)
 }
 
 // undo removes the levels from at on, and drops what they have staged and created.
 func (t *Transaction) undo(at int) {
 	t.update(func() { t.local.cut(at) })
-	redefined := false
+	var removed []*tableWrites
+	for id := range t.cutLevels(at) {
+		if t.layers[id] = unwind(t.layers[id], at, &removed); len(t.layers[id]) == 0 {
+			delete(t.layers, id)
+		}
+	}
+	t.drop(removed...)
+	t.undoDefinitions(at)
+}
+
+// cutLevels removes the levels from at on, and returns the tables that they have written.
+func (t *Transaction) cutLevels(at int) map[catalog.TableID]struct{} {
+	var all level
 	for _, l := range t.levels[at:] {
-		for _, writes := range l.tables {
-			t.drop(writes)
-		}
-		for _, c := range l.changes {
-			if redefined = true; c.Publish != nil {
-				t.manager.DiscardTable(c.Publish.ID)
-			}
+		for id := range l.tables {
+			all.note(id)
 		}
 	}
-	if t.levels = slices.Delete(t.levels, at, len(t.levels)); redefined {
-		t.publishPreview()
-	}
+	t.levels = slices.Delete(t.levels, at, len(t.levels))
+	return all.tables
 }

@@ -85,3 +85,20 @@ func (t *Transaction) use(table *catalog.Table) error {
 	return Conflict(sqlstate.New(sqlstate.SerializationFailure, "table %s was created or replaced after the transaction's snapshot", table.QualifiedName()).
 		WithHint("Roll back, and run the transaction again."))
 }
+
+// snapshotIsFresh reports whether the statement that has the turn has taken the snapshot.
+func (t *Transaction) snapshotIsFresh() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.fresh
+}
+
+// afterContention lets a statement see what the former holder of its locks has committed, if the
+// snapshot can still move. A statement that has read rows gets a Conflict, and so runs again.
+func (t *Transaction) afterContention(table *catalog.Table) error {
+	if t.movable && t.read {
+		return ConcurrentUpdate(table)
+	}
+	t.RenewSnapshot()
+	return nil
+}

@@ -7,7 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"skein/catalog"
 	"skein/consensus"
+	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
@@ -27,16 +29,18 @@ type Transaction struct {
 	started  time.Time
 
 	// turn has a token while the fields down to mu are in use.
-	turn    chan struct{}
-	levels  []*level                // the transaction, then its savepoints and running statements
-	catalog *consensus.MetaSnapshot // as of the snapshot
-	read    bool                    // a statement has read stored rows
-	movable bool                    // no earlier statement has, so the snapshot may still move
+	turn        chan struct{}
+	levels      []*level                           // the transaction, then its savepoints and running statements
+	layers      map[catalog.TableID][]*tableWrites // the stack of each table that it has written
+	shares      map[*pb.Subtransaction]int         // how many layers have a subtransaction, beyond the first
+	definitions []definition                       // its changes of the catalog, in order
+	catalog     *consensus.MetaSnapshot            // as of the snapshot
+	read        bool                               // a statement has read stored rows
+	movable     bool                               // no earlier statement has, so the snapshot may still move
 	// optimistic transactions take no locks, and find their conflicts at the commit.
 	optimistic bool
 	locked     map[lockSite]bool
-	held       int // rows in the buffers of all levels
-	heldBytes  int64
+	firstLock  uint64 // the snapshot of the first query that has locked rows
 
 	mu        sync.Mutex
 	snapshot  uint64 // 0 until a statement needs it
@@ -67,6 +71,7 @@ func (m *Manager) Start(ctx context.Context) (*Transaction, error) {
 		manager: m, user: m.cluster.Caller(ctx).User, started: now, idleSince: now, isolation: session.RepeatableRead,
 		id:   fmt.Sprintf("%014x%s", now.UnixMicro(), cluster.NewID()), // ids sort by age
 		turn: make(chan struct{}, 1), levels: []*level{{}}, locked: map[lockSite]bool{},
+		layers: map[catalog.TableID][]*tableWrites{}, shares: map[*pb.Subtransaction]int{},
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -203,7 +208,7 @@ func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) 
 		t.levels = append(t.levels, &level{})
 		err := f(ctx)
 		if err == nil {
-			err = t.checkReferences(ctx, t.levels[at])
+			err = t.checkReferences(ctx)
 		}
 		if err != nil {
 			t.undo(at)

@@ -30,9 +30,9 @@ func (t *Transaction) FollowFence(before *catalog.Table, epoch uint64) {
 	if !ok || now.WriteEpoch != epoch || !sameRules(before, now) {
 		return
 	}
-	for _, l := range t.levels {
-		if writes := l.tables[before.ID]; writes != nil && writable(writes.table, before) {
+	eachLayer(t.layers[before.ID], func(writes *tableWrites) {
+		if writable(writes.table, before) {
 			writes.table = now
 		}
-	}
+	})
 }

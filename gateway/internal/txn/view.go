@@ -90,22 +90,25 @@ func (t *Transaction) stageFor(ctx context.Context, scan *planner.Scan, bind pla
 	if err != nil {
 		return err
 	}
-	return t.flush(ctx, slices.DeleteFunc(all, func(w *tableWrites) bool { return w.rows == 0 || !mayFind(scan, bind, w) })...)
+	if all = slices.DeleteFunc(all, func(w *tableWrites) bool { return w.rows == 0 }); len(all) == 0 {
+		return nil
+	}
+	filter := compileFilter(scan, bind)
+	return t.flush(ctx, slices.DeleteFunc(all, func(w *tableWrites) bool { return !mayFind(scan, filter, w) })...)
 }
 
-// mayFind reports whether a buffered row may pass a scan's filter. If the filter cannot be
-// evaluated here, the scan will report why.
-func mayFind(scan *planner.Scan, bind planner.Binder, writes *tableWrites) bool {
+// compileFilter returns nil if a scan has no filter that can be evaluated here. The scan will
+// report an error.
+func compileFilter(scan *planner.Scan, bind planner.Binder) *exec.Evaluator {
 	filter := scan.Filter
 	hidden := func(at int) bool { return scan.Projection[at] < 0 }
-	if filter == nil || scan.Table.Version != writes.table.Version || planner.IsVolatile(filter) ||
-		slices.ContainsFunc(planner.ColumnsOf(filter, len(scan.Projection)), hidden) {
-		return true
+	if filter == nil || planner.IsVolatile(filter) || slices.ContainsFunc(planner.ColumnsOf(filter, len(scan.Projection)), hidden) {
+		return nil
 	}
 	var err error
 	if bind != nil {
 		if filter, err = bind(filter); err != nil {
-			return true
+			return nil
 		}
 	}
 	fields := make([]arrow.Field, len(scan.Projection))
@@ -115,12 +118,20 @@ func mayFind(scan *planner.Scan, bind planner.Binder, writes *tableWrites) bool 
 	}
 	eval, err := exec.Compile(filter, arrow.NewSchema(fields, nil))
 	if err != nil {
+		return nil
+	}
+	return eval
+}
+
+// mayFind reports whether a buffered row may pass a scan's filter, which is nil if it is unknown.
+func mayFind(scan *planner.Scan, eval *exec.Evaluator, writes *tableWrites) bool {
+	if eval == nil || scan.Table.Version != writes.table.Version {
 		return true
 	}
 	return slices.ContainsFunc(writes.buffer, func(rows *columnar.Batch) bool {
 		for from := 0; from < rows.Len; from += columnar.BatchRows {
 			part := batchutil.SliceRows(rows, from, min(from+columnar.BatchRows, rows.Len))
-			projected := &columnar.Batch{Len: part.Len, Cols: make([]*columnar.Vector, len(fields))}
+			projected := &columnar.Batch{Len: part.Len, Cols: make([]*columnar.Vector, len(scan.Projection))}
 			for i, ordinal := range scan.Projection {
 				if ordinal < 0 {
 					projected.Cols[i] = columnar.NewNull(catalog.BigInt, part.Len)

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
@@ -21,11 +22,13 @@ import (
 const (
 	// bufferBatches is how many batches a buffer has before they become one.
 	bufferBatches = 32
+	// dropParallelism bounds the concurrent aborts of subtransactions in one tablet.
+	dropParallelism = 16
 	// maxStaged bounds a transaction's segments in one tablet, with room for the commit's.
 	maxStaged = storage.MaxSegments - 8
 )
 
-// tableWrites is what one level of a transaction has done to a table.
+// tableWrites is a layer: what one level of a transaction has done to a table, or a run of levels.
 //
 // Small inserts wait in a buffer on the gateway. They are staged when a scan could find them,
 // so no buffered row has been deleted.
@@ -39,12 +42,17 @@ type tableWrites struct {
 	pending constraint.Pending
 	// unchecked becomes part of pending when its statement ends.
 	unchecked constraint.References
+
+	level  int            // the index of its level, or of the last one of its run
+	rank   int            // how often its writes have been folded
+	covers []*tableWrites // the stack that a rollback of its level puts in its place
 }
 
 type tabletWrites struct {
-	staged          []*pb.Subtransaction
-	small           []*pb.Subtransaction // those of staged that have few rows
-	deleted, locked roaring64.Bitmap
+	staged         []*pb.Subtransaction
+	small          []*pb.Subtransaction // those of staged that have few rows
+	deleted        roaring64.Bitmap
+	locked, shared roaring64.Bitmap // by FOR UPDATE and FOR SHARE
 }
 
 func (w *tableWrites) tablet(id catalog.TabletID) *tabletWrites {
@@ -73,16 +81,13 @@ func (w *tableWrites) add(later *tableWrites) {
 		to.staged, to.small = append(to.staged, from.staged...), append(to.small, from.small...)
 		to.deleted.Or(&from.deleted)
 		to.locked.Or(&from.locked)
+		to.shared.Or(&from.shared)
 	}
 }
 
-// writesTo returns the writes of all levels to a table. It fails if they no longer fit the table.
+// writesTo returns a copy of the stack of a table. It fails if the writes no longer fit the table.
 func (t *Transaction) writesTo(table *catalog.Table) (all []*tableWrites, err error) {
-	for _, l := range t.levels {
-		writes := l.tables[table.ID]
-		if writes == nil {
-			continue
-		}
+	for _, writes := range t.layers[table.ID] {
 		if !writable(writes.table, table) {
 			return nil, errChanged(table, "was altered")
 		}
@@ -123,7 +128,6 @@ func (t *Transaction) buffer(to, added *tableWrites) error {
 	if err := t.manager.budget.Reserve("transaction", added.bytes); err != nil {
 		return err
 	}
-	t.held, t.heldBytes = t.held+added.rows, t.heldBytes+added.bytes
 	to.add(added)
 	return nil
 }
@@ -136,14 +140,14 @@ func (t *Transaction) record(staged []tablewrite.Staged, to *tableWrites) (err e
 			tablet.small = append(tablet.small, s.Subtransaction)
 		}
 		segments := uint32(0)
-		for _, l := range t.levels {
-			if writes := l.tables[to.table.ID]; writes != nil && writes.tablets[s.Tablet] != nil {
+		for _, writes := range t.layers[to.table.ID] {
+			if writes.tablets[s.Tablet] != nil {
 				segments += tablewrite.CountSegments(writes.tablets[s.Tablet].staged)
 			}
 		}
 		if segments > maxStaged {
 			err = sqlstate.New(sqlstate.ProgramLimitExceeded, "the transaction has staged more than %d segments in a tablet of table %s", maxStaged, to.table.QualifiedName()).
-				WithHint("Release savepoints, or commit and go on in a new transaction.")
+				WithHint("Commit, and go on in a new transaction.")
 		}
 	}
 	return err
@@ -179,6 +183,25 @@ func (t *Transaction) flush(ctx context.Context, all ...*tableWrites) error {
 	return nil
 }
 
+// flushIfFull stages all buffers if together they are too large.
+func (t *Transaction) flushIfFull(ctx context.Context) error {
+	rows, bytes := 0, int64(0)
+	for _, stack := range t.layers {
+		for _, writes := range stack {
+			rows, bytes = rows+writes.rows, bytes+writes.bytes
+		}
+	}
+	if rows < tablewrite.HoldRows && bytes < tablewrite.HoldBytes {
+		return nil
+	}
+	for _, stack := range t.layers {
+		if err := t.flush(ctx, stack...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // latest returns a table with its present tablets. It fails if the table has changed otherwise.
 func (t *Transaction) latest(written *catalog.Table) (*catalog.Table, error) {
 	table, ok := t.manager.cluster.Current().TableByID(written.ID)
@@ -194,23 +217,32 @@ func (t *Transaction) latest(written *catalog.Table) (*catalog.Table, error) {
 // free empties a buffer.
 func (t *Transaction) free(writes *tableWrites) {
 	t.manager.budget.Release(writes.bytes)
-	t.held, t.heldBytes = t.held-writes.rows, t.heldBytes-writes.bytes
 	writes.buffer, writes.keys, writes.rows, writes.bytes = nil, nil, 0, 0
 }
 
-// drop frees writes that will not be committed.
-func (t *Transaction) drop(writes *tableWrites) {
-	t.free(writes)
-	for id, tablet := range writes.tablets {
-		if len(tablet.staged) == 0 {
-			continue
-		}
-		t.manager.background.Go(func() {
+// drop frees layers that will not be committed. It aborts the subtransactions that no other layer has.
+func (t *Transaction) drop(layers ...*tableWrites) {
+	unused := map[catalog.TabletID][]*pb.Subtransaction{}
+	for _, writes := range layers {
+		t.free(writes)
+		for id, tablet := range writes.tablets {
 			for _, sub := range tablet.staged {
-				if !t.manager.commits.Abort(t.manager.cluster.Current(), sub.GetId(), id) {
-					return // the tablet drops the others when their heartbeat has stopped
+				if t.shares[sub]--; t.shares[sub] < 0 {
+					delete(t.shares, sub)
+					unused[id] = append(unused[id], sub)
 				}
 			}
-		})
+		}
+	}
+	for id, all := range unused {
+		for subs := range slices.Chunk(all, (len(all)+dropParallelism-1)/dropParallelism) {
+			t.manager.background.Go(func() {
+				for _, sub := range subs {
+					if !t.manager.commits.Abort(t.manager.cluster.Current(), sub.GetId(), id) {
+						return // the tablet drops the others when their heartbeat has stopped
+					}
+				}
+			})
+		}
 	}
 }

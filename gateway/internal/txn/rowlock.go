@@ -1,0 +1,173 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+// lookahead is how many further candidates a request with SKIP LOCKED asks about.
+const lookahead = 256
+
+// LockMode says how a query locks its rows.
+type LockMode struct {
+	Shared bool // FOR SHARE
+	NoWait bool // a locked row is error 55P03
+}
+
+// Row is where a row lives.
+type Row struct {
+	Tablet catalog.TabletID
+	ID     uint64
+}
+
+// RowSet has row ids by tablet.
+type RowSet map[catalog.TabletID]*roaring64.Bitmap
+
+// Add adds a row, and reports whether it is new.
+func (s RowSet) Add(r Row) bool { return s.of(r.Tablet).CheckedAdd(r.ID) }
+
+func (s RowSet) has(r Row) bool { return s[r.Tablet] != nil && s[r.Tablet].Contains(r.ID) }
+
+func (s RowSet) of(id catalog.TabletID) *roaring64.Bitmap {
+	if s[id] == nil {
+		s[id] = roaring64.New()
+	}
+	return s[id]
+}
+
+// LockRows waits for the locks on rows that the statement has read. The caller runs inside Write.
+func (t *Transaction) LockRows(ctx context.Context, table *catalog.Table, mode LockMode, rows RowSet) error {
+	if err := t.noteLocked(table, mode.Shared, rows); err != nil {
+		return err
+	}
+	wanted := claims{}
+	for id, ids := range rows {
+		wanted.of(id).rows = committedRows(ids)
+	}
+	return t.lock(ctx, table, mode, wanted)
+}
+
+// noteLocked records rows for the commit to check.
+func (t *Transaction) noteLocked(table *catalog.Table, shared bool, rows RowSet) error {
+	if table.Lock != nil {
+		return cluster.Locked(table)
+	}
+	t.firstLock = cmp.Or(t.firstLock, t.Snapshot())
+	for id, ids := range rows {
+		if _, ok := table.Tablet(id); !ok {
+			return cluster.TabletsChanged(table)
+		}
+		if to := t.top(table).tablet(id); shared {
+			to.shared.Or(ids)
+		} else {
+			to.locked.Or(ids)
+		}
+	}
+	return nil
+}
+
+// LockAvailable locks the first n candidates that need no wait, and returns their places. The
+// caller runs inside Write.
+//
+// A row that has changed during the statement was locked meanwhile, and is skipped too. If the
+// snapshot is older than the statement, such a row is a Conflict.
+func (t *Transaction) LockAvailable(ctx context.Context, table *catalog.Table, shared bool, candidates []Row, n int) (places []int, err error) {
+	busy, changed, taken, contended := RowSet{}, RowSet{}, RowSet{}, false
+	for next := 0; next < len(candidates) && len(places) < n; {
+		from, asked, further := next, RowSet{}, RowSet{}
+		for count := len(places); next < len(candidates) && count < n; next++ {
+			if row := candidates[next]; !busy.has(row) && !changed.has(row) {
+				asked.Add(row)
+				count++
+			}
+		}
+		for _, row := range candidates[next:min(next+lookahead, len(candidates))] {
+			further.Add(row)
+		}
+		for id, ids := range asked {
+			released, err := t.trySkipping(ctx, table, id, shared, ids, further.of(id), busy.of(id), changed.of(id))
+			if err != nil {
+				return nil, err
+			}
+			contended = contended || released
+		}
+		for at := from; at < next; at++ {
+			switch row := candidates[at]; {
+			case changed.has(row) && !t.snapshotIsFresh():
+				return nil, ConcurrentUpdate(table)
+			case !changed.has(row) && !busy.has(row):
+				taken.Add(row)
+				places = append(places, at)
+			}
+		}
+	}
+	if err := t.noteLocked(table, shared, taken); err != nil || !contended {
+		return places, err
+	}
+	return places, t.afterContention(table)
+}
+
+// trySkipping locks the free ones of some rows of a tablet. It adds to busy and changed what it
+// learns of them and of further rows.
+func (t *Transaction) trySkipping(ctx context.Context, table *catalog.Table, id catalog.TabletID, shared bool, rows, further, busy, changed *roaring64.Bitmap) (contended bool, err error) {
+	wanted, candidates := committedRows(rows), committedRows(further)
+	if wanted.IsEmpty() || t.created(table.ID) {
+		return false, nil
+	}
+	request := t.lockRequest(table, id, pb.LockRequest_SKIP, t.Snapshot(), &wanted)
+	request.SharedRows, request.Candidates = shared, flightproto.EncodeRowSet(&candidates)
+	response, err := t.requestLocks(ctx, request)
+	if err == nil {
+		err = lockError(table, response)
+	}
+	if err != nil {
+		return false, err
+	}
+	nowBusy, err := flightproto.DecodeRowSet(response.GetBusy())
+	if err != nil {
+		return false, err
+	}
+	nowChanged, err := flightproto.DecodeRowSet(response.GetChanged())
+	busy.Or(&nowBusy)
+	changed.Or(&nowChanged)
+	return response.GetContended(), err
+}
+
+// confirmLocks fails if another transaction may have had a row that this one has only locked. That
+// happens when a worker loses its locks. The tablets' own check at the commit covers changed rows.
+func (t *Transaction) confirmLocks(ctx context.Context, table *catalog.Table, writes *tableWrites) error {
+	if t.created(table.ID) {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(writes.tablets)) {
+		w := writes.tablets[id]
+		for _, rows := range []*roaring64.Bitmap{&w.locked, &w.shared} {
+			kept := roaring64.AndNot(rows, &w.deleted)
+			if kept.IsEmpty() || kept.Minimum() >= storage.UncommittedRow {
+				continue
+			}
+			request := t.lockRequest(table, id, pb.LockRequest_NO_WAIT, t.firstLock, new(committedRows(kept)))
+			request.SharedRows = rows == &w.shared
+			response, err := t.requestLocks(ctx, request)
+			if err != nil {
+				return err
+			}
+			if response.GetOutcome() != pb.LockResponse_GRANTED || response.GetContended() {
+				return sqlstate.New(sqlstate.SerializationFailure, "the transaction has lost its locks on rows of table %s, and nothing is committed", table.QualifiedName()).
+					WithDetail("The leader of tablet %d has changed or restarted, or the locks have expired.", id).WithHint("Run the transaction again.")
+			}
+		}
+	}
+	return nil
+}
