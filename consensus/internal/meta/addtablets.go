@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/spread"
 	"skein/sqlstate"
 )
 
@@ -42,15 +43,13 @@ func (s *State) addTablets(r *AddTablets) response {
 	case r.Total <= len(t.Tablets):
 		return s.accepted(nil)
 	}
-	p := newPlacer(s.nodes.placeable(), s.tables.list(), func(node catalog.NodeID) bool {
-		return s.nodes.silent(node) || slices.Contains(r.Unreachable, node)
-	})
-	replicas, err := p.replicas(t.QualifiedName(), t.Replicas)
+	p := s.nodes.Placer(s.tables.list(), r.Unreachable...)
+	replicas, err := p.Replicas(t.QualifiedName(), t.Replicas)
 	if err != nil {
 		return rejected(err)
 	}
 	for i := range t.Tablets {
-		p.countSibling(&t.Tablets[i], cmp.Or(r.Leaders[t.Tablets[i].ID], t.Tablets[i].Replicas[0].Node))
+		p.CountSibling(&t.Tablets[i], cmp.Or(r.Leaders[t.Tablets[i].ID], t.Tablets[i].Replicas[0].Node))
 	}
 	s.counters.Version++
 	t.Tablets, t.Layout = slices.Clone(t.Tablets), s.counters.Version
@@ -59,10 +58,28 @@ func (s *State) addTablets(r *AddTablets) response {
 		if !record.Hidden { // no plan reads a hidden table
 			tablet.Added = t.Layout
 		}
-		s.tables.assign(&tablet, p.place(replicas))
-		p.countSibling(&tablet, tablet.Replicas[0].Node)
+		s.tables.assign(&tablet, p.Place(replicas))
+		p.CountSibling(&tablet, tablet.Replicas[0].Node)
 		t.Tablets = append(t.Tablets, tablet)
 	}
 	s.tables.put(&tableRecord{Table: &t, Hidden: record.Hidden, CreatedUnixMS: record.CreatedUnixMS})
 	return s.accepted(nil)
+}
+
+// The policy that decides when tablets are added or split.
+type (
+	Size         = spread.Size
+	SpreadPolicy = spread.SpreadPolicy
+)
+
+// SpreadPolicy returns the policy for a table, and false if auto_split is off.
+func (s *MetaSnapshot) SpreadPolicy(t *catalog.Table) (SpreadPolicy, bool) {
+	workers := 0
+	for _, n := range s.Nodes {
+		if n.Status() == NodeActive {
+			workers++
+		}
+	}
+	threshold := Size{Rows: uint64(s.SettingInt(SettingSpreadRows)), Bytes: uint64(s.SettingInt(SettingSpreadBytes))}
+	return spread.NewPolicy(workers, threshold, uint64(s.SettingInt(SettingSplitBytes))), workers > 0 && !t.ManualSplit && s.SettingBool(SettingAutoSplit)
 }

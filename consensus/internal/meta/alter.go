@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/tablecheck"
 	"skein/sqlstate"
 )
 
@@ -82,7 +83,7 @@ func (s *State) alterTable(r *AlterTable) response {
 	if !changed {
 		return s.accepted(record.Table)
 	}
-	if err := validateTable(&t); err != nil {
+	if err := tablecheck.Table(&t); err != nil {
 		return rejected(err)
 	}
 	children, err := s.followParent(r.ID, &t, r.Definition != nil && r.Definition.Cascade)
@@ -236,4 +237,20 @@ func renameColumn(t *catalog.Table, a *AlterAction) (bool, *sqlstate.Error) {
 
 func undefinedColumn(t *catalog.Table, name string) *sqlstate.Error {
 	return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, t.Name)
+}
+
+// setReplicas records how many replicas a table's tablets should have. The
+// balancer then adds or removes replicas.
+func (s *State) setReplicas(t *catalog.Table, n int) (bool, *sqlstate.Error) {
+	if n < 1 {
+		return false, sqlstate.New(sqlstate.InvalidParameter, "table %s asks for %d replicas", t.QualifiedName(), n)
+	}
+	if n > t.Replicas {
+		if _, err := s.nodes.Placer(nil).Replicas(t.QualifiedName(), n); err != nil {
+			return false, err
+		}
+	}
+	changed := t.Replicas != n
+	t.Replicas = n
+	return changed, nil
 }

@@ -83,7 +83,7 @@ func TestWorkOnATabletExcludesOtherWork(t *testing.T) {
 		// Neighbours are on the same nodes where there are no others; a fourth is to move to.
 		c := &busyCase{t: t, s: stateWithNodes(t, 3)}
 		c.table = mustAccept(t, c.do(CmdCreateTable, CreateTable{RequestID: c.id(), Table: consensustest.HashTable("t", 3, 3)})).Table
-		c.s.nodes.put(NodeInfo{ID: 4, RaftAddress: "raft-4", FlightAddress: "flight-4", State: NodeActive})
+		c.s.nodes.Register(&RegisterNode{Node: NodeInfo{ID: 4, RaftAddress: "raft-4", FlightAddress: "flight-4"}})
 		mustAccept(t, c.merge(0))
 		for ordinal := range 2 {
 			mustReject(t, c.move(ordinal), sqlstate.ObjectInUse)

@@ -41,5 +41,5 @@ func TestCommandsReportTheirChange(t *testing.T) {
 	tablet := expect(VersionChanged, CmdCreateTable, create).Table.Tablets[0]
 	expect(Unchanged, CmdCreateTable, create)
 	expect(VersionChanged, CmdRepairReplica, RepairReplica{RequestID: "repair", Tablet: tablet.ID, Replica: tablet.Replicas[0].ID})
-	expect(ProgressChanged, CmdAskRepair, AskRepair{RequestID: "ask", Tablet: tablet.ID, New: s.jobs.repairs[tablet.ID].New})
+	expect(ProgressChanged, CmdAskRepair, AskRepair{RequestID: "ask", Tablet: tablet.ID, New: s.jobs.Repairs()[0].New})
 }

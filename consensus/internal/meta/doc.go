@@ -6,6 +6,18 @@
 // clock, on random numbers or on map order. A command validates its request before
 // it changes anything.
 //
+// # Sub-packages
+//
+// This package owns the log, the tables and the dispatch of commands. It aliases the types
+// of the sub-packages, so its users need no other import.
+//
+//	tablecheck  validation of names and table descriptions
+//	spread      the number of tablets for a table's size
+//	sequences   the options and positions of sequences
+//	access      what a role may do
+//	membership  nodes, heartbeats, join tokens and placement
+//	jobs        the steps of splits, merges, moves and repairs
+//
 // # Adding a command
 //
 // One file holds a command's name, request type, handler and call of register; see

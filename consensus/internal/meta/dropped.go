@@ -55,7 +55,7 @@ func (s *MetaSnapshot) AwaitsHandOver(id catalog.TabletID) bool {
 func (s *State) keepDropped(id catalog.TableID) {
 	t := *s.tables.byID[id].Table
 	t.Tablets = slices.Clone(t.Tablets)
-	moving := MetaSnapshot{Moves: s.jobs.moveList()}
+	moving := MetaSnapshot{Moves: s.jobs.Moves()}
 	for i := range t.Tablets {
 		t.Tablets[i] = *moving.Running(&t.Tablets[i]) // either end of a move may have a vote
 	}
@@ -96,7 +96,7 @@ func (s *State) handOver(r *HandOver) response {
 func (s *State) pruneDropped() {
 	for _, d := range s.droppedList() {
 		s.removeDroppedReplicas(d, func(_ catalog.TabletID, replica catalog.Replica) bool {
-			return s.nodes.byID[replica.Node].State == NodeRemoved
+			return s.nodes.Removed(replica.Node)
 		})
 	}
 }

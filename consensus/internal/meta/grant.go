@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/access"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -43,7 +44,7 @@ func (s *State) changeAccess(r *ChangeAccess) response {
 			return rejected(err)
 		}
 		if !actor.Is(by[0]) {
-			return rejected(notMember(actor, by[0]))
+			return rejected(access.NotMember(actor, by[0]))
 		}
 		actor = s.actor(by[0])
 	}
@@ -168,7 +169,7 @@ func (s *State) grantDefaults(actor privilege.Actor, c *privilege.Change) (err *
 		}
 		for _, creator := range creators {
 			if !actor.Is(creator) {
-				return notMember(actor, creator)
+				return access.NotMember(actor, creator)
 			}
 			for _, grantee := range c.Grantees {
 				if p, err = p.WithDefault(privilege.Default{Grant: c.Grant(o.Kind, creator, grantee), Kind: o.Kind, Schema: o.Name}, c.Revoke); err != nil {
@@ -178,5 +179,50 @@ func (s *State) grantDefaults(actor privilege.Actor, c *privilege.Change) (err *
 		}
 	}
 	s.setPolicy(p)
+	return nil
+}
+
+// Access answers what one role may do at one metadata version.
+type Access = access.Access
+
+// AccessOf returns the access of a role. An unknown role has the privileges of PUBLIC.
+func (s *MetaSnapshot) AccessOf(role string) Access {
+	u, _ := s.User(role)
+	return access.Of(s, s.Policy.OrInitial(), role, role == privilege.System || u.Superuser)
+}
+
+// CheckNeeds checks what a statement was bound under. It fails with SQLSTATE 42P01 if a relation
+// is gone.
+func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
+	gone := sqlstate.New(sqlstate.UndefinedTable, "another statement has dropped or replaced a relation of the query").WithHint("Run the query again.")
+	for _, n := range needs {
+		if n.View != 0 {
+			v := s.Relation(catalog.TableID(n.View))
+			if v == nil {
+				return gone
+			}
+			n.Role = v.ACL.OwnerName()
+		}
+		a, err := s.AccessOf(n.Role), error(gone)
+		switch n.Kind {
+		case privilege.Table:
+			if t := s.Relation(catalog.TableID(n.ID)); t != nil {
+				err = a.Table(t, n.Privileges)
+			}
+		case privilege.Sequence:
+			if q := s.SequenceByID(catalog.SequenceID(n.ID)); q != nil {
+				err = a.Sequence(q, n.Privileges)
+			}
+		case privilege.Schema:
+			err = a.Schema(n.Name, n.Privileges)
+		case privilege.Files:
+			err = a.Files(n.Privileges)
+		case privilege.Role:
+			err = a.Member(n.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }

@@ -1,11 +1,11 @@
 package meta
 
 import (
-	"encoding/json"
-	"maps"
+	"cmp"
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/jobs"
 	"skein/sqlstate"
 )
 
@@ -19,114 +19,153 @@ const (
 	CmdCancelJob  = "cancel_job"  // CancelJob
 )
 
+// Commands that move a replica of a tablet to another node. Each has a JSON
+// request below and answers a TableReply.
+const (
+	CmdMoveReplica = "move_replica" // MoveReplica
+	CmdAdvanceMove = "advance_move" // AdvanceMove
+	CmdAskMove     = "ask_move"     // AskMove
+	CmdVouchMove   = "vouch_move"   // VouchMove
+	CmdAbortMove   = "abort_move"   // AbortMove
+	CmdFinishMove  = "finish_move"  // FinishMove
+)
+
+// CmdResizeGroup adds or removes one replica: ResizeGroup -> TableReply.
+const CmdResizeGroup = "resize_group"
+
+// Commands that replace a damaged replica by a new one on the same node. Each
+// has a JSON request below and answers a TableReply.
+const (
+	CmdRepairReplica = "repair_replica" // RepairReplica
+	CmdAskRepair     = "ask_repair"     // AskRepair
+	CmdVouchRepair   = "vouch_repair"   // VouchRepair
+	CmdFinishRepair  = "finish_repair"  // FinishRepair
+)
+
 func init() {
-	register(CmdCreateJob, remote, (*State).createJob)
-	register(CmdClaimJob, remote, (*State).claimJob)
-	register(CmdAdvanceJob, remote, func(s *State, r *AdvanceJob) response { return s.jobs.advance(r) })
-	register(CmdEndJob, remote, func(s *State, r *EndJob) response { return s.jobs.end(r) })
-	register(CmdCancelJob, remote, func(s *State, r *CancelJob) response { return s.jobs.cancel(r) })
+	registerJobs(CmdCreateJob, remote, (*jobs.Set).Create)
+	registerJobs(CmdClaimJob, remote, (*jobs.Set).Claim)
+	registerJobs(CmdAdvanceJob, remote, (*jobs.Set).Advance)
+	registerJobs(CmdEndJob, remote, (*jobs.Set).End)
+	registerJobs(CmdCancelJob, remote, (*jobs.Set).Cancel)
+	registerJobs(CmdMoveReplica, remote, (*jobs.Set).MoveReplica)
+	registerJobs(CmdAdvanceMove, local, (*jobs.Set).AdvanceMove)
+	registerJobs(CmdAskMove, local, (*jobs.Set).AskMove)
+	registerJobs(CmdVouchMove, local, (*jobs.Set).VouchMove)
+	registerJobs(CmdAbortMove, remote, (*jobs.Set).AbortMove)
+	registerJobs(CmdFinishMove, local, (*jobs.Set).FinishMove)
+	registerJobs(CmdResizeGroup, local|format2, (*jobs.Set).ResizeGroup)
+	registerJobs(CmdRepairReplica, remote, (*jobs.Set).RepairReplica)
+	registerJobs(CmdAskRepair, local, (*jobs.Set).AskRepair)
+	registerJobs(CmdVouchRepair, local, (*jobs.Set).VouchRepair)
+	registerJobs(CmdFinishRepair, local, (*jobs.Set).FinishRepair)
 }
 
-// rememberedJobs is how many jobs that are over are kept, newest first.
-const rememberedJobs = 256
-
-// JobKind is what a job does.
-type JobKind string
-
-// The kinds of jobs.
-const (
-	JobSplit JobKind = "split"
-	JobMerge JobKind = "merge"
-	JobMove  JobKind = "move"
+// The requests of these commands.
+type (
+	CreateJob     = jobs.CreateJob
+	ClaimJob      = jobs.ClaimJob
+	AdvanceJob    = jobs.AdvanceJob
+	EndJob        = jobs.EndJob
+	CancelJob     = jobs.CancelJob
+	MoveReplica   = jobs.MoveReplica
+	AdvanceMove   = jobs.AdvanceMove
+	AskMove       = jobs.AskMove
+	VouchMove     = jobs.VouchMove
+	AbortMove     = jobs.AbortMove
+	FinishMove    = jobs.FinishMove
+	ResizeGroup   = jobs.ResizeGroup
+	RepairReplica = jobs.RepairReplica
+	AskRepair     = jobs.AskRepair
+	VouchRepair   = jobs.VouchRepair
+	FinishRepair  = jobs.FinishRepair
 )
 
-// JobState is where a job stands. All but JobRunning are final.
-type JobState string
-
-// The states of a job.
-const (
-	JobRunning JobState = "running"
-	JobDone    JobState = "done"
-	JobAborted JobState = "aborted" // before it took effect
+// What these commands record.
+type (
+	Job       = jobs.Job
+	JobKind   = jobs.JobKind
+	JobState  = jobs.JobState
+	Reshape   = jobs.Reshape
+	Move      = jobs.Move
+	MovePhase = jobs.MovePhase
+	Repair    = jobs.Repair
+	Vouching  = jobs.Vouching
 )
 
-// Job is the durable record of work on tablets that takes several steps and
-// outlives the processes that do them. While a job runs, its tablets have no
-// other.
-//
-// One node drives a job at a time. It claims the job, which begins another
-// epoch, and names the epoch in every step: a driver that was taken for dead can
-// do no more harm.
-type Job struct {
-	ID      uint64             `json:"id"`
-	Kind    JobKind            `json:"kind"`
-	Table   catalog.TableID    `json:"table"`
-	Tablets []catalog.TabletID `json:"tablets"`
-	State   JobState           `json:"state"`
-	// Phase is the last step that is complete, in words of the kind.
-	Phase string `json:"phase"`
-	// Detail is the kind's own record.
-	Detail json.RawMessage `json:"detail,omitempty"`
-	Note   string          `json:"note,omitempty"`  // for people: what it waits for, how far it is
-	Error  string          `json:"error,omitempty"` // why it was aborted
-	// Owner drives the job in its Epoch, 0 before the first.
-	Owner         catalog.NodeID `json:"owner,omitempty"`
-	Epoch         uint64         `json:"epoch,omitempty"`
-	CreatedUnixMS int64          `json:"created_unix_ms"`
-	UpdatedUnixMS int64          `json:"updated_unix_ms"`
+// The kinds and the states of a job.
+const (
+	JobSplit   = jobs.JobSplit
+	JobMerge   = jobs.JobMerge
+	JobMove    = jobs.JobMove
+	JobRunning = jobs.JobRunning
+	JobDone    = jobs.JobDone
+	JobAborted = jobs.JobAborted
+)
+
+// The phases of a split or merge, and of a move.
+const (
+	PhasePlanned   = jobs.PhasePlanned
+	PhaseBuilding  = jobs.PhaseBuilding
+	PhaseCatching  = jobs.PhaseCatching
+	PhasePublished = jobs.PhasePublished
+	MoveJoining    = jobs.MoveJoining
+	MovePromoting  = jobs.MovePromoting
+	MoveLeaving    = jobs.MoveLeaving
+	MoveAborting   = jobs.MoveAborting
+)
+
+// MajorityHealthy reports whether a majority of the members confirmed their health
+// in the current round.
+func MajorityHealthy(v Vouching, members []uint64) bool { return jobs.MajorityHealthy(v, members) }
+
+// TabletIDs returns the ids of the tablets in order.
+func TabletIDs(tablets []catalog.Tablet) []catalog.TabletID { return jobs.TabletIDs(tablets) }
+
+// registerJobs is register for a command that package jobs implements.
+func registerJobs[R any](name string, flags commandFlags, apply func(*jobs.Set, *R) (jobs.Result, *sqlstate.Error)) {
+	register(name, flags, func(s *State, r *R) response { return s.jobReply(apply(s.jobs, r)) })
 }
 
-// CreateJob asks for a job on tablets of one table. SQLSTATE 42704 says that
-// there is no such tablet, 55006 that one of them has a job or a repair.
-type CreateJob struct {
-	RequestID string             `json:"request_id"`
-	Kind      JobKind            `json:"kind"`
-	Tablets   []catalog.TabletID `json:"tablets"`
-	Phase     string             `json:"phase"`
-	Detail    json.RawMessage    `json:"detail,omitempty"`
-	AtUnixMS  int64              `json:"at_unix_ms"` // the caller's clock
+func (s *State) jobReply(result jobs.Result, err *sqlstate.Error) response {
+	if err != nil {
+		return rejected(err)
+	}
+	answer := s.accepted(result.Table)
+	answer.Job = result.Job
+	return answer
 }
 
-// ClaimJob makes a node the owner of a running job, in the epoch after Epoch.
-type ClaimJob struct {
-	RequestID string         `json:"request_id"`
-	ID        uint64         `json:"id"`
-	Epoch     uint64         `json:"epoch"` // as last seen
-	Owner     catalog.NodeID `json:"owner"`
-	AtUnixMS  int64          `json:"at_unix_ms"`
+// jobHost is the state as package jobs sees it.
+type jobHost struct{ *State }
+
+func (h jobHost) Write(kind byte, number uint64, value any) { h.write(kind, number, value) }
+func (h jobHost) Erase(kind byte, number uint64)            { h.erase(kind, number) }
+func (h jobHost) NewVersion()                               { h.counters.Version++ }
+func (h jobHost) Progress()                                 { h.mark(ProgressChanged) }
+func (h jobHost) BeginReshape(job *Job) *sqlstate.Error     { return h.tables.beginReshape(job) }
+func (h jobHost) MayHost(n catalog.NodeID) *sqlstate.Error  { return h.nodes.MayHost(n) }
+
+func (h jobHost) NewJobID() uint64 {
+	h.counters.NextJob++
+	return h.counters.NextJob
 }
 
-// AdvanceJob takes a job from one phase to another, or changes what it records
-// within one. SQLSTATE 40001 says that the epoch or the phase is not current.
-type AdvanceJob struct {
-	RequestID string          `json:"request_id"`
-	ID        uint64          `json:"id"`
-	Epoch     uint64          `json:"epoch"`
-	From      string          `json:"from"`
-	To        string          `json:"to"`
-	Detail    json.RawMessage `json:"detail,omitempty"` // nil keeps what there is
-	Note      string          `json:"note,omitempty"`
-	AtUnixMS  int64           `json:"at_unix_ms"`
+func (h jobHost) NewReplicaID() uint64 {
+	h.counters.NextReplica++
+	return h.counters.NextReplica - 1
 }
 
-// EndJob ends a job.
-type EndJob struct {
-	RequestID string   `json:"request_id"`
-	ID        uint64   `json:"id"`
-	Epoch     uint64   `json:"epoch"`
-	From      string   `json:"from"` // the current phase
-	State     JobState `json:"state"`
-	Error     string   `json:"error,omitempty"`
-	AtUnixMS  int64    `json:"at_unix_ms"`
+func (h jobHost) FindTablet(id catalog.TabletID) (*catalog.Table, int) {
+	record, at := h.tables.findTablet(id)
+	if record == nil {
+		return nil, 0
+	}
+	return record.Table, at
 }
 
-// CancelJob gives a job up that has not taken effect, whoever drives it. SQLSTATE
-// 42704 says that there is none, 55000 that it is too late.
-type CancelJob struct {
-	RequestID string `json:"request_id"`
-	ID        uint64 `json:"id"`
-	Cause     string `json:"cause"` // for people
-	AtUnixMS  int64  `json:"at_unix_ms"`
+func (h jobHost) ReplaceReplica(tablet catalog.TabletID, old uint64, replica catalog.Replica) *catalog.Table {
+	return h.tables.replaceReplica(tablet, old, replica)
 }
 
 // Job returns a job by id, which may be over.
@@ -158,182 +197,54 @@ func (s *MetaSnapshot) JobOf(tablet catalog.TabletID) (Job, bool) {
 	return Job{}, false
 }
 
-// jobSet holds the multi-step work on tablets: jobs, replica moves and repairs.
-type jobSet struct {
-	*journal
-	byID    map[uint64]Job
-	moves   map[catalog.TabletID]Move
-	repairs map[catalog.TabletID]Repair
-}
-
-func newJobSet(j *journal) jobSet {
-	return jobSet{journal: j, byID: map[uint64]Job{}, moves: map[catalog.TabletID]Move{}, repairs: map[catalog.TabletID]Repair{}}
-}
-
-func (s *State) createJob(r *CreateJob) response {
-	if r.Kind == "" || r.Phase == "" || len(r.Tablets) == 0 {
-		return rejected(sqlstate.New(sqlstate.InvalidParameter, "a job needs a kind, a phase and tablets"))
+// Move returns the move of a tablet's replica that is under way.
+func (s *MetaSnapshot) Move(tablet catalog.TabletID) (Move, bool) {
+	at, ok := slices.BinarySearchFunc(s.Moves, tablet, func(m Move, id catalog.TabletID) int { return cmp.Compare(m.Tablet, id) })
+	if !ok {
+		return Move{}, false
 	}
-	var table *catalog.Table
-	for _, id := range r.Tablets {
-		record, _ := s.tables.findTablet(id)
-		if record == nil {
-			return rejected(sqlstate.New(sqlstate.UndefinedObject, "tablet %d does not exist", id))
+	return s.Moves[at], true
+}
+
+// Holds is how many replicas a node has, or is about to have or to give up.
+func (s *MetaSnapshot) Holds(node catalog.NodeID) int {
+	n := 0
+	EachTable(s, func(t *catalog.Table) {
+		for i := range t.Tablets {
+			if HasReplica(s.Running(&t.Tablets[i]), node) {
+				n++
+			}
 		}
-		if table != nil && table.ID != record.Table.ID {
-			return rejected(sqlstate.New(sqlstate.InvalidParameter, "tablets %d and %d are of different tables", r.Tablets[0], id))
-		}
-		table = record.Table
-		if busy := s.jobs.tabletBusy(id); busy != nil {
-			return rejected(busy)
-		}
-	}
-	job := Job{
-		ID: s.counters.NextJob + 1, Kind: r.Kind, Table: table.ID, Tablets: slices.Clone(r.Tablets), State: JobRunning,
-		Phase: r.Phase, Detail: r.Detail, CreatedUnixMS: r.AtUnixMS, UpdatedUnixMS: r.AtUnixMS,
-	}
-	s.counters.NextJob = job.ID
-	s.jobs.trimHistory()
-	return s.jobs.accept(job)
+	})
+	return n
 }
 
-// tabletBusy says why no job can begin on a tablet, nil if one can.
-func (s *jobSet) tabletBusy(id catalog.TabletID) *sqlstate.Error {
-	if _, repairing := s.repairs[id]; repairing {
-		return sqlstate.New(sqlstate.ObjectInUse, "a replica of tablet %d is being replaced", id).WithHint("Retry when that is done.")
+// Running is a tablet with all replicas that run or should: those of its
+// description, and the other one of a move that is under way. It is the
+// description itself, not to be modified, where there is none.
+func (s *MetaSnapshot) Running(tablet *catalog.Tablet) *catalog.Tablet {
+	move, ok := s.Move(tablet.ID)
+	if !ok || move.Phase == MoveAborting || (move.Phase == MoveLeaving && move.Old.Node == 0) {
+		return tablet
 	}
-	for _, j := range s.byID {
-		if j.State == JobRunning && slices.Contains(j.Tablets, id) {
-			return sqlstate.New(sqlstate.ObjectInUse, "tablet %d has a job already: %s, number %d", id, j.Kind, j.ID).
-				WithHint("Retry when that is done: see the table skein.jobs.")
-		}
+	t := *tablet
+	if t.Founders == nil {
+		t.Founders = t.Replicas
 	}
-	return nil
+	other := move.New
+	if move.Phase == MoveLeaving {
+		other = move.Old
+	}
+	t.Replicas = append(slices.Clone(t.Replicas), other)
+	return &t
 }
 
-// running finds the job that a step is about.
-func (s *jobSet) running(id, epoch uint64) (Job, *sqlstate.Error) {
-	job, ok := s.byID[id]
-	switch {
-	case !ok:
-		return job, sqlstate.New(sqlstate.UndefinedObject, "job %d does not exist", id)
-	case job.State != JobRunning:
-		return job, sqlstate.New(sqlstate.SerializationFailure, "job %d is over: it is %s", id, job.State)
-	case job.Epoch != epoch:
-		return job, sqlstate.New(sqlstate.SerializationFailure, "job %d is in epoch %d, owned by node %d, not %d", id, job.Epoch, job.Owner, epoch)
-	}
-	return job, nil
-}
-
-// inPhase is running for a step from a phase.
-func (s *jobSet) inPhase(id, epoch uint64, phase string) (Job, *sqlstate.Error) {
-	job, err := s.running(id, epoch)
-	if err == nil && job.Phase != phase {
-		err = sqlstate.New(sqlstate.SerializationFailure, "job %d is at phase %q, not %q", id, job.Phase, phase)
-	}
-	return job, err
-}
-
-func (s *State) claimJob(r *ClaimJob) response {
-	job, err := s.jobs.running(r.ID, r.Epoch)
-	if err != nil {
-		return rejected(err)
-	}
-	if r.Owner == 0 {
-		return rejected(sqlstate.New(sqlstate.InvalidParameter, "a job is claimed by a node"))
-	}
-	if err := s.tables.beginReshape(&job); err != nil {
-		return rejected(err)
-	}
-	job.Owner, job.UpdatedUnixMS = r.Owner, r.AtUnixMS
-	job.Epoch++
-	return s.jobs.accept(job)
-}
-
-func (s *jobSet) advance(r *AdvanceJob) response {
-	job, err := s.inPhase(r.ID, r.Epoch, r.From)
-	if err != nil {
-		return rejected(err)
-	}
-	job.Phase, job.Note, job.UpdatedUnixMS = r.To, r.Note, r.AtUnixMS
-	if r.Detail != nil {
-		job.Detail = r.Detail
-	}
-	return s.accept(job)
-}
-
-func (s *jobSet) end(r *EndJob) response {
-	job, err := s.inPhase(r.ID, r.Epoch, r.From)
-	if err != nil {
-		return rejected(err)
-	}
-	if r.State != JobDone && r.State != JobAborted {
-		return rejected(sqlstate.New(sqlstate.InvalidParameter, "a job cannot end as %q", r.State))
-	}
-	if _, reshapes := job.Reshape(); reshapes && (job.Phase == PhasePublished) != (r.State == JobDone) {
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "job %d cannot be %s in phase %q", r.ID, r.State, job.Phase))
-	}
-	job.State, job.Error, job.UpdatedUnixMS = r.State, r.Error, r.AtUnixMS
-	if r.State == JobAborted {
-		job.Note = "" // it waits for nothing any more
-	}
-	return s.accept(job)
-}
-
-// cancel ends a split or merge at once: its driver's next step is refused, after
-// which the seals of its sources are opened, as are those of a driver that is dead.
-// The new replica of a move is taken back before its job ends.
-func (s *jobSet) cancel(r *CancelJob) response {
-	job, ok := s.byID[r.ID]
-	switch {
-	case !ok:
-		return rejected(sqlstate.New(sqlstate.UndefinedObject, "job %d does not exist", r.ID).WithHint("See the table skein.jobs."))
-	case job.State != JobRunning:
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "job %d is over: it is %s", r.ID, job.State))
-	case job.Kind == JobMove:
-		return s.abortMove(&AbortMove{Tablet: job.Tablets[0], Cause: r.Cause, AtUnixMS: r.AtUnixMS})
-	case job.Phase == PhasePublished:
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "job %d, the %s of tablets %v, has taken effect", r.ID, job.Kind, job.Tablets))
-	}
-	return s.end(&EndJob{ID: r.ID, Epoch: job.Epoch, From: job.Phase, State: JobAborted, Error: r.Cause, AtUnixMS: r.AtUnixMS})
-}
-
-// accept stores a job and answers it.
-func (s *jobSet) accept(job Job) response {
-	s.counters.Version++
-	s.put(job)
-	answer := s.accepted(nil)
-	answer.Job = &job
-	return answer
-}
-
-func (s *jobSet) put(job Job) {
-	s.byID[job.ID] = job
-	s.write(recordJob, job.ID, job)
-}
-
-// trimHistory drops the oldest jobs that are over, above the limit.
-func (s *jobSet) trimHistory() {
-	var over []uint64
-	for id, job := range s.byID {
-		if job.State != JobRunning {
-			over = append(over, id)
+// Repair returns the repair of a tablet that is under way.
+func (s *MetaSnapshot) Repair(tablet catalog.TabletID) (Repair, bool) {
+	for _, r := range s.Repairs {
+		if r.Tablet == tablet {
+			return r, true
 		}
 	}
-	slices.Sort(over)
-	for len(over) > rememberedJobs {
-		delete(s.byID, over[0])
-		s.erase(recordJob, over[0])
-		over = over[1:]
-	}
-}
-
-// abortForTable ends the jobs of a table that is dropped.
-func (s *jobSet) abortForTable(table catalog.TableID) {
-	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		if job := s.byID[id]; job.Table == table && job.State == JobRunning {
-			job.State, job.Error, job.Note = JobAborted, "the table was dropped", ""
-			s.put(job)
-		}
-	}
+	return Repair{}, false
 }

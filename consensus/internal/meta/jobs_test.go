@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta/jobs"
 	"skein/sqlstate"
 )
 
@@ -72,13 +73,13 @@ func TestJobsStepThroughTheirPhases(t *testing.T) {
 	if diff := cmp.Diff(s.Snapshot().Jobs, loaded.Snapshot().Jobs); diff != "" {
 		t.Fatal(diff)
 	}
-	for range rememberedJobs + 2 {
+	for range jobs.Remembered + 2 {
 		id := mustAccept(t, create(ids[0])).Job.ID
 		mustAccept(t, applyTo(t, s, CmdEndJob, EndJob{RequestID: fmt.Sprint("end", id), ID: id, From: "planned", State: JobAborted, Error: "why"}))
 	}
 	last := mustAccept(t, create(ids[0])).Job.ID
-	if jobs := s.Snapshot().Jobs; len(jobs) != rememberedJobs+1 || jobs[0].ID != 4 {
-		t.Fatalf("%d jobs are kept, from %d on", len(jobs), jobs[0].ID)
+	if list := s.Snapshot().Jobs; len(list) != jobs.Remembered+1 || list[0].ID != 4 {
+		t.Fatalf("%d jobs are kept, from %d on", len(list), list[0].ID)
 	}
 	mustAccept(t, applyTo(t, s, CmdDropTable, DropTable{RequestID: "d", ID: table.ID}))
 	if j, _ := s.Snapshot().Job(last); j.State != JobAborted || j.Error == "" {

@@ -1,11 +1,8 @@
 package meta
 
 import (
-	"maps"
-	"slices"
-	"time"
-
 	"skein/catalog"
+	"skein/consensus/internal/meta/membership"
 	"skein/sqlstate"
 )
 
@@ -18,58 +15,115 @@ const (
 	CmdHeartbeat    = "heartbeat"      // Heartbeat
 )
 
-func init() {
-	register(CmdRegisterNode, remote, func(s *State, r *RegisterNode) response { return s.nodes.register(r) })
-	register(CmdSetNodeState, remote, (*State).setNodeState)
-	register(CmdSetSeat, local, func(s *State, r *SetSeat) response { return s.nodes.setVoter(r) })
-	register(CmdHeartbeat, local|periodic, func(s *State, r *Heartbeat) response { return s.nodes.heartbeat(r) })
-}
-
-// NodeState is where a node is in its life. Records of earlier releases have
-// none, which stands for NodeActive.
-type NodeState string
-
-// A node joins, becomes active when it registers itself, may be drained and
-// activated again, and is removed for good.
+// Commands about join tokens. Each has a JSON request below and answers a
+// TableReply.
 const (
-	NodeJoining  NodeState = "joining"
-	NodeActive   NodeState = "active"
-	NodeDraining NodeState = "draining"
-	NodeRemoved  NodeState = "removed"
+	CmdAddToken    = "add_token"    // AddToken
+	CmdRedeemToken = "redeem_token" // RedeemToken, by workers only
 )
 
-// NodeInfo is what the cluster knows of one worker. The record of a removed one
-// stays, so that its id is never given out again.
-type NodeInfo struct {
-	ID            catalog.NodeID `json:"id"`
-	RaftAddress   string         `json:"raft_address"`
-	FlightAddress string         `json:"flight_address"`
-	Zone          string         `json:"zone,omitempty"`
-	Capacity      int64          `json:"capacity,omitempty"` // bytes of the data directory's volume, 0 for unknown
-	Version       string         `json:"version,omitempty"`  // of its build
-	// Incarnation tells the node's directory from one that was made anew for the
-	// same id. It is made up when the directory is provisioned.
-	Incarnation string `json:"incarnation,omitempty"`
-	// The following are the meta group's, and ignored in a registration.
-	State NodeState `json:"state,omitempty"`
-	// Voter has a vote in the meta group; the others follow it.
-	Voter bool `json:"voter,omitempty"`
-	// Lost says that a recovery has removed the node. Its logs may contradict the cluster's.
-	Lost bool `json:"lost,omitempty"`
+// CmdReportTablets tells what a node leads: ReportTablets -> TableReply.
+const CmdReportTablets = "report_tablets"
+
+func init() {
+	registerMembership(CmdRegisterNode, remote, (*membership.Set).Register)
+	registerMembership(CmdSetSeat, local, (*membership.Set).SetVoter)
+	registerMembership(CmdHeartbeat, local|periodic, (*membership.Set).Heartbeat)
+	registerMembership(CmdReportTablets, local|periodic, (*membership.Set).Report)
+	registerMembership(CmdAddToken, local, (*membership.Set).AddToken)
+	register(CmdSetNodeState, remote, (*State).setNodeState)
+	register(CmdRedeemToken, local, (*State).redeemToken)
 }
 
-// Status is the node's state, NodeActive where the record has none.
-func (n NodeInfo) Status() NodeState {
-	if n.State == "" {
-		return NodeActive
-	}
-	return n.State
-}
+// The requests of these commands, and what they record.
+type (
+	RegisterNode  = membership.RegisterNode
+	SetNodeState  = membership.SetNodeState
+	SetSeat       = membership.SetSeat
+	Heartbeat     = membership.Heartbeat
+	ReportTablets = membership.ReportTablets
+	AddToken      = membership.AddToken
+	RedeemToken   = membership.RedeemToken
+	NodeInfo      = membership.NodeInfo
+	NodeState     = membership.NodeState
+	TabletReport  = membership.TabletReport
+	JoinToken     = membership.JoinToken
+)
+
+// The states of a node.
+const (
+	NodeJoining  = membership.NodeJoining
+	NodeActive   = membership.NodeActive
+	NodeDraining = membership.NodeDraining
+	NodeRemoved  = membership.NodeRemoved
+)
+
+// The timing of heartbeats, and the bounds of a join token.
+const (
+	HeartbeatInterval = membership.HeartbeatInterval
+	LivenessTimeout   = membership.LivenessTimeout
+	MaxTokenLife      = membership.MaxTokenLife
+	MaxTokenUses      = membership.MaxTokenUses
+)
 
 // SelfReported returns n without the fields that the meta group assigns.
-func SelfReported(n NodeInfo) NodeInfo {
-	n.State, n.Voter, n.Lost = "", false, false
-	return n
+func SelfReported(n NodeInfo) NodeInfo { return membership.SelfReported(n) }
+
+// HasReplica reports whether a tablet has a replica on a node.
+func HasReplica(tablet *catalog.Tablet, node catalog.NodeID) bool {
+	return membership.HasReplica(tablet, node)
+}
+
+// ReplicaOn returns a tablet's replica on a node, or the zero Replica.
+func ReplicaOn(tablet *catalog.Tablet, node catalog.NodeID) catalog.Replica {
+	return membership.ReplicaOn(tablet, node)
+}
+
+// registerMembership is register for a command that needs nothing but the membership.
+func registerMembership[R any](name string, flags commandFlags, apply func(*membership.Set, *R) *sqlstate.Error) {
+	register(name, flags, func(s *State, r *R) response {
+		if err := apply(s.nodes, r); err != nil {
+			return rejected(err)
+		}
+		return s.accepted(nil)
+	})
+}
+
+func (s *State) setNodeState(r *SetNodeState) response {
+	if err := s.nodes.SetState(r, s.tables.list(), s.jobs.MovesOn(r.Node)); err != nil {
+		return rejected(err)
+	}
+	return s.accepted(nil)
+}
+
+func (s *State) redeemToken(r *RedeemToken) response {
+	node, err := s.nodes.RedeemToken(r)
+	if err != nil {
+		return rejected(err)
+	}
+	answer := s.accepted(nil)
+	answer.Node = node
+	return answer
+}
+
+// nodeJournal is the journal as package membership sees it.
+type nodeJournal struct{ *journal }
+
+func (j nodeJournal) Write(kind byte, number uint64, value any) { j.write(kind, number, value) }
+func (j nodeJournal) Erase(kind byte, number uint64)            { j.erase(kind, number) }
+func (j nodeJournal) NewVersion()                               { j.counters.Version++ }
+func (j nodeJournal) NextNodeID() catalog.NodeID                { return j.counters.NextNode }
+func (j nodeJournal) Beats() uint64                             { return j.counters.Beats }
+
+func (j nodeJournal) UseNodeID(id catalog.NodeID) {
+	j.counters.NextNode = max(j.counters.NextNode, id+1)
+}
+
+// CountBeat stores the counters itself, because Apply does not for a periodic command.
+func (j nodeJournal) CountBeat() uint64 {
+	j.counters.Beats++
+	j.write(recordCounters, 0, j.counters)
+	return j.counters.Beats
 }
 
 // NodeAt is the node that has registered a Flight address, 0 for none.
@@ -91,295 +145,4 @@ func (s *MetaSnapshot) InUse() []NodeInfo {
 		}
 	}
 	return list
-}
-
-// RegisterNode announces a worker, or what has changed about it.
-type RegisterNode struct {
-	RequestID string   `json:"request_id"`
-	Node      NodeInfo `json:"node"`
-	// ClusterID is the id in the node's directory, "" for one that was provisioned
-	// by a release that had none. The first registration with one sets it.
-	ClusterID string `json:"cluster_id,omitempty"`
-}
-
-// SetNodeState moves a node between NodeActive and NodeDraining, or removes it.
-type SetNodeState struct {
-	RequestID string         `json:"request_id"`
-	Node      catalog.NodeID `json:"node"`
-	State     NodeState      `json:"state"`
-}
-
-// SetSeat records whether a node votes in the meta group, after its Raft group
-// has decided so.
-type SetSeat struct {
-	RequestID string         `json:"request_id"`
-	Node      catalog.NodeID `json:"node"`
-	Voter     bool           `json:"voter"`
-}
-
-// Heartbeat says that a node was there at a time of its clock. It changes no
-// version, and is not remembered: one is as good as another.
-type Heartbeat struct {
-	Node    catalog.NodeID `json:"node"`
-	UnixMS  int64          `json:"unix_ms"`
-	Applied uint64         `json:"applied"` // by its replica of the meta group
-	// Order is the heartbeat's number among those of all nodes. The meta group sets it.
-	Order uint64 `json:"order,omitempty"`
-}
-
-// nodeSet holds the cluster's membership: its nodes, their status and the join tokens.
-type nodeSet struct {
-	*journal
-	clusterID string // "" until a node registers with one
-	byID      map[catalog.NodeID]NodeInfo
-	seen      map[catalog.NodeID]Heartbeat
-	reports   map[catalog.NodeID][]TabletReport
-	tokens    []JoinToken
-}
-
-func newNodeSet(j *journal) nodeSet {
-	return nodeSet{
-		journal: j,
-		byID:    map[catalog.NodeID]NodeInfo{},
-		seen:    map[catalog.NodeID]Heartbeat{},
-		reports: map[catalog.NodeID][]TabletReport{},
-	}
-}
-
-func (s *nodeSet) list() []NodeInfo {
-	list := make([]NodeInfo, 0, len(s.byID))
-	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		list = append(list, s.byID[id])
-	}
-	return list
-}
-
-func (s *nodeSet) register(r *RegisterNode) response {
-	n := SelfReported(r.Node)
-	if n.ID == 0 || n.RaftAddress == "" {
-		return rejected(sqlstate.New(sqlstate.InvalidParameter, "a node needs an id and a Raft address"))
-	}
-	known, old := s.byID[n.ID]
-	switch {
-	case r.ClusterID != "" && s.clusterID != "" && r.ClusterID != s.clusterID:
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "node %d belongs to cluster %s, this is %s", n.ID, r.ClusterID, s.clusterID).
-			WithHint("Start it with its own cluster's addresses."))
-	case old && known.State == NodeRemoved:
-		return rejected(nodeRemoved(n.ID))
-	case old && known.Incarnation != "" && known.Incarnation != n.Incarnation:
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState,
-			"node %d is known with another data directory than the one it was started with", n.ID).
-			WithHint("If that directory is lost, remove the node and join a new one under another id."))
-	}
-	if taken, by := s.addressOwner(n); taken != "" {
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "node %d has the address %s, which is that of node %d", n.ID, taken, by))
-	}
-	n.State, n.Voter = NodeActive, known.Voter
-	if known.State == NodeDraining {
-		n.State = NodeDraining
-	}
-	if r.ClusterID != "" && s.clusterID == "" {
-		s.clusterID = r.ClusterID
-		s.counters.Version++
-		s.write(recordCluster, 0, s.clusterID)
-	}
-	if known != n {
-		s.counters.Version++
-		s.put(n)
-	}
-	return s.accepted(nil)
-}
-
-// addressOwner finds a node in use that has one of another's addresses.
-func (s *nodeSet) addressOwner(n NodeInfo) (address string, owner catalog.NodeID) {
-	for _, other := range s.list() {
-		switch {
-		case other.ID == n.ID || other.State == NodeRemoved:
-		case other.RaftAddress == n.RaftAddress:
-			return n.RaftAddress, other.ID
-		case other.FlightAddress == n.FlightAddress && n.FlightAddress != "":
-			return n.FlightAddress, other.ID
-		}
-	}
-	return "", 0
-}
-
-func nodeRemoved(id catalog.NodeID) *sqlstate.Error {
-	return sqlstate.New(sqlstate.ObjectNotInState, "node %d was removed from the cluster", id).
-		WithHint("Its id is not given out again. Join its machine as a new node, with an empty data directory.")
-}
-
-func (s *nodeSet) put(n NodeInfo) {
-	s.byID[n.ID] = n
-	s.counters.NextNode = max(s.counters.NextNode, n.ID+1)
-	s.write(recordNode, uint64(n.ID), n)
-}
-
-// get returns the record of a node that was not removed.
-func (s *nodeSet) get(id catalog.NodeID) (NodeInfo, *sqlstate.Error) {
-	n, ok := s.byID[id]
-	switch {
-	case !ok:
-		return n, sqlstate.New(sqlstate.UndefinedObject, "node %d does not exist", id)
-	case n.State == NodeRemoved:
-		return n, nodeRemoved(id)
-	}
-	return n, nil
-}
-
-func (s *State) setNodeState(r *SetNodeState) response {
-	n, err := s.nodes.get(r.Node)
-	if err != nil {
-		if r.State == NodeRemoved && n.State == NodeRemoved {
-			return s.accepted(nil) // as asked
-		}
-		return rejected(err)
-	}
-	from := n.Status()
-	switch {
-	case r.State == from:
-		return s.accepted(nil)
-	case r.State == NodeRemoved:
-		if err := s.removable(n); err != nil {
-			return rejected(err)
-		}
-		s.nodes.dropStatus(n.ID)
-	case r.State == NodeDraining && from != NodeJoining:
-		if err := s.drainable(n); err != nil {
-			return rejected(err)
-		}
-	case r.State == NodeActive && from != NodeJoining:
-	default:
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "node %d is %s and cannot become %q", n.ID, from, string(r.State)))
-	}
-	n.State = r.State
-	s.counters.Version++
-	s.nodes.put(n)
-	return s.accepted(nil)
-}
-
-// removable refuses the removal of a node that the cluster cannot do without.
-func (s *State) removable(n NodeInfo) *sqlstate.Error {
-	held := 0
-	for _, t := range s.tables.list() {
-		for i := range t.Tablets {
-			if HasReplica(&t.Tablets[i], n.ID) {
-				held++
-			}
-		}
-	}
-	for _, m := range s.jobs.moves {
-		if m.New.Node == n.ID || m.Old.Node == n.ID {
-			held++
-		}
-	}
-	if held > 0 {
-		return sqlstate.New(sqlstate.ObjectInUse, "node %d still has replicas of %d tablets", n.ID, held).
-			WithHint("Drain it first.")
-	}
-	for _, other := range s.nodes.byID {
-		if other.ID != n.ID && (other.Status() == NodeActive || other.State == NodeDraining) {
-			return nil
-		}
-	}
-	return sqlstate.New(sqlstate.ObjectInUse, "node %d is the cluster's only one", n.ID)
-}
-
-func (s *nodeSet) setVoter(r *SetSeat) response {
-	n, ok := s.byID[r.Node]
-	if !ok {
-		return rejected(sqlstate.New(sqlstate.UndefinedObject, "node %d does not exist", r.Node))
-	}
-	if n.Voter != r.Voter {
-		n.Voter = r.Voter
-		s.counters.Version++
-		s.put(n)
-	}
-	return s.accepted(nil)
-}
-
-func (s *nodeSet) heartbeat(r *Heartbeat) response {
-	if _, err := s.get(r.Node); err != nil {
-		return rejected(err)
-	}
-	s.counters.Beats++
-	if last := s.seen[r.Node]; r.UnixMS < last.UnixMS { // it was under way for long, or the clock was set
-		r = &last
-	}
-	r.Order = s.counters.Beats
-	s.seen[r.Node] = *r
-	s.write(recordSeen, uint64(r.Node), r)
-	s.write(recordCounters, 0, s.counters)
-	return s.accepted(nil)
-}
-
-const (
-	// HeartbeatInterval is the mean time between two heartbeats of a node.
-	HeartbeatInterval = 5 * time.Second
-	// LivenessTimeout is the time without a heartbeat after which a node gets no new
-	// replicas.
-	LivenessTimeout = 30 * time.Second
-)
-
-// silentBeats is how many heartbeats the others give, each, until a node that gives
-// none is taken for silent: about LivenessTimeout.
-const silentBeats = uint64(LivenessTimeout / HeartbeatInterval)
-
-// silent reports whether a node that used to be heard has not been for a while. The
-// heartbeats of the others are the clock: all replicas of the state have that alike,
-// and nobody's time of day matters.
-func (s *nodeSet) silent(node catalog.NodeID) bool {
-	last, ok := s.seen[node]
-	if !ok {
-		return false
-	}
-	heard := uint64(0) // since then
-	for _, other := range s.seen {
-		if other.Order > last.Order {
-			heard++
-		}
-	}
-	return heard > 0 && s.counters.Beats-last.Order >= silentBeats*heard
-}
-
-// placeable are the nodes that new replicas may be placed on.
-func (s *nodeSet) placeable() []NodeInfo {
-	var list []NodeInfo
-	for _, n := range s.list() {
-		if n.Status() == NodeActive {
-			list = append(list, n)
-		}
-	}
-	return list
-}
-
-// dropStatus deletes the last heartbeat and report of a node.
-func (s *nodeSet) dropStatus(id catalog.NodeID) {
-	delete(s.seen, id)
-	s.erase(recordSeen, uint64(id))
-	delete(s.reports, id)
-	s.erase(recordReport, uint64(id))
-}
-
-// mayHost says why a node may not be given replicas.
-func (s *nodeSet) mayHost(node catalog.NodeID) *sqlstate.Error {
-	n, err := s.get(node)
-	if err == nil && n.Status() != NodeActive {
-		err = sqlstate.New(sqlstate.ObjectNotInState, "node %d is %s and takes no replicas", node, n.Status())
-	}
-	return err
-}
-
-// drainable refuses to drain a node whose replicas have nowhere to go.
-func (s *State) drainable(n NodeInfo) *sqlstate.Error {
-	others := len(slices.DeleteFunc(s.nodes.placeable(), func(other NodeInfo) bool { return other.ID == n.ID }))
-	for _, t := range s.tables.list() {
-		for i := range t.Tablets {
-			if tablet := &t.Tablets[i]; HasReplica(tablet, n.ID) && len(tablet.Replicas) > others {
-				return sqlstate.New(sqlstate.ObjectNotInState, "node %d cannot be drained: tablets of table %s have %d replicas and %d other nodes take any",
-					n.ID, t.QualifiedName(), len(tablet.Replicas), others).WithHint("Add a node first.")
-			}
-		}
-	}
-	return nil
 }

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/consensus/internal/meta/membership"
 	"skein/sqlstate"
 )
 
@@ -163,8 +165,8 @@ func TestJoinTokens(t *testing.T) {
 	if third := mustAccept(t, redeem("e", 2, "2", now, stranger(10))); third.Node.ID != 10 {
 		t.Errorf("joined as %+v", third.Node)
 	}
-	if got := again(t, s); len(got.nodes.tokens) != 2 || got.nodes.tokens[0].Uses != 0 || got.nodes.nextID() != 11 {
-		t.Errorf("read back: %+v, next node %d", got.nodes.tokens, got.nodes.nextID())
+	if got := again(t, s); len(got.nodes.Tokens()) != 2 || got.nodes.Tokens()[0].Uses != 0 || got.counters.NextNode != 11 {
+		t.Errorf("read back: %+v, next node %d", got.nodes.Tokens(), got.counters.NextNode)
 	}
 }
 
@@ -222,9 +224,11 @@ func TestSettingValues(t *testing.T) {
 // enough others, and are refused where most of their replicas would be on such.
 func TestNewTablesAvoidSilentNodes(t *testing.T) {
 	s := stateWithNodes(t, 4)
-	lost := s.nodes.byID[4]
+	lost, _ := s.Snapshot().Node(4)
 	lost.Zone = "far"
-	s.nodes.put(lost)
+	if record, err := json.Marshal(lost); err != nil || s.nodes.Load(membership.NodeRecord, record) != nil {
+		t.Fatalf("the record of %+v cannot be loaded", lost)
+	}
 	beat := func(rounds int, nodes ...catalog.NodeID) {
 		for range rounds {
 			for _, node := range nodes {
@@ -238,7 +242,7 @@ func TestNewTablesAvoidSilentNodes(t *testing.T) {
 	}
 	nodes := func(a response) []catalog.NodeID { return sortedNodes(&mustAccept(t, a).Table.Tablets[0]) }
 	beat(1, 4, 1, 2, 3)
-	beat(int(silentBeats)-2, 1, 2, 3)
+	beat(silentBeats-2, 1, 2, 3)
 	if got := nodes(create("heard", 3)); !slices.Contains(got, 4) {
 		t.Fatalf("the replicas are on %v", got)
 	}
@@ -253,13 +257,16 @@ func TestNewTablesAvoidSilentNodes(t *testing.T) {
 	if all[3].Node != 4 {
 		t.Fatalf("the silent node is not the last of %v", all)
 	}
-	beat(2*int(silentBeats), 1)
+	beat(2*silentBeats, 1)
 	mustReject(t, create("most are away", 3), sqlstate.CannotConnectNow)
 	if got := nodes(create("one", 1)); !slices.Equal(got, []catalog.NodeID{1}) {
 		t.Fatalf("the replica is on %v", got)
 	}
-	beat(int(silentBeats), 1, 4)
+	beat(silentBeats, 1, 4)
 	if got := nodes(create("back", 2)); !slices.Equal(got, []catalog.NodeID{1, 4}) {
 		t.Fatalf("the replicas are on %v", got)
 	}
 }
+
+// silentBeats is how many heartbeats of each other node make a node silent.
+const silentBeats = int(LivenessTimeout / HeartbeatInterval)

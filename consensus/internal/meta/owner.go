@@ -4,12 +4,10 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/access"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
-
-// databaseName is that of the one database.
-const databaseName = "skein"
 
 // securable is an object that has an ACL.
 type securable struct {
@@ -25,13 +23,13 @@ type securable struct {
 // securables lists all objects that have an ACL, in a fixed order.
 func (s *State) securables() []securable {
 	p := s.policy.OrInitial()
-	list := []securable{{Object: privilege.Object{Kind: privilege.Database}, what: "database " + databaseName, acl: p.Database}}
+	list := []securable{{Object: privilege.Object{Kind: privilege.Database}, what: "database " + access.DatabaseName, acl: p.Database}}
 	for _, schema := range append(s.schemaList(), Schema{Name: catalog.DefaultSchema, ACL: p.DefaultSchema}) {
 		list = append(list, securable{Object: privilege.Object{Kind: privilege.Schema, Name: schema.Name}, what: "schema " + catalog.QuoteIdent(schema.Name), acl: schema.ACL})
 	}
 	for _, t := range append(s.tables.list(), s.tables.viewList()...) {
 		list = append(list, securable{
-			Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, what: describeRelation(t), schema: t.Schema, hidden: s.tables.relation(t.ID) == nil, acl: t.ACL,
+			Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, what: access.DescribeRelation(t), schema: t.Schema, hidden: s.tables.relation(t.ID) == nil, acl: t.ACL,
 		})
 	}
 	for _, q := range s.sequencesWhere(func(*SequenceState) bool { return true }) {
@@ -120,9 +118,9 @@ func (s *State) alterOwner(actor privilege.Actor, named []privilege.Object, owne
 	for _, o := range objects {
 		switch {
 		case !actor.Is(o.acl.OwnerName()):
-			return notOwner(o.what, o.acl)
+			return access.NotOwner(o.what, o.acl)
 		case !actor.Is(owner):
-			return notMember(actor, owner)
+			return access.NotMember(actor, owner)
 		case o.follows && o.acl.OwnerName() != owner:
 			return sqlstate.New(sqlstate.FeatureNotSupported, "%s belongs to a column", o.what).WithHint("Change the owner of its table.")
 		case !actor.Superuser && o.schema != "" && !catalog.ReservedSchema(o.schema) && s.actor(owner).Held(privilege.Schema, s.schemaACL(o.schema))&privilege.Create == 0:
@@ -146,13 +144,13 @@ func (s *State) checkReplace(old, t *catalog.Table) *sqlstate.Error {
 	if old == nil || s.actor(t.ACL.OwnerName()).Owns(old.ACL) {
 		return nil
 	}
-	return notOwner(describeRelation(old), old.ACL)
+	return access.NotOwner(access.DescribeRelation(old), old.ACL)
 }
 
 func requireMember(actor privilege.Actor, roles ...string) *sqlstate.Error {
 	for _, role := range roles {
 		if !actor.Is(role) {
-			return notMember(actor, role)
+			return access.NotMember(actor, role)
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package meta
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -94,10 +93,7 @@ func (s *State) recover(r *Recover) response {
 	}
 	before := s.Snapshot()
 	for _, id := range r.Lost {
-		n := s.nodes.byID[id]
-		n.ID, n.State, n.Lost = id, NodeRemoved, true
-		s.nodes.put(n)
-		s.nodes.dropStatus(id)
+		s.nodes.MarkLost(id)
 	}
 	const cause = "a worker was lost"
 	for _, job := range Interrupted(before, r.Lost) {
@@ -105,7 +101,7 @@ func (s *State) recover(r *Recover) response {
 		if job.Phase == PhasePublished {
 			end.State, end.Error = JobDone, ""
 		}
-		s.jobs.end(&end)
+		s.jobs.End(&end)
 	}
 	changed := 0
 	for _, t := range r.Tablets {
@@ -113,27 +109,15 @@ func (s *State) recover(r *Recover) response {
 			continue
 		}
 		changed++
-		s.jobs.dropRepair(t.Tablet)
-		if move, ok := s.jobs.moves[t.Tablet]; ok {
-			s.jobs.dropMove(t.Tablet)
-			s.jobs.update(move.Job, r.AtUnixMS, func(j *Job) { j.State, j.Error = JobAborted, cause })
-		}
+		s.jobs.DropRepair(t.Tablet)
+		s.jobs.AbandonMove(t.Tablet, cause, r.AtUnixMS)
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.jobs.moves)) {
-		// A vote for a lost node could cost the group its majority.
-		if move := s.jobs.moves[id]; move.Phase == MovePromoting && slices.Contains(r.Lost, move.New.Node) {
-			move.Phase = MoveJoining
-			s.jobs.putMove(move)
-			s.jobs.abortMove(&AbortMove{Tablet: id, Cause: cause, AtUnixMS: r.AtUnixMS})
-		}
-	}
+	s.jobs.AbortPromotions(r.Lost, cause, r.AtUnixMS)
 	// This record also ends the jobs that only lost entries knew; see JobEnded.
-	c.NextJob++
-	s.jobs.trimHistory()
-	return s.jobs.accept(Job{
-		ID: c.NextJob, Kind: JobRecovery, State: JobDone, Phase: string(JobDone), CreatedUnixMS: r.AtUnixMS, UpdatedUnixMS: r.AtUnixMS,
+	return s.jobReply(s.jobs.Add(Job{
+		Kind: JobRecovery, State: JobDone, Phase: string(JobDone), CreatedUnixMS: r.AtUnixMS, UpdatedUnixMS: r.AtUnixMS,
 		Note: fmt.Sprintf("lost nodes %v: %d of %d tablets recovered", r.Lost, changed, len(r.Tablets)),
-	})
+	}), nil)
 }
 
 // skipLostEntries moves the metadata past everything that lost entries may have told a tablet

@@ -14,7 +14,7 @@ func TestRecoverEndsWorkOnLostNodes(t *testing.T) {
 	move := mustAccept(t, applyTo(t, s, CmdMoveReplica, MoveReplica{RequestID: "move", Tablet: tablet.ID, From: from, To: to})).Job
 	other := mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: "other", Table: consensustest.HashTable("other", 4, 2)})).Table
 	merge := mustAccept(t, applyTo(t, s, CmdReshape, ReshapeTablets{RequestID: "merge", Kind: JobMerge, Tablets: TabletIDs(other.Tablets)})).Job
-	keep := []catalog.Replica{s.jobs.moves[tablet.ID].New}
+	keep := []catalog.Replica{s.jobs.Moves()[0].New}
 	request := Recover{RequestID: "recover", Meta: true, Tablets: []RecoveredTablet{{Tablet: tablet.ID, Keep: keep}}}
 	for _, r := range tablet.Replicas {
 		request.Lost = append(request.Lost, r.Node)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/tablecheck"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -55,7 +56,7 @@ func (s *MetaSnapshot) HasSchema(name string) bool {
 }
 
 func (s *State) createSchema(r *CreateSchema) response {
-	if err := validateName("schema", r.Name); err != nil {
+	if err := tablecheck.Name("schema", r.Name); err != nil {
 		return rejected(err)
 	}
 	_, taken := s.schemas[r.Name]
@@ -137,4 +138,17 @@ func (s *State) schemaList() []Schema {
 		list = append(list, s.schemas[name])
 	}
 	return list
+}
+
+// SchemaACL returns the ACL of a schema.
+func (s *MetaSnapshot) SchemaACL(name string) *privilege.ACL {
+	if name == catalog.DefaultSchema {
+		return s.Policy.OrInitial().DefaultSchema
+	}
+	for _, schema := range s.Schemas {
+		if schema.Name == name {
+			return schema.ACL
+		}
+	}
+	return nil
 }

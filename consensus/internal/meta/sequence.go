@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/sequences"
+	"skein/consensus/internal/meta/tablecheck"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -16,28 +18,32 @@ const (
 	CmdDropSequences  = "drop_sequences"  // DropSequences
 )
 
+// Commands that move a sequence. Each answers a TableReply without a table.
+const (
+	CmdAllocateValues = "allocate_values" // AllocateValues
+	CmdReturnValues   = "return_values"   // ReturnValues
+	CmdSetSequence    = "set_sequence"    // SetSequence
+)
+
 func init() {
 	register(CmdDefineSequence, remote|format3, (*State).defineSequence)
 	register(CmdDropSequences, remote|format3, (*State).dropSequences)
+	register(CmdAllocateValues, remote|format3|periodic, (*State).allocateValues)
+	register(CmdReturnValues, remote|format3|periodic, (*State).returnValues)
+	register(CmdSetSequence, remote|format3, (*State).setSequence)
 }
+
+// A sequence with its position, and the requests that move it.
+type (
+	SequenceState  = sequences.SequenceState
+	ValueRange     = sequences.ValueRange
+	AllocateValues = sequences.AllocateValues
+	ReturnValues   = sequences.ReturnValues
+	SetSequence    = sequences.SetSequence
+)
 
 // maxSequences bounds the sequences of a cluster.
 const maxSequences = 20_000
-
-// SequenceState is a sequence with its position. The position moves without a new
-// metadata version.
-type SequenceState struct {
-	catalog.Sequence
-	// Last is the last value allocated if Called is set, and otherwise the next one.
-	Last   int64 `json:"last"`
-	Called bool  `json:"called,omitempty"`
-	// Changes counts the changes to the record.
-	Changes uint64 `json:"changes"`
-	// Comment is the text of COMMENT ON SEQUENCE.
-	Comment string `json:"comment,omitempty"`
-	// ACL has the owner and the grants.
-	ACL *privilege.ACL `json:"acl,omitempty"`
-}
 
 // DefineSequence creates a sequence if its ID is 0. Otherwise it replaces the
 // definition, provided that the Version is still current.
@@ -62,6 +68,16 @@ type DropSequences struct {
 func (s *MetaSnapshot) SequenceNamed(schema, name string) *SequenceState {
 	for _, q := range s.Sequences {
 		if q.Name == name && q.Schema == schema {
+			return q
+		}
+	}
+	return nil
+}
+
+// SequenceByID returns a sequence, or nil.
+func (s *MetaSnapshot) SequenceByID(id catalog.SequenceID) *SequenceState {
+	for _, q := range s.Sequences {
+		if q.ID == id {
 			return q
 		}
 	}
@@ -139,32 +155,17 @@ func droppedSequence() *sqlstate.Error {
 
 // checkSequence checks the name, the options and the position of a sequence.
 func (s *State) checkSequence(q *SequenceState) *sqlstate.Error {
-	invalid := func(format string, args ...any) *sqlstate.Error {
-		return sqlstate.New(sqlstate.InvalidParameter, "sequence %s: "+format, append([]any{q.QualifiedName()}, args...)...)
-	}
 	if q.Name == "" || q.Bits != 16 && q.Bits != 32 && q.Bits != 64 {
-		return invalid("it needs a name and an integer type")
+		return sqlstate.New(sqlstate.InvalidParameter, "sequence %s: it needs a name and an integer type", q.QualifiedName())
 	}
 	name := tableName{q.Schema, q.Name}
-	switch least, greatest := q.TypeRange(); {
+	switch {
 	case s.tables.names[name] != 0 && s.tables.names[name] != catalog.TableID(q.ID):
 		return duplicateTable(name)
 	case q.ID == 0 && len(s.sequences) >= maxSequences:
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d sequences", len(s.sequences))
-	case q.Increment == 0:
-		return invalid("INCREMENT cannot be 0")
-	case q.Cache < 1:
-		return invalid("CACHE must be at least 1")
-	case q.Min < least || q.Max > greatest:
-		return invalid("the range %d to %d does not fit type %s", q.Min, q.Max, q.TypeName())
-	case q.Min >= q.Max:
-		return invalid("MINVALUE %d must be less than MAXVALUE %d", q.Min, q.Max)
-	case q.Start < q.Min || q.Start > q.Max:
-		return invalid("START %d is outside the range %d to %d", q.Start, q.Min, q.Max)
-	case q.Last < q.Min || q.Last > q.Max:
-		return invalid("the position %d is outside the range %d to %d", q.Last, q.Min, q.Max).WithHint("Give a RESTART value within the range.")
 	}
-	return validateName("sequence", q.Name)
+	return cmp.Or(sequences.Check(q), tablecheck.Name("sequence", q.Name))
 }
 
 func (s *State) checkOwner(q *SequenceState) *sqlstate.Error {
@@ -199,5 +200,46 @@ func (s *State) dropSequences(r *DropSequences) response {
 	}
 	s.counters.Version++
 	s.removeSequences(doomed)
+	return s.accepted(nil)
+}
+
+func (s *State) allocateValues(r *AllocateValues) response {
+	if s.sequences[r.ID] == nil {
+		return rejected(droppedSequence())
+	}
+	q := *s.sequences[r.ID]
+	values, err := sequences.Allocate(&q, r.Count)
+	if err != nil {
+		return rejected(err)
+	}
+	values.Changes = s.putSequence(q).Changes
+	answer := s.accepted(nil)
+	answer.Values = values
+	return answer
+}
+
+func (s *State) returnValues(r *ReturnValues) response {
+	if old := s.sequences[r.ID]; old != nil {
+		if q := *old; sequences.Return(&q, r.Unused) {
+			s.putSequence(q)
+		}
+	}
+	return s.accepted(nil)
+}
+
+func (s *State) setSequence(r *SetSequence) response {
+	if s.sequences[r.ID] == nil {
+		return rejected(droppedSequence())
+	}
+	q := *s.sequences[r.ID]
+	if err := sequences.Set(&q, r.Last, r.Called); err != nil {
+		return rejected(err)
+	}
+	if q.Cache > 1 { // gateways must discard the values that they keep
+		s.counters.Version++
+		q.Version = s.counters.Version
+	}
+	s.putSequence(q)
+	s.mark(StatusChanged)
 	return s.accepted(nil)
 }

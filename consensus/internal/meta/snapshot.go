@@ -112,10 +112,11 @@ func EachTable(s *MetaSnapshot, f func(*catalog.Table)) {
 // descriptions with the state, which replaces them and never modifies them.
 func (s *State) Snapshot() *MetaSnapshot {
 	snap := &MetaSnapshot{
-		Version: s.counters.Version, ClusterID: s.nodes.clusterID, Tables: []*catalog.Table{}, Nodes: s.nodes.list(),
-		Keys: s.keys, Settings: s.settings, Tokens: s.nodes.tokens, Seen: maps.Clone(s.nodes.seen), Users: s.users.list(),
+		Version: s.counters.Version, ClusterID: s.nodes.ClusterID(), Tables: []*catalog.Table{}, Nodes: s.nodes.List(),
+		Keys: s.keys, Settings: s.settings, Tokens: s.nodes.Tokens(), Seen: s.nodes.Heartbeats(), Users: s.users.list(),
 		Schemas: s.schemaList(), leases: s.leaseList(),
-		Moves: s.jobs.moveList(), Reports: maps.Clone(s.nodes.reports), LastBackupUnixMS: s.counters.LastBackup,
+		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
+		Reports: s.nodes.Reports(), LastBackupUnixMS: s.counters.LastBackup,
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.tables.byID)) {
 		r := s.tables.byID[id]
@@ -125,15 +126,9 @@ func (s *State) Snapshot() *MetaSnapshot {
 		}
 		snap.Tables = append(snap.Tables, r.Table)
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.jobs.repairs)) {
-		snap.Repairs = append(snap.Repairs, s.jobs.repairs[id])
-	}
 	snap.Views, snap.Comments, snap.Policy = s.tables.viewList(), s.comments, s.policy
 	snap.Sequences = s.sequencesWhere(func(*SequenceState) bool { return true })
 	snap.CommitRecords, snap.Dropped = s.commitList(), s.droppedList()
 	snap.Successors = s.tables.successorList()
-	for _, id := range slices.Sorted(maps.Keys(s.jobs.byID)) {
-		snap.Jobs = append(snap.Jobs, s.jobs.byID[id])
-	}
 	return snap
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/jobs"
+	"skein/consensus/internal/meta/tablecheck"
 	"skein/sqlstate"
 )
 
@@ -22,15 +24,6 @@ func init() {
 	register(CmdReshape, remote|format2, (*State).reshapeTablets)
 	register(CmdPublishReshape, remote, (*State).publishReshape)
 }
-
-// Phases of a split or merge: what its record says is complete. A claim before
-// the publication begins anew, with other targets.
-const (
-	PhasePlanned   = "planned"
-	PhaseBuilding  = "building"    // the targets exist, outside the table
-	PhaseCatching  = "catching_up" // they have the rows that there were at first
-	PhasePublished = "published"   // they have taken the sources' place
-)
 
 // ReshapeTablets asks for a split of one tablet of a table or for a merge of two
 // neighbours. SQLSTATE 0A000 says that they cannot be reshaped so, 22023 that the
@@ -67,31 +60,12 @@ type PublishReshape struct {
 	AtUnixMS  int64  `json:"at_unix_ms"`
 }
 
-// Reshape is the record, Job.Detail, of a split or merge.
-type Reshape struct {
-	At *catalog.Splitter `json:"at,omitempty"` // of a split
-	// Sources are the tablets that are split or merged, in the table's order, as
-	// they were when the targets took their place, and Targets those.
-	Sources   []catalog.Tablet `json:"sources,omitempty"`
-	Targets   []catalog.Tablet `json:"targets,omitempty"`
-	Automatic bool             `json:"automatic,omitempty"`
-}
-
 // Successor says which tablets have taken the place of one that was split or
 // merged. They know the outcomes of its transactions.
 type Successor struct {
 	Tablet    catalog.TabletID   `json:"tablet"`
 	Table     catalog.TableID    `json:"table"`
 	Followers []catalog.TabletID `json:"followers"`
-}
-
-// Reshape is the record of a split or merge, false for other jobs.
-func (j *Job) Reshape() (Reshape, bool) {
-	var r Reshape
-	if j.Kind != JobSplit && j.Kind != JobMerge {
-		return r, false
-	}
-	return r, json.Unmarshal(j.Detail, &r) == nil
 }
 
 // Follow returns the tablets that hold the rows of a tablet now: itself, or those
@@ -174,7 +148,7 @@ func (s *State) reshapeTablets(r *ReshapeTablets) response {
 		tablets[i] = record.Table.Tablets[ordinal].ID
 	}
 	most := (&MetaSnapshot{Settings: s.settings}).SettingInt(SettingSplitBytes)
-	if bytes := s.nodes.reportedBytes(tablets); r.Kind == JobMerge && bytes > most {
+	if bytes := s.nodes.ReportedBytes(tablets); r.Kind == JobMerge && bytes > most {
 		return rejected(sqlstate.New(sqlstate.ProgramLimitExceeded, "tablets %v have some %d MiB together, a merged one may have %d MiB",
 			tablets, bytes>>20, most>>20).WithHint("The bound is the cluster's setting %s, above which a tablet is split.", SettingSplitBytes))
 	}
@@ -182,7 +156,7 @@ func (s *State) reshapeTablets(r *ReshapeTablets) response {
 	if err != nil {
 		return rejected(sqlstate.New(sqlstate.InternalError, "encoding a job: %w", err))
 	}
-	return s.createJob(&CreateJob{Kind: r.Kind, Tablets: tablets, Phase: PhasePlanned, Detail: encoded, AtUnixMS: r.AtUnixMS})
+	return s.jobReply(s.jobs.Create(&CreateJob{Kind: r.Kind, Tablets: tablets, Phase: PhasePlanned, Detail: encoded, AtUnixMS: r.AtUnixMS}))
 }
 
 // reshapable finds the visible table of some tablets, and their places in it in
@@ -291,21 +265,11 @@ func (s *tableSet) beginReshape(job *Job) *sqlstate.Error {
 			nodes = append(nodes[1:], nodes[0])
 		}
 	}
-	return job.record(PhaseBuilding, r)
-}
-
-// record stores a phase and a detail.
-func (j *Job) record(phase string, r Reshape) *sqlstate.Error {
-	encoded, err := json.Marshal(r)
-	if err != nil {
-		return sqlstate.New(sqlstate.InternalError, "encoding a job: %w", err)
-	}
-	j.Phase, j.Detail, j.Note = phase, encoded, ""
-	return nil
+	return jobs.SetReshape(job, PhaseBuilding, r)
 }
 
 func (s *State) publishReshape(r *PublishReshape) response {
-	job, err := s.jobs.inPhase(r.ID, r.Epoch, PhaseCatching)
+	job, err := s.jobs.InPhase(r.ID, r.Epoch, PhaseCatching)
 	if err != nil {
 		return rejected(err)
 	}
@@ -333,43 +297,21 @@ func (s *State) publishReshape(r *PublishReshape) response {
 		detail.Sources = append(detail.Sources, t.Tablets[ordinal])
 	}
 	t.Tablets, t.Layout = tablets, s.counters.Version+1
-	if err := validateTable(&t); err != nil {
+	if err := tablecheck.Table(&t); err != nil {
 		return rejected(err)
 	}
-	if err := job.record(PhasePublished, detail); err != nil {
+	if err := jobs.SetReshape(&job, PhasePublished, detail); err != nil {
 		return rejected(err)
 	}
 	job.Note, job.UpdatedUnixMS = r.Note, r.AtUnixMS
 	for i := range detail.Sources {
-		s.jobs.dropRepair(detail.Sources[i].ID) // nobody needs the replica any more
+		s.jobs.DropRepair(detail.Sources[i].ID) // nobody needs the replica any more
 		s.tables.putSuccessor(Successor{Tablet: detail.Sources[i].ID, Table: t.ID, Followers: TabletIDs(detail.Targets)})
 	}
 	s.tables.put(&tableRecord{Table: &t, CreatedUnixMS: record.CreatedUnixMS})
-	answer := s.jobs.accept(job)
+	answer := s.jobReply(s.jobs.Store(job), nil)
 	answer.Table = &t
 	return answer
-}
-
-// building finds the running job that makes a tablet which is not one of its
-// table yet.
-func (s *jobSet) building(id catalog.TabletID) (Job, bool) {
-	for _, n := range slices.Sorted(maps.Keys(s.byID)) {
-		job := s.byID[n]
-		r, ok := job.Reshape()
-		if ok && job.State == JobRunning && job.Phase != PhasePublished && slices.Contains(TabletIDs(r.Targets), id) {
-			return job, true
-		}
-	}
-	return Job{}, false
-}
-
-// TabletIDs returns the ids of the tablets in order.
-func TabletIDs(tablets []catalog.Tablet) []catalog.TabletID {
-	ids := make([]catalog.TabletID, len(tablets))
-	for i := range tablets {
-		ids[i] = tablets[i].ID
-	}
-	return ids
 }
 
 func (s *tableSet) putSuccessor(x Successor) {

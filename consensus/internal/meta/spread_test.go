@@ -16,16 +16,16 @@ func TestSpreadPolicy(t *testing.T) {
 		size           Size
 		keyed, keyless int
 	}{
-		{3, Size{2e6, 1 << 20}, 1, 1},
-		{3, Size{20e6, 1}, 3, 3},
-		{3, Size{1000, 64 << 20}, 3, 3},
-		{3, Size{60e6, 2 << 30}, 6, 6},
-		{3, Size{1e9, 1 << 30}, 21, 21},
-		{3, Size{1e6, 10 << 30}, 3, 6},
-		{1, Size{1e9, 2 << 30}, 1, 1},
-		{1, Size{1e9, 4 << 30}, 1, 2},
-		{50, Size{3e6, 1}, 8, 8},
-		{3, Size{1 << 62, 1 << 62}, MaxTablets, MaxTablets},
+		{3, Size{Rows: 2e6, Bytes: 1 << 20}, 1, 1},
+		{3, Size{Rows: 20e6, Bytes: 1}, 3, 3},
+		{3, Size{Rows: 1000, Bytes: 64 << 20}, 3, 3},
+		{3, Size{Rows: 60e6, Bytes: 2 << 30}, 6, 6},
+		{3, Size{Rows: 1e9, Bytes: 1 << 30}, 21, 21},
+		{3, Size{Rows: 1e6, Bytes: 10 << 30}, 3, 6},
+		{1, Size{Rows: 1e9, Bytes: 2 << 30}, 1, 1},
+		{1, Size{Rows: 1e9, Bytes: 4 << 30}, 1, 2},
+		{50, Size{Rows: 3e6, Bytes: 1}, 8, 8},
+		{3, Size{Rows: 1 << 62, Bytes: 1 << 62}, MaxTablets, MaxTablets},
 	} {
 		p, _ := stateWithNodes(t, tc.workers).Snapshot().SpreadPolicy(&catalog.Table{})
 		if keyed, keyless := p.Tablets(tc.size), p.KeylessTablets(tc.size); keyed != tc.keyed || keyless != tc.keyless {

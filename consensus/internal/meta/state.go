@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/jobs"
+	"skein/consensus/internal/meta/membership"
 	"skein/internal/privilege"
 )
 
@@ -16,21 +18,14 @@ const (
 	firstTabletID = 100
 )
 
-// Kinds of records, the first byte of a key; the rest is a big-endian number.
+// Kinds of records, the first byte of a key; the rest is a big-endian number. Packages
+// membership and jobs define further kinds, which Load lists.
 const (
 	recordCounters  = 'c'
 	recordTable     = 't'
-	recordNode      = 'n'
 	recordAnswer    = 'r'
-	recordRepair    = 'x'
 	recordKeyring   = 'k'
-	recordJob       = 'j'
-	recordMove      = 'v'
-	recordReport    = 'e'
-	recordCluster   = 'i'
-	recordSeen      = 'h'
 	recordSettings  = 's'
-	recordTokens    = 'o'
 	recordSchema    = 'p'
 	recordLease     = 'l'
 	recordSuccessor = 'f'
@@ -52,8 +47,8 @@ type State struct {
 	*journal
 
 	tables tableSet
-	nodes  nodeSet
-	jobs   jobSet
+	nodes  *membership.Set
+	jobs   *jobs.Set
 	users  userSet
 
 	sequences map[catalog.SequenceID]*SequenceState // replaced, never modified
@@ -82,12 +77,11 @@ func NewState() *State {
 		counters: counters{NextTable: firstTableID, NextTablet: firstTabletID, NextReplica: 1},
 		dirty:    map[string][]byte{},
 	}
-	return &State{
+	s := &State{
 		journal:   j,
 		sequences: map[catalog.SequenceID]*SequenceState{},
 		tables:    newTableSet(j),
-		nodes:     newNodeSet(j),
-		jobs:      newJobSet(j),
+		nodes:     membership.NewSet(nodeJournal{j}),
 		users:     newUserSet(j),
 		schemas:   map[string]Schema{},
 		leases:    map[string]GatewayLease{},
@@ -95,6 +89,8 @@ func NewState() *State {
 		commits:   map[string]keptCommit{},
 		dropped:   map[catalog.TableID]*DroppedTable{},
 	}
+	s.jobs = jobs.NewSet(jobHost{s})
+	return s
 }
 
 // Load restores one persisted record. Records must be loaded in key order.
@@ -128,31 +124,10 @@ func (s *State) Load(key, value []byte) error {
 		if number > metaFormat4 {
 			err = fmt.Errorf("this release reads formats up to %d", metaFormat4)
 		}
-	case recordNode:
-		var n NodeInfo
-		if err = json.Unmarshal(value, &n); err == nil {
-			s.nodes.byID[n.ID] = n
-		}
-	case recordRepair:
-		var r Repair
-		if err = json.Unmarshal(value, &r); err == nil {
-			s.jobs.repairs[r.Tablet] = r
-		}
-	case recordJob:
-		var j Job
-		if err = json.Unmarshal(value, &j); err == nil {
-			s.jobs.byID[j.ID] = j
-		}
-	case recordReport:
-		var r ReportTablets
-		if err = json.Unmarshal(value, &r); err == nil {
-			s.nodes.reports[r.Node] = r.Tablets
-		}
-	case recordMove:
-		var m Move
-		if err = json.Unmarshal(value, &m); err == nil {
-			s.jobs.moves[m.Tablet] = m
-		}
+	case membership.ClusterRecord, membership.NodeRecord, membership.HeartbeatRecord, membership.ReportRecord, membership.TokensRecord:
+		err = s.nodes.Load(key[0], value)
+	case jobs.JobRecord, jobs.MoveRecord, jobs.RepairRecord:
+		err = s.jobs.Load(key[0], value)
 	case recordSuccessor:
 		var x Successor
 		if err = json.Unmarshal(value, &x); err == nil {
@@ -160,17 +135,8 @@ func (s *State) Load(key, value []byte) error {
 		}
 	case recordKeyring:
 		err = json.Unmarshal(value, &s.keys)
-	case recordCluster:
-		err = json.Unmarshal(value, &s.nodes.clusterID)
-	case recordSeen:
-		var h Heartbeat
-		if err = json.Unmarshal(value, &h); err == nil {
-			s.nodes.seen[h.Node] = h
-		}
 	case recordSettings:
 		err = json.Unmarshal(value, &s.settings)
-	case recordTokens:
-		err = json.Unmarshal(value, &s.nodes.tokens)
 	case recordSchema:
 		var schema Schema
 		if err = json.Unmarshal(value, &schema); err == nil {

@@ -2,9 +2,12 @@ package meta
 
 import (
 	"cmp"
+	"encoding/json"
+	"fmt"
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/tablecheck"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -62,7 +65,7 @@ type DropTable struct {
 }
 
 func (s *State) createTable(r *CreateTable) response {
-	if err := validateTable(r.Table); err != nil {
+	if err := tablecheck.Table(r.Table); err != nil {
 		return rejected(err)
 	}
 	t := *r.Table
@@ -82,8 +85,8 @@ func (s *State) createTable(r *CreateTable) response {
 	if err := cmp.Or(s.tables.checkCapacity(), s.checkForeignKeys(&t, r.Hidden, nil, r.ParentLocks)); err != nil {
 		return rejected(err)
 	}
-	p := newPlacer(s.nodes.placeable(), s.tables.list(), s.nodes.silent)
-	replicas, err := p.replicas(t.QualifiedName(), t.Replicas)
+	p := s.nodes.Placer(s.tables.list())
+	replicas, err := p.Replicas(t.QualifiedName(), t.Replicas)
 	if err != nil {
 		return rejected(err)
 	}
@@ -102,7 +105,7 @@ func (s *State) createTable(r *CreateTable) response {
 	t.Version, t.Replicas = s.counters.Version, replicas
 	t.Tablets = slices.Clone(t.Tablets)
 	for i := range t.Tablets {
-		s.tables.assign(&t.Tablets[i], p.place(replicas))
+		s.tables.assign(&t.Tablets[i], p.Place(replicas))
 	}
 	s.tables.put(&tableRecord{Table: &t, Hidden: r.Hidden, CreatedUnixMS: r.CreatedUnixMS})
 	s.applySequenceChanges(sequences)
@@ -197,9 +200,53 @@ func (s *State) removeRecord(id catalog.TableID) {
 		s.keepDropped(id)
 	}
 	for _, tablet := range s.tables.byID[id].Table.Tablets {
-		s.jobs.dropRepair(tablet.ID)
-		s.jobs.dropMove(tablet.ID)
+		s.jobs.DropRepair(tablet.ID)
+		s.jobs.DropMove(tablet.ID)
 	}
-	s.jobs.abortForTable(id)
+	s.jobs.AbortForTable(id)
 	s.tables.remove(id)
 }
+
+// MaxTableBytes is how long the description of all tables may be, as gateways get it, for
+// another one to be made. Those that are there still get columns and tablets.
+const MaxTableBytes = 32 << 20
+
+// checkCapacity refuses another table when gateways could soon not be told of all.
+func (s *tableSet) checkCapacity() *sqlstate.Error {
+	size := 0
+	for _, r := range s.byID {
+		size += r.size
+	}
+	for _, r := range s.views {
+		size += r.size
+	}
+	if size < MaxTableBytes {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all %d tables takes %d MiB, at most %d are possible", len(s.byID), size>>20, MaxTableBytes>>20).
+		WithHint("Drop tables that are not needed, or make them with fewer tablets.")
+}
+
+// CheckColumnCapacity refuses new columns once the table descriptions exceed twice
+// MaxTableBytes. Call it before proposing the command. The state machine does not
+// check this, so that existing log entries replay with their original outcome.
+func CheckColumnCapacity(s *MetaSnapshot, r AlterTable) error {
+	has := func(kind AlterKind) bool {
+		return slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Kind == kind })
+	}
+	if !has(AlterAddColumn) && (r.Definition == nil || has(AlterDropColumn)) {
+		return nil
+	}
+	encoded, err := json.Marshal([]any{s.Tables, s.Hidden, r})
+	if err != nil {
+		return fmt.Errorf("measuring the table descriptions: %w", err)
+	}
+	if len(encoded) <= 2*MaxTableBytes {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "with the new column the description of all tables would exceed %d MiB", 2*MaxTableBytes>>20).
+		WithHint("Drop tables or columns that are not needed, or use shorter defaults.")
+}
+
+// MaxTablets is the maximum number of tablets in a table.
+const MaxTablets = tablecheck.MaxTablets

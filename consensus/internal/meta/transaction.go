@@ -162,7 +162,7 @@ func (s *State) fork() *State {
 	f := *s
 	f.journal = &journal{counters: s.counters, dirty: map[string][]byte{}}
 	f.tables = tableSet{f.journal, maps.Clone(s.tables.byID), maps.Clone(s.tables.names), maps.Clone(s.tables.views), maps.Clone(s.tables.successors)}
-	f.jobs = jobSet{f.journal, maps.Clone(s.jobs.byID), maps.Clone(s.jobs.moves), maps.Clone(s.jobs.repairs)}
+	f.jobs = s.jobs.Clone(jobHost{&f})
 	f.sequences, f.schemas = maps.Clone(s.sequences), maps.Clone(s.schemas)
 	f.dropped = maps.Clone(s.dropped)
 	return &f

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"skein/consensus/internal/meta/tablecheck"
 	"skein/sqlstate"
 )
 
@@ -88,7 +89,7 @@ func reservedUser(name string) bool {
 }
 
 func (s *userSet) put(r *PutUser) response {
-	if err := validateName("user", r.Name); err != nil {
+	if err := tablecheck.Name("user", r.Name); err != nil {
 		return rejected(err)
 	}
 	user, known := s.byName[r.Name]

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/tablecheck"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -95,7 +96,7 @@ func (s *State) createView(r *CreateView) response {
 	v := *r.View
 	v.Columns = slices.Clone(v.Columns)
 	v.AssignColumnIDs()
-	if err := cmp.Or(validateTable(&v), s.checkSchema(&v), s.checkSources(&v), s.tables.checkCapacity()); err != nil {
+	if err := cmp.Or(tablecheck.Table(&v), s.checkSchema(&v), s.checkSources(&v), s.tables.checkCapacity()); err != nil {
 		return rejected(err)
 	}
 	name := tableName{v.Schema, v.Name}
@@ -160,7 +161,7 @@ func (s *State) alterView(old *catalog.Table, actions []AlterAction) response {
 			return rejected(err)
 		}
 	}
-	if err := validateTable(&v); err != nil {
+	if err := tablecheck.Table(&v); err != nil {
 		return rejected(err)
 	}
 	s.counters.Version++

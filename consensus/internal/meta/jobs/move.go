@@ -1,4 +1,4 @@
-package meta
+package jobs
 
 import (
 	"cmp"
@@ -7,28 +7,9 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/membership"
 	"skein/sqlstate"
 )
-
-// Commands that move a replica of a tablet to another node. Each has a JSON
-// request below and answers a TableReply.
-const (
-	CmdMoveReplica = "move_replica" // MoveReplica
-	CmdAdvanceMove = "advance_move" // AdvanceMove
-	CmdAskMove     = "ask_move"     // AskMove
-	CmdVouchMove   = "vouch_move"   // VouchMove
-	CmdAbortMove   = "abort_move"   // AbortMove
-	CmdFinishMove  = "finish_move"  // FinishMove
-)
-
-func init() {
-	register(CmdMoveReplica, remote, (*State).moveReplica)
-	register(CmdAdvanceMove, local, (*State).advanceMove)
-	register(CmdAskMove, local, func(s *State, r *AskMove) response { return s.jobs.askMove(r) })
-	register(CmdVouchMove, local, func(s *State, r *VouchMove) response { return s.jobs.vouchMove(r) })
-	register(CmdAbortMove, remote, func(s *State, r *AbortMove) response { return s.jobs.abortMove(r) })
-	register(CmdFinishMove, local, func(s *State, r *FinishMove) response { return s.jobs.finishMove(r) })
-}
 
 // MovePhase is how far a move has come.
 type MovePhase string
@@ -132,97 +113,52 @@ type FinishMove struct {
 	AtUnixMS  int64            `json:"at_unix_ms"`
 }
 
-// Move returns the move of a tablet's replica that is under way.
-func (s *MetaSnapshot) Move(tablet catalog.TabletID) (Move, bool) {
-	at, ok := slices.BinarySearchFunc(s.Moves, tablet, func(m Move, id catalog.TabletID) int { return cmp.Compare(m.Tablet, id) })
-	if !ok {
-		return Move{}, false
-	}
-	return s.Moves[at], true
-}
-
-// Holds is how many replicas a node has, or is about to have or to give up.
-func (s *MetaSnapshot) Holds(node catalog.NodeID) int {
-	n := 0
-	EachTable(s, func(t *catalog.Table) {
-		for i := range t.Tablets {
-			if HasReplica(s.Running(&t.Tablets[i]), node) {
-				n++
-			}
+// MoveReplica starts a move. For a move that is under way, it returns the existing job.
+func (s *Set) MoveReplica(r *MoveReplica) (Result, *sqlstate.Error) {
+	owner, at := s.host.FindTablet(r.Tablet)
+	if owner == nil {
+		if job, ok := s.building(r.Tablet); ok {
+			return Result{}, sqlstate.New(sqlstate.ObjectInUse, "tablet %d is being built by job %d, a %s", r.Tablet, job.ID, job.Kind).
+				WithHint("Retry when that is done: see the table skein.jobs.")
 		}
-	})
-	return n
-}
-
-// Running is a tablet with all replicas that run or should: those of its
-// description, and the other one of a move that is under way. It is the
-// description itself, not to be modified, where there is none.
-func (s *MetaSnapshot) Running(tablet *catalog.Tablet) *catalog.Tablet {
-	move, ok := s.Move(tablet.ID)
-	if !ok || move.Phase == MoveAborting || (move.Phase == MoveLeaving && move.Old.Node == 0) {
-		return tablet
+		return Result{}, sqlstate.New(sqlstate.UndefinedObject, "tablet %d does not exist", r.Tablet)
 	}
-	t := *tablet
-	if t.Founders == nil {
-		t.Founders = t.Replicas
-	}
-	other := move.New
-	if move.Phase == MoveLeaving {
-		other = move.Old
-	}
-	t.Replicas = append(slices.Clone(t.Replicas), other)
-	return &t
-}
-
-func (s *State) moveReplica(r *MoveReplica) response {
-	record, at := s.tables.findTablet(r.Tablet)
-	if record == nil {
-		if job, ok := s.jobs.building(r.Tablet); ok {
-			return rejected(sqlstate.New(sqlstate.ObjectInUse, "tablet %d is being built by job %d, a %s", r.Tablet, job.ID, job.Kind).
-				WithHint("Retry when that is done: see the table skein.jobs."))
-		}
-		return rejected(sqlstate.New(sqlstate.UndefinedObject, "tablet %d does not exist", r.Tablet))
-	}
-	tablet := &record.Table.Tablets[at]
-	if under, moving := s.jobs.moves[r.Tablet]; moving {
+	tablet := &owner.Tablets[at]
+	if under, moving := s.moves[r.Tablet]; moving {
 		if under.Old.Node == r.From && under.New.Node == r.To && under.Phase != MoveAborting {
-			answer := s.accepted(record.Table)
-			job := s.jobs.byID[under.Job]
-			answer.Job = &job
-			return answer
+			job := s.byID[under.Job]
+			return Result{Table: owner, Job: &job}, nil
 		}
-		return rejected(sqlstate.New(sqlstate.ObjectInUse, "a replica of tablet %d is being moved %s",
-			r.Tablet, under.route()).WithHint("Retry when that is done."))
+		return Result{}, sqlstate.New(sqlstate.ObjectInUse, "a replica of tablet %d is being moved %s",
+			r.Tablet, under.route()).WithHint("Retry when that is done.")
 	}
-	if busy := s.jobs.tabletBusy(r.Tablet); busy != nil {
-		return rejected(busy)
+	if busy := s.tabletBusy(r.Tablet); busy != nil {
+		return Result{}, busy
 	}
-	old := ReplicaOn(tablet, r.From)
+	old := membership.ReplicaOn(tablet, r.From)
 	switch {
 	case old.ID == 0:
-		return rejected(sqlstate.New(sqlstate.UndefinedObject, "node %d has no replica of tablet %d", r.From, r.Tablet))
-	case HasReplica(tablet, r.To):
-		return rejected(sqlstate.New(sqlstate.DuplicateObject, "node %d has a replica of tablet %d already", r.To, r.Tablet))
+		return Result{}, sqlstate.New(sqlstate.UndefinedObject, "node %d has no replica of tablet %d", r.From, r.Tablet)
+	case membership.HasReplica(tablet, r.To):
+		return Result{}, sqlstate.New(sqlstate.DuplicateObject, "node %d has a replica of tablet %d already", r.To, r.Tablet)
 	}
-	if err := s.nodes.mayHost(r.To); err != nil {
-		return rejected(err)
+	if err := s.host.MayHost(r.To); err != nil {
+		return Result{}, err
 	}
-	answer := s.jobs.startMove(Move{
-		Table: record.Table.ID, Tablet: r.Tablet, Old: old, New: catalog.Replica{Node: r.To, Joined: true, Learner: true},
+	answer := s.startMove(Move{
+		Table: owner.ID, Tablet: r.Tablet, Old: old, New: catalog.Replica{Node: r.To, Joined: true, Learner: true},
 		Phase: MoveJoining, Cause: r.Cause, StartedUnixMS: r.StartedUnixMS,
 	})
-	answer.Table = record.Table
-	return answer
+	answer.Table = owner
+	return answer, nil
 }
 
 // startMove assigns the ids of a move's job and new replica, and records both.
-func (s *jobSet) startMove(m Move) response {
-	s.counters.NextJob++
-	m.Job, m.New.ID = s.counters.NextJob, s.counters.NextReplica
-	s.counters.NextReplica++
+func (s *Set) startMove(m Move) Result {
+	m.Job, m.New.ID = s.host.NewJobID(), s.host.NewReplicaID()
 	s.trimHistory()
 	s.putMove(m)
-	return s.accept(Job{
+	return s.Store(Job{
 		ID: m.Job, Kind: JobMove, Table: m.Table, Tablets: []catalog.TabletID{m.Tablet}, State: JobRunning,
 		Phase: string(m.Phase), Note: m.route() + ": " + cmp.Or(m.Cause, "asked for"),
 		CreatedUnixMS: m.StartedUnixMS, UpdatedUnixMS: m.StartedUnixMS,
@@ -230,7 +166,7 @@ func (s *jobSet) startMove(m Move) response {
 }
 
 // update keeps the job of a move in step with it.
-func (s *jobSet) update(id uint64, at int64, change func(*Job)) {
+func (s *Set) update(id uint64, at int64, change func(*Job)) {
 	if job, ok := s.byID[id]; ok {
 		job.UpdatedUnixMS = at
 		change(&job)
@@ -239,7 +175,7 @@ func (s *jobSet) update(id uint64, at int64, change func(*Job)) {
 }
 
 // move finds the move that a request is about.
-func (s *jobSet) move(tablet catalog.TabletID, joins uint64) (Move, *sqlstate.Error) {
+func (s *Set) move(tablet catalog.TabletID, joins uint64) (Move, *sqlstate.Error) {
 	under, ok := s.moves[tablet]
 	if !ok || under.New.ID != joins {
 		return under, sqlstate.New(sqlstate.UndefinedObject, "no move of tablet %d by replica %d is under way", tablet, joins)
@@ -247,108 +183,145 @@ func (s *jobSet) move(tablet catalog.TabletID, joins uint64) (Move, *sqlstate.Er
 	return under, nil
 }
 
-func (s *State) advanceMove(r *AdvanceMove) response {
-	under, err := s.jobs.move(r.Tablet, r.New)
+// AdvanceMove takes a move to its next phase.
+func (s *Set) AdvanceMove(r *AdvanceMove) (Result, *sqlstate.Error) {
+	under, err := s.move(r.Tablet, r.New)
 	if err != nil {
-		return rejected(err)
+		return Result{}, err
 	}
 	var table *catalog.Table
 	switch {
 	case under.Phase == r.To:
-		return s.accepted(nil)
+		return Result{}, nil
 	case under.Phase == MoveJoining && r.To == MovePromoting:
 	case under.Phase == MovePromoting && r.To == MoveLeaving:
-		table = s.tables.replaceReplica(r.Tablet, under.Old.ID, under.New)
+		table = s.host.ReplaceReplica(r.Tablet, under.Old.ID, under.New)
 	default:
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "a move of tablet %d that is %s cannot become %s", r.Tablet, under.Phase, r.To))
+		return Result{}, sqlstate.New(sqlstate.ObjectNotInState, "a move of tablet %d that is %s cannot become %s", r.Tablet, under.Phase, r.To)
 	}
 	// What was vouched for before does not count: it meant less.
 	under.Phase, under.Vouching = r.To, Vouching{Round: under.Round + 1}
-	s.counters.Version++
-	s.jobs.putMove(under)
-	s.jobs.update(under.Job, r.AtUnixMS, func(j *Job) { j.Phase = string(r.To) })
-	return s.accepted(table)
+	s.host.NewVersion()
+	s.putMove(under)
+	s.update(under.Job, r.AtUnixMS, func(j *Job) { j.Phase = string(r.To) })
+	return Result{Table: table}, nil
 }
 
-func (s *jobSet) askMove(r *AskMove) response {
+// AskMove opens a round of vouching for a move.
+func (s *Set) AskMove(r *AskMove) (Result, *sqlstate.Error) {
 	under, err := s.move(r.Tablet, r.New)
 	if err != nil {
-		return rejected(err)
+		return Result{}, err
 	}
 	if opened, ok := under.open(r.Round); ok {
 		under.Vouching = opened
-		s.mark(ProgressChanged)
+		s.host.Progress()
 		s.putMove(under)
 	}
-	return s.accepted(nil)
+	return Result{}, nil
 }
 
-func (s *jobSet) vouchMove(r *VouchMove) response {
+// VouchMove adds a replica to the current round of a move.
+func (s *Set) VouchMove(r *VouchMove) (Result, *sqlstate.Error) {
 	under, err := s.move(r.Tablet, r.New)
 	if err != nil {
-		return rejected(err)
+		return Result{}, err
 	}
 	if more, ok := under.with(r.Round, r.Replica); ok {
 		under.Vouching = more
-		s.mark(ProgressChanged)
+		s.host.Progress()
 		s.putMove(under)
 	}
-	return s.accepted(nil)
+	return Result{}, nil
 }
 
-func (s *jobSet) abortMove(r *AbortMove) response {
+// AbortMove starts to undo a move that is still joining.
+func (s *Set) AbortMove(r *AbortMove) (Result, *sqlstate.Error) {
 	under, ok := s.moves[r.Tablet]
 	switch {
 	case !ok:
-		return rejected(sqlstate.New(sqlstate.UndefinedObject, "no replica of tablet %d is being moved", r.Tablet))
+		return Result{}, sqlstate.New(sqlstate.UndefinedObject, "no replica of tablet %d is being moved", r.Tablet)
 	case under.Phase == MoveAborting:
-		return s.accepted(nil)
+		return Result{}, nil
 	case under.Phase != MoveJoining:
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "the move of tablet %d %s cannot be aborted any more: it is %s",
-			r.Tablet, under.route(), under.Phase).WithHint("Move the replica back when that is done."))
+		return Result{}, sqlstate.New(sqlstate.ObjectNotInState, "the move of tablet %d %s cannot be aborted any more: it is %s",
+			r.Tablet, under.route(), under.Phase).WithHint("Move the replica back when that is done.")
 	}
 	under.Phase, under.Vouching = MoveAborting, Vouching{Round: under.Round + 1}
-	s.counters.Version++
+	s.host.NewVersion()
 	s.putMove(under)
 	s.update(under.Job, r.AtUnixMS, func(j *Job) { j.Phase, j.Error = string(MoveAborting), cmp.Or(r.Cause, "asked for") })
-	return s.accepted(nil)
+	return Result{}, nil
 }
 
-func (s *jobSet) finishMove(r *FinishMove) response {
+// FinishMove ends a move that is leaving or aborting.
+func (s *Set) FinishMove(r *FinishMove) (Result, *sqlstate.Error) {
 	under, err := s.move(r.Tablet, r.New)
 	if err != nil {
-		return rejected(err)
+		return Result{}, err
 	}
 	if under.Phase != MoveLeaving && under.Phase != MoveAborting {
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "the move of tablet %d is not over: it is %s", r.Tablet, under.Phase))
+		return Result{}, sqlstate.New(sqlstate.ObjectNotInState, "the move of tablet %d is not over: it is %s", r.Tablet, under.Phase)
 	}
-	s.counters.Version++
-	s.dropMove(r.Tablet)
+	s.host.NewVersion()
+	s.DropMove(r.Tablet)
 	s.update(under.Job, r.AtUnixMS, func(j *Job) {
 		j.State = JobDone
 		if under.Phase == MoveAborting {
 			j.State = JobAborted
 		}
 	})
-	return s.accepted(nil)
+	return Result{}, nil
 }
 
-func (s *jobSet) putMove(m Move) {
+func (s *Set) putMove(m Move) {
 	s.moves[m.Tablet] = m
-	s.write(recordMove, uint64(m.Tablet), m)
+	s.host.Write(MoveRecord, uint64(m.Tablet), m)
 }
 
-func (s *jobSet) dropMove(tablet catalog.TabletID) {
+// DropMove forgets a tablet's move, if it has one. The move's job stays as it is.
+func (s *Set) DropMove(tablet catalog.TabletID) {
 	if _, ok := s.moves[tablet]; ok {
 		delete(s.moves, tablet)
-		s.erase(recordMove, uint64(tablet))
+		s.host.Erase(MoveRecord, uint64(tablet))
 	}
 }
 
-func (s *jobSet) moveList() []Move {
+// Moves returns the moves by tablet.
+func (s *Set) Moves() []Move {
 	list := make([]Move, 0, len(s.moves))
 	for _, id := range slices.Sorted(maps.Keys(s.moves)) {
 		list = append(list, s.moves[id])
 	}
 	return list
+}
+
+// MovesOn counts the moves to or from a node.
+func (s *Set) MovesOn(node catalog.NodeID) (n int) {
+	for _, m := range s.moves {
+		if m.New.Node == node || m.Old.Node == node {
+			n++
+		}
+	}
+	return n
+}
+
+// AbandonMove forgets a tablet's move in any phase, and ends its job as aborted.
+func (s *Set) AbandonMove(tablet catalog.TabletID, cause string, atUnixMS int64) {
+	if move, ok := s.moves[tablet]; ok {
+		s.DropMove(tablet)
+		s.update(move.Job, atUnixMS, func(j *Job) { j.State, j.Error = JobAborted, cause })
+	}
+}
+
+// AbortPromotions aborts the moves that are giving a vote to a replica on a lost node.
+// Such a vote could cost the group its majority.
+func (s *Set) AbortPromotions(lost []catalog.NodeID, cause string, atUnixMS int64) {
+	for _, move := range s.Moves() {
+		if move.Phase == MovePromoting && slices.Contains(lost, move.New.Node) {
+			move.Phase = MoveJoining
+			s.putMove(move)
+			s.AbortMove(&AbortMove{Tablet: move.Tablet, Cause: cause, AtUnixMS: atUnixMS})
+		}
+	}
 }

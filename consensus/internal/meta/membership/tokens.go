@@ -1,4 +1,4 @@
-package meta
+package membership
 
 import (
 	"bytes"
@@ -11,18 +11,6 @@ import (
 	"skein/consensus/internal/jointoken"
 	"skein/sqlstate"
 )
-
-// Commands about join tokens. Each has a JSON request below and answers a
-// TableReply.
-const (
-	CmdAddToken    = "add_token"    // AddToken
-	CmdRedeemToken = "redeem_token" // RedeemToken, by workers only
-)
-
-func init() {
-	register(CmdAddToken, local, func(s *State, r *AddToken) response { return s.nodes.addToken(r) })
-	register(CmdRedeemToken, local, func(s *State, r *RedeemToken) response { return s.nodes.redeemToken(r) })
-}
 
 const (
 	// maxTokens bounds the join tokens that are kept, used up and expired ones
@@ -58,72 +46,72 @@ type RedeemToken struct {
 	Node      NodeInfo `json:"node"`
 }
 
-func (s *nodeSet) addToken(r *AddToken) response {
+// AddToken stores a join token, and forgets those that are used up or expired.
+func (s *Set) AddToken(r *AddToken) *sqlstate.Error {
 	t := r.Token
 	life := time.Duration(t.ExpiresUnixMS-r.UnixMS) * time.Millisecond
 	switch {
 	case len(t.Hash) != sha256.Size || t.ID == 0:
-		return rejected(sqlstate.New(sqlstate.InvalidParameter, "a join token needs an id and a hash of %d bytes", sha256.Size))
+		return sqlstate.New(sqlstate.InvalidParameter, "a join token needs an id and a hash of %d bytes", sha256.Size)
 	case life <= 0 || life > MaxTokenLife:
-		return rejected(sqlstate.New(sqlstate.InvalidParameter, "a join token is good for at most %v", MaxTokenLife))
+		return sqlstate.New(sqlstate.InvalidParameter, "a join token is good for at most %v", MaxTokenLife)
 	case t.Uses < 1 || t.Uses > MaxTokenUses:
-		return rejected(sqlstate.New(sqlstate.InvalidParameter, "a join token is good for 1 to %d nodes", MaxTokenUses))
+		return sqlstate.New(sqlstate.InvalidParameter, "a join token is good for 1 to %d nodes", MaxTokenUses)
 	case slices.ContainsFunc(s.tokens, func(known JoinToken) bool { return known.ID == t.ID }):
-		return rejected(sqlstate.New(sqlstate.InvalidParameter, "join token %d exists", t.ID))
+		return sqlstate.New(sqlstate.InvalidParameter, "join token %d exists", t.ID)
 	}
 	// A new slice: snapshots share the old one.
 	kept := slices.DeleteFunc(slices.Clone(s.tokens), func(known JoinToken) bool {
 		return known.ExpiresUnixMS < r.UnixMS || known.Uses == 0
 	})
 	if len(kept) >= maxTokens {
-		return rejected(sqlstate.New(sqlstate.TooManyRequests, "%d join tokens are open", len(kept)).WithHint("Use them, or wait until they expire."))
+		return sqlstate.New(sqlstate.TooManyRequests, "%d join tokens are open", len(kept)).WithHint("Use them, or wait until they expire.")
 	}
 	s.putTokens(append(kept, t))
-	return s.accepted(nil)
+	return nil
 }
 
-func (s *nodeSet) putTokens(tokens []JoinToken) {
+func (s *Set) putTokens(tokens []JoinToken) {
 	s.tokens = tokens
-	s.counters.Version++
-	s.write(recordTokens, 0, s.tokens)
+	s.journal.NewVersion()
+	s.journal.Write(TokensRecord, 0, s.tokens)
 }
 
-func (s *nodeSet) redeemToken(r *RedeemToken) response {
+// RedeemToken admits a new node, and returns it with its id.
+func (s *Set) RedeemToken(r *RedeemToken) (*NodeInfo, *sqlstate.Error) {
 	at := slices.IndexFunc(s.tokens, func(t JoinToken) bool { return t.ID == r.ID && bytes.Equal(t.Hash, r.Hash) })
 	switch {
 	case at < 0:
-		return rejected(jointoken.Refusal("is not one of this cluster, or is no longer kept"))
+		return nil, jointoken.Refusal("is not one of this cluster, or is no longer kept")
 	case s.tokens[at].ExpiresUnixMS < r.UnixMS:
-		return rejected(jointoken.Refusal("has expired"))
+		return nil, jointoken.Refusal("has expired")
 	case s.tokens[at].Uses == 0:
-		return rejected(jointoken.Refusal("was used up"))
+		return nil, jointoken.Refusal("was used up")
 	}
 	n := SelfReported(r.Node)
 	if n.RaftAddress == "" || n.FlightAddress == "" || n.Incarnation == "" {
-		return rejected(sqlstate.New(sqlstate.InvalidParameter, "a node that joins needs a Raft address, a Flight address and an incarnation"))
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "a node that joins needs a Raft address, a Flight address and an incarnation")
 	}
 	if known, taken := s.byID[n.ID]; taken && n.ID != 0 {
 		if known.State == NodeRemoved {
-			return rejected(nodeRemoved(n.ID))
+			return nil, nodeRemoved(n.ID)
 		}
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "there is a node %d already", n.ID).WithHint("Leave the id out to have one assigned."))
+		return nil, sqlstate.New(sqlstate.ObjectNotInState, "there is a node %d already", n.ID).WithHint("Leave the id out to have one assigned.")
 	}
 	if taken, by := s.addressOwner(n); taken != "" {
-		return rejected(sqlstate.New(sqlstate.ObjectNotInState, "the address %s is that of node %d", taken, by))
+		return nil, sqlstate.New(sqlstate.ObjectNotInState, "the address %s is that of node %d", taken, by)
 	}
 	n.ID, n.State = cmp.Or(n.ID, s.nextID()), NodeJoining
 	tokens := slices.Clone(s.tokens)
 	tokens[at].Uses--
 	s.putTokens(tokens)
 	s.put(n)
-	answer := s.accepted(nil)
-	answer.Node = &n
-	return answer
+	return &n, nil
 }
 
 // nextID is an id that no node ever had.
-func (s *nodeSet) nextID() catalog.NodeID {
-	next := max(s.counters.NextNode, 1)
+func (s *Set) nextID() catalog.NodeID {
+	next := max(s.journal.NextNodeID(), 1)
 	for id := range s.byID { // records of earlier releases did not count
 		next = max(next, id+1)
 	}

@@ -1,11 +1,12 @@
-package meta
+// Package tablecheck validates names and table descriptions before the meta group stores them.
+//
+// The layers above rely on these checks and do not repeat them. The checks run when a log
+// entry is applied, so a stricter rule would change the outcome of existing entries.
+package tablecheck
 
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
-	"fmt"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -24,8 +25,8 @@ const (
 	maxColumnName = 255
 )
 
-// validateName checks the name of a table or column that is to be stored.
-func validateName(what, name string) *sqlstate.Error {
+// Name checks the name of a table or column that is to be stored.
+func Name(what, name string) *sqlstate.Error {
 	limit := maxName
 	if what == "column" {
 		limit = maxColumnName
@@ -39,13 +40,13 @@ func validateName(what, name string) *sqlstate.Error {
 	return nil
 }
 
-// validateTable checks a table that is to be created: what every layer above
+// Table checks a table that is to be created: what every layer above
 // relies on without looking again.
-func validateTable(t *catalog.Table) *sqlstate.Error {
+func Table(t *catalog.Table) *sqlstate.Error {
 	if t == nil || t.Name == "" || t.Schema == "" {
 		return sqlstate.New(sqlstate.InvalidTableDefinition, "a table needs a schema and a name")
 	}
-	if err := validateName("table", t.Name); err != nil {
+	if err := Name("table", t.Name); err != nil {
 		return err
 	}
 	name := t.QualifiedName()
@@ -58,7 +59,7 @@ func validateTable(t *catalog.Table) *sqlstate.Error {
 		if c.Name == "" || c.Type == nil {
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "column %d of table %s has no name or type", i+1, name)
 		}
-		if err := validateName("column", c.Name); err != nil {
+		if err := Name("column", c.Name); err != nil {
 			return err
 		}
 		if seen[c.Name] {
@@ -82,7 +83,7 @@ func validateTable(t *catalog.Table) *sqlstate.Error {
 		return err
 	}
 	for _, x := range t.Indexes {
-		if err := validateName("index", x.Name); err != nil {
+		if err := Name("index", x.Name); err != nil {
 			return err
 		}
 		if err := validateOrdinals(t, "index", t.Ordinals(x.Columns)); err != nil {
@@ -90,7 +91,7 @@ func validateTable(t *catalog.Table) *sqlstate.Error {
 		}
 	}
 	for _, key := range t.ForeignKeys {
-		if err := cmp.Or(validateName("foreign key", key.Name), validateOrdinals(t, "foreign key", t.Ordinals(key.Columns))); err != nil {
+		if err := cmp.Or(Name("foreign key", key.Name), validateOrdinals(t, "foreign key", t.Ordinals(key.Columns))); err != nil {
 			return err
 		}
 	}
@@ -171,45 +172,4 @@ func validateRanges(t *catalog.Table, bad func(string, ...any) *sqlstate.Error) 
 		}
 	}
 	return nil
-}
-
-// MaxTableBytes is how long the description of all tables may be, as gateways get it, for
-// another one to be made. Those that are there still get columns and tablets.
-const MaxTableBytes = 32 << 20
-
-// checkCapacity refuses another table when gateways could soon not be told of all.
-func (s *tableSet) checkCapacity() *sqlstate.Error {
-	size := 0
-	for _, r := range s.byID {
-		size += r.size
-	}
-	for _, r := range s.views {
-		size += r.size
-	}
-	if size < MaxTableBytes {
-		return nil
-	}
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all %d tables takes %d MiB, at most %d are possible", len(s.byID), size>>20, MaxTableBytes>>20).
-		WithHint("Drop tables that are not needed, or make them with fewer tablets.")
-}
-
-// CheckColumnCapacity refuses new columns once the table descriptions exceed twice
-// MaxTableBytes. Call it before proposing the command. The state machine does not
-// check this, so that existing log entries replay with their original outcome.
-func CheckColumnCapacity(s *MetaSnapshot, r AlterTable) error {
-	has := func(kind AlterKind) bool {
-		return slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Kind == kind })
-	}
-	if !has(AlterAddColumn) && (r.Definition == nil || has(AlterDropColumn)) {
-		return nil
-	}
-	encoded, err := json.Marshal([]any{s.Tables, s.Hidden, r})
-	if err != nil {
-		return fmt.Errorf("measuring the table descriptions: %w", err)
-	}
-	if len(encoded) <= 2*MaxTableBytes {
-		return nil
-	}
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "with the new column the description of all tables would exceed %d MiB", 2*MaxTableBytes>>20).
-		WithHint("Drop tables or columns that are not needed, or use shorter defaults.")
 }

@@ -1,9 +1,13 @@
-package meta
+// Package spread decides how many tablets a table of a given size should have.
+//
+// The decision depends only on the size, the settings and the number of workers. Gateways
+// and workers therefore reach the same one.
+package spread
 
 import (
 	"math"
 
-	"skein/catalog"
+	"skein/consensus/internal/meta/tablecheck"
 )
 
 const (
@@ -30,13 +34,9 @@ type SpreadPolicy struct {
 	splitBytes uint64
 }
 
-// SpreadPolicy returns the policy for a table, and false if auto_split is off.
-func (s *MetaSnapshot) SpreadPolicy(t *catalog.Table) (SpreadPolicy, bool) {
-	p := SpreadPolicy{Threshold: Size{uint64(s.SettingInt(SettingSpreadRows)), uint64(s.SettingInt(SettingSpreadBytes))}, splitBytes: uint64(s.SettingInt(SettingSplitBytes))}
-	for _, n := range s.Nodes {
-		p.Workers += b2i(n.Status() == NodeActive)
-	}
-	return p, p.Workers > 0 && !t.ManualSplit && s.SettingBool(SettingAutoSplit)
+// NewPolicy returns the policy of a cluster. splitBytes is the size above which a tablet is split.
+func NewPolicy(workers int, threshold Size, splitBytes uint64) SpreadPolicy {
+	return SpreadPolicy{Workers: workers, Threshold: threshold, splitBytes: splitBytes}
 }
 
 // Weight is a size as a multiple of the threshold.
@@ -48,21 +48,21 @@ func (p SpreadPolicy) Weight(s Size) float64 {
 // number per worker grows with the square root of the rows, because a
 // repartition has a stream for each pair of tablets.
 func (p SpreadPolicy) Tablets(s Size) int {
-	steps := int(min(p.Weight(s), MaxTablets))
+	steps := int(min(p.Weight(s), tablecheck.MaxTablets))
 	if steps == 0 || p.Workers < 2 {
 		return 1
 	}
 	workers := min(p.Workers, steps*workersPerStep)
 	each := math.Ceil(math.Sqrt(float64(s.Rows) / float64(p.Threshold.Rows) / float64(workers*secondTabletAt)))
-	return int(min(float64(workers)*max(each, 1), MaxTablets))
+	return int(min(float64(workers)*max(each, 1), tablecheck.MaxTablets))
 }
 
 // KeylessTablets is Tablets, raised to keep tablets below three quarters of
 // split_bytes. Adding a tablet early saves the copy that a split makes.
 func (p SpreadPolicy) KeylessTablets(s Size) int {
 	n := p.Tablets(s)
-	if needed := int(min(s.Bytes/(p.splitBytes/4*3), MaxTablets)) + 1; needed > n {
+	if needed := int(min(s.Bytes/(p.splitBytes/4*3), tablecheck.MaxTablets)) + 1; needed > n {
 		n = (needed + p.Workers - 1) / p.Workers * p.Workers
 	}
-	return min(n, MaxTablets)
+	return min(n, tablecheck.MaxTablets)
 }

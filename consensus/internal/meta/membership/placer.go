@@ -1,4 +1,4 @@
-package meta
+package membership
 
 import (
 	"cmp"
@@ -12,11 +12,11 @@ import (
 // are nodes for them.
 const defaultReplicas = 3
 
-// placer chooses nodes for the tablets of new tables: in different zones as far as
+// Placer chooses nodes for the tablets of new tables: in different zones as far as
 // there are some, the ones with the fewest replicas, and among a tablet's nodes the one that comes first in the fewest
 // replica lists comes first. Nodes that are silent are chosen where there are not
 // enough others, and come last. Its choices depend on its inputs only.
-type placer struct {
+type Placer struct {
 	nodes []placedNode
 }
 
@@ -30,9 +30,17 @@ type placedNode struct {
 	siblings, siblingsLed int
 }
 
+// Placer returns a Placer over the active nodes, which carry the replicas of tables. It
+// treats the unreachable nodes as silent.
+func (s *Set) Placer(tables []*catalog.Table, unreachable ...catalog.NodeID) *Placer {
+	return newPlacer(s.placeable(), tables, func(node catalog.NodeID) bool {
+		return s.silent(node) || slices.Contains(unreachable, node)
+	})
+}
+
 // newPlacer counts what the nodes, in any order, already carry.
-func newPlacer(nodes []NodeInfo, tables []*catalog.Table, silent func(catalog.NodeID) bool) *placer {
-	p := &placer{nodes: make([]placedNode, 0, len(nodes))}
+func newPlacer(nodes []NodeInfo, tables []*catalog.Table, silent func(catalog.NodeID) bool) *Placer {
+	p := &Placer{nodes: make([]placedNode, 0, len(nodes))}
 	for _, n := range nodes {
 		p.nodes = append(p.nodes, placedNode{id: n.ID, zone: n.Zone, silent: b2i(silent(n.ID))})
 	}
@@ -45,7 +53,7 @@ func newPlacer(nodes []NodeInfo, tables []*catalog.Table, silent func(catalog.No
 	return p
 }
 
-func (p *placer) count(replicas []catalog.Replica) {
+func (p *Placer) count(replicas []catalog.Replica) {
 	for i, r := range replicas {
 		at, ok := slices.BinarySearchFunc(p.nodes, r.Node, func(n placedNode, id catalog.NodeID) int {
 			return cmp.Compare(n.id, id)
@@ -60,9 +68,9 @@ func (p *placer) count(replicas []catalog.Replica) {
 	}
 }
 
-// countSibling counts a tablet of the table that grows. Spreading that table
+// CountSibling counts a tablet of the table that grows. Spreading that table
 // takes priority over the nodes' totals.
-func (p *placer) countSibling(tablet *catalog.Tablet, leader catalog.NodeID) {
+func (p *Placer) CountSibling(tablet *catalog.Tablet, leader catalog.NodeID) {
 	for i := range p.nodes {
 		n := &p.nodes[i]
 		n.siblings += b2i(HasReplica(tablet, n.id))
@@ -70,9 +78,9 @@ func (p *placer) countSibling(tablet *catalog.Tablet, leader catalog.NodeID) {
 	}
 }
 
-// replicas resolves a requested number of copies against the known nodes. Most of
+// Replicas resolves a requested number of copies against the known nodes. Most of
 // them must be on nodes that are heard, or nothing could be written.
-func (p *placer) replicas(table string, requested int) (int, *sqlstate.Error) {
+func (p *Placer) Replicas(table string, requested int) (int, *sqlstate.Error) {
 	n, err := p.copies(table, requested)
 	if err != nil {
 		return 0, err
@@ -89,7 +97,7 @@ func (p *placer) replicas(table string, requested int) (int, *sqlstate.Error) {
 }
 
 // copies is how many a table gets, as far as the number of nodes decides.
-func (p *placer) copies(table string, requested int) (int, *sqlstate.Error) {
+func (p *Placer) copies(table string, requested int) (int, *sqlstate.Error) {
 	switch {
 	case len(p.nodes) == 0:
 		return 0, sqlstate.New(sqlstate.CannotConnectNow, "no worker has registered yet").
@@ -109,8 +117,8 @@ func (p *placer) copies(table string, requested int) (int, *sqlstate.Error) {
 	return requested, nil
 }
 
-// place picks the nodes of one tablet; want is at most the number of nodes.
-func (p *placer) place(want int) []catalog.NodeID {
+// Place picks the nodes of one tablet; want is at most the number of nodes.
+func (p *Placer) Place(want int) []catalog.NodeID {
 	order := make([]placedNode, len(p.nodes))
 	copy(order, p.nodes)
 	slices.SortStableFunc(order, func(a, b placedNode) int {

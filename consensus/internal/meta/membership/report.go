@@ -1,17 +1,11 @@
-package meta
+package membership
 
 import (
 	"slices"
 
 	"skein/catalog"
+	"skein/sqlstate"
 )
-
-// CmdReportTablets tells what a node leads: ReportTablets -> TableReply.
-const CmdReportTablets = "report_tablets"
-
-func init() {
-	register(CmdReportTablets, local|periodic, func(s *State, r *ReportTablets) response { return s.nodes.reportTablets(r) })
-}
 
 // ReportTablets says which tablets a node leads and how big and busy they are. The
 // last one of each node stands. It changes no version, and is not remembered: one is
@@ -28,19 +22,20 @@ type TabletReport struct {
 	Load   int64            `json:"load"`  // reads and writes per second, on the leader's node
 }
 
-func (s *nodeSet) reportTablets(r *ReportTablets) response {
+// Report replaces a node's last report.
+func (s *Set) Report(r *ReportTablets) *sqlstate.Error {
 	if _, err := s.get(r.Node); err != nil {
-		return rejected(err)
+		return err
 	}
 	if !slices.Equal(s.reports[r.Node], r.Tablets) {
 		s.reports[r.Node] = r.Tablets
-		s.write(recordReport, uint64(r.Node), r)
+		s.journal.Write(ReportRecord, uint64(r.Node), r)
 	}
-	return s.accepted(nil)
+	return nil
 }
 
-// reportedBytes is the size of some tablets as their leaders have reported it.
-func (s *nodeSet) reportedBytes(tablets []catalog.TabletID) int64 {
+// ReportedBytes is the size of some tablets as their leaders have reported it.
+func (s *Set) ReportedBytes(tablets []catalog.TabletID) int64 {
 	sizes := map[catalog.TabletID]int64{}
 	for _, reports := range s.reports {
 		for _, r := range reports {

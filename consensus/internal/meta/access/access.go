@@ -1,46 +1,38 @@
-package meta
+// Package access checks what one role may do at one metadata version, and words the refusals.
+//
+// It only reads. Every refusal has SQLSTATE 42501 and names what is missing.
+package access
 
 import (
 	"strings"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/sequences"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
+// DatabaseName is that of the one database.
+const DatabaseName = "skein"
+
+// Catalog is one version of the metadata, as far as the checks need it.
+type Catalog interface {
+	HasSchema(name string) bool
+	SchemaACL(name string) *privilege.ACL
+	TableNamed(schema, name string) (*catalog.Table, bool)
+	ViewNamed(schema, name string) (*catalog.Table, bool)
+}
+
 // Access answers what one role may do at one metadata version. Its errors have SQLSTATE 42501.
 type Access struct {
 	privilege.Actor
-	meta *MetaSnapshot
+	meta     Catalog
+	database *privilege.ACL
 }
 
-// AccessOf returns the access of a role. An unknown role has the privileges of PUBLIC.
-func (s *MetaSnapshot) AccessOf(role string) Access {
-	u, _ := s.User(role)
-	return Access{s.Policy.OrInitial().Actor(role, role == privilege.System || u.Superuser), s}
-}
-
-// SchemaACL returns the ACL of a schema.
-func (s *MetaSnapshot) SchemaACL(name string) *privilege.ACL {
-	if name == catalog.DefaultSchema {
-		return s.Policy.OrInitial().DefaultSchema
-	}
-	for _, schema := range s.Schemas {
-		if schema.Name == name {
-			return schema.ACL
-		}
-	}
-	return nil
-}
-
-// SequenceByID returns a sequence, or nil.
-func (s *MetaSnapshot) SequenceByID(id catalog.SequenceID) *SequenceState {
-	for _, q := range s.Sequences {
-		if q.ID == id {
-			return q
-		}
-	}
-	return nil
+// Of returns the access of a role under a policy.
+func Of(meta Catalog, policy *privilege.Policy, role string, superuser bool) Access {
+	return Access{Actor: policy.Actor(role, superuser), meta: meta, database: policy.Database}
 }
 
 func (a Access) require(k privilege.Kind, name string, acl *privilege.ACL, wanted privilege.Set) error {
@@ -72,7 +64,7 @@ func (a Access) Sees(t *catalog.Table) bool {
 }
 
 // Sequence checks that the role has at least one of the privileges on a sequence.
-func (a Access) Sequence(q *SequenceState, anyOf privilege.Set) error {
+func (a Access) Sequence(q *sequences.SequenceState, anyOf privilege.Set) error {
 	if a.Held(privilege.Sequence, q.ACL)&anyOf != 0 {
 		return nil
 	}
@@ -93,7 +85,7 @@ func (a Access) Schema(name string, wanted privilege.Set) error {
 
 // Database checks privileges on the database.
 func (a Access) Database(wanted privilege.Set) error {
-	return a.require(privilege.Database, databaseName, a.meta.Policy.OrInitial().Database, wanted)
+	return a.require(privilege.Database, DatabaseName, a.database, wanted)
 }
 
 // Files checks privilege.Select to read files on the server, or privilege.Insert to write them.
@@ -114,7 +106,7 @@ func (a Access) Member(role string) error {
 	if a.Is(role) {
 		return nil
 	}
-	return notMember(a.Actor, role)
+	return NotMember(a.Actor, role)
 }
 
 // Own checks that the role may alter and drop an object. What names it, as in "table public.t".
@@ -122,11 +114,11 @@ func (a Access) Own(what string, acl *privilege.ACL) error {
 	if a.Owns(acl) {
 		return nil
 	}
-	return notOwner(what, acl)
+	return NotOwner(what, acl)
 }
 
 // OwnTable is Own for a table or view.
-func (a Access) OwnTable(t *catalog.Table) error { return a.Own(describeRelation(t), t.ACL) }
+func (a Access) OwnTable(t *catalog.Table) error { return a.Own(DescribeRelation(t), t.ACL) }
 
 // Create checks that the role may create a relation, or replace the one that has its name.
 func (a Access) Create(t *catalog.Table, replace bool) error {
@@ -143,49 +135,16 @@ func (a Access) Create(t *catalog.Table, replace bool) error {
 	return a.Schema(t.Schema, privilege.Create)
 }
 
-// CheckNeeds checks what a statement was bound under. It fails with SQLSTATE 42P01 if a relation
-// is gone.
-func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
-	gone := sqlstate.New(sqlstate.UndefinedTable, "another statement has dropped or replaced a relation of the query").WithHint("Run the query again.")
-	for _, n := range needs {
-		if n.View != 0 {
-			v := s.Relation(catalog.TableID(n.View))
-			if v == nil {
-				return gone
-			}
-			n.Role = v.ACL.OwnerName()
-		}
-		a, err := s.AccessOf(n.Role), error(gone)
-		switch n.Kind {
-		case privilege.Table:
-			if t := s.Relation(catalog.TableID(n.ID)); t != nil {
-				err = a.Table(t, n.Privileges)
-			}
-		case privilege.Sequence:
-			if q := s.SequenceByID(catalog.SequenceID(n.ID)); q != nil {
-				err = a.Sequence(q, n.Privileges)
-			}
-		case privilege.Schema:
-			err = a.Schema(n.Name, n.Privileges)
-		case privilege.Files:
-			err = a.Files(n.Privileges)
-		case privilege.Role:
-			err = a.Member(n.Name)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
+// DescribeRelation names a relation for messages, as in "table public.t".
+func DescribeRelation(t *catalog.Table) string { return string(t.Kind()) + " " + t.QualifiedName() }
 
-func describeRelation(t *catalog.Table) string { return string(t.Kind()) + " " + t.QualifiedName() }
-
-func notOwner(what string, acl *privilege.ACL) *sqlstate.Error {
+// NotOwner refuses a role that does not own an object.
+func NotOwner(what string, acl *privilege.ACL) *sqlstate.Error {
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be owner of %s", what).WithDetail("Its owner is %q.", privilege.Shown(acl.OwnerName()))
 }
 
-func notMember(a privilege.Actor, role string) *sqlstate.Error {
+// NotMember refuses a role that lacks the privileges of another.
+func NotMember(a privilege.Actor, role string) *sqlstate.Error {
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be a member of role %q", privilege.Shown(role)).
 		WithHint("A superuser can run GRANT %s TO %s.", catalog.QuoteIdent(privilege.Shown(role)), catalog.QuoteIdent(a.Name))
 }

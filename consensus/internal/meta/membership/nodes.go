@@ -1,0 +1,339 @@
+package membership
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/sqlstate"
+)
+
+// NodeState is where a node is in its life. Records of earlier releases have
+// none, which stands for NodeActive.
+type NodeState string
+
+// A node joins, becomes active when it registers itself, may be drained and
+// activated again, and is removed for good.
+const (
+	NodeJoining  NodeState = "joining"
+	NodeActive   NodeState = "active"
+	NodeDraining NodeState = "draining"
+	NodeRemoved  NodeState = "removed"
+)
+
+// NodeInfo is what the cluster knows of one worker. The record of a removed one
+// stays, so that its id is never given out again.
+type NodeInfo struct {
+	ID            catalog.NodeID `json:"id"`
+	RaftAddress   string         `json:"raft_address"`
+	FlightAddress string         `json:"flight_address"`
+	Zone          string         `json:"zone,omitempty"`
+	Capacity      int64          `json:"capacity,omitempty"` // bytes of the data directory's volume, 0 for unknown
+	Version       string         `json:"version,omitempty"`  // of its build
+	// Incarnation tells the node's directory from one that was made anew for the
+	// same id. It is made up when the directory is provisioned.
+	Incarnation string `json:"incarnation,omitempty"`
+	// The following are the meta group's, and ignored in a registration.
+	State NodeState `json:"state,omitempty"`
+	// Voter has a vote in the meta group; the others follow it.
+	Voter bool `json:"voter,omitempty"`
+	// Lost says that a recovery has removed the node. Its logs may contradict the cluster's.
+	Lost bool `json:"lost,omitempty"`
+}
+
+// Status is the node's state, NodeActive where the record has none.
+func (n NodeInfo) Status() NodeState {
+	if n.State == "" {
+		return NodeActive
+	}
+	return n.State
+}
+
+// SelfReported returns n without the fields that the meta group assigns.
+func SelfReported(n NodeInfo) NodeInfo {
+	n.State, n.Voter, n.Lost = "", false, false
+	return n
+}
+
+// RegisterNode announces a worker, or what has changed about it.
+type RegisterNode struct {
+	RequestID string   `json:"request_id"`
+	Node      NodeInfo `json:"node"`
+	// ClusterID is the id in the node's directory, "" for one that was provisioned
+	// by a release that had none. The first registration with one sets it.
+	ClusterID string `json:"cluster_id,omitempty"`
+}
+
+// SetNodeState moves a node between NodeActive and NodeDraining, or removes it.
+type SetNodeState struct {
+	RequestID string         `json:"request_id"`
+	Node      catalog.NodeID `json:"node"`
+	State     NodeState      `json:"state"`
+}
+
+// SetSeat records whether a node votes in the meta group, after its Raft group
+// has decided so.
+type SetSeat struct {
+	RequestID string         `json:"request_id"`
+	Node      catalog.NodeID `json:"node"`
+	Voter     bool           `json:"voter"`
+}
+
+// Heartbeat says that a node was there at a time of its clock. It changes no
+// version, and is not remembered: one is as good as another.
+type Heartbeat struct {
+	Node    catalog.NodeID `json:"node"`
+	UnixMS  int64          `json:"unix_ms"`
+	Applied uint64         `json:"applied"` // by its replica of the meta group
+	// Order is the heartbeat's number among those of all nodes. The meta group sets it.
+	Order uint64 `json:"order,omitempty"`
+}
+
+// List returns all nodes by id, including the removed ones.
+func (s *Set) List() []NodeInfo {
+	list := make([]NodeInfo, 0, len(s.byID))
+	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
+		list = append(list, s.byID[id])
+	}
+	return list
+}
+
+// Register records a worker, or what has changed about it.
+func (s *Set) Register(r *RegisterNode) *sqlstate.Error {
+	n := SelfReported(r.Node)
+	if n.ID == 0 || n.RaftAddress == "" {
+		return sqlstate.New(sqlstate.InvalidParameter, "a node needs an id and a Raft address")
+	}
+	known, old := s.byID[n.ID]
+	switch {
+	case r.ClusterID != "" && s.clusterID != "" && r.ClusterID != s.clusterID:
+		return sqlstate.New(sqlstate.ObjectNotInState, "node %d belongs to cluster %s, this is %s", n.ID, r.ClusterID, s.clusterID).
+			WithHint("Start it with its own cluster's addresses.")
+	case old && known.State == NodeRemoved:
+		return nodeRemoved(n.ID)
+	case old && known.Incarnation != "" && known.Incarnation != n.Incarnation:
+		return sqlstate.New(sqlstate.ObjectNotInState,
+			"node %d is known with another data directory than the one it was started with", n.ID).
+			WithHint("If that directory is lost, remove the node and join a new one under another id.")
+	}
+	if taken, by := s.addressOwner(n); taken != "" {
+		return sqlstate.New(sqlstate.ObjectNotInState, "node %d has the address %s, which is that of node %d", n.ID, taken, by)
+	}
+	n.State, n.Voter = NodeActive, known.Voter
+	if known.State == NodeDraining {
+		n.State = NodeDraining
+	}
+	if r.ClusterID != "" && s.clusterID == "" {
+		s.clusterID = r.ClusterID
+		s.journal.NewVersion()
+		s.journal.Write(ClusterRecord, 0, s.clusterID)
+	}
+	if known != n {
+		s.journal.NewVersion()
+		s.put(n)
+	}
+	return nil
+}
+
+// addressOwner finds a node in use that has one of another's addresses.
+func (s *Set) addressOwner(n NodeInfo) (address string, owner catalog.NodeID) {
+	for _, other := range s.List() {
+		switch {
+		case other.ID == n.ID || other.State == NodeRemoved:
+		case other.RaftAddress == n.RaftAddress:
+			return n.RaftAddress, other.ID
+		case other.FlightAddress == n.FlightAddress && n.FlightAddress != "":
+			return n.FlightAddress, other.ID
+		}
+	}
+	return "", 0
+}
+
+func nodeRemoved(id catalog.NodeID) *sqlstate.Error {
+	return sqlstate.New(sqlstate.ObjectNotInState, "node %d was removed from the cluster", id).
+		WithHint("Its id is not given out again. Join its machine as a new node, with an empty data directory.")
+}
+
+func (s *Set) put(n NodeInfo) {
+	s.byID[n.ID] = n
+	s.journal.UseNodeID(n.ID)
+	s.journal.Write(NodeRecord, uint64(n.ID), n)
+}
+
+// get returns the record of a node that was not removed.
+func (s *Set) get(id catalog.NodeID) (NodeInfo, *sqlstate.Error) {
+	n, ok := s.byID[id]
+	switch {
+	case !ok:
+		return n, sqlstate.New(sqlstate.UndefinedObject, "node %d does not exist", id)
+	case n.State == NodeRemoved:
+		return n, nodeRemoved(id)
+	}
+	return n, nil
+}
+
+// SetState drains, activates or removes a node. moves is the number of replica moves to or
+// from it.
+func (s *Set) SetState(r *SetNodeState, tables []*catalog.Table, moves int) *sqlstate.Error {
+	n, err := s.get(r.Node)
+	if err != nil {
+		if r.State == NodeRemoved && n.State == NodeRemoved {
+			return nil // as asked
+		}
+		return err
+	}
+	from := n.Status()
+	switch {
+	case r.State == from:
+		return nil
+	case r.State == NodeRemoved:
+		if err := s.removable(n, tables, moves); err != nil {
+			return err
+		}
+		s.dropStatus(n.ID)
+	case r.State == NodeDraining && from != NodeJoining:
+		if err := s.drainable(n, tables); err != nil {
+			return err
+		}
+	case r.State == NodeActive && from != NodeJoining:
+	default:
+		return sqlstate.New(sqlstate.ObjectNotInState, "node %d is %s and cannot become %q", n.ID, from, string(r.State))
+	}
+	n.State = r.State
+	s.journal.NewVersion()
+	s.put(n)
+	return nil
+}
+
+// removable refuses the removal of a node that the cluster cannot do without.
+func (s *Set) removable(n NodeInfo, tables []*catalog.Table, moves int) *sqlstate.Error {
+	held := moves
+	for _, t := range tables {
+		for i := range t.Tablets {
+			if HasReplica(&t.Tablets[i], n.ID) {
+				held++
+			}
+		}
+	}
+	if held > 0 {
+		return sqlstate.New(sqlstate.ObjectInUse, "node %d still has replicas of %d tablets", n.ID, held).
+			WithHint("Drain it first.")
+	}
+	for _, other := range s.byID {
+		if other.ID != n.ID && (other.Status() == NodeActive || other.State == NodeDraining) {
+			return nil
+		}
+	}
+	return sqlstate.New(sqlstate.ObjectInUse, "node %d is the cluster's only one", n.ID)
+}
+
+// SetVoter records whether a node votes in the meta group.
+func (s *Set) SetVoter(r *SetSeat) *sqlstate.Error {
+	n, ok := s.byID[r.Node]
+	if !ok {
+		return sqlstate.New(sqlstate.UndefinedObject, "node %d does not exist", r.Node)
+	}
+	if n.Voter != r.Voter {
+		n.Voter = r.Voter
+		s.journal.NewVersion()
+		s.put(n)
+	}
+	return nil
+}
+
+// Heartbeat records that a node is alive.
+func (s *Set) Heartbeat(r *Heartbeat) *sqlstate.Error {
+	if _, err := s.get(r.Node); err != nil {
+		return err
+	}
+	if last := s.seen[r.Node]; r.UnixMS < last.UnixMS { // it was under way for long, or the clock was set
+		r = &last
+	}
+	r.Order = s.journal.CountBeat()
+	s.seen[r.Node] = *r
+	s.journal.Write(HeartbeatRecord, uint64(r.Node), r)
+	return nil
+}
+
+const (
+	// HeartbeatInterval is the mean time between two heartbeats of a node.
+	HeartbeatInterval = 5 * time.Second
+	// LivenessTimeout is the time without a heartbeat after which a node gets no new
+	// replicas.
+	LivenessTimeout = 30 * time.Second
+)
+
+// silentBeats is how many heartbeats the others give, each, until a node that gives
+// none is taken for silent: about LivenessTimeout.
+const silentBeats = uint64(LivenessTimeout / HeartbeatInterval)
+
+// silent reports whether a node that used to be heard has not been for a while. The
+// heartbeats of the others are the clock: all replicas of the state have that alike,
+// and nobody's time of day matters.
+func (s *Set) silent(node catalog.NodeID) bool {
+	last, ok := s.seen[node]
+	if !ok {
+		return false
+	}
+	heard := uint64(0) // since then
+	for _, other := range s.seen {
+		if other.Order > last.Order {
+			heard++
+		}
+	}
+	return heard > 0 && s.journal.Beats()-last.Order >= silentBeats*heard
+}
+
+// placeable are the nodes that new replicas may be placed on.
+func (s *Set) placeable() []NodeInfo {
+	var list []NodeInfo
+	for _, n := range s.List() {
+		if n.Status() == NodeActive {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// dropStatus deletes the last heartbeat and report of a node.
+func (s *Set) dropStatus(id catalog.NodeID) {
+	delete(s.seen, id)
+	s.journal.Erase(HeartbeatRecord, uint64(id))
+	delete(s.reports, id)
+	s.journal.Erase(ReportRecord, uint64(id))
+}
+
+// MayHost says why a node may not be given replicas.
+func (s *Set) MayHost(node catalog.NodeID) *sqlstate.Error {
+	n, err := s.get(node)
+	if err == nil && n.Status() != NodeActive {
+		err = sqlstate.New(sqlstate.ObjectNotInState, "node %d is %s and takes no replicas", node, n.Status())
+	}
+	return err
+}
+
+// drainable refuses to drain a node whose replicas have nowhere to go.
+func (s *Set) drainable(n NodeInfo, tables []*catalog.Table) *sqlstate.Error {
+	others := len(slices.DeleteFunc(s.placeable(), func(other NodeInfo) bool { return other.ID == n.ID }))
+	for _, t := range tables {
+		for i := range t.Tablets {
+			if tablet := &t.Tablets[i]; HasReplica(tablet, n.ID) && len(tablet.Replicas) > others {
+				return sqlstate.New(sqlstate.ObjectNotInState, "node %d cannot be drained: tablets of table %s have %d replicas and %d other nodes take any",
+					n.ID, t.QualifiedName(), len(tablet.Replicas), others).WithHint("Add a node first.")
+			}
+		}
+	}
+	return nil
+}
+
+// MarkLost removes a node that a recovery has given up, whatever it still holds.
+func (s *Set) MarkLost(id catalog.NodeID) {
+	n := s.byID[id]
+	n.ID, n.State, n.Lost = id, NodeRemoved, true
+	s.put(n)
+	s.dropStatus(id)
+}
+
+// Removed reports whether a node was removed from the cluster.
+func (s *Set) Removed(id catalog.NodeID) bool { return s.byID[id].State == NodeRemoved }
