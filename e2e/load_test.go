@@ -287,6 +287,11 @@ func TestNamedWrites(t *testing.T) {
 	named := func(id, attempt, tablets string) map[string]string {
 		return map[string]string{"skein.write_id": id, "skein.write_attempt": attempt, "skein.write_tablets": tablets}
 	}
+	aged := func(age string) map[string]string {
+		options := named("a", "6", tablets)
+		options["skein.write_age_ms"] = age
+		return options
+	}
 	for _, tc := range []struct {
 		name    string
 		options map[string]string
@@ -296,6 +301,9 @@ func TestNamedWrites(t *testing.T) {
 		{"the first attempt", named("a", "0", tablets), "", "7"},
 		{"a repetition", named("a", "1", tablets), "", "7"},
 		{"another one", named("a", "5", tablets), "", "7"},
+		{"one with an age", aged("1500"), "", "7"},
+		{"an age of centuries", aged("8000000000000"), "", "7"},
+		{"a negative age", aged("-1"), "22023", "7"},
 		{"another write", named("b", "0", tablets), "", "14"},
 		{"attempts before that never came", named("c", "3", tablets), "", "21"},
 		{"a late attempt", named("c", "2", tablets), "", "21"},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 
@@ -30,6 +31,9 @@ const (
 	// before the first attempt, separated by commas. What became of an attempt is
 	// known to these tablets, to their successors and to tablets added since.
 	ingestWriteTablets = "skein.write_tablets"
+	// ingestWriteAge is the time in milliseconds since the first attempt began. With it,
+	// a tablet can tell whether it would still remember an earlier attempt.
+	ingestWriteAge = "skein.write_age_ms"
 	// ingestPrimaryKey is a JSON array with the key columns of a table that is created.
 	ingestPrimaryKey = "skein.primary_key"
 	// ingestColumnTypes is a JSON object that names the types of a table that is created,
@@ -87,6 +91,12 @@ func ingestOptions(options map[string]string) (ingestSettings, error) {
 				write.Tablets = append(write.Tablets, catalog.TabletID(id))
 			}
 			slices.Sort(write.Tablets)
+		case ingestWriteAge:
+			age, err := strconv.ParseUint(value, 10, 43) // more would overflow a Duration
+			if err != nil {
+				return settings, bad("a number of milliseconds")
+			}
+			write.Began = time.Now().Add(-time.Duration(age) * time.Millisecond)
 		case ingestPrimaryKey:
 			if json.Unmarshal([]byte(value), &settings.primaryKey) != nil {
 				return settings, bad(`a JSON array of names, such as ["id"]`)
@@ -97,14 +107,14 @@ func ingestOptions(options map[string]string) (ingestSettings, error) {
 			}
 		default:
 			return settings, sqlstate.New(sqlstate.InvalidParameter, "unknown option %q of the ingest", key).
-				WithHint("the options are %s, %s, %s, %s, %s and %s",
-					ingestOnConflict, ingestPrimaryKey, ingestColumnTypes, ingestWriteID, ingestWriteAttempt, ingestWriteTablets)
+				WithHint("the options are %s, %s, %s, %s, %s, %s and %s",
+					ingestOnConflict, ingestPrimaryKey, ingestColumnTypes, ingestWriteID, ingestWriteAttempt, ingestWriteTablets, ingestWriteAge)
 		}
 	}
 	switch {
 	case write.ID != "" && write.Tablets != nil:
 		settings.write = &write
-	case write.ID != "" || write.Tablets != nil || write.Attempt != 0:
+	case write.ID != "" || write.Tablets != nil || write.Attempt != 0 || !write.Began.IsZero():
 		return settings, sqlstate.New(sqlstate.InvalidParameter, "%s, %s and %s of an ingest go together", ingestWriteID, ingestWriteTablets, ingestWriteAttempt)
 	}
 	return settings, nil

@@ -33,6 +33,24 @@ type IdempotencyKey struct {
 	Attempt int
 	// Tablets are the table's tablets before the first attempt, in ascending order.
 	Tablets []catalog.TabletID
+	// Began is when the first attempt began, or zero if the client has not said so. Without it, an
+	// attempt whose outcome the tablets have evicted counts as aborted.
+	Began time.Time
+}
+
+// beganSlack covers the way of a request to the gateway, and the offset between gateways' clocks.
+const beganSlack = 2 * time.Second
+
+// since returns a timestamp from before the first attempt, or 0 if there is none.
+func (c *IdempotencyKey) since(now uint64) uint64 {
+	if c.Began.IsZero() {
+		return 0
+	}
+	began := consensus.TimeOf(now).Add(-time.Since(c.Began) - beganSlack)
+	if began.Unix() <= 0 {
+		return 1
+	}
+	return consensus.TimestampOf(began)
 }
 
 // transactions are the two ids that an attempt may use. It takes the second one
@@ -138,9 +156,16 @@ func (c *IdempotencyKey) earlier(ctx context.Context, cfg *Config, table *catalo
 
 // endAttempts ends all earlier attempts, up to one that has committed.
 func (c *IdempotencyKey) endAttempts(ctx context.Context, cfg *Config, snap *cluster.Snapshot, table *catalog.Table, tablets []catalog.TabletID) (done bool, rows int64, err error) {
+	since := c.since(cfg.Cluster.Now())
 	for attempt := range c.Attempt {
 		for _, txn := range c.transactions(table, attempt) {
-			if done, rows, err = endWrite(ctx, cfg, snap, tablets, txn); done || err != nil {
+			done, rows, err = endWrite(ctx, cfg, snap, tablets, txn, since)
+			if sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome { // which would invite another attempt
+				return false, 0, sqlstate.New(sqlstate.ObjectNotInState,
+					"table %s has had too many writes since this one was first tried, so its outcome is not known", table.QualifiedName()).
+					WithHint("check whether the rows are there before you repeat the write")
+			}
+			if done || err != nil {
 				return done, rows, err
 			}
 		}
@@ -151,13 +176,13 @@ func (c *IdempotencyKey) endAttempts(ctx context.Context, cfg *Config, snap *clu
 // endWrite asks all tablets of a table how a transaction has ended, and ends it
 // where it has not. It is committed if any tablet says so: only its primary
 // decides that, and is asked, too.
-func endWrite(ctx context.Context, cfg *Config, snap *cluster.Snapshot, tablets []catalog.TabletID, txn string) (committed bool, rows int64, err error) {
+func endWrite(ctx context.Context, cfg *Config, snap *cluster.Snapshot, tablets []catalog.TabletID, txn string, since uint64) (committed bool, rows int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, retry.DecisionTimeout)
 	defer cancel()
 	answers := make([]*pb.TransactResponse, len(tablets))
 	ask := func(ctx context.Context, i int) (err error) {
 		answers[i], _, err = cfg.Commits.Step(ctx, snap, &pb.TransactRequest{
-			Step: pb.TransactRequest_END, TransactionId: txn, TabletId: uint64(tablets[i]),
+			Step: pb.TransactRequest_END, TransactionId: txn, TabletId: uint64(tablets[i]), Since: since,
 		})
 		return err
 	}

@@ -21,15 +21,21 @@ type Write struct {
 	ID      string `json:"id"`
 	Attempt int    `json:"attempt"`
 	Tablets string `json:"tablets"` // of the table, as the server wants them
+	// BeganUnixMS is when the first attempt began. The journals of earlier releases lack it.
+	BeganUnixMS int64 `json:"began_unix_ms,omitempty"`
 }
 
 func (w *Write) options() map[string]string {
 	if w == nil {
 		return map[string]string{}
 	}
-	return map[string]string{
+	options := map[string]string{
 		"skein.write_id": w.ID, "skein.write_attempt": strconv.Itoa(w.Attempt), "skein.write_tablets": w.Tablets,
 	}
+	if w.Attempt > 0 && w.BeganUnixMS != 0 {
+		options["skein.write_age_ms"] = strconv.FormatInt(max(time.Now().UnixMilli()-w.BeganUnixMS, 0), 10)
+	}
+	return options
 }
 
 // newWrite prepares a write to a table that exists.
@@ -64,7 +70,7 @@ func (c *Client) newWrite(ctx context.Context, table Table) (*Write, error) {
 	if len(ids) == 0 {
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "the server lists no tablets of %s.%s", schema, table.Name)
 	}
-	return &Write{ID: uuid.NewString(), Tablets: strings.Join(ids, ",")}, nil
+	return &Write{ID: uuid.NewString(), Tablets: strings.Join(ids, ","), BeganUnixMS: time.Now().UnixMilli()}, nil
 }
 
 // Retry bounds how long a broken write is repeated.
