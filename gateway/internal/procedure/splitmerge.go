@@ -104,11 +104,18 @@ func (e *Executor) awaitJob(ctx context.Context, begun consensus.TableReply) err
 	if begun.Job == nil {
 		return sqlstate.New(sqlstate.InternalError, "the command has begun no job")
 	}
-	return e.cluster.Await(ctx, func(meta *consensus.MetaSnapshot) (bool, error) {
-		job, ok := meta.Job(begun.Job.ID)
-		if ok && job.State == consensus.JobAborted {
-			return true, sqlstate.New(sqlstate.ObjectNotInState, "job %d, the %s of tablets %v, was given up: %s", job.ID, job.Kind, job.Tablets, job.Error)
-		}
+	return e.cluster.Await(ctx, func(meta *consensus.MetaSnapshot) (bool, error) { return jobEnded(meta, begun) })
+}
+
+// jobEnded reports whether the job that a command has begun is over, and why it has failed.
+func jobEnded(meta *consensus.MetaSnapshot, begun consensus.TableReply) (bool, error) {
+	switch job, ok := meta.Job(begun.Job.ID); {
+	case !ok && meta.Version >= begun.Version:
+		return true, sqlstate.New(sqlstate.UndefinedObject, "job %d is over and no longer remembered", begun.Job.ID).
+			WithHint("See skein.tablets for whether it has taken effect.")
+	case ok && job.State == consensus.JobAborted:
+		return true, sqlstate.New(sqlstate.ObjectNotInState, "job %d, the %s of tablets %v, was given up: %s", job.ID, job.Kind, job.Tablets, job.Error)
+	default:
 		return ok && job.State == consensus.JobDone, nil
-	})
+	}
 }
