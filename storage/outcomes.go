@@ -39,6 +39,14 @@ func (t *Tablet) Finished(txn string) bool {
 	return known
 }
 
+// MayHaveForgotten reports whether a Commit with a Since would now be answered Forgotten. It
+// waits for a running Apply.
+func (t *Tablet) MayHaveForgotten(txn string, since uint64) bool {
+	t.applyMu.Lock()
+	defer t.applyMu.Unlock()
+	return t.state.mayHaveForgotten(txn, since)
+}
+
 // timesOf returns the Since of a step, and the stamp of an outcome that the step causes.
 func timesOf(c command.Command) (since, stamp uint64) {
 	switch c := c.(type) {

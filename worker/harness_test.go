@@ -38,6 +38,8 @@ type cluster struct {
 	t        *testing.T
 	metadata atomic.Pointer[consensus.MetaSnapshot]
 	nodes    []*node
+	// uncounted gives workers the tablets themselves, with their optional methods.
+	uncounted atomic.Bool
 }
 
 // node is a worker with a real store and no Raft.
@@ -53,16 +55,18 @@ type node struct {
 	conn    *flightproto.Conn
 	proxy   *faultproxy.Proxy // what everybody reaches this node through, or nil
 
-	mu       sync.Mutex
-	tablets  map[catalog.TabletID]*storage.Tablet
-	indexes  map[catalog.TabletID]uint64
-	proposed []storage.Command
-	ahead    atomic.Int64                // how far the store's clock is ahead, in nanoseconds
-	pinned   atomic.Int64                // snapshots taken
-	released atomic.Int64                // and given back
-	damage   atomic.Int64                // reports of damaged data
-	healing  bool                        // there are others to rebuild damaged replicas from
-	before   func(storage.Command) error // may refuse a proposal
+	mu           sync.Mutex
+	tablets      map[catalog.TabletID]*storage.Tablet
+	indexes      map[catalog.TabletID]uint64
+	proposed     []storage.Command
+	ahead        atomic.Int64 // how far the store's clock is ahead, in nanoseconds
+	pinned       atomic.Int64 // snapshots taken
+	released     atomic.Int64 // and given back
+	damage       atomic.Int64 // reports of damaged data
+	lagging      atomic.Bool  // the replicas cannot catch up for a read
+	refusedReads atomic.Int64
+	healing      bool                        // there are others to rebuild damaged replicas from
+	before       func(storage.Command) error // may refuse a proposal
 }
 
 // newCluster makes workers that listen on TCP.
@@ -187,11 +191,18 @@ func (c *cluster) createTable(name string, key []int, on ...int) *catalog.Table 
 
 // The methods of worker.Node.
 
-func (n *node) ID() catalog.NodeID                                     { return n.id }
-func (n *node) Clock() *consensus.Clock                                { return n.clock }
-func (n *node) Metadata() *consensus.MetaSnapshot                      { return n.cluster.metadata.Load() }
-func (n *node) Leader(catalog.TabletID) (catalog.NodeID, bool)         { return n.id, true }
-func (n *node) ReadAt(context.Context, catalog.TabletID, uint64) error { return nil }
+func (n *node) ID() catalog.NodeID                             { return n.id }
+func (n *node) Clock() *consensus.Clock                        { return n.clock }
+func (n *node) Metadata() *consensus.MetaSnapshot              { return n.cluster.metadata.Load() }
+func (n *node) Leader(catalog.TabletID) (catalog.NodeID, bool) { return n.id, true }
+
+func (n *node) ReadAt(context.Context, catalog.TabletID, uint64) error {
+	if n.lagging.Load() {
+		n.refusedReads.Add(1)
+		return consensus.ErrUnavailable
+	}
+	return nil
+}
 
 func (n *node) DoMeta(_ context.Context, command string, body []byte) ([]byte, error) {
 	switch command {
@@ -249,18 +260,17 @@ func (n *node) Tablet(id catalog.TabletID) (worker.Tablet, bool) {
 	if !ok {
 		return nil, false
 	}
-	return countedTablet{Tablet: worker.LocalTablet(tablet), node: n, stored: tablet}, true
+	if n.cluster.uncounted.Load() {
+		return worker.LocalTablet(tablet), true
+	}
+	return countedTablet{Tablet: worker.LocalTablet(tablet), node: n}, true
 }
 
 // countedTablet counts the snapshots that are taken and released.
 type countedTablet struct {
 	worker.Tablet
-	node   *node
-	stored *storage.Tablet
+	node *node
 }
-
-func (c countedTablet) CommitRecords() []storage.CommitRecord { return c.stored.CommitRecords() }
-func (c countedTablet) CommitRecordCount() int                { return c.stored.CommitRecordCount() }
 
 func (c countedTablet) Snapshot(timestamp uint64) (worker.Snapshot, error) {
 	s, err := c.Tablet.Snapshot(timestamp)

@@ -287,8 +287,18 @@ func (w *write) passLockedKeys(batch *columnar.Batch) error {
 		return w.errLocked()
 	case !w.service.locks.Acquire(w.ctx, wanted):
 		return w.cause()
+	case w.outwaited():
+		return w.errLocked()
 	}
 	return nil
+}
+
+// outwaited reports whether a write has waited so long that its tablet would answer the commit
+// with 40003. A refusal before the commit tells the gateway that this attempt has stored nothing.
+func (w *write) outwaited() bool {
+	tablet, _ := w.service.node.Tablet(w.tablet)
+	history, ok := tablet.(interface{ MayHaveForgotten(string, uint64) bool })
+	return ok && w.header.GetAutoCommit() && history.MayHaveForgotten(w.header.GetTransactionId(), w.header.GetSince())
 }
 
 // unlock frees the locks of a transaction that has ended on a tablet. An aborted
