@@ -12,6 +12,7 @@ import (
 	"github.com/lni/dragonboat/v4/config"
 
 	"skein/consensus/internal/consensustest"
+	"skein/internal/base/raftapi"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage"
@@ -20,7 +21,7 @@ import (
 // toldBusy is what the library calls with each look at a log store.
 //
 //go:linkname toldBusy github.com/lni/dragonboat/v4.(*NodeHost).handleLogDBInfo
-func toldBusy(raft *dragonboat.NodeHost, look config.LogDBInfo)
+func toldBusy(raft raftapi.Host, look config.LogDBInfo)
 
 // TestWritesGoOnAfterALateLookAtTheLog: the library comes to act on a look that found a
 // log store busy when all is flushed and nobody writes any more.

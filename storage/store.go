@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/memdisk"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
@@ -52,6 +53,8 @@ type Options struct {
 	Boot func() string
 	// Fault is called where a crash would be most inconvenient, for tests.
 	Fault func(kv.FaultPoint)
+	// Memory takes the place of Dir in the simulation.
+	Memory *memdisk.Disk
 
 	tune func(badger.Options) badger.Options // for tests that need small files
 }
@@ -84,7 +87,7 @@ type Store struct {
 // with error XX001, one that is in use with 55006.
 func Open(opts Options) (*Store, error) {
 	opts = opts.withDefaults()
-	if opts.Dir == "" {
+	if opts.Dir == "" && opts.Memory == nil {
 		return nil, errors.New("opening the store: no directory given")
 	}
 	db, err := kv.Open(opts.database(), opts.Boot())
@@ -138,7 +141,7 @@ func (o Options) withDefaults() Options {
 
 // database returns the options that concern the key-value store.
 func (o *Options) database() kv.Options {
-	return kv.Options{Dir: o.Dir, Logger: o.Logger, ReserveBytes: o.ReserveBytes, Fault: o.Fault, Tune: o.tune}
+	return kv.Options{Dir: o.Dir, Logger: o.Logger, ReserveBytes: o.ReserveBytes, Fault: o.Fault, Tune: o.tune, Memory: o.Memory}
 }
 
 // fault tells a test that a place is reached.

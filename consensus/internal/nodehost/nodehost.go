@@ -58,7 +58,7 @@ func WithLogs(cfg config.NodeHostConfig, f func(raftio.ILogDB) error) error {
 }
 
 // Close stops a host.
-func Close(host *dragonboat.NodeHost) error {
+func Close(host interface{ Close() }) error {
 	if err := catch(func() error { host.Close(); return nil }); err != nil {
 		return fmt.Errorf("closing Raft host: %w", err)
 	}

@@ -35,6 +35,10 @@ type DB struct {
 // Open locks the directory, runs crash recovery and opens the database. boot is the
 // machine's boot id.
 func Open(opts Options, boot string) (db *DB, err error) {
+	if opts.Memory != nil {
+		opts.ReserveBytes = -1
+		return &DB{badger: opts.Memory.DB, opts: opts}, nil
+	}
 	lock, err := disk.Lock(opts.Dir)
 	if err != nil {
 		return nil, err
@@ -105,6 +109,9 @@ func (db *DB) Closed() bool { return db.closed.Load() }
 
 // Close closes Badger, writes the final checkpoint and unlocks the directory.
 func (db *DB) Close() error {
+	if db.opts.Memory != nil {
+		return nil
+	}
 	if db.lock == nil {
 		return db.badger.Close()
 	}

@@ -61,6 +61,9 @@ func (db *DB) Collecting() bool { return db.reclaiming.Load() }
 // Run calls Pass periodically until the collector is stopped.
 func (r *Collector) Run() {
 	db := r.db
+	if db.opts.Memory != nil {
+		return
+	}
 	ticker := time.NewTicker(reclaimEvery)
 	defer ticker.Stop()
 	for again := true; ; {

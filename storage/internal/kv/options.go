@@ -7,6 +7,8 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
+
+	"skein/internal/base/memdisk"
 )
 
 // Options configure a DB.
@@ -19,6 +21,8 @@ type Options struct {
 	Fault func(FaultPoint)
 	// Tune, if not nil, adjusts Badger's options.
 	Tune func(badger.Options) badger.Options
+	// Memory, if not nil, takes the place of Dir. It needs no syncs and no garbage collection.
+	Memory *memdisk.Disk
 }
 
 const (

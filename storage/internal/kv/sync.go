@@ -61,7 +61,7 @@ func (db *DB) disarmRollback(failure error) error {
 
 func (db *DB) syncLocked(force bool, boot string) error {
 	d := &db.durable
-	if d.failed != nil {
+	if d.failed != nil || db.opts.Memory != nil {
 		return d.failed
 	}
 	if d.pin == nil {

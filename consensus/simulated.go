@@ -1,0 +1,45 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+
+	"github.com/lni/dragonboat/v4/config"
+	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/consensus/internal/datadir"
+	"skein/consensus/internal/meta"
+	"skein/internal/base/raftapi"
+	"skein/storage"
+)
+
+// StartSimulated starts a node for the project's simulation, on a model of the Raft library and
+// without a directory. The node does not move, repair or scrub replicas, and cuts no logs.
+func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, open raftapi.Open) (_ *Node, err error) {
+	n := &Node{
+		cfg: cfg, identity: id, own: peersOf(id)[id.Node], log: cfg.Logger,
+		ready: make(chan struct{}), refused: make(chan struct{}),
+	}
+	if n.store, err = storage.Open(cfg.Store); err != nil {
+		return nil, err
+	}
+	hostConfig := n.hostConfig()
+	hostConfig.setDefaults()
+	h := newHost(hostConfig)
+	h.transport.Create(config.NodeHostConfig{}, func(raftpb.MessageBatch) {}, nil) // the model elects leaders by itself
+	h.raft, n.host = open(h.leaders), h
+	reconcile := newReconciler(h, nil)
+	n.meta, err = h.StartMeta(ctx, n.founding(), func(*meta.MetaSnapshot) {
+		h.changed.Notify()
+		reconcile.changed()
+	})
+	if err != nil {
+		return nil, errors.Join(err, n.Close(ctx))
+	}
+	reconcile.meta = n.meta
+	ctx, n.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	n.loops.Go(func() { n.register(ctx) })
+	n.loops.Go(func() { reconcile.run(ctx) })
+	n.loops.Go(func() { n.schedule(ctx) })
+	return n, nil
+}

@@ -1,0 +1,42 @@
+// Package raftapi declares what a node uses of the Raft library, so that the simulation can
+// put a model in the library's place.
+package raftapi
+
+import (
+	"context"
+	"time"
+
+	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/client"
+	"github.com/lni/dragonboat/v4/config"
+	"github.com/lni/dragonboat/v4/raftio"
+	sm "github.com/lni/dragonboat/v4/statemachine"
+)
+
+// Host is a subset of the methods of dragonboat.NodeHost.
+type Host interface {
+	StartOnDiskReplica(members map[uint64]dragonboat.Target, join bool, create sm.CreateOnDiskStateMachineFunc, cfg config.Config) error
+	StopReplica(group, replica uint64) error
+	Close()
+
+	GetNoOPSession(group uint64) *client.Session
+	Propose(session *client.Session, entry []byte, timeout time.Duration) (*dragonboat.RequestState, error)
+	ReadIndex(group uint64, timeout time.Duration) (*dragonboat.RequestState, error)
+	RequestLeaderTransfer(group, to uint64) error
+
+	SyncGetShardMembership(ctx context.Context, group uint64) (*dragonboat.Membership, error)
+	RequestAddNonVoting(group, replica uint64, target dragonboat.Target, changeIndex uint64, timeout time.Duration) (*dragonboat.RequestState, error)
+	RequestAddReplica(group, replica uint64, target dragonboat.Target, changeIndex uint64, timeout time.Duration) (*dragonboat.RequestState, error)
+	RequestDeleteReplica(group, replica, changeIndex uint64, timeout time.Duration) (*dragonboat.RequestState, error)
+
+	GetNodeHostInfo(dragonboat.NodeHostInfoOption) *dragonboat.NodeHostInfo
+	HasNodeInfo(group, replica uint64) bool
+	GetLogReader(group uint64) (dragonboat.ReadonlyLogReader, error)
+	RequestSnapshot(group uint64, option dragonboat.SnapshotOption, timeout time.Duration) (*dragonboat.RequestState, error)
+	RequestCompaction(group, replica uint64) (*dragonboat.SysOpState, error)
+	RemoveData(group, replica uint64) error
+	SyncRemoveData(ctx context.Context, group, replica uint64) error
+}
+
+// Open returns a Host that reports the leaders of its groups to a listener.
+type Open func(raftio.IRaftEventListener) Host
