@@ -12,6 +12,7 @@ import (
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
+	"skein/sql/internal/windowframe"
 	"skein/sqlstate"
 )
 
@@ -226,12 +227,12 @@ func (s *substitution) window(n *planner.Window, input planner.Node) (planner.No
 			if bound.Offset == nil {
 				continue
 			}
-			if open, ok := bound.Offset.Value.(querybind.OpenOffset); ok {
+			if open, ok := bound.Offset.Value.(windowframe.OpenOffset); ok {
 				e, err := s.expr(open.Expr)
 				if err != nil {
 					return nil, err
 				}
-				if bound.Offset, err = querybind.FrameOffset(e); err != nil {
+				if bound.Offset, err = windowframe.Offset(e); err != nil {
 					return nil, err
 				}
 			}

@@ -1,6 +1,7 @@
 package jsonbind
 
 import (
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
@@ -16,6 +17,14 @@ type Operands interface {
 	Exprs([]*pgquery.Node) ([]planner.Expr, error)
 	// FuncCall binds a call, which may be that of an aggregate or a window function.
 	FuncCall(*pgquery.FuncCall) (planner.Expr, error)
+	// SetOf returns the set of a list's elements, or an error where no set may stand.
+	SetOf(list planner.Expr, location int32) (planner.Expr, error)
+	// RecordType is the column definition list of a function in FROM, or nil.
+	RecordType() *arrow.StructType
+	// HasCatalog reports whether RowType may be called.
+	HasCatalog() bool
+	// RowType returns the type of a relation's rows.
+	RowType(table *pgquery.Node, location int32) (*arrow.StructType, error)
 }
 
 // Binder binds the JSON constructs in one place of a statement.

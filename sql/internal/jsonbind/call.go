@@ -41,6 +41,8 @@ func (b *Binder) Call(name string, f *pgquery.FuncCall) (planner.Expr, error) {
 		return b.types.CallInternal(m[1]+"_final", append([]planner.Expr{input}, flagLiterals(flags...)...), f.Location)
 	}
 	switch rest := strings.TrimPrefix(name[len("json"):], "b"); {
+	case jsonRecordName.MatchString(name):
+		return b.jsonRecord(name, f)
 	case rest == "_extract_path" && f.FuncVariadic:
 		return b.jsonVariadicPath("#>", f)
 	case rest == "_extract_path_text" && f.FuncVariadic:

@@ -3,6 +3,5 @@
 //
 // The package resolves no names. The caller binds every argument, through Operands. A JSON
 // aggregate becomes array_agg followed by a scalar function, so it has all clauses of an
-// aggregate. The functions that convert JSON to rows need the FROM clause, and are in
-// package querybind.
+// aggregate.
 package jsonbind

@@ -6,5 +6,6 @@
 // statements on both, and supplies a ChangeBinder for the data changes in a WITH clause.
 //
 // ExprBinder itself binds what needs the scope: columns, subqueries, aggregates, windows
-// and sets. It passes other constructs to opbind, funcbind, jsonbind and infobind.
+// and sets. It passes other constructs to opbind, funcbind, jsonbind, infobind and
+// windowframe.
 package querybind

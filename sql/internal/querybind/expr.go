@@ -309,6 +309,11 @@ func (b *ExprBinder) whenCondition(subject planner.Expr, when *pgquery.CaseWhen,
 	return b.types.ToBoolean(cond, "CASE/WHEN")
 }
 
+// Constants binds expressions that must not name columns. The results may be untyped.
+func (b *ExprBinder) Constants(nodes []*pgquery.Node, what string) ([]planner.Expr, error) {
+	return b.exprs(nodes, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
+}
+
 // ConstantExpr binds an expression that must have a value now, of a type.
 func (b *ExprBinder) ConstantExpr(n *pgquery.Node, dt arrow.DataType, what string) (planner.Expr, error) {
 	e, err := b.Expr(n, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})

@@ -13,6 +13,7 @@ import (
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
+	"skein/sql/internal/windowframe"
 	"skein/sqlstate"
 )
 
@@ -280,7 +281,13 @@ func (b *ExprBinder) windowDefinition(w *windowRef, def *pgquery.WindowDef, c *E
 	if w.order, err = b.sortEntries(whole.OrderClause, c); err != nil {
 		return err
 	}
-	return b.windowFrame(w, whole)
+	keys := make([]*planner.Expr, len(w.order))
+	for i := range w.order {
+		keys[i] = &w.order[i].expr
+	}
+	frame, open, err := windowframe.Bind(b.Reporter, b.types, b, whole, keys)
+	w.frame, b.OpenFrames = frame, b.OpenFrames || open
+	return err
 }
 
 func isWindow(e planner.Expr) bool { _, ok := e.(*windowRef); return ok }

@@ -1,6 +1,7 @@
 package querybind
 
 import (
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
@@ -23,6 +24,28 @@ func (o operands) SubLink(l *pgquery.SubLink) (planner.Expr, error)   { return o
 func (o operands) FuncCall(f *pgquery.FuncCall) (planner.Expr, error) { return o.b.funcCall(f, o.c) }
 func (o operands) Now(location int32) planner.Expr                    { return o.b.now(location) }
 func (o operands) Step(exprs int) error                               { return o.b.step(exprs) }
+func (o operands) RecordType() *arrow.StructType                      { return o.c.record }
+func (o operands) HasCatalog() bool                                   { return o.b.bindSubquery != nil }
+
+func (o operands) SetOf(list planner.Expr, location int32) (planner.Expr, error) {
+	return o.b.setOf(list, o.c, location)
+}
+
+func (o operands) RowType(table *pgquery.Node, location int32) (*arrow.StructType, error) {
+	star := pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeAStarNode()}, location)
+	all, err := o.b.bindSubquery(&pgquery.SelectStmt{
+		TargetList: []*pgquery.Node{pgquery.MakeResTargetNodeWithVal(star, location)},
+		FromClause: []*pgquery.Node{table}, Op: pgquery.SetOperation_SETOP_NONE,
+	}, location)
+	if err != nil {
+		return nil, err
+	}
+	var fields []arrow.Field
+	for _, f := range all.Node.Schema().Fields() {
+		fields = append(fields, arrow.Field{Name: f.Name, Type: f.Type, Nullable: true})
+	}
+	return arrow.StructOf(fields...), nil
+}
 
 func (b *ExprBinder) operators(c *ExprContext) *opbind.Binder {
 	return opbind.New(b.Reporter, b.types, b.build, operands{b, c})

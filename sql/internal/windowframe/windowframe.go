@@ -1,4 +1,8 @@
-package querybind
+// Package windowframe binds the frame clause of a window: its mode, bounds and exclusion.
+//
+// An offset must be constant for one execution. If it has a parameter, the frame holds an
+// OpenOffset, which the caller replaces with the result of Offset before planning.
+package windowframe
 
 import (
 	"github.com/apache/arrow-go/v18/arrow"
@@ -10,6 +14,8 @@ import (
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -33,7 +39,33 @@ const (
 	excludeTies          = 0x20000
 )
 
-func (b *ExprBinder) windowFrame(w *windowRef, def *pgquery.WindowDef) error {
+// Constants binds expressions that must not name columns. what names them in errors.
+type Constants interface {
+	// Constants binds expressions, and leaves them their own types.
+	Constants(nodes []*pgquery.Node, what string) ([]planner.Expr, error)
+	// ConstantExpr binds an expression and converts it to a type.
+	ConstantExpr(n *pgquery.Node, dt arrow.DataType, what string) (planner.Expr, error)
+}
+
+// binder binds one frame.
+type binder struct {
+	*syntax.Reporter
+	types     *typecheck.Checker
+	constants Constants
+	order     []*planner.Expr
+	frame     planner.Frame
+	open      bool
+}
+
+// Bind binds the frame of a window. order points to its ORDER BY keys, because a RANGE frame
+// may widen the type of its key. open reports whether the frame has an OpenOffset.
+func Bind(report *syntax.Reporter, types *typecheck.Checker, constants Constants, def *pgquery.WindowDef, order []*planner.Expr) (_ planner.Frame, open bool, err error) {
+	b := &binder{Reporter: report, types: types, constants: constants, order: order}
+	err = b.bind(def)
+	return b.frame, b.open, err
+}
+
+func (b *binder) bind(def *pgquery.WindowDef) error {
 	options := def.FrameOptions
 	f := planner.DefaultFrame()
 	switch {
@@ -41,7 +73,7 @@ func (b *ExprBinder) windowFrame(w *windowRef, def *pgquery.WindowDef) error {
 		f.Mode = planner.RowsFrame
 	case options&frameGroups != 0:
 		f.Mode = planner.GroupsFrame
-		if len(w.order) == 0 {
+		if len(b.order) == 0 {
 			return b.ErrorAt(sqlstate.WindowingError, def.Location, "GROUPS mode needs an ORDER BY clause in the window")
 		}
 	}
@@ -70,39 +102,39 @@ func (b *ExprBinder) windowFrame(w *windowRef, def *pgquery.WindowDef) error {
 	case options&excludeTies != 0:
 		f.Exclude = planner.ExcludeTies
 	}
-	w.frame = f
-	return b.frameOffsets(w, def)
+	b.frame = f
+	return b.frameOffsets(def)
 }
 
 // frameOffsets binds the offsets of PRECEDING and FOLLOWING.
-func (b *ExprBinder) frameOffsets(w *windowRef, def *pgquery.WindowDef) error {
+func (b *binder) frameOffsets(def *pgquery.WindowDef) error {
 	const what = "a frame offset"
 	var bounds []*planner.FrameBound
 	var nodes []*pgquery.Node
 	if def.StartOffset != nil {
-		bounds, nodes = append(bounds, &w.frame.Start), append(nodes, def.StartOffset)
+		bounds, nodes = append(bounds, &b.frame.Start), append(nodes, def.StartOffset)
 	}
 	if def.EndOffset != nil {
-		bounds, nodes = append(bounds, &w.frame.End), append(nodes, def.EndOffset)
+		bounds, nodes = append(bounds, &b.frame.End), append(nodes, def.EndOffset)
 	}
 	dt := catalog.BigInt
-	if w.frame.Mode == planner.RangeFrame && len(nodes) > 0 {
-		offsets, err := b.exprs(nodes, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
+	if b.frame.Mode == planner.RangeFrame && len(nodes) > 0 {
+		offsets, err := b.constants.Constants(nodes, what)
 		if err != nil {
 			return err
 		}
-		if dt, err = b.rangeOffsetType(w, offsets, def.Location); err != nil {
+		if dt, err = b.rangeOffsetType(offsets, def.Location); err != nil {
 			return err
 		}
 	}
 	for i, n := range nodes {
-		e, err := b.ConstantExpr(n, dt, what)
+		e, err := b.constants.ConstantExpr(n, dt, what)
 		if err != nil {
 			return err
 		}
 		if ir.HasParam(e) {
-			bounds[i].Offset, b.OpenFrames = &planner.Literal{Value: OpenOffset{e}, DataType: dt}, true
-		} else if bounds[i].Offset, err = FrameOffset(e); err != nil {
+			bounds[i].Offset, b.open = &planner.Literal{Value: OpenOffset{e}, DataType: dt}, true
+		} else if bounds[i].Offset, err = Offset(e); err != nil {
 			return b.WithLocation(err, def.Location)
 		}
 	}
@@ -111,11 +143,11 @@ func (b *ExprBinder) frameOffsets(w *windowRef, def *pgquery.WindowDef) error {
 
 // rangeOffsetType returns the type of the offsets of a RANGE frame. It widens the order key
 // if an offset has more decimal places.
-func (b *ExprBinder) rangeOffsetType(w *windowRef, offsets []planner.Expr, location int32) (arrow.DataType, error) {
-	if len(w.order) != 1 {
+func (b *binder) rangeOffsetType(offsets []planner.Expr, location int32) (arrow.DataType, error) {
+	if len(b.order) != 1 {
 		return nil, b.ErrorAt(sqlstate.WindowingError, location, "RANGE with an offset needs exactly one ORDER BY column in the window")
 	}
-	key := &w.order[0].expr
+	key := b.order[0]
 	dt := (*key).Type()
 	switch id := dt.ID(); {
 	case id == arrow.DATE32, id == arrow.TIME64, id == arrow.TIMESTAMP, id == arrow.INTERVAL_MONTH_DAY_NANO:
@@ -143,8 +175,8 @@ func (b *ExprBinder) rangeOffsetType(w *windowRef, offsets []planner.Expr, locat
 	return wide, nil
 }
 
-// FrameOffset evaluates and checks an offset.
-func FrameOffset(e planner.Expr) (*planner.Literal, error) {
+// Offset evaluates and checks an offset.
+func Offset(e planner.Expr) (*planner.Literal, error) {
 	l, err := ir.Evaluate(e)
 	if err != nil {
 		return nil, err
