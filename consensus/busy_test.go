@@ -12,7 +12,6 @@ import (
 	"github.com/lni/dragonboat/v4/config"
 
 	"skein/consensus/internal/consensustest"
-	"skein/internal/base/raftapi"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage"
@@ -21,7 +20,7 @@ import (
 // toldBusy is what the library calls with each look at a log store.
 //
 //go:linkname toldBusy github.com/lni/dragonboat/v4.(*NodeHost).handleLogDBInfo
-func toldBusy(raft raftapi.Host, look config.LogDBInfo)
+func toldBusy(raft *dragonboat.NodeHost, look config.LogDBInfo)
 
 // TestWritesGoOnAfterALateLookAtTheLog: the library comes to act on a look that found a
 // log store busy when all is flushed and nobody writes any more.
@@ -32,7 +31,7 @@ func TestWritesGoOnAfterALateLookAtTheLog(t *testing.T) {
 	c.start(1)
 	c.ready()
 	tablet := c.create(1, consensustest.PlainTable("t", 1)).Tablets[0].ID
-	raft, entry := c.nodes[1].Host().raft, resolve(t)
+	raft, entry := c.nodes[1].Host().raft.(*dragonboat.NodeHost), resolve(t)
 	ctx := consensustest.Context(t)
 	for refused := error(nil); !errors.Is(refused, dragonboat.ErrSystemBusy); {
 		if ctx.Err() != nil {
