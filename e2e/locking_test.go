@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -101,4 +102,18 @@ func testLostLocks(s *stage) {
 		s.do(name, "COMMIT", []string{"", "error 40001", ""}[i])
 	}
 	s.do("a", "SELECT k FROM t", "1 2 3 5")
+}
+
+// The UPDATE of a job queue joins its jobs by key, so that a runtime filter can reach the table.
+func TestJobQueueJoinsByKey(t *testing.T) {
+	t.Parallel()
+	c := harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
+	harness.MustExec(t, c, "CREATE TABLE jobs (id INT PRIMARY KEY, done BOOL)")
+	for _, operator := range []string{"=", "IN"} {
+		lines, err := harness.Query(harness.Context(t), c, "EXPLAIN UPDATE jobs SET done = true WHERE id "+operator+
+			" (SELECT id FROM jobs WHERE NOT done ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED)")
+		if plan := strings.Join(lines, "\n"); err != nil || !strings.Contains(plan, " on id = id") {
+			t.Errorf("with %s: %v\n%s", operator, err, plan)
+		}
+	}
 }

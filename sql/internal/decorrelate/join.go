@@ -260,6 +260,10 @@ func (d *Decorrelator) scalarValue(node planner.Node, s *subqueryRef, p *pulled,
 	switch {
 	case len(conds) == 0 && d.build.ExactlyOneRow(p.node):
 		kind = planner.CrossJoin
+	case len(conds)+len(g.conditions()) == 0 && at >= 0 && d.build.IsLockedRows(p.node):
+		// The query runs in any case. As exactly one row, it can filter the scan of a job queue.
+		one := ir.OneRow()
+		kind, right, at = planner.CrossJoin, d.build.Join(planner.SingleJoin, one, right, nil), at+one.Schema().NumFields()
 	case p.unique:
 		kind = planner.LeftJoin
 	case !d.build.AtMostOneRow(p.node):

@@ -15,6 +15,7 @@ type Builder struct {
 	report    *syntax.Reporter
 	commons   []*planner.Common // each precedes the subplans that read it
 	commonIDs planner.CommonID  // the last one allocated
+	locked    []*catalog.Table  // the results of queries that lock rows
 }
 
 // NewBuilder returns a Builder that records the locations of new expressions in report.
@@ -113,6 +114,22 @@ func (b *Builder) ExactlyOneRow(n planner.Node) bool {
 		return b.ExactlyOneRow(b.commonInput(n))
 	case *planner.Values:
 		return len(n.Rows) == 1
+	}
+	return false
+}
+
+// NoteLockedRows notes that a table has the result of a query that locks rows.
+func (b *Builder) NoteLockedRows(t *catalog.Table) { b.locked = append(b.locked, t) }
+
+// IsLockedRows reports whether n returns such a result.
+func (b *Builder) IsLockedRows(n planner.Node) bool {
+	switch n := n.(type) {
+	case *planner.Scan:
+		return slices.Contains(b.locked, n.Table)
+	case *planner.Project:
+		return b.IsLockedRows(n.Input)
+	case *planner.CommonScan:
+		return b.IsLockedRows(b.commonInput(n))
 	}
 	return false
 }

@@ -45,6 +45,7 @@ func (b *Binder) lockingSubquery(stmt *pgquery.SelectStmt, wanted []arrow.DataTy
 	}
 	step := &cte{query: stmt, locks: true, within: b.steps.binding, rows: b.steps.resultScan("locked", schema).Table}
 	b.steps.bound = append(b.steps.bound, step)
+	b.Build.NoteLockedRows(step.rows)
 	return scanResult(step.rows), nil
 }
 
