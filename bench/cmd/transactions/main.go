@@ -1,7 +1,7 @@
 // Command transactions measures transactions of two updates against single autocommit
 // updates, on one node and on three workers. With --before, it also compares autocommit
 // writes and point reads with an older build. On one node, it also compares lookups by an
-// index with lookups by primary key.
+// index with lookups by primary key, and the last updates behind many savepoints with the first.
 //
 // The two sides of a comparison take turns. The report has the median rate of each side,
 // and the median and the range of the rounds' ratios. A failed statement or a wrong result
@@ -44,6 +44,7 @@ func run(ctx context.Context, args []string) (err error) {
 	fs.IntVar(&o.clients, "clients", 16, "concurrent clients")
 	fs.IntVar(&o.rounds, "rounds", 5, "turns of each side of a comparison")
 	fs.DurationVar(&o.turn, "turn", 400*time.Millisecond, "length of a turn")
+	onlySavepoints := fs.Bool("savepoints", false, "measure only the savepoints")
 	if err := fs.Parse(args); err != nil {
 		return err
 	}
@@ -54,12 +55,15 @@ func run(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(o.scratch)) }()
+	if *onlySavepoints {
+		return measureSavepoints(ctx, o)
+	}
 	for _, workers := range []int{1, 3} {
 		if err := measure(ctx, o, workers); err != nil {
 			return err
 		}
 	}
-	return nil
+	return measureSavepoints(ctx, o)
 }
 
 // side is a workload on a server.
