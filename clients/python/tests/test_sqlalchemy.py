@@ -125,6 +125,38 @@ def test_autocommit_after_a_ping(engine):
     pinged.dispose()
 
 
+@pytest.mark.parametrize(
+    ("level", "seen"), [("READ COMMITTED", 1), ("REPEATABLE READ", 0)]
+)
+def test_isolation_level(engine, level, seen):
+    with engine.begin() as c:
+        t = create(c, Column("n", Integer))
+    count = sa.select(sa.func.count()).select_from(t)
+    with engine.connect().execution_options(isolation_level=level) as reader:
+        assert reader.get_isolation_level() == level
+        assert reader.scalar(count) == 0
+        with engine.begin() as c:
+            c.execute(t.insert(), {"n": 1})
+        assert reader.scalar(count) == seen
+        assert reader.get_isolation_level() == level
+    with engine.connect() as a, engine.connect() as b:
+        assert a.get_isolation_level() == b.get_isolation_level() == "REPEATABLE READ"
+
+
+def test_job_queue(engine):
+    with engine.begin() as c:
+        t = create(c, Column("id", Integer, primary_key=True), Column("by", Integer))
+        c.execute(t.insert(), [{"id": i} for i in range(3)])
+    free = sa.select(t.c.id).where(t.c.by.is_(None)).order_by(t.c.id).limit(2)
+    take = t.update().where(t.c.id.in_(free.with_for_update(skip_locked=True)))
+    with engine.begin() as a, engine.begin() as b:
+        assert sorted(a.scalars(take.values(by=1).returning(t.c.id))) == [0, 1]
+        assert b.scalars(take.values(by=2).returning(t.c.id)).all() == [2]
+    with engine.begin() as a, engine.begin() as b:
+        for c in a, b:
+            assert len(c.execute(t.select().with_for_update(read=True)).all()) == 3
+
+
 def test_orm_session(engine):
     class Base(orm.DeclarativeBase):
         pass
