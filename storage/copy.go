@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -189,6 +190,10 @@ func (c *Copy) newRows(ctx context.Context, v *view, from uint64, done *CopyRoun
 		}
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
+		}
+		if (&picker{table: table}).ahead(seg) { // The copy would lose that column.
+			return sqlstate.New(sqlstate.SerializationFailure, "tablet %d has rows with a column that its replica does not know yet", c.source.id).
+				WithHint("Split or merge it again.")
 		}
 		first := sort.Search(seg.Meta.Rows, func(row int) bool { return seg.RowID(row) >= from })
 		n, err := c.copySegment(v, table, seg, first)
