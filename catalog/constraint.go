@@ -38,6 +38,8 @@ type WriteLock struct {
 	UntilUnixMS int64 `json:"until_unix_ms"`
 	// Copy is the hidden table that a rewrite is filling, or 0.
 	Copy TableID `json:"copy,omitempty"`
+	// Holder is the transaction that has the lock, or "" for a single statement.
+	Holder string `json:"holder,omitempty"`
 }
 
 // PrimaryKeyName is the name of the primary key constraint.

@@ -129,7 +129,7 @@ func (m *Meta) Applied() uint64 { return m.sm.records.Applied() }
 // command replicates a command. When it returns, the local replica has applied
 // it, so Local shows its effect.
 func (m *Meta) command(ctx context.Context, name string, request any) (meta.TableReply, error) {
-	entry, err := meta.EncodeEntry(name, request)
+	entry, err := meta.EncodeEntry(name, request, m.host.clock.Now())
 	if err != nil {
 		return meta.TableReply{}, err
 	}
@@ -280,6 +280,8 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, m.CreateTable)
 	case meta.CmdAlterTable:
 		return handle(ctx, command, body, m.AlterTable)
+	case meta.CmdCloseCatalog:
+		return handle(ctx, command, body, m.closeCatalog)
 	case MetaNewToken:
 		return handle(ctx, command, body, m.NewToken)
 	case MetaJoin:

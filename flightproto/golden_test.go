@@ -164,6 +164,7 @@ func everyOperator() *planner.Fragment {
 			&planner.LimitOp{Limit: 13, Offset: 14},
 			&planner.UnnestOp{Lists: 1, Outer: true, Schema: schema},
 			&planner.TabletWrite{Table: wiretest.SampleTable(), Tablet: 21, MaxRows: 15, MaxBytes: 16},
+			&planner.TabletScan{Table: &catalog.Table{ID: 22, Draft: true}, Tablet: 21},
 			&planner.ExchangeSink{Exchange: 9},
 		},
 	}

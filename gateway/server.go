@@ -73,7 +73,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	g.cluster = cluster.New(cluster.Config{
 		Seeds: cfg.Workers, Pool: g.pool, Secret: cfg.ClusterSecret, WorkerLease: cfg.WorkerLease,
-		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, Logger: cfg.Logger,
+		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, OnLockWait: txn.WaitsForTable, Logger: cfg.Logger,
 	})
 	g.commits, g.checker = twophase.New(g.cluster, cfg.Logger), &constraint.Checker{Cluster: g.cluster}
 	g.writes = tablewrite.New(tablewrite.Config{Cluster: g.cluster, Commits: g.commits, Checker: g.checker, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})

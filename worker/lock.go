@@ -191,6 +191,7 @@ func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.K
 	}
 	s.resolver.keep(request.GetOpen()...)
 	s.retainHistory(request.GetOldestSnapshot())
+	response.Waits = s.tableWaits.update(request, s.now())
 	for _, w := range s.locks.Waits() {
 		response.Waits = append(response.Waits, &pb.KeepResponse_Wait{Waiter: w.Waiter, Holder: w.Holder})
 	}

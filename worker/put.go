@@ -192,7 +192,10 @@ func (s *writeService) writable(ctx context.Context, header *pb.WriteHeader) (*c
 	if v := header.GetTableVersion(); v != 0 && v != table.Version {
 		return nil, staleTable(table, v)
 	}
-	return table, s.replicas.current(ctx, table, tablet)
+	if err := s.replicas.current(ctx, table, tablet); err != nil {
+		return nil, err
+	}
+	return flightproto.DecodeDraft(header.GetDraft(), table)
 }
 
 // replay is a stream whose first message was read before.

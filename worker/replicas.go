@@ -72,7 +72,7 @@ func (r *localReplicas) replica(ctx context.Context, table *catalog.Table, table
 }
 
 // current makes the local replica of a tablet know a version of its table, and
-// fails when it already knows a newer one.
+// fails when it already knows a newer one. A replica never takes a draft.
 func (r *localReplicas) current(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) error {
 	replica, err := r.replica(ctx, table, tablet)
 	if err != nil {
@@ -81,7 +81,7 @@ func (r *localReplicas) current(ctx context.Context, table *catalog.Table, table
 	switch known := replica.Table(); {
 	case known.Version > table.Version:
 		return staleTable(known, table.Version)
-	case known.Version < table.Version:
+	case known.Version < table.Version && !table.Draft:
 		return replica.SetTable(table)
 	}
 	return nil

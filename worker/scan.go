@@ -44,6 +44,7 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 	}
 	layout, skipping := layoutOf(scan), predicates(scan)
 	sources, err := pinned.Scan(storage.ScanOptions{
+		Table:       scan.Table,
 		Columns:     layout.stored,
 		Predicates:  skipping,
 		Parallelism: max(parallelism, 1),
@@ -55,10 +56,6 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 	if err != nil {
 		err = r.service.replicas.damaged(scan.Tablet, pinned, err)
 		return nil, fmt.Errorf("scanning tablet %d of table %s: %w", scan.Tablet, scan.Table.QualifiedName(), err)
-	}
-	// The columns were counted in the replica's version of the table.
-	if err := r.service.replicas.current(ctx, scan.Table, tablet); err != nil {
-		return nil, edge(err)
 	}
 	r.query.scans.add(sources[0])
 	schema, exact := scanSchema(scan), byKey(scan, skipping)

@@ -27,12 +27,13 @@ type writeConfig struct {
 // local tablets. It is safe for concurrent use.
 type writeService struct {
 	serviceEnv
-	cfg      writeConfig
-	streams  chan struct{}       // one token per open write
-	encoders chan struct{}       // one token per segment being encoded
-	memory   *semaphore.Weighted // bytes of all writes
-	resolver *resolver
-	locks    *locktable.Table
+	cfg        writeConfig
+	streams    chan struct{}       // one token per open write
+	encoders   chan struct{}       // one token per segment being encoded
+	memory     *semaphore.Weighted // bytes of all writes
+	resolver   *resolver
+	locks      *locktable.Table
+	tableWaits tableWaits
 
 	snapshots snapshots
 }

@@ -2571,6 +2571,7 @@ type TabletScan struct {
 	Projection    []int32                `protobuf:"zigzag32,3,rep,packed,name=projection,proto3" json:"projection,omitempty"` // -1: the row id, -2: the tablet id
 	Filter        *Expr                  `protobuf:"bytes,4,opt,name=filter,proto3" json:"filter,omitempty"`
 	TableVersion  uint64                 `protobuf:"varint,5,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"` // of the columns that the ordinals count
+	Draft         []byte                 `protobuf:"bytes,6,opt,name=draft,proto3" json:"draft,omitempty"`                                    // the definition to read by, as JSON, if a transaction has not committed it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2638,6 +2639,13 @@ func (x *TabletScan) GetTableVersion() uint64 {
 		return x.TableVersion
 	}
 	return 0
+}
+
+func (x *TabletScan) GetDraft() []byte {
+	if x != nil {
+		return x.Draft
+	}
+	return nil
 }
 
 type ValuesSource struct {
@@ -5411,6 +5419,7 @@ type WriteHeader struct {
 	TableVersion uint64 `protobuf:"varint,11,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
 	// With auto_commit: as in TransactRequest.
 	Since         uint64 `protobuf:"varint,12,opt,name=since,proto3" json:"since,omitempty"`
+	Draft         []byte `protobuf:"bytes,13,opt,name=draft,proto3" json:"draft,omitempty"` // as in TabletScan
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5527,6 +5536,13 @@ func (x *WriteHeader) GetSince() uint64 {
 		return x.Since
 	}
 	return 0
+}
+
+func (x *WriteHeader) GetDraft() []byte {
+	if x != nil {
+		return x.Draft
+	}
+	return nil
 }
 
 // WriteEnd is the app_metadata of the last message of a DoPut to a worker, which
@@ -6608,6 +6624,7 @@ type KeepRequest struct {
 	Open           []string               `protobuf:"bytes,2,rep,name=open,proto3" json:"open,omitempty"`                                            // their locks and staged rows are kept
 	OldestSnapshot uint64                 `protobuf:"varint,3,opt,name=oldest_snapshot,json=oldestSnapshot,proto3" json:"oldest_snapshot,omitempty"` // of the open ones; history is kept from there on
 	Ended          []string               `protobuf:"bytes,4,rep,name=ended,proto3" json:"ended,omitempty"`                                          // their locks are released
+	Waits          []*KeepResponse_Wait   `protobuf:"bytes,5,rep,name=waits,proto3" json:"waits,omitempty"`                                          // of the open ones, for the locks of tables
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -6666,6 +6683,13 @@ func (x *KeepRequest) GetOldestSnapshot() uint64 {
 func (x *KeepRequest) GetEnded() []string {
 	if x != nil {
 		return x.Ended
+	}
+	return nil
+}
+
+func (x *KeepRequest) GetWaits() []*KeepResponse_Wait {
+	if x != nil {
+		return x.Waits
 	}
 	return nil
 }
@@ -6935,7 +6959,7 @@ const file_skein_proto_rawDesc = "" +
 	"\bUnnestOp\x12\x14\n" +
 	"\x05lists\x18\x01 \x01(\rR\x05lists\x12\x14\n" +
 	"\x05outer\x18\x02 \x01(\bR\x05outer\x12(\n" +
-	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"\xb1\x01\n" +
+	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"\xc7\x01\n" +
 	"\n" +
 	"TabletScan\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
@@ -6944,7 +6968,8 @@ const file_skein_proto_rawDesc = "" +
 	"projection\x18\x03 \x03(\x11R\n" +
 	"projection\x12&\n" +
 	"\x06filter\x18\x04 \x01(\v2\x0e.skein.v1.ExprR\x06filter\x12#\n" +
-	"\rtable_version\x18\x05 \x01(\x04R\ftableVersion\"[\n" +
+	"\rtable_version\x18\x05 \x01(\x04R\ftableVersion\x12\x14\n" +
+	"\x05draft\x18\x06 \x01(\fR\x05draft\"[\n" +
 	"\fValuesSource\x12(\n" +
 	"\x06schema\x18\x01 \x01(\v2\x10.skein.v1.SchemaR\x06schema\x12!\n" +
 	"\x04rows\x18\x02 \x03(\v2\r.skein.v1.RowR\x04rows\"-\n" +
@@ -7164,7 +7189,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06blocks\x18\x03 \x01(\x04R\x06blocks\x12\x1f\n" +
 	"\vblocks_read\x18\x04 \x01(\x04R\n" +
 	"blocksRead\x12\x12\n" +
-	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xe7\x03\n" +
+	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xfd\x03\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +
@@ -7180,7 +7205,8 @@ const file_skein_proto_rawDesc = "" +
 	" \x01(\x0e2 .skein.v1.WriteHeader.OnConflictR\n" +
 	"onConflict\x12#\n" +
 	"\rtable_version\x18\v \x01(\x04R\ftableVersion\x12\x14\n" +
-	"\x05since\x18\f \x01(\x04R\x05since\"0\n" +
+	"\x05since\x18\f \x01(\x04R\x05since\x12\x14\n" +
+	"\x05draft\x18\r \x01(\fR\x05draft\"0\n" +
 	"\n" +
 	"OnConflict\x12\t\n" +
 	"\x05ERROR\x10\x00\x12\n" +
@@ -7317,12 +7343,13 @@ const file_skein_proto_rawDesc = "" +
 	"KEY_EXISTS\x10\x04\x12\r\n" +
 	"\tKEY_TAKEN\x10\x05\x12\x0e\n" +
 	"\n" +
-	"NOT_LEADER\x10\x06\"\x86\x01\n" +
+	"NOT_LEADER\x10\x06\"\xb9\x01\n" +
 	"\vKeepRequest\x12$\n" +
 	"\rauthorization\x18\x01 \x01(\fR\rauthorization\x12\x12\n" +
 	"\x04open\x18\x02 \x03(\tR\x04open\x12'\n" +
 	"\x0foldest_snapshot\x18\x03 \x01(\x04R\x0eoldestSnapshot\x12\x14\n" +
-	"\x05ended\x18\x04 \x03(\tR\x05ended\"y\n" +
+	"\x05ended\x18\x04 \x03(\tR\x05ended\x121\n" +
+	"\x05waits\x18\x05 \x03(\v2\x1b.skein.v1.KeepResponse.WaitR\x05waits\"y\n" +
 	"\fKeepResponse\x121\n" +
 	"\x05waits\x18\x01 \x03(\v2\x1b.skein.v1.KeepResponse.WaitR\x05waits\x1a6\n" +
 	"\x04Wait\x12\x16\n" +
@@ -7540,12 +7567,13 @@ var file_skein_proto_depIdxs = []int32{
 	82,  // 103: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
 	3,   // 104: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
 	4,   // 105: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	87,  // 106: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	107, // [107:107] is the sub-list for method output_type
-	107, // [107:107] is the sub-list for method input_type
-	107, // [107:107] is the sub-list for extension type_name
-	107, // [107:107] is the sub-list for extension extendee
-	0,   // [0:107] is the sub-list for field type_name
+	87,  // 106: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	87,  // 107: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	108, // [108:108] is the sub-list for method output_type
+	108, // [108:108] is the sub-list for method input_type
+	108, // [108:108] is the sub-list for extension type_name
+	108, // [108:108] is the sub-list for extension extendee
+	0,   // [0:108] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }

@@ -13,7 +13,7 @@ import (
 const CmdAddTablets = "add_tablets"
 
 func init() {
-	register(CmdAddTablets, remote|format2, (*State).addTablets)
+	register(CmdAddTablets, remote, (*State).addTablets)
 }
 
 // AddTablets raises the number of tablets of a keyless table, which may be

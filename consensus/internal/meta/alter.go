@@ -12,7 +12,7 @@ import (
 const CmdAlterTable = "alter_table"
 
 func init() {
-	register(CmdAlterTable, remote|format2, (*State).alterTable)
+	register(CmdAlterTable, remote, (*State).alterTable)
 }
 
 // AlterTable changes a visible table, all Actions in their order or none. The
@@ -88,7 +88,11 @@ func (s *State) alterTable(r *AlterTable) response {
 	}
 	children, err := s.followParent(r.ID, &t, r.Definition != nil && r.Definition.Cascade)
 	if err == nil && r.Definition != nil {
-		err = s.checkForeignKeys(&t, false, record.Table.ForeignKeys, r.Definition.ParentLocks)
+		known := record.Table.ForeignKeys
+		if r.Definition.held {
+			known = t.ForeignKeys
+		}
+		err = s.checkForeignKeys(&t, false, known, r.Definition.ParentLocks)
 	}
 	if err != nil {
 		return rejected(err)

@@ -4,7 +4,7 @@ package meta
 const CmdRecordBackup = "record_backup"
 
 func init() {
-	register(CmdRecordBackup, remote|format4, func(s *State, r *RecordBackup) response {
+	register(CmdRecordBackup, remote, func(s *State, r *RecordBackup) response {
 		s.counters.Version++
 		s.counters.LastBackup = max(s.counters.LastBackup, r.UnixMS)
 		return s.accepted(nil)

@@ -17,15 +17,6 @@ const (
 	local commandFlags = 0
 	// remote commands may also be sent over the network.
 	remote commandFlags = 1 << iota
-	// format2 commands are written in entry format 2. That format adds two commands,
-	// the replicas option, splits into many parts and the spread settings. All other
-	// commands stay readable by workers that know format 1 only.
-	format2
-	// format3 commands are written in entry format 3. That format adds views, comments,
-	// sequences, constraints and write locks. See also extensible.
-	format3
-	// format4 commands are written in entry format 4, which adds transactions, indexes and privileges.
-	format4
 	// periodic commands report status, allocate sequence values or move commit records. They
 	// have no request id, and repeating one is harmless.
 	periodic
@@ -99,10 +90,11 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 		return nil, fmt.Errorf("%w: unknown command %q", errBadMetaEntry, c.Command)
 	}
 	before := s.counters.Version
-	s.keepsDropped = c.KeepsDropped
+	s.begin(c.Clock)
 	dated, answer := spec.run(s, c.Body)
 	id, version := cutDate(dated)
 	if s.counters.Version != before {
+		s.commit()
 		s.mark(VersionChanged)
 		s.pruneDropped()
 	}

@@ -12,7 +12,7 @@ import (
 const CmdComment = "comment"
 
 func init() {
-	register(CmdComment, remote|format3, (*State).comment)
+	register(CmdComment, remote, (*State).comment)
 }
 
 const (

@@ -12,7 +12,7 @@ import (
 const CmdDropRelations = "drop_relations"
 
 func init() {
-	register(CmdDropRelations, remote|format3, (*State).dropRelations)
+	register(CmdDropRelations, remote, (*State).dropRelations)
 }
 
 // DropRelations drops all of the tables and views, or none.

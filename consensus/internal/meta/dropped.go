@@ -11,7 +11,7 @@ import (
 const CmdHandOver = "hand_over"
 
 func init() {
-	register(CmdHandOver, local|format4|periodic, (*State).handOver)
+	register(CmdHandOver, local|periodic, (*State).handOver)
 }
 
 // DroppedTable has the tablets of a dropped, replaced or rewritten table that may still hold

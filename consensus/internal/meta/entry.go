@@ -19,25 +19,9 @@ import (
 const (
 	metaMagic      = "SKMC"
 	metaFormat     = 1
-	metaFormat2    = 2
-	metaFormat3    = 3
-	metaFormat4    = 4
+	metaFormat5    = 5 // Formats 2 to 4 add commands and fields, and this one MetaCommand.Clock.
 	metaHeaderSize = len(metaMagic) + 1 + 4
 )
-
-// formatOf returns the format version that a request is written in.
-func formatOf(command string, request any) byte {
-	if commands[command].flags&format4 != 0 || needsFormat4(request) {
-		return metaFormat4
-	}
-	if r, ok := request.(extensible); commands[command].flags&format3 != 0 || ok && r.needsFormat3() {
-		return metaFormat3
-	}
-	if commands[command].flags&format2 != 0 {
-		return metaFormat2
-	}
-	return metaFormat
-}
 
 // MaxEntryBytes is the maximum size of a log entry. A table with 1,600 columns and a
 // thousand tablets needs far less.
@@ -53,24 +37,23 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type MetaCommand struct {
 	Command string          `json:"command"`
 	Body    json.RawMessage `json:"body"`
-	// KeepsDropped says that a table which the command removes becomes a DroppedTable. The
-	// entries of earlier releases lack it, and replay as they did.
-	KeepsDropped bool `json:"keeps_dropped,omitempty"`
+	// Clock is the proposer's. It is 0 in the entries of earlier releases.
+	Clock uint64 `json:"clock,omitempty"`
 }
 
 // EncodeEntry returns the Raft log entry for a command.
-func EncodeEntry(command string, request any) ([]byte, error) {
+func EncodeEntry(command string, request any, clock uint64) ([]byte, error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return nil, fmt.Errorf("encoding meta command %s: %w", command, err)
 	}
-	payload, err := json.Marshal(MetaCommand{Command: command, Body: body, KeepsDropped: true})
+	payload, err := json.Marshal(MetaCommand{Command: command, Body: body, Clock: clock})
 	if err != nil {
 		return nil, fmt.Errorf("encoding meta command %s: %w", command, err)
 	}
 	out := make([]byte, 0, metaHeaderSize+len(payload))
 	out = append(out, metaMagic...)
-	out = append(out, formatOf(command, request))
+	out = append(out, metaFormat5)
 	out = binary.LittleEndian.AppendUint32(out, crc32.Checksum(payload, castagnoli))
 	return append(out, payload...), nil
 }
@@ -83,8 +66,8 @@ func DecodeEntry(entry []byte) (MetaCommand, error) {
 		return c, fmt.Errorf("%w: no header", errBadMetaEntry)
 	}
 	format := entry[len(metaMagic)]
-	if format < metaFormat || format > metaFormat4 {
-		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat4)
+	if format < metaFormat || format > metaFormat5 {
+		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat5)
 	}
 	payload := entry[metaHeaderSize:]
 	if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(entry[len(metaMagic)+1:]) {
@@ -93,12 +76,8 @@ func DecodeEntry(entry []byte) (MetaCommand, error) {
 	if err := strictjson.Unmarshal(payload, &c); err != nil {
 		return c, fmt.Errorf("%w: %v", errBadMetaEntry, err)
 	}
-	spec, ok := commands[c.Command]
-	if !ok {
+	if _, ok := commands[c.Command]; !ok {
 		return c, fmt.Errorf("%w: unknown command %q", errBadMetaEntry, c.Command)
-	}
-	if _, extended := spec.newRequest().(extensible); format > formatOf(c.Command, nil) && (!extended || format < metaFormat3) {
-		return c, fmt.Errorf("%w: command %q has no format %d", errBadMetaEntry, c.Command, format)
 	}
 	return c, nil
 }

@@ -18,9 +18,6 @@ func TestForeignKeyNeedsItsParent(t *testing.T) {
 	create := func(id string, epochs ...uint64) CreateTable {
 		return CreateTable{RequestID: id, Table: child, Hidden: true, ParentLocks: &ParentLocks{epochs}}
 	}
-	if format := formatOf(CmdCreateTable, create("")); format != metaFormat4 {
-		t.Errorf("a foreign key is written in format %d", format)
-	}
 	mustReject(t, applyTo(t, s, CmdCreateTable, create("unlocked")), sqlstate.SerializationFailure)
 	epoch := mustAccept(t, applyTo(t, s, CmdLockTable, LockTable{RequestID: "lock", ID: p.ID, Version: p.Version})).Table.Lock.Epoch
 	mustReject(t, applyTo(t, s, CmdCreateTable, create("lost lock", epoch-1)), sqlstate.SerializationFailure)

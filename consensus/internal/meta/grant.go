@@ -14,7 +14,7 @@ import (
 const CmdChangeAccess = "change_access"
 
 func init() {
-	register(CmdChangeAccess, remote|format4, func(s *State, r *ChangeAccess) response {
+	register(CmdChangeAccess, remote, func(s *State, r *ChangeAccess) response {
 		if answer := s.fork().changeAccess(r); answer.Rejected != nil {
 			return answer
 		}

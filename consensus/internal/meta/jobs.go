@@ -54,7 +54,7 @@ func init() {
 	registerJobs(CmdVouchMove, local, (*jobs.Set).VouchMove)
 	registerJobs(CmdAbortMove, remote, (*jobs.Set).AbortMove)
 	registerJobs(CmdFinishMove, local, (*jobs.Set).FinishMove)
-	registerJobs(CmdResizeGroup, local|format2, (*jobs.Set).ResizeGroup)
+	registerJobs(CmdResizeGroup, local, (*jobs.Set).ResizeGroup)
 	registerJobs(CmdRepairReplica, remote, (*jobs.Set).RepairReplica)
 	registerJobs(CmdAskRepair, local, (*jobs.Set).AskRepair)
 	registerJobs(CmdVouchRepair, local, (*jobs.Set).VouchRepair)

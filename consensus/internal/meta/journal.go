@@ -16,7 +16,8 @@ type journal struct {
 	counters counters
 	dirty    map[string][]byte // changed records by key; nil means deleted
 	change   Change
-	err      error // the first failure to encode a record
+	now      uint64 // the commit timestamp of the command that is being applied
+	err      error  // the first failure to encode a record
 }
 
 // counters are the numbers that only grow.
@@ -39,6 +40,9 @@ type counters struct {
 	ForgottenOutcome uint64 `json:"forgotten_outcome,omitempty"`
 	// ForgottenAnswer is the greatest Version of an evicted answer.
 	ForgottenAnswer uint64 `json:"forgotten_answer,omitempty"`
+	// Timestamp is the commit timestamp of Version. Closed is the greatest CloseCatalog.Until.
+	Timestamp uint64 `json:"timestamp,omitempty"`
+	Closed    uint64 `json:"closed,omitempty"`
 	// Recoveries has the request ids of all Recover commands, separated by spaces.
 	Recoveries string `json:"recoveries,omitempty"`
 }

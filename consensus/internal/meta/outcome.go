@@ -17,8 +17,8 @@ const (
 )
 
 func init() {
-	register(CmdResolveTransaction, remote|format4, (*State).resolveTransaction)
-	register(CmdReleaseCommits, remote|format4|periodic, (*State).releaseCommits)
+	register(CmdResolveTransaction, remote, (*State).resolveTransaction)
+	register(CmdReleaseCommits, remote|periodic, (*State).releaseCommits)
 }
 
 // ResolveTransaction asks for the outcome of a transaction, and aborts it if there is none.

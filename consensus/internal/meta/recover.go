@@ -12,7 +12,7 @@ import (
 const CmdRecover = "recover"
 
 func init() {
-	register(CmdRecover, local|format4, (*State).recover)
+	register(CmdRecover, local, (*State).recover)
 }
 
 // JobRecovery is the kind of the job record that a recovery leaves. It is done at once.
@@ -87,7 +87,6 @@ func (s *State) recover(r *Recover) response {
 	}
 	c := &s.counters
 	c.Recoveries += " " + r.RequestID
-	s.write(recordFormat, metaFormat4, true)
 	if r.Meta {
 		s.skipLostEntries()
 	}

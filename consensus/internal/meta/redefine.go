@@ -27,6 +27,9 @@ type Definition struct {
 	// Unlock releases the write lock. If the lock has a copy, the table takes the copy's
 	// id, columns, keys and tablets.
 	Unlock bool `json:"unlock,omitempty"`
+
+	held bool            // A transaction holds the locks of the table and its new parents.
+	copy catalog.TableID // that the transaction has filled
 }
 
 func (a AlterAction) changesColumns() bool {
@@ -51,15 +54,16 @@ func (s *State) define(t *catalog.Table, r *AlterTable) *sqlstate.Error {
 	}
 	t.Columns, t.Checks, t.Indexes, t.ForeignKeys, t.KeyName = slices.Clone(d.Columns), d.Checks, d.Indexes, d.ForeignKeys, d.KeyName
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&old, old.PrimaryKey), t.SameColumns(&old, old.Partitioning.Columns)
+	rewritten := d.copy
 	if lock := t.Lock; d.Unlock {
-		t.WriteEpoch, t.Lock = lock.Epoch, nil
-		if filled := s.tables.byID[lock.Copy]; filled != nil {
-			c := filled.Table
-			t.ID, t.Columns, t.PrimaryKey = c.ID, slices.Clone(c.Columns), c.PrimaryKey
-			t.Partitioning, t.Tablets, t.Layout = c.Partitioning, c.Tablets, c.Layout
-		} else if lock.Copy != 0 {
-			return concurrentChange(t)
-		}
+		t.WriteEpoch, t.Lock, rewritten = lock.Epoch, nil, lock.Copy
+	}
+	if filled := s.tables.byID[rewritten]; filled != nil && filled.Hidden {
+		c := filled.Table
+		t.ID, t.Columns, t.PrimaryKey = c.ID, slices.Clone(c.Columns), c.PrimaryKey
+		t.Partitioning, t.Tablets, t.Layout = c.Partitioning, c.Tablets, c.Layout
+	} else if rewritten != 0 {
+		return concurrentChange(t)
 	}
 	if len(t.PrimaryKey) == 0 {
 		t.KeyComment = ""

@@ -80,9 +80,6 @@ func (s *State) createSchema(r *CreateSchema) response {
 func (s *State) putSchema(schema Schema) {
 	s.schemas[schema.Name] = schema
 	s.write(recordSchema, schema.ID, schema)
-	if schema.ACL != nil {
-		s.write(recordFormat, metaFormat4, true)
-	}
 }
 
 func (s *State) dropSchema(r *DropSchema) response {

@@ -26,11 +26,11 @@ const (
 )
 
 func init() {
-	register(CmdDefineSequence, remote|format3, (*State).defineSequence)
-	register(CmdDropSequences, remote|format3, (*State).dropSequences)
-	register(CmdAllocateValues, remote|format3|periodic, (*State).allocateValues)
-	register(CmdReturnValues, remote|format3|periodic, (*State).returnValues)
-	register(CmdSetSequence, remote|format3, (*State).setSequence)
+	register(CmdDefineSequence, remote, (*State).defineSequence)
+	register(CmdDropSequences, remote, (*State).dropSequences)
+	register(CmdAllocateValues, remote|periodic, (*State).allocateValues)
+	register(CmdReturnValues, remote|periodic, (*State).returnValues)
+	register(CmdSetSequence, remote, (*State).setSequence)
 }
 
 // A sequence with its position, and the requests that move it.
@@ -112,9 +112,6 @@ func (s *State) putSequence(q SequenceState) *SequenceState {
 	q.Changes++
 	s.indexSequence(&q)
 	s.write(recordSequence, uint64(q.ID), q)
-	if q.ACL != nil {
-		s.write(recordFormat, metaFormat4, true)
-	}
 	return &q
 }
 

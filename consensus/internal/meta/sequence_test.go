@@ -52,17 +52,3 @@ func TestExpiredLockCannotCommit(t *testing.T) {
 	mustReject(t, applyTo(t, s, CmdAlterTable, AlterTable{RequestID: "commit", ID: table.ID, Definition: definition}), sqlstate.SerializationFailure)
 	mustReject(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: "late", Table: locked, Hidden: true}), sqlstate.SerializationFailure)
 }
-
-func TestOnlyNewFieldsNeedFormat3(t *testing.T) {
-	for name, want := range map[string]byte{"": metaFormat, "pk": metaFormat3} {
-		table := consensustest.PlainTable("t", 1)
-		table.KeyName = name
-		entry, err := EncodeEntry(CmdCreateTable, &CreateTable{Table: table})
-		if err == nil {
-			_, err = DecodeEntry(entry)
-		}
-		if err != nil || entry[len(metaMagic)] != want {
-			t.Errorf("key name %q: entry %.5q, %v", name, entry, err)
-		}
-	}
-}

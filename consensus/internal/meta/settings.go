@@ -14,7 +14,7 @@ import (
 const CmdSetSetting = "set_setting"
 
 func init() {
-	register(CmdSetSetting, remote|format2, (*State).setSetting)
+	register(CmdSetSetting, remote, (*State).setSetting)
 }
 
 // SetSetting gives a setting of the whole cluster a value, or its default back.

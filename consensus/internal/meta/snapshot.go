@@ -11,10 +11,12 @@ import (
 // MetaSnapshot describes the cluster as of one metadata version. It is shared:
 // do not modify it.
 type MetaSnapshot struct {
-	Version uint64           `json:"version"`
-	Tables  []*catalog.Table `json:"tables"`           // visible ones, by id
-	Hidden  []HiddenTable    `json:"hidden,omitempty"` // by id
-	Nodes   []NodeInfo       `json:"nodes"`            // by id
+	Version uint64 `json:"version"`
+	// Timestamp is the commit timestamp of Version. It is 0 if an earlier release made that version.
+	Timestamp uint64           `json:"timestamp,omitempty"`
+	Tables    []*catalog.Table `json:"tables"`           // visible ones, by id
+	Hidden    []HiddenTable    `json:"hidden,omitempty"` // by id
+	Nodes     []NodeInfo       `json:"nodes"`            // by id
 	// Views are those that are not materialized, by id. The others are among Tables.
 	Views []*catalog.Table `json:"views,omitempty"`
 	// Comments has the comments on schemas by name, and that on the database under "".
@@ -112,7 +114,7 @@ func EachTable(s *MetaSnapshot, f func(*catalog.Table)) {
 // descriptions with the state, which replaces them and never modifies them.
 func (s *State) Snapshot() *MetaSnapshot {
 	snap := &MetaSnapshot{
-		Version: s.counters.Version, ClusterID: s.nodes.ClusterID(), Tables: []*catalog.Table{}, Nodes: s.nodes.List(),
+		Version: s.counters.Version, Timestamp: s.counters.Timestamp, ClusterID: s.nodes.ClusterID(), Tables: []*catalog.Table{}, Nodes: s.nodes.List(),
 		Keys: s.keys, Settings: s.settings, Tokens: s.nodes.Tokens(), Seen: s.nodes.Heartbeats(), Users: s.users.list(),
 		Schemas: s.schemaList(), leases: s.leaseList(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),

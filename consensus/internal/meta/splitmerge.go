@@ -21,7 +21,7 @@ const (
 )
 
 func init() {
-	register(CmdReshape, remote|format2, (*State).reshapeTablets)
+	register(CmdReshape, remote, (*State).reshapeTablets)
 	register(CmdPublishReshape, remote, (*State).publishReshape)
 }
 

@@ -30,7 +30,7 @@ const (
 	recordLease     = 'l'
 	recordSuccessor = 'f'
 	recordSequence  = 'q'
-	// recordFormat keeps a release that would ignore the fields of format 3 or 4 from opening the state.
+	// recordFormat keeps a release that would ignore the fields of a later format from opening the state.
 	recordFormat   = 'z'
 	recordUser     = 'u'
 	recordView     = 'w'
@@ -64,8 +64,7 @@ type State struct {
 	outcomes []outcome             // of transactions, oldest first
 	commits  map[string]keptCommit // by transaction
 
-	dropped      map[catalog.TableID]*DroppedTable // replaced, never modified
-	keepsDropped bool                              // of the command that is being applied
+	dropped map[catalog.TableID]*DroppedTable // replaced, never modified
 
 	answers map[string]answerRecord // by request id
 	order   []string                // request ids in log order
@@ -121,8 +120,8 @@ func (s *State) Load(key, value []byte) error {
 			s.indexSequence(q)
 		}
 	case recordFormat:
-		if number > metaFormat4 {
-			err = fmt.Errorf("this release reads formats up to %d", metaFormat4)
+		if number > metaFormat5 {
+			err = fmt.Errorf("this release reads formats up to %d", metaFormat5)
 		}
 	case membership.ClusterRecord, membership.NodeRecord, membership.HeartbeatRecord, membership.ReportRecord, membership.TokensRecord:
 		err = s.nodes.Load(key[0], value)

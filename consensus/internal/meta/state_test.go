@@ -21,7 +21,7 @@ import (
 // applyTo runs one command through the encoding and the state.
 func applyTo(t testing.TB, s *State, command string, request any) response {
 	t.Helper()
-	entry, err := EncodeEntry(command, request)
+	entry, err := EncodeEntry(command, request, NoClock)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -314,7 +314,7 @@ func drawCommand(t *rapid.T, step int) []byte {
 	default:
 		request = RegisterNode{RequestID: id, Node: NodeInfo{ID: catalog.NodeID(node), RaftAddress: fmt.Sprint("h", node)}}
 	}
-	entry, err := EncodeEntry(command, request)
+	entry, err := EncodeEntry(command, request, NoClock)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -322,7 +322,7 @@ func drawCommand(t *rapid.T, step int) []byte {
 }
 
 func TestMetaEntriesFailClosed(t *testing.T) {
-	good, err := EncodeEntry(CmdDropTable, DropTable{RequestID: "x", ID: 1})
+	good, err := EncodeEntry(CmdDropTable, DropTable{RequestID: "x", ID: 1}, NoClock)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -340,7 +340,7 @@ func TestMetaEntriesFailClosed(t *testing.T) {
 			t.Errorf("%s: accepted", name)
 		}
 	}
-	unknown, err := EncodeEntry("explode", struct{}{})
+	unknown, err := EncodeEntry("explode", struct{}{}, NoClock)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -356,7 +356,7 @@ func sealed(payload []byte) []byte {
 }
 
 func FuzzDecodeMetaCommand(f *testing.F) {
-	good, err := EncodeEntry(CmdCreateTable, CreateTable{RequestID: "x", Table: consensustest.PlainTable("t", 1)})
+	good, err := EncodeEntry(CmdCreateTable, CreateTable{RequestID: "x", Table: consensustest.PlainTable("t", 1)}, NoClock)
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -196,7 +196,7 @@ func (s *State) removeTable(id catalog.TableID) {
 
 // removeRecord deletes a table's record and ends the jobs on its tablets.
 func (s *State) removeRecord(id catalog.TableID) {
-	if s.keepsDropped {
+	if s.now != 0 { // The entries of earlier releases replay as they did.
 		s.keepDropped(id)
 	}
 	for _, tablet := range s.tables.byID[id].Table.Tablets {

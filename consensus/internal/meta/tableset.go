@@ -40,13 +40,8 @@ type tableRecord struct {
 }
 
 func (s *tableSet) put(r *tableRecord) {
+	s.stamp(r)
 	s.index(r)
-	if tableNeedsFormat3(r.Table) {
-		s.write(recordFormat, metaFormat3, true)
-	}
-	if tableNeedsFormat4(r.Table) {
-		s.write(recordFormat, metaFormat4, true)
-	}
 	if r.Table.Kind() == catalog.KindView {
 		s.write(recordView, uint64(r.Table.ID), r)
 		return

@@ -8,15 +8,15 @@ import (
 	"skein/sqlstate"
 )
 
-// Commands about transactions that create, drop or rename relations. Each answers a TableReply.
+// Commands about transactions that change the catalog. Each answers a TableReply.
 const (
 	CmdPreviewChanges    = "preview_changes"    // PreviewChanges
 	CmdCommitTransaction = "commit_transaction" // CommitTransaction
 )
 
 func init() {
-	register(CmdPreviewChanges, remote|format4, (*State).previewChanges)
-	register(CmdCommitTransaction, remote|format4, (*State).commitTransaction)
+	register(CmdPreviewChanges, remote, (*State).previewChanges)
+	register(CmdCommitTransaction, remote, (*State).commitTransaction)
 }
 
 // CatalogChange is one step of a transaction. Exactly one of its requests is set.
@@ -26,27 +26,34 @@ type CatalogChange struct {
 	Rename  *AlterTable    `json:"rename,omitempty"`
 	View    *CreateView    `json:"view,omitempty"`
 	Access  *ChangeAccess  `json:"access,omitempty"`
+	Comment *Comment       `json:"comment,omitempty"`
+	// Unlock releases a write lock that the transaction holds. All changes are refused if that is lost.
+	Unlock *HeldLock `json:"unlock,omitempty"`
+	// Alter needs an earlier Unlock or Publish of its table, and of the parents of its new foreign keys.
+	Alter *AlterTable `json:"alter,omitempty"`
+	// Copy is the hidden table that Alter has rewritten its table into, or 0.
+	Copy catalog.TableID `json:"copy,omitempty"`
 	// ViewID is the id that a Preview has reserved for View.
 	ViewID catalog.TableID `json:"view_id,omitempty"`
 }
 
-// PreviewChanges checks changes without making them. If the last one creates a view, it
-// reserves an id for that.
-type PreviewChanges struct {
-	RequestID string          `json:"request_id"`
-	Changes   []CatalogChange `json:"changes"`
+// Creates returns the hidden table that the change makes visible, or 0.
+func (c CatalogChange) Creates() catalog.TableID {
+	if c.Publish != nil {
+		return c.Publish.ID
+	}
+	return c.Copy
 }
 
-// Preview is the effect of changes on the visible relations.
-type Preview struct {
-	Relations []*catalog.Table  `json:"relations,omitempty"` // new or changed, without tablets
-	Dropped   []catalog.TableID `json:"dropped,omitempty"`
-	ViewID    catalog.TableID   `json:"view_id,omitempty"`
+// HeldLock names a locked table, with the version that the lock has given it.
+type HeldLock struct {
+	ID      catalog.TableID `json:"id"`
+	Version uint64          `json:"version"`
 }
 
 // CommitTransaction makes all changes or none. It is the commit point of the transaction
-// whose id is RequestID. Tablets that have prepared it commit at Timestamp, which is 0 if
-// there are none.
+// whose id is RequestID. Timestamp is 0 if no tablet has prepared it. Otherwise the commit
+// timestamp, which the reply has, is at least that.
 type CommitTransaction struct {
 	RequestID string          `json:"request_id"`
 	Changes   []CatalogChange `json:"changes"`
@@ -58,63 +65,6 @@ type CommitTransaction struct {
 	Since uint64 `json:"since,omitempty"`
 }
 
-// Apply returns a copy of a snapshot in which the changes are made. Its tables keep their
-// versions and tablets, so workers accept plans over them. Relations keep their committed
-// ACLs, so an open transaction does not escape a REVOKE. A nil Preview returns s.
-func (p *Preview) Apply(s *MetaSnapshot) *MetaSnapshot {
-	if p == nil {
-		return s
-	}
-	out := *s
-	out.Tables, out.Views = nil, nil
-	for _, r := range p.Relations {
-		if r.Kind() == catalog.KindView {
-			v := *r
-			if stored := s.Relation(r.ID); stored != nil {
-				v.ACL = stored.ACL
-			}
-			out.Views = append(out.Views, &v)
-		} else if stored, ok := s.Table(r.ID); ok {
-			t := *stored
-			t.Schema, t.Name, t.View = r.Schema, r.Name, r.View
-			out.Tables = append(out.Tables, &t)
-		}
-	}
-	replaced := func(t *catalog.Table) bool { return p.Has(t.ID) || slices.Contains(p.Dropped, t.ID) }
-	out.Tables = append(out.Tables, slices.DeleteFunc(slices.Clone(s.Tables), replaced)...)
-	out.Views = append(out.Views, slices.DeleteFunc(slices.Clone(s.Views), replaced)...)
-	return &out
-}
-
-// Has reports whether a relation is new or changed.
-func (p *Preview) Has(id catalog.TableID) bool {
-	return slices.ContainsFunc(p.Relations, func(t *catalog.Table) bool { return t.ID == id })
-}
-
-func (s *State) previewChanges(r *PreviewChanges) response {
-	preview := &Preview{}
-	if n := len(r.Changes); n > 0 && r.Changes[n-1].View != nil {
-		preview.ViewID, r.Changes[n-1].ViewID = s.counters.NextTable, s.counters.NextTable
-		s.counters.NextTable++
-	}
-	after := s.fork()
-	if answer := after.applyChanges(r.Changes); answer.Rejected != nil {
-		return answer
-	}
-	visible := func(r *tableRecord) bool { return !r.Hidden }
-	for _, id := range after.tables.relations(visible) {
-		if t := after.tables.relation(id); t != s.tables.relation(id) {
-			changed := *t
-			changed.Tablets = nil
-			preview.Relations = append(preview.Relations, &changed)
-		}
-	}
-	preview.Dropped = slices.DeleteFunc(s.tables.relations(visible), func(id catalog.TableID) bool { return after.tables.relation(id) != nil })
-	answer := s.accepted(nil)
-	answer.Preview = preview
-	return answer
-}
-
 func (s *State) commitTransaction(r *CommitTransaction) response {
 	if answer, decided := s.decided(r); decided {
 		return answer
@@ -122,15 +72,35 @@ func (s *State) commitTransaction(r *CommitTransaction) response {
 	if answer := s.fork().applyChanges(r.Changes); answer.Rejected != nil {
 		return answer
 	}
+	if s.now != 0 && r.Timestamp != 0 {
+		s.now = max(s.now, r.Timestamp)
+		r.Timestamp = s.now
+	}
 	s.recordCommit(r)
-	return s.applyChanges(r.Changes)
+	answer := s.applyChanges(r.Changes)
+	answer.Timestamp = r.Timestamp
+	return answer
 }
 
 // applyChanges makes changes in order, up to the first that is rejected.
 func (s *State) applyChanges(changes []CatalogChange) response {
 	for _, c := range changes {
-		answer := rejected(sqlstate.New(sqlstate.InvalidParameter, "a transaction can only create, drop and rename relations, and change privileges"))
+		if err := s.checkHeld(c.Unlock); err != nil {
+			return rejected(err)
+		}
+	}
+	for _, c := range changes {
+		answer := rejected(sqlstate.New(sqlstate.InvalidParameter, "a transaction cannot make this change"))
 		switch {
+		case c.Unlock != nil:
+			answer = s.accepted(nil)
+			if t := s.tables.relation(c.Unlock.ID); t != nil && t.Lock != nil {
+				answer = s.unlockTable(&UnlockTable{ID: t.ID, Epoch: t.Lock.Epoch})
+			}
+		case c.Alter != nil:
+			answer = s.alterHeld(*c.Alter, c.Copy)
+		case c.Comment != nil && c.Comment.Relation != 0:
+			answer = s.comment(c.Comment)
 		case c.Publish != nil:
 			answer = s.publishTable(c.Publish)
 		case c.Access != nil:
@@ -150,6 +120,27 @@ func (s *State) applyChanges(changes []CatalogChange) response {
 		}
 	}
 	return s.accepted(nil)
+}
+
+// checkHeld refuses a lock that has expired. Lock may be nil.
+func (s *State) checkHeld(lock *HeldLock) *sqlstate.Error {
+	if lock == nil {
+		return nil
+	}
+	if t := s.tables.relation(lock.ID); t != nil && t.Version == lock.Version && t.Lock != nil {
+		return nil
+	}
+	return sqlstate.New(sqlstate.SerializationFailure, "the transaction has lost its lock on table %d", lock.ID).
+		WithDetail("Another statement has dropped or changed the table, or the gateway could not renew the lock.").WithHint("Run the transaction again.")
+}
+
+// alterHeld alters a table that no other transaction can have changed.
+func (s *State) alterHeld(r AlterTable, rewritten catalog.TableID) response {
+	if t := s.tables.relation(r.ID); t != nil && r.Definition != nil {
+		d := *r.Definition
+		d.Version, d.held, d.copy, r.Definition = t.Version, true, rewritten, &d
+	}
+	return s.alterTable(&r)
 }
 
 // OnlyRenames reports whether the request changes nothing but the name or the schema.

@@ -130,9 +130,6 @@ func (s *userSet) put(r *PutUser) response {
 	}
 	s.byName[user.Name] = user
 	s.write(recordUser, user.ID, user)
-	if user.NoLogin {
-		s.write(recordFormat, metaFormat4, true)
-	}
 	return s.accepted(nil)
 }
 

@@ -17,7 +17,7 @@ import (
 const CmdCreateView = "create_view"
 
 func init() {
-	register(CmdCreateView, remote|format3, (*State).createView)
+	register(CmdCreateView, remote, (*State).createView)
 }
 
 // CreateView asks for a view that is not materialized. Views and tables share their

@@ -12,8 +12,8 @@ const (
 )
 
 func init() {
-	register(CmdLockTable, remote|format3, (*State).lockTable)
-	register(CmdUnlockTable, remote|format3, (*State).unlockTable)
+	register(CmdLockTable, remote, (*State).lockTable)
+	register(CmdUnlockTable, remote, (*State).unlockTable)
 }
 
 // LockTable takes or renews the write lock of a table. Taking it changes the table's
@@ -25,6 +25,7 @@ type LockTable struct {
 	Version     uint64 `json:"version"`
 	UntilUnixMS int64  `json:"until_unix_ms"`
 	Renew       bool   `json:"renew,omitempty"`
+	Holder      string `json:"holder,omitempty"`
 }
 
 // UnlockTable releases the write lock of an epoch and drops its copy. It does nothing if
@@ -50,7 +51,7 @@ func (s *State) lockTable(r *LockTable) response {
 	if !r.Renew {
 		t.Version, t.Lock = s.counters.Version, &catalog.WriteLock{Epoch: s.counters.Version}
 	}
-	t.Lock = &catalog.WriteLock{Epoch: t.Lock.Epoch, UntilUnixMS: max(r.UntilUnixMS, t.Lock.UntilUnixMS), Copy: t.Lock.Copy}
+	t.Lock = &catalog.WriteLock{Epoch: t.Lock.Epoch, UntilUnixMS: max(r.UntilUnixMS, t.Lock.UntilUnixMS), Copy: t.Lock.Copy, Holder: r.Holder}
 	s.tables.update(&t)
 	return s.accepted(&t)
 }

@@ -85,9 +85,13 @@ func encodeScan(op *planner.TabletScan) (*pb.Operator, error) {
 	if err != nil {
 		return nil, err
 	}
+	draft, err := EncodeDraft(op.Table)
+	if err != nil {
+		return nil, err
+	}
 	return &pb.Operator{Kind: &pb.Operator_TabletScan{TabletScan: &pb.TabletScan{
 		TableId: uint64(op.Table.ID), TabletId: uint64(op.Tablet), Projection: projection, Filter: filter,
-		TableVersion: op.Table.Version,
+		TableVersion: op.Table.Version, Draft: draft,
 	}}}, nil
 }
 
@@ -279,6 +283,9 @@ func decodeScan(p *pb.TabletScan, tables TableResolver) (planner.Operator, error
 		return nil, wire.WithReason(wire.StaleMetadata, sqlstate.New(sqlstate.SerializationFailure,
 			"the plan is for version %d of table %s, which is at version %d here", v, table.QualifiedName(), table.Version).
 			WithHint("Run the statement again."))
+	}
+	if table, err = DecodeDraft(p.GetDraft(), table); err != nil {
+		return nil, err
 	}
 	var projection []int
 	for _, c := range p.GetProjection() {

@@ -46,6 +46,9 @@ type Config struct {
 	Now func() time.Time
 	// Alone says that the cluster has no other gateway, for which commits would wait.
 	Alone bool
+	// OnLockWait, if set, is called while a statement waits for a locked table, and with nil afterwards. Its
+	// error ends the wait.
+	OnLockWait func(ctx context.Context, locked *catalog.Table, waited time.Duration) error
 	// Logger must not be nil.
 	Logger *slog.Logger
 }
@@ -54,16 +57,17 @@ type Config struct {
 // polls the workers. Each change replaces the current Snapshot as a whole. It is
 // safe for concurrent use.
 type Client struct {
-	workers   *Workers
-	seeds     []string
-	log       *slog.Logger
-	clock     *consensus.Clock
-	clocks    *workerClocks
-	lease     metaLease
-	alone     bool
-	identify  func(context.Context) auth.Identity
-	leases    *leases
-	authority *flightproto.Authority
+	workers    *Workers
+	seeds      []string
+	log        *slog.Logger
+	clock      *consensus.Clock
+	clocks     *workerClocks
+	lease      metaLease
+	alone      bool
+	identify   func(context.Context) auth.Identity
+	onLockWait func(context.Context, *catalog.Table, time.Duration) error
+	leases     *leases
+	authority  *flightproto.Authority
 
 	current atomic.Pointer[Snapshot]
 
@@ -89,6 +93,9 @@ func New(cfg Config) *Client {
 		workers: newWorkers(cfg.Pool, cfg.Now), seeds: slices.Clone(cfg.Seeds), log: cfg.Logger, clock: consensus.NewClock(),
 		clocks: newWorkerClocks(), alone: cfg.Alone,
 		identify: cfg.Identify, leases: newLeases(cfg.WorkerLease), life: ctx, stop: stop, kick: make(chan struct{}, 1),
+	}
+	if c.onLockWait = cfg.OnLockWait; c.onLockWait == nil {
+		c.onLockWait = func(context.Context, *catalog.Table, time.Duration) error { return nil }
 	}
 	c.liveness.latest = make(map[catalog.NodeID]*report)
 	c.current.Store(newSnapshot(&consensus.MetaSnapshot{}, nil))

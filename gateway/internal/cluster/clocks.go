@@ -101,6 +101,11 @@ func (c *Client) Now() uint64 {
 // The wait is normally over before the commit is durable.
 func (c *Client) AwaitVisible(ctx context.Context, timestamp uint64) {
 	c.Observe(timestamp)
+	c.awaitClocks(ctx, timestamp)
+}
+
+// awaitClocks returns when the clocks of a majority of the workers have passed a timestamp.
+func (c *Client) awaitClocks(ctx context.Context, timestamp uint64) {
 	for !c.alone && ctx.Err() == nil {
 		passed, _ := c.clocks.bounds()
 		wait := consensus.TimeOf(timestamp).Sub(passed) + time.Microsecond

@@ -11,8 +11,8 @@ import (
 )
 
 // Decide sends a command that is a commit point, until it knows the outcome, and returns
-// the metadata version. If it cannot know, the error has SQLSTATE 40003 and names the question.
-func (c *Client) Decide(ctx context.Context, command string, request any, question string) (version uint64, err error) {
+// its reply. If it cannot know, the error has SQLSTATE 40003 and names the question.
+func (c *Client) Decide(ctx context.Context, command string, request any, question string) (consensus.TableReply, error) {
 	request = c.dated(request)
 	lost := false // an answer
 	for attempt := 1; ; attempt++ {
@@ -24,10 +24,10 @@ func (c *Client) Decide(ctx context.Context, command string, request any, questi
 		}
 		cancel()
 		if lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable; err == nil || !lost || groupRefuses(err) {
-			return reply.Version, err
+			return reply, err
 		}
 		if attempt == retry.MaxAttempts || c.Backoff(ctx, attempt, err) != nil {
-			return 0, sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether %s: %v", question, err).
+			return reply, sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether %s: %v", question, err).
 				WithHint("see whether it is there before you repeat the statement")
 		}
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// metadataLease is how long a gateway binds statements after it has asked the quorum
-	// for the metadata version. A change is acknowledged only after that time.
+	// metadataLease is how long a gateway binds statements after it has asked the quorum for the
+	// metadata version, and how far ahead it closes the catalog. A change is acknowledged only after that time.
 	metadataLease = 50 * time.Millisecond
 	// keepLeaseFor is how long after a statement the lease is renewed ahead of need.
 	keepLeaseFor = 2 * time.Second
@@ -30,6 +30,8 @@ type metaLease struct {
 	answered string // the worker that answered last; only renewals use it
 	wake     chan struct{}
 	until    atomic.Int64
+	closed   atomic.Uint64 // Current has every change up to this timestamp
+	commits  atomic.Int64  // of definitions together with rows, which Current may lack
 	used     atomic.Int64
 	changed  atomic.Int64 // when the gateway first saw its current version
 	noQuorum atomic.Bool  // the last renewal has failed
@@ -49,9 +51,33 @@ func (c *Client) Confirm(ctx context.Context) error {
 	if c.alone || ctx.Value(unconfirmedKey{}) != nil {
 		return nil
 	}
+	return c.confirm(ctx, 0)
+}
+
+// ConfirmAt is Confirm that also waits until Current includes every change up to a timestamp.
+//
+// A gateway that is alone applies its changes in order. Only a commit that is under way can
+// put rows before the definitions.
+func (c *Client) ConfirmAt(ctx context.Context, timestamp uint64) error {
+	if c.alone && c.lease.commits.Load() == 0 {
+		return nil
+	}
+	return c.confirm(ctx, timestamp)
+}
+
+// BeginCatalogCommit precedes the choice of the timestamp at which definitions commit together
+// with rows. The caller calls end once Current has the outcome, and never if that stays unknown.
+func (c *Client) BeginCatalogCommit() (end func()) {
+	c.lease.commits.Add(1)
+	return func() { c.lease.commits.Add(-1) }
+}
+
+func (c *Client) confirm(ctx context.Context, timestamp uint64) error {
 	l, now := &c.lease, int64(c.clocks.now())
-	l.used.Store(now)
-	if now < l.until.Load() {
+	if !c.alone {
+		l.used.Store(now)
+	}
+	if now < l.until.Load() && timestamp <= l.closed.Load() {
 		return nil
 	}
 	select {
@@ -67,12 +93,15 @@ func (c *Client) Confirm(ctx context.Context) error {
 	return retry.Cause(ctx, ctx.Err())
 }
 
-// AwaitLeases returns when no gateway binds statements against metadata older than Current.
+// AwaitLeases returns when no gateway binds statements against metadata older than Current, and
+// every gateway reads above its timestamp.
 func (c *Client) AwaitLeases(ctx context.Context) {
+	timestamp := c.Current().Meta.Timestamp
 	end := time.Duration(c.lease.changed.Load()) + metadataLease + metadataLease/driftShare
 	if wait := end - c.clocks.now(); wait > 0 && !c.alone {
 		retry.Sleep(ctx, wait)
 	}
+	c.awaitClocks(ctx, timestamp)
 }
 
 // keepLease renews the lease while statements arrive, and until a lost quorum is back.
@@ -95,8 +124,12 @@ func (c *Client) keepLease(ctx context.Context) {
 
 func (c *Client) renewLease(ctx context.Context) (err error) {
 	for began := c.clocks.now(); ; retry.Sleep(ctx, metadataLease/2) {
-		asked := c.clocks.now()
-		if err = c.readVersion(ctx); err == nil {
+		asked, until := c.clocks.now(), c.Now()
+		if !c.alone { // A commit above the closed timestamp would have to wait for it.
+			until = consensus.TimestampOf(consensus.TimeOf(until).Add(metadataLease))
+		}
+		if err = c.readVersion(ctx, until); err == nil {
+			c.lease.closed.Store(until)
 			c.lease.until.Store(int64(asked + metadataLease))
 			c.lease.noQuorum.Store(false)
 			return nil
@@ -113,9 +146,10 @@ func (c *Client) renewLease(ctx context.Context) (err error) {
 	}
 }
 
-// readVersion brings Current up to the quorum's version. If a worker is slow, it asks the next
+// readVersion closes the catalog up to a timestamp, and brings Current up to the quorum's version.
+// If a worker is slow, it asks the next
 // one too, and takes the first answer. A busy cluster may need longer than leasePatience.
-func (c *Client) readVersion(ctx context.Context) (err error) {
+func (c *Client) readVersion(ctx context.Context, until uint64) (err error) {
 	addresses := c.addresses()
 	if at := slices.Index(addresses, c.lease.answered); at >= 0 {
 		addresses = slices.Concat(addresses[at:], addresses[:at])
@@ -132,7 +166,7 @@ func (c *Client) readVersion(ctx context.Context) (err error) {
 		if len(addresses) > 0 {
 			addr := addresses[0]
 			addresses, pending = addresses[1:], pending+1
-			c.running.Go(func() { answers <- answer{addr, c.readVersionAt(ctx, addr)} })
+			c.running.Go(func() { answers <- answer{addr, c.readVersionAt(ctx, addr, until)} })
 			patience.Reset(leasePatience)
 		}
 		select {
@@ -147,9 +181,9 @@ func (c *Client) readVersion(ctx context.Context) (err error) {
 	return err
 }
 
-func (c *Client) readVersionAt(ctx context.Context, addr string) error {
-	var reply consensus.WatchReply
-	err := c.MetaAt(ctx, []string{addr}, consensus.MetaReadVersion, consensus.SnapshotRequest{}, &reply)
+func (c *Client) readVersionAt(ctx context.Context, addr string, until uint64) error {
+	var reply consensus.TableReply
+	err := c.MetaAt(ctx, []string{addr}, consensus.MetaCloseCatalog, consensus.CloseCatalog{Until: until}, &reply)
 	if err == nil && reply.Version > c.Current().Version() {
 		err = c.refreshAt(ctx, []string{addr}, true)
 	}
@@ -158,6 +192,3 @@ func (c *Client) readVersionAt(ctx context.Context, addr string) error {
 	}
 	return err
 }
-
-// ConfirmAt is Confirm for a read at a timestamp.
-func (c *Client) ConfirmAt(ctx context.Context, _ uint64) error { return c.Confirm(ctx) }

@@ -9,7 +9,10 @@ import (
 func (c *Client) Retry(ctx context.Context, attempts, doublings int, attempt func() (again bool, err error)) error {
 	for n := 1; ; n++ {
 		again, err := attempt()
-		if err == nil || !again || n == attempts || c.Backoff(ctx, min(n, doublings), err) != nil {
+		if err == nil || !again || n == attempts {
+			return err
+		}
+		if err := c.Backoff(ctx, min(n, doublings), err); err != nil {
 			return err
 		}
 	}

@@ -120,7 +120,11 @@ func (s *Snapshot) TableStats(t *catalog.Table) (planner.TableStats, error) {
 	if _, ok := s.Meta.Table(t.ID); !ok {
 		return planner.TableStats{}, &planner.UnknownTableError{Table: t.Name}
 	}
-	return s.Stats[t.ID], nil
+	stats := s.Stats[t.ID]
+	if t.Draft { // Its columns may have other ordinals.
+		stats.Columns = nil
+	}
+	return stats, nil
 }
 
 // Tables returns the visible tables.

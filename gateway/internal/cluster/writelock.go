@@ -30,10 +30,14 @@ func Locked(t *catalog.Table) error {
 // AwaitUnlocked waits until a table has no write lock or is gone. It releases a lock that
 // has expired, whose holder may have crashed.
 func (c *Client) AwaitUnlocked(ctx context.Context, id catalog.TableID) error {
-	for ; ctx.Err() == nil; retry.Sleep(ctx, lockPoll) {
+	defer func() { _ = c.onLockWait(ctx, nil, 0) }()
+	for began := time.Now(); ctx.Err() == nil; retry.Sleep(ctx, lockPoll) {
 		t, ok := c.Current().TableByID(id)
 		if !ok || t.Lock == nil {
 			return nil
+		}
+		if err := c.onLockWait(ctx, t, time.Since(began)); err != nil {
+			return err
 		}
 		if now := time.Now().UnixMilli(); now >= t.Lock.UntilUnixMS {
 			request := consensus.UnlockTable{RequestID: NewID(), ID: id, Epoch: t.Lock.Epoch, ExpiredUnixMS: now}

@@ -47,7 +47,7 @@ func (k *Checker) Validate(ctx context.Context, w Prepared) error {
 		if !ok || table.Version != w.Table.Version {
 			return false, cluster.TabletsChanged(w.Table)
 		}
-		if err = w.Pending.Unique.Collisions(ctx, k.Query, Read{Validation: &pb.Uncommitted{Prepared: w.Txn}}, table); err == nil {
+		if err = w.Pending.Unique.Collisions(ctx, k.Query, Read{Validation: &pb.Uncommitted{Prepared: w.Txn}}, w.Table.Over(table)); err == nil {
 			err = k.validateReferences(ctx, w)
 		}
 		return retry.NeedsReplan(err), err

@@ -7,19 +7,12 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/internal/retry"
-	"skein/gateway/internal/txn"
 	"skein/sqlstate"
 )
 
 // AlterTable applies the actions in one step of the meta group. It rewrites no
 // rows. If the replica count changes, it waits until the workers have followed.
 func (e *Executor) AlterTable(ctx context.Context, request consensus.AlterTable) error {
-	if in := txn.From(ctx); in != nil {
-		if !request.OnlyRenames() {
-			return NotInTransaction()
-		}
-		return in.Define(ctx, consensus.CatalogChange{Rename: &request})
-	}
 	var reply consensus.TableReply
 	if err := e.cluster.Meta(ctx, consensus.MetaAlterTable, request, &reply); err != nil {
 		return err
@@ -75,6 +68,6 @@ func (e *Executor) votersPending(meta *consensus.MetaSnapshot) bool {
 // NotInTransaction returns the error for a definition that a transaction could not undo.
 func NotInTransaction() error {
 	return sqlstate.New(sqlstate.ActiveTransaction, "this statement cannot run inside a transaction").
-		WithDetail("A transaction can create, drop and rename tables and views. It cannot undo other definitions.").
+		WithDetail("A transaction can change tables, indexes, views, their comments and privileges. It cannot undo changes of schemas, sequences, users and replicas.").
 		WithHint("Commit or roll back first, or turn autocommit on.")
 }

@@ -112,11 +112,11 @@ func (e *Executor) PublishTable(ctx context.Context, t *catalog.Table, replace b
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
 	defer cancel()
-	version, err := e.cluster.Decide(ctx, consensus.MetaPublishTable, request, "table "+t.QualifiedName()+" was published")
+	reply, err := e.cluster.Decide(ctx, consensus.MetaPublishTable, request, "table "+t.QualifiedName()+" was published")
 	if err != nil {
 		return err
 	}
-	if err := e.cluster.SyncCommitted(ctx, version); err != nil {
+	if err := e.cluster.SyncCommitted(ctx, reply.Version); err != nil {
 		e.log.Warn("a table was published, which this gateway has yet to hear of", "table", t.QualifiedName(), "err", err)
 	}
 	return nil

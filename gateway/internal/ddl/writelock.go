@@ -9,6 +9,8 @@ import (
 	"skein/consensus"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
+	"skein/sqlstate"
 )
 
 const (
@@ -22,47 +24,79 @@ const (
 // to f's queries. f releases the lock by committing a consensus.Definition. If f fails,
 // WithWriteLock releases it.
 func (e *Executor) WithWriteLock(ctx context.Context, t *catalog.Table, f func(ctx context.Context, locked *catalog.Table) error) error {
-	// A cancellation must not lose the reply, or the lock would be left to expire.
-	locked, err := e.lock(context.WithoutCancel(ctx), t)
+	held, err := e.acquire(ctx, t, "")
 	if err != nil {
 		return err
 	}
-	held, stop := context.WithCancel(ctx)
-	var renewing sync.WaitGroup
-	renewing.Go(func() {
-		for retry.Sleep(held, lockRenewal); held.Err() == nil; retry.Sleep(held, lockRenewal) {
-			if _, err := e.lock(held, locked); err != nil { // the commit finds out if the lock is lost
+	err = f(ctx, held.Table)
+	held.Release(err == nil)
+	return err
+}
+
+// LockInTransaction locks a table until the transaction ends or undoes the statement. It does nothing
+// if only the transaction can write to the table already. Unless version is 0, the table must have it.
+// The caller runs inside Write.
+func (e *Executor) LockInTransaction(ctx context.Context, in *txn.Transaction, id catalog.TableID, version uint64) error {
+	if in.Owns(id) {
+		return nil
+	}
+	if err := e.cluster.AwaitUnlocked(ctx, id); err != nil {
+		return err
+	}
+	t, ok := e.cluster.Current().TableByID(id)
+	switch {
+	case !ok || version != 0 && t.Version != version:
+		return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "another statement has altered or dropped table %d", id).WithHint("Run the statement again."))
+	case t.Lock != nil:
+		return cluster.Locked(t)
+	}
+	return in.LockTable(ctx, t, func() (*txn.TableLock, error) { return e.acquire(ctx, t, in.ID()) })
+}
+
+// acquire takes a table's lock, renews it until its release, and fences earlier writes. Holder
+// is the id of a transaction, or "".
+func (e *Executor) acquire(ctx context.Context, t *catalog.Table, holder string) (*txn.TableLock, error) {
+	// A cancellation must not lose the reply, or the lock would be left to expire.
+	lasting := context.WithoutCancel(ctx)
+	locked, err := e.lock(lasting, t, holder)
+	if err != nil {
+		return nil, err
+	}
+	renewing, stop := context.WithCancel(lasting)
+	var renewals sync.WaitGroup
+	renewals.Go(func() {
+		for retry.Sleep(renewing, lockRenewal); renewing.Err() == nil; retry.Sleep(renewing, lockRenewal) {
+			if _, err := e.lock(renewing, locked, holder); err != nil { // the commit finds out if the lock is lost
 				e.log.Debug("renewing a write lock", "table", t.QualifiedName(), "err", err)
 			}
 		}
 	})
-	defer renewing.Wait()
-	defer stop()
-	if err = e.fence(ctx, locked); err == nil {
-		err = f(ctx, locked)
+	held := &txn.TableLock{Table: locked, Release: func(committed bool) {
+		stop()
+		if renewals.Wait(); !committed {
+			e.unlock(lasting, locked)
+		}
+	}}
+	if err = e.cluster.SyncVersion(ctx, locked.Version); err == nil {
+		held.LastCommit, err = e.commits.Fence(ctx, locked)
 	}
 	if err != nil {
-		e.unlock(ctx, locked)
+		held.Release(false)
+		return nil, err
 	}
-	return err
+	return held, nil
 }
 
 // lock takes the lock of an unlocked table, or renews that of a locked one.
-func (e *Executor) lock(ctx context.Context, t *catalog.Table) (*catalog.Table, error) {
+func (e *Executor) lock(ctx context.Context, t *catalog.Table, holder string) (*catalog.Table, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
 	defer cancel()
 	var reply consensus.TableReply
 	err := e.cluster.Meta(ctx, consensus.MetaLockTable, consensus.LockTable{
 		RequestID: cluster.NewID(), ID: t.ID, Version: t.Version, UntilUnixMS: time.Now().Add(lockLife).UnixMilli(), Renew: t.Lock != nil,
+		Holder: holder,
 	}, &reply)
 	return reply.Table, err
-}
-
-func (e *Executor) fence(ctx context.Context, locked *catalog.Table) error {
-	if err := e.cluster.SyncVersion(ctx, locked.Version); err != nil {
-		return err
-	}
-	return e.commits.Fence(ctx, locked)
 }
 
 func (e *Executor) unlock(ctx context.Context, locked *catalog.Table) {

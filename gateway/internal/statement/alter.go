@@ -1,15 +1,11 @@
 package statement
 
 import (
-	"cmp"
 	"context"
 
 	"skein/catalog"
-	"skein/columnar"
 	"skein/consensus"
 	"skein/gateway/internal/cluster"
-	"skein/gateway/internal/coordinator"
-	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/sql/bind"
@@ -32,7 +28,7 @@ func alterTable(ctx context.Context, e *Executor, b *bind.AlterTable) error {
 			return false, err
 		}
 		err = alterVersion(ctx, e, b, t)
-		return retry.CanRerun(err) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, e, t), err
+		return retry.CanRerun(err) && !txn.IsConflict(err) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, e, t), err
 	})
 }
 
@@ -75,6 +71,29 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 	if err != nil {
 		return err
 	}
+	if in := txn.From(ctx); in != nil {
+		return alterInTransaction(ctx, e, in, plan, t)
+	}
+	request := alterRequest(plan, t)
+	if plan.Method < bind.ByValidation {
+		return e.ddl.AlterTable(ctx, request)
+	}
+	if plan.Method == bind.ByValidation && len(plan.Unique) == 1 && len(b.Actions) == 1 && len(plan.Actions) == 0 {
+		return addUniqueOnline(ctx, e, plan, t, request)
+	}
+	return e.ddl.WithParentsLocked(ctx, plan.Parents, func(ctx context.Context, locks *consensus.ParentLocks) error {
+		return e.ddl.WithWriteLock(ctx, t, func(ctx context.Context, locked *catalog.Table) error {
+			if _, err := prepareRows(ctx, e, plan, locked); err != nil {
+				return err
+			}
+			request.Definition.Version, request.Definition.Unlock, request.Definition.ParentLocks = locked.Version, true, locks
+			return e.ddl.AlterTable(ctx, request)
+		})
+	})
+}
+
+// alterRequest returns the command that applies a plan to a version of its table.
+func alterRequest(plan *bind.AlterPlan, t *catalog.Table) consensus.AlterTable {
 	request := consensus.AlterTable{RequestID: cluster.NewID(), ID: t.ID}
 	for _, a := range plan.Actions {
 		request.Actions = append(request.Actions, consensus.AlterAction{
@@ -87,25 +106,7 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 			ForeignKeys: plan.Table.ForeignKeys, KeyName: plan.Table.KeyName, Restarts: plan.Restarts, Cascade: plan.Cascade,
 		}
 	}
-	if plan.Method < bind.ByValidation || txn.From(ctx) != nil { // which refuses all but renames
-		return e.ddl.AlterTable(ctx, request)
-	}
-	if plan.Method == bind.ByValidation && len(plan.Unique) == 1 && len(b.Actions) == 1 && len(plan.Actions) == 0 {
-		return addUniqueOnline(ctx, e, plan, t, request)
-	}
-	return e.ddl.WithParentsLocked(ctx, plan.Parents, func(ctx context.Context, locks *consensus.ParentLocks) error {
-		return e.ddl.WithWriteLock(ctx, t, func(ctx context.Context, locked *catalog.Table) error {
-			prepare := validateRows
-			if plan.Method == bind.ByRewrite {
-				prepare = rewriteRows
-			}
-			if err := prepare(ctx, e, plan, locked); err != nil {
-				return err
-			}
-			request.Definition.Version, request.Definition.Unlock, request.Definition.ParentLocks = locked.Version, true, locks
-			return e.ddl.AlterTable(ctx, request)
-		})
-	})
+	return request
 }
 
 var alterKinds = map[bind.AlterKind]consensus.AlterKind{
@@ -116,49 +117,4 @@ var alterKinds = map[bind.AlterKind]consensus.AlterKind{
 	bind.SetSchema:    consensus.AlterSetSchema,
 	bind.SetAutoSplit: consensus.AlterAutoSplit,
 	bind.SetReplicas:  consensus.AlterReplicas,
-}
-
-// validateRows fails if a stored row violates a new constraint.
-func validateRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) error {
-	validations, err := plan.Validations(ctx, locked)
-	if err != nil {
-		return err
-	}
-	for _, v := range validations {
-		root, err := e.compiler.Optimize(ctx, v.Query)
-		if err != nil {
-			return err
-		}
-		found := 0
-		err = e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: root}, coordinator.Sink{Batch: func(b *columnar.Batch) error {
-			found += b.Rows()
-			return nil
-		}})
-		if err != nil || found > 0 {
-			return cmp.Or(err, v.Failure)
-		}
-	}
-	if err := findDuplicates(ctx, e, plan, locked); err != nil {
-		return err
-	}
-	return findOrphans(ctx, e, plan, plan, locked)
-}
-
-// rewriteRows fills the copy of a locked table.
-func rewriteRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) error {
-	target, err := e.ddl.CreateTable(ctx, plan.Copy(locked), true)
-	if err != nil {
-		return err
-	}
-	rows, err := plan.Rows(ctx, locked, target)
-	if err != nil {
-		return err
-	}
-	if _, err = e.dml.Fill(ctx, dml.Request{ID: cluster.NewID()}, target, rows); err != nil || len(plan.ForeignKeys) == 0 {
-		return err
-	}
-	if target, err = e.cluster.LatestTable(ctx, target); err != nil {
-		return err
-	}
-	return findOrphans(ctx, e, plan, &bind.AlterPlan{}, target)
 }

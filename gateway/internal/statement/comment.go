@@ -5,21 +5,31 @@ import (
 
 	"skein/consensus"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/txn"
 	"skein/sql/bind"
 )
 
 func init() {
-	register(handler[*bind.Comment]{kind: "ddl", exec: setComment})
+	register(handler[*bind.Comment]{kind: "ddl", transactional: true, exec: setComment})
 }
 
 func setComment(ctx context.Context, e *Executor, b *bind.Comment) error {
 	if err := mayComment(ctx, e, b); err != nil {
 		return err
 	}
-	return e.cluster.Apply(ctx, consensus.MetaComment, consensus.Comment{
+	request := consensus.Comment{
 		RequestID: cluster.NewID(), Schema: b.Schema, Relation: b.Relation, Column: b.Column,
 		Constraint: b.Constraint, Sequence: b.Sequence, Text: b.Text,
-	})
+	}
+	switch in := txn.From(ctx); {
+	case in == nil:
+		return e.cluster.Apply(ctx, consensus.MetaComment, request)
+	case b.Relation == 0 || b.Sequence != 0:
+		return ddl.NotInTransaction()
+	default:
+		return in.Define(ctx, consensus.CatalogChange{Comment: &request})
+	}
 }
 
 // mayComment checks that the caller owns the object. The meta group reports one that is gone.
@@ -28,7 +38,7 @@ func mayComment(ctx context.Context, e *Executor, b *bind.Comment) error {
 		return e.ownSchema(ctx, b.Schema)
 	}
 	return e.check(ctx, func(a consensus.Access) error {
-		meta := e.cluster.Current().Meta
+		meta := e.txns.Catalog(txn.From(ctx))
 		if t := meta.Relation(b.Relation); t != nil {
 			return a.OwnTable(t)
 		}

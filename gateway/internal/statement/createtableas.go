@@ -3,6 +3,7 @@ package statement
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"skein/catalog"
 	"skein/gateway/internal/compiler"
@@ -83,11 +84,19 @@ func createHidden(ctx context.Context, e *Executor, b *bind.CreateTable, fill fu
 				WithHint("Use CREATE OR REPLACE TABLE to replace it.")
 		}
 	}
+	// The meta group does not know the keys of a draft, so references to one are added afterwards.
+	in, keys := txn.From(ctx), definition.ForeignKeys
+	later := in != nil && slices.ContainsFunc(keys, func(k catalog.ForeignKey) bool {
+		parent, ok := e.txns.Catalog(in).Table(k.Parent)
+		return ok && parent.Draft
+	})
+	if later {
+		definition.ForeignKeys = nil
+	}
 	t, err := e.ddl.CreateTable(ctx, definition, true)
 	if err != nil {
 		return err
 	}
-	in := txn.From(ctx)
 	if err := fill(t); err != nil || b.DropOnCommit && in == nil { // The statement is the table's transaction.
 		e.ddl.DiscardTable(t)
 		return err
@@ -101,6 +110,8 @@ func createHidden(ctx context.Context, e *Executor, b *bind.CreateTable, fill fu
 	if err != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
 		e.ddl.DiscardTable(t)
 	}
-	e.cluster.RequestStatus()
-	return err
+	if e.cluster.RequestStatus(); err != nil || !later {
+		return err
+	}
+	return addForeignKeys(ctx, e, in, t, keys)
 }

@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -33,13 +34,15 @@ func (e *Executor) dumpCatalog(ctx context.Context) (*consensus.MetaSnapshot, er
 	}
 	now := e.cluster.Current().Meta
 	if t := txn.From(ctx); t != nil {
+		e.cluster.Observe(now.Timestamp)
 		// The metadata is read again after the snapshot. No sequence is then behind a row.
-		before := t.SnapshotCatalog()
-		if err := e.cluster.Refresh(ctx, false); err != nil {
+		before, at := t.SnapshotCatalog(), t.Snapshot()
+		if err := cmp.Or(e.cluster.ConfirmAt(ctx, at), e.cluster.Refresh(ctx, false)); err != nil {
 			return nil, err
 		}
 		now = e.cluster.Current().Meta
-		if !slices.EqualFunc(lasting(before.Tables), lasting(now.Tables), func(a, b *catalog.Table) bool { return a.ID == b.ID && a.Version == b.Version }) {
+		same := func(a, b *catalog.Table) bool { return a.ID == b.ID && a.Version == b.Version }
+		if before.Timestamp > at || !slices.EqualFunc(lasting(before.Tables), lasting(now.Tables), same) || !slices.EqualFunc(lasting(before.Views), lasting(now.Views), same) {
 			return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was defined while the snapshot was taken").WithHint("Roll back, and run the transaction again.")
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -27,7 +28,7 @@ func findOrphans(ctx context.Context, e *Executor, plan, conversion *bind.AlterP
 				return err
 			}
 			parents = constraint.Project(parents, r.ParentOrdinals())
-		} else if r.Parent, _ = e.cluster.Current().TableByID(key.Parent); r.Parent != nil && r.Fits() {
+		} else if r.Parent, _ = e.txns.Catalog(txn.From(ctx)).Table(key.Parent); r.Parent != nil && r.Fits() {
 			parents = &planner.Scan{Table: r.Parent, Alias: r.Parent.Name, Projection: r.ParentOrdinals()}
 		} else {
 			return sqlstate.New(sqlstate.SerializationFailure, "another statement has altered the table that foreign key %q references", key.Name).WithHint("Run the statement again.")

@@ -11,14 +11,15 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 func init() {
-	register(handler[*bind.CreateIndex]{kind: "ddl", exec: createIndex})
-	register(handler[*bind.DropIndex]{kind: "ddl", exec: dropIndexes})
-	register(handler[*bind.RenameIndex]{kind: "ddl", exec: renameIndex})
+	register(handler[*bind.CreateIndex]{kind: "ddl", transactional: true, exec: createIndex})
+	register(handler[*bind.DropIndex]{kind: "ddl", transactional: true, exec: dropIndexes})
+	register(handler[*bind.RenameIndex]{kind: "ddl", transactional: true, exec: renameIndex})
 }
 
 func createIndex(ctx context.Context, e *Executor, b *bind.CreateIndex) error {
@@ -26,7 +27,7 @@ func createIndex(ctx context.Context, e *Executor, b *bind.CreateIndex) error {
 	switch {
 	case err != nil:
 		return err
-	case len(tablesWithIndex(e, t.Schema, b.Name)) == 0:
+	case len(tablesWithIndex(ctx, e, t.Schema, b.Name)) == 0:
 		return alterTable(ctx, e, b.Alter)
 	case b.IfNotExists:
 		return nil
@@ -35,8 +36,8 @@ func createIndex(ctx context.Context, e *Executor, b *bind.CreateIndex) error {
 }
 
 // tablesWithIndex returns the tables of a schema that have an index or a primary key of that name.
-func tablesWithIndex(e *Executor, schema, name string) (tables []*catalog.Table) {
-	for _, t := range e.cluster.Current().Tables() {
+func tablesWithIndex(ctx context.Context, e *Executor, schema, name string) (tables []*catalog.Table) {
+	for _, t := range e.txns.Catalog(txn.From(ctx)).Tables {
 		if t.Schema == schema && (t.IndexNamed(name) >= 0 || len(t.PrimaryKey) > 0 && t.PrimaryKeyName() == name) {
 			tables = append(tables, t)
 		}
@@ -56,7 +57,7 @@ func indexedTable(ctx context.Context, e *Executor, name bind.TableName, ifExist
 	}
 	var tables []*catalog.Table
 	for _, schema := range in.Schemas(name.Schema) {
-		if tables = slices.DeleteFunc(tablesWithIndex(e, schema, name.Name), func(t *catalog.Table) bool { return !in.Visible(t) }); len(tables) > 0 {
+		if tables = slices.DeleteFunc(tablesWithIndex(ctx, e, schema, name.Name), func(t *catalog.Table) bool { return !in.Visible(t) }); len(tables) > 0 {
 			break
 		}
 	}
@@ -77,7 +78,7 @@ func renameIndex(ctx context.Context, e *Executor, b *bind.RenameIndex) error {
 	if t == nil || err != nil {
 		return err
 	}
-	if len(tablesWithIndex(e, t.Schema, b.NewName)) > 0 {
+	if len(tablesWithIndex(ctx, e, t.Schema, b.NewName)) > 0 {
 		return sqlstate.New(sqlstate.DuplicateTable, "index %q already exists", b.NewName)
 	}
 	return alterTable(ctx, e, b.Of(t))

@@ -37,7 +37,7 @@ func (w *Writer) header(p *writePart, autoCommit bool) *pb.WriteHeader {
 	header := &pb.WriteHeader{
 		TransactionId: w.txn, TableId: uint64(w.table.ID), TabletId: uint64(p.tablet),
 		MetadataVersion: max(w.table.Version, w.table.Layout), TableVersion: w.table.Version,
-		AutoCommit: autoCommit, OnConflict: w.OnConflict, Snapshot: w.Snapshot,
+		AutoCommit: autoCommit, OnConflict: w.OnConflict, Snapshot: w.Snapshot, Draft: w.draft,
 	}
 	if w.collected() { // A subtransaction deletes nothing, and waits for locked keys.
 		header.Snapshot = 0

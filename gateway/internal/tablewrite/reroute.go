@@ -53,6 +53,7 @@ func (w *Writer) follow(snap *cluster.Snapshot) bool {
 	if !ok || table.Version != w.table.Version {
 		return false
 	}
+	table = w.table.Over(table)
 	router, err := routerOf(table)
 	if err != nil {
 		return false

@@ -37,6 +37,7 @@ type Writer struct {
 	schema  *arrow.Schema   // physical
 	router  *catalog.Router // nil for a keyless table
 	rules   *rowrules.Rules // compiled by the first Write
+	draft   []byte          // the table's definition, if the workers do not have it
 	txn     string
 	rows    int64
 
@@ -107,6 +108,9 @@ func (c *Client) Begin(table *catalog.Table, opts Options) (*Writer, error) {
 	w := &Writer{
 		cfg: &c.cfg, opts: opts, cluster: c.cfg.Cluster, snap: c.cfg.Cluster.Current(), table: table, schema: arrow.NewSchema(fields, nil), router: router,
 		parts: make([]*writePart, len(table.Tablets)), heartbeat: c.cfg.Commits.NewHeartbeat(), renewed: time.Now(),
+	}
+	if w.draft, err = flightproto.EncodeDraft(table); err != nil {
+		return nil, err
 	}
 	if w.txn = w.newID(); w.collected() {
 		w.grouped = true

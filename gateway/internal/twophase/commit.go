@@ -39,6 +39,7 @@ type Participant struct {
 //
 // Invariants:
 //   - The commit timestamp is above the clock of every reply in the first phase.
+//   - Rows and changes of the catalog have one timestamp. The meta group puts it above every read of the old catalog.
 //   - No participant is aborted while the outcome is unknown. It asks the primary instead.
 //   - The primary keeps a commit record until every other participant has applied the commit.
 //   - Heartbeats stop between the second phase and the third.
@@ -59,7 +60,7 @@ type Commit struct {
 }
 
 // Commit runs all phases. After an error for which MustAbort holds, the caller aborts the participants.
-func (c *Client) Commit(ctx context.Context, t *Commit) error {
+func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 	if t.Since == 0 {
 		t.Since = c.cluster.Now()
 	}
@@ -72,6 +73,14 @@ func (c *Client) Commit(ctx context.Context, t *Commit) error {
 	decide := c.decideOnTablet
 	if t.primary() == catalog.MetaGroupID {
 		decide = c.decideInMetaGroup
+	}
+	if t.primary() == catalog.MetaGroupID && len(t.Participants) > 0 {
+		end := c.cluster.BeginCatalogCommit()
+		defer func() {
+			if err == nil || MustAbort(err) {
+				end()
+			}
+		}()
 	}
 	d, err := decide(ctx, t)
 	if err != nil {
@@ -200,8 +209,8 @@ func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, er
 	for _, p := range t.Participants {
 		request.Participants = append(request.Participants, p.Tablet)
 	}
-	version, err := c.cluster.Decide(ctx, consensus.MetaCommitTransaction, request, "the transaction was committed")
-	return decision{request.Timestamp, version}, err
+	reply, err := c.cluster.Decide(ctx, consensus.MetaCommitTransaction, request, "the transaction was committed")
+	return decision{reply.Timestamp, reply.Version}, err
 }
 
 // announce is the third phase. It runs before the client is told, so that the next read need not

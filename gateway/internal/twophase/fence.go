@@ -2,6 +2,7 @@ package twophase
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -20,11 +21,13 @@ const (
 )
 
 // Fence stops the writes that began before a table was locked. When it returns, each
-// of them has either committed below the gateway's clock or will never commit.
-func (c *Client) Fence(ctx context.Context, locked *catalog.Table) error {
+// of them has either committed below the gateway's clock or will never commit. Fence returns
+// the timestamp of the table's last commit.
+func (c *Client) Fence(ctx context.Context, locked *catalog.Table) (uint64, error) {
+	last := make([]uint64, len(locked.Tablets))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(fenceParallelism)
-	for _, tablet := range locked.Tablets {
+	for i, tablet := range locked.Tablets {
 		group.Go(func() error {
 			request := &pb.TransactRequest{
 				Step: pb.TransactRequest_FENCE, TransactionId: cluster.NewID(), TabletId: uint64(tablet.ID), WriteEpoch: locked.Lock.Epoch,
@@ -35,13 +38,15 @@ func (c *Client) Fence(ctx context.Context, locked *catalog.Table) error {
 					return err
 				}
 				if resp.GetOutcome() == pb.TransactResponse_COMMITTED {
-					return c.pass(ctx, resp.GetCommitTimestamp())
+					last[i] = resp.GetCommitTimestamp()
+					return c.pass(ctx, last[i])
 				}
 				retry.Sleep(ctx, fencePoll)
 			}
 		})
 	}
-	return group.Wait()
+	err := group.Wait()
+	return slices.Max(last), err
 }
 
 // pass returns when the gateway's clock is above a timestamp. It has to wait only if

@@ -20,7 +20,7 @@ type definition struct {
 }
 
 func (d definition) publishes(id catalog.TableID) bool {
-	return d.change.Publish != nil && d.change.Publish.ID == id
+	return d.change.Creates() == id
 }
 
 // Define adds a change of the catalog, which only this transaction sees until the commit. A
@@ -32,7 +32,9 @@ func (t *Transaction) Define(ctx context.Context, change consensus.CatalogChange
 		return err
 	}
 	change.ViewID = reply.Preview.ViewID
-	t.definitions = append(t.definitions, definition{change: change, preview: reply.Preview, level: len(t.levels) - 1})
+	// The copy of a rewritten table ends as that would have.
+	expires := change.Copy != 0 && slices.ContainsFunc(t.definitions, func(d definition) bool { return d.dropOnCommit && d.publishes(change.Alter.ID) })
+	t.definitions = append(t.definitions, definition{change: change, preview: reply.Preview, level: len(t.levels) - 1, dropOnCommit: expires})
 	t.publishPreview()
 	return nil
 }
@@ -60,8 +62,8 @@ func (t *Transaction) undoDefinitions(level int) {
 		return
 	}
 	for _, d := range t.definitions[n:] {
-		if d.change.Publish != nil {
-			t.manager.DiscardTable(d.change.Publish.ID)
+		if id := d.change.Creates(); id != 0 {
+			t.manager.DiscardTable(id)
 		}
 	}
 	t.definitions = slices.Delete(t.definitions, n, len(t.definitions))
@@ -80,8 +82,8 @@ func (t *Transaction) DropOnCommit(id catalog.TableID) {
 func (t *Transaction) dropExpiring(ctx context.Context) error {
 	var ids []catalog.TableID
 	for _, d := range t.definitions {
-		if d.dropOnCommit && !t.dropped(d.change.Publish.ID) {
-			ids = append(ids, d.change.Publish.ID)
+		if d.dropOnCommit && !t.dropped(d.change.Creates()) {
+			ids = append(ids, d.change.Creates())
 		}
 	}
 	if ids == nil {
@@ -102,6 +104,7 @@ func (t *Transaction) dropped(id catalog.TableID) bool {
 }
 
 func (t *Transaction) publishPreview() {
+	t.releaseTables(false)
 	var newest *consensus.Preview
 	if n := len(t.definitions); n > 0 {
 		newest = t.definitions[n-1].preview

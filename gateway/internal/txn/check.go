@@ -43,7 +43,6 @@ func (t *Transaction) checkReferences(ctx context.Context) error {
 		if writes.unchecked.Empty() {
 			continue
 		}
-		t.forgetDropped(writes.table.ID, &constraint.Pending{References: writes.unchecked})
 		if err := writes.unchecked.Each(t.manager.Catalog(t), writes.table, func(c constraint.ReferenceCheck) error { return t.checkReference(ctx, c) }); err != nil {
 			return err
 		}

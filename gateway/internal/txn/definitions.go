@@ -20,6 +20,9 @@ func TooNew(relation *catalog.Table) error {
 func (t *Transaction) checkDefinitions(scans []*planner.Scan, verify func(at uint64) error) error {
 	check := func(at uint64) error {
 		for _, scan := range scans {
+			if t.missesRows(scan.Table.ID, at) {
+				return ConcurrentUpdate(scan.Table)
+			}
 			if slices.ContainsFunc(scan.Projection, func(column int) bool { return column >= 0 && scan.Table.Columns[column].Added > at }) {
 				return TooNew(scan.Table)
 			}
@@ -34,10 +37,20 @@ func (t *Transaction) checkDefinitions(scans []*planner.Scan, verify func(at uin
 }
 
 // forgetDropped removes the keys of the constraints that the transaction has dropped from a table.
-func (t *Transaction) forgetDropped(id catalog.TableID, pending *constraint.Pending) {
-	if preview, _ := t.Preview(); preview != nil {
-		if at := slices.IndexFunc(preview.Relations, func(r *catalog.Table) bool { return r.ID == id }); at >= 0 {
-			pending.Retain(preview.Relations[at])
-		}
+func (t *Transaction) forgetDropped(table *catalog.Table, pending *constraint.Pending) {
+	if preview, _ := t.Preview(); preview != nil && preview.Has(table.ID) {
+		pending.Retain(preview.Table(table))
 	}
+}
+
+// stored returns a table as the gateway knows it now, with the transaction's changes.
+func (t *Transaction) stored(id catalog.TableID) (*catalog.Table, bool) {
+	table, ok := t.manager.cluster.Current().TableByID(id)
+	if !ok {
+		return nil, false
+	}
+	if preview, _ := t.Preview(); preview != nil && slices.Contains(preview.Drafts, id) {
+		return preview.Table(table), true
+	}
+	return table, true
 }

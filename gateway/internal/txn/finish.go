@@ -34,6 +34,7 @@ func (t *Transaction) Commit(ctx context.Context) error {
 			}
 			clear(t.layers)
 			t.levels[0], t.definitions = &level{}, nil // The tablets and the meta group own the rest now.
+			t.releaseTables(err == nil)
 		}
 		t.discard()
 		t.end()
@@ -116,7 +117,7 @@ func (t *Transaction) addWriter(ctx context.Context, g *tablewrite.Group, writes
 	if err != nil {
 		return err
 	}
-	t.forgetDropped(table.ID, &writes.pending)
+	t.forgetDropped(table, &writes.pending)
 	w.Resume(writes.changes())
 	return nil
 }

@@ -51,6 +51,11 @@ func (m *Manager) round(ctx context.Context) {
 	for _, t := range open {
 		if snapshot, active := t.expire(began); active {
 			request.Open = append(request.Open, t.id)
+			t.update(func() {
+				if t.waitsFor != "" {
+					request.Waits = append(request.Waits, &pb.KeepResponse_Wait{Waiter: t.id, Holder: t.waitsFor})
+				}
+			})
 			request.OldestSnapshot = min(cmp.Or(request.OldestSnapshot, snapshot), cmp.Or(snapshot, request.OldestSnapshot))
 		}
 	}
@@ -77,7 +82,7 @@ func (m *Manager) round(ctx context.Context) {
 func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	active = t.snapshot != 0 || t.preview != nil
+	active = t.snapshot != 0 || t.preview != nil || t.waitsFor != ""
 	switch idle := now.Sub(t.idleSince); {
 	case t.running > 0:
 	case active && t.failure == nil && t.idleLimit > 0 && idle > t.idleLimit:

@@ -75,6 +75,9 @@ func (t *Transaction) RenewSnapshot() bool {
 // use takes the snapshot, and refuses a table that is newer than it.
 func (t *Transaction) use(table *catalog.Table) error {
 	t.Snapshot()
+	if t.tableLocks[table.ID] != nil {
+		return t.checkLocked(table)
+	}
 	visible := func(known *catalog.Table) bool { return known.ID == table.ID }
 	if slices.ContainsFunc(t.catalog.Tables, visible) || t.created(table.ID) {
 		return nil

@@ -40,6 +40,7 @@ type Transaction struct {
 	// optimistic transactions take no locks, and find their conflicts at the commit.
 	optimistic bool
 	locked     map[lockSite]bool
+	tableLocks map[catalog.TableID]*TableLock
 	firstLock  uint64 // the snapshot of the first query that has locked rows
 
 	mu        sync.Mutex
@@ -59,6 +60,7 @@ type Transaction struct {
 	idleSince time.Time
 	idleLimit time.Duration
 	written   int64
+	waitsFor  string                  // the holder of the table lock that it waits for
 	blocked   bool                    // a worker has reported that it waits for a lock
 	cancel    context.CancelCauseFunc // of the statement that writes, or nil
 	writing   time.Time               // since when that runs

@@ -65,7 +65,7 @@ func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.
 
 // current returns a table as the gateway knows it now, which may have more tablets than a plan.
 func (t *Transaction) current(planned *catalog.Table) *catalog.Table {
-	if table, ok := t.manager.cluster.Current().TableByID(planned.ID); ok {
+	if table, ok := t.stored(planned.ID); ok {
 		return table
 	}
 	return planned

@@ -204,7 +204,7 @@ func (t *Transaction) flushIfFull(ctx context.Context) error {
 
 // latest returns a table with its present tablets. It fails if the table has changed otherwise.
 func (t *Transaction) latest(written *catalog.Table) (*catalog.Table, error) {
-	table, ok := t.manager.cluster.Current().TableByID(written.ID)
+	table, ok := t.stored(written.ID)
 	switch {
 	case !ok:
 		return nil, errChanged(written, "was dropped or replaced")

@@ -105,7 +105,7 @@ func (l *CatalogLocator) Partitioning(table *catalog.Table) (catalog.Partitionin
 	if err != nil {
 		return catalog.Partitioning{}, err
 	}
-	return t.Partitioning, nil
+	return table.Over(t).Partitioning, nil
 }
 
 // SameNode reports whether two tablets have replicas on one node.

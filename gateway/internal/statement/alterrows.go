@@ -1,0 +1,75 @@
+package statement
+
+import (
+	"cmp"
+	"context"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/dml"
+	"skein/gateway/internal/txn"
+	"skein/sql/bind"
+)
+
+// prepareRows validates or rewrites the rows of a locked table, as its plan needs. It returns the
+// id of the copy, or 0.
+func prepareRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) (catalog.TableID, error) {
+	switch plan.Method {
+	case bind.ByValidation:
+		return 0, validateRows(ctx, e, plan, locked)
+	case bind.ByRewrite:
+		target, err := e.ddl.CreateTable(ctx, plan.Copy(locked), true)
+		if err != nil {
+			return 0, err
+		}
+		if err = rewriteRows(ctx, e, plan, locked, target); err != nil && locked.Lock == nil { // Otherwise it goes with the lock.
+			e.ddl.DiscardTable(target)
+		}
+		return target.ID, err
+	}
+	return 0, nil
+}
+
+// validateRows fails if a stored row violates a new constraint.
+func validateRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) error {
+	validations, err := plan.Validations(ctx, locked)
+	if err != nil {
+		return err
+	}
+	for _, v := range validations {
+		root, err := e.compiler.Optimize(ctx, v.Query)
+		if err != nil {
+			return err
+		}
+		found := 0
+		err = e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: root}, coordinator.Sink{Batch: func(b *columnar.Batch) error {
+			found += b.Rows()
+			return nil
+		}})
+		if err != nil || found > 0 {
+			return cmp.Or(err, v.Failure)
+		}
+	}
+	if err := findDuplicates(ctx, e, plan, locked); err != nil {
+		return err
+	}
+	return findOrphans(ctx, e, plan, plan, locked)
+}
+
+// rewriteRows fills the copy of a locked table.
+func rewriteRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked, target *catalog.Table) error {
+	rows, err := plan.Rows(ctx, locked, target)
+	if err != nil {
+		return err
+	}
+	// A transaction checks the foreign keys once the copy is its own.
+	if _, err = e.dml.Fill(ctx, dml.Request{ID: cluster.NewID()}, target, rows); err != nil || len(plan.ForeignKeys) == 0 || txn.From(ctx) != nil {
+		return err
+	}
+	if target, err = e.cluster.LatestTable(ctx, target); err != nil {
+		return err
+	}
+	return findOrphans(ctx, e, plan, &bind.AlterPlan{}, target)
+}

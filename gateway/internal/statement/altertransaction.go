@@ -1,0 +1,93 @@
+package statement
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/txn"
+	"skein/sql/bind"
+)
+
+// alterInTransaction applies a plan for table t inside a transaction.
+func alterInTransaction(ctx context.Context, e *Executor, in *txn.Transaction, plan *bind.AlterPlan, t *catalog.Table) error {
+	request := alterRequest(plan, t)
+	switch {
+	case request.OnlyRenames():
+		return in.Define(ctx, consensus.CatalogChange{Rename: &request})
+	case len(plan.Restarts) > 0 || slices.ContainsFunc(plan.Actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetReplicas }):
+		return ddl.NotInTransaction()
+	case slices.ContainsFunc(plan.Table.Columns, func(c catalog.Column) bool { return c.Sequence != nil && c.Sequence.ID == 0 }):
+		plan.Method = bind.ByRewrite // The copy brings the new sequence, which later statements may draw from.
+	}
+	return in.Write(ctx, func(ctx context.Context) error { // A failed attempt releases its locks.
+		if err := lockForAlter(ctx, e, in, plan, t); err != nil {
+			return err
+		}
+		locked, ok := e.txns.Catalog(in).Table(t.ID)
+		if !ok {
+			return cluster.TabletsChanged(t)
+		}
+		if err := in.Stage(ctx, locked); err != nil {
+			return err
+		}
+		if plan.Method == bind.ByRewrite {
+			if err := in.Recheck(ctx, locked); err != nil {
+				return err
+			}
+		}
+		rewritten, err := prepareRows(ctx, e, plan, locked)
+		if err != nil {
+			return err
+		}
+		if err := in.Define(ctx, consensus.CatalogChange{Alter: &request, Copy: rewritten}); err != nil || rewritten == 0 {
+			if rewritten != 0 {
+				e.txns.DiscardTable(rewritten)
+			}
+			return err
+		}
+		filled, ok := e.txns.Catalog(in).Table(rewritten)
+		if !ok {
+			return cluster.TabletsChanged(t)
+		}
+		return findOrphans(ctx, e, plan, &bind.AlterPlan{}, filled)
+	})
+}
+
+// lockForAlter locks a table and its new parents. Other writers do not see the copy of a rewrite,
+// so that also locks the tables with which it shares foreign keys.
+func lockForAlter(ctx context.Context, e *Executor, in *txn.Transaction, plan *bind.AlterPlan, t *catalog.Table) error {
+	ids := append([]catalog.TableID{t.ID}, plan.Parents...)
+	if meta := e.txns.Catalog(in); plan.Method == bind.ByRewrite {
+		for _, r := range slices.Concat(meta.ReferencesFrom(t.ID), meta.ReferencesTo(t.ID)) {
+			if !r.Hidden {
+				ids = append(ids, r.Parent.ID, r.Child.ID)
+			}
+		}
+	}
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		version := uint64(0)
+		if id == t.ID { // The plan is for this version.
+			version = t.Version
+		}
+		if err := e.ddl.LockInTransaction(ctx, in, id, version); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addForeignKeys gives a table that the transaction has just created its foreign keys.
+func addForeignKeys(ctx context.Context, e *Executor, in *txn.Transaction, t *catalog.Table, keys []catalog.ForeignKey) error {
+	plan := &bind.AlterPlan{Method: bind.ByDefinition, Table: new(*t)}
+	plan.Table.ForeignKeys = keys
+	for _, key := range keys {
+		if key.Parent != 0 {
+			plan.Parents = append(plan.Parents, key.Parent)
+		}
+	}
+	return alterInTransaction(ctx, e, in, plan, t)
+}
