@@ -5,6 +5,7 @@ GO      ?= go
 SF      ?= 1
 FUZZ    ?= 10s
 SEED    ?= 1
+SEEDS   ?= 100000
 N       ?= 10000
 SECONDS ?= 60
 FAULTS  ?= 0
@@ -265,6 +266,14 @@ bench-rebalance: build ## A fourth worker joins three with 24 tablets of TPC-H a
 .PHONY: chaos
 chaos: ## Inject faults into a cluster under load for SECONDS=60, or FAULTS=1000 of them; SEED=0 picks a random seed
 	$(GO) test ./e2e -run '^TestChaos$$' -count=1 -v -timeout 24h -args -chaos.lasts=$(SECONDS)s -chaos.faults=$(FAULTS) -chaos.seed=$(SEED)
+
+# A seed that is given is replayed with its trace. Otherwise all cores share the seeds from FIRST on.
+SIMULATE = $(if $(filter file,$(origin SEED)),-simulation.seed=$(or $(FIRST),1) -simulation.seeds=$(SEEDS) \
+	-simulation.processes=$(shell getconf _NPROCESSORS_ONLN),-simulation.seed=$(SEED) -simulation.seeds=1 -simulation.trace)
+
+.PHONY: simulate
+simulate: ## Run SEEDS=100000 deterministic simulations of a cluster under faults; SEED=7 replays one and prints its trace
+	$(GO) test ./internal/testing/simulation -run '^TestSeeds$$' -count=1 -v -timeout 0 -args $(SIMULATE)
 
 .PHONY: bench-failover
 bench-failover: build ## The worker that leads all tablets is killed 20 times while clients write and read

@@ -1,0 +1,54 @@
+package simulation
+
+import (
+	"time"
+
+	"skein/internal/base/retention"
+)
+
+// knobs are the settings of one run. The seed chooses them, so that runs differ in kind and not
+// only in order. The fields are exported for the trace.
+type knobs struct {
+	// The bounds of the product.
+	TabletOutcomes, MetaOutcomes, MetaAnswers int
+	History, ResolveAfter, StagedAlone        time.Duration
+	CompactAfter, InlineBytes, Plans          int
+
+	// The environment. Loss, Repeat and Stall are probabilities per message.
+	Latency, Skew       time.Duration
+	Loss, Repeat, Stall float64
+	Aim                 stepKind // the least kind of step at which faults strike
+	Readers             int      // that begin in the middle of a commit
+	Faults, Operations  int      // in all, and per client
+}
+
+func chooseKnobs(s *scheduler) knobs {
+	const ms = time.Millisecond
+	return knobs{
+		TabletOutcomes: pick(s, 2, 3, 5, 16), MetaOutcomes: pick(s, 1, 2, 4), MetaAnswers: pick(s, 2, 4, 16),
+		History:      pick(s, time.Second, 3*time.Second, time.Minute),
+		ResolveAfter: pick(s, 200*ms, 2*time.Second, 5*time.Second), StagedAlone: pick(s, 2*time.Second, 5*time.Second),
+		CompactAfter: pick(s, 2, 3, 8), InlineBytes: pick(s, 1, 1<<20), Plans: pick(s, 2, 4096),
+
+		Latency: pick(s, 200*time.Microsecond, ms, 4*ms), Skew: pick(s, 0, 2*ms, 40*ms),
+		Loss: pick(s, 0, 0.002, 0.01), Repeat: pick(s, 0, 0.005, 0.03), Stall: pick(s, 0, 0.005, 0.03),
+		Aim: pick(s, writeStep, commitStep), Readers: s.IntN(4), Faults: s.IntN(4), Operations: pick(s, 2, 3, 3, 6),
+	}
+}
+
+// shrinkBounds sets the bounds that the product keeps in variables, and returns the function
+// that restores them.
+func (k *knobs) shrinkBounds() (restore func()) {
+	bounds := map[*int]int{
+		&retention.TabletOutcomes: k.TabletOutcomes,
+		&retention.MetaOutcomes:   k.MetaOutcomes,
+		&retention.MetaAnswers:    k.MetaAnswers,
+	}
+	swap := func() {
+		for bound, value := range bounds {
+			*bound, bounds[bound] = value, *bound
+		}
+	}
+	swap()
+	return swap
+}

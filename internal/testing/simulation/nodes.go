@@ -1,0 +1,195 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lni/dragonboat/v4/raftio"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/gateway"
+	"skein/internal/base/memdisk"
+	"skein/internal/base/raftapi"
+	"skein/storage"
+	"skein/worker"
+)
+
+const (
+	workerCount  = 3
+	gatewayCount = 2
+)
+
+// workerNode is a worker's machine. Its disk and its Raft logs survive a crash.
+type workerNode struct {
+	identity consensus.Identity
+	name     string
+	skew     time.Duration // of its wall clock
+	disk     *memdisk.Disk
+	logs     map[uint64]uint64 // the ids of the replicas that have a log, by group
+
+	process *process
+	raft    *raftHost
+	node    *consensus.Node
+	server  *worker.Server
+	stopped chan struct{} // closed when a crashed process has let go of the disk
+}
+
+// gatewayNode is a gateway's machine. Clients reach it without faults or delay.
+type gatewayNode struct {
+	name     string
+	process  *process
+	server   *gateway.Server
+	rpc      *grpc.Server
+	listener *bufconn.Listener
+}
+
+// startCluster starts all nodes and waits until they are ready.
+func (s *simulation) startCluster() {
+	members := map[catalog.NodeID]consensus.Peer{}
+	for id := catalog.NodeID(1); id <= workerCount; id++ {
+		members[id] = consensus.Peer{RaftAddress: fmt.Sprintf("w%d:1", id), FlightAddress: fmt.Sprintf("w%d:2", id)}
+	}
+	for id := catalog.NodeID(1); id <= workerCount; id++ {
+		s.workers = append(s.workers, &workerNode{
+			identity: must(consensus.Founder(consensus.DefaultCluster, "", id, members)), name: fmt.Sprint("w", id),
+			skew: s.between(-s.knobs.Skew, s.knobs.Skew), disk: must(memdisk.New()), logs: map[uint64]uint64{},
+		})
+	}
+	for _, w := range s.workers {
+		s.startWorker(w)
+	}
+	for _, w := range s.workers {
+		check(w.node.WaitReady(context.Background()))
+	}
+	for i := range gatewayCount {
+		g := &gatewayNode{name: fmt.Sprint("g", i+1)}
+		s.gateways = append(s.gateways, g)
+		s.startGateway(g)
+	}
+}
+
+// stopCluster ends all processes and frees the disks.
+func (s *simulation) stopCluster() {
+	s.stopGateways()
+	for _, w := range s.workers {
+		s.crashWorker(w)
+	}
+	s.tasks.Wait()
+	for _, w := range s.workers {
+		check(w.disk.Close())
+	}
+}
+
+func (s *simulation) stopGateways() {
+	for _, g := range s.gateways {
+		s.crashGateway(g)
+	}
+	s.gateways = nil
+}
+
+func (s *simulation) workerAt(address string) *workerNode {
+	return s.workers[slices.IndexFunc(s.workers, func(w *workerNode) bool { return w.identity.Own().FlightAddress == address })]
+}
+
+// metadata returns the newest metadata that any worker has.
+func (s *simulation) metadata() *consensus.MetaSnapshot {
+	newest := s.workers[0].node.Meta().Local()
+	for _, w := range s.workers {
+		if local := w.node.Meta().Local(); local.Version > newest.Version {
+			newest = local
+		}
+	}
+	return newest
+}
+
+func (s *simulation) startWorker(w *workerNode) {
+	p, k := &process{name: w.name}, &s.knobs
+	s.tracef("%s starts", p.name)
+	host := &raftHost{sim: s, worker: w, process: p, replicas: map[uint64]*replica{}}
+	w.process, w.raft, w.stopped = p, host, make(chan struct{})
+	wall := func() time.Time { return time.Now().Add(w.skew) }
+	node := must(consensus.StartSimulated(context.Background(), consensus.NodeConfig{
+		Logger: s.logger(p),
+		Store: storage.Options{
+			Memory: w.disk, Logger: s.logger(p), Now: wall, Boot: func() string { return "simulated" },
+			History: k.History, DeletedHistory: k.History, CompactAfter: k.CompactAfter, QuietAfter: k.History,
+		},
+		// The model cannot move replicas, so the balancer never has a turn.
+		Host: consensus.Config{Clock: consensus.NewClock(consensus.WithWall(wall)), BalanceEvery: 24 * time.Hour},
+	}, w.identity, func(listener raftio.IRaftEventListener) raftapi.Host {
+		host.listener = listener
+		return host
+	}))
+	w.node = node
+	w.server = must(worker.New(worker.Config{
+		Node: worker.NodeOf(node), Logger: s.logger(p), DialOptions: s.dialOptions(p), Now: wall,
+		Authority:   flightproto.NewAuthority(func() []catalog.SigningKey { return node.Meta().Local().Keys }, "", wall),
+		InlineBytes: k.InlineBytes, MaxPlans: k.Plans, ResolveAfter: k.ResolveAfter, StagedAlone: k.StagedAlone,
+	}))
+	p.service = w.server
+}
+
+// crashWorker cuts a worker off at once. Its goroutines end in the background, where nothing
+// that they do reaches another process or a Raft log.
+func (s *simulation) crashWorker(w *workerNode) {
+	s.tracef("%s crashes", w.name)
+	s.kill(w.process)
+	w.raft.crash()
+	s.tasks.Go(func() {
+		_ = w.server.Close(ended()) // it reports the calls that it had to cancel
+		check(w.node.Close(context.Background()))
+		close(w.stopped)
+	})
+}
+
+func (s *simulation) startGateway(g *gatewayNode) {
+	p := &process{name: g.name}
+	s.tracef("%s starts", p.name)
+	var seeds []string
+	for _, w := range s.workers {
+		seeds = append(seeds, w.identity.Own().FlightAddress)
+	}
+	server := must(gateway.New(gateway.Config{Workers: seeds, Logger: s.logger(p), DialOptions: s.dialOptions(p)}))
+	rpc := grpc.NewServer(append(gateway.ServerOptions(), grpc.NumStreamWorkers(0), grpc.WaitForHandlers(true),
+		grpc.ReadBufferSize(0), grpc.WriteBufferSize(socketBytes))...)
+	server.Register(rpc)
+	listener := bufconn.Listen(socketBytes)
+	s.tasks.Go(func() { _ = rpc.Serve(listener) }) // until the crash
+	g.process, g.server, g.rpc, g.listener = p, server, rpc, listener
+}
+
+const socketBytes = 8 << 10
+
+func (s *simulation) crashGateway(g *gatewayNode) {
+	s.tracef("%s crashes", g.name)
+	s.kill(g.process)
+	rpc, server := g.rpc, g.server
+	s.tasks.Go(func() {
+		rpc.Stop()
+		_ = server.Close(ended()) // it reports the work that it had to cancel
+	})
+}
+
+func ended() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
+// check panics at an error that no fault explains. The traceback names the seed.
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}

@@ -1,0 +1,89 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"skein/catalog"
+)
+
+// snapshot is what a client has read of some tables, supposedly at one timestamp.
+type snapshot struct {
+	reader string
+	began  time.Duration
+	tables map[string][]row // by family
+	whole  bool             // it has all tables that its catalog lists
+}
+
+func (c *session) newSnapshot(kind string) *snapshot {
+	began := c.sim.now()
+	return &snapshot{reader: fmt.Sprintf("the %s of %s at %.6f", kind, c.name, began.Seconds()), began: began, tables: map[string][]row{}}
+}
+
+// readStatement reads the tables of a topic with one SELECT.
+func readStatement(c *session, t topic) error {
+	const width = 4 // of the widest table
+	seen, parts := c.newSnapshot("SELECT"), make([]string, len(t.tables))
+	for i, table := range t.tables {
+		padded := append(slices.Clone(columns[table]), slices.Repeat([]string{"0::BIGINT"}, width-len(columns[table]))...)
+		parts[i] = fmt.Sprintf("SELECT %d::BIGINT, %s FROM %s", i, strings.Join(padded, ", "), table)
+		seen.tables[table] = nil
+	}
+	rows, err := c.query(strings.Join(parts, " UNION ALL "))
+	if err != nil {
+		return err
+	}
+	for _, r := range rows {
+		table := t.tables[r[0]]
+		seen.tables[table] = append(seen.tables[table], r[1:1+len(columns[table])])
+	}
+	c.sim.checkSnapshot(seen)
+	return nil
+}
+
+// readTransaction reads them with one statement each, and pauses in between.
+func readTransaction(c *session, t topic) error {
+	seen := c.newSnapshot("transaction")
+	return c.transaction("BEGIN", func() error {
+		for _, table := range t.tables {
+			if err := c.readTable(seen, table, strings.Join(columns[table], ", "), table); err != nil {
+				return err
+			}
+			time.Sleep(c.sim.stall())
+		}
+		c.sim.checkSnapshot(seen)
+		return nil
+	})
+}
+
+// backUp reads as skein backup does: the catalog and then each table by its id, in one transaction.
+func backUp(c *session, _ topic) error {
+	seen := c.newSnapshot("backup")
+	seen.whole = true
+	return c.transaction("BEGIN READ ONLY", func() error {
+		dump, err := c.dumpCatalog()
+		if err != nil {
+			return err
+		}
+		for _, table := range slices.Backward(dump.Tables) {
+			var byID []string
+			for _, name := range columns[family(table.Name)] {
+				at := slices.IndexFunc(table.Columns, func(c catalog.Column) bool { return c.Name == name })
+				byID = append(byID, fmt.Sprint("c", table.ColumnID(at)))
+			}
+			if err := c.readTable(seen, family(table.Name), strings.Join(byID, ", "), fmt.Sprintf("skein.stored_rows(%d)", table.ID)); err != nil {
+				return err
+			}
+		}
+		c.sim.checkSnapshot(seen)
+		return nil
+	})
+}
+
+func (c *session) readTable(into *snapshot, table, list, source string) error {
+	rows, err := c.query(fmt.Sprintf("SELECT %s FROM %s", list, source))
+	into.tables[table] = append(into.tables[table], rows...)
+	return err
+}

@@ -1,0 +1,103 @@
+package simulation
+
+import (
+	"bytes"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"log/slog"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"google.golang.org/grpc/status"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/storage"
+)
+
+// subject says what a call is about.
+type subject struct {
+	text       string
+	kind       stepKind
+	repeatable bool // the protocol promises that it is idempotent
+}
+
+func describeAction(action *flight.Action) subject {
+	var step pb.TransactRequest
+	var command pb.MetaRequest
+	switch kind, body := action.GetType(), action.GetBody(); {
+	case kind == flightproto.ActionTransact && flightproto.Decode(body, &step, len(body)) == nil:
+		text := fmt.Sprintf("%s tablet %d txn %s", step.GetStep(), step.GetTabletId(), step.GetTransactionId())
+		switch step.GetStep() {
+		case pb.TransactRequest_KEEP:
+			return subject{text, noStep, true}
+		case pb.TransactRequest_COMMIT:
+			return subject{text, commitStep, true}
+		}
+		return subject{text, writeStep, true}
+	case kind == flightproto.ActionMeta && flightproto.Decode(body, &command, len(body)) == nil:
+		text := "meta " + command.GetCommand()
+		switch command.GetCommand() {
+		case consensus.MetaReadSnapshot, consensus.MetaReadVersion, consensus.MetaWatch:
+			return subject{text: text}
+		case consensus.MetaCommitTransaction:
+			return subject{text, commitStep, true}
+		}
+		return subject{text, writeStep, true}
+	}
+	return subject{text: action.GetType()}
+}
+
+// describePacket includes a checksum, so that equal traces mean equal messages.
+func describePacket(packet []frame) (text string) {
+	sum := crc32.NewIEEE()
+	for _, f := range packet {
+		sum.Write(f.message)
+		if f.cancel {
+			text = ": cancelled"
+		} else if f.end != nil && f.end != io.EOF {
+			text = ": " + status.Convert(f.end).Message()
+		}
+	}
+	return fmt.Sprintf(" #%08x%s", sum.Sum32(), text)
+}
+
+// traceLength bounds the text of a log entry.
+const traceLength = 240
+
+func describeEntry(group uint64, entry []byte) string {
+	text := string(entry[max(bytes.IndexByte(entry, '{'), 0):])
+	if command, err := storage.DecodeCommand(entry); group != catalog.MetaGroupID && err == nil {
+		text = strings.TrimPrefix(fmt.Sprintf("%T%+v", command, command), "command.")
+	}
+	return fmt.Sprintf("%.*s #%08x", traceLength, text, crc32.ChecksumIEEE(entry))
+}
+
+// logger writes the log of a process to the trace.
+func (s *simulation) logger(p *process) *slog.Logger {
+	if s.trace == nil {
+		return slog.New(slog.DiscardHandler)
+	}
+	withoutTime := func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == slog.TimeKey {
+			return slog.Attr{}
+		}
+		return a
+	}
+	return slog.New(slog.NewTextHandler(logLines{s, p}, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
+}
+
+type logLines struct {
+	sim *simulation
+	of  *process
+}
+
+func (l logLines) Write(line []byte) (int, error) {
+	if !l.of.dead {
+		l.sim.tracef("%s logs %s", l.of.name, bytes.TrimSpace(line))
+	}
+	return len(line), nil
+}
