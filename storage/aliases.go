@@ -6,6 +6,8 @@ import (
 	"skein/storage/internal/command"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
+	"skein/storage/internal/records"
+	"skein/storage/internal/scan"
 	"skein/storage/internal/segment"
 )
 
@@ -169,3 +171,36 @@ const (
 
 // FaultPoints lists all fault injection points.
 func FaultPoints() []FaultPoint { return kv.FaultPoints() }
+
+// ScanOptions say what to read of a snapshot.
+type ScanOptions = scan.ScanOptions
+
+// ScanStats says how much of a snapshot a scan looks at.
+type ScanStats = scan.ScanStats
+
+// Scanner returns part of a scan's rows.
+type Scanner = scan.Scanner
+
+// Statistic is a figure about one column that segment metadata may hold.
+type Statistic = scan.Statistic
+
+// StatisticKind selects a Statistic.
+type StatisticKind = scan.StatisticKind
+
+// The kinds of Statistic.
+const (
+	CountRows   = scan.CountRows
+	CountValues = scan.CountValues
+	Minimum     = scan.Minimum
+	Maximum     = scan.Maximum
+)
+
+// Record is one pair of a Records group.
+type Record = records.Record
+
+// Records is a small ordered map for a state machine whose state is not table
+// rows.
+type Records = records.Records
+
+// RecordsSnapshot is a pinned state of a Records group.
+type RecordsSnapshot = records.RecordsSnapshot

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -20,7 +21,7 @@ func (t *Tablet) Analyze(ctx context.Context) error {
 		return err
 	}
 	v, table := t.view.Load(), t.Table()
-	r := &chunkReader{store: t.store, table: table, tablet: t.id, space: v.space, instance: v.instance, read: t.store.db.Read}
+	r := t.store.reader(table, v)
 	fresh := &sketches{seen: map[uint64]bool{}, columns: map[int]*columnSketch{}}
 	live := map[uint64]*segment.Meta{}
 	for _, seg := range v.manifest {
@@ -49,7 +50,7 @@ func (t *Tablet) Analyze(ctx context.Context) error {
 }
 
 // addRows adds the live rows of one segment, a column at a time, and describes them.
-func (k *sketches) addRows(r *chunkReader, table *catalog.Table, rows *merge) (*segment.Meta, error) {
+func (k *sketches) addRows(r *chunks.Reader, table *catalog.Table, rows *merge) (*segment.Meta, error) {
 	seg := rows.run[0]
 	live := &segment.Meta{Rows: rows.rows, Columns: make([]segment.ColumnMeta, len(seg.Meta.Columns))}
 	for at := range seg.Meta.Columns {
@@ -59,7 +60,7 @@ func (k *sketches) addRows(r *chunkReader, table *catalog.Table, rows *merge) (*
 			live.Columns[at] = segment.ColumnMeta{ID: id, Nulls: seg.Meta.Columns[at].Nulls, Zone: seg.Meta.Columns[at].Zone}
 			continue
 		}
-		cols, err := r.decodeColumns(seg.ID, seg.Meta, []int{ordinal})
+		cols, err := r.DecodeColumns(seg.ID, seg.Meta, []int{ordinal})
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 
 	"skein/internal/base/wire"
 	"skein/sqlstate"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
@@ -258,7 +259,7 @@ func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate
 	}
 	s.got[part>>3] |= 1 << (part & 7)
 	s.bytes += uint64(len(data))
-	return nil, a.set(partKey(s.id, int(part)), data)
+	return nil, a.set(chunks.PartKey(s.id, int(part)), data)
 }
 
 func (a *applier) prepare(c command.Prepare) (command.Result, error) {

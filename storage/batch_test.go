@@ -9,6 +9,8 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/internal/base/wire"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/records"
 )
 
 // tinyTransactions limits a Badger transaction to about ten keys.
@@ -148,20 +150,25 @@ func TestOversizedRecordUpdate(t *testing.T) {
 
 func TestRecordLargerThanValueLogFile(t *testing.T) {
 	t.Parallel()
-	r := openQuiet(t, t.TempDir(), tinyOptions()).Records(1)
+	s := openQuiet(t, t.TempDir(), tinyOptions())
+	r := s.Records(1)
 	key := []byte("table")
+	space, err := s.db.OpenSpace(kv.RecordSpace, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
 	chunks := func() (n int) {
-		err := r.store.db.Badger().View(func(txn *badger.Txn) error {
-			return r.space.ScanKeys(txn, []byte{keyRecordChunk}, func([]byte) error { n++; return nil })
+		err := s.db.Badger().View(func(txn *badger.Txn) error {
+			return space.ScanKeys(txn, []byte{'c'}, func([]byte) error { n++; return nil })
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return n
 	}
-	for _, tc := range []struct{ size, chunks int }{{9 << 20, 5}, {recordChunkBytes + 1, 2}, {recordChunkBytes, 0}, {5 << 20, 3}} {
+	for _, tc := range []struct{ size, chunks int }{{9 << 20, 5}, {records.ChunkBytes + 1, 2}, {records.ChunkBytes, 0}, {5 << 20, 3}} {
 		want := bytes.Repeat([]byte("0123456"), tc.size/7+1)[:tc.size]
-		if err := r.Update(r.Applied()+1, []Record{{key, want}}, nil); err != nil {
+		if err := r.Update(r.Applied()+1, []Record{{Key: key, Value: want}}, nil); err != nil {
 			t.Fatal(err)
 		}
 		if got, _, err := r.Get(key); err != nil || !bytes.Equal(got, want) || chunks() != tc.chunks || countRecords(t, r) != 1 {

@@ -11,8 +11,10 @@ import (
 
 	"skein/catalog"
 	"skein/storage/internal/cache"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
+	"skein/storage/internal/records"
 	"skein/storage/internal/segment"
 )
 
@@ -127,15 +129,13 @@ func (c *checker) read(key []byte, read func([]byte) error) error {
 }
 
 func (c *checker) records(sp *kv.Space) error {
-	if _, err := appliedFrom(kv.Get(c.txn, sp.Key([]byte{keyApplied}))); err != nil {
-		return err
-	}
-	return sp.Scan(c.txn, []byte{keyRecord}, func(key, value []byte) error {
-		if _, err := recordValue(sp, key[1:], value, c.read); err != nil {
+	_, err := records.Inspect(c.txn, sp, func(key, _ []byte, err error) error {
+		if err != nil {
 			c.problem("record group %d, key %x: %v", sp.ID(), key, err)
 		}
 		return nil
 	})
+	return err
 }
 
 func (c *checker) tablet(sp *kv.Space) error {
@@ -174,12 +174,9 @@ func (c *checker) tablet(sp *kv.Space) error {
 // chunks verifies the checksum of every chunk of a segment and decodes what
 // can be without knowing column types.
 func (c *checker) chunks(st *tabletState, id catalog.TabletID, segmentID uint64, m *segment.Meta) {
-	r := &chunkReader{
-		store: c.store, table: &catalog.Table{}, tablet: id, space: st.space,
-		read: c.read,
-	}
+	r := chunks.NewReader(chunkStore{c.store}, &catalog.Table{}, st.space, 0, c.read)
 	check := func(ref segment.ChunkRef, what string, use func([]byte) error) {
-		if err := r.withChunk(segmentID, m, ref, use); err != nil {
+		if err := r.WithChunk(segmentID, m, ref, use); err != nil {
 			c.problem("tablet %d, segment %d, %s: %v", id, segmentID, what, err)
 		}
 	}

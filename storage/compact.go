@@ -10,6 +10,9 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/wire"
+	"skein/storage/internal/chunks"
+	"skein/storage/internal/compaction"
+	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -46,7 +49,10 @@ func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 	if done, err = t.compactOnce(stop, false); err != nil {
 		return false, fmt.Errorf("compacting tablet %d: %w", t.id, err)
 	}
-	indexed, err := t.buildIndexes(stop)
+	v := t.view.Load()
+	indexed, err := t.indexes.Build(hashindex.Tablet{
+		DB: t.store.db, Space: v.space, Instance: v.instance, Segments: v.manifest, Reader: t.store.reader(t.Table(), v),
+	}, stop)
 	if err != nil {
 		return false, fmt.Errorf("indexing tablet %d: %w", t.id, err)
 	}
@@ -57,18 +63,19 @@ func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 // reports whether there were none. With force set, any garbage is worth a rewrite.
 func (t *Tablet) compactOnce(stop <-chan struct{}, force bool) (done bool, err error) {
 	v, table := t.view.Load(), t.Table()
-	p := picker{
-		manifest: v.manifest, table: table, least: t.store.opts.CompactAfter, old: t.deletesStart(),
-		defaults: t.store.defaultsOf(table), quiet: force || t.quiet(), force: force, maxBytes: t.store.opts.mergeBytes(),
+	defaults := t.store.defaultsOf(table)
+	p := compaction.Policy{
+		Table: table, MinSegments: t.store.opts.CompactAfter, Horizon: t.deletesStart(), MaxBytes: t.store.opts.mergeBytes(),
+		Quiet: force || t.quiet(), Force: force, KnowsDefault: defaults.known,
 	}
-	runs, written := p.pick(), 0
+	runs, written := p.Pick(v.manifest), 0
 	for _, run := range runs {
 		if kv.Stopped(stop) || written >= turnBytes {
 			break
 		}
-		m := newMerge(run, p.old)
+		m := newMerge(run, p.Horizon)
 		if m.rows > 0 {
-			m.segment, err = t.encodeMerged(v, table, m, p.defaults)
+			m.segment, err = t.encodeMerged(v, table, m, defaults)
 			if errors.Is(err, errMergeTooLarge) {
 				continue
 			}
@@ -149,10 +156,7 @@ var errMergeTooLarge = errors.New("the segments are too large to merge")
 // encodeMerged encodes the rows that remain as one segment. It reads past the
 // cache, as nobody will ask for these chunks again.
 func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults *columnDefaults) (*segment.Segment, error) {
-	r := &chunkReader{
-		store: t.store, table: table, tablet: t.id, space: v.space, instance: v.instance, read: t.store.db.Read,
-		defaultOf: func(c int) *columnar.Vector { return defaults.values[c] },
-	}
+	r := t.store.reader(table, v).WithDefaults(func(c int) *columnar.Vector { return defaults.values[c] })
 	present, ordinals := presentColumns(table, m.run)
 	var batches []*columnar.Batch
 	var total int64
@@ -160,7 +164,7 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 		if m.keep[i] != nil && len(m.keep[i]) == 0 {
 			continue
 		}
-		cols, err := r.decodeColumns(seg.ID, seg.Meta, ordinals)
+		cols, err := r.DecodeColumns(seg.ID, seg.Meta, ordinals)
 		if err != nil {
 			return nil, err
 		}
@@ -279,7 +283,7 @@ func (a *applier) writeMerged(m *merge, run []*manifest.Entry) (*manifest.Entry,
 	}
 	ref.Deletes = manifest.NewDeleteBitmap(m.rows, marks)
 	for p, part := range m.segment.Parts() {
-		if err := a.set(partKey(ref.ID, p), part); err != nil {
+		if err := a.set(chunks.PartKey(ref.ID, p), part); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -460,4 +464,45 @@ func (t *Tablet) trimRuns() error {
 		return t.fail(err)
 	}
 	return nil
+}
+
+// mergeBytes bounds the decoded input of a merge of several segments. Scans decode
+// a segment's column as a whole, so the bound follows the cache.
+func (o *Options) mergeBytes() int64 { return min(max(o.CacheBytes/4, 8<<20), 64<<20) }
+
+// columnDefaults are what the columns of a table read as in rows that are older
+// than the columns, asked for once.
+type columnDefaults struct {
+	store  *Store
+	table  *catalog.Table
+	asked  []bool
+	failed []bool
+	values []*columnar.Vector // nil for NULL
+}
+
+func (s *Store) defaultsOf(table *catalog.Table) *columnDefaults {
+	n := len(table.Columns)
+	return &columnDefaults{store: s, table: table, asked: make([]bool, n), failed: make([]bool, n), values: make([]*columnar.Vector, n)}
+}
+
+// known reports whether a column's default can be had; a failure is logged, and
+// leaves segments as they are.
+func (d *columnDefaults) known(c int) bool {
+	if d.asked[c] || d.table.Columns[c].MissingValue() == "" {
+		return !d.failed[c]
+	}
+	d.asked[c] = true
+	if d.store.opts.DefaultOf == nil {
+		d.failed[c] = true
+		return false
+	}
+	v, err := d.store.opts.DefaultOf(d.table, c)
+	if err != nil {
+		d.failed[c] = true
+		d.store.log.Warn("a column's default cannot be read: segments with and without it stay apart",
+			"table", d.table.QualifiedName(), "column", d.table.Columns[c].Name, "error", err)
+		return false
+	}
+	d.values[c] = v
+	return true
 }

@@ -12,6 +12,7 @@ import (
 	"skein/columnar"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
+	"skein/storage/internal/compaction"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -191,7 +192,7 @@ func (c *Copy) newRows(ctx context.Context, v *view, from uint64, done *CopyRoun
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
 		}
-		if (&picker{table: table}).ahead(seg) { // The copy would lose that column.
+		if compaction.HasUnknownColumn(table, seg) { // The copy would lose that column.
 			return sqlstate.New(sqlstate.SerializationFailure, "tablet %d has rows with a column that its replica does not know yet", c.source.id).
 				WithHint("Split or merge it again.")
 		}
@@ -228,10 +229,8 @@ func (c *Copy) copySegment(v *view, table *catalog.Table, seg *manifest.Entry, f
 		return 0, nil
 	}
 	present, ordinals := presentColumns(table, []*manifest.Entry{seg})
-	r := &chunkReader{
-		store: c.source.store, table: table, tablet: c.source.id, space: v.space, instance: v.instance, read: c.source.store.db.Read,
-	}
-	cols, err := r.decodeColumns(seg.ID, seg.Meta, ordinals)
+	r := c.source.store.reader(table, v)
+	cols, err := r.DecodeColumns(seg.ID, seg.Meta, ordinals)
 	if err != nil {
 		return 0, err
 	}

@@ -13,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/segment"
 	"skein/storage/internal/vectortest"
 )
@@ -193,7 +194,7 @@ func TestCheck(t *testing.T) {
 	}
 	s = openQuiet(t, dir, Options{})
 	tab = mustTablet(t, s, vectortest.IntsTable())
-	key := tab.state.space.Key(partKey(0, 0))
+	key := tab.state.space.Key(chunks.PartKey(0, 0))
 	value, err := s.db.Get(key)
 	if err != nil {
 		t.Fatal(err)

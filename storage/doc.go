@@ -12,15 +12,19 @@
 //
 // A package imports only packages above it in this list.
 //
-//	wire      primitives of binary records
-//	encoding  column chunks
-//	segment   segment format, zone maps, key index, sketches
-//	manifest  committed segments, delete bitmaps, MVCC visibility
-//	command   entries of a tablet's Raft log
-//	cache     decoded chunks
-//	valuelog  access to Badger's value log
-//	disk      lock, checkpoint, verification and repair of files
-//	kv        batches, key spaces, snapshot streams, garbage collection
+//	encoding    column chunks
+//	segment     segment format, zone maps, key index, sketches
+//	manifest    committed segments, delete bitmaps, MVCC visibility
+//	command     entries of a tablet's Raft log
+//	cache       decoded chunks
+//	valuelog    access to Badger's value log
+//	disk        lock, checkpoint, verification and repair of files
+//	kv          batches, key spaces, snapshot streams, garbage collection
+//	records     ordered maps for other state machines
+//	chunks      reading of stored segments, key lookups
+//	hashindex   secondary indexes
+//	scan        pruning and parallel reading of a snapshot
+//	compaction  the choice of segments to merge
 //
 // # Determinism
 //

@@ -27,11 +27,6 @@ func (e *InDoubtError) Error() string {
 	return fmt.Sprintf("tablet %d has %d transactions in doubt, the first is %s", e.Tablet, len(e.Txns), e.Txns[0].Txn)
 }
 
-func laterRelease(err error, format string, args ...any) error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "%s: %w", fmt.Sprintf(format, args...), err).
-		WithHint("start a release that is not older than the one that wrote the data directory")
-}
-
 // damagedRecords classifies what went wrong while reading a tablet's records.
 func damagedRecords(sp *kv.Space, what string, err error) error {
 	switch {
@@ -41,17 +36,8 @@ func damagedRecords(sp *kv.Space, what string, err error) error {
 		return disk.WrapError(err, "reading %s of tablet %d", what, sp.ID())
 	}
 	if errors.Is(err, wire.ErrVersion) {
-		return laterRelease(err, "tablet %d, %s", sp.ID(), what)
+		return disk.LaterRelease(err, "tablet %d, %s", sp.ID(), what)
 	}
 	return sqlstate.New(sqlstate.DataCorrupted, "tablet %d, %s are damaged: %w", sp.ID(), what, err).
-		WithHint(disk.RebuildHint)
-}
-
-// corrupted says which piece of a tablet is damaged.
-func corrupted(tablet catalog.TabletID, segment uint64, what string, err error) error {
-	if errors.Is(err, wire.ErrVersion) {
-		return laterRelease(err, "tablet %d, segment %d, %s", tablet, segment, what)
-	}
-	return sqlstate.New(sqlstate.DataCorrupted, "tablet %d, segment %d, %s is damaged: %w", tablet, segment, what, err).
 		WithHint(disk.RebuildHint)
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -86,9 +87,13 @@ func TestIndexIsBuiltKeptAndDropped(t *testing.T) {
 	use(plain)
 	tab.compactMu.Lock()
 	defer tab.compactMu.Unlock()
-	tab.indexes = builtIndexes{}
-	if err := tab.listIndexes(tab.view.Load()); err != nil || len(tab.indexes.pages) > 0 {
-		t.Errorf("left of a dropped index: %v, %v", tab.indexes.pages, err)
+	txn := tab.store.db.Badger().NewTransaction(false)
+	defer txn.Discard()
+	err := tab.view.Load().space.ScanKeys(txn, []byte{keyIndexPage}, func(key []byte) error {
+		return fmt.Errorf("page %x is left of a dropped index", key)
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"skein/internal/base/wire"
+	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
 )
 
@@ -27,11 +28,12 @@ import (
 // Numbers are big endian, so keys sort by them.
 const (
 	keyCommitRecord = 'c'
+	keyApplied      = 'a'
 	keyDeletes      = 'd'
 	keyFinished     = 'f'
 	keyForgotten    = 'g'
 	keyHorizon      = 'h'
-	keyIndexPage    = 'i'
+	keyIndexPage    = hashindex.PageTag
 	keyManifest     = 'm'
 	keyPart         = kv.PartTag
 	keyDecided      = 'w'
@@ -46,10 +48,6 @@ const (
 
 func manifestKey(firstRow uint64) []byte {
 	return append([]byte{keyManifest}, wire.BigEndian64(firstRow)...)
-}
-
-func partKey(segment uint64, part int) []byte {
-	return binary.BigEndian.AppendUint16(append([]byte{keyPart}, wire.BigEndian64(segment)...), uint16(part))
 }
 
 func stagedKey(txn string, seq uint32) []byte {

@@ -69,7 +69,7 @@ func findAll(t *testing.T, s *Store, tablet catalog.TabletID, rng *rand.Rand, ty
 		t.Fatal(err)
 	}
 	mustOutcome(t, tab, Staged, stages("a", 0, seg)...)
-	r := &chunkReader{store: s, table: table, tablet: tab.id, space: tab.state.space, instance: tab.state.instance, read: s.db.Read}
+	r := s.reader(table, tab.view.Load())
 	meta := tab.state.txns["a"].segments[0].meta
 	id := tab.state.txns["a"].segments[0].id
 	where := make(map[string][]int)
@@ -85,7 +85,7 @@ func findAll(t *testing.T, s *Store, tablet catalog.TabletID, rng *rand.Rand, ty
 		case 1:
 			key = append(key, 1)
 		}
-		got, err := r.keyRows(id, meta, &segment.KeyProbe{Key: key, Hash: xxhash.Sum64(key)})
+		got, err := r.KeyRows(id, meta, &segment.KeyProbe{Key: key, Hash: xxhash.Sum64(key)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -46,9 +46,7 @@ type midpoint struct {
 
 // each passes the partition keys of every stride-th row that lives to visit.
 func (m *midpoint) each(ctx context.Context, stride int, visit func(key []byte)) error {
-	r := &chunkReader{
-		store: m.tablet.store, table: m.table, tablet: m.tablet.id, space: m.view.space, instance: m.view.instance, read: m.tablet.store.db.Read,
-	}
+	r := m.tablet.store.reader(m.table, m.view)
 	at := 0
 	for _, seg := range m.view.manifest {
 		if seg.LiveRows() == 0 {
@@ -59,7 +57,7 @@ func (m *midpoint) each(ctx context.Context, stride int, visit func(key []byte))
 		}
 		cols := make([]*columnar.Vector, len(m.at.Columns))
 		for i, id := range m.at.Columns {
-			v, err := r.decodeColumn(seg.ID, seg.Meta, m.table.ColumnByID(id))
+			v, err := r.DecodeColumn(seg.ID, seg.Meta, m.table.ColumnByID(id))
 			if err != nil {
 				return err
 			}

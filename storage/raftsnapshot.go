@@ -10,6 +10,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 )
@@ -163,7 +164,7 @@ func (st *tabletState) checkParts(txn *badger.Txn, id catalog.TabletID) error {
 	}
 	for _, s := range st.manifest {
 		if parts[s.ID] != s.Meta.Parts {
-			return corrupted(id, s.ID, "the set of parts", fmt.Errorf("%d of %d are there", parts[s.ID], s.Meta.Parts))
+			return disk.Corrupted(id, s.ID, "the set of parts", fmt.Errorf("%d of %d are there", parts[s.ID], s.Meta.Parts))
 		}
 	}
 	return nil

@@ -233,7 +233,7 @@ func TestReclaimBesideWriters(t *testing.T) {
 				return
 			}
 			want[k] = bytes.Repeat(wire.BigEndian64(n), 2000)
-			if err := records.Update(n+1, []Record{{wire.BigEndian64(k), want[k]}}, nil); err != nil {
+			if err := records.Update(n+1, []Record{{Key: wire.BigEndian64(k), Value: want[k]}}, nil); err != nil {
 				t.Error(err)
 				return
 			}

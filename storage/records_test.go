@@ -14,10 +14,10 @@ func TestRecords(t *testing.T) {
 	r := s.Records(1)
 	other := s.Records(2)
 	big := bytes.Repeat([]byte("v"), 3*kv.ValueThreshold)
-	if err := r.Update(3, []Record{{[]byte("a"), []byte("1")}, {[]byte("b"), big}, {[]byte("c"), nil}}, nil); err != nil {
+	if err := r.Update(3, []Record{{Key: []byte("a"), Value: []byte("1")}, {Key: []byte("b"), Value: big}, {Key: []byte("c"), Value: nil}}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.Update(5, []Record{{[]byte("bb"), []byte("2")}}, [][]byte{[]byte("a"), []byte("zz")}); err != nil {
+	if err := r.Update(5, []Record{{Key: []byte("bb"), Value: []byte("2")}}, [][]byte{[]byte("a"), []byte("zz")}); err != nil {
 		t.Fatal(err)
 	}
 	snap, err := r.PrepareSnapshot()

@@ -3,6 +3,7 @@ package storage
 import (
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/compaction"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -45,16 +46,16 @@ const weighedChunkBytes = 64 << 10
 // caller holds compactMu.
 func (t *Tablet) weighDeleted(stop <-chan struct{}) error {
 	v, table, old := t.view.Load(), t.Table(), t.deletesStart()
-	r := &chunkReader{store: t.store, table: table, tablet: t.id, space: v.space, instance: v.instance, read: t.store.db.Read}
+	r := t.store.reader(table, v)
 	for _, s := range v.manifest {
 		if kv.Stopped(stop) {
 			break
 		}
 		rows, last := s.Deletes.CountAt(old, 0, s.Meta.Rows), s.Meta.Garbage
-		if s.Dropped != 0 || rows == last.Rows || rows*deadShare > s.Meta.Rows {
+		if s.Dropped != 0 || rows == last.Rows || rows*compaction.DeadShare > s.Meta.Rows {
 			continue
 		}
-		if most := last.Bytes + float64(rows-last.Rows)*last.MaxRowBytes; last.Rows > 0 && most*deadShare <= float64(s.Meta.ChunkBytes) {
+		if most := last.Bytes + float64(rows-last.Rows)*last.MaxRowBytes; last.Rows > 0 && most*compaction.DeadShare <= float64(s.Meta.ChunkBytes) {
 			continue
 		}
 		s.Meta.Garbage = segment.Garbage{Rows: rows} // a damaged segment is not read again and again
@@ -63,7 +64,7 @@ func (t *Tablet) weighDeleted(stop <-chan struct{}) error {
 			if at < 0 || s.Meta.Columns[at].Chunk.Size < weighedChunkBytes || columnar.Width(catalog.PhysicalType(table.Columns[col].Type)) > 0 {
 				continue
 			}
-			values, err := r.decodeColumn(s.ID, s.Meta, col)
+			values, err := r.DecodeColumn(s.ID, s.Meta, col)
 			if err != nil {
 				return err
 			}

@@ -1,12 +1,16 @@
 package storage
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 
 	"skein/catalog"
 	"skein/sqlstate"
+	"skein/storage/internal/cache"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
+	"skein/storage/internal/scan"
 )
 
 // Snapshot is the rows of a tablet that were committed at or before one
@@ -110,3 +114,42 @@ func (s *Snapshot) Rows() uint64 {
 	}
 	return n
 }
+
+// Scan opens scanners that together return every row of the snapshot that the
+// predicates may be true of, each row once, in no particular order. The
+// scanners may be used by one goroutine each, need no closing, and must not be
+// used after the snapshot is released.
+func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
+	table := opts.Table
+	if table == nil {
+		table = s.tablet.Table()
+	}
+	for _, c := range opts.Columns {
+		if c < 0 || c >= len(table.Columns) {
+			return nil, fmt.Errorf("scanning tablet %d: column %d of %d", s.tablet.id, c, len(table.Columns))
+		}
+	}
+	t := s.tablet
+	return scan.Open(scanSource{s}, t.store.reader(table, s.view).WithDefaults(opts.DefaultOf), t.store.db, t.store.cache, opts)
+}
+
+// scanSource is a Snapshot as package scan sees it.
+type scanSource struct{ *Snapshot }
+
+func (s scanSource) Segments() []*manifest.Entry { return s.segments() }
+func (s scanSource) Hold(bytes int64)            { s.hold(bytes) }
+
+func (s scanSource) Manifest() ([]*manifest.Entry, *manifest.KeyTree, uint64) {
+	return s.view.manifest, s.view.keys, s.view.rows
+}
+
+// reader returns a reader of a view's segments. Column ordinals refer to table.
+func (s *Store) reader(table *catalog.Table, v *view) *chunks.Reader {
+	return chunks.NewReader(chunkStore{s}, table, v.space, v.instance, s.db.Read)
+}
+
+// chunkStore is a Store as package chunks sees it.
+type chunkStore struct{ *Store }
+
+func (s chunkStore) Cache() *cache.Cache                { return s.cache }
+func (s chunkStore) HasTablet(id catalog.TabletID) bool { return s.tablet(id) != nil }

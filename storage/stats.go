@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"skein/catalog"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -135,7 +136,7 @@ func (s *Snapshot) sketched() map[int]sketchedColumn {
 		k.instance, k.rows, k.summary, k.live = s.view.instance, 0, nil, nil
 		k.seen, k.columns = make(map[uint64]bool), make(map[int]*columnSketch)
 	}
-	r := s.chunks(nil, s.tablet.Table())
+	r := s.tablet.store.reader(s.tablet.Table(), s.view)
 	for _, seg := range s.segments() {
 		if k.seen[seg.ID] || seg.Meta.Rows < segment.MinSketchRows {
 			continue
@@ -167,11 +168,11 @@ func (k *sketches) stale(segments []*manifest.Entry) bool {
 }
 
 // add reads the sketches of a segment, of which old ones have none.
-func (k *sketches) add(r *chunkReader, seg *manifest.Entry) error {
+func (k *sketches) add(r *chunks.Reader, seg *manifest.Entry) error {
 	if seg.Meta.Sketches.Size == 0 {
 		return nil
 	}
-	err := r.withChunk(seg.ID, seg.Meta, seg.Meta.Sketches, func(src []byte) error {
+	err := r.WithChunk(seg.ID, seg.Meta, seg.Meta.Sketches, func(src []byte) error {
 		return segment.ReadSketches(src, seg.Meta, func(c int, s *segment.Sketch, frequent []segment.FrequentValue) {
 			k.merge(seg.Meta.Columns[c].ID, s, frequent)
 		})

@@ -7,6 +7,7 @@ import (
 	"skein/sqlstate"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
+	"skein/storage/internal/records"
 	"skein/storage/internal/segment"
 )
 
@@ -37,15 +38,11 @@ func Summarize(dir string, group uint64, visit func(key, value []byte) error) (*
 				summary.Tablets[catalog.TabletID(sp.ID())] = c.summarize(sp)
 			case sp.Kind() == kv.RecordSpace && sp.ID() == group:
 				var err error
-				if summary.Applied, err = appliedFrom(kv.Get(c.txn, sp.Key([]byte{keyApplied}))); err != nil {
-					return err
-				}
-				err = sp.Scan(c.txn, []byte{keyRecord}, func(key, stored []byte) error {
-					value, err := recordValue(sp, key[1:], stored, c.read)
+				summary.Applied, err = records.Inspect(c.txn, sp, func(key, value []byte, err error) error {
 					if err != nil {
 						return err
 					}
-					return visit(key[1:], value)
+					return visit(key, value)
 				})
 				if err != nil {
 					return err

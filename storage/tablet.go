@@ -14,7 +14,9 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/wire"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/disk"
+	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -47,7 +49,7 @@ type Tablet struct {
 	broken   atomic.Pointer[error]
 	written  atomic.Int64 // when, in nanoseconds, rows were last committed or the tablet was opened
 	sketches sketches
-	indexes  builtIndexes // guarded by compactMu
+	indexes  hashindex.Builder // guarded by compactMu
 
 	compacting atomic.Bool // the last turn of compaction has left work
 }
@@ -398,7 +400,7 @@ func (st *tabletState) loadDeletes(txn *badger.Txn) error {
 	}
 	for _, s := range st.manifest {
 		if s.Deletes, err = manifest.AssembleDeleteBitmap(s.Meta.Rows, pages[s.ID]); err != nil {
-			return corrupted(catalog.TabletID(st.space.ID()), s.ID, "the set of delete marks", err)
+			return disk.Corrupted(catalog.TabletID(st.space.ID()), s.ID, "the set of delete marks", err)
 		}
 	}
 	return nil
@@ -421,14 +423,14 @@ func (st *tabletState) transaction(id string) *transaction {
 // loadMetas reads the metadata of all segments.
 func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match func(*segment.Meta) error) error {
 	read := func(id uint64) (meta *segment.Meta, err error) {
-		err = kv.Read(txn, st.space.Key(partKey(id, 0)), func(part []byte) error {
+		err = kv.Read(txn, st.space.Key(chunks.PartKey(id, 0)), func(part []byte) error {
 			if meta, err = segment.DecodeMeta(part); err == nil {
 				err = match(meta)
 			}
 			return err
 		})
 		if err != nil {
-			return nil, corrupted(tablet, id, "metadata", err)
+			return nil, disk.Corrupted(tablet, id, "metadata", err)
 		}
 		return meta, nil
 	}
@@ -533,7 +535,7 @@ func (t *Tablet) deleteDead(d deadData) error {
 	defer batch.Discard()
 	for _, s := range d.segments {
 		for p := range s.parts {
-			if err := batch.Delete(d.space.Key(partKey(s.id, p))); err != nil {
+			if err := batch.Delete(d.space.Key(chunks.PartKey(s.id, p))); err != nil {
 				return disk.WrapError(err, "deleting segment %d", s.id)
 			}
 		}

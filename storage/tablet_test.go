@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/vectortest"
 )
 
@@ -72,7 +73,7 @@ func TestReopenKeepsUnfinishedTransactions(t *testing.T) {
 func TestCorruptionIsNamed(t *testing.T) {
 	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
 	insert(t, tab, "a", 1, vectortest.IntsBatch(vectortest.Sequence(0, 3000)...))
-	key := tab.state.space.Key(partKey(0, 0))
+	key := tab.state.space.Key(chunks.PartKey(0, 0))
 	value, err := tab.store.db.Get(key)
 	if err != nil {
 		t.Fatal(err)

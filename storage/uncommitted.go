@@ -11,6 +11,7 @@ import (
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
+	"skein/storage/internal/scan"
 	"skein/storage/internal/segment"
 )
 
@@ -84,11 +85,10 @@ func (t *Tablet) FindKeys(ts uint64, own *Uncommitted, keys [][]byte, found func
 	}
 	database := t.store.db.NewReader()
 	defer database.Close()
-	reader := s.chunks(nil, t.Table())
-	reader.read = database.Read
+	reader := t.store.reader(t.Table(), s.view).Through(database.Read)
 	for _, key := range keys {
-		units, err := s.lookUp(reader, nil, []segment.KeyProbe{{Key: key, Hash: xxhash.Sum64(key)}})
-		if err != nil || len(units) > 0 && !found(key, units[0].segment.RowID(units[0].from)) {
+		row, ok, err := scan.FindKey(scanSource{s}, reader, segment.KeyProbe{Key: key, Hash: xxhash.Sum64(key)})
+		if err != nil || ok && !found(key, row) {
 			return err
 		}
 	}

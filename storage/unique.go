@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/sqlstate"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -414,7 +415,7 @@ func (s *keySet) probe(o *keySet, first, last int, visit func(key []byte, row, o
 	for i := first; i < last; i++ {
 		key, row := s.sorted.At(i)
 		if few {
-			rows, err := o.a.chunks().keyRows(o.id, o.meta, &segment.KeyProbe{Key: key, Hash: s.hash(i, key)})
+			rows, err := o.a.chunks().KeyRows(o.id, o.meta, &segment.KeyProbe{Key: key, Hash: s.hash(i, key)})
 			if err != nil {
 				return err
 			}
@@ -458,7 +459,7 @@ func (s *keySet) hash(i int, key []byte) uint64 {
 
 func (s *keySet) loadIndex() (err error) {
 	if s.index == nil {
-		s.index, err = s.a.chunks().keyIndex(s.id, s.meta)
+		s.index, err = s.a.chunks().KeyIndex(s.id, s.meta)
 	}
 	return err
 }
@@ -469,7 +470,7 @@ func (s *keySet) load() (err error) {
 	case s.meta.Rows == 1:
 		s.sorted = segment.SingleKey(s.meta.Key.Min)
 	default:
-		s.sorted, err = s.a.chunks().sortedKeys(s.id, s.meta)
+		s.sorted, err = s.a.chunks().SortedKeys(s.id, s.meta)
 	}
 	return err
 }
@@ -488,8 +489,6 @@ func heldKey(table *catalog.Table, key []byte) *sqlstate.Error {
 		WithHint("run the transaction again")
 }
 
-func (a *applier) chunks() *chunkReader {
-	return &chunkReader{
-		store: a.t.store, table: a.t.Table(), tablet: a.t.id, space: a.st.space, instance: a.st.instance, read: a.read,
-	}
+func (a *applier) chunks() *chunks.Reader {
+	return chunks.NewReader(chunkStore{a.t.store}, a.t.Table(), a.st.space, a.st.instance, a.read)
 }

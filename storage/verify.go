@@ -7,6 +7,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -83,29 +84,29 @@ func (s *TabletSnapshot) verify() error {
 func (t *Tablet) verifySegment(txn *badger.Txn, sp *kv.Space, id uint64) error {
 	table := t.Table()
 	read := func(key []byte, read func([]byte) error) error { return kv.Read(txn, key, read) }
-	r := &chunkReader{store: t.store, table: table, tablet: catalog.TabletID(sp.ID()), space: sp, read: read}
+	r := chunks.NewReader(chunkStore{t.store}, table, sp, 0, read)
 	var meta *segment.Meta
-	err := read(sp.Key(partKey(id, 0)), func(part []byte) (err error) {
+	err := read(sp.Key(chunks.PartKey(id, 0)), func(part []byte) (err error) {
 		meta, err = segment.DecodeMeta(part)
 		return err
 	})
 	if err != nil {
-		return r.failed(id, "metadata", err)
+		return r.Failed(id, "metadata", err)
 	}
 	nothing := func([]byte) error { return nil }
 	for i := range meta.Columns {
-		if err := r.withChunk(id, meta, meta.Columns[i].Chunk, nothing); err != nil {
-			return r.failed(id, columnName(table, meta.Columns[i].ID), err)
+		if err := r.WithChunk(id, meta, meta.Columns[i].Chunk, nothing); err != nil {
+			return r.Failed(id, columnName(table, meta.Columns[i].ID), err)
 		}
 	}
 	if meta.Key != nil {
-		if err := r.withChunk(id, meta, meta.Key.Chunk, nothing); err != nil {
-			return r.failed(id, "the key index", err)
+		if err := r.WithChunk(id, meta, meta.Key.Chunk, nothing); err != nil {
+			return r.Failed(id, "the key index", err)
 		}
 	}
 	if meta.Sketches.Size > 0 {
-		if err := r.withChunk(id, meta, meta.Sketches, nothing); err != nil {
-			return r.failed(id, "the set of sketches", err)
+		if err := r.WithChunk(id, meta, meta.Sketches, nothing); err != nil {
+			return r.Failed(id, "the set of sketches", err)
 		}
 	}
 	return nil

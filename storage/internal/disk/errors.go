@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 
+	"skein/catalog"
 	"skein/internal/base/wire"
 	"skein/sqlstate"
 )
@@ -63,3 +64,18 @@ func damagedFile(dir, name string, err error) error {
 }
 
 func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
+
+// LaterRelease says that a newer release has written what the format describes.
+func LaterRelease(err error, format string, args ...any) error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "%s: %w", fmt.Sprintf(format, args...), err).
+		WithHint("start a release that is not older than the one that wrote the data directory")
+}
+
+// Corrupted says which piece of a tablet is damaged.
+func Corrupted(tablet catalog.TabletID, segment uint64, what string, err error) error {
+	if errors.Is(err, wire.ErrVersion) {
+		return LaterRelease(err, "tablet %d, segment %d, %s", tablet, segment, what)
+	}
+	return sqlstate.New(sqlstate.DataCorrupted, "tablet %d, segment %d, %s is damaged: %w", tablet, segment, what, err).
+		WithHint(RebuildHint)
+}

@@ -1,4 +1,4 @@
-package storage
+package records
 
 import (
 	"bytes"
@@ -22,7 +22,8 @@ import (
 const (
 	keyRecordChunk       = 'c'
 	chunkedRecordVersion = 2
-	recordChunkBytes     = 2 << 20
+	// ChunkBytes is the size above which a record is stored in chunks.
+	ChunkBytes = 2 << 20
 )
 
 func recordChunkKey(sp *kv.Space, key []byte, number uint64) []byte {
@@ -33,10 +34,10 @@ func recordChunkKey(sp *kv.Space, key []byte, number uint64) []byte {
 func (r *Records) put(batch *kv.Batch, p Record) error {
 	var stored []byte
 	var chunks uint64
-	if len(p.Value) <= recordChunkBytes {
+	if len(p.Value) <= ChunkBytes {
 		stored = append([]byte{recordVersion}, p.Value...)
 	} else {
-		for chunk := range slices.Chunk(p.Value, recordChunkBytes) {
+		for chunk := range slices.Chunk(p.Value, ChunkBytes) {
 			if err := batch.Set(recordChunkKey(r.space, p.Key, chunks), chunk); err != nil {
 				return err
 			}

@@ -1,4 +1,4 @@
-package storage
+package scan
 
 import (
 	"slices"
@@ -34,7 +34,7 @@ func (s *Scanner) ReadInOrder(column int, descending, nullsFirst bool, bound *at
 	sc.order, sc.bound = &segment.Order{Column: sc.columns[column], Descending: descending, NullsFirst: nullsFirst}, bound
 	sc.queue = slices.Clone(sc.units)
 	slices.SortStableFunc(sc.queue, func(a, b *scanUnit) int {
-		return sc.order.CompareSegments(sc.reader.table, a.segment.Meta, b.segment.Meta)
+		return sc.order.CompareSegments(sc.reader.Table(), a.segment.Meta, b.segment.Meta)
 	})
 }
 
@@ -48,14 +48,14 @@ func (s *scan) blockAt(u *scanUnit, position int) int {
 		for b := first; b < int(u.end); b++ {
 			u.order = append(u.order, int32(b))
 		}
-		s.order.SortBlocks(s.reader.table, u.segment.Meta, u.order)
+		s.order.SortBlocks(s.reader.Table(), u.segment.Meta, u.order)
 	})
 	return int(u.order[position-first])
 }
 
 // unwanted reports whether the bound or a test rules a block out.
 func (s *Scanner) unwanted(meta *segment.Meta, block int) bool {
-	table := s.scan.reader.table
+	table := s.scan.reader.Table()
 	if s.scan.bound != nil {
 		if key := s.scan.bound.Load(); key != nil && s.scan.order.After(table, meta, block, *key) {
 			return true
@@ -118,9 +118,9 @@ func (s *scan) statistic(meta *segment.Meta, visible int, of Statistic) *columna
 	case visible < meta.Rows:
 		return nil
 	case of.Kind == CountValues:
-		count, known = meta.Values(s.reader.table, s.columns[of.Column])
+		count, known = meta.Values(s.reader.Table(), s.columns[of.Column])
 	default:
-		return meta.Extreme(s.reader.table, s.columns[of.Column], of.Kind == Maximum)
+		return meta.Extreme(s.reader.Table(), s.columns[of.Column], of.Kind == Maximum)
 	}
 	if !known {
 		return nil

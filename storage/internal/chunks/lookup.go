@@ -1,4 +1,4 @@
-package storage
+package chunks
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 // keyLookup finds a key in a segment by reading single values where the
 // database holds them: nothing is decoded but what is compared.
 type keyLookup struct {
-	r       *chunkReader
+	r       *Reader
 	seg     uint64
 	meta    *segment.Meta
 	index   *encoding.Buffer
@@ -25,9 +25,9 @@ type keyLookup struct {
 	buf     []byte
 }
 
-// keyRows returns the rows of a segment that have a primary key, ascending:
+// KeyRows returns the rows of a segment that have a primary key, ascending:
 // compaction may have brought several versions of a row together.
-func (r *chunkReader) keyRows(id uint64, meta *segment.Meta, probe *segment.KeyProbe) ([]int, error) {
+func (r *Reader) KeyRows(id uint64, meta *segment.Meta, probe *segment.KeyProbe) ([]int, error) {
 	k := meta.Key
 	if bytes.Compare(probe.Key, k.Min) < 0 || bytes.Compare(probe.Key, k.Max) > 0 {
 		return nil, nil
@@ -35,7 +35,7 @@ func (r *chunkReader) keyRows(id uint64, meta *segment.Meta, probe *segment.KeyP
 	if meta.Rows == 1 {
 		return []int{0}, nil
 	}
-	if v, ok := r.store.cache.Peek(r.cacheKey(id, cache.SortedKeys)); ok {
+	if v, ok := r.store.Cache().Peek(r.cacheKey(id, cache.SortedKeys)); ok {
 		return v.(*segment.SortedKeys).Rows(probe.Key), nil
 	}
 	l := &keyLookup{r: r, seg: id, meta: meta}
@@ -81,12 +81,12 @@ func (l *keyLookup) open(k int, use func() error) error {
 	return l.r.named(l.seg, fmt.Sprintf("column %q", l.r.table.Columns[col].Name), err)
 }
 
-// named is failed for errors that do not name yet what is damaged; nil stays nil.
-func (r *chunkReader) named(id uint64, what string, err error) error {
+// named is Failed for errors that do not name yet what is damaged; nil stays nil.
+func (r *Reader) named(id uint64, what string, err error) error {
 	if err == nil || sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
 		return err
 	}
-	return r.failed(id, what, err)
+	return r.Failed(id, what, err)
 }
 
 // keyColumn reads single values of one key column.

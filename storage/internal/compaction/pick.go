@@ -1,8 +1,11 @@
-package storage
+// Package compaction chooses which segments of a tablet to merge or rewrite.
+//
+// It reads only segment metadata and changes nothing. It never chooses a run whose rewrite
+// would lose a column. The choice is local to a replica, so replicas may choose differently.
+package compaction
 
 import (
 	"skein/catalog"
-	"skein/columnar"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -10,42 +13,54 @@ import (
 const (
 	sizeClassRatio  = 8
 	maxMergedInputs = 4096
-	// deadShare: one row in so many deleted has a segment rewritten.
-	deadShare = 10
+	// DeadShare: one row in so many deleted has a segment rewritten.
+	DeadShare = 10
 	// tidyShare: a quiet tablet's segment is rewritten to make it larger by
 	// one part in so many.
 	tidyShare = 8
-	// tidyDeadShare is deadShare in a quiet tablet.
+	// tidyDeadShare is DeadShare in a quiet tablet.
 	tidyDeadShare = 1024
 )
 
-// mergeBytes bounds the decoded input of a merge of several segments. Scans decode
-// a segment's column as a whole, so the bound follows the cache.
-func (o *Options) mergeBytes() int64 { return min(max(o.CacheBytes/4, 8<<20), 64<<20) }
+// Policy is what decides which segments of a tablet are worth compacting.
+type Policy struct {
+	Table *catalog.Table
+	// MinSegments is the number of segments of one size class that are worth a merge.
+	MinSegments int
+	// Horizon is the timestamp up to which deleted rows may be left out.
+	Horizon uint64
+	// MaxBytes bounds the decoded input of a merge of several segments.
+	MaxBytes int64
+	// Quiet says that nobody writes, so smaller gains are worth a rewrite.
+	Quiet bool
+	// Force makes any garbage worth a rewrite.
+	Force bool
+	// KnowsDefault reports whether a column has a known value in older segments.
+	KnowsDefault func(column int) bool
+}
 
-// picker chooses what to compact.
+// Pick returns disjoint runs of adjacent segments, or nil. Each run is to become one segment.
+func (p Policy) Pick(segments []*manifest.Entry) [][]*manifest.Entry {
+	return (&picker{Policy: p, manifest: segments}).pick()
+}
+
+// picker applies a Policy to one manifest.
 type picker struct {
+	Policy
 	manifest []*manifest.Entry
-	table    *catalog.Table
-	least    int    // segments to merge
-	old      uint64 // rows deleted at or before can be left out
-	defaults *columnDefaults
-	maxBytes int64   // see Options.mergeBytes
-	quiet    bool    // nobody writes
-	force    bool    // any garbage is worth a rewrite
 	before   []int64 // before[i] is the memory that decoding manifest[:i] takes
 }
 
 // fits reports whether a run that begins at first may include last.
 func (p *picker) fits(first, last int) bool {
-	return first == last || (last-first < maxMergedInputs && p.before[last+1]-p.before[first] <= p.maxBytes)
+	return first == last || (last-first < maxMergedInputs && p.before[last+1]-p.before[first] <= p.MaxBytes)
 }
 
-// ahead reports whether a segment has a column that this replica's metadata does
+// HasUnknownColumn reports whether a segment has a column that this replica's metadata does
 // not know yet. Rewriting the segment would lose that column.
-func (p *picker) ahead(s *manifest.Entry) bool {
+func HasUnknownColumn(table *catalog.Table, s *manifest.Entry) bool {
 	for i := range s.Meta.Columns {
-		if id := s.Meta.Columns[i].ID; id >= p.table.NextColumnID && !p.hasColumn(i, id) {
+		if id := s.Meta.Columns[i].ID; id >= table.NextColumnID && !hasColumn(table, i, id) {
 			return true
 		}
 	}
@@ -53,8 +68,8 @@ func (p *picker) ahead(s *manifest.Entry) bool {
 }
 
 // hasColumn reports whether the table has a column id, probably at an ordinal.
-func (p *picker) hasColumn(ordinal, id int) bool {
-	return (ordinal < len(p.table.Columns) && p.table.ColumnID(ordinal) == id) || p.table.ColumnByID(id) >= 0
+func hasColumn(t *catalog.Table, ordinal, id int) bool {
+	return (ordinal < len(t.Columns) && t.ColumnID(ordinal) == id) || t.ColumnByID(id) >= 0
 }
 
 // droppedBytes is how much of a segment belongs to dropped columns. It is 0 if
@@ -62,7 +77,7 @@ func (p *picker) hasColumn(ordinal, id int) bool {
 func (p *picker) droppedBytes(s *manifest.Entry) (bytes int) {
 	remains := false
 	for i := range s.Meta.Columns {
-		if c := &s.Meta.Columns[i]; p.hasColumn(i, c.ID) {
+		if c := &s.Meta.Columns[i]; hasColumn(p.Table, i, c.ID) {
 			remains = true
 		} else {
 			bytes += int(c.Chunk.Size)
@@ -77,12 +92,12 @@ func (p *picker) droppedBytes(s *manifest.Entry) (bytes int) {
 // droppable is how many rows of a segment can be left out.
 func (p *picker) droppable(s *manifest.Entry) int {
 	if s.Dropped != 0 {
-		if s.Dropped <= p.old {
+		if s.Dropped <= p.Horizon {
 			return s.Meta.Rows
 		}
 		return 0
 	}
-	return s.Deletes.CountAt(p.old, 0, s.Meta.Rows)
+	return s.Deletes.CountAt(p.Horizon, 0, s.Meta.Rows)
 }
 
 // pick returns disjoint runs of adjacent segments to merge each, or of one to
@@ -93,7 +108,7 @@ func (p *picker) pick() [][]*manifest.Entry {
 	rows := make([]int, len(p.manifest)) // that remain
 	p.before = make([]int64, len(p.manifest)+1)
 	for i, s := range p.manifest {
-		if p.ahead(s) {
+		if HasUnknownColumn(p.Table, s) {
 			return nil // until the metadata has caught up
 		}
 		rows[i] = s.Meta.Rows - p.droppable(s)
@@ -112,7 +127,7 @@ func (p *picker) pick() [][]*manifest.Entry {
 			return runs
 		}
 	}
-	if p.quiet {
+	if p.Quiet {
 		if run := p.tidy(rows); run != nil {
 			return [][]*manifest.Entry{run}
 		}
@@ -150,7 +165,7 @@ func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*manifes
 			}
 			total, largest, end = total+rows[end], max(largest, rows[end]), end+1
 		}
-		if total >= 2*largest && (end-i >= p.least || (full && end-i > 1 && total >= segment.MaxRows/2)) {
+		if total >= 2*largest && (end-i >= p.MinSegments || (full && end-i > 1 && total >= segment.MaxRows/2)) {
 			runs = append(runs, p.manifest[i:end:end])
 			for k := i; k < end; k++ {
 				taken[k] = true
@@ -169,7 +184,7 @@ func (p *picker) tidy(rows []int) []*manifest.Entry {
 		for end < len(p.manifest) && p.fits(i, end) && total+rows[end] <= segment.MaxRows && p.mergeable(p.manifest[i], p.manifest[end]) {
 			total, largest, end = total+rows[end], max(largest, rows[end]), end+1
 		}
-		if end-i > 1 && (end-i >= p.least || total-largest >= largest/tidyShare) {
+		if end-i > 1 && (end-i >= p.MinSegments || total-largest >= largest/tidyShare) {
 			return p.manifest[i:end:end]
 		}
 		i = max(end, i+1)
@@ -185,11 +200,11 @@ func (p *picker) tidy(rows []int) []*manifest.Entry {
 // heavy reports whether enough of a segment's rows or bytes can be left out
 // to rewrite it for that alone.
 func (p *picker) heavy(s *manifest.Entry, remain int) bool {
-	if p.force {
+	if p.Force {
 		return remain < s.Meta.Rows || s.Dropped == 0 && p.droppedBytes(s) > 0
 	}
-	return (s.Meta.Rows-remain)*deadShare > s.Meta.Rows ||
-		(s.Dropped == 0 && (p.droppedBytes(s)+int(s.Meta.Garbage.Bytes))*deadShare > s.Meta.ChunkBytes)
+	return (s.Meta.Rows-remain)*DeadShare > s.Meta.Rows ||
+		(s.Dropped == 0 && (p.droppedBytes(s)+int(s.Meta.Garbage.Bytes))*DeadShare > s.Meta.ChunkBytes)
 }
 
 // mergeable reports whether two segments can become one: where rows that lack a
@@ -201,48 +216,11 @@ func (p *picker) mergeable(a, b *manifest.Entry) bool {
 	if a.Meta.SameColumns(b.Meta) {
 		return true
 	}
-	for c := range p.table.Columns {
-		id := p.table.ColumnID(c)
-		if (a.Meta.ColumnIndex(id) < 0) != (b.Meta.ColumnIndex(id) < 0) && !p.defaults.known(c) {
+	for c := range p.Table.Columns {
+		id := p.Table.ColumnID(c)
+		if (a.Meta.ColumnIndex(id) < 0) != (b.Meta.ColumnIndex(id) < 0) && !p.KnowsDefault(c) {
 			return false
 		}
 	}
-	return true
-}
-
-// columnDefaults are what the columns of a table read as in rows that are older
-// than the columns, asked for once.
-type columnDefaults struct {
-	store  *Store
-	table  *catalog.Table
-	asked  []bool
-	failed []bool
-	values []*columnar.Vector // nil for NULL
-}
-
-func (s *Store) defaultsOf(table *catalog.Table) *columnDefaults {
-	n := len(table.Columns)
-	return &columnDefaults{store: s, table: table, asked: make([]bool, n), failed: make([]bool, n), values: make([]*columnar.Vector, n)}
-}
-
-// known reports whether a column's default can be had; a failure is logged, and
-// leaves segments as they are.
-func (d *columnDefaults) known(c int) bool {
-	if d.asked[c] || d.table.Columns[c].MissingValue() == "" {
-		return !d.failed[c]
-	}
-	d.asked[c] = true
-	if d.store.opts.DefaultOf == nil {
-		d.failed[c] = true
-		return false
-	}
-	v, err := d.store.opts.DefaultOf(d.table, c)
-	if err != nil {
-		d.failed[c] = true
-		d.store.log.Warn("a column's default cannot be read: segments with and without it stay apart",
-			"table", d.table.QualifiedName(), "column", d.table.Columns[c].Name, "error", err)
-		return false
-	}
-	d.values[c] = v
 	return true
 }

@@ -1,15 +1,15 @@
-package storage
+package scan
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/storage/internal/encoding"
+	"skein/storage/internal/cache"
+	"skein/storage/internal/chunks"
+	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -40,12 +40,13 @@ type ScanOptions struct {
 
 // scan is what the scanners of one Scan call share.
 type scan struct {
-	reader  *chunkReader
+	reader  *chunks.Reader
 	ts      uint64
 	columns []int
 	rowIDs  bool
 	large   bool // more than the cache can hold next to anything else
-	snap    *Snapshot
+	snap    Snapshot
+	db      *kv.DB
 	units   []*scanUnit
 	queue   []*scanUnit  // the units in reading order
 	next    atomic.Int64 // index in queue of the first unit nobody started
@@ -65,7 +66,7 @@ type ScanStats struct {
 // snapshot must not be released yet.
 func (s *Scanner) ScanStats() ScanStats {
 	var stats ScanStats
-	for _, seg := range s.scan.snap.segments() {
+	for _, seg := range s.scan.snap.Segments() {
 		stats.Segments++
 		stats.Blocks += (seg.Meta.Rows + segment.BlockRows - 1) / segment.BlockRows
 	}
@@ -155,42 +156,42 @@ func (u *scanUnit) wanted() int {
 	return n
 }
 
-// Scan opens scanners that together return every row of the snapshot that the
-// predicates may be true of, each row once, in no particular order. The
-// scanners may be used by one goroutine each, need no closing, and must not be
-// used after the snapshot is released.
-func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
-	table := opts.Table
-	if table == nil {
-		table = s.tablet.Table()
-	}
-	for _, c := range opts.Columns {
-		if c < 0 || c >= len(table.Columns) {
-			return nil, fmt.Errorf("scanning tablet %d: column %d of %d", s.tablet.id, c, len(table.Columns))
-		}
-	}
-	filters, err := segment.CompilePredicates(table, opts.Predicates)
+// Snapshot is the pinned rows that a scan reads.
+type Snapshot interface {
+	// Timestamp is the time at which rows must be visible.
+	Timestamp() uint64
+	// Segments lists the segments with a visible row, in row order.
+	Segments() []*manifest.Entry
+	// Manifest returns all segments, the tree of their key ranges, and their number of rows.
+	Manifest() ([]*manifest.Entry, *manifest.KeyTree, uint64)
+	// Hold counts decoded bytes that the cache does not keep. A negative number releases them.
+	Hold(bytes int64)
+}
+
+// Open plans a scan and returns its scanners. The caller has checked the columns, and has
+// given the reader the table and the defaults of opts.
+func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts ScanOptions) ([]*Scanner, error) {
+	filters, err := segment.CompilePredicates(r.Table(), opts.Predicates)
 	if err != nil {
 		return nil, err
 	}
-	sc := &scan{reader: s.chunks(opts.DefaultOf, table), ts: s.ts, columns: opts.Columns, rowIDs: opts.RowIDs, snap: s}
-	database := s.tablet.store.db.NewReader()
+	sc := &scan{reader: r, db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, snap: s}
+	database := db.NewReader()
 	defer database.Close()
-	planning := *sc.reader
-	planning.read = database.Read
-	if sc.units, err = s.plan(&planning, filters, opts.FirstRow, opts.EndRow); err != nil {
+	planning := r.Through(database.Read)
+	if sc.units, err = plan(s, planning, filters, opts.FirstRow, opts.EndRow); err != nil {
 		return nil, err
 	}
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {
 		// What found the row has most of what it is read from at hand.
 		u := sc.units[0]
-		if u.row, err = sc.rowsOf(&planning, u, u.from, u.to); err != nil {
+		if u.row, err = sc.rowsOf(planning, u, u.from, u.to); err != nil {
 			return nil, err
 		}
 	}
 	sc.queue = sc.units
 	batches := 0
-	sc.large = s.tablet.store.cache.IsLarge(sc.decodedSize())
+	sc.large = decoded.IsLarge(sc.decodedSize())
 	for _, u := range sc.units {
 		batches += (u.wanted() + segment.BlockRows - 1) / segment.BlockRows
 	}
@@ -199,146 +200,6 @@ func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
 		scanners[i] = &Scanner{scan: sc}
 	}
 	return scanners, nil
-}
-
-func (s *Snapshot) chunks(defaultOf func(int) *columnar.Vector, table *catalog.Table) *chunkReader {
-	t := s.tablet
-	return &chunkReader{
-		store: t.store, table: table, tablet: t.id, space: s.view.space, instance: s.view.instance,
-		read: t.store.db.Read, defaultOf: defaultOf,
-	}
-}
-
-// rowsPerProbe is how many rows are scanned in about the time of a look-up.
-const rowsPerProbe = 64
-
-// plan lists the segments that survive the filters, with the rows to read.
-func (s *Snapshot) plan(r *chunkReader, filters []segment.Filter, firstRow, endRow uint64) ([]*scanUnit, error) {
-	if segment.Unsatisfiable(filters) {
-		return nil, nil
-	}
-	// A few rows are read faster than many keys are looked up among them.
-	if probes := segment.KeyProbes(r.table, filters); len(probes) == 1 || (probes != nil && uint64(len(probes)*rowsPerProbe) < s.view.rows) {
-		return s.lookUp(r, filters, probes)
-	}
-	var units []*scanUnit
-	index := chooseIndex(r.table, filters)
-	for _, seg := range s.segments() {
-		if firstRow > 0 && seg.LastRow() < firstRow || endRow > 0 && seg.FirstRow >= endRow {
-			continue
-		}
-		var err error
-		if units, err = wantedRows(units, r, seg, filters, index); err != nil {
-			return nil, err
-		}
-	}
-	return units, nil
-}
-
-// lookUp lists the rows that have one of the keys. No two rows of a snapshot
-// have the same.
-func (s *Snapshot) lookUp(r *chunkReader, filters []segment.Filter, probes []segment.KeyProbe) ([]*scanUnit, error) {
-	units := make([]*scanUnit, 0, min(len(probes), 64))
-	var err error
-	for i := range probes {
-		probe := &probes[i]
-		s.view.keys.Overlapping(probe.Key, probe.Key, func(first uint64) bool {
-			seg := manifest.Find(s.view.manifest, first)
-			if seg.MinTS > s.ts || seg.AllDeleted(s.ts) || segment.Prune(r.table, seg.Meta, filters) {
-				return true
-			}
-			var rows []int
-			if rows, err = r.keyRows(seg.ID, seg.Meta, probe); err != nil {
-				return false
-			}
-			for _, row := range slices.Backward(rows) {
-				if seg.Visible(row, s.ts) {
-					units = append(units, newScanUnit(seg, row, row+1, nil))
-					return false
-				}
-			}
-			return true
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return units, nil
-}
-
-// wantedRows appends the rows of a segment that may satisfy the filters.
-func wantedRows(units []*scanUnit, r *chunkReader, seg *manifest.Entry, filters []segment.Filter, index indexLookup) ([]*scanUnit, error) {
-	if segment.Prune(r.table, seg.Meta, filters) {
-		return units, nil
-	}
-	if found, ok, err := index.appendUnits(units, r, seg); ok || err != nil {
-		return found, err
-	}
-	from, to := 0, seg.Meta.Rows
-	skip, left := segment.PruneBlocks(r.table, seg.Meta, filters)
-	if left == 0 {
-		return units, nil
-	}
-	if seg.Meta.Key != nil && seg.Meta.Key.Sorted && to >= segment.BlockRows {
-		var err error
-		if from, to, err = narrowByKey(r, seg, filters, skip); err != nil || from >= to {
-			return units, err
-		}
-	}
-	return append(units, newScanUnit(seg, from, to, skip)), nil
-}
-
-// narrowByKey bounds the rows of a segment in key order by the filters on the
-// first key column.
-func narrowByKey(r *chunkReader, seg *manifest.Entry, filters []segment.Filter, skip []bool) (from, to int, err error) {
-	from, to = 0, seg.Meta.Rows
-	for from < to && skip != nil && skip[from/segment.BlockRows] {
-		from = (from/segment.BlockRows + 1) * segment.BlockRows
-	}
-	for from < to && skip != nil && skip[(to-1)/segment.BlockRows] {
-		to = (to - 1) / segment.BlockRows * segment.BlockRows
-	}
-	to = max(from, to)
-	lead := r.table.PrimaryKey[0]
-	at := seg.Meta.ColumnIndex(r.table.ColumnID(lead))
-	for i := range filters {
-		f := &filters[i]
-		if !f.Narrows(lead, &seg.Meta.Columns[at].Zone) {
-			continue
-		}
-		w := frameWindow{reader: r, segment: seg.ID, meta: seg.Meta, column: lead}
-		from, to = f.Narrow(w.appendKey, from, to)
-		if w.err != nil {
-			return 0, 0, w.err
-		}
-	}
-	return from, to, nil
-}
-
-// frameWindow reads single keys of a column, holding the frame it decoded last.
-type frameWindow struct {
-	reader  *chunkReader
-	segment uint64
-	meta    *segment.Meta
-	column  int
-	start   int
-	frame   *columnar.Vector
-	err     error
-}
-
-// AppendKey appends the key of a row; after an error it appends nothing.
-func (w *frameWindow) appendKey(dst []byte, row int) []byte {
-	if w.err != nil {
-		return dst
-	}
-	if w.frame == nil || row < w.start || row >= w.start+w.frame.Len {
-		w.start = row / encoding.FrameRows * encoding.FrameRows
-		w.frame, w.err = w.reader.columnRange(w.segment, w.meta, w.column, w.start, min(w.start+encoding.FrameRows, w.meta.Rows))
-		if w.err != nil {
-			return dst
-		}
-	}
-	return catalog.AppendKey(dst, []*columnar.Vector{w.frame}, row-w.start)
 }
 
 // Scanner returns part of a scan's rows.
@@ -414,12 +275,10 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		b.Cols = u.row
 	case u.sparse || s.scan.bound != nil && int(u.read.Add(1))*segment.BlockRows*sparseShare <= u.segment.Meta.Rows:
 		// A bound usually rules out the rest of a segment after its first blocks.
-		database := s.scan.reader.store.db.NewReader()
+		database := s.scan.db.NewReader()
 		defer database.Close()
-		reader := *s.scan.reader
-		reader.read = database.Read
 		var err error
-		if b.Cols, err = s.scan.rowsOf(&reader, u, from, to); err != nil {
+		if b.Cols, err = s.scan.rowsOf(s.scan.reader.Through(database.Read), u, from, to); err != nil {
 			return nil, err
 		}
 	default:
@@ -440,11 +299,11 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 }
 
 // rowsOf decodes the rows [from, to) of a unit, with room for one more column.
-func (s *scan) rowsOf(r *chunkReader, u *scanUnit, from, to int) ([]*columnar.Vector, error) {
+func (s *scan) rowsOf(r *chunks.Reader, u *scanUnit, from, to int) ([]*columnar.Vector, error) {
 	columns := make([]*columnar.Vector, len(s.columns), len(s.columns)+1)
 	for i, c := range s.columns {
 		var err error
-		if columns[i], err = r.columnRange(u.segment.ID, u.segment.Meta, c, from, to); err != nil {
+		if columns[i], err = r.ColumnRange(u.segment.ID, u.segment.Meta, c, from, to); err != nil {
 			return nil, err
 		}
 	}
@@ -464,14 +323,14 @@ func (s *scan) decoded(u *scanUnit) (*decodedUnit, error) {
 	}
 	d := &decodedUnit{columns: make([]*columnar.Vector, len(s.columns))}
 	for i, c := range s.columns {
-		v, unkept, err := s.reader.columnFor(u.segment.ID, u.segment.Meta, c, s.large)
+		v, unkept, err := s.reader.ColumnFor(u.segment.ID, u.segment.Meta, c, s.large)
 		if err != nil {
 			return nil, err
 		}
 		d.columns[i] = v
 		d.unkept += unkept
 	}
-	s.snap.hold(d.unkept)
+	s.snap.Hold(d.unkept)
 	u.vectors.Store(d)
 	return d, nil
 }
@@ -479,13 +338,13 @@ func (s *scan) decoded(u *scanUnit) (*decodedUnit, error) {
 // letGo of what a unit holds.
 func (s *scan) letGo(u *scanUnit) {
 	if d := u.vectors.Swap(nil); d != nil {
-		s.snap.hold(-d.unkept)
+		s.snap.Hold(-d.unkept)
 	}
 }
 
 // decodedSize is about how many bytes the scan decodes to.
 func (s *scan) decodedSize() (n int64) {
-	table := s.reader.table
+	table := s.reader.Table()
 	for _, u := range s.units {
 		if u.sparse {
 			continue

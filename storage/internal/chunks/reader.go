@@ -1,0 +1,322 @@
+package chunks
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/dgraph-io/badger/v4"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/wire"
+	"skein/storage/internal/cache"
+	"skein/storage/internal/disk"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/segment"
+)
+
+// PartKey is the key of a segment's part, within the space of its tablet.
+func PartKey(segment uint64, part int) []byte {
+	return binary.BigEndian.AppendUint16(append([]byte{kv.PartTag}, wire.BigEndian64(segment)...), uint16(part))
+}
+
+// Store is the owner of the tablets, as far as a Reader needs it.
+type Store interface {
+	// Cache returns the cache of decoded chunks.
+	Cache() *cache.Cache
+	// HasTablet reports whether a tablet is still open. The parts of a dropped one may be gone.
+	HasTablet(catalog.TabletID) bool
+}
+
+// Reader reads the chunks of one tablet state. It is immutable.
+type Reader struct {
+	store     Store
+	table     *catalog.Table // whose column ordinals are asked for
+	space     *kv.Space
+	instance  uint64
+	read      kv.ReadFunc
+	defaultOf func(column int) *columnar.Vector
+}
+
+// NewReader returns a Reader of the segments in a space. instance tells the tablet's states
+// apart in the cache.
+func NewReader(store Store, table *catalog.Table, space *kv.Space, instance uint64, read kv.ReadFunc) *Reader {
+	return &Reader{store: store, table: table, space: space, instance: instance, read: read}
+}
+
+// Through returns a copy that reads the database with another function.
+func (r *Reader) Through(read kv.ReadFunc) *Reader {
+	out := *r
+	out.read = read
+	return &out
+}
+
+// WithDefaults returns a copy that asks defaultOf for the constant value of a column in the
+// segments that are older than the column. A nil function or answer stands for NULL.
+func (r *Reader) WithDefaults(defaultOf func(column int) *columnar.Vector) *Reader {
+	out := *r
+	out.defaultOf = defaultOf
+	return &out
+}
+
+// Table returns the version of the table that column ordinals refer to.
+func (r *Reader) Table() *catalog.Table { return r.table }
+
+// Value passes the value of a key in the tablet's space to use, which must not keep it.
+func (r *Reader) Value(key []byte, use func([]byte) error) error {
+	return r.read(r.space.Key(key), use)
+}
+
+func (r *Reader) cacheKey(id uint64, column int32) cache.Key {
+	return cache.Key{Instance: r.instance, Segment: id, Column: column}
+}
+
+// column returns a whole column of a segment; it is immutable.
+func (r *Reader) column(id uint64, meta *segment.Meta, col int) (*columnar.Vector, error) {
+	v, _, err := r.ColumnFor(id, meta, col, false)
+	return v, err
+}
+
+// ColumnFor returns a whole column through the cache, for a scan that may be larger than half
+// of it. It also returns the column's size, unless the cache keeps it.
+func (r *Reader) ColumnFor(id uint64, meta *segment.Meta, col int, large bool) (*columnar.Vector, int64, error) {
+	at := meta.ColumnIndex(r.table.ColumnID(col))
+	if at < 0 {
+		v, err := r.missing(col, meta.Rows)
+		return v, 0, err
+	}
+	v, unkept, err := r.store.Cache().GetForScan(r.cacheKey(id, int32(at)), large, func() (any, int64, error) {
+		v, err := r.DecodeColumn(id, meta, col)
+		if err != nil {
+			return nil, 0, err
+		}
+		return v, cache.VectorSize(v), nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return v.(*columnar.Vector), unkept, nil
+}
+
+// DecodeColumn returns a whole column of a segment, without using the cache.
+func (r *Reader) DecodeColumn(id uint64, meta *segment.Meta, col int) (v *columnar.Vector, err error) {
+	c := &r.table.Columns[col]
+	at := meta.ColumnIndex(r.table.ColumnID(col))
+	if at < 0 {
+		return r.missing(col, meta.Rows)
+	}
+	err = r.WithChunk(id, meta, meta.Columns[at].Chunk, func(src []byte) error {
+		v, err = encoding.Decode(catalog.PhysicalType(c.Type), meta.Rows, src)
+		return err
+	})
+	if err != nil {
+		return nil, r.Failed(id, fmt.Sprintf("column %q", c.Name), err)
+	}
+	return v, nil
+}
+
+// DecodeColumns is decodeColumn for several. A small segment is looked up once
+// for all of them.
+func (r *Reader) DecodeColumns(id uint64, meta *segment.Meta, ordinals []int) ([]*columnar.Vector, error) {
+	cols := make([]*columnar.Vector, len(ordinals))
+	if meta.Parts > 1 {
+		for i, col := range ordinals {
+			var err error
+			if cols[i], err = r.DecodeColumn(id, meta, col); err != nil {
+				return nil, err
+			}
+		}
+		return cols, nil
+	}
+	var failed error
+	err := r.read(r.space.Key(PartKey(id, 0)), func(part []byte) error {
+		once := *r
+		once.read = func(_ []byte, read func([]byte) error) error { return read(part) }
+		for i, col := range ordinals {
+			if cols[i], failed = once.DecodeColumn(id, meta, col); failed != nil {
+				break
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, r.Failed(id, "its only part", err)
+	}
+	return cols, failed
+}
+
+// ColumnRange returns the rows [from, to) of a column. Unless the column is in
+// the cache it decodes no more than it must, and keeps nothing.
+func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (*columnar.Vector, error) {
+	at := meta.ColumnIndex(r.table.ColumnID(col))
+	if at < 0 {
+		return r.missing(col, to-from)
+	}
+	if v, ok := r.store.Cache().Peek(r.cacheKey(id, int32(at))); ok {
+		return v.(*columnar.Vector).Slice(from, to), nil
+	}
+	c := &r.table.Columns[col]
+	m := &meta.Columns[at]
+	dt := catalog.PhysicalType(c.Type)
+	var v *columnar.Vector
+	err := r.withBytes(id, meta, m.Chunk, &m.Verified, func(chunk *encoding.Buffer) (err error) {
+		v, err = encoding.DecodeRange(dt, meta.Rows, chunk, from, to, func(at2, entries int) (*columnar.Vector, error) {
+			return r.dictionary(r.cacheKey(id, int32(at)|cache.Dictionary), dt, chunk, at2, entries)
+		})
+		return err
+	})
+	if err != nil {
+		return nil, r.Failed(id, fmt.Sprintf("column %q", c.Name), err)
+	}
+	if v != nil {
+		return v, nil
+	}
+	if v, err = r.column(id, meta, col); err != nil {
+		return nil, err
+	}
+	return v.Slice(from, to), nil
+}
+
+// dictionary returns the decoded dictionary of a chunk, which starts at a
+// position in it.
+func (r *Reader) dictionary(k cache.Key, dt arrow.DataType, chunk *encoding.Buffer, at, entries int) (*columnar.Vector, error) {
+	v, err := r.store.Cache().Get(k, func() (any, int64, error) {
+		v, err := encoding.DecodeDictionary(dt, chunk, at, entries)
+		if err != nil {
+			return nil, 0, err
+		}
+		return v, cache.VectorSize(v), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return v.(*columnar.Vector), nil
+}
+
+// missing is a column of a segment that is older than the column.
+func (r *Reader) missing(col, rows int) (*columnar.Vector, error) {
+	c := &r.table.Columns[col]
+	dt := catalog.PhysicalType(c.Type)
+	var v *columnar.Vector
+	if r.defaultOf != nil {
+		v = r.defaultOf(col)
+	}
+	if v == nil {
+		return columnar.NewNull(dt, rows), nil
+	}
+	if !v.Const || !arrow.TypeEqual(v.Type, dt) {
+		return nil, fmt.Errorf("the default of column %q is not a constant of type %s", c.Name, dt)
+	}
+	out := *v
+	out.Len = rows
+	return &out, nil
+}
+
+// KeyIndex returns the decoded key index of a segment.
+func (r *Reader) KeyIndex(id uint64, meta *segment.Meta) (*segment.KeyIndex, error) {
+	x, err := r.store.Cache().Get(r.cacheKey(id, cache.KeyIndex), func() (any, int64, error) {
+		var x *segment.KeyIndex
+		err := r.WithChunk(id, meta, meta.Key.Chunk, func(src []byte) (err error) {
+			x, err = segment.DecodeKeyIndex(meta, src)
+			return err
+		})
+		if err != nil {
+			return nil, 0, r.Failed(id, "the key index", err)
+		}
+		return x, int64(x.Size()), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return x.(*segment.KeyIndex), nil
+}
+
+// SortedKeys returns the keys of a segment in order.
+func (r *Reader) SortedKeys(id uint64, meta *segment.Meta) (*segment.SortedKeys, error) {
+	k, err := r.store.Cache().Get(r.cacheKey(id, cache.SortedKeys), func() (any, int64, error) {
+		index, err := r.KeyIndex(id, meta)
+		if err != nil {
+			return nil, 0, err
+		}
+		cols := make([]*columnar.Vector, len(r.table.PrimaryKey))
+		for i, c := range r.table.PrimaryKey {
+			if cols[i], err = r.column(id, meta, c); err != nil {
+				return nil, 0, err
+			}
+		}
+		keys := index.Sort(catalog.EncodeKeys(cols, meta.Rows))
+		return keys, int64(keys.Size()), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return k.(*segment.SortedKeys), nil
+}
+
+// Failed classifies what went wrong while reading part of a segment.
+func (r *Reader) Failed(id uint64, what string, err error) error {
+	tablet := catalog.TabletID(r.space.ID())
+	dropped := errors.Is(err, badger.ErrKeyNotFound) && !r.store.HasTablet(tablet)
+	if dropped || errors.Is(err, badger.ErrDBClosed) || errors.Is(err, kv.ErrClosed) {
+		return kv.ErrClosed
+	}
+	return disk.Corrupted(tablet, id, what, err)
+}
+
+// withBytes passes the bytes of a chunk as the database holds them to use. They
+// are checked the first time, which verified remembers.
+func (r *Reader) withBytes(id uint64, meta *segment.Meta, c segment.ChunkRef, verified *atomic.Bool, use func(*encoding.Buffer) error) error {
+	return r.pieces(id, meta, c, int(c.Part), &encoding.Buffer{}, func(chunk *encoding.Buffer) error {
+		if !verified.Load() {
+			if chunk.Checksum() != c.Checksum {
+				return wire.ErrChecksum
+			}
+			verified.Store(true)
+		}
+		return use(chunk)
+	})
+}
+
+// pieces collects a chunk's pieces from a part on. Calls nest, so that all of
+// them stay valid.
+func (r *Reader) pieces(id uint64, meta *segment.Meta, c segment.ChunkRef, part int, chunk *encoding.Buffer, use func(*encoding.Buffer) error) error {
+	if part >= meta.Parts {
+		return wire.ErrShort
+	}
+	return r.read(r.space.Key(PartKey(id, part)), func(value []byte) error {
+		if part == int(c.Part) {
+			offset := uint64(c.Offset)
+			if part == 0 {
+				offset += uint64(meta.HeaderBytes)
+			}
+			if offset > uint64(len(value)) {
+				return wire.ErrShort
+			}
+			value = value[offset:]
+		}
+		chunk.Add(value[:min(len(value), int(c.Size)-chunk.Len())])
+		if chunk.Len() == int(c.Size) {
+			return use(chunk)
+		}
+		return r.pieces(id, meta, c, part+1, chunk, use)
+	})
+}
+
+// WithChunk passes the bytes of a chunk, checked, to use, which must not keep
+// them: they lie in the database's memory unless the chunk spans parts.
+func (r *Reader) WithChunk(id uint64, meta *segment.Meta, c segment.ChunkRef, use func([]byte) error) error {
+	return r.pieces(id, meta, c, int(c.Part), &encoding.Buffer{}, func(chunk *encoding.Buffer) error {
+		if chunk.Checksum() != c.Checksum {
+			return wire.ErrChecksum
+		}
+		whole, err := chunk.Slice(0, chunk.Len())
+		if err != nil {
+			return err
+		}
+		return use(whole)
+	})
+}

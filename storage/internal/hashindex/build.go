@@ -1,0 +1,165 @@
+package hashindex
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/wire"
+	"skein/storage/internal/chunks"
+	"skein/storage/internal/disk"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+)
+
+// PageTag starts the keys of the pages, within the space of their tablet.
+const PageTag = 'i'
+
+const (
+	// minIndexedRows is the size below which a segment is scanned as fast as it is looked up.
+	minIndexedRows = 1024
+	// rowsPerIndexProbe is how many rows are scanned in about the time of one probe.
+	rowsPerIndexProbe = 1024
+	// indexTurnRows is how many rows a tablet indexes before the next one has its turn.
+	indexTurnRows = 2 << 20
+)
+
+// hashKey is a list of columns that segments have hash indexes on.
+type hashKey struct {
+	id       uint64 // derived from the columns' ids
+	ordinals []int
+}
+
+// hashKeys returns all columns of each index, and then its first column alone.
+func hashKeys(table *catalog.Table) (keys []hashKey) {
+	add := func(ids []int) {
+		var text []byte
+		for _, id := range ids {
+			text = binary.AppendUvarint(text, uint64(id))
+		}
+		if id := xxhash.Sum64(text); !slices.ContainsFunc(keys, func(k hashKey) bool { return k.id == id }) {
+			keys = append(keys, hashKey{id, table.Ordinals(ids)})
+		}
+	}
+	for _, x := range table.Indexes {
+		add(x.Columns)
+		add(x.Columns[:1])
+	}
+	return keys
+}
+
+// covers reports whether a segment gets a hash index on the key.
+func (k hashKey) covers(table *catalog.Table, m *segment.Meta) bool {
+	return m.Rows >= minIndexedRows && !slices.ContainsFunc(k.ordinals, func(at int) bool { return m.ColumnIndex(table.ColumnID(at)) < 0 })
+}
+
+// segmentIndex names one hash index.
+type segmentIndex struct{ segment, key uint64 }
+
+func (x segmentIndex) prefix() []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(make([]byte, 0, 19), PageTag), x.segment), x.key)
+}
+
+func (x segmentIndex) pageKey(page int) []byte {
+	return binary.BigEndian.AppendUint16(x.prefix(), uint16(page))
+}
+
+// Tablet is one state of a tablet, whose segments get indexes.
+type Tablet struct {
+	DB    *kv.DB
+	Space *kv.Space
+	// Instance changes when the state is replaced as a whole.
+	Instance uint64
+	Segments []*manifest.Entry
+	// Reader reads the segments. Its table says which indexes there are.
+	Reader *chunks.Reader
+}
+
+// Builder keeps the hash indexes of one tablet up to date. It counts the stored pages of
+// each. The zero value is ready for use, by one goroutine at a time.
+type Builder struct {
+	instance uint64
+	pages    map[segmentIndex]int
+}
+
+// Build builds missing hash indexes and deletes those that are no longer needed. It
+// reports whether none is left to build.
+func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
+	table := t.Reader.Table()
+	if err := b.list(t); err != nil {
+		return false, err
+	}
+	wanted, rows := map[segmentIndex]bool{}, 0
+	done = true
+	for _, key := range hashKeys(table) {
+		for _, seg := range t.Segments {
+			x := segmentIndex{seg.ID, key.id}
+			if wanted[x] = key.covers(table, seg.Meta); !wanted[x] || b.pages[x] == segment.HashPages(seg.Meta.Rows) {
+				continue
+			}
+			if done = done && rows < indexTurnRows && !kv.Stopped(stop); !done {
+				continue
+			}
+			if err := b.build(t, seg, key); err != nil {
+				return false, err
+			}
+			rows += seg.Meta.Rows
+		}
+	}
+	for x := range b.pages {
+		if wanted[x] {
+			continue
+		}
+		if err := t.DB.DeleteKeys(context.Background(), t.Space.Key(x.prefix()), nil); err != nil {
+			return false, err
+		}
+		delete(b.pages, x)
+	}
+	return done, nil
+}
+
+// list finds the stored pages, once for each state of the tablet.
+func (b *Builder) list(t Tablet) error {
+	if b.pages != nil && b.instance == t.Instance {
+		return nil
+	}
+	txn, pages := t.DB.Badger().NewTransaction(false), map[segmentIndex]int{}
+	defer txn.Discard()
+	err := t.Space.ScanKeys(txn, []byte{PageTag}, func(key []byte) error {
+		r := wire.NewReader(key[1:])
+		pages[segmentIndex{r.BigEndian64(), r.BigEndian64()}]++
+		return r.Err()
+	})
+	if err == nil {
+		b.instance, b.pages = t.Instance, pages
+	}
+	return err
+}
+
+func (b *Builder) build(t Tablet, seg *manifest.Entry, key hashKey) error {
+	columns, err := t.Reader.DecodeColumns(seg.ID, seg.Meta, key.ordinals)
+	if err != nil {
+		return err
+	}
+	pages := segment.BuildHashIndex(catalog.EncodeKeys(columns, seg.Meta.Rows), func(row int) bool {
+		return slices.ContainsFunc(columns, func(c *columnar.Vector) bool { return c.IsNull(row) })
+	})
+	x, batch := segmentIndex{seg.ID, key.id}, t.DB.NewBulkBatch()
+	defer batch.Discard()
+	b.pages[x] = 0 // A failure may leave some pages behind.
+	for i, page := range pages {
+		if err := batch.Set(t.Space.Key(x.pageKey(i)), page); err != nil {
+			return disk.WrapError(err, "indexing segment %d", seg.ID)
+		}
+	}
+	if err := batch.Commit(); err != nil {
+		return disk.WrapError(err, "indexing segment %d", seg.ID)
+	}
+	b.pages[x] = len(pages)
+	return nil
+}

@@ -1,0 +1,7 @@
+// Package hashindex stores and probes secondary indexes, as one hash index per segment.
+//
+// The indexes are not replicated. Every replica builds its own in the background, from
+// segments that never change. Each page is correct by itself, so a half-built index does no
+// harm: a Lookup that misses a page tells its caller to scan the segment. Package segment
+// defines the format of a page.
+package hashindex

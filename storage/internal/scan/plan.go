@@ -1,0 +1,148 @@
+package scan
+
+import (
+	"slices"
+
+	"skein/storage/internal/chunks"
+	"skein/storage/internal/hashindex"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+)
+
+// rowsPerProbe is how many rows are scanned in about the time of a look-up.
+const rowsPerProbe = 64
+
+// plan lists the segments that survive the filters, with the rows to read.
+func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, firstRow, endRow uint64) ([]*scanUnit, error) {
+	if segment.Unsatisfiable(filters) {
+		return nil, nil
+	}
+	_, _, rows := s.Manifest()
+	// A few rows are read faster than many keys are looked up among them.
+	if probes := segment.KeyProbes(r.Table(), filters); len(probes) == 1 || (probes != nil && uint64(len(probes)*rowsPerProbe) < rows) {
+		return lookUp(s, r, filters, probes)
+	}
+	var units []*scanUnit
+	index := hashindex.Choose(r.Table(), filters)
+	for _, seg := range s.Segments() {
+		if firstRow > 0 && seg.LastRow() < firstRow || endRow > 0 && seg.FirstRow >= endRow {
+			continue
+		}
+		var err error
+		if units, err = wantedRows(units, r, seg, filters, index); err != nil {
+			return nil, err
+		}
+	}
+	return units, nil
+}
+
+// lookUp lists the rows that have one of the keys. No two rows of a snapshot
+// have the same.
+func lookUp(s Snapshot, r *chunks.Reader, filters []segment.Filter, probes []segment.KeyProbe) ([]*scanUnit, error) {
+	units := make([]*scanUnit, 0, min(len(probes), 64))
+	segments, keys, _ := s.Manifest()
+	ts := s.Timestamp()
+	var err error
+	for i := range probes {
+		probe := &probes[i]
+		keys.Overlapping(probe.Key, probe.Key, func(first uint64) bool {
+			seg := manifest.Find(segments, first)
+			if seg.MinTS > ts || seg.AllDeleted(ts) || segment.Prune(r.Table(), seg.Meta, filters) {
+				return true
+			}
+			var rows []int
+			if rows, err = r.KeyRows(seg.ID, seg.Meta, probe); err != nil {
+				return false
+			}
+			for _, row := range slices.Backward(rows) {
+				if seg.Visible(row, ts) {
+					units = append(units, newScanUnit(seg, row, row+1, nil))
+					return false
+				}
+			}
+			return true
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return units, nil
+}
+
+// FindKey returns the id of the row of a snapshot that has a primary key, if there is one.
+func FindKey(s Snapshot, r *chunks.Reader, key segment.KeyProbe) (row uint64, found bool, err error) {
+	units, err := lookUp(s, r, nil, []segment.KeyProbe{key})
+	if len(units) == 0 {
+		return 0, false, err
+	}
+	return units[0].segment.RowID(units[0].from), true, nil
+}
+
+// wantedRows appends the rows of a segment that may satisfy the filters.
+func wantedRows(units []*scanUnit, r *chunks.Reader, seg *manifest.Entry, filters []segment.Filter, index hashindex.Lookup) ([]*scanUnit, error) {
+	if segment.Prune(r.Table(), seg.Meta, filters) {
+		return units, nil
+	}
+	if rows, ok, err := index.Rows(r, seg, seg.Meta.Rows/sparseShare); err != nil {
+		return nil, err
+	} else if ok {
+		return appendMatches(units, seg, rows), nil
+	}
+	from, to := 0, seg.Meta.Rows
+	skip, left := segment.PruneBlocks(r.Table(), seg.Meta, filters)
+	if left == 0 {
+		return units, nil
+	}
+	if seg.Meta.Key != nil && seg.Meta.Key.Sorted && to >= segment.BlockRows {
+		var err error
+		if from, to, err = narrowByKey(r, seg, filters, skip); err != nil || from >= to {
+			return units, err
+		}
+	}
+	return append(units, newScanUnit(seg, from, to, skip)), nil
+}
+
+// maxSingleRows is up to how many matches in a segment are read one by one, not in blocks.
+const maxSingleRows = 16
+
+// appendMatches appends the rows of a segment that an index has found.
+func appendMatches(units []*scanUnit, seg *manifest.Entry, rows []int) []*scanUnit {
+	count := seg.Meta.Rows
+	if len(rows) > maxSingleRows {
+		skip := slices.Repeat([]bool{true}, (count+segment.BlockRows-1)/segment.BlockRows)
+		for _, row := range rows {
+			skip[row/segment.BlockRows] = false
+		}
+		return append(units, newScanUnit(seg, 0, count, skip))
+	}
+	slices.Sort(rows)
+	for _, row := range slices.Compact(rows) {
+		units = append(units, newScanUnit(seg, row, row+1, nil))
+	}
+	return units
+}
+
+// narrowByKey bounds the rows of a segment in key order by the filters on the
+// first key column.
+func narrowByKey(r *chunks.Reader, seg *manifest.Entry, filters []segment.Filter, skip []bool) (from, to int, err error) {
+	from, to = 0, seg.Meta.Rows
+	for from < to && skip != nil && skip[from/segment.BlockRows] {
+		from = (from/segment.BlockRows + 1) * segment.BlockRows
+	}
+	for from < to && skip != nil && skip[(to-1)/segment.BlockRows] {
+		to = (to - 1) / segment.BlockRows * segment.BlockRows
+	}
+	to = max(from, to)
+	lead := r.Table().PrimaryKey[0]
+	at := seg.Meta.ColumnIndex(r.Table().ColumnID(lead))
+	for i := range filters {
+		f := &filters[i]
+		if !f.Narrows(lead, &seg.Meta.Columns[at].Zone) {
+			continue
+		}
+		if from, to, err = r.Narrow(seg.ID, seg.Meta, lead, f, from, to); err != nil {
+			return 0, 0, err
+		}
+	}
+	return from, to, nil
+}
