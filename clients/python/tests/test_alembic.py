@@ -1,4 +1,5 @@
 import io
+from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
@@ -101,6 +102,28 @@ def test_autogenerate_upgrade_and_downgrade(config, engine):
     assert sa.inspect(engine).get_table_names() == ["alembic_version"]
 
 
+def test_a_failed_revision_changes_nothing(config, engine):
+    config.attributes["model"] = model(second=False)
+    command.revision(config, autogenerate=True)
+    command.upgrade(config, "head")
+    with engine.begin() as c:
+        c.execute(sa.text("INSERT INTO flocks (name) VALUES ('north')"))
+        first = c.scalar(sa.text("SELECT * FROM alembic_version"))
+    config.attributes["model"] = model(second=True)
+    script = Path(command.revision(config, autogenerate=True).path)
+    failing = '    op.execute("SELECT 1 / 0 FROM geese UNION ALL SELECT 1 / 0")\n\ndef downgrade'
+    script.write_text(script.read_text().replace("def downgrade", failing))
+    with pytest.raises(sa.exc.DataError):
+        command.upgrade(config, "head")
+    with engine.connect() as c:
+        options = {"compare_server_default": True}
+        context = MigrationContext.configure(c, opts=options)
+        assert c.get_isolation_level() == "READ COMMITTED"
+        assert compare_metadata(context, model(second=False)) == []
+        assert context.get_current_revision() == first
+        assert c.scalar(sa.text("SELECT name FROM flocks")) == "north"
+
+
 def test_operations_that_autogenerate_does_not_write(engine, schema):
     with engine.begin() as c:
         op = Operations(MigrationContext.configure(c))
@@ -119,9 +142,12 @@ def test_operations_that_autogenerate_does_not_write(engine, schema):
 def test_offline_script(engine):
     script = io.StringIO()
     options = {"as_sql": True, "output_buffer": script, "literal_binds": True}
-    op = Operations(MigrationContext.configure(url=engine.url, opts=options))
-    t = op.create_table("t", Column("a", sa.Text, index=True))
-    op.bulk_insert(t, [{"a": "5% of 'a'"}])
+    context = MigrationContext.configure(url=engine.url, opts=options)
+    op = Operations(context)
+    with context.begin_transaction():
+        t = op.create_table("t", Column("a", sa.Text, index=True))
+        op.execute("CREATE SEQUENCE s")
+        op.bulk_insert(t, [{"a": "5% of 'a'"}])
     with engine.execution_options(isolation_level="AUTOCOMMIT").connect() as c:
         c.exec_driver_sql(script.getvalue())
         assert c.scalar(t.select()) == "5% of 'a'"

@@ -71,16 +71,18 @@ def test_connection_survives_conflicts(connection, other):
 
 def test_definitions_outside_transactions(address, schema, connection, other):
     rows(other, "CREATE TABLE t (a int)")
-    rows(connection, "CREATE INDEX ON t (a)")
+    rows(connection, "CREATE SEQUENCE first")
     rows(connection, "INSERT INTO t VALUES (1)")
     with pytest.raises(skein.ProgrammingError) as refusal:
-        rows(connection, "ALTER TABLE t ADD COLUMN b int")
+        rows(connection, "CREATE SEQUENCE second")
     assert refusal.value.sqlstate == "25001"
     connection.rollback()
     with skein.connect(address, ddl_commits=True) as c:
         rows(c, f"INSERT INTO {schema}.t VALUES (2)")
-        rows(c, f"ALTER TABLE {schema}.t ADD COLUMN b int")
-    assert rows(other, "SELECT * FROM t") == [(2, None)]
+        rows(c, f"CREATE SEQUENCE {schema}.second")
+    assert rows(other, "SELECT a, nextval('first'), nextval('second') FROM t") == [
+        (2, 1, 1)
+    ]
 
 
 @pytest.mark.parametrize(
@@ -269,9 +271,9 @@ def test_a_refused_script_does_not_run_twice(address, schema, ddl_commits):
     settings = {"search_path": schema}
     with skein.connect(address, settings=settings, ddl_commits=ddl_commits) as c:
         cursor = c.cursor()
-        cursor.executescript("CREATE TABLE t (a int); CREATE INDEX first ON t (a)")
+        cursor.executescript("CREATE TABLE t (a int); CREATE SEQUENCE first")
         with pytest.raises(skein.ProgrammingError, match="statement 2 of 2"):
-            cursor.execute("INSERT INTO t VALUES (1); CREATE INDEX second ON t (a)")
+            cursor.execute("INSERT INTO t VALUES (1); CREATE SEQUENCE second")
         assert cursor.execute("SELECT count(*) FROM t").fetchall() == [(1,)]
         c.rollback()
         assert cursor.execute("SELECT count(*) FROM t").fetchall() == [(0,)]

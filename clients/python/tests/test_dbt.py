@@ -105,7 +105,7 @@ def test_incremental_models_follow_their_columns(project):
         assert project.rows(query.format(name)) == [old, new]
 
 
-def test_a_change_of_columns_does_not_commit_the_pre_hooks(project):
+def test_a_failed_node_undoes_its_hooks_and_its_change_of_columns(project):
     project.rows("CREATE TABLE log (entry text)")
     log = f"insert into {project.schema}.log values "
 
@@ -128,7 +128,7 @@ def test_a_change_of_columns_does_not_commit_the_pre_hooks(project):
     project.dbt("build")
     write("2::bigint as n, 2 as added", "select 1 / 0")
     assert set(project.errors("build")) == {"i", "c", "s"}
-    assert project.rows("SELECT * FROM i") == [(1, 1, None)]
+    assert project.rows("SELECT * FROM i") == [(1, 1)]
     assert project.rows(entries) == [("c", 2), ("s", 1)]
 
     write("3 as n, 3 as added, 3 as more", "select 1")

@@ -461,6 +461,7 @@ def test_a_failed_to_sql_changes_nothing(engine, c, by_engine, if_exists, bad):
 
     # The connection's later transactions are the caller's own.
     Table("t", sa.MetaData(), Column("n", Integer, index=True)).indexes.pop().create(c)
+    c.commit()
     assert index_names(engine) == ["ix_t_index", "ix_t_n"]
 
 

@@ -3,6 +3,7 @@
 The driver's own transactions cannot go on after a failed commit.
 """
 
+import logging
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -13,6 +14,8 @@ from adbc_driver_manager import Error
 from .errors import error, translated
 
 T = TypeVar("T")
+
+_log = logging.getLogger("skein")
 
 _NOT_IN_TRANSACTION = "25001"
 _SESSION_ENDED = "57P05"
@@ -101,6 +104,11 @@ class Transaction:
             late = _LATE_MODE in str(refusal)
             if refusal.sqlstate != _NOT_IN_TRANSACTION or not alone or late:
                 raise
+            if self._used:
+                _log.warning(
+                    "No transaction can hold the next statement, "
+                    "so the open transaction is committed first."
+                )
             self.commit()
             return statement()
         self._used = True

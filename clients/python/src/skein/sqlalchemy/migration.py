@@ -1,6 +1,7 @@
 # mypy: allow-untyped-calls
 """Alembic's support for the dialect. Importing this module registers it."""
 
+import re
 from typing import Any
 
 from alembic.ddl import base, postgresql
@@ -16,11 +17,41 @@ from sqlalchemy import (
 )
 from sqlalchemy.ext.compiler import compiles
 
+_NOT_IN_TRANSACTION = re.compile(
+    r"\s*((CREATE|ALTER|DROP|COMMENT\s+ON)\s+(SCHEMA|SEQUENCE|USER|ROLE)|VACUUM|ANALYZE)\b",
+    re.IGNORECASE,
+)
+
 
 class SkeinImpl(postgresql.PostgresqlImpl):
     __dialect__ = "skein"
-    # Most definitions commit by themselves, so each revision must record itself at once.
-    transactional_ddl = False
+    _in_script_transaction = False
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        if self.as_sql or self.connection is None or self.connection.in_transaction():
+            return
+        # A revision must see the rows that were written since it read alembic_version.
+        own: Any = self.connection.connection.dbapi_connection
+        if not own.autocommit and own.isolation_level is None:
+            self.connection.execution_options(isolation_level="READ COMMITTED")
+
+    def emit_begin(self) -> None:
+        self._in_script_transaction = True
+        self.static_output("BEGIN ISOLATION LEVEL READ COMMITTED;")
+
+    def emit_commit(self) -> None:
+        self._in_script_transaction = False
+        super().emit_commit()
+
+    def static_output(self, text: str) -> None:
+        """Put a statement that no transaction can hold between two, in an offline script."""
+        between = self._in_script_transaction and _NOT_IN_TRANSACTION.match(text)
+        if between:
+            self.emit_commit()
+        super().static_output(text)
+        if between:
+            self.emit_begin()
 
     def autogen_column_reflect(
         self, inspector: Inspector, table: Table, column_info: Any

@@ -1,14 +1,12 @@
 """Makes pandas' to_sql all or nothing, in a transaction that pandas begins itself.
 
-pandas commits that transaction even after an error. It also creates an index before it
-inserts the rows, which would commit the drop of the old table.
+pandas commits that transaction even after an error.
 """
 
 import sys
 from typing import Any
 
 from sqlalchemy.dialects.postgresql.base import PGDialect
-from sqlalchemy.schema import CreateIndex
 
 from ..to_sql import pandas_call
 
@@ -19,7 +17,6 @@ class _Load:
     """The transaction of one call of to_sql."""
 
     def __init__(self) -> None:
-        self.indexes: list[str] = []
         # The caller of to_sql may be in an except block.
         self._handled = sys.exc_info()[1]
 
@@ -28,22 +25,12 @@ class _Load:
 
 
 class ToSQLDialect(PGDialect):
-    """Rolls a failed to_sql back, and creates the indexes of another after its commit."""
+    """Rolls a failed to_sql back."""
 
     def do_begin(self, dbapi_connection: Any) -> None:
         dbapi_connection.info.pop(_KEY, None)
         if pandas_call("SQLDatabase", "__init__"):
             dbapi_connection.info[_KEY] = _Load()
-
-    def do_execute(
-        self, cursor: Any, statement: str, parameters: Any, context: Any = None
-    ) -> None:
-        ddl = context.compiled.statement if context and context.isddl else None
-        load = isinstance(ddl, CreateIndex) and context.root_connection.info.get(_KEY)
-        if load and not context.compiled.statement.element.unique:
-            load.indexes.append(statement)
-        else:
-            cursor.execute(statement, parameters)
 
     def do_commit(self, dbapi_connection: Any) -> None:
         load: _Load | None = dbapi_connection.info.pop(_KEY, None)
@@ -51,6 +38,3 @@ class ToSQLDialect(PGDialect):
             dbapi_connection.rollback()
             return
         dbapi_connection.commit()
-        for statement in load.indexes if load else ():
-            with dbapi_connection.cursor() as cursor:
-                cursor.executescript(statement)

@@ -1,7 +1,7 @@
 """The operations that dbt and the macros call on Skein."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -105,7 +105,9 @@ class SkeinAdapter(SQLAdapter):
         for column in self.get_columns_in_relation(current):
             if (new := wanted.get(column.name)) and column.can_expand_to(new):
                 change = f"alter column {column.quoted} type {new.data_type}"
-                self.execute(f"alter table {current.render()} {change}")
+                self.alter_columns(
+                    current, [], f"alter table {current.render()} {change}"
+                )
 
     @available.parse_none
     def ingest_seed(
@@ -161,23 +163,18 @@ class SkeinAdapter(SQLAdapter):
         )
         return re.search(rf"(?i)(?<!\w)({'|'.join(names)})(?!\w)", sql) is not None
 
-    def pre_model_hook(self, config: Mapping[str, Any]) -> None:
-        """Record a node with pre-hooks, for alter_columns()."""
-        self.connections.session.record_requests(bool(config.get("pre_hook")))
-
     @available.parse_none
     def alter_columns(
         self, relation: BaseRelation, changed: list[str], sql: str
     ) -> None:
         """Run an ALTER TABLE, after dropping the views that read the changed columns."""
-        session = self.connections.session
-        with self.connections.exception_handler(sql), session.ahead_of_transaction():
-            for column in changed:
-                views = list(self._views_on(relation, column))
-                for view in views:
-                    self.drop_relation(view)  # type: ignore[no-untyped-call]
-                self._forget(views, f"the column {column} of {relation} has changed")
-            self.connections.execute(sql)
+        self.connections.begin()
+        for column in changed:
+            views = list(self._views_on(relation, column))
+            for view in views:
+                self.drop_relation(view)  # type: ignore[no-untyped-call]
+            self._forget(views, f"the column {column} of {relation} has changed")
+        self.connections.execute(sql)
 
     def _views_on(
         self, relation: BaseRelation, column: str | None = None

@@ -12,7 +12,6 @@ import pyarrow as pa
 import skein
 
 _NOT_IN_TRANSACTION = "25001"
-_NO_SAVEPOINT = ("3B001", "25P01")
 _TYPE_NAME = b"ARROW:FLIGHT:SQL:TYPE_NAME"
 
 Row = tuple[Any, ...]
@@ -25,8 +24,6 @@ class Session:
         self._connection = connection
         self._in_transaction = False
         self._atomic = False
-        # The transaction's requests, if it has pre-hooks that a change of columns must not commit.
-        self._requests: list[tuple[str, Any]] | None = None
         self._running: skein.Cursor | None = None
         self._cancelled = False
 
@@ -38,13 +35,6 @@ class Session:
         """Begin a transaction."""
         self._send("BEGIN")
         self._in_transaction = True
-        if self._requests is not None:
-            self._requests = []
-            self._send("SAVEPOINT dbt_begin")
-
-    def record_requests(self, on: bool) -> None:
-        """Set whether the next transactions keep their requests for ahead_of_transaction()."""
-        self._requests = [] if on else None
 
     def commit(self) -> None:
         """Commit the transaction, if there is one."""
@@ -79,36 +69,10 @@ class Session:
         finally:
             self._atomic = False
 
-    @contextmanager
-    def ahead_of_transaction(self) -> Iterator[None]:
-        """Surround requests that no transaction can hold, so that they commit only themselves.
-
-        A recorded transaction is undone first, and its requests run again afterwards.
-        """
-        requests = self._requests
-        if not (self._in_transaction and requests and self._undo()):
-            yield
-            return
-        self.rollback()
-        yield
-        self.begin()
-        for request in requests:
-            self.run(*request)
-
-    def _undo(self) -> bool:
-        """Undo the work since begin(). Return False if a hook has committed some of it."""
-        try:
-            self._send("ROLLBACK TO dbt_begin")
-        except skein.Error as refusal:
-            if refusal.sqlstate not in _NO_SAVEPOINT:
-                raise
-            return False
-        return True
-
     def run(self, sql: str, parameters: Any = None) -> tuple[pa.Table, int]:
         """Return the rows and the row count of a request.
 
-        A request that no transaction can hold, such as ALTER TABLE or COMMENT, commits
+        A request that no transaction can hold, such as ANALYZE or CREATE SCHEMA, commits
         the open transaction and runs before the next one begins.
         """
         if self._atomic or not self._in_transaction:
@@ -117,14 +81,10 @@ class Session:
         if is_script:  # Its first statements must not take effect twice.
             self._send("SAVEPOINT dbt_request")
         try:
-            result = self._send(sql, parameters)
+            return self._send(sql, parameters)
         except skein.Error as refusal:
             if refusal.sqlstate != _NOT_IN_TRANSACTION:
                 raise
-        else:
-            if self._requests is not None:
-                self._requests.append((sql, parameters))
-            return result
         if is_script:
             self._send("ROLLBACK TO dbt_request")
         self.commit()

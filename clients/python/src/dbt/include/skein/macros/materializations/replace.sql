@@ -24,11 +24,10 @@
   {% endif %}
 
   {{ run_hooks(post_hooks, inside_transaction=true) }}
-  {% do adapter.commit() %}
-
-  {# No transaction can hold indexes or comments. #}
   {% if relation.is_table %}{% do create_indexes(relation) %}{% endif %}
   {% do persist_docs(relation, model) %}
+  {% do adapter.commit() %}
+
   {{ run_hooks(post_hooks, inside_transaction=false) }}
   {{ return({'relations': [relation]}) }}
 {% endmacro %}
