@@ -10,15 +10,13 @@ import (
 	"skein/sqlstate"
 )
 
-// SetIsolation sets one of the levels of package session. It cannot change the level once there is
-// a snapshot or a savepoint.
+// SetIsolation sets one of the levels of package session. It applies from the next statement on.
 func (t *Transaction) SetIsolation(ctx context.Context, level string) error {
 	return t.inTurn(ctx, func(context.Context) error {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if level != t.isolation && (t.snapshot != 0 || len(t.levels) > 1) {
-			return sqlstate.New(sqlstate.ActiveTransaction, "the isolation level must be set before the transaction's first query or savepoint").
-				WithHint("Name the level in BEGIN, or set default_transaction_isolation.")
+		if t.isolation != session.RepeatableRead { // The last statement's snapshot was not kept.
+			t.read, t.outdated = false, true
 		}
 		t.isolation, t.local.result = level, nil
 		return nil
