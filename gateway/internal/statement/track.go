@@ -40,47 +40,50 @@ const (
 // out. It then records metrics and logs the statement. The function f sets *rows
 // to the rows returned or changed.
 func (e *Executor) Track(ctx context.Context, id, kind, text string, rows *int64, f func(ctx context.Context) error) error {
+	return e.track(ctx, tracking{}, id, kind, text, rows, f)
+}
+
+func (e *Executor) track(ctx context.Context, how tracking, id, kind, text string, rows *int64, f func(ctx context.Context) error) error {
 	began, version := time.Now(), e.cluster.Current().Version()
 	in, err := e.sessions.Session(ctx)
 	if err == nil {
-		err = e.inSession(ctx, in, id, kind, text, f)
+		err = e.inSession(ctx, in, how.autocommit, id, kind, text, f)
 	}
 	if kind != "query" && e.cluster.Current().Version() != version {
 		e.cluster.AwaitLeases(ctx)
 	}
-	e.ended(ctx, id, kind, text, *rows, began, err)
+	e.ended(ctx, how.monitoring, id, kind, text, *rows, began, err)
 	if serverFault(err) || sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
 		return &compiler.Failure{ID: id, Text: text, Began: began, Err: err}
 	}
 	return err
 }
 
-// autocommitKey marks the context of a query that was planned outside a transaction.
-type autocommitKey struct{}
-
-// monitoringKey marks the context of a query of system tables alone. Tools repeat those so often
-// that they would push all else out of the history.
-type monitoringKey struct{}
+// tracking is how a query differs from other statements.
+type tracking struct {
+	// autocommit says that it was planned outside a transaction.
+	autocommit bool
+	// monitoring says that it reads only system tables. Tools repeat such queries so often that
+	// they would push all else out of the history.
+	monitoring bool
+}
 
 // TrackQuery is Track for a query. It runs in the transaction that it was planned in, or in none.
 func (e *Executor) TrackQuery(ctx context.Context, id string, q *Query, rows *int64, f func(ctx context.Context) error) error {
-	if q.in == nil {
-		ctx = context.WithValue(ctx, autocommitKey{}, true)
-	} else {
+	how := tracking{autocommit: q.in == nil}
+	if q.in != nil {
 		ctx = txn.With(ctx, q.in)
 	}
 	if len(q.jobs) == 1 {
 		tables := coordinator.ScannedTables(q.jobs[0].Root, nil)
-		if len(tables) > 0 && !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return !t.System }) {
-			ctx = context.WithValue(ctx, monitoringKey{}, true)
-		}
+		how.monitoring = len(tables) > 0 && !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return !t.System })
 	}
-	return e.Track(ctx, id, "query", q.Text, rows, f)
+	return e.track(ctx, how, id, "query", q.Text, rows, f)
 }
 
 // inSession runs f as one registered statement of a session, nil for none, and in the
 // transaction of the call or the session.
-func (e *Executor) inSession(ctx context.Context, in *session.Session, id, kind, text string, f func(ctx context.Context) error) error {
+func (e *Executor) inSession(ctx context.Context, in *session.Session, autocommit bool, id, kind, text string, f func(ctx context.Context) error) error {
 	settings := e.sessions.SettingsOf(ctx, in)
 	if in != nil {
 		defer e.sessions.Begin(in)()
@@ -97,7 +100,7 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, id, kind,
 	}
 	t := sessionctx.TransactionOf(ctx, in)
 	switch {
-	case t == nil || ctx.Value(autocommitKey{}) != nil:
+	case t == nil || autocommit:
 		err = f(ctx)
 	case kind == transactionKind: // It also runs in an aborted one.
 		err = f(txn.With(ctx, t))
@@ -111,12 +114,12 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, id, kind,
 
 // ended counts a statement and logs it: at level debug, one that took long as
 // a warning. The keys are what operators search for; they stay as they are.
-func (e *Executor) ended(ctx context.Context, id, kind, text string, rows int64, began time.Time, err error) {
+func (e *Executor) ended(ctx context.Context, monitoring bool, id, kind, text string, rows int64, began time.Time, err error) {
 	took, code, failure := time.Since(began), sqlstate.Code("00000"), ""
 	if err != nil {
 		code, failure = sqlstate.CodeOf(err), clipped(err.Error(), loggedText)
 	}
-	if err != nil || ctx.Value(monitoringKey{}) == nil {
+	if err != nil || !monitoring {
 		e.queries.History.Add(coordinator.EndedStatement{
 			ID: id, User: e.cluster.Caller(ctx).User, Kind: kind, Text: clipped(text, historyText),
 			Started: began, Took: took, Rows: rows, Code: code, Error: failure,
