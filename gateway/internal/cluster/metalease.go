@@ -182,8 +182,14 @@ func (c *Client) readVersion(ctx context.Context, until uint64) (err error) {
 }
 
 func (c *Client) readVersionAt(ctx context.Context, addr string, until uint64) error {
+	var err error
+	if len(c.Current().Meta.Keys) == 0 { // The command must be signed with a key from the metadata.
+		err = c.refreshAt(ctx, []string{addr}, false)
+	}
 	var reply consensus.TableReply
-	err := c.MetaAt(ctx, []string{addr}, consensus.MetaCloseCatalog, consensus.CloseCatalog{Until: until}, &reply)
+	if err == nil {
+		err = c.MetaAt(ctx, []string{addr}, consensus.MetaCloseCatalog, consensus.CloseCatalog{Until: until}, &reply)
+	}
 	if err == nil && reply.Version > c.Current().Version() {
 		err = c.refreshAt(ctx, []string{addr}, true)
 	}
