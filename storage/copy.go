@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/batchsize"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/compaction"
@@ -93,12 +94,6 @@ type copyTarget struct {
 	times   []command.RowTime
 	dead    []command.RowTime
 }
-
-// Bounds of one Adopt, besides those of a segment.
-const (
-	copyDetails  = 1 << 15 // times and marks
-	copyFinished = 1 << 12
-)
 
 // copyBytes bounds the decoded rows that all targets of a Copy gather together.
 const copyBytes = 64 << 20
@@ -325,7 +320,7 @@ func (c *Copy) gather(target *copyTarget, done *copiedSegment, table *catalog.Ta
 	for i := range ids {
 		ids[i] = table.ColumnID(i)
 	}
-	if target.rows+len(sel) > segment.MaxRows || len(target.times)+len(target.dead) > copyDetails || !slices.Equal(ids, target.columns) {
+	if target.rows+len(sel) > segment.MaxRows || len(target.times)+len(target.dead) > batchsize.CopiedDetails || !slices.Equal(ids, target.columns) {
 		if err := c.flush(target); err != nil {
 			return err
 		}
@@ -360,7 +355,7 @@ func (c *Copy) describe(target *copyTarget, done *copiedSegment, sel []int32, di
 	}
 	seg, run := done.ref, 0
 	for i, row := range sel {
-		if len(target.times)+len(target.dead) >= 2*copyDetails {
+		if len(target.times)+len(target.dead) >= 2*batchsize.CopiedDetails {
 			return i
 		}
 		for run+1 < len(seg.Commits) && int32(seg.Commits[run+1].Row) <= row {
@@ -430,7 +425,7 @@ func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, cop
 	for target, list := range marks {
 		slices.SortFunc(list, func(a, b command.RowTime) int { return cmpUint(a.Row, b.Row) })
 		done.Marks += uint64(len(list))
-		for chunk := range slices.Chunk(list, 2*copyDetails) {
+		for chunk := range slices.Chunk(list, 2*batchsize.CopiedDetails) {
 			if err := c.emit(CopyStep{Target: target, Adopt: command.Adopt{Marks: chunk}}); err != nil {
 				return err
 			}
@@ -495,7 +490,7 @@ func (c *Copy) bury(copied []*copiedSegment, id uint64) (target int, row uint64,
 // settle emits the outcomes of transactions, the new commit records and the horizon to all targets.
 func (c *Copy) settle(now *copyPin, outcomes []command.FinishedTxn) error {
 	var adopts []command.Adopt
-	for chunk := range slices.Chunk(outcomes, copyFinished) {
+	for chunk := range slices.Chunk(outcomes, batchsize.CopiedOutcomes) {
 		adopts = append(adopts, command.Adopt{Finished: chunk})
 	}
 	room := 0 // for participants in the last Adopt
@@ -504,7 +499,7 @@ func (c *Copy) settle(now *copyPin, outcomes []command.FinishedTxn) error {
 			continue
 		}
 		if room <= 0 {
-			adopts, room = append(adopts, command.Adopt{}), copyFinished
+			adopts, room = append(adopts, command.Adopt{}), batchsize.CopiedOutcomes
 		}
 		last, record := &adopts[len(adopts)-1], now.commits[txn]
 		last.Records, room = append(last.Records, record), room-len(record.Participants)

@@ -9,14 +9,13 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/retention"
 )
 
 const (
 	// metadataLease is how long a gateway binds statements after it has asked the quorum for the
 	// metadata version, and how far ahead it closes the catalog. A change is acknowledged only after that time.
 	metadataLease = 50 * time.Millisecond
-	// keepLeaseFor is how long after a statement the lease is renewed ahead of need.
-	keepLeaseFor = 2 * time.Second
 	// leasePatience is the wait before a further worker is asked. leaseTimeout bounds the wait
 	// for a quorum, and outlasts an election.
 	leasePatience = 500 * time.Millisecond
@@ -113,7 +112,7 @@ func (c *Client) keepLease(ctx context.Context) {
 			return
 		case <-l.wake:
 		}
-		for ctx.Err() == nil && (l.noQuorum.Load() || c.clocks.now()-time.Duration(l.used.Load()) < keepLeaseFor) {
+		for ctx.Err() == nil && (l.noQuorum.Load() || c.clocks.now()-time.Duration(l.used.Load()) < retention.IdleLease) {
 			retry.Sleep(ctx, metadataLease/2)
 			if l.renewals.ask(ctx) != nil {
 				retry.Sleep(ctx, watchBackoff)

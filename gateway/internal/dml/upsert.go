@@ -12,14 +12,11 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/internal/base/batchsize"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
 )
-
-// lookupRows is how many rows of an INSERT ... ON CONFLICT have their keys
-// looked up at a time.
-const lookupRows = 16 << 10
 
 func errSecondTime() error {
 	return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
@@ -133,7 +130,7 @@ func (c *change) newUpsert(conflict *sql.OnConflict, later bool) (*upsert, error
 func (u *upsert) add(ctx context.Context, b *columnar.Batch) error {
 	u.held = append(u.held, b.Clone())
 	u.heldRows += b.Rows()
-	if u.heldRows < lookupRows {
+	if u.heldRows < batchsize.UpsertRows {
 		return nil
 	}
 	return u.flush(ctx)

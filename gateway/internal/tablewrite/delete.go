@@ -12,12 +12,9 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
+	"skein/internal/base/batchsize"
 	"skein/planner"
 )
-
-// inlineDeletes is how many rows to delete may go with a small write in one
-// message, over all its tablets.
-const inlineDeletes = 32 << 10
 
 // deletedSchema is what a stream of rows to delete holds.
 func deletedSchema() *arrow.Schema {
@@ -85,7 +82,7 @@ func (w *Writer) settleDeletes(ctx context.Context) (small bool, err error) {
 			w.deleted += int(p.deletes.GetCardinality())
 		}
 	}
-	if !w.streaming() && w.deleted <= inlineDeletes {
+	if !w.streaming() && w.deleted <= batchsize.InlineDeletes {
 		return true, nil
 	}
 	w.startHeartbeat(ctx) // beyond the streams
@@ -115,8 +112,8 @@ func (w *Writer) sendDeletes(ctx context.Context, p *writePart) error {
 	if err := w.open(ctx, list, header); err != nil {
 		return err
 	}
-	for rows, left := p.deletes.ManyIterator(), int(p.deletes.GetCardinality()); left > 0; left -= HoldRows {
-		ids := make([]uint64, min(left, HoldRows))
+	for rows, left := p.deletes.ManyIterator(), int(p.deletes.GetCardinality()); left > 0; left -= batchsize.HeldRows {
+		ids := make([]uint64, min(left, batchsize.HeldRows))
 		rows.NextMany(ids)
 		v := &columnar.Vector{Type: catalog.BigInt, Len: len(ids), Data: columnar.Bytes(ids)}
 		if err := list.stream.Send(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: len(ids)}); err != nil {

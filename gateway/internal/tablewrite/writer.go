@@ -17,13 +17,9 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/twophase"
+	"skein/internal/base/batchsize"
 	"skein/internal/rowrules"
 )
-
-// HoldRows is how many rows a write gathers before it opens streams to
-// workers. A write that ends below it is sent in one go, committed in the same
-// step when one tablet takes it all, and can be repeated on another replica.
-const HoldRows = 32 << 10
 
 // Writer is a transaction that deletes and inserts rows of one table. Nothing is
 // visible before Commit. The caller must call exactly one of Commit and Abort. A
@@ -189,7 +185,7 @@ func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
 	w.held = append(w.held, b.Clone())
 	w.heldRows += b.Rows()
 	w.heldBytes += exec.VariableBytes(b)
-	if w.heldRows < HoldRows && w.heldBytes < HoldBytes {
+	if w.heldRows < batchsize.HeldRows && w.heldBytes < HoldBytes {
 		return nil
 	}
 	for _, h := range w.held {

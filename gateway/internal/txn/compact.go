@@ -11,6 +11,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/internal/base/batchsize"
 	"skein/planner"
 )
 
@@ -19,14 +20,12 @@ import (
 const (
 	// smallRows is the size below which a subtransaction counts as small in a tablet.
 	smallRows = 1024
-	// compactAt is how many small subtransactions a layer may have in a tablet.
-	compactAt = 32
 )
 
 // Compact runs inside Write, while no Writer is open. It compacts the layers of the last level.
 func (t *Transaction) Compact(ctx context.Context) {
 	for _, writes := range t.lastLayers() {
-		t.compact(ctx, writes, compactAt)
+		t.compact(ctx, writes, batchsize.SmallSubtransactions)
 	}
 }
 

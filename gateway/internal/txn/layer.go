@@ -19,7 +19,7 @@ const (
 	foldLayers = 16
 	// coveredBytes bounds the buffer of a covered layer, which stays in memory.
 	coveredBytes = 4 << 10
-	// compactFoldAt is compactAt for a new fold.
+	// compactFoldAt is batchsize.SmallSubtransactions for a new fold.
 	compactFoldAt = 4
 )
 

@@ -15,13 +15,12 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/tablewrite"
+	"skein/internal/base/batchsize"
 	"skein/sqlstate"
 	"skein/storage"
 )
 
 const (
-	// bufferBatches is how many batches a buffer has before they become one.
-	bufferBatches = 32
 	// dropParallelism bounds the concurrent aborts of subtransactions in one tablet.
 	dropParallelism = 16
 	// maxStaged bounds a transaction's segments in one tablet, with room for the commit's.
@@ -65,7 +64,7 @@ func (w *tableWrites) tablet(id catalog.TabletID) *tabletWrites {
 // add takes over later writes.
 func (w *tableWrites) add(later *tableWrites) {
 	w.buffer, w.rows, w.bytes = append(w.buffer, later.buffer...), w.rows+later.rows, w.bytes+later.bytes
-	if len(w.buffer) > bufferBatches {
+	if len(w.buffer) > batchsize.BufferedBatches {
 		if all, err := batchutil.Concat(w.buffer); err == nil { // else they stay apart
 			w.buffer = []*columnar.Batch{all}
 		}
@@ -191,7 +190,7 @@ func (t *Transaction) flushIfFull(ctx context.Context) error {
 			rows, bytes = rows+writes.rows, bytes+writes.bytes
 		}
 	}
-	if rows < tablewrite.HoldRows && bytes < tablewrite.HoldBytes {
+	if rows < batchsize.HeldRows && bytes < tablewrite.HoldBytes {
 		return nil
 	}
 	for _, stack := range t.layers {

@@ -1,0 +1,26 @@
+// Package batchsize holds the sizes at which writes and copies take another path or another step.
+//
+// They are variables only so that the simulation can shrink them, and so reach those paths with
+// a few rows. It does so while no node runs.
+package batchsize
+
+var (
+	// HeldRows is how many rows a write gathers before it opens streams to workers. A write
+	// that ends below it is sent in one go, committed in the same step when one tablet takes
+	// it all, and can be repeated on another replica.
+	HeldRows = 32 << 10
+	// InlineDeletes is how many rows to delete may go with a small write in one message, over
+	// all its tablets.
+	InlineDeletes = 32 << 10
+	// UpsertRows is how many rows of an INSERT ... ON CONFLICT have their keys looked up at a time.
+	UpsertRows = 16 << 10
+	// BufferedBatches is how many batches a transaction's buffer has before they become one.
+	BufferedBatches = 32
+	// SmallSubtransactions is how many small subtransactions a layer of a transaction may have
+	// in a tablet.
+	SmallSubtransactions = 32
+	// CopiedDetails bounds the commit times and delete marks in one step of a split or merge.
+	CopiedDetails = 1 << 15
+	// CopiedOutcomes bounds the outcomes and commit records in such a step.
+	CopiedOutcomes = 1 << 12
+)
