@@ -16,7 +16,7 @@ import (
 )
 
 // invariants hold in every snapshot. Each returns nil if the snapshot lacks its tables.
-var invariants = []func(*snapshot) error{uniqueKeys, balancedAccounts, matchingEdition, wholeStock, noOrphans}
+var invariants = []func(*snapshot) error{uniqueKeys, balancedAccounts, matchingEdition, wholeStock, noOrphans, noNulls}
 
 func (s *simulation) checkSnapshot(seen *snapshot) {
 	s.history.snapshots = append(s.history.snapshots, seen)
@@ -94,6 +94,16 @@ func noOrphans(s *snapshot) error {
 	for _, child := range s.tables["children"] {
 		if !slices.Contains(parents, child[1]) {
 			return fmt.Errorf("orphan: child %d has parent %d, but the parents are %v", child[0], child[1], parents)
+		}
+	}
+	return nil
+}
+
+// noNulls holds because the transaction that adds a column also fills it.
+func noNulls(s *snapshot) error {
+	for _, table := range slices.Sorted(maps.Keys(s.tables)) {
+		if slices.ContainsFunc(s.tables[table], func(r row) bool { return slices.Contains(r, null) }) {
+			return fmt.Errorf("torn migration: table %s has a column that is not filled", table)
 		}
 	}
 	return nil
@@ -197,11 +207,17 @@ func (h *history) checkWrite(seen *snapshot, w *write) error {
 	return fmt.Errorf("lost write: %s lacks write %d, which was acknowledged at %.6f", w.table, w.id, w.ended.Seconds())
 }
 
-// checkError refuses the errors that neither a fault nor a concurrent statement explains.
+// unexpectedErrors are those that neither a fault nor a concurrent statement explains.
+var unexpectedErrors = []sqlstate.Code{
+	sqlstate.InternalError, sqlstate.DataCorrupted, sqlstate.ProtocolViolation, sqlstate.InvalidAuthorization,
+	sqlstate.SyntaxError, sqlstate.FeatureNotSupported, sqlstate.UndefinedColumn, sqlstate.NotNullViolation, sqlstate.ActiveTransaction,
+}
+
 func (s *simulation) checkError(statement string, err error) {
 	switch code := sqlstate.CodeOf(err); {
 	case errors.Is(err, errNoAnswer):
-	case code == sqlstate.InternalError, code == sqlstate.DataCorrupted, code == sqlstate.SyntaxError, code == sqlstate.FeatureNotSupported:
+	case code == sqlstate.FeatureNotSupported && strings.Contains(statement, "* FROM"): // a new column since GetFlightInfo
+	case slices.Contains(unexpectedErrors, code):
 		s.failf("unexpected error: %s: %v", statement, err)
 	default:
 		s.result.Counts["error "+string(code)]++

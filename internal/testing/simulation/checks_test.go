@@ -28,6 +28,7 @@ func TestInvariantsFindAnomalies(t *testing.T) {
 		{"torn move", tables{"stock": {{1}, {1}, {2}, {3}, {4}, {5}}}},
 		{"", tables{"parents": {{1, 1}, {2, 2}}, "children": {{0, 2}}}},
 		{"duplicate", tables{"parents": {{1, 1}, {2, 1}}}},
+		{"torn migration", tables{"any": {{1, 1}, {2, null}}}},
 		{"orphan", tables{"parents": {{1, 1}}, "children": {{0, 2}}}},
 	} {
 		var found error

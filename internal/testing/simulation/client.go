@@ -168,19 +168,26 @@ func (c *session) rollBack() {
 	}
 }
 
+// anyLevel returns a BEGIN at either isolation level.
+func (s *simulation) anyLevel() string {
+	return pick(s.scheduler, "BEGIN", "BEGIN", "BEGIN ISOLATION LEVEL READ COMMITTED")
+}
+
 // atomically runs one statement alone, or several in a transaction.
-func (c *session) atomically(statements ...string) error {
+func (c *session) atomically(begin string, statements ...string) error {
 	if len(statements) == 1 {
 		return c.exec(statements[0])
 	}
-	return c.transaction("BEGIN", func() error {
-		for _, statement := range statements {
-			if err := c.exec(statement); err != nil {
-				return err
-			}
+	return c.transaction(begin, func() error { return c.execAll(statements...) })
+}
+
+func (c *session) execAll(statements ...string) error {
+	for _, statement := range statements {
+		if err := c.exec(statement); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // outcome is what a client knows of a write.

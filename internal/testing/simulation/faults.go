@@ -54,7 +54,7 @@ func (s *simulation) holdForReader(kind stepKind) time.Duration {
 	}
 	s.faults.readers++
 	hold := 30*s.knobs.Latency + 2*s.knobs.Skew
-	s.startClient(s.between(0, hold/2), time.Second, 1, func(topic) operation { return pick(s.scheduler, selectAll, backup) })
+	s.startClient(s.between(0, hold/2), time.Second, 1, func(topic) operation { return pick(s.scheduler, selectAll, selectAll, selectStar, backup, backup) })
 	return hold
 }
 

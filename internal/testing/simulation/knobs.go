@@ -1,8 +1,10 @@
 package simulation
 
 import (
+	"testing"
 	"time"
 
+	"skein/internal/base/batchsize"
 	"skein/internal/base/retention"
 )
 
@@ -10,9 +12,9 @@ import (
 // only in order. The fields are exported for the trace.
 type knobs struct {
 	// The bounds of the product.
-	TabletOutcomes, MetaOutcomes, MetaAnswers int
-	History, ResolveAfter, StagedAlone        time.Duration
-	CompactAfter, InlineBytes, Plans          int
+	TabletOutcomes, MetaOutcomes, MetaAnswers     int
+	History, IdleLease, ResolveAfter, StagedAlone time.Duration
+	CompactAfter, InlineBytes, Plans, Batch       int
 
 	// The environment. Loss, Repeat and Stall are probabilities per message.
 	Latency, Skew       time.Duration
@@ -26,9 +28,9 @@ func chooseKnobs(s *scheduler) knobs {
 	const ms = time.Millisecond
 	return knobs{
 		TabletOutcomes: pick(s, 2, 3, 5, 16), MetaOutcomes: pick(s, 1, 2, 4), MetaAnswers: pick(s, 2, 4, 16),
-		History:      pick(s, time.Second, 3*time.Second, time.Minute),
+		History: pick(s, time.Second, 3*time.Second, time.Minute), IdleLease: pick(s, 0, 60*ms, 200*ms),
 		ResolveAfter: pick(s, 200*ms, 2*time.Second, 5*time.Second), StagedAlone: pick(s, 2*time.Second, 5*time.Second),
-		CompactAfter: pick(s, 2, 3, 8), InlineBytes: pick(s, 1, 1<<20), Plans: pick(s, 2, 4096),
+		CompactAfter: pick(s, 2, 3, 8), InlineBytes: pick(s, 1, 1<<20), Plans: pick(s, 2, 4096), Batch: pick(s, 1, 2, 4, 32),
 
 		Latency: pick(s, 200*time.Microsecond, ms, 4*ms), Skew: pick(s, 0, 2*ms, 40*ms),
 		Loss: pick(s, 0, 0.002, 0.01), Repeat: pick(s, 0, 0.005, 0.03), Stall: pick(s, 0, 0.005, 0.03),
@@ -36,19 +38,22 @@ func chooseKnobs(s *scheduler) knobs {
 	}
 }
 
-// shrinkBounds sets the bounds that the product keeps in variables, and returns the function
-// that restores them.
-func (k *knobs) shrinkBounds() (restore func()) {
-	bounds := map[*int]int{
-		&retention.TabletOutcomes: k.TabletOutcomes,
-		&retention.MetaOutcomes:   k.MetaOutcomes,
-		&retention.MetaAnswers:    k.MetaAnswers,
+// shrinkBounds sets the bounds that the product keeps in variables, until the test ends.
+func (k *knobs) shrinkBounds(t *testing.T) {
+	set(t, &retention.TabletOutcomes, k.TabletOutcomes)
+	set(t, &retention.MetaOutcomes, k.MetaOutcomes)
+	set(t, &retention.MetaAnswers, k.MetaAnswers)
+	set(t, &retention.IdleLease, k.IdleLease)
+	for _, size := range []*int{
+		&batchsize.HeldRows, &batchsize.InlineDeletes, &batchsize.UpsertRows, &batchsize.BufferedBatches,
+		&batchsize.SmallSubtransactions, &batchsize.CopiedDetails, &batchsize.CopiedOutcomes,
+	} {
+		set(t, size, k.Batch)
 	}
-	swap := func() {
-		for bound, value := range bounds {
-			*bound, bounds[bound] = value, *bound
-		}
-	}
-	swap()
-	return swap
+}
+
+func set[T any](t *testing.T, variable *T, value T) {
+	old := *variable
+	*variable = value
+	t.Cleanup(func() { *variable = old })
 }

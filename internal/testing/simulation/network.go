@@ -5,6 +5,7 @@ import (
 	"io"
 	"path"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
@@ -14,6 +15,8 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"skein/internal/base/compat"
 )
 
 // process is one run of a gateway or a worker, from its start to its crash.
@@ -171,6 +174,9 @@ func (c *call) repeat(packet []frame) {
 func (c *call) serve() {
 	ctx, cancel := context.WithCancel(context.Background())
 	c.cancel = cancel
+	if c.method.StreamName == "ListActions" { // as the interceptor of flightproto.ServerOptions does
+		c.trailer = metadata.Pairs("skein-compatibility", strconv.Itoa(compat.Version))
+	}
 	c.sim.tasks.Go(func() {
 		ctx := ctx
 		if c.timeout > 0 {

@@ -13,7 +13,7 @@ import (
 type snapshot struct {
 	reader string
 	began  time.Duration
-	tables map[string][]row // by family
+	tables map[string][]row // by family; a row begins with the columns that the checks read
 	whole  bool             // it has all tables that its catalog lists
 }
 
@@ -43,12 +43,22 @@ func readStatement(c *session, t topic) error {
 	return nil
 }
 
-// readTransaction reads them with one statement each, and pauses in between.
+// readAllColumns reads one table with whatever columns it has.
+func readAllColumns(c *session, t topic) error {
+	seen := c.newSnapshot("SELECT *")
+	if err := c.readTable(seen, "any", "*", t.tables[len(t.tables)-1]); err != nil {
+		return err
+	}
+	c.sim.checkSnapshot(seen)
+	return nil
+}
+
+// readTransaction reads the tables of a topic with one statement each, and pauses in between.
 func readTransaction(c *session, t topic) error {
 	seen := c.newSnapshot("transaction")
 	return c.transaction("BEGIN", func() error {
 		for _, table := range t.tables {
-			if err := c.readTable(seen, table, strings.Join(columns[table], ", "), table); err != nil {
+			if err := c.readTable(seen, table, strings.Join(columns[table], ", ")+", *", table); err != nil {
 				return err
 			}
 			time.Sleep(c.sim.stall())
@@ -71,6 +81,9 @@ func backUp(c *session, _ topic) error {
 			var byID []string
 			for _, name := range columns[family(table.Name)] {
 				at := slices.IndexFunc(table.Columns, func(c catalog.Column) bool { return c.Name == name })
+				byID = append(byID, fmt.Sprint("c", table.ColumnID(at)))
+			}
+			for at := range table.Columns {
 				byID = append(byID, fmt.Sprint("c", table.ColumnID(at)))
 			}
 			if err := c.readTable(seen, family(table.Name), strings.Join(byID, ", "), fmt.Sprintf("skein.stored_rows(%d)", table.ID)); err != nil {

@@ -83,7 +83,7 @@ func createKeys(s *simulation) []string {
 // because its transactions then meet more often.
 func (s *simulation) createTables() error {
 	if s.topics = topics; s.chance(0.9) {
-		s.topics = []topic{pick(s.scheduler, bank, bank, bank, keys, keys)}
+		s.topics = []topic{pick(s.scheduler, bank, bank, bank, shop, shop, keys, keys)}
 	}
 	c := &session{sim: s, name: "setup", patience: time.Minute}
 	c.connect()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"testing"
 	"time"
 )
 
@@ -38,10 +39,10 @@ const longestRun = 30 * time.Minute
 
 // Run simulates a cluster. It must be called inside detruntime.Bubble. If trace is not nil, it
 // receives a line for every statement, message, log entry and fault.
-func Run(seed uint64, trace io.Writer) Result {
+func Run(t *testing.T, seed uint64, trace io.Writer) Result {
 	s := &simulation{scheduler: newScheduler(seed, trace), groups: map[uint64]*group{}, result: Result{Counts: map[string]int{}}}
 	s.knobs = chooseKnobs(s.scheduler)
-	defer s.knobs.shrinkBounds()()
+	s.knobs.shrinkBounds(t)
 	s.tracef("seed %d: %+v", seed, s.knobs)
 	time.Sleep(s.between(0, time.Millisecond)) // The runtime's choices depend on the clock.
 

@@ -30,7 +30,7 @@ func TestMain(m *testing.M) { detruntime.Main(m, processes) }
 // simulate runs a seed. Its goroutines carry the seed as a label, which a panic prints.
 func simulate(t *testing.T, seed uint64, trace io.Writer) (result Result) {
 	pprof.Do(context.Background(), pprof.Labels("seed", fmt.Sprint(seed)), func(context.Context) {
-		detruntime.Bubble(t, seed, func(*testing.T) { result = Run(seed, trace) })
+		detruntime.Bubble(t, seed, func(t *testing.T) { result = Run(t, seed, trace) })
 	})
 	return result
 }
