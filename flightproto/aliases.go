@@ -172,6 +172,6 @@ type Cache[K comparable, V any] = lru.Cache[K, V]
 type CacheStats = lru.CacheStats
 
 // NewCache returns an empty cache of at least one entry.
-func NewCache[K comparable, V any](maxEntries int, maxBytes int64) *Cache[K, V] {
+func NewCache[K comparable, V any](maxEntries int, maxBytes int64) *lru.Cache[K, V] {
 	return lru.New[K, V](maxEntries, maxBytes)
 }

@@ -86,8 +86,10 @@ func namedType(pkg *types.Package, name string) *types.Named {
 	if object == nil {
 		return nil
 	}
-	t, _ := types.Unalias(object.Type()).(*types.Named)
-	return t
+	if t, ok := types.Unalias(object.Type()).(*types.Named); ok {
+		return t.Origin() // A generic alias stands for an instance.
+	}
+	return nil
 }
 
 // relabel assigns a type to another package. Its methods go with it, because an
