@@ -113,7 +113,10 @@ func (s *State) alterTable(r *AlterTable) response {
 		s.removeRecord(r.ID)
 	}
 	for _, child := range children {
-		s.tables.put(child)
+		// Another transaction's hidden child was not checked against a transaction's copy, and so loses its parent.
+		if !child.Hidden || r.Definition == nil || r.Definition.copy == 0 {
+			s.putChild(child)
+		}
 	}
 	s.counters.Version++
 	// Running plans and writes do not depend on the number of replicas.

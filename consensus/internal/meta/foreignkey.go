@@ -115,9 +115,19 @@ func (s *State) dropForeignKeysTo(id catalog.TableID) {
 	for _, child := range s.children(id) {
 		if t := *child.Table; !child.Hidden {
 			t.ForeignKeys = slices.DeleteFunc(slices.Clone(t.ForeignKeys), func(k catalog.ForeignKey) bool { return k.Parent == id })
-			s.tables.update(&t)
+			s.putChild(&tableRecord{Table: &t, CreatedUnixMS: child.CreatedUnixMS})
 		}
 	}
+}
+
+// putChild stores a table whose foreign keys have followed their parent. A transaction that has
+// locked the table loses its lock, because its draft has the old keys.
+func (s *State) putChild(r *tableRecord) {
+	if lock := r.Table.Lock; lock != nil && lock.Holder != "" {
+		s.counters.Version++
+		r.Table.Version = s.counters.Version
+	}
+	s.tables.put(r)
 }
 
 // followParent returns the changed children of a table that is altered. Their foreign keys get

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 
 	"skein/catalog"
@@ -18,6 +19,8 @@ type PreviewChanges struct {
 type Preview struct {
 	// Relations are new or changed. They have no tablets, and their stored versions.
 	Relations []*catalog.Table `json:"relations,omitempty"`
+	// StoredKeys has their foreign keys before the changes.
+	StoredKeys map[catalog.TableID][]catalog.ForeignKey `json:"stored_keys,omitempty"`
 	// Drafts are those among them that the transaction has locked or altered.
 	Drafts  []catalog.TableID `json:"drafts,omitempty"`
 	Dropped []catalog.TableID `json:"dropped,omitempty"`
@@ -64,9 +67,12 @@ func (p *Preview) Table(stored *catalog.Table) *catalog.Table {
 	}
 	changed := *stored
 	changed.Schema, changed.Name, changed.View = t.Schema, t.Name, t.View
-	if t.Version == stored.Version { // Comments and the parents of foreign keys change without it.
-		changed.Comment, changed.KeyComment, changed.Columns = t.Comment, t.KeyComment, t.Columns
-		changed.Checks, changed.Indexes, changed.ForeignKeys = t.Checks, t.Indexes, t.ForeignKeys
+	if t.Version == stored.Version { // Comments change without it.
+		changed.Comment, changed.KeyComment, changed.Columns, changed.Checks, changed.Indexes = t.Comment, t.KeyComment, t.Columns, t.Checks, t.Indexes
+	}
+	// Foreign keys follow their parents without it, also those that another session changes.
+	if t.Version == stored.Version && slices.EqualFunc(p.StoredKeys[t.ID], stored.ForeignKeys, func(a, b catalog.ForeignKey) bool { return reflect.DeepEqual(a, b) }) {
+		changed.ForeignKeys = t.ForeignKeys
 	}
 	return &changed
 }
@@ -77,7 +83,7 @@ func (p *Preview) Has(id catalog.TableID) bool {
 }
 
 func (s *State) previewChanges(r *PreviewChanges) response {
-	preview := &Preview{}
+	preview := &Preview{StoredKeys: map[catalog.TableID][]catalog.ForeignKey{}}
 	if n := len(r.Changes); n > 0 && r.Changes[n-1].View != nil {
 		preview.ViewID, r.Changes[n-1].ViewID = s.counters.NextTable, s.counters.NextTable
 		s.counters.NextTable++
@@ -90,8 +96,9 @@ func (s *State) previewChanges(r *PreviewChanges) response {
 	for _, id := range after.tables.relations(visible) {
 		if t := after.tables.relation(id); t != s.tables.relation(id) {
 			changed := *t
-			if changed.Tablets = nil; s.tables.byID[id] != nil {
-				changed.Version = s.tables.byID[id].Table.Version
+			changed.Tablets = nil
+			if stored := s.tables.byID[id]; stored != nil {
+				changed.Version, preview.StoredKeys[id] = stored.Table.Version, stored.Table.ForeignKeys
 			}
 			preview.Relations = append(preview.Relations, &changed)
 		}

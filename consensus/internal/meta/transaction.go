@@ -98,7 +98,7 @@ func (s *State) applyChanges(changes []CatalogChange) response {
 				answer = s.unlockTable(&UnlockTable{ID: t.ID, Epoch: t.Lock.Epoch})
 			}
 		case c.Alter != nil:
-			answer = s.alterHeld(*c.Alter, c.Copy)
+			answer = s.alterHeld(*c.Alter, c.Copy, changes)
 		case c.Comment != nil && c.Comment.Relation != 0:
 			answer = s.comment(c.Comment)
 		case c.Publish != nil:
@@ -135,7 +135,16 @@ func (s *State) checkHeld(lock *HeldLock) *sqlstate.Error {
 }
 
 // alterHeld alters a table that no other transaction can have changed.
-func (s *State) alterHeld(r AlterTable, rewritten catalog.TableID) response {
+func (s *State) alterHeld(r AlterTable, rewritten catalog.TableID, all []CatalogChange) response {
+	for _, child := range s.children(r.ID) {
+		owns := func(c CatalogChange) bool {
+			return c.Creates() == child.Table.ID || c.Unlock != nil && c.Unlock.ID == child.Table.ID
+		}
+		if rewritten != 0 && !child.Hidden && !slices.ContainsFunc(all, owns) {
+			return rejected(sqlstate.New(sqlstate.SerializationFailure, "table %s has come to reference a table that the transaction has rewritten", child.Table.QualifiedName()).
+				WithHint("Run the transaction again."))
+		}
+	}
 	if t := s.tables.relation(r.ID); t != nil && r.Definition != nil {
 		d := *r.Definition
 		d.Version, d.held, d.copy, r.Definition = t.Version, true, rewritten, &d

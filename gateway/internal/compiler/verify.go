@@ -41,7 +41,7 @@ func (c *Compiler) Verifier(st *Statement) func(at uint64) error {
 			default:
 				now, _ = st.Scope.Find(snap, r.schema, r.name)
 			}
-			if now == nil || now.ID != bound.ID || now.Defined != bound.Defined {
+			if now == nil || now.ID != bound.ID || now.Defined != bound.Defined || len(now.Columns) != len(bound.Columns) {
 				return coordinator.Redefined(bound)
 			}
 			// Who names a table by id also names its columns so, and sees no rename.

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
+	"skein/flightproto/pb"
 	"skein/gateway/internal/constraint"
 	"skein/sqlstate"
 )
@@ -64,7 +65,7 @@ func (t *Transaction) Stage(ctx context.Context, table *catalog.Table) error {
 	return t.flush(ctx, all...)
 }
 
-// Recheck checks the foreign keys of the writes to a table again. The commit will not, because a
+// Recheck checks the deleted and locked rows of a table, and the foreign keys of its writes. The commit will not, because a
 // rewrite takes their place. The caller has locked all tables concerned, and runs inside Write.
 func (t *Transaction) Recheck(ctx context.Context, table *catalog.Table) error {
 	all, err := t.writesTo(table)
@@ -73,10 +74,34 @@ func (t *Transaction) Recheck(ctx context.Context, table *catalog.Table) error {
 	}
 	var pending constraint.Pending
 	for _, writes := range all {
+		if err := t.confirmLocks(ctx, table, writes); err != nil {
+			return Conflict(err)
+		}
+		if err := t.confirmDeletes(ctx, table, writes); err != nil {
+			return err
+		}
 		pending.Merge(writes.pending)
 	}
 	pending.Retain(table)
 	return pending.References.Each(t.manager.Catalog(t), table, func(c constraint.ReferenceCheck) error { return t.checkReference(ctx, c) })
+}
+
+// confirmDeletes fails if another transaction has changed a row that this one has deleted.
+func (t *Transaction) confirmDeletes(ctx context.Context, table *catalog.Table, writes *tableWrites) error {
+	for id, tablet := range writes.tablets {
+		rows := committedRows(&tablet.deleted)
+		if rows.IsEmpty() || t.created(table.ID) {
+			continue
+		}
+		response, err := t.requestLocks(ctx, t.lockRequest(table, id, pb.LockRequest_NO_WAIT, t.Snapshot(), &rows))
+		if err != nil {
+			return err
+		}
+		if response.GetOutcome() != pb.LockResponse_GRANTED {
+			return ConcurrentUpdate(table)
+		}
+	}
+	return nil
 }
 
 // checkLocked fails if the transaction has lost its lock of a table.
