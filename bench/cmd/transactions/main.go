@@ -102,6 +102,7 @@ func measure(ctx context.Context, o *options, workers int) (err error) {
 			add("point reads", clients, pointRead, readTarget)
 			add("inserts", clients, insert, writeTarget)
 			add("updates", clients, update, writeTarget)
+			add("transactions", clients, transaction, writeTarget)
 		}
 		add("executemany", 1, executeMany, 0)
 	}
