@@ -166,12 +166,12 @@ func EncodeSchema(s *arrow.Schema) (*pb.Schema, error) { return plancodec.Encode
 func DecodeSchema(s *pb.Schema) (*arrow.Schema, error) { return plancodec.DecodeSchema(s) }
 
 // Cache keeps the values used last, within a number of entries and of bytes.
-type Cache[K comparable, V any] = lru.Cache[K, V]
+type Cache[K comparable, V any] struct{ *lru.Cache[K, V] }
 
 // CacheStats tells what a Cache holds and has done.
 type CacheStats = lru.CacheStats
 
 // NewCache returns an empty cache of at least one entry.
-func NewCache[K comparable, V any](maxEntries int, maxBytes int64) *lru.Cache[K, V] {
-	return lru.New[K, V](maxEntries, maxBytes)
+func NewCache[K comparable, V any](maxEntries int, maxBytes int64) *Cache[K, V] {
+	return &Cache[K, V]{lru.New[K, V](maxEntries, maxBytes)}
 }

@@ -86,10 +86,8 @@ func namedType(pkg *types.Package, name string) *types.Named {
 	if object == nil {
 		return nil
 	}
-	if t, ok := types.Unalias(object.Type()).(*types.Named); ok {
-		return t.Origin() // A generic alias stands for an instance.
-	}
-	return nil
+	t, _ := types.Unalias(object.Type()).(*types.Named)
+	return t
 }
 
 // relabel assigns a type to another package. Its methods go with it, because an
