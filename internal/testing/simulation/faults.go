@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -22,7 +21,7 @@ type faults struct {
 	countdown int // steps until the next of them
 	readers   int // so far; see holdForReader
 	healed    chan struct{}
-	recovery  sync.WaitGroup
+	recovery  crew
 }
 
 func (s *simulation) startFaults() {
@@ -31,12 +30,16 @@ func (s *simulation) startFaults() {
 	s.faults.countdown = s.stepsToFault()
 }
 
-// heal ends the faults, and returns when every process runs and is connected.
+// heal ends the faults, and returns when every process runs and is connected, and no client works.
 func (s *simulation) heal() {
+	if s.knobs.Lasting {
+		s.faults.recovery.Wait()
+	}
 	s.tracef("faults end")
 	s.faults.active = false
 	close(s.faults.healed)
 	s.faults.recovery.Wait()
+	s.clients.Wait()
 }
 
 func (s *simulation) stepsToFault() int {
@@ -54,7 +57,7 @@ func (s *simulation) holdForReader(kind stepKind) time.Duration {
 	}
 	s.faults.readers++
 	hold := 30*s.knobs.Latency + 2*s.knobs.Skew
-	s.startClient(s.between(0, hold/2), time.Second, 1, func(topic) operation { return pick(s.scheduler, selectAll, selectAll, selectStar, backup, backup) })
+	s.startReader(s.between(0, hold/2))
 	return hold
 }
 
@@ -139,5 +142,6 @@ func (s *simulation) recoverLater(undo func()) {
 		case <-s.faults.healed:
 		}
 		undo()
+		s.startReader(s.latency()) // Whoever returns is behind.
 	})
 }

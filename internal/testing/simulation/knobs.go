@@ -20,6 +20,7 @@ type knobs struct {
 	Latency, Skew       time.Duration
 	Loss, Repeat, Stall float64
 	Aim                 stepKind // the least kind of step at which faults strike
+	Lasting             bool     // absences outlast the clients
 	Readers             int      // that begin in the middle of a commit
 	Faults, Operations  int      // in all, and per client
 }
@@ -34,7 +35,7 @@ func chooseKnobs(s *scheduler) knobs {
 
 		Latency: pick(s, 200*time.Microsecond, ms, 4*ms), Skew: pick(s, 0, 2*ms, 40*ms),
 		Loss: pick(s, 0, 0.002, 0.01), Repeat: pick(s, 0, 0.005, 0.03), Stall: pick(s, 0, 0.005, 0.03),
-		Aim: pick(s, writeStep, commitStep), Readers: s.IntN(4), Faults: s.IntN(4), Operations: pick(s, 2, 3, 3, 6),
+		Aim: pick(s, writeStep, commitStep), Lasting: s.chance(0.1), Readers: s.IntN(4), Faults: s.IntN(4), Operations: pick(s, 2, 3, 3, 6),
 	}
 }
 

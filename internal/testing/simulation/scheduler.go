@@ -78,6 +78,28 @@ func (s *scheduler) tracef(format string, args ...any) {
 	}
 }
 
+// crew is a sync.WaitGroup that may grow while one goroutine waits for it.
+type crew struct {
+	running int
+	idle    chan struct{} // nil while nobody waits
+}
+
+func (c *crew) Go(f func()) {
+	c.running++
+	go func() {
+		f()
+		if c.running--; c.running == 0 {
+			signal(c.idle)
+		}
+	}()
+}
+
+func (c *crew) Wait() {
+	for c.idle = make(chan struct{}, 1); c.running > 0; {
+		<-c.idle
+	}
+}
+
 // signal wakes the reader of a channel with capacity 1.
 func signal(c chan<- struct{}) {
 	select {

@@ -3,7 +3,6 @@ package simulation
 import (
 	"fmt"
 	"io"
-	"sync"
 	"testing"
 	"time"
 )
@@ -26,10 +25,10 @@ type simulation struct {
 	workers  []*workerNode
 	gateways []*gatewayNode
 	groups   map[uint64]*group
-	tasks    sync.WaitGroup // handlers, listeners and the ends of crashed processes
+	tasks    crew // handlers, listeners and the ends of crashed processes
 
 	topics  []topic
-	clients sync.WaitGroup
+	clients crew
 	started int // clients
 	history history
 }

@@ -73,6 +73,10 @@ func (s *simulation) startClient(wait, patience time.Duration, operations int, c
 	})
 }
 
+func (s *simulation) startReader(wait time.Duration) {
+	s.startClient(wait, time.Second, 1, func(topic) operation { return pick(s.scheduler, selectAll, selectAll, selectStar, backup, backup) })
+}
+
 // errNotApplicable is returned by an operation that has found nothing to work on.
 var errNotApplicable = errors.New("not applicable")
 
