@@ -44,7 +44,7 @@ func (s *simulation) heal() {
 
 func (s *simulation) stepsToFault() int {
 	if s.knobs.Aim == commitStep {
-		return 1 + s.IntN(3*s.knobs.Operations)
+		return 1 + s.IntN(2*s.knobs.Operations)
 	}
 	return 1 + s.IntN(15*s.knobs.Operations)
 }
@@ -87,7 +87,7 @@ func (s *simulation) step(kind stepKind, from, to *process) {
 	if f.countdown--; f.countdown > 0 {
 		return
 	}
-	victim := pick(s.scheduler, from, from, to, to, pick(s.scheduler, s.workers...).process)
+	victim := pick(s.scheduler, from, from, to, to, to, pick(s.scheduler, s.workers...).process)
 	if victim.dead || victim.isolated {
 		return
 	}

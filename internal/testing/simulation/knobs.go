@@ -28,7 +28,7 @@ type knobs struct {
 func chooseKnobs(s *scheduler) knobs {
 	const ms = time.Millisecond
 	return knobs{
-		TabletOutcomes: pick(s, 2, 3, 5, 16), MetaOutcomes: pick(s, 1, 2, 4), MetaAnswers: pick(s, 2, 4, 16),
+		TabletOutcomes: pick(s, 2, 2, 3, 8), MetaOutcomes: pick(s, 1, 2, 4), MetaAnswers: pick(s, 2, 4, 16),
 		History: pick(s, time.Second, 3*time.Second, time.Minute), IdleLease: pick(s, 0, 60*ms, 200*ms),
 		ResolveAfter: pick(s, 200*ms, 2*time.Second, 5*time.Second), StagedAlone: pick(s, 2*time.Second, 5*time.Second),
 		CompactAfter: pick(s, 2, 3, 8), InlineBytes: pick(s, 1, 1<<20), Plans: pick(s, 2, 4096), Batch: pick(s, 1, 2, 4, 32),

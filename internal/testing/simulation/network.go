@@ -123,11 +123,11 @@ func (c *call) deliver(to *pipe, packet []frame) {
 	if c.broken {
 		return
 	}
-	kind := "request"
+	kind, step := "request", c.about.kind
 	if to == &c.answers {
-		kind = "answer"
+		kind, step = "answer", min(step, writeStep)
 	}
-	s.step(c.about.kind, sender, receiver)
+	s.step(step, sender, receiver)
 	switch {
 	case receiver.dead || c.server.service == nil:
 		s.tracef("%s > %s refused %s %s", sender.name, receiver.name, kind, c.about.text)
