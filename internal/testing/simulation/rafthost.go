@@ -174,6 +174,7 @@ const (
 
 func (r *replica) newRequest(timeout time.Duration) *request {
 	q := &request{from: r}
+	//lint:ignore SA1019 ResultC returns this field, and nothing else sets it.
 	q.state.CompletedC = make(chan dragonboat.RequestResult, 1)
 	r.pending = append(r.pending, q)
 	r.group.sim.after(timeout, func() { q.finish(requestTimeout, sm.Result{}) })
@@ -197,5 +198,5 @@ func (q *request) finish(code dragonboat.RequestResultCode, result sm.Result) {
 	fields := reflect.ValueOf(&answer).Elem()
 	*(*dragonboat.RequestResultCode)(fields.FieldByName("code").Addr().UnsafePointer()) = code
 	*(*sm.Result)(fields.FieldByName("result").Addr().UnsafePointer()) = result
-	q.state.CompletedC <- answer
+	q.state.ResultC() <- answer
 }
