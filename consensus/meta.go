@@ -210,7 +210,7 @@ func (m *Meta) SweepHidden(ctx context.Context, now time.Time) (int, error) {
 		return 0, nil
 	}
 	dropped := 0
-	for _, hidden := range m.Local().Hidden {
+	for _, hidden := range slices.Backward(m.Local().Hidden) { // A later table may use the sequence of an earlier one.
 		if now.Sub(time.UnixMilli(hidden.CreatedUnixMS)) < HiddenTableLife {
 			continue
 		}

@@ -140,6 +140,10 @@ func (s *State) reshapeTablets(r *ReshapeTablets) response {
 	if record == nil {
 		return rejected(sqlstate.New(sqlstate.UndefinedObject, "tablets %v are not those of a table", r.Tablets))
 	}
+	if lock := record.Table.Lock; lock != nil && lock.Holder != "" { // The job would end that transaction.
+		return rejected(sqlstate.New(sqlstate.ObjectInUse, "transaction %s is altering table %s", lock.Holder, record.Table.QualifiedName()).
+			WithHint("Try again when it has ended."))
+	}
 	detail := Reshape{At: r.At, Automatic: r.Automatic}
 	if err := checkReshape(record.Table, r.Kind, at, &detail); err != nil {
 		return rejected(err)

@@ -48,7 +48,7 @@ func TestATransactionThatHasLostItsLockChangesNothing(t *testing.T) {
 	table := mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: "create", Table: consensustest.PlainTable("t", 1)})).Table
 	locked := mustAccept(t, applyTo(t, s, CmdLockTable, LockTable{RequestID: "lock", ID: table.ID, Version: table.Version})).Table
 	add := &AlterTable{ID: table.ID, Actions: []AlterAction{{Kind: AlterAddColumn, Column: &catalog.Column{Name: "new", Type: catalog.BigInt, Nullable: true}}}}
-	changes := []CatalogChange{{Unlock: &HeldLock{table.ID, locked.Version}}, {Alter: add}}
+	changes := []CatalogChange{{Unlock: &HeldLock{ID: table.ID, Version: locked.Version}}, {Alter: add}}
 	draft := mustAccept(t, applyTo(t, s, CmdPreviewChanges, PreviewChanges{RequestID: "preview", Changes: changes})).Preview.Table(locked)
 	if !draft.Draft || draft.Column("new") < 0 || draft.Lock != nil || draft.Version != locked.Version || draft.WriteEpoch != locked.Lock.Epoch {
 		t.Errorf("the draft is %+v", draft)

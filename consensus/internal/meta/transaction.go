@@ -49,6 +49,7 @@ func (c CatalogChange) Creates() catalog.TableID {
 type HeldLock struct {
 	ID      catalog.TableID `json:"id"`
 	Version uint64          `json:"version"`
+	Name    string          `json:"name"` // for errors
 }
 
 // CommitTransaction makes all changes or none. It is the commit point of the transaction
@@ -130,7 +131,7 @@ func (s *State) checkHeld(lock *HeldLock) *sqlstate.Error {
 	if t := s.tables.relation(lock.ID); t != nil && t.Version == lock.Version && t.Lock != nil {
 		return nil
 	}
-	return sqlstate.New(sqlstate.SerializationFailure, "the transaction has lost its lock on table %d", lock.ID).
+	return sqlstate.New(sqlstate.SerializationFailure, "the transaction has lost its lock on table %s", lock.Name).
 		WithDetail("Another statement has dropped or changed the table, or the gateway could not renew the lock.").WithHint("Run the transaction again.")
 }
 

@@ -37,7 +37,8 @@ func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.Fi
 func (c bindCatalog) TableNames(_ context.Context, schema string) []string {
 	schemas := c.in.Schemas(schema)
 	var names []string
-	for _, t := range append(system.Tables(), c.compiler.cluster.Current().Relations()...) {
+	meta := c.in.Catalog(c.compiler.cluster.Current())
+	for _, t := range slices.Concat(system.Tables(), meta.Tables, meta.Views) {
 		if slices.Contains(schemas, t.Schema) && c.in.Visible(t) {
 			names = append(names, t.Name)
 		}

@@ -10,7 +10,7 @@ import (
 	"skein/sqlstate"
 )
 
-// AlterTable applies the actions in one step of the meta group. It rewrites no
+// AlterTable commits the actions in one step of the meta group, whatever the transaction of ctx. It rewrites no
 // rows. If the replica count changes, it waits until the workers have followed.
 func (e *Executor) AlterTable(ctx context.Context, request consensus.AlterTable) error {
 	var reply consensus.TableReply

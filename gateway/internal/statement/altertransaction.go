@@ -18,6 +18,8 @@ func alterInTransaction(ctx context.Context, e *Executor, in *txn.Transaction, p
 	switch {
 	case request.OnlyRenames():
 		return in.Define(ctx, consensus.CatalogChange{Rename: &request})
+	case t.Kind() == catalog.KindView: // It has no rows, and so no lock.
+		return in.Define(ctx, consensus.CatalogChange{Alter: &request})
 	case len(plan.Restarts) > 0 || slices.ContainsFunc(plan.Actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetReplicas }):
 		return ddl.NotInTransaction()
 	case slices.ContainsFunc(plan.Table.Columns, func(c catalog.Column) bool { return c.Sequence != nil && c.Sequence.ID == 0 }):

@@ -4,8 +4,7 @@ import (
 	"context"
 
 	"skein/catalog"
-	"skein/consensus"
-	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/txn"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -38,8 +37,11 @@ func alterView(ctx context.Context, e *Executor, b *bind.AlterView) error {
 	if err := e.mayAlter(ctx, view, b.Action); err != nil {
 		return err
 	}
-	action := consensus.AlterAction{Kind: alterKinds[b.Action.Kind], Name: b.Action.Name, NewName: b.Action.NewName}
-	return e.ddl.AlterTable(ctx, consensus.AlterTable{RequestID: cluster.NewID(), ID: view.ID, Actions: []consensus.AlterAction{action}})
+	plan := &bind.AlterPlan{Table: view, Actions: []bind.AlterAction{b.Action}}
+	if in := txn.From(ctx); in != nil {
+		return alterInTransaction(ctx, e, in, plan, view)
+	}
+	return e.ddl.AlterTable(ctx, alterRequest(plan, view))
 }
 
 // relation finds a relation that must be of a kind. With ifExists, a missing one is nil.

@@ -61,11 +61,13 @@ func (t *Transaction) undoDefinitions(level int) {
 	if n == len(t.definitions) {
 		return
 	}
-	for _, d := range t.definitions[n:] {
+	var ids []catalog.TableID
+	for _, d := range slices.Backward(t.definitions[n:]) { // A later table may use the sequence of an earlier one.
 		if id := d.change.Creates(); id != 0 {
-			t.manager.DiscardTable(id)
+			ids = append(ids, id)
 		}
 	}
+	t.manager.DiscardTable(ids...)
 	t.definitions = slices.Delete(t.definitions, n, len(t.definitions))
 	t.publishPreview()
 }
@@ -126,13 +128,15 @@ func (t *Transaction) Preview() (_ *consensus.Preview, key string) {
 	return t.preview, fmt.Sprintf("%s.%d", t.id, t.previews)
 }
 
-// DiscardTable drops a hidden table in the background.
-func (m *Manager) DiscardTable(id catalog.TableID) {
+// DiscardTable drops hidden tables in the background, in their order.
+func (m *Manager) DiscardTable(ids ...catalog.TableID) {
 	m.background.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), cluster.MetaTimeout)
-		defer cancel()
-		if err := m.cluster.Apply(ctx, consensus.MetaDropTable, consensus.DropTable{RequestID: cluster.NewID(), ID: id}); err != nil {
-			m.log.Warn("a table that was never published could not be dropped and will expire", "table_id", uint64(id), "err", err)
+		for _, id := range ids {
+			ctx, cancel := context.WithTimeout(context.Background(), cluster.MetaTimeout)
+			err := m.cluster.Apply(ctx, consensus.MetaDropTable, consensus.DropTable{RequestID: cluster.NewID(), ID: id})
+			if cancel(); err != nil {
+				m.log.Warn("a table that was never published could not be dropped and will expire", "table_id", uint64(id), "err", err)
+			}
 		}
 	})
 }

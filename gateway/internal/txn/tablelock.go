@@ -40,7 +40,7 @@ func (t *Transaction) LockTable(ctx context.Context, table *catalog.Table, acqui
 	if err != nil {
 		return err
 	}
-	if err := t.Define(ctx, consensus.CatalogChange{Unlock: &consensus.HeldLock{ID: table.ID, Version: lock.Table.Version}}); err != nil {
+	if err := t.Define(ctx, consensus.CatalogChange{Unlock: &consensus.HeldLock{ID: table.ID, Version: lock.Table.Version, Name: table.QualifiedName()}}); err != nil {
 		lock.Release(false)
 		return err
 	}

@@ -104,7 +104,7 @@ func (t *Transaction) writesTo(table *catalog.Table) (all []*tableWrites, err er
 }
 
 func errChanged(table *catalog.Table, how string) error {
-	return sqlstate.New(sqlstate.SerializationFailure, "table %s %s after the transaction wrote to it", table.QualifiedName(), how).
+	return sqlstate.New(sqlstate.SerializationFailure, "table %s %s after the transaction wrote to it or locked its rows", table.QualifiedName(), how).
 		WithHint("Roll back, and run the transaction again.")
 }
 
