@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,7 +156,7 @@ func (d *download) Close() error {
 }
 
 func (b *bucket) create(ctx context.Context, url string) (Upload, error) {
-	inner, cancel := context.WithCancel(ctx)
+	inner, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	w, err := b.blobs.NewWriter(inner, b.key(url), &blob.WriterOptions{
 		ContentType: "application/octet-stream", BufferSize: partBytes, MaxConcurrency: partsInFlight,
 	})
@@ -163,13 +164,14 @@ func (b *bucket) create(ctx context.Context, url string) (Upload, error) {
 		cancel()
 		return nil, s3Error(ctx, "write", url, err)
 	}
-	return &s3Upload{ctx: ctx, cancel: cancel, url: url, writer: w}, nil
+	return &s3Upload{ctx: ctx, cancel: cancel, detach: context.AfterFunc(ctx, cancel), url: url, writer: w}, nil
 }
 
 // s3Upload is one PUT, or a multipart upload from 16 MiB on.
 type s3Upload struct {
 	ctx    context.Context
 	cancel context.CancelFunc
+	detach func() bool // keeps the end of ctx from calling cancel
 	url    string
 	writer *blob.Writer
 	err    error // of the first failed write
@@ -187,16 +189,23 @@ func (u *s3Upload) Write(p []byte) (n int, err error) {
 	return n, u.err
 }
 
+// commitGrace is how long the last request of an upload goes on after a cancellation. The store
+// could otherwise apply it after the caller has removed the file.
+const commitGrace = 2 * time.Second
+
 func (u *s3Upload) Commit() error {
 	defer u.Abort()
-	if u.err != nil {
-		return u.err
+	u.detach()
+	if err := cmp.Or(u.err, context.Cause(u.ctx)); err != nil {
+		return err
 	}
+	defer context.AfterFunc(u.ctx, func() { time.AfterFunc(commitGrace, u.cancel) })()
 	u.done = true
 	return s3Error(u.ctx, "write", u.url, u.writer.Close())
 }
 
 func (u *s3Upload) Abort() {
+	u.detach()
 	u.cancel()
 	if !u.done {
 		u.done = true

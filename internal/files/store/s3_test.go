@@ -174,3 +174,16 @@ func TestS3UploadFailures(t *testing.T) {
 		}
 	}
 }
+
+// A caller that removes the file after a cancellation must not be overtaken by its own upload.
+func TestS3CommitOutlastsACancellation(t *testing.T) {
+	s, server := s3Store(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	server.Inject(func(*http.Request) s3test.Fault {
+		cancel()
+		return s3test.Fault{}
+	})
+	if err := write(ctx, s, "a", "new"); err != nil || string(server.Get("data/a")) != "new" {
+		t.Errorf("the object is %q, error %v", server.Get("data/a"), err)
+	}
+}
