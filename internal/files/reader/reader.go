@@ -3,6 +3,11 @@
 //
 // Reading has two steps. Inspect looks at a set of files, and decides their columns, their
 // types and the layout of each file. Open reads one file by its layout, in any process.
+//
+// A guess is reported as a notice: with fileInfo.notice during Inspect, and with
+// request.notice if only reading reveals it. Both add the file's name. Callers pass
+// Dataset.Notices and ReadOptions.Notice to a notice.List, which escapes and bounds them.
+// Prefer Inspect: a query sends its notices before its first row.
 package reader
 
 import (

@@ -11,12 +11,12 @@ import (
 	"os"
 	"runtime"
 	"strings"
-	"sync"
 	"time"
 
 	"skein/internal/app/cli/client"
 	"skein/internal/app/cli/progress"
 	"skein/internal/app/cli/render"
+	"skein/internal/base/notice"
 	"skein/internal/files/reader"
 )
 
@@ -56,13 +56,9 @@ type loading struct {
 	rejects *rejects // nil for none
 	bar     *progress.Bar
 
-	mu    sync.Mutex
-	shown map[string]bool // notices
-	held  []string        // notices that depend on a guess; nil if there is none
+	shown notice.List
+	held  *notice.List // notices that depend on a guess; nil if there is none
 }
-
-// maxNotices bounds the notices of a load.
-const maxNotices = 100
 
 // guessAbove is the size of the files above which a pass is worth saving.
 const guessAbove = 4 << 20
@@ -70,7 +66,7 @@ const guessAbove = 4 << 20
 // Run loads the files and prints how many rows were stored.
 func Run(ctx context.Context, o Options) (err error) {
 	began := time.Now()
-	l := &loading{Options: &o, shown: map[string]bool{}}
+	l := &loading{Options: &o}
 	if err := l.check(); err != nil {
 		return err
 	}
@@ -152,12 +148,12 @@ func (l *loading) run(ctx context.Context, reading reader.Options, began time.Ti
 	// One atomic write can be abandoned, so it need not wait for a pass that infers the types.
 	reading.Guess = l.inputs.bytes > guessAbove && !l.target.appends && l.Workers == 0 && l.Journal == "" && l.Rejects == "" && !l.DryRun
 	if reading.Guess {
-		l.held = []string{}
+		l.held = new(notice.List)
 		report, err := l.attempt(ctx, c, reading, began)
-		held := l.held
+		held := l.held.All()
 		if l.held, reading.Guess = nil, false; !errors.Is(err, reader.ErrWrongGuess) {
-			for _, notice := range held {
-				l.notice(notice)
+			for _, text := range held {
+				l.notice(text)
 			}
 			return report, err
 		}
@@ -199,8 +195,8 @@ func (l *loading) inspect(ctx context.Context, reading reader.Options) (err erro
 	if l.dataset, err = reader.Inspect(ctx, l.inputs.files, reading); err != nil {
 		return err
 	}
-	for _, notice := range l.dataset.Notices {
-		l.notice(notice)
+	for _, text := range l.dataset.Notices {
+		l.notice(text)
 	}
 	if l.journal != nil {
 		return l.journal.begin(planOf(l.dataset))
@@ -210,21 +206,13 @@ func (l *loading) inspect(ctx context.Context, reading reader.Options) (err erro
 
 // notice prints a text once. It is safe for concurrent use.
 func (l *loading) notice(text string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if l.held != nil {
-		if len(l.held) <= maxNotices {
-			l.held = append(l.held, text)
-		}
+		l.held.Add(text)
 		return
 	}
-	if l.shown[text] || len(l.shown) > maxNotices {
-		return
+	for _, text := range l.shown.Add(text) {
+		l.bar.Note("skein: notice: " + text)
 	}
-	if l.shown[text] = true; len(l.shown) > maxNotices {
-		text = "further notices are not shown"
-	}
-	l.bar.Note("skein: notice: " + render.EscapeName(text))
 }
 
 // open starts a pass over the rows of all files.
