@@ -12,6 +12,8 @@ type Check struct {
 	Expr string `json:"expr"`
 	// Zone is the time zone in which Expr is evaluated; "" is UTC.
 	Zone string `json:"zone,omitempty"`
+	// NumericRules are the rules under which Expr is evaluated.
+	NumericRules NumericRules `json:"numeric_rules,omitempty"`
 	// Columns are the ids of the columns that Expr reads.
 	Columns []int `json:"columns,omitempty"`
 	// NotValid says that rows older than the constraint may violate it.

@@ -120,6 +120,8 @@ type Column struct {
 	Generated string
 	// Zone is the time zone in which Generated is evaluated; "" is UTC.
 	Zone string
+	// NumericRules are the rules under which Default or Generated is evaluated.
+	NumericRules NumericRules
 	// Identity is set for an identity column. Its Default draws from Sequence.
 	Identity Identity
 	// Sequence describes the sequence of a serial or identity column. The meta group
@@ -284,13 +286,15 @@ type columnJSON struct {
 	Sequence  *Sequence `json:"sequence,omitempty"`
 	ArrowType string    `json:"arrow_type,omitempty"`
 	Added     uint64    `json:"added,omitempty"`
+
+	NumericRules NumericRules `json:"numeric_rules,omitempty"`
 }
 
 // MarshalJSON spells the type as SQL.
 func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
 		c.Name, TypeName(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
-		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added,
+		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added, c.NumericRules,
 	})
 }
 
@@ -307,7 +311,7 @@ func (c *Column) UnmarshalJSON(b []byte) error {
 	*c = Column{
 		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
 		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence, ArrowType: j.ArrowType,
-		Added: j.Added,
+		Added: j.Added, NumericRules: j.NumericRules,
 	}
 	return nil
 }

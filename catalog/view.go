@@ -5,6 +5,8 @@ package catalog
 type View struct {
 	// Query is the SQL as it was written. Its names resolve through Sources.
 	Query string `json:"query"`
+	// NumericRules are the rules under which Query is evaluated.
+	NumericRules NumericRules `json:"numeric_rules,omitempty"`
 	// Outputs are the names that Query gives its columns.
 	Outputs []string `json:"outputs,omitempty"`
 	// Sources has one entry for each mention of a relation, in the order of Query.

@@ -20,6 +20,8 @@ type Settings struct {
 	SearchPath []string
 	// Zone is the time zone, as exec.CheckZone takes it.
 	Zone string
+	// NumericRules is the name of a catalog.NumericRules, or "" to follow the cluster's setting.
+	NumericRules string
 	// Timeout ends statements that run longer; 0 is no limit.
 	Timeout time.Duration
 	// LockTimeout ends statements that wait longer for a lock; 0 is no limit.

@@ -55,6 +55,12 @@ var variables = []variable{
 		func(s *Settings) *time.Duration { return &s.IdleInTransaction }),
 	duration("lock_timeout", "statements that wait longer for a lock are ended, 0 for never", func(s *Settings) *time.Duration { return &s.LockTimeout }),
 	{
+		name: catalog.NumericRulesSetting, doc: "whether averages, sums, quotients, extract and plain numeric follow skein or postgresql",
+		set:  setNumericRules,
+		copy: func(to, from *Settings) { to.NumericRules = from.NumericRules },
+		show: func(s *Settings) string { return s.NumericRules },
+	},
+	{
 		name: "role", doc: "role whose privileges apply, none for those of the user who has logged in",
 		set: func(s *Settings, v []string) error {
 			if len(v[0]) > maxApplication {
@@ -173,6 +179,15 @@ func setSearchPath(s *Settings, values []string) error {
 		}
 	}
 	s.SearchPath = path
+	return nil
+}
+
+func setNumericRules(s *Settings, values []string) error {
+	rules, ok := catalog.ParseNumericRules(values[0])
+	if !ok {
+		return invalidValue(catalog.NumericRulesSetting, values[0]).WithHint("it is skein or postgresql")
+	}
+	s.NumericRules = rules.String()
 	return nil
 }
 

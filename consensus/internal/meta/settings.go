@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"skein/catalog"
 	"skein/sqlstate"
 )
 
@@ -64,6 +65,7 @@ const leastRepairAfter = 20 * time.Second
 var clusterSettings = []Setting{
 	{SettingAnnounceTransactions, "false", "whether Flight SQL announces transactions to every client; Python's ADBC then needs commit()", boolValue},
 	{SettingMetaVoters, "3", "how many nodes vote in the meta group, if there are so many", oneOf("1", "3", "5")},
+	{catalog.NumericRulesSetting, catalog.SkeinNumerics.String(), "the numeric rules of sessions that set none", oneOf(catalog.SkeinNumerics.String(), catalog.PostgreSQLNumerics.String())},
 	{SettingRebalance, "true", "whether replicas and leaderships move to even out what nodes carry", boolValue},
 	{SettingRebalanceMoves, "4", "how many replicas the cluster moves by itself at once", intValue(1, 64)},
 	{SettingRepairAfter, "5m0s", "how long a node must be gone before its replicas are made anew on others", durationValue(leastRepairAfter, 30*24*time.Hour)},

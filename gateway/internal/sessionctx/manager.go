@@ -1,11 +1,13 @@
 package sessionctx
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"time"
 
+	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
@@ -130,12 +132,21 @@ func (m *Manager) remindKept(ctx context.Context, token session.Token) *session.
 }
 
 // Settings returns the settings of the call's session or the defaults, with those of its transaction.
+// Numeric rules that the session has not set are the cluster's.
 func (m *Manager) Settings(ctx context.Context) (*session.Settings, error) {
 	found, err := m.Session(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return m.SettingsOf(ctx, found), nil
+	settings := *m.SettingsOf(ctx, found)
+	settings.NumericRules = m.numericRules(&settings).String()
+	return &settings, nil
+}
+
+// numericRules returns the rules of a session, or else those of the cluster.
+func (m *Manager) numericRules(s *session.Settings) catalog.NumericRules {
+	rules, _ := catalog.ParseNumericRules(cmp.Or(s.NumericRules, m.cluster.Current().Meta.Setting(catalog.NumericRulesSetting))) // checked when set
+	return rules
 }
 
 // SettingsOf is Settings for a call whose session is known. The session may be nil.

@@ -79,13 +79,15 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 	defaults := m.store.Defaults()
 	preview, changes := TransactionOf(ctx, found).Preview()
 	settings := m.SettingsOf(ctx, found)
-	if found == nil || (settings == defaults && !found.Temporary()) {
+	rules, temporary := m.numericRules(settings), found != nil && found.Temporary()
+	if rules == catalog.SkeinNumerics && (found == nil || settings == defaults && !temporary) {
 		if user == "" && role == privilege.System && preview == nil {
 			return m.plainScope, nil
 		}
 		return plainScope().of(user, role).with(preview, changes), nil
 	}
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets}
+	out.NumericRules = rules
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
 	}
@@ -103,7 +105,7 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 	if out.CreateIn == "" {
 		out.CreateIn = NoSchema
 	}
-	if found.Temporary() {
+	if temporary {
 		out.temp = m.temporaryOf(found)
 	}
 	out.Key = out.cacheKey()
@@ -121,6 +123,9 @@ func (c *Scope) cacheKey() string {
 	}
 	if c.ArrowTypes {
 		parts = append(parts, "\x05"+strconv.FormatBool(c.NarrowOffsets))
+	}
+	if c.NumericRules != catalog.SkeinNumerics {
+		parts = append(parts, "\x06"+c.NumericRules.String())
 	}
 	key := strings.Join(parts, "\x00")
 	if key == "\x00"+catalog.DefaultSchema+"\x00"+catalog.DefaultSchema {

@@ -84,6 +84,8 @@ type Session struct {
 	CreateIn string
 	// Zone is the time zone, as exec.CheckZone takes it; "" is UTC.
 	Zone string
+	// NumericRules are the rules of the statement's own text. Stored SQL has its own.
+	NumericRules catalog.NumericRules
 	// User is who asks, "" where nobody has to say who they are.
 	User string
 	// Login is who has logged in, if SET ROLE has made User another role. Otherwise it is "".
