@@ -119,6 +119,13 @@ func (c *Conn) Report(ctx context.Context, queryID string, authorization []byte)
 	return DecodeReport(response)
 }
 
+// Notices is Report for the notices of the query's file readers.
+func (c *Conn) Notices(ctx context.Context, queryID string, authorization []byte) ([]string, error) {
+	response := &pb.ReportResponse{}
+	err := c.call(ctx, ActionReport, &pb.ReportRequest{QueryId: queryID, Authorization: authorization}, response)
+	return response.GetNotices(), err
+}
+
 // ScanProgress is how far a query's scans on a worker are: how many there are,
 // the blocks of rows that they read, and those that they have read. Fragments are
 // those that the worker holds.

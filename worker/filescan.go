@@ -11,6 +11,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/flightproto"
+	"skein/internal/base/notice"
 	"skein/internal/files/reader"
 	"skein/internal/files/source"
 	"skein/internal/files/store"
@@ -25,6 +26,7 @@ type fileScan struct {
 	plan    *planner.FileScan
 	schema  *arrow.Schema // of the output, with physical types
 	tasks   []fileTask
+	notices *notice.List // nil if the gateway does not ask for them
 	// decoders is how many goroutines may decode one task. It exceeds 1 if there are
 	// fewer tasks than cores.
 	decoders    int
@@ -43,6 +45,7 @@ const tasksPerCore = 8
 // openFiles implements exec.Env.Files for a query.
 func (s *fragmentService) openFiles(q *query, plan *planner.FileScan, parallelism int) []exec.Operator {
 	scan := &fileScan{service: s, plan: plan, schema: flightproto.PhysicalSchema(plan.Output()), tasks: fileTasks(plan.Files, parallelism*tasksPerCore)}
+	scan.notices = s.registry.noticesOf(q.id)
 	operators := make([]exec.Operator, max(min(parallelism, len(scan.tasks)), 1))
 	scan.decoders = (parallelism + len(operators) - 1) / len(operators)
 	for i := range operators {
@@ -84,7 +87,9 @@ func (s *fileScan) open(ctx context.Context, t fileTask) (source.Batches, error)
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the layout of %s is malformed: %w", t.file.URL, err)
 	}
 	columns := append([]int{}, s.plan.Projection...) // nil would mean all
-	return reader.Open(ctx, file, s.plan.Schema, &layout, reader.ReadOptions{Parts: t.parts, Columns: columns, Parallelism: s.decoders})
+	return reader.Open(ctx, file, s.plan.Schema, &layout, reader.ReadOptions{
+		Parts: t.parts, Columns: columns, Parallelism: s.decoders, Notice: func(text string) { s.notices.Add(text) },
+	})
 }
 
 // explain names this worker in an error that other nodes, which have listed the file,

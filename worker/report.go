@@ -6,6 +6,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/notice"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -18,6 +19,7 @@ const maxReports = 256
 // registry's mutex.
 type report struct {
 	fragments []planner.FragmentStats
+	notices   notice.List   // of the file readers; it has its own lock
 	left      int           // fragments that are registered
 	idle      chan struct{} // closed when none is left; nil when nobody waits
 	expires   time.Time
@@ -41,6 +43,16 @@ func (r *registry) expect(q *query, fragments int, lease time.Time) error {
 	known.left += fragments
 	if lease.After(known.expires) {
 		known.expires = lease
+	}
+	return nil
+}
+
+// noticesOf returns the notices of a measured query, and nil for another query.
+func (r *registry) noticesOf(id string) *notice.List {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if known := r.reports[id]; known != nil {
+		return &known.notices
 	}
 	return nil
 }
@@ -118,12 +130,15 @@ func (s *fragmentService) report(ctx context.Context, request *pb.ReportRequest)
 	if request.GetRunning() {
 		return &pb.ReportResponse{Progress: s.registry.progress(request.GetQueryId())}, nil
 	}
+	notices := s.registry.noticesOf(request.GetQueryId())
 	fragments, ok := s.registry.takeReport(ctx, request.GetQueryId(),
 		flightproto.WithReason(flightproto.Cancelled, sqlstate.New(sqlstate.QueryCanceled, "query %s is over", request.GetQueryId())))
 	if !ok {
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "query %s was not measured on this worker", request.GetQueryId())
 	}
-	return flightproto.EncodeReport(fragments), nil
+	response := flightproto.EncodeReport(fragments)
+	response.Notices = notices.All()
+	return response, nil
 }
 
 // measured is what a fragment, now closed, did since it began.

@@ -5001,6 +5001,7 @@ type ReportResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fragments     []*FragmentReport      `protobuf:"bytes,1,rep,name=fragments,proto3" json:"fragments,omitempty"` // those that ran
 	Progress      *ScanProgress          `protobuf:"bytes,2,opt,name=progress,proto3" json:"progress,omitempty"`   // of a running query
+	Notices       []string               `protobuf:"bytes,3,rep,name=notices,proto3" json:"notices,omitempty"`     // of the file readers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5045,6 +5046,13 @@ func (x *ReportResponse) GetFragments() []*FragmentReport {
 func (x *ReportResponse) GetProgress() *ScanProgress {
 	if x != nil {
 		return x.Progress
+	}
+	return nil
+}
+
+func (x *ReportResponse) GetNotices() []string {
+	if x != nil {
+		return x.Notices
 	}
 	return nil
 }
@@ -7150,10 +7158,11 @@ const file_skein_proto_rawDesc = "" +
 	"\rReportRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x18\n" +
-	"\arunning\x18\x03 \x01(\bR\arunning\"|\n" +
+	"\arunning\x18\x03 \x01(\bR\arunning\"\x96\x01\n" +
 	"\x0eReportResponse\x126\n" +
 	"\tfragments\x18\x01 \x03(\v2\x18.skein.v1.FragmentReportR\tfragments\x122\n" +
-	"\bprogress\x18\x02 \x01(\v2\x16.skein.v1.ScanProgressR\bprogress\"{\n" +
+	"\bprogress\x18\x02 \x01(\v2\x16.skein.v1.ScanProgressR\bprogress\x12\x18\n" +
+	"\anotices\x18\x03 \x03(\tR\anotices\"{\n" +
 	"\fScanProgress\x12\x14\n" +
 	"\x05scans\x18\x01 \x01(\x04R\x05scans\x12\x16\n" +
 	"\x06blocks\x18\x02 \x01(\x04R\x06blocks\x12\x1f\n" +

@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/system"
+	"skein/internal/base/notice"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/bind"
@@ -31,7 +32,11 @@ func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.T
 
 func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
 	c.saw.files = true
-	return c.compiler.files.Files(ctx, r)
+	set, schema, err := c.compiler.files.Files(ctx, r)
+	if err == nil && !c.saw.bound {
+		c.saw.notices = new(notice.List).Add(slices.Concat(c.saw.notices, set.Notices)...)
+	}
+	return set, schema, err
 }
 
 func (c bindCatalog) TableNames(_ context.Context, schema string) []string {

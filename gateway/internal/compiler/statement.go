@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/sessionctx"
 	"skein/internal/base/coltype"
+	"skein/internal/base/notice"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql"
@@ -66,6 +67,7 @@ type Statement struct {
 // sources records what the binder has resolved.
 type sources struct {
 	files     bool
+	notices   []string // of the inspection of the files
 	settings  bool
 	needs     []privilege.Need
 	relations []resolution
@@ -79,17 +81,38 @@ func (s sources) unversioned() bool { return s.files || s.settings }
 // ReadsFiles reports whether the statement holds a listing of files.
 func (st *Statement) ReadsFiles() bool { return st.reads.files }
 
-// EncodedSchema returns the result schema in its wire encodings.
+// Notices returns what the inspection of the statement's files has guessed.
+func (st *Statement) Notices() []string { return st.reads.notices }
+
+// EncodedSchema returns the result schema in its wire encodings, with the statement's notices.
 func (st *Statement) EncodedSchema() *coordinator.ResultSchema {
 	if r := st.result.Load(); r != nil {
 		return r
 	}
+	r := st.encodeSchema(st.Notices())
+	st.result.Store(r)
+	return r
+}
+
+// EncodedSchemaWith is EncodedSchema with the notices of a whole request, which include
+// the statement's own.
+func (st *Statement) EncodedSchemaWith(notices []string) *coordinator.ResultSchema {
+	if len(notices) == 0 {
+		return st.EncodedSchema()
+	}
+	return st.encodeSchema(notices)
+}
+
+func (st *Statement) encodeSchema(notices []string) *coordinator.ResultSchema {
 	told, ingested := st.clientSchema()
-	r := &coordinator.ResultSchema{Info: flight.SerializeSchema(told, memory.DefaultAllocator), Stream: flightproto.NewStreamSchema(st.Schema())}
+	streamed := st.Schema()
+	if len(notices) > 0 {
+		told, streamed = notice.Attach(told, notices), notice.Attach(streamed, notices)
+	}
+	r := &coordinator.ResultSchema{Info: flight.SerializeSchema(told, memory.DefaultAllocator), Stream: flightproto.NewStreamSchema(streamed)}
 	if ingested {
 		r.Ingested = told
 	}
-	st.result.Store(r)
 	return r
 }
 
@@ -139,9 +162,12 @@ func (st *Statement) ParameterSets(args [][]*planner.Literal) [][]*planner.Liter
 }
 
 // SchemaWithMetadata returns the result schema with Flight SQL column metadata,
-// which JDBC and ADBC show to their users.
+// which JDBC and ADBC show to their users, and with the statement's notices.
 func (st *Statement) SchemaWithMetadata() *arrow.Schema {
 	told, _ := st.clientSchema()
+	if len(st.Notices()) > 0 {
+		return notice.Attach(told, st.Notices())
+	}
 	return told
 }
 

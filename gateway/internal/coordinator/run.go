@@ -44,6 +44,7 @@ type run struct {
 	reported      atomic.Bool                        // reports have ended the query on the workers
 	finishing     sync.Once
 	analysis      *Analysis
+	listens       bool     // the workers are asked for their notices at the end
 	memory        int64    // that the session lets each node hold; 0 leaves it to the node
 	profiles      profiles // of an analyzed query
 	job           *Job
@@ -101,13 +102,17 @@ func (r *run) execute(ctx context.Context, t *Template, j *Job, to Sink) error {
 		return err
 	}
 	r.complete.Store(true)
-	if to.Analysis == nil {
+	if to.Analysis == nil && !r.listens {
 		return nil
 	}
 	if err := op.Close(); err != nil {
 		return fmt.Errorf("closing the root fragment: %w", err)
 	}
-	to.Analysis.add(r.collect(ctx, j.Root, rows, began))
+	if r.listens {
+		r.collectNotices(ctx)
+	} else {
+		to.Analysis.add(r.collect(ctx, j.Root, rows, began))
+	}
 	return nil
 }
 
@@ -131,7 +136,7 @@ func emitAll(ctx context.Context, op exec.Operator, emit BatchFunc) (rows uint64
 // start registers the fragments with their workers, all workers at once.
 func (r *run) start(ctx context.Context) error {
 	// A query that is analyzed is started for sure, for it will be asked about.
-	if r.analysis == nil {
+	if r.analysis == nil && !r.listens {
 		r.riding = r.rides()
 	}
 	if r.riding != nil {
@@ -181,7 +186,7 @@ func (r *run) startAt(ctx context.Context, addr string, request *pb.StartRequest
 // request is what starts the fragments of one worker.
 func (r *run) request(s *start) *pb.StartRequest {
 	req := r.newRequest(r.id, r.authorization, r.plan.MetadataVersion)
-	req.Write = r.job.write
+	req.Write, req.Measure = r.job.write, req.Measure || r.listens
 	if s.program == nil {
 		req.Fragments, req.Exchanges = s.fragments, s.exchanges
 		return req

@@ -2,7 +2,6 @@ package fileset
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -64,12 +63,4 @@ func misplaced(data *reader.Dataset, names []string) int {
 		}
 		return false
 	})
-}
-
-// inCopySyntax spells the options in an error's hint as COPY takes them, without arrows.
-func inCopySyntax(err error) error {
-	if e, ok := errors.AsType[*sqlstate.Error](err); ok && e.Hint != "" {
-		return e.WithHint("%s", strings.ReplaceAll(e.Hint, " => ", " "))
-	}
-	return err
 }

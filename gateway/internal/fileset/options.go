@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/files/reader"
+	"skein/internal/files/textcol"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -58,6 +59,9 @@ func (o *options) value(name string) string { return strings.Join(o.given[name],
 
 func optionsOf(r bind.FileRequest) (*options, error) {
 	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns)}, given: map[string][]string{}}
+	if r.Columns != nil {
+		o.Syntax = textcol.Copy
+	}
 	if r.Format != "" {
 		if err := o.Set("format", r.Format); err != nil {
 			return nil, err

@@ -69,8 +69,8 @@ func (r *Resolver) Files(ctx context.Context, request bind.FileRequest) (*planne
 	var data *reader.Dataset
 	if request.Columns == nil {
 		data, err = reader.Inspect(ctx, files, options.Options)
-	} else if data, err = inspectForCopy(ctx, files, options, request.Listed); err != nil {
-		err = inCopySyntax(err)
+	} else {
+		data, err = inspectForCopy(ctx, files, options, request.Listed)
 	}
 	if err != nil {
 		return nil, nil, err

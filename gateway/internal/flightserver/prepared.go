@@ -2,16 +2,20 @@ package flightserver
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/internal/base/coltype"
+	"skein/internal/base/notice"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -43,9 +47,20 @@ func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.
 		result.DatasetSchema = stmt.SchemaWithMetadata()
 	}
 	result.ParameterSchema = coltype.StorageSchema(announced(ctx, stmt.ParameterSchema(), stmt.Bound.ParamUse))
+	if stmt.ReadsFiles() {
+		// The reply to an update has no schema, and ADBC hides the dataset schema.
+		result.ParameterSchema = notice.Attach(result.ParameterSchema, stmt.Notices())
+	}
 	update := stmt.Result == nil
-	result.IsUpdate = &update
+	// ADBC sends what it knows to be an update through DoPut, whose reply has no notices.
+	if !update || !isADBC(ctx) || !stmt.ReadsFiles() && stmt.Script == nil {
+		result.IsUpdate = &update
+	}
 	return result, nil
+}
+
+func isADBC(ctx context.Context) bool {
+	return slices.ContainsFunc(metadata.ValueFromIncomingContext(ctx, "user-agent"), func(agent string) bool { return strings.Contains(agent, "ADBC") })
 }
 
 // preparing is the status of a statement that cannot be prepared. A construct

@@ -7,12 +7,14 @@ import (
 
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/statement"
+	"skein/internal/base/notice"
 	"skein/sqlstate"
 )
 
 // scriptInfo runs a script and describes the result of its last statement. A final query
 // runs when it is fetched, so fetching again repeats no other statement.
 func (s *sqlService) scriptInfo(ctx context.Context, script *compiler.Script, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	ctx = notice.With(ctx, new(notice.List))
 	last, err := s.cfg.Executor.RunLeading(ctx, script)
 	if err != nil {
 		return nil, err
@@ -40,6 +42,7 @@ func (s *sqlService) planTicketScript(ctx context.Context, script *compiler.Scri
 			return nil, script.Refused(i, err)
 		}
 	}
+	ctx = notice.With(ctx, new(notice.List))
 	last, err := s.cfg.Executor.RunLeading(ctx, script)
 	if err != nil {
 		return nil, err

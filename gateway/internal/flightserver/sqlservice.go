@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/statement"
 	"skein/gateway/session"
+	"skein/internal/base/notice"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -107,6 +108,9 @@ func (s *sqlService) updateInfo(ctx context.Context, st *compiler.Statement, arg
 	if st.Script != nil {
 		return s.scriptInfo(ctx, st.Script, d)
 	}
+	if notice.From(ctx) == nil { // A script has a list already.
+		ctx = notice.With(ctx, new(notice.List))
+	}
 	in, err := s.cfg.Sessions.Session(ctx)
 	if err != nil {
 		return nil, err
@@ -124,7 +128,7 @@ func (s *sqlService) updateInfo(ctx context.Context, st *compiler.Statement, arg
 	if err != nil {
 		return nil, err
 	}
-	q := statement.ResultOf(st, done)
+	q := statement.ResultOf(ctx, st, done)
 	if rows, ok := s.recordResult(ctx, q, done.Returning.Batches()); ok {
 		t.id, t.stream = q.ID, rows
 		q.Close()

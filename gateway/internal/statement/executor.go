@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/notice"
 	"skein/internal/files/store"
 	"skein/planner"
 )
@@ -81,7 +82,8 @@ func New(cfg Config) *Executor {
 	}
 }
 
-// Update runs a statement for its effect, under Track. It refuses queries.
+// Update runs a statement for its effect, under Track. It refuses queries. It adds
+// the statement's notices to those of ctx.
 func (e *Executor) Update(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal) (dml.Result, error) {
 	if st.Script != nil {
 		return e.updateScript(ctx, st.Script)
@@ -90,6 +92,7 @@ func (e *Executor) Update(ctx context.Context, st *compiler.Statement, args [][]
 	if err != nil {
 		return dml.Result{}, err
 	}
+	notice.From(ctx).Add(st.Notices()...)
 	var done dml.Result
 	id := cluster.NewID()
 	err = e.Track(ctx, id, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context) (err error) {

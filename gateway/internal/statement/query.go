@@ -23,6 +23,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
+	"skein/internal/base/notice"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -58,9 +59,9 @@ type Query struct {
 }
 
 // ResultOf returns a query that streams the RETURNING rows of a committed
-// statement. The query takes ownership of the rows.
-func ResultOf(st *compiler.Statement, done dml.Result) *Query {
-	return &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchema(), held: done.Returning}
+// statement. The query takes ownership of the rows. Its schema has the notices of ctx.
+func ResultOf(ctx context.Context, st *compiler.Statement, done dml.Result) *Query {
+	return &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchemaWith(notice.From(ctx).All()), held: done.Returning}
 }
 
 // Committed reports whether the query comes from ResultOf and has nothing left to run.
@@ -79,13 +80,15 @@ func (q *Query) Retained() bool { return q.kept.Load() }
 func (q *Query) Close() { q.held.Close() }
 
 // Plan plans a statement for each parameter set. The statement must have IsQuery
-// set.
+// set. If ctx collects notices, the query's schema has those of earlier statements too.
 func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal) (*Query, error) {
 	h, err := handlerOf(st.Bound.Statement)
 	if err != nil {
 		return nil, err
 	}
-	q := &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchema(), stmt: st, args: args}
+	notices := notice.From(ctx)
+	notices.Add(st.Notices()...)
+	q := &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchemaWith(notices.All()), stmt: st, args: args}
 	if q.in, err = e.sessions.Transaction(ctx); err != nil {
 		return nil, err
 	}

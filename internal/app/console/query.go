@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"skein/internal/base/notice"
 	"skein/sqlstate"
 )
 
@@ -39,17 +40,16 @@ func (c *Console) run(ctx context.Context, sql string, params []string) (*result
 		defer record.Release()
 		prepared.SetParameters(record)
 	}
-	if update, _ := prepared.IsUpdate(); update {
-		affected, err := prepared.ExecuteUpdate(ctx)
-		return &result{Affected: affected}, err
-	}
-	info, err := prepared.Execute(ctx)
+	info, err := prepared.Execute(ctx) // also an update, whose own call returns no notices
 	if err != nil {
 		return nil, err
 	}
 	schema, err := flight.DeserializeSchema(info.GetSchema(), memory.DefaultAllocator)
 	if err != nil {
 		return nil, err
+	}
+	if update, _ := prepared.IsUpdate(); update {
+		return &result{Affected: info.GetTotalRecords(), Notices: notice.Of(schema)}, nil
 	}
 	out := newResult(schema)
 	for _, endpoint := range info.GetEndpoint() {

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 
 	"skein/columnar"
+	"skein/internal/base/notice"
 	"skein/internal/files/writer"
 )
 
@@ -26,6 +27,7 @@ type result struct {
 	Rows     [][]*string `json:"rows"`    // a nil value is NULL
 	Affected int64       `json:"affected"`
 	Cut      string      `json:"cut,omitempty"` // the limit that ended the result
+	Notices  []string    `json:"notices,omitempty"`
 
 	bytes int
 }
@@ -37,7 +39,7 @@ type column struct {
 }
 
 func newResult(schema *arrow.Schema) *result {
-	r := &result{Columns: []column{}, Rows: [][]*string{}}
+	r := &result{Columns: []column{}, Rows: [][]*string{}, Notices: notice.Of(schema)}
 	for _, f := range schema.Fields() {
 		name, _ := f.Metadata.GetValue(flightsql.TypeNameKey)
 		r.Columns = append(r.Columns, column{Name: f.Name, Type: name, Number: writer.IsNumber(f.Type)})

@@ -19,6 +19,7 @@ type Syntax uint8
 const (
 	Flags     Syntax = iota // --date-format dmy
 	Arguments               // date_format => 'dmy'
+	Copy                    // date_format 'dmy'
 )
 
 // Empty stands for the empty text in a call of Option.
@@ -27,6 +28,8 @@ const Empty = "\x00"
 // Option spells an option with an example value, or alone if value is "".
 func (s Syntax) Option(name, value string) string {
 	switch {
+	case s == Copy:
+		return strings.Replace(Arguments.Option(name, value), " => ", " ", 1)
 	case value == Empty && s == Arguments:
 		return name + " => ''"
 	case value == Empty:

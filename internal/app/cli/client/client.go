@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"skein/flightproto"
+	"skein/internal/base/notice"
 )
 
 // windowBytes is the HTTP/2 flow control window: large enough that a stream
@@ -73,6 +74,7 @@ func DialAs(addr string, access Access) (*Client, error) {
 type Result struct {
 	schema   *arrow.Schema
 	affected int64
+	notices  []string
 	streams  []*flight.FlightEndpoint
 	current  *flight.Reader
 	client   *Client
@@ -107,7 +109,10 @@ func (c *Client) run(ctx context.Context, statement string) (*Result, error) {
 		_ = prepared.Close(closing) // the server forgets handles by itself
 	}()
 	schema := prepared.DatasetSchema()
-	if update, told := prepared.IsUpdate(); update || !told && (schema == nil || schema.NumFields() == 0) {
+	update, told := prepared.IsUpdate()
+	update = update || !told && (schema == nil || schema.NumFields() == 0)
+	// Only the reply to a query can hold notices. The key marks a statement that may have some.
+	if parameters := prepared.ParameterSchema(); update && (parameters == nil || parameters.Metadata().FindKey(notice.Key) < 0) {
 		n, err := prepared.ExecuteUpdate(ctx)
 		return &Result{affected: n}, err
 	}
@@ -115,13 +120,21 @@ func (c *Client) run(ctx context.Context, statement string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if schema == nil { // earlier statements of the request decide it
+	r := &Result{affected: info.TotalRecords}
+	if schema == nil || len(info.Schema) > 0 {
+		// Earlier statements of the request, or files, may have changed it.
 		if schema, err = flight.DeserializeSchema(info.Schema, memory.DefaultAllocator); err != nil {
 			return nil, err
 		}
 	}
-	return &Result{schema: schema, streams: info.Endpoint, affected: info.TotalRecords}, nil
+	if r.notices = notice.Of(schema); !update {
+		r.schema, r.streams = arrow.NewSchema(schema.Fields(), nil), info.Endpoint
+	}
+	return r, nil
 }
+
+// Notices are the server's remarks on the statement. They are safe to print.
+func (r *Result) Notices() []string { return r.notices }
 
 // Schema is the schema of the rows, nil where the statement has none.
 func (r *Result) Schema() *arrow.Schema { return r.schema }

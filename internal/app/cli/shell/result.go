@@ -48,6 +48,7 @@ func (s *Shell) print(ctx context.Context, statement string, notes bool) error {
 	}
 	defer r.Close()
 	s.names.ran(statement)
+	defer s.showNotices(r) // after the rows, which would scroll them away
 	summary := "done"
 	switch {
 	case r.Schema() != nil:
@@ -76,6 +77,12 @@ func (s *Shell) print(ctx context.Context, statement string, notes bool) error {
 	}
 	_, err = fmt.Fprintln(s.err, summary)
 	return err
+}
+
+func (s *Shell) showNotices(r *client.Result) {
+	for _, text := range r.Notices() {
+		fmt.Fprintln(s.err, "skein: notice: "+text)
+	}
 }
 
 func rows(n int64) string {

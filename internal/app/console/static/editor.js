@@ -56,16 +56,17 @@ function run() {
     const began = performance.now();
     const result = await call("query", { sql }, options);
     const took = duration(performance.now() - began);
+    const notices = (result.notices ?? []).map((line) => el("p", { class: "note notice" }, badge("Notice", "warn"), " ", line));
     if (!result.columns) {
       const counts = result.affected > 0 || /^\s*(insert|update|delete|merge)\b[^;]*;?\s*$/i.test(sql);
-      return [note(`${counts ? `${plural(result.affected, "row")} affected` : "Done"} in ${took}`)];
+      return [note(`${counts ? `${plural(result.affected, "row")} affected` : "Done"} in ${took}`), ...notices];
     }
     const columns = result.columns.map((c, key) => ({
       key, title: [c.name, el("small", {}, c.type.toLowerCase())], class: c.number ? "number" : null,
       missing: () => el("span", { class: "null" }, "NULL"),
     }));
     const cut = result.cut && badge(`The result is cut at ${result.cut}. Use skein sql to get all of it.`, "warn");
-    return [note(`${plural(result.rows.length, "row")} in ${took} `, cut), el("div", { class: "scroll result", tabindex: 0 }, grid(columns, result.rows))];
+    return [note(`${plural(result.rows.length, "row")} in ${took} `, cut), ...notices, el("div", { class: "scroll result", tabindex: 0 }, grid(columns, result.rows))];
   });
 }
 
