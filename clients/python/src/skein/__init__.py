@@ -26,6 +26,7 @@ from adbc_driver_manager.dbapi import (
 
 from .connection import Connection, connect
 from .cursor import Cursor
+from .notices import NoticeWarning
 
 apilevel = "2.0"
 threadsafety = 1
@@ -50,6 +51,7 @@ __all__ = [
     "InterfaceError",
     "InternalError",
     "NotSupportedError",
+    "NoticeWarning",
     "OperationalError",
     "ProgrammingError",
     "Time",

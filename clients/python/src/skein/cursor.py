@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 import pyarrow as pa
 from adbc_driver_manager import dbapi
 
+from . import notices
 from .batches import reader_of
 from .errors import refuse_nul
 from .parameters import parameter_batch
@@ -70,7 +71,28 @@ class Cursor(dbapi.Cursor):
         if isinstance(parameters, (list, tuple)) and parameters:
             parameters = parameter_batch([parameters])
         execute = super().execute
-        return self._statement(lambda: execute(operation, parameters))
+        self._statement(lambda: execute(operation, parameters))
+        notices.warn(self._result_schema())
+        return self
+
+    def _result_schema(self) -> pa.Schema:
+        """Return the schema of an unread result. Its stream stays free for fetch_arrow()."""
+        results: Any = self._results
+        with self._watched():
+            return pa.Schema._import_from_c_capsule(
+                results._handle.__arrow_c_schema__()
+            )
+
+    def _update_schema(self) -> pa.Schema:
+        """Return the parameter schema, which has the notices of a prepared update."""
+        try:
+            handle = self._stmt.get_parameter_schema()
+        except dbapi.NotSupportedError:  # The types of the parameters are open.
+            return pa.schema([])
+        schema = pa.Schema._import_from_c(handle.address)
+        if notices.KEY in (schema.metadata or ()):
+            self._last_query = None  # The files may differ the next time.
+        return schema
 
     def executemany(self, operation: bytes | str, seq_of_parameters: Any) -> None:
         """Run a statement once for each set of parameters, all or none."""
@@ -86,13 +108,23 @@ class Cursor(dbapi.Cursor):
             self._statement(lambda: executemany(operation, reader_of(batch)))
         else:
             self._statement(lambda: executemany(operation, sets))
+        notices.warn(self._update_schema())
 
     def executescript(self, operation: str) -> None:
         """Commit, and then run several statements that each commit by themselves."""
         refuse_nul(operation)
         self._conn._transaction.before_script()
-        with self._watched():
-            super().executescript(operation)
+        self._last_query = None
+        try:
+            with self._watched():  # Only the reply to a query has notices.
+                rows = super().execute(operation).fetch_record_batch()
+                schema = rows.schema
+                for _ in rows:
+                    pass
+        finally:
+            self._last_query = None
+            self._clear()
+        notices.warn(schema)
 
     def adbc_ingest(
         self,
@@ -132,7 +164,9 @@ class Cursor(dbapi.Cursor):
         """Plan a query whose parts adbc_read_partition reads."""
         refuse_nul(operation)
         partitions = super().adbc_execute_partitions
-        return self._statement(lambda: partitions(operation, parameters))
+        parts, schema = self._statement(lambda: partitions(operation, parameters))
+        notices.warn(schema)
+        return parts, schema
 
     def adbc_execute_schema(
         self, operation: bytes | str, parameters: Any = None
