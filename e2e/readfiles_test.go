@@ -231,6 +231,8 @@ func TestCopyFrom(t *testing.T) {
 		{"COPY t FROM %s", "n,zip,id\n2,00501,9\n", "9,00501,2,4"},
 		{"COPY t FROM %s", "zip\n1\n2\n", "1,1,7,14 2,2,7,14"},
 		{"COPY t FROM %s (FORMAT csv)", "9,a,\n", "9,a,,"},
+		{"COPY t FROM %s (FORMAT csv, HEADER false)", "9,1;2;3,4\n", "9,1;2;3,4,8"},
+		{"COPY t FROM %s (NULL '0', HEADER false)", "\"0\",a,0\n", "0,a,,"},
 		{"COPY t FROM %s (FORMAT csv, HEADER)", "zip,id,n\n5,9,1\n", "9,5,1,2"},
 		{"COPY t FROM %s CSV HEADER", "Key,Postcode,Count\n9,5,1\n", "9,5,1,2"},
 		{"COPY t (n, id, zip) FROM %s (HEADER true)", "id,n,zip\n3,9,a\n", "9,a,3,6"},
@@ -255,6 +257,7 @@ func TestCopyFrom(t *testing.T) {
 		{"COPY t (id, twice) FROM %s", "1,2\n", "428C9", "twice"},
 		{"COPY t (id, zip) FROM %s (HEADER match)", "zip,id\n1,2\n", "22P04", "header"},
 		{"COPY t FROM %s (HEADER)", "zip,id,count\n1,2,3\n", "42703", "count"},
+		{"COPY t FROM %s (FORMAT csv, HEADER false)", "9;a;1\n", "22P04", "fields"},
 		{"COPY t FROM %s (FORMAT binary)", "", "0A000", "binary"},
 		{"COPY t FROM %s (FORCE_NULL (n))", "", "0A000", "force_null"},
 	} {

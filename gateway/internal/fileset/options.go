@@ -25,7 +25,7 @@ var aliases = map[string]string{
 // implied lists options of DuckDB and PostgreSQL with the values that the reader applies anyway.
 var implied = map[string][]string{
 	"union_by_name": {"true"}, "auto_detect": {"true"}, "sample_size": {"-1"}, "ignore_errors": {"false"},
-	"on_error": {"stop"}, "freeze": {"false"}, "compression": {"auto"},
+	"on_error": {"stop"}, "freeze": {"false"}, "compression": {"auto", "snappy", "uncompressed"},
 	"format": {"auto", "array", "newline_delimited"},
 }
 
@@ -69,6 +69,11 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	}
 	for _, option := range r.Options {
 		if err := o.add(cmp.Or(aliases[option.Name], option.Name), option.Values); err != nil {
+			return nil, err
+		}
+	}
+	if r.Columns != nil && strings.EqualFold(o.value("format"), "csv") && o.given["delimiter"] == nil {
+		if err := o.Set("delimiter", ","); err != nil {
 			return nil, err
 		}
 	}

@@ -9,66 +9,35 @@ import (
 	"skein/internal/files/textcol"
 )
 
-// maxTitleRows bounds the rows above the table.
-const maxTitleRows = 60
+// verdict is what the first row of a table is.
+type verdict uint8
 
-// table describes the rows that have the most frequent number of fields.
-type table struct {
-	rows    []row
-	width   int
-	used    int // fields up to the last that has text in any row
-	columns int // fields that have text in any row
-}
+const (
+	isData       verdict = iota
+	unclear              // there is evidence for both, so the user must decide
+	likelyHeader         // nothing shows that it is data
+	isHeader
+)
 
-func newTable(rows []row) *table {
-	t := &table{rows: rows}
-	counts := map[int]int{}
-	for _, r := range rows {
-		if r.isComment() && len(r.fields) == 1 {
-			continue
-		}
-		n := len(r.fields)
-		if counts[n]++; counts[n] >= counts[t.width] { // the later rows win a tie
-			t.width = n
-		}
-	}
-	for field := range t.width {
-		if slices.ContainsFunc(rows, func(r row) bool { return len(r.fields) == t.width && strings.TrimSpace(r.fields[field]) != "" }) {
-			t.used, t.columns = field+1, t.columns+1
-		}
-	}
-	return t
-}
-
-// fits reports whether a row has the table's fields. It may differ in empty ones at the end.
-func (t *table) fits(r *row) bool { return len(r.fields) >= t.used && r.used <= t.width }
-
-// sparse reports whether a row has too few values to be the header.
-func (t *table) sparse(r *row) bool { return r.names()*2 <= t.columns }
-
-var address = regexp.MustCompile(`^\s*([^\s@]+@[^\s@]+\.\w+|https?://\S+)\s*$`)
-
-var placeholder = regexp.MustCompile(`^\s*(-+|\?+|\.+)\s*$`)
+var (
+	placeholder = regexp.MustCompile(`^\s*(-+|\?+|\.+)\s*$`)
+	notANumber  = regexp.MustCompile(`(?i)^\s*(nan|[-+]?infinity|-inf)\s*$`)
+	// noValue matches words that stand in for a value, but may also name a column.
+	noValue = regexp.MustCompile(`(?i)^\s*(unknown|missing|tbd|inf|n\.[ad]\.?)\s*$`)
+	year    = regexp.MustCompile(`^\s*(19|20)\d\d\s*$`)
+)
 
 // votes compares row i with the rows below it. A field votes for a header if it is unlike
 // a typed column, and for data if it is like one.
 func (t *table) votes(i int) (header, data int) {
-	r, below := &t.rows[i], t.rows[i+1:]
+	r := &t.rows[i]
 	for field, own := range r.families {
-		var counts [textcol.Boolean + 1]int
-		values := 0
-		for _, o := range below {
-			if len(o.fields) == t.width && field < t.width && o.families[field] != textcol.Missing {
-				counts[o.families[field]]++
-				values++
-			}
-		}
-		typed := textcol.Family(slices.IndexFunc(counts[:], func(n int) bool { return n*2 > values }))
-		switch {
-		case own == textcol.Missing:
-		case address.MatchString(r.fields[field]), placeholder.MatchString(r.fields[field]), own != textcol.Text && (values == 0 || typed == own):
+		counts, values := t.census(i, field)
+		switch text, typed := r.fields[field], t.family(i, field); {
+		case own == textcol.Missing, notANumber.MatchString(text), noValue.MatchString(text):
+		case neverName.MatchString(text), placeholder.MatchString(text), own != textcol.Text && (values == 0 || typed == own):
 			data++
-		case typed > textcol.Text && typed <= textcol.Boolean:
+		case typed > textcol.Text:
 			header++
 		case own == textcol.Text && counts[textcol.Number]+counts[textcol.Datetime] > 0 && counts[textcol.Text]*2 == values:
 			header++
@@ -77,132 +46,148 @@ func (t *table) votes(i int) (header, data int) {
 	return header, data
 }
 
-var year = regexp.MustCompile(`^\s*(19|20)\d\d\s*$`)
-
-// namesYears reports whether the only typed fields of row i are years that head columns of
-// other numbers.
-func (t *table) namesYears(i int) bool {
-	if i+1 == len(t.rows) {
-		return false
+// judge decides whether row i is the header.
+func (t *table) judge(i int) verdict {
+	header, data := t.votes(i)
+	switch v, counted := t.judgeCounted(i); {
+	case counted:
+		return v
+	case data > 0:
+		return t.judgeNumbers(i, header)
+	case header > 0:
+		return isHeader
 	}
-	r, next := &t.rows[i], &t.rows[i+1]
-	years := 0
-	for field, family := range r.families {
-		if family == textcol.Missing || family == textcol.Text {
-			continue
-		}
-		if !year.MatchString(r.fields[field]) || field < len(next.fields) && year.MatchString(next.fields[field]) {
-			return false
-		}
-		years++
-	}
-	return years > 1 || years == 1 && r.families[0] != textcol.Number
+	return t.judgeText(i)
 }
 
-// numbersColumns reports whether the only typed fields of a row are ascending integers after
-// the first field, as in id,1,2,3.
-func (r *row) numbersColumns() bool {
-	last := -1
+// judgeCounted judges a row such as ,0,1,2, which pandas writes for columns without names.
+func (t *table) judgeCounted(i int) (_ verdict, counted bool) {
+	names, first := t.rows[i].fields, 0
+	if names[0] == "" {
+		first = 1
+	}
+	if len(names) < 2 || i+1 == len(t.rows) {
+		return 0, false
+	}
+	text, fractions := false, false
+	for field := first; field < len(names); field++ {
+		if names[field] != strconv.Itoa(field-first) {
+			return 0, false
+		}
+		text = text || t.family(i, field) > textcol.Missing && t.family(i, field) != textcol.Number
+		fractions = fractions || t.allBelow(i, field, hasFraction)
+	}
+	switch {
+	case text, first == 1 && (t.countsFrom(i, 0) || fractions):
+		return likelyHeader, true
+	case len(names) > 2 && (first == 1 || fractions):
+		return unclear, true
+	}
+	return 0, false
+}
+
+func hasFraction(number string) bool { return strings.ContainsAny(number, ".,") }
+
+// judgeNumbers judges a row with fields that look like data. It may still be a header whose
+// numbers are years, as in country,2023,2024, or ascend, as in id,1,2,3.
+func (t *table) judgeNumbers(i, header int) verdict {
+	r := &t.rows[i]
+	var numbers []int
+	years, fractions := i+1 < len(t.rows), true
 	for field, text := range r.fields {
-		if r.families[field] == textcol.Missing || r.families[field] == textcol.Text && !address.MatchString(text) {
+		if r.families[field] == textcol.Missing || r.families[field] == textcol.Text && !neverName.MatchString(text) {
 			continue
 		}
 		n, err := strconv.Atoi(strings.TrimSpace(text))
-		if err != nil || field == 0 || n <= last {
+		if err != nil {
+			return isData
+		}
+		numbers = append(numbers, n)
+		years = years && year.MatchString(text) && (field >= len(t.rows[i+1].fields) || !year.MatchString(t.rows[i+1].fields[field]))
+		fractions = fractions && t.anyBelow(i, field, hasFraction)
+	}
+	if len(numbers) == 0 {
+		return isData
+	}
+	up, down, consecutive := true, true, len(numbers) > 1
+	for k, n := range numbers[1:] {
+		step := n - numbers[k]
+		up, down, consecutive = up && step > 0, down && step < 0, consecutive && (step == 1 || step == -1)
+	}
+	labelled := r.families[0] != textcol.Number
+	switch {
+	case !(years && (len(numbers) > 1 || labelled)) && !(header > 0 && up && labelled):
+		return isData
+	case consecutive, len(numbers) > 2 && (up || down), fractions && (years || len(numbers) > 1), header > 1, t.naming(i) > 0:
+		return likelyHeader
+	}
+	return unclear
+}
+
+// judgeText judges a row about which the types of the columns say nothing.
+func (t *table) judgeText(i int) verdict {
+	r := &t.rows[i]
+	var alike, gap, doubt bool
+	for field, text := range r.fields {
+		counts, values := t.census(i, field)
+		typed := t.family(i, field) > textcol.Text
+		switch own := r.families[field]; {
+		case own == textcol.Missing && field == 0 && text == "": // the index of pandas has no name
+			doubt = doubt || typed && !r.quoted[0] && !t.countsFrom(i, 0)
+		case own == textcol.Missing:
+			gap = gap || typed || values*2 > len(t.rows)-i-1
+		case notANumber.MatchString(text):
+			gap = gap || typed
+		case own != textcol.Text:
+			doubt = doubt || counts[own] > 0
+		case t.resembles(i, field):
+			alike = true
+		default:
+			doubt = doubt || typed || t.recurs(i, field)
+		}
+	}
+	if !alike && !gap && !doubt {
+		return likelyHeader
+	}
+	switch named := t.naming(i); {
+	case named > 0 && (!alike || named*2 > r.filled):
+		return likelyHeader
+	case named == 0 && (alike || gap):
+		return isData
+	}
+	return unclear
+}
+
+// continues reports whether the reading is a later part of the file that first describes,
+// and so starts with data.
+func (r *reading) continues(first *Result) bool {
+	own := &r.rows[0]
+	if first.Empty || len(own.fields) != first.Shape.Width {
+		return false
+	}
+	if !r.header && r.start == 0 {
+		return true
+	}
+	if r.dialect.Delimiter != first.Dialect.Delimiter {
+		return false
+	}
+	for _, name := range r.rows[r.start].fields {
+		if name = looseName(name); name != "" && slices.ContainsFunc(first.Header, func(o string) bool { return looseName(o) == name }) {
 			return false
 		}
-		last = n
 	}
-	return true
+	for field, family := range own.families {
+		if family == textcol.Text && first.families[field] > textcol.Text && !notANumber.MatchString(own.fields[field]) {
+			return false
+		}
+	}
+	named := r.table.naming(r.start)
+	if r.verdict == isHeader { // by the types of this file alone
+		return r.start == 0 && named == 0 && first.Header != nil
+	}
+	return named*2 <= r.rows[r.start].filled
 }
 
-// locate finds the first row of the table and decides whether it is the header.
-func (r *reading) locate(s *sniffer) {
-	t := newTable(r.rows)
-	leading := r.rows[:min(len(r.rows), maxTitleRows)]
-	if s.Skip != nil || s.Header != nil {
-		leading = leading[:1]
-	}
-	r.start = slices.IndexFunc(leading, func(row row) bool {
-		return (row.filled > 1 || t.width == 1 || len(leading) == 1) && !slices.ContainsFunc(row.fields, func(name string) bool {
-			return strings.TrimSpace(name) != "" && !s.isColumn(name)
-		})
-	})
-	if r.named = r.start >= 0; r.start != 0 {
-		// Names further down count only if the rows above them are no data.
-		start := t.findStart(len(leading))
-		if r.named && start < r.start && t.fits(&r.rows[start]) && !t.sparse(&r.rows[start]) {
-			_, data := t.votes(start)
-			r.named = data == 0 && r.rows[r.start].filled > r.rows[start].filled || r.rows[r.start].afterBlank
-		}
-		if !r.named {
-			r.start = start
-		}
-	}
-	first := &r.rows[r.start]
-	if r.width = len(first.fields); t.fits(first) && t.width > 0 {
-		r.width = t.width
-	}
-	header, data := t.votes(r.start)
-	r.header = r.named || data == 0 || header > 0 && first.numbersColumns() || t.namesYears(r.start) || countFunc(first.fields, s.isColumn)*2 > first.filled
-	r.doubtful = header == 0 || data > 0
-	set(&r.header, s.Header)
-	if !r.header {
-		r.named, r.width = false, len(first.fields)
-	}
-}
+func looseName(name string) string { return separators.Replace(strings.ToLower(name)) }
 
-func countFunc(names []string, match func(string) bool) (n int) {
-	for _, name := range names {
-		if match(name) {
-			n++
-		}
-	}
-	return n
-}
-
-// findStart returns the first row of the table among the leading ones.
-func (t *table) findStart(leading int) int {
-	start, proven := -1, false
-	for i := range leading {
-		r := &t.rows[i]
-		if !t.fits(r) || t.sparse(r) {
-			continue
-		}
-		header, data := t.votes(i)
-		isHeader := header > 0 && data == 0
-		if start < 0 || isHeader && t.improves(r, &t.rows[start]) {
-			start, proven = i, isHeader
-		}
-		if header == 0 && (data > 0 || r.names() >= t.columns) { // data, or no types to tell by
-			break
-		}
-	}
-	if start <= 0 {
-		return 0
-	}
-	_, data := t.votes(start)
-	apart := false // an empty line separates the row from the table
-	for i := start - 1; i >= 0; i-- {
-		r := &t.rows[i]
-		apart = apart || t.rows[i+1].afterBlank
-		label := strings.TrimSpace(r.fields[0])
-		switch {
-		case r.isComment():
-		case proven && (apart || r.filled == 1 || t.sparse(r) || strings.HasSuffix(label, ":")):
-		// Without the evidence of types, only what is plainly a title may be skipped.
-		case apart && (r.filled == 1 || data == 0 && t.sparse(r)):
-		case r.used == 1 && t.columns > 2 && strings.Contains(label, " "):
-		default:
-			return 0
-		}
-	}
-	return start
-}
-
-// improves reports whether a later row is a better header than an earlier one, which may
-// hold group names or details of the export.
-func (t *table) improves(later, earlier *row) bool {
-	return later.names() > earlier.names() ||
-		later.names() == earlier.names() && (later.afterBlank || strings.HasPrefix(earlier.fields[0], "# "))
-}
+var separators = strings.NewReplacer(" ", "", "_", "", "-", "")

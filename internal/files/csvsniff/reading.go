@@ -3,7 +3,9 @@ package csvsniff
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strings"
+	"unicode"
 
 	"skein/internal/files/textcol"
 	"skein/internal/files/textrows"
@@ -19,25 +21,33 @@ type reading struct {
 	malformed   int
 	firstBad    *textrows.BadRow
 	allQuoted   bool
+	needless    bool // a field has quotes that it does not need
 	strayQuotes bool // an unquoted field contains a quote
+	mixedEnds   bool // only some lines end in a carriage return alone
+	emptyWidth  int  // the fields of the widest empty row
 
-	start    int // of the table in rows
-	width    int
-	header   bool
-	named    bool // the header has the names of the target table
-	doubtful bool // the types do not show that the header is one
+	table        *table
+	start        int  // of the table in rows
+	unclearStart bool // a row above the start may be data
+	width        int
+	verdict      verdict
+	header       bool
+	named        bool // the header has the names of the target table
+	rowNames     bool // the header has no name for the first field
 
-	share float64 // of the rows that fit the width
-	typed float64 // share of the values that are not text
+	share         float64 // of the rows that fit the width
+	typed, values int     // the values that are not text, and all
 }
 
 type row struct {
-	line       int64
-	fields     []string
-	families   []textcol.Family
-	filled     int  // fields with text
-	used       int  // fields up to the last with text
-	afterBlank bool // an empty line precedes it
+	line           int64
+	fields         []string
+	families       []textcol.Family
+	quoted         []bool
+	filled         int  // fields with text
+	used           int  // fields up to the last with text
+	afterBlank     bool // a row without values precedes it
+	afterEmptyLine bool // that row has no delimiters either
 }
 
 // read parses the sample and finds the table in it.
@@ -45,31 +55,34 @@ func (s *sniffer) read(d textrows.Dialect) *reading {
 	r := &reading{dialect: d, width: 1, allQuoted: true}
 	r.parse(s)
 	if len(r.rows) == 0 {
+		if r.malformed == 0 && r.emptyWidth > 1 {
+			r.width, r.share = r.emptyWidth, 1
+		}
 		return r
 	}
 	r.locate(s)
-	fitting, typed, values := 0, 0, 0
+	fitting := 0
 	for i, row := range r.rows[r.start:] {
-		isHeader := i == 0 && r.header
-		if len(row.fields) == r.width || isHeader {
+		names := i == 0 && r.header
+		if len(row.fields) == r.width || names {
 			fitting++
 		}
 		for _, family := range row.families {
-			if !isHeader && family != textcol.Missing {
-				if values++; family != textcol.Text {
-					typed++
+			if !names && family != textcol.Missing {
+				if r.values++; family != textcol.Text {
+					r.typed++
 				}
 			}
 		}
 	}
-	r.share, r.typed = float64(fitting)/float64(len(r.rows)+r.malformed), float64(typed)/float64(max(1, values))
+	r.share = float64(fitting) / float64(len(r.rows)+r.malformed)
 	return r
 }
 
 func (r *reading) parse(s *sniffer) {
 	scanner := textrows.NewCSV(bytes.NewReader(s.sample), r.dialect, textrows.Shape{SkipLines: s.skip}, len(s.sample)+1)
 	var b textrows.Block
-	afterBlank := false
+	afterBlank, afterEmptyLine := false, false
 	for len(r.rows) < sampleRows {
 		if more, _ := scanner.Next(&b); !more { // reading memory cannot fail
 			return
@@ -91,21 +104,36 @@ func (r *reading) parse(s *sniffer) {
 			if len(r.rows) == sampleRows || end >= 0 && scanned.Line > end {
 				return
 			}
-			next := row{line: scanned.Line, afterBlank: afterBlank}
-			quoted := true
+			next := row{line: scanned.Line, afterBlank: afterBlank, afterEmptyLine: afterEmptyLine}
 			for i, cell := range b.Fields(scanned) {
 				text := cell.Text(b.Data)
 				r.strayQuotes = r.strayQuotes || cell.Kind() == textrows.Bare && bytes.IndexByte(text, r.dialect.Quote) >= 0
 				next.fields, next.families = append(next.fields, string(text)), append(next.families, textcol.FamilyOf(text, s.Conventions))
-				if quoted = quoted && cell.Kind() == textrows.Quoted; len(bytes.TrimSpace(text)) > 0 {
+				next.quoted = append(next.quoted, cell.Kind() == textrows.Quoted)
+				r.needless = r.needless || next.quoted[i] && !s.needsQuotes(next.fields[i], r.dialect.Delimiter)
+				if len(bytes.TrimSpace(text)) > 0 {
 					next.filled, next.used = next.filled+1, i+1
 				}
 			}
-			if afterBlank = next.filled == 0; !afterBlank {
-				r.rows, r.allQuoted = append(r.rows, next), r.allQuoted && quoted
+			afterBlank = next.filled == 0
+			if afterEmptyLine = afterBlank && (afterEmptyLine || len(next.fields) == 1); afterBlank {
+				r.emptyWidth = max(r.emptyWidth, len(next.fields))
+			} else {
+				r.rows, r.allQuoted = append(r.rows, next), r.allQuoted && !slices.Contains(next.quoted, false)
 			}
 		}
 	}
+}
+
+// needsQuotes reports whether a program that quotes sparingly may quote a value.
+func (s *sniffer) needsQuotes(value, delimiter string) bool {
+	return value == "" || value == `\.` || strings.ContainsAny(value, "\"\r\n\ufeff"+textrows.Delimiters+delimiter) ||
+		startsWith(value, unicode.IsSpace) || slices.Contains(s.Conventions.Nulls, value)
+}
+
+// isProse reports whether a row reads as a phrase, with a space after each delimiter.
+func (r *row) isProse() bool {
+	return r.used > 1 && !slices.ContainsFunc(r.fields[1:r.used], func(f string) bool { return !strings.HasPrefix(f, " ") })
 }
 
 func (r *row) isComment() bool { return strings.HasPrefix(r.fields[0], "#") }

@@ -1,7 +1,8 @@
 // Package csvsniff detects the dialect and the header of a CSV file from its first lines.
 //
 // A wrong guess must not lose rows silently. Lines above the table are skipped only with
-// evidence, and every skipped line and every doubt about the header gives a notice.
+// evidence, and every guess that could change a value or drop a line gives a notice. Where
+// the evidence conflicts, the result is an error that names the deciding option.
 package csvsniff
 
 import (
@@ -10,10 +11,12 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"skein/internal/files/textcol"
 	"skein/internal/files/textrows"
+	"skein/sqlstate"
 )
 
 // Given is what is known before detection. Nil and empty fields are detected.
@@ -21,25 +24,39 @@ type Given struct {
 	Delimiter, Comment        string
 	Quote, Escape             *byte
 	BareCR, SkipSpace, Header *bool
+	Index                     *bool // set if the user says that the first field has no name
 	Skip                      *int
 	// Usual is the delimiter that the file's extension suggests; "" for a comma.
 	Usual string
 	// IsColumn reports whether the target table has a column. It is nil without a table.
-	IsColumn    func(name string) bool
+	IsColumn func(name string) bool
+	// Columns returns the families of the columns that take a row of width fields by position,
+	// or nil if the width is wrong. It is nil if the columns are not known.
+	Columns func(width int) []textcol.Family
+	// First returns the layout of the first file of the set, or nil. It is nil for that file.
+	First       func() *Result
 	Conventions *textcol.Conventions
 }
 
 // Result is the layout of a file. Its Shape leaves empty rows to the caller.
 type Result struct {
-	Dialect   textrows.Dialect
-	Shape     textrows.Shape
-	Header    []string // trimmed; nil if the file has none
-	Empty     bool     // the file has neither a header nor rows
-	AllQuoted bool
-	Typed     bool // some values are not text
+	Dialect textrows.Dialect
+	Shape   textrows.Shape
+	Header  []string // trimmed; nil if the file has none
+	// Inherited are the names of the first file, if this file continues it without a header.
+	Inherited []string
+	Empty     bool // the file has neither a header nor rows
+	// ShortHeader is set if the header may lack the name of the first field, without evidence.
+	ShortHeader bool
+	AllQuoted   bool
+	Typed       bool // some values are not text
 	// Broken is a malformed line that precedes the first row. The rest is then not set.
-	Broken  *textrows.BadRow
+	Broken *textrows.BadRow
+	// Unclear is set if the user must decide between two readings.
+	Unclear *sqlstate.Error
 	Notices []string
+
+	families []textcol.Family // of the columns
 }
 
 // separatorLine is the first line by which some programs tell Excel the delimiter.
@@ -53,40 +70,67 @@ func Sniff(sample []byte, whole bool, given Given) Result {
 	}
 	if given.Skip != nil {
 		s.skip = *given.Skip
-	} else if m := separatorLine.FindSubmatch(sample); m != nil {
+	} else if m := separatorLine.FindSubmatch(sample); m != nil && !s.isRow(m[0]) {
 		s.skip, s.Delimiter = 1, cmp.Or(s.Delimiter, string(m[1]))
+		s.notice("line 1 names a delimiter, and is ignored; %s reads it as a row", s.option("skip", "0"))
 	}
-	return s.result(s.best())
+	r, rival, tied := s.best()
+	var first *Result
+	if s.First != nil && len(r.rows) > 0 && !r.named && (s.Header == nil || !r.header) {
+		first = s.First()
+	}
+	if first != nil && tied && (first.Dialect.Delimiter == r.dialect.Delimiter || first.Dialect.Delimiter == rival.dialect.Delimiter) {
+		r, tied = s.withDelimiter(first.Dialect.Delimiter), false
+	}
+	if tied {
+		a, b := r.dialect.Delimiter, rival.dialect.Delimiter
+		return Result{Unclear: sqlstate.New(sqlstate.BadCopyFormat, "the delimiter is ambiguous: %q gives each row %d fields, and %q gives it %d", a, r.width, b, rival.width).
+			WithHint("%s or %s decides.", s.delimiterOption(a), s.delimiterOption(b))}
+	}
+	if rival != nil {
+		s.notice("the delimiter is taken to be %q, although the rows have others too; %s overrides this", r.dialect.Delimiter, s.option("delimiter", ""))
+	}
+	if first == nil || len(r.rows) == 0 || !r.continues(first) {
+		return s.result(r)
+	}
+	if r.header || r.start > 0 {
+		s.notice("line %d does not have the names of the first file, so it is loaded as data; %s overrides this", r.rows[0].line, s.option("header", "true"))
+		s.Header = new(false)
+		r = s.read(r.dialect)
+	}
+	out := s.result(r)
+	out.Inherited = first.Header
+	return out
 }
 
 type sniffer struct {
 	Given
-	sample []byte
-	whole  bool
-	skip   int
+	sample  []byte
+	whole   bool
+	skip    int
+	notices []string
 }
 
-// best tries the delimiters.
-func (s *sniffer) best() *reading {
-	usual := cmp.Or(s.Delimiter, s.Usual, ",")
-	best := s.withDelimiter(usual)
-	if s.Delimiter != "" {
-		return best
+func (s *sniffer) notice(format string, args ...any) {
+	s.notices = append(s.notices, fmt.Sprintf(format, args...))
+}
+
+func (s *sniffer) option(name, value string) string { return s.Conventions.Syntax.Option(name, value) }
+
+func (s *sniffer) delimiterOption(delimiter string) string {
+	return s.option("delimiter", strings.Replace(delimiter, "\t", "tab", 1))
+}
+
+// isRow reports whether a first line is data: the user has said that there is no header,
+// and the line has a field for each column.
+func (s *sniffer) isRow(line []byte) bool {
+	if s.Header == nil || *s.Header || s.Columns == nil {
+		return false
 	}
-	for _, delimiter := range []string{"\t", ";", "|", ","} {
-		if delimiter != usual && bytes.Contains(s.sample, []byte(delimiter)) {
-			if r := s.withDelimiter(delimiter); r.width > 1 && r.beats(best) {
-				best = r
-			}
-		}
-	}
-	if best.width == 1 && best.share < 1 && usual == "," {
-		// One column with decimal commas has no delimiter at all.
-		if r := s.withDelimiter(";"); r.width == 1 && r.share == 1 && r.typed == 1 && r.header {
-			return r
-		}
-	}
-	return best
+	alone := &sniffer{Given: s.Given, sample: line, whole: true}
+	r := alone.read(textrows.Dialect{Delimiter: cmp.Or(s.Delimiter, s.Usual, ","), Quote: '"'})
+	columns := s.Columns(r.width)
+	return columns != nil && (columns[0] == textcol.Text || r.typed > 0)
 }
 
 // withDelimiter detects the rest of the dialect. A less usual feature must read the sample
@@ -104,7 +148,7 @@ func (s *sniffer) withDelimiter(delimiter string) *reading {
 		d.Escape = 0
 	}
 	best := s.read(d)
-	if s.SkipSpace == nil && best.spaced() {
+	if s.SkipSpace == nil && best.spaced(s.Conventions.Nulls) {
 		d.SkipSpace = true
 		best = s.read(d)
 	}
@@ -117,15 +161,17 @@ func (s *sniffer) withDelimiter(delimiter string) *reading {
 		}
 	}
 	try(s.BareCR == nil && bare > 0, func(d *textrows.Dialect) { d.BareCR = true })
+	mixedEnds := best.dialect.BareCR && !d.BareCR
 	try(s.Escape == nil && d.Quote != 0 && bytes.Contains(s.sample, []byte{'\\', d.Quote}), func(d *textrows.Dialect) { d.Escape = '\\' })
 	try(s.Quote == nil && delimiter == "\t" && best.malformed > 0, func(d *textrows.Dialect) { d.Quote, d.Escape = 0, 0 })
 	if d := best.dialect; s.Quote == nil && delimiter == "\t" && best.strayQuotes {
 		// A program that quotes would have quoted these too. Two of them may hide rows.
 		d.Quote, d.Escape = 0, 0
 		if r := s.read(d); r.share == 1 && len(r.rows) > len(best.rows) {
-			return r
+			best = r
 		}
 	}
+	best.mixedEnds = mixedEnds
 	return best
 }
 
@@ -135,28 +181,15 @@ func set[T any](field, given *T) {
 	}
 }
 
-// beats reports whether r is the better reading of the two.
-func (r *reading) beats(o *reading) bool {
-	switch {
-	case r.named != o.named:
-		return r.named
-	case o.width == 1:
-		return true
-	case r.share != o.share:
-		return r.share > o.share
-	}
-	return r.typed > o.typed
-}
-
 // spaced reports whether a space follows the delimiters, in the first row too.
-func (r *reading) spaced() bool {
+func (r *reading) spaced(nulls []string) bool {
 	with, all := 0, 0
 	for i, row := range r.rows[r.start:] {
-		for _, field := range row.fields[1:] {
-			if field == "" {
+		for k, field := range row.fields[1:] {
+			if field == "" || slices.Contains(nulls, field) {
 				continue
 			}
-			if all++; field[0] == ' ' {
+			if all++; field[0] == ' ' && !row.quoted[k+1] {
 				with++
 			} else if i == 0 {
 				return false
@@ -167,43 +200,93 @@ func (r *reading) spaced() bool {
 }
 
 func (s *sniffer) result(r *reading) Result {
-	out := Result{Dialect: r.dialect, Shape: textrows.Shape{Width: r.width, SkipLines: s.skip}, AllQuoted: r.allQuoted, Typed: r.typed > 0}
-	option := s.Conventions.Syntax.Option
-	notice := func(format string, args ...any) { out.Notices = append(out.Notices, fmt.Sprintf(format, args...)) }
+	out := Result{Dialect: r.dialect, Shape: textrows.Shape{Width: r.width, SkipLines: s.skip}, AllQuoted: r.allQuoted && r.needless, Typed: r.typed > 0}
 	// A malformed line above the first row may be the header, so it cannot be passed over.
-	if r.firstBad != nil && (len(r.rows) == 0 || r.firstBad.Line < r.rows[r.start].line && !r.named && (!r.header || r.doubtful)) {
+	if r.firstBad != nil && (len(r.rows) == 0 || r.firstBad.Line < r.rows[r.start].line && !r.named && !r.provenHeader()) {
 		out.Broken = r.firstBad
 		return out
 	}
 	if len(r.rows) == 0 {
-		// Two fields make the scanner ignore blank lines, and refuse a row that was too long
-		// for the sample.
-		out.Empty, out.Shape.Width = true, 2
+		// Rows of NULLs need no text. Otherwise two fields make the scanner ignore blank
+		// lines, and refuse a row that was too long for the sample.
+		if out.Empty = s.Header == nil || *s.Header || s.Columns == nil || s.Columns(r.width) == nil; out.Empty {
+			out.Shape.Width = 2
+		}
 		return out
 	}
 	first := r.rows[r.start]
+	switch {
+	case r.unclearStart:
+		out.Unclear = sqlstate.New(sqlstate.BadCopyFormat, "line %d may be a title above the header or a row of data", r.rows[r.start-1].line).
+			WithHint("%s ignores the lines above the header, and %s loads all lines.", s.option("skip", strconv.FormatInt(first.line-1, 10)), s.option("header", "false"))
+	case r.verdict == unclear:
+		out.Unclear = sqlstate.New(sqlstate.BadCopyFormat, "line %d may be the header or a row of data: %.80q", first.line, strings.Join(first.fields, r.dialect.Delimiter)).
+			WithHint("%s decides.", s.headerOptions(r))
+	}
 	if out.Shape.Header = r.header; r.header || r.start > 0 {
 		out.Shape.SkipLines = int(first.line - 1)
 	}
-	if r.start > 0 || r.firstBad != nil && r.firstBad.Line < first.line {
-		notice("the table starts in line %d, and the lines above are ignored; %s overrides this", first.line, option("skip", ""))
+	if r.rowNames {
+		out.Header = []string{""}
 	}
 	if r.header {
 		for _, name := range first.fields {
 			out.Header = append(out.Header, strings.TrimSpace(name))
 		}
 	}
+	out.ShortHeader = r.header && !r.rowNames && r.width > 1 && r.table.used == r.table.width && r.table.lacksFirstName(r.start)
+	for field := range r.width {
+		out.families = append(out.families, r.table.family(r.start, field))
+	}
+	s.tell(r)
+	out.Notices = s.notices
+	return out
+}
+
+// provenHeader reports whether the types of the columns show that the first row is the header.
+func (r *reading) provenHeader() bool {
+	header, data := r.table.votes(r.start)
+	return r.header && header > 0 && data == 0
+}
+
+// headerOptions names the options that say what the first row is. They turn off the search
+// for titles.
+func (s *sniffer) headerOptions(r *reading) string {
+	both := s.option("header", "true") + " or " + s.option("header", "false")
+	if r.start > 0 {
+		return s.option("skip", strconv.FormatInt(r.rows[r.start].line-1, 10)) + " with " + both
+	}
+	return both
+}
+
+// tell gives notice of the guesses in a reading.
+func (s *sniffer) tell(r *reading) {
+	first, d := &r.rows[r.start], r.dialect
+	if r.start > 0 || r.firstBad != nil && r.firstBad.Line < first.line {
+		s.notice("the table starts in line %d, and the lines above are ignored; %s overrides this", first.line, s.option("skip", ""))
+	}
 	switch {
 	case s.Header != nil || r.named:
 	case !r.header:
-		notice("line %d looks like data, so the file has no header; %s overrides this", first.line, option("header", "true"))
-	case r.doubtful && !slices.ContainsFunc(out.Header, s.isColumn):
-		notice("line %d is taken as the header; %s loads it as data", first.line, option("header", "false"))
+		s.notice("line %d looks like data, so the file has no header; %s overrides this", first.line, s.option("header", "true"))
+	case r.verdict != isHeader && !slices.ContainsFunc(first.fields, s.isColumn):
+		s.notice("line %d is taken as the header; %s loads it as data", first.line, s.option("header", "false"))
 	}
-	if s.Quote == nil && r.dialect.Quote == 0 {
-		notice("quotes are read as plain text; %s overrides this", option("quote", `"`))
+	if r.rowNames && s.Index == nil {
+		s.notice("line %d has one field less than the rows, so their first field is read as row names", first.line)
 	}
-	return out
+	if s.Quote == nil && d.Quote == 0 {
+		s.notice("quotes are read as plain text; %s overrides this", s.option("quote", `"`))
+	}
+	if s.Escape == nil && d.Escape != 0 {
+		s.notice("a backslash is read as the escape of quotes; %s overrides this", s.option("escape", textcol.None))
+	}
+	if s.SkipSpace == nil && d.SkipSpace {
+		s.notice("the spaces after delimiters are ignored; %s keeps them", s.option("skip_space", "false"))
+	}
+	if s.BareCR == nil && r.mixedEnds {
+		s.notice("a carriage return alone is read as a line end; %s keeps it as text", s.option("line_end", "lf"))
+	}
 }
 
 func (s *sniffer) isColumn(name string) bool {

@@ -36,7 +36,7 @@ func newFileSet(files *store.Store, plan *planner.FileWrite, parallelism int) *f
 	f := plan.Format
 	s := &fileSet{files: files, plan: plan, options: writer.Options{
 		Format: writer.Format(f.Name), Compression: writer.Compression(f.Compression),
-		Delimiter: f.Delimiter, Null: f.Null, NoHeader: f.NoHeader, Parallelism: parallelism,
+		Delimiter: f.Delimiter, Null: f.Null, NoHeader: f.NoHeader, ShowDelimiter: true, Parallelism: parallelism,
 	}}
 	var fields []arrow.Field
 	for i, field := range plan.Schema.Fields() {

@@ -88,6 +88,7 @@ type union struct {
 	infos   []*fileInfo
 	columns []*column
 	names   *matcher // of columns
+	origin  []int    // of each file
 }
 
 // combine makes one dataset of files. undecided says that more rows may tell the spelling of
@@ -130,7 +131,6 @@ func (u *union) match() error {
 	if u.Table != nil {
 		table = newMatcher(u.Table)
 	}
-	u.inheritNames()
 	for _, partitions := range []bool{false, true} {
 		for i, info := range u.infos {
 			for _, c := range info.columns {
@@ -156,23 +156,6 @@ func (u *union) match() error {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the files have %d columns, but the limit is %d", n, sql.MaxColumns)
 	}
 	return nil
-}
-
-// inheritNames gives a CSV file without a header the names of the first file, if that has
-// a header and as many fields. Such files are the pieces of one that was split.
-func (u *union) inheritNames() {
-	first := u.infos[0]
-	for _, info := range u.infos[1:] {
-		l := info.layout
-		if l.Format != CSV || l.Shape.Header || !first.layout.Shape.Header || l.Shape.Width != first.layout.Shape.Width || len(info.columns) != len(first.columns) {
-			continue
-		}
-		for i, c := range info.columns {
-			if !c.partition {
-				c.name = first.columns[i].name
-			}
-		}
-	}
 }
 
 func (u *union) assign(file int, c *fileColumn, table *matcher) error {
@@ -268,6 +251,8 @@ func (u *union) decideTypes() (notices []string, err error) {
 		u.columns[at].Type = f.Type
 	}
 	var content, partitions []*textcol.Column
+	origins, of := u.origins()
+	u.origin = of
 	declared := make([]bool, len(u.columns))
 	for i, c := range u.columns {
 		if c.table != nil {
@@ -286,6 +271,13 @@ func (u *union) decideTypes() (notices []string, err error) {
 				name = u.infos[file].file.Name()
 			}
 			c.Profile.Merge(f.profile, name)
+			if c.Shares == nil {
+				c.Shares = map[int]*textcol.Share{}
+			}
+			if c.Shares[of[file]] == nil {
+				c.Shares[of[file]] = new(textcol.Share)
+			}
+			c.Shares[of[file]].Profile.Merge(f.profile, name)
 			c.text, inContent = true, inContent || !f.partition
 		}
 		if inContent {
@@ -295,11 +287,7 @@ func (u *union) decideTypes() (notices []string, err error) {
 		}
 	}
 	first := u.infos[max(0, slices.IndexFunc(u.infos, func(info *fileInfo) bool { return info.layout.Format == CSV }))].layout
-	delimiter := first.Dialect.Delimiter
-	if slices.ContainsFunc(u.infos, func(info *fileInfo) bool { return info.layout.Dialect.Delimiter == "," }) {
-		delimiter = ","
-	}
-	notices = slices.Concat(notices, textcol.Decide(content, &first.Conventions, delimiter), textcol.Decide(partitions, new(partitionConventions(first)), ","))
+	notices = slices.Concat(notices, textcol.DecideShares(content, &first.Conventions, origins), textcol.Decide(partitions, new(partitionConventions(first)), ","))
 	for i, c := range u.columns {
 		if !declared[i] {
 			if err := u.commonType(c); err != nil {
@@ -354,13 +342,17 @@ func (u *union) layOut(file int, d *Dataset) error {
 		} else if len(info.columns) > 0 && l.Format != JSON {
 			missing = append(missing, strconv.Quote(c.Name))
 		}
+		share := c.Shares[u.origin[file]]
 		if f != nil && f.profile != nil {
-			if from.Spelling = c.Spelling; l.Format == JSON || f.partition {
+			if from.Spelling = c.Spelling; share != nil {
+				from.Spelling = share.Spelling
+			}
+			if l.Format == JSON || f.partition {
 				from.Spelling.Marks = textcol.Marks{}
 			}
 		}
 		if l.guessed && from.Field >= 0 && !c.Profile.IsText() {
-			from.guessedFrom = c.Profile
+			from.guessedFrom = c.Seen(share)
 		}
 		if c.table != nil {
 			limit, _ := c.table.Metadata.GetValue(MaxLengthKey)

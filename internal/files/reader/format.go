@@ -83,6 +83,7 @@ func detectFormat(ctx context.Context, f source.File, o *Options, l *Layout) err
 	}
 	switch {
 	case o.compression == textcol.None:
+	case bytes.HasPrefix(head, []byte("PAR1\x15")), bytes.HasPrefix(head, []byte(arrowFileMagic+"\x00")): // these compress inside the file
 	case o.compression != "":
 		l.Compression = o.compression
 	case bytes.HasPrefix(head, []byte("\x1f\x8b")):
@@ -99,7 +100,8 @@ func detectFormat(ctx context.Context, f source.File, o *Options, l *Layout) err
 		}
 	}
 	for _, kind := range foreign {
-		if bytes.HasPrefix(head, []byte(kind.magic)) {
+		// Markup can be the first value of a file that COPY TO has written.
+		if bytes.HasPrefix(head, []byte(kind.magic)) && !(kind.magic[0] == '<' && o.Syntax == textcol.Copy && o.header != nil && !*o.header) {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "the file is %s", kind.what).WithHint("%s", kind.hint)
 		}
 	}

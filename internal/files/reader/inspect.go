@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/errgroup"
 
+	"skein/internal/files/csvsniff"
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
 	"skein/internal/files/textenc"
@@ -24,8 +26,10 @@ const concurrentFiles = 8
 // inspection is one pass of Inspect.
 type inspection struct {
 	*Options
-	whole       bool // profile all rows of a CSV file, and not only its first block
-	parallelism int  // within one file
+	whole       bool                    // profile all rows of a CSV file, and not only its first block
+	parallelism int                     // within one file
+	firstCSV    func() *csvsniff.Result // the layout of the first file; nil if it is no CSV
+	firstName   string
 }
 
 // fileInfo is what is known of one file before its columns are matched with the others.
@@ -65,10 +69,17 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 		return nil, sqlstate.New(sqlstate.UndefinedFile, "there is no file to read")
 	}
 	in := &inspection{Options: &o, whole: o.Table == nil && !o.Guess, parallelism: max(1, runtime.GOMAXPROCS(0)/len(files))}
+	in.firstName, in.firstCSV = files[0].Name(), sync.OnceValue(func() *csvsniff.Result { return in.sniffFirst(ctx, files[0]) })
 	for {
 		infos, err := in.inspectAll(ctx, files)
 		if err != nil {
 			return nil, err
+		}
+		if undecided, err := in.findMerged(ctx, infos); err != nil {
+			return nil, err
+		} else if undecided {
+			in.whole = true
+			continue
 		}
 		d, undecided, err := combine(infos, &o)
 		if err != nil || !undecided || in.whole {

@@ -2,12 +2,14 @@ package reader
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"skein/internal/files/csvsniff"
@@ -21,9 +23,16 @@ import (
 // indexName is the name of an unnamed first column.
 const indexName = "index"
 
+// sampleBytes is the least size of a sample.
+const sampleBytes = 64 << 10
+
 // readSample returns the first lines of a text file, and whether they are all of it.
 func readSample(ctx context.Context, f source.File, l *Layout, skip int) (sample []byte, whole bool, err error) {
-	const least, lines = 64 << 10, 30
+	return readAtLeast(ctx, f, l, skip, sampleBytes)
+}
+
+func readAtLeast(ctx context.Context, f source.File, l *Layout, skip, least int) (sample []byte, whole bool, err error) {
+	const lines = 30
 	stream, err := openTextStream(ctx, f, l)
 	if err != nil {
 		return nil, false, err
@@ -41,25 +50,100 @@ func readSample(ctx context.Context, f source.File, l *Layout, skip int) (sample
 	}
 }
 
-func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
+// sniff detects the layout of a CSV file.
+func (in *inspection) sniff(ctx context.Context, info *fileInfo) (csvsniff.Result, error) {
 	l := info.layout
-	sample, whole, err := readSample(ctx, info.file, l, orElse(in.skip, 0))
-	if err != nil {
-		return err
-	}
 	given := csvsniff.Given{
 		Delimiter: in.delimiter, Comment: in.comment, Quote: in.quote, Escape: in.escape, BareCR: in.bareCR, SkipSpace: in.skipSpace,
-		Header: in.header, Skip: in.skip, Conventions: &l.Conventions,
+		Header: in.header, Skip: in.skip, Index: in.index, Conventions: &l.Conventions,
 		Usual: map[string]string{"tsv": "\t", "tab": "\t", "psv": "|", "tbl": "|"}[extension(info.file.Name())],
+	}
+	if info.file.Name() != in.firstName {
+		given.First = in.firstCSV
 	}
 	if in.Table != nil {
 		names := newMatcher(in.Table)
 		given.IsColumn = func(name string) bool { return names.find(name) >= 0 }
+		given.Columns = func(width int) (families []textcol.Family) {
+			for _, name := range in.positions(info, width) {
+				family := textcol.Text
+				if at := names.find(name); at >= 0 {
+					family = textcol.FamilyOfType(in.Table.Field(at).Type)
+				}
+				families = append(families, family)
+			}
+			if len(families) != width {
+				return nil
+			}
+			return families
+		}
 	}
-	found := csvsniff.Sniff(sample, whole, given)
-	if bad := found.Broken; bad != nil {
-		return prefixed(l.hinted(bad.Err), "line %d", bad.Line)
+	for least := sampleBytes; ; least *= 8 {
+		sample, whole, err := readAtLeast(ctx, info.file, l, orElse(in.skip, 0), least)
+		if err != nil {
+			return csvsniff.Result{}, err
+		}
+		switch found := csvsniff.Sniff(sample, whole, given); {
+		case found.Unclear != nil:
+			return found, found.Unclear
+		case found.Broken == nil:
+			return found, nil
+		case whole || len(sample) >= l.MaxRow || !errors.Is(found.Broken.Err, textrows.ErrUnclosed): // else the first row may be longer
+			return found, prefixed(l.hinted(found.Broken.Err), "line %d", found.Broken.Line)
+		}
 	}
+}
+
+// sniffFirst returns the layout of the first file, or nil if it has none. The inspection of
+// that file reports its errors.
+func (in *inspection) sniffFirst(ctx context.Context, f source.File) *csvsniff.Result {
+	l := &Layout{Conventions: in.conventions, Encoding: in.encoding, MaxRow: cmp.Or(in.maxRow, textrows.DefaultMaxRow)}
+	if err := detectFormat(ctx, f, in.Options, l); err != nil || l.Format != CSV {
+		return nil
+	}
+	found, err := in.sniff(ctx, &fileInfo{file: f, layout: l})
+	if err != nil {
+		return nil
+	}
+	return &found
+}
+
+// positions returns the columns that take the fields of a row by position: those of the
+// option, or of the table. Partitions are left out if the row is too short for them.
+func (in *inspection) positions(info *fileInfo, width int) []string {
+	names := slices.Clone(in.names)
+	if names == nil {
+		for _, f := range in.Table.Fields() {
+			names = append(names, f.Name)
+		}
+	}
+	if len(names) <= width || !orElse(in.hive, true) {
+		return names
+	}
+	path := &fileInfo{file: info.file, layout: info.layout}
+	path.addPartitions()
+	return slices.DeleteFunc(names, func(name string) bool {
+		return slices.ContainsFunc(path.columns, func(c *fileColumn) bool { return c.name == name })
+	})
+}
+
+func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
+	l := info.layout
+	found, err := in.sniff(ctx, info)
+	if err != nil {
+		return err
+	}
+	if found.ShortHeader && !in.SkipBad {
+		return sqlstate.New(sqlstate.BadCopyFormat, "line %d has %d fields, but the rows below have %d", found.Shape.SkipLines+1, found.Shape.Width, found.Shape.Width+1).
+			WithHint("If the rows start with row names, give %s. If that line is a title, give %s.", in.Syntax.Option("index", "true"), in.Syntax.Option("skip", strconv.Itoa(found.Shape.SkipLines+1)))
+	}
+	if found.Empty && in.Table != nil && !orElse(in.header, true) {
+		found.Empty, found.Shape.Width = false, len(in.positions(info, in.Table.NumFields()))
+	}
+	if l.continues = found.Inherited != nil; l.continues {
+		found.Header = found.Inherited
+	}
+	l.Conventions.QuotedValues, l.Conventions.Exported = in.Table != nil, in.Syntax == textcol.Copy && in.delimiter != ""
 	l.Dialect, l.Shape, l.Conventions.QuotedNulls = found.Dialect, found.Shape, found.AllQuoted
 	info.notices = append(info.notices, found.Notices...)
 	l.Conventions.QuotedEmpty = found.AllQuoted && found.Typed && l.Conventions.Nulls == nil
@@ -130,13 +214,8 @@ var pandasUnnamed = regexp.MustCompile(`^unnamed: \d+$`)
 func (in *inspection) nameColumns(info *fileInfo, header []string, profiles []textcol.Profile) error {
 	l, option := info.layout, in.Syntax.Option
 	names := slices.Clone(header)
-	switch {
-	case in.names != nil:
-		names = slices.Clone(in.names)
-	case header == nil && in.Table != nil:
-		for _, f := range in.Table.Fields() {
-			names = append(names, f.Name)
-		}
+	if in.names != nil || header == nil && in.Table != nil {
+		names = in.positions(info, len(profiles))
 	}
 	// A delimiter at the end of each row makes a last field without a name or a value.
 	width := len(profiles)

@@ -46,10 +46,11 @@ type Layout struct {
 	Detected string `json:"-"`          // the encoding of what Inspect has read
 	MaxRow   int    `json:",omitempty"`
 	// These apply to CSV.
-	Dialect textrows.Dialect `json:",omitzero"`
-	Shape   textrows.Shape   `json:",omitzero"`
-	Blank   []int            `json:",omitempty"` // fields that belong to no column and must be empty
-	guessed bool             // Inspect has not seen all rows
+	Dialect   textrows.Dialect `json:",omitzero"`
+	Shape     textrows.Shape   `json:",omitzero"`
+	Blank     []int            `json:",omitempty"` // fields that belong to no column and must be empty
+	guessed   bool             // Inspect has not seen all rows
+	continues bool             // the file is a later part of the first one, without a header
 	// This applies to JSON.
 	Form textrows.JSONForm `json:",omitempty"`
 }

@@ -29,6 +29,8 @@ const (
 	distant     // it is outside the range of nanosecond timestamps
 	shortYear   // 03/04/24
 	orderNeeded // its valid orders give different days
+	dotted      // 03.04.2024
+	dashed      // 03-04-2024
 
 	trueFalse // true or false, or a spelling that the user gave
 	letterT

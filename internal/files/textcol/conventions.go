@@ -64,6 +64,10 @@ type Conventions struct {
 	// QuotedEmpty makes "" NULL if there are no Nulls. It is for a file that quotes even
 	// its numbers, and so has no other way to spell NULL.
 	QuotedEmpty bool
+	// QuotedValues lets a quoted field that matches Nulls be a value, if its type has one.
+	QuotedValues bool `json:",omitempty"`
+	// Exported is set if COPY TO may have written the file with the same options.
+	Exported bool `json:"-"`
 	// True and False are spellings of booleans. They replace those that are detected.
 	True, False []string
 	Decimal     string // "." or ","

@@ -42,6 +42,7 @@ type Converter struct {
 	out     columnar.Vector
 	valid   []byte
 	scratch []byte
+	values  []string // the spellings of NULL that are values if they have quotes
 	// Nulls counts the values so far that were NULL by a detected spelling, such as NA.
 	// For an inferred type it stays 0, because Decide has told of them.
 	Nulls int64
@@ -49,6 +50,19 @@ type Converter struct {
 
 // NewConverter returns the converter to a public type.
 func NewConverter(name string, dt arrow.DataType, s Spelling, conventions *Conventions) (*Converter, error) {
+	c, err := newConverter(name, dt, s, conventions)
+	if err != nil || !conventions.QuotedValues || conventions.QuotedNulls || conventions.JSON {
+		return c, err
+	}
+	for _, null := range conventions.Nulls {
+		c.values = append(c.values, null)
+		block := &textrows.Block{Data: []byte(null), Cells: []textrows.Cell{textrows.NewCell(textrows.Quoted, 0, len(null))}}
+		c.Convert(block, 0, 1, func(int, error) bool { c.values = c.values[:len(c.values)-1]; return false })
+	}
+	return c, nil
+}
+
+func newConverter(name string, dt arrow.DataType, s Spelling, conventions *Conventions) (*Converter, error) {
 	c := &Converter{public: dt, spelling: s, conventions: conventions}
 	physical := catalog.PhysicalType(dt)
 	c.out.Type = physical
@@ -122,7 +136,7 @@ func (c *Converter) setNull(row int) {
 
 // isNull is Conventions.isNull for the current column.
 func (c *Converter) isNull(p []byte, kind textrows.Kind, typed bool) bool {
-	null := c.conventions.isNull(p, kind, typed)
+	null := c.conventions.isNull(p, kind, typed) && !(kind == textrows.Quoted && slices.Contains(c.values, string(p)))
 	if null && !c.spelling.Inferred && c.conventions.Nulls == nil && len(trim(p)) > 0 {
 		c.Nulls++
 	}

@@ -149,6 +149,11 @@ func classifyDate(p []byte, given Order) (_ class, ruledOut Order) {
 		if differ {
 			c |= orderNeeded
 		}
+		if d.mark == '.' {
+			c |= dotted
+		} else if d.mark == '-' {
+			c |= dashed
+		}
 		p = d.rewrite(stack[:0], valid&-valid)
 	}
 	if c |= date | classifyClock(rest); year < 1678 || year > 2261 {

@@ -2,7 +2,10 @@ package textcol
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -23,41 +26,132 @@ type Column struct {
 	Name    string
 	Profile *Profile
 	// Type is the column's public type. Decide infers it if it is nil.
-	Type     arrow.DataType
+	Type arrow.DataType
+	// Spelling is that of the first share.
 	Spelling Spelling
 	// Undecided is set if more values could tell the spelling.
 	Undecided bool
+	// Shares divide the values of Profile by their origin.
+	Shares map[int]*Share
 }
 
-// Decide sets the types and spellings of the columns of one file or one set of files, and
-// returns notices. delimiter is that of the fields.
+// Origin is a set of files that spell numbers and dates in one way.
+type Origin struct {
+	Name        string // of its first file
+	Delimiter   string
+	Conventions *Conventions
+}
+
+// Share is the values of a column that have one origin.
+type Share struct {
+	Profile  Profile
+	Spelling Spelling
+}
+
+// Seen returns the profile that must cover the later values of a share, if its first values
+// have decided the column.
+func (col *Column) Seen(s *Share) *Profile {
+	seen := s.Profile
+	seen.magnitude = col.Profile.magnitude
+	return &seen
+}
+
+// shares yields the shares in the order of their origins.
+func (col *Column) shares(yield func(int, *Share) bool) {
+	for _, origin := range slices.Sorted(maps.Keys(col.Shares)) {
+		if !yield(origin, col.Shares[origin]) {
+			return
+		}
+	}
+}
+
+// Decide is DecideShares for columns with one origin. delimiter is that of the fields.
 func Decide(columns []*Column, c *Conventions, delimiter string) (notices []string) {
-	e := gather(columns, c, delimiter)
+	for _, col := range columns {
+		col.Shares = map[int]*Share{0: {Profile: *col.Profile}}
+	}
+	return DecideShares(columns, c, []Origin{{Delimiter: delimiter, Conventions: c}})
+}
+
+// spell sets the spelling of each share from the values of its own origin.
+func spell(columns []*Column, origins []Origin) {
+	proofs, commas := make([]evidence, len(origins)), map[string]bool{}
+	for i, o := range origins {
+		proofs[i] = gather(columns, i, o.Conventions, o.Delimiter)
+		commas[o.Delimiter] = commas[o.Delimiter] || proofs[i].comma
+	}
+	for _, col := range columns {
+		for i, s := range col.Shares {
+			e, c := proofs[i], origins[i].Conventions
+			e.mayGroup = e.mayGroup || commas[origins[i].Delimiter]
+			s.Spelling = Spelling{Marks: e.marks(s.Profile.classes&numbers, col.Type == nil, c), Order: s.Profile.order(c), Inferred: col.Type == nil}
+		}
+	}
+}
+
+// exported reports whether numbers are spelled as COPY TO writes those of a type.
+func (p *Profile) exported(dt arrow.DataType) bool {
+	k := p.classes & numbers
+	if decimal, ok := dt.(arrow.DecimalType); ok {
+		return decimal.GetScale() == 3 && k.only(point|pointOrGroup)
+	}
+	return arrow.IsFloating(dt.ID()) && k.only(Marks{}.accepted()) && !p.magnitude.trailingZero
+}
+
+// tell returns the notice about the spelling of a share of a column whose type is decided.
+// It also settles the marks of an export, and sets Undecided.
+func (col *Column) tell(s *Share, o Origin, several bool) string {
+	c, k := o.Conventions, s.Profile.classes
+	switch id := col.Type.ID(); {
+	case isNumber(col.Type):
+		col.Undecided = col.Undecided || s.Spelling.Marks.Ambiguous
+		if s.Spelling.Marks.Ambiguous && c.Exported && s.Profile.exported(col.Type) {
+			s.Spelling.Marks = Marks{}
+		}
+		return marksNotice(col.Name, s, o)
+	case id == arrow.DATE32 || id == arrow.TIMESTAMP:
+		col.Undecided = col.Undecided || s.Spelling.Order == 0 && k.has(orderNeeded)
+		if c.DateOrder != 0 || s.Spelling.Order == 0 {
+			break
+		}
+		place := ""
+		if several {
+			place = " in " + o.Name
+		}
+		return fmt.Sprintf("column %q has dates in the order %s%s; %s overrides this", col.Name, s.Spelling.Order, place, c.Syntax.Option("date_format", ""))
+	}
+	return ""
+}
+
+// DecideShares sets the types of columns and the spellings of their shares, and returns
+// notices. c has the options of the user.
+func DecideShares(columns []*Column, c *Conventions, origins []Origin) (notices []string) {
+	spell(columns, origins)
 	var nulls, kept []*Column
 	for _, col := range columns {
 		p, inferred := col.Profile, col.Type == nil
-		col.Spelling.Marks = e.marks(p.classes&numbers, inferred, c)
-		col.Spelling.Order = p.order(c)
 		why := ""
 		if inferred {
 			col.Type, why = infer(col, c)
-			col.Spelling.Inferred = true
 		}
 		switch id := col.Type.ID(); {
 		case why != "":
 			notices = append(notices, fmt.Sprintf("column %q stays text: %s", col.Name, why))
-		case isNumber(col.Type):
-			col.Undecided = col.Spelling.Marks.Ambiguous
-			if notice := marksNotice(col, c); notice != "" {
-				notices = append(notices, notice)
-			}
+		case inferred && p.merged != "" && isNumber(col.Type):
+			notices = append(notices, fmt.Sprintf("column %q is read as amounts, so %s; %s keeps them apart", col.Name,
+				strings.Replace(p.merged, "would equal", "equals", 1), c.Syntax.Option("types", catalog.QuoteIdent(col.Name)+" text")))
 		case id == arrow.DATE32 || id == arrow.TIMESTAMP:
 			if notice := droppedNotice(col); notice != "" {
 				notices = append(notices, notice)
 			}
-			col.Undecided = col.Spelling.Order == 0 && p.classes.has(orderNeeded)
-			if c.DateOrder == 0 && col.Spelling.Order != 0 {
-				notices = append(notices, fmt.Sprintf("column %q has dates in the order %s; %s overrides this", col.Name, col.Spelling.Order, c.Syntax.Option("date_format", "")))
+		}
+		told, first := map[Spelling]bool{}, true
+		for i, s := range col.shares {
+			if notice := col.tell(s, origins[i], len(col.Shares) > 1); notice != "" && !told[s.Spelling] {
+				notices, told[s.Spelling] = append(notices, notice), true
+			}
+			if first {
+				col.Spelling, first = s.Spelling, false
 			}
 		}
 		if p.null.line != 0 && col.Type.ID() == arrow.STRING {
@@ -93,14 +187,16 @@ func droppedNotice(col *Column) string {
 	return ""
 }
 
-func marksNotice(col *Column, c *Conventions) string {
-	m, k := col.Spelling.Marks, col.Profile.classes&numbers
+func marksNotice(name string, s *Share, o Origin) string {
+	c, m, k := o.Conventions, s.Spelling.Marks, s.Profile.classes&numbers
 	switch {
 	case m.Ambiguous || !k.only(m.accepted()):
 	case c.Thousands == "" && !k.only(Marks{Comma: m.Comma}.accepted()):
-		return fmt.Sprintf("column %q has thousands separators, as in %s; %s overrides this", col.Name, col.Profile.doubtful, c.Syntax.Option("thousands", None))
+		return fmt.Sprintf("column %q has thousands separators, as in %s; %s overrides this", name, s.Profile.doubtful, c.Syntax.Option("thousands", None))
 	case c.Decimal == "" && m.Comma && k.has(comma|commaOrGroup):
-		return fmt.Sprintf("column %q has decimal commas, as in %s; %s overrides this", col.Name, col.Profile.doubtful, c.Syntax.Option("decimal", "."))
+		return fmt.Sprintf("column %q has decimal commas, as in %s; %s overrides this", name, s.Profile.doubtful, c.Syntax.Option("decimal", "."))
+	case c.Decimal == "" && c.Thousands == "" && m == Marks{} && k.has(pointOrGroup) && !k.has(point) && o.Delimiter != "," && !c.JSON:
+		return fmt.Sprintf("column %q is read with decimal points, as in %s; %s overrides this", name, s.Profile.doubtful, c.Syntax.Option("thousands", "."))
 	}
 	return ""
 }
@@ -108,16 +204,21 @@ func marksNotice(col *Column, c *Conventions) string {
 // evidence is what the numeric columns of a file prove about its marks.
 type evidence struct {
 	point, comma, groupedPoint, groupedComma bool
-	// semicolons delimit the fields, as is usual where 1.200 means twelve hundred.
-	semicolons bool
+	// mayGroup is set where 1.200 may mean twelve hundred: semicolons delimit the fields, or
+	// another file with the same delimiter has decimal commas.
+	mayGroup bool
 }
 
 // gather takes 1,5 in a file that commas delimit, or 1.234.567 anywhere, as proof only in a
 // column that is known to be numeric. Such text may be a list or a version.
-func gather(columns []*Column, c *Conventions, delimiter string) (e evidence) {
-	e.semicolons = delimiter == ";"
+func gather(columns []*Column, origin int, c *Conventions, delimiter string) (e evidence) {
+	e.mayGroup = delimiter == ";"
 	for _, col := range columns {
-		k, known := col.Profile.classes&^spelledNull, col.Type != nil
+		share := col.Shares[origin]
+		if share == nil {
+			continue
+		}
+		k, known := share.Profile.classes&^spelledNull, col.Type != nil
 		if known && !isNumber(col.Type) || !known && !k.only(numbers) {
 			continue
 		}
@@ -151,7 +252,7 @@ func (e evidence) marks(k class, inferred bool, c *Conventions) Marks {
 		return withComma
 	case c.Decimal == "." || c.Thousands == ",":
 		return withPoint
-	case e.semicolons && !e.point && !e.comma && k.has(pointOrGroup) && !k.has(point):
+	case e.mayGroup && !e.point && !e.comma && k.has(pointOrGroup) && !k.has(point):
 	case pointFits && (!e.comma || k.has(point|groupedPoint|commaGroups)):
 		return withPoint
 	case commaFits && e.comma && (!e.point || k.has(comma|groupedComma|pointGroups)):
@@ -205,7 +306,7 @@ func inferArray(elements *Profile) arrow.DataType {
 	case k == trueFalse:
 		return arrow.ListOf(catalog.Boolean)
 	case k.has(numbers&^nonFinite) && k.only(numbers):
-		if dt := elements.magnitude.typeFor(k, Marks{}); dt != nil {
+		if dt := elements.magnitude.typeFor(k, !k.has(Marks{}.fractions())); dt != nil {
 			return arrow.ListOf(dt)
 		}
 	}
@@ -213,19 +314,26 @@ func inferArray(elements *Profile) arrow.DataType {
 }
 
 // numbering matches the names of columns in which 1.10 is not 1.1.
-var numbering = regexp.MustCompile(`(?i)(^|[^a-z])(version|ver|release|revision|build|section|chapter|clause|code|id|sku)s?$`)
+var numbering = regexp.MustCompile(`(?i)(^|[^a-z])(version|ver|release|revision|build|section|chapter|clause|code|id|sku|firmware)s?$|^(app|api|os|sw|fw|sdk|client|server|schema|software|firmware|package)version$|(^|[^a-z])version[ _]?(no|num|number)$`)
 
 func inferNumber(col *Column, k class, c *Conventions, declare string) (arrow.DataType, string) {
-	p, m := col.Profile, col.Spelling.Marks
+	p, whole := col.Profile, true
+	for _, s := range col.shares {
+		own, m := s.Profile.classes&^spelledNull, s.Spelling.Marks
+		if !own.only(m.accepted()) {
+			return catalog.Text, fmt.Sprintf("it is not clear what the points and commas in its numbers mean, starting with %s; %s", s.Profile.doubtful, marksHint(c))
+		}
+		whole = whole && !own.has(m.fractions())
+	}
 	switch {
-	case !k.only(m.accepted()):
-		return catalog.Text, fmt.Sprintf("it is not clear what the points and commas in its numbers mean, starting with %s; %s", p.doubtful, marksHint(c))
 	case p.magnitude.trailingZero && (c.Path || numbering.MatchString(col.Name)):
 		return catalog.Text, "as a number, 1.10 would equal 1.1; " + declare
+	case p.merged != "" && !quantity.MatchString(col.Name):
+		return catalog.Text, fmt.Sprintf("as a number, %s; %s", p.merged, declare)
 	case k.has(bareExponent) && k.only(bareExponent|integer):
 		return catalog.Text, fmt.Sprintf("%s may be a code or a number; %s", p.doubtful, declare)
 	}
-	if dt := p.magnitude.typeFor(k, m); dt != nil {
+	if dt := p.magnitude.typeFor(k, whole); dt != nil {
 		return dt, ""
 	}
 	return catalog.Text, "no numeric type holds all digits of its values; " + declare
@@ -237,8 +345,7 @@ func marksHint(c *Conventions) string {
 
 // typeFor returns the first of BIGINT, DOUBLE PRECISION and DECIMAL that holds the numbers,
 // or nil. Integers alone never become doubles.
-func (m magnitude) typeFor(k class, marks Marks) arrow.DataType {
-	whole := !k.has(marks.fractions())
+func (m magnitude) typeFor(k class, whole bool) arrow.DataType {
 	switch {
 	case whole && !m.beyondInt64:
 		return catalog.BigInt
@@ -253,12 +360,16 @@ func (m magnitude) typeFor(k class, marks Marks) arrow.DataType {
 }
 
 func inferDate(col *Column, k class, c *Conventions, declare string) (arrow.DataType, string) {
-	p := col.Profile
+	for _, s := range col.shares {
+		switch p := &s.Profile; {
+		case c.DateOrder != 0:
+		case p.ruledOut == allOrders:
+			return catalog.Text, "its dates have day and month in both orders"
+		case p.classes.has(shortYear) || p.classes.has(orderNeeded) && s.Spelling.Order == 0:
+			return catalog.Text, fmt.Sprintf("%s is ambiguous as a date; %s", p.doubtful, orderHint(c))
+		}
+	}
 	switch {
-	case c.DateOrder == 0 && p.ruledOut == allOrders:
-		return catalog.Text, "its dates have day and month in both orders"
-	case c.DateOrder == 0 && (k.has(shortYear) || k.has(orderNeeded) && col.Spelling.Order == 0):
-		return catalog.Text, fmt.Sprintf("%s is ambiguous as a date; %s", p.doubtful, orderHint(c))
 	case k.has(zoned) && k.has(unzoned):
 		return catalog.Text, "only some of its timestamps have an offset; " + declare
 	case k.has(nanos) && k.has(distant):

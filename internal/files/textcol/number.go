@@ -16,11 +16,35 @@ type magnitude struct {
 	whole, scale int  // digits before and after the decimal mark
 	beyondInt64  bool // an integer does not fit BIGINT
 	beyondDouble bool // a double would print other digits
-	trailingZero bool // a fraction of several digits ends in zero
+	// Of the short fractions other than zero: the most places of one that ends in zero, and
+	// the fewest places of any. Each is 0 if there is none.
+	zeroPlaces, fewestPlaces int
+	trailingZero             bool // a fraction of several digits ends in zero
 }
 
 func (m *magnitude) merge(o magnitude) {
-	*m = magnitude{max(m.whole, o.whole), max(m.scale, o.scale), m.beyondInt64 || o.beyondInt64, m.beyondDouble || o.beyondDouble, m.trailingZero || o.trailingZero}
+	m.whole, m.scale, m.zeroPlaces = max(m.whole, o.whole), max(m.scale, o.scale), max(m.zeroPlaces, o.zeroPlaces)
+	m.beyondInt64, m.beyondDouble, m.trailingZero = m.beyondInt64 || o.beyondInt64, m.beyondDouble || o.beyondDouble, m.trailingZero || o.trailingZero
+	if m.fewestPlaces == 0 || o.fewestPlaces > 0 && o.fewestPlaces < m.fewestPlaces {
+		m.fewestPlaces = o.fewestPlaces
+	}
+}
+
+func (m *magnitude) mayMerge() bool { return m.fewestPlaces < m.zeroPlaces }
+
+// addFraction records the digits after a point.
+func (m *magnitude) addFraction(digits []byte) {
+	places := len(digits)
+	if digits[places-1] == '0' {
+		m.trailingZero = m.trailingZero || places > 1
+		if len(bytes.TrimRight(digits, "0")) == 0 {
+			return
+		}
+		m.zeroPlaces = max(m.zeroPlaces, places)
+	}
+	if m.fewestPlaces == 0 || places < m.fewestPlaces {
+		m.fewestPlaces = places
+	}
 }
 
 // plainNumber is the fast path of classifyNumber. It covers -?digits[.digits] with few
@@ -47,8 +71,8 @@ func plainNumber(p []byte, m *magnitude) class {
 		return 0
 	}
 	m.whole, m.scale = max(m.whole, whole), max(m.scale, scale)
-	if !m.trailingZero && scale > 1 {
-		m.trailingZero = p[len(p)-1] == '0'
+	if scale > 0 && (scale != m.fewestPlaces || scale > m.zeroPlaces && p[len(p)-1] == '0') {
+		m.addFraction(p[whole+1:])
 	}
 	switch {
 	case scale < 0:

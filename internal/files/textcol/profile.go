@@ -1,8 +1,11 @@
 package textcol
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar/casts"
@@ -19,6 +22,7 @@ type Profile struct {
 	// The first value that is text, that is padded, that needs a decision, that spells NULL.
 	text, padded, doubtful, null example
 	elements                     *Profile // of JSON arrays
+	merged                       string   // tells of two values that are equal only as numbers
 }
 
 // example is a value and its place, for a notice.
@@ -45,6 +49,7 @@ func (e example) String() string {
 func (p *Profile) Merge(o *Profile, file string) {
 	p.classes |= o.classes
 	p.ruledOut |= o.ruledOut
+	p.merged = cmp.Or(p.merged, o.merged)
 	p.magnitude.merge(o.magnitude)
 	p.typed, p.texts = p.typed+o.typed, p.texts+o.texts
 	for _, e := range [...][2]*example{{&p.text, &o.text}, {&p.padded, &o.padded}, {&p.doubtful, &o.doubtful}, {&p.null, &o.null}} {
@@ -67,6 +72,9 @@ func (p *Profile) Empty() bool { return p.classes == 0 }
 // Integers reports whether the column has no values but integers.
 func (p *Profile) Integers() bool { return p.classes.only(integer) }
 
+// DateMarks is equal for two profiles whose numeric dates have the same separators.
+func (p *Profile) DateMarks() uint64 { return uint64(p.classes & (dotted | dashed)) }
+
 // IsText reports whether the column is text, whatever values are added.
 func (p *Profile) IsText() bool { return p.classes.has(other) }
 
@@ -79,6 +87,9 @@ func (p *Profile) Covers(o *Profile) bool {
 	}
 	if m.merge(o.magnitude); !m.beyondInt64 && !m.beyondDouble {
 		m.whole, m.scale = p.magnitude.whole, p.magnitude.scale // the digits matter only for a decimal
+	}
+	if !m.mayMerge() && m.zeroPlaces == p.magnitude.zeroPlaces {
+		m.fewestPlaces = p.magnitude.fewestPlaces
 	}
 	return o.classes.only(known) && o.ruledOut&^p.ruledOut == 0 && m == p.magnitude
 }
@@ -165,7 +176,7 @@ func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) {
 	switch v.Kind() {
 	case jsondoc.Number:
 		k := classifyNumber(raw, &p.magnitude)
-		if p.magnitude.trailingZero = false; k.has(pointOrGroup | bareExponent) {
+		if p.magnitude.trailingZero, p.magnitude.zeroPlaces = false, 0; k.has(pointOrGroup | bareExponent) {
 			k = point
 		}
 		p.note(k, raw, line)
@@ -210,6 +221,17 @@ const (
 	Datetime
 	Boolean
 )
+
+// FamilyOfType returns what the values of a type look like. Text stands for any value.
+func FamilyOfType(dt arrow.DataType) Family {
+	switch {
+	case isNumber(dt):
+		return Number
+	case dt.ID() == arrow.DATE32, dt.ID() == arrow.TIMESTAMP:
+		return Datetime
+	}
+	return Text
+}
 
 // FamilyOf returns what a CSV field looks like. Single letters, yes and no are text.
 func FamilyOf(text []byte, c *Conventions) Family {

@@ -9,6 +9,9 @@ import (
 	"skein/sqlstate"
 )
 
+// Delimiters are those that are detected.
+const Delimiters = "\t;|,"
+
 // Dialect is the syntax of a CSV file. A quote is special only at the start of a field.
 type Dialect struct {
 	Delimiter string // not empty

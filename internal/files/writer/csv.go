@@ -11,7 +11,10 @@ import (
 	"skein/columnar"
 )
 
-const byteOrderMark = "\ufeff"
+const (
+	byteOrderMark   = "\ufeff"
+	usualDelimiters = ",;\t|"
+)
 
 // csvWriter writes CSV, TSV and Spreadsheet. NULL is never quoted, and a value with the
 // same text always is.
@@ -21,6 +24,7 @@ type csvWriter struct {
 	spreadsheet              bool
 	special                  [256]bool // bytes that make a field need quotes
 	plainNumbers             bool      // no number needs quotes
+	rivals                   string    // further bytes that need quotes, until the first line is written
 	field                    []byte
 }
 
@@ -28,10 +32,13 @@ func newCSV(out io.Writer, schema *arrow.Schema, o Options) (Writer, error) {
 	w := &csvWriter{text: text{out: out}, delimiter: o.delimiter(), null: o.Null, lineEnd: "\n", spreadsheet: o.Format == Spreadsheet}
 	special := "\"\r\n" + w.delimiter[:1]
 	if w.spreadsheet {
-		special += ",;\t|" // a spreadsheet might take these for the delimiter
+		special += usualDelimiters // a spreadsheet might take these for the delimiter
 	}
 	for _, c := range []byte(special) {
 		w.special[c] = true
+	}
+	if o.ShowDelimiter && o.Delimiter == "" {
+		w.rivals = usualDelimiters
 	}
 	w.plainNumbers = w.null == "" && (w.delimiter == "," || w.delimiter == "\t") && !w.spreadsheet
 	return w, w.lines(1, func(dst []byte, _ int) []byte {
@@ -48,6 +55,7 @@ func newCSV(out io.Writer, schema *arrow.Schema, o Options) (Writer, error) {
 			}
 			dst = w.appendField(dst, []byte(f.Name), arrow.BinaryTypes.String, i == 0)
 		}
+		w.rivals = ""
 		return append(dst, w.lineEnd...)
 	})
 }
@@ -78,6 +86,7 @@ func (w *csvWriter) Write(b *columnar.Batch) error {
 				dst = printers[i](dst, row)
 			}
 		}
+		w.rivals = ""
 		return append(dst, w.lineEnd...)
 	})
 }
@@ -100,7 +109,7 @@ func (w *csvWriter) appendField(dst, field []byte, dt arrow.DataType, firstColum
 }
 
 func (w *csvWriter) needsQuotes(field []byte, firstColumn bool) bool {
-	if len(field) == 0 || string(field) == w.null {
+	if len(field) == 0 || string(field) == w.null || w.rivals != "" && bytes.ContainsAny(field, w.rivals) {
 		return true
 	}
 	for _, c := range field {

@@ -54,6 +54,9 @@ type Options struct {
 	NoHeader  bool
 	Delimiter string // one character
 	Null      string // the text of NULL
+	// ShowDelimiter quotes the fields of the first line that contain another usual delimiter,
+	// so that a reader cannot take that one for the file's.
+	ShowDelimiter bool
 }
 
 var (
