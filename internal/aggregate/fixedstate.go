@@ -17,6 +17,8 @@ var opaqueState = []StateColumn{{Type: always(catalog.Bytea), Nullable: true}}
 type fixedState[S any] struct {
 	in      Input
 	returns arrow.Type
+	// decimal says that result can also write a decimal of 128 bits.
+	decimal bool
 	// add folds a batch of arguments, as Accumulator.Update does.
 	add func(groups []S, b *columnar.Batch, ids []int32)
 	// merge folds another state into s.
@@ -32,7 +34,9 @@ func (s *fixedState[S]) Reserve(n int) error { return mem.Extend(s.in.Account, &
 
 func (s *fixedState[S]) Free() { s.groups = mem.Free(s.in.Account, s.groups) }
 
-func (s *fixedState[S]) CanReturn(dt arrow.DataType) bool { return dt.ID() == s.returns }
+func (s *fixedState[S]) CanReturn(dt arrow.DataType) bool {
+	return dt.ID() == s.returns || s.decimal && dt.ID() == arrow.DECIMAL128
+}
 
 func (s *fixedState[S]) Update(b *columnar.Batch, ids []int32) error {
 	if !s.in.Merge {

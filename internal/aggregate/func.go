@@ -30,6 +30,9 @@ type Func struct {
 	KeepsNulls bool
 	// Result returns the SQL type of the result.
 	Result TypeRule
+	// Decimal, if not nil, replaces Result under PostgreSQL's numeric rules when the one
+	// argument is an integer or a decimal.
+	Decimal func(arg arrow.DataType) arrow.DataType
 
 	// ZeroIfEmpty means that the result is a BIGINT that is never NULL, and 0 without
 	// input. All other functions return NULL without input.

@@ -1,6 +1,7 @@
 package aggregate
 
 import (
+	"cmp"
 	"math"
 	"math/big"
 	"math/bits"
@@ -21,21 +22,23 @@ func init() {
 		if isInterval(args[0]) {
 			return catalog.Bytea
 		}
-		return SumState(args[0])
+		return cmp.Or(wideSumState(args[0]), SumState(args[0]))
 	}
 	register(Func{
 		Name:         "sum",
 		Params:       []Param{additiveParam},
 		Result:       sumResult,
+		Decimal:      decimalSum,
 		State:        []StateColumn{{Type: sumType, Nullable: true}},
 		SharedState:  "sum",
 		RoundsFloats: true,
 		New:          func(in Input) (Accumulator, error) { return newSum(in, false) },
 	})
 	register(Func{
-		Name:   "avg",
-		Params: []Param{additiveParam},
-		Result: func(args []arrow.DataType) arrow.DataType { return numberToDouble(args[0]) },
+		Name:    "avg",
+		Params:  []Param{additiveParam},
+		Result:  func(args []arrow.DataType) arrow.DataType { return numberToDouble(args[0]) },
+		Decimal: func(dt arrow.DataType) arrow.DataType { return statisticType(dt, 1) },
 		State: []StateColumn{
 			{Suffix: "_sum", Type: sumType, Nullable: true},
 			{Suffix: "_count", Type: always(catalog.BigInt)},
@@ -51,6 +54,25 @@ func sumResult(args []arrow.DataType) arrow.DataType {
 		return catalog.BigInt
 	}
 	return SumState(args[0])
+}
+
+// decimalSum is Func.Decimal for SUM. The sum of smaller integers remains a BIGINT.
+func decimalSum(dt arrow.DataType) arrow.DataType {
+	if dt.ID() == arrow.INT64 {
+		return SumState(dt)
+	}
+	return sumResult([]arrow.DataType{dt})
+}
+
+// statisticType returns the decimal for a mean of values of an integer or decimal type, raised
+// to a power. It has at least 16 places, and 10 more than those powers if they fit.
+func statisticType(dt arrow.DataType, power int) arrow.DataType {
+	d, ok := dt.(*arrow.Decimal128Type)
+	if !ok {
+		return catalog.Decimal(catalog.MaxDecimalPrecision, 16)
+	}
+	scale, room := int(d.Scale), catalog.MaxDecimalPrecision-power*int(d.Precision-d.Scale)
+	return catalog.Decimal(catalog.MaxDecimalPrecision, max(16, scale, min(power*scale+10, room)))
 }
 
 // SumState returns the type of a partial sum: a decimal of 38 digits for integers and
@@ -72,13 +94,17 @@ func newSum(in Input, average bool) (Accumulator, error) {
 	if in.Merge && average {
 		count = in.Columns[1]
 	}
+	exact := &exactSumState{acct: acct, col: col, count: count, average: average}
 	switch t := in.Types[0].(type) {
 	case *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type:
-		return &exactSumState{acct: acct, col: col, count: count}, nil
-	case *arrow.Decimal64Type:
-		return &exactSumState{acct: acct, col: col, count: count, scale: int(t.Scale)}, nil
-	case *arrow.Decimal128Type:
-		return &exactSumState{acct: acct, col: col, count: count, scale: int(t.Scale)}, nil
+		return exact, nil
+	case arrow.DecimalType:
+		exact.scale, exact.wide = int(t.GetScale()), !in.Merge && wideSumState(t) != nil
+		return exact, nil
+	case *arrow.StructType:
+		if exact.scale, exact.wide = wideSumScale(t); exact.wide && in.Merge {
+			return exact, nil
+		}
 	case *arrow.Float32Type, *arrow.Float64Type:
 		return &floatSumState{acct: acct, col: col, count: count, average: average}, nil
 	case *arrow.MonthDayNanoIntervalType, *arrow.BinaryType:
@@ -110,8 +136,8 @@ func (s *exactSum) addIf(x, valid int64) {
 	s.n += valid
 }
 
-// addWide returns false when the sum leaves 128 bits.
-func (s *exactSum) addWide(hi int64, lo uint64) bool {
+// addWide returns the carry: 1 or -1 when the sum leaves 128 bits, and else 0.
+func (s *exactSum) addWide(hi int64, lo uint64) int64 {
 	var carry uint64
 	s.lo, carry = bits.Add64(s.lo, lo, 0)
 	sum := s.hi + hi + int64(carry)
@@ -120,19 +146,30 @@ func (s *exactSum) addWide(hi int64, lo uint64) bool {
 	overflow := (s.hi^sum)&(hi^sum) < 0
 	s.hi = sum
 	s.n++
-	return !overflow
+	if overflow {
+		return hi>>63 | 1
+	}
+	return 0
 }
 
-// shift adds or subtracts another sum, modulo 2^128.
-func (s *exactSum) shift(o *exactSum, sign int64) {
-	a, b := i128.Int{Lo: s.lo, Hi: s.hi}, i128.Int{Lo: o.lo, Hi: o.hi}
-	if sign < 0 {
-		a = a.Sub(b)
-	} else {
-		a = a.Add(b)
-	}
-	s.lo, s.hi = a.Lo, a.Hi
-	s.n += sign * o.n
+func (s *exactSum) value() i128.Int { return i128.Int{Lo: s.lo, Hi: s.hi} }
+
+// prefixSum is a sum of 192 bits, in two's complement, and its count.
+type prefixSum struct {
+	lo, mid, hi uint64
+	n           int64
+}
+
+func (s prefixSum) plus(o prefixSum) prefixSum {
+	lo, carry := bits.Add64(s.lo, o.lo, 0)
+	mid, carry := bits.Add64(s.mid, o.mid, carry)
+	return prefixSum{lo, mid, s.hi + o.hi + carry, s.n + o.n}
+}
+
+func (s prefixSum) minus(o prefixSum) prefixSum {
+	lo, borrow := bits.Sub64(s.lo, o.lo, 0)
+	mid, borrow := bits.Sub64(s.mid, o.mid, borrow)
+	return prefixSum{lo, mid, s.hi - o.hi - borrow, s.n - o.n}
 }
 
 // exactSumState sums integers and decimals and counts them: the state of both
@@ -143,10 +180,32 @@ type exactSumState struct {
 	count int // column of the counts to add up, -1: count the values
 	scale int
 	sums  []exactSum
+
+	average bool    // the result is the mean
+	wide    bool    // the sums may leave 128 bits
+	carries []int64 // of each sum, if wide
 }
 
-func (s *exactSumState) Reserve(n int) error { return mem.Extend(s.acct, &s.sums, n) }
-func (s *exactSumState) Free()               { s.sums = mem.Free(s.acct, s.sums) }
+func (s *exactSumState) Reserve(n int) error {
+	if s.wide {
+		if err := mem.Extend(s.acct, &s.carries, n); err != nil {
+			return err
+		}
+	}
+	return mem.Extend(s.acct, &s.sums, n)
+}
+
+func (s *exactSumState) Free() {
+	s.sums, s.carries = mem.Free(s.acct, s.sums), mem.Free(s.acct, s.carries)
+}
+
+// addCarry adds to the carry of a group. It reports false if the state has no carries.
+func (s *exactSumState) addCarry(id int32, carry int64) bool {
+	if s.wide {
+		s.carries[id] += carry
+	}
+	return s.wide
+}
 
 func (s *exactSumState) CanReturn(dt arrow.DataType) bool {
 	return dt.ID() == arrow.DECIMAL128 || dt.ID() == arrow.INT64 || dt.ID() == arrow.FLOAT64
@@ -154,18 +213,25 @@ func (s *exactSumState) CanReturn(dt arrow.DataType) bool {
 
 func (s *exactSumState) Update(b *columnar.Batch, ids []int32) error {
 	v := b.Cols[s.col]
-	if s.count >= 0 {
-		return s.foldCounted(v, b, ids)
-	}
 	switch v.Type.ID() {
 	case arrow.INT16:
 		sumExact[int16](s.sums, v, b, ids)
 	case arrow.INT32:
 		sumExact[int32](s.sums, v, b, ids)
 	case arrow.DECIMAL128:
-		return s.foldWide(v, b, ids)
+		if !s.foldWide(v, b, ids) {
+			return decimalSumOverflow()
+		}
+	case arrow.STRUCT:
+		s.foldWideStates(v, b, ids)
 	default: // int64, decimal64
 		sumExact[int64](s.sums, v, b, ids)
+	}
+	if s.count >= 0 { // each partial sum was counted as one value
+		c := b.Cols[s.count]
+		forEachValue(v, b, ids, func(_ int, id int32) { s.sums[id].n-- })
+		counts := columnar.Values[int64](c)
+		forEachValue(c, b, ids, func(row int, id int32) { s.sums[id].n += counts[row] })
 	}
 	return nil
 }
@@ -214,42 +280,28 @@ func sumAll[T int16 | int32 | int64](sum *exactSum, vals []T, b *columnar.Batch)
 	sum.n += int64(b.Rows())
 }
 
-func (s *exactSumState) foldWide(v *columnar.Vector, b *columnar.Batch, ids []int32) error {
+// foldWide adds values of 128 bits. It reports false if a sum has overflowed.
+func (s *exactSumState) foldWide(v *columnar.Vector, b *columnar.Batch, ids []int32) bool {
 	vals := columnar.Values[vec.Word128](v)
 	fits := true
 	if v.Const {
 		forEachValue(v, b, ids, func(row int, id int32) {
-			fits = s.sums[id].addWide(int64(vals[row][1]), vals[row][0]) && fits
+			if carry := s.sums[id].addWide(int64(vals[row][1]), vals[row][0]); carry != 0 {
+				fits = s.addCarry(id, carry)
+			}
 		})
-	} else {
-		sums, valid := s.sums, v.Valid
-		for i, row := range vec.Rows(b.Sel, b.Len) {
-			if x := &vals[row]; valid == nil || bitmap.At(valid, row) != 0 {
-				fits = sums[groupAt(ids, i)].addWide(int64(x[1]), x[0]) && fits
+		return fits
+	}
+	sums, valid := s.sums, v.Valid
+	for i, row := range vec.Rows(b.Sel, b.Len) {
+		if x := &vals[row]; valid == nil || bitmap.At(valid, row) != 0 {
+			id := groupAt(ids, i)
+			if carry := sums[id].addWide(int64(x[1]), x[0]); carry != 0 {
+				fits = s.addCarry(id, carry)
 			}
 		}
 	}
-	if !fits {
-		return decimalSumOverflow()
-	}
-	return nil
-}
-
-// foldCounted adds up partial averages: sums that come with their counts.
-func (s *exactSumState) foldCounted(v *columnar.Vector, b *columnar.Batch, ids []int32) error {
-	vals := columnar.Values[vec.Word128](v)
-	fits := true
-	forEachValue(v, b, ids, func(row int, id int32) {
-		fits = s.sums[id].addWide(int64(vals[row][1]), vals[row][0]) && fits
-		s.sums[id].n-- // the counts column says how many values it was
-	})
-	if !fits {
-		return decimalSumOverflow()
-	}
-	c := b.Cols[s.count]
-	counts := columnar.Values[int64](c)
-	forEachValue(c, b, ids, func(row int, id int32) { s.sums[id].n += counts[row] })
-	return nil
+	return fits
 }
 
 func decimalSumOverflow() error {
@@ -257,9 +309,13 @@ func decimalSumOverflow() error {
 		WithHint("Cast the argument of SUM to double precision or to fewer digits.")
 }
 
-// EmitState writes the sum as decimal128 and, to a second column, the count.
+// EmitState writes the sum and, to a second column, the count.
 func (s *exactSumState) EmitState(lo, hi int, out []*columnar.Vector) {
-	words := columnar.Values[vec.Word128](vec.FixedOutput(out[0], hi-lo))
+	low := out[0]
+	if s.wide {
+		low = s.emitCarries(lo, hi, out[0])
+	}
+	words := columnar.Values[vec.Word128](vec.FixedOutput(low, hi-lo))
 	for i := range hi - lo {
 		sum := &s.sums[lo+i]
 		words[i] = vec.Word128{sum.lo, uint64(sum.hi)}
@@ -275,7 +331,7 @@ func (s *exactSumState) EmitState(lo, hi int, out []*columnar.Vector) {
 	}
 }
 
-// EmitResult writes SUM as the type of out says, or AVG as a double.
+// EmitResult writes SUM or AVG as the type of out says.
 func (s *exactSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
 	vec.FixedOutput(out, hi-lo)
 	for i := range hi - lo {
@@ -285,14 +341,26 @@ func (s *exactSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
 			vec.SetNull(out, i)
 			continue
 		}
+		var carry int64
+		if s.wide {
+			carry = s.carries[lo+i]
+		}
 		switch t := out.Type.(type) {
 		case *arrow.Float64Type:
-			columnar.Values[float64](out)[i] = exactQuotient(sum, s.scale)
+			columnar.Values[float64](out)[i] = exactQuotient(sum, carry, s.scale)
 		case *arrow.Decimal128Type:
-			if !sum.fitsDecimal() {
+			x, ok := sum.value(), carry == 0
+			if s.average {
+				x, ok = i128.WithCarry(x, carry).Quotient(int(t.Scale)-s.scale, i128.From64(sum.n))
+			}
+			switch {
+			case ok && fitsDecimal(x):
+				columnar.Values[i128.Int](out)[i] = x
+			case s.average:
+				return statisticOverflow("average", t)
+			default:
 				return decimalSumOverflow()
 			}
-			columnar.Values[vec.Word128](out)[i] = vec.Word128{sum.lo, uint64(sum.hi)}
 		default:
 			if sum.hi != int64(sum.lo)>>63 {
 				return sqlstate.New(sqlstate.NumericOutOfRange, "the sum does not fit %s", t).
@@ -305,54 +373,54 @@ func (s *exactSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
 }
 
 func (s *exactSumState) CombineFrames(first int, frame FrameFunc) error {
-	var prefix []exactSum
+	var prefix []prefixSum
 	if err := mem.Extend(s.acct, &prefix, len(s.sums)+1); err != nil {
 		return err
 	}
 	defer mem.Free(s.acct, prefix)
-	for i := range s.sums {
-		prefix[i+1] = prefix[i]
-		prefix[i+1].shift(&s.sums[i], 1)
+	for i, row := range s.sums {
+		prefix[i+1] = prefix[i].plus(prefixSum{row.lo, uint64(row.hi), uint64(row.hi >> 63), row.n})
 	}
 	for i := range s.sums {
 		spans, err := frame(first + i)
 		if err != nil {
 			return err
 		}
-		var total exactSum
+		var total prefixSum
 		for _, span := range spans {
-			total.shift(&prefix[span.End-first], 1)
-			total.shift(&prefix[span.Start-first], -1)
+			total = total.plus(prefix[span.End-first]).minus(prefix[span.Start-first])
 		}
-		s.sums[i] = total
+		s.sums[i] = exactSum{total.lo, int64(total.mid), total.n}
+		if carry := int64(total.hi) - int64(total.mid)>>63; carry != 0 && !s.addCarry(int32(i), carry) {
+			return decimalSumOverflow()
+		}
 	}
 	return nil
 }
 
-// fitsDecimal reports whether the sum has at most 38 digits.
-func (s *exactSum) fitsDecimal() bool {
-	const limitHi, limitLo = 0x4B3B4CA85A86C47A, 0x098A224000000000 // 10^38
-	hi, lo := uint64(s.hi), s.lo
-	if s.hi < 0 {
-		var borrow uint64
-		lo, borrow = bits.Sub64(0, lo, 0)
-		hi, _ = bits.Sub64(0, hi, borrow)
-	}
-	return hi < limitHi || hi == limitHi && lo < limitLo
+// fitsDecimal reports whether x has at most 38 digits.
+func fitsDecimal(x i128.Int) bool {
+	limit := i128.Pow10[catalog.MaxDecimalPrecision]
+	return x.Less(limit) && limit.Neg().Less(x)
 }
 
-// exactQuotient is the double nearest to sum / (n * 10^scale).
-func exactQuotient(s *exactSum, scale int) float64 {
+func statisticOverflow(what string, dt arrow.DataType) error {
+	return sqlstate.New(sqlstate.NumericOutOfRange, "the %s does not fit %s", what, catalog.TypeName(dt)).
+		WithHint("Cast the argument to double precision.")
+}
+
+// exactQuotient is the double nearest to (carry * 2^128 + sum) / (n * 10^scale).
+func exactQuotient(s *exactSum, carry int64, scale int) float64 {
 	const exact = 1 << 53
 	x := int64(s.lo)
-	if s.hi == x>>63 && -exact <= x && x <= exact && s.n <= exact && scale <= 15 {
+	if carry == 0 && s.hi == x>>63 && -exact <= x && x <= exact && s.n <= exact && scale <= 15 {
 		divisor := int64(math.Pow10(scale))
 		if hi, lo := bits.Mul64(uint64(s.n), uint64(divisor)); hi == 0 && lo <= exact {
 			return float64(x) / float64(lo)
 		}
 	}
-	num := new(big.Int).SetInt64(s.hi)
-	num.Lsh(num, 64).Add(num, new(big.Int).SetUint64(s.lo))
+	num := big.NewInt(carry)
+	num.Lsh(num, 128).Add(num, s.value().Big())
 	den := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)
 	den.Mul(den, big.NewInt(s.n))
 	f, _ := new(big.Rat).SetFrac(num, den).Float64()

@@ -24,11 +24,12 @@ func variance(stat statistic, name string, aliases ...string) Func {
 		Aliases:     aliases,
 		Params:      []Param{{Accepts: isNumeric, Untyped: catalog.Double, Convert: widenReal}},
 		Result:      always(catalog.Double),
+		Decimal:     stat.decimalType,
 		State:       opaqueState,
 		SharedState: "moments",
 		New: func(in Input) (Accumulator, error) {
 			return &fixedState[moments]{
-				in: in, returns: arrow.FLOAT64, merge: (*moments).merge, result: stat.result,
+				in: in, returns: arrow.FLOAT64, decimal: true, merge: (*moments).merge, result: stat.result,
 				add: func(groups []moments, b *columnar.Batch, ids []int32) {
 					addMoments(groups, b.Cols[in.Columns[0]], b, ids)
 				},
@@ -41,6 +42,13 @@ func variance(stat statistic, name string, aliases ...string) Func {
 type statistic struct {
 	sample bool // divide by n-1 instead of n
 	root   bool // return the standard deviation
+}
+
+func (s statistic) decimalType(dt arrow.DataType) arrow.DataType {
+	if s.root {
+		return statisticType(dt, 1)
+	}
+	return statisticType(dt, 2)
 }
 
 func (s statistic) result(m *moments, out *columnar.Vector) error {
@@ -61,8 +69,22 @@ func (s statistic) result(m *moments, out *columnar.Vector) error {
 	if s.root {
 		result = result.sqrt()
 	}
+	if t, ok := out.Type.(*arrow.Decimal128Type); ok && err == nil {
+		return appendStatistic(out, t, result)
+	}
 	appendFixed(out, result.hi)
 	return err
+}
+
+// appendStatistic rounds x, which is not negative, to a decimal.
+func appendStatistic(out *columnar.Vector, t *arrow.Decimal128Type, x doubleDouble) error {
+	x = x.mul(fromInteger(i128.Pow10[t.Scale]))
+	if !(x.hi < 1e38) {
+		return statisticOverflow("variance or deviation", t)
+	}
+	whole, fraction := math.Modf(x.hi)
+	appendInteger(out, truncate(whole).Add(truncate(math.Floor(fraction+x.lo+0.5))))
+	return nil
 }
 
 // moments holds the sums of the differences from an origin, and of their squares. The

@@ -1,9 +1,11 @@
 package bind
 
 import (
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/sql/internal/ir"
 	"skein/sqlstate"
 )
 
@@ -31,6 +33,15 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	return out, nil
 }
 
+// holdsPlaces reports whether a column is another decimal than its query computes, with 38
+// digits and all its places. Such are the columns of constants, and the wide products that
+// earlier releases stored.
+func holdsPlaces(column, computed arrow.DataType) bool {
+	to, ok := column.(*arrow.Decimal128Type)
+	from, also := computed.(*arrow.Decimal128Type)
+	return ok && also && *to != *from && to.Precision == catalog.MaxDecimalPrecision && to.Scale >= from.Scale
+}
+
 // refreshMaterializedView binds the replacement of the view's table. Readers are never
 // blocked, so CONCURRENTLY changes nothing.
 func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*CreateTableAs, error) {
@@ -50,7 +61,15 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	if err != nil {
 		return nil, err
 	}
+	stored := ir.Identity(rows.Node)
 	for i, c := range v.Columns {
+		if holdsPlaces(c.Type, rows.Fields[i].Type) {
+			if stored.Exprs[i], err = b.Types.Convert(stored.Exprs[i], c.Type); err != nil {
+				return nil, err
+			}
+			rows.Node = stored
+			continue
+		}
 		if now := catalog.TypeName(rows.Fields[i].Type); now != catalog.TypeName(c.Type) {
 			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "the query of %s now gives column %q the type %s", v.QualifiedName(), c.Name, now).
 				WithHint("Drop the view and create it again.")

@@ -2,7 +2,6 @@ package kernel
 
 import (
 	"math"
-	"math/bits"
 
 	"skein/internal/exec/i128"
 	"skein/sqlstate"
@@ -290,72 +289,4 @@ func FloatUnary[T Float](fn func(T) T) Func {
 		}
 		return false
 	}, func(T) error { return nil })
-}
-
-// mulDiv128 is x*m/d with half away from zero rounding, false on overflow of
-// 127 bits. m and d are positive or negative, d not zero.
-func mulDiv128(x, m, d i128.Int) (i128.Int, bool) {
-	if x.IsZero() {
-		return x, true
-	}
-	negative := (x.Hi < 0) != ((m.Hi < 0) != (d.Hi < 0))
-	ax, am, ad := x.Abs(), m.Abs(), d.Abs()
-	if ad.Hi != 0 {
-		return mulDivBig(x, m, d)
-	}
-	p3, p2, p1, p0 := mul128full(ax, am)
-	q1, q0, rem, ok := div256by64(p3, p2, p1, p0, ad.Lo)
-	if !ok {
-		return i128.Int{}, false
-	}
-	if rem >= ad.Lo-rem { // 2*rem >= d without overflow
-		var carry uint64
-		q0, carry = bits.Add64(q0, 1, 0)
-		q1 += carry
-	}
-	if int64(q1) < 0 {
-		return i128.Int{}, false
-	}
-	r := i128.Int{Lo: q0, Hi: int64(q1)}
-	if negative {
-		r = r.Neg()
-	}
-	return r, true
-}
-
-// mul128full is the 256-bit product of two non-negative numbers.
-func mul128full(a, b i128.Int) (p3, p2, p1, p0 uint64) {
-	ah, bh := uint64(a.Hi), uint64(b.Hi)
-	h00, p0 := bits.Mul64(a.Lo, b.Lo)
-	h01, l01 := bits.Mul64(a.Lo, bh)
-	h10, l10 := bits.Mul64(ah, b.Lo)
-	h11, l11 := bits.Mul64(ah, bh)
-	p1, c1 := bits.Add64(h00, l01, 0)
-	p1, c2 := bits.Add64(p1, l10, 0)
-	p2, c3 := bits.Add64(h01, h10, c1)
-	p2, c4 := bits.Add64(p2, l11, c2)
-	p3 = h11 + c3 + c4
-	return p3, p2, p1, p0
-}
-
-// div256by64 divides and reports false when the quotient exceeds 128 bits.
-func div256by64(p3, p2, p1, p0, d uint64) (q1, q0, rem uint64, ok bool) {
-	if p3|p2 == 0 && p1 < d {
-		q0, rem = bits.Div64(p1, p0, d)
-		return 0, q0, rem, true
-	}
-	if p3 != 0 {
-		var q3 uint64
-		q3, rem = bits.Div64(0, p3, d)
-		if q3 != 0 {
-			return 0, 0, 0, false
-		}
-	}
-	q2, rem := bits.Div64(rem, p2, d)
-	if q2 != 0 {
-		return 0, 0, 0, false
-	}
-	q1, rem = bits.Div64(rem, p1, d)
-	q0, rem = bits.Div64(rem, p0, d)
-	return q1, q0, rem, true
 }

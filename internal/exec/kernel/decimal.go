@@ -74,7 +74,8 @@ func WideBinary(fn func(a, b i128.Int) (i128.Int, error)) Func {
 	}
 }
 
-// DecimalArith makes the kernel of + - * / % over decimals.
+// DecimalArith makes the kernel of + - * / % over decimals. A result type with fewer
+// places than the exact result has rounds it once, half away from zero.
 func DecimalArith(op string, site *CallSite) (Func, error) {
 	_, s1, _ := DecimalParts(site.Args[0])
 	_, s2, _ := DecimalParts(site.Args[1])
@@ -84,14 +85,17 @@ func DecimalArith(op string, site *CallSite) (Func, error) {
 	}
 	switch op {
 	case "+", "-":
-		return decimalSum(op == "-", site, s-s1, s-s2, p, s), nil
+		return decimalSum(op == "-", site, max(s1, s2)-s1, max(s1, s2)-s2, max(s1, s2)-s, p, s), nil
 	case "*":
+		if s < s1+s2 {
+			return roundedProduct(s1+s2-s, p, s), nil
+		}
 		return decimalProduct(site, p, s), nil
 	case "/":
 		if exact := exactQuotient(site, s+s2-s1, p, s); exact != nil {
 			return exact, nil
 		}
-		return decimalQuotient(s+s2-s1, p, s)
+		return decimalQuotient(s+s2-s1, p, s), nil
 	case "%":
 		return decimalModulo(max(s1, s2)-s1, max(s1, s2)-s2, p, s), nil
 	}
@@ -101,9 +105,9 @@ func DecimalArith(op string, site *CallSite) (Func, error) {
 // IsDecimal64 reports whether dt is a decimal stored in 64 bits.
 func IsDecimal64(dt arrow.DataType) bool { return dt.ID() == arrow.DECIMAL64 }
 
-// decimalSum adds values scaled up by 10^k1 and 10^k2. Within 18 digits of the
-// result nothing can overflow; in 128 bits only a capped precision can.
-func decimalSum(minus bool, site *CallSite, k1, k2, p, s int) Func {
+// decimalSum adds values scaled up by 10^k1 and 10^k2, and drops digits from the sum.
+// Within 18 digits of the result nothing can overflow.
+func decimalSum(minus bool, site *CallSite, k1, k2, drop, p, s int) Func {
 	if IsDecimal64(site.Result) && IsDecimal64(site.Args[0]) && IsDecimal64(site.Args[1]) {
 		m1, m2 := i128.Pow10Int64[k1], i128.Pow10Int64[k2]
 		if minus {
@@ -112,16 +116,32 @@ func decimalSum(minus bool, site *CallSite, k1, k2, p, s int) Func {
 		return binaryLoop(shortSumLoop(m1, m2), func(_, _ int64) error { return nil })
 	}
 	return WideBinary(func(a, b i128.Int) (i128.Int, error) {
+		if minus {
+			b = b.Neg()
+		}
 		x, ok1 := a.Mul(i128.Pow10[k1])
 		y, ok2 := b.Mul(i128.Pow10[k2])
-		if minus {
-			y = y.Neg()
+		r, ok := x.Add(y), true
+		if wraps := (x.Hi^r.Hi)&(y.Hi^r.Hi) < 0; wraps || !ok1 || !ok2 || drop > 0 {
+			r, ok = i128.Product(a, i128.Pow10[k1]).Add(i128.Product(b, i128.Pow10[k2])).Round(drop)
 		}
-		r := x.Add(y)
-		if !ok1 || !ok2 || !InPrecision(r, p) {
-			return r, DecimalRangeError(p, s)
-		}
-		return r, nil
+		return inRange(r, ok, p, s)
+	})
+}
+
+// inRange returns x, or the overflow error if it was not computed or exceeds the precision.
+func inRange(x i128.Int, computed bool, p, s int) (i128.Int, error) {
+	if !computed || !InPrecision(x, p) {
+		return x, DecimalRangeError(p, s)
+	}
+	return x, nil
+}
+
+// roundedProduct multiplies in 256 bits, and drops digits from the product.
+func roundedProduct(drop, p, s int) Func {
+	return WideBinary(func(a, b i128.Int) (i128.Int, error) {
+		r, ok := i128.Product(a, b).Round(drop)
+		return inRange(r, ok, p, s)
 	})
 }
 
@@ -173,8 +193,8 @@ func decimalProduct(site *CallSite, p, s int) Func {
 		})
 	}
 	return WideBinary(func(a, b i128.Int) (i128.Int, error) {
-		r, _ := a.Mul(b)
-		return r, checkProduct(a, b, p, s)
+		r, exact := a.Mul(b)
+		return inRange(r, exact, p, s)
 	})
 }
 
@@ -244,48 +264,15 @@ func exactQuotient(site *CallSite, shift, p, s int) Func {
 }
 
 // decimalQuotient computes round(a * 10^shift / b), half away from zero.
-func decimalQuotient(shift, p, s int) (Func, error) {
-	if shift < 0 {
-		return nil, execerr.Internalf("decimal division with a negative shift of %d digits", shift)
-	}
-	var scale *big.Int
-	if shift > 38 {
-		scale = new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(shift)), nil)
-	}
+func decimalQuotient(shift, p, s int) Func {
+	first := min(max(shift, 0), 38)
 	return WideBinary(func(a, b i128.Int) (i128.Int, error) {
 		if b.IsZero() {
 			return b, DivisionByZero()
 		}
-		var q i128.Int
-		var ok bool
-		if scale == nil {
-			q, ok = mulDiv128(a, i128.Pow10[shift], b)
-		} else {
-			q, ok = divRounded(new(big.Int).Mul(a.Big(), scale), b.Big())
-		}
-		if !ok || !InPrecision(q, p) {
-			return q, DecimalRangeError(p, s)
-		}
-		return q, nil
-	}), nil
-}
-
-func mulDivBig(x, m, d i128.Int) (i128.Int, bool) {
-	return divRounded(new(big.Int).Mul(x.Big(), m.Big()), d.Big())
-}
-
-// divRounded is a/b rounded half away from zero, false when it exceeds 127 bits.
-func divRounded(a, b *big.Int) (i128.Int, bool) {
-	q, r := new(big.Int).QuoRem(a, b, new(big.Int))
-	r.Abs(r).Lsh(r, 1)
-	if r.CmpAbs(b) >= 0 {
-		if (a.Sign() < 0) == (b.Sign() < 0) {
-			q.Add(q, big.NewInt(1))
-		} else {
-			q.Sub(q, big.NewInt(1))
-		}
-	}
-	return i128.FromBig(q)
+		q, ok := i128.Product(a, i128.Pow10[first]).Quotient(shift-first, b)
+		return inRange(q, ok, p, s)
+	})
 }
 
 // decimalModulo has the sign of the dividend, as in PostgreSQL. The scaled

@@ -18,8 +18,8 @@ func TestInt128MatchesBig(t *testing.T) {
 		return i128.Int{Lo: uint64(word.Draw(t, "low")), Hi: word.Draw(t, "high") >> 1}
 	})
 	rapid.Check(t, func(t *rapid.T) {
-		a, b, c := wide.Draw(t, "a"), wide.Draw(t, "b"), wide.Draw(t, "c")
-		x, y, z := a.Big(), b.Big(), c.Big()
+		a, b := wide.Draw(t, "a"), wide.Draw(t, "b")
+		x, y := a.Big(), b.Big()
 		if back, ok := i128.FromBig(x); !ok || back != a {
 			t.Fatalf("%s does not survive", x)
 		}
@@ -29,12 +29,6 @@ func TestInt128MatchesBig(t *testing.T) {
 		product := new(big.Int).Mul(x, y)
 		if got, exact := a.Mul(b); exact != (product.BitLen() <= 127) && product.BitLen() != 128 || exact && got.Big().Cmp(product) != 0 {
 			t.Fatalf("%s * %s = %s (%v)", x, y, got.Big(), exact)
-		}
-		if !c.IsZero() {
-			want, wantOK := divRounded(product, z)
-			if got, ok := mulDiv128(a, b, c); ok != wantOK || ok && got != want {
-				t.Fatalf("%s * %s / %s: got %s %v, want %s %v", x, y, z, got.Big(), ok, want.Big(), wantOK)
-			}
 		}
 		if b.Hi == 0 && b.Lo != 0 {
 			q, r := a.DivMod64(b.Lo)

@@ -42,8 +42,7 @@ func (s Signature) Nullable(args ...bool) bool {
 // exact matches wins, then the one with the cheapest implicit casts.
 //
 // It fails with SQLSTATE 42883 when nothing fits (a similar name is hinted),
-// with 42725 when untyped arguments leave the choice open, and with 0A000 or
-// 22003 when the result type would be too wide.
+// and with 42725 when untyped arguments leave the choice open.
 func Resolve(name string, args []arrow.DataType) (Signature, error) {
 	f := functions()[name]
 	if f == nil || f.Internal {

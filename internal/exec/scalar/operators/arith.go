@@ -8,7 +8,6 @@ import (
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
-	"skein/sqlstate"
 )
 
 func init() { scalar.Register(arithmeticFunctions()...) }
@@ -17,8 +16,8 @@ func arithmeticFunctions() []*scalar.Function {
 	doc := map[string]string{
 		"+": "Addition. Integer overflow is an error. Decimals keep the larger scale and gain one digit.",
 		"-": "Subtraction; with one operand, negation.",
-		"*": "Multiplication. Decimal precisions and scales add up.",
-		"/": "Division. Integers truncate towards zero; decimals give decimal(38, max(16, scales)), rounded half away from zero.",
+		"*": "Multiplication. Decimal precisions and scales add up, to 38 digits.",
+		"/": "Division. Integers truncate towards zero; decimals keep at least 16 places, rounded half away from zero.",
 		"%": "Remainder with the sign of the dividend.",
 	}
 	var fs []*scalar.Function
@@ -45,31 +44,11 @@ func arithmeticResult(op string) scalar.ResultRule {
 			}
 			return args[0], nil
 		}
-		p1, s1, _ := kernel.DecimalParts(args[0])
-		p2, s2, ok := kernel.DecimalParts(args[1])
-		if !ok {
+		if scalar.KindOf(args[1]) != scalar.Decimal {
 			return nil, scalar.Undefined(op, args)
 		}
-		return decimalResult(op, p1, s1, p2, s2)
+		return scalar.ArithmeticDigits(op, scalar.DigitsOf(args[0]), scalar.DigitsOf(args[1]), catalog.SkeinNumerics).Type(), nil
 	}}
-}
-
-func decimalResult(op string, p1, s1, p2, s2 int) (arrow.DataType, error) {
-	const limit = catalog.MaxDecimalPrecision
-	s := max(s1, s2)
-	switch op {
-	case "*":
-		if s1+s2 > limit {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the product of decimal(%d,%d) and decimal(%d,%d) has more than %d decimal places", p1, s1, p2, s2, limit).
-				WithHint("cast an operand to a smaller scale")
-		}
-		return catalog.Decimal(min(p1+p2, limit), s1+s2), nil
-	case "/":
-		return catalog.Decimal(limit, max(16, s)), nil
-	case "%":
-		return catalog.Decimal(min(max(p1-s1, p2-s2)+s, limit), s), nil
-	}
-	return catalog.Decimal(min(max(p1-s1, p2-s2)+s+1, limit), s), nil
 }
 
 func makeArithmetic(op string) func(*kernel.CallSite) (kernel.Func, error) {
