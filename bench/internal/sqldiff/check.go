@@ -66,6 +66,8 @@ func tolerated(skein, duck error, eager bool) string {
 	if skein != nil {
 		code := stateOf(skein)
 		switch {
+		case strings.Contains(skein.Error(), trapText):
+			return ""
 		case strings.HasPrefix(code, "22") && !eager:
 			return "which rows an expression is evaluated for is an engine's choice"
 		case code == "21000":

@@ -11,7 +11,9 @@
 // query, then the rows, until nothing can be left out.
 //
 // An error of both engines is agreement. An error of one is a difference,
-// except for those of [tolerated], each with its reason.
+// except for those of [tolerated], each with its reason. Some expressions
+// fail only on rows that they exclude (see [traps]). Their error is always a
+// difference.
 //
 // Not generated, since the engines mean different things by them:
 //

@@ -56,6 +56,11 @@ func (g *generator) expr(s *scope, t Type, depth int) *Expr {
 		}
 		return g.leaf(t)
 	}
+	if t == Int && g.depth < 2 && g.chance(6) {
+		if e := g.trap(s); e != nil {
+			return e
+		}
+	}
 	if g.depth < 2 && g.chance(4) {
 		if e := g.scalarSubquery(s, t); e != nil {
 			return e
