@@ -81,7 +81,9 @@ func evalCall(e *Call, r row) any {
 		return args[0] == nil
 	case "is not null":
 		return args[0] != nil
-	case "is true":
+	case RecheckFunc:
+		return args[0]
+	case "is true", TolerateFunc:
 		return args[0] == true
 	case "coalesce":
 		for _, a := range args {

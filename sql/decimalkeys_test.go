@@ -3,6 +3,7 @@ package sql_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"skein/planner"
@@ -64,7 +65,8 @@ func joinsByKeys(plan *planner.Plan) bool {
 	return !slices.ContainsFunc(plan.Fragments, func(f *planner.Fragment) bool {
 		return slices.ContainsFunc(f.Operators, func(op planner.Operator) bool {
 			join, ok := op.(*planner.HashJoin)
-			return ok && len(join.On) == 0
+			// The join that raises deferred errors has only the failed rows as its input.
+			return ok && len(join.On) == 0 && !strings.Contains(fmt.Sprint(join.Residual), planner.UnlessErrorFunc+"(false")
 		})
 	})
 }

@@ -72,6 +72,8 @@ type merging struct {
 	// marker that is NULL without a source row.
 	joined *arrow.Schema
 	scopes map[pgquery.MergeMatchKind]*querybind.Scope // the names that each kind of clause sees
+	// skips hold for the rows that do not reach the expression that is being bound.
+	skips []planner.Expr
 }
 
 func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
@@ -174,7 +176,7 @@ func (m *merging) chooseClause() (planner.Expr, error) {
 			return nil, m.ErrorAt(sqlstate.SyntaxError, -1, "WHEN clause %d is unreachable: it follows a clause of the same kind without a condition", i+1)
 		}
 		closed[when.MatchKind] = when.Condition == nil
-		applies, err := m.applies(when)
+		applies, err := m.applies(when, choice.Whens)
 		if err != nil {
 			return nil, err
 		}
@@ -192,7 +194,7 @@ func (m *merging) chooseClause() (planner.Expr, error) {
 }
 
 // applies returns the condition under which a clause applies to a joined row.
-func (m *merging) applies(when *pgquery.MergeWhenClause) (planner.Expr, error) {
+func (m *merging) applies(when *pgquery.MergeWhenClause, earlier []planner.When) (planner.Expr, error) {
 	test := func(name string, column int) planner.Expr {
 		return &planner.Call{Func: name, Args: []planner.Expr{planner.ColumnOf(m.joined, column)}, DataType: catalog.Boolean}
 	}
@@ -206,6 +208,10 @@ func (m *merging) applies(when *pgquery.MergeWhenClause) (planner.Expr, error) {
 	}
 	if when.Condition == nil {
 		return kind, nil
+	}
+	m.skips = []planner.Expr{&planner.Call{Func: "not", Args: []planner.Expr{kind}, DataType: catalog.Boolean}}
+	for _, w := range earlier {
+		m.skips = append(m.skips, w.Cond)
 	}
 	cond, err := m.value(when, when.Condition)
 	if err != nil {
@@ -224,7 +230,7 @@ func (m *merging) value(when *pgquery.MergeWhenClause, n *pgquery.Node) (planner
 	if err != nil {
 		return nil, err
 	}
-	m.node, e, err = m.Decorrelator.Attach(m.node, e)
+	m.node, e, err = m.Decorrelator.AttachUnless(m.node, e, m.skips)
 	return e, err
 }
 
@@ -234,6 +240,7 @@ func (m *merging) actions(chosen planner.Expr) (*planner.Project, error) {
 	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
 	branches := make([][]planner.When, n+1) // by column, then those of the action
 	for i, clause := range m.stmt.MergeWhenClauses {
+		m.skips = []planner.Expr{ir.CompareInt("<>", chosen, int64(i+1))}
 		row, action, err := m.newRow(clause.GetMergeWhenClause())
 		if err != nil {
 			return nil, err

@@ -110,20 +110,29 @@ func (n *logicNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error)
 	if n.or {
 		return n.chooseOr(b, sel, dst)
 	}
-	in := sel
-	last := len(n.terms) - 1
-	for k, t := range n.terms[:last] {
-		rows, err := choose(t, b, in, n.rows[k&1][:0])
-		if err != nil {
-			return nil, err
+	return n.chooseAnd(b, sel, dst)
+}
+
+// chooseAnd tries each term on the rows that all earlier ones accepted.
+func (n *logicNode) chooseAnd(b *columnar.Batch, sel, dst []int32) ([]int32, error) {
+	for k, t := range n.terms {
+		last := k == len(n.terms)-1
+		into := n.rows[k&1][:0]
+		if last {
+			into = dst
 		}
-		n.rows[k&1] = rows
-		if len(rows) == 0 {
-			return dst, nil
+		rows, err := choose(t, b, sel, into)
+		switch {
+		case IsDataError(err):
+			return chooseDespiteErrors(n.terms[k:], b, sel, dst)
+		case err != nil || last:
+			return rows, err
 		}
-		in = rows
+		if n.rows[k&1], sel = rows, rows; len(rows) == 0 {
+			break
+		}
 	}
-	return choose(n.terms[last], b, in, dst)
+	return dst, nil
 }
 
 // chooseOr tries each term on the rows that no earlier one accepted.

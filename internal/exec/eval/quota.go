@@ -25,6 +25,8 @@ func SetQuota(q *kernel.TextQuota, evaluators ...*Evaluator) {
 				n.mem.SetQuota(q)
 			case *caseNode:
 				n.picker.mem.SetQuota(q)
+			case *orNullNode:
+				n.picker.mem.SetQuota(q)
 			case *coalesceNode:
 				n.picker.mem.SetQuota(q)
 			}

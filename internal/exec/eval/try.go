@@ -22,8 +22,12 @@ const (
 	TryPrefix = "try "
 )
 
-// triedStep returns the cast or call that x tries, or nil.
+// triedStep returns the cast or call that x tries, or nil. A call that defers errors is its
+// own step.
 func triedStep(x *planner.Call) planner.Expr {
+	if defersErrors(x) {
+		return x
+	}
 	if x.Func == TryCast && len(x.Args) == 2 {
 		return &planner.Cast{Arg: x.Args[0], DataType: x.DataType}
 	}
@@ -41,6 +45,9 @@ func (c *compiler) try(step planner.Expr) (n node, err error) {
 		}
 		n, err = c.cast(x)
 	case *planner.Call:
+		if defersErrors(x) {
+			return c.deferring(x)
+		}
 		n, err = c.call(x)
 	}
 	if call, ok := n.(*callNode); ok && call.fn.Kernel != nil {

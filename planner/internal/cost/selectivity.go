@@ -51,6 +51,10 @@ func callSelectivity(e *logical.Call, columns []Column) float64 {
 			miss *= 1 - selectivity(d, columns)
 		}
 		return 1 - miss
+	case logical.TolerateFunc, logical.UnlessErrorFunc:
+		return selectivity(e.Args[0], columns)
+	case logical.RecheckFunc:
+		return 1
 	case "not":
 		return clampShare(1 - selectivity(e.Args[0], columns))
 	case "is null":

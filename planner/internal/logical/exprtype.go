@@ -28,6 +28,9 @@ func (e *Call) Nullable() bool {
 	if e.Func == LetFunc && len(e.Args) > 0 {
 		return e.Args[len(e.Args)-1].Nullable()
 	}
+	if e.Func == UnlessErrorFunc && len(e.Args) > 0 {
+		return e.Args[0].Nullable()
+	}
 	return e.Null
 }
 

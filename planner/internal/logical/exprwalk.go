@@ -2,6 +2,7 @@ package logical
 
 import (
 	"bytes"
+	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
 )
@@ -168,8 +169,11 @@ func EqualExprs(a, b []Expr) bool {
 	return true
 }
 
-// EqualValue reports whether two values of literals are equal.
+// EqualValue reports whether two values of literals are identical. 0 and -0 are not.
 func EqualValue(a, b any) bool {
+	if x, ok := a.(float64); ok && x == 0 {
+		return a == b && math.Signbit(x) == math.Signbit(b.(float64))
+	}
 	if x, ok := a.([]byte); ok {
 		y, ok := b.([]byte)
 		return ok && bytes.Equal(x, y)

@@ -1,11 +1,15 @@
 package logical
 
+import "math"
+
 // strictFuncs are the functions that are NULL when any argument is.
 var strictFuncs = map[string]bool{
 	"=": true, "<>": true, "!=": true, "<": true, "<=": true, ">": true, ">=": true,
 	"+": true, "-": true, "*": true, "/": true, "%": true, "||": true, "not": true,
 	"like": true, "ilike": true, "not like": true, "not ilike": true,
 	"abs": true, "lower": true, "upper": true, "length": true, "substring": true, "round": true,
+	"->": true, "->>": true, "#>": true, "#>>": true, "sqrt": true, "ln": true,
+	"json_array_length": true, "jsonb_array_length": true, "to_date": true, "to_number": true,
 }
 
 // strictOver reports whether e is NULL in a row whose columns in [low, high)
@@ -19,6 +23,9 @@ func strictOver(e Expr, low, high int) bool {
 	case *InList:
 		return strictOver(e.Arg, low, high)
 	case *Call:
+		if e.Func == UnlessErrorFunc {
+			return strictOver(e.Args[0], low, high) && strictOver(e.Args[1], low, high)
+		}
 		if !strictFuncs[e.Func] {
 			return false
 		}
@@ -39,7 +46,7 @@ func rejectsNulls(e Expr, low, high int) bool {
 		return strictOver(e, low, high)
 	}
 	switch c.Func {
-	case "and":
+	case "and", TolerateFunc:
 		return RejectsNulls(c.Args, low, high)
 	case "or":
 		for _, a := range c.Args {
@@ -64,3 +71,6 @@ func RejectsNulls(conds []Expr, low, high int) bool {
 	}
 	return false
 }
+
+// NullForNulls reports whether e is NULL in a row whose columns are all NULL.
+func NullForNulls(e Expr) bool { return strictOver(e, 0, math.MaxInt) }

@@ -66,7 +66,7 @@ func simplifyCondition(e logical.Expr) logical.Expr {
 		// A condition that moves into a branch of a union may meet the branch's constants.
 		a, _ := c.Args[0].(*logical.Literal)
 		b, _ := c.Args[len(c.Args)-1].(*logical.Literal)
-		if a != nil && b != nil && arrow.TypeEqual(a.DataType, b.DataType) && identicalIfEqual(a.DataType) {
+		if a != nil && b != nil && arrow.TypeEqual(a.DataType, b.DataType) && logical.IdenticalIfEqual(a.DataType) {
 			return logical.BoolLiteral(a.Value != nil && b.Value != nil && logical.EqualValue(a.Value, b.Value) == (c.Func == "="))
 		}
 	case "not":
@@ -133,3 +133,40 @@ func impliedByOr(e logical.Expr, usable func(logical.Expr) bool) logical.Expr {
 	}
 	return logical.Or(branches...)
 }
+
+// sameForEquals reports whether e has equal results for rows whose columns are equal.
+func sameForEquals(e logical.Expr) bool {
+	return !logical.TellsEqualsApart(e, func(x logical.Expr) bool { _, ok := x.(*logical.Column); return ok })
+}
+
+// divide splits conditions into those that move below an operator and those that stay.
+// dropsRows says that the operator removes rows. A condition that can fail must not meet
+// those rows, nor the rows that the conditions above reject. So a tolerant copy of it
+// moves, and a recheck stays.
+func divide(conds []logical.Expr, dropsRows bool, movable func(logical.Expr) bool) (moved, kept []logical.Expr) {
+	moved, kept = partition(conds, movable)
+	if !dropsRows && !slices.ContainsFunc(kept, func(e logical.Expr) bool { return !isRecheck(e) }) {
+		return moved, kept
+	}
+	moved, rechecks := tolerated(moved)
+	return moved, append(kept, rechecks...)
+}
+
+// tolerated returns conditions that cannot fail, and the rechecks that complete them.
+func tolerated(conds []logical.Expr) (safe, rechecks []logical.Expr) {
+	for _, c := range conds {
+		switch {
+		case isRecheck(c):
+			rechecks = append(rechecks, c)
+		case logical.CanFail(c):
+			safe, rechecks = append(safe, logical.Tolerate(c)), append(rechecks, logical.Recheck(c))
+		default:
+			safe = append(safe, c)
+		}
+	}
+	return safe, rechecks
+}
+
+func isRecheck(e logical.Expr) bool { return logical.ArgumentOf(logical.RecheckFunc, e) != nil }
+
+func isTolerant(e logical.Expr) bool { return logical.ArgumentOf(logical.TolerateFunc, e) != nil }

@@ -183,7 +183,7 @@ func (w *wantedRows) conds(c *logical.Common) []logical.Expr {
 	if w == nil || w.all || c.Keep || len(w.terms) == 0 || len(w.terms) > maxWantedTerms || logical.IsVolatileNode(c.Input) {
 		return nil
 	}
-	return []logical.Expr{logical.Or(w.terms...)}
+	return []logical.Expr{logical.Tolerate(logical.Or(w.terms...))}
 }
 
 // aroundRecursive orders what is below a recursion. Conditions stay above it: a

@@ -14,7 +14,7 @@ type dependencies struct {
 	fds  []dependency
 }
 
-// dependency says that rows which agree on from agree on to.
+// dependency says that rows which are equal in from are equal in to.
 type dependency struct {
 	from, to []int
 	// notNull says that from is never NULL in its table: rows that an outer join
@@ -111,7 +111,7 @@ func (d *dependencies) project(n *logical.Project) []int {
 				from = append(from, in[c.Index])
 			}
 		})
-		if len(from) > 0 && !logical.IsVolatile(e) {
+		if len(from) > 0 && !logical.IsVolatile(e) && sameForEquals(e) {
 			d.fds = append(d.fds, dependency{from: from, to: []int{out[i]}})
 		}
 	}

@@ -91,7 +91,7 @@ func belowJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join, 
 		if !needed[c] {
 			continue
 		}
-		if !identicalIfEqual(fields[c].Type) {
+		if !logical.IdenticalIfEqual(fields[c].Type) {
 			return nil, nil
 		}
 		position[c], whole.GroupBy = low+len(exprs), append(whole.GroupBy, len(exprs))
@@ -101,7 +101,7 @@ func belowJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join, 
 	for _, call := range a.Calls {
 		for _, c := range callColumns(&call) {
 			// The argument is now also computed for rows that the join drops.
-			if !logical.ColumnsWithin(inputs[c], low, high) || !cannotFail(inputs[c]) {
+			if !logical.ColumnsWithin(inputs[c], low, high) || logical.CanFail(inputs[c]) {
 				return nil, nil
 			}
 			if argument[c] == 0 {
@@ -148,16 +148,5 @@ func belowJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join, 
 		}
 		upper.Input = logical.NewProject(rejoined, exprs, names)
 		return upper
-	}
-}
-
-// identicalIfEqual reports whether no expression can tell equal values of a type apart,
-// as one can 0 and -0.
-func identicalIfEqual(dt arrow.DataType) bool {
-	switch id := dt.ID(); id {
-	case arrow.BOOL, arrow.DATE32, arrow.TIMESTAMP, arrow.DECIMAL128, arrow.STRING, arrow.FIXED_SIZE_BINARY:
-		return true
-	default:
-		return arrow.IsInteger(id)
 	}
 }

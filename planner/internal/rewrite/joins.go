@@ -18,6 +18,8 @@ type joinRegion struct {
 	columns []globalColumn
 	conds   []logical.Expr // over global columns
 	classes *columnClasses
+	// rechecks raise, above all joins, the errors that conditions below have tolerated.
+	rechecks []logical.Expr
 }
 
 // leaf is one input of a region.
@@ -62,7 +64,7 @@ func (p *pushdown) throughJoins(n *logical.Join, conds []logical.Expr) (logical.
 		exprs[i] = logical.Remap(e, position)
 	}
 	var above []logical.Expr
-	for _, c := range joined.pending {
+	for _, c := range slices.Concat(joined.pending, r.rechecks) {
 		above = append(above, logical.Remap(c, position))
 	}
 	fields := logical.OutputFields(n)
@@ -196,7 +198,15 @@ func (r *joinRegion) distributeConditions() []logical.Expr {
 			r.classes.merge(a, b)
 			continue
 		}
-		if set := r.leavesOf(c); len(set) == 1 {
+		set := r.leavesOf(c)
+		if len(set) < len(r.leaves) {
+			safe, rechecks := tolerated([]logical.Expr{c})
+			if r.rechecks = append(r.rechecks, rechecks...); safe == nil {
+				continue
+			}
+			c = safe[0]
+		}
+		if len(set) == 1 {
 			l := r.leaves[set[0]]
 			l.conds = append(l.conds, r.local(c))
 			continue
@@ -212,8 +222,11 @@ func (r *joinRegion) distributeConditions() []logical.Expr {
 
 // equiJoin recognises an equality between two leaves as one of two global
 // columns. A side that is an expression over one leaf becomes a computed
-// column of that leaf.
+// column of that leaf. A key must be computed, so it tolerates no error.
 func (r *joinRegion) equiJoin(e logical.Expr) (a, b int, ok bool) {
+	if isTolerant(e) {
+		e = logical.ArgumentOf(logical.TolerateFunc, e)
+	}
 	c, is := e.(*logical.Call)
 	if !is || c.Func != "=" || len(c.Args) != 2 {
 		return 0, 0, false
@@ -253,7 +266,7 @@ func (r *joinRegion) asColumn(e logical.Expr, owner int) int {
 func (r *joinRegion) implyFromOr(e logical.Expr) {
 	for _, i := range r.leavesOf(logical.Disjuncts(e)[0]) {
 		if own := impliedByOr(e, func(x logical.Expr) bool { return slices.Equal(r.leavesOf(x), []int{i}) }); own != nil {
-			r.leaves[i].conds = append(r.leaves[i].conds, r.local(own))
+			r.leaves[i].conds = append(r.leaves[i].conds, logical.Tolerate(r.local(own)))
 		}
 	}
 }

@@ -16,7 +16,8 @@ import (
 // the tables.
 //
 // In order: common tables that are cheap or read once are merged into what reads
-// them; aggregates of distinct values are split; conditions are simplified;
+// them; aggregates of distinct values are split; projections that can fail move up;
+// conditions are simplified;
 // predicates move down to the scans and joins are ordered; outer joins move above
 // selective joins, and aggregates below joins; limits move down and into sorts;
 // subtrees without rows collapse; columns that nobody reads are dropped; and equal
@@ -33,7 +34,7 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 		return nil, err
 	}
 	estimator := cost.NewEstimator(metadata)
-	n := splitDistinct(inlineCommons(root, nil))
+	n := postponeFailures(splitDistinct(inlineCommons(root, nil)))
 	size, err := planSize(n)
 	if err != nil {
 		return nil, err

@@ -125,14 +125,15 @@ func withNullability(n logical.Node, fields []arrow.Field) logical.Node {
 func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logical.Node, error) {
 	width := logical.OutputWidth(n.Left)
 	total := width + logical.OutputWidth(n.Right)
-	moved, kept := partition(conds, func(e logical.Expr) bool {
+	keepsLeft := n.Kind == logical.LeftJoin || n.Kind == logical.SingleJoin || n.Kind == logical.MarkJoin
+	moved, kept := divide(conds, !keepsLeft, func(e logical.Expr) bool {
 		return n.Kind != logical.FullJoin && logical.HasColumns(e) && logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e)
 	})
 	residual := simplifyResidual(n.Residual)
 	on := slices.Clone(n.On)
 	var rightConds []logical.Expr
 	if n.Kind != logical.FullJoin {
-		own, rest := partition(residual, func(e logical.Expr) bool {
+		own, rest := divide(residual, true, func(e logical.Expr) bool {
 			return logical.HasColumns(e) && logical.ColumnsWithin(e, width, total) && !logical.IsVolatile(e)
 		})
 		for _, e := range own {
@@ -144,7 +145,7 @@ func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logic
 		}
 	}
 	if n.Kind == logical.SemiJoin {
-		own, rest := partition(residual, func(e logical.Expr) bool { return logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e) })
+		own, rest := divide(residual, true, func(e logical.Expr) bool { return logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e) })
 		moved, residual = append(moved, own...), rest
 	}
 	if n.Kind == logical.SemiJoin || n.Kind == logical.AntiJoin {

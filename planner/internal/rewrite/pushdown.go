@@ -67,11 +67,15 @@ func (p *pushdown) push(n logical.Node, conds []logical.Expr) (logical.Node, err
 		return p.throughWindow(n, conds)
 	case *logical.Sort:
 		if n.Limit < 0 {
-			moved, kept := partition(conds, func(e logical.Expr) bool { return !logical.IsVolatile(e) })
+			moved, kept := divide(conds, false, func(e logical.Expr) bool { return !logical.IsVolatile(e) })
 			return p.around(n, n.Input, moved, kept)
 		}
 		return p.around(n, n.Input, nil, conds)
 	case *logical.Limit:
+		if n.Limit < 0 && n.Offset == 0 { // OFFSET 0 keeps out only what can fail
+			moved, kept := partition(conds, func(e logical.Expr) bool { return !logical.IsVolatile(e) && !logical.CanFail(e) && !isTolerant(e) })
+			return p.around(n, n.Input, moved, kept)
+		}
 		return p.around(n, n.Input, nil, conds)
 	case *logical.With:
 		return p.throughWith(n, conds)
@@ -106,7 +110,7 @@ func pushIntoScan(n *logical.Scan, conds []logical.Expr) logical.Node {
 // throughFilter dissolves a filter into conditions on its input; what is
 // volatile stays, evaluated once per row that the others let through.
 func (p *pushdown) throughFilter(n *logical.Filter, conds []logical.Expr) (logical.Node, error) {
-	moved, kept := partition(simplify(append(logical.Conjuncts(n.Predicate), conds...)), func(e logical.Expr) bool { return !logical.IsVolatile(e) })
+	moved, kept := divide(simplify(append(logical.Conjuncts(n.Predicate), conds...)), false, func(e logical.Expr) bool { return !logical.IsVolatile(e) })
 	in, err := p.push(n.Input, moved)
 	if err != nil {
 		return nil, err
@@ -116,7 +120,7 @@ func (p *pushdown) throughFilter(n *logical.Filter, conds []logical.Expr) (logic
 
 // throughProject restates conditions over the projection's input.
 func (p *pushdown) throughProject(n *logical.Project, conds []logical.Expr) (logical.Node, error) {
-	moved, kept := partition(conds, func(e logical.Expr) bool {
+	moved, kept := divide(conds, false, func(e logical.Expr) bool {
 		growth, ok := logical.Inlining(e, n.Exprs)
 		if !ok {
 			return false
@@ -140,11 +144,11 @@ func (p *pushdown) throughProject(n *logical.Project, conds []logical.Expr) (log
 func (p *pushdown) throughAggregate(n *logical.Aggregate, conds []logical.Expr) (logical.Node, error) {
 	fields := logical.OutputFields(n.Input)
 	onGroups := func(e logical.Expr) bool {
-		return logical.HasColumns(e) && logical.ColumnsWithin(e, 0, len(n.GroupBy)) && !logical.IsVolatile(e)
+		return logical.HasColumns(e) && logical.ColumnsWithin(e, 0, len(n.GroupBy)) && !logical.IsVolatile(e) && sameForEquals(e)
 	}
-	moved, kept := partition(conds, onGroups)
+	moved, kept := divide(conds, false, onGroups)
 	for _, e := range kept {
-		implied := impliedByOr(e, func(x logical.Expr) bool { return onGroups(x) && cannotFail(x) })
+		implied := impliedByOr(e, func(x logical.Expr) bool { return onGroups(x) && !logical.CanFail(x) })
 		if implied != nil && p.grow(logical.ExprSize(implied)) {
 			moved = append(moved, implied)
 		}
@@ -161,7 +165,7 @@ func (p *pushdown) throughAggregate(n *logical.Aggregate, conds []logical.Expr) 
 
 // throughUnion pushes conditions into every branch.
 func (p *pushdown) throughUnion(n *logical.Union, conds []logical.Expr) (logical.Node, error) {
-	moved, kept := partition(conds, func(e logical.Expr) bool {
+	moved, kept := divide(conds, false, func(e logical.Expr) bool {
 		size := logical.ExprSize(e)
 		return !logical.IsVolatile(e) && (size <= freeCopyTerms || p.grow(size*(len(n.Branches)-1)))
 	})
@@ -182,8 +186,8 @@ func (p *pushdown) throughWindow(n *logical.Window, conds []logical.Expr) (logic
 	for _, c := range n.PartitionBy {
 		whole[c] = true
 	}
-	moved, kept := partition(conds, func(e logical.Expr) bool {
-		drops := logical.HasColumns(e) && !logical.IsVolatile(e)
+	moved, kept := divide(conds, false, func(e logical.Expr) bool {
+		drops := logical.HasColumns(e) && !logical.IsVolatile(e) && sameForEquals(e)
 		logical.Walk(e, func(x logical.Expr) {
 			if c, ok := x.(*logical.Column); ok && !whole[c.Index] {
 				drops = false

@@ -9,7 +9,7 @@ import (
 // throughUnnest pushes conditions on the columns that pass through.
 func (p *pushdown) throughUnnest(n *logical.Unnest, conds []logical.Expr) (logical.Node, error) {
 	passed := n.Passed()
-	moved, kept := partition(conds, func(e logical.Expr) bool {
+	moved, kept := divide(conds, !n.Outer, func(e logical.Expr) bool {
 		return logical.ColumnsWithin(e, 0, passed) && !logical.IsVolatile(e)
 	})
 	return p.around(n, n.Input, moved, kept)

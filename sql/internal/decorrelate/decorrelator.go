@@ -23,12 +23,13 @@ type Decorrelator struct {
 	report        *syntax.Reporter
 	build         *ir.Builder
 	parameterized func(*planner.Limit) bool
+	ctes          map[planner.CommonID]*deferred // the results of deferCTE
 }
 
 // New returns a Decorrelator. parameterized reports whether a Limit takes a count from a
 // parameter.
 func New(ctx context.Context, report *syntax.Reporter, build *ir.Builder, parameterized func(*planner.Limit) bool) *Decorrelator {
-	return &Decorrelator{ctx: ctx, report: report, build: build, parameterized: parameterized}
+	return &Decorrelator{ctx: ctx, report: report, build: build, parameterized: parameterized, ctes: make(map[planner.CommonID]*deferred)}
 }
 
 // Share prepares n for several uses. A large, uncorrelated node becomes a shared

@@ -9,7 +9,6 @@ import (
 	"skein/internal/aggregate"
 	"skein/planner"
 	"skein/sql/internal/ir"
-	"skein/sqlstate"
 )
 
 // What pull cannot take out of a subquery is computed for all rows of the query
@@ -20,23 +19,15 @@ import (
 // its own: groups and partitions get the domain's columns as further keys, joins
 // compare them. In the end they are compared with the rows around.
 
-// unnest makes a subquery one without references to the query around it. node
-// is that query's; the node returned has the same columns and stands for it.
-func (d *Decorrelator) unnest(node planner.Node, s *subqueryRef) (planner.Node, *pulled, error) {
-	p, err := d.pull(s.plan)
-	if err == nil || sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
-		return node, p, err
-	}
-	return d.byDomain(node, s)
-}
-
-// byDomain unnests with the domain of what the subquery refers to.
-func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef) (planner.Node, *pulled, error) {
+// byDomain unnests with the domain of what the subquery refers to, in the rows of node
+// that pass g. The node returned has the same columns and stands for it.
+func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef, g guard) (planner.Node, *pulled, error) {
 	if err := d.steady(s.plan); err != nil {
 		return nil, nil, err
 	}
 	dom := &domain{Decorrelator: d, working: make(map[planner.CommonID]bool)}
 	dom.collect(s.plan)
+	dom.addIdentities(s.plan)
 	// The rows around are read twice, as what they are and as the domain.
 	// A shared subplan cannot read the working table of a recursion, so such rows are computed twice.
 	shared := func(n planner.Node) bool { return !Correlated(n) && !readsWorkingTable(n) }
@@ -47,8 +38,11 @@ func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef) (planner.Node
 		node = d.build.NewCTE("", node).Scan()
 	}
 	values := &planner.Project{Input: node}
-	for _, r := range dom.refs {
-		values.Exprs = append(values.Exprs, s.argument(r))
+	for _, cond := range g.conditions() {
+		values.Input = &planner.Filter{Input: node, Predicate: cond}
+	}
+	for i, r := range dom.refs {
+		values.Exprs = append(values.Exprs, dom.key(i, s.argument(r)))
 		values.Names = append(values.Names, r.name)
 	}
 	dom.digestSets(s.plan, values)
@@ -158,6 +152,22 @@ type domain struct {
 	// the ordinal of each digest to that of its value.
 	withValues planner.Node
 	digested   map[int]int
+	// identities is how many of the last refs repeat an earlier one, to hold its digest.
+	identities int
+}
+
+// addIdentities keeps equal values such as 0 and -0 apart, where plan can tell them apart.
+func (d *domain) addIdentities(plan planner.Node) {
+	var differs func(n planner.Node, r *outerRef) bool
+	differs = func(n planner.Node, r *outerRef) bool {
+		return slices.ContainsFunc(expressionsOf(n), func(e planner.Expr) bool { return planner.TellsEqualsApart(e, r.Equal) }) ||
+			slices.ContainsFunc(n.Inputs(), func(in planner.Node) bool { return differs(in, r) })
+	}
+	for _, r := range d.refs {
+		if !onlyInSets(plan, r) && differs(plan, r) {
+			d.refs, d.identities = append(d.refs, r), d.identities+1
+		}
+	}
 }
 
 // collect finds the references in a subtree.

@@ -4,69 +4,106 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/exec"
 	"skein/planner"
 	"skein/sql/internal/ir"
 )
 
-// maxGuardBranches bounds the earlier branches of CASE and COALESCE that a guard repeats.
-const maxGuardBranches = 16
+const (
+	// maxGuardBranches bounds the earlier operands that a guard repeats.
+	maxGuardBranches = 16
+	// maxGuardTerms bounds the size of each.
+	maxGuardTerms = 1 << 10
+)
 
-// guard describes the rows for which a subexpression is evaluated. A scalar subquery must
-// not fail with "more than one row" for the other rows.
+// guard describes the rows for which a subexpression is evaluated. The join that computes a
+// subquery must not fail for the other rows. A guard may let more rows pass than it should.
 type guard struct {
 	// skips are tested in order. The first true one means that the row is not evaluated.
 	skips []planner.When
-	// closed means that further conditions could fail if they ran outside their expression.
-	closed bool
+	// conditional says that some rows may be skipped, and never that all are.
+	conditional, never bool
+	lets               []planner.Expr // the values of the innermost let expression
 }
 
 // unless returns the guard that also skips the rows where the predicate test holds for e.
 func (g guard) unless(test string, e planner.Expr) guard {
-	if g.closed = g.closed || len(g.skips) == maxGuardBranches || ir.Volatile(e) || ir.Contains(e, isPlaceholder); !g.closed {
-		cond := &planner.Call{Func: test, Args: []planner.Expr{e}, DataType: catalog.Boolean}
-		g.skips = append(slices.Clip(g.skips), planner.When{Cond: cond, Then: planner.BoolLiteral(false)})
+	g.conditional = true
+	cond := &planner.Call{Func: test, Args: []planner.Expr{g.inlineLets(e)}, DataType: catalog.Boolean}
+	if len(g.skips) == maxGuardBranches || planner.ExprSize(cond) > maxGuardTerms || ir.Volatile(cond) || ir.Contains(cond, isPlaceholder) {
+		return g
 	}
+	if folded, err := exec.Fold(cond); err == nil {
+		if l, constant := folded.(*planner.Literal); constant {
+			g.never = g.never || l.Value == true
+			return g
+		}
+	}
+	g.skips = append(slices.Clip(g.skips), planner.When{Cond: cond, Then: planner.BoolLiteral(false)})
 	return g
+}
+
+// inlineLets makes e independent of the let expression around it.
+func (g guard) inlineLets(e planner.Expr) planner.Expr {
+	return ir.Replace(e, func(x planner.Expr) planner.Expr {
+		call, ok := x.(*planner.Call)
+		switch {
+		case ok && call.Func == planner.LetValueFunc && g.lets != nil:
+			return g.lets[call.Args[0].(*planner.Literal).Value.(int64)]
+		case ok && call.Func == planner.LetFunc:
+			last := len(call.Args) - 1
+			values := make([]planner.Expr, last)
+			for i := range values {
+				values[i] = g.inlineLets(call.Args[i])
+			}
+			return planner.Let(values, call.Args[last])
+		}
+		return nil
+	})
 }
 
 // isPlaceholder reports whether a join condition cannot evaluate e.
 func isPlaceholder(e planner.Expr) bool {
-	switch e := e.(type) {
-	case *planner.Call:
-		return e.Func == planner.LetValueFunc
-	case *planner.Column, *planner.Literal, *planner.Param, *planner.Cast, *planner.Case, *planner.InList:
+	switch e.(type) {
+	case *planner.Column, *planner.Literal, *planner.Param, *planner.Call, *planner.Cast, *planner.Case, *planner.InList, *outerRef:
 		return false
 	}
 	return true
 }
 
-// conditions returns the guard as join conditions.
+// conditions returns the guard as join conditions. If a test fails, the expression that it
+// repeats raises the error.
 func (g guard) conditions() []planner.Expr {
 	if len(g.skips) == 0 {
 		return nil
 	}
-	return []planner.Expr{&planner.Case{Whens: g.skips, Else: planner.BoolLiteral(true), DataType: catalog.Boolean}}
+	return []planner.Expr{planner.OrNull(&planner.Case{Whens: g.skips, Else: planner.BoolLiteral(true), DataType: catalog.Boolean})}
 }
 
 // rebuild is ir.Rebuild that gives each operand its guard.
 func (g guard) rebuild(e planner.Expr, replace func(planner.Expr, guard) (planner.Expr, error)) (planner.Expr, error) {
 	_, isCase := e.(*planner.Case)
 	call, isCall := e.(*planner.Call)
-	if isCall && (call.Func == "and" || call.Func == "or") {
-		g.closed = true
-	}
 	var done []planner.Expr
 	return ir.Rebuild(e, func(operand planner.Expr) (planner.Expr, error) {
 		own := g
 		switch n := len(done); {
 		case isCase && n%2 == 1: // a result follows its condition
 			own, g = g.unless("is not true", done[n-1]), g.unless("is true", done[n-1])
-		case isCall && call.Func == "coalesce" && n > 0:
-			g = g.unless("is not null", done[n-1])
+		case isCall && n > 0 && decidedBy[call.Func] != "":
+			g = g.unless(decidedBy[call.Func], done[n-1])
 			own = g
+		case isCall && call.Func == planner.LetFunc && n == len(call.Args)-1:
+			own.lets = make([]planner.Expr, n)
+			for i, value := range done {
+				own.lets[i] = g.inlineLets(value)
+			}
 		}
 		out, err := replace(operand, own)
 		done = append(done, out)
 		return out, err
 	})
 }
+
+// decidedBy has the test under which an operand makes the later ones needless.
+var decidedBy = map[string]string{"coalesce": "is not null", "and": "is false", "or": "is true"}

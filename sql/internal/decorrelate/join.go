@@ -1,10 +1,11 @@
 package decorrelate
 
 import (
+	"slices"
+
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/ir"
-	"skein/sqlstate"
 )
 
 // Subqueries become joins. Where a WHERE or HAVING condition is a subquery, a
@@ -78,41 +79,15 @@ func (d *Decorrelator) filterJoin(node planner.Node, s *subqueryRef, negated boo
 	if negated && s.kind == anySubquery && s.cond.Nullable() {
 		return nil, nil // NULL and false differ
 	}
-	width := node.Schema().NumFields()
-	p, err := d.pull(s.plan)
-	if err != nil && sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
-		return nil, err
-	}
-	if err != nil {
-		if node, p, err = d.byDomain(node, s); err != nil {
-			return nil, err
-		}
-	}
-	if p.global {
-		return nil, nil
-	}
-	conds, err := pairConditions(p, s, width)
-	if err != nil {
+	p, err := d.pairUp(node, s, guard{}, forFilter)
+	if err != nil || p.global {
 		return nil, err
 	}
 	kind := planner.SemiJoin
 	if negated {
 		kind = planner.AntiJoin
 	}
-	return d.build.Join(kind, node, p.node, conds), nil
-}
-
-// pairConditions are the conditions under which a row of the subquery counts,
-// over the columns of the node around (the first width) and of p's node.
-func pairConditions(p *pulled, s *subqueryRef, width int) ([]planner.Expr, error) {
-	conds := make([]planner.Expr, 0, len(p.conds)+1)
-	for _, c := range p.conds {
-		conds = append(conds, s.overPair(c, width))
-	}
-	if s.kind == anySubquery {
-		conds = append(conds, ir.Conjuncts(s.comparison(p, width))...)
-	}
-	return conds, nil
+	return d.build.Join(kind, p.around, p.node, append(p.on, p.compared...)), nil
 }
 
 // comparison is the condition of IN over the pair.
@@ -142,11 +117,24 @@ func (s *subqueryRef) overPair(e planner.Expr, width int) planner.Expr {
 // Attach joins the subqueries of e to node. It returns the new node and e rewritten to
 // read it. The columns of node keep their ordinals.
 func (d *Decorrelator) Attach(node planner.Node, e planner.Expr) (planner.Node, planner.Expr, error) {
+	return d.AttachUnless(node, e, nil)
+}
+
+// AttachUnless is Attach for an expression that is not evaluated in the rows where one of
+// skips is true.
+func (d *Decorrelator) AttachUnless(node planner.Node, e planner.Expr, skips []planner.Expr) (planner.Node, planner.Expr, error) {
 	if !HasSubquery(e) {
 		return node, e, nil
 	}
+	var reached guard
+	for _, skip := range skips {
+		reached = reached.unless("is true", skip)
+	}
 	var walk func(planner.Expr, guard) (planner.Expr, error)
 	walk = func(x planner.Expr, g guard) (planner.Expr, error) {
+		if !HasSubquery(x) {
+			return x, nil
+		}
 		built, err := g.rebuild(x, walk)
 		if err != nil {
 			return nil, err
@@ -162,40 +150,45 @@ func (d *Decorrelator) Attach(node planner.Node, e planner.Expr) (planner.Node, 
 		}
 		return value, d.CheckSize(node)
 	}
-	out, err := walk(e, guard{})
+	out, err := walk(e, reached)
 	return node, out, err
 }
 
 // value joins a subquery to a node and returns its value over the result.
 func (d *Decorrelator) value(node planner.Node, s *subqueryRef, g guard) (planner.Node, planner.Expr, error) {
-	node, p, err := d.unnest(node, s)
+	if g.never {
+		if s.Nullable() {
+			return node, &planner.Literal{DataType: s.dt}, nil
+		}
+		return node, planner.BoolLiteral(false), nil
+	}
+	p, err := d.pairUp(node, s, g, forValue)
 	if err != nil {
 		return nil, nil, err
 	}
-	if p.global {
-		return d.globalValue(node, s, p)
+	var value planner.Expr
+	switch {
+	case p.global:
+		node, value = d.globalValue(s, p)
+	case s.kind == scalarSubquery:
+		node, value = d.scalarValue(s, p, g)
+	default:
+		node, value = d.markValue(s, p)
 	}
-	if s.kind == scalarSubquery {
-		return d.scalarValue(node, s, p, g)
-	}
-	return d.markValue(node, s, p)
+	return node, planner.UnlessError(value, p.keyError), nil
 }
 
 // markValue adds the marks for EXISTS and IN.
-func (d *Decorrelator) markValue(node planner.Node, s *subqueryRef, p *pulled) (planner.Node, planner.Expr, error) {
-	width := node.Schema().NumFields()
-	var chosen []planner.Expr
-	for _, c := range p.conds {
-		chosen = append(chosen, s.overPair(c, width))
-	}
+func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner.Expr) {
+	node, width, chosen := p.around, p.width, p.on
 	if s.kind == existsSubquery {
 		node = d.build.MarkJoin(node, p.node, chosen, nil)
-		return node, isTrue(planner.ColumnOf(node.Schema(), width)), nil
+		return node, isTrue(planner.ColumnOf(node.Schema(), width))
 	}
-	cond := s.comparison(p, width)
+	cond := d.build.Combine("and", p.compared, -1)
 	if compared, ok := ir.EquiConditions(cond, width); ok {
 		node = d.build.MarkJoin(node, p.node, chosen, compared)
-		return node, planner.ColumnOf(node.Schema(), width), nil
+		return node, planner.ColumnOf(node.Schema(), width)
 	}
 	if cond.Nullable() {
 		p.node = d.Share(p.node)
@@ -203,7 +196,7 @@ func (d *Decorrelator) markValue(node planner.Node, s *subqueryRef, p *pulled) (
 	found := d.build.MarkJoin(node, p.node, append(append([]planner.Expr(nil), chosen...), cond), nil)
 	value := isTrue(planner.ColumnOf(found.Schema(), width))
 	if !cond.Nullable() {
-		return found, value, nil
+		return found, value
 	}
 	// A comparison that is NULL for some row leaves the answer open.
 	open := &planner.Call{Func: "is null", DataType: catalog.Boolean, Args: []planner.Expr{cond}}
@@ -229,7 +222,7 @@ func (d *Decorrelator) markValue(node planner.Node, s *subqueryRef, p *pulled) (
 			{Cond: isTrue(planner.ColumnOf(both.Schema(), width+1)), Then: &planner.Literal{DataType: catalog.Boolean}},
 		},
 		Else: planner.BoolLiteral(false), DataType: catalog.Boolean,
-	}, nil
+	}
 }
 
 func isTrue(e planner.Expr) planner.Expr {
@@ -238,27 +231,26 @@ func isTrue(e planner.Expr) planner.Expr {
 
 // scalarValue joins a subquery used as a value: NULL where it has no row, an
 // error where it has several.
-func (d *Decorrelator) scalarValue(node planner.Node, s *subqueryRef, p *pulled, g guard) (planner.Node, planner.Expr, error) {
-	width := node.Schema().NumFields()
+func (d *Decorrelator) scalarValue(s *subqueryRef, p *pair, g guard) (planner.Node, planner.Expr) {
+	node, width, conds := p.around, p.width, p.on
 	value := p.outputs[0]
 	right := p.node
+	single := len(conds) == 0 && d.build.ExactlyOneRow(p.node)
 	at := -1
 	if c, ok := value.(*planner.Column); ok {
 		at = c.Index
-	} else if !hasOuter(value) {
+	} else if !hasOuter(value) && !planner.CanFail(value) {
 		right, at = withColumn(right, value)
+	} else if single {
+		return d.build.Join(planner.CrossJoin, node, right, nil), s.overPair(value, width)
 	}
 	marker := -1
 	if at < 0 {
 		right, marker = withColumn(right, planner.BoolLiteral(true))
 	}
-	var conds []planner.Expr
-	for _, c := range p.conds {
-		conds = append(conds, s.overPair(c, width))
-	}
 	kind := planner.SingleJoin
 	switch {
-	case len(conds) == 0 && d.build.ExactlyOneRow(p.node):
+	case single:
 		kind = planner.CrossJoin
 	case len(conds)+len(g.conditions()) == 0 && at >= 0 && d.build.IsLockedRows(p.node):
 		// The query runs in any case. As exactly one row, it can filter the scan of a job queue.
@@ -267,12 +259,12 @@ func (d *Decorrelator) scalarValue(node planner.Node, s *subqueryRef, p *pulled,
 	case p.unique:
 		kind = planner.LeftJoin
 	case !d.build.AtMostOneRow(p.node):
-		conds = append(conds, g.conditions()...)
+		p.guard(g)
 	}
-	joined := d.build.Join(kind, node, right, conds)
+	joined := d.build.Join(kind, node, right, p.on)
 	schema := joined.Schema()
 	if at >= 0 {
-		return joined, planner.ColumnOf(schema, width+at), nil
+		return joined, planner.ColumnOf(schema, width+at)
 	}
 	return joined, &planner.Case{
 		Whens: []planner.When{{
@@ -280,19 +272,15 @@ func (d *Decorrelator) scalarValue(node planner.Node, s *subqueryRef, p *pulled,
 			Then: s.overPair(value, width),
 		}},
 		Else: &planner.Literal{DataType: s.dt}, DataType: s.dt,
-	}, nil
+	}
 }
 
 // globalValue joins a correlated aggregate without GROUP BY, which has been
 // grouped by what it correlates on. Where no group is found its counts are 0
 // and its other aggregates NULL.
-func (d *Decorrelator) globalValue(node planner.Node, s *subqueryRef, p *pulled) (planner.Node, planner.Expr, error) {
-	width := node.Schema().NumFields()
-	var conds []planner.Expr
-	for _, c := range p.conds {
-		conds = append(conds, s.overPair(c, width))
-	}
-	joined := d.build.Join(planner.LeftJoin, node, p.node, conds)
+func (d *Decorrelator) globalValue(s *subqueryRef, p *pair) (planner.Node, planner.Expr) {
+	width := p.width
+	joined := d.build.Join(planner.LeftJoin, p.around, p.node, p.on)
 	schema := joined.Schema()
 	over := func(e planner.Expr) planner.Expr {
 		return ir.Replace(e, func(x planner.Expr) planner.Expr {
@@ -325,12 +313,12 @@ func (d *Decorrelator) globalValue(node planner.Node, s *subqueryRef, p *pulled)
 		value, missing = over(p.outputs[0]), &planner.Literal{DataType: s.dt}
 	}
 	if p.having == nil {
-		return joined, value, nil
+		return joined, value
 	}
 	return joined, &planner.Case{
 		Whens: []planner.When{{Cond: over(p.having), Then: value}},
 		Else:  missing, DataType: value.Type(),
-	}, nil
+	}
 }
 
 // withColumn adds a computed column to a node and returns where it is.
@@ -341,26 +329,30 @@ func withColumn(n planner.Node, e planner.Expr) (planner.Node, int) {
 	return p, len(p.Exprs) - 1
 }
 
-// Lateral decorrelates plan, a LATERAL subquery that refers to node. It returns the two
-// inputs and the conditions of the join. The first columns of rows are the output of
-// plan.
-func (d *Decorrelator) Lateral(node, plan planner.Node, outer *OuterRefs) (around, rows planner.Node, conds []planner.Expr, err error) {
+// Lateral joins node with plan, a LATERAL subquery that refers to it. The conditions and
+// the result have the columns of node and then the first width columns of plan.
+func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, width int, outer *OuterRefs, conds []planner.Expr) (planner.Node, error) {
 	s := &subqueryRef{plan: plan, scope: outer, args: outer.args}
-	p, err := d.pull(s.plan)
-	if err == nil && !p.global {
-		if rows, pulled, err := materialize(p); err == nil {
-			for _, c := range pulled {
-				conds = append(conds, s.overPair(c, ir.Width(node)))
-			}
-			return node, rows, conds, nil
-		}
-	}
-	around, p, err = d.byDomain(node, s)
+	p, err := d.pairUp(node, s, guard{}, forRows)
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, err
 	}
-	for _, c := range p.conds {
-		conds = append(conds, s.overPair(c, ir.Width(node)))
+	for _, c := range conds {
+		p.on = append(p.on, ir.MapColumns(c, func(c *planner.Column) planner.Expr {
+			if c.Index < p.width {
+				return c
+			}
+			return s.overPair(p.outputs[c.Index-p.width], p.width)
+		}))
 	}
-	return around, p.node, conds, nil
+	joined := d.build.Join(kind, p.around, p.node, p.on)
+	if !slices.ContainsFunc(p.outputs, planner.CanFail) {
+		return ir.FirstColumns(joined, p.width+width), nil
+	}
+	out, columns := ir.Identity(joined), columnsOf(joined)
+	out.Exprs, out.Names = out.Exprs[:p.width], out.Names[:p.width+width]
+	for _, e := range p.outputs[:width] {
+		out.Exprs = append(out.Exprs, ir.MapColumns(e, func(c *planner.Column) planner.Expr { return columns[p.width+c.Index] }))
+	}
+	return out, nil
 }

@@ -34,12 +34,17 @@ func readsOutsideSets(n planner.Node, r *outerRef) bool {
 	}) || slices.ContainsFunc(n.Inputs(), func(in planner.Node) bool { return readsOutsideSets(in, r) })
 }
 
+// onlyInSets reports whether the domain holds the digest of r in place of its value.
+func onlyInSets(plan planner.Node, r *outerRef) bool {
+	return columnar.Width(r.Type()) == 0 && !readsOutsideSets(plan, r)
+}
+
 // digestSets replaces those of the domain's values that only sets of plan read with
 // their digests. It appends the replaced values to the projection.
 func (d *domain) digestSets(plan planner.Node, values *planner.Project) {
 	d.digested = make(map[int]int)
 	for i, r := range d.refs {
-		if columnar.Width(r.Type()) == 0 && !readsOutsideSets(plan, r) {
+		if onlyInSets(plan, r) {
 			d.digested[i] = len(values.Exprs)
 			values.Exprs, values.Names = append(values.Exprs, values.Exprs[i]), append(values.Names, r.name)
 			values.Exprs[i] = d.key(i, values.Exprs[i])
@@ -49,7 +54,7 @@ func (d *domain) digestSets(plan planner.Node, values *planner.Project) {
 
 // key returns what column i of the domain holds for a value.
 func (d *domain) key(i int, value planner.Expr) planner.Expr {
-	if _, ok := d.digested[i]; !ok {
+	if _, ok := d.digested[i]; !ok && i < len(d.refs)-d.identities {
 		return value
 	}
 	return &planner.Call{Func: "value_digest", Args: []planner.Expr{value}, DataType: catalog.Bytea, Null: value.Nullable()}

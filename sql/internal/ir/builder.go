@@ -16,6 +16,8 @@ type Builder struct {
 	commons   []*planner.Common // each precedes the subplans that read it
 	commonIDs planner.CommonID  // the last one allocated
 	locked    []*catalog.Table  // the results of queries that lock rows
+	// originals maps the id of each variant to the subplan that it varies.
+	originals map[planner.CommonID]*planner.Common
 }
 
 // NewBuilder returns a Builder that records the locations of new expressions in report.
@@ -83,11 +85,13 @@ func (b *Builder) NewCTE(name string, node planner.Node) *planner.Common {
 	return c
 }
 
-// commonInput is what a scan of a common table reads.
-func (b *Builder) commonInput(n *planner.CommonScan) planner.Node {
-	at := slices.IndexFunc(b.commons, func(c *planner.Common) bool { return c.ID == n.ID })
-	return b.commons[at].Input
+// CTE returns a shared subplan.
+func (b *Builder) CTE(id planner.CommonID) *planner.Common {
+	return b.commons[slices.IndexFunc(b.commons, func(c *planner.Common) bool { return c.ID == id })]
 }
+
+// commonInput is what a scan of a common table reads.
+func (b *Builder) commonInput(n *planner.CommonScan) planner.Node { return b.CTE(n.ID).Input }
 
 // NewCTEID allocates the id of a shared subplan or a recursion.
 func (b *Builder) NewCTEID() planner.CommonID {
@@ -100,7 +104,7 @@ func (b *Builder) WithCTEs(node planner.Node) planner.Node {
 	if len(b.commons) == 0 {
 		return node
 	}
-	return &planner.With{Commons: b.commons, Main: node}
+	return &planner.With{Commons: b.withoutRepeatedWork(node), Main: node}
 }
 
 // ExactlyOneRow reports whether n is known to return exactly one row.

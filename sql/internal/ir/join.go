@@ -1,6 +1,8 @@
 package ir
 
 import (
+	"slices"
+
 	"skein/catalog"
 	"skein/planner"
 )
@@ -20,6 +22,12 @@ func (b *Builder) Join(kind planner.JoinKind, left, right planner.Node, conds []
 		if !ok {
 			rest = append(rest, c)
 			continue
+		}
+		if kind != planner.InnerJoin && kind != planner.SemiJoin && kind != planner.RightJoin {
+			x = b.guardedKey(x, conds, 0, l.width)
+		}
+		if kind == planner.RightJoin || kind == planner.FullJoin {
+			y = b.guardedKey(y, conds, l.width, 1<<31)
 		}
 		join.On = append(join.On, planner.JoinKey{Left: l.key(x), Right: r.key(ShiftColumns(y, -l.width)), NullSafe: safe})
 	}
@@ -182,6 +190,36 @@ func splitKey(e planner.Expr, width int) (x, y planner.Expr, safe, ok bool) {
 	}
 	x, y, ok = splitEquality(e, width)
 	return x, y, false, ok
+}
+
+// KeyOperands returns the left and right operands of a condition that becomes a join key,
+// and the function that makes the condition of other operands. That is nil for any other
+// condition. The left input has width columns.
+func KeyOperands(e planner.Expr, width int) (x, y planner.Expr, rebuild func(x, y planner.Expr) planner.Expr) {
+	x, y, safe, ok := splitKey(e, width)
+	if !ok {
+		return nil, nil, nil
+	}
+	return x, y, func(left, right planner.Expr) planner.Expr {
+		if left == x && right == y {
+			return e
+		}
+		return &planner.Call{Func: e.(*planner.Call).Func, Args: []planner.Expr{left, right}, DataType: catalog.Boolean, Null: !safe}
+	}
+}
+
+// guardedKey computes a key that can fail only for the rows that pass the conditions on
+// the columns in [low, high). An outer join keeps the other rows, which match nothing.
+func (b *Builder) guardedKey(key planner.Expr, conds []planner.Expr, low, high int) planner.Expr {
+	if !planner.CanFail(key) {
+		return key
+	}
+	own := slices.DeleteFunc(slices.Clone(conds), func(c planner.Expr) bool { return !onSide(c, low, high) || Volatile(c) })
+	if len(own) == 0 {
+		return key
+	}
+	when := planner.When{Cond: b.Combine("and", own, -1), Then: key}
+	return &planner.Case{Whens: []planner.When{when}, Else: &planner.Literal{DataType: key.Type()}, DataType: key.Type()}
 }
 
 // onSide reports whether an expression reads columns, all in [low, high).

@@ -2,6 +2,7 @@ package ir
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -142,6 +143,9 @@ func Equal(a, b planner.Expr) bool {
 }
 
 func equalValues(a, b any) bool {
+	if x, ok := a.(float64); ok && x == 0 { // 0 and -0 differ
+		return a == b && math.Signbit(x) == math.Signbit(b.(float64))
+	}
 	x, isBytes := a.([]byte)
 	if y, ok := b.([]byte); ok && isBytes {
 		return bytes.Equal(x, y)

@@ -65,11 +65,6 @@ func (b *Binder) rowComparisonOf(op string, left, right []planner.Expr, location
 	default:
 		return nil, b.Unsupported(location, "operator %s over rows", op)
 	}
-	for _, e := range slices.Concat(left, right) {
-		if err := b.types.Repeatable(e, location, "a field of rows in order"); err != nil {
-			return nil, err
-		}
-	}
 	if len(left) > ir.MaxChain {
 		return b.wideRowOrder(op, left, right, location)
 	}
@@ -130,11 +125,6 @@ func (b *Binder) rowIn(op string, e *pgquery.A_Expr, items []*pgquery.Node) (pla
 	left, err := b.operands.Exprs(e.Lexpr.GetRowExpr().GetArgs())
 	if err != nil {
 		return nil, err
-	}
-	for _, x := range left {
-		if err := b.types.Repeatable(x, e.Location, "the left side of IN"); err != nil {
-			return nil, err
-		}
 	}
 	shared := b.types.Let()
 	for i, x := range left {

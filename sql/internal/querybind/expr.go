@@ -265,9 +265,6 @@ func (b *ExprBinder) caseExpr(e *pgquery.CaseExpr, c *ExprContext) (planner.Expr
 		if subject, err = b.types.DefaultToText(subject); err != nil {
 			return nil, err
 		}
-		if err := b.types.Repeatable(subject, e.Location, "the operand of CASE"); err != nil {
-			return nil, err
-		}
 		subject = shared.Share(subject, len(e.Args))
 	}
 	out := &planner.Case{Whens: make([]planner.When, len(e.Args))}

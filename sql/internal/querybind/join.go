@@ -312,13 +312,12 @@ func (b *Binder) joinLateral(kind planner.JoinKind, left, right *Source, outer *
 	if len(hard) > 0 && kind != planner.InnerJoin {
 		return nil, b.Unsupported(syntax.Location(quals), "a subquery in the condition of an outer join with LATERAL")
 	}
-	node, rows, pairs, err := b.Decorrelator.Lateral(left.Node, right.Node, outer)
+	joined, err := b.Decorrelator.Lateral(kind, left.Node, right.Node, right.Width, outer, plain)
 	if err != nil {
 		return nil, err
 	}
-	joined := b.Build.Join(kind, node, rows, append(pairs, plain...))
 	width := left.Width + right.Width
-	result := &Source{ir.FirstColumns(joined, width), s.filledBy(kind, left.Width), width}
+	result := &Source{joined, s.filledBy(kind, left.Width), width}
 	if len(hard) == 0 {
 		return result, nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -93,7 +94,8 @@ func (b *Binder) limit(stmt *pgquery.SelectStmt, input planner.Node) (planner.No
 		b.deferLimit(node, open)
 		return node, nil
 	}
-	if node.Limit < 0 && node.Offset == 0 {
+	// OFFSET 0 stays: it keeps the outer query's expressions away from excluded rows.
+	if node.Limit < 0 && node.Offset == 0 && (stmt.LimitOffset == nil || decorrelate.Correlated(input)) {
 		return input, nil
 	}
 	return node, nil

@@ -9,7 +9,8 @@ import (
 
 // Several constructs are lowered to forms that use an operand more than once.
 // Small ones are copied, because rewrites and scans recognize the plain forms.
-// Large ones are shared, because nested copies grow exponentially.
+// Large ones are shared, because nested copies grow exponentially. Volatile ones are shared,
+// because SQL evaluates them once.
 const (
 	// trivialTerms is the size of an operand that may be copied any number of times.
 	trivialTerms = 3
@@ -33,7 +34,7 @@ func (l *Let) Share(e planner.Expr, uses int) planner.Expr {
 		return e
 	}
 	size := planner.ExprSize(e)
-	if (size <= trivialTerms || size*(uses-1) <= maxCopiedTerms) && !decorrelate.HasSubquery(e) {
+	if (size <= trivialTerms || size*(uses-1) <= maxCopiedTerms) && !decorrelate.HasSubquery(e) && !ir.Volatile(e) {
 		return e
 	}
 	l.values = append(l.values, e)

@@ -1,0 +1,157 @@
+package logical
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
+)
+
+// CanFail reports whether some row may make an expression raise a data error. A part that
+// is the same for all rows does not count: PostgreSQL evaluates it while it plans.
+func CanFail(e Expr) bool {
+	fails, _ := failure(e)
+	return fails
+}
+
+// failure also reports whether e depends on the row.
+func failure(e Expr) (fails, varies bool) {
+	for _, c := range children(e) {
+		f, v := failure(c)
+		fails, varies = fails || f, varies || v
+	}
+	switch e := e.(type) {
+	case *Literal, *Param, *Case, *InList:
+	case *Cast:
+		fails = fails || varies && !safeCast(e)
+	case *Call:
+		switch e.Func {
+		case TolerateFunc, OrNullFunc, ErrorOfFunc:
+			return false, varies
+		case LetValueFunc, ElementFunc, OperandFunc:
+			return false, true
+		}
+		fails = fails || varies && !safeCall(e)
+	default:
+		varies = true
+	}
+	return fails, varies
+}
+
+func safeCast(c *Cast) bool {
+	from, to := c.Arg.Type(), c.DataType
+	switch {
+	case arrow.TypeEqual(from, to), to.ID() == arrow.STRING:
+		return true
+	case to.ID() == arrow.FLOAT64:
+		return arrow.IsInteger(from.ID()) || arrow.IsFloating(from.ID()) || arrow.IsDecimal(from.ID())
+	case arrow.IsInteger(from.ID()) && arrow.IsInteger(to.ID()) &&
+		from.(arrow.FixedWidthDataType).BitWidth() <= to.(arrow.FixedWidthDataType).BitWidth():
+		return true
+	}
+	digits, exact := integerDigits(c.Arg)
+	if scaleOf(to) < scaleOf(from) { // rounding may carry
+		digits++
+	}
+	return exact && holdsDigits(to, digits)
+}
+
+func scaleOf(dt arrow.DataType) int32 {
+	if t, ok := dt.(*arrow.Decimal128Type); ok {
+		return t.Scale
+	}
+	return 0
+}
+
+// safeFuncs raise no data error for any argument. Any other function is taken to fail.
+var safeFuncs = func() map[string]bool {
+	set := make(map[string]bool)
+	for _, name := range strings.Fields(`and or not = <> < <= > >= coalesce nullif greatest least let any all map
+		|| concat lower upper length octet_length btrim ltrim rtrim left right reverse replace position strpos
+		starts_with ends_with contains md5 -> ->> #> #>> @> <@ && ? json_typeof jsonb_typeof cardinality array_length
+		value_digest try_cast`) {
+		set[name] = true
+	}
+	return set
+}()
+
+func safeCall(c *Call) bool {
+	switch c.Func {
+	case "+", "-", "*", "/":
+		digits, ok := integerDigits(c)
+		return ok && holdsDigits(c.DataType, digits) || c.Func == "/" && arrow.IsInteger(c.DataType.ID()) && atLeastOne(c.Args[1])
+	case "%":
+		return atLeastOne(c.Args[1])
+	case "like", "not like", "ilike", "not ilike", "~", "~*", "!~", "!~*": // only a pattern can be invalid
+		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
+	case "substring":
+		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
+	}
+	return safeFuncs[c.Func] || strings.HasPrefix(c.Func, "is ") || strings.HasPrefix(c.Func, "try ")
+}
+
+func dependsOnRow(e Expr) bool {
+	_, varies := failure(e)
+	return varies
+}
+
+// holdsDigits reports whether a type holds every number with so many digits before the
+// decimal point.
+func holdsDigits(dt arrow.DataType, digits int32) bool {
+	if t, ok := dt.(*arrow.Decimal128Type); ok {
+		return digits <= t.Precision-t.Scale
+	}
+	return dt.ID() == arrow.INT64 && digits <= 18
+}
+
+// integerDigits bounds the digits before the decimal point of an exact number.
+func integerDigits(e Expr) (digits int32, ok bool) {
+	switch e := e.(type) {
+	case *Literal:
+		if n, ok := e.Value.(int64); ok && arrow.IsInteger(e.DataType.ID()) {
+			return int32(len(strconv.FormatInt(n, 10))), true
+		}
+	case *Cast:
+		if from, ok := integerDigits(e.Arg); ok && arrow.IsInteger(e.Arg.Type().ID()) && holdsDigits(e.DataType, from) {
+			return from, true
+		}
+	case *Call:
+		if len(e.Args) == 2 && slices.Contains([]string{"+", "-", "*", "/"}, e.Func) {
+			return arithmeticDigits(e)
+		}
+		return 0, false
+	}
+	if t, ok := e.Type().(*arrow.Decimal128Type); ok {
+		return t.Precision - t.Scale, true
+	}
+	digits, ok = map[arrow.Type]int32{arrow.INT16: 5, arrow.INT32: 10, arrow.INT64: 19}[e.Type().ID()]
+	return digits, ok
+}
+
+func arithmeticDigits(c *Call) (int32, bool) {
+	a, exact := integerDigits(c.Args[0])
+	b, also := integerDigits(c.Args[1])
+	switch c.Func {
+	case "*":
+		return a + b, exact && also
+	case "/":
+		return a, exact && atLeastOne(c.Args[1])
+	}
+	return max(a, b) + 1, exact && also
+}
+
+// atLeastOne reports whether e is an exact constant that is 1 or more.
+func atLeastOne(e Expr) bool {
+	l, ok := e.(*Literal)
+	if !ok {
+		return false
+	}
+	if t, ok := l.DataType.(*arrow.Decimal128Type); ok {
+		n, known := l.Value.(decimal128.Num)
+		return known && !n.Less(decimal128.GetScaleMultiplier(int(t.Scale)))
+	}
+	n, ok := l.Value.(int64)
+	return ok && n >= 1
+}

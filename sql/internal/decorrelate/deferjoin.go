@@ -1,0 +1,93 @@
+package decorrelate
+
+import (
+	"slices"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+)
+
+// deferJoin is deferErrors for a join of the two plans. An input whose errors the join
+// cannot pass on is taken in its original form, which raises them.
+func deferJoin(n *planner.Join, l, r *deferred) *deferred {
+	inner := n.Kind == planner.InnerJoin || n.Kind == planner.CrossJoin
+	pairs := n.Kind != planner.SemiJoin && n.Kind != planner.AntiJoin && n.Kind != planner.MarkJoin
+	both := n.Kind == planner.RightJoin || n.Kind == planner.FullJoin
+	lw := len(l.errors)
+	fails := n.Residual != nil && planner.CanFail(n.Residual)
+	eager := l.eager || r.eager || fails && !inner || n.Kind == planner.SingleJoin && (n.On != nil || n.Residual != nil)
+
+	var keys, tested [2][]int
+	for _, k := range n.On {
+		keys[0], keys[1] = append(keys[0], k.Left), append(keys[1], k.Right)
+	}
+	if n.Residual != nil && !inner {
+		ir.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
+			if c.Index < lw {
+				tested[0] = append(tested[0], c.Index)
+			} else {
+				tested[1] = append(tested[1], c.Index-lw)
+			}
+			return c
+		})
+	}
+	// A left row with a failed key has no match. It must leave the join with its error.
+	keyError := l.errorIn(keys[0]...)
+	nullSafe := slices.ContainsFunc(n.On, func(k planner.JoinKey) bool { return k.NullSafe })
+	losesKey := inner || both || n.Kind == planner.AntiJoin && nullSafe || n.Kind == planner.SemiJoin && (len(n.On) > 1 || n.Residual != nil)
+	if keyError != nil && losesKey || l.errorIn(tested[0]...) != nil || both && l.row != nil {
+		l, keyError, eager = unchanged(n.Left, false), nil, eager || !inner
+	}
+	if r.errorIn(slices.Concat(keys[1], tested[1])...) != nil || r.row != nil && (both || !pairs) {
+		r, eager = unchanged(n.Right, false), eager || !inner
+	}
+	if l.clean() && r.clean() && !(fails && inner) {
+		return unchanged(n, eager)
+	}
+
+	at := ir.Width(l.node)
+	join := &planner.Join{Kind: n.Kind, Left: l.node, Right: r.node, On: n.On}
+	if n.Residual != nil && !inner {
+		join.Residual = ir.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
+			if c.Index >= lw {
+				return ir.ShiftColumn(c, at-lw)
+			}
+			return c
+		})
+	}
+	var out planner.Node = join
+	switch {
+	case inner && len(n.On) == 0:
+		join.Kind = planner.CrossJoin
+	case n.Kind == planner.SemiJoin && keyError != nil:
+		join.Kind = planner.MarkJoin
+		out = &planner.Filter{Input: join, Predicate: planner.Or(columnsOf(join)[at], isNotNull(keyError))}
+	}
+	columns := columnsOf(out)
+	values, errs, row := columns[:lw:lw], slices.Clone(l.errors), l.row
+	switch {
+	case n.Kind == planner.MarkJoin:
+		values, errs = append(values, columns[at]), append(errs, keyError)
+	case !pairs:
+		row = firstError(row, keyError)
+	default:
+		shifted := func(e planner.Expr) planner.Expr {
+			if e == nil {
+				return nil
+			}
+			return ir.ShiftColumns(e, at)
+		}
+		match := firstError(keyError, shifted(r.row))
+		if row = firstError(row, match); inner {
+			match = nil // otherwise the right values might have been NULLs
+		}
+		for i, e := range r.errors {
+			values, errs = append(values, columns[at+i]), append(errs, firstError(match, shifted(e)))
+		}
+	}
+	joined := returning(n, out, values, errs, row, eager)
+	if n.Residual != nil && inner {
+		return joined.filter(n, n.Residual)
+	}
+	return joined
+}

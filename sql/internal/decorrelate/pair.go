@@ -1,0 +1,159 @@
+package decorrelate
+
+import (
+	"slices"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sqlstate"
+)
+
+// pair is a subquery that is ready to be joined to the rows around it. The join and the
+// value raise only the errors that evaluating the subquery for each of those rows would.
+type pair struct {
+	*pulled
+	around planner.Node
+	width  int // of around
+	// on chooses the inner rows of an outer row. compared is the comparison of IN. Both
+	// read the columns of around and then those of the subquery's node.
+	on, compared []planner.Expr
+	// guarded says that on contains the guard.
+	guarded bool
+	// keyError is the error of the outer row's join keys, which the value must raise, or nil.
+	keyError planner.Expr
+}
+
+// use says what the outer query takes from a subquery.
+type use int
+
+const (
+	forValue  use = iota
+	forFilter     // a semi or anti join
+	forRows       // LATERAL
+)
+
+// pairUp decorrelates a subquery for the rows of node that pass g. The returned around has
+// the same columns as node and stands for it.
+func (d *Decorrelator) pairUp(node planner.Node, s *subqueryRef, g guard, u use) (*pair, error) {
+	correlated := Correlated(s.plan)
+	postpone := func(p *pulled) *deferred {
+		// An uncorrelated filter runs in PostgreSQL too, whichever rows it filters.
+		if u == forFilter && !correlated || planner.IsVolatileNode(p.node) {
+			return unchanged(p.node, false)
+		}
+		return d.deferErrors(p.node)
+	}
+	p, err := d.pull(s.plan)
+	if err == nil && u == forRows {
+		err = p.asRows()
+	}
+	if err != nil && sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
+		return nil, err
+	}
+	if err == nil {
+		r := postpone(p)
+		if r.eager && correlated { // the domain has only the values that are asked for
+			if around, exact, err := d.byDomain(node, s, g); err == nil {
+				return d.newPair(around, s, exact, postpone(exact), g, u), nil
+			}
+		}
+		return d.newPair(node, s, p, r, g, u), nil
+	}
+	if node, p, err = d.byDomain(node, s, g); err != nil {
+		return nil, err
+	}
+	return d.newPair(node, s, p, postpone(p), g, u), nil
+}
+
+// asRows makes the outputs the first columns of the node.
+func (p *pulled) asRows() error {
+	if p.global {
+		return tooCorrelated("below an aggregate that is joined")
+	}
+	node, conds, err := materialize(p)
+	if err == nil {
+		p.node, p.conds, p.outputs = node, conds, columnsOf(node)[:len(p.outputs)]
+	}
+	return err
+}
+
+func (d *Decorrelator) newPair(node planner.Node, s *subqueryRef, p *pulled, r *deferred, g guard, u use) *pair {
+	out := &pair{pulled: p, around: node, width: ir.Width(node)}
+	p.node, p.outputs = r.node, slices.Clone(p.outputs)
+	for i, e := range p.outputs {
+		p.outputs[i] = r.read(e)
+	}
+	if p.having != nil {
+		p.having = r.read(p.having)
+	}
+	for _, c := range p.conds {
+		out.on = append(out.on, s.overPair(r.read(c), out.width))
+	}
+	if s.kind == anySubquery && !p.global {
+		out.compared = ir.Conjuncts(s.comparison(p, out.width))
+	}
+	row := r.row
+	if p.global { // the aggregates have the error
+		row = nil
+	}
+
+	// An inner row with a failed key matches nothing, so a second join raises its error.
+	// That join also sees the rows that the comparison of IN would pass over.
+	var innerErrors, others []planner.Expr
+	soleKey := u == forFilter && len(out.on)+len(out.compared) == 1 && row == nil
+	for i, c := range slices.Concat(out.on, out.compared) {
+		outer, inner, rebuild := ir.KeyOperands(c, out.width)
+		var failure planner.Expr
+		if rebuild != nil && !soleKey {
+			if g.conditional && !ir.Volatile(outer) {
+				out.keyError, outer = firstError(out.keyError, planner.ErrorOf(outer)), planner.OrNull(outer)
+			}
+			if failure = planner.ErrorOf(ir.ShiftColumns(inner, -out.width)); failure != nil {
+				innerErrors, inner = append(innerErrors, failure), planner.OrNull(inner)
+			}
+			c = rebuild(outer, inner)
+		}
+		if i >= len(out.on) {
+			out.compared[i-len(out.on)] = c
+		} else if out.on[i] = c; failure == nil {
+			others = append(others, c)
+		}
+	}
+	if out.compared != nil && row != nil {
+		innerErrors, row = append(innerErrors, row), nil
+	}
+	if len(innerErrors) > 0 {
+		p.node = d.Share(p.node)
+		out.around = d.raising(node, p.node, firstError(innerErrors...), append(g.conditions(), others...))
+	}
+	if row != nil {
+		out.on = append(out.on, planner.Recheck(planner.UnlessError(planner.BoolLiteral(true), ir.ShiftColumns(row, out.width))))
+	}
+	if slices.ContainsFunc(slices.Concat(out.on, out.compared), func(c planner.Expr) bool {
+		_, _, key := ir.KeyOperands(c, out.width)
+		return key == nil && planner.CanFail(c)
+	}) {
+		out.guard(g)
+	}
+	return out
+}
+
+// guard keeps the outer rows that g skips from matching.
+func (p *pair) guard(g guard) {
+	if !p.guarded {
+		p.on, p.guarded = append(g.conditions(), p.on...), true
+	}
+}
+
+// raising returns the rows of node. It raises the failure of any inner row that conds pair
+// with one of them.
+func (d *Decorrelator) raising(node, inner planner.Node, failure planner.Expr, conds []planner.Expr) planner.Node {
+	width := ir.Width(node)
+	inner, at := withColumn(inner, failure)
+	inner = &planner.Filter{Input: inner, Predicate: isNotNull(errorAt(at))}
+	if !slices.ContainsFunc(conds, func(c planner.Expr) bool { return !ir.ReadsOnly(c, 0, width) }) {
+		inner = &planner.Limit{Input: inner, Limit: 1}
+	}
+	raise := planner.UnlessError(planner.BoolLiteral(false), errorAt(width+at))
+	return ir.FirstColumns(d.build.Join(planner.LeftJoin, node, inner, append(conds, raise)), width)
+}
