@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -11,12 +12,28 @@ import (
 	"skein/sqlstate"
 )
 
-// parseRecord parses one record of a JSON file. Only with deep can nested values be walked.
-func parseRecord(p *jsondoc.Parser, text []byte, deep bool) (record jsondoc.Value, err error) {
+// recordParser parses the records of a JSON file. NaN and the infinities become strings.
+type recordParser struct {
+	parser  jsondoc.Parser
+	quoted  []byte
+	lenient bool // an earlier record had such a number
+	changed bool // the last record has one
+}
+
+// parse parses one record. Only with deep can nested values be walked.
+func (p *recordParser) parse(text []byte, deep bool) (record jsondoc.Value, err error) {
+	parse := p.parser.ParseTop
 	if deep {
-		record, err = p.Parse(text)
-	} else {
-		record, err = p.ParseTop(text)
+		parse = p.parser.Parse
+	}
+	if p.changed = false; !p.lenient {
+		record, err = parse(text)
+	}
+	if p.lenient || err != nil {
+		p.quoted = textrows.QuoteNonFinite(p.quoted[:0], text)
+		p.changed = len(p.quoted) > len(text)
+		p.lenient = p.lenient || p.changed
+		record, err = parse(p.quoted)
 	}
 	if err == nil && record.Kind() != jsondoc.Object {
 		err = sqlstate.New(sqlstate.BadCopyFormat, "the record is a JSON %s, not an object", record.Kind())
@@ -39,7 +56,7 @@ func keepRows(b *textrows.Block, read func(textrows.Row) error) {
 
 // jsonCells gives the records of a block one cell for each output.
 type jsonCells struct {
-	parser jsondoc.Parser
+	parser recordParser
 	places map[string][]int // of a key among the outputs
 	nulls  []textrows.Cell  // a row without values
 	seen   []bool
@@ -69,7 +86,7 @@ func (j *jsonCells) fill(b *textrows.Block) {
 }
 
 func (j *jsonCells) record(b *textrows.Block, text []byte, cells []textrows.Cell) error {
-	record, err := parseRecord(&j.parser, text, false)
+	record, err := j.parser.parse(text, false)
 	if err != nil {
 		return err
 	}
@@ -112,8 +129,9 @@ func (j *jsonCells) record(b *textrows.Block, text []byte, cells []textrows.Cell
 // jsonSurvey profiles the keys of one block.
 type jsonSurvey struct {
 	conventions *textcol.Conventions
-	parser      jsondoc.Parser
+	parser      recordParser
 	keys        keyProfiles
+	nonFinite   int64 // the first line with NaN or an infinity, or 0
 }
 
 // keyProfiles has the profiles of keys, in the order of their first occurrence.
@@ -136,9 +154,9 @@ func (k *keyProfiles) of(key []byte) *textcol.Profile {
 }
 
 func (s *jsonSurvey) run(b *textrows.Block) {
-	s.keys = keyProfiles{}
+	s.keys, s.nonFinite = keyProfiles{}, 0
 	keepRows(b, func(row textrows.Row) error {
-		record, err := parseRecord(&s.parser, b.Raw(row), true)
+		record, err := s.parser.parse(b.Raw(row), true)
 		if err != nil {
 			return err
 		}
@@ -147,10 +165,42 @@ func (s *jsonSurvey) run(b *textrows.Block) {
 			if err != nil {
 				return err
 			}
-			s.keys.of(name).AddJSON(key.Next(), row.Line, s.conventions)
+			profile := s.keys.of(name)
+			if profile.AddJSON(key.Next(), row.Line, s.conventions); s.parser.changed {
+				s.nonFinite = cmp.Or(s.nonFinite, row.Line)
+				if number := standIn(key.Next()); number.Exists() {
+					profile.AddJSON(number, row.Line, s.conventions)
+				}
+			}
 		}
 		return nil
 	})
+}
+
+// The values that stand in for NaN, and for a list with NaN.
+var (
+	fraction, _  = new(jsondoc.Parser).Parse([]byte("0.5"))
+	fractions, _ = new(jsondoc.Parser).Parse([]byte("[0.5]"))
+)
+
+// standIn returns a number in the place of a quoted NaN or infinity, which alone would make
+// its column text. For other values, its result does not exist.
+func standIn(v jsondoc.Value) (none jsondoc.Value) {
+	nonFinite := func(v jsondoc.Value) bool {
+		raw := string(v.Raw())
+		return raw == `"NaN"` || raw == `"Infinity"` || raw == `"-Infinity"`
+	}
+	if v.Kind() == jsondoc.String && nonFinite(v) {
+		return fraction
+	}
+	if v.Kind() == jsondoc.Array {
+		for e := v.First(); e.Exists(); e = e.Next() {
+			if nonFinite(e) {
+				return fractions
+			}
+		}
+	}
+	return none
 }
 
 // inspectJSON reads a whole file, because any record may have a new key.
@@ -163,8 +213,10 @@ func (in *inspection) inspectJSON(ctx context.Context, info *fileInfo) error {
 	}
 	l.Form = textrows.DetectJSONForm(head)
 	var keys keyProfiles
+	var nonFinite int64
 	newSurvey := func() (*jsonSurvey, error) { return &jsonSurvey{conventions: &l.Conventions}, nil }
 	err = survey(ctx, in, info, newSurvey, func(s *jsonSurvey, _ *textrows.Block) error {
+		nonFinite = cmp.Or(nonFinite, s.nonFinite)
 		for _, c := range s.keys.columns {
 			keys.of([]byte(c.name)).Merge(c.profile, "")
 		}
@@ -175,6 +227,9 @@ func (in *inspection) inspectJSON(ctx context.Context, info *fileInfo) error {
 	})
 	if bad, ok := errors.AsType[*RowError](err); ok && l.Form == textrows.Lines && bad.Err.Hint == "" {
 		bad.Err = bad.Err.WithHint("Each line must be one JSON object.")
+	}
+	if nonFinite > 0 {
+		info.notice("line %d has NaN or Infinity, which JSON lacks; it is read as that number, or as that word in text and in JSON", nonFinite)
 	}
 	info.columns = keys.columns
 	return err

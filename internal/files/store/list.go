@@ -18,7 +18,8 @@ const globCharacters = `*?[{\`
 
 // List returns the files that pattern names, sorted by URL: one file, all files beneath
 // a folder, or the files that match a glob. A name that exists is never read as a glob.
-// It fails with UndefinedFile if there are none.
+// It fails with UndefinedFile if there are none. It refuses a folder or a glob that yields
+// files of a Delta, Iceberg or Hudi table.
 //
 // keep, unless it is nil, gets the last element of each name that a folder or a glob
 // yields, and List omits the files and folders that it rejects. Folders named key=value
@@ -62,6 +63,9 @@ func (s *Store) List(ctx context.Context, pattern string, keep func(name string)
 	switch {
 	case len(l.entries) > 0:
 		slices.SortFunc(l.entries, func(a, b Entry) int { return cmp.Compare(a.URL, b.URL) })
+		if err := r.refuseTables(ctx, l); err != nil {
+			return nil, err
+		}
 		return l.entries, nil
 	case glob >= 0:
 		return nil, sqlstate.New(sqlstate.UndefinedFile, "no file on the server matches %s", url)
@@ -95,7 +99,9 @@ type listing struct {
 	segments     []string
 	keep         func(string) bool
 	linksAsFiles bool
+	stopsAtFirst bool
 	entries      []Entry
+	suspects     map[suspect]bool
 }
 
 func newListing(folder, pattern string, keep func(string) bool) *listing {
@@ -150,5 +156,8 @@ func (l *listing) add(e Entry) error {
 			WithHint("Name a subfolder, or use a narrower glob.")
 	}
 	l.entries = append(l.entries, e)
+	if l.stopsAtFirst {
+		return errFound
+	}
 	return nil
 }

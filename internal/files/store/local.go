@@ -91,6 +91,7 @@ func (f *fileSystem) listFolder(ctx context.Context, l *listing, p place, prefix
 }
 
 func (f *fileSystem) listName(ctx context.Context, l *listing, p place, name string, above []fs.FileInfo) (err error) {
+	l.observe(name)
 	selects, enters := l.selects(name), l.enters(name)
 	if !selects && !enters {
 		return nil

@@ -64,7 +64,8 @@ func (b *bucket) list(ctx context.Context, l *listing) error {
 		}
 		// A key that ends in a slash is a console's placeholder for a folder.
 		url := b.url + aws.ToString(o.Key)
-		if name, ok := strings.CutPrefix(url, l.folder); ok && !strings.HasSuffix(url, "/") && l.selects(name) {
+		name, ok := strings.CutPrefix(url, l.folder)
+		if l.observe(name); ok && !strings.HasSuffix(url, "/") && l.selects(name) {
 			if err := l.add(Entry{URL: url, Size: next.Size, Version: version(aws.ToString(o.ETag))}); err != nil {
 				return err
 			}

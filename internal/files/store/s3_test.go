@@ -81,7 +81,8 @@ func TestS3GlobListsOnlyItsPrefix(t *testing.T) {
 		t.Errorf("listed %s, with a broken page: %t", got, failed)
 	}
 	for _, r := range server.Requests() {
-		if strings.Contains(r, "list-type") && !strings.Contains(r, "prefix=data%2Fx%2Fp") {
+		probe := strings.HasSuffix(r, "_delta_log%2F") || strings.HasSuffix(r, ".hoodie%2F") || strings.HasSuffix(r, "metadata%2F")
+		if strings.Contains(r, "list-type") && !probe && !strings.Contains(r, "prefix=data%2Fx%2Fp") {
 			t.Errorf("sent %s", r)
 		}
 	}

@@ -2,7 +2,10 @@ package textrows
 
 import (
 	"bytes"
+	"errors"
 	"io"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/sqlstate"
 )
@@ -23,7 +26,7 @@ func DetectJSONForm(head []byte) JSONForm {
 		return Lines
 	}
 	end := valueEnd(text)
-	if text[0] == '[' {
+	if text[0] == '[' || spansLines(text) {
 		return Sequence
 	}
 	line := lineLength(text)
@@ -36,6 +39,26 @@ func DetectJSONForm(head []byte) JSONForm {
 		return Sequence
 	}
 	return Lines
+}
+
+// spansLines reports whether text is a valid start of JSON records, of which one has several
+// lines. A line of JSON Lines that is cut off can pass for that until the next line but one,
+// so a short record that does not end in text must have more than two lines.
+func spansLines(text []byte) bool {
+	const longRecord = 64 << 10
+	text = QuoteNonFinite(nil, text)
+	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	for {
+		start := d.InputOffset()
+		record, err := d.ReadValue()
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			rest := bytes.Trim(text[start:], jsonSpace)
+			return max(bytes.Count(rest, []byte("\n")), bytes.Count(rest, []byte("\r"))) >= 2 || start == 0 && len(rest) >= longRecord && lineLength(rest) >= 0
+		}
+		if err != nil || lineLength(record) >= 0 {
+			return err == nil
+		}
+	}
 }
 
 const jsonSpace = " \t\r\n"
@@ -96,7 +119,7 @@ func (s *JSON) Next(b *Block) (bool, error) {
 		if grown, err := s.grow(b); err != nil {
 			return false, err
 		} else if !grown {
-			return false, s.tooLong()
+			return false, sqlstate.New(sqlstate.ProgramLimitExceeded, "the JSON record that starts in line %d is %w of %d bytes", s.line, ErrTooLong, s.maxRow)
 		}
 	}
 	s.end(b, pos, len(b.Data))

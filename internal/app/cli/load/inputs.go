@@ -22,20 +22,23 @@ import (
 
 // inputs are the files of a load.
 type inputs struct {
-	files  []source.File
-	infos  []fs.FileInfo
-	spools []string // temporary copies of streams
-	plain  bool     // the user has named one file
-	bytes  int64
-	read   atomic.Int64 // in the current pass
+	files   []source.File
+	infos   []fs.FileInfo
+	spools  []string // temporary copies of streams
+	notices []string // of skipped files
+	plain   bool     // the user has named one file
+	bytes   int64
+	read    atomic.Int64 // in the current pass
 }
 
 // findInputs expands the arguments of a load. A file that is named twice is loaded once.
 func findInputs(ctx context.Context, paths []string, stdin *os.File) (_ *inputs, err error) {
 	in := &inputs{}
 	seen := map[string]bool{}
+	var all []string
 	for _, path := range paths {
 		names, err := expand(path)
+		all = append(all, names...)
 		in.plain = len(paths) == 1 && slices.Equal(names, paths)
 		for _, name := range names {
 			absolute, _ := filepath.Abs(name) // without a working directory, opening fails too
@@ -47,7 +50,34 @@ func findInputs(ctx context.Context, paths []string, stdin *os.File) (_ *inputs,
 			return nil, errors.Join(err, in.close())
 		}
 	}
+	if !in.plain { // Several files may be a glob that the shell has expanded.
+		err = refuseTables(all, paths)
+	}
+	if err == nil {
+		err = in.sift(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, in.close())
+	}
 	return in, nil
+}
+
+// sift removes the files that hold notes.
+func (in *inputs) sift(ctx context.Context) error {
+	kept, notices, err := reader.Sift(ctx, in.files, in.plain)
+	if err != nil {
+		return err
+	}
+	var infos []fs.FileInfo
+	for i, f := range in.files {
+		if len(infos) < len(kept) && kept[len(infos)].Name() == f.Name() {
+			infos = append(infos, in.infos[i])
+		} else {
+			in.bytes -= f.Size()
+		}
+	}
+	in.files, in.infos, in.notices = kept, infos, notices
+	return nil
 }
 
 // expand returns the files that an argument stands for, in the order of their names. An

@@ -83,6 +83,9 @@ func Run(ctx context.Context, o Options) (err error) {
 		status = struct{ io.Writer }{status} // no terminal, so the bar shows only notes
 	}
 	l.bar = progress.Start(status, render.EscapeName(l.inputs.title()), l.inputs.progress)
+	for _, text := range l.inputs.notices {
+		l.notice(text)
+	}
 	report, err := l.run(ctx, reading, began)
 	l.bar.Stop()
 	if _, bad := errors.AsType[*reader.RowError](err); bad && o.Rejects == "" && !o.DryRun {
@@ -193,6 +196,9 @@ func (l *loading) inspect(ctx context.Context, reading reader.Options) (err erro
 		return nil
 	}
 	if l.dataset, err = reader.Inspect(ctx, l.inputs.files, reading); err != nil {
+		return err
+	}
+	if err := reader.RefuseStrays(l.inputs.files, l.dataset); err != nil {
 		return err
 	}
 	for _, text := range l.dataset.Notices {

@@ -1,0 +1,123 @@
+package reader
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"skein/internal/files/source"
+	"skein/sqlstate"
+)
+
+var (
+	// notesName matches the names of files that certainly hold no rows.
+	notesName = regexp.MustCompile(`(?i)^((read_?me|licen[cs]e|copying)([-_.][^.]*)?\.(txt|text|html?|pdf)|(read_?me|licen[cs]e|copying)([-_][^.]*)?|.*\.(md|markdown|rst|adoc|cff))$`)
+	// likelyNotesName matches those that may hold rows after all.
+	likelyNotesName = regexp.MustCompile(`(?i)^(notes?|notice|about|info|description|changelog|changes|authors|citation|sources?|todo|terms)(\.te?xt)?$`)
+	lfsPointer      = regexp.MustCompile(`^version https://(git-lfs|hawser)\.github\.com/spec/`)
+)
+
+// Sift returns the files that may hold rows, and notices about the others. named says that
+// the user has named one file, which is then read whatever its name. A Git LFS pointer is
+// an error, because the rows that it stands for would be missing.
+func Sift(ctx context.Context, files []source.File, named bool) (kept []source.File, notices []string, _ error) {
+	const maxPointer = 1024 // by the specification of Git LFS
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(concurrentFiles)
+	skipped := 0
+	for _, f := range files {
+		if !named && notesName.MatchString(path.Base(f.Name())) {
+			if skipped++; skipped <= maxNotices {
+				notices = append(notices, f.Name()+": the name is that of notes, so the file is skipped; name it alone to read it")
+			}
+			continue
+		}
+		if kept = append(kept, f); f.Size() > 50 && f.Size() <= maxPointer {
+			group.Go(func() error { return refusePointer(ctx, f) })
+		}
+	}
+	if skipped > maxNotices {
+		notices = append(notices, fmt.Sprintf("%d files of notes are skipped in all", skipped))
+	}
+	if len(kept) == 0 && skipped > 0 {
+		return nil, nil, sqlstate.New(sqlstate.UndefinedFile, "there are no data files, only notes such as %s", files[0].Name()).
+			WithHint("Name such a file alone to read it.")
+	}
+	return kept, notices, group.Wait()
+}
+
+func refusePointer(ctx context.Context, f source.File) error {
+	r, err := f.OpenRange(ctx, 0, f.Size())
+	if err != nil {
+		return inFile(f, err)
+	}
+	text, err := readHead(r, f.Size())
+	if err != nil {
+		return inFile(f, err)
+	}
+	if lfsPointer.Match(bytes.TrimPrefix(text, []byte("\ufeff"))) {
+		return inFile(f, sqlstate.New(sqlstate.BadCopyFormat, "the file is a Git LFS pointer, and not the data").WithHint("Run `git lfs pull` in its repository."))
+	}
+	return nil
+}
+
+// RefuseStrays fails if one of the files of a dataset may be notes and not rows. That is a
+// file of another kind than the main file, which has no column of the files of that kind.
+func RefuseStrays(files []source.File, d *Dataset) error {
+	if len(d.Layouts) < 2 {
+		return nil
+	}
+	fields := func(i int) (columns []int) {
+		for c, from := range d.Layouts[i].Columns {
+			if from.Field >= 0 {
+				columns = append(columns, c)
+			}
+		}
+		return columns
+	}
+	// rank tells how surely a file has rows.
+	rank := func(i int) int {
+		switch l, name := d.Layouts[i], files[i].Name(); {
+		case len(fields(i)) == 0:
+			return 0
+		case l.Format == Parquet || l.Format == Arrow:
+			return 5
+		case extensions[extension(name)] == l.Format:
+			return 4
+		case likelyNotesName.MatchString(path.Base(name)):
+			return 1
+		case l.Shape.Width == 1:
+			return 2
+		}
+		return 3
+	}
+	ranks, main := make([]int, len(files)), 0
+	for i := range files {
+		if ranks[i] = rank(i); ranks[i] > ranks[main] || ranks[i] == ranks[main] && files[i].Size() > files[main].Size() {
+			main = i
+		}
+	}
+	alike := func(i int) bool { return ranks[i] == ranks[main] && d.Layouts[i].Format == d.Layouts[main].Format }
+	known := make([]bool, d.Schema.NumFields())
+	for i := range files {
+		for _, c := range fields(i) {
+			known[c] = known[c] || alike(i)
+		}
+	}
+	for i, f := range files {
+		l := d.Layouts[i]
+		empty := ranks[i] == 0 && !slices.ContainsFunc(d.Parts[i], func(p source.Part) bool { return p.Rows > 0 })
+		// Prose fits any table of one column, so there only a header counts.
+		prose := ranks[i] == 1 && l.Shape.Width == 1 && !l.Shape.Header
+		if !alike(i) && !empty && (prose || !slices.ContainsFunc(fields(i), func(c int) bool { return known[c] })) {
+			return inFile(f, sqlstate.New(sqlstate.BadCopyFormat, "the file may be notes and not rows: it has none of the columns of %s", files[main].Name()).
+				WithHint("Select the data files with a glob, such as *%s.", path.Ext(files[main].Name())))
+		}
+	}
+	return nil
+}
