@@ -317,6 +317,7 @@ func TestWorkersReadFromS3(t *testing.T) {
 	q.awaitReaders("SELECT id FROM read_parquet('sales')")
 	q.sales()
 	q.workerNotices(s3.Put)
+	q.foreignFiles(s3.Put)
 
 	s3.Requests()
 	q.expect("SELECT count(*) FROM read_parquet('sales') WHERE year = 2021", "400")

@@ -49,22 +49,34 @@ func (r *Resolver) Files(ctx context.Context, request bind.FileRequest) (*planne
 		return nil, nil, err
 	}
 	var entries []store.Entry
+	named := len(request.Paths) == 1
 	for _, path := range request.Paths {
 		found, err := r.store.List(ctx, path, reader.IsData)
 		if err != nil {
 			return nil, nil, err
 		}
-		entries = append(entries, found...)
+		url, _ := r.store.Resolve(path) // List has resolved it.
+		entries, named = append(entries, found...), named && found[0].URL == url
 	}
 	key := cacheKey(request, entries)
 	if known, ok := r.cache.Get(key); ok {
 		return known.set, known.schema, nil
 	}
 	files := make([]source.File, len(entries))
+	byName := make(map[string]store.Entry, len(entries))
 	for i, e := range entries {
+		byName[e.URL] = e
 		if files[i], err = r.store.File(e); err != nil {
 			return nil, nil, err
 		}
+	}
+	files, skipped, err := reader.Sift(ctx, files, named)
+	if err != nil {
+		return nil, nil, err
+	}
+	entries = entries[:len(files)]
+	for i, f := range files {
+		entries[i] = byName[f.Name()]
 	}
 	var data *reader.Dataset
 	if request.Columns == nil {
@@ -72,15 +84,20 @@ func (r *Resolver) Files(ctx context.Context, request bind.FileRequest) (*planne
 	} else {
 		data, err = inspectForCopy(ctx, files, options, request.Listed)
 	}
+	if err == nil {
+		err = reader.RefuseStrays(files, data)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
+	data.Notices = append(skipped, data.Notices...)
 	set, bytes, err := newFileSet(describe(request), entries, data)
 	if err != nil {
 		return nil, nil, err
 	}
-	r.cache.Put(key, &inspection{set, data.Schema}, bytes)
-	return set, data.Schema, nil
+	schema := markedSchema(data)
+	r.cache.Put(key, &inspection{set, schema}, bytes)
+	return set, schema, nil
 }
 
 // cacheKey covers all that an inspection depends on.

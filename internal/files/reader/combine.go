@@ -307,8 +307,10 @@ func (u *union) commonType(c *column) error {
 	for file, f := range c.in {
 		switch {
 		case f == nil || f.stored == nil:
-		case f.valueless && f.stored.ID() == arrow.STRING: // writers do not know the type of NULLs
-			fallback = f.stored
+		case f.valueless: // writers do not know the type of NULLs
+			if fallback == nil || fallback.ID() == arrow.STRING {
+				fallback = f.stored
+			}
 		case c.Type == nil:
 			c.Type = f.stored
 		case !arrow.TypeEqual(c.Type, f.stored):

@@ -81,6 +81,9 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 			in.whole = true
 			continue
 		}
+		if err := in.unifyTypes(ctx, infos); err != nil {
+			return nil, err
+		}
 		d, undecided, err := combine(infos, &o)
 		if err != nil || !undecided || in.whole {
 			return d, err

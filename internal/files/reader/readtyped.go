@@ -54,6 +54,7 @@ type typedBatches struct {
 	rows   source.Batches
 	stored *arrow.Schema  // of rows
 	inputs []int          // by output: the column of rows
+	shapes []*reshaper    // by output: nil if the type stays
 	casts  []*assign.Cast // by output: nil if the type stays
 	parts  []source.Part  // of the file
 	// The next row is row offset of the first of Parts.
@@ -66,6 +67,7 @@ func openTyped(ctx context.Context, r *request) (source.Batches, error) {
 		return nil, err
 	}
 	t := &typedBatches{assembly: assembly{request: r}, parts: file.RowGroups(), inputs: make([]int, len(r.outputs)), casts: make([]*assign.Cast, len(r.outputs))}
+	t.shapes = make([]*reshaper, len(r.outputs))
 	columns, fields := []int{}, []arrow.Field(nil)
 	for i, out := range r.outputs {
 		at := out.from.Field
@@ -80,7 +82,8 @@ func openTyped(ctx context.Context, r *request) (source.Batches, error) {
 			t.inputs[i], columns, fields = len(columns), append(columns, at), append(fields, field)
 		}
 		if !arrow.TypeEqual(field.Type, out.Type) {
-			if t.casts[i], err = assign.NewCast(out.Name, field.Type, out.Type, r.layout.Conventions.Zone); err != nil {
+			t.shapes[i] = newReshaper(out.Name, field.Type, out.Type, r.layout.Conventions.Zone)
+			if t.casts[i], err = assign.NewCast(out.Name, t.shapes[i].result, out.Type, r.layout.Conventions.Zone); err != nil {
 				return nil, err
 			}
 		}
@@ -111,6 +114,9 @@ func (t *typedBatches) Next() (*columnar.Batch, error) {
 				v = in.Cols[t.inputs[i]]
 			}
 			if cast := t.casts[i]; cast != nil {
+				if v, err = t.shapes[i].column(v); err != nil {
+					return nil, inFile(t.file, err)
+				}
 				v = assign.Salvage(cast.Apply, v, t.fail(out.Name))
 			}
 			t.add(out, v)

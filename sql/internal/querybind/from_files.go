@@ -23,7 +23,8 @@ import (
 // FileCatalog is a Catalog that can read files.
 type FileCatalog interface {
 	// Files lists and inspects files. The schema has public types. It has no fields only
-	// for a COPY of empty files.
+	// for a COPY of empty files. A partition column that is text but has only digits has the
+	// metadata key "digits".
 	Files(ctx context.Context, r FileRequest) (*planner.FileSet, *arrow.Schema, error)
 }
 
@@ -190,6 +191,9 @@ func (b *Binder) ScanFiles(r FileRequest, location int32) (*planner.Scan, error)
 	b.FileScans++
 	scan := &planner.Scan{Table: &catalog.Table{Name: r.Function}, Files: set}
 	for i, f := range schema.Fields() {
+		if f.Metadata.FindKey("digits") >= 0 {
+			f.Type = DigitsText
+		}
 		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
 		scan.Projection = append(scan.Projection, i)
 	}

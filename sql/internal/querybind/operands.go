@@ -47,8 +47,8 @@ func (o operands) RowType(table *pgquery.Node, location int32) (*arrow.StructTyp
 	return arrow.StructOf(fields...), nil
 }
 
-func (b *ExprBinder) operators(c *ExprContext) *opbind.Binder {
-	return opbind.New(b.Reporter, b.types, b.build, operands{b, c})
+func (b *ExprBinder) operators(c *ExprContext) operatorBinder {
+	return operatorBinder{opbind.New(b.Reporter, b.types, b.build, operands{b, c}), b, c}
 }
 
 func (b *ExprBinder) functions(c *ExprContext) *funcbind.Binder {

@@ -1,0 +1,29 @@
+package fileset
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/files/reader"
+)
+
+// maxKeyDigits is the length up to which all digits fit a BIGINT.
+const maxKeyDigits = 18
+
+// markedSchema returns the schema of a dataset for the binder. A text column that comes only
+// from folders such as month=09 has the metadata key "digits".
+func markedSchema(data *reader.Dataset) *arrow.Schema {
+	fields := data.Schema.Fields()
+	for i, f := range fields {
+		other := func(l *reader.Layout) bool {
+			value := l.Columns[i].Partition
+			return l.Columns[i].Field >= 0 || value != nil && (*value == "" || len(*value) > maxKeyDigits || strings.Trim(*value, "0123456789") != "")
+		}
+		if f.Type.ID() == arrow.STRING && !slices.ContainsFunc(data.Layouts, other) {
+			fields[i].Metadata = arrow.MetadataFrom(map[string]string{"digits": ""})
+		}
+	}
+	return arrow.NewSchema(fields, nil)
+}
