@@ -235,8 +235,11 @@ func TestStructFieldsAreNotPairedByPosition(t *testing.T) {
 	if r, err := readAll(files, Options{Table: typed("struct<a bigint, b real>[]")}, ReadOptions{}); err != nil || r.rows[0] != `|{"{\"a\":1,\"b\":2}"}|` {
 		t.Errorf("other types: %v, %v", r.rows, err)
 	}
-	if _, err := readAll(files, Options{Table: typed("struct<b integer, a integer>[]")}, ReadOptions{}); sqlstate.CodeOf(err) != sqlstate.DatatypeMismatch {
-		t.Errorf("another order: %v", err)
+	if r, err := readAll(files, Options{Table: typed("struct<b integer, a integer>[]")}, ReadOptions{}); err != nil || r.rows[0] != `|{"{\"b\":2,\"a\":1}"}|` {
+		t.Errorf("another order: %v, %v", r.rows, err)
+	}
+	if _, err := readAll(files, Options{Table: typed("struct<a integer, c integer>[]")}, ReadOptions{}); sqlstate.CodeOf(err) != sqlstate.DatatypeMismatch {
+		t.Errorf("another name: %v", err)
 	}
 }
 
