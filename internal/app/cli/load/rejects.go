@@ -41,7 +41,7 @@ func createRejects(path string, in *inputs, journal string) (*rejects, error) {
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &rejects{file: file, regular: info.Mode().IsRegular()}, nil
+	return &rejects{file: file, regular: info.Mode().IsRegular(), out: csv.NewWriter(file)}, nil
 }
 
 // restart empties the file for another pass over the rows.
@@ -78,9 +78,7 @@ func (r *rejects) sync() error {
 }
 
 func (r *rejects) close() error {
-	if r.out != nil {
-		r.out.Flush() // after a complete pass, sync has reported its error
-	}
+	r.out.Flush() // after a complete pass, sync has reported its error
 	return r.failed(r.file.Close())
 }
 

@@ -29,6 +29,11 @@ func (l *loading) store(ctx context.Context, c *client.Client) (int64, error) {
 			return n, err
 		}
 	}
+	if l.journal != nil {
+		if err := l.checkResumed(ctx, c); err != nil {
+			return 0, err
+		}
+	}
 	if l.Workers > 0 {
 		return l.parallel(ctx)
 	}
