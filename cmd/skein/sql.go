@@ -98,7 +98,7 @@ func runSQL(cmd *cobra.Command, o *sqlOptions, stdin *os.File) (err error) {
 	} else {
 		err = s.Script(ctx, script)
 	}
-	return errors.Join(err, s.Close(err == nil))
+	return errors.Join(err, s.RollBack(ctx), s.Close(err == nil))
 }
 
 func readScript(path string, stdin *os.File) (string, error) {

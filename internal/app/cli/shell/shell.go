@@ -47,6 +47,8 @@ type Shell struct {
 	history      string
 	depth        int // of \i
 	names        names
+	// began says that a transaction may be open.
+	began bool
 }
 
 // New returns a shell over a connection, which stays the caller's.
@@ -137,7 +139,9 @@ func (s *Shell) item(ctx context.Context, it item) error {
 	case it.command:
 		return s.command(ctx, it.text)
 	}
-	return s.print(ctx, it.text, true)
+	err := s.print(ctx, it.text, true)
+	s.followTransaction(it.text, err)
+	return err
 }
 
 // StatementError is an error with the statement that it is about.

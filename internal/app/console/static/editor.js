@@ -21,7 +21,7 @@ const actions = [
   el("button", { id: "profile", title: "Runs a query and measures its stages. It does not run a statement that writes.", click: () => explain(true) }, "Run and profile"),
 ];
 const cancel = el("button", { id: "cancel", class: "danger", hidden: true, click: () => abort.abort() }, "Cancel");
-const transaction = el("span", { id: "transaction", hidden: true }, badge("Transaction open", "warn"));
+const transaction = el("span", { id: "transaction", hidden: true, title: "Its changes are rolled back unless you run COMMIT." }, badge("Transaction open", "warn"));
 const output = el("section", { id: "output", class: "card", hidden: true });
 
 function setRunning(controller) {
@@ -73,6 +73,9 @@ function run() {
 function explain(analyze) {
   execute(async (sql, options) => [stageGraph(await call("plan", { sql, analyze }, options))]);
 }
+
+// mayEndSession asks the user before an open transaction is given up.
+export const mayEndSession = () => !session.inTransaction || confirm("The open transaction will be rolled back. Log out?");
 
 // endSession rolls back the editor's transaction and drops its temporary tables.
 export async function endSession() {

@@ -2,7 +2,7 @@
 import { call, forgetLogin, hasLogin, select } from "./api.js";
 import { cluster } from "./cluster.js";
 import { errorBox, visible } from "./dom.js";
-import { endSession, sql } from "./editor.js";
+import { endSession, mayEndSession, sql } from "./editor.js";
 import { collectRecent, queries } from "./queries.js";
 import { tables } from "./tables.js";
 
@@ -71,6 +71,7 @@ form.addEventListener("submit", async (event) => {
 });
 
 $("#logout").addEventListener("click", async () => {
+  if (!mayEndSession()) return;
   await endSession();
   forgetLogin();
   location.reload();
