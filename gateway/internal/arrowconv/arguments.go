@@ -1,6 +1,7 @@
 package arrowconv
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -31,7 +32,8 @@ type Argument struct {
 
 // Arguments holds parameter sets in the types in which they were sent.
 type Arguments struct {
-	// Columns has one entry per parameter.
+	// Columns has one entry per parameter. It is nil if the client has bound nothing, and
+	// not for a batch without rows.
 	Columns []Argument
 	// Sets is the number of parameter sets.
 	Sets int
@@ -39,7 +41,7 @@ type Arguments struct {
 
 // Append adds the rows of a record as parameter sets. All records must have one schema.
 func (a *Arguments) Append(rec arrow.RecordBatch) error {
-	if rec.NumRows() == 0 || rec.NumCols() == 0 {
+	if rec.NumCols() == 0 {
 		return nil
 	}
 	if a.Columns == nil {
@@ -120,19 +122,21 @@ func (c *Caster) cast(a *Argument, to arrow.DataType, zone string) (*argumentCas
 			return known, nil
 		}
 	}
-	if !exec.CanCast(a.Type, to, true) {
+	castable := exec.CanCast(a.Type, to, true)
+	sent := &planner.Column{Name: "value", DataType: a.Type, Null: true}
+	document := assign.AsJSON(sent, to)
+	if !castable && document == nil {
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "parameter $%d is of type %s but the data sent is of type %s",
 			a.ordinal, catalog.TypeName(to), catalog.TypeName(a.Type)).WithHint("convert it before sending it")
 	}
 	schema := arrow.NewSchema([]arrow.Field{{Name: "value", Type: catalog.PhysicalType(a.Type), Nullable: true}}, nil)
-	sent := &planner.Column{Name: "value", DataType: a.Type, Null: true}
 	value := sql.CastIn(zone, sent, to)
 	made := &argumentCast{from: a.Type, to: to, zone: zone}
 	var err error
-	if made.eval, err = exec.Compile(value, schema); err != nil {
+	if made.eval, err = exec.Compile(cmp.Or(document, value), schema); err != nil {
 		return nil, a.named(err)
 	}
-	if a.Type.ID() != arrow.STRING && exec.CanCast(to, a.Type, true) {
+	if castable && a.Type.ID() != arrow.STRING && exec.CanCast(to, a.Type, true) {
 		changed := &planner.Call{Func: "is distinct from", Args: []planner.Expr{sent, sql.CastIn(zone, value, a.Type)}, DataType: catalog.Boolean}
 		if made.lossy, err = exec.Compile(changed, schema); err != nil {
 			return nil, a.named(err)

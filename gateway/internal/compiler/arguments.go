@@ -89,9 +89,9 @@ func (c *Compiler) CompileFor(ctx context.Context, in *sessionctx.Scope, text st
 }
 
 // Apply returns the variant of a statement that suits the arguments, and the arguments
-// as its parameter sets.
+// as its parameter sets. These are nil if nothing is bound, and empty for a batch without rows.
 func (c *Compiler) Apply(ctx context.Context, st *Statement, args *arrowconv.Arguments, caster *arrowconv.Caster) (*Statement, [][]*planner.Literal, error) {
-	if args.Sets == 0 {
+	if args.Columns == nil || args.Sets == 0 && len(st.Params()) == 0 {
 		return st, nil, nil
 	}
 	if len(args.Columns) != len(st.Params()) {

@@ -155,7 +155,7 @@ func (st *Statement) Substitute(args []*planner.Literal) (sql.Bound, error) {
 // ParameterSets returns the parameter sets to run with. Without parameters or
 // arguments, that is one empty set.
 func (st *Statement) ParameterSets(args [][]*planner.Literal) [][]*planner.Literal {
-	if len(st.Bound.Params) == 0 || len(args) == 0 {
+	if len(st.Bound.Params) == 0 || args == nil {
 		return [][]*planner.Literal{nil}
 	}
 	return args

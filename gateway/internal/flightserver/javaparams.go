@@ -28,7 +28,7 @@ const javaAgent = "grpc-java"
 // BigDecimal whose scale is not the announced one. See travelsAsDouble.
 func announced(ctx context.Context, parameters *arrow.Schema, use func(int) bind.ParamUse) *arrow.Schema {
 	if !isJava(ctx) {
-		return parameters
+		return withSQLTypes(parameters, use)
 	}
 	fields := parameters.Fields()
 	for i, f := range fields {

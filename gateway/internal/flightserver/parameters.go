@@ -7,20 +7,37 @@ import (
 	"io"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/endian"
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	flightpb "github.com/apache/arrow-go/v18/arrow/flight/gen/flight"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/cluster"
+	"skein/internal/base/coltype"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 // maxParameterRows bounds the sets of parameters bound to one statement.
 const maxParameterRows = 100_000
+
+// withSQLTypes names the SQL type in the metadata of each parameter that is JSON, or that
+// the statement only stores. Arrow's string type alone may also stand for any type.
+func withSQLTypes(parameters *arrow.Schema, use func(int) bind.ParamUse) *arrow.Schema {
+	fields := parameters.Fields()
+	for i, f := range fields {
+		if use(i) == bind.ParamAssigned || coltype.HasJSON(f.Type) {
+			fields[i].Metadata = arrow.NewMetadata([]string{"skein.type"}, []string{catalog.TypeName(f.Type)})
+		}
+	}
+	return arrow.NewSchema(fields, nil)
+}
 
 // boundQuery is the prepared query that a descriptor's command binds parameters
 // to; ok is false for other commands.
@@ -144,7 +161,19 @@ func readArguments(r flight.MessageReader, args arrowconv.Arguments) (arrowconv.
 	if err := r.Err(); err != nil {
 		return args, brokenParameters(err)
 	}
-	return args, nil
+	return args, appendNoRows(&args, r.Schema())
+}
+
+// appendNoRows makes a stream that has a schema and no batch count as a batch without rows.
+func appendNoRows(args *arrowconv.Arguments, schema *arrow.Schema) error {
+	if args.Columns != nil || schema == nil {
+		return nil
+	}
+	columns := make([]arrow.Array, schema.NumFields())
+	for i := range columns {
+		columns[i] = array.MakeArrayOfNull(memory.DefaultAllocator, schema.Field(i).Type, 0)
+	}
+	return args.Append(array.NewRecordBatch(schema, columns, 0))
 }
 
 func appendArguments(args *arrowconv.Arguments, rec arrow.RecordBatch) error {
@@ -180,7 +209,7 @@ func readFixed(schema *arrow.Schema, stream flight.DataStreamReader, args *arrow
 	for {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
-			return nil, nil
+			return nil, appendNoRows(args, schema)
 		}
 		if err != nil {
 			return nil, brokenParameters(err)

@@ -189,7 +189,7 @@ func (s *sqlService) DoPutPreparedStatementUpdate(ctx context.Context, cmd fligh
 		return 0, s.fail(ctx, err)
 	}
 	var sent binding
-	if sent.args, err = readArguments(r, sent.args); err == nil && sent.args.Sets == 0 {
+	if sent.args, err = readArguments(r, sent.args); err == nil && sent.args.Columns == nil {
 		sent, err = p.bindingOf(h, true)
 	}
 	if err != nil {

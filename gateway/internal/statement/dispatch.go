@@ -128,6 +128,8 @@ func (h *handler[S]) runChecked(ctx context.Context, e *Executor, r dml.Request)
 	}
 	in := txn.From(ctx)
 	switch {
+	case len(r.Sets) == 0:
+		return dml.Result{}, nil
 	case in == nil || !slices.Contains(writingKinds, h.kind):
 		return h.run(ctx, e, r)
 	case h.kind == "ddl" && !h.transactional:
