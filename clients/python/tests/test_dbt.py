@@ -207,3 +207,19 @@ def test_names_and_descriptions_stay_text(tmp_path, address, schema):
         "model.p.m"
     ]
     assert node["metadata"]["comment"] == node["columns"][odd]["comment"] == odd
+
+
+def test_macros_for_postgres_come_before_the_defaults(tmp_path, address, schema):
+    project = Project(tmp_path, address, schema, numeric_rules="postgresql")
+    prefixes = ["skein", "postgres", "default"]
+    macros = [
+        f"{{% macro {prefix}__m{i}() %}}"
+        f"{{{{ adapter.verify_database(target.database) }}}}'{prefix}'{{% endmacro %}}"
+        for i in range(3)
+        for prefix in prefixes[i:]
+    ]
+    project.write("macros/m.sql", "\n".join(macros))
+    columns = "".join(f"{{{{ adapter.dispatch('m{i}')() }}}} m{i}, " for i in range(3))
+    project.model("t", f"select {columns} current_setting('numeric_rules') as rules")
+    project.dbt("run")
+    assert project.rows("SELECT * FROM t") == [(*prefixes, "postgresql")]

@@ -6,6 +6,9 @@ from dbt.include.skein import PACKAGE_PATH
 
 from .adapter import SkeinAdapter
 from .credentials import SkeinCredentials
+from .dispatch import dispatch_to_postgres
+
+dispatch_to_postgres()
 
 Plugin = AdapterPlugin(
     adapter=SkeinAdapter,  # type: ignore[arg-type]

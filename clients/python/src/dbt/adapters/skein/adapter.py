@@ -72,6 +72,15 @@ class SkeinAdapter(SQLAdapter):
         """Return the values of incremental_strategy."""
         return ["append", "delete+insert", "merge", "microbatch"]
 
+    @available
+    def verify_database(self, database: str) -> str:
+        """Refuse another database. Macros that were written for PostgreSQL call this."""
+        if database.strip('"').lower() != self.config.credentials.database:
+            raise DbtDatabaseError(
+                f'Skein has one database, "skein", and no {database}.'
+            )
+        return ""
+
     @available.parse_list
     def get_columns_in_relation(self, relation: BaseRelation) -> list[SkeinColumn]:
         """Return the columns of a relation, or none if it does not exist."""

@@ -22,6 +22,7 @@ class SkeinCredentials(Credentials):
     tls: bool = False
     tls_ca: str | None = None
     settings: dict[str, Any] = field(default_factory=dict)
+    numeric_rules: str | None = None
     connect_timeout: float = 10
     retries: int = 1
 
@@ -44,13 +45,16 @@ class SkeinCredentials(Credentials):
         return str(self.host)
 
     def _connection_keys(self) -> tuple[str, ...]:
-        return ("host", "port", "user", "database", "schema", "tls", "tls_ca")
+        login = ("host", "port", "user", "database", "schema", "tls", "tls_ca")
+        return (*login, "numeric_rules")
 
     def connect(self) -> skein.Connection:
         """Connect to the first gateway that answers."""
         hosts = self.host.split(",") if isinstance(self.host, str) else self.host
         # dbt has no use for the Arrow types that the columns were ingested as.
         settings = {"application_name": "dbt", "skein.arrow_types": "off"}
+        if self.numeric_rules is not None:
+            settings["numeric_rules"] = self.numeric_rules
         for name, value in self.settings.items():
             # YAML reads on and off as booleans.
             is_switch = isinstance(value, bool)

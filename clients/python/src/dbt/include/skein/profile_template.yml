@@ -1,5 +1,6 @@
 fixed:
   type: skein
+  numeric_rules: postgresql
 prompts:
   host:
     default: 127.0.0.1
