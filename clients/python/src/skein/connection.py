@@ -19,6 +19,7 @@ from adbc_driver_manager import (
 
 from .cursor import Cursor
 from .errors import CONNECTION_FAILURE, error, refuse_nul, translated
+from .frames import called_by_frames
 from .to_sql import Clearing
 from .transaction import Transaction
 
@@ -82,7 +83,7 @@ class Connection(dbapi.Connection):
 
     @autocommit.setter
     def autocommit(self, on: bool) -> None:
-        if on and self._transaction.open:
+        if on and self._transaction.open and not self.autocommit:
             raise error(
                 "25001",
                 "autocommit cannot be turned on inside a transaction "
@@ -119,11 +120,13 @@ class Connection(dbapi.Connection):
 
     def commit(self) -> None:
         """Commit. After a failure, the connection is ready for the next transaction."""
-        self._transaction.commit()
+        if not (self.autocommit and called_by_frames()):
+            self._transaction.commit()
 
     def rollback(self) -> None:
         """Undo the open transaction, if there is one."""
-        self._transaction.rollback()
+        if not (self.autocommit and called_by_frames()):
+            self._transaction.rollback()
 
     def cursor(self, *, adbc_stmt_kwargs: Mapping[str, Any] | None = None) -> Cursor:
         """Return a new cursor."""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import AbstractContextManager, suppress
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 import pyarrow as pa
@@ -12,7 +12,8 @@ from adbc_driver_manager import dbapi
 from . import notices
 from .batches import reader_of
 from .errors import refuse_nul
-from .parameters import parameter_batch
+from .frames import checked
+from .parameters import parameter_batches, parameter_sets
 from .to_sql import DELETE, DROP, Clearing, calling_to_sql
 
 if TYPE_CHECKING:
@@ -33,6 +34,21 @@ def _widened(field: pa.Field) -> pa.Field:
     )
 
 
+def _is_arrow(data: Any) -> bool:
+    return (
+        hasattr(data, "__arrow_c_array__")
+        or hasattr(data, "__arrow_c_stream__")
+        or type(data).__name__ in ("PyCapsule", "ArrowArrayStreamHandle")
+    )
+
+
+def _bindable(data: Any) -> Any:
+    """Return a batch without rows as a stream. The driver would bind nothing for it."""
+    if isinstance(data, pa.RecordBatch) and not data.num_rows:
+        return data.schema.empty_table()
+    return data
+
+
 class Cursor(dbapi.Cursor):
     """A cursor of a Skein connection."""
 
@@ -41,7 +57,7 @@ class Cursor(dbapi.Cursor):
     def _watched(self) -> AbstractContextManager[None]:
         return self._conn._transaction.watched()
 
-    def _statement(self, run: Callable[[], T]) -> T:
+    def _statement(self, run: Callable[[], T], sql: object = None) -> T:
         """Run a statement. It is prepared anew after an error or a change of its columns."""
 
         def attempt() -> T:
@@ -54,11 +70,11 @@ class Cursor(dbapi.Cursor):
 
         reused = self._last_query is not None
         try:
-            return self._conn._transaction.run(attempt)
+            return self._conn._transaction.run(attempt, sql)
         except dbapi.NotSupportedError as error:
             if not reused or "cached plan must not change" not in str(error):
                 raise
-            return self._conn._transaction.run(attempt)
+            return self._conn._transaction.run(attempt, sql)
 
     def execute(self, operation: bytes | str, parameters: Any = None) -> Cursor:
         """Run a statement. Parameters are written ? or $1."""
@@ -68,10 +84,8 @@ class Cursor(dbapi.Cursor):
         if clears and (call := calling_to_sql()):
             self._conn._clearing = Clearing(call, str(operation))
             return self
-        if isinstance(parameters, (list, tuple)) and parameters:
-            parameters = parameter_batch([parameters])
         execute = super().execute
-        self._statement(lambda: execute(operation, parameters))
+        self._with_parameters(execute, operation, parameters, operation)
         notices.warn(self._result_schema())
         return self
 
@@ -94,29 +108,69 @@ class Cursor(dbapi.Cursor):
             self._last_query = None  # The files may differ the next time.
         return schema
 
+    def _with_parameters(
+        self,
+        call: Callable[[bytes | str, Any], T],
+        operation: bytes | str,
+        parameters: Any,
+        sql: object = None,
+    ) -> T:
+        """Make a call with one set of parameters. sql is the text that it runs."""
+        if parameters is None or _is_arrow(parameters):
+            return self._statement(lambda: call(operation, _bindable(parameters)), sql)
+        sets = parameter_sets([parameters])
+
+        def run() -> T:
+            return call(
+                operation, self._batches(operation, sets)[0] if sets[0] else None
+            )
+
+        return self._statement(run, sql)
+
+    def _batches(
+        self, operation: bytes | str, sets: Sequence[Sequence[Any]]
+    ) -> list[pa.RecordBatch]:
+        """Prepare a statement, and convert parameter sets for it."""
+        self._clear()
+        return list(parameter_batches(sets, super().adbc_prepare(operation)))
+
     def executemany(self, operation: bytes | str, seq_of_parameters: Any) -> None:
         """Run a statement once for each set of parameters, all or none."""
         refuse_nul(operation)
-        executemany, sets = super().executemany, seq_of_parameters
-        if (
-            isinstance(sets, (list, tuple))
-            and sets
-            and isinstance(sets[0], (list, tuple))
-            and sets[0]
-        ):
-            batch = parameter_batch(sets)
-            self._statement(lambda: executemany(operation, reader_of(batch)))
-        else:
-            self._statement(lambda: executemany(operation, sets))
-        notices.warn(self._update_schema())
+        executemany, given = super().executemany, seq_of_parameters
+        if given is None or _is_arrow(given):
+            self._statement(lambda: executemany(operation, _bindable(given)), operation)
+            notices.warn(self._update_schema())
+            return
+        sets = parameter_sets(given)
+        transaction = self._conn._transaction
+
+        def run() -> None:
+            self._clear()
+            # A batch without columns cannot say how many rows it has.
+            batches = (
+                self._batches(operation, sets) if any(sets) else [None] * len(sets)
+            )
+            count = 0
+            with transaction.atomic() if len(batches) > 1 else nullcontext():
+                for batch in batches:
+                    executemany(operation, None if batch is None else reader_of(batch))
+                    count += self._rowcount
+            self._rowcount = count
+
+        self._statement(run, operation if sets else None)
+        if sets:
+            notices.warn(self._update_schema())
 
     def executescript(self, operation: str) -> None:
         """Commit, and then run several statements that each commit by themselves."""
         refuse_nul(operation)
-        self._conn._transaction.before_script()
         self._last_query = None
         try:
-            with self._watched():  # Only the reply to a query has notices.
+            with (
+                self._conn._transaction.script(operation),
+                self._watched(),
+            ):  # Only the reply to a query has notices.
                 rows = super().execute(operation).fetch_record_batch()
                 schema = rows.schema
                 for _ in rows:
@@ -147,6 +201,7 @@ class Cursor(dbapi.Cursor):
             call and mode == "append"
         ):  # pandas may have found the table in another schema.
             mode = "create_append"
+        data = checked(data, call.f_locals.get("frame") if call else data)
         with self._conn._transaction.ingest(clearing), self._watched():
             self._rowcount = super().adbc_ingest(
                 table_name,
@@ -164,7 +219,9 @@ class Cursor(dbapi.Cursor):
         """Plan a query whose parts adbc_read_partition reads."""
         refuse_nul(operation)
         partitions = super().adbc_execute_partitions
-        parts, schema = self._statement(lambda: partitions(operation, parameters))
+        parts, schema = self._with_parameters(
+            partitions, operation, parameters, operation
+        )
         notices.warn(schema)
         return parts, schema
 
@@ -174,7 +231,7 @@ class Cursor(dbapi.Cursor):
         """Return the columns of a query without running it."""
         refuse_nul(operation)
         schema = super().adbc_execute_schema
-        return self._statement(lambda: schema(operation, parameters))
+        return self._with_parameters(schema, operation, parameters)
 
     def adbc_prepare(self, operation: bytes | str) -> pa.Schema | None:
         """Prepare a statement, and return the types of its parameters."""

@@ -6,25 +6,30 @@ The driver's own transactions cannot go on after a failed commit.
 import logging
 import re
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from typing import TypeVar
 
 from adbc_driver_manager import Error
 
 from .errors import error, translated
+from .statements import Control, controls
 
 T = TypeVar("T")
 
 _log = logging.getLogger("skein")
 
 _NOT_IN_TRANSACTION = "25001"
+_NO_TRANSACTION = "25P01"
 _SESSION_ENDED = "57P05"
 _LATE_MODE = "must be set before the transaction's first query"
 _IN_SCRIPT = re.compile(r"\(statement \d+ of \d+; ")
 
 
 class Transaction:
-    """Begins a transaction before the first statement, and ends it on request."""
+    """Begins a transaction before the first statement, and ends it on request.
+
+    It also follows the caller's own BEGIN, COMMIT and ROLLBACK.
+    """
 
     def __init__(
         self, send: Callable[[str], None], set_up: Callable[[], None], ddl_commits: bool
@@ -59,15 +64,9 @@ class Transaction:
         """Set up the successor of a session that has ended."""
         if not self._session_ended:
             return
-        if not self.autocommit:
-            self._send("ROLLBACK")  # It may begin with an aborted transaction.
-        try:
-            self._set_up()
-            self._session_ended = False
-        except Error as refusal:
-            # A transaction that the caller began by SQL stays aborted until the caller ends it.
-            if refusal.sqlstate != "25P02":
-                raise
+        self._send("ROLLBACK")  # It may begin with an aborted transaction.
+        self._set_up()
+        self._session_ended = False
 
     def _begin(self) -> None:
         if self._failure:
@@ -79,23 +78,23 @@ class Transaction:
         self._commit_failed = False
         self.renew()
         if not self.open and not self.autocommit:
-            self._start()
+            level = self.isolation_level
+            self._send(f"BEGIN ISOLATION LEVEL {level}" if level else "BEGIN")
+            self.open, self._used = True, False
 
-    def _start(self) -> None:
-        level = self.isolation_level
-        self._send(f"BEGIN ISOLATION LEVEL {level}" if level else "BEGIN")
-        self.open, self._used = True, False
-
-    def run(self, statement: Callable[[], T]) -> T:
-        """Run a statement in the transaction.
+    def run(self, statement: Callable[[], T], sql: object) -> T:
+        """Run a statement in the transaction. sql is its text.
 
         A definition that no transaction can undo runs by itself if it comes first.
         """
+        if found := controls(sql):
+            return self._run_controls(statement, found)
         self._begin()
         try:
             result = statement()
         except Error as refusal:
-            alone = self.open and (self._ddl_commits or not self._used)
+            implicit = self.open and not self.autocommit
+            alone = implicit and (self._ddl_commits or not self._used)
             if _IN_SCRIPT.search(str(refusal)):
                 self._used = (
                     True  # Its earlier statements have run, and must not run again.
@@ -114,30 +113,86 @@ class Transaction:
         self._used = True
         return result
 
+    def _run_controls(
+        self, statement: Callable[[], T], found: list[Control | None]
+    ) -> T:
+        """Run a text that begins or ends transactions."""
+        if found[0] == "rollback":
+            self._failure = ""
+        elif found[0] == "commit" and (self._failure or self._commit_failed):
+            self.commit()  # This reports the loss.
+        self._begin()
+        try:
+            with self._following(found):
+                return statement()
+        except Error:
+            if found == ["commit"] and not self.open:
+                self._failure, self._commit_failed = "", True
+            raise
+
+    @contextmanager
+    def _following(self, found: list[Control | None]) -> Iterator[None]:
+        """Surround a text, and note whether it leaves a transaction open."""
+        if not found:
+            yield
+            return
+        try:
+            yield
+        except BaseException:
+            if not self._session_ended:
+                self.open = self._used = self._ask_server()
+            raise
+        self.open = self._used = [c for c in found if c][-1] == "begin"
+
+    def _ask_server(self) -> bool:
+        """Return whether the session has a transaction. The driver hides that fact."""
+        try:
+            self._send("SAVEPOINT skein_client; RELEASE skein_client")
+        except Error as refusal:
+            if refusal.sqlstate in (_NO_TRANSACTION, _SESSION_ENDED):
+                return False
+            if (refusal.sqlstate or "08").startswith("08"):
+                self._failure = "its connection has failed"
+        return True
+
+    @contextmanager
+    def atomic(self) -> Iterator[None]:
+        """Surround several statements, which a failure undoes together."""
+        if self.open:
+            begin, keep = "SAVEPOINT skein_client", "RELEASE skein_client"
+            undo = f"ROLLBACK TO skein_client; {keep}"
+        else:
+            begin, keep, undo = "BEGIN", "COMMIT", "ROLLBACK"
+        self._send(begin)
+        try:
+            yield
+            self._send(keep)
+        except BaseException:
+            with suppress(Error):  # The first error says more.
+                self._send(undo)
+            raise
+
     @contextmanager
     def ingest(self, first: str) -> Iterator[None]:
         """Surround an ingest and a statement before it, or "". A failure undoes both.
 
-        It rolls the whole transaction back, because a caller may have dropped the old table.
+        Without autocommit it rolls the whole transaction back, because a caller may have
+        dropped the old table.
         """
         self._begin()
-        own = bool(first) and not self.open
-        if own:
-            self._start()
         try:
-            if first:
-                self._send(first)
-            yield
+            with self.atomic() if first and self.autocommit else nullcontext():
+                if first:
+                    self._send(first)
+                yield
         except BaseException:
-            if self.open:
+            if self.open and not self.autocommit:
                 lost = self._used
                 with suppress(Error):  # The ingest's error says more.
                     self.rollback()
                 self._failure = "an ingest has failed" if lost else ""
             raise
         self._used = True
-        if own:
-            self.commit()
 
     def commit(self) -> None:
         """Commit. The transaction is over even if that fails, so a second try fails too."""
@@ -153,11 +208,22 @@ class Transaction:
             self._commit_failed = True
             raise
 
-    def before_script(self) -> None:
-        """Commit what is open, before statements that commit by themselves."""
-        self._commit_failed = False
-        self.commit()
-        self.renew()
+    @contextmanager
+    def script(self, sql: str) -> Iterator[None]:
+        """Surround statements that commit by themselves, unless BEGIN has preceded them."""
+        found = controls(sql)
+        if self.autocommit:
+            if found[:1] == ["rollback"]:
+                self._failure = ""
+            self._begin()
+        else:
+            self._commit_failed = False
+            if found[:1] == ["rollback"]:
+                self.rollback()
+            self.commit()
+            self.renew()
+        with self._following(found):
+            yield
 
     def _commit(self) -> None:
         if self._failure:

@@ -5,11 +5,8 @@ from itertools import chain, islice
 from typing import Any
 
 from ..cursor import Cursor
-from ..errors import error, translated
+from ..errors import translated
 from .values import Row, rows_of
-
-# The server takes this many parameter sets in one execution.
-_MAX_SETS = 100_000
 
 
 class RowCursor:
@@ -25,10 +22,6 @@ class RowCursor:
         self._rows: Iterator[Row] = iter(())
 
     def execute(self, statement: str, parameters: Sequence[Any] | None = None) -> None:
-        if isinstance(parameters, dict) and parameters:
-            raise error(
-                "42P02", "parameters are a sequence, for ? or $1 (SQLSTATE 42P02)"
-            )
         cursor = self._cursor
         cursor.execute(statement, parameters or None)
         self.description, self.rowcount = cursor.description, cursor.rowcount
@@ -39,14 +32,8 @@ class RowCursor:
         self._rows = chain.from_iterable(map(rows_of, batches))
 
     def executemany(self, statement: str, sets: Sequence[Sequence[Any]]) -> None:
-        self.description, self.rowcount = None, 0
-        if not any(sets):  # A batch without columns cannot say how many rows it has.
-            for _ in sets:
-                self.rowcount += self._cursor.execute(statement).rowcount
-            return
-        for start in range(0, len(sets), _MAX_SETS):
-            self._cursor.executemany(statement, sets[start : start + _MAX_SETS])
-            self.rowcount += self._cursor.rowcount
+        self._cursor.executemany(statement, sets)
+        self.description, self.rowcount = None, self._cursor.rowcount
 
     def fetchone(self) -> Row | None:
         with translated():
