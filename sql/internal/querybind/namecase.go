@@ -11,16 +11,21 @@ import (
 )
 
 // spelling returns the name under which columns has the column that parts refers to.
-// An exact match in an enclosing query takes precedence over a match that ignores case.
+// A column of an enclosing query with the folded name takes precedence over a match that
+// ignores case, but not over a column that is spelled as the statement writes it.
 func (b *ExprBinder) spelling(parts []string, location int32, columns []ScopeColumn) (string, error) {
 	name := parts[len(parts)-1]
 	if len(find(columns, name)) > 0 {
 		return name, nil
 	}
 	for f := b.frame; f != nil && f.context != nil; f = f.outer {
-		if f.context.Scope.has(parts) {
-			return name, nil
+		if !f.context.Scope.has(parts) {
+			continue
 		}
+		if written := b.Written(location, len(parts)); strings.EqualFold(written, name) && len(find(columns, written)) > 0 {
+			return written, nil
+		}
+		return name, nil
 	}
 	return b.MatchColumn(name, location, NamesOf(columns))
 }

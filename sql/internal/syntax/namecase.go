@@ -34,6 +34,22 @@ func (r *Reporter) MatchColumn(name string, location int32, columns []string) (s
 	return found, nil
 }
 
+// Written returns the last part of the dotted name at location as the statement spells it.
+// It returns "" if that part is quoted, or the location is unknown.
+func (r *Reporter) Written(location int32, parts int) string {
+	if location < 0 {
+		return ""
+	}
+	lexer := sqllex.New(r.stmt.Source(location, math.MaxInt32))
+	for range 2 * (parts - 1) {
+		lexer.Next()
+	}
+	if t := lexer.Next(); t.Kind == sqllex.Word {
+		return t.Text
+	}
+	return ""
+}
+
 // quoted reports whether name stands in double quotes in the dotted name at location.
 // Without a location it searches the whole statement.
 func (r *Reporter) quoted(name string, location int32) bool {
