@@ -46,11 +46,12 @@ type edit struct {
 }
 
 // frame is one open bracket or CASE. chain counts the tokens that may each add
-// a level since the last separator; joins those that no separator resets.
+// a level since the last separator; joins those of the current query.
 type frame struct {
-	kind  byte
-	chain int
-	joins int
+	kind   byte
+	chain  int
+	joins  int
+	unions unionChain
 }
 
 const caseFrame = 'C'
@@ -108,7 +109,7 @@ func (s *scanner) longName(t sqllex.Token) error {
 func (s *scanner) token(t sqllex.Token) {
 	switch t.Kind {
 	case sqllex.Word:
-		s.keyword(strings.ToLower(t.Text))
+		s.keyword(strings.ToLower(t.Text), t)
 	case sqllex.QuotedName:
 		s.link()
 	case sqllex.Parameter:
@@ -121,7 +122,7 @@ func (s *scanner) token(t sqllex.Token) {
 }
 
 // keyword accounts for a word in the nesting estimate.
-func (s *scanner) keyword(word string) {
+func (s *scanner) keyword(word string, t sqllex.Token) {
 	top := &s.frames[len(s.frames)-1]
 	switch word {
 	case "and", "or":
@@ -134,7 +135,12 @@ func (s *scanner) keyword(word string) {
 		s.open(caseFrame)
 	case "end":
 		s.close(caseFrame)
-	case "join", "union", "except", "intersect":
+	case "union", "except", "intersect":
+		s.setOperator(word, t)
+	case "order", "limit", "offset", "fetch", "for": // brackets would change what these apply to
+		top.unions.branches = 0
+		s.link()
+	case "join":
 		s.separate()
 		top.joins += 2
 		s.depth += 2
@@ -220,7 +226,7 @@ func (s *scanner) close(kind byte) {
 	if last == 0 || s.frames[last].kind != kind {
 		return
 	}
-	s.depth -= bracketLevels + s.frames[last].chain + s.frames[last].joins
+	s.depth -= bracketLevels + s.frames[last].chain + s.frames[last].joins + s.frames[last].unions.levels
 	s.frames = s.frames[:last]
 	s.link()
 }

@@ -183,7 +183,7 @@ func (b *Binder) sameColumns(what string, left, right *Output) (l, r planner.Nod
 func (b *Binder) combined(op pgquery.SetOperation, all bool, l, r planner.Node) planner.Node {
 	width := l.Schema().NumFields()
 	if op == pgquery.SetOperation_SETOP_UNION {
-		node := planner.Node(&planner.Union{Branches: []planner.Node{l, r}})
+		node := planner.Node(&planner.Union{Branches: slices.Concat(unionBranches(l, all), unionBranches(r, all))})
 		if !all {
 			node = ir.Distinct(node, width)
 		}
@@ -208,6 +208,29 @@ func (b *Binder) combined(op pgquery.SetOperation, all bool, l, r planner.Node) 
 		return ir.FirstColumns(join, width)
 	}
 	return join
+}
+
+// unionBranches returns the branches that n adds to a union, so that a long chain stays
+// flat. A union that removes duplicates makes the removal within its operand needless.
+func unionBranches(n planner.Node, all bool) []planner.Node {
+	inner := n
+	if a, ok := n.(*planner.Aggregate); ok && !all && isDistinct(a) {
+		inner = a.Input
+	}
+	if u, ok := inner.(*planner.Union); ok {
+		return u.Branches
+	}
+	return []planner.Node{n}
+}
+
+// isDistinct reports whether an aggregate only removes the duplicates of its input.
+func isDistinct(a *planner.Aggregate) bool {
+	for i, column := range a.GroupBy {
+		if column != i {
+			return false
+		}
+	}
+	return len(a.Calls) == 0 && len(a.GroupBy) == a.Input.Schema().NumFields()
 }
 
 // numbered adds a column that tells equal rows apart.
