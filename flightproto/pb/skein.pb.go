@@ -1520,6 +1520,7 @@ type WindowFrame struct {
 	Start         *FrameBound            `protobuf:"bytes,2,opt,name=start,proto3" json:"start,omitempty"`
 	End           *FrameBound            `protobuf:"bytes,3,opt,name=end,proto3" json:"end,omitempty"`
 	Exclude       string                 `protobuf:"bytes,4,opt,name=exclude,proto3" json:"exclude,omitempty"`
+	Zone          string                 `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1578,6 +1579,13 @@ func (x *WindowFrame) GetEnd() *FrameBound {
 func (x *WindowFrame) GetExclude() string {
 	if x != nil {
 		return x.Exclude
+	}
+	return ""
+}
+
+func (x *WindowFrame) GetZone() string {
+	if x != nil {
+		return x.Zone
 	}
 	return ""
 }
@@ -6885,12 +6893,13 @@ const file_skein_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\v2\x0e.skein.v1.TypeR\x04type\x12\x12\n" +
 	"\x04name\x18\x05 \x01(\tR\x04name\x12\x1a\n" +
 	"\bdistinct\x18\x06 \x01(\bR\bdistinct\x12,\n" +
-	"\border_by\x18\a \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\"\x8f\x01\n" +
+	"\border_by\x18\a \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\"\xa3\x01\n" +
 	"\vWindowFrame\x12\x12\n" +
 	"\x04mode\x18\x01 \x01(\tR\x04mode\x12*\n" +
 	"\x05start\x18\x02 \x01(\v2\x14.skein.v1.FrameBoundR\x05start\x12&\n" +
 	"\x03end\x18\x03 \x01(\v2\x14.skein.v1.FrameBoundR\x03end\x12\x18\n" +
-	"\aexclude\x18\x04 \x01(\tR\aexclude\"K\n" +
+	"\aexclude\x18\x04 \x01(\tR\aexclude\x12\x12\n" +
+	"\x04zone\x18\x05 \x01(\tR\x04zone\"K\n" +
 	"\n" +
 	"FrameBound\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12)\n" +

@@ -50,7 +50,7 @@ func encodeWindowCall(c *planner.WindowCall) (*pb.WindowCall, error) {
 	if err != nil {
 		return nil, err
 	}
-	frame := &pb.WindowFrame{Mode: string(c.Frame.Mode), Start: start, End: end, Exclude: string(c.Frame.Exclude)}
+	frame := &pb.WindowFrame{Mode: string(c.Frame.Mode), Start: start, End: end, Exclude: string(c.Frame.Exclude), Zone: c.Frame.Zone}
 	return &pb.WindowCall{Func: string(c.Func), Args: args, Frame: frame, Type: t, Name: c.Name, Distinct: c.Distinct, OrderBy: keys}, nil
 }
 
@@ -93,6 +93,7 @@ func decodeWindow(p *pb.WindowOp) (planner.Operator, error) {
 		call.Distinct, call.OrderBy = c.GetDistinct(), decodeSortKeys(c.GetOrderBy())
 		f := c.GetFrame()
 		call.Frame.Mode, call.Frame.Exclude = planner.FrameMode(f.GetMode()), planner.FrameExclude(f.GetExclude())
+		call.Frame.Zone = f.GetZone()
 		if call.Frame.Start, err = decodeBound(f.GetStart()); err != nil {
 			return nil, err
 		}

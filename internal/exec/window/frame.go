@@ -16,6 +16,7 @@ import (
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/vec"
 	"skein/planner"
 	"skein/sqlstate"
@@ -31,6 +32,8 @@ type framer struct {
 	// byRows is set for a ROWS frame without exclusion. It spans [row+from, row+to).
 	byRows   bool
 	from, to int
+	zone     *casts.Zone    // in which a range frame counts days and months; nil for UTC
+	last     aggregate.Span // the bounds of the previous row
 }
 
 func newFramer(f planner.Frame, order []planner.SortKey, in *arrow.Schema) (*framer, error) {
@@ -43,6 +46,12 @@ func newFramer(f planner.Frame, order []planner.SortKey, in *arrow.Schema) (*fra
 		return r, nil
 	default:
 		return nil, execerr.Malformed("a window frame has the mode %q", f.Mode)
+	}
+	if f.Zone != "" {
+		var err error
+		if r.zone, err = casts.NewZone(f.Zone); err != nil {
+			return nil, err
+		}
 	}
 	for _, b := range []struct {
 		bound planner.FrameBound
@@ -96,6 +105,7 @@ func rowOffset(b planner.FrameBound, offset int64) int {
 
 // of returns rows [s, e) of the partition, the frame of row but for exclusion.
 // Both ends never move back as the row moves on. It moves p to the row's partition.
+// The caller asks for all rows in order.
 func (r *framer) of(p *partition, row int) (s, e int, err error) {
 	if p.seek(row); r.byRows {
 		s = min(max(row+r.from, p.lo), p.hi)
@@ -107,6 +117,12 @@ func (r *framer) of(p *partition, row int) (s, e int, err error) {
 	if e, err = r.bound(p, row, r.frame.End, r.end, true); err != nil {
 		return 0, 0, err
 	}
+	// A later time less a month, or a day across a clock change, can be an earlier time. As in
+	// PostgreSQL, the bound then waits.
+	if row > p.lo {
+		s, e = max(s, r.last.Start), max(e, r.last.End)
+	}
+	r.last = aggregate.Span{Start: s, End: e}
 	return s, max(s, e), nil
 }
 
@@ -314,7 +330,11 @@ func (r *framer) shiftTime(k rangeKey, iv arrow.MonthDayNanoInterval, sign int64
 	default:
 		return k, sqlstate.New(sqlstate.FeatureNotSupported, "RANGE with an interval is not supported for an order key of type %s", r.typ)
 	}
-	moved, err := calendar.AddInterval(int64(k.lo), iv, sign, per)
+	add := calendar.AddInterval
+	if r.zone != nil {
+		add = r.zone.Shift
+	}
+	moved, err := add(int64(k.lo), iv, sign, per)
 	if err != nil { // out of range: beyond all keys
 		return rangeKey{hi: sign << 62}, nil
 	}

@@ -333,6 +333,9 @@ func frameText(f logical.Frame) string {
 		return ""
 	}
 	s := fmt.Sprintf(" %s between %s and %s", f.Mode, boundText(f.Start), boundText(f.End))
+	if f.Zone != "" {
+		s += " in zone " + f.Zone
+	}
 	if f.Exclude != logical.ExcludeNothing {
 		s += " exclude " + string(f.Exclude)
 	}

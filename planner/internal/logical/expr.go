@@ -186,6 +186,8 @@ type Frame struct {
 	Start   FrameBound
 	End     FrameBound
 	Exclude FrameExclude
+	// Zone is the time zone in which a RANGE offset counts days and months, or "" for UTC.
+	Zone string
 }
 
 // DefaultFrame is the frame of a window that names none: all rows up to the

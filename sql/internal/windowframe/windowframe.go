@@ -150,7 +150,16 @@ func (b *binder) rangeOffsetType(offsets []planner.Expr, location int32) (arrow.
 	key := b.order[0]
 	dt := (*key).Type()
 	switch id := dt.ID(); {
-	case id == arrow.DATE32, id == arrow.TIME64, id == arrow.TIMESTAMP, id == arrow.INTERVAL_MONTH_DAY_NANO:
+	case id == arrow.TIMESTAMP:
+		t := dt.(*arrow.TimestampType)
+		if zone := b.types.Zone().Value.(string); t.TimeZone != "" && zone != "UTC" {
+			b.frame.Zone = zone
+		}
+		if t.Unit < arrow.Microsecond { // An offset may have a fraction of a second.
+			*key = b.types.Cast(*key, &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: t.TimeZone}, location)
+		}
+		return catalog.Interval, nil
+	case id == arrow.DATE32, id == arrow.TIME64, id == arrow.INTERVAL_MONTH_DAY_NANO:
 		return catalog.Interval, nil
 	case sqltype.IsFloat(dt):
 		return catalog.Double, nil
