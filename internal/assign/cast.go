@@ -5,7 +5,6 @@ package assign
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -60,15 +59,19 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 	return c, nil
 }
 
-// sameFields reports whether the structs in two types have the same names. A cast would
-// pair their fields by position.
+// sameFields reports whether the structs in two types have the same names, in any order. A
+// cast would pair other fields by position.
 func sameFields(a, b arrow.DataType) bool {
 	if !coltype.IsNested(a) || !coltype.IsNested(b) {
 		return true
 	}
-	sameName := func(x, y arrow.Field) bool { return strings.EqualFold(x.Name, y.Name) }
-	if s, ok := a.(*arrow.StructType); ok && !slices.EqualFunc(s.Fields(), b.(arrow.NestedType).Fields(), sameName) {
-		return false
+	if s, ok := a.(*arrow.StructType); ok {
+		partners, _ := coltype.PairParts(a, b)
+		for i, at := range partners {
+			if !strings.EqualFold(s.Field(i).Name, b.(*arrow.StructType).Field(at).Name) {
+				return false
+			}
+		}
 	}
 	return coltype.PartsMatch(a, b, sameFields)
 }

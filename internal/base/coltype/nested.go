@@ -2,6 +2,7 @@ package coltype
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 )
@@ -48,14 +49,71 @@ func MapParts(dt arrow.DataType, replace func(i int, part arrow.DataType) arrow.
 	return arrow.StructOf(fields...)
 }
 
-// PartsMatch reports whether a and b are two lists, or two structs of the same width,
-// and test holds for each pair of their Parts.
+// PairParts returns, for each of the Parts of a, the position of its partner in b. Structs
+// with the same field names pair by name, and other structs by position. It returns false
+// unless a and b are two lists, or two structs of one width. It also returns false if
+// pairing by position would separate two fields of one name.
+func PairParts(a, b arrow.DataType) (partners []int, ok bool) {
+	if !IsNested(a) || a.ID() != b.ID() {
+		return nil, false
+	}
+	if a.ID() == arrow.LIST {
+		return []int{0}, true
+	}
+	from, to := a.(*arrow.StructType).Fields(), b.(*arrow.StructType).Fields()
+	if len(from) != len(to) {
+		return nil, false
+	}
+	partners = make([]int, len(from))
+	taken, unnamed, moved := make([]bool, len(to)), false, false
+	for i, f := range from {
+		at := fieldNamed(to, f.Name, i)
+		if at < 0 {
+			at, unnamed = i, true
+		}
+		if taken[at] {
+			return nil, false
+		}
+		partners[i], taken[at], moved = at, true, moved || at != i
+	}
+	return partners, !unnamed || !moved
+}
+
+// fieldNamed returns the position of a field, or -1. It prefers the exact name to one in
+// another case, and then the given position.
+func fieldNamed(fields []arrow.Field, name string, position int) int {
+	for _, same := range []func(f arrow.Field) bool{
+		func(f arrow.Field) bool { return f.Name == name },
+		func(f arrow.Field) bool { return strings.EqualFold(f.Name, name) },
+	} {
+		if same(fields[position]) {
+			return position
+		}
+		if at := slices.IndexFunc(fields, same); at >= 0 {
+			return at
+		}
+	}
+	return -1
+}
+
+// PartsMatch reports whether PairParts pairs the Parts of a and b, and test holds for each
+// pair. It calls test in the order of a.
 func PartsMatch(a, b arrow.DataType, test func(a, b arrow.DataType) bool) bool {
-	return IsNested(a) && a.ID() == b.ID() && slices.EqualFunc(Parts(a), Parts(b), test)
+	partners, ok := PairParts(a, b)
+	if !ok {
+		return false
+	}
+	others := Parts(b)
+	for i, part := range Parts(a) {
+		if !test(part, others[partners[i]]) {
+			return false
+		}
+	}
+	return true
 }
 
 // CommonParts returns the common type of two lists or two structs, given the rule for
-// their Parts. Fields match by position and keep the names of a.
+// their Parts. The fields have the names and the order of a.
 func CommonParts(a, b arrow.DataType, common func(a, b arrow.DataType) (arrow.DataType, bool)) (arrow.DataType, bool) {
 	var parts []arrow.DataType
 	if !PartsMatch(a, b, func(x, y arrow.DataType) bool {

@@ -214,6 +214,7 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 	if step := triedStep(x); step != nil {
 		return c.try(step)
 	}
+	x = shiftByElapsed(x)
 	f := scalar.Lookup(x.Func)
 	if f == nil {
 		return nil, sqlstate.New(sqlstate.UndefinedFunction, "function %s does not exist", x.Func)

@@ -33,6 +33,9 @@ func (b *Binder) in(e *pgquery.A_Expr) (planner.Expr, error) {
 	if subject, err = b.inSubject(subject, elements); err != nil {
 		return nil, err
 	}
+	if subject, elements, err = b.types.RealList(subject, elements); err != nil {
+		return nil, err
+	}
 	return b.membership(subject, elements, op == "<>", e.Location)
 }
 
@@ -40,7 +43,7 @@ func (b *Binder) in(e *pgquery.A_Expr) (planner.Expr, error) {
 func (b *Binder) inSubject(subject planner.Expr, elements []planner.Expr) (planner.Expr, error) {
 	for _, e := range elements {
 		if typecheck.IsUntyped(subject) && !typecheck.IsUntyped(e) {
-			return b.types.Convert(subject, e.Type())
+			return b.types.Infer(subject, e.Type())
 		}
 	}
 	return b.types.DefaultToText(subject)
@@ -48,11 +51,6 @@ func (b *Binder) inSubject(subject planner.Expr, elements []planner.Expr) (plann
 
 func (b *Binder) membership(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {
 	in := &planner.InList{Negate: negate}
-	if len(elements) > 1 {
-		if err := b.types.Repeatable(subject, location, "the left side of IN"); err != nil {
-			return nil, err
-		}
-	}
 	op, connective := "=", "or"
 	if negate {
 		op, connective = "<>", "and"

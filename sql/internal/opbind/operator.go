@@ -159,7 +159,7 @@ func (b *Binder) between(e *pgquery.A_Expr) (planner.Expr, error) {
 	if typecheck.IsUntyped(subject) {
 		for _, bound := range bounds {
 			if typecheck.IsUntyped(subject) && !typecheck.IsUntyped(bound) {
-				if subject, err = b.types.Convert(subject, bound.Type()); err != nil {
+				if subject, err = b.types.Infer(subject, bound.Type()); err != nil {
 					return nil, err
 				}
 			}

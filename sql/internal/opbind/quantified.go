@@ -38,6 +38,9 @@ func (b *Binder) anyArray(e *pgquery.A_Expr) (planner.Expr, error) {
 		if elements, err = b.operands.Exprs(written.Elements); err != nil {
 			return nil, err
 		}
+		if elements, err = b.types.RealElements(elements); err != nil {
+			return nil, err
+		}
 		if !ir.Volatile(subject) && !slices.ContainsFunc(elements, func(x planner.Expr) bool { return x.Type().ID() == arrow.LIST }) {
 			return b.anyOf(op, all, subject, elements, e.Location) // untyped elements take the subject's type
 		}

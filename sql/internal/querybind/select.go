@@ -221,7 +221,7 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 			return err
 		}
 		if at := len(s.Targets); typecheck.IsUntyped(e) && at < len(wanted) && wanted[at] != nil {
-			e, err = s.Types.Convert(e, wanted[at])
+			e, err = s.Types.Infer(e, wanted[at])
 		} else {
 			e, err = s.Types.DefaultToText(e)
 		}

@@ -47,13 +47,12 @@ func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Out
 func (b *Binder) valuesColumn(column []planner.Expr, i int, wanted []arrow.DataType) ([]planner.Expr, arrow.DataType, error) {
 	if i < len(wanted) && wanted[i] != nil && allUntyped(column) {
 		for r, e := range column {
-			converted, err := b.Types.Convert(e, wanted[i])
+			converted, err := b.Types.Infer(e, wanted[i])
 			if err != nil {
 				return nil, nil, err
 			}
 			column[r] = converted
 		}
-		return column, wanted[i], nil
 	}
 	return b.Types.Unify("VALUES", column)
 }

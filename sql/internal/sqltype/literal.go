@@ -170,17 +170,22 @@ func unitsPerSecond(unit arrow.TimeUnit) int64 {
 // holds it. It reports false for a number with a plus sign or an exponent that the default
 // type holds too.
 func ParseDecimal(text string) (*planner.Literal, bool) {
+	l, ok := ExactDecimal(text)
+	if ok && strings.ContainsAny(text, "+eE") {
+		dt := AsDecimal(l.DataType)
+		ok = dt.Scale > DefaultScale || dt.Precision-dt.Scale > defaultPrecision-DefaultScale
+	}
+	return l, ok
+}
+
+// ExactDecimal parses a string as the narrowest DECIMAL that holds it.
+func ExactDecimal(text string) (*planner.Literal, bool) {
 	m := decimalText.FindStringSubmatch(strings.TrimSpace(text))
 	if m == nil {
 		return nil, false
 	}
 	shift, _ := strconv.Atoi(m[2])
-	l, ok := decimalLiteral(strings.TrimPrefix(m[1], "+"), shift)
-	if ok && (m[1][0] == '+' || m[2] != "") {
-		dt := AsDecimal(l.DataType)
-		ok = dt.Scale > DefaultScale || dt.Precision-dt.Scale > defaultPrecision-DefaultScale
-	}
-	return l, ok
+	return decimalLiteral(strings.TrimPrefix(m[1], "+"), shift)
 }
 
 var decimalText = regexp.MustCompile(`^([-+]?(?:\d+\.?\d*|\.\d+))(?:[eE]([-+]?\d{1,4}))?$`)

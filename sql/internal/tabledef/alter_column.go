@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -80,6 +81,10 @@ func (a *alterer) fill(c *catalog.Column) error {
 	if err != nil {
 		return err
 	}
+	if n := longestText(constant); c.MaxLength > 0 && n > c.MaxLength {
+		return a.columnError(sqlstate.StringTooLong, c.Name, "holds %d characters, but its default has %d", c.MaxLength, n).
+			WithHint("Shorten the default, or give the column a greater length.")
+	}
 	if c.Missing != "" { // the default is an expression
 		c.Missing = sqltype.FormatLiteral(constant)
 		a.needs(ByDefinition)
@@ -88,6 +93,16 @@ func (a *alterer) fill(c *catalog.Column) error {
 		a.validateNotNull(c)
 	}
 	return nil
+}
+
+// longestText returns the characters of a text, or of the longest element of an array.
+func longestText(l *planner.Literal) int {
+	text, _ := l.Value.(string)
+	n := utf8.RuneCountInString(text)
+	for _, part := range l.Parts() {
+		n = max(n, longestText(part))
+	}
+	return n
 }
 
 // generatedFrom returns the names of the generated columns that read a column.

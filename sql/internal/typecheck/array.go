@@ -56,7 +56,11 @@ func (c *Checker) Array(elements []planner.Expr, location int32) (planner.Expr, 
 	if dt, err = c.arrayType(leaf, dims+1, location); err != nil {
 		return nil, err
 	}
-	return c.construct("array", dt, false, location, elements...)
+	array, err := c.construct("array", dt, false, location, elements...)
+	if err == nil && c.reals[elements[0]] {
+		c.markWidened(array)
+	}
+	return array, err
 }
 
 // Elements returns the elements of an array that is a constructor or a constant other
@@ -164,7 +168,11 @@ func mapElements(array, body planner.Expr) planner.Expr {
 func (c *Checker) QuantifiedOperands(operand, array planner.Expr, location int32) (_, _ planner.Expr, err error) {
 	if IsUntyped(array) {
 		if operand, err = c.DefaultToText(operand); err == nil {
-			array, err = c.castToArray(array, sqltype.Type{DataType: arrow.ListOf(operand.Type()), Unbounded: sqltype.IsDecimal(operand.Type())}, location)
+			element := operand.Type()
+			if t, ok := element.(*arrow.TimestampType); ok && !array.Nullable() { // The constants keep their digits.
+				element = withUnit(t, max(t.Unit, arrow.Microsecond))
+			}
+			array, err = c.castToArray(array, sqltype.Type{DataType: arrow.ListOf(element), Unbounded: sqltype.IsDecimal(operand.Type())}, location)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -178,7 +186,7 @@ func (c *Checker) QuantifiedOperands(operand, array planner.Expr, location int32
 		array, err = c.Call("unnest", []planner.Expr{array}, location)
 	}
 	if err == nil && IsUntyped(operand) {
-		operand, err = c.Convert(operand, leaf)
+		operand, err = c.Infer(operand, leaf)
 	}
 	return c.retypeRow(operand, leaf), array, err
 }
@@ -188,7 +196,7 @@ func (c *Checker) QuantifiedOperands(operand, array planner.Expr, location int32
 func (c *Checker) Quantified(all bool, operand, array planner.Expr, location int32, test func(left, right planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
 	// Casts outside the loop let a constant array fold to an IN list.
 	leaf, _ := coltype.Leaf(array.Type())
-	if common, ok := sqltype.Common(operand.Type(), leaf); ok && !sqltype.IsDecimal(common) {
+	if common, ok := sqltype.Common(operand.Type(), leaf); ok && !sqltype.IsDecimal(common) && !isNanoseconds(common) {
 		var err error
 		if operand, err = c.Convert(operand, common); err == nil {
 			array, err = c.Convert(array, arrow.ListOf(common))

@@ -1,9 +1,12 @@
 package typecheck
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/exec"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
 	"skein/planner"
 )
@@ -28,6 +31,15 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	if err != nil {
 		return nil, c.report.WithLocation(err, location)
 	}
+	if coltype.IsJSON(signature.Result) && slices.ContainsFunc(args, c.widened) {
+		if args, err = c.allNarrowed(args); err != nil {
+			return nil, err
+		}
+		return c.call(resolve, args, location)
+	}
+	if args, err = c.realSearch(signature.Name, args); err != nil {
+		return nil, err
+	}
 	converted := make([]planner.Expr, len(args))
 	constant := true
 	for i, a := range args {
@@ -36,6 +48,13 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		}
 		_, literal := converted[i].(*planner.Literal)
 		constant = constant && literal
+	}
+	widened, err := c.withMicroseconds(signature.Result, converted)
+	if err != nil {
+		return nil, err
+	}
+	if widened != nil {
+		return c.call(resolve, widened, location)
 	}
 	if err := c.jsonInZone(signature, converted, location); err != nil {
 		return nil, err
@@ -48,9 +67,19 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		Null: callNullable(signature, converted),
 	}, location)
 	if constant && signature.Volatility == exec.Immutable {
-		return c.build.Fold(e)
+		if e, err = c.build.Fold(e); err != nil {
+			return nil, err
+		}
+	}
+	if choosesArgument(signature.Name) && c.reals[args[0]] {
+		c.markWidened(e)
 	}
 	return e, nil
+}
+
+// choosesArgument reports whether a function returns one of its arguments that is not NULL.
+func choosesArgument(name string) bool {
+	return name == "coalesce" || name == "greatest" || name == "least"
 }
 
 // callNullable says whether a call may yield NULL, from its signature.
@@ -63,7 +92,7 @@ func callNullable(s exec.Signature, args []planner.Expr) bool {
 	switch {
 	case s.NeverNull:
 		return false
-	case s.Name == "coalesce" || s.Name == "greatest" || s.Name == "least":
+	case choosesArgument(s.Name):
 		return all
 	case s.Strict || s.Name == "and" || s.Name == "or":
 		return some

@@ -25,6 +25,7 @@ type Checker struct {
 	timeZone string
 	params   []arrow.DataType                // by ordinal-1; nil while not inferred
 	rows     map[planner.Expr][]planner.Expr // the fields of each row constructor, as written
+	reals    map[planner.Expr]bool           // see widened
 	uses     map[paramRef]ParamUse
 	// defaulted has the parameters that became text for lack of a context. A later
 	// context casts them, as in $1 IS NULL OR id = $1.

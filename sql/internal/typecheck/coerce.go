@@ -1,6 +1,9 @@
 package typecheck
 
 import (
+	"strings"
+	"unicode/utf8"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -33,15 +36,16 @@ func (c *Checker) Unify(what string, exprs []planner.Expr) ([]planner.Expr, arro
 		}
 		common = joined
 	}
-	if common == nil {
-		common = catalog.Text
-	}
+	common = c.commonWithStrings(c.commonBeyondNanoseconds(common, exprs), exprs)
 	out := make([]planner.Expr, len(exprs))
 	for i, e := range exprs {
 		var err error
-		if out[i], err = c.Convert(e, common); err != nil {
+		if out[i], err = c.convertExactly(e, common); err != nil {
 			return nil, nil, err
 		}
+	}
+	if common.ID() == arrow.FLOAT64 && c.commonIsReal(exprs) {
+		c.markWidened(out...)
 	}
 	return out, common, nil
 }
@@ -68,6 +72,13 @@ func (c *Checker) Convert(e planner.Expr, dt arrow.DataType) (planner.Expr, erro
 		return e, nil
 	}
 	location := c.report.LocationOf(e)
+	if printsDigits(dt) && c.widened(e) {
+		narrowed, err := c.narrowed(e)
+		if err != nil {
+			return nil, err
+		}
+		e = narrowed
+	}
 	if l, ok := e.(*planner.Literal); ok {
 		if same, ok := sqltype.ConvertExact(l, dt); ok {
 			return c.report.At(same, location), nil
@@ -89,7 +100,21 @@ func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, 
 			"column %q is of type %s but the expression is of type %s", column.Name, catalog.TypeName(column.Type), catalog.TypeName(e.Type())).
 			WithHint("Cast the expression, as in CAST(... AS %s).", catalog.TypeName(column.Type))
 	}
-	return c.Convert(e, column.Type)
+	e, err := c.Convert(e, column.Type)
+	if err != nil || column.MaxLength == 0 || !sqltype.IsText(column.Type) {
+		return e, err
+	}
+	return c.withoutExcessSpaces(e, column.MaxLength), nil
+}
+
+// withoutExcessSpaces cuts a constant text to a length, if only spaces follow.
+func (c *Checker) withoutExcessSpaces(e planner.Expr, length int) planner.Expr {
+	text, _ := constantText(e)
+	excess := utf8.RuneCountInString(text) - length
+	if excess <= 0 || len(strings.TrimRight(text, " ")) > len(text)-excess {
+		return e
+	}
+	return c.report.At(&planner.Literal{Value: text[:len(text)-excess], DataType: e.Type()}, c.report.LocationOf(e))
 }
 
 // ToBoolean checks that e is a condition. what names the clause in errors.
@@ -108,6 +133,9 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 		return c.castToArray(e, t, location)
 	}
 	dt := t.DataType
+	if c.rows[e] != nil && !pairsByPosition(e.Type(), dt) {
+		e = c.retypeRow(e, dt)
+	}
 	if t.IntervalField != "" {
 		return c.castToIntervalFields(e, t, location)
 	}

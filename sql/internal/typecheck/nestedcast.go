@@ -95,8 +95,11 @@ func castPartsIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
 		e = mapElements(e, CastIn(zone, elementOf(e), coltype.Parts(dt)[0]))
 	default:
 		value, row := planner.LetValue(0, e), &planner.Call{Func: "row", DataType: dt}
-		for i, part := range coltype.Parts(dt) {
-			row.Args = append(row.Args, CastIn(zone, Field(value, i), part))
+		partners, _ := coltype.PairParts(from, dt)
+		parts := coltype.Parts(dt)
+		row.Args = make([]planner.Expr, len(parts))
+		for i, at := range partners {
+			row.Args[at] = CastIn(zone, Field(value, i), parts[at])
 		}
 		e = planner.Let([]planner.Expr{e}, NullWith(row, value))
 	}

@@ -14,7 +14,15 @@ import (
 // if that keeps its value, so that a column needs no cast.
 func (c *Checker) Compare(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
 	c.noteComparison(op, left, right)
-	left, right, err := c.Comparable(op, left, right, location)
+	left, right, err := c.InferOperands(left, right)
+	if err != nil {
+		return nil, err
+	}
+	if common, ok := sqltype.Common(left.Type(), right.Type()); ok && isNanoseconds(common) && mirrored[op] != "" {
+		op, left, right, err = c.nanosecondOperands(op, left, right, common, location)
+	} else {
+		left, right, err = c.Comparable(op, left, right, location)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -26,6 +34,13 @@ func (c *Checker) Comparable(op string, left, right planner.Expr, location int32
 	left, right, err := c.InferOperands(left, right)
 	if err != nil {
 		return nil, nil, err
+	}
+	if c.isReal(left) && c.isReal(right) {
+		pair, err := c.allNarrowed([]planner.Expr{left, right})
+		if err != nil {
+			return nil, nil, err
+		}
+		left, right = pair[0], pair[1]
 	}
 	lt, rt := left.Type(), right.Type()
 	if lt == catalog.JSON || rt == catalog.JSON {
@@ -56,6 +71,10 @@ func (c *Checker) Comparable(op string, left, right planner.Expr, location int32
 	if sqltype.IsDecimal(common) {
 		return c.decimals(left, right)
 	}
+	if isNanoseconds(common) && op == "=" {
+		_, left, right, err = c.nanosecondOperands(op, left, right, common, location)
+		return left, right, err
+	}
 	if left, err = c.Convert(left, common); err != nil {
 		return nil, nil, err
 	}
@@ -67,7 +86,7 @@ func (c *Checker) Comparable(op string, left, right planner.Expr, location int32
 // become text.
 func (c *Checker) InferOperands(left, right planner.Expr) (planner.Expr, planner.Expr, error) {
 	if left.Type().ID() == arrow.STRUCT {
-		rows := c.retypeRows(left, right)
+		rows := c.retypeRows(left, c.byPosition(left, right))
 		left, right = rows[0], rows[1]
 	}
 	var err error
@@ -77,12 +96,12 @@ func (c *Checker) InferOperands(left, right planner.Expr) (planner.Expr, planner
 		}
 	}
 	if IsUntyped(left) {
-		if left, err = c.Convert(left, right.Type()); err != nil {
+		if left, err = c.Infer(left, c.typeForString(left, right)); err != nil {
 			return nil, nil, err
 		}
 	}
 	if IsUntyped(right) {
-		if right, err = c.Convert(right, left.Type()); err != nil {
+		if right, err = c.Infer(right, c.typeForString(right, left)); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -164,7 +183,7 @@ func (c *Checker) guessOperand(op string, left, right planner.Expr) (planner.Exp
 	if _, err := exec.ResolveScalar(op, []arrow.DataType{dt, dt}); err != nil {
 		return left, right, nil
 	}
-	settled, err := c.Convert(guess, dt)
+	settled, err := c.Infer(guess, dt)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -213,7 +232,7 @@ func (c *Checker) ListElement(e planner.Expr, dt arrow.DataType) (l *planner.Lit
 		if u.param > 0 {
 			return nil, false, nil
 		}
-		settled, err := c.settle(u, dt)
+		settled, err := c.Infer(u, dt)
 		if err != nil {
 			return nil, false, err
 		}

@@ -25,7 +25,7 @@ func (c *Checker) Row(values []planner.Expr, names []string, location int32) (pl
 		if row.Args[i], err = c.DefaultToText(value); err != nil {
 			return nil, err
 		}
-		fields[i] = arrow.Field{Name: "f" + strconv.Itoa(i+1), Type: row.Args[i].Type(), Nullable: true}
+		fields[i] = arrow.Field{Name: constructorField(i), Type: row.Args[i].Type(), Nullable: true}
 		if names != nil {
 			fields[i].Name = names[i]
 		}
@@ -62,6 +62,9 @@ func (c *Checker) retypeRow(e planner.Expr, dt arrow.DataType) planner.Expr {
 	if written == nil || dt.ID() != arrow.STRUCT || len(parts) != len(written) {
 		return e
 	}
+	if !pairsByPosition(e.Type(), dt) && !isConstructor(e.Type()) { // a whole row pairs by name
+		return e
+	}
 	args := slices.Clone(e.(*planner.Call).Args)
 	for i, value := range written {
 		if IsUntyped(value) {
@@ -70,8 +73,42 @@ func (c *Checker) retypeRow(e planner.Expr, dt arrow.DataType) planner.Expr {
 			args[i] = c.retypeRow(args[i], parts[i])
 		}
 	}
-	dt = coltype.MapParts(e.Type(), func(i int, _ arrow.DataType) arrow.DataType { return args[i].Type() })
+	if pairsByPosition(e.Type(), dt) {
+		dt = e.Type()
+	}
+	dt = coltype.MapParts(dt, func(i int, _ arrow.DataType) arrow.DataType { return args[i].Type() })
 	return c.report.At(&planner.Call{Func: "row", Args: args, DataType: dt}, c.report.LocationOf(e))
+}
+
+// pairsByPosition reports whether a cast between two struct types leaves each field in place.
+func pairsByPosition(a, b arrow.DataType) bool {
+	partners, ok := coltype.PairParts(a, b)
+	return ok && slices.IsSorted(partners)
+}
+
+// isConstructor reports whether the fields of a struct type are named f1, f2, ...
+func isConstructor(dt arrow.DataType) bool {
+	for i, f := range dt.(*arrow.StructType).Fields() {
+		if f.Name != constructorField(i) {
+			return false
+		}
+	}
+	return true
+}
+
+func constructorField(i int) string { return "f" + strconv.Itoa(i+1) }
+
+// byPosition returns the right one of two whole rows without its field names, if those
+// would move a field. PostgreSQL compares whole rows by position.
+func (c *Checker) byPosition(left, right planner.Expr) planner.Expr {
+	if !c.IsRow(left) || !c.IsRow(right) || pairsByPosition(left.Type(), right.Type()) {
+		return right
+	}
+	fields := right.Type().(*arrow.StructType).Fields()
+	for i := range fields {
+		fields[i].Name = constructorField(i)
+	}
+	return castIfNeeded(right, arrow.StructOf(fields...))
 }
 
 // retypeRows lets row constructors take the types of their untyped fields from the other

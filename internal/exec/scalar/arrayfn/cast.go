@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/vec"
@@ -67,15 +68,19 @@ func makeCast(from, to arrow.DataType) (kernel.Func, error) {
 		parts, err := castStep(parsed, to)
 		return chain(&step{to: parsed, kernel: new(parser).kernel}, parts), err
 	}
-	sources := coltype.Parts(from)
-	steps := make([]*step, len(sources))
-	for i, part := range coltype.Parts(to) {
+	partners, ok := coltype.PairParts(from, to)
+	if !ok {
+		return nil, execerr.Internalf("the parts of %s do not pair with those of %s", from, to)
+	}
+	targets := coltype.Parts(to)
+	steps := make([]*step, len(targets))
+	for i, part := range coltype.Parts(from) {
 		var err error
-		if steps[i], err = castStep(catalog.PhysicalType(sources[i]), catalog.PhysicalType(part)); err != nil {
+		if steps[i], err = castStep(catalog.PhysicalType(part), catalog.PhysicalType(targets[partners[i]])); err != nil {
 			return nil, err
 		}
 	}
-	return castParts(steps), nil
+	return castParts(steps, partners), nil
 }
 
 // step is a strict kernel of one argument that runs inside another kernel.
@@ -123,8 +128,8 @@ func chain(steps ...*step) kernel.Func {
 }
 
 // castParts casts each child as one vector. It first copies the selected rows, so that
-// the values under other rows cannot raise errors.
-func castParts(steps []*step) kernel.Func {
+// the values under other rows cannot raise errors. Child k moves to partners[k].
+func castParts(steps []*step, partners []int) kernel.Func {
 	return func(f *kernel.Frame) error {
 		v, to := f.Args[0], f.Out.Type
 		f.Out.Type = v.Type
@@ -132,13 +137,15 @@ func castParts(steps []*step) kernel.Func {
 			return err
 		}
 		f.Out.Type = to
+		children := make([]*columnar.Vector, len(steps))
 		for k, child := range f.Out.Children {
 			cast, err := steps[k].run(f, vec.Narrow(child), child.Len, nil)
 			if err != nil {
 				return err
 			}
-			f.Out.Children[k] = vec.Widen(cast)
+			children[partners[k]] = vec.Widen(cast)
 		}
+		f.Out.Children = children
 		return nil
 	}
 }

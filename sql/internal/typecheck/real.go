@@ -1,0 +1,149 @@
+package typecheck
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+)
+
+// In PostgreSQL, REAL is the common type of REAL and an integer or a decimal. Skein's
+// result type is DOUBLE PRECISION, which shows the binary fraction: 19.99 becomes
+// 19.989999771118164. The checker remembers such a widened value, and narrows it again
+// where it is printed, becomes a decimal, or is compared with a REAL.
+
+// widened reports whether e is a DOUBLE PRECISION value or array that PostgreSQL has as REAL.
+func (c *Checker) widened(e planner.Expr) bool {
+	if len(c.reals) == 0 {
+		return false
+	}
+	switch x := e.(type) {
+	case *planner.Case:
+		return c.reals[e] || c.reals[x.Else]
+	case *planner.Call:
+		if x.Func == planner.LetFunc {
+			return c.widened(x.Args[len(x.Args)-1])
+		}
+	}
+	return c.reals[e]
+}
+
+// markWidened records that PostgreSQL has exprs as REAL.
+func (c *Checker) markWidened(exprs ...planner.Expr) {
+	if c.reals == nil {
+		c.reals = make(map[planner.Expr]bool)
+	}
+	for _, e := range exprs {
+		c.reals[e] = true
+	}
+}
+
+// narrowed returns a widened value as REAL, and any other unchanged.
+func (c *Checker) narrowed(e planner.Expr) (planner.Expr, error) {
+	if !c.widened(e) {
+		return e, nil
+	}
+	_, dims := coltype.Leaf(e.Type())
+	return c.Convert(e, coltype.ArrayOf(catalog.Real, dims))
+}
+
+// printsDigits reports whether a conversion to dt keeps the decimal digits of a float.
+func printsDigits(dt arrow.DataType) bool {
+	leaf, _ := coltype.Leaf(dt)
+	return sqltype.IsText(leaf) || sqltype.IsDecimal(leaf)
+}
+
+// isReal reports whether PostgreSQL has e as REAL.
+func (c *Checker) isReal(e planner.Expr) bool {
+	return e.Type().ID() == arrow.FLOAT32 || e.Type().ID() == arrow.FLOAT64 && c.widened(e)
+}
+
+// commonIsReal reports whether REAL is the common type of exprs in PostgreSQL.
+func (c *Checker) commonIsReal(exprs []planner.Expr) bool {
+	return slices.ContainsFunc(exprs, c.isReal) && !slices.ContainsFunc(exprs, func(e planner.Expr) bool {
+		return !c.isReal(e) && !IsUntyped(e) && !isExactNumber(e.Type())
+	})
+}
+
+func isExactNumber(dt arrow.DataType) bool { return sqltype.IsInteger(dt) || sqltype.IsDecimal(dt) }
+
+// RealElements converts the integers and decimals among the elements of an array to REAL,
+// if that is their common type.
+func (c *Checker) RealElements(elements []planner.Expr) (_ []planner.Expr, err error) {
+	if !c.commonIsReal(elements) {
+		return elements, nil
+	}
+	elements = slices.Clone(elements)
+	for i, e := range elements {
+		if IsUntyped(e) {
+			continue
+		}
+		if elements[i], err = c.Convert(e, catalog.Real); err != nil {
+			return nil, err
+		}
+	}
+	return elements, nil
+}
+
+// RealList applies RealElements to the subject of IN and the constants of its list. As in
+// PostgreSQL, a single constant is compared as with =.
+func (c *Checker) RealList(subject planner.Expr, list []planner.Expr) (planner.Expr, []planner.Expr, error) {
+	if !sqltype.IsNumeric(subject.Type()) {
+		return subject, list, nil
+	}
+	constants, others := []planner.Expr{subject}, []planner.Expr(nil)
+	for _, e := range list {
+		if ir.HasColumn(e) {
+			others = append(others, e)
+		} else {
+			constants = append(constants, e)
+		}
+	}
+	if len(constants) < 3 || !c.commonIsReal(constants) {
+		return subject, list, nil
+	}
+	constants, err := c.RealElements(constants)
+	if err != nil {
+		return nil, nil, err
+	}
+	if c.isReal(subject) {
+		subject = constants[0]
+	}
+	return subject, append(constants[1:], others...), nil
+}
+
+// realSearch rounds the number that a function searches in an array of REAL.
+func (c *Checker) realSearch(name string, args []planner.Expr) (_ []planner.Expr, err error) {
+	switch name {
+	case "array_position", "array_positions", "array_remove", "array_replace":
+		if leaf, _ := coltype.Leaf(args[0].Type()); leaf.ID() == arrow.FLOAT32 && isExactNumber(args[1].Type()) {
+			args = slices.Clone(args)
+			args[1], err = c.Convert(args[1], catalog.Real)
+		}
+	}
+	return args, err
+}
+
+// allNarrowed applies narrowed to each of exprs.
+func (c *Checker) allNarrowed(exprs []planner.Expr) (out []planner.Expr, err error) {
+	out = make([]planner.Expr, len(exprs))
+	for i, e := range exprs {
+		if out[i], err = c.narrowed(e); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// typeForString returns the type that the untyped expression e takes from other.
+func (c *Checker) typeForString(e, other planner.Expr) arrow.DataType {
+	if !e.Nullable() && c.isReal(other) {
+		return catalog.Real
+	}
+	return other.Type()
+}
