@@ -138,7 +138,7 @@ func inheritLengths(t *catalog.Table, rows *Query, query *pgquery.SelectStmt) {
 	}
 }
 
-// widenDecimals gives 38 digits and at least 9 places to the columns that are a decimal
+// widenDecimals gives 38 digits and at least the places of plain NUMERIC to the columns that are a decimal
 // constant or a cast to plain NUMERIC. Their own types fit only the present values, so
 // later writes would be rounded.
 func (b *binder) widenDecimals(rows *Query, query *pgquery.SelectStmt) (err error) {
@@ -156,7 +156,7 @@ func (b *binder) widenDecimals(rows *Query, query *pgquery.SelectStmt) (err erro
 			continue
 		}
 		// The digits before the point take precedence over further places.
-		fields[i].Type = catalog.Decimal(38, int(max(d.Scale, min(9, 38-d.Precision+d.Scale))))
+		fields[i].Type = catalog.Decimal(38, int(max(d.Scale, min(int32(b.Types.UnboundedScale()), 38-d.Precision+d.Scale))))
 		if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], fields[i].Type); err != nil {
 			return err
 		}

@@ -70,7 +70,8 @@ func readsZone(format planner.Expr) bool {
 	return strings.Contains(strings.ReplaceAll(lowerConstant(format), "%%", ""), "%z")
 }
 
-// extract binds EXTRACT. The epoch of a constant gets a wider type if it needs one.
+// extract binds EXTRACT. The epoch of a constant gets a wider type if it needs one. Under
+// PostgreSQL's rules, every field is a decimal.
 func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, error) {
 	name, err := b.types.ExtractFunction(args[0])
 	if err != nil {
@@ -85,7 +86,11 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 			return l, nil
 		}
 	}
-	return b.types.Call(name, args, location)
+	e, err := b.types.Call(name, args, location)
+	if err != nil || b.types.Rules != catalog.PostgreSQLNumerics || !sqltype.IsInteger(e.Type()) {
+		return e, err
+	}
+	return b.types.Convert(e, sqltype.IntegerDecimal(catalog.Integer)) // every whole field fits
 }
 
 // periods converts the operands of OVERLAPS to four bounds of one type.

@@ -54,7 +54,7 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b := &Binder{Ctx: ctx, Tables: tables, Session: session}
 	b.Scalar = newExprBinder(ctx, stmt, session, params, b.exprSubquery)
 	b.Reporter, b.Types, b.Build = b.Scalar.Reporter, b.Scalar.types, b.Scalar.build
-	b.Types.Now = b.Scalar.now
+	b.Types.Now, b.Types.Rules = b.Scalar.now, session.NumericRules
 	b.Scalar.objects, _ = tables.(infobind.ObjectCatalog)
 	b.Scalar.settings, _ = tables.(infobind.SettingCatalog)
 	b.Scalar.access, _ = tables.(AccessCatalog)

@@ -172,6 +172,9 @@ func (b *ExprBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall, c *E
 		}
 	}
 	call.dt = fn.Result(types)
+	if fn.Decimal != nil && b.types.Rules == catalog.PostgreSQLNumerics && (sqltype.IsInteger(types[0]) || sqltype.IsDecimal(types[0])) {
+		call.dt = fn.Decimal(types[0])
+	}
 	if err := b.orderAggregate(call, args, order, f.Location); err != nil {
 		return nil, err
 	}

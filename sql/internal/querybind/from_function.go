@@ -107,7 +107,7 @@ func (b *Binder) recordType(defs []*pgquery.Node) (*arrow.StructType, error) {
 		if slices.ContainsFunc(fields, func(f arrow.Field) bool { return f.Name == def.Colname }) {
 			return nil, b.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q is defined more than once", def.Colname)
 		}
-		fields = append(fields, arrow.Field{Name: def.Colname, Type: t.DataType, Nullable: true})
+		fields = append(fields, arrow.Field{Name: def.Colname, Type: b.Types.Declared(t).DataType, Nullable: true})
 	}
 	return arrow.StructOf(fields...), nil
 }

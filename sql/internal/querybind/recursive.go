@@ -211,7 +211,7 @@ func (b *Binder) recursion(c *cte) (*Output, error) {
 	}
 	for i := range fields {
 		fields[i].Nullable = true
-		fields[i].Type = recursiveType(fields[i].Type)
+		fields[i].Type = b.recursiveType(fields[i].Type)
 	}
 	c.working = &workingTable{id: b.Build.NewCTEID(), name: c.name, fields: fields}
 	step, err := b.SelectStmt(q.Rarg, typesOf(fields))
@@ -236,11 +236,11 @@ func (b *Binder) recursion(c *cte) (*Output, error) {
 // recursiveType is the type of a column of a recursion that begins with a type:
 // a DECIMAL gets all the digits that there may be before the point, and some more
 // behind it, for the rounds to come.
-func recursiveType(dt arrow.DataType) arrow.DataType {
+func (b *Binder) recursiveType(dt arrow.DataType) arrow.DataType {
 	if !sqltype.IsDecimal(dt) {
 		return dt
 	}
-	return catalog.Decimal(catalog.MaxDecimalPrecision, max(int(sqltype.AsDecimal(dt).Scale), sqltype.DefaultScale))
+	return catalog.Decimal(catalog.MaxDecimalPrecision, max(int(sqltype.AsDecimal(dt).Scale), b.Types.UnboundedScale()))
 }
 
 func typesOf(fields []arrow.Field) []arrow.DataType {

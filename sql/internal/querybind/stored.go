@@ -33,7 +33,9 @@ func BindStored(ctx context.Context, session Session, text string, bind func(*Ex
 	if err != nil {
 		return nil, err
 	}
-	e, err := bind(newExprBinder(ctx, stmt, session, nil, nil), n)
+	b := newExprBinder(ctx, stmt, session, nil, nil)
+	b.types.Rules = session.NumericRules
+	e, err := bind(b, n)
 	if cause, ok := err.(*sqlstate.Error); ok {
 		return nil, cause.At(0).WithDetail("The table's definition has the expression %.200s.", text)
 	}
@@ -45,6 +47,7 @@ func StoredDefault(ctx context.Context, session Session, c *catalog.Column) (pla
 	if c.Default == "" {
 		return &planner.Literal{DataType: c.Type}, nil
 	}
+	session.NumericRules = c.NumericRules
 	return BindStored(ctx, session, c.Default, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		for _, name := range SequenceNames(n) { // the search path must not change their meaning
 			if len(sqllex.SplitName(name.Sval)) == 1 {

@@ -94,6 +94,10 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	ctes, frame, outer := b.ctes, b.Scalar.frame, b.Scalar.view
 	defer func() { b.ctes, b.Scalar.frame, b.Scalar.view = ctes, frame, outer }()
 	b.ctes, b.Scalar.frame, b.Scalar.view = nil, nil, view
+	if view.View != nil {
+		defer func(rules catalog.NumericRules) { b.Types.Rules = rules }(b.Types.Rules)
+		b.Types.Rules = view.View.View.NumericRules
+	}
 	return b.SelectStmt(statements[0].Tree.GetSelectStmt(), nil)
 }
 

@@ -36,11 +36,12 @@ func (b *Binder) selfContained(n *pgquery.Node, what string) error {
 }
 
 // defaultSQL checks a DEFAULT expression and returns its stored form. A constant is
-// stored as its value.
+// stored as its value. For an expression, the column records the numeric rules.
 func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text string, constant bool, err error) {
 	if err := b.selfContained(n, "a DEFAULT expression"); err != nil {
 		return "", false, err
 	}
+	column.NumericRules = catalog.SkeinNumerics
 	e, err := b.scalar.DefaultValue(n, column)
 	if err != nil {
 		return "", false, err
@@ -52,7 +53,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text strin
 		}
 		return sqltype.FormatLiteral(l), true, nil
 	}
-	n = proto.CloneOf(n)
+	n, column.NumericRules = proto.CloneOf(n), b.session.NumericRules
 	for call, name := range querybind.SequenceNames(n) {
 		q, err := b.sequence(sqllex.SplitName(name.Sval))
 		if err != nil {
@@ -130,7 +131,7 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 			return c.ErrorAt(sqlstate.InvalidObjectDefinition, syntax.Location(n), "generated column %q cannot read generated column %q", column.Name, read.Name)
 		}
 	}
-	column.Generated, column.Zone = text, c.session.Zone
+	column.Generated, column.Zone, column.NumericRules = text, c.session.Zone, c.session.NumericRules
 	return nil
 }
 
@@ -149,7 +150,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	if c.scalar.ReadsSession(k.RawExpr) || querybind.NeedsSession(e) {
 		return "", c.Unsupported(k.Location, "a CHECK constraint that reads the session or a sequence")
 	}
-	check := catalog.Check{Name: k.Conname, Zone: c.session.Zone}
+	check := catalog.Check{Name: k.Conname, Zone: c.session.Zone, NumericRules: c.session.NumericRules}
 	if check.Expr, check.Columns, err = c.rowSQL(k.RawExpr); err != nil {
 		return "", err
 	}
@@ -196,7 +197,7 @@ func DefaultIn(ctx context.Context, session querybind.Session, c *catalog.Column
 
 // Generated is the value of a generated column, over the columns of its table.
 func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planner.Expr, error) {
-	return querybind.BindStored(ctx, querybind.Session{Zone: c.Zone}, c.Generated, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return querybind.BindStored(ctx, querybind.Session{Zone: c.Zone, NumericRules: c.NumericRules}, c.Generated, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.ColumnValue(n, c, querybind.RowContext(t, "a generated column"))
 	})
 }
@@ -204,7 +205,7 @@ func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planne
 // Violates is true for the rows of a table that fail a check. Its clock is the time of
 // this call.
 func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (planner.Expr, error) {
-	return querybind.BindStored(ctx, querybind.Session{Zone: check.Zone}, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return querybind.BindStored(ctx, querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		e, err := b.CheckCondition(n, t)
 		if err != nil {
 			return nil, err

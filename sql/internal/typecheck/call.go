@@ -56,6 +56,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	if widened != nil {
 		return c.call(resolve, widened, location)
 	}
+	if isDecimalArithmetic(signature) {
+		return c.decimalArithmetic(signature.Name, converted[0], converted[1], location)
+	}
 	if err := c.jsonInZone(signature, converted, location); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/exec/scalar"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
@@ -19,6 +20,8 @@ import (
 type Checker struct {
 	// Now returns the time of execution. Without it, strings such as 'today' are refused.
 	Now func(location int32) planner.Expr
+	// Rules are the numeric rules of the text that is being bound.
+	Rules catalog.NumericRules
 
 	report   *syntax.Reporter
 	build    *ir.Builder
@@ -26,6 +29,7 @@ type Checker struct {
 	params   []arrow.DataType                // by ordinal-1; nil while not inferred
 	rows     map[planner.Expr][]planner.Expr // the fields of each row constructor, as written
 	reals    map[planner.Expr]bool           // see widened
+	digits   map[planner.Expr]scalar.Digits  // of the results of decimal arithmetic
 	uses     map[paramRef]ParamUse
 	// defaulted has the parameters that became text for lack of a context. A later
 	// context casts them, as in $1 IS NULL OR id = $1.

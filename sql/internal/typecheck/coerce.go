@@ -129,6 +129,7 @@ func (c *Checker) ToBoolean(e planner.Expr, what string) (planner.Expr, error) {
 // ExplicitCast checks and builds CAST(e AS t).
 func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
 	c.noteUse(ParamMatched, e)
+	t = c.castTarget(e, t)
 	if t.ID() == arrow.LIST {
 		return c.castToArray(e, t, location)
 	}

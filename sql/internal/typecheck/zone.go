@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )
@@ -82,6 +83,9 @@ func (c *Checker) Zone() *planner.Literal { return zoneName(c.timeZone) }
 
 // Cast returns the cast of e in the session's time zone, without checking or folding it.
 func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planner.Expr {
+	if sqltype.IsText(dt) && c.printsTrimmed(e.Type()) {
+		return c.report.At(&planner.Call{Func: casts.TrimmedText, Args: []planner.Expr{e}, DataType: dt, Null: e.Nullable()}, location)
+	}
 	return c.report.At(CastIn(c.timeZone, e, dt), location)
 }
 

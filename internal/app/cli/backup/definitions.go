@@ -24,12 +24,20 @@ func (s *script) comment(text, format string, args ...any) {
 	}
 }
 
-// inZone adds a statement whose expressions are evaluated in a time zone; "" is UTC.
-func (s *script) inZone(zone, statement string) {
-	if zone == "" {
+// evaluation has the settings that stored SQL keeps from the session that defined it.
+type evaluation struct {
+	zone  string // "" is UTC
+	rules catalog.NumericRules
+}
+
+// under adds a statement that defines stored SQL. It always sets the numeric rules, because
+// the cluster may have others.
+func (s *script) under(e evaluation, statement string) {
+	s.add("SET %s = %s", catalog.NumericRulesSetting, literal(e.rules.String()))
+	if e.zone == "" {
 		*s = append(*s, statement)
 	} else {
-		*s = append(*s, "SET TIME ZONE "+literal(zone), statement, "RESET TIME ZONE")
+		*s = append(*s, "SET TIME ZONE "+literal(e.zone), statement, "RESET TIME ZONE")
 	}
 }
 
@@ -117,20 +125,25 @@ func (r *restore) addTables(s *script) (tables []script) {
 	return tables
 }
 
-// createTable creates a table whose generated columns each keep their time zone.
+// createTable creates a table whose defaults and generated columns each keep their
+// evaluation. It changes t.
 func createTable(t *catalog.Table) (s script) {
-	generated := slices.DeleteFunc(slices.Clone(t.Columns), func(c catalog.Column) bool { return c.Generated == "" })
-	zone := ""
-	if len(generated) > 0 {
-		zone = generated[0].Zone
-	}
-	s.inZone(zone, bind.FormatCreateTable(t))
-	for _, c := range generated {
-		if c.Zone != zone {
-			s.inZone(c.Zone, fmt.Sprintf("ALTER TABLE %s ALTER COLUMN %s SET EXPRESSION AS (%s)", qualified(t.Schema, t.Name), ident(c.Name), c.Generated))
+	var later script
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		alter := "ALTER TABLE " + qualified(t.Schema, t.Name) + " ALTER COLUMN " + ident(c.Name)
+		switch e := (evaluation{c.Zone, c.NumericRules}); {
+		case e == evaluation{}:
+		case c.Generated != "":
+			later.under(e, alter+" SET EXPRESSION AS ("+c.Generated+")")
+			c.Generated = "NULL"
+		case c.Default != "":
+			later.under(e, alter+" SET DEFAULT "+c.Default)
+			c.Default = ""
 		}
 	}
-	return s
+	s.under(evaluation{}, bind.FormatCreateTable(t))
+	return append(s, later...)
 }
 
 // addConstraints completes the staged tables and sequences.
@@ -138,7 +151,7 @@ func (r *restore) addConstraints(s *script) {
 	for _, t := range r.tables {
 		name := r.stagedName(t)
 		for _, check := range t.Checks {
-			s.inZone(check.Zone, fmt.Sprintf("ALTER TABLE %s ADD CONSTRAINT %s %s", name, ident(check.Name), bind.FormatCheck(check)))
+			s.under(evaluation{check.Zone, check.NumericRules}, fmt.Sprintf("ALTER TABLE %s ADD CONSTRAINT %s %s", name, ident(check.Name), bind.FormatCheck(check)))
 			s.comment(check.Comment, "CONSTRAINT %s ON %s", ident(check.Name), name)
 		}
 		var types []string
@@ -267,10 +280,12 @@ func (r *restore) outsideForeignKeys() (scripts []script) {
 // createViews creates the views. Materialized ones stay empty.
 func (r *restore) createViews() (scripts []script) {
 	for _, v := range r.views {
-		s := script{bind.FormatCreateView(v, r.relation)}
+		create := bind.FormatCreateView(v, r.relation)
 		if v.View.Materialized {
-			s[0] += " WITH NO DATA"
+			create += " WITH NO DATA"
 		}
+		var s script
+		s.under(evaluation{rules: v.View.NumericRules}, create)
 		r.addRelationProperties(&s, v, qualified(v.Schema, v.Name))
 		scripts = append(scripts, s)
 	}

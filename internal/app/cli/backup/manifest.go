@@ -15,8 +15,9 @@ import (
 )
 
 // format is the version of the manifest and of the layout around it. It changes with the JSON of
-// the catalog, if an older release would misread that.
-const format = 1
+// the catalog, if an older release would misread that. Format 2 adds numeric rules. A backup that
+// mentions none has format 1.
+const format = 2
 
 // manifest describes one complete backup.
 type manifest struct {
@@ -72,6 +73,10 @@ func totals(files []file) (rows, bytes int64) {
 
 // seal wraps the JSON of a manifest with its format and its checksum.
 func seal(body []byte) []byte {
+	format := format
+	if !bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) {
+		format = 1
+	}
 	return fmt.Appendf(nil, "{\"format\": %d, \"sha256\": \"%x\", \"backup\": %s}\n", format, sha256.Sum256(body), body)
 }
 
