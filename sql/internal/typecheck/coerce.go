@@ -37,6 +37,10 @@ func (c *Checker) Unify(what string, exprs []planner.Expr) ([]planner.Expr, arro
 		common = joined
 	}
 	common = c.commonWithStrings(c.commonBeyondNanoseconds(common, exprs), exprs)
+	widens := common.ID() == arrow.FLOAT64 && c.commonIsReal(exprs)
+	if widens && c.Rules == catalog.PostgreSQLNumerics {
+		common, widens = catalog.Real, false
+	}
 	out := make([]planner.Expr, len(exprs))
 	for i, e := range exprs {
 		var err error
@@ -44,7 +48,7 @@ func (c *Checker) Unify(what string, exprs []planner.Expr) ([]planner.Expr, arro
 			return nil, nil, err
 		}
 	}
-	if common.ID() == arrow.FLOAT64 && c.commonIsReal(exprs) {
+	if widens {
 		c.markWidened(out...)
 	}
 	return out, common, nil

@@ -12,8 +12,8 @@ import (
 	"skein/sql/internal/sqltype"
 )
 
-// In PostgreSQL, REAL is the common type of REAL and an integer or a decimal. Skein's
-// result type is DOUBLE PRECISION, which shows the binary fraction: 19.99 becomes
+// In PostgreSQL, REAL is the common type of REAL and an integer or a decimal. Under
+// Skein's numeric rules it is DOUBLE PRECISION, which shows the binary fraction: 19.99 becomes
 // 19.989999771118164. The checker remembers such a widened value, and narrows it again
 // where it is printed, becomes a decimal, or is compared with a REAL.
 
