@@ -6,6 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/arrow/flight"
+	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
 	"skein/e2e/internal/harness"
 )
 
@@ -107,6 +112,19 @@ func TestEvolvingParquet(t *testing.T) {
 	} {
 		q.expect("SELECT id, month FROM read_parquet('h') WHERE "+condition+" ORDER BY 1", want)
 		q.expect("WITH m AS (TABLE months) SELECT id, month FROM m WHERE "+condition+" ORDER BY 1", want)
+	}
+	c, err := flightsql.NewClient(server.Flight, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	r, err := c.DoGet(harness.Context(t), &flight.Ticket{Ticket: []byte(`{"query": "SELECT id FROM months WHERE month = $1", "parameters": [9]}`)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Release()
+	if !r.Next() || r.RecordBatch().NumRows() != 1 {
+		t.Errorf("the parameter 9 does not match month=09: %v", r.Err())
 	}
 	q.shows("EXPLAIN SELECT id FROM read_parquet('h') WHERE month > 9", "files: 1 read, 2 pruned")
 	q.fails("SELECT * FROM read_parquet('s/2.parquet') WHERE note = 1", "42883", "text")

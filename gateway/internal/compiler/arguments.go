@@ -159,6 +159,8 @@ func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Cast
 		case own.ID() == arrow.NULL || own.ID() == arrow.STRING: // These take any type, as their literals do.
 		case use == 0 && to.ID() == arrow.STRING, st.isDeclared(i), arrow.TypeEqual(own, to):
 		case use == bind.ParamAssigned && isNumber(own) && isNumber(to): // The cast rounds.
+		case isNumber(own) && bind.IsDigitsText(to):
+			wanted = append(wanted, retypingOf(i, a, caster, nil))
 		default:
 			loss := caster.CheckExact(a, implied, st.Scope.Zone)
 			if loss != nil || use&bind.ParamComputed != 0 && !a.Widened && !computesAlike(own, to, use) {
