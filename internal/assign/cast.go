@@ -38,6 +38,8 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 	case arrow.TypeEqual(from, to):
 	case coltype.IsJSON(to) && !isText && from.ID() != arrow.BINARY:
 		value = &planner.Call{Func: "to_" + to.String(), Args: []planner.Expr{in}, DataType: to, Null: true}
+	case AsJSON(in, to) != nil:
+		value = AsJSON(in, to)
 	case !casts.CanCast(from, to, true), !sameFields(from, to):
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but the data sent is of type %s",
 			column, catalog.TypeName(to), catalog.TypeName(from)).WithHint("convert it before sending it")
