@@ -152,7 +152,7 @@ func TestWideRows(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			switch name {
 			case "window", "join on text", "distinct", "max", "string_agg":
-				testtier.Long(t)
+				testtier.LongSequential(t)
 			}
 			want, _, err := runWide(t.Context(), narrow[name], &Env{})
 			if err != nil || len(want) == 0 {

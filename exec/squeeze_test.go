@@ -147,7 +147,9 @@ func TestSpillersNeedOneBatch(t *testing.T) {
 				limit, taken int64
 			}{{"least", leastBudget, 0}, {"taken", squeezedBudget, squeezedBudget}} {
 				t.Run(fmt.Sprintf("%s/%d/%s", name, parts, c.name), func(t *testing.T) {
-					if parts != 2 {
+					if parts == 1 {
+						testtier.LongSequential(t)
+					} else if parts != 2 {
 						testtier.Long(t)
 					}
 					budget := NewBudget("query", c.limit, nil)

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/testing/testtier"
 	"skein/storage/internal/segment"
 	"skein/storage/internal/vectortest"
 )
@@ -20,6 +21,7 @@ import (
 // segments in and out of key order, without anything being cached, and compares
 // with the keys themselves.
 func TestKeysAreFoundWhereTheyAreStored(t *testing.T) {
+	testtier.Sequential(t)
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(2, 9))
 	s := openTest(t, t.TempDir())

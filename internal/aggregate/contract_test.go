@@ -31,6 +31,7 @@ import (
 // The reference is the function's own single-phase result, so a function also needs a test
 // of its values.
 func TestContract(t *testing.T) {
+	testtier.Sequential(t)
 	for name, f := range aggregate.Registered {
 		if name != f.Name {
 			continue

@@ -18,11 +18,13 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
 
 func TestAggregateMatchesOracle(t *testing.T) {
+	testtier.Sequential(t)
 	for seed := range uint64(100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			g := vectest.NewGenerator(seed)

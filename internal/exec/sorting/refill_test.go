@@ -201,7 +201,7 @@ func cloned(batches []*columnar.Batch) []*columnar.Batch {
 // TestRefillMatchesSingleNode compares 1,000 random datasets, of which half have
 // row identities, with one stable sort of all their rows.
 func TestRefillMatchesSingleNode(t *testing.T) {
-	testtier.Long(t)
+	testtier.LongSequential(t)
 	refills := 0
 	for seed := range uint64(1000) {
 		budget := mem.NewBudget("query", 0, nil)

@@ -37,6 +37,7 @@ func numbered(usual, last string) []byte {
 func one(name string, data []byte) []source.File { return []source.File{source.Memory(name, data)} }
 
 func TestTheLastRowDecides(t *testing.T) {
+	testtier.Sequential(t)
 	for _, tc := range []struct{ table, usual, last, typ, first, final string }{
 		{"", "1", "1.5", "double precision", "1", "1.5"},
 		{"", "1", "007", "text", "1", "007"},

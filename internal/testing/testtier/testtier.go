@@ -29,6 +29,14 @@ func LongSequential(t testing.TB) {
 	}
 }
 
+// Sequential skips a quick test without concurrency of its own in the race run.
+func Sequential(t testing.TB) {
+	t.Helper()
+	if testing.Short() && raceEnabled() {
+		t.Skip("sequential test: run it without -race")
+	}
+}
+
 // ReducedMark is in the log of a test that has done less than it can.
 const ReducedMark = "reduced test: run it without -short for the full size"
 

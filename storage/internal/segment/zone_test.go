@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/testing/testtier"
 	"skein/storage/internal/vectortest"
 )
 
@@ -70,6 +71,7 @@ func satisfies(op Op, key []byte, null bool, want []byte) bool {
 // values of the blocks, for every type, and sees that they exclude something
 // wherever the values of a segment are in order.
 func TestBlockZonesLeaveNothingOut(t *testing.T) {
+	testtier.Sequential(t)
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(8, 6))
 	const blocks = 4
