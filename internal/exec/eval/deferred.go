@@ -39,9 +39,9 @@ func (c *compiler) deferring(x *planner.Call) (node, error) {
 	case x.Func == planner.TolerateFunc:
 		return &tolerateNode{cond: args[0]}, nil
 	case x.Func == planner.OrNullFunc:
-		return &orNullNode{arg: args[0]}, nil
+		return &orNullNode{arg: args[0], expr: x.Args[0]}, nil
 	case x.Func == planner.ErrorOfFunc:
-		return &errorOfNode{arg: args[0]}, nil
+		return &errorOfNode{arg: args[0], expr: x.Args[0]}, nil
 	}
 	return args[0], nil
 }
@@ -151,6 +151,8 @@ func (n *tolerateNode) eval(b *columnar.Batch, sel []int32) (_ *columnar.Vector,
 
 type orNullNode struct {
 	arg      node
+	expr     planner.Expr // of arg
+	failed   bool         // in the last batch
 	failures failures
 	picker   picker
 }
@@ -159,7 +161,7 @@ func (n *orNullNode) typ() arrow.DataType { return n.arg.typ() }
 
 func (n *orNullNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error) {
 	v, err := n.arg.eval(b, sel)
-	if !IsDataError(err) {
+	if n.failed = IsDataError(err); !n.failed {
 		return v, err
 	}
 	f, null := &n.failures, columnar.NewNull(n.typ(), b.Len)
@@ -177,12 +179,39 @@ func (n *orNullNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, err
 
 type errorOfNode struct {
 	arg      node
+	expr     planner.Expr // of arg
+	value    *orNullNode  // has evaluated expr for the same batch, or is nil
 	failures failures
+}
+
+// ShareFailures lets the error of an expression be NULL without a second evaluation, where
+// an earlier evaluator has computed its value. The caller must run all evaluators, in order,
+// on each batch. An evaluator may be nil.
+func ShareFailures(evaluators []*Evaluator) {
+	var values []*orNullNode
+	for _, e := range evaluators {
+		if e == nil {
+			continue
+		}
+		for _, n := range *e.nodes {
+			if n, ok := n.(*errorOfNode); ok {
+				if at := slices.IndexFunc(values, func(v *orNullNode) bool { return planner.EqualExpr(v.expr, n.expr) }); at >= 0 {
+					n.value = values[at]
+				}
+			}
+		}
+		if v, ok := e.root.(*orNullNode); ok {
+			values = append(values, v)
+		}
+	}
 }
 
 func (n *errorOfNode) typ() arrow.DataType { return catalog.Text }
 
 func (n *errorOfNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error) {
+	if n.value != nil && !n.value.failed {
+		return columnar.NewNull(catalog.Text, b.Len), nil
+	}
 	if _, err := n.arg.eval(b, sel); !IsDataError(err) {
 		return columnar.NewNull(catalog.Text, b.Len), err
 	}

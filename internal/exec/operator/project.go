@@ -54,6 +54,7 @@ func NewProject(input Operator, op *planner.ProjectOp, budget *mem.Budget) (Oper
 	p.out.Cols = make([]*columnar.Vector, len(op.Exprs))
 	p.quota.Budget = budget
 	eval.SetQuota(&p.quota, p.exprs...)
+	eval.ShareFailures(p.exprs)
 	return p, nil
 }
 
