@@ -1,6 +1,10 @@
 package logical
 
-import "math"
+import (
+	"math"
+
+	"github.com/apache/arrow-go/v18/arrow"
+)
 
 // strictFuncs are the functions that are NULL when any argument is.
 var strictFuncs = map[string]bool{
@@ -26,7 +30,7 @@ func strictOver(e Expr, low, high int) bool {
 		if e.Func == UnlessErrorFunc {
 			return strictOver(e.Args[0], low, high) && strictOver(e.Args[1], low, high)
 		}
-		if !strictFuncs[e.Func] {
+		if !strictFuncs[e.Func] || e.Func == "||" && e.DataType.ID() == arrow.LIST { // an array may gain a NULL
 			return false
 		}
 		for _, a := range e.Args {

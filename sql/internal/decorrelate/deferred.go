@@ -122,6 +122,7 @@ func (d *Decorrelator) deferErrors(n planner.Node) *deferred {
 		if in.clean() || n.Offset > 0 || d.parameterized(n) { // an offset could skip an error
 			return unchanged(n, in.eager)
 		}
+		in = in.withRowError(n, in.row)
 		return &deferred{&planner.Limit{Input: in.node, Limit: n.Limit}, in.errors, in.row, in.eager}
 	case *planner.Join:
 		return deferJoin(n, d.deferErrors(n.Left), d.deferErrors(n.Right))
@@ -221,7 +222,10 @@ func (r *deferred) window(n *planner.Window) *deferred {
 	if r.clean() {
 		return unchanged(n, r.eager)
 	}
-	row := firstError(r.row, r.errorIn(slices.Concat(n.PartitionBy, sortColumns(n.OrderBy))...))
+	if r.errorIn(n.PartitionBy...) != nil { // the row could belong to any partition
+		return unchanged(n, true)
+	}
+	row := firstError(r.row, r.errorIn(sortColumns(n.OrderBy)...))
 	in := ir.Identity(r.node)
 	inputs := make([]planner.Expr, len(n.Calls))
 	for i, c := range n.Calls {
@@ -265,19 +269,26 @@ func isNotNull(e planner.Expr) planner.Expr {
 	return &planner.Call{Func: "is not null", Args: []planner.Expr{e}, DataType: catalog.Boolean}
 }
 
-// sort puts the rows whose place is unknown first, so that a limit keeps one. Such a row
-// displaces another. All its values get the error, so that no later condition drops it.
+// withRowError gives a row and all its values an error, which may be nil. Below a limit
+// such a row displaces another, so no later condition may drop it. like names the values.
+func (r *deferred) withRowError(like planner.Node, row planner.Expr) *deferred {
+	if row == nil {
+		return r
+	}
+	errs := make([]planner.Expr, len(r.errors))
+	for i, e := range r.errors {
+		errs[i] = firstError(row, e)
+	}
+	return returning(like, r.node, columnsOf(r.node)[:len(errs)], errs, row, r.eager)
+}
+
+// sort puts the rows whose place is unknown first, so that a limit keeps one.
 func (r *deferred) sort(n *planner.Sort) *deferred {
 	if r.clean() {
 		return unchanged(n, r.eager)
 	}
-	out, keys := *r, n.Keys
-	if row := firstError(r.row, r.errorIn(sortColumns(keys)...)); row != nil {
-		errs := make([]planner.Expr, len(r.errors))
-		for i, e := range r.errors {
-			errs[i] = firstError(row, e)
-		}
-		out = *returning(n, r.node, columnsOf(r.node)[:len(errs)], errs, row, r.eager)
+	out, keys := *r.withRowError(n, firstError(r.row, r.errorIn(sortColumns(n.Keys)...))), n.Keys
+	if out.row != nil {
 		keys = append([]planner.SortKey{{Column: ordinal(out.row)}}, keys...)
 	}
 	out.node = &planner.Sort{Input: out.node, Keys: keys, Limit: n.Limit}

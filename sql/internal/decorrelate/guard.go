@@ -71,13 +71,13 @@ func isPlaceholder(e planner.Expr) bool {
 	return true
 }
 
-// conditions returns the guard as join conditions. If a test fails, the expression that it
-// repeats raises the error.
+// conditions returns the guard as join conditions. A row whose test fails passes the guard.
+// Without a match, its subquery could reject the row and hide the error of that test.
 func (g guard) conditions() []planner.Expr {
 	if len(g.skips) == 0 {
 		return nil
 	}
-	return []planner.Expr{planner.OrNull(&planner.Case{Whens: g.skips, Else: planner.BoolLiteral(true), DataType: catalog.Boolean})}
+	return []planner.Expr{planner.Tolerate(&planner.Case{Whens: g.skips, Else: planner.BoolLiteral(true), DataType: catalog.Boolean})}
 }
 
 // rebuild is ir.Rebuild that gives each operand its guard.

@@ -80,7 +80,7 @@ func (d *Decorrelator) filterJoin(node planner.Node, s *subqueryRef, negated boo
 		return nil, nil // NULL and false differ
 	}
 	p, err := d.pairUp(node, s, guard{}, forFilter)
-	if err != nil || p.global {
+	if err != nil || p.global || p.raises && !negated {
 		return nil, err
 	}
 	kind := planner.SemiJoin
@@ -175,7 +175,7 @@ func (d *Decorrelator) value(node planner.Node, s *subqueryRef, g guard) (planne
 	default:
 		node, value = d.markValue(s, p)
 	}
-	return node, planner.UnlessError(value, p.keyError), nil
+	return node, p.withErrors(value), nil
 }
 
 // markValue adds the marks for EXISTS and IN.
@@ -345,7 +345,14 @@ func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, w
 			return s.overPair(p.outputs[c.Index-p.width], p.width)
 		}))
 	}
-	joined := d.build.Join(kind, p.around, p.node, p.on)
+	var joined planner.Node
+	if p.raises && kind != planner.LeftJoin {
+		right, marker := withColumn(p.node, planner.BoolLiteral(true))
+		joined = d.build.Join(planner.LeftJoin, p.around, right, p.on)
+		joined = &planner.Filter{Input: joined, Predicate: p.withErrors(isNotNull(columnsOf(joined)[p.width+marker]))}
+	} else {
+		joined = d.build.Join(kind, p.around, p.node, p.on)
+	}
 	if !slices.ContainsFunc(p.outputs, planner.CanFail) {
 		return ir.FirstColumns(joined, p.width+width), nil
 	}

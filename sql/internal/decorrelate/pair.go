@@ -3,6 +3,7 @@ package decorrelate
 import (
 	"slices"
 
+	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sqlstate"
@@ -21,6 +22,18 @@ type pair struct {
 	guarded bool
 	// keyError is the error of the outer row's join keys, which the value must raise, or nil.
 	keyError planner.Expr
+	// raises says that around raises the errors of inner rows. The join must then keep the
+	// outer rows without a match: a dynamic filter would drop them before they raise.
+	raises bool
+}
+
+// withErrors returns a value of the joined rows that raises the error of the outer keys.
+// If around raises errors, a condition on that value cannot make the join an inner one.
+func (p *pair) withErrors(value planner.Expr) planner.Expr {
+	if p.raises && p.keyError == nil {
+		return planner.UnlessError(value, &planner.Literal{DataType: catalog.Text})
+	}
+	return planner.UnlessError(value, p.keyError)
 }
 
 // use says what the outer query takes from a subquery.
@@ -123,7 +136,7 @@ func (d *Decorrelator) newPair(node planner.Node, s *subqueryRef, p *pulled, r *
 		innerErrors, row = append(innerErrors, row), nil
 	}
 	if len(innerErrors) > 0 {
-		p.node = d.Share(p.node)
+		p.node, out.raises = d.Share(p.node), true
 		out.around = d.raising(node, p.node, firstError(innerErrors...), append(g.conditions(), others...))
 	}
 	if row != nil {
