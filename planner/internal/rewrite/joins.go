@@ -50,6 +50,7 @@ func (p *pushdown) throughJoins(n *logical.Join, conds []logical.Expr) (logical.
 	if neverTrue(r.conds) {
 		return emptyOf(n), nil
 	}
+	r, out = r.delayFragileKeys(out)
 	top := r.distributeConditions()
 	if err := r.planLeaves(p); err != nil {
 		return nil, err
@@ -101,14 +102,20 @@ func (r *joinRegion) collect(n logical.Node) []logical.Expr {
 			return out
 		}
 	case *logical.Project:
-		if containsJoin(n.Input) && onlyColumns(n.Exprs) {
-			in := r.collect(n.Input)
-			out := make([]logical.Expr, len(n.Exprs))
-			for i, e := range n.Exprs {
-				out[i] = logical.NullableAs(logical.Substitute(e, in), e)
-			}
-			return out
+		var in []logical.Expr
+		switch {
+		case containsJoin(n):
+			in = r.collect(n.Input)
+		case computesFragile(n):
+			in = r.addLeaf(n.Input)
+		default:
+			return r.addLeaf(n)
 		}
+		out := make([]logical.Expr, len(n.Exprs))
+		for i, e := range n.Exprs {
+			out[i] = logical.NullableAs(logical.Substitute(e, in), e)
+		}
+		return out
 	}
 	return r.addLeaf(n)
 }
@@ -224,22 +231,31 @@ func (r *joinRegion) distributeConditions() []logical.Expr {
 // columns. A side that is an expression over one leaf becomes a computed
 // column of that leaf. A key must be computed, so it tolerates no error.
 func (r *joinRegion) equiJoin(e logical.Expr) (a, b int, ok bool) {
+	keys, owners, ok := r.keyOperands(e)
+	if !ok || slices.ContainsFunc(keys[:], raisesDeferred) && r.hasPlainKey(owners) {
+		return 0, 0, false
+	}
+	return r.asColumn(keys[0], owners[0]), r.asColumn(keys[1], owners[1]), true
+}
+
+// keyOperands returns the sides of an equality between two leaves, and those leaves.
+func (r *joinRegion) keyOperands(e logical.Expr) (keys [2]logical.Expr, owners [2]int, ok bool) {
 	if isTolerant(e) {
 		e = logical.ArgumentOf(logical.TolerateFunc, e)
 	}
 	c, is := e.(*logical.Call)
-	if !is || c.Func != "=" || len(c.Args) != 2 {
-		return 0, 0, false
+	if !is || c.Func != "=" || len(c.Args) != 2 || logical.IsVolatile(c) {
+		return keys, owners, false
 	}
 	x, y, ok := logical.AsKeys(c.Args[0], c.Args[1])
 	if !ok {
-		return 0, 0, false
+		return keys, owners, false
 	}
 	left, right := r.leavesOf(x), r.leavesOf(y)
 	if len(left) != 1 || len(right) != 1 || left[0] == right[0] {
-		return 0, 0, false
+		return keys, owners, false
 	}
-	return r.asColumn(x, left[0]), r.asColumn(y, right[0]), true
+	return [2]logical.Expr{x, y}, [2]int{left[0], right[0]}, true
 }
 
 // asColumn returns the global column that holds an expression over one leaf.

@@ -7,7 +7,8 @@ import (
 )
 
 // liftOuterJoins turns (A left join B) join C into (A join C) left join B, if C is joined to
-// A alone and drops at least half of its rows. It treats an anti join alike.
+// A alone and drops at least half of its rows. It treats an anti join alike. It
+// also does so if the left join has a fragile key, which is then computed for fewer rows.
 func liftOuterJoins(e *estimates, root logical.Node) logical.Node {
 	return logical.MapNodes(root, func(n logical.Node) logical.Node {
 		if join, ok := n.(*logical.Join); ok {
@@ -43,8 +44,12 @@ func liftAbove(e *estimates, join *logical.Join) logical.Node {
 		if len(inner.On) < len(join.On) {
 			continue
 		}
-		if rows := e.rows(outer.Left); rows < minRewrittenRows || e.rows(inner) > rows/2 {
-			continue
+		left := joinedBeforeFragile(inner)
+		if left == nil {
+			if rows := e.rows(outer.Left); rows < minRewrittenRows || e.rows(inner) > rows/2 {
+				continue
+			}
+			left = liftAbove(e, inner)
 		}
 		added := columnExprs(logical.OutputFields(inner))[width:]
 		moved := make([]int, width+logical.OutputWidth(outer.Right))
@@ -53,7 +58,7 @@ func liftAbove(e *estimates, join *logical.Join) logical.Node {
 				moved[c] += len(added)
 			}
 		}
-		lifted := &logical.Join{Kind: outer.Kind, Left: liftAbove(e, inner), Right: outer.Right, On: outer.On, Residual: logical.Remap(outer.Residual, moved)}
+		lifted := &logical.Join{Kind: outer.Kind, Left: left, Right: outer.Right, On: outer.On, Residual: logical.Remap(outer.Residual, moved)}
 		sides := [2][]logical.Expr{added, added}
 		sides[side] = nil
 		for _, x := range exprs {

@@ -214,7 +214,8 @@ func impliedRight(n *logical.Join, e logical.Expr) []logical.Expr {
 
 // sink moves a semi or anti join into the one input of the inner joins on its
 // left that it is about, if it is expected to drop many of its rows there: the
-// joins above then see fewer. It returns nil to leave the join where it is.
+// joins above then see fewer. It also moves below a fragile key. It returns nil to
+// leave the join where it is.
 func (p *pushdown) sink(n *logical.Join, on []logical.JoinKey, residual, rightConds, leftConds []logical.Expr) (logical.Node, error) {
 	if len(residual) > 0 || len(on) == 0 {
 		return nil, nil
@@ -239,7 +240,7 @@ func (p *pushdown) sink(n *logical.Join, on []logical.JoinKey, residual, rightCo
 	if err != nil {
 		return nil, err
 	}
-	if after.Rows > before.Rows/2 {
+	if after.Rows > before.Rows/2 && !hasFragileKey(n.Left) {
 		return nil, nil
 	}
 	return p.push(rebuild(sunk), leftConds)
@@ -255,12 +256,16 @@ func ownerOf(n logical.Node, columns []int) (owner logical.Node, at []int, rebui
 			return within(n.Input, columns, func(in logical.Node) logical.Node { return &logical.Filter{Input: in, Predicate: n.Predicate} })
 		}
 	case *logical.Project:
-		if !containsJoin(n) {
+		if !containsJoin(n) && !computesFragile(n) {
 			break
 		}
 		below := make([]int, len(columns))
 		for i, c := range columns {
-			below[i] = n.Exprs[c].(*logical.Column).Index
+			column, ok := n.Exprs[c].(*logical.Column)
+			if !ok {
+				return n, columns, func(in logical.Node) logical.Node { return in }
+			}
+			below[i] = column.Index
 		}
 		return within(n.Input, below, func(in logical.Node) logical.Node { return &logical.Project{Input: in, Exprs: n.Exprs, Names: n.Names} })
 	case *logical.Join:
