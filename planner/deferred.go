@@ -14,6 +14,9 @@ const (
 // CanFail reports whether some row may make e raise a data error. See [logical.CanFail].
 func CanFail(e Expr) bool { return logical.CanFail(e) }
 
+// Fragile reports whether e fails for ordinary values. See [logical.Fragile].
+func Fragile(e Expr) bool { return logical.Fragile(e) }
+
 // Tolerate returns a condition that also keeps the rows for which cond fails.
 func Tolerate(cond Expr) Expr { return logical.Tolerate(cond) }
 

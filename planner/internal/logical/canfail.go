@@ -16,6 +16,28 @@ func CanFail(e Expr) bool {
 	return fails
 }
 
+// Fragile reports whether e fails for ordinary values: it parses text or JSON, or divides.
+// An overflow does not count, because it is too rare to restrict the order of joins.
+func Fragile(e Expr) bool {
+	if !CanFail(e) {
+		return false
+	}
+	found := false
+	Walk(e, func(x Expr) {
+		switch x := x.(type) {
+		case *Cast:
+			_, fixed := x.Arg.Type().(arrow.FixedWidthDataType)
+			found = found || !fixed && CanFail(x)
+		case *Call:
+			switch x.Func {
+			case "/", "%", "to_date", "to_timestamp", "to_number", "json_array_length", "jsonb_array_length":
+				found = found || CanFail(x)
+			}
+		}
+	})
+	return found
+}
+
 // failure also reports whether e depends on the row.
 func failure(e Expr) (fails, varies bool) {
 	for _, c := range children(e) {

@@ -3,39 +3,15 @@ package rewrite
 import (
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/planner/internal/logical"
 )
 
 // A join computes its keys for all rows of its inputs, and cannot defer their errors. So
 // an input with a fragile key first meets the other joins that remove its rows.
 
-// fragile reports whether e fails for ordinary values: it parses text or JSON, or divides.
-// An overflow does not count, because it is too rare to restrict the order of joins.
-func fragile(e logical.Expr) bool {
-	if !logical.CanFail(e) {
-		return false
-	}
-	found := false
-	logical.Walk(e, func(x logical.Expr) {
-		switch x := x.(type) {
-		case *logical.Cast:
-			_, fixed := x.Arg.Type().(arrow.FixedWidthDataType)
-			found = found || !fixed && logical.CanFail(x)
-		case *logical.Call:
-			switch x.Func {
-			case "/", "%", "to_date", "to_timestamp", "to_number", "json_array_length", "jsonb_array_length":
-				found = found || logical.CanFail(x)
-			}
-		}
-	})
-	return found
-}
-
 // computesFragile reports whether p has a fragile expression, and may be computed later.
 func computesFragile(p *logical.Project) bool {
-	return slices.ContainsFunc(p.Exprs, fragile) && !slices.ContainsFunc(p.Exprs, func(e logical.Expr) bool {
+	return slices.ContainsFunc(p.Exprs, logical.Fragile) && !slices.ContainsFunc(p.Exprs, func(e logical.Expr) bool {
 		return logical.IsVolatile(e) || logical.ExprSize(e) > freeCopyTerms
 	})
 }
@@ -48,7 +24,7 @@ func hasFragileKey(n logical.Node) bool {
 	case *logical.Filter:
 		return containsJoin(n) && (hasFragileKey(n.Input) || slices.ContainsFunc(logical.Conjuncts(n.Predicate), func(e logical.Expr) bool {
 			c, ok := e.(*logical.Call)
-			return ok && c.Func == "=" && logical.HasColumns(c.Args[0]) && logical.HasColumns(c.Args[1]) && fragile(c)
+			return ok && c.Func == "=" && logical.HasColumns(c.Args[0]) && logical.HasColumns(c.Args[1]) && logical.Fragile(c)
 		}))
 	case *logical.Join:
 		return regional(n) && (hasFragileKey(n.Left) || hasFragileKey(n.Right))
@@ -62,7 +38,7 @@ func (r *joinRegion) delayFragileKeys(out []logical.Expr) (*joinRegion, []logica
 	for _, c := range r.conds {
 		keys, owners, ok := r.keyOperands(c)
 		for side, key := range keys {
-			if !ok || !fragile(key) {
+			if !ok || !logical.Fragile(key) {
 				continue
 			}
 			if group := r.linkedTo(owners[side], owners[1-side]); len(group) > 1 {
@@ -83,7 +59,7 @@ func (r *joinRegion) delayFragileKeys(out []logical.Expr) (*joinRegion, []logica
 func (r *joinRegion) linkedTo(start, without int) []int {
 	links := make(map[int][]int)
 	for _, c := range r.conds {
-		if keys, owners, ok := r.keyOperands(c); ok && !slices.ContainsFunc(keys[:], fragile) {
+		if keys, owners, ok := r.keyOperands(c); ok && !slices.ContainsFunc(keys[:], logical.Fragile) {
 			a, b := owners[0], owners[1]
 			links[a], links[b] = append(links[a], b), append(links[b], a)
 		}

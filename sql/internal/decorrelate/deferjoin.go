@@ -36,10 +36,10 @@ func deferJoin(n *planner.Join, l, r *deferred) *deferred {
 	nullSafe := slices.ContainsFunc(n.On, func(k planner.JoinKey) bool { return k.NullSafe })
 	losesKey := inner || both || n.Kind == planner.AntiJoin && nullSafe || n.Kind == planner.SemiJoin && (len(n.On) > 1 || n.Residual != nil)
 	if keyError != nil && losesKey || l.errorIn(tested[0]...) != nil || both && l.row != nil {
-		l, keyError, eager = unchanged(n.Left, false), nil, eager || !inner
+		l, keyError, eager = unchanged(n.Left, false), nil, eager || !inner || computesFragile(n.Left)
 	}
 	if r.errorIn(slices.Concat(keys[1], tested[1])...) != nil || r.row != nil && (both || !pairs) {
-		r, eager = unchanged(n.Right, false), eager || !inner
+		r, eager = unchanged(n.Right, false), eager || !inner || computesFragile(n.Right)
 	}
 	if l.clean() && r.clean() && !(fails && inner) {
 		return unchanged(n, eager)
@@ -90,4 +90,23 @@ func deferJoin(n *planner.Join, l, r *deferred) *deferred {
 		return joined.filter(n, n.Residual)
 	}
 	return joined
+}
+
+// computesFragile reports whether the input of a join ends in a fragile expression. The
+// optimizer computes such a key after the join with the domain.
+func computesFragile(n planner.Node) bool {
+	p, ok := n.(*planner.Project)
+	return ok && slices.ContainsFunc(p.Exprs, planner.Fragile)
+}
+
+// becomesFragileKey reports whether a filter above a join has a fragile equality, which the
+// optimizer may turn into a key.
+func becomesFragileKey(n *planner.Filter) bool {
+	if _, ok := n.Input.(*planner.Join); !ok {
+		return false
+	}
+	return slices.ContainsFunc(ir.Conjuncts(n.Predicate), func(e planner.Expr) bool {
+		c, ok := e.(*planner.Call)
+		return ok && c.Func == "=" && planner.Fragile(c)
+	})
 }

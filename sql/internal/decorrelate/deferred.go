@@ -108,7 +108,9 @@ func (d *Decorrelator) deferErrors(n planner.Node) *deferred {
 	case *planner.Project:
 		return d.deferErrors(n.Input).project(n)
 	case *planner.Filter:
-		return d.deferErrors(n.Input).filter(n, n.Predicate)
+		r := d.deferErrors(n.Input).filter(n, n.Predicate)
+		r.eager = r.eager || becomesFragileKey(n)
+		return r
 	case *planner.Aggregate:
 		return d.deferErrors(n.Input).aggregate(n)
 	case *planner.Window:
