@@ -153,7 +153,7 @@ func everyOperator() *planner.Fragment {
 			},
 			&planner.WindowOp{PartitionBy: []int{1}, OrderBy: keys, Schema: schema, Calls: []planner.WindowCall{{
 				Func: planner.Lag, Args: []int{3}, DataType: catalog.BigInt, Name: "before",
-				Frame: planner.Frame{Mode: planner.RowsFrame, Exclude: planner.ExcludeTies, Start: bound(planner.Preceding), End: bound(planner.Following)},
+				Frame: planner.Frame{Mode: planner.RowsFrame, Exclude: planner.ExcludeTies, Zone: "Europe/Berlin", Start: bound(planner.Preceding), End: bound(planner.Following)},
 			}}},
 			&planner.WindowOp{Schema: schema, Calls: []planner.WindowCall{{
 				Func: "array_agg", Args: []int{3}, Distinct: true, OrderBy: keys, DataType: catalog.BigInt,
