@@ -120,3 +120,35 @@ def test_frames_of_mixed_objects(connection):
     for mixed in (NAIVE, AWARE), (AWARE, NAIVE), (DAY, 5), ([DAY], [NAIVE]):
         with pytest.raises(skein.ProgrammingError, match="column 'v'.*42804"):
             cursor.adbc_ingest("t", frame(*mixed), "replace")
+
+
+def test_strings_keep_their_digits(connection):
+    cursor = connection.cursor()
+    cursor.execute("CREATE TABLE t (p numeric(6,2), s timestamp(0), n timestamp(9))")
+    cursor.execute("INSERT INTO t VALUES (?, ?, ?)", ["1.004", str(NAIVE), str(NAIVE)])
+    for expression, value, wanted in [
+        ("p = ?", "1.004", False),
+        ("p = ?", "1.000", True),
+        ("p < ?", "1000000", True),
+        ("p < ?", "1004e-3", True),
+        ("p IN (?, 7)", "1.004", False),
+        ("p = ANY (?)", ["1.004", None, "7"], None),
+        ("p * ?", "1.005", Decimal("1.005")),
+        ("s = ?", f"{NAIVE}.4", False),
+        ("s = ?", str(NAIVE), True),
+        ("s = ANY (?)", [f"{NAIVE}.4"], False),
+        ("n < ?", "9999-12-31", True),
+        ("n < ?", DAY.replace(year=9999), True),
+        ("n < ?", f"{NAIVE}.000000001", True),
+    ]:
+        row = cursor.execute(f"SELECT {expression} FROM t", [value]).fetchone()
+        assert row == (wanted,), (expression, value)
+    with pytest.raises(skein.Error, match="22P02"):
+        cursor.execute("SELECT p = ? FROM t", ["1.00x"]).fetchall()
+
+
+def test_struct_fields_arrive_by_name(connection):
+    cursor = connection.cursor()
+    cursor.execute("CREATE TABLE t (k int, v struct('a integer, b text')[])")
+    cursor.adbc_ingest("t", pa.table({"v": [[{"b": "x", "a": 1}]]}), mode="append")
+    assert stored(cursor) == [[{"a": 1, "b": "x"}]]

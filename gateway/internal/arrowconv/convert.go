@@ -57,7 +57,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		}
 		f.Name = t.Columns[at].Name
 		if to := t.Columns[at].Type; f.Type.ID() == arrow.NULL || arrow.IsNested(to.ID()) && dt.ID() == to.ID() {
-			dt = coltype.StorageType(to) // NULLs are of any type; what is in lists and structs is converted as it is read
+			dt = inOrderOf(dt, coltype.StorageType(to)) // NULLs are of any type; what is in lists and structs is converted as it is read
 		}
 		if _, ok := sources[f.Name]; ok {
 			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q is sent more than once", f.Name)
@@ -88,6 +88,23 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		c.columns = append(c.columns, cc)
 	}
 	return c, nil
+}
+
+// inOrderOf returns dt with the fields of its structs in the order in which they were sent.
+func inOrderOf(sent, dt arrow.DataType) arrow.DataType {
+	partners, ok := coltype.PairParts(sent, dt)
+	if !ok {
+		return dt
+	}
+	parts, fields := coltype.Parts(sent), make([]arrow.Field, len(partners))
+	for i, at := range partners {
+		fields[i] = dt.(arrow.NestedType).Fields()[at]
+		fields[i].Type = inOrderOf(parts[i], fields[i].Type)
+	}
+	if dt.ID() == arrow.LIST {
+		return arrow.ListOfField(fields[0])
+	}
+	return arrow.StructOf(fields...)
 }
 
 // targetColumn returns the ordinal of the column that a field fills: the column of its

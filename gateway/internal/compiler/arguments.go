@@ -156,6 +156,10 @@ func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Cast
 		a, use := &args.Columns[i], st.Bound.ParamUse(i)
 		own, to := elementTypes(a.Type, implied)
 		switch {
+		case own.ID() == arrow.STRING && use != bind.ParamAssigned && !st.isDeclared(i):
+			if wider := caster.WiderType(a, implied, st.Scope.Zone); wider != nil {
+				wanted = append(wanted, retyping{index: i, own: wider})
+			}
 		case own.ID() == arrow.NULL || own.ID() == arrow.STRING: // These take any type, as their literals do.
 		case use == 0 && to.ID() == arrow.STRING, st.isDeclared(i), arrow.TypeEqual(own, to):
 		case use == bind.ParamAssigned && isNumber(own) && isNumber(to): // The cast rounds.

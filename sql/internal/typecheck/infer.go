@@ -1,9 +1,12 @@
 package typecheck
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )
@@ -17,26 +20,55 @@ func (c *Checker) Infer(e planner.Expr, dt arrow.DataType) (planner.Expr, error)
 	if !ok || u.Nullable() {
 		return converted, err
 	}
-	var own *planner.Literal
-	switch t := dt.(type) {
+	leaf, dims := coltype.Leaf(dt)
+	var own planner.Expr
+	switch t := leaf.(type) {
 	case *arrow.Decimal128Type:
-		if own, _ = sqltype.ExactDecimal(u.text); own != nil && err == nil {
-			if _, exact := sqltype.ConvertExact(own, dt); exact {
-				own = nil
-			}
+		if dims > 0 {
+			own, _ = c.castToArray(u, sqltype.Type{DataType: dt, Unbounded: true}, c.report.LocationOf(e))
+		} else if l, ok := sqltype.ExactDecimal(u.text); ok {
+			own = l
 		}
 	case *arrow.TimestampType:
 		if t.Unit < arrow.Microsecond || t.Unit == arrow.Nanosecond && err != nil {
-			settled, _ := c.settle(u, withUnit(t, arrow.Microsecond))
-			if own, _ = settled.(*planner.Literal); own != nil && err == nil && !finerThan(own, t.Unit) {
-				own = nil
-			}
+			own, _ = c.settle(u, coltype.ArrayOf(withUnit(t, arrow.Microsecond), dims))
 		}
 	}
-	if own == nil {
+	l, ok := own.(*planner.Literal)
+	if !ok || err == nil && !rounds(l, leaf) {
 		return converted, err
 	}
-	return c.report.At(own, c.report.LocationOf(e)), nil
+	return c.report.At(l, c.report.LocationOf(e)), nil
+}
+
+// rounds reports whether a decimal or timestamp type changes l, or one of its elements.
+func rounds(l *planner.Literal, dt arrow.DataType) bool {
+	if l.DataType.ID() == arrow.LIST {
+		return slices.ContainsFunc(l.Parts(), func(part *planner.Literal) bool { return rounds(part, dt) })
+	}
+	if t, ok := dt.(*arrow.TimestampType); ok {
+		return finerThan(l, t.Unit)
+	}
+	_, exact := sqltype.ConvertExact(l, dt)
+	return !exact
+}
+
+// withOwnDigits gives the strings among the arguments of a call their own types, where the
+// types of a signature would round them. It returns nil if there is no such string.
+func (c *Checker) withOwnDigits(args []planner.Expr, types []arrow.DataType) (typed []planner.Expr) {
+	for i, e := range args {
+		leaf, _ := coltype.Leaf(types[i])
+		if !IsUntyped(e) || e.Nullable() || !sqltype.IsDecimal(leaf) && leaf.ID() != arrow.TIMESTAMP {
+			continue
+		}
+		if own, err := c.Infer(e, types[i]); err == nil && !arrow.TypeEqual(own.Type(), types[i]) {
+			if typed == nil {
+				typed = slices.Clone(args)
+			}
+			typed[i] = own
+		}
+	}
+	return typed
 }
 
 // commonWithStrings widens the common type of the typed expressions until it holds the
@@ -45,7 +77,7 @@ func (c *Checker) commonWithStrings(common arrow.DataType, exprs []planner.Expr)
 	if common == nil {
 		return catalog.Text
 	}
-	if !sqltype.IsDecimal(common) && common.ID() != arrow.TIMESTAMP {
+	if leaf, _ := coltype.Leaf(common); !sqltype.IsDecimal(leaf) && leaf.ID() != arrow.TIMESTAMP {
 		return common
 	}
 	for _, e := range exprs {
@@ -58,8 +90,8 @@ func (c *Checker) commonWithStrings(common arrow.DataType, exprs []planner.Expr)
 		}
 		if isNanoseconds(common) {
 			common = own.Type()
-		} else {
-			common, _ = sqltype.Common(common, own.Type())
+		} else if wider, ok := sqltype.Common(common, own.Type()); ok {
+			common = wider
 		}
 	}
 	return common
