@@ -215,7 +215,11 @@ func (s *sniffer) result(r *reading) Result {
 		return out
 	}
 	first := r.rows[r.start]
-	switch {
+	switch line := s.dataAbove(r); {
+	case line > 0:
+		out.Unclear = sqlstate.New(sqlstate.BadCopyFormat, "line %d looks like data, but is above the table that starts in line %d", line, first.line).
+			WithHint("%s ignores the lines above that table, and %s starts with them. Tables with different columns need separate files.",
+				s.option("skip", strconv.FormatInt(first.line-1, 10)), s.option("skip", strconv.Itoa(s.skip)))
 	case r.unclearStart:
 		out.Unclear = sqlstate.New(sqlstate.BadCopyFormat, "line %d may be a title above the header or a row of data", r.rows[r.start-1].line).
 			WithHint("%s ignores the lines above the header, and %s loads all lines.", s.option("skip", strconv.FormatInt(first.line-1, 10)), s.option("header", "false"))
