@@ -16,6 +16,7 @@ import (
 	"skein/internal/files/textcol"
 	"skein/internal/files/writer"
 	"skein/internal/files/writer/writertest"
+	"skein/internal/testing/testtier"
 )
 
 func export(o writer.Options, schema *arrow.Schema, batches []*columnar.Batch) ([]byte, error) {
@@ -82,6 +83,7 @@ func TestEveryTypeSurvivesExportAndLoad(t *testing.T) {
 
 // COPY FROM reads what COPY TO has written with the same options.
 func TestEqualOptionsGiveEqualRows(t *testing.T) {
+	testtier.Sequential(t)
 	column := rapid.OneOf(rapid.Just(catalog.Text), rapid.SampledFrom(writertest.Types()))
 	writertest.Check(t, 5000, func(t *rapid.T) {
 		schema := writertest.Schema(rapid.SliceOfN(column, 1, 3).Draw(t, "types")...)
