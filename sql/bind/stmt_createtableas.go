@@ -27,6 +27,8 @@ type CreateTableAs struct {
 	NoData bool
 	// Tablets is the number of tablets that the statement asks for, or 0.
 	Tablets int
+	// SurplusPlaces says that a refreshed view stores a decimal with more places than its query computes.
+	SurplusPlaces bool
 }
 
 func (*CreateTableAs) explainable() {}

@@ -75,8 +75,9 @@ func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		return constants([]arrow.Field{{Name: "ddl", Type: catalog.Text}}, [][]any{{ddl}}), nil
 	}
 	rows := make([][]any, len(t.Columns))
-	for i := range t.Columns {
-		c := &t.Columns[i]
+	columns := b.currentColumns(t, r.Location)
+	for i := range columns {
+		c := &columns[i]
 		rows[i] = []any{c.Name, ddltext.ColumnType(c), c.Nullable, nil, nil}
 		if value := cmp.Or(ddltext.GeneratedClause(c), c.Default); value != "" {
 			rows[i][3] = value
@@ -86,6 +87,29 @@ func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		}
 	}
 	return constants(columnFields, rows), nil
+}
+
+// currentColumns returns the columns of a relation. Earlier releases gave the computed decimals
+// of a view more places than its query has now. A view that cannot be read keeps its stored types.
+func (b *binder) currentColumns(t *catalog.Table, location int32) []catalog.Column {
+	wide := func(c catalog.Column) bool {
+		d, ok := c.Type.(*arrow.Decimal128Type)
+		return ok && d.Precision == catalog.MaxDecimalPrecision
+	}
+	if t.Kind() != catalog.KindView || !slices.ContainsFunc(t.Columns, wide) {
+		return t.Columns
+	}
+	out, err := b.checker().ExpandView(t, location)
+	if err != nil {
+		return t.Columns
+	}
+	columns := slices.Clone(t.Columns)
+	for i, c := range columns {
+		if wide(c) {
+			columns[i].Type = out.Fields[i].Type
+		}
+	}
+	return columns
 }
 
 // constants is a query with these rows.

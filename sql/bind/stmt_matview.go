@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
 	"skein/sqlstate"
 )
 
@@ -61,13 +62,14 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	if err != nil {
 		return nil, err
 	}
-	stored := ir.Identity(rows.Node)
+	stored, surplus := ir.Identity(rows.Node), false
 	for i, c := range v.Columns {
 		if holdsPlaces(c.Type, rows.Fields[i].Type) {
 			if stored.Exprs[i], err = b.Types.Convert(stored.Exprs[i], c.Type); err != nil {
 				return nil, err
 			}
 			rows.Node = stored
+			surplus = surplus || sqltype.AsDecimal(c.Type).Scale > sqltype.AsDecimal(rows.Fields[i].Type).Scale
 			continue
 		}
 		if now := catalog.TypeName(rows.Fields[i].Type); now != catalog.TypeName(c.Type) {
@@ -82,6 +84,6 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	}
 	return &CreateTableAs{
 		Create: &CreateTable{Table: table, Replace: true, Replicas: v.Replicas},
-		Source: b.Build.WithCTEs(rows.Node), NoData: stmt.SkipData, Tablets: len(v.Tablets),
+		Source: b.Build.WithCTEs(rows.Node), NoData: stmt.SkipData, Tablets: len(v.Tablets), SurplusPlaces: surplus,
 	}, nil
 }

@@ -27,6 +27,9 @@ type CreateView struct {
 	View      *catalog.Table `json:"view"`
 	// Replace redefines a view of that name, which keeps its id, its comments and its ACL.
 	Replace bool `json:"replace,omitempty"`
+	// Retype lets an unchanged query change the digits of its decimals, even if other views
+	// read it. Entries of earlier releases lack it.
+	Retype bool `json:"retype,omitempty"`
 }
 
 // ViewNamed returns a view that is not materialized.
@@ -103,7 +106,7 @@ func (s *State) createView(r *CreateView) response {
 	old := s.tables.relation(s.tables.names[name])
 	switch {
 	case old != nil && r.Replace:
-		if err := cmp.Or(s.checkReplace(old, &v), s.redefine(old, &v)); err != nil {
+		if err := cmp.Or(s.checkReplace(old, &v), s.redefine(old, &v, r.Retype && sameQuery(old.View, v.View))); err != nil {
 			return rejected(err)
 		}
 		v.ACL = old.ACL
@@ -116,11 +119,45 @@ func (s *State) createView(r *CreateView) response {
 	s.counters.Version++
 	v.Version = s.counters.Version
 	s.tables.update(&v)
+	if old != nil && r.Retype {
+		s.retypeReaders(&v)
+	}
 	return s.accepted(nil)
 }
 
-// redefine checks that v may replace old, and gives it old's id and comments.
-func (s *State) redefine(old, v *catalog.Table) *sqlstate.Error {
+// sameQuery reports whether two definitions compute the same rows. old is nil for a table.
+func sameQuery(old, v *catalog.View) bool {
+	return old != nil && old.Query == v.Query && old.NumericRules == v.NumericRules &&
+		slices.EqualFunc(old.Sources, v.Sources, func(a, b catalog.ViewSource) bool { return a.Table == b.Table })
+}
+
+// retypeReaders records the column types of view v in the views that read it.
+func (s *State) retypeReaders(v *catalog.Table) {
+	for _, old := range s.readers()[v.ID] {
+		reader, definition, changed := *old, *old.View, false
+		reader.View = &definition
+		definition.Sources = slices.Clone(definition.Sources)
+		for i, source := range definition.Sources {
+			if source.Table != v.ID {
+				continue
+			}
+			columns := slices.Clone(source.Columns)
+			for k, c := range columns {
+				if at := c.Ordinal(v); at >= 0 && !provides(v, c) {
+					columns[k].Type, changed = catalog.TypeName(v.Columns[at].Type), true
+				}
+			}
+			definition.Sources[i].Columns = columns
+		}
+		if changed {
+			s.tables.update(&reader)
+		}
+	}
+}
+
+// redefine checks that v may replace old, and gives it old's id and comments. unchanged
+// says that both have the same query.
+func (s *State) redefine(old, v *catalog.Table, unchanged bool) *sqlstate.Error {
 	incompatible := func(format string, args ...any) *sqlstate.Error {
 		return sqlstate.New(sqlstate.InvalidTableDefinition, format, args...).
 			WithHint("CREATE OR REPLACE VIEW can only add columns at the end. Drop the view first.")
@@ -138,8 +175,9 @@ func (s *State) redefine(old, v *catalog.Table) *sqlstate.Error {
 			return incompatible("cannot change name of view column %q to %q", was.Name, now.Name)
 		}
 		// The digits of a computed decimal follow its expression. They may change unless
-		// another view has derived its own types from them.
-		resized := len(above) == 1 && arrow.IsDecimal(was.Type.ID()) && arrow.IsDecimal(now.Type.ID())
+		// another view has derived its own types from them. Readers bind the query anew,
+		// so those of an unchanged query have its present types already.
+		resized := (len(above) == 1 || unchanged) && arrow.IsDecimal(was.Type.ID()) && arrow.IsDecimal(now.Type.ID())
 		if from, to := catalog.TypeName(was.Type), catalog.TypeName(now.Type); from != to && !resized {
 			return incompatible("cannot change data type of view column %q from %s to %s", was.Name, from, to)
 		}

@@ -33,6 +33,27 @@ func TestViewsAndOutdatedRequests(t *testing.T) {
 	mustReject(t, applyTo(t, s, CmdCreateView, CreateView{RequestID: "6", View: viewOn(table)}), sqlstate.UndefinedTable)
 }
 
+// An upgrade may give the same query other decimal types.
+func TestUnchangedViewTakesNewDigits(t *testing.T) {
+	s := stateWithNodes(t, 1)
+	view := func(query string, scale int) *catalog.Table {
+		return &catalog.Table{
+			Schema: catalog.DefaultSchema, Name: "base", View: &catalog.View{Query: query},
+			Columns: []catalog.Column{{Name: "k", Type: catalog.Integer}, {Name: "x", Type: catalog.Decimal(38, scale)}},
+		}
+	}
+	mustAccept(t, applyTo(t, s, CmdCreateView, CreateView{RequestID: "1", View: view("q", 34)}))
+	base, _ := s.Snapshot().ViewNamed(catalog.DefaultSchema, "base")
+	mustAccept(t, applyTo(t, s, CmdCreateView, CreateView{RequestID: "2", View: viewOn(base)}))
+	mustReject(t, applyTo(t, s, CmdCreateView, CreateView{RequestID: "3", View: view("q", 18), Replace: true}), sqlstate.InvalidTableDefinition)
+	mustReject(t, applyTo(t, s, CmdCreateView, CreateView{RequestID: "4", View: view("other", 18), Replace: true, Retype: true}), sqlstate.InvalidTableDefinition)
+	mustAccept(t, applyTo(t, s, CmdCreateView, CreateView{RequestID: "5", View: view("q", 18), Replace: true, Retype: true}))
+	reader, _ := s.Snapshot().ViewNamed(catalog.DefaultSchema, "view")
+	if got, want := reader.View.Sources[0].Columns[0].Type, catalog.TypeName(catalog.Decimal(38, 18)); got != want {
+		t.Errorf("the reader expects %s, want %s", got, want)
+	}
+}
+
 func TestTemporaryViewEndsWithItsSession(t *testing.T) {
 	s := stateWithNodes(t, 1)
 	v := viewOn(mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: "1", Table: consensustest.PlainTable("a", 1)})).Table)

@@ -91,7 +91,7 @@ func (e *Executor) CreateView(ctx context.Context, v *catalog.Table, replace boo
 	if err := checkSchema(v); err != nil {
 		return err
 	}
-	request := consensus.CreateView{RequestID: cluster.NewID(), View: v, Replace: replace}
+	request := consensus.CreateView{RequestID: cluster.NewID(), View: v, Replace: replace, Retype: replace}
 	if in := txn.From(ctx); in != nil {
 		return in.Define(ctx, consensus.CatalogChange{View: &request})
 	}

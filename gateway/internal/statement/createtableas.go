@@ -2,6 +2,7 @@ package statement
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -63,6 +64,10 @@ func createFromQuery(ctx context.Context, e *Executor, r dml.Request) (rows int6
 	})
 	if b.Create.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
 		return 0, nil
+	}
+	if cause := (*sqlstate.Error)(nil); b.SurplusPlaces && errors.As(err, &cause) && cause.Code == sqlstate.NumericOutOfRange {
+		return 0, cause.WithHint("The materialized view stores a decimal with more places than its query now computes. " +
+			"Drop the view and create it again to make room before the point.")
 	}
 	return rows, err
 }
