@@ -66,13 +66,18 @@ func decimalSum(dt arrow.DataType) arrow.DataType {
 
 // statisticType returns the decimal for a mean of values of an integer or decimal type, raised
 // to a power. It has at least 16 places, and 10 more than those powers if they fit.
+// Squares of wide decimals go down to 12 places, to leave 26 digits before the point.
 func statisticType(dt arrow.DataType, power int) arrow.DataType {
 	d, ok := dt.(*arrow.Decimal128Type)
 	if !ok {
 		return catalog.Decimal(catalog.MaxDecimalPrecision, 16)
 	}
 	scale, room := int(d.Scale), catalog.MaxDecimalPrecision-power*int(d.Precision-d.Scale)
-	return catalog.Decimal(catalog.MaxDecimalPrecision, max(16, scale, min(power*scale+10, room)))
+	least := 16
+	if power > 1 {
+		least = min(least, max(room, 12))
+	}
+	return catalog.Decimal(catalog.MaxDecimalPrecision, max(least, scale, min(power*scale+10, room)))
 }
 
 // SumState returns the type of a partial sum: a decimal of 38 digits for integers and

@@ -75,8 +75,24 @@ func lesser(a, b *big.Int) *big.Int {
 // whole is the number of digits before the point. It is negative for zeros after the point.
 func (d Digits) whole() int { return len(d.limit.String()) - d.scale }
 
-// room is the greatest scale at which all values fit.
-func (d Digits) room() int { return max(catalog.MaxDecimalPrecision-max(d.whole(), 0), 0) }
+// Room is the greatest scale at which all values fit.
+func (d Digits) Room() int { return max(catalog.MaxDecimalPrecision-max(d.whole(), 0), 0) }
+
+// NeededPlaces returns the places that the values keep when they share a type with larger
+// ones. An exact value needs all its places. The last places of a rounded one are surplus.
+func (d Digits) NeededPlaces(rules catalog.NumericRules) int {
+	switch {
+	case !d.rounded:
+		return d.places
+	case rules == catalog.PostgreSQLNumerics || d.nominal > catalog.MaxDecimalPrecision:
+		return min(d.places, d.stated)
+	case d.places > roundedScale: // fit has found that the operands need them
+		return d.places
+	}
+	// The error of a quotient shrinks with the other factor, whose least value is about
+	// one digit below the last place of a column.
+	return min(d.places, quotientScale+d.stated+1)
+}
 
 // limitAt returns the limit at another scale, rounded up.
 func (d Digits) limitAt(scale int) *big.Int {
@@ -126,7 +142,7 @@ func ArithmeticDigits(op string, a, b Digits, rules catalog.NumericRules) Digits
 		most = roomForConstants(a, b)
 	}
 	if a.constant && b.constant {
-		most = d.room()
+		most = d.Room()
 	}
 	return d.fit(rules, most)
 }
@@ -135,7 +151,7 @@ func roomForConstants(all ...Digits) int {
 	scale := catalog.MaxDecimalPrecision
 	for _, d := range all {
 		if d.constant {
-			scale = min(scale, d.room())
+			scale = min(scale, d.Room())
 		}
 	}
 	return scale
@@ -146,7 +162,7 @@ func (d Digits) fit(rules catalog.NumericRules, most int) Digits {
 	if d.precision <= catalog.MaxDecimalPrecision {
 		return d
 	}
-	room, stated, least := d.room(), d.stated, keptScale
+	room, stated, least := d.Room(), d.stated, keptScale
 	// A result that never had more than 38 places keeps those of its operands at any price.
 	if rules == catalog.PostgreSQLNumerics || d.nominal > catalog.MaxDecimalPrecision {
 		stated = min(stated, room)
@@ -188,7 +204,7 @@ func quotientDigits(a, b Digits, rules catalog.NumericRules) Digits {
 	if !a.rounded && a.places <= exactScale {
 		d.stated = max(d.stated, a.places)
 	}
-	room, constant := d.room(), a.constant && b.constant
+	room, constant := d.Room(), a.constant && b.constant
 	switch {
 	case rules != catalog.PostgreSQLNumerics:
 		most := catalog.MaxDecimalPrecision

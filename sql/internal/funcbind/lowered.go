@@ -21,7 +21,7 @@ import (
 func (b *Binder) loweredCall(name string, args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	switch n := len(args); {
 	case (name == "ifnull" || name == "nvl") && n == 2:
-		if args, _, err = b.types.Unify(name, args); err != nil {
+		if args, _, err = b.types.UnifyBranches(name, args); err != nil {
 			return nil, err
 		}
 		return b.types.Call("coalesce", args, location)
@@ -49,7 +49,7 @@ func (b *Binder) ifCall(args []planner.Expr, location int32) (planner.Expr, erro
 	if err != nil {
 		return nil, err
 	}
-	results, common, err := b.types.Unify("if", args[1:])
+	results, common, err := b.types.UnifyBranches("if", args[1:])
 	if err != nil {
 		return nil, err
 	}

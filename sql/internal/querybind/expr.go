@@ -247,7 +247,7 @@ func (b *ExprBinder) variadic(name, shown string, nodes []*pgquery.Node, locatio
 	if err != nil {
 		return nil, err
 	}
-	if args, _, err = b.types.Unify(shown, args); err != nil {
+	if args, _, err = b.types.UnifyBranches(shown, args); err != nil {
 		return nil, err
 	}
 	return b.types.Call(name, args, location)
@@ -284,7 +284,7 @@ func (b *ExprBinder) caseExpr(e *pgquery.CaseExpr, c *ExprContext) (planner.Expr
 	} else if results[last], err = b.Expr(e.Defresult, c); err != nil {
 		return nil, err
 	}
-	converted, common, err := b.types.Unify("CASE", results)
+	converted, common, err := b.types.UnifyBranches("CASE", results)
 	if err != nil {
 		return nil, err
 	}

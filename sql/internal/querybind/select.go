@@ -18,6 +18,7 @@ import (
 type Output struct {
 	Node   planner.Node
 	Fields []arrow.Field
+	places []int // the places that each column needs in a UNION; nil if unknown
 }
 
 // Target is one output column of a SELECT.
@@ -38,6 +39,7 @@ type Selection struct {
 	Targets []Target
 	keys    []planner.SortKey // over targets, hidden ones last
 	visible int               // targets before the hidden ones
+	places  []int             // see Output
 	on      []int             // targets of DISTINCT ON
 }
 
@@ -96,6 +98,9 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	}
 	s.Targets = append(s.Targets, s.location...)
 	s.visible = len(s.Targets)
+	for _, t := range s.Targets { // Later steps copy the expressions, and so lose their digits.
+		s.places = append(s.places, s.Types.NeededPlaces(t.Expr))
+	}
 	if err := s.orderBy(); err != nil {
 		return nil, err
 	}
@@ -161,7 +166,7 @@ func (s *Selection) finish(visible int) (*Output, error) {
 		return nil, err
 	}
 	schema := s.Node.Schema()
-	out := &Output{Node: s.Node, Fields: schema.Fields()[:visible:visible]}
+	out := &Output{Node: s.Node, Fields: schema.Fields()[:visible:visible], places: s.places}
 	if schema.NumFields() > visible {
 		p := &planner.Project{Input: s.Node}
 		for i := range visible {

@@ -40,7 +40,23 @@ func (b *Binder) setOperation(stmt *pgquery.SelectStmt, wanted []arrow.DataType)
 		return nil, err
 	}
 	node := b.combined(stmt.Op, stmt.All, l, r)
-	return b.orderedRows(stmt, node)
+	out, err := b.orderedRows(stmt, node)
+	if err != nil {
+		return nil, err
+	}
+	out.places = make([]int, len(left.Fields))
+	for i := range out.places {
+		out.places[i] = max(b.neededPlaces(left, i), b.neededPlaces(right, i))
+	}
+	return out, nil
+}
+
+// neededPlaces returns the places that a column of a query may not give up in a UNION.
+func (b *Binder) neededPlaces(query *Output, column int) int {
+	if column < len(query.places) {
+		return query.places[column]
+	}
+	return b.Types.NeededPlaces(ir.Column(column, query.Fields[column]))
 }
 
 // operands binds both sides of a set operation. Constants without a type, as NULL
@@ -155,7 +171,12 @@ func (b *Binder) sameColumns(what string, left, right *Output) (l, r planner.Nod
 	projections := [2]*planner.Project{{Input: left.Node}, {Input: right.Node}}
 	changed := [2]bool{}
 	for i := range width {
-		pair, _, err := b.Types.Unify(what, []planner.Expr{ir.Column(i, left.Fields[i]), ir.Column(i, right.Fields[i])})
+		pair := []planner.Expr{ir.Column(i, left.Fields[i]), ir.Column(i, right.Fields[i])}
+		if what == "UNION" {
+			pair, _, err = b.Types.UnifyBranches(what, pair, b.neededPlaces(left, i), b.neededPlaces(right, i))
+		} else { // INTERSECT and EXCEPT compare the sides, so neither is rounded.
+			pair, _, err = b.Types.Unify(what, pair)
+		}
 		if err != nil {
 			return nil, nil, err
 		}

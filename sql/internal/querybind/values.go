@@ -97,7 +97,7 @@ func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node) (*Outp
 	schema := node.Schema()
 	if len(stmt.SortClause) == 0 {
 		limited, err := b.limit(stmt, node)
-		return &Output{limited, append([]arrow.Field(nil), schema.Fields()...)}, err
+		return &Output{Node: limited, Fields: append([]arrow.Field(nil), schema.Fields()...)}, err
 	}
 	rel := &Relation{Alias: "*VALUES*", Location: -1}
 	for i, f := range schema.Fields() {

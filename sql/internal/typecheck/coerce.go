@@ -15,6 +15,11 @@ import (
 
 // Unify converts expressions to their common type. what names the construct in errors.
 func (c *Checker) Unify(what string, exprs []planner.Expr) ([]planner.Expr, arrow.DataType, error) {
+	return c.unify(what, exprs, func(common arrow.DataType) arrow.DataType { return common })
+}
+
+// unify is Unify with a function that may replace the common type of the typed expressions.
+func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.DataType) arrow.DataType) ([]planner.Expr, arrow.DataType, error) {
 	var common arrow.DataType
 	exprs = c.retypeRows(exprs...)
 	decimals := anyDecimal(exprs)
@@ -36,7 +41,7 @@ func (c *Checker) Unify(what string, exprs []planner.Expr) ([]planner.Expr, arro
 		}
 		common = joined
 	}
-	common = c.commonWithStrings(c.commonBeyondNanoseconds(common, exprs), exprs)
+	common = c.commonWithStrings(c.commonBeyondNanoseconds(adjust(common), exprs), exprs)
 	widens := common.ID() == arrow.FLOAT64 && c.commonIsReal(exprs)
 	if widens && c.Rules == catalog.PostgreSQLNumerics {
 		common, widens = catalog.Real, false
