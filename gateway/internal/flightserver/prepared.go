@@ -167,7 +167,7 @@ func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, ar
 		followsFiles := stmt.ReadsFiles() && !isJava(ctx)
 		if !followsFiles && fingerprint(stmt.Schema()) != p.result || fingerprint(stmt.ParameterSchema()) != p.parameters {
 			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
-				WithHint("a table or file of the statement was changed: prepare it again")
+				WithHint("the setting numeric_rules, or a table or file of the statement, was changed: prepare it again")
 		}
 		p.stmt = stmt
 	}
