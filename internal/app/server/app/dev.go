@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"skein/catalog"
@@ -61,28 +62,19 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 func (p *process) startDev(ctx context.Context, l net.Listener, data, version string, c *config.Dev) error {
 	ctx, cancel := context.WithTimeout(ctx, devStart)
 	defer cancel()
-	inner, err := listen("flight", "127.0.0.1:0")
-	if err != nil {
-		return errors.Join(err, l.Close())
-	}
-	raft, err := freeAddress()
-	if err != nil {
-		return errors.Join(err, l.Close(), inner.Close())
-	}
 	secret := rand.Text() // of this process alone
-	const id = catalog.NodeID(1)
-	node, err := p.startWorker(ctx, inner, secret, nil, consensus.NodeConfig{
-		Cluster: "dev", NodeID: id, DataDir: filepath.Join(data, "worker"), InitIfEmpty: true, Standalone: true, Version: version,
-		Store:   storage.Options{CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault},
-		Members: map[catalog.NodeID]consensus.Peer{id: {RaftAddress: raft, FlightAddress: inner.Addr().String()}},
-	})
+	node, address, err := p.startDevWorker(ctx, data, secret, version)
+	// Another process can take the Raft port between its choice and its use.
+	for attempt := 1; errors.Is(err, syscall.EADDRINUSE) && attempt < portAttempts; attempt++ {
+		node, address, err = p.startDevWorker(ctx, data, secret, version)
+	}
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
 	if err := node.WaitReady(ctx); err != nil {
 		return errors.Join(fmt.Errorf("waiting for the worker: %w", err), l.Close())
 	}
-	g, err := p.startGateway(l, []string{inner.Addr().String()}, c.Statements, c.Clients, secret, nil, version)
+	g, err := p.startGateway(l, []string{address}, c.Statements, c.Clients, secret, nil, version)
 	if err != nil {
 		return err
 	}
@@ -99,6 +91,28 @@ func (p *process) startDev(ctx context.Context, l net.Listener, data, version st
 		return g.Ready()
 	})
 	return nil
+}
+
+// portAttempts bounds the starts of a worker whose port is taken.
+const portAttempts = 5
+
+// startDevWorker starts the worker on free loopback ports, and returns its Flight address.
+func (p *process) startDevWorker(ctx context.Context, data, secret, version string) (*consensus.Node, string, error) {
+	l, err := listen("flight", "127.0.0.1:0")
+	if err != nil {
+		return nil, "", err
+	}
+	raft, err := freeAddress()
+	if err != nil {
+		return nil, "", errors.Join(err, l.Close())
+	}
+	const id = catalog.NodeID(1)
+	node, err := p.startWorker(ctx, l, secret, nil, consensus.NodeConfig{
+		Cluster: "dev", NodeID: id, DataDir: filepath.Join(data, "worker"), InitIfEmpty: true, Standalone: true, Version: version,
+		Store:   storage.Options{CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault},
+		Members: map[catalog.NodeID]consensus.Peer{id: {RaftAddress: raft, FlightAddress: l.Addr().String()}},
+	})
+	return node, l.Addr().String(), err
 }
 
 // devDirectory creates the data directory; one in memory only is a temporary
@@ -119,8 +133,8 @@ func (p *process) devDirectory(data string) (string, error) {
 }
 
 // freeAddress returns a loopback address that was free a moment ago. The Raft
-// library opens its port itself, so it cannot be handed an open one.
-func freeAddress() (string, error) {
+// library opens its port itself, so it cannot be handed an open one. Tests replace it.
+var freeAddress = func() (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", fmt.Errorf("finding a free port: %w", err)
