@@ -38,8 +38,9 @@ type halfCommit struct {
 func startHalfCommit(t *testing.T, statements ...string) *halfCommit {
 	cluster, proxies := harness.StartFaultyCluster(t)
 	cluster.AwaitAll()
-	h := &halfCommit{Cluster: cluster, c: harness.Dial(t, cluster.Flight), workers: harness.Watch(t, cluster)}
+	h := &halfCommit{Cluster: cluster, c: harness.Dial(t, cluster.Flight)}
 	harness.AwaitNodes(t, h.c, harness.Workers)
+	h.workers = harness.Watch(t, cluster)
 	harness.MustExec(t, h.c, "CREATE TABLE a (id BIGINT PRIMARY KEY, v INTEGER) WITH (replicas = 1)")
 	harness.MustExec(t, h.c, "CREATE TABLE b (id BIGINT) WITH (replicas = 1)")
 	if h.away = h.workerOf("b"); h.away == h.workerOf("a") {

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/flightproto/pb"
 )
 
 // Watcher sees what workers are doing.
@@ -31,10 +32,12 @@ func Watch(t *testing.T, c *Cluster) *Watcher {
 		w.Conns = append(w.Conns, conn)
 	}
 	var snapshot consensus.MetaSnapshot
-	reply, err := w.Conns[0].Meta(Context(t), consensus.MetaReadSnapshot, []byte("{}"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	// A proxy that has dialled its worker too early refuses calls until it dials again.
+	var reply *pb.MetaResponse
+	Eventually(t, "reading the metadata", func(ctx context.Context) (err error) {
+		reply, err = w.Conns[0].Meta(ctx, consensus.MetaReadSnapshot, []byte("{}"), nil)
+		return err
+	})
 	if err := json.Unmarshal(reply.GetBody(), &snapshot); err != nil {
 		t.Fatal(err)
 	}
