@@ -605,7 +605,7 @@ func TestCloseDrains(t *testing.T) {
 // the first consumer first and the other those of the second. The consumers
 // merge: each waits for rows behind those that only the other one can take.
 func TestMergesOfCrossedProducersEnd(t *testing.T) {
-	testtier.Long(t)
+	testtier.LongSequential(t) // The test of this name in package exchange runs under the race detector.
 	t.Parallel()
 	overAll(t, testMergesOfCrossedProducersEnd)
 }

@@ -15,6 +15,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto/internal/wiretest"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 
@@ -146,6 +147,7 @@ func TestCheckDataSeesWhatReadersSee(t *testing.T) {
 
 // Whatever the bytes, the check comes to an end without a panic.
 func TestCheckDataOfDamage(t *testing.T) {
+	testtier.Sequential(t)
 	const seed = 1
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))

@@ -68,6 +68,7 @@ func TestTheLastRowDecides(t *testing.T) {
 // A guess either gives what a whole pass gives, or fails. Each pair of spellings is tried as
 // the first rows and the last one.
 func TestGuessesAreChecked(t *testing.T) {
+	testtier.Sequential(t)
 	spellings := []string{"", "1", "1.5", "1.234", "1,5", "1e-5", "007", "NA", "x", "T", "F", "9007199254740993", "89014103211118510720",
 		"0.12345678901234567891", "2024-01-01", "2024-01-01 10:00Z", "03/04/2024", "13/04/2024", "04/13/2024"}
 	held := 0
