@@ -19,6 +19,7 @@ import (
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/storage"
+	"skein/worker/internal/pushdown"
 )
 
 // tableReader opens scans of local tablets for one query.
@@ -42,7 +43,7 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 	if err := r.service.replicas.current(ctx, scan.Table, tablet); err != nil {
 		return nil, edge(err)
 	}
-	layout, skipping := layoutOf(scan), predicates(scan)
+	layout, skipping := layoutOf(scan), pushdown.Predicates(scan)
 	sources, err := pinned.Scan(storage.ScanOptions{
 		Table:       scan.Table,
 		Columns:     layout.stored,
@@ -58,7 +59,7 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 		return nil, fmt.Errorf("scanning tablet %d of table %s: %w", scan.Tablet, scan.Table.QualifiedName(), err)
 	}
 	r.query.scans.add(sources[0])
-	schema, exact := scanSchema(scan), byKey(scan, skipping)
+	schema, exact := scanSchema(scan), pushdown.ByKey(scan, skipping)
 	operators := make([]exec.Operator, len(sources))
 	for i, source := range sources {
 		op := &scanOperator{

@@ -7,6 +7,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/planner"
 	"skein/storage"
+	"skein/worker/internal/pushdown"
 )
 
 // hintedScan is a scanOperator over the store's own scanner, which can use the metadata of
@@ -34,7 +35,7 @@ func (s hintedScan) SkipUnless(column int, mayHold func(low, high int64) bool) {
 }
 
 func (s hintedScan) ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byte]) {
-	if at, ok := s.position(key.Column); ok && hasZoneOrder(s.schema.Field(key.Column).Type) {
+	if at, ok := s.position(key.Column); ok && pushdown.HasZoneOrder(s.schema.Field(key.Column).Type) {
 		s.scanner.ReadInOrder(at, key.Descending, key.NullsFirst, bound)
 	}
 }

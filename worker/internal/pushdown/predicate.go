@@ -1,4 +1,5 @@
-package worker
+// Package pushdown turns the filter of a scan into predicates that the store can skip rows by.
+package pushdown
 
 import (
 	"math"
@@ -37,10 +38,10 @@ func comparisonOf(function string) (comparison, bool) {
 	return comparison{}, false
 }
 
-// predicates extracts what rows can be skipped by from a scan's filter: columns
+// Predicates extracts what rows can be skipped by from a scan's filter: columns
 // compared with constants of exactly their types. Skipping is optional, so
 // whatever is not surely understood is left out.
-func predicates(scan *planner.TabletScan) []storage.Predicate {
+func Predicates(scan *planner.TabletScan) []storage.Predicate {
 	var out []storage.Predicate
 	var walk func(planner.Expr)
 	walk = func(e planner.Expr) {
@@ -65,10 +66,10 @@ func predicates(scan *planner.TabletScan) []storage.Predicate {
 	return out
 }
 
-// byKey reports whether a scan's filter says no more than the predicates made of it,
+// ByKey reports whether a scan's filter says no more than the predicates made of it,
 // and those give each column of the primary key a value: the store then returns the
 // row that has that key, or none.
-func byKey(scan *planner.TabletScan, made []storage.Predicate) bool {
+func ByKey(scan *planner.TabletScan, made []storage.Predicate) bool {
 	key := scan.Table.PrimaryKey
 	if len(key) == 0 || len(made) != len(key) || conditions(scan.Filter) != len(key) {
 		return false
@@ -174,15 +175,15 @@ func comparable(scan *planner.TabletScan, operand planner.Expr, literal *planner
 		return 0, nil, false
 	}
 	dt := scan.Table.Columns[column].Type
-	if !hasZoneOrder(dt) {
+	if !HasZoneOrder(dt) {
 		return 0, nil, false
 	}
 	value, ok := asType(literal, dt)
 	return column, value, ok
 }
 
-// hasZoneOrder reports whether zone maps can skip data by the order of a type.
-func hasZoneOrder(dt arrow.DataType) bool {
+// HasZoneOrder reports whether zone maps can skip data by the order of a type.
+func HasZoneOrder(dt arrow.DataType) bool {
 	return dt.ID() != arrow.INTERVAL_MONTH_DAY_NANO && !coltype.HasJSON(dt) && !coltype.IsNested(dt) && catalog.KeyableType(catalog.PublicType(dt))
 }
 

@@ -1,4 +1,4 @@
-package worker
+package pushdown
 
 import (
 	"reflect"
@@ -67,7 +67,7 @@ func TestPredicates(t *testing.T) {
 		"and": {call("and", call(">", column(7), lit(int64(1), catalog.BigInt)), call("and", call("random", column(7)), call("<", column(7), lit(int64(9), catalog.BigInt)))),
 			append(is(7, storage.OpGreater, int64(1)), is(7, storage.OpLess, int64(9))...)},
 	} {
-		got := predicates(&planner.TabletScan{Table: table, Projection: []int{1, 2, 3, 4, 5, 6, 7}, Filter: test.filter})
+		got := Predicates(&planner.TabletScan{Table: table, Projection: []int{1, 2, 3, 4, 5, 6, 7}, Filter: test.filter})
 		if !reflect.DeepEqual(got, test.want) && (len(got) > 0 || len(test.want) > 0) {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
@@ -116,7 +116,7 @@ func TestByKey(t *testing.T) {
 	} {
 		table.PrimaryKey = tc.key
 		scan := &planner.TabletScan{Table: table, Projection: []int{0, 1, 2, 3}, Filter: tc.filter}
-		if got := byKey(scan, predicates(scan)); got != tc.want {
+		if got := ByKey(scan, Predicates(scan)); got != tc.want {
 			t.Errorf("%s: %t", what, got)
 		}
 	}
