@@ -48,6 +48,10 @@ type TabletStatus struct {
 	Applied uint64           `json:"applied"`          // Raft index
 	Rows    uint64           `json:"rows"`             // committed
 	Bytes   uint64           `json:"bytes"`            // encoded
+	// HistoryBytes estimates the encoded size of the deleted rows that the replica keeps.
+	HistoryBytes uint64 `json:"history_bytes,omitempty"`
+	// Oldest is the least timestamp at which the replica can be read. It is 0 if no history is gone.
+	Oldest uint64 `json:"oldest,omitempty"`
 	// Columns has statistics per table column, where the replica keeps them.
 	Columns []ColumnStatus `json:"columns,omitempty"`
 }

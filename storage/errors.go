@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"syscall"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -25,6 +26,30 @@ type InDoubtError struct {
 // Error names the first transaction.
 func (e *InDoubtError) Error() string {
 	return fmt.Sprintf("tablet %d has %d transactions in doubt, the first is %s", e.Tablet, len(e.Txns), e.Txns[0].Txn)
+}
+
+// TooOldError says that a replica no longer has the history that a read needs.
+type TooOldError struct {
+	Tablet    catalog.TabletID
+	Timestamp uint64 // of the read
+	Oldest    uint64 // the least timestamp that the replica serves
+}
+
+// Error names both times.
+func (e *TooOldError) Error() string {
+	const layout = "2006-01-02 15:04:05.999999-07"
+	read := time.UnixMicro(int64(e.Timestamp >> logicalBits))
+	oldest := time.UnixMicro(int64((e.Oldest + 1<<logicalBits - 1) >> logicalBits)) // rounded up, so it can be read
+	return fmt.Sprintf("the snapshot of tablet %d at %s is too old: the oldest time available is %s",
+		e.Tablet, read.UTC().Format(layout), oldest.UTC().Format(layout))
+}
+
+// logicalBits is the number of a timestamp's lower bits that count. The others are microseconds.
+const logicalBits = 12
+
+func tooOld(id catalog.TabletID, ts, oldest uint64) error {
+	return sqlstate.New(sqlstate.SerializationFailure, "%w", &TooOldError{Tablet: id, Timestamp: ts, Oldest: oldest}).
+		WithHint("Run the query again.")
 }
 
 // damagedRecords classifies what went wrong while reading a tablet's records.

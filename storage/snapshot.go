@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"skein/catalog"
-	"skein/sqlstate"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
@@ -27,8 +26,8 @@ type Snapshot struct {
 
 // Snapshot pins the state at a timestamp. It returns an *InDoubtError when
 // prepared transactions could yet commit at or below it, a *SealedError when
-// other tablets hold what may have been committed by then, and error 40001 when
-// the timestamp is so old that row times have been forgotten.
+// other tablets hold what may have been committed by then, and error 40001, which
+// wraps a *TooOldError, when the history of that time is gone.
 func (t *Tablet) Snapshot(ts uint64) (*Snapshot, error) {
 	if err := t.failure(); err != nil {
 		return nil, err
@@ -69,8 +68,7 @@ func (v *view) readable(id catalog.TabletID, ts uint64) error {
 		return &SealedError{Tablet: id, Sealed: v.seal.sealed}
 	}
 	if ts < v.horizon {
-		return sqlstate.New(sqlstate.SerializationFailure, "snapshot %d of tablet %d is too old", ts, id).
-			WithHint("run the query again")
+		return tooOld(id, ts, v.horizon)
 	}
 	return nil
 }

@@ -32,6 +32,9 @@ type Options struct {
 	// DeletedHistory is how long deleted rows are kept for readers of the past,
 	// default one minute, at most History.
 	DeletedHistory time.Duration
+	// HistoryMinFree is the percentage of the volume that must be free. Below it the
+	// oldest history gives way. With 0 it never does, and with 100 always.
+	HistoryMinFree int
 	// CompactAfter is how many adjacent small segments are merged, default 8.
 	CompactAfter int
 	// QuietAfter is how long after the last write a tablet's segments are made as

@@ -51,6 +51,9 @@ func (s *Server) Status(ctx context.Context) (*flightproto.WorkerStatus, error) 
 // statistics of columns are left out.
 func describe(entry *flightproto.TabletStatus, tablet Tablet, now uint64) {
 	entry.Rows = tablet.Rows()
+	if stored, ok := tablet.(realTablet); ok {
+		entry.HistoryBytes, entry.Oldest = stored.HistoryBytes(), stored.OldestTimestamp()
+	}
 	snapshot, err := tablet.Snapshot(now)
 	if err != nil {
 		return

@@ -68,6 +68,10 @@ func StartProgram(t *testing.T, program string, args ...string) *Process {
 	if slices.Contains(args, ":memory:") { // A server that is killed cannot remove its directory.
 		p.Cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
 	}
+	if program == Binary && len(args) > 0 && (args[0] == "dev" || args[0] == "worker") {
+		// History must not depend on how full this machine's disk is. The flag overrides this.
+		p.Cmd.Env = append(p.Cmd.Environ(), "SKEIN_HISTORY_MIN_FREE=0")
+	}
 	out, err := p.Cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

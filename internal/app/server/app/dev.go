@@ -63,10 +63,10 @@ func (p *process) startDev(ctx context.Context, l net.Listener, data, version st
 	ctx, cancel := context.WithTimeout(ctx, devStart)
 	defer cancel()
 	secret := rand.Text() // of this process alone
-	node, address, err := p.startDevWorker(ctx, data, secret, version)
+	node, address, err := p.startDevWorker(ctx, data, secret, version, c)
 	// Another process can take the Raft port between its choice and its use.
 	for attempt := 1; errors.Is(err, syscall.EADDRINUSE) && attempt < portAttempts; attempt++ {
-		node, address, err = p.startDevWorker(ctx, data, secret, version)
+		node, address, err = p.startDevWorker(ctx, data, secret, version, c)
 	}
 	if err != nil {
 		return errors.Join(err, l.Close())
@@ -97,7 +97,7 @@ func (p *process) startDev(ctx context.Context, l net.Listener, data, version st
 const portAttempts = 5
 
 // startDevWorker starts the worker on free loopback ports, and returns its Flight address.
-func (p *process) startDevWorker(ctx context.Context, data, secret, version string) (*consensus.Node, string, error) {
+func (p *process) startDevWorker(ctx context.Context, data, secret, version string, c *config.Dev) (*consensus.Node, string, error) {
 	l, err := listen("flight", "127.0.0.1:0")
 	if err != nil {
 		return nil, "", err
@@ -109,7 +109,7 @@ func (p *process) startDevWorker(ctx context.Context, data, secret, version stri
 	const id = catalog.NodeID(1)
 	node, err := p.startWorker(ctx, l, secret, nil, consensus.NodeConfig{
 		Cluster: "dev", NodeID: id, DataDir: filepath.Join(data, "worker"), InitIfEmpty: true, Standalone: true, Version: version,
-		Store:   storage.Options{CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault},
+		Store:   storage.Options{CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault, HistoryMinFree: c.HistoryMinFree},
 		Members: map[catalog.NodeID]consensus.Peer{id: {RaftAddress: raft, FlightAddress: l.Addr().String()}},
 	})
 	return node, l.Addr().String(), err

@@ -166,6 +166,7 @@ type Admission struct {
 type Dev struct {
 	Process    `koanf:",squash"`
 	Cache      `koanf:",squash"`
+	History    `koanf:",squash"`
 	Statements `koanf:",squash"`
 	Clients    `koanf:",squash"`
 	Console    `koanf:",squash"`
@@ -192,6 +193,7 @@ type Worker struct {
 	Secret  `koanf:",squash"`
 	NodeTLS `koanf:",squash"`
 	Cache   `koanf:",squash"`
+	History `koanf:",squash"`
 	Files   `koanf:",squash"`
 	Cluster string   `koanf:"cluster"` // name, "" for that of the data directory
 	NodeID  uint64   `koanf:"node_id"` // 0 for that of the data directory
@@ -316,6 +318,9 @@ func (d *Dev) validate() error {
 	if err := d.Statements.validate(); err != nil {
 		return err
 	}
+	if err := d.History.validate(); err != nil {
+		return err
+	}
 	if err := d.Process.validate(); err != nil {
 		return err
 	}
@@ -395,6 +400,9 @@ func (w *Worker) validate() error {
 	}
 	if w.Flight == "" {
 		w.Flight = self.Flight
+	}
+	if err := w.History.validate(); err != nil {
+		return err
 	}
 	if err := w.Secret.validate(); err != nil {
 		return err

@@ -51,6 +51,7 @@ func TestLaterSourcesWin(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := Worker{
+		History: History{HistoryMinFree: 20},
 		Process: Process{Flight: "a:2", LogLevel: slog.LevelDebug, LogFormat: "text", Grace: 3 * time.Second, Memory: Memory{GCPercent: defaultGCPercent}},
 		Cluster: "from-flag", NodeID: 1, Data: "/env",
 		Members: []Member{{1, "a:1", "a:2"}, {2, "b:1", "b:2"}},
@@ -135,7 +136,7 @@ func TestGatewayAndDev(t *testing.T) {
 	d, _, err := LoadDev(fs, []string{"SKEIN_DEMO=true"})
 	want := Dev{Process: Process{Flight: DefaultFlight, HTTP: DefaultHTTP, LogLevel: slog.LevelWarn, LogFormat: "text", Grace: DefaultGrace, Memory: Memory{GCPercent: defaultGCPercent}},
 		Statements: Statements{SlowStatement: DefaultSlow}, Clients: Clients{Auth: AuthNone}, Files: Files{FileRoots: []string{}}, Data: "/data", Demo: true,
-		Console: Console{ConsoleOn: true, ConsoleHosts: []string{}}}
+		Console: Console{ConsoleOn: true, ConsoleHosts: []string{}}, History: History{HistoryMinFree: 20}}
 	if diff := cmp.Diff(want, d); err != nil || diff != "" {
 		t.Error(diff, err)
 	}
