@@ -58,6 +58,14 @@ func registerDDL[N protoreflect.ProtoMessage, S Statement](bind func(*ddlBinder,
 	}, objects...)
 }
 
+// verbBinders holds the functions that bind the statements that PostgreSQL lacks.
+var verbBinders = map[parse.Verb]func(*binder) (Statement, error){}
+
+// registerVerb makes bind the function that binds the statements with a verb.
+func registerVerb[S Statement](verb parse.Verb, bind func(*binder) (S, error)) {
+	verbBinders[verb] = func(b *binder) (Statement, error) { return bind(b) }
+}
+
 func (b *binder) ddl() *ddlBinder {
 	return &ddlBinder{Reporter: b.Reporter, session: b.Session, lookup: b}
 }
@@ -66,6 +74,12 @@ func (b *binder) ddl() *ddlBinder {
 func (b *binder) statement(n *pgquery.Node) (Statement, error) {
 	if b.describes != parse.Nothing {
 		return b.describe(n)
+	}
+	if verb := b.Statement().Verb; verb != "" {
+		if bind := verbBinders[verb]; bind != nil {
+			return bind(b)
+		}
+		return nil, b.Unsupported(-1, "the statement %s", verb)
 	}
 	node := unwrap(n)
 	if b.locks == nil && mayHaveSteps(node) {

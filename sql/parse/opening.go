@@ -2,9 +2,8 @@ package parse
 
 import (
 	"sort"
-	"strings"
 
-	"skein/internal/base/sqllex"
+	"skein/sql/internal/dialect"
 )
 
 // Description is what a statement asks about a table or query. PostgreSQL's grammar
@@ -21,49 +20,32 @@ const (
 	Definition
 )
 
+// Verb is the first word of a statement that PostgreSQL lacks and that changes something. The tree
+// of such a statement is that of another one. All other statements have an empty Verb.
+type Verb string
+
+const (
+	// Undrop is UNDROP TABLE. Statement.Undrop returns its names.
+	Undrop Verb = "undrop"
+	// Restore is RESTORE TABLE. The tree is a SELECT from what follows these words.
+	Restore Verb = "restore"
+)
+
+var (
+	descriptions = map[dialect.Form]Description{dialect.Describe: Columns, dialect.ShowCreate: Definition}
+	verbs        = map[dialect.Form]Verb{dialect.Undrop: Undrop, dialect.Restore: Restore}
+)
+
 // opening is how a statement begins.
 type opening struct {
-	offset    int    // behind the semicolon before it
-	word      string // the first one, in lower case
-	describes Description
-	replaces  bool // CREATE OR REPLACE TABLE
+	dialect.Opening
+	offset int // behind the semicolon before it
 }
 
-// begin looks at how the statement that starts here begins. Of one that describes a
-// table the grammar sees REINDEX TABLE instead, since that takes one name and nothing
-// else: what is wrong behind it is then a syntax error in its place.
+// begin looks at how the statement that starts here begins.
 func (s *scanner) begin(offset int) {
-	ahead := s.lexer
-	var last sqllex.Token
-	next := func() string {
-		last = ahead.Next()
-		return strings.ToLower(last.Text)
-	}
-	o := opening{offset: offset, word: next()}
-	e := edit{from: last.Start, to: last.End(), text: "REINDEX TABLE"}
-	switch o.word {
-	case "describe", "desc":
-		o.describes = Columns
-		switch next() {
-		case "table":
-			e.to = last.End()
-		case "select", "values", "with", "(":
-			e.text = " "
-		}
-	case "create", "explain":
-		o.replaces = s.hideOrReplace()
-	case "show":
-		switch next() + " " + next() {
-		case "columns from":
-			o.describes = Columns
-		case "create table", "create view":
-			o.describes = Definition
-		}
-		e.to = last.End()
-	}
-	if o.describes != Nothing {
-		s.edits = append(s.edits, e)
-	}
+	o := opening{dialect.Open(s.lexer), offset}
+	s.edits = append(s.edits, o.Edits...)
 	s.openings = append(s.openings, o)
 }
 
@@ -75,9 +57,13 @@ func (s *scanner) opening(at int) opening {
 
 // hint says what to write instead of a statement that other systems have.
 func (o opening) hint() string {
-	switch o.word {
+	switch o.Word {
 	case "pragma":
 		return "SHOW ALL lists the settings, SET changes one, DESCRIBE shows the columns of a table."
+	case "restore":
+		return "Write RESTORE TABLE t AS OF SYSTEM TIME '-10m'. The command skein restore restores a backup."
+	case "undrop":
+		return "Write UNDROP TABLE t, or UNDROP TABLE t AS new_name."
 	case "show":
 		return "SHOW takes TABLES, VIEWS, SCHEMAS, DATABASES, COLUMNS FROM t, CREATE TABLE t, ALL or a setting."
 	case "summarize":

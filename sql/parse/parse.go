@@ -1,11 +1,13 @@
 package parse
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/sql/internal/dialect"
 	"skein/sqlstate"
 )
 
@@ -19,6 +21,8 @@ type Statement struct {
 	Describes Description
 	// ReplacesTable says that the CREATE TABLE in Tree was written with OR REPLACE.
 	ReplacesTable bool
+	// Verb names the statement if Tree only stands for it.
+	Verb Verb
 	// Text is the whole request that the statement came from.
 	Text string
 	// Start and End are the byte offsets of the statement in Text, without its semicolon.
@@ -80,10 +84,11 @@ func Parse(text string) ([]*Statement, error) {
 			return nil, refusal(message)
 		}
 		at := moved.original(byteOffset(rewritten, position))
-		if extended {
-			message = s.asWritten(message, at)
+		hint := ""
+		if extended || s.opening(at).Form == dialect.Undrop {
+			message, hint = s.asWritten(message, at)
 		}
-		return nil, refusal(message).At(characters(text, at)).WithHint("%s", s.opening(at).hint())
+		return nil, refusal(message).At(characters(text, at)).WithHint("%s", cmp.Or(s.opening(at).hint(), hint))
 	}
 	if err != nil {
 		return nil, err
@@ -97,9 +102,9 @@ func Parse(text string) ([]*Statement, error) {
 		if raw.StmtLen > 0 {
 			end = moved.original(int(raw.StmtLocation + raw.StmtLen))
 		}
+		form := s.opening(moved.original(int(raw.StmtLocation))).Form
 		statements = append(statements, &Statement{
-			ReplacesTable: s.opening(moved.original(int(raw.StmtLocation))).replaces,
-			Tree:          raw.Stmt, Describes: s.opening(moved.original(int(raw.StmtLocation))).describes,
+			Tree: raw.Stmt, Describes: descriptions[form], ReplacesTable: form == dialect.ReplaceTable, Verb: verbs[form],
 			Text: text, rewritten: rewritten, moved: moved,
 			Start: moved.original(int(raw.StmtLocation)), End: end, Parameterized: s.numbered || len(s.placeholders) > 0,
 		})

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"skein/internal/base/sqllex"
+	"skein/sql/internal/dialect"
 	"skein/sqlstate"
 )
 
@@ -29,20 +30,14 @@ type scanner struct {
 	text         string
 	lexer        sqllex.Lexer
 	openings     []opening // in order
-	edits        []edit    // in order
-	placeholders []int     // offsets of the lone `?`s, which are among the edits
-	numbered     bool      // the text has a $n parameter
-	database     bool      // the text may name the database
-	longNames    bool      // the text has a name of more than MaxNameBytes
+	edits        []dialect.Edit
+	placeholders []int // offsets of the lone `?`s, which are among the edits
+	numbered     bool  // the text has a $n parameter
+	database     bool  // the text may name the database
+	longNames    bool  // the text has a name of more than MaxNameBytes
 	operands     operands
 	frames       []frame
 	depth        int
-}
-
-// edit puts text for the grammar in the place of some bytes.
-type edit struct {
-	from, to int
-	text     string
 }
 
 // frame is one open bracket or CASE. chain counts the tokens that may each add
@@ -167,7 +162,7 @@ func (s *scanner) operator(run string, start int) {
 	for i := range len(run) {
 		if run[i] == '?' {
 			s.placeholders = append(s.placeholders, start+i)
-			s.edits = append(s.edits, edit{start + i, start + i + 1, "$" + strconv.Itoa(len(s.placeholders))})
+			s.edits = append(s.edits, dialect.Edit{From: start + i, To: start + i + 1, Text: "$" + strconv.Itoa(len(s.placeholders))})
 		}
 	}
 }
@@ -240,14 +235,15 @@ func (s *scanner) rewrite() (string, offsets) {
 	var out strings.Builder
 	var moved offsets
 	last := 0
+	s.edits = dialect.Sort(s.edits)
 	for _, e := range s.edits {
-		out.WriteString(s.text[last:e.from])
-		if e.from > 0 && sqllex.IsWordPart(s.text[e.from-1]) {
+		out.WriteString(s.text[last:e.From])
+		if e.From > 0 && sqllex.IsWordPart(s.text[e.From-1]) {
 			out.WriteByte(' ')
 		}
-		moved = append(moved, offset{out.Len(), e.from})
-		out.WriteString(e.text)
-		last = e.to
+		moved = append(moved, offset{out.Len(), e.From})
+		out.WriteString(e.Text)
+		last = e.To
 		if last < len(s.text) && sqllex.IsWordPart(s.text[last]) {
 			out.WriteByte(' ')
 		}

@@ -1,10 +1,10 @@
 package parse
 
 import (
-	"slices"
 	"strings"
 
 	"skein/internal/base/sqllex"
+	"skein/sql/internal/dialect"
 )
 
 // The grammar nests a chain of unions one level deeper for each branch. A union is
@@ -44,8 +44,7 @@ func (s *scanner) setOperator(word string, t sqllex.Token) {
 		end = next.End()
 	}
 	if chain.branches == groupBranches {
-		at, _ := slices.BinarySearchFunc(s.edits, chain.start, func(e edit, start int) int { return e.from - start })
-		s.edits = append(slices.Insert(s.edits, at, edit{chain.start, chain.start, "("}), edit{t.Start, t.Start, ")"})
+		s.edits = append(s.edits, dialect.Edit{From: chain.start, To: chain.start, Text: "("}, dialect.Edit{From: t.Start, To: t.Start, Text: ")"})
 		saved := unionLevels * (groupBranches - 1)
 		chain.levels, s.depth, chain.branches = chain.levels-saved, s.depth-saved, 0
 	}

@@ -70,6 +70,9 @@ func mayDefine(s *sql.Statement) bool {
 
 func returnsRows(s *sql.Statement) bool {
 	t := s.Tree
+	if s.Verb != "" {
+		return false
+	}
 	if query := t.GetSelectStmt(); query != nil {
 		for query.Larg != nil {
 			query = query.Larg

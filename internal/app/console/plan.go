@@ -67,7 +67,7 @@ func explainable(sql string) (*pgquery.Node, error) {
 	switch s.Tree.GetNode().(type) {
 	case *pgquery.Node_SelectStmt, *pgquery.Node_InsertStmt, *pgquery.Node_UpdateStmt, *pgquery.Node_DeleteStmt,
 		*pgquery.Node_MergeStmt, *pgquery.Node_CreateTableAsStmt:
-		if s.Describes == parse.Nothing {
+		if s.Describes == parse.Nothing && s.Verb == "" {
 			return s.Tree, nil
 		}
 	}

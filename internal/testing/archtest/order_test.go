@@ -44,7 +44,7 @@ var order = strings.Fields(`
 
 	flightproto/pb flightproto/internal/wire flightproto/internal/arrowipc flightproto/internal/plancodec flightproto
 
-	sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
+	sql/internal/dialect sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
 	sql/internal/typecheck sql/internal/opbind sql/internal/funcbind sql/internal/jsonbind sql/internal/infobind sql/internal/windowframe
 	sql/internal/querybind sql/internal/ddltext sql/internal/tabledef sql/bind sql
 

@@ -1,0 +1,96 @@
+package dialect
+
+import (
+	"iter"
+	"strings"
+
+	"skein/internal/base/sqllex"
+)
+
+// clauses lists the rewrites within a statement.
+var clauses = []func(*text){asOf, byAll, copyFormat, fileArguments, qualify, tryCast}
+
+// Clauses returns the edits for a text that the grammar has refused, in no order.
+func Clauses(sql string) []Edit {
+	x := tokenize(sql)
+	for _, rewrite := range clauses {
+		rewrite(x)
+	}
+	return x.edits
+}
+
+// text holds the tokens of a request, and collects the edits.
+type text struct {
+	tokens []token // the last one is of kind EOF
+	edits  []Edit
+}
+
+type token struct {
+	sqllex.Token
+	word string // Text in lower case
+	// scope is the index of the innermost open bracket, or else of the semicolon before the
+	// statement, or else -1. A closing bracket and a semicolon belong to the scope that they end.
+	scope int
+	// closer is the index of the bracket that closes this one, or 0.
+	closer int
+}
+
+func tokenize(sql string) *text {
+	x, lexer, scope := &text{}, sqllex.New(sql), -1
+	for i := 0; ; i++ {
+		t := lexer.Next()
+		x.tokens = append(x.tokens, token{Token: t, word: strings.ToLower(t.Text), scope: scope})
+		switch t.Text {
+		case "":
+			return x
+		case "(", "[", ";":
+			scope = i
+		case ")", "]":
+			if x.opens(scope) {
+				x.tokens[scope].closer, scope = i, x.tokens[scope].scope
+			}
+		}
+	}
+}
+
+// at returns the token with an index. Outside the text it has the kind EOF.
+func (x *text) at(i int) token {
+	if i < 0 {
+		return token{scope: -1}
+	}
+	return x.tokens[min(i, len(x.tokens)-1)]
+}
+
+func (x *text) word(i int) string { return x.at(i).word }
+
+// are reports whether the tokens from an index on are these words.
+func (x *text) are(i int, words ...string) bool {
+	for n, word := range words {
+		if x.word(i+n) != word {
+			return false
+		}
+	}
+	return true
+}
+
+// opens reports whether a token is an opening bracket.
+func (x *text) opens(i int) bool { return x.word(i) == "(" || x.word(i) == "[" }
+
+// keywords yields the tokens that do not follow a dot, where a keyword is a name.
+func (x *text) keywords() iter.Seq2[int, token] {
+	return func(yield func(int, token) bool) {
+		for i, t := range x.tokens {
+			if x.word(i-1) != "." && !yield(i, t) {
+				return
+			}
+		}
+	}
+}
+
+func (x *text) insert(at int, text string) {
+	x.edits = append(x.edits, Edit{From: at, To: at, Text: text})
+}
+
+func (x *text) replace(t token, text string) {
+	x.edits = append(x.edits, Edit{From: t.Start, To: t.End(), Text: text})
+}

@@ -1,0 +1,39 @@
+package dialect
+
+import "slices"
+
+// fileArguments rewrites the arguments of the functions that read files:
+//
+//	read_csv([a, b])          read_csv(ARRAY[a, b])
+//	read_csv(a, null => b)    read_csv(a, "null" => b)
+func fileArguments(x *text) {
+	for i, t := range x.keywords() {
+		if x.word(t.scope) != "(" || FileFormat(x.word(t.scope-1)) == "" {
+			continue
+		}
+		switch previous, next := x.word(i-1), x.word(i+1); t.word {
+		case "[":
+			if slices.Contains([]string{"(", "=", "=>", ":="}, previous) {
+				x.insert(t.Start, " ARRAY")
+			}
+		case "null", "true", "false", "decimal": // options whose names are keywords
+			if previous == "," && (next == "=>" || next == ":=") {
+				x.replace(t, `"`+t.word+`"`)
+			}
+		}
+	}
+}
+
+// FileFormat returns the format that a table function reads, or "" if the function reads
+// no files. The longer names are DuckDB's.
+func FileFormat(function string) string {
+	switch function {
+	case "read_parquet", "parquet_scan":
+		return "parquet"
+	case "read_csv", "read_csv_auto":
+		return "csv"
+	case "read_json", "read_json_auto", "read_ndjson", "read_ndjson_auto":
+		return "json"
+	}
+	return ""
+}

@@ -1,0 +1,75 @@
+package dialect
+
+import (
+	"strings"
+
+	"skein/internal/base/sqllex"
+)
+
+// Form is a statement that PostgreSQL lacks. Its opener says which tree stands for it.
+type Form int
+
+// The forms. Plain is any statement of PostgreSQL.
+const (
+	Plain Form = iota
+	Describe
+	ShowCreate
+	ReplaceTable
+	Undrop
+	Restore
+)
+
+// openers has the statement rewrites by their first word. Each gets a cursor on that word.
+var openers = map[string]func(cursor) (Form, []Edit){
+	"create":   orReplace,
+	"desc":     describe,
+	"describe": describe,
+	"explain":  orReplace,
+	"restore":  restore,
+	"show":     show,
+	"undrop":   undrop,
+}
+
+// Opening is how a statement begins.
+type Opening struct {
+	Word  string // the first one, in lower case
+	Form  Form
+	Edits []Edit // in order
+}
+
+// Open looks at the statement that begins with the lexer's next token.
+func Open(lexer sqllex.Lexer) Opening {
+	c := cursor{lexer: lexer}
+	o := Opening{Word: c.next()}
+	if open := openers[o.Word]; open != nil {
+		o.Form, o.Edits = open(c)
+	}
+	return o
+}
+
+// cursor is on one token. Copy it to look ahead.
+type cursor struct {
+	sqllex.Token
+	lexer sqllex.Lexer
+}
+
+func (c *cursor) word() string { return strings.ToLower(c.Text) }
+
+// next advances, and returns the token in lower case.
+func (c *cursor) next() string {
+	c.Token = c.lexer.Next()
+	return c.word()
+}
+
+// nextName advances past a dotted name, and returns the token that follows it in lower case.
+func (c *cursor) nextName() string {
+	for {
+		if c.next(); c.Kind != sqllex.Word && c.Kind != sqllex.QuotedName || c.next() != "." {
+			return c.word()
+		}
+	}
+}
+
+// oneName is a statement that takes one name and nothing else. What is wrong behind the name is
+// then a syntax error in its place.
+const oneName = "REINDEX TABLE"

@@ -1,0 +1,17 @@
+package dialect
+
+// show rewrites
+//
+//	SHOW COLUMNS FROM t             REINDEX TABLE t
+//	SHOW CREATE {TABLE | VIEW} t    REINDEX TABLE t
+func show(c cursor) (Form, []Edit) {
+	from, form := c.Start, Describe
+	switch c.next() + " " + c.next() {
+	case "columns from":
+	case "create table", "create view":
+		form = ShowCreate
+	default:
+		return Plain, nil
+	}
+	return form, []Edit{{From: from, To: c.End(), Text: oneName}}
+}
