@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -50,6 +51,10 @@ type Table struct {
 	Tablets      []Tablet     `json:"tablets"` // layout order: ascending bucket or range
 	// ManualSplit says that tablets are split and merged only when somebody asks.
 	ManualSplit bool `json:"manual_split,omitempty"`
+	// HistoryRetention is how long the table's history lasts, or nil for the cluster's setting.
+	HistoryRetention *time.Duration `json:"history_retention,omitempty"`
+	// TTL is set if old rows expire.
+	TTL *TTL `json:"ttl,omitempty"`
 	// Layout is the metadata version that last changed which tablets there are, 0
 	// while they are those that the table was created with.
 	Layout uint64 `json:"layout,omitempty"`

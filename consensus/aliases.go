@@ -118,13 +118,15 @@ type (
 
 // The kinds of AlterAction.
 const (
-	AlterAddColumn    = meta.AlterAddColumn
-	AlterDropColumn   = meta.AlterDropColumn
-	AlterRenameColumn = meta.AlterRenameColumn
-	AlterRenameTable  = meta.AlterRenameTable
-	AlterSetSchema    = meta.AlterSetSchema
-	AlterAutoSplit    = meta.AlterAutoSplit
-	AlterReplicas     = meta.AlterReplicas
+	AlterAddColumn        = meta.AlterAddColumn
+	AlterDropColumn       = meta.AlterDropColumn
+	AlterRenameColumn     = meta.AlterRenameColumn
+	AlterRenameTable      = meta.AlterRenameTable
+	AlterSetSchema        = meta.AlterSetSchema
+	AlterAutoSplit        = meta.AlterAutoSplit
+	AlterHistoryRetention = meta.AlterHistoryRetention
+	AlterTTL              = meta.AlterTTL
+	AlterReplicas         = meta.AlterReplicas
 )
 
 // MaxTableBytes is the total size of table descriptions from which new tables are
@@ -219,6 +221,8 @@ const (
 	SettingReshapePause   = meta.SettingReshapePause
 	SettingSpreadRows     = meta.SettingSpreadRows
 	SettingSpreadBytes    = meta.SettingSpreadBytes
+
+	SettingHistoryRetention = meta.SettingHistoryRetention
 )
 
 // Settings lists the cluster settings in order of name.

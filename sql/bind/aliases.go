@@ -2,6 +2,7 @@ package bind
 
 import (
 	"context"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -92,6 +93,9 @@ func FormatPartitionKey(t *catalog.Table) string {
 	return ddltext.FormatPartitionKey(t)
 }
 
+// ParseRetention reads a value of history_retention, such as "1 day" or "10m".
+func ParseRetention(text string) (time.Duration, error) { return tabledef.ParseRetention(text) }
+
 // TableOptions lists the options that recreate a table.
 func TableOptions(t *catalog.Table) []TableOption {
 	return ddltext.TableOptions(t)
@@ -169,6 +173,9 @@ const (
 	AlterConstraint  = tabledef.AlterConstraint
 	RenameConstraint = tabledef.RenameConstraint
 	AddIndex         = tabledef.AddIndex
+
+	SetHistoryRetention = tabledef.SetHistoryRetention
+	SetTTL              = tabledef.SetTTL
 )
 
 // The methods of an ALTER TABLE, in ascending order of work.

@@ -24,6 +24,12 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	if v.Schema == "" {
 		return nil, b.Unsupported(stmt.Into.Rel.Location, "a materialized view that is temporary or reads a temporary table")
 	}
+	for _, n := range stmt.Into.Options {
+		if def := n.GetDefElem(); def.Defname == catalog.TTLOption {
+			return nil, b.ErrorAt(sqlstate.WrongObjectType, def.Location, "a materialized view cannot have a ttl").
+				WithHint("Leave the old rows out in its query.")
+		}
+	}
 	b.ReadsNoRows = stmt.Into.SkipData
 	out, err := b.tableFromQuery(stmt.Into, stmt.Query.GetSelectStmt(), stmt.IfNotExists)
 	if err != nil {
@@ -81,6 +87,7 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	definition.Unpopulated = stmt.SkipData
 	table := &catalog.Table{
 		Schema: v.Schema, Name: v.Name, Columns: v.Columns, Partitioning: v.Partitioning, ManualSplit: v.ManualSplit, View: &definition,
+		HistoryRetention: v.HistoryRetention,
 	}
 	return &CreateTableAs{
 		Create: &CreateTable{Table: table, Replace: true, Replicas: v.Replicas},

@@ -1,7 +1,10 @@
 package meta
 
 import (
+	"cmp"
+	"reflect"
 	"slices"
+	"time"
 
 	"skein/catalog"
 	"skein/consensus/internal/meta/tablecheck"
@@ -37,6 +40,9 @@ const (
 	AlterSetSchema    AlterKind = "set_schema"
 	AlterAutoSplit    AlterKind = "auto_split" // whether tablets are split and merged unasked
 	AlterReplicas     AlterKind = "replicas"   // how many replicas each tablet should have
+
+	AlterHistoryRetention AlterKind = "history_retention"
+	AlterTTL              AlterKind = "ttl"
 )
 
 // AlterAction is one step of an AlterTable.
@@ -53,6 +59,9 @@ type AlterAction struct {
 	Cascade bool `json:"cascade,omitempty"`
 	// Replicas is the count of AlterReplicas.
 	Replicas int `json:"replicas,omitempty"`
+	// Retention is the value of AlterHistoryRetention, and TTL that of AlterTTL. Nil resets the option.
+	Retention *time.Duration `json:"retention,omitempty"`
+	TTL       *catalog.TTL   `json:"ttl,omitempty"`
 }
 
 func (s *State) alterTable(r *AlterTable) response {
@@ -83,7 +92,7 @@ func (s *State) alterTable(r *AlterTable) response {
 	if !changed {
 		return s.accepted(record.Table)
 	}
-	if err := tablecheck.Table(&t); err != nil {
+	if err := cmp.Or(tablecheck.Table(&t), s.checkTTL(r.ID, &t)); err != nil {
 		return rejected(err)
 	}
 	children, err := s.followParent(r.ID, &t, r.Definition != nil && r.Definition.Cascade)
@@ -153,6 +162,14 @@ func (s *State) alter(t *catalog.Table, a *AlterAction) (bool, *sqlstate.Error) 
 		return s.setSchema(t, a.NewName)
 	case AlterReplicas:
 		return s.setReplicas(t, a.Replicas)
+	case AlterHistoryRetention:
+		changed := !reflect.DeepEqual(t.HistoryRetention, a.Retention)
+		t.HistoryRetention = a.Retention
+		return changed, nil
+	case AlterTTL:
+		changed := !reflect.DeepEqual(t.TTL, a.TTL)
+		t.TTL = a.TTL
+		return changed, nil
 	case AlterAutoSplit:
 		changed := t.ManualSplit == a.On
 		t.ManualSplit = !a.On

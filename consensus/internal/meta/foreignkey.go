@@ -72,6 +72,9 @@ func (s *State) checkForeignKeys(t *catalog.Table, hidden bool, known []catalog.
 			return sqlstate.New(sqlstate.SerializationFailure, "another statement has dropped or altered the table that foreign key %q references", key.Name).
 				WithHint("Run the statement again.")
 		}
+		if parent.Table.TTL != nil {
+			return referencedTTL(parent.Table, t, key)
+		}
 		same := func(k catalog.ForeignKey) bool {
 			return k.Parent == key.Parent && slices.Equal(k.ParentColumns, key.ParentColumns)
 		}

@@ -58,12 +58,16 @@ const (
 // SettingAnnounceTransactions is read by gateways.
 const SettingAnnounceTransactions = "announce_transactions"
 
+// SettingHistoryRetention applies to the tables that lack the option. See MetaSnapshot.HistoryRetention.
+const SettingHistoryRetention = catalog.HistoryRetentionSetting
+
 // leastRepairAfter is the least value of the setting, a few heartbeats.
 const leastRepairAfter = 20 * time.Second
 
 // clusterSettings are all settings, by name.
 var clusterSettings = []Setting{
 	{SettingAnnounceTransactions, "false", "whether Flight SQL announces transactions to every client; Python's ADBC then needs commit()", boolValue},
+	{SettingHistoryRetention, "1h0m0s", "how long changed rows and dropped tables can be read and brought back, unless a table sets its own", durationValue(0, 3650*24*time.Hour)},
 	{SettingMetaVoters, "3", "how many nodes vote in the meta group, if there are so many", oneOf("1", "3", "5")},
 	{catalog.NumericRulesSetting, catalog.SkeinNumerics.String(), "the numeric rules of sessions that set none", oneOf(catalog.SkeinNumerics.String(), catalog.PostgreSQLNumerics.String())},
 	{SettingRebalance, "true", "whether replicas and leaderships move to even out what nodes carry", boolValue},

@@ -212,7 +212,7 @@ func (s *State) alterView(old *catalog.Table, actions []AlterAction) response {
 // checkViewAction refuses an action that would make a view differ from its query.
 func checkViewAction(t *catalog.Table, kind AlterKind) *sqlstate.Error {
 	renames := kind == AlterRenameTable || kind == AlterRenameColumn || kind == AlterSetSchema
-	if t.View == nil || renames || t.View.Materialized && (kind == AlterReplicas || kind == AlterAutoSplit) {
+	if t.View == nil || renames || t.View.Materialized && (kind == AlterReplicas || kind == AlterAutoSplit || kind == AlterHistoryRetention) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a table", t.QualifiedName(), t.Kind())

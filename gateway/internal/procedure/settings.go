@@ -8,6 +8,7 @@ import (
 	"skein/consensus"
 	"skein/planner"
 	"skein/sql"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -21,6 +22,13 @@ func (e *Executor) callSetSetting(ctx context.Context, c *sql.Call) (int64, erro
 	}
 	request.Value, ok = c.Args[1].(*planner.Literal).Value.(string)
 	request.Reset = !ok
+	if ok && request.Name == consensus.SettingHistoryRetention { // The meta group does not read SQL's intervals.
+		d, err := bind.ParseRetention(request.Value)
+		if err != nil {
+			return 0, sqlstate.New(sqlstate.InvalidParameter, "setting %s cannot be %q: %w", request.Name, request.Value, err)
+		}
+		request.Value = d.String()
+	}
 	var reply consensus.TableReply
 	if err := e.cluster.Meta(ctx, consensus.MetaSetSetting, request, &reply); err != nil {
 		return 0, err

@@ -98,6 +98,7 @@ func alterRequest(plan *bind.AlterPlan, t *catalog.Table) consensus.AlterTable {
 	for _, a := range plan.Actions {
 		request.Actions = append(request.Actions, consensus.AlterAction{
 			Kind: alterKinds[a.Kind], Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
+			Retention: a.Retention, TTL: a.TTL,
 		})
 	}
 	if plan.Method >= bind.ByDefinition {
@@ -117,4 +118,7 @@ var alterKinds = map[bind.AlterKind]consensus.AlterKind{
 	bind.SetSchema:    consensus.AlterSetSchema,
 	bind.SetAutoSplit: consensus.AlterAutoSplit,
 	bind.SetReplicas:  consensus.AlterReplicas,
+
+	bind.SetHistoryRetention: consensus.AlterHistoryRetention,
+	bind.SetTTL:              consensus.AlterTTL,
 }

@@ -69,14 +69,7 @@ func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catal
 	if key := FormatPartitionKey(t); key != "" {
 		out.WriteString(" PARTITION BY " + key)
 	}
-	var options []string
-	for _, o := range TableOptions(t) {
-		if o.IsText {
-			o.Value = sqltype.Quote(o.Value)
-		}
-		options = append(options, o.Name+" = "+o.Value)
-	}
-	fmt.Fprintf(&out, " WITH (%s)", strings.Join(options, ", "))
+	out.WriteString(formatWith(TableOptions(t)))
 	formatCreateIndexes(&out, t, name)
 	return out.String() + afterIndexes
 }
@@ -96,6 +89,21 @@ func FormatPartitionKey(t *catalog.Table) string {
 type TableOption struct {
 	Name, Value string
 	IsText      bool // SQL writes the value in quotes
+}
+
+// formatWith writes a WITH clause after a space, or "" without options.
+func formatWith(options []TableOption) string {
+	if len(options) == 0 {
+		return ""
+	}
+	var list []string
+	for _, o := range options {
+		if o.IsText {
+			o.Value = sqltype.Quote(o.Value)
+		}
+		list = append(list, o.Name+" = "+o.Value)
+	}
+	return " WITH (" + strings.Join(list, ", ") + ")"
 }
 
 // TableOptions lists the options that recreate a table.
@@ -123,7 +131,7 @@ func TableOptions(t *catalog.Table) []TableOption {
 	if t.ManualSplit {
 		options = append(options, TableOption{Name: "auto_split", Value: "false"})
 	}
-	return options
+	return append(options, lifetimeOptions(t)...)
 }
 
 // formatSplits shows where range tablets are cut, when it is on the values of

@@ -25,7 +25,7 @@ func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.
 	if v.Temporary != nil {
 		kind, name = "TEMPORARY VIEW", QuoteIdent(v.Name)
 	}
-	return fmt.Sprintf("CREATE %s %s%s AS %s", kind, name, viewColumnList(v), currentQuery(v.View, relation))
+	return fmt.Sprintf("CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(lifetimeOptions(v)), currentQuery(v.View, relation))
 }
 
 // viewColumnList is "" if the columns have the names that the query gives them.

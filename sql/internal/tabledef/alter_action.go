@@ -1,6 +1,10 @@
 package tabledef
 
 import (
+	"slices"
+	"strings"
+	"time"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -21,6 +25,9 @@ const (
 	SetAutoSplit AlterKind = "set auto_split"
 	SetReplicas  AlterKind = "set replicas"
 
+	SetHistoryRetention AlterKind = "set history_retention"
+	SetTTL              AlterKind = "set ttl"
+
 	AlterColumn      AlterKind = "alter column"
 	AlterConstraint  AlterKind = "alter constraint" // ADD, DROP or VALIDATE
 	RenameConstraint AlterKind = "rename constraint"
@@ -40,7 +47,12 @@ type AlterAction struct {
 	Cascade bool
 	// Replicas is the count of SetReplicas.
 	Replicas int
+	// Retention is the value of SetHistoryRetention. Nil resets the option.
+	Retention *time.Duration
+	// TTL is the value of SetTTL in an AlterPlan. Nil resets the option.
+	TTL *catalog.TTL
 
+	ttl   ttlOptions             // of SetTTL, nil for RESET
 	cmd   *pgquery.AlterTableCmd // has the clauses that Plan binds against the table
 	index *pgquery.IndexStmt     // of AddIndex
 }
@@ -69,7 +81,7 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 			action = AlterAction{Kind: DropColumn, Name: cmd.Name, Quiet: cmd.MissingOk, Cascade: cmd.Behavior == pgquery.DropBehavior_DROP_CASCADE}
 		case pgquery.AlterTableType_AT_ChangeOwner:
 			err = b.Unsupported(stmt.Relation.Location, "OWNER TO together with other actions").WithHint("Run it as a statement of its own.")
-		case pgquery.AlterTableType_AT_SetRelOptions:
+		case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions:
 			actions, err := b.setOptions(cmd)
 			if err != nil {
 				return nil, err
@@ -95,34 +107,75 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 	return out, nil
 }
 
-// setOptions binds SET (auto_split = ..., replicas = ...).
+// setOptions binds SET (option = value, ...) and RESET (option, ...).
 func (b *Binder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterAction, err error) {
 	if err := b.OnlyFields(cmd, "subtype", "def", "behavior"); err != nil {
 		return nil, err
 	}
-	given := map[string]bool{}
+	given, ttl := map[string]bool{}, ttlOptions{}
 	for _, item := range cmd.Def.GetList().GetItems() {
 		var action AlterAction
 		def := item.GetDefElem()
-		switch plain := def.Defnamespace == ""; {
+		switch {
 		case given[def.Defname]:
 			err = b.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
-		case plain && def.Defname == "auto_split":
-			action.Kind = SetAutoSplit
-			action.On, err = b.BoolOption(def)
-		case plain && def.Defname == "replicas":
-			action.Kind = SetReplicas
-			action.Replicas, err = b.IntOption(def, 1, maxReplicas)
+		case def.Defnamespace != "":
+			err = b.Unsupported(def.Location, "table option %s.%s", def.Defnamespace, def.Defname)
+		case cmd.Subtype == pgquery.AlterTableType_AT_ResetRelOptions:
+			action, err = b.resetOption(def, cmd.Def.GetList().GetItems())
 		default:
-			err = b.Unsupported(-1, "ALTER TABLE ... SET of other options than auto_split and replicas")
+			action, err = b.setOption(def, ttl)
 		}
 		if err != nil {
 			return nil, err
 		}
 		given[def.Defname] = true
-		actions = append(actions, action)
+		if action.Kind != SetTTL || len(ttl) <= 1 { // One action has all options of the ttl.
+			actions = append(actions, action)
+		}
 	}
 	return actions, nil
+}
+
+func (b *Binder) setOption(def *pgquery.DefElem, ttl ttlOptions) (action AlterAction, err error) {
+	switch def.Defname {
+	case "auto_split":
+		action.Kind = SetAutoSplit
+		action.On, err = b.BoolOption(def)
+	case "replicas":
+		action.Kind = SetReplicas
+		action.Replicas, err = b.IntOption(def, 1, maxReplicas)
+	case catalog.HistoryRetentionSetting:
+		action.Kind = SetHistoryRetention
+		action.Retention, err = b.retentionOption(def)
+	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
+		action.Kind, action.ttl, ttl[def.Defname] = SetTTL, ttl, def
+	default:
+		err = b.Unsupported(def.Location, "ALTER TABLE ... SET of the option %s", def.Defname).
+			WithHint("SET takes replicas, auto_split, %s.", strings.Join(lifetimeOptions, ", "))
+	}
+	return action, err
+}
+
+// resetOption binds one option of a list.
+func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterAction, error) {
+	if def.Arg != nil {
+		return AlterAction{}, b.ErrorAt(sqlstate.SyntaxError, def.Location, "RESET takes no value for option %s", def.Defname)
+	}
+	switch def.Defname {
+	case "auto_split":
+		return AlterAction{Kind: SetAutoSplit, On: true}, nil
+	case catalog.HistoryRetentionSetting:
+		return AlterAction{Kind: SetHistoryRetention}, nil
+	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
+		if !slices.ContainsFunc(list, func(n *pgquery.Node) bool { return n.GetDefElem().Defname == catalog.TTLOption }) {
+			return AlterAction{}, b.ErrorAt(sqlstate.InvalidParameter, def.Location, "option %s cannot be reset without ttl", def.Defname).
+				WithHint("SET gives it another value, and RESET (ttl) turns expiry off.")
+		}
+		return AlterAction{Kind: SetTTL}, nil
+	}
+	return AlterAction{}, b.Unsupported(def.Location, "ALTER TABLE ... RESET of the option %s", def.Defname).
+		WithHint("RESET takes auto_split, history_retention and ttl.")
 }
 
 // addColumn binds ADD COLUMN as CREATE TABLE binds a column.

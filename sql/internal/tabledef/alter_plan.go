@@ -82,7 +82,7 @@ func (b *Binder) Plan(old *catalog.Table, actions []AlterAction) (*AlterPlan, er
 		}
 		a.plan.Cascade = a.plan.Cascade || action.Cascade
 	}
-	for _, step := range append(slices.Concat(a.later, a.last), a.checkKeys, a.checkIndexes, a.verifyExpressions) {
+	for _, step := range append(slices.Concat(a.later, a.last), a.finishTTL, a.checkKeys, a.checkIndexes, a.verifyExpressions) {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -103,6 +103,9 @@ func (a *alterer) apply(action AlterAction) error {
 		return a.createIndex(action.index)
 	case RenameConstraint:
 		return a.renameConstraint(action.Name, action.NewName)
+	case SetTTL:
+		a.alterTTL(action.ttl)
+		return nil
 	case AddColumn, DropColumn, RenameColumn, AlterColumn:
 		return a.applyToColumn(action)
 	}

@@ -20,11 +20,12 @@ type tableOptions struct {
 	tablets, replicas, buckets int
 	splits                     *pgquery.DefElem
 	kind                       string
+	ttl                        ttlOptions
 	at                         map[string]int32
 }
 
 func (c *creation) readOptions() error {
-	c.options.at = make(map[string]int32)
+	c.options.at, c.options.ttl = make(map[string]int32), ttlOptions{}
 	for _, n := range c.stmt.Options {
 		def := n.GetDefElem()
 		if _, twice := c.options.at[def.Defname]; twice {
@@ -35,7 +36,7 @@ func (c *creation) readOptions() error {
 			return err
 		}
 	}
-	return nil
+	return c.setTTL(c.options.ttl)
 }
 
 func (c *creation) readOption(def *pgquery.DefElem) (err error) {
@@ -57,9 +58,13 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 		c.table.ManualSplit = !on
 	case "partition_kind":
 		c.options.kind = def.GetArg().GetString_().GetSval()
+	case catalog.HistoryRetentionSetting:
+		c.table.HistoryRetention, err = c.retentionOption(def)
+	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
+		c.options.ttl[def.Defname] = def
 	default:
 		e := c.Unsupported(def.Location, "table option %s", def.Defname)
-		known := []string{"tablets", "replicas", "buckets", "splits", "partition_kind", "auto_split"}
+		known := append([]string{"tablets", "replicas", "buckets", "splits", "partition_kind", "auto_split"}, lifetimeOptions...)
 		if near := syntax.Suggest(def.Defname, known); near != "" {
 			return e.WithHint("Perhaps you meant %s.", near)
 		}

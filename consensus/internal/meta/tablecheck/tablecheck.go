@@ -95,6 +95,11 @@ func Table(t *catalog.Table) *sqlstate.Error {
 			return err
 		}
 	}
+	if t.TTL != nil {
+		if at := t.ColumnByID(t.TTL.Column); at < 0 || !catalog.CanExpireBy(t.Columns[at].Type) {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "the ttl of table %s needs its timestamp or date column", name)
+		}
+	}
 	if t.Kind() == catalog.KindView {
 		return nil
 	}

@@ -15,8 +15,8 @@ import (
 )
 
 // format is the version of the manifest and of the layout around it. It changes with the JSON of
-// the catalog, if an older release would misread that. Format 2 adds numeric rules. A backup that
-// mentions none has format 1.
+// the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention
+// and ttl. A backup that mentions none of them has format 1.
 const format = 2
 
 // manifest describes one complete backup.
@@ -74,10 +74,32 @@ func totals(files []file) (rows, bytes int64) {
 // seal wraps the JSON of a manifest with its format and its checksum.
 func seal(body []byte) []byte {
 	format := format
-	if !bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) {
+	if !bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) && !setsLifetimes(body) {
 		format = 1
 	}
 	return fmt.Appendf(nil, "{\"format\": %d, \"sha256\": \"%x\", \"backup\": %s}\n", format, sha256.Sum256(body), body)
+}
+
+// setsLifetimes reports whether the JSON of a manifest sets history_retention or a ttl. A search
+// for the names would also find a schema of such a name in a backup of format 1.
+func setsLifetimes(body []byte) bool {
+	var m struct {
+		Catalog struct {
+			Settings map[string]string
+			Tables   []struct {
+				TTL       any
+				Retention any `json:"history_retention"`
+			}
+		}
+	}
+	if json.Unmarshal(body, &m) != nil {
+		return false
+	}
+	_, found := m.Catalog.Settings[catalog.HistoryRetentionSetting]
+	for _, t := range m.Catalog.Tables {
+		found = found || t.TTL != nil || t.Retention != nil
+	}
+	return found
 }
 
 func (m *manifest) encode() ([]byte, error) {

@@ -1,0 +1,55 @@
+package ddltext
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+)
+
+// lifetimeOptions lists the options that say how long a table keeps its history and its rows.
+func lifetimeOptions(t *catalog.Table) (options []TableOption) {
+	if d := t.HistoryRetention; d != nil {
+		const day = 24 * time.Hour
+		length := arrow.MonthDayNanoInterval{Days: int32(*d / day), Nanoseconds: int64(*d % day)}
+		options = append(options, TableOption{catalog.HistoryRetentionSetting, formatDuration(length), true})
+	}
+	if t.TTL == nil {
+		return options
+	}
+	options = append(options,
+		TableOption{catalog.TTLOption, formatDuration(t.TTL.Interval()), true},
+		TableOption{catalog.TTLColumnOption, t.Columns[t.ColumnByID(t.TTL.Column)].Name, true})
+	if t.TTL.Zone != "" {
+		options = append(options, TableOption{catalog.TTLZoneOption, t.TTL.Zone, true})
+	}
+	return options
+}
+
+// formatDuration writes an interval without negative parts in words, such as "1 hour 30 minutes".
+func formatDuration(iv arrow.MonthDayNanoInterval) string {
+	var words []string
+	add := func(n float64, unit string) {
+		if n != 1 {
+			unit += "s"
+		}
+		if n != 0 {
+			words = append(words, fmt.Sprint(strconv.FormatFloat(n, 'f', -1, 64), " ", unit))
+		}
+	}
+	d := time.Duration(iv.Nanoseconds)
+	add(float64(iv.Months/12), "year")
+	add(float64(iv.Months%12), "month")
+	add(float64(iv.Days), "day")
+	add(float64(d/time.Hour), "hour")
+	add(float64(d%time.Hour/time.Minute), "minute")
+	add(float64(d%time.Minute)/1e9, "second")
+	if words == nil {
+		return "0"
+	}
+	return strings.Join(words, " ")
+}
