@@ -17,6 +17,12 @@ type MetaSnapshot struct {
 	Tables    []*catalog.Table `json:"tables"`           // visible ones, by id
 	Hidden    []HiddenTable    `json:"hidden,omitempty"` // by id
 	Nodes     []NodeInfo       `json:"nodes"`            // by id
+	// Retired are the tables that are kept for their history, by id.
+	Retired []RetiredTable `json:"retired,omitempty"`
+	// Histories has the past of visible and retired tables. Most have no entry.
+	Histories map[catalog.TableID]*catalog.History `json:"histories,omitempty"`
+	// HistoryBegan is the first commit timestamp of a release that keeps history.
+	HistoryBegan uint64 `json:"history_began,omitempty"`
 	// Views are those that are not materialized, by id. The others are among Tables.
 	Views []*catalog.Table `json:"views,omitempty"`
 	// Comments has the comments on schemas by name, and that on the database under "".
@@ -100,13 +106,16 @@ func (s *MetaSnapshot) Node(id catalog.NodeID) (NodeInfo, bool) {
 	return NodeInfo{}, false
 }
 
-// EachTable calls f for every table, including hidden ones.
+// EachTable calls f for every table, including hidden and retired ones.
 func EachTable(s *MetaSnapshot, f func(*catalog.Table)) {
 	for _, t := range s.Tables {
 		f(t)
 	}
 	for _, h := range s.Hidden {
 		f(h.Table)
+	}
+	for _, r := range s.Retired {
+		f(r.Table)
 	}
 }
 

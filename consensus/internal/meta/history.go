@@ -1,0 +1,177 @@
+package meta
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus/internal/hlc"
+	"skein/internal/privilege"
+	"skein/sqlstate"
+)
+
+// RetireCause says how a table has left the name space.
+type RetireCause string
+
+// The causes, as the system table shows them.
+const (
+	TableDropped   RetireCause = "dropped"
+	TableReplaced  RetireCause = "replaced"
+	TableRewritten RetireCause = "rewritten" // by ALTER TABLE, into a table with another id
+)
+
+// Retirement records the end of a table whose tablets are kept for its history.
+type Retirement struct {
+	// At is the commit timestamp of the end.
+	At    uint64      `json:"at"`
+	Cause RetireCause `json:"cause"`
+}
+
+// RetiredTable is a dropped, replaced or rewritten table whose history has not ended. Nodes
+// run, move and repair its tablets like any others. It has no name and takes no writes.
+type RetiredTable struct {
+	// Table has the last name and definition. See MetaSnapshot.PresentACL for its grants.
+	Table *catalog.Table `json:"table"`
+	Retirement
+}
+
+// CanUndrop reports whether an UndropTable can name the table.
+func (r RetiredTable) CanUndrop() bool { return r.Cause != TableRewritten && r.Table.View == nil }
+
+// PastTable is a table as it was at a timestamp.
+type PastTable struct {
+	// Table has the name and columns of then, and the id, version, tablets and ACL of now. A replica
+	// must never take it as its definition.
+	Table *catalog.Table
+	// Retired says that MetaSnapshot.Table does not find the id. MetaSnapshot.Stored does.
+	Retired bool
+}
+
+// Stored returns a visible, hidden or retired table by id.
+func (s *MetaSnapshot) Stored(id catalog.TableID) (*catalog.Table, bool) {
+	if t, ok := s.Table(id); ok {
+		return t, true
+	}
+	r, ok := s.RetiredByID(id)
+	return r.Table, ok
+}
+
+// RetiredByID returns a retired table.
+func (s *MetaSnapshot) RetiredByID(id catalog.TableID) (RetiredTable, bool) {
+	at, ok := slices.BinarySearchFunc(s.Retired, id, func(r RetiredTable, id catalog.TableID) int { return cmp.Compare(r.Table.ID, id) })
+	if !ok {
+		return RetiredTable{}, false
+	}
+	return s.Retired[at], true
+}
+
+// DroppedColumns returns the columns that a stored table has lost and that its history still has.
+// A column leaves the list without a new version of the table.
+func (s *MetaSnapshot) DroppedColumns(t *catalog.Table) []catalog.DroppedColumn {
+	return s.Histories[t.ID].DroppedColumns(t)
+}
+
+// Lineage returns the id that a table shares with those that it has replaced or was rewritten from.
+func (s *MetaSnapshot) Lineage(t *catalog.Table) catalog.TableID { return s.Histories[t.ID].LineageOf(t) }
+
+// PresentACL returns the owner and grants of a retired table. They are those of the newest
+// table of its lineage, so a REVOKE covers the history too.
+func (s *MetaSnapshot) PresentACL(r RetiredTable) *privilege.ACL {
+	lineage := s.Lineage(r.Table)
+	for _, t := range s.Tables {
+		if s.Lineage(t) == lineage {
+			return t.ACL
+		}
+	}
+	for _, other := range s.Retired {
+		if s.Lineage(other.Table) == lineage && compareRetired(other, r) > 0 {
+			r = other
+		}
+	}
+	return r.Table.ACL
+}
+
+// compareRetired orders tables by their ends.
+func compareRetired(a, b RetiredTable) int {
+	return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Table.ID, b.Table.ID))
+}
+
+// Definitions returns the definitions of a stored table that can be read at the timestamp now,
+// oldest first. Until is math.MaxUint64 for the present definition of a visible table.
+func (s *MetaSnapshot) Definitions(t *catalog.Table, now uint64) []catalog.FormerDefinition {
+	end, history := uint64(math.MaxUint64), s.Histories[t.ID]
+	if r, retired := s.RetiredByID(t.ID); retired {
+		end = r.At
+	}
+	all := append(slices.Clone(history.OrEmpty().Former), history.Present(t, end))
+	oldest := max(s.HistoryBegan, s.retainedFrom(t, now))
+	for i := range all {
+		all[i].From = max(all[i].From, oldest)
+	}
+	return slices.DeleteFunc(all, func(d catalog.FormerDefinition) bool { return d.From >= d.Until })
+}
+
+// retainedFrom returns the oldest timestamp that a table's retention covers at the timestamp now.
+func (s *MetaSnapshot) retainedFrom(t *catalog.Table, now uint64) uint64 {
+	return now - min(now, hlc.Add(0, s.HistoryRetention(t)))
+}
+
+// TableAt returns the table or materialized view that had a name at the timestamp at, provided that
+// its retention covers that at the timestamp now. The snapshot must have all changes up to at.
+// The rows of then may be gone nevertheless, which only the tablets know.
+//
+// The error is 42P01 if no table has had the name since. Otherwise it names the oldest time available.
+func (s *MetaSnapshot) TableAt(schema, name string, at, now uint64) (PastTable, error) {
+	var found PastTable
+	var then *catalog.FormerDefinition // of the table that has the name now
+	oldest := uint64(math.MaxUint64)
+	s.eachWithHistory(func(t *catalog.Table) {
+		named := func(d catalog.FormerDefinition) bool { return d.Schema == schema && d.Name == name }
+		last := t.Schema == schema && t.Name == name
+		if !last && !slices.ContainsFunc(s.Histories[t.ID].OrEmpty().Former, named) {
+			return
+		}
+		r, retired := s.RetiredByID(t.ID)
+		for _, d := range s.Definitions(t, now) {
+			switch covers := d.From <= at && at < d.Until; {
+			case covers && named(d):
+				if found = (PastTable{d.Over(t, at), retired}); retired {
+					found.Table.ACL = s.PresentACL(r)
+				}
+			case covers && last && !retired:
+				then = &d
+			case named(d) && d.From > at:
+				oldest = min(oldest, d.From)
+			}
+		}
+	})
+	if found.Table != nil {
+		return found, nil
+	}
+	shown := (&catalog.Table{Schema: schema, Name: name}).QualifiedName()
+	if oldest == math.MaxUint64 {
+		return found, sqlstate.New(sqlstate.UndefinedTable, "table %s did not exist at %s, or its history is gone", shown, timeText(at)).
+			WithHint("skein.table_history lists what can be read.")
+	}
+	err := sqlstate.New(sqlstate.ObjectNotInState, "table %s has no history at %s: the oldest time available is %s", shown, timeText(at), timeText(hlc.Add(oldest-1, time.Microsecond)))
+	if then != nil {
+		return found, err.WithHint("The table had the name %s then. Use that name.", (&catalog.Table{Schema: then.Schema, Name: then.Name}).QualifiedName())
+	}
+	return found, err.WithHint("The table did not exist yet, or history_retention, VACUUM or a lack of disk space has ended that history.")
+}
+
+// eachWithHistory calls f for the visible and the retired tables.
+func (s *MetaSnapshot) eachWithHistory(f func(*catalog.Table)) {
+	for _, t := range s.Tables {
+		f(t)
+	}
+	for _, r := range s.Retired {
+		f(r.Table)
+	}
+}
+
+func timeText(timestamp uint64) string {
+	return hlc.TimeOf(timestamp).UTC().Format("2006-01-02 15:04:05.000000+00")
+}
