@@ -26,6 +26,10 @@ const (
 	movesAtOnce = 8
 	// quietTime is how long nobody must have written through a replica that leaves.
 	quietTime = time.Second
+	// catchUpTime is how long a new replica may lag before writes pause for it, and maxPacing
+	// the longest pause, as a multiple of the write before it.
+	catchUpTime = 2 * time.Second
+	maxPacing   = 4
 	// defaultDrain is how long the readers and writers of a replica that leaves its
 	// node are waited for.
 	defaultDrain = 30 * time.Second
@@ -51,7 +55,8 @@ const (
 //     reconciler of the node that it moves to starts it.
 //  2. The node that leads the tablet's group has the new replica added without a
 //     vote, which gets a snapshot and the log, and opens a round of vouching. The
-//     new replica's node vouches when it has all that was committed.
+//     new replica's node vouches when it has all that was committed. While it
+//     lags, the leader paces the writes.
 //  3. If in one round the new replica and most of the group vouch, the leader's
 //     node records that it is promoted, from where there is no way back, and has
 //     it given its vote.
@@ -79,12 +84,16 @@ type mover struct {
 
 	mu      sync.Mutex
 	leaving map[uint64]time.Time // by new replica: since when the old one is known to leave
+	lagging map[uint64]time.Time // by new replica: since when it is known to lag
 	// staged has, by new replica, the transactions that were open when the move was first seen.
 	staged map[uint64][]storage.StagedTxn
 }
 
 func newMover(h *Host, m *Meta) *mover {
-	return &mover{host: h, meta: m, asked: syncutil.NewThrottle(vouchLife), leaving: map[uint64]time.Time{}, staged: map[uint64][]storage.StagedTxn{}}
+	return &mover{
+		host: h, meta: m, asked: syncutil.NewThrottle(vouchLife),
+		leaving: map[uint64]time.Time{}, lagging: map[uint64]time.Time{}, staged: map[uint64][]storage.StagedTxn{},
+	}
 }
 
 // run works until ctx ends.
@@ -128,15 +137,16 @@ func (m *mover) pass(ctx context.Context) bool {
 func (m *mover) forget(moves []meta.Move) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.staged, func(joins uint64, _ []storage.StagedTxn) bool {
+	over := func(joins uint64) bool {
 		return !slices.ContainsFunc(moves, func(under meta.Move) bool { return under.New.ID == joins })
-	})
+	}
+	maps.DeleteFunc(m.staged, func(joins uint64, _ []storage.StagedTxn) bool { return over(joins) })
+	maps.DeleteFunc(m.lagging, func(joins uint64, _ time.Time) bool { return over(joins) })
 	maps.DeleteFunc(m.leaving, func(joins uint64, _ time.Time) bool {
-		over := !slices.ContainsFunc(moves, func(under meta.Move) bool { return under.New.ID == joins })
-		if over {
+		if over(joins) {
 			m.asked.Reset(joins)
 		}
-		return over
+		return over(joins)
 	})
 }
 
@@ -256,6 +266,7 @@ func (s *moveStep) join(ctx context.Context) error {
 	if s.move.Cause == string(placement.Even) && s.interruptsWrite() {
 		return nil
 	}
+	s.pace()
 	well, err := s.well(ctx, append(s.voters(0), joins.ID))
 	if err != nil || !well || !slices.Contains(s.move.Vouched, joins.ID) {
 		return err
@@ -263,6 +274,20 @@ func (s *moveStep) join(ctx context.Context) error {
 	err = s.advance(ctx, meta.MovePromoting)
 	s.host.reached(moveDecided)
 	return err
+}
+
+// pace slows the writes down, the more the longer the new replica lags. A commit does not wait
+// for a replica without a vote, so such a replica would never catch up with a saturated leader.
+func (s *moveStep) pace() {
+	joins := s.move.New.ID
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	since, known := s.lagging[joins]
+	if !known || s.leader.streaming.Load() > 0 || s.leader.outOfReach(joins) || slices.Contains(s.move.Vouched, joins) {
+		s.lagging[joins] = time.Now() // Slower writes would not help.
+	} else if factor := int(time.Since(since) / catchUpTime); factor > 0 {
+		s.leader.pace.Slow(min(factor, maxPacing), repairPatience)
+	}
 }
 
 // interruptsWrite reports whether a transaction is still open that was open when

@@ -22,6 +22,8 @@ type replica struct {
 	reads    *reads
 	damage   atomic.Pointer[error] // why the replica must be rebuilt
 
+	pace syncutil.Pacer // of writes, while a new replica cannot keep up
+
 	uses      atomic.Int64 // reads and writes so far
 	proposals atomic.Int64 // of this node, under way
 	proposed  atomic.Int64 // when the last one ended, in Unix nanoseconds

@@ -83,6 +83,7 @@ func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command sto
 		r.proposed.Store(time.Now().UnixNano())
 		r.proposals.Add(-1)
 	}()
+	defer r.pace.Done(r.pace.Wait(ctx))
 	r.gate(ctx)
 	command, flight := r.reads.depart(command)
 	entry, err := storage.EncodeCommand(command)

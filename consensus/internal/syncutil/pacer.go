@@ -1,0 +1,39 @@
+package syncutil
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// maxPause bounds the pause that one operation causes.
+const maxPause = 250 * time.Millisecond
+
+// Pacer slows down operations that follow each other closely. An operation that comes alone is
+// not delayed. The zero value delays nothing. It is safe for concurrent use.
+type Pacer struct {
+	factor    atomic.Int64
+	until     atomic.Int64 // when the factor expires, in Unix nanoseconds
+	notBefore atomic.Int64 // when the next operation may begin
+}
+
+// Slow has each operation followed by a pause of factor times its duration, for a period.
+func (p *Pacer) Slow(factor int, period time.Duration) {
+	p.factor.Store(int64(factor))
+	p.until.Store(time.Now().Add(period).UnixNano())
+}
+
+// Wait returns when an operation may begin or ctx ends. The caller passes the result to Done.
+func (p *Pacer) Wait(ctx context.Context) (began time.Time) {
+	if pause := time.Until(time.Unix(0, p.notBefore.Load())); pause > 0 {
+		Sleep(ctx, min(pause, maxPause))
+	}
+	return time.Now()
+}
+
+// Done ends an operation.
+func (p *Pacer) Done(began time.Time) {
+	if now := time.Now(); now.UnixNano() < p.until.Load() {
+		p.notBefore.Store(now.Add(min(time.Duration(p.factor.Load())*now.Sub(began), maxPause)).UnixNano())
+	}
+}
