@@ -1,9 +1,12 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/gofrs/flock"
@@ -17,10 +20,27 @@ type Lock struct {
 	file *flock.Flock
 }
 
+// create makes a directory that only its owner can enter, because it will hold rows and password
+// hashes. An empty directory that exists is treated alike. One with content keeps its mode.
+func create(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil || slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() != "lost+found" }) {
+		return err
+	}
+	err = os.Chmod(dir, 0o700)
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) {
+		return nil // A volume may belong to another user, or have no modes.
+	}
+	return err
+}
+
 // Acquire locks dir in the name of holder, and creates it if needed. The error wraps
 // ErrDirectoryInUse if the directory is already locked.
 func Acquire(dir, holder string) (*Lock, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := create(dir); err != nil {
 		return nil, fmt.Errorf("creating directory %s: %w", dir, err)
 	}
 	path := filepath.Join(dir, lockFile)

@@ -111,11 +111,10 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
 		return err
 	}
-	// SET must be able to lift any timeout, and a password must not be listed.
-	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetCreateRoleStmt() != nil || tree.GetAlterRoleStmt() != nil {
+	if statements[0].Tree.GetVariableSetStmt() != nil { // SET must be able to lift any timeout.
 		err = bind(ctx)
 	} else {
-		err = c.Planning(ctx, cluster.NewID(), text, bind)
+		err = c.Planning(ctx, cluster.NewID(), listed(statements[0], text), bind)
 	}
 	if err != nil {
 		return nil, err
@@ -124,6 +123,9 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 	d, err := c.describe(bound.Statement)
 	if err != nil {
 		return nil, err
+	}
+	if statements[0].Tree.GetVariableSetStmt() != nil { // MySQL has SET PASSWORD.
+		text = listed(statements[0], text)
 	}
 	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}, nil
 }

@@ -1,9 +1,11 @@
 package compiler
 
 import (
-	"strings"
+	"regexp"
 	"time"
 
+	"skein/internal/base/sqllex"
+	"skein/sql"
 	"skein/sqlstate"
 )
 
@@ -21,23 +23,45 @@ func (f *Failure) Unwrap() error { return f.Err }
 
 const hiddenStatement = "a statement that may hold a password"
 
-func mayHoldPassword(text string) bool {
-	upper := strings.ToUpper(text)
-	return strings.Contains(upper, "PASSWORD") && (strings.Contains(upper, "USER") || strings.Contains(upper, "ROLE") || strings.Contains(upper, "GROUP"))
-}
-
-// refused returns the Failure of a request that does not compile.
+// refused returns the Failure of a request that does not compile. Nobody knows what a text with a
+// syntax error was meant to say, so its strings are masked.
 func refused(text string, began time.Time, err error) error {
-	if mayHoldPassword(text) {
+	switch {
+	case sqllex.MayHoldPassword(text):
 		text = hiddenStatement
+	case sqlstate.CodeOf(err) == sqlstate.SyntaxError:
+		text = sqllex.MaskStrings(text)
 	}
 	return &Failure{Text: text, Began: began, Err: err}
 }
 
-// withoutPassword replaces a syntax error, whose message could repeat a password.
+// Recorded returns the text of the error for the history. An error can quote its statement.
+func (f *Failure) Recorded() string {
+	switch {
+	case f.Text == hiddenStatement:
+		return "refused with SQLSTATE " + string(sqlstate.CodeOf(f.Err))
+	case sqlstate.CodeOf(f.Err) == sqlstate.SyntaxError:
+		return sqllex.MaskStrings(f.Err.Error())
+	}
+	return f.Err.Error()
+}
+
+// listed returns the text by which a parsed statement is listed while it is bound.
+func listed(s *sql.Statement, text string) string {
+	if mayDefine(s) && s.Tree.GetExplainStmt() == nil && s.Tree.GetCreateStmt() == nil && sqllex.MayHoldPassword(text) {
+		return hiddenStatement
+	}
+	return text
+}
+
+// withoutPassword replaces a syntax error whose message could repeat a password, because clients log errors.
 func withoutPassword(text string, err error) error {
-	if e, ok := err.(*sqlstate.Error); ok && mayHoldPassword(text) {
-		return sqlstate.New(e.Code, "syntax error in "+hiddenStatement).At(e.Position)
+	if e, ok := err.(*sqlstate.Error); ok && sqllex.MayHoldPassword(text) && !isQuery.MatchString(text) {
+		return sqlstate.New(e.Code, "syntax error in "+hiddenStatement).At(e.Position).
+			WithHint("A password is set with CREATE USER or ALTER USER name PASSWORD 'text'.")
 	}
 	return err
 }
+
+// isQuery matches a single statement that only reads or changes rows.
+var isQuery = regexp.MustCompile(`(?is)^\s*(select|with|insert|update|delete|merge)\b[^;]*;?\s*$`)

@@ -177,7 +177,7 @@ func (e *Executor) LogFault(ctx context.Context, err error) {
 			id = cluster.NewID()
 			e.queries.History.Add(coordinator.EndedStatement{
 				ID: id, User: user, Kind: "refused", Text: clipped(f.Text, historyText),
-				Started: f.Began, Took: time.Since(f.Began), Code: code, Error: clipped(err.Error(), loggedText),
+				Started: f.Began, Took: time.Since(f.Began), Code: code, Error: clipped(f.Recorded(), loggedText),
 			})
 		}
 		attrs = append(attrs, slog.String("query_id", id))

@@ -19,7 +19,7 @@ const lockName = "LOCK"
 // Lock takes the exclusive lock on a store's directory. It creates the directory if
 // needed.
 func Lock(dir string) (*flock.Flock, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
 	path := filepath.Join(dir, lockName)

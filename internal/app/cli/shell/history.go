@@ -7,9 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"skein/internal/base/sqllex"
 
 	"github.com/reeflective/readline"
 )
@@ -38,12 +39,10 @@ func DefaultHistory() string {
 // history is the kept statements, without those that are nobody's business.
 type history struct{ readline.History }
 
-var secret = regexp.MustCompile(`(?i)\bpassword\b`)
-
 // Write keeps a statement, unless it begins with a space or speaks of a
 // password.
 func (h history) Write(text string) (int, error) {
-	if strings.HasPrefix(text, " ") || secret.MatchString(text) {
+	if strings.HasPrefix(text, " ") || sqllex.MayHoldPassword(text) {
 		return h.Len(), nil
 	}
 	return h.History.Write(text)

@@ -119,7 +119,7 @@ func (p *process) startDevWorker(ctx context.Context, data, secret, version stri
 // one that goes when the process stops.
 func (p *process) devDirectory(data string) (string, error) {
 	if data != config.InMemory {
-		if err := os.MkdirAll(data, 0o755); err != nil {
+		if err := os.MkdirAll(data, 0o700); err != nil {
 			return "", fmt.Errorf("creating the data directory: %w", err)
 		}
 		return filepath.Abs(data)
