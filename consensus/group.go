@@ -12,6 +12,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftio"
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
+	"skein/catalog"
 	"skein/consensus/internal/syncutil"
 )
 
@@ -22,6 +23,8 @@ type group struct {
 	id      uint64 // Raft shard
 	replica uint64
 	log     *slog.Logger
+	// nodes returns the nodes of the members by replica id. It is set before the start.
+	nodes func() map[uint64]catalog.NodeID
 
 	leader  atomic.Pointer[raftio.LeaderInfo]
 	changed syncutil.Notifier // leader or life cycle

@@ -51,6 +51,15 @@ func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(
 	records := h.cfg.Store.Records(catalog.MetaGroupID)
 	g := newGroup(h, catalog.MetaGroupID, uint64(h.cfg.NodeID), h.log.With("group", "meta"))
 	machine := newMetaSM(g, records, onChange)
+	g.nodes = func() map[uint64]catalog.NodeID {
+		voters := map[uint64]catalog.NodeID{}
+		for _, n := range machine.current.Load().Nodes {
+			if n.Voter {
+				voters[uint64(n.ID)] = n.ID
+			}
+		}
+		return voters
+	}
 	if err := machine.reload(); err != nil {
 		return nil, err // in time to say so: the library ends the process if Open fails
 	}

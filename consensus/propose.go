@@ -160,6 +160,9 @@ func (g *group) retry(ctx context.Context, patience time.Duration, start startFu
 		if err == nil || !temporary(err) {
 			return result, g.permanent(ctx, err)
 		}
+		if err := g.checkQuorum(ctx); err != nil {
+			return sm.Result{}, err
+		}
 		timer := time.NewTimer(pause.NextBackOff())
 		select {
 		case <-timer.C:

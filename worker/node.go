@@ -98,7 +98,7 @@ func (n realNode) WaitMetadata(ctx context.Context, version uint64) error {
 }
 
 func (n realNode) DoMeta(ctx context.Context, command string, body []byte) ([]byte, error) {
-	return n.node.Meta().Handle(ctx, command, body)
+	return n.node.Meta().Handle(consensus.FailFast(ctx), command, body)
 }
 
 func (n realNode) Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error) {
@@ -107,7 +107,7 @@ func (n realNode) Propose(ctx context.Context, id catalog.TabletID, command stor
 			return storage.Result{}, err
 		}
 	}
-	return n.node.Host().Propose(ctx, id, command)
+	return n.node.Host().Propose(consensus.FailFast(ctx), id, command)
 }
 
 // admissionBytes must be free beyond the store's own reserve for rows to be
@@ -129,11 +129,11 @@ func carriesRows(command storage.Command) bool {
 }
 
 func (n realNode) ReadAt(ctx context.Context, id catalog.TabletID, timestamp uint64) error {
-	return n.node.Host().ReadAt(ctx, id, timestamp)
+	return n.node.Host().ReadAt(consensus.FailFast(ctx), id, timestamp)
 }
 
 func (n realNode) ReadIndex(ctx context.Context, id catalog.TabletID) error {
-	return n.node.Host().ReadIndex(ctx, id)
+	return n.node.Host().ReadIndex(consensus.FailFast(ctx), id)
 }
 
 func (n realNode) ReportDamage(id catalog.TabletID, cause error) bool {

@@ -156,6 +156,9 @@ func (c *Client) addresses() []string {
 	}
 	silent := slices.DeleteFunc(slices.Clone(list), func(addr string) bool { return c.silence(addr) == 0 })
 	list = slices.DeleteFunc(list, func(addr string) bool { return slices.Contains(silent, addr) })
+	if len(list) > 0 { // A hung worker would hold up the answer that the others give.
+		silent = slices.DeleteFunc(silent, c.Current().hung)
+	}
 	return append(c.workers.order(list), silent...)
 }
 
@@ -184,8 +187,8 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 			continue
 		}
 		asking, done := ctx, func() {}
-		if i < len(addresses)-1 {
-			asking, done = c.whileAnswering(ctx, addr)
+		if !c.alone {
+			asking, done = c.whileAnswering(ctx, addr, i == len(addresses)-1)
 		}
 		sent := c.clocks.now()
 		resp, err := conn.Meta(asking, command, body, envelope)
@@ -201,7 +204,9 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 			}
 			return nil
 		}
-		last = err
+		if i == 0 || c.silence(addr) == 0 || flightproto.ReasonOf(err) != flightproto.Unavailable {
+			last = err // Otherwise, an earlier worker may have said what is wrong.
+		}
 		if ctx.Err() != nil || flightproto.ReasonOf(err) != flightproto.Unavailable {
 			break
 		}

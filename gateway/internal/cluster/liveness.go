@@ -98,13 +98,14 @@ func (c *Client) silence(addr string) time.Duration {
 }
 
 // whileAnswering returns a context that ends if a worker hangs. The connection's keepalive would
-// take more than a minute to notice. The caller must call done.
-func (c *Client) whileAnswering(ctx context.Context, addr string) (_ context.Context, done func()) {
+// take more than a minute to notice. The last worker that can be asked is given up only if another
+// one answers, because otherwise the gateway itself may be slow. The caller must call done.
+func (c *Client) whileAnswering(ctx context.Context, addr string, last bool) (_ context.Context, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
-		for retry.Sleep(ctx, statusEvery); ctx.Err() == nil; retry.Sleep(ctx, statusPause) {
-			if c.silence(addr) >= hungAfter {
+		for retry.Sleep(ctx, statusPause); ctx.Err() == nil; retry.Sleep(ctx, statusPause) {
+			if c.silence(addr) >= hungAfter && (!last || len(c.Current().Status()) > 0) {
 				cancel(flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s has stopped answering", addr)))
 			}
 		}

@@ -73,12 +73,15 @@ func (w *Workers) IsDown(addr string) bool {
 // Place chooses a worker that has a replica of every given tablet. It prefers the
 // first tablet's leader, which answers read barriers without a hop. Otherwise the
 // tablet's hash picks a replica, to spread the load. A worker that is marked as
-// down is the last resort.
+// down comes last but for the silent ones, which could keep the caller waiting.
 func (w *Workers) Place(snap *Snapshot, tablets ...catalog.TabletID) (string, error) {
 	replicas := snap.ReplicaAddresses(tablets...)
 	if len(replicas) == 0 {
 		return "", flightproto.WithReason(flightproto.StaleMetadata,
 			sqlstate.New(sqlstate.CannotConnectNow, "no known worker has a replica of tablets %v", tablets))
+	}
+	if slices.ContainsFunc(replicas, snap.answers) {
+		replicas = slices.DeleteFunc(replicas, snap.hung)
 	}
 	leader, ok := snap.LeaderAddress(tablets[0])
 	if ok && slices.Contains(replicas, leader) && !w.IsDown(leader) {
@@ -93,6 +96,9 @@ func (w *Workers) Place(snap *Snapshot, tablets ...catalog.TabletID) (string, er
 		if addr := replicas[(start+i)%len(replicas)]; !w.IsDown(addr) {
 			return addr, nil
 		}
+	}
+	if at := slices.IndexFunc(replicas, snap.answers); at >= 0 && !snap.answers(replicas[start]) {
+		return replicas[at], nil
 	}
 	return replicas[start], nil
 }

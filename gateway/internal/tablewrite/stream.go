@@ -168,6 +168,9 @@ func (w *Writer) sendTo(p *writePart, b *columnar.Batch) error {
 }
 
 func (w *Writer) open(ctx context.Context, p *writePart, header *pb.WriteHeader) error {
+	if err := w.cluster.AwaitQuorum(ctx, w.table, p.tablet); err != nil {
+		return err
+	}
 	if _, known := w.snap.Leaders[p.tablet]; !known && !w.searched { // The leader has the locks.
 		w.snap, w.searched = w.cluster.RefreshLeaders(ctx), true
 	}

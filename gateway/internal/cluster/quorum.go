@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// quorumPatience is how long a write waits for a lost quorum to return.
+const quorumPatience = 3 * time.Second
+
+// reportOf returns the last report of the worker at an address, or nil.
+func (s *Snapshot) reportOf(addr string) *report {
+	for i := range s.reports {
+		if n, ok := s.Meta.Node(s.reports[i].Node); ok && n.FlightAddress == addr {
+			return &s.reports[i]
+		}
+	}
+	return nil
+}
+
+// answers reports whether a worker has answered the last status request.
+func (s *Snapshot) answers(addr string) bool {
+	r := s.reportOf(addr)
+	return r != nil && !r.silent
+}
+
+// hung reports whether a worker that once answered has been silent for hungAfter. A busy worker
+// may miss one status request.
+func (s *Snapshot) hung(addr string) bool { return s.reportOf(addr).hung() }
+
+func (r *report) hung() bool { return r != nil && r.silent && time.Since(r.at) > hungAfter }
+
+// lacksQuorum reports whether a tablet is known to have no leader and too few working replicas to
+// elect one. It also returns the nodes of the replicas that are silent or have stopped.
+func (s *Snapshot) lacksQuorum(id catalog.TabletID) (away []catalog.NodeID, lacks bool) {
+	tablet, known := s.TabletsByID[id]
+	if !known || !slices.ContainsFunc(s.reports, func(r report) bool { return r.silent }) && s.Leaders[id] != 0 {
+		return nil, false
+	}
+	certain := false
+	for _, replica := range tablet.Replicas {
+		at := slices.IndexFunc(s.reports, func(r report) bool { return r.Node == replica.Node })
+		if at < 0 || s.reports[at].silent {
+			away = append(away, replica.Node)
+			certain = certain || at >= 0 && s.reports[at].hung()
+			continue
+		}
+		for _, status := range s.reports[at].Tablets {
+			if status.Tablet == id && status.Leader != 0 {
+				return nil, false
+			}
+		}
+	}
+	return away, 2*len(away) >= len(tablet.Replicas) && (len(away) < len(tablet.Replicas) || certain)
+}
+
+// AwaitQuorum returns at once unless a tablet is known to have lost its quorum. It then waits a
+// little for the quorum to return. The caller has sent nothing, so the error leaves no doubt.
+func (c *Client) AwaitQuorum(ctx context.Context, table *catalog.Table, id catalog.TabletID) error {
+	for began := time.Now(); ; {
+		away, lacks := c.Current().lacksQuorum(id)
+		switch {
+		case !lacks || c.alone:
+			return nil
+		case ctx.Err() != nil:
+			return retry.Cause(ctx, ctx.Err())
+		case time.Since(began) > quorumPatience:
+			return sqlstate.New(sqlstate.ConnectionFailure, "tablet %d of table %s has no quorum: its replicas on nodes %v are down or stopped",
+				id, table.QualifiedName(), away).
+				WithHint("Start those workers, and run the statement again. skein.replicas shows the state of each replica.")
+		}
+		retry.Sleep(ctx, statusPause)
+		_ = c.statuses.ask(ctx) // fails only when ctx ends
+	}
+}
