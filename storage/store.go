@@ -56,6 +56,8 @@ type Options struct {
 	Boot func() string
 	// Fault is called where a crash would be most inconvenient, for tests.
 	Fault func(kv.FaultPoint)
+	// Volume replaces the measurement of the volume's free and total bytes, for tests.
+	Volume func() (free, total int64)
 	// Memory takes the place of Dir in the simulation.
 	Memory *memdisk.Disk
 
@@ -144,7 +146,7 @@ func (o Options) withDefaults() Options {
 
 // database returns the options that concern the key-value store.
 func (o *Options) database() kv.Options {
-	return kv.Options{Dir: o.Dir, Logger: o.Logger, ReserveBytes: o.ReserveBytes, Fault: o.Fault, Tune: o.tune, Memory: o.Memory}
+	return kv.Options{Dir: o.Dir, Logger: o.Logger, ReserveBytes: o.ReserveBytes, Fault: o.Fault, Tune: o.tune, Memory: o.Memory, Volume: o.Volume}
 }
 
 // fault tells a test that a place is reached.

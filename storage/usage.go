@@ -37,6 +37,6 @@ func (s *Store) Usage() (u Usage, err error) {
 	}
 	u.CacheHits, u.CacheMisses = s.cache.Requests()
 	u.CacheBytes, u.DiskBytes = s.cache.Used(), uint64(disk.UsedBytes(s.opts.Dir))
-	u.FreeBytes, err = disk.FreeBytes(s.opts.Dir)
+	u.FreeBytes, _, err = s.db.Volume()
 	return u, err
 }

@@ -7,7 +7,7 @@
 //
 // # Rules
 //
-// Replicas leave nodes that do not keep theirs. Replicas of one tablet are on
+// Replicas leave nodes that do not keep theirs, and nodes that are low on space. Replicas of one tablet are on
 // different nodes, and in as many zones as there are. Within that, what nodes
 // carry is evened out, and what they lead.
 //
@@ -38,6 +38,12 @@ type Node struct {
 	Arriving int
 	// Unreachable says that the node has not been heard from lately.
 	Unreachable bool
+	// Low says that the node is low on disk space. It gets no replicas and no leaderships, and
+	// its replicas leave where another node has room.
+	Low bool
+	// Room is how many more bytes may be placed on the node, if Measured is set.
+	Room     int64
+	Measured bool
 }
 
 // Tablet is a tablet and where its replicas are.
@@ -47,6 +53,7 @@ type Tablet struct {
 	Leader   catalog.NodeID // 0 for unknown
 	Bytes    int64          // of one replica
 	Load     int64          // statements per second
+	Needs    int64          // the room that a new replica takes
 	// Busy tablets are left alone: something else happens to them. Their replicas
 	// count, those on their way included.
 	Busy bool
@@ -70,6 +77,7 @@ type Reason string
 // The reasons, the most urgent first.
 const (
 	Evacuate Reason = "the node gives up its replicas"
+	Relieve  Reason = "the node is low on disk space"
 	Resize   Reason = "the table asks for another number of replicas"
 	Spread   Reason = "its zone has another replica"
 	Even     Reason = "the node carries more than others"
@@ -129,6 +137,7 @@ type planner struct {
 func Make(nodes []Node, tablets []Tablet, limits Limits) Plan {
 	p := newPlanner(nodes, tablets, limits)
 	p.evacuate()
+	p.relieve()
 	p.resize()
 	p.spread()
 	p.even()
@@ -232,7 +241,7 @@ func (p *planner) mayTake(n *carrier, t *Tablet) bool {
 
 // fits reports whether a node has room for a tablet, leaving a tenth.
 func (p *planner) fits(n *carrier, t *Tablet) bool {
-	return n.Capacity <= 0 || n.bytes+t.Bytes <= n.Capacity/10*9
+	return n.hasRoom(t, 0) && (n.Capacity <= 0 || n.bytes+t.Bytes <= n.Capacity/10*9)
 }
 
 // move plans a move and goes on from there. It reports whether more may follow.
@@ -244,6 +253,7 @@ func (p *planner) move(t *Tablet, from, to *carrier, id catalog.NodeID, why Reas
 	}
 	to.carries += p.cost[t.ID]
 	to.bytes += t.Bytes
+	to.Room -= t.Needs
 	to.Arriving++
 	p.held.shift(t, id, to.ID)
 	for i := range t.Replicas {
@@ -303,7 +313,7 @@ func (p *planner) spread() {
 			continue
 		}
 		for _, id := range t.Replicas {
-			if to := p.target(t, id); to != nil && p.crowded(t, id, to.ID) < now {
+			if to := p.target(t, id); to != nil && to.hasHeadroom(t) && p.crowded(t, id, to.ID) < now {
 				p.move(t, p.node(id), to, id, Spread)
 				break
 			}
@@ -332,7 +342,7 @@ func (p *planner) even() {
 				}
 				for _, to := range p.nodes {
 					gain := p.held.weigh(from.carries-to.carries-p.cost[t.ID], t, id, to.ID)
-					if gain > best.gain && gain > max(p.slack(), p.cost[t.ID]/worth) && p.mayTake(to, t) && p.crowded(t, id, to.ID) <= crowded {
+					if gain > best.gain && gain > max(p.slack(), p.cost[t.ID]/worth) && p.mayTake(to, t) && to.hasHeadroom(t) && p.crowded(t, id, to.ID) <= crowded {
 						best.gain, best.tablet, best.from, best.to = gain, t, from, to
 					}
 				}
@@ -380,7 +390,7 @@ func (p *planner) lead() {
 			}
 			for _, id := range t.Replicas {
 				to := p.node(id)
-				if to == nil || !to.Takes || !to.Keeps || to == from {
+				if to == nil || !to.Takes || !to.Keeps || to.Low || to == from {
 					continue
 				}
 				if gain := p.led.weigh(from.leads-to.leads-p.cost[t.ID], t, from.ID, id); gain > best.gain && gain > max(slack, p.cost[t.ID]/worth) {

@@ -31,14 +31,14 @@ func (p *planner) resize() {
 }
 
 // surplus chooses the replica to remove. A replica on an unreachable node goes
-// first, so that the rest keep their quorum. Then come draining nodes, shared
-// zones, followers, and the nodes with the most of the tablet's set.
+// first, so that the rest keep their quorum. Then come nodes that drain or are low on
+// space, shared zones, followers, and the nodes with the most of the tablet's set.
 func (p *planner) surplus(t *Tablet) catalog.NodeID {
 	health := func(n *carrier) int {
 		switch {
 		case n == nil || n.Unreachable:
 			return 0
-		case !n.Keeps:
+		case !n.Keeps || n.Low:
 			return 1
 		}
 		return 2

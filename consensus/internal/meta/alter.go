@@ -274,6 +274,9 @@ func (s *State) setReplicas(t *catalog.Table, n int) (bool, *sqlstate.Error) {
 			return false, err
 		}
 	}
+	if err := s.nodes.MayGrow(t, n); err != nil && n > t.Replicas {
+		return false, err
+	}
 	changed := t.Replicas != n
 	t.Replicas = n
 	return changed, nil

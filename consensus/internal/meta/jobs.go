@@ -144,7 +144,10 @@ func (h jobHost) Erase(kind byte, number uint64)            { h.erase(kind, numb
 func (h jobHost) NewVersion()                               { h.counters.Version++ }
 func (h jobHost) Progress()                                 { h.mark(ProgressChanged) }
 func (h jobHost) BeginReshape(job *Job) *sqlstate.Error     { return h.tables.beginReshape(job) }
-func (h jobHost) MayHost(n catalog.NodeID) *sqlstate.Error  { return h.nodes.MayHost(n) }
+
+func (h jobHost) MayHost(n catalog.NodeID, t catalog.TabletID) *sqlstate.Error {
+	return h.nodes.MayHost(n, t)
+}
 
 func (h jobHost) NewJobID() uint64 {
 	h.counters.NextJob++

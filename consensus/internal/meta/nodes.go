@@ -25,11 +25,15 @@ const (
 // CmdReportTablets tells what a node leads: ReportTablets -> TableReply.
 const CmdReportTablets = "report_tablets"
 
+// CmdReportSpace tells how much disk space a node has: ReportSpace -> TableReply.
+const CmdReportSpace = "report_space"
+
 func init() {
 	registerMembership(CmdRegisterNode, remote, (*membership.Set).Register)
 	registerMembership(CmdSetSeat, local, (*membership.Set).SetVoter)
 	registerMembership(CmdHeartbeat, local|periodic, (*membership.Set).Heartbeat)
 	registerMembership(CmdReportTablets, local|periodic, (*membership.Set).Report)
+	registerMembership(CmdReportSpace, local|periodic, (*membership.Set).ReportSpace)
 	registerMembership(CmdAddToken, local, (*membership.Set).AddToken)
 	register(CmdSetNodeState, remote, (*State).setNodeState)
 	register(CmdRedeemToken, local, (*State).redeemToken)
@@ -42,6 +46,8 @@ type (
 	SetSeat       = membership.SetSeat
 	Heartbeat     = membership.Heartbeat
 	ReportTablets = membership.ReportTablets
+	ReportSpace   = membership.ReportSpace
+	NodeSpace     = membership.NodeSpace
 	AddToken      = membership.AddToken
 	RedeemToken   = membership.RedeemToken
 	NodeInfo      = membership.NodeInfo

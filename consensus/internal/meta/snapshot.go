@@ -49,6 +49,9 @@ type MetaSnapshot struct {
 	// Reports are what each node led when it last told. It moves on without a new
 	// version, and only workers have it.
 	Reports map[catalog.NodeID][]TabletReport `json:"-"`
+	// Space is the state of each node's volume. It moves on without a new version, and only
+	// workers have it. Gateways find it in the workers' status.
+	Space map[catalog.NodeID]NodeSpace `json:"-"`
 	// CommitRecords wait for their release, and Dropped for their hand-over. Both are ordered
 	// by id. They move on without a new version, and only workers have them.
 	CommitRecords []CommitRecord  `json:"-"`
@@ -127,7 +130,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 		Keys: s.keys, Settings: s.settings, Tokens: s.nodes.Tokens(), Seen: s.nodes.Heartbeats(), Users: s.users.list(),
 		Schemas: s.schemaList(), leases: s.leaseList(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
-		Reports: s.nodes.Reports(), LastBackupUnixMS: s.counters.LastBackup,
+		Reports: s.nodes.Reports(), Space: s.nodes.Space(), LastBackupUnixMS: s.counters.LastBackup,
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.tables.byID)) {
 		r := s.tables.byID[id]

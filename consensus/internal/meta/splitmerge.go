@@ -156,6 +156,11 @@ func (s *State) reshapeTablets(r *ReshapeTablets) response {
 		return rejected(sqlstate.New(sqlstate.ProgramLimitExceeded, "tablets %v have some %d MiB together, a merged one may have %d MiB",
 			tablets, bytes>>20, most>>20).WithHint("The bound is the cluster's setting %s, above which a tablet is split.", SettingSplitBytes))
 	}
+	for _, replica := range record.Table.Tablets[at[0]].Replicas { // Each builds the new tablets beside the old.
+		if err := s.nodes.MayCopy(replica.Node, tablets...); err != nil {
+			return rejected(err)
+		}
+	}
 	encoded, err := json.Marshal(detail)
 	if err != nil {
 		return rejected(sqlstate.New(sqlstate.InternalError, "encoding a job: %w", err))

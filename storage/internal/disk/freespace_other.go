@@ -7,8 +7,8 @@ import (
 	"math"
 )
 
-// FreeBytes is unknown here: running out is noticed by Badger alone.
-func FreeBytes(string) (uint64, error) { return math.MaxUint64, nil }
+// Space is unknown here: running out is noticed by Badger alone.
+func Space(string) (free uint64, total int64, err error) { return math.MaxUint64, 0, nil }
 
 // VolumeBytes is the size of dir's volume, 0 where that is unknown, as here.
 func VolumeBytes(string) int64 { return 0 }

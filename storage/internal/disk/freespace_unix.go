@@ -7,13 +7,15 @@ import (
 	"syscall"
 )
 
-// FreeBytes returns the space on dir's volume that an unprivileged process can use.
-func FreeBytes(dir string) (uint64, error) {
+// Space returns the bytes on dir's volume that an unprivileged process can use, and those
+// plus the used ones.
+func Space(dir string) (free uint64, total int64, err error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return uint64(st.Bavail) * uint64(st.Bsize), nil
+	free = uint64(st.Bavail) * uint64(st.Bsize)
+	return free, int64(free) + int64(st.Blocks-st.Bfree)*int64(st.Bsize), nil
 }
 
 // VolumeBytes is the size of dir's volume, 0 where that is unknown.

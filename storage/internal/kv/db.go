@@ -82,12 +82,22 @@ func OpenReadOnly(opts Options) (*DB, error) {
 // through a Batch, or garbage collection may overwrite them.
 func (db *DB) Badger() *badger.DB { return db.badger }
 
+// Volume returns the free bytes of the volume, and those plus the used ones. The total is 0
+// if it is unknown.
+func (db *DB) Volume() (free uint64, total int64, err error) {
+	if db.opts.Volume != nil {
+		free, total := db.opts.Volume()
+		return uint64(free), total, nil
+	}
+	return disk.Space(db.opts.Dir)
+}
+
 // CheckSpace returns error 53100 unless the reserve plus bytes is free on the volume.
 func (db *DB) CheckSpace(bytes int64) error {
 	if db.opts.ReserveBytes < 0 {
 		return nil
 	}
-	free, err := disk.FreeBytes(db.opts.Dir)
+	free, _, err := db.Volume()
 	if err != nil {
 		return disk.WrapError(err, "looking up the free space of %s", db.opts.Dir)
 	}

@@ -17,6 +17,8 @@ type Options struct {
 	Logger *slog.Logger // must not be nil
 	// ReserveBytes of the volume must stay free. A negative value turns the check off.
 	ReserveBytes int64
+	// Volume, if not nil, replaces the measurement of the volume.
+	Volume func() (free, total int64)
 	// Fault, if not nil, is called at each fault injection point.
 	Fault func(FaultPoint)
 	// Tune, if not nil, adjusts Badger's options.

@@ -142,7 +142,7 @@ func (s *Set) MoveReplica(r *MoveReplica) (Result, *sqlstate.Error) {
 	case membership.HasReplica(tablet, r.To):
 		return Result{}, sqlstate.New(sqlstate.DuplicateObject, "node %d has a replica of tablet %d already", r.To, r.Tablet)
 	}
-	if err := s.host.MayHost(r.To); err != nil {
+	if err := s.host.MayHost(r.To, r.Tablet); err != nil {
 		return Result{}, err
 	}
 	answer := s.startMove(Move{

@@ -31,7 +31,7 @@ func (s *Set) ResizeGroup(r *ResizeGroup) (Result, *sqlstate.Error) {
 	move := Move{Table: owner.ID, Tablet: r.Tablet, Cause: fmt.Sprintf("the table has replicas = %d", want), StartedUnixMS: r.AtUnixMS}
 	switch {
 	case len(tablet.Replicas) < want && !membership.HasReplica(tablet, r.Node):
-		if err := s.host.MayHost(r.Node); err != nil {
+		if err := s.host.MayHost(r.Node, r.Tablet); err != nil {
 			return Result{}, err
 		}
 		move.Phase, move.New = MoveJoining, catalog.Replica{Node: r.Node, Joined: true, Learner: true}

@@ -41,7 +41,7 @@ type Host interface {
 	// BeginReshape gives a claimed split or merge new targets. It leaves other jobs alone.
 	BeginReshape(*Job) *sqlstate.Error
 	// MayHost fails if a node may not be given replicas.
-	MayHost(catalog.NodeID) *sqlstate.Error
+	MayHost(catalog.NodeID, catalog.TabletID) *sqlstate.Error
 }
 
 // Result is what a command answers. Either field may be nil.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -296,21 +297,23 @@ func (s *Set) placeable() []NodeInfo {
 	return list
 }
 
-// dropStatus deletes the last heartbeat and report of a node.
+// dropStatus deletes the last heartbeat and reports of a node.
 func (s *Set) dropStatus(id catalog.NodeID) {
 	delete(s.seen, id)
 	s.journal.Erase(HeartbeatRecord, uint64(id))
 	delete(s.reports, id)
 	s.journal.Erase(ReportRecord, uint64(id))
+	delete(s.space, id)
+	s.journal.Erase(SpaceRecord, uint64(id))
 }
 
-// MayHost says why a node may not be given replicas.
-func (s *Set) MayHost(node catalog.NodeID) *sqlstate.Error {
+// MayHost says why a node may not be given a replica of a tablet.
+func (s *Set) MayHost(node catalog.NodeID, tablet catalog.TabletID) *sqlstate.Error {
 	n, err := s.get(node)
 	if err == nil && n.Status() != NodeActive {
 		err = sqlstate.New(sqlstate.ObjectNotInState, "node %d is %s and takes no replicas", node, n.Status())
 	}
-	return err
+	return cmp.Or(err, s.MayCopy(node, tablet))
 }
 
 // drainable refuses to drain a node whose replicas have nowhere to go.

@@ -15,7 +15,8 @@ const defaultReplicas = 3
 // Placer chooses nodes for the tablets of new tables: in different zones as far as
 // there are some, the ones with the fewest replicas, and among a tablet's nodes the one that comes first in the fewest
 // replica lists comes first. Nodes that are silent are chosen where there are not
-// enough others, and come last. Its choices depend on its inputs only.
+// enough others, and come last. The same holds for nodes that are low on space, which come
+// before the silent ones. Its choices depend on its inputs only.
 type Placer struct {
 	nodes []placedNode
 }
@@ -24,18 +25,26 @@ type placedNode struct {
 	id       catalog.NodeID
 	zone     string
 	silent   int // 1 if nothing is heard of it
+	low      int // 1 if it is low on space
 	replicas int
 	firsts   int
 	// siblings and siblingsLed count replicas and leaders of the table that grows.
 	siblings, siblingsLed int
 }
 
+// handicap orders nodes by how unfit they are for a new replica.
+func (n placedNode) handicap() int { return 2*n.silent + n.low }
+
 // Placer returns a Placer over the active nodes, which carry the replicas of tables. It
 // treats the unreachable nodes as silent.
 func (s *Set) Placer(tables []*catalog.Table, unreachable ...catalog.NodeID) *Placer {
-	return newPlacer(s.placeable(), tables, func(node catalog.NodeID) bool {
+	p := newPlacer(s.placeable(), tables, func(node catalog.NodeID) bool {
 		return s.silent(node) || slices.Contains(unreachable, node)
 	})
+	for i := range p.nodes {
+		p.nodes[i].low = b2i(s.space[p.nodes[i].id].Low)
+	}
+	return p
 }
 
 // newPlacer counts what the nodes, in any order, already carry.
@@ -122,14 +131,14 @@ func (p *Placer) Place(want int) []catalog.NodeID {
 	order := make([]placedNode, len(p.nodes))
 	copy(order, p.nodes)
 	slices.SortStableFunc(order, func(a, b placedNode) int {
-		return cmp.Or(cmp.Compare(a.silent, b.silent), cmp.Compare(a.siblings, b.siblings), cmp.Compare(a.siblingsLed, b.siblingsLed),
+		return cmp.Or(cmp.Compare(a.handicap(), b.handicap()), cmp.Compare(a.siblings, b.siblings), cmp.Compare(a.siblingsLed, b.siblingsLed),
 			cmp.Compare(a.replicas, b.replicas))
 	})
 	zones := map[string]int{}
 	for i := range want {
 		best := i
 		for k := i + 1; k < len(order); k++ {
-			if order[k].silent == order[best].silent && zones[order[k].zone] < zones[order[best].zone] {
+			if order[k].handicap() == order[best].handicap() && zones[order[k].zone] < zones[order[best].zone] {
 				best = k
 			}
 		}
@@ -140,7 +149,7 @@ func (p *Placer) Place(want int) []catalog.NodeID {
 	}
 	order = order[:want]
 	slices.SortStableFunc(order, func(a, b placedNode) int {
-		return cmp.Or(cmp.Compare(a.silent, b.silent), cmp.Compare(a.siblingsLed, b.siblingsLed), cmp.Compare(a.firsts, b.firsts), cmp.Compare(a.id, b.id))
+		return cmp.Or(cmp.Compare(a.handicap(), b.handicap()), cmp.Compare(a.siblingsLed, b.siblingsLed), cmp.Compare(a.firsts, b.firsts), cmp.Compare(a.id, b.id))
 	})
 	ids := make([]catalog.NodeID, want)
 	replicas := make([]catalog.Replica, want)

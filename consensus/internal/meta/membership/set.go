@@ -14,6 +14,7 @@ const (
 	NodeRecord      = 'n'
 	HeartbeatRecord = 'h'
 	ReportRecord    = 'e'
+	SpaceRecord     = 'V'
 	TokensRecord    = 'o'
 )
 
@@ -42,6 +43,7 @@ type Set struct {
 	byID      map[catalog.NodeID]NodeInfo
 	seen      map[catalog.NodeID]Heartbeat
 	reports   map[catalog.NodeID][]TabletReport
+	space     map[catalog.NodeID]NodeSpace
 	tokens    []JoinToken
 }
 
@@ -52,6 +54,7 @@ func NewSet(j Journal) *Set {
 		byID:    map[catalog.NodeID]NodeInfo{},
 		seen:    map[catalog.NodeID]Heartbeat{},
 		reports: map[catalog.NodeID][]TabletReport{},
+		space:   map[catalog.NodeID]NodeSpace{},
 	}
 }
 
@@ -76,6 +79,11 @@ func (s *Set) Load(kind byte, value []byte) (err error) {
 		var r ReportTablets
 		if err = json.Unmarshal(value, &r); err == nil {
 			s.reports[r.Node] = r.Tablets
+		}
+	case SpaceRecord:
+		var r ReportSpace
+		if err = json.Unmarshal(value, &r); err == nil {
+			s.space[r.Node] = r.Space
 		}
 	default:
 		err = fmt.Errorf("unknown kind %q", kind)

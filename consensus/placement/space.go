@@ -1,0 +1,39 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+)
+
+// headroom is the room that must remain on a node after a move that is not necessary, at
+// most an eighth of its capacity. Without it a node that was relieved would get its
+// replicas back and soon be low again.
+const headroom = 256 << 20
+
+// hasRoom reports whether a node has the free space for a replica and some bytes more.
+func (n *carrier) hasRoom(t *Tablet, more int64) bool {
+	return !n.Low && (!n.Measured || t.Needs+more <= n.Room)
+}
+
+// hasHeadroom reports whether a node has the free space for a move that is not necessary.
+func (n *carrier) hasHeadroom(t *Tablet) bool { return n.hasRoom(t, min(headroom, n.Capacity/8)) }
+
+// relieve moves replicas away from nodes that are low on space, the largest first. A replica
+// stays if no other node has room for it.
+func (p *planner) relieve() {
+	largest := slices.Clone(p.tablets)
+	slices.SortStableFunc(largest, func(a, b *Tablet) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	for _, t := range largest {
+		if t.Busy || t.Leader == 0 || p.full() || (t.Want > 0 && len(t.Replicas) > t.Want) {
+			continue // Without a leader its size is unknown. resize removes a surplus replica.
+		}
+		for _, id := range t.Replicas {
+			if from := p.node(id); from != nil && from.Low {
+				if to := p.target(t, id); to != nil {
+					p.move(t, from, to, id, Relieve)
+				}
+				break
+			}
+		}
+	}
+}

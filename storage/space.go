@@ -1,0 +1,23 @@
+package storage
+
+// Space describes the volume of a store, in bytes.
+type Space struct {
+	// Free is what the process may still write. Total is the used bytes plus Free, as in df.
+	Free, Total int64
+	// Reserve is the part of Free that rows must leave; see Options.ReserveBytes.
+	Reserve int64
+}
+
+// Space measures the store's volume. It returns false for a store in memory, for a store
+// without a reserve, and if the system does not tell.
+func (s *Store) Space() (Space, bool) {
+	if s.opts.Memory != nil || s.opts.ReserveBytes < 0 {
+		return Space{}, false
+	}
+	free, total, err := s.db.Volume()
+	return Space{Free: int64(free), Total: total, Reserve: s.opts.ReserveBytes}, err == nil && total > 0
+}
+
+// Spare returns by how much the free space exceeds what CheckSpaceFor(bytes) asks for. It is
+// negative if that check fails.
+func (s Space) Spare(bytes int64) int64 { return s.Free - s.Reserve - bytes }
