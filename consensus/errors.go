@@ -29,7 +29,8 @@ var (
 	// since those it has are not stored or applied fast enough. It is an ErrUnavailable.
 	ErrBusy error = busyError{}
 	// ErrReplicaFailed: the local replica stopped itself on an I/O error or on
-	// damaged data, and stays stopped until the process restarts.
+	// damaged data, and stays stopped until the process restarts. After a lack of
+	// disk space it resumes by itself.
 	ErrReplicaFailed = errors.New("replica stopped after a failure")
 	// ErrReplicaDamaged: the local replica has data that fails its checksum. It is
 	// being rebuilt from the others; ask another node.

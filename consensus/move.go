@@ -163,6 +163,12 @@ func (m *mover) help(ctx context.Context, under meta.Move) error {
 		return (&moveStep{mover: m, leader: r, move: under}).finish(ctx)
 	}
 	if syncutil.IsClosed(r.closed) {
+		if r.outOfSpace() && under.Phase == meta.MoveLeaving && r.replica == under.Old.ID && under.Round > 0 &&
+			!slices.Contains(under.Vouched, r.replica) && m.ready(r, under) {
+			ctx, cancel := context.WithTimeout(ctx, repairPatience)
+			defer cancel()
+			return m.say(ctx, r, under) // For the old replica this only means that it is unused.
+		}
 		return nil
 	}
 	if r.health() != nil {
@@ -227,6 +233,11 @@ func (m *mover) vouch(ctx context.Context, r *replica, under meta.Move) error {
 	if err := r.readIndex(ctx); err != nil {
 		return fmt.Errorf("vouching for replica %d: %w", r.replica, err)
 	}
+	return m.say(ctx, r, under)
+}
+
+// say vouches for the local replica.
+func (m *mover) say(ctx context.Context, r *replica, under meta.Move) error {
 	_, err := m.meta.VouchMove(ctx, meta.VouchMove{
 		RequestID: fmt.Sprintf("vouch-move-%d-%d-%d", under.New.ID, under.Round, r.replica),
 		Tablet:    under.Tablet, New: under.New.ID, Round: under.Round, Replica: r.replica,

@@ -198,6 +198,9 @@ func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 	n.loops.Go(func() { newMover(n.host, n.meta).run(ctx) })
 	n.loops.Go(func() { n.schedule(ctx) })
 	n.loops.Go(func() { n.host.scrub(ctx) })
+	n.loops.Go(func() { n.reportSpace(ctx) })
+	n.loops.Go(func() { n.host.shedLeaders(ctx) })
+	n.loops.Go(func() { n.host.resume(ctx, reconcile.changed) })
 	if !n.cfg.Standalone {
 		n.loops.Go(func() { newSeats(n.host, n.meta).run(ctx) })
 	}

@@ -28,6 +28,9 @@ type replica struct {
 	proposals atomic.Int64 // of this node, under way
 	proposed  atomic.Int64 // when the last one ended, in Unix nanoseconds
 
+	received      atomic.Int64 // bytes of the snapshot that is arriving
+	snapshotSpace atomic.Int64 // what a snapshot needs that was refused for lack of space
+
 	described catalog.Tablet // as it was started with: its bounds never change
 }
 

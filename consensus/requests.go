@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -110,7 +111,8 @@ func (h *Host) ReadIndex(ctx context.Context, id catalog.TabletID) error {
 	if err != nil {
 		return err
 	}
-	if err := r.readIndex(ctx); err != nil {
+	// The library counts the entries at which a replica has failed as applied.
+	if err := cmp.Or(r.readIndex(ctx), r.err()); err != nil {
 		return fmt.Errorf("reading tablet %d: %w", id, err)
 	}
 	return nil

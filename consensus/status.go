@@ -19,6 +19,8 @@ type TabletStatus struct {
 	Applied uint64           `json:"applied"`
 	Open    bool             `json:"open"`
 	Failure string           `json:"failure,omitempty"`
+	// OutOfSpace says that the failure is a lack of disk space. The replica resumes by itself.
+	OutOfSpace bool `json:"out_of_space,omitempty"`
 }
 
 // Tablets lists the local replicas by tablet id.
@@ -31,7 +33,10 @@ func (h *Host) Tablets() []TabletStatus {
 			Leader: r.memberNodes()[r.leaderReplica()], Applied: r.sm.tablet.Applied(), Open: r.isOpen(),
 		}
 		if err := r.health(); err != nil {
-			list[i].Failure = err.Error()
+			list[i].Failure, list[i].OutOfSpace = err.Error(), r.outOfSpace()
+		}
+		if r.err() != nil {
+			list[i].Leader = 0 // It hears of no election.
 		}
 	}
 	for _, d := range unopened {
@@ -48,7 +53,7 @@ func (h *Host) Elections() uint64 { return h.leaders.elections.Load() }
 // replica knows.
 func (h *Host) Leader(id catalog.TabletID) (catalog.NodeID, bool) {
 	r, ok := h.replicas.get(id)
-	if !ok {
+	if !ok || r.err() != nil {
 		return 0, false
 	}
 	node, ok := r.memberNodes()[r.leaderReplica()]

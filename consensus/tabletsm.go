@@ -188,12 +188,20 @@ func (g *group) recovered(err error, stopc <-chan struct{}) error {
 	return sm.ErrSnapshotStopped
 }
 
+// cutVoid ends a cut of the log that was under way when its replica failed. The cut would
+// cover entries that were not applied.
+type cutVoid struct{ error }
+
+// Is matches the only error at which the library drops a cut and does not end the process.
+// The library does not export it.
+func (cutVoid) Is(target error) bool { return target.Error() == "snapshot out of date" }
+
 // sync makes applied entries durable ahead of a cut of the log. The library
 // ends the process when this fails, which is right: the store is shared by all
 // replicas of the node, and after a failed sync none of them can trust it.
 func (g *group) sync(flush func() error) error {
 	if err := g.err(); err != nil {
-		return err
+		return cutVoid{err}
 	}
 	if err := flush(); err != nil {
 		g.log.Error("syncing the store failed: this process must not go on", "error", err)

@@ -62,8 +62,10 @@ func (h *clockHand) turn(ahead time.Duration) { h.ahead.Store(int64(ahead)) }
 
 func (h *clockHand) now() time.Time { return time.Now().Add(time.Duration(h.ahead.Load())) }
 
-// runTurnedWorker is skein worker with a clock that a test turns.
-func runTurnedWorker(hand string, args []string) int {
+func turnClock(c *config.Worker, hand *clockHand) { c.Wall = hand.now }
+
+// runSteeredWorker is skein worker with a part of its environment that a test steers by a hand.
+func runSteeredWorker(hand string, args []string, steer func(*config.Worker, *clockHand)) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	err := func() error {
@@ -80,7 +82,7 @@ func runTurnedWorker(hand string, args []string) int {
 		if err != nil {
 			return err
 		}
-		c.Wall = clock.now
+		steer(&c, clock)
 		slog.SetDefault(c.NewLogger(os.Stderr))
 		return app.RunWorker(ctx, c, "devel", slog.Default(), func(app.Endpoints) {})
 	}()

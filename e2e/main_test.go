@@ -9,7 +9,10 @@ import (
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 2 && os.Args[1] == turnedWorker {
-		os.Exit(runTurnedWorker(os.Args[2], os.Args[3:]))
+		os.Exit(runSteeredWorker(os.Args[2], os.Args[3:], turnClock))
+	}
+	if len(os.Args) > 2 && os.Args[1] == fakeDiskWorker {
+		os.Exit(runSteeredWorker(os.Args[2], os.Args[3:], fakeDisk))
 	}
 	os.Exit(harness.Main(m))
 }

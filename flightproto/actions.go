@@ -35,6 +35,11 @@ type WorkerStatus struct {
 	// none; MetaApplied is the index of the group's log that it has applied.
 	MetaLeader  catalog.NodeID `json:"meta_leader,omitempty"`
 	MetaApplied uint64         `json:"meta_applied,omitempty"`
+	// FreeBytes is the free space on the data volume, and VolumeBytes that plus the used space, or
+	// 0 if both are unknown. LowDisk says that the worker takes no rows.
+	FreeBytes   int64 `json:"free_bytes,omitempty"`
+	VolumeBytes int64 `json:"volume_bytes,omitempty"`
+	LowDisk     bool  `json:"low_disk,omitempty"`
 	// Seen is when each node was last heard of, in Unix milliseconds.
 	Seen map[catalog.NodeID]int64 `json:"seen,omitempty"`
 }
@@ -52,6 +57,8 @@ type TabletStatus struct {
 	HistoryBytes uint64 `json:"history_bytes,omitempty"`
 	// Oldest is the least timestamp at which the replica can be read. It is 0 if no history is gone.
 	Oldest uint64 `json:"oldest,omitempty"`
+	// Failure is why the replica serves nothing, "" if it works. Its sizes are then unknown.
+	Failure string `json:"failure,omitempty"`
 	// Columns has statistics per table column, where the replica keeps them.
 	Columns []ColumnStatus `json:"columns,omitempty"`
 }

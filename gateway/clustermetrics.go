@@ -16,6 +16,8 @@ var (
 	underReplicatedDesc = prometheus.NewDesc("skein_cluster_under_replicated_tablets", "Tablets with fewer working replicas than their table asks for.", nil, nil)
 	backupAgeDesc       = prometheus.NewDesc("skein_cluster_last_backup_age_seconds", "Age of the snapshot in the last finished backup. Absent until there is one.", nil, nil)
 	lagDesc             = prometheus.NewDesc("skein_cluster_replica_lag_entries", "The most log entries that a replica of a worker has yet to apply.", []string{"node"}, nil)
+	freeDesc            = prometheus.NewDesc("skein_cluster_free_bytes", "Free space on the data volume of a worker.", []string{"node"}, nil)
+	lowDiskDesc         = prometheus.NewDesc("skein_cluster_low_disk", "1 if a worker is low on disk space and takes no rows, otherwise 0.", []string{"node"}, nil)
 )
 
 // clusterCollector reports the state of replication. It asks no worker, so a scrape never waits.
@@ -23,7 +25,7 @@ type clusterCollector struct{ cluster *cluster.Client }
 
 // Describe implements prometheus.Collector.
 func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, lagDesc} {
+	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, lagDesc, freeDesc, lowDiskDesc} {
 		out <- d
 	}
 }
@@ -45,6 +47,17 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(underReplicatedDesc, health.UnderReplicated)
 	if taken := snap.Meta.LastBackupUnixMS; taken != 0 {
 		gauge(backupAgeDesc, int(time.Since(time.UnixMilli(taken)).Seconds()))
+	}
+	for _, w := range snap.Status() {
+		if w.VolumeBytes == 0 {
+			continue
+		}
+		node, low := fmt.Sprint(uint64(w.Node)), 0
+		if w.LowDisk {
+			low = 1
+		}
+		gauge(freeDesc, int(w.FreeBytes), node)
+		gauge(lowDiskDesc, low, node)
 	}
 	for node, lag := range health.Lag {
 		gauge(lagDesc, int(lag), fmt.Sprint(uint64(node)))

@@ -103,18 +103,12 @@ func (n realNode) DoMeta(ctx context.Context, command string, body []byte) ([]by
 
 func (n realNode) Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error) {
 	if carriesRows(command) {
-		if err := n.node.Store().CheckSpaceFor(admissionBytes); err != nil {
+		if err := n.node.Host().AdmitRows(id); err != nil {
 			return storage.Result{}, err
 		}
 	}
 	return n.node.Host().Propose(consensus.FailFast(ctx), id, command)
 }
-
-// admissionBytes must be free beyond the store's own reserve for rows to be
-// accepted. A replica that cannot apply an entry stops, and its reads with it,
-// so a disk that fills up has to refuse writers while the entries under way,
-// twice on disk as log and as data, still fit.
-const admissionBytes = 128 << 20
 
 // carriesRows reports whether a command adds rows. Others must go through on a
 // full disk: they end transactions and free space.

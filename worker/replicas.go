@@ -95,10 +95,19 @@ func staleTable(table *catalog.Table, planned uint64) error {
 }
 
 // stopped is an error that says why when the local replica of a tablet has
-// stopped itself. It comes back when the process is restarted or the replica was
-// rebuilt, neither of which is worth a reader's wait.
+// stopped itself. It comes back when there is disk space, the process is restarted or the
+// replica was rebuilt, none of which is worth a reader's wait.
 func (r *localReplicas) stopped(table *catalog.Table, tablet *catalog.Tablet) error {
 	for _, status := range r.node.Tablets() {
+		if status.Tablet == tablet.ID && status.OutOfSpace {
+			err := sqlstate.New(sqlstate.DiskFull, "the replica of tablet %d of table %s on node %d has stopped for lack of disk space: %s",
+				tablet.ID, table.QualifiedName(), r.node.ID(), status.Failure).
+				WithHint("Free space on that worker's data volume. The replica then resumes by itself.")
+			if len(tablet.Replicas) == 1 {
+				return err
+			}
+			return flightproto.WithReason(flightproto.Unavailable, err)
+		}
 		if status.Tablet == tablet.ID && status.Failure != "" {
 			return flightproto.WithReason(flightproto.Unavailable,
 				sqlstate.New(sqlstate.ConnectionFailure, "the replica of tablet %d of table %s on node %d has stopped: %s",

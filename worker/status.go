@@ -26,6 +26,10 @@ func (s *Server) Status(ctx context.Context) (*flightproto.WorkerStatus, error) 
 	}
 	meta := s.cfg.Node.MetaStatus()
 	status.MetaLeader, status.MetaApplied = meta.Leader, meta.Applied
+	if node, ok := s.cfg.Node.(realNode); ok {
+		space := node.node.Host().Space()
+		status.FreeBytes, status.VolumeBytes, status.LowDisk = space.Free, space.Total, space.Low
+	}
 	for id, beat := range metadata.Seen {
 		status.Seen[id] = beat.UnixMS
 	}
@@ -34,7 +38,7 @@ func (s *Server) Status(ctx context.Context) (*flightproto.WorkerStatus, error) 
 			return nil, context.Cause(ctx)
 		}
 		entry := flightproto.TabletStatus{
-			Tablet: replica.Tablet, Table: replica.Table, Leader: replica.Leader, Applied: replica.Applied,
+			Tablet: replica.Tablet, Table: replica.Table, Leader: replica.Leader, Applied: replica.Applied, Failure: replica.Failure,
 		}
 		if table, ok := metadata.Table(replica.Table); ok {
 			entry.Name = table.QualifiedName()

@@ -13,6 +13,9 @@ import (
 
 // transact runs one step of a transaction on a tablet hosted here.
 func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
+	if request.GetStep() == pb.TransactRequest_RELAY {
+		return s.relay(ctx, request)
+	}
 	if err := s.auth.authorize(ctx, request.GetTransactionId(), request.GetAuthorization()); err != nil {
 		return nil, err
 	}

@@ -152,7 +152,7 @@ func (w *write) stage(seq uint32, segment *storage.Segment) error {
 }
 
 func (w *write) propose(ctx context.Context, stage storage.Command) error {
-	result, err := w.service.node.Propose(ctx, w.tablet, stage)
+	result, err := w.replicate(ctx, stage)
 	switch {
 	case err != nil:
 		return err
@@ -223,7 +223,7 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {
 	command.Txn, command.Epoch = w.header.GetTransactionId(), w.table.WriteEpoch
 	command.Since, command.Timestamp = w.header.GetSince(), w.service.node.Clock().Now()
-	result, err := w.service.node.Propose(w.parent, w.tablet, command)
+	result, err := w.replicate(w.parent, command)
 	if err != nil {
 		// Whether it happened only the tablet can tell; whoever repeats the
 		// write or asks for its abort gets to know, so nothing is done here.
@@ -272,7 +272,7 @@ func (w *write) abort() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.parent), abortPatience)
 	defer cancel()
 	txn := w.header.GetTransactionId()
-	_, err := w.service.node.Propose(ctx, w.tablet, storage.Resolve{Txn: txn, Now: max(w.service.node.Clock().Now(), w.header.GetSince())})
+	_, err := w.replicate(ctx, storage.Resolve{Txn: txn, Now: max(w.service.node.Clock().Now(), w.header.GetSince())})
 	if err != nil && !errors.Is(err, consensus.ErrTabletReplaced) { // which has nothing staged
 		w.service.log.Warn("aborting a failed write failed, its rows will be dropped later", "txn", txn, "tablet", w.tablet, "err", err)
 	}

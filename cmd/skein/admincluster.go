@@ -138,8 +138,8 @@ func printing(use, short, query string) *cobra.Command {
 
 func newStatus() *cobra.Command {
 	return printing("status", "Show the cluster's nodes, by way of a gateway",
-		"SELECT node_id, state, reachable, zone, version, meta_role, meta_lag, leaders, tablets, bytes, last_seen, flight_address FROM skein.nodes ORDER BY node_id;"+
-			"SELECT tablet_id, table_schema, table_name, leader_node, replica_nodes, row_count, bytes, lag FROM skein.ranges ORDER BY tablet_id")
+		"SELECT node_id, state, reachable, zone, version, meta_role, meta_lag, leaders, tablets, stopped_replicas, bytes, free_bytes, low_disk, last_seen, flight_address FROM skein.nodes ORDER BY node_id;"+
+			"SELECT tablet_id, table_schema, table_name, leader_node, replica_nodes, stopped_nodes, row_count, bytes, lag FROM skein.ranges ORDER BY tablet_id")
 }
 
 func newSettings() *cobra.Command {

@@ -32,7 +32,7 @@ groups:
         expr: skein_raft_replicas{state="failed"} > 0
         for: 5m
         labels: {severity: critical}
-        annotations: {summary: "A replica on {{ $labels.instance }} has stopped. Its log has the cause."}
+        annotations: {summary: "A replica on {{ $labels.instance }} has stopped. skein.replicas has the cause."}
       - alert: SkeinFrequentElections
         expr: increase(skein_raft_elections_total[10m]) > 3 * sum without (state) (skein_raft_replicas) + 30
         for: 15m
@@ -48,6 +48,11 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "The volume of {{ $labels.instance }} is almost full. Writes will fail."}
+      - alert: SkeinWorkerLowOnDisk
+        expr: max by (node) (skein_cluster_low_disk) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Worker {{ $labels.node }} is low on disk space and takes no rows. Its replicas will stop. See skein.nodes."}
       - alert: SkeinDiskNotReclaimed
         expr: skein_store_disk_bytes > 3 * skein_store_live_bytes + 2 * 1024 ^ 3
         for: 1h

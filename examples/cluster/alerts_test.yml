@@ -63,7 +63,7 @@ tests:
         alertname: SkeinReplicaFailed
         exp_alerts:
           - exp_labels: {severity: critical, job: skein-worker, instance: w, state: failed}
-            exp_annotations: {summary: "A replica on w has stopped. Its log has the cause."}
+            exp_annotations: {summary: "A replica on w has stopped. skein.replicas has the cause."}
   - interval: 1m
     input_series:
       - {series: 'skein_raft_elections_total{job="skein-worker",instance="w"}', values: 0+2x29 60+20x39}
@@ -98,6 +98,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: skein-worker, instance: w}
             exp_annotations: {summary: "The volume of w is almost full. Writes will fail."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_cluster_low_disk{instance="a",node="1"}', values: 0x19}
+      - {series: 'skein_cluster_low_disk{instance="a",node="2"}', values: 0x9 1x9}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: SkeinWorkerLowOnDisk}
+      - eval_time: 12m
+        alertname: SkeinWorkerLowOnDisk
+        exp_alerts:
+          - exp_labels: {severity: critical, node: "2"}
+            exp_annotations: {summary: "Worker 2 is low on disk space and takes no rows. Its replicas will stop. See skein.nodes."}
   - interval: 1m
     input_series:
       - {series: 'skein_store_disk_bytes{job="skein-worker",instance="w"}', values: 20000000000x159}

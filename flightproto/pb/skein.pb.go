@@ -88,6 +88,7 @@ const (
 	TransactRequest_END              TransactRequest_Step = 8  // RESOLVE though the coordinator may live: what has not committed yet never will
 	TransactRequest_FENCE            TransactRequest_Step = 9  // stop writes below write_epoch; answers PREPARED while one of them may still commit
 	TransactRequest_IN_DOUBT         TransactRequest_Step = 10 // list the prepared transactions, with all that commit at or below commit_timestamp
+	TransactRequest_RELAY            TransactRequest_Step = 11 // propose a command of a write for a worker that has no disk space for it
 )
 
 // Enum value maps for TransactRequest_Step.
@@ -104,6 +105,7 @@ var (
 		8:  "END",
 		9:  "FENCE",
 		10: "IN_DOUBT",
+		11: "RELAY",
 	}
 	TransactRequest_Step_value = map[string]int32{
 		"STEP_UNSPECIFIED": 0,
@@ -117,6 +119,7 @@ var (
 		"END":              8,
 		"FENCE":            9,
 		"IN_DOUBT":         10,
+		"RELAY":            11,
 	}
 )
 
@@ -5794,6 +5797,7 @@ type TransactRequest struct {
 	Since uint64 `protobuf:"varint,11,opt,name=since,proto3" json:"since,omitempty"`
 	// With the COMMIT of a primary: the other tablets, for which it keeps a commit record.
 	Participants  []uint64 `protobuf:"varint,12,rep,packed,name=participants,proto3" json:"participants,omitempty"`
+	Command       []byte   `protobuf:"bytes,13,opt,name=command,proto3" json:"command,omitempty"` // with RELAY: an entry of the tablet's log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5912,6 +5916,13 @@ func (x *TransactRequest) GetParticipants() []uint64 {
 	return nil
 }
 
+func (x *TransactRequest) GetCommand() []byte {
+	if x != nil {
+		return x.Command
+	}
+	return nil
+}
+
 type TransactResponse struct {
 	state           protoimpl.MessageState   `protogen:"open.v1"`
 	Outcome         TransactResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=skein.v1.TransactResponse_Outcome" json:"outcome,omitempty"`
@@ -5919,6 +5930,7 @@ type TransactResponse struct {
 	Clock           uint64                   `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`                   // at least the timestamp of every read served so far
 	Changes         *Changes                 `protobuf:"bytes,4,opt,name=changes,proto3" json:"changes,omitempty"`                // with COMMITTED
 	InDoubt         []string                 `protobuf:"bytes,5,rep,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"` // of IN_DOUBT, which has no outcome
+	Result          []byte                   `protobuf:"bytes,6,opt,name=result,proto3" json:"result,omitempty"`                  // of RELAY, which has no outcome: the tablet's encoded answer
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -5984,6 +5996,13 @@ func (x *TransactResponse) GetChanges() *Changes {
 func (x *TransactResponse) GetInDoubt() []string {
 	if x != nil {
 		return x.InDoubt
+	}
+	return nil
+}
+
+func (x *TransactResponse) GetResult() []byte {
+	if x != nil {
+		return x.Result
 	}
 	return nil
 }
@@ -7246,7 +7265,7 @@ const file_skein_proto_rawDesc = "" +
 	"\binserted\x18\x01 \x01(\x04R\binserted\x12\x1a\n" +
 	"\breplaced\x18\x02 \x01(\x04R\breplaced\x12\x18\n" +
 	"\aignored\x18\x03 \x01(\x04R\aignored\x12\x18\n" +
-	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\xf0\x04\n" +
+	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\x95\x05\n" +
 	"\x0fTransactRequest\x122\n" +
 	"\x04step\x18\x01 \x01(\x0e2\x1e.skein.v1.TransactRequest.StepR\x04step\x12%\n" +
 	"\x0etransaction_id\x18\x02 \x01(\tR\rtransactionId\x12\x1b\n" +
@@ -7261,7 +7280,8 @@ const file_skein_proto_rawDesc = "" +
 	"\x0fsubtransactions\x18\n" +
 	" \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\x12\x14\n" +
 	"\x05since\x18\v \x01(\x04R\x05since\x12\"\n" +
-	"\fparticipants\x18\f \x03(\x04R\fparticipants\"\x92\x01\n" +
+	"\fparticipants\x18\f \x03(\x04R\fparticipants\x12\x18\n" +
+	"\acommand\x18\r \x01(\fR\acommand\"\x9d\x01\n" +
 	"\x04Step\x12\x14\n" +
 	"\x10STEP_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aPREPARE\x10\x01\x12\n" +
@@ -7275,13 +7295,15 @@ const file_skein_proto_rawDesc = "" +
 	"\x03END\x10\b\x12\t\n" +
 	"\x05FENCE\x10\t\x12\f\n" +
 	"\bIN_DOUBT\x10\n" +
-	"\"\xb3\x02\n" +
+	"\x12\t\n" +
+	"\x05RELAY\x10\v\"\xcb\x02\n" +
 	"\x10TransactResponse\x12<\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\".skein.v1.TransactResponse.OutcomeR\aoutcome\x12)\n" +
 	"\x10commit_timestamp\x18\x02 \x01(\x04R\x0fcommitTimestamp\x12\x14\n" +
 	"\x05clock\x18\x03 \x01(\x04R\x05clock\x12+\n" +
 	"\achanges\x18\x04 \x01(\v2\x11.skein.v1.ChangesR\achanges\x12\x19\n" +
-	"\bin_doubt\x18\x05 \x03(\tR\ainDoubt\"X\n" +
+	"\bin_doubt\x18\x05 \x03(\tR\ainDoubt\x12\x16\n" +
+	"\x06result\x18\x06 \x01(\fR\x06result\"X\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bPREPARED\x10\x01\x12\r\n" +

@@ -59,7 +59,7 @@ func fillTablets(s *State, r *rows) {
 // applied that the leader has.
 var replicasTable = define("replicas", fillReplicas,
 	number("tablet_id"), number("replica_id"), number("node_id"), text("role"), number("applied_index"), number("lag"),
-	number("row_count"), number("bytes"))
+	number("row_count"), number("bytes"), text("failure"))
 
 func fillReplicas(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
@@ -73,14 +73,18 @@ func fillReplicas(s *State, r *rows) {
 			for _, replica := range tablet.Replicas {
 				status := s.replica(replica.Node, tablet.ID)
 				if status == nil {
-					r.add(tablet.ID, replica.ID, replica.Node, nil, nil, nil, nil, nil)
+					r.add(tablet.ID, replica.ID, replica.Node, nil, nil, nil, nil, nil, nil)
 					continue
 				}
 				var lag any
 				if ahead != nil {
 					lag = max(ahead.Applied, status.Applied) - status.Applied
 				}
-				r.add(tablet.ID, replica.ID, replica.Node, s.role(tablet.ID, replica, leader), status.Applied, lag, status.Rows, status.Bytes)
+				if status.Failure != "" {
+					r.add(tablet.ID, replica.ID, replica.Node, "stopped", status.Applied, lag, nil, nil, status.Failure)
+					continue
+				}
+				r.add(tablet.ID, replica.ID, replica.Node, s.role(tablet.ID, replica, leader), status.Applied, lag, status.Rows, status.Bytes, nil)
 			}
 		}
 	}
@@ -112,11 +116,11 @@ func (s *State) replica(node catalog.NodeID, tablet catalog.TabletID) *flightpro
 	return nil
 }
 
-// furthest is the status of the replica that has applied most.
+// furthest is the status of the working replica that has applied most.
 func (s *State) furthest(t *catalog.Tablet) *flightproto.TabletStatus {
 	var best *flightproto.TabletStatus
 	for _, replica := range t.Replicas {
-		if status := s.replica(replica.Node, t.ID); status != nil && (best == nil || status.Applied > best.Applied) {
+		if status := s.replica(replica.Node, t.ID); status != nil && status.Failure == "" && (best == nil || status.Applied > best.Applied) {
 			best = status
 		}
 	}

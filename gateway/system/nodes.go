@@ -16,7 +16,8 @@ var nodesTable = define("nodes", fillNodes,
 	number("node_id"), text("state"), text("zone"), text("version"), text("flight_address"), text("raft_address"), flag("reachable"),
 	moment("last_seen"), number("tablets"), number("leaders"), number("bytes"), number("capacity_bytes"), number("metadata_version"),
 	text("meta_role"), number("meta_applied"), number("meta_lag"),
-	number("fragments"), number("queries"), number("write_streams"), number("memory_bytes"))
+	number("fragments"), number("queries"), number("write_streams"), number("memory_bytes"),
+	number("free_bytes"), flag("low_disk"), number("stopped_replicas"))
 
 func fillNodes(s *State, r *rows) {
 	placed := make(map[catalog.NodeID]int)
@@ -37,27 +38,35 @@ func fillNodes(s *State, r *rows) {
 			s.lastSeen(n.ID), placed[n.ID], nil, nil, positive(n.Capacity), nil,
 			s.metaRole(n), nil, nil,
 			nil, nil, nil, nil,
+			nil, nil, nil,
 		}
 		if w := s.worker(n.ID); w != nil {
-			leaders, bytes := s.holds(w)
+			leaders, stopped, bytes := s.holds(w)
 			values[6] = true
 			values[9], values[10], values[12] = leaders, bytes, w.MetadataVersion
 			values[14], values[15] = w.MetaApplied, furthest-w.MetaApplied
 			values[16], values[17], values[18], values[19] = w.Fragments, w.Queries, w.Writes, w.MemoryBytes
+			values[21], values[22] = w.LowDisk, stopped
+			if w.VolumeBytes > 0 {
+				values[20] = w.FreeBytes
+			}
 		}
 		r.add(values...)
 	}
 }
 
-// holds counts the tablets that a worker leads and the bytes of its replicas.
-func (s *State) holds(w *flightproto.WorkerStatus) (leaders int, bytes uint64) {
+// holds counts the tablets that a worker leads, its stopped replicas, and the bytes of the others.
+func (s *State) holds(w *flightproto.WorkerStatus) (leaders, stopped int, bytes uint64) {
 	for _, t := range w.Tablets {
 		bytes += t.Bytes
 		if t.Leader == w.Node {
 			leaders++
 		}
+		if t.Failure != "" {
+			stopped++
+		}
 	}
-	return leaders, bytes
+	return leaders, stopped, bytes
 }
 
 // lastSeen is the newest heartbeat of a node that any worker knows, nil for none.
@@ -97,7 +106,8 @@ func positive(n int64) any {
 // rangesTable has a row per tablet with what of its table it holds and where.
 var rangesTable = define("ranges", fillRanges,
 	text("table_schema"), text("table_name"), number("tablet_id"), text("partitioning"), text("range_low"), text("range_high"),
-	number("leader_node"), text("replica_nodes"), number("row_count"), number("bytes"), number("applied_index"), number("lag"))
+	number("leader_node"), text("replica_nodes"), number("row_count"), number("bytes"), number("applied_index"), number("lag"),
+	text("stopped_nodes"))
 
 func fillRanges(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
@@ -108,8 +118,12 @@ func fillRanges(s *State, r *rows) {
 				low, high = fmt.Sprint(tablet.BucketLow), fmt.Sprint(tablet.BucketHigh)
 			}
 			nodes := make([]string, len(tablet.Replicas))
+			var stopped []string
 			for i, replica := range tablet.Replicas {
 				nodes[i] = fmt.Sprint(uint64(replica.Node))
+				if status := s.replica(replica.Node, tablet.ID); status != nil && status.Failure != "" {
+					stopped = append(stopped, nodes[i])
+				}
 			}
 			var leader, count, bytes, applied, lag any
 			if node := s.leader(tablet); node != 0 {
@@ -118,7 +132,8 @@ func fillRanges(s *State, r *rows) {
 			if best := s.furthest(tablet); best != nil {
 				count, bytes, applied, lag = best.Rows, best.Bytes, best.Applied, s.lag(tablet, best.Applied)
 			}
-			r.add(t.Schema, t.Name, tablet.ID, string(t.Partitioning.Kind), low, high, leader, strings.Join(nodes, ", "), count, bytes, applied, lag)
+			r.add(t.Schema, t.Name, tablet.ID, string(t.Partitioning.Kind), low, high, leader, strings.Join(nodes, ", "), count, bytes, applied, lag,
+				orNull(strings.Join(stopped, ", ")))
 		}
 	}
 }
@@ -129,7 +144,7 @@ func (s *State) lag(t *catalog.Tablet, furthest uint64) uint64 {
 	var lag uint64
 	for _, replica := range t.Replicas {
 		if status := s.replica(replica.Node, t.ID); status != nil {
-			lag = max(lag, furthest-status.Applied)
+			lag = max(lag, furthest-min(furthest, status.Applied))
 		}
 	}
 	return lag

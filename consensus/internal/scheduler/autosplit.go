@@ -125,7 +125,7 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *meta.MetaSnapshot, t *
 		}
 		// Every query reads all tablets of a keyless table, so a split sheds no load.
 		busy := !t.Keyless() && load.busy >= busySurveys && len(t.Tablets) < autoTablets*len(snapshot.Nodes)
-		if r.bytes(tablet.ID) <= large && !busy {
+		if r.bytes(tablet.ID) <= large && !busy || checkRoom(snapshot, tablet, r.bytes(tablet.ID)) != nil {
 			continue
 		}
 		_, err := r.Meta.SplitTablet(ctx, meta.SplitTablet{
@@ -164,8 +164,8 @@ func (r *reshaper) small(snapshot *meta.MetaSnapshot, lower, upper *catalog.Tabl
 			rate += load.rate
 		}
 	}
-	busy := uint64(snapshot.SettingInt(meta.SettingSplitLoad))
-	return r.loads[lower.ID] != nil && r.bytes(lower.ID)+r.bytes(upper.ID) <= large/mergeShare && (busy == 0 || rate <= busy/mergeShare)
+	busy, bytes := uint64(snapshot.SettingInt(meta.SettingSplitLoad)), r.bytes(lower.ID)+r.bytes(upper.ID)
+	return r.loads[lower.ID] != nil && bytes <= large/mergeShare && (busy == 0 || rate <= busy/mergeShare) && checkRoom(snapshot, lower, bytes) == nil
 }
 
 // staysSpread reports whether two tablets can be merged without undoing the

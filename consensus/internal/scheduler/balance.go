@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/meta"
+	"skein/consensus/internal/meta/membership"
 	"skein/consensus/placement"
 	"skein/sqlstate"
 )
@@ -158,7 +159,7 @@ func (b *balancer) round(ctx context.Context) {
 			b.Logger.Debug("a replica has nowhere to go", "tablet", uint64(m.Tablet), "node", uint64(m.From))
 		}
 		for _, m := range plan.Moves {
-			if even || m.Reason == placement.Evacuate || m.Reason == placement.Resize {
+			if even || m.Reason == placement.Evacuate || m.Reason == placement.Relieve || m.Reason == placement.Resize {
 				b.move(ctx, m)
 			}
 		}
@@ -203,22 +204,22 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 		lost := b.silent(n.ID) >= snapshot.SettingDuration(meta.SettingRepairAfter)
 		quiet := b.silent(n.ID) >= meta.LivenessTimeout || b.Host.Unreachable(n.RaftAddress)
 		gone[n.ID] = lost || quiet
+		space, measured := snapshot.Space[n.ID]
 		nodes = append(nodes, placement.Node{
-			ID: n.ID, Zone: n.Zone, Capacity: n.Capacity, Unreachable: gone[n.ID],
+			ID: n.ID, Zone: n.Zone, Capacity: n.Capacity, Unreachable: gone[n.ID], Low: space.Low, Room: space.Room, Measured: measured,
 			Takes: n.Status() == meta.NodeActive && !quiet && !lost, Keeps: n.State != meta.NodeDraining && !lost,
 		})
-	}
-	arriving := map[catalog.NodeID]int{}
-	for _, m := range snapshot.Moves {
-		arriving[m.New.Node]++
-	}
-	for i := range nodes {
-		nodes[i].Arriving = arriving[nodes[i].ID]
 	}
 	reports, leaders := map[catalog.TabletID]meta.TabletReport{}, map[catalog.TabletID]catalog.NodeID{}
 	for _, node := range slices.Sorted(maps.Keys(snapshot.Reports)) {
 		for _, r := range snapshot.Reports[node] {
 			reports[r.Tablet], leaders[r.Tablet] = r, node
+		}
+	}
+	for _, m := range snapshot.Moves {
+		if at := slices.IndexFunc(nodes, func(n placement.Node) bool { return n.ID == m.New.Node }); at >= 0 {
+			nodes[at].Arriving++
+			nodes[at].Room -= membership.CopySpace(reports[m.Tablet].Bytes)
 		}
 	}
 	var tablets []placement.Tablet
@@ -249,6 +250,7 @@ func describeTablet(snapshot *meta.MetaSnapshot, tablet *catalog.Tablet, reports
 	leaders map[catalog.TabletID]catalog.NodeID, gone map[catalog.NodeID]bool,
 ) placement.Tablet {
 	out := placement.Tablet{ID: tablet.ID, Leader: leaders[tablet.ID], Bytes: reports[tablet.ID].Bytes, Load: reports[tablet.ID].Load}
+	out.Needs = membership.CopySpace(out.Bytes)
 	move, moving := snapshot.Move(tablet.ID)
 	_, repairing := snapshot.Repair(tablet.ID)
 	_, working := snapshot.JobOf(tablet.ID)
@@ -301,6 +303,8 @@ func (b *balancer) giveUp(ctx context.Context, snapshot *meta.MetaSnapshot) {
 			why = fmt.Sprintf("node %d is %s", m.New.Node, to.Status())
 		case b.silent(m.New.Node) >= meta.LivenessTimeout:
 			why = fmt.Sprintf("node %d is out of reach", m.New.Node)
+		case snapshot.Space[m.New.Node].Low:
+			why = fmt.Sprintf("node %d is low on disk space", m.New.Node)
 		default:
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/meta"
+	"skein/consensus/internal/meta/membership"
 )
 
 // splitParts is the number of tablets that one tablet should be split into.
@@ -39,7 +40,7 @@ func (r *reshaper) spread(ctx context.Context, snapshot *meta.MetaSnapshot, t *c
 		}
 		size := meta.Size{Rows: replica.Rows(), Bytes: replica.Bytes()}
 		parts := splitParts(policy, t, size, total)
-		if parts < 2 || size.Rows <= 2*r.indivisible[tablet.ID] || !maySpread(snapshot, t, tablet.ID) {
+		if parts < 2 || size.Rows <= 2*r.indivisible[tablet.ID] || !maySpread(snapshot, t, tablet.ID) || checkRoom(snapshot, tablet, size.Bytes) != nil {
 			continue
 		}
 		at, err := replica.Quantiles(ctx, t, tablet, parts)
@@ -56,6 +57,16 @@ func (r *reshaper) spread(ctx context.Context, snapshot *meta.MetaSnapshot, t *c
 		return true, err
 	}
 	return false, nil
+}
+
+// checkRoom returns error 53100 unless all nodes of a tablet have room for a copy of some bytes.
+func checkRoom(snapshot *meta.MetaSnapshot, tablet *catalog.Tablet, bytes uint64) error {
+	for _, replica := range tablet.Replicas {
+		if err := snapshot.Space[replica.Node].Fits(replica.Node, membership.CopySpace(int64(bytes))); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // maySpread reports whether a tablet may be split to spread its table. Tablets

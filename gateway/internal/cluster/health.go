@@ -11,7 +11,7 @@ type Health struct {
 	Tablets int // of visible tables
 	// Leaderless tablets have no replica that says it leads.
 	Leaderless int
-	// UnderReplicated tablets have fewer replicas that know a leader than their table asks for.
+	// UnderReplicated tablets have fewer replicas that work and know a leader than their table asks for.
 	UnderReplicated int
 	// Lag has, for each worker that responds, the most log entries that one of its replicas is behind.
 	Lag map[catalog.NodeID]uint64
@@ -41,7 +41,7 @@ func (s *Snapshot) Health() Health {
 			working := 0
 			for _, member := range t.Tablets[i].Replicas {
 				if replica := replicas[member.Node]; replica != nil {
-					if h.Lag[member.Node] = max(h.Lag[member.Node], furthest-replica.Applied); replica.Leader != 0 {
+					if h.Lag[member.Node] = max(h.Lag[member.Node], furthest-replica.Applied); replica.Leader != 0 && replica.Failure == "" {
 						working++
 					}
 				}

@@ -55,6 +55,9 @@ func (s *Snapshot) addStatus() {
 	for _, w := range s.reports {
 		for i := range w.Tablets {
 			t := &w.Tablets[i]
+			if t.Failure != "" {
+				continue
+			}
 			if b := best[t.Tablet]; b == nil || t.Applied >= b.Applied {
 				best[t.Tablet] = t
 			}
@@ -233,6 +236,11 @@ func (s *Snapshot) FileWorkers() []string {
 
 // WorkerCount implements planner.WorkerCounter.
 func (s *Snapshot) WorkerCount() int { return len(s.FileWorkers()) }
+
+// LowOnSpace reports whether a worker has last said that it is low on disk space.
+func (s *Snapshot) LowOnSpace(node catalog.NodeID) bool {
+	return slices.ContainsFunc(s.reports, func(r report) bool { return r.Node == node && r.LowDisk })
+}
 
 // Unreachable lists the workers that did not answer the last status request.
 func (s *Snapshot) Unreachable() (nodes []catalog.NodeID) {

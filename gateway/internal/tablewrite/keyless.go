@@ -89,7 +89,7 @@ func (w *Writer) tabletSize(ordinal int) consensus.Size {
 }
 
 // chooseTablet returns the ordinal of the smallest tablet that can take rows.
-// It avoids tablets without a live leader and tablets with a job. With stay it
+// It avoids tablets without a live leader, without disk space or with a job. With stay it
 // prefers the tablets that already participate.
 func (w *Writer) chooseTablet(policy consensus.SpreadPolicy, stay bool) int {
 	if len(w.parts) == 1 {
@@ -121,6 +121,8 @@ func (w *Writer) rank(ordinal int, stay bool) int {
 	leader, led := w.snap.LeaderAddress(id)
 	_, busy := w.snap.Meta.JobOf(id)
 	switch joined := w.parts[ordinal].participates(); {
+	case w.snap.LowOnSpace(w.snap.Leaders[id]): // No replica with space has taken over.
+		return 4
 	case joined && stay:
 		return 0
 	case joined:

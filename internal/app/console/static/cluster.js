@@ -19,9 +19,13 @@ const nodes = panel({
     },
     { title: "Address", key: "flight_address" }, { title: "Zone", key: "zone" }, { title: "Version", key: "version" },
     { title: "Meta group", key: "meta_role" },
-    { title: "Replicas", key: "tablets", class: "number", show: count },
+    {
+      title: "Replicas", key: "tablets", class: "number",
+      show: (all, n) => (Number(n.stopped_replicas) > 0 ? badge(`${count(all)}, ${count(n.stopped_replicas)} stopped`, "bad") : count(all)),
+    },
     { title: "Leaders", key: "leaders", class: "number", show: count },
     { title: "Data", key: "bytes", class: "number", show: bytes },
+    { title: "Free", key: "free_bytes", class: "number", show: (free, n) => (n.low_disk === "true" ? badge(`${bytes(free)}, low`, "bad") : bytes(free)) },
     { title: "Query memory", key: "memory_bytes", class: "number", show: bytes },
     { title: "Fragments", key: "fragments", class: "number", show: count },
     { title: "Last seen", key: "silence", class: "number", show: (s) => `${duration(Math.max(s, 0) * 1000)} ago` },
@@ -34,8 +38,9 @@ function showReplicas(tablet) {
     load: () => select("SELECT * FROM skein.replicas WHERE tablet_id = CAST($1 AS BIGINT) ORDER BY node_id", tablet),
     columns: [
       { title: "Node", key: "node_id", show: node },
-      { title: "Role", key: "role", show: (role) => badge(role, role === "leader" ? "good" : ""), missing: () => badge("no report", "bad") },
+      { title: "Role", key: "role", show: (role) => badge(role, { leader: "good", stopped: "bad" }[role] ?? ""), missing: () => badge("no report", "bad") },
       { title: "Applied index", key: "applied_index", class: "number", show: count }, lag, ...size,
+      { title: "Failure", key: "failure" },
     ],
   });
   modal(`Tablet ${tablet}`, replicas.node);
@@ -45,15 +50,16 @@ function showReplicas(tablet) {
 const troubled = el("input", { type: "checkbox" });
 const tablets = panel({
   id: "tablets", title: "Tablets", empty: "No tablets match.", search: "Filter by table",
-  controls: [el("label", {}, troubled, "Only with lag or without a leader")],
+  controls: [el("label", {}, troubled, "Only with lag, a stopped replica or no leader")],
   load: ({ page, filter }) => select(`SELECT *, ${tableName} AS name, count(*) OVER () AS total FROM skein.ranges
-    WHERE ${tableMatches} ${troubled.checked ? "AND (lag > 0 OR leader_node IS NULL)" : ""} ORDER BY name, tablet_id ${page}`, filter),
+    WHERE ${tableMatches} ${troubled.checked ? "AND (lag > 0 OR stopped_nodes IS NOT NULL OR leader_node IS NULL)" : ""} ORDER BY name, tablet_id ${page}`, filter),
   columns: [
     { title: "Tablet", key: "tablet_id", show: (id) => link(id, () => showReplicas(id)) },
     { title: "Table", key: "name" },
     { title: "Range", key: "partitioning", show: (kind, t) => ((t.range_low ?? t.range_high) === null ? kind : `${kind} ${t.range_low ?? "…"} to ${t.range_high ?? "…"}`) },
     { title: "Leader", key: "leader_node", show: node, missing: () => badge("none", "bad") },
-    { title: "Replica nodes", key: "replica_nodes" }, lag, ...size,
+    { title: "Replica nodes", key: "replica_nodes", show: (all, t) => (t.stopped_nodes ? badge(`${all} (stopped: ${t.stopped_nodes})`, "bad") : all) },
+    lag, ...size,
   ],
 });
 

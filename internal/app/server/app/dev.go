@@ -84,11 +84,12 @@ func (p *process) startDev(ctx context.Context, l net.Listener, data, version st
 	if err := poll(ctx, g.Ready); err != nil {
 		return fmt.Errorf("waiting for the gateway: %w", err)
 	}
+	host := node.Host()
 	p.setReady(func() error {
 		if !node.Ready() {
 			return errors.New("the worker is not ready")
 		}
-		return g.Ready()
+		return errors.Join(host.Stopped(), g.Ready())
 	})
 	return nil
 }

@@ -42,7 +42,7 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 	if err != nil {
 		return err
 	}
-	nodeConfig.Store = storage.Options{CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault, HistoryMinFree: c.HistoryMinFree}
+	nodeConfig.Store = storage.Options{Volume: c.Volume, CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault, HistoryMinFree: c.HistoryMinFree}
 	l, err := listen("flight", cmp.Or(c.Flight, nodeConfig.Self.FlightAddress))
 	if err != nil {
 		return err
@@ -51,11 +51,12 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 	if err != nil {
 		return err
 	}
+	host := running.Host()
 	p.setReady(func() error {
 		if !running.Ready() {
 			return errors.Join(errors.New("this worker has not reached a majority of the cluster's workers yet"), running.Incompatible())
 		}
-		return nil
+		return host.Stopped()
 	})
 	p.onStop("service to gateways", p.withinHalf(p.drain))
 	started(Endpoints{Flight: l.Addr().String(), HTTP: http, Data: c.Data, Node: running.Identity().String()})

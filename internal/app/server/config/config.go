@@ -210,6 +210,8 @@ type Worker struct {
 	MaxFragments int `koanf:"max_fragments"`
 	// Wall is the wall clock, nil for the system's. It is no setting: tests turn it.
 	Wall func() time.Time `koanf:"-"`
+	// Volume gives the data volume's free and total bytes, nil for the system's. It is no setting either.
+	Volume func() (free, total int64) `koanf:"-"`
 }
 
 // NodeTools holds the settings of an operator's tool that talks to workers.

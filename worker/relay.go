@@ -1,0 +1,90 @@
+package worker
+
+import (
+	"context"
+	"errors"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+// replicate proposes a command of the write. If this worker has no disk space for it, or its
+// replica has left, another worker with a replica proposes it. A stream therefore outlives the
+// local replica. Commands are idempotent, so it does no harm if both proposals are applied.
+func (w *write) replicate(ctx context.Context, command storage.Command) (storage.Result, error) {
+	s := w.service
+	result, failure := s.node.Propose(ctx, w.tablet, command)
+	if !mayRelay(failure) {
+		return result, failure
+	}
+	request := &pb.TransactRequest{Step: pb.TransactRequest_RELAY, TransactionId: w.header.GetTransactionId(), TabletId: uint64(w.tablet)}
+	var err error
+	if request.Command, err = storage.EncodeCommand(command); err != nil {
+		return result, errors.Join(failure, err)
+	}
+	if request.Authorization, err = s.auth.signed(request.GetTransactionId()); err != nil {
+		return result, errors.Join(failure, err)
+	}
+	for _, step := range s.peers(w.tablet) {
+		response, err := step(ctx, request)
+		if err == nil {
+			if err := s.observe(response.GetClock()); err != nil {
+				return result, flightproto.WithReason(flightproto.Unavailable, err)
+			}
+			return storage.DecodeResult(response.GetResult())
+		}
+		// An error that leaves the command's fate open must not give way to a refusal.
+		if !undecided(failure) && (undecided(err) || sqlstate.CodeOf(err) != sqlstate.DiskFull) {
+			failure = err
+		}
+	}
+	return result, failure
+}
+
+// mayRelay reports whether another worker could succeed where a proposal has failed.
+func mayRelay(err error) bool {
+	return err != nil && (errors.Is(err, consensus.ErrTabletNotHere) || sqlstate.CodeOf(err) == sqlstate.DiskFull && !errors.Is(err, consensus.ErrNoRoom))
+}
+
+// undecided reports whether a proposal may take effect in spite of its error.
+func undecided(err error) bool { return flightproto.ReasonOf(unsettled(err)) == flightproto.Unavailable }
+
+// relay proposes a command of a write that another worker receives. It never passes it on.
+func (s *writeService) relay(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
+	claims, err := s.auth.claims(ctx, request.GetTransactionId(), request.GetAuthorization())
+	if err != nil {
+		return nil, err
+	}
+	if claims != nil && claims.Coverage != nil { // Workers sign without a limit.
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the authorization of user %q does not cover relayed commands", claims.User)
+	}
+	command, err := storage.DecodeCommand(request.GetCommand())
+	if txn := request.GetTransactionId(); err != nil || txn == "" || writeOf(command) != txn {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "transaction %q: the relayed command is not one of its writes", txn)
+	}
+	result, err := s.node.Propose(ctx, catalog.TabletID(request.GetTabletId()), command)
+	if err != nil {
+		return nil, unsettled(err)
+	}
+	s.unlock(catalog.TabletID(request.GetTabletId()), request.GetTransactionId(), result.Outcome)
+	return &pb.TransactResponse{Result: storage.EncodeResult(result), Clock: s.node.Clock().Now()}, nil
+}
+
+// writeOf returns the transaction of a command that a write proposes, and "" for other commands.
+func writeOf(command storage.Command) string {
+	switch c := command.(type) {
+	case storage.Stage:
+		return c.Txn
+	case storage.StageDelete:
+		return c.Txn
+	case storage.Commit:
+		return c.Txn
+	case storage.Resolve:
+		return c.Txn
+	}
+	return ""
+}
