@@ -51,12 +51,11 @@ func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(
 	records := h.cfg.Store.Records(catalog.MetaGroupID)
 	g := newGroup(h, catalog.MetaGroupID, uint64(h.cfg.NodeID), h.log.With("group", "meta"))
 	machine := newMetaSM(g, records, onChange)
+	meta := &Meta{host: h, sm: machine, founding: found}
 	g.nodes = func() map[uint64]catalog.NodeID {
 		voters := map[uint64]catalog.NodeID{}
-		for _, n := range machine.current.Load().Nodes {
-			if n.Voter {
-				voters[uint64(n.ID)] = n.ID
-			}
+		for _, id := range meta.members() {
+			voters[id] = catalog.NodeID(id)
 		}
 		return voters
 	}
@@ -87,7 +86,6 @@ func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(
 	case <-ctx.Done():
 		return nil, fmt.Errorf("opening the meta group: %w", context.Cause(ctx))
 	}
-	meta := &Meta{host: h, sm: machine, founding: found}
 	h.meta.Store(meta)
 	return meta, nil
 }

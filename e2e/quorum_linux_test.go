@@ -25,7 +25,7 @@ func TestStatementsFailSoonWithoutAQuorum(t *testing.T) {
 			t.Parallel()
 			c := harness.StartCluster(t)
 			conn := harness.Dial(t, c.Flight)
-			harness.AwaitNodes(t, conn, harness.Workers)
+			harness.Until(t, conn, "SELECT count(*) FROM skein.nodes WHERE reachable AND meta_role IN ('leader', 'voter')", "3")
 			harness.MustExec(t, conn, "CREATE TABLE t (id BIGINT PRIMARY KEY, v INT); INSERT INTO t VALUES (1, 1)")
 			for _, w := range c.Workers[1:] {
 				harness.NoError(t, w.Cmd.Process.Signal(signal))

@@ -116,6 +116,23 @@ func (c *Client) whileAnswering(ctx context.Context, addr string, last bool) (_ 
 	}
 }
 
+// OnHang calls abandon if a worker hangs while another one answers. The caller must call stop,
+// which returns an error with the reason Unavailable if abandon was called.
+func (c *Client) OnHang(addr string, abandon func()) (stop func() error) {
+	if c.alone {
+		return func() error { return nil }
+	}
+	ctx, done := c.whileAnswering(context.Background(), addr, true)
+	unwatch := context.AfterFunc(ctx, abandon)
+	return func() error {
+		defer done()
+		if unwatch() {
+			return nil
+		}
+		return context.Cause(ctx)
+	}
+}
+
 // poll keeps leaders and sizes current.
 func (c *Client) poll(ctx context.Context) {
 	timer := time.NewTicker(statusEvery)

@@ -209,7 +209,7 @@ func (w *Writer) finishStreams(ctx context.Context) error {
 			continue
 		}
 		group.Go(func() error {
-			res, err := p.stream.Finish()
+			res, err := w.finishStream(ctx, p)
 			if err != nil {
 				w.cluster.Workers().ReportError(p.addr, err)
 				return fmt.Errorf("writing to table %s on worker %s: %w", w.table.QualifiedName(), p.addr, err)
@@ -220,6 +220,20 @@ func (w *Writer) finishStreams(ctx context.Context) error {
 		})
 	}
 	return group.Wait()
+}
+
+// finishStream ends one stream. A write that commits by itself can be sent again, so it does not
+// wait for a worker that hangs.
+func (w *Writer) finishStream(ctx context.Context, p *writePart) (*pb.WriteResult, error) {
+	if !w.autoCommit {
+		return p.stream.Finish()
+	}
+	stop := w.cluster.OnHang(p.addr, p.stream.Abort)
+	res, err := p.stream.Finish()
+	if hang := stop(); hang != nil && err != nil && ctx.Err() == nil {
+		return nil, hang
+	}
+	return res, err
 }
 
 func (p *writePart) close() {
