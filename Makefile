@@ -39,6 +39,12 @@ CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exe
 # Those among them whose tests run in one goroutine.
 SEQUENTIAL := /exec/(scalar|calendar|eval|numformat|regex)|/flightproto/internal/(plancodec|wire)|/storage/internal/(command|manifest)
 
+# The detector would otherwise sleep for a second at the end of each package.
+export GORACE ?= atexit_sleep_ms=0
+
+# Tests that only `make test-long` runs, because each takes long and a shorter one covers its subject.
+LONGEST := TestWorkersAreIdleSoonAfterACancel|TestCommitOutlivesTheHistoryOfItsPrimary
+
 # The Python code that ruff and mypy check.
 PYTHON := bench/python examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata
 
@@ -121,7 +127,7 @@ test-race-others:
 .PHONY: test-remaining
 test-remaining: ## After test and test-race, run at full size the tests that those have skipped or reduced
 	@arguments=$$($(GO) run ./internal/testing/testtier/remaining .cache/test/{quick,race-consensus,race}.json) && \
-	  $(call gotest,remaining) -timeout 30m $$arguments
+	  $(call gotest,remaining) -timeout 30m -skip '^($(LONGEST))$$' $$arguments
 
 .PHONY: test-slt
 test-slt: ## Run the SQL suites of e2e/testdata/slt

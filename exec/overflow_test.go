@@ -17,6 +17,7 @@ import (
 	"skein/internal/exec/sorting"
 	"skein/internal/exec/vectest"
 	"skein/internal/exec/window"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -101,6 +102,7 @@ func (s *spillWatch) Next(ctx context.Context) (*columnar.Batch, error) {
 }
 
 func TestOverflowMatchesMemory(t *testing.T) {
+	testtier.Sequential(t)
 	for name, build := range overflowCases() {
 		t.Run(name, func(t *testing.T) {
 			want := vectest.SortedTexts(exectest.Drain(t, vectest.Must(build((&Env{}).Shared()))))
@@ -121,6 +123,7 @@ func TestOverflowMatchesMemory(t *testing.T) {
 // TestOverflowLimits checks the error where neither memory nor spill space is
 // left, and that a query that ends early gives everything back.
 func TestOverflowLimits(t *testing.T) {
+	testtier.Sequential(t)
 	for name, build := range overflowCases() {
 		t.Run(name, func(t *testing.T) {
 			env := (&Env{Budget: NewBudget("query", 64<<10, nil)}).Shared()

@@ -173,7 +173,7 @@ func TestSpillersNeedOneBatch(t *testing.T) {
 // TestJoinLosesItsRoom lets somebody else take all that is left at each of the moments
 // in which a join that remembers its stored rows wants more memory.
 func TestJoinLosesItsRoom(t *testing.T) {
-	testtier.Long(t)
+	testtier.LongSequential(t)
 	query := squeezed()["left join"]
 	want, err := runSqueezed(query, 1, &Env{})
 	if err != nil {

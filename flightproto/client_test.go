@@ -23,6 +23,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -196,6 +197,7 @@ func testFetchStreamsBatches(t *testing.T, serve serving) {
 
 // A selection is applied on the way, and a huge batch is cut into messages.
 func TestFetchSelectionsAndLargeBatches(t *testing.T) {
+	testtier.Sequential(t)
 	overBoth(t, testFetchSelectionsAndLargeBatches)
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/testing/testtier"
 )
 
 // unpackAll reverses packing.
@@ -300,6 +301,7 @@ func TestMetadataComesWithTheLastRows(t *testing.T) {
 
 // A packed batch that is too long for a message is cut like others.
 func TestLongPackedBatchesAreCut(t *testing.T) {
+	testtier.Sequential(t)
 	const rows = 3000
 	texts := &columnar.Vector{Type: catalog.Text, Len: rows, Dict: &columnar.Vector{Type: catalog.Text, Len: rows, Offsets: []int32{0}}}
 	numbers := make([]int64, rows)

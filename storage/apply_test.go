@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/retention"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/vectortest"
@@ -200,6 +201,7 @@ func TestResolve(t *testing.T) {
 }
 
 func TestOutcomesAreForgottenByLogOrder(t *testing.T) {
+	testtier.Sequential(t)
 	dir := t.TempDir()
 	s := openTest(t, dir)
 	tab := mustTablet(t, s, vectortest.IntsTable())

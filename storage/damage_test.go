@@ -76,6 +76,7 @@ func asError(r any) error {
 // error that says so, or a read is, or all data is right after the rest of the
 // log was applied. The check says the same as the store.
 func TestDamagedFiles(t *testing.T) {
+	testtier.Sequential(t)
 	const seed, entries = 5, 24
 	places := 3
 	if testtier.Reduced(t) { // what the race detector sees: its children take long

@@ -17,6 +17,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -254,6 +255,7 @@ func TestPartialStatistics(t *testing.T) {
 }
 
 func TestAggregateSpills(t *testing.T) {
+	testtier.Sequential(t)
 	schema := vectest.Schema(catalog.BigInt, catalog.Text, catalog.BigInt, catalog.Double)
 	g := vectest.NewGenerator(5)
 	g.Distinct = 1 << 20

@@ -11,12 +11,14 @@ import (
 	"skein/internal/exec/exectest"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 )
 
 // TestAnyMatchWillDo asks for rows that have a match among very many with their key.
 // To pair all of them would take minutes.
 func TestAnyMatchWillDo(t *testing.T) {
+	testtier.Sequential(t)
 	const rows = 100_000
 	schema := vectest.Schema(catalog.BigInt, catalog.BigInt)
 	side := func(rows int) []operator.Operator {

@@ -16,6 +16,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 )
 
@@ -52,6 +53,7 @@ func (w scanCounter) OpenScan(ctx context.Context, scan *planner.TabletScan, par
 // TestProfileCounts checks, over random data and parallelism, that what is
 // measured agrees with what runs.
 func TestProfileCounts(t *testing.T) {
+	testtier.Sequential(t)
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := exectest.NewWorld(seed)

@@ -8,12 +8,14 @@ import (
 	"slices"
 	"testing"
 
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 
 // TestSortEntries sorts keys of all lengths, with many that begin alike or are
 // equal, as the standard library does.
 func TestSortEntries(t *testing.T) {
+	testtier.Sequential(t)
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 3))
 		n := []int{1, 40, radixMinimum, 5000, 3*radixStep + 7}[seed%5]

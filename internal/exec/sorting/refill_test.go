@@ -227,6 +227,7 @@ func TestRefillMatchesSingleNode(t *testing.T) {
 
 // TestRefillSendsLittle counts what crosses the exchanges when k is large.
 func TestRefillSendsLittle(t *testing.T) {
+	testtier.Sequential(t)
 	const tablets, each, k, first = 8, 20_000, 10_000, 1424
 	schema := vectest.Schema(catalog.BigInt)
 	top := &planner.TopK{K: k, Keys: []planner.SortKey{{Descending: true}}, First: first, Refill: true}

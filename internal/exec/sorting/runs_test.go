@@ -11,6 +11,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 )
 
@@ -43,6 +44,7 @@ func TestSortsShareABudget(t *testing.T) {
 }
 
 func TestSortSpills(t *testing.T) {
+	testtier.Sequential(t)
 	schema := vectest.Schema(catalog.BigInt, catalog.Text, catalog.Integer)
 	for seed := range uint64(4) {
 		g := vectest.NewGenerator(seed)
@@ -85,6 +87,7 @@ func TestSortMergesManyRuns(t *testing.T) {
 // TestSortMergesSmallRuns sorts rows by a key that many have while there is never room
 // for more than one batch: a run each. Rows are not written again for every few of them.
 func TestSortMergesSmallRuns(t *testing.T) {
+	testtier.Sequential(t)
 	keys := []planner.SortKey{{Column: 0}}
 	sorted := func(size int) ([]string, int64) {
 		schema, batches := exectest.NumberedBy(size, 40000, func(i int) int64 { return int64(i * 7 % 50) })

@@ -13,6 +13,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -30,6 +31,7 @@ func sortCase(seed uint64, rows int) (g *vectest.Generator, schema *arrow.Schema
 }
 
 func TestSortMatchesOracle(t *testing.T) {
+	testtier.Sequential(t)
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			_, schema, keys, batches := sortCase(seed, 6000)
@@ -44,6 +46,7 @@ func TestSortMatchesOracle(t *testing.T) {
 }
 
 func TestTopKMatchesOracle(t *testing.T) {
+	testtier.Sequential(t)
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			g, schema, keys, batches := sortCase(seed, 9000)
@@ -62,6 +65,7 @@ func TestTopKMatchesOracle(t *testing.T) {
 // TestMergeMatchesOracle sorts several inputs and merges them: the result is a
 // stable sort of the inputs one after another.
 func TestMergeMatchesOracle(t *testing.T) {
+	testtier.Sequential(t)
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			g, schema, keys, batches := sortCase(seed, 6000)

@@ -144,6 +144,7 @@ func TestCancelAndEarlyClose(t *testing.T) {
 }
 
 func TestCompressedFiles(t *testing.T) {
+	testtier.Sequential(t)
 	text := numbered("a", "b")
 	for _, codec := range []writer.Compression{writer.Gzip, writer.Zstd} {
 		var packed bytes.Buffer
