@@ -89,6 +89,9 @@ type Table struct {
 	Defined uint64 `json:"defined,omitempty"`
 	// Draft marks the uncommitted definition of a transaction that has locked or created the table. See Over.
 	Draft bool `json:"-"`
+	// AsOf, if not 0, is the timestamp whose rows a scan of this definition reads, whatever the
+	// snapshot of its query. Such a table is a Draft, and may be retired. See At.
+	AsOf uint64 `json:"-"`
 	// System marks a table without tablets, whose rows a gateway makes when it
 	// is read. The meta group has none of these.
 	System bool `json:"-"`

@@ -40,8 +40,10 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 		return nil, edge(err)
 	}
 	// A query of one snapshot may outlive its table's columns.
-	if err := r.service.replicas.current(ctx, scan.Table, tablet); err != nil {
-		return nil, edge(err)
+	if scan.Table.AsOf == 0 {
+		if err := r.service.replicas.current(ctx, scan.Table, tablet); err != nil {
+			return nil, edge(err)
+		}
 	}
 	layout, skipping := layoutOf(scan), pushdown.Predicates(scan)
 	sources, err := pinned.Scan(storage.ScanOptions{
@@ -55,7 +57,7 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 		DefaultOf:   defaultsOf(ctx, scan.Table),
 	})
 	if err != nil {
-		err = r.service.replicas.damaged(scan.Tablet, pinned, err)
+		err = r.service.replicas.damaged(scan.Tablet, pinned, historyGone(scan.Table, err))
 		return nil, fmt.Errorf("scanning tablet %d of table %s: %w", scan.Tablet, scan.Table.QualifiedName(), err)
 	}
 	r.query.scans.add(sources[0])
@@ -137,7 +139,10 @@ func scanSchema(scan *planner.TabletScan) *arrow.Schema {
 
 // pinFor returns a query's snapshot of a tablet.
 func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
-	return q.pins.get(tablet.ID, func() (Snapshot, error) {
+	return q.pins.get(pinKey{tablet.ID, table.AsOf}, func() (Snapshot, error) {
+		if table.AsOf != 0 {
+			return s.pinPast(ctx, table, tablet)
+		}
 		if len(q.uncommitted) == 1 && q.uncommitted[0].GetPrepared() != "" {
 			return s.pinForValidation(ctx, table, tablet, q.snapshot, q.uncommitted[0])
 		}
@@ -154,19 +159,39 @@ func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.T
 	})
 }
 
+// pinPast pins a tablet at the timestamp of an AS OF SYSTEM TIME, without the writes of any transaction.
+func (s *fragmentService) pinPast(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
+	if err := s.observe(table.AsOf); err != nil {
+		return nil, err
+	}
+	pinned, err := s.pin(ctx, table, tablet, table.AsOf, nil)
+	return pinned, historyGone(table, err)
+}
+
+// historyGone makes a snapshot that is too old final if the statement has asked for its time.
+// Another attempt would ask for the same.
+func historyGone(table *catalog.Table, err error) error {
+	old, ok := errors.AsType[*storage.TooOldError](err)
+	if !ok || table.AsOf == 0 {
+		return err
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "table %s has no history at %s: the oldest time available is %s",
+		table.QualifiedName(), table.AsOfText(), table.At(old.Oldest).AsOfText())
+}
+
 // pinEarly takes the snapshots that fragments will read as soon as they are
 // registered: by the time somebody pulls them, history may have moved on. They
 // are released with the query. What fails here is tried again, and reported, by
 // the scan.
 func (s *fragmentService) pinEarly(q *query, fragments []*fragment) {
-	seen := map[catalog.TabletID]bool{}
+	seen := map[pinKey]bool{}
 	for _, f := range fragments {
 		for _, op := range f.plan.Operators {
 			scan, ok := op.(*planner.TabletScan)
-			if !ok || seen[scan.Tablet] {
+			if !ok || seen[pinKey{scan.Tablet, scan.Table.AsOf}] {
 				continue
 			}
-			seen[scan.Tablet] = true
+			seen[pinKey{scan.Tablet, scan.Table.AsOf}] = true
 			tablet, _ := scan.Table.Tablet(scan.Tablet) // checked by checkScan
 			s.tasks.Go(func() {
 				if _, err := s.pinFor(q.ctx, q, scan.Table, tablet); err != nil && !errors.Is(err, errQueryOver) {
@@ -326,12 +351,17 @@ func (o *scanOperator) Next(ctx context.Context) (*columnar.Batch, error) {
 // Close does nothing: sources live as long as the query's pin.
 func (o *scanOperator) Close() error { return nil }
 
-// pins are the tablet snapshots that a query holds: all its scans of a tablet
-// read the same one, which is what makes its reads repeatable.
+// pins are the tablet snapshots that a query holds: all its scans of a tablet at one
+// time read the same one, which is what makes its reads repeatable.
 type pins struct {
 	mu      sync.Mutex
-	tablets map[catalog.TabletID]*pin
+	tablets map[pinKey]*pin
 	over    bool
+}
+
+type pinKey struct {
+	tablet catalog.TabletID
+	asOf   uint64 // 0 for the query's snapshot
 }
 
 type pin struct {
@@ -339,10 +369,10 @@ type pin struct {
 	snapshot Snapshot
 }
 
-func newPins() *pins { return &pins{tablets: map[catalog.TabletID]*pin{}} }
+func newPins() *pins { return &pins{tablets: map[pinKey]*pin{}} }
 
 // get returns the query's snapshot of a tablet, taking it if it is the first.
-func (p *pins) get(id catalog.TabletID, take func() (Snapshot, error)) (Snapshot, error) {
+func (p *pins) get(id pinKey, take func() (Snapshot, error)) (Snapshot, error) {
 	p.mu.Lock()
 	if p.over {
 		p.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"skein/catalog"
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -182,7 +183,7 @@ func decodeExchanges(list []*pb.Exchange) (exchangeEnds, error) {
 
 // decodeFragment resolves a fragment's tables and connects it to its exchanges.
 func (s *fragmentService) decodeFragment(p *pb.Fragment, ends exchangeEnds) (*fragment, error) {
-	plan, err := flightproto.DecodeFragment(p, s.replicas.table)
+	plan, err := flightproto.DecodeFragment(p, s.storedTable)
 	if err != nil {
 		return nil, err
 	}
@@ -207,10 +208,24 @@ func (s *fragmentService) decodeFragment(p *pb.Fragment, ends exchangeEnds) (*fr
 	return f, nil
 }
 
+// storedTable also resolves a retired table. Only a scan of the past may use one, as connect checks.
+func (s *fragmentService) storedTable(id catalog.TableID) (*catalog.Table, error) {
+	if table, ok := s.node.Metadata().Stored(id); ok {
+		return table, nil
+	}
+	return s.replicas.table(id)
+}
+
 func (s *fragmentService) connect(f *fragment, op planner.Operator, ends exchangeEnds) error {
 	switch op := op.(type) {
 	case *planner.TabletScan:
+		if _, err := s.replicas.table(op.Table.ID); err != nil && op.Table.AsOf == 0 {
+			return err
+		}
 		return s.checkScan(f, op)
+	case *planner.TabletWrite:
+		_, err := s.replicas.table(op.Table.ID)
+		return err
 	case *planner.ExchangeSource:
 		end, ok := ends[op.Exchange]
 		if !ok || end.address == "" || end.exchange.Consumer != f.plan.ID {

@@ -113,4 +113,6 @@ type Need struct {
 	// Role must hold the privileges, or else the owner of View if that is not 0.
 	Role string `json:"role,omitempty"`
 	View uint64 `json:"view,omitempty"`
+	// Past says that the statement reads the table's history, which a dropped or replaced table still has.
+	Past bool `json:"past,omitempty"`
 }

@@ -79,6 +79,12 @@ func (l *LockRows) substitute(s *substitution) (Statement, error) {
 }
 
 func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*LockRows, error) {
+	for _, n := range stmt.FromClause {
+		if at, _ := b.Statement().AsOf(n.GetRangeTableSample()); at != nil {
+			return nil, b.Unsupported(n.GetRangeTableSample().Location, "FOR UPDATE or FOR SHARE with AS OF SYSTEM TIME").
+				WithHint("Only present rows can be locked. Read the past in a subquery.")
+		}
+	}
 	if len(stmt.FromClause) != 1 || stmt.FromClause[0].GetRangeVar() == nil || len(stmt.LockingClause) > 1 {
 		return nil, b.Unsupported(-1, "FOR UPDATE of anything but one table").WithHint("Name one table in FROM, and the others in subqueries.")
 	}

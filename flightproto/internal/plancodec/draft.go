@@ -6,35 +6,80 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto/internal/wire"
+	"skein/flightproto/pb"
+	"skein/sqlstate"
 )
+
+// draft is the encoding of a definition that the meta group does not have as the table's present one.
+type draft struct {
+	catalog.Table
+	// Timestamp is Table.AsOf. Only a scan has it.
+	Timestamp uint64 `json:"as_of,omitempty"`
+}
 
 // EncodeDraft returns the definition of a table that is a draft, and otherwise nil.
 func EncodeDraft(t *catalog.Table) ([]byte, error) {
 	if !t.Draft {
 		return nil, nil
 	}
-	definition := *t
-	definition.Tablets, definition.ACL = nil, nil
-	return json.Marshal(&definition)
+	d := &draft{*t, t.AsOf}
+	d.Tablets, d.ACL = nil, nil
+	return json.Marshal(d)
 }
 
-// DecodeDraft lays what EncodeDraft has returned over the stored table.
+// DecodeDraft lays what EncodeDraft has returned for a write over the stored table.
 func DecodeDraft(encoded []byte, stored *catalog.Table) (*catalog.Table, error) {
-	if len(encoded) == 0 {
-		return stored, nil
+	d, err := unmarshalDraft(encoded, stored)
+	if err != nil {
+		return nil, err
 	}
-	d := &catalog.Table{Draft: true}
+	if d.past() {
+		return nil, wire.Malformed("a write to the past of table %s", stored.QualifiedName())
+	}
+	return d.over(stored)
+}
+
+// decodeScanned returns the definition that a scan reads by. No change outdates one of the past.
+func decodeScanned(p *pb.TabletScan, stored *catalog.Table) (*catalog.Table, error) {
+	d, err := unmarshalDraft(p.GetDraft(), stored)
+	if err != nil {
+		return nil, err
+	}
+	if v := p.GetTableVersion(); v != stored.Version && !d.past() {
+		return nil, wire.WithReason(wire.StaleMetadata, sqlstate.New(sqlstate.SerializationFailure,
+			"the plan is for version %d of table %s, which is at version %d here", v, stored.QualifiedName(), stored.Version).
+			WithHint("Run the statement again."))
+	}
+	return d.over(stored)
+}
+
+// unmarshalDraft returns nil for no bytes.
+func unmarshalDraft(encoded []byte, stored *catalog.Table) (*draft, error) {
+	if len(encoded) == 0 {
+		return nil, nil
+	}
+	d := &draft{}
 	if err := json.Unmarshal(encoded, d); err != nil {
 		return nil, wire.Malformed("definition of table %s: %v", stored.QualifiedName(), err)
 	}
+	return d, nil
+}
+
+func (d *draft) past() bool { return d != nil && d.Timestamp != 0 }
+
+// over lays a draft, which may be nil, over the stored table.
+func (d *draft) over(stored *catalog.Table) (*catalog.Table, error) {
+	if d == nil {
+		return stored, nil
+	}
 	lacks := func(at int) bool { return d.ColumnByID(stored.ColumnID(at)) < 0 }
-	if d.ID != stored.ID || d.Version != stored.Version || slices.ContainsFunc(slices.Concat(stored.PrimaryKey, stored.Partitioning.Columns), lacks) {
+	if d.ID != stored.ID || d.Version != stored.Version && !d.past() || slices.ContainsFunc(slices.Concat(stored.PrimaryKey, stored.Partitioning.Columns), lacks) {
 		return nil, wire.Malformed("the definition does not fit table %s", stored.QualifiedName())
 	}
-	d.PrimaryKey = d.SameColumns(stored, stored.PrimaryKey)
-	// Only stored indexes have pages.
+	d.Draft, d.AsOf, d.PrimaryKey = true, d.Timestamp, d.SameColumns(stored, stored.PrimaryKey)
+	// Only stored indexes have pages. The rows of the past may be older than any of them.
 	d.Indexes = slices.DeleteFunc(slices.Clone(stored.Indexes), func(x catalog.Index) bool {
-		return slices.ContainsFunc(x.Columns, func(id int) bool { return d.ColumnByID(id) < 0 })
+		return d.past() || slices.ContainsFunc(x.Columns, func(id int) bool { return d.ColumnByID(id) < 0 })
 	})
 	return d.Over(stored), nil
 }

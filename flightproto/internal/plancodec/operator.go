@@ -7,7 +7,6 @@ import (
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/planner"
-	"skein/sqlstate"
 )
 
 func encodeOperator(op planner.Operator) (*pb.Operator, error) {
@@ -279,12 +278,7 @@ func decodeScan(p *pb.TabletScan, tables TableResolver) (planner.Operator, error
 	if _, ok := table.Tablet(catalog.TabletID(p.GetTabletId())); !ok {
 		return nil, wire.TabletReplaced(table, catalog.TabletID(p.GetTabletId()))
 	}
-	if v := p.GetTableVersion(); v != table.Version {
-		return nil, wire.WithReason(wire.StaleMetadata, sqlstate.New(sqlstate.SerializationFailure,
-			"the plan is for version %d of table %s, which is at version %d here", v, table.QualifiedName(), table.Version).
-			WithHint("Run the statement again."))
-	}
-	if table, err = DecodeDraft(p.GetDraft(), table); err != nil {
+	if table, err = decodeScanned(p, table); err != nil {
 		return nil, err
 	}
 	var projection []int

@@ -46,6 +46,12 @@ func (c *Client) ReportDropped(ctx context.Context, err error, tables ...*catalo
 		if t == nil {
 			continue
 		}
+		if t.AsOf != 0 {
+			if _, ok := snap.Meta.Stored(t.ID); ok {
+				continue
+			}
+			return HistoryEnded(t)
+		}
 		if now, ok := snap.Latest(t); ok && now.ID != t.ID && !retry.IsPartial(err) {
 			return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s was rewritten while the statement used it", t.QualifiedName()).
 				WithHint("Run the statement again."))

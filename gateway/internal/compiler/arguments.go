@@ -48,9 +48,10 @@ func isTypeError(err error) bool {
 }
 
 // NeedsArguments reports whether a text that failed to compile with err may be valid
-// once the types of its arguments are known, as "SELECT ? + ?" is.
+// once its arguments are known. "SELECT ? + ?" needs their types, and AS OF SYSTEM TIME ? a value.
 func (c *Compiler) NeedsArguments(ctx context.Context, text string, err error) bool {
-	if !isTypeError(err) {
+	typeError := isTypeError(err)
+	if !typeError && sqlstate.CodeOf(err) != sqlstate.UndefinedColumn {
 		return false
 	}
 	in, err := c.sessions.Scope(ctx)
@@ -58,7 +59,11 @@ func (c *Compiler) NeedsArguments(ctx context.Context, text string, err error) b
 		return false
 	}
 	statements, err := sql.Parse(text)
-	return err == nil && len(statements) == 1 && bind.DependsOnParamTypes(ctx, statements[0], in.Session, bindCatalog{c, in, new(sources)})
+	if err != nil || len(statements) != 1 || !statements[0].Parameterized {
+		return false
+	}
+	var saw sources
+	return bind.DependsOnParamTypes(ctx, statements[0], in.Session, bindCatalog{c, in, &saw}) && typeError || len(saw.past.parameters) > 0
 }
 
 // CompileFor compiles a text for which NeedsArguments holds. Pass the result to Apply.
@@ -71,6 +76,10 @@ func (c *Compiler) CompileFor(ctx context.Context, in *sessionctx.Scope, text st
 	}
 	return c.variant(in, text, variantKey("all", all), func(version uint64) (*Statement, error) {
 		st, err := c.bindWith(ctx, in, text, version, make([]arrow.DataType, len(args.Columns)), all)
+		if err != nil || st.ReadsPast() { // Only such a statement keeps values, because no cache has it.
+			in = withFirstSet(in, args, caster)
+			st, err = c.bindWith(ctx, in, text, version, make([]arrow.DataType, len(args.Columns)), all)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -119,6 +128,9 @@ func (c *Compiler) Apply(ctx context.Context, st *Statement, args *arrowconv.Arg
 		return nil, nil, err
 	}
 	sets, err := caster.Literals(args, st.Params(), st.Scope.Zone)
+	if err == nil {
+		st, err = c.withTimes(ctx, st, sets)
+	}
 	return st, sets, err
 }
 

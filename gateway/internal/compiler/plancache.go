@@ -70,7 +70,7 @@ func (c *planCache) statement(in *sessionctx.Scope, text, variant string, versio
 }
 
 // keep stores a bound statement. Those that define tables are run once, and those that
-// read files or settings must read them again.
+// read files, settings or the past must read them again.
 func (c *planCache) keep(st *Statement) {
 	if st.Cacheable && !st.reads.unversioned() && len(st.Text) <= maxCachedText {
 		c.statements.Put(statementKey{st.Scope.Key, st.Text, st.variant}, st, statementBase+treeFactor*int64(len(st.Text))+int64(len(st.variant)))

@@ -69,6 +69,7 @@ type sources struct {
 	files     bool
 	notices   []string // of the inspection of the files
 	settings  bool
+	past      pastReads
 	needs     []privilege.Need
 	relations []resolution
 	bound     bool // The statement may be shared, so nothing is recorded any more.
@@ -76,7 +77,7 @@ type sources struct {
 
 // unversioned reports whether the statement holds something that can change while the
 // metadata version and the scope stay the same.
-func (s sources) unversioned() bool { return s.files || s.settings }
+func (s sources) unversioned() bool { return s.files || s.settings || !s.past.now.IsZero() }
 
 // ReadsFiles reports whether the statement holds a listing of files.
 func (st *Statement) ReadsFiles() bool { return st.reads.files }

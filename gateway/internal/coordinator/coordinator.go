@@ -80,7 +80,7 @@ func (c *Coordinator) Run(ctx context.Context, id string, j *Job, to Sink) error
 			return retry.Cause(ctx, err)
 		}
 		if emitted || attempt == retry.MaxAttempts || !retry.IsTransient(err) {
-			return err
+			return c.cluster.ReportHistoryGone(ctx, err, ScannedTables(j.Root, nil))
 		}
 		if flightproto.ReasonOf(err) == flightproto.UnknownPlan {
 			continue // the next attempt sends it along
@@ -102,6 +102,9 @@ func (c *Coordinator) Run(ctx context.Context, id string, j *Job, to Sink) error
 // plan was bound.
 func (c *Coordinator) altered(root planner.Node) bool {
 	if scan, ok := root.(*planner.Scan); ok && scan.Files == nil {
+		if scan.Table.AsOf != 0 { // No change outdates it, and each attempt finds its tablets anew.
+			return false
+		}
 		now, known := c.cluster.Current().Meta.Table(scan.Table.ID)
 		return known && (now.Version != scan.Table.Version || now.Layout != scan.Table.Layout)
 	}

@@ -31,7 +31,8 @@ func (c *Coordinator) AllowsFragments(n int) bool {
 // receives rows of planner.WriteSchema. Write never retries, because a second attempt
 // needs a new transaction.
 func (c *Coordinator) Write(ctx context.Context, id string, root planner.Node, target *planner.WriteTarget, header *pb.WriteHeader, to Sink) error {
-	return retry.Cause(ctx, c.attempt(ctx, id, &Job{Root: root, target: target, write: header}, to))
+	err := c.attempt(ctx, id, &Job{Root: root, target: target, write: header}, to)
+	return retry.Cause(ctx, c.cluster.ReportHistoryGone(ctx, err, ScannedTables(root, nil)))
 }
 
 // distribute plans a tree without parameters. Target is nil unless workers write its rows.

@@ -172,5 +172,5 @@ func (c *change) stageOnce(ctx context.Context, id string, plan insertPlan) erro
 // altered reports whether a table was altered or dropped after it was bound.
 func (e *Executor) altered(t *catalog.Table) bool {
 	now, ok := e.cluster.Current().TableByID(t.ID)
-	return !ok || now.Version != t.Version
+	return t.AsOf == 0 && (!ok || now.Version != t.Version)
 }

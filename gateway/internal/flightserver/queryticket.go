@@ -128,7 +128,7 @@ func (s *sqlService) compileTicket(ctx context.Context, asked *queryTicket) (*co
 	for i, value := range values {
 		literals[i] = plainLiteral(value, types[i])
 	}
-	if !slices.Contains(literals, nil) {
+	if !slices.Contains(literals, nil) && !st.ReadsPast() {
 		return st, [][]*planner.Literal{literals}, nil
 	}
 	args, err := ticketArguments(values, types)

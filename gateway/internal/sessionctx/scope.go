@@ -13,6 +13,7 @@ import (
 	"skein/gateway/session"
 	"skein/gateway/system"
 	"skein/internal/privilege"
+	"skein/planner"
 	"skein/sql"
 )
 
@@ -34,6 +35,8 @@ type Scope struct {
 	temp *catalog.Temporary // the session's own; nil if it has no temporary tables
 	// preview has the uncommitted changes of the catalog, or is nil.
 	preview *consensus.Preview
+	// Arguments are the values of a statement's parameters, for the times of AS OF SYSTEM TIME.
+	Arguments []*planner.Literal
 	// Key is equal for scopes in which every text binds the same way.
 	Key string
 }
@@ -55,6 +58,13 @@ func (c *Scope) with(preview *consensus.Preview, key string) *Scope {
 		c.Key = key + "\x03" + c.Key
 	}
 	return c
+}
+
+// WithArguments returns a copy with the values of a statement's parameters.
+func (c *Scope) WithArguments(values []*planner.Literal) *Scope {
+	out := *c
+	out.Arguments = values
+	return &out
 }
 
 // Catalog returns the metadata of a snapshot as the scope sees it.

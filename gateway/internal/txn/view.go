@@ -71,8 +71,9 @@ func (t *Transaction) current(planned *catalog.Table) *catalog.Table {
 	return planned
 }
 
+// storedScans lists the scans that read in the transaction. Those of the past do not.
 func storedScans(n planner.Node, list []*planner.Scan) []*planner.Scan {
-	if scan, ok := n.(*planner.Scan); ok && scan.Files == nil && !scan.Table.System {
+	if scan, ok := n.(*planner.Scan); ok && scan.Files == nil && !scan.Table.System && scan.Table.AsOf == 0 {
 		list = append(list, scan)
 	}
 	for _, input := range n.Inputs() {

@@ -444,6 +444,9 @@ func (s *Estimator) stats(table *catalog.Table) (logical.TableStats, error) {
 	if s.metadata == nil {
 		return logical.TableStats{}, nil
 	}
+	if table.AsOf != 0 { // It has other rows, and may have other columns, than the table with its id.
+		return s.metadata.TableStats(table)
+	}
 	if known, ok := s.tables[table.ID]; ok {
 		return known, nil
 	}

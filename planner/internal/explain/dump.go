@@ -254,7 +254,11 @@ func edgeText(p *physical.Plan, id physical.ExchangeID, fromProducer bool) strin
 }
 
 func scanTarget(t *catalog.Table, columns []int, filter logical.Expr) string {
-	return readTarget(catalog.QuoteIdent(t.Name), logical.ScanFields(t, columns), filter)
+	name := catalog.QuoteIdent(t.Name)
+	if t.AsOf != 0 {
+		name += " AS OF SYSTEM TIME '" + t.AsOfText() + "'"
+	}
+	return readTarget(name, logical.ScanFields(t, columns), filter)
 }
 
 func projection(exprs []logical.Expr, as []string) string {

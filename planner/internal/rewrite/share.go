@@ -322,7 +322,7 @@ func sameOperation(a, b logical.Node) bool {
 	switch a := a.(type) {
 	case *logical.Scan:
 		b, ok := b.(*logical.Scan)
-		return ok && a.Table.ID == b.Table.ID && a.Files == b.Files && slices.Equal(a.Projection, b.Projection) && sameOptional(a.Filter, b.Filter)
+		return ok && a.Table.ID == b.Table.ID && a.Table.AsOf == b.Table.AsOf && a.Files == b.Files && slices.Equal(a.Projection, b.Projection) && sameOptional(a.Filter, b.Filter)
 	case *logical.Filter:
 		b, ok := b.(*logical.Filter)
 		return ok && logical.EqualExpr(a.Predicate, b.Predicate)

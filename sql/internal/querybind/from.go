@@ -73,7 +73,7 @@ func (b *Binder) FromItem(n *pgquery.Node) (*Source, error) {
 	case *pgquery.Node_RangeVar:
 		return b.rangeVar(item.RangeVar)
 	case *pgquery.Node_RangeTableSample:
-		return b.tableSample(item.RangeTableSample)
+		return b.sampledOrPast(item.RangeTableSample)
 	case *pgquery.Node_RangeSubselect:
 		return b.derived(item.RangeSubselect)
 	case *pgquery.Node_JoinExpr:
@@ -88,14 +88,34 @@ func (b *Binder) rangeVar(r *pgquery.RangeVar) (*Source, error) {
 	if err := b.CheckTableRef(r, "alias"); err != nil {
 		return nil, err
 	}
-	if r.Schemaname == "" {
-		for i := len(b.ctes) - 1; i >= 0; i-- {
-			if b.ctes[i].name == r.Relname {
-				return b.cteReference(b.ctes[i], r)
-			}
-		}
+	if c := b.findCTE(r); c != nil {
+		return b.cteReference(c, r)
 	}
 	return b.namedRelation(r)
+}
+
+// findCTE returns the WITH query that a FROM entry names, or nil.
+func (b *Binder) findCTE(r *pgquery.RangeVar) *cte {
+	for i := len(b.ctes) - 1; i >= 0 && r.Schemaname == ""; i-- {
+		if b.ctes[i].name == r.Relname {
+			return b.ctes[i]
+		}
+	}
+	return nil
+}
+
+// sampledOrPast binds an entry with AS OF SYSTEM TIME, TABLESAMPLE or both.
+func (b *Binder) sampledOrPast(entry *pgquery.RangeTableSample) (from *Source, err error) {
+	at, sample := b.Statement().AsOf(entry)
+	if at != nil {
+		from, err = b.pastRelation(entry.Relation.GetRangeVar(), at)
+	} else {
+		from, err = b.FromItem(entry.Relation)
+	}
+	if err != nil || sample == nil {
+		return from, err
+	}
+	return b.tableSample(sample, from)
 }
 
 // namedRelation binds a table or a view.
@@ -107,7 +127,15 @@ func (b *Binder) namedRelation(r *pgquery.RangeVar) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
+	return b.relationSource(t, r, pinned)
+}
+
+// relationSource makes a table or a view a FROM entry. Pinned may be nil.
+func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *catalog.ViewSource) (*Source, error) {
 	rel := &Relation{Alias: t.Name, Schema: t.Schema, Location: r.Location, table: t}
+	if t.AsOf != 0 { // It may have had another name.
+		rel.Alias, rel.Schema = r.Relname, cmp.Or(r.Schemaname, t.Schema)
+	}
 	scan := &planner.Scan{Table: t, Projection: make([]int, len(t.Columns))}
 	for i, c := range t.Columns {
 		scan.Projection[i] = i

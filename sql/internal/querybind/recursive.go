@@ -282,16 +282,9 @@ func (b *Binder) readsItself(items []*pgquery.Node) bool {
 		if j := n.GetJoinExpr(); j != nil && b.readsItself([]*pgquery.Node{j.Larg, j.Rarg}) {
 			return true
 		}
-		r := n.GetRangeVar()
-		if r == nil || r.Schemaname != "" {
-			continue
-		}
-		for i := len(b.ctes) - 1; i >= 0; i-- {
-			if b.ctes[i].name == r.Relname {
-				if b.ctes[i].working != nil {
-					return true
-				}
-				break
+		if r := n.GetRangeVar(); r != nil {
+			if c := b.findCTE(r); c != nil && c.working != nil {
+				return true
 			}
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // tableSample binds TABLESAMPLE as a filter over a scan. Both methods sample single rows.
-func (b *Binder) tableSample(s *pgquery.RangeTableSample) (*Source, error) {
+func (b *Binder) tableSample(s *pgquery.RangeTableSample, from *Source) (*Source, error) {
 	method := strings.Join(syntax.Strings(s.Method), ".")
 	if method != "bernoulli" && method != "system" {
 		return nil, b.ErrorAt(sqlstate.UndefinedObject, s.Location, "the TABLESAMPLE method %q does not exist", method).
@@ -22,10 +22,6 @@ func (b *Binder) tableSample(s *pgquery.RangeTableSample) (*Source, error) {
 	}
 	if len(s.Args) != 1 {
 		return nil, b.ErrorAt(sqlstate.InvalidSampleArgument, s.Location, "TABLESAMPLE takes one argument, a percentage")
-	}
-	from, err := b.FromItem(s.Relation)
-	if err != nil {
-		return nil, err
 	}
 	scan, ok := from.Node.(*planner.Scan)
 	if !ok || scan.Table.System || from.Scope.Relations[0].table == nil || from.Scope.Relations[0].table.ID != scan.Table.ID {

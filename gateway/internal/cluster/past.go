@@ -1,0 +1,114 @@
+package cluster
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// TablesWithHistory returns a new list of the visible and the retired tables.
+func (s *Snapshot) TablesWithHistory() []*catalog.Table {
+	all := slices.Clone(s.Meta.Tables)
+	for _, r := range s.Meta.Retired {
+		all = append(all, r.Table)
+	}
+	return all
+}
+
+// pastStats estimates the size of a table at an earlier time. Any row of its history may have
+// existed then, so an emptied table does not pass for a small one.
+func (s *Snapshot) pastStats(t *catalog.Table) (planner.TableStats, error) {
+	stored, ok := s.Meta.Stored(t.ID)
+	if !ok {
+		return planner.TableStats{}, &planner.UnknownTableError{Table: t.Name}
+	}
+	stats := planner.TableStats{Rows: s.Stats[t.ID].Rows, Bytes: s.Stats[t.ID].Bytes}
+	width := uint64(4 * len(t.Columns)) // a guess at the stored bytes of a row
+	if stats.Rows >= 1000 {
+		width = max(stats.Bytes/stats.Rows, 1)
+	}
+	_, bytes := s.history(stored)
+	stats.Rows, stats.Bytes = stats.Rows+bytes/width, stats.Bytes+bytes
+	return stats, nil
+}
+
+// history returns the oldest timestamp that every replica of a stored table serves, and the size
+// of its history, as last reported.
+func (s *Snapshot) history(stored *catalog.Table) (oldest, bytes uint64) {
+	sizes := make(map[catalog.TabletID]uint64, len(stored.Tablets))
+	for _, r := range s.reports {
+		for i := range r.Tablets {
+			if t := &r.Tablets[i]; t.Table == stored.ID && s.TabletsByID[t.Tablet] != nil {
+				oldest, sizes[t.Tablet] = max(oldest, t.Oldest), max(sizes[t.Tablet], t.HistoryBytes)
+			}
+		}
+	}
+	for _, size := range sizes {
+		bytes += size
+	}
+	return oldest, bytes
+}
+
+// pasteTime is for how long the time that an error names stays within a retention, at most.
+const pasteTime = time.Minute
+
+// HistoryGone returns the error for a read of the table with a name at a timestamp that is too old.
+// The error names the first later time of which both the catalog and all tablets have the history.
+// HistoryGone returns nil if there is none, or if the timestamp itself is such a time.
+func (c *Client) HistoryGone(ctx context.Context, schema, name string, at uint64) *sqlstate.Error {
+	snap, now := c.RefreshLeaders(ctx), c.Now()
+	oldest := uint64(math.MaxUint64)
+	named := func(d catalog.FormerDefinition) bool { return d.Schema == schema && d.Name == name }
+	for _, t := range snap.TablesWithHistory() {
+		// The retention's end moves on while the user reads the error.
+		soon := consensus.TimestampOf(consensus.TimeOf(now).Add(min(snap.Meta.HistoryRetention(t)/10, pasteTime)))
+		definitions := snap.Meta.Definitions(t, soon)
+		if !slices.ContainsFunc(definitions, named) {
+			continue
+		}
+		rows, _ := snap.history(t)
+		for _, d := range definitions {
+			if from := max(d.From, rows, at); named(d) && from < d.Until {
+				oldest = min(oldest, from)
+			}
+		}
+	}
+	if oldest == math.MaxUint64 || oldest == at {
+		return nil
+	}
+	shown := &catalog.Table{Schema: schema, Name: name, AsOf: at}
+	return sqlstate.New(sqlstate.ObjectNotInState, "table %s has no history at %s: the oldest time available is %s",
+		shown.QualifiedName(), shown.AsOfText(), catalog.TimeText(consensus.TimeOf(oldest))).
+		WithHint("The table did not exist yet, or history_retention, VACUUM or a lack of disk space has ended that history. skein.table_history lists what can be read.")
+}
+
+// ReportHistoryGone replaces the error of one tablet that has lost its history by that of its table.
+func (c *Client) ReportHistoryGone(ctx context.Context, err error, tables []*catalog.Table) error {
+	if sqlstate.CodeOf(err) != sqlstate.ObjectNotInState {
+		return err
+	}
+	for _, t := range tables {
+		if t.AsOf == 0 {
+			continue
+		}
+		snap := c.RefreshLeaders(ctx)
+		if oldest, _ := snap.history(t); oldest > t.AsOf {
+			if gone := c.HistoryGone(ctx, t.Schema, t.Name, t.AsOf); gone != nil {
+				return gone
+			}
+		}
+	}
+	return err
+}
+
+// HistoryEnded is the error of a statement whose table of the past was removed after it was bound.
+func HistoryEnded(t *catalog.Table) error {
+	return sqlstate.New(sqlstate.ObjectNotInState, "the history of table %s has ended while the statement used it", t.QualifiedName()).
+		WithHint("skein.table_history lists what can be read.")
+}

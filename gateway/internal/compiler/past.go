@@ -1,0 +1,205 @@
+package compiler
+
+import (
+	"cmp"
+	"context"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/sessionctx"
+	"skein/internal/privilege"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+var _ bind.HistoryCatalog = bindCatalog{}
+
+// pastReads records how a statement has used AS OF SYSTEM TIME.
+type pastReads struct {
+	now        time.Time // from which its times count; zero if it has none
+	parameters []int     // the ordinals of those in its times
+}
+
+// ReadsPast reports whether the statement has an AS OF SYSTEM TIME. Its result may then have other
+// columns in each execution.
+func (st *Statement) ReadsPast() bool { return !st.reads.past.now.IsZero() }
+
+func (c bindCatalog) Now() time.Time {
+	if c.saw.past.now.IsZero() {
+		c.saw.past.now = consensus.TimeOf(c.compiler.cluster.Now())
+	}
+	return c.saw.past.now
+}
+
+func (c bindCatalog) Argument(ordinal int) *planner.Literal {
+	c.saw.past.parameters = append(c.saw.past.parameters, ordinal)
+	if ordinal > len(c.in.Arguments) {
+		return nil
+	}
+	return c.in.Arguments[ordinal-1]
+}
+
+// withTimes binds a statement again if parameters decide its times. All sets must agree on those.
+func (c *Compiler) withTimes(ctx context.Context, st *Statement, sets [][]*planner.Literal) (*Statement, error) {
+	if len(st.reads.past.parameters) == 0 || len(sets) == 0 {
+		return st, nil
+	}
+	for _, ordinal := range st.reads.past.parameters {
+		if slices.ContainsFunc(sets, func(set []*planner.Literal) bool { return !reflect.DeepEqual(set[ordinal-1], sets[0][ordinal-1]) }) {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "parameter $%d is a time of AS OF SYSTEM TIME, and cannot differ between the parameter sets", ordinal).
+				WithHint("Execute the statement once for each time.")
+		}
+	}
+	return c.bind(ctx, st.Scope.WithArguments(sets[0]), st.Text, c.cluster.Current().Version(), st.Params())
+}
+
+// withFirstSet returns a scope that has the first set of arguments, in their own types.
+func withFirstSet(in *sessionctx.Scope, args *arrowconv.Arguments, caster *arrowconv.Caster) *sessionctx.Scope {
+	values := make([]*planner.Literal, len(args.Columns))
+	for i, a := range args.Columns {
+		one := &arrowconv.Arguments{Columns: args.Columns[i : i+1], Sets: args.Sets}
+		// A value that has no literal is no time. Apply reports it.
+		if sets, err := caster.Literals(one, []arrow.DataType{a.Type}, in.Zone); err == nil && len(sets) > 0 {
+			values[i] = sets[0][0]
+		}
+	}
+	return in.WithArguments(values)
+}
+
+// TableAt resolves a name among the committed definitions of a time, and checks today's privileges.
+func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time.Time) (*catalog.Table, error) {
+	client := c.compiler.cluster
+	// A time includes all commits of its microsecond. Later reads and commits must lie above it.
+	at := consensus.TimestampOf(cmp.Or(when, c.Now()).Add(time.Microsecond)) - 1
+	client.Observe(at)
+	if err := client.ConfirmAt(ctx, at); err != nil {
+		return nil, err
+	}
+	snap := client.Current()
+	access, missing := snap.Meta.AccessOf(c.in.Role), UndefinedTable(schema, name)
+	for _, schema := range c.in.Schemas(schema) {
+		if access.Schema(schema, privilege.Usage) != nil {
+			continue
+		}
+		if when.IsZero() {
+			at = newestTimestamp(snap, schema, name, consensus.TimestampOf(c.Now()))
+		}
+		t, err := c.tableIn(ctx, snap, schema, name, at)
+		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+			missing = sqlstate.New(sqlstate.UndefinedTable, "table %q did not exist at %s, or its history is gone", cluster.DisplayName(schema, name), catalog.TimeText(consensus.TimeOf(at))).
+				WithHint("skein.table_history lists what can be read.")
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		return t.At(at), c.requirePast(snap.Meta, t, schema)
+	}
+	return nil, cmp.Or(access.Schema(schema, privilege.Usage), missing)
+}
+
+// tableIn is TableAt for one schema. A table that has been renamed since is found by both names.
+func (c bindCatalog) tableIn(ctx context.Context, snap *cluster.Snapshot, schema, name string, at uint64) (*catalog.Table, error) {
+	now := consensus.TimestampOf(c.Now())
+	present, exists := c.in.Find(snap, schema, name)
+	past, err := snap.Meta.TableAt(schema, name, at, now)
+	switch {
+	case exists && (present.System && catalog.ReservedSchema(schema) || present.Temporary != nil):
+		return nil, noHistory(present)
+	case err == nil:
+		return past.Table, nil
+	case exists && (present.System || present.Kind() == catalog.KindView) && sqlstate.CodeOf(err) == sqlstate.UndefinedTable:
+		return nil, noHistory(present)
+	case exists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable:
+		return nil, sqlstate.New(sqlstate.ObjectNotInState, "table %s has no history under this name, because the transaction has not committed", present.QualifiedName())
+	case exists:
+		if d, ok := formerName(snap.Meta, present, at, now); ok {
+			past, err = snap.Meta.TableAt(d.Schema, d.Name, at, now)
+		}
+	}
+	if sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {
+		if gone := c.compiler.cluster.HistoryGone(ctx, schema, name, at); gone != nil {
+			return nil, gone
+		}
+	}
+	return past.Table, err
+}
+
+func noHistory(t *catalog.Table) error {
+	kind, hint := string(t.Kind()), "Only lasting tables and materialized views have one."
+	switch {
+	case t.System && catalog.ReservedSchema(t.Schema) && t.Temporary == nil:
+		kind = "system table"
+	case t.System:
+		kind = "sequence"
+	case t.Kind() == catalog.KindView:
+		hint = "Run its query with AS OF SYSTEM TIME after each table."
+	default:
+		kind = "temporary " + kind
+	}
+	return sqlstate.New(sqlstate.WrongObjectType, "%s %q has no history", kind, cluster.DisplayName(t.Schema, t.Name)).WithHint("%s", hint)
+}
+
+// formerName returns the definition that a table, or one whose place it has taken, had at a timestamp.
+func formerName(meta *consensus.MetaSnapshot, t *catalog.Table, at, now uint64) (catalog.FormerDefinition, bool) {
+	var candidates []*catalog.Table
+	if slices.ContainsFunc(meta.Tables, func(visible *catalog.Table) bool { return visible.ID == t.ID }) {
+		stored, _ := meta.Table(t.ID)
+		candidates = append(candidates, stored)
+	}
+	for _, r := range meta.Retired {
+		if meta.Lineage(r.Table) == meta.Lineage(t) {
+			candidates = append(candidates, r.Table)
+		}
+	}
+	for _, stored := range candidates {
+		for _, d := range meta.Definitions(stored, now) {
+			if d.From <= at && at < d.Until {
+				return d, true
+			}
+		}
+	}
+	return catalog.FormerDefinition{}, false
+}
+
+// newestTimestamp returns the last timestamp up to now at which a table had a name, or else now.
+func newestTimestamp(snap *cluster.Snapshot, schema, name string, now uint64) uint64 {
+	newest := uint64(0)
+	for _, t := range snap.TablesWithHistory() {
+		for _, d := range snap.Meta.Definitions(t, now) {
+			if d.Schema == schema && d.Name == name {
+				newest = max(newest, min(d.Until-1, max(now, d.From)))
+			}
+		}
+	}
+	return cmp.Or(newest, now)
+}
+
+// requirePast checks today's SELECT privilege on a table of the past, and records it with the statement.
+func (c bindCatalog) requirePast(meta *consensus.MetaSnapshot, t *catalog.Table, named string) error {
+	if c.in.Role == privilege.System {
+		return nil
+	}
+	needs := []privilege.Need{{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Privileges: privilege.Select, Role: c.in.Role, Past: true}}
+	// A former name must not open a table that has moved to a closed schema.
+	schemas, lineage := []string{named}, meta.Lineage(t)
+	if stored, ok := meta.Stored(t.ID); ok {
+		schemas = append(schemas, stored.Schema)
+	}
+	if at := slices.IndexFunc(meta.Tables, func(t *catalog.Table) bool { return meta.Lineage(t) == lineage }); at >= 0 {
+		schemas = []string{named, meta.Tables[at].Schema}
+	}
+	for _, schema := range slices.Compact(schemas) {
+		needs = append(needs, privilege.Need{Object: privilege.Object{Kind: privilege.Schema, Name: schema}, Privileges: privilege.Usage, Role: c.in.Role})
+	}
+	c.saw.needs = append(c.saw.needs, needs...)
+	return meta.CheckNeeds(needs)
+}

@@ -1,0 +1,140 @@
+package querybind
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// HistoryCatalog is a Catalog that has the past of its tables. The time of AS OF SYSTEM TIME
+// decides which columns a table has, so it is evaluated during binding. A statement that has
+// called one of these methods must be bound anew for each execution.
+type HistoryCatalog interface {
+	// Now returns the present. It is the same throughout one statement.
+	Now() time.Time
+	// Argument returns the value of a parameter, counted from 1. It returns nil while the statement is
+	// only being prepared.
+	Argument(ordinal int) *planner.Literal
+	// TableAt returns the table that had a name at a time, with its AsOf set, if the session may read
+	// it. A zero time stands for one that is not known yet, and finds the newest definition.
+	TableAt(ctx context.Context, schema, name string, at time.Time) (*catalog.Table, error)
+}
+
+const asOfClause = "AS OF SYSTEM TIME"
+
+// pastRelation binds a FROM entry with AS OF SYSTEM TIME.
+func (b *Binder) pastRelation(r *pgquery.RangeVar, at *pgquery.Node) (*Source, error) {
+	if err := b.CheckTableRef(r, "alias"); err != nil {
+		return nil, err
+	}
+	if b.Scalar.view != nil {
+		return nil, b.Unsupported(r.Location, asOfClause+" in a view").WithHint("History ends. Keep the rows with CREATE TABLE AS.")
+	}
+	if b.findCTE(r) != nil {
+		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%q is a WITH query, which has no history", r.Relname).
+			WithHint("Put AS OF SYSTEM TIME after the tables that it reads.")
+	}
+	t, err := b.PastTable(r, at)
+	if err != nil {
+		return nil, err
+	}
+	return b.relationSource(t, r, nil)
+}
+
+// PastTable looks a table up at the time of an AS OF SYSTEM TIME.
+func (b *Binder) PastTable(r *pgquery.RangeVar, at *pgquery.Node) (*catalog.Table, error) {
+	history, ok := b.Tables.(HistoryCatalog)
+	if !ok {
+		return nil, b.Unsupported(r.Location, asOfClause+" without a cluster")
+	}
+	when, err := b.systemTime(history, at)
+	if err != nil {
+		return nil, b.WithLocation(err, syntax.Location(at))
+	}
+	t, err := history.TableAt(b.Ctx, r.Schemaname, r.Relname, when)
+	return t, b.WithLocation(err, r.Location)
+}
+
+// systemTime evaluates a time. It returns the zero time if that depends on a parameter without a value.
+func (b *Binder) systemTime(history HistoryCatalog, n *pgquery.Node) (time.Time, error) {
+	e, err := b.Scalar.Expr(n, &ExprContext{Scope: &Scope{}, Clause: asOfClause, noColumns: asOfClause})
+	if err == nil {
+		e, err = b.Types.DefaultToText(e)
+	}
+	if err != nil {
+		return time.Time{}, err
+	}
+	switch e.Type().ID() {
+	case arrow.STRING, arrow.TIMESTAMP, arrow.DATE32, catalog.Interval.ID():
+	default:
+		return time.Time{}, sqlstate.New(sqlstate.DatatypeMismatch, "%s takes a timestamp or a negative interval, not %s", asOfClause, catalog.TypeName(e.Type()))
+	}
+	if ir.Volatile(e) || NeedsSession(e) {
+		return time.Time{}, sqlstate.New(sqlstate.FeatureNotSupported, "the time of %s must be a constant", asOfClause)
+	}
+	now, open := &planner.Literal{Value: history.Now().UnixMicro(), DataType: catalog.TimestampTZ}, false
+	evaluate := func(e planner.Expr) (*planner.Literal, error) {
+		e, err := ir.Substitute(e, func(p *planner.Param) (planner.Expr, error) {
+			if p.Ordinal == ClockParam {
+				return now, nil
+			}
+			if value := history.Argument(p.Ordinal); value != nil {
+				return typecheck.CastIn(b.Session.Zone, value, p.DataType), nil
+			}
+			open = true
+			return p, nil
+		})
+		if err != nil || open {
+			return nil, err
+		}
+		return ir.Evaluate(e)
+	}
+	value, err := evaluate(e)
+	if err != nil || open {
+		return time.Time{}, err
+	}
+	if value.Value == nil {
+		return time.Time{}, sqlstate.New(sqlstate.NullValueNotAllowed, "the time of %s is NULL", asOfClause)
+	}
+	if e, err = b.instant(value, now); err == nil {
+		value, err = evaluate(e)
+	}
+	if err != nil {
+		return time.Time{}, err
+	}
+	micros := value.Value.(int64)
+	if micros > now.Value.(int64) {
+		return time.Time{}, sqlstate.New(sqlstate.InvalidParameter, "the time of %s is in the future: it is %s now", asOfClause, catalog.TimeText(history.Now())).
+			WithHint("Write a negative interval such as '-10m', or an earlier timestamp. One without an offset is in the session's time zone.")
+	}
+	return time.UnixMicro(max(micros, 1)), nil
+}
+
+// instant converts the value of AS OF SYSTEM TIME to a TIMESTAMPTZ. An interval counts from now. A text
+// is an interval if it begins with a sign or is no timestamp.
+func (b *Binder) instant(value, now *planner.Literal) (planner.Expr, error) {
+	if text, ok := value.Value.(string); ok {
+		stamp, err := b.Types.Convert(typecheck.UntypedString(text), catalog.TimestampTZ)
+		if err == nil && !strings.HasPrefix(strings.TrimSpace(text), "-") {
+			return stamp, nil
+		}
+		if value, err = ir.Evaluate(typecheck.CastIn(b.Session.Zone, value, catalog.Interval)); err != nil {
+			return nil, sqlstate.New(sqlstate.InvalidDatetime, "%.100q is neither a timestamp nor an interval", text).
+				WithHint("Write a timestamp such as '2026-01-01 10:00', or a negative interval such as '-10m'.")
+		}
+	}
+	if value.DataType.ID() == catalog.Interval.ID() {
+		return b.Types.Call("+", []planner.Expr{now, value}, -1)
+	}
+	return typecheck.CastIn(b.Session.Zone, value, catalog.TimestampTZ), nil
+}
