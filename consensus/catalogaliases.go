@@ -27,3 +27,17 @@ type (
 	LockTable      = meta.LockTable
 	UnlockTable    = meta.UnlockTable
 )
+
+// Wire names of the commands about views and comments.
+const (
+	MetaCreateView    = meta.CmdCreateView
+	MetaDropRelations = meta.CmdDropRelations
+	MetaComment       = meta.CmdComment
+)
+
+// The requests of these commands.
+type (
+	CreateView    = meta.CreateView
+	DropRelations = meta.DropRelations
+	Comment       = meta.Comment
+)
