@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -24,15 +25,14 @@ const (
 	SecretAccessKey = "test-secret-key"
 )
 
-// pageSize is the number of keys in a page of a listing.
-const pageSize = "3"
-
 // Server is an S3 server with one bucket.
 type Server struct {
-	URL     string // the endpoint
-	t       testing.TB
-	backend *s3mem.Backend
-	handler http.Handler
+	URL string // the endpoint
+	// PageSize is the number of keys in a page of a listing. Change it before the first request.
+	PageSize int
+	t        testing.TB
+	backend  *s3mem.Backend
+	handler  http.Handler
 
 	mu       sync.Mutex
 	fault    func(*http.Request) Fault
@@ -51,7 +51,7 @@ type Fault struct {
 // Start runs a server until the test ends.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	s := &Server{t: t, backend: s3mem.New()}
+	s := &Server{PageSize: 3, t: t, backend: s3mem.New()}
 	if err := s.backend.CreateBucket(Bucket); err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +153,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		fault.Status = http.StatusForbidden
 	}
 	if query := r.URL.Query(); query.Has("list-type") {
-		query.Set("max-keys", pageSize)
+		query.Set("max-keys", strconv.Itoa(s.PageSize))
 		r.URL.RawQuery = query.Encode()
 	}
 	switch {

@@ -89,6 +89,25 @@ func (s *Store) ListFolder(ctx context.Context, folder, glob string, keep func(n
 	return l.entries, err
 }
 
+// Walk calls visit for the files that ListFolder would return, however many there are. It stops at
+// visit's first error and returns it. visit may remove the files that it has been given.
+func (s *Store) Walk(ctx context.Context, folder, glob string, visit func(Entry) error) error {
+	url, r, err := s.resolve(folder)
+	if err != nil {
+		return err
+	}
+	var failure error
+	l := newListing(asFolder(url), glob, nil)
+	l.linksAsFiles, l.visit = true, func(e Entry) error {
+		if failure = visit(e); failure != nil {
+			return errFound // The backends reword or skip other errors.
+		}
+		return nil
+	}
+	err = ignoreMissing(r.list(ctx, l))
+	return cmp.Or(failure, err)
+}
+
 // listing selects and collects the files beneath a folder. Its methods take names that
 // are relative to the folder.
 type listing struct {
@@ -100,6 +119,7 @@ type listing struct {
 	keep         func(string) bool
 	linksAsFiles bool
 	stopsAtFirst bool
+	visit        func(Entry) error // if set, it gets the files in place of entries
 	entries      []Entry
 	suspects     map[suspect]bool
 }
@@ -151,6 +171,9 @@ func (l *listing) selects(name string) bool {
 }
 
 func (l *listing) add(e Entry) error {
+	if l.visit != nil {
+		return l.visit(e)
+	}
 	if len(l.entries) == MaxFiles {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "more than %d files in %s match", MaxFiles, l.folder).
 			WithHint("Name a subfolder, or use a narrower glob.")

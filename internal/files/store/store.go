@@ -239,6 +239,19 @@ func (s *Store) Move(ctx context.Context, from, to string) error {
 	return source.move(ctx, from, to)
 }
 
+// Stat describes a file. It fails with UndefinedFile if there is none.
+func (s *Store) Stat(ctx context.Context, name string) (Entry, error) {
+	url, r, err := s.resolveFile(name)
+	if err != nil {
+		return Entry{}, err
+	}
+	e, folder, err := r.stat(ctx, url)
+	if err == nil && folder {
+		err = notAFile(url)
+	}
+	return e, err
+}
+
 // Exists reports whether there is a file of a name.
 func (s *Store) Exists(ctx context.Context, name string) (bool, error) {
 	url, r, err := s.resolveFile(name)
