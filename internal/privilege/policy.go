@@ -25,11 +25,14 @@ const (
 	WriteAllData = "pg_write_all_data"
 	ReadFiles    = "pg_read_server_files"
 	WriteFiles   = "pg_write_server_files"
+
+	// Backup may read all data and the whole catalog, password hashes included. AllAccess lacks the latter.
+	Backup = "pg_backup"
 )
 
 // Predefined lists the roles that carry privileges of their own.
 func Predefined() []string {
-	return []string{AllAccess, ReadAllData, ReadFiles, WriteAllData, WriteFiles}
+	return []string{AllAccess, Backup, ReadAllData, ReadFiles, WriteAllData, WriteFiles}
 }
 
 // IsPredefined reports whether a role is one of Predefined.

@@ -60,6 +60,10 @@ const (
 	CancelJob Procedure = "skein.cancel_job"
 	// RecordBackup notes a finished backup, whose snapshot is some seconds old.
 	RecordBackup Procedure = "skein.record_backup"
+	// StageTable creates a table without rules for a restore to fill. StageDefinition gives it its
+	// stored definition, or creates a view from one.
+	StageTable      Procedure = "skein.stage_table"
+	StageDefinition Procedure = "skein.stage_definition"
 )
 
 // parameter is one of a procedure's.
@@ -88,6 +92,8 @@ var procedures = []struct {
 	{MergeTablets, []parameter{{"tablet", catalog.BigInt}, {"next_tablet", catalog.BigInt}}, 0},
 	{CancelJob, []parameter{{"job", catalog.BigInt}}, 0},
 	{RecordBackup, []parameter{{"age_seconds", catalog.BigInt}}, 0},
+	{StageTable, []parameter{{"request", catalog.Text}}, 0},
+	{StageDefinition, []parameter{{"request", catalog.Text}}, 0},
 }
 
 // parameters are a procedure's, those of a number of arguments.

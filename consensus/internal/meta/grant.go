@@ -15,7 +15,9 @@ const CmdChangeAccess = "change_access"
 
 func init() {
 	register(CmdChangeAccess, remote, func(s *State, r *ChangeAccess) response {
-		if answer := s.fork().changeAccess(r); answer.Rejected != nil {
+		trial := s.fork()
+		trial.now = s.now
+		if answer := trial.changeAccess(r); answer.Rejected != nil {
 			return answer
 		}
 		return s.changeAccess(r)
@@ -86,8 +88,10 @@ func (s *State) setPolicy(p *privilege.Policy) {
 func (s *State) resolveRoles(names []string, public bool) ([]string, *sqlstate.Error) {
 	roles := slices.Clone(names)
 	for i, name := range names {
+		// The entries of earlier releases replay as they did, without pg_backup.
+		predefined := privilege.IsPredefined(name) && (name != privilege.Backup || s.now != 0 || s.counters.Timestamp != 0)
 		switch _, known := s.users.byName[name]; {
-		case known, privilege.IsPredefined(name), public && name == privilege.Public:
+		case known, predefined, public && name == privilege.Public:
 		case name == privilege.System, name == privilege.SystemName:
 			roles[i] = privilege.System
 		default:

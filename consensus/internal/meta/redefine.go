@@ -18,6 +18,8 @@ type Definition struct {
 	Indexes     []catalog.Index      `json:"indexes,omitempty"`
 	KeyName     string               `json:"key_name,omitempty"`
 	ForeignKeys []catalog.ForeignKey `json:"foreign_keys,omitempty"`
+	// View makes a restored table the materialized view whose rows it holds.
+	View *catalog.View `json:"view,omitempty"`
 	// ParentLocks are needed for new foreign keys.
 	ParentLocks *ParentLocks `json:"parent_locks,omitempty"`
 	// Cascade drops the foreign keys that reference a key which the table loses.
@@ -54,6 +56,14 @@ func (s *State) define(t *catalog.Table, r *AlterTable) *sqlstate.Error {
 	}
 	t.Columns, t.Checks, t.Indexes, t.ForeignKeys, t.KeyName = slices.Clone(d.Columns), d.Checks, d.Indexes, d.ForeignKeys, d.KeyName
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&old, old.PrimaryKey), t.SameColumns(&old, old.Partitioning.Columns)
+	if d.View != nil {
+		if t.View = d.View; !d.View.Materialized || old.View != nil {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "%s %s cannot take this query", old.Kind(), t.QualifiedName())
+		}
+		if err := s.checkSources(t); err != nil {
+			return err
+		}
+	}
 	rewritten := d.copy
 	if lock := t.Lock; d.Unlock {
 		t.WriteEpoch, t.Lock, rewritten = lock.Epoch, nil, lock.Copy

@@ -13,7 +13,7 @@ func init() {
 }
 
 // callProcedure runs a procedure once per parameter set and counts what it
-// affected. Every user may cancel queries. Other procedures need a superuser.
+// affected.
 func callProcedure(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
 	var done dml.Result
 	for _, set := range r.Sets {
@@ -21,17 +21,30 @@ func callProcedure(ctx context.Context, e *Executor, r dml.Request) (dml.Result,
 		if err != nil {
 			return done, err
 		}
-		call := bound.(*bind.Call)
-		if call.Procedure != bind.CancelQuery {
-			if err := e.requireSuperuser(ctx, "call "+string(call.Procedure)); err != nil {
-				return done, err
-			}
-		}
-		n, err := e.procedures.Call(ctx, call)
+		n, err := e.call(ctx, bound.(*bind.Call))
 		done.Rows += n
 		if err != nil {
 			return done, err
 		}
 	}
 	return done, nil
+}
+
+// call runs a procedure. Every user may cancel queries, and those who may take a backup may record
+// it. Other procedures need a superuser.
+func (e *Executor) call(ctx context.Context, call *bind.Call) (_ int64, err error) {
+	switch what := "call " + string(call.Procedure); call.Procedure {
+	case bind.CancelQuery:
+	case bind.RecordBackup:
+		err = e.requireBackup(ctx, what)
+	default:
+		err = e.requireSuperuser(ctx, what)
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case call.Procedure == bind.StageTable, call.Procedure == bind.StageDefinition:
+		return 0, e.stage(ctx, call)
+	}
+	return e.procedures.Call(ctx, call)
 }

@@ -10,15 +10,16 @@ import (
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/txn"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
-// DumpCatalog returns the definitions, users and settings of the cluster to a superuser. In a
+// DumpCatalog returns the definitions, users and settings of the cluster to a member of pg_backup. In a
 // transaction, they are those of its snapshot. The result has no keys and no temporary objects.
 func (e *Executor) DumpCatalog(ctx context.Context) (dump *consensus.MetaSnapshot, err error) {
 	id, text := cluster.NewID(), "DUMP CATALOG"
 	err = e.Track(ctx, id, "call", text, new(int64), func(ctx context.Context) error {
-		if err := e.requireSuperuser(ctx, "back up or restore the cluster"); err != nil {
+		if err := e.requireBackup(ctx, "back up or restore the cluster"); err != nil {
 			return err
 		}
 		dump, err = e.dumpCatalog(ctx)
@@ -26,6 +27,17 @@ func (e *Executor) DumpCatalog(ctx context.Context) (dump *consensus.MetaSnapsho
 	})
 	e.record(ctx, audit.Call, id, text, err)
 	return dump, err
+}
+
+// requireBackup fails with SQLSTATE 42501 unless the caller's role may take a backup.
+func (e *Executor) requireBackup(ctx context.Context, what string) error {
+	return e.check(ctx, func(a consensus.Access) error {
+		if a.Is(privilege.Backup) {
+			return nil
+		}
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "user %q may not %s", a.Name, what).
+			WithHint("A superuser may, and can allow backups with GRANT %s TO %s.", privilege.Backup, catalog.QuoteIdent(a.Name))
+	})
 }
 
 func (e *Executor) dumpCatalog(ctx context.Context) (*consensus.MetaSnapshot, error) {

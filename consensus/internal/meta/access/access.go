@@ -4,11 +4,13 @@
 package access
 
 import (
+	"cmp"
 	"strings"
 
 	"skein/catalog"
 	"skein/consensus/internal/meta/sequences"
 	"skein/internal/privilege"
+	"skein/internal/staging"
 	"skein/sqlstate"
 )
 
@@ -45,10 +47,23 @@ func (a Access) require(k privilege.Kind, name string, acl *privilege.ACL, wante
 		WithHint("Its owner can run GRANT %s ON %s %s TO %s.", lacks, strings.ToUpper(string(k)), name, catalog.QuoteIdent(a.Name))
 }
 
+// outsideStaging keeps all but superusers out of the schemas of a restore. Their tables lack their
+// constraints, which the restore then attaches without reading the rows.
+func (a Access) outsideStaging(schema string) error {
+	if a.Superuser || !staging.IsSchema(schema) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for schema %s", schema).
+		WithDetail("A schema of such a name belongs to a restore.").WithHint("Wait until the restore has ended, or use another schema.")
+}
+
 // Table checks privileges on a table or view. Every role may read the system tables.
 func (a Access) Table(t *catalog.Table, wanted privilege.Set) error {
 	if a.Superuser || t.System {
 		return nil
+	}
+	if err := a.outsideStaging(t.Schema); err != nil {
+		return err
 	}
 	return a.require(privilege.Table, t.QualifiedName(), t.ACL, wanted)
 }
@@ -77,8 +92,8 @@ func (a Access) Sequence(q *sequences.SequenceState, anyOf privilege.Set) error 
 // Schema checks privileges on a schema. Every role may use those of the system and of sessions.
 // A schema that does not exist passes, because its absence is the better error.
 func (a Access) Schema(name string, wanted privilege.Set) error {
-	if a.Is(privilege.AllAccess) || !a.meta.HasSchema(name) {
-		return nil
+	if err := a.outsideStaging(name); err != nil || a.Is(privilege.AllAccess) || !a.meta.HasSchema(name) {
+		return err
 	}
 	return a.require(privilege.Schema, catalog.QuoteIdent(name), a.meta.SchemaACL(name), wanted)
 }
@@ -118,7 +133,9 @@ func (a Access) Own(what string, acl *privilege.ACL) error {
 }
 
 // OwnTable is Own for a table or view.
-func (a Access) OwnTable(t *catalog.Table) error { return a.Own(DescribeRelation(t), t.ACL) }
+func (a Access) OwnTable(t *catalog.Table) error {
+	return cmp.Or(a.outsideStaging(t.Schema), a.Own(DescribeRelation(t), t.ACL))
+}
 
 // Create checks that the role may create a relation, or replace the one that has its name.
 func (a Access) Create(t *catalog.Table, replace bool) error {

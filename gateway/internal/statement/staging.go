@@ -1,0 +1,169 @@
+package statement
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
+	"skein/internal/staging"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// stage runs the procedures by which a restore puts back a table or view. The caller is a superuser.
+func (e *Executor) stage(ctx context.Context, call *bind.Call) error {
+	if txn.From(ctx) != nil {
+		return ddl.NotInTransaction()
+	}
+	var r staging.Request
+	text, _ := call.Args[0].(*planner.Literal).Value.(string)
+	if err := json.Unmarshal([]byte(text), &r); err != nil || r.Table == nil || !staging.IsSchema(r.Table.Schema) {
+		return sqlstate.New(sqlstate.InvalidParameter, "%s takes the JSON of a relation in a staging schema", call.Procedure).
+			WithHint("Run skein restore, which calls it.")
+	}
+	r.Table.AssignColumnIDs()
+	if call.Procedure == bind.StageTable {
+		return e.stageTable(ctx, r.Table)
+	}
+	return e.cluster.Retry(ctx, alterAttempts, alterDoublings, func() (bool, error) {
+		err := e.stageDefinition(ctx, r)
+		return retry.CanRerun(err), err
+	})
+}
+
+// stageTable creates a table that takes any row with the right types and a new primary key. It keeps
+// the column ids, by which constraints and views refer to columns. It keeps no history, so a
+// failed restore frees its space at once.
+func (e *Executor) stageTable(ctx context.Context, stored *catalog.Table) error {
+	t := &catalog.Table{
+		Schema: stored.Schema, Name: stored.Name, NextColumnID: stored.NextColumnID, PrimaryKey: stored.PrimaryKey,
+		KeyName: stored.KeyName, KeyComment: stored.KeyComment, Partitioning: stored.Partitioning, Tablets: stored.Tablets,
+		Replicas: stored.Replicas, ManualSplit: stored.ManualSplit, HistoryRetention: new(time.Duration),
+	}
+	for i, c := range stored.Columns {
+		t.Columns = append(t.Columns, catalog.Column{ID: c.ID, Name: c.Name, Type: c.Type, Nullable: !slices.Contains(t.PrimaryKey, i)})
+	}
+	for i, from := range t.Tablets {
+		t.Tablets[i] = catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh}
+	}
+	if err := e.claim(ctx, t, false); err != nil {
+		return err
+	}
+	_, err := e.ddl.CreateTable(ctx, t, false)
+	return err
+}
+
+// stageDefinition creates a view, or gives a staged table its definition. It reads no row and binds
+// no SQL. It needs no write lock, because only superusers can write to a staged table.
+func (e *Executor) stageDefinition(ctx context.Context, r staging.Request) error {
+	snap, err := e.cluster.Fresh(ctx)
+	if err != nil {
+		return err
+	}
+	t, err := withCurrentIDs(snap.Meta, r)
+	if err != nil {
+		return err
+	}
+	if t.Kind() == catalog.KindView {
+		v := &catalog.Table{Schema: t.Schema, Name: t.Name, Columns: t.Columns, NextColumnID: t.NextColumnID, View: t.View}
+		if err := e.claim(ctx, v, false); err != nil {
+			return err
+		}
+		return e.ddl.CreateView(ctx, v, false)
+	}
+	staged, ok := snap.Meta.TableNamed(t.Schema, t.Name)
+	switch {
+	case !ok:
+		return sqlstate.New(sqlstate.UndefinedTable, "staged table %s does not exist", t.QualifiedName()).WithHint("Run only one restore of a backup at a time.")
+	case staged.Lock != nil:
+		return cluster.Locked(staged)
+	}
+	if err := fitStaged(snap.Meta, t, staged); err != nil {
+		return err
+	}
+	var parents []catalog.TableID
+	for _, key := range t.ForeignKeys {
+		parents = append(parents, key.Parent)
+	}
+	request := consensus.AlterTable{RequestID: cluster.NewID(), ID: staged.ID, Definition: &consensus.Definition{
+		Version: staged.Version, Columns: t.Columns, Checks: t.Checks, Indexes: t.Indexes, ForeignKeys: t.ForeignKeys, KeyName: t.KeyName, View: t.View,
+	}}
+	request.Actions = []consensus.AlterAction{{Kind: consensus.AlterHistoryRetention, Retention: t.HistoryRetention}}
+	if t.TTL != nil {
+		request.Actions = append(request.Actions, consensus.AlterAction{Kind: consensus.AlterTTL, TTL: t.TTL})
+	}
+	return e.ddl.WithParentsLocked(ctx, parents, func(ctx context.Context, locks *consensus.ParentLocks) error {
+		request.Definition.ParentLocks = locks
+		return e.ddl.AlterTable(ctx, request)
+	})
+}
+
+// withCurrentIDs returns a copy of the request's relation that refers to others by their ids in this cluster.
+func withCurrentIDs(meta *consensus.MetaSnapshot, r staging.Request) (_ *catalog.Table, err error) {
+	t := *r.Table
+	current := func(id *catalog.TableID) {
+		if *id == 0 { // the table itself, or a system table
+			return
+		}
+		name := r.Relations[*id]
+		table, _ := meta.TableNamed(name.Schema, name.Name)
+		view, _ := meta.ViewNamed(name.Schema, name.Name)
+		if found := cmp.Or(table, view); found != nil {
+			*id = found.ID
+		} else {
+			err = sqlstate.New(sqlstate.UndefinedTable, "%s %q needs relation %q of schema %q, which does not exist", t.Kind(), t.Name, name.Name, name.Schema)
+		}
+	}
+	t.Columns, t.ForeignKeys = slices.Clone(t.Columns), slices.Clone(t.ForeignKeys)
+	for i := range t.ForeignKeys {
+		current(&t.ForeignKeys[i].Parent)
+	}
+	if t.View != nil {
+		t.View = new(*t.View)
+		t.View.Sources = slices.Clone(t.View.Sources)
+		for i := range t.View.Sources {
+			current(&t.View.Sources[i].Table)
+		}
+	}
+	return &t, err
+}
+
+// fitStaged checks that a definition describes the staged table's rows, and links its columns to
+// the sequences that they own.
+func fitStaged(meta *consensus.MetaSnapshot, t, staged *catalog.Table) error {
+	misfit := func(format string, args ...any) error {
+		return sqlstate.New(sqlstate.InvalidTableDefinition, "the definition does not fit staged table %s: "+format, append([]any{staged.QualifiedName()}, args...)...)
+	}
+	if !slices.EqualFunc(t.Columns, staged.Columns, func(a, b catalog.Column) bool {
+		return a.ID == b.ID && a.Name == b.Name && catalog.TypeName(a.Type) == catalog.TypeName(b.Type)
+	}) {
+		return misfit("it has other columns")
+	}
+	for _, check := range t.Checks {
+		if slices.Contains(t.Ordinals(check.Columns), -1) {
+			return misfit("constraint %q reads an unknown column", check.Name)
+		}
+	}
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		c.Added, c.Sequence = 0, nil
+		for _, q := range meta.Sequences {
+			if q.OwnerTable == staged.ID && q.OwnerColumn == c.ID && c.Default == q.NextValue() {
+				c.Sequence = &q.Sequence
+			}
+		}
+		if c.Identity != "" && c.Sequence == nil {
+			return misfit("identity column %q owns no sequence", c.Name)
+		}
+	}
+	return nil
+}

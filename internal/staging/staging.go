@@ -1,0 +1,46 @@
+// Package staging is the contract between skein restore and a gateway.
+//
+// A restore builds its relations in staging schemas, which only superusers can use. It creates
+// each table without rules, loads the rows, and then attaches the stored definition. The gateway
+// neither binds that definition nor checks the rows against it.
+package staging
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"skein/catalog"
+)
+
+const (
+	schemaPrefix = "skein_restore_"
+	schemaDigits = 16
+)
+
+// Schema returns the staging schema that a seed stands for.
+func Schema(seed []byte) string {
+	sum := sha256.Sum256(seed)
+	return fmt.Sprintf("%s%x", schemaPrefix, sum[:schemaDigits/2])
+}
+
+// IsSchema reports whether a name is that of a staging schema.
+func IsSchema(name string) bool {
+	digits, ok := strings.CutPrefix(name, schemaPrefix)
+	return ok && len(digits) == schemaDigits && strings.Trim(digits, "0123456789abcdef") == ""
+}
+
+// Request is the argument of skein.stage_table and skein.stage_definition, as JSON.
+type Request struct {
+	// Table is a table or view of a backup, in its staging schema.
+	Table *catalog.Table `json:"table"`
+	// Relations has today's names of the relations that Table's foreign keys and query refer to,
+	// by their ids in the backup.
+	Relations map[catalog.TableID]Name `json:"relations,omitempty"`
+}
+
+// Name is that of a table or view.
+type Name struct {
+	Schema string `json:"schema"`
+	Name   string `json:"name"`
+}
