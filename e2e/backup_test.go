@@ -152,18 +152,30 @@ func TestBackupRestoresEverything(t *testing.T) {
 	expectContents(t, harness.Dial(t, old.Flight), want)
 }
 
-func TestBackupNeedsASuperuser(t *testing.T) {
+func TestWhoMayBackUpAndRestore(t *testing.T) {
 	g, folder := startGuarded(t), t.TempDir()
 	as := func(user string) []string {
 		return []string{folder, "--addr", g.server.Flight, "--user", user, "--password-file", harness.PasswordFile(t, user[:1])}
 	}
 	failsWith(t, "42501", append([]string{"backup"}, as("bob")...)...)
 	harness.Refused(t, g.bob, "SELECT * FROM skein.stored_rows(1)", "42501")
-	succeeds(t, "50 rows", append([]string{"backup"}, as("ann")...)...)
+	harness.MustExec(t, g.ann, "GRANT pg_all_access TO bob")
+	failsWith(t, "GRANT pg_backup TO bob", append([]string{"backup"}, as("bob")...)...)
+	harness.MustExec(t, g.ann, "REVOKE pg_all_access FROM bob; GRANT pg_backup TO bob")
+	if stdout, stderr, code := harness.Command(t, "", append([]string{"backup"}, as("bob")...)...); code != 0 || stderr != "" || !strings.Contains(stdout, "50 rows") {
+		t.Fatalf("the backup of a member of pg_backup exits with %d:\n%s%s", code, stdout, stderr)
+	}
+	failsWith(t, "a restore needs a superuser", append([]string{"restore", "--replace"}, as("bob")...)...)
+	harness.Refused(t, g.bob, "DELETE FROM s.t", "42501")
+	harness.Refused(t, g.bob, "CALL skein.rotate_key()", "42501")
+	harness.MustExec(t, g.ann, "BEGIN; REVOKE pg_backup FROM bob; COMMIT")
+	failsWith(t, "42501", append([]string{"backup"}, as("bob")...)...)
+	harness.Refused(t, g.bob, "CALL skein.record_backup(0)", "42501")
 	harness.MustExec(t, g.ann, "DROP USER bob")
 	succeeds(t, "50 rows", append([]string{"restore", "--replace"}, as("ann")...)...)
 	harness.MustExec(t, harness.DialAs(t, g.server.Flight, client.Access{User: "bob", Password: "b"}), "SELECT 1")
 	harness.ExpectRows(t, g.ann, "SELECT tableowner FROM pg_tables", "ann")
+	harness.ExpectRows(t, g.ann, "SELECT pg_has_role('bob', 'pg_backup', 'member')", "true")
 }
 
 func TestLaterBackupsCopyWhatChanged(t *testing.T) {
@@ -278,9 +290,11 @@ func TestRestoreGrantsNothingNew(t *testing.T) {
 	harness.MustExec(t, g.bob, "CREATE MATERIALIZED VIEW b.m AS SELECT * FROM s.t")
 	harness.MustExec(t, g.ann, "REVOKE SELECT ON s.t FROM bob; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO bob")
 	succeeds(t, "50 rows", append([]string{"backup"}, as...)...)
-	failsWith(t, `REFRESH MATERIALIZED VIEW "b"."m": permission denied`, append([]string{"restore", "--replace"}, as...)...)
+	harness.MustExec(t, g.ann, "DROP MATERIALIZED VIEW b.m")
+	succeeds(t, "50 rows", append([]string{"restore", "--replace"}, as...)...)
 	harness.Refused(t, g.bob, "SELECT * FROM s.t", "42501")
-	harness.Refused(t, g.bob, "SELECT * FROM b.m", "55000")
+	harness.Refused(t, g.bob, "REFRESH MATERIALIZED VIEW b.m", "42501")
+	harness.ExpectRows(t, g.bob, "SELECT count(*) FROM b.m", "50") // as before the backup
 	harness.ExpectRows(t, g.ann, "SELECT count(*) FROM s.t", "50")
 }
 

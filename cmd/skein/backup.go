@@ -20,8 +20,8 @@ func newBackup() *cobra.Command {
 		Use:   "backup DEST",
 		Short: "Copy a snapshot of a running cluster to a folder or to S3",
 		Long: "Copies the tables, views, sequences, users, grants and settings as of one moment, while the cluster keeps working.\n" +
-			"DEST is a folder on this machine or s3://bucket/prefix. Rows that DEST already has are not copied again, so the same\n" +
-			"command takes an incremental backup or resumes an interrupted one. It needs a superuser.",
+			"DEST is a folder on this machine or s3://bucket/prefix. Rows that DEST has intact are not copied again, so the same\n" +
+			"command takes an incremental backup or resumes an interrupted one. It needs a superuser or a member of pg_backup.",
 	}
 	cmd.Flags().IntVar(&o.Keep, "keep", 0, "afterwards delete all but the latest N backups in DEST; 0 keeps all")
 	return withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
@@ -48,6 +48,7 @@ func newRestore() *cobra.Command {
 	f.StringArrayVar(&tables, "table", nil, "restore only this table or view, name or schema.name; may be repeated")
 	f.StringVar(&o.Into, "into", "", "schema to restore the --table tables into, instead of their own")
 	f.BoolVar(&o.Replace, "replace", false, "overwrite existing tables, views, sequences, users and settings of the same names")
+	f.BoolVar(&o.ContinueOnError, "continue-on-error", false, "skip the tables that cannot be restored and what depends on them, list them, and exit with 1")
 	withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
 		if o.Into != "" && len(tables) == 0 {
 			return errors.New("--into needs --table")
@@ -69,6 +70,7 @@ func newRestore() *cobra.Command {
 		return backup.Restore(ctx, o)
 	})
 	cmd.MarkFlagsMutuallyExclusive("verify", "list", "table")
+	cmd.MarkFlagsMutuallyExclusive("verify", "list", "continue-on-error")
 	return cmd
 }
 
@@ -76,8 +78,10 @@ func newRestore() *cobra.Command {
 func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Context, backup.Options) error) *cobra.Command {
 	var addr string
 	var verify, list bool
+	var exclude []string
 	f := cmd.Flags()
 	f.SortFlags = false
+	f.StringArrayVar(&exclude, "exclude", nil, "leave out this table or view, name or schema.name, where * matches any text; may be repeated")
 	f.BoolVar(&verify, "verify", false, "only check a backup against its checksums; needs no server")
 	f.BoolVar(&list, "list", false, "only list the backups; needs no server")
 	f.StringVar(&o.Manifest, "manifest", "", "backup to read, as --list names it; empty for the latest")
@@ -89,13 +93,20 @@ func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Con
 	f.StringVar(&o.S3.URLStyle, "s3-url-style", os.Getenv("SKEIN_S3_URL_STYLE"), "path or virtual; empty for path with --s3-endpoint and virtual without")
 	f.StringVar(&o.S3.AccessKeyID, "s3-access-key-id", os.Getenv("SKEIN_S3_ACCESS_KEY_ID"), "id of the access key; set its secret as SKEIN_S3_SECRET_ACCESS_KEY")
 	addAddr(cmd, &addr)
-	cmd.MarkFlagsMutuallyExclusive("verify", "list")
+	cmd.MarkFlagsMutuallyExclusive("verify", "list", "exclude")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) != 1 || args[0] == "":
 			return fmt.Errorf("name one folder or s3://bucket/prefix, as in: skein %s /backups/skein", cmd.Name())
 		case o.Jobs < 1:
 			return errors.New("--jobs must be at least 1")
+		}
+		for _, text := range exclude {
+			pattern, err := backup.ParsePattern(text)
+			if err != nil {
+				return err
+			}
+			o.Exclude = append(o.Exclude, pattern)
 		}
 		o.Location, o.Release, o.Out, o.Status = args[0], version(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 		o.S3.SecretAccessKey, o.S3.SessionToken = os.Getenv("SKEIN_S3_SECRET_ACCESS_KEY"), os.Getenv("SKEIN_S3_SESSION_TOKEN")

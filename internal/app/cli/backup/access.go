@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/internal/privilege"
+	"skein/sqlstate"
 )
 
 func roleIdent(role string) string {
@@ -26,17 +29,28 @@ func (r *restore) hasRole(role string) bool {
 	return exists || restored && len(r.Tables) == 0 || role == privilege.System || role == privilege.Public || privilege.IsPredefined(role)
 }
 
-func (r *restore) currentUser(ctx context.Context) (string, error) {
-	result, err := r.client.Run(ctx, "SELECT current_user")
+// ask returns the one value of a query as text.
+func (r *restore) ask(ctx context.Context, query string) (string, error) {
+	result, err := r.client.Run(ctx, query)
 	if err != nil {
 		return "", err
 	}
 	defer result.Close()
 	batch, err := result.Next()
 	if batch == nil {
-		return "", fmt.Errorf("asking for the current user: %w", err)
+		return "", fmt.Errorf("%s: %w", query, cmp.Or(err, io.ErrUnexpectedEOF))
 	}
 	return strings.Clone(batch.Column(0).ValueStr(0)), nil
+}
+
+// requireSuperuser refuses a member of pg_backup before anything changes.
+func (r *restore) requireSuperuser(ctx context.Context) error {
+	is, err := r.ask(ctx, "SELECT count(*) > 0 FROM pg_catalog.pg_roles WHERE rolname = current_user AND rolsuper")
+	if err != nil || is == "true" {
+		return err
+	}
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "nothing was restored, because a restore needs a superuser").
+		WithHint("The role %s allows only backups.", privilege.Backup)
 }
 
 // addRoles creates the users and roles of a whole restore. It never changes the user who runs it.
@@ -44,7 +58,7 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 	if len(r.Tables) > 0 {
 		return nil
 	}
-	me, err := r.currentUser(ctx)
+	me, err := r.ask(ctx, "SELECT current_user")
 	if err != nil {
 		return err
 	}
@@ -84,9 +98,6 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 // change only if the target adopts the backup.
 func (r *restore) addSchemas(s *script) {
 	names := r.schemas()
-	for _, v := range r.views {
-		names = append(names, v.Schema)
-	}
 	if len(r.Tables) == 0 {
 		names = append(names, catalog.DefaultSchema)
 		for _, schema := range r.source.Schemas {

@@ -3,11 +3,9 @@ package backup
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -25,59 +23,67 @@ const maxSnapshots = 50
 // backup is one run of Run.
 type backup struct {
 	Options
-	to      *location
-	earlier []*manifest // the oldest first
-	// unreadable is the error of a manifest whose files are not known.
-	unreadable error
-	meter      *meter
+	to    *location
+	meter *meter
+	// candidates are the location's files that may have the rows of a chunk, by key.
+	candidates map[string][]file
 
 	mu       sync.Mutex
-	stored   map[string]file // the files that need no copy, by key
-	copied   map[string]bool // the paths that this run has written
-	advanced time.Time       // when a file was last written
+	checked  map[string]file // the files that this run has found intact, by key
+	copied   map[string]bool // whether this run has written a path
+	advanced time.Time       // when a file was last checked
+	noted    map[string]bool // so that a new snapshot repeats no note
 }
 
 // Run takes a backup. It copies the rows that the location does not have yet, and then writes
 // the manifest.
 func Run(ctx context.Context, o Options) (err error) {
-	b := &backup{Options: o, stored: map[string]file{}, copied: map[string]bool{}}
+	b := &backup{Options: o, candidates: map[string][]file{}, checked: map[string]file{}, copied: map[string]bool{}, noted: map[string]bool{}}
 	c, err := o.Dial()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	// A wrong address, password or user fails at once, and is not retried.
-	if _, err := dumpCatalog(ctx, c); err != nil {
+	now, err := dumpCatalog(ctx, c)
+	if err != nil {
 		return err
 	}
 	if b.to, err = openLocation(ctx, o, true); err != nil {
 		return err
 	}
 	defer b.to.store.Close()
+	earlier := len(b.to.manifests)
 	b.meter = o.startMeter("backup", 0)
-	m, err := b.run(ctx, c)
+	m, err := b.run(ctx, c, now)
 	b.meter.Stop()
 	if err != nil {
 		return err
 	}
 	copied := slices.DeleteFunc(m.files(), func(f file) bool { return !b.copied[f.Path] })
-	_, err = fmt.Fprintf(o.Out, "wrote %s%s: %s; copied %s\n", b.to.root, m.name, describe(len(m.Tables), m.files()), count(len(copied), "file"))
+	_, err = fmt.Fprintf(o.Out, "wrote %s%s: %s; copied %s\n", b.to.root, m.name, describe(m.Tables), count(len(copied), "file"))
 	if err != nil {
 		return err
 	}
-	if err := b.prune(ctx, m); err != nil {
+	if err = errConcurrent; len(b.to.manifests) == earlier+1 {
+		err = b.to.prune(ctx, o, m)
+	}
+	if err != nil {
 		return fmt.Errorf("the backup is complete, but old backups and unused files were not removed: %w", err)
 	}
 	return nil
 }
 
-func (b *backup) run(ctx context.Context, c *client.Client) (m *manifest, err error) {
-	if err := b.findStored(ctx); err != nil {
+func (b *backup) run(ctx context.Context, c *client.Client, now *consensus.MetaSnapshot) (m *manifest, err error) {
+	if err := b.exclude(&manifest{Catalog: now}); err != nil {
+		return nil, err
+	}
+	if err := b.findCandidates(ctx, now); err != nil {
 		return nil, err
 	}
 	b.advanced = time.Now()
 	err = b.retry(ctx, "starting again with a new snapshot", needsNewSnapshot, func() (err error) {
-		m, err = b.copySnapshot(ctx)
+		m, err = b.copySnapshot(ctx, now.ClusterID)
 		return err
 	})
 	if err != nil {
@@ -96,32 +102,23 @@ func (b *backup) run(ctx context.Context, c *client.Client) (m *manifest, err er
 	return m, nil
 }
 
-// findStored collects the files of earlier backups, and those of an interrupted one.
-func (b *backup) findStored(ctx context.Context) error {
-	var files []file
-	for _, name := range b.to.manifests() {
-		m, err := b.to.choose(ctx, name)
-		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
-			b.unreadable = err
-			continue
-		} else if err != nil {
-			return err
-		}
-		b.earlier, files = append(b.earlier, m), append(files, m.files()...)
+func (b *backup) note(format string, args ...any) {
+	text := fmt.Sprintf("note: "+format, args...)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.noted[text] {
+		b.noted[text] = true
+		b.meter.Note(text)
 	}
-	for name := range b.to.entries {
-		if dataName.MatchString(name) && strings.HasSuffix(name, doneSuffix) {
-			text, err := b.to.read(ctx, name)
-			if err != nil {
-				return err
-			}
-			if f := (file{}); json.Unmarshal(text, &f) == nil && f.Path+doneSuffix == name { // Otherwise the rows are copied again.
-				files = append(files, f)
-			}
-		}
+}
+
+// exclude takes what the options exclude out of a manifest's catalog.
+func (b *backup) exclude(m *manifest) error {
+	ids, err := excluded(m.Catalog, b.Exclude, "cluster", b.note)
+	if err == nil {
+		m.Excluded = exclude(m.Catalog, ids, b.note)
 	}
-	b.to.addIntact(b.stored, files)
-	return nil
+	return err
 }
 
 // needsNewSnapshot reports whether the transaction is lost, or a definition has changed under it.
@@ -131,7 +128,7 @@ func needsNewSnapshot(err error) bool {
 	}, sqlstate.CodeOf(err))
 }
 
-// retry calls f again after the errors that pass a test, until no file was written for Retry.
+// retry calls f again after the errors that pass a test, until no file was completed for Retry.
 func (b *backup) retry(ctx context.Context, then string, again func(error) bool, f func() error) error {
 	pauses := backoff.NewExponentialBackOff()
 	pauses.InitialInterval, pauses.MaxInterval = 50*time.Millisecond, 5*time.Second
@@ -153,7 +150,7 @@ func (b *backup) retry(ctx context.Context, then string, again func(error) bool,
 }
 
 // copySnapshot copies all tables in one read-only transaction.
-func (b *backup) copySnapshot(ctx context.Context) (*manifest, error) {
+func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, error) {
 	c, err := b.Dial()
 	if err != nil {
 		return nil, err
@@ -173,27 +170,29 @@ func (b *backup) copySnapshot(ctx context.Context) (*manifest, error) {
 	if m.Catalog, err = dumpCatalog(ctx, c); err != nil {
 		return nil, err
 	}
-	if n := len(b.earlier); n > 0 && b.earlier[n-1].Catalog.ClusterID != m.Catalog.ClusterID {
-		return nil, sqlstate.New(sqlstate.ObjectInUse, "%s has backups of another cluster", b.to.root).WithHint("Give each cluster a folder of its own.")
+	if m.Catalog.ClusterID != cluster {
+		return nil, sqlstate.New(sqlstate.ObjectInUse, "another cluster has taken the address during the backup").WithHint("Check --addr, and run the backup again.")
 	}
-	withoutStaging(m.Catalog)
+	if err := b.exclude(m); err != nil {
+		return nil, err
+	}
 	// A table that is often replaced is among the newest, and must be copied before its next replacement.
 	newestFirst := slices.SortedFunc(slices.Values(m.Catalog.Tables), func(a, b *catalog.Table) int { return cmp.Compare(b.ID, a.ID) })
 	for _, t := range newestFirst {
-		if t.View != nil {
+		if t.View != nil && t.View.Unpopulated {
 			continue
 		}
-		r := &rows{ID: t.ID, Schema: t.Schema, Name: t.Name}
+		r := &rows{ID: t.ID, Schema: t.Schema, Name: t.Name, Materialized: t.View != nil}
 		err := b.retry(ctx, "reading table "+t.QualifiedName()+" again", sameSnapshotMayDo, func() (err error) {
 			r.Files, err = b.copyTable(ctx, c, t)
 			return err
 		})
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
-			return nil, sqlstate.New(sqlstate.UndefinedTable, "table %s was dropped or replaced before it was copied", t.QualifiedName()).
-				WithHint("If this repeats, pause what replaces the table, or let it use TRUNCATE and INSERT.")
+			return nil, sqlstate.New(sqlstate.UndefinedTable, "%s was dropped or replaced before it was copied", described(t)).
+				WithHint("If this repeats, pause what replaces it, let that use TRUNCATE and INSERT, or use --exclude.")
 		}
 		if err != nil {
-			return nil, fmt.Errorf("backing up table %s: %w", t.QualifiedName(), err)
+			return nil, fmt.Errorf("backing up %s: %w", described(t), err)
 		}
 		m.Tables = append(m.Tables, r)
 	}
@@ -205,27 +204,25 @@ func sameSnapshotMayDo(err error) bool {
 	return errors.Is(err, errTabletChanged) || client.MayRepeat(err) && !errors.As(err, &gone) && sqlstate.CodeOf(err) != sqlstate.SerializationFailure
 }
 
-// withoutStaging removes what an unfinished restore has made.
-func withoutStaging(c *consensus.MetaSnapshot) {
-	c.Schemas = slices.DeleteFunc(c.Schemas, func(s consensus.Schema) bool { return stagingName.MatchString(s.Name) })
-	c.Tables = slices.DeleteFunc(c.Tables, func(t *catalog.Table) bool { return stagingName.MatchString(t.Schema) })
-	c.Sequences = slices.DeleteFunc(c.Sequences, func(q *consensus.SequenceState) bool { return stagingName.MatchString(q.Schema) })
-}
-
 // writeManifest completes the backup, if the location still has all of its files.
 func (b *backup) writeManifest(ctx context.Context, m *manifest) error {
-	if err := b.to.list(ctx); err != nil {
-		return err
-	}
-	for _, f := range m.files() {
-		if b.to.has(f) != nil {
+	err := each(ctx, smallRequests, m.files(), func(ctx context.Context, f file) error {
+		_, err := b.to.find(ctx, f)
+		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
 			return sqlstate.New(sqlstate.IOError, "%s%s was changed or removed during the backup", b.to.root, f.Path).
 				WithHint("Run only one backup to a place at a time, and run this one again.")
 		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if b.to.manifests, err = b.to.listManifests(ctx); err != nil {
+		return err
 	}
 	// The name must sort last, even if this machine's clock is behind that of an earlier backup.
 	at := m.Taken
-	if names := b.to.manifests(); len(names) > 0 {
+	if names := b.to.manifests; len(names) > 0 {
 		if last, err := time.Parse("manifest-"+manifestTime+".json", names[len(names)-1]); err == nil && at.Sub(last) < time.Millisecond {
 			at = last.Add(time.Millisecond)
 		}
@@ -235,35 +232,10 @@ func (b *backup) writeManifest(ctx context.Context, m *manifest) error {
 	if err != nil {
 		return err
 	}
-	return b.to.write(ctx, m.name, text)
-}
-
-// prune removes the backups beyond Keep, and then the files that no backup lists.
-func (b *backup) prune(ctx context.Context, latest *manifest) error {
-	if b.unreadable != nil {
-		return b.unreadable
+	if err := b.to.write(ctx, m.name, text); err != nil {
+		return err
 	}
-	if len(b.to.manifests()) != len(b.earlier) {
-		return errors.New("another backup to this place has run at the same time")
-	}
-	kept := append(b.earlier, latest)
-	for ; b.Keep > 0 && len(kept) > b.Keep; kept = kept[1:] {
-		if err := b.to.store.Remove(ctx, b.to.root+kept[0].name); err != nil {
-			return err
-		}
-	}
-	used := map[string]bool{}
-	for _, m := range kept {
-		for _, f := range m.files() {
-			used[f.Path] = true
-		}
-	}
-	for name := range b.to.entries {
-		if dataName.MatchString(name) && !used[name] {
-			if err := b.to.store.Remove(ctx, b.to.root+name); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	b.to.manifests = append(b.to.manifests, m.name)
+	_, err = b.to.readManifest(ctx, m.name)
+	return err
 }

@@ -80,7 +80,7 @@ func listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks
 	}
 }
 
-// copyTable returns the files of a table, and writes those that the location lacks.
+// copyTable returns the files of a table, and writes those of which the location has no intact copy.
 func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Table) ([]file, error) {
 	chunks, err := listChunks(ctx, c, t)
 	if err != nil {
@@ -90,15 +90,13 @@ func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Tab
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(b.Jobs)
 	for i, k := range chunks {
-		b.mu.Lock()
-		f, stored := b.stored[k.key]
-		b.mu.Unlock()
-		if files[i] = f; !stored {
-			group.Go(func() (err error) {
+		group.Go(func() (err error) {
+			var reused bool
+			if files[i], reused = b.reuse(ctx, k); !reused {
 				files[i], err = b.copyChunk(ctx, c, t, k)
-				return err
-			})
-		}
+			}
+			return err
+		})
 	}
 	return files, group.Wait()
 }
@@ -133,16 +131,24 @@ func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Tab
 	if err == nil {
 		err = upload.Commit()
 	}
+	if err == nil { // It reads the file back. The meter has counted its bytes already.
+		err = b.to.check(ctx, f, &meter{})
+	}
 	if err == nil {
 		err = b.to.write(ctx, f.Path+doneSuffix, entry)
 	}
 	if err != nil {
 		return f, err
 	}
+	b.accept(f, true)
+	return f, nil
+}
+
+// accept records a file that has just passed its check.
+func (b *backup) accept(f file, copied bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.stored[k.key], b.copied[f.Path], b.advanced = f, true, time.Now()
-	return f, nil
+	b.checked[f.key()], b.copied[f.Path], b.advanced = f, copied, time.Now()
 }
 
 // writeRows writes a result as an Arrow IPC file with the names of schema.

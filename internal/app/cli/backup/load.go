@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
-	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
 	"skein/internal/app/cli/client"
@@ -20,49 +18,55 @@ const fileMagic = 8
 
 // loadRows appends each file to its staged table, exactly once.
 func (r *restore) loadRows(ctx context.Context) error {
-	_, total := totals(r.files())
+	type load struct {
+		file
+		into *catalog.Table
+	}
+	var loads []load
+	total := int64(0)
+	for _, t := range r.rows() {
+		for _, f := range t.Files {
+			loads, total = append(loads, load{f, r.placed[t.ID]}), total+f.Bytes
+		}
+	}
 	meter := r.startMeter("restore", total)
 	defer meter.Stop()
 	retry := client.Retry{Elapsed: r.Retry, Notify: func(err error) { meter.Note(fmt.Sprintf("trying again after: %q", err)) }}
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(r.Jobs)
-	for _, t := range r.tables {
-		for _, f := range r.manifest.filesOf(func(id catalog.TableID) bool { return id == t.ID }) {
-			group.Go(func() error {
-				n, err := client.IngestOnce(ctx, r.Dial, client.Table{Schema: r.staging(t.Schema), Name: t.Name}, client.FailOnConflict, retry,
-					func() (array.RecordReader, error) { return r.from.openRows(ctx, f, t, meter) })
-				if err == nil && n != f.Rows {
-					err = fmt.Errorf("%d rows were stored instead of %d", n, f.Rows)
-				}
-				if err != nil {
-					return fmt.Errorf("loading %s%s into table %s: %w", r.from.root, f.Path, t.QualifiedName(), err)
-				}
-				meter.rows.Add(n)
-				return nil
-			})
+	return each(ctx, r.Jobs, loads, func(ctx context.Context, l load) error {
+		r.mu.Lock()
+		skipped := r.skipped[l.into.ID] != ""
+		r.mu.Unlock()
+		if skipped {
+			return nil
 		}
-	}
-	return group.Wait()
+		n, err := client.IngestOnce(ctx, r.Dial, client.Table{Schema: r.staging(l.into.Schema), Name: l.into.Name}, client.FailOnConflict, retry,
+			func() (array.RecordReader, error) { return r.from.openRows(ctx, l.file, meter) })
+		if err == nil && n != l.Rows {
+			err = fmt.Errorf("%d rows were stored instead of %d", n, l.Rows)
+		}
+		if err != nil {
+			return r.tolerate(blame(ctx, l.into, fmt.Errorf("loading %s%s into %s: %w", r.from.root, l.Path, described(l.into), err)))
+		}
+		meter.rows.Add(n)
+		return nil
+	})
 }
 
-// fileRows reads a data file without its generated columns. If the checksum does not match,
-// it ends with an error, so the ingest stores nothing.
+// fileRows reads a data file. If the checksum does not match, it ends with an error, so the
+// ingest stores nothing.
 type fileRows struct {
 	*ipc.Reader
-	file    *checkedFile
-	rest    io.Reader
-	schema  *arrow.Schema
-	columns []int
-	batch   arrow.RecordBatch
-	err     error
+	file *checkedFile
+	rest io.Reader
+	err  error
 }
 
-func (l *location) openRows(ctx context.Context, f file, t *catalog.Table, m *meter) (array.RecordReader, error) {
+func (l *location) openRows(ctx context.Context, f file, m *meter) (array.RecordReader, error) {
 	checked, err := l.openChecked(ctx, f, m)
 	if err != nil {
 		return nil, err
 	}
-	buffered := bufio.NewReaderSize(checked, bufferBytes)
+	buffered := bufio.NewReaderSize(checked, int(min(f.Bytes, bufferBytes)))
 	r := &fileRows{file: checked, rest: buffered}
 	if _, err = buffered.Discard(fileMagic); err == nil {
 		r.Reader, err = ipc.NewReader(buffered)
@@ -71,47 +75,22 @@ func (l *location) openRows(ctx context.Context, f file, t *catalog.Table, m *me
 		checked.Close()
 		return nil, err
 	}
-	var fields []arrow.Field
-	for i, field := range r.Reader.Schema().Fields() {
-		if at := t.Column(field.Name); at < 0 || t.Columns[at].Generated == "" {
-			fields, r.columns = append(fields, field), append(r.columns, i)
-		}
-	}
-	r.schema = arrow.NewSchema(fields, nil)
 	return r, nil
 }
 
 func (r *fileRows) Next() bool {
-	if !r.Reader.Next() {
-		if _, r.err = io.Copy(io.Discard, r.rest); r.err == nil {
-			r.err = r.Reader.Err()
-		}
-		return false
+	if r.Reader.Next() {
+		return true
 	}
-	read := r.Reader.RecordBatch()
-	columns := make([]arrow.Array, len(r.columns))
-	for i, at := range r.columns {
-		columns[i] = read.Column(at)
+	if _, r.err = io.Copy(io.Discard, r.rest); r.err == nil {
+		r.err = r.Reader.Err()
 	}
-	r.releaseBatch()
-	r.batch = array.NewRecordBatch(r.schema, columns, read.NumRows())
-	return true
+	return false
 }
 
-func (r *fileRows) releaseBatch() {
-	if r.batch != nil {
-		r.batch.Release()
-		r.batch = nil
-	}
-}
-
-func (r *fileRows) Schema() *arrow.Schema          { return r.schema }
-func (r *fileRows) RecordBatch() arrow.RecordBatch { return r.batch }
-func (r *fileRows) Record() arrow.RecordBatch      { return r.batch }
-func (r *fileRows) Err() error                     { return r.err }
+func (r *fileRows) Err() error { return r.err }
 
 func (r *fileRows) Release() {
-	r.releaseBatch()
 	r.Reader.Release()
 	r.file.Close()
 }

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"skein/internal/files/store"
 	"skein/sqlstate"
@@ -35,17 +36,20 @@ const (
 	doneSuffix   = ".done"
 	// maxSmallFile bounds a file that is read into memory.
 	maxSmallFile = 1 << 30
+	// smallRequests is how many files are looked up or removed at a time.
+	smallRequests = 16
 )
 
-// location is a folder or an S3 prefix with backups.
+// location is a folder or an S3 prefix with backups. It may have any number of data files, so nothing
+// holds a list of them.
 type location struct {
 	root  string // ends in a slash
 	store *store.Store
-	// entries are the files as of the last call of list, by their paths beneath root.
-	entries map[string]store.Entry
+	// manifests are the names of the complete backups, the oldest first.
+	manifests []string
 }
 
-// openLocation lists a location. With create, it makes a missing folder, which only its owner
+// openLocation lists the manifests. With create, it makes a missing folder, which only its owner
 // can read because a manifest has password hashes.
 func openLocation(ctx context.Context, o Options, create bool) (l *location, err error) {
 	root := o.Location
@@ -63,7 +67,7 @@ func openLocation(ctx context.Context, o Options, create bool) (l *location, err
 	if l.store, err = store.New(store.Config{Roots: []string{root}, S3: o.S3}); err != nil {
 		return nil, fmt.Errorf("%s cannot be used: %s", o.Location, strings.TrimPrefix(err.Error(), "file_roots: "))
 	}
-	if err := l.list(ctx); err != nil {
+	if l.manifests, err = l.listManifests(ctx); err != nil {
 		l.store.Close()
 		// The store's own hints name the settings of a server.
 		if failure := (*sqlstate.Error)(nil); strings.HasPrefix(root, "s3://") && errors.As(err, &failure) {
@@ -74,34 +78,30 @@ func openLocation(ctx context.Context, o Options, create bool) (l *location, err
 	return l, nil
 }
 
-func (l *location) list(ctx context.Context) error {
-	l.entries = map[string]store.Entry{}
-	for _, part := range [][2]string{{"", "manifest-*.json"}, {"data/", "*/*"}} {
-		entries, err := l.store.ListFolder(ctx, l.root+part[0], part[1], nil)
-		if err != nil {
-			return err
+func (l *location) listManifests(ctx context.Context) (names []string, _ error) {
+	err := l.store.Walk(ctx, l.root, "manifest-*.json", func(e store.Entry) error {
+		if name := strings.TrimPrefix(e.URL, l.root); manifestName.MatchString(name) {
+			names = append(names, strings.Clone(name))
 		}
-		for _, e := range entries {
-			l.entries[strings.TrimPrefix(e.URL, l.root)] = e
-		}
-	}
-	return nil
+		return nil
+	})
+	slices.Sort(names)
+	return names, err
 }
 
-// manifests lists the complete backups, the oldest first.
-func (l *location) manifests() (names []string) {
-	for name := range l.entries {
-		if manifestName.MatchString(name) {
-			names = append(names, name)
+// walkData visits the data files, their entries and their unfinished uploads.
+func (l *location) walkData(ctx context.Context, visit func(name string) error) error {
+	return l.store.Walk(ctx, l.root+"data/", "*/*", func(e store.Entry) error {
+		if name := strings.TrimPrefix(e.URL, l.root); dataName.MatchString(name) {
+			return visit(name)
 		}
-	}
-	slices.Sort(names)
-	return names
+		return nil
+	})
 }
 
 // choose reads the manifest with a name, or for "" the latest.
 func (l *location) choose(ctx context.Context, name string) (*manifest, error) {
-	names := l.manifests()
+	names := l.manifests
 	switch {
 	case len(names) == 0:
 		return nil, sqlstate.New(sqlstate.UndefinedFile, "%s has no complete backup, because there is no file manifest-TIME.json", l.root).
@@ -111,6 +111,10 @@ func (l *location) choose(ctx context.Context, name string) (*manifest, error) {
 	case !slices.Contains(names, name):
 		return nil, sqlstate.New(sqlstate.UndefinedFile, "%s%s does not exist", l.root, name).WithHint("--list shows the backups.")
 	}
+	return l.readManifest(ctx, name)
+}
+
+func (l *location) readManifest(ctx context.Context, name string) (*manifest, error) {
 	text, err := l.read(ctx, name)
 	if err != nil {
 		return nil, err
@@ -123,43 +127,22 @@ func (l *location) choose(ctx context.Context, name string) (*manifest, error) {
 	return m, nil
 }
 
-// chooseRepaired is choose. It replaces each lost file by another backup's copy of the same rows.
-func (l *location) chooseRepaired(ctx context.Context, name string) (*manifest, error) {
-	m, err := l.choose(ctx, name)
-	if err != nil || !slices.ContainsFunc(m.files(), func(f file) bool { return l.has(f) != nil }) {
-		return m, err
-	}
-	copies := map[string]file{}
-	for _, name := range l.manifests() {
-		other, err := l.choose(ctx, name)
-		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
-			continue
-		} else if err != nil {
-			return nil, err
+// eachManifest reads some manifests and visits them one at a time, in any order.
+func (l *location) eachManifest(ctx context.Context, jobs int, names []string, visit func(*manifest)) error {
+	var mu sync.Mutex
+	return each(ctx, jobs, names, func(ctx context.Context, name string) error {
+		m, err := l.readManifest(ctx, name)
+		if err == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			visit(m)
 		}
-		l.addIntact(copies, other.files())
-	}
-	for _, t := range m.Tables {
-		for i, f := range t.Files {
-			if other, ok := copies[f.key()]; ok && l.has(f) != nil {
-				t.Files[i] = other
-			}
-		}
-	}
-	return m, nil
+		return err
+	})
 }
 
-// addIntact adds the files that exist with their size to a map by key.
-func (l *location) addIntact(byKey map[string]file, files []file) {
-	for _, f := range files {
-		if l.has(f) == nil {
-			byKey[f.key()] = f
-		}
-	}
-}
-
-func (l *location) open(ctx context.Context, name string) (io.ReadCloser, error) {
-	f, err := l.store.File(l.entries[name])
+func (l *location) open(ctx context.Context, e store.Entry) (io.ReadCloser, error) {
+	f, err := l.store.File(e)
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +150,11 @@ func (l *location) open(ctx context.Context, name string) (io.ReadCloser, error)
 }
 
 func (l *location) read(ctx context.Context, name string) ([]byte, error) {
-	r, err := l.open(ctx, name)
+	e, err := l.store.Stat(ctx, l.root+name)
+	if err != nil {
+		return nil, err
+	}
+	r, err := l.open(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -187,20 +174,32 @@ func (l *location) write(ctx context.Context, name string, text []byte) error {
 	return w.Commit()
 }
 
-// has reports why a file is not there with its size, or nil.
-func (l *location) has(f file) error {
-	switch e, ok := l.entries[f.Path]; {
-	case !ok:
-		return l.damaged(f, "is missing")
-	case e.Size != f.Bytes:
-		return l.damaged(f, fmt.Sprintf("has %d bytes instead of %d", e.Size, f.Bytes))
+// find fails unless a file is there with its size.
+func (l *location) find(ctx context.Context, f file) (store.Entry, error) {
+	e, err := l.store.Stat(ctx, l.root+f.Path)
+	switch {
+	case sqlstate.CodeOf(err) == sqlstate.UndefinedFile:
+		err = l.damaged(f, "is missing")
+	case err == nil && e.Size != f.Bytes:
+		err = l.damaged(f, fmt.Sprintf("has %d bytes instead of %d", e.Size, f.Bytes))
 	}
-	return nil
+	return e, err
+}
+
+// check reads a file, and fails unless it matches its checksum.
+func (l *location) check(ctx context.Context, f file, m *meter) error {
+	r, err := l.openChecked(ctx, f, m)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = io.Copy(io.Discard, r)
+	return err
 }
 
 func (l *location) damaged(f file, how string) error {
 	return sqlstate.New(sqlstate.DataCorrupted, "the backup is damaged: %s%s %s", l.root, f.Path, how).
-		WithHint("Put back a copy of the file. Or delete it and take a new backup, which writes it again if those rows are unchanged.")
+		WithHint("Put back a copy of the file. Or take a new backup, which copies the rows again if they are unchanged.")
 }
 
 // checkedFile reads a data file, and fails at its end unless the checksum matches.
@@ -213,10 +212,11 @@ type checkedFile struct {
 }
 
 func (l *location) openChecked(ctx context.Context, f file, m *meter) (*checkedFile, error) {
-	if err := l.has(f); err != nil {
+	e, err := l.find(ctx, f)
+	if err != nil {
 		return nil, err
 	}
-	r, err := l.open(ctx, f.Path)
+	r, err := l.open(ctx, e)
 	return &checkedFile{r, l, f, sha256.New(), m}, err
 }
 

@@ -7,16 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
 	"skein/catalog"
 	"skein/consensus"
+	"skein/internal/privilege"
 )
 
 // format is the version of the manifest and of the layout around it. It changes with the JSON of
-// the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention
-// and ttl. A backup that mentions none of them has format 1.
+// the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention,
+// ttl and the role pg_backup. A backup that mentions none of them has format 1.
 const format = 2
 
 // manifest describes one complete backup.
@@ -26,6 +28,8 @@ type manifest struct {
 	Taken   time.Time `json:"taken"`
 	Release string    `json:"release"` // of the command that wrote it
 	Tables  []*rows   `json:"tables"`
+	// Excluded names the tables and views that were left out. Catalog lacks them.
+	Excluded []string `json:"excluded,omitempty"`
 	// Catalog has the definitions, the users and the settings.
 	Catalog *consensus.MetaSnapshot `json:"catalog"`
 }
@@ -35,7 +39,9 @@ type rows struct {
 	ID     catalog.TableID `json:"id"`
 	Schema string          `json:"schema"`
 	Name   string          `json:"name"`
-	Files  []file          `json:"files"`
+	// Materialized marks a materialized view. Earlier releases store no rows of those, and ignore them.
+	Materialized bool   `json:"materialized,omitempty"`
+	Files        []file `json:"files"`
 }
 
 // file is an Arrow IPC file with some rows of a table.
@@ -52,17 +58,14 @@ func (f file) key() string {
 	return key
 }
 
-// filesOf returns the files of all tables that pass a test.
-func (m *manifest) filesOf(wanted func(catalog.TableID) bool) (files []file) {
-	for _, t := range m.Tables {
-		if wanted(t.ID) {
-			files = append(files, t.Files...)
-		}
+func filesOf(tables []*rows) (files []file) {
+	for _, t := range tables {
+		files = append(files, t.Files...)
 	}
 	return files
 }
 
-func (m *manifest) files() []file { return m.filesOf(func(catalog.TableID) bool { return true }) }
+func (m *manifest) files() []file { return filesOf(m.Tables) }
 
 func totals(files []file) (rows, bytes int64) {
 	for _, f := range files {
@@ -71,40 +74,26 @@ func totals(files []file) (rows, bytes int64) {
 	return rows, bytes
 }
 
-// seal wraps the JSON of a manifest with its format and its checksum.
-func seal(body []byte) []byte {
-	format := format
-	if !bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) && !setsLifetimes(body) {
-		format = 1
-	}
+// seal wraps the JSON of a manifest with a format and its checksum.
+func seal(format int, body []byte) []byte {
 	return fmt.Appendf(nil, "{\"format\": %d, \"sha256\": \"%x\", \"backup\": %s}\n", format, sha256.Sum256(body), body)
 }
 
-// setsLifetimes reports whether the JSON of a manifest sets history_retention or a ttl. A search
-// for the names would also find a schema of such a name in a backup of format 1.
-func setsLifetimes(body []byte) bool {
-	var m struct {
-		Catalog struct {
-			Settings map[string]string
-			Tables   []struct {
-				TTL       any
-				Retention any `json:"history_retention"`
-			}
-		}
+// formatOf returns the lowest format that holds a manifest, whose JSON is body.
+func formatOf(m *manifest, body []byte) int {
+	policy := m.Catalog.Policy.OrInitial()
+	_, retains := m.Catalog.Settings[catalog.HistoryRetentionSetting]
+	if retains || bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) ||
+		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return t.TTL != nil || t.HistoryRetention != nil }) ||
+		slices.ContainsFunc(policy.Members, func(m privilege.Membership) bool { return m.Role == privilege.Backup || m.Member == privilege.Backup }) {
+		return format
 	}
-	if json.Unmarshal(body, &m) != nil {
-		return false
-	}
-	_, found := m.Catalog.Settings[catalog.HistoryRetentionSetting]
-	for _, t := range m.Catalog.Tables {
-		found = found || t.TTL != nil || t.Retention != nil
-	}
-	return found
+	return 1
 }
 
 func (m *manifest) encode() ([]byte, error) {
 	body, err := json.MarshalIndent(m, "", " ")
-	return seal(body), err
+	return seal(formatOf(m, body), body), err
 }
 
 func decodeManifest(text []byte) (*manifest, error) {
@@ -118,7 +107,7 @@ func decodeManifest(text []byte) (*manifest, error) {
 	if sealed.Format > format {
 		return nil, fmt.Errorf("it has format %d, and this release reads formats up to %d; use a newer release", sealed.Format, format)
 	}
-	if !bytes.Equal(text, seal(sealed.Backup)) {
+	if !bytes.Equal(text, seal(sealed.Format, sealed.Backup)) {
 		return nil, errors.New("its checksum does not match")
 	}
 	m := &manifest{}
@@ -127,6 +116,9 @@ func decodeManifest(text []byte) (*manifest, error) {
 	}
 	if m.Catalog == nil {
 		return nil, errors.New("it has no catalog")
+	}
+	if sealed.Format != 1 && sealed.Format != formatOf(m, sealed.Backup) {
+		return nil, fmt.Errorf("it does not have format %d, which it states", sealed.Format)
 	}
 	return m, nil
 }

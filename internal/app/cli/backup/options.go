@@ -5,13 +5,17 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	"skein/catalog"
 	"skein/consensus"
 	"skein/internal/app/cli/client"
 	"skein/internal/app/cli/progress"
 	"skein/internal/files/store"
+	"skein/internal/staging"
 )
 
 // Options configure a backup, a restore or a check.
@@ -28,6 +32,9 @@ type Options struct {
 	Out, Status io.Writer
 	Quiet       bool // shows no progress
 
+	// Exclude names the tables and views that a backup or a restore leaves out.
+	Exclude []Pattern
+
 	// Keep is how many backups stay after a new one; 0 is all.
 	Keep int
 
@@ -39,6 +46,8 @@ type Options struct {
 	Into string
 	// Replace lets a restore overwrite what exists.
 	Replace bool
+	// ContinueOnError lets a restore skip the tables and views that fail. It still ends with an error.
+	ContinueOnError bool
 }
 
 // meter counts the progress of one phase and draws it.
@@ -57,6 +66,7 @@ func (o *Options) startMeter(name string, total int64) *meter {
 	return m
 }
 
+// dumpCatalog returns the catalog without what an unfinished restore has made.
 func dumpCatalog(ctx context.Context, c *client.Client) (*consensus.MetaSnapshot, error) {
 	body, err := c.Action(ctx, "skein.dump_catalog")
 	if err != nil {
@@ -66,13 +76,30 @@ func dumpCatalog(ctx context.Context, c *client.Client) (*consensus.MetaSnapshot
 	if err := json.Unmarshal(body, dump); err != nil {
 		return nil, fmt.Errorf("reading the server's catalog: %w", err)
 	}
+	staged := func(t *catalog.Table) bool { return staging.IsSchema(t.Schema) }
+	dump.Tables, dump.Views = slices.DeleteFunc(dump.Tables, staged), slices.DeleteFunc(dump.Views, staged)
+	dump.Schemas = slices.DeleteFunc(dump.Schemas, func(s consensus.Schema) bool { return staging.IsSchema(s.Name) })
+	dump.Sequences = slices.DeleteFunc(dump.Sequences, func(q *consensus.SequenceState) bool { return staging.IsSchema(q.Schema) })
 	return dump, nil
 }
 
-// describe summarizes the files of some tables.
-func describe(tables int, files []file) string {
-	rows, bytes := totals(files)
-	return fmt.Sprintf("%s, %s, %s in %s", count(tables, "table"), count(int(rows), "row"), progress.Size(float64(bytes)), count(len(files), "file"))
+// describe summarizes some entries of a manifest.
+func describe(entries []*rows) string {
+	tables := slices.DeleteFunc(slices.Clone(entries), func(t *rows) bool { return t.Materialized })
+	tableRows, _ := totals(filesOf(tables))
+	files := filesOf(entries)
+	allRows, bytes := totals(files)
+	text := count(len(tables), "table") + ", " + count(int(tableRows), "row")
+	if views := len(entries) - len(tables); views > 0 {
+		text += fmt.Sprintf(", %s with %s", count(views, "materialized view"), count(int(allRows-tableRows), "row"))
+	}
+	return fmt.Sprintf("%s, %s in %s", text, progress.Size(float64(bytes)), count(len(files), "file"))
+}
+
+// brief is the text of an error without its hint.
+func brief(err error) string {
+	text, _, _ := strings.Cut(err.Error(), ". Hint: ")
+	return text
 }
 
 func count(n int, noun string) string {

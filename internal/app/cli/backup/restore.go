@@ -2,12 +2,11 @@ package backup
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -15,10 +14,8 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/internal/app/cli/client"
+	"skein/internal/staging"
 )
-
-// stagingName matches the schemas in which a restore builds its tables.
-var stagingName = regexp.MustCompile(`^skein_restore_[0-9a-f]{16}$`)
 
 // restore is one run of Restore.
 type restore struct {
@@ -31,59 +28,83 @@ type restore struct {
 	old      []*catalog.Table        // that are replaced
 	// adopts says that the backup decides what belongs to the whole cluster, such as settings.
 	adopts bool
+	// stagings are the staging schemas, and toStaged points a default to the staged sequences.
+	stagings []string
+	toStaged *strings.Replacer
+
+	excluded map[catalog.TableID]bool
+	mu       sync.Mutex                 // guards skipped while several tables are worked on
+	skipped  map[catalog.TableID]string // with the reasons
 }
 
-// Restore restores a backup, or some of its tables. It builds the tables in staging schemas,
-// and moves them into place in one transaction. A failure before that changes no table.
+// Restore restores a backup, or some of its tables. It builds the tables and views in staging schemas,
+// and moves them into place in one transaction. A failure before that changes none of them.
 func Restore(ctx context.Context, o Options) (err error) {
-	r := &restore{Options: o}
+	r := &restore{Options: o, skipped: map[catalog.TableID]string{}}
 	if r.from, err = openLocation(ctx, o, false); err != nil {
 		return err
 	}
 	defer r.from.store.Close()
-	if r.manifest, err = r.from.chooseRepaired(ctx, o.Manifest); err != nil {
+	if r.manifest, err = r.from.choose(ctx, o.Manifest); err != nil {
 		return err
 	}
-	if r.selection, err = selectObjects(r.manifest.Catalog, o); err != nil {
+	if r.excluded, err = excluded(r.manifest.Catalog, o.Exclude, "backup", r.note); err != nil {
 		return err
 	}
 	if r.client, err = o.Dial(); err != nil {
 		return err
 	}
 	defer func() { r.client.Close() }()
-	if r.target, err = dumpCatalog(ctx, r.client); err != nil {
-		return err
-	}
-	withoutStaging(r.target)
-	r.adopts = len(o.Tables) == 0 && (o.Replace || len(r.target.Tables)+len(r.target.Views) == 0)
-	if r.old, err = r.replaced(r.target, o); err != nil {
-		return err
-	}
-	if err := r.checkViewSources(r.target); err != nil {
-		return err
-	}
-	if err := r.from.verify(ctx, o, r.files()); err != nil {
+	if err := r.prepare(ctx); err != nil {
 		return err
 	}
 	if err := r.build(ctx); err != nil {
+		if blamed := (*relationError)(nil); errors.As(err, &blamed) {
+			err = fmt.Errorf("%w\n--continue-on-error restores the other tables", err)
+		}
 		return errors.Join(fmt.Errorf("no table was restored: %w", err), r.dropStaging(ctx))
 	}
 	if err := r.swap(ctx); err != nil {
 		return err
 	}
 	if err := r.finish(ctx); err != nil {
-		return err
+		return errors.Join(err, r.skippedError())
 	}
 	what := "the backup"
 	if len(o.Tables) > 0 {
 		what = nameList(slices.Concat(r.tables, r.views)) + " from the backup"
+	} else if len(r.excluded)+len(r.skipped) > 0 {
+		what = "a part of the backup"
 	}
-	_, err = fmt.Fprintf(o.Out, "restored %s of %s: %s\n", what, r.manifest.Taken.Format(time.RFC3339), describe(len(r.tables), r.files()))
-	return err
+	_, err = fmt.Fprintf(o.Out, "restored %s of %s: %s\n", what, r.manifest.Taken.Format(time.RFC3339), describe(r.rows()))
+	return errors.Join(err, r.skippedError())
 }
 
-func (r *restore) files() []file {
-	return r.manifest.filesOf(func(id catalog.TableID) bool { return r.placed[id] != nil })
+// prepare plans the restore and checks its files. It changes nothing.
+func (r *restore) prepare(ctx context.Context) (err error) {
+	if r.target, err = dumpCatalog(ctx, r.client); err != nil {
+		return err
+	}
+	if err := r.requireSuperuser(ctx); err != nil {
+		return err
+	}
+	r.adopts = len(r.Tables) == 0 && (r.Replace || len(r.target.Tables)+len(r.target.Views) == 0)
+	if err := r.plan(); err != nil {
+		return err
+	}
+	if left := r.manifest.Excluded; len(left) > 0 && len(r.Tables) == 0 {
+		r.note("the backup was taken without %s", firstNames(left))
+	}
+	damaged, err := r.from.verifyShown(ctx, r.Options, r.manifest, filesOf(r.rows()))
+	if err != nil {
+		return err
+	}
+	return r.skipDamaged(damaged)
+}
+
+// rows returns the manifest's entries for the selection.
+func (r *restore) rows() []*rows {
+	return slices.DeleteFunc(slices.Clone(r.manifest.Tables), func(t *rows) bool { return r.placed[t.ID] == nil })
 }
 
 func (r *restore) note(format string, args ...any) {
@@ -93,13 +114,12 @@ func (r *restore) note(format string, args ...any) {
 // staging returns the staging schema for a schema. The same command gets the same names, so it
 // removes what its interrupted run has left.
 func (r *restore) staging(schema string) string {
-	sum := sha256.Sum256(fmt.Appendln(nil, r.source.ClusterID, r.Tables, r.Into, schema))
-	return fmt.Sprintf("skein_restore_%x", sum[:8])
+	return staging.Schema(fmt.Appendln(nil, r.source.ClusterID, r.Tables, r.Into, schema))
 }
 
-// schemas lists the schemas that receive tables or sequences.
+// schemas lists the schemas that receive relations or sequences.
 func (r *restore) schemas() (names []string) {
-	for _, t := range r.tables {
+	for _, t := range slices.Concat(r.tables, r.views) {
 		names = append(names, t.Schema)
 	}
 	for _, q := range r.sequences {
@@ -129,23 +149,46 @@ func (s script) run(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// createSessions is how many tables are created at a time. CREATE TABLE mostly waits for an election.
-const createSessions = 16
+// sessions is how many tables are defined at a time. A new table mostly waits for an election.
+const sessions = 16
 
-// createTables runs independent scripts in several sessions. A failure lets the running
+// connect opens a session without a time limit for its statements.
+func (r *restore) connect(ctx context.Context) (*client.Client, error) {
+	c, err := r.Dial()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.Exec(ctx, "SET statement_timeout = 0"); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// reconnect replaces the main session, which a long step may have outlasted.
+func (r *restore) reconnect(ctx context.Context) error {
+	c, err := r.connect(ctx)
+	if err == nil {
+		r.client.Close()
+		r.client = c
+	}
+	return err
+}
+
+// inSessions calls f for each table, in several sessions. A failure lets the running
 // statements end, so that no table appears after the staging schemas are dropped.
-func (r *restore) createTables(ctx context.Context, scripts []script) error {
+func (r *restore) inSessions(ctx context.Context, tables []*catalog.Table, f func(*client.Client, *catalog.Table) error) error {
 	group, failed := errgroup.WithContext(ctx)
-	for first := range min(createSessions, len(scripts)) {
+	for first := range min(sessions, len(tables)) {
 		group.Go(func() error {
-			c, err := r.Dial()
+			c, err := r.connect(ctx)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			for i := first; i < len(scripts) && err == nil; i += createSessions {
+			for i := first; i < len(tables) && err == nil; i += sessions {
 				if err = failed.Err(); err == nil {
-					err = scripts[i].run(ctx, c)
+					err = f(c, tables[i])
 				}
 			}
 			return err
@@ -154,9 +197,12 @@ func (r *restore) createTables(ctx context.Context, scripts []script) error {
 	return group.Wait()
 }
 
-// build creates the roles and schemas, and the staged tables with their rows and constraints.
+// build creates the roles and schemas, and the staged relations with their rows and definitions.
 func (r *restore) build(ctx context.Context) error {
-	s := script{"SET statement_timeout = 0"}
+	if err := r.reconnect(ctx); err != nil {
+		return err
+	}
+	var s script
 	if err := r.addRoles(ctx, &s); err != nil {
 		return err
 	}
@@ -165,43 +211,64 @@ func (r *restore) build(ctx context.Context) error {
 	if !r.adopts { // After an interruption, the next run could not tell which roles are new.
 		r.addRoleGrants(&s)
 	}
-	for _, schema := range r.schemas() {
-		s.add("DROP SCHEMA IF EXISTS %s CASCADE", r.staging(schema))
-		s.add("CREATE SCHEMA %s", r.staging(schema))
-	}
-	tables := r.addTables(&s)
 	if err := r.run(ctx, s...); err != nil {
 		return err
 	}
-	if err := r.createTables(ctx, tables); err != nil {
+	for {
+		err := r.stage(ctx)
+		if err == nil {
+			return nil
+		}
+		// Other definitions may already refer to the relation that has failed, so all are built anew.
+		if err := r.tolerate(err); err != nil {
+			return err
+		}
+		if err := r.plan(); err != nil {
+			return err
+		}
+	}
+}
+
+// stage builds the selection in empty staging schemas.
+func (r *restore) stage(ctx context.Context) error {
+	var s script
+	for _, schema := range r.schemas() {
+		name := r.staging(schema)
+		if !slices.Contains(r.stagings, name) {
+			r.stagings = append(r.stagings, name)
+		}
+		s.add("DROP SCHEMA IF EXISTS %s CASCADE", name)
+		s.add("CREATE SCHEMA %s", name)
+	}
+	if err := r.run(ctx, s...); err != nil {
 		return err
 	}
-	if err := r.loadRows(ctx); err != nil {
+	for _, step := range []func(context.Context) error{r.createTables, r.loadRows} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+		if err := r.plan(); err != nil {
+			return err
+		}
+	}
+	if err := r.reconnect(ctx); err != nil {
 		return err
 	}
-	// The load may have outlasted the session.
-	c, err := r.Dial()
-	if err != nil {
-		return err
-	}
-	r.client.Close()
-	r.client, s = c, script{"SET statement_timeout = 0"}
-	r.addConstraints(&s)
-	return r.run(ctx, s...)
+	return r.define(ctx)
 }
 
 func (r *restore) dropStaging(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
-	for _, schema := range r.schemas() {
-		if err := r.run(ctx, "DROP SCHEMA IF EXISTS "+r.staging(schema)+" CASCADE"); err != nil {
+	for _, name := range r.stagings {
+		if err := r.run(ctx, "DROP SCHEMA IF EXISTS "+name+" CASCADE"); err != nil {
 			return fmt.Errorf("the schemas named skein_restore_... are left over, and the same command removes them: %w", err)
 		}
 	}
 	return nil
 }
 
-// swap drops what is replaced and moves the staged tables into place.
+// swap drops what is replaced and moves the staged relations into place.
 func (r *restore) swap(ctx context.Context) error {
 	s := script{"BEGIN"}
 	var oldTables []string
@@ -215,8 +282,8 @@ func (r *restore) swap(ctx context.Context) error {
 	if oldTables != nil {
 		s.add("DROP TABLE %s", strings.Join(oldTables, ", "))
 	}
-	for _, t := range r.tables {
-		s.add("ALTER TABLE %s SET SCHEMA %s", r.stagedName(t), ident(t.Schema))
+	for _, t := range slices.Concat(r.tables, r.views) {
+		s.add("ALTER %s %s SET SCHEMA %s", t.Kind(), r.stagedName(t), ident(t.Schema))
 	}
 	if err := r.run(ctx, s...); err != nil {
 		return errors.Join(fmt.Errorf("no table was restored: %w", err), r.run(context.WithoutCancel(ctx), "ROLLBACK"), r.dropStaging(ctx))
@@ -227,7 +294,7 @@ func (r *restore) swap(ctx context.Context) error {
 	return nil
 }
 
-// finish restores what a transaction cannot, and the views. It goes on after an object fails.
+// finish restores what a transaction cannot. It goes on after an object fails.
 func (r *restore) finish(ctx context.Context) error {
 	var failures []error
 	for _, q := range r.sequences {
@@ -236,10 +303,10 @@ func (r *restore) finish(ctx context.Context) error {
 	if errors.Join(failures...) == nil { // Otherwise a staging schema still has a sequence in use.
 		failures = append(failures, r.dropStaging(ctx))
 	}
-	for _, s := range slices.Concat(r.outsideForeignKeys(), r.createViews(), r.clusterWide(), r.refreshViews()) {
+	for _, s := range slices.Concat(r.outsideForeignKeys(), r.clusterWide()) {
 		failures = append(failures, r.run(ctx, s...))
 	}
-	if err := errors.Join(failures...); err != nil {
+	if err := errors.Join(append(failures, r.refreshViews(ctx))...); err != nil {
 		return fmt.Errorf("the tables are restored, but these statements failed; run them once their cause is mended:\n%w", err)
 	}
 	return nil

@@ -23,10 +23,14 @@ type selection struct {
 	placed    map[catalog.TableID]*catalog.Table
 	// shared are the sequences that only a default of a selected table names.
 	shared map[catalog.SequenceID]bool
+	// orphaned are the sequences of tables that were chosen, but are left out.
+	orphaned map[catalog.SequenceID]bool
+	into     string
 }
 
-func selectObjects(source *consensus.MetaSnapshot, o Options) (*selection, error) {
-	s := &selection{source: source, placed: map[catalog.TableID]*catalog.Table{}, shared: map[catalog.SequenceID]bool{}}
+// selectObjects selects what the options name, or everything, except the relations that are left out.
+func selectObjects(source *consensus.MetaSnapshot, o Options, leftOut func(catalog.TableID) bool) (*selection, error) {
+	s := &selection{source: source, placed: map[catalog.TableID]*catalog.Table{}, shared: map[catalog.SequenceID]bool{}, orphaned: map[catalog.SequenceID]bool{}, into: o.Into}
 	chosen := slices.Concat(source.Tables, source.Views)
 	if len(o.Tables) > 0 {
 		chosen = nil
@@ -44,7 +48,7 @@ func selectObjects(source *consensus.MetaSnapshot, o Options) (*selection, error
 	}
 	var place func(*catalog.Table)
 	place = func(t *catalog.Table) {
-		if !slices.Contains(chosen, t) || s.placed[t.ID] != nil {
+		if !slices.Contains(chosen, t) || s.placed[t.ID] != nil || leftOut(t.ID) {
 			return
 		}
 		placed := *t
@@ -63,8 +67,9 @@ func selectObjects(source *consensus.MetaSnapshot, o Options) (*selection, error
 	}
 	for _, q := range source.Sequences {
 		uses := func(t *catalog.Table) bool { return usesSequence(t, q) }
-		if own := len(o.Tables) == 0 || s.placed[q.OwnerTable] != nil; own || slices.ContainsFunc(s.tables, uses) {
+		if own := len(o.Tables) == 0 && q.OwnerTable == 0 || s.placed[q.OwnerTable] != nil; own || slices.ContainsFunc(s.tables, uses) {
 			s.sequences, s.shared[q.ID] = append(s.sequences, q), !own
+			s.orphaned[q.ID] = !own && slices.Contains(chosen, source.Relation(q.OwnerTable))
 		}
 	}
 	return s, nil
@@ -80,67 +85,21 @@ func notInBackup(source *consensus.MetaSnapshot, name client.Table) error {
 		WithHint("It has %s.", nameList(known))
 }
 
-// checkViewSources fails if a view reads a relation that neither the selection nor the target has.
-func (s *selection) checkViewSources(target *consensus.MetaSnapshot) error {
-	for _, v := range s.views {
-		for _, read := range v.View.Sources {
-			if t := s.source.Relation(read.Table); t != nil && s.placed[t.ID] == nil && relationNamed(target, t.Schema, t.Name) == nil {
-				return sqlstate.New(sqlstate.UndefinedTable, "nothing was restored, because %s %s reads %s, which the cluster lacks", v.Kind(), v.QualifiedName(), t.QualifiedName()).
-					WithHint("Name that with --table too.")
-			}
-		}
-	}
-	return nil
+// stored returns the selected relations that have rows.
+func (s *selection) stored() []*catalog.Table {
+	return slices.DeleteFunc(slices.Concat(s.tables, s.views), func(t *catalog.Table) bool { return t.Kind() == catalog.KindView })
 }
 
 func usesSequence(t *catalog.Table, q *consensus.SequenceState) bool {
-	return slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return strings.Contains(c.Default, q.Reference()) })
-}
-
-// relation returns a table or view of the backup under the name that it has after the restore.
-func (s *selection) relation(id catalog.TableID) *catalog.Table {
-	return cmp.Or(s.placed[id], s.source.Relation(id))
+	return slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.Default != "" && strings.Contains(c.Default, q.Reference()) })
 }
 
 // sequenceSchema returns the schema that a sequence is restored into.
 func (s *selection) sequenceSchema(q *consensus.SequenceState) string {
-	if t := s.placed[q.OwnerTable]; t != nil {
-		return t.Schema
+	if s.placed[q.OwnerTable] != nil || s.orphaned[q.ID] {
+		return cmp.Or(s.into, q.Schema)
 	}
 	return q.Schema
-}
-
-// replaced returns what the target has under the names of the selection. It fails if that may
-// not be dropped.
-func (s *selection) replaced(target *consensus.MetaSnapshot, o Options) (old []*catalog.Table, _ error) {
-	for _, t := range slices.Concat(s.tables, s.views) {
-		if existing := relationNamed(target, t.Schema, t.Name); existing != nil {
-			old = append(old, existing)
-		}
-	}
-	taken := slices.Clone(old)
-	for _, q := range s.sequences {
-		if schema := s.sequenceSchema(q); !s.shared[q.ID] && target.SequenceNamed(schema, q.Name) != nil {
-			taken = append(taken, &catalog.Table{Schema: schema, Name: q.Name})
-		}
-	}
-	if len(taken) > 0 && !o.Replace {
-		return nil, sqlstate.New(sqlstate.DuplicateTable, "nothing was restored, because the cluster already has %s", nameList(taken)).
-			WithHint("Overwrite with --replace, or restore single tables beside them with --table and --into.")
-	}
-	isOld := func(id catalog.TableID) bool {
-		return slices.ContainsFunc(old, func(t *catalog.Table) bool { return t.ID == id })
-	}
-	dependents := slices.DeleteFunc(slices.Concat(target.Tables, target.Views), func(t *catalog.Table) bool {
-		reads := t.View != nil && slices.ContainsFunc(t.View.Sources, func(v catalog.ViewSource) bool { return isOld(v.Table) })
-		references := slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return isOld(k.Parent) })
-		return isOld(t.ID) || !reads && !references
-	})
-	if len(dependents) > 0 {
-		return nil, sqlstate.New(sqlstate.DependentObjects, "nothing was restored, because what would be replaced is used by %s", nameList(dependents)).
-			WithHint("Restore those too, drop their dependency, or restore beside them with --table and --into.")
-	}
-	return old, nil
 }
 
 func relationNamed(c *consensus.MetaSnapshot, schema, name string) *catalog.Table {
@@ -149,15 +108,22 @@ func relationNamed(c *consensus.MetaSnapshot, schema, name string) *catalog.Tabl
 	return cmp.Or(t, v)
 }
 
+// described names a relation for messages, as in "view public.v".
+func described(t *catalog.Table) string { return string(t.Kind()) + " " + t.QualifiedName() }
+
 // nameList names the first relations of a list.
 func nameList(relations []*catalog.Table) string {
-	const shown = 10
 	var names []string
-	for _, t := range relations[:min(len(relations), shown)] {
+	for _, t := range relations {
 		names = append(names, t.QualifiedName())
 	}
-	if more := len(relations) - shown; more > 0 {
-		names = append(names, fmt.Sprintf("%d more", more))
+	return firstNames(names)
+}
+
+func firstNames(names []string) string {
+	const shown = 10
+	if len(names) > shown {
+		return fmt.Sprintf("%s, %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 	}
 	return cmp.Or(strings.Join(names, ", "), "none")
 }
