@@ -13,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/meta"
 	"skein/sqlstate"
+	"skein/storage"
 )
 
 // reconciler makes the replicas that run on a host the ones that the metadata
@@ -28,7 +29,9 @@ type reconciler struct {
 }
 
 func newReconciler(h *Host, m *Meta) *reconciler {
-	return &reconciler{host: h, meta: m, wake: make(chan struct{}, 1), read: map[catalog.TabletID]time.Time{}}
+	r := &reconciler{host: h, meta: m, wake: make(chan struct{}, 1), read: map[catalog.TabletID]time.Time{}}
+	h.cfg.Store.SetRetention(func(t *catalog.Table) (storage.Retention, bool) { return retentionOf(r.meta.Local(), t) })
+	return r
 }
 
 // changed asks for a pass. It never blocks.

@@ -26,7 +26,7 @@ func (t *Tablet) Analyze(ctx context.Context) error {
 	live := map[uint64]*segment.Meta{}
 	for _, seg := range v.manifest {
 		err := ctx.Err()
-		rows := newMerge([]*manifest.Entry{seg}, math.MaxUint64)
+		rows := newMerge([]*manifest.Entry{seg}, math.MaxUint64, math.MaxUint64)
 		switch {
 		case err != nil || rows.rows == 0:
 		case rows.keep[0] == nil && seg.Meta.Sketches.Size > 0:

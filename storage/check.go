@@ -14,6 +14,7 @@ import (
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
+	"skein/storage/internal/manifest"
 	"skein/storage/internal/records"
 	"skein/storage/internal/segment"
 )
@@ -161,6 +162,22 @@ func (c *checker) tablet(sp *kv.Space) error {
 		next = seg.LastRow() + 1
 		c.chunks(st, id, seg.ID, seg.Meta)
 	}
+	r := chunks.NewReader(chunkStore{c.store}, &catalog.Table{}, st.space, 0, c.read)
+	for _, h := range st.history.segments {
+		c.report.Segments++
+		c.report.Bytes += h.Bytes()
+		err := r.Value(historyRowsKey(h.ID), func(value []byte) error {
+			entry, err := manifest.DecodeWhole(h.Meta, value)
+			if err != nil {
+				return err
+			}
+			return entry.Validate(0, st.counters.nextRow)
+		})
+		if err != nil {
+			c.problem("tablet %d, segment %d, the row history: %v", id, h.ID, err)
+		}
+		c.chunks(st, id, h.ID, h.Meta)
+	}
 	for _, tx := range st.txns {
 		for _, s := range tx.segments {
 			if s.complete() {
@@ -199,7 +216,7 @@ func (c *checker) chunks(st *tabletState, id catalog.TabletID, segmentID uint64,
 // orphans counts the parts and marks of segments that are no more.
 func (c *checker) orphans(st *tabletState) error {
 	live := st.liveSegments()
-	for _, kind := range []byte{keyPart, keyDeletes} {
+	for _, kind := range []byte{keyPart, keyDeletes, keyHistoryRows} {
 		err := st.space.ScanKeys(c.txn, []byte{kind}, func(key []byte) error {
 			if len(key) < 9 || !live[binary.BigEndian.Uint64(key[1:])] {
 				c.report.Orphans++

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"time"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/wire"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/compaction"
+	"skein/storage/internal/disk"
 	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
@@ -19,8 +19,8 @@ import (
 )
 
 // Compaction merges adjacent small segments, in RowID order, so that inserts of
-// a few rows do not leave scans with a segment each, and leaves out rows that
-// were deleted so long ago that no reader asks for them. It is local to a
+// a few rows do not leave scans with a segment each, and takes deleted rows
+// out: into history segments, or for good if they have expired. It is local to a
 // replica: the ids, times and keys of the rows that remain stay what they are.
 //
 // Segments are merged when there are enough of a size class and together at
@@ -40,14 +40,19 @@ const turnBytes = 8 << 20
 func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 	t.compactMu.Lock()
 	defer t.compactMu.Unlock()
-	if err := t.trimRuns(); err != nil {
+	cut, known := t.cutoffs()
+	if !known {
+		return true, t.collect()
+	}
+	if err := t.trimRuns(cut.times); err != nil {
 		return false, fmt.Errorf("forgetting row times of tablet %d: %w", t.id, err)
 	}
-	if err := t.weighDeleted(stop); err != nil {
+	if err := t.weighDeleted(stop, cut.moved); err != nil {
 		return false, fmt.Errorf("weighing deleted rows of tablet %d: %w", t.id, err)
 	}
-	if done, err = t.compactOnce(stop, false); err != nil {
-		return false, fmt.Errorf("compacting tablet %d: %w", t.id, err)
+	if done, err = t.compactOnce(stop, &cut, false); err != nil {
+		// What has expired is freed also when there is no room for a merge.
+		return false, errors.Join(fmt.Errorf("compacting tablet %d: %w", t.id, err), t.collect())
 	}
 	v := t.view.Load()
 	indexed, err := t.indexes.Build(hashindex.Tablet{
@@ -61,60 +66,64 @@ func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 
 // compactOnce does the most worthwhile pieces of work, up to turnBytes, and
 // reports whether there were none. With force set, any garbage is worth a rewrite.
-func (t *Tablet) compactOnce(stop <-chan struct{}, force bool) (done bool, err error) {
-	v, table := t.view.Load(), t.Table()
-	defaults := t.store.defaultsOf(table)
+func (t *Tablet) compactOnce(stop <-chan struct{}, cut *cutoffs, force bool) (done bool, err error) {
+	v := t.view.Load()
+	if found, err := t.expireHistory(v, cut); found {
+		return false, err
+	}
+	if found, err := t.archiveDead(v, cut); found {
+		return false, err
+	}
+	defaults := t.store.defaultsOf(cut.table)
 	p := compaction.Policy{
-		Table: table, MinSegments: t.store.opts.CompactAfter, Horizon: t.deletesStart(), MaxBytes: t.store.opts.mergeBytes(),
-		Quiet: force || t.quiet(), Force: force, KnowsDefault: defaults.known,
+		Table: cut.table, MinSegments: t.store.opts.CompactAfter, Horizon: cut.moved, MaxBytes: t.store.opts.mergeBytes(),
+		Quiet: force || t.idleFor(t.store.opts.QuietAfter), Force: force, KnowsDefault: defaults.known,
 	}
 	runs, written := p.Pick(v.manifest), 0
 	for _, run := range runs {
 		if kv.Stopped(stop) || written >= turnBytes {
 			break
 		}
-		m := newMerge(run, p.Horizon)
-		if m.rows > 0 {
-			m.segment, err = t.encodeMerged(v, table, m, defaults)
-			if errors.Is(err, errMergeTooLarge) {
-				continue
-			}
-			if err != nil {
-				return false, err
-			}
-			written += segment.MetaOf(m.segment).ChunkBytes
-		}
-		t.store.opts.fault(kv.FaultMerged)
-		if err := t.replace(v, m); err != nil {
+		m := newMerge(run, cut.moved, cut.expired)
+		if err := t.rewrite(v, cut, m, defaults); err != nil {
 			return false, err
 		}
+		written += m.bytes
 	}
-	return runs == nil, nil
+	found, err := t.compactHistory(t.view.Load(), cut, p, defaults)
+	return runs == nil && !found, err
 }
 
-// merge is the work of making one segment of a run.
+// merge is the work of making one segment of a run, and history segments of its deleted rows.
 type merge struct {
 	run     []*manifest.Entry
-	keep    [][]int32 // the rows that remain, by segment; nil for all
+	group   []*manifest.HistorySegment // those of run, if it is not of the manifest
+	keep    [][]int32                  // the rows that remain, by segment; nil for all
 	rows    int
-	horizon uint64           // readers below it miss rows that were left out
-	segment *segment.Segment // nil when no rows remain
+	past    []pastRow
+	horizon uint64 // readers below it miss what was left out
+	times   uint64 // see cutoffs
+
+	segment  *segment.Segment // nil when no rows remain
+	id       uint64           // of segment
+	archived []archived
+	bytes    int // of all new segments
 }
 
-func newMerge(run []*manifest.Entry, old uint64) *merge {
+// newMerge takes the rows out that were deleted up to moved, and discards those up to expired.
+func newMerge(run []*manifest.Entry, moved, expired uint64) *merge {
 	m := &merge{run: run, keep: make([][]int32, len(run))}
 	for i, s := range run {
-		if s.Dropped != 0 && s.Dropped <= old {
+		switch {
+		case s.Dropped != 0 && s.Dropped <= expired:
 			m.keep[i] = []int32{}
 			m.horizon = max(m.horizon, s.Dropped)
-			continue
-		}
-		if s.Deletes.CountAt(old, 0, s.Meta.Rows) == 0 && !stillborn(s) {
+		case s.Dropped == 0 && s.Deletes.CountAt(moved, 0, s.Meta.Rows) == 0 && !stillborn(s):
 			m.rows += s.Meta.Rows
-			continue
+		default:
+			m.keep[i] = m.remaining(i, moved, expired)
+			m.rows += len(m.keep[i])
 		}
-		m.keep[i] = m.remaining(s, old)
-		m.rows += len(m.keep[i])
 	}
 	return m
 }
@@ -123,62 +132,143 @@ func newMerge(run []*manifest.Entry, old uint64) *merge {
 // so that nobody ever saw them.
 func stillborn(s *manifest.Entry) bool { return s.Deletes != nil && s.Deletes.MinTS <= s.MaxTS }
 
-// remaining lists the rows of a segment that are not left out.
-func (m *merge) remaining(s *manifest.Entry, old uint64) []int32 {
-	keep := make([]int32, 0, s.Meta.Rows)
-	next, run := int32(0), 0
-	s.Deletes.Each(func(d manifest.Tombstone) {
-		for run+1 < len(s.Commits) && s.Commits[run+1].Row <= d.Row {
+// remaining lists the rows of a segment that stay in it, and notes those that become history.
+func (m *merge) remaining(source int, moved, expired uint64) []int32 {
+	s := m.run[source]
+	keep, run := make([]int32, 0, s.Meta.Rows), 0
+	ids := s.AppendRowIDs(make([]int64, 0, s.Meta.Rows), 0, s.Meta.Rows)
+	for row, deleted := range s.DeleteTimes() {
+		for run+1 < len(s.Commits) && int(s.Commits[run+1].Row) <= row {
 			run++
 		}
-		switch {
-		case d.TS == s.Commits[run].TS: // never seen
-		case d.TS <= old:
-			m.horizon = max(m.horizon, d.TS)
+		switch committed := s.Commits[run].TS; {
+		case deleted == committed: // never seen
+		case deleted == 0 || deleted > moved:
+			keep = append(keep, int32(row))
+		case deleted <= expired:
+			m.horizon = max(m.horizon, deleted)
 		default:
-			return
+			m.past = append(m.past, pastRow{int32(source), int32(row), uint64(ids[row]), committed, deleted})
 		}
-		for ; next < int32(d.Row); next++ {
-			keep = append(keep, next)
-		}
-		next++
-	})
-	for ; next < int32(s.Meta.Rows); next++ {
-		keep = append(keep, next)
 	}
 	return keep
+}
+
+// rewrite encodes the segments of a merge and puts them in the place of its run.
+func (t *Tablet) rewrite(v *view, cut *cutoffs, m *merge, defaults *columnDefaults) error {
+	m.times = cut.times
+	if m.rows+len(m.past) > 0 {
+		if err := t.encodeMerged(v, cut.table, m, defaults); errors.Is(err, errMergeTooLarge) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		m.horizon = max(m.horizon, cut.lost(m.run...))
+	}
+	t.store.opts.fault(kv.FaultMerged)
+	var unstored error
+	err := t.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
+		at, current := m.locate(a.st.manifest)
+		if m.group == nil && !current {
+			return errNoSwitch
+		}
+		if unstored = a.storeParts(m); unstored != nil {
+			return errNoSwitch
+		}
+		if next.horizon = max(next.horizon, m.horizon); m.group == nil {
+			if err := a.replace(m, at, next); err != nil {
+				return err
+			}
+		}
+		added := make([]*manifest.Entry, len(m.archived))
+		for i := range added {
+			added[i] = m.archived[i].entry
+		}
+		next.history, err = a.changeHistory(m.group, added)
+		return err
+	})
+	return errors.Join(err, unstored)
+}
+
+// locate finds the run in a manifest. It returns false if the run was truncated meanwhile.
+func (m *merge) locate(entries []*manifest.Entry) (at int, current bool) {
+	at = sort.Search(len(entries), func(i int) bool { return entries[i].FirstRow >= m.run[0].FirstRow })
+	return at, slices.EqualFunc(entries[at:min(at+len(m.run), len(entries))], m.run,
+		func(now, then *manifest.Entry) bool { return now.ID == then.ID && now.Dropped == then.Dropped })
+}
+
+// storeParts numbers the new segments of a merge and writes their parts ahead of the applier's
+// batch. Nothing refers to them yet, so a full disk leaves the tablet intact.
+func (a *applier) storeParts(m *merge) (err error) {
+	batch := a.t.store.db.NewBulkBatch()
+	defer batch.Discard()
+	var stored []deadSegment
+	store := func(s *segment.Segment) (id uint64) {
+		a.st.local++
+		id, m.bytes = localSegment|a.st.local, m.bytes+s.Bytes()
+		stored = append(stored, deadSegment{id: id, parts: len(s.Parts())})
+		for p, part := range s.Parts() {
+			if err == nil {
+				err = batch.Set(a.st.space.Key(chunks.PartKey(id, p)), part)
+			}
+		}
+		return id
+	}
+	if m.segment != nil {
+		m.id = store(m.segment)
+	}
+	for _, past := range m.archived {
+		past.entry.ID = store(past.segment)
+	}
+	if err == nil {
+		err = batch.Commit()
+	}
+	if err != nil {
+		a.t.bury(deadData{space: a.st.space, instance: a.st.instance, segments: stored})
+	}
+	return disk.WrapError(err, "writing tablet %d", a.t.id)
 }
 
 // errMergeTooLarge says that a run decodes to more than mergeBytes. The sizes
 // are recorded, so the next pick chooses a shorter run.
 var errMergeTooLarge = errors.New("the segments are too large to merge")
 
-// encodeMerged encodes the rows that remain as one segment. It reads past the
-// cache, as nobody will ask for these chunks again.
-func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults *columnDefaults) (*segment.Segment, error) {
+// encodeMerged encodes the rows that remain as one segment, and those that become history as
+// others. It reads past the cache, as nobody will ask for these chunks again.
+func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults *columnDefaults) (err error) {
 	r := t.store.reader(table, v).WithDefaults(func(c int) *columnar.Vector { return defaults.values[c] })
 	present, ordinals := presentColumns(table, m.run)
+	hasPast, decoded := make([]bool, len(m.run)), make([][]*columnar.Vector, len(m.run))
+	for _, row := range m.past {
+		hasPast[row.source] = true
+	}
 	var batches []*columnar.Batch
 	var total int64
 	for i, seg := range m.run {
-		if m.keep[i] != nil && len(m.keep[i]) == 0 {
+		remains := m.keep[i] == nil || len(m.keep[i]) > 0
+		if !remains && !hasPast[i] {
 			continue
 		}
-		cols, err := r.DecodeColumns(seg.ID, seg.Meta, ordinals)
-		if err != nil {
-			return nil, err
+		if decoded[i], err = r.DecodeColumns(seg.ID, seg.Meta, ordinals); err != nil {
+			return err
 		}
 		var size int64
-		for _, col := range cols {
+		for _, col := range decoded[i] {
 			size += flatSize(col)
 		}
 		seg.Meta.DecodedBytes.Store(max(size, seg.Meta.DecodedBytes.Load()))
 		if total += size; total > t.store.opts.mergeBytes() && len(m.run) > 1 {
-			return nil, errMergeTooLarge
+			return errMergeTooLarge
 		}
-		batches = append(batches, &columnar.Batch{Len: seg.Meta.Rows, Cols: cols, Sel: m.keep[i]})
+		if remains {
+			batches = append(batches, &columnar.Batch{Len: seg.Meta.Rows, Cols: decoded[i], Sel: m.keep[i]})
+		}
 	}
-	return segment.Encode(present, batches)
+	if m.archived, err = encodePast(present, m, decoded); err != nil || m.rows == 0 {
+		return err
+	}
+	m.segment, err = segment.Encode(present, batches)
+	return err
 }
 
 // presentColumns returns the table less the columns that no segment of a run
@@ -205,88 +295,38 @@ func presentColumns(table *catalog.Table, run []*manifest.Entry) (*catalog.Table
 
 // replace switches the manifest from a run of segments to the merged one. Marks
 // that were made meanwhile move along.
-func (t *Tablet) replace(v *view, m *merge) error {
-	t.applyMu.Lock()
-	defer t.applyMu.Unlock()
-	if err := t.failure(); err != nil {
-		return err
-	}
-	st := t.state
-	run := m.current(v, st)
-	if run == nil {
-		return nil // replaced or truncated meanwhile: look again
-	}
-	at := sort.Search(len(st.manifest), func(i int) bool { return st.manifest[i].FirstRow >= run[0].FirstRow })
-	a := &applier{t: t, st: st, batch: t.store.db.NewAtomicBatch()}
-	defer a.batch.Discard()
-	dead := make([]deadSegment, len(run))
-	for i, s := range run {
+func (a *applier) replace(m *merge, at int, next *segmentSet) error {
+	st := a.st
+	run := st.manifest[at : at+len(m.run)]
+	for _, s := range run {
 		if err := a.delete(manifestKey(s.FirstRow)); err != nil {
-			return t.fail(err)
+			return err
 		}
-		dead[i] = deadSegment{
-			id: s.ID, parts: s.Meta.Parts, chunks: len(s.Meta.Columns), deletes: s.Deletes,
-		}
+		a.dead = append(a.dead, deadSegment{id: s.ID, parts: s.Meta.Parts, chunks: len(s.Meta.Columns), deletes: s.Deletes})
+		next.keys = next.keys.Remove(s)
 	}
 	var merged []*manifest.Entry
-	horizon := m.horizon
 	if m.segment != nil {
 		ref, forgotten, err := a.writeMerged(m, run)
 		if err != nil {
-			return t.fail(err)
+			return err
 		}
-		merged = []*manifest.Entry{ref}
-		horizon = max(horizon, forgotten)
+		merged, next.keys, next.horizon = []*manifest.Entry{ref}, next.keys.Add(ref), max(next.horizon, forgotten)
 	}
-	manifest := slices.Concat(st.manifest[:at], merged, st.manifest[at+len(run):])
-	keys := st.keys
-	for _, s := range run {
-		keys = keys.Remove(s)
-	}
-	for _, s := range merged {
-		keys = keys.Add(s)
-	}
-	t.store.opts.fault(kv.FaultManifestSwitch)
-	if err := a.switchManifest(manifest, keys, horizon); err != nil {
-		return t.fail(err)
-	}
-	t.store.opts.fault(kv.FaultSwitched)
-	t.bury(deadData{space: st.space, instance: st.instance, segments: dead})
+	next.manifest = slices.Concat(st.manifest[:at], merged, st.manifest[at+len(run):])
 	return nil
 }
 
-// current returns the run as it is now, with marks made since, or nil if it can
-// no longer be replaced.
-func (m *merge) current(v *view, st *tabletState) []*manifest.Entry {
-	at := sort.Search(len(st.manifest), func(i int) bool { return st.manifest[i].FirstRow >= m.run[0].FirstRow })
-	if st.instance != v.instance || at+len(m.run) > len(st.manifest) {
-		return nil
-	}
-	run := st.manifest[at : at+len(m.run)]
-	for i, s := range run {
-		if s.ID != m.run[i].ID || s.Dropped != m.run[i].Dropped {
-			return nil
-		}
-	}
-	return slices.Clone(run)
-}
-
-// writeMerged writes the merged segment and its manifest record. It returns the
+// writeMerged writes the records of the merged segment. It returns the
 // latest row time that was forgotten on the way.
 func (a *applier) writeMerged(m *merge, run []*manifest.Entry) (*manifest.Entry, uint64, error) {
 	times, ids, marks := m.rowDetails(run)
-	runs, forgotten := shorten(times, a.t.historyStart())
-	a.st.local++
-	ref := manifest.NewEntry(localSegment|a.st.local, segment.MetaOf(m.segment), ids[0].ID, runs)
+	runs, forgotten := shorten(times, m.times)
+	ref := manifest.NewEntry(m.id, segment.MetaOf(m.segment), ids[0].ID, runs)
 	if len(ids) > 1 {
 		ref.RowIDs = manifest.NewRowIDs(ids)
 	}
 	ref.Deletes = manifest.NewDeleteBitmap(m.rows, marks)
-	for p, part := range m.segment.Parts() {
-		if err := a.set(chunks.PartKey(ref.ID, p), part); err != nil {
-			return nil, 0, err
-		}
-	}
 	if ref.Deletes != nil {
 		if err := a.set(deletesKey(ref.ID), ref.Deletes.Encode()); err != nil {
 			return nil, 0, err
@@ -352,49 +392,48 @@ func appendDetails(times []manifest.CommitRun, ids []manifest.IDRun, s *manifest
 	return times, ids
 }
 
-// switchManifest commits a local change and publishes it.
-func (a *applier) switchManifest(manifest []*manifest.Entry, keys *manifest.KeyTree, horizon uint64) error {
-	if horizon > a.st.horizon {
-		if err := a.set([]byte{keyHorizon}, wire.BigEndian64(horizon)); err != nil {
-			return err
-		}
-		a.st.horizon = horizon
-	}
-	if err := a.flush(a.st.counters.applied); err != nil {
+// segmentSet is the part of a tablet's state that compaction replaces.
+type segmentSet struct {
+	manifest []*manifest.Entry
+	keys     *manifest.KeyTree
+	history  history
+	horizon  uint64
+}
+
+// errNoSwitch says that a change has written nothing, for example because the log has outdated it.
+var errNoSwitch = errors.New("the segments stay as they are")
+
+// switchSegments commits a local change and publishes it, unless a Raft snapshot has replaced
+// the state of a view. change writes the records and edits next.
+func (t *Tablet) switchSegments(v *view, change func(a *applier, next *segmentSet) error) error {
+	t.applyMu.Lock()
+	defer t.applyMu.Unlock()
+	st := t.state
+	if err := t.failure(); err != nil || st.instance != v.instance {
 		return err
 	}
-	a.st.manifest, a.st.keys = manifest, keys
-	a.t.publish()
-	return nil
-}
-
-// quiet reports whether nobody has written to the tablet for a while.
-func (t *Tablet) quiet() bool {
-	return t.store.opts.Now().UnixNano()-t.written.Load() >= int64(t.store.opts.QuietAfter)
-}
-
-// historyStart is the timestamp before which row times may be forgotten.
-func (t *Tablet) historyStart() uint64 { return t.store.historyBefore(t.store.opts.History) }
-
-// deletesStart is the timestamp up to which deleted rows may be left out.
-func (t *Tablet) deletesStart() uint64 { return t.store.historyBefore(t.store.opts.DeletedHistory) }
-
-// RetainHistory keeps what readers at a timestamp and later need, beyond Options.History and
-// Options.DeletedHistory. It replaces the previous request. Neither 0 nor a future time keeps anything.
-func (s *Store) RetainHistory(ts uint64) { s.retained.Store(ts) }
-
-// historyBefore is the timestamp that lies so far in the past, or the retained one.
-func (s *Store) historyBefore(d time.Duration) uint64 {
-	if retained := s.retained.Load(); retained != 0 {
-		return min(retained, s.opts.before(d))
+	a := &applier{t: t, st: st, batch: t.store.db.NewAtomicBatch()}
+	defer a.batch.Discard()
+	next := segmentSet{st.manifest, st.keys, st.history, st.horizon}
+	err := change(a, &next)
+	if errors.Is(err, errNoSwitch) {
+		return nil
 	}
-	return s.opts.before(d)
-}
-
-// before is the timestamp that lies so far in the past.
-func (o Options) before(d time.Duration) uint64 {
-	const logicalBits = 12 // of a timestamp; the rest are microseconds
-	return uint64(max(o.Now().Add(-d).UnixMicro(), 0)) << logicalBits
+	if err == nil && next.horizon > st.horizon {
+		err = a.set([]byte{keyHorizon}, wire.BigEndian64(next.horizon))
+	}
+	t.store.opts.fault(kv.FaultManifestSwitch)
+	if err == nil {
+		err = a.flush(st.counters.applied)
+	}
+	if err != nil {
+		return t.fail(err)
+	}
+	st.manifest, st.keys, st.history, st.horizon = next.manifest, next.keys, next.history, next.horizon
+	t.publish()
+	t.store.opts.fault(kv.FaultSwitched)
+	t.bury(deadData{space: st.space, instance: st.instance, segments: a.dead})
+	return nil
 }
 
 // shorten joins neighbours with equal times, and those at or below old into one
@@ -426,44 +465,35 @@ func worthTrimming(s *manifest.Entry, old uint64) bool {
 
 // trimRuns rewrites the manifest records of segments with many row times that
 // nobody needs any more.
-func (t *Tablet) trimRuns() error {
-	old := t.historyStart()
-	if !slices.ContainsFunc(t.view.Load().manifest, func(s *manifest.Entry) bool { return worthTrimming(s, old) }) {
+func (t *Tablet) trimRuns(old uint64) error {
+	v := t.view.Load()
+	if !slices.ContainsFunc(v.manifest, func(s *manifest.Entry) bool { return worthTrimming(s, old) }) {
 		return nil
 	}
-	t.applyMu.Lock()
-	defer t.applyMu.Unlock()
-	if err := t.failure(); err != nil {
-		return err
-	}
-	a := &applier{t: t, st: t.state, batch: t.store.db.NewAtomicBatch()}
-	defer a.batch.Discard()
-	entries := slices.Clone(t.state.manifest)
-	var latest uint64
-	changed := false
-	for i, s := range entries {
-		if !worthTrimming(s, old) {
-			continue
+	return t.switchSegments(v, func(a *applier, next *segmentSet) error {
+		next.manifest = slices.Clone(next.manifest)
+		changed := false
+		for i, s := range next.manifest {
+			if !worthTrimming(s, old) {
+				continue
+			}
+			runs, horizon := shorten(s.Commits, old)
+			if len(runs) > len(s.Commits)/2 {
+				continue
+			}
+			changed, next.horizon = true, max(next.horizon, horizon)
+			ref := manifest.NewEntry(s.ID, s.Meta, s.FirstRow, runs)
+			ref.RowIDs, ref.Dropped, ref.Deletes = s.RowIDs, s.Dropped, s.Deletes
+			next.manifest[i] = ref
+			if err := a.set(manifestKey(s.FirstRow), ref.Encode()); err != nil {
+				return err
+			}
 		}
-		runs, horizon := shorten(s.Commits, old)
-		if len(runs) > len(s.Commits)/2 {
-			continue
+		if !changed {
+			return errNoSwitch
 		}
-		changed, latest = true, max(latest, horizon)
-		ref := manifest.NewEntry(s.ID, s.Meta, s.FirstRow, runs)
-		ref.RowIDs, ref.Dropped, ref.Deletes = s.RowIDs, s.Dropped, s.Deletes
-		entries[i] = ref
-		if err := a.set(manifestKey(s.FirstRow), entries[i].Encode()); err != nil {
-			return t.fail(err)
-		}
-	}
-	if !changed {
 		return nil
-	}
-	if err := a.switchManifest(entries, t.state.keys, latest); err != nil {
-		return t.fail(err)
-	}
-	return nil
+	})
 }
 
 // mergeBytes bounds the decoded input of a merge of several segments. Scans decode

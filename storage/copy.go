@@ -21,7 +21,8 @@ import (
 // Copy follows a tablet and describes its rows as Adopts of one or more others,
 // which take its place. The first round is of all rows, each further one of what
 // the log has changed since: new rows, new marks and outcomes of transactions.
-// Rows get new RowIDs, in the order of the old ones.
+// Rows get new RowIDs, in the order of the old ones. The rows of history segments
+// come first, as deleted rows, which the targets' compaction moves out again.
 //
 // A round reads what is pinned, so writers and compaction go on next to it.
 // A Copy is for one goroutine. Release it.
@@ -30,8 +31,12 @@ type Copy struct {
 	splitter *catalog.Splitter
 	next     []uint64
 	since    uint64
-	// A keyless split deals runs of run rows to the targets in turn.
-	run, dealt uint64
+	// A keyless split deals runs of run rows to the targets in turn, the deleted ones separately.
+	run, dealt, dealtDead uint64
+
+	cut     cutoffs // of the current round
+	horizon uint64  // that the targets need
+	told    uint64  // the horizon that they have
 
 	pin      *copyPin
 	segments []*copiedSegment
@@ -101,10 +106,9 @@ const copyBytes = 64 << 20
 // NewCopy follows the tablet for targets whose next RowIDs are next: one for each
 // part of the splitter, or one without. The slice is shared by the copies of several tablets
 // into one target, whose rounds must not overlap. Readers of the targets below
-// since, a timestamp that may be now, will be refused, so row times up to there
-// are not kept.
+// since will be refused, so the history up to there is not copied. See HistoryStart.
 func (t *Tablet) NewCopy(splitter *catalog.Splitter, next []uint64, since uint64) *Copy {
-	c := &Copy{source: t, splitter: splitter, next: next, since: since}
+	c := &Copy{source: t, splitter: splitter, next: next, since: since, horizon: since}
 	c.run = max((t.Rows()+uint64(len(next))-1)/uint64(len(next)), 1)
 	for i := range next {
 		c.targets = append(c.targets, &copyTarget{index: i})
@@ -126,7 +130,7 @@ func (c *Copy) Round(ctx context.Context, emit func(CopyStep) error) (CopyRound,
 	if err != nil {
 		return CopyRound{}, err
 	}
-	c.emit = emit
+	c.emit, c.horizon = emit, max(c.horizon, now.view.horizon)
 	done := CopyRound{Applied: now.view.applied}
 	before := c.pin
 	err = func() error {
@@ -134,12 +138,19 @@ func (c *Copy) Round(ctx context.Context, emit func(CopyStep) error) (CopyRound,
 		if before != nil {
 			from = before.nextRow
 		}
-		old := len(c.segments)
+		var known bool
+		if c.cut, known = c.source.cutoffs(); !known {
+			return c.errBehind()
+		}
+		marks := &copyMarks{copied: c.segments, byTarget: make([][]command.RowTime, len(c.targets))}
+		if err := c.newHistory(ctx, now.view, from, marks, &done); err != nil {
+			return err
+		}
 		if err := c.newRows(ctx, now.view, from, &done); err != nil {
 			return err
 		}
 		if before != nil {
-			if err := c.newMarks(ctx, before.view, now.view, from, c.segments[:old], &done); err != nil {
+			if err := c.newMarks(ctx, before.view, now.view, from, marks, &done); err != nil {
 				return err
 			}
 		}
@@ -177,27 +188,54 @@ func (c *Copy) take() (*copyPin, []command.FinishedTxn, error) {
 	}, outcomes, nil
 }
 
-// newRows copies the rows whose ids start at from.
-func (c *Copy) newRows(ctx context.Context, v *view, from uint64, done *CopyRound) error {
-	table := c.source.Table()
-	for _, seg := range v.manifest {
-		if seg.LastRow() < from {
+func (c *Copy) errBehind() error {
+	return sqlstate.New(sqlstate.SerializationFailure, "the replica of tablet %d does not know all columns of its rows yet", c.source.id).
+		WithHint("Split or merge it again.")
+}
+
+// newHistory goes through the history segments that the last round did not see. It copies the
+// rows whose ids start at from, and marks the others.
+func (c *Copy) newHistory(ctx context.Context, v *view, from uint64, marks *copyMarks, done *CopyRound) error {
+	seen := map[uint64]bool{}
+	if c.pin != nil && c.pin.view.instance == v.instance {
+		for _, h := range c.pin.view.history.segments {
+			seen[h.ID] = true
+		}
+	}
+	r := c.source.store.reader(c.cut.table, v)
+	for _, h := range v.history.segments {
+		if seen[h.ID] {
 			continue
 		}
-		if err := ctx.Err(); err != nil {
-			return context.Cause(ctx)
-		}
-		if compaction.HasUnknownColumn(table, seg) { // The copy would lose that column.
-			return sqlstate.New(sqlstate.SerializationFailure, "tablet %d has rows with a column that its replica does not know yet", c.source.id).
-				WithHint("Split or merge it again.")
-		}
-		first := sort.Search(seg.Meta.Rows, func(row int) bool { return seg.RowID(row) >= from })
-		n, err := c.copySegment(v, table, seg, first)
+		seg, err := readEntry(r, h)
 		if err != nil {
 			return err
 		}
-		done.Rows += uint64(n)
+		if seg.FirstRow < from {
+			c.markDeleted(marks, seg, from)
+		}
+		if _, err := c.copySegment(ctx, v, seg, from, done); err != nil {
+			return err
+		}
 	}
+	return c.flushAll()
+}
+
+// newRows copies the manifest's rows whose ids start at from.
+func (c *Copy) newRows(ctx context.Context, v *view, from uint64, done *CopyRound) error {
+	for _, seg := range v.manifest {
+		copied, err := c.copySegment(ctx, v, seg, from, done)
+		if err != nil {
+			return err
+		}
+		if copied != nil {
+			c.segments = append(c.segments, copied)
+		}
+	}
+	return c.flushAll()
+}
+
+func (c *Copy) flushAll() error {
 	for _, target := range c.targets {
 		if err := c.flush(target); err != nil {
 			return err
@@ -206,40 +244,49 @@ func (c *Copy) newRows(ctx context.Context, v *view, from uint64, done *CopyRoun
 	return nil
 }
 
-// copySegment copies the rows of a segment from one on and returns how many.
-func (c *Copy) copySegment(v *view, table *catalog.Table, seg *manifest.Entry, first int) (int, error) {
+// copySegment copies the rows of a segment whose ids start at from. It returns nil if there are none.
+func (c *Copy) copySegment(ctx context.Context, v *view, seg *manifest.Entry, from uint64, round *CopyRound) (*copiedSegment, error) {
+	table := c.cut.table
+	switch {
+	case seg.LastRow() < from:
+		return nil, nil
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case compaction.HasUnknownColumn(table, seg.Meta): // The copy would lose that column.
+		return nil, c.errBehind()
+	}
+	first := sort.Search(seg.Meta.Rows, func(row int) bool { return seg.RowID(row) >= from })
 	done := &copiedSegment{ref: seg, from: seg.RowID(first), route: make([]uint8, seg.Meta.Rows)}
 	done.first, done.counts = make([]uint64, len(c.targets)), make([][]uint32, len(c.targets))
 	died := c.deaths(seg)
-	live := 0
+	wanted := uint64(0)
 	for row := range done.route {
 		if row < first || died[row] <= c.since || died[row] == math.MaxUint64 {
 			done.route[row] = copyNone
 		} else {
-			live++
+			wanted++
 		}
 	}
-	c.segments = append(c.segments, done)
-	if live == 0 {
-		return 0, nil
+	if wanted == 0 {
+		return done, nil
 	}
+	round.Rows, c.horizon = round.Rows+wanted, max(c.horizon, c.cut.lost(seg))
 	present, ordinals := presentColumns(table, []*manifest.Entry{seg})
-	r := c.source.store.reader(table, v)
-	cols, err := r.DecodeColumns(seg.ID, seg.Meta, ordinals)
+	cols, err := c.source.store.reader(table, v).DecodeColumns(seg.ID, seg.Meta, ordinals)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if c.splitter != nil {
-		if err := c.divide(done, present, cols); err != nil {
-			return 0, err
+		if err := c.divide(done, present, cols, died); err != nil {
+			return nil, err
 		}
 	}
 	for _, target := range c.targets {
 		if err := c.gather(target, done, present, cols, died); err != nil {
-			return 0, err
+			return nil, err
 		}
 	}
-	return live, nil
+	return done, nil
 }
 
 // rowAlive is the time of death of a row that lives.
@@ -269,12 +316,16 @@ func (c *Copy) deaths(seg *manifest.Entry) []uint64 {
 }
 
 // divide routes the rows that are copied.
-func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columnar.Vector) error {
+func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columnar.Vector, died []uint64) error {
 	if len(c.splitter.Columns) == 0 {
 		for row, route := range done.route {
+			dealt := &c.dealt
+			if died[row] != rowAlive {
+				dealt = &c.dealtDead
+			}
 			if route != copyNone {
-				done.route[row] = uint8(c.dealt / c.run % uint64(len(c.targets)))
-				c.dealt++
+				done.route[row] = uint8(*dealt / c.run % uint64(len(c.targets)))
+				*dealt++
 			}
 		}
 		return nil
@@ -387,15 +438,32 @@ func (c *Copy) flush(target *copyTarget) error {
 	return c.emit(step)
 }
 
-// newMarks finds the rows copied before that have died since: they are marked,
-// or compaction has left them out.
-func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, copied []*copiedSegment, done *CopyRound) error {
-	marks := make([][]command.RowTime, len(c.targets))
-	mark := func(id, ts uint64) {
-		if target, row, ok := c.bury(copied, id); ok {
-			marks[target] = append(marks[target], command.RowTime{Row: row, Time: ts})
+// copyMarks gathers the deletes of rows that earlier rounds have copied.
+type copyMarks struct {
+	copied   []*copiedSegment
+	byTarget [][]command.RowTime
+}
+
+// mark notes when a row died, unless its target knows that or lacks the row.
+func (c *Copy) mark(marks *copyMarks, id, ts uint64) {
+	if target, row, ok := c.bury(marks.copied, id); ok {
+		marks.byTarget[target] = append(marks.byTarget[target], command.RowTime{Row: row, Time: max(ts, c.since)})
+	}
+}
+
+// markDeleted marks the deleted rows of a segment whose ids lie below from.
+func (c *Copy) markDeleted(marks *copyMarks, seg *manifest.Entry, from uint64) {
+	ids := seg.AppendRowIDs(nil, 0, seg.Meta.Rows)
+	for row, ts := range seg.DeleteTimes() {
+		if id := uint64(ids[row]); ts != 0 && id < from {
+			c.mark(marks, id, ts)
 		}
 	}
+}
+
+// newMarks finds the rows copied before that have died since: they are marked,
+// or compaction has left them out.
+func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, marks *copyMarks, done *CopyRound) error {
 	same := make(map[uint64]*manifest.Entry)
 	if before.instance == now.instance {
 		for _, seg := range before.manifest {
@@ -415,14 +483,10 @@ func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, cop
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
 		}
-		for row, ts := range c.deaths(seg) {
-			if ts < rowAlive {
-				mark(seg.RowID(row), max(ts, c.since))
-			}
-		}
+		c.markDeleted(marks, seg, from)
 	}
-	c.leftOut(before, now, kept, mark)
-	for target, list := range marks {
+	c.leftOut(before, now, kept, marks)
+	for target, list := range marks.byTarget {
 		slices.SortFunc(list, func(a, b command.RowTime) int { return cmpUint(a.Row, b.Row) })
 		done.Marks += uint64(len(list))
 		for chunk := range slices.Chunk(list, 2*batchsize.CopiedDetails) {
@@ -444,9 +508,9 @@ func cmpUint(a, b uint64) int {
 	return 0
 }
 
-// leftOut marks the rows of segments that were replaced which are nowhere any
-// more. They died by the horizon, where compaction has put it.
-func (c *Copy) leftOut(before, now *view, kept map[uint64]bool, mark func(id, ts uint64)) {
+// leftOut marks the rows of segments that were replaced which are not in the manifest
+// any more. Those in history segments have their marks, so these died by the horizon.
+func (c *Copy) leftOut(before, now *view, kept map[uint64]bool, marks *copyMarks) {
 	for _, seg := range before.manifest {
 		if kept[seg.ID] {
 			continue
@@ -459,7 +523,7 @@ func (c *Copy) leftOut(before, now *view, kept map[uint64]bool, mark func(id, ts
 					continue
 				}
 			}
-			mark(id, max(now.horizon, c.since))
+			c.mark(marks, id, now.horizon)
 		}
 	}
 }
@@ -504,12 +568,13 @@ func (c *Copy) settle(now *copyPin, outcomes []command.FinishedTxn) error {
 		last, record := &adopts[len(adopts)-1], now.commits[txn]
 		last.Records, room = append(last.Records, record), room-len(record.Participants)
 	}
-	if len(adopts) == 0 && (c.pin == nil || c.pin.view.horizon != now.view.horizon) {
+	if len(adopts) == 0 && (c.pin == nil || c.told != c.horizon) {
 		adopts = append(adopts, command.Adopt{})
 	}
+	c.told = c.horizon
 	for i := range c.targets {
 		for _, adopt := range adopts {
-			adopt.Horizon, adopt.Forgotten = max(now.view.horizon, c.since), now.forgotten
+			adopt.Horizon, adopt.Forgotten = c.horizon, now.forgotten
 			if err := c.emit(CopyStep{Target: i, Adopt: adopt}); err != nil {
 				return err
 			}

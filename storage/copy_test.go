@@ -68,9 +68,9 @@ func rowsAt(t *testing.T, tab *Tablet, ts uint64) [][2]int64 {
 }
 
 // What a copy makes of a tablet, while that is written to and compacted, is the
-// tablet's rows at every time from its start on.
+// tablet's rows at every time that the retention covers.
 func TestCopyFollowsATablet(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range uint64(24) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { copyFollows(t, seed) })
 	}
 }
@@ -83,19 +83,21 @@ func copyFollows(t *testing.T, seed uint64) {
 		CompactAfter: 2, QuietAfter: time.Nanosecond, DeletedHistory: 40 * time.Microsecond, History: time.Millisecond,
 		Now: func() time.Time { return now },
 	})
+	retention := []time.Duration{0, 300 * time.Microsecond, time.Hour, time.Hour}[seed%4]
+	s.SetRetention(func(*catalog.Table) (Retention, bool) { return Retention{Period: retention}, true })
 	source := numberedTablet(t, s, table, 1)
 	tick := func() uint64 {
 		now = now.Add(10 * time.Microsecond)
 		return uint64(now.UnixMicro()) << 12
 	}
-	txns := 0
+	txns, times := 0, []uint64(nil)
 	write := func() {
 		txns++
 		id := fmt.Sprint("w", txns)
 		switch op := rng.IntN(12); {
 		case op == 0:
 			apply(t, source, Truncate{Txn: id, Timestamp: tick()})
-		case op == 1:
+		case op <= 3:
 			if err := compactFully(source); err != nil {
 				t.Fatal(err)
 			}
@@ -108,8 +110,9 @@ func copyFollows(t *testing.T, seed uint64) {
 			apply(t, source, Commit{Txn: id, Timestamp: tick(), Inline: seg.Parts()[0], OnConflict: OnConflictReplace})
 		}
 	}
-	for range 20 {
+	for range 30 {
 		write()
+		times = append(times, timestampOf(now))
 	}
 	var splitter *catalog.Splitter
 	kinds := []*catalog.Splitter{
@@ -122,10 +125,9 @@ func copyFollows(t *testing.T, seed uint64) {
 	if splitter != nil {
 		c.targets = append(c.targets, numberedTablet(t, s, table, 3))
 	}
-	since := tick()
+	since := source.HistoryStart()
 	copy := source.NewCopy(splitter, make([]uint64, len(c.targets)), since)
 	defer copy.Release()
-	var times []uint64
 	for range 6 {
 		if _, err := copy.Round(context.Background(), c.take); err != nil {
 			t.Fatal(err)
@@ -171,8 +173,8 @@ func copyFollows(t *testing.T, seed uint64) {
 			t.Fatalf("at %d there are %v, not %v", ts, got, want)
 		}
 	}
-	if checked == 0 {
-		t.Fatal("nothing was compared")
+	if checked == 0 || retention == time.Hour && checked < len(times) {
+		t.Fatalf("%d of %d times were compared", checked, len(times))
 	}
 	// A write that is repeated with the same id answers as it did before.
 	for _, target := range c.targets {
@@ -185,8 +187,8 @@ func copyFollows(t *testing.T, seed uint64) {
 			t.Fatalf("tablet %d counts %d rows, not %d", target.id, target.Rows(), rows)
 		}
 	}
-	if _, err := c.targets[0].Snapshot(since - 1); sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
-		t.Fatalf("a read below the start of the copy: %v", err)
+	if _, err := c.targets[0].Snapshot(since - 1); since > 0 && sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
+		t.Fatalf("a read below the copied history: %v", err)
 	}
 }
 

@@ -68,6 +68,7 @@ type counters struct {
 	table       catalog.TableID
 	lastTS      uint64 // greatest of a commit
 	fence       uint64 // least write epoch that may commit
+	hasHistory  bool   // history segments were written
 	holdCounters
 	sealCounters
 }
@@ -78,8 +79,10 @@ func (c counters) encode() []byte {
 		c.sealJob, c.sealNumber, c.sealed} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
-	if c.fence != 0 {
-		b[0] = manifest.Version
+	if c.fence != 0 || c.hasHistory {
+		if b[0] = manifest.VersionFences; c.hasHistory {
+			b[0] = manifest.VersionHistory
+		}
 		b = binary.BigEndian.AppendUint64(b, c.fence)
 	}
 	return manifest.AppendChecksum(b)
@@ -104,5 +107,6 @@ func decodeCounters(value []byte) (counters, error) {
 	if version > manifest.VersionSeals {
 		c.fence = r.BigEndian64()
 	}
+	c.hasHistory = version >= manifest.VersionHistory
 	return c, r.Done()
 }

@@ -170,6 +170,7 @@ func TestDeletesOutliveRestarts(t *testing.T) {
 	if got := len(tab.view.Load().manifest); got != 0 {
 		t.Errorf("%d segments are left of a truncated tablet", got)
 	}
+	tab = mustTablet(t, openQuiet(t, t.TempDir(), opts), vectortest.IntsTable())
 	if err := tab.InstallSnapshot(bytes.NewReader(stream), nil); err != nil {
 		t.Fatal(err)
 	}

@@ -117,6 +117,7 @@ func TestFormerReleases(t *testing.T) {
 		{"segments2-records2", 2, 2, []uint64{3, 4999, 5001}},
 		{"segments2-records3", 2, 3, []uint64{3, 4999, 5001}},
 		{"segments3-records4", 3, 4, []uint64{3, 4999, 5001}},
+		{"segments4-records5", 4, 5, []uint64{3, 4999, 5001}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			heads, records := 0, 0
@@ -127,7 +128,7 @@ func TestFormerReleases(t *testing.T) {
 					if value[4] != tc.segments {
 						t.Fatalf("a segment of version %d", value[4])
 					}
-				case len(value) > 0 && value[0] == tc.records:
+				case len(value) > 0 && (value[0] == tc.records || tc.records == manifest.VersionFences && value[0] == manifest.VersionSeals):
 					records++
 				}
 			})
@@ -146,22 +147,25 @@ func TestFormerReleases(t *testing.T) {
 			}
 			// The log goes on: the prepared rows get in, a key that exists does not.
 			mustOutcome(t, tab, Committed, Commit{Txn: "p", Segments: 1, Timestamp: 40 << 12})
-			mustOutcome(t, tab, Committed, Commit{Txn: "q", Segments: 1, Timestamp: 41 << 12})
+			mustOutcome(t, tab, Committed, Commit{Txn: "q", Segments: 1, Epoch: 1, Timestamp: 41 << 12})
 			want = append(want, 6000, 6001, 6002, 7000, 7001, 7002)
 			sameFormer(t, tab, want)
-			if values := mustSnapshot(t, tab, 100<<12).Stats().Columns[5].Frequent; values != nil {
+			if values := mustSnapshot(t, tab, 100<<12).Stats().Columns[5].Frequent; values != nil && tc.segments < 4 {
 				t.Errorf("frequent values %v of segments without them", values)
 			}
-			again := Commit{Txn: "again", Timestamp: 42 << 12, Inline: encoded(t, formerTable(), formerRows(t, 17, 1)).Parts()[0]}
+			again := Commit{Txn: "again", Epoch: 1, Timestamp: 42 << 12, Inline: encoded(t, formerTable(), formerRows(t, 17, 1)).Parts()[0]}
 			if r := mustOutcome(t, tab, Aborted, again)[0]; sqlstate.CodeOf(r.Err) != sqlstate.UniqueViolation {
 				t.Fatalf("a key that exists: %v", r.Err)
 			}
-			mustOutcome(t, tab, Committed, Commit{Txn: "gone", Timestamp: 43 << 12, InlineDelete: []uint64{0}})
+			mustOutcome(t, tab, Committed, Commit{Txn: "gone", Epoch: 1, Timestamp: 43 << 12, InlineDelete: []uint64{0}})
 			settle(t, tab)
 			if n := len(tab.view.Load().manifest); n != 1 {
 				t.Fatalf("%d segments after compaction", n)
 			}
 			sameFormer(t, tab, want[1:])
+			if oldest := tab.OldestTimestamp(); oldest != 43<<12 {
+				t.Errorf("the oldest timestamp is %d, not that of the last delete", oldest)
+			}
 			if values := mustSnapshot(t, tab, 100<<12).Stats().Columns[5].Frequent; len(values) != 2 {
 				t.Errorf("frequent values %v of two", values)
 			}

@@ -1,12 +1,115 @@
 package storage
 
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"skein/storage/internal/cache"
+	"skein/storage/internal/chunks"
+	"skein/storage/internal/manifest"
+)
+
+// A tablet's history segments hold deleted rows that compaction has taken out of the manifest.
+// Only reads below the latest of those deletes look at them. This file reads them, and
+// archive.go writes them.
+
+// history is a tablet's history segments. It is immutable.
+type history struct {
+	segments []*manifest.HistorySegment
+	end      uint64 // readers at this timestamp and later need none of them
+}
+
+// with returns the history after some segments are removed and others added.
+func (h history) with(removed, added []*manifest.HistorySegment) history {
+	if len(removed)+len(added) == 0 {
+		return h
+	}
+	gone := make(map[uint64]bool, len(removed))
+	for _, s := range removed {
+		gone[s.ID] = true
+	}
+	next := history{segments: slices.DeleteFunc(slices.Concat(h.segments, added), func(s *manifest.HistorySegment) bool { return gone[s.ID] })}
+	for _, s := range next.segments {
+		next.end = max(next.end, s.End())
+	}
+	return next
+}
+
+func (h *history) load(key, value []byte) error {
+	if len(key) != 9 {
+		return fmt.Errorf("key of a history segment of %d bytes", len(key))
+	}
+	s, err := manifest.DecodeHistorySegment(binary.BigEndian.Uint64(key[1:]), value)
+	if err == nil {
+		h.segments, h.end = append(h.segments, s), max(h.end, s.End())
+	}
+	return err
+}
+
+// readEntry reads the ids and times of a history segment's rows, past the cache.
+func readEntry(r *chunks.Reader, h *manifest.HistorySegment) (entry *manifest.Entry, err error) {
+	err = r.Value(historyRowsKey(h.ID), func(value []byte) (err error) {
+		entry, err = manifest.DecodeWhole(h.Meta, value)
+		return err
+	})
+	if err != nil {
+		return nil, r.Failed(h.ID, "the row history", err)
+	}
+	return entry, nil
+}
+
+// loadPast gives a snapshot the history segments with a row that was deleted after its timestamp,
+// and committed at or before another.
+func (s *Snapshot) loadPast(committed uint64) error {
+	v, store := s.view, s.tablet.store
+	if s.ts >= v.history.end {
+		return nil
+	}
+	r := store.reader(s.tablet.Table(), v)
+	for _, h := range v.history.segments {
+		if h.MinTS > committed || h.End() <= s.ts {
+			continue
+		}
+		entry, err := store.cache.Get(cache.Key{Instance: v.instance, Segment: h.ID, Column: cache.RowHistory}, func() (any, int64, error) {
+			entry, err := readEntry(r, h)
+			if err != nil {
+				return nil, 0, err
+			}
+			return entry, entry.MemorySize(), nil
+		})
+		if err != nil {
+			return err
+		}
+		s.past = append(s.past, entry.(*manifest.Entry))
+	}
+	return nil
+}
+
 // OldestTimestamp is the least timestamp at which the replica can be read. It never falls.
 func (t *Tablet) OldestTimestamp() uint64 { return t.view.Load().horizon }
 
 // HistoryBytes estimates the encoded size of the deleted rows that the replica keeps.
 func (t *Tablet) HistoryBytes() (n uint64) {
-	for _, s := range t.view.Load().manifest {
-		n += uint64(s.Meta.ChunkBytes) * uint64(s.Meta.Rows-s.LiveRows()) / uint64(s.Meta.Rows)
+	v := t.view.Load()
+	for _, s := range v.manifest {
+		n += deletedBytes(s)
+	}
+	for _, h := range v.history.segments {
+		n += h.Bytes()
 	}
 	return n
+}
+
+// LiveBytes is Bytes without the share of the deleted rows.
+func (t *Tablet) LiveBytes() (n uint64) {
+	for _, s := range t.view.Load().manifest {
+		n += uint64(s.Meta.HeaderBytes+s.Meta.ChunkBytes) - deletedBytes(s)
+	}
+	return n
+}
+
+// deletedBytes is the deleted rows' share of a segment's size.
+func deletedBytes(s *manifest.Entry) uint64 {
+	return uint64(s.Meta.HeaderBytes+s.Meta.ChunkBytes) * uint64(s.Meta.Rows-s.LiveRows()) / uint64(s.Meta.Rows)
 }

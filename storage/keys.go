@@ -19,6 +19,8 @@ import (
 //	'i' segment key page   a page of a segment's hash index (local)
 //	'm' first row          a committed segment
 //	'd' segment [page]     rows deleted from a segment: all, or of one page
+//	'o' segment            a history segment (local)
+//	'r' segment            the ids and times of its rows (local)
 //	'p' segment part       the bytes of a segment, as replicated
 //	'w' txn 0 number       what a prepared transaction's keys decided
 //	'x' txn                a prepared transaction
@@ -35,6 +37,8 @@ const (
 	keyHorizon      = 'h'
 	keyIndexPage    = hashindex.PageTag
 	keyManifest     = 'm'
+	keyHistory      = 'o'
+	keyHistoryRows  = 'r'
 	keyPart         = kv.PartTag
 	keyDecided      = 'w'
 	keyPrepared     = 'x'
@@ -48,6 +52,14 @@ const (
 
 func manifestKey(firstRow uint64) []byte {
 	return append([]byte{keyManifest}, wire.BigEndian64(firstRow)...)
+}
+
+func historyKey(segment uint64) []byte {
+	return append([]byte{keyHistory}, wire.BigEndian64(segment)...)
+}
+
+func historyRowsKey(segment uint64) []byte {
+	return append([]byte{keyHistoryRows}, wire.BigEndian64(segment)...)
 }
 
 func stagedKey(txn string, seq uint32) []byte {

@@ -14,7 +14,6 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/testing/testtier"
-	"skein/sqlstate"
 	"skein/storage/internal/vectortest"
 )
 
@@ -123,13 +122,29 @@ func (mc *machine) query(rt *rapid.T) (keep func(modelRow) bool, where []Predica
 // check compares what a reader at some timestamp sees with the model.
 func (mc *machine) check(rt *rapid.T) {
 	mc.steps++
-	live := uint64(len(mc.visible(^uint64(0), mc.table, everyRow)[0]))
 	ts := mc.m.latest + 2*modelTick
-	if back := rapid.Uint64Range(0, 20).Draw(rt, "back") * modelTick; back < ts {
+	if back := rapid.Uint64Range(0, 30).Draw(rt, "back") * modelTick; back < ts {
 		ts -= back
 	}
+	mc.checkAt(rt, ts)
+	if v := mc.tab.view.Load(); v.history.end > v.horizon {
+		mc.checkAt(rt, max(1, v.history.end-modelTick*rapid.Uint64Range(0, (v.history.end-v.horizon)/modelTick).Draw(rt, "past")))
+	}
+}
+
+func (mc *machine) checkAt(rt *rapid.T, ts uint64) {
+	live := uint64(len(mc.visible(^uint64(0), mc.table, everyRow)[0]))
 	keep, where := mc.query(rt)
-	for _, tab := range []*Tablet{mc.tab, mc.peer} {
+	table := mc.table
+	if at := slices.IndexFunc(mc.tables, func(f formerModelTable) bool { return ts < f.until }); at >= 0 {
+		table = mc.tables[at].table
+	}
+	for i, tab := range []*Tablet{mc.tab, mc.peer} {
+		oldest := tab.OldestTimestamp()
+		if oldest < mc.oldest[i] || oldest > mc.allowed {
+			rt.Fatalf("the oldest timestamp is %d after %d, and may be %d", oldest, mc.oldest[i], mc.allowed)
+		}
+		mc.oldest[i] = oldest
 		if tab.Rows() != live {
 			rt.Fatalf("the tablet has %d rows, want %d", tab.Rows(), live)
 		}
@@ -137,17 +152,50 @@ func (mc *machine) check(rt *rapid.T) {
 		if s == nil {
 			continue
 		}
-		all := mc.visible(ts, mc.table, everyRow)
+		all := mc.visible(ts, table, everyRow)
 		if s.Rows() != uint64(len(all[0])) {
 			rt.Fatalf("at %d: %d rows, want %d", ts, s.Rows(), len(all[0]))
 		}
-		if got := mc.read(s, mc.table, everyRow); !got.equal(all) {
+		if got := mc.read(s, table, everyRow); !got.equal(all) {
 			rt.Fatalf("at %d: %v, want %v", ts, got, all)
 		}
-		if got, want := mc.read(s, mc.table, keep, where...), mc.visible(ts, mc.table, keep); !got.equal(want) {
+		if got, want := mc.read(s, table, keep, where...), mc.visible(ts, table, keep); !got.equal(want) {
 			rt.Fatalf("at %d, where %v: %v, want %v", ts, where, got, want)
 		}
+		mc.summarize(rt, s, all[0])
+		mc.archived += min(len(s.past), 1)
 		s.Release()
+	}
+}
+
+// summarize checks the count and the bounds of the keys, as metadata and the remaining rows give them.
+func (mc *machine) summarize(rt *rapid.T, s *Snapshot, want []int64) {
+	scanners, err := s.Scan(ScanOptions{Columns: []int{0}})
+	if err != nil {
+		rt.Fatal(err)
+	}
+	known := scanners[0].Summarize([]Statistic{{Kind: CountRows}, {Kind: Minimum}, {Kind: Maximum}})
+	count, keys := 0, []int64(nil)
+	for i := range known[0] {
+		count += int(columnar.Values[int64](known[0][i])[0])
+		keys = append(keys, columnar.Values[int64](known[1][i])[0], columnar.Values[int64](known[2][i])[0])
+	}
+	for {
+		b, err := scanners[0].Next(context.Background())
+		if err != nil {
+			rt.Fatal(err)
+		}
+		if b == nil {
+			break
+		}
+		flat, err := b.Clone().Cols[0].Flatten()
+		if err != nil {
+			rt.Fatal(err)
+		}
+		count, keys = count+b.Rows(), append(keys, columnar.Values[int64](flat)...)
+	}
+	if count != len(want) || count > 0 && (slices.Min(keys) != slices.Min(want) || slices.Max(keys) != slices.Max(want)) {
+		rt.Fatalf("at %d: %d rows within %v, want %v", s.Timestamp(), count, keys, want)
 	}
 }
 
@@ -155,13 +203,14 @@ func (mc *machine) check(rt *rapid.T) {
 func (mc *machine) snapshot(rt *rapid.T, tab *Tablet, ts uint64) *Snapshot {
 	s, err := tab.Snapshot(ts)
 	var in *InDoubtError
+	var gone *TooOldError
 	switch doubt := mc.m.doubt(); {
 	case doubt > 0:
 		if !errors.As(err, &in) || len(in.Txns) != doubt {
 			rt.Fatalf("%d transactions in doubt: %v", doubt, err)
 		}
 		return nil
-	case err != nil && ts < uint64(max(mc.now-2, 0))*modelTick && sqlstate.CodeOf(err) == sqlstate.SerializationFailure:
+	case errors.As(err, &gone) && ts < gone.Oldest && gone.Oldest == tab.OldestTimestamp():
 		return nil // the rows it would need may be gone
 	case err != nil:
 		rt.Fatal(err)
@@ -232,15 +281,18 @@ func TestAgainstModel(t *testing.T) {
 		}
 		mc.m = &model{txns: make(map[string]*modelTxn), outcomes: make(map[string]Result)}
 		mc.nextID, mc.now, mc.table = 0, 0, vectortest.IntsTable()
+		mc.retention, mc.tables, mc.allowed, mc.oldest = Retention{Period: time.Millisecond}, nil, 0, [2]uint64{}
 		mc.tab, mc.peer = mustTablet(t, mc.store, mc.table), mustTablet(t, peers, mc.table)
 		rt.Repeat(map[string]func(*rapid.T){
 			"stage": mc.stage, "delete": mc.stageDelete, "prepare": mc.prepare, "commit": mc.commit, "commit more": mc.commit,
 			"update": mc.update, "update more": mc.update, "bulk": mc.bulk, "pin": mc.pin, "pin more": mc.pin,
 			"truncate": mc.truncate, "abort": mc.abort, "abort more": mc.abort, "alter": mc.alter,
-			"compact": mc.compact, "age": mc.age, "reopen": mc.reopen, "install": mc.install, "": mc.check,
+			"compact": mc.compact, "age": mc.age, "age more": mc.age, "retain": mc.retain, "reopen": mc.reopen, "install": mc.install, "": mc.check,
 		})
 	})
-	t.Logf("%d steps", mc.steps)
+	if t.Logf("%d steps, %d reads of history segments", mc.steps, mc.archived); mc.archived == 0 {
+		t.Error("no read needed a history segment")
+	}
 }
 
 // The size of a run in CI.

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -43,6 +44,18 @@ type machine struct {
 	nextID int
 	pinned []pinned
 	steps  int
+
+	retention Retention
+	tables    []formerModelTable // the definitions before table, oldest first
+	allowed   uint64             // greatest timestamp up to which history has been allowed to go
+	oldest    [2]uint64          // what the replicas named last
+	archived  int                // reads that needed history segments
+}
+
+// formerModelTable is a definition that lasted until a timestamp.
+type formerModelTable struct {
+	table *catalog.Table
+	until uint64
 }
 
 func (mc *machine) apply(rt *rapid.T, c Command) Result {
@@ -340,12 +353,28 @@ func (mc *machine) abort(rt *rapid.T) {
 	mc.expect(rt, c, r)
 }
 
-func (mc *machine) compact(*rapid.T) { settle(mc.t, mc.tab) }
+func (mc *machine) compact(*rapid.T) {
+	mc.allowed = max(mc.allowed, uint64(max(mc.now-max(2, mc.retention.Period.Microseconds()), 0))*modelTick)
+	settle(mc.t, mc.tab)
+}
+
+// retain changes the retention, or forgets all history.
+func (mc *machine) retain(rt *rapid.T) {
+	if rapid.IntRange(0, 4).Draw(rt, "vacuum") > 0 {
+		mc.retention.Period = time.Duration(rapid.SampledFrom([]int{0, 8, 15, 1000}).Draw(rt, "retention")) * time.Microsecond
+		return
+	}
+	mc.allowed = max(mc.allowed, mc.m.latest, uint64(mc.now)*modelTick)
+	mc.tab.ForgetHistory(mc.m.latest)
+	if err := mc.tab.Vacuum(context.Background()); err != nil {
+		rt.Fatal(err)
+	}
+}
 
 // age lets deleted rows become old enough to be left out.
-func (mc *machine) age(*rapid.T) {
+func (mc *machine) age(rt *rapid.T) {
 	mc.now = int64(mc.m.latest / modelTick)
-	settle(mc.t, mc.tab)
+	mc.compact(rt)
 }
 
 // alter adds a third column, or drops it.
@@ -353,6 +382,9 @@ func (mc *machine) alter(rt *rapid.T) {
 	t := *mc.table
 	t.Columns = slices.Clone(t.Columns)
 	if len(t.Columns) > 2 {
+		mc.m.latest += 2 * modelTick
+		mc.tables = append(mc.tables, formerModelTable{mc.table, mc.m.latest})
+		mc.retention.Columns = append(mc.retention.Columns, catalog.DroppedColumn{Column: t.Columns[2], Dropped: mc.m.latest})
 		t.Columns = t.Columns[:2]
 	} else {
 		t.Columns = append(t.Columns, catalog.Column{Name: "extra", Type: catalog.BigInt, Nullable: true, Default: fmt.Sprint(modelDefault)})
@@ -383,6 +415,7 @@ func (mc *machine) start() {
 		CompactAfter: 4, QuietAfter: 4 * time.Microsecond, History: 3 * time.Microsecond, DeletedHistory: 2 * time.Microsecond,
 		Now: func() time.Time { return time.UnixMicro(mc.now) }, DefaultOf: modelDefaultOf,
 	})
+	mc.store.SetRetention(func(*catalog.Table) (Retention, bool) { return mc.retention, true })
 	mc.tab = mustTablet(mc.t, mc.store, mc.table)
 }
 

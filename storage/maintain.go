@@ -2,6 +2,8 @@ package storage
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"skein/catalog"
@@ -31,10 +33,21 @@ func (s *Store) maintain() {
 	ticker, round := time.NewTicker(maintainEvery), time.NewTimer(0)
 	defer ticker.Stop()
 	defer round.Stop()
+	var pressure <-chan time.Time
+	if s.opts.HistoryMinFree > 0 {
+		ticker := time.NewTicker(pressureEvery)
+		defer ticker.Stop()
+		pressure = ticker.C
+	}
 	pending := map[catalog.TabletID]bool{}
 	turn := func(id catalog.TabletID) {
 		if pending[id] = !kv.Stopped(s.stop) && s.compactTablet(id); !pending[id] {
 			delete(pending, id)
+		}
+	}
+	all := func() {
+		for _, t := range s.openTablets() {
+			pending[t.id] = true
 		}
 	}
 	for scheduled := true; ; {
@@ -44,11 +57,11 @@ func (s *Store) maintain() {
 		case id := <-s.work:
 			turn(id)
 		case <-ticker.C:
-			s.mu.Lock()
-			for id := range s.tablets {
-				pending[id] = true
+			all()
+		case <-pressure:
+			if space, ok := s.Space(); ok && s.relieve(uint64(space.Free), uint64(space.Total), len(pending) > 0) {
+				all()
 			}
-			s.mu.Unlock()
 		case <-round.C:
 			scheduled = false
 			for id := range pending {
@@ -71,6 +84,13 @@ func (s *Store) tablet(id catalog.TabletID) *Tablet {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.tablets[id]
+}
+
+// openTablets returns the open tablets, in any order.
+func (s *Store) openTablets() []*Tablet {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(s.tablets))
 }
 
 // compactTablet gives a tablet one turn and reports whether it needs another.

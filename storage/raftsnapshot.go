@@ -10,9 +10,10 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/internal/base/wire"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
-	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
 )
 
 // TabletSnapshot is a pinned state of a tablet, to be written to another
@@ -55,19 +56,20 @@ func (t *Tablet) SaveSnapshot(s *TabletSnapshot, w io.Writer, stop <-chan struct
 func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 	fail := func(err error) error { return fmt.Errorf("saving a snapshot of tablet %d: %w", s.tablet.id, err) }
 	// Damage must not spread: what is wrong here is an error here, not there.
-	if err := s.verify(); err != nil {
-		return fail(err)
+	st, err := readState(s.txn, s.space)
+	if err == nil {
+		err = s.verify(st)
 	}
-	live, err := s.liveSegments()
 	if err != nil {
 		return fail(err)
 	}
+	live := st.liveSegments()
 	out, err := kv.NewSnapshotWriter(w, s.space, stop)
 	if err != nil {
 		return fail(err)
 	}
 	err = s.space.Scan(s.txn, nil, func(key, value []byte) error {
-		if (key[0] == keyPart || key[0] == keyDeletes) && !live[binary.BigEndian.Uint64(key[1:])] {
+		if (key[0] == keyPart || key[0] == keyDeletes || key[0] == keyHistoryRows) && !live[binary.BigEndian.Uint64(key[1:])] {
 			return nil // replaced by compaction or aborted, not deleted yet
 		}
 		if key[0] == keyIndexPage {
@@ -82,27 +84,6 @@ func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 		return fail(err)
 	}
 	return nil
-}
-
-func (s *TabletSnapshot) liveSegments() (map[uint64]bool, error) {
-	live := make(map[uint64]bool)
-	err := s.space.Scan(s.txn, []byte{keyManifest}, func(key, value []byte) error {
-		seg, err := manifest.DecodeEntry(binary.BigEndian.Uint64(key[1:]), value)
-		if err == nil {
-			live[seg.ID] = true
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return live, s.space.Scan(s.txn, []byte{keyStaged}, func(_, value []byte) error {
-		seg, err := decodeStaged(0, value)
-		if err == nil {
-			live[seg.id] = true
-		}
-		return err
-	})
 }
 
 // InstallSnapshot replaces the tablet by the state that Save wrote. The stream
@@ -144,6 +125,17 @@ func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error
 	if err != nil {
 		return nil, err
 	}
+	if horizon := t.state.horizon; horizon > st.horizon { // It never falls, although the sender had more.
+		batch := t.store.db.NewBulkBatch()
+		defer batch.Discard()
+		if err := batch.Set(next.Key([]byte{keyHorizon}), wire.BigEndian64(horizon)); err != nil {
+			return nil, err
+		}
+		if err := batch.Commit(); err != nil {
+			return nil, err
+		}
+		st.horizon = horizon
+	}
 	txn := t.store.db.Badger().NewTransaction(false)
 	defer txn.Discard()
 	return st, st.checkParts(txn, t.id)
@@ -162,10 +154,16 @@ func (st *tabletState) checkParts(txn *badger.Txn, id catalog.TabletID) error {
 	if err != nil {
 		return err
 	}
-	for _, s := range st.manifest {
-		if parts[s.ID] != s.Meta.Parts {
-			return disk.Corrupted(id, s.ID, "the set of parts", fmt.Errorf("%d of %d are there", parts[s.ID], s.Meta.Parts))
+	check := func(segmentID uint64, m *segment.Meta) {
+		if err == nil && parts[segmentID] != m.Parts {
+			err = disk.Corrupted(id, segmentID, "the set of parts", fmt.Errorf("%d of %d are there", parts[segmentID], m.Parts))
 		}
 	}
-	return nil
+	for _, s := range st.manifest {
+		check(s.ID, s.Meta)
+	}
+	for _, h := range st.history.segments {
+		check(h.ID, h.Meta)
+	}
+	return err
 }

@@ -44,8 +44,8 @@ const weighedChunkBytes = 64 << 10
 
 // weighDeleted updates the segments whose deleted rows may have become heavy. The
 // caller holds compactMu.
-func (t *Tablet) weighDeleted(stop <-chan struct{}) error {
-	v, table, old := t.view.Load(), t.Table(), t.deletesStart()
+func (t *Tablet) weighDeleted(stop <-chan struct{}, old uint64) error {
+	v, table := t.view.Load(), t.Table()
 	r := t.store.reader(table, v)
 	for _, s := range v.manifest {
 		if kv.Stopped(stop) {

@@ -18,6 +18,7 @@ type Snapshot struct {
 	tablet  *Tablet
 	ts      uint64
 	view    *view
+	past    []*manifest.Entry // the history segments that it needs
 	list    sync.Once
 	listed  []*manifest.Entry // see segments
 	release sync.Once
@@ -34,20 +35,26 @@ func (t *Tablet) Snapshot(ts uint64) (*Snapshot, error) {
 	}
 	v := t.pinView()
 	s := &Snapshot{tablet: t, ts: ts, view: v}
-	if err := v.readable(t.id, ts); err != nil {
+	err := v.readable(t.id, ts)
+	if err == nil {
+		err = s.loadPast(ts)
+	}
+	if err != nil {
 		s.Release()
 		return nil, err
 	}
 	return s, nil
 }
 
-// segments lists those with at least one visible row, in row order. It is made
+// segments lists those with at least one visible row. It is made
 // when it is first needed: a look-up by key does without.
 func (s *Snapshot) segments() []*manifest.Entry {
 	s.list.Do(func() {
-		for _, seg := range s.view.manifest {
-			if seg.MinTS <= s.ts && !seg.AllDeleted(s.ts) {
-				s.listed = append(s.listed, seg)
+		for _, list := range [...][]*manifest.Entry{s.past, s.view.manifest} {
+			for _, seg := range list {
+				if seg.MinTS <= s.ts && !seg.AllDeleted(s.ts) {
+					s.listed = append(s.listed, seg)
+				}
 			}
 		}
 	})
@@ -135,6 +142,7 @@ func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
 type scanSource struct{ *Snapshot }
 
 func (s scanSource) Segments() []*manifest.Entry { return s.segments() }
+func (s scanSource) Past() []*manifest.Entry     { return s.past }
 func (s scanSource) Hold(bytes int64)            { s.hold(bytes) }
 
 func (s scanSource) Manifest() ([]*manifest.Entry, *manifest.KeyTree, uint64) {

@@ -26,10 +26,10 @@ type Options struct {
 	Logger *slog.Logger // default: discards
 	// CacheBytes bounds the memory of decoded chunks, default 256 MiB.
 	CacheBytes int64
-	// History is how long the commit times of single rows are kept for readers
-	// of the past, default 15 minutes; compaction forgets older ones.
+	// History is how long the commit times of single rows are kept at least,
+	// default 15 minutes.
 	History time.Duration
-	// DeletedHistory is how long deleted rows are kept for readers of the past,
+	// DeletedHistory is how long deleted rows are kept at least, for running readers,
 	// default one minute, at most History.
 	DeletedHistory time.Duration
 	// HistoryMinFree is the percentage of the volume that must be free. Below it the
@@ -68,7 +68,9 @@ type Options struct {
 // goroutines that compact tablets and reclaim space. It is safe for
 // concurrent use.
 type Store struct {
-	retained atomic.Uint64 // see RetainHistory
+	retained  atomic.Uint64 // see RetainHistory
+	retention atomic.Pointer[func(*catalog.Table) (Retention, bool)]
+	pressure  pressure
 
 	db    *kv.DB
 	opts  Options

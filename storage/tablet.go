@@ -47,7 +47,8 @@ type Tablet struct {
 	dead  []deadData
 
 	broken   atomic.Pointer[error]
-	written  atomic.Int64 // when, in nanoseconds, rows were last committed or the tablet was opened
+	written  atomic.Int64  // when, in nanoseconds, rows were last committed or the tablet was opened
+	vacuumed atomic.Uint64 // see ForgetHistory
 	sketches sketches
 	indexes  hashindex.Builder // guarded by compactMu
 
@@ -61,6 +62,7 @@ type tabletState struct {
 	counters  counters
 	manifest  []*manifest.Entry // ascending FirstRow; appended to, never changed in place
 	keys      *manifest.KeyTree // of the manifest's segments
+	history   history
 	txns      map[string]*transaction
 	finished  map[string]outcome
 	order     []string // finished transactions, oldest first
@@ -79,6 +81,7 @@ type view struct {
 	applied  uint64
 	manifest []*manifest.Entry
 	keys     *manifest.KeyTree
+	history  history
 	prepared []InDoubt
 	horizon  uint64
 	rows     uint64
@@ -104,6 +107,7 @@ type deadSegment struct {
 	parts   int
 	chunks  int
 	deletes *manifest.DeleteBitmap // whose records go with it
+	history bool                   // it is a history segment
 }
 
 // InDoubt is a transaction that is prepared and undecided.
@@ -177,7 +181,7 @@ func (t *Tablet) Applied() uint64 { return t.view.Load().applied }
 // Rows is how many rows are committed and not deleted, at whatever timestamp.
 func (t *Tablet) Rows() uint64 { return t.view.Load().rows }
 
-// Bytes is about how much its segments take, encoded.
+// Bytes is about how much its segments take, encoded. History segments do not count.
 func (t *Tablet) Bytes() uint64 {
 	n := uint64(0)
 	for _, s := range t.view.Load().manifest {
@@ -243,7 +247,7 @@ func (t *Tablet) publish() {
 	st := t.state
 	v := &view{
 		space: st.space, instance: st.instance, applied: st.counters.applied,
-		manifest: st.manifest, keys: st.keys, horizon: st.horizon, rows: st.rows, lastTS: st.counters.lastTS,
+		manifest: st.manifest, keys: st.keys, history: st.history, horizon: st.horizon, rows: st.rows, lastTS: st.counters.lastTS,
 		hold: st.counters.holdCounters, seal: st.counters.sealCounters, unfinished: len(st.txns), commits: len(st.commits),
 	}
 	for _, tx := range st.txns {
@@ -294,6 +298,7 @@ func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
 		{keyCommitRecord, st.loadCommitRecord},
 		{keyHorizon, st.loadHorizon},
 		{keyManifest, st.loadManifest},
+		{keyHistory, st.history.load},
 		{keyStaged, st.loadStaged},
 		{keyStagedDelete, st.loadStagedDelete},
 		{keyDecided, st.loadDecided},
@@ -432,6 +437,9 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 		if err != nil {
 			return nil, disk.Corrupted(tablet, id, "metadata", err)
 		}
+		if id&localSegment != 0 {
+			st.local = max(st.local, id&^localSegment)
+		}
 		return meta, nil
 	}
 	var err error
@@ -439,8 +447,10 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 		if s.Meta, err = read(s.ID); err != nil {
 			return err
 		}
-		if s.ID&localSegment != 0 {
-			st.local = max(st.local, s.ID&^localSegment)
+	}
+	for _, h := range st.history.segments {
+		if h.Meta, err = read(h.ID); err != nil {
+			return err
 		}
 	}
 	for _, tx := range st.txns {
@@ -460,7 +470,7 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 // staged and compaction replaced before the last stop. Runs before readers.
 func (t *Tablet) deleteOrphans() error {
 	live := t.state.liveSegments()
-	for _, kind := range []byte{keyPart, keyDeletes, keyIndexPage} {
+	for _, kind := range []byte{keyPart, keyDeletes, keyHistoryRows, keyIndexPage} {
 		prefix := t.state.space.Key([]byte{kind})
 		err := t.store.db.DeleteKeys(context.Background(), prefix, func(key []byte) bool {
 			key = key[len(prefix):]
@@ -477,6 +487,9 @@ func (st *tabletState) liveSegments() map[uint64]bool {
 	live := make(map[uint64]bool, len(st.manifest))
 	for _, s := range st.manifest {
 		live[s.ID] = true
+	}
+	for _, h := range st.history.segments {
+		live[h.ID] = true
 	}
 	for _, tx := range st.txns {
 		for _, s := range tx.segments {
@@ -539,9 +552,12 @@ func (t *Tablet) deleteDead(d deadData) error {
 				return disk.WrapError(err, "deleting segment %d", s.id)
 			}
 		}
-		if s.deletes != nil {
-			if err := deleteMarkRecords(batch, d.space, s); err != nil {
-				return err
+		if err := deleteMarkRecords(batch, d.space, s.id, s.deletes); err != nil {
+			return err
+		}
+		if s.history {
+			if err := batch.Delete(d.space.Key(historyRowsKey(s.id))); err != nil {
+				return disk.WrapError(err, "deleting segment %d", s.id)
 			}
 		}
 		t.store.cache.DropSegment(d.instance, s.id, s.chunks)
@@ -549,13 +565,16 @@ func (t *Tablet) deleteDead(d deadData) error {
 	return disk.WrapError(batch.Commit(), "deleting segments")
 }
 
-func deleteMarkRecords(batch *kv.Batch, sp *kv.Space, s deadSegment) error {
-	if err := batch.Delete(sp.Key(deletesKey(s.id))); err != nil {
-		return disk.WrapError(err, "deleting the marks of segment %d", s.id)
+func deleteMarkRecords(batch *kv.Batch, sp *kv.Space, id uint64, deletes *manifest.DeleteBitmap) error {
+	if deletes == nil {
+		return nil
 	}
-	for _, k := range s.deletes.PageNumbers() {
-		if err := batch.Delete(sp.Key(deletePageKey(s.id, k))); err != nil {
-			return disk.WrapError(err, "deleting the marks of segment %d", s.id)
+	if err := batch.Delete(sp.Key(deletesKey(id))); err != nil {
+		return disk.WrapError(err, "deleting the marks of segment %d", id)
+	}
+	for _, k := range deletes.PageNumbers() {
+		if err := batch.Delete(sp.Key(deletePageKey(id, k))); err != nil {
+			return disk.WrapError(err, "deleting the marks of segment %d", id)
 		}
 	}
 	return nil

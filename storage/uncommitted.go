@@ -36,17 +36,17 @@ func (t *Tablet) SnapshotWith(ts uint64, own *Uncommitted) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.view, err = t.overlay(s.view, own); err != nil {
+	if err := s.overlay(own); err != nil {
 		s.Release()
 		return nil, err
 	}
 	return s, nil
 }
 
-// overlay returns a pinned view with a transaction's writes in it, at the earliest timestamp.
+// overlay puts a transaction's writes into the snapshot, at the earliest timestamp.
 // The pin protects the staged segments too, because it is older than their removal.
-func (t *Tablet) overlay(pinned *view, own *Uncommitted) (*view, error) {
-	v := *pinned
+func (s *Snapshot) overlay(own *Uncommitted) error {
+	t, v := s.tablet, *s.view
 	v.manifest = slices.Clone(v.manifest)
 	if len(own.Subtransactions) > 0 {
 		t.applyMu.Lock()
@@ -56,7 +56,7 @@ func (t *Tablet) overlay(pinned *view, own *Uncommitted) (*view, error) {
 		}
 		t.applyMu.Unlock()
 		if err != nil {
-			return pinned, err
+			return err
 		}
 		added := make([]*manifest.Entry, len(segments))
 		for i, s := range segments {
@@ -64,8 +64,9 @@ func (t *Tablet) overlay(pinned *view, own *Uncommitted) (*view, error) {
 		}
 		v.add(added)
 	}
-	v.hide(&own.Deleted)
-	return &v, nil
+	s.view = &v
+	s.hide(&own.Deleted)
+	return nil
 }
 
 // AnyDeleted reports whether one of the committed rows has been deleted by now.
@@ -74,13 +75,13 @@ func (t *Tablet) AnyDeleted(rows *RowSet) bool { return anyGone(t.view.Load().ma
 // FindKeys calls found for each encoded primary key that a row has, until that returns false.
 // It sees the rows of a timestamp, or with 0 the latest, and the writes of own. Unlike a
 // Snapshot it ignores prepared transactions.
-func (t *Tablet) FindKeys(ts uint64, own *Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) (err error) {
+func (t *Tablet) FindKeys(ts uint64, own *Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error {
 	if err := t.failure(); err != nil {
 		return err
 	}
 	s := &Snapshot{tablet: t, ts: cmp.Or(ts, math.MaxUint64), view: t.pinView()}
 	defer s.Release()
-	if s.view, err = t.overlay(s.view, own); err != nil {
+	if err := cmp.Or(s.loadPast(s.ts), s.overlay(own)); err != nil {
 		return err
 	}
 	database := t.store.db.NewReader()
@@ -130,13 +131,23 @@ func (v *view) add(entries []*manifest.Entry) {
 	}
 }
 
-// hide deletes rows from a private copy of a view.
-func (v *view) hide(deleted *RowSet) {
+// hide deletes rows from a snapshot that has a private copy of its view.
+func (s *Snapshot) hide(deleted *RowSet) {
 	for ids := range manifest.RowChunks(deleted, command.MaxDeleteRows) {
-		locate(v.manifest, ids, func(i int, rows []uint32) {
-			entry := *v.manifest[i]
-			entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, rows, always)
-			v.manifest[i] = &entry
-		})
+		if hideRows(s.view.manifest, ids) == 0 {
+			continue
+		}
+		for i := range s.past { // Their ranges of ids overlap.
+			hideRows(s.past[i:i+1], ids)
+		}
 	}
+}
+
+// hideRows replaces the entries that have one of the rows. It returns how many rows none has.
+func hideRows(entries []*manifest.Entry, ids []uint64) (missing int) {
+	return locate(entries, ids, func(i int, rows []uint32) {
+		entry := *entries[i]
+		entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, rows, always)
+		entries[i] = &entry
+	})
 }

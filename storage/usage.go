@@ -1,9 +1,6 @@
 package storage
 
 import (
-	"maps"
-	"slices"
-
 	"skein/storage/internal/disk"
 )
 
@@ -13,6 +10,8 @@ type Usage struct {
 	DiskBytes, FreeBytes uint64
 	// LiveBytes estimates the encoded size of the rows that are not deleted.
 	LiveBytes uint64
+	// HistoryBytes estimates that of the deleted rows which are kept.
+	HistoryBytes uint64
 	// Compacting is the number of tablets whose last turn of compaction has left work.
 	Compacting int
 	// CacheHits and CacheMisses count the requests for decoded chunks.
@@ -22,10 +21,8 @@ type Usage struct {
 
 // Usage lists the store's directory, and reads no rows.
 func (s *Store) Usage() (u Usage, err error) {
-	s.mu.Lock()
-	tablets := slices.Collect(maps.Values(s.tablets))
-	s.mu.Unlock()
-	for _, t := range tablets {
+	for _, t := range s.openTablets() {
+		u.HistoryBytes += t.HistoryBytes()
 		if t.compacting.Load() {
 			u.Compacting++
 		}

@@ -3,15 +3,18 @@ package storage
 import (
 	"context"
 	"fmt"
+
+	"skein/sqlstate"
 )
 
 // Vacuum compacts the tablet now, without the thresholds of background compaction. It
-// merges small segments, and removes dropped columns and the deleted rows that no
-// snapshot can read.
+// merges small segments, and removes the dropped columns and deleted rows that have
+// expired. See ForgetHistory.
 func (t *Tablet) Vacuum(ctx context.Context) error {
 	// A turn merges or rewrites at least one segment, or learns that a merge is too
 	// large. The bound ends the work under a steady stream of writes.
-	for turns := 3*len(t.view.Load().manifest) + 1; turns > 0 && ctx.Err() == nil; turns-- {
+	v := t.view.Load()
+	for turns := 6*(len(v.manifest)+len(v.history.segments)) + 1; turns > 0 && ctx.Err() == nil; turns-- {
 		if done, err := t.vacuumTurn(ctx.Done()); done || err != nil {
 			return err
 		}
@@ -25,7 +28,11 @@ func (t *Tablet) vacuumTurn(stop <-chan struct{}) (done bool, err error) {
 	if err := t.failure(); err != nil {
 		return false, err
 	}
-	if done, err = t.compactOnce(stop, true); err != nil {
+	cut, known := t.cutoffs()
+	if !known {
+		return false, sqlstate.New(sqlstate.SerializationFailure, "the worker lacks the current metadata of tablet %d", t.id).WithHint("Run VACUUM again.")
+	}
+	if done, err = t.compactOnce(stop, &cut, true); err != nil {
 		return false, fmt.Errorf("compacting tablet %d: %w", t.id, err)
 	}
 	return done, t.collect()

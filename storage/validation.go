@@ -24,19 +24,25 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.loadPast(math.MaxUint64); err != nil {
+		s.Release()
+		return nil, err
+	}
 	v := s.view
-	for i, seg := range v.manifest {
-		if seg.MaxTS > ts {
-			entry := *seg
-			entry.Commits, entry.MinTS, entry.MaxTS = []manifest.CommitRun{{TS: always}}, always, always
-			v.manifest[i] = &entry
+	for _, list := range [...][]*manifest.Entry{s.past, v.manifest} {
+		for i, seg := range list {
+			if seg.MaxTS > ts {
+				entry := *seg
+				entry.Commits, entry.MinTS, entry.MaxTS = []manifest.CommitRun{{TS: always}}, always, always
+				list[i] = &entry
+			}
 		}
 	}
 	var added []*manifest.Entry
 	for _, tx := range t.state.txns {
 		if tx.prepared && tx.id == txn {
 			added = tx.appendEntries(added, UncommittedRow)
-			v.hide(&tx.effect.rows)
+			s.hide(&tx.effect.rows)
 		} else if tx.prepared {
 			added = tx.appendEntries(added, PreparedRow)
 		}
@@ -61,7 +67,7 @@ func (t *Tablet) CertainSnapshot(ts uint64, txn string) (*Snapshot, error) {
 		if !tx.prepared {
 			continue
 		}
-		if s.view.hide(&tx.effect.rows); tx.id == txn {
+		if s.hide(&tx.effect.rows); tx.id == txn {
 			own = tx.appendEntries(own, UncommittedRow)
 		}
 	}

@@ -44,14 +44,20 @@ func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, byte
 	if err != nil {
 		return t.verifyFailed(err)
 	}
-	for _, seg := range v.manifest {
-		err := t.store.db.Badger().View(func(txn *badger.Txn) error {
-			return t.verifySegment(txn, v.space, seg.ID)
-		})
+	verify := func(id uint64, meta *segment.Meta, history bool) error {
+		err := t.store.db.Badger().View(func(txn *badger.Txn) error { return t.verifySegment(txn, v.space, id, history) })
 		if err != nil {
 			return t.verifyFailed(err)
 		}
-		if err := pace(ctx, seg.Meta.HeaderBytes+seg.Meta.ChunkBytes); err != nil {
+		return pace(ctx, meta.HeaderBytes+meta.ChunkBytes)
+	}
+	for _, seg := range v.manifest {
+		if err := verify(seg.ID, seg.Meta, false); err != nil {
+			return err
+		}
+	}
+	for _, h := range v.history.segments {
+		if err := verify(h.ID, h.Meta, true); err != nil {
 			return err
 		}
 	}
@@ -67,13 +73,14 @@ func (t *Tablet) verifyFailed(err error) error {
 }
 
 // verify compares all committed segments of a pinned state with their checksums.
-func (s *TabletSnapshot) verify() error {
-	st, err := readState(s.txn, s.space)
-	if err != nil {
-		return err
-	}
+func (s *TabletSnapshot) verify(st *tabletState) error {
 	for _, seg := range st.manifest {
-		if err := s.tablet.verifySegment(s.txn, s.space, seg.ID); err != nil {
+		if err := s.tablet.verifySegment(s.txn, s.space, seg.ID, false); err != nil {
+			return err
+		}
+	}
+	for _, h := range st.history.segments {
+		if err := s.tablet.verifySegment(s.txn, s.space, h.ID, true); err != nil {
 			return err
 		}
 	}
@@ -81,7 +88,7 @@ func (s *TabletSnapshot) verify() error {
 }
 
 // verifySegment reads a segment's metadata and chunks and checks their sums.
-func (t *Tablet) verifySegment(txn *badger.Txn, sp *kv.Space, id uint64) error {
+func (t *Tablet) verifySegment(txn *badger.Txn, sp *kv.Space, id uint64, history bool) error {
 	table := t.Table()
 	read := func(key []byte, read func([]byte) error) error { return kv.Read(txn, key, read) }
 	r := chunks.NewReader(chunkStore{t.store}, table, sp, 0, read)
@@ -92,6 +99,11 @@ func (t *Tablet) verifySegment(txn *badger.Txn, sp *kv.Space, id uint64) error {
 	})
 	if err != nil {
 		return r.Failed(id, "metadata", err)
+	}
+	if history {
+		if _, err := readEntry(r, &manifest.HistorySegment{ID: id, Meta: meta}); err != nil {
+			return err
+		}
 	}
 	nothing := func([]byte) error { return nil }
 	for i := range meta.Columns {

@@ -78,6 +78,9 @@ func mainError(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.skein.Close()) }()
+	if err := r.skein.Exec(ctx, "CALL skein.set_setting('history_retention', '1m')"); err != nil {
+		return err
+	}
 	r.memory = watchMemory(r.cluster)
 	err = r.workload(ctx, want)
 	r.checkMemory(r.memory.stop(), *limit<<20)

@@ -125,7 +125,7 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *meta.MetaSnapshot, t *
 		}
 		// Every query reads all tablets of a keyless table, so a split sheds no load.
 		busy := !t.Keyless() && load.busy >= busySurveys && len(t.Tablets) < autoTablets*len(snapshot.Nodes)
-		if r.bytes(tablet.ID) <= large && !busy || checkRoom(snapshot, tablet, r.bytes(tablet.ID)) != nil {
+		if r.liveBytes(tablet.ID) <= large && !busy || checkRoom(snapshot, tablet, r.bytes(tablet.ID)) != nil {
 			continue
 		}
 		_, err := r.Meta.SplitTablet(ctx, meta.SplitTablet{
@@ -180,7 +180,7 @@ func (r *reshaper) staysSpread(t *catalog.Table, lower, upper *catalog.Tablet, p
 		if !here || len(replica.Staged()) > 0 { // an ingest may be filling it
 			return false
 		}
-		both = both.Plus(meta.Size{Rows: replica.Rows(), Bytes: replica.Bytes()})
+		both = both.Plus(meta.Size{Rows: replica.Rows(), Bytes: replica.LiveBytes()})
 	}
 	want := policy.Tablets(total.Plus(total))
 	return want == 1 || len(t.Tablets) > want && policy.Weight(both)*float64(want) <= policy.Weight(total)
@@ -204,4 +204,13 @@ func (r *reshaper) bytes(id catalog.TabletID) uint64 {
 		return 0
 	}
 	return tablet.Bytes()
+}
+
+// liveBytes leaves out the deleted rows, because a split hands them on to its targets.
+func (r *reshaper) liveBytes(id catalog.TabletID) uint64 {
+	tablet, ok := r.Host.Tablet(id)
+	if !ok {
+		return 0
+	}
+	return tablet.LiveBytes()
 }

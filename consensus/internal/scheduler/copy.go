@@ -105,9 +105,8 @@ func (d *reshape) open(ctx context.Context) error {
 		}
 	}
 	next := make([]uint64, len(d.detail.Targets))
-	since := d.Clock.Now()
 	for _, source := range d.sources {
-		d.copies = append(d.copies, source.NewCopy(d.detail.At, next, since))
+		d.copies = append(d.copies, source.NewCopy(d.detail.At, next, min(source.HistoryStart(), d.Clock.Now())))
 	}
 	return nil
 }

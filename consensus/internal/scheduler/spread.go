@@ -38,7 +38,7 @@ func (r *reshaper) spread(ctx context.Context, snapshot *meta.MetaSnapshot, t *c
 		if !here || r.loads[tablet.ID] == nil {
 			continue
 		}
-		size := meta.Size{Rows: replica.Rows(), Bytes: replica.Bytes()}
+		size := meta.Size{Rows: replica.Rows(), Bytes: replica.LiveBytes()}
 		parts := splitParts(policy, t, size, total)
 		if parts < 2 || size.Rows <= 2*r.indivisible[tablet.ID] || !maySpread(snapshot, t, tablet.ID) || checkRoom(snapshot, tablet, size.Bytes) != nil {
 			continue
@@ -87,9 +87,7 @@ func (r *reshaper) tableSize(t *catalog.Table, reported map[catalog.TabletID]uin
 	for i := range t.Tablets {
 		if replica, ok := r.Host.Tablet(t.Tablets[i].ID); ok {
 			hosted++
-			if replica.Rows() > 0 { // the bytes of a truncated tablet are garbage
-				local = local.Plus(meta.Size{Rows: replica.Rows(), Bytes: replica.Bytes()})
-			}
+			local = local.Plus(meta.Size{Rows: replica.Rows(), Bytes: replica.LiveBytes()})
 		} else if bytes := reported[t.Tablets[i].ID]; bytes > 0 {
 			remote += bytes + bytes/4 // reports are rounded down by up to a third
 		} else {

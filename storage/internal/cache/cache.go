@@ -21,6 +21,8 @@ const (
 	KeyIndex = -1
 	// SortedKeys is the Key.Column of a segment's sorted keys.
 	SortedKeys = -2
+	// RowHistory is the Key.Column of the ids and times of a history segment's rows.
+	RowHistory = -3
 	// Dictionary is a flag in Key.Column that selects only the column's dictionary.
 	Dictionary = 1 << 30
 )
@@ -229,7 +231,7 @@ func (c *Cache) remove(s *cacheShard, e *cacheEntry) {
 
 // DropSegment evicts the chunks of a segment with the given number of columns.
 func (c *Cache) DropSegment(instance, segment uint64, columns int) {
-	for col := int32(SortedKeys); col < int32(columns); col++ {
+	for col := int32(RowHistory); col < int32(columns); col++ {
 		c.drop(Key{instance, segment, col})
 		if col >= 0 {
 			c.drop(Key{instance, segment, col | Dictionary})

@@ -58,9 +58,9 @@ func (p *picker) fits(first, last int) bool {
 
 // HasUnknownColumn reports whether a segment has a column that this replica's metadata does
 // not know yet. Rewriting the segment would lose that column.
-func HasUnknownColumn(table *catalog.Table, s *manifest.Entry) bool {
-	for i := range s.Meta.Columns {
-		if id := s.Meta.Columns[i].ID; id >= table.NextColumnID && !hasColumn(table, i, id) {
+func HasUnknownColumn(table *catalog.Table, m *segment.Meta) bool {
+	for i := range m.Columns {
+		if id := m.Columns[i].ID; id >= table.NextColumnID && !hasColumn(table, i, id) {
 			return true
 		}
 	}
@@ -74,10 +74,10 @@ func hasColumn(t *catalog.Table, ordinal, id int) bool {
 
 // droppedBytes is how much of a segment belongs to dropped columns. It is 0 if
 // no other column remains, since a segment needs one.
-func (p *picker) droppedBytes(s *manifest.Entry) (bytes int) {
+func (p *Policy) droppedBytes(m *segment.Meta) (bytes int) {
 	remains := false
-	for i := range s.Meta.Columns {
-		if c := &s.Meta.Columns[i]; hasColumn(p.Table, i, c.ID) {
+	for i := range m.Columns {
+		if c := &m.Columns[i]; hasColumn(p.Table, i, c.ID) {
 			remains = true
 		} else {
 			bytes += int(c.Chunk.Size)
@@ -108,13 +108,13 @@ func (p *picker) pick() [][]*manifest.Entry {
 	rows := make([]int, len(p.manifest)) // that remain
 	p.before = make([]int64, len(p.manifest)+1)
 	for i, s := range p.manifest {
-		if HasUnknownColumn(p.Table, s) {
+		if HasUnknownColumn(p.Table, s.Meta) {
 			return nil // until the metadata has caught up
 		}
 		rows[i] = s.Meta.Rows - p.droppable(s)
 		p.before[i+1] = p.before[i]
 		if rows[i] > 0 {
-			p.before[i+1] += max(int64(s.Meta.ChunkBytes), s.Meta.DecodedBytes.Load())
+			p.before[i+1] += decodedSize(s.Meta)
 		}
 	}
 	taken := make([]bool, len(p.manifest))
@@ -201,26 +201,30 @@ func (p *picker) tidy(rows []int) []*manifest.Entry {
 // to rewrite it for that alone.
 func (p *picker) heavy(s *manifest.Entry, remain int) bool {
 	if p.Force {
-		return remain < s.Meta.Rows || s.Dropped == 0 && p.droppedBytes(s) > 0
+		return remain < s.Meta.Rows || s.Dropped == 0 && p.droppedBytes(s.Meta) > 0
 	}
 	return (s.Meta.Rows-remain)*DeadShare > s.Meta.Rows ||
-		(s.Dropped == 0 && (p.droppedBytes(s)+int(s.Meta.Garbage.Bytes))*DeadShare > s.Meta.ChunkBytes)
+		(s.Dropped == 0 && (p.droppedBytes(s.Meta)+int(s.Meta.Garbage.Bytes))*DeadShare > s.Meta.ChunkBytes)
 }
 
-// mergeable reports whether two segments can become one: where rows that lack a
-// column meet rows that have it, its default must be known.
+// mergeable reports whether two segments can become one. A dropped segment goes by itself.
 func (p *picker) mergeable(a, b *manifest.Entry) bool {
-	if a.Dropped != 0 || b.Dropped != 0 {
-		return false // a dropped segment goes by itself
-	}
-	if a.Meta.SameColumns(b.Meta) {
+	return a.Dropped == 0 && b.Dropped == 0 && p.compatible(a.Meta, b.Meta)
+}
+
+// compatible reports whether the default of each column that only one of two segments has is known.
+func (p *Policy) compatible(a, b *segment.Meta) bool {
+	if a.SameColumns(b) {
 		return true
 	}
 	for c := range p.Table.Columns {
 		id := p.Table.ColumnID(c)
-		if (a.Meta.ColumnIndex(id) < 0) != (b.Meta.ColumnIndex(id) < 0) && !p.KnowsDefault(c) {
+		if (a.ColumnIndex(id) < 0) != (b.ColumnIndex(id) < 0) && !p.KnowsDefault(c) {
 			return false
 		}
 	}
 	return true
 }
+
+// decodedSize is the memory that decoding a segment takes, as far as that is known.
+func decodedSize(m *segment.Meta) int64 { return max(int64(m.ChunkBytes), m.DecodedBytes.Load()) }

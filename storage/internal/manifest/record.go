@@ -18,8 +18,13 @@ const (
 	VersionLeases = 3
 	// VersionSeals adds seals. Records without a write fence are written in it.
 	VersionSeals = 4
-	// Version is the newest format. It adds the write fence to the counters.
-	Version = 5
+	// VersionFences adds the write fence to the counters.
+	VersionFences = 5
+	// VersionHistory adds history segments. The counters of a tablet that has had any are
+	// written in it, so that a release which would ignore them refuses the tablet.
+	VersionHistory = 6
+	// Version is the newest format.
+	Version = VersionHistory
 	// sumVersion is from when on manifest records end with a checksum.
 	sumVersion = 3
 )

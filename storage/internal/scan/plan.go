@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"bytes"
 	"slices"
 
 	"skein/storage/internal/chunks"
@@ -43,25 +44,31 @@ func lookUp(s Snapshot, r *chunks.Reader, filters []segment.Filter, probes []seg
 	segments, keys, _ := s.Manifest()
 	ts := s.Timestamp()
 	var err error
-	for i := range probes {
-		probe := &probes[i]
-		keys.Overlapping(probe.Key, probe.Key, func(first uint64) bool {
-			seg := manifest.Find(segments, first)
-			if seg.MinTS > ts || seg.AllDeleted(ts) || segment.Prune(r.Table(), seg.Meta, filters) {
-				return true
-			}
-			var rows []int
-			if rows, err = r.KeyRows(seg.ID, seg.Meta, probe); err != nil {
+	// lacks adds the row of a segment that has a key, or reports that there is none.
+	lacks := func(seg *manifest.Entry, probe *segment.KeyProbe) bool {
+		if seg.MinTS > ts || seg.AllDeleted(ts) || segment.Prune(r.Table(), seg.Meta, filters) {
+			return true
+		}
+		var rows []int
+		if rows, err = r.KeyRows(seg.ID, seg.Meta, probe); err != nil {
+			return false
+		}
+		for _, row := range slices.Backward(rows) {
+			if seg.Visible(row, ts) {
+				units = append(units, newScanUnit(seg, row, row+1, nil))
 				return false
 			}
-			for _, row := range slices.Backward(rows) {
-				if seg.Visible(row, ts) {
-					units = append(units, newScanUnit(seg, row, row+1, nil))
-					return false
-				}
+		}
+		return true
+	}
+	for i := range probes {
+		probe := &probes[i]
+		missing := keys.Overlapping(probe.Key, probe.Key, func(first uint64) bool { return lacks(manifest.Find(segments, first), probe) })
+		for _, seg := range s.Past() {
+			if key := seg.Meta.Key; missing && bytes.Compare(key.Min, probe.Key) <= 0 && bytes.Compare(probe.Key, key.Max) <= 0 {
+				missing = lacks(seg, probe)
 			}
-			return true
-		})
+		}
 		if err != nil {
 			return nil, err
 		}

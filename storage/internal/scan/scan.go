@@ -160,10 +160,12 @@ func (u *scanUnit) wanted() int {
 type Snapshot interface {
 	// Timestamp is the time at which rows must be visible.
 	Timestamp() uint64
-	// Segments lists the segments with a visible row, in row order.
+	// Segments lists the segments with a visible row.
 	Segments() []*manifest.Entry
 	// Manifest returns all segments, the tree of their key ranges, and their number of rows.
 	Manifest() ([]*manifest.Entry, *manifest.KeyTree, uint64)
+	// Past lists the history segments that may have a visible row. Manifest lacks them.
+	Past() []*manifest.Entry
 	// Hold counts decoded bytes that the cache does not keep. A negative number releases them.
 	Hold(bytes int64)
 }

@@ -1,0 +1,146 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/storage/internal/compaction"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+)
+
+// Compaction moves deleted rows into history segments, merges these, and removes them as
+// they expire. Rows keep their ids and times.
+
+// pastRow is a deleted row on its way into a history segment.
+type pastRow struct {
+	source, at         int32 // the segment within the merge's run, and the position there
+	id                 uint64
+	committed, deleted uint64
+}
+
+// archived is a new history segment.
+type archived struct {
+	entry   *manifest.Entry
+	segment *segment.Segment
+}
+
+// encodePast encodes a merge's past rows as history segments. decoded has the columns of each source.
+func encodePast(table *catalog.Table, m *merge, decoded [][]*columnar.Vector) (out []archived, err error) {
+	slices.SortFunc(m.past, func(a, b pastRow) int { return cmp.Compare(a.id, b.id) })
+	for rows := range slices.Chunk(m.past, segment.MaxRows) {
+		var (
+			batches []*columnar.Batch
+			times   []manifest.CommitRun
+			ids     []manifest.IDRun
+		)
+		sel, marks, start := make([]int32, len(rows)), make([]manifest.Tombstone, len(rows)), 0
+		for i, row := range rows {
+			sel[i], marks[i] = row.at, manifest.Tombstone{Row: uint32(i), TS: row.deleted}
+			ids = manifest.AppendID(ids, uint32(i), row.id)
+			if i == 0 || rows[i-1].committed != row.committed {
+				times = append(times, manifest.CommitRun{Row: uint32(i), TS: row.committed})
+			}
+			if i+1 == len(rows) || rows[i+1].source != row.source {
+				batches, start = append(batches, &columnar.Batch{Len: m.run[row.source].Meta.Rows, Cols: decoded[row.source], Sel: sel[start : i+1]}), i+1
+			}
+		}
+		encoded, err := segment.Encode(table, batches)
+		if err != nil {
+			return nil, err
+		}
+		entry := manifest.NewEntry(0, segment.MetaOf(encoded), ids[0].ID, times)
+		if entry.Deletes = manifest.NewDeleteBitmap(len(rows), marks); len(ids) > 1 {
+			entry.RowIDs = manifest.NewRowIDs(ids)
+		}
+		out = append(out, archived{entry, encoded})
+	}
+	return out, nil
+}
+
+// changeHistory removes history segments and adds those of entries.
+func (a *applier) changeHistory(removed []*manifest.HistorySegment, added []*manifest.Entry) (history, error) {
+	for _, h := range removed {
+		if err := a.delete(historyKey(h.ID)); err != nil {
+			return history{}, err
+		}
+		a.dead = append(a.dead, deadSegment{id: h.ID, parts: h.Meta.Parts, chunks: len(h.Meta.Columns), history: true})
+	}
+	segments := make([]*manifest.HistorySegment, len(added))
+	for i, entry := range added {
+		segments[i], a.st.counters.hasHistory = manifest.NewHistorySegment(entry), true
+		if err := errors.Join(a.set(historyKey(entry.ID), segments[i].Encode()), a.set(historyRowsKey(entry.ID), entry.EncodeWhole())); err != nil {
+			return history{}, err
+		}
+	}
+	return a.st.history.with(removed, segments), nil
+}
+
+// archiveRows bounds the rows of one archiveDead, during which the log waits.
+const archiveRows = 4 * segment.MaxRows
+
+// archiveDead turns segments without live rows into history segments, without copying them.
+// It reports whether the view has any.
+func (t *Tablet) archiveDead(v *view, cut *cutoffs) (found bool, err error) {
+	wanted := func(s *manifest.Entry) bool { return s.AllDeleted(cut.moved) && !s.AllDeleted(cut.expired) }
+	if !slices.ContainsFunc(v.manifest, wanted) {
+		return false, nil
+	}
+	return true, t.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
+		var dead []*manifest.Entry
+		rows := 0
+		next.manifest = make([]*manifest.Entry, 0, len(a.st.manifest))
+		for _, s := range a.st.manifest {
+			if rows >= archiveRows || !wanted(s) {
+				next.manifest = append(next.manifest, s)
+				continue
+			}
+			dead, next.keys, rows = append(dead, s), next.keys.Remove(s), rows+max(s.Meta.Rows, segment.BlockRows/8)
+			if err := errors.Join(a.delete(manifestKey(s.FirstRow)), deleteMarkRecords(a.batch, a.st.space, s.ID, s.Deletes)); err != nil {
+				return err
+			}
+		}
+		next.history, err = a.changeHistory(nil, dead)
+		return err
+	})
+}
+
+// expireHistory removes the history segments whose rows have all expired.
+func (t *Tablet) expireHistory(v *view, cut *cutoffs) (found bool, err error) {
+	var expired []*manifest.HistorySegment
+	for _, h := range v.history.segments {
+		if h.End() <= cut.expired && len(expired) < 1024 {
+			expired = append(expired, h)
+		}
+	}
+	if expired == nil {
+		return false, nil
+	}
+	return true, t.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
+		for _, h := range expired {
+			next.horizon = max(next.horizon, h.End())
+		}
+		next.history, err = a.changeHistory(expired, nil)
+		return err
+	})
+}
+
+// compactHistory merges or rewrites one group of history segments, if there is any worth it.
+func (t *Tablet) compactHistory(v *view, cut *cutoffs, p compaction.Policy, defaults *columnDefaults) (found bool, err error) {
+	group := p.PickHistory(v.history.segments, cut.expired, cut.short)
+	if group == nil {
+		return false, nil
+	}
+	r, run := t.store.reader(cut.table, v), make([]*manifest.Entry, len(group))
+	for i, h := range group {
+		if run[i], err = readEntry(r, h); err != nil {
+			return true, err
+		}
+	}
+	m := newMerge(run, v.history.end, cut.expired)
+	m.group = group
+	return true, t.rewrite(v, cut, m, defaults)
+}
