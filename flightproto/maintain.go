@@ -24,6 +24,8 @@ type Maintenance struct {
 	Clock           uint64 `json:"clock"`
 	Compact         bool   `json:"compact,omitempty"`
 	Analyze         bool   `json:"analyze,omitempty"`
+	// Forget is the timestamp up to which Compact discards deleted rows, except for open transactions.
+	Forget uint64 `json:"forget,omitempty"`
 }
 
 // Maintain returns when the worker has done the work.

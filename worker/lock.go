@@ -185,12 +185,14 @@ func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.K
 	for _, txn := range request.GetEnded() {
 		s.locks.ReleaseAll(txn)
 	}
+	if gateway := request.GetGateway(); gateway != "" {
+		s.retainHistory(gateway, request.GetOldestSnapshot())
+	}
 	response := &pb.KeepResponse{}
 	if len(request.GetOpen()) == 0 {
 		return response, nil
 	}
 	s.resolver.keep(request.GetOpen()...)
-	s.retainHistory(request.GetOldestSnapshot())
 	response.Waits = s.tableWaits.update(request, s.now())
 	for _, w := range s.locks.Waits() {
 		response.Waits = append(response.Waits, &pb.KeepResponse_Wait{Waiter: w.Waiter, Holder: w.Holder})
@@ -198,25 +200,28 @@ func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.K
 	return response, nil
 }
 
-// snapshots are the oldest snapshots of the gateways' transactions, with when they were reported.
+// snapshots are the oldest snapshots of each gateway's transactions.
 type snapshots struct {
 	mu    sync.Mutex
-	heard map[uint64]time.Time
+	heard map[string]reportedSnapshot // by gateway
 }
 
-// retainHistory notes a snapshot, 0 for none, and has the store keep the history of all
-// that were reported lately.
-func (s *writeService) retainHistory(snapshot uint64) {
+type reportedSnapshot struct {
+	timestamp uint64
+	at        time.Time
+}
+
+// retainHistory replaces the snapshot that a gateway has reported, with 0 by none. The store
+// keeps the history of all that were reported lately.
+func (s *writeService) retainHistory(gateway string, snapshot uint64) {
 	s.snapshots.mu.Lock()
 	defer s.snapshots.mu.Unlock()
 	heard, now := s.snapshots.heard, s.now()
-	if snapshot != 0 {
-		heard[snapshot] = now
-	}
-	maps.DeleteFunc(heard, func(_ uint64, at time.Time) bool { return now.Sub(at) > s.cfg.stagedAlone })
+	heard[gateway] = reportedSnapshot{snapshot, now}
+	maps.DeleteFunc(heard, func(_ string, r reportedSnapshot) bool { return r.timestamp == 0 || now.Sub(r.at) > s.cfg.stagedAlone })
 	oldest := uint64(math.MaxUint64)
-	for snapshot := range heard {
-		oldest = min(oldest, snapshot)
+	for _, r := range heard {
+		oldest = min(oldest, r.timestamp)
 	}
 	if store, ok := s.node.(interface{ RetainHistory(uint64) }); ok {
 		store.RetainHistory(oldest)

@@ -13,6 +13,7 @@ import (
 // maintainable is a Tablet that VACUUM and ANALYZE can work on.
 type maintainable interface {
 	Tablet
+	ForgetHistory(timestamp uint64)
 	Vacuum(context.Context) error
 	Analyze(context.Context) error
 }
@@ -30,6 +31,7 @@ func (s *Server) maintainAction(ctx context.Context, body []byte) ([][]byte, err
 	}
 	tablet, err := s.caughtUp(ctx, &work)
 	if err == nil && work.Compact {
+		tablet.ForgetHistory(work.Forget)
 		err = tablet.Vacuum(ctx)
 	}
 	if err == nil && work.Analyze {

@@ -107,7 +107,7 @@ func (r *resolver) run() {
 // round looks at all tablets led here once.
 func (r *resolver) round(ctx context.Context) {
 	r.service.locks.Expire(lockLease)
-	r.service.retainHistory(0)
+	r.service.retainHistory("", 0) // forgets silent gateways
 	now := r.service.now()
 	r.mu.Lock()
 	for _, w := range r.renewed {

@@ -62,7 +62,7 @@ func newWriteService(env serviceEnv, cfg *Config) *writeService {
 		encoders: make(chan struct{}, cfg.EncodeWorkers),
 		memory:   semaphore.NewWeighted(cfg.WriteBytes),
 	}
-	s.resolver, s.locks, s.snapshots.heard = newResolver(s), locktable.New(s.now, s.node.Clock().Now), map[uint64]time.Time{}
+	s.resolver, s.locks, s.snapshots.heard = newResolver(s), locktable.New(s.now, s.node.Clock().Now), map[string]reportedSnapshot{}
 	if balancer, ok := s.node.(lockObserver); ok {
 		balancer.ObserveLocks(s.locks.HeldOpen)
 	}

@@ -6660,6 +6660,7 @@ type KeepRequest struct {
 	OldestSnapshot uint64                 `protobuf:"varint,3,opt,name=oldest_snapshot,json=oldestSnapshot,proto3" json:"oldest_snapshot,omitempty"` // of the open ones; history is kept from there on
 	Ended          []string               `protobuf:"bytes,4,rep,name=ended,proto3" json:"ended,omitempty"`                                          // their locks are released
 	Waits          []*KeepResponse_Wait   `protobuf:"bytes,5,rep,name=waits,proto3" json:"waits,omitempty"`                                          // of the open ones, for the locks of tables
+	Gateway        string                 `protobuf:"bytes,6,opt,name=gateway,proto3" json:"gateway,omitempty"`                                      // names the sender; oldest_snapshot replaces its previous one
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -6727,6 +6728,13 @@ func (x *KeepRequest) GetWaits() []*KeepResponse_Wait {
 		return x.Waits
 	}
 	return nil
+}
+
+func (x *KeepRequest) GetGateway() string {
+	if x != nil {
+		return x.Gateway
+	}
+	return ""
 }
 
 type KeepResponse struct {
@@ -7383,13 +7391,14 @@ const file_skein_proto_rawDesc = "" +
 	"KEY_EXISTS\x10\x04\x12\r\n" +
 	"\tKEY_TAKEN\x10\x05\x12\x0e\n" +
 	"\n" +
-	"NOT_LEADER\x10\x06\"\xb9\x01\n" +
+	"NOT_LEADER\x10\x06\"\xd3\x01\n" +
 	"\vKeepRequest\x12$\n" +
 	"\rauthorization\x18\x01 \x01(\fR\rauthorization\x12\x12\n" +
 	"\x04open\x18\x02 \x03(\tR\x04open\x12'\n" +
 	"\x0foldest_snapshot\x18\x03 \x01(\x04R\x0eoldestSnapshot\x12\x14\n" +
 	"\x05ended\x18\x04 \x03(\tR\x05ended\x121\n" +
-	"\x05waits\x18\x05 \x03(\v2\x1b.skein.v1.KeepResponse.WaitR\x05waits\"y\n" +
+	"\x05waits\x18\x05 \x03(\v2\x1b.skein.v1.KeepResponse.WaitR\x05waits\x12\x18\n" +
+	"\agateway\x18\x06 \x01(\tR\agateway\"y\n" +
 	"\fKeepResponse\x121\n" +
 	"\x05waits\x18\x01 \x03(\v2\x1b.skein.v1.KeepResponse.WaitR\x05waits\x1a6\n" +
 	"\x04Wait\x12\x16\n" +

@@ -32,6 +32,10 @@ type Manager struct {
 	background *sync.WaitGroup
 	log        *slog.Logger
 
+	name     string     // of the gateway, in heartbeats
+	beating  sync.Mutex // orders the heartbeats
+	reported bool       // the last one named open transactions; guarded by beating
+
 	mu      sync.Mutex
 	open    map[string]*Transaction // by id
 	handles map[string]*Transaction
@@ -41,6 +45,6 @@ type Manager struct {
 func New(cfg Config) *Manager {
 	return &Manager{
 		cluster: cfg.Cluster, commits: cfg.Commits, writes: cfg.Writes, checker: cfg.Checker, budget: cfg.Budget, background: cfg.Background, log: cfg.Logger,
-		open: map[string]*Transaction{}, handles: map[string]*Transaction{},
+		name: cluster.NewID(), open: map[string]*Transaction{}, handles: map[string]*Transaction{},
 	}
 }

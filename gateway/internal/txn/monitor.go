@@ -10,6 +10,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/retry"
 	"skein/gateway/session"
 	"skein/sqlstate"
 )
@@ -46,8 +47,21 @@ func (m *Manager) transactions() []*Transaction {
 	return slices.Collect(maps.Values(m.open))
 }
 
+// Announce returns a timestamp once the workers know the snapshots of the open transactions that
+// are older. It waits for two heartbeats of the other gateways.
+func (m *Manager) Announce(ctx context.Context) (uint64, error) {
+	now := m.cluster.Now()
+	if !m.cluster.Alone() {
+		retry.Sleep(ctx, 2*keepEvery)
+	}
+	m.round(ctx)
+	return now, context.Cause(ctx)
+}
+
 func (m *Manager) round(ctx context.Context) {
-	began, open, request := time.Now(), m.transactions(), &pb.KeepRequest{}
+	m.beating.Lock()
+	defer m.beating.Unlock()
+	began, open, request := time.Now(), m.transactions(), &pb.KeepRequest{Gateway: m.name}
 	for _, t := range open {
 		if snapshot, active := t.expire(began); active {
 			request.Open = append(request.Open, t.id)
@@ -59,9 +73,10 @@ func (m *Manager) round(ctx context.Context) {
 			request.OldestSnapshot = min(cmp.Or(request.OldestSnapshot, snapshot), cmp.Or(snapshot, request.OldestSnapshot))
 		}
 	}
-	if len(request.Open) == 0 {
+	if len(request.Open) == 0 && !m.reported {
 		return
 	}
+	m.reported = len(request.Open) > 0
 	var workers []string
 	for _, n := range m.cluster.Current().Meta.InUse() {
 		workers = append(workers, n.FlightAddress)
