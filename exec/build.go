@@ -367,7 +367,25 @@ func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 	if source, ok := parts[0].(interface{ Exact() bool }); ok && source.Exact() && b.profile == nil {
 		return nil // it was found by its key: comparing again takes longer than that
 	}
+	if source, ok := parts[0].(operator.FilterOnlyScan); ok && op.Filter != nil && b.dropsStoredColumns(op) {
+		if err := source.OnlyFilters(op); err != nil {
+			return err
+		}
+	}
 	return b.filterScan(op.Filter)
+}
+
+// dropsStoredColumns reports whether the operator after a scan keeps only hidden columns, as
+// that of a DELETE does.
+func (b *builder) dropsStoredColumns(scan *planner.TabletScan) bool {
+	if b.at+1 == len(b.ops) {
+		return false
+	}
+	next, ok := b.ops[b.at+1].(*planner.ProjectOp)
+	return ok && !slices.ContainsFunc(next.Exprs, func(e planner.Expr) bool {
+		c, ok := e.(*planner.Column)
+		return !ok || c.Index < 0 || c.Index >= len(scan.Projection) || scan.Projection[c.Index] >= 0
+	})
 }
 
 // filterScan applies a scan's own filter, which may be nil.

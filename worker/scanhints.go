@@ -40,6 +40,14 @@ func (s hintedScan) ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byt
 	}
 }
 
+// OnlyFilters implements operator.FilterOnlyScan.
+func (s hintedScan) OnlyFilters(scan *planner.TabletScan) error {
+	if predicates, complete := pushdown.Whole(scan); complete {
+		return s.scanner.OnlyTests(predicates)
+	}
+	return nil
+}
+
 func (s hintedScan) Summarize(statistics []operator.Statistic) [][]*columnar.Vector {
 	kinds := map[planner.AggFunc]storage.StatisticKind{planner.Count: storage.CountValues, planner.Min: storage.Minimum, planner.Max: storage.Maximum}
 	wanted := make([]storage.Statistic, len(statistics))

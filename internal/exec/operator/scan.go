@@ -22,6 +22,13 @@ type Scan interface {
 	Summarize(statistics []Statistic) [][]*columnar.Vector
 }
 
+// FilterOnlyScan is a part of a tablet scan that can do without the values of its stored columns.
+type FilterOnlyScan interface {
+	// OnlyFilters says that only the scan's filter reads those columns. All parts may then return
+	// other values, for which the filter has the same result. It is called before the first Next.
+	OnlyFilters(*planner.TabletScan) error
+}
+
 // Statistic is the count, min or max of a column. Column -1 counts rows.
 type Statistic struct {
 	Func   planner.AggFunc

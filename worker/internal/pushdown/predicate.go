@@ -66,6 +66,12 @@ func Predicates(scan *planner.TabletScan) []storage.Predicate {
 	return out
 }
 
+// Whole returns the Predicates of a scan, and whether its filter says no more than they do.
+func Whole(scan *planner.TabletScan) ([]storage.Predicate, bool) {
+	made := Predicates(scan)
+	return made, len(made) == conditions(scan.Filter)
+}
+
 // ByKey reports whether a scan's filter says no more than the predicates made of it,
 // and those give each column of the primary key a value: the store then returns the
 // row that has that key, or none.

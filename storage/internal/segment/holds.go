@@ -1,0 +1,9 @@
+package segment
+
+import "skein/catalog"
+
+// HoldsFor reports whether the zone map shows that every row of a segment satisfies the filter.
+func (f *Filter) HoldsFor(table *catalog.Table, m *Meta) bool {
+	c := m.column(table, f.column)
+	return c != nil && c.Nulls == 0 && !f.never && f.covers(&c.Zone)
+}
