@@ -8,6 +8,7 @@ import (
 	"skein/consensus/internal/hlc"
 	"skein/consensus/internal/jointoken"
 	"skein/consensus/internal/meta"
+	"skein/consensus/internal/meta/jobs"
 	"skein/consensus/internal/transport"
 )
 
@@ -351,3 +352,18 @@ const SettingAnnounceTransactions = meta.SettingAnnounceTransactions
 
 // ParentLocks names the caller's write locks on the tables that new foreign keys reference.
 type ParentLocks = meta.ParentLocks
+
+// ReportExpiry is the request of MetaReportExpiry, by which a gateway drives the job that removes
+// a table's expired rows.
+type ReportExpiry = jobs.ReportExpiry
+
+// The command, kind, steps, phase and lease of expiry jobs.
+const (
+	MetaReportExpiry = meta.CmdReportExpiry
+	JobExpiry        = jobs.JobExpiry
+	ExpiryBegins     = jobs.ExpiryBegins
+	ExpiryGoesOn     = jobs.ExpiryGoesOn
+	ExpiryEnds       = jobs.ExpiryEnds
+	ExpiryFailed     = jobs.PhaseFailed
+	ExpiryLease      = jobs.ExpiryLease
+)

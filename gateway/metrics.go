@@ -15,6 +15,8 @@ type metrics struct {
 	rowsWrote  prometheus.Counter
 	admission  prometheus.Histogram
 	logins     *prometheus.CounterVec
+	expired    prometheus.Counter
+	passes     *prometheus.CounterVec
 }
 
 func newMetrics() *metrics {
@@ -43,6 +45,12 @@ func newMetrics() *metrics {
 	m.logins = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "skein_gateway_logins_total", Help: "Logins with a password, by result: ok, failed, or refused as too many.",
 	}, []string{"result"})
+	m.expired = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "skein_gateway_expired_rows_total", Help: "Rows that this gateway has removed because of a ttl.",
+	})
+	m.passes = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "skein_gateway_expiry_passes_total", Help: "Searches of a table for expired rows, by result: done, interrupted or failed.",
+	}, []string{"result"})
 	return m
 }
 
@@ -53,7 +61,7 @@ func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 		return nil
 	}
 	for _, c := range []prometheus.Collector{
-		m.statements, m.duration, m.slow, m.rowsSent, m.rowsWrote, m.admission, m.logins, clusterCollector{g.cluster},
+		m.statements, m.duration, m.slow, m.rowsSent, m.rowsWrote, m.admission, m.logins, m.expired, m.passes, clusterCollector{g.cluster},
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_admission_queue", Help: "Queries that wait to be admitted.",
 		}, func() float64 { return float64(g.ledger.Stats().Waiting) }),

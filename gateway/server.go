@@ -19,6 +19,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/expiry"
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/flightserver"
 	"skein/gateway/internal/ingest"
@@ -46,6 +47,7 @@ type Server struct {
 	writes   *tablewrite.Client
 	txns     *txn.Manager
 	compiler *compiler.Compiler
+	expiry   *expiry.Driver
 	auth     *auth.Authenticator
 	service  *flightserver.Service
 
@@ -89,6 +91,7 @@ func New(cfg Config) (*Server, error) {
 	g.background.Go(parse.WarmUp)
 	g.background.Go(func() { g.sessions.Run(life) })
 	g.background.Go(func() { g.txns.Run(life) })
+	g.background.Go(func() { g.expiry.Run(life) })
 	return g, nil
 }
 
@@ -122,6 +125,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Budget: g.budget, RowsWritten: m.rowsWrote, Logger: log,
 	})
 	g.checker.Query = rows.Query
+	g.expiry = expiry.New(expiry.Config{Cluster: g.cluster, Transactions: txns, Query: rows.Query, Rows: m.expired, Passes: m.passes, Logger: log})
 	loader := ingest.New(ingest.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, Transactions: txns, Writes: g.writes,
 		RowsWritten: m.rowsWrote, AuditLogger: cfg.AuditLogger,

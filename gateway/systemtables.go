@@ -26,7 +26,7 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if !scan.Table.System {
 		return nil, sqlstate.New(sqlstate.InternalError, "a tablet scan was planned on the coordinator")
 	}
-	if system.ShowsPositions(scan.Table) {
+	if system.ShowsPositions(scan.Table) || system.ShowsExpiry(scan.Table, s.snap.Meta) {
 		var err error
 		if s.snap, err = s.gw.cluster.Fresh(ctx); err != nil {
 			return nil, err

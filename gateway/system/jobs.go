@@ -2,8 +2,12 @@ package system
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"skein/catalog"
+	"skein/consensus"
 )
 
 // jobsTable has a row per job that runs, and per one of the newest that are
@@ -11,6 +15,12 @@ import (
 var jobsTable = define("jobs", fillJobs,
 	number("job_id"), text("kind"), text("table_schema"), text("table_name"), text("tablets"), text("state"), text("phase"),
 	number("owner_node"), moment("created"), moment("updated"), text("note"), text("error"))
+
+// ShowsExpiry reports whether a table shows the progress of expiry jobs, which changes without a
+// new metadata version.
+func ShowsExpiry(t *catalog.Table, meta *consensus.MetaSnapshot) bool {
+	return t.Schema == "skein" && t.Name == "jobs" && slices.ContainsFunc(meta.Jobs, func(j consensus.Job) bool { return j.Kind == consensus.JobExpiry })
+}
 
 func fillJobs(s *State, r *rows) {
 	for _, j := range s.Meta.Jobs {
@@ -20,6 +30,9 @@ func fillJobs(s *State, r *rows) {
 		}
 		if j.Owner != 0 {
 			owner = j.Owner
+		}
+		if e, ok := j.Expiry(); ok {
+			j.Note = fmt.Sprintf("%d rows removed", e.Rows)
 		}
 		ids := make([]string, len(j.Tablets))
 		for i, id := range j.Tablets {

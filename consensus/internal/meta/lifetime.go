@@ -4,8 +4,24 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/jobs"
 	"skein/sqlstate"
 )
+
+// CmdReportExpiry records the progress of expiry: jobs.ReportExpiry -> TableReply.
+const CmdReportExpiry = "report_expiry"
+
+func init() {
+	register(CmdReportExpiry, remote|periodic, (*State).reportExpiry)
+}
+
+func (s *State) reportExpiry(r *jobs.ReportExpiry) response {
+	var visible *catalog.Table
+	if record := s.tables.byID[r.Table]; record != nil && !record.Hidden {
+		visible = record.Table
+	}
+	return s.jobReply(s.jobs.ReportExpiry(r, visible))
+}
 
 // HistoryRetention returns how long the history of a table lasts: its own option, else the
 // cluster's setting. With 0, only what running statements and transactions need is kept.

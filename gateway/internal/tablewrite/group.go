@@ -15,6 +15,8 @@ import (
 type Group struct {
 	// Catalog has changes of the catalog that commit together with the rows.
 	Catalog []consensus.CatalogChange
+	// Confirm is that of twophase.Commit.
+	Confirm func(context.Context) error
 
 	cfg      *Config
 	txn      string
@@ -59,7 +61,7 @@ func (g *Group) Commit(ctx context.Context) error {
 	case len(g.Catalog) > 0:
 	case len(g.writers) == 0 || g.writers[0].collected():
 		return g.commitEach(ctx)
-	case len(g.writers) == 1 && !g.writers[0].absorbs(): // which may then take a single log entry
+	case len(g.writers) == 1 && !g.writers[0].absorbs() && g.Confirm == nil: // which may then take a single log entry
 		g.writers[0].grouped = false
 		return g.commitEach(ctx)
 	}
@@ -76,7 +78,7 @@ func (g *Group) Commit(ctx context.Context) error {
 		}
 	}
 	// The snapshot has the tablets that the writers have added.
-	return commitStaged(ctx, g.cfg, &twophase.Commit{ID: g.txn, Snapshot: g.cfg.Cluster.Current(), Catalog: g.Catalog}, g.writers...)
+	return commitStaged(ctx, g.cfg, &twophase.Commit{ID: g.txn, Snapshot: g.cfg.Cluster.Current(), Catalog: g.Catalog, Confirm: g.Confirm}, g.writers...)
 }
 
 func (g *Group) commitEach(ctx context.Context) error {

@@ -57,6 +57,11 @@ type Commit struct {
 	// Validate, if set, runs when all participants are prepared. BeforeCommit, if set, runs last
 	// before the commit point. An error of either prevents the commit.
 	Validate, BeforeCommit func(context.Context) error
+	// Confirm, if set, runs after those, once the commit timestamp is chosen. Whatever happens after
+	// it has succeeded is later than the commit. It needs a tablet as the primary.
+	Confirm func(context.Context) error
+
+	timestamp uint64 // chosen for Confirm
 }
 
 // Commit runs all phases. After an error for which MustAbort holds, the caller aborts the participants.
@@ -118,7 +123,7 @@ func (t *Commit) primary() catalog.TabletID {
 }
 
 func (t *Commit) prepares() bool {
-	return len(t.Participants) > 1 || t.Validate != nil || len(t.Catalog) > 0
+	return len(t.Participants) > 1 || t.Validate != nil || t.Confirm != nil || len(t.Catalog) > 0
 }
 
 func (t *Commit) request(step pb.TransactRequest_Step, p *Participant) *pb.TransactRequest {
@@ -139,6 +144,12 @@ func (c *Client) prepare(ctx context.Context, t *Commit) error {
 			if err := check(ctx); err != nil {
 				return err
 			}
+		}
+	}
+	if t.Confirm != nil && ctx.Err() == nil {
+		t.timestamp = c.cluster.Now()
+		if err := t.Confirm(ctx); err != nil {
+			return err
 		}
 	}
 	return ctx.Err()
@@ -184,7 +195,7 @@ func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error
 	for _, p := range t.Participants[1:] {
 		request.Participants = append(request.Participants, uint64(p.Tablet))
 	}
-	if request.CommitTimestamp = c.cluster.Now(); !t.prepares() {
+	if request.CommitTimestamp = cmp.Or(t.timestamp, c.cluster.Now()); !t.prepares() {
 		request.Subtransactions = primary.Subtransactions
 	}
 	resp, worker, err := c.Step(ctx, t.Snapshot, request)

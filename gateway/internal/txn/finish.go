@@ -69,7 +69,7 @@ func (t *Transaction) commit(ctx context.Context) error {
 	}
 	opts := tablewrite.Options{ParentID: t.id, Catalog: func() *consensus.MetaSnapshot { return t.manager.Catalog(t) }}
 	g := t.manager.writes.BeginGroup(t.id, t.Snapshot(), func(table *catalog.Table) (*tablewrite.Writer, error) { return t.manager.writes.Begin(table, opts) })
-	g.Catalog = t.changes()
+	g.Catalog, g.Confirm = t.changes(), t.confirm
 	for _, writes := range t.lastLayers() {
 		if err := t.addWriter(ctx, g, writes); err != nil {
 			return err

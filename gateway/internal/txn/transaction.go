@@ -41,7 +41,8 @@ type Transaction struct {
 	optimistic bool
 	locked     map[lockSite]bool
 	tableLocks map[catalog.TableID]*TableLock
-	firstLock  uint64 // the snapshot of the first query that has locked rows
+	firstLock  uint64                      // the snapshot of the first query that has locked rows
+	confirm    func(context.Context) error // see twophase.Commit
 
 	mu        sync.Mutex
 	snapshot  uint64 // 0 until a statement needs it

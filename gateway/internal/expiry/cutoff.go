@@ -1,0 +1,66 @@
+package expiry
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/exec/calendar"
+	"skein/internal/exec/i128"
+	"skein/internal/exec/scalar/casts"
+)
+
+const microsPerSecond = 1_000_000
+
+// cutoff returns the value of a column of type dt below which rows have expired.
+//
+// The instant is that of now() - ttl in the TTL's time zone. A value without a time zone has
+// expired once every instant that it may stand for is earlier. A date thus lasts from its end.
+func cutoff(ttl *catalog.TTL, dt arrow.DataType, now time.Time) (int64, error) {
+	zone, err := casts.NewZone(cmp.Or(ttl.Zone, "UTC"))
+	if err != nil {
+		return 0, err
+	}
+	if ttl.Months != 0 || ttl.Days != 0 {
+		at, err := zone.Local(now.UnixMicro(), microsPerSecond)
+		if err == nil {
+			at, err = calendar.AddInterval(at, arrow.MonthDayNanoInterval{Months: ttl.Months, Days: ttl.Days}, -1, microsPerSecond)
+		}
+		if err == nil {
+			at, err = zone.Utc(at, microsPerSecond)
+		}
+		if err != nil {
+			return 0, err
+		}
+		now = time.UnixMicro(at)
+	}
+	instant := now.Add(-time.Duration(ttl.Nanos)).In(zone.Location)
+	micros := instant.UnixMicro()
+	timestamp, isTimestamp := dt.(*arrow.TimestampType)
+	if !isTimestamp || timestamp.TimeZone == "" {
+		micros = wallClock(instant)
+		if _, change := instant.ZoneBounds(); !change.IsZero() { // The clocks may be about to be set back.
+			micros = min(micros, wallClock(change))
+		}
+	}
+	if !isTimestamp {
+		return calendar.FloorDiv(micros, calendar.SecondsPerDay*microsPerSecond), nil
+	}
+	perSecond := calendar.UnitsPerSecond(dt)
+	if perSecond <= microsPerSecond {
+		return calendar.FloorDiv(micros, microsPerSecond/perSecond), nil
+	}
+	if nanos, ok := i128.Mul64(micros, perSecond/microsPerSecond).Int64(); ok {
+		return nanos, nil
+	}
+	return math.MinInt64, nil // The type cannot hold so early a time.
+}
+
+// wallClock returns what the clocks of t's zone show, in microseconds.
+func wallClock(t time.Time) int64 {
+	_, ahead := t.Zone()
+	return t.UnixMicro() + int64(ahead)*microsPerSecond
+}

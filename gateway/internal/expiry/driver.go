@@ -1,0 +1,183 @@
+package expiry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
+	"skein/sqlstate"
+)
+
+const (
+	// tick is how often a Driver looks at its copy of the metadata.
+	tick = 500 * time.Millisecond
+	// maxPasses bounds the tables that a gateway works on at a time.
+	maxPasses = 4
+	// maxErrorText bounds the characters of an error in the job.
+	maxErrorText = 500
+)
+
+// Config holds the dependencies of a Driver.
+type Config struct {
+	Cluster      *cluster.Client
+	Transactions *txn.Manager
+	Query        constraint.QueryFunc
+	Rows         prometheus.Counter     // counts removed rows
+	Passes       *prometheus.CounterVec // counts passes by their result
+	Logger       *slog.Logger
+}
+
+// Driver starts the passes of one gateway.
+type Driver struct {
+	Config
+
+	mu        sync.Mutex
+	schedules map[catalog.TableID]*schedule
+	running   int
+}
+
+// New returns a Driver, which does nothing until Run.
+func New(cfg Config) *Driver {
+	for _, result := range []string{"done", "interrupted", "failed"} {
+		cfg.Passes.WithLabelValues(result)
+	}
+	return &Driver{Config: cfg, schedules: map[catalog.TableID]*schedule{}}
+}
+
+// Run removes expired rows until ctx ends. It returns when its passes have ended.
+func (d *Driver) Run(ctx context.Context) {
+	var passes sync.WaitGroup
+	defer passes.Wait()
+	for retry.Sleep(ctx, tick); ctx.Err() == nil; retry.Sleep(ctx, tick) {
+		for _, t := range d.take(d.Cluster.Current()) {
+			passes.Go(func() { d.drive(ctx, t) })
+		}
+	}
+}
+
+// now is the wall clock, but never later than the clock that commits follow.
+func (d *Driver) now() time.Time {
+	now, commits := time.Now(), consensus.TimeOf(d.Cluster.Now())
+	if commits.Before(now) {
+		return commits
+	}
+	return now
+}
+
+// take returns the tables whose passes begin now, and marks them as running. Those that have
+// waited longest come first.
+func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now, jobs := d.now(), map[catalog.TableID]*consensus.Job{}
+	for i := range snap.Meta.Jobs {
+		if j := &snap.Meta.Jobs[i]; j.Kind == consensus.JobExpiry {
+			jobs[j.Table] = j
+		}
+	}
+	reports := sync.OnceValue(func() map[catalog.TabletID]*flightproto.TabletStatus { return newestReports(snap) })
+	sizes := map[catalog.TableID]size{}
+	for _, t := range snap.Tables() {
+		job := jobs[t.ID]
+		if t.TTL == nil && (job == nil || job.State != consensus.JobRunning) {
+			continue
+		}
+		sizes[t.ID] = size{}
+		s := d.schedules[t.ID]
+		if s == nil || s.version != t.Version && !s.running {
+			s = &schedule{version: t.Version}
+			d.schedules[t.ID] = s
+		}
+		if t.Lock != nil || job != nil && !job.AdmitsPass(t.Version, now.UnixMilli()) {
+			continue
+		}
+		mayExpire := false
+		if t.TTL != nil {
+			sizes[t.ID], mayExpire = survey(t, reports(), now)
+		}
+		if (mayExpire || s.unsettled(job)) && s.due(now, sizes[t.ID]) {
+			due = append(due, t)
+		}
+	}
+	maps.DeleteFunc(d.schedules, func(id catalog.TableID, s *schedule) bool { _, ok := sizes[id]; return !ok && !s.running })
+	slices.SortStableFunc(due, func(a, b *catalog.Table) int { return d.schedules[a.ID].next.Compare(d.schedules[b.ID].next) })
+	due = due[:min(len(due), maxPasses-d.running)]
+	for _, t := range due {
+		s := d.schedules[t.ID]
+		s.running, s.size = true, sizes[t.ID]
+		if job := jobs[t.ID]; job != nil {
+			s.seen = job.UpdatedUnixMS
+		}
+		d.running++
+	}
+	return due
+}
+
+// newestReports returns the status of each tablet's replica that has applied most.
+func newestReports(snap *cluster.Snapshot) map[catalog.TabletID]*flightproto.TabletStatus {
+	newest := map[catalog.TabletID]*flightproto.TabletStatus{}
+	for _, worker := range snap.Status() {
+		for i := range worker.Tablets {
+			if r := &worker.Tablets[i]; newest[r.Tablet] == nil || r.Applied > newest[r.Tablet].Applied {
+				newest[r.Tablet] = r
+			}
+		}
+	}
+	return newest
+}
+
+// drive runs one pass over a table, if the table's job admits it.
+func (d *Driver) drive(ctx context.Context, t *catalog.Table) {
+	p := &pass{Driver: d, id: cluster.NewID(), table: t}
+	err := p.report(ctx, consensus.ReportExpiry{Step: consensus.ExpiryBegins})
+	if err != nil {
+		d.Logger.Debug("a pass of expiry did not begin", "table", t.QualifiedName(), "err", err)
+		d.finish(t, outcome{refused: errors.Is(err, errRefused), failed: true})
+		return
+	}
+	err = p.run(ctx)
+	end, result := consensus.ReportExpiry{Step: consensus.ExpiryEnds}, "done"
+	switch {
+	case err == nil:
+	case ctx.Err() != nil || interrupts(err):
+		result = "interrupted"
+		d.Logger.Debug("a pass of expiry was interrupted", "table", t.QualifiedName(), "err", err)
+	default:
+		result, end.Error = "failed", fmt.Sprintf("%.*s", maxErrorText, err.Error())
+		d.Logger.Warn("a pass of expiry has failed, and will be repeated", "table", t.QualifiedName(), "err", err)
+	}
+	d.Passes.WithLabelValues(result).Inc()
+	end.RestMS = d.finish(t, outcome{failed: err != nil, found: p.found, removed: p.removed.Load(), scanTime: p.scanTime}).Milliseconds()
+	if err := p.report(context.WithoutCancel(ctx), end); err != nil { // The lease ends the pass instead.
+		d.Logger.Debug("the end of a pass of expiry was not recorded", "table", t.QualifiedName(), "err", err)
+	}
+}
+
+// interrupts reports whether an error comes from other work on the table, such as a split, an
+// ALTER TABLE or a DROP TABLE.
+func interrupts(err error) bool {
+	code := sqlstate.CodeOf(err)
+	return errors.Is(err, errRefused) || retry.NeedsReplan(err) || code == sqlstate.SerializationFailure || code == sqlstate.UndefinedTable
+}
+
+// finish plans a table's next pass, and returns the least time until then.
+func (d *Driver) finish(t *catalog.Table, o outcome) time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.running--
+	return d.schedules[t.ID].after(d.now(), t.TTL, o)
+}

@@ -1,0 +1,152 @@
+package expiry
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+const (
+	// stepRows bounds the rows of one transaction. It is the size of a full segment.
+	stepRows = 128 << 10
+	// passRows bounds the row ids that a pass holds, at about two bytes each.
+	passRows = 32 * stepRows
+	// reportTimeout bounds a report. Readers of a prepared tablet wait for the one before a commit.
+	reportTimeout = 2 * time.Second
+)
+
+// errRefused says that the meta group has refused a report. That is no failure of the job.
+var errRefused = errors.New("the pass does not have the expiry job of this table")
+
+// errEnough ends a query at passRows. A limit in the plan would separate the scan from its
+// projection, and so make workers decode every segment.
+var errEnough = errors.New("the pass has enough rows")
+
+// pass removes the rows of one version of a table that have expired by its start.
+type pass struct {
+	*Driver
+	id    string
+	table *catalog.Table
+
+	found    int
+	scanTime time.Duration
+	removed  atomic.Int64
+}
+
+// report sends a report of the pass. The caller sets what depends on the step.
+func (p *pass) report(ctx context.Context, r consensus.ReportExpiry) error {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	r.Table, r.TableVersion, r.Pass, r.Rows, r.AtUnixMS = p.table.ID, p.table.Version, p.id, p.removed.Load(), p.now().UnixMilli()
+	err := p.Cluster.Meta(ctx, consensus.MetaReportExpiry, r, &consensus.TableReply{})
+	if sqlstate.CodeOf(err) == sqlstate.ObjectInUse {
+		return errRefused
+	}
+	return err
+}
+
+func (p *pass) renew(ctx context.Context) error {
+	return p.report(ctx, consensus.ReportExpiry{Step: consensus.ExpiryGoesOn})
+}
+
+// run does the work of a pass that has begun. It stops when the pass loses its job.
+func (p *pass) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var renewing sync.WaitGroup
+	defer renewing.Wait()
+	defer cancel(nil)
+	renewing.Go(func() {
+		for retry.Sleep(ctx, consensus.ExpiryLease/4); ctx.Err() == nil; retry.Sleep(ctx, consensus.ExpiryLease/4) {
+			if err := p.renew(ctx); errors.Is(err, errRefused) {
+				cancel(err)
+			}
+		}
+	})
+	steps, err := p.find(ctx)
+	for i := 0; i < len(steps) && err == nil; i++ {
+		began := time.Now()
+		var n int64
+		n, err = p.Transactions.DeleteAvailable(ctx, p.table, steps[i], p.renew)
+		p.removed.Add(n)
+		p.Rows.Add(float64(n))
+		if err == nil && i+1 < len(steps) { // Other writers get at least half of the time.
+			retry.Sleep(ctx, time.Since(began))
+		}
+	}
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// find returns the expired rows, divided into transactions.
+func (p *pass) find(ctx context.Context) (steps []txn.RowSet, err error) {
+	if p.table.TTL == nil {
+		return nil, nil
+	}
+	query, err := expiredRows(p.table, p.now())
+	if err != nil {
+		return nil, err
+	}
+	defer func(began time.Time) { p.scanTime = time.Since(began) }(time.Now())
+	err = p.Query(ctx, query, constraint.Read{}, func(b *columnar.Batch) error {
+		tablets, err := b.Cols[0].Flatten()
+		if err != nil {
+			return err
+		}
+		rows, err := b.Cols[1].Flatten()
+		if err != nil {
+			return err
+		}
+		of, ids := columnar.Values[int64](tablets), columnar.Values[uint64](rows)
+		return batchutil.EachRow(b, func(at int) error {
+			if p.found == passRows {
+				return errEnough
+			}
+			if p.found%stepRows == 0 {
+				steps = append(steps, txn.RowSet{})
+			}
+			p.found++
+			steps[len(steps)-1].Add(txn.Row{Tablet: catalog.TabletID(of[at]), ID: ids[at]})
+			return nil
+		})
+	})
+	if err != nil && !errors.Is(err, errEnough) {
+		return nil, err
+	}
+	for _, step := range steps {
+		for id := range step {
+			if _, ok := p.table.Tablet(id); !ok {
+				return nil, cluster.TabletsChanged(p.table)
+			}
+		}
+	}
+	return steps, nil
+}
+
+// expiredRows returns the query for the tablets and ids of expired rows. It selects no stored
+// column, so workers do not decode a segment that has expired as a whole.
+func expiredRows(t *catalog.Table, now time.Time) (planner.Node, error) {
+	at := t.ColumnByID(t.TTL.Column)
+	limit, err := cutoff(t.TTL, t.Columns[at].Type, now)
+	if err != nil {
+		return nil, err
+	}
+	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: []int{planner.TabletColumn, planner.RowIDColumn, at}}
+	column := func(i int) planner.Expr { return planner.ColumnOf(scan.Schema(), i) }
+	expired := &planner.Call{Func: "<", Args: []planner.Expr{column(2), &planner.Literal{Value: limit, DataType: t.Columns[at].Type}}, DataType: catalog.Boolean}
+	return &planner.Project{Input: &planner.Filter{Input: scan, Predicate: expired}, Exprs: []planner.Expr{column(0), column(1)}, Names: []string{"tablet", "row_id"}}, nil
+}

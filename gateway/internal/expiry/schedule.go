@@ -1,0 +1,98 @@
+package expiry
+
+import (
+	"bytes"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+)
+
+const (
+	// The rest between two passes is a tenth of the TTL, within leastRest and usualRest. It doubles
+	// up to longestRest while passes fail, or find nothing in a table that does not change.
+	leastRest, usualRest, longestRest = time.Second, 5 * time.Second, time.Minute
+	// restPerScan bounds the share of the time in which a table is scanned.
+	restPerScan = 10
+)
+
+// schedule says when a gateway next tries a pass over one version of a table.
+type schedule struct {
+	version uint64
+	running bool
+	size    size      // at the start of the last pass
+	next    time.Time // if the table has changed since
+	quiet   time.Time // if it has not
+	idle    int       // passes in a row that have failed or found nothing
+	seen    int64     // when the job was last updated, as known at the start of the last pass
+}
+
+// unsettled reports whether a job that admits a pass needs one even if no row has expired: its
+// gateway has died, or it shows an error. The gateway's copy of a job may stay behind, so each
+// state counts once.
+func (s *schedule) unsettled(job *consensus.Job) bool {
+	return job != nil && job.UpdatedUnixMS != s.seen && (job.State == consensus.JobRunning || job.Phase == consensus.ExpiryFailed)
+}
+
+// size changes with nearly every write to a table.
+type size struct{ rows, bytes, history uint64 }
+
+func (s *schedule) due(now time.Time, current size) bool {
+	return !s.running && !now.Before(s.next) && (current != s.size || !now.Before(s.quiet))
+}
+
+// outcome is what a schedule needs to know of a pass.
+type outcome struct {
+	failed   bool
+	refused  bool // It has failed to begin, because another one runs or has just ended.
+	found    int
+	removed  int64
+	scanTime time.Duration
+}
+
+// after plans the next pass, and returns the least time until then.
+func (s *schedule) after(now time.Time, ttl *catalog.TTL, o outcome) time.Duration {
+	tenth := longestRest
+	if ttl != nil && ttl.Months == 0 && ttl.Days == 0 {
+		tenth = min(max(time.Duration(ttl.Nanos)/10, leastRest), longestRest)
+	}
+	rest, quiet := max(min(tenth, usualRest), restPerScan*o.scanTime), time.Duration(0)
+	s.idle++
+	switch doublings := min(s.idle-1, 6); {
+	case o.refused:
+		s.idle = 0
+	case o.failed:
+		rest = min(leastRest<<doublings, longestRest/4)
+	case o.found == 0:
+		quiet = min(usualRest<<doublings, tenth)
+	case o.found == passRows && o.removed > 0: // More rows wait.
+		rest, s.idle = 0, 0
+	default:
+		s.idle = 0
+	}
+	s.running, s.next, s.quiet = false, now.Add(rest), now.Add(quiet)
+	return rest
+}
+
+// survey returns the size of a table, and whether it may have expired rows. It judges by the
+// workers' last reports, so a table without old rows costs no request.
+func survey(t *catalog.Table, reports map[catalog.TabletID]*flightproto.TabletStatus, now time.Time) (total size, mayExpire bool) {
+	at := t.ColumnByID(t.TTL.Column)
+	limit, err := cutoff(t.TTL, t.Columns[at].Type, now)
+	if err != nil {
+		return total, true // The pass reports it.
+	}
+	key, _ := catalog.AppendKeyValue(nil, t.Columns[at].Type, limit) // Dates and timestamps are integers.
+	for i := range t.Tablets {
+		r := reports[t.Tablets[i].ID]
+		if r == nil {
+			mayExpire = true
+			continue
+		}
+		total = size{total.rows + r.Rows, total.bytes + r.Bytes, total.history + r.HistoryBytes}
+		// An unknown minimum is empty, and so below every key.
+		mayExpire = mayExpire || r.Rows > 0 && (len(r.Columns) != len(t.Columns) || bytes.Compare(r.Columns[at].Min, key) < 0)
+	}
+	return total, mayExpire
+}

@@ -1,0 +1,39 @@
+package txn
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"skein/catalog"
+)
+
+// DeleteAvailable deletes rows in a transaction of its own, and returns their number. It never waits
+// for a lock: it leaves out the rows that are locked, and those that were changed or deleted. No
+// foreign key may reference the table. Confirm is that of twophase.Commit.
+func (m *Manager) DeleteAvailable(ctx context.Context, table *catalog.Table, rows RowSet, confirm func(context.Context) error) (deleted int64, err error) {
+	err = m.Implicit(ctx, false, func(ctx context.Context) error {
+		t := From(ctx)
+		if err := t.use(table); err != nil {
+			return err
+		}
+		for _, id := range slices.Sorted(maps.Keys(rows)) {
+			omitted := roaring64.New()
+			if _, err := t.trySkipping(ctx, table, id, false, rows[id], roaring64.New(), omitted, omitted); err != nil {
+				return err
+			}
+			if locked := roaring64.AndNot(rows[id], omitted); !locked.IsEmpty() {
+				t.top(table).tablet(id).deleted.Or(locked)
+				deleted += int64(locked.GetCardinality())
+			}
+		}
+		t.confirm = confirm
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	return deleted, nil
+}
