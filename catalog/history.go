@@ -102,12 +102,12 @@ func (h *History) DroppedColumns(t *Table) (dropped []DroppedColumn) {
 }
 
 // Over returns a stored table with the name and the columns that it had at a timestamp within d.
-// The result has no checks, indexes and foreign keys, because the rows of then may violate those of now.
+// The result has no checks, indexes, foreign keys and TTL, because the rows of then may violate those of now.
 func (d FormerDefinition) Over(stored *Table, at uint64) *Table {
 	t := *stored
 	t.Schema, t.Name, t.Defined = d.Schema, d.Name, d.From
 	t.Columns = slices.DeleteFunc(slices.Clone(d.Columns), func(c Column) bool { return c.Added > at })
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(stored, stored.PrimaryKey), t.SameColumns(stored, stored.Partitioning.Columns)
-	t.Checks, t.Indexes, t.ForeignKeys, t.Lock = nil, nil, nil, nil
+	t.Checks, t.Indexes, t.ForeignKeys, t.TTL, t.Lock = nil, nil, nil, nil, nil
 	return &t
 }

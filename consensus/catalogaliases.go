@@ -1,6 +1,9 @@
 package consensus
 
-import "skein/consensus/internal/meta"
+import (
+	"skein/catalog"
+	"skein/consensus/internal/meta"
+)
 
 // Wire names of the commands about sequences and write locks.
 const (
@@ -41,3 +44,29 @@ type (
 	DropRelations = meta.DropRelations
 	Comment       = meta.Comment
 )
+
+// The history of the catalog. Package [meta] documents it.
+type (
+	RetiredTable   = meta.RetiredTable
+	PastTable      = meta.PastTable
+	NoHistoryError = meta.NoHistoryError
+	EndHistory     = meta.EndHistory
+	UndropTable    = meta.UndropTable
+	ChildKey       = meta.ChildKey
+)
+
+// Wire names of the commands about history.
+const (
+	MetaEndHistory  = meta.CmdEndHistory
+	MetaUndropTable = meta.CmdUndropTable
+)
+
+// The ways in which a table is retired.
+const (
+	TableDropped   = meta.TableDropped
+	TableReplaced  = meta.TableReplaced
+	TableRewritten = meta.TableRewritten
+)
+
+// EachTable calls f for every table that has tablets: visible, hidden and retired ones.
+func EachTable(s *MetaSnapshot, f func(*catalog.Table)) { meta.EachTable(s, f) }

@@ -197,6 +197,7 @@ func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 	n.loops.Go(func() { newRepairer(n.host, n.meta).run(ctx) })
 	n.loops.Go(func() { newMover(n.host, n.meta).run(ctx) })
 	n.loops.Go(func() { n.schedule(ctx) })
+	n.loops.Go(func() { n.endHistory(ctx) })
 	n.loops.Go(func() { n.host.scrub(ctx) })
 	n.loops.Go(func() { n.reportSpace(ctx) })
 	n.loops.Go(func() { n.host.shedLeaders(ctx) })

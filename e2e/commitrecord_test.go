@@ -41,7 +41,7 @@ func startHalfCommit(t *testing.T, statements ...string) *halfCommit {
 	h := &halfCommit{Cluster: cluster, c: harness.Dial(t, cluster.Flight)}
 	harness.AwaitNodes(t, h.c, harness.Workers)
 	h.workers = harness.Watch(t, cluster)
-	harness.MustExec(t, h.c, "CREATE TABLE a (id BIGINT PRIMARY KEY, v INTEGER) WITH (replicas = 1)")
+	harness.MustExec(t, h.c, "CREATE TABLE a (id BIGINT PRIMARY KEY, v INTEGER) WITH (replicas = 1, history_retention = 0)")
 	harness.MustExec(t, h.c, "CREATE TABLE b (id BIGINT) WITH (replicas = 1)")
 	if h.away = h.workerOf("b"); h.away == h.workerOf("a") {
 		t.Fatal("both tables are on one worker")

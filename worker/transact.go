@@ -39,6 +39,12 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 			return nil, unsettled(err)
 		}
 	}
+	switch command.(type) {
+	case storage.Prepare, storage.Commit, storage.Truncate:
+		if err := s.fenceRetired(ctx, tablet); err != nil {
+			return nil, unsettled(err)
+		}
+	}
 	result, err := s.node.Propose(ctx, tablet, command)
 	if err != nil {
 		return nil, unsettled(err)
@@ -69,6 +75,25 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 		Outcome: outcome, CommitTimestamp: result.Timestamp, Clock: s.node.Clock().Now(),
 		Changes: changesOf(result),
 	}, nil
+}
+
+// fenceRetired stops the writes to a tablet whose table is only kept for its history. The tablet
+// then refuses a late commit, and still answers for one that it has applied before.
+func (s *writeService) fenceRetired(ctx context.Context, id catalog.TabletID) error {
+	metadata := s.node.Metadata()
+	if len(metadata.Retired) == 0 {
+		return nil
+	}
+	tablet, hosted := s.node.Tablet(id)
+	if !hosted {
+		return nil
+	}
+	retired, ok := metadata.RetiredByID(tablet.Table().ID)
+	if !ok {
+		return nil
+	}
+	_, err := s.node.Propose(ctx, id, storage.Fence{Epoch: retired.Table.WriteEpoch})
+	return err
 }
 
 // unsettled gives the error of a proposal that is no refusal, and not known otherwise,

@@ -222,6 +222,9 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 
 func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {
 	command.Txn, command.Epoch = w.header.GetTransactionId(), w.table.WriteEpoch
+	if err := w.service.fenceRetired(w.parent, w.tablet); err != nil {
+		return nil, unsettled(err)
+	}
 	command.Since, command.Timestamp = w.header.GetSince(), w.service.node.Clock().Now()
 	result, err := w.replicate(w.parent, command)
 	if err != nil {

@@ -16,10 +16,18 @@ func init() {
 
 // Vacuum is VACUUM, ANALYZE or both.
 type Vacuum struct {
-	// Tables is empty for all tables.
-	Tables  []*catalog.Table
+	// Tables and Missing are empty for all tables.
+	Tables []*catalog.Table
+	// Missing has the names that no table has now. VACUUM frees the dropped tables that had them.
+	Missing []MissingTable
 	Compact bool
 	Analyze bool
+}
+
+// MissingTable is a name that no table has, with the error that says so.
+type MissingTable struct {
+	Name TableName
+	Err  error
 }
 
 func (v *Vacuum) substitute(*substitution) (Statement, error) { return v, nil }
@@ -47,6 +55,10 @@ func (b *binder) vacuum(stmt *pgquery.VacuumStmt) (*Vacuum, error) {
 			return nil, err
 		}
 		t, err := b.Table(r.Relation)
+		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable && v.Compact && len(r.VaCols) == 0 {
+			v.Missing = append(v.Missing, MissingTable{TableName{Schema: r.Relation.Schemaname, Name: r.Relation.Relname}, err})
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

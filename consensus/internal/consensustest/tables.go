@@ -1,6 +1,8 @@
 package consensustest
 
 import (
+	"time"
+
 	"skein/catalog"
 	"skein/columnar"
 )
@@ -14,10 +16,10 @@ func TemporaryTable(gateway, session, name string) *catalog.Table {
 }
 
 // PlainTable returns the definition of an unpartitioned table (k BIGINT PRIMARY KEY,
-// v TEXT).
+// v TEXT). It keeps no history, so a drop removes its tablets.
 func PlainTable(name string, replicas int) *catalog.Table {
 	return &catalog.Table{
-		Schema: catalog.DefaultSchema, Name: name, Replicas: replicas,
+		Schema: catalog.DefaultSchema, Name: name, Replicas: replicas, HistoryRetention: new(time.Duration),
 		Columns:      []catalog.Column{{Name: "k", Type: catalog.BigInt}, {Name: "v", Type: catalog.Text, Nullable: true}},
 		PrimaryKey:   []int{0},
 		Partitioning: catalog.Partitioning{Kind: catalog.Unpartitioned},

@@ -29,8 +29,8 @@ type AddTablets struct {
 }
 
 func (s *State) addTablets(r *AddTablets) response {
-	record, ok := s.tables.byID[r.Table]
-	if !ok {
+	record := s.tables.active(r.Table)
+	if record == nil {
 		return rejected(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", r.Table))
 	}
 	t := *record.Table
@@ -43,7 +43,7 @@ func (s *State) addTablets(r *AddTablets) response {
 	case r.Total <= len(t.Tablets):
 		return s.accepted(nil)
 	}
-	p := s.nodes.Placer(s.tables.list(), r.Unreachable...)
+	p := s.nodes.Placer(s.tables.activeList(), r.Unreachable...)
 	replicas, err := p.Replicas(t.QualifiedName(), t.Replicas)
 	if err != nil {
 		return rejected(err)

@@ -119,11 +119,11 @@ func (s *State) alterTable(r *AlterTable) response {
 		if err := s.redirectViews(record.Table, &t); err != nil {
 			return rejected(err)
 		}
-		s.removeRecord(r.ID)
+		s.retire(r.ID, TableRewritten, t.ID, nil)
 	}
 	for _, child := range children {
 		// Another transaction's hidden child was not checked against a transaction's copy, and so loses its parent.
-		if !child.Hidden || r.Definition == nil || r.Definition.copy == 0 {
+		if !child.Hidden || child.Retired != nil || r.Definition == nil || r.Definition.copy == 0 {
 			s.putChild(child)
 		}
 	}

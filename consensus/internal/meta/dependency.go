@@ -82,15 +82,20 @@ func (s *State) restrict(ids ...catalog.TableID) *sqlstate.Error {
 
 // cascade removes relations and the views that depend on them.
 func (s *State) cascade(ids ...catalog.TableID) {
-	for _, id := range s.withDependents(ids...) {
+	all := s.withDependents(ids...)
+	for _, id := range all {
 		if r := s.tables.views[id]; r != nil {
 			delete(s.tables.names, tableName{r.Table.Schema, r.Table.Name})
 			delete(s.tables.views, id)
 			s.erase(recordView, uint64(id))
-		} else if s.tables.byID[id] != nil {
-			s.removeTable(id)
+		} else if s.tables.active(id) != nil {
+			s.removeTable(id, TableDropped, 0)
+			if s.now == 0 { // The entries of earlier releases replay as they did.
+				s.removeSequences(s.ownedSequences(id))
+			}
 		}
 	}
+	s.removeSequences(s.ownedSequences(all...)) // last, so that the retired tables keep their defaults
 }
 
 // checkSources refuses a new view that was bound against outdated metadata.

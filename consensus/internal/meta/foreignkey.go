@@ -66,7 +66,7 @@ func (s *State) checkForeignKeys(t *catalog.Table, hidden bool, known []catalog.
 	for _, key := range t.ForeignKeys {
 		parent := &tableRecord{Table: t, Hidden: hidden}
 		if key.Parent != 0 {
-			parent = s.tables.byID[key.Parent]
+			parent = s.tables.active(key.Parent)
 		}
 		if parent == nil || parent.Hidden && !hidden || !(catalog.Reference{Key: key, Child: t, Parent: parent.Table}).Fits() {
 			return sqlstate.New(sqlstate.SerializationFailure, "another statement has dropped or altered the table that foreign key %q references", key.Name).
@@ -154,7 +154,7 @@ func (s *State) followParent(id catalog.TableID, altered *catalog.Table, cascade
 	for _, record := range s.children(id) {
 		child := *record.Table
 		if child.ForeignKeys = follow(&child, record.Hidden, id, altered.ID); altered.ID != id || len(child.ForeignKeys) < len(record.Table.ForeignKeys) {
-			changed = append(changed, &tableRecord{Table: &child, Hidden: record.Hidden, CreatedUnixMS: record.CreatedUnixMS})
+			changed = append(changed, &tableRecord{Table: &child, Hidden: record.Hidden, Retired: record.Retired, CreatedUnixMS: record.CreatedUnixMS})
 		}
 	}
 	return changed, err

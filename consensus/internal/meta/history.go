@@ -49,6 +49,17 @@ type PastTable struct {
 	Retired bool
 }
 
+// NoHistoryError is the cause of TableAt's error for a name that can only be read at later times.
+type NoHistoryError struct {
+	// Oldest is the first such timestamp.
+	Oldest uint64
+}
+
+// Error rounds the time up, so that a read at it succeeds.
+func (e *NoHistoryError) Error() string {
+	return "the oldest time available is " + timeText(hlc.Add(e.Oldest-1, time.Microsecond))
+}
+
 // Stored returns a visible, hidden or retired table by id.
 func (s *MetaSnapshot) Stored(id catalog.TableID) (*catalog.Table, bool) {
 	if t, ok := s.Table(id); ok {
@@ -74,7 +85,9 @@ func (s *MetaSnapshot) DroppedColumns(t *catalog.Table) []catalog.DroppedColumn 
 }
 
 // Lineage returns the id that a table shares with those that it has replaced or was rewritten from.
-func (s *MetaSnapshot) Lineage(t *catalog.Table) catalog.TableID { return s.Histories[t.ID].LineageOf(t) }
+func (s *MetaSnapshot) Lineage(t *catalog.Table) catalog.TableID {
+	return s.Histories[t.ID].LineageOf(t)
+}
 
 // PresentACL returns the owner and grants of a retired table. They are those of the newest
 // table of its lineage, so a REVOKE covers the history too.
@@ -118,11 +131,27 @@ func (s *MetaSnapshot) retainedFrom(t *catalog.Table, now uint64) uint64 {
 	return now - min(now, hlc.Add(0, s.HistoryRetention(t)))
 }
 
+// ExpiredHistory returns what is older than its retention at the timestamp now, as EndHistory.Until.
+func (s *MetaSnapshot) ExpiredHistory(now uint64) map[catalog.TableID]uint64 {
+	until := map[catalog.TableID]uint64{}
+	s.eachWithHistory(func(t *catalog.Table) {
+		r, retired := s.RetiredByID(t.ID)
+		former := s.Histories[t.ID].OrEmpty().Former
+		if !retired && len(former) == 0 {
+			return
+		}
+		if from := s.retainedFrom(t, now); retired && r.At <= from || len(former) > 0 && former[0].Until <= from {
+			until[t.ID] = from
+		}
+	})
+	return until
+}
+
 // TableAt returns the table or materialized view that had a name at the timestamp at, provided that
 // its retention covers that at the timestamp now. The snapshot must have all changes up to at.
 // The rows of then may be gone nevertheless, which only the tablets know.
 //
-// The error is 42P01 if no table has had the name since. Otherwise it names the oldest time available.
+// The error is 42P01 if no table has had the name since. Otherwise it is 55000, with a NoHistoryError.
 func (s *MetaSnapshot) TableAt(schema, name string, at, now uint64) (PastTable, error) {
 	var found PastTable
 	var then *catalog.FormerDefinition // of the table that has the name now
@@ -155,7 +184,7 @@ func (s *MetaSnapshot) TableAt(schema, name string, at, now uint64) (PastTable, 
 		return found, sqlstate.New(sqlstate.UndefinedTable, "table %s did not exist at %s, or its history is gone", shown, timeText(at)).
 			WithHint("skein.table_history lists what can be read.")
 	}
-	err := sqlstate.New(sqlstate.ObjectNotInState, "table %s has no history at %s: the oldest time available is %s", shown, timeText(at), timeText(hlc.Add(oldest-1, time.Microsecond)))
+	err := sqlstate.New(sqlstate.ObjectNotInState, "table %s has no history at %s: %w", shown, timeText(at), &NoHistoryError{oldest})
 	if then != nil {
 		return found, err.WithHint("The table had the name %s then. Use that name.", (&catalog.Table{Schema: then.Schema, Name: then.Name}).QualifiedName())
 	}

@@ -17,7 +17,9 @@ type journal struct {
 	dirty    map[string][]byte // changed records by key; nil means deleted
 	change   Change
 	now      uint64 // the commit timestamp of the command that is being applied
-	err      error  // the first failure to encode a record
+	// historyGrew says that the command has retired a table or added a former definition.
+	historyGrew bool
+	err         error // the first failure to encode a record
 }
 
 // counters are the numbers that only grow.
@@ -43,6 +45,8 @@ type counters struct {
 	// Timestamp is the commit timestamp of Version. Closed is the greatest CloseCatalog.Until.
 	Timestamp uint64 `json:"timestamp,omitempty"`
 	Closed    uint64 `json:"closed,omitempty"`
+	// HistoryBegan is the first Timestamp that came from a clock.
+	HistoryBegan uint64 `json:"history_began,omitempty"`
 	// Recoveries has the request ids of all Recover commands, separated by spaces.
 	Recoveries string `json:"recoveries,omitempty"`
 }

@@ -96,9 +96,16 @@ func registerMembership[R any](name string, flags commandFlags, apply func(*memb
 }
 
 func (s *State) setNodeState(r *SetNodeState) response {
-	if err := s.nodes.SetState(r, s.tables.list(), s.jobs.MovesOn(r.Node)); err != nil {
+	tables, moves := s.tables.activeList(), 0
+	for _, m := range s.jobs.Moves() {
+		if of, _ := s.tables.findTablet(m.Tablet); (of == nil || of.Retired == nil) && (m.New.Node == r.Node || m.Old.Node == r.Node) {
+			moves++
+		}
+	}
+	if err := s.nodes.SetState(r, tables, moves); err != nil {
 		return rejected(err)
 	}
+	s.releaseNode(r)
 	return s.accepted(nil)
 }
 

@@ -27,7 +27,7 @@ func (s *State) securables() []securable {
 	for _, schema := range append(s.schemaList(), Schema{Name: catalog.DefaultSchema, ACL: p.DefaultSchema}) {
 		list = append(list, securable{Object: privilege.Object{Kind: privilege.Schema, Name: schema.Name}, what: "schema " + catalog.QuoteIdent(schema.Name), acl: schema.ACL})
 	}
-	for _, t := range append(s.tables.list(), s.tables.viewList()...) {
+	for _, t := range append(s.tables.activeList(), s.tables.viewList()...) {
 		list = append(list, securable{
 			Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, what: access.DescribeRelation(t), schema: t.Schema, hidden: s.tables.relation(t.ID) == nil, acl: t.ACL,
 		})
@@ -165,6 +165,9 @@ func (s *State) reassignOwned(actor privilege.Actor, from []string, to string) *
 			s.setACL(o.Object, o.acl.WithOwner(o.Kind, to))
 		}
 	}
+	for _, role := range from {
+		s.reassignRetired(role, to)
+	}
 	return nil
 }
 
@@ -174,6 +177,9 @@ func (s *State) dropOwned(actor privilege.Actor, roles []string, cascade bool) *
 	}
 	if slices.Contains(roles, privilege.System) {
 		return sqlstate.New(sqlstate.DependentObjects, "cannot drop the objects of role %q, because the system needs some of them", privilege.SystemName)
+	}
+	for _, role := range roles {
+		s.revokeRetired(role)
 	}
 	relations, sequences := DropRelations{Cascade: cascade}, DropSequences{Cascade: cascade}
 	var schemas []string
@@ -241,13 +247,15 @@ func (s *State) dropUser(r *DropUser) response {
 	if answer.Rejected != nil {
 		return answer
 	}
+	heir := privilege.System
+	if !open { // An unpublished table must not gain a superuser's rights.
+		heir = privilege.Nobody
+	}
 	for _, o := range owned {
-		heir := privilege.System
-		if !open { // An unpublished table must not gain a superuser's rights.
-			heir = privilege.Nobody
-		}
 		s.setACL(o.Object, o.acl.WithOwner(o.Kind, heir))
 	}
+	s.revokeRetired(r.Name)
+	s.reassignRetired(r.Name, heir)
 	if s.policy != nil {
 		s.setPolicy(s.policy.WithoutRole(r.Name))
 	}

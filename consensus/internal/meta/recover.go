@@ -65,7 +65,7 @@ func Interrupted(s *MetaSnapshot, lost []catalog.NodeID) (list []Job) {
 			continue
 		}
 		tablets := slices.Concat(r.Sources, r.Targets)
-		if table, ok := s.Table(job.Table); ok {
+		if table, ok := s.Stored(job.Table); ok {
 			for _, id := range job.Tablets {
 				if tablet, ok := table.Tablet(id); ok {
 					tablets = append(tablets, *tablet)
@@ -110,6 +110,11 @@ func (s *State) recover(r *Recover) response {
 		changed++
 		s.jobs.DropRepair(t.Tablet)
 		s.jobs.AbandonMove(t.Tablet, cause, r.AtUnixMS)
+	}
+	for _, t := range r.Tablets { // UNDROP must not bring back a table that lacks a tablet's rows.
+		if found, _ := s.tables.findTablet(t.Tablet); found != nil && found.Retired != nil && len(t.Keep) == 0 {
+			s.forget(found)
+		}
 	}
 	s.jobs.AbortPromotions(r.Lost, cause, r.AtUnixMS)
 	// This record also ends the jobs that only lost entries knew; see JobEnded.

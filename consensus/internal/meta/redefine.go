@@ -68,7 +68,7 @@ func (s *State) define(t *catalog.Table, r *AlterTable) *sqlstate.Error {
 	if lock := t.Lock; d.Unlock {
 		t.WriteEpoch, t.Lock, rewritten = lock.Epoch, nil, lock.Copy
 	}
-	if filled := s.tables.byID[rewritten]; filled != nil && filled.Hidden {
+	if filled := s.tables.active(rewritten); filled != nil && filled.Hidden {
 		c := filled.Table
 		t.ID, t.Columns, t.PrimaryKey = c.ID, slices.Clone(c.Columns), c.PrimaryKey
 		t.Partitioning, t.Tablets, t.Layout = c.Partitioning, c.Tablets, c.Layout

@@ -102,8 +102,11 @@ func (s *State) dropSchema(r *DropSchema) response {
 			WithHint("use DROP SCHEMA ... CASCADE to drop it too"))
 	}
 	s.counters.Version++
-	s.removeSequences(sequences)
+	if s.now == 0 { // The entries of earlier releases replay as they did.
+		s.removeSequences(sequences)
+	}
 	s.cascade(tables...)
+	s.removeSequences(s.sequencesWhere(func(q *SequenceState) bool { return q.Schema == r.Name }))
 	s.setSchemaComment(r.Name, "")
 	if s.policy != nil {
 		s.setPolicy(s.policy.WithoutDefaults(func(d privilege.Default) bool { return d.Schema == r.Name }))

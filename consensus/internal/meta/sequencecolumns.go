@@ -24,7 +24,7 @@ func (s *State) restrictSequences(doomed []*SequenceState, except ...catalog.Tab
 		}
 	}
 	for _, q := range doomed {
-		for _, t := range s.tables.list() {
+		for _, t := range s.tables.activeList() {
 			if err := restrictDefaults(t, q); err != nil && !slices.Contains(except, t.ID) {
 				return err
 			}
@@ -49,7 +49,7 @@ func restrictDefaults(t *catalog.Table, q *SequenceState) *sqlstate.Error {
 func (s *State) updateUsers(q *SequenceState, change func(*catalog.Table, *catalog.Column)) {
 	reference := q.Reference()
 	uses := func(c catalog.Column) bool { return strings.Contains(c.Default, reference) }
-	for _, id := range s.tables.matching(func(r *tableRecord) bool { return slices.ContainsFunc(r.Table.Columns, uses) }) {
+	for _, id := range s.tables.matching(func(r *tableRecord) bool { return r.Retired == nil && slices.ContainsFunc(r.Table.Columns, uses) }) {
 		record := *s.tables.byID[id]
 		t := *record.Table
 		t.Columns, t.Version = slices.Clone(t.Columns), s.counters.Version

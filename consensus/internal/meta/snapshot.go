@@ -130,15 +130,24 @@ func (s *State) Snapshot() *MetaSnapshot {
 		Keys: s.keys, Settings: s.settings, Tokens: s.nodes.Tokens(), Seen: s.nodes.Heartbeats(), Users: s.users.list(),
 		Schemas: s.schemaList(), leases: s.leaseList(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
-		Reports: s.nodes.Reports(), Space: s.nodes.Space(), LastBackupUnixMS: s.counters.LastBackup,
+		Reports: s.nodes.Reports(), Space: s.nodes.Space(), LastBackupUnixMS: s.counters.LastBackup, HistoryBegan: s.counters.HistoryBegan,
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.tables.byID)) {
 		r := s.tables.byID[id]
-		if r.Hidden {
+		switch {
+		case r.Retired != nil:
+			snap.Retired = append(snap.Retired, r.public())
+		case r.Hidden:
 			snap.Hidden = append(snap.Hidden, HiddenTable{Table: r.Table, CreatedUnixMS: r.CreatedUnixMS})
-			continue
+		default:
+			snap.Tables = append(snap.Tables, r.Table)
 		}
-		snap.Tables = append(snap.Tables, r.Table)
+		if r.History != nil {
+			if snap.Histories == nil {
+				snap.Histories = map[catalog.TableID]*catalog.History{}
+			}
+			snap.Histories[id] = r.History
+		}
 	}
 	snap.Views, snap.Comments, snap.Policy = s.tables.viewList(), s.comments, s.policy
 	snap.Sequences = s.sequencesWhere(func(*SequenceState) bool { return true })

@@ -85,7 +85,7 @@ func (s *State) createTable(r *CreateTable) response {
 	if err := cmp.Or(s.tables.checkCapacity(), s.checkForeignKeys(&t, r.Hidden, nil, r.ParentLocks)); err != nil {
 		return rejected(err)
 	}
-	p := s.nodes.Placer(s.tables.list())
+	p := s.nodes.Placer(s.tables.activeList())
 	replicas, err := p.Replicas(t.QualifiedName(), t.Replicas)
 	if err != nil {
 		return rejected(err)
@@ -113,9 +113,9 @@ func (s *State) createTable(r *CreateTable) response {
 }
 
 func (s *State) publishTable(r *PublishTable) response {
-	record, ok := s.tables.byID[r.ID]
+	record := s.tables.active(r.ID)
 	switch {
-	case !ok:
+	case record == nil:
 		return rejected(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", r.ID))
 	case !record.Hidden:
 		return rejected(sqlstate.New(sqlstate.InvalidParameter, "table %s is already published", record.Table.QualifiedName()))
@@ -147,7 +147,8 @@ func (s *State) publishTable(r *PublishTable) response {
 		if err := s.redirectViews(old, &t); err != nil {
 			return rejected(err)
 		}
-		s.removeTable(replaced)
+		s.removeTable(replaced, TableReplaced, t.ID)
+		s.removeSequences(s.ownedSequences(replaced))
 		t.ACL = old.ACL
 		s.setSequenceOwners(t.ID, t.ACL.OwnerName())
 	}
@@ -169,15 +170,15 @@ func (s *State) dropTable(r *DropTable) response {
 		}
 		id = found
 	}
-	record, ok := s.tables.byID[id]
-	if !ok {
+	record := s.tables.active(id)
+	if record == nil {
 		return rejected(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", id))
 	}
 	if err := s.restrict(id); err != nil {
 		return rejected(err)
 	}
 	s.counters.Version++
-	s.removeTable(id)
+	s.cascade(id)
 	return s.accepted(record.Table)
 }
 
@@ -186,12 +187,13 @@ func duplicateTable(name tableName) *sqlstate.Error {
 	return sqlstate.New(sqlstate.DuplicateTable, "relation %s already exists", t.QualifiedName())
 }
 
-// removeTable deletes a table, what it owns and the foreign keys that reference it.
-func (s *State) removeTable(id catalog.TableID) {
+// removeTable retires a table, and deletes its copy and the foreign keys that reference it. The
+// caller removes its sequences.
+func (s *State) removeTable(id catalog.TableID, cause RetireCause, heir catalog.TableID) {
+	referrers := s.referrers(id)
 	s.dropForeignKeysTo(id)
 	s.removeCopy(s.tables.byID[id].Table)
-	s.removeRecord(id)
-	s.removeSequences(s.ownedSequences(id))
+	s.retire(id, cause, heir, referrers)
 }
 
 // removeRecord deletes a table's record and ends the jobs on its tablets.
@@ -213,9 +215,11 @@ const MaxTableBytes = 32 << 20
 
 // checkCapacity refuses another table when gateways could soon not be told of all.
 func (s *tableSet) checkCapacity() *sqlstate.Error {
-	size := 0
+	size, tables := 0, 0
 	for _, r := range s.byID {
-		size += r.size
+		if r.Retired == nil { // History has bounds of its own.
+			size, tables = size+r.size, tables+1
+		}
 	}
 	for _, r := range s.views {
 		size += r.size
@@ -223,7 +227,7 @@ func (s *tableSet) checkCapacity() *sqlstate.Error {
 	if size < MaxTableBytes {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all %d tables takes %d MiB, at most %d are possible", len(s.byID), size>>20, MaxTableBytes>>20).
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all %d tables takes %d MiB, at most %d are possible", tables, size>>20, MaxTableBytes>>20).
 		WithHint("Drop tables that are not needed, or make them with fewer tablets.")
 }
 

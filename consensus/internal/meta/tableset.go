@@ -32,15 +32,29 @@ type tableName struct {
 }
 
 type tableRecord struct {
-	Table         *catalog.Table `json:"table"`
-	Hidden        bool           `json:"hidden,omitempty"`
-	CreatedUnixMS int64          `json:"created_unix_ms"`
+	Table         *catalog.Table   `json:"table"`
+	Hidden        bool             `json:"hidden,omitempty"`
+	CreatedUnixMS int64            `json:"created_unix_ms"`
+	History       *catalog.History `json:"history,omitempty"`
+	// Retired is set for a table that is only kept for its history. Such a table is Hidden too.
+	Retired *retirement `json:"retired,omitempty"`
 
-	size int // of the table's description
+	size, historySize, retirementSize int // encoded
 }
 
+// put stores a new or changed relation. It derives History and Retired from the record that r replaces.
 func (s *tableSet) put(r *tableRecord) {
-	s.stamp(r)
+	was := s.byID[r.Table.ID]
+	if was != nil && was.Retired != nil { // Only its placement and its foreign keys still change.
+		r.Hidden, r.History, r.Retired = true, was.History, was.Retired
+	} else if s.stamp(r); was != nil {
+		s.followHistory(r, was)
+	}
+	s.store(r)
+}
+
+// store stores a record as it is.
+func (s *tableSet) store(r *tableRecord) {
 	s.index(r)
 	if r.Table.Kind() == catalog.KindView {
 		s.write(recordView, uint64(r.Table.ID), r)
@@ -53,9 +67,7 @@ func (s *tableSet) put(r *tableRecord) {
 // of its record: releases write the same table differently, and all replicas must agree
 // on whether there is room.
 func (s *tableSet) index(r *tableRecord) {
-	if encoded, err := json.Marshal(r.Table); err == nil { // else its record cannot be written
-		r.size = len(encoded)
-	}
+	r.size, r.historySize, r.retirementSize = encodedSize(r.Table), encodedSize(r.History), encodedSize(r.Retired)
 	if r.Table.Kind() == catalog.KindView {
 		s.views[r.Table.ID] = r
 	} else {
@@ -64,6 +76,12 @@ func (s *tableSet) index(r *tableRecord) {
 	if !r.Hidden {
 		s.names[tableName{r.Table.Schema, r.Table.Name}] = r.Table.ID
 	}
+}
+
+// encodedSize is the length of a value's JSON, or 0 if its record cannot be written.
+func encodedSize(v any) int {
+	encoded, _ := json.Marshal(v)
+	return len(encoded)
 }
 
 // remove deletes a table and the successors of its tablets.

@@ -87,8 +87,8 @@ func (s *State) attachCopy(r *CreateTable, created *catalog.Table) *sqlstate.Err
 // removeCopy drops the hidden table into which t was being rewritten, if there is one.
 func (s *State) removeCopy(t *catalog.Table) {
 	if t.Lock != nil {
-		if filled := s.tables.byID[t.Lock.Copy]; filled != nil && filled.Hidden {
-			s.removeTable(t.Lock.Copy)
+		if filled := s.tables.active(t.Lock.Copy); filled != nil && filled.Hidden {
+			s.cascade(t.Lock.Copy)
 		}
 	}
 }

@@ -155,6 +155,7 @@ func (b *balancer) round(ctx context.Context) {
 	}
 	plan, even := b.plan(snapshot)
 	if leads {
+		b.endStranded(ctx, snapshot, plan.Stuck)
 		for _, m := range plan.Stuck {
 			b.Logger.Debug("a replica has nowhere to go", "tablet", uint64(m.Tablet), "node", uint64(m.From))
 		}
@@ -224,13 +225,58 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 	}
 	var tablets []placement.Tablet
 	meta.EachTable(snapshot, func(t *catalog.Table) {
+		_, retired := snapshot.RetiredByID(t.ID)
 		for i := range t.Tablets {
+			if retired && !mustLeave(nodes, &t.Tablets[i]) {
+				continue
+			}
 			tablet := describeTablet(snapshot, &t.Tablets[i], reports, leaders, gone)
 			tablet.Want, tablet.Set = t.Replicas, setOf(t, i, len(nodes))
 			tablets = append(tablets, tablet)
 		}
 	})
 	return nodes, tablets
+}
+
+// mustLeave reports whether a tablet has a replica on a node that keeps none. Only such tablets of
+// a retired table are worth a move.
+func mustLeave(nodes []placement.Node, tablet *catalog.Tablet) bool {
+	return slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool {
+		return !slices.ContainsFunc(nodes, func(n placement.Node) bool { return n.ID == r.Node && n.Keeps })
+	})
+}
+
+// endStranded ends the retired tables that hold up the draining of a node, because a replica
+// there has nowhere to go or has lost its quorum.
+func (b *balancer) endStranded(ctx context.Context, snapshot *meta.MetaSnapshot, stuck []placement.Move) {
+	if slices.ContainsFunc(stuck, func(m placement.Move) bool {
+		_, retired := snapshot.RetiredByID(snapshot.TableOf(m.Tablet).ID)
+		return !retired
+	}) {
+		return // The drain waits anyway.
+	}
+	until := map[catalog.TableID]uint64{}
+	for _, retired := range snapshot.Retired {
+		for _, tablet := range retired.Table.Tablets {
+			draining, alive := false, 0
+			for _, r := range tablet.Replicas {
+				n, _ := snapshot.Node(r.Node)
+				if draining = draining || n.State == meta.NodeDraining; b.silent(r.Node) < meta.LivenessTimeout {
+					alive++
+				}
+			}
+			if draining && (alive <= len(tablet.Replicas)/2 || slices.ContainsFunc(stuck, func(m placement.Move) bool { return m.Tablet == tablet.ID })) {
+				until[retired.Table.ID] = retired.At
+			}
+		}
+	}
+	if len(until) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, balancePatience)
+	defer cancel()
+	_, err := b.Meta.Submit(ctx, meta.CmdEndHistory, meta.EndHistory{RequestID: uuid.NewString(), Until: until})
+	b.Logger.Info("ending the history of dropped tables that cannot leave a draining node", "tables", len(until), "error", err)
 }
 
 // setOf is the placement set of a table's tablet. Only tables that have grown

@@ -18,7 +18,7 @@ type Snapshot struct {
 	// Meta is the meta group's state.
 	Meta    *consensus.MetaSnapshot
 	reports []report // the newest last
-	// TabletsByID has the tablets of all tables, including hidden ones.
+	// TabletsByID has the tablets of all tables, including hidden and retired ones.
 	TabletsByID map[catalog.TabletID]*catalog.Tablet
 	// Leaders has the last reported leader of each tablet.
 	Leaders map[catalog.TabletID]catalog.NodeID
@@ -29,10 +29,8 @@ type Snapshot struct {
 }
 
 func newSnapshot(meta *consensus.MetaSnapshot, reports []report) *Snapshot {
-	all := slices.Clone(meta.Tables)
-	for _, h := range meta.Hidden {
-		all = append(all, h.Table)
-	}
+	var all []*catalog.Table
+	consensus.EachTable(meta, func(t *catalog.Table) { all = append(all, t) })
 	s := &Snapshot{
 		CatalogLocator: planner.NewCatalogLocator(all...), Meta: meta, reports: reports,
 		TabletsByID: make(map[catalog.TabletID]*catalog.Tablet),
@@ -78,7 +76,7 @@ func (s *Snapshot) addStatus() {
 		sums[t.Table].add(t)
 	}
 	for id, sum := range sums {
-		if table, known := s.TableByID(id); known {
+		if table, known := s.Meta.Stored(id); known {
 			s.Stats[id] = sum.stats(table)
 		}
 	}
@@ -119,6 +117,9 @@ const systemTableRows = 100
 func (s *Snapshot) TableStats(t *catalog.Table) (planner.TableStats, error) {
 	if t.System {
 		return planner.TableStats{Rows: systemTableRows}, nil
+	}
+	if t.AsOf != 0 {
+		return s.pastStats(t)
 	}
 	if _, ok := s.Meta.Table(t.ID); !ok {
 		return planner.TableStats{}, &planner.UnknownTableError{Table: t.Name}

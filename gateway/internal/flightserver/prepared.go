@@ -17,6 +17,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/notice"
 	"skein/planner"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -47,16 +48,22 @@ func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.
 		result.DatasetSchema = stmt.SchemaWithMetadata()
 	}
 	result.ParameterSchema = coltype.StorageSchema(announced(ctx, stmt.ParameterSchema(), stmt.Bound.ParamUse))
-	if stmt.ReadsFiles() {
+	if mayHaveNotices(stmt) {
 		// The reply to an update has no schema, and ADBC hides the dataset schema.
 		result.ParameterSchema = notice.Attach(result.ParameterSchema, stmt.Notices())
 	}
 	update := stmt.Result == nil
 	// ADBC sends what it knows to be an update through DoPut, whose reply has no notices.
-	if !update || !isADBC(ctx) || !stmt.ReadsFiles() && stmt.Script == nil {
+	if !update || !isADBC(ctx) || !mayHaveNotices(stmt) && stmt.Script == nil {
 		result.IsUpdate = &update
 	}
 	return result, nil
+}
+
+// mayHaveNotices reports whether the execution of a statement can add notices.
+func mayHaveNotices(stmt *compiler.Statement) bool {
+	_, undrops := stmt.Bound.Statement.(*bind.UndropTable)
+	return undrops || stmt.ReadsFiles()
 }
 
 func isADBC(ctx context.Context) bool {

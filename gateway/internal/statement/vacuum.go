@@ -1,11 +1,15 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/flightproto"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/sessionctx"
 	"skein/sql/bind"
 )
 
@@ -14,18 +18,75 @@ func init() {
 }
 
 func vacuum(ctx context.Context, e *Executor, b *bind.Vacuum) error {
+	snap, err := e.cluster.Fresh(ctx)
+	if err != nil {
+		return err
+	}
 	in, err := e.sessions.Scope(ctx)
 	if err != nil {
 		return err
 	}
-	tables, access := b.Tables, in.Access(e.cluster.Current())
+	tables, access := b.Tables, in.Access(snap)
 	for _, t := range tables {
 		if err := access.OwnTable(t); err != nil {
 			return err
 		}
 	}
-	if len(tables) == 0 {
-		tables = slices.DeleteFunc(slices.Clone(e.cluster.Current().Tables()), func(t *catalog.Table) bool { return !in.Visible(t) || !access.Owns(t.ACL) })
+	all := len(b.Tables)+len(b.Missing) == 0
+	if all {
+		tables = slices.DeleteFunc(slices.Clone(snap.Tables()), func(t *catalog.Table) bool { return !in.Visible(t) || !access.Owns(t.ACL) })
 	}
-	return e.cluster.Maintain(ctx, tables, flightproto.Maintenance{Compact: b.Compact, Analyze: b.Analyze})
+	work := flightproto.Maintenance{Compact: b.Compact, Analyze: b.Analyze}
+	if b.Compact {
+		named, err := droppedTables(in, snap, b.Missing)
+		if err != nil {
+			return err
+		}
+		if err := endHistory(ctx, e, snap.Meta, access, slices.Concat(tables, named), all); err != nil {
+			return err
+		}
+		if work.Forget, err = e.txns.Announce(ctx); err != nil {
+			return err
+		}
+	}
+	return e.cluster.Maintain(ctx, tables, work)
+}
+
+// droppedTables returns for each name the newest retired table that had it and that the caller owns.
+func droppedTables(in *sessionctx.Scope, snap *cluster.Snapshot, names []bind.MissingTable) (tables []*catalog.Table, err error) {
+	access := in.Access(snap)
+	for _, missing := range names {
+		named, err := retiredNamed(in, snap, missing.Name)
+		if len(named) == 0 {
+			return nil, cmp.Or(err, missing.Err)
+		}
+		at := slices.IndexFunc(named, func(r consensus.RetiredTable) bool { return access.Owns(snap.Meta.PresentACL(r)) })
+		if at < 0 {
+			return nil, access.Own("dropped table "+named[0].Table.QualifiedName(), snap.Meta.PresentACL(named[0]))
+		}
+		tables = append(tables, named[at].Table)
+	}
+	return tables, nil
+}
+
+// endHistory forgets the former definitions of tables, and the caller's retired tables that share a
+// name or a lineage with them. With all, it forgets every retired table of the caller.
+func endHistory(ctx context.Context, e *Executor, meta *consensus.MetaSnapshot, access consensus.Access, tables []*catalog.Table, all bool) error {
+	request := consensus.EndHistory{RequestID: cluster.NewID(), Until: map[catalog.TableID]uint64{}}
+	names, lineages := map[string]bool{}, map[catalog.TableID]bool{}
+	for _, t := range tables {
+		names[t.QualifiedName()], lineages[meta.Lineage(t)] = true, true
+		if former := meta.Histories[t.ID].OrEmpty().Former; len(former) > 0 {
+			request.Until[t.ID] = former[len(former)-1].Until
+		}
+	}
+	for _, r := range meta.Retired {
+		if (all || names[r.Table.QualifiedName()] || lineages[meta.Lineage(r.Table)]) && access.Owns(meta.PresentACL(r)) {
+			request.Until[r.Table.ID] = r.At
+		}
+	}
+	if len(request.Until) == 0 {
+		return nil
+	}
+	return e.cluster.Apply(ctx, consensus.MetaEndHistory, request)
 }

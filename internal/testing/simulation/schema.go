@@ -45,9 +45,9 @@ func (s *simulation) layout() string {
 }
 
 // createScratch makes a table that is truncated and dropped while transactions write it. As the
-// oldest table, it has their primary.
+// oldest table, it has their primary. It keeps no history, so a drop hands over its commit records.
 func (s *simulation) createScratch() string {
-	return "CREATE TABLE IF NOT EXISTS scratch (id BIGINT PRIMARY KEY) " + s.layout()
+	return "CREATE TABLE IF NOT EXISTS scratch (id BIGINT PRIMARY KEY) " + strings.TrimSuffix(s.layout(), ")") + ", history_retention = 0)"
 }
 
 func createBank(s *simulation) []string {

@@ -277,8 +277,18 @@ func (s *Set) trimHistory() {
 
 // AbortForTable ends the jobs of a table that is dropped.
 func (s *Set) AbortForTable(table catalog.TableID) {
+	s.abortWhere(func(job Job) bool { return job.Table == table })
+}
+
+// RetireTable ends the jobs of a dropped table whose tablets stay. Moves go on, and so do the
+// splits and merges that have taken effect.
+func (s *Set) RetireTable(table catalog.TableID) {
+	s.abortWhere(func(job Job) bool { return job.Table == table && job.Kind != JobMove && job.Phase != PhasePublished })
+}
+
+func (s *Set) abortWhere(dropped func(Job) bool) {
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		if job := s.byID[id]; job.Table == table && job.State == JobRunning {
+		if job := s.byID[id]; dropped(job) && job.State == JobRunning {
 			job.State, job.Error, job.Note = JobAborted, "the table was dropped", ""
 			s.put(job)
 		}

@@ -296,16 +296,6 @@ func (s *Set) Moves() []Move {
 	return list
 }
 
-// MovesOn counts the moves to or from a node.
-func (s *Set) MovesOn(node catalog.NodeID) (n int) {
-	for _, m := range s.moves {
-		if m.New.Node == node || m.Old.Node == node {
-			n++
-		}
-	}
-	return n
-}
-
 // AbandonMove forgets a tablet's move in any phase, and ends its job as aborted.
 func (s *Set) AbandonMove(tablet catalog.TabletID, cause string, atUnixMS int64) {
 	if move, ok := s.moves[tablet]; ok {

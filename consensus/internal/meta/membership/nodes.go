@@ -330,6 +330,11 @@ func (s *Set) drainable(n NodeInfo, tables []*catalog.Table) *sqlstate.Error {
 	return nil
 }
 
+// CanDrain reports whether enough other nodes take the replicas that a table has on a node.
+func (s *Set) CanDrain(id catalog.NodeID, t *catalog.Table) bool {
+	return s.drainable(s.byID[id], []*catalog.Table{t}) == nil
+}
+
 // MarkLost removes a node that a recovery has given up, whatever it still holds.
 func (s *Set) MarkLost(id catalog.NodeID) {
 	n := s.byID[id]

@@ -1,0 +1,224 @@
+package meta
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/consensus/internal/meta/tablecheck"
+	"skein/internal/privilege"
+	"skein/sqlstate"
+)
+
+// CmdUndropTable takes an UndropTable and answers a TableReply with the table and Undropped.
+const CmdUndropTable = "undrop_table"
+
+func init() {
+	register(CmdUndropTable, remote, (*State).undropTable)
+}
+
+// UndropTable makes a dropped or replaced table visible again as Schema.Name.
+type UndropTable struct {
+	RequestID string          `json:"request_id"`
+	ID        catalog.TableID `json:"id"`
+	Schema    string          `json:"schema"`
+	Name      string          `json:"name"`
+	// Actor becomes the owner if the table's own was dropped.
+	Actor string `json:"actor,omitempty"`
+}
+
+// Undropped has what an UndropTable has left undone.
+type Undropped struct {
+	// Keys are the foreign keys between the table and other visible ones. Their rows may have changed,
+	// so the caller must add them as new constraints.
+	Keys []ChildKey `json:"keys,omitempty"`
+	// Notices tell what is lost or has another name.
+	Notices []string `json:"notices,omitempty"`
+}
+
+func (u *Undropped) notef(format string, args ...any) {
+	u.Notices = append(u.Notices, fmt.Sprintf(format, args...))
+}
+
+// ChildKey is a foreign key with the table that had it.
+type ChildKey struct {
+	Child catalog.TableID    `json:"child"`
+	Key   catalog.ForeignKey `json:"key"`
+}
+
+// referrers returns the foreign keys of other visible tables that reference a table.
+func (s *State) referrers(id catalog.TableID) (keys []ChildKey) {
+	for _, child := range s.children(id) {
+		for _, key := range child.Table.ForeignKeys {
+			if key.Parent == id && !child.Hidden {
+				keys = append(keys, ChildKey{child.Table.ID, key})
+			}
+		}
+	}
+	return keys
+}
+
+// followChild gives the referrers of retired tables the new id of a rewritten child.
+func (s *State) followChild(from, to catalog.TableID) {
+	for _, parent := range s.tables.retired() {
+		keys, changed := slices.Clone(parent.Retired.Referrers), false
+		for i := range keys {
+			if keys[i].Child == from {
+				keys[i].Child, changed = to, true
+			}
+		}
+		if changed {
+			s.tables.amend(parent, func(r *tableRecord) { r.Retired.Referrers = keys })
+		}
+	}
+}
+
+// sequencesOf returns the sequences that a table owns or that its defaults use.
+func (s *State) sequencesOf(t *catalog.Table) []*SequenceState {
+	return s.sequencesWhere(func(q *SequenceState) bool { return q.OwnerTable == t.ID || restrictDefaults(t, q) != nil })
+}
+
+func (s *State) undropTable(r *UndropTable) response {
+	old := s.tables.byID[r.ID]
+	if old == nil || old.Retired == nil || !old.public().CanUndrop() {
+		return rejected(sqlstate.New(sqlstate.UndefinedTable, "another statement has undropped the table, or its history has just ended").
+			WithHint("skein.table_history lists what can be brought back."))
+	}
+	t, name := *old.Table, tableName{r.Schema, r.Name}
+	t.Schema, t.Name, t.ACL = r.Schema, r.Name, s.Snapshot().PresentACL(old.public())
+	if err := s.checkSchema(&t); err != nil {
+		return rejected(err.WithHint("Create the schema, or name another one with UNDROP TABLE ... AS schema.name."))
+	}
+	if s.tables.names[name] != 0 {
+		return rejected(duplicateTable(name).WithHint("Rename that relation first, or use UNDROP TABLE ... AS new_name."))
+	}
+	if len(old.Retired.Sequences) > 0 && len(s.sequences) >= maxSequences {
+		return rejected(sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d sequences", len(s.sequences)))
+	}
+	if err := cmp.Or(tablecheck.Table(&t), s.tables.checkCapacity()); err != nil {
+		return rejected(err)
+	}
+	s.counters.Version++
+	if t.ACL.OwnerName() == privilege.Nobody {
+		t.ACL = t.ACL.WithOwner(privilege.Table, r.Actor)
+	}
+	history := old.History.Superseded(old.Table, old.Retired.At)
+	if history.Since = s.now; old.Retired.Cause == TableReplaced { // Its heir goes on with the lineage.
+		history.Lineage = s.counters.NextTable
+		s.counters.NextTable++
+	}
+	// Writers from before the drop have an older epoch.
+	t.Version, t.WriteEpoch, t.Defined = s.counters.Version, s.counters.Version, s.now
+	left := &Undropped{}
+	s.renameIndexes(&t, left)
+	s.sortForeignKeys(&t, old.Retired.Referrers, left)
+	owned := s.relinkSequences(&t, old.Retired.Sequences, left)
+	for _, view := range old.Retired.Views {
+		left.notef("view %s was dropped with the table, and did not come back", view)
+	}
+	s.tables.store(&tableRecord{Table: &t, CreatedUnixMS: old.CreatedUnixMS, History: history})
+	s.applySequenceChanges(sequenceChanges{stored: owned})
+	s.historyGrew = true
+	answer := s.accepted(s.tables.byID[t.ID].Table)
+	answer.Undropped = left
+	return answer
+}
+
+// renameIndexes gives new names to those indexes of t whose names other tables of its schema have taken.
+func (s *State) renameIndexes(t *catalog.Table, left *Undropped) {
+	others := map[string]bool{}
+	for _, r := range s.tables.byID {
+		if other := r.Table; !r.Hidden && other.Schema == t.Schema {
+			for _, x := range other.Indexes {
+				others[x.Name] = true
+			}
+			if len(other.PrimaryKey) > 0 {
+				others[other.PrimaryKeyName()] = true
+			}
+		}
+	}
+	taken := func(name string) bool {
+		return others[name] || t.IndexNamed(name) >= 0 || t.ForeignKeyNamed(name) >= 0 || slices.ContainsFunc(t.Checks, func(c catalog.Check) bool { return c.Name == name })
+	}
+	rename := func(name *string, label string) {
+		if was := *name; others[was] {
+			*name = catalog.DerivedName(t.Name, label, taken)
+			left.notef("index %q came back as %q, because its name is taken", was, *name)
+		}
+	}
+	rename(&t.KeyName, "pkey")
+	t.Indexes = slices.Clone(t.Indexes)
+	for i := range t.Indexes {
+		rename(&t.Indexes[i].Name, "idx")
+	}
+}
+
+// sortForeignKeys leaves t with its references to itself. A key whose other table is dropped too
+// passes to that table, and is tried when that is undropped.
+func (s *State) sortForeignKeys(t *catalog.Table, referrers []ChildKey, left *Undropped) {
+	keys := slices.Clone(referrers)
+	t.ForeignKeys = slices.DeleteFunc(slices.Clone(t.ForeignKeys), func(k catalog.ForeignKey) bool {
+		if k.Parent != 0 {
+			keys = append(keys, ChildKey{t.ID, k})
+		}
+		return k.Parent != 0
+	})
+	for _, k := range keys {
+		id, role := k.Child, "the table that had it"
+		if id == t.ID {
+			id, role = k.Key.Parent, "the table that it references"
+		}
+		switch other := s.tables.byID[id]; {
+		case other != nil && !other.Hidden:
+			left.Keys = append(left.Keys, k)
+		case other == nil || other.Retired == nil || !other.public().CanUndrop():
+			left.notef("foreign key %q did not come back, because %s is gone", k.Key.Name, role)
+		default:
+			left.notef("foreign key %q did not come back, because table %s is %s; UNDROP of that table tries it again", k.Key.Name, other.Table.QualifiedName(), other.Retired.Cause)
+			s.tables.amend(other, func(r *tableRecord) {
+				if id == k.Child {
+					r.Table.ForeignKeys = append(slices.Clip(r.Table.ForeignKeys), k.Key)
+				} else {
+					r.Retired.Referrers = append(slices.Clip(r.Retired.Referrers), k)
+				}
+			})
+		}
+	}
+}
+
+// relinkSequences makes the defaults of t name their sequences as those are called from now on.
+// It returns the sequences that come back with t.
+func (s *State) relinkSequences(t *catalog.Table, sequences []*SequenceState, left *Undropped) (owned []SequenceState) {
+	t.Columns = slices.Clone(t.Columns)
+	chosen := map[string]bool{t.Name: true}
+	taken := func(name string) bool { return chosen[name] || s.tables.names[tableName{t.Schema, name}] != 0 }
+	var renames []string
+	for _, was := range sequences {
+		now := s.sequences[was.ID]
+		if was.OwnerTable == t.ID {
+			q := *was
+			if q.Schema, q.ACL = t.Schema, q.ACL.WithOwner(privilege.Sequence, t.ACL.OwnerName()); taken(q.Name) {
+				q.Name = catalog.DerivedName(t.Name+"_"+t.Columns[t.ColumnByID(q.OwnerColumn)].Name, "seq", taken)
+				left.notef("sequence %q came back as %q, because its name is taken", was.Name, q.Name)
+			}
+			now, chosen[q.Name], owned = &q, true, append(owned, q)
+		}
+		if now != nil {
+			renames = append(renames, was.Reference(), now.Reference())
+			continue
+		}
+		for i := range t.Columns {
+			if c := &t.Columns[i]; strings.Contains(c.Default, was.Reference()) {
+				c.SetDefault("")
+				left.notef("the default of column %q did not come back, because sequence %s is gone", c.Name, was.QualifiedName())
+			}
+		}
+	}
+	renamer := strings.NewReplacer(renames...)
+	for i := range t.Columns {
+		t.Columns[i].Default = renamer.Replace(t.Columns[i].Default)
+	}
+	return owned
+}

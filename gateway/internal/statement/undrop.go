@@ -1,0 +1,132 @@
+package statement
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/sessionctx"
+	"skein/internal/base/notice"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.UndropTable]{kind: "ddl", exec: undropTable})
+}
+
+// undropTable runs UNDROP TABLE. One command of the meta group brings the table back. Its foreign
+// keys follow as new constraints, because the rows at their other ends may have changed.
+func undropTable(ctx context.Context, e *Executor, b *bind.UndropTable) error {
+	snap, err := e.cluster.Fresh(ctx)
+	if err != nil {
+		return err
+	}
+	in, err := e.sessions.Scope(ctx)
+	if err != nil {
+		return err
+	}
+	dropped, err := latestDropped(e, in, snap, b.Name)
+	if err != nil {
+		return err
+	}
+	t, access := dropped.Table, in.Access(snap)
+	request := consensus.UndropTable{
+		RequestID: cluster.NewID(), ID: t.ID, Schema: cmp.Or(b.As.Schema, t.Schema), Name: cmp.Or(b.As.Name, t.Name), Actor: access.Name,
+	}
+	if catalog.ReservedSchema(request.Schema) {
+		return sqlstate.New(sqlstate.InvalidSchemaName, "cannot undrop a table into schema %q, which belongs to the system", request.Schema)
+	}
+	if err := cmp.Or(access.Own("dropped table "+t.QualifiedName(), snap.Meta.PresentACL(dropped)), access.Schema(request.Schema, privilege.Create)); err != nil {
+		return err
+	}
+	var reply consensus.TableReply
+	if err := e.cluster.Meta(ctx, consensus.MetaUndropTable, request, &reply); err != nil {
+		return err
+	}
+	if err := e.cluster.SyncCommitted(ctx, reply.Version); err != nil {
+		return err
+	}
+	notice.From(ctx).Add(reply.Undropped.Notices...)
+	for _, k := range reply.Undropped.Keys {
+		err := addForeignKey(ctx, e, k)
+		if err != nil && ctx.Err() != nil {
+			return retry.AfterCommit(fmt.Errorf("table %s is back, but may lack foreign keys: %w", reply.Table.QualifiedName(), err))
+		}
+		if err != nil {
+			notice.From(ctx).Add(fmt.Sprintf("foreign key %q did not come back: %v", k.Key.Name, err))
+		}
+	}
+	return nil
+}
+
+// retiredNamed returns the retired tables that last had a name, in the first schema of the search
+// path that has any. The newest is first.
+func retiredNamed(in *sessionctx.Scope, snap *cluster.Snapshot, name bind.TableName) (found []consensus.RetiredTable, err error) {
+	access := in.Access(snap)
+	if err := access.Schema(name.Schema, privilege.Usage); err != nil {
+		return nil, err
+	}
+	for _, schema := range in.Schemas(name.Schema) {
+		if len(found) > 0 || access.Schema(schema, privilege.Usage) != nil {
+			continue
+		}
+		for _, r := range slices.Backward(snap.Meta.Retired) {
+			if r.Table.Schema == schema && r.Table.Name == name.Name {
+				found = append(found, r)
+			}
+		}
+	}
+	slices.SortStableFunc(found, func(a, b consensus.RetiredTable) int { return cmp.Compare(b.At, a.At) })
+	return found, nil
+}
+
+// latestDropped returns the table that UNDROP of a name brings back.
+func latestDropped(e *Executor, in *sessionctx.Scope, snap *cluster.Snapshot, name bind.TableName) (consensus.RetiredTable, error) {
+	named, err := retiredNamed(in, snap, name)
+	if err != nil {
+		return consensus.RetiredTable{}, err
+	}
+	for _, r := range named {
+		switch {
+		case len(snap.Meta.Definitions(r.Table, e.cluster.Now())) == 0:
+		case r.CanUndrop():
+			return r, nil
+		case r.Table.View != nil:
+			return r, sqlstate.New(sqlstate.WrongObjectType, "%s was a materialized view, not a table", r.Table.QualifiedName()).
+				WithHint("Create it again, or read its rows with AS OF SYSTEM TIME.")
+		}
+	}
+	missing := sqlstate.New(sqlstate.UndefinedTable, "there is no dropped table %q to bring back", cluster.DisplayName(name.Schema, name.Name))
+	if _, exists := in.Find(snap, name.Schema, name.Name); exists {
+		return consensus.RetiredTable{}, missing.WithHint("A relation of that name exists. RESTORE TABLE brings back a table's earlier rows.")
+	}
+	return consensus.RetiredTable{}, missing.
+		WithDetail("No table of that name was dropped, or its history is gone: history_retention, VACUUM, a lack of disk space or many later drops end it.").
+		WithHint("skein.table_history lists what can be brought back.")
+}
+
+// addForeignKey runs the statements that define a foreign key, with the caller's privileges.
+func addForeignKey(ctx context.Context, e *Executor, k consensus.ChildKey) error {
+	meta := e.cluster.Current().Meta
+	r := catalog.Reference{Key: k.Key, Child: meta.Relation(k.Child), Parent: meta.Relation(k.Key.Parent)}
+	if r.Child == nil || r.Parent == nil || !r.Fits() {
+		return sqlstate.New(sqlstate.UndefinedObject, "its columns, or the key that it references, are gone or have other types")
+	}
+	for _, text := range bind.ForeignKeyStatements(r) {
+		st, err := e.compiler.Compile(ctx, text)
+		if err == nil {
+			_, err = e.runUnread(ctx, st)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
