@@ -39,7 +39,7 @@ func (r *report) hung() bool { return r != nil && r.silent && time.Since(r.at) >
 // elect one. It also returns the nodes of the replicas that are silent or have stopped.
 func (s *Snapshot) lacksQuorum(id catalog.TabletID) (away []catalog.NodeID, lacks bool) {
 	tablet, known := s.TabletsByID[id]
-	if !known || !slices.ContainsFunc(s.reports, func(r report) bool { return r.silent }) && s.Leaders[id] != 0 {
+	if !known || s.Leaders[id] != 0 && !slices.ContainsFunc(s.reports, func(r report) bool { return r.silent }) {
 		return nil, false
 	}
 	certain := false
@@ -51,7 +51,11 @@ func (s *Snapshot) lacksQuorum(id catalog.TabletID) (away []catalog.NodeID, lack
 			continue
 		}
 		for _, status := range s.reports[at].Tablets {
-			if status.Tablet == id && status.Leader != 0 {
+			switch {
+			case status.Tablet != id:
+			case status.Failure != "":
+				away = append(away, replica.Node)
+			case status.Leader != 0:
 				return nil, false
 			}
 		}
@@ -72,7 +76,7 @@ func (c *Client) AwaitQuorum(ctx context.Context, table *catalog.Table, id catal
 		case time.Since(began) > quorumPatience:
 			return sqlstate.New(sqlstate.ConnectionFailure, "tablet %d of table %s has no quorum: its replicas on nodes %v are down or stopped",
 				id, table.QualifiedName(), away).
-				WithHint("Start those workers, and run the statement again. skein.replicas shows the state of each replica.")
+				WithHint("Start those workers or free their disks, and run the statement again. skein.replicas shows the state of each replica.")
 		}
 		retry.Sleep(ctx, statusPause)
 		_ = c.statuses.ask(ctx) // fails only when ctx ends
