@@ -3,7 +3,6 @@ package scan
 import (
 	"slices"
 
-	"skein/columnar"
 	"skein/storage/internal/segment"
 )
 
@@ -24,9 +23,7 @@ func (s *Scanner) OnlyTests(predicates []segment.Predicate) error {
 			continue
 		}
 		if greatest := meta.Extreme(table, sc.columns[0], true); greatest != nil {
-			greatest.Len = meta.Rows
-			u.sparse = false
-			u.vectors.Store(&decodedUnit{columns: []*columnar.Vector{greatest}})
+			u.standIn = greatest
 			u.skipped.Store(int64(u.blocks()))
 		}
 	}

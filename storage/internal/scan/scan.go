@@ -119,6 +119,7 @@ type scanUnit struct {
 	next     atomic.Int64       // first block nobody took
 	end      int64              // block after the last
 	row      []*columnar.Vector // the columns of the only row, if it was read already
+	standIn  *columnar.Vector   // a constant that replaces the only column; see OnlyTests
 	// sparse units are decoded block by block, not whole columns at once.
 	sparse   bool
 	skipped  atomic.Int64 // blocks that were left out after planning
@@ -275,6 +276,8 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 	switch {
 	case u.row != nil:
 		b.Cols = u.row
+	case u.standIn != nil:
+		b.Cols = append(make([]*columnar.Vector, 0, 2), u.standIn.Slice(from, to))
 	case u.sparse || s.scan.bound != nil && int(u.read.Add(1))*segment.BlockRows*sparseShare <= u.segment.Meta.Rows:
 		// A bound usually rules out the rest of a segment after its first blocks.
 		database := s.scan.db.NewReader()
