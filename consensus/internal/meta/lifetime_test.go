@@ -71,4 +71,8 @@ func TestExpiryJobAdmitsOnePass(t *testing.T) {
 
 	mustAccept(t, applyTo(t, s, CmdDropTable, DropTable{RequestID: "z", ID: table.ID}))
 	mustReject(t, report("e", goOn, 21_000+pause, 0, ""), refused)
+	mustReject(t, report("e", end, 21_000+pause, 0, ""), refused)
+	if left := s.Snapshot().Jobs; len(left) > 0 {
+		t.Errorf("the dropped table has left %+v", left)
+	}
 }

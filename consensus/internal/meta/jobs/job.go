@@ -263,7 +263,7 @@ func (s *Set) put(job Job) {
 func (s *Set) trimHistory() {
 	var over []uint64
 	for id, job := range s.byID {
-		if job.State != JobRunning {
+		if job.State != JobRunning && job.Kind != JobExpiry { // That one lasts as long as its table.
 			over = append(over, id)
 		}
 	}
@@ -288,7 +288,12 @@ func (s *Set) RetireTable(table catalog.TableID) {
 
 func (s *Set) abortWhere(dropped func(Job) bool) {
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		if job := s.byID[id]; dropped(job) && job.State == JobRunning {
+		switch job := s.byID[id]; {
+		case !dropped(job):
+		case job.Kind == JobExpiry:
+			delete(s.byID, id)
+			s.host.Erase(JobRecord, id)
+		case job.State == JobRunning:
 			job.State, job.Error, job.Note = JobAborted, "the table was dropped", ""
 			s.put(job)
 		}
