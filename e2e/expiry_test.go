@@ -53,6 +53,8 @@ func TestExpiryRemovesOnlyExpiredRows(t *testing.T) {
 		CREATE TABLE days WITH (ttl = '1 month') AS SELECT current_date - n AS day, n FROM (VALUES (27), (33)) v (n);
 		CREATE TABLE added AS SELECT 1 AS n;
 		ALTER TABLE added ADD at timestamp(0) DEFAULT '2020-01-01', SET (ttl = '1 day')`)
+	before, err := harness.Query(harness.Context(t), c, "SELECT clock_timestamp()::text")
+	harness.NoError(t, err)
 	harness.MustExec(t, holder, `BEGIN; SELECT 1 FROM t WHERE id = 5 FOR UPDATE; SELECT 1 FROM t WHERE id = 6 FOR SHARE;
 		UPDATE t SET at = '2200-01-01' WHERE id = 7`)
 	harness.MustExec(t, c, "ALTER TABLE t SET (ttl = '1 second')")
@@ -67,6 +69,7 @@ func TestExpiryRemovesOnlyExpiredRows(t *testing.T) {
 	harness.Until(t, c, "SELECT n FROM west ORDER BY n", "0", "1")
 	harness.Until(t, c, "SELECT n FROM days", "27")
 	harness.Until(t, c, "SELECT count(*) FROM added", "0")
+	harness.ExpectRows(t, c, "SELECT count(*) FROM t AS OF SYSTEM TIME '"+before[0]+"'", "7")
 }
 
 func TestExpiryDecodesNoExpiredSegment(t *testing.T) {

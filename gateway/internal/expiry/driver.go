@@ -19,6 +19,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/internal/staging"
 	"skein/sqlstate"
 )
 
@@ -93,7 +94,7 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 	sizes := map[catalog.TableID]size{}
 	for _, t := range snap.Tables() {
 		job := jobs[t.ID]
-		if t.TTL == nil && (job == nil || job.State != consensus.JobRunning) {
+		if t.TTL == nil && (job == nil || job.State != consensus.JobRunning) || staging.IsSchema(t.Schema) { // A restore counts its rows.
 			continue
 		}
 		sizes[t.ID] = size{}
@@ -146,7 +147,7 @@ func (d *Driver) drive(ctx context.Context, t *catalog.Table) {
 	err := p.report(ctx, consensus.ReportExpiry{Step: consensus.ExpiryBegins})
 	if err != nil {
 		d.Logger.Debug("a pass of expiry did not begin", "table", t.QualifiedName(), "err", err)
-		d.finish(t, outcome{refused: errors.Is(err, errRefused), failed: true})
+		d.finish(t, outcome{failed: !errors.Is(err, errRefused)})
 		return
 	}
 	err = p.run(ctx)
@@ -161,7 +162,7 @@ func (d *Driver) drive(ctx context.Context, t *catalog.Table) {
 		d.Logger.Warn("a pass of expiry has failed, and will be repeated", "table", t.QualifiedName(), "err", err)
 	}
 	d.Passes.WithLabelValues(result).Inc()
-	end.RestMS = d.finish(t, outcome{failed: err != nil, found: p.found, removed: p.removed.Load(), scanTime: p.scanTime}).Milliseconds()
+	end.RestMS = d.finish(t, outcome{failed: err != nil, quiet: p.quiet, found: p.found, removed: p.removed.Load(), scanTime: p.scanTime}).Milliseconds()
 	if err := p.report(context.WithoutCancel(ctx), end); err != nil { // The lease ends the pass instead.
 		d.Logger.Debug("the end of a pass of expiry was not recorded", "table", t.QualifiedName(), "err", err)
 	}

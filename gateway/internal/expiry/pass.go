@@ -31,7 +31,7 @@ const (
 // errRefused says that the meta group has refused a report. That is no failure of the job.
 var errRefused = errors.New("the pass does not have the expiry job of this table")
 
-// errEnough ends a query at passRows. A limit in the plan would separate the scan from its
+// errEnough ends a query early. A limit in the plan would separate the scan from its
 // projection, and so make workers decode every segment.
 var errEnough = errors.New("the pass has enough rows")
 
@@ -42,6 +42,7 @@ type pass struct {
 	table *catalog.Table
 
 	found    int
+	quiet    bool // No stored row expires within quietTime.
 	scanTime time.Duration
 	removed  atomic.Int64
 }
@@ -127,6 +128,9 @@ func (p *pass) find(ctx context.Context) (steps []txn.RowSet, err error) {
 	if err != nil && !errors.Is(err, errEnough) {
 		return nil, err
 	}
+	if p.found == 0 {
+		return nil, p.lookAhead(ctx)
+	}
 	for _, step := range steps {
 		for id := range step {
 			if _, ok := p.table.Tablet(id); !ok {
@@ -135,6 +139,18 @@ func (p *pass) find(ctx context.Context) (steps []txn.RowSet, err error) {
 		}
 	}
 	return steps, nil
+}
+
+// lookAhead sets quiet.
+func (p *pass) lookAhead(ctx context.Context) error {
+	query, err := expiredRows(p.table, p.now().Add(quietTime))
+	if err == nil {
+		err = p.Query(ctx, query, constraint.Read{}, func(*columnar.Batch) error { return errEnough })
+	}
+	if p.quiet = err == nil; errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
 }
 
 // expiredRows returns the query for the tablets and ids of expired rows. It selects no stored

@@ -10,22 +10,25 @@ import (
 )
 
 const (
-	// The rest between two passes is a tenth of the TTL, within leastRest and usualRest. It doubles
-	// up to longestRest while passes fail, or find nothing in a table that does not change.
-	leastRest, usualRest, longestRest = time.Second, 5 * time.Second, time.Minute
+	// The rest between two passes is a tenth of the TTL, within these bounds.
+	leastRest, usualRest = time.Second, 5 * time.Second
+	// longestRetry bounds the rest after failures, which doubles.
+	longestRetry = 15 * time.Second
+	// quietTime is the rest of a table that does not change, and has no row that expires so soon.
+	quietTime = time.Minute
 	// restPerScan bounds the share of the time in which a table is scanned.
 	restPerScan = 10
 )
 
 // schedule says when a gateway next tries a pass over one version of a table.
 type schedule struct {
-	version uint64
-	running bool
-	size    size      // at the start of the last pass
-	next    time.Time // if the table has changed since
-	quiet   time.Time // if it has not
-	idle    int       // passes in a row that have failed or found nothing
-	seen    int64     // when the job was last updated, as known at the start of the last pass
+	version  uint64
+	running  bool
+	size     size      // at the start of the last pass
+	next     time.Time // if the table has changed since
+	quiet    time.Time // if it has not
+	failures int       // of passes in a row
+	seen     int64     // when the job was last updated, as known at the start of the last pass
 }
 
 // unsettled reports whether a job that admits a pass needs one even if no row has expired: its
@@ -45,7 +48,7 @@ func (s *schedule) due(now time.Time, current size) bool {
 // outcome is what a schedule needs to know of a pass.
 type outcome struct {
 	failed   bool
-	refused  bool // It has failed to begin, because another one runs or has just ended.
+	quiet    bool
 	found    int
 	removed  int64
 	scanTime time.Duration
@@ -53,25 +56,22 @@ type outcome struct {
 
 // after plans the next pass, and returns the least time until then.
 func (s *schedule) after(now time.Time, ttl *catalog.TTL, o outcome) time.Duration {
-	tenth := longestRest
+	rest := usualRest
 	if ttl != nil && ttl.Months == 0 && ttl.Days == 0 {
-		tenth = min(max(time.Duration(ttl.Nanos)/10, leastRest), longestRest)
+		rest = min(max(time.Duration(ttl.Nanos)/10, leastRest), usualRest)
 	}
-	rest, quiet := max(min(tenth, usualRest), restPerScan*o.scanTime), time.Duration(0)
-	s.idle++
-	switch doublings := min(s.idle-1, 6); {
-	case o.refused:
-		s.idle = 0
+	rest = max(rest, restPerScan*o.scanTime)
+	failures := 0
+	switch {
 	case o.failed:
-		rest = min(leastRest<<doublings, longestRest/4)
-	case o.found == 0:
-		quiet = min(usualRest<<doublings, tenth)
+		rest, failures = min(leastRest<<min(s.failures, 4), longestRetry), s.failures+1
 	case o.found == passRows && o.removed > 0: // More rows wait.
-		rest, s.idle = 0, 0
-	default:
-		s.idle = 0
+		rest = 0
 	}
-	s.running, s.next, s.quiet = false, now.Add(rest), now.Add(quiet)
+	s.running, s.failures, s.next, s.quiet = false, failures, now.Add(rest), now
+	if o.quiet {
+		s.quiet = now.Add(quietTime - o.scanTime)
+	}
 	return rest
 }
 

@@ -37,11 +37,9 @@ func TestSurveyPassesOverTablesWithoutOldRows(t *testing.T) {
 func TestScheduleRests(t *testing.T) {
 	now, month := utc(t, "2026-01-10 12:00:00"), &catalog.TTL{Days: 30}
 	var s schedule
-	for range 100 {
-		s.after(now, month, outcome{})
-	}
-	if soon := now.Add(usualRest); s.due(soon, s.size) || !s.due(soon, size{rows: 1}) || !s.due(now.Add(longestRest), s.size) {
-		t.Errorf("after passes that found nothing: %+v", s)
+	s.after(now, month, outcome{quiet: true})
+	if soon := now.Add(usualRest); s.due(soon, s.size) || !s.due(soon, size{rows: 1}) || !s.due(now.Add(quietTime), s.size) {
+		t.Errorf("after a pass over a quiet table: %+v", s)
 	}
 	for _, c := range []struct {
 		ttl  *catalog.TTL
