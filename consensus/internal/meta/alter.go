@@ -26,6 +26,8 @@ type AlterTable struct {
 	Actions   []AlterAction   `json:"actions"`
 	// Definition, if set, already includes the Actions that change columns.
 	Definition *Definition `json:"definition,omitempty"`
+	// Restores says that the Definition and its copy are the table's past. Its columns may have other names.
+	Restores bool `json:"restores,omitempty"`
 }
 
 // AlterKind is a kind of AlterAction.
@@ -116,10 +118,12 @@ func (s *State) alterTable(r *AlterTable) response {
 	}
 	s.cascade(broken...)
 	if t.ID != r.ID {
-		if err := s.redirectViews(record.Table, &t); err != nil {
+		if err := s.redirectViews(record.Table, &t, r.Restores); err != nil {
 			return rejected(err)
 		}
-		s.retire(r.ID, TableRewritten, t.ID, nil)
+		if s.retire(r.ID, TableRewritten, t.ID, nil); r.Restores {
+			s.markRestored(record.Table)
+		}
 	}
 	for _, child := range children {
 		// Another transaction's hidden child was not checked against a transaction's copy, and so loses its parent.

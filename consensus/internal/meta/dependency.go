@@ -145,8 +145,8 @@ func (s *State) brokenViews(old, altered *catalog.Table, actions []AlterAction) 
 }
 
 // redirectViews makes the views on old read its replacement t. Columns are matched by
-// name. If t lacks a column that a view uses, nothing changes.
-func (s *State) redirectViews(old, t *catalog.Table) *sqlstate.Error {
+// name, unless byID is set. If t lacks a column that a view uses, nothing changes.
+func (s *State) redirectViews(old, t *catalog.Table, byID bool) *sqlstate.Error {
 	var changed []*catalog.Table
 	for _, reader := range s.readers()[old.ID] {
 		v, definition := *reader, *reader.View
@@ -162,8 +162,11 @@ func (s *State) redirectViews(old, t *catalog.Table) *sqlstate.Error {
 				if at := c.Ordinal(old); at >= 0 {
 					name = old.Columns[at].Name
 				}
-				c.ID = 0
-				if at := t.Column(name); at >= 0 {
+				at := t.Column(name)
+				if byID {
+					at = c.Ordinal(t)
+				}
+				if c.ID = 0; at >= 0 {
 					c.ID = t.ColumnID(at)
 				}
 				if !provides(t, *c) {

@@ -212,6 +212,10 @@ func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
 		case privilege.Table:
 			if t := s.Relation(catalog.TableID(n.ID)); t != nil {
 				err = a.Table(t, n.Privileges)
+			} else if r, ok := s.RetiredByID(catalog.TableID(n.ID)); ok && n.Past {
+				retired := *r.Table
+				retired.ACL = s.PresentACL(r)
+				err = a.Table(&retired, n.Privileges)
 			}
 		case privilege.Sequence:
 			if q := s.SequenceByID(catalog.SequenceID(n.ID)); q != nil {

@@ -27,6 +27,8 @@ type Retirement struct {
 	// At is the commit timestamp of the end.
 	At    uint64      `json:"at"`
 	Cause RetireCause `json:"cause"`
+	// Restored says that the rewrite was a RESTORE TABLE.
+	Restored bool `json:"restored,omitempty"`
 }
 
 // RetiredTable is a dropped, replaced or rewritten table whose history has not ended. Nodes
@@ -35,6 +37,8 @@ type RetiredTable struct {
 	// Table has the last name and definition. See MetaSnapshot.PresentACL for its grants.
 	Table *catalog.Table `json:"table"`
 	Retirement
+	// Sequences are those that the table owned or that its defaults used, as they were at its end.
+	Sequences []*SequenceState `json:"sequences,omitempty"`
 }
 
 // CanUndrop reports whether an UndropTable can name the table.

@@ -141,6 +141,16 @@ func (s *State) retire(id catalog.TableID, cause RetireCause, heir catalog.Table
 	s.historyGrew = true
 }
 
+// markRestored notes that RESTORE TABLE has rewritten a table. Its heir may lack foreign keys and
+// sequences of it, which a restore of that restore brings back.
+func (s *State) markRestored(old *catalog.Table) {
+	if r := s.tables.byID[old.ID]; r != nil {
+		s.tables.amend(r, func(r *tableRecord) {
+			r.Retired.Restored, r.Retired.Sequences, r.Table.ForeignKeys = true, s.sequencesOf(old), old.ForeignKeys
+		})
+	}
+}
+
 func (s *State) retention(t *catalog.Table) time.Duration {
 	return (&MetaSnapshot{Settings: s.settings}).HistoryRetention(t)
 }
@@ -156,7 +166,9 @@ func (s *State) forget(r *tableRecord) {
 }
 
 // public describes a retired table as snapshots do.
-func (r *tableRecord) public() RetiredTable { return RetiredTable{r.Table, r.Retired.Retirement} }
+func (r *tableRecord) public() RetiredTable {
+	return RetiredTable{r.Table, r.Retired.Retirement, r.Retired.Sequences}
+}
 
 func (s *State) endHistory(r *EndHistory) response {
 	changed := s.counters.HistoryBegan == 0 // The next version begins it.

@@ -229,7 +229,9 @@ func (s *State) setSequence(r *SetSequence) response {
 		return rejected(droppedSequence())
 	}
 	q := *s.sequences[r.ID]
-	if err := sequences.Set(&q, r.Last, r.Called); err != nil {
+	if r.OnlyAhead {
+		sequences.Skip(&q, r.Last)
+	} else if err := sequences.Set(&q, r.Last, r.Called); err != nil {
 		return rejected(err)
 	}
 	if q.Cache > 1 { // gateways must discard the values that they keep

@@ -144,7 +144,7 @@ func (s *State) publishTable(r *PublishTable) response {
 		if err := s.restrictChildren("replace", "Drop the foreign key first, or change the rows with MERGE.", replaced); err != nil {
 			return rejected(err)
 		}
-		if err := s.redirectViews(old, &t); err != nil {
+		if err := s.redirectViews(old, &t, false); err != nil {
 			return rejected(err)
 		}
 		s.removeTable(replaced, TableReplaced, t.ID)

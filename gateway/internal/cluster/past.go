@@ -21,6 +21,20 @@ func (s *Snapshot) TablesWithHistory() []*catalog.Table {
 	return all
 }
 
+// LastNamed returns the table that has a name, or else the one that was retired last under it, or nil.
+func (s *Snapshot) LastNamed(schema, name string) *catalog.Table {
+	if t, ok := s.Meta.TableNamed(schema, name); ok {
+		return t
+	}
+	var last consensus.RetiredTable
+	for _, r := range s.Meta.Retired {
+		if r.Table.Schema == schema && r.Table.Name == name && r.At > last.At {
+			last = r
+		}
+	}
+	return last.Table
+}
+
 // pastStats estimates the size of a table at an earlier time. Any row of its history may have
 // existed then, so an emptied table does not pass for a small one.
 func (s *Snapshot) pastStats(t *catalog.Table) (planner.TableStats, error) {
@@ -64,8 +78,11 @@ const pasteTime = time.Minute
 func (c *Client) HistoryGone(ctx context.Context, schema, name string, at uint64) *sqlstate.Error {
 	snap, now := c.RefreshLeaders(ctx), c.Now()
 	oldest := uint64(math.MaxUint64)
-	named := func(d catalog.FormerDefinition) bool { return d.Schema == schema && d.Name == name }
+	last := snap.LastNamed(schema, name)
 	for _, t := range snap.TablesWithHistory() {
+		named := func(d catalog.FormerDefinition) bool {
+			return d.Schema == schema && d.Name == name || last != nil && snap.Meta.Lineage(t) == snap.Meta.Lineage(last)
+		}
 		// The retention's end moves on while the user reads the error.
 		soon := consensus.TimestampOf(consensus.TimeOf(now).Add(min(snap.Meta.HistoryRetention(t)/10, pasteTime)))
 		definitions := snap.Meta.Definitions(t, soon)

@@ -120,8 +120,9 @@ func (c bindCatalog) tableIn(ctx context.Context, snap *cluster.Snapshot, schema
 		return nil, noHistory(present)
 	case exists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable:
 		return nil, sqlstate.New(sqlstate.ObjectNotInState, "table %s has no history under this name, because the transaction has not committed", present.QualifiedName())
-	case exists:
-		if d, ok := formerName(snap.Meta, present, at, now); ok {
+	}
+	if last := snap.LastNamed(schema, name); last != nil {
+		if d, ok := formerName(snap.Meta, last, at, now); ok {
 			past, err = snap.Meta.TableAt(d.Schema, d.Name, at, now)
 		}
 	}
@@ -150,11 +151,7 @@ func noHistory(t *catalog.Table) error {
 
 // formerName returns the definition that a table, or one whose place it has taken, had at a timestamp.
 func formerName(meta *consensus.MetaSnapshot, t *catalog.Table, at, now uint64) (catalog.FormerDefinition, bool) {
-	var candidates []*catalog.Table
-	if slices.ContainsFunc(meta.Tables, func(visible *catalog.Table) bool { return visible.ID == t.ID }) {
-		stored, _ := meta.Table(t.ID)
-		candidates = append(candidates, stored)
-	}
+	candidates := []*catalog.Table{t}
 	for _, r := range meta.Retired {
 		if meta.Lineage(r.Table) == meta.Lineage(t) {
 			candidates = append(candidates, r.Table)

@@ -169,10 +169,10 @@ func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, ar
 		if stmt, err = s.cfg.Compiler.CompileIn(ctx, in, p.text); err != nil {
 			return nil, nil, err
 		}
-		// The client relies on the schemas that it was given. The columns of files may
+		// The client relies on the schemas that it was given. The columns of files and of the past may
 		// change, though, for drivers that take the schema from each execution.
-		followsFiles := stmt.ReadsFiles() && !isJava(ctx)
-		if !followsFiles && fingerprint(stmt.Schema()) != p.result || fingerprint(stmt.ParameterSchema()) != p.parameters {
+		follows := (stmt.ReadsFiles() || stmt.ReadsPast()) && !isJava(ctx)
+		if !follows && fingerprint(stmt.Schema()) != p.result || fingerprint(stmt.ParameterSchema()) != p.parameters {
 			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
 				WithHint("the setting numeric_rules, or a table or file of the statement, was changed: prepare it again")
 		}
@@ -181,7 +181,12 @@ func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, ar
 	if err := markWidened(ctx, stmt, &args); err != nil {
 		return nil, nil, err
 	}
-	return s.cfg.Compiler.Apply(ctx, stmt, &args, &p.caster)
+	applied, sets, err := s.cfg.Compiler.Apply(ctx, stmt, &args, &p.caster)
+	if err == nil && applied.ReadsPast() && isJava(ctx) && !p.untyped && fingerprint(applied.Schema()) != p.result {
+		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "the table had other columns at that time than the prepared statement has").
+			WithHint("Write the time of AS OF SYSTEM TIME into the text.")
+	}
+	return applied, sets, err
 }
 
 // DoPutPreparedStatementUpdate runs a prepared statement once for each set of

@@ -94,7 +94,7 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 
 // alterRequest returns the command that applies a plan to a version of its table.
 func alterRequest(plan *bind.AlterPlan, t *catalog.Table) consensus.AlterTable {
-	request := consensus.AlterTable{RequestID: cluster.NewID(), ID: t.ID}
+	request := consensus.AlterTable{RequestID: cluster.NewID(), ID: t.ID, Restores: plan.Past != nil}
 	for _, a := range plan.Actions {
 		request.Actions = append(request.Actions, consensus.AlterAction{
 			Kind: alterKinds[a.Kind], Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,

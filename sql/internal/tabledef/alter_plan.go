@@ -42,10 +42,13 @@ type AlterPlan struct {
 	Parents []catalog.TableID
 	// Cascade allows the table to lose a key that foreign keys reference. They are then dropped.
 	Cascade bool
+	// Past is set for RESTORE TABLE. The rewrite copies its rows instead of the present ones.
+	Past *catalog.Table
 
-	values  map[int]planner.Expr // of new and converted columns by id, over the old columns
-	notNull []int                // ids of the columns to validate
-	checks  []string             // names of the constraints to validate
+	unchecked []string             // names of the constraints that the rows of Past are exempt from
+	values    map[int]planner.Expr // of new and converted columns by id, over the old columns
+	notNull   []int                // ids of the columns to validate
+	checks    []string             // names of the constraints to validate
 }
 
 // Validation is a query that must have no rows.
@@ -144,7 +147,7 @@ func (a *alterer) applyToColumn(action AlterAction) error {
 func (p *AlterPlan) Copy(locked *catalog.Table) *catalog.Table {
 	t := *p.Table
 	t.Layout, t.WriteEpoch, t.Tablets, t.ForeignKeys, t.Lock = 0, 0, nil, nil, locked.Lock
-	t.Checks = slices.DeleteFunc(slices.Clone(t.Checks), func(c catalog.Check) bool { return c.NotValid })
+	t.Checks = slices.DeleteFunc(slices.Clone(t.Checks), func(c catalog.Check) bool { return c.NotValid || slices.Contains(p.unchecked, c.Name) })
 	t.Indexes = slices.DeleteFunc(slices.Clone(t.Indexes), func(x catalog.Index) bool { return x.NotValid })
 	for _, from := range p.Table.Tablets {
 		t.Tablets = append(t.Tablets, catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh})
@@ -158,6 +161,10 @@ func (p *AlterPlan) Copy(locked *catalog.Table) *catalog.Table {
 // Rows returns the query that converts the rows of the locked table to the columns of
 // target, which is the created Copy. The writer computes the generated columns.
 func (p *AlterPlan) Rows(ctx context.Context, locked, target *catalog.Table) (_ planner.Node, err error) {
+	if p.Past != nil {
+		_, projection := querybind.TableRelation(p.Past, -1)
+		return &planner.Scan{Table: p.Past, Alias: p.Past.Name, Projection: projection}, nil
+	}
 	_, projection := querybind.TableRelation(locked, -1)
 	out := &planner.Project{Input: &planner.Scan{Table: locked, Alias: locked.Name, Projection: projection}}
 	stored := out.Input.Schema()

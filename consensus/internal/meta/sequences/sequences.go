@@ -56,6 +56,8 @@ type SetSequence struct {
 	ID        catalog.SequenceID `json:"id"`
 	Last      int64              `json:"last"`
 	Called    bool               `json:"called,omitempty"`
+	// OnlyAhead makes the sequence skip the values up to Last, and never go back.
+	OnlyAhead bool `json:"only_ahead,omitempty"`
 }
 
 // stepsLeft returns how often the increment can be added to a value within the range.
@@ -118,6 +120,13 @@ func Return(q *SequenceState, unused ValueRange) bool {
 	}
 	q.Last = last
 	return true
+}
+
+// Skip moves a sequence so that its next value lies beyond one. It ignores a value outside its range.
+func Skip(q *SequenceState, value int64) {
+	if ahead := value == q.Last || (value > q.Last) == (q.Increment > 0); ahead && q.Min <= value && value <= q.Max {
+		q.Last, q.Called = value, true
+	}
 }
 
 // Set moves a sequence to a position within its range.

@@ -1,0 +1,258 @@
+package statement
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/dml"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/txn"
+	"skein/internal/base/notice"
+	"skein/internal/privilege"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+func init() {
+	register(handler[*bind.RestoreTables]{kind: "ddl", transactional: true, update: restoreTables})
+}
+
+// restoreTables runs RESTORE TABLE as a transaction that rewrites each table from its past. A rewrite
+// deletes no rows, so it starts no referential action, and the former copy stays as history.
+func restoreTables(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
+	bound, err := r.Statement.Substitute(r.Sets[0])
+	if err != nil {
+		return dml.Result{}, err
+	}
+	var last *restoration
+	attempt := func(ctx context.Context) error {
+		last = &restoration{Executor: e, in: txn.From(ctx), successors: map[catalog.TableID]catalog.TableID{}}
+		return last.run(ctx, bound.(*bind.RestoreTables).Tables)
+	}
+	err = e.cluster.Retry(ctx, alterAttempts, alterDoublings, func() (bool, error) {
+		if in := txn.From(ctx); in != nil {
+			err := in.Write(ctx, attempt)
+			return retry.CanRerun(err) && !txn.IsConflict(err), err
+		}
+		err := e.txns.Implicit(ctx, false, attempt)
+		return retry.CanRerun(err) || sqlstate.CodeOf(err) == sqlstate.Deadlock, err
+	})
+	if err == nil {
+		notice.From(ctx).Add(last.notices...)
+	}
+	return dml.Result{}, err
+}
+
+// restoration is one attempt of a RESTORE TABLE.
+type restoration struct {
+	*Executor
+	in         *txn.Transaction
+	successors map[catalog.TableID]catalog.TableID // of the tables that are restored already
+	notices    []string
+}
+
+func (r *restoration) catalog() *consensus.MetaSnapshot { return r.txns.Catalog(r.in) }
+
+func (r *restoration) run(ctx context.Context, tables []bind.RestoredTable) error {
+	for _, t := range tables {
+		if err := r.rewrite(ctx, t); err != nil {
+			return err
+		}
+	}
+	// The tables are checked when all have their rows, because they may reference each other.
+	var restored []*catalog.Table
+	for _, t := range tables {
+		now, ok := r.catalog().TableNamed(t.Name.Schema, t.Name.Name)
+		if !ok {
+			return cluster.TabletsChanged(t.Past)
+		}
+		if err := r.checkReferences(ctx, now, restored); err != nil {
+			return err
+		}
+		restored = append(restored, now)
+	}
+	for i, t := range restored {
+		if err := r.advanceSequences(ctx, t, tables[i].Past); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rewrite replaces one table by a copy of its past.
+func (r *restoration) rewrite(ctx context.Context, target bind.RestoredTable) error {
+	if _, err := r.cluster.Fresh(ctx); err != nil {
+		return err
+	}
+	scope, err := r.sessions.Scope(ctx)
+	if err != nil {
+		return err
+	}
+	t, err := r.compiler.LookupTarget(ctx, scope, target.Name.Schema, target.Name.Name)
+	if err == nil {
+		err = r.mayAlter(ctx, t)
+	}
+	if err != nil {
+		return err
+	}
+	plan, err := r.plan(ctx, t, target.Past)
+	if err != nil {
+		return err
+	}
+	if err := alterInTransaction(ctx, r.Executor, r.in, plan, t); err != nil {
+		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, r.Executor, t) {
+			return cluster.TabletsChanged(t)
+		}
+		return cannotRestore(t, r.cluster.ReportDropped(ctx, err, target.Past))
+	}
+	if now, ok := r.catalog().TableNamed(t.Schema, t.Name); ok {
+		r.successors[t.ID] = now.ID
+	}
+	return nil
+}
+
+func (r *restoration) plan(ctx context.Context, t, past *catalog.Table) (*bind.AlterPlan, error) {
+	meta, committed := r.catalog(), r.cluster.Current().Meta
+	stored, ok := committed.Stored(past.ID)
+	if !ok {
+		return nil, cluster.HistoryEnded(past)
+	}
+	related := committed.Lineage(stored) == committed.Lineage(t)
+	from := bind.Restoration{
+		Now: t, Past: past, Stored: stored, SameIDs: related, Succeeded: !related, Children: meta.ReferencesTo(t.ID),
+		Parent: func(id catalog.TableID) *catalog.Table {
+			if at := slices.IndexFunc(meta.Tables, func(t *catalog.Table) bool { return t.ID == id || t.ID == r.successors[id] }); at >= 0 {
+				return meta.Tables[at]
+			}
+			return nil
+		},
+		IndexTaken: func(name string) bool {
+			return slices.ContainsFunc(meta.Tables, func(other *catalog.Table) bool {
+				return other.Schema == t.Schema && other.ID != t.ID && (other.IndexNamed(name) >= 0 || name != "" && other.KeyName == name)
+			})
+		},
+	}
+	for _, end := range committed.Retired {
+		if stored.ID != t.ID && end.At > past.AsOf && committed.Lineage(end.Table) == committed.Lineage(t) {
+			from.SameIDs = from.SameIDs && end.Cause == consensus.TableRewritten
+			from.Succeeded = from.Succeeded || end.Cause != consensus.TableRewritten || end.Restored
+		}
+	}
+	for _, q := range meta.Sequences {
+		from.Sequences = append(from.Sequences, &q.Sequence)
+	}
+	plan, notices, err := from.Plan(ctx)
+	if err != nil {
+		return nil, cannotRestore(t, err)
+	}
+	r.notices = append(r.notices, notices...)
+	return plan, r.check(ctx, func(a consensus.Access) (err error) {
+		for _, id := range plan.Parents {
+			if known := func(k catalog.ForeignKey) bool { return k.Parent == id }; err == nil && !slices.ContainsFunc(t.ForeignKeys, known) {
+				err = a.Table(from.Parent(id), privilege.References)
+			}
+		}
+		return err
+	})
+}
+
+// cannotRestore words the errors of a rewrite that a constraint or a view of today prevents.
+func cannotRestore(t *catalog.Table, err error) error {
+	cause, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok {
+		return err
+	}
+	told := *cause
+	switch cause.Code {
+	case sqlstate.UniqueViolation, sqlstate.CheckViolation, sqlstate.UndefinedFunction, sqlstate.DatatypeMismatch:
+		told.Hint = "The table of then does not fit this constraint. Drop the constraint, or copy the rows with CREATE TABLE AS."
+	case sqlstate.DependentObjects, sqlstate.FeatureNotSupported:
+		told.Hint = "The table did not have that column, type or key then. Drop what depends on it first."
+	default:
+		return err
+	}
+	told.Message = fmt.Sprintf("cannot restore table %s: %s", t.QualifiedName(), cause.Message)
+	return &told
+}
+
+// checkReferences fails if a foreign key from or to a restored table is broken. It skips those that it has
+// checked with other tables. The rewrite has locked both sides.
+func (r *restoration) checkReferences(ctx context.Context, t *catalog.Table, checked []*catalog.Table) error {
+	meta := r.catalog()
+	children := slices.DeleteFunc(meta.ReferencesTo(t.ID), func(ref catalog.Reference) bool { return ref.Child.ID == t.ID })
+	for _, ref := range slices.Concat(meta.ReferencesFrom(t.ID), children) {
+		if ref.Hidden || ref.Key.NotValid || slices.ContainsFunc(checked, func(c *catalog.Table) bool { return c.ID == ref.Child.ID || c.ID == ref.Parent.ID }) {
+			continue
+		}
+		orphans := constraint.Orphans(
+			&planner.Scan{Table: ref.Child, Alias: ref.Child.Name, Projection: ref.ChildOrdinals()},
+			&planner.Scan{Table: ref.Parent, Alias: ref.Parent.Name, Projection: ref.ParentOrdinals()}, len(ref.Key.Columns))
+		err := r.dml.Query(ctx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
+			return batchutil.EachRow(b, func(row int) error {
+				return sqlstate.New(sqlstate.ForeignKeyViolation, "cannot restore table %s: that would violate foreign key constraint %q of table %s",
+					t.QualifiedName(), ref.Key.Name, ref.Child.QualifiedName()).
+					WithDetail("%s would not be present in table %q.", ref.Child.DescribeKey(ref.ChildOrdinals(), catalog.AppendKey(nil, b.Cols, row)), ref.Parent.Name).
+					WithHint("Restore both tables in one statement, as in RESTORE TABLE a, b AS OF SYSTEM TIME x, or correct the other table first.")
+			})
+		})
+		if err != nil {
+			return r.withoutValues(ctx, ref.Child, err)
+		}
+	}
+	return nil
+}
+
+// advanceSequences moves the sequences of a restored table beyond its rows, and beyond the values that
+// the sequences of a replaced table have given out. A failure of the statement leaves a gap.
+func (r *restoration) advanceSequences(ctx context.Context, t, past *catalog.Table) error {
+	former, _ := r.cluster.Current().Meta.RetiredByID(past.ID)
+	for at, c := range t.Columns {
+		if c.Sequence == nil {
+			continue
+		}
+		used, err := r.lastValue(ctx, t, at, c.Sequence.Increment < 0)
+		if err != nil {
+			return err
+		}
+		for _, q := range former.Sequences {
+			if q.OwnerTable == past.ID && q.OwnerColumn == past.ColumnID(at) && q.Called {
+				used = append(used, q.Last)
+			}
+		}
+		for _, value := range used {
+			request := consensus.SetSequence{RequestID: cluster.NewID(), ID: c.Sequence.ID, Last: value, Called: true, OnlyAhead: true}
+			if err := r.cluster.Apply(ctx, consensus.MetaSetSequence, request); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// lastValue returns the greatest value of an integer column, or with descending the least. It returns
+// none for a column without values.
+func (r *restoration) lastValue(ctx context.Context, t *catalog.Table, at int, descending bool) (values []int64, err error) {
+	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: []int{at}}
+	wide := constraint.Project(constraint.WithoutNulls(scan, []int{0}), nil, constraint.Cast(planner.ColumnOf(scan.Schema(), 0), catalog.BigInt))
+	first := &planner.Sort{Input: wide, Keys: []planner.SortKey{{Descending: !descending}}, Limit: 1}
+	err = r.dml.Query(ctx, first, constraint.Read{}, func(b *columnar.Batch) error {
+		column, err := b.Cols[0].Flatten()
+		if err != nil {
+			return err
+		}
+		return batchutil.EachRow(b, func(row int) error {
+			values = append(values, columnar.Values[int64](column)[row])
+			return nil
+		})
+	})
+	return values, err
+}

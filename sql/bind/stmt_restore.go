@@ -1,0 +1,92 @@
+package bind
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"skein/catalog"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/tabledef"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+func init() {
+	registerVerb(parse.Restore, (*binder).restore)
+}
+
+type (
+	// HistoryCatalog is a Catalog that has the past of its tables.
+	HistoryCatalog = querybind.HistoryCatalog
+	// Restoration plans the restore of one table.
+	Restoration = tabledef.Restoration
+)
+
+// RestoreTables is RESTORE TABLE. It gives all tables their rows and columns of one time, or none.
+type RestoreTables struct {
+	Tables []RestoredTable
+}
+
+// RestoredTable is a present table, with the one that had its name then.
+type RestoredTable struct {
+	Name TableName
+	Past *catalog.Table
+}
+
+func (r *RestoreTables) substitute(*substitution) (Statement, error) { return r, nil }
+
+// restore binds RESTORE TABLE. Its tree is a SELECT from the tables, the last of which has the time.
+func (b *binder) restore() (*RestoreTables, error) {
+	malformed := b.ErrorAt(sqlstate.SyntaxError, -1, "RESTORE TABLE takes the names of tables and one time").
+		WithHint("Write RESTORE TABLE t [, ...] AS OF SYSTEM TIME '-10m'. To bring back some rows, use INSERT ... SELECT ... AS OF SYSTEM TIME.")
+	stmt := b.Statement().Tree.GetSelectStmt()
+	if len(stmt.GetFromClause()) == 0 || b.OnlyFields(stmt, "from_clause", "limit_option", "op") != nil {
+		return nil, malformed
+	}
+	names := slices.Clone(stmt.FromClause)
+	last := names[len(names)-1].GetRangeTableSample()
+	at, sample := b.Statement().AsOf(last)
+	if at == nil || sample != nil {
+		return nil, malformed
+	}
+	names[len(names)-1] = last.Relation
+	out := &RestoreTables{}
+	for _, n := range names {
+		r := n.GetRangeVar()
+		if r == nil || r.Alias != nil {
+			return nil, malformed
+		}
+		t, err := b.restoredTable(r, at)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(out.Tables, func(other RestoredTable) bool { return other.Name == t.Name }) {
+			return nil, b.ErrorAt(sqlstate.DuplicateTable, r.Location, "table %q is named twice", r.Relname)
+		}
+		out.Tables = append(out.Tables, t)
+	}
+	return out, nil
+}
+
+func (b *binder) restoredTable(r *pgquery.RangeVar, at *pgquery.Node) (RestoredTable, error) {
+	if err := b.CheckTableRef(r); err != nil {
+		return RestoredTable{}, err
+	}
+	t, err := b.TargetTable(r)
+	if missing, ok := err.(*sqlstate.Error); ok && missing.Code == sqlstate.UndefinedTable && missing.Hint == "" {
+		err = missing.WithHint("If it was dropped, run UNDROP TABLE first.")
+	}
+	if err != nil {
+		return RestoredTable{}, err
+	}
+	r = proto.CloneOf(r)
+	r.Schemaname = t.Schema
+	past, err := b.PastTable(r, at)
+	if err == nil && past.View != nil {
+		err = b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s was a materialized view at that time", t.QualifiedName()).
+			WithHint("Copy its rows with INSERT ... SELECT ... AS OF SYSTEM TIME.")
+	}
+	return RestoredTable{TableName{t.Schema, t.Name}, past}, err
+}

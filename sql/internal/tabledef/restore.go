@@ -1,0 +1,305 @@
+package tabledef
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
+	"skein/sql/parse"
+)
+
+// Restoration is what RESTORE TABLE makes the new definition of one table from.
+type Restoration struct {
+	// Now is the table to restore, and Past the one whose rows and columns it gets.
+	Now, Past *catalog.Table
+	// Stored is the last definition of the table with the id of Past.
+	Stored *catalog.Table
+	// SameIDs says that a column has the same id in Past and in Now.
+	SameIDs bool
+	// Succeeded says that Now has taken the place of Stored, and was not altered from it.
+	Succeeded bool
+	// Children are the foreign keys that reference Now.
+	Children []catalog.Reference
+	// Parent returns the present table that a former foreign key means, or nil.
+	Parent func(catalog.TableID) *catalog.Table
+	// IndexTaken reports whether another table of the schema has an index with a name.
+	IndexTaken func(name string) bool
+	// Sequences are all that exist.
+	Sequences []*catalog.Sequence
+}
+
+// restorer builds the plan of a Restoration.
+type restorer struct {
+	Restoration
+	creation
+	plan    *AlterPlan
+	notices []string
+}
+
+// Plan returns the rewrite that restores the table, and notices of what the table loses by it.
+func (r Restoration) Plan(ctx context.Context) (*AlterPlan, []string, error) {
+	t := *r.Now
+	t.Columns, t.Checks, t.Indexes, t.ForeignKeys = slices.Clone(t.Columns), nil, nil, nil
+	t.AssignColumnIDs()
+	t.PrimaryKey, t.Partitioning, t.Tablets = r.Past.PrimaryKey, r.Past.Partitioning, r.Past.Tablets
+	p := &restorer{Restoration: r, creation: creation{table: &t}, plan: &AlterPlan{Method: ByRewrite, Table: &t, Past: r.Past}}
+	p.columns()
+	if err := p.constraints(); err != nil {
+		return nil, nil, err
+	}
+	for _, check := range t.Checks {
+		ages, err := readsClock(ctx, &t, check)
+		if err != nil {
+			return nil, nil, err
+		}
+		if ages {
+			p.plan.unchecked = append(p.plan.unchecked, check.Name)
+		}
+	}
+	return p.plan, p.notices, nil
+}
+
+func (p *restorer) notef(format string, args ...any) {
+	p.notices = append(p.notices, "table "+p.Now.QualifiedName()+": "+fmt.Sprintf(format, args...))
+}
+
+// columns gives the table the columns of then. A column that is still there keeps its present id, by
+// which views, foreign keys and sequences know it.
+func (p *restorer) columns() {
+	present, past := p.table.Columns, p.Past.Columns
+	matches := slices.Repeat([]int{-1}, len(past)) // the ordinals in present
+	for i := 0; p.SameIDs && i < len(past); i++ {
+		matches[i] = p.table.ColumnByID(p.Past.ColumnID(i))
+	}
+	for i, c := range past {
+		if at := p.table.Column(c.Name); matches[i] < 0 && !slices.Contains(matches, at) {
+			matches[i] = at
+		}
+	}
+	p.table.Columns = slices.Clone(past)
+	for i := range past {
+		c, now := &p.table.Columns[i], catalog.Column{}
+		if matches[i] >= 0 {
+			now = present[matches[i]]
+		}
+		survives := p.SameIDs && !p.Succeeded && now.ID == p.Past.ColumnID(i)
+		c.ID, c.Missing = now.ID, ""
+		p.columnDefault(c, now, survives)
+	}
+	p.table.AssignColumnIDs()
+	for at, c := range present {
+		if !slices.Contains(matches, at) {
+			p.notef("column %q is dropped, because the table did not have it then", c.Name)
+		}
+	}
+}
+
+// columnDefault settles the default and the sequence of a column. Now is its present counterpart, or zero.
+func (p *restorer) columnDefault(c *catalog.Column, now catalog.Column, survives bool) {
+	alike := now.ID != 0 && arrow.TypeEqual(c.Type, now.Type)
+	switch {
+	case c.Generated != "":
+	case survives && alike && now.Generated == "" && (now.Identity == "" || !c.Nullable):
+		c.Default, c.NumericRules, c.Identity, c.Sequence = now.Default, now.NumericRules, now.Identity, now.Sequence
+	case c.Sequence != nil && now.Sequence != nil && (alike || c.Sequence.ID == now.Sequence.ID):
+		c.Default, c.Sequence = now.Default, now.Sequence
+	case c.Sequence != nil:
+		c.Default, c.Sequence = "", &catalog.Sequence{SequenceOptions: c.Sequence.SequenceOptions}
+	case p.lacksSequence(c.Default):
+		p.notef("column %q has no default, because its sequence was dropped or renamed", c.Name)
+		c.Default = ""
+	}
+}
+
+// lacksSequence reports whether a stored default names a sequence that does not exist.
+func (p *restorer) lacksSequence(text string) bool {
+	for _, q := range p.Sequences {
+		text = strings.ReplaceAll(text, q.Reference(), "")
+	}
+	return strings.Contains(text, "'::regclass")
+}
+
+// origin is a definition whose constraints the restored table may take.
+type origin struct {
+	*catalog.Table
+	// at returns the ordinal in the restored table of the column with an id, or -1.
+	at func(id int) int
+}
+
+// ids converts column ids of an origin. It reports false if the restored table lacks one of the columns.
+func (p *restorer) ids(from origin, ids []int) (converted []int, ok bool) {
+	for _, id := range ids {
+		at := from.at(id)
+		if at < 0 {
+			return nil, false
+		}
+		converted = append(converted, p.table.Columns[at].ID)
+	}
+	return converted, true
+}
+
+// constraints gives the table its checks, indexes, foreign keys and TTL. The catalog does not keep those
+// of then. They are today's, or the last ones of the table that today's has succeeded.
+func (p *restorer) constraints() error {
+	t := p.table
+	today, former := origin{p.Now, t.ColumnByID}, origin{p.Stored, p.Past.ColumnByID}
+	all := func([]int) bool { return true }
+	lost := func(ids []int) bool {
+		return slices.ContainsFunc(ids, func(id int) bool { return p.Now.ColumnByID(id) < 0 })
+	}
+	main, other, wanted := today, former, lost
+	if p.Succeeded {
+		main, other = former, today
+		wanted = func([]int) bool { return false }
+	}
+	if t.KeyName = main.KeyName; len(t.PrimaryKey) == 0 || p.IndexTaken(t.KeyName) {
+		t.KeyName = ""
+	}
+	if err := p.take(main, all); err != nil {
+		return err
+	}
+	if err := p.take(other, wanted); err != nil {
+		return err
+	}
+	if p.Succeeded {
+		p.keepReferences(today)
+	}
+	p.ttl(main)
+	slices.SortFunc(t.Checks, func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })
+	p.noteLosses()
+	return nil
+}
+
+// take adds those constraints of an origin whose columns the table has, and which wanted accepts by the
+// ids of these columns.
+func (p *restorer) take(from origin, wanted func(ids []int) bool) (err error) {
+	for _, check := range from.Checks {
+		ids, ok := p.ids(from, check.Columns)
+		if !ok || !wanted(ids) || p.hasConstraint(check.Name) {
+			continue
+		}
+		if check.Expr, err = p.renamed(from, check.Expr); err != nil {
+			return err
+		}
+		check.Columns = ids
+		p.table.Checks = append(p.table.Checks, check)
+	}
+	for _, x := range from.Indexes {
+		p.takeIndex(from, x, wanted)
+	}
+	for _, key := range from.ForeignKeys {
+		p.takeForeignKey(from, key, wanted)
+	}
+	return nil
+}
+
+// renamed returns a stored expression of an origin with the column names of the restored table.
+func (p *restorer) renamed(from origin, text string) (string, error) {
+	_, n, err := querybind.ParseStored(text)
+	if err != nil {
+		return "", err
+	}
+	for _, ref := range parse.FindAll[*pgquery.ColumnRef](n) {
+		name := ref.Fields[0].GetString_()
+		if at := from.Column(name.GetSval()); at >= 0 && from.at(from.ColumnID(at)) >= 0 {
+			name.Sval = p.table.Columns[from.at(from.ColumnID(at))].Name
+		}
+	}
+	return parse.FormatExpr(n)
+}
+
+func (p *restorer) takeIndex(from origin, x catalog.Index, wanted func(ids []int) bool) {
+	ids, ok := p.ids(from, x.Columns)
+	if !ok || !wanted(ids) {
+		return
+	}
+	if taken := func(name string) bool { return p.hasConstraint(name) || p.IndexTaken(name) }; taken(x.Name) {
+		x.Name = catalog.DerivedName(p.table.Name, "idx", taken)
+	}
+	x.Columns = ids
+	p.table.Indexes = append(p.table.Indexes, x)
+}
+
+func (p *restorer) takeForeignKey(from origin, key catalog.ForeignKey, wanted func(ids []int) bool) {
+	ids, ok := p.ids(from, key.Columns)
+	if !ok || !wanted(ids) || p.hasConstraint(key.Name) {
+		return
+	}
+	parent := p.table
+	if key.Columns = ids; key.Parent == 0 {
+		key.ParentColumns, ok = p.ids(from, key.ParentColumns)
+	} else if parent = p.Parent(key.Parent); parent != nil {
+		key.Parent = parent.ID
+	}
+	if !ok || parent == nil || parent == p.Now || !(catalog.Reference{Key: key, Child: p.table, Parent: parent}).Fits() {
+		p.notef("foreign key %q is left out, because the key that it references is gone or has other types", key.Name)
+		return
+	}
+	if p.table.ForeignKeys = append(p.table.ForeignKeys, key); key.Parent != 0 {
+		p.plan.Parents = append(p.plan.Parents, key.Parent)
+	}
+}
+
+// keepReferences adds today's foreign keys, and the unique indexes that other tables reference.
+func (p *restorer) keepReferences(today origin) {
+	for _, r := range p.Children {
+		name := r.ParentKeyName()
+		r.Parent = p.table
+		if at := p.Now.IndexNamed(name); at >= 0 && r.ParentKeyName() == "" {
+			p.takeIndex(today, p.Now.Indexes[at], func([]int) bool { return true })
+		}
+	}
+	for _, key := range p.Now.ForeignKeys {
+		p.takeForeignKey(today, key, func(ids []int) bool {
+			return !slices.ContainsFunc(p.table.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Parent == key.Parent && slices.Equal(k.Columns, ids) })
+		})
+	}
+}
+
+// ttl gives the table the TTL of an origin, if it has that column.
+func (p *restorer) ttl(from origin) {
+	p.table.TTL = nil
+	if from.TTL != nil {
+		if at := from.at(from.TTL.Column); at >= 0 && catalog.CanExpireBy(p.table.Columns[at].Type) {
+			p.table.TTL = new(*from.TTL)
+			p.table.TTL.Column = p.table.Columns[at].ID
+			p.notef("it has a ttl, so restored rows can expire again")
+		}
+	}
+	p.plan.Actions = append(p.plan.Actions, AlterAction{Kind: SetTTL, TTL: p.table.TTL})
+}
+
+// noteLosses names today's constraints that the restored table lacks.
+func (p *restorer) noteLosses() {
+	note := func(kind, name string) {
+		if !p.hasConstraint(name) {
+			p.notef("%s %q is dropped", kind, name)
+		}
+	}
+	for _, check := range p.Now.Checks {
+		note("check constraint", check.Name)
+	}
+	for _, x := range p.Now.Indexes {
+		note("index", x.Name)
+	}
+	for _, key := range p.Now.ForeignKeys {
+		note("foreign key", key.Name)
+	}
+}
+
+// readsClock reports whether a row that has passed a check may fail it later.
+func readsClock(ctx context.Context, t *catalog.Table, check catalog.Check) (bool, error) {
+	session := querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}
+	e, err := querybind.BindStored(ctx, session, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		return b.CheckCondition(n, t)
+	})
+	return err == nil && (ir.HasParam(e) || ir.Volatile(e)), err
+}
