@@ -18,9 +18,8 @@ func formatColumn(c *catalog.Column) string {
 		return QuoteIdent(c.Name) + " " + serial + " NOT NULL"
 	}
 	out := QuoteIdent(c.Name) + " " + ColumnType(c)
-	if leaf, dims := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT {
-		fields := strings.TrimSuffix(strings.TrimPrefix(catalog.TypeName(leaf), "struct<"), ">")
-		out = QuoteIdent(c.Name) + " struct(" + sqltype.Quote(fields) + ")" + strings.Repeat("[]", dims)
+	if leaf, _ := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT {
+		out = QuoteIdent(c.Name) + " " + sqltype.FormatStruct(c.Type)
 	}
 	if !c.Nullable {
 		out += " NOT NULL"

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/planner"
 )
 
@@ -198,5 +199,23 @@ func FormatLiteral(l *planner.Literal) string {
 	if f, ok := l.Value.(float64); ok && (f != f || f-f != 0) {
 		return Quote(fmt.Sprint(f))
 	}
-	return l.String()
+	if leaf, _ := coltype.Leaf(l.DataType); l.Value == nil || leaf.ID() != arrow.STRUCT {
+		return l.String()
+	}
+	// String names the type of an array of structs in a form that the grammar lacks.
+	var items []string
+	for _, part := range l.Parts() {
+		items = append(items, FormatLiteral(part))
+	}
+	if l.DataType.ID() == arrow.STRUCT {
+		return "row(" + strings.Join(items, ", ") + ")"
+	}
+	return "array[" + strings.Join(items, ", ") + "]::" + FormatStruct(l.DataType)
+}
+
+// FormatStruct spells a struct type, or an array of one, as a statement must.
+func FormatStruct(dt arrow.DataType) string {
+	leaf, dims := coltype.Leaf(dt)
+	fields := strings.TrimSuffix(strings.TrimPrefix(catalog.TypeName(leaf), "struct<"), ">")
+	return "struct(" + Quote(fields) + ")" + strings.Repeat("[]", dims)
 }
