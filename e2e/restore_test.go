@@ -146,6 +146,7 @@ func TestExcludedTables(t *testing.T) {
 	backup, restore := []string{"backup", folder, "--addr", from.Flight}, []string{"restore", folder, "--addr", to.Flight}
 	exitsWith(t, 1, append(backup, "--exclude", "bda"), "--exclude bda names no table")
 	exitsWith(t, 1, append(backup, "--exclude", "a.b.c"), "is not name or schema.name")
+	harness.ExpectRows(t, source, "SELECT count(*) FROM skein.table_history WHERE table_name = 'gone'", "1")
 	exitsWith(t, 0, backup, "5 tables")
 	full := filepath.Base(glob(t, folder, "manifest-*")[0])
 	exitsWith(t, 0, append(backup, "--exclude", "BAD", "--exclude", `"Logs".*`, "--exclude", "tmp_*"),
@@ -236,4 +237,25 @@ func TestRestoreOfExpiredRows(t *testing.T) {
 	editBackup(t, folder, `"months": 9324`, `"months": 1`)
 	succeeds(t, "1000 rows", "restore", folder, "--addr", s.Flight, "--replace")
 	harness.ExpectRows(t, c, "SELECT count(*), (SELECT ddl LIKE '%ttl = ''1 mon%' FROM skein.tables) FROM t WHERE id <= 10", "10,true")
+}
+
+func TestRestoreAtTheLimits(t *testing.T) {
+	t.Parallel()
+	from, to, folder := harness.StartDev(t, ":memory:"), harness.StartDev(t, ":memory:"), t.TempDir()
+	source, target := harness.Dial(t, from.Flight), harness.Dial(t, to.Flight)
+	harness.MustExec(t, source, "SET application_name = 'test'")
+	harness.MustExec(t, source, `CREATE TABLE t AS SELECT json_build_array((repeat('[', 10000) || repeat(']', 10000))::json) AS deep;
+		CREATE TEMPORARY SEQUENCE s; ALTER TABLE t ADD n bigint DEFAULT nextval('s')`)
+	succeeds(t, "1 row", "backup", folder, "--addr", from.Flight)
+	succeeds(t, "uses a temporary sequence", "restore", folder, "--addr", to.Flight)
+	harness.MustExec(t, target, "INSERT INTO t DEFAULT VALUES")
+	harness.ExpectRows(t, target, "SELECT sum(length(deep::text)), sum(n) FROM t", "20002,1")
+
+	for i := range 3 {
+		harness.MustExec(t, source, fmt.Sprintf("ALTER TABLE t ADD c%d text DEFAULT '%s'", i, strings.Repeat("x", 400_000)))
+	}
+	failsWith(t, "the definition of table public.t has", "backup", folder, "--addr", from.Flight, "--keep", "1")
+	if names := glob(t, folder, "manifest-*"); len(names) != 2 {
+		t.Errorf("the location has %q", names)
+	}
 }

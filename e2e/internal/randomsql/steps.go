@@ -27,6 +27,9 @@ var steps = []step{
 	{"drop or replace", 1, func(g *Generator, t *catalog.Table) string {
 		return pick(g, "DROP TABLE "+Name(t)+" CASCADE", "TRUNCATE "+Name(t)+" CASCADE", sql("CREATE OR REPLACE TABLE %[1]s AS SELECT * FROM %[1]s", Name(t)))
 	}},
+	{"undrop", 1, func(g *Generator, t *catalog.Table) string {
+		return "DROP TABLE " + Name(t) + " CASCADE; UNDROP TABLE " + Name(t) + g.maybe(2, " AS "+g.newRelation())
+	}},
 	{"insert", 22, func(g *Generator, t *catalog.Table) string { return g.insertRows(t, 1+g.random.IntN(4), true) }},
 	{"update or delete", 2, func(g *Generator, t *catalog.Table) string {
 		at, where := g.random.IntN(len(t.Columns)), " WHERE length("+g.column(t)+"::text) % 3 = 1"

@@ -16,6 +16,7 @@ import (
 	"skein/internal/assign"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
+	"skein/internal/staging"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"
@@ -58,6 +59,10 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		f.Name = t.Columns[at].Name
 		if to := t.Columns[at].Type; f.Type.ID() == arrow.NULL || arrow.IsNested(to.ID()) && dt.ID() == to.ID() {
 			dt = inOrderOf(dt, coltype.StorageType(to)) // NULLs are of any type; what is in lists and structs is converted as it is read
+		}
+		// A restore sends stored documents. Functions can build some that the parser's limits refuse.
+		if to := t.Columns[at].Type; staging.IsSchema(t.Schema) && arrow.TypeEqual(dt, coltype.StorageType(to)) {
+			dt = to
 		}
 		if _, ok := sources[f.Name]; ok {
 			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q is sent more than once", f.Name)

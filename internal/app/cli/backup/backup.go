@@ -25,8 +25,6 @@ type backup struct {
 	Options
 	to    *location
 	meter *meter
-	// candidates are the location's files that may have the rows of a chunk, by key.
-	candidates map[string][]file
 
 	mu       sync.Mutex
 	checked  map[string]file // the files that this run has found intact, by key
@@ -38,7 +36,7 @@ type backup struct {
 // Run takes a backup. It copies the rows that the location does not have yet, and then writes
 // the manifest.
 func Run(ctx context.Context, o Options) (err error) {
-	b := &backup{Options: o, candidates: map[string][]file{}, checked: map[string]file{}, copied: map[string]bool{}, noted: map[string]bool{}}
+	b := &backup{Options: o, checked: map[string]file{}, copied: map[string]bool{}, noted: map[string]bool{}}
 	c, err := o.Dial()
 	if err != nil {
 		return err
@@ -65,6 +63,9 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := checkSizes(m.Catalog); err != nil {
+		return fmt.Errorf("only --continue-on-error can restore this backup, so no older one was removed: %w", err)
+	}
 	if err = errConcurrent; len(b.to.manifests) == earlier+1 {
 		err = b.to.prune(ctx, o, m)
 	}
@@ -78,7 +79,7 @@ func (b *backup) run(ctx context.Context, c *client.Client, now *consensus.MetaS
 	if err := b.exclude(&manifest{Catalog: now}); err != nil {
 		return nil, err
 	}
-	if err := b.findCandidates(ctx, now); err != nil {
+	if err := b.findReusable(ctx, now); err != nil {
 		return nil, err
 	}
 	b.advanced = time.Now()

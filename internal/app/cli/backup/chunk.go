@@ -13,7 +13,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -90,13 +89,13 @@ func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Tab
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(b.Jobs)
 	for i, k := range chunks {
-		group.Go(func() (err error) {
-			var reused bool
-			if files[i], reused = b.reuse(ctx, k); !reused {
+		var reused bool
+		if files[i], reused = b.reusable(k); !reused {
+			group.Go(func() (err error) {
 				files[i], err = b.copyChunk(ctx, c, t, k)
-			}
-			return err
-		})
+				return err
+			})
+		}
 	}
 	return files, group.Wait()
 }
@@ -142,13 +141,6 @@ func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Tab
 	}
 	b.accept(f, true)
 	return f, nil
-}
-
-// accept records a file that has just passed its check.
-func (b *backup) accept(f file, copied bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.checked[f.key()], b.copied[f.Path], b.advanced = f, copied, time.Now()
 }
 
 // writeRows writes a result as an Arrow IPC file with the names of schema.

@@ -4,14 +4,18 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/internal/app/cli/client"
 	"skein/internal/privilege"
 	"skein/internal/staging"
 	"skein/sql/bind"
+	"skein/sql/parse"
+	"skein/sqlstate"
 )
 
 func ident(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
@@ -28,16 +32,67 @@ func (s *script) comment(text, format string, args ...any) {
 
 func (r *restore) stagedName(t *catalog.Table) string { return qualified(r.staging(t.Schema), t.Name) }
 
+// record returns a copy of a relation without what statements restore or the target decides. The
+// comments are among that, because their sum may exceed a log entry.
+func record(stored *catalog.Table) *catalog.Table {
+	t := *stored
+	t.ACL, t.Comment, t.Tablets = nil, "", nil
+	t.Columns, t.Checks, t.Indexes, t.ForeignKeys = slices.Clone(t.Columns), slices.Clone(t.Checks), slices.Clone(t.Indexes), slices.Clone(t.ForeignKeys)
+	for i := range t.Columns {
+		t.Columns[i].Sequence, t.Columns[i].Comment = nil, ""
+	}
+	for i := range t.Checks {
+		t.Checks[i].Comment = ""
+	}
+	for i := range t.Indexes {
+		t.Indexes[i].Comment = ""
+	}
+	for i := range t.ForeignKeys {
+		t.ForeignKeys[i].Comment = ""
+	}
+	return &t
+}
+
+// checkSizes fails if a definition has grown, change by change, beyond what one statement can restore.
+func checkSizes(c *consensus.MetaSnapshot) error {
+	const margin = 32 << 10 // for the rest of the request
+	for _, t := range slices.Concat(c.Tables, c.Views) {
+		text, err := json.Marshal(record(t))
+		if err != nil {
+			return err
+		}
+		if size := len(literal(string(text))); size > parse.MaxTextBytes-margin {
+			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition of %s has %d bytes, and a restore takes at most %d", described(t), size, parse.MaxTextBytes-margin).
+				WithHint("Drop columns with long defaults, or use --exclude.")
+		}
+	}
+	return nil
+}
+
+// temporarySequence finds a session's sequence in a default. See catalog.Sequence.Reference.
+var temporarySequence = regexp.MustCompile(`\(E?'` + catalog.TempSchemaPrefix + `\w+\.(?:[^']|'')+'::regclass`)
+
+// dropTemporaryDefaults removes the defaults that would have ended with a session of the backup's cluster.
+func (r *restore) dropTemporaryDefaults() {
+	for _, t := range r.tables {
+		for i := range t.Columns {
+			if c := &t.Columns[i]; temporarySequence.MatchString(c.Default) {
+				r.note("the default of column %q of %s is left out, because it uses a temporary sequence", c.Name, described(t))
+				c.SetDefault("")
+			}
+		}
+	}
+}
+
 // request returns the stored definition of a selected relation, as its staged version needs it. It has
 // only the foreign keys whose parents are selected too.
 func (r *restore) request(placed *catalog.Table) staging.Request {
-	t := *placed
-	t.Schema, t.Columns, t.ACL, t.Comment, t.Tablets = r.staging(t.Schema), slices.Clone(t.Columns), nil, "", nil
-	for i := range t.Columns { // Statements set the comments, whose sum may exceed a log entry.
-		c := &t.Columns[i]
-		c.Default, c.Sequence, c.Comment = r.toStaged.Replace(c.Default), nil, ""
+	t := record(placed)
+	t.Schema = r.staging(t.Schema)
+	for i := range t.Columns {
+		t.Columns[i].Default = r.toStaged.Replace(t.Columns[i].Default)
 	}
-	request := staging.Request{Table: &t, Relations: map[catalog.TableID]staging.Name{}}
+	request := staging.Request{Table: t, Relations: map[catalog.TableID]staging.Name{}}
 	refer := func(id catalog.TableID) {
 		if other := r.placed[id]; other != nil {
 			request.Relations[id] = staging.Name{Schema: r.staging(other.Schema), Name: other.Name}
@@ -45,7 +100,7 @@ func (r *restore) request(placed *catalog.Table) staging.Request {
 			request.Relations[id] = staging.Name{Schema: other.Schema, Name: other.Name}
 		}
 	}
-	t.ForeignKeys = slices.DeleteFunc(slices.Clone(t.ForeignKeys), func(k catalog.ForeignKey) bool { return k.Parent != 0 && r.placed[k.Parent] == nil })
+	t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, r.leadsOutside)
 	for _, key := range t.ForeignKeys {
 		refer(key.Parent)
 	}
@@ -80,8 +135,11 @@ func (r *restore) createTables(ctx context.Context) error {
 		r.note("the cluster has %s, so these tables get fewer replicas than they had: %s", count(len(r.target.Nodes), "worker"), nameList(fewer))
 	}
 	return r.inSessions(ctx, stored, func(c *client.Client, placed *catalog.Table) error {
-		t := *placed
-		t.Schema, t.Tablets = r.staging(t.Schema), nil
+		t := record(placed)
+		t.Schema, t.Checks, t.View = r.staging(t.Schema), nil, nil
+		for i := range t.Columns { // The tablets need the room in the request.
+			t.Columns[i].Default, t.Columns[i].Missing = "", ""
+		}
 		for _, from := range placed.Tablets {
 			t.Tablets = append(t.Tablets, catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh})
 		}
@@ -92,12 +150,13 @@ func (r *restore) createTables(ctx context.Context) error {
 		if len(r.source.Nodes) < 3 || t.Replicas > len(r.target.Nodes) {
 			t.Replicas = 0
 		}
-		return r.tolerate(call(ctx, c, bind.StageTable, placed, staging.Request{Table: &t}))
+		return r.tolerate(call(ctx, c, bind.StageTable, placed, staging.Request{Table: t}))
 	})
 }
 
 // define completes the staged relations and sequences, once the rows are loaded.
 func (r *restore) define(ctx context.Context) error {
+	r.dropTemporaryDefaults()
 	var renames []string
 	created := slices.DeleteFunc(slices.Clone(r.sequences), r.stays)
 	for _, q := range created {
@@ -143,8 +202,25 @@ func (r *restore) properties(t *catalog.Table) (s script) {
 	for _, c := range t.Columns {
 		s.comment(c.Comment, "COLUMN %s.%s", name, ident(c.Name))
 	}
+	constraint := func(constraint, text string) { s.comment(text, "CONSTRAINT %s ON %s", ident(constraint), name) }
+	for _, check := range t.Checks {
+		constraint(check.Name, check.Comment)
+	}
+	for _, x := range t.Indexes {
+		constraint(x.Name, x.Comment)
+	}
+	for _, key := range t.ForeignKeys {
+		if !r.leadsOutside(key) {
+			constraint(key.Name, key.Comment)
+		}
+	}
 	r.addACL(&s, privilege.Table, name, described(t), nil, t.ACL)
 	return s
+}
+
+// leadsOutside reports whether a foreign key references a table that is not restored.
+func (r *restore) leadsOutside(key catalog.ForeignKey) bool {
+	return key.Parent != 0 && r.placed[key.Parent] == nil
 }
 
 // hasOutsideParent reports whether a foreign key whose parent is not restored can reference the target's table.
@@ -158,7 +234,7 @@ func (r *restore) hasOutsideParent(key catalog.ForeignKey) bool {
 func (r *restore) outsideForeignKeys() (scripts []script) {
 	for _, t := range r.tables {
 		for _, key := range t.ForeignKeys {
-			if key.Parent == 0 || r.placed[key.Parent] != nil {
+			if !r.leadsOutside(key) {
 				continue
 			}
 			parent, child := r.source.Relation(key.Parent), qualified(t.Schema, t.Name)

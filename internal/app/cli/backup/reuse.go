@@ -3,17 +3,36 @@ package backup
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"skein/catalog"
 	"skein/consensus"
 	"skein/sqlstate"
 )
 
-// findCandidates collects the files that may spare a copy: for each table those of the latest backup
-// that has it, and those of interrupted backups. It refuses the location of another cluster.
-func (b *backup) findCandidates(ctx context.Context, now *consensus.MetaSnapshot) error {
+// findReusable checks the files that may spare a copy. It runs before the snapshot, whose
+// transaction would otherwise be idle for too long.
+func (b *backup) findReusable(ctx context.Context, now *consensus.MetaSnapshot) error {
+	candidates := map[file]bool{}
+	if err := b.findCandidates(ctx, now, candidates); err != nil {
+		return err
+	}
+	return each(ctx, b.Jobs, slices.Collect(maps.Keys(candidates)), func(ctx context.Context, f file) error {
+		if err := b.to.check(ctx, f, b.meter); err == nil {
+			b.accept(f, false)
+		} else if ctx.Err() == nil {
+			b.note("a file is not reused: %s", brief(err))
+		}
+		return nil
+	})
+}
+
+// findCandidates collects for each table the files of the latest backup that has it, and the files
+// of interrupted backups. It refuses the location of another cluster.
+func (b *backup) findCandidates(ctx context.Context, now *consensus.MetaSnapshot, candidates map[file]bool) error {
 	wanted := map[catalog.TableID]bool{}
 	for _, t := range now.Tables {
 		wanted[t.ID] = true
@@ -31,7 +50,9 @@ func (b *backup) findCandidates(ctx context.Context, now *consensus.MetaSnapshot
 		for _, t := range m.Tables {
 			if wanted[t.ID] {
 				delete(wanted, t.ID)
-				b.addCandidates(t.Files...)
+				for _, f := range t.Files {
+					candidates[f] = true
+				}
 			}
 		}
 		if len(m.Excluded) == 0 || len(wanted) == 0 {
@@ -45,39 +66,24 @@ func (b *backup) findCandidates(ctx context.Context, now *consensus.MetaSnapshot
 		// Without a readable entry, the rows are copied again.
 		if text, err := b.to.read(ctx, name); err == nil {
 			if f := (file{}); json.Unmarshal(text, &f) == nil && f.Path+doneSuffix == name {
-				b.addCandidates(f)
+				candidates[f] = true
 			}
 		}
 		return ctx.Err()
 	})
 }
 
-func (b *backup) addCandidates(files ...file) {
-	for _, f := range files {
-		if key := f.key(); !slices.Contains(b.candidates[key], f) {
-			b.candidates[key] = append(b.candidates[key], f)
-		}
-	}
+// accept records a file that has just passed its check.
+func (b *backup) accept(f file, copied bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.checked[f.key()], b.copied[f.Path], b.advanced = f, copied, time.Now()
 }
 
-// reuse returns a file that has the rows of a chunk and that this run has read in full, if there is one.
-func (b *backup) reuse(ctx context.Context, k chunk) (file, bool) {
+// reusable returns a checked file that has the rows of a chunk, if there is one.
+func (b *backup) reusable(k chunk) (file, bool) {
 	b.mu.Lock()
+	defer b.mu.Unlock()
 	f, ok := b.checked[k.key]
-	b.mu.Unlock()
-	if ok {
-		return f, true
-	}
-	for _, f := range b.candidates[k.key] {
-		if f.Rows != k.rows {
-			continue
-		}
-		if err := b.to.check(ctx, f, b.meter); err == nil {
-			b.accept(f, false)
-			return f, true
-		} else if ctx.Err() == nil {
-			b.note("a file is not reused, and its rows are copied again: %s", brief(err))
-		}
-	}
-	return file{}, false
+	return f, ok && f.Rows == k.rows
 }
