@@ -253,6 +253,24 @@ func TestOldestHistoryGivesWay(t *testing.T) {
 	l.mustRead(tabs[0], recent-1, want) // Running readers keep their minute.
 }
 
+func TestDroppedColumnGivesWayBeforeLaterDeletes(t *testing.T) {
+	l := newTimeline(t, Options{HistoryMinFree: 20})
+	tab, table := l.tablet(1), *vectortest.IntsTable()
+	table.AssignColumnIDs()
+	l.upsert(tab, vectortest.Sequence(0, 4000)...)
+	dropped := l.after(time.Minute)
+	l.retention.Columns = []catalog.DroppedColumn{{Column: table.Columns[1], Dropped: dropped}}
+	table.Columns = table.Columns[:1]
+	if err := tab.SetTable(&table); err != nil {
+		t.Fatal(err)
+	}
+	mustOutcome(t, tab, Committed, Commit{Txn: "delete", Timestamp: l.after(time.Minute), InlineDelete: []uint64{1}})
+	l.after(2 * time.Minute)
+	l.store.relieve(20<<20-4000, 100<<20, false)
+	settle(t, tab)
+	l.mustRefuse(tab, dropped-1, dropped)
+}
+
 func TestDamagedRowHistoryIsFound(t *testing.T) {
 	l := newTimeline(t, Options{})
 	tab := l.tablet(1)

@@ -66,7 +66,7 @@ func (s *Store) relieve(available, size uint64, compacting bool) bool {
 	return true
 }
 
-// historyPiece is deleted rows that can be freed together.
+// historyPiece is deleted rows or a dropped column that can be freed together.
 type historyPiece struct{ deleted, bytes uint64 }
 
 // historyByAge lists the history that was deleted after one timestamp and up to another, oldest first.
@@ -77,12 +77,18 @@ func (s *Store) historyByAge(after, upTo uint64) (pieces []historyPiece) {
 		}
 	}
 	for _, t := range s.openTablets() {
-		if r, _ := s.retentionOf(t.Table()); r.Retired != 0 {
+		r, _ := s.retentionOf(t.Table())
+		if r.Retired != 0 {
 			add(r.Retired, t.LiveBytes()) // The meta group drops such a table for the same reason.
 		}
 		v := t.view.Load()
 		for _, seg := range v.manifest {
 			add(seg.LastDelete(), deletedBytes(seg))
+			for _, d := range r.Columns {
+				if at := seg.Meta.ColumnIndex(d.Column.ID); at >= 0 {
+					add(d.Dropped, uint64(seg.Meta.Columns[at].Chunk.Size))
+				}
+			}
 		}
 		for _, h := range v.history.segments {
 			for _, deleted := range h.Deleted[1:] {
