@@ -23,12 +23,25 @@ func (c *session) newSnapshot(kind string) *snapshot {
 }
 
 // readStatement reads the tables of a topic with one SELECT.
-func readStatement(c *session, t topic) error {
+func readStatement(c *session, t topic) error { return c.readTables(c.newSnapshot("SELECT"), t, "") }
+
+// readPast notes the time, lets others change the tables of a topic, and reads them as they were.
+func readPast(c *session, t topic) error {
+	seen := c.newSnapshot("read of the past")
+	now, err := c.query("SELECT (extract(epoch FROM now()) * 1000000)::BIGINT")
+	if err != nil {
+		return err
+	}
+	time.Sleep(pick(c.sim.scheduler, 20*c.sim.knobs.Latency, 300*time.Millisecond, 1200*time.Millisecond))
+	return c.readTables(seen, t, time.UnixMicro(now[0][0]).UTC().Format(" AS OF SYSTEM TIME '2006-01-02 15:04:05.000000-07'"))
+}
+
+func (c *session) readTables(seen *snapshot, t topic, asOf string) error {
 	const width = 4 // of the widest table
-	seen, parts := c.newSnapshot("SELECT"), make([]string, len(t.tables))
+	parts := make([]string, len(t.tables))
 	for i, table := range t.tables {
 		padded := append(slices.Clone(columns[table]), slices.Repeat([]string{"0::BIGINT"}, width-len(columns[table]))...)
-		parts[i] = fmt.Sprintf("SELECT %d::BIGINT, %s FROM %s", i, strings.Join(padded, ", "), table)
+		parts[i] = fmt.Sprintf("SELECT %d::BIGINT, %s FROM %s", i, strings.Join(padded, ", "), table+asOf)
 		seen.tables[table] = nil
 	}
 	rows, err := c.query(strings.Join(parts, " UNION ALL "))

@@ -22,7 +22,7 @@ var (
 	backup     = operation{"backup", 1, backUp}
 	// common are the operations of every topic.
 	common = []operation{
-		selectAll, selectStar, backup, {"read transaction", 1, readTransaction},
+		selectAll, selectStar, backup, {"read transaction", 1, readTransaction}, {"read past", 1, readPast},
 		{"alter", 1, alter}, {"split", 1, split}, {"merge", 1, merge},
 	}
 
