@@ -64,7 +64,7 @@ func TestMetricsOfReplicationAndStorage(t *testing.T) {
 	await(gateway, "skein_cluster_tablets = 3", "skein_cluster_leaderless_tablets = 0", "skein_cluster_under_replicated_tablets = 0",
 		`skein_cluster_workers{state="reachable"} = 3`, `skein_cluster_replica_lag_entries{node="2"} = 0`)
 	full := await(worker, "skein_store_live_bytes > 400000", "skein_store_disk_bytes > 400000", "skein_store_free_bytes > 0",
-		"skein_store_compaction_backlog_tablets = 0", `skein_raft_replicas{state="failed"} = 0`)
+		"skein_store_history_bytes = 0", "skein_store_compaction_backlog_tablets = 0", `skein_raft_replicas{state="failed"} = 0`)
 	harness.MustExec(t, c, "DELETE FROM t WHERE k % 4 > 0")
 	await(worker, fmt.Sprintf("skein_store_live_bytes < %f", full["skein_store_live_bytes"]/2))
 

@@ -36,6 +36,13 @@ func (h history) with(removed, added []*manifest.HistorySegment) history {
 	return next
 }
 
+func (h history) bytes() (n uint64) {
+	for _, s := range h.segments {
+		n += s.Bytes()
+	}
+	return n
+}
+
 func (h *history) load(key, value []byte) error {
 	if len(key) != 9 {
 		return fmt.Errorf("key of a history segment of %d bytes", len(key))
@@ -95,10 +102,7 @@ func (t *Tablet) HistoryBytes() (n uint64) {
 	for _, s := range v.manifest {
 		n += deletedBytes(s)
 	}
-	for _, h := range v.history.segments {
-		n += h.Bytes()
-	}
-	return n
+	return n + v.history.bytes()
 }
 
 // LiveBytes is Bytes without the share of the deleted rows.

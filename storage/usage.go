@@ -10,7 +10,7 @@ type Usage struct {
 	DiskBytes, FreeBytes uint64
 	// LiveBytes estimates the encoded size of the rows that are not deleted.
 	LiveBytes uint64
-	// HistoryBytes estimates that of the deleted rows which are kept.
+	// HistoryBytes is that of the history segments.
 	HistoryBytes uint64
 	// Compacting is the number of tablets whose last turn of compaction has left work.
 	Compacting int
@@ -22,7 +22,7 @@ type Usage struct {
 // Usage lists the store's directory, and reads no rows.
 func (s *Store) Usage() (u Usage, err error) {
 	for _, t := range s.openTablets() {
-		u.HistoryBytes += t.HistoryBytes()
+		u.HistoryBytes += t.view.Load().history.bytes()
 		if t.compacting.Load() {
 			u.Compacting++
 		}

@@ -54,7 +54,7 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "Worker {{ $labels.node }} is low on disk space and takes no rows. Its replicas will stop. See skein.nodes."}
       - alert: SkeinDiskNotReclaimed
-        expr: skein_store_disk_bytes > 3 * skein_store_live_bytes + 2 * 1024 ^ 3
+        expr: skein_store_disk_bytes > 3 * (skein_store_live_bytes + skein_store_history_bytes) + 2 * 1024 ^ 3
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "Most of the store of {{ $labels.instance }} is garbage. Look for an old transaction in skein.transactions."}

@@ -112,7 +112,8 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'skein_store_disk_bytes{job="skein-worker",instance="w"}', values: 20000000000x159}
-      - {series: 'skein_store_live_bytes{job="skein-worker",instance="w"}', values: 10000000000x79 1000000000x79}
+      - {series: 'skein_store_live_bytes{job="skein-worker",instance="w"}', values: 10000000000x9 1000000000x149}
+      - {series: 'skein_store_history_bytes{job="skein-worker",instance="w"}', values: 0x9 9000000000x69 0x79}
     alert_rule_test:
       - {eval_time: 79m, alertname: SkeinDiskNotReclaimed}
       - eval_time: 150m

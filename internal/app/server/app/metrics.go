@@ -18,6 +18,7 @@ var (
 	replicasDesc   = prometheus.NewDesc("skein_raft_replicas", "Tablet replicas of this worker, by state.", []string{"state"}, nil)
 	diskDesc       = prometheus.NewDesc("skein_store_disk_bytes", "Space that the store takes, without the Raft logs.", nil, nil)
 	liveDesc       = prometheus.NewDesc("skein_store_live_bytes", "Encoded size of the rows that are not deleted.", nil, nil)
+	historyDesc    = prometheus.NewDesc("skein_store_history_bytes", "Encoded size of the deleted rows that compaction has set aside as history.", nil, nil)
 	freeDesc       = prometheus.NewDesc("skein_store_free_bytes", "Free space on the volume of the store.", nil, nil)
 	backlogDesc    = prometheus.NewDesc("skein_store_compaction_backlog_tablets", "Replicas whose last turn of compaction has left work.", nil, nil)
 	cacheDesc      = prometheus.NewDesc("skein_store_cache_requests_total", "Requests for decoded chunks, by result.", []string{"result"}, nil)
@@ -29,7 +30,7 @@ type nodeCollector struct{ node *consensus.Node }
 
 // Describe implements prometheus.Collector.
 func (nodeCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{electionsDesc, replicasDesc, diskDesc, liveDesc, freeDesc, backlogDesc, cacheDesc, cacheBytesDesc} {
+	for _, d := range []*prometheus.Desc{electionsDesc, replicasDesc, diskDesc, liveDesc, historyDesc, freeDesc, backlogDesc, cacheDesc, cacheBytesDesc} {
 		out <- d
 	}
 }
@@ -63,6 +64,7 @@ func (c nodeCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	gauge(diskDesc, float64(usage.DiskBytes))
 	gauge(liveDesc, float64(usage.LiveBytes))
+	gauge(historyDesc, float64(usage.HistoryBytes))
 	gauge(backlogDesc, float64(usage.Compacting))
 	gauge(cacheBytesDesc, float64(usage.CacheBytes))
 	counter(cacheDesc, usage.CacheHits, "hit")
