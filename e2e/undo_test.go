@@ -57,7 +57,7 @@ func TestPastTimesAreEvaluatedAtEachRun(t *testing.T) {
 		expect(runPrepared(t, raw, open, "-0s", int64(9)), k)
 		expect(runPrepared(t, raw, open, first, int64(9)), "1")
 	}
-	expect(runPrepared(t, raw, mustPrepare(t, raw, "SELECT gone FROM t AS OF SYSTEM TIME $1"), first), "old")
+	expect(runPrepared(t, raw, mustPrepare(t, raw, "SELECT gone FROM t AS OF SYSTEM TIME $2 WHERE k = $1"), int64(1), first), "old")
 	rows, err := ticketRows(harness.Context(t), raw.Client, `{"query": "SELECT count(*) FROM t AS OF SYSTEM TIME $1", "parameters": ["`+first+`"]}`)
 	harness.NoError(t, err)
 	expect(rows, "[1]")
@@ -102,7 +102,7 @@ func TestThePastHasTodaysGrants(t *testing.T) {
 	if err := g.fetch(info, nil); harness.SQLState(err) != "42501" {
 		t.Errorf("a ticket from before the REVOKE: %v", err)
 	}
-	harness.MustExec(t, g.ann, "COPY (SELECT id"+past+") TO '"+g.files+"/past.parquet' (FORMAT parquet)")
+	harness.MustExec(t, g.ann, "COPY"+strings.TrimPrefix(past, " FROM")+" TO '"+g.files+"/past.parquet' (FORMAT parquet)")
 	harness.ExpectRows(t, g.ann, "SELECT count(*) FROM read_parquet('"+g.files+"/past.parquet')", "50")
 
 	restore := "RESTORE TABLE" + strings.TrimPrefix(past, " FROM")
@@ -110,6 +110,8 @@ func TestThePastHasTodaysGrants(t *testing.T) {
 	harness.Refused(t, g.bob, restore, "42501")
 	harness.MustExec(t, g.ann, restore)
 	harness.ExpectRows(t, g.bob, "SELECT count(id) FROM s.t", "50")
+	harness.MustExec(t, g.ann, "REVOKE SELECT ON s.t FROM bob; DROP TABLE s.t; CREATE TABLE s.t (a INT); GRANT ALL ON s.t TO bob")
+	harness.Refused(t, g.bob, count, "42501")
 }
 
 // Writers move amounts between rows, so every state of the table has the same sum.

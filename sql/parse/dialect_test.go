@@ -74,6 +74,7 @@ func TestUndropHasItsNames(t *testing.T) {
 func FuzzDialect(f *testing.F) {
 	f.Add("SELECT FROM t AS OF SYSTEM TIME now()-? x (a) TABLESAMPLE system (1), u y AS OF SYSTEM TIME '-1m' QUALIFY a")
 	f.Add("UNDROP TABLE s.t AS u; RESTORE TABLE t AS OF SYSTEM TIME interval '-1' hour")
+	f.Add("COPY s.t AS OF SYSTEM TIME - interval '1' day TO 'f'; TABLE t AS OF SYSTEM TIME ? UNION TABLE t")
 	f.Add("SELECT system, time AS of, undrop restore FROM t AS of, system time")
 	f.Add("SELECT TRY_CAST(? AS int) FROM skein.s.t GROUP BY ALL QUALIFY rank() OVER w = ?;DESCRIBE t; SELECT 1 ORDER BY ALL")
 	f.Add("SELECT (SELECT 1 QUALIFY a WINDOW w AS ()) qualify FROM t WINDOW w AS () QUALIFY b -- end")

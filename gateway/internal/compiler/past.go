@@ -63,15 +63,15 @@ func (c *Compiler) withTimes(ctx context.Context, st *Statement, sets [][]*plann
 
 // withFirstSet returns a scope that has the first set of arguments, in their own types.
 func withFirstSet(in *sessionctx.Scope, args *arrowconv.Arguments, caster *arrowconv.Caster) *sessionctx.Scope {
-	values := make([]*planner.Literal, len(args.Columns))
+	types := make([]arrow.DataType, len(args.Columns))
 	for i, a := range args.Columns {
-		one := &arrowconv.Arguments{Columns: args.Columns[i : i+1], Sets: args.Sets}
-		// A value that has no literal is no time. Apply reports it.
-		if sets, err := caster.Literals(one, []arrow.DataType{a.Type}, in.Zone); err == nil && len(sets) > 0 {
-			values[i] = sets[0][0]
-		}
+		types[i] = a.Type
 	}
-	return in.WithArguments(values)
+	sets, err := caster.Literals(args, types, in.Zone)
+	if err != nil || len(sets) == 0 { // Apply reports it.
+		return in
+	}
+	return in.WithArguments(sets[0])
 }
 
 // TableAt resolves a name among the committed definitions of a time, and checks today's privileges.

@@ -18,6 +18,8 @@ const asOfHint = "AS OF SYSTEM TIME follows the name or the alias of a table tha
 //	t a AS OF SYSTEM TIME x                     t a TABLESAMPLE "AS OF"(x)
 //	t AS OF SYSTEM TIME x a                     t a TABLESAMPLE "AS OF"(x)
 //	t AS OF SYSTEM TIME x TABLESAMPLE m(p)      t TABLESAMPLE "AS OF"(x, m(p))
+//	TABLE t AS OF SYSTEM TIME x                 SELECT * FROM t TABLESAMPLE "AS OF"(x)
+//	COPY t AS OF SYSTEM TIME x TO               COPY (SELECT * FROM t TABLESAMPLE "AS OF"(x)) TO
 //
 // Only the alias moves, and the tree has no location for an alias.
 func asOf(x *text) {
@@ -40,11 +42,25 @@ func asOf(x *text) {
 			closeAt = x.at(arguments.closer).End()
 		}
 		x.insert(closeAt, ")")
+		before := i - 2 // the table's name
+		for x.word(before) == "." {
+			before -= 2
+		}
+		switch head := x.at(before); {
+		case head.word == "table" && slices.Contains(beforeQuery, x.word(before-1)):
+			x.replace(head, "SELECT * FROM")
+		case head.word == "copy" && (x.word(before-1) == "" || x.word(before-1) == ";") && x.word(next) == "to":
+			x.insert(head.End(), " (SELECT * FROM")
+			x.insert(closeAt, ")")
+		}
 	}
 }
 
+// beforeQuery are the tokens after which TABLE begins a query. The empty one precedes the text.
+var beforeQuery = append(strings.Fields("; ( ) as union except intersect all distinct explain analyze"), "")
+
 // intervalFields may follow the text of an interval, as in INTERVAL '1' HOUR.
-var intervalFields = strings.Fields("year month day hour minute second to")
+var intervalFields = strings.Fields("year month day hour minute second")
 
 // endOfValue returns the index that follows the expression at an index. The expression consists of
 // operands and operators. Any other keyword must be inside brackets or CASE.
@@ -95,7 +111,7 @@ func (x *text) endOfOperand(i int) int {
 			i += 3
 		case t.Kind == sqllex.String, t.Kind == sqllex.Parameter, // after a type's name
 			t.word == "?" && first.Kind == sqllex.Word,
-			first.word == "interval" && slices.Contains(intervalFields, t.word),
+			first.word == "interval" && (slices.Contains(intervalFields, t.word) || t.word == "to" && slices.Contains(intervalFields, x.word(i+1))),
 			first.word == "double" && t.word == "precision":
 			i++
 		default:

@@ -284,6 +284,9 @@ func (p *restorer) noteLosses() {
 			p.notef("%s %q is dropped", kind, name)
 		}
 	}
+	if p.Now.TTL != nil && p.table.TTL == nil {
+		p.notef("its ttl is reset")
+	}
 	for _, check := range p.Now.Checks {
 		note("check constraint", check.Name)
 	}
