@@ -265,6 +265,8 @@ type SnapshotRequest struct {
 	// Stale answers from the local replica without asking the quorum, so the
 	// answer may be old.
 	Stale bool `json:"stale,omitempty"`
+	// Known, if not 0, is a version that the caller has. The answer then needs MetaSnapshot.Complete.
+	Known uint64 `json:"known,omitempty"`
 }
 
 // WatchRequest waits until the metadata version exceeds After.
@@ -299,10 +301,12 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, m.transferLeader)
 	case MetaReadSnapshot:
 		return handle(ctx, command, body, func(ctx context.Context, r SnapshotRequest) (*meta.MetaSnapshot, error) {
-			if r.Stale {
-				return m.Local(), nil
+			if !r.Stale {
+				if _, err := m.Snapshot(ctx); err != nil {
+					return nil, err
+				}
 			}
-			return m.Snapshot(ctx)
+			return m.Local().Abridge(r.Known), nil
 		})
 	case MetaReadVersion:
 		return handle(ctx, command, body, func(ctx context.Context, r SnapshotRequest) (_ WatchReply, err error) {

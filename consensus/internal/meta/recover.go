@@ -142,6 +142,9 @@ func (s *State) skipLostEntries() {
 		s.tables.update(&t)
 		s.removeCopy(old)
 	}
+	for _, r := range s.tables.retired() { // Gateways must read them again. See Abridge.
+		s.tables.amend(r, func(*tableRecord) {})
+	}
 }
 
 // recoverTablet changes a tablet's description. It does nothing, and returns false, if the

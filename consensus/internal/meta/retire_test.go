@@ -222,3 +222,36 @@ func TestRetiredTablesDoNotHoldANode(t *testing.T) {
 		t.Errorf("after the removal: %+v", s.Retired)
 	}
 }
+
+func TestAbridgedSnapshotsCanBeCompleted(t *testing.T) {
+	c := newHistoryCase(t)
+	a, b := c.create(keptTable("a", 1), false).ID, c.create(keptTable("b", 1), false).ID
+	known, omitted := []*MetaSnapshot{c.s.Snapshot()}, 0
+	for _, step := range []func(){
+		func() { c.drop(a) },
+		func() { c.drop(c.table.ID) },
+		func() { c.drop(b) },
+		func() { mustAccept(t, c.repair(0)) },
+		func() {
+			c.accept(CmdUndropTable, UndropTable{RequestID: c.id(), ID: a, Schema: catalog.DefaultSchema, Name: "z"})
+		},
+		func() { c.drop(a) },
+		func() {
+			c.accept(CmdEndHistory, EndHistory{RequestID: c.id(), Until: map[catalog.TableID]uint64{b: c.now()}})
+		},
+	} {
+		step()
+		whole := c.s.Snapshot()
+		for _, old := range known {
+			short := *whole.Abridge(old.Version)
+			omitted += len(short.OmittedRetired)
+			if !short.Complete(old) || !slices.Equal(short.Retired, whole.Retired) {
+				t.Errorf("version %d from %d: %+v, want %+v", whole.Version, old.Version, short.Retired, whole.Retired)
+			}
+		}
+		known = append(known, whole)
+	}
+	if omitted == 0 {
+		t.Error("nothing was omitted")
+	}
+}

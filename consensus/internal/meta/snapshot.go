@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -19,6 +20,8 @@ type MetaSnapshot struct {
 	Nodes     []NodeInfo       `json:"nodes"`            // by id
 	// Retired are the tables that are kept for their history, by id.
 	Retired []RetiredTable `json:"retired,omitempty"`
+	// OmittedRetired has the ids that Abridge has taken out of Retired.
+	OmittedRetired []catalog.TableID `json:"omitted_retired,omitempty"`
 	// Histories has the past of visible and retired tables. Most have no entry.
 	Histories map[catalog.TableID]*catalog.History `json:"histories,omitempty"`
 	// HistoryBegan is the first commit timestamp of a release that keeps history.
@@ -64,6 +67,8 @@ type MetaSnapshot struct {
 	Policy *privilege.Policy `json:"policy,omitempty"`
 
 	leases []GatewayLease
+	// settled has tableRecord.settled for each of Retired.
+	settled []uint64
 	// Successors are the tablets that were split or merged, by id.
 	Successors []Successor `json:"successors,omitempty"`
 }
@@ -97,6 +102,39 @@ func (s *MetaSnapshot) TableNamed(schema, name string) (*catalog.Table, bool) {
 		}
 	}
 	return nil, false
+}
+
+// Abridge returns the snapshot without the retired tables that have not changed since a version.
+// Encoding them again and again would slow down every change of the metadata.
+func (s *MetaSnapshot) Abridge(known uint64) *MetaSnapshot {
+	if known == 0 || len(s.settled) == 0 {
+		return s
+	}
+	short := *s
+	short.Retired, short.settled = nil, nil
+	for i, r := range s.Retired {
+		if s.settled[i] <= known {
+			short.OmittedRetired = append(short.OmittedRetired, r.Table.ID)
+		} else {
+			short.Retired = append(short.Retired, r)
+		}
+	}
+	return &short
+}
+
+// Complete reverses Abridge in a snapshot that is not shared yet. It reports false if known lacks
+// an omitted table, as it may if it is newer.
+func (s *MetaSnapshot) Complete(known *MetaSnapshot) bool {
+	for _, id := range s.OmittedRetired {
+		r, ok := known.RetiredByID(id)
+		if !ok || known.ClusterID != s.ClusterID {
+			return false
+		}
+		s.Retired = append(s.Retired, r)
+	}
+	slices.SortFunc(s.Retired, func(a, b RetiredTable) int { return cmp.Compare(a.Table.ID, b.Table.ID) })
+	s.OmittedRetired = nil
+	return true
 }
 
 // Node returns what is known of a node.
@@ -136,7 +174,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 		r := s.tables.byID[id]
 		switch {
 		case r.Retired != nil:
-			snap.Retired = append(snap.Retired, r.public())
+			snap.Retired, snap.settled = append(snap.Retired, r.public()), append(snap.settled, r.settled)
 		case r.Hidden:
 			snap.Hidden = append(snap.Hidden, HiddenTable{Table: r.Table, CreatedUnixMS: r.CreatedUnixMS})
 		default:

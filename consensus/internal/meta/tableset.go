@@ -40,6 +40,8 @@ type tableRecord struct {
 	Retired *retirement `json:"retired,omitempty"`
 
 	size, historySize, retirementSize int // encoded
+	// settled is a metadata version that has the record as it is. Replicas may know different ones.
+	settled uint64
 }
 
 // put stores a new or changed relation. It derives History and Retired from the record that r replaces.
@@ -67,6 +69,7 @@ func (s *tableSet) store(r *tableRecord) {
 // of its record: releases write the same table differently, and all replicas must agree
 // on whether there is room.
 func (s *tableSet) index(r *tableRecord) {
+	r.settled = s.counters.Version + 1 // The command may raise the version yet.
 	r.size, r.historySize, r.retirementSize = encodedSize(r.Table), encodedSize(r.History), encodedSize(r.Retired)
 	if r.Table.Kind() == catalog.KindView {
 		s.views[r.Table.ID] = r

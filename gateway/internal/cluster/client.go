@@ -244,8 +244,8 @@ func (c *Client) Refresh(ctx context.Context, stale bool) error {
 }
 
 func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) error {
-	reply := &consensus.MetaSnapshot{}
-	if err := c.MetaAt(ctx, addresses, consensus.MetaReadSnapshot, consensus.SnapshotRequest{Stale: stale}, reply); err != nil {
+	reply, err := c.readSnapshot(ctx, addresses, stale, c.Current().Meta)
+	if err != nil {
 		return err
 	}
 	c.update(func(old *Snapshot) *Snapshot {
@@ -261,6 +261,21 @@ func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) 
 		return newSnapshot(reply, old.reports)
 	})
 	return nil
+}
+
+// readSnapshot asks for the metadata, except for the retired tables that known has already.
+func (c *Client) readSnapshot(ctx context.Context, addresses []string, stale bool, known *consensus.MetaSnapshot) (*consensus.MetaSnapshot, error) {
+	request, reply := consensus.SnapshotRequest{Stale: stale}, &consensus.MetaSnapshot{}
+	if len(known.Retired) > 0 {
+		request.Known = known.Version
+	}
+	if err := c.MetaAt(ctx, addresses, consensus.MetaReadSnapshot, request, reply); err != nil {
+		return nil, err
+	}
+	if request.Known != 0 && !reply.Complete(known) {
+		return c.readSnapshot(ctx, addresses, stale, &consensus.MetaSnapshot{})
+	}
+	return reply, nil
 }
 
 func (c *Client) update(change func(old *Snapshot) *Snapshot) {
