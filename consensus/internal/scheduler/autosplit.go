@@ -125,7 +125,7 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *meta.MetaSnapshot, t *
 		}
 		// Every query reads all tablets of a keyless table, so a split sheds no load.
 		busy := !t.Keyless() && load.busy >= busySurveys && len(t.Tablets) < autoTablets*len(snapshot.Nodes)
-		if r.liveBytes(tablet.ID) <= large && !busy || checkRoom(snapshot, tablet, r.bytes(tablet.ID)) != nil {
+		if r.liveBytes(tablet.ID) <= large && !busy || r.checkCopy(snapshot, tablet) != nil {
 			continue
 		}
 		_, err := r.Meta.SplitTablet(ctx, meta.SplitTablet{
@@ -165,7 +165,7 @@ func (r *reshaper) small(snapshot *meta.MetaSnapshot, lower, upper *catalog.Tabl
 		}
 	}
 	busy, bytes := uint64(snapshot.SettingInt(meta.SettingSplitLoad)), r.bytes(lower.ID)+r.bytes(upper.ID)
-	return r.loads[lower.ID] != nil && bytes <= large/mergeShare && (busy == 0 || rate <= busy/mergeShare) && checkRoom(snapshot, lower, bytes) == nil
+	return r.loads[lower.ID] != nil && bytes <= large/mergeShare && (busy == 0 || rate <= busy/mergeShare) && r.checkCopy(snapshot, lower, upper) == nil
 }
 
 // staysSpread reports whether two tablets can be merged without undoing the

@@ -133,7 +133,8 @@ func (b *balancer) report(ctx context.Context) error {
 		if !r.Leader || !r.Healthy {
 			continue
 		}
-		list = append(list, meta.TabletReport{Tablet: r.Tablet, Bytes: rough(int64(r.Data.Bytes())), Load: rough(int64(this.load))})
+		bytes, stored := int64(r.Data.Bytes()), int64(r.Data.LiveBytes()+r.Data.HistoryBytes())
+		list = append(list, meta.TabletReport{Tablet: r.Tablet, Bytes: rough(bytes), History: rough(stored - bytes), Load: rough(int64(this.load))})
 	}
 	b.used = now
 	if slices.Equal(list, b.Meta.Local().Reports[b.NodeID]) {
@@ -220,7 +221,7 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 	for _, m := range snapshot.Moves {
 		if at := slices.IndexFunc(nodes, func(n placement.Node) bool { return n.ID == m.New.Node }); at >= 0 {
 			nodes[at].Arriving++
-			nodes[at].Room -= membership.CopySpace(reports[m.Tablet].Bytes)
+			nodes[at].Room -= membership.CopySpace(reports[m.Tablet].Stored())
 		}
 	}
 	var tablets []placement.Tablet
@@ -296,7 +297,7 @@ func describeTablet(snapshot *meta.MetaSnapshot, tablet *catalog.Tablet, reports
 	leaders map[catalog.TabletID]catalog.NodeID, gone map[catalog.NodeID]bool,
 ) placement.Tablet {
 	out := placement.Tablet{ID: tablet.ID, Leader: leaders[tablet.ID], Bytes: reports[tablet.ID].Bytes, Load: reports[tablet.ID].Load}
-	out.Needs = membership.CopySpace(out.Bytes)
+	out.Needs = membership.CopySpace(reports[tablet.ID].Stored())
 	move, moving := snapshot.Move(tablet.ID)
 	_, repairing := snapshot.Repair(tablet.ID)
 	_, working := snapshot.JobOf(tablet.ID)

@@ -148,6 +148,9 @@ func (d *reshape) adopt(ctx context.Context, step storage.CopyStep) error {
 		if err := d.Store.CheckSpaceFor(reshapeSpace); err != nil {
 			return err
 		}
+		if err := checkRoom(d.Meta.Local(), &d.detail.Targets[step.Target], 0); err != nil {
+			return err
+		}
 		parts := step.Segment.Parts()
 		if len(parts) == 1 {
 			command.Inline = parts[0]

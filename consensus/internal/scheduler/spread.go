@@ -40,7 +40,7 @@ func (r *reshaper) spread(ctx context.Context, snapshot *meta.MetaSnapshot, t *c
 		}
 		size := meta.Size{Rows: replica.Rows(), Bytes: replica.LiveBytes()}
 		parts := splitParts(policy, t, size, total)
-		if parts < 2 || size.Rows <= 2*r.indivisible[tablet.ID] || !maySpread(snapshot, t, tablet.ID) || checkRoom(snapshot, tablet, size.Bytes) != nil {
+		if parts < 2 || size.Rows <= 2*r.indivisible[tablet.ID] || !maySpread(snapshot, t, tablet.ID) || r.checkCopy(snapshot, tablet) != nil {
 			continue
 		}
 		at, err := replica.Quantiles(ctx, t, tablet, parts)
@@ -67,6 +67,17 @@ func checkRoom(snapshot *meta.MetaSnapshot, tablet *catalog.Tablet, bytes uint64
 		}
 	}
 	return nil
+}
+
+// checkCopy is checkRoom for the rows and the history of some tablets on the same nodes.
+func (r *reshaper) checkCopy(snapshot *meta.MetaSnapshot, tablets ...*catalog.Tablet) error {
+	var bytes uint64
+	for _, tablet := range tablets {
+		if replica, ok := r.Host.Tablet(tablet.ID); ok {
+			bytes += replica.LiveBytes() + replica.HistoryBytes()
+		}
+	}
+	return checkRoom(snapshot, tablets[0], bytes)
 }
 
 // maySpread reports whether a tablet may be split to spread its table. Tablets

@@ -20,7 +20,12 @@ type TabletReport struct {
 	Tablet catalog.TabletID `json:"tablet"`
 	Bytes  int64            `json:"bytes"` // of one replica, encoded
 	Load   int64            `json:"load"`  // reads and writes per second, on the leader's node
+	// History is the size of the deleted rows that a replica keeps beyond Bytes.
+	History int64 `json:"history,omitempty"`
 }
+
+// Stored is all that a copy of the tablet holds.
+func (r TabletReport) Stored() int64 { return r.Bytes + r.History }
 
 // Report replaces a node's last report.
 func (s *Set) Report(r *ReportTablets) *sqlstate.Error {
@@ -36,11 +41,16 @@ func (s *Set) Report(r *ReportTablets) *sqlstate.Error {
 
 // ReportedBytes is the size of some tablets as their leaders have reported it.
 func (s *Set) ReportedBytes(tablets []catalog.TabletID) int64 {
+	return s.reported(tablets, func(r TabletReport) int64 { return r.Bytes })
+}
+
+// reported adds up one of the reported sizes of some tablets.
+func (s *Set) reported(tablets []catalog.TabletID, size func(TabletReport) int64) int64 {
 	sizes := map[catalog.TabletID]int64{}
 	for _, reports := range s.reports {
 		for _, r := range reports {
 			if slices.Contains(tablets, r.Tablet) { // more than once after another node has come to lead
-				sizes[r.Tablet] = max(sizes[r.Tablet], r.Bytes)
+				sizes[r.Tablet] = max(sizes[r.Tablet], size(r))
 			}
 		}
 	}

@@ -50,7 +50,7 @@ func (s NodeSpace) Fits(node catalog.NodeID, bytes int64) *sqlstate.Error {
 
 // MayCopy returns error 53100 unless a node has room for a copy of some tablets.
 func (s *Set) MayCopy(node catalog.NodeID, tablets ...catalog.TabletID) *sqlstate.Error {
-	return s.space[node].Fits(node, CopySpace(s.ReportedBytes(tablets)))
+	return s.space[node].Fits(node, CopySpace(s.reported(tablets, TabletReport.Stored)))
 }
 
 // CopySpace is the space that a new copy of a tablet needs, by the tablet's reported size.
