@@ -28,6 +28,7 @@ type replica struct {
 	proposals atomic.Int64 // of this node, under way
 	proposed  atomic.Int64 // when the last one ended, in Unix nanoseconds
 
+	halting       atomic.Bool  // a bulk load that does not fit is stopping it
 	received      atomic.Int64 // bytes of the snapshot that is arriving
 	snapshotSpace atomic.Int64 // what a snapshot needs that was refused for lack of space
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lni/dragonboat/v4/raftpb"
+
 	"skein/catalog"
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/syncutil"
@@ -61,6 +63,7 @@ func (h *Host) measureSpace() {
 func (h *Host) watchSpace(ctx context.Context) {
 	for syncutil.Sleep(ctx, h.cfg.RTT) {
 		h.measureSpace()
+		h.recentBulk.Add(-h.recentBulk.Load() / 8)
 	}
 }
 
@@ -159,4 +162,39 @@ func (h *Host) anyLow(r *replica) bool {
 		}
 	}
 	return false
+}
+
+// bulkMessage is the size from which a message with log entries is part of a bulk load.
+const bulkMessage = 512 << 10
+
+// bulkMargin is what bulk loads leave free beyond the reserve, for the small writes to other tablets.
+const bulkMargin = 32 << 20
+
+// refuseEntries reports whether a message of a bulk load would take the node into its reserve. A
+// follower stores its log well ahead of applying it. If it stopped only at the entry that finds
+// the reserve reached, it would use up the reserve and stop all other replicas too.
+//
+// The replica stops if the message does not fit. If it only does not fit beside other recent
+// ones, the leader sends it again.
+func (h *Host) refuseEntries(m *raftpb.Message) bool {
+	var size int64
+	for i := range m.Entries {
+		size += int64(len(m.Entries[i].Cmd))
+	}
+	if size < bulkMessage {
+		return false
+	}
+	recent := h.recentBulk.Add(size)
+	r, ok := h.replicas.get(catalog.TabletID(m.ShardID))
+	if !ok || h.cfg.Store.CheckSpaceFor(bulkMargin+2*recent) == nil {
+		return false
+	}
+	if roomy, _ := h.membersBySpace(r); len(roomy) <= len(r.memberNodes())/2 {
+		return false // Its group needs it.
+	}
+	h.recentBulk.Add(-size)
+	if cause := h.cfg.Store.CheckSpaceFor(bulkMargin + 2*size); cause != nil && r.err() == nil && !r.halting.Swap(true) {
+		h.background(func(ctx context.Context) { r.halt(ctx, "receiving a bulk load", cause) })
+	}
+	return true
 }

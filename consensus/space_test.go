@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 
@@ -209,6 +210,7 @@ func TestCutOfAFailedReplicaIsDropped(t *testing.T) {
 }
 
 func TestStoppedReplicaLeavesALowNode(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c, free := newClusterWithVolumes(t, 4, func(cfg *NodeConfig) { cfg.Host.Drain = 100 * time.Millisecond })
 	table := c.create(1, consensustest.PlainTable("t", 3))
@@ -222,4 +224,20 @@ func TestStoppedReplicaLeavesALowNode(t *testing.T) {
 	if rows := c.rows(4, tablet); rows != 1 {
 		t.Errorf("the new replica has %d rows", rows)
 	}
+}
+
+func TestBulkLoadStopsAReplicaAboveTheReserve(t *testing.T) {
+	t.Parallel()
+	c, free := newClusterWithVolumes(t, 3, nil)
+	table := c.create(1, consensustest.PlainTable("t", 3))
+	tablet := table.Tablets[0].ID
+	c.setFree(free, 3, 150<<20)
+	c.commit(1, table, tablet, 1)
+	c.expectRows(tablet, 1)
+	c.propose(1, tablet, bulk("load", 1<<20))
+	c.awaitOutOfSpace(3, tablet)
+	c.commit(1, table, tablet, 2)
+	c.setFree(free, 3, plenty)
+	c.awaitApplied(3, 1, tablet)
+	c.expectRows(tablet, 2)
 }

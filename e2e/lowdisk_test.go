@@ -50,6 +50,10 @@ func TestWorkerLowOnDiskSpace(t *testing.T) {
 	harness.AwaitNodes(t, c, harness.Workers)
 	harness.MustCreate(t, c, "CREATE TABLE t (k INT PRIMARY KEY) WITH (tablets = 3, replicas = 3)")
 	harness.MustCreate(t, c, "CREATE TABLE sole (k INT PRIMARY KEY) WITH (tablets = 3, replicas = 1)")
+	harness.MustCreate(t, c, "CREATE TABLE keyless (n INT) WITH (replicas = 1)")
+	harness.MustExec(t, c, "CALL skein.set_setting('spread_rows', '2000')")
+	harness.MustExec(t, c, "INSERT INTO keyless SELECT generate_series(1, 3000)")
+	harness.Until(t, c, "SELECT count(DISTINCT leader_node) FROM skein.tablets WHERE table_name = 'keyless'", "3")
 	harness.MustExec(t, c, "INSERT INTO sole SELECT generate_series(1, 30)")
 	metrics := func(want map[string]float64) {
 		t.Helper()
@@ -72,9 +76,13 @@ func TestWorkerLowOnDiskSpace(t *testing.T) {
 	for k := 31; k <= 40; k++ {
 		harness.MustExec(t, c, fmt.Sprintf("INSERT INTO t VALUES (%d)", k))
 	}
-	harness.Until(t, c, "SELECT leaders, free_bytes, low_disk, stopped_replicas, meta_role FROM skein.nodes WHERE node_id = 3", "1,209715200,true,0,voter")
+	harness.Until(t, c, "SELECT free_bytes, low_disk, stopped_replicas, meta_role FROM skein.nodes WHERE node_id = 3", "209715200,true,0,voter")
+	harness.Until(t, c, "SELECT count(*) FROM skein.tablets WHERE table_name = 't' AND leader_node <> 3", "3")
 	harness.Refused(t, c, "INSERT INTO sole SELECT generate_series(31, 60)", "53100")
-	for _, statement := range []string{"DELETE FROM sole WHERE k > 10", "VACUUM sole", "TRUNCATE sole", "DROP TABLE sole"} {
+	for range 6 { // These rows go to the tablets of the other two workers.
+		harness.MustExec(t, c, "INSERT INTO keyless SELECT generate_series(1, 500)")
+	}
+	for _, statement := range []string{"DROP TABLE keyless", "DELETE FROM sole WHERE k > 10", "VACUUM sole", "TRUNCATE sole", "DROP TABLE sole"} {
 		harness.MustExec(t, c, statement)
 	}
 

@@ -51,7 +51,9 @@ func mayRelay(err error) bool {
 }
 
 // undecided reports whether a proposal may take effect in spite of its error.
-func undecided(err error) bool { return flightproto.ReasonOf(unsettled(err)) == flightproto.Unavailable }
+func undecided(err error) bool {
+	return flightproto.ReasonOf(unsettled(err)) == flightproto.Unavailable
+}
 
 // relay proposes a command of a write that another worker receives. It never passes it on.
 func (s *writeService) relay(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
