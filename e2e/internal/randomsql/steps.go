@@ -30,6 +30,9 @@ var steps = []step{
 	{"undrop", 1, func(g *Generator, t *catalog.Table) string {
 		return "DROP TABLE " + Name(t) + " CASCADE; UNDROP TABLE " + Name(t) + g.maybe(2, " AS "+g.newRelation())
 	}},
+	{"restore table", 1, func(_ *Generator, t *catalog.Table) string { // An earlier time would make the history depend on its speed.
+		return "RESTORE TABLE " + Name(t) + " AS OF SYSTEM TIME '-1 microsecond'"
+	}},
 	{"insert", 22, func(g *Generator, t *catalog.Table) string { return g.insertRows(t, 1+g.random.IntN(4), true) }},
 	{"update or delete", 2, func(g *Generator, t *catalog.Table) string {
 		at, where := g.random.IntN(len(t.Columns)), " WHERE length("+g.column(t)+"::text) % 3 = 1"
