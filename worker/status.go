@@ -46,6 +46,9 @@ func (s *Server) Status(ctx context.Context) (*flightproto.WorkerStatus, error) 
 		if tablet, ok := s.cfg.Node.Tablet(replica.Tablet); ok {
 			describe(&entry, tablet, status.Clock)
 		}
+		if _, retired := metadata.RetiredByID(replica.Table); retired {
+			entry.Columns = nil // They are most of a status, which gateways ask for after each new table.
+		}
 		status.Tablets = append(status.Tablets, entry)
 	}
 	return status, nil

@@ -53,6 +53,7 @@ func undropTable(ctx context.Context, e *Executor, b *bind.UndropTable) error {
 	if err := e.cluster.SyncCommitted(ctx, reply.Version); err != nil {
 		return err
 	}
+	e.cluster.RequestStatus() // for the statistics of its columns
 	notice.From(ctx).Add(reply.Undropped.Notices...)
 	for _, k := range reply.Undropped.Keys {
 		err := addForeignKey(ctx, e, k)
