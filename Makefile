@@ -27,7 +27,7 @@ SHELL    := bash
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 
 # The packages of internal/raftdeps, under the names of the modules that they replace.
-STAND_INS := github.com/lni/goutils/... github.com/lni/vfs github.com/cockroachdb/pebble github.com/cockroachdb/pebble/vfs
+STAND_INS := github.com/lni/goutils/... github.com/lni/vfs/... github.com/cockroachdb/pebble github.com/cockroachdb/pebble/vfs github.com/dgraph-io/ristretto/v2/...
 
 # $(call gotest,NAME) runs `go test`, prints a line per package, and writes the events to .cache/test/NAME.json.
 gotest = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(1).json -- -vet=off $(TEST_FLAGS)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	disk "github.com/cockroachdb/pebble/v2/vfs"
@@ -107,4 +108,32 @@ func TestOpenFailsOnAFullDisk(t *testing.T) {
 	if _, err := Open(dir, &Options{Logger: testLogger{t}, FS: noRoomForTables{}}); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("got %v", err)
 	}
+}
+
+// fullDisk creates no file.
+type fullDisk struct{ disk.FS }
+
+func (fullDisk) Create(string, disk.DiskWriteCategory) (disk.File, error) { return nil, syscall.ENOSPC }
+
+func TestACompactionWithoutRoomIsNoFailure(t *testing.T) {
+	plainDisk = fullDisk{disk.Default}
+	defer func() { plainDisk = disk.Default }()
+	synctest.Test(t, func(t *testing.T) {
+		db, err := Open(t.TempDir(), &Options{Logger: testLogger{t}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			if err := errors.Join(db.Set([]byte("key"), nil, nil), db.Compact([]byte("a"), []byte("z"), false)); err != nil {
+				t.Error(err)
+			}
+		}
+		time.Sleep(2 * deferPause)
+		if db.Metrics().Compact.FailedCount == 0 {
+			t.Error("no compaction has failed")
+		}
+		if err := db.Close(); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	expected "github.com/cockroachdb/pebble/vfs"
+	"github.com/lni/vfs/guarded"
 )
 
 // File is an open file or directory.
@@ -19,7 +20,7 @@ type FS interface {
 }
 
 // Default is the operating system's.
-var Default FS = disk{vfs.Default}
+var Default FS = disk{guarded.Default}
 
 type disk struct{ vfs.FS }
 

@@ -1,0 +1,53 @@
+// Package z passes Badger's calls on to ristretto 0.2, which has the same utilities under
+// another module path. Only OpenMmapFile differs.
+package z
+
+import (
+	"os"
+
+	"github.com/dgraph-io/ristretto/z"
+
+	"github.com/lni/vfs/hook"
+)
+
+// OpenMmapFile maps a file that hook.Map opens. It returns NewFile with a file that was empty.
+func OpenMmapFile(path string, flag, size int) (file *MmapFile, err error) {
+	var created error
+	err = hook.Map(path, flag, int64(size), func(f *os.File) (err error) {
+		if file, err = z.OpenMmapFileUsing(f, size, flag != os.O_RDONLY); err == NewFile {
+			created, err = err, nil
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return file, created
+}
+
+type (
+	Allocator     = z.Allocator
+	AllocatorPool = z.AllocatorPool
+	Buffer        = z.Buffer
+	Closer        = z.Closer
+	HistogramData = z.HistogramData
+	MmapFile      = z.MmapFile
+)
+
+var (
+	NewFile = z.NewFile
+
+	Calloc           = z.Calloc
+	FastRand         = z.FastRand
+	Free             = z.Free
+	MemHash          = z.MemHash
+	Msync            = z.Msync
+	NewAllocator     = z.NewAllocator
+	NewAllocatorPool = z.NewAllocatorPool
+	NewBuffer        = z.NewBuffer
+	NewCloser        = z.NewCloser
+	NewHistogramData = z.NewHistogramData
+	NewSuperFlag     = z.NewSuperFlag
+	NumAllocBytes    = z.NumAllocBytes
+	ZeroOut          = z.ZeroOut
+)
