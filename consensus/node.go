@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"path/filepath"
@@ -16,8 +17,11 @@ import (
 	"skein/consensus/internal/datadir"
 	"skein/consensus/internal/hlc"
 	"skein/consensus/internal/meta"
+	"skein/consensus/internal/raftdir"
 	"skein/consensus/internal/recovery"
 	"skein/consensus/internal/syncutil"
+	"skein/consensus/internal/transport"
+	"skein/internal/base/reserve"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -53,6 +57,9 @@ type NodeConfig struct {
 	// at a new address tells the others, who cannot answer its Raft messages. Nil if
 	// there is no way.
 	Ask func(ctx context.Context, address, command string, body []byte) ([]byte, error)
+	// DiskReserve is the bytes that the node sets aside for a full disk. 0 is none, and -1
+	// derives them from the size of the volume.
+	DiskReserve int64
 	// Store adjusts the store; Dir and Logger are set by the node.
 	Store storage.Options
 	// Host adjusts the Raft host; what NodeConfig knows is set by the node.
@@ -69,6 +76,7 @@ type Node struct {
 	own      datadir.Peer
 	log      *slog.Logger
 	lock     *datadir.Lock
+	reserve  *reserve.Reserve
 	store    *storage.Store
 	host     *Host
 	meta     *Meta
@@ -94,13 +102,27 @@ func StartNode(ctx context.Context, cfg NodeConfig) (*Node, error) {
 		return nil, fmt.Errorf("node config: %w", err)
 	}
 	n := &Node{cfg: cfg, ready: make(chan struct{}), refused: make(chan struct{})}
-	if err := n.start(ctx); err != nil {
-		return nil, errors.Join(err, n.Close(context.WithoutCancel(ctx)))
+	closing := context.WithoutCancel(ctx)
+	orClose := func(err error) error {
+		if err == nil {
+			return nil
+		}
+		return errors.Join(n.nameFullDisk(err), n.Close(closing))
 	}
+	if err := orClose(n.identify()); err != nil {
+		return nil, err
+	}
+	// A write cannot be interrupted while it waits for space, so a start that has given up closes the node later.
+	err := n.reserve.UnlessStalled(func() error { return orClose(n.start(ctx)) }, func() { _ = n.Close(closing) })
+	if err != nil {
+		return nil, err
+	}
+	host, hostname := n.hostConfig(), n.host.hostname
+	n.reserve.Keep(func() { n.freeLogSpace(host, hostname, true) })
 	return n, nil
 }
 
-// identify locks the directory and finds out whose it is.
+// identify locks the directory, finds out whose it is, and opens its reserve.
 func (n *Node) identify() (err error) {
 	cfg := &n.cfg
 	var founder datadir.Identity
@@ -124,15 +146,13 @@ func (n *Node) identify() (err error) {
 	}
 	n.own = cmp.Or(cfg.Self, cfg.Members[id.Node], peersOf(id)[id.Node])
 	n.log = cfg.Logger.With("node", uint64(id.Node))
-	return nil
+	n.reserve, err = reserve.Open(cfg.DataDir, fmt.Sprint("node ", id.Node), cfg.DiskReserve, n.log)
+	return err
 }
 
 // start opens the layers bottom up. What it has opened Close closes.
 func (n *Node) start(ctx context.Context) (err error) {
 	cfg := &n.cfg
-	if err := n.identify(); err != nil {
-		return err
-	}
 	if err := datadir.CheckStarted(cfg.DataDir, "store", "raft"); err != nil {
 		return err
 	}
@@ -142,9 +162,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	// Opening the store writes to it. A refused conversion must leave it to the earlier release.
 	host := n.hostConfig()
-	if _, err := host.prepareDir(); err != nil {
+	hostname, err := host.prepareDir()
+	if err != nil {
 		return err
 	}
+	n.freeLogSpace(host, hostname, false)
 	options := cfg.Store
 	options.Dir, options.Logger = filepath.Join(cfg.DataDir, "store"), cfg.Logger
 	if n.store, err = storage.Open(options); err != nil {
@@ -350,6 +372,10 @@ func (n *Node) Close(ctx context.Context) error {
 		errs = append(errs, n.store.Close())
 		n.store = nil
 	}
+	if n.reserve != nil {
+		errs = append(errs, n.reserve.Close())
+		n.reserve = nil
+	}
 	if n.lock != nil {
 		errs = append(errs, n.lock.Release())
 		n.lock = nil
@@ -364,4 +390,32 @@ func peersOf(id datadir.Identity) map[catalog.NodeID]datadir.Peer {
 		peers[n.ID] = datadir.Peer{RaftAddress: n.RaftAddress, FlightAddress: n.FlightAddress}
 	}
 	return peers
+}
+
+// freeLogSpace deletes what the Raft log stores keep only for speed, for as long as the node's
+// reserve is low. Stores that are not open have more of that.
+func (n *Node) freeLogSpace(host Config, hostname string, open bool) {
+	for number := 0; number < logStores && n.reserve.Low(); number++ {
+		store := raftdir.Store(host.DataDir, hostname, transport.DeploymentID(host.space()), number)
+		var err error
+		if !open {
+			err = store.TrimLogs()
+			n.reserve.Reclaim()
+		}
+		if err == nil {
+			err = store.FreeRecycledLogs()
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			n.log.Warn("freeing disk space of the Raft log failed", "error", err)
+		}
+	}
+}
+
+// nameFullDisk explains a start's failure for lack of space.
+func (n *Node) nameFullDisk(err error) error {
+	if !reserve.IsFull(err) {
+		return err
+	}
+	free, _, _ := reserve.Space(n.cfg.DataDir) // 0 if unknown
+	return reserve.Exhausted(fmt.Sprint("node ", cmp.Or(n.identity.Node, n.cfg.NodeID)), n.cfg.DataDir, free, err)
 }

@@ -252,6 +252,10 @@ func (g *group) permanent(ctx context.Context, err error) error {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return context.Cause(ctx)
 	case temporary(err):
+		if full := g.host.cfg.Store.Stalled(); full != nil {
+			// The code stays that of an unknown outcome: the entry may be waiting for the disk.
+			return fmt.Errorf("%w (%v)", ErrUnavailable, full)
+		}
 		return fmt.Errorf("%w (last attempt: %w)", ErrUnavailable, err)
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/lni/dragonboat/v4/raftpb"
@@ -12,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/meta/membership"
 	"skein/consensus/internal/syncutil"
+	"skein/storage"
 )
 
 // longestResumePause bounds the pause between two starts of a replica that keeps running out
@@ -60,11 +62,35 @@ func (h *Host) unload(ctx context.Context, r *replica) error {
 // mayResume reports whether there is space for a stopped replica. On a node that is still low it
 // would soon stop again, so it resumes there only if its group may need it for a majority.
 func (h *Host) mayResume(r *replica) bool {
-	if h.cfg.Store.CheckSpaceFor(min(r.snapshotSpace.Load(), membership.CopySpace(h.reportedBytes(r.tabletID)))) != nil {
+	const someEntries = 4 << 20 // that the reserve must cover on a full disk
+	snapshot := min(r.snapshotSpace.Load(), membership.CopySpace(h.reportedBytes(r.tabletID)))
+	if h.cfg.Store.CheckSpaceFor(snapshot) != nil && (snapshot > 0 || !h.cfg.Store.MayOverdraw(someEntries)) {
 		return false
 	}
+	return !h.Space().Low || h.mayBeNeeded(r)
+}
+
+// spareReserve returns error 53100 for rows that a replica could apply only with the node's
+// reserve, if its group has a majority with space. The reserve is for the other groups.
+func (h *Host) spareReserve(id catalog.TabletID, commands []storage.Command) error {
+	if storage.RowBytes(commands) == 0 {
+		return nil
+	}
+	full := h.cfg.Store.CheckSpace()
+	if full == nil {
+		return nil
+	}
+	if r, ok := h.replicas.get(id); !ok || h.mayBeNeeded(r) {
+		return nil
+	}
+	return full
+}
+
+// mayBeNeeded reports whether the other members with space are no majority of a replica's group.
+func (h *Host) mayBeNeeded(r *replica) bool {
 	roomy, _ := h.membersBySpace(r)
-	return !h.Space().Low || len(roomy) <= len(r.memberNodes())/2
+	others := slices.DeleteFunc(roomy, func(id uint64) bool { return id == r.replica })
+	return len(others) <= len(r.memberNodes())/2
 }
 
 // reportedBytes is the size of a tablet as its leader has reported it.
@@ -124,7 +150,8 @@ func (r *replica) halt(ctx context.Context, what string, cause error) {
 }
 
 // Stopped returns an error that counts the replicas which have stopped themselves and gives the
-// cause of one. It returns nil if there is none. Replicas that are rebuilt do not count.
+// cause of one. Replicas that are rebuilt do not count. Without such replicas, it returns an
+// error only while the Raft log waits for disk space.
 func (h *Host) Stopped() error {
 	var first *replica
 	stopped := 0
@@ -137,7 +164,7 @@ func (h *Host) Stopped() error {
 		}
 	}
 	if first == nil {
-		return nil
+		return h.cfg.Store.Stalled()
 	}
 	return fmt.Errorf("stopped replicas on this worker: %d; tablet %d: %w", stopped, first.tabletID, first.err())
 }

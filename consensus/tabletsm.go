@@ -80,6 +80,9 @@ func (t *tabletSM) apply(entries []sm.Entry, commands []storage.Command) error {
 		}
 		commands = append(commands, command)
 	}
+	if err := t.host.spareReserve(t.tablet.ID(), commands); err != nil {
+		return err
+	}
 	results, err := t.tablet.Apply(entries[len(entries)-1].Index, commands...)
 	if err != nil {
 		return err

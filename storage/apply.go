@@ -45,8 +45,10 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 	if err := t.failure(); err != nil {
 		return nil, err
 	}
-	if err := t.store.CheckSpace(); err != nil {
-		return nil, err // nothing was changed: the tablet itself is fine
+	if bytes := RowBytes(commands); bytes > 0 {
+		if err := t.store.db.AdmitRows(bytes); err != nil {
+			return nil, err // nothing was changed: the tablet itself is fine
+		}
 	}
 	a := &applier{t: t, st: t.state, index: index, batch: t.store.db.NewAtomicBatch()}
 	defer a.batch.Discard()
@@ -72,6 +74,22 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 		t.store.kick(t.id)
 	}
 	return results, nil
+}
+
+// RowBytes is the size of the rows that commands add. Commands without rows must apply on a
+// full disk: reads need them, and they end transactions and free space.
+func RowBytes(commands []command.Command) (bytes int64) {
+	for _, c := range commands {
+		switch c := c.(type) {
+		case command.Stage:
+			bytes += int64(len(c.Data))
+		case command.Commit:
+			bytes += int64(len(c.Inline))
+		case command.Adopt:
+			bytes += int64(len(c.Inline))
+		}
+	}
+	return bytes
 }
 
 // flush commits the batch together with the applied index.

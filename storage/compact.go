@@ -163,6 +163,9 @@ func (t *Tablet) rewrite(v *view, cut *cutoffs, m *merge, defaults *columnDefaul
 		} else if err != nil {
 			return err
 		}
+		if err := t.store.db.AdmitRewrite(int64(m.bytes)); err != nil {
+			return err
+		}
 		m.horizon = max(m.horizon, cut.lost(m.run...))
 	}
 	t.store.opts.fault(kv.FaultMerged)

@@ -1,5 +1,7 @@
 package storage
 
+import "skein/storage/internal/kv"
+
 // Space describes the volume of a store, in bytes.
 type Space struct {
 	// Free is what the process may still write. Total is the used bytes plus Free, as in df.
@@ -20,4 +22,10 @@ func (s *Store) Space() (Space, bool) {
 
 // Spare returns by how much the free space exceeds what CheckSpaceFor(bytes) asks for. It is
 // negative if that check fails.
-func (s Space) Spare(bytes int64) int64 { return s.Free - s.Reserve - bytes }
+func (s Space) Spare(bytes int64) int64 { return s.Free - kv.Threshold(s.Reserve+bytes, s.Total) }
+
+// Stalled returns error 53100 while the volume is so full that even the node's reserve is used up.
+func (s *Store) Stalled() error { return s.db.Stalled() }
+
+// MayOverdraw reports whether the node's reserve lets Apply take so many bytes of rows while CheckSpace fails.
+func (s *Store) MayOverdraw(bytes int64) bool { return s.db.MayOverdraw(bytes) }

@@ -99,11 +99,14 @@ func TestCorruptionIsNamed(t *testing.T) {
 func TestFullVolume(t *testing.T) {
 	s := openQuiet(t, t.TempDir(), Options{ReserveBytes: 1 << 62})
 	tab := mustTablet(t, s, vectortest.IntsTable())
-	if _, err := tab.Apply(1, Abort{Txn: "a"}); sqlstate.CodeOf(err) != sqlstate.DiskFull {
+	if _, err := tab.Apply(1, Stage{Txn: "a", Parts: 1, Data: []byte("rows")}); sqlstate.CodeOf(err) != sqlstate.DiskFull {
 		t.Errorf("applying on a full volume: %v", err)
 	}
 	if tab.Applied() != 0 || tab.failure() != nil {
 		t.Errorf("applied %d, failure %v", tab.Applied(), tab.failure())
+	}
+	if _, err := tab.Apply(1, Abort{Txn: "a"}); err != nil || tab.Applied() != 1 {
+		t.Errorf("a command without rows: %v", err)
 	}
 }
 

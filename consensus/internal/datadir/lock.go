@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/gofrs/flock"
+
+	"skein/internal/base/reserve"
 )
 
 const lockFile = "LOCK.skein"
@@ -57,7 +59,8 @@ func Acquire(dir, holder string) (*Lock, error) {
 		host = "unknown host"
 	}
 	text := fmt.Sprintf("%s, process %d on %s\n", holder, os.Getpid(), host)
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+	// The holder's name only serves an error message, so a full disk does without it.
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil && !reserve.IsFull(err) {
 		return nil, fmt.Errorf("writing lock file %s: %w", path, joinUnlock(err, file))
 	}
 	return &Lock{file: file}, nil

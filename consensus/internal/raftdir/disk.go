@@ -6,13 +6,16 @@ import (
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/lni/vfs/guarded"
 )
 
 // disk adds durable operations to a file system. Tests use one that simulates power loss.
 type disk struct{ vfs.FS }
 
 // ReplaceFile writes a file so that a crash leaves the old or the new content.
-func ReplaceFile(path string, data []byte) error { return disk{vfs.Default}.replaceFile(path, data) }
+func ReplaceFile(path string, data []byte) error {
+	return disk{guarded.Default}.replaceFile(path, data)
+}
 
 func (d disk) replaceFile(path string, data []byte) error {
 	f, err := d.Create(path+".tmp", vfs.WriteCategoryUnspecified)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/lni/vfs/guarded"
 )
 
 // Prepare makes a directory that is not in use open under a host name and a Raft address,
@@ -25,6 +26,7 @@ func (d disk) prepare(dir, hostname, address string) error {
 	if err := d.convert(d.logsDir(dir, status, hostname)); err != nil || status == nil {
 		return err
 	}
+	d = disk{guarded.Wrap(d.FS)} // only the conversion must leave the disk reserve alone
 	if err := d.setHostname(dir, status, hostname); err != nil || status.Address == address {
 		return err
 	}

@@ -71,6 +71,7 @@ func StartProgram(t *testing.T, program string, args ...string) *Process {
 	if program == Binary && len(args) > 0 && (args[0] == "dev" || args[0] == "worker") {
 		// History must not depend on how full this machine's disk is. The flag overrides this.
 		p.Cmd.Env = append(p.Cmd.Environ(), "SKEIN_HISTORY_MIN_FREE=0")
+		p.Cmd.Env = append(p.Cmd.Env, "SKEIN_DISK_RESERVE=none") // Data directories may be in memory.
 	}
 	out, err := p.Cmd.StdoutPipe()
 	if err != nil {

@@ -61,11 +61,11 @@ func (s *SpillSpace) CreateTemp(operator string) (*os.File, error) {
 
 // SpillError adds a SQLSTATE to an I/O error on a spill file.
 func SpillError(operator string, err error) error {
-	code := sqlstate.IOError
-	if errors.Is(err, syscall.ENOSPC) {
-		code = sqlstate.DiskFull
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return sqlstate.New(sqlstate.DiskFull, "%s cannot spill to disk, 0 bytes are free: %w", operator, err).
+			WithHint("Free disk space, set spill_dir to a larger volume, or %s.", keepFewerRows)
 	}
-	return sqlstate.New(code, "%s cannot spill to disk: %w", operator, err)
+	return sqlstate.New(sqlstate.IOError, "%s cannot spill to disk: %w", operator, err)
 }
 
 // volume is the space of a file system, in bytes. A size of 0 means unknown.

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"skein/internal/base/reserve"
 	"skein/internal/base/wire"
 )
 
@@ -89,18 +90,22 @@ func WriteCheckpoint(dir string, m Checkpoint) error {
 		return err
 	}
 	path := filepath.Join(dir, markName)
-	f, err := os.Create(path + ".new")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
+	if err := reserve.Write(path, reserve.Essential, int64(len(b)), func() error { return replaceFile(path, b) }); err != nil {
 		return err
 	}
 	return syncPath(dir)
+}
+
+func replaceFile(path string, data []byte) error {
+	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
 }
 
 // syncPath makes a file or directory durable. It does not matter that another

@@ -1,6 +1,6 @@
 // Package disk works on the files in a store's directory, bypassing Badger. It locks
 // the directory, writes the checkpoint, verifies the files and repairs them after a
-// crash. It also maps I/O errors to SQLSTATEs.
+// crash. It allocates the files that Badger maps, and gives I/O errors SQLSTATEs.
 //
 // The package parses Badger's log and manifest formats. Review it when upgrading
 // Badger.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gofrs/flock"
 
+	"skein/internal/base/reserve"
 	"skein/sqlstate"
 )
 
@@ -31,7 +32,8 @@ func Lock(dir string) (*flock.Flock, error) {
 	if !held {
 		return nil, inUse(dir)
 	}
-	if err := os.WriteFile(path, fmt.Appendf(nil, "process %d\n", os.Getpid()), 0o644); err != nil {
+	// The holder's name only serves an error message, so a full disk does without it.
+	if err := os.WriteFile(path, fmt.Appendf(nil, "process %d\n", os.Getpid()), 0o644); err != nil && !reserve.IsFull(err) {
 		return nil, errors.Join(err, lock.Unlock())
 	}
 	return lock, nil

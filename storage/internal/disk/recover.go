@@ -42,7 +42,18 @@ func Recover(dir, boot string, log *slog.Logger, rollBack func(version uint64) e
 	if mark == nil || mark.Closed {
 		return nil
 	}
-	if mark.lost(torn, boot) {
+	lost := mark.lost(torn, boot)
+	if lost {
+		// Trimming removes the torn end, and this start may not get through the rollback.
+		mark.Boot = ""
+		if err := WriteCheckpoint(dir, *mark); err != nil {
+			return err
+		}
+	}
+	if err := trimLogs(dir); err != nil {
+		return err
+	}
+	if lost {
 		log.Info("the store was not closed: going back to what is known to be durable", "directory", dir)
 		if err := cutLogs(dir, mark); err != nil {
 			return err

@@ -149,6 +149,10 @@ func (b *Builder) build(t Tablet, seg *manifest.Entry, key hashKey) error {
 	pages := segment.BuildHashIndex(catalog.EncodeKeys(columns, seg.Meta.Rows), func(row int) bool {
 		return slices.ContainsFunc(columns, func(c *columnar.Vector) bool { return c.IsNull(row) })
 	})
+	const bytesPerRow = 8 // about
+	if err := t.DB.AdmitRewrite(int64(seg.Meta.Rows) * bytesPerRow); err != nil {
+		return err
+	}
 	x, batch := segmentIndex{seg.ID, key.id}, t.DB.NewBulkBatch()
 	defer batch.Discard()
 	b.pages[x] = 0 // A failure may leave some pages behind.

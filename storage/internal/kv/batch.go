@@ -2,8 +2,11 @@ package kv
 
 import (
 	"errors"
+	"sync"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"skein/storage/internal/disk"
 )
 
 // Badger limits the keys and small values of a transaction, but keeps any amount
@@ -21,6 +24,8 @@ type Batch struct {
 	txn   *badger.Txn
 	bytes int // of the values in txn
 	limit int // of bytes
+
+	growth disk.Growth // of txn
 
 	deletes bool // the batch has deleted a key
 	atomic  bool
@@ -48,19 +53,20 @@ func (b *Batch) Txn() *badger.Txn { return b.txn }
 
 // setEntry stores an entry, which the caller must not change afterwards.
 func (b *Batch) setEntry(e *badger.Entry) error {
-	return b.add(len(e.Value), func() error { return b.txn.SetEntry(e) })
+	return b.add(len(e.Key), len(e.Value), func() error { return b.txn.SetEntry(e) })
 }
 
 // Delete removes a key, which the caller must not change afterwards.
 func (b *Batch) Delete(key []byte) error {
 	b.deletes = true
-	return b.add(0, func() error { return b.txn.Delete(key) })
+	return b.add(len(key), 0, func() error { return b.txn.Delete(key) })
 }
 
-func (b *Batch) add(bytes int, write func() error) error {
+func (b *Batch) add(key, bytes int, write func() error) error {
 	if b.bytes < b.limit {
 		if err := write(); !errors.Is(err, badger.ErrTxnTooBig) {
 			b.bytes += bytes
+			b.db.files.Count(&b.growth, key, bytes)
 			return err
 		}
 	}
@@ -76,14 +82,17 @@ func (b *Batch) add(bytes int, write func() error) error {
 	if b.atomic {
 		b.db.opts.fault(FaultApplyFlush)
 	}
-	b.txn, b.bytes = b.db.badger.NewTransaction(true), bytes
+	b.txn, b.bytes, b.growth = b.db.badger.NewTransaction(true), bytes, disk.Growth{}
+	b.db.files.Count(&b.growth, key, bytes)
 	return write()
 }
 
 func (b *Batch) commitTxn() error {
-	b.db.commitMu.RLock()
-	defer b.db.commitMu.RUnlock()
-	err := b.txn.Commit()
+	err := b.db.files.Commit(b.growth, func() error {
+		b.db.commitMu.RLock()
+		defer b.db.commitMu.RUnlock()
+		return b.txn.Commit()
+	})
 	if b.deletes || b.bytes >= ValueThreshold {
 		b.db.garbage.Store(true)
 	}
@@ -109,9 +118,19 @@ func (b *Batch) Discard() {
 	}
 }
 
-// update commits a write that is known to fit into one transaction.
+// update commits a write of one small entry.
 func (db *DB) update(write func(*badger.Txn) error) error {
-	db.commitMu.RLock()
-	defer db.commitMu.RUnlock()
-	return db.badger.Update(write)
+	const smallEntry = 64
+	return db.commitEntry(smallEntry, 0, db.commitMu.RLocker(), write)
+}
+
+// commitEntry commits a write of one entry, with a key and a value of at most so many bytes, under a lock.
+func (db *DB) commitEntry(key, value int, lock sync.Locker, write func(*badger.Txn) error) error {
+	var growth disk.Growth
+	db.files.Count(&growth, key, value)
+	return db.files.Commit(growth, func() error {
+		lock.Lock()
+		defer lock.Unlock()
+		return db.badger.Update(write)
+	})
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/gofrs/flock"
 
-	"skein/sqlstate"
+	"skein/internal/base/reserve"
 	"skein/storage/internal/disk"
 )
 
@@ -21,12 +21,17 @@ type DB struct {
 	opts   Options
 	lock   *flock.Flock // nil when read-only
 
+	files     *disk.Allocator  // nil when read-only or in memory
+	reserve   *reserve.Reserve // nil outside of a node
+	overdraft atomic.Int64     // see AdmitRows
+
 	durable durability
 	// commitMu is shared by commits. Garbage collection holds it alone while it
 	// copies a value, so that the copy cannot overwrite a newer write, and while
 	// it removes a file.
 	commitMu sync.RWMutex
 
+	passes     chan chan struct{} // see Collect
 	closed     atomic.Bool
 	garbage    atomic.Bool // a write since the last garbage collection may have left garbage
 	reclaiming atomic.Bool // a pass of garbage collection runs
@@ -43,13 +48,14 @@ func Open(opts Options, boot string) (db *DB, err error) {
 	if err != nil {
 		return nil, err
 	}
+	files := disk.NewAllocator(opts.Dir, int(badgerOptions(opts).ValueThreshold), opts.Logger)
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, lock.Unlock())
+			err = errors.Join(err, files.Close(), lock.Unlock())
 		}
 	}()
 	err = disk.Recover(opts.Dir, boot, opts.Logger, func(version uint64) error {
-		if err := rollBack(opts, version); err != nil {
+		if err := rollBack(opts, files, version); err != nil {
 			return err
 		}
 		opts.fault(FaultRolledBack)
@@ -58,14 +64,27 @@ func Open(opts Options, boot string) (db *DB, err error) {
 	if err != nil {
 		return nil, err
 	}
-	db = &DB{opts: opts, lock: lock}
-	if db.badger, err = badger.Open(badgerOptions(opts)); err != nil {
+	db = &DB{opts: opts, lock: lock, files: files, passes: make(chan chan struct{}), reserve: reserve.For(opts.Dir)}
+	if db.badger, err = openBadger(opts, files); err != nil {
 		return nil, err
 	}
 	if err = db.openCheckpoint(boot); err != nil {
 		return nil, errors.Join(err, db.badger.Close())
 	}
 	return db, nil
+}
+
+// openBadger opens the database. Badger flushes the memtables of the last run, and waits for
+// that if they are more than its queue takes.
+func openBadger(opts Options, files *disk.Allocator) (*badger.DB, error) {
+	options := badgerOptions(opts)
+	found, err := disk.List(opts.Dir)
+	if err != nil {
+		return nil, err
+	}
+	files.Urgent.Store(len(found.MemLogs) > options.NumMemtables+1)
+	defer files.Urgent.Store(false)
+	return badger.Open(options)
 }
 
 // OpenReadOnly opens a database for an offline check, without locking or recovery.
@@ -92,24 +111,6 @@ func (db *DB) Volume() (free uint64, total int64, err error) {
 	return disk.Space(db.opts.Dir)
 }
 
-// CheckSpace returns error 53100 unless the reserve plus bytes is free on the volume.
-func (db *DB) CheckSpace(bytes int64) error {
-	if db.opts.ReserveBytes < 0 {
-		return nil
-	}
-	free, _, err := db.Volume()
-	if err != nil {
-		return disk.WrapError(err, "looking up the free space of %s", db.opts.Dir)
-	}
-	need := db.opts.ReserveBytes + bytes
-	if free >= uint64(need) {
-		return nil
-	}
-	return sqlstate.New(sqlstate.DiskFull, "only %d MiB are free on the volume of %s, %d MiB must stay free",
-		free>>20, db.opts.Dir, need>>20).
-		WithHint("free space on the volume or move the data directory to a larger one")
-}
-
 // BeginClose makes further reads and calls of Sync fail with ErrClosed. Running
 // batches may still commit. It returns false if it was called before.
 func (db *DB) BeginClose() bool { return !db.closed.Swap(true) }
@@ -126,7 +127,7 @@ func (db *DB) Close() error {
 		return db.badger.Close()
 	}
 	db.StopCheckpoints()
-	err := db.badger.Close()
+	err := errors.Join(db.badger.Close(), db.files.Close())
 	if err == nil {
 		err = db.closeCheckpoint()
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"skein/internal/base/reserve"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/valuelog"
 )
@@ -40,6 +41,12 @@ type valueFile struct {
 	size, live int64
 }
 
+// largeValue is a live value in the value log.
+type largeValue struct {
+	key   []byte
+	bytes int64
+}
+
 // Collector is the garbage collector of the value log. One goroutine uses it.
 type Collector struct {
 	db   *DB
@@ -58,6 +65,21 @@ func (db *DB) NewCollector(stop <-chan struct{}) *Collector { return &Collector{
 // Collecting reports whether a running Collector is in the middle of a pass.
 func (db *DB) Collecting() bool { return db.reclaiming.Load() }
 
+// Collect has the running Collector make a pass now. It waits for that, unless ctx ends or stop is closed.
+func (db *DB) Collect(ctx context.Context, stop <-chan struct{}) {
+	done := make(chan struct{})
+	for ask := db.passes; ; ask = nil {
+		select {
+		case ask <- done:
+			continue
+		case <-done:
+		case <-ctx.Done():
+		case <-stop:
+		}
+		return
+	}
+}
+
 // Run calls Pass periodically until the collector is stopped.
 func (r *Collector) Run() {
 	db := r.db
@@ -67,17 +89,22 @@ func (r *Collector) Run() {
 	ticker := time.NewTicker(reclaimEvery)
 	defer ticker.Stop()
 	for again := true; ; {
+		var asked chan struct{}
 		select {
 		case <-r.stop:
 			return
 		case <-ticker.C:
+		case asked = <-db.passes:
 		}
-		if !db.garbage.Swap(false) && !again {
+		if !db.garbage.Swap(false) && !again && asked == nil {
 			continue
 		}
 		db.reclaiming.Store(true)
 		err := r.Pass()
 		db.reclaiming.Store(false)
+		if asked != nil {
+			close(asked)
+		}
 		if again = err != nil; again && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, ErrStopped) {
 			db.opts.Logger.Warn("reclaiming disk space failed, will retry", "error", err)
 		}
@@ -88,6 +115,9 @@ func (r *Collector) Run() {
 // readers still need obsolete files; the next pass goes on from there.
 func (r *Collector) Pass() error {
 	db := r.db
+	if err := r.endWastedFile(); err != nil {
+		return err
+	}
 	var failures error
 	failed := map[uint32]bool{} // a damaged value must not keep other files from being collected
 	for {
@@ -103,10 +133,13 @@ func (r *Collector) Pass() error {
 		if len(victims) == 0 {
 			return failures
 		}
-		keys := map[uint32][][]byte{}
-		err = r.eachLargeValue(func(key []byte, file uint32, _ int64) {
+		if err := db.keepAffordable(victims, files); err != nil {
+			return err
+		}
+		keys := map[uint32][]largeValue{}
+		err = r.eachLargeValue(func(key []byte, file uint32, bytes int64) {
 			if victims[file] {
-				keys[file] = append(keys[file], slices.Clone(key))
+				keys[file] = append(keys[file], largeValue{slices.Clone(key), bytes})
 			}
 		})
 		if err != nil {
@@ -204,17 +237,59 @@ func pickVictims(files []valueFile, fileBytes int64) map[uint32]bool {
 	return victims
 }
 
-func (r *Collector) relocateAll(file uint32, keys [][]byte) error {
+// keepAffordable reduces a round's victims to the emptiest one if the disk is nearly full. It
+// fails if not even the copies of that one fit.
+func (db *DB) keepAffordable(victims map[uint32]bool, files []valueFile) error {
+	files = slices.DeleteFunc(slices.Clone(files), func(f valueFile) bool { return !victims[f.id] })
+	var copies int64
+	for _, f := range files {
+		copies += f.live
+	}
+	if copies == 0 || db.CheckSpace(copies) == nil {
+		return nil
+	}
+	emptiest := slices.MinFunc(files, func(a, b valueFile) int { return cmp.Compare(a.live, b.live) })
+	maps.DeleteFunc(victims, func(id uint32, _ bool) bool { return id != emptiest.id })
+	return db.admit(reserve.Cleanup, emptiest.live)
+}
+
+// endWastedFile makes Badger start another file if the disk is nearly full and the active
+// file is mostly garbage. Nothing else would end that file while rows are refused.
+func (r *Collector) endWastedFile() error {
 	db := r.db
-	for _, key := range keys {
+	active, size := db.files.ValueLogEnd()
+	if fileBytes := db.badger.Opts().ValueLogFileSize; size < fileBytes/8 || db.CheckSpace(8*fileBytes) == nil {
+		return nil
+	}
+	var live int64
+	err := r.eachLargeValue(func(_ []byte, file uint32, bytes int64) {
+		if file == active {
+			live += bytes
+		}
+	})
+	if err != nil || live > size/2 {
+		return err
+	}
+	return db.commitEntry(len(idleKey), 0, &db.commitMu, func(txn *badger.Txn) error {
+		valuelog.EndFile(db.badger)
+		return txn.Delete(idleKey)
+	})
+}
+
+// idleKey is deleted by writes that are to have no effect.
+var idleKey = headKey(0, 0)
+
+func (r *Collector) relocateAll(file uint32, values []largeValue) error {
+	db := r.db
+	for _, v := range values {
 		if Stopped(r.stop) {
 			return ErrStopped
 		}
-		// Copies must not use up the space that applying entries needs.
-		if err := db.CheckSpace(valueLogBytes); err != nil {
+		// Copies must not use up the space that the Raft log needs.
+		if err := db.admit(reserve.Cleanup, v.bytes); err != nil {
 			return err
 		}
-		if err := db.relocate(file, key); err != nil {
+		if err := db.relocate(file, v); err != nil {
 			return err
 		}
 	}
@@ -223,10 +298,9 @@ func (r *Collector) relocateAll(file uint32, keys [][]byte) error {
 
 // relocate writes a key's value again if it is still in the file. The value keeps
 // its checksum, so damage stays detectable.
-func (db *DB) relocate(file uint32, key []byte) error {
-	db.commitMu.Lock()
-	defer db.commitMu.Unlock()
-	return db.badger.Update(func(txn *badger.Txn) error {
+func (db *DB) relocate(file uint32, v largeValue) error {
+	key := v.key
+	return db.commitEntry(len(key), int(v.bytes), &db.commitMu, func(txn *badger.Txn) error {
 		item, err := txn.Get(key)
 		if errors.Is(err, badger.ErrKeyNotFound) {
 			return nil
@@ -251,9 +325,9 @@ func (r *Collector) retire(files []uint32) error {
 	db := r.db
 	db.opts.fault(FaultReclaim)
 	// The write of no effect moves the checkpoint's own reader past the version.
-	err := db.badger.Update(func(txn *badger.Txn) error {
+	err := db.update(func(txn *badger.Txn) error {
 		r.version = txn.ReadTs()
-		return txn.Delete(headKey(0, 0))
+		return txn.Delete(idleKey)
 	})
 	if err == nil {
 		err = db.sync(true)
@@ -284,6 +358,7 @@ func (r *Collector) removeObsolete() error {
 			return fmt.Errorf("removing value log file %d: %w", file, err)
 		}
 		r.removed[file] = true
+		db.reserve.Reclaim()
 		db.opts.fault(FaultReclaimed)
 	}
 	return nil

@@ -5,12 +5,16 @@ import (
 	"math"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"skein/storage/internal/disk"
 )
 
 // rollBack restores every key to what it was at a version: Badger has kept
 // that, and keeps it here until all is done. A crash on the way is harmless,
 // the next start does it again.
-func rollBack(opts Options, version uint64) (err error) {
+func rollBack(opts Options, files *disk.Allocator, version uint64) (err error) {
+	files.Urgent.Store(true)
+	defer files.Urgent.Store(false)
 	db, err := badger.Open(badgerOptions(opts).
 		WithNumCompactors(0).
 		WithNumVersionsToKeep(math.MaxInt).
@@ -25,7 +29,7 @@ func rollBack(opts Options, version uint64) (err error) {
 	all.AllVersions, all.PrefetchValues = true, false
 	it := txn.NewIterator(all)
 	defer it.Close()
-	batch := (&DB{badger: db}).NewBulkBatch()
+	batch := (&DB{badger: db, files: files}).NewBulkBatch()
 	defer batch.Discard()
 	for it.Rewind(); it.Valid(); {
 		if err := rollBackKey(it, batch, version); err != nil {

@@ -190,7 +190,7 @@ func damagedStream(format string, args ...any) error {
 }
 
 // ReceiveSnapshot writes a snapshot stream to the next epoch and returns that epoch.
-// The caller makes it current.
+// The caller makes it current. A tablet's snapshot fails with error 53100 on a full disk.
 func (sp *Space) ReceiveSnapshot(r io.Reader, stop <-chan struct{}) (*Space, error) {
 	next, err := sp.NextEpoch()
 	if err != nil {
@@ -198,7 +198,14 @@ func (sp *Space) ReceiveSnapshot(r io.Reader, stop <-chan struct{}) (*Space, err
 	}
 	batch := sp.db.NewBulkBatch()
 	defer batch.Discard()
+	unchecked := 0 // bytes since the last look at the free space
 	err = readStream(r, next, stop, func(key, value []byte) error {
+		if unchecked += len(key) + len(value); unchecked >= streamFrame && sp.kind == TabletSpace {
+			if err := sp.db.CheckSpace(0); err != nil {
+				return err
+			}
+			unchecked = 0
+		}
 		e := entryOf(next.Key(key), bytes.Clone(value))
 		return disk.WrapError(batch.setEntry(e), "writing a snapshot")
 	})

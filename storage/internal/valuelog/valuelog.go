@@ -5,7 +5,7 @@
 // the LSM tree is compacted, which large values hardly ever trigger. It also moves
 // values under their old versions, which a rollback cannot undo.
 //
-// This package reads four unexported fields of Badger. Its test covers each of
+// This package uses five unexported fields of Badger. Its test covers each of
 // them, so an upgrade of Badger that changes one fails there.
 package valuelog
 
@@ -76,6 +76,11 @@ func Remove(db *badger.DB, file uint32) error {
 	return err
 }
 
+// EndFile makes Badger start another file after the next commit. A call must not overlap a commit.
+func EndFile(db *badger.DB) {
+	settable(db, "vlog", "numEntriesWritten").SetUint(uint64(db.Opts().ValueLogMaxEntries) + 1)
+}
+
 // ResetStatistics deletes the discard statistics of a database that is not open.
 // They have no checksum, and Remove must not meet those of an earlier run.
 func ResetStatistics(dir string) error { return os.RemoveAll(filepath.Join(dir, "DISCARD")) }
@@ -92,7 +97,9 @@ func empty(path string) error {
 }
 
 // field returns the unexported field db.outer.inner.
-func field(db *badger.DB, outer, inner string) any {
+func field(db *badger.DB, outer, inner string) any { return settable(db, outer, inner).Interface() }
+
+func settable(db *badger.DB, outer, inner string) reflect.Value {
 	f := reflect.Indirect(reflect.ValueOf(db).Elem().FieldByName(outer)).FieldByName(inner)
-	return reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem().Interface()
+	return reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem()
 }

@@ -49,4 +49,8 @@ func TestBadgerInternals(t *testing.T) {
 		t.Fatalf("the file remains: %v", err)
 	}
 	check("nothing was moved", 1000, 3) // the old version would have filled file 3
+
+	EndFile(db)
+	check("the last of its file", 1000, 3)
+	check("the first of the next", 1000, 4)
 }

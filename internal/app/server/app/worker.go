@@ -68,7 +68,7 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 func workerNode(ctx context.Context, c config.Worker, version string, logger *slog.Logger) (consensus.NodeConfig, uint64, error) {
 	out := consensus.NodeConfig{
 		Cluster: c.Cluster, NodeID: catalog.NodeID(c.NodeID), DataDir: c.Data, Members: peers(c.Members),
-		InitIfEmpty: c.InitIfEmpty, Zone: c.Zone, Version: version, ListenAddress: c.RaftListen,
+		InitIfEmpty: c.InitIfEmpty, Zone: c.Zone, Version: version, ListenAddress: c.RaftListen, DiskReserve: c.ReserveBytes(),
 	}
 	if c.Wall != nil {
 		out.Host.Clock = consensus.NewClock(consensus.WithWall(c.Wall))

@@ -167,6 +167,7 @@ type Dev struct {
 	Process    `koanf:",squash"`
 	Cache      `koanf:",squash"`
 	History    `koanf:",squash"`
+	Disk       `koanf:",squash"`
 	Statements `koanf:",squash"`
 	Clients    `koanf:",squash"`
 	Console    `koanf:",squash"`
@@ -194,6 +195,7 @@ type Worker struct {
 	NodeTLS `koanf:",squash"`
 	Cache   `koanf:",squash"`
 	History `koanf:",squash"`
+	Disk    `koanf:",squash"`
 	Files   `koanf:",squash"`
 	Cluster string   `koanf:"cluster"` // name, "" for that of the data directory
 	NodeID  uint64   `koanf:"node_id"` // 0 for that of the data directory

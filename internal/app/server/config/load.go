@@ -46,6 +46,7 @@ func DevFlags(fs *pflag.FlagSet, data string) {
 	fs.String("data", data, "data directory, or "+InMemory+" for one that is removed at exit")
 	cacheFlags(fs)
 	historyFlags(fs)
+	diskFlags(fs)
 	statementFlags(fs)
 	clientFlags(fs)
 	consoleFlags(fs, "on by default if that is a loopback address")
@@ -115,6 +116,7 @@ func WorkerFlags(fs *pflag.FlagSet) {
 	fs.String("data", "", "data directory")
 	cacheFlags(fs)
 	historyFlags(fs)
+	diskFlags(fs)
 	fileFlags(fs)
 	secretFlag(fs)
 	NodeTLSFlags(fs)
@@ -265,6 +267,10 @@ func textHook(from, to reflect.Type, data any) (any, error) {
 	case reflect.TypeFor[Size]():
 		var size Size
 		return size, size.UnmarshalText([]byte(data.(string)))
+	case reflect.TypeFor[ReserveSize]():
+		var size ReserveSize
+		err := size.UnmarshalText([]byte(data.(string)))
+		return size, err
 	case reflect.TypeFor[slog.Level]():
 		var level slog.Level
 		if err := level.UnmarshalText([]byte(data.(string))); err != nil {
