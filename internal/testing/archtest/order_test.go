@@ -15,7 +15,7 @@ var order = strings.Fields(`
 
 	consensus/placement consensus/internal/syncutil consensus/internal/strictjson consensus/internal/hlc
 	consensus/internal/raftlogger consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir consensus/internal/jointoken
-	consensus/internal/meta/tablecheck consensus/internal/meta/spread consensus/internal/meta/sequences
+	consensus/internal/meta/tablecheck consensus/internal/meta/spread consensus/internal/meta/pastsize consensus/internal/meta/sequences
 	consensus/internal/meta/access consensus/internal/meta/membership consensus/internal/meta/jobs
 	consensus/internal/meta consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus
 
