@@ -28,6 +28,7 @@ func readStatement(c *session, t topic) error { return c.readTables(c.newSnapsho
 // readPast notes the time, lets others change the tables of a topic, and reads them as they were.
 func readPast(c *session, t topic) error {
 	seen := c.newSnapshot("read of the past")
+	seen.began -= 2 * c.sim.knobs.Skew // now() may lag behind the clocks that date commits.
 	now, err := c.query("SELECT (extract(epoch FROM now()) * 1000000)::BIGINT")
 	if err != nil {
 		return err
