@@ -162,6 +162,11 @@ func (s *State) forget(r *tableRecord) {
 			s.tables.amend(next, func(e *tableRecord) { e.Table.ACL = r.Table.ACL })
 		}
 	}
+	end := s.now
+	if r.Retired != nil {
+		end = r.Retired.At
+	}
+	s.counters.NamesKnownFrom = max(s.counters.NamesKnownFrom, end)
 	s.removeRecord(r.Table.ID)
 }
 
@@ -189,6 +194,11 @@ func (s *State) endHistoryOf(id catalog.TableID, until uint64) bool {
 	case r.Retired != nil && r.Retired.At <= until:
 		s.forget(r)
 	case r.History.After(until) != r.History:
+		for _, d := range r.History.Former {
+			if d.Until <= until {
+				s.counters.NamesKnownFrom = max(s.counters.NamesKnownFrom, d.Until)
+			}
+		}
 		s.tables.amend(r, func(r *tableRecord) { r.History = r.History.After(until) })
 	default:
 		return false

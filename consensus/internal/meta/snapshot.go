@@ -26,6 +26,9 @@ type MetaSnapshot struct {
 	Histories map[catalog.TableID]*catalog.History `json:"histories,omitempty"`
 	// HistoryBegan is the first commit timestamp of a release that keeps history.
 	HistoryBegan uint64 `json:"history_began,omitempty"`
+	// NamesKnownFrom is the end of the last forgotten definition. Before it, a name that no history
+	// has may have meant a table.
+	NamesKnownFrom uint64 `json:"names_known_from,omitempty"`
 	// Views are those that are not materialized, by id. The others are among Tables.
 	Views []*catalog.Table `json:"views,omitempty"`
 	// Comments has the comments on schemas by name, and that on the database under "".
@@ -169,6 +172,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 		Schemas: s.schemaList(), leases: s.leaseList(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
 		Reports: s.nodes.Reports(), Space: s.nodes.Space(), LastBackupUnixMS: s.counters.LastBackup, HistoryBegan: s.counters.HistoryBegan,
+		NamesKnownFrom: s.counters.NamesKnownFrom,
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.tables.byID)) {
 		r := s.tables.byID[id]

@@ -85,6 +85,7 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 	}
 	snap := client.Current()
 	access, missing := snap.Meta.AccessOf(c.in.Role), UndefinedTable(schema, name)
+	written := cluster.DisplayName(schema, name)
 	for _, schema := range c.in.Schemas(schema) {
 		if access.Schema(schema, privilege.Usage) != nil {
 			continue
@@ -94,7 +95,7 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 		}
 		t, err := c.tableIn(ctx, snap, schema, name, at)
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
-			missing = sqlstate.New(sqlstate.UndefinedTable, "table %q did not exist at %s, or its history is gone", cluster.DisplayName(schema, name), catalog.TimeText(consensus.TimeOf(at))).
+			missing = sqlstate.New(sqlstate.UndefinedTable, "table %q did not exist at %s, or its history is gone", written, catalog.TimeText(consensus.TimeOf(at))).
 				WithHint("skein.table_history lists what can be read.")
 			continue
 		}
@@ -106,7 +107,8 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 	return nil, cmp.Or(access.Schema(schema, privilege.Usage), missing)
 }
 
-// tableIn is TableAt for one schema. A table that has been renamed since is found by both names.
+// tableIn is TableAt for one schema. A table that has been renamed since is found by both names,
+// unless a forgotten table may have had the later one.
 func (c bindCatalog) tableIn(ctx context.Context, snap *cluster.Snapshot, schema, name string, at uint64) (*catalog.Table, error) {
 	now := consensus.TimestampOf(c.Now())
 	present, exists := c.in.Find(snap, schema, name)
@@ -121,7 +123,7 @@ func (c bindCatalog) tableIn(ctx context.Context, snap *cluster.Snapshot, schema
 	case exists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable:
 		return nil, sqlstate.New(sqlstate.ObjectNotInState, "table %s has no history under this name, because the transaction has not committed", present.QualifiedName())
 	}
-	if last := snap.LastNamed(schema, name); last != nil {
+	if last := snap.LastNamed(schema, name); last != nil && at >= snap.Meta.NamesKnownFrom {
 		if d, ok := formerName(snap.Meta, last, at, now); ok {
 			past, err = snap.Meta.TableAt(d.Schema, d.Name, at, now)
 		}
