@@ -78,7 +78,9 @@ func (s *State) commitTransaction(r *CommitTransaction) response {
 		r.Timestamp = s.now
 	}
 	s.recordCommit(r)
+	before := s.fork()
 	answer := s.applyChanges(r.Changes)
+	s.revertRetired(before, r.Changes)
 	answer.Timestamp = r.Timestamp
 	return answer
 }

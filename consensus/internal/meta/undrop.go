@@ -3,6 +3,7 @@ package meta
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -78,6 +79,52 @@ func (s *State) followChild(from, to catalog.TableID) {
 // sequencesOf returns the sequences that a table owns or that its defaults use.
 func (s *State) sequencesOf(t *catalog.Table) []*SequenceState {
 	return s.sequencesWhere(func(q *SequenceState) bool { return q.OwnerTable == t.ID || restrictDefaults(t, q) != nil })
+}
+
+// revertRetired takes back what a transaction has altered in the tables that it went on to drop or
+// replace. The transaction's writes to such a table are discarded, so the stored rows may violate its
+// last definition.
+func (s *State) revertRetired(before *State, changes []CatalogChange) {
+	altered, copies := map[catalog.TableID]bool{}, map[catalog.TableID]catalog.TableID{}
+	for _, c := range changes {
+		if c.Alter != nil {
+			altered[c.Alter.ID], copies[c.Alter.ID] = true, cmp.Or(c.Copy, copies[c.Alter.ID])
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(altered)) {
+		was, last := before.tables.relation(id), id
+		for range copies {
+			last = cmp.Or(copies[last], last)
+		}
+		if r := s.tables.byID[id]; was == nil || r == nil || r.Retired == nil || s.tables.active(last) != nil {
+			continue
+		}
+		// retire has forgotten a copy that was replaced.
+		end, keys := retirement{Retirement: Retirement{At: s.now, Cause: TableReplaced}}, was.ForeignKeys
+		if r := s.tables.byID[last]; r != nil {
+			if end, keys = *r.Retired, r.Table.ForeignKeys; last != id {
+				s.forget(r)
+				s.followChild(last, id)
+			}
+		}
+		end.Sequences, end.Referrers = before.sequencesOf(was), slices.Clone(end.Referrers)
+		for i := range end.Referrers {
+			end.Referrers[i].Key.Parent = id
+		}
+		// UNDROP checks the foreign keys to other tables, but not those to the table itself.
+		keys = slices.Concat(
+			slices.DeleteFunc(slices.Clone(was.ForeignKeys), func(k catalog.ForeignKey) bool { return k.Parent != 0 }),
+			slices.DeleteFunc(slices.Clone(keys), func(k catalog.ForeignKey) bool {
+				at := was.ForeignKeyNamed(k.Name)
+				return k.Parent == 0 || at < 0 || was.ForeignKeys[at].Parent == 0 || !slices.Equal(k.Columns, was.ForeignKeys[at].Columns)
+			}))
+		s.tables.amend(s.tables.byID[id], func(r *tableRecord) {
+			t := r.Table
+			t.Columns, t.NextColumnID, t.PrimaryKey, t.Partitioning = was.Columns, was.NextColumnID, was.PrimaryKey, was.Partitioning
+			t.KeyName, t.Checks, t.Indexes, t.ForeignKeys, t.TTL = was.KeyName, was.Checks, was.Indexes, keys, was.TTL
+			r.Retired = &end
+		})
+	}
 }
 
 func (s *State) undropTable(r *UndropTable) response {
