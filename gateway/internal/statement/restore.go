@@ -145,6 +145,7 @@ func (r *restoration) plan(ctx context.Context, t, past *catalog.Table) (*bind.A
 		if stored.ID != t.ID && end.At > past.AsOf && committed.Lineage(end.Table) == committed.Lineage(t) {
 			from.SameIDs = from.SameIDs && end.Cause == consensus.TableRewritten
 			from.Succeeded = from.Succeeded || end.Cause != consensus.TableRewritten || end.Restored
+			from.Restored = from.Restored || end.Restored
 		}
 	}
 	for _, q := range meta.Sequences {

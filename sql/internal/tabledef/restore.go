@@ -26,6 +26,8 @@ type Restoration struct {
 	SameIDs bool
 	// Succeeded says that Now has taken the place of Stored, and was not altered from it.
 	Succeeded bool
+	// Restored says that a RESTORE TABLE has rewritten the table since Past.
+	Restored bool
 	// Children are the foreign keys that reference Now.
 	Children []catalog.Reference
 	// Parent returns the present table that a former foreign key means, or nil.
@@ -171,6 +173,12 @@ func (p *restorer) constraints() error {
 	}
 	if p.Succeeded {
 		p.keepReferences(today)
+	}
+	// The owner may have reset or raised the TTL because it has removed the rows of an earlier restore.
+	if p.Restored && p.Stored.TTL != nil && (p.Now.TTL == nil || p.SameIDs) {
+		if main = today; p.Now.TTL == nil {
+			p.notef("its former ttl does not come back")
+		}
 	}
 	p.ttl(main)
 	slices.SortFunc(t.Checks, func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })
