@@ -2,6 +2,7 @@ package meta
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -245,7 +246,7 @@ func TestAbridgedSnapshotsCanBeCompleted(t *testing.T) {
 		for _, old := range known {
 			short := *whole.Abridge(old.Version)
 			omitted += len(short.OmittedRetired)
-			if !short.Complete(old) || !slices.Equal(short.Retired, whole.Retired) {
+			if !short.Complete(old) || !slices.EqualFunc(short.Retired, whole.Retired, func(a, b RetiredTable) bool { return reflect.DeepEqual(a, b) }) {
 				t.Errorf("version %d from %d: %+v, want %+v", whole.Version, old.Version, short.Retired, whole.Retired)
 			}
 		}
