@@ -45,6 +45,7 @@ func TestStatementsFailSoonWithoutAQuorum(t *testing.T) {
 				})
 			}
 			all.Wait()
+			harness.AwaitReady(t, c.Healths[harness.Workers]) // Tables on the last worker alone could be served.
 		})
 	}
 }

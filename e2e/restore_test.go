@@ -235,6 +235,9 @@ func TestRestoreOfExpiredRows(t *testing.T) {
 		INSERT INTO t SELECT i, CASE WHEN i > 10 THEN DATE '2000-01-01' ELSE DATE '2999-01-01' END FROM generate_series(1, 1000) i`)
 	succeeds(t, "1000 rows", "backup", folder, "--addr", s.Flight)
 	editBackup(t, folder, `"months": 9324`, `"months": 1`)
+	succeeds(t, "1000 rows", "restore", folder, "--addr", s.Flight, "--table", "t", "--into", "rescue", "--without-ttl")
+	harness.ExpectRows(t, c, "SELECT count(*), (SELECT ddl LIKE '%ttl%' FROM skein.tables WHERE table_schema = 'rescue') FROM rescue.t", "1000,false")
+	harness.MustExec(t, c, "DROP SCHEMA rescue CASCADE")
 	succeeds(t, "1000 rows", "restore", folder, "--addr", s.Flight, "--replace")
 	harness.ExpectRows(t, c, "SELECT count(*), (SELECT ddl LIKE '%ttl = ''1 mon%' FROM skein.tables) FROM t WHERE id <= 10", "10,true")
 }

@@ -49,6 +49,7 @@ func newRestore() *cobra.Command {
 	f.StringVar(&o.Into, "into", "", "schema to restore the --table tables into, instead of their own")
 	f.BoolVar(&o.Replace, "replace", false, "overwrite existing tables, views, sequences, users and settings of the same names")
 	f.BoolVar(&o.ContinueOnError, "continue-on-error", false, "skip the tables that cannot be restored and what depends on them, list them, and exit with 1")
+	f.BoolVar(&o.WithoutTTL, "without-ttl", false, "restore the tables without their ttl, so that expired rows stay")
 	withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
 		if o.Into != "" && len(tables) == 0 {
 			return errors.New("--into needs --table")
@@ -71,6 +72,7 @@ func newRestore() *cobra.Command {
 	})
 	cmd.MarkFlagsMutuallyExclusive("verify", "list", "table")
 	cmd.MarkFlagsMutuallyExclusive("verify", "list", "continue-on-error")
+	cmd.MarkFlagsMutuallyExclusive("verify", "list", "without-ttl")
 	return cmd
 }
 

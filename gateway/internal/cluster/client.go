@@ -133,7 +133,7 @@ func (c *Client) Ready() error {
 		return errors.Join(fmt.Errorf("no worker of %v has told the cluster's metadata yet", c.seeds), c.incompatible())
 	}
 	for _, n := range snap.Meta.InUse() {
-		if !c.workers.IsDown(n.FlightAddress) && c.workers.pool.Incompatible("", []string{n.FlightAddress}) == nil {
+		if (!c.workers.IsDown(n.FlightAddress) || snap.answers(n.FlightAddress)) && c.workers.pool.Incompatible("", []string{n.FlightAddress}) == nil {
 			return nil
 		}
 	}
@@ -204,6 +204,11 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 			}
 			return nil
 		}
+		if envelope == nil && sqlstate.CodeOf(err) == sqlstate.InvalidAuthorization && len(c.Current().Meta.Nodes) == 0 &&
+			command != consensus.MetaReadSnapshot {
+			err = sqlstate.New(sqlstate.CannotConnectNow, "this gateway has not read the cluster's metadata yet").
+				WithHint("Check that a majority of the workers is running, and retry.")
+		}
 		if i == 0 || c.silence(addr) == 0 || flightproto.ReasonOf(err) != flightproto.Unavailable {
 			last = err // Otherwise, an earlier worker may have said what is wrong.
 		}
@@ -211,7 +216,9 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 			break
 		}
 		lost = lost || !errors.Is(err, compat.ErrMismatch) // an incompatible worker was sent nothing
-		c.workers.ReportError(addr, err)
+		if !c.lease.noQuorum.Load() { // Without a quorum every worker fails here, and still serves its tablets.
+			c.workers.ReportError(addr, err)
+		}
 		c.RequestStatus() // others lead what it led
 	}
 	if lost {

@@ -235,5 +235,5 @@ func localError(verb, url string, err error) error {
 	case syscall.ENOSPC, syscall.EDQUOT:
 		code = sqlstate.DiskFull
 	}
-	return sqlstate.New(code, "the server cannot %s %s: %w", verb, url, err)
+	return sqlstate.New(code, "cannot %s %s: %w", verb, url, err)
 }

@@ -48,6 +48,8 @@ type Options struct {
 	Replace bool
 	// ContinueOnError lets a restore skip the tables and views that fail. It still ends with an error.
 	ContinueOnError bool
+	// WithoutTTL restores the tables without their ttl, so that expired rows stay.
+	WithoutTTL bool
 }
 
 // meter counts the progress of one phase and draws it.

@@ -51,6 +51,11 @@ func Restore(ctx context.Context, o Options) (err error) {
 	if r.excluded, err = excluded(r.manifest.Catalog, o.Exclude, "backup", r.note); err != nil {
 		return err
 	}
+	if o.WithoutTTL {
+		for _, t := range r.manifest.Catalog.Tables {
+			t.TTL = nil
+		}
+	}
 	if r.client, err = o.Dial(); err != nil {
 		return err
 	}
@@ -69,6 +74,9 @@ func Restore(ctx context.Context, o Options) (err error) {
 	}
 	if err := r.finish(ctx); err != nil {
 		return errors.Join(err, r.skippedError())
+	}
+	if expiring := slices.DeleteFunc(slices.Clone(r.tables), func(t *catalog.Table) bool { return t.TTL == nil }); len(expiring) > 0 {
+		r.note("the ttl of %s removes the rows that have expired by now; --without-ttl keeps them", nameList(expiring))
 	}
 	what := "the backup"
 	if len(o.Tables) > 0 {
