@@ -79,31 +79,39 @@ func (a *applier) changeHistory(removed []*manifest.HistorySegment, added []*man
 	return a.st.history.with(removed, segments), nil
 }
 
-// archiveRows bounds the rows of one archiveDead, during which the log waits.
-const archiveRows = 4 * segment.MaxRows
+// deadRows bounds the rows of one removeDead, during which the log waits.
+const deadRows = 4 * segment.MaxRows
 
-// archiveDead turns segments without live rows into history segments, without copying them.
-// It reports whether the view has any.
-func (t *Tablet) archiveDead(v *view, cut *cutoffs) (found bool, err error) {
-	wanted := func(s *manifest.Entry) bool { return s.AllDeleted(cut.moved) && !s.AllDeleted(cut.expired) }
-	if !slices.ContainsFunc(v.manifest, wanted) {
+// dead reports whether a whole segment can leave the manifest.
+func (c *cutoffs) dead(s *manifest.Entry) bool { return s.AllDeleted(c.moved) }
+
+// removeDead takes the segments without live rows out of the manifest. Those that have not expired
+// become history segments without a copy. It reports whether the view has any.
+func (t *Tablet) removeDead(v *view, cut *cutoffs) (found bool, err error) {
+	if !slices.ContainsFunc(v.manifest, cut.dead) {
 		return false, nil
 	}
 	return true, t.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
-		var dead []*manifest.Entry
+		var kept []*manifest.Entry
 		rows := 0
 		next.manifest = make([]*manifest.Entry, 0, len(a.st.manifest))
 		for _, s := range a.st.manifest {
-			if rows >= archiveRows || !wanted(s) {
+			if rows >= deadRows || !cut.dead(s) {
 				next.manifest = append(next.manifest, s)
 				continue
 			}
-			dead, next.keys, rows = append(dead, s), next.keys.Remove(s), rows+max(s.Meta.Rows, segment.BlockRows/8)
+			next.keys, rows = next.keys.Remove(s), rows+max(s.Meta.Rows, segment.BlockRows/8)
+			if s.AllDeleted(cut.expired) {
+				next.horizon = max(next.horizon, newMerge([]*manifest.Entry{s}, cut.moved, cut.expired).horizon)
+				a.dead = append(a.dead, deadSegment{id: s.ID, parts: s.Meta.Parts, chunks: len(s.Meta.Columns)})
+			} else {
+				kept = append(kept, s)
+			}
 			if err := errors.Join(a.delete(manifestKey(s.FirstRow)), deleteMarkRecords(a.batch, a.st.space, s.ID, s.Deletes)); err != nil {
 				return err
 			}
 		}
-		next.history, err = a.changeHistory(nil, dead)
+		next.history, err = a.changeHistory(nil, kept)
 		return err
 	})
 }

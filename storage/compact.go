@@ -67,11 +67,15 @@ func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 // compactOnce does the most worthwhile pieces of work, up to turnBytes, and
 // reports whether there were none. With force set, any garbage is worth a rewrite.
 func (t *Tablet) compactOnce(stop <-chan struct{}, cut *cutoffs, force bool) (done bool, err error) {
-	v := t.view.Load()
-	if found, err := t.expireHistory(v, cut); found {
+	// These two come first because they need no room. Under steady deletes they find work in
+	// every turn, so they do not end it.
+	expired, err := t.expireHistory(t.view.Load(), cut)
+	if err != nil {
 		return false, err
 	}
-	if found, err := t.archiveDead(v, cut); found {
+	dead, err := t.removeDead(t.view.Load(), cut)
+	v := t.view.Load()
+	if err != nil || slices.ContainsFunc(v.manifest, cut.dead) { // A merge would copy those that are left.
 		return false, err
 	}
 	defaults := t.store.defaultsOf(cut.table)
@@ -91,7 +95,7 @@ func (t *Tablet) compactOnce(stop <-chan struct{}, cut *cutoffs, force bool) (do
 		written += m.bytes
 	}
 	found, err := t.compactHistory(t.view.Load(), cut, p, defaults)
-	return runs == nil && !found, err
+	return runs == nil && !found && !expired && !dead, err
 }
 
 // merge is the work of making one segment of a run, and history segments of its deleted rows.
@@ -208,7 +212,7 @@ func (a *applier) storeParts(m *merge) (err error) {
 	var stored []deadSegment
 	store := func(s *segment.Segment) (id uint64) {
 		a.st.local++
-		id, m.bytes = localSegment|a.st.local, m.bytes+s.Bytes()
+		id = localSegment | a.st.local
 		stored = append(stored, deadSegment{id: id, parts: len(s.Parts())})
 		for p, part := range s.Parts() {
 			if err == nil {
@@ -267,10 +271,18 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 			batches = append(batches, &columnar.Batch{Len: seg.Meta.Rows, Cols: decoded[i], Sel: m.keep[i]})
 		}
 	}
-	if m.archived, err = encodePast(present, m, decoded); err != nil || m.rows == 0 {
+	if m.archived, err = encodePast(present, m, decoded); err != nil {
 		return err
 	}
-	m.segment, err = segment.Encode(present, batches)
+	for _, past := range m.archived {
+		m.bytes += past.segment.Bytes()
+	}
+	if m.rows == 0 {
+		return nil
+	}
+	if m.segment, err = segment.Encode(present, batches); err == nil {
+		m.bytes += m.segment.Bytes()
+	}
 	return err
 }
 

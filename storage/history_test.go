@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -289,4 +290,52 @@ func TestDamagedRowHistoryIsFound(t *testing.T) {
 			t.Errorf("%v, want XX001", err)
 		}
 	}
+}
+
+// After a backlog, each turn finds another segment that has died or expired since the last.
+func TestSteadyDeletesDoNotStarveMerges(t *testing.T) {
+	for _, retention := range []time.Duration{0, 90 * time.Second, time.Hour} {
+		l := newTimeline(t, Options{})
+		l.retention.Period = retention
+		tab := l.tablet(1)
+		for i := range 200 {
+			l.upsert(tab, 7)
+			if l.after(time.Second); i < 100 {
+				continue
+			}
+			if _, err := tab.compact(nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if v := tab.view.Load(); len(v.manifest) > 16 || len(v.history.segments) > 16 {
+			t.Errorf("with a retention of %v there are %d segments, and %d of history", retention, len(v.manifest), len(v.history.segments))
+		}
+	}
+}
+
+func TestDeadSegmentsLeaveWithoutRoomForARewrite(t *testing.T) {
+	const reserve, rows = 1 << 20, 4000
+	var free atomic.Int64
+	free.Store(1 << 30)
+	l := newTimeline(t, Options{ReserveBytes: reserve, Volume: func() (int64, int64) { return free.Load(), 1 << 30 }})
+	tab := l.tablet(1)
+	var doomed []uint64
+	for i := range int64(3) {
+		l.upsert(tab, vectortest.Sequence(i*rows, rows)...)
+	}
+	for id := uint64(rows / 2); id < 3*rows; id++ {
+		doomed = append(doomed, id)
+	}
+	deleted := mustOutcome(t, tab, Committed, Commit{Txn: "delete", Timestamp: l.after(time.Second), InlineDelete: doomed})[0].Timestamp
+	want := l.rows(tab, deleted)
+	free.Store(reserve + rows) // The rest of the first segment takes more.
+	tab.ForgetHistory(deleted)
+	if err := compactFully(tab); sqlstate.CodeOf(err) != sqlstate.DiskFull {
+		t.Errorf("%v, want 53100", err)
+	}
+	if parts := partCount(t, tab); parts != 1 {
+		t.Errorf("%d parts remain", parts)
+	}
+	l.mustRefuse(tab, deleted-1, deleted)
+	l.mustRead(tab, deleted, want)
 }
