@@ -16,8 +16,7 @@ type Retention struct {
 	Period time.Duration
 	// Columns are the dropped columns that reads of the past may still ask for.
 	Columns []catalog.DroppedColumn
-	// Defined is the least timestamp at which the table's definition is known. All
-	// other dropped columns were gone by then.
+	// Defined is a timestamp by which all other dropped columns were gone.
 	Defined uint64
 	// Retired is the timestamp at which the whole table became history, or 0.
 	Retired uint64
