@@ -28,6 +28,8 @@ type group struct {
 
 	leader  atomic.Pointer[raftio.LeaderInfo]
 	changed syncutil.Notifier // leader or life cycle
+	// leaderless describes the last time at which the replica began to know no leader.
+	leaderless atomic.Pointer[leaderless]
 
 	opened  chan struct{} // closed once the state machine is open
 	closed  chan struct{} // closed once the state machine is closed
@@ -67,10 +69,12 @@ type group struct {
 }
 
 func newGroup(h *Host, id, replica uint64, log *slog.Logger) *group {
-	return &group{
+	g := &group{
 		host: h, id: id, replica: replica, log: log,
 		opened: make(chan struct{}), closed: make(chan struct{}), rest: rest{door: make(chan struct{}, 1)},
 	}
+	g.leaderless.Store(&leaderless{since: time.Now()})
+	return g
 }
 
 // open records that the state machine starts at an applied index, again if it rested.
@@ -220,6 +224,9 @@ func (l *leaderEvents) LeaderUpdated(info raftio.LeaderInfo) {
 		return
 	}
 	if info.LeaderID != 0 || !g.waking.Load() { // nobody else can lead a group that rested
+		if former := g.leaderReplica(); former != 0 && info.LeaderID == 0 {
+			g.leaderless.Store(&leaderless{former, time.Now()})
+		}
 		woke := g.waking.Swap(false)
 		if before := g.leader.Swap(&info); info.LeaderID == g.replica && !woke && (before == nil || *before != info) {
 			l.elections.Add(1)

@@ -20,22 +20,34 @@ func FailFast(ctx context.Context) context.Context {
 	return context.WithValue(ctx, failFastKey{}, true)
 }
 
-// checkQuorum fails a FailFast request if the group has no leader that is heard from, and most of
-// its members are silent. Members without a leader ask each other for votes within two election
-// timeouts, so a longer silence means that they are down or cut off.
+// leaderless is a time without a known leader.
+type leaderless struct {
+	former uint64 // the leader before it, 0 after a start
+	since  time.Time
+}
+
+// checkQuorum fails a FailFast request if most members of its group are silent although an
+// election is overdue. Followers send nothing to each other while they have a leader. Without one
+// they ask for votes within two election timeouts, so only a longer silence means that they are
+// down or cut off.
 func (g *group) checkQuorum(ctx context.Context) error {
 	if ctx.Value(failFastKey{}) == nil || g.nodes == nil || g.leads() {
 		return nil
 	}
 	h, members := g.host, g.nodes()
+	limit := max(minSilence, 3*h.cfg.Election)
 	var silent []catalog.NodeID
 	for _, node := range members {
-		if node != h.cfg.NodeID && h.transport.Silence(node) > max(minSilence, 3*h.cfg.Election) {
+		if node != h.cfg.NodeID && h.transport.Silence(node) > limit {
 			silent = append(silent, node)
 		}
 	}
-	leader, led := members[g.leaderReplica()]
-	if len(silent) == 0 || 2*len(silent) < len(members) || led && !slices.Contains(silent, leader) {
+	leader, overdue := g.leaderReplica(), false
+	if leader == 0 {
+		l := g.leaderless.Load()
+		leader, overdue = l.former, l.former == g.replica || time.Since(l.since) > limit // A leader hears from all.
+	}
+	if len(silent) == 0 || 2*len(silent) < len(members) || !overdue && !slices.Contains(silent, members[leader]) {
 		return nil
 	}
 	slices.Sort(silent)
