@@ -68,11 +68,17 @@ func (s *writeService) relay(ctx context.Context, request *pb.TransactRequest) (
 	if txn := request.GetTransactionId(); err != nil || txn == "" || writeOf(command) != txn {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "transaction %q: the relayed command is not one of its writes", txn)
 	}
-	result, err := s.node.Propose(ctx, catalog.TabletID(request.GetTabletId()), command)
+	tablet := catalog.TabletID(request.GetTabletId())
+	if _, commits := command.(storage.Commit); commits {
+		if err := s.fenceRetired(ctx, tablet); err != nil {
+			return nil, unsettled(err)
+		}
+	}
+	result, err := s.node.Propose(ctx, tablet, command)
 	if err != nil {
 		return nil, unsettled(err)
 	}
-	s.unlock(catalog.TabletID(request.GetTabletId()), request.GetTransactionId(), result.Outcome)
+	s.unlock(tablet, request.GetTransactionId(), result.Outcome)
 	return &pb.TransactResponse{Result: storage.EncodeResult(result), Clock: s.node.Clock().Now()}, nil
 }
 

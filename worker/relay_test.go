@@ -3,6 +3,7 @@ package worker_test
 import (
 	"testing"
 
+	"skein/consensus"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
 	"skein/storage"
@@ -35,6 +36,31 @@ func TestRelayTakesOnlyTheWritesOfItsTransaction(t *testing.T) {
 		}
 	}
 	response, err := relay(encode(storage.Resolve{Txn: "mine"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if result, err := storage.DecodeResult(response.GetResult()); err != nil || result.Outcome != storage.Aborted {
+		t.Errorf("the answer is %+v, %v", result, err)
+	}
+}
+
+// The worker that relays may have no replica any more, and so cannot fence the tablet itself.
+func TestRelayCommitsNothingToADroppedTable(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	n, table := c.nodes[0], c.createTable("t", nil, 0)
+	if _, err := n.write(table, 0, "late", false, 0, 10); err != nil {
+		t.Fatal(err)
+	}
+	next, dropped := *c.metadata.Load(), *table
+	dropped.WriteEpoch++
+	next.Tables, next.Retired = nil, []consensus.RetiredTable{{Table: &dropped}}
+	c.metadata.Store(&next)
+	entry, err := storage.EncodeCommand(storage.Commit{Txn: "late", Segments: 1, Epoch: table.WriteEpoch, Timestamp: n.Clock().Now()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	response, err := n.transact(pb.TransactRequest_RELAY, table.Tablets[0].ID, "late", func(r *pb.TransactRequest) { r.Command = entry })
 	if err != nil {
 		t.Fatal(err)
 	}
