@@ -241,3 +241,24 @@ func TestBulkLoadStopsAReplicaAboveTheReserve(t *testing.T) {
 	c.awaitApplied(3, 1, tablet)
 	c.expectRows(tablet, 2)
 }
+
+func TestResumedReplicaCommitsAboveItsEarlierReads(t *testing.T) {
+	t.Parallel()
+	c, free := newClusterWithVolumes(t, 1, nil)
+	table := c.create(1, consensustest.PlainTable("t", 1))
+	tablet, n := table.Tablets[0].ID, c.nodes[1]
+	late := insert(t, n, table, 1) // A gateway has chosen its timestamp, and repeats it.
+	c.rows(1, tablet)
+	read := n.Clock().Now()
+	if err := n.Host().ReadAt(consensustest.Context(t), tablet, read); err != nil {
+		t.Fatal(err)
+	}
+	r, _ := n.Host().replicas.get(tablet)
+	free[1].Store(100 << 20)
+	r.halt(t.Context(), "a test", n.Store().CheckSpace())
+	free[1].Store(plenty)
+	c.awaitApplied(1, 1, tablet)
+	if result := c.propose(1, tablet, late); result.Timestamp <= read {
+		t.Errorf("the commit is %v at %d, although a read at %d has missed it", result.Outcome, result.Timestamp, read)
+	}
+}
