@@ -222,10 +222,10 @@ func (w *Writer) finishStreams(ctx context.Context) error {
 	return group.Wait()
 }
 
-// finishStream ends one stream. A write that commits by itself can be sent again, so it does not
-// wait for a worker that hangs.
+// finishStream ends one stream. A write that commits by itself can be sent to another replica, so it
+// does not wait for a worker that hangs.
 func (w *Writer) finishStream(ctx context.Context, p *writePart) (*pb.WriteResult, error) {
-	if !w.autoCommit {
+	if tablet := w.snap.TabletsByID[p.tablet]; !w.autoCommit || tablet == nil || len(tablet.Replicas) == 1 {
 		return p.stream.Finish()
 	}
 	stop := w.cluster.OnHang(p.addr, p.stream.Abort)
