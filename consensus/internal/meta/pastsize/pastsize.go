@@ -17,6 +17,8 @@ const (
 	MaxTables     = 100
 	MaxTablets    = 256
 	MaxTableBytes = 1 << 20
+	// loopTables is how many retired tables one name has before it counts as a loop.
+	loopTables = 4
 	// MaxDefinitions bounds the former definitions of one table, and MaxDefinitionBytes those of all.
 	MaxDefinitions     = 100
 	MaxDefinitionBytes = 512 << 10
@@ -37,8 +39,8 @@ type Table struct {
 	Tablets, Bytes int
 }
 
-// SurplusTables chooses tables until the others are within the bounds. It takes the oldest
-// of the name that has most, so a loop that replaces one table displaces only its own history.
+// SurplusTables chooses tables until the others are within the bounds. It takes the oldest. A name
+// with more than loopTables goes first, so a loop that replaces one table displaces its own history.
 //
 // The tables of the commit with the most tablets do not count, so one DROP of any size can be undone.
 // Those of the commit at now count, but are never chosen.
@@ -59,7 +61,7 @@ func SurplusTables(all []Table, now uint64) (ends []End) {
 	for (len(tables) > MaxTables || tablets > MaxTablets || bytes > MaxTableBytes) && tables[0].Ended != now {
 		at := 0
 		for i, t := range tables {
-			if t.Ended != now && named[t.Name] > named[tables[at].Name] {
+			if t.Ended != now && named[t.Name] > max(named[tables[at].Name], loopTables) {
 				at = i
 			}
 		}
