@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -34,17 +35,18 @@ func restoreTables(ctx context.Context, e *Executor, r dml.Request) (dml.Result,
 		return dml.Result{}, err
 	}
 	var last *restoration
+	violated := map[catalog.TableID][]string{}
 	attempt := func(ctx context.Context) error {
-		last = &restoration{Executor: e, in: txn.From(ctx), successors: map[catalog.TableID]catalog.TableID{}}
+		last = &restoration{Executor: e, in: txn.From(ctx), successors: map[catalog.TableID]catalog.TableID{}, violated: violated}
 		return last.run(ctx, bound.(*bind.RestoreTables).Tables)
 	}
 	err = e.cluster.Retry(ctx, alterAttempts, alterDoublings, func() (bool, error) {
 		if in := txn.From(ctx); in != nil {
 			err := in.Write(ctx, attempt)
-			return retry.CanRerun(err) && !txn.IsConflict(err), err
+			return retry.CanRerun(err) && !txn.IsConflict(err) || errors.As(err, new(formerConstraint)), err
 		}
 		err := e.txns.Implicit(ctx, false, attempt)
-		return retry.CanRerun(err) || sqlstate.CodeOf(err) == sqlstate.Deadlock, err
+		return retry.CanRerun(err) || sqlstate.CodeOf(err) == sqlstate.Deadlock || errors.As(err, new(formerConstraint)), err
 	})
 	if err == nil {
 		notice.From(ctx).Add(last.notices...)
@@ -57,7 +59,39 @@ type restoration struct {
 	*Executor
 	in         *txn.Transaction
 	successors map[catalog.TableID]catalog.TableID // of the tables that are restored already
+	violated   map[catalog.TableID][]string        // the former constraints that earlier attempts have failed on
 	notices    []string
+}
+
+// formerConstraint is the violation of a constraint that only a former definition has. Nobody can drop
+// such a constraint, so the next attempt leaves it out.
+type formerConstraint struct{ error }
+
+func (e formerConstraint) Unwrap() error { return e.error }
+
+// noteViolation marks an error that names a check or an index of the restored table that today's lacks.
+func (r *restoration) noteViolation(now, restored *catalog.Table, err error) error {
+	cause, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok || cause.Code != sqlstate.UniqueViolation && cause.Code != sqlstate.CheckViolation {
+		return err
+	}
+	names := func(t *catalog.Table) (list []string) {
+		for _, check := range t.Checks {
+			list = append(list, check.Name)
+		}
+		for _, x := range t.Indexes {
+			list = append(list, x.Name)
+		}
+		return list
+	}
+	for _, name := range names(restored) {
+		named := strings.Contains(cause.Message, fmt.Sprintf("constraint %q", name)) || strings.Contains(cause.Message, fmt.Sprintf("index %q", name))
+		if named && !slices.Contains(names(now), name) {
+			r.violated[now.ID] = append(r.violated[now.ID], name)
+			return formerConstraint{err}
+		}
+	}
+	return err
 }
 
 func (r *restoration) catalog() *consensus.MetaSnapshot { return r.txns.Catalog(r.in) }
@@ -112,7 +146,7 @@ func (r *restoration) rewrite(ctx context.Context, target bind.RestoredTable) er
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, r.Executor, t) {
 			return cluster.TabletsChanged(t)
 		}
-		return cannotRestore(t, r.cluster.ReportDropped(ctx, err, target.Past))
+		return r.noteViolation(t, plan.Table, cannotRestore(t, r.cluster.ReportDropped(ctx, err, target.Past)))
 	}
 	if now, ok := r.catalog().TableNamed(t.Schema, t.Name); ok {
 		r.successors[t.ID] = now.ID
@@ -129,6 +163,7 @@ func (r *restoration) plan(ctx context.Context, t, past *catalog.Table) (*bind.A
 	related := committed.Lineage(stored) == committed.Lineage(t)
 	from := bind.Restoration{
 		Now: t, Past: past, Stored: stored, SameIDs: related, Succeeded: !related, Children: meta.ReferencesTo(t.ID),
+		Violated: r.violated[t.ID],
 		Parent: func(id catalog.TableID) *catalog.Table {
 			if at := slices.IndexFunc(meta.Tables, func(t *catalog.Table) bool { return t.ID == id || t.ID == r.successors[id] }); at >= 0 {
 				return meta.Tables[at]
@@ -141,11 +176,14 @@ func (r *restoration) plan(ctx context.Context, t, past *catalog.Table) (*bind.A
 			})
 		},
 	}
+	// A restore has changed the constraints only if it has undone a replace.
+	replaced := slices.ContainsFunc(committed.Retired, func(end consensus.RetiredTable) bool {
+		return end.Cause == consensus.TableReplaced && committed.Lineage(end.Table) == committed.Lineage(t)
+	})
 	for _, end := range committed.Retired {
 		if stored.ID != t.ID && end.At > past.AsOf && committed.Lineage(end.Table) == committed.Lineage(t) {
 			from.SameIDs = from.SameIDs && end.Cause == consensus.TableRewritten
-			from.Succeeded = from.Succeeded || end.Cause != consensus.TableRewritten || end.Restored
-			from.Restored = from.Restored || end.Restored
+			from.Succeeded = from.Succeeded || end.Cause != consensus.TableRewritten || end.Restored && replaced
 		}
 	}
 	for _, q := range meta.Sequences {

@@ -26,8 +26,8 @@ type Restoration struct {
 	SameIDs bool
 	// Succeeded says that Now has taken the place of Stored, and was not altered from it.
 	Succeeded bool
-	// Restored says that a RESTORE TABLE has rewritten the table since Past.
-	Restored bool
+	// Violated names checks and indexes of Stored that the rows of Past do not fit. They are left out.
+	Violated []string
 	// Children are the foreign keys that reference Now.
 	Children []catalog.Reference
 	// Parent returns the present table that a former foreign key means, or nil.
@@ -174,13 +174,7 @@ func (p *restorer) constraints() error {
 	if p.Succeeded {
 		p.keepReferences(today)
 	}
-	// The owner may have reset or raised the TTL because it has removed the rows of an earlier restore.
-	if p.Restored && p.Stored.TTL != nil && (p.Now.TTL == nil || p.SameIDs) {
-		if main = today; p.Now.TTL == nil {
-			p.notef("its former ttl does not come back")
-		}
-	}
-	p.ttl(main)
+	p.ttl(today, former)
 	slices.SortFunc(t.Checks, func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })
 	p.noteLosses()
 	return nil
@@ -191,7 +185,7 @@ func (p *restorer) constraints() error {
 func (p *restorer) take(from origin, wanted func(ids []int) bool) (err error) {
 	for _, check := range from.Checks {
 		ids, ok := p.ids(from, check.Columns)
-		if !ok || !wanted(ids) || p.hasConstraint(check.Name) {
+		if !ok || !wanted(ids) || p.hasConstraint(check.Name) || p.violated(check.Name) {
 			continue
 		}
 		if check.Expr, err = p.renamed(from, check.Expr); err != nil {
@@ -232,8 +226,18 @@ func (p *restorer) takeIndex(from origin, x catalog.Index, wanted func(ids []int
 	if taken := func(name string) bool { return p.hasConstraint(name) || p.IndexTaken(name) }; taken(x.Name) {
 		x.Name = catalog.DerivedName(p.table.Name, "idx", taken)
 	}
-	x.Columns = ids
-	p.table.Indexes = append(p.table.Indexes, x)
+	if x.Columns = ids; !p.violated(x.Name) {
+		p.table.Indexes = append(p.table.Indexes, x)
+	}
+}
+
+// violated reports whether a former constraint is left out, and notes that.
+func (p *restorer) violated(name string) bool {
+	if !slices.Contains(p.Violated, name) {
+		return false
+	}
+	p.notef("its former constraint %q does not come back, because the rows of then violate it", name)
+	return true
 }
 
 func (p *restorer) takeForeignKey(from origin, key catalog.ForeignKey, wanted func(ids []int) bool) {
@@ -272,15 +276,20 @@ func (p *restorer) keepReferences(today origin) {
 	}
 }
 
-// ttl gives the table the TTL of an origin, if it has that column.
-func (p *restorer) ttl(from origin) {
+// ttl keeps today's TTL if its column is the one that it was set for. A former TTL never comes back,
+// because its removal of rows may be the mistake that is being undone.
+func (p *restorer) ttl(today, former origin) {
 	p.table.TTL = nil
-	if from.TTL != nil {
-		if at := from.at(from.TTL.Column); at >= 0 && catalog.CanExpireBy(p.table.Columns[at].Type) {
-			p.table.TTL = new(*from.TTL)
+	if ttl := today.TTL; ttl != nil {
+		at := today.at(ttl.Column)
+		same := p.SameIDs && p.Past.ColumnByID(ttl.Column) == at || former.TTL != nil && former.at(former.TTL.Column) == at
+		if at >= 0 && same && catalog.CanExpireBy(p.table.Columns[at].Type) {
+			p.table.TTL = new(*ttl)
 			p.table.TTL.Column = p.table.Columns[at].ID
 			p.notef("it has a ttl, so restored rows can expire again")
 		}
+	} else if former.TTL != nil {
+		p.notef("its former ttl does not come back")
 	}
 	p.plan.Actions = append(p.plan.Actions, AlterAction{Kind: SetTTL, TTL: p.table.TTL})
 }
