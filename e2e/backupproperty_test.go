@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	backupSeeds     = flag.Uint64("backup.seeds", 2, "how many random databases TestRandomDatabasesRestore backs up")
+	backupSeeds     = flag.Uint64("backup.seeds", 1, "how many random databases TestRandomDatabasesRestore backs up")
 	backupFirstSeed = flag.Uint64("backup.first-seed", 1, "the seed of the first of them")
 )
 

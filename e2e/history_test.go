@@ -47,6 +47,7 @@ func TestHistoryOutlivesTabletsUntilVacuum(t *testing.T) {
 	cluster := harness.StartClusterOf(t, 3, 2)
 	cluster.AwaitAll()
 	c := harness.Dial(t, cluster.Flight)
+	harness.MustExec(t, c, "CALL skein.set_setting('rebalance', 'false')") // A tablet has one job at a time.
 	harness.MustCreate(t, c, "CREATE TABLE h (k BIGINT PRIMARY KEY, v BIGINT, s TEXT) WITH (tablets = 1, replicas = 1)")
 	harness.MustExec(t, c, "CREATE INDEX ON h (v)")
 	queries := []string{

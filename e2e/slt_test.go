@@ -60,6 +60,7 @@ func dropEverything(t *testing.T, c *client.Client) {
 			harness.MustExec(t, c, fmt.Sprintf("DROP %s IF EXISTS %s CASCADE", row[0], row[1]))
 		}
 	}
+	harness.MustExec(t, c, "VACUUM") // Dropped tables are bounded in number, and a suite may list them.
 	harness.ExpectRows(t, c, "SELECT table_name FROM skein.tables WHERE table_schema NOT LIKE 'pg_temp%'")
 }
 
