@@ -216,7 +216,7 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 			break
 		}
 		lost = lost || !errors.Is(err, compat.ErrMismatch) // an incompatible worker was sent nothing
-		if !c.lease.noQuorum.Load() { // Without a quorum every worker fails here, and still serves its tablets.
+		if !c.lease.noQuorum.Load() {                      // Without a quorum every worker fails here, and still serves its tablets.
 			c.workers.ReportError(addr, err)
 		}
 		c.RequestStatus() // others lead what it led
