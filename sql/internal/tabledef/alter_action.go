@@ -52,7 +52,7 @@ type AlterAction struct {
 	// TTL is the value of SetTTL in an AlterPlan. Nil resets the option.
 	TTL *catalog.TTL
 
-	ttl   ttlOptions             // of SetTTL, nil for RESET
+	ttl   *ttlOptions            // of SetTTL, nil for RESET. A map would make AlterAction incomparable.
 	cmd   *pgquery.AlterTableCmd // has the clauses that Plan binds against the table
 	index *pgquery.IndexStmt     // of AddIndex
 }
@@ -149,7 +149,7 @@ func (b *Binder) setOption(def *pgquery.DefElem, ttl ttlOptions) (action AlterAc
 		action.Kind = SetHistoryRetention
 		action.Retention, err = b.retentionOption(def)
 	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
-		action.Kind, action.ttl, ttl[def.Defname] = SetTTL, ttl, def
+		action.Kind, action.ttl, ttl[def.Defname] = SetTTL, &ttl, def
 	default:
 		err = b.Unsupported(def.Location, "ALTER TABLE ... SET of the option %s", def.Defname).
 			WithHint("SET takes replicas, auto_split, %s.", strings.Join(lifetimeOptions, ", "))

@@ -174,12 +174,13 @@ func (c *creation) onlyTimeColumn(location int32) (id int, err error) {
 }
 
 // alterTTL applies a SET or RESET of the ttl. A SET waits until the statement's columns are there.
-func (a *alterer) alterTTL(given ttlOptions) {
+func (a *alterer) alterTTL(given *ttlOptions) {
 	a.later = append(a.later, func() error {
 		if given == nil {
 			a.table.TTL = nil
+			return nil
 		}
-		return a.setTTL(given)
+		return a.setTTL(*given)
 	})
 }
 
