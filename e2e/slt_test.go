@@ -60,7 +60,12 @@ func dropEverything(t *testing.T, c *client.Client) {
 			harness.MustExec(t, c, fmt.Sprintf("DROP %s IF EXISTS %s CASCADE", row[0], row[1]))
 		}
 	}
-	harness.MustExec(t, c, "VACUUM") // Dropped tables are bounded in number, and a suite may list them.
+	// Dropped tables are bounded in number, and a suite may list its own. A VACUUM takes a second in a cluster.
+	dropped, err := harness.Query(harness.Context(t), c, "SELECT table_id FROM skein.table_history")
+	harness.NoError(t, err)
+	if len(dropped) > 30 {
+		harness.MustExec(t, c, "VACUUM")
+	}
 	harness.ExpectRows(t, c, "SELECT table_name FROM skein.tables WHERE table_schema NOT LIKE 'pg_temp%'")
 }
 

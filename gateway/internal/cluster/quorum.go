@@ -71,6 +71,8 @@ func (c *Client) AwaitQuorum(ctx context.Context, table *catalog.Table, id catal
 		switch {
 		case !lacks || c.alone:
 			return nil
+		case c.incompatible() != nil: // The write's own error will name the versions.
+			return nil
 		case ctx.Err() != nil:
 			return retry.Cause(ctx, ctx.Err())
 		case time.Since(began) > quorumPatience:
