@@ -140,9 +140,9 @@ func (c *Client) Ready() error {
 	return errors.Join(fmt.Errorf("none of the %d workers can be reached", len(snap.Meta.Nodes)), c.incompatible())
 }
 
-// addresses lists the workers to ask: known ones and seeds, likely ones first. A worker
-// that a recovery has removed is not asked, because its metadata is that of another history.
-func (c *Client) addresses() []string {
+// allAddresses lists the known workers and the seeds. It omits a worker that a recovery has
+// removed, because its metadata is that of another history.
+func (c *Client) allAddresses() []string {
 	var list []string
 	meta := c.Current().Meta
 	for _, n := range meta.InUse() {
@@ -154,6 +154,12 @@ func (c *Client) addresses() []string {
 			list = append(list, s)
 		}
 	}
+	return list
+}
+
+// addresses lists the workers to ask, likely ones first.
+func (c *Client) addresses() []string {
+	list := c.allAddresses()
 	silent := slices.DeleteFunc(slices.Clone(list), func(addr string) bool { return c.silence(addr) == 0 })
 	list = slices.DeleteFunc(list, func(addr string) bool { return slices.Contains(silent, addr) })
 	if len(list) > 0 { // A hung worker would hold up the answer that the others give.

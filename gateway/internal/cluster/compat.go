@@ -7,7 +7,7 @@ import (
 
 // incompatible names the workers that have another compatibility version, or returns nil.
 func (c *Client) incompatible() error {
-	return c.workers.pool.Incompatible("this gateway", c.addresses())
+	return c.workers.pool.Incompatible("this gateway", c.allAddresses())
 }
 
 // Refusal says why the gateway has no metadata, if workers of an incompatible release are
