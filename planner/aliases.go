@@ -546,3 +546,10 @@ func ValidatePlan(p *Plan) error { return physical.ValidatePlan(p) }
 // like the columns they name, that predicates are boolean and that every node has what
 // it needs. See [logical.ValidateLite].
 func ValidateLite(root Node) error { return logical.ValidateLite(root) }
+
+// NodeExprs returns the scalar expressions of n, without those of its inputs.
+func NodeExprs(n Node) []Expr { return logical.NodeExprs(n) }
+
+// Rebuild returns a copy of n with other inputs and expressions. They correspond to
+// n.Inputs() and NodeExprs(n).
+func Rebuild(n Node, inputs []Node, exprs []Expr) Node { return logical.Rebuild(n, inputs, exprs) }

@@ -75,55 +75,17 @@ func (s *substitution) node(n planner.Node) (planner.Node, error) {
 			return nil, err
 		}
 	}
-	switch n := n.(type) {
-	case *planner.Scan:
-		return n, nil
-	case *planner.Filter:
-		predicate, err := s.expr(n.Predicate)
-		return &planner.Filter{Input: built[0], Predicate: predicate}, err
-	case *planner.Project:
-		exprs, err := s.exprs(n.Exprs)
-		return &planner.Project{Input: built[0], Exprs: exprs, Names: n.Names}, err
-	case *planner.Aggregate:
-		return &planner.Aggregate{Input: built[0], GroupBy: n.GroupBy, Calls: n.Calls}, nil
-	case *planner.Join:
-		return s.join(n, built[0], built[1])
-	case *planner.Sort:
-		return &planner.Sort{Input: built[0], Keys: n.Keys, Limit: n.Limit}, nil
-	case *planner.Union:
-		return &planner.Union{Branches: built}, nil
-	case *planner.Unnest:
-		return n.Over(built[0]), nil
+	switch n := n.(type) { // these hold parameters outside their expressions
 	case *planner.Window:
 		return s.window(n, built[0])
 	case *planner.Limit:
 		return s.limit(n, built[0])
-	case *planner.Values:
-		return s.rows(n)
-	case *planner.With:
-		out := &planner.With{Main: built[len(n.Commons)]}
-		for i, c := range n.Commons {
-			out.Commons = append(out.Commons, &planner.Common{ID: c.ID, Name: c.Name, Input: built[i], Keep: c.Keep})
-		}
-		return out, nil
-	case *planner.Recursive:
-		out := *n
-		out.Seed, out.Step = built[0], built[1]
-		return &out, nil
-	case *planner.CommonScan, *planner.WorkingScan:
-		return n, nil
 	}
-	return nil, sqlstate.New(sqlstate.InternalError, "cannot give parameters to a %T", n)
-}
-
-func (s *substitution) join(n *planner.Join, left, right planner.Node) (planner.Node, error) {
-	out := &planner.Join{Kind: n.Kind, Left: left, Right: right, On: n.On}
-	if n.Residual == nil {
-		return out, nil
+	exprs, err := s.exprs(planner.NodeExprs(n))
+	if err != nil {
+		return nil, err
 	}
-	var err error
-	out.Residual, err = s.expr(n.Residual)
-	return out, err
+	return planner.Rebuild(n, built, exprs), nil
 }
 
 func (s *substitution) limit(n *planner.Limit, input planner.Node) (planner.Node, error) {
@@ -153,17 +115,6 @@ func (s *substitution) count(e planner.Expr, what string, absent int64) (int64, 
 		return 0, err
 	}
 	return querybind.CountValue(l, what, absent)
-}
-
-func (s *substitution) rows(n *planner.Values) (planner.Node, error) {
-	rows := make([][]planner.Expr, len(n.Rows))
-	for i, row := range n.Rows {
-		var err error
-		if rows[i], err = s.exprs(row); err != nil {
-			return nil, err
-		}
-	}
-	return &planner.Values{Fields: n.Fields, Rows: rows}, nil
 }
 
 func (s *substitution) exprs(exprs []planner.Expr) ([]planner.Expr, error) {

@@ -26,47 +26,6 @@ func AddLimit(limit, offset int64) int64 {
 	return limit + offset
 }
 
-// WithInput returns a copy of a unary node with its input replaced.
-func WithInput(n Node, input Node) Node {
-	switch n := n.(type) {
-	case *Filter:
-		return &Filter{Input: input, Predicate: n.Predicate}
-	case *Project:
-		return NewProject(input, n.Exprs, n.Names)
-	case *Aggregate:
-		return &Aggregate{Input: input, GroupBy: n.GroupBy, Calls: n.Calls}
-	case *Unnest:
-		return n.Over(input)
-	case *Window:
-		return &Window{Input: input, PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: n.Calls}
-	case *Sort:
-		return &Sort{Input: input, Keys: n.Keys, Limit: n.Limit}
-	case *Limit:
-		return &Limit{Input: input, Limit: n.Limit, Offset: n.Offset}
-	}
-	return n
-}
-
-// WithInputs returns a copy of n with its inputs replaced.
-func WithInputs(n Node, inputs []Node) Node {
-	switch n := n.(type) {
-	case *Join:
-		return &Join{Kind: n.Kind, Left: inputs[0], Right: inputs[1], On: n.On, Residual: n.Residual}
-	case *Union:
-		return &Union{Branches: inputs}
-	case *With:
-		return n.withInputs(inputs)
-	case *Recursive:
-		out := *n
-		out.Seed, out.Step = inputs[0], inputs[1]
-		return &out
-	}
-	if len(inputs) == 1 {
-		return WithInput(n, inputs[0])
-	}
-	return n
-}
-
 // NewProject projects input. It merges adjacent projections and omits an identity
 // projection.
 func NewProject(input Node, exprs []Expr, names []string) Node {

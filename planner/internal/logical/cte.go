@@ -105,17 +105,6 @@ func (n *CommonScan) fields() []arrow.Field {
 	return fields
 }
 
-// WithInputs replaces the common tables' inputs and Main.
-func (n *With) withInputs(inputs []Node) *With {
-	out := &With{Main: inputs[len(inputs)-1]}
-	for i, c := range n.Commons {
-		copied := *c
-		copied.Input = inputs[i]
-		out.Commons = append(out.Commons, &copied)
-	}
-	return out
-}
-
 // CountCTERefs adds to counts the number of scans of each shared subplan in n.
 func CountCTERefs(n Node, counts map[CommonID]int) {
 	if scan, ok := n.(*CommonScan); ok {
@@ -151,3 +140,65 @@ func MapNodes(n Node, replace func(Node) Node) Node {
 	}
 	return replace(n)
 }
+
+func (n *With) fields() []arrow.Field { return OutputFields(n.Main) }
+
+func (n *With) passed() []int {
+	out := passing(OutputWidth(n.Main), 0)
+	for _, c := range n.Commons {
+		width := OutputWidth(c.Input)
+		for i := range out {
+			out[i] += width
+		}
+	}
+	return out
+}
+
+func (n *With) exprs() []Expr { return nil }
+
+func (n *With) with(inputs []Node, _ []Expr) Node {
+	out := &With{Main: inputs[len(inputs)-1]}
+	for i, c := range n.Commons {
+		copied := *c
+		copied.Input = inputs[i]
+		out.Commons = append(out.Commons, &copied)
+	}
+	return out
+}
+
+func (n *With) same(Node) bool { return false }
+
+func (n *CommonScan) passed() []int { return passing(0, len(n.Columns)) }
+
+func (n *CommonScan) exprs() []Expr { return nil }
+
+func (n *CommonScan) with(_ []Node, _ []Expr) Node { return n }
+
+func (n *CommonScan) same(other Node) bool {
+	o, ok := other.(*CommonScan)
+	return ok && n.ID == o.ID && slices.Equal(n.Columns, o.Columns)
+}
+
+func (n *Recursive) fields() []arrow.Field { return n.Fields.Fields() }
+
+func (n *Recursive) passed() []int { return passing(0, n.Fields.NumFields()) }
+
+func (n *Recursive) exprs() []Expr { return nil }
+
+func (n *Recursive) with(inputs []Node, _ []Expr) Node {
+	out := *n
+	out.Seed, out.Step = inputs[0], inputs[1]
+	return &out
+}
+
+func (n *Recursive) same(Node) bool { return false }
+
+func (n *WorkingScan) fields() []arrow.Field { return n.Fields.Fields() }
+
+func (n *WorkingScan) passed() []int { return passing(0, n.Fields.NumFields()) }
+
+func (n *WorkingScan) exprs() []Expr { return nil }
+
+func (n *WorkingScan) with(_ []Node, _ []Expr) Node { return n }
+
+func (n *WorkingScan) same(Node) bool { return false }

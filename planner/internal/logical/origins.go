@@ -31,37 +31,6 @@ func origins(n Node, commons map[CommonID][]Origin) []Origin {
 			}
 		}
 		return out
-	case *Filter, *Sort, *Limit:
-		return origins(n.Inputs()[0], commons)
-	case *Project:
-		in := origins(n.Input, commons)
-		out := make([]Origin, len(n.Exprs))
-		for i, e := range n.Exprs {
-			if c, ok := e.(*Column); ok {
-				out[i] = in[c.Index]
-			}
-		}
-		return out
-	case *Unnest:
-		return append(origins(n.Input, commons)[:n.Passed()], make([]Origin, n.Lists+1)...)
-	case *Window:
-		return append(origins(n.Input, commons), make([]Origin, len(n.Calls))...)
-	case *Aggregate:
-		in := origins(n.Input, commons)
-		out := make([]Origin, 0, len(n.GroupBy)+len(n.Calls))
-		for _, c := range n.GroupBy {
-			out = append(out, in[c])
-		}
-		return append(out, make([]Origin, len(n.Calls))...)
-	case *Join:
-		left := origins(n.Left, commons)
-		switch n.Kind {
-		case SemiJoin, AntiJoin:
-			return left
-		case MarkJoin:
-			return append(left, Origin{})
-		}
-		return append(left, origins(n.Right, commons)...)
 	case *With:
 		return origins(n.Main, commons)
 	case *CommonScan:
@@ -75,5 +44,16 @@ func origins(n Node, commons map[CommonID][]Origin) []Origin {
 		}
 		return out
 	}
-	return make([]Origin, n.Schema().NumFields())
+	var in []Origin
+	for _, input := range n.Inputs() {
+		in = append(in, origins(input, commons)...)
+	}
+	passed := PassedColumns(n)
+	out := make([]Origin, len(passed))
+	for i, c := range passed {
+		if c != Computed {
+			out[i] = in[c]
+		}
+	}
+	return out
 }

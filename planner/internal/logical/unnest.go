@@ -24,7 +24,7 @@ type Unnest struct {
 }
 
 // Schema is the input's with elements in place of the lists, then the position.
-func (n *Unnest) Schema() *arrow.Schema { return arrow.NewSchema(n.Fields(OutputFields(n.Input)), nil) }
+func (n *Unnest) Schema() *arrow.Schema { return arrow.NewSchema(n.fields(), nil) }
 
 // Inputs is the one input.
 func (n *Unnest) Inputs() []Node { return []Node{n.Input} }
@@ -51,7 +51,20 @@ func (n *Unnest) Fields(in []arrow.Field) []arrow.Field {
 	return append(fields, arrow.Field{Name: "ordinality", Type: catalog.BigInt, Nullable: n.Outer})
 }
 
-func (v validator) unnest(n *Unnest) ([]arrow.Field, error) {
+func (n *Unnest) fields() []arrow.Field { return n.Fields(OutputFields(n.Input)) }
+
+func (n *Unnest) passed() []int { return passing(n.Passed(), n.Lists+1) }
+
+func (n *Unnest) exprs() []Expr { return nil }
+
+func (n *Unnest) with(inputs []Node, _ []Expr) Node { return n.Over(inputs[0]) }
+
+func (n *Unnest) same(other Node) bool {
+	o, ok := other.(*Unnest)
+	return ok && n.Lists == o.Lists && n.Outer == o.Outer && n.NotNull == o.NotNull
+}
+
+func (n *Unnest) validate(v validator) ([]arrow.Field, error) {
 	in, err := v.input(n.Input, "unnest")
 	if err != nil {
 		return nil, err

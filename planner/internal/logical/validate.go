@@ -24,67 +24,31 @@ func Validate(root Node, params bool) ([]arrow.Field, error) {
 // node checks a subtree and returns its output.
 func (v validator) node(n Node) ([]arrow.Field, error) {
 	switch n := n.(type) {
-	case *Scan:
-		return v.scan(n)
-	case *Values:
-		return v.values(n)
-	case *Join:
-		return v.join(n)
-	case *Filter:
-		in, err := v.input(n.Input, "filter")
-		if err != nil {
-			return nil, err
-		}
-		return in, v.predicate(n.Predicate, in, "filter")
-	case *Project:
-		in, err := v.input(n.Input, "projection")
-		if err != nil {
-			return nil, err
-		}
-		return v.project(n, in)
-	case *Aggregate:
-		in, err := v.input(n.Input, "aggregate")
-		if err != nil {
-			return nil, err
-		}
-		return v.aggregate(n, in)
-	case *Union:
-		return v.union(n)
-	case *Unnest:
-		return v.unnest(n)
-	case *Window:
-		in, err := v.input(n.Input, "window")
-		if err != nil {
-			return nil, err
-		}
-		return v.window(n, in)
-	case *Sort:
-		in, err := v.input(n.Input, "sort")
-		if err != nil {
-			return nil, err
-		}
-		return in, v.sort(n, in)
-	case *Limit:
-		in, err := v.input(n.Input, "limit")
-		if err != nil {
-			return nil, err
-		}
-		if n.Limit < -1 || n.Offset < 0 {
-			return nil, Invalidf("limit %d offset %d: neither may be negative", n.Limit, n.Offset)
-		}
-		return in, nil
-	case *With:
-		return v.with(n)
-	case *CommonScan:
-		return v.commonScan(n)
-	case *Recursive:
-		return v.recursive(n)
-	case *WorkingScan:
-		return v.workingScan(n)
+	case described:
+		return n.validate(v)
 	case nil:
 		return nil, Invalidf("there is no root node")
 	}
 	return nil, Invalidf("unknown node %T", n)
+}
+
+func (n *Filter) validate(v validator) ([]arrow.Field, error) {
+	in, err := v.input(n.Input, "filter")
+	if err != nil {
+		return nil, err
+	}
+	return in, v.predicate(n.Predicate, in, "filter")
+}
+
+func (n *Limit) validate(v validator) ([]arrow.Field, error) {
+	in, err := v.input(n.Input, "limit")
+	if err != nil {
+		return nil, err
+	}
+	if n.Limit < -1 || n.Offset < 0 {
+		return nil, Invalidf("limit %d offset %d: neither may be negative", n.Limit, n.Offset)
+	}
+	return in, nil
 }
 
 func (v validator) input(input Node, of string) ([]arrow.Field, error) {
@@ -94,7 +58,7 @@ func (v validator) input(input Node, of string) ([]arrow.Field, error) {
 	return v.node(input)
 }
 
-func (v validator) scan(n *Scan) ([]arrow.Field, error) {
+func (n *Scan) validate(v validator) ([]arrow.Field, error) {
 	if n.Table == nil || n.Table.Name == "" {
 		return nil, Invalidf("scan needs a table")
 	}
@@ -110,7 +74,7 @@ func (v validator) scan(n *Scan) ([]arrow.Field, error) {
 	return fields, v.predicate(n.Filter, fields, "scan of "+catalog.QuoteIdent(n.Table.Name))
 }
 
-func (v validator) values(n *Values) ([]arrow.Field, error) {
+func (n *Values) validate(v validator) ([]arrow.Field, error) {
 	if n.Fields == nil {
 		return nil, Invalidf("values need a schema")
 	}
@@ -131,7 +95,11 @@ func (v validator) values(n *Values) ([]arrow.Field, error) {
 	return fields, nil
 }
 
-func (v validator) project(n *Project, in []arrow.Field) ([]arrow.Field, error) {
+func (n *Project) validate(v validator) ([]arrow.Field, error) {
+	in, err := v.input(n.Input, "projection")
+	if err != nil {
+		return nil, err
+	}
 	if len(n.Exprs) != len(n.Names) {
 		return nil, Invalidf("projection has %d expressions and %d names", len(n.Exprs), len(n.Names))
 	}
@@ -143,7 +111,11 @@ func (v validator) project(n *Project, in []arrow.Field) ([]arrow.Field, error) 
 	return OutputFields(n), nil
 }
 
-func (v validator) aggregate(n *Aggregate, in []arrow.Field) ([]arrow.Field, error) {
+func (n *Aggregate) validate(v validator) ([]arrow.Field, error) {
+	in, err := v.input(n.Input, "aggregate")
+	if err != nil {
+		return nil, err
+	}
 	for _, g := range n.GroupBy {
 		if g < 0 || g >= len(in) {
 			return nil, Invalidf("aggregate groups by column %d of %d", g, len(in))
@@ -195,7 +167,7 @@ func validKeys(keys []SortKey, columns int) error {
 	return nil
 }
 
-func (v validator) union(n *Union) ([]arrow.Field, error) {
+func (n *Union) validate(v validator) ([]arrow.Field, error) {
 	if len(n.Branches) == 0 {
 		return nil, Invalidf("union needs a branch")
 	}
@@ -217,7 +189,11 @@ func (v validator) union(n *Union) ([]arrow.Field, error) {
 	return unionFields(branches), nil
 }
 
-func (v validator) window(n *Window, in []arrow.Field) ([]arrow.Field, error) {
+func (n *Window) validate(v validator) ([]arrow.Field, error) {
+	in, err := v.input(n.Input, "window")
+	if err != nil {
+		return nil, err
+	}
 	for _, c := range n.PartitionBy {
 		if c < 0 || c >= len(in) {
 			return nil, Invalidf("window is partitioned by column %d of %d", c, len(in))
@@ -251,20 +227,20 @@ func (v validator) window(n *Window, in []arrow.Field) ([]arrow.Field, error) {
 	return WindowFields(in, n.Calls), nil
 }
 
-func (v validator) sort(n *Sort, in []arrow.Field) error {
-	if len(n.Keys) == 0 {
-		return Invalidf("sort needs at least one key")
+func (n *Sort) validate(v validator) ([]arrow.Field, error) {
+	in, err := v.input(n.Input, "sort")
+	switch {
+	case err != nil:
+		return nil, err
+	case len(n.Keys) == 0:
+		return nil, Invalidf("sort needs at least one key")
+	case n.Limit < -1:
+		return nil, Invalidf("sort limit %d: it may not be negative", n.Limit)
 	}
-	if err := validKeys(n.Keys, len(in)); err != nil {
-		return err
-	}
-	if n.Limit < -1 {
-		return Invalidf("sort limit %d: it may not be negative", n.Limit)
-	}
-	return nil
+	return in, validKeys(n.Keys, len(in))
 }
 
-func (v validator) join(n *Join) ([]arrow.Field, error) {
+func (n *Join) validate(v validator) ([]arrow.Field, error) {
 	left, err := v.input(n.Left, "join")
 	if err != nil {
 		return nil, err

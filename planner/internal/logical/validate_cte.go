@@ -17,7 +17,7 @@ func newValidator(params bool) validator {
 	return validator{params: params, commons: make(map[CommonID][]arrow.Field), working: make(map[CommonID][]arrow.Field)}
 }
 
-func (v validator) with(n *With) ([]arrow.Field, error) {
+func (n *With) validate(v validator) ([]arrow.Field, error) {
 	for _, c := range n.Commons {
 		if _, taken := v.commons[c.ID]; taken {
 			return nil, Invalidf("there are two common tables %d", c.ID)
@@ -31,7 +31,7 @@ func (v validator) with(n *With) ([]arrow.Field, error) {
 	return v.input(n.Main, "query with common tables")
 }
 
-func (v validator) commonScan(n *CommonScan) ([]arrow.Field, error) {
+func (n *CommonScan) validate(v validator) ([]arrow.Field, error) {
 	fields, ok := v.commons[n.ID]
 	if !ok {
 		return nil, Invalidf("there is no common table %d before what reads it", n.ID)
@@ -47,7 +47,7 @@ func (v validator) commonScan(n *CommonScan) ([]arrow.Field, error) {
 	return OutputFields(n), nil
 }
 
-func (v validator) recursive(n *Recursive) ([]arrow.Field, error) {
+func (n *Recursive) validate(v validator) ([]arrow.Field, error) {
 	seed, err := v.input(n.Seed, "recursion")
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (v validator) recursive(n *Recursive) ([]arrow.Field, error) {
 	return fields, sameColumnTypes("step of a recursion", step, fields)
 }
 
-func (v validator) workingScan(n *WorkingScan) ([]arrow.Field, error) {
+func (n *WorkingScan) validate(v validator) ([]arrow.Field, error) {
 	fields, ok := v.working[n.ID]
 	if !ok {
 		return nil, Invalidf("working table %d is read outside its recursion", n.ID)

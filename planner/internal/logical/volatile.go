@@ -42,28 +42,3 @@ func IsVolatileNode(n Node) bool {
 	}
 	return false
 }
-
-// NodeExprs returns the scalar expressions of n, without those of its inputs.
-func NodeExprs(n Node) []Expr {
-	switch n := n.(type) {
-	case *Scan:
-		if n.Filter != nil {
-			return []Expr{n.Filter}
-		}
-	case *Filter:
-		return []Expr{n.Predicate}
-	case *Project:
-		return n.Exprs
-	case *Join:
-		if n.Residual != nil {
-			return []Expr{n.Residual}
-		}
-	case *Values:
-		var out []Expr
-		for _, row := range n.Rows {
-			out = append(out, row...)
-		}
-		return out
-	}
-	return nil
-}

@@ -20,7 +20,15 @@ type FileScan struct {
 	Summary *FileScanSummary
 }
 
-func (*FileScan) operator() {}
+func (s *FileScan) streams() (int, *arrow.Schema) { return 0, s.Output() }
+
+func (s *FileScan) exprs() []logical.Expr { return logical.Optional(s.Filter) }
+
+func (s *FileScan) with(exprs []logical.Expr) Operator {
+	out := *s
+	out.Filter = logical.Sole(exprs)
+	return &out
+}
 
 // Output returns the projected columns.
 func (s *FileScan) Output() *arrow.Schema {

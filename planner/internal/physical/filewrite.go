@@ -27,7 +27,7 @@ type FileFormat struct {
 	NoHeader                           bool
 }
 
-func (*FileWrite) operator() {}
+func (*FileWrite) streams() (int, *arrow.Schema) { return 1, FileWriteSchema() }
 
 // FileWriteSchema returns the output schema of a FileWrite: a file's name, the Hive
 // folders that it belongs in, and its row count.

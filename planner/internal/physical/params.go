@@ -70,27 +70,77 @@ func replaceInCase(e *logical.Case, replace func(*logical.Param) (logical.Expr, 
 	return out, err
 }
 
+// evaluator is an Operator that holds scalar expressions.
+type evaluator interface {
+	// exprs returns the expressions. None is nil.
+	exprs() []logical.Expr
+	// with returns a copy with as many other expressions.
+	with(exprs []logical.Expr) Operator
+}
+
+func (op *TabletScan) exprs() []logical.Expr { return logical.Optional(op.Filter) }
+
+func (op *TabletScan) with(exprs []logical.Expr) Operator {
+	out := *op
+	out.Filter = logical.Sole(exprs)
+	return &out
+}
+
+func (op *FilterOp) exprs() []logical.Expr { return []logical.Expr{op.Predicate} }
+
+func (op *FilterOp) with(exprs []logical.Expr) Operator {
+	out := *op
+	out.Predicate = exprs[0]
+	return &out
+}
+
+func (op *ProjectOp) exprs() []logical.Expr { return op.Exprs }
+
+func (op *ProjectOp) with(exprs []logical.Expr) Operator {
+	out := *op
+	out.Exprs = exprs
+	return &out
+}
+
+func (op *HashJoin) exprs() []logical.Expr { return logical.Optional(op.Residual) }
+
+func (op *HashJoin) with(exprs []logical.Expr) Operator {
+	out := *op
+	out.Residual = logical.Sole(exprs)
+	return &out
+}
+
+func (op *ValuesSource) exprs() []logical.Expr { return slices.Concat(op.Rows...) }
+
+func (op *ValuesSource) with(exprs []logical.Expr) Operator {
+	out := *op
+	out.Rows = logical.Reshape(exprs, op.Rows)
+	return &out
+}
+
+func (op *RecursiveOp) exprs() []logical.Expr {
+	var all []logical.Expr
+	for _, step := range op.Step {
+		all = append(all, operatorExprs(step)...)
+	}
+	return all
+}
+
+func (op *RecursiveOp) with(exprs []logical.Expr) Operator {
+	out := *op
+	out.Step = slices.Clone(op.Step)
+	for i, step := range op.Step {
+		if n := len(operatorExprs(step)); n > 0 {
+			out.Step[i], exprs = step.(evaluator).with(exprs[:n:n]), exprs[n:]
+		}
+	}
+	return &out
+}
+
 // operatorExprs are the expressions of an operator.
 func operatorExprs(op Operator) []logical.Expr {
-	switch op := op.(type) {
-	case *TabletScan:
-		return []logical.Expr{op.Filter}
-	case *FileScan:
-		return []logical.Expr{op.Filter}
-	case *FilterOp:
-		return []logical.Expr{op.Predicate}
-	case *ProjectOp:
-		return op.Exprs
-	case *HashJoin:
-		return []logical.Expr{op.Residual}
-	case *ValuesSource:
-		return slices.Concat(op.Rows...)
-	case *RecursiveOp:
-		var all []logical.Expr
-		for _, step := range op.Step {
-			all = append(all, operatorExprs(step)...)
-		}
-		return all
+	if e, ok := op.(evaluator); ok {
+		return e.exprs()
 	}
 	return nil
 }
@@ -105,52 +155,17 @@ func OpenOperators(ops []Operator) bool {
 func BindOperators(ops []Operator, bind Binder) ([]Operator, error) {
 	out := slices.Clone(ops)
 	for i, op := range ops {
-		if !slices.ContainsFunc(operatorExprs(op), HasParams) {
+		exprs := operatorExprs(op)
+		if !slices.ContainsFunc(exprs, HasParams) {
 			continue
 		}
-		var err error
-		if out[i], err = bindOperator(op, bind); err != nil {
+		bound, err := bindAll(exprs, bind)
+		if err != nil {
 			return nil, err
 		}
+		out[i] = op.(evaluator).with(bound)
 	}
 	return out, nil
-}
-
-func bindOperator(op Operator, bind Binder) (Operator, error) {
-	var err error
-	switch op := op.(type) {
-	case *TabletScan:
-		bound := *op
-		bound.Filter, err = bind(op.Filter)
-		return &bound, err
-	case *FileScan:
-		bound := *op
-		bound.Filter, err = bind(op.Filter)
-		return &bound, err
-	case *FilterOp:
-		predicate, err := bind(op.Predicate)
-		return &FilterOp{Predicate: predicate}, err
-	case *ProjectOp:
-		exprs, err := bindAll(op.Exprs, bind)
-		return &ProjectOp{Exprs: exprs, Schema: op.Schema}, err
-	case *HashJoin:
-		bound := *op
-		bound.Residual, err = bind(op.Residual)
-		return &bound, err
-	case *ValuesSource:
-		rows := make([][]logical.Expr, len(op.Rows))
-		for i, row := range op.Rows {
-			if rows[i], err = bindAll(row, bind); err != nil {
-				return nil, err
-			}
-		}
-		return &ValuesSource{Schema: op.Schema, Rows: rows}, nil
-	case *RecursiveOp:
-		bound := *op
-		bound.Step, err = BindOperators(op.Step, bind)
-		return &bound, err
-	}
-	return nil, logical.Invalidf("cannot give parameters to a %T", op)
 }
 
 func bindAll(exprs []logical.Expr, bind Binder) ([]logical.Expr, error) {

@@ -39,7 +39,9 @@ var Coordinator = Assignment{}
 // right input, then the left one, a UnionAll pops all its inputs, and they push
 // their result; ExchangeSinks, last, send the remaining one.
 type Operator interface {
-	operator()
+	// streams returns how many streams the operator pops, and the schema of the one that it
+	// pushes. The schema is nil if it is that of the only input.
+	streams() (inputs int, output *arrow.Schema)
 }
 
 type (
@@ -184,24 +186,27 @@ const (
 	Gathered JoinStrategy = "gathered"
 )
 
-func (*TabletScan) operator()        {}
-func (*ValuesSource) operator()      {}
-func (*ExchangeSource) operator()    {}
-func (*ExchangeSink) operator()      {}
-func (*FilterOp) operator()          {}
-func (*ProjectOp) operator()         {}
-func (*PartialAggregate) operator()  {}
-func (*FinalAggregate) operator()    {}
-func (*HashJoin) operator()          {}
-func (*CompleteAggregate) operator() {}
-func (*UnnestOp) operator()          {}
-func (*WindowOp) operator()          {}
-func (*UnionAll) operator()          {}
-func (*MergeSort) operator()         {}
-func (*TopK) operator()              {}
-func (*LimitOp) operator()           {}
-func (*StoredSource) operator()      {}
-func (*RecursiveOp) operator()       {}
+func (op *TabletScan) streams() (int, *arrow.Schema) {
+	return 0, arrow.NewSchema(logical.ScanFields(op.Table, op.Projection), nil)
+}
+
+func (op *ValuesSource) streams() (int, *arrow.Schema)      { return 0, op.Schema }
+func (op *ExchangeSource) streams() (int, *arrow.Schema)    { return 0, op.Schema }
+func (op *StoredSource) streams() (int, *arrow.Schema)      { return 0, op.Schema }
+func (*ExchangeSink) streams() (int, *arrow.Schema)         { return 1, nil }
+func (*FilterOp) streams() (int, *arrow.Schema)             { return 1, nil }
+func (*MergeSort) streams() (int, *arrow.Schema)            { return 1, nil }
+func (*TopK) streams() (int, *arrow.Schema)                 { return 1, nil }
+func (*LimitOp) streams() (int, *arrow.Schema)              { return 1, nil }
+func (op *ProjectOp) streams() (int, *arrow.Schema)         { return 1, op.Schema }
+func (op *PartialAggregate) streams() (int, *arrow.Schema)  { return 1, op.Schema }
+func (op *FinalAggregate) streams() (int, *arrow.Schema)    { return 1, op.Schema }
+func (op *CompleteAggregate) streams() (int, *arrow.Schema) { return 1, op.Schema }
+func (op *UnnestOp) streams() (int, *arrow.Schema)          { return 1, op.Schema }
+func (op *WindowOp) streams() (int, *arrow.Schema)          { return 1, op.Schema }
+func (op *HashJoin) streams() (int, *arrow.Schema)          { return 2, op.Schema }
+func (op *UnionAll) streams() (int, *arrow.Schema)          { return max(op.Inputs, 1), op.Schema }
+func (op *RecursiveOp) streams() (int, *arrow.Schema)       { return op.Inputs + 1, op.Schema }
 
 // ExchangeKind says how rows cross an exchange.
 type ExchangeKind string

@@ -24,59 +24,22 @@ func WalkOperators(ops []Operator, visit func(op Operator, stack []*arrow.Schema
 	var stack []*arrow.Schema
 	for i, op := range ops {
 		visit(op, stack)
-		needs := 1
-		switch op := op.(type) {
-		case *TabletScan, *FileScan, *ValuesSource, *ExchangeSource, *StoredSource:
-			needs = 0
-		case *HashJoin:
-			needs = 2
-		case *UnionAll:
-			needs = max(op.Inputs, 1)
-		case *RecursiveOp:
-			needs = op.Inputs + 1
-		}
+		needs, output := op.streams()
 		if len(stack) < needs {
 			return nil, logical.Invalidf("operator %d (%T) finds %d streams instead of %d", i, op, len(stack), needs)
 		}
 		switch op := op.(type) {
-		case *TabletScan:
-			stack = append(stack, arrow.NewSchema(logical.ScanFields(op.Table, op.Projection), nil))
-		case *FileScan:
-			stack = append(stack, op.Output())
-		case *ValuesSource:
-			stack = append(stack, op.Schema)
 		case *ExchangeSource:
 			if ContinuesInput(ops, i) {
 				continue
 			}
-			stack = append(stack, op.Schema)
-		case *ProjectOp:
-			stack[len(stack)-1] = op.Schema
-		case *PartialAggregate:
-			stack[len(stack)-1] = op.Schema
-		case *FinalAggregate:
-			stack[len(stack)-1] = op.Schema
-		case *CompleteAggregate:
-			stack[len(stack)-1] = op.Schema
-		case *TabletWrite:
-			stack[len(stack)-1] = WriteSchema()
-		case *FileWrite:
-			stack[len(stack)-1] = FileWriteSchema()
-		case *UnnestOp:
-			stack[len(stack)-1] = op.Schema
-		case *WindowOp:
-			stack[len(stack)-1] = op.Schema
-		case *HashJoin:
-			stack = append(stack[:len(stack)-2], op.Schema)
-		case *StoredSource:
-			stack = append(stack, op.Schema)
 		case *RecursiveOp:
 			if err := validStep(op, stack[len(stack)-op.Inputs:]); err != nil {
 				return nil, err
 			}
-			stack = append(stack[:len(stack)-needs], op.Schema)
-		case *UnionAll:
-			stack = append(stack[:len(stack)-needs], op.Schema)
+		}
+		if output != nil || needs != 1 {
+			stack = append(stack[:len(stack)-needs], output)
 		}
 	}
 	return stack, nil

@@ -19,7 +19,7 @@ type TabletWrite struct {
 	MaxRows, MaxBytes uint64
 }
 
-func (*TabletWrite) operator() {}
+func (*TabletWrite) streams() (int, *arrow.Schema) { return 1, WriteSchema() }
 
 // NewTablet stands for the tablet of a table that does not exist yet. Only plans for
 // EXPLAIN have it.

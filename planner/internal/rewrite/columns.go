@@ -58,9 +58,7 @@ func prune(n logical.Node, need []bool) (logical.Node, []int) {
 	case *logical.CommonScan:
 		return pruneCommonScan(n, need)
 	}
-	if r, ok := n.(*logical.Recursive); ok { // every round reads what the one before computed
-		n = logical.WithInputs(r, []logical.Node{pruneColumns(r.Seed), pruneColumns(r.Step)})
-	}
+	n = logical.MapInputs(n, pruneColumns) // any other node reads all columns of its inputs
 	mapping := make([]int, len(need))
 	for i := range mapping {
 		mapping[i] = i

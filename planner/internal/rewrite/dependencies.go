@@ -52,10 +52,6 @@ func (d *dependencies) columns(n logical.Node) []int {
 	switch n := n.(type) {
 	case *logical.Scan:
 		return d.scan(n)
-	case *logical.Filter, *logical.Sort, *logical.Limit:
-		return d.columns(n.Inputs()[0])
-	case *logical.Window:
-		return append(d.columns(n.Input), d.freshColumns(len(n.Calls))...)
 	case *logical.Project:
 		return d.project(n)
 	case *logical.Aggregate:
@@ -69,7 +65,19 @@ func (d *dependencies) columns(n logical.Node) []int {
 	case *logical.Join:
 		return d.join(n)
 	}
-	return d.freshColumns(logical.OutputWidth(n))
+	out := logical.PassedColumns(n)
+	if len(n.Inputs()) != 1 {
+		return d.freshColumns(len(out))
+	}
+	in := d.columns(n.Inputs()[0])
+	for i, c := range out {
+		if c == logical.Computed {
+			out[i] = d.fresh()
+		} else {
+			out[i] = in[c]
+		}
+	}
+	return out
 }
 
 func picks(list, at []int) []int {

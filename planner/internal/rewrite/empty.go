@@ -4,38 +4,23 @@ import "skein/planner/internal/logical"
 
 // collapseEmpty replaces subtrees that cannot have rows by empty tables.
 func collapseEmpty(n logical.Node) logical.Node {
-	switch n := n.(type) {
+	if u, ok := n.(*logical.Union); ok {
+		return collapseUnion(u)
+	}
+	out := logical.MapInputs(n, collapseEmpty)
+	switch n := out.(type) {
 	case *logical.Join:
-		return collapseJoin(&logical.Join{
-			Kind: n.Kind, Left: collapseEmpty(n.Left), Right: collapseEmpty(n.Right), On: n.On, Residual: n.Residual,
-		})
-	case *logical.Union:
-		return collapseUnion(n)
+		return collapseJoin(n)
 	case *logical.Aggregate:
-		in := collapseEmpty(n.Input)
-		out := logical.WithInput(n, in)
-		if len(n.GroupBy) > 0 && isEmpty(in) {
-			return emptyOf(out)
-		}
-		return out
-	case *logical.Filter, *logical.Project, *logical.Sort, *logical.Limit, *logical.Window, *logical.Unnest:
-		in := collapseEmpty(n.Inputs()[0])
-		out := logical.WithInput(n, in)
-		if isEmpty(in) {
-			return emptyOf(out)
-		}
-		return out
-	case *logical.With, *logical.Recursive:
-		inputs := n.Inputs()
-		for i, in := range inputs {
-			inputs[i] = collapseEmpty(in)
-		}
-		if _, ok := n.(*logical.Recursive); ok && isEmpty(inputs[0]) {
+		if len(n.GroupBy) > 0 && isEmpty(n.Input) {
 			return emptyOf(n)
 		}
-		return logical.WithInputs(n, inputs)
+	case *logical.Filter, *logical.Project, *logical.Sort, *logical.Limit, *logical.Window, *logical.Unnest, *logical.Recursive:
+		if isEmpty(n.Inputs()[0]) {
+			return emptyOf(n)
+		}
 	}
-	return n
+	return out
 }
 
 // collapseJoin removes a join with an input without rows as far as its kind

@@ -5,27 +5,10 @@ import "skein/planner/internal/logical"
 // pushLimits moves limits below projections, merges adjacent ones and fuses
 // them into sorts. A limit that skips rows stays above the sort it bounds.
 func pushLimits(n logical.Node) logical.Node {
-	switch n := n.(type) {
-	case *logical.Limit:
-		return pushLimit(pushLimits(n.Input), n.Limit, n.Offset)
-	case *logical.Join:
-		return &logical.Join{Kind: n.Kind, Left: pushLimits(n.Left), Right: pushLimits(n.Right), On: n.On, Residual: n.Residual}
-	case *logical.Union:
-		branches := make([]logical.Node, len(n.Branches))
-		for i, b := range n.Branches {
-			branches[i] = pushLimits(b)
-		}
-		return &logical.Union{Branches: branches}
-	case *logical.Filter, *logical.Project, *logical.Aggregate, *logical.Sort, *logical.Window, *logical.Unnest:
-		return logical.WithInput(n, pushLimits(n.Inputs()[0]))
-	case *logical.With, *logical.Recursive:
-		inputs := n.Inputs()
-		for i, in := range inputs {
-			inputs[i] = pushLimits(in)
-		}
-		return logical.WithInputs(n, inputs)
+	if limit, ok := n.(*logical.Limit); ok {
+		return pushLimit(pushLimits(limit.Input), limit.Limit, limit.Offset)
 	}
-	return n
+	return logical.MapInputs(n, pushLimits)
 }
 
 // pushLimit limits in to limit rows (-1: all) after offset ones.

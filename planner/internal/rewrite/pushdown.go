@@ -82,7 +82,16 @@ func (p *pushdown) push(n logical.Node, conds []logical.Expr) (logical.Node, err
 	case *logical.Recursive:
 		return p.aroundRecursive(n, conds)
 	}
-	return filterBy(n, conds), nil
+	var err error
+	n = logical.MapInputs(n, func(in logical.Node) logical.Node { // no condition passes any other node
+		pushed, failed := p.push(in, nil)
+		if failed != nil {
+			err = failed
+			return in
+		}
+		return pushed
+	})
+	return filterBy(n, conds), err
 }
 
 // around pushes moved below n and filters n by kept.

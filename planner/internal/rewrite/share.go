@@ -246,7 +246,8 @@ func (t *treeShapes) add(n logical.Node) (hash uint64, shareable bool) {
 	mix := func(v uint64) { hash = (hash ^ v) * 0x100000001b3 }
 	hash = 0xcbf29ce484222325
 	mix(uint64(logical.OutputWidth(n)))
-	shareable = !slices.ContainsFunc(logical.NodeExprs(n), logical.IsVolatile)
+	shareable = logical.SameOperation(n, n) && !slices.ContainsFunc(logical.NodeExprs(n), logical.IsVolatile)
+	mix(uint64(len(n.Inputs())))
 	works := false
 	switch n := n.(type) {
 	case *logical.Scan:
@@ -254,34 +255,11 @@ func (t *treeShapes) add(n logical.Node) (hash uint64, shareable bool) {
 		for _, c := range n.Projection {
 			mix(uint64(c + 2))
 		}
-	case *logical.Filter:
-		mix(11)
-	case *logical.Project:
-		mix(12)
-	case *logical.Aggregate:
-		mix(13)
-		mix(uint64(len(n.GroupBy)))
-		works = true
-	case *logical.Join:
-		mix(14)
-		mix(uint64(len(n.On)))
-		works = true
-	case *logical.Union:
-		mix(15)
-	case *logical.Window:
-		mix(16)
-		works = true
-	case *logical.Sort:
-		mix(17)
-		works = true
-	case *logical.Limit:
-		mix(18)
 	case *logical.CommonScan:
-		mix(19 + uint64(n.ID)<<8)
-	case *logical.Values:
-		mix(20)
-	default: // a recursion has names of its own, a root is no subtree
-		shareable = false
+		mix(uint64(n.ID) << 8)
+	case *logical.Filter, *logical.Project, *logical.Union, *logical.Limit, *logical.Values, *logical.Unnest:
+	default:
+		works = true
 	}
 	for _, in := range n.Inputs() {
 		h, ok := t.add(in)
@@ -301,7 +279,7 @@ func sameNode(a, b logical.Node) bool {
 	if a == b {
 		return true
 	}
-	if !sameOperation(a, b) {
+	if !logical.SameOperation(a, b) {
 		return false
 	}
 	// The fields of a join follow from those of its inputs.
@@ -315,71 +293,4 @@ func sameFields(a, b []arrow.Field) bool {
 	return slices.EqualFunc(a, b, func(x, y arrow.Field) bool {
 		return x.Name == y.Name && x.Nullable == y.Nullable && arrow.TypeEqual(x.Type, y.Type)
 	})
-}
-
-// sameOperation compares two nodes without their inputs.
-func sameOperation(a, b logical.Node) bool {
-	switch a := a.(type) {
-	case *logical.Scan:
-		b, ok := b.(*logical.Scan)
-		return ok && a.Table.ID == b.Table.ID && a.Table.AsOf == b.Table.AsOf && a.Files == b.Files && slices.Equal(a.Projection, b.Projection) && sameOptional(a.Filter, b.Filter)
-	case *logical.Filter:
-		b, ok := b.(*logical.Filter)
-		return ok && logical.EqualExpr(a.Predicate, b.Predicate)
-	case *logical.Project:
-		b, ok := b.(*logical.Project)
-		return ok && logical.EqualExprs(a.Exprs, b.Exprs)
-	case *logical.Aggregate:
-		b, ok := b.(*logical.Aggregate)
-		return ok && slices.Equal(a.GroupBy, b.GroupBy) && slices.EqualFunc(a.Calls, b.Calls, sameCall)
-	case *logical.Join:
-		b, ok := b.(*logical.Join)
-		return ok && a.Kind == b.Kind && slices.Equal(a.On, b.On) && sameOptional(a.Residual, b.Residual)
-	case *logical.Union:
-		_, ok := b.(*logical.Union)
-		return ok
-	case *logical.Window:
-		b, ok := b.(*logical.Window)
-		return ok && slices.Equal(a.PartitionBy, b.PartitionBy) && slices.Equal(a.OrderBy, b.OrderBy) &&
-			slices.EqualFunc(a.Calls, b.Calls, sameWindowCall)
-	case *logical.Sort:
-		b, ok := b.(*logical.Sort)
-		return ok && a.Limit == b.Limit && slices.Equal(a.Keys, b.Keys)
-	case *logical.Limit:
-		b, ok := b.(*logical.Limit)
-		return ok && a.Limit == b.Limit && a.Offset == b.Offset
-	case *logical.CommonScan:
-		b, ok := b.(*logical.CommonScan)
-		return ok && a.ID == b.ID && slices.Equal(a.Columns, b.Columns)
-	case *logical.Values:
-		b, ok := b.(*logical.Values)
-		return ok && slices.EqualFunc(a.Rows, b.Rows, logical.EqualExprs)
-	}
-	return false
-}
-
-func sameOptional(a, b logical.Expr) bool {
-	if a == nil || b == nil {
-		return a == nil && b == nil
-	}
-	return logical.EqualExpr(a, b)
-}
-
-func sameCall(a, b logical.AggCall) bool {
-	return a.Func == b.Func && a.Arg == b.Arg && a.Distinct == b.Distinct && a.Name == b.Name &&
-		arrow.TypeEqual(a.DataType, b.DataType) && slices.Equal(a.Args, b.Args) && slices.Equal(a.OrderBy, b.OrderBy)
-}
-
-func sameWindowCall(a, b logical.WindowCall) bool {
-	return a.Func == b.Func && a.Name == b.Name && arrow.TypeEqual(a.DataType, b.DataType) && slices.Equal(a.Args, b.Args) &&
-		a.Distinct == b.Distinct && slices.Equal(a.OrderBy, b.OrderBy) &&
-		a.Frame.Mode == b.Frame.Mode && a.Frame.Exclude == b.Frame.Exclude &&
-		sameBound(a.Frame.Start, b.Frame.Start) && sameBound(a.Frame.End, b.Frame.End)
-}
-
-func sameBound(a, b logical.FrameBound) bool {
-	if a.Kind != b.Kind || (a.Offset == nil) != (b.Offset == nil) {
-		return false
-	}
-	return a.Offset == nil || logical.EqualExpr(a.Offset, b.Offset)
 }

@@ -160,7 +160,7 @@ type domain struct {
 func (d *domain) addIdentities(plan planner.Node) {
 	var differs func(n planner.Node, r *outerRef) bool
 	differs = func(n planner.Node, r *outerRef) bool {
-		return slices.ContainsFunc(expressionsOf(n), func(e planner.Expr) bool { return planner.TellsEqualsApart(e, r.Equal) }) ||
+		return slices.ContainsFunc(planner.NodeExprs(n), func(e planner.Expr) bool { return planner.TellsEqualsApart(e, r.Equal) }) ||
 			slices.ContainsFunc(n.Inputs(), func(in planner.Node) bool { return differs(in, r) })
 	}
 	for _, r := range d.refs {
@@ -172,7 +172,7 @@ func (d *domain) addIdentities(plan planner.Node) {
 
 // collect finds the references in a subtree.
 func (d *domain) collect(n planner.Node) {
-	for _, e := range expressionsOf(n) {
+	for _, e := range planner.NodeExprs(n) {
 		ir.Contains(e, func(x planner.Expr) bool {
 			if o, ok := x.(*outerRef); ok && d.slot(o) < 0 {
 				d.refs = append(d.refs, o)
@@ -209,7 +209,7 @@ func (d *domain) needs(n planner.Node) bool {
 	if w, ok := n.(*planner.WorkingScan); ok {
 		return d.working[w.ID]
 	}
-	if slices.ContainsFunc(expressionsOf(n), hasOuter) {
+	if slices.ContainsFunc(planner.NodeExprs(n), hasOuter) {
 		return true
 	}
 	return slices.ContainsFunc(n.Inputs(), d.needs)

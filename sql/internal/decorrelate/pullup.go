@@ -82,33 +82,12 @@ func plainPulled(n planner.Node, unique bool) *pulled {
 
 // Correlated reports whether a subtree contains an outer reference.
 func Correlated(n planner.Node) bool {
-	for _, e := range expressionsOf(n) {
+	for _, e := range planner.NodeExprs(n) {
 		if hasOuter(e) {
 			return true
 		}
 	}
 	return slices.ContainsFunc(n.Inputs(), Correlated)
-}
-
-// expressionsOf are the scalar expressions of a node itself.
-func expressionsOf(n planner.Node) []planner.Expr {
-	switch n := n.(type) {
-	case *planner.Filter:
-		return []planner.Expr{n.Predicate}
-	case *planner.Project:
-		return n.Exprs
-	case *planner.Join:
-		if n.Residual != nil {
-			return []planner.Expr{n.Residual}
-		}
-	case *planner.Values:
-		var out []planner.Expr
-		for _, row := range n.Rows {
-			out = append(out, row...)
-		}
-		return out
-	}
-	return nil
 }
 
 // over restates an expression over a node's outputs.

@@ -29,7 +29,7 @@ func readsOutsideSets(n planner.Node, r *outerRef) bool {
 	if setSource(n) != nil {
 		return false
 	}
-	return slices.ContainsFunc(expressionsOf(n), func(e planner.Expr) bool {
+	return slices.ContainsFunc(planner.NodeExprs(n), func(e planner.Expr) bool {
 		return ir.Contains(e, func(x planner.Expr) bool { return ir.Equal(r, x) })
 	}) || slices.ContainsFunc(n.Inputs(), func(in planner.Node) bool { return readsOutsideSets(in, r) })
 }
