@@ -103,18 +103,23 @@ func (f MetaFounding) check(own catalog.NodeID, local *meta.MetaSnapshot) error 
 }
 
 // members are the Raft replica ids of those that vote, as far as is known here.
-func (m *Meta) members() []uint64 {
+func (m *Meta) members() []uint64 { return m.founding.voters(m.Local().Nodes) }
+
+// voters lists the nodes that vote, in order. A founder votes from the group's start until its
+// removal, although the metadata records its vote only later.
+func (f MetaFounding) voters(nodes []meta.NodeInfo) []uint64 {
 	var ids []uint64
-	for _, n := range m.Local().Nodes {
+	for _, n := range nodes {
 		if n.Voter {
 			ids = append(ids, uint64(n.ID))
 		}
 	}
-	if len(ids) == 0 {
-		for _, id := range m.founding.Founders {
+	for _, id := range f.Founders {
+		if !slices.ContainsFunc(nodes, func(n meta.NodeInfo) bool { return n.ID == id && (n.Voter || n.State == meta.NodeRemoved) }) {
 			ids = append(ids, uint64(id))
 		}
 	}
+	slices.Sort(ids)
 	return ids
 }
 
