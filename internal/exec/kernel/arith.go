@@ -3,6 +3,7 @@ package kernel
 import (
 	"math"
 
+	"skein/internal/base/floats"
 	"skein/internal/exec/i128"
 	"skein/sqlstate"
 )
@@ -209,7 +210,7 @@ func Abs[T Signed]() Func {
 func FloatArith[T Float](op string) Func {
 	switch op {
 	case "+":
-		return binaryLoop(func(a, b, out []T) bool {
+		return binaryLoop(forDoubles(floats.Add, func(a, b, out []T) bool {
 			b, out = b[:len(a)], out[:len(a)]
 			bad := false
 			for i, x := range a {
@@ -217,9 +218,9 @@ func FloatArith[T Float](op string) Func {
 				bad = bad || out[i]-out[i] != 0
 			}
 			return bad
-		}, func(x, y T) error { return CheckFloat(x+y, x, y) })
+		}), func(x, y T) error { return CheckFloat(x+y, x, y) })
 	case "-":
-		return binaryLoop(func(a, b, out []T) bool {
+		return binaryLoop(forDoubles(floats.Subtract, func(a, b, out []T) bool {
 			b, out = b[:len(a)], out[:len(a)]
 			bad := false
 			for i, x := range a {
@@ -227,9 +228,9 @@ func FloatArith[T Float](op string) Func {
 				bad = bad || out[i]-out[i] != 0
 			}
 			return bad
-		}, func(x, y T) error { return CheckFloat(x-y, x, y) })
+		}), func(x, y T) error { return CheckFloat(x-y, x, y) })
 	case "*":
-		return binaryLoop(func(a, b, out []T) bool {
+		return binaryLoop(forDoubles(floats.Multiply, func(a, b, out []T) bool {
 			b, out = b[:len(a)], out[:len(a)]
 			bad := false
 			for i, x := range a {
@@ -238,14 +239,14 @@ func FloatArith[T Float](op string) Func {
 				bad = bad || p-p != 0 || p == 0
 			}
 			return bad
-		}, func(x, y T) error {
+		}), func(x, y T) error {
 			if p := x * y; p == 0 && x != 0 && y != 0 {
 				return FloatUnderflow()
 			}
 			return CheckFloat(x*y, x, y)
 		})
 	case "/":
-		return binaryLoop(func(a, b, out []T) bool {
+		return binaryLoop(forDoubles(floats.Divide, func(a, b, out []T) bool {
 			b, out = b[:len(a)], out[:len(a)]
 			bad := false
 			for i, x := range a {
@@ -254,7 +255,7 @@ func FloatArith[T Float](op string) Func {
 				bad = bad || q-q != 0 || q == 0 || b[i] == 0
 			}
 			return bad
-		}, func(x, y T) error {
+		}), func(x, y T) error {
 			if y == 0 && x == x {
 				return DivisionByZero()
 			}
@@ -265,6 +266,14 @@ func FloatArith[T Float](op string) Func {
 		})
 	}
 	return nil
+}
+
+// forDoubles returns doubles if T is float64, and reals otherwise.
+func forDoubles[T Float](doubles func(a, b, out []float64) bool, reals func(a, b, out []T) bool) func(a, b, out []T) bool {
+	if loop, ok := any(doubles).(func(a, b, out []T) bool); ok {
+		return loop
+	}
+	return reals
 }
 
 // CheckFloat returns an overflow error if the result r is infinite although the operands

@@ -95,7 +95,7 @@ func DecimalArith(op string, site *CallSite) (Func, error) {
 		if exact := exactQuotient(site, s+s2-s1, p, s); exact != nil {
 			return exact, nil
 		}
-		return decimalQuotient(s+s2-s1, p, s), nil
+		return shortQuotient(site, s+s2-s1, p, decimalQuotient(s+s2-s1, p, s)), nil
 	case "%":
 		return decimalModulo(max(s1, s2)-s1, max(s1, s2)-s2, p, s), nil
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/exec/vec"
 )
 
 // Func computes one function over the rows of a frame. A kernel belongs to
@@ -260,10 +261,15 @@ func PerRow[A comparable, R any](fn func(a A) (R, error)) Func {
 	return func(f *Frame) error {
 		a, out := columnar.Values[A](f.Args[0]), FixedOut[R](f)
 		mask := RowMask(f.Args[0])
-		return f.Each(func(i int) (err error) {
-			out[i], err = fn(a[i&mask])
-			return err
-		})
+		for _, i := range vec.Rows(f.Sel, f.N) {
+			if f.Out.Valid == nil || columnar.Bit(f.Out.Valid, int(i)) {
+				var err error
+				if out[i], err = fn(a[int(i)&mask]); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
 	}
 }
 

@@ -165,6 +165,13 @@ func castDatetime(from, to arrow.DataType) kernel.Func {
 		return scalar.Identity
 	case f == scalar.Date:
 		return kernel.PerRow(func(x int32) (int64, error) { return calendar.JoinDay(int64(x), 0, perTo*calendar.SecondsPerDay) })
+	case t == scalar.Date && perFrom == 1e6: // every such timestamp has a date
+		return kernel.UnaryLoop(func(a []int64, out []int32) bool {
+			for i, x := range a {
+				out[i] = int32(x/calendar.MicrosPerDay + x%calendar.MicrosPerDay>>63)
+			}
+			return false
+		}, noCheck[int64])
 	case t == scalar.Date:
 		return kernel.PerRow(func(x int64) (int32, error) {
 			days, _ := calendar.SplitDay(x, perFrom*calendar.SecondsPerDay)

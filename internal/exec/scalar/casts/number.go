@@ -122,11 +122,11 @@ func fitDecimal(x i128.Int, scale, p, s int) (i128.Int, error) {
 func castFloat[A kernel.Float](to arrow.DataType, digits, bits int) kernel.Func {
 	switch scalar.KindOf(to) {
 	case scalar.Int2:
-		return kernel.PerRow(floatToInt[A, int16])
+		return floatsToInts[A, int16]()
 	case scalar.Int4:
-		return kernel.PerRow(floatToInt[A, int32])
+		return floatsToInts[A, int32]()
 	case scalar.Int8:
-		return kernel.PerRow(floatToInt[A, int64])
+		return floatsToInts[A, int64]()
 	case scalar.Double:
 		return kernel.UnaryLoop(widenLoop[A, float64], noCheck[A])
 	case scalar.Real:
@@ -159,6 +159,18 @@ func castFloat[A kernel.Float](to arrow.DataType, digits, bits int) kernel.Func 
 	return kernel.PerRow(parse)
 }
 
+func floatsToInts[A kernel.Float, R kernel.Signed]() kernel.Func {
+	low := float64(kernel.MinOf[R]())
+	return kernel.Speculate(0, func(a []A, out []R) bool {
+		out, fits := out[:len(a)], true
+		for i, x := range a {
+			f := math.RoundToEven(float64(x))
+			out[i], fits = R(f), fits && f >= low && f < -low
+		}
+		return fits
+	}, kernel.PerRow(floatToInt[A, R]))
+}
+
 func floatToInt[A kernel.Float, R kernel.Signed](x A) (R, error) {
 	f := math.RoundToEven(float64(x))
 	low := float64(kernel.MinOf[R]())
@@ -172,15 +184,26 @@ func castDecimal(from, to arrow.DataType) kernel.Func {
 	p1, s1, _ := kernel.DecimalParts(from)
 	switch scalar.KindOf(to) {
 	case scalar.Int2:
-		return decimalToInt[int16](s1)
+		return decimalToInt[int16](from, s1)
 	case scalar.Int4:
-		return decimalToInt[int32](s1)
+		return decimalToInt[int32](from, s1)
 	case scalar.Int8:
-		return decimalToInt[int64](s1)
+		return decimalToInt[int64](from, s1)
 	case scalar.Real:
 		return fromWide(func(x i128.Int) (float32, error) { return float32(decimalToFloat(x, s1)), nil })
 	case scalar.Double:
-		return fromWide(func(x i128.Int) (float64, error) { return decimalToFloat(x, s1), nil })
+		general := fromWide(func(x i128.Int) (float64, error) { return decimalToFloat(x, s1), nil })
+		if !kernel.IsDecimal64(from) {
+			return general
+		}
+		unit := math.Pow10(s1)
+		return kernel.Speculate(0, func(a []int64, out []float64) bool {
+			out, seen := out[:len(a)], uint64(0)
+			for i, x := range a {
+				out[i], seen = float64(x)/unit, seen|uint64(max(x, -x))
+			}
+			return seen < 1<<53
+		}, general)
 	}
 	p, s, _ := kernel.DecimalParts(to)
 	if kernel.IsDecimal64(from) && kernel.IsDecimal64(to) && s >= s1 && p-s >= p1-s1 {
@@ -207,14 +230,18 @@ func fromWide[R any](fn func(x i128.Int) (R, error)) kernel.Func {
 	}
 }
 
-func decimalToInt[R kernel.Signed](scale int) kernel.Func {
-	return fromWide(func(x i128.Int) (R, error) {
+func decimalToInt[R kernel.Signed](from arrow.DataType, scale int) kernel.Func {
+	general := fromWide(func(x i128.Int) (R, error) {
 		n, ok := kernel.RoundTo(x, scale, kernel.RoundHalfAway).Int64()
 		if !ok || int64(R(n)) != n {
 			return 0, kernel.IntRangeError[R]()
 		}
 		return R(n), nil
 	})
+	if !kernel.IsDecimal64(from) {
+		return general
+	}
+	return kernel.Speculate(0, kernel.DropDigits[R](scale, kernel.RoundHalfAway), general)
 }
 
 // decimalToFloat is the nearest double.

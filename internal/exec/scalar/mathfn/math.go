@@ -3,8 +3,10 @@ package mathfn
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/floats"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
@@ -16,15 +18,18 @@ func init() { scalar.Register(mathFunctions()...) }
 
 func mathFunctions() []*scalar.Function {
 	double := scalar.Returns(catalog.Double)
-	real1 := func(fn func(float64) (float64, error)) []scalar.Overload {
-		return []scalar.Overload{{Params: []scalar.Kind{scalar.Double}, Result: double, Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.PerRow(fn), nil }}}
+	real1 := func(build func() kernel.Func) []scalar.Overload {
+		return []scalar.Overload{{Params: []scalar.Kind{scalar.Double}, Result: double, Make: func(*kernel.CallSite) (kernel.Func, error) { return build(), nil }}}
 	}
-	real2 := func(fn func(a, b float64) (float64, error)) scalar.Overload {
-		return scalar.Overload{Params: []scalar.Kind{scalar.Double, scalar.Double}, Result: double, Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.PerRow2(fn), nil }}
+	real2 := func(build func() kernel.Func) scalar.Overload {
+		return scalar.Overload{Params: []scalar.Kind{scalar.Double, scalar.Double}, Result: double, Make: func(*kernel.CallSite) (kernel.Func, error) { return build(), nil }}
 	}
 	log := func(base doubleDouble) []scalar.Overload {
-		fn := logTo(base)
-		return real1(func(x float64) (float64, error) { return logarithm(x, fn) })
+		fn, scale := logTo(base), doubleDouble{hi: 1}.div(base)
+		return real1(func() kernel.Func {
+			return kernel.Refined(func(a, _, out []float64) { floats.Log(a, out, scale.hi, scale.lo) },
+				func(x, _ float64) (float64, error) { return logarithm(x, fn) })
+		})
 	}
 	return []*scalar.Function{
 		{Name: "abs", Aliases: []string{"@"}, Doc: "Absolute value.", Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Number}, Result: scalar.ReturnsArg(0), Make: makeAbs}}},
@@ -32,23 +37,28 @@ func mathFunctions() []*scalar.Function {
 			{Params: []scalar.Kind{scalar.Double}, Result: double, Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.FloatUnary(signOf), nil }},
 			{Params: []scalar.Kind{scalar.Decimal}, Result: scalar.Returns(catalog.Decimal(1, 0)), Make: makeDecimalSign},
 		}},
-		{Name: "sqrt", Aliases: []string{"|/"}, Doc: "Square root.", Overloads: real1(func(x float64) (float64, error) {
-			if x < 0 {
-				return 0, sqlstate.New(sqlstate.InvalidPowerArgument, "cannot take square root of a negative number")
-			}
-			return math.Sqrt(x), nil
+		{Name: "sqrt", Aliases: []string{"|/"}, Doc: "Square root.", Overloads: real1(func() kernel.Func {
+			return kernel.UnaryLoop(floats.Sqrt, func(x float64) error {
+				if x < 0 {
+					return sqlstate.New(sqlstate.InvalidPowerArgument, "cannot take square root of a negative number")
+				}
+				return nil
+			})
 		})},
-		{Name: "power", Aliases: []string{"pow", "^"}, Doc: "The first argument raised to the second.", Overloads: []scalar.Overload{real2(power)}},
-		{Name: "exp", Doc: "e raised to the argument.", Overloads: real1(func(x float64) (float64, error) {
-			r := preciseExp(doubleDouble{hi: x})
-			if r == 0 && !math.IsInf(x, 0) {
-				return 0, kernel.FloatUnderflow()
-			}
-			return r, kernel.CheckFloat(r, x, 0)
+		{Name: "power", Aliases: []string{"pow", "^"}, Doc: "The first argument raised to the second.",
+			Overloads: []scalar.Overload{real2(func() kernel.Func { return kernel.Refined(powers, power) })}},
+		{Name: "exp", Doc: "e raised to the argument.", Overloads: real1(func() kernel.Func {
+			return kernel.Refined(func(a, _, out []float64) { floats.Exp(a, out) }, func(x, _ float64) (float64, error) {
+				r := preciseExp(doubleDouble{hi: x})
+				if r == 0 && !math.IsInf(x, 0) {
+					return 0, kernel.FloatUnderflow()
+				}
+				return r, kernel.CheckFloat(r, x, 0)
+			})
 		})},
 		{Name: "ln", Doc: "Natural logarithm.", Overloads: log(doubleDouble{hi: 1})},
 		{Name: "log2", Doc: "Logarithm to base 2.", Overloads: log(ln2)},
-		{Name: "log", Aliases: []string{"log10"}, Doc: "Logarithm to base 10, or to the base given first.", Overloads: append(log(ln10), real2(logToBase))},
+		{Name: "log", Aliases: []string{"log10"}, Doc: "Logarithm to base 10, or to the base given first.", Overloads: append(log(ln10), real2(func() kernel.Func { return kernel.PerRow2(logToBase) }))},
 		classifier("isnan", "Whether a float is NaN.", math.IsNaN),
 		classifier("isinf", "Whether a float is infinite.", func(x float64) bool { return math.IsInf(x, 0) }),
 	}
@@ -83,6 +93,28 @@ func classifier(name, doc string, test func(float64) bool) *scalar.Function {
 		Make: scalar.Plain(kernel.PerRow(func(x float64) (byte, error) { return kernel.BoolToByte(test(x)), nil }))}}}
 }
 
+// powers computes the rows of power that cannot fail, and leaves NaN in the others.
+func powers(a, b, out []float64) {
+	switch same := !slices.ContainsFunc(b, func(y float64) bool { return y != b[0] }); {
+	case len(a) == 0:
+	case same && b[0] == 2:
+		if floats.Multiply(a, a, out) {
+			for i, r := range out {
+				if r == 0 || !isFinite(r) {
+					out[i] = math.NaN()
+				}
+			}
+		}
+	default:
+		floats.Pow(a, b, out)
+		for i, y := range b {
+			if y == 2 || y == 0.5 { // precisePow has exact operations for these
+				out[i] = math.NaN()
+			}
+		}
+	}
+}
+
 func power(a, b float64) (float64, error) {
 	switch {
 	case a == 0 && b < 0:
@@ -95,6 +127,11 @@ func power(a, b float64) (float64, error) {
 		return 0, kernel.FloatUnderflow()
 	}
 	return r, kernel.CheckFloat(r, a, b)
+}
+
+// totalLoop returns the kernel of a loop that cannot fail.
+func totalLoop(loop func(a, out []float64)) kernel.Func {
+	return kernel.UnaryLoop(func(a, out []float64) bool { loop(a, out); return false }, nil)
 }
 
 func signOf(x float64) float64 {
@@ -122,7 +159,11 @@ func makeAbs(site *kernel.CallSite) (kernel.Func, error) {
 	case scalar.Real:
 		return kernel.FloatUnary(func(x float32) float32 { return float32(math.Abs(float64(x))) }), nil
 	case scalar.Double:
-		return kernel.FloatUnary(math.Abs), nil
+		return totalLoop(func(a, out []float64) {
+			for i, x := range a {
+				out[i] = math.Abs(x)
+			}
+		}), nil
 	case scalar.Decimal:
 		return kernel.WideUnary(func(x i128.Int) (i128.Int, error) { return x.Abs(), nil }), nil
 	}

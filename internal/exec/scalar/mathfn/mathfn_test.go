@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"testing"
+
+	"skein/internal/base/floats"
 )
 
 func TestLogarithmsOfPowersAreWhole(t *testing.T) {
@@ -38,5 +40,47 @@ func TestFastRoundingEqualsRoundingOfDigits(t *testing.T) {
 		if want, _ := roundDigits(x, 64, places, bias); got != want {
 			t.Fatalf("%v to %d places with bias %v: %v, want %v", x, places, bias, got, want)
 		}
+	}
+}
+
+func TestFastFunctionsEqualPreciseOnes(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	const n = 100_003
+	a, b, out := make([]float64, n), make([]float64, n), make([]float64, n)
+	check := func(name string, want func(i int) float64) {
+		undecided := 0
+		for i, got := range out {
+			if math.IsNaN(got) {
+				undecided++
+			} else if math.Float64bits(got) != math.Float64bits(want(i)) {
+				t.Fatalf("%s of %v and %v: %v, want %v", name, a[i], b[i], got, want(i))
+			}
+		}
+		if undecided > n/10 {
+			t.Errorf("%s leaves %d of %d values undecided", name, undecided, n)
+		}
+	}
+	for _, draw := range []func() float64{
+		func() float64 { return 0.6 + r.Float64() },
+		func() float64 { return 1 + r.NormFloat64()/math.Pow10(2+r.IntN(14)) },
+		func() float64 { return float64(1 + r.IntN(5000)) },
+		func() float64 { return math.Exp(r.Float64()*1380 - 690) },
+	} {
+		for i := range a {
+			a[i] = draw()
+			b[i] = r.NormFloat64() * 9 / (1 + math.Abs(math.Log(a[i])))
+		}
+		for _, base := range []doubleDouble{{hi: 1}, ln2, ln10} {
+			scale := doubleDouble{hi: 1}.div(base)
+			floats.Log(a, out, scale.hi, scale.lo)
+			check("log", func(i int) float64 { return logTo(base)(a[i]) })
+		}
+		powers(a, b, out)
+		check("power", func(i int) float64 { return precisePow(a[i], b[i]) })
+		for i := range a {
+			a[i] = math.Log(a[i])
+		}
+		floats.Exp(a, out)
+		check("exp", func(i int) float64 { return preciseExp(doubleDouble{hi: a[i]}) })
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/floats"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -16,12 +17,12 @@ import (
 
 func init() {
 	scalar.Register(
-		&scalar.Function{Name: "ceil", Aliases: []string{"ceiling"}, Doc: "Rounds up to an integer.", Overloads: rounding(kernel.RoundCeil, math.Ceil)},
-		&scalar.Function{Name: "floor", Doc: "Rounds down to an integer.", Overloads: rounding(kernel.RoundFloor, math.Floor)},
+		&scalar.Function{Name: "ceil", Aliases: []string{"ceiling"}, Doc: "Rounds up to an integer.", Overloads: rounding(kernel.RoundCeil, floats.Ceil)},
+		&scalar.Function{Name: "floor", Doc: "Rounds down to an integer.", Overloads: rounding(kernel.RoundFloor, floats.Floor)},
 		&scalar.Function{Name: "round", Doc: "Rounds to an integer or to n places. Halves round away from zero, but to even for a double without n.",
-			Overloads: append(rounding(kernel.RoundHalfAway, math.RoundToEven), placesOverload(kernel.RoundHalfAway), floatPlaces(0.5))},
+			Overloads: append(rounding(kernel.RoundHalfAway, floats.RoundToEven), placesOverload(kernel.RoundHalfAway), floatPlaces(0.5))},
 		&scalar.Function{Name: "trunc", Doc: "Truncates towards zero to an integer or to n places.",
-			Overloads: append(rounding(kernel.RoundTruncate, math.Trunc), placesOverload(kernel.RoundTruncate), floatPlaces(0))},
+			Overloads: append(rounding(kernel.RoundTruncate, floats.Trunc), placesOverload(kernel.RoundTruncate), floatPlaces(0))},
 	)
 }
 
@@ -47,7 +48,8 @@ func floatPlaces(bias float64) scalar.Overload {
 func roundDouble(x float64, places int, bias float64) (float64, error) {
 	if places >= 0 && places <= 22 { // these powers of ten are exact
 		unit := math.Pow10(places)
-		if whole, fraction := math.Modf(math.Abs(x)*unit + bias); whole < 1e12 && fraction > 0.001 && fraction < 0.999 {
+		scaled := math.Abs(x)*unit + bias
+		if whole := math.Floor(scaled); whole < 1e12 && scaled-whole > 0.001 && scaled-whole < 0.999 {
 			return math.Copysign(whole/unit, x) + 0, nil // adding zero turns -0 into 0
 		}
 	}
@@ -90,12 +92,11 @@ var wholeDecimal = scalar.ResultRule{Name: "decimal", Of: func(args []arrow.Data
 	return catalog.Decimal(min(p-s+1, catalog.MaxDecimalPrecision), 0), nil
 }}
 
-func rounding(mode kernel.RoundMode, fn func(float64) float64) []scalar.Overload {
+func rounding(mode kernel.RoundMode, loop func(a, out []float64)) []scalar.Overload {
 	return []scalar.Overload{
-		{Params: []scalar.Kind{scalar.Double}, Result: scalar.Returns(catalog.Double), Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.FloatUnary(fn), nil }},
+		{Params: []scalar.Kind{scalar.Double}, Result: scalar.Returns(catalog.Double), Make: func(*kernel.CallSite) (kernel.Func, error) { return totalLoop(loop), nil }},
 		{Params: []scalar.Kind{scalar.Decimal}, Result: wholeDecimal, Make: func(site *kernel.CallSite) (kernel.Func, error) {
-			_, s, _ := kernel.DecimalParts(site.Args[0])
-			return kernel.WideUnary(func(x i128.Int) (i128.Int, error) { return kernel.RoundTo(x, s, mode), nil }), nil
+			return kernel.RoundDecimals(site, mode), nil
 		}},
 	}
 }

@@ -65,13 +65,13 @@ func makeTimeBucket(site *kernel.CallSite) (kernel.Func, error) {
 			return calendar.ToDate(m.days)
 		}), nil
 	}
-	return perRow(func(f *kernel.Frame, i int) (int64, error) {
+	return binnedByInterval(site, perRow(func(f *kernel.Frame, i int) (int64, error) {
 		m, err := start(f, i)
 		if err != nil {
 			return 0, err
 		}
 		return calendar.JoinDay(m.days, m.nanos/(1e9/values.per)-m.offset*values.per, values.per*calendar.SecondsPerDay)
-	}), nil
+	})), nil
 }
 
 // add moves the local clock by an interval.

@@ -352,32 +352,9 @@ func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, convert func
 	}
 }
 
-// yearOfDate is the loop for the commonest extraction.
-func yearOfDate(f *kernel.Frame) error {
-	in, out := columnar.Values[int32](f.Args[1]), kernel.FixedOut[int64](f)
-	mask := kernel.RowMask(f.Args[1])
-	if f.Sel != nil {
-		for _, i := range f.Sel {
-			y, _, _ := calendar.Civil(int64(in[int(i)&mask]))
-			out[i] = sqlYear(y)
-		}
-		return nil
-	}
-	for i := range out {
-		y, _, _ := calendar.Civil(int64(in[i&mask]))
-		out[i] = sqlYear(y)
-	}
-	return nil
-}
-
 func makeExtract(fraction bool) maker {
 	return func(site *kernel.CallSite) (kernel.Func, error) {
-		if c := site.Consts[0]; c != nil && !c.IsNull(0) && !fraction && site.Args[1].ID() == arrow.DATE32 {
-			if field, _ := fieldOf(string(c.BytesAt(0))); field == fieldYear {
-				return yearOfDate, nil
-			}
-		}
-		return extractKernel(site, site.Args[1], func(field datetimeField, x i128.Int, _ int64) (int64, error) {
+		return denseExtract(site, fraction, extractKernel(site, site.Args[1], func(field datetimeField, x i128.Int, _ int64) (int64, error) {
 			n, ok := x.Int64()
 			switch {
 			case field.fractional() != fraction:
@@ -387,13 +364,13 @@ func makeExtract(fraction bool) maker {
 					WithHint("Use extract_epoch(x) or date_part('epoch', x).")
 			}
 			return n, nil
-		}), nil
+		})), nil
 	}
 }
 
 func makeDatePart(site *kernel.CallSite) (kernel.Func, error) {
 	perDay := float64(calendar.UnitsPerSecond(site.Args[1]) * calendar.SecondsPerDay)
-	return extractKernel(site, dateAsTimestamp(site.Args[1]), func(field datetimeField, x i128.Int, rest int64) (float64, error) {
+	return denseDatePart(site, extractKernel(site, dateAsTimestamp(site.Args[1]), func(field datetimeField, x i128.Int, rest int64) (float64, error) {
 		n, _ := x.Int64()
 		switch {
 		case field.fractional():
@@ -402,5 +379,5 @@ func makeDatePart(site *kernel.CallSite) (kernel.Func, error) {
 			return float64(n) + float64(rest)/perDay, nil
 		}
 		return float64(n), nil
-	}), nil
+	})), nil
 }

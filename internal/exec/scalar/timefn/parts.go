@@ -38,7 +38,7 @@ func init() {
 	scalar.Register(millis,
 		unary("epoch_us", "Microseconds since 1970.", catalog.BigInt, makeEpochUnits(1e3), temporalKinds...),
 		unary("epoch_ns", "Nanoseconds since 1970.", catalog.BigInt, makeEpochUnits(1), temporalKinds...),
-		unary("epoch", "Seconds since 1970, or the length of an interval in seconds.", catalog.Double, makeEpoch(secondsOf), temporalKinds...),
+		unary("epoch", "Seconds since 1970, or the length of an interval in seconds.", catalog.Double, makeEpochSeconds, temporalKinds...),
 		unary("extract_epoch", "extract(epoch FROM x) in a type that holds every result.", catalog.Decimal(38, 6),
 			makeEpoch(func(micros i128.Int) i128.Int { return micros }), temporalKinds...),
 		unary("dayname", "The English name of the weekday.", catalog.Text, makeName(fieldDow, calendar.DayNames, 0), datetimeKinds...),
@@ -74,7 +74,8 @@ func makePart(field datetimeField) maker {
 		if field.fractional() {
 			return perSource(func(days, rest int64, iv monthDayNano) (int64, error) { return x(days, rest, iv) / 1e6, nil }), err
 		}
-		return perSource(func(days, rest int64, iv monthDayNano) (int64, error) { return x(days, rest, iv), nil }), err
+		general := perSource(func(days, rest int64, iv monthDayNano) (int64, error) { return x(days, rest, iv), nil })
+		return denseField[int64](site, 0, field, general), err
 	}
 }
 
@@ -93,6 +94,11 @@ func makeEpoch[R any](convert func(micros i128.Int) R) maker {
 			return convert(epochMicros(days, rest, iv, per)), nil
 		}), nil
 	}
+}
+
+func makeEpochSeconds(site *kernel.CallSite) (kernel.Func, error) {
+	general, err := makeEpoch(secondsOf)(site)
+	return denseSeconds(site, 0, general), err
 }
 
 // makeEpochUnits counts units of so many nanoseconds. Every month of an interval has

@@ -32,7 +32,7 @@ func truncFunctions() []*scalar.Function {
 
 func makeDateBin(site *kernel.CallSite) (kernel.Func, error) {
 	unit, originUnit := 1_000_000_000/calendar.UnitsPerSecond(site.Args[1]), 1_000_000_000/calendar.UnitsPerSecond(site.Args[2])
-	return func(f *kernel.Frame) error {
+	return binnedByInterval(site, func(f *kernel.Frame) error {
 		out := kernel.FixedOut[int64](f)
 		return f.Each(func(i int) error {
 			stride, err := binWidth(kernel.At[monthDayNano](f.Args[0], i))
@@ -55,7 +55,7 @@ func makeDateBin(site *kernel.CallSite) (kernel.Func, error) {
 			out[i] = n
 			return nil
 		})
-	}, nil
+	}), nil
 }
 
 // binWidth is the length of an interval in nanoseconds; days have 24 hours.
@@ -81,7 +81,7 @@ func makeDateTrunc(site *kernel.CallSite) (kernel.Func, error) {
 		// A unit that does not resolve is an error of the rows that reach it.
 		fixed, _ = truncator(string(c.BytesAt(0)), per)
 	}
-	return func(f *kernel.Frame) error {
+	general := func(f *kernel.Frame) error {
 		out, unit := kernel.FixedOut[int64](f), f.Args[0]
 		return f.Each(func(i int) (err error) {
 			fn := fixed
@@ -93,7 +93,11 @@ func makeDateTrunc(site *kernel.CallSite) (kernel.Func, error) {
 			out[i], err = fn(kernel.At[int64](f.Args[1], i))
 			return err
 		})
-	}, nil
+	}
+	if fixed == nil {
+		return general, nil
+	}
+	return denseTrunc(site, general), nil
 }
 
 // truncUnit returns a unit of date_trunc.

@@ -1,0 +1,189 @@
+package timefn
+
+import (
+	"math/bits"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/calendar"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+)
+
+// This file has dense loops for dates and for timestamps in microseconds, with constant
+// units and without a time zone. Each leaves a batch with extreme values to the general kernel.
+
+// ordinary bounds the microseconds that the loops take: some 36,000 years around 1970.
+const ordinary = 1 << 60
+
+func isOrdinary(t int64) bool { return uint64(t+ordinary) < 2*ordinary }
+
+func inMicros(dt arrow.DataType) bool {
+	return dt.ID() == arrow.TIMESTAMP && calendar.UnitsPerSecond(dt) == 1e6
+}
+
+// constantField returns the field that the first argument names, if that is constant.
+func constantField(site *kernel.CallSite) (datetimeField, bool) {
+	c := site.Consts[0]
+	if c == nil || c.IsNull(0) {
+		return 0, false
+	}
+	field, err := fieldOf(string(c.BytesAt(0)))
+	return field, err == nil
+}
+
+// binned rounds the second argument down to origin plus a multiple of step.
+func binned(step, origin int64, general kernel.Func) kernel.Func {
+	if step <= 0 || !isOrdinary(step) || !isOrdinary(origin) {
+		return general
+	}
+	// t - first is positive, and first is the start of a bin.
+	first, width := -ordinary-calendar.FloorMod(-ordinary-origin, step), uint64(step)
+	reciprocal := ^uint64(0) / width
+	return kernel.Speculate(1, func(a, out []int64) bool {
+		out, seen := out[:len(a)], uint64(0)
+		for i, t := range a {
+			n := uint64(t - first)
+			q, _ := bits.Mul64(n, reciprocal) // at most 1 too low
+			past := n - q*width
+			out[i], seen = t-int64(min(past, past-width)), seen|uint64(t+ordinary)
+		}
+		return seen < 2*ordinary
+	}, general)
+}
+
+// binnedByInterval is binned for a call whose first argument is the width. The third, if
+// there is one, is the origin.
+func binnedByInterval(site *kernel.CallSite, general kernel.Func) kernel.Func {
+	origin := int64(defaultOrigin * calendar.MicrosPerDay)
+	if len(site.Args) > 2 {
+		if site.Consts[2] == nil || !inMicros(site.Args[2]) {
+			return general
+		}
+		origin = kernel.At[int64](site.Consts[2], 0)
+	}
+	if site.Consts[0] == nil || !inMicros(site.Args[1]) {
+		return general
+	}
+	nanos, err := binWidth(kernel.At[monthDayNano](site.Consts[0], 0))
+	if err != nil || nanos%1000 != 0 {
+		return general
+	}
+	return binned(nanos/1000, origin, general)
+}
+
+// denseTrunc speeds up date_trunc.
+func denseTrunc(site *kernel.CallSite, general kernel.Func) kernel.Func {
+	field, ok := constantField(site)
+	if !ok || !inMicros(site.Args[1]) {
+		return general
+	}
+	if field <= fieldDay {
+		return binned([...]int64{1, 1e3, 1e6, 60e6, 3600e6, calendar.MicrosPerDay}[field], 0, general)
+	}
+	first := firstDayOf(field)
+	return byDay(site, 1, func(days int64) int64 { return first(days) * calendar.MicrosPerDay }, general)
+}
+
+// byDay computes a function of the day of an argument. It remembers the results of some
+// eleven years.
+func byDay[R any](site *kernel.CallSite, arg int, fn func(days int64) R, general kernel.Func) kernel.Func {
+	if site.Args[arg].ID() == arrow.DATE32 {
+		return kernel.Speculate(arg, dayLoop[int32](fn), general)
+	}
+	return kernel.Speculate(arg, dayLoop[int64](fn), general)
+}
+
+func dayLoop[A int32 | int64, R any](fn func(days int64) R) func([]A, []R) bool {
+	type entry struct {
+		key   uint64 // 0 is unused
+		value R
+	}
+	const size, firstDay = 4096, -1 << 24
+	var known *[size]entry
+	_, stamps := any(A(0)).(int64)
+	return func(a []A, out []R) bool {
+		if known == nil {
+			if len(a) < columnar.BatchRows/16 {
+				return false
+			}
+			known = new([size]entry)
+		}
+		for i, t := range a {
+			key := uint64(int64(t) - firstDay)
+			if stamps {
+				key = uint64(int64(t)-firstDay*calendar.MicrosPerDay) / calendar.MicrosPerDay
+			}
+			e := &known[key%size]
+			if key-1 >= -2*firstDay {
+				return false
+			} else if e.key != key {
+				*e = entry{key, fn(int64(key) + firstDay)}
+			}
+			out[i] = e.value
+		}
+		return true
+	}
+}
+
+// denseField speeds up the extraction of a whole field from argument arg.
+func denseField[R int64 | float64](site *kernel.CallSite, arg int, field datetimeField, general kernel.Func) kernel.Func {
+	const midnight = (ordinary/calendar.MicrosPerDay + 1) * calendar.MicrosPerDay // makes timestamps positive
+	stamps, x := inMicros(site.Args[arg]), dayField(field)
+	switch {
+	case x != nil && field != fieldJulian && (stamps || scalar.KindOf(site.Args[arg]) == scalar.Date):
+		return byDay(site, arg, func(days int64) R { return R(x(days, 0, monthDayNano{})) }, general)
+	case !stamps || field != fieldHour && field != fieldMinute:
+		return general
+	}
+	return kernel.Speculate(arg, func(a []int64, out []R) bool {
+		out, seen := out[:len(a)], uint64(0)
+		for i, t := range a {
+			if seen |= uint64(t + ordinary); field == fieldHour {
+				out[i] = R(uint32(uint64(t+midnight)/3600e6) % 24)
+			} else {
+				out[i] = R(int64(uint64(t+midnight) / 60e6 % 60))
+			}
+		}
+		return seen < 2*ordinary
+	}, general)
+}
+
+// denseSeconds speeds up the epoch of argument arg as a double.
+func denseSeconds(site *kernel.CallSite, arg int, general kernel.Func) kernel.Func {
+	if !inMicros(site.Args[arg]) {
+		return general
+	}
+	return kernel.Speculate(arg, func(a []int64, out []float64) bool {
+		out, seen := out[:len(a)], uint64(0)
+		for i, t := range a {
+			out[i], seen = float64(t)/1e6, seen|uint64(max(t, -t))
+		}
+		return seen < 1<<53
+	}, general)
+}
+
+// denseExtract speeds up extract and extract_fraction.
+func denseExtract(site *kernel.CallSite, fraction bool, general kernel.Func) kernel.Func {
+	switch field, ok := constantField(site); {
+	case !ok || len(site.Args) > 2 || field.fractional() != fraction:
+		return general
+	case field == fieldEpoch && inMicros(site.Args[1]):
+		return kernel.Speculate(1, func(a, out []int64) bool { copy(out, a); return true }, general)
+	default:
+		return denseField[int64](site, 1, field, general)
+	}
+}
+
+// denseDatePart speeds up date_part.
+func denseDatePart(site *kernel.CallSite, general kernel.Func) kernel.Func {
+	switch field, ok := constantField(site); {
+	case !ok || len(site.Args) > 2:
+		return general
+	case field == fieldEpoch:
+		return denseSeconds(site, 1, general)
+	default:
+		return denseField[float64](site, 1, field, general)
+	}
+}
