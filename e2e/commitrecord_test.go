@@ -41,6 +41,7 @@ func startHalfCommit(t *testing.T, statements ...string) *halfCommit {
 	h := &halfCommit{Cluster: cluster, c: harness.Dial(t, cluster.Flight)}
 	harness.AwaitNodes(t, h.c, harness.Workers)
 	h.workers = harness.Watch(t, cluster)
+	harness.MustExec(t, h.c, "CALL skein.set_setting('rebalance', 'false')") // The tests rely on where the tablets are.
 	harness.MustExec(t, h.c, "CREATE TABLE a (id BIGINT PRIMARY KEY, v INTEGER) WITH (replicas = 1, history_retention = 0)")
 	harness.MustExec(t, h.c, "CREATE TABLE b (id BIGINT) WITH (replicas = 1)")
 	if h.away = h.workerOf("b"); h.away == h.workerOf("a") {

@@ -2,6 +2,7 @@ package procedure
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,43 +17,81 @@ import (
 
 // callSplitOrMerge runs skein.split_tablet and skein.merge_tablets, which return when
 // the job is over. A statement that is cancelled before leaves it going on.
+//
+// The balancer may move a replica at any time, so the statement waits for such a move.
 func (e *Executor) callSplitOrMerge(ctx context.Context, c *sql.Call) (int64, error) {
-	snap, err := e.cluster.Fresh(ctx)
-	if err != nil {
-		return 0, err
-	}
-	tablet, err := tabletArgument(c, 0)
-	if err != nil {
-		return 0, err
-	}
-	reply := consensus.TableReply{}
+	tablets := make([]catalog.TabletID, 1, 2)
 	if c.Procedure == sql.MergeTablets {
-		other, err := tabletArgument(c, 1)
-		if err != nil {
-			return 0, err
-		}
-		err = e.cluster.Meta(ctx, consensus.MetaReshape, consensus.ReshapeTablets{
-			RequestID: cluster.NewID(), Kind: consensus.JobMerge, Tablets: []catalog.TabletID{tablet, other}, AtUnixMS: time.Now().UnixMilli(),
-		}, &reply)
-		if err != nil {
-			return 0, err
-		}
-		return 1, e.awaitJob(ctx, reply)
+		tablets = tablets[:2]
 	}
+	for i := range tablets {
+		var err error
+		if tablets[i], err = tabletArgument(c, i); err != nil {
+			return 0, err
+		}
+	}
+	for {
+		snap, err := e.cluster.Fresh(ctx)
+		if err != nil {
+			return 0, err
+		}
+		reply, refusal := e.beginSplitOrMerge(ctx, c, snap, tablets)
+		if refusal == nil {
+			return 1, e.awaitJob(ctx, reply)
+		}
+		if sqlstate.CodeOf(refusal) != sqlstate.ObjectInUse {
+			return 0, refusal
+		}
+		later, err := e.cluster.Fresh(ctx)
+		if err != nil {
+			return 0, err
+		}
+		move, ok := moveSince(snap.Meta, later.Meta, tablets)
+		if !ok {
+			return 0, refusal
+		}
+		err = e.cluster.Await(ctx, func(meta *consensus.MetaSnapshot) (bool, error) {
+			job, ok := meta.Job(move)
+			return !ok || job.State != consensus.JobRunning, nil
+		})
+		if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// moveSince finds a move of one of the tablets that had not ended in the earlier metadata.
+func moveSince(earlier, later *consensus.MetaSnapshot, tablets []catalog.TabletID) (id uint64, ok bool) {
+	for _, job := range later.Jobs {
+		if job.Kind != consensus.JobMove || !slices.ContainsFunc(job.Tablets, func(t catalog.TabletID) bool { return slices.Contains(tablets, t) }) {
+			continue
+		}
+		if was, known := earlier.Job(job.ID); !known || was.State == consensus.JobRunning {
+			return job.ID, true
+		}
+	}
+	return 0, false
+}
+
+func (e *Executor) beginSplitOrMerge(ctx context.Context, c *sql.Call, snap *cluster.Snapshot, tablets []catalog.TabletID) (reply consensus.TableReply, err error) {
+	if c.Procedure == sql.MergeTablets {
+		request := consensus.ReshapeTablets{RequestID: cluster.NewID(), Kind: consensus.JobMerge, Tablets: tablets, AtUnixMS: time.Now().UnixMilli()}
+		err = e.cluster.Meta(ctx, consensus.MetaReshape, request, &reply)
+		return reply, err
+	}
+	tablet := tablets[0]
 	table := snap.Meta.TableOf(tablet)
 	if table == nil {
-		return 0, sqlstate.New(sqlstate.UndefinedObject, "tablet %d does not exist", tablet).WithHint("See the table skein.tablets.")
+		return reply, sqlstate.New(sqlstate.UndefinedObject, "tablet %d does not exist", tablet).WithHint("See the table skein.tablets.")
 	}
 	request := consensus.SplitTablet{RequestID: cluster.NewID(), Tablet: tablet, AtUnixMS: time.Now().UnixMilli()}
 	if len(c.Args) > 1 {
 		if request.At, err = splitKeyOf(ctx, table, c.Args[1].(*planner.Literal)); err != nil {
-			return 0, err
+			return reply, err
 		}
 	}
-	if err := e.cluster.MetaAt(ctx, snap.ReplicasLeaderFirst(tablet), consensus.MetaSplitTablet, request, &reply); err != nil {
-		return 0, err
-	}
-	return 1, e.awaitJob(ctx, reply)
+	err = e.cluster.MetaAt(ctx, snap.ReplicasLeaderFirst(tablet), consensus.MetaSplitTablet, request, &reply)
+	return reply, err
 }
 
 func tabletArgument(c *sql.Call, i int) (catalog.TabletID, error) {
