@@ -59,7 +59,7 @@ var order = strings.Fields(`
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/expiry gateway/internal/ingest gateway/internal/sequence
 	gateway/internal/procedure gateway/internal/statement gateway/internal/flightserver gateway
 
-	internal/app/console internal/app/server/config internal/app/server/ops internal/app/server/app
+	internal/app/console internal/app/server/pacer internal/app/server/config internal/app/server/ops internal/app/server/app
 
 	internal/app/cli/outfile internal/app/cli/progress internal/app/cli/client internal/app/cli/render internal/app/cli/load internal/app/cli/backup internal/app/cli/demo internal/app/cli/shell
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"skein/internal/app/server/pacer"
 	"skein/internal/base/alloc"
 )
 
@@ -42,7 +43,7 @@ func (s *Size) UnmarshalText(text []byte) error {
 // Memory holds the settings of the process's memory.
 type Memory struct {
 	// GCPercent is how much the heap may grow over what is live before it is
-	// collected, as GOGC has it.
+	// collected, as GOGC has it. Column data counts less; see package pacer.
 	GCPercent int `koanf:"gc_percent"`
 	// MemoryLimit is the anonymous memory that the process stays below; 0
 	// takes four fifths of what the machine or the container has, or less where
@@ -61,7 +62,7 @@ type Memory struct {
 	PProf bool `koanf:"pprof"`
 }
 
-// Cache holds the settings of what a worker keeps decoded in memory.
+// Cache holds the settings of the columns that a worker keeps in memory.
 type Cache struct {
 	CacheBytes Size `koanf:"cache"` // 0 takes an eighth of the memory limit
 }
@@ -162,7 +163,7 @@ func (m *Memory) heap() int64 {
 // the defaults but not before settings.
 func (m *Memory) Apply() {
 	if os.Getenv("GOGC") == "" || m.GCPercent != defaultGCPercent {
-		debug.SetGCPercent(m.GCPercent)
+		pacer.Start(m.GCPercent)
 	}
 	if m.Limit() > 0 && (os.Getenv("GOMEMLIMIT") == "" || m.MemoryLimit > 0) {
 		debug.SetMemoryLimit(m.heap())
