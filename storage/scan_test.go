@@ -128,11 +128,11 @@ func TestParallelScannersShareRows(t *testing.T) {
 // stays for the next scan, chunks that were there stay, too, and what a scan
 // holds counts until it is let go of.
 func TestLargeScansLeaveTheCacheAlone(t *testing.T) {
-	const budget = 4 << 20
+	const budget = 640 << 10
 	s := openQuiet(t, t.TempDir(), Options{CacheBytes: budget, Now: func() time.Time { return time.Unix(0, 0) }})
 	table := vectortest.IntsTable()
 	tab := mustTablet(t, s, table)
-	const segments, rows = 20, 60_000 // 960 KB each
+	const segments, rows = 20, 60_000 // about 150 KB each, packed
 	for i := range int64(segments) {
 		txn := fmt.Sprint(i)
 		mustOutcome(t, tab, Staged, stages(txn, 0, encoded(t, table, vectortest.IntsBatch(vectortest.Sequence(i*rows, rows)...)))...)

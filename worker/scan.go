@@ -70,6 +70,7 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 		}
 		operators[i] = op
 		if scanner, ok := source.(*storage.Scanner); ok {
+			scanner.ReuseMemory()
 			operators[i] = hintedScan{op, scanner, &layout}
 		}
 	}

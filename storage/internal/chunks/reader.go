@@ -77,29 +77,37 @@ func (r *Reader) cacheKey(id uint64, column int32) cache.Key {
 
 // column returns a whole column of a segment; it is immutable.
 func (r *Reader) column(id uint64, meta *segment.Meta, col int) (*columnar.Vector, error) {
-	v, _, err := r.ColumnFor(id, meta, col, false)
-	return v, err
+	c, _, err := r.ColumnFor(id, meta, col, false)
+	if err != nil {
+		return nil, err
+	}
+	return c.Range(0, meta.Rows), nil
 }
 
 // ColumnFor returns a whole column through the cache, for a scan that may be larger than half
 // of it. It also returns the column's size, unless the cache keeps it.
-func (r *Reader) ColumnFor(id uint64, meta *segment.Meta, col int, large bool) (*columnar.Vector, int64, error) {
+func (r *Reader) ColumnFor(id uint64, meta *segment.Meta, col int, large bool) (*encoding.Column, int64, error) {
 	at := meta.ColumnIndex(r.table.ColumnID(col))
 	if at < 0 {
 		v, err := r.missing(col, meta.Rows)
-		return v, 0, err
+		return encoding.Decoded(v), 0, err
 	}
 	v, unkept, err := r.store.Cache().GetForScan(r.cacheKey(id, int32(at)), large, func() (any, int64, error) {
-		v, err := r.DecodeColumn(id, meta, col)
+		var c *encoding.Column
+		err := r.WithChunk(id, meta, meta.Columns[at].Chunk, func(src []byte) (err error) {
+			c, err = encoding.Load(catalog.PhysicalType(r.table.Columns[col].Type), meta.Rows, src)
+			return err
+		})
 		if err != nil {
-			return nil, 0, err
+			return nil, 0, r.Failed(id, fmt.Sprintf("column %q", r.table.Columns[col].Name), err)
 		}
-		return v, cache.VectorSize(v), nil
+		decoded, packed := c.Memory()
+		return c, cache.VectorSize(decoded) + int64(packed), nil
 	})
 	if err != nil {
 		return nil, 0, err
 	}
-	return v.(*columnar.Vector), unkept, nil
+	return v.(*encoding.Column), unkept, nil
 }
 
 // DecodeColumn returns a whole column of a segment, without using the cache.
@@ -157,7 +165,7 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 		return r.missing(col, to-from)
 	}
 	if v, ok := r.store.Cache().Peek(r.cacheKey(id, int32(at))); ok {
-		return v.(*columnar.Vector).Slice(from, to), nil
+		return v.(*encoding.Column).Range(from, to), nil
 	}
 	c := &r.table.Columns[col]
 	m := &meta.Columns[at]
@@ -175,10 +183,11 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 	if v != nil {
 		return v, nil
 	}
-	if v, err = r.column(id, meta, col); err != nil {
+	whole, _, err := r.ColumnFor(id, meta, col, false)
+	if err != nil {
 		return nil, err
 	}
-	return v.Slice(from, to), nil
+	return whole.Range(from, to), nil
 }
 
 // dictionary returns the decoded dictionary of a chunk, which starts at a

@@ -154,7 +154,7 @@ func unpack[T packable](dst []T, src []byte) ([]byte, error) {
 // unpackBlock decodes one frame. The caller has checked that src holds the
 // frame and packSlack bytes more, which keeps the unchecked loads inside it.
 func unpackBlock[T packable](out []T, src []byte, base int64, width uint) {
-	done := simd.Unpack(out, src, base, width)
+	done := unpackVector(out, src, base, width)
 	out, src = out[done:], src[done/8*int(width):]
 	switch width {
 	case 0:

@@ -3,6 +3,6 @@
 //
 // Encode chooses among constant, plain, frame-of-reference, dictionary and LZ4
 // encodings. A reader can decode the whole chunk (Decode), a range of rows
-// (DecodeRange) or single values (KeyView). Decoders accept the chunks of all
-// earlier releases and return an error for malformed input.
+// (DecodeRange) or single values (KeyView). Load makes the Column that the cache holds.
+// Decoders accept the chunks of all earlier releases and return an error for malformed input.
 package encoding

@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/chunks"
+	"skein/storage/internal/encoding"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -132,7 +133,7 @@ type scanUnit struct {
 
 // decodedUnit is the columns of a unit's segment.
 type decodedUnit struct {
-	columns []*columnar.Vector
+	columns []*encoding.Column
 	unkept  int64 // bytes that the cache does not keep
 }
 
@@ -211,11 +212,47 @@ type Scanner struct {
 	unit  *scanUnit
 	rows  manifest.Selector
 	tests []blockTest
+
+	reuse, late bool              // see ReuseMemory and FillLate
+	windows     []encoding.Window // by column
+	windowed    bool              // the current batch has the vectors of the windows
+	vectors     []*columnar.Vector
+}
+
+// ReuseMemory makes the scanner's batches valid only until its next call of Next.
+func (s *Scanner) ReuseMemory() { s.reuse = true }
+
+// FillLate is ReuseMemory, and leaves unpacking to Fill. Until then the columns of a batch
+// are well formed, but their values are unspecified.
+func (s *Scanner) FillLate() { s.reuse, s.late = true, true }
+
+// Fill unpacks the rows sel, or all if sel is nil, of a column of the current batch. The
+// column is a position in ScanOptions.Columns.
+func (s *Scanner) Fill(column int, sel []int32) {
+	if s.windowed {
+		s.windows[column].Fill(sel)
+	}
+}
+
+// show returns the rows [from, to) of columns, with room for one more. sel is the visible ones.
+func (s *Scanner) show(columns []*encoding.Column, from, to int, sel []int32) []*columnar.Vector {
+	if s.windows == nil || !s.reuse {
+		s.windows, s.vectors = make([]encoding.Window, len(columns)), make([]*columnar.Vector, len(columns), len(columns)+1)
+	}
+	for i, c := range columns {
+		w := &s.windows[i]
+		if w.Move(c, from, to); !s.late {
+			w.Fill(sel)
+		}
+		s.vectors[i] = &w.Vector
+	}
+	s.windowed = true
+	return s.vectors
 }
 
 // Next returns the next batch of at most columnar.BatchRows rows, nil at the
-// end. The vectors share the memory of decoded chunks, which is immutable: the
-// batch may be kept. Sel is set only where some rows are too new or deleted.
+// end. The vectors are immutable and the batch may be kept, unless ReuseMemory was
+// called. Sel is set only where some rows are too new or deleted.
 func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 	for {
 		if err := ctx.Err(); err != nil {
@@ -223,6 +260,7 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		if s.unit == nil {
 			if s.unit = s.scan.take(); s.unit == nil {
+				s.windows, s.vectors, s.windowed = nil, nil, false
 				return nil, nil
 			}
 		}
@@ -273,6 +311,7 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		return nil, nil
 	}
 	b := &columnar.Batch{Len: to - from, Sel: sel}
+	s.windowed = false
 	switch {
 	case u.row != nil:
 		b.Cols = u.row
@@ -291,10 +330,7 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		if err != nil {
 			return nil, err
 		}
-		b.Cols = make([]*columnar.Vector, len(vectors.columns), len(vectors.columns)+1)
-		for i, v := range vectors.columns {
-			b.Cols[i] = v.Slice(from, to)
-		}
+		b.Cols = s.show(vectors.columns, from, to, sel)
 	}
 	if s.scan.rowIDs {
 		ids := u.segment.AppendRowIDs(make([]int64, 0, b.Len), from, to)
@@ -326,7 +362,7 @@ func (s *scan) decoded(u *scanUnit) (*decodedUnit, error) {
 	if d := u.vectors.Load(); d != nil {
 		return d, nil
 	}
-	d := &decodedUnit{columns: make([]*columnar.Vector, len(s.columns))}
+	d := &decodedUnit{columns: make([]*encoding.Column, len(s.columns))}
 	for i, c := range s.columns {
 		v, unkept, err := s.reader.ColumnFor(u.segment.ID, u.segment.Meta, c, s.large)
 		if err != nil {
@@ -347,7 +383,7 @@ func (s *scan) letGo(u *scanUnit) {
 	}
 }
 
-// decodedSize is about how many bytes the scan decodes to.
+// decodedSize is about how many bytes the scan's columns take in the cache.
 func (s *scan) decodedSize() (n int64) {
 	table := s.reader.Table()
 	for _, u := range s.units {
@@ -359,7 +395,11 @@ func (s *scan) decodedSize() (n int64) {
 			if at < 0 {
 				continue
 			}
-			width := max(columnar.Width(catalog.PhysicalType(table.Columns[c].Type)), 4)
+			dt := catalog.PhysicalType(table.Columns[c].Type)
+			width := columnar.Width(dt)
+			if columnar.Packable(dt) {
+				width = 0
+			}
 			n += max(int64(u.segment.Meta.Columns[at].Chunk.Size), int64(width*u.segment.Meta.Rows))
 		}
 	}
