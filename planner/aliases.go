@@ -217,6 +217,9 @@ const (
 // ColumnOf is the expression that reads column i of a schema.
 func ColumnOf(schema *arrow.Schema, i int) *Column { return logical.ColumnOf(schema, i) }
 
+// MarkColumns sets used[i] for each column i that an expression reads.
+func MarkColumns(e Expr, used []bool) { logical.MarkColumns(e, used) }
+
 // BoolLiteral is the constant TRUE or FALSE.
 func BoolLiteral(v bool) *Literal { return logical.BoolLiteral(v) }
 

@@ -40,6 +40,16 @@ func (s hintedScan) ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byt
 	}
 }
 
+// FillLate implements operator.LateScan.
+func (s hintedScan) FillLate() operator.Fill {
+	s.scanner.FillLate()
+	return func(column int, sel []int32) {
+		if at, ok := s.position(column); ok {
+			s.scanner.Fill(at, sel)
+		}
+	}
+}
+
 // OnlyFilters implements operator.FilterOnlyScan.
 func (s hintedScan) OnlyFilters(scan *planner.TabletScan) error {
 	if predicates, complete := pushdown.Whole(scan); complete {

@@ -18,6 +18,8 @@ import (
 type filterOp struct {
 	input     Operator
 	predicate *eval.Evaluator
+	reads     []int // the predicate's columns
+	late      lateColumns
 	quota     kernel.TextQuota
 	rows      vec.BatchCursor
 	sel       []int32
@@ -30,7 +32,7 @@ func NewFilter(input Operator, predicate planner.Expr, budget *mem.Budget) (Oper
 	if err != nil {
 		return nil, err
 	}
-	f := &filterOp{input: input, predicate: ev}
+	f := &filterOp{input: input, predicate: ev, reads: columnsOf(predicate, input.Schema().NumFields())}
 	f.quota.Budget = budget
 	eval.SetQuota(&f.quota, ev)
 	return f, nil
@@ -44,6 +46,7 @@ func (f *filterOp) Close() error {
 }
 
 func (f *filterOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	f.late.begin(f.input)
 	for {
 		ok, err := fillCursor(ctx, &f.rows, f.input)
 		if !ok {
@@ -52,6 +55,9 @@ func (f *filterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			return nil, err
 		}
 		b := f.rows.Take(f.rows.Left(), vec.BatchBytes)
+		for _, c := range f.reads {
+			f.late.read(c, b.Sel)
+		}
 		if f.sel, err = f.quota.Filter(ctx, f.predicate, b, f.sel[:0]); err != nil {
 			return nil, err
 		}
@@ -59,8 +65,10 @@ func (f *filterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		case 0:
 			continue
 		case b.Rows():
+			f.late.finish(len(b.Cols), b.Sel)
 			return b, nil
 		}
+		f.late.finish(len(b.Cols), f.sel)
 		f.out = columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: f.sel}
 		return &f.out, nil
 	}

@@ -95,6 +95,7 @@ type joinFilterOp struct {
 	filters []appliedFilter
 	meter   *meterOp // counts the rows dropped; nil when nothing is measured
 	seen    int      // rows since the filters were last ordered
+	late    lateColumns
 	sel     []int32
 	out     columnar.Batch
 }
@@ -118,6 +119,7 @@ func (o *joinFilterOp) Schema() *arrow.Schema { return o.input.Schema() }
 func (o *joinFilterOp) Close() error          { return o.input.Close() }
 
 func (o *joinFilterOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	o.late.begin(o.input)
 	for {
 		b, err := o.input.Next(ctx)
 		if b == nil || err != nil {
@@ -132,6 +134,7 @@ func (o *joinFilterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			o.reorder()
 		}
 		if o.out.Rows() > 0 || b.Rows() == 0 {
+			o.late.finish(len(o.out.Cols), o.out.Sel)
 			return &o.out, nil
 		}
 		if err := execerr.Canceled(ctx); err != nil {
@@ -149,6 +152,7 @@ func (o *joinFilterOp) apply() {
 			continue
 		}
 		o.sel = vec.Resize(o.sel, o.out.Len)
+		o.late.read(f.col, o.out.Sel)
 		n := set.choose(o.sel, o.out.Cols[f.col], o.out.Sel, o.out.Len)
 		if f.seen, f.passed = f.seen+rows, f.passed+n; n < rows {
 			o.out.Sel = o.sel[:n]
