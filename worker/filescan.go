@@ -35,11 +35,12 @@ type fileScan struct {
 
 // fileTask is consecutive parts of one file.
 type fileTask struct {
-	file  *planner.File
-	parts []int
+	file   *planner.File
+	parts  []int
+	footer *reader.Footer // shared by the tasks of a file
 }
 
-// tasksPerCore balances the cores against the cost of a task, which reads a file's footer.
+// tasksPerCore balances the cores against the cost of a task, which opens a reader.
 const tasksPerCore = 8
 
 // openFiles implements exec.Env.Files for a query.
@@ -64,10 +65,10 @@ func fileTasks(files []planner.File, n int) (tasks []fileTask) {
 		}
 	}
 	for i := range files {
-		var bytes int64
+		bytes, footer := int64(0), new(reader.Footer)
 		for k, p := range files[i].Parts {
 			if k == 0 || bytes >= total/int64(n) {
-				tasks, bytes = append(tasks, fileTask{file: &files[i]}), 0
+				tasks, bytes = append(tasks, fileTask{file: &files[i], footer: footer}), 0
 			}
 			last := &tasks[len(tasks)-1]
 			last.parts, bytes = append(last.parts, p.Index), bytes+p.Bytes
@@ -88,7 +89,7 @@ func (s *fileScan) open(ctx context.Context, t fileTask) (source.Batches, error)
 	}
 	columns := append([]int{}, s.plan.Projection...) // nil would mean all
 	return reader.Open(ctx, file, s.plan.Schema, &layout, reader.ReadOptions{
-		Parts: t.parts, Columns: columns, Parallelism: s.decoders, Notice: func(text string) { s.notices.Add(text) },
+		Parts: t.parts, Columns: columns, Parallelism: s.decoders, Footer: t.footer, Notice: func(text string) { s.notices.Add(text) },
 	})
 }
 
@@ -139,6 +140,7 @@ func (o *fileScanOp) next(ctx context.Context) (*columnar.Batch, error) {
 				break
 			}
 			batches, err := o.open(ctx, o.tasks[task])
+			o.tasks[task].footer = nil // It is freed with the last task of its file.
 			if err != nil {
 				return nil, err
 			}

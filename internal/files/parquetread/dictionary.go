@@ -6,6 +6,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/simd"
 )
 
 // maxKeptEntries bounds the dictionaries that vectors keep. Expressions run once for
@@ -85,11 +86,8 @@ func (d *dictionary) lookUp(dst *columnar.Vector, codes []int32) (size int, err 
 	ok := true
 	switch offsets := d.entries.Offsets; {
 	case d.keep && len(codes)*d.longest <= 1<<18: // Short entries need no exact size.
-		var highest uint32
-		for _, c := range codes {
-			highest = max(highest, uint32(c))
-		}
-		ok, size = int(highest) < d.entries.Len, len(codes)*d.longest
+		low, high := simd.MinMax(codes)
+		ok, size = low >= 0 && int(high) < d.entries.Len, len(codes)*d.longest
 		dst.Len += len(codes)
 	case offsets != nil:
 		for _, c := range codes {

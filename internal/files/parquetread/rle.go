@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"slices"
+
+	"skein/internal/base/simd"
 )
 
 // grow extends s by n elements of any value.
@@ -29,6 +31,8 @@ func unpack[T uint8 | int32 | int64](dst []T, src []byte, first, width int) {
 	}
 	// Eight numbers take width bytes.
 	at, w := bit>>3, uint(width)&63
+	done := simd.Unpack(dst, src[min(at, len(src)):], 0, uint(width))
+	dst, at = dst[done:], at+done/8*width
 	switch {
 	case width <= 8:
 		for ; len(dst) >= 8 && at+8 <= len(src); dst, at = dst[8:], at+width {

@@ -45,6 +45,7 @@ func (f *File) Read(ctx context.Context, groups, columns []int, parallelism int)
 		}
 	}
 	s.taken, s.errs = make([]entries, len(s.columns)), make([]error, len(s.columns))
+	s.takeBuffers()
 	return s, nil
 }
 
@@ -91,6 +92,7 @@ func (s *stream) Next() (*columnar.Batch, error) {
 
 // Close releases the buffers. No goroutine outlives a call of Next.
 func (s *stream) Close() error {
+	s.leaveBuffers()
 	*s = stream{ctx: s.ctx}
 	return nil
 }

@@ -83,6 +83,7 @@ type ReadOptions struct {
 	Reject func(Rejected) error
 	// Notice is told of guesses that only reading reveals. It may be nil.
 	Notice func(string)
+	Footer *Footer // may be nil
 }
 
 // Rejected is a row that cannot be read.

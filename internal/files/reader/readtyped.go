@@ -62,11 +62,11 @@ type typedBatches struct {
 }
 
 func openTyped(ctx context.Context, r *request) (source.Batches, error) {
-	file, err := openTypedFile(ctx, r.file, r.layout)
+	file, parts, err := r.Footer.open(ctx, r.file, r.layout)
 	if err != nil {
 		return nil, err
 	}
-	t := &typedBatches{assembly: assembly{request: r}, parts: file.RowGroups(), inputs: make([]int, len(r.outputs)), casts: make([]*assign.Cast, len(r.outputs))}
+	t := &typedBatches{assembly: assembly{request: r}, parts: parts, inputs: make([]int, len(r.outputs)), casts: make([]*assign.Cast, len(r.outputs))}
 	t.shapes = make([]*reshaper, len(r.outputs))
 	columns, fields := []int{}, []arrow.Field(nil)
 	for i, out := range r.outputs {
