@@ -47,7 +47,7 @@ type centroid struct{ mean, weight float64 }
 type tDigest struct {
 	sliceState[centroid]
 	in        Input
-	fractions *pickState      // the second argument of each group
+	fractions Accumulator     // the second argument of each group
 	fraction  columnar.Vector // scratch
 }
 
@@ -61,9 +61,11 @@ func (s *tDigest) Free() {
 }
 
 func (s *tDigest) BatchEnd(lo, hi int) (int, error) {
-	hi, err := s.fractions.BatchEnd(lo, hi)
-	if err != nil {
-		return 0, err
+	if lists, ok := s.fractions.(BatchLimiter); ok {
+		var err error
+		if hi, err = lists.BatchEnd(lo, hi); err != nil {
+			return 0, err
+		}
 	}
 	return s.sliceState.BatchEnd(lo, hi)
 }

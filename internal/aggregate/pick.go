@@ -1,16 +1,6 @@
 package aggregate
 
-import (
-	"bytes"
-	"encoding/binary"
-	"slices"
-
-	"github.com/apache/arrow-go/v18/arrow"
-
-	"skein/catalog"
-	"skein/columnar"
-	"skein/internal/exec/vec"
-)
+import "skein/catalog"
 
 func init() {
 	register(picker("first", false))
@@ -55,97 +45,4 @@ func argExtremum(largest bool, name string, aliases ...string) Func {
 			return newPickState(in, order, in.Columns, false), nil
 		},
 	}
-}
-
-// pickState keeps the value of the first or the last row of each group, in a stable sort
-// order. A group's slice holds the length of the row's key, the key and the packed value.
-type pickState struct {
-	sliceState[byte]
-	in       Input
-	order    []SortKey
-	required []int // columns in which a NULL rules out the row
-	last     bool
-	key      []byte
-}
-
-// newPickState returns a pickState. Its partial state may be the value alone, if order
-// reads no other column.
-func newPickState(in Input, order []SortKey, required []int, last bool) *pickState {
-	if in.Merge {
-		required = in.Columns[len(in.Columns)-1:]
-	}
-	return &pickState{sliceState: sliceState[byte]{acct: in.Account}, in: in, order: order, required: required, last: last}
-}
-
-func (s *pickState) CanReturn(dt arrow.DataType) bool { return arrow.TypeEqual(dt, s.in.Types[0]) }
-
-func (s *pickState) Update(b *columnar.Batch, ids []int32) error {
-	for i := range b.Rows() {
-		row, id := vec.RowAt(b.Sel, i), groupAt(ids, i)
-		if slices.ContainsFunc(s.required, func(c int) bool { return b.Cols[c].IsNull(row) }) {
-			continue
-		}
-		key, best := s.keyOf(b, row), s.vals[id]
-		if bestKey, _ := splitPick(best); best != nil && (bytes.Compare(key, bestKey) < 0) == s.last {
-			continue
-		}
-		best = append(binary.LittleEndian.AppendUint32(best[:0], uint32(len(key))), key...)
-		s.set(id, pack(best, b.Cols[s.in.Columns[0]], row))
-	}
-	s.charge()
-	return nil
-}
-
-// keyOf returns bytes that sort as the row does. They are valid until the next call.
-func (s *pickState) keyOf(b *columnar.Batch, row int) []byte {
-	if s.in.Merge && len(s.in.Columns) > 1 {
-		return b.Cols[s.in.Columns[1]].BytesAt(row)
-	}
-	key := s.key[:0]
-	for _, k := range s.order {
-		switch null := b.Cols[k.Column].IsNull(row); {
-		case null && k.NullsFirst:
-			key = append(key, 0)
-		case null:
-			key = append(key, 0xff)
-		default: // the tag of a value lies between 0 and 0xff
-			start := len(key)
-			key = catalog.AppendKey(key, b.Cols[k.Column:k.Column+1], row)
-			for i := start; k.Descending && i < len(key); i++ {
-				key[i] ^= 0xff
-			}
-		}
-	}
-	s.key = key
-	return key
-}
-
-func splitPick(state []byte) (key, value []byte) {
-	if state == nil {
-		return nil, nil
-	}
-	end := 4 + binary.LittleEndian.Uint32(state)
-	return state[4:end], state[end:]
-}
-
-func (s *pickState) EmitState(lo, hi int, out []*columnar.Vector) {
-	for _, v := range out {
-		ResetVector(v)
-	}
-	for _, state := range s.vals[lo:hi] {
-		key, value := splitPick(state)
-		appendPacked(out[0], value)
-		switch {
-		case len(out) == 1:
-		case state == nil:
-			appendNull(out[1])
-		default:
-			appendBytes(out[1], key)
-		}
-	}
-}
-
-func (s *pickState) EmitResult(lo, hi int, out *columnar.Vector) error {
-	s.EmitState(lo, hi, []*columnar.Vector{out})
-	return nil
 }

@@ -78,7 +78,7 @@ func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow
 	if len(s.args) != len(f.Params) || (f.OrderedSet || f.Sorted) && len(keys) != 1 || !s.CanReturn(out) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s of type %s as %s is not supported", call.Func, s.args[0], out)
 	}
-	s.selects = fn.Selects && keys[0].Column == 0 && sorting.ExactPrefixes(s.args[0])
+	s.selects = fn.Selects && keys[0].Column == 0 && vec.ExactPrefixes(s.args[0])
 	return s, nil
 }
 

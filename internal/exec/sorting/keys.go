@@ -117,20 +117,7 @@ func (s *Keys) length(i int) int {
 	return len(s.Key(i))
 }
 
-func keyWord(key []byte, depth int) uint64 {
-	at := depth * 8
-	if at+8 <= len(key) {
-		return binary.BigEndian.Uint64(key[at:])
-	}
-	if at < len(key) && at+8 <= cap(key) {
-		return binary.BigEndian.Uint64(key[at:at+8]) &^ (math.MaxUint64 >> (8 * (len(key) - at)))
-	}
-	var tail [8]byte
-	if at < len(key) {
-		copy(tail[:], key[at:])
-	}
-	return binary.BigEndian.Uint64(tail[:])
-}
+func keyWord(key []byte, depth int) uint64 { return vec.WordAt(key, depth*8) }
 
 // Encode appends the keys of the selected rows to dst. cols holds the whole
 // batch; column k of the sort reads cols[keys[k].Column].

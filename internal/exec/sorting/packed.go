@@ -58,7 +58,7 @@ func (k *packedKey) load(words []uint64, lo int) {
 // measure finds the range of the key. It returns false if the key cannot be packed.
 func (k *packedKey) measure(ctx context.Context, buffer []uint64) (bool, error) {
 	wide := k.col.Type().ID() == arrow.DECIMAL128
-	if !wide && !k.col.HasDictionary() && !ExactPrefixes(k.col.Type()) {
+	if !wide && !k.col.HasDictionary() && !vec.ExactPrefixes(k.col.Type()) {
 		return false, nil
 	}
 	low, high := uint64(math.MaxUint64), uint64(0)

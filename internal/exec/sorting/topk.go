@@ -165,7 +165,7 @@ func (t *topKOp) consume(ctx context.Context) error {
 // add appends the rows of a batch that may be among the best k.
 func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
 	sel := b.Sel
-	if key := t.coder.keys[0]; t.threshold != nil && HasPrefixes(t.coder.types[0]) {
+	if key := t.coder.keys[0]; t.threshold != nil && vec.HasPrefixes(t.coder.types[0]) {
 		if sel = t.passPrefixes(b, key); len(sel) == 0 {
 			return nil
 		}
@@ -245,7 +245,7 @@ func (t *topKOp) setBar() error {
 	t.store.Gather([]int32{int32(t.k - 1)}, t.out.Cols)
 	key := t.coder.keys[0]
 	v := t.out.Cols[key.Column]
-	if HasPrefixes(v.Type) {
+	if vec.HasPrefixes(v.Type) {
 		var prefix [1]uint64
 		Prefixes(prefix[:], v, nil, key)
 		t.limit = prefix[0]

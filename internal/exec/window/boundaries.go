@@ -37,7 +37,7 @@ func newKeyWatch(schema *arrow.Schema, keys []planner.SortKey, acct *mem.Account
 	if err != nil {
 		return nil, err
 	}
-	wide := slices.ContainsFunc(keys, func(k planner.SortKey) bool { return !sorting.ExactPrefixes(schema.Field(k.Column).Type) })
+	wide := slices.ContainsFunc(keys, func(k planner.SortKey) bool { return !vec.ExactPrefixes(schema.Field(k.Column).Type) })
 	return &keyWatch{coder: coder, acct: acct, narrow: !wide, final: make([]narrowValue, len(keys))}, nil
 }
 
