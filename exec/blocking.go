@@ -83,8 +83,10 @@ func (b *builder) aggregate(groupBy []int, wrap func(operator.Operator) (operato
 
 func (b *builder) window(op *planner.WindowOp) error {
 	if filter, ok := b.neighbour(1).(*planner.FilterOp); ok {
-		if n := window.RankLimit(op, filter.Predicate); n > 0 {
-			if err := b.each(func(in operator.Operator) (operator.Operator, error) { return window.NewTopN(in, op, n, b.env.Budget) }); err != nil {
+		if rank, n := planner.RankLimit(op, filter.Predicate); n > 0 {
+			if err := b.each(func(in operator.Operator) (operator.Operator, error) {
+				return window.NewTopN(in, op, rank, n, b.env.Budget)
+			}); err != nil {
 				return err
 			}
 		}

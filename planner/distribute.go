@@ -179,7 +179,7 @@ func (p *distributor) lowerNode(n logical.Node) (*stage, error) {
 	case *logical.Unnest:
 		return p.planUnnest(n)
 	case *logical.Window:
-		return p.planWindow(n)
+		return p.planWindow(n, nil)
 	case *logical.Sort:
 		return p.planSort(n)
 	case *logical.Limit:

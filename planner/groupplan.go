@@ -67,8 +67,9 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 }
 
 // planWindow lowers a window: partitions that are whole in each fragment are
-// computed there, others where the rows of each come together.
-func (p *distributor) planWindow(n *logical.Window) (*stage, error) {
+// computed there, others where the rows of each come together. filter is the
+// condition above the window, or nil.
+func (p *distributor) planWindow(n *logical.Window, filter logical.Expr) (*stage, error) {
 	s, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err
@@ -83,6 +84,7 @@ func (p *distributor) planWindow(n *logical.Window) (*stage, error) {
 		origin = append(origin, -1)
 	}
 	ops, est := []physical.Operator{op}, s.est.Window(n.Calls)
+	p.keepFirstRanks(s, op, filter)
 	if len(n.PartitionBy) == 0 && (len(s.producers) > 1 || !p.large(s)) {
 		s = p.gather(s)
 	}

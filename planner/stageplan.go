@@ -85,8 +85,12 @@ func (p *distributor) planValues(n *logical.Values) *stage {
 	return &stage{producers: []*building{b}, schema: n.Fields, est: est}
 }
 
-func (p *distributor) planFilter(n *logical.Filter) (*stage, error) {
-	s, err := p.plan(n.Input)
+func (p *distributor) planFilter(n *logical.Filter) (s *stage, err error) {
+	if window, ok := n.Input.(*logical.Window); ok {
+		s, err = p.planWindow(window, n.Predicate)
+	} else {
+		s, err = p.plan(n.Input)
+	}
 	if err != nil {
 		return nil, err
 	}

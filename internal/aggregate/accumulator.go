@@ -70,6 +70,18 @@ type FrameSlider interface {
 	SlideFrames(first int, frame FrameFunc) error
 }
 
+// Cumulative is an Accumulator that computes running totals in place, a few rows at a time.
+type Cumulative interface {
+	// Accumulate merges each group from 1 on with the total before it, unless the group
+	// starts a new total.
+	Accumulate(starts []bool) error
+	// KeepLast makes the last group the only one. It keeps the memory.
+	KeepLast()
+}
+
+// keepLast returns a slice of only the last element of s, if there is one.
+func keepLast[T any](s []T) []T { return s[:copy(s, s[max(len(s)-1, 0):])] }
+
 // FrameFunc returns the window frame of a row. The result is valid until the next call.
 type FrameFunc func(row int) ([]Span, error)
 

@@ -29,6 +29,10 @@ func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) er
 		return err
 	}
 	c.fn = aggregate.Get(call.Func)
+	if call.Arg >= 0 {
+		width := columnar.Width(in.Field(call.Arg).Type)
+		c.narrow = c.out.ID() == arrow.FLOAT64 && width <= 8 || 2*width <= columnar.Width(c.out)
+	}
 	if c.frame, err = newFramer(c.call.Frame, op.OrderBy, in); err != nil {
 		return fmt.Errorf("preparing window function %s: %w", c.call.Func, err)
 	}
@@ -49,7 +53,7 @@ func (c *windowCall) batches(p *partition, s, e int, f func(b *columnar.Batch, f
 	for s < e {
 		end := rowstore.BatchEnd(cols, s, e)
 		for _, a := range c.columns {
-			cols[a].Gather(p.w.iota[s:end], c.args.Cols[a])
+			cols[a].View(s, end, c.args.Cols[a])
 		}
 		c.args.Len = end - s
 		if err := f(&c.args, s); err != nil || end == e {
@@ -79,6 +83,8 @@ func (c *windowCall) aggregate(ctx context.Context, p *partition, result *rowsto
 	switch {
 	case whole && c.tree != nil && columnar.Width(c.out) > 0:
 		return c.wholePartitions(p, result)
+	case c.cumulates():
+		return c.cumulate(p, result)
 	case invertible:
 		return c.combineRows(ctx, p, state.CombineFrames, result)
 	case slides && plain:
@@ -124,6 +130,61 @@ func (c *windowCall) wholePartitions(p *partition, result *rowstore.Column) erro
 		return err
 	}
 	return result.Append(&c.value, groups, len(groups))
+}
+
+// cumulates reports whether the call is a running total that its accumulator can carry on.
+func (c *windowCall) cumulates() bool {
+	_, ok := c.state.(aggregate.Cumulative)
+	f := &c.frame.frame
+	return ok && c.tree != nil && f.Exclude == planner.ExcludeNothing && f.Start.Kind == planner.UnboundedPreceding && f.End.Kind == planner.CurrentRow
+}
+
+// cumulate computes running totals. Rows with the same frame form a group, and group 0 is the
+// total of the rows before them.
+func (c *windowCall) cumulate(p *partition, result *rowstore.Column) error {
+	w, state, least := p.w, c.state.(aggregate.Cumulative), newPeers
+	if c.frame.byRows {
+		least = sameGroup
+	}
+	if err := result.Append(columnar.NewNull(c.out, w.from), nil, w.from); err != nil {
+		return err
+	}
+	for lo, hi := w.from, 0; lo < w.to; lo = hi {
+		for hi = min(lo+columnar.BatchRows, w.to); hi < w.to && w.bounds[hi] < least; {
+			hi++
+		}
+		var err error
+		if c.groups, err = mem.Grow(c.acct, c.groups[:0], hi-lo); err != nil {
+			return err
+		}
+		ids, starts := c.groups[:hi-lo], append(c.starts[:0], true)
+		for i, bound := range w.bounds[lo:hi] {
+			if bound >= least {
+				starts = append(starts, bound == newPartition)
+			}
+			ids[i] = int32(len(starts) - 1)
+		}
+		c.starts = starts
+		if err := c.tree.reserve(c.state, len(starts)); err != nil {
+			return err
+		}
+		if err := c.batches(p, lo, hi, func(b *columnar.Batch, first int) error {
+			return c.state.Update(b, ids[first-lo:][:b.Len])
+		}); err != nil {
+			return err
+		}
+		if err := state.Accumulate(starts); err != nil {
+			return err
+		}
+		if err := c.state.EmitResult(0, len(starts), &c.value); err != nil {
+			return err
+		}
+		if err := result.Append(&c.value, ids, len(ids)); err != nil {
+			return err
+		}
+		state.KeepLast()
+	}
+	return result.Append(columnar.NewNull(c.out, w.ready-w.to), nil, w.ready-w.to)
 }
 
 // combineRows gives each row a state of its own. combine replaces it with the state of the

@@ -47,8 +47,8 @@ func (c *windowCall) ranks(p *partition, result *rowstore.Column) error {
 	defer mem.Free(c.acct, vals)
 	vals = vals[:p.w.ready]
 	dense, numbers := c.call.Func == planner.DenseRank, c.call.Func == planner.RowNumber
-	var position, rank int64
-	for i, bound := range p.w.bounds[:len(vals)] {
+	position, rank, from := c.position, c.rank, p.w.from
+	for i, bound := range p.w.bounds[from:p.w.to] {
 		if bound == newPartition {
 			position, rank = 0, 0
 		}
@@ -59,8 +59,9 @@ func (c *windowCall) ranks(p *partition, result *rowstore.Column) error {
 		default:
 			rank = position
 		}
-		vals[i] = rank
+		vals[from+i] = rank
 	}
+	c.position, c.rank = position, rank
 	return put(result, vals)
 }
 

@@ -9,133 +9,272 @@ import (
 	"skein/columnar"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
-	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
-	"skein/internal/exec/sorting"
+	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 	"skein/planner"
 )
 
 // topNOp drops rows that cannot be among the first n of their window partition, before the
-// sort. It keeps the prefixes of each partition's n best rows so far. Rows that tie with
-// the last of them pass.
+// sort. It keeps the scores of each partition's n best rows so far, and stores the rows that
+// reach the last of them. At the end it emits those that still do, in order of arrival.
+//
+// When memory runs out it emits early and starts afresh. It passes all further rows on if that
+// has removed few.
 type topNOp struct {
 	input  operator.Operator
-	key    planner.SortKey
+	scorer scorer
+	rank   planner.WindowFunc
 	n      int
 	acct   *mem.Account
-	groups *hashing.Grouper // nil after the operator has given up
-	best   []uint64         // n per partition: complements of the prefixes, descending
-	words  []uint64
-	sel    []int32
-	out    columnar.Batch
+	groups *hashing.Grouper // nil without PARTITION BY
+	best   []uint64         // n scores per partition, descending
+	store  *rowstore.Store  // the candidates
+	ids    []int32          // by candidate: its partition
+
+	seen    int   // rows read since the last start
+	compact int64 // size of the store at which it is next compacted
+	at      int   // the next candidate to emit; -1 while rows are read
+	emitted int
+	held    *columnar.Batch // found no room, and follows the candidates
+	ended   bool
+	passes  bool
+
+	places, sel, zeros []int32
+	view, out          columnar.Batch
 }
 
-// The operator's table must stay in the cache, or it costs as much as the sort.
 const (
-	maxTopN     = 128
-	maxTopNKept = 1 << 18
+	maxTopN         = 1 << 10
+	maxTopNScores   = 1 << 23 // words
+	minCompactBytes = 1 << 20
 )
 
-// RankLimit returns the n for which a filter above the window keeps only rows of rank n or
-// better. It returns 0 if there is none, or if a function reads later rows.
-func RankLimit(op *planner.WindowOp, filter planner.Expr) int {
-	first := op.Schema.NumFields() - len(op.Calls)
-	call, ok := filter.(*planner.Call)
-	if !ok || slices.ContainsFunc(op.Calls, func(c planner.WindowCall) bool { return c.Func != planner.RowNumber && c.Func != planner.Rank }) {
-		return 0
-	}
-	if call.Func == "and" {
-		for _, arg := range call.Args {
-			if n := RankLimit(op, arg); n > 0 {
-				return n
-			}
+// NewTopN returns an operator for the input of a window, of which only the rows with a value of
+// rank up to n are needed.
+func NewTopN(input operator.Operator, op *planner.WindowOp, rank planner.WindowFunc, n int64, budget *mem.Budget) (operator.Operator, error) {
+	in, columns := input.Schema(), slices.Clone(op.PartitionBy)
+	var keys []planner.SortKey
+	for _, k := range op.OrderBy {
+		if columns = append(columns, k.Column); !slices.Contains(op.PartitionBy, k.Column) {
+			keys = append(keys, k)
 		}
 	}
-	compare, ok := kernel.ComparisonOf(call.Func)
-	if !ok || len(call.Args) != 2 {
-		return 0
-	}
-	a, b := call.Args[0], call.Args[1]
-	if _, ok := a.(*planner.Literal); ok {
-		a, b, compare = b, a, compare.Flip()
-	}
-	column, _ := a.(*planner.Column)
-	literal, _ := b.(*planner.Literal)
-	if column == nil || literal == nil || column.Index < first || compare != kernel.EQ && compare != kernel.LE && compare != kernel.LT {
-		return 0
-	}
-	if n, ok := literal.Value.(int64); ok && n > 0 && n <= maxTopN {
-		return int(n)
-	}
-	return 0
-}
-
-// NewTopN returns an operator for the input of a window whose RankLimit is n.
-func NewTopN(input operator.Operator, op *planner.WindowOp, n int, budget *mem.Budget) (operator.Operator, error) {
-	if len(op.PartitionBy) == 0 || len(op.OrderBy) == 0 {
-		return input, nil
-	}
-	t := &topNOp{input: input, key: op.OrderBy[0], n: n, acct: budget.Account("top-n per partition")}
-	if err := execerr.CheckOrdinals("window key", append([]int{t.key.Column}, op.PartitionBy...), input.Schema()); err != nil {
+	if err := execerr.CheckOrdinals("window key", columns, in); err != nil {
 		return nil, err
 	}
-	if !sorting.HasPrefixes(input.Schema().Field(t.key.Column).Type) {
+	if n > maxTopN || len(keys) > 0 && !vec.HasPrefixes(in.Field(keys[0].Column).Type) {
 		return input, nil
 	}
-	if scan, column := operator.ScanBelow(input, t.key.Column); scan != nil {
-		scan.ReadInOrder(planner.SortKey{Column: column, Descending: t.key.Descending, NullsFirst: t.key.NullsFirst}, nil)
+	if len(keys) > 0 {
+		first := keys[0]
+		if scan, column := operator.ScanBelow(input, first.Column); scan != nil {
+			first.Column = column
+			scan.ReadInOrder(first, nil)
+		}
 	}
+	t := &topNOp{input: input, scorer: newScorer(in, keys), rank: rank, n: int(n), at: -1, acct: budget.Account("top-n per partition")}
+	t.view.Cols = vec.ForSchema(in)
 	var err error
-	t.groups, err = hashing.NewGrouper(input.Schema(), op.PartitionBy, t.acct)
+	if len(op.PartitionBy) > 0 {
+		if t.groups, err = hashing.NewGrouper(in, op.PartitionBy, t.acct); err != nil {
+			return nil, err
+		}
+	}
+	t.store, err = rowstore.New(in, t.acct)
 	return t, err
 }
 
 func (t *topNOp) Schema() *arrow.Schema { return t.input.Schema() }
 
 func (t *topNOp) Close() error {
-	t.giveUp()
+	t.groups, t.best, t.store, t.ids = nil, nil, nil, nil
+	t.acct.Close()
 	return t.input.Close()
 }
 
-func (t *topNOp) giveUp() {
-	t.groups, t.best = nil, nil
-	t.acct.Close()
+// PushFilter passes a filter on a partition key to the input, where it drops whole partitions.
+func (t *topNOp) PushFilter(col int, f *operator.DynamicFilter) bool {
+	if t.groups == nil || !slices.Contains(t.groups.KeyColumns(), col) {
+		return false
+	}
+	t.input = operator.PushFilter(t.input, col, f)
+	return true
 }
 
 func (t *topNOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	for {
-		b, err := t.input.Next(ctx)
-		if b == nil || err != nil || t.groups == nil || len(t.best) > maxTopNKept+t.n*columnar.BatchRows {
-			t.giveUp()
-			return b, err
-		}
-		ids, err := t.groups.Assign(b, func(groups int) error { return mem.Extend(t.acct, &t.best, groups*t.n) })
-		if mem.IsOutOfMemory(err) {
-			t.giveUp()
-			return b, nil
-		} else if err != nil {
+		if err := execerr.Canceled(ctx); err != nil {
 			return nil, err
 		}
-		if t.choose(b, ids); len(t.sel) > 0 {
-			t.out = columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: t.sel}
-			return &t.out, nil
+		switch {
+		case t.at >= 0 && t.at < t.store.Len():
+			if t.at = t.survivors(t.at); len(t.sel) > 0 {
+				t.emitted += len(t.sel)
+				t.out = columnar.Batch{Cols: t.view.Cols, Len: t.view.Len, Sel: t.sel}
+				return &t.out, nil
+			}
+		case t.at >= 0:
+			t.startAfresh()
+		case t.held != nil:
+			b := t.held
+			t.held = nil
+			return b, nil
+		case t.ended:
+			return nil, nil
+		case t.passes:
+			return t.input.Next(ctx)
+		default:
+			if err := t.read(ctx); err != nil {
+				return nil, err
+			}
 		}
 	}
 }
 
-func (t *topNOp) choose(b *columnar.Batch, ids []int32) {
-	t.words, t.sel = vec.Resize(t.words, len(ids)), t.sel[:0]
-	sorting.Prefixes(t.words, b.Cols[t.key.Column], b.Sel, t.key)
+func (t *topNOp) startAfresh() {
+	if t.groups != nil {
+		t.groups.Reset()
+	}
+	t.store.Free()
+	t.best, t.ids = mem.Free(t.acct, t.best), mem.Free(t.acct, t.ids)
+	t.passes = 2*t.emitted >= t.seen
+	t.at, t.seen, t.emitted, t.compact = -1, 0, 0, 0
+}
+
+// read adds one batch. It starts to emit at the end of the input or of memory.
+func (t *topNOp) read(ctx context.Context) error {
+	b, err := t.input.Next(ctx)
+	if t.ended = b == nil; t.ended || err != nil {
+		t.at = 0
+		return err
+	}
+	if b.Rows() == 0 {
+		return nil
+	}
+	stored := t.store.Len()
+	if err = t.add(b); mem.IsOutOfMemory(err) {
+		t.store.Truncate(stored)
+		t.held, t.at = b, 0
+		return nil
+	} else if err != nil {
+		return err
+	}
+	t.seen += b.Rows()
+	// Rows that tie are all candidates, so only a share of the budget is spent on them.
+	if len(t.best) > maxTopNScores || t.acct.Held() > mem.Limit(mem.BudgetOf(t.acct))/8 {
+		t.at = 0
+	} else if t.store.Len() > 2*len(t.best)/t.scorer.width && t.store.Held() > max(t.compact, minCompactBytes) {
+		return t.dropLosers()
+	}
+	return nil
+}
+
+// add ranks the rows of a batch and stores the candidates.
+func (t *topNOp) add(b *columnar.Batch) (err error) {
+	reserve := func(groups int) error { return mem.Extend(t.acct, &t.best, groups*t.n*t.scorer.width) }
+	var ids []int32
+	if t.groups != nil {
+		ids, err = t.groups.Assign(b, reserve)
+	} else {
+		t.zeros = vec.Resize(t.zeros, b.Rows())
+		ids, err = t.zeros, reserve(1)
+	}
+	if err != nil {
+		return err
+	}
+	scores, width := t.scorer.of(b), t.scorer.width
+	t.places, t.sel = t.places[:0], t.sel[:0]
+	// Most rows lose by the first word of their score.
+	best, size := t.best, t.n*width
 	for i, id := range ids {
-		best, word, at := t.best[int(id)*t.n:][:t.n], ^t.words[i], t.n-1
-		if word < best[at] {
+		if scores[i*width] >= best[(int(id)+1)*size-width] && t.admit(id, scores[i*width:][:width]) {
+			t.places = append(t.places, int32(i))
+		}
+	}
+	if t.ids, err = mem.Grow(t.acct, t.ids, len(t.places)); err != nil {
+		return err
+	}
+	for _, i := range t.places {
+		if t.reaches(ids[i], scores[int(i)*width:][:width]) {
+			t.sel, t.ids = append(t.sel, int32(vec.RowAt(b.Sel, int(i)))), append(t.ids, ids[i])
+		}
+	}
+	if len(t.sel) == 0 {
+		return nil
+	}
+	return t.store.Append(b.Cols, t.sel, len(t.sel))
+}
+
+// admit enters a score among the best of a partition. It reports whether its row is a candidate.
+func (t *topNOp) admit(id int32, score []uint64) bool {
+	width := len(score)
+	best := t.best[int(id)*t.n*width:][:t.n*width]
+	if order := slices.Compare(score, best[len(best)-width:]); order <= 0 {
+		// Of rows that tie, row_number prefers the earlier ones.
+		return order == 0 && (t.rank != planner.RowNumber || !t.scorer.decides(score))
+	}
+	at, end := 0, t.n-1 // the first score that is lower
+	for at < end {
+		if mid := (at + end) / 2; slices.Compare(best[mid*width:][:width], score) < 0 {
+			end = mid
+		} else {
+			at = mid + 1
+		}
+	}
+	if t.rank == planner.DenseRank && at > 0 && slices.Equal(best[(at-1)*width:][:width], score) {
+		return true
+	}
+	if best = best[at*width:]; len(best) > width {
+		copy(best[width:], best)
+	}
+	for i, word := range score {
+		best[i] = word
+	}
+	return true
+}
+
+// reaches reports whether a score is at least the n-th best of its partition.
+func (t *topNOp) reaches(id int32, score []uint64) bool {
+	return slices.Compare(score, t.best[((int(id)+1)*t.n-1)*len(score):][:len(score)]) >= 0
+}
+
+// survivors loads the batch of candidates that begins at lo into view, and selects those that
+// still are candidates in sel. It returns the end of the batch.
+func (t *topNOp) survivors(lo int) int {
+	hi := rowstore.BatchEnd(t.store.Cols, lo, t.store.Len())
+	t.store.View(lo, hi, t.view.Cols)
+	t.view.Len, t.sel = hi-lo, t.sel[:0]
+	scores, width := t.scorer.of(&t.view), t.scorer.width
+	for i, id := range t.ids[lo:hi] {
+		if t.reaches(id, scores[i*width:][:width]) {
+			t.sel = append(t.sel, int32(i))
+		}
+	}
+	return hi
+}
+
+// dropLosers compacts the store. Without memory for that, it starts to emit.
+func (t *topNOp) dropLosers() error {
+	kept := t.store.CloneEmpty()
+	ids, err := mem.Grow[int32](t.acct, nil, t.store.Len())
+	for lo, hi := 0, 0; lo < t.store.Len() && err == nil; lo = hi {
+		if hi = t.survivors(lo); len(t.sel) == 0 {
 			continue
 		}
-		for ; at > 0 && best[at-1] < word; at-- {
-			best[at] = best[at-1]
+		for _, i := range t.sel {
+			ids = append(ids, t.ids[lo+int(i)])
 		}
-		best[at], t.sel = word, append(t.sel, int32(vec.RowAt(b.Sel, i)))
+		err = kept.Append(t.view.Cols, t.sel, len(t.sel))
 	}
+	if err == nil {
+		t.store, t.ids, kept, ids = kept, ids, t.store, t.ids
+		t.compact = 2 * t.store.Held()
+	} else if mem.IsOutOfMemory(err) {
+		t.at, err = 0, nil
+	}
+	kept.Free()
+	mem.Free(t.acct, ids)
+	return err
 }

@@ -24,6 +24,9 @@ import (
 // order keys; it gathers whole partitions, as many as make a good batch, and
 // emits them in that order. A partition that does not fit in memory overflows
 // to mapped files, column by column.
+//
+// If all functions have a reach, it needs no whole partitions. It then computes a batch at
+// a time, and keeps only the rows that the next batch can reach.
 type windowOp struct {
 	input  operator.Operator // sorted
 	op     *planner.WindowOp
@@ -31,19 +34,22 @@ type windowOp struct {
 	acct   *mem.Account
 	calls  []*windowCall
 
-	store   *rowstore.Store
-	bounds  []rowBound // by stored row
-	parts   *keyWatch
-	peers   *keyWatch
-	ended   bool
-	closed  bool
-	ready   int // rows of the store that have results
-	at      int // of these, emitted
-	results []*rowstore.Column
-	views   []*columnar.Vector // whole columns of the complete rows, made on demand
-	iota    []int32            // row numbers, as many as have been needed
-	chunk   []int32
-	out     columnar.Batch
+	store    *rowstore.Store
+	bounds   []rowBound // by stored row
+	parts    *keyWatch
+	peers    *keyWatch
+	ended    bool
+	closed   bool
+	spare    *rowstore.Store // empty; takes the place of store
+	reach    reach           // of all calls
+	ready    int             // rows of the store that the functions see
+	from, to int             // of these, the rows whose results are right
+	at       int             // the next row to emit
+	results  []*rowstore.Column
+	views    []*columnar.Vector // whole columns of the complete rows, made on demand
+	iota     []int32            // row numbers, as many as have been needed
+	chunk    []int32
+	out      columnar.Batch
 }
 
 // rowBound says whether a row begins a partition or a group of peers.
@@ -91,6 +97,10 @@ func New(input operator.Operator, op *planner.WindowOp, env *operator.Env) (oper
 	if w.store, err = rowstore.New(in, w.acct); err != nil {
 		return nil, err
 	}
+	w.spare, w.reach = w.store.CloneEmpty(), reachOf(w.calls)
+	if len(op.OrderBy) == 0 && w.reach.cut == newPeers { // all rows of a partition are peers
+		w.reach = reach{cut: newPartition}
+	}
 	w.input = input
 	if keys := append(byParts, op.OrderBy...); len(keys) > 0 {
 		if w.input, err = sorting.NewSort(input, keys, env); err != nil {
@@ -114,7 +124,7 @@ func (w *windowOp) Close() error {
 		return nil
 	}
 	w.closed = true
-	w.store, w.results, w.bounds, w.views, w.iota = nil, nil, nil, nil, nil
+	w.store, w.spare, w.results, w.bounds, w.views, w.iota = nil, nil, nil, nil, nil, nil
 	w.acct.Close()
 	return w.input.Close()
 }
@@ -124,13 +134,13 @@ func (w *windowOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		if err := execerr.Canceled(ctx); err != nil {
 			return nil, err
 		}
-		if w.at < w.ready {
+		if w.at < w.to {
 			return w.emit(), nil
 		}
 		if err := w.dropReady(); err != nil {
 			return nil, err
 		}
-		if w.ended && w.store.Len() == 0 {
+		if w.ended {
 			return nil, nil
 		}
 		if err := w.gather(ctx); err != nil {
@@ -143,7 +153,7 @@ func (w *windowOp) Next(ctx context.Context) (*columnar.Batch, error) {
 }
 
 func (w *windowOp) emit() *columnar.Batch {
-	lo, hi := w.at, rowstore.BatchEnd(w.store.Cols, w.at, w.ready)
+	lo, hi := w.at, rowstore.BatchEnd(w.store.Cols, w.at, w.to)
 	resultBytes := func(rows int) (size int) {
 		for i, c := range w.calls {
 			if c.shared == nil {
@@ -175,39 +185,45 @@ func (w *windowOp) emit() *columnar.Batch {
 	return &w.out
 }
 
-// dropReady forgets the partitions that have been emitted and keeps the rows
-// of the one that is not complete.
+// dropReady forgets the rows that have been emitted and that no later row can reach.
 func (w *windowOp) dropReady() error {
 	if w.ready == 0 {
 		return nil
 	}
-	rest := w.store.CloneEmpty()
-	out := vec.ForSchema(w.input.Schema())
-	for lo, hi := w.ready, 0; lo < w.store.Len(); lo = hi {
+	keep := w.to
+	if w.to < w.ready { // a view of validity bits begins at a whole byte
+		keep = max(0, w.to-(w.reach.before+7)&^7)
+	}
+	rest, out := w.spare, vec.ForSchema(w.input.Schema())
+	for lo, hi := keep, 0; lo < w.store.Len(); lo = hi {
 		hi = rowstore.BatchEnd(w.store.Cols, lo, w.store.Len())
-		w.chunk = vec.AppendRange(w.chunk[:0], lo, hi)
-		w.store.Gather(w.chunk, out)
+		w.store.View(lo, hi, out)
 		if err := rest.Append(out, nil, hi-lo); err != nil {
 			return err
 		}
 	}
-	w.store.Free()
-	w.store = rest
-	w.bounds = w.bounds[:copy(w.bounds, w.bounds[w.ready:])]
+	if w.store.Reset(); w.store.Held() > maxSpareBytes {
+		w.store.Free()
+	}
+	w.store, w.spare = rest, w.store
+	w.bounds = w.bounds[:copy(w.bounds, w.bounds[keep:])]
 	for i, r := range w.results {
 		r.Free()
 		w.calls[i].shared = mem.Free(w.acct, w.calls[i].shared)
 	}
 	w.results = nil
 	clear(w.views)
-	w.ready, w.at = 0, 0
+	w.from = w.to - keep
+	w.ready, w.to, w.at = 0, w.from, w.from
 	return nil
 }
 
-// gather reads until the store has enough complete partitions, and counts
-// their rows in ready.
+// maxSpareBytes is the most memory that an emptied store keeps for the next rows.
+const maxSpareBytes = 1 << 20
+
+// gather reads until the store has enough rows whose results can be computed.
 func (w *windowOp) gather(ctx context.Context) error {
-	searched := 0 // no partition begins in rows 1 to this one
+	searched := w.from // the rows cannot be cut at this one or before
 	for !w.ended {
 		b, err := w.input.Next(ctx)
 		if err != nil {
@@ -226,15 +242,22 @@ func (w *windowOp) gather(ctx context.Context) error {
 		if w.store.Len() < columnar.BatchRows && w.store.Size() < vec.BatchBytes {
 			continue
 		}
-		for row := w.store.Len() - 1; row > searched; row-- {
-			if w.bounds[row] == newPartition {
-				w.ready = row
-				return nil
-			}
+		if w.reach.bounded && w.store.Len() < 4*(w.reach.before+w.reach.after) {
+			continue // the rows in reach are computed twice
 		}
-		searched = w.store.Len() - 1
+		last := w.store.Len() - 1 - w.reach.after
+		for row := last; row > searched; row-- {
+			if w.bounds[row] < w.reach.cut {
+				continue
+			}
+			if w.to, w.ready = row, row; w.reach.bounded {
+				w.ready = w.store.Len()
+			}
+			return nil
+		}
+		searched = max(searched, last)
 	}
-	w.ready = w.store.Len()
+	w.to, w.ready = w.store.Len(), w.store.Len()
 	return nil
 }
 
@@ -302,19 +325,23 @@ func (w *windowOp) column(c int) *columnar.Vector {
 
 // windowCall is one function, prepared.
 type windowCall struct {
-	call    *planner.WindowCall
-	out     arrow.DataType
-	frame   *framer
-	fn      *aggregate.Func       // of aggregates
-	state   aggregate.Accumulator // of aggregates
-	tree    *segmentTree          // of decomposable aggregates
-	columns []int                 // of aggregates: the arguments and the keys of their ORDER BY
-	shared  []int32               // by row: its position in the results; nil if each row has its own
-	acct    *mem.Account
-	value   columnar.Vector // scratch: one result
-	picked  columnar.Vector // scratch: values on their way to the result
-	sources []int32         // scratch: the rows of picked
-	args    columnar.Batch  // scratch: arguments of some rows
+	call           *planner.WindowCall
+	out            arrow.DataType
+	frame          *framer
+	narrow         bool                  // of sum and avg: the result of maxReach rows always fits
+	position, rank int64                 // of the last row that was ranked
+	fn             *aggregate.Func       // of aggregates
+	state          aggregate.Accumulator // of aggregates
+	tree           *segmentTree          // of decomposable aggregates
+	columns        []int                 // of aggregates: the arguments and the keys of their ORDER BY
+	shared         []int32               // by row: its position in the results; nil if each row has its own
+	acct           *mem.Account
+	value          columnar.Vector // scratch: one result
+	picked         columnar.Vector // scratch: values on their way to the result
+	sources        []int32         // scratch: the rows of picked
+	groups         []int32         // scratch: the group of each row of a running total
+	starts         []bool          // scratch: which groups begin a running total
+	args           columnar.Batch  // scratch: arguments of some rows
 }
 
 // needsPeers reports whether the function depends on which rows tie in the order.

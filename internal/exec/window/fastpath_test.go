@@ -1,0 +1,125 @@
+package window
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/aggtest"
+	"skein/internal/exec/exectest"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/operator"
+	"skein/internal/exec/vectest"
+	"skein/planner"
+)
+
+func withCalls(in *arrow.Schema, op planner.WindowOp, calls ...planner.WindowCall) *planner.WindowOp {
+	fields := vectest.PublicSchema(in).Fields()
+	for _, call := range calls {
+		fields = append(fields, arrow.Field{Name: string(call.Func), Type: call.DataType, Nullable: true})
+	}
+	op.Calls, op.Schema = calls, arrow.NewSchema(fields, nil)
+	return &op
+}
+
+func TestTopNKeepsTheFirstRanks(t *testing.T) {
+	for seed := range uint64(150) {
+		g := vectest.NewGenerator(seed)
+		keyType := func() arrow.DataType { return vectest.KeyTypes[g.IntN(len(vectest.KeyTypes))] }
+		schema := vectest.Schema(catalog.Integer, keyType(), keyType(), keyType())
+		rows := 600
+		if seed%50 == 0 { // enough to compact the candidates
+			rows = 40000
+		}
+		batches := g.Batches(schema, rows)
+		var keys planner.WindowOp
+		if g.IntN(4) > 0 {
+			keys.PartitionBy = []int{0}
+		}
+		for _, c := range g.Perm(4)[:g.IntN(4)] {
+			keys.OrderBy = append(keys.OrderBy, planner.SortKey{Column: c, Descending: g.IntN(2) == 0, NullsFirst: g.IntN(2) == 0})
+		}
+		rank, n := []planner.WindowFunc{planner.RowNumber, planner.Rank, planner.DenseRank}[g.IntN(3)], int64(1+g.IntN(4))
+		op := withCalls(schema, keys, planner.WindowCall{Func: rank, DataType: catalog.BigInt})
+		first := func(in operator.Operator) []string {
+			all := exectest.Drain(t, vectest.Must(New(in, op, &operator.Env{})))
+			return vectest.SortedTexts(slices.DeleteFunc(all, func(r vectest.Row) bool { return r[4].(int64) > n }))
+		}
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			want := first(&exectest.Source{Output: schema, Batches: batches})
+			for _, limit := range []int64{0, 32 << 10} {
+				budget := mem.NewBudget("query", limit, nil)
+				vectest.EqualTexts(t, first(vectest.Must(NewTopN(&exectest.Source{Output: schema, Batches: batches}, op, rank, n, budget))), want)
+				vectest.MustBeEmpty(t, budget)
+			}
+		})
+	}
+}
+
+// TestTopNDropsOvertakenRows has input in which every row is the best so far.
+func TestTopNDropsOvertakenRows(t *testing.T) {
+	const keys, rounds = 1000, 200
+	schema := vectest.Schema(catalog.BigInt, catalog.BigInt)
+	source := &exectest.Source{Output: schema}
+	ids := make([]int64, keys)
+	for i := range ids {
+		ids[i] = int64(i)
+	}
+	for round := range int64(rounds) {
+		b := vectest.IntBatch(ids...)
+		b.Cols = append(b.Cols, columnar.NewConst(catalog.BigInt, columnar.Bytes([]int64{round}), keys))
+		source.Batches = append(source.Batches, b)
+	}
+	op := &planner.WindowOp{PartitionBy: []int{0}, OrderBy: []planner.SortKey{{Column: 1, Descending: true}}}
+	got := exectest.Drain(t, vectest.Must(NewTopN(source, op, planner.RowNumber, 2, mem.NewBudget("query", 0, nil))))
+	if len(got) != 2*keys || slices.ContainsFunc(got, func(r vectest.Row) bool { return r[1].(int64) < rounds-2 }) {
+		t.Errorf("%d rows remain", len(got))
+	}
+}
+
+// TestBatchesMatchWholePartitions adds cume_dist to make the operator gather whole partitions.
+// An end of 0 FOLLOWING makes it compute a running total like any other frame.
+func TestBatchesMatchWholePartitions(t *testing.T) {
+	offset := func(kind planner.BoundKind, n int) planner.FrameBound {
+		return planner.FrameBound{Kind: kind, Offset: &planner.Literal{Value: int64(n), DataType: catalog.BigInt}}
+	}
+	for seed := range uint64(12) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			g := vectest.NewGenerator(seed)
+			schema := vectest.Schema(catalog.Boolean, catalog.Integer, catalog.Integer)
+			batches := g.Batches(schema, 15000)
+			keys := planner.WindowOp{PartitionBy: []int{0}[:seed%2], OrderBy: []planner.SortKey{{Column: 1}}}
+			calls := []planner.WindowCall{{Func: []planner.WindowFunc{planner.RowNumber, planner.Rank, planner.DenseRank}[seed%3], DataType: catalog.BigInt}}
+			general := slices.Clone(calls)
+			for _, f := range []planner.WindowFunc{"count", "sum", "avg", "min", "max"} {
+				call := planner.WindowCall{Func: f, Args: []int{2}, DataType: aggtest.ResultType(planner.AggFunc(f), catalog.Integer), Frame: planner.DefaultFrame()}
+				same := call
+				switch g.IntN(3) {
+				case 0:
+					same.Frame.Mode, same.Frame.End = planner.GroupsFrame, offset(planner.Following, 0)
+				case 1:
+					call.Frame.Mode = planner.RowsFrame
+					same.Frame.Mode, same.Frame.End = planner.RowsFrame, offset(planner.Following, 0)
+				default:
+					call.Frame = planner.Frame{Mode: planner.RowsFrame, Start: offset(planner.Preceding, g.IntN(30)), End: offset(planner.Following, g.IntN(3))}
+					same = call
+				}
+				calls, general = append(calls, call), append(general, same)
+			}
+			run := func(all ...planner.WindowCall) []string {
+				budget := mem.NewBudget("query", 0, nil)
+				rows := exectest.Drain(t, vectest.Must(New(&exectest.Source{Output: schema, Batches: batches}, withCalls(schema, keys, all...), &operator.Env{Budget: budget})))
+				vectest.MustBeEmpty(t, budget)
+				for i := range rows {
+					rows[i] = rows[i][:3+len(calls)]
+				}
+				return vectest.SortedTexts(rows)
+			}
+			vectest.EqualTexts(t, run(calls...), run(append(general, planner.WindowCall{Func: planner.CumeDist, DataType: catalog.Double})...))
+		})
+	}
+}

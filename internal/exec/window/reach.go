@@ -1,0 +1,46 @@
+package window
+
+import "skein/planner"
+
+// reach says which rows around a row the functions of a window read.
+type reach struct {
+	// bounded means that these are at most so many rows before and after it. What a function
+	// needs of earlier rows, it carries from batch to batch.
+	bounded       bool
+	before, after int
+	// cut is the least boundary at which the rows may be divided into batches.
+	cut rowBound
+}
+
+// maxReach is the longest frame for which partitions are divided.
+const maxReach = 1 << 12
+
+func reachOf(calls []*windowCall) reach {
+	r := reach{bounded: true}
+	for _, c := range calls {
+		switch f := c.frame; {
+		case c.call.Func == planner.RowNumber || c.call.Func == planner.Rank || c.call.Func == planner.DenseRank:
+		case c.state != nil && c.cumulates():
+			if !f.byRows {
+				r.cut = newPeers
+			}
+		case c.state != nil && c.slidesSafely() && f.byRows && f.from >= -maxReach && f.to <= maxReach:
+			r.before, r.after = max(r.before, -f.from), max(r.after, f.to-1)
+		default:
+			return reach{cut: newPartition}
+		}
+	}
+	return r
+}
+
+// slidesSafely reports whether an aggregate cannot fail. The rows at the ends of a batch get
+// results over incomplete frames, which must not raise errors such as an overflow.
+func (c *windowCall) slidesSafely() bool {
+	switch c.call.Func {
+	case "count", "min", "max":
+		return true
+	case "sum", "avg":
+		return c.narrow
+	}
+	return false
+}
