@@ -18,9 +18,10 @@ const (
 	eagerTextReduction = 3
 )
 
-// aggregateEagerly applies eager aggregation where the estimates favour it.
+// aggregateEagerly applies eager aggregation where the estimates favour it, to windows and
+// to aggregates.
 func aggregateEagerly(e *estimates, root logical.Node) logical.Node {
-	return logical.MapNodes(root, func(n logical.Node) logical.Node {
+	return logical.MapNodes(aggregatePartitions(e, root), func(n logical.Node) logical.Node {
 		if a, ok := n.(*logical.Aggregate); ok {
 			return eager(e, a)
 		}
