@@ -233,7 +233,7 @@ cluster: build ## Run three workers and a gateway on this machine, until Ctrl-C
 	./examples/cluster/run.sh
 
 .PHONY: bench
-bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed build ## TPC-H, TPC-DS, web analytics and writes against DuckDB and DataFusion at SF=1; also needs python3 with venv
+bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed build ## Suites of queries and writes against DuckDB, DataFusion and ClickHouse at SF=1; also needs python3 with venv
 	$(<D)/bin/python bench/python/suites.py --sf $(SF) --tpcds-python $(<D)/tpcds/bin/python $(BENCH_FLAGS)
 
 .PHONY: bench-chart

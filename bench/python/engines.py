@@ -2,7 +2,6 @@
 
 import multiprocessing
 import os
-import re
 import time
 import warnings
 from collections.abc import Callable
@@ -11,7 +10,6 @@ from pathlib import Path
 from typing import Any, Protocol
 
 import adbc_driver_flightsql.dbapi as flightsql
-import datafusion
 import duckdb
 import pyarrow as pa
 import pyarrow.parquet as pq
@@ -24,6 +22,9 @@ class Engine(Protocol):
     def load(self, tables: list[Path]) -> None:
         """Create the tables. Then restart, so that the engine's caches are empty."""
 
+    def attach(self, tables: list[Path]) -> None:
+        """Create views that read the files in place."""
+
     def run(self, sql: str) -> pa.Table:
         """Run a statement and fetch all its rows."""
 
@@ -32,6 +33,12 @@ class Engine(Protocol):
 
     def close(self) -> None:
         """Release the database."""
+
+
+def parquet_view(path: Path) -> str:
+    """Return the statement that names a Parquet file as a view."""
+    literal = str(path.resolve()).replace("'", "''")
+    return f"CREATE VIEW {path.stem} AS SELECT * FROM read_parquet('{literal}')"
 
 
 class Skein:
@@ -65,6 +72,11 @@ class Skein:
         self.open()
         for path in tables:  # The query waits until the table's tablets have leaders.
             self.run(f"SELECT count(*) FROM {path.stem}")
+
+    def attach(self, tables: list[Path]) -> None:
+        self.open()
+        for path in tables:
+            self.run(parquet_view(path))
 
     def run(self, sql: str) -> pa.Table:
         self.cursor.execute(sql)
@@ -101,6 +113,10 @@ class DuckDB:
         self.close()
         self.open()
 
+    def attach(self, tables: list[Path]) -> None:
+        for path in tables:
+            self.run(parquet_view(path))
+
     def run(self, sql: str) -> pa.Table:
         return self.connection.execute(sql).to_arrow_table()
 
@@ -115,11 +131,15 @@ class DataFusion:
     """DataFusion inside the calling process. It reads the Parquet files in place."""
 
     def __init__(self) -> None:
+        import datafusion  # here, so that it adds no memory to the other engines
+
         self.context = datafusion.SessionContext()
 
     def load(self, tables: list[Path]) -> None:
         for path in tables:
             self.context.register_parquet(path.stem, str(path))
+
+    attach = load
 
     def run(self, sql: str) -> pa.Table:
         return self.context.sql(sql).to_arrow_table()
@@ -129,6 +149,67 @@ class DataFusion:
 
     def close(self) -> None:
         del self.context
+
+
+class ClickHouse:
+    """ClickHouse inside the calling process, with unordered MergeTree tables.
+
+    A column is nullable only if it holds a NULL. The settings select standard SQL.
+    """
+
+    SETTINGS = ("group_by_use_nulls", "join_use_nulls", "prefer_column_name_to_alias")
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.open()
+
+    def open(self) -> None:
+        """Open the folder."""
+        from chdb import session  # here, so that it adds no memory to the other engines
+
+        self.session = session.Session(str(self.folder))
+        for setting in self.SETTINGS:
+            self.session.query(f"SET {setting} = 1")
+
+    def load(self, tables: list[Path]) -> None:
+        for path in tables:
+            self.session.query(
+                f"CREATE TABLE {path.stem} ENGINE = MergeTree ORDER BY tuple() AS "
+                f"{self.select(path)}"
+            )
+            self.session.query(f"OPTIMIZE TABLE {path.stem} FINAL")
+        self.close()
+        self.open()
+
+    def attach(self, tables: list[Path]) -> None:
+        for path in tables:
+            self.session.query(f"CREATE VIEW {path.stem} AS {self.select(path)}")
+
+    @staticmethod
+    def select(path: Path) -> str:
+        """Return the query that reads a file."""
+        literal = str(path.resolve()).replace("\\", "\\\\").replace("'", "''")
+        file = duckdb.read_parquet(str(path))
+        nulls = file.aggregate("bool_or(COLUMNS(*) IS NULL)").fetchall()[0]
+        columns = ", ".join(
+            name if null else f"assumeNotNull({name}) AS {name}"
+            for name, null in zip(file.columns, nulls, strict=True)
+        )
+        return f"SELECT {columns} FROM file('{literal}', Parquet)"
+
+    def run(self, sql: str) -> pa.Table:
+        table = self.session.query(sql, "ArrowTable")
+        for i, field in enumerate(table.schema):
+            if pa.types.is_timestamp(field.type):  # ClickHouse's have a time zone
+                local = table.column(i).cast(pa.timestamp("us"))
+                table = table.set_column(i, field.name, local)
+        return table
+
+    def pids(self) -> list[int]:
+        return [os.getpid()]
+
+    def close(self) -> None:
+        self.session.close()
 
 
 class StatementError(Exception):
@@ -162,18 +243,6 @@ class Client:
     def call(self, method: str, *arguments: object) -> tuple[Any, float]:
         """Call a method of Engine. Return its result and its time in seconds."""
         return self.process.submit(_call, method, *arguments).result()
-
-    def reset_peak(self) -> None:
-        """Forget the peak memory so far."""
-        for pid in self.call("pids")[0]:
-            Path(f"/proc/{pid}/clear_refs").write_text("5")
-
-    def peak(self) -> int:
-        """Return the sum of the processes' peak resident sizes in bytes."""
-        texts = (
-            Path(f"/proc/{pid}/status").read_text() for pid in self.call("pids")[0]
-        )
-        return sum(int(re.findall(r"VmHWM:\s+(\d+)", t)[0]) << 10 for t in texts)
 
     def close(self) -> None:
         """Close the engine and end the process."""

@@ -10,7 +10,7 @@ SLOW = 0.020  # DuckDB's time in seconds above which a query's own ratio counts
 
 @dataclass
 class Figures:
-    """One engine's times in seconds by statement, and its peak memory in bytes."""
+    """One engine's seconds by statement, and its peak anonymous memory in bytes."""
 
     first: dict[str, float] = field(default_factory=dict)
     warm: dict[str, float] = field(default_factory=dict)
@@ -76,7 +76,7 @@ def save(path: Path, title: str, figures: dict[str, Figures]) -> None:
 
 def chart(path: Path) -> str:
     """Draw the warm totals of a JSON file as SVG, relative to DuckDB's."""
-    colors = {"Skein": "#0b6bcb", "DuckDB": "#8c959f", "DataFusion": "#c9d1d9"}
+    colors = {"Skein": "#0b6bcb", "DuckDB": "#8c959f"}
     suites = {
         title: {
             e: ratio(f["warm"], engines["DuckDB"]["warm"]) for e, f in engines.items()
@@ -89,8 +89,9 @@ def chart(path: Path) -> str:
     for title, ratios in suites.items():
         shapes.append(f'<text x="16" y="{y + 12}">{escape(title)}</text>')
         for engine, r in ratios.items():
+            color = colors.get(engine, "#c9d1d9")
             shapes += [
-                f'<rect x="260" y="{y}" width="{r * unit:.0f}" height="14" fill="{colors[engine]}"/>',
+                f'<rect x="260" y="{y}" width="{r * unit:.0f}" height="14" fill="{color}"/>',
                 f'<text x="{266 + r * unit:.0f}" y="{y + 12}">{r:.2f} {engine}</text>',
             ]
             y += 17

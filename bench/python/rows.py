@@ -4,9 +4,11 @@ import math
 from decimal import Decimal
 from typing import Any
 
+import duckdb
 import pyarrow as pa
 
 Row = tuple[Any, ...]
+MANY = 1_000_000  # rows from which a result is compared by its hash
 
 
 def same_value(a: Any, b: Any) -> bool:
@@ -33,10 +35,20 @@ def sorted_rows(table: pa.Table) -> list[Row]:
     return sorted(rows, key=lambda row: [key(value) for value in row])
 
 
+def digest(table: pa.Table) -> object:
+    """Hash the rows in a way that does not depend on their order."""
+    with duckdb.connect() as duck:
+        duck.register("t", table)
+        return duck.execute("SELECT sum(hash(t)) FROM t").fetchall()
+
+
 def difference(got: pa.Table, want: pa.Table) -> str:
     """Describe the first difference, in any row order. Equal results give ""."""
     if got.shape != want.shape:
         return f"{got.shape} rows and columns, not {want.shape}"
+    if want.num_rows >= MANY:
+        got = got.rename_columns(want.column_names).cast(want.schema)
+        return "" if digest(got) == digest(want) else "other rows"
     for row, other in zip(sorted_rows(got), sorted_rows(want), strict=True):
         if not all(map(same_value, row, other)):
             return f"{row}, not {other}"

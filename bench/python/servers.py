@@ -1,5 +1,6 @@
 """Skein's processes, as one node or as a cluster on loopback."""
 
+import os
 import socket
 import subprocess
 import time
@@ -17,9 +18,14 @@ def free_addresses(count: int) -> list[str]:
 
 
 class Servers:
-    """`skein dev` if workers is 0, and otherwise workers and a gateway."""
+    """`skein dev` if workers is 0, and otherwise workers and a gateway.
 
-    def __init__(self, binary: str, data: Path, workers: int, flags: list[str]) -> None:
+    With pin, each worker has one core.
+    """
+
+    def __init__(
+        self, binary: str, data: Path, workers: int, flags: list[str], pin: bool = False
+    ) -> None:
         flight, *self.http = free_addresses(2 + 3 * workers)
         peers, self.http = self.http[1 + workers :], self.http[: 1 + workers]
         pairs = zip(peers[::2], peers[1::2], strict=True)
@@ -38,6 +44,12 @@ class Servers:
             [binary, *role, "--http", http, "--log-level", "error", *flags]
             for role, http in zip(roles, self.http, strict=True)
         ]
+        if pin:
+            cores = sorted(os.sched_getaffinity(0))
+            if workers > len(cores):
+                raise SystemExit(f"{len(cores)} cores are too few to pin {workers}")
+            for command, core in zip(self.commands[:workers], cores, strict=False):
+                command[:0] = ["taskset", "--cpu-list", str(core)]
         self.processes: list[subprocess.Popen[bytes]] = []
 
     def start(self) -> None:

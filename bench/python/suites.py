@@ -1,4 +1,4 @@
-"""Time suites of statements on Skein, DuckDB and DataFusion, in turns.
+"""Time suites of statements on Skein, DuckDB and other peers, in turns.
 
 Every result must equal DuckDB's. The exit status is 1 if one of Skein's does not.
 """
@@ -6,6 +6,7 @@ Every result must equal DuckDB's. The exit status is 1 if one of Skein's does no
 import argparse
 import shlex
 import tempfile
+from collections.abc import Callable
 from contextlib import ExitStack, closing
 from functools import partial
 from importlib.metadata import version
@@ -13,7 +14,16 @@ from pathlib import Path
 
 import results
 import workloads
-from engines import Client, DataFusion, DuckDB, Skein, StatementError
+from engines import (
+    ClickHouse,
+    Client,
+    DataFusion,
+    DuckDB,
+    Engine,
+    Skein,
+    StatementError,
+)
+from memory import Sampler
 from results import Figures
 from rows import difference
 from servers import Servers
@@ -22,7 +32,18 @@ SUITES = {
     "tpch": "TPC-H",
     "tpcds": "TPC-DS",
     "web": "Web analytics",
+    "mixed": "Sensors, logs, graph, ledger",
+    "joins": "Joins without one equality",
+    "parquet": "TPC-H over Parquet",
     "writes": "Writes",
+}
+
+# The generator and the statements of the suites that are not from the TPC.
+GENERATED = {
+    "web": ("web", "queries.sql"),
+    "writes": ("web", "writes.sql"),
+    "mixed": ("mixed", "queries.sql"),
+    "joins": ("mixed", "joins.sql"),
 }
 
 # What the writes must leave the same in both engines.
@@ -41,8 +62,10 @@ def parse_flags() -> argparse.Namespace:
     flag("--only", help="statements to run, such as q01,q06")
     flag("--workers", type=int, default=0, help="run a cluster instead of skein dev")
     flag("--tablets", type=int, default=0, help="hash every table into this many")
+    flag("--pin", action="store_true", help="one core a worker; one worker is a peer")
     flag("--flags", default="", help="for Skein's servers: --flags='--cache 1GiB'")
-    flag("--no-datafusion", action="store_true", help="compare with DuckDB alone")
+    flag("--no-datafusion", action="store_true", help="leave this peer out")
+    flag("--no-clickhouse", action="store_true", help="leave this peer of web out")
     flag("--tpcds-python", help="the interpreter that has the TPC-DS generator")
     flag("--json", type=Path, default="bench/results/suites.json", help="result file")
     flag("--chart", type=Path, help="run nothing; draw the result file as SVG")
@@ -51,17 +74,20 @@ def parse_flags() -> argparse.Namespace:
         parser.error(f"there is no suite {unknown.pop()}; choose {', '.join(SUITES)}")
     if args.runs < 1:
         parser.error("--runs must be at least 1")
+    if args.pin and args.workers < 2:
+        parser.error("--pin needs --workers 2 or more")
     return args
 
 
 def workload(suite: str, args: argparse.Namespace) -> workloads.Workload:
     """Generate a suite's tables and select its statements."""
-    if suite == "tpch":
+    if suite in ("tpch", "parquet"):
         work = workloads.tpch(args.sf)
     elif suite == "tpcds":
         work = workloads.tpcds(args.sf, args.tpcds_python)
     else:
-        work = workloads.web(args.sf, "queries.sql" if suite == "web" else "writes.sql")
+        generator, statements = GENERATED[suite]
+        work = workloads.generated(generator, args.sf, statements)
     if args.only:
         names = args.only.split(",")
         if unknown := set(names) - set(work.statements):
@@ -105,22 +131,44 @@ def turn(
             f.warm.pop(name, None)
 
 
+def engines(
+    suite: str, work: workloads.Workload, scratch: Path, args: argparse.Namespace
+) -> dict[str, Callable[[], Engine]]:
+    """Choose the engines of a suite."""
+    flags = shlex.split(args.flags)
+    if suite == "parquet":
+        flags += ["--file-roots", str(work.tables[0].resolve().parent)]
+
+    def skein(workers: int) -> Callable[[], Engine]:
+        data = scratch / f"skein{workers}"
+        servers = Servers(args.skein, data, workers, flags, args.pin)
+        return partial(Skein, servers, args.tablets)
+
+    chosen: dict[str, Callable[[], Engine]] = {
+        "Skein": skein(args.workers),
+        "DuckDB": partial(DuckDB, scratch / "d.db"),
+    }
+    if args.pin:
+        chosen["One worker"] = skein(1)
+    if suite in ("tpch", "tpcds", "web", "parquet") and not args.no_datafusion:
+        chosen["DataFusion"] = DataFusion
+    if suite == "web" and not args.no_clickhouse:
+        chosen["ClickHouse"] = partial(ClickHouse, scratch / "clickhouse")
+    return chosen
+
+
 def measure(suite: str, title: str, args: argparse.Namespace) -> dict[str, Figures]:
     """Load a suite into new databases and time its statements."""
     work = workload(suite, args)
     with ExitStack() as stack:
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        flags = shlex.split(args.flags)
-        servers = Servers(args.skein, scratch / "skein", args.workers, flags)
-        clients = {
-            "Skein": Client(partial(Skein, servers, args.tablets)),
-            "DuckDB": Client(partial(DuckDB, scratch / "duck.db")),
-        }
-        if suite != "writes" and not args.no_datafusion:
-            clients["DataFusion"] = Client(DataFusion)
-        for client in clients.values():
-            stack.enter_context(closing(client)).call("load", work.tables)
-            client.reset_peak()
+        clients = {}
+        for engine, make in engines(suite, work, scratch, args).items():
+            clients[engine] = stack.enter_context(closing(Client(make)))
+            how = "attach" if suite == "parquet" else "load"
+            clients[engine].call(how, work.tables)
+        pids = {engine: client.call("pids")[0] for engine, client in clients.items()}
+        memory = stack.enter_context(closing(Sampler(pids)))
         figures = {engine: Figures() for engine in clients}
         results.print_header(title, list(clients))
         if suite == "writes":
@@ -131,14 +179,15 @@ def measure(suite: str, title: str, args: argparse.Namespace) -> dict[str, Figur
                         "run", "CREATE TABLE copied AS SELECT * FROM hits LIMIT 0"
                     )
                 for name, sql in work.statements.items():
-                    turn(clients, figures, name, sql, CHECKSUM)
+                    check = "" if sql.startswith("SELECT") else CHECKSUM
+                    turn(clients, figures, name, sql, check)
         for name, sql in work.statements.items():
             if suite != "writes":
                 for _ in range(1 + args.runs):
                     turn(clients, figures, name, sql)
             results.print_row(name, figures)
-        for engine, client in clients.items():
-            figures[engine].peak = client.peak()
+        for engine, peak in memory.peaks.items():
+            figures[engine].peak = peak
     return figures
 
 
@@ -148,11 +197,12 @@ def main() -> None:
     if args.chart:
         args.chart.write_text(results.chart(args.json))
         return
-    print(f"DuckDB {version('duckdb')}, DataFusion {version('datafusion')}")
+    print(", ".join(f"{p} {version(p)}" for p in ("duckdb", "datafusion", "chdb")))
     failed = False
     for suite in args.suites:
         title = f"{SUITES[suite]} SF {args.sf}"
         title += f", {args.workers} workers" if args.workers else ""
+        title += ", pinned" if args.pin else ""
         title += f", {args.tablets} tablets" if args.tablets else ""
         title += f", {args.flags}" if args.flags else ""
         figures = measure(suite, title, args)

@@ -11,7 +11,7 @@ import duckdb
 from common import generate
 
 BENCH = Path(__file__).resolve().parent.parent
-WEB_ROWS = 10_000_000  # at scale factor 1
+ROWS = {"web": 10_000_000, "mixed": 9_000_000}  # at scale factor 1
 
 
 @dataclass
@@ -62,16 +62,16 @@ def tpcds(sf: str, python: str) -> Workload:
     return Workload(tables_in(folder), queries_in(folder))
 
 
-def web(sf: str, statements: str) -> Workload:
-    """Web analytics, with the statements of a file in bench/web."""
+def generated(name: str, sf: str, statements: str) -> Workload:
+    """The views of bench/NAME/generate.sql, with the statements of a file beside it."""
 
     def make(folder: Path) -> None:
-        script = (BENCH / "web" / "generate.sql").read_text()
+        script = (BENCH / name / "generate.sql").read_text()
         with duckdb.connect() as duck:
             duck.execute("SET enable_progress_bar = false")
-            duck.execute(script.replace("$rows", str(int(float(sf) * WEB_ROWS))))
-            for table in "hits", "sites":
+            duck.execute(script.replace("$rows", str(int(float(sf) * ROWS[name]))))
+            for table in re.findall(r"CREATE VIEW (\w+)", script):
                 duck.view(table).to_parquet(str(folder / f"{table}.parquet"))
 
-    tables = tables_in(cached(f"web{sf}", make))
-    return Workload(tables, named_statements(BENCH / "web" / statements))
+    tables = tables_in(cached(f"{name}{sf}", make))
+    return Workload(tables, named_statements(BENCH / name / statements))
