@@ -93,6 +93,17 @@ func valuesRows(rows [][]Expr) []row {
 	return out
 }
 
+// numberedRows unnests the numbers below each row's last column.
+func numberedRows(rows []row) []row {
+	var out []row
+	for _, r := range rows {
+		for i := range r[len(r)-1].(int64) {
+			out = append(out, append(slices.Clone(r[:len(r)-1]), i, i+1))
+		}
+	}
+	return out
+}
+
 // windowRows computes row_number, and aggregates over the whole partition.
 func windowRows(rows []row, by []int, order []SortKey, calls []WindowCall) []row {
 	if len(rows) == 0 {
@@ -180,9 +191,9 @@ func foldState(f AggFunc, g []row, merges bool, columns []int) row {
 		return row{fold(g, columns[0], add), count(1)}
 	case AnyValue:
 		return row{fold(g, columns[0], keepFirst)}
-	case Min:
+	case Min, BoolAnd:
 		return row{fold(g, columns[0], extreme(-1))}
-	case Max:
+	case Max, BoolOr:
 		return row{fold(g, columns[0], extreme(1))}
 	}
 	panic("cannot evaluate " + f)

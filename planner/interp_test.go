@@ -81,8 +81,12 @@ func evalCall(e *Call, r row) any {
 		return args[0] == nil
 	case "is not null":
 		return args[0] != nil
-	case RecheckFunc:
+	case "is not distinct from":
+		return args[0] == args[1]
+	case RecheckFunc, OrNullFunc, UnlessErrorFunc:
 		return args[0]
+	case ErrorOfFunc:
+		return nil
 	case "is true", TolerateFunc:
 		return args[0] == true
 	case "coalesce":
@@ -305,6 +309,8 @@ func evalNode(n Node, db database) []row {
 			out = append(out, evalNode(b, db)...)
 		}
 		return out
+	case *Unnest:
+		return numberedRows(evalNode(n.Input, db))
 	case *Window:
 		return windowRows(evalNode(n.Input, db), n.PartitionBy, n.OrderBy, n.Calls)
 	case *Sort:
@@ -400,6 +406,8 @@ func (r *planRun) run(ops []Operator, stored [][]row) []row {
 			stack = append(stack[:top-1], joinRows(op.Kind, op.Schema.NumFields(), stack[top-1], stack[top], op.On, op.Residual))
 		case *CompleteAggregate:
 			stack[top] = completeRows(stack[top], op.GroupBy, op.Calls)
+		case *UnnestOp:
+			stack[top] = numberedRows(stack[top])
 		case *WindowOp:
 			stack[top] = windowRows(stack[top], op.PartitionBy, op.OrderBy, op.Calls)
 		case *UnionAll:

@@ -329,7 +329,7 @@ func (g *generator) integer(in Node, depth int) Expr {
 }
 
 func (g *generator) condition(in Node, depth int) Expr {
-	kind := g.pick(10, "condition")
+	kind := g.pick(13, "condition")
 	if depth == 0 && kind >= 6 {
 		kind = 0
 	}
@@ -351,6 +351,12 @@ func (g *generator) condition(in Node, depth int) Expr {
 		return plantest.Call("or", plantest.Call("and", common, g.condition(in, depth-1)), plantest.Call("and", g.condition(in, depth-1), common))
 	case 9:
 		return plantest.Call("not", g.condition(in, depth-1))
+	case 10, 11:
+		return plantest.Call("or", g.condition(in, depth-1), g.condition(in, depth-1))
+	case 12:
+		x, y := g.integer(in, 1), g.integer(in, 1)
+		missing := plantest.Call([]string{"and", "or"}[g.pick(2, "missing")], plantest.Call("is null", x), plantest.Call("is null", y))
+		return plantest.Call("or", plantest.Call("=", x, y), missing)
 	}
 	op := []string{"=", "=", "=", "<>", "<", "<=", ">", ">="}[g.pick(8, "op")]
 	return plantest.Call(op, g.integer(in, 1), g.integer(in, 1))

@@ -49,6 +49,7 @@ func isConstant(e logical.Expr, value bool) bool {
 
 // simplifyCondition simplifies one condition for which NULL counts as false.
 func simplifyCondition(e logical.Expr) logical.Expr {
+	e = unwrapEqualities(e)
 	c, ok := e.(*logical.Call)
 	if !ok {
 		return e
@@ -114,7 +115,7 @@ func simplifyOr(e *logical.Call) logical.Expr {
 		}
 		alternatives = append(alternatives, logical.And(rest...))
 	}
-	return logical.And(append(common, logical.Or(alternatives...))...)
+	return logical.And(append(common, unwrapEqualities(logical.Or(alternatives...)))...)
 }
 
 // impliedByOr returns a weaker condition than an OR, made of the conjuncts of its branches

@@ -19,11 +19,14 @@ type estimates struct {
 	err       error
 }
 
-// rows estimates the rows of a subtree.
-func (e *estimates) rows(n logical.Node) uint64 {
+// of estimates a subtree.
+func (e *estimates) of(n logical.Node) cost.Estimate {
 	var est cost.Estimate
 	if e.err = cmp.Or(e.err, e.ctx.Err()); e.err == nil {
 		est, e.err = e.estimator.Estimate(n)
 	}
-	return est.Rows
+	return est
 }
+
+// rows estimates the rows of a subtree.
+func (e *estimates) rows(n logical.Node) uint64 { return e.of(n).Rows }

@@ -19,7 +19,8 @@ import (
 // them; aggregates of distinct values are split; projections that can fail move up;
 // conditions are simplified;
 // predicates move down to the scans and joins are ordered; outer joins move above
-// selective joins, and aggregates below joins; limits move down and into sorts;
+// selective joins, and aggregates below joins; joins that would compare all pairs get
+// keys or aggregated inputs; limits move down and into sorts;
 // subtrees without rows collapse; columns that nobody reads are dropped; and equal
 // subtrees become common tables.
 func Optimize(root logical.Node, metadata logical.Metadata) (logical.Node, error) {
@@ -46,7 +47,7 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 		return nil, err
 	}
 	sizes := &estimates{ctx: ctx, estimator: estimator}
-	if n = aggregateEagerly(sizes, liftOuterJoins(sizes, n)); sizes.err != nil {
+	if n = avoidAllPairs(sizes, aggregateEagerly(sizes, liftOuterJoins(sizes, n))); sizes.err != nil {
 		return nil, sizes.err
 	}
 	inline := func(n logical.Node) logical.Node { return inlineCommons(n, estimator) }

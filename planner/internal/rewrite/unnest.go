@@ -8,6 +8,9 @@ import (
 
 // throughUnnest pushes conditions on the columns that pass through.
 func (p *pushdown) throughUnnest(n *logical.Unnest, conds []logical.Expr) (logical.Node, error) {
+	if joined := joinAfterUnnest(n, conds); joined != nil {
+		return p.push(joined, conds)
+	}
 	passed := n.Passed()
 	moved, kept := divide(conds, !n.Outer, func(e logical.Expr) bool {
 		return logical.ColumnsWithin(e, 0, passed) && !logical.IsVolatile(e)

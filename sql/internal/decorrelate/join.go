@@ -199,7 +199,7 @@ func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner
 		return found, value
 	}
 	// A comparison that is NULL for some row leaves the answer open.
-	open := &planner.Call{Func: "is null", DataType: catalog.Boolean, Args: []planner.Expr{cond}}
+	open := isOpen(cond)
 	again := ir.MapColumns(open, func(c *planner.Column) planner.Expr {
 		if c.Index >= width {
 			return ir.ShiftColumn(c, 1)
@@ -223,6 +223,15 @@ func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner
 		},
 		Else: planner.BoolLiteral(false), DataType: catalog.Boolean,
 	}
+}
+
+// isOpen returns the test whether a condition that is not true is NULL. It tests each operand
+// of an OR alone, which the optimizer can do without comparing all pairs.
+func isOpen(cond planner.Expr) planner.Expr {
+	if or, ok := cond.(*planner.Call); ok && or.Func == "or" && len(or.Args) == 2 {
+		return planner.Or(isOpen(or.Args[0]), isOpen(or.Args[1]))
+	}
+	return &planner.Call{Func: "is null", DataType: catalog.Boolean, Args: []planner.Expr{cond}}
 }
 
 func isTrue(e planner.Expr) planner.Expr {
