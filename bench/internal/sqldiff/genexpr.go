@@ -249,6 +249,9 @@ func (g *generator) correlate(outer, inner *scope) *Expr {
 	if outer.outer != nil && g.chance(30) {
 		outer = outer.outer
 	}
+	if len(outer.columns) > 0 && g.chance(12) {
+		return g.rangeCondition(outer, inner)
+	}
 	for range 8 {
 		in := pick(g, inner.columns)
 		if out := outer.named(in.Type); len(out) > 0 && !in.Type.unordered() {

@@ -494,8 +494,17 @@ func (g *generator) join(left *From, ls *scope, large bool, nested int) (*From, 
 	return f, both, large || big
 }
 
-// joinCondition is an equality, with more conditions or not, or any condition.
+// joinCondition is a range or an equality, with more conditions or not, or any condition.
 func (g *generator) joinCondition(ls, rs, both *scope) *Expr {
+	if on := g.rangeCondition(ls, rs); on != nil && g.chance(25) {
+		if g.chance(30) {
+			on = conjunction(on, equality(g, ls, rs))
+		}
+		if g.chance(30) {
+			on = conjunction(on, g.rangeCondition(ls, rs))
+		}
+		return on
+	}
 	if on := equality(g, ls, rs); on != nil && g.chance(75) {
 		if g.chance(30) {
 			g.depth += 2 // without subqueries, which stand in inner joins only

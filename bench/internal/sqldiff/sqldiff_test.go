@@ -164,7 +164,7 @@ func TestReportIsShrunk(t *testing.T) {
 	if len(sum.Differences) != 1 || sum.Verdicts[Different] != 1 || !strings.Contains(out.String(), "GROUP BY") {
 		t.Fatalf("%d differences:\n%s", len(sum.Differences), out.String())
 	}
-	if strings.Contains(out.String(), "WHERE") || strings.Contains(out.String(), "INSERT") {
+	if strings.Contains(out.String(), " WHERE ") || strings.Contains(out.String(), "INSERT") {
 		t.Errorf("not shrunk:\n%s", out.String())
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
+	"skein/internal/exec/rangeindex"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/spill"
 	"skein/internal/exec/vec"
@@ -42,6 +43,8 @@ type buildSide struct {
 	starts []int32
 	rows   []int32
 	nulls  []int32 // stored rows with a null in a strict key
+	// ranges, if not nil, finds the candidates of a probe row in place of rows.
+	ranges *rangeindex.Index
 
 	hits  bitset // rows that have a match, where the join is to know
 	maybe bitset // of a mark join: rows for which a comparison was NULL
@@ -112,6 +115,9 @@ func (s *buildSide) load(ctx context.Context) error {
 	}
 	if len(s.spec.buildKeys) == 0 {
 		err = s.consume(ctx, func(b *columnar.Batch) error { return s.store.Append(b.Cols, b.Sel, b.Len) })
+		if err == nil {
+			err = s.indexRange(ctx, nil)
+		}
 		if err == nil {
 			err = s.makeSets()
 		}
@@ -296,6 +302,12 @@ func (s *buildSide) endProbe() bool {
 	return s.probing == 0
 }
 
+// free drops all that describes the stored rows, and releases the memory of the side.
+func (s *buildSide) free() {
+	s.table, s.ranges, s.starts, s.rows, s.nulls, s.hits, s.maybe, s.passed = nil, nil, nil, nil, nil, nil, nil, nil
+	s.acct.Close()
+}
+
 // release is called once by every part; the last one frees everything.
 func (s *buildSide) release() error {
 	s.mu.Lock()
@@ -305,8 +317,8 @@ func (s *buildSide) release() error {
 	if !last {
 		return nil
 	}
-	s.store, s.table, s.starts, s.rows, s.nulls, s.hits, s.maybe, s.passed = nil, nil, nil, nil, nil, nil, nil, nil
-	s.acct.Close()
+	s.store = nil
+	s.free()
 	err := s.input.Close()
 	if e := s.spill.close(); err == nil {
 		err = e

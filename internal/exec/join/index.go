@@ -42,8 +42,8 @@ func (s *buildSide) index(ctx context.Context) error {
 	if err := x.fill(ctx); err != nil {
 		return err
 	}
-	mem.Free(s.acct, x.keyOf)
-	return nil
+	defer mem.Free(s.acct, x.keyOf)
+	return s.indexRange(ctx, x.keyOf)
 }
 
 func newIndexer(s *buildSide) (*indexer, error) {

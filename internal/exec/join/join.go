@@ -25,8 +25,9 @@ type joinSpec struct {
 	strictProbe []int
 	keyTypes    []arrow.DataType
 	residual    planner.Expr
-	pairSchema  *arrow.Schema // left columns, then right ones: the residual's input
-	usedBuild   []bool        // by column: whether the residual reads it
+	ranged      *planner.JoinRange // the inequalities of the residual, or nil
+	pairSchema  *arrow.Schema      // left columns, then right ones: the residual's input
+	usedBuild   []bool             // by column: whether the residual reads it
 	usedProbe   []bool
 	// By column: whether no operator above reads it. Nil if all are read.
 	unreadBuild, unreadProbe []bool
@@ -135,6 +136,7 @@ func newJoinSpec(op *planner.HashJoin, left, right *arrow.Schema) (*joinSpec, er
 	if s.kind == planner.MarkJoin && len(s.strictBuild) > 0 && (len(op.On) > 1 || op.Residual != nil) {
 		s.nullable = nullComparison(op, left, right)
 	}
+	s.ranged = planner.RangeOf(op, left.NumFields(), right.NumFields())
 	used := make([]bool, s.pairSchema.NumFields())
 	ReadColumns(op.Residual, used)
 	ReadColumns(s.nullable, used)

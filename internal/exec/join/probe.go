@@ -12,6 +12,7 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
+	"skein/internal/exec/rangeindex"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 	"skein/planner"
@@ -28,9 +29,13 @@ type joinOp struct {
 	coder    *hashing.KeyEncoder // nil without keys
 	residual *eval.Evaluator
 	nullable *eval.Evaluator
-	quota    kernel.TextQuota // of both
+	quota    kernel.TextQuota // of all conditions
 	phase    joinPhase
 	closed   bool
+
+	search      *rangeindex.Search // nil unless the build side has a range index
+	beyondRange *eval.Evaluator    // the part of residual that the index does not answer, or nil
+	searches    int                // calls of search.Next
 
 	cur    probeState
 	pairs  pairList
@@ -97,6 +102,7 @@ func (j *joinOp) Close() error {
 	}
 	j.closed = true
 	j.quota.Close()
+	j.search.Close()
 	var err error
 	if j.sub != nil {
 		err = j.sub.Close()
@@ -160,6 +166,9 @@ func (j *joinOp) start(ctx context.Context) error {
 		// this part looks for.
 		j.phase = joinDone
 		return j.probe.Close()
+	case j.build.ranges != nil:
+		j.phase = joinFetch
+		return j.prepareRange()
 	default:
 		j.phase = joinFetch
 	}
@@ -199,6 +208,9 @@ func (j *joinOp) fetch(ctx context.Context) error {
 	if j.coder != nil {
 		j.cur.lookUp(j.coder, j.build.table)
 	}
+	if j.search != nil {
+		return j.startSearch(ctx)
+	}
 	return nil
 }
 
@@ -206,6 +218,8 @@ func (j *joinOp) fetch(ctx context.Context) error {
 func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
 	j.pairs.truncate(0)
 	switch {
+	case j.search != nil:
+		return j.matchRange(ctx)
 	case j.cur.byBuild:
 		return j.matchBuildBlocks(ctx)
 	case j.coder == nil:
@@ -224,7 +238,7 @@ func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
 	if j.cur.at >= j.cur.count {
 		j.phase = joinRest // the batch itself stays valid until probe.Next
 	}
-	return j.settle(ctx)
+	return j.settle(ctx, j.residual)
 }
 
 // matchKeys notes which rows have a match where nothing else is asked for.
@@ -284,13 +298,13 @@ func (j *joinOp) pair(rows []int32) bool {
 	return !full
 }
 
-// settle drops the pairs that the residual refuses and emits the others.
-func (j *joinOp) settle(ctx context.Context) (*columnar.Batch, error) {
+// settle drops the pairs that a condition refuses and emits the others. The condition may be nil.
+func (j *joinOp) settle(ctx context.Context, condition *eval.Evaluator) (*columnar.Batch, error) {
 	if j.pairs.len() == 0 {
 		return nil, nil
 	}
-	if j.residual != nil {
-		if err := j.filterPairs(ctx, j.residual); err != nil {
+	if condition != nil {
+		if err := j.filterPairs(ctx, condition); err != nil {
 			return nil, err
 		}
 	}

@@ -32,7 +32,7 @@ func (j *joinOp) matchAny(ctx context.Context) error {
 		}
 		j.pairs.addAll(j.cur.row(), candidates)
 	}
-	if _, err := j.settle(ctx); err != nil {
+	if _, err := j.settle(ctx, j.residual); err != nil {
 		return err
 	}
 	if j.cur.at == j.cur.count && !j.cur.nextRound(starts, until) {

@@ -66,6 +66,19 @@ func (p *probeState) dropMatched() bool {
 	return len(kept) > 0
 }
 
+// dropUnknownKeys deselects the rows whose key the build side lacks. It reports whether rows remain.
+func (p *probeState) dropUnknownKeys() bool {
+	kept := p.narrowed[:0]
+	for i, id := range p.ids[:p.count] {
+		if id >= 0 {
+			p.ids[len(kept)] = id
+			kept = append(kept, int32(vec.RowAt(p.sel, i)))
+		}
+	}
+	p.narrowed, p.sel, p.count = kept, kept, len(kept)
+	return len(kept) > 0
+}
+
 // nextRound restarts with the rows that have no match and more than tried candidates.
 // starts is buildSide.starts. It reports whether rows remain.
 func (p *probeState) nextRound(starts []int32, tried int) bool {

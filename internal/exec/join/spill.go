@@ -31,8 +31,7 @@ func (s *buildSide) startSpill(ctx context.Context, b *columnar.Batch) error {
 		return err
 	}
 	s.store.Free()
-	s.table, s.nulls, s.starts, s.rows, s.hits, s.maybe, s.passed = nil, nil, nil, nil, nil, nil, nil
-	s.acct.Close()
+	s.free()
 	if b == nil {
 		return nil
 	}

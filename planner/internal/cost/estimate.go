@@ -222,7 +222,11 @@ func (e Estimate) InnerJoin(r Estimate, on []logical.JoinKey, residual logical.E
 		out.fraction = float64(out.Rows) / float64(out.base)
 	}
 	out.Bytes = SaturatingMul(out.Rows, e.rowBytes()+r.rowBytes())
-	return out.Filter(residual)
+	out = out.Filter(residual)
+	if most := max(e.Rows, r.Rows); out.Rows > most && looksUpInterval(residual, len(e.Columns), len(out.Columns)) {
+		return out.share(float64(most) / float64(out.Rows))
+	}
+	return out
 }
 
 // keyDomain returns the number of values over which both keys of a join are spread, or 0

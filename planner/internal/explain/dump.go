@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -157,7 +158,7 @@ func operatorLine(p *physical.Plan, op physical.Operator, stack []*arrow.Schema)
 	case *physical.UnionAll:
 		return fmt.Sprintf("UnionAll of %d", op.Inputs)
 	case *physical.HashJoin:
-		return fmt.Sprintf("HashJoin %s %s build %s%s", op.Strategy, op.Kind, op.Build, joinCondition(top(2), top(1), op.On, op.Residual))
+		return joinText(op, top(2), top(1))
 	case *physical.MergeSort:
 		return "MergeSort " + sortOrder(top(1), op.Keys) + limitSuffix(op.Limit)
 	case *physical.TopK:
@@ -351,6 +352,26 @@ func boundText(b logical.FrameBound) string {
 		return string(b.Kind)
 	}
 	return b.Offset.String() + " " + string(b.Kind)
+}
+
+// joinText prints a join. For a join with a range it names what the build side is indexed by.
+func joinText(op *physical.HashJoin, left, right []arrow.Field) string {
+	text := fmt.Sprintf("%s %s build %s%s", op.Strategy, op.Kind, op.Build, joinCondition(left, right, op.On, op.Residual))
+	ranged := physical.RangeOf(op, len(left), len(right))
+	if ranged == nil {
+		return "HashJoin " + text
+	}
+	var operands []string
+	for _, b := range ranged.Bounds {
+		if operand := b.Build.String(); !slices.Contains(operands, operand) {
+			operands = append(operands, operand)
+		}
+	}
+	text += ", range index (" + strings.Join(operands, ", ") + ")"
+	if len(op.On) > 0 {
+		return "HashJoin " + text
+	}
+	return "RangeJoin " + text
 }
 
 func joinCondition(left, right []arrow.Field, on []logical.JoinKey, residual logical.Expr) string {

@@ -1,0 +1,221 @@
+package rangeindex
+
+import (
+	"context"
+	"math"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/sorting"
+	"skein/internal/exec/vec"
+	"skein/planner"
+)
+
+// Search looks up the rows of one probe batch at a time. It numbers them by their position in
+// the batch's selection. It serves one goroutine.
+type Search struct {
+	operands []*operand            // by bound
+	encoders []*sorting.KeyEncoder // by bound, for ranked values
+	keys     sorting.Keys
+	acct     *mem.Account // of keys
+
+	index  *Index
+	spans  []span   // by probe row
+	limits []uint64 // by probe row, one for each dimension of the tree
+	exact  bool
+
+	words  []uint64 // of one bound, by probe row
+	states []state
+}
+
+// span is the positions of an index that a probe row has still to look at.
+type span struct{ at, end int32 }
+
+// NewSearch returns a search for probe rows of a schema, in indexes that have these bounds.
+func NewSearch(bounds []planner.RangeBound, schema *arrow.Schema, budget *mem.Budget) (*Search, error) {
+	s := &Search{acct: mem.NewWorkingAccount(budget, "range join")}
+	for _, b := range bounds {
+		o, err := newOperand(b.Probe, schema, budget)
+		if err != nil {
+			return nil, err
+		}
+		encoder, err := newKeyEncoder(o.dataType())
+		if err != nil {
+			return nil, err
+		}
+		s.operands, s.encoders = append(s.operands, o), append(s.encoders, encoder)
+	}
+	return s, nil
+}
+
+// Close releases the memory of the search. It accepts a nil receiver.
+func (s *Search) Close() {
+	if s != nil {
+		s.index = nil
+		s.acct.Close()
+	}
+}
+
+// Start begins to look up the selected rows of b in x. groups has the group of each of them, or
+// is nil for group 0.
+func (s *Search) Start(ctx context.Context, x *Index, b *columnar.Batch, groups []int32) error {
+	n := b.Rows()
+	s.index, s.exact = x, x.exact
+	s.spans, s.words, s.states = vec.Resize(s.spans, n), vec.Resize(s.words, n), vec.Resize(s.states, n)
+	s.limits = vec.Resize(s.limits, n*x.tree.width)
+	clear(s.limits)
+	for i := range s.spans {
+		g := int32(0)
+		if groups != nil {
+			g = groups[i]
+		}
+		s.spans[i] = span{x.starts[g], x.starts[g+1]}
+	}
+	for i := range x.bounds {
+		if err := s.load(ctx, i, b); err != nil {
+			return err
+		}
+		s.apply(&x.bounds[i])
+	}
+	if x.reach != nil {
+		s.skipUnreached()
+	}
+	return nil
+}
+
+// load computes the words and states of a bound's probe operand.
+func (s *Search) load(ctx context.Context, bound int, b *columnar.Batch) error {
+	ranks := s.index.bounds[bound].ranks
+	return s.operands[bound].compute(ctx, b, s.states, func(at int, v *columnar.Vector, sel []int32, n int) error {
+		if ranks == nil {
+			sorting.Prefixes(s.words[at:at+n], v, sel, planner.SortKey{})
+			return nil
+		}
+		s.keys.Reset()
+		if err := s.encoders[bound].Encode(&s.keys, []*columnar.Vector{v}, sel, n, s.acct); err != nil {
+			return err
+		}
+		for i := range n {
+			s.words[at+i] = ranks.word(s.keys.Key(i))
+		}
+		return nil
+	})
+}
+
+// apply narrows the spans, or sets the limits, by the loaded words of a bound.
+func (s *Search) apply(b *indexedBound) {
+	x, flip := s.index, direction(&b.RangeBound)
+	for i := range s.spans {
+		span, limit := &s.spans[i], s.words[i]^flip
+		switch state := s.states[i]; {
+		case state == failed:
+			limit, s.exact = math.MaxUint64, false
+		case state == null && b.NullProbe:
+			limit = math.MaxUint64
+		case state == null, b.Strict && limit == 0:
+			if !b.open {
+				span.end = span.at
+				continue
+			}
+			limit, s.exact = 0, false // rows without a value share the word 0 with the least value
+		case b.Strict:
+			limit--
+		case b.open && limit == math.MaxUint64:
+			s.exact = false // NULL shares this word with the greatest value
+		}
+		s.words[i] = limit
+	}
+	if b.dimension < 0 {
+		x.cut(s.spans, s.words, b.Above != x.bounds[0].Above)
+		return
+	}
+	for i, limit := range s.words {
+		s.limits[i*x.tree.width+b.dimension] = limit
+	}
+}
+
+// lockstep is the number of binary searches that advance together, so that their cache misses
+// overlap.
+const lockstep = 32
+
+// cut narrows each span to the positions whose sorted word is at most its limit. With reversed
+// it tests the complement of the word, and so keeps the end of the span.
+func (x *Index) cut(spans []span, limits []uint64, reversed bool) {
+	var at, left [lockstep]int32
+	var below [lockstep]uint64
+	for from := 0; from < len(spans) && len(x.sorted) > 0; from += lockstep {
+		spans, limits, longest := spans[from:min(from+lockstep, len(spans))], limits[from:], int32(0)
+		for i, s := range spans {
+			at[i], left[i], below[i] = min(s.at, int32(len(x.sorted)-1)), s.end-s.at, limits[i]
+			if longest = max(longest, left[i]); reversed {
+				below[i] = ^limits[i] - 1
+			}
+		}
+		for ; longest > 1; longest -= longest >> 1 {
+			for i := range spans {
+				half := left[i] >> 1
+				at[i] += half & -int32(kernel.BoolToInt(x.sorted[at[i]+half] <= below[i]))
+				left[i] -= half
+			}
+		}
+		for i := range spans {
+			switch border := at[i] + int32(kernel.BoolToInt(x.sorted[at[i]] <= below[i])); {
+			case left[i] == 0:
+			case !reversed:
+				spans[i].end = border
+			case limits[i] != math.MaxUint64:
+				spans[i].at = border
+			}
+		}
+	}
+}
+
+// skipUnreached moves the start of each span past the positions that cannot be within its first
+// limit. Among intervals that overlap little, few positions remain.
+func (s *Search) skipUnreached() {
+	x := s.index
+	for i := range s.spans {
+		span, limit := &s.spans[i], s.limits[i*x.tree.width]
+		for back := 1; back <= int(span.end-span.at); back *= 2 {
+			if at := span.end - int32(back); x.reach[at] > limit {
+				span.at = at + 1
+				break
+			}
+		}
+	}
+}
+
+// Exact reports whether all rows that the search finds for this batch satisfy the bounds.
+func (s *Search) Exact() bool { return s.exact }
+
+// Finished reports whether probe row i has no more rows to find.
+func (s *Search) Finished(i int) bool { return s.spans[i].at >= s.spans[i].end }
+
+// Next appends the next stored rows for probe row i to dst. It appends n rows unless the probe
+// row is finished first.
+func (s *Search) Next(dst []int32, i, n int) []int32 {
+	x := s.index
+	at, end := int(s.spans[i].at), int(s.spans[i].end)
+	if x.tree.width == 0 {
+		end = min(end, at+n)
+		s.spans[i].at = int32(end)
+		return append(dst, x.rows[at:end]...)
+	}
+	limits := s.limits[i*x.tree.width:][:x.tree.width]
+	for ; n > 0; at++ {
+		if at = x.tree.next(at, end, limits); at >= end {
+			break
+		}
+		if row := x.rows[at]; x.done != nil && x.done(row) {
+			x.tree.remove(at)
+		} else {
+			dst = append(dst, row)
+			n--
+		}
+	}
+	s.spans[i].at = int32(min(at, end))
+	return dst
+}

@@ -1,0 +1,32 @@
+package cost
+
+import (
+	"slices"
+
+	"skein/planner/internal/logical"
+)
+
+// looksUpInterval reports whether a join condition bounds a value of one input from both sides
+// by values of the other. Such intervals seldom overlap much, so the join is estimated like one
+// on a foreign key.
+func looksUpInterval(cond logical.Expr, leftWidth, width int) bool {
+	onLeft := func(e logical.Expr) bool { return logical.ColumnsWithin(e, 0, leftWidth) }
+	onRight := func(e logical.Expr) bool { return logical.ColumnsWithin(e, leftWidth, width) }
+	var lows, highs []logical.Expr
+	for _, part := range logical.Conjuncts(cond) {
+		c, ok := part.(*logical.Call)
+		if !ok || !slices.Contains([]string{"<", "<=", ">", ">="}, c.Func) {
+			continue
+		}
+		low, high := c.Args[0], c.Args[1]
+		if c.Func[0] == '>' {
+			low, high = high, low
+		}
+		if logical.HasColumns(low) && logical.HasColumns(high) && (onLeft(low) && onRight(high) || onRight(low) && onLeft(high)) {
+			lows, highs = append(lows, low), append(highs, high)
+		}
+	}
+	return slices.ContainsFunc(lows, func(low logical.Expr) bool {
+		return slices.ContainsFunc(highs, func(high logical.Expr) bool { return logical.EqualExpr(low, high) })
+	})
+}
