@@ -1,6 +1,9 @@
 package storage
 
 import (
+	"errors"
+	"slices"
+
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
@@ -13,6 +16,9 @@ func (a *applier) absorb(c command.Absorb) (command.Result, error) {
 		return command.Result{Outcome: tx.outcome()}, nil
 	}
 	segments, err := a.st.segmentsOf(c.Subtransactions)
+	if why, ok := errors.AsType[*sqlstate.Error](err); ok {
+		return a.abort(c.Txn, why)
+	}
 	if err != nil || len(segments) > command.MaxSegments {
 		return a.abort(c.Txn, errStagedRowsLost())
 	}
@@ -50,7 +56,9 @@ func (st *tabletState) segmentsOf(subs []command.Subtransaction) (all []*stagedS
 			return nil, ErrNotStaged
 		}
 		segments, why := tx.inOrder(sub.Segments)
-		if why != nil {
+		if why != nil && why.Code == sqlstate.SerializationFailure { // a stale patch
+			return nil, why
+		} else if why != nil {
 			return nil, ErrNotStaged
 		}
 		for _, s := range segments {
@@ -86,15 +94,20 @@ func (t *transaction) sortDoomed() (own manifest.RowSet) {
 	return own
 }
 
-// markDead notes own rows as rows that nobody gets to see.
+// markDead notes the holes of patches, and own rows, as rows that nobody gets to see.
 func (t *transaction) markDead(own manifest.RowSet) {
-	if own.IsEmpty() {
-		return
-	}
 	for _, s := range t.segments {
+		dead := s.holes()
 		first, ids := firstUncommitted(s.id), own.Iterator()
 		for ids.AdvanceIfNeeded(first); ids.HasNext() && ids.PeekNext() < first+uint64(s.meta.Rows); {
-			t.effect.dead[s.seq] = append(t.effect.dead[s.seq], uint32(ids.Next()-first))
+			dead = append(dead, uint32(ids.Next()-first))
+		}
+		if len(dead) > len(s.holes()) { // It is a copy then.
+			slices.Sort(dead)
+			dead = slices.Compact(dead)
+		}
+		if len(dead) > 0 {
+			t.effect.dead[s.seq] = dead
 		}
 	}
 }

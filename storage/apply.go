@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
+	"skein/storage/internal/patch"
 	"skein/storage/internal/segment"
 )
 
@@ -66,7 +68,7 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 	}
 	t.store.opts.fault(kv.FaultApplied)
 	t.publish()
-	t.bury(deadData{space: a.st.space, instance: a.st.instance, segments: a.dead})
+	t.bury(a.st.deadData(a.dead))
 	if a.grown {
 		t.written.Store(t.store.opts.Now().UnixNano())
 	}
@@ -202,6 +204,11 @@ func (a *applier) abort(txn string, why *sqlstate.Error) (command.Result, error)
 
 func (a *applier) stage(c command.Stage) (command.Result, error) {
 	tx := a.st.txns[c.Txn]
+	if tx != nil && len(c.Patch) > 0 { // The segment of an applied patch has other parts.
+		if s := tx.segments[c.Seq]; s != nil && s.complete() && s.samePatch(c) {
+			return command.Result{Outcome: tx.outcome()}, nil
+		}
+	}
 	if tx != nil && tx.prepared {
 		if s := tx.segments[c.Seq]; s != nil && c.Part < s.parts && s.has(c.Part) {
 			return command.Result{Outcome: command.Prepared}, nil
@@ -215,6 +222,12 @@ func (a *applier) stage(c command.Stage) (command.Result, error) {
 	s := tx.segments[c.Seq]
 	if s == nil {
 		s = a.newStaged(tx, c.Seq, c.Parts, c.OnConflict)
+		if len(c.Patch) > 0 {
+			var err error
+			if s.patch, err = patch.Decode(c.Patch); err != nil {
+				return a.abort(c.Txn, sqlstate.New(sqlstate.ProtocolViolation, "staging a patch: %w", err))
+			}
+		}
 	}
 	if s.has(c.Part) {
 		return command.Result{Outcome: command.Staged}, nil
@@ -224,6 +237,11 @@ func (a *applier) stage(c command.Stage) (command.Result, error) {
 			return a.abort(c.Txn, why)
 		}
 		return command.Result{}, err
+	}
+	if s.patch != nil && s.complete() {
+		if err := a.applyPatch(s); err != nil {
+			return command.Result{}, err
+		}
 	}
 	a.t.store.opts.fault(kv.FaultStagePart)
 	s.saved = true
@@ -236,6 +254,10 @@ func checkStage(c command.Stage, tx *transaction) *sqlstate.Error {
 		return sqlstate.New(sqlstate.ProtocolViolation, "part %d of %d of a segment", c.Part, c.Parts)
 	case len(c.Data) == 0 || len(c.Data) > 2*segment.MaxPartBytes:
 		return sqlstate.New(sqlstate.ProtocolViolation, "a segment part of %d bytes", len(c.Data))
+	case len(c.Patch) > 0 && c.OnConflict != command.OnConflictError:
+		return sqlstate.New(sqlstate.ProtocolViolation, "a patch with a conflict mode")
+	case tx != nil && tx.segments[c.Seq] != nil && !tx.segments[c.Seq].samePatch(c):
+		return sqlstate.New(sqlstate.ProtocolViolation, "segment %d has parts of different patches", c.Seq)
 	case c.Seq >= command.MaxSegments:
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a transaction stages more than %d segments in one tablet", command.MaxSegments).
 			WithHint("load the data in several transactions")
@@ -264,7 +286,13 @@ func (a *applier) newStaged(tx *transaction, seq, parts uint32, mode command.Con
 func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate.Error, error) {
 	if part == 0 {
 		meta, err := segment.DecodeMeta(data)
-		if err == nil {
+		switch {
+		case err != nil:
+		case meta.Shared != nil:
+			err = errors.New("the segment shares the parts of another replica")
+		case s.patch != nil:
+			err = s.patch.Check(meta, a.t.Table())
+		default:
 			err = meta.CheckTable(a.t.Table())
 		}
 		if err == nil && meta.Parts != int(s.parts) {
@@ -320,11 +348,14 @@ func (a *applier) check(tx *transaction, promised, lists uint32) (*sqlstate.Erro
 	if why := a.checkDeletes(tx); why != nil {
 		return why, nil
 	}
+	if why := tx.checkSources(segments); why != nil {
+		return why, nil
+	}
 	if len(a.t.Table().PrimaryKey) > 0 {
 		return a.checkKeys(tx, nil, segments)
 	}
 	for _, s := range segments {
-		e.inserted += uint64(s.meta.Rows)
+		e.inserted += uint64(s.meta.Rows - len(s.holes()))
 	}
 	return nil, nil
 }
@@ -340,6 +371,10 @@ func (t *transaction) inOrder(promised uint32) ([]*stagedSegment, *sqlstate.Erro
 		s := t.segments[seq]
 		if s == nil || !s.complete() {
 			return nil, sqlstate.New(sqlstate.ProtocolViolation, "segment %d of transaction %s is not staged whole", seq, t.id)
+		}
+		if s.stale {
+			return nil, sqlstate.New(sqlstate.SerializationFailure, "could not serialize access due to concurrent update").
+				WithHint("run the transaction again")
 		}
 		out = append(out, s)
 	}
@@ -457,12 +492,10 @@ func (a *applier) forget(tx *transaction, dropData bool) error {
 				return err
 			}
 		}
-		if dropData {
-			chunks := 0
-			if s.meta != nil {
-				chunks = len(s.meta.Columns)
-			}
-			a.dead = append(a.dead, deadSegment{id: s.id, parts: int(s.parts), chunks: chunks})
+		if dropData && s.meta != nil {
+			a.dead = append(a.dead, deadSegmentOf(s.id, s.meta))
+		} else if dropData {
+			a.dead = append(a.dead, deadSegment{id: s.id, parts: int(s.parts)})
 		}
 	}
 	return nil

@@ -67,7 +67,7 @@ func (a *applier) changeHistory(removed []*manifest.HistorySegment, added []*man
 		if err := a.delete(historyKey(h.ID)); err != nil {
 			return history{}, err
 		}
-		a.dead = append(a.dead, deadSegment{id: h.ID, parts: h.Meta.Parts, chunks: len(h.Meta.Columns), history: true})
+		a.dead = append(a.dead, deadSegment{id: h.ID, parts: h.Meta.Parts, meta: h.Meta, history: true})
 	}
 	segments := make([]*manifest.HistorySegment, len(added))
 	for i, entry := range added {
@@ -103,7 +103,7 @@ func (t *Tablet) removeDead(v *view, cut *cutoffs) (found bool, err error) {
 			next.keys, rows = next.keys.Remove(s), rows+max(s.Meta.Rows, segment.BlockRows/8)
 			if s.AllDeleted(cut.expired) {
 				next.horizon = max(next.horizon, newMerge([]*manifest.Entry{s}, cut.moved, cut.expired).horizon)
-				a.dead = append(a.dead, deadSegment{id: s.ID, parts: s.Meta.Parts, chunks: len(s.Meta.Columns)})
+				a.dead = append(a.dead, deadSegmentOf(s.ID, s.Meta))
 			} else {
 				kept = append(kept, s)
 			}

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -215,10 +214,10 @@ func (c *checker) chunks(st *tabletState, id catalog.TabletID, segmentID uint64,
 
 // orphans counts the parts and marks of segments that are no more.
 func (c *checker) orphans(st *tabletState) error {
-	live := st.liveSegments()
+	live := st.liveKeys()
 	for _, kind := range []byte{keyPart, keyDeletes, keyHistoryRows} {
 		err := st.space.ScanKeys(c.txn, []byte{kind}, func(key []byte) error {
-			if len(key) < 9 || !live[binary.BigEndian.Uint64(key[1:])] {
+			if !live(key) {
 				c.report.Orphans++
 			}
 			return nil

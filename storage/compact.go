@@ -231,7 +231,7 @@ func (a *applier) storeParts(m *merge) (err error) {
 		err = batch.Commit()
 	}
 	if err != nil {
-		a.t.bury(deadData{space: a.st.space, instance: a.st.instance, segments: stored})
+		a.t.bury(a.st.deadData(stored))
 	}
 	return disk.WrapError(err, "writing tablet %d", a.t.id)
 }
@@ -317,7 +317,7 @@ func (a *applier) replace(m *merge, at int, next *segmentSet) error {
 		if err := a.delete(manifestKey(s.FirstRow)); err != nil {
 			return err
 		}
-		a.dead = append(a.dead, deadSegment{id: s.ID, parts: s.Meta.Parts, chunks: len(s.Meta.Columns), deletes: s.Deletes})
+		a.dead = append(a.dead, deadSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
 		next.keys = next.keys.Remove(s)
 	}
 	var merged []*manifest.Entry
@@ -447,7 +447,7 @@ func (t *Tablet) switchSegments(v *view, change func(a *applier, next *segmentSe
 	st.manifest, st.keys, st.history, st.horizon = next.manifest, next.keys, next.history, next.horizon
 	t.publish()
 	t.store.opts.fault(kv.FaultSwitched)
-	t.bury(deadData{space: st.space, instance: st.instance, segments: a.dead})
+	t.bury(st.deadData(a.dead))
 	return nil
 }
 

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"slices"
-	"sort"
 
 	"skein/sqlstate"
 	"skein/storage/internal/command"
@@ -88,7 +87,7 @@ func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 func anyGone(entries []*manifest.Entry, set *manifest.RowSet) bool {
 	for ids := range manifest.RowChunks(set, command.MaxDeleteRows) {
 		gone := false
-		missing := locate(entries, ids, func(i int, rows []uint32) {
+		missing := manifest.Locate(entries, ids, func(i int, rows []uint32) {
 			seg := entries[i]
 			gone = gone || seg.Dropped != 0 || seg.Deletes != nil && slices.ContainsFunc(rows, func(row uint32) bool {
 				_, dead := seg.Deletes.DeletedAt(int(row))
@@ -106,31 +105,6 @@ func (a *applier) concurrentDelete() *sqlstate.Error {
 	return sqlstate.New(sqlstate.SerializationFailure,
 		"could not serialize access to %q due to concurrent update", a.t.Table().Name).
 		WithHint("run the transaction again")
-}
-
-// locate finds the rows with the given ascending ids and passes them, by
-// segment, to visit; the slice is reused. It returns how many were not found:
-// compaction has dropped them.
-func locate(manifest []*manifest.Entry, ids []uint64, visit func(segment int, rows []uint32)) (missing int) {
-	var rows []uint32
-	for len(ids) > 0 {
-		i := sort.Search(len(manifest), func(i int) bool { return manifest[i].FirstRow > ids[0] }) - 1
-		if i < 0 {
-			missing++
-			ids = ids[1:]
-			continue
-		}
-		last := manifest[i].LastRow()
-		rows = rows[:0]
-		n, _ := slices.BinarySearch(ids, last+1)
-		rows = manifest[i].AppendRows(rows, ids[:n])
-		n = max(n, 1) // The first id may lie in the gap after the segment.
-		missing, ids = missing+n-len(rows), ids[n:]
-		if len(rows) > 0 {
-			visit(i, rows)
-		}
-	}
-	return missing
 }
 
 // own makes the elements of the manifest replaceable: readers hold the array
@@ -221,7 +195,7 @@ func (a *applier) mark(rows []uint64, ts uint64) (err error) {
 		return nil
 	}
 	a.own()
-	locate(a.st.manifest, rows, func(i int, rows []uint32) {
+	manifest.Locate(a.st.manifest, rows, func(i int, rows []uint32) {
 		seg := a.st.manifest[i]
 		if err != nil || seg.Dropped != 0 {
 			return

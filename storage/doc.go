@@ -22,6 +22,7 @@
 //	kv          batches, key spaces, snapshot streams, garbage collection
 //	records     ordered maps for other state machines
 //	chunks      reading of stored segments, key lookups
+//	patch       new versions of segments that share chunks
 //	hashindex   secondary indexes
 //	scan        pruning and parallel reading of a snapshot
 //	compaction  the choice of segments to merge

@@ -36,13 +36,6 @@ func (h history) with(removed, added []*manifest.HistorySegment) history {
 	return next
 }
 
-func (h history) bytes() (n uint64) {
-	for _, s := range h.segments {
-		n += s.Bytes()
-	}
-	return n
-}
-
 func (h *history) load(key, value []byte) error {
 	if len(key) != 9 {
 		return fmt.Errorf("key of a history segment of %d bytes", len(key))
@@ -99,21 +92,17 @@ func (t *Tablet) OldestTimestamp() uint64 { return t.view.Load().horizon }
 // HistoryBytes estimates the encoded size of the deleted rows that the replica keeps.
 func (t *Tablet) HistoryBytes() (n uint64) {
 	v := t.view.Load()
+	stored := v.storedBytes()
 	for _, s := range v.manifest {
-		n += deletedBytes(s)
+		n += stored.deleted(s)
 	}
-	return n + v.history.bytes()
+	return n + stored.history(v.history)
 }
 
 // LiveBytes is Bytes without the share of the deleted rows.
 func (t *Tablet) LiveBytes() (n uint64) {
 	for _, s := range t.view.Load().manifest {
-		n += uint64(s.Meta.HeaderBytes+s.Meta.ChunkBytes) - deletedBytes(s)
+		n += uint64(s.Meta.HeaderBytes+s.Meta.ChunkBytes) - storedBytes{}.deleted(s)
 	}
 	return n
-}
-
-// deletedBytes is the deleted rows' share of a segment's size.
-func deletedBytes(s *manifest.Entry) uint64 {
-	return uint64(s.Meta.HeaderBytes+s.Meta.ChunkBytes) * uint64(s.Meta.Rows-s.LiveRows()) / uint64(s.Meta.Rows)
 }

@@ -7,6 +7,7 @@ import (
 	"skein/internal/base/wire"
 	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
+	"skein/storage/internal/segment"
 )
 
 // Keys of a tablet's space, after the epoch:
@@ -21,7 +22,7 @@ import (
 //	'd' segment [page]     rows deleted from a segment: all, or of one page
 //	'o' segment            a history segment (local)
 //	'r' segment            the ids and times of its rows (local)
-//	'p' segment part       the bytes of a segment, as replicated
+//	'p' segment part       the bytes of a segment or a patch, which later segments may share
 //	'w' txn 0 number       what a prepared transaction's keys decided
 //	'x' txn                a prepared transaction
 //	'y' txn 0 seq          a staged segment
@@ -98,3 +99,8 @@ func commitRecordKey(txn string) []byte { return append([]byte{keyCommitRecord},
 func preparedKey(txn string) []byte { return append([]byte{keyPrepared}, txn...) }
 
 func finishedKey(n uint64) []byte { return append([]byte{keyFinished}, wire.BigEndian64(n)...) }
+
+// partOfKey reverses chunks.PartKey.
+func partOfKey(key []byte) segment.PartID {
+	return segment.PartID{Segment: binary.BigEndian.Uint64(key[1:]), Part: int(binary.BigEndian.Uint16(key[9:]))}
+}

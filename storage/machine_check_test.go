@@ -285,13 +285,16 @@ func TestAgainstModel(t *testing.T) {
 		mc.tab, mc.peer = mustTablet(t, mc.store, mc.table), mustTablet(t, peers, mc.table)
 		rt.Repeat(map[string]func(*rapid.T){
 			"stage": mc.stage, "delete": mc.stageDelete, "prepare": mc.prepare, "commit": mc.commit, "commit more": mc.commit,
-			"update": mc.update, "update more": mc.update, "bulk": mc.bulk, "pin": mc.pin, "pin more": mc.pin,
+			"update": mc.update, "update more": mc.update, "patch": mc.patch, "patch more": mc.patch, "bulk": mc.bulk, "pin": mc.pin, "pin more": mc.pin,
 			"truncate": mc.truncate, "abort": mc.abort, "abort more": mc.abort, "alter": mc.alter,
 			"compact": mc.compact, "age": mc.age, "age more": mc.age, "retain": mc.retain, "reopen": mc.reopen, "install": mc.install, "": mc.check,
 		})
 	})
 	if t.Logf("%d steps, %d reads of history segments", mc.steps, mc.archived); mc.archived == 0 {
 		t.Error("no read needed a history segment")
+	}
+	if t.Logf("%d patches shared chunks, %d did not", mc.shared, mc.rebuilt); mc.shared == 0 || mc.rebuilt == 0 {
+		t.Error("the patches took only one path")
 	}
 }
 

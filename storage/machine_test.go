@@ -50,6 +50,8 @@ type machine struct {
 	allowed   uint64             // greatest timestamp up to which history has been allowed to go
 	oldest    [2]uint64          // what the replicas named last
 	archived  int                // reads that needed history segments
+	// How often a replica has shared the chunks of a patch's source, or encoded the rows anew.
+	shared, rebuilt int
 }
 
 // formerModelTable is a definition that lasted until a timestamp.
@@ -355,7 +357,9 @@ func (mc *machine) abort(rt *rapid.T) {
 
 func (mc *machine) compact(*rapid.T) {
 	mc.allowed = max(mc.allowed, uint64(max(mc.now-max(2, mc.retention.Period.Microseconds()), 0))*modelTick)
-	settle(mc.t, mc.tab)
+	if settle(mc.t, mc.tab); len(mc.pinned) == 0 {
+		expectOnlyLiveParts(mc.t, mc.tab)
+	}
 }
 
 // retain changes the retention, or forgets all history.

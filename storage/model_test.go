@@ -21,6 +21,7 @@ type modelRow struct {
 	extra      int64
 	born       uint64
 	died       uint64 // 0 while it lives
+	hole       bool   // of a patch
 }
 
 type modelSegment struct {
@@ -32,6 +33,7 @@ type modelTxn struct {
 	segments []modelSegment
 	lists    [][]uint64
 	truncate bool
+	stale    bool // a source of one of its patches was gone when that came
 	prepared bool
 	effect   modelEffect
 }
@@ -46,6 +48,9 @@ type modelEffect struct {
 // decide works a transaction out row by row, as if each was a statement.
 func (m *model) decide(tx *modelTxn) sqlstate.Code {
 	tx.effect = modelEffect{deletes: make(map[uint64]bool)}
+	if tx.stale {
+		return sqlstate.SerializationFailure
+	}
 	if code := m.decideDeletes(tx); code != "" {
 		return code
 	}
@@ -62,6 +67,9 @@ func (m *model) decide(tx *modelTxn) sqlstate.Code {
 	for s, seg := range tx.segments {
 		e.born = append(e.born, make([]bool, len(seg.rows)))
 		for i, r := range seg.rows {
+			if r.hole {
+				continue
+			}
 			old, exists := committed[r.key]
 			if exists && m.held(tx, old) {
 				waits, exists = true, false

@@ -82,8 +82,9 @@ func (s *Store) historyByAge(after, upTo uint64) (pieces []historyPiece) {
 			add(r.Retired, t.LiveBytes()) // The meta group drops such a table for the same reason.
 		}
 		v := t.view.Load()
+		stored := v.storedBytes()
 		for _, seg := range v.manifest {
-			add(seg.LastDelete(), deletedBytes(seg))
+			add(seg.LastDelete(), stored.deleted(seg))
 			for _, d := range r.Columns {
 				if at := seg.Meta.ColumnIndex(d.Column.ID); at >= 0 {
 					add(d.Dropped, uint64(seg.Meta.Columns[at].Chunk.Size))
@@ -92,7 +93,7 @@ func (s *Store) historyByAge(after, upTo uint64) (pieces []historyPiece) {
 		}
 		for _, h := range v.history.segments {
 			for _, deleted := range h.Deleted[1:] {
-				add(deleted, h.Bytes()/manifest.Shares)
+				add(deleted, stored.of(h.ID, h.Meta)/manifest.Shares)
 			}
 		}
 	}

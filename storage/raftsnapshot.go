@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -58,18 +57,21 @@ func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 	// Damage must not spread: what is wrong here is an error here, not there.
 	st, err := readState(s.txn, s.space)
 	if err == nil {
+		err = st.loadMetas(s.txn, s.tablet.id, func(*segment.Meta) error { return nil })
+	}
+	if err == nil {
 		err = s.verify(st)
 	}
 	if err != nil {
 		return fail(err)
 	}
-	live := st.liveSegments()
+	live := st.liveKeys()
 	out, err := kv.NewSnapshotWriter(w, s.space, stop)
 	if err != nil {
 		return fail(err)
 	}
 	err = s.space.Scan(s.txn, nil, func(key, value []byte) error {
-		if (key[0] == keyPart || key[0] == keyDeletes || key[0] == keyHistoryRows) && !live[binary.BigEndian.Uint64(key[1:])] {
+		if (key[0] == keyPart || key[0] == keyDeletes || key[0] == keyHistoryRows) && !live(key) {
 			return nil // replaced by compaction or aborted, not deleted yet
 		}
 		if key[0] == keyIndexPage {
@@ -141,29 +143,23 @@ func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error
 	return st, st.checkParts(txn, t.id)
 }
 
-// checkParts verifies that every committed segment has all its parts.
+// checkParts verifies that every segment has all its parts.
 func (st *tabletState) checkParts(txn *badger.Txn, id catalog.TabletID) error {
-	parts := make(map[uint64]int)
+	parts := make(map[segment.PartID]bool)
 	err := st.space.ScanKeys(txn, []byte{keyPart}, func(key []byte) error {
 		if len(key) != 11 {
 			return fmt.Errorf("part key of %d bytes", len(key))
 		}
-		parts[binary.BigEndian.Uint64(key[1:])]++
+		parts[partOfKey(key)] = true
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	check := func(segmentID uint64, m *segment.Meta) {
-		if err == nil && parts[segmentID] != m.Parts {
-			err = disk.Corrupted(id, segmentID, "the set of parts", fmt.Errorf("%d of %d are there", parts[segmentID], m.Parts))
+	st.eachLivePart(func(holder uint64, p segment.PartID, stored bool) {
+		if err == nil && stored && !parts[p] {
+			err = disk.Corrupted(id, holder, "the set of parts", fmt.Errorf("part %d of segment %d is missing", p.Part, p.Segment))
 		}
-	}
-	for _, s := range st.manifest {
-		check(s.ID, s.Meta)
-	}
-	for _, h := range st.history.segments {
-		check(h.ID, h.Meta)
-	}
+	})
 	return err
 }

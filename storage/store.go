@@ -17,6 +17,7 @@ import (
 	"skein/storage/internal/cache"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
+	"skein/storage/internal/records"
 )
 
 // Options configure a Store. The zero value of every field but Dir has a
@@ -228,4 +229,19 @@ func (s *Store) DropTablet(ctx context.Context, id catalog.TabletID) error {
 		t.close()
 	}
 	return s.db.DropSpace(ctx, kv.TabletSpace, uint64(id))
+}
+
+// Records returns the group with the given id, empty if it never existed. If it
+// cannot be opened every method but Applied returns the reason.
+func (s *Store) Records(id uint64) *Records {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := s.records[id]; r != nil && !s.db.Closed() {
+		return r
+	}
+	r, ok := records.Open(s.db, id)
+	if ok {
+		s.records[id] = r
+	}
+	return r
 }

@@ -19,6 +19,7 @@ import (
 	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
+	"skein/storage/internal/patch"
 	"skein/storage/internal/segment"
 )
 
@@ -71,6 +72,7 @@ type tabletState struct {
 	horizon   uint64 // readers below it cannot be served
 	local     uint64 // last number of a local segment
 	rows      uint64
+	holders   *patch.Holders // of the space's parts
 }
 
 // view is what readers see. It is immutable.
@@ -98,16 +100,25 @@ type deadData struct {
 	seq      uint64
 	space    *kv.Space
 	instance uint64
+	holders  *patch.Holders
 	segments []deadSegment
 	whole    bool // all of the space
+}
+
+func (st *tabletState) deadData(segments []deadSegment) deadData {
+	return deadData{space: st.space, instance: st.instance, holders: st.holders, segments: segments}
 }
 
 type deadSegment struct {
 	id      uint64
 	parts   int
-	chunks  int
+	meta    *segment.Meta          // nil if nobody has read the segment
 	deletes *manifest.DeleteBitmap // whose records go with it
 	history bool                   // it is a history segment
+}
+
+func deadSegmentOf(id uint64, meta *segment.Meta) deadSegment {
+	return deadSegment{id: id, parts: meta.Parts, meta: meta}
 }
 
 // InDoubt is a transaction that is prepared and undecided.
@@ -287,7 +298,7 @@ func (t *Tablet) load(sp *kv.Space) (*tabletState, error) {
 // readState reads the records of a tablet's space; segments have no metadata
 // yet.
 func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
-	st := &tabletState{space: sp, txns: make(map[string]*transaction), finished: make(map[string]outcome), commits: make(map[string]CommitRecord)}
+	st := &tabletState{space: sp, holders: new(patch.Holders), txns: make(map[string]*transaction), finished: make(map[string]outcome), commits: make(map[string]CommitRecord)}
 	steps := []struct {
 		prefix byte
 		read   func(key, value []byte) error
@@ -317,6 +328,7 @@ func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match 
 	if err := st.loadMetas(txn, id, match); err != nil {
 		return err
 	}
+	st.countHolders()
 	if err := st.loadDeletes(txn); err != nil {
 		return err
 	}
@@ -427,9 +439,9 @@ func (st *tabletState) transaction(id string) *transaction {
 
 // loadMetas reads the metadata of all segments.
 func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match func(*segment.Meta) error) error {
-	read := func(id uint64) (meta *segment.Meta, err error) {
+	read := func(id uint64, whole bool) (meta *segment.Meta, err error) {
 		err = kv.Read(txn, st.space.Key(chunks.PartKey(id, 0)), func(part []byte) error {
-			if meta, err = segment.DecodeMeta(part); err == nil {
+			if meta, err = segment.DecodeMeta(part); err == nil && whole {
 				err = match(meta)
 			}
 			return err
@@ -437,19 +449,16 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 		if err != nil {
 			return nil, disk.Corrupted(tablet, id, "metadata", err)
 		}
-		if id&localSegment != 0 {
-			st.local = max(st.local, id&^localSegment)
-		}
 		return meta, nil
 	}
 	var err error
 	for _, s := range st.manifest {
-		if s.Meta, err = read(s.ID); err != nil {
+		if s.Meta, err = read(s.ID, true); err != nil {
 			return err
 		}
 	}
 	for _, h := range st.history.segments {
-		if h.Meta, err = read(h.ID); err != nil {
+		if h.Meta, err = read(h.ID, true); err != nil {
 			return err
 		}
 	}
@@ -458,7 +467,7 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 			if s.parts == 0 || !s.has(0) {
 				continue
 			}
-			if s.meta, err = read(s.id); err != nil {
+			if s.meta, err = read(s.id, s.patch == nil || s.complete() && !s.stale); err != nil {
 				return err
 			}
 		}
@@ -469,12 +478,11 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 // deleteOrphans deletes parts that nothing refers to: what aborted transactions
 // staged and compaction replaced before the last stop. Runs before readers.
 func (t *Tablet) deleteOrphans() error {
-	live := t.state.liveSegments()
+	live := t.state.liveKeys()
 	for _, kind := range []byte{keyPart, keyDeletes, keyHistoryRows, keyIndexPage} {
 		prefix := t.state.space.Key([]byte{kind})
 		err := t.store.db.DeleteKeys(context.Background(), prefix, func(key []byte) bool {
-			key = key[len(prefix):]
-			return len(key) < 8 || !live[binary.BigEndian.Uint64(key)]
+			return !live(key[len(prefix)-1:])
 		})
 		if err != nil {
 			return err
@@ -483,20 +491,17 @@ func (t *Tablet) deleteOrphans() error {
 	return nil
 }
 
-func (st *tabletState) liveSegments() map[uint64]bool {
-	live := make(map[uint64]bool, len(st.manifest))
-	for _, s := range st.manifest {
-		live[s.ID] = true
-	}
-	for _, h := range st.history.segments {
-		live[h.ID] = true
-	}
-	for _, tx := range st.txns {
-		for _, s := range tx.segments {
-			live[s.id] = true
+// liveKeys returns a function that reports whether a key that begins with its kind and a segment's id is
+// still needed. The state must have its metadata.
+func (st *tabletState) liveKeys() func(key []byte) bool {
+	segments, parts := map[uint64]bool{}, map[segment.PartID]bool{}
+	st.eachLivePart(func(holder uint64, p segment.PartID, _ bool) { segments[holder], parts[p] = true, true })
+	return func(key []byte) bool {
+		if key[0] == keyPart {
+			return len(key) == 11 && parts[partOfKey(key)]
 		}
+		return len(key) >= 9 && segments[binary.BigEndian.Uint64(key[1:])]
 	}
-	return live
 }
 
 // bury marks data as unneeded by views after the current one. The caller has
@@ -548,7 +553,14 @@ func (t *Tablet) deleteDead(d deadData) error {
 	defer batch.Discard()
 	for _, s := range d.segments {
 		for p := range s.parts {
-			if err := batch.Delete(d.space.Key(chunks.PartKey(s.id, p))); err != nil {
+			part := segment.PartID{Segment: s.id, Part: p}
+			if s.meta != nil {
+				part.Segment, part.Part = s.meta.Locate(s.id, p)
+			}
+			if !d.holders.Release(part) {
+				continue
+			}
+			if err := batch.Delete(d.space.Key(chunks.PartKey(part.Segment, part.Part))); err != nil {
 				return disk.WrapError(err, "deleting segment %d", s.id)
 			}
 		}
@@ -560,7 +572,9 @@ func (t *Tablet) deleteDead(d deadData) error {
 				return disk.WrapError(err, "deleting segment %d", s.id)
 			}
 		}
-		t.store.cache.DropSegment(d.instance, s.id, s.chunks)
+		if s.meta != nil {
+			t.store.cache.DropSegment(d.instance, s.id, len(s.meta.Columns))
+		}
 	}
 	return disk.WrapError(batch.Commit(), "deleting segments")
 }

@@ -11,6 +11,7 @@ import (
 	"skein/internal/base/wire"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
+	"skein/storage/internal/patch"
 	"skein/storage/internal/segment"
 )
 
@@ -19,6 +20,8 @@ import (
 const (
 	firstStagedVersion = 1
 	stagedVersion      = 2
+	// patchVersion is that of a staged segment that has come as a patch.
+	patchVersion = 3
 )
 
 // stagedSegment is a segment of an unfinished transaction.
@@ -32,6 +35,11 @@ type stagedSegment struct {
 	mode  command.ConflictMode
 	meta  *segment.Meta // nil until part 0 is here
 	saved bool          // has a 'y' record
+
+	// patch is set if the segment has come as one. When its last part is here, the fields above become
+	// those of the whole segment, unless the patch is stale.
+	patch *patch.Patch
+	stale bool
 }
 
 func (s *stagedSegment) has(part uint32) bool { return s.got[part>>3]&(1<<(part&7)) != 0 }
@@ -49,14 +57,22 @@ func (s *stagedSegment) encode() []byte {
 	b := append([]byte{stagedVersion}, wire.BigEndian64(s.id)...)
 	b = binary.BigEndian.AppendUint32(b, s.parts)
 	b = append(append(b, wire.BigEndian64(s.bytes)...), wire.BigEndian64(s.index)...)
-	return append(append(b, byte(s.mode)), s.got...)
+	if b = append(append(b, byte(s.mode)), s.got...); s.patch == nil {
+		return b
+	}
+	b = append(b, 0)
+	b[0] = patchVersion
+	if s.stale {
+		b[len(b)-1] = 1
+	}
+	return wire.AppendBytes(b, s.patch.Encoded)
 }
 
 func decodeStaged(seq uint32, value []byte) (*stagedSegment, error) {
 	r := wire.NewReader(value)
 	version := r.Byte()
-	if version < firstStagedVersion || version > stagedVersion {
-		return nil, fmt.Errorf("staged segment version %d, this release reads up to %d", version, stagedVersion)
+	if version < firstStagedVersion || version > patchVersion {
+		return nil, fmt.Errorf("staged segment version %d, this release reads up to %d", version, patchVersion)
 	}
 	s := &stagedSegment{seq: seq, id: r.BigEndian64(), saved: true}
 	if b := r.Take(4); b != nil {
@@ -67,6 +83,13 @@ func decodeStaged(seq uint32, value []byte) (*stagedSegment, error) {
 		s.mode = command.ConflictMode(r.Byte())
 	}
 	s.got = append(s.got, r.Take(uint64(s.parts+7)/8)...)
+	if version == patchVersion {
+		var err error
+		s.stale = r.Byte() == 1
+		if s.patch, err = patch.Decode(r.Bytes()); err != nil {
+			return nil, err
+		}
+	}
 	return s, r.Done()
 }
 

@@ -18,6 +18,9 @@ import (
 // RowSet is a compressed set of RowIDs.
 type RowSet = manifest.RowSet
 
+// AddRows adds RowIDs to a set. See [manifest.AddRows].
+func AddRows(set *RowSet, ids []uint64) { manifest.AddRows(set, ids) }
+
 // Uncommitted is what an open transaction has done to a tablet.
 type Uncommitted struct {
 	// Subtransactions have staged its rows.
@@ -61,6 +64,9 @@ func (s *Snapshot) overlay(own *Uncommitted) error {
 		added := make([]*manifest.Entry, len(segments))
 		for i, s := range segments {
 			added[i] = manifest.NewEntry(s.id, s.meta, firstUncommitted(s.id), []manifest.CommitRun{{TS: always}})
+			if holes := s.holes(); len(holes) > 0 {
+				added[i].Deletes, _ = added[i].Deletes.With(s.meta.Rows, holes, always)
+			}
 		}
 		v.add(added)
 	}
@@ -145,7 +151,7 @@ func (s *Snapshot) hide(deleted *RowSet) {
 
 // hideRows replaces the entries that have one of the rows. It returns how many rows none has.
 func hideRows(entries []*manifest.Entry, ids []uint64) (missing int) {
-	return locate(entries, ids, func(i int, rows []uint32) {
+	return manifest.Locate(entries, ids, func(i int, rows []uint32) {
 		entry := *entries[i]
 		entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, rows, always)
 		entries[i] = &entry

@@ -48,7 +48,10 @@ func (a *applier) checkKeys(tx *transaction, checked, segments []*stagedSegment)
 	for _, s := range segments {
 		set := c.add(s)
 		check := c.strict
-		if s.mode != command.OnConflictError {
+		if set.patched {
+			c.e.inserted += uint64(s.meta.Rows - len(s.holes()))
+			check = func(set *keySet) ([]byte, error) { return c.againstEarlier(set, nil) }
+		} else if s.mode != command.OnConflictError {
 			check = func(set *keySet) ([]byte, error) { return nil, c.lenient(set, s.mode) }
 		}
 		if dup, err := check(set); err != nil || len(dup) > 0 {
@@ -75,7 +78,7 @@ func (a *applier) checkKeys(tx *transaction, checked, segments []*stagedSegment)
 
 // add appends the set of a segment, less the rows that the transaction has deleted again.
 func (c *keyCheck) add(s *stagedSegment) *keySet {
-	set := &keySet{a: c.a, id: s.id, meta: s.meta, seq: s.seq}
+	set := &keySet{a: c.a, id: s.id, meta: s.meta, seq: s.seq, patched: s.patch != nil}
 	for _, row := range c.e.dead[s.seq] {
 		set.dead.set(int(row), s.meta.Rows)
 	}
@@ -112,8 +115,21 @@ func (c *keyCheck) strict(set *keySet) (best []byte, err error) {
 		best = bytes.Clone(key)
 		return false
 	})
+	if err != nil {
+		return nil, err
+	}
+	return c.againstEarlier(set, best)
+}
+
+// againstEarlier returns the smallest key that the set shares with an earlier one, if that is below another key.
+// This is all that a patch needs: its keys are those of distinct committed rows that the transaction deletes.
+func (c *keyCheck) againstEarlier(set *keySet, below []byte) (best []byte, err error) {
+	best = below
 	for i := 0; err == nil && i < len(c.sets)-1; i++ {
 		earlier := c.sets[i]
+		if set.patched && earlier.patched {
+			continue
+		}
 		err = set.each(earlier, func(key []byte, row, other int) bool {
 			if len(best) > 0 && bytes.Compare(key, best) >= 0 {
 				return false
@@ -353,8 +369,9 @@ type keySet struct {
 	sorted *segment.SortedKeys
 	hashes []uint64 // by sorted position, 0 when not computed yet
 
-	seq  uint32 // of a new segment
-	dead bitset // of a new segment: rows that nobody will see
+	patched bool   // a new segment that has come as a patch
+	seq     uint32 // of a new segment
+	dead    bitset // of a new segment: rows that nobody will see
 }
 
 // repeated lists the rows of keys that occur more than once in the set, each

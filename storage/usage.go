@@ -22,11 +22,12 @@ type Usage struct {
 // Usage lists the store's directory, and reads no rows.
 func (s *Store) Usage() (u Usage, err error) {
 	for _, t := range s.openTablets() {
-		u.HistoryBytes += t.view.Load().history.bytes()
+		v := t.view.Load()
+		u.HistoryBytes += v.storedBytes().history(v.history)
 		if t.compacting.Load() {
 			u.Compacting++
 		}
-		for _, seg := range t.view.Load().manifest {
+		for _, seg := range v.manifest {
 			if seg.Dropped == 0 && seg.Meta.Rows > 0 {
 				u.LiveBytes += uint64(seg.Meta.ChunkBytes) * uint64(seg.LiveRows()) / uint64(seg.Meta.Rows)
 			}

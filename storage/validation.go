@@ -33,6 +33,9 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 		for i, seg := range list {
 			if seg.MaxTS > ts {
 				entry := *seg
+				if rows := neverSeen(seg); len(rows) > 0 {
+					entry.Deletes = entry.Deletes.Backdated(seg.Meta.Rows, rows, always)
+				}
 				entry.Commits, entry.MinTS, entry.MaxTS = []manifest.CommitRun{{TS: always}}, always, always
 				list[i] = &entry
 			}
@@ -49,6 +52,19 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 	}
 	v.add(added)
 	return s, nil
+}
+
+// neverSeen returns the rows of a segment that were deleted as they were inserted, such as the holes of a patch.
+func neverSeen(s *manifest.Entry) (rows []uint32) {
+	if !stillborn(s) {
+		return nil
+	}
+	s.Deletes.Each(func(d manifest.Tombstone) {
+		if !s.Visible(int(d.Row), d.TS-1) {
+			rows = append(rows, d.Row)
+		}
+	})
+	return rows
 }
 
 // CertainSnapshot returns the rows that a prepared transaction can rely on, whatever becomes of

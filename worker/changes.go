@@ -36,13 +36,13 @@ func (w *write) addDeletes(batch *columnar.Batch) error {
 	if err != nil {
 		return err
 	}
-	ids := columnar.Values[int64](v)
+	ids := columnar.Values[uint64](v)
 	for len(ids) > 0 {
 		n := min(len(ids), deleteListRows-len(w.deletes.pending))
-		for _, id := range ids[:n] {
-			w.deletes.pending = append(w.deletes.pending, uint64(id))
+		if w.deletes.lists > 0 && len(w.deletes.pending) == 0 { // Most lists after the first become full too.
+			w.deletes.pending = make([]uint64, 0, deleteListRows)
 		}
-		ids = ids[n:]
+		w.deletes.pending, ids = append(w.deletes.pending, ids[:n]...), ids[n:]
 		if len(w.deletes.pending) == deleteListRows {
 			if err := w.stageList(); err != nil {
 				return err

@@ -124,3 +124,15 @@ func (s *fragmentService) mayEnd(claims *flightproto.Claims, statement string) (
 	}
 	return len(envelopes) > 0, nil
 }
+
+// renew answers skein.renew.
+func (s *fragmentService) renew(ctx context.Context, request *pb.RenewRequest) (*pb.RenewResponse, error) {
+	if request.GetQueryId() == "" || request.GetLeaseMillis() == 0 {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a renewal needs a query id and a lease")
+	}
+	if err := s.auth.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
+		return nil, err
+	}
+	lease := min(time.Duration(request.GetLeaseMillis())*time.Millisecond, s.cfg.maxLease)
+	return &pb.RenewResponse{}, s.registry.renew(request.GetQueryId(), planner.FragmentID(request.GetFragment()), s.now().Add(lease))
+}

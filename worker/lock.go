@@ -243,7 +243,7 @@ func (w *write) lockRows(ids []uint64) error {
 	wanted := w.lockRequest()
 	// The flagged ids come last. Their transaction has locked them already, if anyone can see them.
 	n, _ := slices.BinarySearch(ids, storage.LockedRow)
-	if wanted.Rows.AddMany(ids[:n]); !w.service.locks.Try(wanted) {
+	if storage.AddRows(&wanted.Rows, ids[:n]); !w.service.locks.Try(wanted) {
 		return w.errLocked()
 	}
 	return nil

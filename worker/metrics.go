@@ -35,6 +35,12 @@ func registerMetrics(to prometheus.Registerer, fragments *fragmentService, write
 			return n
 		}),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "skein_worker_update_shared_rows_total", Help: "Rows that came as changed columns and were staged without their other columns.",
+		}, func() float64 { return float64(writes.sharedRows.Load()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "skein_worker_update_copied_rows_total", Help: "Rows that came as changed columns and were staged with a copy of their other columns.",
+		}, func() float64 { return float64(writes.copiedRows.Load()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "skein_worker_spilled_bytes_total", Help: "Bytes that operators out of memory have written to disk.",
 		}, func() float64 { return float64(fragments.spilled.Load()) }),
 	} {

@@ -72,16 +72,29 @@ func (s *writeService) receive(ctx context.Context, first *flight.FlightData, st
 	if header.GetDeletes() {
 		schema = rowIDSchema()
 	}
+	var patch *patchWrite
+	if len(header.GetChangedColumns()) > 0 {
+		if patch, err = w.patching(); err != nil {
+			return nil, err
+		}
+		defer patch.release()
+		schema = patch.schema
+	}
 	sentOnce := sync.OnceValue(w.sentOnce)
 	incoming := s.read(ctx, &replay{first: first, rest: stream}, schema)
 	for {
 		select {
 		case in := <-incoming:
+			if in.err == nil && in.batch == nil && patch != nil {
+				in.err = patch.end()
+			}
 			if in.err == nil && in.batch == nil {
 				return w.finish()
 			}
 			switch {
 			case in.err != nil:
+			case patch != nil:
+				in.err = patch.add(in.batch)
 			case header.GetDeletes():
 				in.err = w.addDeletes(in.batch)
 			default:

@@ -469,3 +469,21 @@ func (r *registry) size() (queries, fragments int) {
 	defer r.mu.Unlock()
 	return len(r.queries), r.count
 }
+
+// renew lets the lease of a query end no earlier than at a time, for a fragment
+// that nobody reads yet.
+func (r *registry) renew(queryID string, id planner.FragmentID, lease time.Time) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f, err := r.fragment(queryID, id)
+	if err != nil {
+		return err
+	}
+	if f.running {
+		return sqlstate.New(sqlstate.ObjectInUse, "fragment %d of query %s is already being read", id, queryID)
+	}
+	if lease.After(f.query.lease) {
+		f.query.lease = lease
+	}
+	return nil
+}

@@ -100,38 +100,50 @@ func (w *write) flush() error {
 	if w.rows == 0 {
 		return nil
 	}
-	weight := min(w.bytes, w.service.cfg.writeBytes)
-	if err := w.service.memory.Acquire(w.ctx, weight); err != nil {
-		return w.cause()
-	}
-	batches, seq := w.pending, w.segments
+	batches, bytes := w.pending, w.bytes
 	w.pending, w.rows, w.bytes = nil, 0, 0
-	w.segments++
-	w.touched = true
-	w.group.Go(func() error {
-		defer w.service.memory.Release(weight)
+	return w.startSegment(bytes, func(seq uint32) error {
 		segment, err := w.service.encode(w.ctx, w.table, batches)
 		if err != nil {
 			return err
 		}
-		return w.stage(seq, segment)
+		return w.stage(seq, segment, nil)
+	})
+}
+
+// startSegment has the group stage the next segment, whose rows take so much memory until then.
+func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
+	weight := min(bytes, w.service.cfg.writeBytes)
+	if err := w.service.memory.Acquire(w.ctx, weight); err != nil {
+		return w.cause()
+	}
+	seq := w.segments
+	w.segments++
+	w.touched = true
+	w.group.Go(func() error {
+		defer w.service.memory.Release(weight)
+		return stage(seq)
 	})
 	return nil
 }
 
 // encode encodes one segment when one of the server's encoders is free.
 func (s *writeService) encode(ctx context.Context, table *catalog.Table, batches []*columnar.Batch) (*storage.Segment, error) {
+	return s.encodeWith(ctx, func() (*storage.Segment, error) { return storage.EncodeSegment(table, batches) })
+}
+
+func (s *writeService) encodeWith(ctx context.Context, encode func() (*storage.Segment, error)) (*storage.Segment, error) {
 	select {
 	case s.encoders <- struct{}{}:
 		defer func() { <-s.encoders }()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	return storage.EncodeSegment(table, batches)
+	return encode()
 }
 
-// stage proposes the parts of a segment, several at once.
-func (w *write) stage(seq uint32, segment *storage.Segment) error {
+// stage proposes the parts of a segment, several at once. patch is nil for whole rows.
+func (w *write) stage(seq uint32, segment *storage.Segment, patch []byte) error {
 	parts := segment.Parts()
 	group, ctx := errgroup.WithContext(w.ctx)
 	for i, part := range parts {
@@ -144,7 +156,7 @@ func (w *write) stage(seq uint32, segment *storage.Segment) error {
 			defer func() { <-w.slots }()
 			return w.propose(ctx, storage.Stage{
 				Txn: w.header.GetTransactionId(), Seq: seq, Part: uint32(i), Parts: uint32(len(parts)), Data: part,
-				OnConflict: conflictMode(w.header),
+				OnConflict: conflictMode(w.header), Patch: patch,
 			})
 		})
 	}
@@ -214,7 +226,7 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 		return w.commit(storage.Commit{Inline: parts[0], OnConflict: conflictMode(w.header), InlineDelete: deleted})
 	}
 	w.segments, w.touched = 1, true
-	if err := w.stage(0, segment); err != nil {
+	if err := w.stage(0, segment, nil); err != nil {
 		return nil, w.fail(err)
 	}
 	return w.commit(storage.Commit{Segments: 1, InlineDelete: deleted})

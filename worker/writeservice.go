@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -36,6 +37,9 @@ type writeService struct {
 	tableWaits tableWaits
 
 	snapshots snapshots
+
+	// These count the rows of patchWrites, by what became of their unchanged columns.
+	sharedRows, copiedRows atomic.Uint64
 }
 
 // lockObserver is a Node that avoids moving the leaders that hold locks.

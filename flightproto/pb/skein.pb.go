@@ -5437,10 +5437,13 @@ type WriteHeader struct {
 	// stale metadata; 0 is not compared.
 	TableVersion uint64 `protobuf:"varint,11,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
 	// With auto_commit: as in TransactRequest.
-	Since         uint64 `protobuf:"varint,12,opt,name=since,proto3" json:"since,omitempty"`
-	Draft         []byte `protobuf:"bytes,13,opt,name=draft,proto3" json:"draft,omitempty"` // as in TabletScan
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Since uint64 `protobuf:"varint,12,opt,name=since,proto3" json:"since,omitempty"`
+	Draft []byte `protobuf:"bytes,13,opt,name=draft,proto3" json:"draft,omitempty"` // as in TabletScan
+	// The stream's batches hold the ids of rows that the transaction deletes, and the values of the
+	// columns with these ordinals. The new rows have the old values in all other columns.
+	ChangedColumns []uint32 `protobuf:"varint,14,rep,packed,name=changed_columns,json=changedColumns,proto3" json:"changed_columns,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WriteHeader) Reset() {
@@ -5560,6 +5563,13 @@ func (x *WriteHeader) GetSince() uint64 {
 func (x *WriteHeader) GetDraft() []byte {
 	if x != nil {
 		return x.Draft
+	}
+	return nil
+}
+
+func (x *WriteHeader) GetChangedColumns() []uint32 {
+	if x != nil {
+		return x.ChangedColumns
 	}
 	return nil
 }
@@ -7234,7 +7244,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06blocks\x18\x03 \x01(\x04R\x06blocks\x12\x1f\n" +
 	"\vblocks_read\x18\x04 \x01(\x04R\n" +
 	"blocksRead\x12\x12\n" +
-	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xfd\x03\n" +
+	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xa6\x04\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +
@@ -7251,7 +7261,8 @@ const file_skein_proto_rawDesc = "" +
 	"onConflict\x12#\n" +
 	"\rtable_version\x18\v \x01(\x04R\ftableVersion\x12\x14\n" +
 	"\x05since\x18\f \x01(\x04R\x05since\x12\x14\n" +
-	"\x05draft\x18\r \x01(\fR\x05draft\"0\n" +
+	"\x05draft\x18\r \x01(\fR\x05draft\x12'\n" +
+	"\x0fchanged_columns\x18\x0e \x03(\rR\x0echangedColumns\"0\n" +
 	"\n" +
 	"OnConflict\x12\t\n" +
 	"\x05ERROR\x10\x00\x12\n" +

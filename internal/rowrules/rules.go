@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/planner"
 	"skein/sql/bind"
 )
 
@@ -57,6 +58,21 @@ func New(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, er
 		r.violated = append(r.violated, compiled)
 	}
 	return r, nil
+}
+
+// GeneratedFrom returns the ordinals of the columns that a table's generated columns read.
+func GeneratedFrom(ctx context.Context, t *catalog.Table) (ordinals []int, err error) {
+	for i := range t.Columns {
+		if t.Columns[i].Generated == "" {
+			continue
+		}
+		e, err := bind.Generated(ctx, t, &t.Columns[i])
+		if err != nil {
+			return nil, err
+		}
+		ordinals = append(ordinals, planner.ColumnsOf(e, len(t.Columns))...)
+	}
+	return ordinals, nil
 }
 
 // Generate passes the rows of b to emit with their generated columns computed. The

@@ -28,7 +28,7 @@ type Analysis struct {
 	Queries []*QueryProfile
 	// Omitted counts the later queries.
 	Omitted int
-	// WritePath says how inserted rows reached their table.
+	// WritePath says how inserted or updated rows reached their table.
 	WritePath string
 }
 

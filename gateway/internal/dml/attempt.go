@@ -46,6 +46,8 @@ type attempts struct {
 // after returns the step that follows a failed attempt.
 func (a *attempts) after(err error) nextStep {
 	switch {
+	case errors.Is(err, errNeedsWholeRows):
+		return runAsIs
 	case a.in != nil && txn.IsConflict(err) && a.in.RenewSnapshot(): // It keeps the locks that it has won.
 		return runAsIs
 	case a.transactions == 0 && a.replans+1 < changeAttempts && retry.NeedsReplan(err) && !retry.IsPartial(err):
@@ -87,6 +89,7 @@ func (e *Executor) changeRows(ctx context.Context, r Request, body attemptFunc) 
 		if err == nil || ctx.Err() != nil {
 			break
 		}
+		r.patchInterrupted = r.patchInterrupted || errors.Is(err, errNeedsWholeRows)
 	}
 	return done, retry.Cause(ctx, err)
 }
@@ -95,6 +98,7 @@ func (e *Executor) changeRows(ctx context.Context, r Request, body attemptFunc) 
 func (e *Executor) attempt(ctx context.Context, r Request, body attemptFunc) (done Result, err error) {
 	r.Analysis.Reset()
 	c := &change{executor: e, id: r.ID, st: r.Statement, run: body, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
+	c.alone, c.patchInterrupted = len(r.Sets) == 1, r.patchInterrupted
 	once := func(ctx context.Context) (err error) {
 		done, err = c.runWithActions(ctx, r.Sets)
 		return err
@@ -112,6 +116,8 @@ func (e *Executor) attempt(ctx context.Context, r Request, body attemptFunc) (do
 	}
 	done.Returning.Close() // A foreign key may have failed after the statement.
 	switch {
+	case c.w != nil && c.w.PatchInterrupted() && ctx.Err() == nil:
+		err = c.needsWholeRows(err)
 	case c.upserts && (errors.Is(err, txn.ErrKeyTaken) || in == nil && sqlstate.CodeOf(err) == sqlstate.UniqueViolation):
 		// The upsert has looked its key up at the snapshot, and another transaction has inserted it since.
 		err = txn.ConcurrentUpdate(c.w.Table())

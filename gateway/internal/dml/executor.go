@@ -78,6 +78,8 @@ type Request struct {
 	Statement *compiler.Statement   // the compiled statement
 	Sets      [][]*planner.Literal  // the parameter sets; at least one
 	Analysis  *coordinator.Analysis // collects measurements for EXPLAIN ANALYZE; may be nil
+
+	patchInterrupted bool // an earlier attempt has ended with errNeedsWholeRows
 }
 
 // Result is the outcome of a statement.
@@ -100,6 +102,10 @@ type change struct {
 	upserts bool
 	// fills says that the table is hidden. Its rows are committed at once, even in a transaction.
 	fills bool
+	// alone says that the change is a whole statement with one set of parameters.
+	alone bool
+	// patchInterrupted is as in Request.
+	patchInterrupted bool
 	// affected are the keys that an upsert has written.
 	affected map[string]bool
 	queries  int
@@ -176,11 +182,15 @@ func (c *change) eachSet(f func(context.Context, sql.Bound) error) func(context.
 
 // query runs a plan at the statement's snapshot.
 func (c *change) query(ctx context.Context, root planner.Node, emit coordinator.BatchFunc) error {
-	c.queries++
 	optimized, err := c.executor.compiler.Optimize(ctx, root)
 	if err != nil {
 		return err
 	}
+	return c.queryOptimized(ctx, optimized, emit)
+}
+
+func (c *change) queryOptimized(ctx context.Context, optimized planner.Node, emit coordinator.BatchFunc) error {
+	c.queries++
 	return c.executor.coordinator.Run(ctx, fmt.Sprintf("%s-q%d", c.id, c.queries), &coordinator.Job{Root: optimized, Results: c.results}, coordinator.Sink{
 		Batch: emit, Snapshot: c.snapshot, Analysis: c.analysis, Verify: c.executor.compiler.Verifier(c.st),
 	})

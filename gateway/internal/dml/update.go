@@ -20,13 +20,34 @@ func attemptUpdate(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 	}
 	return c.together(ctx, b.Table, sets, c.eachSet(func(ctx context.Context, bound sql.Bound) error {
 		c.w.Assigned = b.Columns
-		return c.updateRows(ctx, bound)
+		if !c.alone {
+			return c.updateRows(ctx, bound)
+		}
+		plan, err := c.executor.planUpdate(ctx, bound.(*sql.Update), c.patchInterrupted)
+		if c.analysis != nil {
+			c.analysis.WritePath = plan.path
+		}
+		if err == nil && plan.patch != nil {
+			err = c.w.StartPatch(ctx, plan.patch)
+		}
+		if err != nil {
+			return err
+		}
+		return c.runUpdate(ctx, bound.(*sql.Update), plan)
 	}))
 }
 
-// updateRows replaces the rows that an UPDATE finds by new ones.
+// updateRows replaces the rows that an UPDATE finds by whole new ones.
 func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 	b := bound.(*sql.Update)
+	root, err := c.executor.compiler.Optimize(ctx, b.Source)
+	if err != nil {
+		return err
+	}
+	return c.runUpdate(ctx, b, updatePlan{root: root})
+}
+
+func (c *change) runUpdate(ctx context.Context, b *sql.Update, plan updatePlan) error {
 	once := c.rowSet(b.Joined)
 	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
 		return err
@@ -35,7 +56,7 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 	if err != nil {
 		return err
 	}
-	return c.query(ctx, b.Source, func(rows *columnar.Batch) error {
+	return c.queryOptimized(ctx, plan.root, plan.widened(b, func(rows *columnar.Batch) error {
 		rows, err := once.first(rows)
 		if err != nil {
 			return err
@@ -44,7 +65,12 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 			return err
 		}
 		row := rows.Cols[2:]
-		if err := c.write(ctx, &columnar.Batch{Cols: row[:len(b.Table.Columns)], Len: rows.Len, Sel: rows.Sel}); err != nil {
+		if plan.patch != nil {
+			err = c.w.WritePatch(ctx, rows)
+		} else {
+			err = c.write(ctx, &columnar.Batch{Cols: row[:len(b.Table.Columns)], Len: rows.Len, Sel: rows.Sel})
+		}
+		if err != nil {
 			return err
 		}
 		rows = &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel}
@@ -52,5 +78,5 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 			return err
 		}
 		return c.returnStored(ctx, rows)
-	})
+	}))
 }

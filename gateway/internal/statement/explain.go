@@ -52,7 +52,7 @@ func planExplain(ctx context.Context, e *Executor, q *Query, _ *bind.Explain, se
 type explanation struct {
 	Statement     string           `json:"statement"`
 	Table         string           `json:"table,omitempty"`      // that is changed
-	WritePath     string           `json:"write_path,omitempty"` // of inserted rows
+	WritePath     string           `json:"write_path,omitempty"` // of inserted or updated rows
 	QueryID       string           `json:"query_id,omitempty"`
 	Plans         []*explainedPlan `json:"plans"`
 	MorePlans     int              `json:"plans_left_out,omitempty"`
@@ -93,16 +93,18 @@ func explainPlan(ctx context.Context, e *Executor, stmt *bind.Explain) ([]string
 // addPlan plans and draws one query of the statement.
 func (x *explanation) addPlan(ctx context.Context, e *Executor, stmt *bind.Explain, node planner.Node) (err error) {
 	var target *planner.WriteTarget
+	var root planner.Node
 	switch b := stmt.Statement.(type) {
 	case *bind.Insert:
 		x.WritePath, target, err = e.dml.ExplainInsert(ctx, b)
+	case *bind.Update:
+		x.WritePath, root, err = e.dml.ExplainUpdate(ctx, b)
 	case *bind.CreateTableAs:
 		x.WritePath, target, err = e.dml.ExplainInsert(ctx, &bind.Insert{Table: b.Create.Table, Source: b.Source})
 	}
-	if err != nil {
-		return err
+	if err == nil && root == nil {
+		root, err = e.compiler.Optimize(ctx, node)
 	}
-	root, err := e.compiler.Optimize(ctx, node)
 	if err != nil {
 		return err
 	}

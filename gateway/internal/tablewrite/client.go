@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"skein/consensus"
 	"skein/exec"
@@ -20,13 +21,19 @@ type Config struct {
 	Budget     *exec.Budget        // pays for replay buffers and row rules
 	Background *sync.WaitGroup     // tracks aborts that outlive their statement
 	Logger     *slog.Logger        // must not be nil
+
+	// grown says that a large write has committed since ManyRowsIn last asked the workers.
+	grown *atomic.Bool
 }
 
 // Client begins writes. It is safe for concurrent use.
 type Client struct{ cfg Config }
 
 // New returns a Client.
-func New(cfg Config) *Client { return &Client{cfg} }
+func New(cfg Config) *Client {
+	cfg.grown = new(atomic.Bool)
+	return &Client{cfg}
+}
 
 // Options make a Writer part of a transaction of several statements. The zero value makes it a
 // transaction of its own.

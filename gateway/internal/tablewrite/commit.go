@@ -9,6 +9,7 @@ import (
 	"skein/consensus"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/twophase"
+	"skein/internal/base/batchsize"
 )
 
 // Commit makes the rows visible, all or none, and returns their number.
@@ -29,6 +30,9 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 	if parts := w.stagedParts(); len(parts) == 1 && parts[0].result.GetCommitTimestamp() != 0 {
 		p := parts[0]
 		w.committed = []*twophase.Participant{{Tablet: p.tablet, Worker: p.addr, Changes: p.result.GetChanges()}}
+		if w.rows >= int64(batchsize.PatchRows) {
+			w.cfg.grown.Store(true)
+		}
 		w.cluster.AwaitVisible(ctx, p.result.GetCommitTimestamp())
 		return w.rows, nil
 	}
@@ -65,6 +69,9 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 		}
 	}
 	err := cfg.Commits.Commit(ctx, commit)
+	if slices.ContainsFunc(writers, func(w *Writer) bool { return w.rows >= int64(batchsize.PatchRows) || w.absorbs() }) {
+		cfg.grown.Store(true)
+	}
 	if twophase.MustAbort(err) {
 		for _, w := range writers {
 			w.Abort()

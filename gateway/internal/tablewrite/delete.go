@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/internal/base/batchsize"
 	"skein/planner"
+	"skein/storage"
 )
 
 // deletedSchema is what a stream of rows to delete holds.
@@ -66,7 +67,7 @@ func (w *Writer) Delete(b *columnar.Batch) error {
 		if ordinal < 0 {
 			return cluster.TabletsChanged(w.table)
 		}
-		w.part(ordinal).deletes.AddMany(id[from:to])
+		storage.AddRows(&w.part(ordinal).deletes, id[from:to])
 	}
 	w.deleted += len(of)
 	return nil

@@ -188,6 +188,11 @@ func (w *Writer) open(ctx context.Context, p *writePart, header *pb.WriteHeader)
 	schema := w.schema
 	if header.GetDeletes() {
 		schema = deletedSchema()
+	} else if w.patch != nil {
+		schema = w.patch.schema
+		for _, at := range w.patch.Changed {
+			header.ChangedColumns = append(header.ChangedColumns, uint32(at))
+		}
 	}
 	if !header.GetAutoCommit() {
 		w.startHeartbeat(ctx)
@@ -219,7 +224,7 @@ func (w *Writer) finishStreams(ctx context.Context) error {
 			return nil
 		})
 	}
-	return group.Wait()
+	return w.patch.note(group.Wait())
 }
 
 // finishStream ends one stream. A write that commits by itself can be sent to another replica, so it

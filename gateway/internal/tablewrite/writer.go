@@ -44,6 +44,7 @@ type Writer struct {
 	// Assigned, if not nil, says that every row written replaces a deleted one, from which it
 	// differs only in these columns and the generated ones.
 	Assigned []int
+	patch    *patching // nil for whole rows
 	pending  constraint.Pending
 	// searched: the writer has asked the workers for the tablets' leaders.
 	searched bool

@@ -245,3 +245,18 @@ func (t *Transaction) drop(layers ...*tableWrites) {
 		}
 	}
 }
+
+// HasRowsIn reports whether the transaction has uncommitted rows in a table.
+func (t *Transaction) HasRowsIn(table catalog.TableID) bool {
+	for _, writes := range t.layers[table] {
+		if writes.rows > 0 {
+			return true
+		}
+		for _, tablet := range writes.tablets {
+			if len(tablet.staged) > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}

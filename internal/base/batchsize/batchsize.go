@@ -12,6 +12,10 @@ var (
 	// InlineDeletes is how many rows to delete may go with a small write in one message, over
 	// all its tablets.
 	InlineDeletes = 32 << 10
+	// PatchRows is how many rows an UPDATE must be expected to change to send only its changed columns.
+	PatchRows = 8 << 10
+	// SharedSegmentRows is the size from which the new version of a segment may share its chunks.
+	SharedSegmentRows = 1 << 10
 	// UpsertRows is how many rows of an INSERT ... ON CONFLICT have their keys looked up at a time.
 	UpsertRows = 16 << 10
 	// BufferedBatches is how many batches a transaction's buffer has before they become one.

@@ -10,7 +10,7 @@ var order = strings.Fields(`
 
 	storage/internal/encoding storage/internal/segment storage/internal/manifest
 	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
-	storage/internal/kv storage/internal/records storage/internal/chunks storage/internal/hashindex
+	storage/internal/kv storage/internal/records storage/internal/chunks storage/internal/patch storage/internal/hashindex
 	storage/internal/scan storage/internal/compaction storage
 
 	consensus/placement consensus/internal/syncutil consensus/internal/strictjson consensus/internal/hlc

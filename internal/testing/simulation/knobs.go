@@ -48,6 +48,7 @@ func (k *knobs) shrinkBounds(t *testing.T) {
 	for _, size := range []*int{
 		&batchsize.HeldRows, &batchsize.InlineDeletes, &batchsize.UpsertRows, &batchsize.BufferedBatches,
 		&batchsize.SmallSubtransactions, &batchsize.CopiedDetails, &batchsize.CopiedOutcomes,
+		&batchsize.PatchRows, &batchsize.SharedSegmentRows,
 	} {
 		set(t, size, k.Batch)
 	}

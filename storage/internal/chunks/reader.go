@@ -296,7 +296,7 @@ func (r *Reader) pieces(id uint64, meta *segment.Meta, c segment.ChunkRef, part 
 	if part >= meta.Parts {
 		return wire.ErrShort
 	}
-	return r.read(r.space.Key(PartKey(id, part)), func(value []byte) error {
+	return r.read(r.space.Key(PartKey(meta.Locate(id, part))), func(value []byte) error {
 		if part == int(c.Part) {
 			offset := uint64(c.Offset)
 			if part == 0 {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"skein/catalog"
 	"skein/internal/base/wire"
@@ -52,6 +53,9 @@ type Stage struct {
 	Data  []byte // Segment.Parts()[Part]
 	// OnConflict is of the whole segment: all its parts must say the same.
 	OnConflict ConflictMode
+	// Patch, unless it is empty, says that the segment has only the changed columns of rows that the
+	// transaction deletes, and describes those rows. All parts must have the same. See package patch.
+	Patch []byte
 }
 
 // StageDelete stores a list of rows that the transaction deletes. A row that
@@ -219,7 +223,7 @@ func Encode(c Command) ([]byte, error) {
 	size := 64
 	switch c := c.(type) {
 	case Stage:
-		size += len(c.Data)
+		size += len(c.Data) + len(c.Patch)
 	case StageDelete:
 		size += 2 * len(c.Rows)
 	case Commit:
@@ -427,9 +431,14 @@ func (c Resolve) append(dst []byte) []byte { return wire.AppendString(dst, c.Txn
 // AppendRowIDs appends a delta-encoded list of RowIDs.
 func AppendRowIDs(dst []byte, rows []uint64) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(rows)))
+	dst = slices.Grow(dst, len(rows))
 	last := uint64(0)
 	for _, row := range rows {
-		dst = binary.AppendVarint(dst, int64(row-last))
+		if step := row - last; step < 64 { // one byte
+			dst = append(dst, byte(step<<1))
+		} else {
+			dst = binary.AppendVarint(dst, int64(step))
+		}
 		last = row
 	}
 	return dst
@@ -443,9 +452,19 @@ func ReadRowIDs(r *wire.Reader) []uint64 {
 	}
 	rows := make([]uint64, n)
 	last := uint64(0)
-	for i := range rows {
-		last += uint64(r.Varint())
-		rows[i] = last
+	for i := 0; i < n; {
+		short := r.Rest()
+		short = short[:min(len(short), n-i)]
+		taken := 0
+		for ; taken < len(short) && short[taken]&0x81 == 0; taken++ { // a step forward in one byte
+			last += uint64(short[taken] >> 1)
+			rows[i+taken] = last
+		}
+		r.Take(uint64(taken))
+		if i += taken; i < n {
+			last += uint64(r.Varint())
+			rows[i], i = last, i+1
+		}
 	}
 	return rows
 }

@@ -8,13 +8,15 @@ import (
 )
 
 // Command version 7 is version 6 followed by a trailer. The trailer has the fields that
-// keep a tablet from taking a forgotten outcome for an abort.
+// keep a tablet from taking a forgotten outcome for an abort, and the Patch of a Stage.
 
 // needsVersion7 reports whether a command uses the trailer, or exists only in that version.
 func needsVersion7(c Command) bool {
 	switch c := c.(type) {
 	case Release:
 		return true
+	case Stage:
+		return len(c.Patch) > 0
 	case Prepare:
 		return c.Since != 0
 	case Commit:
@@ -31,6 +33,8 @@ func needsVersion7(c Command) bool {
 
 func appendTrailer(dst []byte, c Command) []byte {
 	switch c := c.(type) {
+	case Stage:
+		return wire.AppendBytes(dst, c.Patch)
 	case Prepare:
 		return binary.AppendUvarint(appendFlag(dst, c.Ordered), c.Since)
 	case Commit:
@@ -62,6 +66,9 @@ func appendFlag(dst []byte, set bool) []byte {
 // readTrailer returns a command with the fields of its trailer.
 func readTrailer(r *wire.Reader, c Command) Command {
 	switch c := c.(type) {
+	case Stage:
+		c.Patch = r.Bytes()
+		return c
 	case Prepare:
 		c.Ordered, c.Since = r.Byte() == 1, r.Uvarint()
 		return c

@@ -201,9 +201,10 @@ func (p *picker) tidy(rows []int) []*manifest.Entry {
 // to rewrite it for that alone.
 func (p *picker) heavy(s *manifest.Entry, remain int) bool {
 	if p.Force {
-		return remain < s.Meta.Rows || s.Dropped == 0 && p.droppedBytes(s.Meta) > 0
+		return remain < s.Meta.Rows || s.Dropped == 0 && p.droppedBytes(s.Meta)+s.Meta.Slack() > 0
 	}
-	return (s.Meta.Rows-remain)*DeadShare > s.Meta.Rows ||
+	// Shared parts also hold replaced chunks. They may double a segment's size.
+	return (s.Meta.Rows-remain)*DeadShare > s.Meta.Rows || s.Dropped == 0 && s.Meta.Slack() > s.Meta.ChunkBytes ||
 		(s.Dropped == 0 && (p.droppedBytes(s.Meta)+int(s.Meta.Garbage.Bytes))*DeadShare > s.Meta.ChunkBytes)
 }
 

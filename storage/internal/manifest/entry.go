@@ -129,3 +129,28 @@ func Find(manifest []*Entry, first uint64) *Entry {
 	}
 	return nil
 }
+
+// Locate finds the rows with the given ascending ids and passes them, by
+// segment, to visit; the slice is reused. It returns how many were not found:
+// compaction has dropped them.
+func Locate(manifest []*Entry, ids []uint64, visit func(segment int, rows []uint32)) (missing int) {
+	var rows []uint32
+	for len(ids) > 0 {
+		i := sort.Search(len(manifest), func(i int) bool { return manifest[i].FirstRow > ids[0] }) - 1
+		if i < 0 {
+			missing++
+			ids = ids[1:]
+			continue
+		}
+		last := manifest[i].LastRow()
+		rows = rows[:0]
+		n, _ := slices.BinarySearch(ids, last+1)
+		rows = manifest[i].AppendRows(rows, ids[:n])
+		n = max(n, 1) // The first id may lie in the gap after the segment.
+		missing, ids = missing+n-len(rows), ids[n:]
+		if len(rows) > 0 {
+			visit(i, rows)
+		}
+	}
+	return missing
+}

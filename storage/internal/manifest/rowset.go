@@ -13,8 +13,39 @@ type RowSet = roaring64.Bitmap
 
 // NewRowSet returns the set of the ids.
 func NewRowSet(ids []uint64) (set RowSet) {
-	set.AddMany(ids)
+	AddRows(&set, ids)
 	return set
+}
+
+// longRun is the length from which consecutive ids are added to a set as one range.
+const longRun = 1024
+
+// AddRows adds ids in any order to a set. It is faster than AddMany if they have long runs.
+func AddRows(set *RowSet, ids []uint64) {
+	added := 0
+	for at := 0; at+longRun <= len(ids); {
+		first, n := ids[at], 0
+		if ids[at+longRun-1] == first+longRun-1 {
+			n = Consecutive(ids[at:])
+		}
+		if n >= longRun && first+uint64(n) > first {
+			set.AddMany(ids[added:at])
+			set.AddRange(first, first+uint64(n))
+			added = at + n
+		}
+		at += max(n, longRun)
+	}
+	set.AddMany(ids[added:])
+}
+
+// Consecutive returns how many ids at the start of a list are consecutive.
+func Consecutive(ids []uint64) int {
+	for i, id := range ids {
+		if id != ids[0]+uint64(i) {
+			return i
+		}
+	}
+	return len(ids)
 }
 
 // RowChunks yields the ids in ascending chunks of size ids, the last one shorter.

@@ -1,8 +1,11 @@
 package manifest
 
 import (
+	"math"
 	"math/bits"
 	"sort"
+
+	"skein/storage/internal/segment"
 )
 
 // VisibleRows returns the number of rows that a reader at ts sees. AllDeleted(ts)
@@ -87,6 +90,14 @@ func (s *Selector) Visible(seg *Entry, ts uint64, from, to int) (sel []int32, al
 	return sel, len(sel) == to-from
 }
 
+// positions has each row of a block at its own index.
+var positions = func() (rows [segment.BlockRows]int32) {
+	for i := range rows {
+		rows[i] = int32(i)
+	}
+	return rows
+}()
+
 // appendLive appends the rows of [lo, hi), relative to from, that are not set
 // in a bitmap that starts at row start; nil has none set.
 func appendLive(sel []int32, dead []uint64, start, lo, hi, from int) []int32 {
@@ -98,7 +109,12 @@ func appendLive(sel []int32, dead []uint64, start, lo, hi, from int) []int32 {
 	}
 	for k := (lo - start) >> 6; start+k<<6 < hi; k++ {
 		base := start + k<<6
-		for live := ^dead[k] & wordMask(base, lo, hi); live != 0; live &= live - 1 {
+		live := ^dead[k] & wordMask(base, lo, hi)
+		if at := base - from; live == math.MaxUint64 && at+64 <= len(positions) {
+			sel = append(sel, positions[at:at+64]...)
+			continue
+		}
+		for ; live != 0; live &= live - 1 {
 			sel = append(sel, int32(base+bits.TrailingZeros64(live)-from))
 		}
 	}

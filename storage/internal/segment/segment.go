@@ -32,9 +32,11 @@ const (
 	secondSegmentVersion = 2
 	// thirdSegmentVersion had no frequent values.
 	thirdSegmentVersion = 3
-	segmentVersion      = 4
-	segmentHead         = 4 + 1 + 4 // magic, version, length of the metadata
-	segmentSum          = 8         // checksum of head and metadata
+	// fourthSegmentVersion has no shared parts. Segments without any are still written in it.
+	fourthSegmentVersion = 4
+	segmentVersion       = 5
+	segmentHead          = 4 + 1 + 4 // magic, version, length of the metadata
+	segmentSum           = 8         // checksum of head and metadata
 )
 
 // Segment is an encoded, immutable run of rows. It is cut into parts of at
@@ -107,9 +109,10 @@ type Meta struct {
 	Sketches ChunkRef     // location of the sketches of all columns; zero for none
 	// frequent says that the sketches come with frequent values.
 	frequent    bool
-	Parts       int // number of parts
-	HeaderBytes int // size of part 0 up to the first chunk
-	ChunkBytes  int // total size of the chunks
+	Parts       int          // number of parts, the shared ones included
+	Shared      []SharedPart // the last parts of a derived segment; nil for others
+	HeaderBytes int          // size of part 0 up to the first chunk
+	ChunkBytes  int          // total size of the chunks
 	// DecodedBytes is the in-memory size of all columns. It is 0 until compaction has
 	// read them.
 	DecodedBytes atomic.Int64
@@ -252,12 +255,16 @@ func checkKeyColumns(table *catalog.Table, keyCols []*columnar.Vector) error {
 // layOut assigns chunks to parts and puts the metadata in front.
 // Chunk i is the bytes of arena up to ends[i].
 func layOut(meta *Meta, arena []byte, ends []int) *Segment {
-	refs := meta.refs()
 	chunks := make([][]byte, len(ends))
 	start := 0
 	for i, end := range ends {
 		chunks[i], start = arena[start:end], end
 	}
+	return seal(meta, place(meta, meta.refs(), chunks))
+}
+
+// place copies chunks into parts, leaves room for the metadata, and sets the chunks' references.
+func place(meta *Meta, refs []*ChunkRef, chunks [][]byte) [][]byte {
 	for i, c := range chunks {
 		refs[i].Size = uint32(len(c))
 		refs[i].Checksum = uint32(xxhash.Sum64(c))
@@ -289,9 +296,16 @@ func layOut(meta *Meta, arena []byte, ends []int) *Segment {
 			c, left = c[n:], left-n
 		}
 	}
-	meta.Parts = len(parts)
-	head := binary.LittleEndian.AppendUint32(nil, segmentMagic)
-	head = append(head, segmentVersion)
+	return parts
+}
+
+// seal writes the metadata into the first of a segment's own parts.
+func seal(meta *Meta, parts [][]byte) *Segment {
+	meta.Parts = len(parts) + len(meta.Shared)
+	head := append(binary.LittleEndian.AppendUint32(nil, segmentMagic), fourthSegmentVersion)
+	if meta.Shared != nil {
+		head[4] = segmentVersion
+	}
 	body := meta.append(nil)
 	head = binary.LittleEndian.AppendUint32(head, uint32(len(body)))
 	head = append(head, body...)
@@ -322,6 +336,9 @@ const (
 func (m *Meta) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(m.Rows))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(m.Parts))
+	if m.Shared != nil {
+		dst = appendShared(dst, m.Shared)
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.Columns)))
 	for i := range m.Columns {
 		c := &m.Columns[i]
@@ -396,6 +413,9 @@ func (m *Meta) read(r *wire.Reader, version byte) {
 	const leastColumn = 4 + 14 // at least, bytes of a column's record
 	m.Rows = r.Count(MaxRows)
 	m.Parts = int(r.Uint32())
+	if version > fourthSegmentVersion {
+		m.Shared = readShared(r, m.Parts)
+	}
 	m.Columns = make([]ColumnMeta, r.Count(uint64(r.Len()/leastColumn)))
 	for i := range m.Columns {
 		c := &m.Columns[i]

@@ -1,0 +1,164 @@
+package tablewrite
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/internal/base/batchsize"
+	"skein/internal/rowrules"
+	"skein/sqlstate"
+)
+
+// Patch describes an UPDATE that sends the workers only its changed columns. Each row stays in its tablet.
+type Patch struct {
+	// Changed are the ordinals of the columns that get new values.
+	Changed []int
+	// Needed says by ordinal which columns the writer reads: the assigned ones, and the inputs of the table's rules.
+	Needed []bool
+	rules  *catalog.Table // has only the rules that the UPDATE can break
+}
+
+// NewPatch returns the Patch of an UPDATE that assigns some columns. These must not change a row's key
+// or its tablet.
+func NewPatch(ctx context.Context, table *catalog.Table, assigned []int) (*Patch, error) {
+	rules := *table
+	rules.Columns, rules.Checks = slices.Clone(table.Columns), nil
+	p := &Patch{Needed: make([]bool, len(table.Columns)), rules: &rules}
+	need := func(ordinals []int) {
+		for _, at := range ordinals {
+			p.Needed[at] = true
+		}
+	}
+	for at := range rules.Columns {
+		if c := &rules.Columns[at]; c.Generated != "" || slices.Contains(assigned, at) {
+			p.Changed = append(p.Changed, at)
+		} else {
+			c.Nullable, c.MaxLength = true, 0
+		}
+	}
+	inputs, err := rowrules.GeneratedFrom(ctx, table)
+	need(slices.Concat(assigned, inputs))
+	for _, check := range table.Checks {
+		// A valid CHECK holds for the values that stay.
+		if columns := table.Ordinals(check.Columns); check.NotValid || len(columns) == 0 || table.MayChange(columns, assigned) {
+			need(columns)
+			rules.Checks = append(rules.Checks, check)
+		}
+	}
+	for _, x := range table.Indexes {
+		if columns := table.Ordinals(x.Columns); x.Unique && table.MayChange(columns, assigned) {
+			need(columns)
+		}
+	}
+	for _, key := range table.ForeignKeys {
+		if columns := table.Ordinals(key.Columns); table.MayChange(columns, assigned) {
+			need(columns)
+		}
+	}
+	return p, err
+}
+
+// ManyRowsIn reports whether a table has enough rows for a Patch. It asks the workers before it denies that,
+// if their last report lacks one of its tablets or may be older than a large write of this gateway.
+func (c *Client) ManyRowsIn(ctx context.Context, table *catalog.Table) bool {
+	snap, least := c.cfg.Cluster.Current(), uint64(batchsize.PatchRows)
+	unknown := func(t catalog.Tablet) bool { _, known := snap.Sizes[t.ID]; return !known }
+	if snap.Stats[table.ID].Rows < least && (c.cfg.grown.Swap(false) || slices.ContainsFunc(table.Tablets, unknown)) {
+		snap = c.cfg.Cluster.RefreshLeaders(ctx)
+	}
+	return snap.Stats[table.ID].Rows >= least
+}
+
+// patching is the state of a Writer that sends a Patch.
+type patching struct {
+	*Patch
+	schema *arrow.Schema // of its streams
+	// interrupted says that a stream has failed for a cause that whole rows may avoid.
+	interrupted bool
+}
+
+// StartPatch prepares the writer for WritePatch, which then replaces Write. Assigned must be set.
+func (w *Writer) StartPatch(ctx context.Context, p *Patch) (err error) {
+	fields := deletedSchema().Fields()
+	for _, at := range p.Changed {
+		fields = append(fields, w.schema.Field(at))
+	}
+	w.patch = &patching{Patch: p, schema: arrow.NewSchema(fields, nil)}
+	w.DisablePresplit()
+	w.rules, err = rowrules.New(ctx, p.rules, w.cfg.Budget)
+	return err
+}
+
+// WritePatch adds the new versions of rows that were passed to Delete. The batch has their tablets, their
+// row ids, and a vector per column of the table. Only the Needed columns must have the rows' values.
+func (w *Writer) WritePatch(ctx context.Context, b *columnar.Batch) error {
+	if b.Rows() == 0 {
+		return nil
+	}
+	width := len(w.table.Columns)
+	rows := &columnar.Batch{Cols: slices.Concat(b.Cols[2:2+width], b.Cols[:2]), Len: b.Len, Sel: b.Sel}
+	return w.rules.Apply(ctx, rows, func(rows *columnar.Batch) error {
+		w.rows += int64(rows.Rows())
+		w.pending.Note(w.table, rows, w.Assigns)
+		sent := &columnar.Batch{Cols: []*columnar.Vector{rows.Cols[width+1]}, Len: rows.Len, Sel: rows.Sel}
+		for _, at := range w.patch.Changed {
+			sent.Cols = append(sent.Cols, rows.Cols[at])
+		}
+		return w.patch.note(w.sendPatch(ctx, rows.Cols[width], sent))
+	})
+}
+
+// sendPatch sends each row to its tablet.
+func (w *Writer) sendPatch(ctx context.Context, tablets *columnar.Vector, b *columnar.Batch) error {
+	if err := w.renew(ctx); err != nil {
+		return err
+	}
+	send := func(tablet int64, sel []int32) error {
+		ordinal := slices.IndexFunc(w.table.Tablets, func(t catalog.Tablet) bool { return t.ID == catalog.TabletID(tablet) })
+		if ordinal < 0 {
+			return cluster.TabletsChanged(w.table)
+		}
+		if err := w.openStream(ctx, w.part(ordinal)); err != nil {
+			return err
+		}
+		return w.sendTo(w.parts[ordinal], &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: sel})
+	}
+	tablets, err := tablets.Flatten()
+	if err != nil {
+		return err
+	}
+	of := columnar.Values[int64](tablets)[:b.Len]
+	if !slices.ContainsFunc(of, func(tablet int64) bool { return tablet != of[0] }) {
+		return send(of[0], b.Sel)
+	}
+	rows := map[int64][]int32{}
+	_ = batchutil.EachRow(b, func(row int) error {
+		rows[of[row]] = append(rows[of[row]], int32(row))
+		return nil
+	})
+	for tablet, sel := range rows {
+		if err := send(tablet, sel); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// note returns the error of a stream, and remembers its kind. p may be nil.
+func (p *patching) note(err error) error {
+	if p != nil && err != nil && (retry.IsTransient(err) || sqlstate.CodeOf(err) == sqlstate.SerializationFailure) {
+		p.interrupted = true
+	}
+	return err
+}
+
+// PatchInterrupted reports whether a stream of changed columns has failed before the commit, for a cause
+// that whole rows may avoid. Only the former need the old rows on the worker that receives them.
+func (w *Writer) PatchInterrupted() bool { return w.patch != nil && w.patch.interrupted }

@@ -1,0 +1,130 @@
+package patch
+
+import (
+	"math"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/coltype"
+	"skein/storage/internal/chunks"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+)
+
+// Apply returns the whole segment that a patch stands for. id and meta are those of its stored columns.
+// The segments must have all the Sources, and the reader must have the patch's Table.
+//
+// The result shares chunks if one segment has exactly the patch's row ids. Otherwise this replica has
+// compacted the rows differently from the proposer, and Apply encodes them anew.
+func (p *Patch) Apply(r *chunks.Reader, segments []*manifest.Entry, id uint64, meta *segment.Meta) (*segment.Segment, error) {
+	base := manifest.Find(segments, p.ids[0].ID)
+	if base == nil || base.Meta.Rows != p.rows || !base.Meta.Derivable() || !slices.Equal(idRuns(base), p.ids) {
+		return p.rebuild(r, segments, id, meta)
+	}
+	stored := [2]segment.Stored{{ID: base.ID, Meta: base.Meta}, {ID: id, Meta: meta}}
+	for i := range stored {
+		s := &stored[i]
+		err := r.WithChunk(s.ID, s.Meta, s.Meta.Sketches, func(src []byte) error { s.Sketches = slices.Clone(src); return nil })
+		if err != nil {
+			return nil, r.Failed(s.ID, "the set of sketches", err)
+		}
+	}
+	var kept []int
+	for i, c := range p.table.Columns {
+		if !p.changed[i] {
+			kept = append(kept, c.ID)
+		}
+	}
+	return segment.Derive(stored[0], stored[1], kept)
+}
+
+func (p *Patch) rebuild(r *chunks.Reader, segments []*manifest.Entry, id uint64, meta *segment.Meta) (*segment.Segment, error) {
+	r = r.WithDefaults(func(c int) *columnar.Vector { return p.missing[c] })
+	var sources []*manifest.Entry
+	var rows [][]int32
+	manifest.Locate(segments, p.Sources.ToArray(), func(i int, found []uint32) {
+		sel := make([]int32, len(found))
+		for k, row := range found {
+			sel[k] = int32(row)
+		}
+		sources, rows = append(sources, segments[i]), append(rows, sel)
+	})
+	places, next := make([]int32, p.rows), int32(0)
+	for _, hole := range p.Holes {
+		places[hole] = absent
+	}
+	for row := range places {
+		if places[row] != absent {
+			places[row], next = next, next+1
+		}
+	}
+	whole := &columnar.Batch{Len: p.rows, Cols: make([]*columnar.Vector, len(p.changed))}
+	for c, column := range p.table.Columns {
+		var err error
+		if p.changed[c] {
+			if whole.Cols[c], err = r.DecodeColumn(id, meta, c); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		values, err := columnar.NewBuilder(catalog.PhysicalType(column.Type))
+		for i := 0; err == nil && i < len(sources); i++ {
+			var v *columnar.Vector
+			if v, err = r.DecodeColumn(sources[i].ID, sources[i].Meta, c); err == nil {
+				err = values.AppendVector(v, rows[i])
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		whole.Cols[c] = spread(values.Finish(), places)
+	}
+	return segment.Encode(p.table, []*columnar.Batch{whole})
+}
+
+// absent is the place of a hole's value.
+const absent = -1
+
+// spread returns the value at each place of a flat vector. A hole repeats another value, so that it
+// widens no zone map. That is its neighbour's, or the smallest if the sizes vary.
+func spread(v *columnar.Vector, places []int32) *columnar.Vector {
+	sel, fixed := slices.Clone(places), columnar.Width(v.Type) > 0
+	filler := places[slices.IndexFunc(places, func(at int32) bool { return at != absent })]
+	if !fixed && v.Len < len(places) {
+		least := math.MaxInt
+		for row := 0; row < v.Len && least > 0; row++ {
+			if n := sizeOf(v, row); n < least {
+				least, filler = n, int32(row)
+			}
+		}
+	}
+	for row, at := range sel {
+		if at == absent {
+			sel[row] = filler
+		} else if fixed {
+			filler = at
+		}
+	}
+	return columnar.Gather(v, sel, nil)
+}
+
+// sizeOf is about the size of a value's variable-length parts.
+func sizeOf(v *columnar.Vector, row int) (n int) {
+	switch {
+	case v.IsNull(row):
+	case coltype.LayoutOf(v.Type) == coltype.Bytes:
+		n = len(v.BytesAt(row))
+	case v.Type.ID() == arrow.LIST:
+		for at, to := v.Elements(row); at < to; at++ {
+			n += 4 + sizeOf(v.Children[0], at)
+		}
+	default:
+		for _, field := range v.Children {
+			n += sizeOf(field, row)
+		}
+	}
+	return n
+}

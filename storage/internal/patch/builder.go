@@ -1,0 +1,274 @@
+package patch
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sort"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/batchsize"
+	"skein/sqlstate"
+	"skein/storage/internal/chunks"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+)
+
+// maxColumnsBytes bounds the types and defaults in a description, which each part of a patch carries.
+const maxColumnsBytes = 256 << 10
+
+// maxSegmentBytes bounds a derived segment. Each patch could otherwise add a wide column, until
+// compaction and splits cannot hold the segment in memory.
+const maxSegmentBytes = 128 << 20
+
+// sparsest bounds the positions of a patch per row. Scans pass over the holes until compaction removes them.
+const sparsest = 8
+
+// Builder sorts the new values of updated rows by the segments that have the rows. The rows may come in
+// any order. One goroutine uses it.
+type Builder struct {
+	reader   *chunks.Reader
+	segments []*manifest.Entry
+	changed  []int          // ordinals in the reader's table
+	narrow   *catalog.Table // of those columns
+	columns  []byte         // see encodeColumns
+
+	pieces  map[int]*Piece // by index in segments
+	bytes   int64          // of the pieces
+	batches int
+}
+
+// Piece is the new values of some rows of one segment.
+type Piece struct {
+	b      *Builder
+	index  int // of source
+	source *manifest.Entry
+	rows   []int32 // positions in source, in the order of values
+	values []*columnar.Builder
+	bytes  int64
+	batch  int     // the last one with a row
+	sel    []int32 // its rows in that batch
+}
+
+// NewBuilder returns a Builder for the rows of a manifest, which must stay pinned. changed are the
+// ordinals of the columns with new values. missing is ScanOptions.DefaultOf.
+func NewBuilder(r *chunks.Reader, segments []*manifest.Entry, changed []int, missing func(column int) *columnar.Vector) (*Builder, error) {
+	table := r.Table()
+	b := &Builder{reader: r.WithDefaults(missing), segments: segments, changed: changed, pieces: map[int]*Piece{},
+		narrow: &catalog.Table{Schema: table.Schema, Name: table.Name}}
+	for _, at := range changed {
+		c := table.Columns[at]
+		c.ID = table.ColumnID(at)
+		b.narrow.Columns = append(b.narrow.Columns, c)
+	}
+	var err error
+	b.columns, err = encodeColumns(table, changed, missing)
+	return b, err
+}
+
+// Bytes is the memory of the values that the Builder holds.
+func (b *Builder) Bytes() int64 { return b.bytes }
+
+// Add takes rows with their ids and a vector for each changed column. It returns the pieces that now have
+// all live rows of their segments. It fails with 40001 if compaction has taken out one of the rows.
+func (b *Builder) Add(ids []uint64, values []*columnar.Vector) (full []*Piece, err error) {
+	b.batches++
+	var touched []*Piece
+	var p *Piece
+	for i := 0; i < len(ids); i++ {
+		id, row, found := ids[i], 0, false
+		if p != nil {
+			row, found = p.source.Row(id)
+		}
+		if !found {
+			if p, row, err = b.pieceOf(id); err != nil {
+				return nil, err
+			}
+			if p.batch != b.batches {
+				p.batch, p.sel, touched = b.batches, p.sel[:0], append(touched, p)
+			}
+		}
+		if left := p.source.Meta.Rows - row; i == 0 && p.source.RowIDs == nil && len(ids) <= left && manifest.Consecutive(ids) == len(ids) {
+			if len(ids) >= segment.BlockRows { // The rest of the segment is likely to follow.
+				p.rows = slices.Grow(p.rows, left)
+			}
+			for k := range ids {
+				p.rows = append(p.rows, int32(row+k))
+			}
+			break
+		}
+		p.rows, p.sel = append(p.rows, int32(row)), append(p.sel, int32(i))
+	}
+	for _, p := range touched {
+		sel, bytes := p.sel, int64(4*cap(p.rows))
+		if len(touched) == 1 {
+			sel = nil
+		}
+		for c, to := range p.values {
+			if err := to.AppendVector(values[c], sel); err != nil {
+				return nil, err
+			}
+			bytes += int64(to.Size())
+		}
+		if b.bytes, p.bytes = b.bytes+bytes-p.bytes, bytes; len(p.rows) >= p.source.LiveRows() {
+			full = append(full, b.take(p))
+		}
+	}
+	return full, nil
+}
+
+// pieceOf finds a row, and starts the piece of its segment if there is none.
+func (b *Builder) pieceOf(id uint64) (p *Piece, row int, err error) {
+	i, found := sort.Search(len(b.segments), func(i int) bool { return b.segments[i].FirstRow > id })-1, false
+	if i >= 0 {
+		row, found = b.segments[i].Row(id)
+	}
+	if !found {
+		return nil, 0, sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", b.narrow.Name).
+			WithHint("Run the transaction again.")
+	}
+	if p = b.pieces[i]; p == nil {
+		p = &Piece{b: b, index: i, source: b.segments[i], values: make([]*columnar.Builder, len(b.changed))}
+		for c := range p.values {
+			if p.values[c], err = columnar.NewBuilder(catalog.PhysicalType(b.narrow.Columns[c].Type)); err != nil {
+				return nil, 0, err
+			}
+		}
+		b.pieces[i] = p
+	}
+	return p, row, nil
+}
+
+func (b *Builder) take(p *Piece) *Piece {
+	delete(b.pieces, p.index)
+	b.bytes -= p.bytes
+	return p
+}
+
+// Shrink returns pieces until the others take at most so many bytes. Those that have been without new
+// rows for the longest come first.
+func (b *Builder) Shrink(bytes int64) (taken []*Piece) {
+	for _, p := range slices.SortedFunc(maps.Values(b.pieces), func(x, y *Piece) int {
+		return cmp.Or(cmp.Compare(x.batch, y.batch), cmp.Compare(x.index, y.index))
+	}) {
+		if b.bytes > bytes {
+			taken = append(taken, b.take(p))
+		}
+	}
+	slices.SortFunc(taken, func(x, y *Piece) int { return cmp.Compare(x.index, y.index) })
+	return taken
+}
+
+// Len is the number of the piece's rows.
+func (p *Piece) Len() int { return len(p.rows) }
+
+// Bytes is the memory of the piece's values.
+func (p *Piece) Bytes() int64 { return p.bytes }
+
+// WorthSharing reports whether the piece should become a patch, and not whole rows. Its segment must be
+// neither small nor huge. A patch has a position for each row of the segment, and each position costs about
+// two values besides the changed ones. Half of the rows are always enough.
+func (p *Piece) WorthSharing() bool {
+	m, rows := p.source.Meta, len(p.rows)
+	cheaper := rows*sparsest >= m.Rows && rows*len(p.b.reader.Table().Columns) >= m.Rows*(len(p.b.changed)+2)
+	return (cheaper || 2*rows >= m.Rows) && m.Rows >= batchsize.SharedSegmentRows && m.Derivable() &&
+		len(p.b.columns) <= maxColumnsBytes && int64(m.ChunkBytes)+p.bytes <= maxSegmentBytes
+}
+
+// places returns for each row of the source the index of its new values, or absent.
+func (p *Piece) places() ([]int32, error) {
+	places := slices.Repeat([]int32{absent}, p.source.Meta.Rows)
+	for i, row := range p.rows {
+		if places[row] != absent {
+			return nil, sqlstate.New(sqlstate.ProtocolViolation, "row %d of table %q is updated twice", p.source.RowID(int(row)), p.b.narrow.Name)
+		}
+		places[row] = int32(i)
+	}
+	return places, nil
+}
+
+// Encode returns the piece as a patch: its changed columns and its description. It may run beside the Builder.
+func (p *Piece) Encode() (*segment.Segment, []byte, error) {
+	places, err := p.places()
+	if err != nil {
+		return nil, nil, err
+	}
+	present := columnar.NewBitmap(len(places))
+	for row, at := range places {
+		if at == absent {
+			columnar.ClearBit(present, row)
+		}
+	}
+	batch, inPlace := &columnar.Batch{Len: len(places)}, len(p.rows) == len(places) && slices.IsSorted(p.rows)
+	for _, values := range p.values {
+		v := values.Vector()
+		if !inPlace {
+			v = spread(v, places)
+		}
+		batch.Cols = append(batch.Cols, v)
+	}
+	columns, err := segment.Encode(p.b.narrow, []*columnar.Batch{batch})
+	return columns, appendRows(slices.Clip(p.b.columns), p.source, present), err
+}
+
+// WholeRows passes the piece's rows to emit in their stored order, with the unchanged columns of their
+// old versions. The batches are dense and flat, and emit may keep them.
+func (p *Piece) WholeRows(emit func(*columnar.Batch) error) error {
+	places, err := p.places()
+	if err != nil {
+		return err
+	}
+	var rows, at []int32
+	for row, place := range places {
+		if place == absent {
+			continue
+		}
+		if n := len(rows); n > 0 && row-int(rows[n-1]) > segment.BlockRows { // The rows between are not decoded.
+			if err := p.complete(rows, at, emit); err != nil {
+				return err
+			}
+			rows, at = rows[:0], at[:0]
+		}
+		rows, at = append(rows, int32(row)), append(at, place)
+	}
+	return p.complete(rows, at, emit)
+}
+
+// complete emits some ascending rows of the source, whose new values are at the given places. It overwrites rows.
+func (p *Piece) complete(rows, at []int32, emit func(*columnar.Batch) error) error {
+	r, from, to := p.b.reader, int(rows[0]), int(rows[len(rows)-1])+1
+	if 2*(to-from) > p.source.Meta.Rows {
+		from, to = 0, p.source.Meta.Rows
+	}
+	for i := range rows {
+		rows[i] -= int32(from)
+	}
+	batch := &columnar.Batch{Len: len(rows), Cols: make([]*columnar.Vector, len(r.Table().Columns))}
+	for i, c := range p.b.changed {
+		batch.Cols[c] = columnar.Gather(p.values[i].Vector(), at, nil)
+	}
+	for c := range batch.Cols {
+		if batch.Cols[c] != nil {
+			continue
+		}
+		var v *columnar.Vector
+		var err error
+		if to-from == p.source.Meta.Rows {
+			var whole *encoding.Column
+			if whole, _, err = r.ColumnFor(p.source.ID, p.source.Meta, c, true); err == nil {
+				v = whole.Range(from, to)
+			}
+		} else {
+			v, err = r.ColumnRange(p.source.ID, p.source.Meta, c, from, to)
+		}
+		if err == nil {
+			batch.Cols[c], err = columnar.Gather(v, rows, nil).Flatten()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return emit(batch)
+}

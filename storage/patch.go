@@ -1,0 +1,189 @@
+package storage
+
+import (
+	"cmp"
+	"slices"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/sqlstate"
+	"skein/storage/internal/chunks"
+	"skein/storage/internal/command"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/patch"
+	"skein/storage/internal/segment"
+)
+
+// This file connects patches to a tablet. Package patch states their invariants.
+
+type (
+	// PatchBuilder sorts the new values of updated rows by their segments. See [patch.Builder].
+	PatchBuilder = patch.Builder
+	// PatchPiece is the new values of some rows of one segment. See [patch.Piece].
+	PatchPiece = patch.Piece
+)
+
+// BuildPatches pins the committed rows for an UPDATE of some columns of a version of the table.
+// missing is ScanOptions.DefaultOf. The caller calls release when it is done with all pieces.
+func (t *Tablet) BuildPatches(table *catalog.Table, changed []int, missing func(column int) *columnar.Vector) (b *PatchBuilder, release func(), err error) {
+	if err := t.failure(); err != nil {
+		return nil, nil, err
+	}
+	pin := &Snapshot{tablet: t, view: t.pinView()}
+	if b, err = patch.NewBuilder(t.store.reader(table, pin.view), pin.view.manifest, changed, missing); err != nil {
+		pin.Release()
+		return nil, nil, err
+	}
+	return b, pin.Release, nil
+}
+
+// applyPatch replaces a patch whose parts are all here by the segment that it stands for.
+func (a *applier) applyPatch(s *stagedSegment) error {
+	st := a.st
+	if s.stale = anyGone(st.manifest, &s.patch.Sources); s.stale {
+		return nil
+	}
+	r := chunks.NewReader(chunkStore{a.t.store}, s.patch.Table(), st.space, st.instance, a.read)
+	whole, err := s.patch.Apply(r, st.manifest, s.id, s.meta)
+	if err != nil {
+		return err
+	}
+	meta := segment.MetaOf(whole)
+	if meta.Shared == nil { // The entry's size has not announced these bytes.
+		if err := a.t.store.db.AdmitRows(int64(whole.Bytes())); err != nil {
+			return err
+		}
+	}
+	for _, p := range meta.Shared {
+		st.holders.Add(p.PartID)
+	}
+	a.dead = append(a.dead, deadSegmentOf(s.id, s.meta))
+	s.id, s.meta, s.parts, s.got = st.counters.nextSegment, meta, uint32(meta.Parts), columnar.NewBitmap(meta.Parts)
+	st.counters.nextSegment++
+	for p, part := range whole.Parts() {
+		if err := a.set(chunks.PartKey(s.id, p), part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkSources refuses patches unless the transaction deletes each of their sources, for one patch alone.
+func (t *transaction) checkSources(segments []*stagedSegment) *sqlstate.Error {
+	var all manifest.RowSet
+	var count uint64
+	for _, s := range segments {
+		if s.patch != nil {
+			all.Or(&s.patch.Sources)
+			count += s.patch.Sources.GetCardinality()
+		}
+	}
+	if count > 0 && all.AndCardinality(&t.effect.rows) != count {
+		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s updates rows twice, or without deleting their old versions", t.id)
+	}
+	return nil
+}
+
+// holes returns the rows of a staged segment that are deleted from the start.
+func (s *stagedSegment) holes() []uint32 {
+	if s.patch == nil {
+		return nil
+	}
+	return slices.Clip(s.patch.Holes)
+}
+
+// samePatch reports whether a part belongs to the same patch as a staged segment, or both to none.
+func (s *stagedSegment) samePatch(c command.Stage) bool {
+	if s.patch == nil {
+		return len(c.Patch) == 0
+	}
+	return slices.Equal(s.patch.Encoded, c.Patch)
+}
+
+// eachLivePart calls visit for each part that a committed, history or staged segment holds, once per holder.
+// A staged segment also holds the parts that have yet to arrive.
+func (st *tabletState) eachLivePart(visit func(holder uint64, p segment.PartID, stored bool)) {
+	whole := func(id uint64, m *segment.Meta) {
+		for p := range m.Parts {
+			owner, part := m.Locate(id, p)
+			visit(id, segment.PartID{Segment: owner, Part: part}, true)
+		}
+	}
+	for _, s := range st.manifest {
+		whole(s.ID, s.Meta)
+	}
+	for _, h := range st.history.segments {
+		whole(h.ID, h.Meta)
+	}
+	for _, tx := range st.txns {
+		for _, s := range tx.segments {
+			if s.complete() {
+				whole(s.id, s.meta)
+				continue
+			}
+			for p := range s.parts {
+				visit(s.id, segment.PartID{Segment: s.id, Part: int(p)}, s.has(p))
+			}
+		}
+	}
+}
+
+// countHolders sets the holders of a state whose metadata has been read.
+func (st *tabletState) countHolders() {
+	held := map[segment.PartID]bool{}
+	st.eachLivePart(func(_ uint64, p segment.PartID, _ bool) {
+		if held[p] {
+			st.holders.Add(p)
+		}
+		if held[p] = true; p.Segment&localSegment != 0 { // A part may outlive the segment whose id it has.
+			st.local = max(st.local, p.Segment&^localSegment)
+		}
+	})
+}
+
+// storedBytes is the size of each segment of a view. A shared chunk counts only for the newest segment
+// that has it, because the older ones expire without freeing it.
+type storedBytes struct {
+	lent map[uint64]int // by segment id
+}
+
+func (b storedBytes) of(id uint64, m *segment.Meta) uint64 {
+	return uint64(m.HeaderBytes + m.ChunkBytes - b.lent[id])
+}
+
+// deleted is the deleted rows' share of a committed segment.
+func (b storedBytes) deleted(s *manifest.Entry) uint64 {
+	return b.of(s.ID, s.Meta) * uint64(s.Meta.Rows-s.LiveRows()) / uint64(s.Meta.Rows)
+}
+
+// history is the size of history segments.
+func (b storedBytes) history(h history) (n uint64) {
+	for _, s := range h.segments {
+		n += b.of(s.ID, s.Meta)
+	}
+	return n
+}
+
+func (v *view) storedBytes() (b storedBytes) {
+	if !slices.ContainsFunc(v.manifest, func(s *manifest.Entry) bool { return s.Meta.Shared != nil }) &&
+		!slices.ContainsFunc(v.history.segments, func(h *manifest.HistorySegment) bool { return h.Meta.Shared != nil }) {
+		return b
+	}
+	all := slices.Clone(v.manifest)
+	for _, h := range v.history.segments {
+		all = append(all, &manifest.Entry{ID: h.ID, Meta: h.Meta, MinTS: h.MinTS})
+	}
+	slices.SortFunc(all, func(x, y *manifest.Entry) int { return cmp.Compare(y.MinTS, x.MinTS) })
+	b.lent = map[uint64]int{}
+	counted := map[segment.ChunkID]bool{}
+	for _, s := range all {
+		s.Meta.EachChunk(s.ID, func(chunk segment.ChunkID, bytes int) {
+			if counted[chunk] {
+				b.lent[s.ID] += bytes
+			} else if s.Meta.Shared != nil && bytes > 0 {
+				counted[chunk] = true
+			}
+		})
+	}
+	return b
+}

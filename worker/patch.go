@@ -1,0 +1,132 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/flightproto"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+// patchWrite is a write that receives only the row ids and the changed columns of updated rows. It stages
+// a patch for each segment that is worth it. It completes the other rows from the local replica.
+type patchWrite struct {
+	*write
+	builder *storage.PatchBuilder
+	release func()
+	schema  *arrow.Schema // of the stream
+}
+
+// patching starts the patchWrite of a stream. The caller calls its release after finish or fail.
+func (w *write) patching() (*patchWrite, error) {
+	fields, all := rowIDSchema().Fields(), w.table.ArrowSchema()
+	var changed []int
+	for _, c := range w.header.GetChangedColumns() {
+		at := int(c)
+		if at >= len(w.table.Columns) || slices.Contains(changed, at) || slices.Contains(w.table.PrimaryKey, at) ||
+			slices.Contains(w.table.Partitioning.Columns, at) || w.header.GetAutoCommit() || w.header.GetDeletes() {
+			return nil, sqlstate.New(sqlstate.ProtocolViolation, "this write cannot change column %d of table %s alone", at, w.table.QualifiedName())
+		}
+		changed, fields = append(changed, at), append(fields, all.Field(at))
+	}
+	// The scan may have read the rows on a replica that is ahead of this one.
+	if node, ok := w.service.node.(interface {
+		ReadIndex(context.Context, catalog.TabletID) error
+	}); ok {
+		if err := node.ReadIndex(w.ctx, w.tablet); err != nil {
+			return nil, edge(err)
+		}
+	}
+	tablet, _ := w.service.node.Tablet(w.tablet)
+	local, ok := tablet.(realTablet)
+	if !ok {
+		return nil, w.errUnreadable(errors.New("the worker has no replica"))
+	}
+	builder, release, err := local.BuildPatches(w.table, changed, defaultsOf(w.ctx, w.table))
+	if err != nil {
+		return nil, w.errUnreadable(err)
+	}
+	return &patchWrite{w, builder, release, arrow.NewSchema(fields, nil)}, nil
+}
+
+// errUnreadable has the gateway send whole rows instead, which need no local replica.
+func (w *write) errUnreadable(cause error) error {
+	return flightproto.WithReason(flightproto.TabletMoved,
+		sqlstate.New(sqlstate.SerializationFailure, "reading the updated rows of tablet %d: %v", w.tablet, cause).WithHint("Run the statement again."))
+}
+
+// add takes a dense batch of the stream.
+func (w *patchWrite) add(batch *columnar.Batch) error {
+	ids, err := batch.Cols[0].Flatten()
+	if err != nil {
+		return err
+	}
+	pieces, err := w.builder.Add(columnar.Values[uint64](ids)[:batch.Len], batch.Cols[1:])
+	if err != nil {
+		return err
+	}
+	if most := w.service.pendingShare(); w.builder.Bytes() > most {
+		pieces = append(pieces, w.builder.Shrink(most*3/4)...)
+	}
+	return w.stagePieces(pieces)
+}
+
+// end stages the pieces that are left.
+func (w *patchWrite) end() error { return w.stagePieces(w.builder.Shrink(0)) }
+
+func (w *patchWrite) stagePieces(pieces []*storage.PatchPiece) error {
+	for _, piece := range pieces {
+		if w.ctx.Err() != nil {
+			return w.cause()
+		}
+		stage := w.stageWhole
+		// Whole rows fill their segments, so they need fewer of them.
+		if piece.WorthSharing() && w.segments < storage.MaxSegments/2 {
+			stage = w.stagePatch
+		}
+		if err := stage(piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *patchWrite) stagePatch(piece *storage.PatchPiece) error {
+	w.total += uint64(piece.Len())
+	w.service.sharedRows.Add(uint64(piece.Len()))
+	return w.startSegment(piece.Bytes(), func(seq uint32) error {
+		var description []byte
+		columns, err := w.service.encodeWith(w.ctx, func() (columns *storage.Segment, err error) {
+			columns, description, err = piece.Encode()
+			return columns, err
+		})
+		if err != nil {
+			return err
+		}
+		return w.stage(seq, columns, description)
+	})
+}
+
+func (w *patchWrite) stageWhole(piece *storage.PatchPiece) error {
+	w.service.copiedRows.Add(uint64(piece.Len()))
+	var failed error
+	err := piece.WholeRows(func(rows *columnar.Batch) error {
+		if failed = w.write.add(rows); failed == nil && w.bytes >= w.service.pendingShare() {
+			failed = w.flush()
+		}
+		return failed
+	})
+	if err == nil || failed != nil || sqlstate.CodeOf(err) == sqlstate.ProtocolViolation {
+		return err
+	}
+	if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+		w.service.node.ReportDamage(w.tablet, err)
+	}
+	return w.errUnreadable(err)
+}
