@@ -423,26 +423,22 @@ func (s *keySet) each(o *keySet, visit func(key []byte, row, other int) bool) er
 
 // probe looks the keys at sorted positions [first, last) of s up in o.
 func (s *keySet) probe(o *keySet, first, last int, visit func(key []byte, row, other int) bool) error {
-	few := (last-first)*fewKeys <= o.meta.Rows || o.meta.Rows == 1
-	if !few {
-		if err := o.loadIndex(); err != nil {
-			return err
+	if (last-first)*fewKeys <= o.meta.Rows || o.meta.Rows == 1 {
+		probes := make([]segment.KeyProbe, last-first)
+		for i := range probes {
+			key, _ := s.sorted.At(first + i)
+			probes[i] = segment.KeyProbe{Key: key, Hash: s.hash(first+i, key)}
 		}
+		return o.a.chunks().RowsOfKeys(o.id, o.meta, probes, func(i, other int) bool {
+			key, row := s.sorted.At(first + i)
+			return visit(key, row, other)
+		})
+	}
+	if err := o.loadIndex(); err != nil {
+		return err
 	}
 	for i := first; i < last; i++ {
 		key, row := s.sorted.At(i)
-		if few {
-			rows, err := o.a.chunks().KeyRows(o.id, o.meta, &segment.KeyProbe{Key: key, Hash: s.hash(i, key)})
-			if err != nil {
-				return err
-			}
-			for _, other := range rows {
-				if !visit(key, row, other) {
-					return nil
-				}
-			}
-			continue
-		}
 		if !o.index.MayContain(s.hash(i, key)) {
 			continue
 		}

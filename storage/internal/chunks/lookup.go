@@ -3,6 +3,7 @@ package chunks
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"sort"
 
 	"skein/catalog"
@@ -58,6 +59,43 @@ func (r *Reader) KeyRows(id uint64, meta *segment.Meta, probe *segment.KeyProbe)
 		})
 	})
 	return rows, r.named(id, "the key index", err)
+}
+
+// RowsOfKeys is KeyRows for many keys, for which it fetches the chunks once. It passes the index of each
+// probe with each of its rows to visit, until that returns false.
+func (r *Reader) RowsOfKeys(id uint64, meta *segment.Meta, probes []segment.KeyProbe, visit func(probe, row int) bool) error {
+	each := func(find func(*segment.KeyProbe) ([]int, error)) error {
+		for i := range probes {
+			rows, err := find(&probes[i])
+			if err != nil || slices.ContainsFunc(rows, func(row int) bool { return !visit(i, row) }) {
+				return err
+			}
+		}
+		return nil
+	}
+	if _, cached := r.store.Cache().Peek(r.cacheKey(id, cache.SortedKeys)); cached || meta.Rows == 1 || len(probes) < 2 {
+		return each(func(probe *segment.KeyProbe) ([]int, error) { return r.KeyRows(id, meta, probe) })
+	}
+	k, l := meta.Key, &keyLookup{r: r, seg: id, meta: meta, columns: make([]keyColumn, len(r.table.PrimaryKey))}
+	err := r.withBytes(id, meta, k.Chunk, &k.Verified, func(index *encoding.Buffer) error {
+		_, at, err := segment.BloomMayContain(index, 0)
+		if l.index = index; err == nil && !k.Sorted {
+			err = l.perm.Reset(index, at, meta.Rows)
+		}
+		if err != nil {
+			return err
+		}
+		return l.open(0, func() error {
+			return each(func(probe *segment.KeyProbe) ([]int, error) {
+				may, _, err := segment.BloomMayContain(index, probe.Hash)
+				if err != nil || !may || bytes.Compare(probe.Key, k.Min) < 0 || bytes.Compare(probe.Key, k.Max) > 0 {
+					return nil, err
+				}
+				return l.find(probe.Key)
+			})
+		})
+	})
+	return r.named(id, "the key index", err)
 }
 
 // open prepares the key columns from one on and calls use; calls nest, as the
