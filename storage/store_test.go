@@ -121,6 +121,7 @@ func drain(t testing.TB, s *Snapshot, opts ScanOptions) *columnar.Batch {
 	out := &columnar.Batch{Cols: make([]*columnar.Vector, n)}
 	builders := make([]*columnar.Builder, n)
 	for _, sc := range scanners {
+		sc.ReuseMemory()
 		for {
 			b, err := sc.Next(context.Background())
 			if err != nil {

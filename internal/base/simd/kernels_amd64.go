@@ -24,6 +24,9 @@ func unpack32AVX2(out *byte, src *byte, groups int, width int, layout *[64]byte,
 func minMax32AVX2(values *byte, groups int, lanes *byte)
 
 //go:noescape
+func compress32AVX2(out *byte, values *byte, groups int, keep *byte, lanes *[8]uint8) int
+
+//go:noescape
 func selectMembers64AVX2(values *byte, groups int, valid *byte, validStep int, positions *[256][8]uint8, out *int32, low uint64, span uint64, set *uint64) int
 
 //go:noescape
@@ -31,6 +34,9 @@ func unpack64AVX2(out *byte, src *byte, groups int, width int, layout *[64]byte,
 
 //go:noescape
 func minMax64AVX2(values *byte, groups int, lanes *byte)
+
+//go:noescape
+func compress64AVX2(out *byte, values *byte, groups int, keep *byte, lanes *[8]uint8) int
 
 //go:noescape
 func indexPairAVX2(text *byte, n int, distance int, first uint64, second uint64, fold uint64) int

@@ -322,6 +322,32 @@ loop:
 	VZEROUPPER
 	RET
 
+// func compress32AVX2(out *byte, values *byte, groups int, keep *byte, lanes *[8]uint8) int
+// Requires: AVX, AVX2, MMX+, POPCNT
+TEXT ·compress32AVX2(SB), NOSPLIT, $0-48
+	MOVQ out+0(FP), AX
+	MOVQ values+8(FP), CX
+	MOVQ groups+16(FP), DX
+	MOVQ keep+24(FP), BX
+	MOVQ lanes+32(FP), SI
+	XORQ DI, DI
+
+loop:
+	PREFETCHT0 1024(CX)
+	MOVBQZX    (BX), R8
+	VPMOVZXBD  (SI)(R8*8), Y0
+	VPERMD     (CX), Y0, Y0
+	VMOVDQU    Y0, (AX)(DI*4)
+	POPCNTQ    R8, R8
+	ADDQ       R8, DI
+	ADDQ       $0x20, CX
+	INCQ       BX
+	DECQ       DX
+	JNZ        loop
+	MOVQ       DI, ret+40(FP)
+	VZEROUPPER
+	RET
+
 // func selectMembers64AVX2(values *byte, groups int, valid *byte, validStep int, positions *[256][8]uint8, out *int32, low uint64, span uint64, set *uint64) int
 // Requires: AVX, AVX2, POPCNT
 TEXT ·selectMembers64AVX2(SB), NOSPLIT, $0-80
@@ -458,6 +484,40 @@ loop:
 	VMOVDQU   Y1, 32(DX)
 	VMOVDQU   Y2, 64(DX)
 	VMOVDQU   Y3, 96(DX)
+	VZEROUPPER
+	RET
+
+// func compress64AVX2(out *byte, values *byte, groups int, keep *byte, lanes *[8]uint8) int
+// Requires: AVX, AVX2, MMX+, POPCNT
+TEXT ·compress64AVX2(SB), NOSPLIT, $0-48
+	MOVQ out+0(FP), AX
+	MOVQ values+8(FP), CX
+	MOVQ groups+16(FP), DX
+	MOVQ keep+24(FP), BX
+	MOVQ lanes+32(FP), SI
+	XORQ DI, DI
+
+loop:
+	PREFETCHT0 1024(CX)
+	MOVBQZX    (BX), R8
+	MOVQ       R8, R9
+	ANDQ       $0x0f, R9
+	VPMOVZXBD  (SI)(R9*8), Y0
+	VPERMD     (CX), Y0, Y0
+	VMOVDQU    Y0, (AX)(DI*8)
+	POPCNTQ    R9, R9
+	ADDQ       R9, DI
+	SHRQ       $0x04, R8
+	VPMOVZXBD  (SI)(R8*8), Y0
+	VPERMD     32(CX), Y0, Y0
+	VMOVDQU    Y0, (AX)(DI*8)
+	POPCNTQ    R8, R8
+	ADDQ       R8, DI
+	ADDQ       $0x40, CX
+	INCQ       BX
+	DECQ       DX
+	JNZ        loop
+	MOVQ       DI, ret+40(FP)
 	VZEROUPPER
 	RET
 

@@ -2,6 +2,7 @@ package simd
 
 import (
 	"math"
+	"math/bits"
 	"unsafe"
 )
 
@@ -96,4 +97,24 @@ func IndexPair(text []byte, first, second byte, distance int, fold byte) int {
 		}
 	}
 	return -1
+}
+
+// Compress copies the values whose bits are set in keep to the start of out, and returns their number.
+// A value has width bytes. keep has no bit beyond the values. out is as long as values, and may be values.
+func Compress(out, values []byte, width int, keep []uint64) int {
+	rows := len(values) / width
+	out, keep = out[:len(values)], keep[:(rows+63)/64]
+	done, n := compressVector(out, values, width, keep)
+	for done < rows {
+		word := keep[done>>6] >> (done & 63)
+		if word == 0 {
+			done = (done | 63) + 1
+			continue
+		}
+		gap := bits.TrailingZeros64(word)
+		run := bits.TrailingZeros64(^(word >> gap))
+		copy(out[n*width:], values[(done+gap)*width:][:run*width])
+		done, n = done+gap+run, n+run
+	}
+	return n
 }

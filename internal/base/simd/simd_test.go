@@ -126,3 +126,25 @@ func TestIndexPair(t *testing.T) {
 		}
 	})
 }
+
+func TestCompress(t *testing.T) {
+	bothWays(t, func(t *testing.T, r *rand.Rand) {
+		rows, width, share := r.IntN(300), 1<<r.IntN(5), r.IntN(11)
+		values, keep := make([]byte, rows*width), make([]uint64, (rows+63)/64)
+		for i := range values {
+			values[i] = byte(r.Uint32())
+		}
+		var want []byte
+		for row := range rows {
+			if r.IntN(10) < share {
+				keep[row/64] |= 1 << (row % 64)
+				want = append(want, values[row*width:][:width]...)
+			}
+		}
+		for _, out := range [][]byte{make([]byte, len(values)), values} {
+			if got := out[:width*Compress(out, values, width, keep)]; !slices.Equal(got, want) {
+				t.Fatalf("Compress of width %d by %x (AVX2 %t) = %v, want %v", width, keep, enabled, got, want)
+			}
+		}
+	})
+}

@@ -118,3 +118,24 @@ func indexPairVector(text []byte, first, second byte, distance int, fold byte) (
 	}
 	return at
 }
+
+// halves is positions for four values of two lanes each.
+var halves = func() (table [16][8]uint8) {
+	for bits := range table {
+		for i, at := range positions[bits][:4] {
+			table[bits][2*i], table[bits][2*i+1] = 2*at, 2*at+1
+		}
+	}
+	return table
+}()
+
+func compressVector(out, values []byte, width int, keep []uint64) (done, n int) {
+	switch groups := len(values) / width / 8; {
+	case !enabled || groups == 0:
+	case width == 4:
+		return 8 * groups, compress32AVX2(&out[0], &values[0], groups, address(keep), &positions[0])
+	case width == 8:
+		return 8 * groups, compress64AVX2(&out[0], &values[0], groups, address(keep), &halves[0])
+	}
+	return 0, 0
+}

@@ -15,3 +15,5 @@ func minMaxVector[T Integer]([]T, *[16]int64) int { return 0 }
 func unpackVector[T Integer]([]T, []byte, int, int64, int) int { return 0 }
 
 func indexPairVector([]byte, byte, byte, int, byte) int { return 0 }
+
+func compressVector([]byte, []byte, int, []uint64) (done, n int) { return 0, 0 }

@@ -226,10 +226,8 @@ func wordMask(base, from, to int) uint64 {
 }
 
 // bitmap writes the rows deleted at or before ts to out, which has room for
-// whole pages, and returns whether there are any.
-func (d *DeleteBitmap) bitmap(ts uint64, from, to int, out []uint64) bool {
-	any := false
-	clear(out)
+// whole pages and is all zero.
+func (d *DeleteBitmap) bitmap(ts uint64, from, to int, out []uint64) {
 	first := from / deletePageRows
 	for k := first; k*deletePageRows < to && k < len(d.pages); k++ {
 		if d.pages[k] == nil || d.pages[k].minTS > ts {
@@ -237,9 +235,7 @@ func (d *DeleteBitmap) bitmap(ts uint64, from, to int, out []uint64) bool {
 		}
 		dead := d.pages[k].deadAt(ts)
 		copy(out[(k-first)*deletePageBits:], dead[:])
-		any = true
 	}
-	return any
 }
 
 // Each visits the tombstones in row order.

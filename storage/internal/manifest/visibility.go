@@ -1,11 +1,9 @@
 package manifest
 
 import (
-	"math"
 	"math/bits"
+	"slices"
 	"sort"
-
-	"skein/storage/internal/segment"
 )
 
 // VisibleRows returns the number of rows that a reader at ts sees. AllDeleted(ts)
@@ -51,72 +49,42 @@ func (s *Entry) runEnd(i int) int {
 	return s.Meta.Rows
 }
 
-// Selector computes selection vectors of visible rows. It reuses its memory, so each
+// Selector computes bitmaps of visible rows. It reuses its memory, so each
 // goroutine needs its own. The zero value is ready to use.
 type Selector struct {
-	dead []uint64 // scratch: bitmap of the deleted rows
+	words []uint64
 }
 
-// Visible returns the rows in [from, to) that a reader at ts sees, relative to from.
-// If all is true, sel may be nil.
-func (s *Selector) Visible(seg *Entry, ts uint64, from, to int) (sel []int32, all bool) {
-	start := from &^ (deletePageRows - 1) // of the bitmap
-	dead := false
-	if d := seg.Deletes; d != nil && d.MinTS <= ts {
-		need := (to - start + deletePageRows - 1) / deletePageRows * deletePageBits
-		if cap(s.dead) < need {
-			s.dead = make([]uint64, need)
-		}
-		s.dead = s.dead[:need]
-		dead = d.bitmap(ts, start, to, s.dead)
+// Visible returns the rows in [from, to) that a reader at ts sees, and their number. Bit 0 is row from.
+// The bitmap is valid until the next call. It is nil if all rows are visible.
+func (s *Selector) Visible(seg *Entry, ts uint64, from, to int) (visible []uint64, n int) {
+	deleted := seg.Deletes != nil && seg.Deletes.MinTS <= ts
+	if !deleted && seg.MaxTS <= ts {
+		return nil, to - from
 	}
-	if seg.MaxTS <= ts {
-		if !dead {
-			return nil, true
-		}
-		return appendLive(make([]int32, 0, to-from), s.dead, start, from, to, from), false
+	start := from &^ (deletePageRows - 1)
+	size := (to-start+deletePageRows-1)/deletePageRows*deletePageBits + 1 // The shift below reads one more word.
+	s.words = slices.Grow(s.words[:0], size)[:size]
+	hidden := s.words
+	if clear(hidden); deleted {
+		seg.Deletes.bitmap(ts, start, to, hidden)
 	}
-	if !dead {
-		s.dead = nil
-	}
-	sel = make([]int32, 0, to-from)
-	first := sort.Search(len(seg.Commits), func(i int) bool { return int(seg.Commits[i].Row) > from }) - 1
-	for i := first; i < len(seg.Commits) && int(seg.Commits[i].Row) < to; i++ {
-		if seg.Commits[i].TS > ts {
-			continue
-		}
-		sel = appendLive(sel, s.dead, start, max(int(seg.Commits[i].Row), from), min(seg.runEnd(i), to), from)
-	}
-	return sel, len(sel) == to-from
-}
-
-// positions has each row of a block at its own index.
-var positions = func() (rows [segment.BlockRows]int32) {
-	for i := range rows {
-		rows[i] = int32(i)
-	}
-	return rows
-}()
-
-// appendLive appends the rows of [lo, hi), relative to from, that are not set
-// in a bitmap that starts at row start; nil has none set.
-func appendLive(sel []int32, dead []uint64, start, lo, hi, from int) []int32 {
-	if dead == nil {
-		for row := lo; row < hi; row++ {
-			sel = append(sel, int32(row-from))
-		}
-		return sel
-	}
-	for k := (lo - start) >> 6; start+k<<6 < hi; k++ {
-		base := start + k<<6
-		live := ^dead[k] & wordMask(base, lo, hi)
-		if at := base - from; live == math.MaxUint64 && at+64 <= len(positions) {
-			sel = append(sel, positions[at:at+64]...)
-			continue
-		}
-		for ; live != 0; live &= live - 1 {
-			sel = append(sel, int32(base+bits.TrailingZeros64(live)-from))
+	if seg.MaxTS > ts {
+		first := sort.Search(len(seg.Commits), func(i int) bool { return int(seg.Commits[i].Row) > from }) - 1
+		for i := first; i < len(seg.Commits) && int(seg.Commits[i].Row) < to; i++ {
+			lo, hi := max(int(seg.Commits[i].Row), from), min(seg.runEnd(i), to)
+			for k := (lo - start) >> 6; seg.Commits[i].TS > ts && start+k<<6 < hi; k++ {
+				hidden[k] |= wordMask(start+k<<6, lo, hi)
+			}
 		}
 	}
-	return sel
+	visible, hidden = hidden[:(to-from+63)/64], hidden[(from-start)>>6:]
+	for k := range visible {
+		visible[k] = ^(hidden[k]>>(from&63) | hidden[k+1]<<(64-from&63)) & wordMask(k<<6, 0, to-from)
+		n += bits.OnesCount64(visible[k])
+	}
+	if n == to-from {
+		return nil, n
+	}
+	return visible, n
 }

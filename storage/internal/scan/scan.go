@@ -2,11 +2,13 @@ package scan
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/encoding"
@@ -217,6 +219,11 @@ type Scanner struct {
 	windows     []encoding.Window // by column
 	windowed    bool              // the current batch has the vectors of the windows
 	vectors     []*columnar.Vector
+
+	visible encoding.Subset  // of the current block
+	dense   []encoding.Dense // by column
+	gapless bool             // the current batch has the vectors of dense
+	ids     []int64
 }
 
 // ReuseMemory makes the scanner's batches valid only until its next call of Next.
@@ -229,25 +236,45 @@ func (s *Scanner) FillLate() { s.reuse, s.late = true, true }
 // Fill unpacks the rows sel, or all if sel is nil, of a column of the current batch. The
 // column is a position in ScanOptions.Columns.
 func (s *Scanner) Fill(column int, sel []int32) {
-	if s.windowed {
+	if s.gapless {
+		s.dense[column].Fill(sel)
+	} else if s.windowed {
 		s.windows[column].Fill(sel)
 	}
 }
 
-// show returns the rows [from, to) of columns, with room for one more. sel is the visible ones.
-func (s *Scanner) show(columns []*encoding.Column, from, to int, sel []int32) []*columnar.Vector {
+// show returns the rows [from, to) of columns, with room for one more. They are not filled yet.
+func (s *Scanner) show(columns []*encoding.Column, from, to int) []*columnar.Vector {
 	if s.windows == nil || !s.reuse {
 		s.windows, s.vectors = make([]encoding.Window, len(columns)), make([]*columnar.Vector, len(columns), len(columns)+1)
 	}
 	for i, c := range columns {
-		w := &s.windows[i]
-		if w.Move(c, from, to); !s.late {
-			w.Fill(sel)
-		}
-		s.vectors[i] = &w.Vector
+		s.windows[i].Move(c, from, to)
+		s.vectors[i] = &s.windows[i].Vector
 	}
 	s.windowed = true
 	return s.vectors
+}
+
+// gaplessShare: a block is passed on without its invisible rows if at least one row in so many is visible.
+const gaplessShare = 8
+
+// closeGaps replaces the vectors of the windows by their visible rows, if all columns allow it.
+// Operators are much faster without a selection.
+func (s *Scanner) closeGaps() bool {
+	for i := range s.windows {
+		if !s.windows[i].FitsDense() {
+			return false
+		}
+	}
+	if s.dense == nil {
+		s.dense = make([]encoding.Dense, len(s.windows))
+	}
+	for i := range s.windows {
+		s.dense[i].Move(&s.windows[i], &s.visible)
+		s.vectors[i] = &s.dense[i].Vector
+	}
+	return true
 }
 
 // Next returns the next batch of at most columnar.BatchRows rows, nil at the
@@ -260,7 +287,7 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		if s.unit == nil {
 			if s.unit = s.scan.take(); s.unit == nil {
-				s.windows, s.vectors, s.windowed = nil, nil, false
+				s.windows, s.vectors, s.dense, s.windowed, s.gapless = nil, nil, nil, false, false
 				return nil, nil
 			}
 		}
@@ -306,12 +333,16 @@ func (s *scan) take() *scanUnit {
 
 // batch returns the rows [from, to) of a unit, nil when none is visible.
 func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
-	sel, all := s.rows.Visible(u.segment, s.scan.ts, from, to)
-	if !all && len(sel) == 0 {
+	visible, n := s.rows.Visible(u.segment, s.scan.ts, from, to)
+	if n == 0 {
 		return nil, nil
 	}
-	b := &columnar.Batch{Len: to - from, Sel: sel}
-	s.windowed = false
+	if !s.reuse {
+		s.visible, s.ids = encoding.Subset{}, nil
+	}
+	b := &columnar.Batch{Len: to - from}
+	s.visible.Reset(visible, n, b.Len)
+	s.windowed, s.gapless = false, false
 	switch {
 	case u.row != nil:
 		b.Cols = u.row
@@ -330,11 +361,24 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		if err != nil {
 			return nil, err
 		}
-		b.Cols = s.show(vectors.columns, from, to, sel)
+		b.Cols = s.show(vectors.columns, from, to)
+		s.gapless = visible != nil && s.reuse && n*gaplessShare >= b.Len && s.closeGaps()
+	}
+	if s.gapless {
+		b.Len = n
+	} else if visible != nil {
+		b.Sel = s.visible.Rows()
+	}
+	for c := 0; !s.late && c < len(b.Cols); c++ {
+		s.Fill(c, b.Sel)
 	}
 	if s.scan.rowIDs {
-		ids := u.segment.AppendRowIDs(make([]int64, 0, b.Len), from, to)
-		b.Cols = append(b.Cols, &columnar.Vector{Type: catalog.BigInt, Len: b.Len, Data: columnar.Bytes(ids)})
+		s.ids = u.segment.AppendRowIDs(slices.Grow(s.ids[:0], to-from), from, to)
+		ids := columnar.Bytes(s.ids)
+		if s.gapless {
+			ids = ids[:8*simd.Compress(ids, ids, 8, visible)]
+		}
+		b.Cols = append(b.Cols, &columnar.Vector{Type: catalog.BigInt, Len: b.Len, Data: ids})
 	}
 	return b, nil
 }

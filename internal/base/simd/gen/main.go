@@ -23,6 +23,7 @@ func main() {
 		selectMembers(size)
 		unpack(size)
 		minMax(size)
+		compress(size)
 	}
 	indexPair()
 	build.Generate()
@@ -270,4 +271,37 @@ func indexPair() {
 	build.BSFQ(bits, bits)
 	build.ADDQ(bits, at)
 	finish(at)
+}
+
+// compress copies the values whose bits are set. A row of lanes has the 32-bit lanes to keep, for
+// the bits of one register's values.
+func compress(size int) {
+	function("compress", size, "func(out, values *byte, groups int, keep *byte, lanes *[8]uint8) int")
+	out, values, groups, keep, lanes := param("out"), param("values"), param("groups"), param("keep"), param("lanes")
+	count := build.GP64()
+	build.XORQ(count, count)
+	move := func(bits reg.GPVirtual, offset int) {
+		y := build.YMM()
+		build.VPMOVZXBD(mem{Base: lanes, Index: bits, Scale: 8}, y)
+		build.VPERMD(mem{Base: values, Disp: offset}, y, y)
+		build.VMOVDQU(y, mem{Base: out, Index: count, Scale: uint8(size)})
+		build.POPCNTQ(bits, bits)
+		build.ADDQ(bits, count)
+	}
+	loop(groups, func() {
+		bits := build.GP64()
+		build.PREFETCHT0(mem{Base: values, Disp: 1024})
+		build.MOVBQZX(mem{Base: keep}, bits)
+		if size == 8 {
+			low := build.GP64()
+			build.MOVQ(bits, low)
+			build.ANDQ(u8(15), low)
+			move(low, 0)
+			build.SHRQ(u8(4), bits)
+		}
+		move(bits, 8*size-32)
+		build.ADDQ(u8(8*size), values)
+		build.INCQ(keep)
+	})
+	finish(count)
 }
