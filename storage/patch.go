@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/cache"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
@@ -139,6 +140,25 @@ func (st *tabletState) countHolders() {
 			st.local = max(st.local, p.Segment&^localSegment)
 		}
 	})
+}
+
+// uncache evicts dead segments from the cache, except for the chunks that a segment of the manifest shares.
+func (t *Tablet) uncache(d deadData) {
+	segments, shared := t.view.Load().manifest, map[cache.Key]bool{}
+	derived := slices.ContainsFunc(d.segments, func(s deadSegment) bool { return s.meta != nil && s.meta.Shared != nil })
+	for _, s := range segments {
+		for at := 0; (derived || s.Meta.Shared != nil) && at < len(s.Meta.Columns); at++ {
+			shared[chunks.ColumnKey(d.instance, s.ID, s.Meta, at)] = true
+		}
+	}
+	for _, s := range d.segments {
+		t.store.cache.DropSegment(d.instance, s.id)
+		for at := 0; s.meta != nil && at < len(s.meta.Columns); at++ {
+			if key := chunks.ColumnKey(d.instance, s.id, s.meta, at); !shared[key] {
+				t.store.cache.DropColumn(key)
+			}
+		}
+	}
 }
 
 // storedBytes is the size of each segment of a view. A shared chunk counts only for the newest segment

@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -187,6 +188,35 @@ func TestSharedPartsOutliveTheirSegment(t *testing.T) {
 		t.Errorf("VACUUM has left %d parts for a segment of %d", partCount(t, tab), m.Parts)
 	}
 	expectColumns(t, tab, 30, want)
+}
+
+func TestSharedChunksAreCachedOnce(t *testing.T) {
+	t.Parallel()
+	store := openQuiet(t, t.TempDir(), Options{})
+	tab, keys := mustTablet(t, store, vectortest.TableOf(nil, catalog.BigInt, catalog.BigInt)), vectortest.Sequence(0, 100)
+	insert(t, tab, "load", 10, vectortest.IntsBatch(keys...))
+	want := []*columnar.Vector{vectortest.Ints(keys...), vectortest.Ints(keys...)}
+	expectColumns(t, tab, 10, want)
+	both := store.cache.Used()
+	want[1] = vectortest.Ints(vectortest.Sequence(7, 100)...)
+	commitStaged(t, tab, "patch", 20, 1, patchOf(t, tab, "patch", 1, idsFrom(0, 100), want[1]))
+	expectColumns(t, tab, 20, want)
+	if got := store.cache.Used(); got != both/2*3 {
+		t.Errorf("three chunks take %d bytes, and two %d", got, both)
+	}
+	_, err := tab.removeDead(tab.view.Load(), &cutoffs{moved: 20, expired: 20})
+	if err = errors.Join(err, tab.collect()); err != nil {
+		t.Fatal(err)
+	}
+	if got := store.cache.Used(); got != both {
+		t.Errorf("%d bytes are cached after the old version has expired, want %d", got, both)
+	}
+	if err := tab.Vacuum(context.Background()); err != nil {
+		t.Fatal(err)
+	}
+	if got := store.cache.Used(); got != 0 {
+		t.Errorf("%d bytes are cached after the rewrite of the last holder", got)
+	}
 }
 
 // Compaction must not give a new segment the id under which a shared part is stored.

@@ -572,10 +572,8 @@ func (t *Tablet) deleteDead(d deadData) error {
 				return disk.WrapError(err, "deleting segment %d", s.id)
 			}
 		}
-		if s.meta != nil {
-			t.store.cache.DropSegment(d.instance, s.id, len(s.meta.Columns))
-		}
 	}
+	t.uncache(d)
 	return disk.WrapError(batch.Commit(), "deleting segments")
 }
 

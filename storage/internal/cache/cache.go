@@ -13,7 +13,7 @@ import (
 type Key struct {
 	Instance uint64 // identifies a loaded tablet state; a Raft snapshot starts a new one
 	Segment  uint64 // the segment's id
-	Column   int32  // index of the column in the segment, or one of the constants below
+	Column   int32  // id of the column, or one of the constants below
 }
 
 const (
@@ -229,14 +229,18 @@ func (c *Cache) remove(s *cacheShard, e *cacheEntry) {
 	}
 }
 
-// DropSegment evicts the chunks of a segment with the given number of columns.
-func (c *Cache) DropSegment(instance, segment uint64, columns int) {
-	for col := int32(RowHistory); col < int32(columns); col++ {
+// DropSegment evicts what the cache has of a segment besides its columns.
+func (c *Cache) DropSegment(instance, segment uint64) {
+	for col := int32(RowHistory); col < 0; col++ {
 		c.drop(Key{instance, segment, col})
-		if col >= 0 {
-			c.drop(Key{instance, segment, col | Dictionary})
-		}
 	}
+}
+
+// DropColumn evicts a column's chunk and its dictionary.
+func (c *Cache) DropColumn(k Key) {
+	c.drop(k)
+	k.Column |= Dictionary
+	c.drop(k)
 }
 
 func (c *Cache) drop(k Key) {

@@ -108,7 +108,7 @@ func (l *keyLookup) open(k int, use func() error) error {
 	at := l.meta.ColumnIndex(l.r.table.ColumnID(col))
 	m := &l.meta.Columns[at]
 	err := l.r.withBytes(l.seg, l.meta, m.Chunk, &m.Verified, func(chunk *encoding.Buffer) error {
-		if err := l.columns[k].init(l, col, int32(at), chunk); err != nil {
+		if err := l.columns[k].init(l, col, at, chunk); err != nil {
 			return err
 		}
 		return l.open(k+1, use)
@@ -133,10 +133,10 @@ type keyColumn struct {
 	window *frameWindow // for encodings that are decoded by frames
 }
 
-func (c *keyColumn) init(l *keyLookup, col int, at int32, chunk *encoding.Buffer) error {
+func (c *keyColumn) init(l *keyLookup, col, at int, chunk *encoding.Buffer) error {
 	dt := catalog.PhysicalType(l.r.table.Columns[col].Type)
 	ok, err := c.view.Reset(dt, l.meta.Rows, chunk, func(start, entries int) (*columnar.Vector, error) {
-		return l.r.dictionary(l.r.cacheKey(l.seg, at|cache.Dictionary), dt, chunk, start, entries)
+		return l.r.dictionary(ColumnKey(l.r.instance, l.seg, l.meta, at), dt, chunk, start, entries)
 	})
 	if !ok {
 		c.window = &frameWindow{reader: l.r, segment: l.seg, meta: l.meta, column: col}

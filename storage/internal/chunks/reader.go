@@ -75,6 +75,13 @@ func (r *Reader) cacheKey(id uint64, column int32) cache.Key {
 	return cache.Key{Instance: r.instance, Segment: id, Column: column}
 }
 
+// ColumnKey is the cache's key of a segment's column with an index. Segments that share the chunk have the same.
+func ColumnKey(instance, id uint64, meta *segment.Meta, at int) cache.Key {
+	c := &meta.Columns[at]
+	owner, _ := meta.Locate(id, int(c.Chunk.Part))
+	return cache.Key{Instance: instance, Segment: owner, Column: int32(c.ID)}
+}
+
 // column returns a whole column of a segment; it is immutable.
 func (r *Reader) column(id uint64, meta *segment.Meta, col int) (*columnar.Vector, error) {
 	c, _, err := r.ColumnFor(id, meta, col, false)
@@ -92,7 +99,7 @@ func (r *Reader) ColumnFor(id uint64, meta *segment.Meta, col int, large bool) (
 		v, err := r.missing(col, meta.Rows)
 		return encoding.Decoded(v), 0, err
 	}
-	v, unkept, err := r.store.Cache().GetForScan(r.cacheKey(id, int32(at)), large, func() (any, int64, error) {
+	v, unkept, err := r.store.Cache().GetForScan(ColumnKey(r.instance, id, meta, at), large, func() (any, int64, error) {
 		var c *encoding.Column
 		err := r.WithChunk(id, meta, meta.Columns[at].Chunk, func(src []byte) (err error) {
 			c, err = encoding.Load(catalog.PhysicalType(r.table.Columns[col].Type), meta.Rows, src)
@@ -164,7 +171,7 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 	if at < 0 {
 		return r.missing(col, to-from)
 	}
-	if v, ok := r.store.Cache().Peek(r.cacheKey(id, int32(at))); ok {
+	if v, ok := r.store.Cache().Peek(ColumnKey(r.instance, id, meta, at)); ok {
 		return v.(*encoding.Column).Range(from, to), nil
 	}
 	c := &r.table.Columns[col]
@@ -173,7 +180,7 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 	var v *columnar.Vector
 	err := r.withBytes(id, meta, m.Chunk, &m.Verified, func(chunk *encoding.Buffer) (err error) {
 		v, err = encoding.DecodeRange(dt, meta.Rows, chunk, from, to, func(at2, entries int) (*columnar.Vector, error) {
-			return r.dictionary(r.cacheKey(id, int32(at)|cache.Dictionary), dt, chunk, at2, entries)
+			return r.dictionary(ColumnKey(r.instance, id, meta, at), dt, chunk, at2, entries)
 		})
 		return err
 	})
@@ -191,8 +198,9 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 }
 
 // dictionary returns the decoded dictionary of a chunk, which starts at a
-// position in it.
+// position in it. k is the chunk's key.
 func (r *Reader) dictionary(k cache.Key, dt arrow.DataType, chunk *encoding.Buffer, at, entries int) (*columnar.Vector, error) {
+	k.Column |= cache.Dictionary
 	v, err := r.store.Cache().Get(k, func() (any, int64, error) {
 		v, err := encoding.DecodeDictionary(dt, chunk, at, entries)
 		if err != nil {
