@@ -85,7 +85,8 @@ func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 
 // anyGone reports whether one of the rows is deleted.
 func anyGone(entries []*manifest.Entry, set *manifest.RowSet) bool {
-	for ids := range manifest.RowChunks(set, command.MaxDeleteRows) {
+	_, rest := manifest.WholeSegments(entries, set)
+	for ids := range manifest.RowChunks(rest, command.MaxDeleteRows) {
 		gone := false
 		missing := manifest.Locate(entries, ids, func(i int, rows []uint32) {
 			seg := entries[i]
@@ -124,7 +125,13 @@ func (a *applier) land(tx *transaction, ts uint64) (command.Result, error) {
 			return command.Result{}, err
 		}
 	}
-	for ids := range manifest.RowChunks(&e.rows, command.MaxDeleteRows) {
+	whole, rest := manifest.WholeSegments(st.manifest, &e.rows)
+	for _, i := range whole {
+		if err := a.markAll(i, ts); err != nil {
+			return command.Result{}, err
+		}
+	}
+	for ids := range manifest.RowChunks(rest, command.MaxDeleteRows) {
 		if err := a.mark(ids, ts); err != nil {
 			return command.Result{}, err
 		}
@@ -208,6 +215,16 @@ func (a *applier) mark(rows []uint64, ts uint64) (err error) {
 		err = a.saveMarks(&ref, pages)
 	})
 	return err
+}
+
+// markAll deletes all rows of a segment at ts. It must have no deleted row.
+func (a *applier) markAll(segment int, ts uint64) error {
+	a.own()
+	ref := *a.st.manifest[segment]
+	ref.Deletes = manifest.AllDeletedAt(ref.Meta.Rows, ts)
+	a.st.manifest[segment] = &ref
+	a.st.rows -= uint64(ref.Meta.Rows)
+	return a.saveMarks(&ref, ref.Deletes.PageNumbers())
 }
 
 // saveMarks writes the pages of a segment's marks that changed. Records count

@@ -171,6 +171,22 @@ func (d *DeleteBitmap) With(total int, rows []uint32, ts uint64) (out *DeleteBit
 	return bitmapOfPages(pages), changed
 }
 
+// AllDeletedAt returns the bitmap of a segment of total rows that are all deleted at ts.
+func AllDeletedAt(total int, ts uint64) *DeleteBitmap {
+	page := func(rows int) *deletePage {
+		p := &deletePage{times: []uint64{ts}, minTS: ts, maxTS: ts}
+		for k := range p.rows {
+			p.rows[k] = wordMask(64*k, 0, rows)
+		}
+		return p
+	}
+	pages := slices.Repeat([]*deletePage{page(deletePageRows)}, total/deletePageRows)
+	if left := total % deletePageRows; left > 0 {
+		pages = append(pages, page(left))
+	}
+	return bitmapOfPages(pages)
+}
+
 // Backdated is With for a timestamp before all others. Rows that are marked already take it too.
 func (d *DeleteBitmap) Backdated(total int, rows []uint32, ts uint64) *DeleteBitmap {
 	if d == nil || !slices.ContainsFunc(rows, func(row uint32) bool { _, dead := d.DeletedAt(int(row)); return dead }) {

@@ -71,3 +71,25 @@ func RowsBelow(set *RowSet, bound uint64) (below RowSet) {
 	}
 	return below
 }
+
+// WholeSegments returns the indexes of the large segments without deleted rows of which a set has every row,
+// and the rest of the set. That may be the set itself.
+func WholeSegments(segments []*Entry, set *RowSet) (whole []int, rest *RowSet) {
+	if set.GetCardinality() < longRun {
+		return nil, set
+	}
+	var covered RowSet
+	for i, s := range segments {
+		if s.Meta.Rows < longRun || s.RowIDs != nil || s.LiveRows() < s.Meta.Rows {
+			continue
+		}
+		if first, last := s.FirstRow, s.LastRow(); set.Contains(first) && set.Contains(last) && set.Rank(last)-set.Rank(first) == last-first {
+			whole = append(whole, i)
+			covered.AddRange(first, last+1)
+		}
+	}
+	if whole == nil {
+		return nil, set
+	}
+	return whole, roaring64.AndNot(set, &covered)
+}

@@ -191,17 +191,23 @@ func (p *Piece) places() ([]int32, error) {
 
 // Encode returns the piece as a patch: its changed columns and its description. It may run beside the Builder.
 func (p *Piece) Encode() (*segment.Segment, []byte, error) {
-	places, err := p.places()
-	if err != nil {
-		return nil, nil, err
+	batch := &columnar.Batch{Len: p.source.Meta.Rows}
+	present, inPlace := columnar.NewBitmap(batch.Len), len(p.rows) == batch.Len
+	for i := 0; inPlace && i < len(p.rows); i++ {
+		inPlace = p.rows[i] == int32(i)
 	}
-	present := columnar.NewBitmap(len(places))
+	var places []int32
+	if !inPlace {
+		var err error
+		if places, err = p.places(); err != nil {
+			return nil, nil, err
+		}
+	}
 	for row, at := range places {
 		if at == absent {
 			columnar.ClearBit(present, row)
 		}
 	}
-	batch, inPlace := &columnar.Batch{Len: len(places)}, len(p.rows) == len(places) && slices.IsSorted(p.rows)
 	for _, values := range p.values {
 		v := values.Vector()
 		if !inPlace {
