@@ -2,6 +2,9 @@
 // of byte i/8.
 package bitmap
 
+// step is the number of rows that the vector kernels handle at once.
+const step = 16
+
 // At returns bit i.
 func At(bits []byte, i int32) byte { return bits[i>>3] >> (i & 7) & 1 }
 
@@ -9,6 +12,12 @@ func At(bits []byte, i int32) byte { return bits[i>>3] >> (i & 7) & 1 }
 // of dst and clears the later ones in the last byte.
 func Gather(dst []byte, at int, src []byte, rows []int32) {
 	for len(rows) > 0 {
+		if at&7 == 0 && len(rows) >= step {
+			if done := gatherVector(dst[at>>3:], src, rows); done > 0 {
+				at, rows = at+done, rows[done:]
+				continue
+			}
+		}
 		if at&7 == 0 && len(rows) >= 8 {
 			r := rows[:8]
 			dst[at>>3] = At(src, r[0]) | At(src, r[1])<<1 | At(src, r[2])<<2 | At(src, r[3])<<3 |
@@ -24,8 +33,8 @@ func Gather(dst []byte, at int, src []byte, rows []int32) {
 // Keep writes to out the rows whose bit is set, and returns their number. out may be rows.
 func Keep(out, rows []int32, bits []byte) int {
 	out = out[:len(rows)]
-	n := 0
-	for _, row := range rows {
+	done, n := keepVector(out, rows, bits)
+	for _, row := range rows[done:] {
 		out[n] = row
 		n += int(At(bits, row))
 	}

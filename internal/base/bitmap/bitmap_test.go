@@ -16,11 +16,11 @@ func TestLoopsAgreeWithSingleBits(t *testing.T) {
 		return bits
 	}
 	for range 2000 {
-		src, before, at := random(8), random(16), r.IntN(40)
-		rows := make([]int32, 1+r.IntN(64))
+		src, before, at := random(1+r.IntN(70)), random(24), r.IntN(40)
+		rows := make([]int32, 1+r.IntN(150))
 		var set []int32
 		for i := range rows {
-			if rows[i] = r.Int32N(64); At(src, rows[i]) == 1 {
+			if rows[i] = r.Int32N(int32(8 * len(src))); At(src, rows[i]) == 1 {
 				set = append(set, rows[i])
 			}
 		}
