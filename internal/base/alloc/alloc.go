@@ -10,8 +10,11 @@ import (
 	"unsafe"
 )
 
-// large is the size in bytes from which a slice gets special treatment.
-const large = 128 << 10
+// Sizes in bytes from which a slice is not cleared, and from which it lies in huge pages.
+const (
+	medium = 1 << 10
+	large  = 128 << 10
+)
 
 var hugePages atomic.Bool
 
@@ -27,7 +30,7 @@ func Uncleared[T any](n int) []T {
 	switch {
 	case size == 0:
 		return make([]T, n)
-	case size < large:
+	case size < medium:
 		return unsafe.Slice((*T)(unsafe.Pointer(&make([]uint64, (size+7)/8)[0])), n)
 	}
 	// Only a strings.Builder gets memory that the runtime has not cleared.
@@ -35,7 +38,7 @@ func Uncleared[T any](n int) []T {
 	b.Grow(size)
 	b.WriteByte(0) // an empty string has no address
 	first := unsafe.Pointer(unsafe.StringData(b.String()))
-	if hugePages.Load() {
+	if size >= large && hugePages.Load() {
 		adviseHugePages(uintptr(first), uintptr(size))
 	}
 	return unsafe.Slice((*T)(first), n)
