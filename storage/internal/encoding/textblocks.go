@@ -62,60 +62,65 @@ func decodeTextBlocks(v *columnar.Vector, per int, src []byte) error {
 		return fmt.Errorf("%d text blocks do not fit %d bytes", blocks, len(src))
 	}
 	sizes, src := src[:4*blocks], src[4*blocks:]
-	offsets, data := append(alloc.Uncleared[int32](v.Len + 1)[:0], 0), []byte(nil)
+	offsets, bodies := append(alloc.Uncleared[int32](v.Len + 1)[:0], 0), make([][]byte, blocks)
 	for b := range blocks {
 		size := binary.LittleEndian.Uint32(sizes[4*b:])
 		if uint64(size) > uint64(len(src)) {
 			return fmt.Errorf("text block of %d bytes does not fit %d", size, len(src))
 		}
-		rows := min(per, v.Len-b*per)
 		var err error
-		if data, offsets, err = appendTextBlock(data, offsets, rows, src[:size]); err != nil {
+		if offsets, bodies[b], err = appendTextOffsets(offsets, min(per, v.Len-b*per), src[:size]); err != nil {
 			return err
-		}
-		if len(data) > 1<<31-1 {
-			return fmt.Errorf("%d bytes of strings in one chunk", len(data))
-		}
-		if b == 0 && blocks > 1 { // the other blocks have about the first one's size
-			data = append(alloc.Uncleared[byte](len(data)*blocks + len(data)*blocks/16)[:0], data...)
 		}
 		src = src[size:]
 	}
 	if len(src) > 0 {
 		return fmt.Errorf("%d bytes after text blocks", len(src))
 	}
+	data := alloc.Uncleared[byte](int(offsets[v.Len]))[:0]
+	for _, body := range bodies {
+		var err error
+		if data, err = appendTextBody(data, body); err != nil {
+			return err
+		}
+	}
 	v.Offsets, v.Data = offsets, data
 	return nil
 }
 
-// appendTextBlock appends the strings of a block of so many rows, and where
-// they end.
-func appendTextBlock(data []byte, offsets []int32, rows int, src []byte) ([]byte, []int32, error) {
+// appendTextOffsets appends where the strings of a block of so many rows end. It returns the
+// block's flags and bytes, which it has checked to be of that length.
+func appendTextOffsets(offsets []int32, rows int, src []byte) (_ []int32, body []byte, err error) {
 	at := len(offsets)
-	offsets = append(offsets, make([]int32, rows)...)
-	rest, err := unpackLengths(offsets[at:], src)
-	if err != nil {
+	offsets = slices.Grow(offsets, rows)[:at+rows]
+	if body, err = unpackLengths(offsets[at:], src); err != nil {
 		return nil, nil, err
 	}
-	total := int64(0)
+	end := int64(offsets[at-1])
 	for i, n := range offsets[at:] {
-		total += int64(n)
-		if n < 0 || total > 1<<31-1-int64(len(data)) {
+		if end += int64(n); n < 0 || end > 1<<31-1 {
 			return nil, nil, fmt.Errorf("lengths overflow at row %d", i)
 		}
-		offsets[at+i] = int32(total) + int32(len(data))
+		offsets[at+i] = int32(end)
 	}
-	flags, body := rest[0], rest[1:]
-	start := len(data)
-	if flags&flagCompressed == 0 {
-		data = append(data, body...)
-	} else if data, err = appendDecompressed(data, body); err != nil {
-		return nil, nil, err
+	size := len(body) - 1
+	if body[0]&flagCompressed != 0 {
+		if size, _, err = decompressedSize(body[1:]); err != nil {
+			return nil, nil, err
+		}
 	}
-	if int64(len(data)-start) != total {
-		return nil, nil, fmt.Errorf("strings of %d bytes in %d", total, len(data)-start)
+	if total := end - int64(offsets[at-1]); total != int64(size) {
+		return nil, nil, fmt.Errorf("strings of %d bytes in %d", total, size)
 	}
-	return data, offsets, nil
+	return offsets, body, nil
+}
+
+// appendTextBody appends the strings of a body from appendTextOffsets.
+func appendTextBody(data, body []byte) ([]byte, error) {
+	if body[0]&flagCompressed != 0 {
+		return appendDecompressed(data, body[1:])
+	}
+	return append(data, body[1:]...), nil
 }
 
 // unpackLengths decodes packed lengths, after which a byte of flags must come.
@@ -191,7 +196,9 @@ func textBlocksRange(v *columnar.Vector, rows int, src *Buffer, at, per, from, t
 			return fmt.Errorf("text block %d: %w", b, err)
 		}
 		n := min(per, rows-b*per)
-		scratch.data, scratch.offsets, err = appendTextBlock(scratch.data[:0], append(scratch.offsets[:0], 0), n, block)
+		if scratch.offsets, block, err = appendTextOffsets(append(scratch.offsets[:0], 0), n, block); err == nil {
+			scratch.data, err = appendTextBody(scratch.data[:0], block)
+		}
 		if err != nil {
 			*scratch = textScratch{}
 			return fmt.Errorf("text block %d: %w", b, err)
