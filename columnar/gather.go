@@ -172,9 +172,19 @@ func gatherList(dst, v *Vector, sel []int32) {
 func (v *Vector) Clone() *Vector {
 	c := &Vector{Type: v.Type, Len: v.Len, Const: v.Const, Dict: v.Dict}
 	c.Valid = append([]byte(nil), v.Valid...)
-	c.Data = append([]byte(nil), v.Data...)
 	c.Offsets = append([]int32(nil), v.Offsets...)
 	c.Codes = append([]int32(nil), v.Codes...)
+	data := v.Data
+	if v.Dict == nil && !v.Const && len(v.Offsets) > v.Len && coltype.LayoutOf(v.Type) == coltype.Bytes {
+		// A slice has the bytes of the whole vector.
+		first := v.Offsets[0]
+		data = data[first:v.Offsets[v.Len]]
+		c.Offsets = c.Offsets[:v.Len+1]
+		for i := range c.Offsets {
+			c.Offsets[i] -= first
+		}
+	}
+	c.Data = append([]byte(nil), data...)
 	for _, child := range v.Children {
 		c.Children = append(c.Children, child.Clone())
 	}
