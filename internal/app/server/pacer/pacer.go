@@ -2,22 +2,32 @@
 //
 // The runtime lets the heap grow in proportion to all live bytes. A collection costs in
 // proportion to the bytes with pointers, and cached chunks and hash tables have none. After
-// each collection the pacer therefore sets a percentage in which such bytes count less.
+// each collection the pacer therefore sets a percentage that follows this cost.
+//
+// The process's peak is the largest live heap plus the headroom at that time. The pacer leaves
+// little headroom near the recent peak, and lets garbage use the memory below it.
 package pacer
 
 import (
+	"math"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const (
-	// wholeBytes of a heap always count in full, so that a small heap is not collected more often.
-	wholeBytes = 192 << 20
-	// One in plainShare of the bytes without pointers counts.
-	plainShare = 5
+	// The headroom of a steady heap is scanWeight times the bytes that a collection scans, plus
+	// one in liveShare of the live bytes, and at least minHeadroom.
+	scanWeight  = 12
+	liveShare   = 16
+	minHeadroom = 192 << 20
+	// One in peakShare of that headroom remains at the peak.
+	peakShare = 4
+	// halfLife is how quickly earlier sizes of the heap are forgotten.
+	halfLife = 20 * time.Second
 )
 
 var (
@@ -25,32 +35,38 @@ var (
 	started    sync.Once
 )
 
-// Start makes percent the growth of the heap between collections, for the life of the process.
+// Start makes percent the most that the heap grows between collections, for the life of the process.
 func Start(percent int) {
 	configured.Store(int64(percent))
 	debug.SetGCPercent(percent)
-	started.Do(func() { afterCollection(percent) })
+	started.Do(func() { afterCollection(&recent{}, time.Now(), percent) })
 }
 
 // afterCollection adjusts the runtime's percentage, which is current, after every collection.
-func afterCollection(current int) {
+func afterCollection(r *recent, last time.Time, current int) {
 	// An object with a pointer shares its allocation with no other, so the next collection frees it.
-	runtime.AddCleanup(new(*byte), func(current int) {
+	runtime.AddCleanup(new(*byte), func(r *recent) {
 		s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
 		metrics.Read(s)
-		next := scaled(int(configured.Load()), s[0].Value.Uint64(), s[1].Value.Uint64())
+		now := time.Now()
+		share := r.headroom(float64(s[0].Value.Uint64()), float64(s[1].Value.Uint64()), now.Sub(last))
+		next := max(1, int(math.Round(float64(configured.Load())*share)))
 		if next != current { // setting it stops the world
 			debug.SetGCPercent(next)
 		}
-		afterCollection(next)
-	}, current)
+		afterCollection(r, now, next)
+	}, r)
 }
 
-// scaled returns the runtime's percentage for a live heap of which a collection scans some bytes.
-func scaled(percent int, live, scanned uint64) int {
-	if live <= max(wholeBytes, scanned) {
-		return percent
-	}
-	counted := max(wholeBytes, scanned+(live-scanned)/plainShare)
-	return max(1, int(float64(percent)*float64(counted)/float64(live)))
+// recent holds the least and the most live bytes of recent collections.
+type recent struct{ low, high float64 }
+
+// headroom records a collection, and returns by which part of the live bytes the heap may grow,
+// at most 1.
+func (r *recent) headroom(live, scanned float64, elapsed time.Duration) float64 {
+	kept := math.Exp2(-elapsed.Seconds() / halfLife.Seconds())
+	r.low, r.high = min(live, live+(r.low-live)*kept), max(live, live+(r.high-live)*kept)
+	steady := max(minHeadroom, scanned*scanWeight+live/liveShare)
+	goal := max(r.low+steady, r.high+steady/peakShare)
+	return min(1, (goal-live)/max(live, 1))
 }

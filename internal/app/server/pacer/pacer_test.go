@@ -1,28 +1,34 @@
 package pacer
 
 import (
+	"math"
 	"runtime"
 	"runtime/metrics"
 	"testing"
+	"time"
 )
 
-func TestScaled(t *testing.T) {
+func TestHeadroom(t *testing.T) {
 	const mib = 1 << 20
-	for _, tc := range []struct {
-		percent       int
-		live, scanned uint64
-		want          int
+	var r recent
+	for _, step := range []struct {
+		name                string
+		elapsed             time.Duration
+		live, scanned, want float64 // in MiB
 	}{
-		{100, 0, 0, 100},
-		{100, 100 * mib, mib, 100},
-		{100, 384 * mib, mib, 50},
-		{100, 4000 * mib, 0, 20},
-		{100, 4000 * mib, 2000 * mib, 60},
-		{100, 4000 * mib, 4001 * mib, 100},
-		{400, 4000 * mib, 0, 80},
+		{"empty", 0, 0, 0, 0},
+		{"small", 0, 50, 1, 50},
+		{"steady", time.Hour, 1000, 1, 192},
+		{"rising", 0, 1100, 1, 92},
+		{"peak", 0, 1600, 1, 48},
+		{"below the peak", 0, 1000, 1, 648},
+		{"forgetting the peak", halfLife, 1000, 1, 348},
+		{"large", time.Hour, 16000, 0, 1000},
+		{"with pointers", time.Hour, 16000, 100, 2200},
+		{"mostly pointers", time.Hour, 16000, 8000, 16000},
 	} {
-		if got := scaled(tc.percent, tc.live, tc.scanned); got != tc.want {
-			t.Errorf("%+v: got %d", tc, got)
+		if got := step.live * r.headroom(step.live*mib, step.scanned*mib, step.elapsed); math.Round(got) != step.want {
+			t.Errorf("%s: %g MiB, want %g", step.name, got, step.want)
 		}
 	}
 }
@@ -39,7 +45,7 @@ func TestPercentageFollowsTheHeap(t *testing.T) {
 		t.Fatalf("the percentage stays at %d", s[0].Value.Uint64())
 	}
 	Start(100)
-	columns := make([]byte, 2*wholeBytes)
+	columns := make([]byte, 2*minHeadroom)
 	await(func(percent uint64) bool { return percent <= 50 })
 	runtime.KeepAlive(columns)
 	await(func(percent uint64) bool { return percent == 100 })
