@@ -50,7 +50,7 @@ SELECT tag, count(*) FROM (SELECT unnest(tags) AS tag FROM posts) t GROUP BY tag
 -- has_tag
 SELECT count(*), sum(array_length(topics, 1)) FROM posts WHERE 'tag7' = ANY (tags);
 -- topic_areas
-SELECT area, count(*) FROM posts p, topics t, unnest(p.topics) AS u(id) WHERE t.topic_id = u.id GROUP BY area;
+SELECT area, count(*) FROM (SELECT unnest(topics) AS id FROM posts) u JOIN topics t ON t.topic_id = u.id GROUP BY area;
 -- neighbours
 SELECT max(array_length(targets, 1)), sum(targets[1]) FROM (SELECT array_agg(dst ORDER BY dst) AS targets FROM edges GROUP BY src) e;
 -- two_hops

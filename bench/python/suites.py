@@ -87,7 +87,9 @@ def workload(suite: str, args: argparse.Namespace) -> workloads.Workload:
         work = workloads.tpcds(args.sf, args.tpcds_python)
     else:
         generator, statements = GENERATED[suite]
-        work = workloads.generated(generator, args.sf, statements)
+        # At ten times this size, DuckDB runs out of 20 GiB of memory on some joins.
+        sf = f"{float(args.sf) / 10:g}" if suite == "joins" else args.sf
+        work = workloads.generated(generator, sf, statements)
     if args.only:
         names = args.only.split(",")
         if unknown := set(names) - set(work.statements):
