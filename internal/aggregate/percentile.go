@@ -163,6 +163,9 @@ func countValues(v *columnar.Vector) int {
 }
 
 func allSame(col *rowstore.Column, rows []int32) bool {
+	if col.IsConstant() {
+		return true
+	}
 	if col.Width() == 8 && col.Valid() == nil {
 		words := vec.BytesAs[uint64](col.Fixed())
 		return !slices.ContainsFunc(rows, func(row int32) bool { return words[row] != words[rows[0]] })

@@ -79,6 +79,9 @@ func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s of type %s as %s is not supported", call.Func, s.args[0], out)
 	}
 	s.selects = fn.Selects && keys[0].Column == 0 && vec.ExactPrefixes(s.args[0])
+	if fn.Selects && len(s.args) > 1 && keys[0].Column != 1 {
+		s.store.Cols[1].KeepConstant() // the fraction
+	}
 	return s, nil
 }
 
@@ -156,7 +159,10 @@ func (s *collectState) arrange() error {
 	}
 	// starts is one ahead while filling moves each start to its end.
 	s.starts, s.rows = s.starts[:s.groups+2], s.rows[:s.store.Len()]
-	clear(s.starts)
+	if clear(s.starts); s.groups == 1 && order == nil {
+		s.starts[1], s.rows = int32(len(s.rows)), vec.AppendRange(s.rows[:0], 0, len(s.rows))
+		return nil
+	}
 	for _, g := range s.gids {
 		s.starts[g+2]++
 	}

@@ -60,7 +60,8 @@ func (d *dictColumn) takes(v *columnar.Vector, n int) bool {
 // and has then changed nothing.
 func (c *Column) prepareText(v *columnar.Vector, n int) error {
 	if c.dict == nil {
-		if c.n == 0 && !c.plain && v.Dict != nil && smallDictionary(v.Dict) {
+		constant := c.keepsConstant && v.Const && v.Dict == nil && len(v.Data) <= vec.ShortValue
+		if c.n == 0 && !c.plain && (constant || v.Dict != nil && smallDictionary(v.Dict)) {
 			c.dict = newDictColumn(c.typ)
 		}
 		return nil

@@ -14,6 +14,10 @@ import (
 // Gather writes the values at rows to out, reusing its buffers.
 func (c *Column) Gather(rows []int32, out *columnar.Vector) {
 	n := len(rows)
+	if c.IsConstant() {
+		c.gatherConstant(n, out)
+		return
+	}
 	codes := out.Codes
 	out.Type, out.Len, out.Const, out.Dict, out.Codes = c.typ, n, false, nil, nil
 	c.gatherValidity(rows, out)
@@ -81,7 +85,7 @@ func (c *Column) gatherList(rows []int32, out *columnar.Vector) {
 // View makes out show values [lo, hi). Fixed-width values are shared with the
 // store, the rest is copied.
 func (c *Column) View(lo, hi int, out *columnar.Vector) {
-	if c.width == 0 || c.valid != nil && lo&7 != 0 {
+	if c.width == 0 || c.IsConstant() || c.valid != nil && lo&7 != 0 {
 		rows := c.tmp[:0]
 		for i := lo; i < hi; i++ {
 			rows = append(rows, int32(i))

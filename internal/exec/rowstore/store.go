@@ -86,7 +86,9 @@ func (c *Column) truncate(n int) {
 	if c.valid != nil {
 		c.valid = c.valid[:min(len(c.valid), (n+7)/8)]
 	}
-	c.n = n
+	if c.n = n; c.constant != nil {
+		return
+	}
 	if c.width > 0 {
 		c.fixed = c.fixed[:n*c.width]
 		return
@@ -203,6 +205,9 @@ type Column struct {
 
 	packs  bool // integers are kept packed where that saves at least half
 	packed columnar.Packing
+
+	keepsConstant bool
+	constant      *columnar.Vector // the value of all rows, instead of valid and fixed
 }
 
 // NewColumn returns an empty column. It fails for a type that cannot be stored.
@@ -279,6 +284,11 @@ func (c *Column) Fixed() []byte { return c.fixed }
 func (c *Column) Append(v *columnar.Vector, sel []int32, n int) error {
 	if n == 0 {
 		return nil
+	}
+	if c.keepsConstant && c.width > 0 {
+		if done, err := c.appendConstant(v, n); done || err != nil {
+			return err
+		}
 	}
 	if c.isText() {
 		if err := c.prepareText(v, n); err != nil {

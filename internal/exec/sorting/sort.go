@@ -2,6 +2,7 @@ package sorting
 
 import (
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -47,6 +48,11 @@ func NewSort(input operator.Operator, keys []planner.SortKey, env *operator.Env)
 	s := &sortOp{input: input, keys: keys, coder: coder, env: env, acct: operator.SpillingAccount(env, "sort", 0)}
 	if s.store, err = rowstore.New(input.Schema(), s.acct); err != nil {
 		return nil, err
+	}
+	for i, c := range s.store.Cols {
+		if !slices.Contains(coder.columns, i) {
+			c.KeepConstant() // such as the offset of lag
+		}
 	}
 	s.out.Cols = vec.ForSchema(input.Schema())
 	return s, nil
