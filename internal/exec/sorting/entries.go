@@ -16,6 +16,7 @@ import (
 type sortEntry struct {
 	word uint64
 	row  int32
+	next uint32 // the 4 bytes that follow the first word
 }
 
 const (
@@ -32,11 +33,35 @@ func sortEntries(ctx context.Context, entries, scratch []sortEntry, keys *Keys) 
 	s := entrySorter{keys: keys}
 	stop := context.AfterFunc(ctx, func() { s.stopped.Store(true) })
 	defer stop()
+	if keys == nil {
+		s.words(entries, scratch)
+		return execerr.Canceled(ctx)
+	}
+	// Reading more of the keys now, in row order, saves most cache misses of the ties.
+	for i := range entries {
+		entries[i].next = uint32(keys.word(int(entries[i].row), 1) >> 32)
+	}
 	s.words(entries, scratch)
-	if keys != nil {
-		s.ties(entries, scratch, 1)
+	for lo, hi := 0, 0; lo < len(entries) && !s.stopped.Load(); lo = hi {
+		if hi = runEnd(entries, lo); hi-lo > 1 {
+			run := entries[lo:hi]
+			for i := range run {
+				run[i].word = uint64(run[i].next)
+			}
+			s.words(run, scratch)
+			s.ties(run, scratch, 1)
+		}
 	}
 	return execerr.Canceled(ctx)
+}
+
+// runEnd returns the end of the run of equal words that begins at lo.
+func runEnd(entries []sortEntry, lo int) int {
+	hi := lo + 1
+	for hi < len(entries) && entries[hi].word == entries[lo].word {
+		hi++
+	}
+	return hi
 }
 
 // entrySorter is one run of sortEntries.
@@ -50,12 +75,8 @@ type entrySorter struct {
 // the first depth words are known to be equal within a run.
 func (s *entrySorter) ties(entries, scratch []sortEntry, depth int) {
 	for lo := 0; lo < len(entries) && !s.stopped.Load(); {
-		hi := lo + 1
-		for hi < len(entries) && entries[hi].word == entries[lo].word {
-			hi++
-		}
-		run := entries[lo:hi]
-		lo = hi
+		run := entries[lo:runEnd(entries, lo)]
+		lo += len(run)
 		if len(run) == 1 || s.keys.length(int(run[0].row)) <= depth*8 {
 			continue
 		}

@@ -3,7 +3,6 @@ package sorting
 import (
 	"math"
 	"math/bits"
-	"slices"
 
 	"skein/columnar"
 	"skein/internal/exec/mem"
@@ -13,9 +12,11 @@ import (
 )
 
 const (
-	// selectionEntries is how many rows a Selector sorts to find one rank.
+	// selectionEntries is the most rows that a Selector sorts to find one rank.
 	selectionEntries = 8 << 10
-	// selectionBits is how many bits of the keys one counting pass tells apart.
+	// sortedShare is how many times fewer rows than it was given a Selector sorts.
+	sortedShare = 16
+	// selectionBits is the most bits of the keys that one counting pass tells apart.
 	selectionBits = 12
 	// maxSelections is how many ranks are cheaper to select than to sort all rows for.
 	maxSelections = 6
@@ -53,7 +54,7 @@ func (s *Selector) Free() {
 func (s *Selector) Load(rows []int32, ranks int) error {
 	room := len(rows)
 	if ranks <= maxSelections {
-		room = min(room, selectionEntries)
+		room = min(room, sortedRows(room))
 	}
 	if room > cap(s.space.scratch) {
 		s.space.free()
@@ -77,10 +78,17 @@ func (s *Selector) Load(rows []int32, ranks int) error {
 		s.sortRange(0, math.MaxUint64, room)
 		s.hi = room
 	} else {
-		s.least, s.most = slices.Min(s.words), slices.Max(s.words)
+		least, most := s.words[0], s.words[0]
+		for _, word := range s.words {
+			least, most = min(least, word), max(most, word)
+		}
+		s.least, s.most = least, most
 	}
 	return mem.Interrupted(s.space.acct)
 }
+
+// sortedRows is how many of n rows are cheaper to sort than to count again.
+func sortedRows(n int) int { return min(max(n/sortedShare, 2*radixMinimum), selectionEntries) }
 
 // Nth returns the row of a rank, from 0.
 func (s *Selector) Nth(rank int) int32 {
@@ -94,8 +102,8 @@ func (s *Selector) Nth(rank int) int32 {
 func (s *Selector) narrow(rank int) {
 	least, span := s.least, s.most-s.least
 	s.lo, s.hi = 0, len(s.rows)
-	for s.hi-s.lo > selectionEntries && span > 0 {
-		shift := max(bits.Len64(span)-selectionBits, 0)
+	for s.hi-s.lo > sortedRows(len(s.rows)) && span > 0 {
+		shift := max(bits.Len64(span)-min(selectionBits, bits.Len(uint(len(s.rows)))-2), 0)
 		counts, bucket := s.count(least, span, shift), uint64(0)
 		for ; s.lo+int(counts[bucket]) <= rank; bucket++ {
 			s.lo += int(counts[bucket])

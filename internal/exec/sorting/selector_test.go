@@ -35,7 +35,7 @@ func TestSelectorEqualsSorting(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := NewSelector(store.Cols[0], planner.SortKey{}, acct)
-		for _, n := range []int{selectionEntries + 1, 1, len(rows), selectionEntries} {
+		for _, n := range []int{selectionEntries + 1, 1, len(rows), 2 * radixMinimum, 2*radixMinimum + 1, 700} {
 			want := slices.Sorted(slices.Values(values[:n]))
 			for _, ranks := range []int{1, maxSelections + 1} {
 				if err := s.Load(rows[:n], ranks); err != nil {

@@ -27,7 +27,7 @@ type topKOp struct {
 	first     *KeyEncoder // of those that most rows are told apart by; nil when these are all
 	acct      *mem.Account
 	store     *rowstore.Store         // candidates, in order of arrival
-	keys      Keys                    // of the candidates
+	stored    *KeyEncoder             // of all keys, for Permutation
 	scratch   Keys                    // of the current batch
 	threshold []byte                  // key that a new row must be below, nil while unknown
 	bar       []byte                  // the same row's first keys, which a new row must not be above
@@ -90,6 +90,9 @@ func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, 
 		return operator.NewLimit(sorted, k, 0), nil
 	}
 	t := &topKOp{input: input, k: int(k), coder: coder, acct: operator.OverflowAccount(env, "top-k")}
+	if t.stored, err = NewKeyEncoder(input.Schema(), keys); err != nil {
+		return nil, err
+	}
 	if few < len(keys) {
 		if t.first, err = NewKeyEncoder(input.Schema(), keys[:few]); err != nil {
 			return nil, err
@@ -116,7 +119,7 @@ func (t *topKOp) Close() error {
 		return nil
 	}
 	t.closed = true
-	t.store, t.keys, t.scratch = nil, Keys{}, Keys{}
+	t.store, t.scratch = nil, Keys{}
 	t.acct.Close()
 	return t.input.Close()
 }
@@ -137,6 +140,9 @@ func (t *topKOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	t.at += n
 	return &t.out, nil
 }
+
+// batchSurplus is the multiple of k above which only a batch's own best rows are worth copying.
+const batchSurplus = 4
 
 // minSurplus is the fewest candidates beyond k that are worth a sort.
 const minSurplus = 8
@@ -164,11 +170,16 @@ func (t *topKOp) consume(ctx context.Context) error {
 
 // add appends the rows of a batch that may be among the best k.
 func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
-	sel := b.Sel
+	sel, rows, decided := b.Sel, b.Rows(), t.threshold == nil
 	if key := t.coder.keys[0]; t.threshold != nil && vec.HasPrefixes(t.coder.types[0]) {
-		if sel = t.passPrefixes(b, key); len(sel) == 0 {
-			return nil
-		}
+		sel, decided = t.passPrefixes(b, key)
+		rows = len(sel)
+	}
+	if rows == 0 {
+		return nil
+	}
+	if decided && rows <= batchSurplus*t.k {
+		return t.store.Append(b.Cols, sel, rows)
 	}
 	if t.first != nil && t.threshold != nil {
 		var err error
@@ -193,7 +204,7 @@ func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
 	if len(t.pos) == 0 {
 		return nil
 	}
-	if len(t.pos) > 4*t.k { // only the batch's own best rows are worth copying
+	if len(t.pos) > batchSurplus*t.k {
 		var err error
 		if t.pos, err = t.best(ctx, &t.scratch, t.pos); err != nil {
 			return err
@@ -203,24 +214,22 @@ func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
 	for _, i := range t.pos {
 		t.sel = append(t.sel, int32(vec.RowAt(sel, int(i))))
 	}
-	if err := t.store.Append(b.Cols, t.sel, len(t.sel)); err != nil {
-		return err
-	}
-	return t.keepKeys(&t.scratch, t.pos)
+	return t.store.Append(b.Cols, t.sel, len(t.sel))
 }
 
 // passPrefixes returns the rows of a batch that the prefix of their first key does not
-// rule out.
-func (t *topKOp) passPrefixes(b *columnar.Batch, key planner.SortKey) []int32 {
+// rule out, and whether they all beat the threshold by it.
+func (t *topKOp) passPrefixes(b *columnar.Batch, key planner.SortKey) (_ []int32, decided bool) {
 	rows := vec.Rows(b.Sel, b.Len)
 	t.prefixes, t.passed = vec.Resize(t.prefixes, len(rows)), t.passed[:0]
 	Prefixes(t.prefixes, b.Cols[key.Column], b.Sel, key)
+	decided = true
 	for i, prefix := range t.prefixes {
 		if prefix <= t.limit {
-			t.passed = append(t.passed, rows[i])
+			t.passed, decided = append(t.passed, rows[i]), decided && prefix < t.limit
 		}
 	}
-	return t.passed
+	return t.passed, decided
 }
 
 // pass returns the rows of sel whose first keys are not above the bar. sel may be t.passed.
@@ -241,8 +250,12 @@ func (t *topKOp) pass(b *columnar.Batch, sel []int32) ([]int32, error) {
 
 // setBar raises the threshold to the k-th of the rows that are kept.
 func (t *topKOp) setBar() error {
-	t.threshold = append(t.threshold[:0], t.keys.Key(t.k-1)...)
 	t.store.Gather([]int32{int32(t.k - 1)}, t.out.Cols)
+	t.scratch.Reset()
+	if err := t.coder.Encode(&t.scratch, t.out.Cols, nil, 1, t.acct); err != nil {
+		return err
+	}
+	t.threshold = append(t.threshold[:0], t.scratch.Key(0)...)
 	key := t.coder.keys[0]
 	v := t.out.Cols[key.Column]
 	if vec.HasPrefixes(v.Type) {
@@ -272,26 +285,6 @@ func tighten(bound *atomic.Pointer[[]byte], key []byte, descending bool) {
 	}
 }
 
-// keepKeys appends the keys at pos to those of the candidates.
-func (t *topKOp) keepKeys(from *Keys, pos []int32) error {
-	size := 0
-	for _, i := range pos {
-		size += len(from.Key(int(i)))
-	}
-	var err error
-	if t.keys.data, err = mem.Grow(t.acct, t.keys.data, size); err != nil {
-		return err
-	}
-	if t.keys.ends, err = mem.Grow(t.acct, t.keys.ends, len(pos)); err != nil {
-		return err
-	}
-	for _, i := range pos {
-		t.keys.data = append(t.keys.data, from.Key(int(i))...)
-		t.keys.ends = append(t.keys.ends, int64(len(t.keys.data)))
-	}
-	return nil
-}
-
 // best sorts ascending positions by their keys, and returns the first k in the same memory.
 func (t *topKOp) best(ctx context.Context, keys *Keys, positions []int32) ([]int32, error) {
 	work := sortSpace{acct: t.acct}
@@ -314,11 +307,12 @@ func (t *topKOp) best(ctx context.Context, keys *Keys, positions []int32) ([]int
 // in key order does not disturb ties: among equal keys it is still the order
 // of arrival.
 func (t *topKOp) prune(ctx context.Context) error {
-	rows, err := t.best(ctx, &t.keys, vec.AppendRange(nil, 0, t.store.Len()))
+	rows, err := Permutation(ctx, t.store, t.stored, t.acct)
 	if err != nil {
 		return err
 	}
-	if err := t.replace(rows); err != nil || len(rows) < t.k {
+	defer mem.Free(t.acct, rows)
+	if err := t.replace(rows[:min(len(rows), t.k)]); err != nil || len(rows) < t.k {
 		return err
 	}
 	return t.setBar()
@@ -326,12 +320,12 @@ func (t *topKOp) prune(ctx context.Context) error {
 
 // replace makes the candidates the given ones of the present ones.
 func (t *topKOp) replace(rows []int32) error {
-	old, oldKeys := t.store, t.keys
+	old := t.store
 	store, err := rowstore.New(t.input.Schema(), t.acct)
 	if err != nil {
 		return err
 	}
-	t.store, t.keys = store, Keys{}
+	t.store = store
 	for lo := 0; lo < len(rows); {
 		if err := mem.Interrupted(t.acct); err != nil {
 			return err
@@ -343,10 +337,6 @@ func (t *topKOp) replace(rows []int32) error {
 			return err
 		}
 	}
-	if err := t.keepKeys(&oldKeys, rows); err != nil {
-		return err
-	}
 	old.Free()
-	oldKeys.Free(t.acct)
 	return nil
 }
