@@ -54,6 +54,12 @@ type BatchLimiter interface {
 	BatchEnd(lo, hi int) (int, error)
 }
 
+// Picker is an Accumulator that keeps one row of each group.
+type Picker interface {
+	// WinningOrder returns the order that begins with the rows that are kept, if there is one.
+	WinningOrder() (SortKey, bool)
+}
+
 // Invertible is an Accumulator whose states can be subtracted exactly. A window then
 // computes each frame in constant time, from prefix sums.
 type Invertible interface {

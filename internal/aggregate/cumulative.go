@@ -1,6 +1,6 @@
 package aggregate
 
-// This file makes the accumulators of count, sum, avg, min and max Cumulative.
+// This file makes the accumulators of count, sum, avg, min, max and the statistics Cumulative.
 
 func (s *countState) KeepLast() { s.counts = keepLast(s.counts) }
 
@@ -66,6 +66,18 @@ func (s *extremeByState[T]) Accumulate(starts []bool) error {
 	for i := 1; i < len(starts); i++ {
 		if !starts[i] && s.seen[i-1] && (!s.seen[i] || s.compare(s.vals[i-1], s.vals[i])*sign <= 0) {
 			s.vals[i], s.seen[i] = s.vals[i-1], true
+		}
+	}
+	return nil
+}
+
+func (s *fixedState[S]) KeepLast() { s.groups = keepLast(s.groups) }
+
+func (s *fixedState[S]) Accumulate(starts []bool) error {
+	for i := 1; i < len(starts); i++ {
+		if !starts[i] {
+			s.other[0], s.groups[i] = s.groups[i], s.groups[i-1]
+			s.merge(&s.groups[i], &s.other[0])
 		}
 	}
 	return nil

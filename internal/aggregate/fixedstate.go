@@ -71,6 +71,45 @@ func (s *fixedState[S]) EmitResult(lo, hi int, out *columnar.Vector) error {
 	return nil
 }
 
+// SlideFrames divides a frame in two. Each row before mid has the state from there to mid, and
+// the rows after it share one. When the frame passes mid, mid moves to the frame's end.
+func (s *fixedState[S]) SlideFrames(first int, frame FrameFunc) error {
+	var rows []S
+	if err := mem.Extend(s.in.Account, &rows, len(s.groups)); err != nil {
+		return err
+	}
+	defer mem.Free(s.in.Account, rows)
+	copy(rows, s.groups)
+	var empty S
+	back, mid, end := &s.other[0], 0, 0 // back covers [mid, end)
+	*back = empty
+	for i := range s.groups {
+		spans, err := frame(first + i)
+		if err != nil {
+			return err
+		}
+		if s.groups[i] = empty; len(spans) == 0 {
+			continue
+		}
+		lo, hi := spans[0].Start-first, spans[0].End-first
+		if lo > mid {
+			for row := end - 2; row >= lo; row-- {
+				s.merge(&rows[row], &rows[row+1])
+			}
+			end = max(end, lo)
+			*back, mid = empty, end
+		}
+		for ; end < hi; end++ {
+			s.merge(back, &rows[end])
+		}
+		if lo < mid {
+			s.groups[i] = rows[lo]
+		}
+		s.merge(&s.groups[i], back)
+	}
+	return nil
+}
+
 // forEachState calls merge for each opaqueState in v. merge reports whether it is valid.
 func forEachState(v *columnar.Vector, b *columnar.Batch, ids []int32, merge func(state []byte, id int32) bool) error {
 	valid := v.Type.ID() == arrow.BINARY

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"math/bits"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -85,6 +86,14 @@ func newPickState(in Input, order []SortKey, required []int, last bool) Accumula
 
 func (s *pickState) CanReturn(dt arrow.DataType) bool { return arrow.TypeEqual(dt, s.in.Types[0]) }
 
+func (s *pickState) WinningOrder() (SortKey, bool) {
+	if len(s.order) == 0 {
+		return SortKey{}, false
+	}
+	key := s.order[0]
+	return SortKey{Column: key.Column, Descending: key.Descending != s.last, NullsFirst: key.NullsFirst != s.last}, true
+}
+
 // hasKeys reports whether the input is partial states with their keys.
 func (s *pickState) hasKeys() bool { return s.in.Merge && len(s.in.Columns) > 1 }
 
@@ -104,21 +113,33 @@ func (s *pickState) Free() {
 func (s *pickState) Update(b *columnar.Batch, ids []int32) error {
 	rows := vec.Rows(b.Sel, b.Len)
 	tails := s.loadHeads(b, rows)
-	ties := tails || s.last // an equal head may win
-	heads, tags, candidates := s.heads, s.tags[:len(s.words)], s.candidates[:0]
-	for i, word := range s.words {
-		h, tag := &heads[groupAt(ids, i)], tags[i]
-		switch {
-		case tag == h.tag && word < h.word || tag < h.tag || tag == noRow:
-		case tag > h.tag || word > h.word:
-			h.word, h.tag, h.stale = word, tag, true
-			candidates = append(candidates, int32(i))
-		case ties:
-			candidates = append(candidates, int32(i))
+	heads, tags, candidates, n := s.heads, s.tags[:len(s.words)], vec.Resize(s.candidates, len(s.words)), 0
+	for i, word := range s.words { // without a branch, cache misses overlap
+		h := &heads[groupAt(ids, i)]
+		_, lower := bits.Sub64(word, h.word, 0)
+		_, lower = bits.Sub64(uint64(tags[i]), uint64(h.tag), lower)
+		candidates[n] = int32(i)
+		n += 1 - int(lower)
+	}
+	s.candidates = candidates[:0]
+	v := b.Cols[s.in.Columns[0]]
+	plain := !tails && s.width == 8 && !v.Const && v.Valid == nil // copying costs less than waiting
+	for _, i := range candidates[:n] {
+		id := groupAt(ids, int(i))
+		h, word, tag := &heads[id], s.words[i], tags[i]
+		wins := tag > h.tag || tag == h.tag && word > h.word
+		if tag == noRow || !wins && (tag != h.tag || word != h.word || !tails && !s.last) {
+			continue
+		}
+		if h.word, h.tag = word, tag; plain {
+			h.null = false
+			*(*[8]byte)(s.values[int(id)*8:]) = [8]byte(v.Data[int(rows[i])*8:])
+		} else {
+			h.stale = h.stale || wins
+			s.candidates = append(s.candidates, i)
 		}
 	}
-	s.candidates = candidates
-	for _, i := range candidates {
+	for _, i := range s.candidates {
 		id := groupAt(ids, int(i))
 		if h := &heads[id]; h.word == s.words[i] && h.tag == tags[i] {
 			s.offer(b, int(rows[i]), id, tails)
@@ -206,11 +227,7 @@ func (s *pickState) offer(b *columnar.Batch, row int, id int32, tails bool) {
 	if v.Const {
 		row = 0
 	}
-	if s.width == 8 {
-		*(*[8]byte)(s.values[int(id)*8:]) = [8]byte(v.Data[row*8:])
-	} else {
-		copy(s.values[int(id)*s.width:][:s.width], v.Data[row*s.width:])
-	}
+	copy(s.values[int(id)*s.width:][:s.width], v.Data[row*s.width:])
 }
 
 // tailOf returns bytes that sort as rows with equal heads do. They are valid until the next call.

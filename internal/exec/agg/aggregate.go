@@ -61,6 +61,7 @@ func NewPartial(input operator.Operator, op *planner.PartialAggregate, budget *m
 	}
 	shared := map[string]aggregate.Accumulator{}
 	at := len(op.GroupBy)
+	var order scanOrder
 	for _, call := range op.Calls {
 		f := aggregate.Get(call.Func)
 		key := sharingKey(f, call)
@@ -77,6 +78,7 @@ func NewPartial(input operator.Operator, op *planner.PartialAggregate, budget *m
 			if state, err = f.New(in); err != nil {
 				return nil, err
 			}
+			order.add(f, in, state)
 			state = filter(state)
 			shared[key] = state
 			a.states = append(a.states, state)
@@ -88,6 +90,7 @@ func NewPartial(input operator.Operator, op *planner.PartialAggregate, budget *m
 		a.calls = append(a.calls, aggOutput{state: state, first: at, width: width})
 		at += width
 	}
+	order.request(input)
 	return a, a.check("partial", at)
 }
 

@@ -23,11 +23,12 @@ type bypass struct {
 // is cheap only if the final aggregate is in the same fragment.
 func AllowBypass(partial operator.Operator) {
 	a := partial.(*aggregateOp)
-	large := func(s aggregate.Accumulator) bool {
-		_, ok := s.(aggregate.BatchLimiter)
-		return ok
+	costly := func(s aggregate.Accumulator) bool {
+		_, large := s.(aggregate.BatchLimiter)
+		_, keyed := s.(aggregate.Picker) // its state has an encoded sort key
+		return large || keyed
 	}
-	if a.groups != nil && !slices.ContainsFunc(a.states, large) {
+	if a.groups != nil && !slices.ContainsFunc(a.states, costly) {
 		a.bypass = &bypass{keys: vec.ForSchema(a.schema)}
 	}
 }
