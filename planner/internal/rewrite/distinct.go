@@ -3,6 +3,7 @@ package rewrite
 import (
 	"slices"
 
+	"skein/catalog"
 	"skein/internal/aggregate"
 	"skein/planner/internal/logical"
 )
@@ -10,7 +11,8 @@ import (
 // splitDistinct replaces aggregates over distinct values by two levels of plain
 // ones, which can be computed from partial states: rows are grouped by the value
 // too, then the groups are folded. It applies when all distinct calls are over
-// one column and the others have phases.
+// one column and the others have phases. A mode of that column becomes the value
+// of the largest group.
 func splitDistinct(root logical.Node) logical.Node {
 	return logical.MapNodes(root, func(n logical.Node) logical.Node {
 		if a, ok := n.(*logical.Aggregate); ok {
@@ -24,14 +26,21 @@ func isDistinct(c logical.AggCall) bool {
 	return c.Distinct && !aggregate.Get(c.Func).IgnoresDuplicates
 }
 
+func isMode(c logical.AggCall) bool {
+	return c.Func == "mode" && !c.Distinct && len(c.OrderBy) == 1 && c.OrderBy[0].Column == c.Arg
+}
+
+// readsGroups reports whether the upper level computes a call from the values of the groups.
+func readsGroups(c logical.AggCall) bool { return isDistinct(c) || isMode(c) }
+
 // twoLevels returns the two-level form of an aggregate, or the aggregate if it has none.
 func twoLevels(a *logical.Aggregate) logical.Node {
 	value := -1
 	for _, c := range a.Calls {
-		if !isDistinct(c) {
+		if !readsGroups(c) {
 			continue
 		}
-		if len(c.Args) > 0 || len(c.OrderBy) > 0 || value >= 0 && value != c.Arg || aggregate.Get(c.Func).Holistic != nil {
+		if value >= 0 && value != c.Arg || !isMode(c) && (len(c.Args) > 0 || len(c.OrderBy) > 0 || aggregate.Get(c.Func).Holistic != nil) {
 			return a
 		}
 		value = c.Arg
@@ -40,18 +49,27 @@ func twoLevels(a *logical.Aggregate) logical.Node {
 		return a
 	}
 	others := &logical.Aggregate{
-		Input: a.Input, GroupBy: append(slices.Clone(a.GroupBy), value), Calls: slices.DeleteFunc(slices.Clone(a.Calls), isDistinct),
+		Input: a.Input, GroupBy: append(slices.Clone(a.GroupBy), value), Calls: slices.DeleteFunc(slices.Clone(a.Calls), readsGroups),
 	}
 	inner, merges := others.InPhases()
 	if inner == nil {
 		return a
+	}
+	// The group of NULL has the count 0, so it is the mode only if it is alone.
+	size := logical.SortKey{Column: logical.OutputWidth(inner), Descending: true}
+	if slices.ContainsFunc(a.Calls, isMode) {
+		inner.Calls = append(inner.Calls, logical.AggCall{Func: logical.Count, Arg: value, DataType: catalog.BigInt, Name: "frequency"})
 	}
 	outer := &logical.Aggregate{Input: inner}
 	for g := range a.GroupBy {
 		outer.GroupBy = append(outer.GroupBy, g)
 	}
 	for _, c := range a.Calls {
-		if isDistinct(c) {
+		if isMode(c) {
+			tie := c.OrderBy[0]
+			tie.Column = len(a.GroupBy)
+			outer.Calls = append(outer.Calls, logical.AggCall{Func: "first", Arg: tie.Column, OrderBy: []logical.SortKey{size, tie}, DataType: c.DataType, Name: c.Name})
+		} else if isDistinct(c) {
 			outer.Calls = append(outer.Calls, logical.AggCall{Func: c.Func, Arg: len(a.GroupBy), DataType: c.DataType, Name: c.Name})
 		} else {
 			outer.Calls, merges = append(outer.Calls, merges[0]), merges[1:]
