@@ -1,7 +1,6 @@
 package window
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
-	"skein/internal/exec/sorting"
 	"skein/planner"
 )
 
@@ -222,68 +220,6 @@ func (c *windowCall) combineRows(ctx context.Context, p *partition, combine func
 		}
 	}
 	return nil
-}
-
-// extremes keeps, while the frame moves on, the rows that are or may become its
-// smallest or greatest: each is better than all that come after it.
-func (c *windowCall) extremes(ctx context.Context, p *partition, result *rowstore.Column) error {
-	arg := c.call.Args[0]
-	v := p.w.store.Cols[arg]
-	largest := c.fn.Extremum == aggregate.Maximum
-	in := arrow.NewSchema([]arrow.Field{{Type: v.Type(), Nullable: true}}, nil)
-	coder, err := sorting.NewKeyEncoder(in, []planner.SortKey{{Descending: largest}})
-	if err != nil {
-		return err
-	}
-	var keys sorting.Keys
-	defer func() { keys.Free(c.acct) }()
-	if err := c.batches(p, 0, p.w.ready, func(b *columnar.Batch, _ int) error {
-		return coder.Encode(&keys, b.Cols[arg:], nil, b.Len, c.acct)
-	}); err != nil {
-		return err
-	}
-	picks, err := c.picks(p)
-	if err != nil {
-		return err
-	}
-	defer mem.Free(c.acct, picks)
-	queue, err := c.picks(p)
-	if err != nil {
-		return err
-	}
-	defer mem.Free(c.acct, queue)
-	head, tail := 0, 0 // the queue is queue[head:tail]; each row enters it once
-	next := 0
-	for i := range picks {
-		if i%columnar.BatchRows == 0 {
-			if err := execerr.Canceled(ctx); err != nil {
-				return err
-			}
-		}
-		s, e, err := c.frame.of(p, i)
-		if err != nil {
-			return err
-		}
-		for next = max(next, s); next < e; next++ {
-			if v.IsNull(next) {
-				continue
-			}
-			key := keys.Key(next)
-			for tail > head && bytes.Compare(keys.Key(int(queue[tail-1])), key) >= 0 {
-				tail--
-			}
-			queue[tail] = int32(next)
-			tail++
-		}
-		for tail > head && int(queue[head]) < s {
-			head++
-		}
-		picks[i] = pickNull
-		if tail > head && s < e {
-			picks[i] = queue[head]
-		}
-	}
-	return c.pick(p, picks, result)
 }
 
 // running folds the rows by which a frame is larger than that of the row

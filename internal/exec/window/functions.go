@@ -2,6 +2,7 @@ package window
 
 import (
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -168,17 +169,18 @@ func (c *windowCall) shifted(p *partition, result *rowstore.Column) error {
 	}
 	defer mem.Free(c.acct, picks)
 	lag, defaults := c.call.Func == planner.Lag, p.w.store.Cols[c.call.Args[2]]
+	nullable := p.w.store.Cols[c.call.Args[1]].Valid() != nil
 	for i := range picks {
 		p.seek(i)
 		offset := int64(offsets[i])
 		if lag {
 			offset = -offset
 		}
-		at := int64(i) + offset
+		at := int64(i) + offset // an overflow ends outside the partition
 		switch {
-		case isNull(i):
+		case nullable && isNull(i):
 			picks[i] = pickNull
-		case offset > int64(p.rows()) || offset < -int64(p.rows()) || at < int64(p.lo) || at >= int64(p.hi):
+		case uint64(at-int64(p.lo)) >= uint64(p.rows()):
 			picks[i] = pickDefault + int32(kernel.BoolToInt(defaults.IsNull(i))) // or pickNull
 		default:
 			picks[i] = int32(at)
@@ -245,23 +247,39 @@ func nthOf(spans []aggregate.Span, n int64) int32 {
 // default is the third argument's in the row itself.
 func (c *windowCall) pick(p *partition, picks []int32, result *rowstore.Column) error {
 	values := p.w.store.Cols[c.call.Args[0]]
-	for lo := 0; lo < len(picks); {
-		hi := lo
-		for hi < len(picks) && picks[hi] != pickDefault {
-			hi++
+	if !slices.Contains(picks, pickDefault) {
+		return c.copyRows(values, picks, result)
+	}
+	// A batch of values and then its defaults are copied to both, from where they are merged.
+	both, err := rowstore.NewColumn(c.out, c.acct)
+	if err != nil {
+		return err
+	}
+	defer both.Free()
+	var defaults, order []int32
+	for lo := 0; lo < len(picks); lo += columnar.BatchRows {
+		part := picks[lo:min(lo+columnar.BatchRows, len(picks))]
+		defaults, order = defaults[:0], vec.Resize(order, len(part))
+		for i, row := range part {
+			if order[i] = int32(i); row == pickDefault {
+				order[i], defaults = int32(len(part)+len(defaults)), append(defaults, int32(lo+i))
+			}
 		}
-		if err := c.copyRows(values, picks[lo:hi], result); err != nil || hi == len(picks) {
+		if err := c.copyRows(values, part, both); err != nil {
 			return err
 		}
-		if err := c.copyRows(p.w.store.Cols[c.call.Args[2]], p.w.iota[hi:hi+1], result); err != nil {
+		if err := c.copyRows(p.w.store.Cols[c.call.Args[2]], defaults, both); err != nil {
 			return err
 		}
-		lo = hi + 1
+		if err := c.copyRows(both, order, result); err != nil {
+			return err
+		}
+		both.Free()
 	}
 	return nil
 }
 
-// copyRows appends stored values to result, one batch at a time. A row may be pickNull.
+// copyRows appends stored values to result, one batch at a time. A negative row gives NULL.
 func (c *windowCall) copyRows(from *rowstore.Column, rows []int32, result *rowstore.Column) error {
 	for len(rows) > 0 {
 		if err := mem.Interrupted(c.acct); err != nil {
@@ -274,7 +292,7 @@ func (c *windowCall) copyRows(from *rowstore.Column, rows []int32, result *rowst
 		batch := rowstore.BatchRows([]*rowstore.Column{from}, c.sources)
 		from.Gather(batch, &c.picked)
 		for i, row := range rows[:len(batch)] {
-			if row == pickNull {
+			if row < 0 {
 				vec.SetNull(&c.picked, i)
 			}
 		}

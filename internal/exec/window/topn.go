@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"
@@ -185,12 +186,16 @@ func (t *topNOp) add(b *columnar.Batch) (err error) {
 		return err
 	}
 	scores, width := t.scorer.of(b), t.scorer.width
-	t.places, t.sel = t.places[:0], t.sel[:0]
-	// Most rows lose by the first word of their score.
-	best, size := t.best, t.n*width
+	// Most rows lose by the first word of their score. Without a branch, cache misses overlap.
+	places, best, size, n := vec.Resize(t.places, len(ids)), t.best, t.n*width, 0
 	for i, id := range ids {
-		if scores[i*width] >= best[(int(id)+1)*size-width] && t.admit(id, scores[i*width:][:width]) {
-			t.places = append(t.places, int32(i))
+		places[n] = int32(i)
+		n += kernel.BoolToInt(scores[i*width] >= best[(int(id)+1)*size-width])
+	}
+	t.places, t.sel = places[:0], t.sel[:0]
+	for _, i := range places[:n] {
+		if t.admit(ids[i], scores[int(i)*width:][:width]) {
+			t.places = append(t.places, i)
 		}
 	}
 	if t.ids, err = mem.Grow(t.acct, t.ids, len(t.places)); err != nil {
@@ -210,6 +215,10 @@ func (t *topNOp) add(b *columnar.Batch) (err error) {
 // admit enters a score among the best of a partition. It reports whether its row is a candidate.
 func (t *topNOp) admit(id int32, score []uint64) bool {
 	width := len(score)
+	if best := &t.best[id]; width*t.n == 1 && score[0] > *best {
+		*best = score[0]
+		return true
+	}
 	best := t.best[int(id)*t.n*width:][:t.n*width]
 	if order := slices.Compare(score, best[len(best)-width:]); order <= 0 {
 		// Of rows that tie, row_number prefers the earlier ones.
@@ -237,7 +246,13 @@ func (t *topNOp) admit(id int32, score []uint64) bool {
 
 // reaches reports whether a score is at least the n-th best of its partition.
 func (t *topNOp) reaches(id int32, score []uint64) bool {
-	return slices.Compare(score, t.best[((int(id)+1)*t.n-1)*len(score):][:len(score)]) >= 0
+	last := t.best[((int(id)+1)*t.n-1)*len(score):][:len(score)]
+	for i, word := range score {
+		if word != last[i] {
+			return word > last[i]
+		}
+	}
+	return true
 }
 
 // survivors loads the batch of candidates that begins at lo into view, and selects those that
