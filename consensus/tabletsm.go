@@ -24,7 +24,7 @@ type tabletSM struct {
 var _ sm.IOnDiskStateMachine = (*tabletSM)(nil)
 
 // Entries are applied in groups that share one transaction of the store. Bulk
-// entries of a MiB or two go alone, small ones share.
+// entries of a MiB or two go alone, as do patches. Small ones share.
 const (
 	applyGroupBytes = 1 << 20
 	applyGroupCount = 64
@@ -61,7 +61,7 @@ func (t *tabletSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 func applyGroup(entries []sm.Entry, first int) (end, size int) {
 	size = len(entries[first].Cmd)
 	for end = first + 1; end < len(entries) && end-first < applyGroupCount; end++ {
-		if size+len(entries[end].Cmd) > applyGroupBytes {
+		if size+len(entries[end].Cmd) > applyGroupBytes || storage.StagesPatch(entries[end-1].Cmd) || storage.StagesPatch(entries[end].Cmd) {
 			break
 		}
 		size += len(entries[end].Cmd)

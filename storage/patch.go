@@ -38,6 +38,10 @@ func (t *Tablet) BuildPatches(table *catalog.Table, changed []int, missing func(
 	return b, pin.Release, nil
 }
 
+// StagesPatch reports whether an encoded command has a part of a patch. However short it is, it may make
+// the replica write a whole segment.
+func StagesPatch(encoded []byte) bool { return command.StagesPatch(encoded) }
+
 // applyPatch replaces a patch whose parts are all here by the segment that it stands for.
 func (a *applier) applyPatch(s *stagedSegment) error {
 	st := a.st

@@ -246,6 +246,63 @@ func TestSharedPartKeepsItsID(t *testing.T) {
 	expectOnlyLiveParts(t, tab)
 }
 
+// Neither a wide default nor wide new values are expanded for all rows at once.
+func TestPatchesOfWideRows(t *testing.T) {
+	t.Parallel()
+	const rows = 2000
+	wide := func(bytes, n int) *columnar.Vector {
+		return &columnar.Vector{Type: catalog.Text, Len: n, Const: true, Data: make([]byte, bytes), Offsets: []int32{0, int32(bytes)}}
+	}
+	stored, table := vectortest.IntsTable(), vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt, catalog.Text, catalog.Text)
+	tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{}), stored)
+	insert(t, tab, "load", 10, vectortest.IntsBatch(vectortest.Sequence(0, rows)...))
+	piece := func(defaultBytes, column int, values *columnar.Vector) *PatchPiece {
+		b, release, err := tab.BuildPatches(table, []int{column}, func(c int) *columnar.Vector { return map[int]*columnar.Vector{2: wide(defaultBytes, 1)}[c] })
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(release)
+		if _, err := b.Add(idsFrom(0, rows/2), []*columnar.Vector{values}); err != nil {
+			t.Fatal(err)
+		}
+		return b.Shrink(0)[0]
+	}
+	copied, batches := piece(70_000, 1, vectortest.Ints(vectortest.Sequence(0, rows/2)...)), 0
+	if copied.WorthSharing() {
+		t.Error("a patch may expand to 140 MB")
+	}
+	next := int64(0)
+	err := copied.WholeRows(func(b *columnar.Batch) error {
+		want := vectortest.Ints(vectortest.Sequence(next, int64(b.Len))...)
+		batches, next = batches+1, next+int64(b.Len)
+		return errors.Join(vectortest.SameValues(b.Cols[0], want), vectortest.SameValues(b.Cols[1], want))
+	})
+	if err != nil || next != rows/2 || batches < 10 {
+		t.Errorf("%d rows of 70 kB in %d batches: %v", next, batches, err)
+	}
+
+	shared := piece(1000, 3, wide(1000, rows/2))
+	columns, description, err := shared.Encode()
+	if err != nil || !shared.WorthSharing() || segment.MetaOf(columns).Columns[0].Nulls != rows/2 {
+		t.Fatalf("the patch is refused, or its holes repeat a wide value: %v", err)
+	}
+	mustOutcome(t, tab, Committed, Commit{Txn: "delete", Timestamp: 11, InlineDelete: []uint64{rows - 1}})
+	if err := tab.Vacuum(context.Background()); err != nil {
+		t.Fatal(err)
+	}
+	stage := Stage{Txn: "patch", Parts: 1, Data: columns.Parts()[0], Patch: description}
+	commitStaged(t, tab, "patch", 20, 1, []Command{stage, StageDelete{Txn: "patch", Rows: idsFrom(0, rows/2)}})
+	if m := tab.view.Load().manifest[1].Meta; m.Shared != nil || len(m.Columns) != 3 || m.ColumnIndex(table.ColumnID(2)) >= 0 {
+		t.Errorf("the rebuilt segment has %d columns and shares %v", len(m.Columns), m.Shared)
+	}
+	for _, patch := range [][]byte{description, nil} {
+		stage.Patch = patch
+		if entry, err := EncodeCommand(stage); err != nil || StagesPatch(entry) != (patch != nil) {
+			t.Errorf("a description of %d bytes is misjudged: %v", len(patch), err)
+		}
+	}
+}
+
 func TestHolesAreNeverSeen(t *testing.T) {
 	t.Parallel()
 	tab := mustTablet(t, openQuiet(t, t.TempDir(), epochClock()), vectortest.IntsTable())

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/consensus"
 	"skein/flightproto"
 	"skein/sqlstate"
 	"skein/storage"
@@ -21,6 +22,7 @@ type patchWrite struct {
 	builder *storage.PatchBuilder
 	release func()
 	schema  *arrow.Schema // of the stream
+	roomy   bool          // see haveRoom
 }
 
 // patching starts the patchWrite of a stream. The caller calls its release after finish or fail.
@@ -48,11 +50,36 @@ func (w *write) patching() (*patchWrite, error) {
 	if !ok {
 		return nil, w.errUnreadable(errors.New("the worker has no replica"))
 	}
-	builder, release, err := local.BuildPatches(w.table, changed, defaultsOf(w.ctx, w.table))
+	defaults := make([]*columnar.Vector, len(w.table.Columns))
+	for c := range defaults {
+		var err error
+		if defaults[c], err = defaultOf(w.ctx, &w.table.Columns[c]); err != nil {
+			return nil, err
+		}
+	}
+	builder, release, err := local.BuildPatches(w.table, changed, func(c int) *columnar.Vector { return defaults[c] })
 	if err != nil {
 		return nil, w.errUnreadable(err)
 	}
-	return &patchWrite{w, builder, release, arrow.NewSchema(fields, nil)}, nil
+	roomy := haveRoom(w.service.node.Metadata().Space, w.table, w.tablet, int64(local.Bytes()))
+	return &patchWrite{w, builder, release, arrow.NewSchema(fields, nil), roomy}, nil
+}
+
+// haveRoom reports whether each worker of a tablet could store its tablets of the table once more, if they
+// all have so many bytes. A replica that encodes patches anew writes much more than its log has announced,
+// so the workers could otherwise fill up before one of them refuses rows.
+func haveRoom(spaces map[catalog.NodeID]consensus.NodeSpace, table *catalog.Table, id catalog.TabletID, bytes int64) bool {
+	needed := map[catalog.NodeID]int64{}
+	for _, t := range table.Tablets {
+		for _, r := range t.Replicas {
+			needed[r.Node] += bytes
+		}
+	}
+	tablet, ok := table.Tablet(id)
+	return ok && !slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool {
+		space := spaces[r.Node]
+		return space.Total > 0 && space.Room < needed[r.Node]
+	})
 }
 
 // errUnreadable has the gateway send whole rows instead, which need no local replica.
@@ -87,7 +114,7 @@ func (w *patchWrite) stagePieces(pieces []*storage.PatchPiece) error {
 		}
 		stage := w.stageWhole
 		// Whole rows fill their segments, so they need fewer of them.
-		if piece.WorthSharing() && w.segments < storage.MaxSegments/2 {
+		if w.roomy && w.segments < storage.MaxSegments/2 && piece.WorthSharing() {
 			stage = w.stagePatch
 		}
 		if err := stage(piece); err != nil {

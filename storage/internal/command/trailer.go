@@ -93,3 +93,8 @@ func readTrailer(r *wire.Reader, c Command) Command {
 	}
 	return c
 }
+
+// StagesPatch reports whether an encoded command is a Stage with a Patch. No other Stage has a trailer.
+func StagesPatch(b []byte) bool {
+	return len(b) > 1 && b[0] > orderedCommandVersion && commandKind(b[1]) == kindStage
+}

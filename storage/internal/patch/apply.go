@@ -18,7 +18,8 @@ import (
 // The segments must have all the Sources, and the reader must have the patch's Table.
 //
 // The result shares chunks if one segment has exactly the patch's row ids. Otherwise this replica has
-// compacted the rows differently from the proposer, and Apply encodes them anew.
+// compacted the rows differently from the proposer, and Apply encodes them anew. It also does so if the
+// sketches are damaged.
 func (p *Patch) Apply(r *chunks.Reader, segments []*manifest.Entry, id uint64, meta *segment.Meta) (*segment.Segment, error) {
 	base := manifest.Find(segments, p.ids[0].ID)
 	if base == nil || base.Meta.Rows != p.rows || !base.Meta.Derivable() || !slices.Equal(idRuns(base), p.ids) {
@@ -29,7 +30,7 @@ func (p *Patch) Apply(r *chunks.Reader, segments []*manifest.Entry, id uint64, m
 		s := &stored[i]
 		err := r.WithChunk(s.ID, s.Meta, s.Meta.Sketches, func(src []byte) error { s.Sketches = slices.Clone(src); return nil })
 		if err != nil {
-			return nil, r.Failed(s.ID, "the set of sketches", err)
+			return p.rebuild(r, segments, id, meta)
 		}
 	}
 	var kept []int
@@ -41,6 +42,7 @@ func (p *Patch) Apply(r *chunks.Reader, segments []*manifest.Entry, id uint64, m
 	return segment.Derive(stored[0], stored[1], kept)
 }
 
+// rebuild holds one column at a time. Piece.WorthSharing has bounded the size of each.
 func (p *Patch) rebuild(r *chunks.Reader, segments []*manifest.Entry, id uint64, meta *segment.Meta) (*segment.Segment, error) {
 	r = r.WithDefaults(func(c int) *columnar.Vector { return p.missing[c] })
 	var sources []*manifest.Entry
@@ -61,18 +63,26 @@ func (p *Patch) rebuild(r *chunks.Reader, segments []*manifest.Entry, id uint64,
 			places[row], next = next, next+1
 		}
 	}
-	whole := &columnar.Batch{Len: p.rows, Cols: make([]*columnar.Vector, len(p.changed))}
+	// A column that no source has stays absent, as in a derived segment.
+	table, ordinals := &catalog.Table{PrimaryKey: make([]int, len(p.table.PrimaryKey))}, []int{}
 	for c, column := range p.table.Columns {
-		var err error
+		if at := slices.Index(p.table.PrimaryKey, c); at >= 0 {
+			table.PrimaryKey[at] = len(ordinals)
+		}
+		if p.changed[c] || slices.ContainsFunc(sources, func(s *manifest.Entry) bool { return s.Meta.ColumnIndex(column.ID) >= 0 }) {
+			table.Columns, ordinals = append(table.Columns, column), append(ordinals, c)
+		}
+	}
+	return segment.EncodeColumns(table, p.rows, func(at int, _ *columnar.Vector) (v *columnar.Vector, err error) {
+		c := ordinals[at]
 		if p.changed[c] {
-			if whole.Cols[c], err = r.DecodeColumn(id, meta, c); err != nil {
+			if v, err = r.DecodeColumn(id, meta, c); err != nil {
 				return nil, err
 			}
-			continue
+			return v.Flatten()
 		}
-		values, err := columnar.NewBuilder(catalog.PhysicalType(column.Type))
+		values, err := columnar.NewBuilder(catalog.PhysicalType(table.Columns[at].Type))
 		for i := 0; err == nil && i < len(sources); i++ {
-			var v *columnar.Vector
 			if v, err = r.DecodeColumn(sources[i].ID, sources[i].Meta, c); err == nil {
 				err = values.AppendVector(v, rows[i])
 			}
@@ -80,17 +90,21 @@ func (p *Patch) rebuild(r *chunks.Reader, segments []*manifest.Entry, id uint64,
 		if err != nil {
 			return nil, err
 		}
-		whole.Cols[c] = spread(values.Finish(), places)
-	}
-	return segment.Encode(p.table, []*columnar.Batch{whole})
+		return spread(values, places, !slices.Contains(table.PrimaryKey, at)), nil
+	})
 }
 
 // absent is the place of a hole's value.
 const absent = -1
 
-// spread returns the value at each place of a flat vector. A hole repeats another value, so that it
-// widens no zone map. That is its neighbour's, or the smallest if the sizes vary.
-func spread(v *columnar.Vector, places []int32) *columnar.Vector {
+// narrow is the size up to which values of varying size need no bound of their own.
+const narrow = 32
+
+// spread returns the value at each place. A hole repeats another value, so that it widens no zone map.
+// That is its neighbour's, or the smallest if the sizes vary. If even that is not narrow, the hole is NULL
+// where mayBeNull allows it, and spread appends that NULL to the values.
+func spread(values *columnar.Builder, places []int32, mayBeNull bool) *columnar.Vector {
+	v := values.Vector()
 	sel, fixed := slices.Clone(places), columnar.Width(v.Type) > 0
 	filler := places[slices.IndexFunc(places, func(at int32) bool { return at != absent })]
 	if !fixed && v.Len < len(places) {
@@ -99,6 +113,11 @@ func spread(v *columnar.Vector, places []int32) *columnar.Vector {
 			if n := sizeOf(v, row); n < least {
 				least, filler = n, int32(row)
 			}
+		}
+		if least > narrow && mayBeNull {
+			filler = int32(v.Len)
+			values.AppendNull()
+			v = values.Vector()
 		}
 	}
 	for row, at := range sel {
@@ -113,6 +132,9 @@ func spread(v *columnar.Vector, places []int32) *columnar.Vector {
 
 // sizeOf is about the size of a value's variable-length parts.
 func sizeOf(v *columnar.Vector, row int) (n int) {
+	if v.Const {
+		row = 0
+	}
 	switch {
 	case v.IsNull(row):
 	case coltype.LayoutOf(v.Type) == coltype.Bytes:

@@ -11,7 +11,6 @@ import (
 	"skein/internal/base/batchsize"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
-	"skein/storage/internal/encoding"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -19,9 +18,12 @@ import (
 // maxColumnsBytes bounds the types and defaults in a description, which each part of a patch carries.
 const maxColumnsBytes = 256 << 10
 
-// maxSegmentBytes bounds a derived segment. Each patch could otherwise add a wide column, until
-// compaction and splits cannot hold the segment in memory.
+// maxSegmentBytes bounds a derived segment, encoded and decoded. Each patch could otherwise add a wide
+// column, until a replica cannot hold the segment in memory to compact it or to encode it anew.
 const maxSegmentBytes = 128 << 20
+
+// batchBytes ends a batch of whole rows. Dictionaries and defaults may expand to much more than their chunks.
+const batchBytes = 4 << 20
 
 // sparsest bounds the positions of a patch per row. Scans pass over the holes until compaction removes them.
 const sparsest = 8
@@ -174,7 +176,34 @@ func (p *Piece) WorthSharing() bool {
 	m, rows := p.source.Meta, len(p.rows)
 	cheaper := rows*sparsest >= m.Rows && rows*len(p.b.reader.Table().Columns) >= m.Rows*(len(p.b.changed)+2)
 	return (cheaper || 2*rows >= m.Rows) && m.Rows >= batchsize.SharedSegmentRows && m.Derivable() &&
-		len(p.b.columns) <= maxColumnsBytes && int64(m.ChunkBytes)+p.bytes <= maxSegmentBytes
+		len(p.b.columns) <= maxColumnsBytes && int64(m.ChunkBytes)+p.bytes <= maxSegmentBytes && p.fitsDecoded()
+}
+
+// fitsDecoded reports whether the new values and the unchanged columns of varying size stay within
+// maxSegmentBytes. It weighs the stored columns only beside wide values, because that takes decoding them.
+func (p *Piece) fitsDecoded() bool {
+	r, m, bytes := p.b.reader, p.source.Meta, p.bytes
+	wide := bytes > int64(narrow*len(p.rows)*len(p.values))
+	for c, column := range r.Table().Columns {
+		stored := m.ColumnIndex(r.Table().ColumnID(c)) >= 0
+		if slices.Contains(p.b.changed, c) || columnar.Width(catalog.PhysicalType(column.Type)) > 0 || stored && !wide {
+			continue
+		}
+		v, err := r.DecodeColumn(p.source.ID, m, c)
+		if err != nil {
+			return false // WholeRows reports it.
+		}
+		if v.Const {
+			bytes += int64(m.Rows) * int64(sizeOf(v, 0))
+		}
+		for row := 0; !v.Const && row < m.Rows; row++ {
+			bytes += int64(sizeOf(v, row))
+		}
+		if bytes > maxSegmentBytes {
+			return false
+		}
+	}
+	return true
 }
 
 // places returns for each row of the source the index of its new values, or absent.
@@ -189,7 +218,8 @@ func (p *Piece) places() ([]int32, error) {
 	return places, nil
 }
 
-// Encode returns the piece as a patch: its changed columns and its description. It may run beside the Builder.
+// Encode returns the piece as a patch: its changed columns and its description. It may run beside the
+// Builder.
 func (p *Piece) Encode() (*segment.Segment, []byte, error) {
 	batch := &columnar.Batch{Len: p.source.Meta.Rows}
 	present, inPlace := columnar.NewBitmap(batch.Len), len(p.rows) == batch.Len
@@ -211,7 +241,7 @@ func (p *Piece) Encode() (*segment.Segment, []byte, error) {
 	for _, values := range p.values {
 		v := values.Vector()
 		if !inPlace {
-			v = spread(v, places)
+			v = spread(values, places, true)
 		}
 		batch.Cols = append(batch.Cols, v)
 	}
@@ -251,30 +281,41 @@ func (p *Piece) complete(rows, at []int32, emit func(*columnar.Batch) error) err
 	for i := range rows {
 		rows[i] -= int32(from)
 	}
-	batch := &columnar.Batch{Len: len(rows), Cols: make([]*columnar.Vector, len(r.Table().Columns))}
-	for i, c := range p.b.changed {
-		batch.Cols[c] = columnar.Gather(p.values[i].Vector(), at, nil)
-	}
-	for c := range batch.Cols {
-		if batch.Cols[c] != nil {
-			continue
-		}
-		var v *columnar.Vector
+	columns, picks := make([]*columnar.Vector, len(r.Table().Columns)), make([][]int32, len(r.Table().Columns))
+	sizes := make([]int, len(rows))
+	for c := range columns {
 		var err error
-		if to-from == p.source.Meta.Rows {
-			var whole *encoding.Column
-			if whole, _, err = r.ColumnFor(p.source.ID, p.source.Meta, c, true); err == nil {
-				v = whole.Range(from, to)
-			}
+		if i := slices.Index(p.b.changed, c); i >= 0 {
+			columns[c], picks[c] = p.values[i].Vector(), at
+		} else if picks[c] = rows; to-from < p.source.Meta.Rows {
+			columns[c], err = r.ColumnRange(p.source.ID, p.source.Meta, c, from, to)
+		} else if whole, _, failed := r.ColumnFor(p.source.ID, p.source.Meta, c, true); failed != nil {
+			err = failed
 		} else {
-			v, err = r.ColumnRange(p.source.ID, p.source.Meta, c, from, to)
-		}
-		if err == nil {
-			batch.Cols[c], err = columnar.Gather(v, rows, nil).Flatten()
+			columns[c] = whole.Range(from, to)
 		}
 		if err != nil {
 			return err
 		}
+		for i, varies := 0, columnar.Width(columns[c].Type) == 0; varies && i < len(rows); i++ {
+			sizes[i] += sizeOf(columns[c], int(picks[c][i]))
+		}
 	}
-	return emit(batch)
+	for first, end := 0, 0; first < len(rows); first = end {
+		for bytes := 0; end < len(rows) && bytes < batchBytes; end++ {
+			bytes += sizes[end] + 8*len(columns)
+		}
+		batch := &columnar.Batch{Len: end - first}
+		for c, v := range columns {
+			flat, err := columnar.Gather(v, picks[c][first:end], nil).Flatten()
+			if err != nil {
+				return err
+			}
+			batch.Cols = append(batch.Cols, flat)
+		}
+		if err := emit(batch); err != nil {
+			return err
+		}
+	}
+	return nil
 }

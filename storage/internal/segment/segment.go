@@ -143,6 +143,14 @@ func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
 	for _, b := range batches {
 		rows += b.Rows()
 	}
+	return EncodeColumns(table, rows, func(c int, buffers *columnar.Vector) (*columnar.Vector, error) {
+		return gatherColumn(table, batches, c, rows, buffers)
+	})
+}
+
+// EncodeColumns is Encode for rows that need not be in memory at once. It asks for one flat column after
+// another, which may use the Data and Offsets of buffers.
+func EncodeColumns(table *catalog.Table, rows int, column func(c int, buffers *columnar.Vector) (*columnar.Vector, error)) (*Segment, error) {
 	if rows == 0 || rows > MaxRows {
 		return nil, fmt.Errorf("encoding a segment of %d rows: the bounds are 1 and %d", rows, MaxRows)
 	}
@@ -161,7 +169,7 @@ func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
 		if slices.Contains(table.PrimaryKey, c) {
 			buffers = new(columnar.Vector) // The key index needs all key columns at once.
 		}
-		flat, err := gatherColumn(table, batches, c, rows, buffers)
+		flat, err := column(c, buffers)
 		if err != nil {
 			return nil, err
 		}
