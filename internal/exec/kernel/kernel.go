@@ -151,7 +151,6 @@ func (f *Frame) Text(write func(dst []byte, i int) ([]byte, error)) error {
 // an expanded copy, which is filled again only when the value changes.
 type operand[T comparable] struct {
 	buf    []T
-	value  T
 	filled int
 }
 
@@ -172,13 +171,14 @@ func (o *operand[T]) of(v *columnar.Vector, n int, compact []int32) []T {
 	if compact != nil {
 		n = len(compact)
 	}
-	if o.filled >= n && o.filled > 0 && o.value == values[0] {
+	// The bytes tell 0 from -0.
+	if o.filled >= n && o.filled > 0 && string(columnar.Bytes(o.buf[:1])) == string(columnar.Bytes(values[:1])) {
 		return o.buf[:n]
 	}
 	o.buf = Sized(o.buf, max(n, 64))
-	o.value, o.filled = values[0], len(o.buf)
+	o.filled = len(o.buf)
 	for i := range o.buf {
-		o.buf[i] = o.value
+		o.buf[i] = values[0]
 	}
 	return o.buf[:n]
 }
