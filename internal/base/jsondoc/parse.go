@@ -39,28 +39,44 @@ type Parser struct {
 	decoded []byte   // the results of Value.Text that had escapes
 	members []member // a stack of the objects that are being sorted
 	digits  []byte   // of one number
+
+	open      [scanDepth]int32 // the nodes of the arrays and objects that scan is in
+	plainKeys bool             // no key of the document has an escape
 }
 
 // node locates a value in the text. next is the first node after its descendants.
 type node struct{ start, end, next int32 }
 
 // Parse validates and indexes a document. The result is valid until the parser's next use.
-func (p *Parser) Parse(text []byte) (Value, error) { return p.parse(text, MaxDepth+1) }
+func (p *Parser) Parse(text []byte) (Value, error) { return p.ParseLevels(text, MaxDepth+1) }
 
 // ParseTop is a faster Parse that indexes only the root and its children.
-func (p *Parser) ParseTop(text []byte) (Value, error) { return p.parse(text, 1) }
+func (p *Parser) ParseTop(text []byte) (Value, error) { return p.ParseLevels(text, 1) }
 
-func (p *Parser) parse(text []byte, levels int) (Value, error) {
-	p.input = *bytes.NewBuffer(text) // the decoder reads a Buffer in place
-	p.decoder.Reset(&p.input, options...)
-	p.text, p.nodes, p.decoded, p.members = text, p.nodes[:0], p.decoded[:0], p.members[:0]
-	if err := p.index(levels); err != nil {
-		return Value{}, parseError(text, err)
-	}
-	if rest := bytes.TrimLeft(text[p.nodes[0].end:], " \t\r\n"); len(rest) > 0 {
-		return Value{}, invalid(text, "unexpected text after the value", len(text)-len(rest))
+// ParseLevels validates a whole document, and indexes the given number of levels below
+// its root.
+func (p *Parser) ParseLevels(text []byte, levels int) (Value, error) {
+	p.text, p.decoded, p.members = text, p.decoded[:0], p.members[:0]
+	if !p.scan(text, levels) {
+		if err := p.decode(text, levels); err != nil {
+			return Value{}, err
+		}
 	}
 	return Value{p: p, end: 1}, nil
+}
+
+// decode indexes any document, and explains what is wrong with an invalid one.
+func (p *Parser) decode(text []byte, levels int) error {
+	p.input = *bytes.NewBuffer(text) // the decoder reads a Buffer in place
+	p.decoder.Reset(&p.input, options...)
+	p.nodes, p.plainKeys = p.nodes[:0], false
+	if err := p.index(levels); err != nil {
+		return parseError(text, err)
+	}
+	if rest := bytes.TrimLeft(text[p.nodes[0].end:], " \t\r\n"); len(rest) > 0 {
+		return invalid(text, "unexpected text after the value", len(text)-len(rest))
+	}
+	return nil
 }
 
 // index adds the next value and the given number of levels below it.

@@ -130,6 +130,14 @@ func (v Value) Field(key []byte) (found Value) {
 	if v.Kind() != Object {
 		return found
 	}
+	if p := v.p; p.plainKeys {
+		for at, end := v.at+1, p.nodes[v.at].next; at < end; at = p.nodes[at+1].next {
+			if k := p.nodes[at]; int(k.end-k.start) == len(key)+2 && string(p.text[k.start+1:k.end-1]) == string(key) {
+				found = Value{p, at + 1, end}
+			}
+		}
+		return found
+	}
 	for k := v.First(); k.Exists(); k = k.NextKey() {
 		if k.IsString(key) {
 			found = k.Next()

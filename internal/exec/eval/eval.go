@@ -21,6 +21,8 @@ type Evaluator struct {
 	root  node
 	nodes *[]node      // every compiled node; a slice would make the released type incomparable
 	expr  planner.Expr // for errors
+
+	documents *documentList // to forget before each batch
 }
 
 // node is one compiled expression.
@@ -49,7 +51,9 @@ func Compile(e planner.Expr, input *arrow.Schema) (*Evaluator, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Evaluator{root: root, nodes: new(c.nodes), expr: e}, nil
+	ev := &Evaluator{root: root, nodes: new(c.nodes), expr: e}
+	ShareDocuments(ev)
+	return ev, nil
 }
 
 // Type is the physical type of the results.
@@ -61,6 +65,7 @@ func (e *Evaluator) Type() arrow.DataType { return e.root.typ() }
 // and as long as b is. Errors of unselected rows are not raised.
 func (e *Evaluator) Eval(b *columnar.Batch) (v *columnar.Vector, err error) {
 	defer e.recover(&err)
+	e.documents.forget()
 	return e.root.eval(b, b.Sel)
 }
 
@@ -68,6 +73,7 @@ func (e *Evaluator) Eval(b *columnar.Batch) (v *columnar.Vector, err error) {
 // a boolean, is true. sel must not share memory with b.Sel.
 func (e *Evaluator) Filter(b *columnar.Batch, sel []int32) (out []int32, err error) {
 	defer e.recover(&err)
+	e.documents.forget()
 	if e.root.typ().ID() != arrow.BOOL {
 		return nil, execerr.Internalf("the filter %s is not boolean", e.expr)
 	}
@@ -100,6 +106,8 @@ type compiler struct {
 	values []*letValue  // of the innermost let
 	loop   *elementLoop // whose body is being compiled
 	nodes  []node
+	// unfused makes JSON extractions separate calls.
+	unfused bool
 }
 
 func (c *compiler) compile(e planner.Expr) (node, error) {
@@ -213,6 +221,11 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 	}
 	if step := triedStep(x); step != nil {
 		return c.try(step)
+	}
+	if !c.unfused && c.loop == nil {
+		if column, path := jsonPath(x); column != nil {
+			return c.pathNode(x, column, path)
+		}
 	}
 	x = shiftByElapsed(x)
 	f := scalar.Lookup(x.Func)

@@ -50,6 +50,9 @@ func (c *compiler) try(step planner.Expr) (n node, err error) {
 		}
 		n, err = c.call(x)
 	}
+	if path, ok := n.(*pathNode); ok {
+		n = path.general
+	}
 	if call, ok := n.(*callNode); ok && call.fn.Kernel != nil {
 		call.fn.Kernel = (&tolerant{kernel: call.fn.Kernel}).run
 	}

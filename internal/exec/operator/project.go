@@ -55,6 +55,7 @@ func NewProject(input Operator, op *planner.ProjectOp, budget *mem.Budget) (Oper
 	p.quota.Budget = budget
 	eval.SetQuota(&p.quota, p.exprs...)
 	eval.ShareFailures(p.exprs)
+	eval.ShareDocuments(p.exprs...)
 	return p, nil
 }
 

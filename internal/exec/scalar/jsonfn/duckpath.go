@@ -32,66 +32,72 @@ func duckExtract(c *call, dst []byte, i int) ([]byte, error) {
 	} else if v, err = followDuckPath(v, c.bytes(1, i)); err != nil {
 		return dst, err
 	}
+	return c.emitCompact(dst, i, v)
+}
+
+// emitCompact is emit without the white space in arrays and objects.
+func (c *call) emitCompact(dst []byte, i int, v jsondoc.Value) ([]byte, error) {
 	if v.Exists() && !v.Kind().Scalar() {
 		return compact(dst, v, false)
 	}
 	return c.emit(dst, i, v)
 }
 
+func followDuckPath(v jsondoc.Value, path []byte) (jsondoc.Value, error) {
+	steps, err := appendDuckPath(make([]step, 0, 8), path)
+	return follow(v, steps...), err
+}
+
 var pointerEscapes = strings.NewReplacer("~1", "/", "~0", "~")
 
-// followDuckPath follows a path that starts with $, a JSON Pointer, or a single key.
-func followDuckPath(v jsondoc.Value, path []byte) (jsondoc.Value, error) {
+// appendDuckPath reads a path that starts with $, a JSON Pointer, or a single key.
+func appendDuckPath(steps []step, path []byte) ([]step, error) {
 	switch {
 	case len(path) == 0:
-		return v, nil
+		return steps, nil
 	case path[0] == '$':
-		return followDollarPath(v, path)
+		return appendDollarPath(steps, path)
 	case path[0] != '/':
-		return v.Field(path), nil
+		return append(steps, keyStep(path)), nil
 	}
 	for element := range bytes.SplitSeq(path[1:], []byte("/")) {
 		if bytes.IndexByte(element, '~') >= 0 {
 			element = []byte(pointerEscapes.Replace(string(element)))
 		}
-		v = child(v, element)
+		steps = append(steps, elementStep(element))
 	}
-	return v, nil
+	return steps, nil
 }
 
-// followDollarPath follows the steps .key, ."key", [n], [-n] and [#-n]. It checks the
-// whole path, also if the value is missing.
-func followDollarPath(v jsondoc.Value, path []byte) (jsondoc.Value, error) {
+// appendDollarPath reads the steps .key, ."key", [n], [-n] and [#-n].
+func appendDollarPath(steps []step, path []byte) ([]step, error) {
 	for rest := path[1:]; len(rest) > 0; {
-		var step []byte
-		at, ok, kind := rest, false, jsondoc.Object
+		next, at, ok := keyStep(nil), rest, false
 		switch {
 		case len(rest) > 1 && (rest[1] == '*' || rest[0] == '.' && rest[1] == '.'):
-			return v, sqlstate.New(sqlstate.FeatureNotSupported, "a wildcard in the JSON path %q is not supported", path).
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a wildcard in the JSON path %q is not supported", path).
 				WithHint("Use json_array_elements or json_each.")
 		case bytes.HasPrefix(rest, []byte(`."`)):
-			step, rest, ok = bytes.Cut(rest[2:], []byte(`"`))
+			next.key, rest, ok = bytes.Cut(rest[2:], []byte(`"`))
 		case rest[0] == '.':
 			end := bytes.IndexAny(rest[1:], ".[") + 1
 			if end == 0 {
 				end = len(rest)
 			}
-			step, rest, ok = rest[1:end], rest[end:], end > 1
+			next.key, rest, ok = rest[1:end], rest[end:], end > 1
 		case rest[0] == '[':
-			step, rest, ok = bytes.Cut(rest[1:], []byte("]"))
-			if bytes.HasPrefix(step, []byte("#-")) {
-				step = step[1:]
+			var number []byte
+			number, rest, ok = bytes.Cut(rest[1:], []byte("]"))
+			if bytes.HasPrefix(number, []byte("#-")) {
+				number = number[1:]
 			}
-			_, isIndex := arrayIndex(step)
-			kind, ok = jsondoc.Array, ok && isIndex
+			index, isIndex := arrayIndex(number)
+			next, ok = indexStep(index), ok && isIndex
 		}
 		if !ok {
-			return v, invalidArgument("invalid JSON path %q at %q", path, at).WithHint(`Write a path such as '$.a[0]."b c"'.`)
+			return nil, invalidArgument("invalid JSON path %q at %q", path, at).WithHint(`Write a path such as '$.a[0]."b c"'.`)
 		}
-		if v.Exists() && v.Kind() != kind {
-			v = jsondoc.Value{}
-		}
-		v = child(v, step)
+		steps = append(steps, next)
 	}
-	return v, nil
+	return steps, nil
 }

@@ -65,11 +65,7 @@ func extractElement(c *call, dst []byte, i int) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	index := scalar.IntArg(c.Args[1], i)
-	if c.Args[0].Type == jsonb && v.Kind().Scalar() && (index == 0 || index == -1) {
-		return c.emit(dst, i, v) // PostgreSQL treats a jsonb scalar as an array of one element
-	}
-	return c.emit(dst, i, v.Element(index))
+	return c.emit(dst, i, follow(v, subscriptStep(c.Args[0].Type, scalar.IntArg(c.Args[1], i))))
 }
 
 func extractPath(c *call, dst []byte, i int) ([]byte, error) {
