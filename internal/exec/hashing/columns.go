@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
@@ -14,8 +15,8 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// columnTable is the hash table of a Grouper whose keys are too wide to pack. It keeps no
-// keys of its own. A probe stops at the first slot with the row's tag. All rows of the
+// columnTable is the hash table of a Grouper whose keys are too wide to pack, or too many to
+// store twice. It keeps no keys of its own. A probe stops at the first slot with the row's tag. All rows of the
 // batch are then compared with the stored keys, one column at a time, and the few that
 // differ probe on.
 type columnTable struct {
@@ -54,12 +55,20 @@ func (t *columnTable) lookUp(cols []*columnar.Vector, rows, ids []int32, insert 
 		return nil
 	}
 	t.hash(cols, rows)
-	prefetchTags(t.slots, t.hashes)
-	t.next = vec.Resize(t.next, len(rows))
-	for i, hash := range t.hashes {
-		t.next[i] = uint32(hash)
+	simd.ProbeTags(ids, asWords(t.slots), t.hashes)
+	t.matched = foundRows(t.matched, ids)
+	t.rows, t.ids = vec.Resize(t.rows, len(t.matched)), vec.Resize(t.ids, len(t.matched))
+	for k, i := range t.matched {
+		t.rows[k], t.ids[k] = rows[i], ids[i]
 	}
-	for open := vec.Rows(nil, len(rows)); len(open) > 0; open = t.open {
+	for _, i := range t.compare(cols) {
+		ids[i] = -1
+	}
+	t.open, t.next = openRows(t.open, ids, asWords(t.slots), t.hashes, simd.TagBucket), vec.Resize(t.next, len(rows))
+	for _, i := range t.open {
+		t.next[i] = uint32(resume(t.hashes[i], ids[i], simd.TagBucket))
+	}
+	for open := t.open; len(open) > 0; open = t.compare(cols) {
 		known := len(t.fresh)
 		t.probe(open, rows, ids, insert)
 		if added := t.fresh[known:]; len(added) > 0 {
@@ -68,16 +77,41 @@ func (t *columnTable) lookUp(cols []*columnar.Vector, rows, ids []int32, insert 
 				return execerr.Internalf("storing the keys of new groups: %v", err)
 			}
 		}
-		t.differs = vec.Resize(t.differs, len(t.matched))
-		clear(t.differs)
-		for c, stored := range t.keys.Cols {
-			stored.MarkDifferent(t.ids, cols[c], t.rows, t.differs)
+	}
+	return nil
+}
+
+// compare returns the matched positions whose keys differ from the stored ones.
+func (t *columnTable) compare(cols []*columnar.Vector) []int32 {
+	t.open, t.differs = t.open[:0], vec.Resize(t.differs, len(t.matched))
+	clear(t.differs)
+	for c, stored := range t.keys.Cols {
+		stored.MarkDifferent(t.ids, cols[c], t.rows, t.differs)
+	}
+	for k, differs := range t.differs {
+		if differs {
+			t.open = append(t.open, t.matched[k])
 		}
-		t.open = t.open[:0]
-		for k, differs := range t.differs {
-			if differs {
-				t.open = append(t.open, t.matched[k])
+	}
+	return t.open
+}
+
+// indexStored enters the keys that are already stored into an empty table.
+func (t *columnTable) indexStored() error {
+	if err := t.reserve(0); err != nil {
+		return err
+	}
+	views, mask := vec.ChildVectors(nil, len(t.keys.Cols)), uint64(len(t.slots)-1)
+	for lo, hi := 0, 0; lo < t.keys.Len(); lo = hi {
+		hi = rowstore.BatchEnd(t.keys.Cols, lo, t.keys.Len())
+		t.keys.View(lo, hi, views)
+		t.hash(views, vec.Rows(nil, hi-lo))
+		for i, hash := range t.hashes {
+			at := resume(hash, -1, simd.TagBucket)
+			for t.slots[at&mask] != 0 {
+				at++
 			}
+			t.slots[at&mask] = makeTag(hash, lo+i)
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package hashing
 import (
 	"math"
 
+	"skein/internal/base/simd"
 	"skein/internal/exec/mem"
 	"skein/planner"
 )
@@ -215,17 +216,12 @@ func (t *groupTable) toHash(k *KeyEncoder) error {
 	if err := hash.Reserve(k); err != nil {
 		return err
 	}
-	mask := uint64(len(hash.slots) - 1)
 	for i, id := range t.ids {
 		if id == 0 {
 			continue
 		}
 		key := t.low + uint64(i)
-		at := Mix64(key, k.seed.word) & mask
-		for hash.slots[at].id != 0 {
-			at = (at + 1) & mask
-		}
-		hash.slots[at] = wordSlot{key: key, id: id}
+		*hash.slotOf(key, resume(Mix64(key, k.seed.word), -1, simd.WordBucket)) = wordSlot{key: key, id: id}
 	}
 	t.DenseTable.Reset()
 	t.hash, k.unhashed = hash, false

@@ -24,13 +24,15 @@ type Grouper struct {
 
 	ids, fresh, rows []int32
 	picked           []*columnar.Vector
-	cells            dictionaryCells
-	settled          bool // the shape of the keys
+	cells            cellCache
+	found            []int32 // the groups of the cells' probes
+	hashed           int     // rows that were looked up
+	settled          bool    // the shape of the keys
 }
 
 // NewGrouper returns an empty Grouper for the key columns cols of schema.
 func NewGrouper(schema *arrow.Schema, cols []int, acct *mem.Account) (*Grouper, error) {
-	g := &Grouper{cols: cols, acct: acct}
+	g := &Grouper{cols: cols, acct: acct, cells: cellCache{acct: acct}}
 	fields := make([]arrow.Field, len(cols))
 	types := make([]arrow.DataType, len(cols))
 	for i, c := range cols {
@@ -66,6 +68,8 @@ func (g *Grouper) Reset() {
 	if g.columns != nil {
 		g.columns.slots = mem.Free(g.acct, g.columns.slots)
 	}
+	g.hashed = 0
+	g.cells.forget()
 	g.table.Reset()
 	g.keys.Free()
 	g.coder.forgetStrings()
@@ -76,30 +80,35 @@ func (g *Grouper) Clear() {
 	if g.columns != nil {
 		clear(g.columns.slots)
 	}
+	g.hashed = 0
+	g.cells.forget()
 	g.table.clear()
 	g.keys.Reset()
 	g.coder.forgetMany()
 }
 
 // Assign returns the group id of every selected row, valid until the next call.
-// reserve is called with the number of groups that the batch may bring, before
-// any is added; when it or a reservation of the grouper itself fails, no group
+// Before any group is added, reserve is called with the number that there may be
+// afterwards; when it or a reservation of the grouper itself fails, no group
 // was added.
 func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]int32, error) {
 	g.pick(b)
 	n := b.Rows()
 	g.ids = vec.Resize(g.ids, n)
-	if g.cells.load(g.picked, b.Sel, n) {
-		probes := g.cells.probes
-		found := vec.Resize(g.cells.found, len(probes))
-		g.cells.found = found
-		if err := g.upsert(b, probes, found, reserve); err != nil {
-			return nil, err
-		}
-		g.cells.resolve(found, g.ids)
+	// A table for one word is as fast as the cells.
+	direct := g.coder.shape == wordShape && !g.picked[0].Const
+	if direct || !g.cells.load(g.picked, b.Sel, g.ids) {
+		return g.ids, g.upsert(b, b.Sel, g.ids, reserve)
+	}
+	if g.found, g.rows = vec.Resize(g.found, len(g.cells.probes)), g.rows[:0]; len(g.found) == 0 {
 		return g.ids, nil
 	}
-	return g.ids, g.upsert(b, b.Sel, g.ids, reserve)
+	if err := g.upsert(b, g.cells.probes, g.found, reserve); err != nil {
+		g.cells.rest()
+		return nil, err
+	}
+	g.cells.resolve(g.found, g.ids)
+	return g.ids, nil
 }
 
 // Find returns the group id of every selected row, -1 for rows of no group,
@@ -143,10 +152,30 @@ func (g *Grouper) settle() {
 	}
 }
 
+// manyGroups is the size at which a table of packed keys may become a columnTable.
+const manyGroups = 1 << 17
+
+// dropPackedKeys stops storing the keys twice, if they are many and seldom found again.
+func (g *Grouper) dropPackedKeys() {
+	n := g.Len()
+	if g.columns != nil || g.coder.shape != wideShape || n < manyGroups || n >= 2*manyGroups ||
+		n*len(g.cols) < g.hashed || !comparesByColumn(g.coder.types) {
+		return
+	}
+	// Without the memory for the change, the old table stays.
+	if t := (&columnTable{acct: g.acct, seed: g.coder.seed, keys: g.keys}); t.indexStored() == nil {
+		g.columns = t
+		g.table.Reset()
+		g.coder.forgetStrings()
+	}
+}
+
 func (g *Grouper) upsert(b *columnar.Batch, sel, ids []int32, reserve func(int) error) error {
 	if !g.settled && b.Len > 0 {
 		g.settle()
 	}
+	g.dropPackedKeys()
+	g.hashed += len(ids)
 	if err := g.reserveTable(b, sel, len(ids)); err != nil {
 		return err
 	}
@@ -184,110 +213,4 @@ func (g *Grouper) reserveTable(b *columnar.Batch, sel []int32, n int) error {
 	}
 	g.coder.Encode(b.Cols, sel, b.Len)
 	return g.table.Reserve(g.coder)
-}
-
-// Bounds of the shortcut for dictionary keys.
-const (
-	maxCells      = 4096
-	minCellFactor = 4 // rows there must be per cell
-)
-
-// dictionaryCells is a shortcut for batches whose keys all have few possible
-// values: dictionaries, booleans and constants. Every combination is a cell;
-// only the first row of each cell is hashed and looked up.
-type dictionaryCells struct {
-	codes  []int32 // by row: its cell
-	groups []int32 // by cell: its group, -1 while no row had it
-	probes []int32 // first row of each cell that occurs
-	places []int32 // cell of each probe
-	found  []int32 // group of each probe
-}
-
-// load computes the cells of a batch, or returns false when the shortcut does
-// not apply.
-func (d *dictionaryCells) load(cols []*columnar.Vector, sel []int32, n int) bool {
-	size := 1
-	for _, v := range cols {
-		switch {
-		case v.Const:
-		case v.Dict != nil:
-			size *= v.Dict.Len + 1
-		case v.Type.ID() == arrow.BOOL:
-			size *= 3
-		default:
-			return false
-		}
-		if size > maxCells || size*minCellFactor > n {
-			return false
-		}
-	}
-	d.codes = vec.Resize(d.codes, n)
-	clear(d.codes)
-	stride := int32(1)
-	for _, v := range cols {
-		stride = d.addColumn(v, sel, stride)
-	}
-	d.groups = vec.Resize(d.groups, size)
-	for i := range d.groups {
-		d.groups[i] = -1
-	}
-	d.probes, d.places = d.probes[:0], d.places[:0]
-	for i, cell := range d.codes {
-		if d.groups[cell] < 0 {
-			d.groups[cell] = 0
-			d.probes = append(d.probes, int32(vec.RowAt(sel, i)))
-			d.places = append(d.places, cell)
-		}
-	}
-	return true
-}
-
-// addColumn adds a column's value times stride to the cells and returns the
-// stride of the next column.
-func (d *dictionaryCells) addColumn(v *columnar.Vector, sel []int32, stride int32) int32 {
-	if v.Const {
-		return stride
-	}
-	values := int32(2)
-	if v.Dict != nil {
-		values = int32(v.Dict.Len)
-	}
-	switch {
-	case v.Valid != nil:
-		for i := range d.codes {
-			row := vec.RowAt(sel, i)
-			code := values
-			switch {
-			case v.IsNull(row):
-			case v.Dict != nil:
-				code = v.Codes[row]
-			default:
-				code = int32(v.Data[row] & 1)
-			}
-			d.codes[i] += code * stride
-		}
-	case v.Dict == nil:
-		for i := range d.codes {
-			d.codes[i] += int32(v.Data[vec.RowAt(sel, i)]&1) * stride
-		}
-	case sel == nil:
-		for i, code := range v.Codes[:len(d.codes)] {
-			d.codes[i] += code * stride
-		}
-	default:
-		for i, row := range sel[:len(d.codes)] {
-			d.codes[i] += v.Codes[row] * stride
-		}
-	}
-	return stride * (values + 1)
-}
-
-// resolve writes every row's group, given those of the probes.
-func (d *dictionaryCells) resolve(found, ids []int32) {
-	for i, cell := range d.places {
-		d.groups[cell] = found[i]
-	}
-	for i, cell := range d.codes {
-		ids[i] = d.groups[cell]
-	}
 }

@@ -40,13 +40,10 @@ func NewSeed() Seed {
 // normalFloat64 gives equal floats equal bits: -0 equals 0, and all NaNs are
 // one value.
 func normalFloat64(f float64) uint64 {
-	switch {
-	case f == 0:
-		return 0
-	case f != f:
+	if f != f {
 		return math.Float64bits(math.NaN())
 	}
-	return math.Float64bits(f)
+	return math.Float64bits(f + 0) // -0 + 0 is 0
 }
 
 // PartitionHasher computes the hash that assigns rows to partitions. The hash depends
@@ -267,11 +264,8 @@ func loadIntegers[T uint8 | int16 | int32 | int64](dst []uint64, v *columnar.Vec
 
 func loadFloats[T float32 | float64](dst []uint64, v *columnar.Vector, sel []int32) {
 	vals := columnar.Values[T](v)
-	for i := range dst {
-		row := vec.RowAt(sel, i)
-		if v.Const {
-			row = 0
-		}
-		dst[i] = normalFloat64(float64(vals[row]))
+	mask := int32(kernel.RowMask(v))
+	for i, row := range vec.Rows(sel, len(dst))[:len(dst)] {
+		dst[i] = normalFloat64(float64(vals[row&mask]))
 	}
 }

@@ -1,9 +1,6 @@
 package hashing
 
 import (
-	"bytes"
-	"slices"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
@@ -20,10 +17,8 @@ type interner struct {
 	table *bytesTable
 	codes []int32 // of the encoded rows; -1 for unknown strings
 
-	// The last dictionary, by content since operators reuse their memory, and
-	// the numbers of its values, -1 for those that have none yet.
-	offsets []int32
-	data    []byte
+	// The last dictionary, and the numbers of its values, -1 for those that have none yet.
+	dict    dictionaryCopy
 	remap   []int32
 	missing []int32
 	found   []int32
@@ -39,7 +34,7 @@ func newInterner(dt arrow.DataType, seed Seed, acct *mem.Account) *interner {
 
 func (t *interner) reset() {
 	t.table.Reset()
-	t.offsets, t.data, t.remap = nil, nil, nil
+	t.dict, t.remap = dictionaryCopy{}, nil
 }
 
 // number fills codes with those of the rows of v, those at sel or the first n.
@@ -71,7 +66,7 @@ func (t *interner) number(v *columnar.Vector, sel []int32, n int, add bool) erro
 	}
 	t.found = vec.Resize(t.found, len(t.missing))
 	if err := t.look(v.Dict, t.missing, 0, t.found, add); err != nil {
-		t.offsets = nil // the remap is not complete
+		t.dict = dictionaryCopy{} // the remap is not complete
 		return err
 	}
 	for k, entry := range t.missing {
@@ -87,10 +82,10 @@ func (t *interner) number(v *columnar.Vector, sel []int32, n int, add bool) erro
 
 // load makes remap that of a dictionary.
 func (t *interner) load(dict *columnar.Vector) {
-	if slices.Equal(t.offsets, dict.Offsets[:dict.Len+1]) && bytes.Equal(t.data, dict.Data) {
+	if t.dict.equals(dict) {
 		return
 	}
-	t.offsets, t.data = append(t.offsets[:0], dict.Offsets[:dict.Len+1]...), append(t.data[:0], dict.Data...)
+	t.dict.set(dict)
 	t.remap = vec.Resize(t.remap, dict.Len)
 	vec.FillMissing(t.remap, dict.Len)
 }

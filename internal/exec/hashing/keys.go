@@ -33,6 +33,8 @@ type wideKey struct {
 	rest   uint64
 }
 
+func (w *wideKey) equals(o *wideKey) bool { return (w.lo^o.lo)|(w.hi^o.hi)|(w.rest^o.rest) == 0 }
+
 // maxWide is how many bytes of columns a wideKey holds.
 const maxWide = 20
 
@@ -63,6 +65,8 @@ type KeyEncoder struct {
 	nullBuf []bool
 	arena   []byte
 	encoded vec.KeyColumns
+	open    []int32 // scratch of the tables
+	entries entryIDs
 }
 
 // wideSlot is the place of a column in a wideKey.
@@ -199,8 +203,9 @@ func (k *KeyEncoder) Encode(cols []*columnar.Vector, sel []int32, n int) {
 }
 
 func (k *KeyEncoder) hashWords() {
+	hashes, seed := k.hashes[:len(k.words)], k.seed.word
 	for i, w := range k.words {
-		k.hashes[i] = Mix64(w, k.seed.word)
+		hashes[i] = Mix64(w, seed)
 	}
 }
 
@@ -274,18 +279,19 @@ func (k *KeyEncoder) loadNarrow(v *columnar.Vector, sel []int32) {
 }
 
 func (k *KeyEncoder) pack(slot wideSlot) {
+	wide, mask, shift := k.wide[:len(k.words)], slot.mask, slot.shift&63
 	switch slot.word {
 	case 0:
 		for i, w := range k.words {
-			k.wide[i].lo |= (w & slot.mask) << slot.shift
+			wide[i].lo |= (w & mask) << shift
 		}
 	case 1:
 		for i, w := range k.words {
-			k.wide[i].hi |= (w & slot.mask) << slot.shift
+			wide[i].hi |= (w & mask) << shift
 		}
 	default:
 		for i, w := range k.words {
-			k.wide[i].rest |= (w & slot.mask) << slot.shift
+			wide[i].rest |= (w & mask) << shift
 		}
 	}
 }

@@ -1,10 +1,13 @@
 package hashing
 
-import "skein/internal/exec/execerr"
+import (
+	"skein/internal/base/simd"
+	"skein/internal/exec/execerr"
+)
 
 // Placer inserts encoded key i of k, which belongs to the given stored row. It probes
-// the slots [at, end). It returns the first row with that key, or -1 if it found no
-// slot.
+// the slots [at, end), with both bounds rounded down to a bucket. It returns the first row
+// with that key, or -1 if it found no slot.
 type Placer func(k *KeyEncoder, i, row int, at, end uint64) int32
 
 // PrepareParallel empties a hash table of fixed-width keys and sizes it for one key per
@@ -28,7 +31,7 @@ func PrepareParallel(table Table, k *KeyEncoder, rows int) (place Placer, slots 
 func (t *wordTable) placeRow(k *KeyEncoder, i, row int, at, end uint64) int32 {
 	mask := uint64(len(t.slots) - 1)
 	key := k.words[i]
-	for ; at < end; at++ {
+	for at &^= simd.WordBucket - 1; at < end&^(simd.WordBucket-1); at++ {
 		s := &t.slots[at&mask]
 		switch {
 		case s.id == 0:
@@ -45,7 +48,7 @@ func (t *wideTable) placeRow(k *KeyEncoder, i, row int, at, end uint64) int32 {
 	mask := uint64(len(t.slots) - 1)
 	hash := k.hashes[i]
 	t.keys[row] = k.wide[i]
-	for ; at < end; at++ {
+	for at &^= simd.TagBucket - 1; at < end&^(simd.TagBucket-1); at++ {
 		s := t.slots[at&mask]
 		switch {
 		case s == 0:

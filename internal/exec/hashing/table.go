@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"math"
 
+	"skein/internal/base/simd"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
@@ -100,59 +102,52 @@ func (t *wordTable) Reserve(k *KeyEncoder) error {
 	if size <= len(t.slots) {
 		return nil
 	}
-	slots, err := mem.Grow[wordSlot](t.acct, nil, size)
-	if err != nil {
-		return err
-	}
-	slots = slots[:size]
-	mask := uint64(size - 1)
-	err = mem.InChunks(t.acct, t.slots, func(_ int, old []wordSlot) {
-		for _, s := range old {
-			if s.id == 0 {
-				continue
-			}
-			at := Mix64(s.key, k.seed.word) & mask
-			for slots[at].id != 0 {
-				at = (at + 1) & mask
-			}
-			slots[at] = s
+	var err error
+	t.slots, err = rehash(t.acct, t.slots, size, simd.WordBucket, func(from []wordSlot, used *usedSlots[wordSlot]) (n int) {
+		for _, s := range from {
+			used.slots[n], used.hashes[n] = s, Mix64(s.key, k.seed.word)
+			n += kernel.BoolToInt(s.id != 0)
 		}
+		return n
 	})
-	if err != nil {
-		mem.Free(t.acct, slots)
-		return err
+	return err
+}
+
+// search finds the keys that are in their buckets, and returns the other rows.
+func (t *wordTable) search(k *KeyEncoder, ids []int32) []int32 {
+	simd.ProbeWords(ids, asWords(t.slots), k.hashes, k.words)
+	reopenNulls(ids, k.nulls)
+	k.open = openRows(k.open, ids, asWords(t.slots), k.hashes, simd.WordBucket)
+	return k.open
+}
+
+// slotOf returns the first slot from at on that has the key or is empty.
+func (t *wordTable) slotOf(key, at uint64) *wordSlot {
+	for mask := uint64(len(t.slots) - 1); ; at++ {
+		if s := &t.slots[at&mask]; s.id == 0 || s.key == key {
+			return s
+		}
 	}
-	mem.Free(t.acct, t.slots)
-	t.slots = slots
-	return nil
 }
 
 func (t *wordTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
-	prefetchWords(t.slots, k.hashes)
-	mask := uint64(len(t.slots) - 1)
-	for i, hash := range k.hashes {
+	for _, i := range t.search(k, ids[:k.n]) {
 		if k.nulls != nil && k.nulls[i] {
 			if t.nullID < 0 {
 				t.nullID = int32(t.count)
 				t.count++
-				fresh = append(fresh, int32(i))
+				fresh = append(fresh, i)
 			}
 			ids[i] = t.nullID
 			continue
 		}
-		key := k.words[i]
-		for at := hash & mask; ; at = (at + 1) & mask {
-			s := &t.slots[at]
-			if s.id == 0 {
-				t.count++
-				*s = wordSlot{key: key, id: int32(t.count)}
-				fresh = append(fresh, int32(i))
-			} else if s.key != key {
-				continue
-			}
-			ids[i] = s.id - 1
-			break
+		s := t.slotOf(k.words[i], resume(k.hashes[i], ids[i], simd.WordBucket))
+		if s.id == 0 {
+			t.count++
+			*s = wordSlot{key: k.words[i], id: int32(t.count)}
+			fresh = append(fresh, i)
 		}
+		ids[i] = s.id - 1
 	}
 	return fresh
 }
@@ -162,19 +157,12 @@ func (t *wordTable) Find(k *KeyEncoder, ids []int32) {
 		vec.FillMissing(ids, k.n)
 		return
 	}
-	prefetchWords(t.slots, k.hashes)
-	mask := uint64(len(t.slots) - 1)
-	for i, hash := range k.hashes {
+	for _, i := range t.search(k, ids[:k.n]) {
 		if k.nulls != nil && k.nulls[i] {
 			ids[i] = t.nullID
-			continue
+		} else {
+			ids[i] = t.slotOf(k.words[i], resume(k.hashes[i], ids[i], simd.WordBucket)).id - 1
 		}
-		key := k.words[i]
-		at := hash & mask
-		for t.slots[at].id != 0 && t.slots[at].key != key {
-			at = (at + 1) & mask
-		}
-		ids[i] = t.slots[at].id - 1
 	}
 }
 
@@ -200,30 +188,13 @@ func growTags(acct *mem.Account, old []tagSlot, want int) ([]tagSlot, error) {
 	if size <= len(old) {
 		return old, nil
 	}
-	slots, err := mem.Grow[tagSlot](acct, nil, size)
-	if err != nil {
-		return old, err
-	}
-	slots = slots[:size]
-	mask := uint64(size - 1)
-	err = mem.InChunks(acct, old, func(_ int, piece []tagSlot) {
-		for _, s := range piece {
-			if s == 0 {
-				continue
-			}
-			at := uint64(s>>32) & mask
-			for slots[at] != 0 {
-				at = (at + 1) & mask
-			}
-			slots[at] = s
+	return rehash(acct, old, size, simd.TagBucket, func(from []tagSlot, used *usedSlots[tagSlot]) (n int) {
+		for _, s := range from {
+			used.slots[n], used.hashes[n] = s, uint64(s>>32)
+			n += kernel.BoolToInt(s != 0)
 		}
+		return n
 	})
-	if err != nil {
-		mem.Free(acct, slots)
-		return old, err
-	}
-	mem.Free(acct, old)
-	return slots, nil
 }
 
 // wideTable holds keys of wideShape.
@@ -254,44 +225,48 @@ func (t *wideTable) Reserve(k *KeyEncoder) error {
 	return err
 }
 
-func (t *wideTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
-	t.prefetch(k.hashes)
-	mask := uint64(len(t.slots) - 1)
-	for i, hash := range k.hashes {
-		for at := hash & mask; ; at = (at + 1) & mask {
-			s := t.slots[at]
-			if s == 0 {
-				ids[i] = int32(len(t.keys))
-				t.slots[at] = makeTag(hash, len(t.keys))
-				t.keys = append(t.keys, k.wide[i])
-				fresh = append(fresh, int32(i))
-				break
-			}
-			if s.matches(hash) && t.keys[s.id()] == k.wide[i] {
-				ids[i] = s.id()
-				break
-			}
+// search is that of wordTable.
+func (t *wideTable) search(k *KeyEncoder, ids []int32) []int32 {
+	simd.ProbeTags(ids, asWords(t.slots), k.hashes)
+	k.open = foundRows(k.open, ids)
+	keys, wide := t.keys, k.wide
+	for _, i := range k.open {
+		if !keys[ids[i]].equals(&wide[i]) {
+			ids[i] = -1
 		}
+	}
+	k.open = openRows(k.open, ids, asWords(t.slots), k.hashes, simd.TagBucket)
+	return k.open
+}
+
+// slotOf returns the slot of an open row's key, or the empty one where it belongs.
+func (t *wideTable) slotOf(key *wideKey, hash uint64, outcome int32) *tagSlot {
+	for at, mask := resume(hash, outcome, simd.TagBucket), uint64(len(t.slots)-1); ; at++ {
+		if s := &t.slots[at&mask]; *s == 0 || s.matches(hash) && t.keys[s.id()].equals(key) {
+			return s
+		}
+	}
+}
+
+func (t *wideTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
+	for _, i := range t.search(k, ids[:k.n]) {
+		s := t.slotOf(&k.wide[i], k.hashes[i], ids[i])
+		if *s == 0 {
+			*s = makeTag(k.hashes[i], len(t.keys))
+			t.keys, fresh = append(t.keys, k.wide[i]), append(fresh, i)
+		}
+		ids[i] = s.id()
 	}
 	return fresh
 }
 
 func (t *wideTable) Find(k *KeyEncoder, ids []int32) {
-	t.prefetch(k.hashes)
 	if len(t.slots) == 0 {
 		vec.FillMissing(ids, k.n)
 		return
 	}
-	mask := uint64(len(t.slots) - 1)
-	for i, hash := range k.hashes {
-		id := int32(-1)
-		for at := hash & mask; t.slots[at] != 0; at = (at + 1) & mask {
-			if s := t.slots[at]; s.matches(hash) && t.keys[s.id()] == k.wide[i] {
-				id = s.id()
-				break
-			}
-		}
-		ids[i] = id
+	for _, i := range t.search(k, ids[:k.n]) {
+		ids[i] = t.slotOf(&k.wide[i], k.hashes[i], ids[i]).id()
 	}
 }
 
@@ -302,6 +277,8 @@ type bytesTable struct {
 	ends   []int64 // by id: end of the key in arena
 	arena  []byte
 	nullID int32 // id of the null key, which has no slot
+	// emptied counts the calls of Reset and clear.
+	emptied int
 }
 
 func (t *bytesTable) Len() int { return len(t.ends) }
@@ -310,12 +287,14 @@ func (t *bytesTable) Reset() {
 	t.slots = mem.Free(t.acct, t.slots)
 	t.ends = mem.Free(t.acct, t.ends)
 	t.arena = mem.Free(t.acct, t.arena)
+	t.emptied++
 	t.nullID = -1
 }
 
 func (t *bytesTable) clear() {
 	clear(t.slots)
 	t.ends, t.arena, t.nullID = t.ends[:0], t.arena[:0], -1
+	t.emptied++
 }
 
 func (t *bytesTable) Reserve(k *KeyEncoder) error {
@@ -344,56 +323,58 @@ func (t *bytesTable) add(key []byte) int32 {
 	return int32(len(t.ends) - 1)
 }
 
+// search is that of wordTable.
+func (t *bytesTable) search(k *KeyEncoder, ids []int32) []int32 {
+	simd.ProbeTags(ids, asWords(t.slots), k.hashes)
+	reopenNulls(ids, k.nulls)
+	k.open = foundRows(k.open, ids)
+	for _, i := range k.open {
+		if !bytes.Equal(t.key(ids[i]), k.data[k.starts[i]:k.ends[i]]) {
+			ids[i] = -1
+		}
+	}
+	k.open = openRows(k.open, ids, asWords(t.slots), k.hashes, simd.TagBucket)
+	return k.open
+}
+
+// slotOf is that of wideTable.
+func (t *bytesTable) slotOf(key []byte, hash uint64, outcome int32) *tagSlot {
+	for at, mask := resume(hash, outcome, simd.TagBucket), uint64(len(t.slots)-1); ; at++ {
+		if s := &t.slots[at&mask]; *s == 0 || s.matches(hash) && bytes.Equal(t.key(s.id()), key) {
+			return s
+		}
+	}
+}
+
 func (t *bytesTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
-	prefetchTags(t.slots, k.hashes)
-	mask := uint64(len(t.slots) - 1)
-	for i, hash := range k.hashes {
-		key := k.data[k.starts[i]:k.ends[i]]
+	for _, i := range t.search(k, ids[:k.n]) {
 		if k.nulls != nil && k.nulls[i] {
 			if t.nullID < 0 {
-				t.nullID = t.add(nil)
-				fresh = append(fresh, int32(i))
+				t.nullID, fresh = t.add(nil), append(fresh, i)
 			}
 			ids[i] = t.nullID
 			continue
 		}
-		for at := hash & mask; ; at = (at + 1) & mask {
-			s := t.slots[at]
-			if s == 0 {
-				ids[i] = t.add(key)
-				t.slots[at] = makeTag(hash, int(ids[i]))
-				fresh = append(fresh, int32(i))
-				break
-			}
-			if s.matches(hash) && bytes.Equal(t.key(s.id()), key) {
-				ids[i] = s.id()
-				break
-			}
+		key := k.data[k.starts[i]:k.ends[i]]
+		s := t.slotOf(key, k.hashes[i], ids[i])
+		if *s == 0 {
+			*s, fresh = makeTag(k.hashes[i], int(t.add(key))), append(fresh, i)
 		}
+		ids[i] = s.id()
 	}
 	return fresh
 }
 
 func (t *bytesTable) Find(k *KeyEncoder, ids []int32) {
-	prefetchTags(t.slots, k.hashes)
 	if len(t.slots) == 0 {
 		vec.FillMissing(ids, k.n)
 		return
 	}
-	mask := uint64(len(t.slots) - 1)
-	for i, hash := range k.hashes {
+	for _, i := range t.search(k, ids[:k.n]) {
 		if k.nulls != nil && k.nulls[i] {
 			ids[i] = t.nullID
-			continue
+		} else {
+			ids[i] = t.slotOf(k.data[k.starts[i]:k.ends[i]], k.hashes[i], ids[i]).id()
 		}
-		key := k.data[k.starts[i]:k.ends[i]]
-		id := int32(-1)
-		for at := hash & mask; t.slots[at] != 0; at = (at + 1) & mask {
-			if s := t.slots[at]; s.matches(hash) && bytes.Equal(t.key(s.id()), key) {
-				id = s.id()
-				break
-			}
-		}
-		ids[i] = id
 	}
 }

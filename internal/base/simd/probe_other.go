@@ -1,0 +1,7 @@
+//go:build !amd64
+
+package simd
+
+func probeWordsVector([]int32, []uint64, uint64, []uint64, []uint64) int { return 0 }
+
+func probeTagsVector([]int32, []uint64, uint64, []uint64) int { return 0 }

@@ -1,0 +1,128 @@
+package hashing
+
+import (
+	"skein/columnar"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
+)
+
+// Bounds of a cellCache.
+const (
+	maxCells    = 1 << 19
+	cellsPerRow = 8       // that has been grouped
+	warmUpRows  = 1 << 10 // come before the first attempt
+	trialRows   = 1 << 16 // lie between two decisions whether the cache pays
+	longestRest = 1 << 18 // in rows, after a failure
+)
+
+// cellCache is a shortcut for keys whose columns each have few values. Every combination of
+// their codes is a cell of an array, which remembers the group. Only the first row of a cell
+// is hashed and looked up. Several cells may have the same group.
+type cellCache struct {
+	acct    *mem.Account
+	domains []domain // by key column
+	groups  []int32  // by cell: 1 + its group, 0 if unknown, -1 while it is probed; empty without a layout
+	scratch codeScratch
+
+	cells  []int32 // by row of the batch
+	probes []int32 // the first row of each unknown cell
+	places []int32 // the cell of each probe
+
+	seen, resumeAt int // rows
+	tried, wasted  int // of this trial: rows, and the work that was not saved, in rows
+}
+
+// load writes the groups of the rows in known cells to ids, and lists the probes for the
+// others. It returns false if the shortcut does not apply.
+func (c *cellCache) load(cols []*columnar.Vector, sel, ids []int32) bool {
+	n := len(ids)
+	if c.seen += n; n == 0 || c.seen < max(c.resumeAt, warmUpRows) {
+		return false
+	}
+	if c.tried >= trialRows {
+		pays := 2*c.wasted <= c.tried
+		if c.tried, c.wasted = 0, 0; !pays {
+			return c.rest()
+		}
+	}
+	if len(c.groups) == 0 || !c.encode(cols, sel, n) {
+		if !c.layOut(cols, sel, n, true) && !c.layOut(cols, sel, n, false) || !c.encode(cols, sel, n) {
+			return c.rest()
+		}
+		c.wasted += n/4 + len(c.groups)/32
+	}
+	c.probes, c.places = c.probes[:0], c.places[:0]
+	groups := c.groups
+	for i, cell := range c.cells[:n] {
+		group := groups[cell]
+		if ids[i] = group - 1; group == 0 {
+			groups[cell] = -1
+			c.probes, c.places = append(c.probes, int32(vec.RowAt(sel, i))), append(c.places, cell)
+		}
+	}
+	c.tried, c.wasted = c.tried+n, c.wasted+len(c.probes)
+	return true
+}
+
+// resolve completes ids, given the groups of the probes.
+func (c *cellCache) resolve(found, ids []int32) {
+	groups := c.groups
+	for i, cell := range c.places {
+		groups[cell] = found[i] + 1
+	}
+	for i, cell := range c.cells[:len(ids)] {
+		ids[i] = groups[cell] - 1
+	}
+}
+
+// forget must be called when group ids lose their meaning.
+func (c *cellCache) forget() { c.groups = mem.Free(c.acct, c.groups) }
+
+// rest suspends the cache for a while. It returns false.
+func (c *cellCache) rest() bool {
+	c.forget()
+	c.resumeAt = c.seen + min(c.seen, longestRest)
+	return false
+}
+
+// encode computes the cell of each row. It returns false if a value lies outside the layout.
+func (c *cellCache) encode(cols []*columnar.Vector, sel []int32, n int) bool {
+	c.cells = vec.Resize(c.cells, n)
+	clear(c.cells)
+	stride := int32(1)
+	for i, v := range cols {
+		d := &c.domains[i]
+		if !d.addCodes(c.cells, stride, v, sel, &c.scratch) {
+			return false
+		}
+		stride *= d.size + 1
+	}
+	return true
+}
+
+// layOut fits the domains to a batch and empties the cells. With keep, the domains also
+// cover their earlier values. It returns false if there would be too many cells.
+func (c *cellCache) layOut(cols []*columnar.Vector, sel []int32, n int, keep bool) bool {
+	c.domains, c.groups = kernel.Sized(c.domains, len(cols)), c.groups[:0]
+	size := 1
+	for i, v := range cols {
+		if !c.domains[i].fit(v, sel, n, keep, &c.scratch) {
+			return false
+		}
+		if size *= int(c.domains[i].size) + 1; size > min(maxCells, cellsPerRow*c.seen) {
+			return false
+		}
+	}
+	if size <= cap(c.groups) {
+		c.groups = c.groups[:size]
+		clear(c.groups)
+		return true
+	}
+	c.forget()
+	groups, err := mem.Grow[int32](c.acct, nil, size)
+	if err == nil { // the hash table reports what is wrong, if it suffers too
+		c.groups = groups[:size]
+	}
+	return err == nil
+}

@@ -1,0 +1,116 @@
+package hashing
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/vectest"
+)
+
+func noStates(int) error { return nil }
+
+func sorted(rows []int32) []int32 { return slices.Sorted(slices.Values(rows)) }
+
+// TestCellsChangeNoGroup compares a grouper with one whose cells never start.
+func TestCellsChangeNoGroup(t *testing.T) {
+	types := []arrow.DataType{catalog.Text, catalog.Text, catalog.Boolean, catalog.SmallInt, catalog.Integer, catalog.BigInt,
+		catalog.Double, catalog.Real, catalog.Interval, catalog.Decimal(30, 2), arrow.ListOf(catalog.Integer)}
+	served := 0
+	for seed := range uint64(90) {
+		gen := vectest.NewGenerator(seed)
+		gen.Distinct = []int{3, 12, 700}[gen.IntN(3)]
+		var keys []arrow.DataType
+		for range 1 + gen.IntN(3) {
+			keys = append(keys, types[gen.IntN(len(types))])
+		}
+		schema, cols, budget := vectest.Schema(keys...), []int{0, 1, 2}[:len(keys)], mem.NewBudget("test", 0, nil)
+		acct := budget.Account("test")
+		fast, general := vectest.Must(NewGrouper(schema, cols, acct)), vectest.Must(NewGrouper(schema, cols, acct))
+		general.cells.resumeAt = math.MaxInt
+		twins := map[int32]int32{}
+		for _, b := range gen.Batches(schema, 12000) {
+			for _, v := range b.Cols {
+				if v.Type == catalog.Text && v.Dict == nil && seed%2 == 0 { // strings of up to 15 bytes
+					for i := range v.Offsets {
+						v.Offsets[i] = min(v.Offsets[i], v.Offsets[max(i-1, 0)]+15)
+					}
+				}
+			}
+			if gen.IntN(10) == 0 {
+				fast.Clear()
+				general.Clear()
+				clear(twins)
+			}
+			for range 2 {
+				fast.cells.resumeAt = 0
+				got, want := vectest.Must(fast.Assign(b, noStates)), vectest.Must(general.Assign(b, noStates))
+				// A collision of tags may change the order of the ids.
+				same := fast.Len() == general.Len() && slices.Equal(sorted(fast.NewRows()), sorted(general.NewRows()))
+				for i, id := range got {
+					if _, known := twins[want[i]]; !known {
+						twins[want[i]] = id
+					}
+					same = same && twins[want[i]] == id
+				}
+				if !same {
+					t.Fatalf("seed %d: keys %v get other groups from cells", seed, keys)
+				}
+				served += min(1, len(fast.cells.groups))
+			}
+		}
+	}
+	if served < 500 {
+		t.Errorf("the cells served only %d batches", served)
+	}
+}
+
+func TestManyPackedKeysKeepTheirGroups(t *testing.T) {
+	const keys, rows = 200_000, 4000
+	g := vectest.Must(NewGrouper(vectest.Schema(catalog.BigInt, catalog.Integer), []int{0, 1}, mem.NewBudget("test", 0, nil).Account("test")))
+	var first []int32
+	for lo := 0; lo < 2*keys; lo += rows {
+		b := &columnar.Batch{Len: rows, Cols: []*columnar.Vector{
+			vectest.Ints(catalog.BigInt, rows, func(i int) int64 { return int64((lo+i)%keys/2) << 20 }),
+			vectest.Ints(catalog.Integer, rows, func(i int) int64 { return int64(lo / keys * (i % 2)) })}}
+		b.Cols[1].Valid = slices.Repeat([]byte{0x55}, rows/8) // the NULLs hide other values in the second pass
+		if ids := vectest.Must(g.Assign(b, noStates)); lo < keys {
+			first = append(first, ids...)
+		} else if !slices.Equal(ids, first[lo-keys:][:rows]) {
+			t.Fatalf("the keys from %d on have changed their groups", lo-keys)
+		}
+	}
+	if g.Len() != keys || g.columns == nil {
+		t.Errorf("%d groups, want %d; keys stored once: %t", g.Len(), keys, g.columns != nil)
+	}
+}
+
+func TestLookUpByDictionaryEqualsFind(t *testing.T) {
+	gen, schema := vectest.NewGenerator(1), vectest.Schema(catalog.Text)
+	k := vectest.Must(NewKeyEncoder([]int{0}, []arrow.DataType{catalog.Text}, NewSeed()))
+	table := k.NewTable(mem.NewBudget("test", 0, nil).Account("test"))
+	for _, b := range gen.Batches(schema, 30000) {
+		b.Cols[0] = gen.Dictionary(catalog.Text, b.Len)
+		for range 4 {
+			if gen.IntN(2) == 0 {
+				table.Reset()
+			}
+			k.Encode([]*columnar.Vector{gen.Plain(catalog.Text, 3)}, nil, 3)
+			if err := table.Reserve(k); err != nil {
+				t.Fatal(err)
+			}
+			table.Upsert(k, make([]int32, 3), nil)
+			got, want := make([]int32, b.Rows()), make([]int32, b.Rows())
+			k.LookUp(table, b.Cols, b.Sel, b.Len, got)
+			k.Encode(b.Cols, b.Sel, b.Len)
+			if table.Find(k, want); !slices.Equal(got, want) {
+				t.Fatal("the entries have other ids than the rows")
+			}
+		}
+	}
+}
