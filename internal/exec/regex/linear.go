@@ -19,12 +19,45 @@ type linear struct {
 	// resumed continues a search inside a text. It is re itself, or re behind any one
 	// character if that character decides what ^ and \b mean. It is made on demand.
 	resumed *regexp.Regexp
+
+	searches int
+	matcher  *quickMatcher // may be nil
 }
 
-// quick reports whether a search of text need not be interruptible.
-func (l *linear) quick(text []byte) bool { return len(text)*max(16, len(l.re.String())) <= shortSearch }
+// searchesBeforeQuick is how often a pattern is used before a quickMatcher is worth making.
+const searchesBeforeQuick = 8
 
-func (l *linear) find(in Interrupter, text []byte, from int) (m []int, err error) {
+// findQuickly is quickMatcher.find, if there is such a matcher.
+func (l *linear) findQuickly(text []byte, from int) (m []int, decided bool) {
+	if l.searches++; l.searches == searchesBeforeQuick {
+		l.matcher = newQuickMatcher(l.re.String(), l.re.NumSubexp())
+	}
+	if l.matcher == nil || !l.short(text) {
+		return nil, false
+	}
+	return l.matcher.find(text, from)
+}
+
+func (l *linear) match(text []byte) bool {
+	if m, decided := l.findQuickly(text, 0); decided {
+		return m != nil
+	}
+	return l.re.Match(text)
+}
+
+// short reports whether a search of text need not be interruptible.
+func (l *linear) short(text []byte) bool { return len(text)*max(16, len(l.re.String())) <= shortSearch }
+
+func (l *linear) find(in Interrupter, text []byte, from int) ([]int, error) {
+	if !l.longest {
+		if m, decided := l.findQuickly(text, from); decided {
+			return m, nil
+		}
+	}
+	return l.findSlowly(in, text, from)
+}
+
+func (l *linear) findSlowly(in Interrupter, text []byte, from int) (m []int, err error) {
 	re := l.re
 	if from > 0 {
 		if re, err = l.resume(); err != nil {
@@ -35,7 +68,7 @@ func (l *linear) find(in Interrupter, text []byte, from int) (m []int, err error
 		_, n := utf8.DecodeLastRune(text[:from])
 		from -= n
 	}
-	if l.quick(text) {
+	if l.short(text) {
 		m = re.FindSubmatchIndex(text[from:])
 	} else {
 		r := &textReader{in: in, rest: text[from:]}

@@ -136,8 +136,8 @@ func syntaxError(err error) error {
 
 // Match reports whether text has a match.
 func (r *Regexp) Match(in Interrupter, text []byte) (bool, error) {
-	if r.linear != nil && r.linear.quick(text) {
-		return r.linear.re.Match(text), nil
+	if r.linear != nil && r.linear.short(text) {
+		return r.linear.match(text), nil
 	}
 	m, err := r.Find(in, text, 0)
 	return m != nil, err

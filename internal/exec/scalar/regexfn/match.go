@@ -25,9 +25,9 @@ func init() {
 		operator("!~", "", false, "The negation of ~."),
 		operator("~*", "i", true, "Case-insensitive ~."),
 		operator("!~*", "i", false, "The negation of ~*."),
-		&scalar.Function{Name: "regexp_like", Doc: "Whether the text matches a regular expression.",
+		&scalar.Function{Name: "regexp_like", Total: true, Doc: "Whether the text matches a regular expression.",
 			Overloads: search{allowGlobal: true}.forms("", "flags", catalog.Boolean, test(true))},
-		&scalar.Function{Name: "regexp_full_match", Doc: "Whether the whole text matches a regular expression.",
+		&scalar.Function{Name: "regexp_full_match", Total: true, Doc: "Whether the whole text matches a regular expression.",
 			Overloads: whole.forms("", "flags", catalog.Boolean, test(true))},
 		&scalar.Function{Name: "regexp_count", Doc: "Counts the matches of a regular expression.",
 			Overloads: search{}.forms("", "start flags", catalog.Integer, count)},
@@ -35,7 +35,7 @@ func init() {
 			Overloads: posix.forms("", "start n endoption flags subexpr", catalog.Integer, position)},
 		&scalar.Function{Name: "regexp_substr", MayBeNull: true, Doc: "The n-th match or its group subexpr, NULL if there is none.",
 			Overloads: search{}.forms("", "start n flags subexpr", catalog.Text, substring)},
-		&scalar.Function{Name: "regexp_extract", Doc: "The first match or its group subexpr, an empty text if there is none.",
+		&scalar.Function{Name: "regexp_extract", Total: true, Doc: "The first match or its group subexpr, an empty text if there is none.",
 			Overloads: search{}.forms("", "subexpr flags", catalog.Text, extract)},
 		&scalar.Function{Name: "similar_to_escape", Doc: "The regular expression for a SIMILAR TO pattern and its escape character.",
 			Overloads: []scalar.Overload{scalar.TextForm(fromSimilar, scalar.Text), scalar.TextForm(fromSimilar, scalar.Text, scalar.Text)}},
@@ -50,7 +50,7 @@ func init() {
 func operator(name, flags string, want bool, doc string) *scalar.Function {
 	forms := search{implied: flags}.forms("", "", catalog.Boolean, test(want))
 	forms[0].Names = nil
-	return &scalar.Function{Name: name, Infix: true, Doc: doc, Overloads: forms}
+	return &scalar.Function{Name: name, Infix: true, Total: true, Doc: doc, Overloads: forms}
 }
 
 // anchored makes a pattern match only whole texts.
