@@ -29,6 +29,11 @@ type unnestOp struct {
 	elements []*columnar.Builder
 	position *columnar.Builder
 	out      columnar.Batch
+
+	// The output of expandOne.
+	picked                  []int32 // positions in the list's child
+	positions               []int64
+	view, gathered, numbers columnar.Vector
 }
 
 // NewUnnest returns an operator that expands the lists in the last columns of its input.
@@ -66,6 +71,7 @@ func (u *unnestOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 	for _, b := range u.elements {
 		b.Reset()
 	}
+	expanded := false
 	for u.rows = u.rows[:0]; len(u.rows) == 0; {
 		if err := execerr.Canceled(ctx); err != nil {
 			return nil, err
@@ -76,6 +82,9 @@ func (u *unnestOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 			}
 			u.at = 0
 		}
+		if expanded = u.expandOne(); expanded {
+			continue
+		}
 		if err := u.fill(); err != nil {
 			return nil, err
 		}
@@ -83,11 +92,56 @@ func (u *unnestOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 	for i, v := range u.in.Cols[:u.passed] {
 		u.out.Cols[i] = columnar.Gather(v, u.rows, u.out.Cols[i])
 	}
+	if u.out.Len = len(u.rows); expanded {
+		return &u.out, nil
+	}
 	for i, b := range u.elements {
 		u.out.Cols[u.passed+i] = b.Vector()
 	}
-	u.out.Cols[len(u.out.Cols)-1], u.out.Len = u.position.Vector(), len(u.rows)
+	u.out.Cols[len(u.out.Cols)-1] = u.position.Vector()
 	return &u.out, nil
+}
+
+// expandOne is a faster fill for a single list, which also sets the new output columns.
+// Elements that lie together are not copied. It returns false, and stays at its row, if the
+// batch needs padding or would be too large.
+func (u *unnestOp) expandOne() bool {
+	list := u.in.Cols[u.passed]
+	if len(u.elements) > 1 || list.Type.ID() != arrow.LIST || vec.AllNull(list) {
+		return false
+	}
+	const size = columnar.BatchRows
+	rows, picked, positions := vec.Resize(u.rows, size), vec.Resize(u.picked, size), vec.Resize(u.positions, size)
+	u.rows, u.picked, u.positions = rows[:0], picked, positions
+	at, done, n, together := u.at, u.done, 0, true
+	for count := u.in.Rows(); at < count && n < size; {
+		row := vec.RowAt(u.in.Sel, at)
+		from, to := list.Elements(row)
+		if from == to && u.outer {
+			return false
+		}
+		take := min(to-from-done, size-n)
+		together = together && (n == 0 || take == 0 || from+done == int(picked[0])+n)
+		for end := n + take; n < end; n, done = n+1, done+1 {
+			rows[n], picked[n], positions[n] = int32(row), int32(from+done), int64(done+1)
+		}
+		if done == to-from {
+			at, done = at+1, 0
+		}
+	}
+	if vec.RowsBytes(u.in.Cols[:u.passed], rows[:n])+vec.RowsBytes(list.Children, picked[:n]) > vec.BatchBytes {
+		return false
+	}
+	u.at, u.done, u.rows = at, done, rows[:n]
+	if together && n > 0 {
+		list.Children[0].SliceTo(&u.view, int(picked[0]), int(picked[0])+n)
+		u.out.Cols[u.passed] = &u.view
+	} else {
+		u.out.Cols[u.passed] = columnar.Gather(list.Children[0], picked[:n], &u.gathered)
+	}
+	u.numbers = columnar.Vector{Type: catalog.BigInt, Len: n, Data: columnar.Bytes(positions[:n])}
+	u.out.Cols[u.passed+1] = &u.numbers
+	return true
 }
 
 // fill expands input rows until the output batch is full or the input batch ends.

@@ -30,6 +30,27 @@ func TestUnnestMatchesNestedLoops(t *testing.T) {
 	}
 }
 
+func TestUnnestOfOneListMatchesNestedLoops(t *testing.T) {
+	in := vectest.Schema(catalog.Text, arrow.ListOf(catalog.Text))
+	out := vectest.Schema(catalog.Text, catalog.Text, catalog.BigInt)
+	for seed := range uint64(8) {
+		batches, outer := vectest.NewGenerator(seed).Batches(in, 5000), seed%4 == 0
+		long := vectest.NewGenerator(seed).Plain(catalog.Text, 9000)
+		batches = append(batches, &columnar.Batch{Len: 3, Cols: []*columnar.Vector{long.Slice(0, 3),
+			{Type: in.Field(1).Type, Len: 3, Offsets: []int32{1, 4097, 4100, 9000}, Children: []*columnar.Vector{long}}}})
+		var want []vectest.Row
+		for _, b := range batches {
+			for i := range b.Rows() {
+				for _, row := range unnestRow(b, vec.RowAt(b.Sel, i), outer) {
+					want = append(want, vectest.Row{row[0], row[1], row[3]})
+				}
+			}
+		}
+		op := vectest.Must(operator.NewUnnest(&exectest.Source{Output: in, Batches: batches}, &planner.UnnestOp{Lists: 1, Outer: outer, Schema: out}))
+		vectest.EqualTexts(t, vectest.ExactTexts(exectest.Drain(t, op)), vectest.ExactTexts(want))
+	}
+}
+
 func unnestRow(b *columnar.Batch, row int, outer bool) (rows []vectest.Row) {
 	passed := vectest.Cell(b.Cols[0], row)
 	for c, list := range b.Cols[1:] {
