@@ -384,6 +384,23 @@ type floatComparer[T Float] struct {
 	keys   [2][]int64
 }
 
+// isDirect reports whether numberComparer gives SQL's order, in which NaN is the greatest.
+func (c *floatComparer[T]) isDirect(f *Frame) bool {
+	if _, _, _, ok := c.direct.constOperand(f); ok {
+		return true
+	}
+	return !hasNaN(columnar.Values[T](f.Args[0])) && !hasNaN(columnar.Values[T](f.Args[1]))
+}
+
+func hasNaN[T Float](values []T) bool {
+	for _, x := range values {
+		if x != x {
+			return true
+		}
+	}
+	return false
+}
+
 func (c *floatComparer[T]) prepare(f *Frame) (a, b []int64) {
 	for k := range c.keys {
 		v := f.Args[k]
@@ -397,7 +414,7 @@ func (c *floatComparer[T]) prepare(f *Frame) (a, b []int64) {
 }
 
 func (c *floatComparer[T]) Values(f *Frame, out []byte) {
-	if _, _, _, ok := c.direct.constOperand(f); ok {
+	if c.isDirect(f) {
 		c.direct.Values(f, out)
 		return
 	}
@@ -406,7 +423,7 @@ func (c *floatComparer[T]) Values(f *Frame, out []byte) {
 }
 
 func (c *floatComparer[T]) Select(f *Frame, dst []int32) []int32 {
-	if _, _, _, ok := c.direct.constOperand(f); ok {
+	if c.isDirect(f) {
 		return c.direct.Select(f, dst)
 	}
 	a, b := c.prepare(f)

@@ -15,6 +15,12 @@ import (
 func wideOrder(k1, k2 int) func(f *Frame) func(i int) int {
 	return func(f *Frame) func(i int) int {
 		a, b := f.Args[0], f.Args[1]
+		if k1 == 0 && !a.Const && !IsDecimal64(a.Type) && b.Const {
+			if y, ok := WideAt(b, 0).Mul(i128.Pow10[k2]); ok {
+				values := columnar.Values[i128.Int](a)
+				return func(i int) int { return values[i].Cmp(y) }
+			}
+		}
 		return func(i int) int {
 			x, ok1 := WideAt(a, i).Mul(i128.Pow10[k1])
 			y, ok2 := WideAt(b, i).Mul(i128.Pow10[k2])
