@@ -17,6 +17,25 @@ func twoSum(a, b float64) doubleDouble {
 	return doubleDouble{sum, (a - (sum - part)) + (b - part)}
 }
 
+// quickSum is twoSum for a b that is a rounding error of a, or of the terms that a came from.
+func quickSum(a, b float64) doubleDouble {
+	sum := a + b
+	return doubleDouble{sum, b - (sum - a)}
+}
+
+// accumulate is a faster add. Its error is as small in relation to the operands.
+func (a doubleDouble) accumulate(hi, lo float64) doubleDouble {
+	sum := a.hi + hi
+	part := sum - a.hi
+	return quickSum(sum, (a.hi-(sum-part))+(hi-part)+(a.lo+lo))
+}
+
+// product returns the terms of a*b for accumulate.
+func product(a, b doubleDouble) (hi, lo float64) {
+	hi = float64(a.hi * b.hi) // the conversion forbids a fused operation
+	return hi, math.FMA(a.hi, b.hi, -hi) + (a.hi*b.lo + a.lo*b.hi)
+}
+
 // fromInteger converts x, whose magnitude is below 10^38.
 func fromInteger(x i128.Int) doubleDouble {
 	if small, ok := x.Int64(); ok {
@@ -43,10 +62,7 @@ func (a doubleDouble) add(b doubleDouble) doubleDouble {
 
 func (a doubleDouble) sub(b doubleDouble) doubleDouble { return a.add(doubleDouble{-b.hi, -b.lo}) }
 
-func (a doubleDouble) mul(b doubleDouble) doubleDouble {
-	product := float64(a.hi * b.hi) // the conversion forbids a fused operation
-	return twoSum(product, math.FMA(a.hi, b.hi, -product)+(a.hi*b.lo+a.lo*b.hi))
-}
+func (a doubleDouble) mul(b doubleDouble) doubleDouble { return twoSum(product(a, b)) }
 
 func (a doubleDouble) div(b doubleDouble) doubleDouble {
 	quotient := a.hi / b.hi

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
 )
 
@@ -54,9 +55,11 @@ func regression(name string, dt arrow.DataType, result func(*comoments, *columna
 		New: func(in Input) (Accumulator, error) {
 			add := func(groups []comoments, b *columnar.Batch, ids []int32) {
 				y, x := b.Cols[in.Columns[0]], b.Cols[in.Columns[1]]
-				for i := range b.Rows() {
-					if row := vec.RowAt(b.Sel, i); !x.IsNull(row) && !y.IsNull(row) {
-						groups[groupAt(ids, i)].add(fixedAt[float64](x, row), fixedAt[float64](y, row))
+				xs, ys := columnar.Values[float64](x), columnar.Values[float64](y)
+				xMask, yMask := int32(kernel.RowMask(x)), int32(kernel.RowMask(y))
+				for i, row := range vec.Rows(b.Sel, b.Len) {
+					if !x.IsNull(int(row)) && !y.IsNull(int(row)) {
+						groups[groupAt(ids, i)].add(xs[row&xMask], ys[row&yMask])
 					}
 				}
 			}
@@ -72,7 +75,7 @@ type comoments struct {
 }
 
 func (c *comoments) add(x, y float64) {
-	c.products = c.products.add(c.x.addFloat(x).mul(c.y.addFloat(y)))
+	c.products = c.products.accumulate(product(c.x.addFloat(x), c.y.addFloat(y)))
 }
 
 func (c *comoments) merge(o *comoments) {

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/i128"
+	"skein/internal/exec/vec"
 	"skein/sqlstate"
 )
 
@@ -101,7 +102,13 @@ type moments struct {
 func addMoments(groups []moments, v *columnar.Vector, b *columnar.Batch, ids []int32) {
 	if v.Type.ID() == arrow.FLOAT64 {
 		vals := columnar.Values[float64](v)
-		forEachValue(v, b, ids, func(row int, id int32) { groups[id].addFloat(vals[row]) })
+		if v.Const || v.Valid != nil {
+			forEachValue(v, b, ids, func(row int, id int32) { groups[id].addFloat(vals[row]) })
+			return
+		}
+		for i, row := range vec.Rows(b.Sel, b.Len) {
+			groups[groupAt(ids, i)].addFloat(vals[row])
+		}
 		return
 	}
 	width, scale := columnar.Width(v.Type), int64(0)
@@ -127,13 +134,14 @@ func (m *moments) addFloat(x float64) (d doubleDouble) {
 	default:
 		d = twoSum(x, -m.origin)
 	}
-	m.add(d)
+	m.n++ // add, without the cost of a call
+	m.sum, m.squares = m.sum.accumulate(d.hi, d.lo), m.squares.accumulate(product(d, d))
 	return d
 }
 
 func (m *moments) add(d doubleDouble) {
 	m.n++
-	m.sum, m.squares = m.sum.add(d), m.squares.add(d.mul(d))
+	m.sum, m.squares = m.sum.accumulate(d.hi, d.lo), m.squares.accumulate(product(d, d))
 }
 
 // offset returns the difference of o's origin from m's.
