@@ -10,6 +10,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/app/cli/client"
+	"skein/internal/testing/testtier"
 )
 
 const updatedRows = 20000
@@ -149,6 +150,7 @@ func TestUpdateSharesColumns(t *testing.T) {
 }
 
 func TestUpdateSharesColumnsOnReplicas(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster := harness.StartCluster(t)
 	cluster.AwaitAll()
