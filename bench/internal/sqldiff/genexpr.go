@@ -252,6 +252,9 @@ func (g *generator) correlate(outer, inner *scope) *Expr {
 	if len(outer.columns) > 0 && g.chance(12) {
 		return g.rangeCondition(outer, inner)
 	}
+	if on := g.looseMatch(inner, &scope{columns: outer.named(Int)}); on != nil && g.chance(15) {
+		return on
+	}
 	for range 8 {
 		in := pick(g, inner.columns)
 		if out := outer.named(in.Type); len(out) > 0 && !in.Type.unordered() {

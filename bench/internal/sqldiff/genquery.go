@@ -455,6 +455,11 @@ func (g *generator) join(left *From, ls *scope, large bool, nested int) (*From, 
 			return f, sc, true // no more joins, which it could be in the way of
 		}
 	}
+	if !large && g.depth == 0 && g.chance(6) {
+		if f, sc := g.joinOnElements(left, ls); f != nil {
+			return f, sc, true
+		}
+	}
 	right, rs, big := g.source(nested + 1)
 	both := &scope{}
 	for _, c := range ls.columns {
@@ -496,6 +501,9 @@ func (g *generator) join(left *From, ls *scope, large bool, nested int) (*From, 
 
 // joinCondition is a range or an equality, with more conditions or not, or any condition.
 func (g *generator) joinCondition(ls, rs, both *scope) *Expr {
+	if on := g.looseMatch(ls, rs); on != nil && g.chance(25) {
+		return on
+	}
 	if on := g.rangeCondition(ls, rs); on != nil && g.chance(25) {
 		if g.chance(30) {
 			on = conjunction(on, equality(g, ls, rs))
