@@ -35,11 +35,14 @@ func New(ctx context.Context, report *syntax.Reporter, build *ir.Builder, parame
 // Share prepares n for several uses. A large, uncorrelated node becomes a shared
 // subplan. Any other node is returned unchanged.
 func (d *Decorrelator) Share(n planner.Node) planner.Node {
-	if countNodes(n, maxCopiedNodes) <= maxCopiedNodes || Correlated(n) || readsWorkingTable(n) {
+	if countNodes(n, maxCopiedNodes) <= maxCopiedNodes || !Shareable(n) {
 		return n
 	}
 	return d.build.NewCTE("", n).Scan()
 }
+
+// Shareable reports whether n can be a shared subplan: it depends on no outer row and no recursion.
+func Shareable(n planner.Node) bool { return !Correlated(n) && !readsWorkingTable(n) }
 
 func readsWorkingTable(n planner.Node) bool {
 	_, ok := n.(*planner.WorkingScan)

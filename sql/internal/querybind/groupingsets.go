@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -116,7 +117,7 @@ func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.No
 	a.Input = p
 	if finest, merges := a.InPhases(); finest != nil && len(g.sets) > 1 && len(filled) > 0 &&
 		slices.ContainsFunc(g.sets, func(set []int) bool { return len(set) == len(g.keys) }) {
-		return g.fromFinest(finest, merges, empty)
+		return g.inLevels(a, finest, merges, empty)
 	}
 	switch {
 	case len(empty) == 0:
@@ -128,21 +129,85 @@ func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.No
 	return &planner.Union{Branches: []planner.Node{g.expanded(a, p, setNumbers(filled)), g.totals(a, p, empty)}}
 }
 
-// fromFinest derives all sets from the states of the finest one. Each empty set also gets
-// a row of NULLs, which makes its group exist and changes no result.
-func (g *grouping) fromFinest(finest *planner.Aggregate, merges []planner.AggCall, empty []int) planner.Node {
-	groups, upper, schema := &planner.Project{Input: finest}, &planner.Aggregate{Calls: merges}, finest.Schema()
-	for i, f := range schema.Fields() {
-		groups.Exprs, groups.Names = append(groups.Exprs, planner.ColumnOf(schema, i)), append(groups.Names, f.Name)
+// The finest sets of a ROLLUP have by far the most groups, so it pays not to repeat these for
+// all other sets.
+const (
+	maxSeparateSets = 2
+	minRepeatedSets = 4 // that are worth a further stage
+)
+
+// inLevels aggregates the finest sets one from another, and derives the remaining sets from the
+// last of them. finest and merges are the phases of a.
+func (g *grouping) inLevels(a, finest *planner.Aggregate, merges []planner.AggCall, empty []int) planner.Node {
+	sets, keys := make([]int, len(g.sets)), make([]int, len(g.keys))
+	for i := range sets {
+		sets[i] = i
 	}
-	for i := range finest.GroupBy {
+	for i := range keys {
+		keys[i] = i
+	}
+	var branches []planner.Node
+	calls, set := a.Calls, g.covering(sets)
+	for len(branches) < maxSeparateSets && len(sets) > minRepeatedSets && decorrelate.Shareable(finest) {
+		rest := slices.DeleteFunc(slices.Clone(sets), func(s int) bool { return s == set })
+		next := g.covering(rest)
+		if next < 0 || len(g.sets[next]) == 0 {
+			break
+		}
+		// The shared groups have the states, and then the results.
+		both := &planner.Aggregate{Input: finest.Input, GroupBy: finest.GroupBy, Calls: slices.Concat(finest.Calls, calls)}
+		shared := g.b.Build.NewCTE("", both)
+		results := g.withAllKeys(shared.Scan(), keys, len(keys)+len(finest.Calls))
+		results.Exprs = slices.Insert(results.Exprs, len(g.keys), planner.Expr(integer(set)))
+		results.Names = slices.Insert(results.Names, len(g.keys), "grouping_set")
+		coarser := &planner.Aggregate{Input: shared.Scan(), Calls: merges}
+		for _, k := range g.sets[next] {
+			coarser.GroupBy = append(coarser.GroupBy, slices.Index(keys, k))
+		}
+		branches, sets, set, keys, calls = append(branches, results), rest, next, g.sets[next], merges
+		finest, merges = coarser.InPhases()
+	}
+	out := g.fromFinest(g.withAllKeys(finest, keys, len(keys)), shiftedCalls(merges, len(g.keys)-len(keys)), sets, empty)
+	if branches == nil {
+		return out
+	}
+	return &planner.Union{Branches: append(branches, out)}
+}
+
+// covering returns one of sets that has the keys of all others, or -1.
+func (g *grouping) covering(sets []int) int {
+	widest := slices.MaxFunc(sets, func(a, b int) int { return len(g.sets[a]) - len(g.sets[b]) })
+	if slices.ContainsFunc(sets, func(s int) bool { return len(union(g.sets[s], g.sets[widest])) > len(g.sets[widest]) }) {
+		return -1
+	}
+	return widest
+}
+
+// withAllKeys projects groups by some keys to all keys, with NULL for the missing ones, and to
+// their columns from first on.
+func (g *grouping) withAllKeys(groups planner.Node, keys []int, first int) *planner.Project {
+	out, schema := &planner.Project{Input: groups}, groups.Schema()
+	for k, key := range g.keys {
+		var e planner.Expr = &planner.Literal{DataType: key.Type()}
+		if at := slices.Index(keys, k); at >= 0 {
+			e = planner.ColumnOf(schema, at)
+		}
+		out.Exprs, out.Names = append(out.Exprs, e), append(out.Names, g.names[k])
+	}
+	for c := first; c < schema.NumFields(); c++ {
+		out.Exprs, out.Names = append(out.Exprs, planner.ColumnOf(schema, c)), append(out.Names, schema.Field(c).Name)
+	}
+	return out
+}
+
+// fromFinest derives sets from the states of the finest one. Each empty set also gets
+// a row of NULLs, which makes its group exist and changes no result.
+func (g *grouping) fromFinest(groups *planner.Project, merges []planner.AggCall, sets, empty []int) planner.Node {
+	upper := &planner.Aggregate{Calls: merges}
+	for i := range g.keys {
 		upper.GroupBy = append(upper.GroupBy, i)
 	}
-	all := make([]int, len(g.sets))
-	for i := range all {
-		all[i] = i
-	}
-	out := g.expanded(upper, groups, setNumbers(all))
+	out := g.expanded(upper, groups, setNumbers(sets))
 	if len(empty) == 0 {
 		return out
 	}
@@ -203,21 +268,28 @@ func (g *grouping) expanded(a *planner.Aggregate, p *planner.Project, values *pl
 	for i := range keys {
 		grouped.GroupBy = append(grouped.GroupBy, i)
 	}
-	for _, c := range a.Calls {
+	grouped.Calls = shiftedCalls(a.Calls, keys)
+	return grouped
+}
+
+// shiftedCalls returns calls whose columns lie further to the right.
+func shiftedCalls(calls []planner.AggCall, by int) []planner.AggCall {
+	var out []planner.AggCall
+	for _, c := range calls {
 		if c.Arg >= 0 {
-			c.Arg += keys
+			c.Arg += by
 		}
 		c.Args = slices.Clone(c.Args)
 		for i := range c.Args {
-			c.Args[i] += keys
+			c.Args[i] += by
 		}
 		c.OrderBy = slices.Clone(c.OrderBy)
 		for i := range c.OrderBy {
-			c.OrderBy[i].Column += keys
+			c.OrderBy[i].Column += by
 		}
-		grouped.Calls = append(grouped.Calls, c)
+		out = append(out, c)
 	}
-	return grouped
+	return out
 }
 
 // groupBy binds the GROUP BY clause: its keys and, where it says more than a
