@@ -49,14 +49,14 @@ func (b *builder) columnsRead(schema *arrow.Schema) []bool {
 
 // partial puts a partial aggregate on every part.
 func (b *builder) partial(op *planner.PartialAggregate) error {
-	_, local := b.neighbour(1).(*planner.FinalAggregate)
+	_, sent := b.neighbour(1).(*planner.ExchangeSink)
 	var scan operator.Scan
 	if below, ok := b.neighbour(-1).(*planner.TabletScan); ok && below.Filter == nil {
 		scan, _ = operator.ScanBelow(b.top().parts[0], 0)
 	}
 	err := b.each(func(in operator.Operator) (operator.Operator, error) {
 		partial, err := agg.NewPartial(in, op, b.env.Budget)
-		if err == nil && local {
+		if err == nil && !sent {
 			agg.AllowBypass(partial)
 		}
 		return partial, err

@@ -38,6 +38,9 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	}
 	partial := &physical.PartialAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: logical.PartialSchema(s.schema, n.GroupBy, n.Calls)}
 	final := &physical.FinalAggregate{GroupBy: groups, Calls: n.Calls, Schema: schema}
+	if n.Partial {
+		return s.inPlace([]physical.Operator{partial}, schema, est, origin), nil
+	}
 	if s.whole(n.GroupBy) {
 		return s.inPlace([]physical.Operator{partial, final}, schema, est, origin), nil
 	}

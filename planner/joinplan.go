@@ -76,6 +76,10 @@ func (j *joinPlan) cheaperRepartitioned(copied logical.BuildSide) bool {
 		copies/2 > cost.SaturatingAdd(small.est.Rows, big.est.Rows)
 }
 
+// maxPulledRows is the most rows that move to the coordinator for a join without keys,
+// however well they are compressed. No runtime filter can drop them on the way.
+const maxPulledRows = 1 << 16
+
 // joinWithGathered joins an input on the coordinator with one on tablets. It
 // runs on the coordinator if little has to move there; else the coordinator's
 // part of the plan is moved to a tablet's worker, for only the root can stay, and
@@ -85,7 +89,9 @@ func (p *distributor) joinWithGathered(j *joinPlan) (*stage, error) {
 	if j.left.coordinator() != nil {
 		there, here = j.right, j.left
 	}
-	if there.est.Bytes <= max(p.options.BroadcastThreshold, here.est.Bytes) || !p.movable(here.producers[0]) {
+	little := there.est.Bytes <= max(p.options.BroadcastThreshold, here.est.Bytes) &&
+		(len(j.node.On) > 0 || there.est.Rows <= max(maxPulledRows, here.est.Rows))
+	if little || !p.movable(here.producers[0]) {
 		return p.gatheredJoin(j), nil
 	}
 	side, ok := p.broadcastSide(j)
@@ -187,7 +193,7 @@ func (j *joinPlan) grain(partitions int) uint {
 
 // smaller is the side to build the hash table from; the right one in a tie.
 func (j *joinPlan) smaller() logical.BuildSide {
-	if j.right.est.Bytes <= j.left.est.Bytes {
+	if j.right.est.HashedBytes() <= j.left.est.HashedBytes() {
 		return logical.BuildRight
 	}
 	return logical.BuildLeft

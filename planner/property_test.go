@@ -42,7 +42,7 @@ func randomWorld(t *rapid.T, tb testing.TB) (*plantest.Catalog, database) {
 		s.Bytes = s.Rows * uint64(rapid.IntRange(0, 200).Draw(t, "width"))
 		if rapid.Bool().Draw(t, "stats") {
 			for range table.Columns {
-				c := ColumnStats{Distinct: s.Rows/2 + 1, Min: int64(0), Max: int64(4), Width: 8}
+				c := ColumnStats{Distinct: rapid.SampledFrom([]uint64{s.Rows/2 + 1, 5}).Draw(t, "distinct"), Min: int64(0), Max: int64(4), Width: 8}
 				for range rapid.IntRange(0, 2).Draw(t, "frequent") {
 					c.Frequent = append(c.Frequent, FrequentValue{Value: int64(rapid.IntRange(0, 4).Draw(t, "value")), Rows: s.Rows / 3})
 				}
@@ -324,6 +324,9 @@ func (g *generator) integer(in Node, depth int) Expr {
 	c := logical.ColumnAt(logical.OutputFields(in), columns[g.pick(len(columns), "column")])
 	if depth == 0 || g.pick(4, "arithmetic") > 0 {
 		return c
+	}
+	if g.pick(2, "case") == 0 {
+		return &Case{Whens: []When{{Cond: g.condition(in, 0), Then: c}}, Else: g.integer(in, 0), DataType: catalog.BigInt}
 	}
 	return plantest.TypedCall(catalog.BigInt, []string{"+", "-"}[g.pick(2, "sign")], c, g.integer(in, depth-1))
 }

@@ -108,10 +108,29 @@ func safeCall(c *Call) bool {
 		return atLeastOne(c.Args[1])
 	case "like", "not like", "ilike", "not ilike", "~", "~*", "!~", "!~*": // only a pattern can be invalid
 		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
+	case "floor", "ceil", "round", "trunc", "abs", "sign":
+		return len(c.Args) == 1 && arrow.IsFloating(c.Args[0].Type().ID())
+	case "extract", "date_part":
+		return len(c.Args) == 2 && hasField(c.Args[1].Type(), c.Args[0])
 	case "substring":
 		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
 	}
 	return safeFuncs[c.Func] || strings.HasPrefix(c.Func, "is ") || strings.HasPrefix(c.Func, "try ")
+}
+
+// hasField reports whether field names a part that every value of a type has.
+func hasField(dt arrow.DataType, field Expr) bool {
+	l, ok := field.(*Literal)
+	if !ok {
+		return false
+	}
+	switch name, _ := l.Value.(string); strings.ToLower(name) {
+	case "year", "quarter", "month", "week", "day", "dow", "isodow", "doy":
+		return dt.ID() == arrow.DATE32 || dt.ID() == arrow.TIMESTAMP
+	case "hour", "minute":
+		return dt.ID() == arrow.TIMESTAMP
+	}
+	return false
 }
 
 func dependsOnRow(e Expr) bool {

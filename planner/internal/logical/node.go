@@ -49,6 +49,9 @@ type Aggregate struct {
 	Input   Node
 	GroupBy []int
 	Calls   []AggCall
+	// Partial allows several output rows for a group. Such an aggregate has no calls, and needs
+	// no exchange.
+	Partial bool
 }
 
 // JoinKind is the kind of a join.

@@ -126,7 +126,7 @@ func (n *Aggregate) with(inputs []Node, _ []Expr) Node {
 
 func (n *Aggregate) same(other Node) bool {
 	o, ok := other.(*Aggregate)
-	return ok && slices.Equal(n.GroupBy, o.GroupBy) && slices.EqualFunc(n.Calls, o.Calls, sameCall)
+	return ok && n.Partial == o.Partial && slices.Equal(n.GroupBy, o.GroupBy) && slices.EqualFunc(n.Calls, o.Calls, sameCall)
 }
 
 func sameCall(a, b AggCall) bool {

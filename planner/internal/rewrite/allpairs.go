@@ -3,6 +3,8 @@ package rewrite
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
@@ -152,14 +154,22 @@ const maxCopiedNodes = 24
 
 // copyable reports whether n has at most budget nodes and yields the same rows each time.
 func copyable(n logical.Node, budget *int) bool {
-	switch n.(type) {
-	case *logical.Scan, *logical.Values, *logical.CommonScan, *logical.WorkingScan,
-		*logical.Filter, *logical.Project, *logical.Join, *logical.Union, *logical.Unnest:
-		*budget--
-		return *budget >= 0 && !slices.ContainsFunc(logical.NodeExprs(n), logical.IsVolatile) &&
-			!slices.ContainsFunc(n.Inputs(), func(in logical.Node) bool { return !copyable(in, budget) })
+	switch n := n.(type) {
+	case *logical.Scan:
+		if n.Table.System {
+			return false
+		}
+	case *logical.Aggregate:
+		if len(n.Calls) > 0 || slices.ContainsFunc(logical.OutputFields(n), func(f arrow.Field) bool { return !logical.IdenticalIfEqual(f.Type) }) {
+			return false
+		}
+	case *logical.Values, *logical.CommonScan, *logical.WorkingScan, *logical.Filter, *logical.Project, *logical.Join, *logical.Union, *logical.Unnest:
+	default:
+		return false
 	}
-	return false
+	*budget--
+	return *budget >= 0 && !slices.ContainsFunc(logical.NodeExprs(n), logical.IsVolatile) &&
+		!slices.ContainsFunc(n.Inputs(), func(in logical.Node) bool { return !copyable(in, budget) })
 }
 
 // sides tells the columns of a join's inputs apart: side i has those from bound i to bound i+1.
@@ -253,7 +263,7 @@ func extended(n logical.Node, name string, exprs []logical.Expr) (logical.Node, 
 	}
 	at := make([]int, len(exprs))
 	for i, e := range exprs {
-		if at[i] = slices.IndexFunc(p.Exprs, func(known logical.Expr) bool { return logical.EqualExpr(known, e) }); at[i] < 0 {
+		if at[i] = indexOf(p.Exprs, e); at[i] < 0 {
 			at[i], p.Exprs, p.Names = len(p.Exprs), append(p.Exprs, e), append(p.Names, name)
 		}
 	}

@@ -192,7 +192,7 @@ func pruneAggregate(n *logical.Aggregate, need []bool) (logical.Node, []int) {
 	for i, g := range n.GroupBy {
 		groups[i] = moved[g]
 	}
-	return &logical.Aggregate{Input: in, GroupBy: groups, Calls: calls}, densely(keep)
+	return &logical.Aggregate{Input: in, GroupBy: groups, Calls: calls, Partial: n.Partial}, densely(keep)
 }
 
 func pruneJoin(n *logical.Join, need []bool) (logical.Node, []int) {

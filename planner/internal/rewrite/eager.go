@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/aggregate"
 	"skein/planner/internal/logical"
 )
 
@@ -18,21 +19,47 @@ const (
 	eagerTextReduction = 3
 )
 
-// aggregateEagerly applies eager aggregation where the estimates favour it, to windows and
-// to aggregates.
+// aggregateEagerly applies eager aggregation where the estimates favour it: to windows, to
+// aggregates, and to the right input of a join that only asks for a match.
 func aggregateEagerly(e *estimates, root logical.Node) logical.Node {
 	return logical.MapNodes(aggregatePartitions(e, root), func(n logical.Node) logical.Node {
-		if a, ok := n.(*logical.Aggregate); ok {
-			return eager(e, a)
+		switch n := n.(type) {
+		case *logical.Aggregate:
+			if len(n.Calls) == 0 && len(n.GroupBy) > 0 && distinctIn(n.Input, n.GroupBy) {
+				return logical.SelectColumns(n.Input, n.GroupBy)
+			}
+			return eager(e, n)
+		case *logical.Join:
+			return withFewerKeys(e, n)
 		}
 		return n
 	})
 }
 
-func eager(e *estimates, a *logical.Aggregate) logical.Node {
+// withFewerKeys removes duplicates within the right input of a semi, anti or mark join.
+func withFewerKeys(e *estimates, j *logical.Join) logical.Node {
+	if !onlyTests(j.Kind) || j.Residual != nil {
+		return j
+	}
+	keys := &logical.Aggregate{Input: j.Right}
+	for _, k := range j.On {
+		keys.GroupBy = append(keys.GroupBy, k.Right)
+	}
+	fewer := eager(e, keys)
+	if fewer == keys {
+		return j
+	}
+	out := &logical.Join{Kind: j.Kind, Left: j.Left, Right: fewer.Input, On: slices.Clone(j.On)}
+	for i := range out.On {
+		out.On[i].Right = fewer.GroupBy[i]
+	}
+	return out
+}
+
+func eager(e *estimates, a *logical.Aggregate) *logical.Aggregate {
 	in, inputs := underProjection(a.Input)
 	join, ok := in.(*logical.Join)
-	if !ok || join.Kind != logical.InnerJoin || len(join.On) == 0 || len(a.GroupBy) == 0 ||
+	if !ok || join.Kind != logical.InnerJoin && join.Kind != logical.CrossJoin || len(a.GroupBy) == 0 ||
 		slices.ContainsFunc(slices.Concat(logical.NodeExprs(a.Input), logical.NodeExprs(join)), logical.IsVolatile) {
 		return a
 	}
@@ -40,114 +67,226 @@ func eager(e *estimates, a *logical.Aggregate) logical.Node {
 	if joined < minRewrittenRows {
 		return a
 	}
+	out := a
 	for side := range 2 {
-		lower, finish := belowJoin(a, inputs, join, side)
-		if lower == nil {
+		s := splitAtJoin(a, inputs, join, side)
+		if s == nil {
 			continue
 		}
-		reduction := uint64(eagerReduction)
-		if addsText(a, inputs, join, side) {
+		text, rows, reduction := addsText(a, inputs, s), e.rows(s.lower.Input), uint64(eagerReduction)
+		if text {
 			reduction = eagerTextReduction
 		}
-		if e.rows(lower) <= min(joined, e.rows(lower.Input))/reduction {
-			return finish(eager(e, lower))
+		if e.rows(s.lower) <= min(joined, rows)/reduction {
+			return s.finish(eager(e, s.lower))
+		}
+		// Estimates do not see that keys are correlated. A partial aggregate costs little if
+		// it finds no duplicates, because it then stops grouping.
+		if text && len(s.lower.Calls) == 0 && rows >= joined/2 && rows/2 <= joined && rows > e.rows(join.Inputs()[1-side]) && hasFixedKeys(s.lower) {
+			s.lower.Partial = true
+			out = s.finish(s.lower)
 		}
 	}
-	return a
-}
-
-// sideColumns returns the range of a join's output that comes from input 0 or 1.
-func sideColumns(join *logical.Join, side int) (low, high int) {
-	low = side * logical.OutputWidth(join.Left)
-	return low, low + logical.OutputWidth(join.Inputs()[side])
+	return out
 }
 
 // addsText reports whether a group key is text that needs the other input of the join.
-func addsText(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join, side int) bool {
-	low, high := sideColumns(join, side)
+func addsText(a *logical.Aggregate, inputs []logical.Expr, s *joinSplit) bool {
 	return slices.ContainsFunc(a.GroupBy, func(g int) bool {
-		return inputs[g].Type().ID() == arrow.STRING && !logical.ColumnsWithin(inputs[g], low, high)
+		return inputs[g].Type().ID() == arrow.STRING && !logical.ColumnsWithin(inputs[g], s.low, s.high)
 	})
 }
 
-// belowJoin returns the aggregate of states over one side of the join, or nil if that
-// would change the result. finish puts the join and the rest of a on top of it. inputs
-// are the input columns of a, over the output of the join.
-func belowJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join, side int) (lower *logical.Aggregate, finish func(logical.Node) logical.Node) {
-	low, high := sideColumns(join, side)
-	fields := logical.OutputFields(join)
+func hasFixedKeys(a *logical.Aggregate) bool {
+	return !slices.ContainsFunc(logical.OutputFields(a)[:len(a.GroupBy)], func(f arrow.Field) bool {
+		_, fixed := f.Type.(arrow.FixedWidthDataType)
+		return !fixed
+	})
+}
+
+// joinSplit is an aggregate divided into one below a join and one above it.
+type joinSplit struct {
+	whole     *logical.Aggregate
+	inputs    []logical.Expr // the input columns of whole, over the output of the join
+	join      *logical.Join
+	side      int
+	low, high int // the join's columns that come from side
+	keys      []int
+	lower     *logical.Aggregate
+	// sources has, for each call of whole, the calls of merges that stand for it: one, one for
+	// each result of its CASE, or none if it stays above the join. -1 is a result of NULL.
+	sources [][]int
+	choices []*logical.Case // of each call; nil if its arguments are computed below the join
+	merges  []logical.AggCall
+}
+
+// computes reports whether e may move below the join, where it also meets rows without a match.
+func (s *joinSplit) computes(e logical.Expr) bool {
+	return logical.ColumnsWithin(e, s.low, s.high) && !logical.CanFail(e)
+}
+
+// results lists the values among which a CASE chooses.
+func results(c *logical.Case) []logical.Expr {
+	var out []logical.Expr
+	for _, w := range c.Whens {
+		out = append(out, w.Then)
+	}
+	return append(out, c.Else)
+}
+
+func isNull(e logical.Expr) bool {
+	l, ok := e.(*logical.Literal)
+	return ok && l.Value == nil
+}
+
+// choice returns e if it is a CASE whose results can all be aggregated below the join.
+func (s *joinSplit) choice(e logical.Expr) *logical.Case {
+	c, ok := e.(*logical.Case)
+	if !ok || !slices.ContainsFunc(results(c), func(r logical.Expr) bool { return !isNull(r) }) ||
+		slices.ContainsFunc(results(c), func(r logical.Expr) bool { return !s.computes(r) || !arrow.TypeEqual(r.Type(), c.DataType) }) {
+		return nil
+	}
+	return c
+}
+
+// splitAtJoin divides a at one input of the join. It returns nil if that would change the result.
+func splitAtJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join, side int) *joinSplit {
+	bounds := sidesOf(join)
+	s := &joinSplit{whole: a, inputs: inputs, join: join, side: side, low: bounds[side], high: bounds[side+1]}
+	fields, above := logical.OutputFields(join), logical.OutputFields(a.Input)
 	needed := make([]bool, len(fields)) // above the lower aggregate
 	logical.MarkColumns(join.Residual, needed)
 	for _, k := range join.On {
-		needed[low+[]int{k.Left, k.Right}[side]] = true
+		needed[s.low+[]int{k.Left, k.Right}[side]] = true
 	}
 	for _, g := range a.GroupBy {
 		logical.MarkColumns(inputs[g], needed)
 	}
+	var args []logical.Expr
+	var argNames []string
+	argument := func(e logical.Expr, name string) int {
+		at := indexOf(args, e)
+		if at < 0 {
+			at, args, argNames = len(args), append(args, e), append(argNames, name)
+		}
+		return at
+	}
+	var calls []logical.AggCall // over args
+	for _, call := range a.Calls {
+		var sources []int
+		var choice *logical.Case
+		if columns := callColumns(&call); !slices.ContainsFunc(columns, func(c int) bool { return !s.computes(inputs[c]) }) {
+			moved := make([]int, len(inputs))
+			for _, c := range columns {
+				moved[c] = argument(inputs[c], above[c].Name)
+			}
+			sources, calls = []int{len(calls)}, append(calls, remapCall(call, moved))
+		} else if choice = s.choice(inputs[call.Arg]); choice != nil && len(columns) == 1 {
+			for _, w := range choice.Whens {
+				logical.MarkColumns(w.Cond, needed)
+			}
+			for _, r := range results(choice) {
+				if isNull(r) {
+					sources = append(sources, -1)
+					continue
+				}
+				part := call
+				part.Arg = argument(r, above[call.Arg].Name)
+				sources, calls = append(sources, len(calls)), append(calls, part)
+			}
+		} else if aggregate.Get(call.Func).IgnoresDuplicates && len(columns) == 1 {
+			logical.MarkColumns(inputs[call.Arg], needed)
+		} else {
+			return nil
+		}
+		s.sources, s.choices = append(s.sources, sources), append(s.choices, choice)
+	}
 	var exprs []logical.Expr // the input of the lower aggregate: keys, then arguments
 	var names []string
-	whole := &logical.Aggregate{}
-	position := make([]int, len(fields)) // of a needed column in the new join
-	for c := low; c < high; c++ {
-		if !needed[c] {
-			continue
-		}
-		if !logical.IdenticalIfEqual(fields[c].Type) {
-			return nil, nil
-		}
-		position[c], whole.GroupBy = low+len(exprs), append(whole.GroupBy, len(exprs))
-		exprs, names = append(exprs, logical.ColumnAt(logical.OutputFields(join.Inputs()[side]), c-low)), append(names, fields[c].Name)
-	}
-	argument, above := make([]int, len(inputs)), logical.OutputFields(a.Input)
-	for _, call := range a.Calls {
-		for _, c := range callColumns(&call) {
-			// The argument is now also computed for rows that the join drops.
-			if !logical.ColumnsWithin(inputs[c], low, high) || logical.CanFail(inputs[c]) {
-				return nil, nil
+	own := logical.OutputFields(join.Inputs()[side])
+	for c := s.low; c < s.high; c++ {
+		if needed[c] {
+			if !logical.IdenticalIfEqual(fields[c].Type) {
+				return nil
 			}
-			if argument[c] == 0 {
-				argument[c] = len(exprs)
-				exprs, names = append(exprs, shiftedColumns(inputs[c], -low)), append(names, above[c].Name)
+			s.keys, exprs, names = append(s.keys, c), append(exprs, logical.ColumnAt(own, c-s.low)), append(names, fields[c].Name)
+		}
+	}
+	if s.keys == nil { // without keys, there is a group even for no rows
+		return nil
+	}
+	for _, e := range args {
+		exprs = append(exprs, shiftedColumns(e, -s.low))
+	}
+	below := &logical.Aggregate{Input: logical.NewProject(join.Inputs()[side], exprs, append(names, argNames...)), GroupBy: sequence(0, len(s.keys))}
+	for _, call := range calls {
+		below.Calls = append(below.Calls, remapCall(call, sequence(len(s.keys), len(args))))
+	}
+	if s.lower, s.merges = below.InPhases(); s.lower == nil {
+		return nil
+	}
+	return s
+}
+
+// finish puts the join and the upper aggregate on a node with the output of s.lower.
+func (s *joinSplit) finish(lower logical.Node) *logical.Aggregate {
+	position := sequence(0, logical.OutputWidth(s.join)) // of a needed column in the new join
+	for c := s.high; c < len(position); c++ {
+		position[c] += s.low + logical.OutputWidth(lower) - s.high
+	}
+	for i, c := range s.keys {
+		position[c] = s.low + i
+	}
+	inputs, width := s.join.Inputs(), logical.OutputWidth(s.join.Left)
+	inputs[s.side] = lower
+	rejoined := &logical.Join{Kind: s.join.Kind, Left: inputs[0], Right: inputs[1], Residual: logical.Remap(s.join.Residual, position)}
+	for _, k := range s.join.On {
+		k.Left, k.Right = position[k.Left], position[width+k.Right]-logical.OutputWidth(inputs[0])
+		rejoined.On = append(rejoined.On, k)
+	}
+	var exprs []logical.Expr
+	var names []string
+	add := func(e logical.Expr, name string) int {
+		exprs, names = append(exprs, e), append(names, name)
+		return len(exprs) - 1
+	}
+	upper, above, joined := &logical.Aggregate{}, logical.OutputFields(s.whole.Input), logical.OutputFields(rejoined)
+	for _, g := range s.whole.GroupBy {
+		upper.GroupBy = append(upper.GroupBy, add(logical.Remap(s.inputs[g], position), above[g].Name))
+	}
+	// state returns the nth state column of a merge.
+	state := func(merge, nth int) *logical.Column {
+		return logical.ColumnAt(joined, s.low+callColumns(&s.merges[merge])[nth])
+	}
+	moved := make([]int, logical.OutputWidth(lower))
+	for c := len(s.keys); c < len(moved); c++ {
+		moved[c] = add(logical.ColumnAt(joined, s.low+c), joined[s.low+c].Name)
+	}
+	for i, call := range s.whole.Calls {
+		switch sources, choice := s.sources[i], s.choices[i]; {
+		case sources == nil:
+			call.Arg = add(logical.Remap(s.inputs[call.Arg], position), above[call.Arg].Name)
+		case choice == nil:
+			call = remapCall(s.merges[sources[0]], moved)
+		default: // the CASE now chooses among states
+			first, chosen := slices.Max(sources), make([]int, len(moved))
+			for nth, c := range callColumns(&s.merges[first]) {
+				null := &logical.Literal{DataType: state(first, nth).DataType}
+				states := &logical.Case{DataType: null.DataType}
+				for r, source := range sources {
+					if states.Else = null; source >= 0 {
+						states.Else = state(source, nth)
+					}
+					if r < len(choice.Whens) {
+						states.Whens = append(states.Whens, logical.When{Cond: logical.Remap(choice.Whens[r].Cond, position), Then: states.Else})
+					}
+				}
+				chosen[c] = add(states, above[call.Arg].Name)
 			}
+			call = remapCall(s.merges[first], chosen)
 		}
-		whole.Calls = append(whole.Calls, remapCall(call, argument))
+		upper.Calls = append(upper.Calls, call)
 	}
-	whole.Input = logical.NewProject(join.Inputs()[side], exprs, names)
-	lower, merges := whole.InPhases()
-	if lower == nil {
-		return nil, nil
-	}
-	return lower, func(replacement logical.Node) logical.Node {
-		for c := range fields {
-			if c < low {
-				position[c] = c
-			} else if c >= high {
-				position[c] = c - high + logical.OutputWidth(lower)
-			}
-		}
-		sides, width := join.Inputs(), logical.OutputWidth(join.Left)
-		sides[side] = replacement
-		rejoined := &logical.Join{Kind: join.Kind, Left: sides[0], Right: sides[1], Residual: logical.Remap(join.Residual, position)}
-		for _, k := range join.On {
-			k.Left, k.Right = position[k.Left], position[width+k.Right]-logical.OutputWidth(sides[0])
-			rejoined.On = append(rejoined.On, k)
-		}
-		upper := &logical.Aggregate{}
-		var exprs []logical.Expr
-		var names []string
-		for i, g := range a.GroupBy {
-			upper.GroupBy = append(upper.GroupBy, i)
-			exprs, names = append(exprs, logical.Remap(inputs[g], position)), append(names, above[g].Name)
-		}
-		states, moved := logical.OutputFields(rejoined), make([]int, logical.OutputWidth(lower))
-		for c := len(lower.GroupBy); c < len(moved); c++ {
-			moved[c] = len(exprs)
-			exprs, names = append(exprs, logical.ColumnAt(states, low+c)), append(names, states[low+c].Name)
-		}
-		for _, call := range merges {
-			upper.Calls = append(upper.Calls, remapCall(call, moved))
-		}
-		upper.Input = logical.NewProject(rejoined, exprs, names)
-		return upper
-	}
+	upper.Input = logical.NewProject(rejoined, exprs, names)
+	return upper
 }

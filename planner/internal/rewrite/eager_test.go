@@ -1,9 +1,11 @@
 package rewrite
 
 import (
+	"strings"
 	"testing"
 
 	"skein/catalog"
+	"skein/planner/internal/explain"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/plantest"
 )
@@ -48,6 +50,50 @@ func TestEagerAggregation(t *testing.T) {
 		"    Join inner on item = code",
 		"      Scan sales [id, item]",
 		"      Scan items [code, kind]")
+}
+
+func TestEagerAggregationOfAChoice(t *testing.T) {
+	w := star(t)
+	joined := plantest.Join(w.Scan("sales"), w.Scan("items"), "item", "code")
+	cheap := plantest.Call("<", plantest.Col(joined, "code"), plantest.Lit(9))
+	in := plantest.Compute(joined, "v", onlyWhen(cheap, plantest.Col(joined, "amount")), "kind")
+	checkOptimized(t, w, &logical.Aggregate{Input: in, GroupBy: plantest.Ordinals(in, "kind"), Calls: []logical.AggCall{plantest.Sum(in, "v")}},
+		"Aggregate [sum.merge(v)] by kind",
+		"  Project [kind, case when code < 9 then __state_0 else null end as v]",
+		"    Join inner on item = code",
+		"      Aggregate [sum.state1(v)] by item",
+		"        Project [item, amount as v]",
+		"          Scan sales [item, amount]",
+		"      Scan items [code, kind]")
+}
+
+func TestTotalsOfTheSameRowsShareAScan(t *testing.T) {
+	w := star(t)
+	total := func(of string) logical.Node {
+		in := w.Scan("sales")
+		return &logical.Aggregate{Input: in, Calls: []logical.AggCall{plantest.Sum(in, of)}}
+	}
+	n, err := Optimize(plantest.CrossJoin(total("item"), total("amount")), w)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if plan := explain.ExplainLite(n); strings.Count(plan, "Scan sales") != 1 {
+		t.Error(plan)
+	}
+}
+
+func TestScalarSubqueryMovesToTheTableThatItRestricts(t *testing.T) {
+	w := star(t)
+	single := &logical.Join{Kind: logical.SingleJoin, Left: plantest.Join(w.Scan("sales"), w.Scan("items"), "item", "code"), Right: w.Scan("returns")}
+	checkOptimized(t, w, logical.SelectColumns(plantest.Where(single, plantest.Eq(single, "kind", "sale")), []int{0}),
+		"Project [id]",
+		"  Join inner on item = code",
+		"    Scan sales [id, item]",
+		"    Project [code]",
+		"      Filter kind = sale",
+		"        Join single",
+		"          Scan items [code, kind]",
+		"          Scan returns [sale]")
 }
 
 func TestLeftJoinMovesAboveASelectiveJoin(t *testing.T) {

@@ -30,3 +30,19 @@ func (e *estimates) of(n logical.Node) cost.Estimate {
 
 // rows estimates the rows of a subtree.
 func (e *estimates) rows(n logical.Node) uint64 { return e.of(n).Rows }
+
+// scanned estimates the rows that the scans of a subtree read before they filter.
+func (e *estimates) scanned(n logical.Node) uint64 {
+	if scan, ok := n.(*logical.Scan); ok {
+		return e.rows(unfiltered(scan))
+	}
+	var rows uint64
+	for _, in := range n.Inputs() {
+		rows = cost.SaturatingAdd(rows, e.scanned(in))
+	}
+	return rows
+}
+
+func unfiltered(n *logical.Scan) *logical.Scan {
+	return &logical.Scan{Table: n.Table, Files: n.Files, Projection: n.Projection}
+}

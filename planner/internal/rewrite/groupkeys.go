@@ -19,7 +19,7 @@ import (
 func reduceGroupKeys(ctx context.Context, root logical.Node) logical.Node {
 	return logical.MapNodes(root, func(n logical.Node) logical.Node {
 		a, ok := n.(*logical.Aggregate)
-		if !ok || len(a.GroupBy) < 2 || ctx.Err() != nil {
+		if !ok || a.Partial || len(a.GroupBy) < 2 || ctx.Err() != nil {
 			return n
 		}
 		return reducedGroup(ctx, a)

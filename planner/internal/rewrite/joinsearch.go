@@ -230,7 +230,7 @@ const (
 // rows up is cheap, for runtime filters drop most that have no match early.
 func joinCost(left, right, out cost.Estimate) float64 {
 	build, probe := left, right
-	if right.Bytes <= left.Bytes {
+	if right.HashedBytes() <= left.HashedBytes() {
 		build, probe = right, left
 	}
 	return buildRowCost*float64(build.Rows) + probeRowCost*float64(probe.Rows) + float64(out.Rows)

@@ -17,12 +17,11 @@ import (
 //
 // In order: common tables that are cheap or read once are merged into what reads
 // them; aggregates of distinct values are split; projections that can fail move up;
-// conditions are simplified;
-// predicates move down to the scans and joins are ordered; outer joins move above
-// selective joins, and aggregates below joins; joins that would compare all pairs get
-// keys or aggregated inputs; limits move down and into sorts;
-// subtrees without rows collapse; columns that nobody reads are dropped; and equal
-// subtrees become common tables.
+// conditions are simplified; predicates move down to the scans and joins are ordered;
+// totals of the same rows are merged; outer joins move above selective joins, and
+// aggregates below joins; joins that would compare all pairs get keys or aggregated
+// inputs; limits move down and into sorts; subtrees without rows collapse; columns that
+// nobody reads are dropped; and equal subexpressions and subtrees are computed once.
 func Optimize(root logical.Node, metadata logical.Metadata) (logical.Node, error) {
 	return OptimizeContext(context.Background(), root, metadata)
 }
@@ -47,12 +46,14 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 		return nil, err
 	}
 	sizes := &estimates{ctx: ctx, estimator: estimator}
-	if n = avoidAllPairs(sizes, aggregateEagerly(sizes, liftOuterJoins(sizes, n))); sizes.err != nil {
-		return nil, sizes.err
+	for _, rewrite := range []func(*estimates, logical.Node) logical.Node{mergeTotals, liftOuterJoins, aggregateEagerly, avoidAllPairs} {
+		if n = rewrite(sizes, n); sizes.err != nil {
+			return nil, sizes.err
+		}
 	}
 	inline := func(n logical.Node) logical.Node { return inlineCommons(n, estimator) }
 	reduceKeys := func(n logical.Node) logical.Node { return reduceGroupKeys(ctx, n) }
-	for _, rewrite := range []func(logical.Node) logical.Node{pushLimits, collapseEmpty, inline, reduceKeys, pruneColumns} {
+	for _, rewrite := range []func(logical.Node) logical.Node{pushLimits, collapseEmpty, inline, reduceKeys, pruneColumns, shareSubexpressions} {
 		n = rewrite(n)
 		if err := ctx.Err(); err != nil {
 			return nil, err

@@ -24,6 +24,9 @@ func (p *pushdown) throughJoin(n *logical.Join, conds []logical.Expr) (logical.N
 	if anti, rest := asAntiJoin(n, conds); anti != nil {
 		return p.push(anti, rest)
 	}
+	if sunk, rest := sinkScalar(n, conds); sunk != nil {
+		return p.push(sunk, rest)
+	}
 	return p.throughOneSided(n, conds)
 }
 

@@ -133,12 +133,17 @@ func (s *sharing) pays(n logical.Node) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	read, err := s.read(n)
+	_, groups := n.(*logical.Aggregate)
+	read, err := s.read(n, groups && est.Rows < minRewrittenRows)
 	return read >= minSharedRead && est.Bytes <= read/2, err
 }
 
-// read is how many bytes a subtree takes from tables.
-func (s *sharing) read(n logical.Node) (uint64, error) {
+// read is how many bytes a subtree takes from tables. With all, it includes the rows that
+// the scans filter out.
+func (s *sharing) read(n logical.Node, all bool) (uint64, error) {
+	if scan, ok := n.(*logical.Scan); ok && all {
+		n = unfiltered(scan)
+	}
 	inputs := n.Inputs()
 	if len(inputs) == 0 {
 		est, err := s.estimator.Estimate(n)
@@ -146,7 +151,7 @@ func (s *sharing) read(n logical.Node) (uint64, error) {
 	}
 	total := uint64(0)
 	for _, in := range inputs {
-		bytes, err := s.read(in)
+		bytes, err := s.read(in, all)
 		if err != nil {
 			return 0, err
 		}

@@ -76,7 +76,8 @@ func argsHaveSubquery(s *subqueryRef) bool {
 // filterJoin is the semi or anti join for [NOT] EXISTS and [NOT] IN, nil where
 // none has the meaning.
 func (d *Decorrelator) filterJoin(node planner.Node, s *subqueryRef, negated bool) (planner.Node, error) {
-	if negated && s.kind == anySubquery && s.cond.Nullable() {
+	open := negated && s.kind == anySubquery && s.cond.Nullable()
+	if open && (!isInequality(s.cond) || Correlated(s.plan)) {
 		return nil, nil // NULL and false differ
 	}
 	p, err := d.pairUp(node, s, guard{}, forFilter)
@@ -87,7 +88,16 @@ func (d *Decorrelator) filterJoin(node planner.Node, s *subqueryRef, negated boo
 	if negated {
 		kind = planner.AntiJoin
 	}
+	if open { // a comparison that is NULL rejects the row too
+		cond := planner.And(p.compared...)
+		p.compared = []planner.Expr{planner.Or(cond, isOpen(cond))}
+	}
 	return d.build.Join(kind, p.around, p.node, append(p.on, p.compared...)), nil
+}
+
+func isInequality(e planner.Expr) bool {
+	c, ok := e.(*planner.Call)
+	return ok && slices.Contains([]string{"<", "<=", ">", ">=", "<>"}, c.Func)
 }
 
 // comparison is the condition of IN over the pair.
