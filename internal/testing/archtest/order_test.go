@@ -38,7 +38,7 @@ var order = strings.Fields(`
 	internal/files/tableformat internal/files/store
 
 	internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/agg
-	internal/exec/window internal/exec/join internal/exec/exchange exec
+	internal/exec/window internal/exec/rangeindex internal/exec/join internal/exec/exchange exec
 
 	internal/files/export
 
