@@ -39,6 +39,7 @@ const (
 	// encSizedTextBlocks says how many rows there are in a block.
 	encTextBlocks      encoding = 9
 	encSizedTextBlocks encoding = 10
+	encDecimals        encoding = 11 // doubles as scaled integers, from segment version 5 on
 )
 
 const (
@@ -54,7 +55,10 @@ func Encode(dst []byte, v *columnar.Vector) ([]byte, error) {
 }
 
 // Encoder encodes chunks and reuses its memory. The zero value is ready.
-type Encoder struct{ dictionary dictionaryBuilder }
+type Encoder struct {
+	dictionary dictionaryBuilder
+	integers   []int64
+}
 
 // Encode is the function of that name. It also returns v, with a dictionary if the
 // chunk has one. That vector is valid until the next call.
@@ -83,7 +87,7 @@ func (e *Encoder) Encode(dst []byte, v *columnar.Vector) (_ []byte, stored *colu
 		dst = append(dst, v.Valid[:columnar.BitmapBytes(v.Len)]...)
 		stored = fillNulls(stored)
 	}
-	enc, flags, dst, err := encodeBody(dst, stored)
+	enc, flags, dst, err := e.encodeBody(dst, stored)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -92,7 +96,7 @@ func (e *Encoder) Encode(dst []byte, v *columnar.Vector) (_ []byte, stored *colu
 	return dst, stored, nil
 }
 
-func encodeBody(dst []byte, v *columnar.Vector) (encoding, byte, []byte, error) {
+func (e *Encoder) encodeBody(dst []byte, v *columnar.Vector) (encoding, byte, []byte, error) {
 	switch coltype.LayoutOf(v.Type) {
 	case coltype.Bool:
 		return encPacked, 0, AppendPacked(dst, v.Data[:v.Len]), nil
@@ -102,6 +106,10 @@ func encodeBody(dst []byte, v *columnar.Vector) (encoding, byte, []byte, error) 
 		return encPacked, 0, AppendPacked(dst, columnar.Values[int32](v)[:v.Len]), nil
 	case coltype.Int64:
 		return encPacked, 0, AppendPacked(dst, columnar.Values[int64](v)[:v.Len]), nil
+	case coltype.Float64:
+		if dst, ok := e.appendDecimals(dst, columnar.Values[int64](v)[:v.Len]); ok {
+			return encDecimals, 0, dst, nil
+		}
 	case coltype.Bytes:
 		enc, flags, dst := encodeStrings(dst, v)
 		return enc, flags, dst, nil
@@ -235,6 +243,8 @@ func Decode(dt arrow.DataType, rows int, src []byte) (*columnar.Vector, error) {
 		err = decodePlain(v, flags, src)
 	case encPacked:
 		err = decodePacked(v, src)
+	case encDecimals:
+		err = decodeDecimals(v, src)
 	case encDict:
 		err = decodeDict(v, src)
 	case encBytes:

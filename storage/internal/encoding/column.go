@@ -1,8 +1,10 @@
 package encoding
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
+	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -12,13 +14,14 @@ import (
 	"skein/internal/base/simd"
 )
 
-// Column is a validated chunk in the form that the cache holds. Integers of 32 and 64 bits and
-// dictionary codes stay bit-packed, and everything else is decoded. It is immutable.
+// Column is a validated chunk in the form that the cache holds. Integers of 32 and 64 bits,
+// decimal doubles and dictionary codes stay bit-packed, and the rest is decoded. It is immutable.
 type Column struct {
 	vector *columnar.Vector // without Data and Codes if the column is packed
 	frames []packedFrame    // nil unless it is packed
 	bits   []byte           // of all frames, followed by packSlack bytes
 	width  int              // bytes of an unpacked value or code
+	scaled *decimals        // nil unless the integers stand for doubles
 	long   bool             // an entry of the dictionary is longer than shortEntry
 }
 
@@ -28,6 +31,7 @@ const shortEntry = 32
 
 type packedFrame struct {
 	base  int64
+	mask  uint64 // of width bits
 	at    uint32 // in Column.bits
 	width uint32
 }
@@ -57,6 +61,8 @@ func loadPacked(dt arrow.DataType, rows int, src []byte) (*Column, error) {
 	c := &Column{vector: &columnar.Vector{Type: dt, Len: rows}, width: 4}
 	switch layout := coltype.LayoutOf(dt); {
 	case enc == encDict && layout == coltype.Bytes:
+	case enc == encDecimals:
+		c.width = 8
 	case enc == encPacked && (layout == coltype.Int32 || layout == coltype.Int64):
 		if c.width = columnar.Width(dt); len(body) > rows*c.width*7/8 {
 			return nil, nil
@@ -73,6 +79,13 @@ func loadPacked(dt arrow.DataType, rows int, src []byte) (*Column, error) {
 	}
 	if enc == encDict {
 		return c, c.loadDictionary(body)
+	}
+	if enc == encDecimals {
+		d, integers, err := readWholeDecimals(c.vector, body)
+		if err != nil {
+			return nil, err
+		}
+		c.scaled, body = &decimals{d.scale, bytes.Clone(d.rows), bytes.Clone(d.exceptions)}, integers
 	}
 	rest, err := c.loadFrames(body)
 	if err == nil && len(rest) > 0 {
@@ -95,7 +108,7 @@ func (c *Column) loadFrames(src []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.frames[f] = packedFrame{base, uint32(size), uint32(width)}
+		c.frames[f] = packedFrame{base, 1<<width - 1, uint32(size), uint32(width)}
 		size += blockBytes(min(FrameRows, rows-f*FrameRows), width)
 	}
 	if size += packSlack; size > len(src) {
@@ -138,7 +151,10 @@ func (c *Column) loadDictionary(src []byte) error {
 
 // Memory returns the decoded part of the column, and the bytes of the rest.
 func (c *Column) Memory() (decoded *columnar.Vector, packed int) {
-	return c.vector, len(c.bits) + 16*len(c.frames)
+	if c.scaled != nil {
+		packed = len(c.scaled.rows) + len(c.scaled.exceptions)
+	}
+	return c.vector, packed + len(c.bits) + int(unsafe.Sizeof(packedFrame{}))*len(c.frames)
 }
 
 // Range returns the rows [from, to) as an immutable vector.
@@ -172,6 +188,9 @@ func (w *Window) Move(c *Column, from, to int) {
 		return
 	}
 	v, size := c.vector, (to-from)*c.width
+	if from < 0 || to > v.Len {
+		panic(fmt.Sprintf("encoding: rows %d to %d of %d", from, to, v.Len))
+	}
 	switch {
 	case size > cap(w.values):
 		w.values = columnar.Bytes(make([]uint64, (size+7)/8))
@@ -208,23 +227,28 @@ func (w *Window) Fill(sel []int32) {
 	if sel == nil || len(sel)*singleCost > w.Vector.Len {
 		sel, w.column = nil, nil
 	}
-	if values := (columnar.Vector{Data: w.values}); c.width == 4 {
+	values := columnar.Vector{Data: w.values}
+	if c.width == 4 {
 		unpackRows(c, columnar.Values[int32](&values), w.from, sel)
-	} else {
-		unpackRows(c, columnar.Values[int64](&values), w.from, sel)
+		return
+	}
+	unpackRows(c, columnar.Values[int64](&values), w.from, sel)
+	if c.scaled != nil {
+		c.scaled.restore(columnar.Values[int64](&values), w.from, sel)
 	}
 }
 
 // unpackRows sets out[i] to row from+i, for each i in sel or, if sel is nil, in out.
 func unpackRows[T int32 | int64](c *Column, out []T, from int, sel []int32) {
+	frames, bits := c.frames, unsafe.Pointer(unsafe.SliceData(c.bits))
 	if sel != nil {
 		for _, i := range sel {
-			out[i] = T(c.at(uint(from) + uint(i)))
+			out[i] = T(packedAt(frames, bits, uint(from)+uint(i)))
 		}
 		return
 	}
 	for ; from%8 != 0 && len(out) > 0; from, out = from+1, out[1:] {
-		out[0] = T(c.at(uint(from)))
+		out[0] = T(packedAt(frames, bits, uint(from)))
 	}
 	for len(out) > 0 {
 		f, skip := &c.frames[from/FrameRows], from%FrameRows
@@ -234,9 +258,9 @@ func unpackRows[T int32 | int64](c *Column, out []T, from int, sel []int32) {
 	}
 }
 
-// at returns the value of a row.
-func (c *Column) at(row uint) int64 {
-	f := &c.frames[row/FrameRows]
+// packedAt returns the value of a row of a column. loadFrames has checked that its bits hold all rows.
+func packedAt(frames []packedFrame, bits unsafe.Pointer, row uint) int64 {
+	f := &frames[row/FrameRows]
 	bit := row % FrameRows * uint(f.width)
-	return f.base + int64(binary.LittleEndian.Uint64(c.bits[uint(f.at)+bit>>3:])>>(bit&7)&(1<<f.width-1))
+	return f.base + int64(*(*uint64)(unsafe.Add(bits, uint(f.at)+bit>>3))>>(bit&7)&f.mask)
 }

@@ -1,7 +1,7 @@
 // Package encoding converts between column vectors and chunks. A chunk is the stored
 // form of one column of one segment.
 //
-// Encode chooses among constant, plain, frame-of-reference, dictionary and LZ4
+// Encode chooses among constant, plain, frame-of-reference, decimal, dictionary and LZ4
 // encodings. A reader can decode the whole chunk (Decode), a range of rows
 // (DecodeRange) or single values (KeyView). Load makes the Column that the cache holds.
 // Decoders accept the chunks of all earlier releases and return an error for malformed input.

@@ -43,6 +43,8 @@ func DecodeRange(dt arrow.DataType, rows int, src *Buffer, from, to int, dict fu
 	switch {
 	case enc == encPacked:
 		err = unpackRangeInto(v, rows, src, at, from, to)
+	case enc == encDecimals:
+		err = decimalsRange(v, rows, src, at, from, to)
 	case enc == encDict:
 		err = dictRange(v, rows, src, at, from, to, dict)
 	case enc == encTextBlocks:

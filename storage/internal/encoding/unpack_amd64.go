@@ -48,3 +48,15 @@ func unpackVector[T packable](out []T, src []byte, base int64, width uint) int {
 	}
 	return steps * lanes
 }
+
+//go:noescape
+func scaleFMA(values *int64, steps int, high, low float64, bias uint64)
+
+// scaleVector is scale.applyAll for a prefix of the values, whose length it returns.
+func scaleVector(values []int64, s scale) int {
+	if !cpu.X86.HasAVX2 || !cpu.X86.HasFMA || len(values) < 8 {
+		return 0
+	}
+	scaleFMA(&values[0], len(values)/8, s.high, s.low, integerBiasBits)
+	return len(values) &^ 7
+}

@@ -59,3 +59,28 @@ loop:
 	JNZ     loop
 	VZEROUPPER
 	RET
+
+// func scaleFMA(values *int64, steps int, high, low float64, bias uint64)
+TEXT ·scaleFMA(SB), NOSPLIT, $0-40
+	MOVQ         values+0(FP), DI
+	MOVQ         steps+8(FP), CX
+	VBROADCASTSD high+16(FP), Y2
+	VBROADCASTSD low+24(FP), Y3
+	VBROADCASTSD bias+32(FP), Y4
+
+loop:
+	VPADDQ      (DI), Y4, Y0
+	VPADDQ      32(DI), Y4, Y5
+	VSUBPD      Y4, Y0, Y0
+	VSUBPD      Y4, Y5, Y5
+	VMULPD      Y3, Y0, Y1
+	VMULPD      Y3, Y5, Y6
+	VFMADD231PD Y2, Y0, Y1
+	VFMADD231PD Y2, Y5, Y6
+	VMOVUPD     Y1, (DI)
+	VMOVUPD     Y6, 32(DI)
+	ADDQ        $64, DI
+	DECQ        CX
+	JNZ         loop
+	VZEROUPPER
+	RET

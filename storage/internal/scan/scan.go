@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/simd"
@@ -441,8 +443,8 @@ func (s *scan) decodedSize() (n int64) {
 			}
 			dt := catalog.PhysicalType(table.Columns[c].Type)
 			width := columnar.Width(dt)
-			if columnar.Packable(dt) {
-				width = 0
+			if columnar.Packable(dt) || dt.ID() == arrow.FLOAT64 {
+				width = 0 // as large as it is stored
 			}
 			n += max(int64(u.segment.Meta.Columns[at].Chunk.Size), int64(width*u.segment.Meta.Rows))
 		}

@@ -32,7 +32,7 @@ const (
 	secondSegmentVersion = 2
 	// thirdSegmentVersion had no frequent values.
 	thirdSegmentVersion = 3
-	// fourthSegmentVersion has no shared parts. Segments without any are still written in it.
+	// fourthSegmentVersion had no shared parts and no decimal encoding of doubles.
 	fourthSegmentVersion = 4
 	segmentVersion       = 5
 	segmentHead          = 4 + 1 + 4 // magic, version, length of the metadata
@@ -310,10 +310,7 @@ func place(meta *Meta, refs []*ChunkRef, chunks [][]byte) [][]byte {
 // seal writes the metadata into the first of a segment's own parts.
 func seal(meta *Meta, parts [][]byte) *Segment {
 	meta.Parts = len(parts) + len(meta.Shared)
-	head := append(binary.LittleEndian.AppendUint32(nil, segmentMagic), fourthSegmentVersion)
-	if meta.Shared != nil {
-		head[4] = segmentVersion
-	}
+	head := append(binary.LittleEndian.AppendUint32(nil, segmentMagic), segmentVersion)
 	body := meta.append(nil)
 	head = binary.LittleEndian.AppendUint32(head, uint32(len(body)))
 	head = append(head, body...)
@@ -344,9 +341,7 @@ const (
 func (m *Meta) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(m.Rows))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(m.Parts))
-	if m.Shared != nil {
-		dst = appendShared(dst, m.Shared)
-	}
+	dst = appendShared(dst, m.Shared)
 	dst = binary.AppendUvarint(dst, uint64(len(m.Columns)))
 	for i := range m.Columns {
 		c := &m.Columns[i]
