@@ -81,7 +81,7 @@ func (e *Encoder) Encode(dst []byte, v *columnar.Vector) (_ []byte, stored *colu
 		stored = e.dictionary.build(v)
 	}
 	head := len(dst)
-	dst = append(dst, 0, 0)
+	dst = append(withRoom(dst, len(stored.Data)/2+len(stored.Codes)), 0, 0)
 	if nulls > 0 {
 		dst[head+1] |= flagHasNulls
 		dst = append(dst, v.Valid[:columnar.BitmapBytes(v.Len)]...)
@@ -94,6 +94,15 @@ func (e *Encoder) Encode(dst []byte, v *columnar.Vector) (_ []byte, stored *colu
 	dst[head] = byte(enc)
 	dst[head+1] |= flags
 	return dst, stored, nil
+}
+
+// withRoom returns dst with room for n more bytes. Its capacity at least doubles if it changes,
+// whereas append would copy a large slice for every quarter that it grows.
+func withRoom(dst []byte, n int) []byte {
+	if len(dst)+n <= cap(dst) {
+		return dst
+	}
+	return append(alloc.Uncleared[byte](max(len(dst)+n, 2*cap(dst)))[:0], dst...)
 }
 
 func (e *Encoder) encodeBody(dst []byte, v *columnar.Vector) (encoding, byte, []byte, error) {
