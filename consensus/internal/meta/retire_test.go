@@ -227,8 +227,9 @@ func TestRetiredTablesDoNotHoldANode(t *testing.T) {
 func TestAbridgedSnapshotsCanBeCompleted(t *testing.T) {
 	c := newHistoryCase(t)
 	a, b := c.create(keptTable("a", 1), false).ID, c.create(keptTable("b", 1), false).ID
-	known, omitted := []*MetaSnapshot{c.s.Snapshot()}, 0
+	known, omitted, omittedTables := []*MetaSnapshot{c.s.Snapshot()}, 0, 0
 	for _, step := range []func(){
+		func() { c.create(keptTable("c", 1), false) },
 		func() { c.drop(a) },
 		func() { c.drop(c.table.ID) },
 		func() { c.drop(b) },
@@ -246,13 +247,17 @@ func TestAbridgedSnapshotsCanBeCompleted(t *testing.T) {
 		for _, old := range known {
 			short := *whole.Abridge(old.Version)
 			omitted += len(short.OmittedRetired)
+			omittedTables += len(short.OmittedTables)
 			if !short.Complete(old) || !slices.EqualFunc(short.Retired, whole.Retired, func(a, b RetiredTable) bool { return reflect.DeepEqual(a, b) }) {
 				t.Errorf("version %d from %d: %+v, want %+v", whole.Version, old.Version, short.Retired, whole.Retired)
+			}
+			if !reflect.DeepEqual(short.Tables, whole.Tables) {
+				t.Errorf("version %d from %d: %+v, want %+v", whole.Version, old.Version, short.Tables, whole.Tables)
 			}
 		}
 		known = append(known, whole)
 	}
-	if omitted == 0 {
+	if omitted == 0 || omittedTables == 0 {
 		t.Error("nothing was omitted")
 	}
 }

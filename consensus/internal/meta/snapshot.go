@@ -20,7 +20,8 @@ type MetaSnapshot struct {
 	Nodes     []NodeInfo       `json:"nodes"`            // by id
 	// Retired are the tables that are kept for their history, by id.
 	Retired []RetiredTable `json:"retired,omitempty"`
-	// OmittedRetired has the ids that Abridge has taken out of Retired.
+	// OmittedTables and OmittedRetired have the ids that Abridge has taken out of Tables and Retired.
+	OmittedTables  []catalog.TableID `json:"omitted_tables,omitempty"`
 	OmittedRetired []catalog.TableID `json:"omitted_retired,omitempty"`
 	// Histories has the past of visible and retired tables. Most have no entry.
 	Histories map[catalog.TableID]*catalog.History `json:"histories,omitempty"`
@@ -70,8 +71,8 @@ type MetaSnapshot struct {
 	Policy *privilege.Policy `json:"policy,omitempty"`
 
 	leases []GatewayLease
-	// settled has tableRecord.settled for each of Retired.
-	settled []uint64
+	// tablesSettled and retiredSettled have tableRecord.settled for each of Tables and Retired.
+	tablesSettled, retiredSettled []uint64
 	// Successors are the tablets that were split or merged, by id.
 	Successors []Successor `json:"successors,omitempty"`
 }
@@ -107,16 +108,23 @@ func (s *MetaSnapshot) TableNamed(schema, name string) (*catalog.Table, bool) {
 	return nil, false
 }
 
-// Abridge returns the snapshot without the retired tables that have not changed since a version.
+// Abridge returns the snapshot without the visible and retired tables that have not changed since a version.
 // Encoding them again and again would slow down every change of the metadata.
 func (s *MetaSnapshot) Abridge(known uint64) *MetaSnapshot {
-	if known == 0 || len(s.settled) == 0 {
+	if known == 0 {
 		return s
 	}
 	short := *s
-	short.Retired, short.settled = nil, nil
+	short.Tables, short.Retired, short.tablesSettled, short.retiredSettled = []*catalog.Table{}, nil, nil, nil
+	for i, t := range s.Tables {
+		if i < len(s.tablesSettled) && s.tablesSettled[i] <= known {
+			short.OmittedTables = append(short.OmittedTables, t.ID)
+		} else {
+			short.Tables = append(short.Tables, t)
+		}
+	}
 	for i, r := range s.Retired {
-		if s.settled[i] <= known {
+		if i < len(s.retiredSettled) && s.retiredSettled[i] <= known {
 			short.OmittedRetired = append(short.OmittedRetired, r.Table.ID)
 		} else {
 			short.Retired = append(short.Retired, r)
@@ -128,6 +136,14 @@ func (s *MetaSnapshot) Abridge(known uint64) *MetaSnapshot {
 // Complete reverses Abridge in a snapshot that is not shared yet. It reports false if known lacks
 // an omitted table, as it may if it is newer.
 func (s *MetaSnapshot) Complete(known *MetaSnapshot) bool {
+	for _, id := range s.OmittedTables {
+		at, ok := slices.BinarySearchFunc(known.Tables, id, func(t *catalog.Table, id catalog.TableID) int { return cmp.Compare(t.ID, id) })
+		if !ok || known.ClusterID != s.ClusterID {
+			return false
+		}
+		s.Tables = append(s.Tables, known.Tables[at])
+	}
+	slices.SortFunc(s.Tables, func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
 	for _, id := range s.OmittedRetired {
 		r, ok := known.RetiredByID(id)
 		if !ok || known.ClusterID != s.ClusterID {
@@ -136,7 +152,7 @@ func (s *MetaSnapshot) Complete(known *MetaSnapshot) bool {
 		s.Retired = append(s.Retired, r)
 	}
 	slices.SortFunc(s.Retired, func(a, b RetiredTable) int { return cmp.Compare(a.Table.ID, b.Table.ID) })
-	s.OmittedRetired = nil
+	s.OmittedTables, s.OmittedRetired = nil, nil
 	return true
 }
 
@@ -178,11 +194,11 @@ func (s *State) Snapshot() *MetaSnapshot {
 		r := s.tables.byID[id]
 		switch {
 		case r.Retired != nil:
-			snap.Retired, snap.settled = append(snap.Retired, r.public()), append(snap.settled, r.settled)
+			snap.Retired, snap.retiredSettled = append(snap.Retired, r.public()), append(snap.retiredSettled, r.settled)
 		case r.Hidden:
 			snap.Hidden = append(snap.Hidden, HiddenTable{Table: r.Table, CreatedUnixMS: r.CreatedUnixMS})
 		default:
-			snap.Tables = append(snap.Tables, r.Table)
+			snap.Tables, snap.tablesSettled = append(snap.Tables, r.Table), append(snap.tablesSettled, r.settled)
 		}
 		if r.History != nil {
 			if snap.Histories == nil {

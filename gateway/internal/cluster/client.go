@@ -276,12 +276,9 @@ func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) 
 	return nil
 }
 
-// readSnapshot asks for the metadata, except for the retired tables that known has already.
+// readSnapshot asks for the metadata, except for the tables that known has already.
 func (c *Client) readSnapshot(ctx context.Context, addresses []string, stale bool, known *consensus.MetaSnapshot) (*consensus.MetaSnapshot, error) {
-	request, reply := consensus.SnapshotRequest{Stale: stale}, &consensus.MetaSnapshot{}
-	if len(known.Retired) > 0 {
-		request.Known = known.Version
-	}
+	request, reply := consensus.SnapshotRequest{Stale: stale, Known: known.Version}, &consensus.MetaSnapshot{}
 	if err := c.MetaAt(ctx, addresses, consensus.MetaReadSnapshot, request, reply); err != nil {
 		return nil, err
 	}
