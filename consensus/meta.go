@@ -304,6 +304,8 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, m.SplitTablet)
 	case MetaTransferLeader:
 		return handle(ctx, command, body, m.transferLeader)
+	case MetaAwaitLeaders:
+		return handle(ctx, command, body, m.host.awaitLeaders)
 	case MetaReadSnapshot:
 		return handle(ctx, command, body, func(ctx context.Context, r SnapshotRequest) (*meta.MetaSnapshot, error) {
 			if !r.Stale {

@@ -38,6 +38,23 @@ type shift struct {
 	sm.IOnDiskStateMachine
 	rests bool          // the machine is needed again; set before the stop
 	over  chan struct{} // closed when the library has let go of the machine
+	// dirSynced, if not nil, waits until the snapshot directory of a new replica is durable.
+	dirSynced func() error
+}
+
+func newShift(machine sm.IOnDiskStateMachine) *shift {
+	return &shift{IOnDiskStateMachine: machine, over: make(chan struct{})}
+}
+
+// Open implements part of statemachine.IOnDiskStateMachine. The log records no snapshot before it
+// has returned. An error ends the process, like any failed sync of the log.
+func (s *shift) Open(stopc <-chan struct{}) (uint64, error) {
+	if s.dirSynced != nil {
+		if err := s.dirSynced(); err != nil {
+			return 0, fmt.Errorf("syncing the snapshot directory: %w", err)
+		}
+	}
+	return s.IOnDiskStateMachine.Open(stopc)
 }
 
 // Close implements part of statemachine.IOnDiskStateMachine.
@@ -96,12 +113,12 @@ func (g *group) wake(ctx context.Context) error {
 		return fmt.Errorf("waiting until it has stopped: %w", unavailable(ctx))
 	}
 	g.waking.Store(true)
-	if err := g.host.launch(ctx, g, nil, false, g.rest.shift.IOnDiskStateMachine); err != nil {
+	if err := g.host.launch(ctx, g, nil, false, newShift(g.rest.shift.IOnDiskStateMachine)); err != nil {
 		g.waking.Store(false)
 		return err
 	}
 	g.rest.resting.Store(false)
-	g.host.succession.vacant(g, []uint64{g.replica}, 0)
+	g.host.succession.started(g, []uint64{g.replica}, 0)
 	g.log.Debug("the replica works again")
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"skein/catalog"
 	"skein/consensus/internal/meta"
@@ -64,6 +65,48 @@ func (h *Host) Leader(id catalog.TabletID) (catalog.NodeID, bool) {
 func (h *Host) IsLeader(id catalog.TabletID) bool {
 	node, ok := h.Leader(id)
 	return ok && node == h.cfg.NodeID
+}
+
+// MetaAwaitLeaders is the read that takes an AwaitLeaders and answers a LeadersReply.
+const MetaAwaitLeaders = "await_leaders"
+
+// AwaitLeaders waits until the node that is asked runs a replica of each tablet, and knows its leader.
+// The node need not have heard of the tablets yet.
+type AwaitLeaders struct {
+	Tablets    []catalog.TabletID `json:"tablets"`
+	WaitMillis int64              `json:"wait_millis"` // at most, up to MaxWatch
+}
+
+// LeadersReply has the leaders that were known at the end of the wait.
+type LeadersReply struct {
+	Leaders map[catalog.TabletID]catalog.NodeID `json:"leaders"`
+}
+
+func (h *Host) awaitLeaders(ctx context.Context, request AwaitLeaders) (LeadersReply, error) {
+	timer := time.NewTimer(time.Duration(min(request.WaitMillis, MaxWatch.Milliseconds())) * time.Millisecond)
+	defer timer.Stop()
+	reply := LeadersReply{Leaders: map[catalog.TabletID]catalog.NodeID{}}
+	for pending := request.Tablets; ; {
+		changed := h.changed.Next()
+		pending = slices.DeleteFunc(pending, func(id catalog.TabletID) bool {
+			leader, led := h.Leader(id)
+			if _, err := h.replicas.running(id); err != nil || !led {
+				return false
+			}
+			reply.Leaders[id] = leader
+			return true
+		})
+		if len(pending) == 0 {
+			return reply, nil
+		}
+		select {
+		case <-changed:
+		case <-timer.C:
+			return reply, nil
+		case <-ctx.Done():
+			return LeadersReply{}, context.Cause(ctx)
+		}
+	}
 }
 
 // WaitTablets returns once every local replica of a table runs and knows its

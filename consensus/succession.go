@@ -26,9 +26,6 @@ const (
 	// candidacyPatience is how long an election gets, on a slow disk say, before
 	// another member interferes. It doubles each time.
 	candidacyPatience = 600 * time.Millisecond
-	// foundingPause is by how much the first member of a new group waits for the others
-	// to start: votes that it asks for too early are lost.
-	foundingPause = 50 * time.Millisecond
 	// successionTick is how often vacancies are looked at, while there are any.
 	successionTick = 10 * time.Millisecond
 	// successionLimit is after how long only election timeouts are left.
@@ -60,6 +57,8 @@ type vacancy struct {
 	term        uint64 // the last one seen
 	due, end    time.Time
 	patience    time.Duration
+	// first says that the local replica has the first turn, and that nobody has stood yet.
+	first bool
 }
 
 func newSuccession(h *Host) *succession {
@@ -116,13 +115,38 @@ func (h *Host) ledBy(node catalog.NodeID) map[*group][]uint64 {
 	return found
 }
 
+// started is vacant for a replica that the library has just begun to run. If it has the first
+// turn, it stands as soon as it can.
+func (s *succession) started(g *group, members []uint64, term uint64) {
+	s.vacant(g, members, term)
+	starter := s.host.starter
+	if starter == nil {
+		return
+	}
+	s.host.background(func(ctx context.Context) {
+		if err := starter.Prime(ctx, g.id); err != nil {
+			g.log.Error("the replica starts slowly", "error", err)
+		}
+		s.mu.Lock()
+		var batch []raftpb.Message
+		if v := s.vacancies[g]; v != nil && v.first {
+			v.due = time.Now()
+			batch = s.candidacy(batch, g, v, v.due)
+		}
+		s.mu.Unlock()
+		if len(batch) > 0 {
+			s.host.transport.Deliver(batch...)
+		}
+	})
+}
+
 // vacant has the local replica of a group without a leader stand for election when
-// it is its turn among the members. term is the group's last one, 0 if that is not
-// known, and counts until the replica has told of another.
+// it is its turn among the members. term is that of a new group, whose leader must not be
+// taken for one that is gone. Otherwise it is 0, and the replica's last known term counts.
 func (s *succession) vacant(g *group, members []uint64, term uint64) {
 	now := time.Now()
 	v := &vacancy{term: term, due: now, end: now.Add(successionLimit), patience: candidacyPatience}
-	if info := g.leader.Load(); info != nil {
+	if info := g.leader.Load(); info != nil && term == 0 {
 		v.leader, v.led, v.term = info.LeaderID, info.Term, info.Term
 	}
 	// The leader is gone, unless it is the local replica of a group that rested.
@@ -134,13 +158,10 @@ func (s *succession) vacant(g *group, members []uint64, term uint64) {
 	// So that leaders spread, turns begin in a new group with the first replica, which
 	// placement has chosen for that, and later where the group's number says.
 	turn := at
-	switch {
-	case v.leader != 0:
+	if v.leader != 0 {
 		turn = (at + int(g.id%uint64(len(members)))) % len(members)
-	case len(members) > 1:
-		v.due = v.due.Add(foundingPause)
 	}
-	v.due = v.due.Add(time.Duration(turn) * candidacyTurn)
+	v.due, v.first = v.due.Add(time.Duration(turn)*candidacyTurn), turn == 0
 	s.mu.Lock()
 	running := s.running
 	s.vacancies[g], s.running = v, true
@@ -178,23 +199,27 @@ func (s *succession) candidacies(now time.Time) (batch []raftpb.Message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for g, v := range s.vacancies {
-		var info raftio.LeaderInfo
-		if known := g.leader.Load(); known != nil {
-			info = *known
-		}
-		led := info.LeaderID != 0 && (info.LeaderID != v.leader || info.Term != v.led)
-		switch {
-		case led || syncutil.IsClosed(g.closed) || now.After(v.end):
-			delete(s.vacancies, g)
-		case info.Term != v.term: // somebody stands for election
-			v.term, v.due = info.Term, now.Add(v.patience)
-			v.patience *= 2
-		case !now.Before(v.due):
-			v.due = now.Add(candidacyPause)
-			batch = append(batch, raftpb.Message{
-				Type: raftpb.TimeoutNow, ShardID: g.id, To: g.replica, From: v.leader, Term: v.term,
-			})
-		}
+		batch = s.candidacy(batch, g, v, now)
+	}
+	return batch
+}
+
+// candidacy appends the message of one vacancy if it is due. The caller holds s.mu.
+func (s *succession) candidacy(batch []raftpb.Message, g *group, v *vacancy, now time.Time) []raftpb.Message {
+	var info raftio.LeaderInfo
+	if known := g.leader.Load(); known != nil {
+		info = *known
+	}
+	led := info.LeaderID != 0 && (info.LeaderID != v.leader || info.Term != v.led)
+	switch {
+	case led || syncutil.IsClosed(g.closed) || now.After(v.end):
+		delete(s.vacancies, g)
+	case info.Term > v.term: // somebody stands for election
+		v.term, v.due, v.first = info.Term, now.Add(v.patience), false
+		v.patience *= 2
+	case !now.Before(v.due):
+		v.due = now.Add(candidacyPause)
+		batch = append(batch, raftpb.Message{Type: raftpb.TimeoutNow, ShardID: g.id, To: g.replica, From: v.leader, Term: v.term})
 	}
 	return batch
 }

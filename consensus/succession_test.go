@@ -67,9 +67,6 @@ func TestFirstReplicasLeadNewGroups(t *testing.T) {
 		for at, member := range []uint64{4, 5, 6} {
 			s := &succession{vacancies: map[*group]*vacancy{}, running: true}
 			s.vacant(&group{id: id, replica: member, closed: make(chan struct{})}, []uint64{4, 5, 6}, 1)
-			for _, v := range s.vacancies {
-				v.term = 0 // which the library tells of first
-			}
 			if stands := len(s.candidacies(now.Add(candidacyTurn/2))) == 1; stands != (at == 0) {
 				t.Errorf("group %d, member %d: it stands: %v", id, member, stands)
 			}

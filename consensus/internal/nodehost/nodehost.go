@@ -2,8 +2,9 @@
 // into errors.
 //
 // It is also the only package that uses unexported fields of the library. The revision in
-// go.mod has no option for a node registry, and does not export its log store. If another
-// revision lacks such a field, every call here fails with an error that names it.
+// go.mod has no option for a node registry, does not export its log store, and leaves a part of a
+// replica's start to timers. If another revision lacks such a field, every call here fails with
+// an error that names it.
 package nodehost
 
 import (
@@ -87,8 +88,8 @@ func catch(f func() error) (err error) {
 }
 
 // field follows a path of unexported fields, and returns the last one in a settable form.
-func field(host *dragonboat.NodeHost, path ...string) reflect.Value {
-	v := reflect.ValueOf(host)
+func field(of any, path ...string) reflect.Value {
+	v := reflect.ValueOf(of)
 	for _, name := range path {
 		for v.Kind() != reflect.Struct {
 			v = v.Elem()

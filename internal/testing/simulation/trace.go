@@ -41,7 +41,7 @@ func describeAction(action *flight.Action) subject {
 	case kind == flightproto.ActionMeta && flightproto.Decode(body, &command, len(body)) == nil:
 		text := "meta " + command.GetCommand()
 		switch command.GetCommand() {
-		case consensus.MetaReadSnapshot, consensus.MetaReadVersion, consensus.MetaWatch:
+		case consensus.MetaReadSnapshot, consensus.MetaReadVersion, consensus.MetaWatch, consensus.MetaAwaitLeaders:
 			return subject{text: text}
 		case consensus.MetaCommitTransaction:
 			return subject{text, commitStep, true}

@@ -1,0 +1,145 @@
+package nodehost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/lni/dragonboat/v4"
+	"github.com/lni/vfs/guarded"
+)
+
+// Starter shortens the start of a replica. It changes only when the library does its work,
+// never what it does. It is safe for concurrent use.
+type Starter struct {
+	deployment  uint64
+	dirs        snapshotDirs
+	replicas    *sync.Map // the library's, by group
+	step, apply []worker  // by group, modulo their number
+}
+
+// snapshotDirs is a method of the library's internal type Env.
+type snapshotDirs interface {
+	GetSnapshotDir(deployment, group, replica uint64) string
+}
+
+// worker is a goroutine of the library that serves a share of the groups. It takes one signal
+// at a time from two channels of capacity 1. A send therefore returns only when the worker has
+// taken every earlier signal of that channel.
+type worker struct {
+	reload chan<- struct{} // makes it list its groups again
+	work   chan<- struct{} // makes it serve the marked groups, or all if there are none
+
+	mu     *sync.Mutex
+	marked *map[uint64]struct{}
+}
+
+// NewStarter returns the Starter of an open host.
+func NewStarter(host *dragonboat.NodeHost, deployment uint64) (*Starter, error) {
+	s := &Starter{deployment: deployment}
+	return s, catch(func() error {
+		s.dirs = field(host, "env").Interface().(snapshotDirs)
+		s.replicas = field(host, "mu", "shards").Addr().Interface().(*sync.Map)
+		s.step, s.apply = workers(host, "step"), workers(host, "apply")
+		return nil
+	})
+}
+
+func workers(host *dragonboat.NodeHost, kind string) []worker {
+	reload := field(host, "engine", kind+"CCIReady", "channels").Interface().([]chan struct{})
+	work := field(host, "engine", kind+"WorkReady", "channels").Interface().([]chan struct{})
+	list := make([]worker, len(work))
+	for i := range list {
+		marks := field(host, "engine", kind+"WorkReady", "maps").Index(i).Interface()
+		list[i] = worker{
+			reload: reload[i], work: work[i],
+			mu:     field(marks, "mu").Addr().Interface().(*sync.Mutex),
+			marked: field(marks, "ready").Addr().Interface().(*map[uint64]struct{}),
+		}
+	}
+	return list
+}
+
+// MakeDir creates the snapshot directory of a new replica, and begins to sync it. The library
+// would sync each level in turn, and only after its first record. The replica's state machine
+// must not open before synced has returned nil. The caller must call synced, and may repeat that.
+func (s *Starter) MakeDir(group, replica uint64) (synced func() error, err error) {
+	dir := s.dirs.GetSnapshotDir(s.deployment, group, replica)
+	parents := []string{filepath.Dir(dir)}
+	if _, err := os.Stat(parents[0]); err != nil {
+		parents = append(parents, filepath.Dir(parents[0]))
+	}
+	if err := guarded.Default.MkdirAll(dir, 0o750); err != nil {
+		return nil, fmt.Errorf("creating the snapshot directory: %w", err)
+	}
+	var syncs sync.WaitGroup
+	errs := make([]error, len(parents))
+	for i, parent := range parents {
+		syncs.Go(func() { errs[i] = syncDir(parent) })
+	}
+	return func() error {
+		syncs.Wait()
+		return errors.Join(errs...)
+	}, nil
+}
+
+func syncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// Prime returns when a replica that was just started has applied the entries that it knows to
+// be committed, so that it may stand for election. It also returns when the replica stops.
+//
+// Left alone, the library's workers may miss a new replica, and do not step one whose state
+// machine has opened. A timer of 200 ms makes up for each.
+func (s *Starter) Prime(ctx context.Context, group uint64) error {
+	replica, ok := s.replicas.Load(group)
+	if !ok {
+		return nil
+	}
+	var opened, stopped chan struct{}
+	if err := catch(func() error {
+		opened = field(replica, "initializedC").Interface().(chan struct{})
+		stopped = field(replica, "stopC").Interface().(chan struct{})
+		return nil
+	}); err != nil {
+		return err
+	}
+	step, apply := &s.step[group%uint64(len(s.step))], &s.apply[group%uint64(len(s.apply))]
+	apply.serve(ctx, group) // has the state machine opened
+	select {
+	case <-opened:
+	case <-stopped:
+		return nil
+	case <-ctx.Done():
+		return nil
+	}
+	step.serve(ctx, group) // stores the first entries, and queues the committed ones
+	apply.serve(ctx, group)
+	return nil
+}
+
+// serve returns when the worker has served a group once, or when ctx ends.
+func (w *worker) serve(ctx context.Context, group uint64) {
+	signal := func(to chan<- struct{}) {
+		select {
+		case to <- struct{}{}:
+		case <-ctx.Done():
+		}
+	}
+	signal(w.reload) // It has taken the signal of the replica's start.
+	w.mu.Lock()
+	(*w.marked)[group] = struct{}{}
+	w.mu.Unlock()
+	signal(w.work)
+	signal(w.work) // It has taken the mark.
+	signal(w.reload)
+	signal(w.reload) // It has come back for another signal.
+}

@@ -1,0 +1,76 @@
+package transport
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lni/dragonboat/v4/raftpb"
+)
+
+// FoundingTerm is the term of a new group's first entries, which all founders write alike.
+// Nobody leads in it.
+const FoundingTerm = 1
+
+// Bounds of earlyMessages.
+const (
+	maxEarly      = 1024
+	maxEarlyBytes = 4 << 10 // of one message
+	earlyLife     = 5 * time.Second
+)
+
+// earlyMessages remembers the messages of first elections: the request for a vote, and the
+// winner's first entries. The library drops them if the local founder has not started yet,
+// and the sender would repeat them only after a timeout. Raft allows for late and repeated messages.
+type earlyMessages struct {
+	mu   sync.Mutex
+	list []earlyMessage // the oldest first
+}
+
+type earlyMessage struct {
+	raftpb.Message
+	source string
+	at     time.Time
+}
+
+// note remembers those of a batch's messages that belong to a first election.
+func (e *earlyMessages) note(source string, messages []raftpb.Message) {
+	for i := range messages {
+		m := &messages[i]
+		if m.Term != FoundingTerm+1 || m.LogTerm != FoundingTerm ||
+			m.Type != raftpb.RequestVote && m.Type != raftpb.Replicate || m.SizeUpperLimit() > maxEarlyBytes {
+			continue
+		}
+		kept := earlyMessage{*m, source, time.Now()}
+		kept.Entries = slices.Clone(m.Entries)
+		e.mu.Lock()
+		if len(e.list) == maxEarly {
+			e.list = e.list[1:]
+		}
+		e.list = append(e.list, kept)
+		e.mu.Unlock()
+	}
+}
+
+// take returns and forgets the recent messages of a group. It forgets the old ones of all groups.
+func (e *earlyMessages) take(group uint64, now time.Time) (taken []earlyMessage) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.list = slices.DeleteFunc(e.list, func(m earlyMessage) bool {
+		old := now.Sub(m.at) > earlyLife
+		if !old && m.ShardID == group {
+			taken = append(taken, m)
+		}
+		return old || m.ShardID == group
+	})
+	return taken
+}
+
+// DeliverEarly passes to a founder that has just started what its group's first candidate has sent it before.
+func (t *Transport) DeliverEarly(group uint64) {
+	for _, m := range t.early.take(group, time.Now()) {
+		batch := raftpb.MessageBatch{SourceAddress: m.source, Requests: []raftpb.Message{m.Message}}
+		t.registry.screen(&batch)
+		t.Deliver(batch.Requests...)
+	}
+}
