@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -68,6 +70,28 @@ func (h *liveness) answer(id catalog.NodeID, status *flightproto.WorkerStatus) (
 		r.WorkerStatus, r.at = status, time.Now()
 	}
 	return back
+}
+
+// lead adds the new tablets of a table to the reports of their leaders, which stand until the next
+// status. It returns false if a leader has no report.
+func (h *liveness) lead(table catalog.TableID, leaders map[catalog.TabletID]catalog.NodeID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(leaders)) {
+		r := h.latest[leaders[id]]
+		if r == nil || r.WorkerStatus == nil {
+			return false
+		}
+		status := *r.WorkerStatus // Snapshots share the old one.
+		status.Tablets = slices.Clone(status.Tablets)
+		at := slices.IndexFunc(status.Tablets, func(t flightproto.TabletStatus) bool { return t.Tablet == id })
+		if at < 0 {
+			at, status.Tablets = len(status.Tablets), append(status.Tablets, flightproto.TabletStatus{Tablet: id, Table: table})
+		}
+		status.Tablets[at].Leader = cmp.Or(status.Tablets[at].Leader, leaders[id])
+		r.WorkerStatus = &status
+	}
+	return true
 }
 
 // of lists the reports of some workers, the newest last.
@@ -155,6 +179,17 @@ func (c *Client) RequestStatus() {
 	select {
 	case c.kick <- struct{}{}:
 	default:
+	}
+}
+
+// bulkRows is from how many rows on a load is worth a status round of its own.
+const bulkRows = 4096
+
+// Loaded brings the sizes of tables up to date after a load. It waits for those of a large one,
+// so that the next statement is planned with them.
+func (c *Client) Loaded(ctx context.Context, rows int64) {
+	if rows < bulkRows || c.statuses.ask(ctx) != nil {
+		c.RequestStatus()
 	}
 }
 

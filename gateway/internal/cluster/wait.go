@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"errors"
+	"maps"
+	"sync"
 	"time"
 
 	"skein/catalog"
@@ -85,6 +87,65 @@ func (c *Client) RefreshLeaders(ctx context.Context) *Snapshot {
 func (c *Client) WaitTablets(ctx context.Context, t *catalog.Table, version uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, tabletsTimeout)
 	defer cancel()
+	if now, ok := c.Current().TableByID(t.ID); ok {
+		c.awaitFounders(ctx, now)
+	}
+	return c.pollLeaders(ctx, t, version)
+}
+
+// WaitCreated is SyncVersion and WaitTablets for a table that was just created. It needs no
+// status round, whose cost grows with the cluster's tablets, unless a founder fails to answer.
+func (c *Client) WaitCreated(ctx context.Context, t *catalog.Table, version uint64) error {
+	leaders := c.awaitFounders(ctx, t) // Meanwhile, watch reads the metadata.
+	if err := c.SyncVersion(ctx, version); err != nil {
+		return err
+	}
+	if _, ok := c.Current().TableByID(t.ID); ok && len(leaders) == len(t.Tablets) && c.liveness.lead(t.ID, leaders) {
+		c.publish()
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, tabletsTimeout)
+	defer cancel()
+	return c.pollLeaders(ctx, t, version)
+}
+
+// founderWait bounds the wait for the first replica of a tablet. By then another one stands for election.
+const founderWait = 400 * time.Millisecond
+
+// awaitFounders waits until the first replicas of a table's leaderless tablets know leaders, and
+// returns those. It leaves out the tablets whose first replica does not tell one in time.
+func (c *Client) awaitFounders(ctx context.Context, t *catalog.Table) map[catalog.TabletID]catalog.NodeID {
+	snap, founded := c.Current(), map[catalog.NodeID][]catalog.TabletID{}
+	for _, tablet := range t.Tablets {
+		if _, led := snap.Leaders[tablet.ID]; !led {
+			founded[tablet.Replicas[0].Node] = append(founded[tablet.Replicas[0].Node], tablet.ID)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, founderWait+statusPause)
+	defer cancel()
+	var asking sync.WaitGroup
+	replies := make([]consensus.LeadersReply, len(snap.Meta.Nodes))
+	for i, n := range snap.Meta.Nodes {
+		if len(founded[n.ID]) == 0 || c.silence(n.FlightAddress) > 0 {
+			continue
+		}
+		asking.Go(func() {
+			request := consensus.AwaitLeaders{Tablets: founded[n.ID], WaitMillis: founderWait.Milliseconds()}
+			if err := c.MetaAt(ctx, []string{n.FlightAddress}, consensus.MetaAwaitLeaders, request, &replies[i]); err != nil {
+				c.log.Debug("waiting for the leaders of new tablets", "worker", n.FlightAddress, "err", err)
+			}
+		})
+	}
+	asking.Wait()
+	leaders := map[catalog.TabletID]catalog.NodeID{}
+	for _, reply := range replies {
+		maps.Copy(leaders, reply.Leaders)
+	}
+	return leaders
+}
+
+// pollLeaders repeats status rounds until every current tablet of a table has a leader.
+func (c *Client) pollLeaders(ctx context.Context, t *catalog.Table, version uint64) error {
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, 250*time.Millisecond) {
 		_ = c.statuses.ask(ctx) // fails only when ctx ends
 		snap := c.Current()

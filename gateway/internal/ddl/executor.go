@@ -62,9 +62,7 @@ func (e *Executor) CreateTable(ctx context.Context, t *catalog.Table, hidden boo
 	if err != nil {
 		return nil, err
 	}
-	if err = e.cluster.SyncVersion(ctx, reply.Version); err == nil {
-		err = e.cluster.WaitTablets(ctx, reply.Table, reply.Version)
-	}
+	err = e.cluster.WaitCreated(ctx, reply.Table, reply.Version)
 	if err != nil && !hidden && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
 		err = retry.AfterCommit(err)
 	}

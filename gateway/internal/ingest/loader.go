@@ -210,7 +210,7 @@ func (l *Loader) ingest(ctx context.Context, target *ingestTarget, r flight.Mess
 		return 0, err
 	}
 	l.rowsWritten.Add(float64(rows))
-	l.cluster.RequestStatus()
+	l.cluster.Loaded(ctx, rows)
 	return rows, nil
 }
 
