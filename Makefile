@@ -248,6 +248,10 @@ bench-files: .cache/venv/bench/python/installed build ## Load lineitem from CSV 
 bench-backup: .cache/venv/bench/python/installed build ## Back up and restore lineitem, against its ingest at SF=1
 	$(<D)/bin/python bench/python/backup.py --sf $(SF) $(BENCH_FLAGS)
 
+.PHONY: bench-create
+bench-create: .cache/venv/bench/python/installed build ## New tables and their first write, in single-row INSERTs, on one node and on three workers
+	$(<D)/bin/python bench/python/create.py $(BENCH_FLAGS)
+
 .PHONY: bench-frames
 bench-frames: build python-package ## Write and read a frame of 5 M rows through skein.connect(), against hand-tuned ADBC
 	$(CLIENT_VENV)/bin/python bench/python/frames.py $(BENCH_FLAGS)
