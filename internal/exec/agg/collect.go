@@ -33,11 +33,12 @@ type collectState struct {
 	args   []arrow.DataType
 	cols   []int // of the input: the arguments, then the order keys
 	store  *rowstore.Store
-	gids   []int32 // by stored row
+	gids   []int32 // by stored row; empty while all rows are in group 0
 	coder  *sorting.KeyEncoder
 	groups int
 	sizes  []int // by group: bytes of its result; nil while the store is small
 	sel    []int32
+	ids    []int32 // of sel
 	picked []*columnar.Vector
 	// The rows of group g, in their order, are rows[starts[g]:starts[g+1]];
 	// nil until the first result is asked for.
@@ -106,36 +107,42 @@ func (s *collectState) forgetOrder() {
 func (s *collectState) Update(b *columnar.Batch, ids []int32) error {
 	s.forgetOrder()
 	arg := b.Cols[s.call.Arg]
-	keepNulls := aggregate.Get(s.call.Func).KeepsNulls || arg.Valid == nil
-	var err error
-	if s.gids, err = mem.Grow(s.acct, s.gids, b.Rows()); err != nil {
+	sel, n := b.Sel, b.Rows()
+	skips := arg.Valid != nil && !aggregate.Get(s.call.Func).KeepsNulls
+	if n == 0 {
+		return nil
+	}
+	if skips {
+		s.sel, s.ids = s.sel[:0], s.ids[:0]
+		for i, row := range vec.Rows(b.Sel, b.Len) {
+			if arg.IsNull(int(row)) {
+				continue
+			}
+			if s.sel = append(s.sel, row); ids != nil {
+				s.ids = append(s.ids, ids[i])
+			}
+		}
+		if sel, ids, n = s.sel, s.ids, len(s.sel); n == 0 {
+			return nil
+		}
+	}
+	before := s.store.Len()
+	if err := hashing.CheckKeyCount(before + n); err != nil {
 		return err
 	}
-	s.sel = s.sel[:0]
-	rows := vec.Rows(b.Sel, b.Len)
-	if keepNulls && ids != nil {
-		s.sel, s.gids, rows = append(s.sel, rows...), append(s.gids, ids...), nil
-	}
-	for i, row := range rows {
-		if !keepNulls && arg.IsNull(int(row)) {
-			continue
+	if len(s.gids) > 0 || slices.ContainsFunc(ids, func(id int32) bool { return id != 0 }) {
+		if err := mem.Extend(s.acct, &s.gids, before+n); err != nil {
+			return err
 		}
-		id := int32(0)
-		if ids != nil {
-			id = ids[i]
-		}
-		s.sel, s.gids = append(s.sel, row), append(s.gids, id)
+		copy(s.gids[before:], ids)
 	}
 	for i, c := range s.cols {
 		s.picked[i] = b.Cols[c]
 	}
-	if err := hashing.CheckKeyCount(s.store.Len() + len(s.sel)); err != nil {
+	if err := s.store.Append(s.picked, sel, n); err != nil {
 		return err
 	}
-	if err := s.store.Append(s.picked, s.sel, len(s.sel)); err != nil {
-		return err
-	}
-	return s.weigh(len(s.sel))
+	return s.weigh(n)
 }
 
 // arrange lists the rows of each group in their order.
@@ -159,8 +166,13 @@ func (s *collectState) arrange() error {
 	}
 	// starts is one ahead while filling moves each start to its end.
 	s.starts, s.rows = s.starts[:s.groups+2], s.rows[:s.store.Len()]
-	if clear(s.starts); s.groups == 1 && order == nil {
-		s.starts[1], s.rows = int32(len(s.rows)), vec.AppendRange(s.rows[:0], 0, len(s.rows))
+	if clear(s.starts); len(s.gids) == 0 {
+		for g := range s.starts[1:] {
+			s.starts[g+1] = int32(len(s.rows))
+		}
+		if copy(s.rows, order) == 0 {
+			s.rows = vec.AppendRange(s.rows[:0], 0, len(s.rows))
+		}
 		return nil
 	}
 	for _, g := range s.gids {
@@ -224,7 +236,10 @@ func (s *collectState) weigh(rows int) error {
 	}
 	largest := 0
 	for row := from; row < s.store.Len(); row++ {
-		size := &s.sizes[s.gids[row]]
+		size := &s.sizes[0]
+		if len(s.gids) > 0 {
+			size = &s.sizes[s.gids[row]]
+		}
 		*size += s.resultBytes([]int32{int32(row)})
 		largest = max(largest, *size)
 	}

@@ -14,7 +14,9 @@ import (
 // attempt to store a value for each row.
 func TestConstantColumn(t *testing.T) {
 	const n = 1001
-	constant := func(x int64) *columnar.Vector { return columnar.NewConst(catalog.BigInt, columnar.Bytes([]int64{x}), n) }
+	constant := func(x int64) *columnar.Vector {
+		return columnar.NewConst(catalog.BigInt, columnar.Bytes([]int64{x}), n)
+	}
 	vectors := []*columnar.Vector{constant(0), constant(7), columnar.NewNull(catalog.BigInt, n), vectest.Ints(catalog.BigInt, n, func(i int) int64 { return int64(i) })}
 	budget := mem.NewBudget("query", 1<<20, nil)
 	acct := budget.Account("rows")
