@@ -289,6 +289,9 @@ func (g *generator) aggregate(s *scope, t Type) *Expr {
 	set := func(skein, duck string, args ...*Expr) {
 		e.Skein, e.Duck, e.Args = skein, duck, args
 	}
+	if len(s.unique) == 1 && !t.unordered() && g.chance(15) {
+		return g.picked(arg(t), s.unique[0])
+	}
 	distinct := ""
 	if g.chance(15) {
 		distinct = "DISTINCT "

@@ -63,6 +63,7 @@ func (g *generator) one(nested int) *Query {
 		g.grouped(s, sc)
 	case n < 45 && nested < 2:
 		g.windowed(s, sc)
+	case n < 52 && nested < 2 && g.firstRanks(s, sc):
 	default:
 		for range 1 + g.r.IntN(4) {
 			s.Items = append(s.Items, g.item(sc, 3, nested))

@@ -51,7 +51,7 @@ func TestGeneratorCoversTheLanguage(t *testing.T) {
 		"INTERSECT", "EXCEPT ALL", "GROUP BY ROLLUP", "GROUP BY CUBE", "GROUPING SETS", "HAVING", "FILTER (", "SELECT DISTINCT ", "DISTINCT ON",
 		"OVER (", "ROWS BETWEEN", "RANGE BETWEEN", "GROUPS BETWEEN", "EXCLUDE", "NULLS FIRST", "LIMIT", "OFFSET", "CASE WHEN", "BETWEEN", "LIKE",
 		"IS DISTINCT FROM", "INTERVAL", "extract(", "date_trunc", "string_agg", "percentile_cont", "stddev", "count(DISTINCT", "NaN", "Infinity",
-		"LATERAL (", "WITH RECURSIVE", "AS MATERIALIZED", "WITH TIES", ") < (", ") NOT IN ((",
+		"LATERAL (", "arg_max(", "WITH RECURSIVE", "AS MATERIALIZED", "WITH TIES", ") < (", ") NOT IN ((",
 	} {
 		if !strings.Contains(all, want) {
 			t.Errorf("no query with %s", want)
