@@ -19,10 +19,10 @@ const (
 	eagerTextReduction = 3
 )
 
-// aggregateEagerly applies eager aggregation where the estimates favour it: to windows, to
+// aggregateEagerly applies eager aggregation where the estimates favour it: to
 // aggregates, and to the right input of a join that only asks for a match.
 func aggregateEagerly(e *estimates, root logical.Node) logical.Node {
-	return logical.MapNodes(aggregatePartitions(e, root), func(n logical.Node) logical.Node {
+	return logical.MapNodes(root, func(n logical.Node) logical.Node {
 		switch n := n.(type) {
 		case *logical.Aggregate:
 			if len(n.Calls) == 0 && len(n.GroupBy) > 0 && distinctIn(n.Input, n.GroupBy) {

@@ -19,7 +19,8 @@ import (
 // them; aggregates of distinct values are split; projections that can fail move up;
 // conditions are simplified; predicates move down to the scans and joins are ordered;
 // totals of the same rows are merged; outer joins move above selective joins, and
-// aggregates below joins; joins that would compare all pairs get keys or aggregated
+// aggregates below joins; windows over whole partitions become aggregates; joins
+// that would compare all pairs get keys or aggregated
 // inputs; limits move down and into sorts; subtrees without rows collapse; columns that
 // nobody reads are dropped; and equal subexpressions and subtrees are computed once.
 func Optimize(root logical.Node, metadata logical.Metadata) (logical.Node, error) {
@@ -46,7 +47,7 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 		return nil, err
 	}
 	sizes := &estimates{ctx: ctx, estimator: estimator}
-	for _, rewrite := range []func(*estimates, logical.Node) logical.Node{mergeTotals, liftOuterJoins, aggregateEagerly, avoidAllPairs} {
+	for _, rewrite := range []func(*estimates, logical.Node) logical.Node{mergeTotals, liftOuterJoins, aggregatePartitions, aggregateEagerly, avoidAllPairs} {
 		if n = rewrite(sizes, n); sizes.err != nil {
 			return nil, sizes.err
 		}
