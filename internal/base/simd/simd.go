@@ -1,7 +1,6 @@
 package simd
 
 import (
-	"math"
 	"math/bits"
 	"unsafe"
 )
@@ -44,8 +43,7 @@ func SelectMembers[T Integer](out []int32, values []T, valid []byte, low int64, 
 	out = out[:len(values)]
 	span := uint64(len(set)) * 64
 	done, n := 0, 0
-	// 32-bit lanes must hold the offsets and, for narrow values, the whole range.
-	if span > 0 && span <= math.MaxInt32 && (sizeOf[T]() == 8 || low >= math.MinInt32 && low <= math.MaxInt32-int64(span)) {
+	if fitsLanes[T](low, span) {
 		done, n = selectMembersVector(out, values, valid, uint64(low), span-1, set)
 	}
 	for i := done; i < len(values); i++ {

@@ -42,11 +42,13 @@ type keySet struct {
 }
 
 const (
-	filterBitsPerKey  = 16
-	filterExactSpan   = 1 << 20 // bits that an exact set may always have
-	filterExactFactor = 64      // bits per key that it may have
-	filterExactMax    = 1 << 27
-	filterMaxKeys     = 1 << 23
+	filterBitsPerKey   = 16
+	filterExactSpan    = 1 << 20 // bits that an exact set may always have
+	filterExactFactor  = 64      // bits per key that it may have
+	filterExactMax     = 1 << 27
+	filterCachedFactor = 512 // bits per key that it may have while it fits the processor's cache
+	filterCachedMax    = 1<<23 - 64
+	filterMaxKeys      = 1 << 23
 )
 
 // newKeySet makes a set of the non-null values of a stored column, or nil when
@@ -94,7 +96,7 @@ func newKeySet(col *rowstore.Column, acct *mem.Account) *keySet {
 // exactSpan is how far the least and the greatest of n keys may lie apart for an
 // exact set.
 func exactSpan(n uint64) uint64 {
-	return max(filterExactSpan, min(n*filterExactFactor, filterExactMax))
+	return max(filterExactSpan, min(n*filterCachedFactor, filterCachedMax), min(n*filterExactFactor, filterExactMax))
 }
 
 // newExactSet makes an empty set for the keys from low to high, nil if there is no
@@ -139,14 +141,8 @@ func (s *keySet) add(k uint64) {
 		s.words[at>>6] |= 1 << (at & 63)
 		return
 	}
-	word, bits := s.place(k)
+	word, bits := simd.BloomPlace(k, s.shift)
 	s.words[word] |= bits
-}
-
-// place is a key's word in a Bloom filter and its bits there.
-func (s *keySet) place(k uint64) (word, bits uint64) {
-	h := hashing.Mix64(k, hashing.PartitionSeed)
-	return h >> 1 >> (s.shift - 1), 1<<(h&63) | 1<<(h>>6&63) | 1<<(h>>12&63)
 }
 
 // choose writes to out the selected rows of v whose key may be in the set, and returns
@@ -162,27 +158,18 @@ func (s *keySet) choose(out []int32, v *columnar.Vector, sel []int32, n int) int
 }
 
 func chooseKeys[T simd.Integer](s *keySet, out []int32, v *columnar.Vector, sel []int32, n int) int {
-	keys, rows, words, k := columnar.Values[T](v), vec.Rows(sel, n), s.words, 0
+	keys, rows, k := columnar.Values[T](v), vec.Rows(sel, n), 0
+	set := simd.Set{Words: s.words, Low: int64(s.low), Bloom: s.span == 0}
 	switch {
 	case v.Const:
 		one := columnar.Vector{Data: v.Data, Valid: v.Valid}
 		return chooseKeys[T](s, make([]int32, 1), &one, nil, 1) * copy(out, rows)
-	case s.span == 0:
-		for _, row := range rows {
-			out[k] = row
-			word, bits := s.place(uint64(keys[row]))
-			k += kernel.BoolToInt(words[word]&bits == bits)
-		}
-	case sel == nil:
-		return simd.SelectMembers(out, keys[:n], v.Valid, int64(s.low), words)
+	case sel != nil:
+		k = simd.KeepMembers(out, rows, keys, &set)
+	case set.Bloom || simd.FastMembers():
+		k = simd.KeepParallelMembers(out, rows, keys, &set)
 	default:
-		low, span := s.low, s.span
-		for _, row := range rows {
-			out[k] = row
-			at := uint64(keys[row]) - low
-			near := min(at, span-1)
-			k += int(words[near>>6]>>(near&63)) & kernel.BoolToInt(at == near)
-		}
+		return simd.SelectMembers(out, keys[:n], v.Valid, set.Low, set.Words)
 	}
 	return len(kernel.DropNulls(v.Valid, out[:k], 0))
 }

@@ -52,7 +52,7 @@ func TestKeySetsNeverChange(t *testing.T) {
 		"no keys": {nil, []int64{0, 1, -1}, KeySet{Exact: true, Words: []uint64{0}}},
 		"Bloom filter": {
 			spread, []int64{1, 2, 3, 4, 5, -1, math.MaxInt64, math.MinInt64},
-			KeySet{Words: []uint64{0x0809000000200104, 0x4002132410000000, 0x109002050080c000, 0x01018a8421010400}},
+			KeySet{Words: []uint64{0x6010901080200401, 0x03640014a0800001, 0x0200000086040008, 0x1800801200082000}},
 		},
 	} {
 		if got := setOf(t, tc.keys).told(0); !reflect.DeepEqual(got, tc.want) {
