@@ -28,10 +28,13 @@ type DenseTable struct {
 	nullID int32
 }
 
-// IsDense reports whether t is a DenseTable.
+// IsDense reports whether t is a DenseTable or a RankedTable, which need no hashes.
 func IsDense(t Table) bool {
-	_, ok := t.(*DenseTable)
-	return ok
+	switch t.(type) {
+	case *DenseTable, *RankedTable:
+		return true
+	}
+	return false
 }
 
 // NewDenseTable returns an empty table for the keys in [low, low+span).

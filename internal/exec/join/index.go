@@ -83,12 +83,17 @@ func (x *indexer) each(ctx context.Context, f func(lo, hi int, sel []int32) erro
 	return nil
 }
 
-// storedFactor is how many times as long as the stored rows an array of keys may
-// be: it then takes about as much memory as a hash table.
-const storedFactor = 16
+// fitsArray reports whether an array over a range of keys is the best index of so many rows. An
+// array with many gaps must fit the processor's cache.
+func fitsArray(span, rows uint64) bool {
+	return span < max(hashing.DenseSpan, 4*rows, min(16*rows, 1<<18))
+}
 
-// chooseTable returns an empty table: an array where the keys are integers that
-// lie close together, else a hash table.
+// fitsBitmap is fitsArray for a hashing.RankedTable, which takes a byte for four keys of the range.
+func fitsBitmap(span, rows uint64) bool { return span < max(128*rows, min(1024*rows, 1<<19)) }
+
+// chooseTable returns an empty table: an array or a ranked bitmap where the keys are integers
+// that lie close together, else a hash table.
 func (x *indexer) chooseTable(ctx context.Context) (hashing.Table, error) {
 	s := x.side
 	if x.coder.IsInteger() {
@@ -101,12 +106,32 @@ func (x *indexer) chooseTable(ctx context.Context) (hashing.Table, error) {
 		if err != nil {
 			return nil, err
 		}
-		if span := uint64(high) - uint64(low); low <= high && span < max(hashing.DenseSpan, storedFactor*uint64(s.store.Len())) {
+		switch span, rows := uint64(high)-uint64(low), uint64(s.store.Len()); {
+		case low > high:
+		case fitsArray(span, rows):
 			return hashing.NewDenseTable(uint64(low), int(span)+1, s.acct)
+		case fitsBitmap(span, rows):
+			return x.rankKeys(ctx, uint64(low), int(span)+1)
 		}
 		x.coder.SkipHashes(false)
 	}
 	return x.coder.NewTable(s.acct), nil
+}
+
+// rankKeys returns an empty table that has a place for each stored key.
+func (x *indexer) rankKeys(ctx context.Context, low uint64, span int) (hashing.Table, error) {
+	table, err := hashing.NewRankedTable(low, span, x.side.acct)
+	if err != nil {
+		return nil, err
+	}
+	err = x.each(ctx, func(int, int, []int32) error {
+		table.Announce(x.coder)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return table, table.Seal()
 }
 
 // A table is sized for all rows at once when most of so many first ones have
