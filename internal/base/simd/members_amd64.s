@@ -21,7 +21,8 @@
 	ADDQ $(16*size), SI; \
 	DECQ CX
 
-// BITMAP loads the first 1,024 bits of the set into Z10 and Z11. DX is the set's last bit.
+// BITMAP loads the first 1,024 bits of the set into Z10 and Z11. DX is the set's last bit,
+// and R11 the first of its last 16 words of 32 bits.
 #define BITMAP \
 	MOVQ last+48(FP), DX; \
 	MOVQ $1023, AX; \
@@ -36,10 +37,16 @@
 	KMOVW BX, K2; \
 	VMOVDQU32.Z (R9), K1, Z10; \
 	VMOVDQU32.Z 64(R9), K2, Z11; \
+	MOVQ DX, R11; \
+	SHRQ $5, R11; \
+	SUBQ $15, R11; \
+	MOVL $16, AX; \
+	VPBROADCASTD AX, Z14; \
 	MOVL $1, AX; \
 	VPBROADCASTD AX, Z12
 
-// LOOKUP narrows K1 to the lanes of Z0 whose bit is set. A small set needs no gather.
+// LOOKUP narrows K1 to the lanes of Z0 whose bit is set. A small set needs no gather, and nor
+// do keys that all lie within 16 words from the first one.
 #define LOOKUP \
 	VPSRLD $5, Z0, Z1; \
 	CMPQ DX, $1024; \
@@ -47,6 +54,17 @@
 	VPERMI2D Z11, Z10, Z1; \
 	JMP found; \
 large: \
+	VMOVD X1, AX; \
+	CMPQ AX, R11; \
+	CMOVQHI R11, AX; \
+	VPBROADCASTD AX, Z2; \
+	VPSUBD Z2, Z1, Z2; \
+	VPCMPUD $5, Z14, Z2, K1, K2; \
+	KORTESTW K2, K2; \
+	JNZ scattered; \
+	VPERMD (R9)(AX*4), Z2, Z1; \
+	JMP found; \
+scattered: \
 	KMOVW K1, K2; \
 	VPXORD Z2, Z2, Z2; \
 	VPGATHERDD (R9)(Z1*4), K2, Z2; \

@@ -15,6 +15,9 @@ func checkKeepMembers[T Integer](t *testing.T, r *rand.Rand) {
 			rows = append(rows, i)
 		}
 	}
+	if r.IntN(2) == 0 {
+		slices.Sort(values)
+	}
 	set := &Set{Words: make([]uint64, r.IntN(40)), Low: int64(draw()) + int64(r.IntN(8)/7)<<32, Bloom: r.IntN(2) == 0}
 	if set.Bloom {
 		set.Words = make([]uint64, 1<<r.IntN(6))
