@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 )
@@ -39,7 +40,7 @@ func (s *fixedState[S]) CanReturn(dt arrow.DataType) bool {
 }
 
 func (s *fixedState[S]) Update(b *columnar.Batch, ids []int32) error {
-	if !s.in.Merge {
+	if simd.Prefetch(s.groups, ids); !s.in.Merge {
 		s.add(s.groups, b, ids)
 		return nil
 	}

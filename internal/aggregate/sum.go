@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/bitmap"
+	"skein/internal/base/simd"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
@@ -218,6 +219,7 @@ func (s *exactSumState) CanReturn(dt arrow.DataType) bool {
 
 func (s *exactSumState) Update(b *columnar.Batch, ids []int32) error {
 	v := b.Cols[s.col]
+	simd.Prefetch(s.sums, ids)
 	switch v.Type.ID() {
 	case arrow.INT16:
 		sumExact[int16](s.sums, v, b, ids)

@@ -4,7 +4,7 @@ package simd
 
 // The functions in this file search one bucket of a hash table for each key. A bucket is a
 // cache line, and fills from its start. The table has a power of two of slots, and at least
-// one bucket. The loops have no branch that depends on a slot, so their cache misses overlap.
+// one bucket. The loops have no branch that depends on a slot.
 
 // Slots in a bucket.
 const (
@@ -17,6 +17,7 @@ const (
 // complement of the number of used slots if the bucket of hashes[i] lacks the key.
 func ProbeWords(ids []int32, slots, hashes, keys []uint64) {
 	mask := uint64(len(slots)/2 - WordBucket)
+	prefetchBuckets(slots, 2, mask, hashes)
 	for i := probeWordsVector(ids, slots, mask, hashes, keys); i < len(ids); i++ {
 		bucket := (*[2 * WordBucket]uint64)(slots[2*(hashes[i]&mask):])
 		var found, used int32
@@ -32,6 +33,7 @@ func ProbeWords(ids []int32, slots, hashes, keys []uint64) {
 // a hash. Of several slots with the tag, the greatest id counts.
 func ProbeTags(ids []int32, slots, hashes []uint64) {
 	mask := uint64(len(slots) - TagBucket)
+	prefetchBuckets(slots, 1, mask, hashes)
 	for i := probeTagsVector(ids, slots, mask, hashes); i < len(ids); i++ {
 		var found, used int32
 		for _, slot := range (*[TagBucket]uint64)(slots[hashes[i]&mask:]) {

@@ -17,3 +17,13 @@ func probeTagsVector(ids []int32, slots []uint64, mask uint64, hashes []uint64) 
 	probeTagsAVX2(&ids[0], n, &slots[:TagBucket][0], mask, &hashes[:n][0], &hashes[0])
 	return n
 }
+
+func prefetchVector(base *byte, size int, positions []int32) bool {
+	prefetchPositions(base, size, &positions[0], len(positions))
+	return true
+}
+
+func prefetchBucketsVector(slots []uint64, stride int, mask uint64, hashes []uint64) bool {
+	prefetchHashes(address(slots), 8*stride, &hashes[0], len(hashes), mask)
+	return true
+}

@@ -7,3 +7,9 @@ func probeWordsAVX2(ids *int32, n int, slots *uint64, mask uint64, hashes *uint6
 
 //go:noescape
 func probeTagsAVX2(ids *int32, n int, slots *uint64, mask uint64, hashes *uint64, keys *uint64)
+
+//go:noescape
+func prefetchPositions(base *byte, size int, indexes *int32, n int)
+
+//go:noescape
+func prefetchHashes(base *byte, size int, indexes *uint64, n int, mask uint64)

@@ -95,3 +95,41 @@ loop:
 	JLT          loop
 	VZEROUPPER
 	RET
+
+// func prefetchPositions(base *byte, size int, indexes *int32, n int)
+// Requires: MMX+
+TEXT ·prefetchPositions(SB), NOSPLIT, $0-32
+	MOVQ base+0(FP), AX
+	MOVQ size+8(FP), CX
+	MOVQ indexes+16(FP), DX
+	MOVQ n+24(FP), BX
+	XORQ SI, SI
+
+loop:
+	MOVLQSX    (DX)(SI*4), DI
+	IMULQ      CX, DI
+	PREFETCHT1 (AX)(DI*1)
+	INCQ       SI
+	CMPQ       SI, BX
+	JLT        loop
+	RET
+
+// func prefetchHashes(base *byte, size int, indexes *uint64, n int, mask uint64)
+// Requires: MMX+
+TEXT ·prefetchHashes(SB), NOSPLIT, $0-40
+	MOVQ base+0(FP), AX
+	MOVQ size+8(FP), CX
+	MOVQ indexes+16(FP), DX
+	MOVQ n+24(FP), BX
+	MOVQ mask+32(FP), R8
+	XORQ SI, SI
+
+loop:
+	MOVQ       (DX)(SI*8), DI
+	ANDQ       R8, DI
+	IMULQ      CX, DI
+	PREFETCHT1 (AX)(DI*1)
+	INCQ       SI
+	CMPQ       SI, BX
+	JLT        loop
+	RET

@@ -40,7 +40,7 @@ const (
 const (
 	maxConstant = 1 << 10 // bytes
 	maxRange    = 1 << 13
-	maxListed   = 1 << 11
+	maxListed   = 1 << 13
 )
 
 // codeScratch holds one column of a batch.
@@ -73,7 +73,8 @@ func (d *domain) fit(v *columnar.Vector, sel []int32, n int, keep bool, s *codeS
 		if before != listDomain {
 			d.list = d.list.emptied()
 		}
-		if d.list.number(s, maxListed/2) {
+		// A batch of mostly new values promises more of them.
+		if d.list.number(s, min(maxListed/2, len(d.list.values)+64+n*3/4)) {
 			d.kind, d.size = listDomain, int32(len(d.list.values)*3/2+4)
 		}
 	}

@@ -65,8 +65,9 @@ type KeyEncoder struct {
 	nullBuf []bool
 	arena   []byte
 	encoded vec.KeyColumns
-	open    []int32 // scratch of the tables
 	entries entryIDs
+
+	open, candidates []int32 // scratch of the tables
 }
 
 // wideSlot is the place of a column in a wideKey.

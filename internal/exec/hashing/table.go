@@ -230,6 +230,11 @@ func (t *wideTable) search(k *KeyEncoder, ids []int32) []int32 {
 	simd.ProbeTags(ids, asWords(t.slots), k.hashes)
 	k.open = foundRows(k.open, ids)
 	keys, wide := t.keys, k.wide
+	k.candidates = vec.Resize(k.candidates, len(k.open))
+	for j, i := range k.open {
+		k.candidates[j] = ids[i]
+	}
+	simd.Prefetch(keys, k.candidates)
 	for _, i := range k.open {
 		if !keys[ids[i]].equals(&wide[i]) {
 			ids[i] = -1

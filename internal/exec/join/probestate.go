@@ -43,9 +43,8 @@ func (p *probeState) load(b *columnar.Batch, spec *joinSpec) {
 
 // lookUp finds the key id of every selected row in the build side's table.
 func (p *probeState) lookUp(coder *hashing.KeyEncoder, table hashing.Table) {
-	coder.Encode(p.batch.Cols, p.sel, p.batch.Len)
 	p.ids = vec.Resize(p.ids, p.count)
-	table.Find(coder, p.ids)
+	coder.LookUp(table, p.batch.Cols, p.sel, p.batch.Len, p.ids)
 }
 
 // row returns the position of the current row in the batch.

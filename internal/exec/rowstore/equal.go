@@ -8,6 +8,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
+	"skein/internal/base/simd"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
 )
@@ -64,6 +65,7 @@ func (c *Column) MarkDifferent(ids []int32, v *columnar.Vector, rows []int32, di
 
 func markDifferent[T comparable](stored []T, ids []int32, v *columnar.Vector, rows []int32, differs []bool) {
 	values, mask := columnar.Values[T](v), int32(kernel.RowMask(v))
+	simd.Prefetch(stored, ids)
 	for i, id := range ids {
 		if stored[id] != values[rows[i]&mask] && !v.IsNull(int(rows[i])) {
 			differs[i] = true
@@ -106,6 +108,7 @@ func (c *Column) markDifferentText(ids []int32, v *columnar.Vector, rows []int32
 //go:noinline
 func (c *Column) prefetchText(rows []int32) (sum byte) {
 	if last := int64(len(c.data) - 1); last > 1<<20 {
+		simd.Prefetch(c.ends, rows)
 		for _, row := range rows {
 			sum += c.data[min(c.startOf(int(row)), last)] + c.data[min(c.ends[row], last)]
 		}

@@ -1,4 +1,4 @@
-// Command probe writes the AVX2 kernels that search the buckets of hash tables.
+// Command probe writes the kernels that prefetch and search the buckets of hash tables.
 package main
 
 import (
@@ -15,10 +15,37 @@ type (
 func main() {
 	probe("probeWords", 16)
 	probe("probeTags", 8)
+	prefetch("prefetchPositions", "indexes *int32, n int", false)
+	prefetch("prefetchHashes", "indexes *uint64, n int, mask uint64", true)
 	build.Generate()
 }
 
 func param(name string) reg.Register { return build.Load(build.Param(name), build.GP64()) }
+
+// prefetch writes a loop over n positions, or over n hashes that a mask makes positions.
+func prefetch(name, params string, masked bool) {
+	build.TEXT(name, build.NOSPLIT, "func(base *byte, size int, "+params+")")
+	build.Pragma("noescape")
+	base, size, indexes, n, i, at := param("base"), param("size"), param("indexes"), param("n"), build.GP64(), build.GP64()
+	var mask reg.Register
+	if masked {
+		mask = param("mask")
+	}
+	build.XORQ(i, i)
+	build.Label("loop")
+	if masked {
+		build.MOVQ(mem{Base: indexes, Index: i, Scale: 8}, at)
+		build.ANDQ(mask, at)
+	} else {
+		build.MOVLQSX(mem{Base: indexes, Index: i, Scale: 4}, at)
+	}
+	build.IMULQ(size, at)
+	build.PREFETCHT1(mem{Base: base, Index: at, Scale: 1})
+	build.INCQ(i)
+	build.CMPQ(i, n)
+	build.JLT(operand.LabelRef("loop"))
+	build.RET()
+}
 
 // probe writes the kernel of ProbeWords, whose slots have 16 bytes, or of ProbeTags.
 func probe(name string, slotSize int) {
