@@ -61,8 +61,15 @@ func makeNot(*kernel.CallSite) (kernel.Func, error) {
 func nullTest(null bool) kernel.Func {
 	return func(f *kernel.Frame) error {
 		v, out := f.Args[0], kernel.FixedOut[byte](f)
-		for i := range out {
-			out[i] = kernel.BoolToByte(v.IsNull(i) == null)
+		if valid, flip := v.Valid, kernel.BoolToByte(null); valid != nil && !v.Const {
+			for i := range out {
+				out[i] = valid[i>>3]>>(i&7)&1 ^ flip
+			}
+		} else {
+			same := kernel.BoolToByte(v.IsNull(0) == null)
+			for i := range out {
+				out[i] = same
+			}
 		}
 		f.Out.Valid = nil
 		return nil
