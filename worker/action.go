@@ -134,7 +134,7 @@ func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaRes
 	if err := s.auth.authorizeMeta(ctx, request); err != nil {
 		return nil, err
 	}
-	if request.GetCommand() == consensus.MetaWatch {
+	if command := request.GetCommand(); command == consensus.MetaWatch || command == consensus.MetaAwaitLeaders {
 		if s.draining() {
 			return nil, errShuttingDown()
 		}

@@ -92,7 +92,8 @@ func NewState() *State {
 	return s
 }
 
-// Load restores one persisted record. Records must be loaded in key order.
+// Load restores one persisted record. Records must be loaded in key order. The counters then
+// precede the tables, which take tableRecord.settled from them.
 func (s *State) Load(key, value []byte) error {
 	if len(key) != 9 {
 		return fmt.Errorf("meta record key of %d bytes", len(key))

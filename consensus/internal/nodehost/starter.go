@@ -135,11 +135,13 @@ func (w *worker) serve(ctx context.Context, group uint64) {
 		}
 	}
 	signal(w.reload) // It has taken the signal of the replica's start.
-	w.mu.Lock()
-	(*w.marked)[group] = struct{}{}
-	w.mu.Unlock()
-	signal(w.work)
-	signal(w.work) // It has taken the mark.
+	// It takes a mark before the second signal returns. Without a mark it would serve all groups.
+	for range 2 {
+		w.mu.Lock()
+		(*w.marked)[group] = struct{}{}
+		w.mu.Unlock()
+		signal(w.work)
+	}
 	signal(w.reload)
 	signal(w.reload) // It has come back for another signal.
 }
