@@ -56,8 +56,8 @@ func (b *builder) partial(op *planner.PartialAggregate) error {
 	}
 	err := b.each(func(in operator.Operator) (operator.Operator, error) {
 		partial, err := agg.NewPartial(in, op, b.env.Budget)
-		if err == nil && !sent {
-			agg.AllowBypass(partial)
+		if err == nil {
+			agg.AllowBypass(partial, sent)
 		}
 		return partial, err
 	})

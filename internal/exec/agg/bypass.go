@@ -15,13 +15,14 @@ import (
 // emits a state for each row, and the final aggregate has the only large hash table.
 type bypass struct {
 	active      bool
-	rows, fresh int // since the last decision
+	sent        bool // the states go to another fragment
+	rows, fresh int  // since the last decision
 	keys        []*columnar.Vector
 }
 
-// AllowBypass lets a partial aggregate emit a state per row if grouping does not pay. That
-// is cheap only if the final aggregate is in the same fragment.
-func AllowBypass(partial operator.Operator) {
+// AllowBypass lets a partial aggregate emit a state per row if grouping does not pay. If the
+// states are sent to another fragment, it does so only where grouping saves almost none.
+func AllowBypass(partial operator.Operator, sent bool) {
 	a := partial.(*aggregateOp)
 	costly := func(s aggregate.Accumulator) bool {
 		_, large := s.(aggregate.BatchLimiter)
@@ -29,7 +30,7 @@ func AllowBypass(partial operator.Operator) {
 		return large || keyed
 	}
 	if a.groups != nil && !slices.ContainsFunc(a.states, costly) {
-		a.bypass = &bypass{keys: vec.ForSchema(a.schema)}
+		a.bypass = &bypass{sent: sent, keys: vec.ForSchema(a.schema)}
 	}
 }
 
@@ -38,10 +39,14 @@ func AllowBypass(partial operator.Operator) {
 const (
 	bypassGroups = 1 << 16
 	bypassSample = 1 << 13
+	sentSample   = 1 << 11
 )
 
 // observe counts rows, of which fresh began a group. It reports whether to stop grouping.
 func (p *bypass) observe(rows, fresh, groups int) bool {
+	if p.sent { // A large table that is still growing may save most rows yet.
+		return false
+	}
 	if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= bypassSample {
 		p.active = groups >= bypassGroups && 2*p.fresh*(groups/bypassGroups) >= p.rows && 8*p.fresh >= p.rows
 		p.rows, p.fresh = 0, 0
@@ -52,7 +57,12 @@ func (p *bypass) observe(rows, fresh, groups int) bool {
 // observeClustered is observe for input that is clustered by group. Its table stays
 // small, so grouping pays unless nearly every row is a group.
 func (p *bypass) observeClustered(rows, fresh int) bool {
-	p.active = 4*fresh >= 3*rows
+	if !p.sent {
+		p.active = 4*fresh >= 3*rows
+	} else if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= sentSample {
+		p.active = 16*p.fresh >= 15*p.rows
+		p.rows, p.fresh = 0, 0
+	}
 	return p.active
 }
 
