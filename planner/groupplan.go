@@ -45,9 +45,10 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 		return s.inPlace([]physical.Operator{partial, final}, schema, est, origin), nil
 	}
 	many := len(groups) > 0 && s.est.KnownGroups(n.GroupBy) > p.options.GatheredRows
+	by := s.dividingKeys(n.GroupBy)
 	if many && s.est.LowReduction(n.GroupBy, len(s.producers)) {
 		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
-		return p.repartitioned(s, n.GroupBy).inPlace([]physical.Operator{op}, schema, est, origin), nil
+		return p.repartitioned(s, pick(n.GroupBy, by)).inPlace([]physical.Operator{op}, schema, est, origin), nil
 	}
 	s.push(partial)
 	for _, b := range s.producers {
@@ -56,7 +57,7 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	s.schema = partial.Schema
 	if many {
 		s.est = est
-		return p.repartitioned(s, groups).inPlace([]physical.Operator{final}, schema, est, groups), nil
+		return p.repartitioned(s, by).inPlace([]physical.Operator{final}, schema, est, groups), nil
 	}
 	kind, keys := physical.MergeExchange, []int(nil)
 	if len(groups) > 0 {
@@ -67,6 +68,31 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	s = s.moved(schema, est, b)
 	s.fewGroups = true
 	return s, nil
+}
+
+// dividingKeys are the positions of the group keys by which to repartition. One integer key with
+// many values is cheaper to hash than all keys. It also leaves the groups in place for more of the
+// joins, windows and aggregates above.
+func (s *stage) dividingKeys(groupBy []int) []int {
+	var all, integers []int
+	for i, c := range groupBy {
+		if all = append(all, i); arrow.IsInteger(s.schema.Field(c).Type.ID()) {
+			integers = append(integers, i)
+		}
+	}
+	if at, ok := s.est.SpreadingColumn(pick(groupBy, integers), max(len(s.meetingPoints()), 1)); ok {
+		return integers[at : at+1]
+	}
+	return all
+}
+
+// pick returns the columns at some positions.
+func pick(columns, positions []int) []int {
+	picked := make([]int, len(positions))
+	for i, at := range positions {
+		picked[i] = columns[at]
+	}
+	return picked
 }
 
 // planWindow lowers a window: partitions that are whole in each fragment are

@@ -214,13 +214,14 @@ func (s *keySearch) mark(f *physical.Fragment, at int, probe []*physical.Exchang
 		return
 	}
 	s.done[place] = true
-	sending, seen := uint64(0), map[physical.FragmentID]bool{}
+	sending, seen, streaming := uint64(0), map[physical.FragmentID]bool{}, true
 	for _, source := range probe {
 		x := s.plan.Exchanges[source.Exchange]
 		if x.Kind == physical.SharedExchange || s.plan.Fragments[x.Producer].Assignment == physical.Coordinator {
 			return
 		}
 		sending = cost.SaturatingAdd(sending, s.below(x.Producer, seen))
+		streaming = streaming && onlyStreams(s.plan.Fragments[x.Producer])
 	}
 	siblings := uint64(len(s.plan.ExchangesFrom(first.Producer)))
 	storing := cost.SaturatingMul(s.work(f, from, end), siblings)
@@ -230,7 +231,7 @@ func (s *keySearch) mark(f *physical.Fragment, at int, probe []*physical.Exchang
 			storing = cost.SaturatingAdd(storing, s.below(s.plan.Exchanges[source.Exchange].Producer, seen))
 		}
 	}
-	if sending < s.least || storing > sending {
+	if sending < s.least || storing > sending && !streaming {
 		return
 	}
 	for _, source := range probe {
@@ -238,6 +239,18 @@ func (s *keySearch) mark(f *physical.Fragment, at int, probe []*physical.Exchang
 			x.AwaitsKeys = true
 		}
 	}
+}
+
+// onlyStreams reports whether a fragment sends rows as it reads them. It can do nothing before
+// its consumers read, so waiting for their keys delays nothing.
+func onlyStreams(f *physical.Fragment) bool {
+	return !slices.ContainsFunc(f.Operators, func(op physical.Operator) bool {
+		switch op.(type) {
+		case *physical.TabletScan, *physical.FileScan, *physical.FilterOp, *physical.ProjectOp, *physical.ExchangeSink:
+			return false
+		}
+		return true
+	})
 }
 
 // below is the work of a fragment and of those that it reads from, without what has

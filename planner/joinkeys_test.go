@@ -61,6 +61,7 @@ func TestProducersAwaitTheKeysOfSmallSides(t *testing.T) {
 		"groups that stay":       {root: joined(LeftJoin, perPart(w), fewParts(w), "l_partkey", "p_partkey")},
 		"NULLs that match":       {root: nullSafe},
 		"a side that takes long": {root: joined(InnerJoin, busySuppliers(w), orderCounts, "l_suppkey", "o_custkey")},
+		"a plain scan":           {root: joined(InnerJoin, busySuppliers(w), orders, "l_suppkey", "o_custkey"), awaits: true},
 		"nobody may wait":        {root: joined(InnerJoin, fewParts(w), perPart(w), "p_partkey", "l_partkey"), options: Options{GatheredRows: 1}},
 		"more rows than there are": {root: joined(InnerJoin, fewParts(w), perPart(w), "p_partkey", "l_partkey"),
 			options: Options{GatheredRows: 1, AwaitingRows: 1 << 40}},

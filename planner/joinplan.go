@@ -67,13 +67,20 @@ const (
 	maxRepartitionedProducers = 32
 )
 
+// uncachedRows is from where on a row costs more to insert into a hash table than to send.
+const uncachedRows = 1 << 17
+
 // cheaperRepartitioned reports whether the copies of a side, each of which is hashed where
-// it arrives, are far more rows than both sides have.
+// it arrives, are far more rows than both sides have. For a large hash table, it is enough
+// that the additional copies are more rows than the other side has.
 func (j *joinPlan) cheaperRepartitioned(copied logical.BuildSide) bool {
 	small, big := j.side(copied), j.side(otherSide(copied))
 	copies := cost.SaturatingMul(small.est.Rows, uint64(len(big.producers)))
-	return small.est.Rows >= minRepartitionedRows && len(big.producers) <= maxRepartitionedProducers &&
-		copies/2 > cost.SaturatingAdd(small.est.Rows, big.est.Rows)
+	if small.est.Rows < minRepartitionedRows || len(big.producers) > maxRepartitionedProducers {
+		return false
+	}
+	return copies/2 > cost.SaturatingAdd(small.est.Rows, big.est.Rows) ||
+		small.est.Rows >= uncachedRows && j.smaller() == copied && copies-min(copies, small.est.Rows) > big.est.Rows
 }
 
 // maxPulledRows is the most rows that move to the coordinator for a join without keys,
