@@ -58,7 +58,8 @@ func (k *packedKey) load(words []uint64, lo int) {
 // measure finds the range of the key. It returns false if the key cannot be packed.
 func (k *packedKey) measure(ctx context.Context, buffer []uint64) (bool, error) {
 	wide := k.col.Type().ID() == arrow.DECIMAL128
-	if !wide && !k.col.HasDictionary() && !vec.ExactPrefixes(k.col.Type()) {
+	ranked := k.col.HasDictionary() && !vec.HasEncodedKey(k.col.Type()) // JSONB does not sort as its text
+	if !wide && !ranked && !vec.ExactPrefixes(k.col.Type()) {
 		return false, nil
 	}
 	low, high := uint64(math.MaxUint64), uint64(0)
