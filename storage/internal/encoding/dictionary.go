@@ -52,7 +52,8 @@ func (d *dictionaryBuilder) build(v *columnar.Vector) *columnar.Vector {
 	d.keys, d.firsts, d.codes = d.keys[:0], d.firsts[:0], slices.Grow(d.codes[:0], v.Len)[:v.Len]
 	d.resize(256)
 	for row := d.assign(v, 0); row < v.Len; row = d.assign(v, row+1) {
-		if known := len(d.keys) - 1; known >= limit || (row >= probe && known > row/2) {
+		// The first rows of a column with some thousand strings are mostly distinct too.
+		if known := len(d.keys) - 1; known >= limit || row >= probe && known > row-row/16 || row >= 8*probe && known > row/2 {
 			return v
 		}
 		if 4*len(d.keys) > len(d.table) {
