@@ -238,9 +238,7 @@ func (t *topNOp) admit(id int32, score []uint64) bool {
 	if best = best[at*width:]; len(best) > width {
 		copy(best[width:], best)
 	}
-	for i, word := range score {
-		best[i] = word
-	}
+	copy(best, score)
 	return true
 }
 

@@ -48,7 +48,6 @@ type windowOp struct {
 	results  []*rowstore.Column
 	views    []*columnar.Vector // whole columns of the complete rows, made on demand
 	iota     []int32            // row numbers, as many as have been needed
-	chunk    []int32
 	out      columnar.Batch
 }
 
