@@ -100,7 +100,7 @@ func TestAdmission(t *testing.T) {
 	const count = "SELECT count(*) FROM a"
 	ctx := harness.Context(t)
 	// More fragments than there may be are never admitted.
-	if _, err := harness.Query(ctx, conn, "SELECT count(*) FROM a UNION ALL SELECT count(*) FROM b UNION ALL SELECT count(*) FROM a x"); err == nil ||
+	if _, err := harness.Query(ctx, conn, "SELECT count(*) FROM a UNION ALL SELECT count(*) FROM b UNION ALL SELECT id FROM a"); err == nil ||
 		!strings.Contains(err.Error(), "53400") || !strings.Contains(err.Error(), "max_query_fragments") {
 		t.Errorf("a statement of 18 fragments: %v", err)
 	}
