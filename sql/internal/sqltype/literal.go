@@ -143,8 +143,11 @@ func exactlyInteger(v int64, dt arrow.DataType) (*planner.Literal, bool) {
 func exactlyDecimal(v decimal128.Num, from *arrow.Decimal128Type, dt arrow.DataType) (*planner.Literal, bool) {
 	switch t := dt.(type) {
 	case *arrow.Decimal128Type:
+		if !v.FitsInPrecision(min(t.Precision-t.Scale+from.Scale, catalog.MaxDecimalPrecision)) {
+			return nil, false // Rescale panics beyond 128 bits
+		}
 		moved, err := v.Rescale(from.Scale, t.Scale)
-		return &planner.Literal{Value: moved, DataType: dt}, err == nil && moved.FitsInPrecision(t.Precision)
+		return &planner.Literal{Value: moved, DataType: dt}, err == nil
 	case *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type:
 		whole, err := v.Rescale(from.Scale, 0)
 		if err != nil || !whole.FitsInPrecision(18) {

@@ -270,9 +270,9 @@ func asType(l *planner.Literal, dt arrow.DataType) (*planner.Literal, bool) {
 
 // rescaled is a decimal at the scale of a column, if that is exact.
 func rescaled(v decimal128.Num, scale int32, to *arrow.Decimal128Type, dt arrow.DataType) (*planner.Literal, bool) {
-	out, err := v.Rescale(scale, to.Scale)
-	if err != nil || !out.FitsInPrecision(to.Precision) {
-		return nil, false
+	if !v.FitsInPrecision(min(to.Precision-to.Scale+scale, catalog.MaxDecimalPrecision)) {
+		return nil, false // Rescale panics beyond 128 bits
 	}
-	return &planner.Literal{Value: out, DataType: dt}, true
+	out, err := v.Rescale(scale, to.Scale)
+	return &planner.Literal{Value: out, DataType: dt}, err == nil
 }

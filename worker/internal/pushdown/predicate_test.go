@@ -47,6 +47,7 @@ func TestPredicates(t *testing.T) {
 		"decimal rescaled":        {call("=", column(2), lit(dec(15), catalog.Decimal(3, 1))), is(2, storage.OpEqual, dec(150))},
 		"decimal of a whole":      {call("=", column(2), lit(int64(3), catalog.Integer)), is(2, storage.OpEqual, dec(300))},
 		"decimal in between":      {call("=", column(2), lit(dec(12345), catalog.Decimal(6, 3))), nil},
+		"decimal beyond 128 bits": {call("<", column(2), lit(decimal128.GetMaxValue(38), catalog.Decimal(38, 0))), nil},
 		"widened decimal":         {call(">", cast(column(2), catalog.Decimal(20, 4)), lit(dec(10_000), catalog.Decimal(20, 4))), is(2, storage.OpGreater, dec(100))},
 		"integer as decimal":      {call(">", cast(column(7), catalog.Decimal(21, 2)), lit(dec(500), catalog.Decimal(21, 2))), is(7, storage.OpGreater, int64(5))},
 		"integer as text":         {call("=", cast(column(7), catalog.Text), lit("1", catalog.Text)), nil},
