@@ -139,6 +139,7 @@ func (u *unnestOp) expandOne() bool {
 	} else {
 		u.out.Cols[u.passed] = columnar.Gather(list.Children[0], picked[:n], &u.gathered)
 	}
+	u.out.Cols[u.passed] = vec.Narrow(u.out.Cols[u.passed])
 	u.numbers = columnar.Vector{Type: catalog.BigInt, Len: n, Data: columnar.Bytes(positions[:n])}
 	u.out.Cols[u.passed+1] = &u.numbers
 	return true
