@@ -3,11 +3,17 @@ package rewrite
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/aggregate"
 	"skein/planner/internal/logical"
 )
 
 // maxMergedTotals bounds the aggregates that are compared with one another.
 const maxMergedTotals = 256
+
+// maxSafeSumDigits is the greatest precision of a decimal whose sum and average fit 38 digits.
+const maxSafeSumDigits = 22
 
 // mergedTotals are aggregates without groups that read the same rows.
 type mergedTotals struct {
@@ -73,11 +79,28 @@ func mergeTotals(sizes *estimates, root logical.Node) logical.Node {
 // mergeable reports whether an aggregate has no groups, and may be computed although only
 // another one is asked for.
 func mergeable(a *logical.Aggregate) bool {
-	if len(a.GroupBy) > 0 || slices.ContainsFunc(a.Calls, func(c logical.AggCall) bool { return !c.Decomposable() }) {
+	if len(a.GroupBy) > 0 || slices.ContainsFunc(a.Calls, func(c logical.AggCall) bool { return !c.Decomposable() || mayFail(c, a.Input) }) {
 		return false
 	}
 	input, exprs := underProjection(a.Input)
 	return repeatable(input) && !slices.ContainsFunc(exprs, func(e logical.Expr) bool { return logical.CanFail(e) || logical.IsVolatile(e) })
+}
+
+// mayFail reports whether the values of an input can make a call fail.
+func mayFail(c logical.AggCall, input logical.Node) bool {
+	f := aggregate.Get(c.Func)
+	if f.ZeroIfEmpty || f.Extremum != aggregate.NoExtremum {
+		return false
+	}
+	if f.SharedState != "sum" {
+		return true
+	}
+	switch t := input.Schema().Field(c.Arg).Type.(type) {
+	case *arrow.Decimal128Type:
+		return t.Precision > maxSafeSumDigits
+	default:
+		return !arrow.IsInteger(t.ID()) && !arrow.IsFloating(t.ID())
+	}
 }
 
 func (m *mergedTotals) merge(id logical.CommonID) {
