@@ -3920,6 +3920,8 @@ type StartRequest struct {
 	Write *WriteHeader `protobuf:"bytes,14,opt,name=write,proto3" json:"write,omitempty"`
 	// What the query's transaction has done to the tablets that are scanned.
 	Uncommitted   []*Uncommitted `protobuf:"bytes,15,rep,name=uncommitted,proto3" json:"uncommitted,omitempty"`
+	CpuWeight     uint32         `protobuf:"varint,16,opt,name=cpu_weight,json=cpuWeight,proto3" json:"cpu_weight,omitempty"` // from 1 to 10000, 0: default
+	Background    bool           `protobuf:"varint,17,opt,name=background,proto3" json:"background,omitempty"`                // the fragments run behind all other queries
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4057,6 +4059,20 @@ func (x *StartRequest) GetUncommitted() []*Uncommitted {
 		return x.Uncommitted
 	}
 	return nil
+}
+
+func (x *StartRequest) GetCpuWeight() uint32 {
+	if x != nil {
+		return x.CpuWeight
+	}
+	return 0
+}
+
+func (x *StartRequest) GetBackground() bool {
+	if x != nil {
+		return x.Background
+	}
+	return false
 }
 
 // Program is what a worker does for each execution of one plan.
@@ -7121,7 +7137,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x05needs\x18\a \x01(\fR\x05needs\"8\n" +
 	"\bCoverage\x12\x16\n" +
 	"\x06tables\x18\x01 \x03(\x04R\x06tables\x12\x14\n" +
-	"\x05files\x18\x02 \x01(\bR\x05files\"\xcb\x04\n" +
+	"\x05files\x18\x02 \x01(\bR\x05files\"\x8a\x05\n" +
 	"\fStartRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12)\n" +
 	"\x10metadata_version\x18\x02 \x01(\x04R\x0fmetadataVersion\x12\x1a\n" +
@@ -7141,7 +7157,12 @@ const file_skein_proto_rawDesc = "" +
 	"\ameasure\x18\f \x01(\bR\ameasure\x12!\n" +
 	"\fmeasure_time\x18\r \x01(\bR\vmeasureTime\x12+\n" +
 	"\x05write\x18\x0e \x01(\v2\x15.skein.v1.WriteHeaderR\x05write\x127\n" +
-	"\vuncommitted\x18\x0f \x03(\v2\x15.skein.v1.UncommittedR\vuncommitted\"m\n" +
+	"\vuncommitted\x18\x0f \x03(\v2\x15.skein.v1.UncommittedR\vuncommitted\x12\x1d\n" +
+	"\n" +
+	"cpu_weight\x18\x10 \x01(\rR\tcpuWeight\x12\x1e\n" +
+	"\n" +
+	"background\x18\x11 \x01(\bR\n" +
+	"background\"m\n" +
 	"\aProgram\x120\n" +
 	"\tfragments\x18\x01 \x03(\v2\x12.skein.v1.FragmentR\tfragments\x120\n" +
 	"\texchanges\x18\x02 \x03(\v2\x12.skein.v1.ExchangeR\texchanges\"%\n" +

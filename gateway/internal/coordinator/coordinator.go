@@ -163,7 +163,7 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 	defer cancel(nil)
 	defer c.cluster.HoldLease(placed.workers, cancel)()
 	r := &run{owner: c, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: view.Snapshot, uncommitted: view.Uncommitted, analysis: to.Analysis, abandon: cancel, job: j, memory: queryMemory(ctx)}
-	r.resend, r.listens = to.resend, awaitsNotices(ctx, t.plan, to)
+	r.resend, r.listens, r.weight = to.resend, awaitsNotices(ctx, t.plan, to), cpuWeight(ctx)
 	if r.values, err = t.parameters(j); err != nil {
 		return err
 	}

@@ -46,6 +46,7 @@ type run struct {
 	analysis      *Analysis
 	listens       bool     // the workers are asked for their notices at the end
 	memory        int64    // that the session lets each node hold; 0 leaves it to the node
+	weight        int      // for the CPU; 0 is the default
 	profiles      profiles // of an analyzed query
 	job           *Job
 	abandon       context.CancelCauseFunc // ends the attempt
@@ -203,7 +204,7 @@ func (r *run) request(s *start) *pb.StartRequest {
 func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.StartRequest {
 	return &pb.StartRequest{
 		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at, Uncommitted: r.uncommitted,
-		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.memory),
+		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.memory), CpuWeight: uint32(r.weight),
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
 	}
 }
