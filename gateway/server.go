@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -12,6 +13,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/gateway/auth"
+	"skein/gateway/internal/activity"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
@@ -39,6 +41,7 @@ type Server struct {
 	pool     *flightproto.Pool
 	cluster  *cluster.Client
 	budget   *exec.Budget
+	activity *activity.Recorder
 	ledger   *admission.Ledger
 	queries  *coordinator.Registry
 	sessions *sessionctx.Manager
@@ -130,10 +133,11 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, Transactions: txns, Writes: g.writes,
 		RowsWritten: m.rowsWrote, AuditLogger: cfg.AuditLogger,
 	})
+	g.activity = activity.NewRecorder(time.Now())
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries,
 		Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
-		Metrics:   statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent},
+		Metrics:   statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
 		SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
 	g.service, err = flightserver.New(flightserver.Config{

@@ -2,12 +2,14 @@ package gateway
 
 import (
 	"context"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/gateway/internal/activity"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/system"
 	"skein/planner"
@@ -31,6 +33,9 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		if s.snap, err = s.gw.cluster.Fresh(ctx); err != nil {
 			return nil, err
 		}
+	}
+	if system.ShowsHealth(scan.Table) {
+		s.snap = s.gw.cluster.Polled(ctx)
 	}
 	in, err := s.gw.sessions.Scope(cluster.WithoutConfirm(ctx))
 	if err != nil {
@@ -56,6 +61,8 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	state := &system.State{Meta: s.gw.sessions.Catalog(ctx, s.snap.Meta), Status: s.snap.Status(), Stats: func(t *catalog.Table) planner.TableStats { return s.snap.Stats[t.ID] }}
 	who := s.gw.cfg.Identify(ctx)
 	state.Version, state.User = s.gw.cfg.Version, who.User
+	state.Activity = func() []activity.Interval { return s.gw.activity.Intervals(time.Now()) }
+	state.Unconfirmed = s.gw.cluster.Unconfirmed()
 	state.Temporary = s.gw.sessions.TemporaryOwner(ctx)
 	if settings, err := s.gw.sessions.Settings(ctx); err == nil { // The call has reported an ended session already.
 		state.Isolation = settings.DefaultIsolation

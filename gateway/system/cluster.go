@@ -104,16 +104,20 @@ func (s *State) role(tablet catalog.TabletID, replica catalog.Replica, leader ca
 
 // replica is what a worker tells of its replica of a tablet.
 func (s *State) replica(node catalog.NodeID, tablet catalog.TabletID) *flightproto.TabletStatus {
-	w := s.worker(node)
-	if w == nil {
-		return nil
-	}
-	for i := range w.Tablets {
-		if w.Tablets[i].Tablet == tablet {
-			return &w.Tablets[i]
+	if s.reported == nil {
+		s.reported = map[replicaKey]*flightproto.TabletStatus{}
+		for _, w := range s.Status {
+			for i := range w.Tablets {
+				s.reported[replicaKey{w.Node, w.Tablets[i].Tablet}] = &w.Tablets[i]
+			}
 		}
 	}
-	return nil
+	return s.reported[replicaKey{node, tablet}]
+}
+
+type replicaKey struct {
+	node   catalog.NodeID
+	tablet catalog.TabletID
 }
 
 // furthest is the status of the working replica that has applied most.

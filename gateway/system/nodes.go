@@ -2,7 +2,7 @@ package system
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"skein/catalog"
@@ -107,7 +107,7 @@ func positive(n int64) any {
 var rangesTable = define("ranges", fillRanges,
 	text("table_schema"), text("table_name"), number("tablet_id"), text("partitioning"), text("range_low"), text("range_high"),
 	number("leader_node"), text("replica_nodes"), number("row_count"), number("bytes"), number("applied_index"), number("lag"),
-	text("stopped_nodes"))
+	text("stopped_nodes"), text("missing_nodes"), text("health"))
 
 func fillRanges(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
@@ -117,23 +117,22 @@ func fillRanges(s *State, r *rows) {
 			if t.Partitioning.Buckets > 0 {
 				low, high = fmt.Sprint(tablet.BucketLow), fmt.Sprint(tablet.BucketHigh)
 			}
-			nodes := make([]string, len(tablet.Replicas))
-			var stopped []string
+			nodes := make([]catalog.NodeID, len(tablet.Replicas))
 			for i, replica := range tablet.Replicas {
-				nodes[i] = fmt.Sprint(uint64(replica.Node))
-				if status := s.replica(replica.Node, tablet.ID); status != nil && status.Failure != "" {
-					stopped = append(stopped, nodes[i])
-				}
+				nodes[i] = replica.Node
 			}
+			g := s.tabletGroup(t, tablet)
+			missing := slices.Concat(g.silent, g.absent)
+			slices.Sort(missing)
 			var leader, count, bytes, applied, lag any
-			if node := s.leader(tablet); node != 0 {
-				leader = node
+			if g.leader != 0 {
+				leader = g.leader
 			}
 			if best := s.furthest(tablet); best != nil {
 				count, bytes, applied, lag = best.Rows, best.Bytes, best.Applied, s.lag(tablet, best.Applied)
 			}
-			r.add(t.Schema, t.Name, tablet.ID, string(t.Partitioning.Kind), low, high, leader, strings.Join(nodes, ", "), count, bytes, applied, lag,
-				orNull(strings.Join(stopped, ", ")))
+			r.add(t.Schema, t.Name, tablet.ID, string(t.Partitioning.Kind), low, high, leader, nodeList(nodes), count, bytes, applied, lag,
+				orNull(nodeList(g.stopped)), orNull(nodeList(missing)), string(g.condition()))
 		}
 	}
 }

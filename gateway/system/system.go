@@ -24,6 +24,7 @@ import (
 	"skein/columnar"
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/gateway/internal/activity"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -61,8 +62,14 @@ type State struct {
 	Recent func() []RecentQuery
 	// Stats has the size of a table as workers last told it.
 	Stats func(*catalog.Table) planner.TableStats
+	// Activity lists the gateway's load over time. It may be nil.
+	Activity func() []activity.Interval
+	// Unconfirmed says that the meta group's quorum has not answered the gateway's last request.
+	Unconfirmed bool
 
 	system []*catalog.Table // set by Read
+	// reported indexes the replicas in Status. The method replica fills it.
+	reported map[replicaKey]*flightproto.TabletStatus
 }
 
 // Query is a running statement.
@@ -84,7 +91,7 @@ type tableName struct{ schema, name string }
 
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
-	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, functionsTable},
+	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, functionsTable},
 	informationTables, viewTables, accessTables, pgTables, []table{pgSequences},
 ))
 

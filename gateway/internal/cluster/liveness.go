@@ -182,6 +182,14 @@ func (c *Client) RequestStatus() {
 	}
 }
 
+// Polled asks the workers for their status and returns the snapshot. It does not wait long for a slow worker.
+func (c *Client) Polled(ctx context.Context) *Snapshot {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	_ = c.statuses.ask(ctx) // fails only when ctx ends
+	return c.Current()
+}
+
 // bulkRows is from how many rows on a load is worth a status round of its own.
 const bulkRows = 4096
 

@@ -53,6 +53,9 @@ func (c *Client) Confirm(ctx context.Context) error {
 	return c.confirm(ctx, 0)
 }
 
+// Unconfirmed reports whether the meta group's quorum has failed to answer the last confirmation.
+func (c *Client) Unconfirmed() bool { return c.lease.noQuorum.Load() }
+
 // ConfirmAt is Confirm that also waits until Current includes every change up to a timestamp.
 //
 // A gateway that is alone applies its changes in order. Only a commit that is under way can

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skein/catalog"
+	"skein/gateway/internal/activity"
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
@@ -28,6 +29,7 @@ type Metrics struct {
 	Duration   *prometheus.HistogramVec // seconds per statement, by kind
 	Slow       *prometheus.CounterVec   // slow statements, by kind
 	RowsSent   prometheus.Counter       // rows streamed to clients
+	Activity   *activity.Recorder       // finished statements over time, except monitoring
 }
 
 // The log and the history of statements show at most this many bytes of a text.
@@ -125,6 +127,9 @@ func (e *Executor) ended(ctx context.Context, monitoring bool, id, kind, text st
 			Started: began, Took: took, Rows: rows, Code: code, Error: failure,
 		})
 	}
+	if !monitoring {
+		e.metrics.Activity.Add(began.Add(took), took, err != nil)
+	}
 	e.metrics.Statements.WithLabelValues(kind, string(code)).Inc()
 	e.metrics.Duration.WithLabelValues(kind).Observe(took.Seconds())
 	level, message := slog.LevelDebug, "statement ended"
@@ -175,6 +180,7 @@ func (e *Executor) LogFault(ctx context.Context, err error) {
 		id := f.ID
 		if id == "" {
 			id = cluster.NewID()
+			e.metrics.Activity.Add(time.Now(), time.Since(f.Began), true)
 			e.queries.History.Add(coordinator.EndedStatement{
 				ID: id, User: user, Kind: "refused", Text: clipped(f.Text, historyText),
 				Started: f.Began, Took: time.Since(f.Began), Code: code, Error: clipped(f.Recorded(), loggedText),

@@ -1,0 +1,246 @@
+package system
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"skein/catalog"
+)
+
+// healthTable has a row per check of the cluster. It needs neither a quorum nor any worker.
+var healthTable = define("health", fillHealth, text("name"), text("status"), number("value"), text("summary"), text("hint"))
+
+// ShowsHealth reports whether the workers should be asked for their status before a table is read.
+// An older status would lack the newest tablets.
+func ShowsHealth(t *catalog.Table) bool { return t == healthTable.descriptor }
+
+// The statuses of a check.
+const (
+	statusOK       = "ok"
+	statusWarning  = "warning"
+	statusCritical = "critical"
+	statusUnknown  = "unknown"
+)
+
+const (
+	// maxBackupAge is the age from which a backup is overdue. The alert rules use the same bound.
+	maxBackupAge = 36 * time.Hour
+	// A volume is nearly full if less than 1/freeShare of it is free.
+	freeShare = 10
+)
+
+// finding is the outcome of a check.
+type finding struct {
+	status        string
+	value         any // a number, nil for unknown
+	summary, hint string
+}
+
+var healthChecks = []struct {
+	name string
+	run  func(*State) finding
+}{
+	{"workers", (*State).checkWorkers},
+	{"meta_quorum", (*State).checkMetaQuorum},
+	{"tablet_quorums", (*State).checkTabletQuorums},
+	{"replicas", (*State).checkReplicas},
+	{"disk", (*State).checkDisk},
+	{"backup", (*State).checkBackup},
+}
+
+func fillHealth(s *State, r *rows) {
+	for _, check := range healthChecks {
+		f := finding{statusUnknown, nil, "This gateway has not read the cluster's metadata yet.", "Start a majority of the workers."}
+		if len(s.Meta.Nodes) > 0 {
+			f = check.run(s)
+		}
+		r.add(check.name, f.status, f.value, f.summary, orNull(f.hint))
+	}
+}
+
+func (s *State) silentWorkers() (nodes []catalog.NodeID) {
+	for _, n := range s.Meta.InUse() {
+		if s.worker(n.ID) == nil {
+			nodes = append(nodes, n.ID)
+		}
+	}
+	return nodes
+}
+
+func (s *State) checkWorkers() finding {
+	silent, all := s.silentWorkers(), len(s.Meta.InUse())
+	f := finding{statusOK, len(silent), fmt.Sprintf("%d of %s.", all-len(silent), counted(all, "worker answers", "workers answer")), ""}
+	if len(silent) > 0 {
+		f.status, f.hint = statusWarning, "Start each such worker, or check the network."
+		f.summary += fmt.Sprintf(" No answer from %s.", namedNodes(silent))
+	}
+	if len(silent) == all {
+		f.status = statusCritical
+	}
+	return f
+}
+
+func (s *State) checkMetaQuorum() finding {
+	const until = "Until then, definitions and users cannot change, and lost replicas are not replaced."
+	g := s.metaGroup()
+	if g.members == 0 {
+		return finding{statusUnknown, nil, "The meta group has not recorded its voters yet.", ""}
+	}
+	voters := fmt.Sprintf("%d of %s.", g.members-g.missing(), counted(g.members, "voter is up", "voters are up"))
+	switch c := g.condition(); {
+	case c == noQuorum:
+		return finding{statusCritical, g.missing(), "No quorum. " + voters, "Start a majority of the voters. " + until}
+	case c == noLeader:
+		return finding{statusCritical, g.missing(), "No leader. " + voters, "Check the network between the workers. " + until}
+	case s.Unconfirmed:
+		return finding{statusCritical, g.missing(), "The quorum does not answer this gateway. " + voters, "See the logs of the gateway and of " + namedNodes([]catalog.NodeID{g.leader}) + "."}
+	case c == degraded && 2*(g.missing()+1) >= g.members:
+		return finding{statusWarning, g.missing(), voters + " One more failure loses the quorum.", ""}
+	case c == degraded:
+		return finding{statusWarning, g.missing(), voters, ""}
+	}
+	return finding{statusOK, 0, fmt.Sprintf("%s Node %d leads.", voters, g.leader), ""}
+}
+
+// tabletTotals adds up the groups of all tablets.
+type tabletTotals struct {
+	tablets, replicas        int
+	conditions               map[condition]int
+	missing, stopped, behind int // replicas
+}
+
+func (s *State) tabletTotals() tabletTotals {
+	sum := tabletTotals{conditions: map[condition]int{}}
+	for _, t := range s.Meta.Tables {
+		for i := range t.Tablets {
+			g := s.tabletGroup(t, &t.Tablets[i])
+			sum.tablets++
+			sum.conditions[g.condition()]++
+			sum.replicas += max(g.members, g.wanted)
+			sum.missing += g.missing()
+			sum.stopped += len(g.stopped)
+			sum.behind += len(g.behind)
+		}
+	}
+	return sum
+}
+
+func (s *State) checkTabletQuorums() finding {
+	sum := s.tabletTotals()
+	lost, leaderless := sum.conditions[noQuorum], sum.conditions[noLeader]
+	summary := fmt.Sprintf("%d of %s", sum.tablets-lost-leaderless, counted(sum.tablets, "tablet is available", "tablets are available"))
+	faults := listed([]int{lost, leaderless, sum.conditions[degraded]}, "without a quorum", "without a leader", "degraded")
+	switch {
+	case lost+leaderless > 0:
+		return finding{statusCritical, lost + leaderless, summary + faults, "Statements that need an unavailable tablet fail. skein.ranges names the tables."}
+	case sum.conditions[degraded] > 0:
+		return finding{statusWarning, 0, summary + faults, ""}
+	}
+	return finding{statusOK, 0, summary + ".", ""}
+}
+
+func (s *State) checkReplicas() finding {
+	sum := s.tabletTotals()
+	// A stopped replica of a dropped or hidden table also keeps its worker from being ready.
+	unlisted := -sum.stopped
+	for _, w := range s.Status {
+		_, stopped, _ := s.holds(w)
+		unlisted += stopped
+	}
+	sum.replicas, sum.stopped = sum.replicas+unlisted, sum.stopped+unlisted
+	faulty := sum.missing + sum.stopped + sum.behind
+	summary := fmt.Sprintf("%d of %s", sum.replicas-faulty, counted(sum.replicas, "replica is up", "replicas are up"))
+	if faulty == 0 {
+		return finding{statusOK, 0, summary + ".", ""}
+	}
+	f := finding{statusWarning, faulty, summary + listed([]int{sum.missing, sum.stopped, sum.behind}, "missing", "stopped", "far behind"), ""}
+	if sum.stopped > 0 {
+		f.status, f.hint = statusCritical, "skein.replicas and the worker's /readyz tell the cause of a stop."
+	}
+	return f
+}
+
+func (s *State) checkDisk() finding {
+	f := finding{status: statusOK}
+	var low, nearlyFull, unknown []catalog.NodeID
+	least := int64(-1)
+	for _, n := range s.Meta.InUse() {
+		w := s.worker(n.ID)
+		switch {
+		case w == nil || w.VolumeBytes == 0:
+			unknown = append(unknown, n.ID)
+			continue
+		case w.LowDisk:
+			low = append(low, n.ID)
+		case w.FreeBytes < w.VolumeBytes/freeShare:
+			nearlyFull = append(nearlyFull, n.ID)
+		}
+		if least < 0 || w.FreeBytes < least {
+			least, f.value = w.FreeBytes, w.FreeBytes
+			f.summary = fmt.Sprintf("Least free space: %.1f GiB (%d%%) on node %d.", float64(least)/(1<<30), 100*least/w.VolumeBytes, n.ID)
+		}
+	}
+	for _, fault := range []struct { // The gravest is last.
+		nodes              []catalog.NodeID
+		status, text, hint string
+	}{
+		{unknown, statusUnknown, "Unknown", ""},
+		{nearlyFull, statusWarning, "Nearly full", "Enlarge the volume, add a worker or drop data."},
+		{low, statusCritical, "Too low to take rows", "Enlarge the volume, add a worker or drop data."},
+	} {
+		if len(fault.nodes) > 0 {
+			f.status, f.hint = fault.status, fault.hint
+			f.summary = strings.TrimSpace(fmt.Sprintf("%s on %s. %s", fault.text, namedNodes(fault.nodes), f.summary))
+		}
+	}
+	return f
+}
+
+func (s *State) checkBackup() finding {
+	if s.Meta.LastBackupUnixMS == 0 {
+		return finding{statusWarning, nil, "No backup is recorded.", "Run skein backup."}
+	}
+	taken := time.UnixMilli(s.Meta.LastBackupUnixMS)
+	age := max(time.Since(taken), 0)
+	f := finding{statusOK, int64(age.Seconds()), fmt.Sprintf("Taken %s ago, at %s UTC.", roughly(age), taken.UTC().Format("2006-01-02 15:04")), ""}
+	if age > maxBackupAge {
+		f.status, f.hint = statusWarning, "Check the job that runs skein backup."
+	}
+	return f
+}
+
+func roughly(d time.Duration) string {
+	switch {
+	case d < 2*time.Hour:
+		return counted(int(d.Minutes()), "minute", "minutes")
+	case d < 72*time.Hour:
+		return fmt.Sprintf("%d hours", int(d.Hours()))
+	}
+	return fmt.Sprintf("%d days", int(d.Hours()/24))
+}
+
+func counted(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}
+
+// listed ends a sentence with the counts that are not 0, as in "; 2 missing, 1 stopped.".
+func listed(counts []int, labels ...string) string {
+	var parts []string
+	for i, n := range counts {
+		if n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, labels[i]))
+		}
+	}
+	return "; " + strings.Join(parts, ", ") + "."
+}
+
+func namedNodes(nodes []catalog.NodeID) string {
+	if len(nodes) == 1 {
+		return "node " + nodeList(nodes)
+	}
+	return "nodes " + nodeList(nodes)
+}

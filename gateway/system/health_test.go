@@ -1,0 +1,91 @@
+package system
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+)
+
+// threeNodes is a healthy cluster. Node 1 leads the meta group and the only tablet.
+func threeNodes() *State {
+	s := twoNodes()
+	s.Meta.Nodes, s.Status, s.Meta.LastBackupUnixMS = nil, nil, time.Now().Add(-5*time.Hour).UnixMilli()
+	table := s.Meta.Tables[0]
+	table.Replicas, table.Tablets[0].Replicas = 3, nil
+	for id := catalog.NodeID(1); id <= 3; id++ {
+		s.Meta.Nodes = append(s.Meta.Nodes, consensus.NodeInfo{ID: id, Voter: true})
+		table.Tablets[0].Replicas = append(table.Tablets[0].Replicas, catalog.Replica{ID: uint64(id), Node: id})
+		s.Status = append(s.Status, &flightproto.WorkerStatus{
+			Node: id, MetaLeader: 1, FreeBytes: int64(60-id) << 30, VolumeBytes: 100 << 30,
+			Tablets: []flightproto.TabletStatus{{Tablet: 9, Table: 7, Leader: 1, Applied: 2 * maxLag}},
+		})
+	}
+	return s
+}
+
+func TestHealth(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change func(*State)
+		// statuses are those of workers, meta_quorum, tablet_quorums, replicas, disk and backup.
+		statuses, summary string
+		tablet            condition
+		missing           any
+	}{
+		"healthy": {func(*State) {}, "ok ok ok ok ok ok", "57.0 GiB (57%) on node 3", healthy, nil},
+		"a follower is down": {func(s *State) { s.Status = s.Status[:2] },
+			"warning warning warning warning unknown ok", "One more failure loses the quorum", degraded, "3"},
+		"the leader is down": {func(s *State) { s.Status = s.Status[1:] },
+			"warning critical critical warning unknown ok", "1 without a leader", noLeader, "1"},
+		"the leader has not noticed that it is alone": {func(s *State) { s.Status = s.Status[:1] },
+			"warning critical critical warning unknown ok", "No quorum. 1 of 3 voters", noQuorum, "2, 3"},
+		"all are down": {func(s *State) { s.Status = nil },
+			"critical critical critical warning unknown ok", "Unknown on nodes 1, 2, 3.", noQuorum, "1, 2, 3"},
+		"a worker is cut off from the others": {func(s *State) { s.Status[2].MetaLeader, s.Status[2].Tablets[0].Leader = 0, 0 },
+			"ok warning warning warning ok ok", "1 missing", degraded, "3"},
+		"the quorum confirms nothing": {func(s *State) { s.Unconfirmed = true },
+			"ok critical ok ok ok ok", "does not answer this gateway", healthy, nil},
+		"a single worker": {func(s *State) { s.Meta.Nodes = []consensus.NodeInfo{{ID: 1}} }, "ok ok ok ok ok ok", "1 of 1 voter is up", healthy, nil},
+		"a removed node": {func(s *State) {
+			s.Meta.Nodes = append(s.Meta.Nodes, consensus.NodeInfo{ID: 4, Voter: true, State: consensus.NodeRemoved})
+		}, "ok ok ok ok ok ok", "3 of 3 workers", healthy, nil},
+		"a replica does not run": {func(s *State) { s.Status[1].Tablets = nil }, "ok ok warning warning ok ok", "1 missing", degraded, "2"},
+		"a replica has no node":  {func(s *State) { s.Meta.Tables[0].Replicas = 5 }, "ok ok warning warning ok ok", "3 of 5 replicas", degraded, nil},
+		"a replica is behind":    {func(s *State) { s.Status[1].Tablets[0].Applied = 1 }, "ok ok warning warning ok ok", "1 far behind", degraded, nil},
+		"a replica has stopped":  {func(s *State) { s.Status[1].Tablets[0].Failure = "x" }, "ok ok warning critical ok ok", "1 stopped", degraded, nil},
+		"one has stopped and one is down": {func(s *State) { s.Status = s.Status[:2]; s.Status[1].Tablets[0].Failure = "x" },
+			"warning warning critical critical unknown ok", "1 missing, 1 stopped", noQuorum, "3"},
+		"a replica of a dropped table has stopped": {func(s *State) {
+			s.Status[1].Tablets = append(s.Status[1].Tablets, flightproto.TabletStatus{Tablet: 10, Failure: "x"})
+		}, "ok ok ok critical ok ok", "3 of 4 replicas are up; 1 stopped", healthy, nil},
+		"a nearly full disk": {func(s *State) { s.Status[0].FreeBytes = 9 << 30 }, "ok ok ok ok warning ok", "Nearly full on node 1", healthy, nil},
+		"a low disk and an unknown one": {func(s *State) { s.Status[0].LowDisk, s.Status[1].VolumeBytes = true, 0 },
+			"ok ok ok ok critical ok", "rows on node 1. Unknown on node 2.", healthy, nil},
+		"no backup": {func(s *State) { s.Meta.LastBackupUnixMS = 0 }, "ok ok ok ok ok warning", "No backup", healthy, nil},
+		"an old backup": {func(s *State) { s.Meta.LastBackupUnixMS -= 32 * time.Hour.Milliseconds() },
+			"ok ok ok ok ok warning", "37 hours ago", healthy, nil},
+		"no metadata": {func(s *State) { s.Meta.Nodes, s.Status = nil, nil },
+			"unknown unknown unknown unknown unknown unknown", "has not read", noQuorum, "1, 2, 3"},
+	} {
+		s := threeNodes()
+		tc.change(s)
+		joined := func(name string) string {
+			var texts []string
+			for _, value := range column(t, s, "health", name)[:6] {
+				texts = append(texts, value.(string))
+			}
+			return strings.Join(texts, " ")
+		}
+		if statuses, summary := joined("status"), joined("summary"); statuses != tc.statuses || !strings.Contains(summary, tc.summary) {
+			t.Errorf("%s: %s: %s", name, statuses, summary)
+		}
+		got := slices.Concat(column(t, s, "ranges", "health"), column(t, s, "ranges", "missing_nodes"))
+		if !slices.Equal(got, []any{string(tc.tablet), tc.missing}) {
+			t.Errorf("%s: the tablet has %v", name, got)
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package system
+
+import (
+	"fmt"
+	"strings"
+
+	"skein/catalog"
+)
+
+// condition is the health of a Raft group, as skein.ranges names it.
+type condition string
+
+const (
+	healthy  condition = "healthy"
+	degraded condition = "degraded"  // It serves, but a replica is missing, stopped or far behind.
+	noLeader condition = "no leader" // A majority could elect one.
+	noQuorum condition = "no quorum"
+)
+
+// maxLag is how many log entries a healthy replica may have yet to apply. The alert rules use the same bound.
+const maxLag = 5000
+
+// group is what the workers that answer have told about a Raft group.
+type group struct {
+	members, wanted int
+	leader          catalog.NodeID // 0 for none
+	// Each member is in at most one list. A silent member's worker does not answer. An absent one's
+	// does, but the member does not run there or does not know the leader.
+	silent, absent, stopped, behind []catalog.NodeID
+}
+
+func (g *group) condition() condition {
+	switch {
+	case 2*(len(g.silent)+len(g.stopped)) >= g.members: // A leader learns of this only after a timeout.
+		return noQuorum
+	case g.leader == 0:
+		return noLeader
+	case g.missing()+len(g.stopped)+len(g.behind) > 0:
+		return degraded
+	}
+	return healthy
+}
+
+// missing counts the members that are silent or absent, and those that have no node yet.
+func (g *group) missing() int { return len(g.silent) + len(g.absent) + max(g.wanted-g.members, 0) }
+
+// tabletGroup judges the replicas of a tablet.
+func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
+	g := group{members: len(tablet.Replicas), wanted: t.Replicas, leader: s.leader(s.Meta.Running(tablet))}
+	furthest := s.furthest(tablet)
+	for _, replica := range tablet.Replicas {
+		switch status := s.replica(replica.Node, tablet.ID); {
+		case s.worker(replica.Node) == nil:
+			g.silent = append(g.silent, replica.Node)
+		case status != nil && status.Failure != "":
+			g.stopped = append(g.stopped, replica.Node)
+		case status == nil || status.Leader == 0 && g.leader != 0:
+			g.absent = append(g.absent, replica.Node)
+		case furthest.Applied-status.Applied > maxLag:
+			g.behind = append(g.behind, replica.Node)
+		}
+	}
+	return g
+}
+
+// metaGroup judges the voters of the meta group.
+func (s *State) metaGroup() (g group) {
+	for _, w := range s.Status {
+		if w.MetaLeader == w.Node {
+			g.leader = w.Node
+		}
+	}
+	nodes := s.Meta.InUse()
+	for _, n := range nodes {
+		if !n.Voter && len(nodes) > 1 { // The worker of skein dev does not record its vote.
+			continue
+		}
+		g.members++
+		if w := s.worker(n.ID); w == nil {
+			g.silent = append(g.silent, n.ID)
+		} else if w.MetaLeader == 0 && g.leader != 0 {
+			g.absent = append(g.absent, n.ID)
+		}
+	}
+	return g
+}
+
+// nodeList is a list such as "1, 3".
+func nodeList(nodes []catalog.NodeID) string {
+	texts := make([]string, len(nodes))
+	for i, n := range nodes {
+		texts[i] = fmt.Sprint(uint64(n))
+	}
+	return strings.Join(texts, ", ")
+}
