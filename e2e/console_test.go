@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -34,7 +36,10 @@ type consoleReply struct {
 		Affected         int64
 		Cut              string
 		Writes, Analyzed bool
+		Whole            bool
+		Again            string
 	}
+	file  []byte
 	Error struct {
 		Code, Message, Hint string
 		Position            int
@@ -62,7 +67,14 @@ func (c *consoleTab) call(operation string, fields map[string]any) (reply consol
 		c.t.Fatal(err)
 	}
 	defer response.Body.Close()
-	if err := json.NewDecoder(response.Body).Decode(&reply); err != nil {
+	answer, err := io.ReadAll(response.Body)
+	harness.NoError(c.t, err)
+	if response.Header.Get("Content-Type") == "application/octet-stream" {
+		length, err := strconv.Atoi(string(answer[len(answer)-16:]))
+		harness.NoError(c.t, err)
+		reply.file, answer = answer[:length], answer[length:len(answer)-16]
+	}
+	if err := json.Unmarshal(answer, &reply); err != nil {
 		c.t.Fatalf("%s: %s: %v", operation, response.Status, err)
 	}
 	c.token, c.session = reply.Token, reply.Session

@@ -6,7 +6,9 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -108,6 +110,49 @@ func awaitValue(t *testing.T, c *client.Client, sql, want string) {
 	})
 }
 
+func TestBrowserSidebarAndDownload(t *testing.T) {
+	p := newBrowserTab(t)
+	server := harness.StartDev(t, ":memory:")
+	p.do(chromedp.Navigate("http://" + server.HTTP + "/#sql"))
+	p.see("#sidebar", "No tables or views")
+	p.run(`CREATE TABLE "Odd name" (id BIGINT PRIMARY KEY, "order" TEXT); CREATE VIEW latest AS SELECT max(id) AS id FROM "Odd name"`)
+	p.see("#sidebar summary", "latestview")
+	p.fill("#editor", "TABLE ")
+	p.click("#sidebar summary .link", "Odd name")
+	p.click("#sidebar summary", "Odd name")
+	p.click("#sidebar .columns .link", "order")
+	p.until(`(want) => { const got = document.querySelector("#editor").value; return got === want ? "" : got; }`, `TABLE public."Odd name""order"`)
+	p.run(`ALTER TABLE "Odd name" ADD COLUMN price DECIMAL(20, 2)`)
+	p.see("#sidebar .columns", "price")
+
+	expect := func(file string, lines int, part string) {
+		t.Helper()
+		if got := strings.Count(file, "\n"); got != lines || !strings.Contains(file, part) {
+			t.Errorf("the file has %d lines, want %d with %q: %.200s", got, lines, part, file)
+		}
+	}
+	p.run(`INSERT INTO "Odd name" SELECT 9007199254740992 + n, '=1+' || n, 1.5 FROM generate_series(1, 5000) AS g(n) RETURNING *`)
+	p.see("#output", "cut at 1000 rows")
+	p.count("#format option", 1)
+	expect(p.download("result.csv"), 5001, "\n9007199254745991,=1+4999,1.50\n")
+	p.run(`SELECT * FROM "Odd name" ORDER BY id`)
+	p.see("#rerun-remark", "Runs the query again")
+	p.screenshot("sidebar")
+	p.narrowScreenshot("sidebar-narrow")
+	p.fill("#editor", "SELECT 'the download is of the result, not of this text'")
+	expect(p.download("result.csv"), 5001, "\n9007199254740993,=1+1,1.50\n")
+	p.choose("#format", "spreadsheet")
+	expect(p.download("result.csv"), 5001, `"'=1+1"`)
+
+	p.run("SELECT 1 / (n - 900000) FROM generate_series(1, 1000000) AS g(n)")
+	p.see("#output th", "?column?")
+	p.click("#download", "")
+	p.see("#output .error", "22012")
+	if files, err := os.ReadDir(p.downloads); err != nil || len(files) > 0 {
+		t.Errorf("a failed download has left %v, %v", files, err)
+	}
+}
+
 func TestBrowserShowsMarkupAsText(t *testing.T) {
 	p := newBrowserTab(t)
 	server := harness.StartDev(t, ":memory:")
@@ -129,7 +174,12 @@ func TestBrowserShowsMarkupAsText(t *testing.T) {
 	p.click("#table-list .link", markup)
 	asText("dialog h2", "#columns td", "#definition pre")
 	p.click("dialog button", "Close")
+	harness.MustExec(t, c, fmt.Sprintf(`CREATE VIEW "v%s" AS SELECT %s AS a`, markup, literal))
+	p.fill("#view-list input", markup)
+	asText("#view-list .link", "#view-list code")
 	p.click("nav a", "SQL")
+	p.click("#sidebar summary", markup)
+	asText("#sidebar summary", "#sidebar .columns")
 	p.run("SELECT 1 FROM " + name + " AS a, " + name + ".missing")
 	asText("#output .error p")
 	p.run("SELECT * FROM " + name)
@@ -159,6 +209,15 @@ func TestBrowserLogin(t *testing.T) {
 	p.click("#running button.danger", "Cancel")
 	p.see("dialog .error", "42501")
 	p.until(`() => document.cookie + (localStorage.length || "")`)
+
+	harness.MustExec(t, ann, "REVOKE pg_all_access FROM PUBLIC; CREATE TABLE granted (a INT); CREATE TABLE private (a INT); GRANT SELECT ON granted TO bob")
+	p.click("dialog button", "Close")
+	p.click("nav a", "SQL")
+	p.see("#sidebar summary", "granted")
+	p.count("#sidebar summary", 1)
+	p.click("nav a", "Cluster")
+	p.see("#check-meta_quorum.good", "1 of 1")
+	p.click("nav a", "Queries")
 
 	p.do(chromedp.Reload())
 	p.see("#user", "bob")
@@ -199,9 +258,15 @@ func TestBrowserCluster(t *testing.T) {
 	p.see(".exchange", "24 rows")
 	p.screenshot("stages")
 
+	harness.MustExec(t, c, "CREATE VIEW far AS SELECT * FROM sightings WHERE km > 80; CREATE MATERIALIZED VIEW tags AS SELECT DISTINCT tag FROM sightings")
 	p.click("nav a", "Tables")
-	p.see("#table-list tr", "public.sightings120,000")
+	p.see("#table-list tr", "public.sightingshealthy120,000")
+	p.see("#view-list tr", "public.tagsmaterialized view")
 	p.screenshot("tables")
+	p.click("#view-list .link", "far")
+	p.see("#columns", "km")
+	p.see("#definition", "km > 80")
+	p.click("dialog button", "Close")
 	p.click("#table-list .link", "fixes")
 	p.see("#columns", "speed_kmh")
 	p.see("#definition", "CREATE TABLE")
@@ -217,7 +282,13 @@ func TestBrowserCluster(t *testing.T) {
 	p.count("#nodes .good", 3)
 	p.see("#jobs td", "split")
 	p.see("#tablets td", "node ")
+	p.see("#check-backup.warn", "No backup")
+	harness.MustExec(t, c, "CALL skein.record_backup(18000)")
+	p.see("#check-backup.good", "5 hours ago")
+	p.count("#health .tile.good:not(#check-disk)", 5)
+	p.see("#latency rect", "p95 ")
 	p.screenshot("cluster")
+	p.narrowScreenshot("cluster-narrow")
 	p.click("#tablets .link", "")
 	p.count("#replicas tbody tr", 3)
 	p.see("#replicas", "leader")
@@ -229,9 +300,31 @@ func TestBrowserCluster(t *testing.T) {
 	p.click("#tablets button", "Next")
 	p.count("#tablets tbody tr", 2)
 
+	harness.MustExec(t, c, "DROP TABLE wide")
+	p.fill("#tablets input[type=search]", "")
+	p.click("#tablets input[type=checkbox]", "")
+	p.see("#tablets", "No tablets match")
+
 	f.Workers[2].Kill()
 	p.see("#nodes .bad", "unreachable")
-	p.click("#tablets input[type=checkbox]", "")
-	p.see("#tablets .bad", "none")
+	p.see("#check-meta_quorum.warn", "2 of 3")
+	p.see("#check-disk:not(.good)", "Unknown on node 3")
+	p.see("#tablets .warn", "degraded")
+	p.see("#tablets .bad", "node 3 missing")
+	p.see("#check-tablet_quorums.warn", "degraded")
 	p.screenshot("failure")
+
+	f.Workers[1].Kill()
+	p.see("#check-meta_quorum.bad", "No quorum")
+	p.see("#tablets .bad", "no quorum")
+	p.count(".outdated", 0)
+	p.screenshot("no-quorum")
+
+	// What a silent gateway has said before is not presented as the truth.
+	harness.NoError(t, f.Gateways[0].Cmd.Process.Signal(syscall.SIGSTOP))
+	p.see("#health .status", "unknownWaiting")
+	p.screenshot("silent-gateway")
+	f.Gateways[0].Kill()
+	p.see("#health .error", "does not answer")
+	p.see("#health .status", "unknown")
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -23,8 +25,9 @@ var (
 
 // browserTab is a tab of a headless Chromium.
 type browserTab struct {
-	t   *testing.T
-	ctx context.Context
+	t         *testing.T
+	ctx       context.Context
+	downloads string // the directory of saved files
 }
 
 // newBrowserTab starts a browser. An uncaught exception in the page fails the test.
@@ -43,7 +46,13 @@ func newBrowserTab(t *testing.T) *browserTab {
 	ctx, closeTab := chromedp.NewContext(ctx)
 	t.Cleanup(stop)
 	t.Cleanup(closeTab)
-	p := &browserTab{t, ctx}
+	p := &browserTab{t, ctx, t.TempDir()}
+	p.do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{
+			Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: p.downloads,
+		})
+		return err
+	}))
 	p.do(chromedp.EmulateViewport(1200, 760))
 	messages, ended := chromedp.Console(ctx), make(chan struct{})
 	go func() {
@@ -133,6 +142,38 @@ func (p *browserTab) run(sql string) {
 	p.see("#run", "Run")
 	p.fill("#editor", sql)
 	p.do(chromedp.KeyEvent(kb.Enter, chromedp.KeyModifiers(kb.ModifierCtrl)))
+}
+
+// download clicks the button and returns the file that the browser saves.
+func (p *browserTab) download(name string) string {
+	p.t.Helper()
+	path := filepath.Join(p.downloads, name)
+	p.click("#download", "")
+	var data []byte
+	harness.Eventually(p.t, "the download", func(context.Context) (err error) {
+		if data, err = os.ReadFile(path); err == nil && len(data) == 0 {
+			return errors.New("the browser has only reserved the name")
+		}
+		return err
+	})
+	harness.NoError(p.t, os.Remove(path))
+	return string(data)
+}
+
+// choose selects an option of a list.
+func (p *browserTab) choose(selector, value string) {
+	p.t.Helper()
+	p.fill(selector, value)
+	p.until(`(selector) => { document.querySelector(selector).dispatchEvent(new Event("change")); return ""; }`, selector)
+}
+
+// narrowScreenshot checks that the page fits a phone's width.
+func (p *browserTab) narrowScreenshot(name string) {
+	p.t.Helper()
+	p.do(chromedp.EmulateViewport(390, 760))
+	p.until(`() => document.documentElement.scrollWidth <= 390 ? "" : "the page is too wide: " + document.documentElement.scrollWidth`)
+	p.screenshot(name)
+	p.do(chromedp.EmulateViewport(1200, 760))
 }
 
 func (p *browserTab) login(user, password string) {

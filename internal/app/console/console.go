@@ -5,6 +5,7 @@ import (
 	"embed"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -15,6 +16,7 @@ import (
 
 	"skein/flightproto"
 	"skein/gateway/session"
+	"skein/internal/files/writer"
 	"skein/sqlstate"
 )
 
@@ -56,7 +58,10 @@ func New(hosts []string) (*Console, error) {
 	for name, op := range map[string]operation{
 		"login": c.login, "open": c.openSession, "close": c.closeSession, "query": c.query, "plan": c.plan,
 	} {
-		c.mux.HandleFunc("POST /console/api/"+name, func(w http.ResponseWriter, r *http.Request) { c.call(w, r, op) })
+		c.mux.HandleFunc("POST /console/api/"+name, func(w http.ResponseWriter, r *http.Request) { c.call(w, r, op, false) })
+	}
+	for name, op := range map[string]operation{"execute": c.execute, "download": c.download} {
+		c.mux.HandleFunc("POST /console/api/"+name, func(w http.ResponseWriter, r *http.Request) { c.call(w, r, op, true) })
 	}
 	return c, nil
 }
@@ -81,12 +86,15 @@ type request struct {
 	Token string `json:"token"` // of the login, "" for none
 	// Session is the session token, "" to start a session. A call without the field
 	// runs outside any session.
-	Session  *string  `json:"session"`
-	User     string   `json:"user"`
-	Password string   `json:"password"`
-	SQL      string   `json:"sql"`
-	Params   []string `json:"params"`
-	Analyze  bool     `json:"analyze"`
+	Session  *string       `json:"session"`
+	User     string        `json:"user"`
+	Password string        `json:"password"`
+	SQL      string        `json:"sql"`
+	Params   []string      `json:"params"`
+	Analyze  bool          `json:"analyze"`
+	Format   writer.Format `json:"format"`
+
+	file *fileStream // nil unless the call sends a file
 }
 
 // response is the body of the answer. The tokens replace those of the request, also
@@ -112,7 +120,10 @@ type failure struct {
 type operation func(context.Context, *request) (any, error)
 
 // call answers a request with an operation. An error of the gateway has status 200.
-func (c *Console) call(w http.ResponseWriter, r *http.Request, op operation) {
+//
+// With withFile, the body has three parts: the file, the JSON, and the file's length in 16 digits.
+// The JSON comes second because only the end of a statement tells its outcome and its tokens.
+func (c *Console) call(w http.ResponseWriter, r *http.Request, op operation, withFile bool) {
 	// A statement may outlast the server's deadlines, so they cover only the transfers.
 	// Setting a deadline fails only on a closed connection.
 	conn := http.NewResponseController(w)
@@ -140,6 +151,11 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request, op operation) {
 	_ = conn.SetReadDeadline(time.Time{})
 	_ = conn.SetWriteDeadline(time.Time{})
 
+	w.Header().Set("Content-Type", "application/json")
+	if withFile {
+		w.Header().Set("Content-Type", "application/octet-stream")
+		req.file = &fileStream{w: w}
+	}
 	who := &caller{address: r.RemoteAddr, token: req.Token, session: req.Session}
 	result, err := op(withCaller(r.Context(), who), &req)
 	reply := response{Token: who.token, Session: who.session}
@@ -154,8 +170,10 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request, op operation) {
 		reply.Result = result
 	}
 	_ = conn.SetWriteDeadline(time.Now().Add(transferTimeout))
-	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(reply) // fails only if the browser has gone
+	if withFile {
+		fmt.Fprintf(w, "%016d", req.file.bytes)
+	}
 }
 
 // sqlError returns a copy of the SQL error in an error or in a gRPC status.

@@ -93,16 +93,21 @@ func (c *Console) explain(ctx context.Context, prefix, sql string) (json.RawMess
 }
 
 // writes reports whether a statement changes or locks a table, or changes a sequence.
-// The syntax tree has every call of a sequence function, because a view cannot contain one.
 func writes(tree *pgquery.Node, plan json.RawMessage) (bool, error) {
+	var p struct{ Statement, Table string }
+	err := json.Unmarshal(plan, &p)
+	return !strings.EqualFold(p.Statement, "select") || p.Table != "" || callsSequence(tree), err
+}
+
+// callsSequence reports whether a statement changes a sequence. The syntax tree has every call of a
+// sequence function, because a view cannot contain one.
+func callsSequence(tree *pgquery.Node) bool {
 	for _, call := range parse.FindAll[*pgquery.FuncCall](tree) {
 		for _, part := range call.GetFuncname() {
 			if name := strings.ToLower(part.GetString_().GetSval()); name == "nextval" || name == "setval" {
-				return true, nil
+				return true
 			}
 		}
 	}
-	var p struct{ Statement, Table string }
-	err := json.Unmarshal(plan, &p)
-	return !strings.EqualFold(p.Statement, "select") || p.Table != "", err
+	return false
 }

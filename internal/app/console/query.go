@@ -10,7 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"skein/internal/base/notice"
+	"skein/columnar"
 	"skein/sqlstate"
 )
 
@@ -24,11 +24,24 @@ func (c *Console) query(ctx context.Context, req *request) (any, error) {
 
 // run executes a statement or a script. It cancels a query whose result is cut.
 func (c *Console) run(ctx context.Context, sql string, params []string) (*result, error) {
+	out := &result{}
+	return out, c.read(ctx, sql, params, out)
+}
+
+// sink receives the outcome of a statement: either updated, or start and then add for each batch.
+type sink interface {
+	updated(rows int64, schema *arrow.Schema)
+	start(*arrow.Schema) error
+	add(*columnar.Batch) (more bool, err error)
+}
+
+// read executes a statement or a script. It cancels a query when the sink wants no more.
+func (c *Console) read(ctx context.Context, sql string, params []string, out sink) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	prepared, err := c.client.Prepare(ctx, sql)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
@@ -42,43 +55,51 @@ func (c *Console) run(ctx context.Context, sql string, params []string) (*result
 	}
 	info, err := prepared.Execute(ctx) // also an update, whose own call returns no notices
 	if err != nil {
-		return nil, err
+		return err
 	}
 	schema, err := flight.DeserializeSchema(info.GetSchema(), memory.DefaultAllocator)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if update, _ := prepared.IsUpdate(); update {
-		return &result{Affected: info.GetTotalRecords(), Notices: notice.Of(schema)}, nil
+		out.updated(info.GetTotalRecords(), schema)
+		return nil
 	}
-	out := newResult(schema)
+	if err := out.start(schema); err != nil {
+		return err
+	}
 	for _, endpoint := range info.GetEndpoint() {
-		if err := c.fetch(ctx, endpoint, out); err != nil || out.Cut != "" {
-			return out, err
+		if more, err := c.fetch(ctx, endpoint, out); err != nil || !more {
+			return err
 		}
 	}
-	return out, nil
+	return nil
 }
 
-// fetch adds the rows of an endpoint to a result, until the result is cut.
-func (c *Console) fetch(ctx context.Context, endpoint *flight.FlightEndpoint, out *result) error {
+// fetch passes the rows of an endpoint to a sink, while that wants more.
+func (c *Console) fetch(ctx context.Context, endpoint *flight.FlightEndpoint, out sink) (more bool, err error) {
 	if len(endpoint.GetLocation()) > 0 {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "the console cannot fetch rows directly from workers").
+		return false, sqlstate.New(sqlstate.FeatureNotSupported, "the console cannot fetch rows directly from workers").
 			WithHint("Run SET skein.direct_endpoints = off.")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	reader, err := c.client.DoGet(ctx, endpoint.GetTicket())
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer reader.Release()
-	for out.Cut == "" && reader.Next() {
-		if err := out.add(reader.RecordBatch()); err != nil {
-			return err
+	for reader.Next() {
+		var importer columnar.Importer
+		batch, err := importer.FromRecord(reader.RecordBatch(), nil)
+		if err != nil {
+			return false, err
+		}
+		if more, err := out.add(batch); err != nil || !more {
+			return false, err
 		}
 	}
-	return reader.Err()
+	return true, reader.Err()
 }
 
 // textRecord returns one row with a text column for each value.

@@ -38,27 +38,26 @@ type column struct {
 	Number bool   `json:"number"`
 }
 
-func newResult(schema *arrow.Schema) *result {
-	r := &result{Columns: []column{}, Rows: [][]*string{}, Notices: notice.Of(schema)}
+func (r *result) updated(rows int64, schema *arrow.Schema) {
+	r.Affected, r.Notices = rows, notice.Of(schema)
+}
+
+func (r *result) start(schema *arrow.Schema) error {
+	r.Columns, r.Rows, r.Notices = []column{}, [][]*string{}, notice.Of(schema)
 	for _, f := range schema.Fields() {
 		name, _ := f.Metadata.GetValue(flightsql.TypeNameKey)
 		r.Columns = append(r.Columns, column{Name: f.Name, Type: name, Number: writer.IsNumber(f.Type)})
 	}
-	return r
+	return nil
 }
 
 // add appends the rows of a batch, up to a limit. The values that cross the byte limit
 // are shortened and end in an ellipsis.
-func (r *result) add(record arrow.RecordBatch) error {
-	var importer columnar.Importer
-	batch, err := importer.FromRecord(record, nil)
-	if err != nil {
-		return err
-	}
+func (r *result) add(batch *columnar.Batch) (more bool, err error) {
 	printers := make([]writer.Printer, len(batch.Cols))
 	for i, v := range batch.Cols {
 		if printers[i], err = writer.NewPrinter(v); err != nil {
-			return err
+			return false, err
 		}
 	}
 	byteLimit := fmt.Sprintf("%d MiB", maxBytes>>20)
@@ -66,11 +65,11 @@ func (r *result) add(record arrow.RecordBatch) error {
 	for row := range batch.Len {
 		if len(r.Rows) == maxRows {
 			r.Cut = fmt.Sprintf("%d rows", maxRows)
-			return nil
+			return false, nil
 		}
 		if r.bytes += cellBytes * len(batch.Cols); r.bytes > maxBytes {
 			r.Cut = byteLimit
-			return nil
+			return false, nil
 		}
 		cells := make([]*string, len(batch.Cols))
 		for i, v := range batch.Cols {
@@ -86,8 +85,8 @@ func (r *result) add(record arrow.RecordBatch) error {
 			r.bytes += len(*cells[i])
 		}
 		if r.Rows = append(r.Rows, cells); r.Cut != "" {
-			return nil
+			return false, nil
 		}
 	}
-	return nil
+	return true, nil
 }

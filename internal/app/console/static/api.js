@@ -7,20 +7,30 @@ export const mark = "/* console */";
 export const hasLogin = () => sessionStorage.getItem("token") !== null;
 export const forgetLogin = () => sessionStorage.removeItem("token");
 
+// read returns the reply in a response. A file precedes the reply, and its length follows in 16 digits.
+async function read(response) {
+  if (response.headers.get("Content-Type") === "application/json") return response.json();
+  const body = await response.blob(), length = Number(await body.slice(-16).text());
+  const reply = JSON.parse(await body.slice(length, -16).text());
+  if (reply.result) reply.result.file = body.slice(0, length);
+  return reply;
+}
+
 // call returns the result of an operation, or throws an error with the server's fields.
 // It runs in session, if given, and updates that object. The window receives the event
-// "unauthenticated" if the gateway wants a login.
+// "unauthenticated" if the gateway wants a login. A file that comes with the result is its field file.
 export async function call(operation, fields, { session, signal, keepalive } = {}) {
   const token = sessionStorage.getItem("token") ?? "";
   const body = JSON.stringify({ ...fields, token, session: session?.token });
-  let response;
+  let response, reply;
   try {
     response = await fetch(`console/api/${operation}`, { method: "POST", headers: { "Content-Type": "application/json" }, body, signal, keepalive });
+    if (response.ok) reply = await read(response);
   } catch (error) {
-    throw signal?.aborted ? error : new Error("The server does not answer. Check that Skein is running.");
+    if (signal?.aborted && signal.reason.name !== "TimeoutError") throw error;
+    throw new Error(response ? "The answer is incomplete: the connection has ended, or the browser has no room for it." : "The server does not answer. Check that Skein is running.");
   }
   if (!response.ok) throw new Error(await response.text());
-  const reply = await response.json();
   const current = token === (sessionStorage.getItem("token") ?? "");
   if (current && reply.token) sessionStorage.setItem("token", reply.token);
   if (session) Object.assign(session, { token: reply.session, inTransaction: reply.in_transaction });
@@ -31,7 +41,7 @@ export async function call(operation, fields, { session, signal, keepalive } = {
 
 // select runs a query of a view outside the editor's session. It returns an object per row.
 export async function select(sql, ...params) {
-  const result = await call("query", { sql: `${mark} ${sql}`, params });
+  const result = await call("query", { sql: `${mark} ${sql}`, params }, { signal: AbortSignal.timeout(60e3) });
   const rows = result.rows.map((row) => Object.fromEntries(result.columns.map((c, i) => [c.name, row[i]])));
   return Object.assign(rows, { cut: result.cut });
 }

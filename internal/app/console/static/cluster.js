@@ -1,6 +1,8 @@
-// The cluster view: nodes, tablets and jobs.
+// The cluster view: health, load, nodes, tablets and jobs.
 import { select } from "./api.js";
-import { badge, bytes, count, duration, el, link, modal, moment } from "./dom.js";
+import { activity } from "./charts.js";
+import { badge, bytes, count, duration, el, link, modal, moment, tabletHealth } from "./dom.js";
+import { health } from "./health.js";
 import { panel, tableMatches, tableName, view } from "./panel.js";
 
 const node = (id) => `node ${id}`;
@@ -47,19 +49,29 @@ function showReplicas(tablet) {
   replicas.refresh();
 }
 
+function replicaNodes(all, tablet) {
+  const among = (list, id) => list?.split(", ").includes(id);
+  return all.split(", ").sort((a, b) => a - b).map((id) => {
+    const fault = among(tablet.missing_nodes, id) ? "missing" : among(tablet.stopped_nodes, id) && "stopped";
+    return fault ? badge(`node ${id} ${fault}`, "bad") : badge(id);
+  });
+}
+
 const troubled = el("input", { type: "checkbox" });
 const tablets = panel({
   id: "tablets", title: "Tablets", empty: "No tablets match.", search: "Filter by table",
-  controls: [el("label", {}, troubled, "Only with lag, a stopped replica or no leader")],
-  load: ({ page, filter }) => select(`SELECT *, ${tableName} AS name, count(*) OVER () AS total FROM skein.ranges
-    WHERE ${tableMatches} ${troubled.checked ? "AND (lag > 0 OR stopped_nodes IS NOT NULL OR leader_node IS NULL)" : ""} ORDER BY name, tablet_id ${page}`, filter),
+  controls: [el("label", {}, troubled, "Only those that are not healthy")],
+  load: ({ page, filter }) => select(`SELECT *, ${tableName} AS name, CASE WHEN missing_nodes IS NULL THEN lag END AS known_lag,
+    count(*) OVER () AS total FROM skein.ranges
+    WHERE ${tableMatches} ${troubled.checked ? "AND health <> 'healthy'" : ""} ORDER BY health = 'healthy', health = 'degraded', name, tablet_id ${page}`, filter),
   columns: [
     { title: "Tablet", key: "tablet_id", show: (id) => link(id, () => showReplicas(id)) },
     { title: "Table", key: "name" },
+    { title: "Health", key: "health", show: tabletHealth },
     { title: "Range", key: "partitioning", show: (kind, t) => ((t.range_low ?? t.range_high) === null ? kind : `${kind} ${t.range_low ?? "…"} to ${t.range_high ?? "…"}`) },
     { title: "Leader", key: "leader_node", show: node, missing: () => badge("none", "bad") },
-    { title: "Replica nodes", key: "replica_nodes", show: (all, t) => (t.stopped_nodes ? badge(`${all} (stopped: ${t.stopped_nodes})`, "bad") : all) },
-    lag, ...size,
+    { title: "Replica nodes", key: "replica_nodes", class: "replicas", show: replicaNodes },
+    { ...lag, key: "known_lag" }, ...size,
   ],
 });
 
@@ -75,4 +87,4 @@ const jobs = panel({
   ],
 });
 
-export const cluster = { ...view(nodes, tablets, jobs), every: 5000 };
+export const cluster = { ...view(health, activity, nodes, tablets, jobs), every: 5000 };

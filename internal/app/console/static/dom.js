@@ -23,6 +23,7 @@ export const el = (tag, attributes = {}, ...children) => fill(document.createEle
 export const svg = (tag, attributes = {}, ...children) => fill(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
 
 export const badge = (text, tone = "") => el("span", { class: `badge ${tone}` }, text);
+export const tabletHealth = (health) => badge(health, { healthy: "good", degraded: "warn" }[health] ?? "bad");
 export const note = (...text) => el("p", { class: "note" }, ...text);
 export const link = (text, click) => el("button", { class: "link", click }, text);
 

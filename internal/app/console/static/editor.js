@@ -1,7 +1,9 @@
-// The SQL view: an editor with a session of its own, and a result grid.
+// The SQL view: an editor with a session of its own, a sidebar and a result grid.
 import { call } from "./api.js";
 import { badge, duration, el, errorBox, grid, note, plural } from "./dom.js";
+import { downloadControls } from "./download.js";
 import { stageGraph } from "./graph.js";
+import { sidebar } from "./sidebar.js";
 
 // The session is in memory only, so a duplicated tab does not share its transaction.
 let session = { token: "" };
@@ -23,38 +25,52 @@ const actions = [
 const cancel = el("button", { id: "cancel", class: "danger", hidden: true, click: () => abort.abort() }, "Cancel");
 const transaction = el("span", { id: "transaction", hidden: true, title: "Its changes are rolled back unless you run COMMIT." }, badge("Transaction open", "warn"));
 const output = el("section", { id: "output", class: "card", hidden: true });
+const schema = sidebar((name) => {
+  text.focus();
+  text.setRangeText(name, text.selectionStart, text.selectionEnd, "end");
+});
 
 function setRunning(controller) {
   abort = controller;
-  for (const button of actions) button.disabled = abort !== null;
+  for (const button of [...actions, ...output.querySelectorAll("#download")]) button.disabled = abort !== null;
   cancel.hidden = abort === null;
   transaction.hidden = !session.inTransaction;
   output.ariaBusy = abort !== null;
 }
 
-// execute passes the selection, or else the whole text, to action and shows the nodes that it returns.
-async function execute(action) {
-  const sql = text.value.slice(text.selectionStart, text.selectionEnd) || text.value;
+// execute passes sql to action, and shows the nodes that it returns in place. By default sql is the
+// selection, or else the whole text.
+async function execute(action, place = output, sql = text.value.slice(text.selectionStart, text.selectionEnd) || text.value) {
   if (abort || !sql.trim()) return;
   setRunning(new AbortController());
-  output.hidden = false;
-  output.replaceChildren(note("Running…"));
+  place.hidden = false;
+  place.replaceChildren(note("Running…"));
   try {
     if (!session.token) await call("open", {}, { session });
-    output.replaceChildren(...(await action(sql, { session, signal: abort.signal })));
+    place.replaceChildren(...(await action(sql, { session, signal: abort.signal })));
   } catch (error) {
     const cancelled = { code: "57014", message: "the statement was cancelled", detail: "A write that had reached its commit stays committed." };
-    output.replaceChildren(errorBox(abort.signal.aborted ? cancelled : error, sql));
+    place.replaceChildren(errorBox(abort.signal.aborted ? cancelled : error, sql));
     // A cancelled script may have begun or ended a transaction. The next statement reports any failure.
     if (abort.signal.aborted) await call("open", {}, { session }).catch(() => {});
   }
   setRunning(null);
 }
 
-function run() {
-  execute(async (sql, options) => {
+// fetchFile runs a query again and returns its rows as a file. It shows a failure in place.
+async function fetchFile(query, format, place) {
+  let file;
+  await execute(async (sql, options) => {
+    ({ file } = await call("download", { sql, format }, options));
+    return [];
+  }, place, query);
+  return file;
+}
+
+async function run() {
+  await execute(async (sql, options) => {
     const began = performance.now();
-    const result = await call("query", { sql }, options);
+    const result = await call("execute", { sql }, options);
     const took = duration(performance.now() - began);
     const notices = (result.notices ?? []).map((line) => el("p", { class: "note notice" }, badge("Notice", "warn"), " ", line));
     if (!result.columns) {
@@ -65,9 +81,13 @@ function run() {
       key, title: [c.name, el("small", {}, c.type.toLowerCase())], class: c.number ? "number" : null,
       missing: () => el("span", { class: "null" }, "NULL"),
     }));
-    const cut = result.cut && badge(`The result is cut at ${result.cut}. Use skein sql to get all of it.`, "warn");
-    return [note(`${plural(result.rows.length, "row")} in ${took} `, cut), ...notices, el("div", { class: "scroll result", tabindex: 0 }, grid(columns, result.rows))];
+    const cut = result.cut && badge(`The grid is cut at ${result.cut}`, "warn");
+    const progress = el("div");
+    const bar = el("div", { class: "bar" }, el("span", { class: "muted" }, `${plural(result.rows.length, "row")} in ${took}`), cut,
+      el("span", { class: "end" }), downloadControls(result, (format) => fetchFile(result.again, format, progress)));
+    return [bar, progress, ...notices, el("div", { class: "scroll result", tabindex: 0 }, grid(columns, result.rows))];
   });
+  schema.update();
 }
 
 function explain(analyze) {
@@ -92,6 +112,10 @@ addEventListener("beforeunload", (event) => { if (session.inTransaction) event.p
 
 const help = el("span", { class: "muted end" }, "Ctrl-Enter runs the selection, or all statements");
 export const sql = {
-  node: el("div", {}, el("section", { class: "card" }, text, el("div", { class: "bar" }, actions, cancel, transaction, help)), output),
-  refresh: () => text.focus(),
+  node: el("div", { class: "workbench" },
+    el("section", { class: "card" }, text, el("div", { class: "bar" }, actions, cancel, transaction, help)), output, schema.node),
+  poll() {
+    text.focus();
+    schema.update();
+  },
 };

@@ -9,12 +9,12 @@ import { tables } from "./tables.js";
 const views = new Map(Object.entries({ "#cluster": cluster, "#tables": tables, "#queries": queries, "#sql": sql }));
 const $ = (selector) => document.querySelector(selector);
 const form = $("#login");
-let user, timer, round = 0, collected = 0;
+let user, timer, collected = 0;
 
 // refresh updates the current view, and repeats that while the page is visible.
-async function refresh() {
+function refresh() {
   clearTimeout(timer);
-  const mine = ++round, view = views.get(location.hash) ?? cluster;
+  const view = views.get(location.hash) ?? cluster;
   if (user === undefined || !form.hidden) return;
   for (const a of document.querySelectorAll("nav a")) a.ariaCurrent = views.get(a.hash) === view ? "page" : null;
   if (!view.node.isConnected) $("main").replaceChildren(view.node);
@@ -23,8 +23,8 @@ async function refresh() {
     collected = Date.now();
     collectRecent().catch(() => {}); // The queries view reports a lasting failure.
   }
-  await view.refresh();
-  if (view.every && mine === round) timer = setTimeout(refresh, view.every);
+  view.poll(view.every);
+  if (view.every) timer = setTimeout(refresh, view.every);
 }
 
 function showLogin(shown, error) {

@@ -1,11 +1,22 @@
-// The tables view: sizes, and the schema of one table.
+// The tables view: tables with their sizes, views, and the schema of each.
 import { select } from "./api.js";
-import { bytes, count, el, link, modal } from "./dom.js";
+import { badge, bytes, count, el, link, modal, tabletHealth } from "./dom.js";
 import { panel, tableMatches, tableName, view } from "./panel.js";
+
+const allViews = `(SELECT schemaname AS table_schema, viewname AS table_name, viewowner AS owner, definition, 'view' AS kind, true AS ispopulated FROM pg_catalog.pg_views
+  UNION ALL SELECT schemaname, matviewname, matviewowner, definition, 'materialized view', ispopulated FROM pg_catalog.pg_matviews) AS v`;
+// The health of a table is that of its worst tablet. The names sort in that order, except for healthy.
+const tableHealth = `(SELECT table_schema, table_name, coalesce(max(nullif(health, 'healthy')), 'healthy') AS health FROM skein.ranges GROUP BY 1, 2) AS h`;
+const name = (title) => ({ title, key: "name", show: (text, table) => link(text, () => showSchema(table)) });
+const stored = (missing) => [
+  { title: "Health", key: "health", show: tabletHealth, missing },
+  { title: "Rows", key: "row_count", class: "number", show: count, missing },
+  { title: "Size", key: "bytes", class: "number", show: bytes, missing },
+];
 
 function showSchema(table) {
   const from = (source, rest = "") => select(`${source} WHERE table_schema = $1 AND table_name = $2 ${rest}`, table.table_schema, table.table_name);
-  const empty = "The table no longer exists, or is hidden from this user.";
+  const empty = "It no longer exists, or is hidden from this user.";
   const schema = view(
     panel({
       id: "columns", title: "Columns", empty,
@@ -19,7 +30,7 @@ function showSchema(table) {
       ],
     }),
     panel({
-      id: "definition", title: "Definition", empty, load: () => from("SELECT ddl FROM skein.tables"),
+      id: "definition", title: "Definition", empty, load: () => from(table.kind === "view" ? `SELECT definition AS ddl FROM ${allViews}` : "SELECT ddl FROM skein.tables"),
       columns: [{ title: "SQL", key: "ddl", show: (ddl) => el("pre", {}, ddl) }],
     }));
   modal(table.name, schema.node);
@@ -31,12 +42,11 @@ const list = panel({
   id: "table-list", title: "Tables", empty: "No tables match.", search: "Filter by name",
   controls: [el("label", {}, largestFirst, "Largest first")],
   load: ({ page, filter }) => select(`SELECT table_schema, table_name, ${tableName} AS name, row_count, bytes, tablets, replicas,
-    partition_kind, partition_columns, primary_key, count(*) OVER () AS total FROM skein.tables
-    WHERE ${tableMatches} ORDER BY ${largestFirst.checked ? "bytes DESC NULLS LAST," : ""} name ${page}`, filter),
+    partition_kind, partition_columns, primary_key, health, count(*) OVER () AS total
+    FROM skein.tables LEFT JOIN ${tableHealth} USING (table_schema, table_name) LEFT JOIN ${allViews} USING (table_schema, table_name)
+    WHERE kind IS NULL AND ${tableMatches} ORDER BY ${largestFirst.checked ? "bytes DESC NULLS LAST," : ""} name ${page}`, filter),
   columns: [
-    { title: "Table", key: "name", show: (name, table) => link(name, () => showSchema(table)) },
-    { title: "Rows", key: "row_count", class: "number", show: count },
-    { title: "Size", key: "bytes", class: "number", show: bytes },
+    name("Table"), ...stored(),
     { title: "Tablets", key: "tablets", class: "number", show: count },
     { title: "Replicas", key: "replicas", class: "number" },
     { title: "Partitioning", key: "partition_kind", show: (kind, t) => (t.partition_columns ? `${kind} (${t.partition_columns})` : kind) },
@@ -44,4 +54,17 @@ const list = panel({
   ],
 });
 
-export const tables = { ...view(list), every: 10000 };
+const views = panel({
+  id: "view-list", title: "Views", empty: "No views match.", search: "Filter by name",
+  load: ({ page, filter }) => select(`SELECT table_schema, table_name, ${tableName} AS name, kind, owner, ispopulated, left(definition, 300) AS query,
+    health, row_count, bytes, count(*) OVER () AS total
+    FROM ${allViews} LEFT JOIN skein.tables USING (table_schema, table_name) LEFT JOIN ${tableHealth} USING (table_schema, table_name)
+    WHERE table_schema NOT IN ('information_schema', 'pg_catalog', 'skein') AND ${tableMatches} ORDER BY name ${page}`, filter),
+  columns: [
+    name("View"), { title: "Kind", key: "kind", show: (kind, v) => [kind, v.ispopulated === "false" && [" ", badge("not populated", "warn")]].flat() },
+    { title: "Owner", key: "owner" }, ...stored(() => ""),
+    { title: "Query", key: "query", class: "sql", show: (query) => el("code", {}, query) },
+  ],
+});
+
+export const tables = { ...view(list, views), every: 10000 };
