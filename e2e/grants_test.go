@@ -34,13 +34,13 @@ type guarded struct {
 	files, audits string
 }
 
-func startGuarded(t *testing.T) *guarded {
+func startGuarded(t *testing.T, args ...string) *guarded {
 	data := t.TempDir()
 	g := &guarded{t: t, files: t.TempDir(), audits: filepath.Join(t.TempDir(), "audit.log")}
 	open := harness.StartDev(t, data)
 	harness.MustExec(t, harness.Dial(t, open.Flight), "CREATE USER ann SUPERUSER PASSWORD 'a'; CREATE USER bob PASSWORD 'b'; REVOKE pg_all_access FROM PUBLIC")
 	open.Stop()
-	g.server = harness.StartDev(t, data, "--auth", "users", "--audit-log", g.audits, "--file-roots", g.files)
+	g.server = harness.StartDev(t, data, append(args, "--auth", "users", "--audit-log", g.audits, "--file-roots", g.files)...)
 	g.ann = harness.DialAs(t, g.server.Flight, client.Access{User: "ann", Password: "a"})
 	g.bob = harness.DialAs(t, g.server.Flight, client.Access{User: "bob", Password: "b"})
 	g.flight = sessionClient(t, g.server.Flight)

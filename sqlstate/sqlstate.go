@@ -97,6 +97,7 @@ const (
 	AmbiguousFunction       Code = "42725"
 	DiskFull                Code = "53100"
 	OutOfMemory             Code = "53200"
+	TooManyConnections      Code = "53300"
 	TooManyRequests         Code = "53400"
 	ProgramLimitExceeded    Code = "54000"
 	ObjectNotInState        Code = "55000"

@@ -9,6 +9,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/fingerprint"
+	"skein/internal/exec/mem"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -95,7 +96,7 @@ func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 		id:              request.GetQueryId(),
 		snapshot:        request.GetSnapshot(),
 		metadataVersion: request.GetMetadataVersion(),
-		budget:          exec.NewBudget("query", limit, s.budget).Until(ctx),
+		budget:          mem.LimitSpill(exec.NewBudget("query", limit, s.budget).Until(ctx), int64(request.GetSpillBytes())),
 		authorization:   request.GetAuthorization(),
 		write:           request.GetWrite(),
 		uncommitted:     request.GetUncommitted(),

@@ -3920,8 +3920,9 @@ type StartRequest struct {
 	Write *WriteHeader `protobuf:"bytes,14,opt,name=write,proto3" json:"write,omitempty"`
 	// What the query's transaction has done to the tablets that are scanned.
 	Uncommitted   []*Uncommitted `protobuf:"bytes,15,rep,name=uncommitted,proto3" json:"uncommitted,omitempty"`
-	CpuWeight     uint32         `protobuf:"varint,16,opt,name=cpu_weight,json=cpuWeight,proto3" json:"cpu_weight,omitempty"` // from 1 to 10000, 0: default
-	Background    bool           `protobuf:"varint,17,opt,name=background,proto3" json:"background,omitempty"`                // the fragments run behind all other queries
+	CpuWeight     uint32         `protobuf:"varint,16,opt,name=cpu_weight,json=cpuWeight,proto3" json:"cpu_weight,omitempty"`    // from 1 to 10000, 0: default
+	Background    bool           `protobuf:"varint,17,opt,name=background,proto3" json:"background,omitempty"`                   // the fragments run behind all other queries
+	SpillBytes    uint64         `protobuf:"varint,18,opt,name=spill_bytes,json=spillBytes,proto3" json:"spill_bytes,omitempty"` // bounds the spill files of all the query's fragments on this worker, 0: no bound
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4073,6 +4074,13 @@ func (x *StartRequest) GetBackground() bool {
 		return x.Background
 	}
 	return false
+}
+
+func (x *StartRequest) GetSpillBytes() uint64 {
+	if x != nil {
+		return x.SpillBytes
+	}
+	return 0
 }
 
 // Program is what a worker does for each execution of one plan.
@@ -7137,7 +7145,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x05needs\x18\a \x01(\fR\x05needs\"8\n" +
 	"\bCoverage\x12\x16\n" +
 	"\x06tables\x18\x01 \x03(\x04R\x06tables\x12\x14\n" +
-	"\x05files\x18\x02 \x01(\bR\x05files\"\x8a\x05\n" +
+	"\x05files\x18\x02 \x01(\bR\x05files\"\xab\x05\n" +
 	"\fStartRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12)\n" +
 	"\x10metadata_version\x18\x02 \x01(\x04R\x0fmetadataVersion\x12\x1a\n" +
@@ -7162,7 +7170,9 @@ const file_skein_proto_rawDesc = "" +
 	"cpu_weight\x18\x10 \x01(\rR\tcpuWeight\x12\x1e\n" +
 	"\n" +
 	"background\x18\x11 \x01(\bR\n" +
-	"background\"m\n" +
+	"background\x12\x1f\n" +
+	"\vspill_bytes\x18\x12 \x01(\x04R\n" +
+	"spillBytes\"m\n" +
 	"\aProgram\x120\n" +
 	"\tfragments\x18\x01 \x03(\v2\x12.skein.v1.FragmentR\tfragments\x120\n" +
 	"\texchanges\x18\x02 \x03(\v2\x12.skein.v1.ExchangeR\texchanges\"%\n" +

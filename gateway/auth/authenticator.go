@@ -77,8 +77,9 @@ const (
 // Authenticator tells who makes a call by what the call's headers say. It is safe
 // for concurrent use.
 type Authenticator struct {
-	cfg  Config
-	gate *gate
+	cfg         Config
+	gate        *gate
+	connections *connections
 	// key makes what logins are remembered by, and nobody can tell passwords from.
 	key    []byte
 	decoy  *hash // of nobody, so that unknown users take as long as others
@@ -109,7 +110,7 @@ func New(cfg Config) (*Authenticator, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	a := &Authenticator{cfg: cfg, key: make([]byte, sha256.Size)}
+	a := &Authenticator{cfg: cfg, connections: newConnections(), key: make([]byte, sha256.Size)}
 	rand.Read(a.key) // never fails: it aborts the process when the system has no randomness
 	a.decoy = &hash{cost: newCost, salt: make([]byte, saltBytes), key: make([]byte, keyBytes)}
 	rand.Read(a.decoy.key)

@@ -37,12 +37,14 @@ func FromContext(ctx context.Context) (Identity, bool) {
 // knows. It answers Flight's handshake itself.
 func (a *Authenticator) ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
+		grpc.StatsHandler(a.connections),
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 			return callheader.Unary(ctx, request, func(ctx context.Context, request any) (any, error) {
-				ctx, err := a.identified(ctx)
+				ctx, leave, err := a.identified(ctx)
 				if err != nil {
 					return nil, flightproto.ToStatus(err)
 				}
+				defer leave()
 				return handle(ctx, request)
 			})
 		}),
@@ -51,10 +53,11 @@ func (a *Authenticator) ServerOptions() []grpc.ServerOption {
 				return flightproto.ToStatus(a.handshake(stream))
 			}
 			return callheader.Stream(server, stream, func(server any, stream grpc.ServerStream) error {
-				ctx, err := a.identified(stream.Context())
+				ctx, leave, err := a.identified(stream.Context())
 				if err != nil {
 					return flightproto.ToStatus(err)
 				}
+				defer leave()
 				return handle(server, &identifiedStream{stream, ctx})
 			})
 		}),
@@ -69,11 +72,10 @@ type identifiedStream struct {
 
 func (s *identifiedStream) Context() context.Context { return s.ctx }
 
-// identified returns the context of a call with who makes it.
-func (a *Authenticator) identified(ctx context.Context) (context.Context, error) {
+// identified returns the context of a call with who makes it. The caller calls leave when the call ends.
+func (a *Authenticator) identified(ctx context.Context) (_ context.Context, leave func(), err error) {
 	var id Identity
 	var login, session, renewed string
-	var err error
 	if header := first(ctx, authorizationHeader); header != "" {
 		login, session, _ = callheader.ParseBearer(header)
 		id, renewed, err = a.Header(ctx, header, audit.Host(ctx))
@@ -82,11 +84,23 @@ func (a *Authenticator) identified(ctx context.Context) (context.Context, error)
 	} else {
 		err = errNobody
 	}
+	if err == nil {
+		leave, err = a.connect(ctx, id)
+	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	callheader.Of(ctx).Authenticated(cmp.Or(renewed, login), session, renewed != "")
-	return context.WithValue(ctx, identityKey{}, id), nil
+	return context.WithValue(ctx, identityKey{}, id), leave, nil
+}
+
+// connect counts a call's connection against its user's CONNECTION LIMIT.
+func (a *Authenticator) connect(ctx context.Context, id Identity) (leave func(), err error) {
+	u, _ := a.cfg.Directory.Metadata().User(id.User)
+	if leave, err = a.connections.enter(ctx, u); err != nil {
+		audit.Record(ctx, cmp.Or(a.cfg.AuditLogger, a.cfg.Logger), audit.Login, id.User, err)
+	}
+	return leave, err
 }
 
 // handshake answers Flight's handshake: with a token in the headers for a Basic
@@ -95,10 +109,15 @@ func (a *Authenticator) identified(ctx context.Context) (context.Context, error)
 func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	ctx := stream.Context()
 	if header := first(ctx, authorizationHeader); header != "" {
-		_, token, err := a.Header(ctx, header, audit.Host(ctx))
+		id, token, err := a.Header(ctx, header, audit.Host(ctx))
 		if err != nil || token == "" {
 			return err
 		}
+		leave, err := a.connect(ctx, id)
+		if err != nil {
+			return err
+		}
+		defer leave()
 		answer := metadata.Pairs(authorizationHeader, callheader.Bearer(token, ""))
 		stream.SetTrailer(answer) // where some clients look for it
 		return stream.SendHeader(answer)
@@ -111,10 +130,15 @@ func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	if err := proto.Unmarshal(request.GetPayload(), &basic); err != nil {
 		return sqlstate.New(sqlstate.ProtocolViolation, "the payload of the handshake is not a BasicAuth message")
 	}
-	_, token, err := a.Password(ctx, basic.GetUsername(), basic.GetPassword(), audit.Host(ctx))
+	id, token, err := a.Password(ctx, basic.GetUsername(), basic.GetPassword(), audit.Host(ctx))
 	if err != nil {
 		return err
 	}
+	leave, err := a.connect(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer leave()
 	return stream.SendMsg(&flight.HandshakeResponse{Payload: []byte(token)})
 }
 

@@ -45,6 +45,13 @@ type Settings struct {
 	Isolation string
 	// ServerVersion is what SHOW tells.
 	ServerVersion string
+	// Limits are those of the user, or nil for none. Set refuses a value above its ceiling.
+	Limits *Limits
+
+	// explicit has a bit for each of variables that Set has changed. The others follow the defaults.
+	explicit uint64
+	// defaults are those of ForUser that the other values come from, or nil for the gateway's.
+	defaults *Settings
 }
 
 // UserSchema stands in a search path for the schema that is named like the user.
@@ -64,36 +71,59 @@ type Setting struct {
 }
 
 // Set gives a setting a value, or several if it is a list. Errors are 42704 for a
-// name that is not known, 22023 for a value that is not possible and 55P02 for
-// what cannot be changed.
+// name that is not known, 22023 for a value that is not possible, 55P02 for
+// what cannot be changed and 42501 for what the user's limits forbid.
 func (s *Settings) Set(name string, values ...string) error {
 	v, err := find(name)
 	if err != nil {
 		return err
 	}
 	if v.set == nil {
-		return sqlstate.New(sqlstate.CannotChangeSetting, "setting %q cannot be changed", v.name)
+		return v.unchangeable()
 	}
 	if len(values) != 1 && !v.list {
 		return sqlstate.New(sqlstate.InvalidParameter, "SET %s takes only one value", v.name)
 	}
-	return v.set(s, values)
+	changed := *s
+	if err := v.set(&changed, values); err != nil {
+		return err
+	}
+	if err := changed.checkCeiling(v); err != nil {
+		return err
+	}
+	changed.explicit |= v.bit()
+	*s = changed
+	return nil
+}
+
+func (v *variable) unchangeable() error {
+	if v.limit != nil {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "%s is a limit, which a session cannot change", v.name).
+			WithHint("A superuser can run ALTER ROLE ... SET %s.", v.name)
+	}
+	return sqlstate.New(sqlstate.CannotChangeSetting, "setting %q cannot be changed", v.name)
+}
+
+// bit is the variable's in Settings.explicit.
+func (v *variable) bit() uint64 {
+	return 1 << slices.IndexFunc(variables, func(other variable) bool { return other.name == v.name })
 }
 
 // Reset gives a setting, or all of them with an empty name, its value among
 // defaults.
 func (s *Settings) Reset(name string, defaults *Settings) error {
 	if name == "" {
-		role := s.Role // as in PostgreSQL
-		*s, s.Role = *defaults, role
-		return nil
+		before := *s
+		*s = *defaults
+		return s.Reset("role", &before) // It stays, as in PostgreSQL.
 	}
 	v, err := find(name)
 	if err == nil && v.set == nil {
-		err = sqlstate.New(sqlstate.CannotChangeSetting, "setting %q cannot be changed", v.name)
+		err = v.unchangeable()
 	}
 	if err == nil {
 		v.copy(s, defaults)
+		s.explicit = s.explicit&^v.bit() | defaults.explicit&v.bit()
 	}
 	return err
 }

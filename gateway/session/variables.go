@@ -29,12 +29,14 @@ type variable struct {
 	set  func(*Settings, []string) error
 	copy func(to, from *Settings)
 	show func(*Settings) string
+	// limit is set for what only ALTER ROLE changes.
+	limit *limitKind
 }
 
 // aliases are other names of settings, in lower case. The map is never written to.
 var aliases = map[string]string{"time zone": "timezone", "work_mem": "skein.query_memory"}
 
-// variables are all settings by name. The list is never written to.
+// variables are all settings by name, at most 64. The list is never written to.
 var variables = []variable{
 	{
 		name: "application_name", doc: "name of the client's program",
@@ -49,11 +51,13 @@ var variables = []variable{
 		show: func(s *Settings) string { return s.Application },
 	},
 	fixed("client_encoding", "encoding of texts", "UTF8", "utf-8", "unicode"),
+	cpuWeight,
 	defaultIsolation,
 	fixed("default_transaction_read_only", "whether new transactions are read-only", "off", "false", "no", "0"),
 	duration("idle_in_transaction_session_timeout", "transactions that are idle for longer are aborted, 0 for never",
 		func(s *Settings) *time.Duration { return &s.IdleInTransaction }),
 	duration("lock_timeout", "statements that wait longer for a lock are ended, 0 for never", func(s *Settings) *time.Duration { return &s.LockTimeout }),
+	maxQueries, maxIdle, maxMemory, maxSpill, maxTimeout,
 	{
 		name: catalog.NumericRulesSetting, doc: "whether averages, sums, quotients, extract and plain numeric follow skein or postgresql",
 		set:  setNumericRules,

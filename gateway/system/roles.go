@@ -46,14 +46,14 @@ func RoleNames(s State) (list []bind.ObjectText) {
 func fillRoles(s *State, r *rows) {
 	for _, u := range s.roles() {
 		system := u.Name == privilege.SystemName
-		r.add(roleOID(u.Name), u.Name, u.Superuser, true, u.Superuser, system, u.CanLogIn(), false, system, -1)
+		r.add(roleOID(u.Name), u.Name, u.Superuser, true, u.Superuser, system, u.CanLogIn(), false, system, connectionLimit(u), s.roleConfig(u.Name))
 	}
 }
 
 func fillUser(s *State, r *rows) {
 	for _, u := range s.users() {
 		if !u.NoLogin {
-			r.add(u.Name, roleOID(u.Name), false, u.Superuser, false, false)
+			r.add(u.Name, roleOID(u.Name), false, u.Superuser, false, false, s.roleConfig(u.Name))
 		}
 	}
 }

@@ -92,7 +92,7 @@ type tableName struct{ schema, name string }
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
 	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, functionsTable},
-	informationTables, viewTables, accessTables, pgTables, []table{pgSequences},
+	informationTables, viewTables, accessTables, roleSettingTables, pgTables, []table{pgSequences},
 ))
 
 func byName(all []table) map[tableName]table {
@@ -231,6 +231,12 @@ func (r *rows) add(values ...any) {
 		case *array.StringBuilder:
 			if s, ok := v.(string); ok {
 				b.Append(s)
+				continue
+			}
+		case *array.ListBuilder:
+			if list, ok := v.([]string); ok {
+				b.Append(true)
+				b.ValueBuilder().(*array.StringBuilder).AppendValues(list, nil)
 				continue
 			}
 		case *array.BooleanBuilder:

@@ -11,9 +11,10 @@ const (
 	SetOwner      Action = "set_owner"      // gives Objects to the one grantee
 	ReassignOwned Action = "reassign_owned" // gives all objects of Roles to the one grantee
 	DropOwned     Action = "drop_owned"     // drops all objects of Roles, and revokes their privileges
+	OnSettings    Action = "settings"       // stores Setting. Revoke removes it, or without a name all that the actor may.
 )
 
-// Change is one statement about privileges or ownership.
+// Change is one statement about privileges, ownership or the settings of a role.
 type Change struct {
 	Action Action `json:"action"`
 	// Revoke reverses one of the actions that grant.
@@ -27,7 +28,8 @@ type Change struct {
 	Roles      []string `json:"roles,omitempty"`
 	Grantees   []string `json:"grantees,omitempty"`
 	// GrantedBy, if not "", is the role that acts. The actor must have its privileges.
-	GrantedBy string `json:"granted_by,omitempty"`
+	GrantedBy string   `json:"granted_by,omitempty"`
+	Setting   *Setting `json:"setting,omitempty"`
 }
 
 // Grant returns the change as a grant on an object of a kind. For a revocation, the result has

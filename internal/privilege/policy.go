@@ -41,7 +41,7 @@ func IsPredefined(role string) bool { return predefined[role] != nil }
 // Shown returns the name of a role in listings and errors.
 func Shown(role string) string { return cmp.Or(role, SystemName) }
 
-// maxEntries bounds the memberships of a Policy, and its defaults.
+// maxEntries bounds the memberships of a Policy, its defaults, and its settings.
 const maxEntries = 20_000
 
 // Policy is the part of access control that belongs to no table, sequence or created schema.
@@ -51,6 +51,8 @@ type Policy struct {
 	Database *ACL         `json:"database"`
 	// DefaultSchema is the ACL of the schema public.
 	DefaultSchema *ACL `json:"default_schema"`
+	// Settings are ordered by role and name.
+	Settings []Setting `json:"settings,omitempty"`
 }
 
 // Membership gives Member the privileges of Role.
@@ -105,10 +107,10 @@ func (p Policy) WithoutMember(m Membership) *Policy {
 	return &p
 }
 
-// WithoutRole returns the policy without the memberships of and in a role.
+// WithoutRole returns the policy without the settings of a role, and the memberships of and in it.
 func (p Policy) WithoutRole(role string) *Policy {
 	p.Members = slices.DeleteFunc(slices.Clone(p.Members), func(m Membership) bool { return m.Role == role || m.Member == role })
-	return &p
+	return p.WithoutSettings(func(s Setting) bool { return s.Role == role })
 }
 
 // WithDefault returns the policy with a default granted or revoked.

@@ -33,6 +33,8 @@ type CreateUser struct {
 	NoLogin   bool
 	// InRoles grants the roles of IN ROLE, or is nil.
 	InRoles *ChangeAccess
+	// ConnectionLimit is nil or -1 for none.
+	ConnectionLimit *int
 }
 
 func (c *CreateUser) substitute(*substitution) (Statement, error) { return c, nil }
@@ -43,6 +45,8 @@ type AlterUser struct {
 	Password  *Password // of "" is none
 	Superuser *bool
 	NoLogin   *bool
+	// ConnectionLimit is -1 for none.
+	ConnectionLimit *int
 }
 
 func (a *AlterUser) substitute(*substitution) (Statement, error) { return a, nil }
@@ -57,10 +61,11 @@ func (d *DropUser) substitute(*substitution) (Statement, error) { return d, nil 
 
 // userOptions are the options of CREATE USER and ALTER USER.
 type userOptions struct {
-	password  *Password
-	superuser *bool
-	noLogin   *bool
-	inRoles   []string
+	password    *Password
+	superuser   *bool
+	noLogin     *bool
+	inRoles     []string
+	connections *int
 }
 
 func (b *ddlBinder) createUser(stmt *pgquery.CreateRoleStmt) (*CreateUser, error) {
@@ -71,7 +76,7 @@ func (b *ddlBinder) createUser(stmt *pgquery.CreateRoleStmt) (*CreateUser, error
 	if err != nil {
 		return nil, err
 	}
-	out := &CreateUser{Name: stmt.Role, Superuser: options.superuser != nil && *options.superuser}
+	out := &CreateUser{Name: stmt.Role, Superuser: options.superuser != nil && *options.superuser, ConnectionLimit: options.connections}
 	out.NoLogin = stmt.StmtType != pgquery.RoleStmtType_ROLESTMT_USER
 	if options.noLogin != nil {
 		out.NoLogin = *options.noLogin
@@ -100,7 +105,7 @@ func (b *ddlBinder) alterUser(stmt *pgquery.AlterRoleStmt) (*AlterUser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &AlterUser{Name: name, Password: options.password, Superuser: options.superuser, NoLogin: options.noLogin}, nil
+	return &AlterUser{Name: name, Password: options.password, Superuser: options.superuser, NoLogin: options.noLogin, ConnectionLimit: options.connections}, nil
 }
 
 func (b *ddlBinder) dropUser(stmt *pgquery.DropRoleStmt) (*DropUser, error) {
@@ -152,12 +157,17 @@ func (b *ddlBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 			out.superuser = &on
 		case "canlogin":
 			again, out.noLogin = out.noLogin != nil, new(!option.Arg.GetBoolean().GetBoolval())
+		case "connectionlimit":
+			again, out.connections = out.connections != nil, new(int(option.Arg.GetInteger().GetIval()))
+			if *out.connections < -1 {
+				return out, b.ErrorAt(sqlstate.InvalidParameter, option.Location, "invalid connection limit: %d", *out.connections).WithHint("-1 is no limit.")
+			}
 		case "addroleto":
 			again, out.inRoles = out.inRoles != nil, b.roleNames(option.Arg.GetList().GetItems())
 		default:
 			if always, fixed := fixedRoleOptions[option.GetDefname()]; !fixed || always != option.Arg.GetBoolean().GetBoolval() {
 				return out, b.Unsupported(option.GetLocation(), "the user option %s", strings.ToUpper(option.GetDefname())).
-					WithHint("There are PASSWORD, SUPERUSER, NOSUPERUSER, LOGIN, NOLOGIN and IN ROLE.")
+					WithHint("There are PASSWORD, SUPERUSER, NOSUPERUSER, LOGIN, NOLOGIN, CONNECTION LIMIT and IN ROLE.")
 			}
 		}
 		if again {

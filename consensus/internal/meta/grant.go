@@ -68,6 +68,8 @@ func (s *State) changeAccess(r *ChangeAccess) response {
 		err = s.reassignOwned(actor, c.Roles, c.Grantees[0])
 	case c.Action == privilege.DropOwned:
 		err = s.dropOwned(actor, c.Roles, c.Cascade)
+	case c.Action == privilege.OnSettings && c.Setting != nil:
+		err = s.changeSetting(actor, *c.Setting, c.Revoke)
 	}
 	if err != nil {
 		return rejected(err)
@@ -146,6 +148,10 @@ func (s *State) grantRoles(actor privilege.Actor, c *privilege.Change) (err *sql
 		if !actor.Administers(p, role) || s.users.byName[role].Superuser && !actor.Superuser {
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change the members of role %q", role).
 				WithHint("A superuser may, and a member WITH ADMIN OPTION.")
+		}
+		if !actor.Superuser && p.PassesLimits(role) {
+			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change the members of role %q, which passes limits to them", role).
+				WithHint("A superuser may.")
 		}
 		for _, member := range c.Grantees {
 			if m := (privilege.Membership{Role: role, Member: member, Admin: c.Option}); c.Revoke {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"skein/consensus/internal/meta/tablecheck"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -40,6 +41,8 @@ type User struct {
 	Credential uint64 `json:"credential"`
 	// NoLogin marks a role that cannot log in, even with a password.
 	NoLogin bool `json:"no_login,omitempty"`
+	// ConnectionLimit bounds the user's connections to each gateway. Nil is no bound.
+	ConnectionLimit *int `json:"connection_limit,omitempty"`
 }
 
 // CanLogIn reports whether the user may log in and has a password.
@@ -54,6 +57,8 @@ type PutUser struct {
 	Superuser    *bool   `json:"superuser,omitempty"`
 	PasswordHash *string `json:"password_hash,omitempty"`
 	NoLogin      *bool   `json:"no_login,omitempty"`
+	// ConnectionLimit is negative for none.
+	ConnectionLimit *int `json:"connection_limit,omitempty"`
 }
 
 // DropUser removes a user.
@@ -112,6 +117,11 @@ func (s *userSet) put(r *PutUser) response {
 	if r.PasswordHash != nil {
 		user.PasswordHash = *r.PasswordHash
 	}
+	if r.ConnectionLimit != nil {
+		if user.ConnectionLimit = r.ConnectionLimit; *r.ConnectionLimit < 0 {
+			user.ConnectionLimit = nil
+		}
+	}
 	wasRole := r.Create || user.NoLogin
 	if r.NoLogin != nil {
 		user.NoLogin = *r.NoLogin
@@ -157,6 +167,30 @@ func (s *userSet) drop(r *DropUser) response {
 	delete(s.byName, r.Name)
 	s.erase(recordUser, user.ID)
 	return s.accepted(nil)
+}
+
+// changeSetting sets or resets a setting of a role. Every role may change its own defaults.
+func (s *State) changeSetting(actor privilege.Actor, setting privilege.Setting, reset bool) (err *sqlstate.Error) {
+	if _, known := s.users.byName[setting.Role]; !known && setting.Role != privilege.Public {
+		return undefinedUser(setting.Role)
+	}
+	switch {
+	case actor.Superuser:
+	case setting.Role != actor.Name:
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "user %q may not change the settings of other roles", actor.Name).WithHint("A superuser may.")
+	case setting.Limit:
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "user %q may not change the limit %s", actor.Name, setting.Name).WithHint("A superuser may.")
+	}
+	p := s.policy.OrInitial()
+	if reset {
+		p = p.WithoutSettings(func(old privilege.Setting) bool {
+			return old.Role == setting.Role && (setting.Name == "" || old.Name == setting.Name) && (actor.Superuser || !old.Limit)
+		})
+	} else if p, err = p.WithSetting(setting); err != nil {
+		return err
+	}
+	s.setPolicy(p)
+	return nil
 }
 
 func undefinedUser(name string) *sqlstate.Error {

@@ -37,6 +37,8 @@ func CostOf(plan *planner.Plan) Cost {
 // not fit wait in arrival order, so small plans cannot starve a large one. It is
 // safe for concurrent use.
 type Ledger struct {
+	// Users counts the statements of each user.
+	Users  *Slots
 	limits Limits
 
 	mu      sync.Mutex
@@ -76,7 +78,7 @@ const (
 
 // NewLedger returns an empty Ledger.
 func NewLedger(limits Limits) *Ledger {
-	return &Ledger{limits: limits, denied: make(map[string]uint64)}
+	return &Ledger{Users: newSlots(limits), limits: limits, denied: make(map[string]uint64)}
 }
 
 // Permit is the reservation of an admitted plan.

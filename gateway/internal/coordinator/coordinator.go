@@ -164,6 +164,10 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 	defer c.cluster.HoldLease(placed.workers, cancel)()
 	r := &run{owner: c, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: view.Snapshot, uncommitted: view.Uncommitted, analysis: to.Analysis, abandon: cancel, job: j, memory: queryMemory(ctx)}
 	r.resend, r.listens, r.weight = to.resend, awaitsNotices(ctx, t.plan, to), cpuWeight(ctx)
+	if limits := userLimits(ctx); limits.Memory.Value > 0 || limits.Spill.Value > 0 {
+		r.spill = limits.Spill.Value
+		r.budget = r.newBudget(ctx)
+	}
 	if r.values, err = t.parameters(j); err != nil {
 		return err
 	}

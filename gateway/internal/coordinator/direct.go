@@ -15,6 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
+	"skein/gateway/session"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -34,7 +35,7 @@ type directRun struct {
 	workers       []string
 	authorization []byte
 	began         time.Time
-	timeout       time.Duration // of the statement, 0 for none
+	settings      *session.Settings // of the statement
 }
 
 // direct reports whether the rows of a plan may come from the workers themselves:
@@ -76,11 +77,11 @@ func (c *Coordinator) PrepareDirect(ctx context.Context, j *Job, schema *ResultS
 
 // DirectSink returns a sink that leaves the rows on the workers and stores their
 // endpoints. It stores none if the plan has changed since PrepareDirect and no
-// longer qualifies. Timeout is the statement timeout, or 0.
-func DirectSink(schema *ResultSchema, timeout time.Duration, endpoints *[]*flight.FlightEndpoint) Sink {
+// longer qualifies.
+func DirectSink(schema *ResultSchema, settings *session.Settings, endpoints *[]*flight.FlightEndpoint) Sink {
 	return Sink{Schema: schema.Stream.Schema(), direct: func(ctx context.Context, r *run, t *Template) (err error) {
 		if t.direct() {
-			*endpoints, err = r.startDirect(ctx, t, schema, timeout)
+			*endpoints, err = r.startDirect(ctx, t, schema, settings)
 		}
 		return err
 	}}
@@ -89,9 +90,9 @@ func DirectSink(schema *ResultSchema, timeout time.Duration, endpoints *[]*fligh
 // startDirect registers the fragments of a plan with their workers, all at one
 // snapshot that they pin until the tickets expire, and returns what pulls them. Its
 // reservation lasts for as long as workers hold something.
-func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema, timeout time.Duration) ([]*flight.FlightEndpoint, error) {
+func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema, settings *session.Settings) ([]*flight.FlightEndpoint, error) {
 	c := r.owner
-	q := &directRun{id: r.id, workers: r.placed.workers, authorization: r.authorization, began: time.Now(), timeout: timeout}
+	q := &directRun{id: r.id, workers: r.placed.workers, authorization: r.authorization, began: time.Now(), settings: settings}
 	requests, endpoints, err := r.encodeDirect(ctx, schema, q.began.Add(c.cfg.DirectLife))
 	if err != nil {
 		return nil, err
@@ -110,7 +111,10 @@ func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema
 		r.finish()
 		return nil, err
 	}
+	user := c.cluster.Caller(ctx).User
+	c.cfg.Ledger.Users.Add(user)
 	c.cfg.Background.Go(func() {
+		defer c.cfg.Ledger.Users.Release(user)
 		defer p.Release()
 		c.attend(q)
 	})
@@ -231,8 +235,8 @@ func (c *Coordinator) attend(q *directRun) {
 		if c.life.Err() != nil {
 			return
 		}
-		if !ended && q.timeout > 0 && time.Since(q.began) > q.timeout {
-			ended = c.endDirect(q, fmt.Sprintf("the statement ran longer than the statement timeout of %s", q.timeout))
+		if timeout := q.settings.Timeout; !ended && timeout > 0 && time.Since(q.began) > timeout {
+			ended = c.endDirect(q, timedOut(q.settings).Message)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (q *Registry) Start(ctx context.Context, id, user, text string, settings *s
 	if _, ok := q.running[id]; ok {
 		return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "query %s is already running", id)
 	}
-	ctx, cancel, release := statementContext(ctx, settings.Timeout)
+	ctx, cancel, release := statementContext(ctx, settings)
 	r := &RunningStatement{ID: id, User: user, text: text, settings: settings, Started: time.Now(), cancel: cancel, admitted: new(atomic.Int32), runs: new(atomic.Pointer[run])}
 	q.running[id] = r
 	return context.WithValue(ctx, runningKey{}, r), func() {
@@ -95,13 +95,12 @@ func (q *Registry) remove(id string) {
 }
 
 // statementContext derives a context that ends on cancel or after the statement
-// timeout, 0 for none. The caller calls release when it is done.
-func statementContext(parent context.Context, timeout time.Duration) (ctx context.Context, cancel context.CancelCauseFunc, release func()) {
+// timeout. The caller calls release when it is done.
+func statementContext(parent context.Context, settings *session.Settings) (ctx context.Context, cancel context.CancelCauseFunc, release func()) {
 	ctx, cancel = context.WithCancelCause(parent)
 	stop := func() {}
-	if timeout > 0 {
-		ctx, stop = context.WithTimeoutCause(ctx, timeout, sqlstate.New(sqlstate.QueryCanceled,
-			"the statement ran longer than the statement timeout of %s", timeout))
+	if settings.Timeout > 0 {
+		ctx, stop = context.WithTimeoutCause(ctx, settings.Timeout, timedOut(settings))
 	}
 	return ctx, cancel, func() {
 		stop()
@@ -171,7 +170,7 @@ const listPlanningAfter = 250 * time.Millisecond
 // Planning runs f, which binds or plans a statement, under the statement timeout.
 // If f is slow, the statement is listed and can be cancelled by its id.
 func (q *Registry) Planning(ctx context.Context, id, text string, settings *session.Settings, identify func(context.Context) auth.Identity, f func(context.Context) error) error {
-	ctx, cancel, release := statementContext(ctx, settings.Timeout)
+	ctx, cancel, release := statementContext(ctx, settings)
 	defer release()
 	started, listed := time.Now(), make(chan struct{})
 	timer := time.AfterFunc(listPlanningAfter, func() {

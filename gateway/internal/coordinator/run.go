@@ -17,6 +17,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
+	"skein/internal/exec/mem"
 	"skein/internal/files/export"
 	"skein/planner"
 	"skein/sqlstate"
@@ -44,10 +45,12 @@ type run struct {
 	reported      atomic.Bool                        // reports have ended the query on the workers
 	finishing     sync.Once
 	analysis      *Analysis
-	listens       bool     // the workers are asked for their notices at the end
-	memory        int64    // that the session lets each node hold; 0 leaves it to the node
-	weight        int      // for the CPU; 0 is the default
-	profiles      profiles // of an analyzed query
+	listens       bool         // the workers are asked for their notices at the end
+	memory        int64        // that the session lets each node hold; 0 leaves it to the node
+	weight        int          // for the CPU; 0 is the default
+	spill         int64        // that the user may have in spill files on each node; 0 leaves it to the node
+	budget        *exec.Budget // that the coordinator fragments share if the user has ceilings; else nil
+	profiles      profiles     // of an analyzed query
 	job           *Job
 	abandon       context.CancelCauseFunc // ends the attempt
 	restarts      restarted
@@ -204,7 +207,7 @@ func (r *run) request(s *start) *pb.StartRequest {
 func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.StartRequest {
 	return &pb.StartRequest{
 		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at, Uncommitted: r.uncommitted,
-		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.memory), CpuWeight: uint32(r.weight),
+		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.memory), SpillBytes: uint64(r.spill), CpuWeight: uint32(r.weight),
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
 	}
 }
@@ -260,15 +263,22 @@ func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 		Tables:      r.job.Results.reader(r.owner.cfg.SystemTables(r.snap)),
 		Exchanges:   r,
 		Parallelism: 1,
-		Budget:      exec.NewBudget("query", r.owner.queryMemory(r.memory), r.owner.cfg.Budget).Until(ctx),
+		Budget:      r.budget,
 		SpillDir:    r.owner.cfg.SpillDir,
 		MaxSpill:    f.MaxSpill,
 		Profile:     r.profile(f),
+	}
+	if env.Budget == nil {
+		env.Budget = r.newBudget(ctx)
 	}
 	if r.job.files != nil {
 		env.WriteFiles = export.Writer(r.owner.cfg.Files, "the gateway", runtime.GOMAXPROCS(0))
 	}
 	return env
+}
+
+func (r *run) newBudget(ctx context.Context) *exec.Budget {
+	return mem.LimitSpill(exec.NewBudget("query", r.owner.queryMemory(r.memory), r.owner.cfg.Budget).Until(ctx), r.spill)
 }
 
 // shared is one end of a coordinator fragment with several consumers, which is

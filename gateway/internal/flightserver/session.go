@@ -49,10 +49,10 @@ func (s *sqlService) changeOption(ctx context.Context, in *session.Session, name
 	if name == schemaOption {
 		setting = "search_path"
 	}
-	return s.cfg.Sessions.Change(ctx, in, setting, func(to *session.Settings) error { return s.setOption(to, name, value) })
+	return s.cfg.Sessions.Change(ctx, in, setting, func(to *session.Settings) error { return s.setOption(ctx, to, name, value) })
 }
 
-func (s *sqlService) setOption(to *session.Settings, name string, value *flight.SessionOptionValue) error {
+func (s *sqlService) setOption(ctx context.Context, to *session.Settings, name string, value *flight.SessionOptionValue) error {
 	values, err := optionTexts(value)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (s *sqlService) setOption(to *session.Settings, name string, value *flight.
 		name = "search_path"
 	}
 	if values == nil {
-		return to.Reset(name, s.cfg.Sessions.Defaults())
+		return to.Reset(name, s.cfg.Sessions.Defaults(ctx))
 	}
 	return to.Set(name, values...)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"skein/catalog"
@@ -34,6 +35,7 @@ type Manager struct {
 	keeper  *keeper
 	// plainScope is the scope of calls without a session.
 	plainScope *Scope
+	defaults   atomic.Pointer[userDefaults]
 }
 
 // New returns a Manager. The caller runs Run in the background.
@@ -59,9 +61,6 @@ func (m *Manager) Close(ctx context.Context) { m.keeper.close(ctx) }
 
 // Count returns the number of open sessions.
 func (m *Manager) Count() int { return m.store.Count() }
-
-// Defaults returns the settings of a new session.
-func (m *Manager) Defaults() *session.Settings { return m.store.Defaults() }
 
 // Begin keeps a session from expiring until end is called.
 func (m *Manager) Begin(s *session.Session) (end func()) { return m.store.Begin(s) }
@@ -151,11 +150,7 @@ func (m *Manager) numericRules(s *session.Settings) catalog.NumericRules {
 
 // SettingsOf is Settings for a call whose session is known. The session may be nil.
 func (m *Manager) SettingsOf(ctx context.Context, s *session.Session) *session.Settings {
-	settings := m.store.Defaults()
-	if s != nil {
-		settings = s.Settings()
-	}
-	return TransactionOf(ctx, s).Settings(settings)
+	return TransactionOf(ctx, s).Settings(m.OwnSettings(ctx, s)).Limited()
 }
 
 // Attach returns the call's session, or creates one for a client with a token. Unlike

@@ -90,7 +90,7 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 	preview, changes := TransactionOf(ctx, found).Preview()
 	settings := m.SettingsOf(ctx, found)
 	rules, temporary := m.numericRules(settings), found != nil && found.Temporary()
-	if rules == catalog.SkeinNumerics && (found == nil || settings == defaults && !temporary) {
+	if rules == catalog.SkeinNumerics && settings == defaults && !temporary {
 		if user == "" && role == privilege.System && preview == nil {
 			return m.plainScope, nil
 		}

@@ -71,7 +71,11 @@ func (m *Manager) replaceLostTransaction(ctx context.Context, token session.Toke
 // Change changes one of a session's settings with f, or all of them if name is "". The new value
 // replaces one of SET LOCAL.
 func (m *Manager) Change(ctx context.Context, s *session.Session, name string, f func(*session.Settings) error) error {
-	if err := s.Change(f); err != nil {
+	err := s.Change(func(to *session.Settings) error {
+		*to = *to.Over(m.Defaults(ctx))
+		return f(to)
+	})
+	if err != nil {
 		return err
 	}
 	if t := TransactionOf(ctx, s); t != nil {

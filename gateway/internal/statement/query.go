@@ -263,7 +263,7 @@ func (e *Executor) StartDirect(ctx context.Context, in *session.Session, q *Quer
 	var endpoints []*flight.FlightEndpoint
 	var rows int64
 	err := e.TrackQuery(ctx, q.ID, q, &rows, func(ctx context.Context) error {
-		return e.runJobs(ctx, q, coordinator.DirectSink(q.Schema, settings.Timeout, &endpoints))
+		return e.runJobs(ctx, q, coordinator.DirectSink(q.Schema, settings, &endpoints))
 	})
 	return endpoints, err
 }

@@ -16,8 +16,10 @@ import (
 	"skein/sqlstate"
 )
 
+const setKind = "set"
+
 func init() {
-	register(handler[*bind.Set]{kind: "set", describe: describeSet, exec: setSetting})
+	register(handler[*bind.Set]{kind: setKind, describe: describeSet, exec: setSetting})
 	register(handler[*bind.Show]{kind: "query", describe: describeShow, plan: planShow})
 }
 
@@ -63,7 +65,7 @@ func setSetting(ctx context.Context, e *Executor, b *bind.Set) error {
 	}
 	change := func(to *session.Settings) error {
 		if b.Reset {
-			return to.Reset(b.Name, e.sessions.Defaults())
+			return to.Reset(b.Name, e.sessions.Defaults(ctx))
 		}
 		if err := to.Set(b.Name, b.Values...); err != nil || b.Name != "role" || to.Role == "" {
 			return err
@@ -81,7 +83,7 @@ func setSetting(ctx context.Context, e *Executor, b *bind.Set) error {
 	if !b.Local {
 		return e.sessions.Change(ctx, opened, b.Name, change)
 	}
-	changed := *opened.Settings()
+	changed := *e.sessions.OwnSettings(ctx, opened)
 	if err := change(&changed); err != nil || in == nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (e *Executor) track(ctx context.Context, how tracking, id, kind, text strin
 	began, version := time.Now(), e.cluster.Current().Version()
 	in, err := e.sessions.Session(ctx)
 	if err == nil {
-		err = e.inSession(ctx, in, how.autocommit, id, kind, text, f)
+		err = e.inSession(ctx, in, how, id, kind, text, f)
 	}
 	if kind != "query" && e.cluster.Current().Version() != version {
 		e.cluster.AwaitLeases(ctx)
@@ -68,11 +68,13 @@ type tracking struct {
 	// monitoring says that it reads only system tables. Tools repeat such queries so often that
 	// they would push all else out of the history.
 	monitoring bool
+	// planned says that its rows are there already, as those of SHOW are.
+	planned bool
 }
 
 // TrackQuery is Track for a query. It runs in the transaction that it was planned in, or in none.
 func (e *Executor) TrackQuery(ctx context.Context, id string, q *Query, rows *int64, f func(ctx context.Context) error) error {
-	how := tracking{autocommit: q.in == nil}
+	how := tracking{autocommit: q.in == nil, planned: len(q.jobs)+len(q.analyze) == 0}
 	if q.in != nil {
 		ctx = txn.With(ctx, q.in)
 	}
@@ -85,8 +87,12 @@ func (e *Executor) TrackQuery(ctx context.Context, id string, q *Query, rows *in
 
 // inSession runs f as one registered statement of a session, nil for none, and in the
 // transaction of the call or the session.
-func (e *Executor) inSession(ctx context.Context, in *session.Session, autocommit bool, id, kind, text string, f func(ctx context.Context) error) error {
+func (e *Executor) inSession(ctx context.Context, in *session.Session, how tracking, id, kind, text string, f func(ctx context.Context) error) error {
 	settings := e.sessions.SettingsOf(ctx, in)
+	if kind == setKind && settings.Timeout > 0 { // SET must be able to lift any timeout.
+		settings = new(*settings)
+		settings.Timeout = 0
+	}
 	if in != nil {
 		defer e.sessions.Begin(in)()
 	}
@@ -95,14 +101,24 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, autocommi
 		return err
 	}
 	defer end()
+	if !how.planned && !slices.Contains(uncountedKinds, kind) {
+		release, err := e.coordinator.TakeSlot(ctx)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
 	ctx, release := e.sequences.Begin(ctx)
 	defer release()
+	if weight := settings.UserLimits().Weight.Value; weight > 0 {
+		ctx = coordinator.WithCPUWeight(ctx, int(weight))
+	}
 	if settings.LockTimeout > 0 {
 		ctx = txn.WithLockTimeout(ctx, settings.LockTimeout)
 	}
 	t := sessionctx.TransactionOf(ctx, in)
 	switch {
-	case t == nil || autocommit:
+	case t == nil || how.autocommit:
 		err = f(ctx)
 	case kind == transactionKind: // It also runs in an aborted one.
 		err = f(txn.With(ctx, t))
@@ -111,8 +127,11 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, autocommi
 	default:
 		err = t.Run(ctx, settings.IdleInTransaction, f)
 	}
-	return retry.Cause(ctx, err)
+	return coordinator.NameLimit(settings.UserLimits(), retry.Cause(ctx, err))
 }
+
+// uncountedKinds are exempt from max_concurrent_queries. A user at that limit must be able to commit and to cancel.
+var uncountedKinds = []string{setKind, transactionKind, "call"}
 
 // ended counts a statement and logs it: at level debug, one that took long as
 // a warning. The keys are what operators search for; they stay as they are.

@@ -32,14 +32,16 @@ func (e *Executor) Control(ctx context.Context, b *bind.Transaction) error {
 // Begin starts a transaction, in which a session's statements then run. The session may be nil.
 func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transaction, error) {
 	t, err := e.txns.Start(ctx)
-	if err != nil || in == nil {
-		return t, err
+	if err != nil {
+		return nil, err
 	}
-	if err := t.SetIsolation(ctx, in.Settings().DefaultIsolation); err != nil {
+	if err := t.SetIsolation(ctx, e.sessions.OwnSettings(ctx, in).DefaultIsolation); err != nil {
 		t.Rollback()
 		return nil, err
 	}
-	e.sessions.Join(ctx, in, t)
+	if in != nil {
+		e.sessions.Join(ctx, in, t)
+	}
 	return t, nil
 }
 

@@ -33,6 +33,7 @@ func describeCreateUser(b *bind.CreateUser) (d compiler.Description, err error) 
 		if b.NoLogin {
 			d.Redacted += " NOLOGIN"
 		}
+		d.Redacted += connectionClause(b.ConnectionLimit)
 		if b.InRoles != nil {
 			d.Redacted += " IN ROLE " + strings.Join(b.InRoles.Change.Roles, ", ")
 		}
@@ -54,13 +55,21 @@ func describeAlterUser(b *bind.AlterUser) (d compiler.Description, err error) {
 		if b.NoLogin != nil {
 			d.Redacted += map[bool]string{true: " NOLOGIN", false: " LOGIN"}[*b.NoLogin]
 		}
+		d.Redacted += connectionClause(b.ConnectionLimit)
 	}
 	return d, nil
 }
 
+func connectionClause(limit *int) string {
+	if limit == nil {
+		return ""
+	}
+	return fmt.Sprintf(" CONNECTION LIMIT %d", *limit)
+}
+
 // createUser runs CREATE USER.
 func createUser(ctx context.Context, e *Executor, b *bind.CreateUser) error {
-	request := consensus.PutUser{RequestID: cluster.NewID(), Name: b.Name, Create: true, Superuser: &b.Superuser}
+	request := consensus.PutUser{RequestID: cluster.NewID(), Name: b.Name, Create: true, Superuser: &b.Superuser, ConnectionLimit: b.ConnectionLimit}
 	if b.NoLogin {
 		request.NoLogin = &b.NoLogin
 	}
@@ -87,7 +96,7 @@ func createUser(ctx context.Context, e *Executor, b *bind.CreateUser) error {
 // alterUser runs ALTER USER. Everybody may change the own password.
 func alterUser(ctx context.Context, e *Executor, b *bind.AlterUser) error {
 	own := e.cluster.Caller(ctx).User
-	request := consensus.PutUser{RequestID: cluster.NewID(), Name: b.Name, Superuser: b.Superuser, NoLogin: b.NoLogin}
+	request := consensus.PutUser{RequestID: cluster.NewID(), Name: b.Name, Superuser: b.Superuser, NoLogin: b.NoLogin, ConnectionLimit: b.ConnectionLimit}
 	if request.Name == "" {
 		in, err := e.sessions.Scope(ctx)
 		if err != nil {
@@ -95,7 +104,7 @@ func alterUser(ctx context.Context, e *Executor, b *bind.AlterUser) error {
 		}
 		request.Name = cmp.Or(in.User, own)
 	}
-	if request.Name != own || b.Superuser != nil || b.NoLogin != nil {
+	if request.Name != own || b.Superuser != nil || b.NoLogin != nil || b.ConnectionLimit != nil {
 		if err := e.requireSuperuser(ctx, "change users"); err != nil {
 			return err
 		}

@@ -21,6 +21,7 @@ type Budget struct {
 	used   atomic.Int64
 	peak   atomic.Int64
 	ended  func() error // why nothing more is to be had, nil while there is
+	spill  spillQuota
 	sharing
 }
 

@@ -17,7 +17,8 @@ type SpillSpace struct {
 	limit   uint64 // bytes, 0 to derive it from the free space
 	measure func(dir string) (volume, error)
 	used    *atomic.Int64
-	budget  *Budget // of the buffers
+	quota   *spillQuota // of the query, or nil
+	budget  *Budget     // of the buffers
 	// total and written count the bytes that were ever written, by all and by one
 	// operator; nil when nobody asks.
 	total, written *atomic.Int64
@@ -26,7 +27,7 @@ type SpillSpace struct {
 // NewSpillSpace returns a space of limit bytes in dir. A limit of 0 means four fifths of
 // the free disk space. total, if not nil, counts all bytes written.
 func NewSpillSpace(dir string, limit uint64, budget *Budget, total *atomic.Int64) *SpillSpace {
-	return &SpillSpace{dir: dir, limit: limit, measure: volumeOf, used: new(atomic.Int64), budget: budget, total: total}
+	return &SpillSpace{dir: dir, limit: limit, measure: volumeOf, used: new(atomic.Int64), quota: quotaOf(budget), budget: budget, total: total}
 }
 
 // Budget returns the budget that the buffers of spill files count against.
@@ -36,7 +37,10 @@ func (s *SpillSpace) Budget() *Budget { return s.budget }
 func (s *SpillSpace) Used() int64 { return s.used.Load() }
 
 // Release returns bytes that Reserve took.
-func (s *SpillSpace) Release(bytes int64) { s.used.Add(-bytes) }
+func (s *SpillSpace) Release(bytes int64) {
+	s.used.Add(-bytes)
+	s.quota.add(-bytes)
+}
 
 // Metered returns a view of the space for one operator. The view counts its writes in
 // written and charges its buffers to budget.
@@ -83,8 +87,12 @@ const (
 // limit or would leave the volume too full.
 func (s *SpillSpace) Reserve(operator string, bytes int) error {
 	n := int64(bytes)
-	if err := s.check(operator, s.used.Add(n)-n, n); err != nil {
-		s.used.Add(-n)
+	err := s.check(operator, s.used.Add(n)-n, n)
+	if !s.quota.add(n) {
+		err = s.quota.exceeded(operator)
+	}
+	if err != nil {
+		s.Release(n)
 		return err
 	}
 	for _, count := range []*atomic.Int64{s.total, s.written} {

@@ -66,14 +66,23 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 	var admins, others script
 	for _, u := range r.source.Users {
 		verb, options, to := "CREATE", "LOGIN NOSUPERUSER", &others
-		if existing, exists := r.target.User(u.Name); exists {
-			if existing.PasswordHash == u.PasswordHash && existing.Superuser == u.Superuser && existing.NoLogin == u.NoLogin {
-				continue // Setting the password again would end the user's logins.
-			}
-			if verb = "ALTER"; !r.Replace || u.Name == me {
+		existing, exists := r.target.User(u.Name)
+		limit := connectionLimit(u)
+		if exists {
+			same := existing.PasswordHash == u.PasswordHash && existing.Superuser == u.Superuser && existing.NoLogin == u.NoLogin
+			switch verb = "ALTER"; {
+			case same && connectionLimit(existing) == limit:
+				continue
+			case !r.Replace || u.Name == me:
 				r.note("role %q exists, and keeps its password and attributes", u.Name)
 				continue
+			case same: // Setting the password again would end the user's logins.
+				others.add("ALTER ROLE %s CONNECTION LIMIT %d", ident(u.Name), limit)
+				continue
 			}
+		}
+		if limit != connectionLimit(existing) {
+			options += fmt.Sprintf(" CONNECTION LIMIT %d", limit)
 		}
 		if u.NoLogin {
 			options = "NO" + options
@@ -92,6 +101,13 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 	}
 	*s = slices.Concat(*s, admins, others)
 	return nil
+}
+
+func connectionLimit(u consensus.User) int {
+	if u.ConnectionLimit == nil {
+		return -1
+	}
+	return *u.ConnectionLimit
 }
 
 // addSchemas creates the schemas that the target lacks. The owners and grants of the others
@@ -181,7 +197,7 @@ func isOpen(c *consensus.MetaSnapshot) bool {
 	return c.AccessOf(privilege.Nobody).Is(privilege.AllAccess)
 }
 
-// addRoleGrants restores the memberships and default privileges of a whole restore. Unless the
+// addRoleGrants restores the memberships, settings and default privileges of a whole restore. Unless the
 // target adopts the backup, the roles that it had before keep theirs.
 func (r *restore) addRoleGrants(s *script) {
 	if len(r.Tables) > 0 {
@@ -208,6 +224,25 @@ func (r *restore) addRoleGrants(s *script) {
 			*s = append(*s, grant...)
 		case !slices.Contains(to.Members, m):
 			leaveOut(grant)
+		}
+	}
+	for _, setting := range from.Settings {
+		role, values := ident(setting.Role), make([]string, len(setting.Values))
+		if setting.Role == privilege.Public {
+			role = "ALL"
+		}
+		for i, v := range setting.Values {
+			values[i] = literal(v)
+		}
+		var set script
+		set.add("ALTER ROLE %s SET %s = %s", role, ident(setting.Name), strings.Join(values, ", "))
+		existing := to.SettingsOf(setting.Role)
+		switch at := slices.IndexFunc(existing, func(old privilege.Setting) bool { return old.Name == setting.Name }); {
+		case at >= 0 && slices.Equal(existing[at].Values, setting.Values):
+		case applies(setting.Role) && (at < 0 || r.Replace):
+			*s = append(*s, set...)
+		default:
+			leaveOut(set)
 		}
 	}
 	for _, d := range from.Defaults {

@@ -152,15 +152,13 @@ func (b *backup) retry(ctx context.Context, then string, again func(error) bool,
 
 // copySnapshot copies all tables in one read-only transaction.
 func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, error) {
-	c, err := b.Dial()
+	c, err := b.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	for _, statement := range []string{"SET statement_timeout = 0", "BEGIN READ ONLY"} {
-		if _, err := c.Exec(ctx, statement); err != nil {
-			return nil, err
-		}
+	if _, err := c.Exec(ctx, "BEGIN READ ONLY"); err != nil {
+		return nil, err
 	}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)

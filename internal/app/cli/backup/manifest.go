@@ -83,7 +83,8 @@ func seal(format int, body []byte) []byte {
 func formatOf(m *manifest, body []byte) int {
 	policy := m.Catalog.Policy.OrInitial()
 	_, retains := m.Catalog.Settings[catalog.HistoryRetentionSetting]
-	if retains || bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) ||
+	if retains || len(policy.Settings) > 0 || slices.ContainsFunc(m.Catalog.Users, func(u consensus.User) bool { return u.ConnectionLimit != nil }) ||
+		bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) ||
 		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return t.TTL != nil || t.HistoryRetention != nil }) ||
 		slices.ContainsFunc(policy.Members, func(m privilege.Membership) bool { return m.Role == privilege.Backup || m.Member == privilege.Backup }) {
 		return format

@@ -160,19 +160,6 @@ func (s script) run(ctx context.Context, c *client.Client) error {
 // sessions is how many tables are defined at a time. A new table mostly waits for an election.
 const sessions = 16
 
-// connect opens a session without a time limit for its statements.
-func (r *restore) connect(ctx context.Context) (*client.Client, error) {
-	c, err := r.Dial()
-	if err != nil {
-		return nil, err
-	}
-	if _, err := c.Exec(ctx, "SET statement_timeout = 0"); err != nil {
-		c.Close()
-		return nil, err
-	}
-	return c, nil
-}
-
 // reconnect replaces the main session, which a long step may have outlasted.
 func (r *restore) reconnect(ctx context.Context) error {
 	c, err := r.connect(ctx)

@@ -1,0 +1,58 @@
+package statement
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"skein/gateway/internal/audit"
+	"skein/gateway/internal/compiler"
+	"skein/internal/base/notice"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+)
+
+func init() {
+	register(handler[*bind.SetForRole]{
+		kind: "ddl", event: audit.Grant, transactional: true, exec: setForRole,
+		describe: func(b *bind.SetForRole) (compiler.Description, error) { return describeSet(&b.Set) },
+	})
+}
+
+// setForRole runs ALTER ROLE ... SET and RESET. The meta group checks who may.
+func setForRole(ctx context.Context, e *Executor, b *bind.SetForRole) error {
+	in, err := e.sessions.Scope(ctx)
+	if err != nil {
+		return err
+	}
+	settings, err := e.sessions.Settings(ctx)
+	if err != nil {
+		return err
+	}
+	values := b.Values
+	if b.FromCurrent {
+		current, err := settings.Show(b.Name)
+		if err != nil {
+			return err
+		}
+		if values = []string{current.Value}; current.Name == "search_path" && len(settings.SearchPath) > 0 {
+			values = settings.SearchPath
+		}
+	}
+	setting := privilege.Setting{Role: cmp.Or(b.Role, in.User, e.cluster.Caller(ctx).User)}
+	if b.Name != "" {
+		if setting, err = settings.RoleSetting(setting.Role, b.Name, values); err != nil {
+			return err
+		}
+	}
+	if err := changeAccess(ctx, e, &bind.ChangeAccess{Change: privilege.Change{Action: privilege.OnSettings, Revoke: b.Reset, Setting: &setting}}); err != nil || b.Reset {
+		return err
+	}
+	switch u, known := e.cluster.Current().Meta.User(setting.Role); {
+	case known && setting.Limit && u.Superuser && setting.Name != "cpu_weight":
+		notice.From(ctx).Add(fmt.Sprintf("role %q is a superuser, to whom %s does not apply", u.Name, setting.Name))
+	case known && !setting.Limit && u.NoLogin:
+		notice.From(ctx).Add(fmt.Sprintf("role %q cannot log in, and its members do not inherit the default of %s", u.Name, setting.Name))
+	}
+	return nil
+}

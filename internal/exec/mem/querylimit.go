@@ -1,0 +1,51 @@
+package mem
+
+import (
+	"strings"
+	"sync/atomic"
+
+	"skein/sqlstate"
+)
+
+// spillQuota bounds the spill files of all fragments that share a budget.
+type spillQuota struct {
+	limit int64 // bytes, 0 for none
+	used  atomic.Int64
+}
+
+// LimitSpill bounds the bytes that all spill spaces below a query's budget have on disk together. 0 is no
+// bound. Call it before the budget is used. It returns b.
+func LimitSpill(b *Budget, bytes int64) *Budget {
+	b.spill.limit = bytes
+	return b
+}
+
+// quotaOf returns the quota of a budget or of an ancestor, or nil.
+func quotaOf(b *Budget) *spillQuota {
+	for at := b; at != nil; at = at.parent {
+		if at.spill.limit > 0 {
+			return &at.spill
+		}
+	}
+	return nil
+}
+
+// add counts more or fewer bytes, and reports whether the sum is within the limit.
+func (q *spillQuota) add(bytes int64) bool { return q == nil || q.used.Add(bytes) <= q.limit }
+
+const querySpillBudget = "the query's spill budget of "
+
+func (q *spillQuota) exceeded(operator string) error {
+	return sqlstate.New(sqlstate.DiskFull, "%s has more rows than fit in memory and in %s%s", operator, querySpillBudget, formatBytes(q.limit))
+}
+
+// ExceedsQuerySpill reports whether an error, which may come from another node, is that of LimitSpill with a size.
+func ExceedsQuerySpill(err *sqlstate.Error, limit int64) bool {
+	return err.Code == sqlstate.DiskFull && strings.Contains(err.Message, querySpillBudget+formatBytes(limit))
+}
+
+// ExceedsQueryMemory reports whether an error, which may come from another node, is that of a query's
+// budget of a size.
+func ExceedsQueryMemory(err *sqlstate.Error, limit int64) bool {
+	return err.Code == sqlstate.OutOfMemory && strings.Contains(err.Message, "the query budget of "+formatBytes(limit))
+}
