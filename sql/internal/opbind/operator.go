@@ -1,6 +1,7 @@
 package opbind
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -148,6 +149,9 @@ func (b *Binder) nullIf(e *pgquery.A_Expr) (planner.Expr, error) {
 
 // between binds [NOT] BETWEEN [SYMMETRIC] as comparisons.
 func (b *Binder) between(e *pgquery.A_Expr) (planner.Expr, error) {
+	if ends := e.Rexpr.GetList().GetItems(); slices.ContainsFunc(ends, func(end *pgquery.Node) bool { return comparesFields("<", &pgquery.A_Expr{Lexpr: e.Lexpr, Rexpr: end}) }) {
+		return b.rowBetween(e, ends[0], ends[1])
+	}
 	subject, err := b.operands.Expr(e.Lexpr)
 	if err != nil {
 		return nil, err

@@ -119,6 +119,31 @@ func (b *Binder) rowOrder(op string, left, right []planner.Expr, location int32)
 	return shared.Around(b.build.Combine("or", []planner.Expr{strict, rest}, location)), nil
 }
 
+// rowBetween binds (a, b) [NOT] BETWEEN [SYMMETRIC] (c, d) AND (e, f) as row comparisons.
+func (b *Binder) rowBetween(e *pgquery.A_Expr, low, high *pgquery.Node) (planner.Expr, error) {
+	orders := [][2]*pgquery.Node{{low, high}}
+	if e.Kind == pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM || e.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM {
+		orders = append(orders, [2]*pgquery.Node{high, low})
+	}
+	var branches []planner.Expr
+	for _, ends := range orders {
+		conds := make([]planner.Expr, 2)
+		for i, op := range []string{">=", "<="} {
+			var err error
+			each := &pgquery.A_Expr{Kind: pgquery.A_Expr_Kind_AEXPR_OP, Name: []*pgquery.Node{pgquery.MakeStrNode(op)}, Lexpr: e.Lexpr, Rexpr: ends[i], Location: e.Location}
+			if conds[i], err = b.plainOperator(each); err != nil {
+				return nil, err
+			}
+		}
+		branches = append(branches, b.build.Combine("and", conds, e.Location))
+	}
+	within := b.build.Combine("or", branches, e.Location)
+	if e.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN || e.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM {
+		return b.build.Predicate("not", e.Location, within.Nullable(), within)
+	}
+	return within, nil
+}
+
 // rowIn binds (a, b) [NOT] IN ((c, d), ...).
 func (b *Binder) rowIn(op string, e *pgquery.A_Expr, items []*pgquery.Node) (planner.Expr, error) {
 	conds := make([]planner.Expr, len(items))
