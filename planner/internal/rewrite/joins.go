@@ -46,7 +46,7 @@ func (p *pushdown) throughJoins(n *logical.Join, conds []logical.Expr) (logical.
 	for _, c := range conds {
 		r.conds = append(r.conds, logical.Substitute(c, out))
 	}
-	r.conds = simplify(r.conds)
+	r.conds = normalized(r.conds, func(e logical.Expr) bool { return len(r.leavesOf(e)) > 1 })
 	if neverTrue(r.conds) {
 		return emptyOf(n), nil
 	}

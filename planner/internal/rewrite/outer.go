@@ -18,6 +18,9 @@ func (p *pushdown) throughJoin(n *logical.Join, conds []logical.Expr) (logical.N
 	case logical.RightJoin:
 		return p.push(mirrored(n), conds)
 	}
+	if !onlyTests(n.Kind) {
+		conds = normalized(conds, sidesOf(n).relates)
+	}
 	if simpler := simplerOuter(n, conds); simpler != nil {
 		return p.push(simpler, conds)
 	}
@@ -132,7 +135,7 @@ func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logic
 	moved, kept := divide(conds, !keepsLeft, func(e logical.Expr) bool {
 		return n.Kind != logical.FullJoin && logical.HasColumns(e) && logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e)
 	})
-	residual := simplifyResidual(n.Residual)
+	residual := normalized(logical.Conjuncts(n.Residual), sidesOf(n).relates)
 	on := slices.Clone(n.On)
 	var rightConds []logical.Expr
 	if n.Kind != logical.FullJoin {
@@ -173,13 +176,6 @@ func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logic
 		out.Residual = logical.And(residual...)
 	}
 	return filterBy(out, kept), nil
-}
-
-func simplifyResidual(e logical.Expr) []logical.Expr {
-	if e == nil {
-		return nil
-	}
-	return simplify([]logical.Expr{e})
 }
 
 func shiftedColumns(e logical.Expr, by int) logical.Expr {
