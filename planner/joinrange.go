@@ -8,7 +8,7 @@ type (
 	RangeBound = physical.RangeBound
 )
 
-// RangeOf returns the range of a join, or nil. See [physical.RangeOf].
-func RangeOf(op *HashJoin, leftWidth, rightWidth int) *JoinRange {
-	return physical.RangeOf(op, leftWidth, rightWidth)
+// RangesOf returns the ranges of a join. See [physical.RangesOf].
+func RangesOf(op *HashJoin, leftWidth, rightWidth int) []JoinRange {
+	return physical.RangesOf(op, leftWidth, rightWidth)
 }

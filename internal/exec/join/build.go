@@ -43,8 +43,10 @@ type buildSide struct {
 	starts []int32
 	rows   []int32
 	nulls  []int32 // stored rows with a null in a strict key
-	// ranges, if not nil, finds the candidates of a probe row in place of rows.
-	ranges *rangeindex.Index
+	// ranges, if not nil, finds the candidates of a probe row in place of rows. It has an index for
+	// each range of the join.
+	ranges   []*rangeindex.Index
+	patterns nullGroups // of a mark join with joinSpec.nullable
 
 	hits  bitset // rows that have a match, where the join is to know
 	maybe bitset // of a mark join: rows for which a comparison was NULL
@@ -305,6 +307,7 @@ func (s *buildSide) endProbe() bool {
 // free drops all that describes the stored rows, and releases the memory of the side.
 func (s *buildSide) free() {
 	s.table, s.ranges, s.starts, s.rows, s.nulls, s.hits, s.maybe, s.passed = nil, nil, nil, nil, nil, nil, nil, nil
+	s.patterns.groups = nil
 	s.acct.Close()
 }
 

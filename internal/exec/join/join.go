@@ -24,10 +24,11 @@ type joinSpec struct {
 	strictBuild []int // the key columns in which a null matches nothing
 	strictProbe []int
 	keyTypes    []arrow.DataType
+	nullSafe    []bool // by key
 	residual    planner.Expr
-	ranged      *planner.JoinRange // the inequalities of the residual, or nil
-	pairSchema  *arrow.Schema      // left columns, then right ones: the residual's input
-	usedBuild   []bool             // by column: whether the residual reads it
+	ranged      []planner.JoinRange // the inequalities of the residual
+	pairSchema  *arrow.Schema       // left columns, then right ones: the residual's input
+	usedBuild   []bool              // by column: whether the residual reads it
 	usedProbe   []bool
 	// By column: whether no operator above reads it. Nil if all are read.
 	unreadBuild, unreadProbe []bool
@@ -136,7 +137,7 @@ func newJoinSpec(op *planner.HashJoin, left, right *arrow.Schema) (*joinSpec, er
 	if s.kind == planner.MarkJoin && len(s.strictBuild) > 0 && (len(op.On) > 1 || op.Residual != nil) {
 		s.nullable = nullComparison(op, left, right)
 	}
-	s.ranged = planner.RangeOf(op, left.NumFields(), right.NumFields())
+	s.ranged = planner.RangesOf(op, left.NumFields(), right.NumFields())
 	used := make([]bool, s.pairSchema.NumFields())
 	ReadColumns(op.Residual, used)
 	ReadColumns(s.nullable, used)
@@ -187,7 +188,7 @@ func (s *joinSpec) addKey(key planner.JoinKey, left, right *arrow.Schema) error 
 	if !arrow.TypeEqual(joinKeyType(l.Type), joinKeyType(r.Type)) {
 		return execerr.Malformed("the join key %s has type %s but %s has type %s", l.Name, l.Type, r.Name, r.Type)
 	}
-	s.keyTypes = append(s.keyTypes, l.Type)
+	s.keyTypes, s.nullSafe = append(s.keyTypes, l.Type), append(s.nullSafe, key.NullSafe)
 	b, p := key.Right, key.Left
 	if s.buildLeft {
 		b, p = p, b

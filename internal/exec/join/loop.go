@@ -166,69 +166,6 @@ func (j *joinOp) markBatch(b *columnar.Batch) *columnar.Batch {
 	return j.out.emitMarked(b.Cols, b.Len, b.Sel)
 }
 
-// compareNulls finds the left rows of a mark join whose comparison with some
-// right row is NULL, among the pairs that have a null in a key: those of probe
-// rows with one, and those of other probe rows with the build side's.
-func (j *joinOp) compareNulls(ctx context.Context, b *columnar.Batch) error {
-	if j.spec.markProbe {
-		j.cur.maybe = vec.Resize(j.cur.maybe, b.Len)
-		clear(j.cur.maybe)
-	}
-	j.pairs.truncate(0)
-	for i := range b.Rows() {
-		row := int32(vec.RowAt(b.Sel, i))
-		if j.spec.markProbe && j.cur.matched[row] {
-			continue
-		}
-		n, all := len(j.build.nulls), false
-		for _, k := range j.spec.strictProbe {
-			if b.Cols[k].IsNull(int(row)) {
-				n, all = j.build.store.Len(), true
-			}
-		}
-		for k := range n {
-			other := int32(k)
-			if !all {
-				other = j.build.nulls[k]
-			}
-			if !j.spec.markProbe && (j.build.hits.has(other) || j.build.maybe.has(other)) {
-				continue
-			}
-			j.pairs.add(row, other)
-			if j.pairs.len() == columnar.BatchRows {
-				if err := j.noteNulls(ctx); err != nil {
-					return err
-				}
-				if j.spec.markProbe && j.cur.maybe[row] {
-					break
-				}
-			}
-		}
-	}
-	return j.noteNulls(ctx)
-}
-
-func (j *joinOp) noteNulls(ctx context.Context) error {
-	if err := execerr.Canceled(ctx); err != nil {
-		return err
-	}
-	if j.pairs.len() == 0 {
-		return nil
-	}
-	if err := j.filterPairs(ctx, j.nullable); err != nil {
-		return err
-	}
-	for i, row := range j.pairs.probe {
-		if j.spec.markProbe {
-			j.cur.maybe[row] = true
-		} else {
-			j.build.maybe.add(j.pairs.build[i])
-		}
-	}
-	j.pairs.truncate(0)
-	return nil
-}
-
 // tail emits, once all parts have read their inputs, the build rows that are
 // chosen by whether they have a match.
 func (j *joinOp) tail() *columnar.Batch {

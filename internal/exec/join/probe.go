@@ -12,7 +12,6 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
-	"skein/internal/exec/rangeindex"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 	"skein/planner"
@@ -33,9 +32,13 @@ type joinOp struct {
 	phase    joinPhase
 	closed   bool
 
-	search      *rangeindex.Search // nil unless the build side has a range index
-	beyondRange *eval.Evaluator    // the part of residual that the index does not answer, or nil
-	searches    int                // calls of search.Next
+	searches   []rangeSearch // by range; nil unless the build side has range indexes
+	search     *rangeSearch  // the one that the probe batch is at, or nil before it starts
+	nextSearch int
+	lookups    int // calls of Search.Next
+
+	patterns []patternRow // scratch of compareNulls
+	open     []candidates
 
 	cur    probeState
 	pairs  pairList
@@ -102,7 +105,9 @@ func (j *joinOp) Close() error {
 	}
 	j.closed = true
 	j.quota.Close()
-	j.search.Close()
+	for _, s := range j.searches {
+		s.Close()
+	}
 	var err error
 	if j.sub != nil {
 		err = j.sub.Close()
@@ -208,8 +213,8 @@ func (j *joinOp) fetch(ctx context.Context) error {
 	if j.coder != nil {
 		j.cur.lookUp(j.coder, j.build.table)
 	}
-	if j.search != nil {
-		return j.startSearch(ctx)
+	if j.search, j.nextSearch = nil, 0; j.searches != nil && j.coder != nil && !j.cur.dropUnknownKeys() {
+		j.phase = joinRest
 	}
 	return nil
 }
@@ -218,7 +223,7 @@ func (j *joinOp) fetch(ctx context.Context) error {
 func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
 	j.pairs.truncate(0)
 	switch {
-	case j.search != nil:
+	case j.searches != nil:
 		return j.matchRange(ctx)
 	case j.cur.byBuild:
 		return j.matchBuildBlocks(ctx)

@@ -21,7 +21,7 @@ const minRangeCandidates = 16
 // index and find nothing.
 const rowsPerCancelCheck = 16
 
-// indexRange makes the range index if the join has a range and enough candidates. keyOf is the
+// indexRange makes the range indexes if the join has ranges and enough candidates. keyOf is the
 // key of each stored row, or nil without keys.
 func (s *buildSide) indexRange(ctx context.Context, keyOf []int32) (err error) {
 	if s.spec.ranged == nil || s.candidatesPerRow() < minRangeCandidates {
@@ -32,8 +32,14 @@ func (s *buildSide) indexRange(ctx context.Context, keyOf []int32) (err error) {
 		rows.Done = func(row int32) bool { return s.hits.has(row) }
 	}
 	s.rows = mem.Free(s.acct, s.rows)
-	s.ranges, err = rangeindex.Build(ctx, rows, s.spec.ranged.Bounds, s.acct)
-	return err
+	indexes := make([]*rangeindex.Index, len(s.spec.ranged))
+	for i, r := range s.spec.ranged {
+		if indexes[i], err = rangeindex.Build(ctx, rows, r.Bounds, s.acct); err != nil {
+			return err
+		}
+	}
+	s.ranges = indexes
+	return nil
 }
 
 // candidatesPerRow returns the number of stored rows that share a key with an average stored row.
@@ -49,38 +55,63 @@ func (s *buildSide) candidatesPerRow() int {
 	return pairs / max(1, s.store.Len())
 }
 
-// prepareRange compiles what the part needs to search the range index.
-func (j *joinOp) prepareRange() (err error) {
-	ranged := j.spec.ranged
-	if ranged.Rest != nil {
-		if j.beyondRange, err = eval.Compile(ranged.Rest, j.spec.pairSchema); err != nil {
-			return err
-		}
-		eval.SetQuota(&j.quota, j.beyondRange)
-	}
-	j.search, err = rangeindex.NewSearch(ranged.Bounds, j.probe.Schema(), j.build.env.Budget)
-	return err
+// rangeSearch is a part's search of one range.
+type rangeSearch struct {
+	*rangeindex.Search
+	condition *eval.Evaluator
+	rest      *eval.Evaluator // the part of condition that the index does not answer, or nil
 }
 
-// startSearch looks up the rows of the probe batch in the range index.
+// prepareRange compiles what the part needs to search the range indexes.
+func (j *joinOp) prepareRange() (err error) {
+	for _, r := range j.spec.ranged {
+		var s rangeSearch
+		if s.condition, err = eval.Compile(r.Condition, j.spec.pairSchema); err != nil {
+			return err
+		}
+		if r.Rest != nil {
+			if s.rest, err = eval.Compile(r.Rest, j.spec.pairSchema); err != nil {
+				return err
+			}
+		}
+		eval.SetQuota(&j.quota, s.condition, s.rest)
+		if s.Search, err = rangeindex.NewSearch(r.Bounds, j.probe.Schema(), j.build.env.Budget); err != nil {
+			return err
+		}
+		j.searches = append(j.searches, s)
+	}
+	return nil
+}
+
+// startSearch looks up the rows of the probe batch in the next range index.
 func (j *joinOp) startSearch(ctx context.Context) error {
 	var keys []int32
 	if j.coder != nil {
-		if !j.cur.dropUnknownKeys() {
-			j.phase = joinRest
-			return nil
-		}
 		keys = j.cur.ids
 	}
-	b := j.cur.batch
-	return j.search.Start(ctx, j.build.ranges, &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: j.cur.sel}, keys)
+	b, index := j.cur.batch, j.build.ranges[j.nextSearch]
+	j.search, j.cur.at, j.cur.skip = &j.searches[j.nextSearch], 0, 0
+	j.nextSearch++
+	return j.search.Start(ctx, index, &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: j.cur.sel}, keys)
+}
+
+// endSearch moves on to the next range, or past the last one.
+func (j *joinOp) endSearch() {
+	if j.search = nil; j.nextSearch == len(j.searches) {
+		j.phase = joinRest
+	}
 }
 
 // matchRange pairs the next rows of the probe batch with the rows that the search finds.
 func (j *joinOp) matchRange(ctx context.Context) (*columnar.Batch, error) {
-	condition := j.residual
+	if j.search == nil {
+		if err := j.startSearch(ctx); err != nil {
+			return nil, err
+		}
+	}
+	condition := j.search.condition
 	if j.search.Exact() {
-		condition = j.beyondRange
+		condition = j.search.rest
 	}
 	if !j.spec.pairs && j.spec.markProbe {
 		return nil, j.matchAnyInRange(ctx, condition)
@@ -100,7 +131,7 @@ func (j *joinOp) matchRange(ctx context.Context) (*columnar.Batch, error) {
 		}
 	}
 	if j.cur.at == j.cur.count {
-		j.phase = joinRest
+		j.endSearch()
 	}
 	return j.settle(ctx, condition)
 }
@@ -129,7 +160,7 @@ func (j *joinOp) matchAnyInRange(ctx context.Context, condition *eval.Evaluator)
 			return nil
 		}
 	}
-	j.phase = joinRest
+	j.endSearch()
 	return nil
 }
 
@@ -139,7 +170,7 @@ func (j *joinOp) pairFound(ctx context.Context, n int) error {
 	for row := j.cur.row(); len(j.pairs.probe) < len(j.pairs.build); {
 		j.pairs.probe = append(j.pairs.probe, row)
 	}
-	if j.searches++; j.searches%rowsPerCancelCheck == 0 {
+	if j.lookups++; j.lookups%rowsPerCancelCheck == 0 {
 		return execerr.Canceled(ctx)
 	}
 	return nil

@@ -55,15 +55,46 @@ func randomRange(g *vectest.Generator, pair *arrow.Schema) planner.Expr {
 	return all
 }
 
+// randomBranches returns an OR of ranges, equalities, row comparisons and conditions on one input.
+func randomBranches(g *vectest.Generator, pair *arrow.Schema) planner.Expr {
+	var either planner.Expr
+	for i := range 1 + g.IntN(3) {
+		x, y := exectest.Column(pair, 1+g.IntN(2)), exectest.Column(pair, 4+g.IntN(2))
+		e, same := randomRange(g, pair), predicate([]string{"=", "is not distinct from"}[g.IntN(2)], x, y)
+		switch g.IntN(6) {
+		case 0:
+			e = same
+		case 1:
+			e = predicate("and", same, e)
+		case 2:
+			e = predicate("or", predicate("<", x, y), predicate("and", same, e))
+		case 3:
+			e = predicate("and", exectest.Column(pair, 3*g.IntN(2)), e)
+		case 4:
+			e = predicate("or", e, exectest.Column(pair, 3*g.IntN(2)))
+		}
+		if i > 0 {
+			e = predicate("or", either, e)
+		}
+		either = e
+	}
+	return either
+}
+
 // runJoin returns the rows of a join of two parts by two, and whether it had a range index.
 func runJoin(g *vectest.Generator, spec *joinSpec, schema *arrow.Schema, left, right []*columnar.Batch, env *operator.Env) ([]string, bool, error) {
 	var closed [2]int
 	parts := vectest.Must(spec.parts(exectest.Deal(g, schema, left, 2, &closed[0]), exectest.Deal(g, schema, right, 2, &closed[1]), env, 0))
 	rows, err := exectest.DrainCtx(context.Background(), operator.NewUnion(parts))
-	return vectest.SortedTexts(rows), parts[0].(*joinOp).search != nil, err
+	return vectest.SortedTexts(rows), parts[0].(*joinOp).searches != nil, err
 }
 
 func TestRangeJoinMatchesNestedLoop(t *testing.T) {
+	t.Run("and", func(t *testing.T) { compareWithNestedLoop(t, randomRange) })
+	t.Run("or", func(t *testing.T) { compareWithNestedLoop(t, randomBranches) })
+}
+
+func compareWithNestedLoop(t *testing.T, condition func(*vectest.Generator, *arrow.Schema) planner.Expr) {
 	seeds, indexed := 630, 0
 	if testtier.Reduced(t) {
 		seeds = 210
@@ -73,7 +104,7 @@ func TestRangeJoinMatchesNestedLoop(t *testing.T) {
 		kind, dt := joinKinds[seed%len(joinKinds)], vectest.KeyTypes[seed%len(vectest.KeyTypes)]
 		schema := vectest.Schema(catalog.Boolean, dt, dt)
 		op := &planner.HashJoin{Kind: kind, Build: []planner.BuildSide{planner.BuildLeft, planner.BuildRight}[g.IntN(2)],
-			Residual: randomRange(g, exectest.JoinSchema(schema, schema)), Schema: exectest.JoinOutput(kind, schema, schema)}
+			Residual: condition(g, exectest.JoinSchema(schema, schema)), Schema: exectest.JoinOutput(kind, schema, schema)}
 		if g.IntN(2) == 0 {
 			op.On = []planner.JoinKey{{NullSafe: g.IntN(2) == 0}}
 		}
@@ -133,21 +164,26 @@ func countRows(ctx context.Context, op operator.Operator) (n int, err error) {
 func TestRangeJoinOfManyRows(t *testing.T) {
 	testtier.Sequential(t)
 	const rows = 100_000
+	pair := exectest.JoinSchema(spanSchema, spanSchema)
+	sameKey, touches := predicate("=", exectest.Column(pair, 0), exectest.Column(pair, 3)), predicate("=", exectest.Column(pair, 1), exectest.Column(pair, 5))
 	for _, c := range []struct {
-		kind   planner.JoinKind
-		on     []planner.JoinKey
-		length int64
-		want   int
+		kind     planner.JoinKind
+		on       []planner.JoinKey
+		length   int64
+		want     int
+		residual planner.Expr
 	}{
-		{planner.InnerJoin, nil, 10, 3*rows - 2},
-		{planner.FullJoin, []planner.JoinKey{{}}, 10, rows},
-		{planner.SemiJoin, nil, 10 * rows, rows}, // all pairs match
-		{planner.AntiJoin, []planner.JoinKey{{}}, 10 * rows, 0},
+		{planner.InnerJoin, nil, 10, 3*rows - 2, overlap()},
+		{planner.FullJoin, []planner.JoinKey{{}}, 10, rows, overlap()},
+		{planner.SemiJoin, nil, 10 * rows, rows, overlap()}, // all pairs match
+		{planner.AntiJoin, []planner.JoinKey{{}}, 10 * rows, 0, overlap()},
+		{planner.LeftJoin, nil, 10, 3*rows - 2, predicate("or", touches, overlap())},
+		{planner.RightJoin, nil, 10, 2*rows - 1, predicate("or", touches, predicate("and", sameKey, overlap()))},
 	} {
 		for _, build := range []planner.BuildSide{planner.BuildLeft, planner.BuildRight} {
 			t.Run(fmt.Sprint(c.kind, build), func(t *testing.T) {
 				env := (&operator.Env{Budget: mem.NewBudget("query", 512<<10, nil), SpillDir: t.TempDir(), MaxSpill: 256 << 20}).Shared()
-				op := &planner.HashJoin{Kind: c.kind, On: c.on, Build: build, Residual: overlap(), Schema: exectest.JoinOutput(c.kind, spanSchema, spanSchema)}
+				op := &planner.HashJoin{Kind: c.kind, On: c.on, Build: build, Residual: c.residual, Schema: exectest.JoinOutput(c.kind, spanSchema, spanSchema)}
 				got, err := countRows(t.Context(), vectest.Must(New(op, spans(rows, c.length), spans(rows, c.length), nil, env))[0])
 				if err != nil || got != c.want {
 					t.Errorf("%d rows instead of %d, error %v", got, c.want, err)

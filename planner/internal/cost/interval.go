@@ -8,13 +8,20 @@ import (
 
 // looksUpInterval reports whether a join condition bounds a value of one input from both sides
 // by values of the other. Such intervals seldom overlap much, so the join is estimated like one
-// on a foreign key.
+// on a foreign key. An end may be open where it is NULL, and an OR may offer several intervals.
 func looksUpInterval(cond logical.Expr, leftWidth, width int) bool {
 	onLeft := func(e logical.Expr) bool { return logical.ColumnsWithin(e, 0, leftWidth) }
 	onRight := func(e logical.Expr) bool { return logical.ColumnsWithin(e, leftWidth, width) }
 	var lows, highs []logical.Expr
 	for _, part := range logical.Conjuncts(cond) {
-		c, ok := part.(*logical.Call)
+		branches := slices.DeleteFunc(logical.Disjuncts(part), func(e logical.Expr) bool { return logical.ArgumentOf("is null", e) != nil })
+		if len(branches) > 1 && !slices.ContainsFunc(branches, func(e logical.Expr) bool { return !looksUpInterval(e, leftWidth, width) }) {
+			return true
+		}
+		if len(branches) != 1 {
+			continue
+		}
+		c, ok := branches[0].(*logical.Call)
 		if !ok || !slices.Contains([]string{"<", "<=", ">", ">="}, c.Func) {
 			continue
 		}

@@ -357,18 +357,17 @@ func boundText(b logical.FrameBound) string {
 // joinText prints a join. For a join with a range it names what the build side is indexed by.
 func joinText(op *physical.HashJoin, left, right []arrow.Field) string {
 	text := fmt.Sprintf("%s %s build %s%s", op.Strategy, op.Kind, op.Build, joinCondition(left, right, op.On, op.Residual))
-	ranged := physical.RangeOf(op, len(left), len(right))
-	if ranged == nil {
-		return "HashJoin " + text
-	}
-	var operands []string
-	for _, b := range ranged.Bounds {
-		if operand := b.Build.String(); !slices.Contains(operands, operand) {
-			operands = append(operands, operand)
+	ranges := physical.RangesOf(op, len(left), len(right))
+	for _, r := range ranges {
+		var operands []string
+		for _, b := range r.Bounds {
+			if operand := b.Build.String(); !slices.Contains(operands, operand) {
+				operands = append(operands, operand)
+			}
 		}
+		text += ", range index (" + strings.Join(operands, ", ") + ")"
 	}
-	text += ", range index (" + strings.Join(operands, ", ") + ")"
-	if len(op.On) > 0 {
+	if len(op.On) > 0 || len(ranges) == 0 {
 		return "HashJoin " + text
 	}
 	return "RangeJoin " + text

@@ -16,6 +16,8 @@ type inequality struct {
 	strict    bool
 	// A NULL on that side satisfies the inequality.
 	nullLow, nullHigh bool
+	// gate says that low and high only select rows of the left and the right input. They may be constants.
+	gate bool
 }
 
 // inequalityFinder finds the inequalities between the inputs of a join.
@@ -182,15 +184,16 @@ func floatCeiling(x, distance logical.Expr) logical.Expr {
 	return &logical.Call{Func: "+", Args: []logical.Expr{x, &logical.Literal{Value: d, DataType: x.Type()}}, DataType: x.Type(), Null: true}
 }
 
-// impliedByOr handles a comparison that a NULL also satisfies, as in x < hi OR hi IS NULL, and
+// impliedByOr handles a row comparison, a comparison that a NULL also satisfies, as in x < hi OR hi IS NULL, and
 // branches that all bound one expression, as those of BETWEEN SYMMETRIC do.
 func (f inequalityFinder) impliedByOr(or *logical.Call) (found []inequality, exact bool) {
+	if q, ok := f.lexicographic(or); ok {
+		return []inequality{q}, false
+	}
 	var nulls []logical.Expr
 	branches := 0
 	for _, branch := range logical.Disjuncts(or) {
-		if inner := logical.ArgumentOf(logical.TolerateFunc, branch); inner != nil {
-			branch = inner
-		}
+		branch = intolerant(branch)
 		if tested := logical.ArgumentOf("is null", branch); tested != nil {
 			nulls = append(nulls, tested)
 			continue
@@ -282,7 +285,7 @@ func withoutLet(let *logical.Call) logical.Expr {
 			if e.Func == logical.LetValueFunc {
 				return values[e.Args[0].(*logical.Literal).Value.(int64)]
 			}
-			if e.Func == "and" || e.Func == "or" || negated[e.Func] != "" {
+			if e.Func == "and" || e.Func == "or" || e.Func == "=" || negated[e.Func] != "" {
 				out := *e
 				out.Args = make([]logical.Expr, len(e.Args))
 				for i, a := range e.Args {

@@ -17,55 +17,81 @@ type RangeBound struct {
 	NullBuild, NullProbe bool
 }
 
-// JoinRange is the part of a join's residual condition that an index of the build side answers.
+// JoinRange is a part of the pairs that a join's residual condition accepts, which an index of the
+// build side finds.
 type JoinRange struct {
-	// Bounds hold for each pair that the condition accepts. The index is sorted by the first.
+	// Condition accepts the pairs of this range.
+	Condition logical.Expr
+	// Bounds hold for each of them. The index is sorted by the first.
 	Bounds []RangeBound
 	// Rest decides the pairs that are within the bounds and for which no operand of a bound
 	// fails. It is nil if all of them match.
 	Rest logical.Expr
 }
 
-// RangeOf returns the range of a join whose inputs have the given numbers of columns, or nil if
-// its condition has no inequality between them.
-func RangeOf(op *HashJoin, leftWidth, rightWidth int) *JoinRange {
-	finder := inequalityFinder{leftWidth: leftWidth, width: leftWidth + rightWidth}
-	own := make([]int, finder.width) // ordinals within the inputs
-	for i := range own {
-		if own[i] = i; i >= leftWidth {
-			own[i] -= leftWidth
-		}
+// RangesOf returns the ranges of a join whose inputs have the given numbers of columns. Each pair
+// that the residual accepts is in exactly one. There are none if it has no inequality between the
+// inputs.
+func RangesOf(op *HashJoin, leftWidth, rightWidth int) []JoinRange {
+	f := inequalityFinder{leftWidth: leftWidth, width: leftWidth + rightWidth}
+	whole := search{conds: logical.Conjuncts(op.Residual)}
+	searches, boundsOf := f.split(whole, maxSearches), f.branchBounds
+	if len(searches) == 1 || f.comparesExtremes(op.Kind, searches) {
+		searches, boundsOf = []search{whole}, f.bounds
 	}
-	var bounds []RangeBound
-	var rest []logical.Expr
-	for _, cond := range logical.Conjuncts(op.Residual) {
+	var ranges []JoinRange
+	for _, s := range searches {
+		found, rest := boundsOf(s.conds)
+		if len(found) == 0 {
+			return nil
+		}
+		ranges = append(ranges, JoinRange{
+			Condition: logical.And(slices.Concat(s.excluded, s.conds)...),
+			Bounds:    f.onBuildSide(found, op.Build),
+			Rest:      logical.And(slices.Concat(s.excluded, rest)...),
+		})
+	}
+	return ranges
+}
+
+// bounds returns the inequalities that conds imply, and the conditions that those leave open.
+func (f inequalityFinder) bounds(conds []logical.Expr) (found []inequality, rest []logical.Expr) {
+	for _, cond := range conds {
 		if logical.IsVolatile(cond) {
 			rest = append(rest, cond)
 			continue
 		}
-		found, exact := finder.impliedBy(cond)
-		if !exact {
+		more, exact := f.impliedBy(cond)
+		if found = append(found, more...); !exact {
 			rest = append(rest, cond)
 		}
-		for _, q := range found {
-			b := RangeBound{Build: q.low, Probe: q.high, Strict: q.strict, NullBuild: q.nullLow, NullProbe: q.nullHigh}
-			if finder.side(q.high) == op.Build {
-				b = RangeBound{Build: q.high, Probe: q.low, Above: true, Strict: q.strict, NullBuild: q.nullHigh, NullProbe: q.nullLow}
-			}
-			b.Build, b.Probe = logical.Remap(b.Build, own), logical.Remap(b.Probe, own)
-			bounds = append(bounds, b)
+	}
+	return found, rest
+}
+
+// onBuildSide restates inequalities as the bounds of an index.
+func (f inequalityFinder) onBuildSide(found []inequality, build logical.BuildSide) []RangeBound {
+	own := make([]int, f.width) // ordinals within the inputs
+	for i := range own {
+		if own[i] = i; i >= f.leftWidth {
+			own[i] -= f.leftWidth
 		}
 	}
-	if len(bounds) == 0 {
-		return nil
+	bounds, sortable := make([]RangeBound, len(found)), 0
+	for i, q := range found {
+		b, high := RangeBound{Build: q.low, Probe: q.high, Strict: q.strict, NullBuild: q.nullLow, NullProbe: q.nullHigh}, logical.BuildRight
+		if !q.gate { // a gate is last
+			high, sortable = f.side(q.high), i+1
+		}
+		if high == build {
+			b = RangeBound{Build: q.high, Probe: q.low, Above: true, Strict: q.strict, NullBuild: q.nullHigh, NullProbe: q.nullLow}
+		}
+		b.Build, b.Probe = logical.Remap(b.Build, own), logical.Remap(b.Probe, own)
+		bounds[i] = b
 	}
-	first := leadingBound(bounds)
+	first := leadingBound(bounds[:sortable])
 	bounds[0], bounds[first] = bounds[first], bounds[0]
-	r := &JoinRange{Bounds: bounds}
-	if len(rest) > 0 {
-		r.Rest = logical.And(rest...)
-	}
-	return r
+	return bounds
 }
 
 // leadingBound chooses the bound to sort by. A search costs no more than the rows that satisfy

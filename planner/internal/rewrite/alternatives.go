@@ -18,10 +18,11 @@ type alternatives struct {
 	rest     []logical.Expr // the other conjuncts of the residual
 	// slots are the keys of the join. Each has a key of every branch, or a zero keyPair.
 	slots   [][]keyPair
+	narrows bool    // a branch also relates the inputs by something that is no key
 	repeats [2]bool // a side whose keys are the same in all branches is not repeated
 }
 
-// byAlternatives is the expansion for an OR, or nil if one of its branches compares all pairs.
+// byAlternatives is the expansion for an OR, or nil if one of its branches has no keys.
 func byAlternatives(s sides, cond logical.Expr, rest []logical.Expr) *expansion {
 	x := &alternatives{sides: s, branches: logical.Disjuncts(cond), rest: rest}
 	if len(x.branches) < 2 || len(x.branches) > maxCompared {
@@ -31,10 +32,11 @@ func byAlternatives(s sides, cond logical.Expr, rest []logical.Expr) *expansion 
 	for i, b := range x.branches {
 		spans := false
 		for _, c := range logical.Conjuncts(b) {
-			if k, ok := s.key(c); ok {
+			k, ok := s.key(c)
+			if ok {
 				keys[i], wide = append(keys[i], k), wide || k.sides[0].Type().ID() == arrow.INT64
 			}
-			spans = spans || !s.within(0, c) && !s.within(1, c)
+			spans, x.narrows = spans || s.relates(c), x.narrows || !ok && s.relates(c)
 		}
 		if spans && keys[i] == nil { // without such a conjunct, all pairs that remain are output
 			return nil
@@ -114,7 +116,10 @@ func (x *alternatives) join(_ *pairAvoidance, j *logical.Join) logical.Node {
 		for i, b := range x.branches {
 			first.Whens = append(first.Whens, logical.When{Cond: widenedLeft(b, x.sides[1], width), Then: logical.Equal(number, bigint(i))})
 		}
-		residual = logical.And(widenedLeft(logical.And(x.rest...), x.sides[1], width), first)
+		if !x.narrows { // else a range index needs the OR
+			residual = widenedLeft(logical.And(x.rest...), x.sides[1], width)
+		}
+		residual = logical.And(residual, first)
 	}
 	out := withKeys(&logical.Join{Kind: j.Kind, Left: inputs[0], Right: inputs[1], On: j.On}, keys, residual)
 	return originalColumns(j, out, out)
