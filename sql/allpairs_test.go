@@ -1,6 +1,7 @@
 package sql_test
 
 import (
+	"strings"
 	"testing"
 
 	"skein/planner"
@@ -63,6 +64,45 @@ func TestNoJoinComparesAllPairs(t *testing.T) {
 	for _, q := range queries {
 		if n := optimized(t, with+q, cluster.tables, cluster); comparesAllPairs(n) {
 			t.Errorf("%s:\n%s", q, planner.ExplainLite(n))
+		}
+	}
+}
+
+func TestInequalitiesHaveRangeIndexes(t *testing.T) {
+	const with = `WITH a AS NOT MATERIALIZED (SELECT nullif(l_partkey, 0) x, l_suppkey y FROM lineitem),
+		b AS NOT MATERIALIZED (SELECT nullif(ps_partkey, 0) lo, ps_suppkey hi, ps_availqty id FROM partsupp) `
+	queries := map[string]int{} // the number of indexes
+	for on, indexes := range map[string]int{
+		"NOT (x < lo OR x > hi)":                         1,
+		"(x BETWEEN lo AND hi) IS TRUE":                  1,
+		"(x BETWEEN lo AND hi) IS NOT FALSE":             1,
+		"(x NOT BETWEEN lo AND hi) = false":              1,
+		"(x, y) BETWEEN (lo, id) AND (hi, id)":           1,
+		"x BETWEEN lo AND hi OR x BETWEEN id AND id + 5": 2,
+		"x = id OR y BETWEEN lo AND hi OR hi = 0":        3,
+	} {
+		for _, shape := range [][2]string{{"a JOIN b ON ", ""}, {"a FULL JOIN b ON ", ""}, {"a WHERE NOT EXISTS (SELECT FROM b WHERE ", ")"}} {
+			queries["SELECT count(*) FROM "+shape[0]+on+shape[1]] = indexes
+		}
+	}
+	lookups := []string{
+		"SELECT (SELECT max(lo) FROM b WHERE lo <= x) FROM a",
+		"SELECT (SELECT id FROM b WHERE hi = y AND lo <= x ORDER BY lo DESC, id LIMIT 1) FROM a",
+		"SELECT * FROM a, LATERAL (SELECT id FROM b WHERE x < lo ORDER BY lo LIMIT 3) l",
+		"SELECT * FROM a, LATERAL (SELECT count(*) FROM b WHERE lo <= x) l",
+	}
+	cluster := newTPCHCluster(t, 1)
+	plan := func(q string) string {
+		return planner.Explain(distributed(t, optimized(t, with+q, cluster.tables, cluster), cluster))
+	}
+	for q, want := range queries {
+		if text := plan(q); strings.Count(text, "range index") != want {
+			t.Errorf("%s does not have %d range indexes:\n%s", q, want, text)
+		}
+	}
+	for _, q := range lookups {
+		if text := plan(q); !strings.Contains(text, "range index") || !strings.Contains(text, "lag is null") && !strings.Contains(text, "lead is null") {
+			t.Errorf("%s does not stop at a neighbour:\n%s", q, text)
 		}
 	}
 }

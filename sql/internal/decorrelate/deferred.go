@@ -219,7 +219,8 @@ func (r *deferred) aggregate(n *planner.Aggregate) *deferred {
 	return &deferred{out, errs, row, r.eager}
 }
 
-// window gives each result the errors of its whole partition.
+// window gives each result the errors of its whole partition. A running aggregate whose
+// rows are certain has those of its frame.
 func (r *deferred) window(n *planner.Window) *deferred {
 	if r.clean() {
 		return unchanged(n, r.eager)
@@ -236,9 +237,13 @@ func (r *deferred) window(n *planner.Window) *deferred {
 	out := &planner.Window{Input: in, PartitionBy: n.PartitionBy, OrderBy: n.OrderBy, Calls: slices.Clone(n.Calls)}
 	whole := planner.Frame{Mode: planner.RowsFrame, Start: planner.FrameBound{Kind: planner.UnboundedPreceding}, End: planner.FrameBound{Kind: planner.UnboundedFollowing}}
 	errs := slices.Clone(r.errors)
-	for _, e := range inputs {
+	for i, e := range inputs {
 		if e != nil {
-			out.Calls = append(out.Calls, planner.WindowCall{Func: planner.WindowFunc(planner.Min), Args: []int{ordinal(e)}, Frame: whole, DataType: catalog.Text, Name: "error"})
+			frame := whole
+			if row == nil && slices.Contains(runningAggregates, planner.AggFunc(n.Calls[i].Func)) {
+				frame = n.Calls[i].Frame
+			}
+			out.Calls = append(out.Calls, planner.WindowCall{Func: planner.WindowFunc(planner.Min), Args: []int{ordinal(e)}, Frame: frame, DataType: catalog.Text, Name: "error"})
 			e = errorAt(len(in.Exprs) + len(out.Calls) - 1)
 		}
 		errs = append(errs, e)

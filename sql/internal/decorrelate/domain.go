@@ -416,6 +416,9 @@ func (d *domain) fullJoin(join *planner.Join, lw, rw int) planner.Node {
 // aggregate groups by the domain too. Without GROUP BY every row of the domain
 // has a group: where there are no rows its counts are 0, its other results NULL.
 func (d *domain) aggregate(n *planner.Aggregate) (planner.Node, error) {
+	if join, results := d.running(n); join != nil {
+		return d.totals(n, join, results), nil
+	}
 	in, err := d.carry(n.Input)
 	if err != nil {
 		return nil, err
@@ -430,15 +433,20 @@ func (d *domain) aggregate(n *planner.Aggregate) (planner.Node, error) {
 	for i, f := range d.node.Schema().Fields() {
 		join.On = append(join.On, planner.JoinKey{Left: i, Right: i, NullSafe: f.Nullable})
 	}
+	return d.totals(n, join, k+k), nil
+}
+
+// totals projects a left join of the domain to the results of n, which begin at an ordinal.
+func (d *domain) totals(n *planner.Aggregate, join planner.Node, at int) planner.Node {
 	schema := join.Schema()
 	exprs, names := make([]planner.Expr, len(n.Calls)), make([]string, len(n.Calls))
 	for i, c := range n.Calls {
-		names[i], exprs[i] = c.Name, planner.ColumnOf(schema, k+k+i)
+		names[i], exprs[i] = c.Name, planner.ColumnOf(schema, at+i)
 		if aggregate.Get(c.Func).ZeroIfEmpty {
 			exprs[i] = countOrZero(exprs[i])
 		}
 	}
-	return d.withDomain(join, exprs, names, 0), nil
+	return d.withDomain(join, exprs, names, 0)
 }
 
 // countOrZero is a count that is missing where there is nothing to count.

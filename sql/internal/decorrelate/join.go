@@ -331,6 +331,10 @@ func (d *Decorrelator) globalValue(s *subqueryRef, p *pair) (planner.Node, plann
 	default:
 		value, missing = over(p.outputs[0]), &planner.Literal{DataType: s.dt}
 	}
+	if p.running && s.kind != existsSubquery && !value.Nullable() {
+		// Clients of earlier releases know such a result as a nullable column.
+		value = &planner.Call{Func: "coalesce", Args: []planner.Expr{value, &planner.Literal{DataType: value.Type()}}, DataType: value.Type(), Null: true}
+	}
 	if p.having == nil {
 		return joined, value
 	}

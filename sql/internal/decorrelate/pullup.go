@@ -26,6 +26,8 @@ type pulled struct {
 	global bool
 	counts map[int]bool
 	having planner.Expr
+	// running says that the global aggregates are running ones, with a row for each interval.
+	running bool
 }
 
 // pull takes the references to the query around out of a subquery's node.
@@ -345,6 +347,9 @@ func (d *Decorrelator) pullAggregate(n *planner.Aggregate) (*pulled, error) {
 	if in.global {
 		return nil, tooCorrelated("below two aggregates")
 	}
+	if p := d.pullRunning(in, n); p != nil {
+		return p, nil
+	}
 	node, conds, err := materialize(in)
 	if err != nil {
 		return nil, err
@@ -423,6 +428,9 @@ func (d *Decorrelator) pullLimit(n *planner.Limit) (*pulled, error) {
 	}
 	if in.global {
 		return nil, tooCorrelated("below a LIMIT over an aggregate")
+	}
+	if p := d.pullNearest(in, order, n); p != nil {
+		return p, nil
 	}
 	width := len(in.outputs)
 	node, conds, err := materialize(in)
