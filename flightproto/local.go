@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
+
+	"skein/internal/base/growstack"
 )
 
 // Local serves the Flight service of a worker to callers in the same process: a call
@@ -133,6 +135,7 @@ type localStream struct {
 
 // serve runs the handler.
 func (s *localStream) serve(call *grpc.StreamDesc) {
+	growstack.Now()
 	ctx, cancel := context.WithCancel(distant{s.caller})
 	defer cancel()
 	defer context.AfterFunc(s.conn.life, cancel)()

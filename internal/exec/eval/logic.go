@@ -128,8 +128,11 @@ func (n *logicNode) chooseAnd(b *columnar.Batch, sel, dst []int32) ([]int32, err
 		case err != nil || last:
 			return rows, err
 		}
-		if n.rows[k&1], sel = rows, rows; len(rows) == 0 {
+		if n.rows[k&1] = rows; len(rows) == 0 {
 			break
+		}
+		if sel != nil || len(rows) < b.Len { // nil keeps the dense kernels
+			sel = rows
 		}
 	}
 	return dst, nil

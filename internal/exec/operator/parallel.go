@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/growstack"
 	"skein/internal/exec/execerr"
 )
 
@@ -79,6 +80,7 @@ func (c *ParallelInputs) start(ctx context.Context, shared bool) {
 func (c *ParallelInputs) started() bool { return c.cancel != nil }
 
 func (c *ParallelInputs) drive(i int, in Operator, l *lane) {
+	growstack.Now()
 	for {
 		var b *columnar.Batch
 		err := execerr.Guard("running a query", func() (err error) {
@@ -162,6 +164,7 @@ func RunParallel(ctx context.Context, doing string, n int, task func(ctx context
 	defer c.cancel(ErrStopped)
 	for i := range n {
 		c.wg.Go(func() {
+			growstack.Now()
 			if err := execerr.Guard(doing, func() error { return task(c.ctx, i) }); err != nil {
 				c.cancel(err)
 			}

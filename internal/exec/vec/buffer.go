@@ -6,11 +6,18 @@ import (
 	"skein/columnar"
 )
 
+// fewRows is the capacity of a buffer that has seen only short batches. Many operators of a small
+// query see no others.
+const fewRows = 128
+
 // Resize returns a slice of length n with unspecified contents. It reuses s, or
-// allocates room for at least one batch.
+// allocates room for fewRows or for at least one batch.
 func Resize[T any](s []T, n int) []T {
 	if cap(s) >= n {
 		return s[:n]
+	}
+	if n <= fewRows {
+		return make([]T, n, fewRows)
 	}
 	return make([]T, n, max(n, columnar.BatchRows))
 }
