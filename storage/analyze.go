@@ -25,6 +25,7 @@ func (t *Tablet) Analyze(ctx context.Context) error {
 	fresh := &sketches{seen: map[uint64]bool{}, columns: map[int]*columnSketch{}}
 	live := map[uint64]*segment.Meta{}
 	for _, seg := range v.manifest {
+		t.store.yield()
 		err := ctx.Err()
 		rows := newMerge([]*manifest.Entry{seg}, math.MaxUint64, math.MaxUint64)
 		switch {

@@ -29,7 +29,7 @@ type archived struct {
 }
 
 // encodePast encodes a merge's past rows as history segments. decoded has the columns of each source.
-func encodePast(table *catalog.Table, m *merge, decoded [][]*columnar.Vector) (out []archived, err error) {
+func encodePast(table *catalog.Table, m *merge, decoded [][]*columnar.Vector, yield func()) (out []archived, err error) {
 	slices.SortFunc(m.past, func(a, b pastRow) int { return cmp.Compare(a.id, b.id) })
 	for rows := range slices.Chunk(m.past, segment.MaxRows) {
 		var (
@@ -48,7 +48,7 @@ func encodePast(table *catalog.Table, m *merge, decoded [][]*columnar.Vector) (o
 				batches, start = append(batches, &columnar.Batch{Len: m.run[row.source].Meta.Rows, Cols: decoded[row.source], Sel: sel[start : i+1]}), i+1
 			}
 		}
-		encoded, err := segment.Encode(table, batches)
+		encoded, err := segment.EncodeYielding(table, batches, yield)
 		if err != nil {
 			return nil, err
 		}

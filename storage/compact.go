@@ -56,7 +56,7 @@ func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 	}
 	v := t.view.Load()
 	indexed, err := t.indexes.Build(hashindex.Tablet{
-		DB: t.store.db, Space: v.space, Instance: v.instance, Segments: v.manifest, Reader: t.store.reader(t.Table(), v),
+		DB: t.store.db, Space: v.space, Instance: v.instance, Segments: v.manifest, Reader: t.store.reader(t.Table(), v), Yield: t.store.yield,
 	}, stop)
 	if err != nil {
 		return false, fmt.Errorf("indexing tablet %d: %w", t.id, err)
@@ -256,6 +256,7 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 		if !remains && !hasPast[i] {
 			continue
 		}
+		t.store.yield()
 		if decoded[i], err = r.DecodeColumns(seg.ID, seg.Meta, ordinals); err != nil {
 			return err
 		}
@@ -271,7 +272,7 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 			batches = append(batches, &columnar.Batch{Len: seg.Meta.Rows, Cols: decoded[i], Sel: m.keep[i]})
 		}
 	}
-	if m.archived, err = encodePast(present, m, decoded); err != nil {
+	if m.archived, err = encodePast(present, m, decoded, t.store.yield); err != nil {
 		return err
 	}
 	for _, past := range m.archived {
@@ -280,7 +281,7 @@ func (t *Tablet) encodeMerged(v *view, table *catalog.Table, m *merge, defaults 
 	if m.rows == 0 {
 		return nil
 	}
-	if m.segment, err = segment.Encode(present, batches); err == nil {
+	if m.segment, err = segment.EncodeYielding(present, batches, t.store.yield); err == nil {
 		m.bytes += m.segment.Bytes()
 	}
 	return err

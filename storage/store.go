@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/cpusched"
 	"skein/internal/base/memdisk"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/disk"
@@ -50,6 +51,8 @@ type Options struct {
 	// is NULL. Without it compaction leaves segments with and without such a
 	// column apart.
 	DefaultOf func(table *catalog.Table, column int) (*columnar.Vector, error)
+	// Scheduler puts compaction and index builds behind queries; default that of the process.
+	Scheduler *cpusched.Scheduler
 	// Now is the wall clock, default time.Now. It serves History only.
 	Now func() time.Time
 	// Boot names the run of the machine, default what its kernel says. What was
@@ -84,6 +87,7 @@ type Store struct {
 
 	instances atomic.Uint64 // numbers tablet states for cache keys
 	work      chan catalog.TabletID
+	upkeep    *cpusched.Task // of compaction and index builds
 	stop      chan struct{}
 	done      sync.WaitGroup
 }
@@ -108,6 +112,7 @@ func Open(opts Options) (*Store, error) {
 		tablets: make(map[catalog.TabletID]*Tablet),
 		records: make(map[uint64]*Records),
 		work:    make(chan catalog.TabletID, 256),
+		upkeep:  opts.Scheduler.NewTask(cpusched.Priority{Background: true}),
 		stop:    make(chan struct{}),
 	}
 	s.done.Go(s.maintain)

@@ -16,6 +16,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/growstack"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -117,7 +118,8 @@ func matches(got *arrow.Schema, out *output) error {
 
 // send passes a fragment's rows on until its end.
 func (s *fragmentService) send(ctx context.Context, f *fragment, to *flightproto.BatchWriter) (err error) {
-	began := time.Now()
+	growstack.Now()
+	ctx, began := f.query.task.Attach(ctx), time.Now()
 	op, err := s.open(ctx, f, s.env(f))
 	if err != nil {
 		return err

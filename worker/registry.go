@@ -9,6 +9,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/cpusched"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -49,6 +50,7 @@ type query struct {
 	authorization   []byte            // envelope that the query was started with, for other workers
 	measured, timed bool              // its fragments are profiled, with their times
 	budget          *exec.Budget
+	task            *cpusched.Task
 	pins            *pins
 	scans           scans
 	ctx             context.Context // ends with the query; the cause says why

@@ -16,6 +16,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/cpusched"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/storage"
@@ -339,6 +340,7 @@ func (o *scanOperator) Schema() *arrow.Schema { return o.schema }
 
 // Next returns the source's next batch.
 func (o *scanOperator) Next(ctx context.Context) (*columnar.Batch, error) {
+	cpusched.Yield(ctx)
 	if err := ctx.Err(); err != nil {
 		return nil, context.Cause(ctx)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"skein/exec"
 	"skein/flightproto"
+	"skein/internal/base/cpusched"
 	"skein/internal/files/store"
 	"skein/sqlstate"
 )
@@ -30,6 +31,9 @@ type Config struct {
 
 	// Files are those that SQL may read and write; nil for none.
 	Files *store.Store
+
+	// Scheduler orders the queries and writes; nil for that of the process.
+	Scheduler *cpusched.Scheduler
 
 	// Authority checks the envelopes of requests and signs those to other
 	// workers; nil lets all pass that are not oversized.
@@ -149,7 +153,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	env := serviceEnv{
 		node: cfg.Node, replicas: &localReplicas{node: cfg.Node, wait: cfg.MetadataWait}, auth: s.auth, pool: s.pool,
-		log: cfg.Logger.With("component", "worker", "node", cfg.Node.ID()), now: cfg.Now, ctx: ctx, tasks: &s.tasks,
+		log: cfg.Logger.With("component", "worker", "node", cfg.Node.ID()), now: cfg.Now, ctx: ctx, tasks: &s.tasks, cpu: cfg.Scheduler,
 	}
 	s.callers = &callerCheck{node: cfg.Node, log: env.log}
 	env.callers = s.callers
@@ -271,6 +275,7 @@ type serviceEnv struct {
 	auth     *authorizer
 	callers  *callerCheck
 	pool     *flightproto.Pool // connections to other workers
+	cpu      *cpusched.Scheduler
 	log      *slog.Logger
 	now      func() time.Time
 	ctx      context.Context // ends when the server closes

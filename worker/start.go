@@ -8,6 +8,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/cpusched"
 	"skein/internal/base/fingerprint"
 	"skein/internal/exec/mem"
 	"skein/planner"
@@ -87,7 +88,8 @@ func checkAddedTablets(fragments []*fragment, planned uint64) error {
 }
 
 func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
-	ctx, cancel := context.WithCancelCause(s.ctx)
+	task := s.cpu.NewTask(cpusched.Priority{Weight: int(request.GetCpuWeight()), Background: request.GetBackground()})
+	ctx, cancel := context.WithCancelCause(task.Attach(s.ctx))
 	limit := s.cfg.queryMemoryBytes
 	if asked := int64(request.GetMemoryBytes()); asked > 0 && asked < limit {
 		limit = asked
@@ -102,6 +104,7 @@ func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 		uncommitted:     request.GetUncommitted(),
 		measured:        request.GetMeasure(),
 		timed:           request.GetMeasureTime(),
+		task:            task,
 		pins:            newPins(),
 		ctx:             ctx,
 		cancel:          cancel,

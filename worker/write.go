@@ -12,6 +12,7 @@ import (
 	"skein/columnar"
 	"skein/consensus"
 	"skein/flightproto/pb"
+	"skein/internal/base/cpusched"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -19,6 +20,8 @@ import (
 const (
 	// segmentBytes is how many bytes of rows, as received, end a segment early.
 	segmentBytes = 64 << 20
+	// smallSegmentBytes of rows are encoded at once.
+	smallSegmentBytes = 64 << 10
 	// abortPatience bounds the abort of a write that failed.
 	abortPatience = 10 * time.Second
 )
@@ -48,6 +51,8 @@ type write struct {
 }
 
 func newWrite(ctx context.Context, cancel context.CancelCauseFunc, s *writeService, header *pb.WriteHeader, table *catalog.Table) *write {
+	// All writes share the encoders, so one with a low weight would delay the others.
+	ctx = s.cpu.NewTask(cpusched.Priority{}).Attach(ctx)
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(s.cfg.encodeWorkers + 1)
 	return &write{
@@ -127,9 +132,14 @@ func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
 	return nil
 }
 
-// encode encodes one segment when one of the server's encoders is free.
+// encode encodes one segment. A large one waits until one of the server's encoders is free.
 func (s *writeService) encode(ctx context.Context, table *catalog.Table, batches []*columnar.Batch) (*storage.Segment, error) {
-	return s.encodeWith(ctx, func() (*storage.Segment, error) { return storage.EncodeSegment(table, batches) })
+	if len(batches) == 1 && batchBytes(batches[0]) <= smallSegmentBytes {
+		return storage.EncodeSegment(table, batches)
+	}
+	return s.encodeWith(ctx, func() (*storage.Segment, error) {
+		return storage.EncodeSegmentYielding(table, batches, func() { cpusched.Yield(ctx) })
+	})
 }
 
 func (s *writeService) encodeWith(ctx context.Context, encode func() (*storage.Segment, error)) (*storage.Segment, error) {

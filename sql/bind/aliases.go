@@ -43,6 +43,9 @@ type ObjectText = infobind.ObjectText
 // ViewCatalog is a Catalog that has views.
 type ViewCatalog = querybind.ViewCatalog
 
+// BackupCatalog is a Catalog that wants to know whether a statement reads skein.stored_rows.
+type BackupCatalog = querybind.BackupCatalog
+
 // AccessCatalog is a Catalog that enforces privileges.
 type AccessCatalog = querybind.AccessCatalog
 

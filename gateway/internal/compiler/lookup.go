@@ -30,6 +30,9 @@ func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.T
 	return t, err
 }
 
+// NoteBackup implements bind.BackupCatalog.
+func (c bindCatalog) NoteBackup() { c.saw.backup = true }
+
 func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
 	c.saw.files = true
 	set, schema, err := c.compiler.files.Files(ctx, r)

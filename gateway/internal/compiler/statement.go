@@ -69,6 +69,7 @@ type sources struct {
 	files     bool
 	notices   []string // of the inspection of the files
 	settings  bool
+	backup    bool
 	past      pastReads
 	needs     []privilege.Need
 	relations []resolution
@@ -81,6 +82,9 @@ func (s sources) unversioned() bool { return s.files || s.settings || !s.past.no
 
 // ReadsFiles reports whether the statement holds a listing of files.
 func (st *Statement) ReadsFiles() bool { return st.reads.files }
+
+// ReadsForBackup reports whether the statement reads stored rows, as a backup does.
+func (st *Statement) ReadsForBackup() bool { return st.reads.backup }
 
 // Notices returns what the inspection of the statement's files has guessed.
 func (st *Statement) Notices() []string { return st.reads.notices }

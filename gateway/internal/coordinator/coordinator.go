@@ -20,6 +20,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/cpusched"
 	"skein/internal/files/store"
 	"skein/planner"
 )
@@ -159,11 +160,12 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
+	priority := cpusched.Priority{Weight: cpuWeight(ctx), Background: j.Background}
+	ctx, cancel := context.WithCancelCause(cpusched.NewTask(priority).Attach(ctx))
 	defer cancel(nil)
 	defer c.cluster.HoldLease(placed.workers, cancel)()
 	r := &run{owner: c, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: view.Snapshot, uncommitted: view.Uncommitted, analysis: to.Analysis, abandon: cancel, job: j, memory: queryMemory(ctx)}
-	r.resend, r.listens, r.weight = to.resend, awaitsNotices(ctx, t.plan, to), cpuWeight(ctx)
+	r.resend, r.listens, r.priority = to.resend, awaitsNotices(ctx, t.plan, to), priority
 	if limits := userLimits(ctx); limits.Memory.Value > 0 || limits.Spill.Value > 0 {
 		r.spill = limits.Spill.Value
 		r.budget = r.newBudget(ctx)

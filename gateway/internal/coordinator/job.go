@@ -26,6 +26,8 @@ type Job struct {
 	Results *Results
 	// Needs go into the tickets of direct endpoints.
 	Needs []privilege.Need
+	// Background lets all other queries use the processors first.
+	Background bool
 
 	// target and write are set if workers stage the rows.
 	target *planner.WriteTarget

@@ -90,11 +90,12 @@ func (k *keyedStream) Announce(ctx context.Context, keys []exec.KeySet) {
 // producer started again.
 type watchedStream struct {
 	*flightproto.Stream
-	run    *run
-	from   *producer
-	schema *arrow.Schema
-	life   context.Context // of the stream
-	began  bool            // something came
+	run     *run
+	from    *producer
+	schema  *arrow.Schema
+	life    context.Context // of the stream
+	began   bool            // something came
+	drained bool            // the end came
 }
 
 // pull opens the stream of the producer, started again if need be.
@@ -132,7 +133,9 @@ func (r *run) unpulled(p *producer, err error) error {
 func (w *watchedStream) Next(ctx context.Context) (*columnar.Batch, error) {
 	for {
 		b, err := w.Stream.Next(ctx)
-		if err == nil && b == nil {
+		if err == nil && b == nil && !w.drained {
+			w.drained = true
+			w.run.drained.Add(1)
 			w.run.ended(w.from.addr, w.Clock())
 		}
 		if err == nil {

@@ -17,6 +17,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
+	"skein/internal/base/cpusched"
 	"skein/internal/exec/mem"
 	"skein/internal/files/export"
 	"skein/planner"
@@ -42,15 +43,16 @@ type run struct {
 	riding        *pb.StartRequest                   // set where a ticket takes the place of the start action
 	spools        map[planner.FragmentID]*exec.Spool // of coordinator fragments with several consumers
 	complete      atomic.Bool                        // every row was read: nothing is left to cancel
+	drained       atomic.Int32                       // exchanges that the root has read to their end
 	reported      atomic.Bool                        // reports have ended the query on the workers
 	finishing     sync.Once
 	analysis      *Analysis
 	listens       bool         // the workers are asked for their notices at the end
 	memory        int64        // that the session lets each node hold; 0 leaves it to the node
-	weight        int          // for the CPU; 0 is the default
 	spill         int64        // that the user may have in spill files on each node; 0 leaves it to the node
 	budget        *exec.Budget // that the coordinator fragments share if the user has ceilings; else nil
 	profiles      profiles     // of an analyzed query
+	priority      cpusched.Priority
 	job           *Job
 	abandon       context.CancelCauseFunc // ends the attempt
 	restarts      restarted
@@ -207,7 +209,8 @@ func (r *run) request(s *start) *pb.StartRequest {
 func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.StartRequest {
 	return &pb.StartRequest{
 		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at, Uncommitted: r.uncommitted,
-		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.memory), SpillBytes: uint64(r.spill), CpuWeight: uint32(r.weight),
+		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.memory), SpillBytes: uint64(r.spill),
+		CpuWeight: uint32(r.priority.Weight), Background: r.priority.Background,
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
 	}
 }
@@ -336,6 +339,9 @@ func (r *run) finish() {
 // to its end, so that none is left registered: limits and joins may stop
 // early, and fragments between workers are not the root's to read.
 func (r *run) readsAll() bool {
+	if int(r.drained.Load()) == len(r.plan.Exchanges) {
+		return true
+	}
 	root := r.plan.Root()
 	for _, op := range root.Operators {
 		switch op.(type) {

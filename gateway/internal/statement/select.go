@@ -25,7 +25,7 @@ func planSelect(ctx context.Context, e *Executor, q *Query, b *bind.Query, set [
 	if err != nil {
 		return err
 	}
-	j.Needs = q.stmt.Needs()
+	j.Needs, j.Background = q.stmt.Needs(), q.stmt.ReadsForBackup()
 	q.jobs = append(q.jobs, j)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/cpusched"
 	"skein/sqlstate"
 )
 
@@ -30,9 +31,16 @@ func Internalf(format string, args ...any) error {
 	return sqlstate.New(sqlstate.InternalError, format, args...)
 }
 
-// Canceled returns nil while ctx is active. Afterwards it returns the context's cause if
-// that has a SQLSTATE, and a query-canceled error otherwise.
+// Canceled is Ended, and a yield point of the CPU scheduler. Operators call it for each batch and
+// in long loops. The caller must hold no lock that another query needs.
 func Canceled(ctx context.Context) error {
+	cpusched.Yield(ctx)
+	return Ended(ctx)
+}
+
+// Ended returns nil while ctx is active. Afterwards it returns the context's cause if
+// that has a SQLSTATE, and a query-canceled error otherwise.
+func Ended(ctx context.Context) error {
 	if ctx.Err() == nil {
 		return nil
 	}

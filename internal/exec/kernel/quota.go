@@ -35,6 +35,7 @@ type TextQuota struct {
 	used int             // bytes that it has computed
 	next int             // rows to try next, 0 for all
 
+	checks   uint            // calls of Frame.Interrupted
 	filtered vec.BatchCursor // scratch of filter
 }
 
@@ -184,13 +185,20 @@ func (f *Frame) Context() context.Context {
 	return context.Background()
 }
 
-// Interrupted returns an error if the query was canceled.
+// checksPerYield keeps the scheduler's clock out of the kernels that check after every row.
+const checksPerYield = 32
+
+// Interrupted returns an error if the query was canceled. Some calls are yield points.
 func (f *Frame) Interrupted() error {
 	if f.Caller != nil {
 		f = f.Caller
 	}
-	if q := f.Scratch.quota; q != nil && q.Ctx != nil {
+	q := f.Scratch.quota
+	if q == nil || q.Ctx == nil {
+		return nil
+	}
+	if q.checks++; q.checks%checksPerYield == 0 {
 		return execerr.Canceled(q.Ctx)
 	}
-	return nil
+	return execerr.Ended(q.Ctx)
 }

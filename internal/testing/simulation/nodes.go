@@ -38,6 +38,8 @@ type workerNode struct {
 	node    *consensus.Node
 	server  *worker.Server
 	stopped chan struct{} // closed when a crashed process has let go of the disk
+
+	stopScheduler func()
 }
 
 // gatewayNode is a gateway's machine. Clients reach it without faults or delay.
@@ -114,11 +116,12 @@ func (s *simulation) startWorker(w *workerNode) {
 	host := &raftHost{sim: s, worker: w, process: p, replicas: map[uint64]*replica{}}
 	w.process, w.raft, w.stopped = p, host, make(chan struct{})
 	wall := func() time.Time { return time.Now().Add(w.skew) }
+	cpu := s.startScheduler(w)
 	node := must(consensus.StartSimulated(context.Background(), consensus.NodeConfig{
 		Logger: s.logger(p),
 		Store: storage.Options{
 			Memory: w.disk, Logger: s.logger(p), Now: wall, Boot: func() string { return "simulated" },
-			History: k.History, DeletedHistory: k.History, CompactAfter: k.CompactAfter, QuietAfter: k.History,
+			History: k.History, DeletedHistory: k.History, CompactAfter: k.CompactAfter, QuietAfter: k.History, Scheduler: cpu,
 		},
 		// The model cannot move replicas, so the balancer never has a turn.
 		Host: consensus.Config{Clock: consensus.NewClock(consensus.WithWall(wall)), BalanceEvery: 24 * time.Hour},
@@ -128,7 +131,7 @@ func (s *simulation) startWorker(w *workerNode) {
 	}))
 	w.node = node
 	w.server = must(worker.New(worker.Config{
-		Node: worker.NodeOf(node), Logger: s.logger(p), DialOptions: s.dialOptions(p), Now: wall,
+		Node: worker.NodeOf(node), Logger: s.logger(p), DialOptions: s.dialOptions(p), Now: wall, Scheduler: cpu,
 		Authority:   flightproto.NewAuthority(func() []catalog.SigningKey { return node.Meta().Local().Keys }, "", wall),
 		InlineBytes: k.InlineBytes, MaxPlans: k.Plans, ResolveAfter: k.ResolveAfter, StagedAlone: k.StagedAlone,
 	}))
@@ -141,6 +144,7 @@ func (s *simulation) crashWorker(w *workerNode) {
 	s.tracef("%s crashes", w.name)
 	s.kill(w.process)
 	w.raft.crash()
+	w.stopScheduler()
 	s.tasks.Go(func() {
 		_ = w.server.Close(ended()) // it reports the calls that it had to cancel
 		check(w.node.Close(context.Background()))

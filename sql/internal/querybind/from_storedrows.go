@@ -13,6 +13,9 @@ import (
 	"skein/sqlstate"
 )
 
+// BackupCatalog is a Catalog that wants to know whether a statement reads skein.stored_rows.
+type BackupCatalog interface{ NoteBackup() }
+
 // storedRowsCall returns the call of a FROM entry skein.stored_rows(table_id), or nil.
 func storedRowsCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
 	call := r.Functions[0].GetList().GetItems()[0].GetFuncCall()
@@ -41,6 +44,9 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 	}
 	if err := b.Require(t, privilege.Select, call.Location); err != nil {
 		return nil, err
+	}
+	if backups, ok := b.Tables.(BackupCatalog); ok {
+		backups.NoteBackup()
 	}
 	_, projection := TableRelation(t, call.Location)
 	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append(projection, planner.TabletColumn, planner.RowIDColumn)}

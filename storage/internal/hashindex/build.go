@@ -78,6 +78,8 @@ type Tablet struct {
 	Segments []*manifest.Entry
 	// Reader reads the segments. Its table says which indexes there are.
 	Reader *chunks.Reader
+	// Yield is called between the steps of a build.
+	Yield func()
 }
 
 // Builder keeps the hash indexes of one tablet up to date. It counts the stored pages of
@@ -142,13 +144,17 @@ func (b *Builder) list(t Tablet) error {
 }
 
 func (b *Builder) build(t Tablet, seg *manifest.Entry, key hashKey) error {
+	t.Yield()
 	columns, err := t.Reader.DecodeColumns(seg.ID, seg.Meta, key.ordinals)
 	if err != nil {
 		return err
 	}
-	pages := segment.BuildHashIndex(catalog.EncodeKeys(columns, seg.Meta.Rows), func(row int) bool {
+	keys := catalog.EncodeKeys(columns, seg.Meta.Rows)
+	t.Yield()
+	pages := segment.BuildHashIndex(keys, func(row int) bool {
 		return slices.ContainsFunc(columns, func(c *columnar.Vector) bool { return c.IsNull(row) })
 	})
+	t.Yield()
 	const bytesPerRow = 8 // about
 	if err := t.DB.AdmitRewrite(int64(seg.Meta.Rows) * bytesPerRow); err != nil {
 		return err

@@ -139,11 +139,17 @@ func MetaOf(s *Segment) *Meta { return s.meta }
 // Errors are *sqlstate.Error for data the table cannot hold (a null in a key
 // column); a key that occurs twice is no error here, the commit reports it.
 func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
+	return EncodeYielding(table, batches, func() {})
+}
+
+// EncodeYielding is Encode, and calls yield before each column.
+func EncodeYielding(table *catalog.Table, batches []*columnar.Batch, yield func()) (*Segment, error) {
 	rows := 0
 	for _, b := range batches {
 		rows += b.Rows()
 	}
 	return EncodeColumns(table, rows, func(c int, buffers *columnar.Vector) (*columnar.Vector, error) {
+		yield()
 		return gatherColumn(table, batches, c, rows, buffers)
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"skein/internal/app/server/config"
 	"skein/internal/app/server/ops"
 	"skein/internal/base/certfiles"
+	"skein/internal/base/cpusched"
 	"skein/internal/files/store"
 )
 
@@ -69,10 +70,21 @@ func newProcess(settings config.Process, version string, logger *slog.Logger) *p
 		settings: settings,
 		logger:   logger,
 		registry: ops.NewRegistry(version),
-		failed:   make(chan error, 4), // one for each server that may fail
+		failed:   make(chan error, 5), // one for each part that may fail
 	}
 	p.setReady(func() error { return errStarting })
+	p.startScheduler()
 	return p
+}
+
+// startScheduler starts the CPU scheduler. A failure ends the process, as that of a server does.
+func (p *process) startScheduler() {
+	stop, err := cpusched.Start(func(err error) { p.failed <- err })
+	if err != nil {
+		p.failed <- err
+		return
+	}
+	p.onStop("scheduler", func(context.Context) error { return stop() })
 }
 
 // setReady replaces the check behind /readyz.

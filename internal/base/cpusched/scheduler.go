@@ -1,0 +1,167 @@
+package cpusched
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// A quantum grows with the number of processors, so that the dispatcher's work does not.
+	// Some processor still polls the network several times in a millisecond.
+	minQuantum          = time.Millisecond
+	quantumPerProcessor = 125 * time.Microsecond
+	maxQuantum          = maxCharge
+	// Work that never yields keeps all processors busy if the dispatcher is delayed by lateDelay,
+	// lateRounds times in a row.
+	lateDelay  = 8 * time.Millisecond
+	lateRounds = 3
+	// recently is how long after a query's start other short queries are expected.
+	recently = 250 * time.Millisecond
+)
+
+// Runtime is what a Scheduler needs from Go's runtime. The simulation has its own.
+type Runtime interface {
+	// Now reads a monotonic clock.
+	Now() time.Duration
+	// Load returns the current counts.
+	Load() Load
+	// AwaitIdle returns when a processor has nothing else to run, or after a bounded time. One
+	// goroutine calls it at a time.
+	AwaitIdle() error
+	// YieldThread offers the caller's core to the other threads of the machine.
+	YieldThread()
+}
+
+// Load counts the processors, and the goroutines that run on them or wait for them.
+type Load struct{ Processors, Running, Runnable int }
+
+func (l Load) quantum() time.Duration {
+	return min(max(minQuantum, time.Duration(l.Processors)*quantumPerProcessor), maxQuantum)
+}
+
+// Scheduler orders the tasks of one process. It is safe for concurrent use.
+type Scheduler struct {
+	runtime    Runtime
+	processors []processor
+	arrived    chan struct{} // tells the dispatcher that the queue is no longer empty
+	started    atomic.Int64  // when the newest task was made
+	late       int           // the dispatcher's late rounds in a row
+
+	mu     sync.Mutex
+	queue  queue
+	closed bool
+}
+
+// processor is the state of one of Go's processors. It takes the place of a goroutine's state,
+// which Go does not offer. A goroutine that changes processors only blurs the accounts.
+type processor struct {
+	task    atomic.Pointer[Task] // that passed the last yield point
+	yielded atomic.Int64         // when it did
+	due     atomic.Int64         // the end of the quantum
+	place   place                // of the goroutine that was last resumed; guarded by Scheduler.mu
+	_       [64]byte             // keeps neighbours out of the cache line
+}
+
+// New returns a scheduler. The caller must call Run.
+func New(r Runtime) *Scheduler {
+	processors := max(runtime.NumCPU(), runtime.GOMAXPROCS(0))
+	return &Scheduler{runtime: r, processors: make([]processor, processors), arrived: make(chan struct{}, 1)}
+}
+
+func (s *Scheduler) processor() *processor { return &s.processors[processorID()%len(s.processors)] }
+
+// Run is the dispatcher. It returns when ctx ends or the runtime fails. No task waits afterwards.
+func (s *Scheduler) Run(ctx context.Context) error {
+	defer s.close()
+	for {
+		select {
+		case <-s.arrived:
+		case <-ctx.Done():
+			return nil
+		}
+		for more := true; more && ctx.Err() == nil; {
+			began := s.runtime.Now()
+			if err := s.runtime.AwaitIdle(); err != nil {
+				return err
+			}
+			more = s.dispatch(s.runtime.Now() - began)
+		}
+	}
+}
+
+// dispatch resumes goroutines, and reports whether others still wait. delay is how long the
+// dispatcher has waited for a processor.
+func (s *Scheduler) dispatch(delay time.Duration) bool {
+	load := s.runtime.Load()
+	// The dispatcher is about to leave its own processor.
+	n, quantum := max(1, load.Processors-load.Running-load.Runnable+1), load.quantum()
+	if s.late++; delay < lateDelay || load.Runnable == 0 {
+		s.late = 0
+	}
+	if s.late >= lateRounds { // Work that never yields must not starve the tasks.
+		n, quantum = load.Processors, min(max(quantum, delay/2), maxQuantum)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for range min(n, s.queue.size) {
+		s.queue.pop().resumed <- quantum
+	}
+	return s.queue.size > 0
+}
+
+func (s *Scheduler) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	for s.queue.size > 0 {
+		s.queue.pop().resumed <- maxQuantum
+	}
+}
+
+// wait ends a goroutine's quantum, and returns when its next one begins or stop is closed.
+func (s *Scheduler) wait(t *Task, stop <-chan struct{}) {
+	// Where nodes share cores, a short query may be waiting in another process.
+	if started := s.started.Load(); started > t.started && s.runtime.Now()-time.Duration(started) < recently &&
+		time.Duration(t.used.Load()) >= levels[0].below {
+		s.runtime.YieldThread()
+	}
+	load := s.runtime.Load()
+	quantum := load.quantum()
+	s.mu.Lock()
+	// An idle processor polls the network, and takes whatever becomes runnable.
+	if s.closed || s.queue.size == 0 && load.Running+load.Runnable < load.Processors {
+		s.queue.settle(t)
+		s.begin(place{task: t}, quantum)
+		s.mu.Unlock()
+		return
+	}
+	w := s.queue.push(t, s.processor().place)
+	first := s.queue.size == 1
+	s.mu.Unlock()
+	if first {
+		select {
+		case s.arrived <- struct{}{}:
+		default:
+		}
+	}
+	select {
+	case quantum = <-w.resumed:
+	case <-stop:
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue.remove(w)
+	s.begin(w.place, quantum)
+}
+
+// begin starts a quantum on the caller's processor. The caller holds mu.
+func (s *Scheduler) begin(at place, quantum time.Duration) {
+	now, p := s.runtime.Now(), s.processor()
+	p.place = at
+	p.task.Store(at.task)
+	p.yielded.Store(int64(now))
+	p.due.Store(int64(now + quantum))
+}
