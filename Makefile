@@ -293,6 +293,10 @@ bench-failover: build ## The worker that leads all tablets is killed 20 times wh
 bench-idle: build ## Memory and processor time of a thousand tablets that nobody uses
 	cd bench && $(GO) build -o bin/idle ./cmd/idle && ./bin/idle --skein ../bin/skein $(BENCH_FLAGS)
 
+.PHONY: bench-history
+bench-history: build ## What the query history costs point reads
+	cd bench && $(GO) build -o bin/history ./cmd/history && ./bin/history --skein ../bin/skein $(BENCH_FLAGS)
+
 .PHONY: bench-store
 bench-store: build ## Ingest, scans, point reads, disk and memory against DuckDB; make bench generates its data
 	cd bench && $(GO) build -tags duckdb_arrow -o bin/store ./cmd/store && ./bin/store --skein ../bin/skein $(BENCH_FLAGS)

@@ -68,5 +68,24 @@ const (
 	TableRewritten = meta.TableRewritten
 )
 
-// EachTable calls f for every table that has tablets: visible, hidden and retired ones.
+// EachTable calls f for every table that has tablets: visible, hidden, retired and internal ones.
 func EachTable(s *MetaSnapshot, f func(*catalog.Table)) { meta.EachTable(s, f) }
+
+// The commands and settings of the query history.
+const (
+	MetaCreateInternal = meta.CmdCreateInternal
+	MetaResetTotals    = meta.CmdResetTotals
+
+	SettingQueryHistoryRetention = meta.SettingQueryHistoryRetention
+	SettingQueryHistoryInterval  = meta.SettingQueryHistoryInterval
+	SettingQueryHistoryRate      = meta.SettingQueryHistoryRate
+)
+
+// The requests of these commands.
+type (
+	CreateInternal = meta.CreateInternal
+	ResetTotals    = meta.ResetTotals
+)
+
+// IsInternal reports whether an id is that of a table of the query history.
+func IsInternal(id catalog.TableID) bool { return meta.IsInternal(id) }

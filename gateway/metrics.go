@@ -60,7 +60,7 @@ func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 	if reg == nil {
 		return nil
 	}
-	for _, c := range []prometheus.Collector{
+	for _, c := range append(g.history.Collectors(),
 		m.statements, m.duration, m.slow, m.rowsSent, m.rowsWrote, m.admission, m.logins, m.expired, m.passes, clusterCollector{g.cluster},
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_admission_queue", Help: "Queries that wait to be admitted.",
@@ -92,7 +92,7 @@ func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_plan_cache_bytes", Help: "Estimated bytes of the statements and plans kept.",
 		}, func() float64 { return float64(g.compiler.CacheStats().Bytes) }),
-	} {
+	) {
 		if err := reg.Register(c); err != nil {
 			return err
 		}

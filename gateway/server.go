@@ -26,6 +26,7 @@ import (
 	"skein/gateway/internal/flightserver"
 	"skein/gateway/internal/ingest"
 	"skein/gateway/internal/procedure"
+	"skein/gateway/internal/queryhistory"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/statement"
 	"skein/gateway/internal/tablewrite"
@@ -51,6 +52,7 @@ type Server struct {
 	txns     *txn.Manager
 	compiler *compiler.Compiler
 	expiry   *expiry.Driver
+	history  *queryhistory.Recorder
 	auth     *auth.Authenticator
 	service  *flightserver.Service
 
@@ -95,6 +97,7 @@ func New(cfg Config) (*Server, error) {
 	g.background.Go(func() { g.sessions.Run(life) })
 	g.background.Go(func() { g.txns.Run(life) })
 	g.background.Go(func() { g.expiry.Run(life) })
+	g.background.Go(func() { g.history.Run(life) })
 	return g, nil
 }
 
@@ -129,6 +132,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	g.checker.Query = rows.Query
 	g.expiry = expiry.New(expiry.Config{Cluster: g.cluster, Transactions: txns, Query: rows.Query, Rows: m.expired, Passes: m.passes, Logger: log})
+	g.history = queryhistory.New(queryhistory.Config{Cluster: g.cluster, Writes: g.writes, Query: rows.Query, Logger: log})
 	loader := ingest.New(ingest.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, Transactions: txns, Writes: g.writes,
 		RowsWritten: m.rowsWrote, AuditLogger: cfg.AuditLogger,
@@ -136,7 +140,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	g.activity = activity.NewRecorder(time.Now())
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries,
-		Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
+		History: g.history, Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
 		Metrics:   statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
 		SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
@@ -179,7 +183,7 @@ func (g *Server) NodeAt(address string) catalog.NodeID {
 	return g.cluster.Current().Meta.NodeAt(address)
 }
 
-// Close ends running statements, waits for what they left under way until ctx
+// Close ends running statements, writes the query history, waits for what they left under way until ctx
 // ends, and closes the connections to workers. Stop the gRPC server first.
 func (g *Server) Close(ctx context.Context) error {
 	for _, q := range g.queries.List() {
@@ -188,6 +192,9 @@ func (g *Server) Close(ctx context.Context) error {
 	done := make(chan struct{})
 	g.stop()
 	go func() {
+		if g.history != nil {
+			g.history.Flush(ctx)
+		}
 		g.background.Wait()
 		g.sessions.Close(ctx)
 		g.cluster.Close()

@@ -28,6 +28,17 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if !scan.Table.System {
 		return nil, sqlstate.New(sqlstate.InternalError, "a tablet scan was planned on the coordinator")
 	}
+	fields := make([]arrow.Field, len(scan.Projection))
+	for i, c := range scan.Projection {
+		column := &scan.Table.Columns[c]
+		fields[i] = arrow.Field{Name: column.Name, Type: catalog.PhysicalType(column.Type), Nullable: column.Nullable}
+	}
+	schema := arrow.NewSchema(fields, nil)
+	if stored, err := s.gw.history.Open(ctx, scan, schema); err != nil {
+		return nil, err
+	} else if stored != nil {
+		return []exec.Operator{stored}, nil
+	}
 	if system.ShowsPositions(scan.Table) || system.ShowsExpiry(scan.Table, s.snap.Meta) {
 		var err error
 		if s.snap, err = s.gw.cluster.Fresh(ctx); err != nil {
@@ -47,14 +58,11 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if err != nil {
 		return nil, err
 	}
-	fields := make([]arrow.Field, len(scan.Projection))
 	columns := make([]*columnar.Vector, len(scan.Projection))
 	for i, c := range scan.Projection {
-		column := &scan.Table.Columns[c]
-		fields[i] = arrow.Field{Name: column.Name, Type: catalog.PhysicalType(column.Type), Nullable: column.Nullable}
 		columns[i] = rows.Cols[c]
 	}
-	return []exec.Operator{&heldBatch{arrow.NewSchema(fields, nil), &columnar.Batch{Len: rows.Len, Cols: columns}}}, nil
+	return []exec.Operator{&heldBatch{schema, &columnar.Batch{Len: rows.Len, Cols: columns}}}, nil
 }
 
 func (s systemTables) state(ctx context.Context) *system.State {

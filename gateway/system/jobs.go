@@ -19,11 +19,16 @@ var jobsTable = define("jobs", fillJobs,
 // ShowsExpiry reports whether a table shows the progress of expiry jobs, which changes without a
 // new metadata version.
 func ShowsExpiry(t *catalog.Table, meta *consensus.MetaSnapshot) bool {
-	return t.Schema == "skein" && t.Name == "jobs" && slices.ContainsFunc(meta.Jobs, func(j consensus.Job) bool { return j.Kind == consensus.JobExpiry })
+	return t.Schema == "skein" && t.Name == "jobs" && slices.ContainsFunc(meta.Jobs, func(j consensus.Job) bool {
+		return j.Kind == consensus.JobExpiry && !consensus.IsInternal(j.Table)
+	})
 }
 
 func fillJobs(s *State, r *rows) {
 	for _, j := range s.Meta.Jobs {
+		if consensus.IsInternal(j.Table) {
+			continue
+		}
 		var schema, name, owner any
 		if t, ok := s.Meta.Table(j.Table); ok {
 			schema, name = t.Schema, t.Name

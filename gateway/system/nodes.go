@@ -56,14 +56,17 @@ func fillNodes(s *State, r *rows) {
 }
 
 // holds counts the tablets that a worker leads, its stopped replicas, and the bytes of the others.
+// Internal tables count only if they have stopped.
 func (s *State) holds(w *flightproto.WorkerStatus) (leaders, stopped int, bytes uint64) {
 	for _, t := range w.Tablets {
-		bytes += t.Bytes
-		if t.Leader == w.Node {
-			leaders++
-		}
 		if t.Failure != "" {
 			stopped++
+		}
+		if consensus.IsInternal(t.Table) {
+			continue
+		}
+		if bytes += t.Bytes; t.Leader == w.Node {
+			leaders++
 		}
 	}
 	return leaders, stopped, bytes

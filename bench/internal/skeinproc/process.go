@@ -98,6 +98,9 @@ func (p *Process) PeakMemory() int64 { return p.status("VmHWM:") }
 // Memory is the resident memory in bytes, like PeakMemory.
 func (p *Process) Memory() int64 { return p.status("VmRSS:") }
 
+// ProcessorTime is the CPU time that the process has used.
+func (p *Process) ProcessorTime() time.Duration { return processorTime(p.cmd.Process.Pid) }
+
 func (p *Process) status(field string) int64 { return procStatus(p.cmd.Process.Pid, field) }
 
 // procStatus reads a field of a process's status file in bytes.

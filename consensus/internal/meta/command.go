@@ -95,7 +95,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	dated, answer := spec.run(s, c.Body)
 	id, version := cutDate(dated)
 	if s.counters.Version != before {
-		if s.historyGrew {
+		if s.alignInternal(); s.historyGrew {
 			s.boundHistory()
 		}
 		if s.historyGrew = false; s.counters.HistoryBegan == 0 && c.Clock > NoClock {

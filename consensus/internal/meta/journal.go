@@ -35,9 +35,10 @@ type counters struct {
 	NextSchema  uint64           `json:"next_schema,omitempty"` // the last one given
 	NextLease   uint64           `json:"next_lease,omitempty"`  // the last one given
 	NextOutcome uint64           `json:"next_outcome,omitempty"`
-	Beats       uint64           `json:"beats,omitempty"`       // heartbeats taken
-	LastBackup  int64            `json:"last_backup,omitempty"` // see RecordBackup
-	NextCommit  uint64           `json:"next_commit,omitempty"` // the last record's number
+	Beats       uint64           `json:"beats,omitempty"`        // heartbeats taken
+	LastBackup  int64            `json:"last_backup,omitempty"`  // see RecordBackup
+	NextCommit  uint64           `json:"next_commit,omitempty"`  // the last record's number
+	TotalsReset int64            `json:"totals_reset,omitempty"` // see MetaSnapshot.TotalsReset
 	// ForgottenOutcome is the greatest Stamp of an evicted outcome.
 	ForgottenOutcome uint64 `json:"forgotten_outcome,omitempty"`
 	// ForgottenAnswer is the greatest Version of an evicted answer.

@@ -17,7 +17,7 @@ func init() {
 
 func (s *State) reportExpiry(r *jobs.ReportExpiry) response {
 	var visible *catalog.Table
-	if record := s.tables.byID[r.Table]; record != nil && !record.Hidden {
+	if record := s.tables.byID[r.Table]; record != nil && (!record.Hidden || IsInternal(r.Table)) {
 		visible = record.Table
 	}
 	return s.jobReply(s.jobs.ReportExpiry(r, visible))

@@ -98,7 +98,7 @@ func registerMembership[R any](name string, flags commandFlags, apply func(*memb
 func (s *State) setNodeState(r *SetNodeState) response {
 	tables, moves := s.tables.activeList(), 0
 	for _, m := range s.jobs.Moves() {
-		if of, _ := s.tables.findTablet(m.Tablet); (of == nil || of.Retired == nil) && (m.New.Node == r.Node || m.Old.Node == r.Node) {
+		if of, _ := s.tables.findTablet(m.Tablet); (of == nil || s.tables.active(of.Table.ID) != nil) && (m.New.Node == r.Node || m.Old.Node == r.Node) {
 			moves++
 		}
 	}

@@ -19,7 +19,7 @@ func init() {
 	register(CmdEndHistory, remote, (*State).endHistory)
 }
 
-// EndHistory forgets former definitions and retired tables. It ignores unknown ids.
+// EndHistory forgets former definitions and retired tables, and drops internal ones. It ignores unknown ids.
 type EndHistory struct {
 	RequestID string `json:"request_id"`
 	// Until has a timestamp for each table. What had ended by then is forgotten, so a
@@ -48,13 +48,13 @@ func (s *tableSet) retired() (list []*tableRecord) {
 
 // active returns the record of a visible or an unpublished table, or nil.
 func (s *tableSet) active(id catalog.TableID) *tableRecord {
-	if r := s.byID[id]; r != nil && r.Retired == nil {
+	if r := s.byID[id]; r != nil && r.Retired == nil && !IsInternal(id) {
 		return r
 	}
 	return nil
 }
 
-// activeList is list without the retired tables.
+// activeList is list without the retired and the internal tables.
 func (s *tableSet) activeList() []*catalog.Table {
 	return slices.DeleteFunc(s.list(), func(t *catalog.Table) bool { return s.active(t.ID) == nil })
 }
@@ -191,6 +191,8 @@ func (s *State) endHistoryOf(id catalog.TableID, until uint64) bool {
 	switch r := s.tables.byID[id]; {
 	case r == nil:
 		return false
+	case IsInternal(id):
+		s.removeRecord(id)
 	case r.Retired != nil && r.Retired.At <= until:
 		s.forget(r)
 	case r.History.After(until) != r.History:

@@ -18,6 +18,11 @@ type MetaSnapshot struct {
 	Tables    []*catalog.Table `json:"tables"`           // visible ones, by id
 	Hidden    []HiddenTable    `json:"hidden,omitempty"` // by id
 	Nodes     []NodeInfo       `json:"nodes"`            // by id
+	// Internal are the tables of the query history, by id. No name in SQL leads to them.
+	Internal []*catalog.Table `json:"internal,omitempty"`
+	// TotalsReset is when the totals of statements were last reset, in microseconds of Unix time,
+	// or 0. Each reset raises it.
+	TotalsReset int64 `json:"totals_reset,omitempty"`
 	// Retired are the tables that are kept for their history, by id.
 	Retired []RetiredTable `json:"retired,omitempty"`
 	// OmittedTables and OmittedRetired have the ids that Abridge has taken out of Tables and Retired.
@@ -83,9 +88,13 @@ type HiddenTable struct {
 	CreatedUnixMS int64          `json:"created_unix_ms"`
 }
 
-// Table returns a visible or hidden table by id.
+// Table returns a visible, hidden or internal table by id.
 func (s *MetaSnapshot) Table(id catalog.TableID) (*catalog.Table, bool) {
-	for _, t := range s.Tables {
+	list := s.Tables
+	if IsInternal(id) {
+		list = s.Internal
+	}
+	for _, t := range list {
 		if t.ID == id {
 			return t, true
 		}
@@ -166,7 +175,7 @@ func (s *MetaSnapshot) Node(id catalog.NodeID) (NodeInfo, bool) {
 	return NodeInfo{}, false
 }
 
-// EachTable calls f for every table, including hidden and retired ones.
+// EachTable calls f for every table, including hidden, retired and internal ones.
 func EachTable(s *MetaSnapshot, f func(*catalog.Table)) {
 	for _, t := range s.Tables {
 		f(t)
@@ -176,6 +185,9 @@ func EachTable(s *MetaSnapshot, f func(*catalog.Table)) {
 	}
 	for _, r := range s.Retired {
 		f(r.Table)
+	}
+	for _, t := range s.Internal {
+		f(t)
 	}
 }
 
@@ -188,13 +200,15 @@ func (s *State) Snapshot() *MetaSnapshot {
 		Schemas: s.schemaList(), leases: s.leaseList(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
 		Reports: s.nodes.Reports(), Space: s.nodes.Space(), LastBackupUnixMS: s.counters.LastBackup, HistoryBegan: s.counters.HistoryBegan,
-		NamesKnownFrom: s.counters.NamesKnownFrom,
+		NamesKnownFrom: s.counters.NamesKnownFrom, TotalsReset: s.counters.TotalsReset,
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.tables.byID)) {
 		r := s.tables.byID[id]
 		switch {
 		case r.Retired != nil:
 			snap.Retired, snap.retiredSettled = append(snap.Retired, r.public()), append(snap.retiredSettled, r.settled)
+		case IsInternal(id):
+			snap.Internal = append(snap.Internal, r.Table)
 		case r.Hidden:
 			snap.Hidden = append(snap.Hidden, HiddenTable{Table: r.Table, CreatedUnixMS: r.CreatedUnixMS})
 		default:

@@ -84,7 +84,7 @@ func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
 	defer timer.Stop()
 	for {
 		changed := b.Meta.Changed()
-		if snapshot := b.Meta.Local(); b.Meta.IsLeader() && slices.ContainsFunc(snapshot.Tables, resizing) {
+		if snapshot := b.Meta.Local(); b.Meta.IsLeader() && (slices.ContainsFunc(snapshot.Tables, resizing) || slices.ContainsFunc(snapshot.Internal, resizing)) {
 			b.listen(snapshot)
 			plan, _ := b.plan(snapshot)
 			for _, m := range plan.Moves {
@@ -228,7 +228,7 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 	meta.EachTable(snapshot, func(t *catalog.Table) {
 		_, retired := snapshot.RetiredByID(t.ID)
 		for i := range t.Tablets {
-			if retired && !mustLeave(nodes, &t.Tablets[i]) {
+			if (retired || meta.IsInternal(t.ID) && !resizing(t)) && !mustLeave(nodes, &t.Tablets[i]) {
 				continue
 			}
 			tablet := describeTablet(snapshot, &t.Tablets[i], reports, leaders, gone)
@@ -240,25 +240,26 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 }
 
 // mustLeave reports whether a tablet has a replica on a node that keeps none. Only such tablets of
-// a retired table are worth a move.
+// a retired or internal table are worth a move.
 func mustLeave(nodes []placement.Node, tablet *catalog.Tablet) bool {
 	return slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool {
 		return !slices.ContainsFunc(nodes, func(n placement.Node) bool { return n.ID == r.Node && n.Keeps })
 	})
 }
 
-// endStranded ends the retired tables that hold up the draining of a node, because a replica
+// endStranded ends the retired and internal tables that hold up the draining of a node, because a replica
 // there has nowhere to go or has lost its quorum.
 func (b *balancer) endStranded(ctx context.Context, snapshot *meta.MetaSnapshot, stuck []placement.Move) {
 	if slices.ContainsFunc(stuck, func(m placement.Move) bool {
-		_, retired := snapshot.RetiredByID(snapshot.TableOf(m.Tablet).ID)
-		return !retired
+		id := snapshot.TableOf(m.Tablet).ID
+		_, retired := snapshot.RetiredByID(id)
+		return !retired && !meta.IsInternal(id)
 	}) {
 		return // The drain waits anyway.
 	}
 	until := map[catalog.TableID]uint64{}
-	for _, retired := range snapshot.Retired {
-		for _, tablet := range retired.Table.Tablets {
+	endIfStranded := func(t *catalog.Table, at uint64) {
+		for _, tablet := range t.Tablets {
 			draining, alive := false, 0
 			for _, r := range tablet.Replicas {
 				n, _ := snapshot.Node(r.Node)
@@ -267,9 +268,15 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *meta.MetaSnapshot,
 				}
 			}
 			if draining && (alive <= len(tablet.Replicas)/2 || slices.ContainsFunc(stuck, func(m placement.Move) bool { return m.Tablet == tablet.ID })) {
-				until[retired.Table.ID] = retired.At
+				until[t.ID] = at
 			}
 		}
+	}
+	for _, retired := range snapshot.Retired {
+		endIfStranded(retired.Table, retired.At)
+	}
+	for _, t := range snapshot.Internal {
+		endIfStranded(t, 0)
 	}
 	if len(until) == 0 {
 		return
@@ -277,7 +284,7 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *meta.MetaSnapshot,
 	ctx, cancel := context.WithTimeout(ctx, balancePatience)
 	defer cancel()
 	_, err := b.Meta.Submit(ctx, meta.CmdEndHistory, meta.EndHistory{RequestID: uuid.NewString(), Until: until})
-	b.Logger.Info("ending the history of dropped tables that cannot leave a draining node", "tables", len(until), "error", err)
+	b.Logger.Info("ending the history of dropped tables or of queries that cannot leave a draining node", "tables", len(until), "error", err)
 }
 
 // setOf is the placement set of a table's tablet. Only tables that have grown

@@ -92,7 +92,7 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 	}
 	reports := sync.OnceValue(func() map[catalog.TabletID]*flightproto.TabletStatus { return newestReports(snap) })
 	sizes := map[catalog.TableID]size{}
-	for _, t := range snap.Tables() {
+	for _, t := range slices.Concat(snap.Tables(), snap.Meta.Internal) {
 		job := jobs[t.ID]
 		if t.TTL == nil && (job == nil || job.State != consensus.JobRunning) || staging.IsSchema(t.Schema) { // A restore counts its rows.
 			continue
@@ -161,7 +161,9 @@ func (d *Driver) drive(ctx context.Context, t *catalog.Table) {
 		result, end.Error = "failed", fmt.Sprintf("%.*s", maxErrorText, err.Error())
 		d.Logger.Warn("a pass of expiry has failed, and will be repeated", "table", t.QualifiedName(), "err", err)
 	}
-	d.Passes.WithLabelValues(result).Inc()
+	if !consensus.IsInternal(t.ID) {
+		d.Passes.WithLabelValues(result).Inc()
+	}
 	end.RestMS = d.finish(t, outcome{failed: err != nil, quiet: p.quiet, found: p.found, removed: p.removed.Load(), scanTime: p.scanTime}).Milliseconds()
 	if err := p.report(context.WithoutCancel(ctx), end); err != nil { // The lease ends the pass instead.
 		d.Logger.Debug("the end of a pass of expiry was not recorded", "table", t.QualifiedName(), "err", err)

@@ -82,7 +82,9 @@ func (p *pass) run(ctx context.Context) error {
 		var n int64
 		n, err = p.Transactions.DeleteAvailable(ctx, p.table, steps[i], p.renew)
 		p.removed.Add(n)
-		p.Rows.Add(float64(n))
+		if !consensus.IsInternal(p.table.ID) {
+			p.Rows.Add(float64(n))
+		}
 		if err == nil && i+1 < len(steps) { // Other writers get at least half of the time.
 			retry.Sleep(ctx, time.Since(began))
 		}

@@ -87,7 +87,7 @@ func survey(t *catalog.Table, reports map[catalog.TabletID]*flightproto.TabletSt
 	for i := range t.Tablets {
 		r := reports[t.Tablets[i].ID]
 		if r == nil {
-			mayExpire = true
+			mayExpire = !consensus.IsInternal(t.ID) // Its readers skip expired rows, so it can wait for a report.
 			continue
 		}
 		total = size{total.rows + r.Rows, total.bytes + r.Bytes, total.history + r.HistoryBytes}

@@ -138,7 +138,8 @@ func (s *sqlService) status(ctx context.Context, access consensus.Access) *clust
 	st := &clusterStatus{MetadataVersion: snap.Version(), Queries: []queryStatus{}, Workers: snap.Status()}
 	for i, shared := range st.Workers { // The statistics of columns hold their values.
 		w := *shared
-		w.Tablets, st.Workers[i] = slices.Clone(w.Tablets), &w
+		internal := func(t flightproto.TabletStatus) bool { return consensus.IsInternal(t.Table) }
+		w.Tablets, st.Workers[i] = slices.DeleteFunc(slices.Clone(w.Tablets), internal), &w
 		for k := range w.Tablets {
 			if t, ok := snap.Meta.Table(w.Tablets[k].Table); !access.Superuser && (!ok || !access.Reads(t)) {
 				w.Tablets[k].Columns = nil

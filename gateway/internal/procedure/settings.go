@@ -22,7 +22,7 @@ func (e *Executor) callSetSetting(ctx context.Context, c *sql.Call) (int64, erro
 	}
 	request.Value, ok = c.Args[1].(*planner.Literal).Value.(string)
 	request.Reset = !ok
-	if ok && request.Name == consensus.SettingHistoryRetention { // The meta group does not read SQL's intervals.
+	if ok && (request.Name == consensus.SettingHistoryRetention || request.Name == consensus.SettingQueryHistoryRetention) { // The meta group does not read SQL's intervals.
 		d, err := bind.ParseRetention(request.Value)
 		if err != nil {
 			return 0, sqlstate.New(sqlstate.InvalidParameter, "setting %s cannot be %q: %w", request.Name, request.Value, err)

@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/procedure"
+	"skein/gateway/internal/queryhistory"
 	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
@@ -27,6 +28,7 @@ type Config struct {
 	Compiler     *compiler.Compiler       // plans queries and resolves table names
 	Coordinator  *coordinator.Coordinator // runs queries
 	Registry     *coordinator.Registry    // lists the running statements
+	History      *queryhistory.Recorder   // stores the ended ones
 	Transactions *txn.Manager             // begins transactions
 	DDL          *ddl.Executor            // changes table definitions
 	DML          *dml.Executor            // changes rows
@@ -47,6 +49,7 @@ type Executor struct {
 	compiler    *compiler.Compiler
 	coordinator *coordinator.Coordinator
 	queries     *coordinator.Registry
+	history     *queryhistory.Recorder
 	txns        *txn.Manager
 	ddl         *ddl.Executor
 	dml         *dml.Executor
@@ -68,6 +71,7 @@ func New(cfg Config) *Executor {
 		compiler:    cfg.Compiler,
 		coordinator: cfg.Coordinator,
 		queries:     cfg.Registry,
+		history:     cfg.History,
 		txns:        cfg.Transactions,
 		ddl:         cfg.DDL,
 		dml:         cfg.DML,

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -16,6 +15,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/queryhistory"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
@@ -141,8 +141,8 @@ func (e *Executor) ended(ctx context.Context, monitoring bool, id, kind, text st
 		code, failure = sqlstate.CodeOf(err), clipped(err.Error(), loggedText)
 	}
 	if err != nil || !monitoring {
-		e.queries.History.Add(coordinator.EndedStatement{
-			ID: id, User: e.cluster.Caller(ctx).User, Kind: kind, Text: clipped(text, historyText),
+		e.remember(coordinator.EndedStatement{
+			ID: id, User: e.cluster.Caller(ctx).User, Kind: kind, Text: text,
 			Started: began, Took: took, Rows: rows, Code: code, Error: failure,
 		})
 	}
@@ -169,16 +169,14 @@ func (e *Executor) ended(ctx context.Context, monitoring bool, id, kind, text st
 	e.log.LogAttrs(ctx, level, message, attrs...)
 }
 
-// clipped cuts a text to at most limit bytes, between characters.
-func clipped(text string, limit int) string {
-	if len(text) <= limit {
-		return text
-	}
-	for limit > 0 && !utf8.RuneStart(text[limit]) {
-		limit--
-	}
-	return text[:limit] + "..."
+// remember adds a statement to the stored history and to this gateway's recent statements.
+func (e *Executor) remember(s coordinator.EndedStatement) {
+	e.history.Record(s)
+	s.Text = clipped(s.Text, historyText)
+	e.queries.History.Add(s)
 }
+
+var clipped = queryhistory.Clip
 
 // serverFault reports whether an error is not the client's doing.
 func serverFault(err error) bool {
@@ -200,8 +198,8 @@ func (e *Executor) LogFault(ctx context.Context, err error) {
 		if id == "" {
 			id = cluster.NewID()
 			e.metrics.Activity.Add(time.Now(), time.Since(f.Began), true)
-			e.queries.History.Add(coordinator.EndedStatement{
-				ID: id, User: user, Kind: "refused", Text: clipped(f.Text, historyText),
+			e.remember(coordinator.EndedStatement{
+				ID: id, User: user, Kind: "refused", Text: f.Text,
 				Started: f.Began, Took: time.Since(f.Began), Code: code, Error: clipped(f.Recorded(), loggedText),
 			})
 		}

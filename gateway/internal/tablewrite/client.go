@@ -42,6 +42,9 @@ type Options struct {
 	ParentID string
 	// Catalog returns the present metadata with the parent's changes.
 	Catalog func() *consensus.MetaSnapshot
+	// Repeatable says that the caller repeats a failed write, which does no harm if it has committed.
+	// A small write then fails at once, and does not find out what has become of it.
+	Repeatable bool
 	// Collect makes the Writer a subtransaction, which only stages rows. Commit then calls Collect.
 	Collect func(context.Context, *Writer) error
 }

@@ -35,6 +35,14 @@ func (w *Writer) sendSmall(ctx context.Context) (rows int64, over bool, err erro
 // the one participant committed by itself, its word decides: asking it to abort
 // answers what it did.
 func (w *Writer) settle(ctx context.Context, since uint64, failure error) (int64, error) {
+	if w.autoCommit && w.opts.Repeatable {
+		for _, p := range w.parts {
+			if p != nil {
+				p.close()
+			}
+		}
+		return 0, failure
+	}
 	if !w.autoCommit || (ctx.Err() == nil && !w.unheard && flightproto.ReasonOf(failure) != flightproto.Unavailable) {
 		w.Abort()
 		return 0, failure

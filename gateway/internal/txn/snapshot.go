@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
 	"skein/sqlstate"
@@ -77,7 +78,7 @@ func (t *Transaction) use(table *catalog.Table) error {
 		return t.checkLocked(table)
 	}
 	visible := func(known *catalog.Table) bool { return known.ID == table.ID }
-	if slices.ContainsFunc(t.catalog.Tables, visible) || t.created(table.ID) {
+	if slices.ContainsFunc(t.catalog.Tables, visible) || t.created(table.ID) || consensus.IsInternal(table.ID) {
 		return nil
 	}
 	if !slices.ContainsFunc(t.manager.cluster.Current().Tables(), visible) {

@@ -56,7 +56,7 @@ var order = strings.Fields(`
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/admission
 	gateway/internal/cluster gateway/internal/twophase gateway/internal/constraint gateway/internal/tablewrite
 	gateway/internal/txn gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/fileset
-	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/expiry gateway/internal/ingest gateway/internal/sequence
+	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/expiry gateway/internal/queryhistory gateway/internal/ingest gateway/internal/sequence
 	gateway/internal/procedure gateway/internal/statement gateway/internal/flightserver gateway
 
 	internal/app/console internal/app/server/pacer internal/app/server/config internal/app/server/ops internal/app/server/app

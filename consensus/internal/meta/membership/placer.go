@@ -12,6 +12,14 @@ import (
 // are nodes for them.
 const defaultReplicas = 3
 
+// DefaultReplicas is how many copies a new table gets that does not say.
+func (s *Set) DefaultReplicas() int {
+	if len(s.placeable()) >= defaultReplicas {
+		return defaultReplicas
+	}
+	return 1
+}
+
 // Placer chooses nodes for the tablets of new tables: in different zones as far as
 // there are some, the ones with the fewest replicas, and among a tablet's nodes the one that comes first in the fewest
 // replica lists comes first. Nodes that are silent are chosen where there are not

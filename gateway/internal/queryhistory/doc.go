@@ -1,0 +1,12 @@
+// Package queryhistory keeps the statements that have ended, and their totals by fingerprint, in
+// two internal tables. It serves the system tables that show them.
+//
+// Every gateway runs a Recorder, which buffers statements and writes them in batches. Package
+// expiry removes old rows. The meta group drops the tables when the history is turned off.
+//
+// Invariants:
+//   - Record does no I/O and waits for no write. What does not fit the buffer is dropped and counted.
+//   - Each row has one writer, and a write replaces the row. Repeating a batch is thus harmless.
+//   - No text reaches a table before secrets.go has checked it.
+//   - The rows of other users never meet an expression of the reader that could fail.
+package queryhistory

@@ -1,0 +1,252 @@
+package queryhistory
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"skein/consensus"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/tablewrite"
+	"skein/internal/base/batchsize"
+)
+
+const (
+	// tick is how often a Recorder checks whether a batch is due.
+	tick = 500 * time.Millisecond
+	// flushTimeout bounds a flush in the background, and hurriedTimeout one that a reader or a stop waits for.
+	flushTimeout, hurriedTimeout = 30 * time.Second, 2 * time.Second
+	// writeBytes bounds one write, roughly.
+	writeBytes = 1 << 20
+)
+
+// Config holds the dependencies of a Recorder.
+type Config struct {
+	Cluster *cluster.Client
+	Writes  *tablewrite.Client
+	Query   constraint.QueryFunc
+	Logger  *slog.Logger
+}
+
+// Recorder is one gateway's part of the history. It is safe for concurrent use.
+type Recorder struct {
+	Config
+
+	mu     sync.Mutex
+	buffer buffer
+	meta   *consensus.MetaSnapshot // that buffer.policy is from
+	// crowded gets a value when the buffer becomes half full.
+	crowded chan struct{}
+
+	// flushing is a semaphore that guards unwritten and failing.
+	flushing  chan struct{}
+	unwritten batch // what is left of the last batch
+	failing   bool
+
+	dropped  map[drop]prometheus.Counter
+	failures prometheus.Counter
+}
+
+// New returns a Recorder, which writes nothing in the background until Run.
+func New(cfg Config) *Recorder {
+	r := &Recorder{
+		Config: cfg, buffer: newBuffer(), crowded: make(chan struct{}, 1), flushing: make(chan struct{}, 1), dropped: map[drop]prometheus.Counter{},
+		failures: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "skein_gateway_history_write_failures_total", Help: "Failed attempts to write a batch of the query history.",
+		}),
+	}
+	for _, reason := range []drop{dropRate, dropBuffer} {
+		r.dropped[reason] = prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "skein_gateway_history_dropped_total", Help: "Statements that count in the totals but are not in the query history, by reason: rate or buffer.",
+			ConstLabels: prometheus.Labels{"reason": string(reason)},
+		})
+	}
+	return r
+}
+
+// Collectors returns the metrics.
+func (r *Recorder) Collectors() []prometheus.Collector {
+	return []prometheus.Collector{r.dropped[dropRate], r.dropped[dropBuffer], r.failures, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "skein_cluster_history_bytes", Help: "Encoded size of one replica of the query history and its totals.",
+	}, func() (bytes float64) {
+		snap := r.Cluster.Current()
+		for _, t := range snap.Meta.Internal {
+			bytes += float64(snap.Stats[t.ID].Bytes)
+		}
+		return bytes
+	})}
+}
+
+// Record adds a statement, with its whole text.
+func (r *Recorder) Record(s coordinator.EndedStatement) {
+	if r.policy().retention == 0 {
+		return
+	}
+	if s.Error != "" {
+		hideFailure(&s)
+	}
+	var tokens [48]token
+	of := shapeOf(tokens[:0], s.Text)
+	user, _ := r.Cluster.Current().Meta.User(s.User)
+	key := totalKey{s.User, user.ID, of.fingerprint()}
+
+	r.mu.Lock()
+	wasCrowded := r.buffer.crowded()
+	reason := r.buffer.add(&s, key, of)
+	crowded := r.buffer.crowded()
+	r.mu.Unlock()
+	if reason != "" {
+		r.dropped[reason].Inc()
+	}
+	if crowded && !wasCrowded {
+		select {
+		case r.crowded <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// policy returns that of the current metadata, which the buffer then follows.
+func (r *Recorder) policy() policy {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if meta := r.Cluster.Current().Meta; meta != r.meta {
+		r.meta = meta
+		r.buffer.follow(policy{
+			retention: meta.SettingDuration(consensus.SettingQueryHistoryRetention), interval: meta.SettingDuration(consensus.SettingQueryHistoryInterval),
+			rate: float64(meta.SettingInt(consensus.SettingQueryHistoryRate)), reset: meta.TotalsReset,
+		})
+	}
+	return r.buffer.policy
+}
+
+// Run writes batches until ctx ends.
+func (r *Recorder) Run(ctx context.Context) {
+	for last := time.Now(); ; {
+		interval := r.policy().interval
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.crowded:
+		case <-time.After(min(tick, interval)):
+			if time.Since(last) < interval {
+				continue
+			}
+		}
+		r.flush(ctx, flushTimeout)
+		last = time.Now()
+	}
+}
+
+// Flush writes what has been recorded, unless that takes long. It uses no value of ctx.
+func (r *Recorder) Flush(ctx context.Context) {
+	if ctx.Err() != nil {
+		return
+	}
+	own, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	r.flush(own, hurriedTimeout)
+}
+
+// flush writes the rest of the last batch, and then a new one. A failure is counted and logged.
+func (r *Recorder) flush(parent context.Context, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(parent, timeout)
+	defer cancel()
+	select {
+	case r.flushing <- struct{}{}:
+		defer func() { <-r.flushing }()
+	case <-ctx.Done():
+		return
+	}
+	if r.policy().retention == 0 {
+		r.unwritten, r.failing = batch{}, false
+		return
+	}
+	err := r.writeBatch(ctx)
+	if err == nil {
+		r.mu.Lock()
+		r.unwritten = r.buffer.take(time.Now())
+		r.mu.Unlock()
+		err = r.writeBatch(ctx)
+	}
+	switch {
+	case parent.Err() != nil:
+		return
+	case err != nil && !r.failing:
+		r.Logger.Warn("the query history cannot be written at present", "err", err)
+	case err == nil && r.failing:
+		r.Logger.Info("the query history is written again")
+	}
+	if r.failing = err != nil; r.failing {
+		r.failures.Inc()
+	}
+}
+
+func (r *Recorder) writeBatch(ctx context.Context) (err error) {
+	b := &r.unwritten
+	if b.empty() {
+		return nil
+	}
+	if err := r.Cluster.Ready(); err != nil {
+		return err
+	}
+	if b.totals, err = write(ctx, r, &totalsLayout, b.totals, func(t *total) int { return len(t.text) }); err == nil {
+		b.listed, err = write(ctx, r, &listedLayout, b.listed, func(s *listed) int { return len(s.Text) + len(s.Error) })
+	}
+	return err
+}
+
+// write stores rows in a table, which it creates if need be. It returns the rows that may not be stored.
+func write[R any](ctx context.Context, r *Recorder, l *layout[R], rows []R, textBytes func(*R) int) ([]R, error) {
+	for len(rows) > 0 {
+		n := 0
+		for bytes := 0; n < len(rows) && n < max(batchsize.HeldRows-1, 1) && bytes < writeBytes; n++ { // One log entry commits so many.
+			bytes += rowBytes + textBytes(&rows[n])
+		}
+		if err := l.store(ctx, r, rows[:n]); err != nil {
+			return rows, fmt.Errorf("writing table %s: %w", l.name, err)
+		}
+		rows = rows[n:]
+	}
+	return nil, nil
+}
+
+func (l *layout[R]) store(ctx context.Context, r *Recorder, rows []R) error {
+	table := r.Cluster.Current().Meta.InternalNamed(l.name)
+	if table == nil {
+		var reply consensus.TableReply
+		if err := r.Cluster.Meta(ctx, consensus.MetaCreateInternal, consensus.CreateInternal{RequestID: cluster.NewID(), Table: l.definition()}, &reply); err != nil {
+			return err
+		}
+		if table = reply.Table; table == nil {
+			return errors.New("the meta group has answered without the table")
+		}
+		if err := r.Cluster.WaitCreated(ctx, table, reply.Version); err != nil {
+			return err
+		}
+	}
+	encoded, err := l.encode(rows)
+	if err != nil {
+		return err
+	}
+	w, err := r.Writes.Begin(table, tablewrite.Options{Repeatable: true})
+	if err != nil {
+		return err
+	}
+	w.OnConflict = pb.WriteHeader_REPLACE
+	if err := w.Write(ctx, encoded); err != nil {
+		w.Abort()
+		return err
+	}
+	_, err = w.Commit(ctx)
+	return err
+}

@@ -1,0 +1,66 @@
+package queryhistory
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"skein/gateway/internal/coordinator"
+)
+
+// The texts that stand for those which are not stored.
+const (
+	hiddenStatement = "a statement that may hold a secret"
+	hiddenError     = "the message may hold a secret"
+)
+
+// secretWords also count as parts of names, as in password_hash.
+var secretWords = []string{"passw", "passphrase", "pwd", "secret", "token", "credential", "api_key", "apikey", "access_key", "private_key"}
+
+// mayHoldSecret reports whether a text has a word for a secret, or a URL with a user or a query.
+func mayHoldSecret(text string) bool {
+	lower := strings.ToLower(text)
+	if _, address, ok := strings.Cut(lower, "://"); ok && strings.ContainsAny(address, "@?") {
+		return true
+	}
+	return slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(lower, word) })
+}
+
+// kindsWithKnownNames are those in which the binder has resolved every name. In a failed statement
+// of another kind, a secret may pass for a name.
+var kindsWithKnownNames = []string{"query", "insert", "update", "delete", "merge", "with", "ingest"}
+
+// hideFailure removes from a failed statement what only a failure can reveal.
+func hideFailure(s *coordinator.EndedStatement) {
+	s.Error, _, _ = strings.Cut(s.Error, " (SQLSTATE ") // The detail can quote a whole row.
+	if at := strings.IndexAny(s.Error, `"'`); at >= 0 && strings.HasPrefix(string(s.Code), "22") {
+		s.Error = s.Error[:at] + "..." // It quotes a stored value or a parameter.
+	}
+	if !mayHoldSecret(s.Text) && !mayHoldSecret(s.Error) {
+		return
+	}
+	if s.Error = hiddenError; !slices.Contains(kindsWithKnownNames, s.Kind) {
+		s.Text = hiddenStatement
+	} else {
+		s.Text = shapeOf(nil, s.Text).format(maxText)
+	}
+}
+
+// withoutSecrets returns a statement that may hold a secret without its constants and comments.
+func withoutSecrets(text string) string {
+	if mayHoldSecret(text) {
+		return shapeOf(nil, text).format(maxText)
+	}
+	return text
+}
+
+// Clip cuts a text to at most limit bytes, between characters, and marks the cut.
+func Clip(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	for limit > 0 && !utf8.RuneStart(text[limit]) {
+		limit--
+	}
+	return text[:limit] + "..."
+}
