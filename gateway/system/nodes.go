@@ -56,7 +56,7 @@ func fillNodes(s *State, r *rows) {
 }
 
 // holds counts the tablets that a worker leads, its stopped replicas, and the bytes of the others.
-// Internal tables count only if they have stopped.
+// Internal tables count only if they have stopped. Like the column tablets, leaders leaves out dropped tables.
 func (s *State) holds(w *flightproto.WorkerStatus) (leaders, stopped int, bytes uint64) {
 	for _, t := range w.Tablets {
 		if t.Failure != "" {
@@ -65,7 +65,8 @@ func (s *State) holds(w *flightproto.WorkerStatus) (leaders, stopped int, bytes 
 		if consensus.IsInternal(t.Table) {
 			continue
 		}
-		if bytes += t.Bytes; t.Leader == w.Node {
+		_, dropped := s.Meta.RetiredByID(t.Table)
+		if bytes += t.Bytes; t.Leader == w.Node && !dropped {
 			leaders++
 		}
 	}

@@ -124,6 +124,8 @@ func TestNodesAndRanges(t *testing.T) {
 	state.Meta.Nodes = append(state.Meta.Nodes, consensus.NodeInfo{ID: 3, State: consensus.NodeRemoved})
 	state.Meta.Seen = map[catalog.NodeID]consensus.Heartbeat{2: {UnixMS: 1000}}
 	state.Status[0].MetaLeader, state.Status[0].MetaApplied = 1, 40
+	state.Meta.Retired = []consensus.RetiredTable{{Table: &catalog.Table{ID: 6}}}
+	state.Status[0].Tablets = append(state.Status[0].Tablets, flightproto.TabletStatus{Tablet: 8, Table: 6, Leader: 1})
 	state.Status[0].Seen = map[catalog.NodeID]int64{2: 2000}
 	for _, tc := range []struct {
 		table, column string
