@@ -10,7 +10,8 @@ const patience = 3000;
 // clause. If the rows have the column total, the panel gets buttons for paging. filter is
 // the text of a search field, which the panel has if search names it. render(rows) replaces
 // the grid. headline(rows) returns nodes for the title, and gets no rows while none are current.
-export function panel({ id, title, columns, load, empty, search, controls = [], render = (rows) => grid(columns, rows), headline }) {
+// every is the least time between two polls.
+export function panel({ id, title, columns, load, empty, search, controls = [], render = (rows) => grid(columns, rows), headline, every = 0 }) {
   let offset = 0, latest = 0, loading = false, loaded, shown, typing, overdue;
   const body = el("div", { class: "scroll" }, note("Loading…"));
   const range = el("span", { class: "muted" }), status = el("span", { class: "status" });
@@ -61,8 +62,8 @@ export function panel({ id, title, columns, load, empty, search, controls = [], 
 
   // poll is the refresh that repeats at an interval. It leaves a running load alone.
   function poll(interval) {
-    if (loading) return;
-    if (Date.now() - loaded > interval + patience) markOutdated(); // The view was hidden.
+    if (loading || Date.now() - loaded < every) return;
+    if (Date.now() - loaded > every + interval + patience) markOutdated(); // The view was hidden.
     refresh();
   }
 
