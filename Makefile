@@ -252,6 +252,10 @@ bench-backup: .cache/venv/bench/python/installed build ## Back up and restore li
 bench-create: .cache/venv/bench/python/installed build ## New tables and their first write, in single-row INSERTs, on one node and on three workers
 	$(<D)/bin/python bench/python/create.py $(BENCH_FLAGS)
 
+.PHONY: bench-concurrency
+bench-concurrency: .cache/venv/bench/python/installed build ## A small report beside two long window queries, against DuckDB, on one node and on three workers
+	$(<D)/bin/python bench/python/concurrency.py $(BENCH_FLAGS)
+
 .PHONY: bench-frames
 bench-frames: build python-package ## Write and read a frame of 5 M rows through skein.connect(), against hand-tuned ADBC
 	$(CLIENT_VENV)/bin/python bench/python/frames.py $(BENCH_FLAGS)
