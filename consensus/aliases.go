@@ -367,3 +367,19 @@ const (
 	ExpiryFailed     = jobs.PhaseFailed
 	ExpiryLease      = jobs.ExpiryLease
 )
+
+// The commands about versions.
+const (
+	MetaAnnounceGateway = meta.CmdAnnounceGateway
+	MetaFinalizeUpgrade = meta.CmdFinalizeUpgrade
+)
+
+// Their requests, and the record of a gateway.
+type (
+	AnnounceGateway = meta.AnnounceGateway
+	FinalizeUpgrade = meta.FinalizeUpgrade
+	GatewayInfo     = meta.GatewayInfo
+)
+
+// GatewayLife is for how long a gateway's record outlives its last announcement.
+const GatewayLife = meta.GatewayLife

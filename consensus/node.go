@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"skein/catalog"
@@ -21,6 +22,7 @@ import (
 	"skein/consensus/internal/recovery"
 	"skein/consensus/internal/syncutil"
 	"skein/consensus/internal/transport"
+	"skein/internal/base/compat"
 	"skein/internal/base/reserve"
 	"skein/sqlstate"
 	"skein/storage"
@@ -85,6 +87,10 @@ type Node struct {
 	loops  sync.WaitGroup
 	ready  chan struct{} // closed once this node is registered
 
+	noted    atomic.Pointer[compat.Cluster] // the cluster's version in the directory
+	behind   atomic.Int64                   // replicas that catchUp waits for
+	caughtUp atomic.Bool
+
 	refusing sync.Once
 	refused  chan struct{} // closed once refusal is set
 	refusal  error
@@ -145,6 +151,11 @@ func (n *Node) identify() (err error) {
 		}
 	}
 	n.own = cmp.Or(cfg.Self, cfg.Members[id.Node], peersOf(id)[id.Node])
+	noted, err := datadir.ReadVersion(cfg.DataDir)
+	if err != nil {
+		return err
+	}
+	n.noted.Store(&noted)
 	n.log = cfg.Logger.With("node", uint64(id.Node))
 	n.reserve, err = reserve.Open(cfg.DataDir, fmt.Sprint("node ", id.Node), cfg.DiskReserve, n.log)
 	return err
@@ -175,6 +186,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.host, err = OpenHost(n.hostConfig()); err != nil {
 		return err
 	}
+	n.host.transport.Require(n.noted.Load().Required)
 	if err := datadir.MarkStarted(cfg.DataDir); err != nil {
 		return err
 	}
@@ -240,6 +252,7 @@ func (n *Node) hostConfig() Config {
 		n.refuse(sqlstate.New(sqlstate.ObjectNotInState, "node %d says that a recovery has removed node %d from the cluster", by, c.NodeID).
 			WithHint("Do not start this data directory again. Join its machine as a new node, with an empty data directory."))
 	}
+	c.outdated = func(refusal error) { n.refuse(refusal) }
 	c.Peers = map[catalog.NodeID]string{}
 	for id, peer := range peersOf(n.identity) {
 		c.Peers[id] = peer.RaftAddress
@@ -319,8 +332,17 @@ func (n *Node) WaitReady(ctx context.Context) error {
 // registered, and its meta replica is well.
 func (n *Node) Ready() bool { return syncutil.IsClosed(n.ready) && n.meta.sm.err() == nil }
 
-// Incompatible names the workers that this node refuses because they have another
-// compatibility version. It returns nil if there are none.
+// CatchingUp returns nil once the replicas have applied what their groups had committed when the node
+// became Ready. Before that, the stop of another worker would hold up those groups.
+func (n *Node) CatchingUp() error {
+	if n.caughtUp.Load() || n.cfg.Standalone {
+		return nil
+	}
+	return fmt.Errorf("this worker is catching up after its start; replicas that are behind: %d", n.behind.Load())
+}
+
+// Incompatible names the workers that this node refuses because their compatibility
+// version is not adjacent. It returns nil if there are none.
 func (n *Node) Incompatible() error { return n.meta.host.transport.Incompatible() }
 
 // Refused returns a channel that is closed when the cluster refuses this node for

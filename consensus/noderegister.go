@@ -12,8 +12,10 @@ import (
 	"github.com/google/uuid"
 
 	"skein/catalog"
+	"skein/consensus/internal/datadir"
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -28,43 +30,95 @@ const (
 )
 
 // register announces this node until it succeeds, then goes on saying that it is
-// there and sweeping hidden tables now and then.
+// there, following the cluster's version and sweeping hidden tables now and then.
 func (n *Node) register(ctx context.Context) {
-	request := meta.RegisterNode{RequestID: uuid.NewString(), Node: n.info(), ClusterID: n.identity.ClusterID}
+	if !n.registerCurrent(ctx) {
+		return
+	}
+	close(n.ready)
+	if active := n.noted.Load().Active; active != 0 && active < compat.Version {
+		n.log.Warn("the new formats of this release stay off until skein admin upgrade finalize is run", "active_version", active, "version", compat.Version)
+	}
+	if !n.cfg.Standalone {
+		n.loops.Go(func() { n.beat(ctx) })
+		n.loops.Go(func() { n.catchUp(ctx) })
+	}
+	n.loops.Go(func() { n.followVersion(ctx) })
+	n.sweep(ctx)
+}
+
+// followVersion registers the node again whenever the cluster's version has changed.
+func (n *Node) followVersion(ctx context.Context) {
 	for {
-		err := n.announce(ctx, request)
-		if err == nil {
-			break
+		changed := n.meta.sm.version.Next()
+		if n.versionToNote() != *n.noted.Load() && !n.registerCurrent(ctx) {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// versionToNote is the cluster's version. The directory's is kept where a recovery has made the metadata older.
+func (n *Node) versionToNote() compat.Cluster {
+	known, noted := n.meta.Local().Compatibility, n.noted.Load()
+	return compat.Cluster{Active: max(known.Active, noted.Active), Required: max(known.Required, noted.Required)}
+}
+
+// noteVersion writes the cluster's version into the directory, unless this build does not fit it.
+// The metadata must be current.
+func (n *Node) noteVersion() error {
+	version := n.versionToNote()
+	if err := version.Admit(fmt.Sprintf("worker %d", n.identity.Node), compat.Version); err != nil {
+		return err
+	}
+	if version == *n.noted.Load() {
+		return nil
+	}
+	if err := datadir.WriteVersion(n.cfg.DataDir, version); err != nil {
+		return err
+	}
+	n.noted.Store(&version)
+	n.host.transport.Require(version.Required)
+	n.log.Info("noted the cluster's version", "active_version", version.Active, "required_version", version.Required)
+	return nil
+}
+
+// registerCurrent retries until the node's record and its directory agree with the cluster's
+// version. It returns false if the node is refused, or ctx ends.
+func (n *Node) registerCurrent(ctx context.Context) bool {
+	for {
+		err := n.announce(ctx)
+		if err == nil && n.versionToNote() == *n.noted.Load() {
+			return true
+		}
+		if err == nil { // The registration has founded the cluster, or completed an upgrade.
+			continue
 		}
 		if ctx.Err() != nil || n.refuse(err) {
-			return
+			return false
 		}
 		level := n.log.Warn
 		if errors.Is(err, ErrNotReady) || errors.Is(err, ErrUnavailable) {
 			level = n.log.Info // others are starting, too
 		}
 		level("registering this node failed, will retry", "error", err)
-		if rejection := (*sqlstate.Error)(nil); errors.As(err, &rejection) {
-			// The answer to a request never changes; the cluster's state may.
-			request.RequestID = uuid.NewString()
-		}
 		if !syncutil.Sleep(ctx, registerPause/2+rand.N(registerPause)) {
-			return
+			return false
 		}
 	}
-	close(n.ready)
-	if !n.cfg.Standalone {
-		n.loops.Go(func() { n.beat(ctx) })
-	}
-	n.sweep(ctx)
 }
 
-// info is what the node tells about itself.
-func (n *Node) info() meta.NodeInfo {
-	return meta.NodeInfo{
+// registration is what the node tells about itself. Repeating one under another id is harmless.
+func (n *Node) registration() meta.RegisterNode {
+	return meta.RegisterNode{RequestID: uuid.NewString(), ClusterID: n.identity.ClusterID, Node: meta.NodeInfo{
 		ID: n.identity.Node, RaftAddress: n.own.RaftAddress, FlightAddress: n.own.FlightAddress,
 		Zone: cmp.Or(n.cfg.Zone, n.identity.Own().Zone), Version: n.cfg.Version, Capacity: storage.VolumeBytes(n.cfg.DataDir), Incarnation: n.identity.Incarnation,
-	}
+		Compatibility: compat.Version, Required: n.noted.Load().Required,
+	}}
 }
 
 // refuse notes that the cluster does not want this node.
@@ -82,7 +136,8 @@ func (n *Node) refuse(err error) bool {
 
 // announce registers the node where the metadata has it otherwise, and adds the
 // cluster's first signing key.
-func (n *Node) announce(ctx context.Context, request meta.RegisterNode) error {
+func (n *Node) announce(ctx context.Context) error {
+	request := n.registration()
 	known, ok := n.meta.Local().Node(request.Node.ID)
 	if moved := ok && known.RaftAddress != request.Node.RaftAddress; moved && n.askOthers(ctx, request) == nil {
 		ok = false // now the others know where to answer
@@ -96,6 +151,10 @@ func (n *Node) announce(ctx context.Context, request meta.RegisterNode) error {
 		}
 		return err // told, so that the next attempt should do
 	}
+	if err := n.noteVersion(); err != nil {
+		return err
+	}
+	request = n.registration()
 	if known, ok = snapshot.Node(request.Node.ID); !ok || meta.SelfReported(known) != request.Node || known.State == meta.NodeJoining || snapshot.ClusterID == "" {
 		if _, err := n.meta.RegisterNode(ctx, request); err != nil {
 			return err
@@ -163,8 +222,7 @@ func (n *Node) beat(ctx context.Context) {
 		}
 		// A node that was removed is no member of the meta group and hears nothing.
 		if missed++; missed >= missedBeats && ctx.Err() == nil {
-			request := meta.RegisterNode{RequestID: uuid.NewString(), Node: n.info(), ClusterID: n.identity.ClusterID}
-			if asked := n.askOthers(ctx, request); asked != nil {
+			if asked := n.askOthers(ctx, n.registration()); asked != nil {
 				err = asked
 			}
 		}

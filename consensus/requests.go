@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/storage"
 )
 
@@ -45,6 +46,14 @@ const sealPoll = 10 * time.Millisecond
 func (h *Host) replaced(id catalog.TabletID) bool {
 	meta := h.Meta()
 	return meta != nil && meta.Local().Replaced(id)
+}
+
+// clusterVersion is the version that the metadata known here has. A gate may thus open late, but never early.
+func (h *Host) clusterVersion() compat.Cluster {
+	if meta := h.Meta(); meta != nil {
+		return meta.Local().Compatibility
+	}
+	return compat.Cluster{}
 }
 
 // awaitSeal returns when a tablet is not sealed any more, and ErrTabletReplaced
@@ -87,7 +96,7 @@ func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command sto
 	defer r.pace.Done(r.pace.Wait(ctx))
 	r.gate(ctx)
 	command, flight := r.reads.depart(command)
-	entry, err := storage.EncodeCommand(command)
+	entry, err := storage.EncodeCommandIn(h.clusterVersion(), command)
 	if err != nil {
 		r.reads.arrive(flight, err)
 		return storage.Result{}, fmt.Errorf("proposing to tablet %d: %w", id, err)

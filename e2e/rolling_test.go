@@ -2,11 +2,13 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -139,4 +141,50 @@ func TestRollingRestart(t *testing.T) {
 		t.Errorf("%d statements and %d moves: nothing was put to the test", statements.Load(), moves.Load())
 	}
 	f.StopAll()
+}
+
+func TestStoppingGatewayFinishesItsTransactions(t *testing.T) {
+	t.Parallel()
+	f := harness.StartClusterOf(t, 1, 2, "--grace", "2m")
+	f.AwaitAll()
+	open, late := harness.Dial(t, f.Flight), harness.Dial(t, f.Flight)
+	harness.MustExec(t, open, "CREATE TABLE t (id BIGINT PRIMARY KEY)")
+	harness.MustExec(t, open, "BEGIN")
+	harness.MustExec(t, open, "INSERT INTO t VALUES (1)")
+	harness.NoError(t, f.Gateways[0].Cmd.Process.Signal(syscall.SIGTERM))
+	harness.AwaitUnready(t, f.Healths[1], "stopping")
+	harness.Eventually(t, "a refused BEGIN", func(ctx context.Context) error {
+		_, err := late.Exec(ctx, "BEGIN")
+		if err == nil {
+			_, err = late.Exec(ctx, "ROLLBACK")
+			return errors.Join(errors.New("it has begun"), err)
+		}
+		return harness.ContainsAll(err.Error(), "the gateway is stopping", "57P03")
+	})
+	harness.MustExec(t, late, "INSERT INTO t VALUES (2)")
+	harness.ExpectRows(t, late, "INSERT INTO t VALUES (3) RETURNING id", "3")
+	harness.MustExec(t, open, "INSERT INTO t VALUES (4)")
+	harness.MustExec(t, open, "COMMIT")
+	<-f.Gateways[0].Exited
+	harness.NoError(t, f.Gateways[0].Err)
+	other := harness.Dial(t, f.Flights[1])
+	harness.ExpectRows(t, other, "SELECT id FROM t ORDER BY id", "1", "2", "3", "4")
+	harness.ExpectRows(t, other, "SELECT role, state FROM skein.versions ORDER BY role", "gateway,current", "worker,current")
+}
+
+func TestWorkerIsReadyWhenItHasCaughtUp(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	f := harness.StartCluster(t)
+	f.AwaitAll()
+	c := harness.Dial(t, f.Flight)
+	harness.MustCreate(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY, text TEXT) WITH (tablets = 3, replicas = 3)")
+	f.Workers[2].Stop()
+	harness.MustExec(t, c, "INSERT INTO t SELECT i, md5(i::text) FROM generate_series(1, 500000) AS s (i)")
+	f.StartWorker(2)
+	f.AwaitWorker(2)
+	series, err := scrape(harness.Context(t), f.Healths[2])
+	if live := series["skein_store_live_bytes"]; err != nil || live < 500000*16 {
+		t.Errorf("the ready worker has %v bytes of rows: %v", live, err)
+	}
 }

@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,9 +16,7 @@ import (
 // The releases themselves cannot be built, because the modules that they pin are not served.
 func previousRelease(t *testing.T) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "skein")
-	harness.NoError(t, harness.Build(program, "-X skein/internal/base/compat.version=2"))
-	return program
+	return linkVersion(t, 2)
 }
 
 // upgrade is a cluster that release 5dc2c47 has founded and filled. Its two gateways want passwords.

@@ -14,8 +14,10 @@ const (
 	ActionRenew    = "skein.renew"
 	ActionReport   = "skein.report"
 	ActionTransact = "skein.transact"
-	ActionMeta     = "skein.meta"
-	ActionStatus   = "skein.status"
+	// ActionTransactRehearsal is ActionTransact behind the gate compat.Rehearsal. No release serves it.
+	ActionTransactRehearsal = "skein.transact.rehearsal"
+	ActionMeta              = "skein.meta"
+	ActionStatus            = "skein.status"
 )
 
 // WorkerStatus is what ActionStatus tells about a worker.

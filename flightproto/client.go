@@ -23,6 +23,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -90,8 +91,8 @@ type Conn struct {
 
 // Dial makes a client of the worker at host:port; the connection is made when
 // first used and again whenever it is lost. Without options it is plaintext;
-// options are applied after the defaults. Calls to a worker with another
-// compatibility version are not sent: they fail with 57P03 and the reason Unavailable.
+// options are applied after the defaults. Calls to a worker whose
+// compatibility version is not adjacent are not sent: they fail with 57P03 and the reason Unavailable.
 func Dial(address string, opts ...grpc.DialOption) (*Conn, error) {
 	check := &versionCheck{address: address}
 	conn, err := grpc.NewClient("passthrough:///"+address, append(append(dialOptions(), grpc.WithChainStreamInterceptor(check.intercept)), opts...)...)
@@ -162,12 +163,21 @@ func (c *Conn) Renew(ctx context.Context, request *pb.RenewRequest) error {
 // Unavailable the step may have been taken; steps are idempotent, so the caller may
 // repeat it.
 func (c *Conn) Transact(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
+	return c.TransactIn(ctx, compat.Cluster{}, request)
+}
+
+// TransactIn is Transact with the newest message that the cluster's version allows.
+func (c *Conn) TransactIn(ctx context.Context, cluster compat.Cluster, request *pb.TransactRequest) (*pb.TransactResponse, error) {
+	action := ActionTransact
+	if cluster.Open(compat.Rehearsal) {
+		action = ActionTransactRehearsal
+	}
 	body, err := wire.Encode(request, wire.MaxMessageBytes)
 	if err != nil {
 		return nil, err
 	}
 	response := &pb.TransactResponse{}
-	return response, c.unheard(ctx, c.exchange(ctx, ActionTransact, body, response))
+	return response, c.unheard(ctx, c.exchange(ctx, action, body, response))
 }
 
 // Status asks for the state of the worker and its tablets. The authorization is

@@ -56,12 +56,12 @@ func announceVersion(server any, stream grpc.ServerStream, info *grpc.StreamServ
 	return handle(server, stream)
 }
 
-// versionCheck keeps the calls of a Conn from a worker with another compatibility version.
+// versionCheck keeps the calls of a Conn from a worker whose compatibility version is not adjacent.
 type versionCheck struct {
 	address  string
 	conn     *grpc.ClientConn
 	verified atomic.Bool  // the present connection leads to a compatible worker
-	other    atomic.Int64 // the worker's version if it differed when last asked, else 0
+	other    atomic.Int64 // the worker's version if it was refused when last asked, else 0
 
 	mu       sync.Mutex // orders the start of a watcher and close
 	closed   bool
@@ -93,7 +93,7 @@ func (v *versionCheck) verify(ctx context.Context) error {
 			v.other.Store(0)
 		}
 		return err
-	case version != compat.Version:
+	case !compat.Adjacent(version):
 		v.other.Store(int64(version))
 		return wire.WithReason(wire.Unavailable, compat.Refusal("this node", map[string]int{v.name(): version}))
 	}
@@ -128,7 +128,7 @@ func askVersion(ctx context.Context, cc *grpc.ClientConn) (int, error) {
 	return versionIn(values), nil
 }
 
-// Incompatible names those of the workers at some addresses that had another compatibility
+// Incompatible names those of the workers at some addresses that had no adjacent
 // version at the last contact. It returns nil if there are none. own names the caller.
 func (p *Pool) Incompatible(own string, addresses []string) error {
 	p.mu.Lock()

@@ -15,6 +15,7 @@ var (
 	leaderlessDesc      = prometheus.NewDesc("skein_cluster_leaderless_tablets", "Tablets that no reachable worker leads.", nil, nil)
 	underReplicatedDesc = prometheus.NewDesc("skein_cluster_under_replicated_tablets", "Tablets with fewer working replicas than their table asks for.", nil, nil)
 	backupAgeDesc       = prometheus.NewDesc("skein_cluster_last_backup_age_seconds", "Age of the snapshot in the last finished backup. Absent until there is one.", nil, nil)
+	activeVersionDesc   = prometheus.NewDesc("skein_cluster_active_version", "The compatibility version whose formats the cluster writes.", nil, nil)
 	lagDesc             = prometheus.NewDesc("skein_cluster_replica_lag_entries", "The most log entries that a replica of a worker has yet to apply.", []string{"node"}, nil)
 	freeDesc            = prometheus.NewDesc("skein_cluster_free_bytes", "Free space on the data volume of a worker.", []string{"node"}, nil)
 	lowDiskDesc         = prometheus.NewDesc("skein_cluster_low_disk", "1 if a worker is low on disk space and takes no rows, otherwise 0.", []string{"node"}, nil)
@@ -25,7 +26,7 @@ type clusterCollector struct{ cluster *cluster.Client }
 
 // Describe implements prometheus.Collector.
 func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, lagDesc, freeDesc, lowDiskDesc} {
+	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, activeVersionDesc, lagDesc, freeDesc, lowDiskDesc} {
 		out <- d
 	}
 }
@@ -42,6 +43,7 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	health, away := snap.Health(), len(snap.Unreachable())
 	gauge(workersDesc, len(snap.Meta.InUse())-away, "reachable")
 	gauge(workersDesc, away, "unreachable")
+	gauge(activeVersionDesc, snap.Meta.Compatibility.Active)
 	gauge(tabletsDesc, health.Tablets)
 	gauge(leaderlessDesc, health.Leaderless)
 	gauge(underReplicatedDesc, health.UnderReplicated)

@@ -47,6 +47,8 @@ type Config struct {
 	Alone bool
 	// Files are those that SQL may read and write; nil for none.
 	Files *store.Store
+	// Address names the gateway in skein.versions. It must be unique in the cluster. The default is random.
+	Address string
 	// Version is told to clients as the server's version.
 	Version string
 	// StatementTimeout ends statements that run longer; 0 is no limit.

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/exec"
 	"skein/flightproto"
 	"skein/gateway/auth"
@@ -33,6 +35,7 @@ import (
 	"skein/gateway/internal/twophase"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
+	"skein/internal/base/compat"
 	"skein/sql/parse"
 )
 
@@ -78,9 +81,13 @@ func New(cfg Config) (*Server, error) {
 		queries: coordinator.NewRegistry(cfg.MaxStatements),
 		stop:    stop,
 	}
+	var self consensus.GatewayInfo
+	if id := cluster.NewID(); !cfg.Alone || len(cfg.Local) == 0 { // In skein dev, the worker's record stands for both.
+		self = consensus.GatewayInfo{ID: id, Address: cmp.Or(cfg.Address, id), Build: cfg.Version, Compatibility: compat.Version}
+	}
 	g.cluster = cluster.New(cluster.Config{
 		Seeds: cfg.Workers, Pool: g.pool, Secret: cfg.ClusterSecret, WorkerLease: cfg.WorkerLease,
-		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, OnLockWait: txn.WaitsForTable, Logger: cfg.Logger,
+		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, Self: self, OnLockWait: txn.WaitsForTable, Logger: cfg.Logger,
 	})
 	g.commits, g.checker = twophase.New(g.cluster, cfg.Logger), &constraint.Checker{Cluster: g.cluster}
 	g.writes = tablewrite.New(tablewrite.Config{Cluster: g.cluster, Commits: g.commits, Checker: g.checker, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
@@ -145,7 +152,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
 	g.service, err = flightserver.New(flightserver.Config{
-		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Executor: executor, Loader: loader,
+		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Executor: executor, Loader: loader, Transactions: txns,
 		Coordinator: coord, Registry: g.queries, Background: &g.background,
 		Version: cfg.Version, StatementTimeout: cfg.StatementTimeout, QueryMemory: cfg.QueryMemory,
 		MaxStatements: cfg.MaxStatements, MaxHandles: cfg.MaxHandles, MaxPrepared: cfg.MaxPrepared, HandleTTL: cfg.HandleTTL,
@@ -178,10 +185,20 @@ func (g *Server) AuthOptions() []grpc.ServerOption {
 // answer, else why not.
 func (g *Server) Ready() error { return g.cluster.Ready() }
 
+// Refused returns a channel that is closed when the cluster refuses this gateway's version.
+func (g *Server) Refused() <-chan struct{} { return g.cluster.Admitted().Done() }
+
+// Refusal says why Refused is closed, and is nil before.
+func (g *Server) Refusal() error { return context.Cause(g.cluster.Admitted()) }
+
 // NodeAt is the worker that is to be at a Flight address, 0 where none is known.
 func (g *Server) NodeAt(address string) catalog.NodeID {
 	return g.cluster.Current().Meta.NodeAt(address)
 }
+
+// Drain refuses new transactions, and waits for the open ones until ctx ends. Call it before the
+// gRPC server stops.
+func (g *Server) Drain(ctx context.Context) { g.service.Drain(ctx) }
 
 // Close ends running statements, writes the query history, waits for what they left under way until ctx
 // ends, and closes the connections to workers. Stop the gRPC server first.

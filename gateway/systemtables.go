@@ -39,7 +39,7 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	} else if stored != nil {
 		return []exec.Operator{stored}, nil
 	}
-	if system.ShowsPositions(scan.Table) || system.ShowsExpiry(scan.Table, s.snap.Meta) {
+	if system.ShowsPositions(scan.Table) || system.ShowsGateways(scan.Table) || system.ShowsExpiry(scan.Table, s.snap.Meta) {
 		var err error
 		if s.snap, err = s.gw.cluster.Fresh(ctx); err != nil {
 			return nil, err

@@ -3,6 +3,7 @@ package storage
 import (
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/compat"
 	"skein/storage/internal/command"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
@@ -107,6 +108,11 @@ const (
 
 // EncodeCommand returns the log entry for a command. See [command.Encode].
 func EncodeCommand(c Command) ([]byte, error) { return command.Encode(c) }
+
+// EncodeCommandIn is EncodeCommand in the newest format that the cluster's version allows.
+func EncodeCommandIn(cluster compat.Cluster, c Command) ([]byte, error) {
+	return command.EncodeIn(cluster, c)
+}
 
 // DecodeCommand reverses EncodeCommand. Byte fields of the result alias b.
 func DecodeCommand(b []byte) (Command, error) { return command.Decode(b) }

@@ -11,6 +11,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -26,7 +27,7 @@ type actionType struct {
 
 // actionTypes are the actions of a worker.
 func (s *Server) actionTypes() []actionType {
-	return []actionType{
+	actions := []actionType{
 		{flightproto.ActionStart, "Register fragments of a query", framed(s.auth, s.fragments.start)},
 		{flightproto.ActionCancel, "End the fragments of a query", framed(s.auth, s.fragments.cancelQuery)},
 		{flightproto.ActionRefill, "Let a fragment send more of its best rows", framed(s.auth, s.fragments.refill)},
@@ -40,6 +41,10 @@ func (s *Server) actionTypes() []actionType {
 		{flightproto.ActionStatus, "Tell the state of the worker and its tablets, as JSON", s.statusAction},
 		{flightproto.ActionMaintain, "Compact or analyze the replica of a tablet", s.maintainAction},
 	}
+	if compat.Rehearsal.Known() {
+		actions = append(actions, actionType{flightproto.ActionTransactRehearsal, "The same as " + flightproto.ActionTransact, framed(s.auth, s.writes.transact)})
+	}
+	return actions
 }
 
 // framed adapts a method on messages to frames.

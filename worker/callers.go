@@ -17,7 +17,7 @@ import (
 	"skein/sqlstate"
 )
 
-// callerCheck refuses the requests of nodes with another compatibility version. Clients
+// callerCheck refuses the requests of nodes whose compatibility version does not fit. Clients
 // announce no version, so the calls that they may make are not checked.
 type callerCheck struct {
 	node   Node
@@ -25,11 +25,16 @@ type callerCheck struct {
 	logged compat.Peers // by address, so each connection is logged once
 }
 
+// fits reports whether a caller's version works with this worker's and with the cluster's.
+func (c *callerCheck) fits(version int) bool {
+	return version == compat.Version || compat.Adjacent(version) && c.node.Metadata().Compatibility.Admit("", version) == nil
+}
+
 // admit returns the refusal of an incompatible caller. action is nil for other calls. The
 // reason Unavailable makes the caller turn to the workers that it can work with.
 func (c *callerCheck) admit(ctx context.Context, action *flight.Action) error {
 	version := flightproto.CallerVersion(ctx)
-	if version == compat.Version {
+	if c.fits(version) {
 		return nil
 	}
 	from, _ := peer.FromContext(ctx) // a caller in this process has the same version
@@ -40,14 +45,19 @@ func (c *callerCheck) admit(ctx context.Context, action *flight.Action) error {
 		name = fmt.Sprintf("worker %d at %s", registering.ID, registering.RaftAddress)
 	}
 	err := compat.Refusal(fmt.Sprintf("worker %d", c.node.ID()), map[string]int{name: version})
+	final := registers
+	if refusal := c.node.Metadata().Compatibility.Admit(name, version); refusal != nil && compat.Adjacent(version) {
+		err, final = refusal, true
+	}
 	if c.logged.Add(from.Addr.String(), version) {
 		c.log.Error("refusing a caller of an incompatible release", "error", err)
 	}
-	if registers && c.node.MetaStatus().Leader != 0 {
+	if final && c.node.MetaStatus().Leader != 0 {
 		// The quorum has this worker's version. At this SQLSTATE, the caller logs the error and exits.
 		err.Code = sqlstate.ObjectNotInState
 		return err
 	}
+	err.Code = sqlstate.CannotConnectNow
 	return flightproto.WithReason(flightproto.Unavailable, err)
 }
 

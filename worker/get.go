@@ -10,7 +10,6 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -50,7 +49,7 @@ func (s *fragmentService) get(t *flight.Ticket, stream flight.FlightService_DoGe
 // startRiding registers the fragments that a ticket brings along. The answer to
 // a start, the clock, goes behind the rows.
 func (s *fragmentService) startRiding(stream flight.FlightService_DoGetServer, ticket *pb.Ticket) error {
-	if ctx := stream.Context(); flightproto.CallerVersion(ctx) != compat.Version {
+	if ctx := stream.Context(); !s.callers.fits(flightproto.CallerVersion(ctx)) {
 		// A client announces no version either. Only the envelope tells it from a node.
 		if err := s.auth.authorize(ctx, ticket.GetQueryId(), ticket.GetStart().GetAuthorization()); err != nil {
 			return err

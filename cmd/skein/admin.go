@@ -10,16 +10,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"skein/consensus"
 	"skein/internal/app/cli/client"
 	"skein/internal/app/cli/render"
 	"skein/internal/app/cli/shell"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 	"skein/storage"
 )
 
 func newAdmin() *cobra.Command {
 	cmd := &cobra.Command{Use: "admin", Short: "Look after the cluster, running queries and a node's data"}
-	cmd.AddCommand(newCheck(), newRecover(), newQueries(), newCancel(), newJobs(), newRotateKey(), newUser(), newCluster(), newSettings())
+	cmd.AddCommand(newCheck(), newRecover(), newQueries(), newCancel(), newJobs(), newRotateKey(), newUser(), newCluster(), newUpgrade(), newSettings())
 	cmd.AddCommand(newPlacement()...)
 	cmd.AddCommand(newReshape()...)
 	return cmd
@@ -96,7 +98,12 @@ func newCheck() *cobra.Command {
 			"Exit code 0: all is well; 1: the check could not be made; 3: something is damaged; 4: a node uses the store.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			report, err := storage.Check(storeDir(args[0]))
+			store := storeDir(args[0])
+			// A newer format would pass for damage.
+			if _, err := consensus.ReadIdentity(filepath.Dir(filepath.Clean(store))); errors.Is(err, compat.ErrMismatch) {
+				return err
+			}
+			report, err := storage.Check(store)
 			if sqlstate.CodeOf(err) == sqlstate.ObjectInUse {
 				return exitError{exitInUse, err}
 			}

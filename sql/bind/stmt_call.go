@@ -60,6 +60,8 @@ const (
 	CancelJob Procedure = "skein.cancel_job"
 	// RecordBackup notes a finished backup, whose snapshot is some seconds old.
 	RecordBackup Procedure = "skein.record_backup"
+	// FinalizeUpgrade makes the version of the nodes' release the cluster's active one.
+	FinalizeUpgrade Procedure = "skein.finalize_upgrade"
 	// StageTable creates a table without rules for a restore to fill. StageDefinition gives it its
 	// stored definition, or creates a view from one.
 	StageTable      Procedure = "skein.stage_table"
@@ -92,6 +94,7 @@ var procedures = []struct {
 	{MergeTablets, []parameter{{"tablet", catalog.BigInt}, {"next_tablet", catalog.BigInt}}, 0},
 	{CancelJob, []parameter{{"job", catalog.BigInt}}, 0},
 	{RecordBackup, []parameter{{"age_seconds", catalog.BigInt}}, 0},
+	{FinalizeUpgrade, nil, 0},
 	{StageTable, []parameter{{"request", catalog.Text}}, 0},
 	{StageDefinition, []parameter{{"request", catalog.Text}}, 0},
 }

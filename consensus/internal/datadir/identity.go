@@ -136,6 +136,9 @@ func Provision(dir string, id Identity) (err error) {
 // Open locks a node's directory and returns its identity. If the directory is empty
 // and initial is not the zero value, Open provisions it with initial.
 func Open(dir string, initial Identity) (*Lock, Identity, error) {
+	if err := checkVersion(dir); err != nil { // before the lock changes its file
+		return nil, Identity{}, err
+	}
 	provision := initial.Node != 0
 	if !provision {
 		if _, err := ReadIdentity(dir); err != nil { // before the lock creates a directory
@@ -162,8 +165,12 @@ func Open(dir string, initial Identity) (*Lock, Identity, error) {
 
 // ReadIdentity reads whose directory it is. ErrNotProvisioned says that it is
 // empty or missing, ErrForeignDirectory that something else is there, or an
-// identity that is damaged or of a later release.
+// identity that is damaged or of a later release. compat.ErrMismatch says that this
+// build is too old or too new for the directory.
 func ReadIdentity(dir string) (Identity, error) {
+	if err := checkVersion(dir); err != nil {
+		return Identity{}, err
+	}
 	id, err := readIdentity(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return id, err

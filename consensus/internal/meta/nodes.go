@@ -1,7 +1,10 @@
 package meta
 
 import (
+	"time"
+
 	"skein/catalog"
+	"skein/consensus/internal/hlc"
 	"skein/consensus/internal/meta/membership"
 	"skein/sqlstate"
 )
@@ -28,7 +31,15 @@ const CmdReportTablets = "report_tablets"
 // CmdReportSpace tells how much disk space a node has: ReportSpace -> TableReply.
 const CmdReportSpace = "report_space"
 
+// Commands about versions. Each has a JSON request below and answers a TableReply.
+const (
+	CmdAnnounceGateway = "announce_gateway" // AnnounceGateway
+	CmdFinalizeUpgrade = "finalize_upgrade" // FinalizeUpgrade
+)
+
 func init() {
+	registerTimed(CmdAnnounceGateway, remote|periodic, (*membership.Set).Announce)
+	registerTimed(CmdFinalizeUpgrade, remote, (*membership.Set).Finalize)
 	registerMembership(CmdRegisterNode, remote, (*membership.Set).Register)
 	registerMembership(CmdSetSeat, local, (*membership.Set).SetVoter)
 	registerMembership(CmdHeartbeat, local|periodic, (*membership.Set).Heartbeat)
@@ -54,6 +65,10 @@ type (
 	NodeState     = membership.NodeState
 	TabletReport  = membership.TabletReport
 	JoinToken     = membership.JoinToken
+
+	AnnounceGateway = membership.AnnounceGateway
+	FinalizeUpgrade = membership.FinalizeUpgrade
+	GatewayInfo     = membership.GatewayInfo
 )
 
 // The states of a node.
@@ -64,10 +79,11 @@ const (
 	NodeRemoved  = membership.NodeRemoved
 )
 
-// The timing of heartbeats, and the bounds of a join token.
+// The timing of heartbeats and announcements, and the bounds of a join token.
 const (
 	HeartbeatInterval = membership.HeartbeatInterval
 	LivenessTimeout   = membership.LivenessTimeout
+	GatewayLife       = membership.GatewayLife
 	MaxTokenLife      = membership.MaxTokenLife
 	MaxTokenUses      = membership.MaxTokenUses
 )
@@ -87,8 +103,13 @@ func ReplicaOn(tablet *catalog.Tablet, node catalog.NodeID) catalog.Replica {
 
 // registerMembership is register for a command that needs nothing but the membership.
 func registerMembership[R any](name string, flags commandFlags, apply func(*membership.Set, *R) *sqlstate.Error) {
+	registerTimed(name, flags, func(s *membership.Set, r *R, _ time.Time) *sqlstate.Error { return apply(s, r) })
+}
+
+// registerTimed is registerMembership for a command that also needs the time of its log entry.
+func registerTimed[R any](name string, flags commandFlags, apply func(*membership.Set, *R, time.Time) *sqlstate.Error) {
 	register(name, flags, func(s *State, r *R) response {
-		if err := apply(s.nodes, r); err != nil {
+		if err := apply(s.nodes, r, hlc.TimeOf(s.now)); err != nil {
 			return rejected(err)
 		}
 		return s.accepted(nil)
@@ -158,4 +179,9 @@ func (s *MetaSnapshot) InUse() []NodeInfo {
 		}
 	}
 	return list
+}
+
+// AwaitedByUpgrade lists the workers that the finalization of an upgrade waits for.
+func (s *MetaSnapshot) AwaitedByUpgrade() []NodeInfo {
+	return membership.Awaited(s.Nodes, s.Compatibility)
 }

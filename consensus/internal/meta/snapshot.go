@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/privilege"
 )
 
@@ -43,6 +44,10 @@ type MetaSnapshot struct {
 	Sequences []*SequenceState `json:"sequences,omitempty"`
 	// ClusterID tells clusters of one name apart, "" for those of early releases.
 	ClusterID string `json:"cluster_id,omitempty"`
+	// Compatibility is the cluster's version. Writers of a gated format or message ask it.
+	Compatibility compat.Cluster `json:"compatibility,omitzero"`
+	// Gateways are ordered by address, and may include some that are gone. They move on without a new version.
+	Gateways []GatewayInfo `json:"gateways,omitempty"`
 	// Settings are those that were set; see MetaSnapshot.Setting.
 	Settings map[string]string `json:"settings,omitempty"`
 	Tokens   []JoinToken       `json:"tokens,omitempty"`
@@ -200,7 +205,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 		Schemas: s.schemaList(), leases: s.leaseList(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
 		Reports: s.nodes.Reports(), Space: s.nodes.Space(), LastBackupUnixMS: s.counters.LastBackup, HistoryBegan: s.counters.HistoryBegan,
-		NamesKnownFrom: s.counters.NamesKnownFrom, TotalsReset: s.counters.TotalsReset,
+		NamesKnownFrom: s.counters.NamesKnownFrom, Compatibility: s.nodes.Version(), Gateways: s.nodes.Gateways(), TotalsReset: s.counters.TotalsReset,
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.tables.byID)) {
 		r := s.tables.byID[id]

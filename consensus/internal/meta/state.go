@@ -124,7 +124,8 @@ func (s *State) Load(key, value []byte) error {
 		if number > metaFormat5 {
 			err = fmt.Errorf("this release reads formats up to %d", metaFormat5)
 		}
-	case membership.ClusterRecord, membership.NodeRecord, membership.HeartbeatRecord, membership.ReportRecord, membership.SpaceRecord, membership.TokensRecord:
+	case membership.ClusterRecord, membership.NodeRecord, membership.HeartbeatRecord, membership.ReportRecord, membership.SpaceRecord, membership.TokensRecord,
+		membership.VersionRecord, membership.GatewaysRecord:
 		err = s.nodes.Load(key[0], value)
 	case jobs.JobRecord, jobs.MoveRecord, jobs.RepairRecord:
 		err = s.jobs.Load(key[0], value)

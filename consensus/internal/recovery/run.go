@@ -16,6 +16,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/datadir"
 	"skein/consensus/internal/meta"
+	"skein/internal/base/compat"
 )
 
 // Options say what to recover.
@@ -56,7 +57,9 @@ func Run(ctx context.Context, o Options, configure RaftConfig, out io.Writer) (e
 	var all survivors
 	for _, dir := range o.Dirs {
 		s := &survivor{dir: dir}
-		if s.id, err = datadir.ReadIdentity(dir); err != nil {
+		if s.id, err = datadir.ReadIdentity(dir); errors.Is(err, compat.ErrMismatch) {
+			return err
+		} else if err != nil {
 			return fmt.Errorf("%w; give the data directory of a worker, and separate the ids of --lost by commas", err)
 		}
 		if other := all.find(s.id.Node); other != nil {

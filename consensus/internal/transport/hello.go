@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,6 +25,8 @@ type hello struct {
 	Version int            `json:"version"` // compat.Version
 	Cluster uint64         `json:"cluster"` // DeploymentID
 	Node    catalog.NodeID `json:"node"`
+	// Required is the oldest version that the cluster admits, as far as the node knows.
+	Required int `json:"required,omitempty"`
 	// Removed and Lost are set in an answer that refuses the caller. Lost means that a
 	// recovery has removed it.
 	Removed bool `json:"removed,omitempty"`
@@ -37,7 +40,28 @@ const greetTime = time.Second
 var errRefused = errors.New("the peer is refused")
 
 func (t *Transport) hello() hello {
-	return hello{Version: compat.Version, Cluster: DeploymentID(t.book.cluster), Node: t.node}
+	return hello{Version: compat.Version, Cluster: DeploymentID(t.book.cluster), Node: t.node, Required: int(t.required.Load())}
+}
+
+// Require refuses new connections with peers that are older than a version.
+func (t *Transport) Require(version int) { t.required.Store(int64(version)) }
+
+// checkVersion refuses a peer that this node cannot work with.
+func (t *Transport) checkVersion(address string, peer hello) error {
+	if !compat.Adjacent(peer.Version) {
+		return t.mismatch(address, peer.Version)
+	}
+	t.others.Remove(t.book.describe(address))
+	if err := (compat.Cluster{Required: peer.Required}).Admit(t.name(), compat.Version); err != nil {
+		if t.outdated != nil {
+			t.outdated(err)
+		}
+		return err
+	}
+	if err := (compat.Cluster{Required: t.hello().Required}).Admit(t.book.describe(address), peer.Version); err != nil {
+		return err
+	}
+	return nil
 }
 
 func sendHello(conn net.Conn, h hello) error {
@@ -89,13 +113,9 @@ func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.Node
 		return 0, errRefused
 	}
 	address := t.book.addressOf(t.book.Target(peer.Node))
-	if peer.Version != compat.Version {
-		if address == "" {
-			address = conn.RemoteAddr().String()
-		}
-		return 0, errors.Join(errRefused, t.mismatch(address, peer.Version))
+	if err := t.checkVersion(cmp.Or(address, conn.RemoteAddr().String()), peer); err != nil {
+		return 0, errors.Join(errRefused, err)
 	}
-	t.others.Remove(t.book.describe(address))
 	return peer.Node, nil
 }
 
@@ -123,11 +143,10 @@ func (t *Transport) connect(ctx context.Context, address string) (*connection, e
 			t.declaredLost(peer.Node)
 		}
 		err = fmt.Errorf("node %d says that this node was removed", peer.Node)
-	case peer.Version != compat.Version:
-		err = t.mismatch(address, peer.Version)
 	default:
-		t.others.Remove(t.book.describe(address))
-		return &connection{conn: conn, peer: peer.Node}, nil
+		if err = t.checkVersion(address, peer); err == nil {
+			return &connection{conn: conn, peer: peer.Node}, nil
+		}
 	}
 	return nil, errors.Join(err, conn.Close())
 }
@@ -185,7 +204,7 @@ func (t *Transport) greet(conn net.Conn, silence time.Duration) (peer hello, err
 	return peer, conn.SetReadDeadline(time.Time{})
 }
 
-// mismatch records that the node at an address has another version, and returns the refusal.
+// mismatch records that the node at an address has no adjacent version, and returns the refusal.
 func (t *Transport) mismatch(address string, version int) error {
 	name := t.book.describe(address)
 	err := compat.Refusal(t.name(), map[string]int{name: version})
@@ -197,7 +216,7 @@ func (t *Transport) mismatch(address string, version int) error {
 
 func (t *Transport) name() string { return fmt.Sprintf("worker %d", t.node) }
 
-// Incompatible names the nodes that had another compatibility version at the last
+// Incompatible names the nodes that had no adjacent version at the last
 // contact. It returns nil if there are none.
 func (t *Transport) Incompatible() error { return t.others.Err(t.name()) }
 

@@ -46,6 +46,8 @@ type Config struct {
 	Now func() time.Time
 	// Alone says that the cluster has no other gateway, for which commits would wait.
 	Alone bool
+	// Self is the record that the client keeps in the meta group. It keeps none without an ID.
+	Self consensus.GatewayInfo
 	// OnLockWait, if set, is called while a statement waits for a locked table, and with nil afterwards. Its
 	// error ends the wait.
 	OnLockWait func(ctx context.Context, locked *catalog.Table, waited time.Duration) error
@@ -71,6 +73,11 @@ type Client struct {
 
 	current atomic.Pointer[Snapshot]
 
+	self      consensus.GatewayInfo
+	announced atomic.Bool
+	admitted  context.Context // see Admitted
+	refuse    context.CancelCauseFunc
+
 	// Failures come in crowds: all statements on a lost worker want to know what is
 	// there now.
 	quorum, replicas *coalescer // reads of the metadata
@@ -91,12 +98,13 @@ func New(cfg Config) *Client {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &Client{
 		workers: newWorkers(cfg.Pool, cfg.Now), seeds: slices.Clone(cfg.Seeds), log: cfg.Logger, clock: consensus.NewClock(),
-		clocks: newWorkerClocks(), alone: cfg.Alone,
+		clocks: newWorkerClocks(), alone: cfg.Alone, self: cfg.Self,
 		identify: cfg.Identify, leases: newLeases(cfg.WorkerLease), life: ctx, stop: stop, kick: make(chan struct{}, 1),
 	}
 	if c.onLockWait = cfg.OnLockWait; c.onLockWait == nil {
 		c.onLockWait = func(context.Context, *catalog.Table, time.Duration) error { return nil }
 	}
+	c.admitted, c.refuse = context.WithCancelCause(context.Background())
 	c.liveness.latest = make(map[catalog.NodeID]*report)
 	c.current.Store(newSnapshot(&consensus.MetaSnapshot{}, nil))
 	c.authority = flightproto.NewAuthority(func() []catalog.SigningKey { return c.Current().Meta.Keys }, cfg.Secret, time.Now)
@@ -115,6 +123,9 @@ func (c *Client) Start() {
 	c.running.Go(func() { c.watch(c.life) })
 	c.running.Go(func() { c.poll(c.life) })
 	c.running.Go(func() { c.keepLease(c.life) })
+	if c.self.ID != "" {
+		c.running.Go(func() { c.announce(c.life) })
+	}
 }
 
 // Close stops the background work and waits for it.
@@ -126,7 +137,7 @@ func (c *Client) Close() {
 // Current returns the latest snapshot. It is empty before the first contact.
 func (c *Client) Current() *Snapshot { return c.current.Load() }
 
-// Ready returns nil once the metadata is known and a worker is reachable.
+// Ready returns nil once the metadata is known, a worker is reachable and the gateway is announced.
 func (c *Client) Ready() error {
 	snap := c.Current()
 	if len(snap.Meta.Nodes) == 0 {
@@ -134,6 +145,9 @@ func (c *Client) Ready() error {
 	}
 	for _, n := range snap.Meta.InUse() {
 		if (!c.workers.IsDown(n.FlightAddress) || snap.answers(n.FlightAddress)) && c.workers.pool.Incompatible("", []string{n.FlightAddress}) == nil {
+			if c.self.ID != "" && !c.announced.Load() {
+				return errUnannounced
+			}
 			return nil
 		}
 	}

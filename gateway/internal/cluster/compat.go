@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// incompatible names the workers that have another compatibility version, or returns nil.
+// incompatible names the workers whose compatibility version is not adjacent, or returns nil.
 func (c *Client) incompatible() error {
 	return c.workers.pool.Incompatible("this gateway", c.allAddresses())
 }

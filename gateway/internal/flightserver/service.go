@@ -26,20 +26,22 @@ import (
 	"skein/gateway/internal/ingest"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/statement"
+	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/sqlstate"
 )
 
 // Config configures a Service.
 type Config struct {
-	Cluster     *cluster.Client          // provides the metadata
-	Sessions    *sessionctx.Manager      // finds the session of a call
-	Compiler    *compiler.Compiler       // compiles SQL text
-	Executor    *statement.Executor      // runs statements
-	Loader      *ingest.Loader           // runs bulk ingests
-	Coordinator *coordinator.Coordinator // cancels queries, reports progress and renews direct endpoints
-	Registry    *coordinator.Registry    // lists the running statements
-	Background  *sync.WaitGroup          // tracks polled queries
+	Cluster      *cluster.Client          // provides the metadata
+	Sessions     *sessionctx.Manager      // finds the session of a call
+	Transactions *txn.Manager             // knows whether the gateway is stopping
+	Compiler     *compiler.Compiler       // compiles SQL text
+	Executor     *statement.Executor      // runs statements
+	Loader       *ingest.Loader           // runs bulk ingests
+	Coordinator  *coordinator.Coordinator // cancels queries, reports progress and renews direct endpoints
+	Registry     *coordinator.Registry    // lists the running statements
+	Background   *sync.WaitGroup          // tracks polled queries
 
 	Version          string        // reported to clients
 	StatementTimeout time.Duration // reported to clients

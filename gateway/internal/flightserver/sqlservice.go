@@ -129,6 +129,13 @@ func (s *sqlService) updateInfo(ctx context.Context, st *compiler.Statement, arg
 		return nil, err
 	}
 	q := statement.ResultOf(ctx, st, done)
+	if len(done.Returning.Batches()) == 0 && s.cfg.Transactions.Stopping() != nil {
+		// A fetch might find the gateway gone, and its client would take the statement for failed.
+		defer q.Close()
+		info := flightInfo(q, d)
+		info.TotalRecords = done.Rows
+		return info, nil
+	}
 	if rows, ok := s.recordResult(ctx, q, done.Returning.Batches()); ok {
 		t.id, t.stream = q.ID, rows
 		q.Close()

@@ -160,6 +160,8 @@ func (w *Worker) meta(ctx context.Context, request *pb.MetaRequest) ([]byte, err
 	case consensus.MetaWatch:
 		<-ctx.Done() // nothing is ever announced
 		return nil, ctx.Err()
+	case consensus.MetaAnnounceGateway:
+		return json.Marshal(consensus.TableReply{})
 	case consensus.MetaPublishTable:
 		if err := w.OnPublish(); err != nil {
 			return nil, err

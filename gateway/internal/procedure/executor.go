@@ -36,6 +36,8 @@ func (e *Executor) Call(ctx context.Context, c *sql.Call) (int64, error) {
 		return 1, e.cluster.RotateKey(ctx)
 	case bind.RecordBackup:
 		return e.callRecordBackup(ctx, c)
+	case bind.FinalizeUpgrade:
+		return e.callFinalizeUpgrade(ctx)
 	case sql.SetSetting:
 		return e.callSetSetting(ctx, c)
 	case sql.MoveReplica, sql.AbortMove, sql.TransferLeader, sql.DrainNode, sql.ActivateNode, sql.RemoveNode, sql.CancelJob:

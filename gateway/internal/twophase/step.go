@@ -81,7 +81,7 @@ func (c *Client) stepOnce(ctx context.Context, snap *cluster.Snapshot, tablet ca
 	}
 	asking, cancel := patience(ctx, req.GetStep())
 	defer cancel()
-	resp, err := conn.Transact(asking, req)
+	resp, err := conn.TransactIn(asking, snap.Meta.Compatibility, req)
 	if err != nil && asking.Err() != nil && ctx.Err() == nil {
 		err = flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s has not answered in time", addr))
 	}

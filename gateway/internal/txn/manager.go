@@ -3,6 +3,7 @@ package txn
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"skein/exec"
 	"skein/gateway/internal/cluster"
@@ -35,6 +36,8 @@ type Manager struct {
 	name     string     // of the gateway, in heartbeats
 	beating  sync.Mutex // orders the heartbeats
 	reported bool       // the last one named open transactions; guarded by beating
+
+	draining atomic.Bool
 
 	mu      sync.Mutex
 	open    map[string]*Transaction // by id

@@ -1,5 +1,8 @@
-// Package compat defines which nodes may work together. Nodes exchange their
-// compatibility version on every connection, and refuse a peer with another one.
+// Package compat defines which nodes may work together, and what they may write.
+//
+// A build has a compatibility Version. Nodes exchange it on every connection, and refuse a peer
+// that is not Adjacent. A Cluster has an active version, which is that of its builds or one less.
+// A Gate keeps a format or message of the newer build off until its version is active.
 package compat
 
 import (
@@ -15,15 +18,24 @@ import (
 )
 
 // Version is the compatibility version of this build. Raise it once per release that
-// sends anything that the previous release cannot read, or reads with another meaning:
-// log entries, snapshots, plans and other messages.
+// writes anything that the previous release cannot read, or reads with another meaning:
+// stored data, log entries, snapshots, plans and other messages.
 var Version, _ = strconv.Atoi(version)
 
-// version is text so that the test of mixed releases can link a program with another one.
+// version is text so that the tests of upgrades can link a program with another one.
 var version = "3"
 
 // Unannounced is the version of a node that announces none, which is release 5dc2c47.
 const Unannounced = 1
+
+// FirstRolling is the first version that works with the next one.
+const FirstRolling = 3
+
+// Adjacent reports whether this build may talk to a peer of some version.
+func Adjacent(peer int) bool {
+	older, newer := min(peer, Version), max(peer, Version)
+	return older == newer || older >= FirstRolling && older+1 == newer
+}
 
 // releases names the earlier releases by their versions.
 var releases = map[int]string{Unannounced: "5dc2c47", 2: "fe1c4ab"}
@@ -35,21 +47,25 @@ var ErrMismatch = errors.New("nodes of incompatible releases cannot work togethe
 // Its SQLSTATE is 57P03.
 func Refusal(own string, peers map[string]int) *sqlstate.Error {
 	var list []string
+	hint := "An upgrade cannot skip a version. Run releases of adjacent versions, and finalize each upgrade before the next."
 	for _, name := range slices.Sorted(maps.Keys(peers)) {
 		text := fmt.Sprintf("%s has version %d", name, peers[name])
 		if release, ok := releases[peers[name]]; ok {
 			text += " (release " + release + ")"
 		}
+		if min(peers[name], Version) < FirstRolling {
+			hint = "Finish the upgrade: stop the nodes with the lower version, and start them with the newer release."
+		}
 		list = append(list, text)
 	}
 	return sqlstate.New(sqlstate.CannotConnectNow, "%w: %s has compatibility version %d, but %s", ErrMismatch, own, Version, strings.Join(list, ", and ")).
-		WithHint("Finish the upgrade: stop the nodes with the lower version, and start them with the newer release.")
+		WithHint("%s", hint)
 }
 
 // maxPeers bounds the entries of a Peers.
 const maxPeers = 256
 
-// Peers remembers the peers that have another version. The zero value is empty. It is
+// Peers remembers the peers that are refused for their version. The zero value is empty. It is
 // safe for concurrent use.
 type Peers struct {
 	mu       sync.Mutex

@@ -1,12 +1,14 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/base/wire"
 )
 
@@ -245,6 +247,26 @@ func Encode(c Command) ([]byte, error) {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, wire.Castagnoli)), nil
 }
 
+// rehearsalPrefix begins an entry behind the gate compat.Rehearsal. An ordinary entry follows it.
+var rehearsalPrefix = []byte("\xffrehearsal")
+
+// EncodeIn is Encode in the newest format that the cluster's version allows.
+func EncodeIn(cluster compat.Cluster, c Command) ([]byte, error) {
+	entry, err := Encode(c)
+	if err == nil && cluster.Open(compat.Rehearsal) {
+		entry = slices.Concat(rehearsalPrefix, entry)
+	}
+	return entry, err
+}
+
+// unwrap removes the rehearsalPrefix, in a build that knows it.
+func unwrap(entry []byte) []byte {
+	if compat.Rehearsal.Known() {
+		return bytes.TrimPrefix(entry, rehearsalPrefix)
+	}
+	return entry
+}
+
 // versionOf returns the oldest version that can hold a command.
 func versionOf(c Command) byte {
 	switch bounded, ok := c.(interface{ ordered() bool }); {
@@ -299,7 +321,7 @@ func checkCommand(c Command) error {
 // Decode reverses Encode. Byte fields of the result alias b.
 // Damaged bytes, unknown versions and trailing bytes are errors.
 func Decode(b []byte) (Command, error) {
-	if len(b) < 6 {
+	if b = unwrap(b); len(b) < 6 {
 		return nil, fmt.Errorf("command of %d bytes", len(b))
 	}
 	body, sum := b[:len(b)-4], binary.LittleEndian.Uint32(b[len(b)-4:])

@@ -96,5 +96,6 @@ func readTrailer(r *wire.Reader, c Command) Command {
 
 // StagesPatch reports whether an encoded command is a Stage with a Patch. No other Stage has a trailer.
 func StagesPatch(b []byte) bool {
+	b = unwrap(b)
 	return len(b) > 1 && b[0] > orderedCommandVersion && commandKind(b[1]) == kindStage
 }

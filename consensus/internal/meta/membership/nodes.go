@@ -2,6 +2,7 @@ package membership
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -35,6 +36,10 @@ type NodeInfo struct {
 	// Incarnation tells the node's directory from one that was made anew for the
 	// same id. It is made up when the directory is provisioned.
 	Incarnation string `json:"incarnation,omitempty"`
+	// Compatibility is the compatibility version of its build, 0 for unknown. Required is the
+	// oldest version under which its directory opens.
+	Compatibility int `json:"compatibility,omitempty"`
+	Required      int `json:"required,omitempty"`
 	// The following are the meta group's, and ignored in a registration.
 	State NodeState `json:"state,omitempty"`
 	// Voter has a vote in the meta group; the others follow it.
@@ -121,6 +126,9 @@ func (s *Set) Register(r *RegisterNode) *sqlstate.Error {
 	if taken, by := s.addressOwner(n); taken != "" {
 		return sqlstate.New(sqlstate.ObjectNotInState, "node %d has the address %s, which is that of node %d", n.ID, taken, by)
 	}
+	if err := s.admit(fmt.Sprintf("worker %d", n.ID), n); err != nil {
+		return err
+	}
 	n.State, n.Voter = NodeActive, known.Voter
 	if known.State == NodeDraining {
 		n.State = NodeDraining
@@ -160,6 +168,7 @@ func (s *Set) put(n NodeInfo) {
 	s.byID[n.ID] = n
 	s.journal.UseNodeID(n.ID)
 	s.journal.Write(NodeRecord, uint64(n.ID), n)
+	s.activate(n)
 }
 
 // get returns the record of a node that was not removed.

@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 )
 
 // The kinds of records that a Set writes.
@@ -16,6 +17,8 @@ const (
 	ReportRecord    = 'e'
 	SpaceRecord     = 'V'
 	TokensRecord    = 'o'
+	VersionRecord   = 'U'
+	GatewaysRecord  = 'G'
 )
 
 // Journal persists the changes of a Set, and holds the counters that it uses.
@@ -36,7 +39,7 @@ type Journal interface {
 	Beats() uint64
 }
 
-// Set holds the cluster's nodes, their status and the join tokens.
+// Set holds the cluster's nodes, their status and versions, and the join tokens.
 type Set struct {
 	journal   Journal
 	clusterID string // "" until a node registers with one
@@ -45,6 +48,8 @@ type Set struct {
 	reports   map[catalog.NodeID][]TabletReport
 	space     map[catalog.NodeID]NodeSpace
 	tokens    []JoinToken
+	version   compat.Cluster
+	gateways  []GatewayInfo
 }
 
 // NewSet returns a Set without nodes.
@@ -65,6 +70,10 @@ func (s *Set) Load(kind byte, value []byte) (err error) {
 		err = json.Unmarshal(value, &s.clusterID)
 	case TokensRecord:
 		err = json.Unmarshal(value, &s.tokens)
+	case VersionRecord:
+		err = json.Unmarshal(value, &s.version)
+	case GatewaysRecord:
+		err = json.Unmarshal(value, &s.gateways)
 	case NodeRecord:
 		var n NodeInfo
 		if err = json.Unmarshal(value, &n); err == nil {

@@ -101,6 +101,9 @@ func (s *Set) RedeemToken(r *RedeemToken) (*NodeInfo, *sqlstate.Error) {
 	if taken, by := s.addressOwner(n); taken != "" {
 		return nil, sqlstate.New(sqlstate.ObjectNotInState, "the address %s is that of node %d", taken, by)
 	}
+	if err := s.admit("the worker that joins", n); err != nil {
+		return nil, err
+	}
 	n.ID, n.State = cmp.Or(n.ID, s.nextID()), NodeJoining
 	tokens := slices.Clone(s.tokens)
 	tokens[at].Uses--

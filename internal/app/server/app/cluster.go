@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"time"
 
 	"github.com/google/uuid"
@@ -15,6 +16,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/internal/app/server/config"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -105,13 +107,13 @@ func Join(ctx context.Context, c config.Worker, token string, logger *slog.Logge
 		return id, err
 	}
 	// The same request however often it is made, for the token may be used up when
-	// the answer is lost.
-	request := uuid.NewSHA1(uuid.NameSpaceOID, []byte(token+"\n"+self.Raft+"\n"+self.Flight+"\n"+c.Zone)).String()
+	// the answer is lost. Another release must not get the refusal of this one.
+	request := uuid.NewSHA1(uuid.NameSpaceOID, []byte(token+"\n"+self.Raft+"\n"+self.Flight+"\n"+c.Zone+"\n"+strconv.Itoa(compat.Version))).String()
 	var reply consensus.JoinReply
 	err = errors.New("the token names no worker")
 	for _, address := range claims.Workers {
 		err = a.ask(ctx, address, consensus.MetaJoin, consensus.JoinRequest{RequestID: request, Token: token, Node: consensus.NodeInfo{
-			ID: catalog.NodeID(c.NodeID), RaftAddress: self.Raft, FlightAddress: self.Flight, Zone: c.Zone, Incarnation: uuid.NewString(),
+			ID: catalog.NodeID(c.NodeID), RaftAddress: self.Raft, FlightAddress: self.Flight, Zone: c.Zone, Incarnation: uuid.NewString(), Compatibility: compat.Version,
 		}}, &reply)
 		if rejection := (*sqlstate.Error)(nil); err == nil || errors.As(err, &rejection) && flightproto.ReasonOf(err) != flightproto.Unavailable {
 			break

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"os"
+	"strconv"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
@@ -51,7 +53,12 @@ func RunGateway(ctx context.Context, c config.Gateway, version string, logger *s
 	if err := p.startConsole(c.Console, c.Clients, g); err != nil {
 		return err
 	}
+	p.watch(g)
 	p.setReady(g.Ready)
+	p.onStop("service to clients", p.withinHalf(func(ctx context.Context) error {
+		g.Drain(ctx)
+		return nil
+	}))
 	started(Endpoints{Flight: l.Addr().String(), HTTP: http})
 	return p.wait(ctx)
 }
@@ -78,6 +85,7 @@ func (p *process) startGateway(l net.Listener, workers []string, statements conf
 			}
 			return 0
 		}),
+		Address:      gatewayAddress(l),
 		Local:        p.workers,
 		Alone:        p.workers != nil,
 		Files:        p.files,
@@ -107,6 +115,15 @@ func (p *process) startGateway(l net.Listener, workers []string, statements conf
 		return nil, err
 	}
 	return g, nil
+}
+
+// gatewayAddress is the listener's address. The host's name replaces an IP address that many machines have.
+func gatewayAddress(l net.Listener) string {
+	address, ok := l.Addr().(*net.TCPAddr)
+	if host, err := os.Hostname(); ok && err == nil && (address.IP.IsUnspecified() || address.IP.IsLoopback()) {
+		return net.JoinHostPort(host, strconv.Itoa(address.Port))
+	}
+	return l.Addr().String()
 }
 
 // clientTLS are the options of a listener that clients connect to, none for

@@ -56,7 +56,7 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 		if !running.Ready() {
 			return errors.Join(errors.New("this worker has not reached a majority of the cluster's workers yet"), running.Incompatible())
 		}
-		return host.Stopped()
+		return cmp.Or(host.Stopped(), running.CatchingUp())
 	})
 	p.onStop("service to gateways", p.withinHalf(p.drain))
 	started(Endpoints{Flight: l.Addr().String(), HTTP: http, Data: c.Data, Node: running.Identity().String()})
@@ -168,8 +168,14 @@ func (p *process) makeSpillDir() error {
 	return nil
 }
 
+// refusable is a worker's node or a gateway.
+type refusable interface {
+	Refused() <-chan struct{}
+	Refusal() error
+}
+
 // watch ends the process when the cluster refuses its node.
-func (p *process) watch(node *consensus.Node) {
+func (p *process) watch(node refusable) {
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)

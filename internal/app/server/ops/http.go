@@ -13,6 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"skein/internal/base/compat"
 )
 
 // NewRegistry returns a registry with the metrics that every process has: the
@@ -25,8 +27,10 @@ func NewRegistry(version string) *prometheus.Registry {
 		ConstLabels: prometheus.Labels{"version": version},
 	})
 	build.Set(1)
+	compatibility := prometheus.NewGauge(prometheus.GaugeOpts{Name: "skein_compatibility_version", Help: "The compatibility version of the running binary."})
+	compatibility.Set(float64(compat.Version))
 	r.MustRegister(collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), build)
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), build, compatibility)
 	return r
 }
 

@@ -1,0 +1,58 @@
+package datadir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"skein/consensus/internal/raftdir"
+	"skein/internal/base/compat"
+)
+
+// versionFile has the cluster's version, so that a build can refuse the directory without opening
+// anything else. Its form is the same in all releases, and unknown fields are ignored.
+const versionFile = "skein-version.json"
+
+// ReadVersion returns the cluster's version as a directory has noted it. That is the zero value
+// in a new directory, and in one of a release before rolling upgrades.
+func ReadVersion(dir string) (noted compat.Cluster, err error) {
+	path := filepath.Join(dir, versionFile)
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return noted, nil
+	}
+	if err != nil {
+		return noted, fmt.Errorf("reading the cluster's version: %w", err)
+	}
+	if json.Unmarshal(data, &noted) != nil || noted.Active < compat.FirstRolling || noted.Required < noted.Active {
+		return compat.Cluster{}, fmt.Errorf("%w: %s is damaged; copy it from another worker of the cluster", ErrForeignDirectory, path)
+	}
+	return noted, nil
+}
+
+// WriteVersion notes the cluster's version durably.
+func WriteVersion(dir string, version compat.Cluster) error {
+	data, err := json.Marshal(version)
+	if err == nil {
+		err = raftdir.ReplaceFile(filepath.Join(dir, versionFile), append(data, '\n'))
+	}
+	if err != nil {
+		return fmt.Errorf("noting the cluster's version: %w", err)
+	}
+	return nil
+}
+
+// checkVersion refuses a directory for which this build is too old or too new.
+func checkVersion(dir string) error {
+	noted, err := ReadVersion(dir)
+	if err != nil {
+		return err
+	}
+	if refusal := noted.Admit("this program", compat.Version); refusal != nil {
+		return fmt.Errorf("%s is left unchanged: %w", dir, refusal)
+	}
+	return nil
+}

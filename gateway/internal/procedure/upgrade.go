@@ -1,0 +1,51 @@
+package procedure
+
+import (
+	"context"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+const (
+	// finalizePatience bounds the wait for the workers to note a finalized upgrade.
+	finalizePatience = 30 * time.Second
+	finalizePoll     = 20 * time.Millisecond
+)
+
+// callFinalizeUpgrade returns 1 when the new version is active, and 0 if there is no upgrade.
+func (e *Executor) callFinalizeUpgrade(ctx context.Context) (int64, error) {
+	if err := e.cluster.Refresh(ctx, false); err != nil {
+		return 0, err
+	}
+	before := e.cluster.Current().Meta.Compatibility
+	// The record of a worker that is down may be out of date, and the finalization would wait for it.
+	if away := e.cluster.AwaitAnswers(ctx); away != nil && before.Active == before.Required {
+		return 0, sqlstate.New(sqlstate.ObjectNotInState, "an upgrade cannot be finalized while workers %v do not answer", away).
+			WithHint("Start them with the new release, or remove them from the cluster.")
+	}
+	if err := e.cluster.Apply(ctx, consensus.MetaFinalizeUpgrade, consensus.FinalizeUpgrade{RequestID: cluster.NewID()}); err != nil {
+		return 0, err
+	}
+	for began := time.Now(); ctx.Err() == nil; retry.Sleep(ctx, finalizePoll) {
+		meta := e.cluster.Current().Meta
+		switch now := meta.Compatibility; {
+		case now.Required == before.Active:
+			return 0, nil
+		case now.Active == now.Required:
+			return 1, nil
+		case time.Since(began) > finalizePatience:
+			var awaited []catalog.NodeID
+			for _, n := range meta.AwaitedByUpgrade() {
+				awaited = append(awaited, n.ID)
+			}
+			return 0, sqlstate.New(sqlstate.ObjectNotInState, "the upgrade to version %d cannot be undone any more, but it still waits for workers %v", now.Required, awaited).
+				WithHint("Start them with the new release, or remove them from the cluster. The version then becomes active by itself.")
+		}
+	}
+	return 0, retry.Cause(ctx, ctx.Err())
+}
