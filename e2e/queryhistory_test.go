@@ -60,6 +60,10 @@ func TestQueryHistorySurvivesARestart(t *testing.T) {
 	harness.MustExec(t, c, "BEGIN; INSERT INTO t VALUES (9); CREATE TABLE kept AS SELECT * FROM pg_stat_statements; CREATE VIEW v AS SELECT * FROM skein.query_history; COMMIT")
 	harness.ExpectRows(t, c, "SELECT max(calls), (SELECT count(*) > 600 FROM v) FROM kept", "601,true")
 
+	harness.MustExec(t, c, "SELECT pg_stat_statements_reset()")
+	harness.ExpectRows(t, c, "SELECT query, calls FROM pg_stat_statements", "SELECT pg_stat_statements_reset(),1")
+	harness.ExpectRows(t, c, "SELECT count(*) > 600 FROM skein.query_history", "true")
+
 	awaitSeries(t, server.HTTP, "skein_cluster_history_bytes", true)
 	harness.MustExec(t, c, "CALL skein.set_setting('query_history_retention', '1 second')")
 	harness.Until(t, c, "SELECT count(*) FROM skein.query_history", "0")
@@ -89,6 +93,7 @@ func TestQueryHistoryObeysGrants(t *testing.T) {
 	harness.ExpectRows(t, g.bob, "SELECT 'mine'", "mine")
 	harness.ExpectRows(t, g.bob, "SELECT statement, query FROM skein.query_history FULL JOIN pg_stat_statements USING (queryid)", "SELECT 'mine',SELECT $1")
 	harness.ExpectRows(t, g.bob, "SELECT count(*) FROM skein.query_history WHERE replace(statement, 'SELECT ''mine''', '1')::int = 1", "1")
+	harness.Refused(t, g.bob, "SELECT pg_stat_statements_reset()", "42501")
 	harness.ExpectRows(t, g.ann, "SELECT DISTINCT user_name FROM skein.query_history ORDER BY 1", "ann", "anonymous", "bob")
 
 	awaitSeries(t, g.server.HTTP, "skein_cluster_history_bytes", true)
@@ -127,6 +132,8 @@ func TestQueryHistoryOfACluster(t *testing.T) {
 		harness.Until(t, a, calls, want)
 	}
 	probe("2")
+	harness.MustExec(t, a, "CALL skein.reset_statement_totals()")
+	probe("2")
 	f.Workers[0].Kill()
 	probe("4")
 	f.StartWorker(0)
@@ -135,7 +142,7 @@ func TestQueryHistoryOfACluster(t *testing.T) {
 	// Its three replicas do not keep the cluster from shrinking.
 	harness.MustExec(t, a, "CALL skein.drain_node(1); CALL skein.remove_node(1)")
 	probe("6")
-	harness.ExpectRows(t, b, "SELECT count(*) FROM skein.query_history WHERE statement LIKE '% AS probe'", "6")
+	harness.ExpectRows(t, b, "SELECT count(*) FROM skein.query_history WHERE statement LIKE '% AS probe'", "8")
 
 	// Nor does it keep a gateway from stopping.
 	harness.ExpectRows(t, a, "SELECT 1 AS probe", "1")

@@ -62,6 +62,8 @@ const (
 	RecordBackup Procedure = "skein.record_backup"
 	// FinalizeUpgrade makes the version of the nodes' release the cluster's active one.
 	FinalizeUpgrade Procedure = "skein.finalize_upgrade"
+	// ResetStatementTotals empties pg_stat_statements.
+	ResetStatementTotals Procedure = "skein.reset_statement_totals"
 	// StageTable creates a table without rules for a restore to fill. StageDefinition gives it its
 	// stored definition, or creates a view from one.
 	StageTable      Procedure = "skein.stage_table"
@@ -95,6 +97,7 @@ var procedures = []struct {
 	{CancelJob, []parameter{{"job", catalog.BigInt}}, 0},
 	{RecordBackup, []parameter{{"age_seconds", catalog.BigInt}}, 0},
 	{FinalizeUpgrade, nil, 0},
+	{ResetStatementTotals, nil, 0},
 	{StageTable, []parameter{{"request", catalog.Text}}, 0},
 	{StageDefinition, []parameter{{"request", catalog.Text}}, 0},
 }

@@ -38,6 +38,8 @@ func (e *Executor) Call(ctx context.Context, c *sql.Call) (int64, error) {
 		return e.callRecordBackup(ctx, c)
 	case bind.FinalizeUpgrade:
 		return e.callFinalizeUpgrade(ctx)
+	case bind.ResetStatementTotals:
+		return 1, e.cluster.Apply(ctx, consensus.MetaResetTotals, consensus.ResetTotals{RequestID: cluster.NewID(), UnixMicro: time.Now().UnixMicro()})
 	case sql.SetSetting:
 		return e.callSetSetting(ctx, c)
 	case sql.MoveReplica, sql.AbortMove, sql.TransferLeader, sql.DrainNode, sql.ActivateNode, sql.RemoveNode, sql.CancelJob:

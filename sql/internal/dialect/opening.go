@@ -26,6 +26,7 @@ var openers = map[string]func(cursor) (Form, []Edit){
 	"describe": describe,
 	"explain":  orReplace,
 	"restore":  restore,
+	"select":   resetTotals,
 	"show":     show,
 	"undrop":   undrop,
 }
