@@ -3,6 +3,7 @@ package logical
 import (
 	"encoding/hex"
 	"fmt"
+	"math/big"
 	"strconv"
 	"strings"
 	"time"
@@ -206,8 +207,7 @@ func (e *Literal) String() string {
 		}
 		return `'\x` + hex.EncodeToString(v) + "'"
 	case arrow.MonthDayNanoInterval:
-		return fmt.Sprintf("interval '%d months %d days %s seconds'", v.Months, v.Days,
-			strconv.FormatFloat(float64(v.Nanoseconds)/1e9, 'f', -1, 64))
+		return fmt.Sprintf("interval '%d months %d days %s seconds'", v.Months, v.Days, secondsText(v.Nanoseconds))
 	}
 	return fmt.Sprint(e.Value)
 }
@@ -216,17 +216,39 @@ func (e *Literal) String() string {
 func (e *Literal) integerString(v int64) string {
 	switch t := e.DataType.(type) {
 	case *arrow.Date32Type:
-		return "date " + quote(time.Unix(v*86400, 0).UTC().Format(time.DateOnly))
+		return "date " + quote(datedText(time.Unix(v*86400, 0).UTC(), ""))
 	case *arrow.Time64Type:
+		if v == (24 * time.Hour).Microseconds() {
+			return "time '24:00:00'"
+		}
 		return "time " + quote(time.UnixMicro(v).UTC().Format("15:04:05.999999"))
 	case *arrow.TimestampType:
 		at := arrow.Timestamp(v).ToTime(t.Unit).UTC()
-		if t.TimeZone != "" {
-			return "timestamptz " + quote(at.Format("2006-01-02 15:04:05.999999999Z07:00"))
+		precision := " "
+		if at.Nanosecond()%1000 != 0 {
+			precision = "(9) " // The default would round to microseconds.
 		}
-		return "timestamp " + quote(at.Format("2006-01-02 15:04:05.999999999"))
+		if t.TimeZone != "" {
+			return "timestamptz" + precision + quote(datedText(at, " 15:04:05.999999999Z07:00"))
+		}
+		return "timestamp" + precision + quote(datedText(at, " 15:04:05.999999999"))
 	}
 	return strconv.FormatInt(v, 10)
+}
+
+// datedText prints a date as SQL reads it, followed by the time in the given layout.
+func datedText(at time.Time, clock string) string {
+	year, era := at.Year(), ""
+	if year <= 0 {
+		year, era = 1-year, " BC"
+	}
+	return fmt.Sprintf("%04d%s%s", year, at.Format("-01-02"+clock), era)
+}
+
+// secondsText prints nanoseconds as seconds. A double would round those of a long interval.
+func secondsText(nanoseconds int64) string {
+	text := big.NewRat(nanoseconds, 1e9).FloatString(9)
+	return strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
 }
 
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }

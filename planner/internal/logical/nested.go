@@ -51,7 +51,7 @@ func (e *Literal) nestedString() string {
 	var items []string
 	for _, part := range e.Parts() {
 		text := part.String()
-		if f, ok := part.Value.(float64); ok && (math.IsNaN(f) || math.IsInf(f, 0)) {
+		if f, ok := part.Value.(float64); ok && (math.IsNaN(f) || math.IsInf(f, 0) || f == 0 && math.Signbit(f)) {
 			text = quote(text)
 		}
 		items = append(items, text)

@@ -199,8 +199,8 @@ func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'
 
 // FormatLiteral returns SQL text that has the value of l when cast to the type of l.
 func FormatLiteral(l *planner.Literal) string {
-	if f, ok := l.Value.(float64); ok && (f != f || f-f != 0) {
-		return Quote(fmt.Sprint(f))
+	if f, ok := l.Value.(float64); ok && (math.IsNaN(f) || math.IsInf(f, 0) || f == 0 && math.Signbit(f)) {
+		return Quote(fmt.Sprint(f)) // no numeric constant has these values
 	}
 	if leaf, _ := coltype.Leaf(l.DataType); l.Value == nil || leaf.ID() != arrow.STRUCT {
 		return l.String()
