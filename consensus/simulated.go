@@ -9,6 +9,7 @@ import (
 
 	"skein/consensus/internal/datadir"
 	"skein/consensus/internal/meta"
+	"skein/internal/base/compat"
 	"skein/internal/base/raftapi"
 	"skein/storage"
 )
@@ -20,6 +21,7 @@ func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, op
 		cfg: cfg, identity: id, own: peersOf(id)[id.Node], log: cfg.Logger,
 		ready: make(chan struct{}), refused: make(chan struct{}),
 	}
+	n.noted.Store(&compat.Cluster{Active: compat.Version, Required: compat.Version}) // so that it writes no file
 	if n.store, err = storage.Open(cfg.Store); err != nil {
 		return nil, err
 	}
