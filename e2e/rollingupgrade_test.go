@@ -58,8 +58,8 @@ func hasGatedEntries(t *testing.T, dir string) bool {
 	return false
 }
 
-// failingOver returns the sessions of clients that know all gateways. They choose one at BEGIN, and
-// repeat no other statement. Every error fails the test, except for the tolerated states.
+// failingOver returns the sessions of clients that know all gateways. They turn to the next one at
+// BEGIN, and repeat no other statement. Every error fails the test, except for the tolerated states.
 func failingOver(f *harness.Cluster, tolerated ...sqlstate.Code) func(runSQL) runSQL {
 	sessions := 0
 	return func(runSQL) runSQL {
@@ -75,6 +75,7 @@ func failingOver(f *harness.Cluster, tolerated ...sqlstate.Code) func(runSQL) ru
 			if !strings.HasPrefix(statement, "BEGIN") {
 				err = query(ctx, g.clients[g.at])
 			} else {
+				g.at = (g.at + 1) % len(g.clients)
 				err = g.do(ctx, func(ctx context.Context, c *client.Client) error {
 					switch err := query(ctx, c); {
 					case harness.SQLState(err) == string(sqlstate.SessionExpired): // The client is back at a restarted gateway.
@@ -115,11 +116,32 @@ func (u *rollingUpgrade) replace(program string, processes ...int) {
 	}
 }
 
-// work waits for commits of all clients.
+// lead has a worker, counted from 1, lead its tablets and so write their log entries.
+func (u *rollingUpgrade) lead(node int) {
+	u.T.Helper()
+	c := u.client()
+	tablets, err := harness.Query(harness.Context(u.T), c, fmt.Sprintf("SELECT tablet_id FROM skein.ranges WHERE table_name LIKE 'own%%' AND replica_nodes LIKE '%%%d%%'", node))
+	if err != nil || len(tablets) == 0 {
+		u.T.Fatalf("worker %d has tablets %v: %v", node, tablets, err)
+	}
+	for _, tablet := range tablets {
+		harness.Eventually(u.T, "moving a leadership", func(ctx context.Context) error {
+			_, err := c.Exec(ctx, fmt.Sprintf("CALL skein.transfer_leader(%s, %d)", tablet, node))
+			return err
+		})
+	}
+}
+
+// work waits for commits of all clients, and checks that the workers could read them.
 func (u *rollingUpgrade) work() {
 	u.T.Helper()
 	for _, load := range u.loads {
-		load.awaitCommits(u.T, 2)
+		load.awaitCommits(u.T, 4)
+	}
+	for i, worker := range u.Workers {
+		if strings.Contains(worker.Stderr.String(), "replica stops") {
+			u.T.Fatalf("a replica of worker %d has stopped", i+1)
+		}
 	}
 }
 
@@ -181,7 +203,10 @@ func rollCluster(t *testing.T, old, next, afterNext string) {
 	harness.Refused(t, user, "CALL skein.finalize_upgrade()", "42501")
 
 	t.Log("forward, a gateway first")
-	u.replace(next, 3, 0)
+	u.replace(next, 3)
+	u.work()
+	u.replace(next, 0)
+	u.lead(1)
 	u.work()
 	u.expectVersions(compat.Version, "current,3 upgraded,2")
 	u.cannotFinalize(fmt.Sprintf("worker 2 has version %[1]d, worker 3 has version %[1]d, the gateway at", compat.Version))
@@ -271,11 +296,8 @@ func rollCluster(t *testing.T, old, next, afterNext string) {
 		harness.NoError(t, load.check(t, u.client()))
 	}
 	u.StopAll()
-	for i, dir := range u.Data {
+	for _, dir := range u.Data {
 		mustRun(t, next, "admin", "check", dir)
-		if log := u.Workers[i].Stderr.String(); strings.Contains(log, "replica stops") {
-			t.Errorf("a replica of worker %d has stopped: %s", i+1, log)
-		}
 	}
 }
 
