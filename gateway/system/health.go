@@ -2,6 +2,7 @@ package system
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,6 +48,7 @@ var healthChecks = []struct {
 	{"replicas", (*State).checkReplicas},
 	{"disk", (*State).checkDisk},
 	{"backup", (*State).checkBackup},
+	{"upgrade", (*State).checkUpgrade},
 }
 
 func fillHealth(s *State, r *rows) {
@@ -208,6 +210,26 @@ func (s *State) checkBackup() finding {
 		f.status, f.hint = statusWarning, "Check the job that runs skein backup."
 	}
 	return f
+}
+
+func (s *State) checkUpgrade() finding {
+	cluster := s.Meta.Compatibility
+	var versions []int
+	for _, n := range s.Meta.InUse() {
+		versions = append(versions, n.Compatibility)
+	}
+	all, unknown := len(versions), slices.Contains(versions, 0)
+	newer := len(slices.DeleteFunc(versions, func(v int) bool { return v <= cluster.Active }))
+	switch {
+	case unknown:
+		return finding{statusUnknown, nil, "A worker has not reported its version.", "See skein.versions."}
+	case cluster.Active < cluster.Required:
+		return finding{statusWarning, cluster.Active, fmt.Sprintf("Version %d is being finalized.", cluster.Required), "skein.versions names the awaited workers."}
+	case newer > 0:
+		return finding{statusWarning, cluster.Active, fmt.Sprintf("Not finalized. %d of %d workers run version %d.", newer, all, cluster.Active+1),
+			"Upgrade all nodes, then run skein admin upgrade finalize."}
+	}
+	return finding{statusOK, cluster.Active, fmt.Sprintf("Version %d is active.", cluster.Active), ""}
 }
 
 func roughly(d time.Duration) string {

@@ -89,3 +89,24 @@ func TestHealth(t *testing.T) {
 		}
 	}
 }
+
+func TestHealthOfUpgrade(t *testing.T) {
+	for _, tc := range []struct {
+		first, required int // the version of the first worker, and the cluster's required one
+		status, summary string
+	}{
+		{3, 3, "ok", "Version 3 is active."},
+		{4, 3, "warning", "Not finalized. 1 of 3 workers run version 4."},
+		{4, 4, "warning", "Version 4 is being finalized."},
+		{0, 3, "unknown", "A worker has not reported its version."},
+	} {
+		s := threeNodes()
+		s.Meta.Compatibility.Active, s.Meta.Compatibility.Required = 3, tc.required
+		for i, version := range []int{tc.first, 3, 3} {
+			s.Meta.Nodes[i].Compatibility = version
+		}
+		if status, summary := column(t, s, "health", "status")[6], column(t, s, "health", "summary")[6]; status != tc.status || summary != tc.summary {
+			t.Errorf("%+v: %v, %v", tc, status, summary)
+		}
+	}
+}
