@@ -26,6 +26,11 @@ func EncodeSegment(table *catalog.Table, batches []*columnar.Batch) (*Segment, e
 	return segment.Encode(table, batches)
 }
 
+// EncodeSegmentYielding is EncodeSegment, and calls yield before each column.
+func EncodeSegmentYielding(table *catalog.Table, batches []*columnar.Batch, yield func()) (*Segment, error) {
+	return segment.EncodeYielding(table, batches, yield)
+}
+
 // FrequentValue is one of a column's most common values.
 type FrequentValue = segment.FrequentValue
 

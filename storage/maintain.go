@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/columnar"
 	"skein/storage/internal/kv"
-	"skein/storage/internal/segment"
 )
 
 const (
@@ -84,11 +82,6 @@ func (s *Store) maintain() {
 // yield lets queries use the processor first. The caller may hold a tablet's compactMu, which
 // neither they nor the log need, and no other lock.
 func (s *Store) yield() { s.upkeep.Yield(s.stop) }
-
-// EncodeSegmentYielding is EncodeSegment, and calls yield before each column.
-func EncodeSegmentYielding(table *catalog.Table, batches []*columnar.Batch, yield func()) (*Segment, error) {
-	return segment.EncodeYielding(table, batches, yield)
-}
 
 // tablet returns an open tablet, or nil.
 func (s *Store) tablet(id catalog.TabletID) *Tablet {
