@@ -235,7 +235,8 @@ func TestRoleSettingsSurviveRestartAndRestore(t *testing.T) {
 	first := harness.StartDev(t, data)
 	c := harness.Dial(t, first.Flight)
 	harness.MustExec(t, c, `CREATE USER ann SUPERUSER PASSWORD 'a'; CREATE USER bob PASSWORD 'b' CONNECTION LIMIT 3; CREATE ROLE "the team";
-		GRANT "the team", pg_backup TO bob; CREATE TABLE t AS SELECT 1 AS id;
+		GRANT "the team", pg_backup TO bob; CREATE TABLE t AS SELECT 1::bigint AS id; CREATE VIEW half AS SELECT sum(id) / 2 AS n FROM t;
+		ALTER ROLE ALL SET numeric_rules = 'postgresql';
 		ALTER ROLE "the team" SET max_statement_timeout = '1h'; ALTER ROLE bob SET search_path = "$user", "it's, odd";
 		ALTER ROLE bob SET role = "the team"; ALTER ROLE bob RESET role; ALTER ROLE bob SET work_mem = '64MB';
 		ALTER ROLE ALL SET default_transaction_isolation = 'read committed'; ALTER ROLE ALL SET TIME ZONE 'Asia/Tokyo'`)
@@ -257,6 +258,7 @@ func TestRoleSettingsSurviveRestartAndRestore(t *testing.T) {
 	harness.MustExec(t, c, `ALTER ROLE bob CONNECTION LIMIT 9; ALTER ROLE "the team" SET max_statement_timeout = 5`)
 	succeeds(t, "1 row", "restore", folder, "--replace", "--addr", other.Flight)
 	harness.ExpectRows(t, c, listing, want...)
+	harness.ExpectRows(t, c, "SELECT n FROM half", "0")
 }
 
 func TestLimitsReachEveryGateway(t *testing.T) {
@@ -277,4 +279,46 @@ func TestLimitsReachEveryGateway(t *testing.T) {
 		harness.MustExec(t, admin, "ALTER ROLE bob SET max_statement_timeout = '"+limit+"'")
 		harness.ExpectRows(t, bob, "SHOW statement_timeout", limit)
 	}
+}
+
+func TestWaitForALockFreesTheSlot(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--admission-wait", "10m")
+	harness.MustExec(t, g.ann, "GRANT pg_all_access TO bob; ALTER TABLE s.t OWNER TO bob; ALTER ROLE bob SET max_concurrent_queries = 1")
+	other := g.dial("bob")
+	for _, lock := range []string{"UPDATE s.t SET v = 'a' WHERE id = 1", "ALTER TABLE s.t ADD CHECK (id > 0)"} {
+		harness.MustExec(t, g.bob, "BEGIN; "+lock)
+		waiter := make(chan error, 1)
+		go func() {
+			_, err := other.Exec(harness.Context(t), "UPDATE s.t SET v = v || 'b' WHERE id = 1")
+			waiter <- err
+		}()
+		harness.Until(t, g.ann, "SELECT count(*) FROM skein.queries WHERE user_name = 'bob'", "1")
+		harness.MustExec(t, g.bob, "UPDATE s.t SET v = 'c' WHERE id = 2; COMMIT")
+		harness.NoError(t, <-waiter)
+	}
+	harness.ExpectRows(t, g.bob, "SELECT v FROM s.t WHERE id <= 2 ORDER BY id", "abb", "c")
+}
+
+func TestQueuedQueryCanBePolledAndIsNotIdle(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--admission-wait", "10m")
+	harness.MustExec(t, g.ann, "GRANT pg_all_access TO bob; ALTER ROLE bob SET max_concurrent_queries = 1")
+	harness.MustExec(t, g.bob, "BEGIN; DELETE FROM s.t")
+	var ids []string
+	for range 2 { // The first one takes the slot.
+		poll, err := g.flight.ExecutePoll(g.ctx, "SELECT generate_series(1, 1000000000000)", nil)
+		harness.NoError(t, err)
+		ids = append(ids, string(poll.Info.AppMetadata))
+	}
+	counted := make(chan error, 1)
+	go func() {
+		_, err := harness.Query(harness.Context(t), g.bob, "SELECT count(*) FROM s.t")
+		counted <- err
+	}()
+	harness.Until(t, g.ann, "SELECT count(*), (SELECT state FROM skein.transactions) FROM skein.queries WHERE user_name = 'bob'", "3,active")
+	for _, id := range ids {
+		harness.MustExec(t, g.ann, fmt.Sprintf("CALL skein.cancel_query('%s')", id))
+	}
+	harness.NoError(t, <-counted)
 }

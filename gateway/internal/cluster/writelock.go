@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
+	"skein/gateway/internal/admission"
 	"skein/gateway/internal/retry"
 	"skein/sqlstate"
 )
@@ -34,8 +35,9 @@ func (c *Client) AwaitUnlocked(ctx context.Context, id catalog.TableID) error {
 	for began := time.Now(); ctx.Err() == nil; retry.Sleep(ctx, lockPoll) {
 		t, ok := c.Current().TableByID(id)
 		if !ok || t.Lock == nil {
-			return nil
+			return admission.Resume(ctx)
 		}
+		admission.Pause(ctx)
 		if err := c.onLockWait(ctx, t, time.Since(began)); err != nil {
 			return err
 		}

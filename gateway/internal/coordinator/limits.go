@@ -22,14 +22,14 @@ func userLimits(ctx context.Context) *session.Limits {
 	return settings.UserLimits()
 }
 
-// TakeSlot waits until the user's max_concurrent_queries admits the statement of ctx. The caller calls
-// release when the statement ends.
-func (c *Coordinator) TakeSlot(ctx context.Context) (release func(), err error) {
-	user, slots := runningIn(ctx).User, c.cfg.Ledger.Users
-	if err := slots.Take(ctx, user, userLimits(ctx).Queries); err != nil {
-		return nil, err
+// InSlot runs f once the user's max_concurrent_queries admits the statement of ctx.
+func (c *Coordinator) InSlot(ctx context.Context, f func(context.Context) error) error {
+	ctx, release, err := c.cfg.Ledger.Users.Admit(ctx, runningIn(ctx).User, userLimits(ctx).Queries)
+	if err != nil {
+		return err
 	}
-	return func() { slots.Release(user) }, nil
+	defer release()
+	return f(ctx)
 }
 
 // timedOut is the error of a statement that has run for longer than its settings allow.

@@ -130,7 +130,7 @@ func (s *sqlService) runPolled(ctx context.Context, q *statement.Query) (*polled
 	if err != nil {
 		return nil, err
 	}
-	p.handle = handle
+	p.handle, q.Registered = handle, func() { close(p.opened) }
 	// What identifies the caller stays, the end of this call does not matter.
 	ctx, p.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	p.idle = time.AfterFunc(polledTTL, func() {
@@ -156,7 +156,6 @@ func (p *polledQuery) run(ctx context.Context, s *sqlService) {
 	out := &rendezvous{p: p}
 	var rows int64
 	p.err = s.cfg.Executor.TrackQuery(ctx, p.q.ID, p.q, &rows, func(ctx context.Context) error {
-		close(p.opened)
 		out.ctx = ctx
 		return s.cfg.Executor.Stream(ctx, p.q, out, &rows)
 	})

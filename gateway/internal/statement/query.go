@@ -37,6 +37,8 @@ type Query struct {
 	Text string
 	// Schema is the public schema of the result.
 	Schema *coordinator.ResultSchema
+	// Registered is called, unless nil, when the query is listed and may have yet to wait for its turn.
+	Registered func()
 	// jobs run one after the other: one for each set of parameters.
 	jobs []*coordinator.Job
 	// lines, instead of jobs, is the ready text result of an EXPLAIN.

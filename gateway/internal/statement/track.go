@@ -70,15 +70,17 @@ type tracking struct {
 	monitoring bool
 	// planned says that its rows are there already, as those of SHOW are.
 	planned bool
+	// registered is called, unless nil, once it can be listed and cancelled.
+	registered func()
 }
 
 // TrackQuery is Track for a query. It runs in the transaction that it was planned in, or in none.
 func (e *Executor) TrackQuery(ctx context.Context, id string, q *Query, rows *int64, f func(ctx context.Context) error) error {
-	how := tracking{autocommit: q.in == nil, planned: len(q.jobs)+len(q.analyze) == 0}
+	how := tracking{autocommit: q.in == nil, planned: len(q.jobs)+len(q.analyze) == 0, registered: q.Registered}
 	if q.in != nil {
 		ctx = txn.With(ctx, q.in)
 	}
-	if len(q.jobs) == 1 {
+	if len(q.jobs) == 1 && !q.stmt.ReadsFiles() {
 		tables := coordinator.ScannedTables(q.jobs[0].Root, nil)
 		how.monitoring = len(tables) > 0 && !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return !t.System })
 	}
@@ -101,12 +103,8 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, how track
 		return err
 	}
 	defer end()
-	if !how.planned && !slices.Contains(uncountedKinds, kind) {
-		release, err := e.coordinator.TakeSlot(ctx)
-		if err != nil {
-			return err
-		}
-		defer release()
+	if how.registered != nil {
+		how.registered()
 	}
 	ctx, release := e.sequences.Begin(ctx)
 	defer release()
@@ -117,13 +115,18 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, how track
 		ctx = txn.WithLockTimeout(ctx, settings.LockTimeout)
 	}
 	t := sessionctx.TransactionOf(ctx, in)
+	if write := f; t != nil && kind == "ingest" {
+		f = func(ctx context.Context) error { return t.Write(ctx, write) }
+	}
+	// The transaction is not idle while its statement waits for a slot.
+	if counted := f; !how.planned && !slices.Contains(uncountedKinds, kind) {
+		f = func(ctx context.Context) error { return e.coordinator.InSlot(ctx, counted) }
+	}
 	switch {
 	case t == nil || how.autocommit:
 		err = f(ctx)
 	case kind == transactionKind: // It also runs in an aborted one.
 		err = f(txn.With(ctx, t))
-	case kind == "ingest":
-		err = t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return t.Write(ctx, f) })
 	default:
 		err = t.Run(ctx, settings.IdleInTransaction, f)
 	}

@@ -17,6 +17,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/admission"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/tablewrite"
@@ -180,8 +181,9 @@ func (t *Transaction) requestLocks(ctx context.Context, request *pb.LockRequest)
 		case err == nil && (response.GetOutcome() != pb.LockResponse_BUSY || request.GetMode() != pb.LockRequest_WAIT):
 			c.Observe(response.GetClock())
 			response.Contended = response.GetContended() || waited && request.GetMode() == pb.LockRequest_WAIT
-			return response, nil
+			return response, admission.Resume(ctx)
 		case err == nil:
+			admission.Pause(ctx)
 			failures, waited = 0, true
 			continue
 		}
