@@ -137,7 +137,7 @@ func (b *buffer) add(s *coordinator.EndedStatement, key totalKey, of shape) drop
 	}
 	t.calls, t.errors, t.rows, t.last = t.calls+1, t.errors+int64(failed), t.rows+s.Rows, ended
 	t.sum, t.squares, t.most = t.sum+ms, t.squares+ms*ms, max(t.most, ms)
-	floor, bytes := ordinaryFloor, rowBytes+min(len(s.Text), maxText)+len(s.Error)
+	floor, bytes := ordinaryFloor, rowBytes+len(s.Text)+len(s.Error)
 	if t.unwritten[failed]++; t.unwritten[failed] <= notableCalls || s.Took >= notableTime {
 		floor = notableFloor
 	}
@@ -149,7 +149,7 @@ func (b *buffer) add(s *coordinator.EndedStatement, key totalKey, of shape) drop
 	}
 	b.lastRow++
 	b.listed, b.bytes = append(b.listed, listed{*s, b.lastRow, key}), b.bytes+bytes
-	b.listed[len(b.listed)-1].Text = strings.Clone(Clip(s.Text, maxText)) // It may be part of a long script.
+	b.listed[len(b.listed)-1].Text = strings.Clone(s.Text) // It may be part of a long script.
 	return ""
 }
 

@@ -19,7 +19,7 @@ func bufferWith(rate float64) *buffer {
 
 func (b *buffer) run(text string, at time.Time, took time.Duration) drop {
 	of := shapeOf(nil, text)
-	return b.add(&coordinator.EndedStatement{Text: text, Started: at, Took: took, Rows: 2}, totalKey{fingerprint: of.fingerprint()}, of)
+	return b.add(&coordinator.EndedStatement{Text: clipWithoutSecrets(text), Started: at, Took: took, Rows: 2}, totalKey{fingerprint: of.fingerprint()}, of)
 }
 
 func TestAFloodLeavesRoomForOtherStatements(t *testing.T) {

@@ -65,6 +65,7 @@ func TestSecretsAreNotStored(t *testing.T) {
 	for _, s := range []coordinator.EndedStatement{
 		{Kind: "update", Text: "UPDATE users SET Password_Hash = 'hunter2'"},
 		{Kind: "query", Text: "SELECT 1 -- token hunter2"},
+		{Kind: "insert", Text: "INSERT INTO u SELECT 'hunter2" + strings.Repeat(" ", maxText) + "' AS password"},
 		{Kind: "query", Text: "SELECT * FROM read_csv('s3://me:hunter2@bucket/a.csv')"},
 		{Kind: "query", Text: "SELECT * FROM read_csv('s3://bucket/a.csv?X-Amz-Signature=hunter2')", Code: "58030", Error: "cannot open hunter2"},
 		{Kind: "refused", Text: "SET s3_access_key hunter2", Code: "42601", Error: `syntax error at or near "hunter2"`},
@@ -76,7 +77,7 @@ func TestSecretsAreNotStored(t *testing.T) {
 		if s.Error != "" {
 			hideFailure(&s)
 		}
-		if stored := withoutSecrets(s.Text) + s.Error + shapeOf(nil, s.Text).format(maxShape); strings.Contains(stored, "hunter2") {
+		if stored := withoutSecrets(clipWithoutSecrets(s.Text)) + s.Error + shapeOf(nil, s.Text).format(maxShape); strings.Contains(stored, "hunter2") {
 			t.Errorf("stored: %s", stored)
 		}
 	}

@@ -95,6 +95,7 @@ func (r *Recorder) Record(s coordinator.EndedStatement) {
 	}
 	var tokens [48]token
 	of := shapeOf(tokens[:0], s.Text)
+	s.Text = clipWithoutSecrets(s.Text)
 	user, _ := r.Cluster.Current().Meta.User(s.User)
 	key := totalKey{s.User, user.ID, of.fingerprint()}
 

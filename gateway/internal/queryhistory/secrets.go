@@ -54,6 +54,15 @@ func withoutSecrets(text string) string {
 	return text
 }
 
+// clipWithoutSecrets cuts a long text. It is searched first, because the word that reveals a secret
+// may be in the part that is cut off. A short text is searched when it is written.
+func clipWithoutSecrets(text string) string {
+	if len(text) <= maxText {
+		return text
+	}
+	return Clip(withoutSecrets(text), maxText)
+}
+
 // Clip cuts a text to at most limit bytes, between characters, and marks the cut.
 func Clip(text string, limit int) string {
 	if len(text) <= limit {
