@@ -80,8 +80,12 @@ func (s *Store) maintain() {
 }
 
 // yield lets queries use the processor first. The caller may hold a tablet's compactMu, which
-// neither they nor the log need, and no other lock.
-func (s *Store) yield() { s.upkeep.Yield(s.stop) }
+// neither they nor the log need, and no other lock. It does not yield while the volume is short of space.
+func (s *Store) yield() {
+	if !s.pressure.short.Load() {
+		s.upkeep.Yield(s.stop)
+	}
+}
 
 // tablet returns an open tablet, or nil.
 func (s *Store) tablet(id catalog.TabletID) *Tablet {

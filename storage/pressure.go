@@ -28,6 +28,8 @@ func (s *Store) Shortage(available, size uint64) uint64 {
 type pressure struct {
 	// shed is the timestamp up to which all tablets discard their deleted rows.
 	shed atomic.Uint64
+	// short says that history was given up whose space may not be back yet.
+	short atomic.Bool
 	// promised is the size of the history that was given up and whose space may not be back yet.
 	// It counts as free until settled. Only the maintenance goroutine uses these two.
 	promised uint64
@@ -38,6 +40,7 @@ type pressure struct {
 // whether compaction has work because of that.
 func (s *Store) relieve(available, size uint64, compacting bool) bool {
 	p, now := &s.pressure, s.opts.Now()
+	defer func() { p.short.Store(p.promised > 0) }()
 	if !now.Before(p.settled) && (!compacting && !s.db.Collecting() || now.Sub(p.settled) >= settleTime) {
 		p.promised = 0
 	}

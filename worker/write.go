@@ -134,7 +134,11 @@ func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
 
 // encode encodes one segment. A large one waits until one of the server's encoders is free.
 func (s *writeService) encode(ctx context.Context, table *catalog.Table, batches []*columnar.Batch) (*storage.Segment, error) {
-	if len(batches) == 1 && batchBytes(batches[0]) <= smallSegmentBytes {
+	var bytes int64
+	for _, b := range batches {
+		bytes += batchBytes(b)
+	}
+	if bytes <= smallSegmentBytes {
 		return storage.EncodeSegment(table, batches)
 	}
 	return s.encodeWith(ctx, func() (*storage.Segment, error) {

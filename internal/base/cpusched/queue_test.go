@@ -118,3 +118,10 @@ func TestGoroutinesOfOneTaskTakeTurns(t *testing.T) {
 		}
 	}
 }
+
+func TestBackgroundDoesNotLiftALowWeight(t *testing.T) {
+	var m model
+	m.start(Priority{}, time.Hour, 1)
+	low := m.start(Priority{Weight: 2, Background: true}, time.Hour, 1)
+	wantShare(t, "the task of weight 2", m.run(20_000, nil)[low], 20_000, 2.0/102)
+}
