@@ -16,6 +16,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/raftdir"
 	"skein/consensus/internal/strictjson"
+	"skein/internal/base/compat"
 )
 
 const (
@@ -136,7 +137,7 @@ func Provision(dir string, id Identity) (err error) {
 // Open locks a node's directory and returns its identity. If the directory is empty
 // and initial is not the zero value, Open provisions it with initial.
 func Open(dir string, initial Identity) (*Lock, Identity, error) {
-	if err := checkVersion(dir); err != nil { // before the lock changes its file
+	if err := checkVersion(dir, compat.Version); err != nil { // before the lock changes its file
 		return nil, Identity{}, err
 	}
 	provision := initial.Node != 0
@@ -168,7 +169,7 @@ func Open(dir string, initial Identity) (*Lock, Identity, error) {
 // identity that is damaged or of a later release. compat.ErrMismatch says that this
 // build is too old or too new for the directory.
 func ReadIdentity(dir string) (Identity, error) {
-	if err := checkVersion(dir); err != nil {
+	if err := checkVersion(dir, compat.Version); err != nil {
 		return Identity{}, err
 	}
 	id, err := readIdentity(dir)

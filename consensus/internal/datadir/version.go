@@ -45,13 +45,14 @@ func WriteVersion(dir string, version compat.Cluster) error {
 	return nil
 }
 
-// checkVersion refuses a directory for which this build is too old or too new.
-func checkVersion(dir string) error {
+// checkVersion refuses a directory for which a build is too old or too new.
+func checkVersion(dir string, build int) error {
 	noted, err := ReadVersion(dir)
 	if err != nil {
 		return err
 	}
-	if refusal := noted.Admit("this program", compat.Version); refusal != nil {
+	noted.Active = noted.Required // The finalization may have ended while the worker was down.
+	if refusal := noted.Admit("this program", build); refusal != nil {
 		return fmt.Errorf("%s is left unchanged: %w", dir, refusal)
 	}
 	return nil

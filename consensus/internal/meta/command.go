@@ -29,7 +29,7 @@ type commandSpec struct {
 	newRequest func() any
 	// run returns the request id, with its date if it has one, and the answer. The id is ""
 	// if the answer must not be remembered.
-	run func(s *State, body []byte) (string, response)
+	run func(s *State, request any) (string, response)
 }
 
 // commands holds all commands by wire name. It is read-only after initialization.
@@ -46,11 +46,8 @@ func register[R any](name string, flags commandFlags, apply func(*State, *R) res
 	if flags&periodic == 0 && (!ok || idField.Type.Kind() != reflect.String) {
 		panic("the request of meta command " + name + " has no RequestID")
 	}
-	run := func(s *State, body []byte) (string, response) {
-		request := new(R)
-		if err := strictjson.Unmarshal(body, request); err != nil {
-			return "", rejected(sqlstate.New(sqlstate.InvalidParameter, "malformed request: %w", err))
-		}
+	run := func(s *State, decoded any) (string, response) {
+		request := decoded.(*R)
 		if flags&periodic != 0 {
 			s.mark(StatusChanged)
 			return "", apply(s, request)
@@ -90,9 +87,22 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: unknown command %q", errBadMetaEntry, c.Command)
 	}
+	request := spec.newRequest()
+	malformed := strictjson.Unmarshal(c.Body, request)
+	// A later release has written the field and applies the command, so a rejection would diverge
+	// from it. Entries without a clock are of a release that rejected them.
+	if strictjson.IsUnknownField(malformed) && c.Clock != 0 {
+		return nil, fmt.Errorf("%w: command %q: %w", errBadMetaEntry, c.Command, malformed)
+	}
 	before := s.counters.Version
 	s.begin(c.Clock)
-	dated, answer := spec.run(s, c.Body)
+	var dated string
+	var answer response
+	if malformed == nil {
+		dated, answer = spec.run(s, request)
+	} else {
+		answer = rejected(sqlstate.New(sqlstate.InvalidParameter, "malformed request: %w", malformed))
+	}
 	id, version := cutDate(dated)
 	if s.counters.Version != before {
 		if s.alignInternal(); s.historyGrew {

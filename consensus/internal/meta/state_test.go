@@ -140,7 +140,7 @@ func TestMetaRejections(t *testing.T) {
 		{"drop unknown id", CmdDropTable, DropTable{RequestID: "13", ID: 99}, sqlstate.UndefinedTable},
 		{"node without id", CmdRegisterNode, RegisterNode{RequestID: "14", Node: NodeInfo{RaftAddress: "x"}}, sqlstate.InvalidParameter},
 		{"node without address", CmdRegisterNode, RegisterNode{RequestID: "15", Node: NodeInfo{ID: 9}}, sqlstate.InvalidParameter},
-		{"unknown field", CmdDropTable, map[string]any{"request_id": "16", "id": 1, "cascade": true}, sqlstate.InvalidParameter},
+		{"wrong type", CmdDropTable, map[string]any{"request_id": "16", "id": "one"}, sqlstate.InvalidParameter},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			mustReject(t, applyTo(t, s, test.command, test.request), test.code)

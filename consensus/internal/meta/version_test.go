@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -98,6 +99,7 @@ func TestWorkerThatGoesBackHoldsUpTheFinalization(t *testing.T) {
 			v.refused(v.worker(3, 3, 3), "upgrade to version 4 was finalized")
 			v.refused(v.gateway("a", "a:1", 3, false), "upgrade to version 4 was finalized")
 			v.workers(4, 4, 1, 2)
+			v.workers(4, 3, 1) // arrives late
 			v.State = again(t, v.State)
 			mustAccept(t, v.finalize())
 			v.expect(3, 4)
@@ -138,4 +140,11 @@ func TestGatewayRecordsAreBounded(t *testing.T) {
 	mustReject(t, v.gateway("a", "a:1", 3, false), sqlstate.TooManyRequests)
 	mustAccept(t, v.gateway("0", "0", 3, true))
 	mustAccept(t, v.gateway("a", "a:1", 3, false))
+}
+
+func TestFieldOfALaterReleaseStopsTheReplica(t *testing.T) {
+	entry := MetaCommand{Command: CmdFinalizeUpgrade, Body: []byte(`{"request_id": "a", "later": 1}`), Clock: NoClock}
+	if _, err := newVersioned(t).Apply(entry); !errors.Is(err, errBadMetaEntry) {
+		t.Errorf("got %v", err)
+	}
 }

@@ -130,6 +130,7 @@ func (s *Set) Register(r *RegisterNode) *sqlstate.Error {
 		return err
 	}
 	n.State, n.Voter = NodeActive, known.Voter
+	n.Required = max(n.Required, known.Required) // An earlier registration may arrive late.
 	if known.State == NodeDraining {
 		n.State = NodeDraining
 	}
