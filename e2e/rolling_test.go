@@ -161,10 +161,15 @@ func TestStoppingGatewayFinishesItsTransactions(t *testing.T) {
 		}
 		return harness.ContainsAll(err.Error(), "the gateway is stopping", "57P03")
 	})
+	harness.Refused(t, late, "INSERT INTO t VALUES (10)", "25P02")
+	harness.MustExec(t, late, "ROLLBACK")
 	harness.MustExec(t, late, "INSERT INTO t VALUES (2)")
-	harness.ExpectRows(t, late, "INSERT INTO t VALUES (3) RETURNING id", "3")
-	harness.MustExec(t, open, "INSERT INTO t VALUES (4)")
-	harness.MustExec(t, open, "COMMIT")
+	for _, request := range []string{"INSERT INTO t VALUES (11) RETURNING id", "INSERT INTO t VALUES (12); BEGIN; COMMIT"} {
+		expectRefusal(t, late, request, "57P03")
+		harness.Refused(t, late, request, "57P03")
+	}
+	harness.ExpectRows(t, open, "INSERT INTO t VALUES (3) RETURNING id", "3")
+	harness.MustExec(t, open, "COMMIT; BEGIN; INSERT INTO t VALUES (4); COMMIT")
 	<-f.Gateways[0].Exited
 	harness.NoError(t, f.Gateways[0].Err)
 	other := harness.Dial(t, f.Flights[1])

@@ -81,6 +81,7 @@ func failingOver(f *harness.Cluster, tolerated ...sqlstate.Code) func(runSQL) ru
 					case harness.SQLState(err) == string(sqlstate.SessionExpired): // The client is back at a restarted gateway.
 						return query(ctx, c)
 					case strings.Contains(fmt.Sprint(err), "the gateway is stopping"):
+						_, _ = c.Exec(ctx, "ROLLBACK") // The gateway may be gone.
 						return errNoReply
 					}
 					return err

@@ -12,8 +12,8 @@ import (
 const linger = 250 * time.Millisecond
 
 // Drain precedes the stop of the gRPC server, which refuses the further calls of a transaction.
-// It refuses new transactions, and returns when the open ones have ended or ctx does. Other
-// statements still run.
+// It refuses new transactions, scripts and writes with a result, and returns when the running
+// ones have ended or ctx does. Other statements still run.
 func (s *Service) Drain(ctx context.Context) {
 	s.sql.cfg.Transactions.Drain(ctx)
 	retry.Sleep(ctx, linger)

@@ -105,6 +105,14 @@ func flightInfo(q *statement.Query, d *flight.FlightDescriptor, endpoints ...*fl
 // record count, and a stream of RETURNING's rows or nothing. The result's handle is
 // reserved first, so that nothing refuses the statement after its commit.
 func (s *sqlService) updateInfo(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	if st.Script != nil || st.Result != nil {
+		admitted, done, err := s.cfg.Executor.Admit(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+		ctx = admitted
+	}
 	if st.Script != nil {
 		return s.scriptInfo(ctx, st.Script, d)
 	}
@@ -129,7 +137,7 @@ func (s *sqlService) updateInfo(ctx context.Context, st *compiler.Statement, arg
 		return nil, err
 	}
 	q := statement.ResultOf(ctx, st, done)
-	if len(done.Returning.Batches()) == 0 && s.cfg.Transactions.Stopping() != nil {
+	if len(done.Returning.Batches()) == 0 && s.cfg.Transactions.Draining() {
 		// A fetch might find the gateway gone, and its client would take the statement for failed.
 		defer q.Close()
 		info := flightInfo(q, d)

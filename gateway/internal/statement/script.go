@@ -10,6 +10,15 @@ import (
 	"skein/gateway/internal/txn"
 )
 
+// Admit is txn.Manager.Admit for the session of ctx.
+func (e *Executor) Admit(ctx context.Context) (_ context.Context, done func(), err error) {
+	open, err := e.sessions.Transaction(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	return e.txns.Admit(ctx, open)
+}
+
 // RunLeading runs all statements of a script but the last, which it returns compiled.
 // If one fails, a transaction that the script has begun is rolled back.
 func (e *Executor) RunLeading(ctx context.Context, s *compiler.Script) (_ *compiler.Statement, err error) {
@@ -48,6 +57,11 @@ func (e *Executor) PlanLast(ctx context.Context, s *compiler.Script, last *compi
 
 // updateScript runs a script for its effect and returns the last statement's row count.
 func (e *Executor) updateScript(ctx context.Context, s *compiler.Script) (dml.Result, error) {
+	ctx, done, err := e.Admit(ctx)
+	if err != nil {
+		return dml.Result{}, err
+	}
+	defer done()
 	last, err := e.RunLeading(ctx, s)
 	if err != nil {
 		return dml.Result{}, err

@@ -32,8 +32,8 @@ func (e *Executor) Control(ctx context.Context, b *bind.Transaction) error {
 // Begin starts a transaction, in which a session's statements then run. The session may be nil.
 func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transaction, error) {
 	t, err := e.txns.Start(ctx)
-	// The first statement reports this. After a failed begin, ADBC would fall back to autocommit.
-	if stopping := e.txns.Stopping(); err == nil && stopping != nil {
+	// The transaction exists, and is aborted. Without one, the client's next statements would commit one by one.
+	if stopping := e.txns.Stopping(ctx); err == nil && stopping != nil {
 		defer t.FailNext(stopping)
 	}
 	if err != nil {
@@ -60,9 +60,6 @@ func controlTransaction(ctx context.Context, e *Executor, b *bind.Transaction) (
 	t := txn.From(ctx)
 	switch {
 	case t == nil && b.Action == bind.Begin:
-		if err := e.txns.Stopping(); err != nil {
-			return err
-		}
 		in, err := e.sessions.Require(ctx, "BEGIN")
 		if err == nil {
 			t, err = e.Begin(ctx, in)

@@ -16,17 +16,36 @@ const (
 	drainPoll      = 10 * time.Millisecond
 )
 
-// Drain makes Stopping fail. It returns when the clients' transactions have ended, or ctx does.
+// Drain makes Stopping fail. It returns when the admitted requests and the clients' transactions have ended, or ctx does.
 func (m *Manager) Drain(ctx context.Context) {
 	m.draining.Store(true)
-	for ctx.Err() == nil && slices.ContainsFunc(m.transactions(), (*Transaction).worthWaiting) {
+	for ctx.Err() == nil && (m.admitted.Load() > 0 || slices.ContainsFunc(m.transactions(), (*Transaction).worthWaiting)) {
 		retry.Sleep(ctx, drainPoll)
 	}
 }
 
-// Stopping returns the refusal of a client's new transaction once Drain was called, and nil before.
-func (m *Manager) Stopping() error {
-	if !m.draining.Load() {
+// Draining reports whether Drain was called.
+func (m *Manager) Draining() bool { return m.draining.Load() }
+
+type admittedKey struct{}
+
+// Admit begins a request that a stop must not cut in two: a script, or a write whose result takes a
+// second call. It is refused as a whole, or not at all. open is the client's transaction, or nil.
+// The caller calls done when the request has ended.
+func (m *Manager) Admit(ctx context.Context, open *Transaction) (_ context.Context, done func(), err error) {
+	m.admitted.Add(1) // First, so that Drain sees every request that has not seen it.
+	done = func() { m.admitted.Add(-1) }
+	if err := m.Stopping(ctx); err != nil && open == nil {
+		done()
+		return nil, nil, err
+	}
+	return context.WithValue(ctx, admittedKey{}, true), done, nil
+}
+
+// Stopping returns the refusal of a client's new transaction once Drain was called. It returns
+// nil before that, and within an admitted request.
+func (m *Manager) Stopping(ctx context.Context) error {
+	if !m.Draining() || ctx.Value(admittedKey{}) != nil {
 		return nil
 	}
 	return sqlstate.New(sqlstate.CannotConnectNow, "the gateway is stopping, and begins no transaction").

@@ -38,6 +38,7 @@ type Manager struct {
 	reported bool       // the last one named open transactions; guarded by beating
 
 	draining atomic.Bool
+	admitted atomic.Int64 // running requests that Drain waits for
 
 	mu      sync.Mutex
 	open    map[string]*Transaction // by id
