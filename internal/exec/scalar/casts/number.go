@@ -249,10 +249,5 @@ func decimalToFloat(x i128.Int, scale int) float64 {
 	if n, ok := x.Int64(); ok && scale <= 22 && n > -1<<53 && n < 1<<53 {
 		return float64(n) / math.Pow10(scale) // both exact, so rounded once
 	}
-	var buf [48]byte
-	f, err := strconv.ParseFloat(string(appendDecimal(buf[:0], x, scale)), 64)
-	if err != nil {
-		return x.Float64() / math.Pow10(scale)
-	}
-	return f
+	return x.ScaledFloat(scale)
 }

@@ -1,0 +1,56 @@
+package i128
+
+import (
+	"math"
+	"math/bits"
+)
+
+// maxPowerOfFive is the exponent of the greatest power of five that has 64 bits.
+const maxPowerOfFive = 27
+
+var powersOfFive = func() (powers [maxPowerOfFive + 1]uint64) {
+	powers[0] = 1
+	for i := 1; i < len(powers); i++ {
+		powers[i] = 5 * powers[i-1]
+	}
+	return powers
+}()
+
+// ScaledFloat returns the double that is nearest to a / 10^scale. The scale is between 0 and 38.
+func (a Int) ScaledFloat(scale int) float64 {
+	if a.IsZero() {
+		return 0
+	}
+	size := a.Abs()
+	hi, lo, exponent := uint64(size.Hi), size.Lo, -scale
+	if hi == 0 {
+		hi, lo, exponent = lo, 0, exponent-64
+	}
+	shift := bits.LeadingZeros64(hi)
+	hi, lo, exponent = hi<<shift|lo>>(64-shift), lo<<shift, exponent-shift
+
+	// The exponent has taken 2^scale. Dividing by 5^scale leaves at least 64 bits of the 128,
+	// and at least 100 of 192 for the greater scales. rest is 0 if no bit was dropped.
+	var rest uint64
+	if scale > maxPowerOfFive {
+		d := powersOfFive[maxPowerOfFive]
+		var top uint64
+		top, rest = hi/d, hi%d
+		hi, rest = bits.Div64(rest, lo, d)
+		lo, rest = bits.Div64(rest, 0, d)
+		// top has at most 2 bits.
+		rest |= lo & 3
+		hi, lo, exponent, scale = top<<62|hi>>2, hi<<62|lo>>2, exponent-62, scale-maxPowerOfFive
+	}
+	d := powersOfFive[scale]
+	// With one bit less than the divisor in its high word, the quotient has 63 or 64 bits.
+	excess := bits.Len64(hi) - bits.Len64(d) + 1
+	rest |= lo << (64 - excess)
+	quotient, dropped := bits.Div64(hi>>excess, hi<<(64-excess)|lo>>excess, d)
+	// The lowest bit lies beyond a double's 53. It tells a tie from a value above the tie.
+	f := float64(quotient|min(rest|dropped, 1)) * math.Float64frombits(uint64(1023+exponent+excess)<<52)
+	if a.Hi < 0 {
+		return -f
+	}
+	return f
+}
