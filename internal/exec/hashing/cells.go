@@ -13,6 +13,7 @@ const (
 	cellsPerRow = 8       // that has been grouped
 	warmUpRows  = 1 << 10 // come before the first attempt
 	trialRows   = 1 << 16 // lie between two decisions whether the cache pays
+	layoutRows  = 1 << 8  // is the fixed cost of a layout
 	longestRest = 1 << 18 // in rows, after a failure
 )
 
@@ -40,7 +41,7 @@ func (c *cellCache) load(cols []*columnar.Vector, sel, ids []int32) bool {
 	if c.seen += n; n == 0 || c.seen < max(c.resumeAt, warmUpRows) {
 		return false
 	}
-	if c.tried >= trialRows {
+	if c.tried >= trialRows || 2*c.wasted > trialRows { // The second cannot be made up for.
 		pays := 2*c.wasted <= c.tried
 		if c.tried, c.wasted = 0, 0; !pays {
 			return c.rest()
@@ -50,7 +51,7 @@ func (c *cellCache) load(cols []*columnar.Vector, sel, ids []int32) bool {
 		if !c.layOut(cols, sel, n, true) && !c.layOut(cols, sel, n, false) || !c.encode(cols, sel, n) {
 			return c.rest()
 		}
-		c.wasted += n/4 + len(c.groups)/32
+		c.wasted += n/4 + len(c.groups)/32 + layoutRows
 	}
 	c.probes, c.places = c.probes[:0], c.places[:0]
 	groups := c.groups

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -66,6 +67,9 @@ type part struct {
 
 func newProcess(settings config.Process, version string, logger *slog.Logger) *process {
 	settings.Memory.Apply()
+	if !settings.PProf {
+		runtime.MemProfileRate = 0 // It takes a stack trace for each large allocation.
+	}
 	p := &process{
 		settings: settings,
 		logger:   logger,
