@@ -22,13 +22,14 @@ type keyGate struct {
 	heard   []bool // by output
 	missing int
 	closed  bool          // what is said now comes too late
+	first   chan struct{} // closed when one is heard
 	all     chan struct{} // closed when nobody is missing
 }
 
 func newKeyGate(f *fragment) *keyGate {
 	return &keyGate{
 		union: exec.NewKeyUnion(f.outputs[0].exchange.Schema, f.query.budget),
-		heard: make([]bool, len(f.outputs)), missing: len(f.outputs), all: make(chan struct{}),
+		heard: make([]bool, len(f.outputs)), missing: len(f.outputs), first: make(chan struct{}), all: make(chan struct{}),
 	}
 }
 
@@ -60,21 +61,37 @@ func (g *keyGate) leave(output int) {
 }
 
 func (g *keyGate) hear(output int) {
-	g.heard[output] = true
+	if g.heard[output] = true; g.missing == len(g.heard) {
+		close(g.first)
+	}
 	if g.missing--; g.missing == 0 {
 		close(g.all)
 	}
 }
 
-// wait returns what all consumers look for together, nil for any row: when a while has
-// passed, those that have not said so may want any.
-func (g *keyGate) wait(ctx context.Context, most time.Duration) *exec.KeyUnion {
-	patience := time.NewTimer(most)
-	defer patience.Stop()
-	select {
-	case <-g.all:
-	case <-patience.C:
-	case <-ctx.Done():
+// These multiply a producer's patience.
+const (
+	// firstKeysFactor bounds the wait for the first consumer. No consumer reads before it has sent
+	// its keys, so that wait delays nobody unless the message was lost.
+	firstKeysFactor = 60
+	// sendKeysFactor bounds a consumer's call that sends its keys.
+	sendKeysFactor = 5
+)
+
+// wait returns what all consumers look for together, or nil for any row if one stays silent. After
+// the first consumer, the others get as long again, and at least patience.
+func (g *keyGate) wait(ctx context.Context, patience time.Duration) *exec.KeyUnion {
+	await := func(heard <-chan struct{}, limit time.Duration) bool {
+		select {
+		case <-heard:
+			return true
+		case <-time.After(limit):
+		case <-ctx.Done():
+		}
+		return false
+	}
+	if began := time.Now(); await(g.first, firstKeysFactor*patience) {
+		await(g.all, max(patience, time.Since(began)))
 	}
 	g.mu.Lock()
 	defer g.unlock()
@@ -172,7 +189,7 @@ func (e *awaitedStream) Close() error {
 // Announce implements exec.KeyAwaiter.
 func (e *awaitedStream) Announce(ctx context.Context, keys []exec.KeySet) {
 	e.told = true
-	ctx, cancel := context.WithTimeout(ctx, e.service.cfg.joinKeyWait) // the producer has begun by then
+	ctx, cancel := context.WithTimeout(ctx, sendKeysFactor*e.service.cfg.joinKeyWait)
 	defer cancel()
 	e.service.announced(e.query, e.exchange, e.TellKeys(ctx, keys))
 }

@@ -50,7 +50,7 @@ type Config struct {
 	MaxLease         time.Duration // default 24 h
 	SweepInterval    time.Duration // of the lease check, default 1 s
 	MetadataWait     time.Duration // for plans with newer metadata, default 5 s
-	JoinKeyWait      time.Duration // of producers for a join's keys, default 1 s
+	JoinKeyWait      time.Duration // least wait of producers for a join's last keys, default 1 s
 	MaxPlans         int           // kept for further executions, default 4,096
 	PlanBytes        int64         // of them in all, about, default 64 MiB
 

@@ -58,8 +58,8 @@ func (r *run) OpenExchange(ctx context.Context, source *planner.ExchangeSource) 
 	return w, nil
 }
 
-// joinKeyWait bounds telling a producer which keys are looked for: it has begun by then.
-const joinKeyWait = time.Second
+// joinKeyWait bounds telling a producer which keys are looked for.
+const joinKeyWait = 5 * time.Second
 
 // keyedStream is a watchedStream whose producer waits for the keys of a join.
 type keyedStream struct {
