@@ -306,6 +306,20 @@ func TestUsersWithTablesCanBeDroppedWhileAccessIsOpen(t *testing.T) {
 	harness.ExpectRows(t, g.ann, "SELECT grantee, count(*) FROM skein.grants WHERE 'b' IN (object_schema, object_name) GROUP BY 1", "skein,3")
 }
 
+func TestMemberCannotDropThePrivilegesOfItsRole(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	harness.MustExec(t, g.ann, "CREATE ROLE readers; GRANT readers TO bob; GRANT USAGE ON SCHEMA s TO readers; GRANT SELECT ON s.t TO readers")
+	for _, request := range []string{"DROP OWNED BY readers", "SET ROLE readers; DROP OWNED BY CURRENT_USER"} {
+		expectRefusal(t, g.bob, request, "42501", `role "readers"`)
+	}
+	harness.MustExec(t, g.bob, "RESET ROLE; DROP OWNED BY bob")
+	harness.ExpectRows(t, g.bob, "SELECT count(*) FROM s.t", "50")
+	harness.MustExec(t, g.ann, "GRANT readers TO bob WITH ADMIN OPTION")
+	harness.MustExec(t, g.bob, "DROP OWNED BY readers")
+	expectRefusal(t, g.bob, "SELECT count(*) FROM s.t", "42501")
+}
+
 func TestRefusedStatementsAreRecorded(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t)

@@ -145,13 +145,13 @@ func (s *State) grantRoles(actor privilege.Actor, c *privilege.Change) (err *sql
 		return sqlstate.New(sqlstate.InvalidGrant, "role %q cannot have members or be one", privilege.SystemName)
 	}
 	for _, role := range c.Roles {
-		if !actor.Administers(p, role) || s.users.byName[role].Superuser && !actor.Superuser {
-			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change the members of role %q", role).
-				WithHint("A superuser may, and a member WITH ADMIN OPTION.")
-		}
 		if !actor.Superuser && p.PassesLimits(role) {
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change the members of role %q, which passes limits to them", role).
 				WithHint("A superuser may.")
+		}
+		if !actor.Administers(p, role) || s.users.byName[role].Superuser && !actor.Superuser {
+			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change the members of role %q", role).
+				WithHint("A superuser may, and a member WITH ADMIN OPTION.")
 		}
 		for _, member := range c.Grantees {
 			if m := (privilege.Membership{Role: role, Member: member, Admin: c.Option}); c.Revoke {

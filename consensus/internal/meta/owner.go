@@ -178,6 +178,9 @@ func (s *State) dropOwned(actor privilege.Actor, roles []string, cascade bool) *
 	if slices.Contains(roles, privilege.System) {
 		return sqlstate.New(sqlstate.DependentObjects, "cannot drop the objects of role %q, because the system needs some of them", privilege.SystemName)
 	}
+	if err := s.mayRevokeAll(actor, roles); err != nil {
+		return err
+	}
 	for _, role := range roles {
 		s.revokeRetired(role)
 	}
@@ -210,6 +213,24 @@ func (s *State) dropOwned(actor privilege.Actor, roles []string, cascade bool) *
 	for _, answer := range answers {
 		if r := answer.Rejected; r != nil {
 			return &sqlstate.Error{Code: r.Code, Message: r.Message, Detail: r.Detail, Hint: "Use DROP OWNED BY ... CASCADE."}
+		}
+	}
+	return nil
+}
+
+// mayRevokeAll refuses a plain member that would take a role's privileges from the other members.
+// The entries of earlier releases have no clock, and replay as they did.
+func (s *State) mayRevokeAll(actor privilege.Actor, roles []string) *sqlstate.Error {
+	p := s.policy.OrInitial()
+	for _, role := range roles {
+		shared := slices.ContainsFunc(p.Members, func(m privilege.Membership) bool { return m.Role == role })
+		if !shared || actor.Administers(p, role) || actor.Is(privilege.AllAccess) || s.now == 0 && s.counters.Timestamp == 0 {
+			continue
+		}
+		if slices.ContainsFunc(s.securables(), func(o securable) bool { return o.acl.Mentions(role) && !actor.Owns(o.acl) }) ||
+			slices.ContainsFunc(p.Defaults, func(d privilege.Default) bool { return d.Grantee == role && !actor.Is(d.Grantor) }) {
+			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to revoke the privileges that others have granted to role %q", role).
+				WithHint("A superuser may, and a member WITH ADMIN OPTION.")
 		}
 	}
 	return nil
