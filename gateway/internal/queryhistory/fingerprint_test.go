@@ -72,6 +72,7 @@ func TestSecretsAreNotStored(t *testing.T) {
 		{Kind: "set", Text: "SET my.token = hunter2", Code: "42704", Error: "no such setting"},
 		{Kind: "insert", Text: "INSERT INTO u VALUES ('hunter2')", Code: "23514", Error: "violates password_length"},
 		{Kind: "insert", Text: "INSERT INTO u VALUES ($1)", Code: "22P02", Error: `invalid input syntax for type integer: "hunter2" (SQLSTATE 22P02)`},
+		{Kind: "query", Text: "SELECT nextval(?)", Code: "42P01", Error: `relation "hunter2" does not exist`},
 		{Kind: "update", Text: "UPDATE u SET age = -1", Code: "23514", Error: "violates age (SQLSTATE 23514). Failing row contains (-1, hunter2)."},
 	} {
 		if s.Error != "" {

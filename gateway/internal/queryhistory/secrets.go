@@ -33,7 +33,7 @@ var kindsWithKnownNames = []string{"query", "insert", "update", "delete", "merge
 // hideFailure removes from a failed statement what only a failure can reveal.
 func hideFailure(s *coordinator.EndedStatement) {
 	s.Error, _, _ = strings.Cut(s.Error, " (SQLSTATE ") // The detail can quote a whole row.
-	if at := strings.IndexAny(s.Error, `"'`); at >= 0 && strings.HasPrefix(string(s.Code), "22") {
+	if at := strings.IndexAny(s.Error, `"'`); at >= 0 && mayQuoteValue(s) {
 		s.Error = s.Error[:at] + "..." // It quotes a stored value or a parameter.
 	}
 	if !mayHoldSecret(s.Text) && !mayHoldSecret(s.Error) {
@@ -44,6 +44,16 @@ func hideFailure(s *coordinator.EndedStatement) {
 	} else {
 		s.Text = shapeOf(nil, s.Text).format(maxText)
 	}
+}
+
+// classesWithOwnNames are the SQLSTATE classes whose messages quote only constraints, tables and limits that exist.
+var classesWithOwnNames = []string{"23", "40", "53", "55", "57"}
+
+// mayQuoteValue reports whether a statement's error may quote a stored value or a parameter. A
+// parameter can also pass for a name, as in nextval($1).
+func mayQuoteValue(s *coordinator.EndedStatement) bool {
+	class := string(s.Code[:min(2, len(s.Code))])
+	return class == "22" || !slices.Contains(classesWithOwnNames, class) && strings.ContainsAny(s.Text, "$?")
 }
 
 // withoutSecrets returns a statement that may hold a secret without its constants and comments.
