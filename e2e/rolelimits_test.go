@@ -144,6 +144,8 @@ func TestNoWayAroundTheTimeCeiling(t *testing.T) {
 	harness.MustExec(t, g.bob, "BEGIN; DELETE FROM s.t WHERE id = 1")
 	harness.MustExec(t, g.ann, "DELETE FROM s.t WHERE id = 1") // waits for the abort
 	expectRefusal(t, g.bob, "SELECT 1", "25P03", "max_idle_in_transaction_timeout = 300ms of all roles")
+	expectRefusal(t, g.bob, "COMMIT", "40001", "max_idle_in_transaction_timeout = 300ms of all roles")
+	expectRefusal(t, g.ann, "ALTER ROLE bob SET max_query_memory = 1GB", "42601", "1GB")
 }
 
 func TestMemoryAndSpillCeilings(t *testing.T) {

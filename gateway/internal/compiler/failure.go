@@ -56,7 +56,7 @@ func listed(s *sql.Statement, text string) string {
 
 // withoutPassword replaces a syntax error whose message could repeat a password, because clients log errors.
 func withoutPassword(text string, err error) error {
-	if e, ok := err.(*sqlstate.Error); ok && sqllex.MayHoldPassword(text) && !isQuery.MatchString(text) {
+	if e, ok := err.(*sqlstate.Error); ok && sqllex.MayHoldPassword(text) && !isQuery.MatchString(text) && !setsLimit.MatchString(text) {
 		return sqlstate.New(e.Code, "syntax error in "+hiddenStatement).At(e.Position).
 			WithHint("A password is set with CREATE USER or ALTER USER name PASSWORD 'text'.")
 	}
@@ -65,3 +65,6 @@ func withoutPassword(text string, err error) error {
 
 // isQuery matches a single statement that only reads or changes rows.
 var isQuery = regexp.MustCompile(`(?is)^\s*(select|with|insert|update|delete|merge)\b[^;]*;?\s*$`)
+
+// setsLimit matches a single statement that gives a role a number, with or without a unit.
+var setsLimit = regexp.MustCompile(`(?i)^\s*alter\s+(role|user)\s+\S+\s+(set\s+(max_\w+|\w+_timeout|work_mem|skein\.\w+|cpu_weight)\s*(=|to\b)|connection\s+limit)\s*-?[\d.]+\s*[a-z]{0,3}\s*;?\s*$`)

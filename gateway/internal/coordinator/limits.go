@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"skein/gateway/session"
@@ -40,8 +39,8 @@ func timedOut(settings *session.Settings) *sqlstate.Error {
 	return sqlstate.New(sqlstate.QueryCanceled, "the statement ran longer than the statement timeout of %s", settings.Timeout)
 }
 
-// NameLimit rewords the error of a statement that has run into a limit of its user. Workers and
-// transactions know the values, but not the roles that they come from.
+// NameLimit rewords the error of a statement that has run into a limit of its user. Workers
+// know the values, but not the roles that they come from.
 func NameLimit(limits *session.Limits, err error) error {
 	if err == nil {
 		return nil
@@ -51,9 +50,6 @@ func NameLimit(limits *session.Limits, err error) error {
 	case ok && mem.ExceedsQueryMemory(cause, limits.Memory.Value):
 		return sqlstate.New(sqlstate.OutOfMemory, "the query needs more memory than the limit %s", limits.Memory).
 			WithDetail("%s.", cause.Message).WithHint("Make the query keep fewer rows. " + raiseLimit)
-	case ok && cause.Code == sqlstate.IdleTransaction && strings.HasSuffix(cause.Message, " "+time.Duration(limits.IdleInTransaction.Value).String()):
-		return sqlstate.New(cause.Code, "the transaction was aborted after it had been idle for longer than the limit %s", limits.IdleInTransaction).
-			WithHint("Roll back, and run the transaction again. " + raiseLimit)
 	case ok && mem.ExceedsQuerySpill(cause, limits.Spill.Value):
 		return sqlstate.New(sqlstate.TooManyRequests, "the query spills more than the limit %s", limits.Spill).
 			WithDetail("%s.", cause.Message).WithHint("Make the query keep fewer rows. " + raiseLimit)

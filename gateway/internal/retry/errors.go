@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"skein/flightproto"
 	"skein/planner"
@@ -90,7 +91,14 @@ func AfterCommit(err error) error {
 // timeout. It keeps err if ctx is live, or if err reports a possible or partial
 // commit.
 func Cause(ctx context.Context, err error) error {
-	if err == nil || ctx.Err() == nil || sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome || errors.As(err, new(partial)) {
+	if err == nil {
+		return nil
+	}
+	// A worker knows the deadline too, and may end a call before the context's timer has run.
+	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
+		<-ctx.Done()
+	}
+	if ctx.Err() == nil || sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome || errors.As(err, new(partial)) {
 		return err
 	}
 	cause := context.Cause(ctx)

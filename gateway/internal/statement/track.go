@@ -115,6 +115,9 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, how track
 		ctx = txn.WithLockTimeout(ctx, settings.LockTimeout)
 	}
 	t := sessionctx.TransactionOf(ctx, in)
+	if t != nil {
+		t.SetIdleCeiling(settings.UserLimits().IdleInTransaction)
+	}
 	if write := f; t != nil && kind == "ingest" {
 		f = func(ctx context.Context) error { return t.Write(ctx, write) }
 	}

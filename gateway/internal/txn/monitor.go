@@ -103,6 +103,10 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	case active && t.failure == nil && t.idleLimit > 0 && idle > t.idleLimit:
 		t.failure = sqlstate.New(sqlstate.IdleTransaction, "the transaction was aborted after it had been idle for %s", t.idleLimit).
 			WithHint("Roll back, and run the transaction again. idle_in_transaction_session_timeout sets the limit.")
+		if time.Duration(t.ceiling.Value) == t.idleLimit {
+			t.failure = sqlstate.New(sqlstate.IdleTransaction, "the transaction was aborted after it had been idle for longer than the limit %s", t.ceiling).
+				WithHint("Roll back, and run the transaction again. A superuser can change the limit with ALTER ROLE.")
+		}
 		t.manager.background.Go(func() { t.abort(nil, false) })
 	case !t.attached && idle > max(forgetAfter, t.idleLimit) && (!active || t.idleLimit > 0):
 		t.Abandon()

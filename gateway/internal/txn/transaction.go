@@ -60,6 +60,7 @@ type Transaction struct {
 	running   int // statements
 	idleSince time.Time
 	idleLimit time.Duration
+	ceiling   session.Limit // of idleLimit
 	written   int64
 	waitsFor  string                  // the holder of the table lock that it waits for
 	blocked   bool                    // a worker has reported that it waits for a lock
@@ -132,6 +133,9 @@ func (t *Transaction) SetReadOnly(readOnly bool) error {
 	t.readOnly = readOnly
 	return nil
 }
+
+// SetIdleCeiling gives the user's limit of the idle time, so that the error can name it.
+func (t *Transaction) SetIdleCeiling(limit session.Limit) { t.update(func() { t.ceiling = limit }) }
 
 func (t *Transaction) update(f func()) {
 	t.mu.Lock()
