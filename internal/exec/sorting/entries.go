@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"iter"
 	"math/bits"
 	"slices"
-	"sync/atomic"
 
 	"skein/internal/exec/execerr"
 )
@@ -20,29 +20,29 @@ type sortEntry struct {
 }
 
 const (
-	radixMinimum  = 32 // shorter runs are sorted by insertion
-	radixBits     = 11 // the most that one pass sorts by
-	radixMaxDepth = 6  // words compared by radix before whole keys are
-	radixStep     = 1 << 16
+	radixMinimum  = 32      // shorter runs are sorted by insertion
+	radixBits     = 11      // the most that one pass sorts by
+	radixMaxDepth = 6       // words compared by radix before whole keys are
+	radixStep     = 1 << 15 // entries between two cancel checks
 )
 
 // sortEntries orders entries, which are in row order, by key and row. keys is
 // indexed by row, or nil when the words hold the whole key. Millions of entries
 // take seconds, so it stops in between when ctx ends, and leaves any order.
 func sortEntries(ctx context.Context, entries, scratch []sortEntry, keys *Keys) error {
-	s := entrySorter{keys: keys}
-	stop := context.AfterFunc(ctx, func() { s.stopped.Store(true) })
-	defer stop()
+	s := entrySorter{keys: keys, check: func() error { return execerr.Canceled(ctx) }}
 	if keys == nil {
 		s.words(entries, scratch)
 		return execerr.Canceled(ctx)
 	}
 	// Reading more of the keys now, in row order, saves most cache misses of the ties.
-	for i := range entries {
-		entries[i].next = uint32(keys.word(int(entries[i].row), 1) >> 32)
+	for part := range s.steps(entries) {
+		for i := range part {
+			part[i].next = uint32(keys.word(int(part[i].row), 1) >> 32)
+		}
 	}
 	s.words(entries, scratch)
-	for lo, hi := 0, 0; lo < len(entries) && !s.stopped.Load(); lo = hi {
+	for lo, hi := 0, 0; lo < len(entries) && s.proceed(1); lo = hi {
 		if hi = runEnd(entries, lo); hi-lo > 1 {
 			run := entries[lo:hi]
 			for i := range run {
@@ -67,14 +67,35 @@ func runEnd(entries []sortEntry, lo int) int {
 // entrySorter is one run of sortEntries.
 type entrySorter struct {
 	keys    *Keys
-	stopped atomic.Bool
-	counts  []int32 // a stack of the buckets of unfinished passes
+	counts  []int32      // a stack of the buckets of unfinished passes
+	check   func() error // is the cancel check and yield point, or nil
+	work    int          // entries that were handled since the last check
+	stopped bool
+}
+
+// proceed counts work on n entries, and reports whether the sort goes on.
+func (s *entrySorter) proceed(n int) bool {
+	if s.work += n; s.work >= radixStep && s.check != nil {
+		s.work, s.stopped = 0, s.check() != nil
+	}
+	return !s.stopped
+}
+
+// steps divides a pass over entries, and ends it early if the sort stops.
+func (s *entrySorter) steps(entries []sortEntry) iter.Seq[[]sortEntry] {
+	return func(yield func([]sortEntry) bool) {
+		for part := range slices.Chunk(entries, radixStep) {
+			if !s.proceed(len(part)) || !yield(part) {
+				return
+			}
+		}
+	}
 }
 
 // ties orders the runs of equal words by the rest of their keys, of which
 // the first depth words are known to be equal within a run.
 func (s *entrySorter) ties(entries, scratch []sortEntry, depth int) {
-	for lo := 0; lo < len(entries) && !s.stopped.Load(); {
+	for lo := 0; lo < len(entries) && s.proceed(1); {
 		run := entries[lo:runEnd(entries, lo)]
 		lo += len(run)
 		if len(run) == 1 || s.keys.length(int(run[0].row)) <= depth*8 {
@@ -82,7 +103,7 @@ func (s *entrySorter) ties(entries, scratch []sortEntry, depth int) {
 		}
 		if depth >= radixMaxDepth && s.keys.packed == nil {
 			slices.SortFunc(run, func(a, b sortEntry) int {
-				if s.stopped.Load() {
+				if !s.proceed(1) {
 					return 0 // all are equal: that is soon sorted
 				}
 				c := bytes.Compare(s.keys.Key(int(a.row))[depth*8:], s.keys.Key(int(b.row))[depth*8:])
@@ -125,32 +146,36 @@ func (s *entrySorter) words(entries, scratch []sortEntry) {
 // of the buckets on s.counts and returns them, or nil if no work remains.
 func (s *entrySorter) distribute(entries, scratch []sortEntry) []int32 {
 	low, high, last, sorted := entries[0].word, entries[0].word, entries[0].word, true
-	for _, e := range entries {
-		low, high, last, sorted = min(low, e.word), max(high, e.word), e.word, sorted && last <= e.word
+	for from := 0; from < len(entries) && s.proceed(min(len(entries), radixStep)); from += radixStep {
+		for _, e := range entries[from:min(from+radixStep, len(entries))] {
+			low, high, last, sorted = min(low, e.word), max(high, e.word), e.word, sorted && last <= e.word
+		}
 	}
-	if sorted || s.stopped.Load() {
+	if sorted || s.stopped {
 		return nil
 	}
 	shift := uint(max(0, bits.Len64(high-low)-min(radixBits, bits.Len(uint(len(entries)))-1))) & 63
 	buckets := int((high-low)>>shift) + 1
 	s.counts = append(s.counts, make([]int32, buckets)...)
 	ends := s.counts[len(s.counts)-buckets:]
-	for _, e := range entries {
-		ends[(e.word-low)>>shift]++
+	for part := range s.steps(entries) {
+		for _, e := range part {
+			ends[(e.word-low)>>shift]++
+		}
 	}
 	sum := int32(0)
 	for i, n := range ends {
 		ends[i], sum = sum, sum+n
 	}
-	for part := range slices.Chunk(entries, radixStep) {
-		if s.stopped.Load() {
-			return nil
-		}
+	for part := range s.steps(entries) {
 		for _, e := range part {
 			at := &ends[(e.word-low)>>shift]
 			scratch[*at] = e
 			*at++
 		}
+	}
+	if s.stopped {
+		return nil
 	}
 	if copy(entries, scratch); shift == 0 {
 		return nil
