@@ -54,3 +54,33 @@ func (a Int) ScaledFloat(scale int) float64 {
 	}
 	return f
 }
+
+// FloatDigits rounds f to at most 15 significant decimal digits, half to even. The result is
+// n / 10^scale. It returns false if that scale would be negative or above 27.
+func FloatDigits(f float64, digits int) (n int64, scale int, ok bool) {
+	if f == 0 {
+		return 0, 0, true
+	}
+	raw := math.Float64bits(f)
+	exponent, mantissa := int(raw>>52&0x7ff)-1023, raw&(1<<52-1)|1<<52
+	// 78913 / 2^18 is log10(2), so the first scale is right or too high by one.
+	for scale = digits - 1 - exponent*78913>>18; 0 <= scale && scale <= maxPowerOfFive; scale-- {
+		hi, lo := bits.Mul64(mantissa, powersOfFive[scale])
+		shift, rest := uint(52-exponent-scale), uint64(0) // between 2 and 116
+		if shift > 64 {
+			hi, lo, rest, shift = 0, hi, lo, shift-64
+		}
+		whole, fraction := hi<<(64-shift)|lo>>shift, lo<<(64-shift)
+		if whole >= uint64(Pow10Int64[digits]) {
+			continue
+		}
+		if fraction > 1<<63 || fraction == 1<<63 && (rest != 0 || whole&1 != 0) {
+			whole++
+		}
+		if f < 0 {
+			return -int64(whole), scale, true
+		}
+		return int64(whole), scale, true
+	}
+	return 0, 0, false
+}

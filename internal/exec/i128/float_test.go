@@ -1,8 +1,10 @@
 package i128
 
 import (
+	"math"
 	"math/big"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 )
 
@@ -26,5 +28,31 @@ func TestScaledFloatIsTheNearest(t *testing.T) {
 				check(tie.Add(tie, big.NewInt(step)))
 			}
 		}
+	}
+}
+
+func TestFloatDigitsAreThoseOfTheText(t *testing.T) {
+	r, served := rand.New(rand.NewPCG(3, 4)), 0
+	values := []float64{0, math.Inf(1), math.NaN(), math.SmallestNonzeroFloat64, math.MaxFloat64}
+	for range 5000 {
+		power := math.Pow10(r.IntN(50) - 30)
+		values = append(values, r.NormFloat64()*power, power, math.Nextafter(power, 0),
+			math.Ldexp(float64(r.Int64N(1<<r.IntN(54))), -r.IntN(30))) // The last has ties.
+	}
+	for _, f := range values {
+		for _, digits := range []int{6, 15} {
+			n, scale, ok := FloatDigits(f, digits)
+			if !ok {
+				continue
+			}
+			served++
+			want, _ := new(big.Rat).SetString(strconv.FormatFloat(f, 'e', digits-1, 64))
+			if got := new(big.Rat).SetFrac(big.NewInt(n), Pow10[scale].Big()); got.Cmp(want) != 0 {
+				t.Fatalf("%v to %d digits is %v, want %v", f, digits, got, want)
+			}
+		}
+	}
+	if served < len(values) {
+		t.Errorf("only %d of %d were converted", served, 2*len(values))
 	}
 }

@@ -2,8 +2,6 @@ package kernel
 
 import (
 	"bytes"
-	"encoding/binary"
-	"unicode"
 	"unicode/utf8"
 
 	"skein/sqlstate"
@@ -193,47 +191,6 @@ func (p *LikePattern) matchEnd(r *likeRun, s []byte) bool {
 
 // Lower returns a lower-case copy of p, for ILIKE.
 func Lower(p []byte) []byte { return AppendLower(nil, p) }
-
-// AppendLower appends p in lower case. It maps ASCII eight bytes at a time.
-func AppendLower(dst, p []byte) []byte {
-	const ones, high = 0x0101010101010101, 0x8080808080808080
-	for len(p) > 0 {
-		if len(p) >= 8 {
-			if w := binary.LittleEndian.Uint64(p); w&high == 0 {
-				upper := (w + (0x80-'A')*ones) &^ (w + (0x80-'Z'-1)*ones) & high
-				dst, p = binary.LittleEndian.AppendUint64(dst, w|upper>>2), p[8:]
-				continue
-			}
-		}
-		if c := p[0]; c < utf8.RuneSelf {
-			dst, p = append(dst, c|BoolToByte(c-'A' < 26)<<5), p[1:]
-			continue
-		}
-		n := runeStep(p)
-		dst, p = AppendMapped(dst, p[:n], unicode.ToLower), p[n:]
-	}
-	return dst
-}
-
-// AppendMapped appends p to dst with fn applied to each rune. Invalid UTF-8 is copied
-// unchanged.
-func AppendMapped(dst, p []byte, fn func(rune) rune) []byte {
-	for len(p) > 0 {
-		if p[0] < utf8.RuneSelf {
-			dst = append(dst, byte(fn(rune(p[0]))))
-			p = p[1:]
-			continue
-		}
-		r, n := utf8.DecodeRune(p)
-		if r == utf8.RuneError && n <= 1 {
-			dst = append(dst, p[0])
-		} else {
-			dst = utf8.AppendRune(dst, fn(r))
-		}
-		p = p[n:]
-	}
-	return dst
-}
 
 // Needle returns the longest bytes that every match contains. With fold, the pattern is in
 // lower case, and the text may have each letter of the result in either case.

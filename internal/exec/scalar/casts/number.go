@@ -144,6 +144,9 @@ func castFloat[A kernel.Float](to arrow.DataType, digits, bits int) kernel.Func 
 	p, s, _ := kernel.DecimalParts(to)
 	var buf []byte
 	parse := func(x A) (i128.Int, error) {
+		if n, scale, ok := i128.FloatDigits(float64(x), digits); ok {
+			return fitDecimal(i128.From64(n), scale, p, s)
+		}
 		if f := float64(x); math.IsNaN(f) || math.IsInf(f, 0) {
 			return i128.Int{}, kernel.DecimalRangeError(p, s)
 		}

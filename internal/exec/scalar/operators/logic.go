@@ -1,6 +1,8 @@
 package operators
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -118,6 +120,14 @@ func makeExtreme(sign int) func(*kernel.CallSite) (kernel.Func, error) {
 		}
 		var pick []int32
 		return func(f *kernel.Frame) error {
+			if !slices.ContainsFunc(f.Args, func(v *columnar.Vector) bool { return v.Valid != nil || v.Dict != nil }) {
+				switch f.Args[0].Type.ID() {
+				case arrow.INT32, arrow.DATE32:
+					return extremeIntegers[int32](f, sign)
+				case arrow.INT64, arrow.DECIMAL64, arrow.TIMESTAMP:
+					return extremeIntegers[int64](f, sign)
+				}
+			}
 			pick = kernel.Sized(pick, f.N)
 			for i := range f.N {
 				best := int32(-1)
@@ -131,6 +141,26 @@ func makeExtreme(sign int) func(*kernel.CallSite) (kernel.Func, error) {
 			return kernel.MergePicks(f, f.Args, pick)
 		}, nil
 	}
+}
+
+// extremeIntegers is makeExtreme for integers without NULLs.
+func extremeIntegers[T int32 | int64](f *kernel.Frame, sign int) error {
+	out := kernel.FixedOut[T](f)
+	f.Out.Valid = nil
+	for k, v := range f.Args {
+		values, mask := columnar.Values[T](v), kernel.RowMask(v)
+		for i := range out {
+			switch x := values[i&mask]; {
+			case k == 0:
+				out[i] = x
+			case sign > 0:
+				out[i] = max(out[i], x)
+			default:
+				out[i] = min(out[i], x)
+			}
+		}
+	}
+	return nil
 }
 
 // valueOrder returns a three-way comparison of single values of one physical

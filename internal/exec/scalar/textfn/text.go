@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -28,8 +27,8 @@ func textFunctions() []*scalar.Function {
 		}},
 		{Name: "concat", NonStrict: true, NeverNull: true, Doc: "Concatenates all arguments, skipping NULLs.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Printable}, Variadic: true, Result: scalar.Returns(catalog.Text), Make: makeConcat}}},
-		{Name: "lower", Aliases: []string{"lcase"}, Total: true, Doc: "Lower case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(unicode.ToLower), scalar.Text)}},
-		{Name: "upper", Aliases: []string{"ucase"}, Total: true, Doc: "Upper case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(unicode.ToUpper), scalar.Text)}},
+		{Name: "lower", Aliases: []string{"lcase"}, Total: true, Doc: "Lower case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(kernel.AppendLower), scalar.Text)}},
+		{Name: "upper", Aliases: []string{"ucase"}, Total: true, Doc: "Upper case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(kernel.AppendUpper), scalar.Text)}},
 		{Name: "length", Aliases: []string{"char_length", "character_length", "len"}, Total: true, Doc: "Number of characters; of bytes for bytea.",
 			Overloads: []scalar.Overload{scalar.IntForm(charLength, scalar.Text), scalar.IntForm(byteLength, scalar.Bytea)}},
 		{Name: "octet_length", Aliases: []string{"strlen"}, Total: true, Doc: "Number of bytes.", Overloads: []scalar.Overload{scalar.IntForm(byteLength, scalar.Text), scalar.IntForm(byteLength, scalar.Bytea)}},
@@ -90,9 +89,9 @@ func appendJoined(f *kernel.Frame, dst []byte, values []*columnar.Vector, separa
 	return dst, nil
 }
 
-func mapCase(fn func(rune) rune) scalar.RowText {
+func mapCase(change func(dst, p []byte) []byte) scalar.RowText {
 	return func(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
-		return kernel.AppendMapped(dst, args[0].BytesAt(i), fn), nil
+		return change(dst, args[0].BytesAt(i)), nil
 	}
 }
 
