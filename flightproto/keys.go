@@ -2,6 +2,7 @@ package flightproto
 
 import (
 	"context"
+	"time"
 
 	"skein/exec"
 	"skein/flightproto/pb"
@@ -34,4 +35,19 @@ func (s *Stream) TellKeys(ctx context.Context, keys []exec.KeySet) error {
 		QueryId: s.ticket.GetQueryId(), Fragment: s.ticket.GetFragment(), Exchange: s.ticket.GetExchange(),
 		Sets: EncodeKeys(keys), Authorization: s.envelope(),
 	}, &pb.KeysResponse{})
+}
+
+// TellKeysWithin is TellKeys with a time limit. After a failure it asks for all rows instead, so
+// that the producer does not go on waiting. It returns the first error.
+func (s *Stream) TellKeysWithin(ctx context.Context, keys []exec.KeySet, limit time.Duration) error {
+	tell := func(keys []exec.KeySet) error {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		return s.TellKeys(ctx, keys)
+	}
+	err := tell(keys)
+	if err != nil {
+		_ = tell(nil)
+	}
+	return err
 }

@@ -189,9 +189,7 @@ func (e *awaitedStream) Close() error {
 // Announce implements exec.KeyAwaiter.
 func (e *awaitedStream) Announce(ctx context.Context, keys []exec.KeySet) {
 	e.told = true
-	ctx, cancel := context.WithTimeout(ctx, sendKeysFactor*e.service.cfg.joinKeyWait)
-	defer cancel()
-	e.service.announced(e.query, e.exchange, e.TellKeys(ctx, keys))
+	e.service.announced(e.query, e.exchange, e.TellKeysWithin(ctx, keys, sendKeysFactor*e.service.cfg.joinKeyWait))
 }
 
 // announced notes keys that did not reach the producer, which then goes on without.

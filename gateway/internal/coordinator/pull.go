@@ -78,9 +78,7 @@ func (k *keyedStream) Close() error {
 // Announce implements exec.KeyAwaiter.
 func (k *keyedStream) Announce(ctx context.Context, keys []exec.KeySet) {
 	k.told = true
-	ctx, cancel := context.WithTimeout(ctx, joinKeyWait)
-	defer cancel()
-	if err := k.TellKeys(ctx, keys); err != nil {
+	if err := k.TellKeysWithin(ctx, keys, joinKeyWait); err != nil {
 		k.run.owner.log.Debug("telling keys failed", "query_id", k.run.id, "exchange", k.from.exchange.ID, "err", err)
 	}
 }
