@@ -169,7 +169,7 @@ func TestStoppingGatewayFinishesItsTransactions(t *testing.T) {
 		harness.Refused(t, late, request, "57P03")
 	}
 	harness.ExpectRows(t, open, "INSERT INTO t VALUES (3) RETURNING id", "3")
-	harness.MustExec(t, open, "COMMIT; BEGIN; INSERT INTO t VALUES (4); COMMIT")
+	harness.MustExec(t, open, "COMMIT; BEGIN; INSERT INTO t VALUES (4); COMMIT; BEGIN; INSERT INTO t VALUES (13)")
 	<-f.Gateways[0].Exited
 	harness.NoError(t, f.Gateways[0].Err)
 	other := harness.Dial(t, f.Flights[1])

@@ -32,13 +32,11 @@ func (e *Executor) Control(ctx context.Context, b *bind.Transaction) error {
 // Begin starts a transaction, in which a session's statements then run. The session may be nil.
 func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transaction, error) {
 	t, err := e.txns.Start(ctx)
-	// The transaction exists, and is aborted. Without one, the client's next statements would commit one by one.
-	if stopping := e.txns.Stopping(ctx); err == nil && stopping != nil {
-		defer t.FailNext(stopping)
-	}
 	if err != nil {
 		return nil, err
 	}
+	// A refused transaction exists, and is aborted. Without one, the client's next statements would commit one by one.
+	defer e.txns.RefuseIfStopping(ctx, t)
 	if err := t.SetIsolation(ctx, e.sessions.OwnSettings(ctx, in).DefaultIsolation); err != nil {
 		t.Rollback()
 		return nil, err

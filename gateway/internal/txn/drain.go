@@ -16,7 +16,7 @@ const (
 	drainPoll      = 10 * time.Millisecond
 )
 
-// Drain makes Stopping fail. It returns when the admitted requests and the clients' transactions have ended, or ctx does.
+// Drain refuses new transactions. It returns when the admitted requests and the clients' transactions have ended, or ctx does.
 func (m *Manager) Drain(ctx context.Context) {
 	m.draining.Store(true)
 	for ctx.Err() == nil && (m.admitted.Load() > 0 || slices.ContainsFunc(m.transactions(), (*Transaction).worthWaiting)) {
@@ -27,27 +27,50 @@ func (m *Manager) Drain(ctx context.Context) {
 // Draining reports whether Drain was called.
 func (m *Manager) Draining() bool { return m.draining.Load() }
 
-type admittedKey struct{}
+// request is what Admit has let in. One goroutine runs it.
+type request struct {
+	late  bool           // it came after Drain, to end an open transaction
+	begun []*Transaction // by a late one
+}
+
+type requestKey struct{}
 
 // Admit begins a request that a stop must not cut in two: a script, or a write whose result takes a
 // second call. It is refused as a whole, or not at all. open is the client's transaction, or nil.
-// The caller calls done when the request has ended.
+// The caller calls done when the request has ended. Calls may nest.
 func (m *Manager) Admit(ctx context.Context, open *Transaction) (_ context.Context, done func(), err error) {
-	m.admitted.Add(1) // First, so that Drain sees every request that has not seen it.
-	done = func() { m.admitted.Add(-1) }
-	if err := m.Stopping(ctx); err != nil && open == nil {
-		done()
-		return nil, nil, err
+	if ctx.Value(requestKey{}) != nil {
+		return ctx, func() {}, nil
 	}
-	return context.WithValue(ctx, admittedKey{}, true), done, nil
+	m.admitted.Add(1) // First, so that Drain sees every request that has not seen it.
+	r := &request{late: m.Draining()}
+	done = func() {
+		for _, t := range r.begun {
+			if !t.Ended() {
+				t.FailNext(errStopping())
+			}
+		}
+		m.admitted.Add(-1)
+	}
+	if r.late && open == nil {
+		done()
+		return nil, nil, errStopping()
+	}
+	return context.WithValue(ctx, requestKey{}, r), done, nil
 }
 
-// Stopping returns the refusal of a client's new transaction once Drain was called. It returns
-// nil before that, and within an admitted request.
-func (m *Manager) Stopping(ctx context.Context) error {
-	if !m.Draining() || ctx.Value(admittedKey{}) != nil {
-		return nil
+// RefuseIfStopping aborts a client's new transaction once Drain was called. One that an admitted
+// request has begun lasts at least as long as that.
+func (m *Manager) RefuseIfStopping(ctx context.Context, t *Transaction) {
+	switch r, admitted := ctx.Value(requestKey{}).(*request); {
+	case admitted && r.late:
+		r.begun = append(r.begun, t)
+	case !admitted && m.Draining():
+		t.FailNext(errStopping())
 	}
+}
+
+func errStopping() error {
 	return sqlstate.New(sqlstate.CannotConnectNow, "the gateway is stopping, and begins no transaction").
 		WithHint("Connect to another gateway, and run the transaction there.")
 }
