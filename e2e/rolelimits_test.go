@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -300,6 +301,28 @@ func TestWaitForALockFreesTheSlot(t *testing.T) {
 		harness.NoError(t, <-waiter)
 	}
 	harness.ExpectRows(t, g.bob, "SELECT v FROM s.t WHERE id <= 2 ORDER BY id", "abb", "c")
+}
+
+func TestWaitForTheTransactionsTurnFreesTheSlot(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--admission-wait", "10m")
+	harness.MustExec(t, g.ann, "GRANT pg_all_access TO bob; ALTER ROLE bob SET max_concurrent_queries = 1")
+	harness.MustExec(t, g.ann, "BEGIN; SELECT id FROM s.t WHERE id = 1 FOR UPDATE")
+	tx, err := g.flight.BeginTransaction(g.ctx)
+	harness.NoError(t, err)
+	watcher, ended := g.dial("ann"), make(chan error, 2)
+	for i, state := range []string{"1,1", "2,1"} {
+		go func() {
+			_, err := tx.ExecuteUpdate(g.ctx, fmt.Sprintf("UPDATE s.t SET v = 'new' WHERE id = %d", i+1))
+			ended <- err
+		}()
+		harness.Until(t, watcher, `SELECT count(*), (SELECT count(*) FROM skein.transactions WHERE state = 'waiting')
+			FROM skein.queries WHERE user_name = 'bob'`, state)
+	}
+	harness.ExpectRows(t, g.bob, "SELECT 1", "1")
+	harness.MustExec(t, g.ann, "ROLLBACK")
+	harness.NoError(t, errors.Join(<-ended, <-ended, tx.Commit(g.ctx)))
+	harness.ExpectRows(t, g.bob, "SELECT count(*) FROM s.t WHERE v = 'new'", "2")
 }
 
 func TestQueuedQueryCanBePolledAndIsNotIdle(t *testing.T) {

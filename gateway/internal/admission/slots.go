@@ -21,7 +21,7 @@ type Slots struct {
 }
 
 type userSlots struct {
-	limit   int64 // as the latest statement knew it; 0 is none
+	limit   session.Limit // as the latest statement knew it
 	running int64
 	waiting []chan struct{} // each is closed with its slot taken
 }
@@ -36,7 +36,7 @@ func newSlots(limits Limits) *Slots {
 func (s *Slots) Take(ctx context.Context, user string, limit session.Limit) error {
 	s.mu.Lock()
 	u := s.user(user)
-	u.limit = limit.Value
+	u.limit = limit
 	if u.admit(); u.free() {
 		u.running++
 		s.mu.Unlock()
@@ -94,6 +94,16 @@ func (s *Slots) Release(user string) {
 	}
 }
 
+// latestLimit returns the limit that the user's latest statement knew, or old if none runs.
+func (s *Slots) latestLimit(user string, old session.Limit) session.Limit {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if u := s.users[user]; u != nil {
+		return u.limit
+	}
+	return old
+}
+
 func (s *Slots) user(name string) *userSlots {
 	u := s.users[name]
 	if u == nil {
@@ -103,7 +113,7 @@ func (s *Slots) user(name string) *userSlots {
 	return u
 }
 
-func (u *userSlots) free() bool { return u.limit == 0 || u.running < u.limit }
+func (u *userSlots) free() bool { return u.limit.Value == 0 || u.running < u.limit.Value }
 
 func (u *userSlots) admit() {
 	for len(u.waiting) > 0 && u.free() {

@@ -49,3 +49,27 @@ func TestSlotsQueueInOrderWithinTheirBounds(t *testing.T) {
 		}
 	})
 }
+
+func TestPausedStatementQueuesUnderTheLatestLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := smallLedger(3).Users
+		ctx, release, err := s.Admit(t.Context(), "ann", session.Limit{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		Pause(ctx)
+		if err := s.Take(t.Context(), "ann", session.Limit{Value: 1}); err != nil {
+			t.Fatal(err)
+		}
+		if err := Resume(ctx); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
+			t.Errorf("beside another statement: %v", err)
+		}
+		s.Release("ann")
+		if err := Resume(ctx); err != nil {
+			t.Error(err)
+		}
+		if release(); len(s.users) != 0 {
+			t.Errorf("%d users are left", len(s.users))
+		}
+	})
+}

@@ -49,7 +49,7 @@ func Resume(ctx context.Context) error {
 	if slot.held || slot.done {
 		return nil
 	}
-	err := slot.slots.Take(ctx, slot.user, slot.limit)
+	err := slot.slots.Take(ctx, slot.user, slot.slots.latestLimit(slot.user, slot.limit))
 	slot.held = err == nil
 	return err
 }

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -94,9 +95,18 @@ func claimValues(table *catalog.Table, values constraint.UniqueKeys, wanted clai
 	}
 }
 
-// lock waits for the locks of a statement, and reports its conflicts. It goes through the
-// tablets in order, so that single statements do not deadlock.
+// lock waits for the locks of a statement, and reports its conflicts. A statement that goes on
+// afterwards has its slot again.
 func (t *Transaction) lock(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) error {
+	err := t.lockTablets(ctx, table, how, wanted)
+	if err != nil && (sqlstate.CodeOf(err) == sqlstate.LockNotAvailable || ctx.Err() != nil) {
+		return err
+	}
+	return cmp.Or(admission.Resume(ctx), err)
+}
+
+// lockTablets goes through the tablets in order, so that single statements do not deadlock.
+func (t *Transaction) lockTablets(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) error {
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -181,7 +191,7 @@ func (t *Transaction) requestLocks(ctx context.Context, request *pb.LockRequest)
 		case err == nil && (response.GetOutcome() != pb.LockResponse_BUSY || request.GetMode() != pb.LockRequest_WAIT):
 			c.Observe(response.GetClock())
 			response.Contended = response.GetContended() || waited && request.GetMode() == pb.LockRequest_WAIT
-			return response, admission.Resume(ctx)
+			return response, nil
 		case err == nil:
 			admission.Pause(ctx)
 			failures, waited = 0, true

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
@@ -183,10 +184,15 @@ func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error)
 	}
 	select {
 	case t.turn <- struct{}{}:
-		defer func() { <-t.turn }()
-	case <-ctx.Done():
-		return retry.Cause(ctx, ctx.Err())
+	default:
+		admission.Pause(ctx) // The statement that has the turn may need the slot.
+		select {
+		case t.turn <- struct{}{}:
+		case <-ctx.Done():
+			return retry.Cause(ctx, ctx.Err())
+		}
 	}
+	defer func() { <-t.turn }()
 	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, turnKey{}, t))
 	defer cancel(nil)
 	t.mu.Lock()
@@ -194,6 +200,9 @@ func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error)
 	t.cancel, t.writing = cancel, time.Now()
 	t.mu.Unlock()
 	defer t.update(func() { t.cancel, t.blocked = nil, false })
+	if err == nil {
+		err = retry.Cause(ctx, admission.Resume(ctx))
+	}
 	if err != nil {
 		return err
 	}
