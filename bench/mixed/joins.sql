@@ -13,4 +13,5 @@ SELECT count(*) FROM ledger WHERE entry_id >= ALL (SELECT low FROM batches);
 -- none_later
 SELECT count(*) FROM ledger l WHERE entry_id % 8 = 0 AND NOT EXISTS (SELECT 1 FROM batches b WHERE b.low > l.entry_id);
 -- unnest_last
-SELECT area, count(*) FROM posts p, topics t, unnest(p.topics) AS u(id) WHERE t.topic_id = u.id AND post_id % 500 = 0 GROUP BY area;
+WITH p AS MATERIALIZED (SELECT topics FROM posts WHERE post_id % 1000 = 0)
+SELECT area, count(*) FROM p, topics t, unnest(p.topics) AS u(id) WHERE t.topic_id = u.id GROUP BY area;
