@@ -62,6 +62,9 @@ func keyColumnText(dt arrow.DataType, key []byte) (string, []byte, error) {
 		if err != nil {
 			return "", nil, err
 		}
+		if enum, ok := dt.(*coltype.EnumType); ok {
+			return string(enum.AppendLabel(nil, raw)), rest, nil
+		}
 		if dt.ID() == arrow.STRING && utf8.Valid(raw) {
 			return string(raw), rest, nil
 		}
@@ -230,7 +233,7 @@ func KeyValue(dt arrow.DataType, key []byte) any {
 		switch {
 		case err != nil || len(rest) > 0:
 			return nil
-		case dt.ID() == arrow.STRING:
+		case dt.ID() == arrow.STRING, coltype.IsEnum(dt):
 			return string(raw)
 		}
 		return append([]byte{}, raw...)

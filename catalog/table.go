@@ -301,7 +301,7 @@ type columnJSON struct {
 // MarshalJSON spells the type as SQL.
 func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
-		c.Name, TypeName(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
+		c.Name, TypeDefinition(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
 		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added, c.NumericRules,
 	})
 }
@@ -312,7 +312,7 @@ func (c *Column) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &j); err != nil {
 		return err
 	}
-	dt, err := ParseType(j.Type)
+	dt, err := ParseTypeDefinition(j.Type)
 	if err != nil {
 		return fmt.Errorf("column %q: %w", j.Name, err)
 	}

@@ -68,9 +68,13 @@ var timestampDigits = map[arrow.TimeUnit]int{
 // structPrefix begins the name of a struct's type, which goes on with its fields.
 const structPrefix = "struct<"
 
-// TypeName spells a type as SQL; ParseType reads it back.
-func TypeName(dt arrow.DataType) string {
+// TypeName spells a type as SQL; ParseType reads it back, unless it has an enum type.
+func TypeName(dt arrow.DataType) string { return spellType(dt, enumName) }
+
+func spellType(dt arrow.DataType, enum func(*coltype.EnumType) string) string {
 	switch t := dt.(type) {
+	case *coltype.EnumType:
+		return enum(t)
 	case *arrow.Decimal128Type:
 		return fmt.Sprintf("decimal(%d,%d)", t.Precision, t.Scale)
 	case *arrow.Decimal64Type:
@@ -86,11 +90,11 @@ func TypeName(dt arrow.DataType) string {
 			return "uuid"
 		}
 	case *arrow.ListType:
-		return TypeName(t.Elem()) + "[]"
+		return spellType(t.Elem(), enum) + "[]"
 	case *arrow.StructType:
 		parts := make([]string, t.NumFields())
 		for i, f := range t.Fields() {
-			parts[i] = QuoteIdent(f.Name) + " " + TypeName(f.Type)
+			parts[i] = QuoteIdent(f.Name) + " " + spellType(f.Type, enum)
 		}
 		return structPrefix + strings.Join(parts, ", ") + ">"
 	}
@@ -124,16 +128,21 @@ func TypeName(dt arrow.DataType) string {
 }
 
 // ParseType reads a type as TypeName spells it.
-func ParseType(s string) (arrow.DataType, error) {
+func ParseType(s string) (arrow.DataType, error) { return parseType(s, false) }
+
+func parseType(s string, enums bool) (arrow.DataType, error) {
 	if elem, ok := strings.CutSuffix(s, "[]"); ok {
-		dt, err := ParseType(elem)
+		dt, err := parseType(elem, enums)
 		if err != nil {
 			return nil, err
 		}
 		return arrow.ListOf(dt), nil
 	}
 	if fields, ok := strings.CutPrefix(s, structPrefix); ok {
-		return parseStruct(fields)
+		return parseStruct(fields, enums)
+	}
+	if definition, ok := strings.CutPrefix(s, enumPrefix); ok && enums {
+		return parseEnum(definition)
 	}
 	switch s {
 	case "boolean":
@@ -184,7 +193,7 @@ func ParseType(s string) (arrow.DataType, error) {
 
 // parseStruct reads the fields of a struct and the bracket that ends them, as in
 // `a integer, "B c" text[]>`.
-func parseStruct(s string) (arrow.DataType, error) {
+func parseStruct(s string, enums bool) (arrow.DataType, error) {
 	var fields []arrow.Field
 	for rest := s; rest != ">"; {
 		name, after, ok := cutIdent(rest)
@@ -192,7 +201,7 @@ func parseStruct(s string) (arrow.DataType, error) {
 		if !ok || end < 0 {
 			return nil, fmt.Errorf("unknown type %q", structPrefix+s)
 		}
-		dt, err := ParseType(after[:end])
+		dt, err := parseType(after[:end], enums)
 		if err != nil {
 			return nil, err
 		}

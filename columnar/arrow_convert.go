@@ -213,7 +213,7 @@ func represent(v *Vector, want arrow.DataType) (*Vector, error) {
 		return representDecimal(v, w, w.Precision, w.Scale, mismatch)
 	case *arrow.TimestampType:
 		return representTimestamp(v, w, mismatch)
-	case *coltype.JSONType: // the text is not validated: a client's data needs a cast
+	case *coltype.JSONType, *coltype.EnumType: // the text is not validated: a client's data needs a cast
 		if v.Type.ID() == arrow.STRING {
 			out := *v
 			if out.Type = want; v.Dict != nil {

@@ -51,6 +51,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if err != nil {
 		return nil, err
 	}
+	returnLabels(bound)
 	return &Bound{Statement: bound, Params: b.Types.ParamTypes(), uses: b.Types.ParamUses(), limits: b.Limits, openFrames: b.Scalar.OpenFrames, zone: session.Zone, clock: b.Scalar.Clock}, nil
 }
 

@@ -214,7 +214,7 @@ func literalFits(dt arrow.DataType, l *pb.Literal) bool {
 	case *pb.Literal_DecimalValue:
 		return dt.ID() == arrow.DECIMAL64 || dt.ID() == arrow.DECIMAL128
 	case *pb.Literal_TextValue:
-		return coltype.IsUTF8(dt)
+		return coltype.IsUTF8(dt) || coltype.IsEnum(dt)
 	case *pb.Literal_BytesValue:
 		return dt.ID() == arrow.BINARY || layout == coltype.FixedBytes || coltype.IsNested(dt)
 	case *pb.Literal_IntervalValue:

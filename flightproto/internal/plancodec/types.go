@@ -17,7 +17,7 @@ func EncodeType(dt arrow.DataType) (*pb.Type, error) {
 	if dt == nil {
 		return nil, fmt.Errorf("encoding a missing type")
 	}
-	t := &pb.Type{Name: catalog.TypeName(dt), Physical: dt.ID() == arrow.DECIMAL64}
+	t := &pb.Type{Name: catalog.TypeDefinition(dt), Physical: dt.ID() == arrow.DECIMAL64}
 	back, err := DecodeType(t)
 	if err != nil || !arrow.TypeEqual(back, dt) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "values of type %s cannot be sent between nodes", dt)
@@ -27,7 +27,7 @@ func EncodeType(dt arrow.DataType) (*pb.Type, error) {
 
 // DecodeType reverses EncodeType.
 func DecodeType(t *pb.Type) (arrow.DataType, error) {
-	dt, err := catalog.ParseType(t.GetName())
+	dt, err := catalog.ParseTypeDefinition(t.GetName())
 	if err != nil {
 		return nil, wire.Malformed("%v", err)
 	}

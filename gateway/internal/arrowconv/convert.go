@@ -62,7 +62,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		}
 		// A restore sends stored documents. Functions can build some that the parser's limits refuse.
 		if to := t.Columns[at].Type; staging.IsSchema(t.Schema) && arrow.TypeEqual(dt, coltype.StorageType(to)) {
-			dt = to
+			dt = coltype.LabelType(to)
 		}
 		if _, ok := sources[f.Name]; ok {
 			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q is sent more than once", f.Name)

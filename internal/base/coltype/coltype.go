@@ -70,7 +70,7 @@ var descriptors = [256]Descriptor{
 	arrow.FIXED_SIZE_BINARY:       {FixedBytes, 0, bytes.Compare}, // Of fills in the width
 	arrow.STRING:                  {Bytes, 0, bytes.Compare},
 	arrow.BINARY:                  {Bytes, 0, bytes.Compare},
-	arrow.EXTENSION:               {Bytes, 0, bytes.Compare}, // JSON and JSONB; Of fills in the order of JSONB
+	arrow.EXTENSION:               {Bytes, 0, bytes.Compare}, // JSON, JSONB and enums; Of fills in the order of JSONB
 	arrow.LIST:                    {Layout: List},
 	arrow.STRUCT:                  {Layout: Struct},
 }

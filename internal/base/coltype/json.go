@@ -51,21 +51,26 @@ func IsJSON(dt arrow.DataType) bool { return dt == JSON || dt == JSONB }
 func IsUTF8(dt arrow.DataType) bool { return dt.ID() == arrow.STRING || IsJSON(dt) }
 
 // HasJSON reports whether dt is a JSON type or contains one.
-func HasJSON(dt arrow.DataType) bool {
+func HasJSON(dt arrow.DataType) bool { return contains(dt, IsJSON) }
+
+// contains reports whether test holds for a scalar type in dt.
+func contains(dt arrow.DataType, test func(arrow.DataType) bool) bool {
 	switch t := dt.(type) {
 	case *arrow.ListType:
-		return HasJSON(t.Elem())
+		return contains(t.Elem(), test)
 	case *arrow.DictionaryType:
-		return HasJSON(t.ValueType)
+		return contains(t.ValueType, test)
 	case *arrow.StructType:
-		return slices.ContainsFunc(t.Fields(), func(f arrow.Field) bool { return HasJSON(f.Type) })
+		return slices.ContainsFunc(t.Fields(), func(f arrow.Field) bool { return contains(f.Type, test) })
 	}
-	return IsJSON(dt)
+	return test(dt)
 }
 
-// StorageType returns dt with utf8 in place of each JSON type.
+func isExtension(dt arrow.DataType) bool { return IsJSON(dt) || IsEnum(dt) }
+
+// StorageType returns dt with utf8 in place of each JSON or enum type.
 func StorageType(dt arrow.DataType) arrow.DataType {
-	if !HasJSON(dt) {
+	if !contains(dt, isExtension) {
 		return dt
 	}
 	switch t := dt.(type) {
@@ -82,7 +87,7 @@ func StorageType(dt arrow.DataType) arrow.DataType {
 // StorageSchema applies StorageType to each field. It returns s itself if none changes.
 func StorageSchema(s *arrow.Schema) *arrow.Schema {
 	for i := range s.NumFields() {
-		if HasJSON(s.Field(i).Type) {
+		if contains(s.Field(i).Type, isExtension) {
 			metadata := s.Metadata()
 			return arrow.NewSchema(storageFields(s.Fields()), &metadata)
 		}

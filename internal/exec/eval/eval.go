@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -266,6 +267,7 @@ func (c *compiler) cast(x *planner.Cast) (node, error) {
 	if from.ID() == arrow.NULL {
 		return n, nil // without a kernel the result is NULL
 	}
+	n.fn.Total = coltype.IsEnum(from)
 	if n.fn.Kernel, err = casts.Kernel(from, to); err != nil {
 		return nil, err
 	}

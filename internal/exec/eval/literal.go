@@ -56,7 +56,7 @@ func literalBytes(value any, dt arrow.DataType) ([]byte, bool) {
 			return columnar.Bytes([]i128.Int{wide}), true
 		}
 	case string:
-		return []byte(x), coltype.IsUTF8(dt)
+		return []byte(x), coltype.IsUTF8(dt) || coltype.IsEnum(dt)
 	case []byte:
 		if dt.ID() == arrow.FIXED_SIZE_BINARY {
 			return x, len(x) == columnar.Width(dt)

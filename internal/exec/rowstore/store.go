@@ -221,7 +221,7 @@ func NewColumn(dt arrow.DataType, acct *mem.Account) (*Column, error) {
 	}
 	var kids []arrow.DataType
 	switch t := dt.(type) {
-	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType:
+	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType:
 	case *arrow.ListType:
 		kids = append(kids, t.Elem())
 	case *arrow.StructType:

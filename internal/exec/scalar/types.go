@@ -33,6 +33,7 @@ const (
 	UUID
 	JSON
 	JSONB
+	Enum
 	List
 	Struct
 
@@ -53,7 +54,7 @@ var kindNames = [...]string{
 	Unknown: "unknown", Bool: "boolean", Int2: "smallint", Int4: "integer", Int8: "bigint",
 	Real: "real", Double: "double precision", Decimal: "decimal", Text: "text", Bytea: "bytea",
 	Date: "date", Time: "time", Timestamp: "timestamp", TimestampTZ: "timestamptz",
-	Interval: "interval", UUID: "uuid", JSON: "json", JSONB: "jsonb", List: "array", Struct: "struct",
+	Interval: "interval", UUID: "uuid", JSON: "json", JSONB: "jsonb", Enum: "enum", List: "array", Struct: "struct",
 	Number: "number", Same: "any", Compared: "any", Any: "any", Printable: "any",
 }
 
@@ -96,6 +97,9 @@ func KindOf(dt arrow.DataType) Kind {
 	case arrow.FIXED_SIZE_BINARY:
 		return UUID
 	case arrow.EXTENSION:
+		if coltype.IsEnum(dt) {
+			return Enum
+		}
 		if dt == catalog.JSONB {
 			return JSONB
 		}

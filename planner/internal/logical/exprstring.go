@@ -197,6 +197,9 @@ func (e *Literal) String() string {
 		}
 		return v.BigInt().String()
 	case string:
+		if enum, ok := e.DataType.(*coltype.EnumType); ok {
+			v = string(enum.AppendLabel(nil, []byte(v)))
+		}
 		return quote(v)
 	case []byte:
 		if coltype.IsNested(e.DataType) {

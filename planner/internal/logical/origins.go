@@ -1,6 +1,9 @@
 package logical
 
-import "skein/catalog"
+import (
+	"skein/catalog"
+	"skein/internal/base/coltype"
+)
 
 // Origin is the table column that an output column of a plan passes on
 // unchanged. Table is nil where it is computed.
@@ -53,7 +56,20 @@ func origins(n Node, commons map[CommonID][]Origin) []Origin {
 	for i, c := range passed {
 		if c != Computed {
 			out[i] = in[c]
+		} else if p, ok := n.(*Project); ok {
+			if column := labelsOf(p.Exprs[i]); column != nil {
+				out[i] = in[column.Index]
+			}
 		}
 	}
 	return out
+}
+
+// labelsOf returns the enum column that e casts to its labels, or nil. Clients get every
+// enum column that way.
+func labelsOf(e Expr) (column *Column) {
+	if cast, ok := e.(*Cast); ok && coltype.HasEnum(cast.Arg.Type()) {
+		column, _ = cast.Arg.(*Column)
+	}
+	return column
 }

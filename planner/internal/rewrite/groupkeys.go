@@ -66,7 +66,7 @@ func dearestFirst(columns []int, fields []arrow.Field) []int {
 // carried reports whether ANY_VALUE keeps values of a type.
 func carried(dt arrow.DataType) bool {
 	switch catalog.PhysicalType(dt).(type) {
-	case *arrow.BooleanType, *arrow.StringType, *arrow.BinaryType, *coltype.JSONType:
+	case *arrow.BooleanType, *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType:
 		return true
 	case arrow.NestedType:
 		return false

@@ -20,6 +20,8 @@ func formatColumn(c *catalog.Column) string {
 	out := QuoteIdent(c.Name) + " " + ColumnType(c)
 	if leaf, _ := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT {
 		out = QuoteIdent(c.Name) + " " + sqltype.FormatStruct(c.Type)
+	} else if coltype.IsEnum(leaf) {
+		out = QuoteIdent(c.Name) + " " + catalog.QualifiedTypeName(c.Type)
 	}
 	if !c.Nullable {
 		out += " NOT NULL"

@@ -202,13 +202,18 @@ func FormatLiteral(l *planner.Literal) string {
 	if f, ok := l.Value.(float64); ok && (math.IsNaN(f) || math.IsInf(f, 0) || f == 0 && math.Signbit(f)) {
 		return Quote(fmt.Sprint(f)) // no numeric constant has these values
 	}
-	if leaf, _ := coltype.Leaf(l.DataType); l.Value == nil || leaf.ID() != arrow.STRUCT {
+	leaf, dims := coltype.Leaf(l.DataType)
+	labels := dims > 0 && coltype.IsEnum(leaf)
+	if l.Value == nil || leaf.ID() != arrow.STRUCT && !labels {
 		return l.String()
 	}
 	// String names the type of an array of structs in a form that the grammar lacks.
 	var items []string
 	for _, part := range l.Parts() {
 		items = append(items, FormatLiteral(part))
+	}
+	if labels { // The text outlives the type's name.
+		return "array[" + strings.Join(items, ", ") + "]::text" + strings.Repeat("[]", dims)
 	}
 	if l.DataType.ID() == arrow.STRUCT {
 		return "row(" + strings.Join(items, ", ") + ")"

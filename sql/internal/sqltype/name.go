@@ -94,6 +94,13 @@ var foreignTypes = []string{
 	"daterange", "tsrange", "tstzrange", "hstore", "citext", "geometry", "vector", "record", "void", "any", "pg_lsn",
 }
 
+// IsBuiltIn reports whether a name without a schema always means a type of the system.
+func IsBuiltIn(name string) bool {
+	_, scalar := typeNames(name)
+	return scalar || slices.Contains(knownTypeNames, name) ||
+		slices.Contains([]string{"struct", "unknown", "serial", "bigserial", "smallserial", "serial2", "serial4", "serial8"}, name)
+}
+
 // Resolve returns the type that t names.
 func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if err := r.OnlyFields(t, "names", "typmods", "typemod", "array_bounds"); err != nil {
@@ -105,6 +112,16 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	parts := syntax.Strings(t.Names)
 	name := parts[len(parts)-1]
 	system := len(parts) == 2 && parts[0] == "pg_catalog"
+	if r.FindType != nil && !system && (len(parts) > 1 || !IsBuiltIn(name)) {
+		switch dt, err := r.FindType(parts, t.Location); {
+		case err != nil:
+			return Type{}, r.WithLocation(err, t.Location)
+		case dt != nil && len(t.Typmods) > 0:
+			return Type{}, r.ErrorAt(sqlstate.SyntaxError, t.Location, "type %s takes no modifier", catalog.TypeName(dt))
+		case dt != nil:
+			return Type{DataType: dt}, nil
+		}
+	}
 	if len(parts) > 1 && !system {
 		return Type{}, r.ErrorAt(sqlstate.UndefinedObject, t.Location, "type %q does not exist", strings.Join(parts, "."))
 	}

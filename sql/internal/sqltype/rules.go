@@ -140,6 +140,8 @@ func Assignable(from, to arrow.DataType) bool {
 		return true
 	case coltype.IsJSON(to): // drivers send JSON as text
 		return coltype.IsUTF8(from)
+	case coltype.IsEnum(to):
+		return IsText(from)
 	case coltype.IsNested(to):
 		return coltype.PartsMatch(from, to, Assignable)
 	case IsText(to):

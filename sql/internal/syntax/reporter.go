@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/agnivade/levenshtein"
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/planner"
 	"skein/sql/parse"
@@ -15,6 +16,10 @@ import (
 // location of each bound expression. A location is a byte offset from the syntax tree,
 // or -1 if unknown.
 type Reporter struct {
+	// FindType returns the user-defined type that a name in the statement means, or nil.
+	// The function itself is nil where no such types are known.
+	FindType func(name []string, location int32) (arrow.DataType, error)
+
 	stmt *parse.Statement
 	loc  map[planner.Expr]int32
 }
@@ -31,6 +36,7 @@ func (r *Reporter) Statement() *parse.Statement { return r.stmt }
 func (r *Reporter) Enter(stmt *parse.Statement) (leave func()) {
 	outer := *r
 	*r = *NewReporter(stmt)
+	r.FindType = outer.FindType
 	return func() { *r = outer }
 }
 

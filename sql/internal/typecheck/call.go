@@ -37,6 +37,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		}
 		return c.call(resolve, args, location)
 	}
+	if coltype.IsJSON(signature.Result) && slices.ContainsFunc(types, coltype.HasEnum) {
+		return c.call(resolve, Labels(args), location)
+	}
 	if typed := c.withOwnDigits(args, signature.Args); typed != nil {
 		return c.call(resolve, typed, location)
 	}

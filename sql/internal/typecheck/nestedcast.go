@@ -54,7 +54,9 @@ func constantText(e planner.Expr) (text string, ok bool) {
 	case *untyped:
 		return x.text, !x.Nullable()
 	case *planner.Literal:
-		text, ok = x.Value.(string)
+		if !coltype.IsEnum(x.DataType) {
+			text, ok = x.Value.(string)
+		}
 	}
 	return text, ok
 }

@@ -38,7 +38,7 @@ type Patch struct {
 func encodeColumns(table *catalog.Table, changed []int, missing func(column int) *columnar.Vector) ([]byte, error) {
 	b := binary.AppendUvarint([]byte{version}, uint64(len(table.Columns)))
 	for i, c := range table.Columns {
-		b = wire.AppendString(binary.AppendUvarint(b, uint64(table.ColumnID(i))), catalog.TypeName(c.Type))
+		b = wire.AppendString(binary.AppendUvarint(b, uint64(table.ColumnID(i))), catalog.TypeDefinition(c.Type))
 		if slices.Contains(changed, i) {
 			b = append(b, 1)
 			continue
@@ -99,7 +99,7 @@ func Decode(encoded []byte) (*Patch, error) {
 func (p *Patch) readColumns(r *wire.Reader) error {
 	for range r.Count(uint64(r.Len())) {
 		id := r.Count(math.MaxInt32)
-		dt, err := catalog.ParseType(r.Text())
+		dt, err := catalog.ParseTypeDefinition(r.Text())
 		if err != nil {
 			return err
 		}

@@ -209,7 +209,7 @@ func boundValue(dt arrow.DataType, key []byte, exact bool) any {
 	if len(key) < 2 || bytes.IndexByte(key, 0) >= 0 {
 		return nil // an escape may have been cut
 	}
-	if dt.ID() == arrow.STRING {
+	if dt.ID() == arrow.STRING || coltype.IsEnum(dt) {
 		return string(key[1:])
 	}
 	return bytes.Clone(key[1:])

@@ -24,7 +24,7 @@ func CanCast(from, to arrow.DataType, explicit bool) bool {
 	if f == scalar.List || f == scalar.Struct || t == scalar.List || t == scalar.Struct {
 		return false
 	}
-	if _, ok := scalar.ImplicitCost(f, t); ok || (f == t && f != scalar.None) {
+	if _, ok := scalar.ImplicitCost(f, t); ok || (f == t && f != scalar.None && f != scalar.Enum) {
 		return true
 	}
 	return explicit && castable(f, t)
@@ -53,6 +53,8 @@ func castable(f, t scalar.Kind) bool {
 	switch {
 	case f == scalar.None || t == scalar.None || f >= scalar.List || t >= scalar.List:
 		return false
+	case f == scalar.Enum:
+		return t == scalar.Text
 	case f == t, f == scalar.Text, t == scalar.Text, f.IsNumber() && t.IsNumber(), scalar.IsDatetime(f) && scalar.IsDatetime(t):
 		return true
 	case f == scalar.Bool:

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
@@ -67,6 +68,9 @@ func Appender(dt arrow.DataType) func(dst []byte, v *columnar.Vector, i int) []b
 		return func(dst []byte, v *columnar.Vector, i int) []byte { return appendDecimal(dst, kernel.WideAt(v, i), s) }
 	case scalar.Text, scalar.JSON, scalar.JSONB:
 		return func(dst []byte, v *columnar.Vector, i int) []byte { return append(dst, v.BytesAt(i)...) }
+	case scalar.Enum:
+		enum := dt.(*coltype.EnumType)
+		return func(dst []byte, v *columnar.Vector, i int) []byte { return enum.AppendLabel(dst, v.BytesAt(i)) }
 	case scalar.Bytea:
 		return func(dst []byte, v *columnar.Vector, i int) []byte {
 			return hex.AppendEncode(append(dst, `\x`...), v.BytesAt(i))

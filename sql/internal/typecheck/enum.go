@@ -1,0 +1,19 @@
+package typecheck
+
+import (
+	"slices"
+
+	"skein/internal/base/coltype"
+	"skein/planner"
+)
+
+// Labels returns a copy of exprs in which every enum value is cast to its label.
+func Labels(exprs []planner.Expr) []planner.Expr {
+	exprs = slices.Clone(exprs)
+	for i, e := range exprs {
+		if coltype.HasEnum(e.Type()) {
+			exprs[i] = &planner.Cast{Arg: e, DataType: coltype.LabelType(e.Type())}
+		}
+	}
+	return exprs
+}
