@@ -5,6 +5,7 @@ import (
 	_ "skein/internal/exec/scalar/arrayfn"
 	_ "skein/internal/exec/scalar/hashfn"
 	_ "skein/internal/exec/scalar/jsonfn"
+	_ "skein/internal/exec/scalar/listfn"
 	_ "skein/internal/exec/scalar/mathfn"
 	_ "skein/internal/exec/scalar/operators"
 	_ "skein/internal/exec/scalar/regexfn"

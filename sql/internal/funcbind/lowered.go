@@ -25,6 +25,8 @@ func (b *Binder) loweredCall(name string, args []planner.Expr, location int32) (
 			return nil, err
 		}
 		return b.types.Call("coalesce", args, location)
+	case (name == "list_aggregate" || name == "list_aggr") && n > 1:
+		return b.listAggregate(args, location)
 	case name == "if" && n == 3:
 		return b.ifCall(args, location)
 	case name == "pg_typeof" && n == 1:

@@ -120,7 +120,7 @@ func (c *Checker) RealList(subject planner.Expr, list []planner.Expr) (planner.E
 // realSearch rounds the number that a function searches in an array of REAL.
 func (c *Checker) realSearch(name string, args []planner.Expr) (_ []planner.Expr, err error) {
 	switch name {
-	case "array_position", "array_positions", "array_remove", "array_replace":
+	case "array_position", "array_positions", "array_remove", "array_replace", "contains", "list_contains", "list_position":
 		if leaf, _ := coltype.Leaf(args[0].Type()); leaf.ID() == arrow.FLOAT32 && isExactNumber(args[1].Type()) {
 			args = slices.Clone(args)
 			args[1], err = c.Convert(args[1], catalog.Real)

@@ -26,12 +26,13 @@ func init() {
 
 // formatter expands the template of one row.
 type formatter struct {
-	args   []*columnar.Vector
-	row    int
-	rest   []byte // unread part of the template
-	last   int    // number of the argument used last
-	err    error
-	quoted []byte // scratch
+	name    string // of the function
+	args    []*columnar.Vector
+	row     int
+	rest    []byte // unread part of the template
+	last    int    // number of the argument used last
+	err     error
+	scratch []byte
 }
 
 func makeFormat(*kernel.CallSite) (kernel.Func, error) {
@@ -43,13 +44,14 @@ func makeFormat(*kernel.CallSite) (kernel.Func, error) {
 				columnar.ClearBit(valid, i)
 				return dst, nil
 			}
-			s = formatter{args: f.Args, row: i, rest: f.Args[0].BytesAt(i), quoted: s.quoted}
-			return s.expand(f, dst)
+			s = formatter{name: "format", args: f.Args, row: i, rest: f.Args[0].BytesAt(i), scratch: s.scratch}
+			return s.expand(f, dst, s.specifier)
 		})
 	}, nil
 }
 
-func (s *formatter) expand(f *kernel.Frame, dst []byte) ([]byte, error) {
+// expand appends the result. specifier reads what follows a percent sign. A negative width aligns to the left.
+func (s *formatter) expand(f *kernel.Frame, dst []byte, specifier func() (value []byte, width int)) ([]byte, error) {
 	for start := len(dst); ; {
 		plain, rest, found := bytes.Cut(s.rest, []byte{'%'})
 		if dst, s.rest = append(dst, plain...), rest; !found {
@@ -59,10 +61,10 @@ func (s *formatter) expand(f *kernel.Frame, dst []byte) ([]byte, error) {
 			dst = append(dst, '%')
 			continue
 		}
-		value, width := s.specifier()
+		value, width := specifier()
 		padding := max(0, max(width, -width)-countRunes(value))
 		if len(dst)-start+len(value)+padding > mem.MaxText {
-			return dst, scalar.TooLong("format")
+			return dst, scalar.TooLong(s.name)
 		}
 		if s.err == nil {
 			dst, s.err = f.Grow(dst, len(value)+padding)
@@ -79,7 +81,7 @@ func (s *formatter) expand(f *kernel.Frame, dst []byte) ([]byte, error) {
 }
 
 func (s *formatter) fail(code sqlstate.Code, problem string) {
-	s.err = cmp.Or(s.err, error(sqlstate.New(code, "format: %s", problem)))
+	s.err = cmp.Or(s.err, error(sqlstate.New(code, "%s: %s", s.name, problem)))
 }
 
 func (s *formatter) accept(c byte) (found bool) {
@@ -142,16 +144,16 @@ func (s *formatter) specifier() (value []byte, width int) {
 		return nil, 0
 	}
 	kind, v := s.rest[0], s.argument(position)
-	s.rest, s.quoted = s.rest[1:], s.quoted[:0]
+	s.rest, s.scratch = s.rest[1:], s.scratch[:0]
 	switch null := isNull(v, s.row); {
 	case kind == 'L':
-		s.quoted = appendLiteral(s.quoted, v, s.row)
+		s.scratch = appendLiteral(s.scratch, v, s.row)
 	case kind == 'I' && null:
 		s.fail(sqlstate.Code("22004"), "NULL cannot be formatted as an identifier")
 	case kind == 'I':
-		s.quoted = appendIdentifier(s.quoted, v.BytesAt(s.row))
+		s.scratch = appendIdentifier(s.scratch, v.BytesAt(s.row))
 	case !null:
 		return v.BytesAt(s.row), width
 	}
-	return s.quoted, width
+	return s.scratch, width
 }

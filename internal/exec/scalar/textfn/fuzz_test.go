@@ -12,7 +12,7 @@ import (
 // FuzzParsers checks that the parsers of this package do not panic, and that they read
 // what the matching writers produce.
 func FuzzParsers(f *testing.F) {
-	for _, text := range []string{`%1$-*2$s %I %L %%`, `\d83d\+00de00\\`, `"a""b".C`, "YQ=="} {
+	for _, text := range []string{`%1$-*2$s %I %L %%`, `\d83d\+00de00\\`, `"a""b".C`, "YQ==", "%.2s %3$#08x %4$,*3$.2f"} {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, p []byte) {
@@ -22,6 +22,9 @@ func FuzzParsers(f *testing.F) {
 		frame.Scratch.SetQuota(&kernel.TextQuota{MaxValue: 1 << 10})
 		format, _ := makeFormat(nil)
 		_ = format(frame)
+		frame.Args = append(args, columnar.NewConst(catalog.BigInt, columnar.Bytes([]int64{-1234}), 1), columnar.NewConst(catalog.Double, columnar.Bytes([]float64{1234.5}), 1))
+		printf, _ := makePrintf(nil)
+		_ = printf(frame)
 		_, _ = unistr(nil, args, 0)
 		readIdentifier(nil, p)
 		if name, rest := readIdentifier(nil, appendIdentifier(nil, p)); !bytes.Equal(name, p) || len(rest) > 0 {

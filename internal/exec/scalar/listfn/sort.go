@@ -1,0 +1,103 @@
+package listfn
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"skein/columnar"
+	"skein/internal/exec/scalar"
+	"skein/internal/exec/vec"
+	"skein/sqlstate"
+)
+
+func init() {
+	text := scalar.Text
+	scalar.Register(
+		&scalar.Function{Name: "list_sort", Aliases: []string{"array_sort"}, Doc: "Sorts the elements, 'ASC' or 'DESC', with 'NULLS LAST' or 'NULLS FIRST'. The first of each is the default.",
+			Overloads: []scalar.Overload{form(sameList, lists(sort), list), form(sameList, lists(sort), list, text), form(sameList, lists(sort), list, text, text)}},
+		&scalar.Function{Name: "list_reverse_sort", Aliases: []string{"array_reverse_sort"}, Doc: "list_sort with 'DESC'.",
+			Overloads: []scalar.Overload{form(sameList, lists(reverseSort), list), form(sameList, lists(reverseSort), list, text)}},
+	)
+}
+
+// sortedList holds the elements of one list that are not NULL, in ascending order.
+type sortedList struct {
+	keys     []byte
+	entries  []entry
+	constant *columnar.Vector // the argument that is loaded, if all its rows are the same
+}
+
+// entry has the row of an element, and the bounds of its key.
+type entry struct{ at, from, to uint32 }
+
+func (s *sortedList) key(e entry) []byte { return s.keys[e.from:e.to] }
+
+func (s *sortedList) load(v *columnar.Vector, i int) *sortedList {
+	if s.constant == v {
+		return s
+	}
+	if v.Const {
+		s.constant = v
+	}
+	s.keys, s.entries = s.keys[:0], s.entries[:0]
+	for at, to := v.Elements(i); at < to; at++ {
+		if start := len(s.keys); !v.Children[0].IsNull(at) {
+			s.keys = vec.AppendKey(s.keys, v.Children[0], at)
+			s.entries = append(s.entries, entry{uint32(at), uint32(start), uint32(len(s.keys))})
+		}
+	}
+	slices.SortFunc(s.entries, func(a, b entry) int { return cmp.Or(bytes.Compare(s.key(a), s.key(b)), cmp.Compare(a.at, b.at)) })
+	return s
+}
+
+// find returns the row of the first element with a key, or -1.
+func (s *sortedList) find(key []byte) int {
+	k, found := slices.BinarySearchFunc(s.entries, key, func(e entry, key []byte) int { return bytes.Compare(s.key(e), key) })
+	if !found {
+		return -1
+	}
+	return int(s.entries[k].at)
+}
+
+// option reads an optional argument that is one of two words, and reports whether it is the second.
+func (c *call) option(arg, i int, usual, other string) (bool, error) {
+	if arg >= len(c.Args) {
+		return false, nil
+	}
+	word := c.Args[arg].BytesAt(i)
+	if second := bytes.EqualFold(word, []byte(other)); second || bytes.EqualFold(word, []byte(usual)) {
+		return second, nil
+	}
+	return false, sqlstate.New(sqlstate.InvalidParameter, "a list cannot be sorted with %.40q", word).WithHint("Write '%s' or '%s'.", usual, other)
+}
+
+func sort(c *call, b *columnar.Builder, i int) error {
+	descending, err := c.option(1, i, "ASC", "DESC")
+	if err != nil {
+		return err
+	}
+	return c.appendSorted(b, i, descending, 2)
+}
+
+func reverseSort(c *call, b *columnar.Builder, i int) error { return c.appendSorted(b, i, true, 1) }
+
+func (c *call) appendSorted(b *columnar.Builder, i int, descending bool, nullsArg int) error {
+	nullsFirst, err := c.option(nullsArg, i, "NULLS LAST", "NULLS FIRST")
+	elements, from, to := c.list(0, i)
+	entries, first := c.sorted.load(c.Args[0], i).entries, 0
+	if nullsFirst {
+		first = len(entries) - (to - from)
+	}
+	for k := first; k < first+to-from && err == nil; k++ {
+		switch {
+		case k < 0 || k >= len(entries):
+			b.AppendNull()
+		case descending:
+			err = b.AppendRow(elements, int(entries[len(entries)-1-k].at))
+		default:
+			err = b.AppendRow(elements, int(entries[k].at))
+		}
+	}
+	return err
+}

@@ -1,0 +1,28 @@
+package funcbind
+
+import (
+	"slices"
+
+	"skein/internal/aggregate"
+	"skein/internal/exec/scalar"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// listAggregate binds list_aggregate(list, 'sum', ...) as list_sum(list, ...).
+func (b *Binder) listAggregate(args []planner.Expr, location int32) (planner.Expr, error) {
+	named, err := b.types.DefaultToText(args[1])
+	if err != nil {
+		return nil, err
+	}
+	name := lowerConstant(named)
+	fn, known := aggregate.Resolve(name)
+	if known {
+		name = fn.Name
+	}
+	if !known && name != "product" || scalar.Lookup("list_"+name) == nil {
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "list_aggregate needs a constant that names an aggregate of lists, such as 'sum'").
+			WithHint("For other aggregates, write (SELECT f(x) FROM unnest(list) AS x).")
+	}
+	return b.Call("list_"+name, slices.Delete(args, 1, 2), location)
+}
