@@ -80,7 +80,12 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 		return nil, nil, err
 	}
 	p := &distributor{ctx: ctx, locator: locator, metadata: metadata, options: d.Options, bind: d.Bind}
+	fresh := *p
 	s, err := p.plan(d.Root)
+	if err == nil && p.needsPacking() {
+		p, fresh.packs = &fresh, true
+		s, err = p.plan(d.Root)
+	}
 	return p, s, err
 }
 
@@ -97,6 +102,10 @@ type distributor struct {
 	edges     []*edge // index: exchange id
 	inputs    int     // groups of exchange sources so far
 	commons   map[logical.CommonID]*commonTable
+
+	branches int  // of all unions so far
+	packs    bool // unions are packed
+	inPacked bool // a branch of a packed union is being planned
 }
 
 // building is a fragment under construction.

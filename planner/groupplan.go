@@ -41,7 +41,7 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	if n.Partial {
 		return s.inPlace([]physical.Operator{partial}, schema, est, origin), nil
 	}
-	if s.whole(n.GroupBy) {
+	if s.whole(n.GroupBy) || p.finishesInPlace(s) {
 		return s.inPlace([]physical.Operator{partial, final}, schema, est, origin), nil
 	}
 	many := len(groups) > 0 && s.est.KnownGroups(n.GroupBy) > p.options.GatheredRows
@@ -126,7 +126,7 @@ func (p *distributor) planWindow(n *logical.Window, filter logical.Expr) (*stage
 // gathered runs operators that need all rows which agree on keys in one
 // fragment, bringing them together if they are not.
 func (p *distributor) gathered(s *stage, keys []int, ops []physical.Operator, schema *arrow.Schema, est cost.Estimate, origin []int) *stage {
-	if s.whole(keys) {
+	if s.whole(keys) || p.finishesInPlace(s) {
 		return s.inPlace(ops, schema, est, origin)
 	}
 	if len(keys) == 0 {
@@ -200,7 +200,7 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 	branches := make([]*stage, len(n.Branches))
 	estimates := make([]cost.Estimate, len(n.Branches))
 	for i, b := range n.Branches {
-		s, err := p.plan(b)
+		s, err := p.planBranch(b)
 		if err != nil {
 			return nil, err
 		}
@@ -208,6 +208,9 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 		branches[i], estimates[i] = s, s.est
 	}
 	p.spreadBranches(branches)
+	if p.packs {
+		branches = p.pack(branches)
+	}
 	var root *building
 	for _, s := range branches {
 		if c := s.coordinator(); c != nil {

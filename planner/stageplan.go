@@ -41,6 +41,9 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 		s.tablets = append(s.tablets, t.ID)
 	}
 	s.placement = scanPlacement(n, tablets, partitioning)
+	if p.inPacked {
+		p.unite(s)
+	}
 	return s, nil
 }
 
@@ -160,7 +163,7 @@ func (p *distributor) planSort(n *logical.Sort) (*stage, error) {
 	s = p.offload(s)
 	// Producers sort, also what they read from exchanges themselves.
 	local := &physical.MergeSort{Keys: n.Keys, Limit: n.Limit}
-	final := &physical.MergeSort{Keys: n.Keys, Limit: n.Limit, Sorted: s.coordinator() == nil}
+	final := &physical.MergeSort{Keys: n.Keys, Limit: n.Limit, Sorted: !p.finishesInPlace(s)}
 	return p.inTwoHalves(s, s.est.Limit(n.Limit, 0), local, final), nil
 }
 
@@ -185,6 +188,9 @@ func (p *distributor) inTwoHalves(s *stage, est cost.Estimate, local, final phys
 		b.push(final)
 		b.expects(est.Rows)
 		return s.moved(s.schema, est, b)
+	}
+	if p.finishesInPlace(s) {
+		return s.inPlace([]physical.Operator{final}, s.schema, est, nil)
 	}
 	if local != nil {
 		s.push(local)

@@ -30,7 +30,7 @@ func (p *distributor) planTopK(n *logical.Sort) (*stage, error) {
 		top.Ties = []logical.SortKey{{Column: last - 1}, {Column: last}}
 	}
 	switch {
-	case s.coordinator() != nil:
+	case p.finishesInPlace(s):
 		s = p.inTwoHalves(s, est, top, top)
 	case n.Limit > maxRefilled:
 		s = p.inTwoHalves(s, est, top, &physical.MergeSort{Keys: physical.TopKOrder(top), Limit: n.Limit, Sorted: true})

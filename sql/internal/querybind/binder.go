@@ -41,7 +41,9 @@ type Binder struct {
 
 	ctes  []*cte // innermost last
 	steps withSteps
-	refs  int // FROM entries and subqueries so far
+	refs  int // FROM entries and subqueries so far; of a union, those of its largest branch
+	// unionRefs counts those of the other branches.
+	unionRefs int
 	// targetAlias is the name by which expressions refer to the table that is being changed.
 	targetAlias string
 	// operandTypes are the types that retyped found for an operand of a set operation.

@@ -6,6 +6,8 @@ const (
 	// maxBoundExprs bounds the expressions that one statement binds. It exceeds what
 	// fits in a statement's text, but stars expand and some queries are bound again.
 	maxBoundExprs = 1 << 21
+	// maxUnionRefs bounds the FROM entries and subqueries in the branches of all unions.
+	maxUnionRefs = 1 << 14
 	// maxWindows bounds the different PARTITION BY and ORDER BY clauses of one SELECT.
 	maxWindows = 2048
 	// maxGroupingKeys bounds the grouping sets of one SELECT times its grouping keys.
@@ -21,4 +23,15 @@ func (b *ExprBinder) step(exprs int) error {
 			WithHint("Split the statement, or remove NOT MATERIALIZED from its WITH queries.")
 	}
 	return b.Ctx.Err()
+}
+
+// discountBranch exempts the references of a union's smaller operand from MaxTableRefs. That bound
+// limits the work of ordering joins, and branches are not joined to each other.
+func (b *Binder) discountBranch(refs int) error {
+	b.refs -= refs
+	if b.unionRefs += refs; b.unionRefs >= maxUnionRefs {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the unions of the statement have more than %d subqueries and table references", maxUnionRefs).
+			WithHint("Split the statement.")
+	}
+	return nil
 }

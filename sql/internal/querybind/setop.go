@@ -68,11 +68,11 @@ func (b *Binder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (le
 		first, second = second, first
 		sides[0], sides[1] = sides[1], sides[0]
 	}
-	refs := b.refs
+	refs, unionRefs := b.refs, b.unionRefs
 	if *first, err = b.SelectStmt(sides[0], overlaid(b.operandTypes[sides[0]], wanted)); err != nil {
 		return nil, nil, err
 	}
-	refs = b.refs - refs
+	refs, unionRefs = b.refs-refs, b.unionRefs-unionRefs
 	types := typesOf((*first).Fields)
 	for i, open := range untypedColumns(sides[0]) {
 		if open && i < len(types) {
@@ -84,9 +84,11 @@ func (b *Binder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (le
 			types[i] = dt
 		}
 	}
+	before := b.refs
 	if *second, err = b.SelectStmt(sides[1], types); err != nil {
 		return nil, nil, err
 	}
+	smaller := min(refs, b.refs-before)
 	if found := retyped(sides, (*first).Fields, (*second).Fields, wanted); found != nil {
 		// An enclosing operation may bind this one again. It then starts from these types,
 		// or each level would double the work.
@@ -94,8 +96,11 @@ func (b *Binder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (le
 			b.operandTypes = make(map[*pgquery.SelectStmt][]arrow.DataType)
 		}
 		b.operandTypes[sides[0]] = found
-		b.refs -= refs
+		b.refs, b.unionRefs = b.refs-refs, b.unionRefs-unionRefs
 		*first, err = b.SelectStmt(sides[0], overlaid(found, wanted))
+	}
+	if err == nil && stmt.Op == pgquery.SetOperation_SETOP_UNION {
+		err = b.discountBranch(smaller)
 	}
 	return left, right, err
 }

@@ -1,0 +1,92 @@
+package planner
+
+import (
+	"fmt"
+
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
+)
+
+// A union has a fragment for each tablet of each branch. Thousands of branches would exceed the
+// fragments that a query may have, so such a union is packed. Each branch then stays in one
+// fragment, if a worker hosts all its tablets, and the branches of a worker share fragments.
+const (
+	// minPackedBranches is the number of branches from which on a plan may be packed.
+	minPackedBranches = 32
+	// maxUnpacked is the number of fragments above which it is packed.
+	maxUnpacked = 512
+	// packedOperators is the size at which a fragment takes no further branch.
+	packedOperators = 512
+)
+
+// needsPacking reports whether the unions planned so far have too many fragments.
+func (p *distributor) needsPacking() bool {
+	fragments := 0
+	for _, b := range p.fragments {
+		if !b.fused && !b.onCoordinator() {
+			fragments++
+		}
+	}
+	return p.branches >= minPackedBranches && fragments > maxUnpacked
+}
+
+// planBranch lowers a branch of a union.
+func (p *distributor) planBranch(n logical.Node) (*stage, error) {
+	defer func(outer bool) { p.inPacked = outer }(p.inPacked)
+	p.branches++
+	p.inPacked = p.packs
+	return p.plan(n)
+}
+
+// finishesInPlace reports whether an operator that needs all rows runs in the stage's only fragment.
+func (p *distributor) finishesInPlace(s *stage) bool {
+	return s.coordinator() != nil || p.inPacked && len(s.producers) == 1
+}
+
+// pack replaces the branches on workers by one stage of few fragments.
+func (p *distributor) pack(branches []*stage) (out []*stage) {
+	var groups [][]*building
+	var estimates []cost.Estimate
+	type filling struct{ group, operators int }
+	open := make(map[string]*filling)
+	for _, s := range branches {
+		if s.coordinator() != nil {
+			out = append(out, s)
+			continue
+		}
+		estimates = append(estimates, s.est)
+		for _, b := range s.producers {
+			place := fmt.Sprint(b.nodes)
+			if b.nodes == nil {
+				place = fmt.Sprint(b.Assignment, b.tablets)
+			}
+			f := open[place]
+			if f == nil || f.operators >= packedOperators {
+				f = &filling{group: len(groups)}
+				open[place], groups = f, append(groups, nil)
+			}
+			groups[f.group], f.operators = append(groups[f.group], b), f.operators+len(b.Operators)
+		}
+	}
+	if groups == nil {
+		return out
+	}
+	packed := &stage{schema: branches[0].schema, est: cost.Union(estimates)}
+	for i, group := range groups {
+		first := group[0]
+		for _, b := range group[1:] {
+			p.fuse(first, b)
+		}
+		if len(group) > 1 {
+			first.push(&physical.UnionAll{Inputs: len(group), Schema: packed.schema})
+		}
+		if len(first.tablets) > 0 { // The leaders of different tablets share the work.
+			first.Assignment.Tablet = first.tablets[i%len(first.tablets)]
+		}
+		packed.producers, packed.tablets = append(packed.producers, first), append(packed.tablets, first.Assignment.Tablet)
+	}
+	packed.sites = packed.tablets[:min(len(groups), maxUnited)]
+	packed.share()
+	return append(out, packed)
+}
