@@ -231,6 +231,9 @@ func (m *merging) value(when *pgquery.MergeWhenClause, n *pgquery.Node) (planner
 		return nil, err
 	}
 	m.node, e, err = m.Decorrelator.AttachUnless(m.node, e, m.skips)
+	if err == nil && n.GetMultiAssignRef() != nil {
+		m.node, e = asColumn(m.node, e, m.skips)
+	}
 	return e, err
 }
 

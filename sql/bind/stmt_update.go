@@ -9,9 +9,11 @@ import (
 	"skein/catalog"
 	"skein/internal/privilege"
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/tabledef"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -304,13 +306,48 @@ func (c *change) assignments(list []*pgquery.Node) ([]planner.Expr, error) {
 		e := c.Targets[before].Expr
 		var err error
 		c.Node, e, err = c.Decorrelator.Attach(c.Node, e)
+		if err == nil && val.GetMultiAssignRef() != nil {
+			c.Node, e = asColumn(c.Node, e, nil)
+		}
 		return e, err
 	})
 }
 
+// asColumn adds e to node as a column, so that its readers share one evaluation. The column is
+// NULL where one of skips is true.
+func asColumn(node planner.Node, e planner.Expr, skips []planner.Expr) (planner.Node, planner.Expr) {
+	for _, skip := range skips {
+		e = &planner.Case{Whens: []planner.When{{Cond: skip, Then: &planner.Literal{DataType: e.Type()}}}, Else: e, DataType: e.Type()}
+	}
+	p := ir.Identity(node)
+	p.Exprs, p.Names = append(p.Exprs, e), append(p.Names, "row")
+	return p, planner.ColumnOf(p.Schema(), len(p.Exprs)-1)
+}
+
+// valueBinder binds a value of SET. It may give an untyped one the wanted type.
+type valueBinder = func(n *pgquery.Node, wanted arrow.DataType) (planner.Expr, error)
+
+// byField binds the subquery of (a, b) = (SELECT ...) for the first column, and gives each column its field.
+func (b *binder) byField(value valueBinder) valueBinder {
+	var row planner.Expr
+	return func(n *pgquery.Node, wanted arrow.DataType) (_ planner.Expr, err error) {
+		multi := n.GetMultiAssignRef()
+		if multi == nil {
+			return value(n, wanted)
+		}
+		if multi.Colno == 1 {
+			if row, err = value(n, nil); err != nil {
+				return nil, err
+			}
+		}
+		return b.At(typecheck.Field(row, int(multi.Colno)-1), syntax.Location(multi.Source)), nil
+	}
+}
+
 // assignments resolves the columns of a SET list and converts their values,
 // which value binds. A nil entry is a column that is not named.
-func (b *binder) assignments(t *catalog.Table, list []*pgquery.Node, value func(*pgquery.Node, arrow.DataType) (planner.Expr, error)) ([]planner.Expr, error) {
+func (b *binder) assignments(t *catalog.Table, list []*pgquery.Node, value valueBinder) ([]planner.Expr, error) {
+	value = b.byField(value)
 	out := make([]planner.Expr, len(t.Columns))
 	whole := make([]bool, len(t.Columns))
 	for _, n := range list {
@@ -371,12 +408,12 @@ func (b *binder) noTargetColumn(t *catalog.Table, name string, location int32) e
 // one at the column's place.
 func (b *binder) assigned(r *pgquery.ResTarget) (*pgquery.Node, error) {
 	multi := r.Val.GetMultiAssignRef()
-	if multi == nil {
+	if multi == nil || multi.Source.GetSubLink().GetSubLinkType() == pgquery.SubLinkType_EXPR_SUBLINK {
 		return r.Val, nil
 	}
 	row := multi.Source.GetRowExpr()
 	if row == nil {
-		return nil, b.Unsupported(r.Location, "assigning a subquery to a list of columns")
+		return nil, b.Unsupported(r.Location, "assigning anything but a subquery or ROW(...) to a list of columns")
 	}
 	if len(row.Args) != int(multi.Ncolumns) {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, r.Location, "%d columns are assigned %d values", multi.Ncolumns, len(row.Args))
@@ -384,7 +421,7 @@ func (b *binder) assigned(r *pgquery.ResTarget) (*pgquery.Node, error) {
 	return row.Args[multi.Colno-1], nil
 }
 
-func (b *binder) assignment(c *catalog.Column, val *pgquery.Node, value func(*pgquery.Node, arrow.DataType) (planner.Expr, error)) (planner.Expr, error) {
+func (b *binder) assignment(c *catalog.Column, val *pgquery.Node, value valueBinder) (planner.Expr, error) {
 	if val.GetSetToDefault() != nil {
 		return b.ColumnDefault(c)
 	}

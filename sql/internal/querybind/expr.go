@@ -136,6 +136,10 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		return b.sqlValue(e.SqlvalueFunction, c)
 	case *pgquery.Node_SubLink:
 		return b.sublink(e.SubLink, c)
+	case *pgquery.Node_MultiAssignRef:
+		return b.assignedRow(e.MultiAssignRef, c)
+	case *pgquery.Node_CollateClause:
+		return b.collate(e.CollateClause, c)
 	case *pgquery.Node_MergeSupportFunc:
 		return b.mergeSupport(e.MergeSupportFunc)
 	case *pgquery.Node_SetToDefault:
@@ -239,6 +243,14 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 		location = t.TypeName.Location
 	}
 	return b.types.ExplicitCast(arg, target, location)
+}
+
+func (b *ExprBinder) collate(e *pgquery.CollateClause, c *ExprContext) (planner.Expr, error) {
+	arg, err := b.Expr(e.Arg, c)
+	if err != nil {
+		return nil, err
+	}
+	return arg, sqltype.CheckCollation(b.Reporter, e.Collname, arg.Type(), e.Location)
 }
 
 // variadic binds COALESCE, GREATEST and LEAST, whose arguments share one type.

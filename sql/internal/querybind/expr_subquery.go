@@ -54,16 +54,39 @@ func (b *ExprBinder) outerColumn(ref *pgquery.ColumnRef) (e planner.Expr, known 
 	return b.At(f.refs.Ref(found, name[len(name)-1]), ref.Location), true, nil
 }
 
-// sublink binds a subquery in an expression.
-func (b *ExprBinder) sublink(e *pgquery.SubLink, c *ExprContext) (planner.Expr, error) {
+// subselect binds the query of a subquery in an expression.
+func (b *ExprBinder) subselect(e *pgquery.SubLink, c *ExprContext) (*Output, *decorrelate.OuterRefs, error) {
 	if !c.Subqueries {
-		return nil, b.Unsupported(e.Location, "a subquery in %s", c.Clause)
+		return nil, nil, b.Unsupported(e.Location, "a subquery in %s", c.Clause)
 	}
 	sel := e.Subselect.GetSelectStmt()
 	if sel == nil {
-		return nil, b.UnsupportedNode(e.Subselect, "")
+		return nil, nil, b.UnsupportedNode(e.Subselect, "")
 	}
-	out, outer, err := b.nested(c, func() (*Output, error) { return b.bindSubquery(sel, e.Location) })
+	return b.nested(c, func() (*Output, error) { return b.bindSubquery(sel, e.Location) })
+}
+
+// assignedRow binds the subquery of SET (a, b) = (SELECT ...) as one value, which is a row.
+func (b *ExprBinder) assignedRow(m *pgquery.MultiAssignRef, c *ExprContext) (planner.Expr, error) {
+	e := m.Source.GetSubLink()
+	query, outer, err := b.subselect(e, c)
+	if err != nil {
+		return nil, err
+	}
+	if len(query.Fields) != int(m.Ncolumns) {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, e.Location, "%d columns are assigned %d values", m.Ncolumns, len(query.Fields))
+	}
+	row, err := b.types.Row(ir.Identity(query.Node).Exprs[:m.Ncolumns], nil, e.Location)
+	if err != nil {
+		return nil, err
+	}
+	p := &planner.Project{Input: query.Node, Exprs: []planner.Expr{row}, Names: []string{"row"}}
+	return b.At(decorrelate.Scalar(p, outer, row.Type()), e.Location), nil
+}
+
+// sublink binds a subquery in an expression.
+func (b *ExprBinder) sublink(e *pgquery.SubLink, c *ExprContext) (planner.Expr, error) {
+	out, outer, err := b.subselect(e, c)
 	if err != nil {
 		return nil, err
 	}

@@ -100,8 +100,8 @@ func (b *Binder) recordType(defs []*pgquery.Node) (*arrow.StructType, error) {
 	var fields []arrow.Field
 	for _, n := range defs {
 		def := n.GetColumnDef()
-		t, err := sqltype.Resolve(b.Reporter, def.TypeName)
-		if err = cmp.Or(err, b.OnlyFields(def, "colname", "type_name", "is_local")); err != nil {
+		t, err := sqltype.ResolveColumn(b.Reporter, def)
+		if err = cmp.Or(err, b.OnlyFields(def, "colname", "type_name", "is_local", "coll_clause")); err != nil {
 			return nil, err
 		}
 		if slices.ContainsFunc(fields, func(f arrow.Field) bool { return f.Name == def.Colname }) {

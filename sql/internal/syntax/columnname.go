@@ -2,6 +2,7 @@ package syntax
 
 import (
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 )
@@ -65,6 +66,10 @@ func figureName(n *pgquery.Node) (string, int) {
 			return name, strength
 		}
 		return "case", 1
+	case *pgquery.Node_CollateClause:
+		return figureName(e.CollateClause.Arg)
+	case *pgquery.Node_JsonFuncExpr:
+		return strings.ToLower(strings.TrimSuffix(e.JsonFuncExpr.Op.String(), "_OP")), 2
 	case *pgquery.Node_JsonParseExpr:
 		return "json", 2
 	case *pgquery.Node_JsonScalarExpr:

@@ -83,8 +83,6 @@ func construct(message, field string) string {
 		return "TABLESPACE"
 	case "CreateStmt.access_method":
 		return "USING (table access method)"
-	case "ColumnDef.coll_clause", "PartitionElem.collation":
-		return "COLLATE"
 	case "PartitionElem.opclass":
 		return "an operator class in PARTITION BY"
 	case "PartitionElem.expr":
@@ -135,8 +133,6 @@ func NodeName(message string) string {
 		return "a subscript or field selection"
 	case "RowExpr":
 		return "a row constructor"
-	case "CollateClause":
-		return "COLLATE"
 	case "GroupingSet":
 		return "GROUPING SETS, ROLLUP or CUBE"
 	case "GroupingFunc":
@@ -145,8 +141,6 @@ func NodeName(message string) string {
 		return "CURRENT_DATE, CURRENT_TIMESTAMP or their like"
 	case "NamedArgExpr":
 		return "a named argument"
-	case "MultiAssignRef":
-		return "multiple assignment"
 	case "CurrentOfExpr":
 		return "WHERE CURRENT OF"
 	case "RangeFunction":

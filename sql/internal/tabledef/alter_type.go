@@ -19,8 +19,8 @@ import (
 // setType is ALTER COLUMN TYPE. It rewrites the table unless it only raises a length.
 func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 	def, was := cmd.Def.GetColumnDef(), *c
-	to, err := sqltype.Resolve(a.Reporter, def.TypeName)
-	if err := cmp.Or(err, a.OnlyFields(def, "type_name", "raw_default")); err != nil {
+	to, err := sqltype.ResolveColumn(a.Reporter, def)
+	if err := cmp.Or(err, a.OnlyFields(def, "type_name", "raw_default", "coll_clause")); err != nil {
 		return err
 	}
 	switch readers, err := a.generatedFrom(c.Name); {

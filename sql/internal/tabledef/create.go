@@ -95,7 +95,7 @@ func (c *creation) columns() error {
 }
 
 func (c *creation) column(def *pgquery.ColumnDef) error {
-	if err := c.OnlyFields(def, "colname", "type_name", "is_local", "constraints"); err != nil {
+	if err := c.OnlyFields(def, "colname", "type_name", "is_local", "constraints", "coll_clause"); err != nil {
 		return err
 	}
 	if c.table.Column(def.Colname) >= 0 {
@@ -105,10 +105,13 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 		return c.ErrorAt(sqlstate.SyntaxError, def.Location, "column %q has no type", def.Colname)
 	}
 	if column, ok := serialColumn(def); ok {
+		if err := sqltype.CheckCollation(c.Reporter, def.CollClause.GetCollname(), column.Type, def.CollClause.GetLocation()); err != nil {
+			return err
+		}
 		c.table.Columns = append(c.table.Columns, column)
 		return c.columnConstraints(def, len(c.table.Columns)-1)
 	}
-	t, err := sqltype.Resolve(c.Reporter, def.TypeName)
+	t, err := sqltype.ResolveColumn(c.Reporter, def)
 	if err != nil {
 		return err
 	}

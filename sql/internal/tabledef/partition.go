@@ -118,7 +118,7 @@ func (c *creation) declared(spec *pgquery.PartitionSpec) error {
 	var names []string
 	for _, n := range spec.PartParams {
 		p := n.GetPartitionElem()
-		if err := c.OnlyFields(p, "name"); err != nil {
+		if err := c.OnlyFields(p, "name", "collation"); err != nil {
 			return err
 		}
 		names = append(names, p.Name)
@@ -127,8 +127,11 @@ func (c *creation) declared(spec *pgquery.PartitionSpec) error {
 	if err != nil {
 		return err
 	}
-	for _, at := range columns {
-		column := &c.table.Columns[at]
+	for i, at := range columns {
+		column, p := &c.table.Columns[at], spec.PartParams[i].GetPartitionElem()
+		if err := sqltype.CheckCollation(c.Reporter, p.Collation, column.Type, p.Location); err != nil {
+			return err
+		}
 		if !sqltype.IsKey(column.Type) {
 			return c.Unsupported(spec.Location, "column %q of type %s in PARTITION BY", column.Name, catalog.TypeName(column.Type))
 		}

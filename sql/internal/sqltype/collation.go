@@ -1,0 +1,48 @@
+package sqltype
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// byteOrders are the collations that order UTF-8 text by its bytes.
+var byteOrders = []string{"C", "POSIX", "default", "ucs_basic", "pg_c_utf8", "C.utf8", "C.UTF-8"}
+
+// CheckCollation checks the name in a COLLATE clause, which may be absent, for a value of type dt.
+// A nil dt is not checked. All text has one order, so an accepted clause changes nothing.
+func CheckCollation(r *syntax.Reporter, names []*pgquery.Node, dt arrow.DataType, location int32) error {
+	parts := syntax.Strings(names)
+	if len(parts) == 0 {
+		return nil
+	}
+	for dt != nil && dt.ID() == arrow.LIST {
+		dt = dt.(*arrow.ListType).Elem()
+	}
+	if dt != nil && dt.ID() != arrow.NULL && !IsText(dt) {
+		return r.ErrorAt(sqlstate.DatatypeMismatch, location, "collations are not supported by type %s", catalog.TypeName(dt))
+	}
+	if len(parts) == 2 && parts[0] == "pg_catalog" {
+		parts = parts[1:]
+	}
+	if len(parts) > 1 || !slices.Contains(byteOrders, parts[0]) {
+		return r.Unsupported(location, "the collation %q", strings.Join(parts, ".")).
+			WithHint(`Text is ordered by its bytes, which is COLLATE "C", in double quotes. To ignore case, use lower().`)
+	}
+	return nil
+}
+
+// ResolveColumn returns the type of a column definition, and checks its collation.
+func ResolveColumn(r *syntax.Reporter, def *pgquery.ColumnDef) (Type, error) {
+	t, err := Resolve(r, def.TypeName)
+	if err != nil {
+		return t, err
+	}
+	return t, CheckCollation(r, def.CollClause.GetCollname(), t.DataType, def.CollClause.GetLocation())
+}
