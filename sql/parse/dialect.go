@@ -1,7 +1,7 @@
 package parse
 
 import (
-	"slices"
+	"sort"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -14,26 +14,39 @@ import (
 // no files.
 func FileFormat(function string) string { return dialect.FileFormat(function) }
 
-// addDialect adds the edits of the dialect's clauses and reports whether there are any.
-func (s *scanner) addDialect() bool {
-	more := dialect.Clauses(s.text)
-	s.edits = append(s.edits, more...)
-	return len(more) > 0
+// withDialect rewrites the clauses of the statements that the grammar refuses.
+func (s *scanner) withDialect(plain dialect.Rewritten) dialect.Rewritten {
+	accepted := map[int]bool{} // by the offset of the statement
+	return dialect.Clauses(plain, func(at int) bool {
+		start := s.opening(at).offset
+		if _, known := accepted[start]; !known && len(s.openings) > 1 {
+			from := sort.Search(len(plain.SQL), func(i int) bool { return plain.Original(i) >= start })
+			to := sort.Search(len(plain.SQL), func(i int) bool { return s.opening(plain.Original(i)).offset > start })
+			_, message, _, _ := guardedParse(plain.SQL[from:to])
+			accepted[start] = message == ""
+		}
+		return accepted[start]
+	})
 }
 
 // asWritten makes a syntax error name the client's token where the grammar saw an edit. It also
 // returns the hint of that edit.
-func (s *scanner) asWritten(message string, at int) (written, hint string) {
+func (s *scanner) asWritten(message string, at int, edit *dialect.Edit) (written, hint string) {
 	const near = "syntax error at or near "
-	i := slices.IndexFunc(s.edits, func(e dialect.Edit) bool { return e.From == at })
-	if !strings.HasPrefix(message, near) || i < 0 {
+	if !strings.HasPrefix(message, near) || edit == nil {
 		return message, ""
 	}
 	lexer := sqllex.New(s.text[at:])
 	if t := lexer.Next(); t.Kind != sqllex.EOF {
-		return near + `"` + t.Text + `"`, s.edits[i].Hint
+		return near + `"` + t.Text + `"`, edit.Hint
 	}
 	return "syntax error at end of input", ""
+}
+
+// Added reports whether the token at a location of the tree comes from a rewrite.
+func (s *Statement) Added(location int32) bool {
+	_, edit := s.rewritten.Trace(int(location))
+	return edit != nil
 }
 
 // WordAt returns, in lower case, the token that the client wrote at a location of the tree.

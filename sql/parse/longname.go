@@ -56,6 +56,9 @@ func parseLongNames(text string) (tree *pgquery.ParseResult, message string, pos
 		asWritten = append(asWritten, placeholder, t.Text)
 		copy(masked[t.Start:], placeholder+strings.Repeat(" ", len(t.Text)-len(placeholder)))
 	}
+	if len(names) == 0 {
+		return guardedParse(text)
+	}
 	if tree, message, position, err = guardedParse(string(masked)); message != "" || err != nil {
 		if position > 0 {
 			position = characters(text, byteOffset(string(masked), position))

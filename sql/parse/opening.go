@@ -58,6 +58,8 @@ func (s *scanner) opening(at int) opening {
 // hint says what to write instead of a statement that other systems have.
 func (o opening) hint() string {
 	switch o.Word {
+	case "pivot", "unpivot":
+		return dialect.PivotHint
 	case "pragma":
 		return "SHOW ALL lists the settings, SET changes one, DESCRIBE shows the columns of a table."
 	case "restore":

@@ -30,8 +30,7 @@ type Statement struct {
 	// Parameterized says that the request has a placeholder or a $n parameter.
 	Parameterized bool
 
-	rewritten string // what the grammar saw
-	moved     offsets
+	rewritten dialect.Rewritten // what the grammar saw
 }
 
 // Position converts a location of the tree to a 1-based character of Text; a
@@ -40,20 +39,20 @@ func (s *Statement) Position(location int32) int {
 	if location < 0 {
 		return 0
 	}
-	return characters(s.Text, s.moved.original(int(location)))
+	return characters(s.Text, s.rewritten.Original(int(location)))
 }
 
 // Offset converts a location of the tree to a byte offset in Text.
 func (s *Statement) Offset(location int32) int {
-	return min(s.moved.original(max(int(location), 0)), len(s.Text))
+	return min(s.rewritten.Original(max(int(location), 0)), len(s.Text))
 }
 
 // Source is the statement's SQL between two locations of the tree, with
 // placeholders numbered.
 func (s *Statement) Source(from, to int32) string {
-	lo := min(max(int(from), 0), len(s.rewritten))
-	hi := min(max(int(to), lo), len(s.rewritten))
-	return s.rewritten[lo:hi]
+	lo := min(max(int(from), 0), len(s.rewritten.SQL))
+	hi := min(max(int(to), lo), len(s.rewritten.SQL))
+	return s.rewritten.SQL[lo:hi]
 }
 
 // Parse cuts text into statements; a text of white space and comments has
@@ -68,31 +67,35 @@ func Parse(text string) ([]*Statement, error) {
 	if err := s.checkPlaceholders(); err != nil {
 		return nil, err
 	}
-	rewritten, moved := s.rewrite()
+	rewritten := s.rewrite()
 	parse := guardedParse
 	if s.longNames {
 		parse = parseLongNames
 	}
-	tree, message, position, err := parse(rewritten)
-	extended := message != "" && s.addDialect()
-	if extended {
-		rewritten, moved = s.rewrite()
-		tree, message, position, err = parse(rewritten)
+	tree, message, position, err := parse(rewritten.SQL)
+	plain := rewritten.SQL
+	if message != "" {
+		rewritten = s.withDialect(rewritten)
+	}
+	extended := rewritten.SQL != plain
+	if extended { // A string may have become a long name.
+		tree, message, position, err = parseLongNames(rewritten.SQL)
 	}
 	if message != "" {
 		if position == 0 {
 			return nil, refusal(message)
 		}
-		at := moved.original(byteOffset(rewritten, position))
+		at, edit := rewritten.Trace(byteOffset(rewritten.SQL, position))
 		hint := ""
 		if extended || s.opening(at).Form == dialect.Undrop {
-			message, hint = s.asWritten(message, at)
+			message, hint = s.asWritten(message, at, edit)
 		}
 		return nil, refusal(message).At(characters(text, at)).WithHint("%s", cmp.Or(s.opening(at).hint(), hint))
 	}
 	if err != nil {
 		return nil, err
 	}
+	reshaped := extended && strings.Contains(rewritten.SQL, "SELECT DEFAULT") // see Marker
 	statements := make([]*Statement, 0, len(tree.Stmts))
 	for _, raw := range tree.Stmts {
 		if s.database {
@@ -100,14 +103,17 @@ func Parse(text string) ([]*Statement, error) {
 		}
 		end := len(text)
 		if raw.StmtLen > 0 {
-			end = moved.original(int(raw.StmtLocation + raw.StmtLen))
+			end = rewritten.Original(int(raw.StmtLocation + raw.StmtLen))
 		}
-		form := s.opening(moved.original(int(raw.StmtLocation))).Form
+		form := s.opening(rewritten.Original(int(raw.StmtLocation))).Form
 		statements = append(statements, &Statement{
 			Tree: raw.Stmt, Describes: descriptions[form], ReplacesTable: form == dialect.ReplaceTable, Verb: verbs[form],
-			Text: text, rewritten: rewritten, moved: moved,
-			Start: moved.original(int(raw.StmtLocation)), End: end, Parameterized: s.numbered || len(s.placeholders) > 0,
+			Text: text, rewritten: rewritten,
+			Start: rewritten.Original(int(raw.StmtLocation)), End: end, Parameterized: s.numbered || len(s.placeholders) > 0,
 		})
+		if reshaped {
+			statements[len(statements)-1].reshape()
+		}
 	}
 	return statements, nil
 }

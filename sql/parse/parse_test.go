@@ -145,7 +145,7 @@ func TestPlaceholders(t *testing.T) {
 		if want == "" {
 			want = tt.text
 		}
-		if got, _ := s.rewrite(); got != want {
+		if got := s.rewrite().SQL; got != want {
 			t.Errorf("placeholders of %q: got %q, want %q", tt.text, got, want)
 		}
 	}
@@ -222,10 +222,11 @@ func TestPlaceholderProperty(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rewritten, moved := s.rewrite()
+		moved := s.rewrite()
+		rewritten := moved.SQL
 		last := 0
 		for i := range len(rewritten) + 1 {
-			at := moved.original(i)
+			at := moved.Original(i)
 			if at < last || at > len(text) {
 				t.Fatalf("offset %d of %q maps to %d of %q", i, rewritten, at, text)
 			}

@@ -16,7 +16,7 @@ func TestQuestionMarkOperator(t *testing.T) {
 		statements, err := Parse(text)
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
-		} else if got := statements[0].rewritten; got != want {
+		} else if got := statements[0].rewritten.SQL; got != want {
 			t.Errorf("%s became %s, want %s", text, got, want)
 		}
 	}

@@ -1,7 +1,6 @@
 package parse
 
 import (
-	"sort"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -135,6 +134,18 @@ func (s *scanner) keyword(word string, t sqllex.Token) {
 	case "order", "limit", "offset", "fetch", "for": // brackets would change what these apply to
 		top.unions.branches = 0
 		s.link()
+	case "pivot", "unpivot": // becomes a join
+		s.link()
+		ahead := s.lexer
+		if next := lower(ahead.Next()); next == "(" || next == "include" || next == "exclude" {
+			top.joins += 2
+			s.depth += 2
+		}
+	case "by":
+		s.link()
+		if last := lower(s.operands.last); last == "union" || last == "all" || last == "distinct" {
+			top.unions.branches = 0 // BY NAME is not associative with a union by position.
+		}
 	case "join":
 		s.separate()
 		top.joins += 2
@@ -179,12 +190,14 @@ func plainOperator(op string) bool {
 
 func (s *scanner) punctuation(t sqllex.Token) {
 	switch c := t.Text[0]; c {
-	case '(', '[':
+	case '(', '[', '{':
 		s.open(c)
 	case ')':
 		s.close('(')
 	case ']':
 		s.close('[')
+	case '}':
+		s.close('{')
 	case ',':
 		s.separate()
 	case ';':
@@ -226,49 +239,8 @@ func (s *scanner) close(kind byte) {
 	s.link()
 }
 
-// rewrite makes the edits, set off by spaces where they would run into a neighbour,
-// and returns how the new text's offsets map to the old one's.
-func (s *scanner) rewrite() (string, offsets) {
-	if len(s.edits) == 0 {
-		return s.text, nil
-	}
-	var out strings.Builder
-	var moved offsets
-	last := 0
-	s.edits = dialect.Sort(s.edits)
-	for _, e := range s.edits {
-		out.WriteString(s.text[last:e.From])
-		if e.From > 0 && sqllex.IsWordPart(s.text[e.From-1]) {
-			out.WriteByte(' ')
-		}
-		moved = append(moved, offset{out.Len(), e.From})
-		out.WriteString(e.Text)
-		last = e.To
-		if last < len(s.text) && sqllex.IsWordPart(s.text[last]) {
-			out.WriteByte(' ')
-		}
-		moved = append(moved, offset{out.Len(), last})
-	}
-	out.WriteString(s.text[last:])
-	return out.String(), moved
-}
-
-// offsets maps byte offsets of rewritten text to the original's: from each
-// entry on, both advance in step.
-type offsets []offset
-
-type offset struct{ to, from int }
-
-func (o offsets) original(at int) int {
-	last := sort.Search(len(o), func(i int) bool { return o[i].to > at }) - 1
-	switch {
-	case last < 0:
-		return at
-	case last%2 == 0: // every byte that an edit wrote stands for the first one that it replaced
-		return o[last].from
-	}
-	return o[last].from + at - o[last].to
-}
+// rewrite makes the edits that every text needs.
+func (s *scanner) rewrite() dialect.Rewritten { return dialect.Rewritten{SQL: s.text}.Apply(s.edits) }
 
 // characters is the 1-based character position of a byte offset.
 func characters(text string, at int) int {

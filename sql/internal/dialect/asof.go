@@ -110,7 +110,6 @@ func (x *text) endOfOperand(i int) int {
 		case (t.word == "with" || t.word == "without") && x.are(i+1, "time", "zone"):
 			i += 3
 		case t.Kind == sqllex.String, t.Kind == sqllex.Parameter, // after a type's name
-			t.word == "?" && first.Kind == sqllex.Word,
 			first.word == "interval" && (slices.Contains(intervalFields, t.word) || t.word == "to" && slices.Contains(intervalFields, x.word(i+1))),
 			first.word == "double" && t.word == "precision":
 			i++

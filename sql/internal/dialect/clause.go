@@ -2,21 +2,31 @@ package dialect
 
 import (
 	"iter"
+	"slices"
 	"strings"
 
 	"skein/internal/base/sqllex"
 )
 
-// clauses lists the rewrites within a statement.
-var clauses = []func(*text){asOf, byAll, copyFormat, fileArguments, qualify, tryCast}
+// clauses lists the rewrites within a statement. Each reads the text that the one before it wrote.
+var clauses = []func(*text){
+	trailingComma, structLiteral, intervalCount, insertOr, byName, fromFirst, pivot, starModifiers,
+	asOf, byAll, copyFormat, fileArguments, qualify, tryCast, listLiteral, subscript,
+}
 
-// Clauses returns the edits for a text that the grammar has refused, in no order.
-func Clauses(sql string) []Edit {
-	x := tokenize(sql)
+// Clauses rewrites a text that the grammar has refused. It leaves a statement alone if accepted
+// reports true for an offset of that statement in the first text.
+func Clauses(r Rewritten, accepted func(offset int) bool) Rewritten {
+	x := tokenize(r.SQL)
 	for _, rewrite := range clauses {
 		rewrite(x)
+		x.edits = slices.DeleteFunc(x.edits, func(e Edit) bool { return accepted(r.Original(e.From)) })
+		if len(x.edits) > 0 {
+			r = r.Apply(x.edits)
+			x = tokenize(r.SQL)
+		}
 	}
-	return x.edits
+	return r
 }
 
 // text holds the tokens of a request, and collects the edits.
@@ -33,6 +43,8 @@ type token struct {
 	scope int
 	// closer is the index of the bracket that closes this one, or 0.
 	closer int
+	// clause is the first word of the last clause that began before the token in its scope, or "".
+	clause string
 }
 
 func tokenize(sql string) *text {
@@ -42,10 +54,11 @@ func tokenize(sql string) *text {
 		x.tokens = append(x.tokens, token{Token: t, word: strings.ToLower(t.Text), scope: scope})
 		switch t.Text {
 		case "":
+			x.markClauses()
 			return x
-		case "(", "[", ";":
+		case "(", "[", "{", ";":
 			scope = i
-		case ")", "]":
+		case ")", "]", "}":
 			if x.opens(scope) {
 				x.tokens[scope].closer, scope = i, x.tokens[scope].scope
 			}
@@ -74,7 +87,7 @@ func (x *text) are(i int, words ...string) bool {
 }
 
 // opens reports whether a token is an opening bracket.
-func (x *text) opens(i int) bool { return x.word(i) == "(" || x.word(i) == "[" }
+func (x *text) opens(i int) bool { return x.word(i) == "(" || x.word(i) == "[" || x.word(i) == "{" }
 
 // keywords yields the tokens that do not follow a dot, where a keyword is a name.
 func (x *text) keywords() iter.Seq2[int, token] {
@@ -93,4 +106,12 @@ func (x *text) insert(at int, text string) {
 
 func (x *text) replace(t token, text string) {
 	x.edits = append(x.edits, Edit{From: t.Start, To: t.End(), Text: text})
+}
+
+// insertBefore inserts text before a token. Its line feed ends a comment at the end of the request.
+func (x *text) insertBefore(i int, text string) { x.insert(x.at(i).Start, "\n"+text+" ") }
+
+// replaceAll replaces the tokens from first to last.
+func (x *text) replaceAll(first, last int, text string) {
+	x.edits = append(x.edits, Edit{From: x.at(first).Start, To: x.at(last).End(), Text: text})
 }

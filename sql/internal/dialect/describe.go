@@ -9,7 +9,7 @@ func describe(c cursor) (Form, []Edit) {
 	switch c.next() {
 	case "table":
 		e.To = c.End()
-	case "select", "values", "with", "(":
+	case "select", "from", "values", "with", "(":
 		e.Text = " "
 	}
 	return Describe, []Edit{e}

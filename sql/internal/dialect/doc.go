@@ -6,8 +6,9 @@
 //
 //   - A statement rewrite is listed in openers. It applies to a statement that begins with
 //     words that begin no statement of PostgreSQL.
-//   - A clause rewrite is listed in clauses. It applies only to a text that the grammar has
-//     refused, and must leave alone every statement that the grammar accepts.
+//   - A clause rewrite is listed in clauses. It applies only to a statement that the grammar has
+//     refused, and must leave alone PostgreSQL's own constructs in it. Each is one pass, in
+//     which the placeholders are numbered and the earlier rewrites are made.
 //
 // It may import sqllex only.
 package dialect

@@ -3,6 +3,10 @@ package dialect
 import (
 	"cmp"
 	"slices"
+	"sort"
+	"strings"
+
+	"skein/internal/base/sqllex"
 )
 
 // Edit puts text for the grammar in the place of the bytes from From up to To.
@@ -13,15 +17,64 @@ type Edit struct {
 	Hint string
 }
 
-// Sort orders edits by position, with insertions first. Of two edits that overlap it keeps
-// the first. Only the rewrites of a malformed text overlap.
-func Sort(edits []Edit) []Edit {
+// Rewritten is a text after any number of passes of edits.
+type Rewritten struct {
+	SQL    string
+	passes [][]applied
+}
+
+// applied is an edit with the span that it wrote.
+type applied struct {
+	Edit
+	start, end int
+}
+
+// Apply makes one pass of edits, set off by spaces where they would run into a neighbour. At one
+// position, insertions come first and keep their order. Of two edits that overlap it makes the
+// first. Only the edits of a malformed text overlap.
+func (r Rewritten) Apply(edits []Edit) Rewritten {
+	if len(edits) == 0 {
+		return r
+	}
 	slices.SortStableFunc(edits, func(a, b Edit) int { return cmp.Or(a.From-b.From, a.To-b.To) })
-	kept, end := edits[:0], 0
+	var out strings.Builder
+	pass, last := make([]applied, 0, len(edits)), 0
 	for _, e := range edits {
-		if e.From >= end {
-			kept, end = append(kept, e), e.To
+		if e.From < last {
+			continue
+		}
+		out.WriteString(r.SQL[last:e.From])
+		if e.From > 0 && sqllex.IsWordPart(r.SQL[e.From-1]) {
+			out.WriteByte(' ')
+		}
+		start := out.Len()
+		out.WriteString(e.Text)
+		if last = e.To; last < len(r.SQL) && sqllex.IsWordPart(r.SQL[last]) {
+			out.WriteByte(' ')
+		}
+		pass = append(pass, applied{e, start, out.Len()})
+	}
+	out.WriteString(r.SQL[last:])
+	return Rewritten{out.String(), append(slices.Clip(r.passes), pass)}
+}
+
+// Original converts a byte offset of SQL to one of the first text.
+func (r Rewritten) Original(at int) int {
+	at, _ = r.Trace(at)
+	return at
+}
+
+// Trace is Original, and also returns the earliest edit that wrote the byte, or nil. Every byte
+// that an edit wrote stands for the first one that it replaced.
+func (r Rewritten) Trace(at int) (original int, edit *Edit) {
+	for _, pass := range slices.Backward(r.passes) {
+		switch i := sort.Search(len(pass), func(i int) bool { return pass[i].start > at }) - 1; {
+		case i < 0:
+		case at < pass[i].end:
+			at, edit = pass[i].From, &pass[i].Edit
+		default:
+			at += pass[i].To - pass[i].end
 		}
 	}
-	return kept
+	return at, edit
 }

@@ -1,23 +1,16 @@
 package dialect
 
-import "slices"
-
-// fileArguments rewrites the arguments of the functions that read files:
+// fileArguments quotes the options of the functions that read files, if they are keywords:
 //
-//	read_csv([a, b])          read_csv(ARRAY[a, b])
 //	read_csv(a, null => b)    read_csv(a, "null" => b)
 func fileArguments(x *text) {
 	for i, t := range x.keywords() {
 		if x.word(t.scope) != "(" || FileFormat(x.word(t.scope-1)) == "" {
 			continue
 		}
-		switch previous, next := x.word(i-1), x.word(i+1); t.word {
-		case "[":
-			if slices.Contains([]string{"(", "=", "=>", ":="}, previous) {
-				x.insert(t.Start, " ARRAY")
-			}
-		case "null", "true", "false", "decimal": // options whose names are keywords
-			if previous == "," && (next == "=>" || next == ":=") {
+		switch next := x.word(i + 1); t.word {
+		case "null", "true", "false", "decimal":
+			if x.word(i-1) == "," && (next == "=>" || next == ":=") {
 				x.replace(t, `"`+t.word+`"`)
 			}
 		}

@@ -63,8 +63,7 @@ func qualify(x *text) {
 	}
 }
 
-// isOperator reports whether a token is an operator that does not end in a placeholder.
-func isOperator(t token) bool { return t.Kind == sqllex.Operator && !strings.HasSuffix(t.Text, "?") }
+func isOperator(t token) bool { return t.Kind == sqllex.Operator }
 
 // beginsCondition reports whether a token may be the first one of a QUALIFY condition.
 func (x *text) beginsCondition(i int) bool {
