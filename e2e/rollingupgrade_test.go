@@ -77,11 +77,14 @@ func failingOver(f *harness.Cluster, tolerated ...sqlstate.Code) func(runSQL) ru
 			} else {
 				g.at = (g.at + 1) % len(g.clients)
 				err = g.do(ctx, func(ctx context.Context, c *client.Client) error {
-					switch err := query(ctx, c); {
-					case harness.SQLState(err) == string(sqlstate.SessionExpired): // The client is back at a restarted gateway.
-						return query(ctx, c)
-					case strings.Contains(fmt.Sprint(err), "the gateway is stopping"):
-						_, _ = c.Exec(ctx, "ROLLBACK") // The gateway may be gone.
+					err := query(ctx, c)
+					if harness.SQLState(err) == string(sqlstate.SessionExpired) {
+						// The gateway has restarted. If it had refused a BEGIN, that aborted transaction is still open.
+						if _, err = harness.Query(ctx, c, "ROLLBACK"); err == nil {
+							err = query(ctx, c)
+						}
+					}
+					if strings.Contains(fmt.Sprint(err), "the gateway is stopping") {
 						return errNoReply
 					}
 					return err
