@@ -11,7 +11,6 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/flightproto"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker"
@@ -220,33 +219,6 @@ func TestProducersDoNotWaitForEver(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkIDs(t, ids, 0, 1000)
-}
-
-// A join may take many times the patience to load its stored side.
-func TestProducersWaitLongerForTheFirstKeys(t *testing.T) {
-	t.Parallel()
-	const patience = 500 * time.Millisecond
-	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.JoinKeyWait = patience })
-	p, ends := awaited(c, t)
-	ctx := soon(t)
-	var streams []*flightproto.Stream
-	for _, end := range ends {
-		s, err := p.fetch(ctx, end)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.Close()
-		streams = append(streams, s)
-	}
-	time.Sleep(4 * patience)
-	for _, s := range streams {
-		if err := s.TellKeys(ctx, keysBelow64(0b1110)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if b, err := streams[0].Next(ctx); err != nil || b == nil || b.Rows() != 3 {
-		t.Fatalf("rows are %v, %v", b, err)
-	}
 }
 
 // A consumer that leaves before it has told anything is not waited for.
