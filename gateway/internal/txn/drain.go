@@ -27,10 +27,10 @@ func (m *Manager) Drain(ctx context.Context) {
 // Draining reports whether Drain was called.
 func (m *Manager) Draining() bool { return m.draining.Load() }
 
-// request is what Admit has let in. One goroutine runs it.
+// request is a request that Admit has accepted. One goroutine runs it.
 type request struct {
-	late  bool           // it came after Drain, to end an open transaction
-	begun []*Transaction // by a late one
+	late  bool           // it arrived after Drain, in an open transaction
+	begun []*Transaction // the transactions that a late request has begun
 }
 
 type requestKey struct{}

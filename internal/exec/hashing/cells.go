@@ -12,7 +12,7 @@ const (
 	maxCells    = 1 << 19
 	cellsPerRow = 8       // that has been grouped
 	warmUpRows  = 1 << 10 // come before the first attempt
-	trialRows   = 1 << 16 // lie between two decisions whether the cache pays
+	trialRows   = 1 << 16 // after this many rows, the cache is kept or given up
 	layoutRows  = 1 << 8  // is the fixed cost of a layout
 	longestRest = 1 << 18 // in rows, after a failure
 )
@@ -41,7 +41,7 @@ func (c *cellCache) load(cols []*columnar.Vector, sel, ids []int32) bool {
 	if c.seen += n; n == 0 || c.seen < max(c.resumeAt, warmUpRows) {
 		return false
 	}
-	if c.tried >= trialRows || 2*c.wasted > trialRows { // The second cannot be made up for.
+	if c.tried >= trialRows || 2*c.wasted > trialRows { // With that much waste, the trial is lost already.
 		pays := 2*c.wasted <= c.tried
 		if c.tried, c.wasted = 0, 0; !pays {
 			return c.rest()
