@@ -64,7 +64,7 @@ func (r Reference) ParentKeyName() string {
 		return r.Parent.PrimaryKeyName()
 	}
 	for _, x := range r.Parent.Indexes {
-		if x.Unique && !x.NotValid && matches(r.Parent.Ordinals(x.Columns)) {
+		if x.Unique && !x.NotValid && !x.Computed() && matches(r.Parent.Ordinals(x.Columns)) {
 			return x.Name
 		}
 	}

@@ -11,8 +11,18 @@ import (
 // Index is a secondary index, which may also be a UNIQUE constraint.
 type Index struct {
 	Name string `json:"name"`
-	// Columns are the ids of the indexed columns.
+	// Columns are the ids of the indexed columns. For a computed index they are all columns that
+	// Parts and Where read, and are no key.
 	Columns []int `json:"columns"`
+	// Parts has the SQL of each column or expression in the key of a computed index.
+	Parts []string `json:"key_parts,omitempty"`
+	// Where is the SQL of a partial index's predicate.
+	Where string `json:"where,omitempty"`
+	// Zone and NumericRules apply to Parts and Where, as they do in a Check.
+	Zone         string       `json:"zone,omitempty"`
+	NumericRules NumericRules `json:"numeric_rules,omitempty"`
+	// Digest is a hash of the four fields above at the index's creation. A rename keeps it.
+	Digest string `json:"digest,omitempty"`
 	// Unique forbids two rows with equal values and no NULL among them.
 	Unique bool `json:"unique,omitempty"`
 	// Constraint says that the index was declared as a UNIQUE constraint.
@@ -21,6 +31,31 @@ type Index struct {
 	NotValid bool `json:"not_valid,omitempty"`
 	// Comment is the text of COMMENT ON CONSTRAINT.
 	Comment string `json:"comment,omitempty"`
+}
+
+// Computed reports whether the index is partial or has an expression.
+func (x Index) Computed() bool { return len(x.Parts) > 0 }
+
+// Rewritten returns a copy of the index with each of its SQL texts replaced.
+func (x Index) Rewritten(rewrite func(sql string) (string, error)) (_ Index, err error) {
+	x.Parts = slices.Clone(x.Parts)
+	for i := 0; i < len(x.Parts) && err == nil; i++ {
+		x.Parts[i], err = rewrite(x.Parts[i])
+	}
+	if x.Where != "" && err == nil {
+		x.Where, err = rewrite(x.Where)
+	}
+	return x, err
+}
+
+// ComputedUniqueIndexes returns the unique indexes that UniqueKeys leaves out.
+func (t *Table) ComputedUniqueIndexes() (list []Index) {
+	for _, x := range t.Indexes {
+		if x.Unique && x.Computed() {
+			list = append(list, x)
+		}
+	}
+	return list
 }
 
 // IndexNamed returns the place of an index in Indexes, or -1.
@@ -42,13 +77,13 @@ func (t *Table) Ordinals(ids []int) []int {
 	return ordinals
 }
 
-// UniqueKeys returns the column ordinals of the primary key and of each unique index.
+// UniqueKeys returns the column ordinals of the primary key and of each unique index that is not computed.
 func (t *Table) UniqueKeys() (keys [][]int) {
 	if len(t.PrimaryKey) > 0 {
 		keys = append(keys, t.PrimaryKey)
 	}
 	for _, x := range t.Indexes {
-		if x.Unique {
+		if x.Unique && !x.Computed() {
 			keys = append(keys, t.Ordinals(x.Columns))
 		}
 	}
@@ -61,6 +96,11 @@ func (t *Table) DescribeKey(ordinals []int, key []byte) string {
 	for i, at := range ordinals {
 		names[i], types[i] = QuoteIdent(t.Columns[at].Name), t.Columns[at].Type
 	}
+	return DescribeValues(names, types, key)
+}
+
+// DescribeValues is DescribeKey for values of any names and types.
+func DescribeValues(names []string, types []arrow.DataType, key []byte) string {
 	values, err := KeyText(types, key)
 	if err != nil {
 		values = []string{fmt.Sprintf("%x", key)}

@@ -217,6 +217,12 @@ const (
 // ColumnOf is the expression that reads column i of a schema.
 func ColumnOf(schema *arrow.Schema, i int) *Column { return logical.ColumnOf(schema, i) }
 
+// MapColumns returns e with each column replaced.
+func MapColumns(e Expr, replace func(*Column) Expr) Expr { return logical.MapColumns(e, replace) }
+
+// Conjuncts splits a condition at its ANDs.
+func Conjuncts(e Expr) []Expr { return logical.Conjuncts(e) }
+
 // MarkColumns sets used[i] for each column i that an expression reads.
 func MarkColumns(e Expr, used []bool) { logical.MarkColumns(e, used) }
 

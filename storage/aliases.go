@@ -6,6 +6,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/storage/internal/command"
 	"skein/storage/internal/disk"
+	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/records"
 	"skein/storage/internal/scan"
@@ -215,3 +216,9 @@ type Records = records.Records
 
 // RecordsSnapshot is a pinned state of a Records group.
 type RecordsSnapshot = records.RecordsSnapshot
+
+// ComputedKey is the key of a partial or expression index. See [hashindex.ComputedKey].
+type ComputedKey = hashindex.ComputedKey
+
+// ComputedLookup has the values that a scan wants in a ComputedKey. See [hashindex.ComputedLookup].
+type ComputedLookup = hashindex.ComputedLookup

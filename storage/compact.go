@@ -54,14 +54,25 @@ func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 		// What has expired is freed also when there is no room for a merge.
 		return false, errors.Join(fmt.Errorf("compacting tablet %d: %w", t.id, err), t.collect())
 	}
-	v := t.view.Load()
-	indexed, err := t.indexes.Build(hashindex.Tablet{
-		DB: t.store.db, Space: v.space, Instance: v.instance, Segments: v.manifest, Reader: t.store.reader(t.Table(), v), Yield: t.store.yield,
-	}, stop)
+	indexed, err := t.buildIndexes(stop)
 	if err != nil {
 		return false, fmt.Errorf("indexing tablet %d: %w", t.id, err)
 	}
 	return done && indexed, t.collect()
+}
+
+// buildIndexes takes one turn of index builds, and reports whether none is left.
+func (t *Tablet) buildIndexes(stop <-chan struct{}) (done bool, err error) {
+	v, table := t.view.Load(), t.Table()
+	state := hashindex.Tablet{
+		DB: t.store.db, Space: v.space, Instance: v.instance, Segments: v.manifest, Reader: t.store.reader(table, v), Yield: t.store.yield, Log: t.store.log,
+	}
+	if keys := t.store.opts.ComputedKeys; keys != nil {
+		if state.Computed, err = keys(table); err != nil {
+			state.Log.Warn("the partial and expression indexes of a table cannot be built", "table", table.QualifiedName(), "err", err)
+		}
+	}
+	return t.indexes.Build(state, stop)
 }
 
 // compactOnce does the most worthwhile pieces of work, up to turnBytes, and

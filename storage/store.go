@@ -51,6 +51,8 @@ type Options struct {
 	// is NULL. Without it compaction leaves segments with and without such a
 	// column apart.
 	DefaultOf func(table *catalog.Table, column int) (*columnar.Vector, error)
+	// ComputedKeys returns the keys of a table's partial and expression indexes. Without it they get no pages.
+	ComputedKeys func(table *catalog.Table) ([]ComputedKey, error)
 	// Scheduler puts compaction and index builds behind queries; default that of the process.
 	Scheduler *cpusched.Scheduler
 	// Now is the wall clock, default time.Now. It serves History only.

@@ -12,6 +12,7 @@ import (
 	"skein/planner"
 	"skein/sql"
 	"skein/storage"
+	"skein/worker/internal/pushdown"
 )
 
 // deletions are the rows that a write deletes on their way into lists. Lists
@@ -111,6 +112,11 @@ func defaultsOf(ctx context.Context, table *catalog.Table) func(column int) *col
 // that are older than the column.
 func ColumnDefault(table *catalog.Table, column int) (*columnar.Vector, error) {
 	return defaultOf(context.Background(), &table.Columns[column])
+}
+
+// ComputedKeys is storage.Options.ComputedKeys: the keys of a table's partial and expression indexes.
+func ComputedKeys(table *catalog.Table) ([]storage.ComputedKey, error) {
+	return pushdown.ComputedKeys(table, ColumnDefault)
 }
 
 // defaultOf evaluates a column's MissingValue to a constant vector, nil for none.

@@ -51,6 +51,7 @@ func (r *tableReader) OpenScan(ctx context.Context, scan *planner.TabletScan, pa
 		Table:       scan.Table,
 		Columns:     layout.stored,
 		Predicates:  skipping,
+		Computed:    pushdown.ComputedLookups(ctx, scan),
 		Parallelism: max(parallelism, 1),
 		RowIDs:      layout.rowIDs,
 		FirstRow:    rowBound(scan, scan.Filter, ">="),

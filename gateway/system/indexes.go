@@ -1,6 +1,7 @@
 package system
 
 import (
+	"context"
 	"strings"
 
 	"skein/catalog"
@@ -11,7 +12,7 @@ import (
 type index struct {
 	catalog.Index
 	oid      int64
-	ordinals []int
+	ordinals []int // -1 for an expression
 	primary  bool
 }
 
@@ -21,7 +22,11 @@ func indexesOf(t *catalog.Table) (list []index) {
 		list = append(list, index{catalog.Index{Name: t.PrimaryKeyName(), Unique: true, Constraint: true, Comment: t.KeyComment}, keyOID(t), t.PrimaryKey, true})
 	}
 	for i, x := range t.Indexes {
-		list = append(list, index{x, indexOIDs + tableOID(t)<<12 + int64(i), t.Ordinals(x.Columns), false})
+		var key []int
+		for _, element := range bind.IndexElements(t, x) {
+			key = append(key, element.Ordinal)
+		}
+		list = append(list, index{x, indexOIDs + tableOID(t)<<12 + int64(i), key, false})
 	}
 	return list
 }
@@ -48,8 +53,18 @@ func fillIndex(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, x := range indexesOf(t) {
 			n := len(x.ordinals)
+			var expressions []string
+			for i, element := range bind.IndexElements(t, x.Index) {
+				if x.ordinals[i] < 0 {
+					expressions = append(expressions, element.SQL)
+				}
+			}
+			var predicate any
+			if x.Where != "" {
+				predicate = "(" + x.Where + ")"
+			}
 			r.add(x.oid, tableOID(t), n, n, x.Unique, false, x.primary, false, true, false, !x.NotValid, true, true, false,
-				ordinals(x.ordinals, "", " ", ""), strings.TrimSuffix(strings.Repeat("0 ", n), " "), nil, nil)
+				ordinals(x.ordinals, "", " ", ""), strings.TrimSuffix(strings.Repeat("0 ", n), " "), orNull(strings.Join(expressions, ", ")), predicate)
 		}
 	}
 }
@@ -68,18 +83,42 @@ func (x index) definition(t *catalog.Table) string {
 	if x.Unique {
 		create = "CREATE UNIQUE INDEX "
 	}
-	return create + catalog.QuoteIdent(x.Name) + " ON " + t.QualifiedName() + " USING btree (" + columnNames(t, x.ordinals).(string) + ")"
+	create += catalog.QuoteIdent(x.Name) + " ON " + t.QualifiedName() + " USING btree "
+	if x.Computed() {
+		return create + bind.FormatIndexKey(t, x.Index)
+	}
+	return create + "(" + columnNames(t, x.ordinals).(string) + ")"
+}
+
+// column describes one part of the key of an index of t.
+func (x index) column(t *catalog.Table, part int) *catalog.Column {
+	if at := x.ordinals[part]; at >= 0 {
+		return &t.Columns[at]
+	}
+	c := &catalog.Column{Name: bind.IndexElements(t, x.Index)[part].Name, Type: catalog.Null}
+	if bound, err := bind.BindIndex(context.Background(), t, x.Index); err == nil {
+		c.Type = bound.Parts[part].Type()
+	}
+	return c
+}
+
+// element is the SQL of one part of the key of an index of t.
+func (x index) element(t *catalog.Table, part int) string {
+	if at := x.ordinals[part]; at >= 0 {
+		return catalog.QuoteIdent(t.Columns[at].Name)
+	}
+	return bind.IndexElements(t, x.Index)[part].SQL
 }
 
 // IndexDefinitions lists the statement of each index that the state's session sees, followed
-// by the names of its columns.
+// by its columns and expressions.
 func IndexDefinitions(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
 	for _, t := range s.Meta.Tables {
 		for _, x := range indexesOf(t) {
 			list = append(list, bind.ObjectText{OID: x.oid, Text: x.definition(t)})
-			for i, at := range x.ordinals {
-				list = append(list, bind.ObjectText{OID: x.oid, Column: int64(i + 1), Text: catalog.QuoteIdent(t.Columns[at].Name)})
+			for i := range x.ordinals {
+				list = append(list, bind.ObjectText{OID: x.oid, Column: int64(i + 1), Text: x.element(t, i)})
 			}
 		}
 	}

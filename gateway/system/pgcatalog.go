@@ -127,8 +127,8 @@ func fillAttribute(s *State, r *rows) {
 				c.DeclaredDefault() != "" || c.Generated != "", false, g.identityCode, g.generatedCode, false, true, 0, 0, -1)
 		}
 		for _, x := range indexesOf(t) {
-			for i, ordinal := range x.ordinals {
-				c := &t.Columns[ordinal]
+			for i := range x.ordinals {
+				c := x.column(t, i)
 				kind := typeOf(c)
 				r.add(x.oid, c.Name, kind.oid, kind.length, i+1, typeModifier(c), 0, kind.length > 0 && kind.length <= 8, false,
 					false, false, "", "", false, true, 0, 0, -1)

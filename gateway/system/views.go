@@ -45,7 +45,7 @@ func fillInformationViews(s *State, r *rows) {
 func fillMaterializedViews(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		if t.View != nil {
-			r.add(t.Schema, t.Name, ownerName(t.ACL), s.viewQuery(t), nil, false, !t.View.Unpopulated)
+			r.add(t.Schema, t.Name, ownerName(t.ACL), s.viewQuery(t), nil, len(t.Indexes) > 0, !t.View.Unpopulated)
 		}
 	}
 }

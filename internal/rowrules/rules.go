@@ -1,5 +1,6 @@
 // Package rowrules applies a table's definition to the rows that are written to it. It
-// computes generated columns, and enforces NOT NULL, lengths and CHECK constraints.
+// computes generated columns, and enforces NOT NULL, lengths and CHECK constraints. It refuses a
+// row for which the expression of an index fails.
 // Every write path calls it before routing rows to tablets.
 package rowrules
 
@@ -10,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/internal/indexkey"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -22,12 +24,25 @@ type Rules struct {
 	ordinals  []int             // of the generated columns
 	generated []*exec.Evaluator // by place in ordinals
 	violated  []*exec.Evaluator // true where the CHECK at the same place fails
+	keys      []*indexkey.Key   // of the indexes whose expressions can fail
 	failed    []int32           // scratch of check
 }
 
 // New compiles the rules of a table. The budget pays for computed text.
 func New(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, error) {
 	r := &Rules{table: t, budget: budget}
+	for _, x := range t.Indexes {
+		if !x.Computed() {
+			continue
+		}
+		key, err := indexkey.Of(ctx, t, x)
+		if err != nil {
+			return nil, err
+		}
+		if key.CanFail() {
+			r.keys = append(r.keys, key)
+		}
+	}
 	if !t.HasRowExpressions() {
 		return r, nil
 	}
@@ -96,6 +111,11 @@ func (r *Rules) Apply(ctx context.Context, b *columnar.Batch, emit func(*columna
 	return r.Generate(ctx, b, func(rows *columnar.Batch) error {
 		if err := r.check(ctx, rows); err != nil {
 			return err
+		}
+		for _, key := range r.keys {
+			if err := key.Eval(ctx, r.budget, rows, func(*columnar.Batch) error { return nil }); err != nil {
+				return key.Blame(err)
+			}
 		}
 		return emit(rows)
 	})

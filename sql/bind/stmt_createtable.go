@@ -87,15 +87,13 @@ func (b *ddlBinder) newTable(stmt *pgquery.CreateStmt) (*CreateTable, error) {
 }
 
 // newTableSchema is the schema that a CREATE TABLE puts its table into, none for
-// a temporary one.
+// a temporary one. UNLOGGED changes nothing, because every table is durable.
 func (b *ddlBinder) newTableSchema(r *pgquery.RangeVar) (schema string, temporary bool, err error) {
 	handled := []string{"schemaname", "relname", "inh", "relpersistence"}
 	if err := b.OnlyFields(r, handled...); err != nil {
 		return "", false, err
 	}
 	switch {
-	case r.Relpersistence == "u":
-		return "", false, b.Unsupported(r.Location, "an unlogged table")
 	case r.Relpersistence == "t" && r.Schemaname != "" && r.Schemaname != querybind.TempSchema:
 		return "", false, b.ErrorAt(sqlstate.InvalidTableDefinition, r.Location, "cannot create temporary relation in non-temporary schema")
 	case r.Relpersistence == "t" || r.Schemaname == querybind.TempSchema:

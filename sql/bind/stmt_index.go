@@ -1,11 +1,13 @@
 package bind
 
 import (
+	"context"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/tabledef"
 	"skein/sqlstate"
@@ -31,21 +33,16 @@ func (c *CreateIndex) substitute(*substitution) (Statement, error) { return c, n
 func (b *ddlBinder) createIndex(stmt *pgquery.IndexStmt) (*CreateIndex, error) {
 	location := stmt.Relation.GetLocation()
 	switch {
-	case stmt.WhereClause != nil:
-		return nil, b.Unsupported(location, "a partial index").WithHint("Index a generated column that is NULL in the other rows.")
 	case stmt.NullsNotDistinct:
 		return nil, b.Unsupported(location, "NULLS NOT DISTINCT")
 	case !slices.Contains([]string{"btree", "hash", "art"}, stmt.AccessMethod):
 		return nil, b.Unsupported(location, "the index method %q", stmt.AccessMethod)
 	}
-	if err := b.OnlyFields(stmt, "idxname", "relation", "access_method", "index_params", "unique", "concurrent", "if_not_exists"); err != nil {
+	if err := b.OnlyFields(stmt, "idxname", "relation", "access_method", "index_params", "unique", "concurrent", "if_not_exists", "where_clause"); err != nil {
 		return nil, err
 	}
 	for _, n := range stmt.IndexParams {
-		if n.GetIndexElem().GetName() == "" {
-			return nil, b.Unsupported(location, "an index on an expression").WithHint("Index a generated column.")
-		}
-		if err := b.OnlyFields(n.GetIndexElem(), "name", "ordering", "nulls_ordering"); err != nil {
+		if err := b.OnlyFields(n.GetIndexElem(), "name", "expr", "ordering", "nulls_ordering"); err != nil {
 			return nil, err
 		}
 	}
@@ -123,3 +120,22 @@ func (r *RenameIndex) Of(t *catalog.Table) *AlterTable {
 		Name: TableName{t.Schema, t.Name}, origin: r.origin, Actions: []AlterAction{{Kind: RenameConstraint, Name: r.Name.Name, NewName: r.NewName}},
 	}
 }
+
+// BoundIndex has the expressions of an index, over the columns of its table.
+type BoundIndex = tabledef.BoundIndex
+
+// BindIndex binds the stored expressions of a computed index.
+func BindIndex(ctx context.Context, t *catalog.Table, x catalog.Index) (BoundIndex, error) {
+	return tabledef.BindIndex(ctx, t, x)
+}
+
+// IndexElement describes one column or expression of an index's key.
+type IndexElement = ddltext.IndexElement
+
+// IndexElements lists the key of an index.
+func IndexElements(t *catalog.Table, x catalog.Index) []IndexElement {
+	return ddltext.IndexElements(t, x)
+}
+
+// FormatIndexKey writes the end of a CREATE INDEX: the key, and the predicate if there is one.
+func FormatIndexKey(t *catalog.Table, x catalog.Index) string { return ddltext.FormatIndexKey(t, x) }

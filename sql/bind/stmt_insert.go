@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -325,7 +326,13 @@ type OnConflict struct {
 	// Keys are the column ordinals of the unique keys that the clause is about. It is nil if
 	// that is the primary key alone, or none. With Set, there is at most one.
 	Keys [][]int
+	// Computed are the partial and expression indexes that the clause is about. If there is one, Keys
+	// omits no key. With Set, the two have at most one entry together.
+	Computed []catalog.Index
 }
+
+// OnPrimaryKey reports whether the clause is about no other key than the primary one.
+func (c *OnConflict) OnPrimaryKey() bool { return c.Keys == nil && c.Computed == nil }
 
 // onConflict binds ON CONFLICT. The rows that its expressions are over are a
 // stored row's columns followed by those of the row that was to be inserted.
@@ -336,25 +343,29 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	if err := n.OnlyFields(clause, "action", "infer", "target_list", "where_clause"); err != nil {
 		return nil, err
 	}
-	keys, err := n.conflictTarget(clause.Infer)
+	keys, computed, err := n.conflictTarget(clause.Infer, alias)
 	if err != nil {
 		return nil, err
 	}
-	if len(keys) == 1 && slices.Equal(keys[0], n.table.PrimaryKey) {
+	if computed == nil && len(keys) == 1 && slices.Equal(keys[0], n.table.PrimaryKey) {
 		keys = nil
 	}
 	if clause.Action == pgquery.OnConflictAction_ONCONFLICT_NOTHING {
-		return &OnConflict{Keys: keys}, nil
+		return &OnConflict{Keys: keys, Computed: computed}, nil
 	}
 	if clause.Infer == nil {
 		return nil, n.ErrorAt(sqlstate.SyntaxError, clause.Location, "ON CONFLICT DO UPDATE needs the conflicting columns").
 			WithHint("For example, ON CONFLICT (column_name).")
 	}
+	if len(computed) > 1 {
+		return nil, n.Unsupported(clause.Location, "ON CONFLICT DO UPDATE on both %q and %q", computed[0].Name, computed[1].Name).
+			WithHint("Write the WHERE of one of these indexes.")
+	}
 	c, err := n.conflictContext(alias)
 	if err != nil {
 		return nil, err
 	}
-	out := &OnConflict{Keys: keys}
+	out := &OnConflict{Keys: keys, Computed: computed}
 	set, err := n.assignments(n.table, clause.TargetList, func(val *pgquery.Node, wanted arrow.DataType) (planner.Expr, error) {
 		return n.Scalar.Expr(val, c)
 	})
@@ -378,7 +389,7 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 			return nil, err
 		}
 	}
-	out.Replace = keys == nil && out.Where == nil && n.replaces(set)
+	out.Replace = out.OnPrimaryKey() && out.Where == nil && n.replaces(set)
 	return out, nil
 }
 
@@ -414,61 +425,28 @@ func (n *insertion) replaces(set []planner.Expr) bool {
 }
 
 // conflictTarget returns the unique key that the columns or the constraint name, or all keys.
-func (n *insertion) conflictTarget(infer *pgquery.InferClause) ([][]int, error) {
+func (n *insertion) conflictTarget(infer *pgquery.InferClause, alias *pgquery.Alias) ([][]int, []catalog.Index, error) {
 	t := n.table
 	if infer == nil {
-		return t.UniqueKeys(), nil
+		return t.UniqueKeys(), t.ComputedUniqueIndexes(), nil
 	}
-	if err := n.OnlyFields(infer, "index_elems", "conname"); err != nil {
-		return nil, err
+	if err := n.OnlyFields(infer, "index_elems", "conname", "where_clause"); err != nil {
+		return nil, nil, err
 	}
 	switch at := t.IndexNamed(infer.Conname); {
 	case infer.Conname == "":
 	case len(t.PrimaryKey) > 0 && infer.Conname == t.PrimaryKeyName():
-		return [][]int{t.PrimaryKey}, nil
+		return [][]int{t.PrimaryKey}, nil, nil
+	case at >= 0 && t.Indexes[at].Unique && t.Indexes[at].Computed():
+		return nil, t.Indexes[at : at+1], nil
 	case at >= 0 && t.Indexes[at].Unique:
-		return [][]int{t.Ordinals(t.Indexes[at].Columns)}, nil
+		return [][]int{t.Ordinals(t.Indexes[at].Columns)}, nil, nil
 	case slices.ContainsFunc(t.Checks, func(c catalog.Check) bool { return c.Name == infer.Conname }):
-		return nil, n.ErrorAt(sqlstate.WrongObjectType, infer.Location, "ON CONFLICT needs a unique key, but %q is a CHECK constraint", infer.Conname)
+		return nil, nil, n.ErrorAt(sqlstate.WrongObjectType, infer.Location, "ON CONFLICT needs a unique key, but %q is a CHECK constraint", infer.Conname)
 	default:
-		return nil, n.ErrorAt(sqlstate.UndefinedObject, infer.Location, "constraint %q for table %q does not exist", infer.Conname, t.Name)
+		return nil, nil, n.ErrorAt(sqlstate.UndefinedObject, infer.Location, "constraint %q for table %q does not exist", infer.Conname, t.Name)
 	}
-	named, err := n.conflictColumns(infer)
-	if err != nil {
-		return nil, err
-	}
-	for _, key := range t.UniqueKeys() {
-		if len(key) == len(named) && !slices.ContainsFunc(key, func(at int) bool { return !named[at] }) {
-			return [][]int{key}, nil
-		}
-	}
-	return nil, n.ErrorAt(sqlstate.InvalidColumnReference, infer.Location, "there is no unique constraint on the columns of ON CONFLICT").
-		WithHint("Name all columns of the primary key, of a UNIQUE constraint or of a unique index.")
-}
-
-// conflictColumns returns the ordinals of the columns in ON CONFLICT (...).
-func (n *insertion) conflictColumns(infer *pgquery.InferClause) (map[int]bool, error) {
-	named := make(map[int]bool)
-	for _, node := range infer.IndexElems {
-		elem := node.GetIndexElem()
-		if elem.GetName() == "" {
-			return nil, n.Unsupported(infer.Location, "an expression in ON CONFLICT (...)")
-		}
-		if err := n.OnlyFields(elem, "name", "ordering", "nulls_ordering"); err != nil {
-			return nil, err
-		}
-		// The grammar keeps no location for the name.
-		name, err := n.MatchColumn(elem.Name, -1, targetNames(n.table))
-		if err != nil {
-			return nil, err
-		}
-		at := n.table.Column(name)
-		if at < 0 {
-			return nil, n.noTargetColumn(n.table, name, infer.Location)
-		}
-		named[at] = true
-	}
-	return named, nil
+	return n.ddl().definitions().InferKey(t, cmp.Or(alias.GetAliasname(), t.Name), infer)
 }
 
 func (s *substitution) conflict(c *OnConflict) (*OnConflict, error) {

@@ -87,7 +87,7 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	definition.Unpopulated = stmt.SkipData
 	table := &catalog.Table{
 		Schema: v.Schema, Name: v.Name, Columns: v.Columns, Partitioning: v.Partitioning, ManualSplit: v.ManualSplit, View: &definition,
-		HistoryRetention: v.HistoryRetention,
+		HistoryRetention: v.HistoryRetention, Indexes: v.Indexes,
 	}
 	return &CreateTableAs{
 		Create: &CreateTable{Table: table, Replace: true, Replicas: v.Replicas},

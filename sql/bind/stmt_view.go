@@ -68,6 +68,9 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 // defineView returns the descriptor of a new view. A view that reads a temporary
 // relation is temporary too.
 func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, query *pgquery.Node) (*catalog.Table, error) {
+	if name.Relpersistence == "u" {
+		return nil, b.Unsupported(name.Location, "an unlogged view")
+	}
 	schema, _, err := b.ddl().newTableSchema(name)
 	if err != nil {
 		return nil, err

@@ -219,7 +219,7 @@ func checkViewAction(t *catalog.Table, kind AlterKind) *sqlstate.Error {
 }
 
 // checkPublished checks a hidden table t against the relation old that it replaces,
-// which may be nil. A refreshed materialized view takes old's definition and comments.
+// which may be nil. A refreshed materialized view takes old's definition, indexes and comments.
 func (s *State) checkPublished(old, t *catalog.Table, replace bool) *sqlstate.Error {
 	switch {
 	case old != nil && old.Kind() != t.Kind():
@@ -231,8 +231,19 @@ func (s *State) checkPublished(old, t *catalog.Table, replace bool) *sqlstate.Er
 	case old == nil || old.View.Query != t.View.Query || !old.ArrowSchema().Equal(t.ArrowSchema()):
 		return sqlstate.New(sqlstate.UndefinedTable, "materialized view %s was dropped or altered during its refresh", t.QualifiedName())
 	}
+	indexes := slices.Clone(old.Indexes)
+	for i, x := range indexes {
+		enforced := func(y catalog.Index) bool {
+			return x.Unique == y.Unique && x.Digest == y.Digest && slices.Equal(x.Columns, y.Columns)
+		}
+		if (x.Unique || x.Computed()) && !slices.ContainsFunc(t.Indexes, enforced) {
+			return sqlstate.New(sqlstate.SerializationFailure, "materialized view %s got index %q during its refresh", t.QualifiedName(), x.Name).
+				WithHint("Run the statement again.")
+		}
+		indexes[i].NotValid = false // The refresh has checked every row.
+	}
 	definition := *old.View
 	definition.Unpopulated = t.View.Unpopulated
-	t.View, t.Comment, t.Columns = &definition, old.Comment, old.Columns
+	t.View, t.Comment, t.Columns, t.Indexes = &definition, old.Comment, old.Columns, indexes
 	return nil
 }

@@ -77,9 +77,12 @@ func (d *draft) over(stored *catalog.Table) (*catalog.Table, error) {
 		return nil, wire.Malformed("the definition does not fit table %s", stored.QualifiedName())
 	}
 	d.Draft, d.AsOf, d.PrimaryKey = true, d.Timestamp, d.SameColumns(stored, stored.PrimaryKey)
+	// The SQL of a computed index fits only the column names of its own definition.
+	computed := slices.DeleteFunc(d.Indexes, func(x catalog.Index) bool { return d.past() || !x.Computed() })
 	// Only stored indexes have pages. The rows of the past may be older than any of them.
 	d.Indexes = slices.DeleteFunc(slices.Clone(stored.Indexes), func(x catalog.Index) bool {
-		return d.past() || slices.ContainsFunc(x.Columns, func(id int) bool { return d.ColumnByID(id) < 0 })
+		return d.past() || x.Computed() || slices.ContainsFunc(x.Columns, func(id int) bool { return d.ColumnByID(id) < 0 })
 	})
+	d.Indexes = append(d.Indexes, computed...)
 	return d.Over(stored), nil
 }

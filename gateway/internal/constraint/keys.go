@@ -29,10 +29,15 @@ func (k *Keys) Listed() bool { return !k.many }
 
 // Add copies the key's columns of some rows.
 func (k *Keys) Add(rows *columnar.Batch, columns []int) {
-	if k.many || rows.Rows() == 0 {
+	if rows.Rows() > 0 {
+		k.addValues(&columnar.Batch{Cols: Columns(rows, columns), Len: rows.Len, Sel: rows.Sel})
+	}
+}
+
+func (k *Keys) addValues(key *columnar.Batch) {
+	if k.many {
 		return
 	}
-	key := &columnar.Batch{Cols: Columns(rows, columns), Len: rows.Len, Sel: rows.Sel}
 	k.Merge(&Keys{batches: []*columnar.Batch{key.Clone()}, rows: key.Rows(), bytes: exec.VariableBytes(key)})
 }
 

@@ -1,6 +1,7 @@
 package constraint
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,7 +9,9 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/consensus"
+	"skein/exec"
 	"skein/gateway/internal/retry"
+	"skein/internal/indexkey"
 	"skein/sqlstate"
 )
 
@@ -18,7 +21,7 @@ type Pending struct {
 	References References
 }
 
-// UniqueKeys has the values that rows give to unique indexes.
+// UniqueKeys has the values that rows give to unique indexes, under the indexkey.Name of each.
 type UniqueKeys keysByColumns
 
 // References is what writes to one table mean to foreign keys.
@@ -53,28 +56,40 @@ func mergeAll[M ~keysByColumns](into *M, from M) {
 
 // Note records the keys of written rows. Nil stands for rows that the gateway does not see.
 // Assigns reports whether the write may give new values to some columns.
-func (p *Pending) Note(table *catalog.Table, rows *columnar.Batch, assigns func(columns []int) bool) {
+func (p *Pending) Note(ctx context.Context, budget *exec.Budget, table *catalog.Table, rows *columnar.Batch, assigns func(columns []int) bool) error {
 	var noted []*Keys
-	note := func(keys *Keys, columns []int) {
-		switch {
-		case slices.Contains(noted, keys): // for another constraint on the same columns
-		case rows == nil:
-			keys.Merge(Many())
-		default:
-			keys.Add(rows, columns)
+	// lacks reports whether the rows' values have yet to be added to keys.
+	lacks := func(keys *Keys) bool {
+		if slices.Contains(noted, keys) { // for another constraint on the same columns
+			return false
 		}
-		noted = append(noted, keys)
+		if noted = append(noted, keys); rows == nil {
+			keys.Merge(Many())
+		}
+		return keys.Listed()
 	}
 	for _, x := range table.Indexes {
-		if columns := table.Ordinals(x.Columns); x.Unique && assigns(columns) {
-			note(entry(&p.Unique, ColumnsName(x.Columns)), columns)
+		if !x.Unique || !assigns(table.Ordinals(x.Columns)) {
+			continue
+		}
+		if keys := entry(&p.Unique, indexkey.Name(x)); lacks(keys) {
+			key, err := indexkey.Of(ctx, table, x)
+			if err == nil {
+				err = key.Eval(ctx, budget, rows, func(values *columnar.Batch) error { keys.addValues(values); return nil })
+			}
+			if err != nil {
+				return err
+			}
 		}
 	}
 	for _, key := range table.ForeignKeys {
 		if columns := table.Ordinals(key.Columns); assigns(columns) {
-			note(entry(&p.References.added, ColumnsName(key.Columns)), columns)
+			if keys := entry(&p.References.added, ColumnsName(key.Columns)); lacks(keys) {
+				keys.Add(rows, columns)
+			}
 		}
 	}
+	return nil
 }
 
 // Retain forgets the keys of constraints that a table no longer has. It serves a transaction that
@@ -87,19 +102,23 @@ func (p *Pending) Retain(table *catalog.Table) {
 }
 
 func uniqueIndex(table *catalog.Table, name string) int {
-	return slices.IndexFunc(table.Indexes, func(x catalog.Index) bool { return x.Unique && ColumnsName(x.Columns) == name })
+	return slices.IndexFunc(table.Indexes, func(x catalog.Index) bool { return x.Unique && indexkey.Name(x) == name })
 }
 
 // each calls f for the unique indexes that have values, in the table's order. It fails if values have no index.
-func (k UniqueKeys) each(table *catalog.Table, f func(catalog.Index, *Keys) error) error {
+func (k UniqueKeys) each(ctx context.Context, table *catalog.Table, f func(*indexkey.Key, *Keys) error) error {
 	for name := range k {
 		if uniqueIndex(table, name) < 0 {
 			return errConstraintGone(table)
 		}
 	}
 	for i, x := range table.Indexes {
-		if name := ColumnsName(x.Columns); k[name] != nil && uniqueIndex(table, name) == i {
-			if err := f(x, k[name]); err != nil {
+		if name := indexkey.Name(x); k[name] != nil && uniqueIndex(table, name) == i {
+			key, err := indexkey.Of(ctx, table, x)
+			if err == nil {
+				err = f(key.Tolerant(), k[name])
+			}
+			if err != nil {
 				return err
 			}
 		}

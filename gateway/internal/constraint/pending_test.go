@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/internal/retry"
+	"skein/internal/indexkey"
 )
 
 func TestKeysFollowTheirConstraint(t *testing.T) {
@@ -16,9 +17,11 @@ func TestKeysFollowTheirConstraint(t *testing.T) {
 		ForeignKeys: []catalog.ForeignKey{{Name: "fk", Columns: []int{2}, ParentColumns: []int{1}}},
 	}
 	var p Pending
-	p.Note(written, nil, func([]int) bool { return true })
+	if err := p.Note(t.Context(), nil, written, nil, func([]int) bool { return true }); err != nil {
+		t.Fatal(err)
+	}
 	checked := func(now *catalog.Table) (names string, errs [2]error) {
-		errs[0] = p.Unique.each(now, func(x catalog.Index, _ *Keys) error { names += x.Name + " "; return nil })
+		errs[0] = p.Unique.each(t.Context(), now, func(k *indexkey.Key, _ *Keys) error { names += k.Index.Name + " "; return nil })
 		errs[1] = p.References.Each(&consensus.MetaSnapshot{Tables: []*catalog.Table{now}}, written, func(c ReferenceCheck) error { names += c.Key.Name; return nil })
 		return names, errs
 	}

@@ -1,13 +1,16 @@
 package constraint
 
 import (
+	"context"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/exec"
 	"skein/gateway/internal/arrowconv"
+	"skein/internal/indexkey"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/storage"
@@ -17,30 +20,66 @@ import (
 // it also finds other combinations of their values. The projection includes the key's
 // columns. The query is nil if no key can match.
 func Lookup(t *catalog.Table, projection, columns []int, keys *Keys) (planner.Node, error) {
-	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: projection}
-	var conditions []planner.Expr
-	for i, at := range columns {
-		column := planner.ColumnOf(scan.Schema(), slices.Index(projection, at))
-		list, err := keys.literals(i, &t.Columns[at])
-		switch {
-		case err != nil || len(list) == 0:
-			return nil, err
-		case len(list) == 1:
-			conditions = append(conditions, call("=", column, list[0]))
-		default:
-			conditions = append(conditions, &planner.InList{Arg: column, List: list})
-		}
-	}
-	return &planner.Filter{Input: scan, Predicate: planner.And(conditions...)}, nil
+	return lookup(indexkey.OfColumns(t, columns), projection, keys)
 }
 
-// LookupRows is Lookup for the keys of a dense batch that has all columns of the table.
-func LookupRows(t *catalog.Table, projection, columns []int, rows *columnar.Batch) (planner.Node, error) {
-	return Lookup(t, projection, columns, &Keys{batches: []*columnar.Batch{{Cols: Columns(rows, columns), Len: rows.Len}}})
+// lookup is Lookup for any key. The workers recognize the parts of a computed one, and probe its index.
+func lookup(x *indexkey.Key, projection []int, keys *Keys) (planner.Node, error) {
+	var conditions []planner.Expr
+	for i, part := range x.Parts {
+		list, err := keys.literals(i, part.Type())
+		if err != nil || len(list) == 0 {
+			return nil, err
+		}
+		if column, ok := x.Declared.Parts[i].(*planner.Column); ok && part != column { // It prunes tablets and segments.
+			conditions = append(conditions, oneOf(column, list))
+		}
+		conditions = append(conditions, oneOf(part, list))
+	}
+	return &planner.Filter{Input: scanOf(x.Table, projection), Predicate: indexkey.Over(planner.And(conditions...), projection)}, nil
+}
+
+func oneOf(e planner.Expr, list []*planner.Literal) planner.Expr {
+	if len(list) == 1 {
+		return call("=", e, list[0])
+	}
+	return &planner.InList{Arg: e, List: list}
+}
+
+func scanOf(t *catalog.Table, projection []int) planner.Node {
+	return &planner.Scan{Table: t, Alias: t.Name, Projection: slices.Clone(projection)}
+}
+
+// valuesOf replaces the first columns of rows, which are those that a key reads, by the key's parts.
+func valuesOf(x *indexkey.Key, rows planner.Node) planner.Node {
+	if !x.Index.Computed() {
+		return rows
+	}
+	var exprs []planner.Expr
+	for _, part := range x.Parts {
+		exprs = append(exprs, indexkey.Over(part, x.Columns))
+	}
+	for at := len(x.Columns); at < rows.Schema().NumFields(); at++ {
+		exprs = append(exprs, planner.ColumnOf(rows.Schema(), at))
+	}
+	return Project(rows, nil, exprs...)
+}
+
+// LookupRows is Lookup for the keys of a batch that has all columns of the table.
+func LookupRows(ctx context.Context, budget *exec.Budget, x *indexkey.Key, projection []int, rows *columnar.Batch) (planner.Node, error) {
+	var keys Keys
+	err := x.Eval(ctx, budget, rows, func(values *columnar.Batch) error {
+		keys.batches = append(keys.batches, values.Clone())
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return lookup(x.Tolerant(), projection, &keys)
 }
 
 // literals returns the distinct values of one column of the keys.
-func (k *Keys) literals(at int, c *catalog.Column) (list []*planner.Literal, err error) {
+func (k *Keys) literals(at int, dt arrow.DataType) (list []*planner.Literal, err error) {
 	seen := map[string]bool{}
 	var key []byte
 	for _, b := range k.batches {
@@ -48,7 +87,7 @@ func (k *Keys) literals(at int, c *catalog.Column) (list []*planner.Literal, err
 			if key = catalog.AppendKey(key[:0], b.Cols[at:at+1], row); seen[string(key)] || HasNull(b.Cols, row) {
 				continue
 			}
-			value, err := arrowconv.LiteralAt(b.Cols[at], row, c.Type)
+			value, err := arrowconv.LiteralAt(b.Cols[at], row, dt)
 			if err != nil {
 				return nil, err
 			}
@@ -72,9 +111,21 @@ func inRange(value *planner.Literal) bool {
 	return true
 }
 
-// Duplicates returns the query for one value that several rows have in some columns.
-func Duplicates(rows planner.Node, columns []int) planner.Node {
-	return &planner.Limit{Input: repeated(rows, columns), Limit: 1}
+// Duplicates returns the query for one value that several rows have in a key. The rows have all
+// columns of the table.
+func Duplicates(x *indexkey.Key, rows planner.Node) planner.Node {
+	return &planner.Limit{Input: repeated(Project(rows, nil, x.Parts...), firstColumns(len(x.Parts))), Limit: 1}
+}
+
+// Failures returns a query without rows. It raises the error of a key that CanFail, if a row has one.
+func Failures(x *indexkey.Key, rows planner.Node) planner.Node {
+	var fails []planner.Expr
+	for _, part := range x.Parts {
+		if failure := planner.ErrorOf(part); failure != nil {
+			fails = append(fails, call("is not null", failure))
+		}
+	}
+	return Project(&planner.Filter{Input: rows, Predicate: planner.Or(fails...)}, nil, x.Parts...)
 }
 
 // repeated groups rows by a key, and keeps the groups of several rows. The calls follow the count.
@@ -108,25 +159,18 @@ func WithoutPrepared(rows planner.Node) planner.Node {
 
 // collisionQuery returns the query for one value that a transaction's own row shares with another
 // row, or nil if there can be none. Keys are those of its own rows. collisionOf reads the result.
-func collisionQuery(t *catalog.Table, x catalog.Index, keys *Keys) (planner.Node, error) {
-	n := len(x.Columns)
-	projection, columns := append(t.Ordinals(x.Columns), planner.RowIDColumn), make([]int, n)
-	on := make([]planner.JoinKey, n)
-	for i := range n {
-		columns[i], on[i] = i, planner.JoinKey{Left: i, Right: i}
-	}
-	rows, err := Lookup(t, projection, projection[:n], keys)
-	if !keys.Listed() {
-		own := &planner.Scan{Table: t, Alias: t.Name, Projection: projection}
-		rows = &planner.Join{
-			Kind: planner.SemiJoin, On: on, Left: &planner.Scan{Table: t, Alias: t.Name, Projection: slices.Clone(projection)},
-			Right: OwnRows(own),
-		}
-	}
-	if rows == nil || err != nil {
+func collisionQuery(x *indexkey.Key, keys *Keys) (planner.Node, error) {
+	n, projection := len(x.Parts), slices.Concat(x.Columns, []int{planner.RowIDColumn})
+	rows, err := lookup(x, projection, keys)
+	switch {
+	case !keys.Listed():
+		rows = Join(planner.SemiJoin, valuesOf(x, scanOf(x.Table, projection)), valuesOf(x, OwnRows(scanOf(x.Table, projection))), n)
+	case rows == nil:
 		return nil, err
+	default:
+		rows = valuesOf(x, rows)
 	}
-	groups := repeated(rows, columns,
+	groups := repeated(rows, firstColumns(n),
 		planner.AggCall{Func: planner.Min, Arg: n, DataType: catalog.BigInt, Name: "first"},
 		planner.AggCall{Func: planner.Max, Arg: n, DataType: catalog.BigInt, Name: "last"})
 	return &planner.Limit{Input: &planner.Filter{Input: groups, Predicate: atLeast(groups, n+2, storage.UncommittedRow)}, Limit: 1}, nil
@@ -134,20 +178,20 @@ func collisionQuery(t *catalog.Table, x catalog.Index, keys *Keys) (planner.Node
 
 // collisionOf returns the error for the row of collisionQuery. It is 40001 if the other row belongs
 // to a transaction that may still abort. The batch is dense and flat.
-func collisionOf(t *catalog.Table, x catalog.Index, found *columnar.Batch) error {
-	n := len(x.Columns)
+func collisionOf(x *indexkey.Key, found *columnar.Batch) error {
+	n := len(x.Parts)
 	key := catalog.AppendKey(nil, found.Cols[:n], 0)
 	if first := columnar.Values[int64](found.Cols[n+1])[0]; first < storage.PreparedRow || first >= storage.UncommittedRow {
-		return Violation(t, x, key)
+		return violation(x, key)
 	}
-	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to a concurrent insert of the same key", t.Name).
-		WithDetail("%s is being inserted by another transaction.", t.DescribeKey(t.Ordinals(x.Columns), key)).WithHint("Run the transaction again.")
+	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to a concurrent insert of the same key", x.Table.Name).
+		WithDetail("%s is being inserted by another transaction.", x.Describe(key)).WithHint("Run the transaction again.")
 }
 
-// Violation returns error 23505 for an encoded key.
-func Violation(t *catalog.Table, x catalog.Index, key []byte) error {
-	return sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Name).
-		WithDetail("%s already exists.", t.DescribeKey(t.Ordinals(x.Columns), key))
+// violation returns error 23505 for an encoded key.
+func violation(x *indexkey.Key, key []byte) error {
+	return sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Index.Name).
+		WithDetail("%s already exists.", x.Describe(key))
 }
 
 func atLeast(n planner.Node, column int, least int64) planner.Expr {

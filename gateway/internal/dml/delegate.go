@@ -46,7 +46,7 @@ func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, e
 		return insertPlan{path: pathReturning}, nil
 	case b.Conflict != nil && b.Conflict.Set != nil:
 		return insertPlan{path: pathUpsert}, nil
-	case b.Conflict != nil && (b.Conflict.Keys != nil || txn.From(ctx) != nil):
+	case b.Conflict != nil && (!b.Conflict.OnPrimaryKey() || txn.From(ctx) != nil):
 		return insertPlan{path: pathLookup}, nil
 	case slices.ContainsFunc(t.Partitioning.Columns, func(at int) bool { return t.Columns[at].Generated != "" }):
 		return insertPlan{path: pathGenerated}, nil

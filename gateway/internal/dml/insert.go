@@ -65,14 +65,14 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 		return err
 	}
 	conflict := first.Conflict
-	if len(conflictKeys(first)) == 0 {
+	if !canConflict(first) {
 		conflict = nil // nothing to be in conflict with
 	}
 	// The store can resolve the conflicts at the commit if nobody needs the result before.
 	write, stores := c.insertRows, first.Returning == nil && txn.From(ctx) == nil
 	switch {
 	case conflict == nil:
-	case stores && conflict.Set == nil && conflict.Keys == nil:
+	case stores && conflict.Set == nil && conflict.OnPrimaryKey():
 		c.w.OnConflict = pb.WriteHeader_IGNORE
 	case stores && conflict.Replace && len(c.changedByUpsert(ctx, first)) == 0:
 		c.w.OnConflict = pb.WriteHeader_REPLACE

@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
 	"skein/internal/base/batchsize"
+	"skein/internal/indexkey"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -23,46 +24,13 @@ func errSecondTime() error {
 		WithHint("make sure that no rows to be inserted by one statement have the same key")
 }
 
-// conflictKeys returns the column ordinals of the keys that an INSERT's ON CONFLICT is about.
-func conflictKeys(b *sql.Insert) [][]int {
-	switch {
-	case b.Conflict == nil:
-		return nil
-	case b.Conflict.Keys == nil && len(b.Table.PrimaryKey) > 0:
-		return [][]int{b.Table.PrimaryKey}
-	}
-	return b.Conflict.Keys
-}
-
-// rowKey reads one unique key of a batch.
-type rowKey struct {
-	prefix  []byte // tells the keys of a table apart
-	columns []*columnar.Vector
-}
-
-func keysOf(b *columnar.Batch, keys [][]int) []rowKey {
-	out := make([]rowKey, len(keys))
-	for i, ordinals := range keys {
-		out[i] = rowKey{slices.Clip(fmt.Append(nil, ordinals)), constraint.Columns(b, ordinals)}
-	}
-	return out
-}
-
-// at returns the encoded key of a row, or "" if it has a NULL.
-func (k rowKey) at(row int) string {
-	if constraint.HasNull(k.columns, row) {
-		return ""
-	}
-	return string(catalog.AppendKey(k.prefix, k.columns, row))
-}
-
 // upsert runs ON CONFLICT where stored rows must be read: rows are gathered,
 // their keys looked up at the statement's snapshot, and each is inserted, left
 // out, or changes the row that is there.
 type upsert struct {
 	c     *change
 	table *catalog.Table
-	keys  [][]int           // one, unless set is nil
+	keys  []*indexkey.Key   // one, unless set is nil
 	set   []*exec.Evaluator // over stored and incoming columns; nil: DO NOTHING
 	where *exec.Evaluator   // nil: all
 	watch *keyWatch         // of the keys that set may change
@@ -79,7 +47,9 @@ func (c *change) upsertRows(ctx context.Context, b *sql.Insert, later bool) erro
 	if err != nil {
 		return err
 	}
-	u.keys = conflictKeys(b)
+	if u.keys, err = uniqueKeys(ctx, u.table, conflictColumns(b), b.Conflict.Computed); err != nil {
+		return err
+	}
 	if u.watch, err = c.watchKeys(ctx, c.changedByUpsert(ctx, b)); err != nil {
 		return err
 	}
@@ -94,10 +64,10 @@ func (c *change) changedByUpsert(ctx context.Context, b *sql.Insert) []int {
 	if b.Conflict.Set == nil {
 		return nil
 	}
-	assigned := []int{}
+	assigned, key := []int{}, slices.Concat(conflictColumns(b)...)
 	for at, value := range b.Conflict.Set {
 		column, ok := value.(*planner.Column)
-		if kept := ok && (column.Index == at || column.Index == len(b.Table.Columns)+at && slices.Contains(conflictKeys(b)[0], at)); !kept {
+		if kept := ok && (column.Index == at || column.Index == len(b.Table.Columns)+at && slices.Contains(key, at)); !kept {
 			assigned = append(assigned, at)
 		}
 	}
@@ -153,12 +123,16 @@ func (u *upsert) flush(ctx context.Context) error {
 	if u.set == nil {
 		return u.insertNew(ctx, rows)
 	}
+	keys, err := u.c.encodeKeys(ctx, u.keys[0], rows)
+	if err != nil {
+		return err
+	}
 	pending := make([]int32, rows.Len)
 	for i := range pending {
 		pending[i] = int32(i)
 	}
 	for len(pending) > 0 {
-		if pending, err = u.round(ctx, rows, pending); err != nil {
+		if pending, err = u.round(ctx, rows, keys, pending); err != nil {
 			return err
 		}
 	}
@@ -167,26 +141,29 @@ func (u *upsert) flush(ctx context.Context) error {
 
 // insertNew runs DO NOTHING. It inserts the rows none of whose keys is taken.
 func (u *upsert) insertNew(ctx context.Context, rows *columnar.Batch) error {
-	taken := map[string]bool{}
-	for i, columns := range u.keys {
-		stored, err := u.lookup(ctx, rows, columns)
+	taken, keys := map[string]bool{}, make([][]string, len(u.keys))
+	for i, key := range u.keys {
+		stored, err := u.lookup(ctx, rows, key)
 		if err != nil {
 			return err
 		}
-		if stored.Len == 0 {
-			continue
+		if keys[i], err = u.c.encodeKeys(ctx, key, rows); err != nil {
+			return err
 		}
-		key := keysOf(stored, u.keys)[i]
+		values, err := u.c.encodeKeys(ctx, key, stored)
+		if err != nil {
+			return err
+		}
 		for row := range stored.Len {
 			if !u.c.shared.rows.has(stored.Cols[len(u.table.Columns):], row) { // else an earlier step has freed the key
-				taken[key.at(row)] = true
+				taken[values[row]] = true
 			}
 		}
 	}
-	keys, values, fresh := keysOf(rows, u.keys), make([]string, len(u.keys)), []int32{}
+	values, fresh := make([]string, len(u.keys)), []int32{}
 	for row := range rows.Len {
 		for i, key := range keys {
-			values[i] = key.at(row)
+			values[i] = key[row]
 		}
 		if slices.ContainsFunc(values, func(v string) bool { return v != "" && (taken[v] || u.c.affected[v]) }) {
 			continue
@@ -203,12 +180,11 @@ func (u *upsert) insertNew(ctx context.Context, rows *columnar.Batch) error {
 }
 
 // round works off the first row of each key and returns the others.
-func (u *upsert) round(ctx context.Context, rows *columnar.Batch, pending []int32) ([]int32, error) {
-	key := keysOf(rows, u.keys)[0]
+func (u *upsert) round(ctx context.Context, rows *columnar.Batch, keys []string, pending []int32) ([]int32, error) {
 	places := make(map[string]int, len(pending))
 	var now, rest []int32
 	for _, row := range pending {
-		k := key.at(int(row))
+		k := keys[row]
 		if k == "" {
 			now = append(now, row)
 			continue
@@ -247,9 +223,12 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 	taken := make([]bool, incoming.Len)
 	var match, with []int32 // rows of stored, and the incoming ones of the same key
 	if stored.Len > 0 {
-		key := keysOf(stored, u.keys)[0]
+		keys, err := u.c.encodeKeys(ctx, u.keys[0], stored)
+		if err != nil {
+			return err
+		}
 		for row := range stored.Len {
-			at, ok := places[key.at(row)]
+			at, ok := places[keys[row]]
 			if !ok {
 				continue // the lookup finds too much for keys of several columns
 			}
@@ -266,8 +245,11 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 			fresh = append(fresh, int32(row))
 		}
 	}
-	key := keysOf(incoming, u.keys)[0]
-	mark := func(row int32) { u.c.affected[key.at(int(row))] = true }
+	keys, err := u.c.encodeKeys(ctx, u.keys[0], incoming)
+	if err != nil {
+		return err
+	}
+	mark := func(row int32) { u.c.affected[keys[row]] = true }
 	if len(fresh) > 0 {
 		for _, row := range fresh {
 			mark(row)
@@ -339,12 +321,12 @@ func (u *upsert) update(ctx context.Context, row, stored *columnar.Batch, match 
 
 // lookup reads the stored rows that may have the key of an incoming one: all columns, then
 // tablet and row id.
-func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch, key []int) (*columnar.Batch, error) {
+func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch, key *indexkey.Key) (*columnar.Batch, error) {
 	projection := make([]int, len(u.table.Columns), len(u.table.Columns)+2)
 	for i := range projection {
 		projection[i] = i
 	}
-	root, err := constraint.LookupRows(u.table, append(projection, planner.TabletColumn, planner.RowIDColumn), key, incoming)
+	root, err := constraint.LookupRows(ctx, u.c.executor.budget, key, append(projection, planner.TabletColumn, planner.RowIDColumn), incoming)
 	if root == nil {
 		return &columnar.Batch{}, err
 	}

@@ -5,7 +5,6 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/tablewrite"
 	"skein/planner"
 	"skein/sql"
@@ -99,7 +98,7 @@ func changesOf(steps []bind.Step) map[catalog.TableID]tableChanges {
 			continue
 		}
 		changes := tableChanges{rows: rowSet{}, keys: all[table.ID].keys}
-		if b, ok := step.Statement.(*sql.Insert); ok && len(conflictKeys(b)) > 0 {
+		if b, ok := step.Statement.(*sql.Insert); ok && canConflict(b) {
 			changes.keys = map[string]bool{}
 		}
 		all[table.ID] = changes
@@ -125,7 +124,7 @@ func (c *change) insertStep(ctx context.Context, b *sql.Insert) error {
 	if err := c.returning(b.Returning, tableFields(b.Table)); err != nil {
 		return err
 	}
-	if len(conflictKeys(b)) == 0 {
+	if !canConflict(b) {
 		return c.query(ctx, b.Source, func(rows *columnar.Batch) error { return c.insertRows(ctx, rows) })
 	}
 	c.upserts, c.affected = true, c.shared.keys
@@ -137,15 +136,23 @@ func (c *change) write(ctx context.Context, b *columnar.Batch) error {
 	if err := c.w.Write(ctx, b); err != nil || c.shared.keys == nil || b.Rows() == 0 {
 		return err
 	}
-	return c.withGenerated(ctx, func(_ context.Context, b *columnar.Batch) error {
-		keys := keysOf(b, c.w.Table().UniqueKeys())
-		return batchutil.EachRow(b, func(row int) error {
-			for _, key := range keys {
-				if value := key.at(row); value != "" {
+	t := c.w.Table()
+	keys, err := uniqueKeys(ctx, t, t.UniqueKeys(), t.ComputedUniqueIndexes())
+	if err != nil {
+		return err
+	}
+	return c.withGenerated(ctx, func(ctx context.Context, b *columnar.Batch) error {
+		for _, key := range keys {
+			values, err := c.encodeKeys(ctx, key, b)
+			if err != nil {
+				return err
+			}
+			for _, value := range values {
+				if value != "" {
 					c.shared.keys[value] = true
 				}
 			}
-			return nil
-		})
+		}
+		return nil
 	})(b)
 }

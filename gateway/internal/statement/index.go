@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/internal/indexkey"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -109,7 +110,7 @@ func dropIndexes(ctx context.Context, e *Executor, b *bind.DropIndex) error {
 	return nil
 }
 
-// addUniqueOnline adds the plan's one unique index. Writers wait only until all of them enforce
+// addUniqueOnline adds the one index of plan.Unique. Writers wait only until all of them enforce
 // it. The stored rows are checked afterwards, and the index is dropped again if that fails.
 func addUniqueOnline(ctx context.Context, e *Executor, plan *bind.AlterPlan, t *catalog.Table, request consensus.AlterTable) error {
 	name, d := plan.Unique[0].Name, request.Definition
@@ -138,7 +139,7 @@ func addUniqueOnline(ctx context.Context, e *Executor, plan *bind.AlterPlan, t *
 		}})
 	})
 	if err != nil {
-		return sqlstate.New(sqlstate.ObjectNotInState, "unique index %q was not completed: %v", name, err).
+		return sqlstate.New(sqlstate.ObjectNotInState, "index %q was not completed: %v", name, err).
 			WithHint("Drop it if it is still there, and create it again.")
 	}
 	return failure
@@ -161,18 +162,30 @@ func withIndex(ctx context.Context, e *Executor, t *catalog.Table, name string, 
 	})
 }
 
-// findDuplicates fails if stored rows violate one of the plan's new unique indexes.
+// findDuplicates fails if stored rows violate one of the plan's new unique indexes, or make the
+// expression of a new index fail.
 func findDuplicates(ctx context.Context, e *Executor, plan *bind.AlterPlan, stored *catalog.Table) error {
 	for _, x := range plan.Unique {
 		rows, err := plan.Rows(ctx, stored, plan.Table)
 		if err != nil {
 			return err
 		}
-		columns := plan.Table.Ordinals(x.Columns)
-		err = e.dml.Query(ctx, constraint.Duplicates(rows, columns), constraint.Read{}, func(b *columnar.Batch) error {
+		key, err := indexkey.Of(ctx, plan.Table, x)
+		if err != nil {
+			return err
+		}
+		if key.CanFail() {
+			if err := e.dml.Query(ctx, constraint.Failures(key, rows), constraint.Read{}, func(*columnar.Batch) error { return nil }); err != nil {
+				return key.Blame(err)
+			}
+		}
+		if !x.Unique {
+			continue
+		}
+		err = e.dml.Query(ctx, constraint.Duplicates(key, rows), constraint.Read{}, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				return sqlstate.New(sqlstate.UniqueViolation, "could not create unique index %q", x.Name).
-					WithDetail("%s is duplicated.", plan.Table.DescribeKey(columns, catalog.AppendKey(nil, b.Cols[:len(columns)], row))).
+					WithDetail("%s is duplicated.", key.Describe(catalog.AppendKey(nil, b.Cols[:len(key.Parts)], row))).
 					WithHint("Remove the duplicates first.")
 			})
 		})

@@ -151,7 +151,9 @@ func (w *Writer) Delegate(ctx context.Context, to *planner.WriteTarget, run func
 		}
 	}
 	w.delegated = true
-	w.pending.Note(w.table, nil, w.Assigns)
+	if err := w.pending.Note(ctx, w.cfg.Budget, w.table, nil, w.Assigns); err != nil {
+		return err
+	}
 	w.startHeartbeat(ctx)
 	stop := w.keepRenewing(ctx)
 	err = run(header, func(b *columnar.Batch) error { return w.record(parts, b) })

@@ -29,7 +29,7 @@ type Patch struct {
 // or its tablet.
 func NewPatch(ctx context.Context, table *catalog.Table, assigned []int) (*Patch, error) {
 	rules := *table
-	rules.Columns, rules.Checks = slices.Clone(table.Columns), nil
+	rules.Columns, rules.Checks, rules.Indexes = slices.Clone(table.Columns), nil, nil
 	p := &Patch{Needed: make([]bool, len(table.Columns)), rules: &rules}
 	need := func(ordinals []int) {
 		for _, at := range ordinals {
@@ -53,7 +53,8 @@ func NewPatch(ctx context.Context, table *catalog.Table, assigned []int) (*Patch
 		}
 	}
 	for _, x := range table.Indexes {
-		if columns := table.Ordinals(x.Columns); x.Unique && table.MayChange(columns, assigned) {
+		if columns := table.Ordinals(x.Columns); (x.Unique || x.Computed()) && table.MayChange(columns, assigned) {
+			rules.Indexes = append(rules.Indexes, x)
 			need(columns)
 		}
 	}
@@ -106,7 +107,9 @@ func (w *Writer) WritePatch(ctx context.Context, b *columnar.Batch) error {
 	rows := &columnar.Batch{Cols: slices.Concat(b.Cols[2:2+width], b.Cols[:2]), Len: b.Len, Sel: b.Sel}
 	return w.rules.Apply(ctx, rows, func(rows *columnar.Batch) error {
 		w.rows += int64(rows.Rows())
-		w.pending.Note(w.table, rows, w.Assigns)
+		if err := w.pending.Note(ctx, w.cfg.Budget, w.table, rows, w.Assigns); err != nil {
+			return err
+		}
 		sent := &columnar.Batch{Cols: []*columnar.Vector{rows.Cols[width+1]}, Len: rows.Len, Sel: rows.Sel}
 		for _, at := range w.patch.Changed {
 			sent.Cols = append(sent.Cols, rows.Cols[at])

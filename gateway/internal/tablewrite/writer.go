@@ -179,7 +179,9 @@ func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
 // add holds or streams rows that have passed the table's rules.
 func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
 	w.rows += int64(b.Rows())
-	w.pending.Note(w.table, b, w.Assigns)
+	if err := w.pending.Note(ctx, w.cfg.Budget, w.table, b, w.Assigns); err != nil {
+		return err
+	}
 	if w.held == nil && w.streaming() {
 		return w.stream(ctx, b)
 	}

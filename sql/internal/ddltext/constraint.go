@@ -1,12 +1,6 @@
 package ddltext
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-
-	"skein/catalog"
-)
+import "skein/catalog"
 
 // FormatPrimaryKey writes the clause that declares a table's primary key.
 func FormatPrimaryKey(t *catalog.Table) string {
@@ -43,15 +37,4 @@ func FormatForeignKey(r catalog.Reference) string {
 		out += " NOT VALID"
 	}
 	return out
-}
-
-// formatCreateIndexes writes a statement, after a semicolon, for each index that is no constraint.
-func formatCreateIndexes(out *strings.Builder, t *catalog.Table, table string) {
-	for _, x := range slices.DeleteFunc(slices.Clone(t.Indexes), func(x catalog.Index) bool { return x.Constraint }) {
-		kind := "INDEX"
-		if x.Unique {
-			kind = "UNIQUE INDEX"
-		}
-		fmt.Fprintf(out, ";\nCREATE %s %s ON %s (%s)", kind, QuoteIdent(x.Name), table, ColumnNames(t, t.Ordinals(x.Columns)))
-	}
 }

@@ -19,13 +19,16 @@ func FormatViewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.T
 	return query
 }
 
-// FormatCreateView returns the statement that creates a view or materialized view.
+// FormatCreateView returns the statement that creates a view or materialized view, and those of its indexes.
 func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
 	kind, name := strings.ToUpper(string(v.Kind())), QuoteIdent(v.Schema)+"."+QuoteIdent(v.Name)
 	if v.Temporary != nil {
 		kind, name = "TEMPORARY VIEW", QuoteIdent(v.Name)
 	}
-	return fmt.Sprintf("CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(lifetimeOptions(v)), currentQuery(v.View, relation))
+	var out strings.Builder
+	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(lifetimeOptions(v)), currentQuery(v.View, relation))
+	formatCreateIndexes(&out, v, name)
+	return out.String()
 }
 
 // viewColumnList is "" if the columns have the names that the query gives them.

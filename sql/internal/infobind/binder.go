@@ -58,3 +58,11 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	}
 	return b.objectCall(name, f)
 }
+
+// IsFunction reports whether a function is one of this package's. None of them is immutable.
+func IsFunction(name string) bool {
+	_, server := infoFuncs(name)
+	_, asks := privilegeFuncs[name]
+	_, describes := objectFuncs[name]
+	return server || asks || describes
+}

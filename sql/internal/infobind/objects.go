@@ -47,26 +47,24 @@ type ObjectText struct {
 	Text   string
 }
 
+// objectFuncs are the functions that describe an object, with the number of their arguments.
+var objectFuncs = map[string]struct {
+	least, most int
+	second      arrow.DataType // nil for a layout, which is always the author's
+}{
+	"obj_description": {1, 2, catalog.Text}, "shobj_description": {2, 2, catalog.Text}, "col_description": {2, 2, catalog.BigInt},
+	"pg_get_indexdef": {1, 3, catalog.BigInt}, "pg_get_partkeydef": {1, 1, catalog.Text}, "pg_table_is_visible": {1, 1, catalog.Text},
+	"pg_get_viewdef": {1, 2, nil}, "pg_get_constraintdef": {1, 2, nil}, "pg_get_userbyid": {1, 2, nil},
+}
+
 // objectCall binds the functions that describe an object. It returns nil for
 // other calls. The texts become constants, because a plan lasts for one metadata version.
 func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
-	least, most, second := 2, 2, catalog.Text
-	switch name {
-	case "obj_description":
-		least = 1
-	case "shobj_description":
-	case "col_description":
-		second = catalog.BigInt
-	case "pg_get_indexdef":
-		least, most, second = 1, 3, catalog.BigInt
-	case "pg_get_partkeydef", "pg_table_is_visible":
-		least, most = 1, 1
-	case "pg_get_viewdef", "pg_get_constraintdef", "pg_get_userbyid":
-		least, second = 1, nil // the layout is always the author's
-	default:
+	fn, ok := objectFuncs[name]
+	if !ok {
 		return nil, nil
 	}
-	if len(f.Args) < least || len(f.Args) > most {
+	if len(f.Args) < fn.least || len(f.Args) > fn.most {
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s with %d arguments does not exist", name, len(f.Args))
 	}
 	nodes := slices.Clone(f.Args)
@@ -83,13 +81,13 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 	if err != nil {
 		return nil, err
 	}
-	if second == nil {
+	if fn.second == nil {
 		if args = args[:1]; !typecheck.IsUntyped(args[0]) && args[0].Type().ID() == arrow.STRING {
 			return nil, b.Unsupported(f.Location, "%s of a computed name", name).WithHint("Pass the oid.")
 		}
 	}
 	args = args[:min(len(args), 2)] // a third argument chooses a layout
-	for i, dt := range []arrow.DataType{catalog.BigInt, second}[:len(args)] {
+	for i, dt := range []arrow.DataType{catalog.BigInt, fn.second}[:len(args)] {
 		if args[i], err = b.types.Convert(args[i], dt); err != nil {
 			return nil, err
 		}

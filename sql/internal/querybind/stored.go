@@ -93,6 +93,20 @@ func (b *ExprBinder) CheckCondition(n *pgquery.Node, t *catalog.Table) (planner.
 	return b.types.ToBoolean(e, "CHECK")
 }
 
+// IndexExpr binds a part of an index's key, or its predicate.
+func (b *ExprBinder) IndexExpr(n *pgquery.Node, t *catalog.Table, predicate bool) (planner.Expr, error) {
+	e, err := b.Expr(n, RowContext(t, "an index"))
+	if err == nil && predicate {
+		e, err = b.types.ToBoolean(e, "WHERE")
+	} else if err == nil {
+		e, err = b.types.DefaultToText(e)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return b.build.Fold(e)
+}
+
 // RowContext is the context of an expression over one row of a table. Every column may
 // be NULL, because the row has not been checked yet.
 func RowContext(t *catalog.Table, clause string) *ExprContext {

@@ -32,6 +32,9 @@ const (
 	AlterConstraint  AlterKind = "alter constraint" // ADD, DROP or VALIDATE
 	RenameConstraint AlterKind = "rename constraint"
 	AddIndex         AlterKind = "add index"
+
+	// setLogged is SET LOGGED or SET UNLOGGED. It changes nothing, because every table is durable.
+	setLogged AlterKind = "set logged"
 )
 
 // AlterAction is one step of an AlterTable.
@@ -57,7 +60,12 @@ type AlterAction struct {
 	index *pgquery.IndexStmt     // of AddIndex
 }
 
-// IndexAction returns the action of a CREATE INDEX on plain columns.
+// changesIndex reports whether the action creates, renames or drops an index of t.
+func (a AlterAction) changesIndex(t *catalog.Table) bool {
+	return a.Kind == AddIndex || t.IndexNamed(a.Name) >= 0 && (a.Kind == RenameConstraint || a.cmd.GetSubtype() == pgquery.AlterTableType_AT_DropConstraint)
+}
+
+// IndexAction returns the action of a CREATE INDEX.
 func IndexAction(stmt *pgquery.IndexStmt) AlterAction {
 	return AlterAction{Kind: AddIndex, index: stmt}
 }
@@ -79,6 +87,8 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 		case pgquery.AlterTableType_AT_DropColumn:
 			err = b.OnlyFields(cmd, "subtype", "name", "behavior", "missing_ok")
 			action = AlterAction{Kind: DropColumn, Name: cmd.Name, Quiet: cmd.MissingOk, Cascade: cmd.Behavior == pgquery.DropBehavior_DROP_CASCADE}
+		case pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged:
+			action = AlterAction{Kind: setLogged, cmd: cmd}
 		case pgquery.AlterTableType_AT_ChangeOwner:
 			err = b.Unsupported(stmt.Relation.Location, "OWNER TO together with other actions").WithHint("Run it as a statement of its own.")
 		case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions:

@@ -166,6 +166,12 @@ func (a *alterer) renameColumn(action AlterAction) (err error) {
 	for i := 0; i < len(t.Checks) && err == nil; i++ {
 		t.Checks[i].Expr, _, err = renameIn(t.Checks[i].Expr, action.Name, action.NewName)
 	}
+	for i := 0; i < len(t.Indexes) && err == nil; i++ {
+		t.Indexes[i], err = t.Indexes[i].Rewritten(func(text string) (string, error) {
+			text, _, err := renameIn(text, action.Name, action.NewName)
+			return text, err
+		})
+	}
 	return err
 }
 

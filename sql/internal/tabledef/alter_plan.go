@@ -34,7 +34,8 @@ type AlterPlan struct {
 	Actions []AlterAction
 	// Restarts has the next values of identity sequences.
 	Restarts map[catalog.SequenceID]int64
-	// Unique are the new unique indexes. The stored rows must have no duplicates in them.
+	// Unique are the new unique indexes. The stored rows must have no duplicates in them. The list
+	// also has the other new indexes whose expressions a stored row may make fail.
 	Unique []catalog.Index
 	// ForeignKeys are those that the stored rows must be checked against.
 	ForeignKeys []catalog.ForeignKey
@@ -96,7 +97,8 @@ func (b *Binder) Plan(old *catalog.Table, actions []AlterAction) (*AlterPlan, er
 func (a *alterer) needs(method AlterMethod) { a.plan.Method = max(a.plan.Method, method) }
 
 func (a *alterer) apply(action AlterAction) error {
-	if a.old.View != nil && (action.cmd != nil || action.Kind == AddIndex || action.Kind == RenameConstraint || action.Kind == DropColumn) {
+	onIndex := a.old.Kind() == catalog.KindMaterializedView && action.changesIndex(a.old)
+	if a.old.View != nil && !onIndex && (action.cmd != nil || action.Kind == AddIndex || action.Kind == RenameConstraint || action.Kind == DropColumn) {
 		return sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a table", a.old.QualifiedName(), a.old.Kind())
 	}
 	switch action.Kind {
@@ -106,6 +108,9 @@ func (a *alterer) apply(action AlterAction) error {
 		return a.createIndex(action.index)
 	case RenameConstraint:
 		return a.renameConstraint(action.Name, action.NewName)
+	case setLogged:
+		a.needs(ByDefinition)
+		return nil
 	case SetTTL:
 		a.alterTTL(action.ttl)
 		return nil

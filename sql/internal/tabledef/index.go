@@ -1,9 +1,13 @@
 package tabledef
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"
 )
@@ -31,19 +35,28 @@ func (c *creation) unique(k *pgquery.Constraint, columns []string) error {
 	return c.addIndex(catalog.Index{Name: k.Conname, Unique: true, Constraint: true}, columns, k.Location)
 }
 
-// addIndex appends an index on the named columns, and names it if necessary.
+// addIndex appends an index on the named columns.
 func (c *creation) addIndex(x catalog.Index, columns []string, location int32) error {
-	t := c.table
-	if len(t.Indexes) == maxIndexes || len(columns) > maxIndexColumns {
-		return c.ErrorAt(sqlstate.ProgramLimitExceeded, location, "a table can have %d indexes of %d columns each", maxIndexes, maxIndexColumns)
-	}
 	ordinals, err := c.ordinals(columns, location)
 	if err != nil {
 		return err
 	}
-	stem, label := t.Name, "idx"
 	for _, at := range ordinals {
-		x.Columns, stem = append(x.Columns, t.ColumnID(at)), stem+"_"+t.Columns[at].Name
+		x.Columns = append(x.Columns, c.table.ColumnID(at))
+	}
+	return c.appendIndex(x, location)
+}
+
+// appendIndex appends an index that has its key, and names it if necessary.
+func (c *creation) appendIndex(x catalog.Index, location int32) error {
+	t := c.table
+	elements := ddltext.IndexElements(t, x)
+	if len(t.Indexes) == maxIndexes || len(elements) > maxIndexColumns {
+		return c.ErrorAt(sqlstate.ProgramLimitExceeded, location, "a table can have %d indexes of %d columns each", maxIndexes, maxIndexColumns)
+	}
+	stem, label := t.Name, "idx"
+	for _, element := range elements {
+		stem += "_" + element.Name
 	}
 	if x.Constraint {
 		label = "key"
@@ -64,6 +77,12 @@ func (c *creation) addIndex(x catalog.Index, columns []string, location int32) e
 // checkIndexes checks that the columns of each index can be encoded as a key.
 func (c *creation) checkIndexes() error {
 	for _, x := range c.table.Indexes {
+		if x.Computed() {
+			if err := checkComputed(c.scalar.Ctx, c.table, x); err != nil {
+				return err
+			}
+			continue
+		}
 		for _, at := range c.table.Ordinals(x.Columns) {
 			if column := &c.table.Columns[at]; !sqltype.IsKey(column.Type) {
 				return c.Unsupported(-1, "column %q of type %s in an index or UNIQUE constraint", column.Name, catalog.TypeName(column.Type))
@@ -80,7 +99,8 @@ func (c *creation) likeIndexes(source *catalog.Table, location int32) error {
 		for _, at := range source.Ordinals(from.Columns) {
 			columns = append(columns, source.Columns[at].Name)
 		}
-		if err := c.addIndex(catalog.Index{Unique: from.Unique, Constraint: from.Constraint}, columns, location); err != nil {
+		from.Name, from.Columns, from.NotValid, from.Comment = "", nil, false, ""
+		if err := c.addIndex(from, columns, location); err != nil {
 			return err
 		}
 	}
@@ -93,7 +113,15 @@ func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
 	for _, n := range stmt.IndexParams {
 		columns = append(columns, n.GetIndexElem().GetName())
 	}
-	return a.indexAdded(a.addIndex(catalog.Index{Name: stmt.Idxname, Unique: stmt.Unique}, columns, -1))
+	if stmt.WhereClause == nil && !slices.Contains(columns, "") {
+		return a.indexAdded(a.addIndex(catalog.Index{Name: stmt.Idxname, Unique: stmt.Unique}, columns, -1))
+	}
+	x, err := a.defineIndex(stmt.IndexParams, stmt.WhereClause)
+	if err != nil {
+		return err
+	}
+	x.Name, x.Unique = stmt.Idxname, stmt.Unique
+	return a.indexAdded(a.appendIndex(x, -1))
 }
 
 // indexAdded plans the work for the newest index, unless adding it has failed.
@@ -101,7 +129,12 @@ func (a *alterer) indexAdded(failure error) error {
 	if a.needs(ByDefinition); failure != nil {
 		return failure
 	}
-	if x := a.table.Indexes[len(a.table.Indexes)-1]; x.Unique {
+	x := a.table.Indexes[len(a.table.Indexes)-1]
+	bound, err := BindIndex(a.scalar.Ctx, a.table, x)
+	if err != nil {
+		return err
+	}
+	if x.Unique || slices.ContainsFunc(bound.exprs(), planner.CanFail) {
 		a.plan.Unique = append(a.plan.Unique, x)
 		a.needs(ByValidation)
 	}

@@ -66,7 +66,14 @@ func (r Restoration) Plan(ctx context.Context) (*AlterPlan, []string, error) {
 			p.plan.unchecked = append(p.plan.unchecked, check.Name)
 		}
 	}
-	return p.plan, p.notices, nil
+	t.Indexes = slices.DeleteFunc(t.Indexes, func(x catalog.Index) bool {
+		unfit := x.Computed() && checkComputed(ctx, &t, x) != nil
+		if unfit {
+			p.notef("index %q is dropped, because its expressions do not fit the column types of then", x.Name)
+		}
+		return unfit
+	})
+	return p.plan, p.notices, ctx.Err()
 }
 
 func (p *restorer) notef(format string, args ...any) {
@@ -195,6 +202,9 @@ func (p *restorer) take(from origin, wanted func(ids []int) bool) (err error) {
 		p.table.Checks = append(p.table.Checks, check)
 	}
 	for _, x := range from.Indexes {
+		if x, err = x.Rewritten(func(text string) (string, error) { return p.renamed(from, text) }); err != nil {
+			return err
+		}
 		p.takeIndex(from, x, wanted)
 	}
 	for _, key := range from.ForeignKeys {

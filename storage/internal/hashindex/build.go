@@ -3,6 +3,7 @@ package hashindex
 import (
 	"context"
 	"encoding/binary"
+	"log/slog"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -29,13 +30,14 @@ const (
 	indexTurnRows = 2 << 20
 )
 
-// hashKey is a list of columns that segments have hash indexes on.
+// hashKey is a list of columns, or a computed key, that segments have hash indexes on.
 type hashKey struct {
 	id       uint64 // derived from the columns' ids
 	ordinals []int
+	computed *ComputedKey // in place of ordinals
 }
 
-// hashKeys returns all columns of each index, and then its first column alone.
+// hashKeys returns all columns of each plain index, and then its first column alone.
 func hashKeys(table *catalog.Table) (keys []hashKey) {
 	add := func(ids []int) {
 		var text []byte
@@ -43,12 +45,14 @@ func hashKeys(table *catalog.Table) (keys []hashKey) {
 			text = binary.AppendUvarint(text, uint64(id))
 		}
 		if id := xxhash.Sum64(text); !slices.ContainsFunc(keys, func(k hashKey) bool { return k.id == id }) {
-			keys = append(keys, hashKey{id, table.Ordinals(ids)})
+			keys = append(keys, hashKey{id: id, ordinals: table.Ordinals(ids)})
 		}
 	}
 	for _, x := range table.Indexes {
-		add(x.Columns)
-		add(x.Columns[:1])
+		if !x.Computed() {
+			add(x.Columns)
+			add(x.Columns[:1])
+		}
 	}
 	return keys
 }
@@ -78,6 +82,9 @@ type Tablet struct {
 	Segments []*manifest.Entry
 	// Reader reads the segments. Its table says which indexes there are.
 	Reader *chunks.Reader
+	// Computed are the keys of that table's computed indexes.
+	Computed []ComputedKey
+	Log      *slog.Logger
 	// Yield is called between the steps of a build.
 	Yield func()
 }
@@ -98,7 +105,11 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 	}
 	wanted, rows := map[segmentIndex]bool{}, 0
 	done = true
-	for _, key := range hashKeys(table) {
+	keys := hashKeys(table)
+	for _, key := range t.Computed {
+		keys = append(keys, hashKey{id: key.ID, computed: &key})
+	}
+	for _, key := range keys {
 		for _, seg := range t.Segments {
 			x := segmentIndex{seg.ID, key.id}
 			if wanted[x] = key.covers(table, seg.Meta); !wanted[x] || b.pages[x] == segment.HashPages(seg.Meta.Rows) {
@@ -143,17 +154,27 @@ func (b *Builder) list(t Tablet) error {
 	return err
 }
 
-func (b *Builder) build(t Tablet, seg *manifest.Entry, key hashKey) error {
-	t.Yield()
-	columns, err := t.Reader.DecodeColumns(seg.ID, seg.Meta, key.ordinals)
+func (k hashKey) pages(t Tablet, seg *manifest.Entry) ([][]byte, error) {
+	if k.computed != nil {
+		return computedPages(t, seg, k.computed)
+	}
+	columns, err := t.Reader.DecodeColumns(seg.ID, seg.Meta, k.ordinals)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	keys := catalog.EncodeKeys(columns, seg.Meta.Rows)
 	t.Yield()
-	pages := segment.BuildHashIndex(keys, func(row int) bool {
+	return segment.BuildHashIndex(keys, func(row int) bool {
 		return slices.ContainsFunc(columns, func(c *columnar.Vector) bool { return c.IsNull(row) })
-	})
+	}), nil
+}
+
+func (b *Builder) build(t Tablet, seg *manifest.Entry, key hashKey) error {
+	t.Yield()
+	pages, err := key.pages(t, seg)
+	if err != nil {
+		return err
+	}
 	t.Yield()
 	const bytesPerRow = 8 // about
 	if err := t.DB.AdmitRewrite(int64(seg.Meta.Rows) * bytesPerRow); err != nil {
@@ -170,6 +191,6 @@ func (b *Builder) build(t Tablet, seg *manifest.Entry, key hashKey) error {
 	if err := batch.Commit(); err != nil {
 		return disk.WrapError(err, "indexing segment %d", seg.ID)
 	}
-	b.pages[x] = len(pages)
+	b.pages[x] = segment.HashPages(seg.Meta.Rows) // A key that could not be computed is not tried again.
 	return nil
 }

@@ -17,15 +17,30 @@ type Lookup struct {
 	probes []segment.KeyProbe
 }
 
-// Choose prefers the index with the most columns, and then the one with the fewest probes.
-func Choose(table *catalog.Table, filters []segment.Filter) (best Lookup) {
-	for _, key := range hashKeys(table) {
-		probes, more := segment.Probes(key.ordinals, filters), len(key.ordinals)-len(best.key.ordinals)
+// Choose prefers the index with the most columns, then the one with the fewest probes, and then a computed one.
+func Choose(table *catalog.Table, filters []segment.Filter, computed []ComputedLookup) (best Lookup, err error) {
+	width := 0
+	consider := func(key hashKey, columns []int, filters []segment.Filter) {
+		probes, more := segment.Probes(columns, filters), len(columns)-width
 		if probes != nil && (more > 0 || more == 0 && len(probes) < len(best.probes)) {
-			best = Lookup{key, probes}
+			best, width = Lookup{key, probes}, len(columns)
 		}
 	}
-	return best
+	for _, l := range computed {
+		filters, err := segment.CompilePredicates(&catalog.Table{Columns: l.Parts}, l.Predicates)
+		if err != nil {
+			return best, err
+		}
+		parts := make([]int, len(l.Parts))
+		for i := range parts {
+			parts[i] = i
+		}
+		consider(hashKey{id: l.ID}, parts, filters)
+	}
+	for _, key := range hashKeys(table) {
+		consider(key, key.ordinals, filters)
+	}
+	return best, nil
 }
 
 // Rows lists the rows of a segment that may have one of the keys, in any order and possibly

@@ -14,7 +14,7 @@ import (
 const rowsPerProbe = 64
 
 // plan lists the segments that survive the filters, with the rows to read.
-func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, firstRow, endRow uint64) ([]*scanUnit, error) {
+func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOptions) ([]*scanUnit, error) {
 	if segment.Unsatisfiable(filters) {
 		return nil, nil
 	}
@@ -24,12 +24,14 @@ func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, firstRow, endR
 		return lookUp(s, r, filters, probes)
 	}
 	var units []*scanUnit
-	index := hashindex.Choose(r.Table(), filters)
+	index, err := hashindex.Choose(r.Table(), filters, opts.Computed)
+	if err != nil {
+		return nil, err
+	}
 	for _, seg := range s.Segments() {
-		if firstRow > 0 && seg.LastRow() < firstRow || endRow > 0 && seg.FirstRow >= endRow {
+		if opts.FirstRow > 0 && seg.LastRow() < opts.FirstRow || opts.EndRow > 0 && seg.FirstRow >= opts.EndRow {
 			continue
 		}
-		var err error
 		if units, err = wantedRows(units, r, seg, filters, index); err != nil {
 			return nil, err
 		}

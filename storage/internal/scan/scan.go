@@ -14,6 +14,7 @@ import (
 	"skein/storage/internal/cache"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/encoding"
+	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -29,6 +30,8 @@ type ScanOptions struct {
 	Columns []int
 	// Predicates are joined by AND and used to skip rows only.
 	Predicates []segment.Predicate
+	// Computed are used to skip rows too.
+	Computed []hashindex.ComputedLookup
 	// Parallelism is how many scanners to return at most; at least one is.
 	Parallelism int
 	// RowIDs appends a BIGINT column with the rows' ids.
@@ -187,7 +190,7 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	database := db.NewReader()
 	defer database.Close()
 	planning := r.Through(database.Read)
-	if sc.units, err = plan(s, planning, filters, opts.FirstRow, opts.EndRow); err != nil {
+	if sc.units, err = plan(s, planning, filters, &opts); err != nil {
 		return nil, err
 	}
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {

@@ -37,12 +37,15 @@ func HashPageOf(hash uint64, rows int) int {
 // BuildHashIndex returns the pages for the keys of a segment. It leaves out the rows for which
 // omit is true.
 func BuildHashIndex(keys *catalog.Keys, omit func(row int) bool) [][]byte {
+	return BuildHashPages(keys.Len(), func(row int) (uint64, bool) { return xxhash.Sum64(keys.Key(row)), !omit(row) })
+}
+
+// BuildHashPages is BuildHashIndex for keys that the caller hashes with xxHash64.
+func BuildHashPages(rows int, hashOf func(row int) (hash uint64, indexed bool)) [][]byte {
 	const entryBits = 8 * hashEntryBytes
-	rows := keys.Len()
 	entries := make([]uint64, 0, rows)
 	for row := range rows {
-		if !omit(row) {
-			hash := xxhash.Sum64(keys.Key(row))
+		if hash, indexed := hashOf(row); indexed {
 			entries = append(entries, uint64(HashPageOf(hash, rows))<<entryBits|hash&hashTagMask<<hashRowBits|uint64(row))
 		}
 	}

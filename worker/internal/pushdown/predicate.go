@@ -1,4 +1,5 @@
 // Package pushdown turns the filter of a scan into predicates that the store can skip rows by.
+// It also gives the store the keys of partial and expression indexes.
 package pushdown
 
 import (

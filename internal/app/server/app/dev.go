@@ -110,7 +110,7 @@ func (p *process) startDevWorker(ctx context.Context, data, secret, version stri
 	const id = catalog.NodeID(1)
 	node, err := p.startWorker(ctx, l, secret, nil, consensus.NodeConfig{
 		Cluster: "dev", NodeID: id, DataDir: filepath.Join(data, "worker"), InitIfEmpty: true, Standalone: true, Version: version, DiskReserve: c.ReserveBytes(),
-		Store:   storage.Options{CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault, HistoryMinFree: c.HistoryMinFree},
+		Store:   storage.Options{CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault, ComputedKeys: worker.ComputedKeys, HistoryMinFree: c.HistoryMinFree},
 		Members: map[catalog.NodeID]consensus.Peer{id: {RaftAddress: raft, FlightAddress: l.Addr().String()}},
 	})
 	return node, l.Addr().String(), err

@@ -42,7 +42,7 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 	if err != nil {
 		return err
 	}
-	nodeConfig.Store = storage.Options{Volume: c.Volume, CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault, HistoryMinFree: c.HistoryMinFree}
+	nodeConfig.Store = storage.Options{Volume: c.Volume, CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault, ComputedKeys: worker.ComputedKeys, HistoryMinFree: c.HistoryMinFree}
 	l, err := listen("flight", cmp.Or(c.Flight, nodeConfig.Self.FlightAddress))
 	if err != nil {
 		return err

@@ -1,0 +1,44 @@
+package dml
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/indexkey"
+	"skein/sql"
+)
+
+// conflictColumns returns the column ordinals of the plain keys that an INSERT's ON CONFLICT is about.
+func conflictColumns(b *sql.Insert) [][]int {
+	if b.Conflict.OnPrimaryKey() && len(b.Table.PrimaryKey) > 0 {
+		return [][]int{b.Table.PrimaryKey}
+	}
+	return b.Conflict.Keys
+}
+
+// canConflict reports whether an INSERT has ON CONFLICT, and a key that the clause is about.
+func canConflict(b *sql.Insert) bool {
+	return b.Conflict != nil && len(conflictColumns(b))+len(b.Conflict.Computed) > 0
+}
+
+// uniqueKeys returns plain keys and those of computed indexes in one list.
+func uniqueKeys(ctx context.Context, t *catalog.Table, plain [][]int, computed []catalog.Index) (keys []*indexkey.Key, err error) {
+	for _, ordinals := range plain {
+		keys = append(keys, indexkey.OfColumns(t, ordinals))
+	}
+	for _, x := range computed {
+		key, err := indexkey.Of(ctx, t, x)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
+
+// encodeKeys returns the value of each row in a key, or "" if the row has none. The values of two keys differ.
+func (c *change) encodeKeys(ctx context.Context, key *indexkey.Key, rows *columnar.Batch) ([]string, error) {
+	prefix, values := indexkey.Name(key.Index), make([]string, rows.Len)
+	return values, key.Encode(ctx, c.executor.budget, rows, func(row int, value []byte) { values[row] = prefix + string(value) })
+}

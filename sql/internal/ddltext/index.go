@@ -1,0 +1,70 @@
+package ddltext
+
+import (
+	"fmt"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sql/internal/querybind"
+)
+
+// IndexElement describes one column or expression of an index's key.
+type IndexElement struct {
+	// SQL is the element as CREATE INDEX takes it.
+	SQL string
+	// Name is that of the column or function, or "expr".
+	Name string
+	// Ordinal is that of the column, or -1 for an expression.
+	Ordinal int
+}
+
+// IndexElements lists the key of an index.
+func IndexElements(t *catalog.Table, x catalog.Index) (list []IndexElement) {
+	if !x.Computed() {
+		for _, at := range t.Ordinals(x.Columns) {
+			list = append(list, IndexElement{QuoteIdent(t.Columns[at].Name), t.Columns[at].Name, at})
+		}
+	}
+	for _, text := range x.Parts {
+		element := IndexElement{"(" + text + ")", "expr", -1}
+		_, n, _ := querybind.ParseStored(text) // Parentheses suit any text.
+		if fields := n.GetColumnRef().GetFields(); len(fields) == 1 {
+			name := fields[0].GetString_().GetSval()
+			element = IndexElement{text, name, t.Column(name)}
+		} else if f := n.GetFuncCall(); f.GetFuncformat() == pgquery.CoercionForm_COERCE_EXPLICIT_CALL {
+			element.SQL, element.Name = text, f.Funcname[len(f.Funcname)-1].GetString_().GetSval()
+		} else if n.GetCoalesceExpr() != nil {
+			element.SQL, element.Name = text, "coalesce"
+		}
+		list = append(list, element)
+	}
+	return list
+}
+
+// FormatIndexKey writes the end of a CREATE INDEX: the key, and the predicate if there is one.
+func FormatIndexKey(t *catalog.Table, x catalog.Index) string {
+	var list []string
+	for _, element := range IndexElements(t, x) {
+		list = append(list, element.SQL)
+	}
+	key := "(" + strings.Join(list, ", ") + ")"
+	if x.Where != "" {
+		key += " WHERE (" + x.Where + ")"
+	}
+	return key
+}
+
+// formatCreateIndexes writes a statement, after a semicolon, for each index that is no constraint.
+func formatCreateIndexes(out *strings.Builder, t *catalog.Table, table string) {
+	for _, x := range t.Indexes {
+		kind := "INDEX"
+		if x.Unique {
+			kind = "UNIQUE INDEX"
+		}
+		if !x.Constraint {
+			fmt.Fprintf(out, ";\nCREATE %s %s ON %s %s", kind, QuoteIdent(x.Name), table, FormatIndexKey(t, x))
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package ir
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/planner"
+)
+
+// maxProofSteps bounds the work of Implies.
+const maxProofSteps = 2000
+
+// Implies reports whether wanted is true for every row for which given is. It knows AND, OR, IN,
+// IS NOT NULL and comparisons with constants. False means that it has found no proof.
+func Implies(given, wanted planner.Expr) bool {
+	steps := 0
+	var implies func(given, wanted planner.Expr) bool
+	implies = func(given, wanted planner.Expr) bool {
+		if steps++; steps > maxProofSteps {
+			return false
+		}
+		if planner.EqualExpr(given, wanted) {
+			return true
+		}
+		g, w := asCall(given), asCall(wanted)
+		follows := func(e planner.Expr) bool { return implies(given, e) }
+		suffices := func(e planner.Expr) bool { return implies(e, wanted) }
+		switch {
+		case w.Func == "and":
+			return !slices.ContainsFunc(w.Args, func(e planner.Expr) bool { return !follows(e) })
+		case g.Func == "or":
+			return !slices.ContainsFunc(g.Args, func(e planner.Expr) bool { return !suffices(e) })
+		}
+		return g.Func == "and" && slices.ContainsFunc(g.Args, suffices) || w.Func == "or" && slices.ContainsFunc(w.Args, follows) || comparisonImplies(g, w)
+	}
+	return implies(given, wanted)
+}
+
+// asCall spells IN as OR, and a test of a truth value as a comparison.
+func asCall(e planner.Expr) *planner.Call {
+	switch e := e.(type) {
+	case *planner.InList:
+		if e.Negate || len(e.List) > maxProofSteps {
+			break
+		}
+		or := &planner.Call{Func: "or"}
+		for _, l := range e.List {
+			or.Args = append(or.Args, planner.Equal(e.Arg, l))
+		}
+		return or
+	case *planner.Call:
+		if e.Func == "not" || e.Func == "is false" || e.Func == "is true" {
+			return planner.Equal(e.Args[0], planner.BoolLiteral(e.Func == "is true"))
+		}
+		return e
+	}
+	return planner.Equal(e, planner.BoolLiteral(true))
+}
+
+// boundTests has the comparison of a with b under which "x given a" implies "x wanted b".
+var boundTests = map[string]map[string]string{
+	"=":  {"=": "=", "<>": "<>", "<": "<", "<=": "<=", ">": ">", ">=": ">="},
+	"<>": {"<>": "="},
+	"<":  {"<": "<=", "<=": "<=", "<>": "<="},
+	"<=": {"<": "<", "<=": "<=", "<>": "<"},
+	">":  {">": ">=", ">=": ">=", "<>": ">="},
+	">=": {">": ">", ">=": ">=", "<>": ">"},
+}
+
+func comparisonImplies(given, wanted *planner.Call) bool {
+	tests := boundTests[given.Func]
+	if tests == nil || len(wanted.Args) == 0 || !planner.EqualExpr(given.Args[0], wanted.Args[0]) {
+		return false
+	}
+	if tests[wanted.Func] == "" {
+		return wanted.Func == "is not null"
+	}
+	a, ok := given.Args[1].(*planner.Literal)
+	b, also := wanted.Args[1].(*planner.Literal)
+	if !ok || !also || !arrow.TypeEqual(a.DataType, b.DataType) {
+		return false
+	}
+	holds, err := Evaluate(&planner.Call{Func: tests[wanted.Func], Args: []planner.Expr{a, b}, DataType: catalog.Boolean, Null: true})
+	return err == nil && holds.Value == true
+}

@@ -1,0 +1,165 @@
+package tabledef
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/infobind"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// BoundIndex has the expressions of an index, over the columns of its table.
+type BoundIndex struct {
+	Parts []planner.Expr
+	// Where is nil unless the index is partial.
+	Where planner.Expr
+}
+
+// Covers reports whether the index certainly has all rows that satisfy a condition, which may be nil.
+func (x BoundIndex) Covers(condition planner.Expr) bool {
+	return x.Where == nil || ir.Implies(cmp.Or[planner.Expr](condition, planner.BoolLiteral(true)), x.Where)
+}
+
+func (x BoundIndex) exprs() []planner.Expr {
+	if x.Where == nil {
+		return x.Parts
+	}
+	return append(slices.Clip(x.Parts), x.Where)
+}
+
+// BindIndex binds the stored expressions of a computed index.
+func BindIndex(ctx context.Context, t *catalog.Table, x catalog.Index) (out BoundIndex, err error) {
+	stored := func(text string, predicate bool) (planner.Expr, error) {
+		return querybind.BindStored(ctx, querybind.Session{Zone: x.Zone, NumericRules: x.NumericRules}, text, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+			return b.IndexExpr(n, t, predicate)
+		})
+	}
+	out.Parts = make([]planner.Expr, len(x.Parts))
+	for i, text := range x.Parts {
+		if out.Parts[i], err = stored(text, false); err != nil {
+			return out, err
+		}
+	}
+	if x.Where != "" {
+		out.Where, err = stored(x.Where, true)
+	}
+	return out, err
+}
+
+// elementExpr returns an element of an index or of ON CONFLICT as an expression.
+func (c *creation) elementExpr(elem *pgquery.IndexElem, location int32) (*pgquery.Node, error) {
+	if elem.Expr != nil {
+		return elem.Expr, nil
+	}
+	at, err := c.ordinal(elem.Name, location)
+	if err != nil {
+		return nil, err
+	}
+	return pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(c.table.Columns[at].Name)}, location), nil
+}
+
+// defineIndex returns the unnamed index that has some elements and a predicate, which may be nil.
+func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (catalog.Index, error) {
+	x, plain := catalog.Index{Zone: c.session.Zone, NumericRules: c.session.NumericRules}, where == nil
+	store := func(n *pgquery.Node, predicate bool) (string, error) {
+		e, err := c.immutable(n, predicate)
+		if err != nil {
+			return "", err
+		}
+		_, column := e.(*planner.Column)
+		plain = plain && column && n.GetColumnRef() != nil
+		text, ids, err := c.rowSQL(n)
+		x.Columns = append(x.Columns, slices.DeleteFunc(ids, func(id int) bool { return slices.Contains(x.Columns, id) })...)
+		return text, err
+	}
+	x.Parts = make([]string, len(elements))
+	for i, elem := range elements {
+		n, err := c.elementExpr(elem.GetIndexElem(), -1)
+		if err == nil {
+			x.Parts[i], err = store(n, false)
+		}
+		if err != nil {
+			return x, err
+		}
+	}
+	if plain {
+		return catalog.Index{Columns: x.Columns}, nil
+	}
+	var err error
+	if where != nil {
+		x.Where, err = store(where, true)
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", x.Parts, x.Where, x.Zone, x.NumericRules))
+	x.Digest = hex.EncodeToString(sum[:12])
+	return x, err
+}
+
+// immutable binds an expression of an index, and refuses one whose value does not follow from the row.
+func (c *creation) immutable(n *pgquery.Node, predicate bool) (planner.Expr, error) {
+	if err := c.selfContained(n, "an index"); err != nil {
+		return nil, err
+	}
+	e, err := c.scalar.IndexExpr(n, c.table, predicate)
+	if err != nil {
+		return nil, err
+	}
+	readsCatalog := slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](n), func(f *pgquery.FuncCall) bool {
+		return infobind.IsFunction(f.Funcname[len(f.Funcname)-1].GetString_().GetSval())
+	})
+	if readsCatalog || ir.Volatile(e) || ir.HasParam(e) || querybind.NeedsSession(e) || c.scalar.ReadsSession(n) {
+		return nil, c.ErrorAt(sqlstate.InvalidObjectDefinition, syntax.Location(n), "the expressions of an index must be immutable").
+			WithHint("They cannot read the clock, the session, the catalog or random numbers.")
+	}
+	return e, nil
+}
+
+// checkComputed checks a computed index against the present types of its columns.
+func checkComputed(ctx context.Context, t *catalog.Table, x catalog.Index) error {
+	// The binder writes the time zone into each expression that depends on it.
+	var in [2]BoundIndex
+	for i, zone := range []string{"Asia/Tokyo", "America/Lima"} {
+		var err error
+		x.Zone = zone
+		if in[i], err = BindIndex(ctx, t, x); err != nil {
+			return err
+		}
+	}
+	if !slices.EqualFunc(in[0].exprs(), in[1].exprs(), func(a, b planner.Expr) bool { return planner.EqualExpr(withoutInstants(a), withoutInstants(b)) }) {
+		return sqlstate.New(sqlstate.InvalidObjectDefinition, "the expressions of index %q must be immutable, but one depends on the session's time zone", x.Name).
+			WithHint("Name the zone, as in (created AT TIME ZONE 'UTC')::date.")
+	}
+	for i, part := range in[0].Parts {
+		if !sqltype.IsKey(part.Type()) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "%.200s of type %s in an index is not supported", x.Parts[i], catalog.TypeName(part.Type())).
+				WithHint("Index a scalar, such as the text that ->> returns.")
+		}
+	}
+	return nil
+}
+
+// withoutInstants blanks the timestamp constants. The zone that the index records fixes their values.
+func withoutInstants(e planner.Expr) planner.Expr {
+	return ir.Replace(e, func(e planner.Expr) planner.Expr {
+		if in, ok := e.(*planner.InList); ok {
+			return withoutInstants(in.Arg)
+		}
+		if l, ok := e.(*planner.Literal); ok && l.DataType.ID() == arrow.TIMESTAMP {
+			return &planner.Literal{DataType: l.DataType}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,78 @@
+package tabledef
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// InferKey resolves ON CONFLICT (...) WHERE ... It returns the column ordinals of a plain unique key
+// if one fits. Otherwise it returns the computed unique indexes that fit, without those whose rows
+// another one has too. The clause knows the table under the name alias.
+func (b *Binder) InferKey(t *catalog.Table, alias string, infer *pgquery.InferClause) (plain [][]int, computed []catalog.Index, err error) {
+	c := &creation{Binder: b, table: new(*t)}
+	c.table.Name = alias
+	target, err := c.conflictTarget(infer)
+	if err != nil {
+		return nil, nil, err
+	}
+	fits := func(parts []planner.Expr) bool {
+		return containsAll(parts, target.Parts) && containsAll(target.Parts, parts)
+	}
+	for _, key := range t.UniqueKeys() {
+		var parts []planner.Expr
+		for _, at := range key {
+			parts = append(parts, &planner.Column{Index: at})
+		}
+		if fits(parts) {
+			return [][]int{key}, nil, nil
+		}
+	}
+	bound := map[string]BoundIndex{}
+	for _, x := range t.ComputedUniqueIndexes() {
+		own, err := BindIndex(b.scalar.Ctx, t, x)
+		if err != nil {
+			return nil, nil, err
+		}
+		wider := func(other catalog.Index) bool { return bound[other.Name].Covers(own.Where) }
+		narrower := func(other catalog.Index) bool { return own.Covers(bound[other.Name].Where) }
+		if bound[x.Name] = own; fits(own.Parts) && own.Covers(target.Where) && !slices.ContainsFunc(computed, wider) {
+			computed = append(slices.DeleteFunc(computed, narrower), x)
+		}
+	}
+	if computed == nil {
+		return nil, nil, b.ErrorAt(sqlstate.InvalidColumnReference, infer.Location, "there is no unique constraint on the columns of ON CONFLICT").
+			WithHint("Name all columns of the primary key, of a UNIQUE constraint or of a unique index. Repeat the WHERE of a partial index.")
+	}
+	return nil, computed, nil
+}
+
+func (c *creation) conflictTarget(infer *pgquery.InferClause) (target BoundIndex, err error) {
+	target.Parts = make([]planner.Expr, len(infer.IndexElems))
+	for i, elem := range infer.IndexElems {
+		if err := c.OnlyFields(elem.GetIndexElem(), "name", "expr", "ordering", "nulls_ordering"); err != nil {
+			return target, err
+		}
+		n, err := c.elementExpr(elem.GetIndexElem(), -1) // The grammar keeps no location for a name.
+		if err != nil {
+			return target, c.WithLocation(err, infer.Location)
+		}
+		if target.Parts[i], err = c.scalar.IndexExpr(n, c.table, false); err != nil {
+			return target, err
+		}
+	}
+	if infer.WhereClause != nil {
+		target.Where, err = c.scalar.IndexExpr(infer.WhereClause, c.table, true)
+	}
+	return target, err
+}
+
+func containsAll(list, wanted []planner.Expr) bool {
+	return !slices.ContainsFunc(wanted, func(w planner.Expr) bool {
+		return !slices.ContainsFunc(list, func(e planner.Expr) bool { return planner.EqualExpr(e, w) })
+	})
+}

@@ -1,0 +1,60 @@
+package hashindex
+
+import (
+	"github.com/cespare/xxhash/v2"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/storage/internal/manifest"
+	"skein/storage/internal/segment"
+)
+
+// ComputedKey is the key of a partial or expression index. The store cannot evaluate SQL, so its
+// owner supplies these.
+type ComputedKey struct {
+	// ID names the pages. Keys with one ID must have the same value for every row.
+	ID uint64
+	// Columns are the ordinals of the columns that Encode reads.
+	Columns []int
+	// Encode passes the encoded key of each indexed row to add. The batch has a place for each column
+	// of the table. Those of other columns, and of columns that are younger than the rows, are nil.
+	Encode func(rows *columnar.Batch, add func(row int, key []byte)) error
+}
+
+// ComputedLookup says that a scan wants only rows that have certain values in a ComputedKey.
+type ComputedLookup struct {
+	ID uint64
+	// Parts has the types of the key's values. The Predicates refer to them as columns.
+	Parts      []catalog.Column
+	Predicates []segment.Predicate
+}
+
+// computedPages returns the pages of a segment for a computed key. It returns none if the key cannot
+// be computed, so that lookups scan the segment.
+func computedPages(t Tablet, seg *manifest.Entry, key *ComputedKey) (_ [][]byte, err error) {
+	table := t.Reader.Table()
+	rows := &columnar.Batch{Cols: make([]*columnar.Vector, len(table.Columns)), Len: seg.Meta.Rows}
+	for _, at := range key.Columns {
+		if seg.Meta.ColumnIndex(table.ColumnID(at)) < 0 {
+			continue
+		}
+		if rows.Cols[at], err = t.Reader.DecodeColumn(seg.ID, seg.Meta, at); err != nil {
+			return nil, err
+		}
+	}
+	hashes, indexed := make([]uint64, rows.Len), make([]bool, rows.Len)
+	for from := 0; from < rows.Len; from += segment.BlockRows {
+		t.Yield()
+		block := &columnar.Batch{Cols: make([]*columnar.Vector, len(rows.Cols)), Len: min(segment.BlockRows, rows.Len-from)}
+		for at, v := range rows.Cols {
+			if v != nil {
+				block.Cols[at] = v.Slice(from, from+block.Len)
+			}
+		}
+		if err := key.Encode(block, func(row int, key []byte) { hashes[from+row], indexed[from+row] = xxhash.Sum64(key), true }); err != nil {
+			t.Log.Warn("a segment stays without one of its indexes", "table", table.QualifiedName(), "segment", seg.ID, "err", err)
+			return nil, nil
+		}
+	}
+	return segment.BuildHashPages(rows.Len, func(row int) (uint64, bool) { return hashes[row], indexed[row] }), nil
+}
