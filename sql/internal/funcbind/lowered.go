@@ -32,6 +32,8 @@ func (b *Binder) loweredCall(name string, args []planner.Expr, location int32) (
 	case name == "pg_typeof" && n == 1:
 		_, err = b.types.DefaultToText(args[0]) // a parameter needs a type
 		return b.At(&planner.Literal{Value: postgresTypeName(args[0].Type()), DataType: catalog.Text}, location), err
+	case name == "enum_first", name == "enum_last", name == "enum_range":
+		return b.enumCall(name, args, location)
 	case name == "pg_client_encoding" && n == 0:
 		return b.At(&planner.Literal{Value: "UTF8", DataType: catalog.Text}, location), nil
 	case name == "uuid" && n == 0:
