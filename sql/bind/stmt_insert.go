@@ -73,7 +73,7 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 		wanted |= privilege.Select
 	}
 	if stmt.OnConflictClause.GetAction() == pgquery.OnConflictAction_ONCONFLICT_UPDATE {
-		wanted |= privilege.Update
+		wanted |= privilege.Select | privilege.Update
 	}
 	if err := b.RequireTarget(t, stmt.Relation, wanted, stmt.ReturningList...); err != nil {
 		return nil, err
@@ -340,6 +340,10 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	if clause == nil {
 		return nil, nil
 	}
+	clause, err := n.orReplace(clause)
+	if err != nil {
+		return nil, err
+	}
 	if err := n.OnlyFields(clause, "action", "infer", "target_list", "where_clause"); err != nil {
 		return nil, err
 	}
@@ -390,6 +394,35 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 		}
 	}
 	out.Replace = out.OnPrimaryKey() && out.Where == nil && n.replaces(set)
+	return out, nil
+}
+
+// orReplace completes the clause that stands for INSERT OR REPLACE, which assigns the inserted
+// columns. It returns any other clause unchanged.
+func (n *insertion) orReplace(clause *pgquery.OnConflictClause) (*pgquery.OnConflictClause, error) {
+	if clause.Action != pgquery.OnConflictAction_ONCONFLICT_UPDATE || !n.Statement().Added(clause.Location) {
+		return clause, nil
+	}
+	var keys []string
+	for _, index := range n.table.Indexes {
+		if index.Unique {
+			keys = append(keys, index.Name)
+		}
+	}
+	if len(n.table.PrimaryKey) > 0 {
+		keys = []string{n.table.PrimaryKeyName()}
+	}
+	if len(keys) != 1 {
+		return nil, n.ErrorAt(sqlstate.InvalidColumnReference, n.location, "INSERT OR REPLACE needs a primary key or exactly one unique key on %s", n.table.QualifiedName()).
+			WithHint("Add a primary key, or choose a unique key with ON CONFLICT (...) DO UPDATE.")
+	}
+	out := &pgquery.OnConflictClause{Action: clause.Action, Infer: &pgquery.InferClause{Conname: keys[0], Location: n.location}, Location: n.location}
+	for _, at := range n.columns {
+		if c := &n.table.Columns[at]; c.Generated == "" && c.Identity != catalog.IdentityAlways {
+			value := pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode("excluded"), pgquery.MakeStrNode(c.Name)}, n.location)
+			out.TargetList = append(out.TargetList, pgquery.MakeResTargetNodeWithNameAndVal(c.Name, value, n.location))
+		}
+	}
 	return out, nil
 }
 

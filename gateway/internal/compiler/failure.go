@@ -64,7 +64,7 @@ func withoutPassword(text string, err error) error {
 }
 
 // isQuery matches a single statement that only reads or changes rows.
-var isQuery = regexp.MustCompile(`(?is)^\s*(select|with|insert|update|delete|merge)\b[^;]*;?\s*$`)
+var isQuery = regexp.MustCompile(`(?is)^\s*(select|from|with|insert|update|delete|merge)\b[^;]*;?\s*$`)
 
 // setsLimit matches a single statement that gives a role a number, with or without a unit.
 var setsLimit = regexp.MustCompile(`(?i)^\s*alter\s+(role|user)\s+\S+\s+(set\s+(max_\w+|\w+_timeout|work_mem|skein\.\w+|cpu_weight)\s*(=|to\b)|connection\s+limit)\s*-?[\d.]+\s*[a-z]{0,3}\s*;?\s*$`)

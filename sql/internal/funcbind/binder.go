@@ -37,6 +37,9 @@ func (b *Binder) Call(name string, args []planner.Expr, location int32) (_ plann
 	if e, err := b.loweredCall(name, args, location); e != nil || err != nil {
 		return e, err
 	}
+	if e, err := b.nestedCall(name, args, location); e != nil || err != nil {
+		return e, err
+	}
 	if e, err := b.datetimeCall(name, args, location); e != nil || err != nil {
 		return e, err
 	}

@@ -38,6 +38,8 @@ type ExprBinder struct {
 	Clock bool   // an expression reads the time of execution
 	sets  bool   // an expression calls a set-returning function
 
+	aliasUses []*pgquery.ColumnRef // whose expressions are being bound, innermost last
+
 	MergeAction planner.Expr // merge_action(); nil outside the RETURNING of a MERGE
 }
 
@@ -69,6 +71,10 @@ type ExprContext struct {
 	named []*pgquery.WindowDef
 	// outputs is the SELECT whose output columns may be named here, or nil.
 	outputs *Selection
+	// aliases are the entries of the select list whose aliases may be named here.
+	aliases []*pgquery.Node
+	// filters are conditions that PIVOT adds to the FILTER of each aggregate.
+	filters []*pgquery.Node
 	// Subqueries says that subqueries may stand here.
 	Subqueries bool
 	// Sets says that set-returning functions may stand here.
@@ -116,7 +122,7 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	case *pgquery.Node_TypeCast:
 		return b.typeCast(e.TypeCast, c)
 	case *pgquery.Node_FuncCall:
-		return b.callOrSet(e.FuncCall, c)
+		return b.repeatable(b.callOrSet(e.FuncCall, c))
 	case *pgquery.Node_CaseExpr:
 		return b.caseExpr(e.CaseExpr, c)
 	case *pgquery.Node_CoalesceExpr:

@@ -255,7 +255,7 @@ func inAggregate(c *ExprContext) *ExprContext {
 		inner.inWindow = false
 		return &inner
 	}
-	return &ExprContext{Scope: c.Scope, Clause: aggregateArgument, noColumns: c.noColumns, Subqueries: c.Subqueries}
+	return &ExprContext{Scope: c.Scope, Clause: aggregateArgument, noColumns: c.noColumns, Subqueries: c.Subqueries, aliases: c.aliases}
 }
 
 // aggregateArgument converts the next argument of a call to the type of its parameter.
@@ -284,12 +284,19 @@ func (b *ExprBinder) aggregateArgument(call *aggregateCall, e planner.Expr, loca
 
 // aggregateFilter applies the FILTER clause of f, if it has one, to calls.
 func (b *ExprBinder) aggregateFilter(f *pgquery.FuncCall, c *ExprContext, calls ...*aggregateCall) error {
-	if f.AggFilter == nil {
+	filter := f.AggFilter
+	for _, more := range c.filters {
+		if filter != nil {
+			more = pgquery.MakeBoolExprNode(pgquery.BoolExprType_AND_EXPR, []*pgquery.Node{more, filter}, f.Location)
+		}
+		filter = more
+	}
+	if filter == nil {
 		return nil
 	}
 	inner := inAggregate(c)
 	inner.Clause = "FILTER"
-	cond, err := b.Expr(f.AggFilter, inner)
+	cond, err := b.Expr(filter, inner)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if err != nil {
 		return nil, err
 	}
-	f = funcbind.SpreadVariadic(name, f)
+	f = funcbind.FullForm(name, funcbind.SpreadVariadic(name, f))
 	if e, err := b.json(c).Call(name, f); e != nil || err != nil {
 		return e, err
 	}
@@ -64,6 +64,9 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	}
 	if err := b.OnlyFields(f, "funcname", "args"); err != nil {
 		return nil, err
+	}
+	if name == "struct_pack" {
+		return b.functions(c).StructPack(f)
 	}
 	if name == "try_cast" {
 		return b.functions(c).TryCast(f)

@@ -15,7 +15,7 @@ import (
 )
 
 // reference binds a dotted name. It is a column, else the whole row of a FROM entry, else
-// a column followed by struct fields.
+// a column followed by struct fields, else an alias of the select list.
 func (b *ExprBinder) reference(ref *pgquery.ColumnRef, c *ExprContext) (planner.Expr, error) {
 	e, missing := b.columnRef(ref, c.Scope)
 	if code := sqlstate.CodeOf(missing); missing == nil || code == sqlstate.AmbiguousColumn || code == sqlstate.AmbiguousAlias {
@@ -40,6 +40,11 @@ func (b *ExprBinder) reference(ref *pgquery.ColumnRef, c *ExprContext) (planner.
 		if err == nil && column.Type().ID() == arrow.STRUCT {
 			return b.path(column, name[n:], c, ref.Location)
 		}
+	}
+	if e, err := b.selectAlias(ref, c); err != nil {
+		return nil, err
+	} else if e != nil && (len(ref.Fields) == 1 || e.Type().ID() == arrow.STRUCT) {
+		return b.path(e, name[1:], c, ref.Location)
 	}
 	if star && len(name) > 0 {
 		_, missing = b.relation(syntax.Strings(name), c.Scope, ref.Location)
@@ -175,6 +180,10 @@ func (b *ExprBinder) firstPart(e planner.Expr, steps []*pgquery.Node, bind value
 		if p.field, err = b.types.FieldIndex(e, cmp.Or(steps[0].GetString_().GetSval(), "*"), location); err == nil {
 			p.value = typecheck.Field(e, p.field)
 		}
+		return p, steps[1:], err
+	}
+	if key := steps[0].GetAIndices(); !key.IsSlice && key.Uidx.GetAConst().GetSval() != nil && e.Type().ID() == arrow.STRUCT {
+		p, _, err = b.firstPart(e, []*pgquery.Node{pgquery.MakeStrNode(key.Uidx.GetAConst().GetSval().Sval)}, bind, location)
 		return p, steps[1:], err
 	}
 	var bounds []*pgquery.Node

@@ -45,7 +45,8 @@ func (b *Binder) isRecursive(c *cte) (bool, error) {
 			"the recursive query %q must have the form: non-recursive term UNION [ALL] recursive term", c.name)
 	}
 	for clause, there := range map[string]bool{
-		"ORDER BY": len(q.SortClause) > 0, "LIMIT": q.LimitCount != nil, "OFFSET": q.LimitOffset != nil,
+		"UNION BY NAME": b.Statement().Marker(q) != "",
+		"ORDER BY":      len(q.SortClause) > 0, "LIMIT": q.LimitCount != nil, "OFFSET": q.LimitOffset != nil,
 		"FOR UPDATE or FOR SHARE": len(q.LockingClause) > 0,
 	} {
 		if there {

@@ -16,9 +16,10 @@ import (
 
 // Output is a bound query: its node and the columns it shows.
 type Output struct {
-	Node   planner.Node
-	Fields []arrow.Field
-	places []int // the places that each column needs in a UNION; nil if unknown
+	Node    planner.Node
+	Fields  []arrow.Field
+	places  []int // the places that each column needs in a UNION; nil if unknown
+	untyped []int // the columns that are text only for lack of a context
 }
 
 // Target is one output column of a SELECT.
@@ -40,6 +41,7 @@ type Selection struct {
 	keys    []planner.SortKey // over targets, hidden ones last
 	visible int               // targets before the hidden ones
 	places  []int             // see Output
+	untyped []int             // see Output
 	on      []int             // targets of DISTINCT ON
 }
 
@@ -48,7 +50,7 @@ type Selection struct {
 // missing ones are text.
 func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Output, error) {
 	if stmt.Op != pgquery.SetOperation_SETOP_NONE {
-		if err := b.OnlyFields(stmt, "op", "all", "larg", "rarg", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause"); err != nil {
+		if err := b.OnlyFields(stmt, "op", "all", "larg", "rarg", "target_list", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause"); err != nil {
 			return nil, err
 		}
 		return b.setOperation(stmt, wanted)
@@ -76,6 +78,12 @@ func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 	s.Context = &ExprContext{Scope: s.From.Scope, aggregates: &aggregates{}, Clause: "SELECT", Sets: true, Subqueries: true, windows: true}
 	for _, w := range stmt.WindowClause {
 		s.Context.named = append(s.Context.named, w.GetWindowDef())
+	}
+	switch b.Statement().Marker(stmt) {
+	case "pivot":
+		return s.pivot()
+	case "unpivot":
+		return s.unpivot()
 	}
 	return s.bind(wanted)
 }
@@ -166,7 +174,7 @@ func (s *Selection) finish(visible int) (*Output, error) {
 		return nil, err
 	}
 	schema := s.Node.Schema()
-	out := &Output{Node: s.Node, Fields: schema.Fields()[:visible:visible], places: s.places}
+	out := &Output{Node: s.Node, Fields: schema.Fields()[:visible:visible], places: s.places, untyped: s.untyped}
 	if schema.NumFields() > visible {
 		p := &planner.Project{Input: s.Node}
 		for i := range visible {
@@ -184,7 +192,7 @@ func (s *Selection) FilterRows() error {
 	if s.Stmt.WhereClause == nil {
 		return nil
 	}
-	cond, err := s.Scalar.Expr(s.Stmt.WhereClause, &ExprContext{Scope: s.From.Scope, Clause: "WHERE", Subqueries: true})
+	cond, err := s.Scalar.Expr(s.Stmt.WhereClause, &ExprContext{Scope: s.From.Scope, Clause: "WHERE", Subqueries: true, aliases: s.Stmt.TargetList})
 	if err != nil {
 		return err
 	}
@@ -197,7 +205,8 @@ func (s *Selection) FilterRows() error {
 
 // SelectList binds the output columns, expanding stars.
 func (s *Selection) SelectList(wanted []arrow.DataType) error {
-	for _, n := range s.Stmt.TargetList {
+	first := 0 // of the targets of the last entry
+	for i, n := range s.Stmt.TargetList {
 		if len(s.Targets) > maxOutputColumns {
 			break
 		}
@@ -205,6 +214,14 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 		if err := s.OnlyFields(t, "name", "val"); err != nil {
 			return err
 		}
+		s.Context.aliases = s.Stmt.TargetList[:i]
+		if s.starModifier(t) != "" {
+			if err := s.modifyStar(t, first, wanted); err != nil {
+				return err
+			}
+			continue
+		}
+		first = len(s.Targets)
 		if done, err := s.selectFields(t.Val); err != nil {
 			return err
 		} else if done {
@@ -221,15 +238,7 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 			s.Targets = append(s.Targets, columns...)
 			continue
 		}
-		e, err := s.Scalar.Expr(t.Val, s.Context)
-		if err != nil {
-			return err
-		}
-		if at := len(s.Targets); typecheck.IsUntyped(e) && at < len(wanted) && wanted[at] != nil {
-			e, err = s.Types.Infer(e, wanted[at])
-		} else {
-			e, err = s.Types.DefaultToText(e)
-		}
+		e, err := s.outputValue(t.Val, len(s.Targets), wanted)
 		if err != nil {
 			return err
 		}
@@ -243,7 +252,24 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(s.Stmt.TargetList[0]), "the select list has more than %d columns", maxOutputColumns).
 			WithHint("Select fewer columns.")
 	}
+	if list := s.Stmt.TargetList; len(s.Targets) == 0 && len(list) > 1 && s.starModifier(list[1].GetResTarget()) != "" {
+		return s.ErrorAt(sqlstate.SyntaxError, syntax.Location(list[1]), "EXCLUDE leaves no columns")
+	}
+	s.Context.aliases = s.Stmt.TargetList
 	return nil
+}
+
+// outputValue binds the expression of the output column with an ordinal.
+func (s *Selection) outputValue(n *pgquery.Node, at int, wanted []arrow.DataType) (planner.Expr, error) {
+	e, err := s.Scalar.Expr(n, s.Context)
+	if err != nil || !typecheck.IsUntyped(e) {
+		return e, err
+	}
+	if at < len(wanted) && wanted[at] != nil {
+		return s.Types.Infer(e, wanted[at])
+	}
+	s.untyped = append(s.untyped, at)
+	return s.Types.DefaultToText(e)
 }
 
 // group aggregates when there is anything to aggregate, and turns the targets
@@ -351,7 +377,7 @@ func (s *Selection) having() (planner.Expr, error) {
 	if s.Stmt.HavingClause == nil {
 		return nil, nil
 	}
-	c := &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "HAVING", Subqueries: true}
+	c := &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "HAVING", Subqueries: true, aliases: s.Stmt.TargetList}
 	e, err := s.Scalar.Expr(s.Stmt.HavingClause, c)
 	if err != nil {
 		return nil, err
@@ -384,7 +410,7 @@ func (s *Selection) groupKey(n *pgquery.Node) (planner.Expr, string, error) {
 			return s.Targets[i].Expr, name, nil
 		}
 	}
-	e, err := s.Scalar.Expr(n, &ExprContext{Scope: s.From.Scope, Clause: "GROUP BY", Sets: true, Subqueries: true})
+	e, err := s.Scalar.Expr(n, &ExprContext{Scope: s.From.Scope, Clause: "GROUP BY", Sets: true, Subqueries: true, aliases: s.Stmt.TargetList})
 	if err != nil {
 		return nil, "", err
 	}

@@ -20,6 +20,9 @@ func (b *Binder) setOperation(stmt *pgquery.SelectStmt, wanted []arrow.DataType)
 	if err != nil {
 		return nil, err
 	}
+	if b.Statement().Marker(stmt) != "" {
+		return b.unionByName(stmt, wanted)
+	}
 	left, right, err := b.operands(stmt, wanted)
 	if err != nil {
 		return nil, err
@@ -35,6 +38,11 @@ func (b *Binder) setOperation(stmt *pgquery.SelectStmt, wanted []arrow.DataType)
 		}
 		return nil, b.ErrorAt(sqlstate.SyntaxError, location, "each %s query must have the same number of columns", name)
 	}
+	return b.combine(stmt, name, left, right)
+}
+
+// combine completes a set operation whose sides have the same number of columns.
+func (b *Binder) combine(stmt *pgquery.SelectStmt, name string, left, right *Output) (*Output, error) {
 	l, r, err := b.sameColumns(name, left, right)
 	if err != nil {
 		return nil, err
@@ -140,6 +148,9 @@ func retyped(sides [2]*pgquery.SelectStmt, first, other []arrow.Field, wanted []
 // type.
 func untypedColumns(stmt *pgquery.SelectStmt) []bool {
 	if stmt.Op != pgquery.SetOperation_SETOP_NONE {
+		if len(stmt.TargetList) > 0 { // BY NAME
+			return nil
+		}
 		out := untypedColumns(stmt.Larg)
 		for i, open := range untypedColumns(stmt.Rarg) {
 			if i < len(out) {

@@ -23,6 +23,7 @@ func (c *Checker) CallInternal(name string, args []planner.Expr, location int32)
 }
 
 func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), args []planner.Expr, location int32) (planner.Expr, error) {
+	args = c.retypeEmptyLists(args...)
 	types := make([]arrow.DataType, len(args))
 	for i, a := range args {
 		types[i] = a.Type()

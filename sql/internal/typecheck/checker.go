@@ -28,6 +28,7 @@ type Checker struct {
 	timeZone string
 	params   []arrow.DataType                // by ordinal-1; nil while not inferred
 	rows     map[planner.Expr][]planner.Expr // the fields of each row constructor, as written
+	nested   map[planner.Expr]bool           // the struct literals and the empty lists
 	reals    map[planner.Expr]bool           // see widened
 	digits   map[planner.Expr]scalar.Digits  // of the results of decimal arithmetic
 	uses     map[paramRef]ParamUse

@@ -140,7 +140,7 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 	c.noteUse(ParamMatched, e)
 	t = c.castTarget(e, t)
 	if t.ID() == arrow.LIST {
-		return c.castToArray(e, t, location)
+		return c.castToArray(c.retypeRow(e, t.DataType), t, location)
 	}
 	dt := t.DataType
 	if c.rows[e] != nil && !pairsByPosition(e.Type(), dt) {

@@ -85,7 +85,7 @@ func (c *Checker) Comparable(op string, left, right planner.Expr, location int32
 // InferOperands gives an untyped operand the type of the other. Two untyped operands
 // become text.
 func (c *Checker) InferOperands(left, right planner.Expr) (planner.Expr, planner.Expr, error) {
-	if left.Type().ID() == arrow.STRUCT {
+	if id := left.Type().ID(); id == arrow.STRUCT || id == arrow.LIST {
 		rows := c.retypeRows(left, c.byPosition(left, right))
 		left, right = rows[0], rows[1]
 	}

@@ -56,8 +56,11 @@ func measure(dt arrow.DataType) (fields, depth int) {
 }
 
 // retypeRow gives the untyped fields of a row constructor the types of the fields of dt.
-// It returns any other expression unchanged.
+// It gives [] the type dt, and returns any other expression unchanged.
 func (c *Checker) retypeRow(e planner.Expr, dt arrow.DataType) planner.Expr {
+	if c.isEmptyList(e) && dt.ID() == arrow.LIST {
+		return c.report.At(EmptyArray(dt), c.report.LocationOf(e))
+	}
 	written, parts := c.rows[e], coltype.Parts(dt)
 	if written == nil || dt.ID() != arrow.STRUCT || len(parts) != len(written) {
 		return e
@@ -122,7 +125,7 @@ func (c *Checker) retypeRows(exprs ...planner.Expr) []planner.Expr {
 		model = c.retypeRow(e, cmp.Or(model, e.Type())).Type()
 	}
 	if model == nil {
-		return exprs
+		return c.retypeEmptyLists(exprs...)
 	}
 	out := make([]planner.Expr, len(exprs))
 	for i, e := range exprs {
@@ -187,5 +190,5 @@ func (c *Checker) IsRow(e planner.Expr) bool {
 	if extended, ok := e.(*planner.Case); ok {
 		e = extended.Else
 	}
-	return c.rows[e] != nil
+	return c.rows[e] != nil && !c.nested[e]
 }

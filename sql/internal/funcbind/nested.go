@@ -1,0 +1,60 @@
+package funcbind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// StructPack binds struct_pack(name => value, column, ...).
+func (b *Binder) StructPack(f *pgquery.FuncCall) (planner.Expr, error) {
+	var names []string
+	var values []planner.Expr
+	for _, n := range f.Args {
+		name, location := syntax.ColumnName(n), syntax.Location(n)
+		if named := n.GetNamedArgExpr(); named != nil {
+			name, n = named.Name, named.Arg
+		} else if n.GetColumnRef() == nil || syntax.EndsInStar(n) {
+			return nil, b.ErrorAt(sqlstate.SyntaxError, location, "a field of struct_pack needs a name").WithHint("Write name := value.")
+		}
+		if slices.Contains(names, name) {
+			return nil, b.ErrorAt(sqlstate.DuplicateColumn, location, "the struct has several fields named %q", name)
+		}
+		e, err := b.operands.Expr(n)
+		if err != nil {
+			return nil, err
+		}
+		names, values = append(names, name), append(values, e)
+	}
+	return b.types.Struct(values, names, f.Location)
+}
+
+// nestedCall binds the constructors of lists, and the subscripts of structs and documents. It
+// returns nil for all other calls.
+func (b *Binder) nestedCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
+	switch {
+	case name == "list_value", name == "list_pack":
+		return b.types.List(args, location)
+	case len(args) != 2:
+	case name == "struct_extract", name == "list_extract" && args[0].Type().ID() == arrow.STRUCT:
+		at, err := b.types.FieldByKey(args[0], args[1], location)
+		if err != nil {
+			return nil, err
+		}
+		return b.At(typecheck.Field(args[0], at), location), nil
+	case name == "list_extract" && args[0].Type() == catalog.JSONB:
+		key, err := b.types.JSONSubscript(args[1])
+		if err != nil {
+			return nil, err
+		}
+		return b.types.Call("jsonb_extract_path", []planner.Expr{args[0], key}, location)
+	}
+	return nil, nil
+}

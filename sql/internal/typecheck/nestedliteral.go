@@ -1,0 +1,64 @@
+package typecheck
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// List builds [elements]. An empty list takes the type of a list that it meets, and is otherwise an
+// integer[].
+func (c *Checker) List(elements []planner.Expr, location int32) (planner.Expr, error) {
+	if len(elements) > 0 {
+		return c.Array(elements, location)
+	}
+	return c.markNested(c.report.At(EmptyArray(arrow.ListOf(catalog.Integer)), location)), nil
+}
+
+// Struct builds {'name': value, ...}. Unlike a row constructor, it is compared by name, and IS NULL
+// does not test its fields.
+func (c *Checker) Struct(values []planner.Expr, names []string, location int32) (planner.Expr, error) {
+	row, err := c.Row(values, names, location)
+	if err != nil {
+		return nil, err
+	}
+	return c.markNested(row), nil
+}
+
+func (c *Checker) markNested(e planner.Expr) planner.Expr {
+	if c.nested == nil {
+		c.nested = map[planner.Expr]bool{}
+	}
+	c.nested[e] = true
+	return e
+}
+
+func (c *Checker) isEmptyList(e planner.Expr) bool { return c.nested[e] && e.Type().ID() == arrow.LIST }
+
+// retypeEmptyLists gives each [] the type of another list among the expressions.
+func (c *Checker) retypeEmptyLists(exprs ...planner.Expr) []planner.Expr {
+	if !slices.ContainsFunc(exprs, c.isEmptyList) {
+		return exprs
+	}
+	model := slices.IndexFunc(exprs, func(e planner.Expr) bool { return e.Type().ID() == arrow.LIST && !c.isEmptyList(e) })
+	out := slices.Clone(exprs)
+	for i, e := range exprs {
+		if model >= 0 && c.isEmptyList(e) {
+			out[i] = c.retypeRow(e, exprs[model].Type())
+		}
+	}
+	return out
+}
+
+// FieldByKey returns the position of the field in s['name'].
+func (c *Checker) FieldByKey(row, key planner.Expr, location int32) (int, error) {
+	name, ok := key.(*untyped)
+	if !ok || name.Nullable() {
+		return 0, c.report.ErrorAt(sqlstate.DatatypeMismatch, location, "the subscript of a struct must be a string literal")
+	}
+	return c.FieldIndex(row, name.text, location)
+}
