@@ -1434,6 +1434,7 @@ type WindowCall struct {
 	Name          string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
 	Distinct      bool                   `protobuf:"varint,6,opt,name=distinct,proto3" json:"distinct,omitempty"`
 	OrderBy       []*SortKey             `protobuf:"bytes,7,rep,name=order_by,json=orderBy,proto3" json:"order_by,omitempty"`
+	IgnoreNulls   bool                   `protobuf:"varint,8,opt,name=ignore_nulls,json=ignoreNulls,proto3" json:"ignore_nulls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1515,6 +1516,13 @@ func (x *WindowCall) GetOrderBy() []*SortKey {
 		return x.OrderBy
 	}
 	return nil
+}
+
+func (x *WindowCall) GetIgnoreNulls() bool {
+	if x != nil {
+		return x.IgnoreNulls
+	}
+	return false
 }
 
 type WindowFrame struct {
@@ -6945,7 +6953,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x12\n" +
 	"\x04args\x18\x05 \x03(\rR\x04args\x12\x1a\n" +
 	"\bdistinct\x18\x06 \x01(\bR\bdistinct\x12,\n" +
-	"\border_by\x18\a \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\"\xe3\x01\n" +
+	"\border_by\x18\a \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\"\x86\x02\n" +
 	"\n" +
 	"WindowCall\x12\x12\n" +
 	"\x04func\x18\x01 \x01(\tR\x04func\x12\x12\n" +
@@ -6954,7 +6962,8 @@ const file_skein_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\v2\x0e.skein.v1.TypeR\x04type\x12\x12\n" +
 	"\x04name\x18\x05 \x01(\tR\x04name\x12\x1a\n" +
 	"\bdistinct\x18\x06 \x01(\bR\bdistinct\x12,\n" +
-	"\border_by\x18\a \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\"\xa3\x01\n" +
+	"\border_by\x18\a \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\x12!\n" +
+	"\fignore_nulls\x18\b \x01(\bR\vignoreNulls\"\xa3\x01\n" +
 	"\vWindowFrame\x12\x12\n" +
 	"\x04mode\x18\x01 \x01(\tR\x04mode\x12*\n" +
 	"\x05start\x18\x02 \x01(\v2\x14.skein.v1.FrameBoundR\x05start\x12&\n" +

@@ -51,7 +51,8 @@ func encodeWindowCall(c *planner.WindowCall) (*pb.WindowCall, error) {
 		return nil, err
 	}
 	frame := &pb.WindowFrame{Mode: string(c.Frame.Mode), Start: start, End: end, Exclude: string(c.Frame.Exclude), Zone: c.Frame.Zone}
-	return &pb.WindowCall{Func: string(c.Func), Args: args, Frame: frame, Type: t, Name: c.Name, Distinct: c.Distinct, OrderBy: keys}, nil
+	return &pb.WindowCall{Func: string(c.Func), Args: args, Frame: frame, Type: t, Name: c.Name, Distinct: c.Distinct, OrderBy: keys,
+		IgnoreNulls: c.IgnoreNulls}, nil
 }
 
 func encodeBound(b planner.FrameBound) (*pb.FrameBound, error) {
@@ -90,7 +91,7 @@ func decodeWindow(p *pb.WindowOp) (planner.Operator, error) {
 			return nil, err
 		}
 		call := planner.WindowCall{Func: planner.WindowFunc(c.GetFunc()), Args: decodeOrdinals(c.GetArgs()), DataType: dt, Name: c.GetName()}
-		call.Distinct, call.OrderBy = c.GetDistinct(), decodeSortKeys(c.GetOrderBy())
+		call.Distinct, call.OrderBy, call.IgnoreNulls = c.GetDistinct(), decodeSortKeys(c.GetOrderBy()), c.GetIgnoreNulls()
 		f := c.GetFrame()
 		call.Frame.Mode, call.Frame.Exclude = planner.FrameMode(f.GetMode()), planner.FrameExclude(f.GetExclude())
 		call.Frame.Zone = f.GetZone()

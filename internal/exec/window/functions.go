@@ -168,6 +168,11 @@ func (c *windowCall) shifted(p *partition, result *rowstore.Column) error {
 		return err
 	}
 	defer mem.Free(c.acct, picks)
+	present, err := c.presentRows(p)
+	if err != nil {
+		return err
+	}
+	defer present.free(c.acct)
 	lag, defaults := c.call.Func == planner.Lag, p.w.store.Cols[c.call.Args[2]]
 	nullable := p.w.store.Cols[c.call.Args[1]].Valid() != nil
 	for i := range picks {
@@ -177,6 +182,9 @@ func (c *windowCall) shifted(p *partition, result *rowstore.Column) error {
 			offset = -offset
 		}
 		at := int64(i) + offset // an overflow ends outside the partition
+		if present != nil && offset != 0 {
+			at = present.shift(i, offset)
+		}
 		switch {
 		case nullable && isNull(i):
 			picks[i] = pickNull
@@ -204,6 +212,11 @@ func (c *windowCall) nth(ctx context.Context, p *partition, result *rowstore.Col
 		return err
 	}
 	defer mem.Free(c.acct, picks)
+	present, err := c.presentRows(p)
+	if err != nil {
+		return err
+	}
+	defer present.free(c.acct)
 	var spans []aggregate.Span
 	for i := range picks {
 		if i%columnar.BatchRows == 0 {
@@ -213,6 +226,9 @@ func (c *windowCall) nth(ctx context.Context, p *partition, result *rowstore.Col
 		}
 		if spans, err = c.frame.spans(p, i, spans); err != nil {
 			return err
+		}
+		if present != nil {
+			spans = present.renumber(spans)
 		}
 		picks[i] = pickNull
 		switch {
@@ -227,6 +243,9 @@ func (c *windowCall) nth(ctx context.Context, p *partition, result *rowstore.Col
 				return sqlstate.New(sqlstate.InvalidNthArgument, "argument of nth_value must be greater than zero")
 			}
 			picks[i] = nthOf(spans, n)
+		}
+		if present != nil && picks[i] != pickNull {
+			picks[i] = present.rows[picks[i]]
 		}
 	}
 	return c.pick(p, picks, result)

@@ -316,7 +316,10 @@ func windowText(in []arrow.Field, partitionBy []int, orderBy []logical.SortKey, 
 		if len(c.Args) > 0 {
 			call.Arg, call.Args = c.Args[0], c.Args[1:]
 		}
-		parts[i] = callText(in, &call) + frameText(c.Frame)
+		if parts[i] = callText(in, &call); c.IgnoreNulls {
+			parts[i] += " ignore nulls"
+		}
+		parts[i] += frameText(c.Frame)
 	}
 	s := "[" + strings.Join(parts, ", ") + "]"
 	if len(partitionBy) > 0 {

@@ -178,6 +178,8 @@ type WindowCall struct {
 	// Distinct and OrderBy apply to the rows of each frame of an aggregate, as in AggCall.
 	Distinct bool
 	OrderBy  []SortKey
+	// IgnoreNulls makes lag, lead and the value functions skip the rows whose value is NULL.
+	IgnoreNulls bool
 }
 
 // Frame is the part of a partition that a window function sees from one row.

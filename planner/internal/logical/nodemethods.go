@@ -215,7 +215,7 @@ func (n *Window) same(other Node) bool {
 
 func sameWindowCall(a, b WindowCall) bool {
 	return a.Func == b.Func && a.Name == b.Name && arrow.TypeEqual(a.DataType, b.DataType) && slices.Equal(a.Args, b.Args) &&
-		a.Distinct == b.Distinct && slices.Equal(a.OrderBy, b.OrderBy) &&
+		a.Distinct == b.Distinct && slices.Equal(a.OrderBy, b.OrderBy) && a.IgnoreNulls == b.IgnoreNulls &&
 		a.Frame.Mode == b.Frame.Mode && a.Frame.Exclude == b.Frame.Exclude && a.Frame.Zone == b.Frame.Zone &&
 		sameBound(a.Frame.Start, b.Frame.Start) && sameBound(a.Frame.End, b.Frame.End)
 }

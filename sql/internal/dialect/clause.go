@@ -11,7 +11,7 @@ import (
 // clauses lists the rewrites within a statement. Each reads the text that the one before it wrote.
 var clauses = []func(*text){
 	trailingComma, structLiteral, intervalCount, insertOr, byName, fromFirst, pivot, starModifiers,
-	asOf, byAll, copyFormat, fileArguments, qualify, tryCast, listLiteral, subscript,
+	asOf, byAll, copyFormat, fileArguments, nullTreatment, qualify, tryCast, listLiteral, subscript,
 }
 
 // Clauses rewrites a text that the grammar has refused. It leaves a statement alone if accepted

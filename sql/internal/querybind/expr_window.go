@@ -25,6 +25,9 @@ var windowFuncs = map[string]planner.WindowFunc{
 	"last_value": planner.LastValue, "nth_value": planner.NthValue,
 }
 
+// valueFuncs return their argument's value in another row.
+var valueFuncs = []planner.WindowFunc{planner.Lag, planner.Lead, planner.FirstValue, planner.LastValue, planner.NthValue}
+
 // windowRef stands for a window function's result until the window is planned.
 type windowRef struct {
 	fn        planner.WindowFunc
@@ -35,6 +38,8 @@ type windowRef struct {
 	order     []aggregateOrder
 	frame     planner.Frame
 	dt        arrow.DataType
+
+	ignoreNulls bool
 }
 
 // Type is the function's result type.
@@ -60,7 +65,7 @@ func (w *windowRef) Equal(other planner.Expr) bool {
 
 func (w *windowRef) sameCall(y *windowRef) bool {
 	return w.fn == y.fn && slices.EqualFunc(w.args, y.args, ir.Equal) && w.sameWindow(y) && equalFrames(w.frame, y.frame) &&
-		w.distinct == y.distinct && slices.EqualFunc(w.argOrder, y.argOrder, aggregateOrder.equal)
+		w.distinct == y.distinct && w.ignoreNulls == y.ignoreNulls && slices.EqualFunc(w.argOrder, y.argOrder, aggregateOrder.equal)
 }
 
 // Rebuild returns a copy with the operands replaced.
@@ -109,7 +114,16 @@ func (b *ExprBinder) windowCall(name string, f *pgquery.FuncCall, c *ExprContext
 	}
 	inner := *c
 	inner.windows = false
-	w := &windowRef{}
+	w, fields := &windowRef{}, []string{"funcname", "args", "over"}
+	if marker := f.AggFilter.GetSetToDefault(); marker != nil {
+		if word := b.Statement().WordAt(marker.Location); word == "ignore" || word == "respect" {
+			if !slices.Contains(valueFuncs, windowFuncs[name]) {
+				return nil, b.ErrorAt(sqlstate.WindowingError, marker.Location, "%s takes no IGNORE NULLS or RESPECT NULLS", name).
+					WithHint("They apply to lag, lead, first_value, last_value and nth_value. An aggregate takes FILTER (WHERE x IS NOT NULL).")
+			}
+			w.ignoreNulls, fields = word == "ignore", append(fields, "agg_filter")
+		}
+	}
 	if fn, ok := aggregate.Resolve(name); ok {
 		call, err := b.aggregateCallIn(fn, f, &inner)
 		if err != nil {
@@ -128,7 +142,7 @@ func (b *ExprBinder) windowCall(name string, f *pgquery.FuncCall, c *ExprContext
 		if f.AggWithinGroup {
 			return nil, b.Unsupported(f.Location, "%s with both WITHIN GROUP and OVER", name)
 		}
-		if err := b.OnlyFields(f, "funcname", "args", "over"); err != nil {
+		if err := b.OnlyFields(f, fields...); err != nil {
 			return nil, err
 		}
 		if err := b.windowArguments(w, fn, f, &inner); err != nil {
@@ -378,7 +392,7 @@ func (s *Selection) planWindows() error {
 			}
 			windows = append(windows, w)
 		}
-		call := planner.WindowCall{Func: r.fn, Distinct: r.distinct, Frame: r.frame, DataType: r.dt, Name: string(r.fn)}
+		call := planner.WindowCall{Func: r.fn, Distinct: r.distinct, IgnoreNulls: r.ignoreNulls, Frame: r.frame, DataType: r.dt, Name: string(r.fn)}
 		for _, a := range r.args {
 			call.Args = append(call.Args, column(a))
 		}
